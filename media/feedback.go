@@ -25,6 +25,7 @@ type feedback struct {
 	reportSoon          atomic.Bool // what may come is to be said at the next tick
 	malformed, unrouted atomic.Uint64
 	forged, replayed    atomic.Uint64 // SRTP
+	roundTrip           atomic.Int64  // ns, from the latest reception report
 
 	arrivals struct {
 		sync.Mutex
@@ -134,6 +135,9 @@ func expand(pairs []rtcp.NackPair) []uint16 {
 // loss takes what reports say of a stream of ours.
 func (f *feedback) loss(ssrc uint32, reports []rtcp.ReceptionReport) {
 	for _, r := range reports {
+		if rtt, ok := roundTrip(r, f.p.e.begin.Add(time.Duration(f.p.e.now()))); ok {
+			f.roundTrip.Store(int64(rtt))
+		}
 		out := f.out(ssrc)
 		switch {
 		case r.SSRC != ssrc || out == nil:

@@ -165,6 +165,14 @@ func (f *feedback) senderReports(now int64) {
 	}
 }
 
+// roundTrip computes the round-trip time from a reception report (RFC 3550, 6.4.1), in which
+// times count 1/65536 s. It is false if the report refers to no recent sender report.
+func roundTrip(r rtcp.ReceptionReport, arrived time.Time) (time.Duration, bool) {
+	units := int32(uint32(ntpTime(arrived)>>16) - r.LastSenderReport - r.Delay)
+	rtt := time.Duration(units) * time.Second >> 16
+	return max(rtt, time.Microsecond), r.LastSenderReport != 0 && rtt.Abs() < time.Minute // rounding can make it negative
+}
+
 // ntpTime returns a time as NTP has it (RFC 5905, 6).
 func ntpTime(t time.Time) uint64 {
 	const since1900 = 2208988800

@@ -2,6 +2,7 @@ package media
 
 import (
 	"sync"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
@@ -172,6 +173,7 @@ type PeerStats struct {
 	Sends     []StreamStats
 	PacketsIn uint64
 	BytesIn   uint64
+	RoundTrip time.Duration // 0: not known, as for a peer that is sent nothing
 }
 
 // StreamStats is what the operator sees of a track on a peer.
@@ -204,6 +206,7 @@ func (p *peer) stats() PeerStats {
 	s := PeerStats{
 		ID: p.cfg.ID, Room: p.cfg.Room, Owner: p.cfg.Owner, State: p.told, Unreached: p.stuck, Estimate: rate,
 		PacketsIn: f.packetsIn.Load(), BytesIn: f.bytesIn.Load(), Path: p.link.describe(),
+		RoundTrip: time.Duration(f.roundTrip.Load()),
 	}
 	for _, l := range p.lines {
 		if l.in != nil {

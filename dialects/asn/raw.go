@@ -27,7 +27,8 @@ func (d *server) raw(ctx context.Context, c net.Conn) {
 // BER by itself. What stands before one of them is skipped.
 type framer struct{}
 
-var _ dialects.Framer = framer{}
+// Framer returns the framing of plain TCP, which is the same in both directions.
+func Framer() dialects.Framer { return framer{} }
 
 // How many digits a header has: seven are written, up to nine are read.
 const (
