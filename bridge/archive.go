@@ -9,11 +9,11 @@ import (
 
 // How long an archive waits, and is waited for.
 const (
-	keepPatience = time.Second      // of who said something, for it to be kept
-	keepTime     = 15 * time.Second // of one try to keep it
-	keepPause    = 500 * time.Millisecond
-	maxKeepPause = 10 * time.Second
-	lastWords    = 2 * time.Second // to keep what is left when the room is over
+	archiveWait       = time.Second      // of who said something, for it to be kept
+	archiveTimeout    = 15 * time.Second // of one try to keep it
+	archiveBackoff    = 500 * time.Millisecond
+	maxArchiveBackoff = 10 * time.Second
+	archiveDrainTime  = 2 * time.Second // to keep what is left when the room is over
 )
 
 // archive keeps the chat of one room for the next process (LocalConfig.History). The
@@ -40,15 +40,8 @@ type entry struct {
 	done   chan struct{} // closed when it is kept, or given up
 }
 
-// archived gives a room its archive. Whoever runs the room ends it.
-func (l *Local) archived(r *room) {
-	a := &archive{history: l.cfg.History, log: r.log, count: &l.count, wake: make(chan struct{}, 1)}
-	r.past = a
-	l.tasks.Go(a.run)
-}
-
-// put adds a change. It returns what who made it has to do so that it is kept when its
-// command is answered; nil while the database is too slow for that.
+// put queues a change and returns a function that waits until it is stored. It returns nil
+// while the database is too slow to wait for.
 func (a *archive) put(size int, change func(context.Context, History) error) func(context.Context) {
 	e := &entry{change: change, size: size, done: make(chan struct{})}
 	a.mu.Lock()
@@ -75,7 +68,7 @@ func (a *archive) signal() {
 
 // await waits until a change is kept, but not for long.
 func (a *archive) await(ctx context.Context, e *entry) {
-	t := time.NewTimer(keepPatience)
+	t := time.NewTimer(archiveWait)
 	defer t.Stop()
 	select {
 	case <-e.done:
@@ -101,7 +94,7 @@ func (a *archive) lose(e *entry) {
 func (a *archive) end() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.until = time.Now().Add(lastWords)
+	a.until = time.Now().Add(archiveDrainTime)
 	a.signal()
 }
 
@@ -129,7 +122,7 @@ func (a *archive) run() {
 // write keeps the first change, or gives it up.
 func (a *archive) write(e *entry) {
 	err := a.try(e)
-	for pause := keepPause; CodeOf(err) == Unavailable && a.pause(pause); pause = min(2*pause, maxKeepPause) {
+	for pause := archiveBackoff; CodeOf(err) == Unavailable && a.pause(pause); pause = min(2*pause, maxArchiveBackoff) {
 		err = a.try(e)
 	}
 	a.mu.Lock()
@@ -146,7 +139,7 @@ func (a *archive) write(e *entry) {
 }
 
 func (a *archive) try(e *entry) error {
-	ctx, cancel := context.WithTimeout(context.Background(), keepTime)
+	ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
 	defer cancel()
 	return e.change(ctx, a.history)
 }

@@ -2,27 +2,8 @@ package bridge
 
 import "time"
 
-// The usual times of rooms.
-const (
-	// DefaultNeverJoined is how long an unused room waits for its first participant
-	// (dialects/ahoy/PROTOCOL.md 8.5).
-	DefaultNeverJoined = 10 * time.Minute
-	// DefaultEmptyTimeout is how long a room outlives its last participant (dialects/ahoy/PROTOCOL.md
-	// 8.5).
-	DefaultEmptyTimeout = 2 * time.Minute
-)
-
 // warnings is how long before its end a room says that it is near, longest first.
 func warnings() [2]time.Duration { return [...]time.Duration{5 * time.Minute, time.Minute} }
-
-// clock is what a room waits for. A zero time is not waited for.
-type clock struct {
-	ends  time.Time // the end of the room, if it has one
-	warn  time.Time // when to say that the end is near
-	empty time.Time // the end of an empty room
-	away  map[*member]time.Time
-	armed time.Time // what the loop's timer is set to
-}
 
 // due returns when the clock has something to do next; without anything, in a
 // while.
@@ -48,25 +29,6 @@ func (r *room) due() time.Time {
 	return next
 }
 
-// expire does what is due.
-func (r *room) expire(now time.Time) {
-	past := func(t time.Time) bool { return !t.IsZero() && !now.Before(t) }
-	for _, m := range append([]*member(nil), r.order...) { // in a fixed order
-		if t, ok := r.clock.away[m]; ok && past(t) {
-			r.remove(m, ByLoss, Errorf(Closed, "the connection was lost for too long"))
-		}
-	}
-	switch {
-	case past(r.clock.ends):
-		r.conclude(ByTimeLimit)
-	case past(r.clock.empty):
-		r.end(Unused)
-	case past(r.clock.warn):
-		r.warnNext(now)
-		r.tell(Ending{At: r.clock.ends})
-	}
-}
-
 // started notes the first join ever, from which the time limit counts. Who joins
 // first is not among the members yet, and learns of the end from its snapshot.
 func (r *room) started(now time.Time) {
@@ -75,7 +37,7 @@ func (r *room) started(now time.Time) {
 		return
 	}
 	r.joined = now
-	r.touch()
+	r.markDirty()
 	if r.spec.Limit <= 0 {
 		return
 	}
@@ -88,7 +50,7 @@ func (r *room) started(now time.Time) {
 // endAt moves the end of the room; zero: none.
 func (r *room) endAt(t, now time.Time) {
 	r.clock.ends = t
-	r.touch()
+	r.markDirty()
 	r.warnNext(now)
 }
 
@@ -110,7 +72,7 @@ func (r *room) warnNext(now time.Time) {
 func (r *room) emptied(now time.Time) {
 	if r.inside == 0 && r.locked {
 		r.locked = false
-		r.touch()
+		r.markDirty()
 		r.tell(RoomChanged{Room: r.info()})
 	}
 	if r.inside == 0 && r.waiting == 0 && !r.spec.Keep {
@@ -131,4 +93,12 @@ func (c Touch) apply(r *room, m *member) error {
 	}
 	r.clock.empty = time.Now().Add(grace)
 	return nil
+}
+
+// keepFor keeps a seat for a time without its client.
+func (r *room) keepFor(m *member, grace time.Duration) {
+	if r.clock.away == nil {
+		r.clock.away = map[*member]time.Time{}
+	}
+	r.clock.away[m] = time.Now().Add(grace)
 }

@@ -17,16 +17,16 @@ func TestExpected(t *testing.T) {
 		c := newScene(t, bridge.Spec{ID: "r"})
 		hidden, err := c.Local.Join(ctx(t), bridge.JoinRequest{Room: "r", Kind: bridge.Service})
 		code(t, err, 0)
-		was, err := c.Surrender(ctx(t), "r")
+		was, err := c.HandOver(ctx(t), "r")
 		code(t, err, 0)
 		claims := claimsOf(was)
 		at := func(who bridge.ParticipantID) bridge.Claim {
 			return claims[slices.IndexFunc(claims, func(c bridge.Claim) bool { return c.Member.Participant.ID == who })]
 		}
 		l := newLocal(t, bridge.LocalConfig{})
-		code(t, l.Revive(was), 0)
+		code(t, l.Reopen(was), 0)
 		bob := bridge.NewTrunk(0)
-		is, _, err := l.Take(ctx(t), "r", bob, []bridge.Claim{at(id(c.bob))})
+		is, _, err := l.ClaimSeats(ctx(t), "r", bob, []bridge.Claim{at(id(c.bob))})
 		code(t, err, 0)
 		equal(t, "members, the hidden one aside", len(is.Members), 4)
 		equal(t, "streams", len(is.Publications), 1)
@@ -36,7 +36,7 @@ func TestExpected(t *testing.T) {
 		ann := at(id(c.ann))
 		ann.Member.Participant.Hand = time.Now()
 		ann.Publications = nil
-		_, links, err := l.Take(ctx(t), "r", bridge.NewTrunk(0), []bridge.Claim{ann})
+		_, links, err := l.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), []bridge.Claim{ann})
 		code(t, err, 0)
 		code(t, links[0].Do(ctx(t), bridge.Rename{Name: "Anna"}), 0)
 		time.Sleep(10 * time.Second) // in a synctest bubble
@@ -62,7 +62,7 @@ func TestExpected(t *testing.T) {
 		delete(told, "changed Ann")
 		delete(told, "changed Anna")
 		equal(t, "told besides", len(told), 0)
-		after, _, err := l.Take(ctx(t), "r", bridge.NewTrunk(0), nil)
+		after, _, err := l.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), nil)
 		code(t, err, 0)
 		equal(t, "members", len(after.Members), 2)
 		info, err := l.Lookup(ctx(t), "r")

@@ -9,7 +9,7 @@ import (
 // publications left out.
 func (s *Session) Fresh(ctx context.Context) (at Snapshot, err error) {
 	st := s.Link.(seat)
-	err = st.room.do(ctx, letter{call: func(r *room) error {
+	err = st.room.do(ctx, request{call: func(r *room) error {
 		if r.members[st.m.ID] != st.m {
 			return errNoSeat()
 		}
@@ -25,7 +25,7 @@ func (l *Local) Leftovers(ctx context.Context, id RoomID) (left string, err erro
 	if err != nil {
 		return "", err
 	}
-	err = r.do(ctx, letter{call: func(r *room) error {
+	err = r.do(ctx, request{call: func(r *room) error {
 		for what, n := range map[string]int{
 			"members": len(r.members), "order": len(r.order), "publications": len(r.pubs), "their order": len(r.pubOrder),
 			"away": len(r.clock.away), "inside": r.inside, "waiting": r.waiting,

@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/persist"
 )
 
 // In a room without a secret for moderators everybody is one, but nobody has shown it:
@@ -135,19 +136,19 @@ func TestForUsers(t *testing.T) {
 // A room that only those come into who are invited asks everybody, whatever the
 // dialect.
 func TestInvited(t *testing.T) {
-	good, old, back, other := bridge.NewInviteCode(), bridge.NewInviteCode(), bridge.NewInviteCode(), bridge.NewInviteCode()
-	all := map[bridge.InviteCode]bridge.Invite{
+	good, old, back, other := persist.NewInviteCode(), persist.NewInviteCode(), persist.NewInviteCode(), persist.NewInviteCode()
+	all := map[persist.InviteCode]persist.Invite{
 		good:  {Room: "r", Active: true, Expires: time.Now().Add(time.Hour)},
 		old:   {Room: "r", Active: true, Expires: time.Now().Add(-time.Second)},
 		back:  {Room: "r"},
 		other: {Room: "elsewhere", Active: true},
 	}
-	l := newLocal(t, bridge.LocalConfig{Invite: func(_ context.Context, code bridge.InviteCode) (bridge.Invite, error) {
+	l := newLocal(t, bridge.LocalConfig{Invite: persist.CheckInvite(func(_ context.Context, code persist.InviteCode) (persist.Invite, error) {
 		if i, ok := all[code]; ok {
 			return i, nil
 		}
-		return bridge.Invite{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
-	}})
+		return persist.Invite{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
+	})})
 	for _, secured := range []bool{false, true} {
 		id := bridge.RoomID("r")
 		secrets := map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}
@@ -155,7 +156,7 @@ func TestInvited(t *testing.T) {
 			secrets[bridge.Speaker], secrets[bridge.Listener] = "p", "p"
 		}
 		code(t, l.Create(ctx(t), bridge.Spec{ID: id, Invited: true, Secrets: secrets}), 0)
-		with := func(code bridge.InviteCode) bridge.Secret {
+		with := func(code persist.InviteCode) bridge.Secret {
 			if secured {
 				return bridge.Secret(code.String() + " p")
 			}

@@ -9,12 +9,15 @@ import (
 	"unicode/utf8"
 )
 
-// uuid is 16 bytes that print as a UUID (RFC 9562). The id types embed it, so
+// UUID is 16 bytes that print as a UUID (RFC 9562). The id types embed it, so
 // that they share its methods and cannot be mixed up.
-type uuid [16]byte
+type UUID [16]byte
+
+// uuid lets the id types embed UUID without an exported field.
+type uuid = UUID
 
 // String returns the 36-character form, in lower case.
-func (u uuid) String() string {
+func (u UUID) String() string {
 	var b [36]byte
 	at := 0
 	for i, n := range [...]int{4, 2, 2, 2, 6} {
@@ -30,20 +33,20 @@ func (u uuid) String() string {
 }
 
 // IsZero reports whether the id was never set.
-func (u uuid) IsZero() bool { return u == uuid{} }
+func (u UUID) IsZero() bool { return u == UUID{} }
 
 // Bytes returns a copy of the 16 bytes.
-func (u uuid) Bytes() []byte { return u[:] }
+func (u UUID) Bytes() []byte { return u[:] }
 
 // Array returns the 16 bytes.
-func (u uuid) Array() [16]byte { return u }
+func (u UUID) Array() [16]byte { return u }
 
 // MarshalText implements encoding.TextMarshaler.
-func (u uuid) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
+func (u UUID) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler. It takes the 36-character
 // form only, in either case.
-func (u *uuid) UnmarshalText(text []byte) error {
+func (u *UUID) UnmarshalText(text []byte) error {
 	s := string(text)
 	if len(s) != 36 || s[8] != '-' || s[13] != '-' || s[18] != '-' || s[23] != '-' {
 		return Errorf(BadRequest, "not an id")
@@ -57,10 +60,10 @@ func (u *uuid) UnmarshalText(text []byte) error {
 }
 
 // MarshalBinary implements encoding.BinaryMarshaler: the 16 bytes.
-func (u uuid) MarshalBinary() ([]byte, error) { return u[:], nil }
+func (u UUID) MarshalBinary() ([]byte, error) { return u[:], nil }
 
 // UnmarshalBinary implements encoding.BinaryUnmarshaler.
-func (u *uuid) UnmarshalBinary(b []byte) error {
+func (u *UUID) UnmarshalBinary(b []byte) error {
 	if len(b) != len(u) {
 		return Errorf(BadRequest, "not an id")
 	}
@@ -68,7 +71,8 @@ func (u *uuid) UnmarshalBinary(b []byte) error {
 	return nil
 }
 
-func newUUID() (u uuid) {
+// NewUUID returns a random UUID (version 4).
+func NewUUID() (u UUID) {
 	rand.Read(u[:])         // never fails since Go 1.24
 	u[6] = u[6]&0x0f | 0x40 // version 4
 	u[8] = u[8]&0x3f | 0x80 // variant of RFC 9562
@@ -89,16 +93,16 @@ type PeerID struct{ uuid }
 type MessageID struct{ uuid }
 
 // NewParticipantID returns a random id.
-func NewParticipantID() ParticipantID { return ParticipantID{newUUID()} }
+func NewParticipantID() ParticipantID { return ParticipantID{NewUUID()} }
 
 // NewPublicationID returns a random id.
-func NewPublicationID() PublicationID { return PublicationID{newUUID()} }
+func NewPublicationID() PublicationID { return PublicationID{NewUUID()} }
 
 // NewPeerID returns a random id.
-func NewPeerID() PeerID { return PeerID{newUUID()} }
+func NewPeerID() PeerID { return PeerID{NewUUID()} }
 
 // NewMessageID returns a random id.
-func NewMessageID() MessageID { return MessageID{newUUID()} }
+func NewMessageID() MessageID { return MessageID{NewUUID()} }
 
 // ParticipantIDFrom makes an id of 16 bytes that came over some wire.
 func ParticipantIDFrom(b []byte) (id ParticipantID, ok bool) {
@@ -133,9 +137,9 @@ func Normalize(name string) (RoomID, error) {
 	return RoomID(name), nil
 }
 
-// Own reports whether a dialect has a room for its own use, where its connections find each
-// other: "<dialect>*<something secret>". Nobody outside of this server is told such a name.
-func (id RoomID) Own() bool { return strings.Contains(string(id), "*") }
+// Internal reports whether the room is one in which the connections of a dialect find each
+// other: "<dialect>*<something secret>". Such a name never leaves this server.
+func (id RoomID) Internal() bool { return strings.Contains(string(id), "*") }
 
 // UserID is the same person over many joins, prefixed by who vouches for it
 // ("oidc:…", "spreed:…"). Empty for a guest.

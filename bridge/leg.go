@@ -2,19 +2,9 @@ package bridge
 
 import "context"
 
-// MaxFeeds is how many publications the peers of one session may be told to
+// maxFeeds is how many publications the peers of one session may be told to
 // receive.
 const maxFeeds = 2 * MaxPublications
-
-// leg is a peer of media's with what its session may do with it. What is in it
-// is guarded by the hold's mutex.
-type leg struct {
-	Peer
-	hold     *hold
-	detect   bool // its client mutes without saying so
-	receives map[PublicationID]struct{}
-	sends    map[PublicationID]struct{}
-}
 
 // Receive is the engine's, for what this participant may publish.
 func (l *leg) Receive(pub PublicationID, src Source, mids ...string) error {
@@ -24,7 +14,7 @@ func (l *leg) Receive(pub PublicationID, src Source, mids ...string) error {
 	if err := l.Peer.Receive(pub, src, mids...); err != nil {
 		return err
 	}
-	l.hold.fed(l, pub, src)
+	l.hold.addReceived(l, pub, src)
 	return nil
 }
 
@@ -38,7 +28,7 @@ func (l *leg) Send(pub PublicationID, o SendOptions) error {
 			return err
 		}
 	}
-	l.hold.sent(l, pub)
+	l.hold.addSent(l, pub)
 	if err := l.Peer.Send(pub, o); err != nil {
 		l.hold.unsubscribe(l.hold.dropped(l, pub))
 		return err
@@ -74,10 +64,10 @@ func (l *leg) Close() error {
 }
 
 // mayReceive answers whether this session's client may publish on a peer.
-func (h *hold) mayReceive(l *leg, pub PublicationID, src Source) error {
+func (h *heldSeat) mayReceive(l *leg, pub PublicationID, src Source) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	any := needs(src, Audio) | needs(src, Video)
+	any := permissionFor(src, Audio) | permissionFor(src, Video)
 	_, known := h.feeds[pub]
 	switch {
 	case h.over || !h.has(l):
@@ -91,7 +81,7 @@ func (h *hold) mayReceive(l *leg, pub PublicationID, src Source) error {
 }
 
 // has reports whether the peer is open. The mutex is held.
-func (h *hold) has(l *leg) bool {
+func (h *heldSeat) has(l *leg) bool {
 	for _, o := range h.peers {
 		if o == l {
 			return true
@@ -100,8 +90,8 @@ func (h *hold) has(l *leg) bool {
 	return false
 }
 
-// fed notes that a publication comes in on a peer.
-func (h *hold) fed(l *leg, pub PublicationID, src Source) {
+// addReceived notes that a publication comes in on a peer.
+func (h *heldSeat) addReceived(l *leg, pub PublicationID, src Source) {
 	h.mu.Lock()
 	f := h.feeds[pub]
 	if f == nil {
@@ -113,13 +103,13 @@ func (h *hold) fed(l *leg, pub PublicationID, src Source) {
 	}
 	f.leg = l
 	l.receives[pub] = struct{}{}
-	f.anew = true // media may not have known it, or know it from before
+	f.resendGate = true // media may not have known it, or know it from before
 	h.mu.Unlock()
 	h.gate(f)
 }
 
-// sent notes that a publication goes out on a peer.
-func (h *hold) sent(l *leg, pub PublicationID) {
+// addSent notes that a publication goes out on a peer.
+func (h *heldSeat) addSent(l *leg, pub PublicationID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if _, again := l.sends[pub]; !again {
@@ -130,7 +120,7 @@ func (h *hold) sent(l *leg, pub PublicationID) {
 
 // dropped notes that a publication is not on a peer any more. It returns what no
 // peer of the session sends any more.
-func (h *hold) dropped(l *leg, pub PublicationID) []PublicationID {
+func (h *heldSeat) dropped(l *leg, pub PublicationID) []PublicationID {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(l.receives, pub)
@@ -152,7 +142,7 @@ func (h *hold) dropped(l *leg, pub PublicationID) []PublicationID {
 
 // closed notes that a peer is closed. It returns what no peer of the session sends
 // any more.
-func (h *hold) closed(l *leg) (gone []PublicationID) {
+func (h *heldSeat) closed(l *leg) (gone []PublicationID) {
 	h.mu.Lock()
 	open := false
 	for i, o := range h.peers {
@@ -175,8 +165,35 @@ func (h *hold) closed(l *leg) (gone []PublicationID) {
 }
 
 // unsubscribe tells the room what this session does not receive any more.
-func (h *hold) unsubscribe(pubs []PublicationID) {
+func (h *heldSeat) unsubscribe(pubs []PublicationID) {
 	for _, pub := range pubs {
 		_ = h.do(Unsubscribe{ID: pub}) // a seat that is gone receives nothing anyway
 	}
+}
+
+// connect makes a peer.
+func (h *heldSeat) connect(ctx context.Context, o PeerOptions) (Peer, error) {
+	id := NewPeerID()
+	if err := h.open(id, o.Waits); err != nil {
+		return nil, err
+	}
+	o.MaxBitrate = h.limit(o.MaxBitrate)
+	p, err := h.local.cfg.Media.NewPeer(ctx, PeerConfig{
+		ID: id, Room: h.room, Owner: h.self,
+		Notify:      func(e Event) { h.out.Push(e) },
+		PeerOptions: o,
+	})
+	if err != nil {
+		h.opened(id, nil)
+		return nil, err
+	}
+	l := &leg{
+		Peer: p, hold: h, detect: o.DetectMute,
+		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{},
+	}
+	if !h.opened(id, l) {
+		_ = p.Close()
+		return nil, Errorf(Closed, "you are not in the room any more")
+	}
+	return l, nil
 }

@@ -3,7 +3,6 @@ package bridge
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -24,14 +23,14 @@ type LocalConfig struct {
 	// History keeps the chat of rooms that are kept when empty (Spec.Keep) and have
 	// KeepChat: it is there again in the next process. nil: it goes with this one.
 	History History
-	// Invite finds the invitation of a code that a client shows as a password, in a room
-	// that only those who are invited come into. nil: there are none.
-	Invite func(context.Context, InviteCode) (Invite, error)
+	// Invite reports whether a code, which a client gave as its password, is a valid
+	// invitation to a room with Spec.Invited. nil: no code is.
+	Invite func(ctx context.Context, room RoomID, code UUID) (bool, error)
 	// Brake is asked before a client gives a room a secret. nil: everybody may guess.
 	Brake   Brake
 	Log     *slog.Logger // default: none
 	Outbox  int          // events that a session may leave unread; default DefaultOutbox
-	Mailbox int          // letters that a room may leave unserved; default 256
+	Mailbox int          // requests that a room may leave unserved; default 256
 	Peers   int          // peers of one session; default 256
 	Rooms   int          // rooms at once; default 10 000
 	Unused  int          // of them, those in which nobody is that one user, or one address, has had made; default 1000
@@ -54,14 +53,14 @@ type Local struct {
 	mu     sync.Mutex // held for a look or a change only
 	closed bool
 	rooms  map[RoomID]*room
-	holds  map[*hold]struct{}
-	away   map[ResumeToken]*hold
+	holds  map[*heldSeat]struct{}
+	away   map[ResumeToken]*heldSeat
 }
 
 // NewLocal makes a Local. Close ends what it starts.
 func NewLocal(cfg LocalConfig) *Local {
 	if cfg.Check == nil {
-		cfg.Check = compare
+		cfg.Check = equalSecrets
 	}
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
@@ -75,8 +74,8 @@ func NewLocal(cfg LocalConfig) *Local {
 	return &Local{
 		cfg: cfg, ctx: ctx, stop: stop,
 		rooms: map[RoomID]*room{},
-		holds: map[*hold]struct{}{},
-		away:  map[ResumeToken]*hold{},
+		holds: map[*heldSeat]struct{}{},
+		away:  map[ResumeToken]*heldSeat{},
 	}
 }
 
@@ -117,7 +116,7 @@ func (l *Local) Limit(rooms, unused int) {
 
 // Create makes a room. Exists: there is one of that id.
 func (l *Local) Create(ctx context.Context, s Spec) error {
-	s, err := prepare(s, l.cfg.Defaults)
+	s, err := prepareSpec(s, l.cfg.Defaults)
 	if err != nil {
 		return err
 	}
@@ -150,7 +149,7 @@ func (l *Local) start(s Spec, past []Said) (*room, error) {
 	return l.open(s, func(r *room) { r.remember(past) })
 }
 
-// open is start for a room that is not as new as others.
+// open makes a room, lets before fill it, and runs it. The mutex is held.
 func (l *Local) open(s Spec, before func(*room)) (*room, error) {
 	if l.closed {
 		return nil, errShutdown()
@@ -158,12 +157,12 @@ func (l *Local) open(s Spec, before func(*room)) (*room, error) {
 	if len(l.rooms) >= l.cfg.Rooms {
 		return nil, Errorf(Unavailable, "there are %d rooms already (limits.rooms)", l.cfg.Rooms)
 	}
-	if err := l.allow(s.Maker); err != nil {
+	if err := l.checkUnusedLimit(s.Maker); err != nil {
 		return nil, err
 	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
 	if l.remembers(s) {
-		l.archived(r)
+		l.startArchive(r)
 	}
 	before(r)
 	l.rooms[s.ID] = r
@@ -184,9 +183,9 @@ func (l *Local) open(s Spec, before func(*room)) (*room, error) {
 	return r, nil
 }
 
-// allow answers TooMany to one who has had many rooms made in which nobody is: they
-// would use up the place of others. The mutex is held.
-func (l *Local) allow(who Maker) error {
+// checkUnusedLimit returns TooMany if this user or address has created too many rooms that
+// are empty. The mutex is held.
+func (l *Local) checkUnusedLimit(who Maker) error {
 	user, from := 0, 0
 	address, known := guestKey(who.Remote)
 	for _, r := range l.rooms {
@@ -245,166 +244,29 @@ func (l *Local) List(ctx context.Context) ([]Info, error) {
 	return list, nil
 }
 
-// Join takes a seat in a room of this process.
-func (l *Local) Join(ctx context.Context, req JoinRequest) (*Session, error) {
-	return l.JoinAt(ctx, l, req)
+// startArchive gives a room its archive. Whoever runs the room ends it.
+func (l *Local) startArchive(r *room) {
+	a := &archive{history: l.cfg.History, log: r.log, count: &l.count, wake: make(chan struct{}, 1)}
+	r.past = a
+	l.tasks.Go(a.run)
 }
 
-// JoinAt takes a seat at some place for a client of this process. It is for Hosts
-// that know more places than this one; the session is the Local's.
-func (l *Local) JoinAt(ctx context.Context, p Place, req JoinRequest) (*Session, error) {
-	out := newOutbox(l.cfg.Outbox, req.Wake, &l.count)
-	link, at, err := l.take(ctx, p, req, out)
+// call runs a function in the loop of a room. A room that has ended is NotFound.
+func (l *Local) call(ctx context.Context, id RoomID, f func(*room) error) error {
+	_, err := askIn(ctx, l, id, func(r *room) (struct{}, error) { return struct{}{}, f(r) })
+	return err
+}
+
+// askIn is ask for a room that there may not be: NotFound.
+func askIn[T any](ctx context.Context, l *Local, id RoomID, f func(*room) (T, error)) (T, error) {
+	r, err := l.find(id)
 	if err != nil {
-		l.count.refused.Add(1)
-		return nil, err
+		var nothing T
+		return nothing, err
 	}
-	h := newHold(l, link, req.Room, at, out)
-	s := &Session{Link: link, At: at, hold: h}
-	h.holder = s
-	l.mu.Lock()
-	closed := l.closed
-	if !closed {
-		l.holds[h] = struct{}{}
-		l.count.sessions.Add(1)
+	said, err := ask(ctx, r, f)
+	if CodeOf(err) == Closed {
+		err = errNoRoom()
 	}
-	l.mu.Unlock()
-	if closed {
-		_ = link.Leave(ctx, ByShutdown)
-		return nil, errShutdown()
-	}
-	return s, nil
-}
-
-// take takes the seat, unless a client has to wait before it gives another secret. One
-// whose dialect knows it for invited does not guess.
-func (l *Local) take(ctx context.Context, p Place, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
-	if l.cfg.Brake == nil || req.Secret == "" || req.Invited || req.trusted() {
-		return p.Seat(ctx, req, out)
-	}
-	c := Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret}
-	if err := l.cfg.Brake.Try(c); err != nil {
-		return nil, Snapshot{}, err
-	}
-	link, at, err := p.Seat(ctx, req, out)
-	if err == nil {
-		l.cfg.Brake.Opened(c)
-	}
-	return link, at, err
-}
-
-// Seat takes a seat in a room of this process. The outbox is told everything that
-// is newer than the snapshot.
-func (l *Local) Seat(ctx context.Context, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
-	if err := checkRequest(req); err != nil {
-		return nil, Snapshot{}, err
-	}
-	for {
-		s, at, err := l.seat(ctx, req, out)
-		switch {
-		case err == nil:
-			return s, at, nil
-		case CodeOf(err) == Closed || errors.Is(err, errDoorChanged):
-			// The room has just ended, or its door has just changed: ask anew.
-		default:
-			return nil, Snapshot{}, err
-		}
-	}
-}
-
-func (l *Local) seat(ctx context.Context, req JoinRequest, out *Outbox) (seat, Snapshot, error) {
-	r, err := l.room(ctx, req)
-	if err != nil {
-		return seat{}, Snapshot{}, err
-	}
-	d, err := r.knock(ctx, req)
-	if err != nil {
-		return seat{}, Snapshot{}, err
-	}
-	if d.invited {
-		if req, err = l.invited(ctx, req); err != nil {
-			return seat{}, Snapshot{}, err
-		}
-	}
-	p, err := passOf(d, req, l.cfg.Check)
-	if err != nil {
-		return seat{}, Snapshot{}, err
-	}
-	return r.join(ctx, req, d, p, out)
-}
-
-// room finds the room of a request, or makes it.
-func (l *Local) room(ctx context.Context, req JoinRequest) (*room, error) {
-	r, err := l.find(req.Room)
-	if err == nil || req.Create == nil {
-		return r, err
-	}
-	s := *req.Create
-	s.ID = req.Room
-	if !req.trusted() {
-		s.Maker = Maker{User: req.User, Remote: req.Remote}
-	}
-	if s, err = prepare(s, l.cfg.Defaults); err != nil {
-		return nil, err
-	}
-	past, err := l.lastSaid(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if r := l.rooms[req.Room]; r != nil {
-		return r, nil // made by another one meanwhile
-	}
-	return l.start(s, past)
-}
-
-// Resume takes a seat again that was left by Detach. NotFound: it is gone.
-func (l *Local) Resume(ctx context.Context, token ResumeToken) (*Session, error) {
-	l.mu.Lock()
-	h := l.away[token]
-	delete(l.away, token)
-	l.mu.Unlock()
-	if h == nil {
-		return nil, errNoSeat()
-	}
-	l.count.detached.Add(-1)
-	h.mu.Lock()
-	away := h.away
-	h.mu.Unlock()
-	return h.resume(ctx, away)
-}
-
-// care has a caretaker watch a hold.
-func (l *Local) care(h *hold, away *absence, wake chan struct{}) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if _, held := l.holds[h]; l.closed || !held {
-		return false
-	}
-	l.away[away.token] = h
-	l.count.detached.Add(1)
-	l.tasks.Go(func() { h.watch(l.ctx, away, wake) })
-	return true
-}
-
-// forgetHold drops a hold that is over.
-func (l *Local) forgetHold(h *hold) {
-	h.mu.Lock()
-	away := h.away
-	h.mu.Unlock()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if _, held := l.holds[h]; !held {
-		return
-	}
-	delete(l.holds, h)
-	l.count.sessions.Add(-1)
-	if away == nil {
-		return
-	}
-	if _, waits := l.away[away.token]; waits {
-		delete(l.away, away.token)
-		l.count.detached.Add(-1)
-	}
+	return said, err
 }

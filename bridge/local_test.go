@@ -392,7 +392,7 @@ func slowReaders(t *testing.T) {
 	slow, slower, quick := join("slow"), join("slower"), join("quick")
 	for i := range 20 {
 		if i == 10 {
-			after(bridge.Patience)
+			after(bridge.LagTimeout)
 		}
 		code(t, quick.Do(ctx(t), bridge.Say{ID: bridge.NewMessageID(), Text: fmt.Sprint(i)}), 0)
 		if _, err := quick.Drain(ctx(t)); err != nil {

@@ -259,3 +259,9 @@ type Doc struct {
 	Version uint64 // counts from 1
 	Owner   ParticipantID
 }
+
+// Departed is somebody who has left a room.
+type Departed struct {
+	P  Participant
+	At time.Time
+}

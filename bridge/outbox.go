@@ -7,12 +7,12 @@ import (
 )
 
 // DefaultOutbox is how many events a session may leave unread for longer than
-// Patience.
+// LagTimeout.
 const DefaultOutbox = 256
 
-// Patience is how long a session may have more unread than its outbox is made for: a
+// LagTimeout is how long a session may have more unread than its outbox is made for: a
 // crowd that comes or goes at once is no slow reader.
-const Patience = 10 * time.Second
+const LagTimeout = 10 * time.Second
 
 // What may be unread whatever the time: so many times the size, and about so many
 // bytes of messages.
@@ -112,7 +112,7 @@ func (o *Outbox) lags() bool {
 	if o.full.IsZero() {
 		o.full = now
 	}
-	return now.Sub(o.full) >= Patience || o.unread >= burst*o.size || o.bytes > maxBurstBytes
+	return now.Sub(o.full) >= LagTimeout || o.unread >= burst*o.size || o.bytes > maxBurstBytes
 }
 
 // add appends an event.
@@ -246,13 +246,46 @@ func (o *Outbox) signal() {
 	}
 }
 
-// merged returns what replaces an unread event of the same key.
-func merged(old, e Event) Event {
-	if c, ok := e.(Changed); ok {
-		if what := c.What | old.(Changed).What; what != c.What {
-			c.What = what
-			return c
-		}
+// peerOf returns the peer that an event is of.
+func peerOf(e Event) (id PeerID, ok bool) {
+	switch e := e.(type) {
+	case PeerCandidate:
+		return e.Peer, true
+	case PeerChanged:
+		return e.Peer, true
+	case PeerNegotiate:
+		return e.Peer, true
+	case PeerTrack:
+		return e.Peer, true
+	case PeerChannel:
+		return e.Peer, true
+	case PeerMessage:
+		return e.Peer, true
 	}
-	return e
+	return id, false
+}
+
+// isPeerEvent reports whether an event comes from the session's own peers.
+func isPeerEvent(e Event) bool {
+	switch e.(type) {
+	case PeerHeard, PeerSilence:
+		return true
+	}
+	_, ok := peerOf(e)
+	return ok
+}
+
+// Branch returns an outbox for a seat whose events go into the trunk. It is given to
+// a Place, and never drained.
+func (t *Trunk) Branch(seat uint32) *Outbox {
+	o := NewOutbox(1, nil)
+	o.trunk, o.seat = t, seat
+	return o
+}
+
+// discardOutbox is an outbox that nobody reads.
+func discardOutbox() *Outbox {
+	t := NewTrunk(1)
+	t.Lose(Errorf(Closed, "nobody reads this"))
+	return t.Branch(0)
 }

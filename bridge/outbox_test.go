@@ -86,13 +86,13 @@ func TestOutboxTakesBursts(t *testing.T) {
 		}
 		for range 3 {
 			crowd()
-			<-time.After(Patience - 1)
+			<-time.After(LagTimeout - 1)
 			if events, err := o.Drain(); err != nil || len(events) != 2*DefaultOutbox {
 				t.Fatalf("%d events, %v", len(events), err)
 			}
 		}
 		crowd()
-		<-time.After(Patience)
+		<-time.After(LagTimeout)
 		if o.Push(Left{}) {
 			t.Error("who does not read is not given up")
 		}
@@ -121,7 +121,7 @@ func overflows(t *testing.T) {
 		t.Error("not signalled")
 	}
 	o.Push(ChatCleared{})
-	<-time.After(Patience)
+	<-time.After(LagTimeout)
 	for _, e := range []Event{ChatCleared{}, ChatCleared{}, Ending{}} {
 		if o.Push(e) {
 			t.Errorf("%T is taken though it is full", e)

@@ -40,7 +40,7 @@ func TestRebirth(t *testing.T) {
 		} {
 			code(t, c.mo.Try(cmd), 0)
 		}
-		before, err := c.Surrender(ctx(t), "r")
+		before, err := c.HandOver(ctx(t), "r")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,15 +56,15 @@ func TestRebirth(t *testing.T) {
 
 		other := bridge.NewLocal(bridge.LocalConfig{})
 		defer other.Close(ctx(t))
-		if err := other.Revive(before); err != nil {
+		if err := other.Reopen(before); err != nil {
 			t.Fatal(err)
 		}
-		code(t, other.Revive(before), bridge.Exists)
+		code(t, other.Reopen(before), bridge.Exists)
 		trunk := bridge.NewTrunk(0)
 		claims := claimsOf(before)
 		claims[0].Recording = true
 		claims[2].Watches = []bridge.Watch{{ID: c.cam, Layer: "q"}}
-		after, links, err := other.Take(ctx(t), "r", trunk, claims)
+		after, links, err := other.ClaimSeats(ctx(t), "r", trunk, claims)
 		if err != nil || slices.Contains(links, nil) {
 			t.Fatalf("links %v, %v", links, err)
 		}
@@ -103,17 +103,17 @@ func TestRebirth(t *testing.T) {
 		_, err = other.Join(ctx(t), bridge.JoinRequest{Room: "r", Secret: "s"})
 		code(t, err, bridge.RoomLocked)
 		// Nobody reads the trunk any more: the seats are kept for a while.
-		code(t, other.Forsake(ctx(t), "r", trunk, time.Minute), 0)
-		now, _, err := other.Take(ctx(t), "r", bridge.NewTrunk(0), nil)
+		code(t, other.AbandonTrunk(ctx(t), "r", trunk, time.Minute), 0)
+		now, _, err := other.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), nil)
 		code(t, err, 0)
 		equal(t, "away", now.Members[1].Participant.Away, true)
 		// The same claims again change nothing; older ones are refused.
 		again := bridge.NewTrunk(0)
-		_, _, err = other.Take(ctx(t), "r", again, claims)
+		_, _, err = other.ClaimSeats(ctx(t), "r", again, claims)
 		code(t, err, 0)
 		equal(t, "carries", len(carried(must(again.Take()))), 1)
 		claims[1].Since = claims[1].Since.Add(-time.Second)
-		_, links, err = other.Take(ctx(t), "r", bridge.NewTrunk(0), claims[1:2])
+		_, links, err = other.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), claims[1:2])
 		code(t, err, 0)
 		if links[0] != nil {
 			t.Error("an old claim was taken")
@@ -136,15 +136,15 @@ func TestAbsorb(t *testing.T) {
 		say(bob, "2")
 		say(ann, "3")
 		code(t, bob.Try(bridge.PutDoc{Key: "k", Value: []byte("new")}), 0)
-		s, err := b.Surrender(ctx(t), "r")
+		s, err := b.HandOver(ctx(t), "r")
 		if err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
-			_, _, err := a.TakeAll(ctx(t), "r", nil, nil, &s, nil)
+			_, _, err := a.ClaimLocalSeats(ctx(t), "r", nil, nil, &s, nil)
 			code(t, err, 0)
 		}
-		now, _, err := a.Take(ctx(t), "r", bridge.NewTrunk(0), nil)
+		now, _, err := a.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -154,7 +154,7 @@ func TestAbsorb(t *testing.T) {
 		}
 		equal(t, "chat", text, "123")
 		equal(t, "docs", len(now.Docs), 1)
-		_, err = a.Surrender(ctx(t), "x")
+		_, err = a.HandOver(ctx(t), "x")
 		code(t, err, bridge.NotFound)
 		equal(t, "rooms", len(a.Rooms()), 1)
 	})

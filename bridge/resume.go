@@ -5,15 +5,8 @@ import (
 	"time"
 )
 
-// absence is the time that a client is away from its seat.
-type absence struct {
-	token ResumeToken
-	stop  chan struct{} // closed when the client comes back
-	done  chan struct{} // closed when the caretaker has gone
-}
-
 // detach hands a session's seat to a caretaker.
-func (h *hold) detach(ctx context.Context, s *Session, grace time.Duration) ResumeToken {
+func (h *heldSeat) detach(ctx context.Context, s *Session, grace time.Duration) ResumeToken {
 	if !h.heldBy(s) {
 		return ""
 	}
@@ -27,7 +20,7 @@ func (h *hold) detach(ctx context.Context, s *Session, grace time.Duration) Resu
 	}
 	wake := make(chan struct{}, 1)
 	h.out.rewake(wake)
-	if !h.local.care(h, away, wake) {
+	if !h.local.watchDetached(h, away, wake) {
 		_ = h.leave(ctx, ByLoss)
 		return ""
 	}
@@ -36,7 +29,7 @@ func (h *hold) detach(ctx context.Context, s *Session, grace time.Duration) Resu
 
 // watch is the caretaker: it enforces for a client that is away. It ends with the
 // seat, or when the client comes back.
-func (h *hold) watch(ctx context.Context, away *absence, wake <-chan struct{}) {
+func (h *heldSeat) watch(ctx context.Context, away *absence, wake <-chan struct{}) {
 	defer close(away.done)
 	for {
 		select {
@@ -63,7 +56,7 @@ func worthKeeping(e Event) bool {
 }
 
 // resume gives the seat to a new session.
-func (h *hold) resume(ctx context.Context, away *absence) (*Session, error) {
+func (h *heldSeat) resume(ctx context.Context, away *absence) (*Session, error) {
 	close(away.stop)
 	<-away.done
 	retaker, ok := h.link.(Retaker)
@@ -117,4 +110,40 @@ func (l *Local) Release(token ResumeToken) (RoomID, ParticipantID, error) {
 	return h.room, h.self, nil
 }
 
-func errNoSeat() error { return Errorf(NotFound, "the seat is gone") }
+// Resume takes a seat again that was left by Detach. NotFound: it is gone.
+func (l *Local) Resume(ctx context.Context, token ResumeToken) (*Session, error) {
+	l.mu.Lock()
+	h := l.away[token]
+	delete(l.away, token)
+	l.mu.Unlock()
+	if h == nil {
+		return nil, errNoSeat()
+	}
+	l.count.detached.Add(-1)
+	h.mu.Lock()
+	away := h.away
+	h.mu.Unlock()
+	return h.resume(ctx, away)
+}
+
+// watchDetached has a caretaker watch a held seat.
+func (l *Local) watchDetached(h *heldSeat, away *absence, wake chan struct{}) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, held := l.holds[h]; l.closed || !held {
+		return false
+	}
+	l.away[away.token] = h
+	l.count.detached.Add(1)
+	l.tasks.Go(func() { h.watch(l.ctx, away, wake) })
+	return true
+}
+
+// Detach keeps the seat and its peers for the grace time without the client. What
+// it holds is enforced meanwhile, and the others are told that it is Away. The
+// token takes the seat again, once; the session cannot be used any more. The
+// token is empty when there is no seat to keep, or no time to keep it for: then
+// the session has left.
+func (s *Session) Detach(ctx context.Context, grace time.Duration) ResumeToken {
+	return s.hold.detach(ctx, s, grace)
+}

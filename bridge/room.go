@@ -3,12 +3,13 @@ package bridge
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 )
 
-// room is one running room. Its loop goroutine owns every field but mail, quit and
+// room is one running room. Its loop goroutine owns every field but requests, quit and
 // idle.
 type room struct {
 	id    RoomID
@@ -16,9 +17,9 @@ type room struct {
 	log   *slog.Logger
 	count *counters
 
-	mail chan letter   // bounded: who posts too much waits
-	quit chan struct{} // closed when the room is over and nobody finds it any more
-	idle atomic.Bool   // nobody is in it, or waits
+	requests chan request  // bounded: who posts too much waits
+	quit     chan struct{} // closed when the room is over and nobody finds it any more
+	idle     atomic.Bool   // nobody is in it, or waits
 
 	version   uint64 // of what was told
 	door      uint64 // counts changes of secrets
@@ -31,7 +32,7 @@ type room struct {
 	chat      []Said // kept messages, oldest first
 	said      uint64 // messages to everybody, ever
 	chatBytes int
-	lately    []Said     // see Lately
+	recent    []Said     // see AppendRecent
 	gone      []Departed // changed only by what makes another one of it
 	banned    map[banKey]struct{}
 	bans      int                 // people who were banned; each may be known by several keys
@@ -53,18 +54,18 @@ type room struct {
 	why   Reason // of the end
 	slow  []*member
 
-	past        *archive                     // where the chat is kept for the next process; nil: nowhere
-	rest        func(context.Context)        // what who gave the command has to do after it; nil: nothing
-	touched     bool                         // the estate has changed
-	surrendered bool                         // goes on elsewhere: nobody is told of the end
-	hushed      map[ParticipantID][2][2]bool // whom a moderator had silenced in the room that this one was
+	past             *archive                     // where the chat is kept for the next process; nil: nowhere
+	rest             func(context.Context)        // what who gave the command has to do after it; nil: nothing
+	dirty            bool                         // the estate has changed
+	handedOver       bool                         // goes on elsewhere: nobody is told of the end
+	inheritedSilence map[ParticipantID][2][2]bool // whom a moderator had silenced in the room that this one was
 }
 
 // member is a seat in a room.
 type member struct {
 	Participant
 	out      *Outbox
-	most     Role        // what the gate granted at most; NoRole: no limit
+	maxRole  Role        // what the gate granted at most; NoRole: no limit
 	extra    Permissions // what the gate granted above any role
 	waiting  bool        // in the waiting room
 	admitted bool        // may Enter
@@ -86,119 +87,38 @@ type publication struct {
 	wanted   string             // the highest of them, as told to the owner
 }
 
-// letter is one thing for the loop to do: a member's command, or code of this
+// request is one thing for the loop to do: a member's command, or code of this
 // package.
-type letter struct {
+type request struct {
 	from *member
 	cmd  Command
 	call func(*room) error
 	done chan answer // capacity 1: answering never blocks
 }
 
-// answer is how a letter was served. What is slow is left to the goroutine that
+// answer is how a request was served. What is slow is left to the goroutine that
 // waits for it.
 type answer struct {
 	err  error
 	rest func(context.Context) // may be nil
 }
 
-func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
-	r := &room{
-		id:      s.ID,
-		spec:    s,
-		made:    s.Maker,
-		log:     log.With("room", string(s.ID)),
-		count:   count,
-		mail:    make(chan letter, mailbox),
-		quit:    make(chan struct{}),
-		members: map[ParticipantID]*member{},
-		pubs:    map[PublicationID]*publication{},
-		docs:    map[string]Doc{},
-		banned:  map[banKey]struct{}{},
-		sent:    map[banKey]struct{}{},
-		created: time.Now(),
-	}
-	if !s.Keep {
-		r.clock.empty = r.created.Add(s.NeverJoined)
-	}
-	r.endAt(s.Ends, r.created)
-	r.idle.Store(true)
-	return r
-}
-
-// loop is the life of the room. Whoever runs it sees to it that the room is found
-// by nobody and then closes quit.
-func (r *room) loop(stop <-chan struct{}) {
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
-	for !r.over {
-		if next := r.due(); next != r.clock.armed {
-			r.clock.armed = next
-			timer.Reset(time.Until(next))
-		}
-		select {
-		case l := <-r.mail:
-			l.done <- r.serve(l)
-		case <-timer.C:
-			r.clock.armed = time.Time{}
-			r.expire(time.Now())
-			r.flush()
-		case <-stop:
-			r.end(ByShutdown)
-		}
-		r.dropSlow()
-		r.idle.Store(r.inside+r.waiting == 0)
-	}
-	r.finish()
-}
-
-// serve does what a letter asks for.
-func (r *room) serve(l letter) answer {
-	defer r.flush()
-	if l.call != nil {
-		return answer{err: l.call(r)}
-	}
-	r.count.commands.Add(1)
-	if r.members[l.from.ID] != l.from {
-		return answer{err: Errorf(Closed, "you are not in the room any more")}
-	}
-	r.rest = nil
-	err := l.cmd.apply(r, l.from)
-	if err != nil {
-		r.count.refused.Add(1)
-	}
-	return answer{err, r.rest}
-}
-
-// end makes the loop stop after the current letter.
+// end makes the loop stop after the current request.
 func (r *room) end(why Reason) {
 	if !r.over {
 		r.over, r.why = true, why
 	}
 }
 
-// finish tells everybody that the room is over.
-func (r *room) finish() {
-	r.count.participants.Add(-int64(len(r.members)))
-	if r.surrendered {
-		return
-	}
-	r.version++
-	for _, m := range r.order {
-		m.out.Push(Ended{Reason: r.why})
-		m.out.End(Errorf(Closed, "the room has ended"))
-	}
-}
-
-// do posts a letter and waits until it was served. A room that is over answers
+// do posts a request and waits until it was served. A room that is over answers
 // Closed.
-func (r *room) do(ctx context.Context, l letter) error {
+func (r *room) do(ctx context.Context, l request) error {
 	if err := ctx.Err(); err != nil {
 		return interrupted(err)
 	}
 	l.done = make(chan answer, 1)
 	select {
-	case r.mail <- l:
+	case r.requests <- l:
 	case <-r.quit:
 		return errRoomOver()
 	case <-ctx.Done():
@@ -223,7 +143,7 @@ func (r *room) do(ctx context.Context, l letter) error {
 // has run gets nothing: it may run yet.
 func ask[T any](ctx context.Context, r *room, f func(*room) (T, error)) (T, error) {
 	var said, nothing T
-	err := r.do(ctx, letter{call: func(r *room) (err error) {
+	err := r.do(ctx, request{call: func(r *room) (err error) {
 		said, err = f(r)
 		return err
 	}})
@@ -273,19 +193,6 @@ func (r *room) tellOne(m *member, e Event) {
 	if !m.out.push(e, e.key(), r.version) {
 		r.slow = append(r.slow, m)
 	}
-}
-
-// dropSlow removes those whose outbox has overflowed. That tells the others, so
-// that more may overflow.
-func (r *room) dropSlow() {
-	for len(r.slow) > 0 {
-		m := r.slow[0]
-		r.slow = r.slow[1:]
-		if r.members[m.ID] == m {
-			r.remove(m, TooSlow, Errorf(Lagged, "the connection is too slow for this room"))
-		}
-	}
-	r.slow = nil
 }
 
 // changed tells what is different about a participant to those who know it.
@@ -363,3 +270,64 @@ func (m *member) may(want Permissions) error {
 	}
 	return nil
 }
+
+// clock is what a room waits for. A zero time is not waited for.
+type clock struct {
+	ends  time.Time // the end of the room, if it has one
+	warn  time.Time // when to say that the end is near
+	empty time.Time // the end of an empty room
+	away  map[*member]time.Time
+	armed time.Time // what the loop's timer is set to
+}
+
+// markDirty notes that the estate has changed. Nodes are told when the request is done.
+func (r *room) markDirty() { r.dirty = true }
+
+// info is the room as it may be known from outside.
+func (r *room) info() Info {
+	i := r.spec.Info()
+	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.clock.ends
+	i.Recording, i.Created, i.Speaker = r.recording, r.created, r.speaker
+	return i
+}
+
+// snapshot is the room as m may see it.
+func (r *room) snapshot(m *member) Snapshot {
+	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting}
+	if m.waiting {
+		s.Room.Speaker = ParticipantID{}
+		return s
+	}
+	for _, o := range r.order {
+		switch {
+		case o == m || o.Kind.Hidden():
+		case !o.waiting:
+			s.Participants = append(s.Participants, o.Participant)
+		case !o.admitted && m.Can.Has(Admitting):
+			s.Knocking = append(s.Knocking, o.Participant)
+		}
+	}
+	for _, p := range r.pubOrder {
+		if p.owner != m {
+			s.Publications = append(s.Publications, p.Publication)
+		}
+	}
+	s.Chat, s.Gone = slices.Clone(r.chat), slices.Clip(r.gone)
+	for _, key := range slices.Sorted(maps.Keys(r.docs)) {
+		s.Docs = append(s.Docs, r.docs[key])
+	}
+	return s
+}
+
+// knocked tells those who may admit that somebody waits, or waits no more.
+func (r *room) knocked(m *member, gone bool) {
+	r.tellSome(Knocked{P: m.Participant, Gone: gone}, func(o *member) bool { return o.Can.Has(Admitting) })
+}
+
+// record notes who records, nil for nobody, and tells so.
+func (r *room) record(recorder, by *member) {
+	r.recorder, r.recording = recorder, recorder != nil
+	r.tell(Recording{On: r.recording, By: by.by()})
+}
+
+func errNoSeat() error { return Errorf(NotFound, "the seat is gone") }

@@ -19,7 +19,7 @@ func (s seat) Do(ctx context.Context, c Command) error {
 	if c == nil {
 		return Errorf(BadRequest, "there is no command")
 	}
-	return s.room.do(ctx, letter{from: s.m, cmd: c})
+	return s.room.do(ctx, request{from: s.m, cmd: c})
 }
 
 // Leave gives up the seat. It does so even if ctx has ended: a seat that nobody
@@ -75,7 +75,7 @@ func (r *room) remind(m *member) {
 // post runs a function in the loop for a seat that may be gone already, with the
 // room or without.
 func (s seat) post(ctx context.Context, f func(*room) error) error {
-	err := s.room.do(context.WithoutCancel(ctx), letter{call: func(r *room) error {
+	err := s.room.do(context.WithoutCancel(ctx), request{call: func(r *room) error {
 		if r.members[s.m.ID] != s.m {
 			return nil
 		}
@@ -102,10 +102,6 @@ func (r *room) knock(ctx context.Context, req JoinRequest) (door, error) {
 // errDoorChanged says that the secrets were replaced while they were checked.
 var errDoorChanged = Errorf(Unavailable, "the room is busy")
 
-// Check tells what is wrong with a request by itself, whatever the room is like:
-// BadRequest.
-func (req JoinRequest) Check() error { return checkRequest(req) }
-
 // join seats one whom the door let pass.
 func (r *room) join(ctx context.Context, req JoinRequest, d door, p pass, out *Outbox) (seat, Snapshot, error) {
 	m := newMember(req, p, out)
@@ -113,18 +109,18 @@ func (r *room) join(ctx context.Context, req JoinRequest, d door, p pass, out *O
 		if d.version != r.door {
 			return Snapshot{}, errDoorChanged
 		}
-		if err := r.let(m, p, req); err != nil {
+		if err := r.seatMember(m, p, req); err != nil {
 			return Snapshot{}, err
 		}
-		m.out = nowhere() // what follows from this is in the snapshot
-		r.comeBack(m)
+		m.out = discardOutbox() // what follows from this is in the snapshot
+		r.dropStaleSeat(m)
 		if m.out = out; m.out.trunk != nil && m.out.trunk.begins() {
-			r.touch() // its node knows nothing of the room yet
+			r.markDirty() // its node knows nothing of the room yet
 		}
 		return r.snapshot(m), nil
 	})
 	if err != nil && ctx.Err() != nil {
-		// The letter may have been served after all.
+		// The request may have been served after all.
 		_ = seat{r, m}.Leave(ctx, ByLoss)
 	}
 	return seat{r, m}, at, err
@@ -136,7 +132,7 @@ func newMember(req JoinRequest, p pass, out *Outbox) *member {
 		Participant: Participant{
 			ID:      req.ID,
 			User:    req.User,
-			Name:    Line(req.Name),
+			Name:    SingleLine(req.Name),
 			Kind:    req.Kind,
 			Role:    p.role,
 			Can:     (p.role.Permissions() | req.Add) &^ req.Without,
@@ -146,18 +142,18 @@ func newMember(req JoinRequest, p pass, out *Outbox) *member {
 			Remote:  req.Remote,
 			Attrs:   maps.Clone(req.Attrs),
 		},
-		out:   out,
-		most:  req.AtMost,
-		extra: req.Add,
-		score: -1,
-		since: req.Since,
-		of:    req.Of,
+		out:     out,
+		maxRole: req.AtMost,
+		extra:   req.Add,
+		score:   -1,
+		since:   req.Since,
+		of:      req.Of,
 	}
 	if m.since.IsZero() {
 		m.since = now
 	}
 	if req.Vouched {
-		m.most = NoRole // it is the role to begin with
+		m.maxRole = NoRole // it is the role to begin with
 	}
 	if m.ID.IsZero() {
 		m.ID = NewParticipantID()
@@ -179,7 +175,7 @@ func (r *room) admit(m *member, p pass, fresh bool) error {
 	if old != nil && r.replace(old, m) {
 		return nil
 	}
-	m.Joined = r.later(m.Joined)
+	m.Joined = r.uniqueJoinTime(m.Joined)
 	if m.counts() {
 		r.started(m.Joined)
 	}
@@ -193,15 +189,15 @@ func (r *room) admit(m *member, p pass, fresh bool) error {
 		r.knocked(m, false)
 	case m.counts():
 		r.inside++
-		r.gone = Return(r.gone, m.ID)
+		r.gone = RemoveDeparted(r.gone, m.ID)
 		r.tellOthers(m, Joined{P: m.Participant})
 	}
 	return nil
 }
 
-// let seats a new member, or one who comes back from another node: that one is the one
+// seatMember seats a new member, or one who comes back from another node: that one is the one
 // who is inside under its id.
-func (r *room) let(m *member, p pass, req JoinRequest) error {
+func (r *room) seatMember(m *member, p pass, req JoinRequest) error {
 	if !req.Again {
 		return r.admit(m, p, req.New)
 	}
@@ -218,9 +214,9 @@ func (r *room) let(m *member, p pass, req JoinRequest) error {
 	return nil
 }
 
-// later makes the times at which members join differ, in their order: a room that is
+// uniqueJoinTime makes the times at which members join differ, in their order: a room that is
 // opened anew elsewhere knows by them who was here first.
-func (r *room) later(at time.Time) time.Time {
+func (r *room) uniqueJoinTime(at time.Time) time.Time {
 	if !at.After(r.youngest) {
 		at = r.youngest.Add(1)
 	}
@@ -280,135 +276,16 @@ func (r *room) replace(old, m *member) bool {
 	m.Joined, m.silenced = old.Joined, old.silenced
 	r.members[m.ID] = m
 	r.order[slices.Index(r.order, old)] = m
-	if what := difference(old.Participant, m.Participant); what != 0 {
+	if what := ParticipantChanges(old.Participant, m.Participant); what != 0 {
 		r.tellOthers(m, Changed{P: m.Participant, What: what})
 	}
 	return true
 }
 
-// difference returns what is not the same about two states of a participant.
-func difference(a, b Participant) (what What) {
-	if a.Name != b.Name {
-		what |= NameChanged
-	}
-	if a.Role != b.Role || a.Can != b.Can || a.Kind != b.Kind {
-		what |= RoleChanged
-	}
-	if !a.Hand.Equal(b.Hand) {
-		what |= HandChanged
-	}
-	if !maps.Equal(a.Attrs, b.Attrs) || a.Dialect != b.Dialect || a.Shows != b.Shows || a.User != b.User || a.Remote != b.Remote {
-		what |= AttrsChanged
-	}
-	if a.Away != b.Away {
-		what |= PresenceChanged
-	}
-	return what
-}
-
-// remove takes a member's seat. Its session ends with err; the others are told.
-func (r *room) remove(m *member, why Reason, err error) {
-	m.out.End(err)
-	m.Talking = false // Left says so, too
-	r.forget(m)
-	delete(r.members, m.ID)
-	r.order = slices.DeleteFunc(r.order, func(o *member) bool { return o == m })
-	r.count.participants.Add(-1)
-	r.tellGone(m, m.waiting, why)
-	r.removeHidden(func(o *member) bool { return o.of == m.ID })
-}
-
-// removeHidden takes the seats of hidden ones that are clients' and match.
-func (r *room) removeHidden(match func(*member) bool) {
-	var gone []*member
-	for _, o := range r.order {
-		if o.Kind.Hidden() && (o.most == NoRole || !o.of.IsZero()) && match(o) {
-			gone = append(gone, o)
-		}
-	}
-	for _, o := range gone {
-		r.remove(o, ByModerator, Errorf(Closed, "you are not in the room any more"))
-	}
-}
-
-// forget ends what a member does in the room.
-func (r *room) forget(m *member) {
-	r.unpublishAll(m)
-	for _, p := range r.pubOrder {
-		r.unwatch(p, m)
-	}
-	delete(r.clock.away, m)
-	if r.recorder == m {
-		r.record(nil, m)
-	}
-}
-
-// tellGone tells that a member, who is out of members or waits by now, is not
-// inside any more, or that one who waited is gone.
-func (r *room) tellGone(m *member, waited bool, why Reason) {
-	switch {
-	case m.Kind.Hidden():
-		return
-	case waited:
-		r.waiting--
-		if !m.admitted {
-			r.knocked(m, true)
-		}
-	default:
-		r.inside--
-		if r.speaker == m.ID {
-			r.speaker = ParticipantID{}
-		}
-		r.gone = Depart(r.gone, m.Participant, time.Now())
-		r.tellOthers(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
-	}
-	r.emptied(time.Now())
-}
-
-// setAway notes that a member's connection is lost or back.
-func (r *room) setAway(m *member, away bool, grace time.Duration) {
-	delete(r.clock.away, m)
-	if away {
-		r.keepFor(m, grace)
-	}
-	if m.Away != away {
-		m.Away = away
-		r.changed(m, PresenceChanged, ParticipantID{})
-	}
-}
-
-// info is the room as it may be known from outside.
-func (r *room) info() Info {
-	i := r.spec.Info()
-	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.clock.ends
-	i.Recording, i.Created, i.Speaker = r.recording, r.created, r.speaker
-	return i
-}
-
-// snapshot is the room as m may see it.
-func (r *room) snapshot(m *member) Snapshot {
-	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting}
-	if m.waiting {
-		s.Room.Speaker = ParticipantID{}
-		return s
-	}
-	for _, o := range r.order {
-		switch {
-		case o == m || o.Kind.Hidden():
-		case !o.waiting:
-			s.Participants = append(s.Participants, o.Participant)
-		case !o.admitted && m.Can.Has(Admitting):
-			s.Knocking = append(s.Knocking, o.Participant)
-		}
-	}
-	for _, p := range r.pubOrder {
-		if p.owner != m {
-			s.Publications = append(s.Publications, p.Publication)
-		}
-	}
-	s.Chat, s.Gone = slices.Clone(r.chat), slices.Clip(r.gone)
-	for _, key := range slices.Sorted(maps.Keys(r.docs)) {
-		s.Docs = append(s.Docs, r.docs[key])
-	}
-	return s
+// sentOut reports whether somebody was put into the waiting room and not let in
+// since: going away and coming back is no way around it.
+func (r *room) sentOut(m *member) bool {
+	key, ok := banKeyOf(m.User, m.Remote)
+	_, sent := r.sent[key]
+	return ok && sent
 }

@@ -4,59 +4,17 @@ import (
 	"maps"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 )
 
 // AttrGroups is the attribute that lists the chat groups of a participant, one in
 // a line. Only its dialect sets it, when it joins: SetAttrs refuses it.
 const AttrGroups = "groups"
 
-// checkName tells whether a participant may be called that.
-func checkName(name string) error {
-	if len(name) > MaxName {
-		return Errorf(BadRequest, "the name is longer than %d bytes", MaxName)
-	}
-	if !utf8.ValidString(name) {
-		return Errorf(BadRequest, "the name is not UTF-8")
-	}
-	return nil
-}
-
-// checkAttrs bounds attributes.
-func checkAttrs(attrs map[string]string, most int) error {
-	size := 0
-	for k, v := range attrs {
-		size += len(k) + len(v)
-		if k == "" || !utf8.ValidString(k) || !utf8.ValidString(v) {
-			return Errorf(BadRequest, "an attribute has no name or is not UTF-8")
-		}
-	}
-	if size > most {
-		return Errorf(BadRequest, "the attributes are longer than %d bytes", most)
-	}
-	return nil
-}
-
-// Line makes a name, or a title, what it looks like: one line, without anything that a
-// terminal or a page would obey instead of showing it. Rooms do so by themselves.
-func Line(name string) string {
-	return strings.Map(func(c rune) rune {
-		switch {
-		case c == '\t' || c == '\n' || c == '\r' || c == '\u0085' || c == '\u2028' || c == '\u2029':
-			return ' '
-		case unicode.IsControl(c), c >= '\u202a' && c <= '\u202e', c >= '\u2066' && c <= '\u2069': // those turn the direction
-			return -1
-		}
-		return c
-	}, name)
-}
-
 func (c Rename) apply(r *room, m *member) error {
 	if err := checkName(c.Name); err != nil {
 		return err
 	}
-	if name := Line(c.Name); m.Name != name {
+	if name := SingleLine(c.Name); m.Name != name {
 		m.Name = name
 		r.changed(m, NameChanged, m.by())
 	}

@@ -1,16 +1,6 @@
 package bridge
 
-import (
-	"time"
-	"unicode/utf8"
-)
-
-// Bounds of what a room is called.
-const (
-	MaxTitle  = 1024     // bytes
-	MaxAbout  = 64 << 10 // bytes
-	maxSecret = 1024     // bytes
-)
+import "time"
 
 func (c Lock) apply(r *room, m *member) error {
 	return r.setting(m, nil, &r.locked, c.On)
@@ -38,7 +28,7 @@ func (r *room) setting(m *member, then func(), what *bool, on bool) error {
 		return nil
 	}
 	*what = on
-	r.touch()
+	r.markDirty()
 	r.tell(RoomChanged{Room: r.info(), By: m.by()})
 	if then != nil {
 		then()
@@ -56,25 +46,9 @@ func (c SetSecrets) apply(r *room, m *member) error {
 	}
 	r.spec.Secrets = secrets
 	r.door++
-	r.touch()
+	r.markDirty()
 	r.tell(RoomChanged{Room: r.info(), By: m.by()})
 	return nil
-}
-
-// checkSecrets returns a copy without empty ones.
-func checkSecrets(secrets map[Role]Secret) (map[Role]Secret, error) {
-	set := make(map[Role]Secret, len(secrets))
-	for role, s := range secrets {
-		switch {
-		case role == NoRole || role > Moderator:
-			return nil, Errorf(BadRequest, "there is no such role")
-		case len(s) > maxSecret:
-			return nil, Errorf(BadRequest, "a password is longer than %d bytes", maxSecret)
-		case s != "":
-			set[role] = s
-		}
-	}
-	return set, nil
 }
 
 func (c Describe) apply(r *room, m *member) error {
@@ -83,7 +57,7 @@ func (c Describe) apply(r *room, m *member) error {
 	}
 	title, about := r.spec.Title, r.spec.About
 	if c.Title != nil {
-		title = Line(*c.Title)
+		title = SingleLine(*c.Title)
 	}
 	if c.About != nil {
 		about = *c.About
@@ -93,18 +67,8 @@ func (c Describe) apply(r *room, m *member) error {
 	}
 	if title != r.spec.Title || about != r.spec.About {
 		r.spec.Title, r.spec.About = title, about
-		r.touch()
+		r.markDirty()
 		r.tell(RoomChanged{Room: r.info(), By: m.by()})
-	}
-	return nil
-}
-
-func checkTexts(title, about string) error {
-	switch {
-	case len(title) > MaxTitle || len(about) > MaxAbout:
-		return Errorf(BadRequest, "the title is longer than %d bytes, or the description than %d", MaxTitle, MaxAbout)
-	case !utf8.ValidString(title) || !utf8.ValidString(about):
-		return Errorf(BadRequest, "the title or the description is not UTF-8")
 	}
 	return nil
 }
@@ -133,7 +97,7 @@ func (c SetMax) apply(r *room, m *member) error {
 	}
 	if c.Max != r.spec.Max {
 		r.spec.Max = c.Max
-		r.touch()
+		r.markDirty()
 		r.tell(RoomChanged{Room: r.info(), By: m.by()})
 	}
 	return nil
@@ -152,12 +116,6 @@ func (c Record) apply(r *room, m *member) error {
 	return nil
 }
 
-// record notes who records, nil for nobody, and tells so.
-func (r *room) record(recorder, by *member) {
-	r.recorder, r.recording = recorder, recorder != nil
-	r.tell(Recording{On: r.recording, By: by.by()})
-}
-
 func (c CloseRoom) apply(r *room, m *member) error {
 	if err := m.may(Managing); err != nil {
 		return err
@@ -166,10 +124,10 @@ func (c CloseRoom) apply(r *room, m *member) error {
 	if why == ByWish {
 		why = ByEnd
 	}
-	if m.ours() {
+	if m.isService() {
 		r.end(why)
 	} else {
-		r.conclude(why)
+		r.endMeeting(why)
 	}
 	return nil
 }

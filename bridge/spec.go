@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// prepare checks what a room is to be made from, and fills in what it leaves open.
-func prepare(s, usual Spec) (Spec, error) {
+// prepareSpec checks what a room is to be made from, and fills in what it leaves open.
+func prepareSpec(s, usual Spec) (Spec, error) {
 	id, err := Normalize(string(s.ID))
 	if err != nil {
 		return s, err
 	}
 	s.ID = id
-	s.Title, s.About = Line(cmp.Or(s.Title, usual.Title)), cmp.Or(s.About, usual.About)
+	s.Title, s.About = SingleLine(cmp.Or(s.Title, usual.Title)), cmp.Or(s.About, usual.About)
 	s.Default = cmp.Or(s.Default, usual.Default)
 	s.Max, s.MaxBitrate = cmp.Or(s.Max, usual.Max), cmp.Or(s.MaxBitrate, usual.MaxBitrate)
 	s.Limit = cmp.Or(s.Limit, usual.Limit)
@@ -71,23 +71,12 @@ func checkSpec(s Spec) error {
 	return checkTexts(s.Title, s.About)
 }
 
-// checkRequest tells whether a participant may be like that.
-func checkRequest(req JoinRequest) error {
-	if id, err := Normalize(string(req.Room)); err != nil {
-		return err
-	} else if id != req.Room {
-		return Errorf(BadRequest, "the name of the room begins or ends with a blank")
-	}
-	switch {
-	case req.AtMost > Moderator:
-		return Errorf(BadRequest, "there is no such role")
-	case req.Kind > Service:
-		return Errorf(BadRequest, "there is no such kind of participant")
-	case len(req.Secret) > maxSecret:
-		return Errorf(BadRequest, "the password is longer than %d bytes", maxSecret)
-	}
-	if err := checkName(req.Name); err != nil {
-		return err
-	}
-	return checkAttrs(req.Attrs, MaxAttrs)
-}
+// The usual times of rooms.
+const (
+	// DefaultNeverJoined is how long an unused room waits for its first participant
+	// (dialects/ahoy/PROTOCOL.md 8.5).
+	DefaultNeverJoined = 10 * time.Minute
+	// DefaultEmptyTimeout is how long a room outlives its last participant (dialects/ahoy/PROTOCOL.md
+	// 8.5).
+	DefaultEmptyTimeout = 2 * time.Minute
+)

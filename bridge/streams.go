@@ -12,8 +12,8 @@ const (
 	maxRID          = 64 // bytes
 )
 
-// needs returns what must be permitted to have a track of a source.
-func needs(src Source, t Track) Permissions {
+// permissionFor returns what must be permitted to have a track of a source.
+func permissionFor(src Source, t Track) Permissions {
 	switch {
 	case src == Screen:
 		return PublishScreen
@@ -54,21 +54,21 @@ func (c Publish) apply(r *room, m *member) error {
 	case old == nil && m.pubs >= MaxPublications:
 		return Errorf(TooMany, "nobody may publish more than %d streams", MaxPublications)
 	}
-	m.sign(&p)
+	m.adopt(&p)
 	switch {
 	case old == nil:
 		r.publish(m, p)
-	case !samePublication(old.Publication, p):
+	case !SamePublication(old.Publication, p):
 		old.Publication = p
 		r.tell(PublicationChanged{Pub: p, By: m.by()})
-		r.hush(m)
-		r.rank(old)
+		r.stopTalkingIfMuted(m)
+		r.updateWantedLayer(old)
 	}
 	return nil
 }
 
-// sign makes a stream its owner's: what a moderator has silenced stays so.
-func (m *member) sign(p *Publication) {
+// adopt makes a stream its owner's: what a moderator has silenced stays so.
+func (m *member) adopt(p *Publication) {
 	p.Owner = m.ID
 	p.Layers = slices.Clone(p.Layers)
 	for _, t := range tracks() {
@@ -136,11 +136,6 @@ func validRID(s string) bool {
 	})
 }
 
-func samePublication(a, b Publication) bool {
-	return a.Owner == b.Owner && a.Source == b.Source && a.Audio == b.Audio && a.Video == b.Video &&
-		slices.Equal(a.Layers, b.Layers)
-}
-
 func (c SetTrack) apply(r *room, m *member) error {
 	p := r.pubs[c.ID]
 	if err := m.may(0); err != nil {
@@ -173,11 +168,11 @@ func (r *room) setTrack(p *publication, t Track, s TrackState, by ParticipantID)
 	}
 	p.set(t, s)
 	r.tell(PublicationChanged{Pub: p.Publication, By: by})
-	r.hush(p.owner)
+	r.stopTalkingIfMuted(p.owner)
 }
 
-// hush ends the talking of one who cannot be heard any more.
-func (r *room) hush(m *member) {
+// stopTalkingIfMuted ends the talking of one who cannot be heard any more.
+func (r *room) stopTalkingIfMuted(m *member) {
 	if m.Talking && !r.audible(m) {
 		r.setTalking(m, false)
 	}
@@ -204,7 +199,7 @@ func (r *room) unpublish(p *publication) {
 	r.pubOrder = slices.DeleteFunc(r.pubOrder, func(o *publication) bool { return o == p })
 	p.owner.pubs--
 	r.tell(Unpublished{Pub: p.Publication})
-	r.hush(p.owner)
+	r.stopTalkingIfMuted(p.owner)
 }
 
 func (r *room) unpublishAll(m *member) {
@@ -245,7 +240,7 @@ func (c Want) apply(r *room, m *member) error {
 		return Errorf(BadRequest, "that is no name of a layer")
 	}
 	p.watchers[m] = c.Layer
-	r.rank(p)
+	r.updateWantedLayer(p)
 	return nil
 }
 
@@ -265,14 +260,14 @@ func (r *room) watched(m *member, id PublicationID) (*publication, error) {
 func (r *room) unwatch(p *publication, m *member) {
 	if _, ok := p.watchers[m]; ok {
 		delete(p.watchers, m)
-		r.rank(p)
+		r.updateWantedLayer(p)
 	}
 }
 
-// rank tells the owner of a stream the highest layer that anybody wants, when it
+// updateWantedLayer tells the owner of a stream the highest layer that anybody wants, when it
 // has changed. A layer that the publication does not name ranks above all it
 // does: rather too good a picture than too bad a one.
-func (r *room) rank(p *publication) {
+func (r *room) updateWantedLayer(p *publication) {
 	height := func(rid string) int {
 		if rid == "" {
 			return -1

@@ -7,10 +7,6 @@ import (
 	"time"
 )
 
-// reseatGrace is how long a seat is kept whose client was away already when its node
-// lost the way to the room.
-const reseatGrace = 30 * time.Second
-
 // Rooms returns the ids of all rooms, in no order.
 func (l *Local) Rooms() []RoomID {
 	l.mu.Lock()
@@ -18,14 +14,14 @@ func (l *Local) Rooms() []RoomID {
 	return slices.Collect(maps.Keys(l.rooms))
 }
 
-// Revive opens a room that another node had. Its people are brought by Take: their
+// Reopen opens a room that another node had. Its people are brought by ClaimSeats: their
 // places are kept for them for a while. Exists: there is one of that id.
-func (l *Local) Revive(s State) error {
+func (l *Local) Reopen(s State) error {
 	spec := s.Estate.Spec
 	if spec.Ends.Before(time.Now()) {
 		spec.Ends = time.Time{} // the estate knows the end
 	}
-	spec, err := prepare(spec, Spec{})
+	spec, err := prepareSpec(spec, Spec{})
 	if err != nil {
 		return err
 	}
@@ -38,9 +34,9 @@ func (l *Local) Revive(s State) error {
 	return err
 }
 
-// Surrender ends a room that goes on elsewhere and returns it. Nobody is told
+// HandOver ends a room that goes on elsewhere and returns it. Nobody is told
 // anything: whoever asks for it sees to the seats. NotFound: there is no such room.
-func (l *Local) Surrender(ctx context.Context, id RoomID) (State, error) {
+func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 	r, err := l.find(id)
 	if err != nil {
 		return State{}, err
@@ -48,7 +44,7 @@ func (l *Local) Surrender(ctx context.Context, id RoomID) (State, error) {
 	// Who gave up now would lose the room.
 	s, err := askIn(context.WithoutCancel(ctx), l, id, func(r *room) (State, error) {
 		s := r.state()
-		r.surrendered = true
+		r.handedOver = true
 		r.end(ByMove)
 		return s, nil
 	})
@@ -58,10 +54,10 @@ func (l *Local) Surrender(ctx context.Context, id RoomID) (State, error) {
 	return s, err
 }
 
-// Forsake says that nobody reads a trunk any more: its seats are kept for the grace
+// AbandonTrunk says that nobody reads a trunk any more: its seats are kept for the grace
 // time without their clients. Seats that were taken through another trunk since stay
 // as they are. NotFound: there is no such room.
-func (l *Local) Forsake(ctx context.Context, id RoomID, t *Trunk, grace time.Duration) error {
+func (l *Local) AbandonTrunk(ctx context.Context, id RoomID, t *Trunk, grace time.Duration) error {
 	t.Lose(Errorf(Closed, "nobody reads this any more"))
 	return l.call(ctx, id, func(r *room) error {
 		for _, m := range slices.Clone(r.order) {
@@ -71,33 +67,33 @@ func (l *Local) Forsake(ctx context.Context, id RoomID, t *Trunk, grace time.Dur
 		}
 		for _, m := range slices.Clone(r.order) { // some have come back already, by another node
 			if !m.cutOff() {
-				r.comeBack(m)
+				r.dropStaleSeat(m)
 			}
 		}
 		return nil
 	})
 }
 
-// Take gives a node the seats of its clients, through a trunk, and the room as it is
+// ClaimSeats gives a node the seats of its clients, through a trunk, and the room as it is
 // at that moment: all that the trunk carries then is newer. For each claim there is
 // a Link, nil for one whose participant is on another node now. NotFound: there is
 // no such room.
-func (l *Local) Take(ctx context.Context, id RoomID, t *Trunk, claims []Claim) (State, []Link, error) {
+func (l *Local) ClaimSeats(ctx context.Context, id RoomID, t *Trunk, claims []Claim) (State, []Link, error) {
 	outs := make([]*Outbox, len(claims))
 	for i, c := range claims {
 		outs[i] = t.Branch(c.Seat)
 	}
-	return l.TakeAll(ctx, id, claims, outs, nil, nil)
+	return l.ClaimLocalSeats(ctx, id, claims, outs, nil, nil)
 }
 
-// TakeAll is Take for seats whose outboxes, one for each claim, are not of a trunk:
+// ClaimLocalSeats is ClaimSeats for seats whose outboxes, one for each claim, are not of a trunk:
 // those of clients of this process. If was is not nil, the room takes in what another
 // room of the same id kept, or what another node knows of the room that was: messages
 // and documents; without claims also places for its people, whose nodes are on the way.
 // Before the seats are told anything, before, if it is not nil, is
 // called with the room as it is, so that it can tell them what is different from what
 // they know. It must not wait, nor call the Local.
-func (l *Local) TakeAll(
+func (l *Local) ClaimLocalSeats(
 	ctx context.Context, id RoomID, claims []Claim, outs []*Outbox, was *State, before func(State, []Link),
 ) (State, []Link, error) {
 	type grant struct {
@@ -108,7 +104,7 @@ func (l *Local) TakeAll(
 		links := make([]Link, len(claims))
 		taken := make([]*member, len(claims))
 		for i, c := range claims {
-			if m, ok := r.claim(c, nowhere()); ok { // what comes of the claims themselves is in the state
+			if m, ok := r.claim(c, discardOutbox()); ok { // what comes of the claims themselves is in the state
 				taken[i], links[i] = m, seat{r, m}
 			}
 		}
@@ -118,7 +114,7 @@ func (l *Local) TakeAll(
 			}
 		}
 		if was != nil {
-			r.absorb(*was)
+			r.mergeChatAndDocs(*was)
 			if len(claims) == 0 {
 				r.expect(*was)
 			}
@@ -139,22 +135,25 @@ func (l *Local) TakeAll(
 	return g.state, g.links, err
 }
 
-// call runs a function in the loop of a room. A room that has ended is NotFound.
-func (l *Local) call(ctx context.Context, id RoomID, f func(*room) error) error {
-	_, err := askIn(ctx, l, id, func(r *room) (struct{}, error) { return struct{}{}, f(r) })
-	return err
-}
-
-// askIn is ask for a room that there may not be: NotFound.
-func askIn[T any](ctx context.Context, l *Local, id RoomID, f func(*room) (T, error)) (T, error) {
-	r, err := l.find(id)
-	if err != nil {
-		var nothing T
-		return nothing, err
-	}
-	said, err := ask(ctx, r, f)
-	if CodeOf(err) == Closed {
-		err = errNoRoom()
-	}
-	return said, err
+// OwnersAndPermissions returns the owner of each publication (zero if unknown) and the
+// permissions of each participant (none if waiting or absent). Relays between nodes
+// authorize with it. NotFound: there is no such room.
+func (l *Local) OwnersAndPermissions(
+	ctx context.Context, id RoomID, pubs []PublicationID, people []ParticipantID,
+) (owners []ParticipantID, can []Permissions, err error) {
+	err = l.call(ctx, id, func(r *room) error {
+		owners, can = make([]ParticipantID, len(pubs)), make([]Permissions, len(people))
+		for i, id := range pubs {
+			if p := r.pubs[id]; p != nil {
+				owners[i] = p.Owner
+			}
+		}
+		for i, id := range people {
+			if m := r.members[id]; m != nil && !m.waiting {
+				can[i] = m.Can
+			}
+		}
+		return nil
+	})
+	return owners, can, err
 }

@@ -15,13 +15,13 @@ import (
 // ErrNotText says that a file is neither UTF-8 nor, with a mark, UTF-16.
 var ErrNotText = errors.New("it is not UTF-8: save it as UTF-8")
 
-// ReadTextFile reads a file that people write: see Text.
+// ReadTextFile reads a file that people write: see DecodeText.
 func ReadTextFile(name string) (string, error) {
 	data, err := os.ReadFile(name)
 	if err != nil {
 		return "", err
 	}
-	text, err := Text(data)
+	text, err := DecodeText(data)
 	if err != nil {
 		return text, fmt.Errorf("%s: %w", name, err)
 	}
@@ -49,9 +49,9 @@ func ReadSecretFile(name string) (Secret, error) {
 	return Secret(text), nil
 }
 
-// Text decodes what editors save as text: UTF-8 with or without a byte-order mark, and
+// DecodeText decodes what editors save as text: UTF-8 with or without a byte-order mark, and
 // UTF-16 with one. With ErrNotText it returns the bytes as they are.
-func Text(data []byte) (string, error) {
+func DecodeText(data []byte) (string, error) {
 	var order binary.ByteOrder
 	switch {
 	case bytes.HasPrefix(data, []byte("\xef\xbb\xbf")):

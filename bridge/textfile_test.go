@@ -41,7 +41,7 @@ func TestReadSecretFile(t *testing.T) {
 	for name, data := range map[string]string{
 		"Latin-1": "schl\xfcssel", "UTF-16 without a mark": wide("key", 0), "half a UTF-16": "\xff\xfea",
 	} {
-		if got, err := bridge.Text([]byte(data)); !errors.Is(err, bridge.ErrNotText) || got != data {
+		if got, err := bridge.DecodeText([]byte(data)); !errors.Is(err, bridge.ErrNotText) || got != data {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}

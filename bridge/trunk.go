@@ -15,7 +15,7 @@ const maxTrunkBytes = 16 << 20
 // another node does for its clients: an event that many are told is in it once,
 // with the seats that it is for. Like an Outbox it never blocks; one that nobody
 // reads fast enough is lost as a whole, and its seats stay: whoever reads it gets
-// them back with Local.Take and another trunk.
+// them back with Local.ClaimSeats and another trunk.
 type Trunk struct {
 	size int
 	wake chan struct{} // capacity 1
@@ -46,14 +46,6 @@ func NewTrunk(size int) *Trunk {
 		size = DefaultTrunk
 	}
 	return &Trunk{size: size, wake: make(chan struct{}, 1), at: map[string]int{}}
-}
-
-// Branch returns an outbox for a seat whose events go into the trunk. It is given to
-// a Place, and never drained.
-func (t *Trunk) Branch(seat uint32) *Outbox {
-	o := NewOutbox(1, nil)
-	o.trunk, o.seat = t, seat
-	return o
 }
 
 // Ready is signalled when there is something to take.
@@ -213,4 +205,15 @@ func weight(e Event) int {
 		return len(e.Data)
 	}
 	return 0
+}
+
+// merged returns what replaces an unread event of the same key.
+func merged(old, e Event) Event {
+	if c, ok := e.(Changed); ok {
+		if what := c.What | old.(Changed).What; what != c.What {
+			c.What = what
+			return c
+		}
+	}
+	return e
 }

@@ -5,11 +5,6 @@ import (
 	"time"
 )
 
-// knocked tells those who may admit that somebody waits, or waits no more.
-func (r *room) knocked(m *member, gone bool) {
-	r.tellSome(Knocked{P: m.Participant, Gone: gone}, func(o *member) bool { return o.Can.Has(Admitting) })
-}
-
 // admitting tells a member whose permissions were had until now about those who
 // wait, if it may know now and could not, or could and may not any more.
 func (r *room) admitting(m *member, had Permissions) {
@@ -24,14 +19,6 @@ func (r *room) admitting(m *member, had Permissions) {
 	}
 }
 
-// sentOut reports whether somebody was put into the waiting room and not let in
-// since: going away and coming back is no way around it.
-func (r *room) sentOut(m *member) bool {
-	key, ok := banKeyOf(m.User, m.Remote)
-	_, sent := r.sent[key]
-	return ok && sent
-}
-
 // sendOut notes that somebody has to wait whenever it comes, or takes that back.
 func (r *room) sendOut(m *member, on bool) {
 	key, ok := banKeyOf(m.User, m.Remote)
@@ -43,7 +30,7 @@ func (r *room) sendOut(m *member, on bool) {
 	} else {
 		delete(r.sent, key)
 	}
-	r.touch()
+	r.markDirty()
 }
 
 // letIn lets one who waits enter.
@@ -63,12 +50,12 @@ func (c Enter) apply(r *room, m *member) error {
 	case r.full():
 		return r.errFull()
 	}
-	m.Joined = r.later(time.Now())
+	m.Joined = r.uniqueJoinTime(time.Now())
 	r.started(m.Joined)
 	m.waiting, m.admitted = false, false
 	r.waiting--
 	r.inside++
-	r.gone = Return(r.gone, m.ID)
+	r.gone = RemoveDeparted(r.gone, m.ID)
 	// Those who were here first are older.
 	r.order = append(slices.DeleteFunc(r.order, func(o *member) bool { return o == m }), m)
 	r.tellOthers(m, Joined{P: m.Participant})
@@ -139,7 +126,7 @@ func (c SetWaitingRoom) apply(r *room, m *member) error {
 	}
 	r.spec.WaitingRoom = c.On
 	clear(r.sent)
-	r.touch()
+	r.markDirty()
 	r.tell(RoomChanged{Room: r.info(), By: m.by()})
 	for _, o := range slices.Clone(r.order) {
 		if !c.On && o.waiting && !o.admitted {

@@ -114,7 +114,7 @@ func (h *Host) answerAdopt(ctx context.Context, _ bridge.NodeID, q link.Adopt) (
 		return nil, err
 	}
 	h.runs(q.At.Room)
-	_, _, err := h.local.TakeAll(ctx, q.At.Room, nil, nil, &q.Was, nil)
+	_, _, err := h.local.ClaimLocalSeats(ctx, q.At.Room, nil, nil, &q.Was, nil)
 	return nil, err
 }
 

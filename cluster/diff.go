@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"maps"
 	"slices"
 
 	"dragoman/bridge"
@@ -11,7 +10,7 @@ import (
 // is now, in an order in which nothing is named that has not been told.
 func difference(was, is *mirror) (tell []bridge.Event) {
 	add := func(e bridge.Event) { tell = append(tell, e) }
-	if !sameInfo(was.room, is.room) {
+	if !bridge.SameSettings(was.room, is.room) {
 		add(bridge.RoomChanged{Room: is.room})
 	}
 	if !was.room.Ends.Equal(is.room.Ends) {
@@ -35,7 +34,7 @@ func difference(was, is *mirror) (tell []bridge.Event) {
 		switch i := slices.IndexFunc(was.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }); {
 		case i < 0:
 			add(bridge.Published{Pub: p})
-		case !samePublication(was.pubs[i], p):
+		case !bridge.SamePublication(was.pubs[i], p):
 			add(bridge.PublicationChanged{Pub: p})
 		}
 	}
@@ -51,7 +50,7 @@ func peopleNow(was, is *mirror) (tell []bridge.Event) {
 			continue
 		}
 		old := was.people[i]
-		if what := changes(old, p); what != 0 {
+		if what := bridge.ParticipantChanges(old, p); what != 0 {
 			tell = append(tell, bridge.Changed{P: p, What: what})
 		}
 		if old.Talking != p.Talking {
@@ -114,41 +113,9 @@ func knockNow(was, is *mirror) (tell []bridge.Event) {
 		}
 	}
 	for _, p := range is.knocking {
-		if i := indexOf(was.knocking, p.ID); i < 0 || changes(was.knocking[i], p) != 0 {
+		if i := indexOf(was.knocking, p.ID); i < 0 || bridge.ParticipantChanges(was.knocking[i], p) != 0 {
 			tell = append(tell, bridge.Knocked{P: p})
 		}
 	}
 	return tell
-}
-
-// changes returns what is not the same about two states of a participant.
-func changes(a, b bridge.Participant) (what bridge.What) {
-	if a.Name != b.Name {
-		what |= bridge.NameChanged
-	}
-	if a.Role != b.Role || a.Can != b.Can || a.Kind != b.Kind {
-		what |= bridge.RoleChanged
-	}
-	if !a.Hand.Equal(b.Hand) {
-		what |= bridge.HandChanged
-	}
-	if !maps.Equal(a.Attrs, b.Attrs) || a.Dialect != b.Dialect || a.Shows != b.Shows || a.User != b.User || a.Remote != b.Remote {
-		what |= bridge.AttrsChanged
-	}
-	if a.Away != b.Away {
-		what |= bridge.PresenceChanged
-	}
-	return what
-}
-
-func samePublication(a, b bridge.Publication) bool {
-	return a.Owner == b.Owner && a.Source == b.Source && a.Audio == b.Audio && a.Video == b.Video &&
-		slices.Equal(a.Layers, b.Layers)
-}
-
-// sameInfo compares what RoomChanged tells.
-func sameInfo(a, b bridge.Info) bool {
-	return a.Title == b.Title && a.About == b.About && maps.Equal(a.Secured, b.Secured) && a.Locked == b.Locked &&
-		a.Max == b.Max && a.WaitingRoom == b.WaitingRoom && a.Hands == b.Hands && a.Chat == b.Chat &&
-		a.MaxBitrate == b.MaxBitrate && a.Unlisted == b.Unlisted && maps.Equal(a.Attrs, b.Attrs)
 }

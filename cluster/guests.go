@@ -91,7 +91,7 @@ func (h *Host) host(ctx context.Context, a link.Attach, s *link.Stream) {
 	}
 	defer func() {
 		h.leave(g)
-		_ = h.local.Forsake(h.ctx, g.room, g.trunk, guestGrace)
+		_ = h.local.AbandonTrunk(h.ctx, g.room, g.trunk, guestGrace)
 	}()
 	if s.Send(&link.Envelope{Body: attached}) != nil {
 		return
@@ -142,7 +142,7 @@ func (g *guests) claim(ctx context.Context, a link.Attach) (link.Attached, error
 	for i, c := range a.Claims {
 		outs[i] = g.trunk.Branch(c.Seat)
 	}
-	state, links, err := g.h.local.TakeAll(ctx, a.Room, a.Claims, outs, a.Was, nil)
+	state, links, err := g.h.local.ClaimLocalSeats(ctx, a.Room, a.Claims, outs, a.Was, nil)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = bridge.Errorf(bridge.Closed, "the room has ended")
 	}

@@ -77,7 +77,7 @@ func (h *Host) surrender(to link.Holding) (state bridge.State, guests []*guests,
 		}
 		p.mu.Unlock()
 	}
-	if state, err = h.local.Surrender(h.ctx, to.Room); err != nil && p != nil {
+	if state, err = h.local.HandOver(h.ctx, to.Room); err != nil && p != nil {
 		p.mu.Lock()
 		p.moving = false
 		p.wake()
@@ -93,7 +93,7 @@ func (h *Host) discard(room bridge.RoomID) {
 	_, owned := h.owned[room]
 	h.mu.Unlock()
 	if !owned {
-		_, _ = h.local.Surrender(h.ctx, room) // there mostly is none
+		_, _ = h.local.HandOver(h.ctx, room) // there mostly is none
 	}
 }
 

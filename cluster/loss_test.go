@@ -134,7 +134,7 @@ func (c *town) read() {
 func (c *town) same(owner *clustertest.Node, room bridge.RoomID, names ...string) {
 	c.t.Helper()
 	c.read()
-	s, _, err := owner.Local.Take(context.Background(), room, bridge.NewTrunk(0), nil)
+	s, _, err := owner.Local.ClaimSeats(context.Background(), room, bridge.NewTrunk(0), nil)
 	if err != nil {
 		c.t.Fatalf("the room is not at %s: %v", owner.ID(), err)
 	}
@@ -151,7 +151,7 @@ func (c *town) same(owner *clustertest.Node, room bridge.RoomID, names ...string
 		if !slices.Contains(names, d.name) {
 			continue
 		}
-		at, ok := s.As(d.At.Self.ID)
+		at, ok := s.SnapshotFor(d.At.Self.ID)
 		if d.lost != nil || !ok {
 			c.t.Errorf("%s has lost its seat: %v", d.name, d.lost)
 			continue
@@ -280,7 +280,7 @@ func TestOwnerDies(t *testing.T) {
 		if now := guest.Published(); !slices.EqualFunc(media, now, func(a, b bridge.Publication) bool { return a.ID == b.ID }) || now[0].Audio != bridge.Silenced {
 			t.Errorf("has published %+v, and before %+v", now, media)
 		}
-		s, _, _ := owner.Local.Take(t.Context(), room, bridge.NewTrunk(0), nil)
+		s, _, _ := owner.Local.ClaimSeats(t.Context(), room, bridge.NewTrunk(0), nil)
 		if e := s.Estate; !e.Locked || e.Spec.Secrets[bridge.Speaker] != "s" || len(s.Chat) != 1 || len(s.Docs) != 1 || len(e.Silenced) != 1 {
 			t.Errorf("the estate is %+v, chat %+v", e, s.Chat)
 		}

@@ -29,7 +29,7 @@ type mirror struct {
 func mirrorOf(s bridge.State) mirror {
 	m := mirror{
 		version: s.Version, estate: s.Estate, room: s.Room, live: true,
-		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), lately: slices.Clone(s.Lately), gone: s.Gone,
+		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), lately: slices.Clone(s.Recent), gone: s.Gone,
 	}
 	for _, p := range s.Members {
 		switch {
@@ -65,7 +65,7 @@ func (m *mirror) add(self bridge.Participant) {
 
 // state is the room as it would be opened anew, with the people who are expected in it.
 func (m *mirror) state() bridge.State {
-	s := bridge.State{Version: m.version, Estate: m.estate, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Lately: m.lately, Gone: m.gone}
+	s := bridge.State{Version: m.version, Estate: m.estate, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Recent: m.lately, Gone: m.gone}
 	s.Estate.Locked = m.room.Locked
 	if !m.live {
 		return s // who is inside is not known
@@ -111,10 +111,10 @@ func (m *mirror) applyPeople(e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Joined:
 		m.person(e.P)
-		m.gone = bridge.Return(m.gone, e.P.ID)
+		m.gone = bridge.RemoveDeparted(m.gone, e.P.ID)
 	case bridge.Left:
 		m.people = without(m.people, e.P.ID)
-		m.gone = bridge.Depart(m.gone, e.P, time.Now())
+		m.gone = bridge.AddDeparted(m.gone, e.P, time.Now())
 	case bridge.Changed:
 		if i := indexOf(m.people, e.P.ID); i >= 0 {
 			m.people[i] = e.P
@@ -136,7 +136,7 @@ func (m *mirror) said(e bridge.Said) {
 	if !e.To.IsZero() || e.Group != "" {
 		return
 	}
-	if m.lately = bridge.Lately(m.lately, e); m.estate.Spec.KeepChat == 0 {
+	if m.lately = bridge.AppendRecent(m.lately, e); m.estate.Spec.KeepChat == 0 {
 		return
 	}
 	m.chat = append(m.chat, e)

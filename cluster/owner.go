@@ -252,7 +252,7 @@ func (h *Host) replayOf(node bridge.NodeID, room bridge.RoomID) *replay {
 
 // revive opens a room anew, unless it runs already.
 func (h *Host) revive(was bridge.State) error {
-	err := h.local.Revive(was)
+	err := h.local.Reopen(was)
 	if bridge.CodeOf(err) == bridge.Exists {
 		return nil
 	}

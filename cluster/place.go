@@ -66,7 +66,7 @@ func (h *Host) Place(ctx context.Context, q link.Place) (link.Placed, error) {
 
 func (h *Host) answerPlace(ctx context.Context, _ bridge.NodeID, q link.Place) (any, error) {
 	at, sitting := h.seatsOf(q.Room, q.Node)
-	owners, can, err := h.local.Whose(ctx, q.Room, q.Pubs, sitting)
+	owners, can, err := h.local.OwnersAndPermissions(ctx, q.Room, q.Pubs, sitting)
 	if err != nil {
 		return nil, err
 	}

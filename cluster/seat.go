@@ -280,7 +280,7 @@ func (s *seat) adopt(m bridge.Member, tell, knocks []bridge.Event, now *mirror) 
 	case !was && m.Waiting:
 		s.tell(bridge.Knocked{P: s.self})
 	case m.Waiting || s.self.Kind.Hidden():
-		if what := changes(self, s.self); what != 0 {
+		if what := bridge.ParticipantChanges(self, s.self); what != 0 {
 			s.tell(bridge.Changed{P: s.self, What: what})
 		}
 	}

@@ -60,7 +60,7 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 	if len(data) > MaxFile {
 		return nil, fmt.Errorf("%s: larger than %d bytes", name, MaxFile)
 	}
-	text, err := bridge.Text(data)
+	text, err := bridge.DecodeText(data)
 	if err != nil {
 		return nil, Problems{{Where: fmt.Sprintf("%s:%d", name, notText(text)), Text: "is not UTF-8: save it as UTF-8"}}
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // A Dialect is one signalling protocol.
@@ -45,10 +46,10 @@ type RawDialect interface {
 type Env struct {
 	Host  bridge.Host
 	Gate  bridge.Gate
-	Store bridge.Store    // what outlives the process; may be nil
+	Store persist.Store   // what outlives the process; may be nil
 	Login bridge.Identity // who vouches for users by tokens; may be nil
 	Dev   bool            // development mode: logins are believed, whatever they say
-	Mail  bridge.Mailer   // may be nil
+	Mail  persist.Mailer  // may be nil
 	IDs   IDs
 	// Outside is how clients reach the dialect: links and addresses are made of it.
 	Outside Outside

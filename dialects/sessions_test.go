@@ -250,7 +250,7 @@ func TestLaggedSession(t *testing.T) {
 		synctest.Wait()
 		for i := range bridge.DefaultOutbox + 2 {
 			if i > bridge.DefaultOutbox {
-				<-time.After(bridge.Patience)
+				<-time.After(bridge.LagTimeout)
 			}
 			if err := w.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "x"}); err != nil {
 				t.Fatal(err)

@@ -323,11 +323,11 @@ func (c *crowd) allowed(at bridge.Snapshot) {
 
 // fresh is the room as a session would see it if it joined now.
 func (c *crowd) fresh(h *head) (bridge.Snapshot, error) {
-	s, _, err := c.stage.Owner().Take(c.t.Context(), "r", bridge.NewTrunk(0), nil)
+	s, _, err := c.stage.Owner().ClaimSeats(c.t.Context(), "r", bridge.NewTrunk(0), nil)
 	if err != nil {
 		return bridge.Snapshot{}, err
 	}
-	at, ok := s.As(h.At.Self.ID)
+	at, ok := s.SnapshotFor(h.At.Self.ID)
 	if !ok {
 		return at, errors.New("is not in the room")
 	}
@@ -344,7 +344,7 @@ func (c *crowd) leave() {
 	}
 	<-time.After(2 * time.Minute) // those who are away are given up
 	synctest.Wait()
-	s, _, err := c.stage.Owner().Take(ctx, "r", bridge.NewTrunk(0), nil)
+	s, _, err := c.stage.Owner().ClaimSeats(ctx, "r", bridge.NewTrunk(0), nil)
 	if err != nil || len(s.Members)+len(s.Publications) != 0 || s.Room.Recording || !s.Room.Speaker.IsZero() {
 		c.t.Errorf("there is left: %+v, %v", s, err)
 	}

@@ -78,7 +78,7 @@ func readUsers(path string) (map[string]person, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the file of users: %w", err)
 	}
-	text, err := bridge.Text(data)
+	text, err := bridge.DecodeText(data)
 	if err != nil {
 		return nil, fmt.Errorf("the file of users: %s: %w", path, err)
 	}

@@ -1,5 +1,5 @@
 // Package notify tells people outside what happens: it sends mail. It implements
-// bridge.Mailer on SMTP (RFC 5321). Mail waits in a store (bridge.Mails), so that it
+// persist.Mailer on SMTP (RFC 5321). Mail waits in a store (persist.Mails), so that it
 // outlives the process, and is tried for days.
 //
 // A Mailer owns a dispatcher and a few senders; Close ends them. What waits then is
@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // How the connection to the mail server is protected.
@@ -93,12 +94,12 @@ func (c Config) Validate() error {
 }
 
 // Sender is whom mails come from; nobody, if From is no address.
-func (c Config) Sender() bridge.Contact {
+func (c Config) Sender() persist.Contact {
 	a, err := mail.ParseAddress(c.From)
 	if err != nil {
-		return bridge.Contact{}
+		return persist.Contact{}
 	}
-	return bridge.Contact{Name: a.Name, Mail: a.Address}
+	return persist.Contact{Name: a.Name, Mail: a.Address}
 }
 
 // pause returns how long a mail waits that has failed so many times and is so old;

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // Mailer sends mail. Its methods may be called from any goroutine.
@@ -18,13 +19,13 @@ type Mailer struct {
 	from   *mail.Address
 	o      Options
 	log    *slog.Logger
-	mails  bridge.Mails
+	mails  persist.Mails
 	holder string // who we are to the store
 
-	in    chan []bridge.Letter // new ones
-	work  chan []bridge.Letter // for the senders
-	again chan time.Duration   // until a letter is due that has failed
-	ctx   context.Context      // nothing new is begun after it
+	in    chan []persist.Letter // new ones
+	work  chan []persist.Letter // for the senders
+	again chan time.Duration    // until a letter is due that has failed
+	ctx   context.Context       // nothing new is begun after it
 	stop  context.CancelFunc
 	cut   context.Context // of conversations: it ends a little later
 	end   context.CancelFunc
@@ -40,7 +41,7 @@ type Mailer struct {
 	held, sent, retried, givenUp, refused, forsaken atomic.Int64
 }
 
-var _ bridge.Mailer = (*Mailer)(nil)
+var _ persist.Mailer = (*Mailer)(nil)
 
 // Times of a Mailer.
 const (
@@ -55,13 +56,13 @@ const batch = 50
 
 // New makes a Mailer for what waits in mails, which Close ends. The configuration
 // has to be valid and to name a server.
-func New(cfg Config, mails bridge.Mails, o Options) *Mailer {
+func New(cfg Config, mails persist.Mails, o Options) *Mailer {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	m := &Mailer{
 		cfg: cfg, o: o, log: o.Log, mails: mails, holder: rand.Text(),
-		in: make(chan []bridge.Letter), work: make(chan []bridge.Letter),
+		in: make(chan []persist.Letter), work: make(chan []persist.Letter),
 		again: make(chan time.Duration), told: map[string]chan error{},
 	}
 	from := cfg.Sender()
@@ -103,11 +104,11 @@ func (m *Mailer) Stats() Stats {
 	}
 }
 
-// Post implements bridge.Mailer.
-func (m *Mailer) Post(ctx context.Context, mails []bridge.Mail) []error {
+// Post implements persist.Mailer.
+func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 	errs := make([]error, len(mails))
 	results := make([]chan error, len(mails)) // nil: the mail was not queued
-	var letters []bridge.Letter
+	var letters []persist.Letter
 	for i, one := range mails {
 		if _, errs[i] = envelope(one.To.Mail); errs[i] != nil {
 			m.refused.Add(1)
@@ -115,7 +116,7 @@ func (m *Mailer) Post(ctx context.Context, mails []bridge.Mail) []error {
 		}
 		one.To.Name = oneLine(one.To.Name) // not every database keeps control characters
 		results[i] = make(chan error, 1)
-		letters = append(letters, bridge.Letter{ID: rand.Text(), Mail: one, Written: time.Now()})
+		letters = append(letters, persist.Letter{ID: rand.Text(), Mail: one, Written: time.Now()})
 		m.listen(letters[len(letters)-1].ID, results[i])
 	}
 	if len(letters) == 0 {
@@ -177,7 +178,7 @@ func (m *Mailer) tell(id string, err error) {
 
 // queue keeps letters and gives them to the dispatcher. What that does not take any
 // more, another process does.
-func (m *Mailer) queue(ctx context.Context, letters []bridge.Letter) error {
+func (m *Mailer) queue(ctx context.Context, letters []persist.Letter) error {
 	if m.ctx.Err() != nil {
 		m.refused.Add(int64(len(letters)))
 		return bridge.Errorf(bridge.Unavailable, "the server is shutting down")
@@ -204,7 +205,7 @@ func (m *Mailer) queue(ctx context.Context, letters []bridge.Letter) error {
 // dispatch hands letters to the senders: new ones, and when there are none of them,
 // those in the store that are due.
 func (m *Mailer) dispatch() {
-	var ready []bridge.Letter
+	var ready []persist.Letter
 	due := newAlarm()
 	defer due.Stop()
 	hold := time.NewTicker(holdTime / 3)
@@ -240,7 +241,7 @@ func (m *Mailer) dispatch() {
 }
 
 // look takes what is due, and says when to look again.
-func (m *Mailer) look() (letters []bridge.Letter, next time.Duration) {
+func (m *Mailer) look() (letters []persist.Letter, next time.Duration) {
 	m.counting.Lock()
 	letters, all, err := m.mails.Take(m.ctx, m.holder, holdTime, batch*m.cfg.Senders)
 	if err == nil {
@@ -282,7 +283,7 @@ func (m *Mailer) sender() {
 }
 
 // settle notes how a letter went, before the next one is sent.
-func (m *Mailer) settle(l bridge.Letter, err error) {
+func (m *Mailer) settle(l persist.Letter, err error) {
 	if err != nil && m.cut.Err() != nil {
 		return // we have hung up ourselves
 	}

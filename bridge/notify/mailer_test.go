@@ -22,6 +22,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/notify"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
@@ -185,18 +186,18 @@ func inBubble(t *testing.T, change func(*notify.Config), f func(t *testing.T, o 
 	})
 }
 
-func to(address string) bridge.Mail {
-	return bridge.Mail{
-		To: bridge.Contact{Name: "Zoë Ünal", Mail: address}, Subject: "Weekly: größer", Text: "Come at four.\n",
+func to(address string) persist.Mail {
+	return persist.Mail{
+		To: persist.Contact{Name: "Zoë Ünal", Mail: address}, Subject: "Weekly: größer", Text: "Come at four.\n",
 		Calendar: "BEGIN:VCALENDAR\r\nMETHOD:REQUEST\r\nEND:VCALENDAR\r\n", Method: "REQUEST",
-		ReplyTo: bridge.Contact{Name: "Alice", Mail: "alice@example.org"},
+		ReplyTo: persist.Contact{Name: "Alice", Mail: "alice@example.org"},
 	}
 }
 
 // TestMail reads what arrives as a mail program does.
 func TestMail(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, o *office, m *notify.Mailer) {
-		if errs := m.Post(t.Context(), []bridge.Mail{to("zoe@example.org")}); errs[0] != nil {
+		if errs := m.Post(t.Context(), []persist.Mail{to("zoe@example.org")}); errs[0] != nil {
 			t.Fatal(errs)
 		}
 		got := o.mails()
@@ -251,7 +252,7 @@ func TestMail(t *testing.T) {
 // where it belongs.
 func TestNoHeaderOfTheirOwn(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, o *office, m *notify.Mailer) {
-		mails := []bridge.Mail{to("a@example.org"), to("b@example.org\r\nBcc: x@example.org"), to("not an address"), to("")}
+		mails := []persist.Mail{to("a@example.org"), to("b@example.org\r\nBcc: x@example.org"), to("not an address"), to("")}
 		mails[0].Subject = "x\r\nBcc: evil@example.org\r\n\r\nbody"
 		mails[0].To.Name = "A\nBcc: evil@example.org"
 		mails[0].ReplyTo.Name = "B\u2028Bcc: evil@example.org\x00"
@@ -280,7 +281,7 @@ func TestRetries(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		start := time.Now()
-		errs := m.Post(ctx, []bridge.Mail{to("a@example.org"), to("b@example.org")})
+		errs := m.Post(ctx, []persist.Mail{to("a@example.org"), to("b@example.org")})
 		if errs[0] != nil || errs[1] != nil || time.Since(start) != 3*time.Second {
 			t.Errorf("%v after %s", errs, time.Since(start))
 		}
@@ -317,7 +318,7 @@ func TestGivenUp(t *testing.T) {
 			})
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
-			errs := m.Post(ctx, []bridge.Mail{to("nobody@example.org"), to("a@example.org"), to("full@example.org")})
+			errs := m.Post(ctx, []persist.Mail{to("nobody@example.org"), to("a@example.org"), to("full@example.org")})
 			if bridge.CodeOf(errs[0]) != bridge.Unavailable || errs[1] != nil || errs[2] != nil {
 				t.Errorf("%v", errs)
 			}
@@ -341,17 +342,17 @@ func TestBound(t *testing.T) {
 		o.set(func() { o.down = true })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if errs := m.Post(ctx, []bridge.Mail{to("a@example.org"), to("b@example.org")}); errs[0] != nil || errs[1] != nil {
+		if errs := m.Post(ctx, []persist.Mail{to("a@example.org"), to("b@example.org")}); errs[0] != nil || errs[1] != nil {
 			t.Errorf("%v", errs)
 		}
-		if errs := m.Post(t.Context(), []bridge.Mail{to("c@example.org")}); bridge.CodeOf(errs[0]) != bridge.TooMany {
+		if errs := m.Post(t.Context(), []persist.Mail{to("c@example.org")}); bridge.CodeOf(errs[0]) != bridge.TooMany {
 			t.Errorf("%v", errs)
 		}
 		if s := m.Stats(); s != (notify.Stats{Waiting: 2, Refused: 1}) {
 			t.Errorf("%+v", s)
 		}
 		m.Close()
-		if errs := m.Post(t.Context(), []bridge.Mail{to("d@example.org")}); bridge.CodeOf(errs[0]) != bridge.Unavailable {
+		if errs := m.Post(t.Context(), []persist.Mail{to("d@example.org")}); bridge.CodeOf(errs[0]) != bridge.Unavailable {
 			t.Errorf("after the end: %v", errs)
 		}
 	})
@@ -360,7 +361,7 @@ func TestBound(t *testing.T) {
 // TestOneConnection: many mails do not need as many connections.
 func TestOneConnection(t *testing.T) {
 	inBubble(t, func(c *notify.Config) { c.Senders = 1 }, func(t *testing.T, o *office, m *notify.Mailer) {
-		var mails []bridge.Mail
+		var mails []persist.Mail
 		for range 20 {
 			mails = append(mails, to("a@example.org"))
 		}
@@ -381,7 +382,7 @@ func TestLogin(t *testing.T) {
 		// Without TLS nothing that shows the password is said.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		m.Post(ctx, []bridge.Mail{to("a@example.org")})
+		m.Post(ctx, []persist.Mail{to("a@example.org")})
 		if o.user != "" || m.Stats().Sent != 0 {
 			t.Errorf("logged in as %q", o.user)
 		}
@@ -391,7 +392,7 @@ func TestLogin(t *testing.T) {
 // TestNoTLS: where the connection is to be protected, it is, or there is no mail.
 func TestNoTLS(t *testing.T) {
 	inBubble(t, func(c *notify.Config) { c.Security, c.Retries = notify.StartTLS, nil }, func(t *testing.T, o *office, m *notify.Mailer) {
-		errs := m.Post(t.Context(), []bridge.Mail{to("a@example.org")})
+		errs := m.Post(t.Context(), []persist.Mail{to("a@example.org")})
 		if bridge.CodeOf(errs[0]) != bridge.Unavailable || len(o.mails()) != 0 {
 			t.Errorf("%v, %d mails", errs, len(o.mails()))
 		}

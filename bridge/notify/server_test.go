@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dragoman/bridge"
 	"dragoman/bridge/notify"
+	"dragoman/bridge/persist"
 )
 
 // odd is a mail server with habits, over connections in memory.
@@ -129,7 +129,7 @@ func TestOneMailEach(t *testing.T) {
 			o.with(t, func(t *testing.T, m *notify.Mailer) {
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 				defer cancel()
-				for _, err := range m.Post(ctx, []bridge.Mail{to("a@example.org"), to("b@example.org"), to("c@example.org")}) {
+				for _, err := range m.Post(ctx, []persist.Mail{to("a@example.org"), to("b@example.org"), to("c@example.org")}) {
 					if err != nil {
 						t.Error(err)
 					}
@@ -164,7 +164,7 @@ func TestOneMailEach(t *testing.T) {
 func TestOneMessageID(t *testing.T) {
 	o := &odd{refuses: true}
 	o.with(t, func(t *testing.T, m *notify.Mailer) {
-		m.Post(t.Context(), []bridge.Mail{to("a@example.org")})
+		m.Post(t.Context(), []persist.Mail{to("a@example.org")})
 		mails, _ := o.got()
 		var ids []string
 		for _, text := range mails {
@@ -187,7 +187,7 @@ func TestSilentServer(t *testing.T) {
 	o.with(t, func(t *testing.T, m *notify.Mailer) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
-		m.Post(ctx, []bridge.Mail{to("a@example.org")})
+		m.Post(ctx, []persist.Mail{to("a@example.org")})
 		start := time.Now()
 		m.Close()
 		if d := time.Since(start); d > 2*time.Second {
@@ -208,10 +208,10 @@ func TestNextProcess(t *testing.T) {
 				first := notify.New(config(), db.Mails(), notify.Options{Dial: silent.dial})
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 				defer cancel()
-				first.Post(ctx, []bridge.Mail{to("a@example.org"), to("b@example.org")})
+				first.Post(ctx, []persist.Mail{to("a@example.org"), to("b@example.org")})
 				if dies {
 					// Nothing is let go by it: the letters are as they were put.
-					if err := db.Mails().Put(t.Context(), "dead", time.Minute, []bridge.Letter{{ID: "x", Mail: to("c@example.org"), Written: time.Now()}}, 10); err != nil {
+					if err := db.Mails().Put(t.Context(), "dead", time.Minute, []persist.Letter{{ID: "x", Mail: to("c@example.org"), Written: time.Now()}}, 10); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -246,7 +246,7 @@ func TestNames(t *testing.T) {
 		for _, name := range names {
 			one := to("a@example.org")
 			one.To.Name, one.ReplyTo.Name = name, name
-			if errs := m.Post(t.Context(), []bridge.Mail{one}); errs[0] != nil {
+			if errs := m.Post(t.Context(), []persist.Mail{one}); errs[0] != nil {
 				t.Errorf("%s: %v", name, errs[0])
 			}
 		}
@@ -279,7 +279,7 @@ func TestWideAddresses(t *testing.T) {
 		o.with(t, func(t *testing.T, m *notify.Mailer) {
 			plain := to("a@example.org")
 			plain.ReplyTo.Mail = "zoë@example.org"
-			errs := m.Post(t.Context(), []bridge.Mail{to("zoë@example.org"), plain})
+			errs := m.Post(t.Context(), []persist.Mail{to("zoë@example.org"), plain})
 			if (errs[0] == nil) != wide || errs[1] != nil {
 				t.Errorf("SMTPUTF8 %t: %v", wide, errs)
 			}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/wneessen/go-mail/smtp"
 
-	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // refusal is why a mail is never taken.
@@ -55,7 +55,7 @@ type conversation struct {
 
 // converse hands letters over on one connection. It returns how many of them are
 // done with; the others need another one.
-func (m *Mailer) converse(letters []bridge.Letter) int {
+func (m *Mailer) converse(letters []persist.Letter) int {
 	c, err := m.connect()
 	if err != nil {
 		for _, l := range letters {
@@ -151,7 +151,7 @@ func (c *conversation) bye() {
 const byeTime = 5 * time.Second
 
 // deliver hands one letter over.
-func (c *conversation) deliver(l bridge.Letter) error {
+func (c *conversation) deliver(l persist.Letter) error {
 	to, err := envelope(l.To.Mail)
 	if err != nil {
 		return &refusal{err}

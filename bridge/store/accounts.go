@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
-// accounts implements bridge.Accounts.
+// accounts implements persist.Accounts.
 type accounts struct{ *DB }
 
 // profile is bridge.Profile as it is stored. The two have the same fields: a new
@@ -28,7 +29,7 @@ type profile struct {
 
 const accountColumns = `id, subject, name, profile, attrs, expires, created`
 
-func scanAccount(r row) (a bridge.Account, err error) {
+func scanAccount(r row) (a persist.Account, err error) {
 	var p profile
 	err = r.Scan(ident{&a.ID}, &a.User, &a.Name, document{&p}, document{&a.Attrs}, moment{&a.Until}, moment{&a.Created})
 	a.Profile = bridge.Profile(p)
@@ -36,7 +37,7 @@ func scanAccount(r row) (a bridge.Account, err error) {
 }
 
 // accountRow is what of an account can change, as it is stored.
-func accountRow(a bridge.Account) (args []any, err error) {
+func accountRow(a persist.Account) (args []any, err error) {
 	if err := plain(a.Name, a.Mail); err != nil {
 		return nil, err
 	}
@@ -52,12 +53,12 @@ func accountRow(a bridge.Account) (args []any, err error) {
 	return []any{a.Name, mailKey(a.Mail), search, p, attrs, micro(a.Until)}, err
 }
 
-// LogIn implements bridge.Accounts.
-func (s accounts) LogIn(ctx context.Context, a bridge.Account) (bridge.Account, error) {
+// LogIn implements persist.Accounts.
+func (s accounts) LogIn(ctx context.Context, a persist.Account) (persist.Account, error) {
 	if a.User == "" || plain(string(a.User)) != nil {
 		return a, bridge.Errorf(bridge.BadRequest, "an account is somebody's")
 	}
-	a.ID = bridge.AccountOf(a.User)
+	a.ID = persist.AccountOf(a.User)
 	if a.Created.IsZero() {
 		a.Created = time.Now()
 	}
@@ -72,7 +73,7 @@ func (s accounts) LogIn(ctx context.Context, a bridge.Account) (bridge.Account, 
 		if err != nil {
 			return err
 		}
-		a, err = changeAccount(ctx, tx, s.forUpdate, a.ID, func(there *bridge.Account) error {
+		a, err = changeAccount(ctx, tx, s.forUpdate, a.ID, func(there *persist.Account) error {
 			if n == 0 {
 				there.Profile, there.Until = a.Profile, a.Until
 			}
@@ -83,8 +84,8 @@ func (s accounts) LogIn(ctx context.Context, a bridge.Account) (bridge.Account, 
 	return a, err
 }
 
-// Get implements bridge.Accounts.
-func (s accounts) Get(ctx context.Context, id bridge.AccountID) (a bridge.Account, err error) {
+// Get implements persist.Accounts.
+func (s accounts) Get(ctx context.Context, id persist.AccountID) (a persist.Account, err error) {
 	err = s.reading(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
 		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`, text(id)))
 		return err
@@ -96,8 +97,8 @@ func (s accounts) Get(ctx context.Context, id bridge.AccountID) (a bridge.Accoun
 // vouches for. In a text of the profile its quotes would be escaped.
 const vouched = `%"mail_verified":true%`
 
-// ByMail implements bridge.Accounts.
-func (s accounts) ByMail(ctx context.Context, mail string) (a bridge.Account, err error) {
+// ByMail implements persist.Accounts.
+func (s accounts) ByMail(ctx context.Context, mail string) (a persist.Account, err error) {
 	key := mailKey(mail)
 	if key == "" || plain(key) != nil {
 		return a, bridge.Errorf(bridge.NotFound, "there is no such account")
@@ -110,8 +111,8 @@ func (s accounts) ByMail(ctx context.Context, mail string) (a bridge.Account, er
 	return a, err
 }
 
-// Change implements bridge.Accounts.
-func (s accounts) Change(ctx context.Context, id bridge.AccountID, change func(*bridge.Account) error) (a bridge.Account, err error) {
+// Change implements persist.Accounts.
+func (s accounts) Change(ctx context.Context, id persist.AccountID, change func(*persist.Account) error) (a persist.Account, err error) {
 	err = s.writing(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
 		a, err = changeAccount(ctx, tx, s.forUpdate, id, change)
 		return err
@@ -119,7 +120,7 @@ func (s accounts) Change(ctx context.Context, id bridge.AccountID, change func(*
 	return a, err
 }
 
-func changeAccount(ctx context.Context, tx *sql.Tx, forUpdate string, id bridge.AccountID, change func(*bridge.Account) error) (bridge.Account, error) {
+func changeAccount(ctx context.Context, tx *sql.Tx, forUpdate string, id persist.AccountID, change func(*persist.Account) error) (persist.Account, error) {
 	a, err := scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`+forUpdate, text(id)))
 	if err != nil {
 		return a, err
@@ -138,8 +139,8 @@ func changeAccount(ctx context.Context, tx *sql.Tx, forUpdate string, id bridge.
 	return a, err
 }
 
-// Find implements bridge.Accounts.
-func (s accounts) Find(ctx context.Context, part string, limit int) (found []bridge.Account, err error) {
+// Find implements persist.Accounts.
+func (s accounts) Find(ctx context.Context, part string, limit int) (found []persist.Account, err error) {
 	part = strings.ToLower(strings.TrimSpace(part))
 	if err := plain(part); err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
@@ -14,7 +15,7 @@ import (
 // is the worst case.
 const many = 10_000
 
-func crowd(b *testing.B, db *store.DB) (ids []bridge.MeetingID) {
+func crowd(b *testing.B, db *store.DB) (ids []persist.MeetingID) {
 	b.Helper()
 	for i := range many {
 		m := meeting(fmt.Sprint("meeting ", i))
@@ -34,15 +35,15 @@ func BenchmarkMany(b *testing.B) {
 		b.Run(e.name, func(b *testing.B) {
 			db := open(b, e.url(b))
 			ids := crowd(b, db)
-			all := bridge.Query{Viewer: bridge.AccountOf("test:crash"), Mail: "nobody@example.org", Attendees: 5}
+			all := persist.Query{Viewer: persist.AccountOf("test:crash"), Mail: "nobody@example.org", Attendees: 5}
 			middle, late, favorites := all, all, all
-			middle.After = must(db.Meetings().List(b.Context(), bridge.Query{Viewer: all.Viewer, From: noon.Add(many / 2 * time.Minute), Limit: 1}))(b).Next
+			middle.After = must(db.Meetings().List(b.Context(), persist.Query{Viewer: all.Viewer, From: noon.Add(many / 2 * time.Minute), Limit: 1}))(b).Next
 			late.From = noon.Add((many - 50) * time.Minute)
 			favorites.Favorites = true
 			for i := range 20 {
 				must(db.Meetings().Favor(b.Context(), all.Viewer, ids[i*many/20], true))(b)
 			}
-			list := func(q bridge.Query) func(int) error {
+			list := func(q persist.Query) func(int) error {
 				return func(int) error {
 					page, err := db.Meetings().List(b.Context(), q)
 					if err == nil && len(page.Entries) < 20 {

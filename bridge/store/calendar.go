@@ -10,10 +10,11 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // writeAttendees stores the attendees of a meeting that has none.
-func writeAttendees(ctx context.Context, tx *sql.Tx, m *bridge.Meeting) error {
+func writeAttendees(ctx context.Context, tx *sql.Tx, m *persist.Meeting) error {
 	rows := make([][]any, 0, len(m.Attendees))
 	for i, a := range m.Attendees {
 		rows = append(rows, []any{text(m.ID), i, text(a.Account), a.Name, a.Mail, int64(a.Role), int64(a.Answer)})
@@ -22,19 +23,19 @@ func writeAttendees(ctx context.Context, tx *sql.Tx, m *bridge.Meeting) error {
 }
 
 // readAttendees adds their attendees to meetings, of each at most some.
-func readAttendees(ctx context.Context, tx *sql.Tx, most int, to ...*bridge.Meeting) error {
+func readAttendees(ctx context.Context, tx *sql.Tx, most int, to ...*persist.Meeting) error {
 	if len(to) == 0 || most <= 0 {
 		return nil
 	}
-	by := make(map[bridge.MeetingID]*bridge.Meeting, len(to))
+	by := make(map[persist.MeetingID]*persist.Meeting, len(to))
 	args := []any{most}
 	for _, m := range to {
 		by[m.ID] = m
 		args = append(args, text(m.ID))
 	}
 	_, err := collect(ctx, tx, func(r row) (none struct{}, err error) {
-		var id bridge.MeetingID
-		var a bridge.Attendee
+		var id persist.MeetingID
+		var a persist.Attendee
 		if err := r.Scan(ident{&id}, ident{&a.Account}, &a.Name, &a.Mail, &a.Role, &a.Answer); err != nil {
 			return none, err
 		}
@@ -50,7 +51,7 @@ const forever = math.MaxInt64
 
 // writeCalendar makes the rows of the calendar for a meeting that has none. A
 // person who is known by account and by mail has two.
-func writeCalendar(ctx context.Context, tx *sql.Tx, m *bridge.Meeting) error {
+func writeCalendar(ctx context.Context, tx *sql.Tx, m *persist.Meeting) error {
 	if m.Cancelled {
 		return nil
 	}
@@ -63,14 +64,14 @@ func writeCalendar(ctx context.Context, tx *sql.Tx, m *bridge.Meeting) error {
 	}
 	var rows [][]any
 	seen := map[string]bool{"": true}
-	add := func(owner string, answer bridge.Answer) {
+	add := func(owner string, answer persist.Answer) {
 		if !seen[owner] {
 			seen[owner] = true
 			rows = append(rows, []any{owner, micro(m.Starts.At), micro(m.Created), text(m.ID), ends, m.Adhoc, m.Timeless, int64(answer)})
 		}
 	}
-	add(text(m.Creator), bridge.Accepted)
-	add(mailOwner(m.Organizer.Mail), bridge.Accepted)
+	add(text(m.Creator), persist.Accepted)
+	add(mailOwner(m.Organizer.Mail), persist.Accepted)
 	for _, a := range m.Attendees {
 		add(text(a.Account), a.Answer)
 		add(mailOwner(a.Mail), a.Answer)
@@ -119,16 +120,16 @@ func places(from, n int) string {
 // usualPage is how many meetings are listed when nothing is said.
 const usualPage = 30
 
-// List implements bridge.Meetings.
-func (s meetings) List(ctx context.Context, q bridge.Query) (page bridge.Page, err error) {
+// List implements persist.Meetings.
+func (s meetings) List(ctx context.Context, q persist.Query) (page persist.Page, err error) {
 	limit := most(q.Limit, usualPage, maxPage)
 	query, args, err := listQuery(q, limit+1) // one more shows that there is more
 	if err != nil {
 		return page, err
 	}
 	err = s.reading(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
-		page = bridge.Page{}
-		page.Entries, err = collect(ctx, tx, func(r row) (e bridge.Entry, err error) {
+		page = persist.Page{}
+		page.Entries, err = collect(ctx, tx, func(r row) (e persist.Entry, err error) {
 			e.Involved = true
 			e.Meeting, err = s.scanMeeting(r, &e.Favorite, &e.Answer)
 			return e, err
@@ -140,7 +141,7 @@ func (s meetings) List(ctx context.Context, q bridge.Query) (page bridge.Page, e
 			page.Entries = page.Entries[:limit]
 			page.Next = after(page.Entries[limit-1].Meeting).String()
 		}
-		at := make([]*bridge.Meeting, len(page.Entries))
+		at := make([]*persist.Meeting, len(page.Entries))
 		for i := range page.Entries {
 			at[i] = &page.Entries[i].Meeting
 		}
@@ -151,7 +152,7 @@ func (s meetings) List(ctx context.Context, q bridge.Query) (page bridge.Page, e
 
 // listQuery finds a page in the index of the calendar, for each of the viewer's
 // names on its own so that it is a walk along the index, and then what is on it.
-func listQuery(q bridge.Query, limit int) (string, []any, error) {
+func listQuery(q persist.Query, limit int) (string, []any, error) {
 	a := &arguments{}
 	owners := []string{text(q.Viewer)}
 	if o := mailOwner(q.Mail); o != "" {
@@ -190,7 +191,7 @@ func listQuery(q bridge.Query, limit int) (string, []any, error) {
 }
 
 // filters is what follows the owner in WHERE.
-func filters(q bridge.Query, a *arguments) string {
+func filters(q persist.Query, a *arguments) string {
 	var b strings.Builder
 	and := func(format string, value any) { fmt.Fprintf(&b, ` AND `+format, a.add(value)) }
 	if !q.From.IsZero() || !q.To.IsZero() {
@@ -236,7 +237,7 @@ type position struct {
 	id              string
 }
 
-func after(m bridge.Meeting) position {
+func after(m persist.Meeting) position {
 	return position{micro(m.Starts.At), micro(m.Created), text(m.ID)}
 }
 
@@ -253,7 +254,7 @@ func parsePosition(s string) (p position, err error) {
 	if err == nil {
 		_, err = fmt.Sscanf(string(raw), "%d %d %s", &p.starts, &p.created, &p.id)
 	}
-	var id bridge.MeetingID
+	var id persist.MeetingID
 	if err = cmp.Or(err, id.UnmarshalText([]byte(p.id))); err != nil || p.String() != s || len(s) > 200 {
 		return p, bridge.Errorf(bridge.BadRequest, "the list does not go on from there: begin again")
 	}

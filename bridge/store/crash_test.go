@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
@@ -42,7 +43,7 @@ func crashChild(url string) {
 		for i := 0; ; i++ {
 			m := meeting(fmt.Sprint("meeting ", i))
 			acknowledge(db.Meetings().Create(ctx, m), "meeting", m.ID, i)
-			_, err := db.Meetings().Change(ctx, m.ID, func(m *bridge.Meeting) error {
+			_, err := db.Meetings().Change(ctx, m.ID, func(m *persist.Meeting) error {
 				m.Title, m.Sequence = "changed", 7
 				return nil
 			})
@@ -52,9 +53,9 @@ func crashChild(url string) {
 	all.Go(func() {
 		for i := 0; ; i++ {
 			id := bridge.RoomID(fmt.Sprintf("room-%d-%d", os.Getpid(), i))
-			err := db.Rooms().Create(ctx, bridge.StoredRoom{Spec: bridge.Spec{ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}}})
+			err := db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}}})
 			acknowledge(err, "room", id, i)
-			inv := bridge.Invite{Code: bridge.NewInviteCode(), Room: id, Active: true}
+			inv := persist.Invite{Code: persist.NewInviteCode(), Room: id, Active: true}
 			acknowledge(db.Invites().Create(ctx, inv), "invite", inv.Code, i)
 		}
 	})
@@ -68,12 +69,12 @@ func crashChild(url string) {
 }
 
 // meeting is one with everything that takes more than one table.
-func meeting(title string) bridge.Meeting {
-	id := bridge.NewMeetingID()
-	return bridge.Meeting{
-		ID: id, Room: bridge.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(id.String())}}, Title: title,
-		Creator: bridge.AccountOf("test:crash"), Starts: bridge.Moment{At: noon}, Ends: bridge.Moment{At: noon.Add(time.Hour)},
-		Attendees: []bridge.Attendee{{Contact: bridge.Contact{Mail: "a@example.org"}}, {Contact: bridge.Contact{Mail: "b@example.org"}}},
+func meeting(title string) persist.Meeting {
+	id := persist.NewMeetingID()
+	return persist.Meeting{
+		ID: id, Room: persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(id.String())}}, Title: title,
+		Creator: persist.AccountOf("test:crash"), Starts: persist.Moment{At: noon}, Ends: persist.Moment{At: noon.Add(time.Hour)},
+		Attendees: []persist.Attendee{{Contact: persist.Contact{Mail: "a@example.org"}}, {Contact: persist.Contact{Mail: "b@example.org"}}},
 	}
 }
 
@@ -142,27 +143,27 @@ func killWriter(t *testing.T, url string) (lines []string) {
 }
 
 // demand looks for what a line acknowledges.
-func demand(t *testing.T, db bridge.Store, line string) {
+func demand(t *testing.T, db persist.Store, line string) {
 	t.Helper()
 	f := strings.Fields(line)
 	var err error
 	switch f[0] {
 	case "meeting", "changed":
-		var id bridge.MeetingID
+		var id persist.MeetingID
 		ok(t, id.UnmarshalText([]byte(f[1])))
-		var e bridge.Entry
-		e, err = db.Meetings().Get(t.Context(), id, bridge.AccountID{})
+		var e persist.Entry
+		e, err = db.Meetings().Get(t.Context(), id, persist.AccountID{})
 		if f[0] == "changed" && err == nil && (e.Title != "changed" || e.Sequence != 7) {
 			err = fmt.Errorf("is %q, %d", e.Title, e.Sequence)
 		}
 	case "room":
-		var r bridge.StoredRoom
+		var r persist.StoredRoom
 		r, err = db.Rooms().Get(t.Context(), bridge.RoomID(f[1]))
 		if err == nil && r.Spec.Secrets[bridge.Speaker] != "s" {
 			err = fmt.Errorf("is %+v", r)
 		}
 	case "invite":
-		var code bridge.InviteCode
+		var code persist.InviteCode
 		ok(t, code.UnmarshalText([]byte(f[1])))
 		_, err = db.Invites().Get(t.Context(), code)
 	case "said":
@@ -185,10 +186,10 @@ func demand(t *testing.T, db bridge.Store, line string) {
 
 // demandWhole demands that what was under way at the end is there with all its
 // parts or not at all.
-func demandWhole(t *testing.T, db bridge.Store) {
+func demandWhole(t *testing.T, db persist.Store) {
 	t.Helper()
-	creator := bridge.Query{Viewer: bridge.AccountOf("test:crash"), Attendees: 10, Limit: 100}
-	invited := bridge.Query{Mail: "b@example.org", Attendees: 10, Limit: 100}
+	creator := persist.Query{Viewer: persist.AccountOf("test:crash"), Attendees: 10, Limit: 100}
+	invited := persist.Query{Mail: "b@example.org", Attendees: 10, Limit: 100}
 	a, b := everything(t, db, creator), everything(t, db, invited)
 	if len(a) != len(b) || len(a) == 0 {
 		t.Errorf("%d meetings for who made them, %d for those who are invited", len(a), len(b))
@@ -201,7 +202,7 @@ func demandWhole(t *testing.T, db bridge.Store) {
 }
 
 // everything reads all pages of a list.
-func everything(t testing.TB, db bridge.Store, q bridge.Query) (all []bridge.Entry) {
+func everything(t testing.TB, db persist.Store, q persist.Query) (all []persist.Entry) {
 	t.Helper()
 	for {
 		page := must(db.Meetings().List(t.Context(), q))(t)

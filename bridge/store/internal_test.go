@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 func sqliteEngine(t *testing.T) engine {
@@ -133,18 +133,18 @@ func TestPlans(t *testing.T) {
 	if _, err := migrate(t.Context(), e, steps()); err != nil {
 		t.Fatal(err)
 	}
-	list := func(q bridge.Query) string {
+	list := func(q persist.Query) string {
 		text, _, err := listQuery(q, 30)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return text
 	}
-	cursor := position{1, 2, bridge.NewMeetingID().String()}.String()
+	cursor := position{1, 2, persist.NewMeetingID().String()}.String()
 	yes := true
 	for name, query := range map[string]string{
-		"list":          list(bridge.Query{}),
-		"list by mail":  list(bridge.Query{Mail: "a@b", After: cursor, Adhoc: &yes, Favorites: true}),
+		"list":          list(persist.Query{}),
+		"list by mail":  list(persist.Query{Mail: "a@b", After: cursor, Adhoc: &yes, Favorites: true}),
 		"meeting":       `SELECT ` + meetingColumns + ` FROM ` + meetingTables + ` WHERE meetings.id = $1`,
 		"of a room":     `SELECT ` + meetingColumns + ` FROM ` + meetingTables + ` WHERE meetings.room = $1 AND series IS NULL ORDER BY meetings.created, meetings.id LIMIT 1`,
 		"exceptions":    `SELECT ` + meetingColumns + ` FROM ` + meetingTables + ` WHERE series = $1 ORDER BY occurrence`,

@@ -5,20 +5,21 @@ import (
 	"database/sql"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
-// invites implements bridge.Invites.
+// invites implements persist.Invites.
 type invites struct{ *DB }
 
 const inviteColumns = `code, room, creator, created, updated_by, updated, expires, active`
 
-func scanInvite(r row) (i bridge.Invite, err error) {
+func scanInvite(r row) (i persist.Invite, err error) {
 	err = r.Scan(ident{&i.Code}, &i.Room, ident{&i.Creator}, moment{&i.Created}, ident{&i.UpdatedBy}, moment{&i.Updated}, moment{&i.Expires}, &i.Active)
 	return i, err
 }
 
-// Create implements bridge.Invites.
-func (s invites) Create(ctx context.Context, i bridge.Invite) error {
+// Create implements persist.Invites.
+func (s invites) Create(ctx context.Context, i persist.Invite) error {
 	if i.Code.IsZero() || plain(string(i.Room)) != nil {
 		return bridge.Errorf(bridge.BadRequest, "an invite has a code and a room")
 	}
@@ -30,8 +31,8 @@ func (s invites) Create(ctx context.Context, i bridge.Invite) error {
 	})
 }
 
-// Get implements bridge.Invites.
-func (s invites) Get(ctx context.Context, code bridge.InviteCode) (i bridge.Invite, err error) {
+// Get implements persist.Invites.
+func (s invites) Get(ctx context.Context, code persist.InviteCode) (i persist.Invite, err error) {
 	err = s.reading(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
 		i, err = scanInvite(tx.QueryRowContext(ctx, `SELECT `+inviteColumns+` FROM invites WHERE code = $1`, text(code)))
 		return err
@@ -39,8 +40,8 @@ func (s invites) Get(ctx context.Context, code bridge.InviteCode) (i bridge.Invi
 	return i, err
 }
 
-// List implements bridge.Invites.
-func (s invites) List(ctx context.Context, room bridge.RoomID, offset, limit int) (found []bridge.Invite, all int, err error) {
+// List implements persist.Invites.
+func (s invites) List(ctx context.Context, room bridge.RoomID, offset, limit int) (found []persist.Invite, all int, err error) {
 	if plain(string(room)) != nil {
 		return nil, 0, nil
 	}
@@ -55,8 +56,8 @@ func (s invites) List(ctx context.Context, room bridge.RoomID, offset, limit int
 	return found, all, err
 }
 
-// Change implements bridge.Invites.
-func (s invites) Change(ctx context.Context, code bridge.InviteCode, change func(*bridge.Invite) error) (i bridge.Invite, err error) {
+// Change implements persist.Invites.
+func (s invites) Change(ctx context.Context, code persist.InviteCode, change func(*persist.Invite) error) (i persist.Invite, err error) {
 	err = s.writing(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
 		i, err = scanInvite(tx.QueryRowContext(ctx, `SELECT `+inviteColumns+` FROM invites WHERE code = $1`+s.forUpdate, text(code)))
 		if err != nil {

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
-// mails implements bridge.Mails.
+// mails implements persist.Mails.
 type mails struct{ *DB }
 
 // Mails returns the mail that waits.
-func (db *DB) Mails() bridge.Mails { return mails{db} }
+func (db *DB) Mails() persist.Mails { return mails{db} }
 
 // mailBody is what of a mail is the same for all whom it is sent to, as it is stored.
 type mailBody struct {
@@ -25,15 +26,15 @@ type mailBody struct {
 	Method   string  `json:"method,omitempty"`
 }
 
-func bodyOfMail(m bridge.Mail) mailBody {
+func bodyOfMail(m persist.Mail) mailBody {
 	return mailBody{ReplyTo: contact(m.ReplyTo), Subject: m.Subject, Text: m.Text, Calendar: m.Calendar, Method: m.Method}
 }
 
 // share is the part of all mail that waits which one sender may have: one of so many.
 const share = 4
 
-// Put implements bridge.Mails.
-func (s mails) Put(ctx context.Context, holder string, hold time.Duration, letters []bridge.Letter, most int) error {
+// Put implements persist.Mails.
+func (s mails) Put(ctx context.Context, holder string, hold time.Duration, letters []persist.Letter, most int) error {
 	return s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.clock(ctx, tx)
 		if err != nil {
@@ -69,7 +70,7 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 }
 
 // room refuses letters for which there is none.
-func room(ctx context.Context, tx *sql.Tx, letters []bridge.Letter, most int) error {
+func room(ctx context.Context, tx *sql.Tx, letters []persist.Letter, most int) error {
 	all, err := count(ctx, tx, `SELECT COUNT(*) FROM letters`)
 	if err == nil && all+len(letters) > most {
 		err = bridge.Errorf(bridge.TooMany, "too much mail waits already")
@@ -77,11 +78,11 @@ func room(ctx context.Context, tx *sql.Tx, letters []bridge.Letter, most int) er
 	if err != nil {
 		return err
 	}
-	more := map[bridge.AccountID]int{}
+	more := map[persist.AccountID]int{}
 	for _, l := range letters {
 		more[l.Sender]++
 	}
-	delete(more, bridge.AccountID{})
+	delete(more, persist.AccountID{})
 	for sender, n := range more {
 		theirs, err := count(ctx, tx, `SELECT COUNT(*) FROM letters WHERE sender = $1`, text(sender))
 		if err == nil && theirs > 0 && theirs+n > most/share {
@@ -94,8 +95,8 @@ func room(ctx context.Context, tx *sql.Tx, letters []bridge.Letter, most int) er
 	return nil
 }
 
-// Take implements bridge.Mails.
-func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limit int) (due []bridge.Letter, all bridge.Backlog, err error) {
+// Take implements persist.Mails.
+func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limit int) (due []persist.Letter, all persist.Backlog, err error) {
 	err = s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.clock(ctx, tx)
 		if err != nil {
@@ -107,7 +108,7 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 			return err
 		}
 		var of []string // which mail each letter is
-		due, err = collect(ctx, tx, func(r row) (l bridge.Letter, err error) {
+		due, err = collect(ctx, tx, func(r row) (l persist.Letter, err error) {
 			var mail string
 			var queued int64
 			err = r.Scan(&l.ID, &mail, ident{&l.Sender}, &l.To.Name, &l.To.Mail, moment{&l.Written}, &queued, &l.Tries)
@@ -126,7 +127,7 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 }
 
 // readMails adds to letters what their mails say; of tells which mail each is.
-func readMails(ctx context.Context, tx *sql.Tx, letters []bridge.Letter, of []string) error {
+func readMails(ctx context.Context, tx *sql.Tx, letters []persist.Letter, of []string) error {
 	read := map[string]mailBody{}
 	for i := range letters {
 		b, known := read[of[i]]
@@ -137,17 +138,17 @@ func readMails(ctx context.Context, tx *sql.Tx, letters []bridge.Letter, of []st
 			read[of[i]] = b
 		}
 		l := &letters[i]
-		l.ReplyTo, l.Subject, l.Text, l.Calendar, l.Method = bridge.Contact(b.ReplyTo), b.Subject, b.Text, b.Calendar, b.Method
+		l.ReplyTo, l.Subject, l.Text, l.Calendar, l.Method = persist.Contact(b.ReplyTo), b.Subject, b.Text, b.Calendar, b.Method
 	}
 	return nil
 }
 
-// Hold implements bridge.Mails.
+// Hold implements persist.Mails.
 func (s mails) Hold(ctx context.Context, holder string, hold time.Duration) error {
 	return s.due(ctx, hold, `UPDATE letters SET due = $1 WHERE holder = $2`, holder)
 }
 
-// Later implements bridge.Mails. Nobody holds the letter any more.
+// Later implements persist.Mails. Nobody holds the letter any more.
 func (s mails) Later(ctx context.Context, id string, pause time.Duration) error {
 	return s.due(ctx, pause, `UPDATE letters SET due = $1, holder = '', tries = tries + 1 WHERE id = $2`, id)
 }
@@ -164,7 +165,7 @@ func (s mails) due(ctx context.Context, in time.Duration, statement, arg string)
 	})
 }
 
-// Drop implements bridge.Mails. What a mail says goes with its last letter.
+// Drop implements persist.Mails. What a mail says goes with its last letter.
 func (s mails) Drop(ctx context.Context, id string) error {
 	return s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
 		var mail string

@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
 // letters are mails of one text to some people.
-func letters(sender bridge.UserID, from, n int) (all []bridge.Letter) {
+func letters(sender bridge.UserID, from, n int) (all []persist.Letter) {
 	for i := range n {
-		all = append(all, bridge.Letter{
+		all = append(all, persist.Letter{
 			ID: fmt.Sprint(sender, from+i), Written: noon,
-			Mail: bridge.Mail{To: bridge.Contact{Name: `65" screen`, Mail: fmt.Sprintf("p%d@example.org", i)}, Subject: "Plans", Text: "Come.", Sender: bridge.AccountOf(sender)},
+			Mail: persist.Mail{To: persist.Contact{Name: `65" screen`, Mail: fmt.Sprintf("p%d@example.org", i)}, Subject: "Plans", Text: "Come.", Sender: persist.AccountOf(sender)},
 		})
 	}
 	return all
@@ -89,11 +90,11 @@ func TestReleasedStore(t *testing.T) {
 		}
 		exec(t, url, string(text))
 		db, ctx := open(t, url), t.Context()
-		ann := bridge.AccountOf("test:ann")
+		ann := persist.AccountOf("test:ann")
 		if a := must(db.Accounts().ByMail(ctx, "ann@EXAMPLE.org"))(t); a.ID != ann || a.Name != "Ann" || !a.MailVerified || a.Attrs["theme"] != "dark" {
 			t.Errorf("the account is %+v", a)
 		}
-		page := must(db.Meetings().List(ctx, bridge.Query{Viewer: ann, Favorites: true, Attendees: 10}))(t)
+		page := must(db.Meetings().List(ctx, persist.Query{Viewer: ann, Favorites: true, Attendees: 10}))(t)
 		if len(page.Entries) != 1 {
 			t.Fatalf("%d meetings", len(page.Entries))
 		}

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
-// meetings implements bridge.Meetings.
+// meetings implements persist.Meetings.
 type meetings struct{ *DB }
 
 // body is what of a meeting no query asks for, as it is stored. Names stay.
@@ -26,24 +27,24 @@ type body struct {
 	Adhoc      bool              `json:"adhoc,omitempty"`
 	Cancelled  bool              `json:"cancelled,omitempty"`
 	Sequence   int               `json:"sequence,omitempty"`
-	UpdatedBy  bridge.AccountID  `json:"updated_by,omitzero"`
+	UpdatedBy  persist.AccountID `json:"updated_by,omitzero"`
 	Updated    time.Time         `json:"updated,omitzero"`
 	Attrs      map[string]string `json:"attrs,omitempty"`
 }
 
-// contact is bridge.Contact as it is stored.
+// contact is persist.Contact as it is stored.
 type contact struct {
 	Name string `json:"name,omitempty"`
 	Mail string `json:"mail,omitempty"`
 }
 
-// zoned is bridge.Moment as it is stored.
+// zoned is persist.Moment as it is stored.
 type zoned struct {
 	At   time.Time `json:"at,omitzero"`
 	Zone string    `json:"zone,omitempty"`
 }
 
-func bodyOf(m *bridge.Meeting) body {
+func bodyOf(m *persist.Meeting) body {
 	return body{
 		Title: m.Title, About: m.About, Organizer: contact(m.Organizer), Timeless: m.Timeless, AllDay: m.AllDay,
 		Starts: utc(m.Starts), Ends: utc(m.Ends), Recurrence: m.Recurrence, LastEnds: whole(m.LastEnds), Adhoc: m.Adhoc,
@@ -51,9 +52,9 @@ func bodyOf(m *bridge.Meeting) body {
 	}
 }
 
-func (b body) to(m *bridge.Meeting) {
-	m.Title, m.About, m.Organizer, m.Timeless, m.AllDay = b.Title, b.About, bridge.Contact(b.Organizer), b.Timeless, b.AllDay
-	m.Starts, m.Ends, m.Recurrence, m.LastEnds = bridge.Moment(b.Starts), bridge.Moment(b.Ends), b.Recurrence, b.LastEnds
+func (b body) to(m *persist.Meeting) {
+	m.Title, m.About, m.Organizer, m.Timeless, m.AllDay = b.Title, b.About, persist.Contact(b.Organizer), b.Timeless, b.AllDay
+	m.Starts, m.Ends, m.Recurrence, m.LastEnds = persist.Moment(b.Starts), persist.Moment(b.Ends), b.Recurrence, b.LastEnds
 	m.Adhoc, m.Cancelled, m.Sequence = b.Adhoc, b.Cancelled, b.Sequence
 	m.UpdatedBy, m.Updated, m.Attrs = b.UpdatedBy, b.Updated, b.Attrs
 }
@@ -61,7 +62,7 @@ func (b body) to(m *bridge.Meeting) {
 // whole is a time as the columns have it, for those in JSON.
 func whole(t time.Time) time.Time { return t.UTC().Truncate(time.Microsecond) }
 
-func utc(m bridge.Moment) zoned { return zoned{whole(m.At), m.Zone} }
+func utc(m persist.Moment) zoned { return zoned{whole(m.At), m.Zone} }
 
 const meetingColumns = `meetings.id, meetings.series, meetings.occurrence, meetings.creator, meetings.created,
 	meetings.invited, meetings.body, ` + roomColumns
@@ -69,7 +70,7 @@ const meetingColumns = `meetings.id, meetings.series, meetings.occurrence, meeti
 const meetingTables = `meetings JOIN rooms ON rooms.id = meetings.room`
 
 // scanMeeting scans a meeting without attendees, and what else was selected.
-func (db *DB) scanMeeting(r row, more ...any) (m bridge.Meeting, err error) {
+func (db *DB) scanMeeting(r row, more ...any) (m persist.Meeting, err error) {
 	var b body
 	var in roomScan
 	if err := r.Scan(slices.Concat([]any{
@@ -83,14 +84,14 @@ func (db *DB) scanMeeting(r row, more ...any) (m bridge.Meeting, err error) {
 }
 
 // checkMeeting refuses what cannot be stored, or not be found again.
-func checkMeeting(m *bridge.Meeting) error {
+func checkMeeting(m *persist.Meeting) error {
 	switch {
 	case m.ID.IsZero():
 		return bridge.Errorf(bridge.BadRequest, "a meeting has an id")
-	case len(m.Attendees) > bridge.MaxAttendees:
-		return bridge.Errorf(bridge.BadRequest, "a meeting has at most %d attendees", bridge.MaxAttendees)
-	case len(m.Recurrence) > bridge.MaxRecurrence:
-		return bridge.Errorf(bridge.BadRequest, "a meeting has at most %d rules of recurrence", bridge.MaxRecurrence)
+	case len(m.Attendees) > persist.MaxAttendees:
+		return bridge.Errorf(bridge.BadRequest, "a meeting has at most %d attendees", persist.MaxAttendees)
+	case len(m.Recurrence) > persist.MaxRecurrence:
+		return bridge.Errorf(bridge.BadRequest, "a meeting has at most %d rules of recurrence", persist.MaxRecurrence)
 	}
 	if err := checkTimes(m); err != nil {
 		return err
@@ -109,7 +110,7 @@ func checkMeeting(m *bridge.Meeting) error {
 	return plain(append(slices.Clone(m.Recurrence), m.Title, m.About, m.Organizer.Name, m.Organizer.Mail, m.Starts.Zone, m.Ends.Zone)...)
 }
 
-func checkTimes(m *bridge.Meeting) error {
+func checkTimes(m *persist.Meeting) error {
 	timed := !m.Starts.At.IsZero() || !m.Ends.At.IsZero() || len(m.Recurrence) > 0
 	switch {
 	case m.Timeless && timed:
@@ -120,8 +121,8 @@ func checkTimes(m *bridge.Meeting) error {
 	return nil
 }
 
-// Create implements bridge.Meetings.
-func (s meetings) Create(ctx context.Context, m bridge.Meeting) error {
+// Create implements persist.Meetings.
+func (s meetings) Create(ctx context.Context, m persist.Meeting) error {
 	if err := checkMeeting(&m); err != nil {
 		return err
 	}
@@ -147,33 +148,33 @@ func (s meetings) Create(ctx context.Context, m bridge.Meeting) error {
 	})
 }
 
-// Get implements bridge.Meetings.
-func (s meetings) Get(ctx context.Context, id bridge.MeetingID, viewer bridge.AccountID) (bridge.Entry, error) {
+// Get implements persist.Meetings.
+func (s meetings) Get(ctx context.Context, id persist.MeetingID, viewer persist.AccountID) (persist.Entry, error) {
 	return s.one(ctx, viewer, `WHERE meetings.id = $1`, text(id))
 }
 
-// OfRoom implements bridge.Meetings.
-func (s meetings) OfRoom(ctx context.Context, room bridge.RoomID, viewer bridge.AccountID) (bridge.Entry, error) {
+// OfRoom implements persist.Meetings.
+func (s meetings) OfRoom(ctx context.Context, room bridge.RoomID, viewer persist.AccountID) (persist.Entry, error) {
 	if plain(string(room)) != nil {
-		return bridge.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such meeting")
+		return persist.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such meeting")
 	}
 	return s.one(ctx, viewer, `WHERE meetings.room = $1 AND series IS NULL ORDER BY meetings.created, meetings.id LIMIT 1`, string(room))
 }
 
-func (s meetings) one(ctx context.Context, viewer bridge.AccountID, where string, arg any) (e bridge.Entry, err error) {
+func (s meetings) one(ctx context.Context, viewer persist.AccountID, where string, arg any) (e persist.Entry, err error) {
 	err = s.reading(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
-		e = bridge.Entry{}
+		e = persist.Entry{}
 		if e.Meeting, err = s.scanMeeting(tx.QueryRowContext(ctx, `SELECT `+meetingColumns+` FROM `+meetingTables+` `+where, arg)); err != nil {
 			return err
 		}
-		if err := readAttendees(ctx, tx, bridge.MaxAttendees, &e.Meeting); err != nil || viewer.IsZero() {
+		if err := readAttendees(ctx, tx, persist.MaxAttendees, &e.Meeting); err != nil || viewer.IsZero() {
 			return err
 		}
-		if i := slices.IndexFunc(e.Attendees, func(a bridge.Attendee) bool { return a.Account == viewer }); i >= 0 {
+		if i := slices.IndexFunc(e.Attendees, func(a persist.Attendee) bool { return a.Account == viewer }); i >= 0 {
 			e.Involved, e.Answer = true, e.Attendees[i].Answer
 		}
 		if e.Creator == viewer {
-			e.Involved, e.Answer = true, bridge.Accepted
+			e.Involved, e.Answer = true, persist.Accepted
 		}
 		n, err := count(ctx, tx, `SELECT COUNT(*) FROM favorites WHERE account = $1 AND meeting = $2`, text(viewer), text(e.ID))
 		e.Favorite = n > 0
@@ -182,26 +183,26 @@ func (s meetings) one(ctx context.Context, viewer bridge.AccountID, where string
 	return e, err
 }
 
-// Exceptions implements bridge.Meetings.
-func (s meetings) Exceptions(ctx context.Context, series bridge.MeetingID) (found []bridge.Meeting, err error) {
+// Exceptions implements persist.Meetings.
+func (s meetings) Exceptions(ctx context.Context, series persist.MeetingID) (found []persist.Meeting, err error) {
 	err = s.reading(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
-		found, err = collect(ctx, tx, func(r row) (bridge.Meeting, error) { return s.scanMeeting(r) },
+		found, err = collect(ctx, tx, func(r row) (persist.Meeting, error) { return s.scanMeeting(r) },
 			`SELECT `+meetingColumns+` FROM `+meetingTables+` WHERE series = $1 ORDER BY occurrence`, text(series))
 		if err != nil {
 			return err
 		}
-		at := make([]*bridge.Meeting, len(found))
+		at := make([]*persist.Meeting, len(found))
 		for i := range found {
 			at[i] = &found[i]
 		}
-		return readAttendees(ctx, tx, bridge.MaxAttendees, at...)
+		return readAttendees(ctx, tx, persist.MaxAttendees, at...)
 	})
 	return found, err
 }
 
-// Change implements bridge.Meetings. The room's row is locked before the
+// Change implements persist.Meetings. The room's row is locked before the
 // meeting's, as deleting a room does it.
-func (s meetings) Change(ctx context.Context, id bridge.MeetingID, change func(*bridge.Meeting) error) (m bridge.Meeting, err error) {
+func (s meetings) Change(ctx context.Context, id persist.MeetingID, change func(*persist.Meeting) error) (m persist.Meeting, err error) {
 	err = s.writing(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
 		was, err := s.lock(ctx, tx, id)
 		if err != nil {
@@ -221,7 +222,7 @@ func (s meetings) Change(ctx context.Context, id bridge.MeetingID, change func(*
 }
 
 // lock returns a meeting that nobody else changes until the transaction ends.
-func (s meetings) lock(ctx context.Context, tx *sql.Tx, id bridge.MeetingID) (m bridge.Meeting, err error) {
+func (s meetings) lock(ctx context.Context, tx *sql.Tx, id persist.MeetingID) (m persist.Meeting, err error) {
 	var room bridge.RoomID
 	if err := tx.QueryRowContext(ctx, `SELECT room FROM meetings WHERE id = $1`, text(id)).Scan(&room); err != nil {
 		return m, err
@@ -233,10 +234,10 @@ func (s meetings) lock(ctx context.Context, tx *sql.Tx, id bridge.MeetingID) (m 
 	if err != nil {
 		return m, err
 	}
-	return m, readAttendees(ctx, tx, bridge.MaxAttendees, &m)
+	return m, readAttendees(ctx, tx, persist.MaxAttendees, &m)
 }
 
-func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *bridge.Meeting) error {
+func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *persist.Meeting) error {
 	if err := checkMeeting(m); err != nil {
 		return err
 	}
@@ -264,8 +265,8 @@ func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *bridge.Meeting
 	return writeCalendar(ctx, tx, m)
 }
 
-// Delete implements bridge.Meetings.
-func (s meetings) Delete(ctx context.Context, id bridge.MeetingID) error {
+// Delete implements persist.Meetings.
+func (s meetings) Delete(ctx context.Context, id persist.MeetingID) error {
 	return s.writing(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
 		m, err := s.lock(ctx, tx, id)
 		if err != nil {
@@ -282,8 +283,8 @@ func (s meetings) Delete(ctx context.Context, id bridge.MeetingID) error {
 	})
 }
 
-// Favor implements bridge.Meetings.
-func (s meetings) Favor(ctx context.Context, who bridge.AccountID, id bridge.MeetingID, on bool) (changed bool, err error) {
+// Favor implements persist.Meetings.
+func (s meetings) Favor(ctx context.Context, who persist.AccountID, id persist.MeetingID, on bool) (changed bool, err error) {
 	query := `DELETE FROM favorites WHERE account = $1 AND meeting = $2`
 	if on {
 		query = `INSERT INTO favorites (account, meeting) VALUES ($1, $2) ON CONFLICT (account, meeting) DO NOTHING`

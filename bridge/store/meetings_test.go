@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
@@ -16,31 +17,31 @@ func TestMeetings(t *testing.T) {
 		s := db.Meetings()
 		series := meeting("series")
 		ok(t, s.Create(t.Context(), series))
-		want := fill(func(m *bridge.Meeting) {
-			m.ID, m.Series, m.Room.Spec.ID = bridge.NewMeetingID(), series.ID, "the room"
-			m.Starts, m.Ends = bridge.Moment{At: noon, Zone: "Europe/Vienna"}, bridge.Moment{At: noon.Add(time.Hour), Zone: "America/Lima"}
+		want := fill(func(m *persist.Meeting) {
+			m.ID, m.Series, m.Room.Spec.ID = persist.NewMeetingID(), series.ID, "the room"
+			m.Starts, m.Ends = persist.Moment{At: noon, Zone: "Europe/Vienna"}, persist.Moment{At: noon.Add(time.Hour), Zone: "America/Lima"}
 			m.Invited = len(m.Attendees)
 			m.Timeless = false
 			m.Attendees[0].Account = m.Creator
 		})
 		ok(t, s.Create(t.Context(), want))
-		none := bridge.AccountID{}
-		same(t, must(s.Get(t.Context(), want.ID, none))(t), bridge.Entry{Meeting: want})
-		same(t, must(s.Get(t.Context(), want.ID, want.Creator))(t), bridge.Entry{Meeting: want, Involved: true, Answer: bridge.Accepted})
+		none := persist.AccountID{}
+		same(t, must(s.Get(t.Context(), want.ID, none))(t), persist.Entry{Meeting: want})
+		same(t, must(s.Get(t.Context(), want.ID, want.Creator))(t), persist.Entry{Meeting: want, Involved: true, Answer: persist.Accepted})
 		other := want.Attendees[1]
-		same(t, must(s.Get(t.Context(), want.ID, other.Account))(t), bridge.Entry{Meeting: want, Involved: true, Answer: other.Answer})
-		same(t, must(s.Exceptions(t.Context(), series.ID))(t), []bridge.Meeting{want})
+		same(t, must(s.Get(t.Context(), want.ID, other.Account))(t), persist.Entry{Meeting: want, Involved: true, Answer: other.Answer})
+		same(t, must(s.Exceptions(t.Context(), series.ID))(t), []persist.Meeting{want})
 		same(t, must(db.Rooms().Get(t.Context(), "the room"))(t), want.Room)
 
 		fails(t, bridge.Exists, s.Create(t.Context(), want))
 		twin := want
-		twin.ID = bridge.NewMeetingID()
+		twin.ID = persist.NewMeetingID()
 		fails(t, bridge.Exists, s.Create(t.Context(), twin)) // takes the same occurrence's place
-		twin.Series = bridge.NewMeetingID()
+		twin.Series = persist.NewMeetingID()
 		fails(t, bridge.NotFound, s.Create(t.Context(), twin))
 
-		got, err := s.Change(t.Context(), want.ID, func(m *bridge.Meeting) error {
-			fresh := fill(func(m *bridge.Meeting) { m.Title, m.Timeless = "changed", false })
+		got, err := s.Change(t.Context(), want.ID, func(m *persist.Meeting) error {
+			fresh := fill(func(m *persist.Meeting) { m.Title, m.Timeless = "changed", false })
 			fresh.Room.Spec.ID = "not this"
 			fresh.Ends.At = fresh.Starts.At
 			*m = fresh
@@ -57,20 +58,20 @@ func TestMeetings(t *testing.T) {
 		same(t, must(s.Get(t.Context(), want.ID, none))(t).Meeting, got)
 
 		no := errors.New("no")
-		if _, err = s.Change(t.Context(), want.ID, func(m *bridge.Meeting) error {
+		if _, err = s.Change(t.Context(), want.ID, func(m *persist.Meeting) error {
 			m.Title, m.Attendees[0].Name = "x", "x"
 			return no
 		}); err != no { //nolint:errorlint // it comes back as it is
 			t.Errorf("%v", err)
 		}
-		_, err = s.Change(t.Context(), want.ID, func(m *bridge.Meeting) error { m.Attendees = make([]bridge.Attendee, 1001); return nil })
+		_, err = s.Change(t.Context(), want.ID, func(m *persist.Meeting) error { m.Attendees = make([]persist.Attendee, 1001); return nil })
 		fails(t, bridge.BadRequest, err)
 		same(t, must(s.Get(t.Context(), want.ID, none))(t).Meeting, got)
 
-		absent := bridge.NewMeetingID()
+		absent := persist.NewMeetingID()
 		_, err = s.Get(t.Context(), absent, none)
 		fails(t, bridge.NotFound, err)
-		_, err = s.Change(t.Context(), absent, func(*bridge.Meeting) error { t.Error("called"); return nil })
+		_, err = s.Change(t.Context(), absent, func(*persist.Meeting) error { t.Error("called"); return nil })
 		fails(t, bridge.NotFound, err)
 		fails(t, bridge.NotFound, s.Delete(t.Context(), absent))
 	})
@@ -78,21 +79,21 @@ func TestMeetings(t *testing.T) {
 
 func TestMeetingsRefuse(t *testing.T) {
 	each(t, func(t *testing.T, db *store.DB) {
-		for name, spoil := range map[string]func(*bridge.Meeting){
-			"no id":               func(m *bridge.Meeting) { m.ID = bridge.MeetingID{} },
-			"no room":             func(m *bridge.Meeting) { m.Room.Spec.ID = "" },
-			"no start":            func(m *bridge.Meeting) { m.Starts = bridge.Moment{} },
-			"ends before":         func(m *bridge.Meeting) { m.Ends.At = m.Starts.At.Add(-1) },
-			"timeless with start": func(m *bridge.Meeting) { m.Timeless, m.Ends = true, bridge.Moment{} },
-			"timeless, recurring": func(m *bridge.Meeting) {
-				m.Timeless, m.Starts, m.Ends, m.Recurrence = true, bridge.Moment{}, bridge.Moment{}, []string{"x"}
+		for name, spoil := range map[string]func(*persist.Meeting){
+			"no id":               func(m *persist.Meeting) { m.ID = persist.MeetingID{} },
+			"no room":             func(m *persist.Meeting) { m.Room.Spec.ID = "" },
+			"no start":            func(m *persist.Meeting) { m.Starts = persist.Moment{} },
+			"ends before":         func(m *persist.Meeting) { m.Ends.At = m.Starts.At.Add(-1) },
+			"timeless with start": func(m *persist.Meeting) { m.Timeless, m.Ends = true, persist.Moment{} },
+			"timeless, recurring": func(m *persist.Meeting) {
+				m.Timeless, m.Starts, m.Ends, m.Recurrence = true, persist.Moment{}, persist.Moment{}, []string{"x"}
 			},
-			"many rules":            func(m *bridge.Meeting) { m.Recurrence = make([]string, bridge.MaxRecurrence+1) },
-			"many attendees":        func(m *bridge.Meeting) { m.Attendees = make([]bridge.Attendee, bridge.MaxAttendees+1) },
-			"attendee of no kind":   func(m *bridge.Meeting) { m.Attendees = []bridge.Attendee{{}} },
-			"attendee with a NUL":   func(m *bridge.Meeting) { m.Attendees[0].Name = "\x00" },
-			"title that is no text": func(m *bridge.Meeting) { m.Title = "\xff" },
-			"large attributes":      func(m *bridge.Meeting) { m.Attrs = map[string]string{"k": strings.Repeat("x", bridge.MaxAttrs)} },
+			"many rules":            func(m *persist.Meeting) { m.Recurrence = make([]string, persist.MaxRecurrence+1) },
+			"many attendees":        func(m *persist.Meeting) { m.Attendees = make([]persist.Attendee, persist.MaxAttendees+1) },
+			"attendee of no kind":   func(m *persist.Meeting) { m.Attendees = []persist.Attendee{{}} },
+			"attendee with a NUL":   func(m *persist.Meeting) { m.Attendees[0].Name = "\x00" },
+			"title that is no text": func(m *persist.Meeting) { m.Title = "\xff" },
+			"large attributes":      func(m *persist.Meeting) { m.Attrs = map[string]string{"k": strings.Repeat("x", bridge.MaxAttrs)} },
 		} {
 			m := meeting("bad")
 			spoil(&m)
@@ -112,18 +113,18 @@ func TestDeleteMeeting(t *testing.T) {
 		first, second, exception := meeting("first"), meeting("second"), meeting("exception")
 		second.Room = first.Room
 		exception.Room, exception.Series, exception.Occurrence = first.Room, first.ID, noon
-		for _, m := range []bridge.Meeting{first, second, exception} {
+		for _, m := range []persist.Meeting{first, second, exception} {
 			ok(t, s.Create(t.Context(), m))
 		}
-		code := bridge.NewInviteCode()
-		ok(t, db.Invites().Create(t.Context(), bridge.Invite{Code: code, Room: first.Room.Spec.ID}))
+		code := persist.NewInviteCode()
+		ok(t, db.Invites().Create(t.Context(), persist.Invite{Code: code, Room: first.Room.Spec.ID}))
 		must(s.Favor(t.Context(), ann, first.ID, true))(t)
 
 		if e := must(s.OfRoom(t.Context(), first.Room.Spec.ID, ann))(t); e.ID != first.ID || !e.Favorite || e.Involved || len(e.Attendees) != 2 {
 			t.Errorf("%+v", e)
 		}
 		ok(t, s.Delete(t.Context(), first.ID))
-		for _, id := range []bridge.MeetingID{first.ID, exception.ID} {
+		for _, id := range []persist.MeetingID{first.ID, exception.ID} {
 			_, err := s.Get(t.Context(), id, ann)
 			fails(t, bridge.NotFound, err)
 		}
@@ -162,12 +163,12 @@ func TestFavor(t *testing.T) {
 		if e := must(s.Get(t.Context(), m.ID, account(t, db, "bob")))(t); e.Favorite {
 			t.Error("it is another's favorite")
 		}
-		_, err := s.Favor(t.Context(), ann, bridge.NewMeetingID(), true)
+		_, err := s.Favor(t.Context(), ann, persist.NewMeetingID(), true)
 		fails(t, bridge.NotFound, err)
 	})
 }
 
-func titles(entries []bridge.Entry) (all []string) {
+func titles(entries []persist.Entry) (all []string) {
 	for _, e := range entries {
 		all = append(all, e.Title)
 	}
@@ -177,59 +178,59 @@ func titles(entries []bridge.Entry) (all []string) {
 func TestList(t *testing.T) {
 	each(t, func(t *testing.T, db *store.DB) {
 		s, ann, bob := db.Meetings(), account(t, db, "ann"), account(t, db, "bob")
-		hours := func(m *bridge.Meeting, from, to int) {
+		hours := func(m *persist.Meeting, from, to int) {
 			m.Starts.At, m.Ends.At = noon.Add(time.Duration(from)*time.Hour), noon.Add(time.Duration(to)*time.Hour)
 		}
-		add := func(title string, change func(*bridge.Meeting)) bridge.MeetingID {
+		add := func(title string, change func(*persist.Meeting)) persist.MeetingID {
 			m := meeting(title)
 			m.Creator, m.Attendees = ann, nil
 			change(&m)
 			ok(t, s.Create(t.Context(), m))
 			return m.ID
 		}
-		add("early", func(m *bridge.Meeting) {
+		add("early", func(m *persist.Meeting) {
 			hours(m, 0, 1)
 			m.Creator = bob
-			m.Attendees = []bridge.Attendee{{Account: ann, Answer: bridge.Declined}}
+			m.Attendees = []persist.Attendee{{Account: ann, Answer: persist.Declined}}
 		})
-		late := add("late", func(m *bridge.Meeting) { hours(m, 9, 10); m.Adhoc = true })
-		add("mailed", func(m *bridge.Meeting) {
+		late := add("late", func(m *persist.Meeting) { hours(m, 9, 10); m.Adhoc = true })
+		add("mailed", func(m *persist.Meeting) {
 			hours(m, 5, 6)
 			m.Creator = bob
-			m.Attendees = []bridge.Attendee{{Account: bob}, {Contact: bridge.Contact{Mail: "ANN@example.org"}, Answer: bridge.Tentative}}
+			m.Attendees = []persist.Attendee{{Account: bob}, {Contact: persist.Contact{Mail: "ANN@example.org"}, Answer: persist.Tentative}}
 		})
-		add("timeless", func(m *bridge.Meeting) { m.Timeless, m.Starts, m.Ends = true, bridge.Moment{}, bridge.Moment{} })
-		add("weekly", func(m *bridge.Meeting) {
+		add("timeless", func(m *persist.Meeting) { m.Timeless, m.Starts, m.Ends = true, persist.Moment{}, persist.Moment{} })
+		add("weekly", func(m *persist.Meeting) {
 			hours(m, 2, 3)
 			m.Recurrence, m.LastEnds = []string{"x"}, noon.Add(7*time.Hour)
 		})
-		add("daily", func(m *bridge.Meeting) { hours(m, 1, 2); m.Recurrence = []string{"x"} })
-		add("cancelled", func(m *bridge.Meeting) { hours(m, 3, 4); m.Cancelled = true })
-		add("organized", func(m *bridge.Meeting) { hours(m, 4, 5); m.Creator = bob; m.Organizer.Mail = "ann@example.org" })
-		add("bob's", func(m *bridge.Meeting) { m.Creator = bob })
+		add("daily", func(m *persist.Meeting) { hours(m, 1, 2); m.Recurrence = []string{"x"} })
+		add("cancelled", func(m *persist.Meeting) { hours(m, 3, 4); m.Cancelled = true })
+		add("organized", func(m *persist.Meeting) { hours(m, 4, 5); m.Creator = bob; m.Organizer.Mail = "ann@example.org" })
+		add("bob's", func(m *persist.Meeting) { m.Creator = bob })
 		must(s.Favor(t.Context(), ann, late, true))(t)
 		must(s.Favor(t.Context(), bob, late, true))(t)
 
 		yes, no, mail := true, false, "Ann@Example.ORG"
 		at := func(h int) time.Time { return noon.Add(time.Duration(h) * time.Hour) }
 		for name, r := range map[string]struct {
-			q    bridge.Query
+			q    persist.Query
 			want string
 		}{
-			"by account":      {bridge.Query{}, "timeless early daily weekly late"},
-			"by mail, too":    {bridge.Query{Mail: mail}, "timeless early daily weekly organized mailed late"},
-			"from":            {bridge.Query{Mail: mail, From: at(6)}, "daily weekly late"},
-			"to":              {bridge.Query{Mail: mail, To: at(4)}, "early daily weekly"},
-			"from to":         {bridge.Query{Mail: mail, From: at(1), To: at(9)}, "daily weekly organized mailed"},
-			"adhoc":           {bridge.Query{Mail: mail, Adhoc: &yes}, "late"},
-			"not adhoc":       {bridge.Query{Adhoc: &no}, "timeless early daily weekly"},
-			"timeless":        {bridge.Query{Timeless: &yes}, "timeless"},
-			"not timeless":    {bridge.Query{Timeless: &no}, "early daily weekly late"},
-			"favorites":       {bridge.Query{Mail: mail, Favorites: true}, "late"},
-			"declined":        {bridge.Query{Mail: mail, Answers: []bridge.Answer{bridge.Declined}}, "early"},
-			"two answers":     {bridge.Query{Mail: mail, Answers: []bridge.Answer{bridge.Declined, bridge.Tentative}}, "early mailed"},
-			"all at once":     {bridge.Query{Mail: mail, From: at(0), To: at(10), Adhoc: &yes, Timeless: &no, Favorites: true, Answers: []bridge.Answer{bridge.Accepted}}, "late"},
-			"first page only": {bridge.Query{Mail: mail, Limit: 2}, "timeless early"},
+			"by account":      {persist.Query{}, "timeless early daily weekly late"},
+			"by mail, too":    {persist.Query{Mail: mail}, "timeless early daily weekly organized mailed late"},
+			"from":            {persist.Query{Mail: mail, From: at(6)}, "daily weekly late"},
+			"to":              {persist.Query{Mail: mail, To: at(4)}, "early daily weekly"},
+			"from to":         {persist.Query{Mail: mail, From: at(1), To: at(9)}, "daily weekly organized mailed"},
+			"adhoc":           {persist.Query{Mail: mail, Adhoc: &yes}, "late"},
+			"not adhoc":       {persist.Query{Adhoc: &no}, "timeless early daily weekly"},
+			"timeless":        {persist.Query{Timeless: &yes}, "timeless"},
+			"not timeless":    {persist.Query{Timeless: &no}, "early daily weekly late"},
+			"favorites":       {persist.Query{Mail: mail, Favorites: true}, "late"},
+			"declined":        {persist.Query{Mail: mail, Answers: []persist.Answer{persist.Declined}}, "early"},
+			"two answers":     {persist.Query{Mail: mail, Answers: []persist.Answer{persist.Declined, persist.Tentative}}, "early mailed"},
+			"all at once":     {persist.Query{Mail: mail, From: at(0), To: at(10), Adhoc: &yes, Timeless: &no, Favorites: true, Answers: []persist.Answer{persist.Accepted}}, "late"},
+			"first page only": {persist.Query{Mail: mail, Limit: 2}, "timeless early"},
 		} {
 			r.q.Viewer = ann
 			page := must(s.List(t.Context(), r.q))(t)
@@ -237,15 +238,15 @@ func TestList(t *testing.T) {
 				t.Errorf("%s: %s, want %s", name, got, r.want)
 			}
 		}
-		if got := must(s.List(t.Context(), bridge.Query{}))(t); len(got.Entries) != 0 {
+		if got := must(s.List(t.Context(), persist.Query{}))(t); len(got.Entries) != 0 {
 			t.Errorf("nobody's: %v", titles(got.Entries))
 		}
 
-		all := must(s.List(t.Context(), bridge.Query{Viewer: ann, Mail: mail, Attendees: 1}))(t).Entries
+		all := must(s.List(t.Context(), persist.Query{Viewer: ann, Mail: mail, Attendees: 1}))(t).Entries
 		for _, e := range all {
-			want := map[string]bridge.Answer{"early": bridge.Declined, "mailed": bridge.Tentative}[e.Title]
-			if want == bridge.Unanswered {
-				want = bridge.Accepted
+			want := map[string]persist.Answer{"early": persist.Declined, "mailed": persist.Tentative}[e.Title]
+			if want == persist.Unanswered {
+				want = persist.Accepted
 			}
 			if !e.Involved || e.Answer != want || e.Favorite != (e.Title == "late") || len(e.Attendees) != min(1, e.Invited) {
 				t.Errorf("%s: %+v", e.Title, e)
@@ -257,21 +258,21 @@ func TestList(t *testing.T) {
 
 		// Who is no longer invited no longer has it; who answers has the answer.
 		early := all[1]
-		change := func(f func(*bridge.Meeting)) {
+		change := func(f func(*persist.Meeting)) {
 			t.Helper()
-			must(s.Change(t.Context(), early.ID, func(m *bridge.Meeting) error { f(m); return nil }))(t)
+			must(s.Change(t.Context(), early.ID, func(m *persist.Meeting) error { f(m); return nil }))(t)
 		}
-		change(func(m *bridge.Meeting) { m.Attendees[0].Answer = bridge.Accepted; hours(m, 20, 21) })
-		got := must(s.List(t.Context(), bridge.Query{Viewer: ann, From: at(20), Timeless: &no}))(t).Entries
-		if slices.Compare(titles(got), []string{"daily", "early"}) != 0 || got[1].Answer != bridge.Accepted {
+		change(func(m *persist.Meeting) { m.Attendees[0].Answer = persist.Accepted; hours(m, 20, 21) })
+		got := must(s.List(t.Context(), persist.Query{Viewer: ann, From: at(20), Timeless: &no}))(t).Entries
+		if slices.Compare(titles(got), []string{"daily", "early"}) != 0 || got[1].Answer != persist.Accepted {
 			t.Errorf("%+v", got)
 		}
-		change(func(m *bridge.Meeting) { m.Attendees = nil })
-		if got := must(s.List(t.Context(), bridge.Query{Viewer: ann, From: at(20)}))(t).Entries; len(got) != 1 {
+		change(func(m *persist.Meeting) { m.Attendees = nil })
+		if got := must(s.List(t.Context(), persist.Query{Viewer: ann, From: at(20)}))(t).Entries; len(got) != 1 {
 			t.Errorf("%v", titles(got))
 		}
-		change(func(m *bridge.Meeting) { m.Cancelled = true })
-		if got := must(s.List(t.Context(), bridge.Query{Viewer: bob, From: at(20)}))(t).Entries; len(got) != 0 {
+		change(func(m *persist.Meeting) { m.Cancelled = true })
+		if got := must(s.List(t.Context(), persist.Query{Viewer: bob, From: at(20)}))(t).Entries; len(got) != 0 {
 			t.Errorf("%v", titles(got))
 		}
 	})
@@ -280,10 +281,10 @@ func TestList(t *testing.T) {
 func TestListRefuses(t *testing.T) {
 	each(t, func(t *testing.T, db *store.DB) {
 		for _, after := range []string{"x", "%", "MSAyIDM", strings.Repeat("A", 400), "MSAyIDM=", "MSAyIA"} {
-			_, err := db.Meetings().List(t.Context(), bridge.Query{After: after})
+			_, err := db.Meetings().List(t.Context(), persist.Query{After: after})
 			fails(t, bridge.BadRequest, err)
 		}
-		_, err := db.Meetings().List(t.Context(), bridge.Query{Mail: "a\x00"})
+		_, err := db.Meetings().List(t.Context(), persist.Query{Mail: "a\x00"})
 		fails(t, bridge.BadRequest, err)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // TestPgBouncer: behind a real pooler that gives each transaction another connection, many at
@@ -26,12 +27,12 @@ func TestPgBouncer(t *testing.T) {
 			name := fmt.Sprintf("p%d", i)
 			who := account(t, db, name)
 			room := bridge.RoomID(name)
-			if err := db.Rooms().Create(ctx, bridge.StoredRoom{Spec: bridge.Spec{ID: room}, Creator: who}); err != nil {
+			if err := db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: room}, Creator: who}); err != nil {
 				t.Error(err)
 				return
 			}
 			for n := range times {
-				_, err := db.Rooms().Change(ctx, "p0", func(r *bridge.StoredRoom) error { r.Spec.Max++; return nil })
+				_, err := db.Rooms().Change(ctx, "p0", func(r *persist.StoredRoom) error { r.Spec.Max++; return nil })
 				if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 					t.Error(err)
 				}

@@ -10,26 +10,27 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
 // model is what the lists have to say, kept in a slice.
 type model struct {
-	meetings  []bridge.Meeting
-	favorites map[bridge.MeetingID]bool
-	ann       bridge.AccountID
+	meetings  []persist.Meeting
+	favorites map[persist.MeetingID]bool
+	ann       persist.AccountID
 	mail      string
 }
 
 // list answers a query by looking at everything.
-func (m model) list(q bridge.Query) (ids []string) {
-	var found []bridge.Meeting
+func (m model) list(q persist.Query) (ids []string) {
+	var found []persist.Meeting
 	for _, one := range m.meetings {
 		if m.has(one, q) {
 			found = append(found, one)
 		}
 	}
-	slices.SortFunc(found, func(a, b bridge.Meeting) int {
+	slices.SortFunc(found, func(a, b persist.Meeting) int {
 		return cmp.Or(a.Starts.At.Compare(b.Starts.At), a.Created.Compare(b.Created), strings.Compare(a.ID.String(), b.ID.String()))
 	})
 	for _, one := range found {
@@ -38,8 +39,8 @@ func (m model) list(q bridge.Query) (ids []string) {
 	return ids
 }
 
-func (m model) has(one bridge.Meeting, q bridge.Query) bool {
-	answer := bridge.Answer(99) // the creator's, before that to the account, before that to the address
+func (m model) has(one persist.Meeting, q persist.Query) bool {
+	answer := persist.Answer(99) // the creator's, before that to the account, before that to the address
 	for _, a := range slices.Backward(one.Attendees) {
 		if q.Mail != "" && strings.EqualFold(a.Mail, q.Mail) {
 			answer = a.Answer
@@ -51,7 +52,7 @@ func (m model) has(one bridge.Meeting, q bridge.Query) bool {
 		}
 	}
 	if one.Creator == m.ann {
-		answer = bridge.Accepted
+		answer = persist.Accepted
 	}
 	ends := one.Ends.At
 	if len(one.Recurrence) > 0 {
@@ -73,10 +74,10 @@ func maybe(r *rand.Rand) *bool { return oneOf(r, nil, new(true), new(false)) }
 // when is one of few times, so that many things are at the same.
 func when(r *rand.Rand) time.Time { return noon.Add(time.Duration(r.IntN(12)) * time.Hour) }
 
-func (m model) random(r *rand.Rand, i int) bridge.Meeting {
-	one := bridge.Meeting{
-		ID: bridge.NewMeetingID(), Title: fmt.Sprint(i), Created: when(r), Adhoc: r.IntN(3) == 0, Cancelled: r.IntN(9) == 0,
-		Creator: oneOf(r, m.ann, bridge.AccountOf("test:other")),
+func (m model) random(r *rand.Rand, i int) persist.Meeting {
+	one := persist.Meeting{
+		ID: persist.NewMeetingID(), Title: fmt.Sprint(i), Created: when(r), Adhoc: r.IntN(3) == 0, Cancelled: r.IntN(9) == 0,
+		Creator: oneOf(r, m.ann, persist.AccountOf("test:other")),
 	}
 	one.Room.Spec.ID = bridge.RoomID(one.ID.String())
 	if one.Timeless = r.IntN(4) == 0; !one.Timeless {
@@ -89,9 +90,9 @@ func (m model) random(r *rand.Rand, i int) bridge.Meeting {
 	one.Updated = one.Created
 	for range r.IntN(4) { // by account, by mail, or as one who is known by both; perhaps more than once
 		one.Attendees = append(one.Attendees, oneOf(r,
-			bridge.Attendee{Account: m.ann}, bridge.Attendee{Contact: bridge.Contact{Mail: m.mail}},
-			bridge.Attendee{Account: m.ann, Contact: bridge.Contact{Mail: m.mail}}, bridge.Attendee{Contact: bridge.Contact{Name: "x"}}))
-		one.Attendees[len(one.Attendees)-1].Answer = bridge.Answer(r.IntN(4))
+			persist.Attendee{Account: m.ann}, persist.Attendee{Contact: persist.Contact{Mail: m.mail}},
+			persist.Attendee{Account: m.ann, Contact: persist.Contact{Mail: m.mail}}, persist.Attendee{Contact: persist.Contact{Name: "x"}}))
+		one.Attendees[len(one.Attendees)-1].Answer = persist.Answer(r.IntN(4))
 	}
 	return one
 }
@@ -103,7 +104,7 @@ func TestPages(t *testing.T) {
 		seed := rand.Uint64()
 		t.Logf("seed %d", seed)
 		r := rand.New(rand.NewPCG(seed, 0))
-		m := model{favorites: map[bridge.MeetingID]bool{}, ann: account(t, db, "ann"), mail: "ann@example.org"}
+		m := model{favorites: map[persist.MeetingID]bool{}, ann: account(t, db, "ann"), mail: "ann@example.org"}
 		for i := range 120 {
 			one := m.random(r, i)
 			m.meetings = append(m.meetings, one)
@@ -113,10 +114,10 @@ func TestPages(t *testing.T) {
 			}
 		}
 		for range 60 {
-			q := bridge.Query{
+			q := persist.Query{
 				Viewer: m.ann, Mail: oneOf(r, "", m.mail, strings.ToUpper(m.mail)), From: oneOf(r, time.Time{}, when(r)), To: oneOf(r, time.Time{}, when(r)),
 				Adhoc: maybe(r), Timeless: maybe(r), Favorites: r.IntN(3) == 0, Limit: 1 + r.IntN(20),
-				Answers: oneOf(r, nil, nil, []bridge.Answer{bridge.Accepted}, []bridge.Answer{bridge.Unanswered, bridge.Declined}),
+				Answers: oneOf(r, nil, nil, []persist.Answer{persist.Accepted}, []persist.Answer{persist.Unanswered, persist.Declined}),
 			}
 			want := m.list(q)
 			var got []string
@@ -128,13 +129,13 @@ func TestPages(t *testing.T) {
 			}
 		}
 		// A meeting that comes or goes while somebody reads pages shifts nothing else.
-		q := bridge.Query{Viewer: m.ann, Limit: 7}
+		q := persist.Query{Viewer: m.ann, Limit: 7}
 		want := m.list(q)
 		page := must(db.Meetings().List(t.Context(), q))(t)
 		ok(t, db.Meetings().Delete(t.Context(), page.Entries[6].ID))
 		early := m.random(r, 1000)
 		early.Creator, early.Cancelled = m.ann, false
-		early.Timeless, early.Starts, early.Ends, early.Recurrence, early.Created = true, bridge.Moment{}, bridge.Moment{}, nil, time.Unix(1, 0)
+		early.Timeless, early.Starts, early.Ends, early.Recurrence, early.Created = true, persist.Moment{}, persist.Moment{}, nil, time.Unix(1, 0)
 		ok(t, db.Meetings().Create(t.Context(), early))
 		q.After = page.Next
 		var rest []string
@@ -153,7 +154,7 @@ func FuzzAfter(f *testing.F) {
 	ok(f, db.Meetings().Create(f.Context(), meeting("m")))
 	other := meeting("n")
 	ok(f, db.Meetings().Create(f.Context(), other))
-	q := bridge.Query{Viewer: other.Creator, Limit: 1}
+	q := persist.Query{Viewer: other.Creator, Limit: 1}
 	f.Add(must(db.Meetings().List(f.Context(), q))(f).Next)
 	f.Add("MSAyIDM")
 	f.Add("")

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
-// rooms implements bridge.Rooms.
+// rooms implements persist.Rooms.
 type rooms struct{ *DB }
 
 // spec is bridge.Spec as it is stored. The two have the same fields: a new one
@@ -69,7 +70,7 @@ const roomColumns = `rooms.id, rooms.creator, rooms.created, rooms.updated, room
 
 // roomScan scans the columns of a room, alone or after others.
 type roomScan struct {
-	bridge.StoredRoom
+	persist.StoredRoom
 	spec   spec
 	sealed string
 }
@@ -78,13 +79,13 @@ func (r *roomScan) columns() []any {
 	return []any{&r.spec.ID, ident{&r.Creator}, moment{&r.Created}, moment{&r.Updated}, document{&r.spec}, &r.sealed}
 }
 
-func (r *roomScan) room(s sealer) (_ bridge.StoredRoom, err error) {
+func (r *roomScan) room(s sealer) (_ persist.StoredRoom, err error) {
 	r.Spec = bridge.Spec(r.spec)
 	r.Spec.Secrets, err = s.openSecrets(r.Spec.ID, r.sealed)
 	return r.StoredRoom, err
 }
 
-func (db *DB) scanRoom(r row) (bridge.StoredRoom, error) {
+func (db *DB) scanRoom(r row) (persist.StoredRoom, error) {
 	var scan roomScan
 	if err := r.Scan(scan.columns()...); err != nil {
 		return scan.StoredRoom, err
@@ -93,7 +94,7 @@ func (db *DB) scanRoom(r row) (bridge.StoredRoom, error) {
 }
 
 // roomRow is what of a room can change, as it is stored.
-func (db *DB) roomRow(r bridge.StoredRoom) (args []any, err error) {
+func (db *DB) roomRow(r persist.StoredRoom) (args []any, err error) {
 	if id, err := bridge.Normalize(string(r.Spec.ID)); err != nil || id != r.Spec.ID {
 		return nil, bridge.Errorf(bridge.BadRequest, "the room has no proper name")
 	}
@@ -112,7 +113,7 @@ func (db *DB) roomRow(r bridge.StoredRoom) (args []any, err error) {
 }
 
 // newRoom stores a room, and reports whether it was not there.
-func (db *DB) newRoom(ctx context.Context, tx *sql.Tx, r bridge.StoredRoom) (bool, error) {
+func (db *DB) newRoom(ctx context.Context, tx *sql.Tx, r persist.StoredRoom) (bool, error) {
 	r.Created, r.Updated = dates(r.Created, r.Updated)
 	args, err := db.roomRow(r)
 	if err != nil {
@@ -123,7 +124,7 @@ func (db *DB) newRoom(ctx context.Context, tx *sql.Tx, r bridge.StoredRoom) (boo
 	return n == 1, err
 }
 
-func (db *DB) updateRoom(ctx context.Context, tx *sql.Tx, r bridge.StoredRoom) error {
+func (db *DB) updateRoom(ctx context.Context, tx *sql.Tx, r persist.StoredRoom) error {
 	args, err := db.roomRow(r)
 	if err != nil {
 		return err
@@ -133,7 +134,7 @@ func (db *DB) updateRoom(ctx context.Context, tx *sql.Tx, r bridge.StoredRoom) e
 }
 
 // lockRoom returns a room that nobody else changes until the transaction ends.
-func (db *DB) lockRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) (bridge.StoredRoom, error) {
+func (db *DB) lockRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) (persist.StoredRoom, error) {
 	return db.scanRoom(tx.QueryRowContext(ctx, `SELECT `+roomColumns+` FROM rooms WHERE id = $1`+db.forUpdate, string(id)))
 }
 
@@ -148,8 +149,8 @@ func dates(created, updated time.Time) (time.Time, time.Time) {
 	return created, updated
 }
 
-// Create implements bridge.Rooms.
-func (s rooms) Create(ctx context.Context, r bridge.StoredRoom) error {
+// Create implements persist.Rooms.
+func (s rooms) Create(ctx context.Context, r persist.StoredRoom) error {
 	return s.writing(ctx, "room", func(ctx context.Context, tx *sql.Tx) error {
 		if fresh, err := s.newRoom(ctx, tx, r); fresh || err != nil {
 			return err
@@ -158,8 +159,8 @@ func (s rooms) Create(ctx context.Context, r bridge.StoredRoom) error {
 	})
 }
 
-// Get implements bridge.Rooms.
-func (s rooms) Get(ctx context.Context, id bridge.RoomID) (r bridge.StoredRoom, err error) {
+// Get implements persist.Rooms.
+func (s rooms) Get(ctx context.Context, id bridge.RoomID) (r persist.StoredRoom, err error) {
 	if plain(string(id)) != nil {
 		return r, bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
@@ -170,8 +171,8 @@ func (s rooms) Get(ctx context.Context, id bridge.RoomID) (r bridge.StoredRoom, 
 	return r, err
 }
 
-// List implements bridge.Rooms.
-func (s rooms) List(ctx context.Context, creator bridge.AccountID, offset, limit int) (found []bridge.StoredRoom, all int, err error) {
+// List implements persist.Rooms.
+func (s rooms) List(ctx context.Context, creator persist.AccountID, offset, limit int) (found []persist.StoredRoom, all int, err error) {
 	err = s.reading(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM rooms WHERE creator = $1`, text(creator)); err != nil {
 			return err
@@ -183,8 +184,8 @@ func (s rooms) List(ctx context.Context, creator bridge.AccountID, offset, limit
 	return found, all, err
 }
 
-// Change implements bridge.Rooms.
-func (s rooms) Change(ctx context.Context, id bridge.RoomID, change func(*bridge.StoredRoom) error) (r bridge.StoredRoom, err error) {
+// Change implements persist.Rooms.
+func (s rooms) Change(ctx context.Context, id bridge.RoomID, change func(*persist.StoredRoom) error) (r persist.StoredRoom, err error) {
 	if plain(string(id)) != nil {
 		return r, bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
@@ -202,7 +203,7 @@ func (s rooms) Change(ctx context.Context, id bridge.RoomID, change func(*bridge
 	return r, err
 }
 
-// Delete implements bridge.Rooms.
+// Delete implements persist.Rooms.
 func (s rooms) Delete(ctx context.Context, id bridge.RoomID) error {
 	if plain(string(id)) != nil {
 		return bridge.Errorf(bridge.NotFound, "there is no such room")

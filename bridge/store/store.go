@@ -1,4 +1,4 @@
-// Package store is what outlives a process, on SQL: it implements bridge.Store on
+// Package store is what outlives a process, on SQL: it implements persist.Store on
 // SQLite, embedded, and on PostgreSQL, with the same statements and the same
 // migrations.
 //
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // Config says which database, and what seals.
@@ -36,7 +37,7 @@ type DB struct {
 	again  atomic.Uint64
 }
 
-var _ bridge.Store = (*DB)(nil)
+var _ persist.Store = (*DB)(nil)
 
 // timeout is how long any call may wait for the database, if its caller has no
 // less patience.
@@ -91,25 +92,25 @@ func (db *DB) Close() error {
 	return err
 }
 
-// Accounts implements bridge.Store.
-func (db *DB) Accounts() bridge.Accounts { return accounts{db} }
+// Accounts implements persist.Store.
+func (db *DB) Accounts() persist.Accounts { return accounts{db} }
 
-// Meetings implements bridge.Store.
-func (db *DB) Meetings() bridge.Meetings { return meetings{db} }
+// Meetings implements persist.Store.
+func (db *DB) Meetings() persist.Meetings { return meetings{db} }
 
-// Rooms implements bridge.Store.
-func (db *DB) Rooms() bridge.Rooms { return rooms{db} }
+// Rooms implements persist.Store.
+func (db *DB) Rooms() persist.Rooms { return rooms{db} }
 
-// Invites implements bridge.Store.
-func (db *DB) Invites() bridge.Invites { return invites{db} }
+// Invites implements persist.Store.
+func (db *DB) Invites() persist.Invites { return invites{db} }
 
-// History implements bridge.Store.
+// History implements persist.Store.
 func (db *DB) History() bridge.History { return history{db} }
 
-// Tickets implements bridge.Store.
-func (db *DB) Tickets() bridge.Tickets { return tickets{db} }
+// Tickets implements persist.Store.
+func (db *DB) Tickets() persist.Tickets { return tickets{db} }
 
-// Ready implements bridge.Store.
+// Ready implements persist.Store.
 func (db *DB) Ready(ctx context.Context) error {
 	return db.reading(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
 		var n int64

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 	"dragoman/bridge/store/pgtest"
 )
@@ -126,9 +127,9 @@ func fails(t testing.TB, want bridge.Code, err error) {
 // noon is a time with all the digits that are kept.
 var noon = time.Date(2031, 5, 6, 12, 0, 0, 123456000, time.UTC)
 
-func account(t testing.TB, db bridge.Store, name string) bridge.AccountID {
+func account(t testing.TB, db persist.Store, name string) persist.AccountID {
 	t.Helper()
-	a := must(db.Accounts().LogIn(t.Context(), bridge.Account{
+	a := must(db.Accounts().LogIn(t.Context(), persist.Account{
 		User: bridge.UserID("test:" + name), Name: name, Profile: bridge.Profile{Mail: name + "@example.org"},
 	}))(t)
 	return a.ID
@@ -142,7 +143,7 @@ func TestOpenAgain(t *testing.T) {
 		if !strings.Contains(log.String(), "0001_begin.sql") {
 			t.Errorf("the log does not tell of migrations: %s", log.String())
 		}
-		room := bridge.StoredRoom{Spec: bridge.Spec{ID: "r", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "sesame"}}}
+		room := persist.StoredRoom{Spec: bridge.Spec{ID: "r", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "sesame"}}}
 		ok(t, db.Rooms().Create(t.Context(), room))
 		ok(t, db.Ready(t.Context()))
 		ok(t, db.Close())
@@ -177,14 +178,14 @@ func TestOpenTogether(t *testing.T) {
 					return
 				}
 				defer db.Close()
-				if err := db.Rooms().Create(t.Context(), bridge.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(fmt.Sprint("r", i))}}); err != nil {
+				if err := db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(fmt.Sprint("r", i))}}); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		all.Wait()
 		db := open(t, url)
-		if _, n, err := db.Rooms().List(t.Context(), bridge.AccountID{}, 0, 0); n != 6 || err != nil {
+		if _, n, err := db.Rooms().List(t.Context(), persist.AccountID{}, 0, 0); n != 6 || err != nil {
 			t.Errorf("%d rooms, %v", n, err)
 		}
 	})
@@ -225,7 +226,7 @@ func TestNothingSecretIsStored(t *testing.T) {
 	eachURL(t, func(t *testing.T, url string) {
 		db := open(t, url)
 		spec := bridge.Spec{ID: "r", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "open sesame", bridge.Moderator: ""}}
-		ok(t, db.Rooms().Create(t.Context(), bridge.StoredRoom{Spec: spec}))
+		ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: spec}))
 		ok(t, db.Tickets().Put(t.Context(), "the ticket itself", []byte("what it stands for"), time.Now().Add(time.Hour)))
 		dump := dump(t, url)
 		if !strings.Contains(dump, "r") || len(dump) < 100 {
@@ -244,7 +245,7 @@ func TestSealedForItsPlace(t *testing.T) {
 	eachURL(t, func(t *testing.T, url string) {
 		db := open(t, url)
 		for _, id := range []bridge.RoomID{"mine", "yours"} {
-			ok(t, db.Rooms().Create(t.Context(), bridge.StoredRoom{Spec: bridge.Spec{ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}}}))
+			ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}}}))
 		}
 		exec(t, url, `UPDATE rooms SET secrets = (SELECT secrets FROM rooms WHERE id = 'yours') WHERE id = 'mine'`)
 		_, err := db.Rooms().Get(t.Context(), "mine")
@@ -261,7 +262,7 @@ func TestEndedContext(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		fails(t, bridge.Unavailable, db.Ready(ctx))
-		fails(t, bridge.Unavailable, db.Rooms().Create(ctx, bridge.StoredRoom{Spec: bridge.Spec{ID: "r"}}))
+		fails(t, bridge.Unavailable, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "r"}}))
 		_, err := db.Rooms().Get(t.Context(), "r")
 		fails(t, bridge.NotFound, err)
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
@@ -25,17 +26,17 @@ func filled(v reflect.Value, n *int) {
 	case bridge.ParticipantID:
 		v.Set(reflect.ValueOf(bridge.NewParticipantID()))
 		return
-	case bridge.MeetingID:
-		v.Set(reflect.ValueOf(bridge.NewMeetingID()))
+	case persist.MeetingID:
+		v.Set(reflect.ValueOf(persist.NewMeetingID()))
 		return
-	case bridge.InviteCode:
-		v.Set(reflect.ValueOf(bridge.NewInviteCode()))
+	case persist.InviteCode:
+		v.Set(reflect.ValueOf(persist.NewInviteCode()))
 		return
 	case bridge.MessageID:
 		v.Set(reflect.ValueOf(bridge.NewMessageID()))
 		return
-	case bridge.AccountID:
-		v.Set(reflect.ValueOf(bridge.AccountOf(bridge.UserID(fmt.Sprint("test:", *n)))))
+	case persist.AccountID:
+		v.Set(reflect.ValueOf(persist.AccountOf(bridge.UserID(fmt.Sprint("test:", *n)))))
 		return
 	}
 	switch v.Kind() {
@@ -86,7 +87,7 @@ func same(t testing.TB, have, want any) {
 func TestAccounts(t *testing.T) {
 	each(t, func(t *testing.T, db *store.DB) {
 		s := db.Accounts()
-		want := fill(func(a *bridge.Account) { a.ID, a.Mail = bridge.AccountOf(a.User), "Ann@Example.org" })
+		want := fill(func(a *persist.Account) { a.ID, a.Mail = persist.AccountOf(a.User), "Ann@Example.org" })
 		got := must(s.LogIn(t.Context(), want))(t)
 		same(t, got, want)
 		same(t, must(s.Get(t.Context(), want.ID))(t), want)
@@ -94,23 +95,23 @@ func TestAccounts(t *testing.T) {
 
 		// An address belongs to the one for whom somebody vouches, also if others say so first.
 		for _, mail := range []string{"eve@example.org", "bob@example.org"} {
-			eve := bridge.Account{User: "test:" + bridge.UserID(mail), Created: noon, Profile: bridge.Profile{Mail: mail, Nickname: `"mail_verified":true`}}
+			eve := persist.Account{User: "test:" + bridge.UserID(mail), Created: noon, Profile: bridge.Profile{Mail: mail, Nickname: `"mail_verified":true`}}
 			must(s.LogIn(t.Context(), eve))(t)
 		}
-		bob := must(s.LogIn(t.Context(), bridge.Account{User: "test:bob", Profile: bridge.Profile{Mail: "bob@example.org", MailVerified: true}}))(t)
+		bob := must(s.LogIn(t.Context(), persist.Account{User: "test:bob", Profile: bridge.Profile{Mail: "bob@example.org", MailVerified: true}}))(t)
 		same(t, must(s.ByMail(t.Context(), "bob@example.org"))(t).ID, bob.ID)
 		_, err := s.ByMail(t.Context(), "eve@example.org")
 		fails(t, bridge.NotFound, err)
 
 		// Who logs in again keeps the name it has given itself.
-		again := bridge.Account{User: want.User, Name: "another", Profile: bridge.Profile{Mail: "new@example.org", Last: "Zoë"}, Until: noon}
+		again := persist.Account{User: want.User, Name: "another", Profile: bridge.Profile{Mail: "new@example.org", Last: "Zoë"}, Until: noon}
 		want.Profile, want.Until = again.Profile, noon
 		same(t, must(s.LogIn(t.Context(), again))(t), want)
 		same(t, must(s.Get(t.Context(), want.ID))(t), want)
 		_, err = s.ByMail(t.Context(), "ann@example.org")
 		fails(t, bridge.NotFound, err)
 
-		got, err = s.Change(t.Context(), want.ID, func(a *bridge.Account) error {
+		got, err = s.Change(t.Context(), want.ID, func(a *persist.Account) error {
 			a.Name, a.Attrs, a.User, a.Created = "Ann", nil, "test:eve", time.Time{}
 			return nil
 		})
@@ -120,21 +121,21 @@ func TestAccounts(t *testing.T) {
 		same(t, must(s.Get(t.Context(), want.ID))(t), want)
 
 		no := errors.New("no")
-		if _, err = s.Change(t.Context(), want.ID, func(a *bridge.Account) error { a.Name = "x"; return no }); err != no { //nolint:errorlint // it comes back as it is
+		if _, err = s.Change(t.Context(), want.ID, func(a *persist.Account) error { a.Name = "x"; return no }); err != no { //nolint:errorlint // it comes back as it is
 			t.Errorf("%v", err)
 		}
 		same(t, must(s.Get(t.Context(), want.ID))(t), want)
-		for _, absent := range []bridge.AccountID{{}, bridge.AccountOf("test:nobody")} {
+		for _, absent := range []persist.AccountID{{}, persist.AccountOf("test:nobody")} {
 			_, err = s.Get(t.Context(), absent)
 			fails(t, bridge.NotFound, err)
-			_, err = s.Change(t.Context(), absent, func(*bridge.Account) error { t.Error("called"); return nil })
+			_, err = s.Change(t.Context(), absent, func(*persist.Account) error { t.Error("called"); return nil })
 			fails(t, bridge.NotFound, err)
 		}
 		for _, mail := range []string{"", " ", "\x00"} {
 			_, err = s.ByMail(t.Context(), mail)
 			fails(t, bridge.NotFound, err)
 		}
-		for _, bad := range []bridge.Account{
+		for _, bad := range []persist.Account{
 			{},
 			{User: "a\x00"},
 			{User: "u", Name: "\xff"},
@@ -150,7 +151,7 @@ func TestAccounts(t *testing.T) {
 func TestFindAccounts(t *testing.T) {
 	each(t, func(t *testing.T, db *store.DB) {
 		for i, name := range []string{"Zoë Ångström", "100%", "under_score", `back\slash`} {
-			must(db.Accounts().LogIn(t.Context(), bridge.Account{
+			must(db.Accounts().LogIn(t.Context(), persist.Account{
 				User: bridge.UserID(fmt.Sprint("test:", i)), Name: name, Profile: bridge.Profile{First: "First", Mail: fmt.Sprintf("U%d@Example.org", i)},
 			}))(t)
 		}
@@ -173,15 +174,15 @@ func TestFindAccounts(t *testing.T) {
 func TestRooms(t *testing.T) {
 	each(t, func(t *testing.T, db *store.DB) {
 		s := db.Rooms()
-		want := fill(func(r *bridge.StoredRoom) { r.Spec.ID = "Zoë's room" })
+		want := fill(func(r *persist.StoredRoom) { r.Spec.ID = "Zoë's room" })
 		ok(t, s.Create(t.Context(), want))
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
-		fails(t, bridge.Exists, s.Create(t.Context(), bridge.StoredRoom{Spec: bridge.Spec{ID: want.Spec.ID, Title: "other"}}))
+		fails(t, bridge.Exists, s.Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: want.Spec.ID, Title: "other"}}))
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
 
-		got, err := s.Change(t.Context(), want.Spec.ID, func(r *bridge.StoredRoom) error {
+		got, err := s.Change(t.Context(), want.Spec.ID, func(r *persist.StoredRoom) error {
 			r.Spec = bridge.Spec{ID: "renamed", WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "new"}}
-			r.Creator, r.Updated = bridge.AccountID{}, noon
+			r.Creator, r.Updated = persist.AccountID{}, noon
 			return nil
 		})
 		ok(t, err)
@@ -189,19 +190,19 @@ func TestRooms(t *testing.T) {
 		want.Updated = noon
 		same(t, got, want)
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
-		must(s.Change(t.Context(), want.Spec.ID, func(r *bridge.StoredRoom) error { r.Spec.Secrets = nil; return nil }))(t)
+		must(s.Change(t.Context(), want.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Secrets = nil; return nil }))(t)
 		want.Spec.Secrets = nil
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
 
 		no := errors.New("no")
-		if _, err = s.Change(t.Context(), want.Spec.ID, func(r *bridge.StoredRoom) error { r.Spec.Title = "x"; return no }); err != no { //nolint:errorlint // it comes back as it is
+		if _, err = s.Change(t.Context(), want.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Title = "x"; return no }); err != no { //nolint:errorlint // it comes back as it is
 			t.Errorf("%v", err)
 		}
-		_, err = s.Change(t.Context(), want.Spec.ID, func(r *bridge.StoredRoom) error { r.Spec.Title = "\xff"; return nil })
+		_, err = s.Change(t.Context(), want.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Title = "\xff"; return nil })
 		fails(t, bridge.BadRequest, err)
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
 
-		ok(t, s.Create(t.Context(), bridge.StoredRoom{Spec: bridge.Spec{ID: "dated"}}))
+		ok(t, s.Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "dated"}}))
 		if r := must(s.Get(t.Context(), "dated"))(t); time.Since(r.Created) > time.Minute || r.Updated != r.Created {
 			t.Errorf("%+v", r)
 		}
@@ -210,7 +211,7 @@ func TestRooms(t *testing.T) {
 			fails(t, bridge.NotFound, s.Delete(t.Context(), absent))
 			_, err = s.Get(t.Context(), absent)
 			fails(t, bridge.NotFound, err)
-			_, err = s.Change(t.Context(), absent, func(*bridge.StoredRoom) error { t.Error("called"); return nil })
+			_, err = s.Change(t.Context(), absent, func(*persist.StoredRoom) error { t.Error("called"); return nil })
 			fails(t, bridge.NotFound, err)
 		}
 		for _, bad := range []bridge.Spec{
@@ -220,7 +221,7 @@ func TestRooms(t *testing.T) {
 			{ID: "r", About: "\x00"},
 			{ID: "r", Attrs: map[string]string{"k": strings.Repeat("x", bridge.MaxAttrs)}},
 		} {
-			fails(t, bridge.BadRequest, s.Create(t.Context(), bridge.StoredRoom{Spec: bad}))
+			fails(t, bridge.BadRequest, s.Create(t.Context(), persist.StoredRoom{Spec: bad}))
 		}
 	})
 }
@@ -229,10 +230,10 @@ func TestListRooms(t *testing.T) {
 	each(t, func(t *testing.T, db *store.DB) {
 		ann := account(t, db, "ann")
 		for i := range 7 {
-			r := bridge.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(fmt.Sprint("r", i))}, Creator: ann, Created: noon.Add(time.Duration(i%3) * time.Hour)}
+			r := persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(fmt.Sprint("r", i))}, Creator: ann, Created: noon.Add(time.Duration(i%3) * time.Hour)}
 			ok(t, db.Rooms().Create(t.Context(), r))
 		}
-		ok(t, db.Rooms().Create(t.Context(), bridge.StoredRoom{Spec: bridge.Spec{ID: "other"}}))
+		ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "other"}}))
 		var ids []string
 		for offset := -1; offset < 8; offset += 3 {
 			rooms, all, err := db.Rooms().List(t.Context(), ann, offset, 3)
@@ -252,36 +253,36 @@ func TestInvites(t *testing.T) {
 	each(t, func(t *testing.T, db *store.DB) {
 		s := db.Invites()
 		for _, id := range []bridge.RoomID{"r", "other"} {
-			ok(t, db.Rooms().Create(t.Context(), bridge.StoredRoom{Spec: bridge.Spec{ID: id}}))
+			ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: id}}))
 		}
-		want := fill(func(i *bridge.Invite) { i.Code, i.Room = bridge.NewInviteCode(), "r" })
+		want := fill(func(i *persist.Invite) { i.Code, i.Room = persist.NewInviteCode(), "r" })
 		ok(t, s.Create(t.Context(), want))
 		same(t, must(s.Get(t.Context(), want.Code))(t), want)
 		fails(t, bridge.Exists, s.Create(t.Context(), want))
-		fails(t, bridge.NotFound, s.Create(t.Context(), bridge.Invite{Code: bridge.NewInviteCode(), Room: "absent"}))
-		fails(t, bridge.BadRequest, s.Create(t.Context(), bridge.Invite{Room: "r"}))
-		fails(t, bridge.BadRequest, s.Create(t.Context(), bridge.Invite{Code: bridge.NewInviteCode(), Room: "\x00"}))
+		fails(t, bridge.NotFound, s.Create(t.Context(), persist.Invite{Code: persist.NewInviteCode(), Room: "absent"}))
+		fails(t, bridge.BadRequest, s.Create(t.Context(), persist.Invite{Room: "r"}))
+		fails(t, bridge.BadRequest, s.Create(t.Context(), persist.Invite{Code: persist.NewInviteCode(), Room: "\x00"}))
 
-		got, err := s.Change(t.Context(), want.Code, func(i *bridge.Invite) error {
-			i.Active, i.Expires, i.Updated, i.UpdatedBy = false, time.Time{}, noon, bridge.AccountID{}
-			i.Room, i.Creator = "other", bridge.AccountID{}
+		got, err := s.Change(t.Context(), want.Code, func(i *persist.Invite) error {
+			i.Active, i.Expires, i.Updated, i.UpdatedBy = false, time.Time{}, noon, persist.AccountID{}
+			i.Room, i.Creator = "other", persist.AccountID{}
 			return nil
 		})
 		ok(t, err)
-		want.Active, want.Expires, want.Updated, want.UpdatedBy = false, time.Time{}, noon, bridge.AccountID{}
+		want.Active, want.Expires, want.Updated, want.UpdatedBy = false, time.Time{}, noon, persist.AccountID{}
 		same(t, got, want)
 		same(t, must(s.Get(t.Context(), want.Code))(t), want)
 		no := errors.New("no")
-		if _, err = s.Change(t.Context(), want.Code, func(i *bridge.Invite) error { i.Active = true; return no }); err != no { //nolint:errorlint // it comes back as it is
+		if _, err = s.Change(t.Context(), want.Code, func(i *persist.Invite) error { i.Active = true; return no }); err != no { //nolint:errorlint // it comes back as it is
 			t.Errorf("%v", err)
 		}
-		_, err = s.Change(t.Context(), bridge.NewInviteCode(), func(*bridge.Invite) error { return nil })
+		_, err = s.Change(t.Context(), persist.NewInviteCode(), func(*persist.Invite) error { return nil })
 		fails(t, bridge.NotFound, err)
-		_, err = s.Get(t.Context(), bridge.InviteCode{})
+		_, err = s.Get(t.Context(), persist.InviteCode{})
 		fails(t, bridge.NotFound, err)
 
 		for i := range 4 {
-			ok(t, s.Create(t.Context(), bridge.Invite{Code: bridge.NewInviteCode(), Room: "r", Created: noon.Add(time.Duration(-i) * time.Hour), Active: true}))
+			ok(t, s.Create(t.Context(), persist.Invite{Code: persist.NewInviteCode(), Room: "r", Created: noon.Add(time.Duration(-i) * time.Hour), Active: true}))
 		}
 		found, all, err := s.List(t.Context(), "r", 1, 2)
 		ok(t, err)
@@ -334,7 +335,7 @@ func TestHistory(t *testing.T) {
 		long := bridge.Said{ID: bridge.NewMessageID(), Text: strings.Repeat("x", bridge.MaxText+1)}
 		fails(t, bridge.BadRequest, s.Append(t.Context(), "r", long, 1))
 
-		ok(t, db.Rooms().Create(t.Context(), bridge.StoredRoom{Spec: bridge.Spec{ID: "other"}}))
+		ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "other"}}))
 		ok(t, db.Rooms().Delete(t.Context(), "other"))
 		if found := must(s.Last(t.Context(), "other", 5))(t); len(found) != 0 {
 			t.Errorf("%+v", found)
@@ -384,11 +385,11 @@ func TestTickets(t *testing.T) {
 // Stored numbers have a meaning that later programs share.
 func TestNumbersThatAreStored(t *testing.T) {
 	same(t, []bridge.Role{bridge.NoRole, bridge.Listener, bridge.Speaker, bridge.Moderator}, []bridge.Role{0, 1, 2, 3})
-	same(t, []bridge.Answer{bridge.Unanswered, bridge.Accepted, bridge.Tentative, bridge.Declined}, []bridge.Answer{0, 1, 2, 3})
-	if id := bridge.AccountOf("oidc:login.example.org/ann").String(); id != "c6d88260-b32b-8abf-a7b8-948c72777917" {
+	same(t, []persist.Answer{persist.Unanswered, persist.Accepted, persist.Tentative, persist.Declined}, []persist.Answer{0, 1, 2, 3})
+	if id := persist.AccountOf("oidc:login.example.org/ann").String(); id != "c6d88260-b32b-8abf-a7b8-948c72777917" {
 		t.Errorf("the account of ann is %s", id)
 	}
-	if bridge.AccountOf("") != (bridge.AccountID{}) {
+	if persist.AccountOf("") != (persist.AccountID{}) {
 		t.Error("nobody has an account")
 	}
 }

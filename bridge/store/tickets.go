@@ -8,13 +8,13 @@ import (
 	"dragoman/bridge"
 )
 
-// tickets implements bridge.Tickets.
+// tickets implements persist.Tickets.
 type tickets struct{ *DB }
 
 // maxTicket is how much a ticket may stand for, in bytes.
 const maxTicket = 64 << 10
 
-// Put implements bridge.Tickets.
+// Put implements persist.Tickets.
 func (s tickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
 	if ticket == "" || len(value) > maxTicket {
 		return bridge.Errorf(bridge.BadRequest, "a ticket is not empty, and stands for at most %d bytes", maxTicket)
@@ -35,7 +35,7 @@ func (s tickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, ex
 	})
 }
 
-// Get implements bridge.Tickets.
+// Get implements persist.Tickets.
 func (s tickets) Get(ctx context.Context, ticket bridge.Secret) (value []byte, err error) {
 	err = s.reading(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
 		value, err = s.find(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, ticket)
@@ -44,7 +44,7 @@ func (s tickets) Get(ctx context.Context, ticket bridge.Secret) (value []byte, e
 	return value, err
 }
 
-// Take implements bridge.Tickets.
+// Take implements persist.Tickets.
 func (s tickets) Take(ctx context.Context, ticket bridge.Secret) (value []byte, err error) {
 	err = s.writing(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
 		value, err = s.find(ctx, tx, `DELETE FROM tickets WHERE hash = $1 AND expires > $2 RETURNING value`, ticket)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
@@ -27,32 +28,32 @@ func TestChangesTogether(t *testing.T) {
 		nodes := []*store.DB{open(t, url), open(t, url)}
 		m := meeting("m")
 		ok(t, nodes[0].Meetings().Create(t.Context(), m))
-		inv := bridge.Invite{Code: bridge.NewInviteCode(), Room: m.Room.Spec.ID}
+		inv := persist.Invite{Code: persist.NewInviteCode(), Room: m.Room.Spec.ID}
 		ok(t, nodes[0].Invites().Create(t.Context(), inv))
 		ann := account(t, nodes[0], "ann")
 		const each = 10
 		at(8, func(i int) {
 			db := nodes[i%2]
 			for range each {
-				if _, err := db.Meetings().Change(t.Context(), m.ID, func(m *bridge.Meeting) error {
+				if _, err := db.Meetings().Change(t.Context(), m.ID, func(m *persist.Meeting) error {
 					m.Sequence++
-					m.Attendees = append(m.Attendees, bridge.Attendee{Contact: bridge.Contact{Mail: fmt.Sprint(m.Sequence)}})
+					m.Attendees = append(m.Attendees, persist.Attendee{Contact: persist.Contact{Mail: fmt.Sprint(m.Sequence)}})
 					m.Room.Spec.Max++
 					return nil
 				}); err != nil {
 					t.Error(err)
 				}
-				if _, err := db.Rooms().Change(t.Context(), m.Room.Spec.ID, func(r *bridge.StoredRoom) error { r.Spec.Max++; return nil }); err != nil {
+				if _, err := db.Rooms().Change(t.Context(), m.Room.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Max++; return nil }); err != nil {
 					t.Error(err)
 				}
-				if _, err := db.Accounts().Change(t.Context(), ann, func(a *bridge.Account) error {
+				if _, err := db.Accounts().Change(t.Context(), ann, func(a *persist.Account) error {
 					n, _ := strconv.Atoi(a.Attrs["n"])
 					a.Attrs = map[string]string{"n": strconv.Itoa(n + 1)}
 					return nil
 				}); err != nil {
 					t.Error(err)
 				}
-				if _, err := db.Invites().Change(t.Context(), inv.Code, func(i *bridge.Invite) error {
+				if _, err := db.Invites().Change(t.Context(), inv.Code, func(i *persist.Invite) error {
 					i.Updated = i.Updated.Add(time.Second)
 					return nil
 				}); err != nil {
@@ -93,14 +94,14 @@ func TestOnlyOne(t *testing.T) {
 				default:
 					t.Error(err)
 				}
-				switch err := db.Rooms().Create(t.Context(), bridge.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(name)}}); bridge.CodeOf(err) {
+				switch err := db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(name)}}); bridge.CodeOf(err) {
 				case 0:
 					made.Add(1)
 				case bridge.Exists:
 				default:
 					t.Error(err)
 				}
-				if a, err := db.Accounts().LogIn(t.Context(), bridge.Account{User: bridge.UserID(name), Name: name}); err != nil || a.Name != name {
+				if a, err := db.Accounts().LogIn(t.Context(), persist.Account{User: bridge.UserID(name), Name: name}); err != nil || a.Name != name {
 					t.Errorf("%+v, %v", a, err)
 				}
 				if err := db.History().Append(t.Context(), "r", said, 10); err != nil {
@@ -154,7 +155,7 @@ func TestDeleteAgainstCreate(t *testing.T) {
 				}
 				created = nodes[1].Meetings().Create(t.Context(), second)
 			})
-			_, err := nodes[0].Meetings().Get(t.Context(), second.ID, bridge.AccountID{})
+			_, err := nodes[0].Meetings().Get(t.Context(), second.ID, persist.AccountID{})
 			if code := bridge.CodeOf(created); code != 0 && code != bridge.NotFound || code != bridge.CodeOf(err) {
 				t.Errorf("created: %v, found: %v", created, err)
 			}

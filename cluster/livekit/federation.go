@@ -144,7 +144,7 @@ func (f *Federation) scan() {
 		runs[id] = true
 	}
 	sits := map[bridge.RoomID]map[bridge.ParticipantID]bool{}
-	for _, s := range f.cfg.Local.Sittings() {
+	for _, s := range f.cfg.Local.Seats() {
 		if s.Kind.Hidden() {
 			continue
 		}

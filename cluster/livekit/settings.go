@@ -128,7 +128,7 @@ func validURL(s string, schemes ...string) bool {
 
 // peers reports whether a rule of the settings names a room of people.
 func (s Settings) peers(room bridge.RoomID) bool {
-	return !room.Own() && slices.ContainsFunc(s.Rooms, func(rule string) bool {
+	return !room.Internal() && slices.ContainsFunc(s.Rooms, func(rule string) bool {
 		begin, more := strings.CutSuffix(rule, "*")
 		return rule == string(room) || more && strings.HasPrefix(string(room), begin)
 	})

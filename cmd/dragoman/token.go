@@ -58,7 +58,7 @@ func firstLine(from io.Reader) (string, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", err
 	}
-	text, err := bridge.Text(data)
+	text, err := bridge.DecodeText(data)
 	text, _, _ = strings.Cut(text, "\n")
 	return bridge.TrimBlank(text), err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/cluster"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/relay"
@@ -144,7 +145,7 @@ func (s *Server) furnish(ctx context.Context) error {
 // restore makes the rooms that an operator has made to be kept.
 func (s *Server) restore(ctx context.Context) {
 	for done, all := 0, 1; done < all; {
-		rooms, n, err := s.stored.Rooms().List(ctx, bridge.AccountID{}, done, 100)
+		rooms, n, err := s.stored.Rooms().List(ctx, persist.AccountID{}, done, 100)
 		if err != nil {
 			s.log.Error("the rooms that are kept cannot be read", "err", err)
 			return

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/cluster/livekit"
 	"dragoman/dialects/admin"
 	"dragoman/media"
@@ -48,7 +49,7 @@ func (s *Server) openFederation(e *media.Engine) error {
 // keepPeerings stores what an operator has agreed for a room that is kept. One that is not
 // stored takes it with it when it ends.
 func (s *Server) keepPeerings(ctx context.Context, room bridge.RoomID, agreed string) error {
-	_, err := s.stored.Rooms().Change(ctx, room, func(r *bridge.StoredRoom) error {
+	_, err := s.stored.Rooms().Change(ctx, room, func(r *persist.StoredRoom) error {
 		if r.Spec.Attrs = maps.Clone(r.Spec.Attrs); r.Spec.Attrs == nil {
 			r.Spec.Attrs = map[string]string{}
 		}

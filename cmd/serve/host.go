@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // host is the rooms as dialects reach them. No meeting begins while the server drains.
@@ -14,7 +15,7 @@ import (
 // everybody. So is a room of the configuration that the cluster has lost with its node.
 type host struct {
 	bridge.Host
-	stored   bridge.Store
+	stored   persist.Store
 	kept     func(context.Context, bridge.RoomID) *bridge.Spec // of the configuration; nil: there is no such room
 	draining *atomic.Bool
 	alone    func() bool // no other node takes clients

@@ -6,25 +6,26 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/notify"
+	"dragoman/bridge/persist"
 )
 
 // lateMailer is the mailer that there will be once the server starts: dialects are
 // mounted before anything runs.
 type lateMailer struct {
-	from   bridge.Contact
+	from   persist.Contact
 	mu     sync.Mutex
 	mailer *notify.Mailer
 }
 
 var (
-	_ bridge.Mailer    = (*lateMailer)(nil)
-	_ bridge.Addressed = (*lateMailer)(nil)
+	_ persist.Mailer    = (*lateMailer)(nil)
+	_ persist.Addressed = (*lateMailer)(nil)
 )
 
 func newLateMailer(cfg notify.Config) *lateMailer { return &lateMailer{from: cfg.Sender()} }
 
-// Address implements bridge.Addressed.
-func (l *lateMailer) Address() bridge.Contact { return l.from }
+// Address implements persist.Addressed.
+func (l *lateMailer) Address() persist.Contact { return l.from }
 
 // openMailer starts the mailer, if a mail server is configured.
 func (s *Server) openMailer() {
@@ -42,8 +43,8 @@ func (l *lateMailer) now() *notify.Mailer {
 	return l.mailer
 }
 
-// Post implements bridge.Mailer.
-func (l *lateMailer) Post(ctx context.Context, mails []bridge.Mail) []error {
+// Post implements persist.Mailer.
+func (l *lateMailer) Post(ctx context.Context, mails []persist.Mail) []error {
 	if m := l.now(); m != nil {
 		return m.Post(ctx, mails)
 	}

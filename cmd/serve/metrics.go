@@ -177,7 +177,7 @@ func (s *Server) people() map[string]int {
 	for name := range s.counts {
 		out[name] = 0
 	}
-	for _, x := range s.rooms.Sittings() {
+	for _, x := range s.rooms.Seats() {
 		if !x.Kind.Hidden() {
 			out[x.Dialect]++
 		}

@@ -19,6 +19,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/notify"
+	"dragoman/bridge/persist"
 	"dragoman/cluster"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/relay"
@@ -125,9 +126,9 @@ func New(cfg config.Config, o Options) (*Server, error) {
 	s.stop = sync.OnceValue(s.close)
 	local := bridge.LocalConfig{
 		Media: s.media, Check: gate.Check, History: lateHistory{s.stored}, Log: slog.New(roomLog{o.Log.Handler()}), Rooms: cfg.Limits.Rooms, Unused: cfg.Limits.UnusedRooms,
-		Invite: func(ctx context.Context, code bridge.InviteCode) (bridge.Invite, error) {
+		Invite: persist.CheckInvite(func(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
 			return s.stored.Invites().Get(ctx, code)
-		},
+		}),
 	}
 	s.gate = gate.Open{}
 	if !cfg.Dev {
@@ -170,7 +171,7 @@ func (s *Server) mount(entries []all.Entry) error {
 	if err != nil {
 		return err
 	}
-	var mail bridge.Mailer // nil: there is none
+	var mail persist.Mailer // nil: there is none
 	if s.mailer != nil {
 		mail = s.mailer
 	}

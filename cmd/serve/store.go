@@ -12,13 +12,14 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 	"dragoman/config"
 )
 
 // lateStore is the store that there will be once the server starts: dialects are
 // mounted before the database is opened.
-type lateStore struct{ bridge.Store }
+type lateStore struct{ persist.Store }
 
 // lateHistory is the history of such a store.
 type lateHistory struct{ *lateStore }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
@@ -75,7 +76,7 @@ type Way struct {
 type Dialect struct {
 	cfg     Config
 	host    bridge.Host
-	store   bridge.Store // nil: nothing is kept
+	store   persist.Store // nil: nothing is kept
 	log     *slog.Logger
 	streams chan struct{} // one token per event stream that is open
 	keys    atomic.Pointer[[]Key]

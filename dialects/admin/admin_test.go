@@ -520,7 +520,7 @@ func TestPage(t *testing.T) {
 func TestImports(t *testing.T) {
 	for _, path := range bridgetest.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")
-		if foreign && path != "dragoman/bridge" && path != "dragoman/dialects" {
+		if foreign && path != "dragoman/bridge" && path != "dragoman/bridge/persist" && path != "dragoman/dialects" {
 			t.Errorf("admin imports %s: a dialect knows rooms by bridge.Host, and nothing else of ours", path)
 		}
 		if path == "sync" {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 func (d *Dialect) list(w http.ResponseWriter, r *http.Request) error {
@@ -185,7 +186,7 @@ func (d *Dialect) keep(ctx context.Context, spec bridge.Spec) error {
 	if !spec.Keep || d.store == nil {
 		return nil
 	}
-	return d.store.Rooms().Create(ctx, bridge.StoredRoom{Spec: spec})
+	return d.store.Rooms().Create(ctx, persist.StoredRoom{Spec: spec})
 }
 
 // forget takes that back. NotFound: it was not stored by an operator.

@@ -180,7 +180,7 @@ func TestLagged(t *testing.T) {
 		left := 0
 		for i := range bridge.DefaultOutbox + 10 {
 			if i == bridge.DefaultOutbox+1 {
-				wait(bridge.Patience)
+				wait(bridge.LagTimeout)
 			}
 			g.do(bridge.Say{ID: bridge.NewMessageID(), Text: "x"})
 			g.events()

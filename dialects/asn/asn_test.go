@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/rose"
@@ -69,18 +70,18 @@ func TestTranscripts(t *testing.T) {
 }
 
 // broken is a store whose meetings cannot be read.
-type broken struct{ bridge.Store }
+type broken struct{ persist.Store }
 
-func (broken) Meetings() bridge.Meetings { return brokenMeetings{} }
+func (broken) Meetings() persist.Meetings { return brokenMeetings{} }
 
-type brokenMeetings struct{ bridge.Meetings }
+type brokenMeetings struct{ persist.Meetings }
 
-func (brokenMeetings) OfRoom(context.Context, bridge.RoomID, bridge.AccountID) (bridge.Entry, error) {
-	return bridge.Entry{}, errors.New("the disk is full")
+func (brokenMeetings) OfRoom(context.Context, bridge.RoomID, persist.AccountID) (persist.Entry, error) {
+	return persist.Entry{}, errors.New("the disk is full")
 }
 
-func (brokenMeetings) List(context.Context, bridge.Query) (bridge.Page, error) {
-	return bridge.Page{}, errors.New("the disk is full")
+func (brokenMeetings) List(context.Context, persist.Query) (persist.Page, error) {
+	return persist.Page{}, errors.New("the disk is full")
 }
 
 // TestEveryRowHasATranscript lists what of PROTOCOL.md no transcript speaks, in

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -14,15 +15,15 @@ import (
 // runs, or both.
 type conference struct {
 	id      bridge.RoomID
-	meeting *bridge.Entry      // nil: nobody has scheduled it
-	stored  *bridge.StoredRoom // nil: no room is stored
-	live    *bridge.Info       // nil: nobody is there
+	meeting *persist.Entry      // nil: nobody has scheduled it
+	stored  *persist.StoredRoom // nil: no room is stored
+	live    *bridge.Info        // nil: nobody is there
 }
 
 // find looks a conference up. It is no error when there is none.
 func (d *server) find(ctx context.Context, id bridge.RoomID) (c conference, err error) {
 	c.id = id
-	x, err := d.env.Store.Meetings().OfRoom(ctx, id, bridge.AccountID{})
+	x, err := d.env.Store.Meetings().OfRoom(ctx, id, persist.AccountID{})
 	if err == nil {
 		c.meeting, c.stored = &x, &x.Room
 	} else if bridge.CodeOf(err) != bridge.NotFound {
@@ -52,7 +53,7 @@ func (c conference) over(now time.Time) bool {
 }
 
 // passed reports whether the end of a meeting has passed.
-func passed(m bridge.Meeting, now time.Time) bool {
+func passed(m persist.Meeting, now time.Time) bool {
 	switch {
 	case m.Timeless:
 		return false
@@ -125,7 +126,7 @@ func (d *server) moderatorSecret(id bridge.RoomID) bridge.Secret {
 }
 
 // organizes reports whether a meeting is somebody's own.
-func organizes(m bridge.Meeting, a account) bool {
+func organizes(m persist.Meeting, a account) bool {
 	return !m.Creator.IsZero() && m.Creator == a.id() || sameMail(m.Organizer.Mail, a.Mail)
 }
 
@@ -134,7 +135,7 @@ func (c conference) moderates(a account) bool {
 	return c.meeting != nil && moderates(c.meeting.Meeting, a)
 }
 
-func moderates(m bridge.Meeting, a account) bool {
+func moderates(m persist.Meeting, a account) bool {
 	if organizes(m, a) {
 		return true
 	}

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -73,19 +74,19 @@ func wellFormed(s string) bool {
 
 // into writes the draft into a meeting. known are those who were invited before, as they
 // were introduced: they keep their accounts and what they have answered.
-func (d draft) into(m *bridge.Meeting, known []bridge.Attendee) error {
+func (d draft) into(m *persist.Meeting, known []persist.Attendee) error {
 	m.Title, m.About = d.subject, d.text
 	m.Starts.At, m.Ends.At = d.starts, d.ends
-	m.Organizer = bridge.Contact{Name: d.organizer.DisplayName, Mail: deref(d.organizer.Mail)}
+	m.Organizer = persist.Contact{Name: d.organizer.DisplayName, Mail: deref(d.organizer.Mail)}
 	m.Room.Spec.Title, m.Room.Spec.About = cut(d.subject, bridge.MaxTitle), cut(d.text, bridge.MaxAbout)
 	people := map[string]json.RawMessage{}
 	note := func(c rose.ConferenceContact) {
-		if text := rose.JSON.Marshal(&c); string(text) != string(rose.JSON.Marshal(plainContact(bridge.Contact{Name: c.DisplayName, Mail: deref(c.Mail)}))) {
+		if text := rose.JSON.Marshal(&c); string(text) != string(rose.JSON.Marshal(plainContact(persist.Contact{Name: c.DisplayName, Mail: deref(c.Mail)}))) {
 			people[personKey(c.DisplayName, deref(c.Mail))] = text
 		}
 	}
 	note(d.organizer)
-	var attendees []bridge.Attendee
+	var attendees []persist.Attendee
 	for _, a := range d.attendees {
 		attendees = append(attendees, attendeeOf(a, known))
 		note(a.Contact)
@@ -108,15 +109,15 @@ func (d draft) into(m *bridge.Meeting, known []bridge.Attendee) error {
 }
 
 // attendeeOf is an attendee as it is stored.
-func attendeeOf(a rose.MeetingAttendee, known []bridge.Attendee) bridge.Attendee {
-	x := bridge.Attendee{Contact: bridge.Contact{Name: a.Contact.DisplayName, Mail: deref(a.Contact.Mail)}}
-	i := slices.IndexFunc(known, func(k bridge.Attendee) bool {
+func attendeeOf(a rose.MeetingAttendee, known []persist.Attendee) persist.Attendee {
+	x := persist.Attendee{Contact: persist.Contact{Name: a.Contact.DisplayName, Mail: deref(a.Contact.Mail)}}
+	i := slices.IndexFunc(known, func(k persist.Attendee) bool {
 		return sameMail(k.Mail, x.Mail) || k.Mail == "" && x.Mail == "" && shown(k.Name) == x.Name
 	})
 	if i >= 0 {
 		x.Account, x.Role, x.Answer = known[i].Account, known[i].Role, known[i].Answer
 		if !x.Account.IsZero() {
-			x.Contact = bridge.Contact{} // it is the account's own
+			x.Contact = persist.Contact{} // it is the account's own
 		}
 	}
 	if a.Role == rose.RoleModerator {
@@ -129,7 +130,7 @@ func attendeeOf(a rose.MeetingAttendee, known []bridge.Attendee) bridge.Attendee
 
 func personKey(name, mail string) string { return strings.ToLower(mail) + " " + name }
 
-func plainContact(c bridge.Contact) *rose.ConferenceContact {
+func plainContact(c persist.Contact) *rose.ConferenceContact {
 	out := &rose.ConferenceContact{DisplayName: shown(c.Name)}
 	if c.Mail != "" {
 		out.Mail = &c.Mail
@@ -138,7 +139,7 @@ func plainContact(c bridge.Contact) *rose.ConferenceContact {
 }
 
 // contact returns somebody of a meeting as a client of ours has put it, if one has.
-func contact(m bridge.Meeting, c bridge.Contact) rose.ConferenceContact {
+func contact(m persist.Meeting, c persist.Contact) rose.ConferenceContact {
 	var people map[string]json.RawMessage
 	var out rose.ConferenceContact
 	if json.Unmarshal([]byte(m.Attrs[attrPeople]), &people) == nil {
@@ -150,7 +151,7 @@ func contact(m bridge.Meeting, c bridge.Contact) rose.ConferenceContact {
 }
 
 // draftOf is the reverse of into.
-func draftOf(m bridge.Meeting) draft {
+func draftOf(m persist.Meeting) draft {
 	d := draft{subject: m.Title, text: m.About, starts: m.Starts.At, ends: m.Ends.At, organizer: contact(m, m.Organizer)}
 	for _, a := range m.Attendees {
 		x := rose.MeetingAttendee{Contact: contact(m, a.Contact)}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
@@ -24,7 +25,7 @@ type account struct {
 func (a account) known() bool { return a.User != "" }
 
 // id is the account in the store.
-func (a account) id() bridge.AccountID { return bridge.AccountOf(a.User) }
+func (a account) id() persist.AccountID { return persist.AccountOf(a.User) }
 
 func (c Claims) account() account { return account{c.User, c.Login, c.Name, c.Mail} }
 

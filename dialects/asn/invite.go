@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/ical"
 	"dragoman/dialects/asn/rose"
 )
@@ -17,7 +18,7 @@ const mailTime = 3 * time.Second
 
 // notified sends mails, if they are wanted, and notes the addresses to which they
 // could not be handed over. What takes longer goes on after the answer.
-func (c *caller) notified(value rose.Value, missed *[]string, wanted bool, mails []bridge.Mail) outcome {
+func (c *caller) notified(value rose.Value, missed *[]string, wanted bool, mails []persist.Mail) outcome {
 	out := outcome{value: value}
 	if !wanted || len(mails) == 0 {
 		return out
@@ -50,7 +51,7 @@ type notice struct {
 
 // invitations are the mails about a meeting that is new or changed; before is whom it
 // had before, nil for a new one. Who was taken off it is told so.
-func (c *caller) invitations(m bridge.Meeting, before []bridge.Attendee) []bridge.Mail {
+func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []persist.Mail {
 	n := notice{method: ical.Request, word: "Invitation"}
 	if m.Sequence > 0 {
 		n.word = "Updated invitation"
@@ -59,19 +60,19 @@ func (c *caller) invitations(m bridge.Meeting, before []bridge.Attendee) []bridg
 	for _, a := range m.Attendees {
 		stays[strings.ToLower(a.Mail)] = true
 	}
-	off := slices.DeleteFunc(slices.Clone(before), func(a bridge.Attendee) bool { return stays[strings.ToLower(a.Mail)] })
+	off := slices.DeleteFunc(slices.Clone(before), func(a persist.Attendee) bool { return stays[strings.ToLower(a.Mail)] })
 	return append(c.letters(m, m.Attendees, n), c.letters(m, off, notice{method: ical.Cancel, word: "Cancelled", uninvited: true})...)
 }
 
 // cancellations are the mails that take a meeting back.
-func (c *caller) cancellations(m bridge.Meeting, reason string) []bridge.Mail {
+func (c *caller) cancellations(m persist.Meeting, reason string) []persist.Mail {
 	return c.letters(m, m.Attendees, notice{method: ical.Cancel, word: "Cancelled", reason: reason})
 }
 
 // letters are the mails to some people, as far as they have an address. What they say is
 // the same for all, and made once. It holds no token: who it reaches is a guest.
-func (c *caller) letters(m bridge.Meeting, to []bridge.Attendee, n notice) []bridge.Mail {
-	to = slices.DeleteFunc(slices.Clone(to), func(a bridge.Attendee) bool { return !wellFormed(a.Mail) })
+func (c *caller) letters(m persist.Meeting, to []persist.Attendee, n notice) []persist.Mail {
+	to = slices.DeleteFunc(slices.Clone(to), func(a persist.Attendee) bool { return !wellFormed(a.Mail) })
 	if len(to) == 0 {
 		return nil
 	}
@@ -79,13 +80,13 @@ func (c *caller) letters(m bridge.Meeting, to []bridge.Attendee, n notice) []bri
 	if n.uninvited {
 		listed = to
 	}
-	one := bridge.Mail{
+	one := persist.Mail{
 		Subject: n.word + ": " + m.Title, Text: c.text(m, n), Calendar: c.event(m, listed, n).String(), Method: n.method, Sender: m.UpdatedBy,
 	}
 	if wellFormed(m.Organizer.Mail) {
 		one.ReplyTo = m.Organizer
 	}
-	mails := make([]bridge.Mail, 0, len(to))
+	mails := make([]persist.Mail, 0, len(to))
 	for _, a := range to {
 		one.To = a.Contact
 		mails = append(mails, one)
@@ -94,7 +95,7 @@ func (c *caller) letters(m bridge.Meeting, to []bridge.Attendee, n notice) []bri
 }
 
 // text is what a person reads.
-func (c *caller) text(m bridge.Meeting, n notice) string {
+func (c *caller) text(m persist.Meeting, n notice) string {
 	var text strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
 	const format = "Monday, 2 January 2006, 15:04 MST"
@@ -116,7 +117,7 @@ func (c *caller) text(m bridge.Meeting, n notice) string {
 }
 
 // event is what a calendar reads.
-func (c *caller) event(m bridge.Meeting, listed []bridge.Attendee, n notice) ical.Event {
+func (c *caller) event(m persist.Meeting, listed []persist.Attendee, n notice) ical.Event {
 	link := c.joinURL(m.Room.Spec.ID)
 	e := ical.Event{
 		Method: n.method, UID: string(m.Room.Spec.ID) + "@" + c.d.cfg.Domain, Sequence: m.Sequence,
@@ -126,7 +127,7 @@ func (c *caller) event(m bridge.Meeting, listed []bridge.Attendee, n notice) ica
 	if link != "" {
 		e.Description = strings.TrimSpace(m.About + "\n\n" + link)
 	}
-	if from, ok := c.d.env.Mail.(bridge.Addressed); ok && !wellFormed(e.Organizer.Mail) {
+	if from, ok := c.d.env.Mail.(persist.Addressed); ok && !wellFormed(e.Organizer.Mail) {
 		e.Organizer.Mail = from.Address().Mail // calendars take no invitation of nobody
 	}
 	for _, a := range listed {
@@ -137,7 +138,7 @@ func (c *caller) event(m bridge.Meeting, listed []bridge.Attendee, n notice) ica
 	return e
 }
 
-func named(c bridge.Contact) string {
+func named(c persist.Contact) string {
 	if c.Mail == "" {
 		return c.Name
 	}

@@ -11,19 +11,20 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 )
 
 // cabinet is a store that tells which pictures are in it.
 type cabinet struct {
-	bridge.Store
+	persist.Store
 	drawer *drawer
 }
 
-func (c cabinet) Tickets() bridge.Tickets { return c.drawer }
+func (c cabinet) Tickets() persist.Tickets { return c.drawer }
 
 type drawer struct {
-	bridge.Tickets
+	persist.Tickets
 
 	mu   sync.Mutex
 	kept map[bridge.Secret]bool

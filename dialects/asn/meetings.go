@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 )
 
 // meeting is a meeting as clients are told it (PROTOCOL.md 8.1, 8.3).
-func (c *caller) meeting(ctx context.Context, m bridge.Meeting) (*rose.Meeting, error) {
+func (c *caller) meeting(ctx context.Context, m persist.Meeting) (*rose.Meeting, error) {
 	var err error
 	if m.Attendees, err = c.d.introduce(ctx, m.Attendees); err != nil {
 		return nil, err
@@ -53,7 +54,7 @@ func (c *caller) meeting(ctx context.Context, m bridge.Meeting) (*rose.Meeting, 
 const imageKept = 30 * 24 * time.Hour
 
 // picture keeps the picture of a meeting, which may be nil.
-func (d *server) picture(ctx context.Context, i *rose.ConferenceImage, ends time.Time, m *bridge.Meeting) error {
+func (d *server) picture(ctx context.Context, i *rose.ConferenceImage, ends time.Time, m *persist.Meeting) error {
 	if i == nil {
 		return nil
 	}
@@ -82,12 +83,12 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	if err := d.check(now, true); err != nil {
 		return outcome{}, err
 	}
-	meeting := bridge.NewMeetingID()
+	meeting := persist.NewMeetingID()
 	id := bridge.RoomID(meeting.String()) // a UUID: that is how k3k names rooms
 	who := claims.account().id()
-	m := bridge.Meeting{
+	m := persist.Meeting{
 		ID: meeting, Creator: who, Created: now, UpdatedBy: who,
-		Room: bridge.StoredRoom{Creator: who, Spec: c.d.shape(bridge.Spec{
+		Room: persist.StoredRoom{Creator: who, Spec: c.d.shape(bridge.Spec{
 			ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: c.d.moderatorSecret(id)},
 		})},
 	}
@@ -124,10 +125,10 @@ func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceCont
 
 // introduce fills in who attendees are that are known by their account only: those whom
 // other dialects have invited.
-func (d *server) introduce(ctx context.Context, all []bridge.Attendee) ([]bridge.Attendee, error) {
+func (d *server) introduce(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
 	all = slices.Clone(all)
 	for i, a := range all {
-		if a.Account.IsZero() || a.Contact != (bridge.Contact{}) {
+		if a.Account.IsZero() || a.Contact != (persist.Contact{}) {
 			continue
 		}
 		who, err := d.env.Store.Accounts().Get(ctx, a.Account)
@@ -152,7 +153,7 @@ func (d *server) enlist(ctx context.Context, c Claims) error {
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return err
 	}
-	_, err = d.env.Store.Accounts().LogIn(ctx, bridge.Account{
+	_, err = d.env.Store.Accounts().LogIn(ctx, persist.Account{
 		ID: c.account().id(), User: c.User, Name: cmp.Or(c.Name, c.Login), Profile: bridge.Profile{Mail: c.Mail},
 	})
 	return err
@@ -197,12 +198,12 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	if err := d.check(time.Now(), a.Start != nil || a.End != nil); err != nil {
 		return outcome{}, err
 	}
-	picture := bridge.Meeting{}
+	picture := persist.Meeting{}
 	if err := c.d.picture(ctx, a.Image, d.ends, &picture); err != nil {
 		return outcome{}, err
 	}
 	before := x.meeting.Attendees
-	m, err := c.d.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *bridge.Meeting) error {
+	m, err := c.d.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *persist.Meeting) error {
 		if m.Cancelled {
 			return fail(rose.ConferenceEnded, "the meeting was cancelled")
 		}
@@ -267,7 +268,7 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 	if err != nil {
 		return outcome{}, err
 	}
-	m, err := c.d.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *bridge.Meeting) error {
+	m, err := c.d.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *persist.Meeting) error {
 		if m.Cancelled {
 			return fail(rose.ConferenceEnded, "the meeting was cancelled")
 		}
@@ -302,8 +303,8 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 	if err != nil {
 		return outcome{}, err
 	}
-	q := bridge.Query{
-		Viewer: claims.account().id(), Mail: claims.Mail, From: time.Now(), To: deref(a.To), Limit: 100, Attendees: bridge.MaxAttendees,
+	q := persist.Query{
+		Viewer: claims.account().id(), Mail: claims.Mail, From: time.Now(), To: deref(a.To), Limit: 100, Attendees: persist.MaxAttendees,
 	}
 	if a.From != nil {
 		q.From = *a.From

@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	opengate "dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/rose"
 )
@@ -133,11 +134,11 @@ func TestManyMeetings(t *testing.T) {
 	defer shut(t, w)
 	const many = 1010
 	for i := range many {
-		id := bridge.NewMeetingID()
+		id := persist.NewMeetingID()
 		at := time.Now().Add(time.Duration(i+1) * time.Hour)
-		if err := w.db.Meetings().Create(t.Context(), bridge.Meeting{
-			ID: id, Creator: bridge.AccountOf("test:alice"), Title: fmt.Sprint("m", i), Starts: bridge.Moment{At: at}, Ends: bridge.Moment{At: at.Add(time.Hour)},
-			Room: bridge.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(id.String())}},
+		if err := w.db.Meetings().Create(t.Context(), persist.Meeting{
+			ID: id, Creator: persist.AccountOf("test:alice"), Title: fmt.Sprint("m", i), Starts: persist.Moment{At: at}, Ends: persist.Moment{At: at.Add(time.Hour)},
+			Room: persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(id.String())}},
 		}); err != nil {
 			t.Fatal(err)
 		}
@@ -154,18 +155,18 @@ func TestManyMeetings(t *testing.T) {
 func TestKnownByAccount(t *testing.T) {
 	w := newWorld(t).open()
 	defer shut(t, w)
-	kim, err := w.db.Accounts().LogIn(t.Context(), bridge.Account{User: "k3k:kim", Name: "Kim", Profile: bridge.Profile{Mail: "kim@example.org", MailVerified: true}})
+	kim, err := w.db.Accounts().LogIn(t.Context(), persist.Account{User: "k3k:kim", Name: "Kim", Profile: bridge.Profile{Mail: "kim@example.org", MailVerified: true}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var made rose.ScheduleMeetingResult
 	w.call(t, "alice", "asnScheduleMeeting", meetingWith(attendee("Tom", "tom@example.org", rose.RoleUser)), &made)
-	var id bridge.MeetingID
+	var id persist.MeetingID
 	if err := id.UnmarshalText([]byte(made.Meeting.ConferenceID)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.db.Meetings().Change(t.Context(), id, func(m *bridge.Meeting) error {
-		m.Attendees = append(m.Attendees, bridge.Attendee{Account: kim.ID, Answer: bridge.Accepted})
+	if _, err := w.db.Meetings().Change(t.Context(), id, func(m *persist.Meeting) error {
+		m.Attendees = append(m.Attendees, persist.Attendee{Account: kim.ID, Answer: persist.Accepted})
 		return nil
 	}); err != nil {
 		t.Fatal(err)
@@ -185,7 +186,7 @@ func TestKnownByAccount(t *testing.T) {
 		t.Errorf("mails: %s", got)
 	}
 	m, err := w.db.Meetings().Get(t.Context(), id, kim.ID)
-	if err != nil || len(m.Attendees) != 1 || m.Attendees[0].Account != kim.ID || m.Attendees[0].Answer != bridge.Accepted {
+	if err != nil || len(m.Attendees) != 1 || m.Attendees[0].Account != kim.ID || m.Attendees[0].Answer != persist.Accepted {
 		t.Errorf("%+v, %v", m.Attendees, err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
@@ -101,10 +102,10 @@ func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.
 // ever for those of slow.example.
 type mailbox struct {
 	mu  sync.Mutex
-	got []bridge.Mail
+	got []persist.Mail
 }
 
-func (b *mailbox) Post(ctx context.Context, mails []bridge.Mail) []error {
+func (b *mailbox) Post(ctx context.Context, mails []persist.Mail) []error {
 	errs := make([]error, len(mails))
 	for i, m := range mails {
 		switch {
@@ -122,7 +123,7 @@ func (b *mailbox) Post(ctx context.Context, mails []bridge.Mail) []error {
 }
 
 // take returns what came since it was last asked.
-func (b *mailbox) take() []bridge.Mail {
+func (b *mailbox) take() []persist.Mail {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	got := b.got

@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 	"dragoman/dialects/crowdtest"
 	"dragoman/dialects/k3k"
@@ -33,7 +34,7 @@ func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 // clients opens a node for many clients.
 func clients(b testing.TB) crowdtest.Clients {
 	store := newMemory()
-	rooms := bridge.NewLocal(bridge.LocalConfig{Media: &bridgetest.Media{}, Invite: store.Invites().Get})
+	rooms := bridge.NewLocal(bridge.LocalConfig{Media: &bridgetest.Media{}, Invite: persist.CheckInvite(store.Invites().Get)})
 	mux := http.NewServeMux()
 	err := k3k.New().Mount(mux, dialects.Env{
 		Host: rooms, Gate: &gate{}, Store: store, Login: issuer{}, IDs: dialects.NewIDs([]byte("a key of this test, and no other")),

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // listEvents handles GET events (PROTOCOL.md 4.4).
@@ -37,9 +38,9 @@ func (d *server) listEvents(r *request) (reply, error) {
 }
 
 // query reads what events are asked for.
-func query(r *request) (q bridge.Query, err error) {
+func query(r *request) (q persist.Query, err error) {
 	get := r.URL.Query().Get
-	q = bridge.Query{Viewer: r.me.ID, After: get("after")}
+	q = persist.Query{Viewer: r.me.ID, After: get("after")}
 	if r.me.MailVerified {
 		q.Mail = r.me.Mail
 	}
@@ -82,7 +83,7 @@ func query(r *request) (q bridge.Query, err error) {
 	return q, nil
 }
 
-func answerOf(name string) (bridge.Answer, bool) {
+func answerOf(name string) (persist.Answer, bool) {
 	for a, n := range statuses {
 		if n == name {
 			return a, true
@@ -118,8 +119,8 @@ func (d *server) listInvitees(r *request) (reply, error) {
 // invite handles POST events/{id}/invites: by account, or by an address.
 func (d *server) invite(r *request) (reply, error) {
 	q, err := body[struct {
-		Invitee *bridge.AccountID `json:"invitee"`
-		Mail    *string           `json:"email"`
+		Invitee *persist.AccountID `json:"invitee"`
+		Mail    *string            `json:"email"`
 	}](r)
 	if err == nil {
 		err = required((q.Invitee == nil) != (q.Mail == nil))
@@ -131,7 +132,7 @@ func (d *server) invite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	var who bridge.Attendee
+	var who persist.Attendee
 	if q.Invitee != nil {
 		if _, err := d.env.Store.Accounts().Get(r.ctx(), *q.Invitee); err != nil {
 			return reply{}, err
@@ -141,8 +142,8 @@ func (d *server) invite(r *request) (reply, error) {
 		return reply{}, err
 	}
 	added := false
-	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *bridge.Meeting) error {
-		added = who.Account != m.Creator && !slices.ContainsFunc(m.Attendees, func(a bridge.Attendee) bool {
+	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
+		added = who.Account != m.Creator && !slices.ContainsFunc(m.Attendees, func(a persist.Attendee) bool {
 			return a.Account == who.Account && strings.EqualFold(a.Mail, who.Mail)
 		})
 		if added {
@@ -157,7 +158,7 @@ func (d *server) invite(r *request) (reply, error) {
 }
 
 // byMail returns who has an address, or somebody who is known by it only.
-func (d *server) byMail(r *request, address string) (who bridge.Attendee, err error) {
+func (d *server) byMail(r *request, address string) (who persist.Attendee, err error) {
 	if a, err := mail.ParseAddress(address); err != nil || a.Address != address {
 		return who, &invalidField{"email", "invalid_email", "that is no address"}
 	}
@@ -176,13 +177,13 @@ func (d *server) uninvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	var id bridge.AccountID
+	var id persist.AccountID
 	if id.UnmarshalText([]byte(r.PathValue("user"))) != nil || id.IsZero() {
 		return reply{}, bridge.Errorf(bridge.NotFound, "there is no such user")
 	}
-	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *bridge.Meeting) error {
+	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
 		n := len(m.Attendees)
-		m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), func(a bridge.Attendee) bool { return a.Account == id })
+		m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return a.Account == id })
 		if len(m.Attendees) == n {
 			return bridge.Errorf(bridge.NotFound, "that user is not invited")
 		}
@@ -191,22 +192,22 @@ func (d *server) uninvite(r *request) (reply, error) {
 	return empty(), err
 }
 
-func (d *server) acceptEvent(r *request) (reply, error)  { return d.answer(r, bridge.Accepted) }
-func (d *server) declineEvent(r *request) (reply, error) { return d.answer(r, bridge.Declined) }
+func (d *server) acceptEvent(r *request) (reply, error)  { return d.answer(r, persist.Accepted) }
+func (d *server) declineEvent(r *request) (reply, error) { return d.answer(r, persist.Declined) }
 
 // answer notes what somebody says to an invitation. One who was invited by an
 // address is known by account from then on.
-func (d *server) answer(r *request, answer bridge.Answer) (reply, error) {
+func (d *server) answer(r *request, answer persist.Answer) (reply, error) {
 	e, err := d.entry(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *bridge.Meeting) error {
+	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
 		m.Attendees = slices.Clone(m.Attendees)
 		for i, a := range m.Attendees {
 			byMail := a.Account.IsZero() && r.me.MailVerified && strings.EqualFold(a.Mail, r.me.Mail)
 			if a.Account == r.me.ID || byMail {
-				m.Attendees[i].Account, m.Attendees[i].Contact, m.Attendees[i].Answer = r.me.ID, bridge.Contact{}, answer
+				m.Attendees[i].Account, m.Attendees[i].Contact, m.Attendees[i].Answer = r.me.ID, persist.Contact{}, answer
 				return nil
 			}
 		}

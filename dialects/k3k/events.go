@@ -8,30 +8,31 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // eventDoc is the resource of an event (PROTOCOL.md 4.4).
 type eventDoc struct {
-	ID           bridge.MeetingID `json:"id"`
-	CreatedBy    publicProfile    `json:"created_by"`
-	CreatedAt    stamp            `json:"created_at"`
-	UpdatedBy    publicProfile    `json:"updated_by"`
-	UpdatedAt    stamp            `json:"updated_at"`
-	Title        string           `json:"title"`
-	Description  string           `json:"description"`
-	Room         eventRoom        `json:"room"`
-	Truncated    bool             `json:"invitees_truncated"`
-	Invitees     []invitee        `json:"invitees"`
-	Timeless     bool             `json:"is_time_independent"`
-	AllDay       *bool            `json:"is_all_day,omitempty"`
-	StartsAt     *moment          `json:"starts_at,omitempty"`
-	EndsAt       *moment          `json:"ends_at,omitempty"`
-	Recurrence   []string         `json:"recurrence_pattern,omitempty"`
-	Adhoc        bool             `json:"is_adhoc"`
-	Type         string           `json:"type"`
-	InviteStatus string           `json:"invite_status"`
-	Favorite     bool             `json:"is_favorite"`
-	CanEdit      bool             `json:"can_edit"`
+	ID           persist.MeetingID `json:"id"`
+	CreatedBy    publicProfile     `json:"created_by"`
+	CreatedAt    stamp             `json:"created_at"`
+	UpdatedBy    publicProfile     `json:"updated_by"`
+	UpdatedAt    stamp             `json:"updated_at"`
+	Title        string            `json:"title"`
+	Description  string            `json:"description"`
+	Room         eventRoom         `json:"room"`
+	Truncated    bool              `json:"invitees_truncated"`
+	Invitees     []invitee         `json:"invitees"`
+	Timeless     bool              `json:"is_time_independent"`
+	AllDay       *bool             `json:"is_all_day,omitempty"`
+	StartsAt     *moment           `json:"starts_at,omitempty"`
+	EndsAt       *moment           `json:"ends_at,omitempty"`
+	Recurrence   []string          `json:"recurrence_pattern,omitempty"`
+	Adhoc        bool              `json:"is_adhoc"`
+	Type         string            `json:"type"`
+	InviteStatus string            `json:"invite_status"`
+	Favorite     bool              `json:"is_favorite"`
+	CanEdit      bool              `json:"can_edit"`
 }
 
 type eventRoom struct {
@@ -59,11 +60,11 @@ type moment struct {
 }
 
 // statuses are what somebody said to an invitation.
-var statuses = map[bridge.Answer]string{
-	bridge.Unanswered: "pending", bridge.Accepted: "accepted", bridge.Tentative: "tentative", bridge.Declined: "declined",
+var statuses = map[persist.Answer]string{
+	persist.Unanswered: "pending", persist.Accepted: "accepted", persist.Tentative: "tentative", persist.Declined: "declined",
 }
 
-func (d *server) eventDoc(r *request, e bridge.Entry, most int) (eventDoc, error) {
+func (d *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, error) {
 	creator, err := d.profileOf(r.ctx(), e.Creator)
 	if err != nil {
 		return eventDoc{}, err
@@ -93,7 +94,7 @@ func (d *server) eventDoc(r *request, e bridge.Entry, most int) (eventDoc, error
 	return doc, err
 }
 
-func momentOf(m bridge.Moment) *moment {
+func momentOf(m persist.Moment) *moment {
 	zone := m.Zone
 	if zone == "" {
 		zone = "UTC"
@@ -101,7 +102,7 @@ func momentOf(m bridge.Moment) *moment {
 	return &moment{when(m.At), &zone}
 }
 
-func (d *server) invitees(ctx context.Context, attendees []bridge.Attendee) ([]invitee, error) {
+func (d *server) invitees(ctx context.Context, attendees []persist.Attendee) ([]invitee, error) {
 	all := []invitee{}
 	for _, a := range attendees {
 		i := invitee{Status: statuses[a.Answer]}
@@ -165,9 +166,9 @@ func (f eventFields) check() error {
 }
 
 // apply changes a meeting.
-func (f eventFields) apply(m *bridge.Meeting, now time.Time, by bridge.AccountID) error {
+func (f eventFields) apply(m *persist.Meeting, now time.Time, by persist.AccountID) error {
 	if f.Title != nil {
-		m.Title = bridge.Line(*f.Title)
+		m.Title = bridge.SingleLine(*f.Title)
 		m.Room.Spec.Title = m.Title
 	}
 	if f.Description != nil {
@@ -183,7 +184,7 @@ func (f eventFields) apply(m *bridge.Meeting, now time.Time, by bridge.AccountID
 }
 
 // schedule changes when a meeting takes place.
-func (f eventFields) schedule(m *bridge.Meeting) error {
+func (f eventFields) schedule(m *persist.Meeting) error {
 	timeless := m.Timeless
 	if f.Timeless != nil {
 		timeless = *f.Timeless
@@ -196,7 +197,7 @@ func (f eventFields) schedule(m *bridge.Meeting) error {
 	case timeless && some:
 		return bridge.Errorf(bridge.BadRequest, "what is at no particular time has no times")
 	case timeless:
-		m.AllDay, m.Starts, m.Ends, m.Recurrence = false, bridge.Moment{}, bridge.Moment{}, nil
+		m.AllDay, m.Starts, m.Ends, m.Recurrence = false, persist.Moment{}, persist.Moment{}, nil
 		return nil
 	case was && !all:
 		return bridge.Errorf(bridge.BadRequest, "what is at a time has its beginning and its end")
@@ -205,13 +206,13 @@ func (f eventFields) schedule(m *bridge.Meeting) error {
 }
 
 // setTimes sets what is given of a beginning, an end and their repetition.
-func (f eventFields) setTimes(m *bridge.Meeting) error {
+func (f eventFields) setTimes(m *persist.Meeting) error {
 	if f.AllDay != nil {
 		m.AllDay = *f.AllDay
 	}
 	for _, t := range []struct {
 		from *moment
-		to   *bridge.Moment
+		to   *persist.Moment
 	}{{f.StartsAt, &m.Starts}, {f.EndsAt, &m.Ends}} {
 		if t.from == nil {
 			continue
@@ -236,14 +237,14 @@ func (f eventFields) setTimes(m *bridge.Meeting) error {
 var errEvent = &restError{http.StatusUnprocessableEntity, "invalid_event", "the times or the patterns are not valid"}
 
 // read reads a time.
-func (m moment) read() (bridge.Moment, error) {
+func (m moment) read() (persist.Moment, error) {
 	if m.At == nil || m.Zone == nil {
-		return bridge.Moment{}, &restError{http.StatusBadRequest, invalidJSON, "a time has no zone, or no time"}
+		return persist.Moment{}, &restError{http.StatusBadRequest, invalidJSON, "a time has no zone, or no time"}
 	}
 	if _, err := time.LoadLocation(*m.Zone); err != nil {
-		return bridge.Moment{}, errEvent
+		return persist.Moment{}, errEvent
 	}
-	return bridge.Moment{At: time.Time(*m.At), Zone: *m.Zone}, nil
+	return persist.Moment{At: time.Time(*m.At), Zone: *m.Zone}, nil
 }
 
 // recurs reports whether a pattern looks like one of RFC 5545, 3.8.5.
@@ -274,8 +275,8 @@ func (d *server) makeEvent(r *request) (reply, error) {
 		return reply{}, err
 	}
 	now := time.Now()
-	m := bridge.Meeting{
-		ID: bridge.NewMeetingID(), Room: d.newRoom(r.me.ID, *q.Title, "", false), Timeless: true,
+	m := persist.Meeting{
+		ID: persist.NewMeetingID(), Room: d.newRoom(r.me.ID, *q.Title, "", false), Timeless: true,
 		Creator: r.me.ID, Created: now, Sequence: -1,
 	}
 	if err := q.apply(&m, now, r.me.ID); err != nil {
@@ -284,20 +285,20 @@ func (d *server) makeEvent(r *request) (reply, error) {
 	if err := d.env.Store.Meetings().Create(r.ctx(), m); err != nil {
 		return reply{}, err
 	}
-	doc, err := d.eventDoc(r, bridge.Entry{Meeting: m, Involved: true, Answer: bridge.Accepted}, mostInvitees)
+	doc, err := d.eventDoc(r, persist.Entry{Meeting: m, Involved: true, Answer: persist.Accepted}, mostInvitees)
 	return reply{body: doc}, err
 }
 
 // mostInvitees is how many of those who are invited are told, where the client does
 // not say.
-const mostInvitees = bridge.MaxAttendees
+const mostInvitees = persist.MaxAttendees
 
 // entry returns the event of a request, for those who are concerned, or for the one
 // who made it.
-func (d *server) entry(r *request, mine bool) (bridge.Entry, error) {
-	var id bridge.MeetingID
+func (d *server) entry(r *request, mine bool) (persist.Entry, error) {
+	var id persist.MeetingID
 	if id.UnmarshalText([]byte(r.PathValue("event"))) != nil {
-		return bridge.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such event")
+		return persist.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such event")
 	}
 	e, err := d.env.Store.Meetings().Get(r.ctx(), id, r.me.ID)
 	switch {
@@ -312,8 +313,8 @@ func (d *server) entry(r *request, mine bool) (bridge.Entry, error) {
 }
 
 // invitedByMail reports whether an address of somebody's is invited.
-func invitedByMail(m bridge.Meeting, who bridge.Account) bool {
-	return who.Mail != "" && who.MailVerified && slices.ContainsFunc(m.Attendees, func(a bridge.Attendee) bool {
+func invitedByMail(m persist.Meeting, who persist.Account) bool {
+	return who.Mail != "" && who.MailVerified && slices.ContainsFunc(m.Attendees, func(a persist.Attendee) bool {
 		return a.Account.IsZero() && strings.EqualFold(a.Mail, who.Mail)
 	})
 }
@@ -346,7 +347,7 @@ func (d *server) changeEvent(r *request) (reply, error) {
 	if q.empty() {
 		return empty(), nil
 	}
-	e.Meeting, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *bridge.Meeting) error {
+	e.Meeting, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
 		return q.apply(m, time.Now(), r.me.ID)
 	})
 	if err == nil {

@@ -5,21 +5,22 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // inviteDoc is the resource of an invite (PROTOCOL.md 4.5).
 type inviteDoc struct {
-	Code       bridge.InviteCode `json:"invite_code"`
-	Created    stamp             `json:"created"`
-	CreatedBy  publicProfile     `json:"created_by"`
-	Updated    stamp             `json:"updated"`
-	UpdatedBy  publicProfile     `json:"updated_by"`
-	Room       bridge.RoomID     `json:"room_id"`
-	Active     bool              `json:"active"`
-	Expiration *stamp            `json:"expiration"`
+	Code       persist.InviteCode `json:"invite_code"`
+	Created    stamp              `json:"created"`
+	CreatedBy  publicProfile      `json:"created_by"`
+	Updated    stamp              `json:"updated"`
+	UpdatedBy  publicProfile      `json:"updated_by"`
+	Room       bridge.RoomID      `json:"room_id"`
+	Active     bool               `json:"active"`
+	Expiration *stamp             `json:"expiration"`
 }
 
-func (d *server) inviteDoc(r *request, i bridge.Invite) (inviteDoc, error) {
+func (d *server) inviteDoc(r *request, i persist.Invite) (inviteDoc, error) {
 	creator, err := d.profileOf(r.ctx(), i.Creator)
 	if err != nil {
 		return inviteDoc{}, err
@@ -57,8 +58,8 @@ func (d *server) makeInvite(r *request) (reply, error) {
 		return reply{}, err
 	}
 	now := time.Now()
-	i := bridge.Invite{
-		Code: bridge.NewInviteCode(), Room: room.Spec.ID, Creator: r.me.ID, Created: now,
+	i := persist.Invite{
+		Code: persist.NewInviteCode(), Room: room.Spec.ID, Creator: r.me.ID, Created: now,
 		UpdatedBy: r.me.ID, Updated: now, Expires: q.at(), Active: true,
 	}
 	if err := d.env.Store.Invites().Create(r.ctx(), i); err != nil {
@@ -97,14 +98,14 @@ func (d *server) listInvites(r *request) (reply, error) {
 }
 
 // ownInvite returns the invite of a request.
-func (d *server) ownInvite(r *request) (bridge.Invite, error) {
+func (d *server) ownInvite(r *request) (persist.Invite, error) {
 	room, err := d.ownRoom(r, false)
 	if err != nil {
-		return bridge.Invite{}, err
+		return persist.Invite{}, err
 	}
-	var code bridge.InviteCode
+	var code persist.InviteCode
 	if code.UnmarshalText([]byte(r.PathValue("code"))) != nil {
-		return bridge.Invite{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
+		return persist.Invite{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}
 	i, err := d.env.Store.Invites().Get(r.ctx(), code)
 	if err == nil && i.Room != room.Spec.ID {
@@ -131,7 +132,7 @@ func (d *server) changeInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	i, err = d.env.Store.Invites().Change(r.ctx(), i.Code, func(i *bridge.Invite) error {
+	i, err = d.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
 		i.Expires, i.Updated, i.UpdatedBy = q.at(), time.Now(), r.me.ID
 		return nil
 	})
@@ -148,7 +149,7 @@ func (d *server) deleteInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	_, err = d.env.Store.Invites().Change(r.ctx(), i.Code, func(i *bridge.Invite) error {
+	_, err = d.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
 		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), r.me.ID
 		return nil
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // issuer handles GET auth/login (PROTOCOL.md 4.2).
@@ -59,15 +60,15 @@ func (d *server) login(r *request) (reply, error) {
 // enroll makes the account of somebody who has logged in, or renews it. One client does
 // not say that it does: it comes with an access token alone, when its own account is
 // logged in already. New accounts have the attributes.
-func (d *server) enroll(ctx context.Context, grant bridge.Grant, attrs map[string]string) (bridge.Account, error) {
-	a := bridge.Account{
-		ID: bridge.AccountOf(grant.User), User: grant.User, Name: grant.Name, Until: grant.Expires, Created: time.Now(), Attrs: attrs,
+func (d *server) enroll(ctx context.Context, grant bridge.Grant, attrs map[string]string) (persist.Account, error) {
+	a := persist.Account{
+		ID: persist.AccountOf(grant.User), User: grant.User, Name: grant.Name, Until: grant.Expires, Created: time.Now(), Attrs: attrs,
 	}
 	if p := grant.Profile; p != nil {
 		a.Profile = *p
-		a.First, a.Last, a.Nickname = bridge.Line(p.First), bridge.Line(p.Last), bridge.Line(p.Nickname)
+		a.First, a.Last, a.Nickname = bridge.SingleLine(p.First), bridge.SingleLine(p.Last), bridge.SingleLine(p.Nickname)
 		for _, name := range []string{p.Nickname, strings.TrimSpace(p.First + " " + p.Last), grant.Name, string(grant.User)} {
-			if name = bridge.Line(name); name != "" {
+			if name = bridge.SingleLine(name); name != "" {
 				a.Name = name
 				break
 			}
@@ -78,7 +79,7 @@ func (d *server) enroll(ctx context.Context, grant bridge.Grant, attrs map[strin
 
 // noteClient remembers which client somebody has logged in with: only the Mustang
 // client calls JSON text (PROTOCOL.md 4).
-func (d *server) noteClient(r *request, a bridge.Account) error {
+func (d *server) noteClient(r *request, a persist.Account) error {
 	client := ""
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "text/json" {
 		client = mustang
@@ -86,7 +87,7 @@ func (d *server) noteClient(r *request, a bridge.Account) error {
 	if a.Attrs[attrClient] == client {
 		return nil
 	}
-	_, err := d.env.Store.Accounts().Change(r.Context(), a.ID, func(a *bridge.Account) error {
+	_, err := d.env.Store.Accounts().Change(r.Context(), a.ID, func(a *persist.Account) error {
 		a.Attrs = maps.Clone(a.Attrs)
 		if client == "" {
 			delete(a.Attrs, attrClient)
@@ -136,7 +137,7 @@ func (d *server) turn(r *request) (reply, error) {
 // servers is the answer to GET turn. None are an empty body for who has logged in
 // with the web client. The other one reads a list, and does not come in without; a
 // guest may have either, and both read a list (PROTOCOL.md 4.6).
-func servers(who bridge.Account, all []turnServer) reply {
+func servers(who persist.Account, all []turnServer) reply {
 	if len(all) == 0 && !who.ID.IsZero() && who.Attrs[attrClient] != mustang {
 		return empty()
 	}
@@ -144,14 +145,14 @@ func servers(who bridge.Account, all []turnServer) reply {
 }
 
 // mayTurn returns who asks; a guest with an invite is zero.
-func (d *server) mayTurn(r *request) (bridge.Account, error) {
-	var code bridge.InviteCode
+func (d *server) mayTurn(r *request) (persist.Account, error) {
+	var code persist.InviteCode
 	if code.UnmarshalText([]byte(bearer(r.Request))) == nil {
 		_, err := d.invited(r.Context(), code)
 		if bridge.CodeOf(err) == bridge.NotFound {
-			return bridge.Account{}, &expired{"invalid_token"}
+			return persist.Account{}, &expired{"invalid_token"}
 		}
-		return bridge.Account{}, err
+		return persist.Account{}, err
 	}
 	return d.account(r.Request)
 }

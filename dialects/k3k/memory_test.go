@@ -9,17 +9,18 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
-// memory is a store that forgets with the test. It is as much of bridge.Store as
+// memory is a store that forgets with the test. It is as much of persist.Store as
 // the dialect uses, without its bounds.
 type memory struct {
 	mu      sync.Mutex
-	users   map[bridge.AccountID]bridge.Account
-	events  []bridge.Meeting
+	users   map[persist.AccountID]persist.Account
+	events  []persist.Meeting
 	favored map[string]bool
-	stored  []bridge.StoredRoom
-	codes   []bridge.Invite
+	stored  []persist.StoredRoom
+	codes   []persist.Invite
 	secrets map[bridge.Secret]kept
 	broken  error // what tickets answer, if not nil
 }
@@ -31,18 +32,18 @@ type kept struct {
 
 func newMemory() *memory {
 	return &memory{
-		users: map[bridge.AccountID]bridge.Account{}, favored: map[string]bool{}, secrets: map[bridge.Secret]kept{},
+		users: map[persist.AccountID]persist.Account{}, favored: map[string]bool{}, secrets: map[bridge.Secret]kept{},
 	}
 }
 
 func gone() error { return bridge.Errorf(bridge.NotFound, "there is no such thing") }
 
-func (m *memory) Accounts() bridge.Accounts   { return accounts{m} }
-func (m *memory) Meetings() bridge.Meetings   { return meetings{m} }
-func (m *memory) Rooms() bridge.Rooms         { return rooms{m} }
-func (m *memory) Invites() bridge.Invites     { return invites{m} }
+func (m *memory) Accounts() persist.Accounts  { return accounts{m} }
+func (m *memory) Meetings() persist.Meetings  { return meetings{m} }
+func (m *memory) Rooms() persist.Rooms        { return rooms{m} }
+func (m *memory) Invites() persist.Invites    { return invites{m} }
 func (m *memory) History() bridge.History     { return nil }
-func (m *memory) Tickets() bridge.Tickets     { return tickets{m} }
+func (m *memory) Tickets() persist.Tickets    { return tickets{m} }
 func (m *memory) Ready(context.Context) error { return nil }
 
 func (m *memory) with(f func() error) error {
@@ -53,7 +54,7 @@ func (m *memory) with(f func() error) error {
 
 type accounts struct{ *memory }
 
-func (m accounts) LogIn(_ context.Context, a bridge.Account) (bridge.Account, error) {
+func (m accounts) LogIn(_ context.Context, a persist.Account) (persist.Account, error) {
 	return a, m.with(func() error {
 		if old, ok := m.users[a.ID]; ok {
 			old.Profile, old.Until = a.Profile, a.Until
@@ -64,7 +65,7 @@ func (m accounts) LogIn(_ context.Context, a bridge.Account) (bridge.Account, er
 	})
 }
 
-func (m accounts) Get(_ context.Context, id bridge.AccountID) (a bridge.Account, err error) {
+func (m accounts) Get(_ context.Context, id persist.AccountID) (a persist.Account, err error) {
 	err = m.with(func() error {
 		var ok bool
 		if a, ok = m.users[id]; !ok {
@@ -75,7 +76,7 @@ func (m accounts) Get(_ context.Context, id bridge.AccountID) (a bridge.Account,
 	return a, err
 }
 
-func (m accounts) find(match func(bridge.Account) bool) (all []bridge.Account) {
+func (m accounts) find(match func(persist.Account) bool) (all []persist.Account) {
 	_ = m.with(func() error {
 		for _, a := range m.users {
 			if match(a) {
@@ -84,19 +85,19 @@ func (m accounts) find(match func(bridge.Account) bool) (all []bridge.Account) {
 		}
 		return nil
 	})
-	slices.SortFunc(all, func(a, b bridge.Account) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b persist.Account) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }
 
-func (m accounts) ByMail(_ context.Context, mail string) (bridge.Account, error) {
-	all := m.find(func(a bridge.Account) bool { return strings.EqualFold(a.Mail, mail) })
+func (m accounts) ByMail(_ context.Context, mail string) (persist.Account, error) {
+	all := m.find(func(a persist.Account) bool { return strings.EqualFold(a.Mail, mail) })
 	if len(all) == 0 {
-		return bridge.Account{}, gone()
+		return persist.Account{}, gone()
 	}
 	return all[0], nil
 }
 
-func (m accounts) Change(_ context.Context, id bridge.AccountID, change func(*bridge.Account) error) (a bridge.Account, err error) {
+func (m accounts) Change(_ context.Context, id persist.AccountID, change func(*persist.Account) error) (a persist.Account, err error) {
 	err = m.with(func() error {
 		a = m.users[id]
 		err := change(&a)
@@ -106,8 +107,8 @@ func (m accounts) Change(_ context.Context, id bridge.AccountID, change func(*br
 	return a, err
 }
 
-func (m accounts) Find(_ context.Context, text string, limit int) ([]bridge.Account, error) {
-	all := m.find(func(a bridge.Account) bool {
+func (m accounts) Find(_ context.Context, text string, limit int) ([]persist.Account, error) {
+	all := m.find(func(a persist.Account) bool {
 		return strings.Contains(strings.ToLower(a.Name+" "+a.Mail), strings.ToLower(text))
 	})
 	return all[:min(limit, len(all))], nil
@@ -115,7 +116,7 @@ func (m accounts) Find(_ context.Context, text string, limit int) ([]bridge.Acco
 
 type meetings struct{ *memory }
 
-func (m meetings) Create(_ context.Context, e bridge.Meeting) error {
+func (m meetings) Create(_ context.Context, e persist.Meeting) error {
 	return m.with(func() error {
 		m.events = append(m.events, e)
 		m.stored = append(m.stored, e.Room)
@@ -123,16 +124,16 @@ func (m meetings) Create(_ context.Context, e bridge.Meeting) error {
 	})
 }
 
-func (m *memory) entry(e bridge.Meeting, viewer bridge.AccountID) bridge.Entry {
+func (m *memory) entry(e persist.Meeting, viewer persist.AccountID) persist.Entry {
 	for _, r := range m.stored {
 		if r.Spec.ID == e.Room.Spec.ID {
 			e.Room = r
 		}
 	}
-	x := bridge.Entry{Meeting: e, Favorite: m.favored[viewer.String()+e.ID.String()]}
+	x := persist.Entry{Meeting: e, Favorite: m.favored[viewer.String()+e.ID.String()]}
 	x.Invited = len(e.Attendees)
 	if x.Involved = e.Creator == viewer; x.Involved {
-		x.Answer = bridge.Accepted
+		x.Answer = persist.Accepted
 	}
 	for _, a := range e.Attendees {
 		if a.Account == viewer && !viewer.IsZero() {
@@ -142,7 +143,7 @@ func (m *memory) entry(e bridge.Meeting, viewer bridge.AccountID) bridge.Entry {
 	return x
 }
 
-func (m meetings) find(viewer bridge.AccountID, match func(bridge.Meeting) bool) (x bridge.Entry, err error) {
+func (m meetings) find(viewer persist.AccountID, match func(persist.Meeting) bool) (x persist.Entry, err error) {
 	err = m.with(func() error {
 		for _, e := range m.events {
 			if match(e) {
@@ -155,23 +156,23 @@ func (m meetings) find(viewer bridge.AccountID, match func(bridge.Meeting) bool)
 	return x, err
 }
 
-func (m meetings) Get(_ context.Context, id bridge.MeetingID, viewer bridge.AccountID) (bridge.Entry, error) {
-	return m.find(viewer, func(e bridge.Meeting) bool { return e.ID == id })
+func (m meetings) Get(_ context.Context, id persist.MeetingID, viewer persist.AccountID) (persist.Entry, error) {
+	return m.find(viewer, func(e persist.Meeting) bool { return e.ID == id })
 }
 
-func (m meetings) OfRoom(_ context.Context, room bridge.RoomID, viewer bridge.AccountID) (bridge.Entry, error) {
-	return m.find(viewer, func(e bridge.Meeting) bool { return e.Room.Spec.ID == room })
+func (m meetings) OfRoom(_ context.Context, room bridge.RoomID, viewer persist.AccountID) (persist.Entry, error) {
+	return m.find(viewer, func(e persist.Meeting) bool { return e.Room.Spec.ID == room })
 }
 
-func (m meetings) Exceptions(context.Context, bridge.MeetingID) ([]bridge.Meeting, error) {
+func (m meetings) Exceptions(context.Context, persist.MeetingID) ([]persist.Meeting, error) {
 	return nil, nil
 }
 
-func (m meetings) List(_ context.Context, q bridge.Query) (p bridge.Page, err error) {
+func (m meetings) List(_ context.Context, q persist.Query) (p persist.Page, err error) {
 	err = m.with(func() error {
 		for _, e := range m.events {
 			x := m.entry(e, q.Viewer)
-			mail := slices.ContainsFunc(e.Attendees, func(a bridge.Attendee) bool { return q.Mail != "" && a.Mail == q.Mail })
+			mail := slices.ContainsFunc(e.Attendees, func(a persist.Attendee) bool { return q.Mail != "" && a.Mail == q.Mail })
 			switch {
 			case !x.Involved && !mail,
 				q.Favorites && !x.Favorite,
@@ -185,7 +186,7 @@ func (m meetings) List(_ context.Context, q bridge.Query) (p bridge.Page, err er
 			}
 			p.Entries = append(p.Entries, x)
 		}
-		slices.SortFunc(p.Entries, func(a, b bridge.Entry) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
+		slices.SortFunc(p.Entries, func(a, b persist.Entry) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
 		if len(p.Entries) > q.Limit {
 			p.Entries = p.Entries[:q.Limit]
 			p.Next = p.Entries[q.Limit-1].ID.String()
@@ -195,13 +196,13 @@ func (m meetings) List(_ context.Context, q bridge.Query) (p bridge.Page, err er
 	return p, err
 }
 
-func (m meetings) Change(_ context.Context, id bridge.MeetingID, change func(*bridge.Meeting) error) (e bridge.Meeting, err error) {
+func (m meetings) Change(_ context.Context, id persist.MeetingID, change func(*persist.Meeting) error) (e persist.Meeting, err error) {
 	err = m.with(func() error {
 		for i := range m.events {
 			if m.events[i].ID != id {
 				continue
 			}
-			e = m.entry(m.events[i], bridge.AccountID{}).Meeting
+			e = m.entry(m.events[i], persist.AccountID{}).Meeting
 			if err := change(&e); err != nil {
 				return err
 			}
@@ -218,12 +219,12 @@ func (m meetings) Change(_ context.Context, id bridge.MeetingID, change func(*br
 	return e, err
 }
 
-func (m meetings) Delete(_ context.Context, id bridge.MeetingID) error {
+func (m meetings) Delete(_ context.Context, id persist.MeetingID) error {
 	return m.with(func() error {
 		for i, e := range m.events {
 			if e.ID == id {
 				m.events = slices.Delete(m.events, i, i+1)
-				m.stored = slices.DeleteFunc(m.stored, func(r bridge.StoredRoom) bool { return r.Spec.ID == e.Room.Spec.ID })
+				m.stored = slices.DeleteFunc(m.stored, func(r persist.StoredRoom) bool { return r.Spec.ID == e.Room.Spec.ID })
 				return nil
 			}
 		}
@@ -231,7 +232,7 @@ func (m meetings) Delete(_ context.Context, id bridge.MeetingID) error {
 	})
 }
 
-func (m meetings) Favor(_ context.Context, who bridge.AccountID, id bridge.MeetingID, on bool) (changed bool, err error) {
+func (m meetings) Favor(_ context.Context, who persist.AccountID, id persist.MeetingID, on bool) (changed bool, err error) {
 	return changed, m.with(func() error {
 		k := who.String() + id.String()
 		changed = m.favored[k] != on
@@ -242,16 +243,16 @@ func (m meetings) Favor(_ context.Context, who bridge.AccountID, id bridge.Meeti
 
 type rooms struct{ *memory }
 
-func (m rooms) Create(_ context.Context, r bridge.StoredRoom) error {
+func (m rooms) Create(_ context.Context, r persist.StoredRoom) error {
 	return m.with(func() error {
 		m.stored = append(m.stored, r)
 		return nil
 	})
 }
 
-func (m rooms) Get(_ context.Context, id bridge.RoomID) (r bridge.StoredRoom, err error) {
+func (m rooms) Get(_ context.Context, id bridge.RoomID) (r persist.StoredRoom, err error) {
 	err = m.with(func() error {
-		i := slices.IndexFunc(m.stored, func(r bridge.StoredRoom) bool { return r.Spec.ID == id })
+		i := slices.IndexFunc(m.stored, func(r persist.StoredRoom) bool { return r.Spec.ID == id })
 		if i < 0 {
 			return gone()
 		}
@@ -261,7 +262,7 @@ func (m rooms) Get(_ context.Context, id bridge.RoomID) (r bridge.StoredRoom, er
 	return r, err
 }
 
-func (m rooms) List(_ context.Context, creator bridge.AccountID, offset, limit int) (all []bridge.StoredRoom, n int, err error) {
+func (m rooms) List(_ context.Context, creator persist.AccountID, offset, limit int) (all []persist.StoredRoom, n int, err error) {
 	err = m.with(func() error {
 		for _, r := range m.stored {
 			if r.Creator == creator {
@@ -275,7 +276,7 @@ func (m rooms) List(_ context.Context, creator bridge.AccountID, offset, limit i
 	return all, n, err
 }
 
-func (m rooms) Change(_ context.Context, id bridge.RoomID, change func(*bridge.StoredRoom) error) (r bridge.StoredRoom, err error) {
+func (m rooms) Change(_ context.Context, id bridge.RoomID, change func(*persist.StoredRoom) error) (r persist.StoredRoom, err error) {
 	err = m.with(func() error {
 		for i := range m.stored {
 			if m.stored[i].Spec.ID == id {
@@ -291,26 +292,26 @@ func (m rooms) Change(_ context.Context, id bridge.RoomID, change func(*bridge.S
 
 func (m rooms) Delete(_ context.Context, id bridge.RoomID) error {
 	return m.with(func() error {
-		m.stored = slices.DeleteFunc(m.stored, func(r bridge.StoredRoom) bool { return r.Spec.ID == id })
-		m.events = slices.DeleteFunc(m.events, func(e bridge.Meeting) bool { return e.Room.Spec.ID == id })
+		m.stored = slices.DeleteFunc(m.stored, func(r persist.StoredRoom) bool { return r.Spec.ID == id })
+		m.events = slices.DeleteFunc(m.events, func(e persist.Meeting) bool { return e.Room.Spec.ID == id })
 		return nil
 	})
 }
 
 type invites struct{ *memory }
 
-func (m invites) Create(_ context.Context, i bridge.Invite) error {
+func (m invites) Create(_ context.Context, i persist.Invite) error {
 	return m.with(func() error {
 		m.codes = append(m.codes, i)
 		return nil
 	})
 }
 
-func (m invites) Get(ctx context.Context, code bridge.InviteCode) (bridge.Invite, error) {
-	return m.Change(ctx, code, func(*bridge.Invite) error { return nil })
+func (m invites) Get(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
+	return m.Change(ctx, code, func(*persist.Invite) error { return nil })
 }
 
-func (m invites) List(_ context.Context, room bridge.RoomID, offset, limit int) (all []bridge.Invite, n int, err error) {
+func (m invites) List(_ context.Context, room bridge.RoomID, offset, limit int) (all []persist.Invite, n int, err error) {
 	err = m.with(func() error {
 		for _, i := range m.codes {
 			if i.Room == room {
@@ -324,7 +325,7 @@ func (m invites) List(_ context.Context, room bridge.RoomID, offset, limit int) 
 	return all, n, err
 }
 
-func (m invites) Change(_ context.Context, code bridge.InviteCode, change func(*bridge.Invite) error) (i bridge.Invite, err error) {
+func (m invites) Change(_ context.Context, code persist.InviteCode, change func(*persist.Invite) error) (i persist.Invite, err error) {
 	err = m.with(func() error {
 		for at := range m.codes {
 			if m.codes[at].Code == code {

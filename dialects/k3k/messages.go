@@ -2,6 +2,7 @@ package k3k
 
 import (
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // person is the object of a participant: one key per module (PROTOCOL.md 7.1).
@@ -69,7 +70,7 @@ type joinSuccess struct {
 
 // tariffDoc is what the installation allows (PROTOCOL.md 4.3, 7.4).
 type tariffDoc struct {
-	ID       bridge.AccountID         `json:"id"`
+	ID       persist.AccountID        `json:"id"`
 	Name     string                   `json:"name"`
 	Quotas   map[string]int64         `json:"quotas"`
 	Enabled  []string                 `json:"enabled_modules"`
@@ -82,9 +83,9 @@ type moduleFeature struct {
 }
 
 type eventInfo struct {
-	ID      bridge.MeetingID `json:"id"`
-	Title   string           `json:"title"`
-	IsAdhoc bool             `json:"is_adhoc"`
+	ID      persist.MeetingID `json:"id"`
+	Title   string            `json:"title"`
+	IsAdhoc bool              `json:"is_adhoc"`
 }
 
 // moderationDoc is how the room is moderated. The last two are for moderators.

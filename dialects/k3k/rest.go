@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
@@ -67,7 +68,7 @@ var routes = []route{
 // request is one of a client.
 type request struct {
 	*http.Request
-	me bridge.Account // zero: nobody is logged in
+	me persist.Account // zero: nobody is logged in
 }
 
 // reply is the answer. Without a body it is empty.
@@ -305,20 +306,20 @@ func bearer(r *http.Request) string {
 }
 
 // account returns who asks (PROTOCOL.md 4.1, 4.2).
-func (d *server) account(r *http.Request) (bridge.Account, error) {
+func (d *server) account(r *http.Request) (persist.Account, error) {
 	token := bearer(r)
 	if token == "" {
-		return bridge.Account{}, bridge.Errorf(bridge.Unauthenticated, "log in first")
+		return persist.Account{}, bridge.Errorf(bridge.Unauthenticated, "log in first")
 	}
 	grant, err := d.env.Login.ByAccessToken(r.Context(), bridge.Secret(token))
 	if bridge.CodeOf(err) == bridge.Unauthenticated || bridge.CodeOf(err) == bridge.BadRequest {
 		d.refused(r, err)
-		return bridge.Account{}, &expired{"invalid_token"}
+		return persist.Account{}, &expired{"invalid_token"}
 	}
 	if err != nil {
-		return bridge.Account{}, err
+		return persist.Account{}, err
 	}
-	a, err := d.env.Store.Accounts().Get(r.Context(), bridge.AccountOf(grant.User))
+	a, err := d.env.Store.Accounts().Get(r.Context(), persist.AccountOf(grant.User))
 	unknown := bridge.CodeOf(err) == bridge.NotFound
 	over := err == nil && !a.Until.IsZero() && time.Now().After(a.Until)
 	switch {

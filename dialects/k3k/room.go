@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
@@ -22,7 +23,7 @@ const (
 // RoomUUID is the k3k id of a room that is known by a name. A name that is a UUID
 // is its own.
 func RoomUUID(room bridge.RoomID) string {
-	var id bridge.MeetingID
+	var id persist.MeetingID
 	if id.UnmarshalText([]byte(room)) == nil {
 		return id.String()
 	}
@@ -33,7 +34,7 @@ func RoomUUID(room bridge.RoomID) string {
 func InviteUUID(room bridge.RoomID) string { return named(inviteURL + string(room)).String() }
 
 // named makes a UUID of version 5.
-func named(url string) (id bridge.MeetingID) {
+func named(url string) (id persist.MeetingID) {
 	space := [16]byte{0x6b, 0xa7, 0xb8, 0x11, 0x9d, 0xad, 0x11, 0xd1, 0x80, 0xb4, 0x00, 0xc0, 0x4f, 0xd4, 0x30, 0xc8}
 	sum := sha1.Sum(append(space[:], url...)) //nolint:gosec // as above
 	sum[6] = sum[6]&0x0f | 0x50
@@ -46,7 +47,7 @@ func named(url string) (id bridge.MeetingID) {
 // place is a room that a request is about.
 type place struct {
 	id     bridge.RoomID
-	stored *bridge.StoredRoom // nil: it is only running
+	stored *persist.StoredRoom // nil: it is only running
 }
 
 // errNoRoom says so.
@@ -54,7 +55,7 @@ func errNoRoom() error { return bridge.Errorf(bridge.NotFound, "there is no such
 
 // find returns the room of a UUID.
 func (d *server) find(ctx context.Context, uuid string) (place, error) {
-	var id bridge.MeetingID
+	var id persist.MeetingID
 	if id.UnmarshalText([]byte(uuid)) != nil {
 		return place{}, errNoRoom()
 	}
@@ -87,7 +88,7 @@ func (d *server) search(ctx context.Context, match func(bridge.RoomID) bool) (pl
 
 // invited returns the room that an invite code lets into. In the real controller
 // expired codes do, too, and only verify asks for that (PROTOCOL.md 4.5).
-func (d *server) invited(ctx context.Context, code bridge.InviteCode) (bridge.Invite, error) {
+func (d *server) invited(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
 	i, err := d.env.Store.Invites().Get(ctx, code)
 	switch {
 	case err == nil && (i.Good(time.Now()) || i.Active && d.cfg.ExpiredInvites):
@@ -98,25 +99,25 @@ func (d *server) invited(ctx context.Context, code bridge.InviteCode) (bridge.In
 		return i, err
 	}
 	p, err := d.search(ctx, func(r bridge.RoomID) bool { return InviteUUID(r) == code.String() })
-	return bridge.Invite{Code: code, Room: p.id, Active: true}, err
+	return persist.Invite{Code: code, Room: p.id, Active: true}, err
 }
 
 // spec is what a room is made from.
-func (d *server) spec(r bridge.StoredRoom) bridge.Spec {
+func (d *server) spec(r persist.StoredRoom) bridge.Spec {
 	r.Spec.Invited = r.Spec.Invited && !d.cfg.Room.Open
 	return r.Spec
 }
 
 // randomRoom makes the id of a new room, and a secret for those who own it.
 func randomRoom() (bridge.RoomID, bridge.Secret) {
-	return bridge.RoomID(bridge.NewMeetingID().String()), bridge.Secret(rand.Text())
+	return bridge.RoomID(persist.NewMeetingID().String()), bridge.Secret(rand.Text())
 }
 
 // newRoom is a room that somebody makes.
-func (d *server) newRoom(who bridge.AccountID, title, password string, waiting bool) bridge.StoredRoom {
+func (d *server) newRoom(who persist.AccountID, title, password string, waiting bool) persist.StoredRoom {
 	id, owner := randomRoom()
 	c, now := d.cfg.Room, time.Now()
-	r := bridge.StoredRoom{Creator: who, Created: now, Updated: now, Spec: bridge.Spec{
+	r := persist.StoredRoom{Creator: who, Created: now, Updated: now, Spec: bridge.Spec{
 		ID: id, Title: title, Default: bridge.Speaker, WaitingRoom: waiting, Unlisted: true, Invited: !c.Open,
 		Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat, EmptyTimeout: c.EmptyTimeout,
 		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: owner},
@@ -127,7 +128,7 @@ func (d *server) newRoom(who bridge.AccountID, title, password string, waiting b
 
 // protect sets the password of a room; empty: none. Owners have a secret of their
 // own, which nobody is told.
-func protect(r *bridge.StoredRoom, password string) {
+func protect(r *persist.StoredRoom, password string) {
 	secrets := entrance(password)
 	secrets[bridge.Moderator] = r.Spec.Secrets[bridge.Moderator]
 	r.Spec.Secrets = secrets
@@ -144,7 +145,7 @@ func entrance(password string) map[bridge.Role]bridge.Secret {
 }
 
 // password returns the password of a room; nil: none.
-func password(r bridge.StoredRoom) *string {
+func password(r persist.StoredRoom) *string {
 	if s := string(r.Spec.Secrets[bridge.Speaker]); s != "" {
 		return &s
 	}
@@ -153,7 +154,7 @@ func password(r bridge.StoredRoom) *string {
 
 // meetingOf returns what a room was made for; nil: nothing that is stored.
 func (d *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInfo, error) {
-	m, err := d.env.Store.Meetings().OfRoom(ctx, room, bridge.AccountID{})
+	m, err := d.env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
 	switch bridge.CodeOf(err) {
 	case 0:
 		return &eventInfo{m.ID, m.Title, m.Adhoc}, nil
@@ -187,8 +188,8 @@ func enabled() []string { return append(sortedKeys(modules), nsEcho) }
 // breakout is the field of a start that says which sub-room is meant. There are
 // none.
 type breakout struct {
-	Room       *bridge.MeetingID `json:"breakout_room"`
-	Resumption string            `json:"resumption"`
+	Room       *persist.MeetingID `json:"breakout_room"`
+	Resumption string             `json:"resumption"`
 }
 
 func (b breakout) check() error {
@@ -229,7 +230,7 @@ func (d *server) start(r *request) (reply, error) {
 
 // mayStart reports whether somebody may come into a room: who made it, and those
 // who are invited by name.
-func (d *server) mayStart(ctx context.Context, who bridge.Account, room bridge.StoredRoom) (bool, error) {
+func (d *server) mayStart(ctx context.Context, who persist.Account, room persist.StoredRoom) (bool, error) {
 	if room.Creator == who.ID {
 		return true, nil
 	}
@@ -269,7 +270,7 @@ func (d *server) startInvited(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	var code bridge.InviteCode
+	var code persist.InviteCode
 	if code.UnmarshalText([]byte(*q.Code)) != nil {
 		return reply{}, &invalidField{"invite_code", "invalid_value", "the invite code is not valid"}
 	}
@@ -296,10 +297,10 @@ func (d *server) startInvited(r *request) (reply, error) {
 
 // admitted returns the invitation by which somebody comes, also an old one for who has been in
 // the room and comes back: it ends for those who come.
-func (d *server) admitted(r *request, code bridge.InviteCode, resumption string) (bridge.Invite, error) {
+func (d *server) admitted(r *request, code persist.InviteCode, resumption string) (persist.Invite, error) {
 	who := d.credentials(r)
 	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
-		return bridge.Invite{}, err
+		return persist.Invite{}, err
 	}
 	i, err := d.invited(r.ctx(), code)
 	if bridge.CodeOf(err) == bridge.NotFound && d.left(r, resumption) {

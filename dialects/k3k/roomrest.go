@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
 // opens reports whether a password is that of a room, which has one.
-func opens(r bridge.StoredRoom, given string) bool {
+func opens(r persist.StoredRoom, given string) bool {
 	return subtle.ConstantTimeCompare([]byte(r.Spec.Secrets[bridge.Speaker]), []byte(given)) == 1
 }
 
@@ -47,7 +48,7 @@ func (d *server) knock(r *request, p pass) error {
 // verify handles POST invite/verify (PROTOCOL.md 4.5).
 func (d *server) verify(r *request) (reply, error) {
 	q, err := body[struct {
-		Code *bridge.InviteCode `json:"invite_code"`
+		Code *persist.InviteCode `json:"invite_code"`
 	}](r)
 	if err == nil {
 		err = required(q.Code != nil)
@@ -137,20 +138,20 @@ type roomDoc struct {
 	WaitingRoom bool          `json:"waiting_room"`
 }
 
-func (d *server) roomDoc(r *request, room bridge.StoredRoom) (roomDoc, error) {
+func (d *server) roomDoc(r *request, room persist.StoredRoom) (roomDoc, error) {
 	creator, err := d.profileOf(r.ctx(), room.Creator)
 	return roomDoc{room.Spec.ID, creator, stamp(room.Created), password(room), room.Spec.WaitingRoom}, err
 }
 
 // ownRoom returns the stored room of a request, for those who made it, or with
 // guest for those who may come in.
-func (d *server) ownRoom(r *request, guest bool) (bridge.StoredRoom, error) {
+func (d *server) ownRoom(r *request, guest bool) (persist.StoredRoom, error) {
 	at, err := d.find(r.ctx(), r.PathValue("room"))
 	if err != nil {
-		return bridge.StoredRoom{}, err
+		return persist.StoredRoom{}, err
 	}
 	if at.stored == nil {
-		return bridge.StoredRoom{}, denied // nobody's
+		return persist.StoredRoom{}, denied // nobody's
 	}
 	if at.stored.Creator == r.me.ID {
 		return *at.stored, nil
@@ -251,7 +252,7 @@ func (f roomFields) password() string {
 func (f roomFields) waits() bool { return f.WaitingRoom != nil && *f.WaitingRoom }
 
 // apply changes a room.
-func (f roomFields) apply(room *bridge.StoredRoom) {
+func (f roomFields) apply(room *persist.StoredRoom) {
 	if f.Password.set {
 		protect(room, f.password())
 	}
@@ -310,7 +311,7 @@ func (d *server) changeRoom(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	room, err = d.env.Store.Rooms().Change(r.ctx(), room.Spec.ID, func(room *bridge.StoredRoom) error {
+	room, err = d.env.Store.Rooms().Change(r.ctx(), room.Spec.ID, func(room *persist.StoredRoom) error {
 		q.apply(room)
 		return nil
 	})
@@ -326,7 +327,7 @@ func (d *server) changeRoom(r *request) (reply, error) {
 
 // changed tells a room that is running its new password. The waiting room is only
 // where it starts from (PROTOCOL.md 10).
-func (d *server) changed(r *request, room bridge.StoredRoom, f roomFields) error {
+func (d *server) changed(r *request, room persist.StoredRoom, f roomFields) error {
 	if !f.Password.set {
 		return nil
 	}

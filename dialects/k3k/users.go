@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // Attributes of accounts.
@@ -21,13 +22,13 @@ const (
 
 // publicProfile is what others may know of a user (PROTOCOL.md 4.3).
 type publicProfile struct {
-	ID          bridge.AccountID `json:"id"`
-	Mail        string           `json:"email"`
-	Title       string           `json:"title"`
-	First       string           `json:"firstname"`
-	Last        string           `json:"lastname"`
-	DisplayName string           `json:"display_name"`
-	AvatarURL   string           `json:"avatar_url"`
+	ID          persist.AccountID `json:"id"`
+	Mail        string            `json:"email"`
+	Title       string            `json:"title"`
+	First       string            `json:"firstname"`
+	Last        string            `json:"lastname"`
+	DisplayName string            `json:"display_name"`
+	AvatarURL   string            `json:"avatar_url"`
 }
 
 // ownProfile is what one knows of oneself.
@@ -42,7 +43,7 @@ type ownProfile struct {
 // come in without something that looks like one (PROTOCOL.md 2).
 const noMail = "@users.invalid"
 
-func (d *server) public(a bridge.Account) publicProfile {
+func (d *server) public(a persist.Account) publicProfile {
 	p := publicProfile{
 		ID: a.ID, Mail: a.Mail, Title: a.Attrs[attrTitle], First: a.First, Last: a.Last,
 		DisplayName: a.Name, AvatarURL: d.avatar(a.Mail),
@@ -53,7 +54,7 @@ func (d *server) public(a bridge.Account) publicProfile {
 	return p
 }
 
-func (d *server) own(a bridge.Account) ownProfile {
+func (d *server) own(a persist.Account) ownProfile {
 	p := ownProfile{d.public(a), usualTheme, usualTheme, a.Attrs[attrLanguage]}
 	if theme := a.Attrs[attrDashboard]; theme != "" {
 		p.Dashboard = theme
@@ -66,10 +67,10 @@ func (d *server) own(a bridge.Account) ownProfile {
 
 // profileOf returns the profile of an account. Of one that is gone there is only
 // the id; zero is the operator.
-func (d *server) profileOf(ctx context.Context, id bridge.AccountID) (publicProfile, error) {
+func (d *server) profileOf(ctx context.Context, id persist.AccountID) (publicProfile, error) {
 	a, err := d.env.Store.Accounts().Get(ctx, id)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		a, err = bridge.Account{ID: id}, nil
+		a, err = persist.Account{ID: id}, nil
 	}
 	return d.public(a), err
 }
@@ -108,9 +109,9 @@ func (d *server) changeMe(r *request) (reply, error) {
 	if !some {
 		return empty(), nil
 	}
-	a, err := d.env.Store.Accounts().Change(r.ctx(), r.me.ID, func(a *bridge.Account) error {
+	a, err := d.env.Store.Accounts().Change(r.ctx(), r.me.ID, func(a *persist.Account) error {
 		if q.DisplayName != nil {
-			a.Name = bridge.Line(*q.DisplayName)
+			a.Name = bridge.SingleLine(*q.DisplayName)
 		}
 		attrs := map[string]string{}
 		for k, v := range a.Attrs {
@@ -120,7 +121,7 @@ func (d *server) changeMe(r *request) (reply, error) {
 			attrTitle: q.Title, attrLanguage: q.Language, attrDashboard: q.Dashboard, attrConference: q.Conference,
 		} {
 			if v != nil {
-				attrs[k] = bridge.Line(*v)
+				attrs[k] = bridge.SingleLine(*v)
 			}
 		}
 		a.Attrs = attrs
@@ -141,7 +142,7 @@ func length(field string, v *string, most int) error {
 }
 
 func (d *server) user(r *request) (reply, error) {
-	var id bridge.AccountID
+	var id persist.AccountID
 	if id.UnmarshalText([]byte(r.PathValue("user"))) != nil {
 		return reply{}, bridge.Errorf(bridge.NotFound, "there is no such user")
 	}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 func FuzzDecode(f *testing.F) {
@@ -121,8 +122,8 @@ func FuzzREST(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var e eventFields
 		if json.Unmarshal(data, &e) == nil && e.check() == nil {
-			m := bridge.Meeting{Timeless: true}
-			if e.apply(&m, time.Now(), bridge.AccountID{}) == nil && m.Timeless != (m.Starts.At.IsZero() && m.Starts.Zone == "") && !m.Starts.At.IsZero() {
+			m := persist.Meeting{Timeless: true}
+			if e.apply(&m, time.Now(), persist.AccountID{}) == nil && m.Timeless != (m.Starts.At.IsZero() && m.Starts.Zone == "") && !m.Starts.At.IsZero() {
 				t.Errorf("%s makes %+v", data, m)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/persist"
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects"
 	"dragoman/dialects/k3k"
@@ -103,7 +104,7 @@ func newWorldOn(t *testing.T, rooms func(bridge.LocalConfig) (clustertest.Rooms,
 		last: map[string]*bridgetest.Peer{}, sent: map[string]*bridgetest.Peer{},
 	}
 	var err error
-	if w.rooms, err = rooms(bridge.LocalConfig{Media: w.media, Invite: w.store.Invites().Get}); err != nil {
+	if w.rooms, err = rooms(bridge.LocalConfig{Media: w.media, Invite: persist.CheckInvite(w.store.Invites().Get)}); err != nil {
 		t.Fatal(err)
 	}
 	w.env = dialects.Env{

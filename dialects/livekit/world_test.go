@@ -23,6 +23,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 	dialect "dragoman/dialects/livekit"
 	"dragoman/e2e/transcript"
@@ -39,12 +40,12 @@ type world struct {
 
 // shelf is a store that has tickets only.
 type shelf struct {
-	bridge.Store
+	persist.Store
 	mu  sync.Mutex
 	all map[bridge.Secret][]byte
 }
 
-func (s *shelf) Tickets() bridge.Tickets { return s }
+func (s *shelf) Tickets() persist.Tickets { return s }
 
 func (s *shelf) Put(_ context.Context, ticket bridge.Secret, value []byte, _ time.Time) error {
 	s.mu.Lock()

@@ -86,7 +86,7 @@ func further(data json.RawMessage) []byte {
 }
 
 // shown is a name as others see it: one line without control characters.
-func shown(name string) string { return strings.TrimSpace(bridge.Line(name)) }
+func shown(name string) string { return strings.TrimSpace(bridge.SingleLine(name)) }
 
 // sessionID returns the id that the client wants, or a new one; false if that is
 // none.

@@ -24,7 +24,7 @@ const maxExiles = 100
 // trace returns the digests of those by whom a participant is known again, the first of
 // which is that of what it sends.
 func (f forms) trace(p bridge.Participant) (all []string) {
-	for _, t := range p.Traces() {
+	for _, t := range p.BanKeys() {
 		all = append(all, f.mac("spreed-trace", []byte(t))[:22])
 	}
 	return all

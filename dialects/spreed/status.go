@@ -66,7 +66,7 @@ func (s *speaker) attrs() map[string]string {
 	return map[string]string{
 		attrStatus: string(s.status), attrRev: strconv.FormatUint(s.rev, 10),
 		attrTold: strconv.FormatUint(s.toldRev, 10),
-		attrUa:   cut(bridge.Line(s.ua), bridge.MaxName), attrUser: cut(s.user, bridge.MaxName),
+		attrUa:   cut(bridge.SingleLine(s.ua), bridge.MaxName), attrUser: cut(s.user, bridge.MaxName),
 		attrMessage: cut(k.Message, 1<<10), attrAvatar: s.avatar(k.BuddyPicture),
 	}
 }
@@ -78,10 +78,10 @@ func (s *speaker) name() string { return cut(knownOf(s.status).DisplayName, brid
 func named(status json.RawMessage) json.RawMessage {
 	var fields map[string]json.RawMessage
 	var name string
-	if json.Unmarshal(status, &fields) != nil || json.Unmarshal(fields["displayName"], &name) != nil || bridge.Line(name) == name {
+	if json.Unmarshal(status, &fields) != nil || json.Unmarshal(fields["displayName"], &name) != nil || bridge.SingleLine(name) == name {
 		return status
 	}
-	value, err := json.Marshal(bridge.Line(name))
+	value, err := json.Marshal(bridge.SingleLine(name))
 	if err != nil {
 		return status // texts always encode
 	}

@@ -114,7 +114,7 @@ func TestOwnRooms(t *testing.T) {
 					l.own(s.actor)
 				}
 				for _, id := range n.rooms.Rooms() {
-					if id != s.room && !id.Own() {
+					if id != s.room && !id.Internal() {
 						n.t.Errorf("%s is nobody's room, and is not named like one", id)
 					}
 				}

@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
@@ -120,7 +121,7 @@ func newNode(t *testing.T, empty []byte) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.rooms = bridge.NewLocal(bridge.LocalConfig{Media: n.media, Invite: n.db.Invites().Get})
+	n.rooms = bridge.NewLocal(bridge.LocalConfig{Media: n.media, Invite: persist.CheckInvite(n.db.Invites().Get)})
 	var routes []dialects.Route
 	for _, e := range all.List() {
 		d := e.New()

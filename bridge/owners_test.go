@@ -7,10 +7,10 @@ import (
 	"dragoman/bridge"
 )
 
-func TestWhose(t *testing.T) {
+func TestOwnersAndPermissions(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	out := bridge.NewParticipantID()
-	owners, can, err := c.Whose(ctx(t), c.ID, []bridge.PublicationID{bridge.NewPublicationID(), c.cam}, []bridge.ParticipantID{id(c.lis), out})
+	owners, can, err := c.OwnersAndPermissions(ctx(t), c.ID, []bridge.PublicationID{bridge.NewPublicationID(), c.cam}, []bridge.ParticipantID{id(c.lis), out})
 	code(t, err, 0)
 	if want := []bridge.ParticipantID{{}, id(c.ann)}; !reflect.DeepEqual(owners, want) {
 		t.Errorf("owners are %v, want %v", owners, want)
@@ -19,20 +19,20 @@ func TestWhose(t *testing.T) {
 		t.Errorf("permissions are %v", can)
 	}
 	code(t, c.mo.Do(ctx(t), bridge.SendToWaiting{Target: id(c.lis)}), 0)
-	_, can, err = c.Whose(ctx(t), c.ID, nil, []bridge.ParticipantID{id(c.lis)})
+	_, can, err = c.OwnersAndPermissions(ctx(t), c.ID, nil, []bridge.ParticipantID{id(c.lis)})
 	code(t, err, 0)
 	if can[0] != 0 {
 		t.Errorf("who waits may %v", can[0])
 	}
-	_, _, err = c.Whose(ctx(t), "nowhere", nil, nil)
+	_, _, err = c.OwnersAndPermissions(ctx(t), "nowhere", nil, nil)
 	code(t, err, bridge.NotFound)
 }
 
 // TestSittings: who has a client here is known, and no more once it has left.
 func TestSittings(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
-	there := func(who bridge.ParticipantID) (all []bridge.Sitting) {
-		for _, s := range c.Sittings() {
+	there := func(who bridge.ParticipantID) (all []bridge.SeatInfo) {
+		for _, s := range c.Seats() {
 			if s.Participant == who {
 				all = append(all, s)
 			}
@@ -40,7 +40,7 @@ func TestSittings(t *testing.T) {
 		return all
 	}
 	lis := c.lis.At.Self
-	want := []bridge.Sitting{{Room: c.ID, Participant: lis.ID, Kind: lis.Kind, Dialect: lis.Dialect}}
+	want := []bridge.SeatInfo{{Room: c.ID, Participant: lis.ID, Kind: lis.Kind, Dialect: lis.Dialect}}
 	if is := there(lis.ID); !reflect.DeepEqual(is, want) {
 		t.Errorf("seats are %v, want %v", is, want)
 	}

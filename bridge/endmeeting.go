@@ -6,26 +6,25 @@ import (
 	"time"
 )
 
-// conclude ends a meeting: with its room, or if that is kept when empty (Spec.Keep), and
-// has not reached an end of its own, without.
-func (r *room) conclude(why Reason) {
+// endMeeting closes the room. A room with Spec.Keep is reset instead, unless its fixed end
+// has come.
+func (r *room) endMeeting(why Reason) {
 	now := time.Now()
 	if ends := r.spec.Ends; !r.spec.Keep || !ends.IsZero() && !now.Before(ends) {
 		r.end(why)
 		return
 	}
-	r.recess(why, now)
+	r.resetMeeting(why, now)
 }
 
-// recess has everybody go but programs of our own. The room is as it was at the
-// beginning then, but for its settings, its chat and its bans.
-func (r *room) recess(why Reason, now time.Time) {
+// resetMeeting removes everybody but our own services. Settings, chat and bans stay.
+func (r *room) resetMeeting(why Reason, now time.Time) {
 	var gone []*member
 	r.order = slices.DeleteFunc(slices.Clone(r.order), func(m *member) bool {
-		if !m.ours() {
+		if !m.isService() {
 			gone = append(gone, m)
 		}
-		return !m.ours()
+		return !m.isService()
 	})
 	for _, m := range gone {
 		r.tellOne(m, Ended{Reason: why})
@@ -44,10 +43,10 @@ func (r *room) recess(why Reason, now time.Time) {
 		r.tell(DocChanged{Doc: Doc{Key: key, Version: d.Version + 1, Owner: d.Owner}})
 	}
 	clear(r.sent)
-	r.hushed, r.gone, r.joined = nil, nil, time.Time{}
+	r.inheritedSilence, r.gone, r.joined = nil, nil, time.Time{}
 	r.endAt(r.spec.Ends, now)
 	r.log.Info("meeting ended", "reason", why.String())
 }
 
-// ours reports whether a member is a program of our own: see JoinRequest.trusted.
-func (m *member) ours() bool { return m.Kind.Hidden() && m.most != NoRole && m.of.IsZero() }
+// isService reports whether a member is a program of our own: see JoinRequest.trusted.
+func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole && m.of.IsZero() }

@@ -15,7 +15,7 @@ type Seated struct {
 	Kind    Kind
 	Dialect string
 
-	hold *hold
+	hold *heldSeat
 }
 
 // Seated lists all sessions, by participant, those of clients that are away too.
@@ -70,3 +70,23 @@ func (l *Local) Meeting(ctx context.Context, id RoomID, moment time.Duration) bo
 
 // Warn tells the session when its node goes.
 func (s Seated) Warn(at time.Time) { s.hold.out.Push(Restarting{At: at}) }
+
+// SeatInfo is a seat that a client of this process has, in a room of any node.
+type SeatInfo struct {
+	Room        RoomID
+	Participant ParticipantID
+	Kind        Kind
+	Dialect     string
+}
+
+// Seats returns the seats of the clients of this process, also of those who are away
+// for a moment or wait, in no order.
+func (l *Local) Seats() []SeatInfo {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := make([]SeatInfo, 0, len(l.holds))
+	for h := range l.holds {
+		all = append(all, SeatInfo{Room: h.room, Participant: h.self, Kind: h.kind, Dialect: h.dialect})
+	}
+	return all
+}

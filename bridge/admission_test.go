@@ -62,7 +62,7 @@ func TestRoleBySecret(t *testing.T) {
 			}
 		}
 		t.Run(fmt.Sprintf("%s given %q", r.secrets, string(r.given)), func(t *testing.T) {
-			p, err := roleBySecret(d, r.given, compare)
+			p, err := roleBySecret(d, r.given, equalSecrets)
 			switch {
 			case r.want == wrong && CodeOf(err) == WrongSecret:
 			case r.want == none && CodeOf(err) == Unauthenticated:
@@ -90,13 +90,13 @@ func TestUsualRole(t *testing.T) {
 		{map[Role]Secret{Speaker: "s"}, "s", Speaker}, // the room has its moderators
 	}
 	for _, r := range rows {
-		p, err := roleBySecret(door{secrets: r.secrets, usual: Listener}, r.given, compare)
+		p, err := roleBySecret(door{secrets: r.secrets, usual: Listener}, r.given, equalSecrets)
 		if err != nil || p.role != r.want {
 			t.Errorf("%v given %q: role %d, %v; want %d", r.secrets, string(r.given), p.role, err, r.want)
 		}
 	}
 	// Where speakers need a secret, what is usual opens nothing.
-	p, err := roleBySecret(door{secrets: map[Role]Secret{Speaker: "s"}, usual: Moderator}, "", compare)
+	p, err := roleBySecret(door{secrets: map[Role]Secret{Speaker: "s"}, usual: Moderator}, "", equalSecrets)
 	if err != nil || p.role != Listener {
 		t.Errorf("role %d, %v", p.role, err)
 	}
@@ -120,7 +120,7 @@ func TestGrantsAtTheDoor(t *testing.T) {
 		{"a wrong secret", secured, JoinRequest{Secret: "x", AtMost: Moderator}, pass{}, WrongSecret},
 	}
 	for _, r := range rows {
-		p, err := passOf(r.door, r.req, compare)
+		p, err := passOf(r.door, r.req, equalSecrets)
 		if p != r.want || CodeOf(err) != r.code {
 			t.Errorf("%s: %+v, %v; want %+v, %v", r.name, p, err, r.want, r.code)
 		}

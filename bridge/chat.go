@@ -10,14 +10,6 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of talk.
-const (
-	MaxKeepChat  = 1000    // messages that a room keeps
-	maxChatBytes = 4 << 20 // bytes of them
-	maxScope     = 256     // bytes of a topic, a group, a key of a document
-	maxDocs      = 1024    // documents of a room
-)
-
 func (c Say) apply(r *room, m *member) error {
 	needs := Chatting
 	if !c.To.IsZero() {
@@ -37,7 +29,7 @@ func (c Say) apply(r *room, m *member) error {
 		return Errorf(NotSupported, "this participant cannot read private messages")
 	case c.Group != "" && !m.in(c.Group):
 		return Errorf(Forbidden, "you do not belong to this group")
-	case m.lastSaid == c.ID || r.heard(c.ID):
+	case m.lastSaid == c.ID || r.alreadySaid(c.ID):
 		return nil // a repetition
 	}
 	m.lastSaid = c.ID
@@ -61,11 +53,11 @@ func (c Say) apply(r *room, m *member) error {
 	return nil
 }
 
-// heard reports whether a message was said in the room that this one was: its node
+// alreadySaid reports whether a message was said in the room that this one was: its node
 // may say it again, as the answer was lost with the room.
-func (r *room) heard(id MessageID) bool {
+func (r *room) alreadySaid(id MessageID) bool {
 	is := func(s Said) bool { return s.ID == id }
-	return r.hushed != nil && (slices.ContainsFunc(r.lately, is) || slices.ContainsFunc(r.chat, is))
+	return r.inheritedSilence != nil && (slices.ContainsFunc(r.recent, is) || slices.ContainsFunc(r.chat, is))
 }
 
 func (c Say) check() error {
@@ -105,7 +97,7 @@ func (r *room) recipient(id ParticipantID) (*member, error) {
 
 // keep keeps a message for those who join later.
 func (r *room) keep(s Said) {
-	r.lately = Lately(r.lately, s)
+	r.recent = AppendRecent(r.recent, s)
 	if r.spec.KeepChat == 0 {
 		return
 	}
@@ -132,15 +124,6 @@ func (r *room) remember(past []Said) {
 		r.keep(s)
 		r.said = max(r.said, s.Number)
 	}
-}
-
-// size is about what a message takes, in bytes.
-func (s Said) size() int {
-	n := len(s.Text) + len(s.Name)
-	for k, v := range s.Attrs {
-		n += len(k) + len(v)
-	}
-	return n
 }
 
 func (c Typing) apply(r *room, m *member) error {
@@ -197,7 +180,7 @@ func (c ClearChat) apply(r *room, m *member) error {
 	if err := m.may(Managing); err != nil {
 		return err
 	}
-	r.chat, r.chatBytes, r.lately = nil, 0, nil
+	r.chat, r.chatBytes, r.recent = nil, 0, nil
 	r.archive(0, func(ctx context.Context, h History) error { return h.Clear(ctx, r.id) })
 	r.tell(ChatCleared{By: m.by()})
 	return nil

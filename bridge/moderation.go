@@ -33,7 +33,7 @@ func (c Mute) apply(r *room, m *member) error {
 // participant publishes, so that publishing anew is no way around it.
 func (r *room) silence(t *member, src Source, track Track, on bool, by ParticipantID) {
 	t.silenced[src][track] = on
-	r.touch()
+	r.markDirty()
 	for _, p := range r.pubOrder {
 		if p.owner != t || p.Source != src {
 			continue
@@ -58,13 +58,13 @@ func (c SetRole) apply(r *room, m *member) error {
 	switch {
 	case c.Role == NoRole || c.Role > Moderator:
 		return Errorf(BadRequest, "there is no such role")
-	case t.most != NoRole && c.Role > t.most:
+	case t.maxRole != NoRole && c.Role > t.maxRole:
 		return Errorf(Forbidden, "this participant may not have that role")
 	case c.Role > m.Role && !m.Can.Has(c.Role.Permissions()&^t.Can):
 		return Errorf(Forbidden, "you cannot give what you do not have")
 	}
 	// What was taken from everybody, moderators included, comes back with no role.
-	r.regrade(t, c.Role, c.Role.Permissions()&(m.Can|t.Can)|t.extra, m.by())
+	r.setPermissions(t, c.Role, c.Role.Permissions()&(m.Can|t.Can)|t.extra, m.by())
 	return nil
 }
 
@@ -78,24 +78,24 @@ func (c Permit) apply(r *room, m *member) error {
 	}
 	can := t.Can&^c.Remove | c.Add
 	switch added := can &^ t.Can; {
-	case t.most != NoRole && !(t.most.Permissions() | t.extra).Has(added):
+	case t.maxRole != NoRole && !(t.maxRole.Permissions() | t.extra).Has(added):
 		return Errorf(Forbidden, "this participant may not be permitted that")
 	case !m.Can.Has(added):
 		return Errorf(Forbidden, "you cannot give what you do not have")
 	}
-	r.regrade(t, t.Role, can, m.by())
+	r.setPermissions(t, t.Role, can, m.by())
 	return nil
 }
 
-// regrade gives a participant other permissions and ends what is not permitted
+// setPermissions gives a participant other permissions and ends what is not permitted
 // any more.
-func (r *room) regrade(t *member, role Role, can Permissions, by ParticipantID) {
+func (r *room) setPermissions(t *member, role Role, can Permissions, by ParticipantID) {
 	if role == t.Role && can == t.Can {
 		return
 	}
 	had, what := t.Can, RoleChanged
 	t.Role, t.Can = role, can
-	r.curtail(t, by)
+	r.revokeStreams(t, by)
 	if !can.Has(RaisingHand) && !t.Hand.IsZero() {
 		t.Hand = time.Time{}
 		what |= HandChanged
@@ -104,14 +104,14 @@ func (r *room) regrade(t *member, role Role, can Permissions, by ParticipantID) 
 	r.admitting(t, had)
 	for _, o := range r.order {
 		if o.of == t.ID {
-			r.regrade(o, o.Role, o.Can&can, ParticipantID{})
+			r.setPermissions(o, o.Role, o.Can&can, ParticipantID{})
 		}
 	}
 }
 
-// curtail takes away the tracks that a participant may not publish any more, and
+// revokeStreams takes away the tracks that a participant may not publish any more, and
 // the streams that it may not receive.
-func (r *room) curtail(t *member, by ParticipantID) {
+func (r *room) revokeStreams(t *member, by ParticipantID) {
 	for _, p := range append([]*publication(nil), r.pubOrder...) {
 		if !t.Can.Has(Subscribing) {
 			r.unwatch(p, t)
@@ -121,18 +121,18 @@ func (r *room) curtail(t *member, by ParticipantID) {
 		}
 		cut := p.Publication
 		for _, track := range tracks() {
-			if !t.Can.Has(needs(p.Source, track)) {
+			if !t.Can.Has(permissionFor(p.Source, track)) {
 				cut.set(track, Absent)
 			}
 		}
 		switch {
-		case samePublication(cut, p.Publication):
+		case SamePublication(cut, p.Publication):
 		case cut.Audio == Absent && cut.Video == Absent:
 			r.unpublish(p)
 		default:
 			p.Publication = cut
 			r.tell(PublicationChanged{Pub: cut, By: by})
-			r.hush(t)
+			r.stopTalkingIfMuted(t)
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (r *room) ban(t *member) error {
 	for _, key := range keys {
 		r.banned[key] = struct{}{}
 	}
-	r.touch()
+	r.markDirty()
 	return nil
 }
 

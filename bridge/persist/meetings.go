@@ -1,65 +1,17 @@
-package bridge
+package persist
 
 import (
-	"crypto/sha256"
+	"context"
 	"time"
+
+	"dragoman/bridge"
 )
-
-// AccountID names an account. It is made from the UserID, so that nodes agree on
-// it without asking each other.
-type AccountID struct{ uuid }
-
-// AccountOf returns the id of a user's account: a UUID of version 8 (RFC 9562).
-// The one of nobody is zero.
-func AccountOf(user UserID) (id AccountID) {
-	if user == "" {
-		return id
-	}
-	sum := sha256.Sum256([]byte("account " + user))
-	copy(id.uuid[:], sum[:])
-	id.uuid[6] = id.uuid[6]&0x0f | 0x80
-	id.uuid[8] = id.uuid[8]&0x3f | 0x80
-	return id
-}
 
 // MeetingID names a meeting.
 type MeetingID struct{ uuid }
 
 // NewMeetingID returns a random id.
-func NewMeetingID() MeetingID { return MeetingID{newUUID()} }
-
-// InviteCode names an invite and lets its holder in.
-type InviteCode struct{ uuid }
-
-// NewInviteCode returns a random code.
-func NewInviteCode() InviteCode { return InviteCode{newUUID()} }
-
-// Account is somebody who has logged in at least once.
-type Account struct {
-	ID      AccountID // AccountOf(User)
-	User    UserID
-	Profile           // what the voucher said last
-	Name    string    // shown to others. It is the person's own: logging in again leaves it
-	Until   time.Time // when the last proof of identity expires; zero: never
-	Created time.Time
-	Attrs   map[string]string // what a dialect keeps of the person (title, language, theme); at most MaxAttrs bytes
-}
-
-// Profile is what an identity provider knows of a user. Everything may be empty.
-type Profile struct {
-	Mail                  string // compared without regard to case
-	MailVerified          bool
-	First, Last, Nickname string
-	Phone                 string
-	Tenant, Tariff        string
-	Groups                []string // not to be changed: shared
-}
-
-// Contact is how somebody without an account is known.
-type Contact struct {
-	Name string
-	Mail string // compared without regard to case
-}
+func NewMeetingID() MeetingID { return MeetingID{bridge.NewUUID()} }
 
 // Answer is what somebody said to an invitation to a meeting.
 type Answer uint8
@@ -74,9 +26,9 @@ const (
 
 // Attendee is somebody who is invited to a meeting by name.
 type Attendee struct {
-	Account AccountID // zero: known by mail only
-	Contact           // empty for one who is known by account
-	Role    Role      // in the meeting; NoRole: whatever the room gives
+	Account AccountID   // zero: known by mail only
+	Contact             // empty for one who is known by account
+	Role    bridge.Role // in the meeting; NoRole: whatever the room gives
 	Answer  Answer
 }
 
@@ -150,27 +102,26 @@ type Page struct {
 	Next    string // for Query.After; empty: this was the last. To be passed on, not understood
 }
 
-// StoredRoom is what a room is made from, whenever somebody comes.
-type StoredRoom struct {
-	Spec    Spec      // with its secrets as they were given, so that their owner can be shown them
-	Creator AccountID // zero: the operator
-	Created time.Time
-	Updated time.Time
-}
-
-// Invite lets everybody who knows its code into a room.
-type Invite struct {
-	Code      InviteCode
-	Room      RoomID
-	Creator   AccountID
-	Created   time.Time
-	UpdatedBy AccountID
-	Updated   time.Time
-	Expires   time.Time // zero: never
-	Active    bool      // false: taken back
-}
-
-// Good reports whether the invite lets anybody in.
-func (i Invite) Good(now time.Time) bool {
-	return i.Active && (i.Expires.IsZero() || now.Before(i.Expires))
+// Meetings are what is in calendars.
+type Meetings interface {
+	// Create stores a meeting, and its room if that is not stored yet.
+	Create(ctx context.Context, m Meeting) error
+	// Get returns a meeting with all attendees, as viewer has it; viewer may be zero.
+	Get(ctx context.Context, id MeetingID, viewer AccountID) (Entry, error)
+	// OfRoom returns the meeting of a room: of several, the one that is no exception
+	// of a series, and was made first.
+	OfRoom(ctx context.Context, room bridge.RoomID, viewer AccountID) (Entry, error)
+	// Exceptions returns the meetings that take the place of occurrences of a series,
+	// cancelled ones included, in the order of Occurrence.
+	Exceptions(ctx context.Context, series MeetingID) ([]Meeting, error)
+	List(ctx context.Context, q Query) (Page, error)
+	// Change changes a meeting with its attendees and its room, but neither who made
+	// it nor the ids.
+	Change(ctx context.Context, id MeetingID, change func(*Meeting) error) (Meeting, error)
+	// Delete removes a meeting and its exceptions, and its room with all invites and
+	// history if no other meeting has it.
+	Delete(ctx context.Context, id MeetingID) error
+	// Favor marks a meeting for an account, or takes the mark away, and tells whether
+	// that changed anything.
+	Favor(ctx context.Context, who AccountID, id MeetingID, on bool) (changed bool, err error)
 }

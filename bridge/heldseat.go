@@ -12,21 +12,21 @@ import (
 // no context: a local room answers at once, another node's within seconds.
 const answerTime = 10 * time.Second
 
-// hold is what a session has of its seat, and what lasts from one session to the
+// heldSeat is what a session has of its seat, and what lasts from one session to the
 // next when its client comes back: the link, the unread events and the peers.
 //
 // Its goroutine is the session's, or while the client is away the caretaker's.
 // The mutex is for those who come from elsewhere: peers that are closed, and a
 // Local that closes. It is never held during a call of the link or of media.
-type hold struct {
-	local   *Local
-	link    Link
-	room    RoomID
-	self    ParticipantID
-	kind    Kind
-	dialect string
-	most    int // bit/s of its video that the room allows; 0: no limit
-	out     *Outbox
+type heldSeat struct {
+	local      *Local
+	link       Link
+	room       RoomID
+	self       ParticipantID
+	kind       Kind
+	dialect    string
+	maxBitrate int // bit/s of its video that the room allows; 0: no limit
+	out        *Outbox
 
 	mu      sync.Mutex
 	holder  *Session // who may use it; nil while the client is away
@@ -42,46 +42,30 @@ type hold struct {
 	subs    map[PublicationID]int // how many peers send it
 }
 
-func newHold(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *hold {
-	return &hold{
+func newHeldSeat(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *heldSeat {
+	return &heldSeat{
 		local: l, link: link, room: room, self: at.Self.ID, kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
-		most: at.Room.MaxBitrate, waiting: at.Waiting, can: at.Self.Can,
+		maxBitrate: at.Room.MaxBitrate, waiting: at.Waiting, can: at.Self.Can,
 		opening: map[PeerID]struct{}{},
 		feeds:   map[PublicationID]*feed{},
 		subs:    map[PublicationID]int{},
 	}
 }
 
-// heldBy reports whether the session may use the hold.
-func (h *hold) heldBy(s *Session) bool {
+// heldBy reports whether the session may use the held seat.
+func (h *heldSeat) heldBy(s *Session) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.holder == s
 }
 
-// drain takes the unread events, enforces them, and returns those to be told.
-func (h *hold) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
-	events, err := h.out.take(keep)
-	events = slices.DeleteFunc(events, func(e Event) bool { return !h.enforce(e) })
-	if err == nil {
-		h.reportHeard(ctx)
-		return events, nil
-	}
-	if CodeOf(err) == Lagged {
-		// The room does not know yet if it was a peer that had too much to tell.
-		_ = h.link.Leave(ctx, TooSlow)
-	}
-	h.finish()
-	return events, err
-}
-
-func (h *hold) leave(ctx context.Context, why Reason) error {
+func (h *heldSeat) leave(ctx context.Context, why Reason) error {
 	h.finish()
 	return h.link.Leave(ctx, why)
 }
 
-// finish ends what the hold has, once.
-func (h *hold) finish() {
+// finish ends what the held seat has, once.
+func (h *heldSeat) finish() {
 	h.mu.Lock()
 	over := h.over
 	h.over = true
@@ -93,49 +77,22 @@ func (h *hold) finish() {
 }
 
 // do posts a command of the session's own.
-func (h *hold) do(c Command) error {
+func (h *heldSeat) do(c Command) error {
 	ctx, cancel := context.WithTimeout(h.local.ctx, answerTime)
 	defer cancel()
 	return h.link.Do(ctx, c)
 }
 
-// connect makes a peer.
-func (h *hold) connect(ctx context.Context, o PeerOptions) (Peer, error) {
-	id := NewPeerID()
-	if err := h.open(id, o.Waits); err != nil {
-		return nil, err
-	}
-	o.MaxBitrate = h.limit(o.MaxBitrate)
-	p, err := h.local.cfg.Media.NewPeer(ctx, PeerConfig{
-		ID: id, Room: h.room, Owner: h.self,
-		Notify:      func(e Event) { h.out.Push(e) },
-		PeerOptions: o,
-	})
-	if err != nil {
-		h.opened(id, nil)
-		return nil, err
-	}
-	l := &leg{
-		Peer: p, hold: h, detect: o.DetectMute,
-		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{},
-	}
-	if !h.opened(id, l) {
-		_ = p.Close()
-		return nil, Errorf(Closed, "you are not in the room any more")
-	}
-	return l, nil
-}
-
 // limit is a limit of video within the room's, in bit/s.
-func (h *hold) limit(bps int) int {
-	if h.most > 0 && (bps <= 0 || bps > h.most) {
-		return h.most
+func (h *heldSeat) limit(bps int) int {
+	if h.maxBitrate > 0 && (bps <= 0 || bps > h.maxBitrate) {
+		return h.maxBitrate
 	}
 	return bps
 }
 
 // open takes a place for a peer, which may be of one who waits.
-func (h *hold) open(id PeerID, waits bool) error {
+func (h *heldSeat) open(id PeerID, waits bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
@@ -154,7 +111,7 @@ func (h *hold) open(id PeerID, waits bool) error {
 
 // opened fills the place; nil gives it back. It reports false if the session has
 // ended in the meantime.
-func (h *hold) opened(id PeerID, l *leg) bool {
+func (h *heldSeat) opened(id PeerID, l *leg) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_, wanted := h.opening[id]
@@ -168,7 +125,7 @@ func (h *hold) opened(id PeerID, l *leg) bool {
 }
 
 // knows reports whether a peer of this id is the session's and open.
-func (h *hold) knows(id PeerID) bool {
+func (h *heldSeat) knows(id PeerID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_, opening := h.opening[id]
@@ -176,7 +133,7 @@ func (h *hold) knows(id PeerID) bool {
 }
 
 // closePeers closes all peers, and those that are being made as soon as they are.
-func (h *hold) closePeers() {
+func (h *heldSeat) closePeers() {
 	h.mu.Lock()
 	peers := h.peers
 	h.peers = nil
@@ -194,7 +151,7 @@ func (h *hold) closePeers() {
 	}
 }
 
-func (h *hold) peersNow() []Peer {
+func (h *heldSeat) peersNow() []Peer {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	peers := make([]Peer, len(h.peers))
@@ -204,7 +161,7 @@ func (h *hold) peersNow() []Peer {
 	return peers
 }
 
-func (h *hold) carries(id PeerID) (receives, sends []PublicationID) {
+func (h *heldSeat) carries(id PeerID) (receives, sends []PublicationID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, l := range h.peers {
@@ -224,7 +181,7 @@ func sortedIDs(set map[PublicationID]struct{}) []PublicationID {
 	return ids
 }
 
-func (h *hold) published() []Publication {
+func (h *heldSeat) published() []Publication {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var pubs []Publication
@@ -235,4 +192,54 @@ func (h *hold) published() []Publication {
 	}
 	slices.SortFunc(pubs, func(a, b Publication) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
 	return pubs
+}
+
+// forgetHold drops a held seat that is over.
+func (l *Local) forgetHold(h *heldSeat) {
+	h.mu.Lock()
+	away := h.away
+	h.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, held := l.holds[h]; !held {
+		return
+	}
+	delete(l.holds, h)
+	l.count.sessions.Add(-1)
+	if away == nil {
+		return
+	}
+	if _, waits := l.away[away.token]; waits {
+		delete(l.away, away.token)
+		l.count.detached.Add(-1)
+	}
+}
+
+// absence is the time that a client is away from its seat.
+type absence struct {
+	token ResumeToken
+	stop  chan struct{} // closed when the client comes back
+	done  chan struct{} // closed when the caretaker has gone
+}
+
+// feed is a publication of this session's own client.
+type feed struct {
+	pub        Publication // as told last; before that only what Receive said
+	published  bool
+	leg        *leg // the peer that receives it; nil: none
+	silent     bool // the engine hears that the client has muted itself
+	heard      bool // the engine hears somebody talk
+	autoMuted  bool // the mute of its sound is ours, after what the engine heard
+	gateClosed [2]bool
+	resendGate bool // media is told whether it is shut even if nothing has changed
+}
+
+// leg is a peer of media's with what its session may do with it. What is in it
+// is guarded by the held seat's mutex.
+type leg struct {
+	Peer
+	hold     *heldSeat
+	detect   bool // its client mutes without saying so
+	receives map[PublicationID]struct{}
+	sends    map[PublicationID]struct{}
 }

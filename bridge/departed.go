@@ -11,15 +11,9 @@ const (
 	maxGoneAttrs = 1 << 10 // bytes of the attributes of each
 )
 
-// Departed is somebody who has left a room.
-type Departed struct {
-	P  Participant
-	At time.Time
-}
-
-// Depart adds somebody to those who have left. What was there before stays as it is for
-// whoever has it.
-func Depart(gone []Departed, p Participant, at time.Time) []Departed {
+// AddDeparted appends a participant to the list of those who have left. Existing elements
+// are not changed, because snapshots share them.
+func AddDeparted(gone []Departed, p Participant, at time.Time) []Departed {
 	if checkAttrs(p.Attrs, maxGoneAttrs) != nil {
 		p.Attrs = nil
 	}
@@ -28,8 +22,8 @@ func Depart(gone []Departed, p Participant, at time.Time) []Departed {
 	return gone[max(0, len(gone)-maxGone):]
 }
 
-// Return takes somebody who is back from those who have left.
-func Return(gone []Departed, id ParticipantID) []Departed {
+// RemoveDeparted returns the list without a participant who has come back.
+func RemoveDeparted(gone []Departed, id ParticipantID) []Departed {
 	back := func(d Departed) bool { return d.P.ID == id }
 	if !slices.ContainsFunc(gone, back) {
 		return gone

@@ -1,12 +1,9 @@
 package bridge
 
 import (
-	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"net/netip"
-	"strings"
-	"time"
 )
 
 // MaxBans is how many people one room can ban. The oldest of more are forgotten
@@ -35,9 +32,9 @@ type pass struct {
 // that the room has no secret for them.
 func (p pass) proven() bool { return p.trusted || p.role == Moderator && (p.key || p.named) }
 
-// compare is the usual way to check a secret: in constant time, whatever the
+// equalSecrets is the usual way to check a secret: in constant time, whatever the
 // lengths.
-func compare(stored, given Secret) bool {
+func equalSecrets(stored, given Secret) bool {
 	a, b := sha256.Sum256([]byte(stored)), sha256.Sum256([]byte(given))
 	return subtle.ConstantTimeCompare(a[:], b[:]) == 1
 }
@@ -137,25 +134,7 @@ func uninvited(given Secret) error {
 	return Errorf(WrongSecret, "that is no invitation to this room, or not any more")
 }
 
-// invited looks whether somebody shows an invitation: its code in the place of the
-// password, and behind it, after a blank, the password if the room has one.
-func (l *Local) invited(ctx context.Context, req JoinRequest) (JoinRequest, error) {
-	var code InviteCode
-	first, password, _ := strings.Cut(string(req.Secret), " ")
-	if req.Invited || l.cfg.Invite == nil || code.UnmarshalText([]byte(first)) != nil {
-		return req, nil
-	}
-	i, err := l.cfg.Invite(ctx, code)
-	switch {
-	case err == nil && i.Room == req.Room && i.Good(time.Now()):
-		req.Invited, req.Secret = true, Secret(password)
-	case err != nil && CodeOf(err) != NotFound:
-		return req, err
-	}
-	return req, nil
-}
-
-// banKey is by what somebody who was banned is known again.
+// banKey identifies a banned person.
 type banKey struct {
 	user UserID
 	from netip.Prefix
@@ -182,9 +161,9 @@ func keysOf(p Participant) (keys []banKey) {
 	return keys
 }
 
-// Traces are the texts by which somebody is known again who is kept out of a room: the
-// user, and the address (of IPv6 the /64). Who comes is known by the first.
-func (p Participant) Traces() (all []string) {
+// BanKeys returns the keys under which a ban is recorded: the user, then the address (the
+// /64 of IPv6). A client that joins is looked up by the first.
+func (p Participant) BanKeys() (all []string) {
 	for _, key := range keysOf(p) {
 		if key.user != "" {
 			all = append(all, "user "+string(key.user))

@@ -85,3 +85,13 @@ type Identity interface {
 	// User and Expires of the Grant are set for certain; see Grant.Complete.
 	ByAccessToken(ctx context.Context, token Secret) (Grant, error)
 }
+
+// Profile is what an identity provider knows of a user. Everything may be empty.
+type Profile struct {
+	Mail                  string // compared without regard to case
+	MailVerified          bool
+	First, Last, Nickname string
+	Phone                 string
+	Tenant, Tariff        string
+	Groups                []string // not to be changed: shared
+}

@@ -1,0 +1,88 @@
+package bridge
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// checkName tells whether a participant may be called that.
+func checkName(name string) error {
+	if len(name) > MaxName {
+		return Errorf(BadRequest, "the name is longer than %d bytes", MaxName)
+	}
+	if !utf8.ValidString(name) {
+		return Errorf(BadRequest, "the name is not UTF-8")
+	}
+	return nil
+}
+
+// checkAttrs bounds attributes.
+func checkAttrs(attrs map[string]string, most int) error {
+	size := 0
+	for k, v := range attrs {
+		size += len(k) + len(v)
+		if k == "" || !utf8.ValidString(k) || !utf8.ValidString(v) {
+			return Errorf(BadRequest, "an attribute has no name or is not UTF-8")
+		}
+	}
+	if size > most {
+		return Errorf(BadRequest, "the attributes are longer than %d bytes", most)
+	}
+	return nil
+}
+
+// SingleLine makes a name, or a title, what it looks like: one line, without anything that a
+// terminal or a page would obey instead of showing it. Rooms do so by themselves.
+func SingleLine(name string) string {
+	return strings.Map(func(c rune) rune {
+		switch {
+		case c == '\t' || c == '\n' || c == '\r' || c == '\u0085' || c == '\u2028' || c == '\u2029':
+			return ' '
+		case unicode.IsControl(c), c >= '\u202a' && c <= '\u202e', c >= '\u2066' && c <= '\u2069': // those turn the direction
+			return -1
+		}
+		return c
+	}, name)
+}
+
+// Bounds of what a room is called.
+const (
+	MaxTitle  = 1024     // bytes
+	MaxAbout  = 64 << 10 // bytes
+	maxSecret = 1024     // bytes
+)
+
+// checkSecrets returns a copy without empty ones.
+func checkSecrets(secrets map[Role]Secret) (map[Role]Secret, error) {
+	set := make(map[Role]Secret, len(secrets))
+	for role, s := range secrets {
+		switch {
+		case role == NoRole || role > Moderator:
+			return nil, Errorf(BadRequest, "there is no such role")
+		case len(s) > maxSecret:
+			return nil, Errorf(BadRequest, "a password is longer than %d bytes", maxSecret)
+		case s != "":
+			set[role] = s
+		}
+	}
+	return set, nil
+}
+
+func checkTexts(title, about string) error {
+	switch {
+	case len(title) > MaxTitle || len(about) > MaxAbout:
+		return Errorf(BadRequest, "the title is longer than %d bytes, or the description than %d", MaxTitle, MaxAbout)
+	case !utf8.ValidString(title) || !utf8.ValidString(about):
+		return Errorf(BadRequest, "the title or the description is not UTF-8")
+	}
+	return nil
+}
+
+// Bounds of talk.
+const (
+	MaxKeepChat  = 1000    // messages that a room keeps
+	maxChatBytes = 4 << 20 // bytes of them
+	maxScope     = 256     // bytes of a topic, a group, a key of a document
+	maxDocs      = 1024    // documents of a room
+)
