@@ -24,6 +24,13 @@ func TestImports(t *testing.T) {
 		"transcript/report":         {[]string{"dragoman/e2e/transcript"}, "it tells what was found, and finds nothing itself"},
 		"transcript/ber":            {[]string{"dragoman/dialects/asn/rose"}, "it is an encoding"},
 		"transcript/transcripttest": {[]string{"dragoman/e2e/transcript"}, "it only hands transcripts to the testing package"},
+		"dialecttest": {
+			[]string{
+				"dragoman/bridge", "dragoman/bridge/bridgetest", "dragoman/cluster/clustertest", "dragoman/dialects",
+				"dragoman/dialects/schematest", "dragoman/e2e/transcript", "github.com/gorilla/websocket",
+			},
+			"the tests of every dialect use it, so it knows none of them",
+		},
 		"driver": {
 			[]string{
 				"dragoman/bridge", "dragoman/dialects/*", "dragoman/media/mediatest",

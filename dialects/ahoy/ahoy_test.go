@@ -6,6 +6,7 @@ import (
 
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects/ahoy"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
 )
@@ -91,19 +92,7 @@ var (
 // transcript sends, or hears. Of responses every status counts by itself (302,
 // 500 and what configuration makes of them are in config_test.go).
 func TestEveryTypeHasATranscript(t *testing.T) {
-	sent, heard := map[string]int{}, map[string]int{}
-	for _, dir := range dirs() {
-		s, h, err := transcript.Types(dir, typeOf)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for k, n := range s {
-			sent[k] += n
-		}
-		for k, n := range h {
-			heard[k] += n
-		}
-	}
+	sent, heard := dialecttest.Spoken(t, typeOf, dirs()...)
 	for kind, section := range fromClients {
 		if sent[kind] == 0 {
 			t.Errorf("no transcript sends %s (%s)", kind, section)

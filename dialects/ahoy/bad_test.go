@@ -134,7 +134,7 @@ func TestFlood(t *testing.T) {
 			a.raw(`{}`)
 		}
 		a.closed(websocket.ClosePolicyViolation)
-		if n := w.env.Counts.Refused.Load(); n != 397 {
+		if n := w.Env.Counts.Refused.Load(); n != 397 {
 			t.Errorf("%d bad frames were counted", n)
 		}
 		bob.hear("CONFERENCE_LEAVE_indication", object{"member": object{"name": "A"}})
@@ -168,11 +168,11 @@ func TestLagged(t *testing.T) {
 	block := make(chan struct{})
 	inWorld(t, func(w *world) {
 		block = make(chan struct{})
-		h.Host = slowHost{w.rooms, block}
-		w.env.Host = h
+		h.Host = slowHost{w.Rooms, block}
+		w.Env.Host = h
 	}, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{})
-		g := w.guest(bridge.JoinRequest{Room: "r", Name: "G"})
+		g := w.Join(bridge.JoinRequest{Room: "r", Name: "G"})
 		bob, a := w.member("r", "Bob"), w.member("r", "A")
 		bob.hear("CONFERENCE_JOIN_indication", nil)
 		a.send(object{"messageType": "CONFERENCE_CREATE_request", "transactionID": "1"})
@@ -182,8 +182,8 @@ func TestLagged(t *testing.T) {
 			if i == bridge.DefaultOutbox+1 {
 				wait(bridge.LagTimeout)
 			}
-			g.do(bridge.Say{ID: bridge.NewMessageID(), Text: "x"})
-			g.events()
+			g.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "x"})
+			g.Events()
 			if bob.next()["messageType"] == "CONFERENCE_LEAVE_indication" {
 				left++
 			}
@@ -230,7 +230,7 @@ func TestShutdown(t *testing.T) {
 		a, b := w.member("r", "A"), w.dial()
 		b.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "waiting"})
 		synctest.Wait()
-		if err := w.rooms.Close(t.Context()); err != nil {
+		if err := w.Rooms.Close(t.Context()); err != nil {
 			t.Error(err)
 		}
 		a.closed(websocket.CloseGoingAway)
@@ -242,9 +242,9 @@ func TestShutdown(t *testing.T) {
 func TestRelocated(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{})
-		g := w.guest(bridge.JoinRequest{Room: "r", Name: "G"})
+		g := w.Join(bridge.JoinRequest{Room: "r", Name: "G"})
 		a := w.member("r", "A")
-		w.guest(bridge.JoinRequest{Room: "r", Name: "A", ID: g.participant("A")})
+		w.Join(bridge.JoinRequest{Room: "r", Name: "A", ID: participant(t, g, "A")})
 		a.closed(websocket.CloseServiceRestart)
 	})
 }

@@ -78,14 +78,14 @@ func TestIndicateMute(t *testing.T) {
 		a.silent()
 		b.hear("MEDIA_event", object{"event": "audio_muted"})
 		b.hear("MEDIA_indication", object{"member": object{"memberID": a.id}, "audio": object{"available": true, "muted": true}, "video": on()})
-		g := w.guest(bridge.JoinRequest{Room: "r", Name: "G"})
+		g := w.Join(bridge.JoinRequest{Room: "r", Name: "G"})
 		a.hear("CONFERENCE_JOIN_indication", nil)
-		pub := g.publish(bridge.Camera, bridge.Live, bridge.Live)
+		pub := g.Share(bridge.Camera, bridge.Live, bridge.Live)
 		a.hear("MEDIA_indication", object{"video": on()})
-		g.do(bridge.SetTrack{ID: pub, Track: bridge.Video, Muted: true})
+		g.Must(bridge.SetTrack{ID: pub, Track: bridge.Video, Muted: true})
 		a.hear("MEDIA_indication", object{"audio": on(), "video": object{"available": true, "muted": true}})
-		g.do(bridge.SetTrack{ID: pub, Track: bridge.Video})
-		g.do(bridge.SetTrack{ID: pub, Track: bridge.Video, Muted: true})
+		g.Must(bridge.SetTrack{ID: pub, Track: bridge.Video})
+		g.Must(bridge.SetTrack{ID: pub, Track: bridge.Video, Muted: true})
 		a.silent() // there and back within the time that things take to settle
 	})
 }
@@ -117,13 +117,13 @@ func TestRoomDefaults(t *testing.T) {
 		if s := b.status("CONFERENCE_JOIN_request", object{"conferenceID": "R"}); s != 404 {
 			t.Errorf("an unlisted room by its name: %d", s)
 		}
-		i, err := w.rooms.Lookup(t.Context(), "r")
+		i, err := w.Rooms.Lookup(t.Context(), "r")
 		if err != nil || i.MaxBitrate != 300_000 || !i.Unlisted {
 			t.Errorf("the room is %+v, %v", i, err)
 		}
 		b.ask("CONFERENCE_CREATE_request", object{"conferenceID": "q", "maxMember": 5, "timeLimit": 60, "maxVideoBitrate": 1000})
 		like(t, b.ask("CONFERENCE_JOIN_request", object{"conferenceID": "q"}), object{"remainingSeconds": 60})
-		if i, err := w.rooms.Lookup(t.Context(), "q"); err != nil || i.MaxBitrate != 1_000_000 || i.Max != 5 {
+		if i, err := w.Rooms.Lookup(t.Context(), "q"); err != nil || i.MaxBitrate != 1_000_000 || i.Max != 5 {
 			t.Errorf("the room is %+v, %v", i, err)
 		}
 		a.close()
@@ -147,7 +147,7 @@ func TestICEServers(t *testing.T) {
 		{URLs: []string{"stun:s:3478"}},
 		{URLs: []string{"turn:t:3478", "turns:t:5349?transport=tcp"}, Username: "u", Credential: "c"},
 	}
-	inWorld(t, func(w *world) { w.env.ICE = func() []dialects.ICEServer { return servers } }, func(t *testing.T, w *world) {
+	inWorld(t, func(w *world) { w.Env.ICE = func() []dialects.ICEServer { return servers } }, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{})
 		r := w.dial().ask("CONFERENCE_JOIN_request", object{"conferenceID": "r"})
 		want := []object{
@@ -207,10 +207,10 @@ func TestRedirect(t *testing.T) {
 	}
 	for _, configured := range []bool{true, false} {
 		inWorld(t, func(w *world) {
-			h.Host = w.rooms
-			w.env.Host = h
+			h.Host = w.Rooms
+			w.Env.Host = h
 			if configured {
-				w.env.Config = func(into any) error { redirects(into.(*ahoy.Config)); return nil }
+				w.Env.Config = func(into any) error { redirects(into.(*ahoy.Config)); return nil }
 			}
 		}, func(t *testing.T, w *world) {
 			w.room(bridge.Spec{})
@@ -271,7 +271,7 @@ func TestManyAnswers(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{})
 		for range many {
-			w.guest(bridge.JoinRequest{Room: "r", Name: "Guest"}).publish(bridge.Camera, bridge.Live, bridge.Live)
+			w.Join(bridge.JoinRequest{Room: "r", Name: "Guest"}).Share(bridge.Camera, bridge.Live, bridge.Live)
 		}
 		a := w.dial()
 		var wishes []object
@@ -288,7 +288,7 @@ func TestManyAnswers(t *testing.T) {
 			a.send(object{"messageType": "SDP_response", "transactionID": offer["transactionID"], "status": 200, "sdp": answer})
 		}
 		synctest.Wait()
-		if n := w.env.Counts.Throttled.Load(); n != 0 {
+		if n := w.Env.Counts.Throttled.Load(); n != 0 {
 			t.Errorf("%d answers had to wait", n)
 		}
 	})
@@ -300,23 +300,23 @@ func TestGate(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		a := w.dial()
-		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "r", "password": "x"}); s != 403 || w.gate.failed != 1 {
-			t.Errorf("a wrong password: %d, and the gate was told of %d", s, w.gate.failed)
+		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "r", "password": "x"}); s != 403 || w.Gate.Failures() != 1 {
+			t.Errorf("a wrong password: %d, and the gate was told of %d", s, w.Gate.Failures())
 		}
-		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "nowhere"}); s != 404 || len(w.gate.asked) != 2 || w.gate.failed != 1 {
-			t.Errorf("a room that is not there: %d, the gate was asked about %v", s, w.gate.asked)
+		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "nowhere"}); s != 404 || len(w.Gate.Asked()) != 2 || w.Gate.Failures() != 1 {
+			t.Errorf("a room that is not there: %d, the gate was asked about %v", s, w.Gate.Asked())
 		}
-		if c := w.gate.asked[0]; c.Dialect != "ahoy" || c.Room != "r" || c.Remote.String() != "127.0.0.1" {
+		if c := w.Gate.Asked()[0]; c.Dialect != "ahoy" || c.Room != "r" || c.Remote.String() != "127.0.0.1" {
 			t.Errorf("the gate was asked about %+v", c)
 		}
-		w.gate.err = bridge.Errorf(bridge.TooMany, "slow down")
+		w.Gate.Err = bridge.Errorf(bridge.TooMany, "slow down")
 		for _, kind := range []string{"CONFERENCE_JOIN_request", "CONFERENCE_CREATE_request"} {
 			like(t, a.ask(kind, object{"conferenceID": "r"}), object{"status": 403, "reason": "too many attempts"})
 		}
-		w.gate.err = nil
-		w.gate.grant = bridge.Grant{Role: bridge.Listener, Name: "Known", User: "jwt:1"}
+		w.Gate.Err = nil
+		w.Gate.Grant = bridge.Grant{Role: bridge.Listener, Name: "Known", User: "jwt:1"}
 		like(t, a.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "password": "m"}), object{"status": 200, "moderator": false, "speaker": false})
-		w.gate.grant = bridge.Grant{}
+		w.Gate.Grant = bridge.Grant{}
 		b := w.dial()
 		r := b.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r"})
 		like(t, r["members"].([]any)[0].(object), object{"name": "Known"})

@@ -1,21 +1,15 @@
 package ahoy_test
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
-	"net"
-	"net/http"
 	"testing"
 
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/dialects"
 	"dragoman/dialects/ahoy"
 	"dragoman/dialects/crowdtest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/dialecttest"
 )
 
 // BenchmarkCrowd is a large conference.
@@ -31,27 +25,12 @@ func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 
 // clients opens a node for many clients.
 func clients(b testing.TB) crowdtest.Clients {
-	rooms := bridge.NewLocal(bridge.LocalConfig{Media: &bridgetest.Media{}})
-	if err := rooms.Create(b.Context(), bridge.Spec{ID: "x", Secrets: map[bridge.Role]bridge.Secret{}}); err != nil {
+	w := newWorld(b)
+	if err := w.Rooms.Create(b.Context(), bridge.Spec{ID: "x", Secrets: map[bridge.Role]bridge.Secret{}}); err != nil {
 		b.Fatal(err)
 	}
-	mux := http.NewServeMux()
-	err := ahoy.New().Mount(mux, dialects.Env{
-		Host: rooms, Gate: &gate{}, IDs: dialects.NewIDs([]byte("a key of this test, and no other")),
-		Log: slog.New(slog.DiscardHandler), Config: func(any) error { return nil },
-	})
-	if err != nil {
-		b.Fatal(err)
-	}
-	node := transcript.Handler(mux)
-	b.Cleanup(func() {
-		node.Close()
-		rooms.Close(context.Background())
-	})
-	d := &websocket.Dialer{
-		NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return node.Dial(ctx) },
-		Subprotocols:   ahoy.New().Subprotocols(),
-	}
+	w.OpenForCrowd(ahoy.New())
+	d := dialecttest.Dialer(w.Local, ahoy.New().Subprotocols()...)
 	return crowdtest.Clients{
 		Join: func(i int) (*websocket.Conn, error) {
 			ws, _, err := d.Dial("ws://ahoy.test/", nil)
@@ -67,7 +46,7 @@ func clients(b testing.TB) crowdtest.Clients {
 		Change: func(n int) string {
 			return fmt.Sprintf(`{"messageType":"CONFERENCE_LOCK_request","transactionID":"1","lock":%t}`, n%2 == 0)
 		},
-		Host: rooms, Room: "x",
+		Host: w.Rooms, Room: "x",
 		Ask: `{"messageType":"STILL_THERE_request","transactionID":"1"}`, Answer: `"STILL_THERE_response"`,
 		Changed: `"CONFERENCE_LOCK_indication"`,
 	}

@@ -28,8 +28,8 @@ func FuzzFrame(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		inBubble(t, nil, func(t *testing.T, w *world) {
 			w.room(bridge.Spec{})
-			g := w.guest(bridge.JoinRequest{Room: "r", Name: "G"})
-			g.publish(bridge.Camera, bridge.Live, bridge.Live)
+			g := w.Join(bridge.JoinRequest{Room: "r", Name: "G"})
+			g.Share(bridge.Camera, bridge.Live, bridge.Live)
 			a := w.member("r", "A")
 			if err := a.ws.WriteMessage(websocket.TextMessage, frame); err != nil {
 				t.Fatal(err)

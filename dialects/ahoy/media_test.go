@@ -34,7 +34,7 @@ func TestBitrate(t *testing.T) {
 			room := u.ask("CONFERENCE_CREATE_request", object{"maxVideoBitrate": c.conference})["conferenceID"]
 			u.ask("CONFERENCE_JOIN_request", object{"conferenceID": room})
 			u.ask("MEDIA_SHARE_request", object{"audio": true, "video": true, "maxVideoBitrate": c.member})
-			p := w.peerOf(u.hear("MEDIA_RECEIVE_request", nil)["sdp"].(string))
+			p := w.PeerOf(u.hear("MEDIA_RECEIVE_request", nil)["sdp"].(string))
 			if p.Config.MaxBitrate != c.want {
 				t.Errorf("conference %v, member %v: %d bit/s, want %d", c.conference, c.member, p.Config.MaxBitrate, c.want)
 			}
@@ -107,7 +107,7 @@ func TestUnescapedAnswers(t *testing.T) {
 			q := a.hear("MEDIA_RECEIVE_request", nil)
 			a.send(object{"messageType": "MEDIA_RECEIVE_response", "transactionID": q["transactionID"], "sdp": c.sent})
 			synctest.Wait()
-			if got := w.peerOf(q["sdp"].(string)).Remote(); string(got) != c.want {
+			if got := w.PeerOf(q["sdp"].(string)).Remote(); string(got) != c.want {
 				t.Errorf("%s: the engine got %q, want %q", name, got, c.want)
 			}
 		}
@@ -123,7 +123,7 @@ func TestNoMedia(t *testing.T) {
 		a.hear("CONFERENCE_JOIN_indication", nil)
 		a.share(true, true)
 		b.hear("MEDIA_indication", nil)
-		w.media.Refuse = bridge.Errorf(bridge.Unavailable, "no port is left")
+		w.Engine.Refuse = bridge.Errorf(bridge.Unavailable, "no port is left")
 		like(t, b.ask("MEDIA_SHARE_request", object{"audio": true}), object{"status": 500, "reason": "internal server error"})
 		if s := b.status("MEDIA_request", object{"members": []any{object{"memberID": a.id, "audio": true}}}); s != 200 {
 			t.Errorf("media: %d", s)
@@ -133,7 +133,7 @@ func TestNoMedia(t *testing.T) {
 		b.silent() // what A sends goes on
 		a.status("MEDIA_SHARE_request", object{})
 		b.hear("MEDIA_indication", object{"audio": off(), "video": off()})
-		w.media.Refuse = nil
+		w.Engine.Refuse = nil
 		a.share(true, true)
 		b.hear("MEDIA_indication", object{"audio": on(), "video": on()})
 		b.get(a.id, true, true)
@@ -145,12 +145,12 @@ func TestNoMedia(t *testing.T) {
 func TestSharePermissions(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{})
-		g := w.guest(bridge.JoinRequest{Room: "r", Name: "Mo"})
+		g := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo"})
 		a := w.member("r", "A")
 		s := w.member("r", "A (screen)")
 		a.hear("CONFERENCE_JOIN_indication", nil)
-		g.do(bridge.Permit{Target: g.participant("A"), Remove: bridge.PublishVideo})
-		g.do(bridge.Permit{Target: g.participant("A (screen)"), Remove: bridge.PublishScreen})
+		g.Must(bridge.Permit{Target: participant(t, g, "A"), Remove: bridge.PublishVideo})
+		g.Must(bridge.Permit{Target: participant(t, g, "A (screen)"), Remove: bridge.PublishScreen})
 		synctest.Wait()
 		for _, c := range []struct {
 			u            *user
@@ -271,7 +271,7 @@ func TestUselessAnswers(t *testing.T) {
 			a.send(object{"messageType": "MEDIA_RECEIVE_response", "transactionID": q["transactionID"], "sdp": sdp})
 			a.silent()
 			b.silent()
-			if !w.peerOf(q["sdp"].(string)).Closed() || p.Closed() {
+			if !w.PeerOf(q["sdp"].(string)).Closed() || p.Closed() {
 				t.Errorf("%v: the useless connection is open, or the good one is closed", sdp)
 			}
 		}
@@ -282,11 +282,11 @@ func TestUselessAnswers(t *testing.T) {
 func TestRoomRefusesStream(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{})
-		g := w.guest(bridge.JoinRequest{Room: "r", Name: "Mo"})
+		g := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo"})
 		a := w.member("r", "A")
 		a.ask("MEDIA_SHARE_request", object{"video": true})
 		p := a.offered()
-		g.do(bridge.Permit{Target: g.participant("A"), Remove: bridge.PublishVideo})
+		g.Must(bridge.Permit{Target: participant(t, g, "A"), Remove: bridge.PublishVideo})
 		if err := w.publish(a.id, "camera"); err != nil {
 			t.Fatal(err)
 		}
@@ -294,7 +294,7 @@ func TestRoomRefusesStream(t *testing.T) {
 		if !p.Closed() {
 			t.Error("the connection is open")
 		}
-		for _, e := range g.events() {
+		for _, e := range g.Events() {
 			if _, ok := e.(bridge.Published); ok {
 				t.Error("the stream was published")
 			}
@@ -311,7 +311,7 @@ func TestRetryWithoutMedia(t *testing.T) {
 		a.hear("CONFERENCE_JOIN_indication", nil)
 		p := a.share(true, true)
 		b.hear("MEDIA_indication", object{"audio": on()})
-		w.media.Refuse = bridge.Errorf(bridge.Unavailable, "no port is left")
+		w.Engine.Refuse = bridge.Errorf(bridge.Unavailable, "no port is left")
 		p.Fire(bridge.PeerChanged{State: bridge.PeerFailed})
 		b.hear("MEDIA_indication", object{"audio": off(), "video": off()})
 		a.silent()
@@ -323,18 +323,18 @@ func TestHiddenStream(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{})
 		a := w.member("r", "A")
-		s := w.guest(bridge.JoinRequest{Room: "r", Name: "player", Kind: bridge.Service, AtMost: bridge.Moderator})
-		pub := s.publish(bridge.Camera, bridge.Live, bridge.Live)
-		s.do(bridge.SetTrack{ID: pub, Track: bridge.Audio, Muted: true})
-		s.do(bridge.Record{On: true})
+		s := w.Join(bridge.JoinRequest{Room: "r", Name: "player", Kind: bridge.Service, AtMost: bridge.Moderator})
+		pub := s.Share(bridge.Camera, bridge.Live, bridge.Live)
+		s.Must(bridge.SetTrack{ID: pub, Track: bridge.Audio, Muted: true})
+		s.Must(bridge.Record{On: true})
 		if got := chatOf(t, a.hear("CHAT_MESSAGE_indication", object{"from": object{"memberID": a.id}})); got != "[Somebody records this conference]" {
 			t.Errorf("told %q", got)
 		}
-		s.do(bridge.Say{ID: bridge.NewMessageID(), Text: "to all"})
+		s.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "to all"})
 		if got := chatOf(t, a.hear("CHAT_MESSAGE_indication", object{"from": object{"name": "player"}})); got != "to all" {
 			t.Errorf("told %q", got)
 		}
-		s.do(bridge.Unpublish{ID: pub})
+		s.Must(bridge.Unpublish{ID: pub})
 		a.silent()
 		r := w.dial().ask("CONFERENCE_JOIN_request", object{"conferenceID": "r"})
 		if len(r["members"].([]any)) != 1 {

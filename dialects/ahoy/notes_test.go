@@ -27,7 +27,7 @@ func TestNotes(t *testing.T) {
 	for _, notes := range []bool{true, false} {
 		inBubble(t, func(c *ahoy.Config) { c.Notes = notes }, func(t *testing.T, w *world) {
 			w.room(bridge.Spec{})
-			g := w.guest(bridge.JoinRequest{Room: "r", Name: "Bob"})
+			g := w.Join(bridge.JoinRequest{Room: "r", Name: "Bob"})
 			a := w.dial()
 			r := a.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "A"})
 			bob := r["members"].([]any)[0].(object)["memberID"]
@@ -42,13 +42,13 @@ func TestNotes(t *testing.T) {
 					t.Errorf("told %q, want %q", got, want)
 				}
 			}
-			g.do(bridge.RaiseHand{Up: true})
+			g.Must(bridge.RaiseHand{Up: true})
 			told("[Bob raises a hand]")
-			g.do(bridge.RaiseHand{})
+			g.Must(bridge.RaiseHand{})
 			told("[Bob lowers the hand]")
-			g.do(bridge.Rename{Name: "Robert"})
+			g.Must(bridge.Rename{Name: "Robert"})
 			told("[Bob is now called Robert]")
-			g.do(bridge.Record{On: true})
+			g.Must(bridge.Record{On: true})
 			told("[Robert records this conference]")
 			b := w.member("r", "B")
 			a.hear("CONFERENCE_JOIN_indication", nil)
@@ -58,19 +58,19 @@ func TestNotes(t *testing.T) {
 				}
 			}
 			b.silent()
-			g.do(bridge.Record{})
+			g.Must(bridge.Record{})
 			told("[The recording has ended]")
-			me := g.participant("A")
-			g.do(bridge.Mute{Targets: []bridge.ParticipantID{me}, Track: bridge.Audio})
+			me := participant(t, g, "A")
+			g.Must(bridge.Mute{Targets: []bridge.ParticipantID{me}, Track: bridge.Audio})
 			told("[Robert asks you to switch off your microphone]")
-			g.do(bridge.Mute{Targets: []bridge.ParticipantID{me}, Track: bridge.Video})
+			g.Must(bridge.Mute{Targets: []bridge.ParticipantID{me}, Track: bridge.Video})
 			told("[Robert asks you to switch off your camera]")
-			g.do(bridge.MoveTo{Target: me, Room: "other"})
+			g.Must(bridge.MoveTo{Target: me, Room: "other"})
 			told("[Robert asks you to join other]")
-			g.do(bridge.Rename{Name: ""})
+			g.Must(bridge.Rename{Name: ""})
 			told("[Robert is now called Somebody]")
-			g.do(bridge.SetAttrs{Attrs: map[string]string{"status": "x"}})
-			g.do(bridge.Typing{On: true})
+			g.Must(bridge.SetAttrs{Attrs: map[string]string{"status": "x"}})
+			g.Must(bridge.Typing{On: true})
 			a.silent() // neither can be shown at all
 		})
 	}
@@ -82,12 +82,12 @@ func TestNoteOfKnocking(t *testing.T) {
 		w.room(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		a := w.dial()
 		r := a.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "Mo", "password": "m"})
-		g := w.guest(bridge.JoinRequest{Room: "r", Name: "Bob"})
+		g := w.Join(bridge.JoinRequest{Room: "r", Name: "Bob"})
 		m := a.hear("CHAT_MESSAGE_indication", object{"from": object{"memberID": r["memberID"]}})
 		if got := chatOf(t, m); got != "[Bob waits to be let in]" {
 			t.Errorf("told %q", got)
 		}
-		if err := g.s.Leave(t.Context(), bridge.ByWish); err != nil {
+		if err := g.Leave(t.Context(), bridge.ByWish); err != nil {
 			t.Error(err)
 		}
 		a.silent()
@@ -100,7 +100,7 @@ func TestNoteOfKnocking(t *testing.T) {
 func TestChatWithOthers(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{KeepChat: 10})
-		g := w.guest(bridge.JoinRequest{Room: "r", Name: "G", Shows: bridge.ShowsPrivateChat})
+		g := w.Join(bridge.JoinRequest{Room: "r", Name: "G", Shows: bridge.ShowsPrivateChat})
 		a, b := w.member("r", "A"), w.member("r", "B")
 		a.hear("CONFERENCE_JOIN_indication", nil)
 		for _, c := range []struct{ sent, others string }{
@@ -121,7 +121,7 @@ func TestChatWithOthers(t *testing.T) {
 			{`{ "chat": "spaced" }`, "spaced"},
 			{`{"chat":"x","chat":"y"}`, "y"},
 		} {
-			g.events()
+			g.Events()
 			message := object{"text": c.sent}
 			if len(c.sent) < 30 {
 				message["more"] = 1
@@ -137,7 +137,7 @@ func TestChatWithOthers(t *testing.T) {
 				delete(message, "more")
 			}
 			got := ""
-			for _, e := range g.events() {
+			for _, e := range g.Events() {
 				if s, ok := e.(bridge.Said); ok {
 					got = s.Text
 				}
@@ -146,21 +146,21 @@ func TestChatWithOthers(t *testing.T) {
 				t.Errorf("others read %.100q of %.100q, want %.100q", got, c.sent, c.others)
 			}
 		}
-		g.do(bridge.Say{ID: bridge.NewMessageID(), Text: `quote " and <tag> & 😀`})
+		g.Must(bridge.Say{ID: bridge.NewMessageID(), Text: `quote " and <tag> & 😀`})
 		if got := chatOf(t, a.hear("CHAT_MESSAGE_indication", object{"from": object{"name": "G"}})); got != `quote " and <tag> & 😀` {
 			t.Errorf("shown %q", got)
 		}
 		b.hear("CHAT_MESSAGE_indication", nil)
-		if err := g.s.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), To: g.participant("A"), Text: "private"}); bridge.CodeOf(err) != bridge.NotSupported {
+		if err := g.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), To: participant(t, g, "A"), Text: "private"}); bridge.CodeOf(err) != bridge.NotSupported {
 			t.Errorf("a private message to an Ahoy member: %v, want NotSupported", err)
 		}
-		g.do(bridge.Send{Topic: "spreed/offer", Data: []byte(`{"text":"x"}`)})
-		g.do(bridge.Send{Topic: "ahoy/message", Data: []byte(`not JSON`)})
+		g.Must(bridge.Send{Topic: "spreed/offer", Data: []byte(`{"text":"x"}`)})
+		g.Must(bridge.Send{Topic: "ahoy/message", Data: []byte(`not JSON`)})
 		a.silent()
 		b.silent()
 		w.member("r", "C").silent() // no history
 		b.hear("CONFERENCE_JOIN_indication", nil)
-		g.do(bridge.AllowChat{})
+		g.Must(bridge.AllowChat{})
 		if s := b.status("CHAT_MESSAGE_request", object{"message": object{"text": "x"}}); s == 200 {
 			t.Error("chat although it is switched off")
 		}
@@ -178,7 +178,7 @@ func TestNoteOfRestart(t *testing.T) {
 				time.Now().Add(time.Minute): "The server restarts in a minute. You can come back right after that.",
 				{}:                          "The server stays after all.",
 			} {
-				w.rooms.Warn(at)
+				w.Rooms.Warn(at)
 				if !notes {
 					a.silent()
 					continue

@@ -13,17 +13,17 @@ func TestOverlookedOffer(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{})
 		a := w.member("r", "A")
-		g := w.guest(bridge.JoinRequest{Room: "r", Name: "G"})
+		g := w.Join(bridge.JoinRequest{Room: "r", Name: "G"})
 		joined := a.hear("CONFERENCE_JOIN_indication", nil)
 		id := joined["member"].(object)["memberID"].(string)
-		pub := g.publish(bridge.Camera, bridge.Live, bridge.Absent)
+		pub := g.Share(bridge.Camera, bridge.Live, bridge.Absent)
 		a.hear("MEDIA_indication", object{"audio": on(), "video": off()})
 		wish := func(video bool) object {
 			return object{"members": []any{object{"memberID": id, "audio": true, "video": video}}}
 		}
 		a.ask("MEDIA_request", wish(false))
 		first := a.hear("SDP_request", nil)
-		g.do(bridge.Publish{Publication: bridge.Publication{
+		g.Must(bridge.Publish{Publication: bridge.Publication{
 			ID: pub, Source: bridge.Camera, Audio: bridge.Live, Video: bridge.Live,
 		}})
 		a.hear("MEDIA_indication", object{"audio": on(), "video": on()})

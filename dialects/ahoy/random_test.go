@@ -1,6 +1,7 @@
 package ahoy_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/e2e/dialecttest"
 )
 
 // viewer is a client that believes what it is told, and notices what may not be
@@ -154,7 +156,7 @@ func randomMeeting(t *testing.T, w *world, r *rand.Rand) {
 			v.catchUp()
 		}
 		for _, g := range guests {
-			g.events()
+			g.Events()
 		}
 	}
 	wait(12 * time.Second)
@@ -226,7 +228,7 @@ func (v *viewer) move(r *rand.Rand) {
 
 // actor is a guest with streams.
 type actor struct {
-	*guest
+	*dialecttest.Guest
 	pubs []bridge.PublicationID
 }
 
@@ -234,12 +236,12 @@ type actor struct {
 func guestMoves(w *world, r *rand.Rand, guests []*actor) []*actor {
 	if len(guests) > 0 && (len(guests) > 4 || r.IntN(2) == 0) {
 		i := r.IntN(len(guests))
-		if err := guests[i].s.Leave(w.t.Context(), bridge.ByWish); err != nil {
-			w.t.Error(err)
+		if err := guests[i].Leave(w.T.Context(), bridge.ByWish); err != nil {
+			w.T.Error(err)
 		}
 		return slices.Delete(guests, i, i+1)
 	}
-	return append(guests, &actor{guest: w.guest(bridge.JoinRequest{Room: "r", Name: fmt.Sprint("guest", r.IntN(100))})})
+	return append(guests, &actor{Guest: w.Join(bridge.JoinRequest{Room: "r", Name: fmt.Sprint("guest", r.IntN(100))})})
 }
 
 // move does something as a member of another dialect does.
@@ -248,23 +250,23 @@ func (a *actor) move(r *rand.Rand) {
 	switch r.IntN(7) {
 	case 0, 1:
 		if len(a.pubs) < 3 {
-			a.pubs = append(a.pubs, a.publish(bridge.Source(r.IntN(2)), state(), state()))
+			a.pubs = append(a.pubs, a.Share(bridge.Source(r.IntN(2)), state(), state()))
 		}
 	case 2:
 		if n := len(a.pubs); n > 0 {
-			a.do(bridge.Unpublish{ID: a.pubs[n-1]})
+			a.Must(bridge.Unpublish{ID: a.pubs[n-1]})
 			a.pubs = a.pubs[:n-1]
 		}
 	case 3:
 		if len(a.pubs) > 0 {
 			// Refused where the track is absent: as well.
-			_ = a.s.Do(a.w.t.Context(), bridge.SetTrack{ID: a.pubs[0], Track: bridge.Track(r.IntN(2)), Muted: r.IntN(2) == 0})
+			_ = a.Do(context.Background(), bridge.SetTrack{ID: a.pubs[0], Track: bridge.Track(r.IntN(2)), Muted: r.IntN(2) == 0})
 		}
 	case 4:
-		_ = a.s.Do(a.w.t.Context(), bridge.ReportTalking{On: r.IntN(2) == 0})
+		_ = a.Do(context.Background(), bridge.ReportTalking{On: r.IntN(2) == 0})
 	case 5:
-		a.do(bridge.RaiseHand{Up: r.IntN(2) == 0})
+		a.Must(bridge.RaiseHand{Up: r.IntN(2) == 0})
 	case 6:
-		a.do(bridge.Rename{Name: fmt.Sprint("guest", r.IntN(100))})
+		a.Must(bridge.Rename{Name: fmt.Sprint("guest", r.IntN(100))})
 	}
 }

@@ -2,7 +2,6 @@ package ahoy
 
 import (
 	"context"
-	"reflect"
 
 	"github.com/gorilla/websocket"
 
@@ -10,50 +9,32 @@ import (
 	"dragoman/dialects"
 )
 
-// renderer tells the client of one type of event.
-type renderer func(*seat, context.Context, bridge.Event) error
+// renderers has the events that a seat acts on. README.md lists the others.
+var renderers = dialects.NewRenderers(
+	dialects.On((*seat).roomChanged),
+	dialects.On((*seat).recording),
+	dialects.On((*seat).ended),
+	dialects.On((*seat).relocated),
+	dialects.On((*seat).joinedBy),
+	dialects.On((*seat).left),
+	dialects.On((*seat).knocked),
+	dialects.On((*seat).changed),
+	dialects.On((*seat).published),
+	dialects.On((*seat).republished),
+	dialects.On((*seat).unpublished),
+	dialects.On((*seat).talking),
+	dialects.On((*seat).said),
+	dialects.On((*seat).data),
+	dialects.On((*seat).kicked),
+	dialects.On((*seat).muteAsked),
+	dialects.On((*seat).invited),
+	dialects.On((*seat).restarting),
+	dialects.On((*seat).peerChanged),
+	dialects.On((*seat).peerTrack),
+)
 
-// renderers has every event that Ahoy clients are told of, in whatever words.
-// README.md says what becomes of the others.
-var renderers = map[reflect.Type]renderer{
-	reflect.TypeFor[bridge.RoomChanged]():        on((*seat).roomChanged),
-	reflect.TypeFor[bridge.Recording]():          on((*seat).recording),
-	reflect.TypeFor[bridge.Ended]():              on((*seat).ended),
-	reflect.TypeFor[bridge.Relocated]():          on((*seat).relocated),
-	reflect.TypeFor[bridge.Joined]():             on((*seat).joinedBy),
-	reflect.TypeFor[bridge.Left]():               on((*seat).left),
-	reflect.TypeFor[bridge.Knocked]():            on((*seat).knocked),
-	reflect.TypeFor[bridge.Changed]():            on((*seat).changed),
-	reflect.TypeFor[bridge.Published]():          on((*seat).published),
-	reflect.TypeFor[bridge.PublicationChanged](): on((*seat).republished),
-	reflect.TypeFor[bridge.Unpublished]():        on((*seat).unpublished),
-	reflect.TypeFor[bridge.Talking]():            on((*seat).talking),
-	reflect.TypeFor[bridge.Said]():               on((*seat).said),
-	reflect.TypeFor[bridge.Data]():               on((*seat).data),
-	reflect.TypeFor[bridge.Kicked]():             on((*seat).kicked),
-	reflect.TypeFor[bridge.MuteAsked]():          on((*seat).muteAsked),
-	reflect.TypeFor[bridge.Invited]():            on((*seat).invited),
-	reflect.TypeFor[bridge.Restarting]():         on((*seat).restarting),
-	reflect.TypeFor[bridge.PeerChanged]():        on((*seat).peerChanged),
-	reflect.TypeFor[bridge.PeerTrack]():          on((*seat).peerTrack),
-}
-
-func on[E bridge.Event](f func(*seat, context.Context, E) error) renderer {
-	return func(t *seat, ctx context.Context, e bridge.Event) error {
-		if own, ok := e.(E); ok {
-			return f(t, ctx, own)
-		}
-		return nil
-	}
-}
-
-// event tells the client of an event.
-func (t *seat) event(ctx context.Context, e bridge.Event) error {
-	if tell := renderers[reflect.TypeOf(e)]; tell != nil {
-		return tell(t, ctx, e)
-	}
-	return nil
-}
+// event renders a room event for the client.
+func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
 
 func (t *seat) roomChanged(_ context.Context, e bridge.RoomChanged) error {
 	before := t.room

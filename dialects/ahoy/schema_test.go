@@ -1,28 +1,12 @@
 package ahoy_test
 
 import (
-	_ "embed"
-	"fmt"
-	"sync"
 	"testing"
 
-	"dragoman/dialects/schematest"
+	"dragoman/e2e/dialecttest"
 )
 
-//go:embed schema/server.json
-var schemaText []byte
-
-// parseSchema reads the schema; a test that uses it fails when it is broken.
-var parseSchema = sync.OnceValues(func() (*schematest.Schema, error) { return schematest.Parse(schemaText) })
-
-// checkSchema checks a frame.
-func checkSchema(frame []byte) error {
-	s, err := parseSchema()
-	if err != nil {
-		return fmt.Errorf("schema/server.json: %w", err)
-	}
-	return s.Check(frame)
-}
+var checkSchema = dialecttest.Schema("schema/server.json")
 
 func TestSchemaRefuses(t *testing.T) {
 	const id = `"8e6ba9db9deb96bb23c70788f1b9a7634245aecf1160787ca571ab12dde07b78"`

@@ -13,6 +13,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/dialecttest"
 )
 
 // object is a message.
@@ -20,7 +21,7 @@ type object = map[string]any
 
 // user is an Ahoy client that a test drives step by step.
 type user struct {
-	t      *testing.T
+	t      testing.TB
 	w      *world
 	id     string // memberID
 	ws     *websocket.Conn
@@ -31,14 +32,14 @@ type user struct {
 
 // dial connects.
 func (w *world) dial() *user {
-	w.t.Helper()
-	d := w.dialer()
+	w.T.Helper()
+	d := dialecttest.Dialer(w)
 	d.Subprotocols = []string{"conference-protocol"}
 	ws, _, err := d.DialContext(context.Background(), "ws://dragoman.test/", nil)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
-	u := &user{t: w.t, w: w, ws: ws, frames: make(chan object, 1000)}
+	u := &user{t: w.T, w: w, ws: ws, frames: make(chan object, 1000)}
 	go func() {
 		defer close(u.frames)
 		for {
@@ -49,23 +50,23 @@ func (w *world) dial() *user {
 			}
 			var m object
 			if err := json.Unmarshal(data, &m); err != nil {
-				w.t.Errorf("not JSON: %s", data)
+				w.T.Errorf("not JSON: %s", data)
 			}
 			u.frames <- m
 		}
 	}()
-	w.t.Cleanup(func() { ws.Close() })
+	w.T.Cleanup(func() { ws.Close() })
 	return u
 }
 
 // member connects, joins, and fails unless the status is 200.
 func (w *world) member(room, name string) *user {
-	w.t.Helper()
+	w.T.Helper()
 	u := w.dial()
 	r := u.ask("CONFERENCE_JOIN_request", object{"conferenceID": room, "name": name})
 	u.id, _ = r["memberID"].(string)
 	if u.id == "" {
-		w.t.Fatalf("%s does not get in: %v", name, r)
+		w.T.Fatalf("%s does not get in: %v", name, r)
 	}
 	return u
 }
@@ -147,7 +148,7 @@ func (u *user) hear(kind string, want object) object {
 }
 
 // like fails unless got has all that want has.
-func like(t *testing.T, got, want object) {
+func like(t testing.TB, got, want object) {
 	t.Helper()
 	b, err := json.Marshal(want)
 	if err != nil {

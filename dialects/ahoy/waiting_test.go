@@ -11,12 +11,12 @@ import (
 func TestWaitingRoom(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
-		mod := w.guest(bridge.JoinRequest{Room: "r", Name: "Mo", Secret: "m"})
+		mod := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Secret: "m"})
 		knock := func(u *user, id string) bridge.ParticipantID {
 			t.Helper()
 			u.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "r", "name": "A", "transactionID": id})
 			u.silent()
-			for _, e := range mod.events() {
+			for _, e := range mod.Events() {
 				if k, ok := e.(bridge.Knocked); ok && !k.Gone {
 					return k.P.ID
 				}
@@ -31,9 +31,9 @@ func TestWaitingRoom(t *testing.T) {
 				t.Errorf("%s of one who waits: %d, want %d", kind, s, want)
 			}
 		}
-		mod.do(bridge.Say{ID: bridge.NewMessageID(), Text: "inside only"})
+		mod.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "inside only"})
 		a.silent()
-		mod.do(bridge.Admit{Target: id, OK: true})
+		mod.Must(bridge.Admit{Target: id, OK: true})
 		a.hear("CONFERENCE_JOIN_response", object{"transactionID": "in", "status": 200, "speaker": true, "moderator": false})
 		if s := a.status("CHAT_MESSAGE_request", object{"message": object{"text": "x"}}); s != 200 {
 			t.Errorf("chat of one who was let in: %d", s)
@@ -41,11 +41,11 @@ func TestWaitingRoom(t *testing.T) {
 
 		b := w.dial()
 		id = knock(b, "out")
-		mod.do(bridge.Admit{Target: id})
+		mod.Must(bridge.Admit{Target: id})
 		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "out", "status": 470, "reason": "locked"})
 		b.silent() // the connection stays, and may knock again
 		id = knock(b, "again")
-		mod.do(bridge.Kick{Target: id})
+		mod.Must(bridge.Kick{Target: id})
 		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "again", "status": 470})
 
 		// Leaving, and joining anew, end the waiting.
@@ -59,22 +59,22 @@ func TestWaitingRoom(t *testing.T) {
 		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "second", "status": 404})
 
 		// A room that is full by the time of the admission.
-		mod.events()
+		mod.Events()
 		id = knock(b, "late")
-		mod.do(bridge.SetMax{Max: 2})
-		mod.do(bridge.Admit{Target: id, OK: true})
+		mod.Must(bridge.SetMax{Max: 2})
+		mod.Must(bridge.Admit{Target: id, OK: true})
 		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "late", "status": 486, "reason": "conference full"})
-		mod.do(bridge.SetMax{})
+		mod.Must(bridge.SetMax{})
 
 		// One who is inside is put back.
-		mod.events()
-		mod.do(bridge.SendToWaiting{Target: mod.participant("A")})
+		mod.Events()
+		mod.Must(bridge.SendToWaiting{Target: participant(t, mod, "A")})
 		a.hear("CONFERENCE_KICK_indication", object{"timeout": 0})
 		a.closed(1000)
 
 		// The room ends.
 		knock(b, "end")
-		mod.do(bridge.CloseRoom{})
+		mod.Must(bridge.CloseRoom{})
 		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "end", "status": 404})
 		b.silent()
 	})
@@ -84,13 +84,13 @@ func TestWaitingRoom(t *testing.T) {
 func TestWaitingGoes(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.room(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
-		mod := w.guest(bridge.JoinRequest{Room: "r", Name: "Mo", Secret: "m"})
+		mod := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Secret: "m"})
 		a := w.dial()
 		a.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "r", "name": "A"})
 		a.silent()
 		a.close()
 		wait(second)
-		events := mod.events()
+		events := mod.Events()
 		if k, ok := events[len(events)-1].(bridge.Knocked); !ok || !k.Gone {
 			t.Errorf("the moderator was told %+v last", events[len(events)-1])
 		}

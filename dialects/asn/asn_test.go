@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/rose"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
 )
@@ -29,18 +32,18 @@ var settings = map[string]setting{
 	"testdata":      {set: func(*world) {}},
 	"testdata/json": {set: func(*world) {}, text: true},
 	"testdata/nomedia": {set: func(w *world) {
-		w.media.Refuse = bridge.Errorf(bridge.Unavailable, "there is no capacity")
+		w.Engine.Refuse = bridge.Errorf(bridge.Unavailable, "there is no capacity")
 	}},
-	"testdata/broken": {set: func(w *world) { w.env.Store = broken{w.db} }},
+	"testdata/broken": {set: func(w *world) { w.Env.Store = broken{w.db} }},
 	"testdata/ice": {set: func(w *world) {
-		w.env.ICE = func() []dialects.ICEServer {
+		w.Env.ICE = func() []dialects.ICEServer {
 			return []dialects.ICEServer{
 				{URLs: []string{"stun:stun.example.org"}}, {URLs: []string{"turn:turn.example.org"}, Username: "u", Credential: "c"},
 			}
 		}
 	}},
 	"testdata/closed": {set: func(w *world) {
-		w.env.Mail = nil
+		w.Env.Mail = nil
 		w.configure(func(c *asn.Config) {
 			c.Adhoc, c.JoinURL, c.TargetURL = false, "https://meet.example.org/?room=", "wss://uc.example.org/ws"
 			c.Origins, c.ServerIDs = []string{"https://app.example.org"}, []string{"uc1"}
@@ -88,22 +91,8 @@ func (brokenMeetings) List(context.Context, persist.Query) (persist.Page, error)
 // both encodings: every operation and its result, every event in the directions that
 // it has, every error number, every problem of a reject.
 func TestEveryRowHasATranscript(t *testing.T) {
-	sent, heard := map[string]int{}, map[string]int{}
-	for dir, s := range settings {
-		if s.text {
-			continue
-		}
-		a, b, err := transcript.Types(dir, spoken)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for k, n := range a {
-			sent[k] += n
-		}
-		for k, n := range b {
-			heard[k] += n
-		}
-	}
+	dirs := slices.DeleteFunc(slices.Collect(maps.Keys(settings)), func(dir string) bool { return settings[dir].text })
+	sent, heard := dialecttest.Spoken(t, spoken, dirs...)
 	for _, o := range rose.Operations() {
 		client, server := true, true // who sends it
 		switch {

@@ -25,7 +25,7 @@ func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 // clients opens a node for many clients.
 func clients(b testing.TB) crowdtest.Clients {
 	w := newWorld(b)
-	w.env.Tap = nil
+	w.Env.Tap = nil
 	w.configure(func(c *asn.Config) { c.KeepAlive = time.Hour })
 	w.open()
 	b.Cleanup(func() { shut(b, w) })
@@ -60,7 +60,7 @@ func clients(b testing.TB) crowdtest.Clients {
 			return string(rose.JSON.Encode(configure.Call(2, &rose.ConfigurePublishingArgument{SessionToken: first, Contact: name})))
 		},
 		Changed: `"asnPartyChanged"`,
-		Host:    w.rooms, Room: "c-1",
+		Host:    w.Rooms, Room: "c-1",
 		Ask: `{"invoke":{"invokeID":3,"operationID":1}}`, Answer: `"reject"`, // there is no such operation
 	}
 }

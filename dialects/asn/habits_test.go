@@ -22,8 +22,8 @@ type member struct {
 }
 
 func (w *world) member(name string, token *bridge.Secret) *member {
-	w.t.Helper()
-	m := &member{t: w.t, ws: w.dial(), got: make(chan *rose.Message, 1000)}
+	w.T.Helper()
+	m := &member{t: w.T, ws: w.dial(), got: make(chan *rose.Message, 1000)}
 	go func() {
 		defer close(m.got)
 		for {
@@ -118,18 +118,16 @@ func TestNegotiate(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		token := w.token("alice")
 		a := w.member("Ann", &token)
-		g, err := w.enter(bridge.JoinRequest{Room: "c-1", Name: "z", AtMost: bridge.Speaker})
+		g, err := w.TryJoin(bridge.JoinRequest{Room: "c-1", Name: "z", AtMost: bridge.Speaker})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := g.act("publish", "camera", act{}); err != nil {
-			t.Fatal(err)
-		}
+		camera := g.Share(bridge.Camera, bridge.Live, bridge.Live)
 		var sub rose.SubscribeMediaResult
 		a.call(rose.OpSubscribeMedia, &rose.SubscribeMediaArgument{
-			SessionToken: a.me.SessionToken, PartyID: g.s.At.Self.ID.String(), Media: []rose.MediaSetting{{MediaType: rose.MediaAudio}},
+			SessionToken: a.me.SessionToken, PartyID: g.At.Self.ID.String(), Media: []rose.MediaSetting{{MediaType: rose.MediaAudio}},
 		}, &sub)
-		peers := w.media.Sending(g.pubs[bridge.Camera])
+		peers := w.Engine.Sending(camera)
 		if len(peers) != 1 || a.told(rose.OpSDPOffer) != 1 {
 			t.Fatalf("%d peers", len(peers))
 		}
@@ -165,7 +163,7 @@ func TestNodeGoes(t *testing.T) {
 		if n := b.told(rose.OpPartyRemoved); n != 0 {
 			t.Errorf("told %d times that somebody is gone", n)
 		}
-		if err := w.rooms.Close(t.Context()); err != nil {
+		if err := w.Rooms.Close(t.Context()); err != nil {
 			t.Error(err)
 		}
 		b.ws.Close()

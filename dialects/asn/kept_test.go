@@ -82,10 +82,10 @@ func ask(t *testing.T, ws *websocket.Conn, op int64, argument rose.Value) rose.C
 func TestPicturesAreNotLeft(t *testing.T) {
 	w := newWorld(t)
 	d := &drawer{Tickets: w.db.Tickets(), kept: map[bridge.Secret]bool{}}
-	w.env.Store = cabinet{w.db, d}
+	w.Env.Store = cabinet{w.db, d}
 	w.open()
 	defer shut(t, w)
-	g, err := w.enter(bridge.JoinRequest{Room: "c-1", Name: "z", Create: &bridge.Spec{Max: 1}})
+	g, err := w.TryJoin(bridge.JoinRequest{Room: "c-1", Name: "z", Create: &bridge.Spec{Max: 1}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func TestPicturesAreNotLeft(t *testing.T) {
 	if n := d.pictures(); n != 1 {
 		t.Errorf("%d pictures of one meeting", n)
 	}
-	if err := g.s.Leave(t.Context(), bridge.ByWish); err != nil {
+	if err := g.Leave(t.Context(), bridge.ByWish); err != nil {
 		t.Error(err)
 	}
 }

@@ -28,7 +28,7 @@ func (c *counting) Failed(bridge.Credentials) { c.failures++ }
 // shut closes a world that is in no bubble.
 func shut(t testing.TB, w *world) {
 	t.Helper()
-	if err := errors.Join(w.Local.Close(), w.rooms.Close(context.Background()), w.db.Close()); err != nil {
+	if err := errors.Join(w.Local.Close(), w.Rooms.Close(context.Background()), w.db.Close()); err != nil {
 		t.Error(err)
 	}
 }
@@ -55,9 +55,9 @@ func TestPasswords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			front := &counting{}
-			w.env.Gate = front
-			w.env.Dev = c.dev
-			w.env.Config = func(v any) error {
+			w.Env.Gate = front
+			w.Env.Dev = c.dev
+			w.Env.Config = func(v any) error {
 				if c.set != nil {
 					c.set(v.(*asn.Config))
 				}
@@ -83,8 +83,8 @@ func TestAdvice(t *testing.T) {
 	}{{true, ""}, {false, all}} {
 		var out bytes.Buffer
 		w := newWorld(t)
-		w.env.Dev, w.env.Login, w.env.Limits.Read = c.dev, opengate.Nobody{}, 1<<20
-		w.env.Log = slog.New(slog.NewTextHandler(&out, nil))
+		w.Env.Dev, w.Env.Login, w.Env.Limits.Read = c.dev, opengate.Nobody{}, 1<<20
+		w.Env.Log = slog.New(slog.NewTextHandler(&out, nil))
 		w.open()
 		if n := strings.Count(out.String(), "level=WARN"); n != len(strings.Fields(c.want)) {
 			t.Errorf("%d warnings: %s", n, &out)

@@ -114,7 +114,7 @@ func (w *world) call(t *testing.T, user, op string, argument, into rose.Value) {
 func TestInvitations(t *testing.T) {
 	w := newWorld(t)
 	mails, mailer := newOffice(t, w.db)
-	w.env.Mail = mailer
+	w.Env.Mail = mailer
 	w.open()
 	start := time.Now().Add(24 * time.Hour).Truncate(time.Second).UTC()
 	var made rose.ScheduleMeetingResult
@@ -154,7 +154,7 @@ func TestInvitations(t *testing.T) {
 	if err := other.db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	other.db, other.env.Store, other.env.Mail = w.db, w.db, mailer
+	other.db, other.Env.Store, other.Env.Mail = w.db, w.db, mailer
 	other.open()
 	var list rose.ListScheduledMeetingsResult
 	other.call(t, "mia", "asnListScheduledMeetings", new(rose.ListScheduledMeetingsArgument), &list)
@@ -184,7 +184,7 @@ func TestInvitations(t *testing.T) {
 		t.Errorf("%+v", i)
 	}
 	for _, x := range []*world{w, other} {
-		if err := errors.Join(x.Local.Close(), x.rooms.Close(context.Background())); err != nil {
+		if err := errors.Join(x.Local.Close(), x.Rooms.Close(context.Background())); err != nil {
 			t.Error(err)
 		}
 	}

@@ -41,7 +41,7 @@ func TestUnverifiedAddress(t *testing.T) {
 		listed, status int
 	}{{false, 0, http.StatusForbidden}, {true, 1, http.StatusOK}} {
 		w := newWorld(t)
-		w.env.Login = claimant{verified: c.verified}
+		w.Env.Login = claimant{verified: c.verified}
 		w.open()
 		var made rose.ScheduleMeetingResult
 		w.call(t, "alice", "asnScheduleMeeting", meetingWith(), &made)
@@ -69,8 +69,8 @@ func TestWhoLogsIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := newWorld(t)
-	w.env.Gate, w.env.Dev = &counting{}, false
-	w.env.Config = func(v any) error { v.(*asn.Config).UserFile = file; return nil }
+	w.Env.Gate, w.Env.Dev = &counting{}, false
+	w.Env.Config = func(v any) error { v.(*asn.Config).UserFile = file; return nil }
 	w.open()
 	defer shut(t, w)
 	given := rose.ConferenceContact{DisplayName: "Given Name", Mail: new("given@example.org")}
@@ -101,7 +101,7 @@ func TestTokenOfAnAddress(t *testing.T) {
 	defer shut(t, w)
 	var made rose.ScheduleMeetingResult
 	w.call(t, "alice", "asnScheduleMeeting", meetingWith(attendee("Ann", "ann@example.org", rose.RoleModerator)), &made)
-	token, err := asn.MakeToken(w.env.IDs, asn.Claims{User: "token:ann@example.org", Login: "ann@example.org"}, time.Minute)
+	token, err := asn.MakeToken(w.Env.IDs, asn.Claims{User: "token:ann@example.org", Login: "ann@example.org"}, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}

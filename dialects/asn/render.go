@@ -3,7 +3,6 @@ package asn
 import (
 	"context"
 	"encoding/json"
-	"reflect"
 	"slices"
 	"time"
 
@@ -12,46 +11,28 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// renderer tells the client of one type of event.
-type renderer func(*seat, context.Context, bridge.Event) error
+// renderers has the events that a seat acts on. README.md lists the others.
+var renderers = dialects.NewRenderers(
+	dialects.On(func(t *seat, _ context.Context, e bridge.RoomChanged) error { t.room = e.Room; return nil }),
+	dialects.On((*seat).ended),
+	dialects.On((*seat).kicked),
+	dialects.On((*seat).knocked),
+	dialects.On((*seat).joined),
+	dialects.On((*seat).left),
+	dialects.On((*seat).changed),
+	dialects.On((*seat).published),
+	dialects.On((*seat).republished),
+	dialects.On((*seat).unpublished),
+	dialects.On((*seat).talks),
+	dialects.On((*seat).data),
+	dialects.On((*seat).restarting),
+	dialects.On((*seat).candidate),
+	dialects.On((*seat).peerChanged),
+	dialects.On((*seat).peerNegotiate),
+)
 
-// renderers has every event that follows something. README.md says what becomes of
-// the others.
-var renderers = map[reflect.Type]renderer{
-	reflect.TypeFor[bridge.RoomChanged]():        on(func(t *seat, _ context.Context, e bridge.RoomChanged) error { t.room = e.Room; return nil }),
-	reflect.TypeFor[bridge.Ended]():              on((*seat).ended),
-	reflect.TypeFor[bridge.Kicked]():             on((*seat).kicked),
-	reflect.TypeFor[bridge.Knocked]():            on((*seat).knocked),
-	reflect.TypeFor[bridge.Joined]():             on((*seat).joined),
-	reflect.TypeFor[bridge.Left]():               on((*seat).left),
-	reflect.TypeFor[bridge.Changed]():            on((*seat).changed),
-	reflect.TypeFor[bridge.Published]():          on((*seat).published),
-	reflect.TypeFor[bridge.PublicationChanged](): on((*seat).republished),
-	reflect.TypeFor[bridge.Unpublished]():        on((*seat).unpublished),
-	reflect.TypeFor[bridge.Talking]():            on((*seat).talks),
-	reflect.TypeFor[bridge.Data]():               on((*seat).data),
-	reflect.TypeFor[bridge.Restarting]():         on((*seat).restarting),
-	reflect.TypeFor[bridge.PeerCandidate]():      on((*seat).candidate),
-	reflect.TypeFor[bridge.PeerChanged]():        on((*seat).peerChanged),
-	reflect.TypeFor[bridge.PeerNegotiate]():      on((*seat).peerNegotiate),
-}
-
-func on[E bridge.Event](f func(*seat, context.Context, E) error) renderer {
-	return func(t *seat, ctx context.Context, e bridge.Event) error {
-		if own, ok := e.(E); ok {
-			return f(t, ctx, own)
-		}
-		return nil
-	}
-}
-
-// event tells the client of an event.
-func (t *seat) event(ctx context.Context, e bridge.Event) error {
-	if tell := renderers[reflect.TypeOf(e)]; tell != nil {
-		return tell(t, ctx, e)
-	}
-	return nil
-}
+// event renders a room event for the client.
+func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
 
 // ended: the conference is over. A node that goes down says nothing but goodbye, when
 // the last party is out: clients come back by themselves (PROTOCOL.md 4.1).

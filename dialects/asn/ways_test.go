@@ -28,7 +28,7 @@ func TestWays(t *testing.T) {
 		},
 	} {
 		w := newWorld(t)
-		w.env.Outside = c.o
+		w.Env.Outside = c.o
 		w.open()
 		var token rose.RequestAuthTokenResult
 		w.call(t, "alice", "asnRequestAuthToken", new(rose.RequestAuthTokenArgument), &token)

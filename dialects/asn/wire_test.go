@@ -20,6 +20,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/rose"
+	"dragoman/e2e/dialecttest"
 )
 
 // inBubble runs a test with a node, in virtual time.
@@ -41,26 +42,23 @@ func inBubble(t *testing.T, change func(*world), f func(t *testing.T, w *world))
 
 // post sends a request over HTTP.
 func (w *world) post(path string, header http.Header, body []byte) (int, http.Header, []byte) {
-	w.t.Helper()
-	h := &http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) },
-	}}
-	req, err := http.NewRequestWithContext(w.t.Context(), http.MethodPost, "http://dragoman.test"+path, bytes.NewReader(body))
+	w.T.Helper()
+	h := dialecttest.HTTPClient(w.Local)
+	req, err := http.NewRequestWithContext(w.T.Context(), http.MethodPost, "http://dragoman.test"+path, bytes.NewReader(body))
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	for k, v := range header {
 		req.Header[k] = v
 	}
 	resp, err := h.Do(req)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	defer resp.Body.Close()
 	data, err := io.ReadAll(resp.Body)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	return resp.StatusCode, resp.Header, data
 }
@@ -112,25 +110,25 @@ func TestNeedsConnection(t *testing.T) {
 
 // token gets a token for a user.
 func (w *world) token(user string) bridge.Secret {
-	w.t.Helper()
+	w.T.Helper()
 	_, _, body := w.post("/rest/asnRequestAuthToken", basic(user), []byte("{}"))
 	var r rose.RequestAuthTokenResult
 	if err := rose.JSON.Unmarshal(body, &r); err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	return r.Token
 }
 
 // dial connects a WebSocket.
 func (w *world) dial() *websocket.Conn {
-	w.t.Helper()
-	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }}
+	w.T.Helper()
+	d := dialecttest.Dialer(w.Local)
 	ws, resp, err := d.Dial("ws://dragoman.test/ws", nil)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	resp.Body.Close()
-	w.t.Cleanup(func() { ws.Close() })
+	w.T.Cleanup(func() { ws.Close() })
 	return ws
 }
 
@@ -242,13 +240,13 @@ func TestRawTCP(t *testing.T) {
 			if _, err := theirs.Read(make([]byte, 8192)); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := w.rooms.Lookup(ctx, "c-1"); err != nil {
+			if _, err := w.Rooms.Lookup(ctx, "c-1"); err != nil {
 				t.Error(err)
 			}
 			theirs.Close()
 			<-time.NewTimer(40 * time.Second).C
 			<-done
-			if _, err := w.rooms.Lookup(ctx, "c-1"); bridge.CodeOf(err) != bridge.NotFound {
+			if _, err := w.Rooms.Lookup(ctx, "c-1"); bridge.CodeOf(err) != bridge.NotFound {
 				t.Errorf("the party of a client that is gone: %v", err)
 			}
 		}
@@ -260,7 +258,7 @@ func TestRawTCP(t *testing.T) {
 func TestNoSecretInTheLog(t *testing.T) {
 	var log bytes.Buffer
 	inBubble(t, func(w *world) {
-		w.env.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		w.Env.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}, func(t *testing.T, w *world) {
 		token := w.token("alice")
 		ws := w.dial()
@@ -276,8 +274,8 @@ func TestNoSecretInTheLog(t *testing.T) {
 		w.post("/rest/asnLeaveConference", nil, rose.JSON.Marshal(&rose.LeaveConferenceArgument{SessionToken: joined.SessionToken + "x"}))
 		w.post("/ws/client/createsession?user=alice&pass=hunter2", nil, nil)
 		ws.Close()
-		if w.gate.failures() != 1 {
-			t.Errorf("the gate was told of %d forged tokens", w.gate.failures())
+		if w.Gate.Failures() != 1 {
+			t.Errorf("the gate was told of %d forged tokens", w.Gate.Failures())
 		}
 		synctest.Wait()
 		for _, secret := range []string{string(token), string(joined.SessionToken), "hunter2", "pass"} {
@@ -294,7 +292,7 @@ func TestNoSecretInTheLog(t *testing.T) {
 // TestTokens: what a token says holds, for as long as it is good.
 func TestTokens(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		good, err := asn.MakeToken(w.env.IDs, asn.Claims{User: "test:alice", Mail: "alice@example.org"}, time.Minute)
+		good, err := asn.MakeToken(w.Env.IDs, asn.Claims{User: "test:alice", Mail: "alice@example.org"}, time.Minute)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -307,7 +305,7 @@ func TestTokens(t *testing.T) {
 		}
 		parts := strings.Split(string(good), ".")
 		none := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none","typ":"JWT"}`))
-		nobody, err := asn.MakeToken(w.env.IDs, asn.Claims{}, time.Minute)
+		nobody, err := asn.MakeToken(w.Env.IDs, asn.Claims{}, time.Minute)
 		if err != nil {
 			t.Fatal(err)
 		}

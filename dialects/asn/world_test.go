@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -18,45 +17,23 @@ import (
 	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
-	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/rose"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 )
 
-// world is a node that speaks asn over connections in memory, with media that a test
-// scripts and a real store. It is a transcript.Stage.
-//
-// Requests to /-/act are for the test: what somebody of another dialect does.
+// world is a node that speaks asn, with a real store. GET /-/mail returns what it has mailed.
 type world struct {
-	*transcript.Local
-	t      testing.TB
-	rooms  *bridge.Local
-	media  *bridgetest.Media
-	db     *store.DB
-	gate   *gate
-	mail   *mailbox
-	env    dialects.Env
-	d      *asn.Dialect
-	guests map[string]*guest
-	last   map[string]*bridgetest.Peer // by who: the peer whose description came last
-	sent   map[string]*bridgetest.Peer // by who: what it sends on
+	*dialecttest.Stage
+	db   *store.DB
+	mail *mailbox
+	d    *asn.Dialect
 }
 
-var _ transcript.Stage = (*world)(nil)
-
-// gate knows users whose password is "pass": alice, bob, eve …; it lets guests in.
-type gate struct {
-	err error
-
-	mu     sync.Mutex
-	failed int
-}
-
-func (g *gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
+// admit lets in guests, and any user whose password is "pass".
+func admit(c bridge.Credentials) (bridge.Grant, error) {
 	switch {
-	case g.err != nil:
-		return bridge.Grant{}, g.err
 	case c.User == "":
 		return bridge.Grant{}, nil
 	case c.User == "braked":
@@ -68,18 +45,6 @@ func (g *gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, err
 		User: bridge.UserID("test:" + c.User), Name: strings.ToUpper(c.User[:1]) + c.User[1:],
 		Profile: &bridge.Profile{Mail: c.User + "@example.org", MailVerified: true},
 	}, nil
-}
-
-func (g *gate) Failed(bridge.Credentials) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.failed++
-}
-
-func (g *gate) failures() int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.failed
 }
 
 // issuer believes the token "oidc", and no other.
@@ -131,20 +96,7 @@ func (b *mailbox) take() []persist.Mail {
 	return got
 }
 
-// frames is a tap that checks all that we send: it is what the module says, every
-// object names its type, and no secret is in it but where it is given out.
-type frames struct{ t testing.TB }
-
-func (f frames) Frame(_ dialects.ConnID, dir dialects.Direction, data []byte) {
-	if dir != dialects.Out {
-		return
-	}
-	if err := wellMade(data); err != nil {
-		f.t.Errorf("a message that is not as it should be: %v\n%q", err, data)
-	}
-}
-
-// wellMade reads a message of ours strictly.
+// wellMade checks a message of ours: it follows the ASN.1 module, and every object names its type.
 func wellMade(data []byte) error {
 	e, ok := rose.Detect(data)
 	if !ok {
@@ -207,34 +159,38 @@ func typed(text json.RawMessage) error {
 }
 
 func newWorld(t testing.TB) *world {
-	w := &world{
-		t: t, media: &bridgetest.Media{}, gate: &gate{}, mail: &mailbox{}, guests: map[string]*guest{},
-		last: map[string]*bridgetest.Peer{}, sent: map[string]*bridgetest.Peer{}, d: asn.New(),
-	}
+	w := &world{Stage: dialecttest.NewStage(dialecttest.New(t, dialecttest.Options{Check: wellMade})), mail: &mailbox{}, d: asn.New()}
 	var err error
 	w.db, err = store.Open(t.Context(), store.Config{
-		URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: "a key of this test, and no other",
+		URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: dialecttest.Key,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.rooms = bridge.NewLocal(bridge.LocalConfig{Media: w.media})
-	w.env = dialects.Env{
-		Host: w.rooms, Gate: w.gate, Dev: true, Store: w.db, Login: issuer{}, Mail: w.mail,
-		IDs: dialects.NewIDs([]byte("a key of this test, and no other")),
-		Log: slog.New(slog.DiscardHandler), Tap: frames{t}, Counts: new(dialects.Counts),
-		Config: func(any) error { return nil },
-	}
+	w.Env.Dev, w.Env.Store, w.Env.Login, w.Env.Mail = true, w.db, issuer{}, w.mail
+	w.Gate.Decide, w.Script.BeforeJoin, w.Probes["wish"] = admit, w.beforeJoin, wishes
 	return w
 }
 
-// open mounts the dialect. What is to be changed in env is changed before.
-func (w *world) open() *world {
-	mux := http.NewServeMux()
-	if err := w.d.Mount(mux, w.env); err != nil {
-		w.t.Fatal(err)
+// beforeJoin lets a guest open a stored room, or make the kind of room that the act names.
+func (w *world) beforeJoin(a dialecttest.Act, req *bridge.JoinRequest) {
+	if r, err := w.db.Rooms().Get(context.Background(), req.Room); err == nil {
+		req.Create, req.Secret = &r.Spec, r.Spec.Secrets[req.AtMost]
+		return
 	}
-	mux.HandleFunc("POST /-/act", w.acts)
+	req.Create.Max = len(a.Text)
+	switch a.Object() {
+	case "waiting":
+		req.Create.WaitingRoom = true
+	case "secured":
+		req.Secret, req.Create.Secrets = "mod", map[bridge.Role]bridge.Secret{bridge.Moderator: "mod", bridge.Speaker: "speak", bridge.Listener: "listen"}
+	case "stage": // listeners need no password
+		req.Secret, req.Create.Secrets = "mod", map[bridge.Role]bridge.Secret{bridge.Moderator: "mod", bridge.Speaker: "speak"}
+	}
+}
+
+func (w *world) open() *world {
+	mux := w.Mount(w.d)
 	mux.HandleFunc("GET /-/mail", w.posted)
 	w.Local = transcript.Handler(mux)
 	return w
@@ -242,15 +198,12 @@ func (w *world) open() *world {
 
 // Close stops the node and waits for all that it has started.
 func (w *world) Close() error {
-	err := errors.Join(w.Local.Close(), w.rooms.Close(context.Background()))
+	err := w.World.Close()
 	synctest.Wait()
 	return errors.Join(err, w.db.Close())
 }
 
-// configure changes the dialect's section.
-func (w *world) configure(change func(*asn.Config)) {
-	w.env.Config = func(into any) error { change(into.(*asn.Config)); return nil }
-}
+func (w *world) configure(change func(*asn.Config)) { w.Env.Config = dialecttest.Section(change) }
 
 // posted answers with the mails since it was last asked: to whom, the method of the
 // calendar object, its sequence and how many attendees it has, and the subject.
@@ -266,90 +219,8 @@ func (w *world) posted(rw http.ResponseWriter, _ *http.Request) {
 		all = append(all, []any{m.To.Mail, m.Method, n, strings.Count(m.Calendar, "\r\nATTENDEE"), m.Subject})
 	}
 	if err := json.NewEncoder(rw).Encode(all); err != nil {
-		w.t.Error(err)
+		w.T.Error(err)
 	}
-}
-
-// peerOf returns the peer that has made a description.
-func (w *world) peerOf(sdp string) *bridgetest.Peer {
-	for _, p := range w.media.Peers() {
-		if raw := p.ID().Array(); strings.Contains(sdp, fmt.Sprintf("a=ice-pwd:%x\r\n", raw)) {
-			return p
-		}
-	}
-	return nil
-}
-
-// Describe implements transcript.Stage. It remembers which peer who has answered.
-func (w *world) Describe(_ context.Context, who string, wish transcript.Wish, offer string) (string, error) {
-	if wish.Type == "offer" {
-		return wish.Offer(), nil
-	}
-	if p := w.peerOf(offer); p != nil {
-		w.last[who] = p
-	}
-	return wish.Answer(offer)
-}
-
-// Answered implements transcript.Stage: who has heard what the server answers.
-func (w *world) Answered(_ context.Context, who, answer string) error {
-	p := w.peerOf(answer)
-	if p == nil {
-		return fmt.Errorf("%s has heard the answer of no peer", who)
-	}
-	w.last[who], w.sent[who] = p, p
-	return nil
-}
-
-// Media implements transcript.Stage: what the engine finds out about the connection
-// that who has negotiated last ("own …": that it sends on), or what was asked of it.
-func (w *world) Media(_ context.Context, s transcript.Step) error {
-	synctest.Wait()
-	what, own := strings.CutPrefix(s.Publish, "own ")
-	p := w.last[s.Who]
-	if own {
-		p = w.sent[s.Who]
-	}
-	if p == nil {
-		return fmt.Errorf("%s has no connection", s.Who)
-	}
-	acts := map[string]func(){
-		"up":     func() { p.Fire(bridge.PeerChanged{State: bridge.PeerConnected}) },
-		"failed": func() { p.Fire(bridge.PeerChanged{State: bridge.PeerFailed}) },
-		"talk":   func() { p.Config.Notify(bridge.PeerHeard{Pub: p.Receives()[0], Talking: true}) },
-		"hush":   func() { p.Config.Notify(bridge.PeerHeard{Pub: p.Receives()[0]}) },
-	}
-	if act := acts[what]; act != nil {
-		act()
-		return nil
-	}
-	name, want, _ := strings.Cut(what, " ")
-	asked := map[string]func() string{
-		"relayed":    func() string { return w.relayed(p) },
-		"wish":       func() string { return wishes(p) },
-		"candidates": func() string { return fmt.Sprint(len(p.Candidates())) },
-		"closed":     func() string { return fmt.Sprint(p.Closed()) },
-	}
-	if ask := asked[name]; ask != nil {
-		if got := ask(); got != want {
-			return fmt.Errorf("%s of %s is %q, want %q", name, s.Who, got, want)
-		}
-		return nil
-	}
-	return fmt.Errorf("nothing is known of %q", s.Publish)
-}
-
-// relayed says which tracks of what a peer receives are forwarded.
-func (w *world) relayed(p *bridgetest.Peer) string {
-	var got []string
-	for _, pub := range p.Receives() {
-		for t, name := range []string{"audio", "video"} {
-			if w.media.Open(pub, bridge.Track(t)) {
-				got = append(got, name)
-			}
-		}
-	}
-	return strings.Join(got, "+")
 }
 
 // wishes says what is preferred of each stream that a peer sends.

@@ -19,14 +19,14 @@ func TestGuessing(t *testing.T) {
 			c.Brake = brake
 			return clustertest.Topologies()["here"](c)
 		})
-		w.env.Gate = brake
+		w.Env.Gate = brake
 		w.open()
 		defer w.Close()
 		guest, ann := w.rest(""), w.rest("ann")
 		must(t, ann.Login(t.Context(), "ann"))
 		planned, err := ann.Meet(t.Context(), "Planned", "right")
 		must(t, err)
-		must(t, w.rooms.Create(t.Context(), bridge.Spec{ID: "named", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "right", bridge.Listener: "right"}}))
+		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "named", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "right", bridge.Listener: "right"}}))
 		named, err := guest.Named(t.Context(), "named")
 		must(t, err)
 		open, err := guest.Named(t.Context(), "open")

@@ -2,7 +2,9 @@ package k3k_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects"
 	"dragoman/dialects/k3k"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
 )
@@ -26,7 +29,7 @@ var settings = map[string]func(*world){
 	},
 	"testdata/presenter": func(w *world) { w.configure(func(c *k3k.Config) { c.GrantPresenter = true }) },
 	"testdata/turn": func(w *world) {
-		w.env.ICE = func() []dialects.ICEServer {
+		w.Env.ICE = func() []dialects.ICEServer {
 			return []dialects.ICEServer{
 				{URLs: []string{"stun:stun.example.org"}},
 				{URLs: []string{"turn:turn.example.org"}, Username: "946684860:x", Credential: "c", TTL: time.Minute},
@@ -53,20 +56,7 @@ func TestTranscripts(t *testing.T) {
 // types counts what all transcripts speak.
 func types(t *testing.T, key func(transcript.Spoken) string) (sent, heard map[string]int) {
 	t.Helper()
-	sent, heard = map[string]int{}, map[string]int{}
-	for dir := range settings {
-		s, h, err := transcript.Types(dir, key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for k, n := range s {
-			sent[k] += n
-		}
-		for k, n := range h {
-			heard[k] += n
-		}
-	}
-	return sent, heard
+	return dialecttest.Spoken(t, key, slices.Collect(maps.Keys(settings))...)
 }
 
 // The tables of PROTOCOL.md: what clients send, what they are told, and what can
@@ -226,20 +216,20 @@ func TestConfig(t *testing.T) {
 			t.Errorf("%s is valid", name)
 		}
 		w := newWorld(t)
-		w.env.Config = func(into any) error { *into.(*k3k.Config) = c; return nil }
-		if k3k.New().Mount(http.NewServeMux(), w.env) == nil {
+		w.Env.Config = func(into any) error { *into.(*k3k.Config) = c; return nil }
+		if k3k.New().Mount(http.NewServeMux(), w.Env) == nil {
 			t.Errorf("%s is mounted", name)
 		}
-		if err := w.rooms.Close(t.Context()); err != nil {
+		if err := w.Rooms.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	w := newWorld(t)
-	w.env.Store = nil
-	if k3k.New().Mount(http.NewServeMux(), w.env) == nil {
+	w.Env.Store = nil
+	if k3k.New().Mount(http.NewServeMux(), w.Env) == nil {
 		t.Error("it is mounted without a store")
 	}
-	if err := w.rooms.Close(t.Context()); err != nil {
+	if err := w.Rooms.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }

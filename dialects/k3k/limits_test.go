@@ -34,7 +34,7 @@ func TestLimits(t *testing.T) {
 		}
 		_, err = ann.Start(t.Context(), at.Room, "")
 		refused("a fourth ticket", err)
-		if n := w.env.Counts.Refused.Load(); n != 4 {
+		if n := w.Env.Counts.Refused.Load(); n != 4 {
 			t.Errorf("%d refusals are counted", n)
 		}
 	})
@@ -51,13 +51,13 @@ func TestNamedRoomStays(t *testing.T) {
 		}, func(t *testing.T, w *world) {
 			_, err := w.rest("").Named(t.Context(), "lobby")
 			must(t, err)
-			must(t, w.join(bridge.JoinRequest{Room: "lobby"}).s.Leave(t.Context(), bridge.ByWish))
+			must(t, w.Join(bridge.JoinRequest{Room: "lobby"}).Leave(t.Context(), bridge.ByWish))
 			time.Sleep(want - time.Second) // synctest
-			if _, err := w.rooms.Lookup(t.Context(), "lobby"); err != nil {
+			if _, err := w.Rooms.Lookup(t.Context(), "lobby"); err != nil {
 				t.Errorf("with %s set it is gone before %s: %v", set, want, err)
 			}
 			time.Sleep(2 * time.Second) // synctest
-			if _, err := w.rooms.Lookup(t.Context(), "lobby"); bridge.CodeOf(err) != bridge.NotFound {
+			if _, err := w.Rooms.Lookup(t.Context(), "lobby"); bridge.CodeOf(err) != bridge.NotFound {
 				t.Errorf("with %s set it is there after %s: %v", set, want, err)
 			}
 		})

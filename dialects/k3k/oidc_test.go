@@ -40,19 +40,19 @@ func inPortal(t *testing.T, test func(p portal), changes ...func(*identity.OIDCC
 		}
 		w := newWorld(t)
 		log := new(bytes.Buffer)
-		w.env.Log = slog.New(slog.NewTextHandler(log, nil))
-		if w.env.Login, err = identity.NewOIDC(cfg); err != nil {
+		w.Env.Log = slog.New(slog.NewTextHandler(log, nil))
+		if w.Env.Login, err = identity.NewOIDC(cfg); err != nil {
 			t.Fatal(err)
 		}
 		p := portal{t, http.NewServeMux(), i, log}
-		if err := k3k.New().Mount(p.mux, w.env); err != nil {
+		if err := k3k.New().Mount(p.mux, w.Env); err != nil {
 			t.Fatal(err)
 		}
 		test(p)
 		if strings.Contains(log.String(), "eyJ") {
 			t.Error("a token is in the log")
 		}
-		if err := w.rooms.Close(t.Context()); err != nil {
+		if err := w.Rooms.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	})

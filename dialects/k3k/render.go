@@ -3,7 +3,6 @@ package k3k
 import (
 	"context"
 	"maps"
-	"reflect"
 	"slices"
 	"time"
 
@@ -13,51 +12,33 @@ import (
 	"dragoman/dialects"
 )
 
-// renderer tells the client of one type of event.
-type renderer func(*seat, context.Context, bridge.Event) error
+// renderers has the events that a seat acts on. README.md lists the others.
+var renderers = dialects.NewRenderers(
+	dialects.On((*seat).roomChanged),
+	dialects.On(func(t *seat, _ context.Context, e bridge.Ended) error { return t.s.ended(e.Reason) }),
+	dialects.On(func(t *seat, _ context.Context, e bridge.Relocated) error { return t.s.relocated(e) }),
+	dialects.On(func(t *seat, _ context.Context, e bridge.Kicked) error { return t.s.kicked(e) }),
+	dialects.On((*seat).joinedBy),
+	dialects.On((*seat).left),
+	dialects.On((*seat).knocked),
+	dialects.On((*seat).changed),
+	dialects.On((*seat).handsLowered),
+	dialects.On((*seat).published),
+	dialects.On((*seat).republished),
+	dialects.On((*seat).unpublished),
+	dialects.On((*seat).talks),
+	dialects.On((*seat).said),
+	dialects.On((*seat).chatCleared),
+	dialects.On((*seat).data),
+	dialects.On((*seat).docChanged),
+	dialects.On((*seat).muteAsked),
+	dialects.On((*seat).restarting),
+	dialects.On((*seat).peerChanged),
+	dialects.On((*seat).peerTrack),
+)
 
-// renderers has every event that clients are told of. README.md says what becomes
-// of the others.
-var renderers = map[reflect.Type]renderer{
-	reflect.TypeFor[bridge.RoomChanged]():        on((*seat).roomChanged),
-	reflect.TypeFor[bridge.Ended]():              on(func(t *seat, _ context.Context, e bridge.Ended) error { return t.s.ended(e.Reason) }),
-	reflect.TypeFor[bridge.Relocated]():          on(func(t *seat, _ context.Context, e bridge.Relocated) error { return t.s.relocated(e) }),
-	reflect.TypeFor[bridge.Kicked]():             on(func(t *seat, _ context.Context, e bridge.Kicked) error { return t.s.kicked(e) }),
-	reflect.TypeFor[bridge.Joined]():             on((*seat).joinedBy),
-	reflect.TypeFor[bridge.Left]():               on((*seat).left),
-	reflect.TypeFor[bridge.Knocked]():            on((*seat).knocked),
-	reflect.TypeFor[bridge.Changed]():            on((*seat).changed),
-	reflect.TypeFor[bridge.HandsLowered]():       on((*seat).handsLowered),
-	reflect.TypeFor[bridge.Published]():          on((*seat).published),
-	reflect.TypeFor[bridge.PublicationChanged](): on((*seat).republished),
-	reflect.TypeFor[bridge.Unpublished]():        on((*seat).unpublished),
-	reflect.TypeFor[bridge.Talking]():            on((*seat).talks),
-	reflect.TypeFor[bridge.Said]():               on((*seat).said),
-	reflect.TypeFor[bridge.ChatCleared]():        on((*seat).chatCleared),
-	reflect.TypeFor[bridge.Data]():               on((*seat).data),
-	reflect.TypeFor[bridge.DocChanged]():         on((*seat).docChanged),
-	reflect.TypeFor[bridge.MuteAsked]():          on((*seat).muteAsked),
-	reflect.TypeFor[bridge.Restarting]():         on((*seat).restarting),
-	reflect.TypeFor[bridge.PeerChanged]():        on((*seat).peerChanged),
-	reflect.TypeFor[bridge.PeerTrack]():          on((*seat).peerTrack),
-}
-
-func on[E bridge.Event](f func(*seat, context.Context, E) error) renderer {
-	return func(t *seat, ctx context.Context, e bridge.Event) error {
-		if own, ok := e.(E); ok {
-			return f(t, ctx, own)
-		}
-		return nil
-	}
-}
-
-// event tells the client of an event.
-func (t *seat) event(ctx context.Context, e bridge.Event) error {
-	if tell := renderers[reflect.TypeOf(e)]; tell != nil {
-		return tell(t, ctx, e)
-	}
-	return nil
-}
+// event renders a room event for the client.
+func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
 
 // ended: the room is gone. A node that goes down is left with a code that makes
 // clients come back (PROTOCOL.md 5.5).

@@ -2,9 +2,7 @@ package nkmedia_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"net"
 	"regexp"
 	"testing"
 
@@ -13,6 +11,7 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/crowdtest"
 	"dragoman/dialects/nkmedia"
+	"dragoman/e2e/dialecttest"
 )
 
 // BenchmarkCrowd is a large conference, in which each publishes.
@@ -45,16 +44,10 @@ func reply(frame []byte) []byte {
 // subscribes to the conference, asks who is there, and publishes.
 func clients(b testing.TB) crowdtest.Clients {
 	w := newWorld(b)
-	w.env.Tap = nil
-	w.env.Limits = dialects.Limits{Rate: 1e6, Burst: 1e6}
+	w.Env.Limits = dialects.Limits{Rate: 1e6, Burst: 1e6}
 	w.configure(func(c *nkmedia.Config) { c.Limits.Conferences = 1 << 30 })
-	w.open()
-	b.Cleanup(func() {
-		if err := w.Close(); err != nil {
-			b.Error(err)
-		}
-	})
-	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }}
+	w.OpenForCrowd(nkmedia.New())
+	d := dialecttest.Dialer(w.Local)
 	return crowdtest.Clients{
 		Join: func(i int) (*websocket.Conn, error) {
 			ws, _, err := d.Dial("ws://nkmedia.test/", nil)
@@ -77,7 +70,7 @@ func clients(b testing.TB) crowdtest.Clients {
 			return fmt.Sprintf(`{"tid":2,"class":"media","subclass":"conf","cmd":"msglog_send","data":{"conf_id":"x","msg":{"type":"text","text":"line %d"}}}`, n)
 		},
 		Changed: `"msglog_new_msg"`, Reply: reply,
-		Host: w.rooms, Room: "x",
+		Host: w.Rooms, Room: "x",
 		Ask: `{"tid":2,"class":"core","cmd":"nothing"}`, Answer: `"Unknown command`,
 	}
 }

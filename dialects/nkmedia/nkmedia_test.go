@@ -2,6 +2,7 @@ package nkmedia_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects"
 	"dragoman/dialects/nkmedia"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
 )
@@ -21,7 +23,7 @@ import (
 var settings = map[string]func(*world){
 	"testdata": func(*world) {},
 	"testdata/broken": func(w *world) {
-		w.media.Refuse = bridge.Errorf(bridge.Unavailable, "there is no port")
+		w.Engine.Refuse = bridge.Errorf(bridge.Unavailable, "there is no port")
 	},
 }
 
@@ -74,19 +76,7 @@ var (
 
 // TestEveryRowHasATranscript lists what of PROTOCOL.md no transcript speaks.
 func TestEveryRowHasATranscript(t *testing.T) {
-	sent, heard := map[string]int{}, map[string]int{}
-	for dir := range settings {
-		s, h, err := transcript.Types(dir, spoken)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for k, n := range s {
-			sent[k] += n
-		}
-		for k, n := range h {
-			heard[k] += n
-		}
-	}
+	sent, heard := dialecttest.Spoken(t, spoken, slices.Collect(maps.Keys(settings))...)
 	for section, row := range requests {
 		for name := range strings.FieldsSeq(row) {
 			if sent[name] == 0 {
@@ -182,7 +172,7 @@ func TestNames(t *testing.T) {
 		t.Errorf("the dialect is %q and speaks %q", d.Name(), d.Subprotocols())
 	}
 	// The vendor's browser client cannot be told another path.
-	r, err := dialects.NewRouter([]dialects.Route{{Dialect: d, Env: newWorld(t).env}}, http.NotFoundHandler())
+	r, err := dialects.NewRouter([]dialects.Route{{Dialect: d, Env: newWorld(t).Env}}, http.NotFoundHandler())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,10 +201,10 @@ func TestConfig(t *testing.T) {
 	} {
 		w := newWorld(t)
 		w.configure(change)
-		if nkmedia.New().Mount(http.NewServeMux(), w.env) == nil {
+		if nkmedia.New().Mount(http.NewServeMux(), w.Env) == nil {
 			t.Errorf("%s is mounted", name)
 		}
-		if err := w.rooms.Close(t.Context()); err != nil {
+		if err := w.Rooms.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -222,8 +212,8 @@ func TestConfig(t *testing.T) {
 		t.Error(err)
 	}
 	w := newWorld(t)
-	w.env.Config = func(any) error { return fmt.Errorf("a setting that there is not") }
-	if nkmedia.New().Mount(http.NewServeMux(), w.env) == nil {
+	w.Env.Config = func(any) error { return fmt.Errorf("a setting that there is not") }
+	if nkmedia.New().Mount(http.NewServeMux(), w.Env) == nil {
 		t.Error("a section that cannot be read is taken")
 	}
 }
@@ -232,7 +222,7 @@ func TestConfig(t *testing.T) {
 func TestPage(t *testing.T) {
 	w := newWorld(t)
 	mux := http.NewServeMux()
-	if err := nkmedia.New().Mount(mux, w.env); err != nil {
+	if err := nkmedia.New().Mount(mux, w.Env); err != nil {
 		t.Fatal(err)
 	}
 	rec := httptest.NewRecorder()

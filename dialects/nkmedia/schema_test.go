@@ -1,25 +1,12 @@
 package nkmedia_test
 
 import (
-	_ "embed"
-	"sync"
 	"testing"
 
-	"dragoman/dialects/schematest"
+	"dragoman/e2e/dialecttest"
 )
 
-//go:embed schema/server.json
-var schemaText []byte
-
-var schema = sync.OnceValues(func() (*schematest.Schema, error) { return schematest.Parse(schemaText) })
-
-func checkSchema(frame []byte) error {
-	s, err := schema()
-	if err != nil {
-		return err
-	}
-	return s.Check(frame)
-}
+var checkSchema = dialecttest.Schema("schema/server.json")
 
 func TestSchemaRefuses(t *testing.T) {
 	event := func(sub, kind, body string) string {

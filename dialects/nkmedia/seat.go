@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // seat is a participant of this client's in a room. At most one of its sessions
@@ -147,41 +148,55 @@ func (t *seat) note(ctx context.Context, m *media, what string) error {
 	return t.x.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrSession + m.id: what}})
 }
 
+// seatRenderers has the events that a seat acts on; watchRenderers has those of a subscription.
+var seatRenderers = dialects.NewRenderers(
+	dialects.On(func(t *seat, ctx context.Context, e bridge.Said) error { return t.s.numbered(ctx, e) }),
+	dialects.On(func(t *seat, ctx context.Context, e bridge.Unpublished) error { return t.unpublished(ctx, e.Pub) }),
+	dialects.On(func(t *seat, ctx context.Context, e bridge.PublicationChanged) error {
+		return t.republished(ctx, e.Pub)
+	}),
+	dialects.On(func(t *seat, ctx context.Context, e bridge.Entered) error { return t.entered(ctx, e.At) }),
+	dialects.On((*seat).admitted),
+	dialects.On((*seat).knocked),
+	dialects.On((*seat).changed),
+	dialects.On((*seat).kicked),
+	dialects.On((*seat).ended),
+	dialects.On((*seat).restarting),
+	dialects.On((*seat).peerChanged),
+	dialects.On((*seat).peerNegotiate),
+)
+
 // event implements party.
 func (t *seat) event(ctx context.Context, e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.Said:
-		return t.s.numbered(ctx, e)
-	case bridge.Unpublished:
-		return t.unpublished(ctx, e.Pub)
-	case bridge.PublicationChanged:
-		return t.republished(ctx, e.Pub)
-	case bridge.Admitted:
-		if err := t.x.Do(ctx, bridge.Enter{}); err != nil {
-			return t.end(ctx, userStop, err)
-		}
-	case bridge.Entered:
-		return t.entered(ctx, e.At)
-	case bridge.Knocked:
-		return t.knocked(ctx, e)
-	case bridge.Changed:
-		if e.P.ID != t.x.At.Self.ID {
-			return nil
-		}
-		if t.self = e.P; !e.P.Can.Has(bridge.Subscribing) {
-			return t.deafen(ctx)
-		}
-		delete(t.s.losses, t.room)
-	case bridge.Kicked:
-		delete(t.s.losses, t.room) // who comes again is somebody new
-		t.s.bar(t.x.At.Room)
-		return t.end(ctx, userStop, refuse(unauthorized))
-	case bridge.Ended:
-		return t.end(ctx, confDestroyed, refuse(confNotFound))
-	case bridge.Restarting:
-		return t.restarting(ctx, e)
+	return seatRenderers.Render(ctx, t, e)
+}
+
+func (t *seat) admitted(ctx context.Context, _ bridge.Admitted) error {
+	if err := t.x.Do(ctx, bridge.Enter{}); err != nil {
+		return t.end(ctx, userStop, err)
 	}
-	return t.peers(ctx, e)
+	return nil
+}
+
+func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
+	if e.P.ID != t.x.At.Self.ID {
+		return nil
+	}
+	if t.self = e.P; !e.P.Can.Has(bridge.Subscribing) {
+		return t.deafen(ctx)
+	}
+	delete(t.s.losses, t.room)
+	return nil
+}
+
+func (t *seat) kicked(ctx context.Context, _ bridge.Kicked) error {
+	delete(t.s.losses, t.room) // a later join starts afresh
+	t.s.bar(t.x.At.Room)
+	return t.end(ctx, userStop, refuse(unauthorized))
+}
+
+func (t *seat) ended(ctx context.Context, _ bridge.Ended) error {
+	return t.end(ctx, confDestroyed, refuse(confNotFound))
 }
 
 // knocked: who is sent back to wait neither sends nor gets anything any more.
@@ -197,17 +212,16 @@ func (t *seat) knocked(ctx context.Context, e bridge.Knocked) error {
 // lost implements party.
 func (t *seat) lost(ctx context.Context, err error) error { return t.end(ctx, sessionFailed, err) }
 
-// peers gives the events of connections of media to the sessions.
-func (t *seat) peers(ctx context.Context, e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.PeerChanged:
-		if m := t.of(e.Peer); m != nil {
-			return m.changed(ctx, e.State)
-		}
-	case bridge.PeerNegotiate:
-		if m := t.of(e.Peer); m != nil {
-			m.unfit = true
-		}
+func (t *seat) peerChanged(ctx context.Context, e bridge.PeerChanged) error {
+	if m := t.of(e.Peer); m != nil {
+		return m.changed(ctx, e.State)
+	}
+	return nil
+}
+
+func (t *seat) peerNegotiate(_ context.Context, e bridge.PeerNegotiate) error {
+	if m := t.of(e.Peer); m != nil {
+		m.unfit = true
 	}
 	return nil
 }

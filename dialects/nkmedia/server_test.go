@@ -22,7 +22,6 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
 	"dragoman/dialects/nkmedia"
 )
 
@@ -116,7 +115,7 @@ func TestSizes(t *testing.T) {
 func TestLog(t *testing.T) {
 	var out bytes.Buffer
 	inBubble(t, func(w *world) {
-		w.env.Log = slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		w.Env.Log = slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}, func(t *testing.T, w *world) {
 		a := w.login("ann")
 		for range 150 {
@@ -149,7 +148,7 @@ func TestUserFile(t *testing.T) {
 	var out bytes.Buffer
 	inBubble(t, func(w *world) {
 		w.configure(func(c *nkmedia.Config) { c.UserFile = path })
-		w.env.Log = slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		w.Env.Log = slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}, func(t *testing.T, w *world) {
 		a := w.dial()
 		for _, c := range []struct {
@@ -164,8 +163,8 @@ func TestUserFile(t *testing.T) {
 				t.Errorf("%v: %d", c, got)
 			}
 		}
-		if w.gate.failed != 2 {
-			t.Errorf("%d failures are reported", w.gate.failed)
+		if w.Gate.Failures() != 2 {
+			t.Errorf("%d failures are reported", w.Gate.Failures())
 		}
 		if strings.Contains(out.String(), "ecret") {
 			t.Errorf("a password is logged: %s", out.String())
@@ -179,12 +178,12 @@ func TestNobodyLogsIn(t *testing.T) {
 	for dev, code := range map[bool]int{true: 0, false: 100030} {
 		var out bytes.Buffer
 		inBubble(t, func(w *world) {
-			w.env.Dev, w.env.Log = dev, slog.New(slog.NewTextHandler(&out, nil))
+			w.Env.Dev, w.Env.Log = dev, slog.New(slog.NewTextHandler(&out, nil))
 		}, func(t *testing.T, w *world) {
 			if got := w.dial().code("core/user/login", object{"user": "ann", "pass": "s"}); got != code {
 				t.Errorf("in development mode (%v) a login is answered %d", dev, got)
 			}
-			if w.gate.failed > 0 {
+			if w.Gate.Failures() > 0 {
 				t.Error("who cannot log in is said to have guessed")
 			}
 		})
@@ -233,7 +232,7 @@ func TestCallback(t *testing.T) {
 		t.Errorf("no password, but what the program asks for: %d", got)
 	}
 	c.ws.Close()
-	if err := w.rooms.Create(t.Context(), bridge.Spec{ID: "x"}); err != nil {
+	if err := w.Rooms.Create(t.Context(), bridge.Spec{ID: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if got := a.code("media/conf/destroy", object{"conf_id": "x"}); got != 100030 {
@@ -271,17 +270,15 @@ func TestApplication(t *testing.T) {
 // TestBusySubscriber: who is told much, and answers all of it, is not held up for that.
 func TestBusySubscriber(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		g := w.join(bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed"})
+		g := w.Join(bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed"})
 		a := w.login("ann")
 		a.ask("core/event/subscribe", object{"class": "media", "subclass": "conf", "type": "msglog_new_msg", "obj_id": "x"})
 		for i := range 1000 {
-			if err := g.act("say", "", act{Text: fmt.Sprint(i)}); err != nil {
-				t.Fatal(err)
-			}
+			g.Must(bridge.Say{ID: bridge.NewMessageID(), Text: fmt.Sprint(i)})
 			a.event("msglog_new_msg")
-			g.events()
+			g.Events()
 		}
-		if n := w.env.Counts.Throttled.Load(); n > 0 {
+		if n := w.Env.Counts.Throttled.Load(); n > 0 {
 			t.Errorf("%d answers had to wait", n)
 		}
 	})
@@ -324,8 +321,8 @@ func (m *makers) Create(ctx context.Context, s bridge.Spec) error {
 func TestMakers(t *testing.T) {
 	var m *makers
 	inBubble(t, func(w *world) {
-		m = &makers{Host: w.rooms}
-		w.env.Host = m
+		m = &makers{Host: w.Rooms}
+		w.Env.Host = m
 	}, func(_ *testing.T, w *world) {
 		for _, name := range []string{"ann", "ctl"} {
 			w.login(name).ask("media/conf/create", object{"class": "sfu", "conf_id": "of " + name})
@@ -340,7 +337,7 @@ func TestMakers(t *testing.T) {
 func TestLimits(t *testing.T) {
 	var out bytes.Buffer
 	inBubble(t, func(w *world) {
-		w.env.Log = slog.New(slog.NewTextHandler(&out, nil))
+		w.Env.Log = slog.New(slog.NewTextHandler(&out, nil))
 		w.configure(func(c *nkmedia.Config) {
 			c.Limits = nkmedia.Limits{Sessions: 2, Conferences: 3, Subscriptions: 1, Watches: 1, Searches: 4}
 		})
@@ -359,7 +356,7 @@ func TestLimits(t *testing.T) {
 			{"subscriptions", 1, "core/event/subscribe", object{"class": "game"}},
 			{"searches", 4, "media/session/get_info", nil},
 		} {
-			before := w.env.Counts.Refused.Load()
+			before := w.Env.Counts.Refused.Load()
 			for i := range c.most + 2 {
 				data, want := c.data, object{"result": "ok"}
 				if c.path == "core/event/subscribe" {
@@ -376,7 +373,7 @@ func TestLimits(t *testing.T) {
 					"code": 100999, "error": fmt.Sprintf("Too many %s: limits.%s is %d", c.limit, c.limit, w.limit(c.limit)),
 				})
 			}
-			if n := w.env.Counts.Refused.Load() - before; n != 2 {
+			if n := w.Env.Counts.Refused.Load() - before; n != 2 {
 				t.Errorf("%s: %d refusals are counted", c.limit, n)
 			}
 			if n := strings.Count(out.String(), "dialects.nkmedia.limits."+c.limit); n != 1 {
@@ -391,8 +388,8 @@ func TestLimits(t *testing.T) {
 // limit is what the section says of one.
 func (w *world) limit(name string) int {
 	c := nkmedia.DefaultConfig()
-	if err := w.env.Config(&c); err != nil {
-		w.t.Fatal(err)
+	if err := w.Env.Config(&c); err != nil {
+		w.T.Fatal(err)
 	}
 	l := c.Limits
 	return map[string]int{"conferences": l.Conferences, "sessions": l.Sessions, "subscriptions": l.Subscriptions, "searches": l.Searches}[name]
@@ -402,7 +399,7 @@ func (w *world) limit(name string) int {
 func TestShutdown(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		a := w.login("ann")
-		if err := w.rooms.Close(context.Background()); err != nil {
+		if err := w.Rooms.Close(context.Background()); err != nil {
 			t.Fatal(err)
 		}
 		if code := a.closed(time.Second); code != websocket.CloseGoingAway {
@@ -441,11 +438,9 @@ func TestSearches(t *testing.T) {
 			if code := bob.code("media/session/create", object{"type": "listen", "publisher_id": p}); code != 0 {
 				t.Fatalf("publisher %d: %d", i, code)
 			}
-			g := w.join(bridge.JoinRequest{Room: bridge.RoomID(fmt.Sprint("far", i)), Create: &bridge.Spec{}, Name: "Zed"})
-			if err := g.act("publish", "camera", act{}); err != nil {
-				t.Fatal(err)
-			}
-			zed := "session-" + g.pubs[bridge.Camera].String()
+			g := w.Join(bridge.JoinRequest{Room: bridge.RoomID(fmt.Sprint("far", i)), Create: &bridge.Spec{}, Name: "Zed"})
+			camera := g.Share(bridge.Camera, bridge.Live, bridge.Live)
+			zed := "session-" + camera.String()
 			if code := bob.code("media/session/create", object{"type": "listen", "publisher_id": zed}); code != 0 {
 				t.Fatalf("publisher %d of another dialect: %d", i, code)
 			}
@@ -493,8 +488,8 @@ func (h *slowHost) Join(ctx context.Context, r bridge.JoinRequest) (*bridge.Sess
 func TestLateByUs(t *testing.T) {
 	for range 20 { // what is due and what is said are looked at in any order
 		host := &slowHost{}
-		inBubble(t, func(w *world) { host.Host, w.env.Host = w.env.Host, host }, func(t *testing.T, w *world) {
-			w.join(bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed"})
+		inBubble(t, func(w *world) { host.Host, w.Env.Host = w.Env.Host, host }, func(t *testing.T, w *world) {
+			w.Join(bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed"})
 			a := w.dial()
 			a.silent = true
 			like(t, a.ask("core/user/login", object{"user": "ann", "pass": "s"}), object{"result": "ok"})
@@ -551,7 +546,7 @@ func TestNothingStays(t *testing.T) {
 			like(t, u.ask("media/session/create", object{"type": "echo", "offer": object{"sdp": offer}}), object{"result": "ok"})
 			all = append(all, u)
 		}
-		if n := w.rooms.Stats().Peers; n != 10 {
+		if n := w.Rooms.Counts().Peers; n != 10 {
 			t.Errorf("there are %d connections of media", n)
 		}
 		for _, u := range all {
@@ -559,13 +554,11 @@ func TestNothingStays(t *testing.T) {
 		}
 		time.Sleep(20 * time.Minute) // in a synctest bubble
 		synctest.Wait()
-		if s := w.rooms.Stats(); s.Peers != 0 || s.Sessions != 0 || s.Participants != 0 || s.Rooms != 2 {
+		if s := w.Rooms.Counts(); s.Peers != 0 || s.Sessions != 0 || s.Participants != 0 || s.Rooms != 2 {
 			t.Errorf("there remain %+v", s)
 		}
-		if n := w.env.Counts.Open.Load(); n != 0 {
+		if n := w.Env.Counts.Open.Load(); n != 0 {
 			t.Errorf("%d connections are open", n)
 		}
 	})
 }
-
-var _ dialects.Tap = frames{}

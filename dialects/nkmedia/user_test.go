@@ -1,10 +1,8 @@
 package nkmedia_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"reflect"
 	"strings"
 	"testing"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 )
 
@@ -45,23 +44,23 @@ type user struct {
 }
 
 func (w *world) dial() *user {
-	w.t.Helper()
-	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }}
+	w.T.Helper()
+	d := dialecttest.Dialer(w.Local)
 	ws, res, err := d.Dial("ws://nkmedia.test/", nil)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	res.Body.Close()
-	w.t.Cleanup(func() { ws.Close() })
-	return &user{t: w.t, ws: ws}
+	w.T.Cleanup(func() { ws.Close() })
+	return &user{t: w.T, ws: ws}
 }
 
 // login comes in.
 func (w *world) login(name string) *user {
-	w.t.Helper()
+	w.T.Helper()
 	u := w.dial()
 	if r := u.ask("core/user/login", object{"user": name, "pass": "s"}); r["result"] != "ok" {
-		w.t.Fatalf("%s logs in: %v", name, r)
+		w.T.Fatalf("%s logs in: %v", name, r)
 	}
 	return u
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // Bounds of looking on.
@@ -237,26 +238,36 @@ func (w *watch) tell(kind string, body any) error {
 	return w.deliver(topic{mediaClass, confClass, kind, string(w.room)}, body)
 }
 
-// event implements party.
-func (w *watch) event(ctx context.Context, e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.Said:
-		return w.said(ctx, e)
-	case bridge.Restarting:
-		return w.restarting(e)
-	case bridge.DocChanged:
+// watchRenderers has the events that a watch acts on.
+var watchRenderers = dialects.NewRenderers(
+	dialects.On((*watch).said),
+	dialects.On(func(w *watch, _ context.Context, e bridge.Restarting) error { return w.restarting(e) }),
+	dialects.On(func(w *watch, _ context.Context, e bridge.DocChanged) error {
 		w.api = w.api || e.Doc.Key == docEnd
 		return nil
-	case bridge.Ended:
+	}),
+	dialects.On(func(w *watch, _ context.Context, e bridge.Ended) error {
 		w.stop()
 		return w.tell("destroyed", w.end(e.Reason))
-	case bridge.RoomChanged:
-		return w.roomChanged(ctx, e.Room)
-	}
-	id, ok := subject(e)
-	if !ok {
-		return nil
-	}
+	}),
+	dialects.On(func(w *watch, ctx context.Context, e bridge.RoomChanged) error { return w.roomChanged(ctx, e.Room) }),
+	dialects.On(memberChanged[bridge.Joined]),
+	dialects.On(memberChanged[bridge.Changed]),
+	dialects.On(memberChanged[bridge.Left]),
+	dialects.On(memberChanged[bridge.Published]),
+	dialects.On(memberChanged[bridge.PublicationChanged]),
+	dialects.On(memberChanged[bridge.Unpublished]),
+)
+
+// event implements party.
+func (w *watch) event(ctx context.Context, e bridge.Event) error {
+	return watchRenderers.Render(ctx, w, e)
+}
+
+// memberChanged renders an event that changes the roster.
+func memberChanged[E bridge.Event](w *watch, ctx context.Context, event E) error { //nolint:revive // w is first, as in a method
+	e := bridge.Event(event)
+	id, _ := subject(e)
 	w.recall(id)
 	p := w.who.apply(e)
 	if err := w.review(ctx, p, false); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,12 +13,13 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/client"
 	"dragoman/dialects/spreed/wire"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 )
 
 // dialer reaches a world.
 func dialer(w *world) *websocket.Dialer {
-	return &websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }}
+	return dialecttest.Dialer(w)
 }
 
 // dialSelf connects and reads Self.
@@ -126,11 +126,11 @@ func TestClientsMeet(t *testing.T) {
 				t.Error(err)
 			}
 			synctest.Wait()
-			if peers := w.rooms.Counts().Peers; peers != 0 {
+			if peers := w.Rooms.Counts().Peers; peers != 0 {
 				t.Errorf("%d peers are left", peers)
 			}
 		}()
-		if _, err := w.enter(t.Context(), script{Who: "amy", Room: "team", Name: "Amy"}); err != nil {
+		if _, err := w.enter(t.Context(), dialecttest.Act{Who: "amy", Room: "team", Name: "Amy"}); err != nil {
 			t.Fatal(err)
 		}
 		names := []string{"Cleo", "Dan", "Eve"}
@@ -150,7 +150,7 @@ func TestClientsMeet(t *testing.T) {
 			self, _ := all[n].Self(t.Context())
 			id, _ := w.participant(self.ID)
 			taken := 0
-			for _, p := range w.media.Of(id) {
+			for _, p := range w.Engine.Of(id) {
 				if len(p.Sends()) != 1 {
 					t.Errorf("%s gets %d streams on one call", n, len(p.Sends()))
 				}
@@ -162,7 +162,7 @@ func TestClientsMeet(t *testing.T) {
 			}
 			if taken != 1 {
 				t.Errorf("what %s sends is taken on %d calls", n, taken)
-				for _, p := range w.media.Of(id) {
+				for _, p := range w.Engine.Of(id) {
 					t.Logf("%v receives %v sends %v", p.ID(), p.Receives(), p.Sends())
 				}
 			}
@@ -198,7 +198,7 @@ func TestClientsMeet(t *testing.T) {
 		if calls, err := all["Dan"].Calls(t.Context()); err != nil || len(calls) != 4 {
 			t.Errorf("Dan is in calls with %v, %v", calls, err)
 		}
-		if err := w.acts["amy"].Leave(t.Context(), bridge.ByWish); err != nil {
+		if err := w.Guests["amy"].Leave(t.Context(), bridge.ByWish); err != nil {
 			t.Fatal(err)
 		}
 		saw(t, late, "bye", "Amy", "")

@@ -1,21 +1,14 @@
 package spreed_test
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
-	"net"
-	"net/http"
 	"testing"
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/dialects"
 	"dragoman/dialects/crowdtest"
 	"dragoman/dialects/spreed"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/dialecttest"
 )
 
 // BenchmarkCrowd is a large room.
@@ -31,21 +24,9 @@ func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 
 // clients opens a node for many clients.
 func clients(b testing.TB) crowdtest.Clients {
-	rooms := bridge.NewLocal(bridge.LocalConfig{Media: &bridgetest.Media{Connects: true}})
-	mux := http.NewServeMux()
-	err := spreed.New().Mount(mux, dialects.Env{
-		Host: rooms, Gate: &gate{}, IDs: dialects.NewIDs([]byte("a key of this test, and no other")),
-		Log: slog.New(slog.DiscardHandler), Config: func(any) error { return nil },
-	})
-	if err != nil {
-		b.Fatal(err)
-	}
-	node := transcript.Handler(mux)
-	b.Cleanup(func() {
-		node.Close()
-		rooms.Close(context.Background())
-	})
-	d := &websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return node.Dial(ctx) }}
+	w := newWorld(b)
+	w.OpenForCrowd(spreed.New())
+	d := dialecttest.Dialer(w.Local)
 	return crowdtest.Clients{
 		Join: func(i int) (*websocket.Conn, error) {
 			ws, _, err := d.Dial("ws://spreed.test/ws", nil)
@@ -66,7 +47,7 @@ func clients(b testing.TB) crowdtest.Clients {
 		Change: func(n int) string {
 			return fmt.Sprintf(`{"Type":"Status","Status":{"Type":"Status","Status":{"displayName":"Guest","message":"%d"}}}`, n)
 		},
-		Host: rooms, Room: "team",
+		Host: w.Rooms, Room: "team",
 		Ask: `{"Type":"Alive","Alive":{"Type":"Alive","Alive":17}}`, Answer: `"Type":"Alive"`,
 		Changed: `"Type":"Status"`,
 	}

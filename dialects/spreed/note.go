@@ -24,23 +24,23 @@ func (m *meeting) remark(x *member, format string, args ...any) error {
 	return m.broadcast(x, doc)
 }
 
-// note tells what is done to the client, or to the room.
-func (m *meeting) note(e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.MuteAsked:
-		if e.Track == bridge.Video {
-			return m.remark(m.members[e.By], "asks you to switch off your camera")
-		}
-		return m.remark(m.members[e.By], "asks you to mute your microphone")
-	case bridge.Recording:
-		if e.On {
-			return m.remark(m.members[e.By], "records this meeting")
-		}
-		return m.remark(m.members[e.By], "does not record any more")
-	case bridge.Ending:
-		if !e.At.IsZero() {
-			return m.remark(nil, "the meeting ends at %s", stamp(e.At))
-		}
+func (m *meeting) muteAsked(e bridge.MuteAsked) error {
+	if e.Track == bridge.Video {
+		return m.remark(m.members[e.By], "asks you to switch off your camera")
+	}
+	return m.remark(m.members[e.By], "asks you to mute your microphone")
+}
+
+func (m *meeting) recording(e bridge.Recording) error {
+	if e.On {
+		return m.remark(m.members[e.By], "records this meeting")
+	}
+	return m.remark(m.members[e.By], "does not record any more")
+}
+
+func (m *meeting) ending(e bridge.Ending) error {
+	if !e.At.IsZero() {
+		return m.remark(nil, "the meeting ends at %s", stamp(e.At))
 	}
 	return nil
 }
@@ -66,22 +66,19 @@ func (m *meeting) restarting(e bridge.Restarting) error {
 	return nil
 }
 
-// noteEnd tells why the client is not in the room any more. That its calls end it
-// is told when the session is lost.
-func (m *meeting) noteEnd(e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.Kicked:
-		return m.remark(m.members[e.By], "removed you from the room")
-	case bridge.Ended:
-		switch e.Reason {
-		case bridge.ByTimeLimit:
-			return m.remark(nil, "the time of the meeting is up")
-		case bridge.ByShutdown:
-			return m.remark(nil, "the server is restarted; you come back by yourself when it is there")
-		}
-		return m.remark(nil, "the meeting has ended")
+// kicked and ended only give the reason. The calls are ended when the session is lost.
+func (m *meeting) kicked(e bridge.Kicked) error {
+	return m.remark(m.members[e.By], "removed you from the room")
+}
+
+func (m *meeting) ended(e bridge.Ended) error {
+	switch e.Reason {
+	case bridge.ByTimeLimit:
+		return m.remark(nil, "the time of the meeting is up")
+	case bridge.ByShutdown:
+		return m.remark(nil, "the server is restarted; you come back by yourself when it is there")
 	}
-	return nil
+	return m.remark(nil, "the meeting has ended")
 }
 
 // noteSilenced tells a client that a moderator has switched it off.

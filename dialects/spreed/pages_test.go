@@ -129,20 +129,20 @@ func TestTemplatesThatFail(t *testing.T) {
 		write(t, dir, "html/"+name, text)
 		w := newWorld(t)
 		w.cfg = func(c *spreed.Config) { c.Assets = dir }
-		if err := spreed.New().Mount(http.NewServeMux(), w.env); err == nil || !strings.HasPrefix(err.Error(), "assets: ") {
+		if err := spreed.New().Mount(http.NewServeMux(), w.Env); err == nil || !strings.HasPrefix(err.Error(), "assets: ") {
 			t.Errorf("%s: %v", name, err)
 		}
-		_ = w.rooms.Close(context.Background())
+		_ = w.Rooms.Close(context.Background())
 	}
 	dir := checkout(t)
 	write(t, dir, "html/main.html", `<%define "mainPage"%><p>half a page<%if eq .Room "bad"%><%.Nothing%><%end%><%end%>`)
 	var log bytes.Buffer
 	w := newWorld(t)
-	defer w.rooms.Close(context.Background())
-	w.env.Log = slog.New(slog.NewTextHandler(&log, nil))
+	defer w.Rooms.Close(context.Background())
+	w.Env.Log = slog.New(slog.NewTextHandler(&log, nil))
 	w.cfg = func(c *spreed.Config) { c.Assets = dir }
 	mux := http.NewServeMux()
-	if err := spreed.New().Mount(mux, w.env); err != nil {
+	if err := spreed.New().Mount(mux, w.Env); err != nil {
 		t.Fatal(err)
 	}
 	r := get(mux, "/bad")
@@ -155,13 +155,13 @@ func TestTemplatesThatFail(t *testing.T) {
 // that says nothing of TLS.
 func TestPageAddresses(t *testing.T) {
 	w := newWorld(t)
-	defer w.rooms.Close(context.Background())
+	defer w.Rooms.Close(context.Background())
 	dir := checkout(t)
 	w.cfg = func(c *spreed.Config) { c.Assets = dir }
-	w.env.Outside = dialects.Outside{
+	w.Env.Outside = dialects.Outside{
 		Public: &url.URL{Scheme: "https", Host: "dragoman.example"}, Prefix: "/spreed/", Hosts: []string{"meet.old.example"},
 	}
-	router, err := dialects.NewRouter([]dialects.Route{{Dialect: spreed.New(), Env: w.env, Hosts: w.env.Outside.Hosts}}, http.NotFoundHandler())
+	router, err := dialects.NewRouter([]dialects.Route{{Dialect: spreed.New(), Env: w.Env, Hosts: w.Env.Outside.Hosts}}, http.NotFoundHandler())
 	if err != nil {
 		t.Fatal(err)
 	}

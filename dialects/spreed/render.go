@@ -7,84 +7,61 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/spreed/wire"
 )
 
-// event takes what the room tells.
-func (m *meeting) event(ctx context.Context, e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.Joined:
+// renderers has the events that a meeting acts on. README.md lists the others.
+var renderers = dialects.NewRenderers(
+	dialects.On(func(m *meeting, ctx context.Context, e bridge.Joined) error {
 		m.pardon(e.P)
 		return m.joined(ctx, m.add(e.P))
-	case bridge.Left:
+	}),
+	dialects.On(func(m *meeting, ctx context.Context, e bridge.Left) error {
 		if e.Reason == bridge.ByModerator {
 			m.exile(e.P)
 		}
 		return m.left(ctx, e)
-	case bridge.Changed:
-		return m.changed(ctx, e)
-	case bridge.RoomChanged:
-		return m.roomChanged(e)
-	case bridge.Relocated:
-		m.moved = true
-	case bridge.Kicked, bridge.Ended:
-		return m.noteEnd(e)
-	case bridge.Published, bridge.PublicationChanged, bridge.Unpublished:
-		return m.stream(ctx, e)
-	case bridge.Said, bridge.TypingNow, bridge.SeenBy:
-		return m.chatted(e)
-	case bridge.Data:
-		return m.data(ctx, e)
-	case bridge.Talking:
-		return m.calls.talking(e)
-	case bridge.MuteAsked, bridge.Recording, bridge.Ending:
-		return m.note(e)
-	case bridge.Restarting:
-		return m.restarting(e)
-	}
-	return m.peerEvent(ctx, e)
-}
-
-// chatted takes what belongs to a chat.
-func (m *meeting) chatted(e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.Said:
-		return m.said(e)
-	case bridge.TypingNow:
-		return m.typing(e)
-	case bridge.SeenBy:
-		return m.seen(e)
-	}
-	return nil
-}
-
-// peerEvent takes what the client's own peers tell.
-func (m *meeting) peerEvent(ctx context.Context, e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.PeerChanged:
-		if m.screens.changed(ctx, e) {
-			return nil
-		}
-		return m.calls.changed(ctx, e)
-	case bridge.PeerTrack:
-		if m.screens.track(ctx, e) {
-			return nil
-		}
-		return m.calls.track(ctx, e)
-	case bridge.PeerChannel:
-		if m.screens.channel(ctx, e) {
-			return nil
-		}
-		return m.calls.channel(ctx, e)
-	case bridge.PeerMessage:
-		if m.screens.message(ctx, e) {
-			return nil
-		}
-		return m.calls.message(ctx, e)
-	case bridge.PeerNegotiate:
+	}),
+	dialects.On((*meeting).changed),
+	on((*meeting).roomChanged),
+	on(func(m *meeting, _ bridge.Relocated) error { m.moved = true; return nil }),
+	on((*meeting).kicked),
+	on((*meeting).ended),
+	dialects.On((*meeting).published),
+	dialects.On((*meeting).republished),
+	dialects.On((*meeting).unpublished),
+	on((*meeting).said),
+	on((*meeting).typing),
+	on((*meeting).seen),
+	dialects.On((*meeting).data),
+	on(func(m *meeting, e bridge.Talking) error { return m.calls.talking(e) }),
+	on((*meeting).muteAsked),
+	on((*meeting).recording),
+	on((*meeting).ending),
+	on((*meeting).restarting),
+	onPeer((*screens).changed, (*calls).changed),
+	onPeer((*screens).track, (*calls).track),
+	onPeer((*screens).channel, (*calls).channel),
+	onPeer((*screens).message, (*calls).message),
+	dialects.On(func(m *meeting, ctx context.Context, e bridge.PeerNegotiate) error {
 		return m.calls.renew(ctx, m.calls.of(e.Peer))
-	}
-	return nil
+	}),
+)
+
+// on is dialects.On for a renderer that needs no context.
+func on[E bridge.Event](render func(*meeting, E) error) dialects.Renderer[*meeting] {
+	return dialects.On(func(m *meeting, _ context.Context, e E) error { return render(m, e) })
+}
+
+// onPeer gives an event of a peer connection to the screens and, if it is none of theirs, to the calls.
+func onPeer[E bridge.Event](screen func(*screens, context.Context, E) bool, call func(*calls, context.Context, E) error) dialects.Renderer[*meeting] {
+	return dialects.On(func(m *meeting, ctx context.Context, e E) error {
+		if screen(&m.screens, ctx, e) {
+			return nil
+		}
+		return call(&m.calls, ctx, e)
+	})
 }
 
 // A unicast is a document From a member To the client.
@@ -197,30 +174,30 @@ func (m *meeting) changed(ctx context.Context, e bridge.Changed) error {
 	return nil
 }
 
-// stream takes in what somebody publishes.
-func (m *meeting) stream(ctx context.Context, e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.Published:
-		m.put(e.Pub)
-		return m.streamed(ctx, e.Pub)
-	case bridge.PublicationChanged:
-		old := m.streams[e.Pub.ID]
-		m.put(e.Pub)
-		if e.Pub.Owner == m.self.ID {
-			m.calls.up.changed(e.Pub)
-			return m.noteSilenced(old, e)
-		}
-		return m.streamed(ctx, e.Pub)
-	case bridge.Unpublished:
-		m.drop(e.Pub)
-		if e.Pub.Owner == m.self.ID {
-			m.calls.up.unpublished(e.Pub)
-			return nil
-		}
-		m.screens.unpublished(ctx, e.Pub)
-		if other, ok := m.camera(e.Pub.Owner); ok {
-			return m.streamed(ctx, other)
-		}
+func (m *meeting) published(ctx context.Context, e bridge.Published) error {
+	m.put(e.Pub)
+	return m.streamed(ctx, e.Pub)
+}
+
+func (m *meeting) republished(ctx context.Context, e bridge.PublicationChanged) error {
+	old := m.streams[e.Pub.ID]
+	m.put(e.Pub)
+	if e.Pub.Owner == m.self.ID {
+		m.calls.up.changed(e.Pub)
+		return m.noteSilenced(old, e)
+	}
+	return m.streamed(ctx, e.Pub)
+}
+
+func (m *meeting) unpublished(ctx context.Context, e bridge.Unpublished) error {
+	m.drop(e.Pub)
+	if e.Pub.Owner == m.self.ID {
+		m.calls.up.unpublished(e.Pub)
+		return nil
+	}
+	m.screens.unpublished(ctx, e.Pub)
+	if other, ok := m.camera(e.Pub.Owner); ok {
+		return m.streamed(ctx, other)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ const (
 
 func TestTurn(t *testing.T) {
 	play(t, func(w *world) {
-		w.env.ICE = func() []dialects.ICEServer {
+		w.Env.ICE = func() []dialects.ICEServer {
 			return []dialects.ICEServer{
 				{URLs: []string{"stun:stun.example:3478"}},
 				{URLs: []string{"turn:turn.example:3478?transport=udp", "turns:turn.example:443?transport=tcp"}, Username: "1700000000:x", Credential: "pw", TTL: time.Hour},
@@ -70,15 +70,15 @@ func TestGate(t *testing.T) {
 		return `{"who":"cleo","dir":"<","msg":{"Data":{"Type":"Error","Code":"` + code + `","Message":{"$any":true}},"From":{"$ref":"cleo"},"Iid":"0"}}`
 	}
 	for code, want := range map[bridge.Code]string{bridge.TooMany: "invalid_credentials", bridge.Unauthenticated: "authorization_required", bridge.Banned: "invalid_credentials"} {
-		play(t, func(w *world) { w.gate.err = bridge.Errorf(code, "") }, dialCleo, selfCleo, helloCleo, refused(want))
+		play(t, func(w *world) { w.Gate.Err = bridge.Errorf(code, "") }, dialCleo, selfCleo, helloCleo, refused(want))
 	}
 	w := play(t, nil,
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"create","room":"team","secret":"right"},"expect":{"status":200}}`,
 		dialCleo, selfCleo, helloCleo, refused("invalid_credentials"))
-	if w.gate.failed != 1 {
-		t.Errorf("the gate was told of %d wrong PINs, want 1", w.gate.failed)
+	if w.Gate.Failures() != 1 {
+		t.Errorf("the gate was told of %d wrong PINs, want 1", w.Gate.Failures())
 	}
-	play(t, func(w *world) { w.gate.grant = bridge.Grant{Role: bridge.Listener, User: "gate:x"} },
+	play(t, func(w *world) { w.Gate.Grant = bridge.Grant{Role: bridge.Listener, User: "gate:x"} },
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"enter","who":"amy","room":"team","name":"Amy"},"expect":{"status":200}}`,
 		dialCleo, selfCleo, strings.ReplaceAll(helloCleo, `,"Credentials":{"PIN":"7"}`, ""),
 		`{"who":"cleo","do":"ignore"}`,
@@ -127,11 +127,11 @@ func TestHouse(t *testing.T) {
 		if err := transcript.Play(t.Context(), s, w); err != nil {
 			t.Fatal(err)
 		}
-		rooms, err := w.rooms.List(t.Context())
+		rooms, err := w.Rooms.List(t.Context())
 		if err != nil || len(rooms) != 0 {
 			t.Errorf("listed: %v, %v", rooms, err)
 		}
-		if n := w.rooms.Counts().Rooms; n != 1 {
+		if n := w.Rooms.Counts().Rooms; n != 1 {
 			t.Errorf("%d rooms run, want the house", n)
 		}
 		if err := w.Close(); err != nil {
@@ -143,10 +143,10 @@ func TestHouse(t *testing.T) {
 func mount(t *testing.T, change func(*spreed.Config)) http.Handler {
 	t.Helper()
 	w := newWorld(t)
-	t.Cleanup(func() { _ = w.rooms.Close(context.Background()) })
+	t.Cleanup(func() { _ = w.Rooms.Close(context.Background()) })
 	w.cfg = change
 	mux := http.NewServeMux()
-	if err := spreed.New().Mount(mux, w.env); err != nil {
+	if err := spreed.New().Mount(mux, w.Env); err != nil {
 		t.Fatal(err)
 	}
 	return mux
@@ -255,18 +255,18 @@ func TestBadPages(t *testing.T) {
 		fill(dir)
 		w := newWorld(t)
 		w.cfg = func(c *spreed.Config) { c.Assets = dir }
-		if err := spreed.New().Mount(http.NewServeMux(), w.env); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if err := spreed.New().Mount(http.NewServeMux(), w.Env); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}
-		_ = w.rooms.Close(context.Background())
+		_ = w.Rooms.Close(context.Background())
 	}
 }
 
 // TestBase serves the dialect below a prefix.
 func TestBase(t *testing.T) {
 	w := newWorld(t)
-	defer w.rooms.Close(context.Background())
-	router, err := dialects.NewRouter([]dialects.Route{{Dialect: spreed.New(), Env: w.env}}, http.NotFoundHandler())
+	defer w.Rooms.Close(context.Background())
+	router, err := dialects.NewRouter([]dialects.Route{{Dialect: spreed.New(), Env: w.Env}}, http.NotFoundHandler())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,7 +298,7 @@ func TestUserModes(t *testing.T) {
 			w := newWorld(t)
 			w.cfg = func(cfg *spreed.Config) { cfg.Users.Enabled, cfg.Users.Mode = true, c.mode }
 			mux := http.NewServeMux()
-			if err := spreed.New().Mount(mux, w.env); err != nil {
+			if err := spreed.New().Mount(mux, w.Env); err != nil {
 				t.Fatal(err)
 			}
 			w.open()
@@ -321,11 +321,11 @@ func TestUserModes(t *testing.T) {
 // one is not held up for that.
 func TestGuessedCodes(t *testing.T) {
 	w := newWorld(t)
-	defer w.rooms.Close(context.Background())
-	w.env.Gate = guards.NewBrake(guards.Open{}, guards.BrakeConfig{Failures: 3})
+	defer w.Rooms.Close(context.Background())
+	w.Env.Gate = guards.NewBrake(guards.Open{}, guards.BrakeConfig{Failures: 3})
 	w.cfg = func(c *spreed.Config) { c.Codes = []string{"sesame", "other"} }
 	mux := http.NewServeMux()
-	if err := spreed.New().Mount(mux, w.env); err != nil {
+	if err := spreed.New().Mount(mux, w.Env); err != nil {
 		t.Fatal(err)
 	}
 	for i, c := range []struct {

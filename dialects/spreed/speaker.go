@@ -224,7 +224,7 @@ func (s *speaker) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session
 	case s.knocking != nil && x == s.knocking.session:
 		return s.knocking.event(ctx, e)
 	case s.at != nil && x == s.at.session:
-		return s.at.event(ctx, e)
+		return renderers.Render(ctx, s.at, e)
 	}
 	return nil
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge"
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects/spreed"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
 )
@@ -22,7 +22,7 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-func playAll(t *testing.T, rooms func(bridge.LocalConfig) (clustertest.Rooms, error)) {
+func playAll(t *testing.T, rooms dialecttest.Topology) {
 	transcripttest.Dir(t, "testdata", func(t *testing.T) transcript.World {
 		w := newWorldOn(t, rooms)
 		name := t.Name()

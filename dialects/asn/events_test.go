@@ -1,0 +1,32 @@
+package asn
+
+import (
+	"testing"
+
+	"dragoman/e2e/dialecttest"
+)
+
+func TestEveryEvent(t *testing.T) {
+	dialecttest.EveryEvent(t, renderers.Events(), map[string]string{
+		"Ending":       "no message",
+		"Recording":    "no message",
+		"HandsLowered": "no message",
+		"Quality":      "no message",
+		"Wanted":       "no message",
+		"DocChanged":   "no message",
+		"MuteAsked":    "no message",
+		"Invited":      "no message",
+		"Relocated":    "the session is lost next",
+		"Admitted":     "no waiting room",
+		"Entered":      "no waiting room",
+		"Said":         "no chat",
+		"ChatCleared":  "no chat",
+		"SeenBy":       "no chat",
+		"TypingNow":    "no chat",
+		"PeerTrack":    "what is published is known from its description",
+		"PeerChannel":  "no data channels",
+		"PeerMessage":  "no data channels",
+		"PeerHeard":    "the session makes Talking of it",
+		"PeerSilence":  "the session makes PublicationChanged of it",
+	})
+}

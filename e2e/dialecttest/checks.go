@@ -1,0 +1,120 @@
+package dialecttest
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"dragoman/dialects"
+	"dragoman/dialects/schematest"
+	"dragoman/e2e/transcript"
+)
+
+// frameCheck is a dialects.Tap that checks every frame to a client.
+type frameCheck struct {
+	t     testing.TB
+	check func([]byte) error
+}
+
+// Frame implements dialects.Tap.
+func (f frameCheck) Frame(_ dialects.ConnID, dir dialects.Direction, data []byte) {
+	if dir != dialects.Out {
+		return
+	}
+	if err := f.check(data); err != nil {
+		f.t.Errorf("the dialect sent a malformed frame: %v\n%.2000q", err, data)
+	}
+}
+
+// Schema returns an Options.Check for the JSON schema in a file, which it reads once.
+func Schema(file string) func(frame []byte) error {
+	load := sync.OnceValues(func() (*schematest.Schema, error) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		return schematest.Parse(text)
+	})
+	return func(frame []byte) error {
+		schema, err := load()
+		if err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+		return schema.Check(frame)
+	}
+}
+
+// Spoken is transcript.Types, summed over several folders.
+func Spoken(t testing.TB, key func(transcript.Spoken) string, dirs ...string) (sent, heard map[string]int) {
+	t.Helper()
+	sent, heard = map[string]int{}, map[string]int{}
+	for _, dir := range dirs {
+		s, h, err := transcript.Types(dir, key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for k, n := range s {
+			sent[k] += n
+		}
+		for k, n := range h {
+			heard[k] += n
+		}
+	}
+	return sent, heard
+}
+
+// EveryEvent fails unless each event of the room model is either rendered, or is in ignored
+// with a reason and named in README.md. It runs in the dialect's folder.
+func EveryEvent(t testing.TB, rendered []string, ignored map[string]string) {
+	t.Helper()
+	readme, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, gap := range eventGaps(eventNames(t), rendered, ignored, string(readme)) {
+		t.Error(gap)
+	}
+}
+
+func eventGaps(all, rendered []string, ignored map[string]string, readme string) (gaps []string) {
+	for _, name := range all {
+		switch has, why := slices.Contains(rendered, name), ignored[name]; {
+		case has && why != "":
+			gaps = append(gaps, name+" is both rendered and listed as ignored")
+		case !has && why == "":
+			gaps = append(gaps, name+" is not rendered: add a renderer, or list it as ignored with the reason")
+		case !has && !strings.Contains(readme, "`"+name+"`"):
+			gaps = append(gaps, name+" is ignored, and README.md does not say so")
+		}
+	}
+	for _, name := range slices.Concat(rendered, slices.Sorted(maps.Keys(ignored))) {
+		if !slices.Contains(all, name) {
+			gaps = append(gaps, name+" is not an event of the room model")
+		}
+	}
+	return gaps
+}
+
+// eventNames returns the types that implement bridge.Event in the file of events for clients.
+func eventNames(t testing.TB) (names []string) {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), "../../bridge/events.go", nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range file.Decls {
+		if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil && f.Name.Name == "key" {
+			if id, ok := f.Recv.List[0].Type.(*ast.Ident); ok {
+				names = append(names, id.Name)
+			}
+		}
+	}
+	return names
+}

@@ -1,0 +1,52 @@
+package dialecttest
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// The dialects' tests show that these checks pass. Here they are shown to fail.
+
+func TestEventGaps(t *testing.T) {
+	gaps := eventGaps(
+		[]string{"Rendered", "Ignored", "Both", "Neither", "Undocumented"},
+		[]string{"Rendered", "Both"},
+		map[string]string{"Ignored": "why", "Both": "why", "Undocumented": "why", "Gone": "why"},
+		"`Ignored`",
+	)
+	var names []string
+	for _, gap := range gaps {
+		names = append(names, strings.Fields(gap)[0])
+	}
+	if strings.Join(names, " ") != "Both Neither Undocumented Gone" {
+		t.Errorf("the gaps are %q", gaps)
+	}
+}
+
+func TestActsThatFail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := New(t, Options{})
+		defer w.Rooms.Close(t.Context())
+		for _, c := range []struct {
+			act Act
+			ok  bool
+		}{
+			{Act{Who: "a", Do: "say", Text: "hi"}, false},
+			{Act{Who: "a", Do: "join", Room: "r"}, true},
+			{Act{Who: "b", Do: "try wrong secret", Room: "r"}, false}, // it gets in
+			{Act{Who: "a", Do: "dance"}, false},
+			{Act{Who: "a", Do: "publish hologram"}, false},
+			{Act{Who: "a", Do: "say", To: "c", Text: "hi"}, false},
+			{Act{Who: "a", Do: "say", Text: "hi"}, true},
+			{Act{Who: "b", Do: "saw Said 1"}, true},
+			{Act{Who: "b", Do: "saw Said 2"}, false},
+			{Act{Who: "b", Do: "saw said", Text: "a: hi"}, true},
+			{Act{Who: "b", Do: "saw said", Text: "a: bye"}, false},
+		} {
+			if _, err := w.Act(c.act); (err == nil) != c.ok {
+				t.Errorf("%s %s: %v", c.act.Who, c.act.Do, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,52 @@
+package dialecttest
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"dragoman/bridge"
+)
+
+// Gate is a bridge.Gate that records what it is asked. The zero value lets everybody in.
+type Gate struct {
+	Grant  bridge.Grant                                   // what everybody gets
+	Err    error                                          // refuses everybody
+	Decide func(bridge.Credentials) (bridge.Grant, error) // replaces Grant; may be nil
+
+	mu       sync.Mutex
+	asked    []bridge.Credentials
+	failures int
+}
+
+// Admit implements bridge.Gate.
+func (g *Gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.asked = append(g.asked, c)
+	if g.Err == nil && g.Decide != nil {
+		return g.Decide(c)
+	}
+	return g.Grant, g.Err
+}
+
+// Failed implements bridge.Gate.
+func (g *Gate) Failed(bridge.Credentials) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.failures++
+}
+
+// Asked returns the credentials of all calls of Admit.
+func (g *Gate) Asked() []bridge.Credentials {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.asked)
+}
+
+// Failures returns how often Failed was called.
+func (g *Gate) Failures() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.failures
+}

@@ -1,0 +1,141 @@
+package dialecttest
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing/synctest"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/transcript"
+)
+
+// Stage is a World whose fake engine a transcript drives, for dialects in which a publishing
+// client makes the offer. The "publish" of a media step is either something that happens to a
+// peer ("failed", see Report), or a probe and the value that it must return
+// ("candidates 2"). The peer is the one that the step's client negotiated last; after the
+// prefix "own ", the one that it publishes on.
+type Stage struct {
+	*World
+	Probes map[string]func(*bridgetest.Peer) string // a dialect may add its own
+
+	latest, publishing map[string]*bridgetest.Peer // by client
+}
+
+var _ transcript.Stage = (*Stage)(nil)
+
+// NewStage returns the stage of a world.
+func NewStage(w *World) *Stage {
+	s := &Stage{World: w, latest: map[string]*bridgetest.Peer{}, publishing: map[string]*bridgetest.Peer{}}
+	s.Probes = map[string]func(*bridgetest.Peer) string{
+		"relayed":    s.relayed,
+		"sends":      s.sender,
+		"candidates": func(p *bridgetest.Peer) string { return fmt.Sprint(len(p.Candidates())) },
+		"closed":     func(p *bridgetest.Peer) string { return fmt.Sprint(p.Closed()) },
+		"limit":      func(p *bridgetest.Peer) string { return fmt.Sprint(p.MaxBitrate()) },
+		"codecs":     func(p *bridgetest.Peer) string { return strings.Join(p.Config.Codecs, "+") },
+	}
+	return s
+}
+
+// Describe implements transcript.Stage.
+func (s *Stage) Describe(_ context.Context, who string, wish transcript.Wish, offer string) (string, error) {
+	if wish.Type == "offer" {
+		return wish.Offer(), nil
+	}
+	if p := s.PeerOf(offer); p != nil {
+		s.latest[who] = p
+	}
+	return wish.Answer(offer)
+}
+
+// Answered implements transcript.Stage.
+func (s *Stage) Answered(_ context.Context, who, answer string) error {
+	p := s.PeerOf(answer)
+	if p == nil {
+		return fmt.Errorf("%s has heard the answer of no peer", who)
+	}
+	s.latest[who] = p
+	if len(p.Receives()) > 0 {
+		s.publishing[who] = p
+	}
+	return nil
+}
+
+// Media implements transcript.Stage.
+func (s *Stage) Media(_ context.Context, step transcript.Step) error {
+	synctest.Wait()
+	what, own := strings.CutPrefix(step.Publish, "own ")
+	p := s.latest[step.Who]
+	if own {
+		p = s.publishing[step.Who]
+	}
+	if p == nil {
+		return fmt.Errorf("%s has no connection", step.Who)
+	}
+	name, want, _ := strings.Cut(what, " ")
+	probe := s.Probes[name]
+	if probe == nil {
+		return Report(p, what)
+	}
+	if got := probe(p); got != want {
+		return fmt.Errorf("%s of %s is %q, want %q", name, step.Who, got, want)
+	}
+	return nil
+}
+
+// Report lets the engine report something of a peer, by the name that transcripts use.
+func Report(p *bridgetest.Peer, what string) error {
+	switch what {
+	case "up", "connected":
+		p.Fire(bridge.PeerChanged{State: bridge.PeerConnected})
+	case "lost", "disconnected":
+		p.Fire(bridge.PeerChanged{State: bridge.PeerDisconnected})
+	case "failed":
+		p.Fire(bridge.PeerChanged{State: bridge.PeerFailed})
+	case "unfit", "negotiate": // it cannot carry what it is to send
+		p.Fire(bridge.PeerNegotiate{})
+	case "audio", "video": // the first packet
+		for _, pub := range p.Receives() {
+			p.Fire(bridge.PeerTrack{Pub: pub, Track: Tracks[what], Live: true})
+		}
+	case "silence": // no more packets of audio
+		for _, pub := range p.Receives() {
+			p.Fire(bridge.PeerTrack{Pub: pub, Track: bridge.Audio})
+		}
+	case "mute", "unmute":
+		p.Config.Notify(bridge.PeerSilence{Pub: p.Receives()[0], Silent: what == "mute"})
+	case "talk", "hush":
+		p.Config.Notify(bridge.PeerHeard{Pub: p.Receives()[0], Talking: what == "talk"})
+	default:
+		return fmt.Errorf("the engine cannot report %q", what)
+	}
+	return nil
+}
+
+// relayed returns the tracks that the engine forwards from a peer: "audio+video".
+func (s *Stage) relayed(p *bridgetest.Peer) string {
+	var open []string
+	for _, pub := range p.Receives() {
+		for _, name := range []string{"audio", "video"} {
+			if s.Engine.Open(pub, Tracks[name]) {
+				open = append(open, name)
+			}
+		}
+	}
+	return strings.Join(open, "+")
+}
+
+// sender returns the guest whose stream is the only one that a peer sends.
+func (s *Stage) sender(p *bridgetest.Peer) string {
+	sends := p.Sends()
+	for name, g := range s.Guests {
+		for _, pub := range g.Streams {
+			if len(sends) == 1 && sends[0] == pub {
+				return name
+			}
+		}
+	}
+	return ""
+}
