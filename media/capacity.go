@@ -124,6 +124,7 @@ func (p *peer) allocate(now int64) {
 		f.due.Mark()
 	}
 	for _, o := range outs {
+		o.down.SetDemand(o.sub.Wish.RID)
 		o.down.SetPace(rate, int64(tick))
 		if o.down.SetRoom(o.sub.Room()); o.sub.Wish.NoMore {
 			o.down.SetRoom(forward.Unwatched)

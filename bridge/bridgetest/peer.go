@@ -30,6 +30,7 @@ type Peer struct {
 	limited    bool
 	options    map[bridge.PublicationID]bridge.SendOptions
 	remote     bridge.SDP
+	usage      bridge.Usage
 }
 
 // Message is one call of Peer.Message.

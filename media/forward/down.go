@@ -21,6 +21,7 @@ type Formats [MaxFormats]uint8
 type Down struct {
 	waiting atomic.Bool // Tick has something to do
 	room    atomic.Int64
+	demand  atomic.Pointer[string]
 	soon    *Due
 
 	// Guards what follows, but for what never changes. It is contended only while feedback

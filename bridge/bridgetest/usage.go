@@ -1,0 +1,17 @@
+package bridgetest
+
+import "dragoman/bridge"
+
+// SetUsage sets what Usage returns.
+func (p *Peer) SetUsage(u bridge.Usage) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.usage = u
+}
+
+// Usage implements bridge.UsageReporter.
+func (p *Peer) Usage() bridge.Usage {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.usage
+}
