@@ -24,14 +24,12 @@ func TestCongestionLowersTheLayer(t *testing.T) {
 	_, c := subscribe(ctx, t, e, id, mediatest.Config{NoCandidates: true}, bridge.PeerOptions{})
 	must(t, waitLayer(ctx, c, id.String(), 2))
 	proxy.Set(mediatest.Loss{Down: 0.25})
+	for !slices.ContainsFunc(e.PeerStats(), func(s media.PeerStats) bool { return len(s.Sends) > 0 && s.Estimate > 0 }) {
+		must(t, c.WaitPackets(ctx, id.String(), "audio", 1))
+	}
 	must(t, waitSent(ctx, e, c, id.String(), "q"))
 	if e.Stats().Peers != 2 {
 		t.Error("a peer is gone")
-	}
-	for _, s := range e.PeerStats() {
-		if len(s.Sends) > 0 && s.Estimate == 0 {
-			t.Errorf("no estimate: %+v", s)
-		}
 	}
 }
 

@@ -22,7 +22,7 @@ type Source struct {
 	track atomic.Pointer[Track]
 
 	mu      sync.Mutex
-	layers  []*Layer // in the order they were described
+	layers  []*Layer // in the order of their first packets
 	offered []Offer  // lowest first
 }
 
@@ -86,22 +86,34 @@ func (s *Source) Offered() []Offer {
 // Upstream returns the connection that the source's packets come from.
 func (s *Source) Upstream() Upstream { return s.up }
 
-// Layers returns the layers that have begun, lowest first.
+// Layers returns the layers that have begun, lowest first: by their sizes, or else by their
+// names. Which of them sent its first packet first is chance.
 func (s *Source) Layers() []*Layer {
 	s.mu.Lock()
 	all := slices.Clone(s.layers)
 	s.mu.Unlock()
 	all = slices.DeleteFunc(all, func(l *Layer) bool { return !l.Begun() })
-	unknown := slices.ContainsFunc(all, func(l *Layer) bool { return l.size.Load() == 0 })
-	if !unknown {
-		slices.SortStableFunc(all, func(a, b *Layer) int {
-			aw, ah := a.Size()
-			bw, bh := b.Size()
-			return aw*ah - bw*bh
-		})
+	for _, rank := range [...]func(*Layer) int{pixels, rankOfRID} {
+		if !slices.ContainsFunc(all, func(l *Layer) bool { return rank(l) == 0 }) {
+			slices.SortStableFunc(all, func(a, b *Layer) int { return rank(a) - rank(b) })
+			break
+		}
 	}
 	return all
 }
+
+// pixels ranks a layer by its picture; 0: no key frame of VP8 has told the size.
+func pixels(l *Layer) int {
+	width, height := l.Size()
+	return width * height
+}
+
+// usualRIDs are the names that clients give their layers, lowest first. One list orders all
+// the usual sets: quarter, half, full; and low, medium, high, by initials or spelt out.
+var usualRIDs = []string{"q", "l", "low", "m", "mid", "medium", "h", "high", "f"}
+
+// rankOfRID ranks a layer by its name; 0: the name says nothing.
+func rankOfRID(l *Layer) int { return slices.Index(usualRIDs, l.RID) + 1 }
 
 // Track returns what the source feeds, nil for nothing.
 func (s *Source) Track() *Track {
