@@ -100,9 +100,10 @@ func Report(p *bridgetest.Peer, what string) error {
 		for _, pub := range p.Receives() {
 			p.Fire(bridge.PeerTrack{Pub: pub, Track: Tracks[what], Live: true})
 		}
-	case "silence": // no more packets of audio
+	case "silence", "dark": // no more packets of audio, of video
+		track := map[string]bridge.Track{"silence": bridge.Audio, "dark": bridge.Video}[what]
 		for _, pub := range p.Receives() {
-			p.Fire(bridge.PeerTrack{Pub: pub, Track: bridge.Audio})
+			p.Fire(bridge.PeerTrack{Pub: pub, Track: track})
 		}
 	case "mute", "unmute":
 		p.Config.Notify(bridge.PeerSilence{Pub: p.Receives()[0], Silent: what == "mute"})
