@@ -115,7 +115,7 @@ func newRoot() *cobra.Command {
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.AddCommand(
 		serveCommand(), roomCommand(), nodeCommand(), configCommand(), tokenCommand(), doctorCommand(),
-		recordCommand(), learnCommand(), replayCommand(), benchCommand(), demoCommand(), healthcheckCommand(), versionCommand(), manualCommand(),
+		recordCommand(), learnCommand(), replayCommand(), importCommand(), benchCommand(), demoCommand(), healthcheckCommand(), versionCommand(), manualCommand(),
 		&cobra.Command{Use: "exit-codes", Short: "What the exit codes mean", Long: exitCodes},
 	)
 	strict(root)

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"dragoman/config"
+	testnode "dragoman/e2e/node"
+)
+
+// The lists of one controller are imported beside a running node, where the old links then work.
+func TestImportK3K(t *testing.T) {
+	dir := t.TempDir()
+	old := testnode.Start(t, testnode.Options{})
+	fresh := testnode.Start(t, testnode.Options{Config: func(c *config.Config) { c.DataDir = dir }})
+	var last struct { // of the answers so far
+		ID   string
+		Room struct{ ID string }
+		Code string `json:"invite_code"`
+	}
+	ask := func(n *testnode.Node, status int, method, path, body string) string {
+		t.Helper()
+		r, _ := http.NewRequest(method, n.URL()+"/k3k/v1/"+path, strings.NewReader(body))
+		r.Header, r.Close = http.Header{"Authorization": {"Bearer ann"}, "Content-Type": {"application/json"}}, true
+		resp, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		data, _ := io.ReadAll(resp.Body)
+		if resp.StatusCode != status {
+			t.Fatalf("%s %s: %d %s", method, path, resp.StatusCode, data)
+		}
+		json.Unmarshal(data, &last)
+		return string(data)
+	}
+	ask(old, 200, "POST", "rooms", `{"password":"of the room"}`)
+	ask(old, 200, "POST", "events", `{"title":"Weekly","description":"","password":"sesame","waiting_room":true,"is_time_independent":false,"is_all_day":false,
+		"starts_at":{"datetime":"2099-01-05T09:00:00Z","timezone":"UTC"},"ends_at":{"datetime":"2099-01-05T10:00:00Z","timezone":"UTC"},"recurrence_pattern":["RRULE:FREQ=WEEKLY"]}`)
+	event, room := "events/"+last.ID, "rooms/"+last.Room.ID
+	ask(old, 201, "POST", event+"/invites", `{"email":"guest@example.org"}`)
+	ask(old, 200, "POST", room+"/invites", `{}`)
+	revoked := last.Code
+	ask(old, 204, "DELETE", room+"/invites/"+revoked, "")
+	ask(old, 200, "POST", room+"/invites", `{"expiration":"2098-01-01T00:00:00Z"}`)
+	code := last.Code
+	export := write(t, "export.json", ask(old, 200, "GET", room+"/invites?per_page=100", "")+
+		ask(old, 200, "GET", "rooms?per_page=100", "")+ask(old, 200, "GET", "events?per_page=100&invitees_max=1000", ""))
+
+	run := func(exit int, file string) string { return want(t, exit, "import", "k3k", "--data-dir", dir, file) }
+	refused := run(exitFailed, export)
+	contains(t, refused, "has to log in here once", "5 of 5 items")
+	if strings.Contains(refused, code) {
+		t.Errorf("an invite code is printed: %s", refused)
+	}
+	ask(fresh, 200, "POST", "auth/login", `{"id_token":"ann"}`)
+	contains(t, run(exitOK, export), "events: 1, rooms without an event: 1, invites: 2")
+	contains(t, run(exitOK, export), "already there: 5")
+
+	contains(t, ask(fresh, 200, "GET", event+"?invitees_max=9", ""), "Weekly", "FREQ=WEEKLY", "2099-01-05T09:00", "guest@example.org", `"waiting_room":true`, `"can_edit":true`)
+	contains(t, ask(fresh, 200, "GET", "rooms", ""), "of the room")
+	contains(t, ask(fresh, 200, "GET", room+"/invites/"+code, ""), "2098-01-01")
+	ask(fresh, 200, "POST", room+"/start_invited", `{"invite_code":"`+code+`","password":"sesame"}`)
+	ask(fresh, 401, "POST", room+"/start_invited", `{"invite_code":"`+code+`"}`)
+	ask(fresh, 404, "POST", room+"/start_invited", `{"invite_code":"`+revoked+`","password":"sesame"}`)
+
+	contains(t, run(exitFailed, write(t, "odd.json", `[1,{},{"type":"exception"},{"type":"single","invitees_truncated":true}]`)), "item 1", "no UUID", "single dates", "invitees_max")
+	contains(t, run(exitFailed, write(t, "error.json", `{"code":"unauthorized"}`)), "want JSON arrays")
+	contains(t, want(t, exitFailed, "import", "k3k", export), "set data_dir")
+}

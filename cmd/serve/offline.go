@@ -1,0 +1,26 @@
+package serve
+
+import (
+	"context"
+	"errors"
+
+	"dragoman/bridge/persist"
+	"dragoman/config"
+)
+
+// WithStore opens the database of a configuration and nothing else, for commands that work
+// beside a node or without one.
+func WithStore(ctx context.Context, cfg config.Config, use func(persist.Store) error) error {
+	if cfg.Store.URL == "" && cfg.DataDir == "" {
+		return errors.New("this configuration keeps nothing: set data_dir or store.url")
+	}
+	s, err := New(cfg, Options{})
+	if err != nil {
+		return err
+	}
+	db, err := s.openStore(ctx)
+	if err != nil {
+		return errors.Join(err, s.Close())
+	}
+	return errors.Join(use(db), db.Close(), s.Close())
+}

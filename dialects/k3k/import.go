@@ -1,0 +1,156 @@
+package k3k
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects"
+)
+
+// Imported counts what Import has done.
+type Imported struct {
+	Events, Rooms, Invites int
+	Present                int      // were in the store already
+	Skipped                []string // what was left out, and why
+}
+
+// exported is an event, a room or an invite as a controller lists it (PROTOCOL.md 4.4, 4.5).
+type exported struct {
+	eventFields
+	expiration
+	ID        string       `json:"id"`
+	Type      string       `json:"type"` // of events only
+	CreatedBy exportedUser `json:"created_by"`
+	CreatedAt time.Time    `json:"created_at"`
+	Room      struct {
+		roomFields
+		ID string `json:"id"`
+	} `json:"room"`
+	Truncated bool `json:"invitees_truncated"`
+	Invitees  []struct {
+		Profile exportedUser `json:"profile"`
+		Status  string       `json:"status"`
+	} `json:"invitees"`
+
+	Code   persist.InviteCode `json:"invite_code"`
+	RoomID bridge.RoomID      `json:"room_id"`
+	Active bool               `json:"active"`
+}
+
+type exportedUser struct {
+	Mail string `json:"email"`
+}
+
+// Import stores the items of another controller's lists of events, rooms and invites, in any
+// order, under the ids and codes that they have there. What is stored already stays as it is.
+// Of env it uses Store and Config.
+func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (done Imported, err error) {
+	d := &server{cfg: DefaultConfig(), env: env}
+	if err := env.Config(&d.cfg); err != nil {
+		return done, err
+	}
+	var events, rooms, invites []exported
+	for i, item := range items {
+		var x exported
+		switch {
+		case json.Unmarshal(item, &x) != nil: // the error might quote a code
+			done.Skipped = append(done.Skipped, fmt.Sprintf("item %d: it is no event, room or invite", i+1))
+		case !x.Code.IsZero():
+			invites = append(invites, x)
+		case x.Type != "":
+			events = append(events, x)
+		default:
+			rooms = append(rooms, x)
+		}
+	}
+	for _, x := range events { // first, because they give their rooms a title
+		done.count(&done.Events, "event "+x.ID, d.importEvent(ctx, x))
+	}
+	for _, x := range rooms {
+		room, err := d.importedRoom(ctx, x, x.ID, x.roomFields)
+		if err == nil {
+			err = env.Store.Rooms().Create(ctx, room)
+		}
+		done.count(&done.Rooms, "room "+x.ID, err)
+	}
+	for _, x := range invites {
+		done.count(&done.Invites, "invite to room "+string(x.RoomID), d.importInvite(ctx, x))
+	}
+	return done, ctx.Err()
+}
+
+func (i *Imported) count(stored *int, what string, err error) {
+	switch {
+	case err == nil:
+		*stored++
+	case bridge.CodeOf(err) == bridge.Exists:
+		i.Present++
+	default:
+		i.Skipped = append(i.Skipped, what+": "+err.Error())
+	}
+}
+
+func (d *server) importedRoom(ctx context.Context, x exported, id string, f roomFields) (room persist.StoredRoom, err error) {
+	var uuid bridge.UUID
+	if uuid.UnmarshalText([]byte(id)) != nil || uuid.IsZero() {
+		return room, errors.New("the id of the room is no UUID")
+	}
+	owner, err := d.env.Store.Accounts().ByMail(ctx, x.CreatedBy.Mail)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return room, fmt.Errorf("its owner %q has to log in here once, with a verified address (or see oidc.trust_mail)", x.CreatedBy.Mail)
+	}
+	room = d.newRoom(owner.ID, "", f.password(), f.waits())
+	room.Spec.ID, room.Created = bridge.RoomID(uuid.String()), x.CreatedAt
+	return room, errors.Join(err, f.check())
+}
+
+func (d *server) importEvent(ctx context.Context, x exported) error {
+	switch {
+	case x.Type != "single" && x.Type != "recurring":
+		return errors.New("changes to single dates of a series are not imported")
+	case x.Truncated:
+		return errors.New("its invitees are incomplete: export with invitees_max=1000")
+	}
+	room, err := d.importedRoom(ctx, x, x.Room.ID, x.Room.roomFields)
+	if err != nil {
+		return err
+	}
+	m := persist.Meeting{Room: room, Timeless: true, Creator: room.Creator, Created: x.CreatedAt, Sequence: -1}
+	if err := errors.Join(m.ID.UnmarshalText([]byte(x.ID)), x.check(), x.apply(&m, time.Now(), room.Creator)); err != nil {
+		return err
+	}
+	for _, i := range x.Invitees {
+		var who persist.Attendee
+		switch a, err := d.env.Store.Accounts().ByMail(ctx, i.Profile.Mail); {
+		case err == nil:
+			who.Account = a.ID
+		case bridge.CodeOf(err) == bridge.NotFound:
+			who.Mail = i.Profile.Mail
+		default:
+			return err
+		}
+		for answer, status := range statuses {
+			if status == i.Status {
+				who.Answer = answer
+			}
+		}
+		m.Attendees = append(m.Attendees, who)
+	}
+	return d.env.Store.Meetings().Create(ctx, m)
+}
+
+func (d *server) importInvite(ctx context.Context, x exported) error {
+	room, err := d.env.Store.Rooms().Get(ctx, x.RoomID)
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	return d.env.Store.Invites().Create(ctx, persist.Invite{
+		Code: x.Code, Room: x.RoomID, Creator: room.Creator, Created: now, UpdatedBy: room.Creator, Updated: now, Expires: x.at(), Active: x.Active,
+	})
+}
