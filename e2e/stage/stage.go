@@ -7,8 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,6 +26,8 @@ type Stage struct {
 
 	mu    sync.Mutex
 	casts map[string]*cast
+	// Connections that have offer and answer and were not waited for yet; true: they send the camera.
+	unsettled map[*mediatest.Peer]bool
 }
 
 // cast is one name of a script.
@@ -35,7 +35,6 @@ type cast struct {
 	devices *mediatest.Client
 	peers   map[string]*mediatest.Peer
 	screens map[string]bool          // peers that send the screen beside the camera
-	settled map[*mediatest.Peer]bool // that were waited for
 	sends   map[*mediatest.Peer]bool // that send the camera
 	last    *mediatest.Peer          // that has offered
 	answers map[string]bool          // that were given or taken: servers repeat them in events
@@ -43,7 +42,9 @@ type cast struct {
 }
 
 // New puts media behind a world.
-func New(w transcript.World) *Stage { return &Stage{World: w, casts: map[string]*cast{}} }
+func New(w transcript.World) *Stage {
+	return &Stage{World: w, casts: map[string]*cast{}, unsettled: map[*mediatest.Peer]bool{}}
+}
 
 // Close ends all connections and devices.
 func (s *Stage) Close() error {
@@ -62,7 +63,7 @@ func (s *Stage) cast(who string) *cast {
 	defer s.mu.Unlock()
 	c := s.casts[who]
 	if c == nil {
-		c = &cast{devices: mediatest.NewClient(mediatest.Config{Sparse: true}), peers: map[string]*mediatest.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, settled: map[*mediatest.Peer]bool{}, sends: map[*mediatest.Peer]bool{}}
+		c = &cast{devices: mediatest.NewClient(mediatest.Config{Sparse: true}), peers: map[string]*mediatest.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*mediatest.Peer]bool{}}
 		s.casts[who] = c
 	}
 	return c
@@ -98,6 +99,7 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 	if w.Type == "answer" {
 		text, err = p.Answer(ctx, transcript.Unescape(offer))
 		c.answers[text] = true
+		s.negotiated(c, p)
 	} else {
 		c.last = p
 		text, err = p.Offer(ctx)
@@ -108,39 +110,23 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 	return text, err
 }
 
-// Settle implements transcript.Settler. It waits for each connection once.
-func (s *Stage) Settle(ctx context.Context) error {
-	const each = 5 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, each)
-	defer cancel()
+func (s *Stage) negotiated(c *cast, p *mediatest.Peer) {
 	s.mu.Lock()
-	casts := slices.Collect(maps.Values(s.casts))
+	defer s.mu.Unlock()
+	s.unsettled[p] = c.sends[p]
+}
+
+// Settle implements transcript.Settler. A connection whose offer is not answered yet is left for
+// a later call: the answer may depend on the next step.
+func (s *Stage) Settle(ctx context.Context) (err error) {
+	s.mu.Lock()
+	peers := s.unsettled
+	s.unsettled = map[*mediatest.Peer]bool{}
 	s.mu.Unlock()
-	var all sync.WaitGroup
-	errs := make(chan error, 1)
-	for _, c := range casts {
-		for _, p := range c.peers {
-			if c.settled[p] {
-				continue
-			}
-			c.settled[p] = true
-			all.Go(func() {
-				err := p.WaitConnected(ctx)
-				if err == nil && c.sends[p] {
-					err = p.WaitReported(ctx)
-				}
-				if err != nil {
-					select {
-					case errs <- err:
-					default: // the first says enough
-					}
-				}
-			})
-		}
+	for p, sends := range peers {
+		err = errors.Join(err, p.WaitSettled(ctx, sends))
 	}
-	all.Wait()
-	close(errs)
-	return <-errs
+	return err
 }
 
 // counterpart is the direction of an answer, if the script does not say it.
@@ -173,11 +159,11 @@ func (c *cast) peer(name string) (p *mediatest.Peer, fresh bool, err error) {
 // promise gives a connection what it is going to send, and asks for the rest.
 func (c *cast) promise(p *mediatest.Peer, w transcript.Wish, audio, video string) error {
 	sends := func(d string) bool { return strings.HasPrefix(d, "send") }
-	c.sends[p] = sends(video)
 	var err error
 	if strings.HasPrefix(w.Name, "screen") && sends(video) {
 		err = p.PublishScreen()
 	} else {
+		c.sends[p] = sends(video)
 		err = p.Publish(sends(audio), sends(video))
 	}
 	if w.Type == "offer" {
@@ -207,6 +193,7 @@ func (s *Stage) Answered(ctx context.Context, who, answer string) error {
 	}
 	p := c.last
 	c.last, c.answers[answer] = nil, true
+	s.negotiated(c, p)
 	return p.Accept(ctx, answer)
 }
 
