@@ -49,6 +49,8 @@ type Config struct {
 	Brake    Brake
 	Runtime  Runtime
 
+	Recording Recording
+
 	// Dev says that this is development mode: no configuration file, loopback only.
 	Dev bool `yaml:"-"`
 	// Insecure lets development mode listen on other addresses than loopback.
@@ -314,6 +316,7 @@ func Default() Config {
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
 		},
+		Recording: Recording{FileSize: 64 << 20, TotalSize: 1 << 30, Taps: 8, Buffer: 8 << 20, History: 32 << 10},
 	}
 }
 
@@ -331,6 +334,7 @@ func Development() Config {
 	c.HTTP.Listen = "127.0.0.1:8080"
 	c.Media = media.Default()
 	c.Lobby.Rooms = true
+	c.Recording.Live = true
 	c.Cluster.Bind, c.Cluster.Link.Listen = "127.0.0.1:7946", "127.0.0.1:7947"
 	c.Drain = Drain{Timeout: time.Second}
 	return c

@@ -42,6 +42,7 @@ func (c *Config) Validate() error {
 	p.notNegative("drain.timeout", int64(c.Drain.Timeout))
 	p.notNegative("drain.spread", int64(c.Drain.Spread))
 	c.Limits.check(&p)
+	c.Recording.check(&p)
 	c.checkBrake(&p)
 	c.checkStore(&p)
 	c.checkCluster(&p)

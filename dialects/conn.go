@@ -66,6 +66,7 @@ type Conn struct {
 	Env     Env
 
 	wire     wire
+	observer ConnObserver // may be nil
 	limits   Limits
 	wake     chan struct{} // signalled by the outboxes of all sessions
 	sessions []*bridge.Session
@@ -85,6 +86,9 @@ func (c *Conn) Wake() chan struct{} { return c.wake }
 func (c *Conn) Attach(s *bridge.Session) {
 	c.joined = true
 	c.sessions = append(c.sessions, s)
+	if c.observer != nil {
+		c.observer.Session(s, true)
+	}
 	c.poke() // events may have come before
 }
 
@@ -92,14 +96,23 @@ func (c *Conn) Attach(s *bridge.Session) {
 // any more.
 func (c *Conn) Release(s *bridge.Session) {
 	c.sessions = slices.DeleteFunc(c.sessions, func(x *bridge.Session) bool { return x == s })
+	if c.observer != nil {
+		c.observer.Session(s, false)
+	}
 }
 
 // Join joins a room with this connection as the listener, and attaches the
 // session.
 func (c *Conn) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
 	req.Wake, req.Remote = c.wake, c.Remote
+	if c.observer != nil {
+		c.observer.Joining(req.Room)
+	}
 	s, err := c.Env.Host.Join(ctx, req)
 	if err != nil {
+		if c.observer != nil {
+			c.observer.JoinFailed(req, err)
+		}
 		return nil, err
 	}
 	c.Attach(s)
@@ -118,9 +131,7 @@ func (c *Conn) Write(data []byte) error { return c.WriteFrame(Frame{Data: data})
 
 // WriteFrame is Write for frames of either kind.
 func (c *Conn) WriteFrame(f Frame) error {
-	if c.Env.Tap != nil {
-		c.Env.Tap.Frame(c.ID, Out, f.Data)
-	}
+	c.observe(Out, f)
 	if n := c.Env.Counts; n != nil {
 		n.FramesOut.Add(1)
 		n.BytesOut.Add(int64(len(f.Data)))
@@ -144,6 +155,15 @@ func (c *Conn) After(d time.Duration, f func(ctx context.Context) error) (cancel
 func (c *Conn) Refused() {
 	if n := c.Env.Counts; n != nil {
 		n.Refused.Add(1)
+	}
+}
+
+func (c *Conn) observe(dir Direction, f Frame) {
+	if c.Env.Tap != nil {
+		c.Env.Tap.Frame(c.ID, dir, f.Data)
+	}
+	if c.observer != nil {
+		c.observer.Frame(dir, f)
 	}
 }
 

@@ -60,6 +60,8 @@ type Env struct {
 	Now     func() Limits      // the same as they are now, for connections that begin; nil: Limits
 	Counts  *Counts            // may be nil
 	Config  func(any) error    // decodes the dialect's own section, strictly
+
+	Observer Observer // may be nil
 }
 
 // ICEServer is a STUN or TURN server as a client has to be told (W3C WebRTC,
@@ -70,8 +72,8 @@ type ICEServer struct {
 	TTL                  time.Duration // of the credential; 0: for ever
 }
 
-// Tap is told every frame of every connection, for recordings and for people who
-// watch. It must not block and must not keep data.
+// Tap is told every frame of every connection, and nothing else; an Observer is told
+// more. It must not block and must not keep data.
 type Tap interface {
 	Frame(conn ConnID, dir Direction, data []byte)
 }

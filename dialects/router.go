@@ -47,7 +47,8 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 		if err := route.Dialect.Mount(mux, route.Env); err != nil {
 			return nil, fmt.Errorf("dialect %s: %w", name, err)
 		}
-		root := withPages(route.Dialect, based("/", mux), fallback)
+		handler := observed(route.Env, mux)
+		root := withPages(route.Dialect, based("/", handler), fallback)
 		if err := claim(r.roots, name, root, "name"); err != nil {
 			return nil, err
 		}
@@ -68,7 +69,7 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 		if strings.Contains(prefix, "/") {
 			return nil, fmt.Errorf("dialect %s: prefix %q: must be one path segment", name, route.Prefix)
 		}
-		below := based("/"+prefix+"/", http.StripPrefix("/"+prefix, withLinks(route.Dialect, mux, fallback)))
+		below := based("/"+prefix+"/", http.StripPrefix("/"+prefix, withLinks(route.Dialect, handler, fallback)))
 		if err := claim(r.prefixes, prefix, below, "prefix"); err != nil {
 			return nil, err
 		}

@@ -83,6 +83,9 @@ func serve(ctx context.Context, c *Conn, o Options, s Speaker) {
 		defer n.Open.Add(-1)
 	}
 	c.Log.Info("connected", "remote", c.Remote)
+	if c.Env.Observer != nil {
+		c.observer = c.Env.Observer.Connected(c)
+	}
 	err := errBroken
 	defer func() { // also when the speaker panics: its seats must not stay taken
 		if told := c.end(err, s, o.Silent); told {
@@ -212,9 +215,7 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame) error {
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrGone, err)
 		}
-		if c.Env.Tap != nil {
-			c.Env.Tap.Frame(c.ID, In, f.Data)
-		}
+		c.observe(In, f)
 		if n := c.Env.Counts; n != nil {
 			n.FramesIn.Add(1)
 			n.BytesIn.Add(int64(len(f.Data)))
@@ -272,6 +273,10 @@ const endTime = 5 * time.Second
 
 // end tells the client, then the rooms. It reports whether the client was told.
 func (c *Conn) end(err error, s Speaker, silent bool) (told bool) {
+	if c.observer != nil {
+		c.observer.Closed(c.ending(err, silent))
+		c.observer = nil
+	}
 	told = errors.Is(err, websocket.ErrReadLimit) // by the WebSocket library: 1009
 	if code, reason := closing(err); code != 0 && !silent {
 		told = true

@@ -20,6 +20,13 @@ func TestImports(t *testing.T) {
 			[]string{"dragoman/bridge", "dragoman/dialects", "dragoman/cluster", "dragoman/e2e/transcript/habits", "github.com/gorilla/websocket"},
 			"transcripts know the wire only, so that they can be played against any server",
 		},
+		"transcript/tap": {
+			[]string{
+				"dragoman/bridge", "dragoman/dialects", "dragoman/dialects/admin", "dragoman/e2e/transcript", "dragoman/e2e/transcript/ber",
+				"github.com/gorilla/websocket", "github.com/livekit/protocol/livekit", "google.golang.org/protobuf/*",
+			},
+			"taps see connections and their encodings, and nothing else of a node",
+		},
 		"transcript/habits":         {nil, "what is known of a protocol is known of any server that speaks it"},
 		"transcript/report":         {[]string{"dragoman/e2e/transcript"}, "it tells what was found, and finds nothing itself"},
 		"transcript/ber":            {[]string{"dragoman/dialects/asn/rose"}, "it is an encoding"},

@@ -34,12 +34,13 @@ func learnCommand() *cobra.Command {
 		Example: "  dragoman learn recorded/*.jsonl --target wss://old.example",
 	}
 	f := c.Flags()
-	f.StringVar(&l.address, "target", "", "the server that the transcript is of: http, https, ws or wss")
+	f.StringVar(&l.address, "target", "", "the server that the transcript is of: http, https, ws or wss; tcp or tls for asn's plain TCP")
 	f.IntVar(&l.runs, "runs", 3, "how many runs in a row have to find nothing new")
 	f.DurationVar(&l.timeout, "timeout", once, "how long one run may take")
 	f.StringVar(&l.secrets, "secrets", "", "file with the values of secrets, as record --secrets writes it")
 	f.StringArrayVar(&l.set, "set", nil, "the value of one name in the transcripts, like room1=team")
 	l.flags(c)
+	l.tcpFlag(c)
 	require(c, "target")
 	c.RunE = func(c *cobra.Command, args []string) error { return l.run(c, args) }
 	return c
@@ -56,7 +57,7 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 	}
 	world, err := l.world()
 	if err == nil {
-		err = l.reach(c, world)
+		err = errors.Join(l.reach(c, world), l.reachTCP(c))
 	}
 	if err != nil {
 		return err
@@ -69,7 +70,7 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 			return err
 		}
 		lesson, err := transcript.Learn(ctx, script, max(1, l.runs), func(ctx context.Context, s *transcript.Script, o transcript.Options) *transcript.Report {
-			o.Values = values
+			o.Values, o.TCP = values, l.tcp
 			return played(ctx, s, world, l.timeout, o)
 		})
 		if err != nil {

@@ -40,7 +40,7 @@ func recordCommand() *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&r.listen, "listen", "127.0.0.1:9000", "where clients connect")
-	f.StringVar(&r.address, "upstream", "", "the server: http, https, ws or wss")
+	f.StringVar(&r.address, "upstream", "", "the server: http, https, ws or wss; tcp or tls for asn's plain TCP")
 	f.StringVar(&r.out, "out", "", "file to write; it must not exist")
 	f.StringVar(&r.dialect, "dialect", "", "what they speak: ahoy, asn, k3k, nkmedia or spreed; of another protocol less is known")
 	f.StringVar(&r.title, "title", "recorded", "what the file is about, for its header")
@@ -61,6 +61,9 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 	world, err := r.world()
 	if err != nil {
 		return err
+	}
+	if transcript.IsTCP(world) && framer(r.dialect) == nil {
+		return usageError{fmt.Errorf("--upstream %s: only asn has clients that come by plain TCP", r.address)}
 	}
 	l, err := r.listener(c)
 	if err != nil {
@@ -132,7 +135,13 @@ func (r *recorder) between(c *cobra.Command, l net.Listener, rec *transcript.Rec
 	c.PrintErrf("clients connect to %s, everything goes to %s; Ctrl-C ends the recording\n", l.Addr(), r.address)
 	server := &http.Server{Handler: rec.Proxy(world), ReadHeaderTimeout: 10 * time.Second}
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(l) }()
+	go func() {
+		if transcript.IsTCP(world) {
+			served <- rec.ProxyTCP(l, world, framer(r.dialect)) // ends when run closes the listener
+			return
+		}
+		served <- server.Serve(l)
+	}()
 	var err error
 	select {
 	case err = <-served:

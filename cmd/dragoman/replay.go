@@ -43,7 +43,7 @@ func replayCommand() *cobra.Command {
 			"  dragoman replay recorded/ --compare wss://old.example --target wss://new.example",
 	}
 	f := c.Flags()
-	f.StringVar(&r.address, "target", "", "the server: http, https, ws or wss, with a path to put before the scripts' own")
+	f.StringVar(&r.address, "target", "", "the server: http, https, ws or wss, with a path to put before the scripts' own; tcp or tls for asn's plain TCP")
 	f.StringVar(&r.old, "compare", "", "another server, usually the old one: only where the two part is a difference")
 	f.DurationVar(&r.timeout, "timeout", once, "how long one file may take")
 	f.StringVar(&r.secrets, "secrets", "", "file with the values of secrets, as record --secrets writes it")
@@ -55,6 +55,7 @@ func replayCommand() *cobra.Command {
 	f.IntVar(&r.jobs, "jobs", 1, "how many transcripts are played at a time")
 	f.StringVar(&r.junit, "junit", "", "file for the results as JUnit's XML")
 	r.flags(c)
+	r.tcpFlag(c)
 	outputFlag(c, &r.output)
 	require(c, "target")
 	c.RunE = func(c *cobra.Command, args []string) error { return r.run(c, args) }
@@ -160,6 +161,9 @@ func (r *replayer) accepted() ([]report.Accepted, error) {
 
 // worlds returns the target and, if there is one, the server that it is compared with.
 func (r *replayer) worlds(c *cobra.Command) ([]transcript.World, error) {
+	if r.old != "" && r.tcpAddress != "" {
+		return nil, usageError{errors.New("--tcp-target names one server only: give tcp:// addresses to --target and --compare instead")}
+	}
 	var all []transcript.World
 	for _, address := range []string{r.address, r.old} {
 		if address == "" {
@@ -176,13 +180,13 @@ func (r *replayer) worlds(c *cobra.Command) ([]transcript.World, error) {
 		}
 		all = append(all, w)
 	}
-	return all, nil
+	return all, r.reachTCP(c)
 }
 
 func (r *replayer) try(ctx context.Context, s *transcript.Script, worlds []transcript.World, values map[string]string) *transcript.Report {
 	reports := make([]*transcript.Report, len(worlds))
 	for i, w := range worlds {
-		reports[i] = played(ctx, s, w, r.timeout, transcript.Options{Values: values, Strict: r.strict, Pace: r.pace})
+		reports[i] = played(ctx, s, w, r.timeout, transcript.Options{Values: values, Strict: r.strict, Pace: r.pace, TCP: r.tcp})
 	}
 	if len(reports) == 2 {
 		return report.Compare(reports[1], reports[0])
@@ -195,7 +199,7 @@ func played(ctx context.Context, s *transcript.Script, w transcript.World, limit
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	media := stage.New(w)
-	o.Codecs = codecs()
+	o.Codecs, o.Framer = codecs(), framer(s.Dialect)
 	rep := transcript.Try(ctx, s, media, o)
 	if err := media.Close(); rep.Err == nil {
 		rep.Err = err

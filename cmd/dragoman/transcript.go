@@ -17,6 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/cmd/ctl"
+	"dragoman/dialects"
+	"dragoman/dialects/asn"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/ber"
 )
@@ -24,6 +26,8 @@ import (
 // server is one that transcripts are recorded of or played against.
 type server struct {
 	address, authority, least string
+	tcpAddress                string
+	tcp                       transcript.World // nil: none
 }
 
 // flags adds how the server's certificate is checked.
@@ -75,6 +79,31 @@ func (s *server) reach(c *cobra.Command, w transcript.World) error {
 
 // codecs are the encodings of binary messages.
 func codecs() map[string]transcript.Codec { return map[string]transcript.Codec{"ber": ber.New()} }
+
+// framer returns how a dialect delimits messages on plain TCP; nil if it has no such transport.
+func framer(dialect string) dialects.Framer {
+	if dialect == "asn" {
+		return asn.Framer()
+	}
+	return nil
+}
+
+// tcpFlag adds the second address that transcripts with both kinds of clients need.
+func (s *server) tcpFlag(c *cobra.Command) {
+	c.Flags().StringVar(&s.tcpAddress, "tcp-target", "", "where asn clients by plain TCP go if --target is for the others: tcp://HOST:PORT or tls://HOST:PORT")
+}
+
+// reachTCP sets s.tcp if --tcp-target is given.
+func (s *server) reachTCP(c *cobra.Command) (err error) {
+	if s.tcpAddress == "" {
+		return nil
+	}
+	port := server{address: s.tcpAddress, authority: s.authority, least: s.least}
+	if s.tcp, err = port.world(); err != nil {
+		return err
+	}
+	return port.reach(c, s.tcp)
+}
 
 // transcripts returns the files of the arguments; of a folder all that end in .jsonl.
 func transcripts(args []string) (files []string, err error) {

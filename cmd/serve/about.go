@@ -32,6 +32,7 @@ func (c *collector) about() (all []about) {
 	tell(&all, c.media...)
 	tell(&all, c.drops["failed"])
 	tell(&all, c.brake...)
+	tell(&all, c.taps...)
 	tell(&all, c.store...)
 	tell(&all, c.health...)
 	tell(&all, c.sockets...)

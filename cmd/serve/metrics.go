@@ -14,6 +14,7 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/cluster/livekit"
 	"dragoman/dialects"
+	"dragoman/e2e/transcript/tap"
 	"dragoman/media"
 	"dragoman/media/turn"
 )
@@ -51,6 +52,7 @@ type collector struct {
 	dialects []metric[*dialects.Counts]
 	media    []metric[media.Stats]
 	drops    map[string]metric[media.Drops]
+	taps     []metric[tap.Stats]
 	brake    []metric[gate.BrakeStats]
 	store    []metric[store.Stats]
 	health   []metric[storeHealth]
@@ -72,7 +74,7 @@ func newCollector(s *Server) *collector {
 	return &collector{
 		peers: federationMetrics(), states: states, webhooks: webhooks,
 		server: s, rooms: roomMetrics(), people: peopleMetric(), dialects: dialectMetrics(),
-		media: mediaMetrics(), drops: dropMetrics(), brake: brakeMetrics(),
+		media: mediaMetrics(), drops: dropMetrics(), brake: brakeMetrics(), taps: tapMetrics(),
 		store: storeMetrics(), oidc: oidcMetrics(), turn: turnMetrics(), mail: mailMetrics(), cluster: clusterMetrics(),
 		health: healthMetrics(), sockets: socketMetrics(), hooks: webhookMetrics(),
 		draining: newMetric(gauge, "draining", "1 while the server takes no new clients.", one),
@@ -87,6 +89,7 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 	describe(to, c.dialects)
 	describe(to, c.media)
 	describe(to, c.brake)
+	describe(to, c.taps)
 	describe(to, c.store)
 	describe(to, c.health)
 	describe(to, c.sockets)
@@ -120,6 +123,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for name, counts := range s.counts {
 		sendAll(to, c.dialects, counts, true, name)
 	}
+	sendAll(to, c.taps, s.taps.Stats(), true)
 	engine, ok := s.mediaStats()
 	sendAll(to, c.media, engine, ok)
 	if ok {

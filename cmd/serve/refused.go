@@ -6,13 +6,15 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/e2e/transcript/tap"
 )
 
 // refusals is the brake against those who guess, with a line in the log for each secret that
 // did not hold: one that programs like fail2ban can read (config/deploy/fail2ban).
 type refusals struct {
 	*gate.Brake
-	log *slog.Logger
+	log  *slog.Logger
+	taps *tap.Hub
 }
 
 var (
@@ -48,4 +50,5 @@ func (r refusals) Try(c bridge.Credentials) error {
 // note begins with the address, so that nothing that a client chooses stands before it.
 func (r refusals) note(c bridge.Credentials) {
 	r.log.Warn("log-in refused", "remote", c.Remote.String(), "dialect", c.Dialect, "user", c.User, "room", string(c.Room))
+	r.taps.Failed(c.Dialect, c.Remote, c.User, c.Room, "log-in refused")
 }

@@ -27,6 +27,7 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/all"
+	"dragoman/e2e/transcript/tap"
 	"dragoman/media"
 	"dragoman/media/turn"
 )
@@ -76,6 +77,7 @@ type Server struct {
 	authority *authority  // nil: no ACME
 	counts    map[string]*dialects.Counts
 	router    *dialects.Router
+	taps      *tap.Hub
 	raw       []rawPort   // what the dialects want besides
 	slots     slots       // connections on all listeners for clients
 	mailer    *lateMailer // nil: no mail server is configured
@@ -121,6 +123,7 @@ func New(cfg config.Config, o Options) (*Server, error) {
 		counts: map[string]*dialects.Counts{},
 	}
 	s.live.Store(&cfg)
+	s.taps = newTaps(cfg.Recording, o.Log)
 	s.base, s.cancel = context.WithCancel(context.Background())
 	s.patience, s.hurry = context.WithCancel(s.base)
 	s.stop = sync.OnceValue(s.close)
@@ -133,7 +136,7 @@ func New(cfg config.Config, o Options) (*Server, error) {
 	s.gate = gate.Open{}
 	if !cfg.Dev {
 		s.brake = gate.NewBrake(gate.Open{}, gate.BrakeConfig(cfg.Brake))
-		told := refusals{s.brake, o.Log}
+		told := refusals{s.brake, o.Log, s.taps}
 		s.gate, local.Brake = told, told
 	}
 	s.rooms = bridge.NewLocal(local)
@@ -187,7 +190,7 @@ func (s *Server) mount(entries []all.Entry) error {
 		routes = append(routes, dialects.Route{
 			Dialect: d, Hosts: set.Hosts, Prefix: set.RoutePrefix(), Label: e.Label,
 			Env: dialects.Env{
-				Host: s.doors, Gate: s.gate,
+				Host: s.doors, Gate: s.gate, Observer: s.taps.Observer(d.Name()),
 				Store: s.stored, Login: login, Dev: s.cfg.Dev, Mail: mail, ICE: s.ice,
 				IDs: dialects.NewIDs(s.key), Outside: s.outside(e, set), Log: s.log.With("dialect", d.Name()),
 				Limits: limits(s.cfg.Limits), Now: func() dialects.Limits { return limits(s.now().Limits) }, Counts: counts, Config: s.cfg.Section(d.Name()),
@@ -197,7 +200,7 @@ func (s *Server) mount(entries []all.Entry) error {
 	if s.router, err = dialects.NewRouter(routes, page); err != nil {
 		return err
 	}
-	return s.rawPorts(routes)
+	return errors.Join(s.checkRecordings(), s.rawPorts(routes))
 }
 
 // dialect returns what is configured for a dialect, and whether it is switched
@@ -264,6 +267,9 @@ func (s *Server) open(ctx context.Context) error {
 	if err := s.furnish(ctx); err != nil {
 		return err
 	}
+	if err := s.startRecordings(); err != nil {
+		return err
+	}
 	if err := s.listen(ctx); err != nil {
 		return err
 	}
@@ -321,7 +327,7 @@ func (s *Server) close() error {
 	s.hurry()
 	ctx, cancel := context.WithTimeout(context.Background(), closing)
 	defer cancel()
-	err := s.depart(ctx)
+	err := errors.Join(s.taps.Close(), s.depart(ctx)) // taps first: a shutdown cannot be replayed
 	s.part()
 	err = errors.Join(err, s.rooms.Close(ctx))
 	s.cancel()

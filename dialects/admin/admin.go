@@ -44,6 +44,12 @@ type Config struct {
 	// Unreached lists the ids of participants on this node to whom no media gets through;
 	// may be nil.
 	Unreached func() []string
+	// RoundTrips has the round-trip time of media in milliseconds, by participant; may be nil.
+	RoundTrips func() map[string]float64
+	// Failures lists the latest connections that failed, the newest first; may be nil.
+	Failures func() []FailedConnection
+	// Taps records signalling; nil: those routes do not exist.
+	Taps Taps
 	// Nodes tells of all nodes of the cluster; nil: there is none.
 	Nodes func(ctx context.Context) []Node
 	// Drain makes a node ready to go, or takes that back; "" is this one. NotFound:
@@ -114,6 +120,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/events":                            d.events,
 		"GET /api/v1/version":                           d.version,
 		"GET /api/v1/traffic":                           d.traffic,
+		"GET /api/v1/failures":                          d.failures,
 		"GET /api/v1/nodes":                             d.nodes,
 		"POST /api/v1/nodes/drain":                      d.drain,
 		"POST /api/v1/nodes/reload":                     d.reload,
@@ -129,6 +136,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	} {
 		mux.Handle(pattern, d.guard(h))
 	}
+	d.mountTaps(mux)
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
 		fail(w, bridge.Errorf(bridge.NotFound, "there is no such path in the API"))
 	})

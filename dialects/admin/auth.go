@@ -23,7 +23,7 @@ func (d *Dialect) guard(h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		who, err := d.judge(r)
+		who, err := d.judge(r, r.Method != http.MethodGet)
 		if err == nil {
 			err = h(w, r)
 		}
@@ -36,8 +36,8 @@ func (d *Dialect) guard(h handler) http.Handler {
 	})
 }
 
-// judge says who asks, or why that one may not.
-func (d *Dialect) judge(r *http.Request) (who string, err error) {
+// judge says who asks, or why that one may not. full refuses read-only keys.
+func (d *Dialect) judge(r *http.Request, full bool) (who string, err error) {
 	if r.Method != http.MethodGet && !isJSON(r) {
 		// A page of another site can send forms and text to us without asking, but
 		// not this type.
@@ -61,7 +61,7 @@ func (d *Dialect) judge(r *http.Request) (who string, err error) {
 		if subtle.ConstantTimeCompare(sum[:], k.Hash[:]) == 0 {
 			continue
 		}
-		if k.ReadOnly && r.Method != http.MethodGet {
+		if k.ReadOnly && full {
 			return k.Name, bridge.Errorf(bridge.Forbidden, "this key may only look")
 		}
 		return k.Name, nil

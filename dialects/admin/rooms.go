@@ -66,7 +66,11 @@ func (d *Dialect) traffic(w http.ResponseWriter, _ *http.Request) error {
 	if d.cfg.Unreached != nil {
 		unreached = append(unreached, d.cfg.Unreached()...)
 	}
-	answer(w, http.StatusOK, map[string]any{"traffic": all, "unreached": unreached})
+	trips := map[string]float64{}
+	if d.cfg.RoundTrips != nil {
+		trips = d.cfg.RoundTrips()
+	}
+	answer(w, http.StatusOK, map[string]any{"traffic": all, "unreached": unreached, "round_trip_ms": trips})
 	return nil
 }
 

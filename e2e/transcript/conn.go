@@ -37,7 +37,8 @@ func (f frame) String() string {
 
 // conn is the connection of one name in a script.
 type conn struct {
-	ws      *websocket.Conn
+	ws      socket
+	web     *websocket.Conn // the same as ws; nil for plain TCP
 	gate    *gate
 	frames  chan frame // closed when reading ended
 	err     error      // why reading ended; to be read when frames is closed
@@ -107,7 +108,7 @@ func connect(ctx context.Context, w World, d websocket.Dialer, url string, heade
 		return nil, 0, err
 	}
 	ws.SetReadLimit(readLimit)
-	c.ws = ws
+	c.ws, c.web = ws, ws
 	return c, resp.StatusCode, nil
 }
 

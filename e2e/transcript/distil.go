@@ -27,6 +27,7 @@ type distiller struct {
 	known  *memory[known]           // values that stand for something
 	said   *memory[struct{}]        // values that clients have said before any server
 	odd    []hidden                 // secrets with characters that no id has
+	escape *strings.Replacer        // of odd and "${", in one pass: a secret may look like a placeholder
 	counts map[string]int           // names given so far, by their beginning
 	people map[string]*person       // by their name in the script
 	before []Step                   // what the step in the making needs to be declared
@@ -48,6 +49,7 @@ type hidden struct{ text, name string }
 func newDistiller(dialect string) *distiller {
 	return &distiller{
 		habits: habits.Of(dialect), known: newMemory[known](), said: newMemory[struct{}](), counts: map[string]int{}, people: map[string]*person{},
+		escape: strings.NewReplacer("${", "$${"),
 	}
 }
 
@@ -265,6 +267,9 @@ func (d *distiller) sent(path []string, v any) any {
 	case json.Number:
 		if k, ok := d.known.get(keyOf(v)); ok && d.habits.Member(path...) == habits.Given {
 			return matcherOf("$ref", k.name)
+		}
+		if key := strings.ToLower(last(path)); key == "pin" || key == "pass" || strings.HasSuffix(key, "password") {
+			return d.secret(path, v.String()) // replayed as a text, which is better than a leak
 		}
 		d.said.put(keyOf(v), struct{}{})
 	}

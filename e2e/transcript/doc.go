@@ -16,7 +16,8 @@
 // Steps
 //
 //	dial     who opens a WebSocket: path, query, host, headers, subprotocols; "protocol" is the subprotocol that
-//	         must be chosen (default: one of those offered), "expect":{"status":403} that it is refused
+//	         must be chosen (default: one of those offered), "expect":{"status":403} that it is refused;
+//	         with "transport":"tcp" it is plain TCP instead, see Options.Framer
 //	close    who closes with a close frame ("code", default 1000), or with "abrupt" by dropping the connection
 //	closed   the server closes, with "code" if given (1006: without a close frame), "within" 5s
 //	dir ">"  who sends "msg", or "text" or "binary" (base64) as they are, "repeat" times

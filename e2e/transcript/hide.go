@@ -53,6 +53,11 @@ func (d *distiller) hide(path []string, s string) string {
 		if len(d.odd) > maxOdd {
 			d.odd = d.odd[1:]
 		}
+		var pairs []string
+		for _, o := range d.odd {
+			pairs = append(pairs, o.text, "${"+o.name+"}")
+		}
+		d.escape = strings.NewReplacer(append(pairs, "${", "$${")...)
 	}
 	d.before = append(d.before, Step{Do: "secret", As: name})
 	if d.reveal != nil {
@@ -122,10 +127,7 @@ func inID(c byte) bool {
 
 // insert replaces ids, and what is secret, inside a text.
 func (d *distiller) insert(s string) string {
-	s = strings.ReplaceAll(s, "${", "$${")
-	for _, o := range d.odd {
-		s = strings.ReplaceAll(s, o.text, "${"+o.name+"}")
-	}
+	s = d.escape.Replace(s)
 	for _, h := range d.hosts {
 		s = strings.ReplaceAll(s, h, "${server}")
 	}
@@ -171,7 +173,7 @@ func (d *distiller) inToken(t string) string {
 }
 
 // secretIn finds what is secret in a text that is no JSON: a form, XML, or settings.
-var secretIn = regexp.MustCompile(`(?i)([0-9a-z_.-]*(?:pass|pwd|secret|token|credential|auth|session|ticket|cookie|jwt|apikey|api-key|api_key)[0-9a-z_.-]*)(["']?\s*[:=>]\s*["']?)([^"'<>&;\s]+)`)
+var secretIn = regexp.MustCompile(`(?i)([0-9a-z_.-]*(?:pass|pwd|\bpin\b|nonce|invite_code|secret|token|credential|auth|session|ticket|cookie|jwt|apikey|api-key|api_key)[0-9a-z_.-]*)(["']?\s*[:=>]\s*["']?)([^"'<>&;\s]+)`)
 
 // text makes of a text that is no JSON what can be sent or compared.
 func (d *distiller) text(s string, server bool) any {

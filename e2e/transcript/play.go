@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"dragoman/dialects"
 )
 
 const (
@@ -28,6 +30,8 @@ type player struct {
 	vars   vars
 	conns  map[string]*conn
 	codecs map[string]Codec
+	framer dialects.Framer
+	tcp    World
 	// fetched is told the body of each answer to a request; may be nil
 	fetched func(s *Step, body any)
 }
@@ -214,6 +218,13 @@ func (p *player) dial(ctx context.Context, s *Step) error {
 	if c := p.conns[s.Who]; c != nil && !c.over {
 		return failf("is connected already")
 	}
+	if s.Transport == overTCP {
+		return p.dialTCP(ctx, s)
+	}
+	return p.dialWebSocket(ctx, s)
+}
+
+func (p *player) dialWebSocket(ctx context.Context, s *Step) error {
 	u, header, err := p.target(s, "ws")
 	if err != nil {
 		return err
@@ -238,7 +249,7 @@ func (p *player) dial(ctx context.Context, s *Step) error {
 	if err != nil {
 		return failf("dial: %v, status %d", err, status)
 	}
-	got := c.ws.Subprotocol()
+	got := c.web.Subprotocol()
 	if s.Protocol != "" && got != s.Protocol || s.Protocol == "" && len(offered) > 0 && !slices.Contains(offered, got) {
 		return failf("dial: the server has chosen subprotocol %q of %q", got, s.Subprotocols)
 	}

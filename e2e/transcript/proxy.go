@@ -173,25 +173,26 @@ func (p *proxy) socket(w http.ResponseWriter, r *http.Request) {
 			p.unreachable(w, "dial "+r.URL.Path, err)
 			return
 		}
-		p.recording.opened(id, r, offered, status)
+		p.recording.opened(id, r, status, "")
 		http.Error(w, http.StatusText(status), status)
 		return
 	}
 	chosen := http.Header{}
-	if sub := up.ws.Subprotocol(); sub != "" {
+	if sub := up.web.Subprotocol(); sub != "" {
 		chosen.Set("Sec-Websocket-Protocol", sub)
 	}
 	upgrader := websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }}
 	down, err := upgrader.Upgrade(w, r, chosen)
 	if err != nil {
-		up.ws.Close() // the upgrader has answered
+		up.web.Close() // the upgrader has answered
 		return
 	}
-	relayControl(up.ws, down)
-	relayControl(down, up.ws)
+	relayControl(up.web, down)
+	relayControl(down, up.web)
+	down.SetReadLimit(readLimit)
 	go up.read()
 	defer func() { up.end(0) }()
-	p.recording.opened(id, r, offered, 0)
+	p.recording.opened(id, r, 0, "")
 	p.pass(id, up, down)
 }
 
@@ -209,8 +210,7 @@ func relayControl(from, to *websocket.Conn) {
 }
 
 // pass copies frames both ways until one side ends.
-func (p *proxy) pass(id dialects.ConnID, up *conn, down *websocket.Conn) {
-	down.SetReadLimit(readLimit)
+func (p *proxy) pass(id dialects.ConnID, up *conn, down socket) {
 	client := &conn{ws: down, frames: make(chan frame)}
 	quit := make(chan struct{})
 	go func() {
@@ -250,7 +250,7 @@ func (p *proxy) pass(id dialects.ConnID, up *conn, down *websocket.Conn) {
 }
 
 // step records one frame, or the end, and passes it on.
-func (p *proxy) step(id dialects.ConnID, server bool, f frame, open bool, from *conn, to *websocket.Conn) bool {
+func (p *proxy) step(id dialects.ConnID, server bool, f frame, open bool, from *conn, to socket) bool {
 	_ = to.SetWriteDeadline(time.Now().Add(writing)) // a failure shows in the write
 	if open {
 		p.recording.frame(id, server, f.kind, f.data)

@@ -2,7 +2,6 @@ package transcript
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"math"
 	"net/http"
@@ -26,7 +25,7 @@ const (
 )
 
 // A Recording makes a script of what clients and a server say to each other, step by
-// step. It is fed by a Proxy, or as the Tap of a server of ours. Its methods may be called
+// step. It is fed by a Proxy, by a Feed, or as a dialects.Tap. Its methods may be called
 // from any goroutine.
 type Recording struct {
 	mu      sync.Mutex
@@ -47,6 +46,9 @@ type Recording struct {
 	steps   int
 	marked  int // steps before those that may be cut
 	trouble func(error)
+
+	now        func() time.Time
+	omitBinary bool // binary data that no codec reads is left out
 }
 
 // sink takes the steps of a recording.
@@ -70,7 +72,7 @@ func header(dialect, title string) Header {
 func newRecording(to sink, dialect string) *Recording {
 	now := time.Now()
 	return &Recording{
-		to: to, d: newDistiller(dialect), start: now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
+		to: to, d: newDistiller(dialect), start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
 	}
 }
 
@@ -156,7 +158,7 @@ func (r *Recording) Parts() int {
 
 // add writes a step, with what has to be declared before it. Make fills it in.
 func (r *Recording) add(server bool, s Step, fill func(d *distiller, s *Step) bool) {
-	now := time.Now()
+	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.ended || r.err != nil {
@@ -228,7 +230,7 @@ func (r *Recording) Frame(id dialects.ConnID, dir dialects.Direction, data []byt
 	_, known := r.names[id]
 	r.mu.Unlock()
 	if !known {
-		r.opened(id, &http.Request{URL: &url.URL{Path: "/"}}, nil, 0)
+		r.opened(id, &http.Request{URL: &url.URL{Path: "/"}}, 0, "")
 	}
 	kind := websocket.TextMessage
 	if !utf8.Valid(data) {
@@ -251,21 +253,12 @@ func (r *Recording) frame(id dialects.ConnID, server bool, kind int, data []byte
 		case err == nil:
 			return d.message(s, server, v)
 		case kind == websocket.BinaryMessage:
-			s.Binary = d.scrub(data)
+			r.binary(s, data)
 		default:
 			s.Text = Value{true, d.text(string(data), server)}
 		}
 		return true
 	})
-}
-
-func (r *Recording) decoded(who string, data []byte) (v any, encoding string, err error) {
-	for name, c := range r.codecs {
-		if v, err := c.Decode(who, data); err == nil {
-			return v, name, nil
-		}
-	}
-	return nil, "", errors.New("nobody knows the encoding")
 }
 
 // newConn returns the id of a connection that the recording makes itself.
@@ -276,11 +269,15 @@ func (r *Recording) newConn() dialects.ConnID {
 	return r.next
 }
 
-// opened records that a client connects. A status says that it was refused.
-func (r *Recording) opened(id dialects.ConnID, req *http.Request, subprotocols []string, status int) {
-	r.add(false, Step{Who: r.name(id), Do: "dial"}, func(d *distiller, s *Step) bool {
+// opened records that a client connects. A status says that it was refused; req is nil for plain TCP.
+func (r *Recording) opened(id dialects.ConnID, req *http.Request, status int, note string) {
+	r.add(false, Step{Who: r.name(id), Do: "dial", Note: note}, func(d *distiller, s *Step) bool {
+		if req == nil {
+			s.Transport = overTCP
+			return true
+		}
 		d.address(s, req)
-		for _, p := range subprotocols {
+		for _, p := range websocket.Subprotocols(req) {
 			s.Subprotocols = append(s.Subprotocols, d.subprotocol(p))
 		}
 		if status != 0 {
@@ -369,7 +366,7 @@ func (r *Recording) body(d *distiller, s *Step, kind string, body []byte) {
 	case utf8.Valid(body):
 		s.Text = Value{true, d.text(string(body), false)}
 	default:
-		s.Binary = d.scrub(body)
+		r.binary(s, body)
 	}
 }
 

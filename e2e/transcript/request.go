@@ -15,6 +15,10 @@ import (
 func (d *distiller) message(s *Step, server bool, v any) bool {
 	p := d.person(s.Who)
 	p.leaves = leaves(v)
+	if reserved(v) {
+		s.Text, s.Note = Value{true, ""}, "a message is left out: it has a member that transcripts reserve"
+		return true
+	}
 	if !server {
 		if m, ok := v.(map[string]any); ok && d.habits.Answers(m) {
 			return false
@@ -43,6 +47,19 @@ func (d *distiller) message(s *Step, server bool, v any) bool {
 	}
 	s.Msg = Value{true, made}
 	return true
+}
+
+// reserved reports whether a message would be read as a matcher, so that one client could make
+// the whole file unreadable.
+func reserved(v any) (found bool) {
+	each(v, func(m map[string]any) {
+		for k := range m {
+			if strings.HasPrefix(k, "$") {
+				found = found || k == "$rest" || makers()[k] != nil || slices.Contains(matcherNames(), k)
+			}
+		}
+	})
+	return found
 }
 
 // owner remembers which ids a client was told to be its own.
@@ -85,7 +102,11 @@ func (d *distiller) address(s *Step, req *http.Request) {
 			if strings.Contains(s.Path, "?") {
 				sep = "&"
 			}
-			s.Path += sep + url.QueryEscape(k) + "=" + url.QueryEscape(more)
+			text := url.QueryEscape(more)
+			if d.habits.Member(k) == habits.Secret {
+				text = d.secret([]string{k}, more)
+			}
+			s.Path += sep + url.QueryEscape(k) + "=" + text
 		}
 	}
 	for k := range req.Header {
@@ -104,6 +125,10 @@ func (d *distiller) path(u *url.URL) string {
 	for i, part := range parts {
 		text, err := url.PathUnescape(part)
 		if err != nil || text == "" {
+			continue
+		}
+		if i > 0 && strings.HasPrefix(parts[i-1], "invite") && random(text) { // the code opens a room
+			parts[i] = d.secret([]string{"invite_code"}, text)
 			continue
 		}
 		if k, ok := d.known.get(keyOf(text)); ok && !k.secret && (!k.plain || text != part) {
@@ -204,24 +229,4 @@ func (d *distiller) subprotocol(p string) string {
 		return d.secret([]string{"ticket"}, p)
 	}
 	return p
-}
-
-// scrub returns binary data without the secrets that are known.
-func (d *distiller) scrub(data []byte) []byte {
-	out := slices.Clone(data)
-	for _, o := range d.odd {
-		for at := strings.Index(string(out), o.text); at >= 0; at = strings.Index(string(out), o.text) {
-			for i := range len(o.text) {
-				out[at+i] = '*'
-			}
-		}
-	}
-	for _, at := range tokens(out) {
-		if k, ok := d.known.get(keyOf(string(out[at[0]:at[1]]))); ok && k.secret {
-			for i := at[0]; i < at[1]; i++ {
-				out[i] = '*'
-			}
-		}
-	}
-	return out
 }

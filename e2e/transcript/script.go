@@ -70,6 +70,7 @@ type Step struct {
 	Expect       *Expect           `json:"expect,omitempty"`
 	Subprotocols []string          `json:"subprotocols,omitempty"`
 	Protocol     string            `json:"protocol,omitempty"`
+	Transport    string            `json:"transport,omitempty"` // "tcp"; empty: a WebSocket
 
 	Code   int   `json:"code,omitempty"`
 	Reason Value `json:"reason,omitzero"`
@@ -154,7 +155,7 @@ func (s *Step) kind() string {
 // fields are the keys that a step of each kind may have beside "t" and "note".
 // The first ones, up to the "|", are mandatory.
 var fields = map[string]string{
-	"dial":    "who do | path query host headers subprotocols protocol expect",
+	"dial":    "who do | path query host headers subprotocols protocol expect transport",
 	"close":   "who do | code abrupt",
 	"closed":  "who do | code reason within",
 	"send":    "who dir | msg text binary repeat encoding",
@@ -263,6 +264,9 @@ func (s *Step) payloads() (n int) {
 
 // checkValues finds unknown matchers, bad regular expressions and the like.
 func (s *Step) checkValues() error {
+	if s.Transport != "" && s.Transport != overTCP {
+		return fmt.Errorf("no such transport: %q (there is %q)", s.Transport, overTCP)
+	}
 	check := checkPattern
 	if s.kind() == "send" {
 		check = checkSent

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/dialects"
 	"dragoman/e2e/transcript/habits"
 )
 
@@ -33,6 +34,10 @@ type Options struct {
 	Pace bool
 	// Codecs are the encodings of messages that are binary, by name.
 	Codecs map[string]Codec
+	// Framer delimits the messages of connections by plain TCP; nil: the dialect has none.
+	Framer dialects.Framer
+	// TCP is where those connections go; nil: to the world of the script.
+	TCP World
 
 	keep bool // what was heard is kept for Learn
 }
@@ -56,7 +61,7 @@ type trial struct {
 	at     int             // index of the step that is played
 	rare   map[string]bool // kinds of frames that were missing
 
-	negotiated float64 // when clients last said something of their media, as it was recorded; 0: they are up
+	negotiated float64 // when clients last said something of their media, as it was recorded; 0: never
 }
 
 // Try plays a script in a world. Unlike Play it goes on when something differs, and
@@ -68,7 +73,7 @@ func Try(ctx context.Context, s *Script, w World, o Options) *Report {
 		player: *newPlayer(s, w), Options: o, habits: habits.Of(s.Dialect), report: &Report{Script: s},
 		ears: map[string]*ear{}, inbox: make(chan event, queued), quit: make(chan struct{}), rare: map[string]bool{},
 	}
-	t.codecs = o.Codecs
+	t.codecs, t.framer, t.tcp = o.Codecs, o.Framer, o.TCP
 	t.report.vars = t.vars
 	if o.keep {
 		t.report.heard = map[int][]any{}
@@ -102,37 +107,41 @@ func Try(ctx context.Context, s *Script, w World, o Options) *Report {
 	return t.report
 }
 
-// mediaTime is how long after a negotiation a client has to do the next thing, for its media to
-// have been there by then.
+// mediaTime is the recorded pause after a negotiation from which on its media count as having
+// been up. It only tells how to read the recording; the replay waits for the media themselves.
 const mediaTime = 1000 // ms
 
-// pace waits for the media where the recorded client had them: what a server tells depends on
-// that, and a script is played faster than people act.
+// pace waits for the media where the recorded clients had them: what a server tells depends on
+// that, and a script is played faster than people act. A newcomer always waits, because no frame
+// tells of the media of somebody who is alone in a room.
 func (t *trial) pace(ctx context.Context, s *Step) {
 	stage, ok := t.world.(Settler)
-	if k := s.kind(); !ok || s.T == 0 || k == "hear" || k == "fresh" || k == "secret" || k == "ignore" || k == "answer" {
+	if !ok || s.T == 0 || slices.Contains([]string{"hear", "fresh", "secret", "ignore", "answer"}, s.kind()) {
 		return
+	}
+	if t.negotiated > 0 && (s.T-t.negotiated > mediaTime || s.kind() == "dial") {
+		t.settle(ctx, stage)
 	}
 	if describes(s.Msg.V) {
 		t.negotiated = s.T
-		return
 	}
-	if t.negotiated > 0 && s.T-t.negotiated > mediaTime {
-		t.negotiated = 0
-		ctx, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
-		settled := make(chan struct{})
-		go func() {
-			defer close(settled)
-			_ = stage.Settle(ctx) // what does not come up shows in what the server says then
-		}()
-		for up := false; !up; {
-			select {
-			case ev := <-t.inbox: // answers that are still to come belong to it
-				t.take(ctx, ev)
-			case <-settled:
-				up = true
-			}
+}
+
+// settle takes frames until the media of the stage are up.
+func (t *trial) settle(ctx context.Context, stage Settler) {
+	limited, cancel := context.WithTimeout(ctx, answer)
+	defer cancel()
+	settled := make(chan struct{})
+	go func() {
+		defer close(settled)
+		_ = stage.Settle(limited) // what does not come up shows in what the server says then
+	}()
+	for {
+		select {
+		case ev := <-t.inbox:
+			t.take(ctx, ev)
+		case <-settled:
+			return
 		}
 	}
 }
@@ -266,7 +275,7 @@ func (t *trial) open(ctx context.Context, s *Step) error {
 	err := t.dial(ctx, s)
 	c := t.conns[s.Who]
 	if c == nil || c.over {
-		if err != nil && t.report.first() && unreachable(err) {
+		if err != nil && t.report.first() && (unreachable(err) || s.Transport == overTCP) {
 			return err
 		}
 		t.settled(s, err)

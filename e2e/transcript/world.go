@@ -97,7 +97,7 @@ type remote struct {
 
 // Remote returns the world of a server at an address like
 // "ws://127.0.0.1:8082" or "https://meet.example.org/prefix". A path is put
-// before the paths of scripts.
+// before the paths of scripts. "tcp://host:port" and "tls://host:port" are ports for plain TCP.
 func Remote(address string) (World, error) {
 	return RemoteTLS(address, &tls.Config{MinVersion: tls.VersionTLS12})
 }
@@ -109,10 +109,10 @@ func RemoteTLS(address string, config *tls.Config) (World, error) {
 	if err != nil {
 		return nil, err
 	}
-	ports := map[string]string{"http": "80", "ws": "80", "https": "443", "wss": "443"}
-	port, ok := ports[u.Scheme]
-	if !ok || u.Hostname() == "" {
-		return nil, fmt.Errorf("%q is not the address of a server: want http, https, ws or wss and a host", address)
+	ports := map[string]string{"http": "80", "ws": "80", "https": "443", "wss": "443", "tcp": u.Port(), "tls": u.Port()}
+	port := ports[u.Scheme]
+	if port == "" || u.Hostname() == "" {
+		return nil, fmt.Errorf("%q is not the address of a server: want http, https, ws or wss and a host, or tcp or tls with host and port", address)
 	}
 	if u.Port() != "" {
 		port = u.Port()
@@ -129,7 +129,7 @@ func (r *remote) Base() *url.URL { return &r.base }
 
 // Dial implements World.
 func (r *remote) Dial(ctx context.Context) (net.Conn, error) {
-	if r.base.Scheme == "https" || r.base.Scheme == "wss" {
+	if r.base.Scheme == "https" || r.base.Scheme == "wss" || r.base.Scheme == "tls" {
 		d := tls.Dialer{Config: r.tls}
 		return d.DialContext(ctx, "tcp", r.address)
 	}

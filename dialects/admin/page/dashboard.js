@@ -1,41 +1,11 @@
 // The dashboard: what /api/v1/events tells, as tables. No library, no build step.
 
+import { $, act, call, el, grid, key, open, setKey, size } from "./common.js";
 import { graph } from "./graphs.js";
+import { failures, recordings } from "./recordings.js";
+import { watch } from "./wire.js";
 
-const $ = (id) => document.getElementById(id);
 const rooms = new Map(); // id → room as the API shows it, with participants
-let key = sessionStorage.getItem("dragoman-admin-key") || "";
-
-function el(tag, props = {}, ...children) {
-  const e = Object.assign(document.createElement(tag), props);
-  e.append(...children.filter((c) => c !== null && c !== undefined));
-  return e;
-}
-
-async function call(method, path, body) {
-  const headers = {};
-  if (key) headers.Authorization = "Bearer " + key;
-  if (method !== "GET") headers["Content-Type"] = "application/json";
-  const r = await fetch("api/v1/" + path, { method, headers, body: body && JSON.stringify(body) });
-  if (r.ok) return r;
-  let message = r.statusText;
-  try { message = (await r.json()).error.message; } catch { /* not ours */ }
-  throw Object.assign(new Error(message), { status: r.status });
-}
-
-async function act(method, path, body, problem = "problem") {
-  $(problem).textContent = "";
-  try { await call(method, path, body); } catch (e) { $(problem).textContent = e.message; }
-}
-
-// grid is a table whose cells know their titles: on a phone they stand before them.
-function grid(head, rows) {
-  for (const row of rows) {
-    if (row.className === "more") continue;
-    [...row.cells].forEach((cell, i) => { cell.dataset.title = head[i]?.textContent || ""; });
-  }
-  return el("table", {}, el("thead", {}, el("tr", {}, ...head)), el("tbody", {}, ...rows));
-}
 
 // One line of the API's names for people.
 const inRoom = (id, rest) => "rooms/" + encodeURIComponent(id) + rest;
@@ -50,6 +20,7 @@ function tracks(p) {
 
 let rates = new Map(); // "<stream> <track>" → text
 let counted = null; // the last answer, and when it came
+let trips = {}; // participant → round-trip time of media, in ms
 let unreached = []; // ids of those to whom no media gets through
 
 function rate(stream, track) {
@@ -69,17 +40,19 @@ function sum(t) {
   return s;
 }
 
-const open = () => document.body.dataset.state === "open";
 const kbits = (n) => n < 10000 ? `${Math.round(n)} kbit/s` : `${(n / 1000).toFixed(1)} Mbit/s`;
 const showPeople = graph($("graphs"), "People", String);
 const showRate = graph($("graphs"), "Media from clients", kbits);
 const showLoss = graph($("graphs"), "Lost on the way", (n) => `${n.toFixed(1)} %`);
+const millis = (n) => !n ? "–" : n < 1 ? "< 1 ms" : `${Math.round(n)} ms`;
+const showTrip = graph($("graphs"), "Round trip, median", millis);
 
 async function traffic() {
   if (document.hidden || !open()) return;
   let answer;
   try { answer = await (await call("GET", "traffic")).json(); } catch { return; }
   unreached = answer.unreached;
+  trips = answer.round_trip_ms;
   const now = { at: performance.now(), by: new Map(answer.traffic.map((t) => [t.stream + " " + t.track, sum(t)])) };
   if (counted) {
     rates = new Map();
@@ -101,6 +74,8 @@ async function traffic() {
     showPeople([...rooms.values()].reduce((n, r) => n + (r.participants || []).length, 0));
     showRate(all.bytes * 8 / seconds / 1000);
     showLoss(all.lost ? 100 * all.lost / (all.packets + all.lost) : 0);
+    const times = Object.values(trips).sort((a, b) => a - b);
+    showTrip(times[times.length >> 1] || 0);
     draw();
   }
   counted = now;
@@ -138,13 +113,6 @@ const span = (ms) => {
   if (s < 60) return `${s} s`;
   if (s < 3600) return `${Math.floor(s / 60)} min`;
   return `${Math.floor(s / 3600)} h ${Math.floor(s % 3600 / 60)} min`;
-};
-const size = (n) => {
-  for (const unit of ["B", "kB", "MB", "GB"]) {
-    if (n < 1000 || unit === "GB") return `${n < 10 && unit !== "B" ? n.toFixed(1) : Math.round(n)} ${unit}`;
-    n /= 1000;
-  }
-  return "";
 };
 const grades = { up: "good", failed: "bad" };
 let moved = null; // bytes of each peering as they were asked last, and when
@@ -211,8 +179,9 @@ function row(room, p) {
   }
   return el("tr", {}, name,
     el("td", {}, p.dialect), el("td", {}, p.role), el("td", {}, ...tracks(p)),
-    el("td", {}, new Date(p.joined).toLocaleTimeString()),
+    el("td", { className: "state" }, millis(trips[p.id])), el("td", { className: "state" }, new Date(p.joined).toLocaleTimeString()),
     el("td", { className: "actions" },
+      p.kind === "federated" ? null : el("button", { type: "button", textContent: "Wire", title: "What this client says and is told", onclick: () => watch(p) }),
       el("button", {
         type: "button", textContent: silenced ? "Unmute" : "Mute",
         onclick: () => act("POST", inRoom(room.id, "/mute"), { participants: [p.id], track: "audio", force: true, off: silenced }),
@@ -236,7 +205,7 @@ function card(room) {
         onclick: () => confirm(`Close ${room.id} for everybody?`) && act("DELETE", inRoom(room.id, "")),
       })));
   if (!people.length) return el("article", {}, head);
-  const titles = ["Name", "Dialect", "Role", "Streams", "Since", ""].map((t) => el("th", { scope: "col" }, t));
+  const titles = ["Name", "Dialect", "Role", "Streams", "Round trip", "Since", ""].map((t) => el("th", { scope: "col" }, t));
   return el("article", {}, head, grid(titles, people.map((p) => row(room, p))));
 }
 
@@ -362,6 +331,7 @@ async function main() {
       $("login").hidden = true;
       document.body.dataset.state = "open";
       wait = 500;
+      for (const refresh of [traffic, failures, recordings]) refresh();
       await listen();
     } catch (e) {
       if (e.status === 401) {
@@ -381,8 +351,7 @@ async function main() {
 
 $("login").onsubmit = (e) => {
   e.preventDefault();
-  key = $("key").value.trim();
-  sessionStorage.setItem("dragoman-admin-key", key);
+  setKey($("key").value.trim());
   main();
 };
 $("create").onsubmit = (e) => {
@@ -401,6 +370,8 @@ $("peer").onsubmit = async (e) => {
 health();
 setInterval(health, 5000);
 setInterval(traffic, 2000);
+setInterval(failures, 2000);
+setInterval(recordings, 2000);
 setInterval(nodes, 2000);
 setInterval(peerings, 2000);
 main();

@@ -89,6 +89,16 @@ func (c *Codec) answered(who string, id int64) (rose.Operation, bool) {
 	return op, ok
 }
 
+// Redact implements transcript.Redactor: it overwrites the login in a call of an unknown operation.
+func (c *Codec) Redact(data []byte) []byte {
+	m, err := rose.BER.Decode(data)
+	if err != nil || m.Invoke == nil || m.Invoke.Authentication == nil {
+		return data
+	}
+	login := m.Invoke.Authentication.Auth.AuthData
+	return bytes.ReplaceAll(data, login, bytes.Repeat([]byte("*"), len(login)))
+}
+
 // Decode reads a message in BER.
 func (c *Codec) Decode(who string, data []byte) (any, error) {
 	m, err := rose.BER.Decode(data)

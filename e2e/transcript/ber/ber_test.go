@@ -34,6 +34,17 @@ func vectors(t *testing.T) (all []vector) {
 }
 
 // What a codec has read it writes again, byte for byte.
+func TestRedact(t *testing.T) {
+	c := ber.New()
+	data, err := c.Encode("a", json.RawMessage(`{"invoke":{"invokeID":1,"operationID":1,"authentication":{"auth":{"method":"Basic","authdata":"c2VzYW1l"}}}}`))
+	if err != nil || !bytes.Contains(data, []byte("sesame")) {
+		t.Fatalf("%q, %v", data, err)
+	}
+	if got := c.Redact(data); bytes.Contains(got, []byte("sesame")) || len(got) != len(data) {
+		t.Errorf("the login of an unknown operation stays: %q", got)
+	}
+}
+
 func TestCodec(t *testing.T) {
 	there, back := ber.New(), ber.New()
 	for _, v := range vectors(t) {

@@ -82,11 +82,11 @@ func k3k() *Dialect {
 	return &Dialect{
 		members: sorted(map[Sort]string{
 			Chosen: "display_name name",
-			Given: "id source target issuer issued_by room_id invite_code poll_id choice_id timer_id participant_id correspondent " +
+			Given: "id source target issuer issued_by room_id poll_id choice_id timer_id participant_id correspondent " +
 				"sip_id breakout_room",
 			Passing: "avatar_url tariff hand_updated_at joined_at uris ttl",
 			Plain:   "oidc.name tariff.name",
-			Secret:  "id_token access_token refresh_token username email sip_password",
+			Secret:  "id_token access_token refresh_token username email sip_password invite_code",
 		}),
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "namespace") + "/" + at(m, "payload", "message")
@@ -109,6 +109,15 @@ func k3k() *Dialect {
 		},
 		once: []any{object("namespace", "media", "payload", object("message", "media_status", "receiving", true))},
 	}
+}
+
+// livekit is for the JSON form of its messages, as taps write them.
+func livekit() *Dialect {
+	return &Dialect{members: sorted(map[Sort]string{
+		Given:   "sid",
+		Passing: "iceServers sifTrailer",
+		Secret:  "join_request", // has a session description in it
+	})}
 }
 
 func nkmedia() *Dialect {

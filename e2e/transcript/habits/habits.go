@@ -70,6 +70,8 @@ func Of(name string) *Dialect {
 		return asn()
 	case "k3k":
 		return k3k()
+	case "livekit":
+		return livekit()
 	case "nkmedia":
 		return nkmedia()
 	case "spreed":

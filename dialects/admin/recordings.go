@@ -1,0 +1,162 @@
+package admin
+
+import (
+	"context"
+	"io"
+	"mime"
+	"net/http"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// Taps record the signalling of this node's clients as transcripts.
+type Taps interface {
+	Recordings() (Recordings, error)
+	// Record switches a recording on or off. Doing either twice is no error.
+	Record(of Selection, on bool) error
+	// Open and Remove take the name of a file as Recordings lists it.
+	Open(name string) (io.ReadCloser, error)
+	Remove(name string) error
+	// Watch writes the transcript of one participant's connection until that or ctx ends.
+	// If it returns an error, it has written nothing.
+	Watch(ctx context.Context, participant string, to io.Writer) error
+}
+
+// Selection says whose signalling is recorded. At least one field is set.
+type Selection struct {
+	Dialect string `json:"dialect,omitempty"`
+	Room    string `json:"room,omitempty"`
+}
+
+// Recordings is what is being recorded, and the files there are.
+type Recordings struct {
+	Enabled    bool            `json:"enabled"` // recording.dir is set
+	Dialects   []string        `json:"dialects"`
+	Recordings []Recording     `json:"recordings"`
+	Files      []RecordingFile `json:"files"`
+}
+
+// Recording is one that was switched on.
+type Recording struct {
+	Selection
+	Since   time.Time `json:"since"`
+	Stopped string    `json:"stopped,omitempty"` // why it has ended by itself
+}
+
+// RecordingFile is a transcript in recording.dir.
+type RecordingFile struct {
+	Name  string `json:"name"`
+	Bytes int64  `json:"bytes"`
+}
+
+// FailedConnection is a client that was refused or lost.
+type FailedConnection struct {
+	At      time.Time `json:"at"`
+	Dialect string    `json:"dialect"`
+	Remote  string    `json:"remote"`
+	Name    string    `json:"name,omitempty"`
+	Room    string    `json:"room,omitempty"`
+	Reason  string    `json:"reason"`
+}
+
+func (d *Dialect) failures(w http.ResponseWriter, _ *http.Request) error {
+	all := []FailedConnection{}
+	if d.cfg.Failures != nil {
+		all = append(all, d.cfg.Failures()...)
+	}
+	answer(w, http.StatusOK, map[string]any{"failures": all})
+	return nil
+}
+
+func (d *Dialect) mountTaps(mux *http.ServeMux) {
+	if d.cfg.Taps == nil {
+		return
+	}
+	mux.Handle("GET /api/v1/recordings", d.guard(d.recordings))
+	mux.Handle("POST /api/v1/recordings", d.guard(d.record))
+	mux.Handle("DELETE /api/v1/recordings/{file}", d.guard(d.removeRecording))
+	mux.Handle("GET /api/v1/recordings/{file}", d.guardPrivate(d.download))
+	mux.Handle("GET /api/v1/participants/{id}/wire", d.guardPrivate(d.wire))
+}
+
+// guardPrivate is guard for answers that contain what people say: a read-only key is not
+// enough, and the log says who has looked.
+func (d *Dialect) guardPrivate(h handler) http.Handler {
+	return d.guard(func(w http.ResponseWriter, r *http.Request) error {
+		who, err := d.judge(r, true)
+		if err != nil {
+			return bridge.Errorf(bridge.Forbidden, "this shows what people say: use a key without read_only")
+		}
+		d.log.Info("admin", "who", who, "method", r.Method, "path", r.URL.Path)
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		return h(w, r)
+	})
+}
+
+func (d *Dialect) recordings(w http.ResponseWriter, _ *http.Request) error {
+	all, err := d.cfg.Taps.Recordings()
+	if err == nil {
+		answer(w, http.StatusOK, all)
+	}
+	return err
+}
+
+func (d *Dialect) record(w http.ResponseWriter, r *http.Request) error {
+	var in struct {
+		Selection
+		On bool `json:"on"`
+	}
+	if err := read(w, r, &in); err != nil {
+		return err
+	}
+	if err := d.cfg.Taps.Record(in.Selection, in.On); err != nil {
+		return err
+	}
+	return d.recordings(w, r)
+}
+
+func (d *Dialect) removeRecording(w http.ResponseWriter, r *http.Request) error {
+	err := d.cfg.Taps.Remove(r.PathValue("file"))
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
+func (d *Dialect) download(w http.ResponseWriter, r *http.Request) error {
+	name := r.PathValue("file")
+	f, err := d.cfg.Taps.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	if _, err := io.Copy(flushing{w}, f); err != nil {
+		d.log.Debug("download of a recording", "err", err)
+	}
+	return nil
+}
+
+func (d *Dialect) wire(w http.ResponseWriter, r *http.Request) error {
+	w.Header().Set("X-Accel-Buffering", "no")
+	return d.cfg.Taps.Watch(r.Context(), r.PathValue("id"), flushing{w})
+}
+
+// flushing sends each write at once, and gives up on a reader that is stuck.
+type flushing struct{ w http.ResponseWriter }
+
+func (f flushing) Write(data []byte) (int, error) {
+	ctl := http.NewResponseController(f.w)
+	if err := ctl.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+		return 0, err
+	}
+	n, err := f.w.Write(data)
+	if err == nil {
+		err = ctl.Flush()
+	}
+	if err == nil {
+		err = ctl.SetWriteDeadline(time.Time{}) // HTTP/2 would end a quiet stream at the deadline
+	}
+	return n, err
+}

@@ -1,0 +1,115 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/config"
+	"dragoman/dialects/admin"
+	"dragoman/e2e/driver"
+	"dragoman/e2e/node"
+	"dragoman/e2e/transcript"
+	"dragoman/media/mediatest"
+)
+
+// TestTaps records one room for each dialect in the node itself, and replays it. A client at the
+// same address in another room stays out of the file.
+func TestTaps(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Recording.Dir = dir }})
+	for _, d := range driver.Dialects() {
+		t.Run(d.Name, func(t *testing.T) {
+			room := "tapped " + d.Name
+			askAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":true}`, room))
+			joinSparse(t, n, d, "elsewhere "+d.Name, "Stranger")
+			joinSparse(t, n, d, room, "Anna")
+			askAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":false}`, room))
+			files, _ := filepath.Glob(filepath.Join(dir, "*-"+d.Name+"-*"))
+			if len(files) != 1 {
+				t.Fatalf("files: %q", files)
+			}
+			data, _ := os.ReadFile(files[0])
+			text := string(data)
+			s, err := transcript.Load(files[0])
+			if err != nil || !strings.Contains(text, "Anna") || strings.Contains(text, "Stranger") || strings.Contains(text, "elsewhere") || strings.Contains(text, "eyJhbGci") {
+				t.Fatalf("%v\n%s", err, text)
+			}
+			if d.Name == "livekit" { // its transcripts are for reading
+				return
+			}
+			if r := demand(t, s, n.URL()+"/"+d.Name); !r.Same() || len(r.Untried) > 0 {
+				t.Errorf("%s\n%s", explained(t, d.Name, r), text)
+			}
+		})
+	}
+}
+
+// TestRoundTripIsShown: the admin API has the round-trip time of somebody who receives media.
+func TestRoundTripIsShown(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{})
+	d := driver.Dialects()[0]
+	anna, ben := joinSparse(t, n, d, "trip", "Anna"), joinSparse(t, n, d, "trip", "Ben")
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := anna.Publish(ctx, bridge.Camera); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ben.Sees(ctx, "Anna", bridge.Camera); err != nil {
+		t.Fatal(err)
+	}
+	var room admin.Room
+	json.Unmarshal(askAdmin(t, n, "GET", "rooms/trip", ""), &room)
+	for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
+		var traffic struct {
+			Trips map[string]float64 `json:"round_trip_ms"`
+		}
+		json.Unmarshal(askAdmin(t, n, "GET", "traffic", ""), &traffic)
+		for _, p := range room.Participants {
+			if p.Name == "Ben" && traffic.Trips[p.ID] > 0 {
+				return
+			}
+		}
+	}
+	t.Error("Ben has no round-trip time")
+}
+
+func joinSparse(t *testing.T, n *node.Node, d driver.Dialect, room, name string) driver.Driver {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	addr, path := n.Place(d.Name)
+	c := d.New(driver.Options{Addr: addr, Path: path, Name: name, Media: mediatest.Config{Sparse: true}})
+	t.Cleanup(func() { c.Close() })
+	if err := c.Join(ctx, room, bridge.NoRole); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func askAdmin(t *testing.T, n *node.Node, method, path, body string) []byte {
+	t.Helper()
+	r, _ := http.NewRequestWithContext(t.Context(), method, n.Admin()+"/api/v1/"+path, strings.NewReader(body))
+	r.Header.Set("Content-Type", "application/json")
+	r.Close = true
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	data, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("%s %s: %v, %s", method, path, err, data)
+	}
+	return data
+}

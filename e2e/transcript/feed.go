@@ -1,0 +1,74 @@
+package transcript
+
+import (
+	"net/http"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/dialects"
+)
+
+// A Feed fills a recording with what a server has seen itself, some time after it happened.
+// It is for one goroutine. Unlike a Proxy it leaves out binary data that no codec reads: it
+// records strangers, whose secrets could not be found in there.
+type Feed struct {
+	r  *Recording
+	at time.Time
+}
+
+// Feed makes the recording one that is fed. It is called before anything is recorded.
+func (r *Recording) Feed() *Feed {
+	f := &Feed{r: r}
+	r.now, r.omitBinary = func() time.Time { return f.at }, true
+	return f
+}
+
+// At sets the time of what follows. Time does not run backwards in a transcript.
+func (f *Feed) At(t time.Time) {
+	if f.at.IsZero() {
+		f.r.start = t
+	}
+	if t.After(f.at) {
+		f.at = t
+	}
+}
+
+// Dial records that a client connects; req is nil for plain TCP. A status other than 0 says
+// that it was refused.
+func (f *Feed) Dial(id dialects.ConnID, req *http.Request, status int, note string) {
+	f.learnHost(req)
+	f.r.opened(id, req, status, note)
+}
+
+// Frame records a frame.
+func (f *Feed) Frame(id dialects.ConnID, dir dialects.Direction, frame dialects.Frame) {
+	frame.Binary = frame.Binary || !utf8.Valid(frame.Data)
+	f.r.frame(id, dir == dialects.Out, messageType(frame), frame.Data)
+}
+
+// Closed records the end of a connection.
+func (f *Feed) Closed(id dialects.ConnID, e dialects.Ending) { f.r.closed(id, e.ByServer, e.Code) }
+
+// Request records an HTTP request and its answer.
+func (f *Feed) Request(req *http.Request, body []byte, resp *http.Response, answer []byte) {
+	f.learnHost(req)
+	f.r.request(req, body, resp, answer)
+}
+
+// learnHost takes the server's name from the first request, so that links in answers match on
+// another server.
+func (f *Feed) learnHost(req *http.Request) {
+	if req != nil && f.r.d.hosts == nil && len(req.Host) > shortest && strings.ContainsAny(req.Host, ".:") {
+		f.r.d.hosts = []string{req.Host}
+	}
+}
+
+func messageType(f dialects.Frame) int {
+	if f.Binary {
+		return websocket.BinaryMessage
+	}
+	return websocket.TextMessage
+}

@@ -1,0 +1,173 @@
+package tap
+
+import (
+	"bytes"
+	"net/http"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// observer implements dialects.Observer.
+type observer struct {
+	hub     *Hub
+	dialect string
+}
+
+// conn implements dialects.ConnObserver.
+type conn struct {
+	observer
+	id      dialects.ConnID
+	remote  netip.Addr
+	request *http.Request // nil for plain TCP
+
+	mu       sync.Mutex // taken before hub.mu and tap.mu
+	seats    map[*bridge.Session]seat
+	rooms    map[bridge.RoomID]int // number of seats in each
+	last     seat                  // for the list of failures
+	notFound string                // a refusal that counts if no join succeeds after it
+	history  backlog
+	over     bool
+}
+
+type seat struct {
+	room     bridge.RoomID
+	id, name string
+}
+
+func (o observer) Connected(from *dialects.Conn) dialects.ConnObserver {
+	c := &conn{observer: o, id: from.ID, remote: from.Remote, seats: map[*bridge.Session]seat{}, rooms: map[bridge.RoomID]int{}}
+	if from.Request != nil {
+		if c.request, _ = from.Request.Context().Value(headKey{}).(*http.Request); c.request == nil {
+			c.request = head(from.Request)
+		}
+	}
+	c.emit(event{kind: dialed})
+	return c
+}
+
+func (c *conn) Frame(dir dialects.Direction, f dialects.Frame) {
+	if c.hub.cfg.History > 0 || len(*c.hub.running.Load()) > 0 {
+		c.emit(event{kind: framed, dir: dir, frame: dialects.Frame{Binary: f.Binary, Data: bytes.Clone(f.Data)}})
+	}
+}
+
+func (c *conn) emit(e event) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.conn, e.at = c, time.Now()
+	if e.kind == closed {
+		c.over, c.history = true, backlog{}
+	} else if c.hub.cfg.History > 0 {
+		c.history.add(e, c.hub.cfg.History)
+	}
+	for _, t := range *c.hub.running.Load() {
+		switch {
+		case !t.selects(c.dialect, c):
+		case c.rooms[bridge.RoomID(t.of.Room)] > 0:
+			t.push(event{kind: joining, conn: c, at: e.at}) // it may have joined before the tap began
+			t.push(e)
+		case t.of.Room == "" || len(c.rooms) == 0 || e.kind == closed:
+			t.push(e)
+		}
+	}
+}
+
+func (c *conn) Joining(room bridge.RoomID) {
+	for _, t := range *c.hub.running.Load() {
+		if t.of.Room != "" && t.of.Room == string(room) && t.selects(c.dialect, c) {
+			t.push(event{kind: joining, conn: c, at: time.Now()})
+		}
+	}
+}
+
+func (c *conn) JoinFailed(req bridge.JoinRequest, err error) {
+	reason := "join refused: " + bridge.MessageOf(err)
+	switch {
+	case req.Room.Internal():
+	case bridge.CodeOf(err) == bridge.NotFound: // many clients try first, and then create the room
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.last, c.notFound = seat{room: req.Room, name: req.Name}, reason
+	default:
+		c.hub.Failed(c.dialect, c.remote, req.Name, req.Room, reason)
+	}
+}
+
+func (c *conn) Session(s *bridge.Session, attached bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.release(s)
+	if attached && !s.At.Room.ID.Internal() {
+		c.last, c.notFound = seat{s.At.Room.ID, s.At.Self.ID.String(), s.At.Self.Name}, ""
+		c.seats[s] = c.last
+		c.rooms[c.last.room]++
+		c.hub.mu.Lock()
+		c.hub.participants[c.last.id] = c
+		c.hub.mu.Unlock()
+	}
+	for _, t := range *c.hub.running.Load() {
+		if t.of.Room != "" && len(c.rooms) > 0 && c.rooms[bridge.RoomID(t.of.Room)] == 0 && t.selects(c.dialect, c) {
+			t.push(event{kind: elsewhere, conn: c, at: time.Now(), ending: dialects.Ending{Code: websocket.CloseNormalClosure}})
+		}
+	}
+}
+
+// release forgets a seat. c.mu is held.
+func (c *conn) release(s *bridge.Session) {
+	was, ok := c.seats[s]
+	if !ok {
+		return
+	}
+	delete(c.seats, s)
+	if c.rooms[was.room]--; c.rooms[was.room] == 0 {
+		delete(c.rooms, was.room)
+	}
+	for _, other := range c.seats {
+		if other.id == was.id { // some dialects use one id in all rooms
+			return
+		}
+	}
+	c.hub.mu.Lock()
+	defer c.hub.mu.Unlock()
+	if c.hub.participants[was.id] == c { // or a new connection has resumed the seat
+		delete(c.hub.participants, was.id)
+	}
+}
+
+func (c *conn) Closed(e dialects.Ending) {
+	c.emit(event{kind: closed, ending: e})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for s := range c.seats {
+		c.release(s)
+	}
+	if c.notFound != "" {
+		e.Failure = c.notFound
+	}
+	if e.Failure != "" {
+		c.hub.Failed(c.dialect, c.remote, c.last.name, c.last.room, e.Failure)
+	}
+}
+
+// watch starts a live view with the history of the connection.
+func (c *conn) watch(t *tap) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.over {
+		return errNotHere()
+	}
+	t.only = c
+	for _, e := range c.history.events {
+		t.push(e)
+	}
+	t.push(event{kind: resumed, conn: c, at: time.Now()}) // so that the view of a quiet client opens at once
+	c.hub.mu.Lock()
+	defer c.hub.mu.Unlock()
+	return c.hub.add(t)
+}

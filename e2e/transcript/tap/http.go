@@ -1,0 +1,122 @@
+package tap
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/dialects"
+)
+
+// maxBody is the largest body that is recorded, in bytes. Of a larger one nothing is: secrets
+// cannot be found reliably in half a document.
+const maxBody = 1 << 20
+
+// exchange is an HTTP request with its answer.
+type exchange struct {
+	dialect      string
+	remote       netip.Addr
+	request      *http.Request
+	response     *http.Response
+	body, answer []byte
+}
+
+// head returns what a transcript needs of a request, without its context and connection.
+func head(r *http.Request) *http.Request {
+	return &http.Request{Method: r.Method, URL: r.URL, RequestURI: r.RequestURI, Host: r.Host, Header: r.Header.Clone()}
+}
+
+// headKey finds the head of a request as it came: dialects change headers before they upgrade.
+type headKey struct{}
+
+func (o observer) Handler(next http.Handler) http.Handler {
+	selects := func(t *tap) bool { return t.selects(o.dialect, nil) }
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handshake := r.Header.Get("Sec-Websocket-Key") != ""
+		if !handshake && !slices.ContainsFunc(*o.hub.running.Load(), selects) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		var body capture
+		answer := &response{ResponseWriter: w}
+		asked := head(r)
+		r = r.WithContext(context.WithValue(r.Context(), headKey{}, asked))
+		r.Body = struct {
+			io.Reader
+			io.Closer
+		}{io.TeeReader(r.Body, &body), r.Body}
+		next.ServeHTTP(answer, r)
+		if answer.hijacked {
+			return
+		}
+		x := &exchange{
+			dialect: o.dialect, remote: dialects.Remote(r), request: asked, body: body.data, answer: answer.body.data,
+			response: &http.Response{StatusCode: cmp.Or(answer.status, http.StatusOK), Header: w.Header().Clone()},
+		}
+		if handshake {
+			o.hub.Failed(o.dialect, x.remote, "", "", x.refusal())
+		}
+		for _, t := range *o.hub.running.Load() {
+			if selects(t) {
+				t.push(event{kind: requested, at: time.Now(), exchange: x})
+			}
+		}
+	})
+}
+
+// refusal says why a WebSocket handshake has failed.
+func (x *exchange) refusal() string {
+	if !websocket.IsWebSocketUpgrade(x.request) {
+		return "WebSocket handshake without Upgrade: have the proxy pass on the headers Upgrade and Connection"
+	}
+	return fmt.Sprintf("WebSocket refused: %d %s", x.response.StatusCode, http.StatusText(x.response.StatusCode))
+}
+
+// capture keeps a body of up to maxBody.
+type capture struct {
+	data []byte
+	seen int
+}
+
+func (c *capture) Write(b []byte) (int, error) {
+	if c.seen += len(b); c.seen > maxBody {
+		c.data = nil
+	} else {
+		c.data = append(c.data, b...)
+	}
+	return len(b), nil
+}
+
+// response keeps what a handler answers.
+type response struct {
+	http.ResponseWriter
+	status   int
+	body     capture
+	hijacked bool
+}
+
+func (r *response) WriteHeader(status int) {
+	r.status = status
+	r.ResponseWriter.WriteHeader(status)
+}
+
+func (r *response) Write(b []byte) (int, error) {
+	return io.MultiWriter(r.ResponseWriter, &r.body).Write(b)
+}
+
+func (r *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c, rw, err := http.NewResponseController(r.ResponseWriter).Hijack()
+	r.hijacked = err == nil
+	return c, rw, err
+}
+
+func (r *response) Unwrap() http.ResponseWriter { return r.ResponseWriter }

@@ -1,0 +1,233 @@
+// Package tap records the signalling of a running node as transcripts: a dialect or a room into
+// files, or one participant into a live view. It also lists the connections that have failed.
+//
+// Connections only copy their frames into the queue of each tap that wants them. Parsing, hiding
+// secrets and writing happen in the tap's goroutine, so no client waits for a disk or a
+// dashboard. A tap that cannot keep up stops and says so; it never leaves gaps.
+package tap
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+	"dragoman/dialects/admin"
+)
+
+// Config has the keys of the configuration's section "recording". Sizes are bytes.
+type Config struct {
+	Dir                   string
+	FileSize, TotalSize   int64
+	Taps, Buffer, History int
+	Live                  bool
+	Log                   *slog.Logger
+}
+
+// Stats counts taps.
+type Stats struct{ Running, Refused, Stopped int64 }
+
+// Hub owns the taps of a node. It implements admin.Taps, and is safe for concurrent use.
+type Hub struct {
+	cfg              Config
+	folder           *folder
+	running          atomic.Pointer[[]*tap] // read for every frame; replaced under mu
+	refused, stopped atomic.Int64
+	writers          sync.WaitGroup
+
+	mu           sync.Mutex
+	closed       bool
+	dialects     []string
+	recordings   []*tap // running, or stopped by a limit and not yet switched off
+	participants map[string]*conn
+	failures     []admin.FailedConnection
+}
+
+// New returns a hub without taps. It has to be closed.
+func New(cfg Config) *Hub {
+	if !cfg.Live {
+		cfg.History = 0
+	}
+	h := &Hub{cfg: cfg, folder: &folder{cfg: cfg, writing: map[string]bool{}}, participants: map[string]*conn{}}
+	h.running.Store(&[]*tap{})
+	return h
+}
+
+// Observer returns what belongs into the Env of a dialect.
+func (h *Hub) Observer(dialect string) dialects.Observer {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dialects = append(h.dialects, dialect)
+	return observer{h, dialect}
+}
+
+// Close ends all taps and waits until their files are complete.
+func (h *Hub) Close() error {
+	h.mu.Lock()
+	h.closed = true
+	h.mu.Unlock()
+	for _, t := range *h.running.Load() {
+		t.stop(nil)
+	}
+	h.writers.Wait()
+	return nil
+}
+
+// Stats returns the counters.
+func (h *Hub) Stats() Stats {
+	return Stats{Running: int64(len(*h.running.Load())), Refused: h.refused.Load(), Stopped: h.stopped.Load()}
+}
+
+// Record implements admin.Taps. Switching off returns when the files are complete.
+func (h *Hub) Record(of admin.Selection, on bool) error {
+	if of == (admin.Selection{}) {
+		return bridge.Errorf(bridge.BadRequest, "say what to record: a dialect, a room, or both")
+	}
+	if of.Room != "" {
+		id, err := bridge.Normalize(of.Room)
+		if err != nil {
+			return err
+		}
+		of.Room = string(id)
+	}
+	if on {
+		return h.start(of)
+	}
+	h.mu.Lock()
+	t := h.recording(of)
+	h.recordings = without(h.recordings, t)
+	h.mu.Unlock()
+	if t != nil {
+		t.stop(nil)
+		<-t.done
+	}
+	return nil
+}
+
+func (h *Hub) start(of admin.Selection) error {
+	if err := h.folder.prepare(); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if of.Dialect != "" && !slices.Contains(h.dialects, of.Dialect) {
+		return bridge.Errorf(bridge.NotFound, "there is no dialect %q here, only %s", of.Dialect, strings.Join(h.dialects, ", "))
+	}
+	old := h.recording(of)
+	if old != nil && old.failure() == "" {
+		return nil
+	}
+	t := newTap(of, h.cfg.Buffer)
+	if err := h.add(t); err != nil {
+		return err
+	}
+	h.recordings = append(without(h.recordings, old), t)
+	if len(h.recordings) > h.cfg.Taps {
+		h.recordings = slices.DeleteFunc(h.recordings, func(t *tap) bool { return t.failure() != "" })
+	}
+	h.cfg.Log.Info("recording of signalling started", "dialect", of.Dialect, "room", of.Room)
+	title := "the clients of a node"
+	if of.Room != "" {
+		title = "the clients in room " + of.Room
+	}
+	h.writers.Go(func() {
+		h.run(t, newWriter(title, func(dialect string) (output, error) { return h.folder.create(dialect, of.Room) }))
+	})
+	return nil
+}
+
+// recording finds one by what it selects. h.mu is held.
+func (h *Hub) recording(of admin.Selection) *tap {
+	for _, t := range h.recordings {
+		if t.of == of {
+			return t
+		}
+	}
+	return nil
+}
+
+// add has events delivered to a tap. h.mu is held.
+func (h *Hub) add(t *tap) error {
+	running := *h.running.Load()
+	switch {
+	case h.closed:
+		return bridge.Errorf(bridge.Unavailable, "the node is stopping")
+	case len(running) >= h.cfg.Taps:
+		h.refused.Add(1)
+		return bridge.Errorf(bridge.TooMany, "%d recordings and live views are running: stop one, or raise recording.taps", len(running))
+	}
+	running = append(slices.Clone(running), t)
+	h.running.Store(&running)
+	return nil
+}
+
+func without(all []*tap, t *tap) []*tap {
+	return slices.DeleteFunc(slices.Clone(all), func(x *tap) bool { return x == t })
+}
+
+// run writes the events of a tap until it stops.
+func (h *Hub) run(t *tap, w *writer) {
+	defer close(t.done)
+	write := w.write
+	if t.of.Room != "" {
+		write = newRoomFilter(t.of.Room, h.cfg.Buffer, w.write).take
+	}
+	err := t.drain(write)
+	t.stop(errors.Join(err, w.close()))
+	if why := t.failure(); why != "" {
+		h.stopped.Add(1)
+		h.cfg.Log.Warn("recording of signalling stopped", "dialect", t.of.Dialect, "room", t.of.Room, "reason", why)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	running := without(*h.running.Load(), t)
+	h.running.Store(&running)
+}
+
+// Watch implements admin.Taps.
+func (h *Hub) Watch(ctx context.Context, participant string, to io.Writer) error {
+	if !h.cfg.Live {
+		return bridge.Errorf(bridge.NotSupported, "this node does not show what clients say: set recording.live")
+	}
+	h.mu.Lock()
+	c := h.participants[participant]
+	h.mu.Unlock()
+	if c == nil {
+		return errNotHere()
+	}
+	t := newTap(admin.Selection{Dialect: c.dialect}, h.cfg.Buffer+h.cfg.History)
+	if err := c.watch(t); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { t.stop(nil) })()
+	h.run(t, newWriter("one client", func(string) (output, error) { return &live{to: to, left: h.cfg.FileSize}, nil }))
+	return nil
+}
+
+func errNotHere() error {
+	return bridge.Errorf(bridge.NotFound, "this participant has no connection to this node; in a cluster, ask the node that the client is connected to")
+}
+
+// Recordings implements admin.Taps.
+func (h *Hub) Recordings() (admin.Recordings, error) {
+	files, err := h.folder.list()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all := admin.Recordings{Enabled: h.cfg.Dir != "", Dialects: slices.Clone(h.dialects), Recordings: []admin.Recording{}, Files: files}
+	for _, t := range h.recordings {
+		all.Recordings = append(all.Recordings, admin.Recording{Selection: t.of, Since: t.since, Stopped: t.failure()})
+	}
+	return all, err
+}
+
+// Open implements admin.Taps.
+func (h *Hub) Open(name string) (io.ReadCloser, error) { return h.folder.open(name) }
+
+// Remove implements admin.Taps.
+func (h *Hub) Remove(name string) error { return h.folder.remove(name) }

@@ -1,0 +1,160 @@
+package tap
+
+import (
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"dragoman/dialects"
+	"dragoman/dialects/admin"
+)
+
+type kind uint8
+
+const (
+	dialed    kind = iota
+	resumed        // the tap begins in the middle of the connection
+	framed         // a frame in either direction
+	joining        // the client asks for, or has, a seat in the tap's room
+	elsewhere      // all seats of the client are in other rooms
+	closed
+	requested // an HTTP request, or a WebSocket upgrade that was refused
+)
+
+// event is one thing that a client has done or was told. Taps share what it points to.
+type event struct {
+	kind     kind
+	at       time.Time
+	conn     *conn // nil for requested
+	dir      dialects.Direction
+	frame    dialects.Frame
+	ending   dialects.Ending
+	exchange *exchange
+}
+
+// size estimates the bytes of memory that the event keeps alive.
+func (e event) size() int {
+	const overhead = 128
+	switch {
+	case e.kind == requested:
+		return overhead + requestSize(e.exchange.request) + len(e.exchange.body) + len(e.exchange.answer)
+	case e.kind == dialed && e.conn.request != nil:
+		return overhead + requestSize(e.conn.request)
+	}
+	return overhead + len(e.frame.Data)
+}
+
+func requestSize(r *http.Request) int {
+	n := 1024 + len(r.RequestURI)
+	for name, values := range r.Header {
+		for _, v := range values {
+			n += len(name) + len(v)
+		}
+	}
+	return n
+}
+
+// backlog keeps the latest events up to a size.
+type backlog struct {
+	events []event
+	size   int
+}
+
+func (b *backlog) add(e event, limit int) {
+	b.events, b.size = append(b.events, e), b.size+e.size()
+	for b.size > limit {
+		b.size -= b.events[0].size()
+		b.events[0] = event{}
+		b.events = b.events[1:]
+	}
+}
+
+// tap is the queue between the connections and one recording or live view.
+type tap struct {
+	of    admin.Selection
+	only  *conn // of a live view
+	since time.Time
+	limit int           // bytes in the queue
+	wake  chan struct{} // there are events, or the tap has stopped
+	done  chan struct{} // closed when all is written
+
+	mu      sync.Mutex
+	queue   []event
+	size    int
+	stopped bool
+	err     error
+}
+
+func newTap(of admin.Selection, limit int) *tap {
+	return &tap{of: of, since: time.Now(), limit: limit, wake: make(chan struct{}, 1), done: make(chan struct{})}
+}
+
+// selects reports whether the tap is for a connection, or with nil for the requests of a dialect.
+func (t *tap) selects(dialect string, c *conn) bool {
+	return (t.only == nil || t.only == c) && (t.of.Dialect == "" || t.of.Dialect == dialect)
+}
+
+func (t *tap) push(e event) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.stopped:
+	case t.size+e.size() > t.limit:
+		t.stopped, t.err = true, errors.New("clients said more than could be written: record less, or raise recording.buffer")
+	default:
+		t.queue, t.size = append(t.queue, e), t.size+e.size()
+		t.stopped = t.only != nil && e.kind == closed
+	}
+	t.signal()
+}
+
+// stop takes no more events. Those in the queue are still written.
+func (t *tap) stop(err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.stopped = true
+	if err != nil {
+		t.err, t.queue = err, nil
+	}
+	t.signal()
+}
+
+func (t *tap) signal() {
+	select {
+	case t.wake <- struct{}{}:
+	default:
+	}
+}
+
+// failure says why the tap has stopped by itself; empty if it has not.
+func (t *tap) failure() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.err == nil {
+		return ""
+	}
+	return t.err.Error()
+}
+
+// drain passes on all events, until the tap stops or write fails.
+func (t *tap) drain(write func(event) error) (err error) {
+	defer func() { // it parses what strangers send, and must not take the node down
+		if recover() != nil {
+			err = errors.New("internal error while a frame was recorded")
+		}
+	}()
+	for stopped := false; !stopped; {
+		<-t.wake
+		t.mu.Lock()
+		batch := t.queue
+		t.queue, t.size, stopped = nil, 0, t.stopped
+		t.mu.Unlock()
+		for _, e := range batch {
+			if err := write(e); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,163 @@
+package tap
+
+import (
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"dragoman/dialects"
+	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/ber"
+)
+
+// output is where a transcript goes.
+type output interface {
+	transcript.File
+	io.Closer
+}
+
+// writer turns events into transcripts, one for each dialect.
+type writer struct {
+	title   string
+	create  func(dialect string) (output, error)
+	scripts map[string]*script
+	open    map[*conn]bool // whose dial step is written
+}
+
+type script struct {
+	*transcript.Feed
+	recording *transcript.Recording
+	out       output
+}
+
+func newWriter(title string, create func(string) (output, error)) *writer {
+	return &writer{title: title, create: create, scripts: map[string]*script{}, open: map[*conn]bool{}}
+}
+
+func (w *writer) script(dialect string) (*script, error) {
+	if s := w.scripts[dialect]; s != nil {
+		return s, nil
+	}
+	out, err := w.create(dialect)
+	if err != nil {
+		return nil, err
+	}
+	r, err := transcript.RecordTo(out, dialect, w.title)
+	if err != nil {
+		return nil, errors.Join(err, out.Close())
+	}
+	if dialect == "asn" {
+		r.Decode(map[string]transcript.Codec{"ber": ber.New()})
+	}
+	w.scripts[dialect] = &script{r.Feed(), r, out}
+	return w.scripts[dialect], nil
+}
+
+func (w *writer) write(e event) error {
+	var dialect string
+	switch {
+	case e.kind == joining, e.kind == closed && !w.open[e.conn]:
+		return nil
+	case e.kind == requested:
+		dialect = e.exchange.dialect
+	default:
+		dialect = e.conn.dialect
+	}
+	s, err := w.script(dialect)
+	if err != nil {
+		return err
+	}
+	s.At(e.at)
+	if e.kind == requested {
+		s.exchange(e.exchange)
+	} else {
+		w.connection(s, e)
+	}
+	select {
+	case <-s.recording.Broken():
+		delete(w.scripts, dialect)
+		return s.close()
+	default:
+		return nil
+	}
+}
+
+func (w *writer) connection(s *script, e event) {
+	c := e.conn
+	if !w.open[c] {
+		note := ""
+		if e.kind != dialed {
+			note = "connected earlier: what it said until here is not recorded"
+		}
+		w.open[c] = true
+		s.Dial(c.id, c.request, 0, note)
+	}
+	switch e.kind {
+	case framed:
+		s.Frame(c.id, e.dir, readable(c.dialect, e.dir, e.frame))
+	case closed:
+		s.Closed(c.id, e.ending)
+		delete(w.open, c)
+	}
+}
+
+func (s *script) exchange(x *exchange) {
+	switch {
+	case websocket.IsWebSocketUpgrade(x.request):
+		s.Dial(0, x.request, x.response.StatusCode, "")
+	case strings.Contains(x.request.Header.Get("Content-Type"), "protobuf"): // may pass for text, but has no keys by which to find secrets
+		s.Request(x.request, nil, x.response, nil)
+	default:
+		s.Request(x.request, x.body, x.response, x.answer)
+	}
+}
+
+func (s *script) close() error { return errors.Join(s.recording.Close(), s.out.Close()) }
+
+func (w *writer) close() (err error) {
+	for _, s := range w.scripts {
+		err = errors.Join(err, s.close())
+	}
+	return err
+}
+
+// readable turns LiveKit's protobuf into its JSON form, in which secrets can be hidden.
+func readable(dialect string, dir dialects.Direction, f dialects.Frame) dialects.Frame {
+	if dialect != "livekit" || !f.Binary {
+		return f
+	}
+	var m proto.Message = &livekit.SignalRequest{}
+	if dir == dialects.Out {
+		m = &livekit.SignalResponse{}
+	}
+	if proto.Unmarshal(f.Data, m) != nil {
+		return f
+	}
+	text, err := protojson.Marshal(m)
+	if err != nil {
+		return f
+	}
+	return dialects.Frame{Data: text}
+}
+
+// live is the output of a live view. Only recordings of several clients seek and truncate.
+type live struct {
+	to   io.Writer
+	left int64 // bytes
+}
+
+func (l *live) Write(line []byte) (int, error) {
+	if l.left -= int64(len(line)); l.left < 0 {
+		return 0, errFileSize
+	}
+	return l.to.Write(line)
+}
+
+func (*live) Seek(int64, int) (int64, error) { return 0, errors.ErrUnsupported }
+func (*live) Truncate(int64) error           { return errors.ErrUnsupported }
+func (*live) Close() error                   { return nil }
