@@ -11,10 +11,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"runtime"
 	"slices"
-	"strings"
-	"text/tabwriter"
 	"time"
 )
 
@@ -62,6 +60,8 @@ type Result struct {
 	Scenario    Scenario
 	Subject     string        // "dragoman" or "livekit"
 	Received    uint64        // packets that subscribers got
+	Bytes       uint64        // of their payloads
+	Cores       int           // that the process may use
 	CPU         time.Duration // of the engine's process, user and system
 	Load        time.Duration // of this process: a slow tool would show
 	Elapsed     time.Duration
@@ -136,7 +136,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 				if err != nil {
 					return all, fmt.Errorf("bench %s, %s: %w", s.Name, name, err)
 				}
-				r.Subject = name
+				r.Subject, r.Cores = name, min(runtime.NumCPU(), runtime.GOMAXPROCS(0))
 				rounds[name] = append(rounds[name], r)
 			}
 		}
@@ -225,49 +225,4 @@ func measure(ctx context.Context, s Scenario, o Options, begin func() (subject, 
 		return r, errors.New("nothing arrived")
 	}
 	return r, nil
-}
-
-// WriteTo writes a table, with the ratios of ours to theirs where both were
-// measured.
-func (r Report) WriteTo(w io.Writer) (int64, error) {
-	var b strings.Builder
-	t := tabwriter.NewWriter(&b, 0, 8, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(t, "scenario\t\tpackets/s\tengine CPU\tCPU-s per million\tdelay p50\tp99\tfirst frame\tlost\tKiB per subscriber\tabove idle\tload CPU\t")
-	for i, x := range r {
-		seconds := x.Elapsed.Seconds()
-		all, above := x.perSubscriber()
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%.0f\t%.0f %%\t%.1f\t%s\t%s\t%s\t%d\t%d\t%d\t%.0f %%\t\n",
-			x.Scenario.Name, x.Subject, float64(x.Received)/seconds, 100*x.CPU.Seconds()/seconds, x.perMillion(),
-			short(x.Median), short(x.Worst), short(x.Join), x.Lost, all, above, 100*x.Load.Seconds()/seconds)
-		if i > 0 && r[i-1].Scenario == x.Scenario {
-			o := r[i-1]
-			_, _ = fmt.Fprintf(t, "\tratio\t\t\t%s\t%s\t%s\t%s\t\t%s\t\t\t\n",
-				ratio(o.perMillion(), x.perMillion()), ratio(float64(o.Median), float64(x.Median)), ratio(float64(o.Worst), float64(x.Worst)),
-				ratio(float64(o.Join), float64(x.Join)), ratio(float64(o.Memory), float64(x.Memory)))
-		}
-	}
-	if err := t.Flush(); err != nil {
-		return 0, err
-	}
-	for _, x := range r {
-		if x.Before > 0 {
-			_, _ = fmt.Fprintf(&b, "%s: %d KiB resident after the first tenth, %d KiB at the end\n", x.Scenario.Name, x.Before>>10, x.Memory>>10)
-		}
-	}
-	n, err := io.WriteString(w, b.String())
-	return int64(n), err
-}
-
-func short(d time.Duration) string {
-	if d == 0 {
-		return ""
-	}
-	return d.Round(10 * time.Microsecond).String()
-}
-
-func ratio(a, b float64) string {
-	if a == 0 || b == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%.2f", a/b)
 }

@@ -40,7 +40,7 @@ func TestRun(t *testing.T) {
 	for i, want := range []struct{ subscribers, frames, packets int }{{3, 60, 200}, {3, 60, 200}, {4, 0, 150}} {
 		x := r[i]
 		if x.Subscribers != want.subscribers || x.Received < uint64(want.packets) || x.CPU <= 0 || x.PacketsPerSecond() <= 0 ||
-			x.Frames < want.frames || x.Damaged > 0 || x.Median <= 0 || x.Worst < x.Median || x.Memory < 1<<20 || x.Idle < 1<<20 {
+			x.Bytes < x.Received || x.Cores < 1 || x.Frames < want.frames || x.Damaged > 0 || x.Median <= 0 || x.Worst < x.Median || x.Memory < 1<<20 || x.Idle < 1<<20 {
 			t.Errorf("%+v", x)
 		}
 	}
@@ -48,7 +48,7 @@ func TestRun(t *testing.T) {
 	if _, err := r.WriteTo(&b); err != nil {
 		t.Fatal(err)
 	}
-	if lines := strings.Count(b.String(), "\n"); lines != 4 || !strings.Contains(b.String(), "one to three") {
+	if strings.Count(b.String(), "one to three") != 4 { // table, two plots, capacity
 		t.Errorf("table:\n%s", b.String())
 	}
 	t.Logf("\n%s", b.String())

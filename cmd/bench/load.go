@@ -137,6 +137,7 @@ func (l *load) judge(r *Result) {
 			r.Damaged += now.Broken - was.Broken + now.Undecodable - was.Undecodable
 			r.Lost += now.Lost - was.Lost
 			r.Received += uint64(now.Packets - was.Packets)
+			r.Bytes += uint64(now.Bytes - was.Bytes)
 		}
 		delays = append(delays, p.Delays(l.kind)...)
 	}

@@ -26,8 +26,8 @@ func benchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "bench", Short: "Measure what forwarding costs on this machine", Args: cobra.NoArgs,
 		Long: "Starts the media engine in a process of its own, sends real media through it over loopback,\n" +
-			"and prints how many packets one second of CPU forwards. Compare figures of one run, not of\n" +
-			"two machines.\n\nScenarios: " + strings.Join(known, "; ") + ".",
+			"and prints a table, plots of CPU time and delay, and how many people the machine can carry.\n" +
+			"Compare figures of one run, not of two machines.\n\nScenarios: " + strings.Join(known, "; ") + ".",
 		RunE: func(c *cobra.Command, _ []string) error {
 			for _, name := range names {
 				at := slices.Index(known, name)
