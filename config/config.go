@@ -45,6 +45,7 @@ type Config struct {
 	Mail    notify.Config
 	// Programs that are told by HTTP what happens in rooms: signed (Standard Webhooks), numbered by room, and tried again for a quarter of an hour.
 	Webhooks []notify.Webhook
+	Traces   Traces
 	Limits   Limits
 	Brake    Brake
 	Runtime  Runtime
@@ -312,6 +313,7 @@ func Default() Config {
 		Relay:   relay.DefaultSettings(),
 		OIDC:    OIDC{Skew: time.Minute, Timeout: 5 * time.Second},
 		Mail:    notify.DefaultConfig(),
+		Traces:  Traces{SampleRatio: 1, Queue: 4096},
 		Limits:  Limits{Rooms: 10_000, UnusedRooms: 1000},
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,

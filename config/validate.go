@@ -48,6 +48,7 @@ func (c *Config) Validate() error {
 	c.checkCluster(&p)
 	c.checkLiveKit(&p)
 	c.OIDC.check(&p)
+	c.Traces.check(&p)
 	p.addEach("mail", c.Mail.Validate())
 	for i, w := range c.Webhooks {
 		p.addEach(fmt.Sprintf("webhooks[%d]", i), w.Check())

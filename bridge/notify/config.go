@@ -119,6 +119,8 @@ type Options struct {
 	Log *slog.Logger // nil: none
 	// Dial connects to the server; nil: over TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Attempted is called after each attempt to send a mail; attempts count from 1. May be nil.
+	Attempted func(id string, attempt int, began time.Time, err error)
 }
 
 // Stats is what a Mailer has done. All fields but Waiting only rise.

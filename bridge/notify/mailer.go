@@ -283,7 +283,7 @@ func (m *Mailer) sender() {
 }
 
 // settle notes how a letter went, before the next one is sent.
-func (m *Mailer) settle(l persist.Letter, err error) {
+func (m *Mailer) settle(l persist.Letter, began time.Time, err error) {
 	if err != nil && m.cut.Err() != nil {
 		return // we have hung up ourselves
 	}
@@ -291,6 +291,9 @@ func (m *Mailer) settle(l persist.Letter, err error) {
 		m.retried.Add(1)
 	}
 	tries := l.Tries + 1
+	if m.o.Attempted != nil {
+		m.o.Attempted(l.ID, tries, began, err)
+	}
 	pause, again := m.cfg.pause(tries, l.Age)
 	defer m.held.Add(-1)
 	switch {

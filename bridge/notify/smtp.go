@@ -56,10 +56,11 @@ type conversation struct {
 // converse hands letters over on one connection. It returns how many of them are
 // done with; the others need another one.
 func (m *Mailer) converse(letters []persist.Letter) int {
+	began := time.Now()
 	c, err := m.connect()
 	if err != nil {
 		for _, l := range letters {
-			m.settle(l, err)
+			m.settle(l, began, err)
 		}
 		return len(letters)
 	}
@@ -72,7 +73,8 @@ func (m *Mailer) converse(letters []persist.Letter) int {
 		if i > 0 && errors.Is(err, errEnded) {
 			return i
 		}
-		m.settle(l, err) // nothing that comes later takes back that it was accepted
+		m.settle(l, began, err) // nothing that comes later takes back that it was accepted
+		began = time.Now()
 		if err != nil && (isBroken(err) || c.Reset() != nil) {
 			return i + 1
 		}

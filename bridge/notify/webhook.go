@@ -38,7 +38,7 @@ func (w Webhook) Check() error {
 	u, err := url.Parse(w.URL)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		return fmt.Errorf("url: %q is not like https://hooks.example.org/dragoman", w.URL)
+		return errors.New("url: is not like https://hooks.example.org/dragoman") // the value may hold a secret
 	case len(w.Secret) < 16:
 		return errors.New("secret: has fewer than 16 characters")
 	}
@@ -60,8 +60,8 @@ const (
 // hookPauses are those between tries; then an event is given up.
 var hookPauses = []time.Duration{time.Second, 5 * time.Second, 30 * time.Second, 2 * time.Minute, 10 * time.Minute}
 
-// Told is an event as it is posted.
-type Told struct {
+// Event is the body of a webhook.
+type Event struct {
 	Room   string    `json:"room"`
 	Number uint64    `json:"number"` // counts from 1 for each room, so that a gap shows
 	Type   string    `json:"type"`
@@ -72,6 +72,10 @@ type Told struct {
 // Webhooks posts what happens in rooms, to each program in order. Close ends it; what waits
 // then is lost.
 type Webhooks struct {
+	// Trace, if set before the first event, is called before each request and may add headers.
+	// Attempts count from 1.
+	Trace func(r *http.Request, e Event, attempt int) (done func(error))
+
 	log    *slog.Logger
 	client *http.Client
 	pauses []time.Duration
@@ -88,7 +92,7 @@ type Webhooks struct {
 
 type hook struct {
 	Webhook
-	queue chan Told
+	queue chan Event
 }
 
 // WebhookStats is what was counted: events that a program has taken, that were given up, and
@@ -107,7 +111,7 @@ func newWebhooks(all []Webhook, log *slog.Logger, pauses []time.Duration) *Webho
 	}}
 	w.ctx, w.stop = context.WithCancel(context.Background())
 	for _, one := range all {
-		h := hook{one, make(chan Told, hookQueue)}
+		h := hook{one, make(chan Event, hookQueue)}
 		w.hooks = append(w.hooks, h)
 		w.tasks.Go(func() { w.post(h) })
 	}
@@ -132,7 +136,7 @@ func (w *Webhooks) Tell(room, kind string, data any, last bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.numbers[room]++
-	e := Told{Room: room, Number: w.numbers[room], Type: kind, At: time.Now().UTC(), Data: data}
+	e := Event{Room: room, Number: w.numbers[room], Type: kind, At: time.Now().UTC(), Data: data}
 	if last {
 		delete(w.numbers, room)
 	}
@@ -160,7 +164,7 @@ func (w *Webhooks) post(h hook) {
 }
 
 // deliver posts an event until it is taken, refused for good, or too old.
-func (w *Webhooks) deliver(h hook, e Told) {
+func (w *Webhooks) deliver(h hook, e Event) {
 	body, err := json.Marshal(e)
 	if err != nil {
 		w.failed.Add(1)
@@ -169,7 +173,7 @@ func (w *Webhooks) deliver(h hook, e Told) {
 	id := "msg_" + rand.Text() // the same for all tries: by it a program knows an event that comes twice
 	for try := 0; ; try++ {
 		var final bool
-		if final, err = w.try(h, id, body); err == nil {
+		if final, err = w.try(h, e, try+1, id, body); err == nil {
 			w.sent.Add(1)
 			return
 		}
@@ -186,7 +190,7 @@ func (w *Webhooks) deliver(h hook, e Told) {
 }
 
 // try posts once, signed as Standard Webhooks has it. final: it is of no use to do so again.
-func (w *Webhooks) try(h hook, id string, body []byte) (final bool, err error) {
+func (w *Webhooks) try(h hook, e Event, attempt int, id string, body []byte) (final bool, err error) {
 	r, err := http.NewRequestWithContext(w.ctx, http.MethodPost, h.URL, bytes.NewReader(body))
 	if err != nil {
 		return true, err
@@ -196,6 +200,10 @@ func (w *Webhooks) try(h hook, id string, body []byte) (final bool, err error) {
 	r.Header.Set("Webhook-Id", id)
 	r.Header.Set("Webhook-Timestamp", at)
 	r.Header.Set("Webhook-Signature", "v1,"+Sign(h.Secret, id, at, body))
+	if w.Trace != nil {
+		done := w.Trace(r, e, attempt)
+		defer func() { done(err) }()
+	}
 	answer, err := w.client.Do(r)
 	if err != nil {
 		if e, ok := errors.AsType[*url.Error](err); ok {
@@ -208,8 +216,14 @@ func (w *Webhooks) try(h hook, id string, body []byte) (final bool, err error) {
 		return false, nil
 	}
 	final = answer.StatusCode/100 == 4 && !slices.Contains([]int{http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests}, answer.StatusCode)
-	return final, fmt.Errorf("status %d", answer.StatusCode)
+	return final, StatusError(answer.StatusCode)
 }
+
+// StatusError is an HTTP status other than 2xx from the receiver of a webhook.
+type StatusError int
+
+// Error implements error.
+func (e StatusError) Error() string { return "status " + strconv.Itoa(int(e)) }
 
 // Sign returns the signature of an event, as who is told it makes it, too. A secret that begins
 // with whsec_ is base64.

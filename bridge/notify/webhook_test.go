@@ -24,7 +24,7 @@ func TestSign(t *testing.T) {
 // and not again if they are refused.
 func TestWebhooks(t *testing.T) {
 	const secret bridge.Secret = "a secret of enough characters"
-	got := make(chan Told, 10)
+	got := make(chan Event, 10)
 	answers := []int{500, 429, 200, 400, 204}
 	ids := map[string]int{}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -34,7 +34,7 @@ func TestWebhooks(t *testing.T) {
 			t.Error("the signature does not hold")
 		}
 		ids[id]++
-		var e Told
+		var e Event
 		if err := json.Unmarshal(body, &e); err != nil {
 			t.Error(err)
 		}

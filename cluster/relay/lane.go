@@ -119,6 +119,7 @@ func paramsOf(e link.RelayEnd) media.RelayParams {
 func (r *Relays) settle(l *lane, err error) {
 	r.mu.Lock()
 	l.err = err
+	began := l.used
 	l.used = time.Now()
 	r.mu.Unlock()
 	wanted := l.ctx.Err() == nil
@@ -126,6 +127,9 @@ func (r *Relays) settle(l *lane, err error) {
 		l.stop() // before anybody takes it for one that is up
 	}
 	close(l.ready)
+	if r.cfg.Connected != nil && wanted && bridge.CodeOf(err) != bridge.Exists {
+		r.cfg.Connected(l.node, began, err)
+	}
 	if err != nil {
 		if wanted && bridge.CodeOf(err) != bridge.Exists {
 			r.count.failed.Add(1)

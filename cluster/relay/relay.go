@@ -67,6 +67,8 @@ type Config struct {
 	// Elsewhere reports whether a stream comes from no node, but from a server that its
 	// viewers' nodes ask themselves. nil: there is none.
 	Elsewhere func(room bridge.RoomID, id bridge.PublicationID) bool
+	// Connected is called when an attempt to connect to a node has ended, well or not. May be nil.
+	Connected func(peer bridge.NodeID, began time.Time, err error)
 	Log       *slog.Logger // default: none
 }
 

@@ -40,6 +40,7 @@ func (c *collector) about() (all []about) {
 	tell(&all, c.turn...)
 	tell(&all, c.mail...)
 	tell(&all, c.hooks...)
+	tell(&all, c.traces...)
 	tell(&all, c.cluster...)
 	tell(&all, c.peers...)
 	for _, m := range c.states {

@@ -33,7 +33,7 @@ func (s *Server) openCluster(e *media.Engine) error {
 	if err != nil {
 		return taken(err, "cluster.bind")
 	}
-	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: e, Elsewhere: s.feeds, Log: s.log})
+	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: e, Elsewhere: s.feeds, Connected: s.tracer.Load().relay, Log: s.log})
 	if err != nil {
 		node.Close()
 		return err

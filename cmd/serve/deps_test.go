@@ -17,6 +17,7 @@ func TestWhoMayImportWhat(t *testing.T) {
 		why     string
 	}{
 		{"github.com/prometheus/", []string{"dragoman/cmd/serve"}, "all metric names are in cmd/serve/metrics.go"},
+		{"go.opentelemetry.io/", []string{"dragoman/cmd/serve"}, "spans come from wrapped ports and hooks, see cmd/serve/trace.go"},
 		{"github.com/spf13/viper", []string{"dragoman/config"}, "only config reads configurations"},
 		{"go.yaml.in/yaml", []string{"dragoman/config"}, "only config reads configurations"},
 		{"github.com/caddyserver/", []string{"dragoman/cmd/serve"}, "certificates come from one place"},

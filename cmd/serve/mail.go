@@ -34,7 +34,7 @@ func (s *Server) openMailer() {
 	}
 	s.mailer.mu.Lock()
 	defer s.mailer.mu.Unlock()
-	s.mailer.mailer = notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{Log: s.log.With("part", "mail")})
+	s.mailer.mailer = notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{Log: s.log.With("part", "mail"), Attempted: s.tracer.Load().mail})
 }
 
 func (l *lateMailer) now() *notify.Mailer {

@@ -65,6 +65,7 @@ type collector struct {
 	states   map[livekit.State]metric[federationStats]
 	webhooks map[string]metric[federationStats]
 	hooks    []metric[notify.WebhookStats]
+	traces   []metric[*spanExporter]
 	draining metric[bool]
 	info     *prometheus.Desc
 }
@@ -76,7 +77,7 @@ func newCollector(s *Server) *collector {
 		server: s, rooms: roomMetrics(), people: peopleMetric(), dialects: dialectMetrics(),
 		media: mediaMetrics(), drops: dropMetrics(), brake: brakeMetrics(), taps: tapMetrics(),
 		store: storeMetrics(), oidc: oidcMetrics(), turn: turnMetrics(), mail: mailMetrics(), cluster: clusterMetrics(),
-		health: healthMetrics(), sockets: socketMetrics(), hooks: webhookMetrics(),
+		health: healthMetrics(), sockets: socketMetrics(), hooks: webhookMetrics(), traces: traceMetrics(),
 		draining: newMetric(gauge, "draining", "1 while the server takes no new clients.", one),
 		info:     prometheus.NewDesc("dragoman_build_info", "What runs; always 1.", []string{"version"}, nil),
 	}
@@ -99,6 +100,7 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 	describe(to, c.cluster)
 	describe(to, c.peers)
 	describe(to, c.hooks)
+	describe(to, c.traces)
 	// Of these, all of a map have the same.
 	to <- c.drops["failed"].desc
 	to <- c.states[livekit.Up].desc
@@ -145,6 +147,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	sendAll(to, c.mail, mails, ok)
 	if w := s.webhooks.Load(); w != nil {
 		sendAll(to, c.hooks, w.Stats(), true)
+	}
+	if t := s.tracer.Load(); t != nil {
+		sendAll(to, c.traces, t.exporter, true)
 	}
 	nodes, ok := s.clusterStats()
 	sendAll(to, c.cluster, nodes, ok)

@@ -166,6 +166,15 @@ func webhookMetrics() []metric[notify.WebhookStats] {
 	}
 }
 
+func traceMetrics() []metric[*spanExporter] {
+	type e = *spanExporter
+	return []metric[e]{
+		newMetric(counter, "spans_sent_total", "Spans that the trace collector accepted.", func(s e) uint64 { return s.sent.Load() }),
+		newMetric(counter, "spans_failed_total", "Spans that the trace collector refused, or did not accept in time.", func(s e) uint64 { return s.failed.Load() }),
+		newMetric(counter, "spans_dropped_total", "Spans that did not fit in traces.queue.", func(s e) uint64 { return s.dropped.Load() }),
+	}
+}
+
 func clusterMetrics() []metric[clusterStats] {
 	type c = clusterStats
 	return []metric[c]{

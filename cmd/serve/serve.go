@@ -92,6 +92,7 @@ type Server struct {
 	stop     func() error
 	draining atomic.Bool
 	webhooks atomic.Pointer[notify.Webhooks] // nil: none
+	tracer   atomic.Pointer[tracer]          // nil: tracing is off
 	up       atomic.Bool
 	closing  atomic.Bool
 
@@ -254,6 +255,9 @@ func (s *Server) open(ctx context.Context) error {
 	s.mu.Lock()
 	s.engine, s.media.Media = engine, engine
 	s.mu.Unlock()
+	if err := s.openTraces(ctx); err != nil {
+		return err
+	}
 	if err := s.openTURN(engine); err != nil {
 		return err
 	}
@@ -347,6 +351,9 @@ func (s *Server) close() error {
 	}
 	if s.db != nil {
 		rest = append(rest, s.db)
+	}
+	if t := s.tracer.Load(); t != nil {
+		rest = append(rest, t)
 	}
 	s.mu.Unlock()
 	var wg sync.WaitGroup

@@ -25,6 +25,7 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/config"
@@ -97,7 +98,7 @@ func join(t *testing.T, url, room, name string) *client.Client {
 
 func wait(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(10 * time.Second)
+	deadline := time.After(pace.Patience())
 	for !ok() {
 		select {
 		case <-time.After(5 * time.Millisecond):

@@ -9,6 +9,7 @@ func (s *Server) openWebhooks() {
 		return
 	}
 	w := notify.NewWebhooks(s.cfg.Webhooks, s.log.With("part", "webhooks"))
+	w.Trace = s.tracer.Load().webhook
 	s.webhooks.Store(w)
 	s.tasks.Go(func() {
 		defer w.Close()

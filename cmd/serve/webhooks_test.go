@@ -13,9 +13,9 @@ import (
 
 // TestWebhooksTellOfRooms: a program hears who comes, by whatever dialect, and who goes.
 func TestWebhooksTellOfRooms(t *testing.T) {
-	got := make(chan notify.Told, 100)
+	got := make(chan notify.Event, 100)
 	hooks := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		var e notify.Told
+		var e notify.Event
 		if err := json.NewDecoder(r.Body).Decode(&e); err != nil {
 			t.Error(err)
 		}

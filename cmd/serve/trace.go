@@ -1,0 +1,142 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/textproto"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/sdk/resource"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/trace"
+
+	"dragoman/bridge"
+	"dragoman/bridge/notify"
+)
+
+// Attributes that several spans share; config/deploy/traces.md lists all.
+const (
+	roomKey        = attribute.Key("dragoman.room")
+	participantKey = attribute.Key("dragoman.participant")
+	attemptKey     = attribute.Key("dragoman.attempt")
+)
+
+const (
+	cachedJoins  = 1 << 14 // a negotiation whose join has left the cache starts a trace of its own
+	maxAttribute = 256     // characters; clients choose the names of rooms
+)
+
+// tracer records OpenTelemetry spans. Its hooks do nothing on a nil tracer.
+type tracer struct {
+	trace.Tracer
+	provider *sdktrace.TracerProvider
+	exporter *spanExporter
+	joins    *lru.Cache // seatKey to the trace.SpanContext of its join
+}
+
+// openTraces wraps the rooms and the media engine in spans, if a collector is configured.
+func (s *Server) openTraces(ctx context.Context) error {
+	cfg := s.cfg.Traces
+	if cfg.Endpoint == "" {
+		return nil
+	}
+	node, _ := s.cfg.Cluster.Called() // spans are useful without a host name, too
+	service, err := resource.New(ctx, resource.WithAttributes(
+		attribute.String("service.name", "dragoman"), attribute.String("service.version", s.version), attribute.String("service.instance.id", node),
+	), resource.WithFromEnv())
+	if err != nil {
+		return fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
+	}
+	t := &tracer{}
+	if t.joins, err = lru.New(cachedJoins); err != nil {
+		return err
+	}
+	if t.exporter, err = newSpanExporter(ctx, cfg, s.log.With("part", "traces")); err != nil {
+		return err
+	}
+	limits := sdktrace.NewSpanLimits()
+	limits.AttributeValueLengthLimit = maxAttribute
+	t.provider = sdktrace.NewTracerProvider(
+		sdktrace.WithResource(service), sdktrace.WithRawSpanLimits(limits), sdktrace.WithSpanProcessor(newSpanQueue(t.exporter)),
+		sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.TraceIDRatioBased(cfg.SampleRatio))),
+	)
+	t.Tracer = t.provider.Tracer("dragoman")
+	s.tracer.Store(t)
+	s.doors.Host, s.media.Media = tracedHost{s.doors.Host, t}, tracedMedia{s.media.Media, t}
+	return nil
+}
+
+// Close sends the spans that are still queued.
+func (t *tracer) Close() error { return t.provider.Shutdown(context.Background()) }
+
+// relay records the setup of the media connection to another node.
+func (t *tracer) relay(peer bridge.NodeID, began time.Time, err error) {
+	t.record("relay", began, err, attribute.String("dragoman.node", string(peer)))
+}
+
+// mail records one attempt to hand a mail to the mail server.
+func (t *tracer) mail(id string, attempt int, began time.Time, err error) {
+	t.record("mail", began, err, attribute.String("dragoman.mail", id), attemptKey.Int(attempt))
+}
+
+// record adds a span for a call that has just ended.
+func (t *tracer) record(name string, began time.Time, err error, attrs ...attribute.KeyValue) {
+	if t == nil {
+		return
+	}
+	_, span := t.Start(context.Background(), name, trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(began), trace.WithAttributes(attrs...))
+	endSpan(span, err)
+}
+
+// webhook starts the span of one request, and adds the header by which the receiver continues
+// the trace. Only the host is recorded: path and query may hold a secret.
+func (t *tracer) webhook(r *http.Request, e notify.Event, attempt int) (done func(error)) {
+	if t == nil {
+		return func(error) {}
+	}
+	ctx, span := t.Start(r.Context(), "webhook", trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(
+		roomKey.String(e.Room), attribute.String("dragoman.event", e.Type), attemptKey.Int(attempt), attribute.String("server.address", r.URL.Hostname()),
+	))
+	propagation.TraceContext{}.Inject(ctx, propagation.HeaderCarrier(r.Header))
+	return func(err error) { endSpan(span, err) }
+}
+
+func endSpan(span trace.Span, err error) {
+	if err != nil {
+		class := errorClass(err)
+		span.SetAttributes(attribute.String("error.type", class))
+		span.SetStatus(codes.Error, class)
+	}
+	span.End()
+}
+
+// errorClass stands in for the text of an error, which may quote a mail address or a session
+// description with its ICE password.
+func errorClass(err error) string {
+	if e, ok := errors.AsType[*bridge.Error](err); ok {
+		return e.Code.String()
+	}
+	if e, ok := errors.AsType[*textproto.Error](err); ok {
+		return fmt.Sprint("status ", e.Code)
+	}
+	if e, ok := errors.AsType[notify.StatusError](err); ok {
+		return e.Error()
+	}
+	if e, ok := errors.AsType[net.Error](err); ok {
+		if e.Timeout() {
+			return "timeout"
+		}
+		return "network"
+	}
+	if errors.Is(err, context.Canceled) {
+		return "canceled"
+	}
+	return "other"
+}
