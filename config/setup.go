@@ -13,6 +13,8 @@ type Setup struct {
 	Domain            string         // under which clients reach the node
 	Proxy             string         // one of Proxies, which has the certificate; empty: the node has it
 	CertFile, KeyFile string         // the certificate, where the node has it
+	ACME              bool           // the node gets its certificate by itself
+	ACMEMail          string         // the contact for the certificate authority; may be empty
 	Dialects          []SetupDialect // that are spoken; none: all
 	Names             []string       // further ones that lead to the node, besides those of dialects
 	Address           string         // by which clients send media; empty: the machine's own
@@ -21,7 +23,11 @@ type Setup struct {
 }
 
 // SetupDialect is a dialect that a node speaks, and a host name of its own, if it has one.
-type SetupDialect struct{ Name, Host string }
+type SetupDialect struct {
+	Name, Host string
+	UserFile   string // for a dialect whose clients log in with a password; empty: none
+	Domain     string // for a dialect that writes calendar entries; empty: none
+}
 
 // The samples for reverse proxies are what is written for an operator, but for the names.
 var (
@@ -39,11 +45,11 @@ const sampleName = "meet.example.org"
 // Proxies are the reverse proxies for which there is a configuration.
 func Proxies() []string { return []string{"nginx", "caddy", "haproxy"} }
 
-// names are all host names that lead to the node.
-func (s Setup) names() []string {
+// Hosts are all host names that lead to the node.
+func (s Setup) Hosts() []string {
 	all := []string{s.Domain}
 	for _, d := range s.Dialects {
-		if d.Host != "" {
+		if d.Host != "" && !slices.Contains(all, d.Host) {
 			all = append(all, d.Host)
 		}
 	}
@@ -57,7 +63,7 @@ func (s Setup) names() []string {
 
 // ProxyFile returns the configuration of the reverse proxy, and what such a file is called.
 func (s Setup) ProxyFile() (name, text string) {
-	all := s.names()
+	all := s.Hosts()
 	switch s.Proxy {
 	case "nginx":
 		return "nginx.conf", strings.NewReplacer("server_name "+sampleName, "server_name "+strings.Join(all, " "), sampleName, s.Domain).Replace(nginxSample)
@@ -73,9 +79,12 @@ func (s Setup) ProxyFile() (name, text string) {
 func (s Setup) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Dragoman at %s. All other keys keep their defaults: see dragoman.yaml(5), or \"dragoman config docs\".\n\nhttp:\n", s.Domain)
-	if s.Proxy != "" {
+	switch {
+	case s.Proxy != "":
 		fmt.Fprintf(&b, "  listen: 127.0.0.1:8080 # where %s asks\n  public_url: https://%s\n  trusted_proxies: [127.0.0.1]\n  proxy_header: X-Forwarded-For\n", s.Proxy, s.Domain)
-	} else {
+	case s.ACME:
+		fmt.Fprintf(&b, "  listen: \":443\"\n  public_url: https://%s\n\ntls:\n  mode: acme # from Let's Encrypt, whose terms this accepts\n  acme:\n    names: [%s]\n    mail: %q\n", s.Domain, strings.Join(s.Hosts(), ", "), s.ACMEMail)
+	default:
 		fmt.Fprintf(&b, "  listen: \":443\"\n  public_url: https://%s\n\ntls:\n  mode: files # read again when they change\n  cert_file: %q\n  key_file: %q\n", s.Domain, s.CertFile, s.KeyFile)
 	}
 	b.WriteString("\nmedia:\n  udp: \":7000\"\n  tcp: \":7000\"\n")
@@ -98,6 +107,12 @@ func (s Setup) Write(w io.Writer) error {
 		fmt.Fprintf(&b, "  - name: %s\n", d.Name)
 		if d.Host != "" {
 			fmt.Fprintf(&b, "    hosts: [%q]\n", d.Host)
+		}
+		if d.UserFile != "" {
+			fmt.Fprintf(&b, "    user_file: %q\n", d.UserFile)
+		}
+		if d.Domain != "" {
+			fmt.Fprintf(&b, "    domain: %q # part of the ids of calendar entries: never change it\n", d.Domain)
 		}
 	}
 	_, err := io.WriteString(w, b.String())

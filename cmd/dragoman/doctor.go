@@ -37,15 +37,16 @@ type finding struct {
 
 // patient is what the checks look at.
 type patient struct {
-	cfg     config.Config
-	raw     map[string]string // listeners for plain TCP, by key
-	running bool              // a node of this configuration answers already
-	now     time.Time
-	systemd bool              // it runs this machine
-	admin   string            // root of the admin listener
-	files   map[string]string // that the configuration names, by key; "" is itself
-	tells   bool              // the configuration has a secret in it
-	kernel  string            // where its settings are
+	cfg      config.Config
+	raw      map[string]string // listeners for plain TCP, by key
+	running  bool              // a node of this configuration answers already
+	now      time.Time
+	systemd  bool              // it runs this machine
+	notifies bool              // the node's unit has Type=notify
+	admin    string            // root of the admin listener
+	files    map[string]string // that the configuration names, by key; "" is itself
+	tells    bool              // the configuration has a secret in it
+	kernel   string            // where its settings are
 }
 
 // outside is how the shared listener is reached.
@@ -87,7 +88,7 @@ func doctorCommand() *cobra.Command {
 		}
 		p := &patient{
 			cfg: loaded.Config, raw: raw, now: time.Now(), systemd: isThere("/run/systemd/system"),
-			files: loaded.Files(), tells: loaded.Tells(), kernel: "/proc/sys",
+			files: loaded.Files(), tells: loaded.Tells(), kernel: "/proc/sys", notifies: unitNotifies("/"),
 		}
 		found := []finding{{What: "configuration", Grade: "ok", Text: "is right"}}
 		for _, check := range checks() {
@@ -389,7 +390,7 @@ func isThere(path string) bool {
 func checkStop(_ context.Context, p *patient) []finding {
 	const usual = 90 * time.Second // DefaultTimeoutStopSec
 	needs := p.cfg.Drain.Timeout + p.cfg.Drain.Spread
-	if !p.systemd || needs <= usual {
+	if !p.systemd || needs <= usual || p.notifies {
 		return nil
 	}
 	return []finding{{

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dragoman/bridge/bridgetest/pace"
+	"dragoman/config"
 )
 
 // TestRelease builds the program as packages have it, one file that needs no other, and uses it
@@ -24,7 +25,7 @@ func TestRelease(t *testing.T) {
 	}
 	t.Run("service", func(t *testing.T) { asService(t, name) })
 	t.Run("installed", func(t *testing.T) { installed(t, name) })
-	t.Run("page", func(t *testing.T) { byThePage(t, name) })
+	t.Run("page", func(t *testing.T) { followGuide(t, name) })
 }
 
 // notes reads what the program tells systemd, until it is something.
@@ -146,6 +147,9 @@ func installed(t *testing.T, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if found := checkStop(t.Context(), &patient{cfg: config.Default(), systemd: true, notifies: unitNotifies(root)}); len(found) > 0 {
+		t.Errorf("the doctor warns of the package's own unit: %v", found)
+	}
 	unit := write(t, "dragoman.service", strings.ReplaceAll(string(text), "/usr/bin/dragoman", at("bin/dragoman")))
 	if _, err := exec.LookPath("systemd-analyze"); errors.Is(err, exec.ErrNotFound) {
 		t.Fatal("install Debian's package systemd: it looks at the unit")
@@ -155,58 +159,4 @@ func installed(t *testing.T, name string) {
 			t.Errorf("systemd-analyze %s: %v\n%s", look[0], err, out)
 		}
 	}
-}
-
-// system stands for what a test cannot have: systemd, and the package manager. The service is
-// what its unit starts.
-const system = `set -eu
-apt() { :; }
-systemctl() {
-  case "$*" in
-  "enable --now dragoman")
-    dragoman serve --config "$etc/dragoman/dragoman.yaml" --ports-file "$etc/ports" 2>"$etc/log" &
-    until [ -f "$etc/ports" ]; do kill -0 $! || { cat "$etc/log"; exit 1; }; sleep 0.05; done ;;
-  "reload nginx") test -s "$etc/nginx/conf.d/dragoman.conf" ;;
-  *) echo "systemctl $*?"; exit 1 ;;
-  esac
-}
-trap 'kill $(jobs -p) 2>/dev/null; wait' EXIT
-`
-
-// byThePage runs every command of the page for operators, in its order. Ports are free ones, and
-// the public URL leads to this machine.
-func byThePage(t *testing.T, name string) {
-	t.Helper()
-	page, err := os.ReadFile("../../config/deploy/README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	etc := t.TempDir()
-	for _, dir := range []string{"dragoman", "nginx/conf.d"} {
-		if err := os.MkdirAll(filepath.Join(etc, dir), 0o700); err != nil {
-			t.Fatal(err)
-		}
-	}
-	script := system
-	for i, block := range strings.Split(string(page), "```sh\n") {
-		if commands, _, _ := strings.Cut(block, "```"); i > 0 {
-			script += commands
-		}
-	}
-	script = strings.ReplaceAll(script, "/etc/", etc+"/")
-	c := exec.CommandContext(t.Context(), "bash", "-c", script)
-	web, admin := vacant(t), vacant(t)
-	c.Env = append(os.Environ(), "etc="+etc, "PATH="+filepath.Dir(name)+":"+os.Getenv("PATH"),
-		"DRAGOMAN_HTTP_LISTEN="+web, "DRAGOMAN_HTTP_PUBLIC_URL=http://"+web, "DRAGOMAN_ADMIN_LISTEN="+admin, "DRAGOMAN_ADMIN_URL="+admin,
-		"DRAGOMAN_MEDIA_UDP="+vacant(t), "DRAGOMAN_MEDIA_TCP="+vacant(t), "DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1",
-		"DRAGOMAN_MEDIA_TURN_UDP="+vacant(t), "DRAGOMAN_MEDIA_TURN_TCP="+vacant(t), "DRAGOMAN_MEDIA_TURN_HOST=127.0.0.1",
-		"DRAGOMAN_DATA_DIR="+filepath.Join(etc, "data"), "DRAGOMAN_DIALECTS_ASN_USER_FILE="+filepath.Join(etc, "dragoman", "users"))
-	if err := os.WriteFile(filepath.Join(etc, "dragoman", "users"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	out, err := c.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	contains(t, string(out), "443/tcp", "leads here, for WebSockets too", "TURN answers", "Stand-up", "nothing has changed")
 }

@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -58,4 +61,15 @@ func (s supervisor) watch(ctx context.Context, alive func(context.Context) error
 			return
 		}
 	}
+}
+
+// unitNotifies reports whether the node's unit, where systemd would look for it below root, has
+// Type=notify. The node can then extend its own stop timeout.
+func unitNotifies(root string) bool {
+	for _, dir := range []string{"etc", "usr/local/lib", "usr/lib"} {
+		if unit, err := os.ReadFile(filepath.Join(root, dir, "systemd/system/dragoman.service")); err == nil {
+			return strings.Contains(string(unit), "\nType=notify")
+		}
+	}
+	return false
 }

@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +20,8 @@ import (
 
 	"dragoman/config"
 	"dragoman/dialects/all"
+	"dragoman/dialects/asn"
+	"dragoman/dialects/nkmedia"
 )
 
 func configInit() *cobra.Command {
@@ -31,7 +34,7 @@ func configInit() *cobra.Command {
 		Use: "init [FILE]", Short: "Write a configuration file", Args: cobra.MaximumNArgs(1),
 		Long: "Writes a configuration file to FILE or to standard output: without further options one with\n" +
 			"every key, its default and its comment; with --domain a short one for a node behind a reverse\n" +
-			"proxy, or with a certificate of its own. The proxy's configuration and a key for the admin API\n" +
+			"proxy, or with a certificate of its own. The proxy's file, an admin key and a user file\n" +
 			"are written beside FILE, and the ports to open are listed. On a terminal it asks for what it is\n" +
 			"not told. Files that exist are left alone.",
 		Example: "  dragoman config init dragoman.yaml --domain meet.example.org --proxy nginx --dialect ahoy=uc.example.org --dialect k3k",
@@ -39,6 +42,8 @@ func configInit() *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&s.Domain, "domain", "", "the name under which clients reach the node")
 	f.StringVar(&s.Proxy, "proxy", "", "the reverse proxy that has the certificate: "+strings.Join(config.Proxies(), ", "))
+	f.BoolVar(&s.ACME, "acme", false, "without a proxy: get the certificate from Let's Encrypt, and accept its terms")
+	f.StringVar(&s.ACMEMail, "acme-mail", "", "with --acme: the contact for the certificate authority")
 	f.StringVar(&s.CertFile, "cert-file", "", "without a proxy: the certificate with its chain")
 	f.StringVar(&s.KeyFile, "key-file", "", "without a proxy: the key of the certificate")
 	f.StringArrayVar(&dialects, "dialect", nil, "a dialect to speak, or NAME=HOST with a host name of its own; may be repeated. None: all")
@@ -53,14 +58,17 @@ func configInit() *cobra.Command {
 		}
 		in, terminal := c.InOrStdin().(*os.File)
 		if ask || s.Domain == "" && file != "" && terminal && isTerminal(in) {
-			if err := asked(&s, &dialects, c.InOrStdin(), c.OutOrStdout()); err != nil {
+			if err := askSetup(&s, &dialects, c.InOrStdin(), c.OutOrStdout()); err != nil {
 				return err
 			}
 		}
 		if s.Domain == "" {
+			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "data-dir"}, f.Changed) {
+				return usageError{errors.New("these options need --domain")}
+			}
 			return writeNew(file, 0o640, c.OutOrStdout(), func(w io.Writer) error { return config.WriteSample(w, sections()) })
 		}
-		if err := settle(&s, dialects); err != nil {
+		if err := errors.Join(checkCertificateSource(s), addDialects(&s, dialects)); err != nil {
 			return usageError{err}
 		}
 		return setUp(c, s, file)
@@ -92,22 +100,36 @@ func (q questions) ask(to *string, text, usual string) error {
 	return nil
 }
 
-// asked asks for what nobody can guess. No domain: nothing more is asked.
-func asked(s *config.Setup, dialects *[]string, in io.Reader, out io.Writer) error {
+// askCertificate asks where the certificate comes from, unless a flag has said so.
+func (q questions) askCertificate(s *config.Setup) error {
+	source := s.Proxy
+	if s.ACME {
+		source = "acme"
+	} else if s.CertFile != "" {
+		source = "files"
+	}
+	if err := q.ask(&source, "Who has the certificate: "+strings.Join(config.Proxies(), ", ")+", or the node itself, by acme or from files", "nginx"); err != nil {
+		return err
+	}
+	switch source = strings.ToLower(source); source {
+	case "acme":
+		s.ACME = true
+		return q.ask(&s.ACMEMail, "Mail address for Let's Encrypt, whose terms this accepts; may be empty", "")
+	case "files", "none":
+		return errors.Join(q.ask(&s.CertFile, "File with the certificate and its chain", ""), q.ask(&s.KeyFile, "File with its key", ""))
+	}
+	s.Proxy = source
+	return nil
+}
+
+// askSetup asks for what nobody can guess. No domain: nothing more is asked.
+func askSetup(s *config.Setup, dialects *[]string, in io.Reader, out io.Writer) error {
 	q := questions{bufio.NewReader(in), out}
 	if err := q.ask(&s.Domain, "Name under which clients reach the node, like meet.example.org; empty for a file with all defaults", ""); err != nil || s.Domain == "" {
 		return err
 	}
-	if s.CertFile == "" {
-		if err := q.ask(&s.Proxy, "Who has the certificate: "+strings.Join(config.Proxies(), ", ")+", or none of them: the node", "nginx"); err != nil {
-			return err
-		}
-	}
-	if !slices.Contains(config.Proxies(), s.Proxy) {
-		s.Proxy = ""
-		if err := errors.Join(q.ask(&s.CertFile, "File with the certificate and its chain", ""), q.ask(&s.KeyFile, "File with its key", "")); err != nil {
-			return err
-		}
+	if err := q.askCertificate(s); err != nil {
+		return err
 	}
 	if len(*dialects) > 0 {
 		return nil
@@ -120,32 +142,96 @@ func asked(s *config.Setup, dialects *[]string, in io.Reader, out io.Writer) err
 	return err
 }
 
-// settle checks what was said, and adds names that clients make of the domain.
-func settle(s *config.Setup, dialects []string) error {
+// checkCertificateSource demands exactly one of proxy, ACME and files.
+func checkCertificateSource(s config.Setup) error {
+	sources := 0
+	for _, given := range []bool{s.Proxy != "", s.ACME, s.CertFile != ""} {
+		if given {
+			sources++
+		}
+	}
 	switch {
-	case strings.ContainsAny(s.Domain, "/: "):
-		return fmt.Errorf("%q is not a host name: no scheme, port or path", s.Domain)
 	case s.Proxy != "" && !slices.Contains(config.Proxies(), s.Proxy):
 		return fmt.Errorf("--proxy %q is not one of %s", s.Proxy, strings.Join(config.Proxies(), ", "))
-	case s.Proxy == "" && (s.CertFile == "" || s.KeyFile == ""):
-		return errors.New("who has the certificate? Say --proxy, or --cert-file and --key-file")
+	case sources != 1 || (s.CertFile == "") != (s.KeyFile == ""):
+		return errors.New("who has the certificate? Give one of --proxy, --acme, or --cert-file with --key-file")
+	case s.ACMEMail != "" && !s.ACME:
+		return errors.New("--acme-mail needs --acme")
 	}
-	labels := map[string]string{}
+	return nil
+}
+
+// hostName is strict because names go unquoted into the proxy's file.
+var hostName = regexp.MustCompile(`^\w([\w.-]*\w)?$`)
+
+// addDialects adds the dialects given as NAME or NAME=HOST, or all for none, with the names
+// that their clients derive from the domain.
+func addDialects(s *config.Setup, dialects []string) error {
+	var names []string
 	for _, e := range all.List() {
-		labels[e.New().Name()] = e.Label
+		names = append(names, e.New().Name())
+	}
+	if len(dialects) == 0 {
+		dialects = names
 	}
 	for _, d := range dialects {
 		name, host, _ := strings.Cut(d, "=")
-		label, known := labels[name]
-		if !known {
-			return fmt.Errorf("there is no dialect %q", name)
+		i := slices.Index(names, name)
+		if i < 0 {
+			return fmt.Errorf("there is no dialect %q: choose from %s", name, strings.Join(names, ", "))
 		}
-		s.Dialects = append(s.Dialects, config.SetupDialect{Name: name, Host: host})
-		if label != "" {
+		if slices.ContainsFunc(s.Dialects, func(d config.SetupDialect) bool { return d.Name == name }) {
+			return fmt.Errorf("--dialect %s is given twice: add further names to its hosts in the file", name)
+		}
+		one := config.SetupDialect{Name: name, Host: host}
+		if name == asn.Name {
+			one.Domain = s.Domain
+		}
+		s.Dialects = append(s.Dialects, one)
+		if label := all.List()[i].Label; label != "" {
 			s.Names = append(s.Names, label+"."+s.Domain)
 		}
 	}
+	for _, host := range s.Hosts() {
+		if !hostName.MatchString(host) {
+			return fmt.Errorf("%q is not a host name: ASCII only, and no scheme, port or path", host)
+		}
+	}
 	return nil
+}
+
+// setupFile is one of the files that "config init" writes.
+type setupFile struct {
+	name, purpose string
+	mode          os.FileMode
+	text          string
+}
+
+// setupFiles returns the configuration and the files that go beside it.
+func setupFiles(s config.Setup, file string) ([]setupFile, error) {
+	dir, err := filepath.Abs(filepath.Dir(file))
+	if err != nil {
+		return nil, err
+	}
+	key, keyFile := rand.Text()+rand.Text(), filepath.Join(dir, "admin.key")
+	sum := sha256.Sum256([]byte(key))
+	s.KeyHash = hex.EncodeToString(sum[:])
+	files := []setupFile{{keyFile, "for the dashboard, and for commands: export DRAGOMAN_ADMIN_KEY_FILE=" + keyFile, 0o600, key + "\n"}}
+	users, logins := filepath.Join(dir, "users"), false
+	for i, d := range s.Dialects {
+		if d.Name == asn.Name || d.Name == nkmedia.Name {
+			s.Dialects[i].UserFile, logins = users, true
+		}
+	}
+	if logins && !isThere(users) {
+		files = append(files, setupFile{users, "who may log in", 0o640, "# One user a line: name:hash Full Name <mail>. \"dragoman token hash\" makes the hash.\n"})
+	}
+	if name, text := s.ProxyFile(); name != "" {
+		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy, 0o640, text})
+	}
+	var text strings.Builder
+	err = s.Write(&text)
+	return slices.Insert(files, 0, setupFile{file, "the configuration", 0o640, text.String()}), err
 }
 
 // setUp writes the files of a node, and says what else there is to do.
@@ -153,36 +239,30 @@ func setUp(c *cobra.Command, s config.Setup, file string) error {
 	if file == "" {
 		return s.Write(c.OutOrStdout())
 	}
-	key := rand.Text() + rand.Text()
-	sum := sha256.Sum256([]byte(key))
-	s.KeyHash = hex.EncodeToString(sum[:])
-	if err := writeNew(file, 0o640, nil, s.Write); err != nil {
+	files, err := setupFiles(s, file)
+	if err != nil {
 		return err
 	}
-	beside := filepath.Dir(file)
-	keyFile := filepath.Join(beside, "admin.key")
-	text := func(text string) func(io.Writer) error {
-		return func(w io.Writer) error {
-			_, err := io.WriteString(w, text)
-			return err
+	// All or none: a new configuration beside an old key would lock the operator out.
+	for _, f := range files {
+		if isThere(f.name) {
+			return fmt.Errorf("%s exists, so nothing was written: move it away, or choose another directory", f.name)
 		}
 	}
-	if err := writeNew(keyFile, 0o600, nil, text(key+"\n")); err != nil {
-		return err
-	}
-	name, proxy := s.ProxyFile()
-	if name != "" {
-		name = filepath.Join(beside, name)
-		if err := writeNew(name, 0o640, nil, text(proxy)); err != nil {
+	for _, f := range files {
+		if err := writeNew(f.name, f.mode, nil, func(w io.Writer) error {
+			_, err := io.WriteString(w, f.text)
+			return err
+		}); err != nil {
 			return err
 		}
 	}
 	return show(c, "table", nil, func(t *table) {
-		t.row("written", file)
-		t.row("", keyFile, "for the dashboard, and for commands: export DRAGOMAN_ADMIN_KEY_FILE="+keyFile)
-		if name != "" {
-			t.row("", name, "for "+s.Proxy)
+		for _, f := range files {
+			t.row("written", f.name, f.purpose)
 		}
+		t.row()
+		t.row("DNS and the certificate need these names:", strings.Join(s.Hosts(), " "))
 		t.row()
 		t.row("PORT", "FOR", "OPEN TO")
 		for _, p := range s.Ports() {

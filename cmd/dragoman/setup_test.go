@@ -37,7 +37,10 @@ func TestSetup(t *testing.T) {
 		t.Errorf("the key of the admin API: %v, %v", info, err)
 	}
 	want(t, exitFailed, "config", "init", file, "--domain", "meet.example.org", "--proxy", "nginx")
-	for _, bad := range []string{"--proxy apache", "", "--proxy nginx --dialect latin", "--cert-file x"} {
+	for _, bad := range []string{
+		"--proxy apache", "", "--proxy nginx --dialect latin", "--cert-file x", "--acme --proxy nginx", "--proxy nginx --acme-mail a@example.org",
+		"--acme --dialect ahoy=https://uc", "--acme --dialect asn --dialect asn", "--acme --domain=",
+	} {
 		want(t, exitUsage, append([]string{"config", "init", "--domain", "meet.example.org"}, strings.Fields(bad)...)...)
 	}
 
@@ -53,5 +56,32 @@ func TestSetup(t *testing.T) {
 	contains(t, out.String(), "Name under which", "Who has the certificate", "443/tcp")
 	if l, err = config.Load(config.Options{File: file, Sections: sections()}); err != nil || l.TLS.KeyFile != "/key.pem" || l.HTTP.Listen != ":443" {
 		t.Errorf("%v, %+v", err, l.TLS)
+	}
+}
+
+func TestSetupWithACME(t *testing.T) {
+	for flags, answers := range map[string]string{
+		"--domain meet.example.org --acme --acme-mail ops@example.org": "",
+		"--ask": "meet.example.org\nACME\nops@example.org\n\n",
+	} {
+		dir := t.TempDir()
+		file := filepath.Join(dir, "dragoman.yaml")
+		root := newRoot()
+		root.SetArgs(append([]string{"config", "init", file, "--data-dir", dir}, strings.Fields(flags)...))
+		root.SetIn(strings.NewReader(answers))
+		root.SetOut(&bytes.Buffer{})
+		if err := root.Execute(); err != nil {
+			t.Fatal(err)
+		}
+		want(t, exitOK, "config", "check", file)
+		contains(t, want(t, exitOK, "config", "show", "-c", file), "mode: acme", "ops@example.org", "controller.meet.example.org", filepath.Join(dir, "users"))
+	}
+}
+
+func TestSetupWritesAllOrNothing(t *testing.T) {
+	file := filepath.Join(filepath.Dir(write(t, "admin.key", "old")), "dragoman.yaml")
+	contains(t, want(t, exitFailed, "config", "init", file, "--domain=meet.example.org", "--proxy=caddy"), "admin.key exists")
+	if isThere(file) {
+		t.Error("a configuration was written whose key nobody has")
 	}
 }

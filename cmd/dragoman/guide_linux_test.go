@@ -1,0 +1,122 @@
+package main
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/dialects/ahoy/client"
+	asn "dragoman/dialects/asn/client"
+)
+
+// guidePrelude stands in for systemd and the package manager. "turn" hands over to the test, and
+// waits for a line from it.
+const guidePrelude = `set -eu
+exec 2>&1
+turn() { echo "turn: $1"; read -r; }
+apt() { :; }
+systemctl() {
+  case "$*" in
+  "enable --now dragoman")
+    dragoman serve --config "$etc/dragoman/dragoman.yaml" --ports-file "$etc/ports" --drain-timeout 0s --drain-spread 0s 2>"$etc/log" &
+    until [ -f "$etc/ports" ]; do kill -0 $! || { cat "$etc/log"; exit 1; }; sleep 0.05; done ;;
+  "reload nginx") turn nginx ;;
+  *) echo "systemctl $*?"; exit 1 ;;
+  esac
+}
+trap 'kill $(jobs -p) 2>/dev/null; wait' EXIT
+`
+
+func read(t *testing.T, path ...string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(path...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+// followGuide runs every command of the operators' guide in order, with a real nginx, and then
+// holds a meeting. Only ports, paths and the public address differ from the guide.
+func followGuide(t *testing.T, binary string) {
+	t.Helper()
+	etc := t.TempDir()
+	for _, dir := range []string{"dragoman", "nginx/conf.d"} {
+		if err := os.MkdirAll(filepath.Join(etc, dir), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	script := guidePrelude
+	for _, block := range strings.Split(read(t, "../../config/deploy/README.md"), "```sh\n")[1:] {
+		commands, _, _ := strings.Cut(block, "```")
+		script += strings.ReplaceAll(commands, "/etc/", etc+"/")
+	}
+	cert, key := pair(t)
+	https, web, admin := vacant(t), vacant(t), vacant(t)
+	c := exec.CommandContext(t.Context(), "bash", "-c", script+"turn meeting")
+	c.Env = append(os.Environ(), "etc="+etc, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "SSL_CERT_FILE="+cert,
+		"DRAGOMAN_HTTP_LISTEN="+web, "DRAGOMAN_HTTP_PUBLIC_URL=https://"+https, "DRAGOMAN_ADMIN_LISTEN="+admin, "DRAGOMAN_ADMIN_URL="+admin,
+		"DRAGOMAN_MEDIA_UDP="+vacant(t), "DRAGOMAN_MEDIA_TCP="+vacant(t), "DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1",
+		"DRAGOMAN_MEDIA_TURN_UDP="+vacant(t), "DRAGOMAN_MEDIA_TURN_TCP="+vacant(t), "DRAGOMAN_DATA_DIR="+filepath.Join(etc, "data"))
+	stdin, _ := c.StdinPipe()
+	stdout, _ := c.StdoutPipe()
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer c.Wait()
+	defer stdin.Close() // ends the script, and with it the node, if the test fails on its turn
+	var out strings.Builder
+	for lines := bufio.NewScanner(io.TeeReader(stdout, &out)); lines.Scan(); {
+		switch lines.Text() {
+		case "turn: nginx":
+			text := strings.ReplaceAll(read(t, etc, "nginx/conf.d/dragoman.conf"), "127.0.0.1:8080", web)
+			runs(t, "nginx", write(t, "nginx.conf", fronts["nginx"].change(text, https, vacant(t), cert, key, etc)), etc, https)
+			fmt.Fprintln(stdin)
+		case "turn: meeting":
+			meetBehindProxy(t, https, admin)
+			fmt.Fprintln(stdin)
+		}
+	}
+	if err := c.Wait(); err != nil {
+		t.Fatalf("%v\n%s", err, &out)
+	}
+	contains(t, out.String(), "443/tcp", "leads here, for WebSockets too", "TURN answers", "Stand-up", "nothing has changed", "\nturn: meeting\n")
+}
+
+// meetBehindProxy: the guide's user logs in and meets a guest of another dialect in its room.
+func meetBehindProxy(t *testing.T, https, admin string) {
+	t.Helper()
+	unchecked := &tls.Config{InsecureSkipVerify: true} // the doctor has checked the certificate
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: unchecked, DisableKeepAlives: true}}
+	dialer := &websocket.Dialer{TLSClientConfig: unchecked}
+	token, err := asn.Token(t.Context(), web, "https://"+https+"/asn", "jdoe", "open sesame", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	jane, err := asn.Join(t.Context(), asn.Config{URL: "wss://" + https + "/asn/ws", Dialer: dialer}, asn.Ticket{Conference: "stand-up", Name: "Jane", Token: token})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer jane.Kill()
+	ann, err := client.Join(t.Context(), client.Config{URL: "wss://" + https + "/ahoy/", Dialer: dialer}, client.Ticket{Room: "stand-up", Name: "Ann"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ann.Close()
+	r, err := web.Get("http://" + admin + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	metrics, _ := io.ReadAll(r.Body)
+	contains(t, string(metrics), `dragoman_people{dialect="ahoy"} 1`, `dragoman_people{dialect="asn"} 1`)
+}
