@@ -142,18 +142,23 @@ func (p *presence) follow(to link.Holding, state bridge.State) {
 // Its clients stay until they go, or the node ends. It returns when the rooms have
 // gone, as far as there are nodes to take them.
 func (h *Host) Drain(ctx context.Context, on bool) error {
+	h.SetDraining(on)
+	if !on {
+		return nil
+	}
+	return h.Evacuate(ctx)
+}
+
+// SetDraining is the part of Drain that does not wait: it moves no room.
+func (h *Host) SetDraining(on bool) {
 	h.mu.Lock()
 	h.draining = on
 	h.mu.Unlock()
 	h.cfg.Members.Drain(on)
-	if !on {
-		return nil
-	}
-	return h.evacuate(ctx)
 }
 
-// evacuate hands all rooms over, as far as there are nodes to take them.
-func (h *Host) evacuate(ctx context.Context) error {
+// Evacuate hands all rooms over, as far as there are nodes to take them.
+func (h *Host) Evacuate(ctx context.Context) error {
 	select {
 	case h.leaving <- struct{}{}:
 		defer func() { <-h.leaving }()

@@ -118,7 +118,7 @@ func (h *Host) reconcile() {
 		h.tasks.Go(func() { h.announce(home, *a) })
 	}
 	if h.drains() {
-		_ = h.evacuate(h.ctx) // what has come since
+		_ = h.Evacuate(h.ctx) // what has come since
 	}
 	h.dir.sweep(h.self)
 	for _, p := range h.presences() {

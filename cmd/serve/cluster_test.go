@@ -212,3 +212,15 @@ func TestLeave(t *testing.T) {
 	wait(t, "the node has left", func() bool { return len(nodes[1].list(t)) == 1 })
 	join(t, ahoy(nodes[1]), "demo", "Ann again")
 }
+
+// TestDrainTakesEffectInOrder: the state is the last one asked for, however fast they follow.
+func TestDrainTakesEffectInOrder(t *testing.T) {
+	s := town(t, "n0")[0]
+	for i := range 200 {
+		on := i%2 == 0
+		s.Drain(on)
+		if state := s.node.Gossip.Self().State.String(); s.Draining() != on || (state == "draining") != on {
+			t.Fatalf("after Drain(%t) the node is %s, and Draining is %t", on, state, s.Draining())
+		}
+	}
+}

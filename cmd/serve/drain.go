@@ -19,18 +19,23 @@ func (s *Server) Drain(on bool) {
 	case on:
 		ctx, cancel := context.WithCancel(s.base)
 		s.stay = cancel
-		s.draining.Store(true)
+		s.setDraining(true)
 		s.tasks.Go(func() { s.empty(ctx, false) })
 	default:
 		s.stay()
 		s.stay = nil
-		s.draining.Store(false)
+		s.setDraining(false)
 		s.warn(time.Time{}, map[bridge.ParticipantID]bool{})
-		if s.node != nil {
-			node := s.node
-			s.tasks.Go(func() { _ = node.Drain(s.base, false) }) // only tells; it has no way to fail
-		}
 		s.log.Info("draining no longer")
+	}
+}
+
+// setDraining is called with s.mu held, so that a drain and its undoing take effect in the order
+// in which they were asked for, and before they are answered.
+func (s *Server) setDraining(on bool) {
+	s.draining.Store(on)
+	if s.node != nil {
+		s.node.SetDraining(on)
 	}
 }
 
@@ -41,6 +46,7 @@ func (s *Server) drain() {
 		s.stay() // an operator's; this one is final
 	}
 	s.final = true
+	s.setDraining(true)
 	s.mu.Unlock()
 	s.empty(s.patience, true)
 }
@@ -50,11 +56,10 @@ func (s *Server) drain() {
 // In a cluster only this node's clients have to go: the rooms go on elsewhere. A client
 // that is in no meeting holds up nothing; where the node ends (final), it goes with it.
 func (s *Server) empty(ctx context.Context, final bool) {
-	s.draining.Store(true)
 	s.log.Info("draining", "timeout", s.now().Drain.Timeout.String(), "people", s.rooms.People(), "connections", s.connections())
 	node := s.clustered()
 	if node != nil {
-		if err := node.Drain(ctx, true); err != nil {
+		if err := node.Evacuate(ctx); err != nil {
 			s.log.Warn("some rooms have not been handed over", "err", err)
 		}
 	}
