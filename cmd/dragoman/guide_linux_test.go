@@ -36,15 +36,6 @@ systemctl() {
 trap 'kill $(jobs -p) 2>/dev/null; wait' EXIT
 `
 
-func read(t *testing.T, path ...string) string {
-	t.Helper()
-	data, err := os.ReadFile(filepath.Join(path...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(data)
-}
-
 // followGuide runs every command of the operators' guide in order, with a real nginx, and then
 // holds a meeting. Only ports, paths and the public address differ from the guide.
 func followGuide(t *testing.T, binary string) {
@@ -112,11 +103,5 @@ func meetBehindProxy(t *testing.T, https, admin string) {
 		t.Fatal(err)
 	}
 	defer ann.Close()
-	r, err := web.Get("http://" + admin + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Body.Close()
-	metrics, _ := io.ReadAll(r.Body)
-	contains(t, string(metrics), `dragoman_people{dialect="ahoy"} 1`, `dragoman_people{dialect="asn"} 1`)
+	contains(t, scrape(t, admin), `dragoman_people{dialect="ahoy"} 1`, `dragoman_people{dialect="asn"} 1`)
 }

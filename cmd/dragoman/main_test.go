@@ -21,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/bridge/notify/smtptest"
@@ -174,7 +175,7 @@ func program(t *testing.T, args ...string) (*exec.Cmd, *bytes.Buffer) {
 
 func wait(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(20 * time.Second)
+	deadline := time.After(pace.Patience())
 	for !ok() {
 		select {
 		case <-time.After(10 * time.Millisecond):

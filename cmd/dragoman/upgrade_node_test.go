@@ -1,0 +1,156 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge/bridgetest/pace"
+	"dragoman/cmd/serve"
+	asn "dragoman/dialects/asn/client"
+	"dragoman/dialects/asn/rose"
+	k3k "dragoman/dialects/k3k/client"
+)
+
+var oneShot = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+
+// upgradedNode starts the program on a copy of the released build's data directory.
+func upgradedNode(t *testing.T, moreConfig string, flags ...string) serve.Ports {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(released+"data")); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(dir, "ports.json")
+	t.Setenv("DRAGOMAN_PORTS_FILE", file)
+	program(t, append([]string{"serve", "--data-dir", dir, "-c", write(t, "c.yaml", read(t, released, "dragoman.yaml")+moreConfig)}, flags...)...)
+	return ports(t, file)
+}
+
+// exchange is a request, and the released build's response to it.
+type exchange struct {
+	Admin   bool
+	Request string
+	Header  map[string]string
+	Body    json.RawMessage
+	Status  int
+	Type    string
+	Answer  any
+}
+
+func (e exchange) replay(t *testing.T, p serve.Ports) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	defer cancel()
+	method, path, _ := strings.Cut(e.Request, " ")
+	host := p.HTTP
+	if e.Admin {
+		host = p.Admin
+	}
+	r, _ := http.NewRequestWithContext(ctx, method, "http://"+host+path, bytes.NewReader(e.Body))
+	r.Host = "localhost"
+	r.Header.Set("Content-Type", "application/json")
+	for name, value := range e.Header {
+		r.Header.Set(name, value)
+	}
+	got, err := oneShot.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer got.Body.Close()
+	if kind := got.Header.Get("Content-Type"); got.StatusCode != e.Status || !strings.HasPrefix(kind, e.Type) {
+		t.Errorf("%s was %d %s, is %d %s", e.Request, e.Status, e.Type, got.StatusCode, kind)
+	} else if e.Answer != nil {
+		body, _ := io.ReadAll(got.Body)
+		keeps(t, e.Request+" ", e.Answer, parseJSON[any](t, string(body)))
+	}
+}
+
+func TestUpgradeKeepsDataAndRoutes(t *testing.T) {
+	t.Setenv("DRAGOMAN_DEV", "true") // users log in without an identity provider
+	p := upgradedNode(t, "")
+	for line := range strings.Lines(read(t, released, "requests.jsonl")) {
+		parseJSON[exchange](t, line).replay(t, p)
+	}
+	contains(t, joinMessage(t, p, "hall"), "said before the upgrade")
+
+	ticket := parseJSON[asn.Ticket](t, read(t, released, "ticket.json"))
+	ticket.Name = "Alice"
+	alice, err := asn.Join(t.Context(), asn.Config{URL: "ws://" + p.HTTP + "/asn/ws"}, ticket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer alice.Kill()
+	if self, err := alice.Self(t.Context()); err != nil || self.Role != rose.RoleModerator {
+		t.Errorf("with the old token: %+v, %v", self, err)
+	}
+}
+
+// joinMessage returns what a k3k client is told when it joins, which includes the room's chat.
+func joinMessage(t *testing.T, p serve.Ports, room string) string {
+	t.Helper()
+	rest := k3k.REST{Base: "http://" + p.HTTP + "/k3k", HTTP: oneShot}
+	var place k3k.Place
+	if err := rest.Do(t.Context(), http.MethodPost, "/names", map[string]string{"name": room}, &place); err != nil {
+		t.Fatal(err)
+	}
+	pass, err := rest.StartInvited(t.Context(), place.Invite, "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dialer := websocket.Dialer{Subprotocols: []string{"ticket#" + pass.Ticket, "k3k-signaling-json-v1.0"}}
+	ws, _, err := dialer.DialContext(t.Context(), "ws://"+p.HTTP+"/k3k/signaling", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ws.Close()
+	ws.SetReadDeadline(time.Now().Add(pace.Patience()))
+	ws.WriteMessage(websocket.TextMessage, []byte(`{"namespace":"control","payload":{"action":"join","display_name":"Ben"}}`))
+	_, message, err := ws.ReadMessage()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(message)
+}
+
+func scrape(t *testing.T, admin string) string {
+	t.Helper()
+	r, err := oneShot.Get("http://" + admin + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	metrics, _ := io.ReadAll(r.Body)
+	return string(metrics)
+}
+
+func TestUpgradeKeepsMetrics(t *testing.T) {
+	others := httptest.NewServer(http.NotFoundHandler()) // a part has its metrics once it is configured
+	t.Cleanup(others.Close)
+	p := upgradedNode(t, fmt.Sprintf(`
+store: {url: 'sqlite:%s/db', key: a key that all nodes share}
+cluster: {node: a, key_file: %s, bind: '127.0.0.1:0', link: {listen: '127.0.0.1:0'}}
+oidc: {issuer: 'http://%[3]s', client_ids: [x]}
+mail: {server: '%[3]s', from: a@example.org}
+livekit: [{name: main, url: 'ws://%[3]s', key: key, secret: a secret of the server}]
+`, t.TempDir(), write(t, "keys", base64.StdEncoding.EncodeToString(make([]byte, 32))), others.Listener.Addr()), "--media-turn-udp=127.0.0.1:0")
+	metrics := scrape(t, p.Admin)
+	for _, row := range releasedRows(t, "metrics.txt") {
+		if !strings.Contains(metrics, "\n"+row[0]) {
+			t.Errorf("%s is gone", row[0])
+		}
+	}
+	exchange{Request: "POST /livekit/webhook", Status: http.StatusUnauthorized}.replay(t, p)
+}
