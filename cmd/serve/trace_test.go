@@ -153,11 +153,18 @@ func TestTraceOfAFailedNegotiation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	peer, err := session.Connect(t.Context(), bridge.PeerOptions{Timeout: time.Millisecond, Channels: []string{"data"}})
+	peer, err := session.Connect(t.Context(), bridge.PeerOptions{Timeout: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
-	peer.Offer(t.Context()) // nobody answers
+	offer := strings.Join([]string{ // of a client that never connects
+		"v=0", "o=- 1 1 IN IP4 0.0.0.0", "s=-", "t=0 0", "a=group:BUNDLE 0", "m=audio 9 UDP/TLS/RTP/SAVPF 111", "c=IN IP4 0.0.0.0",
+		"a=mid:0", "a=recvonly", "a=rtcp-mux", "a=rtpmap:111 opus/48000/2", "a=setup:actpass", "a=ice-ufrag:gone",
+		"a=ice-pwd:" + strings.Repeat("p", 22), "a=fingerprint:sha-256 00" + strings.Repeat(":00", 31), "",
+	}, "\r\n")
+	if _, err := peer.Answer(t.Context(), bridge.SDP(offer)); err != nil {
+		t.Fatal(err)
+	}
 	collector.await(t, flatSpan{"name": "negotiation", "dragoman.outcome": "failed", "error": "unavailable"})
 }
 
