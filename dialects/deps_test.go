@@ -52,7 +52,7 @@ func whyNot(from, path string) string {
 	const root = "dragoman/dialects"
 	mine, isDialect := strings.CutPrefix(from, root+"/")
 	other, ofDialect := strings.CutPrefix(path, root+"/")
-	if !ofDialect || from == root+"/all" {
+	if !ofDialect || from == root+"/all" || isDialect && strings.HasPrefix(other, "internal/") {
 		return ""
 	}
 	mine, _, _ = strings.Cut(mine, "/")
@@ -76,6 +76,8 @@ func TestWhyNot(t *testing.T) {
 		{"dragoman/dialects/ahoy/client", "dragoman/dialects/ahoy/percent", true},
 		{"dragoman/dialects/ahoy", "dragoman/dialects/spreed/wire", false},
 		{"dragoman/dialects", "dragoman/dialects/ahoy", false},
+		{"dragoman/dialects/ahoy/client", "dragoman/dialects/internal/clientloop", true},
+		{"dragoman/dialects/internal/clientloop", "dragoman/dialects/ahoy", false},
 		{"dragoman/dialects/all", "dragoman/dialects/ahoy", true},
 		{"dragoman/dialects/ahoy", "github.com/pion/webrtc/v4", false},
 		{"dragoman/dialects/livekit", "github.com/livekit/protocol/auth", true},

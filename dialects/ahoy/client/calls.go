@@ -8,8 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/gorilla/websocket"
 )
 
 var errNoMedia = errors.New("the client has no media")
@@ -18,13 +16,13 @@ const statusFailed = 500
 
 // Joined returns what the client was told when it joined.
 func (c *Client) Joined(ctx context.Context) (j Joined, err error) {
-	err = c.look(ctx, func() { j = c.joined })
+	err = c.loop.Read(ctx, func() { j = c.joined })
 	return j, err
 }
 
 // Members returns everybody else, by name.
 func (c *Client) Members(ctx context.Context) (all []Member, err error) {
-	err = c.look(ctx, func() {
+	err = c.loop.Read(ctx, func() {
 		all = slices.SortedFunc(maps.Values(c.members), func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
 	})
 	return all, err
@@ -58,8 +56,8 @@ func (c *Client) Publish(ctx context.Context, audio, video bool) error {
 
 func (c *Client) share(ctx context.Context, u Use, m map[string]any) error {
 	n := 0
-	if err := c.do(ctx, func() {
-		n = c.log.count
+	if err := c.loop.Do(ctx, func() {
+		n = c.log.Count()
 		c.wanted = u
 	}); err != nil {
 		return err
@@ -69,7 +67,7 @@ func (c *Client) share(ctx context.Context, u Use, m map[string]any) error {
 		return err
 	}
 	if !u.Audio && !u.Video {
-		return c.do(ctx, func() {
+		return c.loop.Do(ctx, func() {
 			if c.publisher != nil && c.publisher.peer != nil {
 				c.publisher.peer.Close()
 			}
@@ -154,7 +152,7 @@ func (c *Client) Destroy(ctx context.Context) error {
 // client does: by just closing, or by saying so first.
 func (c *Client) Leave(ctx context.Context) error {
 	if c.cfg.Quirks.LeaveRequest {
-		if err := c.do(ctx, func() {
+		if err := c.loop.Do(ctx, func() {
 			c.write(map[string]any{"messageType": "CONFERENCE_LEAVE_request", "transactionID": "leave"})
 		}); err != nil && !errors.Is(err, ErrClosed) {
 			return err
@@ -166,20 +164,12 @@ func (c *Client) Leave(ctx context.Context) error {
 
 // Close closes the connection and everything that belongs to it, and returns when
 // that is done.
-func (c *Client) Close() {
-	bye := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
-	_ = c.do(c.ctx, func() { c.ws.WriteMessage(websocket.CloseMessage, bye) }) //nolint:errcheck // it is closed in any case
-	c.stop()
-	<-c.after
-}
+func (c *Client) Close() { c.loop.Close() }
 
 // Kill drops the connection without a word, as a crash does, and returns when
 // everything that belongs to it has ended.
-func (c *Client) Kill() {
-	c.stop()
-	<-c.after
-}
+func (c *Client) Kill() { c.loop.Stop() }
 
 // Done is closed once the connection is over and everything that belongs to it
 // has ended.
-func (c *Client) Done() <-chan struct{} { return c.after }
+func (c *Client) Done() <-chan struct{} { return c.loop.Done() }

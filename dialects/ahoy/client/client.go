@@ -15,9 +15,10 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/gorilla/websocket"
+
+	"dragoman/dialects/internal/clientloop"
 )
 
 // Subprotocol is what every client asks for in the upgrade (PROTOCOL.md 2).
@@ -27,7 +28,7 @@ const Subprotocol = "conference-protocol"
 const ScreenSuffix = " (screen)"
 
 // ErrClosed is what calls answer once the connection is over.
-var ErrClosed = errors.New("the connection is closed")
+var ErrClosed = clientloop.ErrClosed
 
 // A Negotiator is the client's side of one connection. A client answers one
 // offer with it and closes it; there is no renegotiation (PROTOCOL.md 7).
@@ -203,24 +204,12 @@ func Join(ctx context.Context, cfg Config, t Ticket) (*Client, error) {
 const (
 	statusOK   = 200
 	statusFull = 486 // and "exists", for create
-	writeTime  = 10 * time.Second
 )
 
 func open(ctx context.Context, cfg Config) (*Client, error) {
-	d := cfg.Dialer
-	if d == nil {
-		d = websocket.DefaultDialer
-	}
-	own := *d
-	own.Subprotocols = []string{Subprotocol}
-	ws, answer, err := own.DialContext(ctx, cfg.URL, cfg.Header)
+	ws, err := clientloop.Dial(ctx, cfg.Dialer, cfg.URL, cfg.Header, Subprotocol)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", cfg.URL, err)
-	}
-	answer.Body.Close()
-	if ws.Subprotocol() != Subprotocol {
-		ws.Close()
-		return nil, fmt.Errorf("connect to %s: the server does not speak %s", cfg.URL, Subprotocol)
+		return nil, err
 	}
 	return start(cfg, ws), nil
 }

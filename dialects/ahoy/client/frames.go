@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 
@@ -23,7 +24,7 @@ var handlers = map[string]func(*Client, frame){
 func (c *Client) take(data []byte) {
 	var f frame
 	if err := json.Unmarshal(data, &f); err != nil {
-		c.log.add(Event{Type: Failed, Text: "not a message: " + err.Error(), Raw: data})
+		c.note(Event{Type: Failed, Text: "not a message: " + err.Error(), Raw: data})
 		return
 	}
 	if h := handlers[f.MessageType]; h != nil && (f.Status == 0 || f.Status == statusOK) {
@@ -32,7 +33,7 @@ func (c *Client) take(data []byte) {
 		}
 		h(c, f)
 	}
-	c.log.add(Event{Type: f.MessageType, Member: c.subject(f), Text: text(f), Raw: data})
+	c.note(Event{Type: f.MessageType, Member: c.subject(f), Text: text(f), Raw: data})
 	if ch := c.pending[f.TransactionID]; ch != nil && strings.HasSuffix(f.MessageType, "_response") {
 		delete(c.pending, f.TransactionID)
 		ch <- reply{frame: f, raw: data}
@@ -207,17 +208,18 @@ func (c *Client) negotiate(l *link, o offered) {
 	l.turn++
 	o.turn = l.turn
 	offer := percent.Unescape(o.f.SDP) // all clients of the field do, so a server must not send a "%"
-	c.running++
-	go func() {
+	c.loop.Go(func(ctx context.Context) {
 		a := answered{offered: o, link: l, err: errNoMedia}
 		if c.cfg.Peers != nil {
-			a.peer, a.err = c.cfg.Peers(c.ctx, o.use)
+			a.peer, a.err = c.cfg.Peers(ctx, o.use)
 		}
 		if a.err == nil {
-			a.sdp, a.err = a.peer.Answer(c.ctx, offer)
+			a.sdp, a.err = a.peer.Answer(ctx, offer)
 		}
-		c.answers <- a
-	}()
+		if c.loop.Do(ctx, func() { c.answer(a) }) != nil && a.peer != nil {
+			a.peer.Close()
+		}
+	})
 }
 
 // answer sends an answer and replaces the connection that was there.
@@ -229,7 +231,7 @@ func (c *Client) answer(a answered) {
 		}
 		m["status"], m["reason"] = statusFailed, "no answer"
 		c.write(m)
-		c.log.add(Event{Type: Failed, Text: a.err.Error(), Member: a.use.Member, Use: a.use})
+		c.note(Event{Type: Failed, Text: a.err.Error(), Member: a.use.Member, Use: a.use})
 		return
 	}
 	if c.stale(a) {
@@ -248,7 +250,7 @@ func (c *Client) answer(a answered) {
 		m["status"], m["reason"] = statusOK, "OK"
 	}
 	c.write(m)
-	c.log.add(Event{Type: Answered, Member: a.use.Member, Use: a.use})
+	c.note(Event{Type: Answered, Member: a.use.Member, Use: a.use})
 }
 
 func (c *Client) stale(a answered) bool {

@@ -4,26 +4,19 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/gorilla/websocket"
+
+	"dragoman/dialects/internal/clientloop"
 )
 
 // Client is one connection to the server. Its methods may be called from any
 // goroutine.
 type Client struct {
 	cfg  Config
-	ws   *websocket.Conn
-	ctx  context.Context // of everything that the client does by itself
-	stop context.CancelFunc
-
-	calls chan func()     // for the loop
-	in    chan []byte     // frames
-	fin   chan error      // of the reader
-	ended chan struct{}   // the loop is over
-	after <-chan struct{} // everything is
+	loop *clientloop.Loop
+	log  *clientloop.Log[Event]
 
 	// The loop alone uses what follows; the fields of the ticket are set before
 	// the join.
@@ -34,9 +27,6 @@ type Client struct {
 	publisher *link
 	receivers map[string]*link // by memberID
 	wanted    Use              // what was shared last
-	running   int              // answers that are being made
-	answers   chan answered
-	log       record
 }
 
 // link is a connection and how often it was replaced.
@@ -114,98 +104,26 @@ func (m Member) with(audio, video trackDoc) Member {
 }
 
 func start(cfg Config, ws *websocket.Conn) *Client {
-	after := make(chan struct{})
-	c := &Client{
-		cfg: cfg, ws: ws,
-		calls: make(chan func()), in: make(chan []byte), fin: make(chan error, 1),
-		ended: make(chan struct{}), after: after, answers: make(chan answered),
-		members: map[string]Member{}, pending: map[string]chan reply{}, receivers: map[string]*link{},
-	}
-	c.ctx, c.stop = context.WithCancel(context.Background())
-	go c.read()
-	go func() {
-		defer close(after)
-		c.loop()
-	}()
+	c := &Client{cfg: cfg, members: map[string]Member{}, pending: map[string]chan reply{}, receivers: map[string]*link{}}
+	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.take, Ended: c.ended, Cleanup: c.closePeers})
+	c.log = clientloop.NewLog[Event](c.loop, maxLog)
+	c.loop.Start(ws)
 	return c
 }
 
-func (c *Client) read() {
-	for {
-		_, data, err := c.ws.ReadMessage()
-		if err != nil {
-			c.fin <- err
-			return
-		}
-		select {
-		case c.in <- data:
-		case <-c.ended:
-			c.fin <- ErrClosed
-			return
-		}
-	}
-}
-
-// loop owns the client's state until the connection is over, and then waits for
-// everything that was started.
-func (c *Client) loop() {
-	var why error
-	for why == nil {
-		select {
-		case f := <-c.calls:
-			f()
-		case data := <-c.in:
-			c.take(data)
-		case a := <-c.answers:
-			c.running--
-			c.answer(a)
-		case why = <-c.fin:
-		case <-c.ctx.Done():
-			why = ErrClosed
-		}
-	}
-	close(c.ended)
-	c.stop()
-	c.ws.Close()
+func (c *Client) ended(closeCode int) {
 	for _, ch := range c.pending {
 		ch <- reply{err: ErrClosed}
 	}
-	c.log.add(Event{Type: Disconnected, Code: closeCode(why)})
-	c.log.close()
-	for ; c.running > 0; c.running-- {
-		if a := <-c.answers; a.peer != nil {
-			a.peer.Close()
-		}
-	}
+	c.note(Event{Type: Disconnected, Code: closeCode})
+}
+
+func (c *Client) closePeers() {
 	for id := range c.receivers {
 		c.drop(id)
 	}
 	if c.publisher != nil && c.publisher.peer != nil {
 		c.publisher.peer.Close()
-	}
-	if errors.Is(why, ErrClosed) {
-		<-c.fin // ws is closed, so the reader ends
-	}
-}
-
-func closeCode(err error) int {
-	if e, ok := errors.AsType[*websocket.CloseError](err); ok {
-		return e.Code
-	}
-	return 0
-}
-
-// do runs f in the loop and waits for it.
-func (c *Client) do(ctx context.Context, f func()) error {
-	done := make(chan struct{})
-	select {
-	case c.calls <- func() { f(); close(done) }:
-		<-done
-		return nil
-	case <-c.ended:
-		return ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 
@@ -213,7 +131,7 @@ func (c *Client) do(ctx context.Context, f func()) error {
 func (c *Client) request(ctx context.Context, kind string, m map[string]any) (frame, error) {
 	id := rand.Text()
 	ch := make(chan reply, 1)
-	err := c.do(ctx, func() {
+	err := c.loop.Do(ctx, func() {
 		c.pending[id] = ch
 		m["messageType"], m["transactionID"] = kind, id
 		c.write(m)
@@ -235,11 +153,8 @@ func (c *Client) request(ctx context.Context, kind string, m map[string]any) (fr
 func (c *Client) write(m map[string]any) {
 	data, err := json.Marshal(m)
 	if err != nil {
-		c.log.add(Event{Type: Failed, Text: err.Error()})
+		c.note(Event{Type: Failed, Text: err.Error()})
 		return
 	}
-	c.ws.SetWriteDeadline(time.Now().Add(writeTime))
-	if err := c.ws.WriteMessage(websocket.TextMessage, data); err != nil {
-		c.ws.Close() // the reader finds out
-	}
+	c.loop.Write(websocket.TextMessage, data)
 }

@@ -11,7 +11,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,10 +20,11 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/internal/clientloop"
 )
 
 // ErrClosed is what calls answer once the connection is over.
-var ErrClosed = errors.New("the connection is closed")
+var ErrClosed = clientloop.ErrClosed
 
 // callTime is how long a client waits for an answer (PROTOCOL.md 2.3).
 const callTime = 5 * time.Second
@@ -136,15 +136,10 @@ func Post(ctx context.Context, h *http.Client, base, user, password, operation s
 
 // Dial connects, and joins nothing yet.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
-	d := cfg.Dialer
-	if d == nil {
-		d = websocket.DefaultDialer
-	}
-	ws, answer, err := d.DialContext(ctx, cfg.URL, nil)
+	ws, err := clientloop.Dial(ctx, cfg.Dialer, cfg.URL, nil)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", cfg.URL, err)
+		return nil, err
 	}
-	answer.Body.Close()
 	return start(cfg, ws), nil
 }
 
@@ -182,7 +177,7 @@ func (c *Client) join(ctx context.Context, t Ticket) error {
 
 // Self returns the own party; nil: it has not joined.
 func (c *Client) Self(ctx context.Context) (p *rose.ConferenceParty, err error) {
-	err = c.look(ctx, func() {
+	err = c.loop.Read(ctx, func() {
 		if x := c.parties[c.self]; x != nil {
 			p = new(*x)
 		}
@@ -192,12 +187,12 @@ func (c *Client) Self(ctx context.Context) (p *rose.ConferenceParty, err error) 
 
 // Session returns the session token of the party.
 func (c *Client) Session(ctx context.Context) (s bridge.Secret, err error) {
-	return s, c.look(ctx, func() { s = c.session })
+	return s, c.loop.Read(ctx, func() { s = c.session })
 }
 
 // Parties returns the others.
 func (c *Client) Parties(ctx context.Context) (all []rose.ConferenceParty, err error) {
-	err = c.look(ctx, func() {
+	err = c.loop.Read(ctx, func() {
 		for id, p := range c.parties {
 			if id != c.self {
 				all = append(all, *p)
@@ -245,17 +240,13 @@ func (c *Client) Leave(ctx context.Context) error {
 		return err
 	}
 	err = c.Call(ctx, rose.OpLeaveConference, &rose.LeaveConferenceArgument{SessionToken: s}, new(rose.LeaveConferenceResult))
-	c.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), time.Now().Add(time.Second))
-	c.Kill()
+	c.loop.Close()
 	return err
 }
 
 // Kill gives the connection up without a word, and returns when nothing of the
 // client runs any more. Its party stays for a while.
-func (c *Client) Kill() {
-	c.stop()
-	<-c.after
-}
+func (c *Client) Kill() { c.loop.Stop() }
 
 // Event is something that the client was told, or that has happened to it.
 type Event struct {

@@ -133,9 +133,9 @@ func (c *Client) want(s sub, on bool) {
 	switch {
 	case on && !known:
 		c.subs[s] = nil
-		c.run(func(ctx context.Context) { c.subscribe(ctx, s) })
+		c.loop.Go(func(ctx context.Context) { c.subscribe(ctx, s) })
 	case on && !s.screen && l != nil:
-		c.run(func(ctx context.Context) { c.extend(ctx, s, l) })
+		c.loop.Go(func(ctx context.Context) { c.extend(ctx, s, l) })
 	case !on && l != nil:
 		c.drop(s)
 	}
@@ -153,7 +153,7 @@ func (c *Client) drop(s sub) {
 // close closes a leg beside the loop: it may wait for a candidate of its own to be
 // told, which the loop does.
 func (c *Client) close(l *leg) {
-	c.run(func(context.Context) { l.Close() })
+	c.loop.Go(func(context.Context) { l.Close() })
 }
 
 // settings are what is asked for of a party.
@@ -174,7 +174,7 @@ func (c *Client) settings(s sub) (all []rose.MediaSetting) {
 // it is for; then it is kept.
 func (c *Client) subscribe(ctx context.Context, s sub) {
 	a := &rose.SubscribeMediaArgument{PartyID: s.party}
-	if c.do(ctx, func() { a.SessionToken, a.Media = c.session, c.settings(s) }) != nil {
+	if c.loop.Do(ctx, func() { a.SessionToken, a.Media = c.session, c.settings(s) }) != nil {
 		return
 	}
 	var r rose.SubscribeMediaResult
@@ -183,7 +183,7 @@ func (c *Client) subscribe(ctx context.Context, s sub) {
 	if err == nil {
 		l, err = c.leg(ctx, r.SubscriptionID, Use{Party: s.party, Screen: s.screen})
 	}
-	_ = c.do(ctx, func() {
+	_ = c.loop.Do(ctx, func() {
 		if err != nil {
 			delete(c.subs, s) // it is asked for again when something changes
 			return
@@ -195,7 +195,7 @@ func (c *Client) subscribe(ctx context.Context, s sub) {
 		c.subs[s] = l
 		c.enter(l)
 		if !s.screen && len(c.settings(s)) > len(a.Media) { // more has come meanwhile
-			c.run(func(ctx context.Context) { c.extend(ctx, s, l) })
+			c.loop.Go(func(ctx context.Context) { c.extend(ctx, s, l) })
 		}
 	})
 }
@@ -203,7 +203,7 @@ func (c *Client) subscribe(ctx context.Context, s sub) {
 // extend asks for what a party publishes besides.
 func (c *Client) extend(ctx context.Context, s sub, l *leg) {
 	a := &rose.ConfigureMediaArgument{SubscriptionID: l.id}
-	if c.do(ctx, func() { a.SessionToken, a.Media = c.session, c.settings(s) }) != nil || len(a.Media) == 0 {
+	if c.loop.Do(ctx, func() { a.SessionToken, a.Media = c.session, c.settings(s) }) != nil || len(a.Media) == 0 {
 		return
 	}
 	for i := range a.Media {
@@ -220,7 +220,7 @@ func (c *Client) leg(ctx context.Context, id string, u Use) (*leg, error) {
 	}
 	l := &leg{n, id, u}
 	n.OnCandidate(func(text, mid string, index int) {
-		_ = c.do(c.ctx, func() { c.candidate(l, text, mid, index) })
+		_ = c.loop.Do(c.loop.Context(), func() { c.candidate(l, text, mid, index) })
 	})
 	return l, nil
 }
@@ -258,12 +258,12 @@ func (c *Client) offered(a *rose.SDPOfferArgument) {
 		c.early[a.SubscriptionID] = append(c.early[a.SubscriptionID], a)
 		return
 	}
-	c.run(func(ctx context.Context) {
+	c.loop.Go(func(ctx context.Context) {
 		answer, err := l.Answer(ctx, a.SDP)
 		if err != nil {
 			answer = "" // refuses it
 		}
-		_ = c.do(ctx, func() {
+		_ = c.loop.Do(ctx, func() {
 			c.send(rose.OpSDPAnswer, &rose.SDPAnswerArgument{SubscriptionID: l.id, SDP: answer, SessionToken: &c.session})
 			c.note(Event{Name: Negotiated, Use: l.use})
 		})
@@ -290,7 +290,7 @@ func (c *Client) Publish(ctx context.Context, m Media) error {
 	var id string
 	var l *leg
 	var told int
-	if err := c.do(ctx, func() { id, l, told = c.publish, c.legs[c.publish], c.told }); err != nil {
+	if err := c.loop.Do(ctx, func() { id, l, told = c.publish, c.legs[c.publish], c.log.Count() }); err != nil {
 		return err
 	}
 	if l == nil {
@@ -299,7 +299,7 @@ func (c *Client) Publish(ctx context.Context, m Media) error {
 			return err
 		}
 		l = made
-		if err := c.do(ctx, func() { c.enter(l) }); err != nil {
+		if err := c.loop.Do(ctx, func() { c.enter(l) }); err != nil {
 			return err
 		}
 	}
@@ -307,7 +307,7 @@ func (c *Client) Publish(ctx context.Context, m Media) error {
 	if err != nil {
 		return err
 	}
-	err = c.do(ctx, func() {
+	err = c.loop.Do(ctx, func() {
 		c.sent = m
 		c.send(rose.OpSDPOffer, &rose.SDPOfferArgument{SubscriptionID: id, SDP: offer, SessionToken: &c.session, Sections: sections})
 	})
@@ -330,5 +330,5 @@ func (c *Client) Publish(ctx context.Context, m Media) error {
 
 // Published returns what is sent.
 func (c *Client) Published(ctx context.Context) (m Media, err error) {
-	return m, c.look(ctx, func() { m = c.sent })
+	return m, c.loop.Read(ctx, func() { m = c.sent })
 }

@@ -9,13 +9,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/gorilla/websocket"
+
+	"dragoman/dialects/internal/clientloop"
 )
 
 // The subprotocols.
@@ -25,7 +26,7 @@ const (
 )
 
 // ErrClosed is what calls answer once the connection is over.
-var ErrClosed = errors.New("the connection is closed")
+var ErrClosed = clientloop.ErrClosed
 
 // Blocked is that the server does not let one into the room.
 type Blocked struct {
@@ -162,23 +163,9 @@ func Join(ctx context.Context, cfg Config, p Pass) (*Client, error) {
 }
 
 func dial(ctx context.Context, cfg Config, p Pass) (*Client, error) {
-	d := cfg.Dialer
-	if d == nil {
-		d = websocket.DefaultDialer
-	}
-	if cfg.Protocol == "" {
-		cfg.Protocol = Protocol
-	}
-	own := *d
-	own.Subprotocols = []string{"ticket#" + p.Ticket, cfg.Protocol}
-	ws, answer, err := own.DialContext(ctx, cfg.URL, nil)
+	ws, err := clientloop.Dial(ctx, cfg.Dialer, cfg.URL, nil, "ticket#"+p.Ticket, cmp.Or(cfg.Protocol, Protocol))
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", cfg.URL, err)
-	}
-	answer.Body.Close()
-	if ws.Subprotocol() != cfg.Protocol {
-		ws.Close()
-		return nil, fmt.Errorf("connect to %s: the server has selected %q", cfg.URL, ws.Subprotocol())
+		return nil, err
 	}
 	return start(cfg, ws), nil
 }
@@ -189,7 +176,7 @@ func (c *Client) Act(ctx context.Context, namespace, action string, fields map[s
 	for k, v := range fields {
 		p[k] = v
 	}
-	return c.do(ctx, func() { c.write(map[string]any{"namespace": namespace, "payload": p}) })
+	return c.loop.Do(ctx, func() { c.write(map[string]any{"namespace": namespace, "payload": p}) })
 }
 
 // Say sends a chat message, to one or to everybody.
@@ -213,7 +200,7 @@ func (c *Client) Kick(ctx context.Context, who string) error {
 
 // Unpublish ends what Publish began.
 func (c *Client) Unpublish(ctx context.Context, sort string) error {
-	return c.do(ctx, func() {
+	return c.loop.Do(ctx, func() {
 		c.drop(Session{c.self.ID, sort})
 		c.command("unpublish", map[string]any{"media_session_type": sort})
 	})
@@ -228,12 +215,12 @@ func state(sort string, s State) map[string]any {
 
 // Self returns the own participant.
 func (c *Client) Self(ctx context.Context) (p Person, err error) {
-	return p, c.look(ctx, func() { p = c.self })
+	return p, c.loop.Read(ctx, func() { p = c.self })
 }
 
 // People returns the others.
 func (c *Client) People(ctx context.Context) (all []Person, err error) {
-	err = c.look(ctx, func() {
+	err = c.loop.Read(ctx, func() {
 		for _, p := range c.people {
 			all = append(all, *p)
 		}
@@ -244,7 +231,7 @@ func (c *Client) People(ctx context.Context) (all []Person, err error) {
 // Leave goes the way real clients go: what is published ends, then the connection
 // is closed.
 func (c *Client) Leave(ctx context.Context) error {
-	err := c.do(ctx, func() {
+	err := c.loop.Do(ctx, func() {
 		for s := range c.links {
 			if s.Who == c.self.ID {
 				c.command("unpublish", map[string]any{"media_session_type": s.Sort})
@@ -253,15 +240,11 @@ func (c *Client) Leave(ctx context.Context) error {
 		if !c.cfg.Web {
 			c.command("unpublish", map[string]any{"media_session_type": "screen"}) // whatever it shares
 		}
-		c.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), time.Now().Add(time.Second))
 	})
-	c.Close()
+	c.loop.Close()
 	return err
 }
 
 // Close gives the connection up without a word, and returns when nothing of the
 // client runs any more.
-func (c *Client) Close() {
-	c.stop()
-	<-c.after
-}
+func (c *Client) Close() { c.loop.Stop() }

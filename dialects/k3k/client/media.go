@@ -68,9 +68,9 @@ func (c *Client) know(p *Person) {
 			wanted = c.flags[s].Audio || c.flags[s].Video
 		}
 		if wanted && c.tiles[s] == nil && c.cfg.Peers != nil {
-			ctx, stop := context.WithCancel(c.ctx)
+			ctx, stop := context.WithCancel(c.loop.Context())
 			c.tiles[s] = stop
-			c.run(func() { c.subscribe(ctx, s) })
+			c.loop.Go(func(context.Context) { c.subscribe(ctx, s) })
 		}
 	}
 }
@@ -165,12 +165,12 @@ func (c *Client) subscribe(ctx context.Context, s Session) {
 // Mustang client first waits until all that it has subscribed to is up.
 func (c *Client) Publish(ctx context.Context, sort string, st State) error {
 	if !c.cfg.Web {
-		if err := c.settled(ctx); err != nil {
+		if err := c.loop.WaitIdle(ctx); err != nil {
 			return err
 		}
 	}
 	var s Session
-	if err := c.do(ctx, func() { s = Session{c.self.ID, sort} }); err != nil {
+	if err := c.loop.Do(ctx, func() { s = Session{c.self.ID, sort} }); err != nil {
 		return err
 	}
 	n, err := c.link(ctx, s, true)
@@ -184,7 +184,7 @@ func (c *Client) Publish(ctx context.Context, sort string, st State) error {
 	answered, up, receiving := c.about("sdp_answer", s), c.about("webrtc_up", s), c.about("media_status", s)
 	answered.next = up
 	if c.cfg.Web {
-		err = c.do(ctx, func() { c.listen = append(c.listen, receiving) })
+		err = c.loop.Do(ctx, func() { c.listen = append(c.listen, receiving) })
 	} else { // it listens for the second only when it has the first
 		up.next = receiving
 	}
@@ -205,18 +205,4 @@ func (c *Client) Publish(ctx context.Context, sort string, st State) error {
 		return err
 	}
 	return c.Act(ctx, "media", "publish_complete", state(sort, st))
-}
-
-// settled waits until no subscription is under way.
-func (c *Client) settled(ctx context.Context) error {
-	idle := make(chan struct{})
-	if err := c.do(ctx, func() { c.idle = append(c.idle, idle); c.rest() }); err != nil {
-		return err
-	}
-	select {
-	case <-idle:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

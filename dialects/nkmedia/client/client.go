@@ -17,10 +17,12 @@ import (
 	"net/http"
 
 	"github.com/gorilla/websocket"
+
+	"dragoman/dialects/internal/clientloop"
 )
 
 // ErrClosed is what calls answer once the connection is over.
-var ErrClosed = errors.New("the connection is closed")
+var ErrClosed = clientloop.ErrClosed
 
 // A Negotiator is the client's side of one connection. There is no renegotiation.
 type Negotiator interface {
@@ -121,15 +123,10 @@ const (
 // its events and, unless it is blind, listens to its publishers. It returns when the
 // members are known. What the server refuses is a *Refusal.
 func Join(ctx context.Context, cfg Config, t Ticket) (*Client, error) {
-	d := cfg.Dialer
-	if d == nil {
-		d = websocket.DefaultDialer
-	}
-	ws, answer, err := d.DialContext(ctx, cfg.URL, cfg.Header)
+	ws, err := clientloop.Dial(ctx, cfg.Dialer, cfg.URL, cfg.Header)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", cfg.URL, err)
+		return nil, err
 	}
-	answer.Body.Close()
 	c := start(cfg, t, ws)
 	if err := c.join(ctx); err != nil {
 		c.Close()
@@ -190,11 +187,11 @@ func (c *Client) lookAround(ctx context.Context) error {
 	}
 	if err := c.Do(ctx, c.conf("get_info"), c.named(object{}), &info); err != nil {
 		if r, ok := errors.AsType[*Refusal](err); ok && r.Code == Unauthorized && c.ticket.Password == "" {
-			return c.do(ctx, func() {}) // a waiting room: it may be let in when it publishes
+			return c.loop.Do(ctx, func() {}) // a waiting room: it may be let in when it publishes
 		}
 		return err
 	}
-	return c.do(ctx, func() {
+	return c.loop.Do(ctx, func() {
 		for id, m := range info.Members {
 			m.ID = id
 			c.meet(m, Present)

@@ -7,9 +7,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/gorilla/websocket"
 )
 
 // take handles one frame.
@@ -142,9 +139,9 @@ func (c *Client) meet(m Member, kind string) {
 		return
 	}
 	c.listens[m.ID] = ""
-	c.run(func(ctx context.Context) {
+	c.loop.Go(func(ctx context.Context) {
 		if err := c.listen(ctx, m); err != nil {
-			_ = c.do(ctx, func() { // it is over, or it is told
+			_ = c.loop.Do(ctx, func() { // it is over, or it is told
 				delete(c.listens, m.ID)
 				c.note(Event{Type: Failed, Member: m, Text: err.Error()})
 			})
@@ -198,7 +195,7 @@ func (c *Client) listen(ctx context.Context, m Member) error {
 	if err != nil {
 		return err
 	}
-	return c.do(ctx, func() { c.note(Event{Type: Listening, Member: m, Session: s.ID}) })
+	return c.loop.Do(ctx, func() { c.note(Event{Type: Listening, Member: m, Session: s.ID}) })
 }
 
 var errEnded = errors.New("the session has ended")
@@ -206,7 +203,7 @@ var errEnded = errors.New("the session has ended")
 // link keeps the connection of an own session until the session ends.
 func (c *Client) link(ctx context.Context, id string, n Negotiator, then func()) error {
 	ended := false
-	err := c.do(ctx, func() {
+	err := c.loop.Do(ctx, func() {
 		if ended = c.early[id]; ended {
 			return
 		}
@@ -252,7 +249,7 @@ func (c *Client) Publish(ctx context.Context, more map[string]any) (id string, e
 	if err := n.Accept(ctx, s.Answer.SDP); err != nil {
 		return s.ID, err
 	}
-	return s.ID, c.do(ctx, func() { c.note(Event{Type: Publishing, Session: s.ID}) })
+	return s.ID, c.loop.Do(ctx, func() { c.note(Event{Type: Publishing, Session: s.ID}) })
 }
 
 // Update changes mute states and the bitrate of an own session; nil leaves one as it
@@ -278,7 +275,7 @@ func (c *Client) Destroy(ctx context.Context, id string) error {
 		cmd, data = "media/session/stop", object{"session_id": id, "code": 0, "reason": "user stop"}
 	}
 	err := c.Do(ctx, cmd, data, nil)
-	return cmp.Or(err, c.do(ctx, func() { c.forget(id) }))
+	return cmp.Or(err, c.loop.Do(ctx, func() { c.forget(id) }))
 }
 
 // Say writes a text into the message log.
@@ -294,7 +291,7 @@ func (c *Client) EndConf(ctx context.Context) error {
 // Members returns all members of the conference, one's own sessions included, by
 // user and id.
 func (c *Client) Members(ctx context.Context) (all []Member, err error) {
-	err = c.look(ctx, func() {
+	err = c.loop.Read(ctx, func() {
 		for _, m := range c.members {
 			all = append(all, m)
 		}
@@ -309,7 +306,7 @@ func (c *Client) Members(ctx context.Context) (all []Member, err error) {
 // connection.
 func (c *Client) Leave(ctx context.Context) error {
 	var own []string
-	err := c.do(ctx, func() {
+	err := c.loop.Do(ctx, func() {
 		for id := range c.own {
 			own = append(own, id)
 		}
@@ -324,15 +321,8 @@ func (c *Client) Leave(ctx context.Context) error {
 
 // Close closes the connection, with all that belongs to it, and returns when that
 // is done.
-func (c *Client) Close() {
-	bye := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
-	_ = c.do(c.ctx, func() { c.ws.WriteControl(websocket.CloseMessage, bye, time.Now().Add(time.Second)) }) // it is closed in any case
-	c.Kill()
-}
+func (c *Client) Close() { c.loop.Close() }
 
 // Kill drops the connection without a word, as a crash does, and returns when
 // everything that belongs to it has ended.
-func (c *Client) Kill() {
-	c.stop()
-	<-c.after
-}
+func (c *Client) Kill() { c.loop.Stop() }

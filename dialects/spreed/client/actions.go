@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -35,7 +37,7 @@ func (c *Client) Join(ctx context.Context, name, pin string) error {
 	if err := json.Unmarshal(doc, &w); err != nil {
 		return fmt.Errorf("welcome: %w", err)
 	}
-	return c.do(ctx, func() { c.sendStatus() })
+	return c.loop.Do(ctx, func() { c.sendStatus() })
 }
 
 // welcomed is the room of a Welcome. It runs in the loop, so that a Conference
@@ -73,17 +75,17 @@ func (c *Client) sendStatus() {
 
 // Rename changes what others see.
 func (c *Client) Rename(ctx context.Context, name string) error {
-	return c.do(ctx, func() { c.cfg.Name = name; c.sendStatus() })
+	return c.loop.Do(ctx, func() { c.cfg.Name = name; c.sendStatus() })
 }
 
 // SetPicture sets the picture: a data URL, another URL, or nothing.
 func (c *Client) SetPicture(ctx context.Context, picture string) error {
-	return c.do(ctx, func() { c.picture = picture; c.sendStatus() })
+	return c.loop.Do(ctx, func() { c.picture = picture; c.sendStatus() })
 }
 
 // Leave leaves the room and stays connected.
 func (c *Client) Leave(ctx context.Context) error {
-	return c.do(ctx, func() {
+	return c.loop.Do(ctx, func() {
 		c.hangUpAll("")
 		c.send(wire.Request{Type: wire.TypeLeave})
 		c.room = nil
@@ -92,14 +94,14 @@ func (c *Client) Leave(ctx context.Context) error {
 
 // Unload closes the page: a Bye to every peer, then the socket goes.
 func (c *Client) Unload(ctx context.Context) error {
-	err := c.do(ctx, func() { c.hangUpAll("unload") })
+	err := c.loop.Do(ctx, func() { c.hangUpAll("unload") })
 	c.Close()
 	return err
 }
 
 // Say says something to the room.
 func (c *Client) Say(ctx context.Context, text string) error {
-	return c.do(ctx, func() { c.chat("", text, c.newMid()) })
+	return c.loop.Do(ctx, func() { c.chat("", text, c.newMid()) })
 }
 
 // Whisper says something to one: on the data channel, if there is a call with
@@ -136,7 +138,7 @@ func (c *Client) Read(ctx context.Context, name string, mids ...string) error {
 // Lock sets the PIN of the room; empty: it is open.
 func (c *Client) Lock(ctx context.Context, pin string) error {
 	var at wire.Room
-	if err := c.do(ctx, func() {
+	if err := c.loop.Do(ctx, func() {
 		if c.room != nil {
 			at.Name = c.room.name
 		}
@@ -173,7 +175,7 @@ func (c *Client) Find(ctx context.Context, kind, token string) ([]wire.User, err
 
 // Self returns what the server last told the client of itself.
 func (c *Client) Self(ctx context.Context) (self wire.Self, err error) {
-	err = c.do(ctx, func() { self = c.self })
+	err = c.loop.Do(ctx, func() { self = c.self })
 	return self, err
 }
 
@@ -182,22 +184,22 @@ func (c *Client) Self(ctx context.Context) (self wire.Self, err error) {
 func (c *Client) Reconnect(ctx context.Context) error {
 	var token string
 	var at *room
-	if err := c.do(ctx, func() {
+	if err := c.loop.Do(ctx, func() {
 		token, at = c.self.Token, c.room
-		c.socket.replaced = true
-		c.socket.close()
+		c.loop.Detach()
 	}); err != nil {
 		return err
 	}
-	s, err := c.dial(ctx, token)
+	ws, err := c.dial(ctx, token)
 	if err != nil {
 		return err
 	}
 	seen := make(chan struct{})
-	if err := c.do(ctx, func() {
-		c.socket, c.selfSeen, c.heard = s, seen, time.Now()
+	if err := c.loop.Do(ctx, func() {
+		c.loop.Attach(ws)
+		c.selfSeen, c.heard = seen, time.Now()
 	}); err != nil {
-		s.close()
+		ws.Close()
 		return err
 	}
 	if err := c.await(ctx, seen); err != nil || at == nil {
@@ -208,13 +210,13 @@ func (c *Client) Reconnect(ctx context.Context) error {
 
 // SendRaw sends a text frame as it is: for tests of what no client should send.
 func (c *Client) SendRaw(ctx context.Context, text []byte) error {
-	return c.do(ctx, func() { c.socket.write(text) })
+	return c.loop.Do(ctx, func() { _ = c.loop.TryWrite(websocket.TextMessage, text) })
 }
 
 // to finds somebody in the room by name and calls f in the loop.
 func (c *Client) to(ctx context.Context, name string, f func(id string) error) error {
 	var failed error
-	err := c.do(ctx, func() {
+	err := c.loop.Do(ctx, func() {
 		id, ok := c.find(name)
 		if !ok {
 			failed = fmt.Errorf("%w: %q", ErrNobody, name)

@@ -67,7 +67,7 @@ func (c *Client) Cut(ctx context.Context, name string) error {
 
 // Calls returns the session ids with which there are calls.
 func (c *Client) Calls(ctx context.Context) (ids []string, err error) {
-	err = c.do(ctx, func() { ids = slices.Sorted(maps.Keys(c.calls)) })
+	err = c.loop.Do(ctx, func() { ids = slices.Sorted(maps.Keys(c.calls)) })
 	return ids, err
 }
 
@@ -86,14 +86,14 @@ func (c *Client) offer(id, conference string) error {
 	}
 	x.peer = peer
 	c.calls[id] = x
-	sdp, err := peer.Offer(c.ctx)
+	sdp, err := peer.Offer(c.loop.Context())
 	if err != nil {
 		c.hangUp(id, "failed")
 		return err
 	}
 	c.sendOffer(id, wire.Description{Type: "offer", SDP: sdp, Conference: conference})
 	if x.manual {
-		x.timer = c.after(dialTime, func() {
+		x.timer = c.loop.After(dialTime, func() {
 			if c.calls[id] == x && x.dialing {
 				c.hangUpAll("ringertimeout")
 			}
@@ -154,7 +154,7 @@ func (c *Client) ring(from string, d wire.Description) {
 		return
 	}
 	c.note(Entry{Kind: "ringing", From: from})
-	x.timer = c.after(pickupTime, func() {
+	x.timer = c.loop.After(pickupTime, func() {
 		if c.calls[from] == x && x.peer == nil {
 			c.hangUp(from, "pickuptimeout")
 		}
@@ -168,7 +168,7 @@ func (c *Client) answer(x *call) {
 		return
 	}
 	x.peer = peer
-	sdp, err := peer.Answer(c.ctx, x.offer)
+	sdp, err := peer.Answer(c.loop.Context(), x.offer)
 	if err != nil {
 		c.hangUp(x.remote, "error")
 		return
@@ -177,7 +177,7 @@ func (c *Client) answer(x *call) {
 		To: x.remote, Type: wire.TypeAnswer, Answer: object(wire.Description{Type: "answer", SDP: sdp}),
 	}})
 	for _, ice := range x.queued {
-		_ = peer.AddCandidate(c.ctx, ice)
+		_ = peer.AddCandidate(c.loop.Context(), ice)
 	}
 	x.queued = nil
 }
@@ -198,7 +198,7 @@ func (c *Client) onAnswer(r wire.Received) {
 		return
 	}
 	x.dialing = false
-	if err := x.peer.Accept(c.ctx, d.SDP); err != nil {
+	if err := x.peer.Accept(c.loop.Context(), d.SDP); err != nil {
 		c.hangUp(r.From, "error")
 	}
 }
@@ -211,7 +211,7 @@ func (c *Client) onCandidate(r wire.Received) {
 	}
 	if ice.Token != "" {
 		if t := c.tokenPeer(tokenKey{r.From, ice.Token, string(ice.ID)}); t != nil {
-			_ = t.peer.AddCandidate(c.ctx, ice)
+			_ = t.peer.AddCandidate(c.loop.Context(), ice)
 		}
 		return
 	}
@@ -220,7 +220,7 @@ func (c *Client) onCandidate(r wire.Received) {
 	case x.peer == nil:
 		x.queued = append(x.queued, ice)
 	default:
-		_ = x.peer.AddCandidate(c.ctx, ice)
+		_ = x.peer.AddCandidate(c.loop.Context(), ice)
 	}
 }
 

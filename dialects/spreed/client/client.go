@@ -9,7 +9,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/dialects/internal/clientloop"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -40,11 +40,12 @@ const (
 	deadline       = 11500 * time.Millisecond // nothing heard for so long: it does not
 	pickupTime     = 30 * time.Second         // an incoming call rings
 	dialTime       = 35 * time.Second         // an outgoing call rings
-	mailSize       = 4096                     // events of peers that were not yet taken; more are dropped, and logged
+	maxFrame       = 4 << 20                  // bytes
+	peerBacklog    = 4096                     // events of peers that were not yet taken; more are dropped, and logged
 )
 
 // ErrClosed is returned when the client was closed, or lost its connection.
-var ErrClosed = errors.New("the client is closed")
+var ErrClosed = clientloop.ErrClosed
 
 // Refused is an Error document.
 type Refused struct{ Code, Message string }
@@ -54,21 +55,16 @@ func (r *Refused) Error() string { return "refused: " + r.Code + ": " + r.Messag
 
 // Client is one Spreed client.
 type Client struct {
-	cfg   Config
-	posts chan func()
-	mail  chan peerEvent
-	quit  chan struct{} // closed by the loop when it ends
-	stop  context.CancelFunc
+	cfg  Config
+	loop *clientloop.Loop
+	log  *clientloop.Log[Entry]
 
 	// What follows belongs to the loop.
-	ctx      context.Context
-	socket   *socket
 	lastIid  int
 	replies  map[string]chan<- reply
 	heard    time.Time
 	self     wire.Self
 	selfSeen chan struct{}
-	log      log
 	room     *room
 	picture  string
 	calls    map[string]*call
@@ -101,22 +97,25 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if cfg.Ua == "" {
 		cfg.Ua = "Chrome 156"
 	}
-	life, stop := context.WithCancel(ctx)
 	c := &Client{
-		cfg: cfg, posts: make(chan func()), mail: make(chan peerEvent, mailSize),
-		quit: make(chan struct{}), stop: stop, ctx: life,
-		replies: map[string]chan<- reply{}, calls: map[string]*call{},
+		cfg: cfg, replies: map[string]chan<- reply{}, calls: map[string]*call{},
 		views: map[tokenKey]*tokenPeer{}, shares: map[tokenKey]*tokenPeer{},
-		selfSeen: make(chan struct{}), log: newLog(),
 	}
-	s, err := c.dial(ctx, "")
+	ws, err := c.dial(ctx, "")
 	if err != nil {
-		stop()
 		return nil, err
 	}
-	c.socket, c.heard = s, time.Now()
-	seen := c.selfSeen
-	go c.loop()
+	c.loop = clientloop.New(ctx, clientloop.Config{
+		Frame: func(data []byte) { c.heard = time.Now(); c.frame(data) },
+		Tick:  c.heartbeat, Interval: time.Second,
+		Backlog: peerBacklog, Overflow: func() { c.note(Entry{Kind: "dropped"}) },
+		Lost:    func(err error) { c.note(Entry{Kind: "closed", Text: err.Error()}) }, // calls go on until Reconnect
+		Cleanup: c.closePeers,
+	})
+	c.log = clientloop.NewLog[Entry](c.loop, keptEntries)
+	seen := make(chan struct{})
+	c.selfSeen, c.heard = seen, time.Now()
+	c.loop.Start(ws)
 	if err := c.await(ctx, seen); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("wait for Self: %w", err)
@@ -130,14 +129,14 @@ func (c *Client) await(ctx context.Context, seen <-chan struct{}) error {
 	select {
 	case <-seen:
 		return nil
-	case <-c.quit:
+	case <-c.loop.Done():
 		return ErrClosed
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (c *Client) dial(ctx context.Context, token string) (*socket, error) {
+func (c *Client) dial(ctx context.Context, token string) (*websocket.Conn, error) {
 	u, err := url.Parse(c.cfg.URL)
 	if err != nil {
 		return nil, err
@@ -145,70 +144,19 @@ func (c *Client) dial(ctx context.Context, token string) (*socket, error) {
 	if token != "" {
 		u.RawQuery = url.Values{"t": {token}}.Encode()
 	}
-	ws, res, err := c.cfg.Dialer.DialContext(ctx, u.String(), c.cfg.Header)
-	if err != nil {
-		return nil, fmt.Errorf("dial %s: %w", c.cfg.URL, err)
+	ws, err := clientloop.Dial(ctx, c.cfg.Dialer, u.String(), c.cfg.Header)
+	if err == nil {
+		ws.SetReadLimit(maxFrame)
 	}
-	res.Body.Close()
-	return newSocket(ws), nil
+	return ws, err
 }
 
-// loop is the goroutine that owns the client.
-func (c *Client) loop() {
-	defer close(c.quit)
-	defer c.end()
-	beat := time.NewTicker(time.Second)
-	defer beat.Stop()
-	for {
-		select {
-		case data, ok := <-c.socket.frames:
-			if !ok {
-				if !c.socket.replaced {
-					c.note(Entry{Kind: "closed", Text: c.socket.reason()})
-				}
-				if !c.rest() {
-					return
-				}
-				continue
-			}
-			c.heard = time.Now()
-			c.frame(data)
-		case f := <-c.posts:
-			f()
-		case e := <-c.mail:
-			c.peerEvent(e)
-		case <-beat.C:
-			c.heartbeat()
-		case <-c.ctx.Done():
-			return
-		}
-	}
-}
-
-// rest waits without a socket, for Reconnect or the end.
-func (c *Client) rest() bool {
-	lost := c.socket
-	for c.socket == lost {
-		select {
-		case f := <-c.posts:
-			f()
-		case e := <-c.mail:
-			c.peerEvent(e)
-		case <-c.ctx.Done():
-			return false
-		}
-	}
-	return true
-}
-
-func (c *Client) end() {
+func (c *Client) closePeers() {
 	for _, x := range c.calls {
 		x.close()
 	}
 	c.closeTokens(c.views)
 	c.closeTokens(c.shares)
-	c.socket.close()
-	c.log.end()
 }
 
 // heartbeat asks a silent server whether it lives, and gives up on a dead one.
@@ -216,7 +164,7 @@ func (c *Client) heartbeat() {
 	quiet := time.Since(c.heard)
 	switch {
 	case quiet >= deadline:
-		c.socket.close()
+		c.loop.Break()
 	case quiet >= silence:
 		now := uint64(time.Now().UnixMilli())
 		c.send(wire.Request{Type: wire.TypeAlive, Alive: &wire.Alive{Type: wire.TypeAlive, Alive: now}})
@@ -225,39 +173,7 @@ func (c *Client) heartbeat() {
 
 // Close ends the client: peers are closed, the socket is dropped. It waits until
 // all of it is gone.
-func (c *Client) Close() {
-	c.stop()
-	<-c.quit
-}
-
-// do runs f in the loop and waits for it.
-func (c *Client) do(ctx context.Context, f func()) error {
-	done := make(chan struct{})
-	select {
-	case c.posts <- func() { defer close(done); f() }:
-	case <-c.quit:
-		return ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	select {
-	case <-done:
-		return nil
-	case <-c.quit:
-		return ErrClosed
-	}
-}
-
-// after runs f in the loop once d has passed, unless the client has ended.
-func (c *Client) after(d time.Duration, f func()) (cancel func()) {
-	t := time.AfterFunc(d, func() {
-		select {
-		case c.posts <- f:
-		case <-c.quit:
-		}
-	})
-	return func() { t.Stop() }
-}
+func (c *Client) Close() { c.loop.Stop() }
 
 // request sends a request and waits for what answers it.
 func (c *Client) request(ctx context.Context, r wire.Request) ([]byte, error) {
@@ -265,7 +181,7 @@ func (c *Client) request(ctx context.Context, r wire.Request) ([]byte, error) {
 	defer cancel()
 	answer := make(chan reply, 1)
 	var iid string
-	err := c.do(ctx, func() {
+	err := c.loop.Do(ctx, func() {
 		iid = c.nextIid()
 		r.Iid = iid
 		c.replies[iid] = answer
@@ -277,10 +193,10 @@ func (c *Client) request(ctx context.Context, r wire.Request) ([]byte, error) {
 	select {
 	case a := <-answer:
 		return a.doc, a.err
-	case <-c.quit:
+	case <-c.loop.Done():
 		return nil, ErrClosed
 	case <-ctx.Done():
-		_ = c.do(context.WithoutCancel(ctx), func() { delete(c.replies, iid) })
+		_ = c.loop.Do(context.WithoutCancel(ctx), func() { delete(c.replies, iid) })
 		return nil, fmt.Errorf("%s: no answer: %w", r.Type, ctx.Err())
 	}
 }
@@ -289,6 +205,6 @@ func (c *Client) request(ctx context.Context, r wire.Request) ([]byte, error) {
 func (c *Client) send(r wire.Request) {
 	data, err := wire.Encode(r)
 	if err == nil {
-		c.socket.write(data)
+		_ = c.loop.TryWrite(websocket.TextMessage, data)
 	}
 }

@@ -38,77 +38,29 @@ func (e Entry) String() string {
 // keptEntries is how many entries are kept; older ones are forgotten.
 const keptEntries = 10_000
 
-// log holds what happened, and who waits for something to happen. It belongs to
-// the loop.
-type log struct {
-	entries []Entry
-	waiting map[chan Entry]func(Entry) bool
-}
-
-func newLog() log { return log{waiting: map[chan Entry]func(Entry) bool{}} }
-
-func (l *log) add(e Entry) {
-	if len(l.entries) == keptEntries {
-		l.entries = append(l.entries[:0], l.entries[keptEntries/2:]...)
-	}
-	l.entries = append(l.entries, e)
-	for ch, wanted := range l.waiting {
-		if wanted(e) {
-			delete(l.waiting, ch)
-			ch <- e // has room for one
-		}
-	}
-}
-
-func (l *log) end() {
-	for ch := range l.waiting {
-		close(ch)
-	}
-}
-
 // note logs an entry.
 func (c *Client) note(e Entry) {
 	if e.Name == "" && e.From != "" {
 		e.Name = c.nameOf(e.From)
 	}
-	c.log.add(e)
+	c.log.Add(e)
 }
 
-// Log returns what happened so far.
-func (c *Client) Log(ctx context.Context) (entries []Entry, err error) {
-	err = c.do(ctx, func() { entries = append(entries, c.log.entries...) })
-	return entries, err
+// Log returns the entries so far, or ErrClosed after Close.
+func (c *Client) Log(ctx context.Context) ([]Entry, error) {
+	if c.loop.Context().Err() != nil {
+		return nil, ErrClosed
+	}
+	return c.log.Events(ctx)
 }
 
 // Wait waits until something has happened for which wanted holds, or returns at
 // once when it has happened already. wanted must not call the client.
 func (c *Client) Wait(ctx context.Context, wanted func(Entry) bool) (Entry, error) {
-	ch := make(chan Entry, 1)
-	var found bool
-	var e Entry
-	err := c.do(ctx, func() {
-		for _, e = range c.log.entries {
-			if wanted(e) {
-				found = true
-				return
-			}
-		}
-		c.log.waiting[ch] = wanted
-	})
-	if err != nil || found {
-		return e, err
+	if c.loop.Context().Err() != nil {
+		return Entry{}, ErrClosed
 	}
-	var ok bool
-	select {
-	case e, ok = <-ch:
-		if !ok {
-			return e, ErrClosed
-		}
-		return e, nil
-	case <-ctx.Done():
-		_ = c.do(context.WithoutCancel(ctx), func() { delete(c.log.waiting, ch) })
-		return e, ctx.Err()
-	}
+	return c.log.Wait(ctx, wanted)
 }
 
 // Saw waits for an entry of a kind that comes from somebody of that name and has

@@ -70,12 +70,6 @@ const (
 // Peers makes a peer connection.
 type Peers func(ctx context.Context, cfg PeerConfig) (Peer, error)
 
-// peerEvent is an event with the place where it belongs.
-type peerEvent struct {
-	to   receiver
-	what PeerEvent
-}
-
 // receiver is a call or a token connection.
 type receiver interface {
 	peerEvent(c *Client, e PeerEvent)
@@ -85,20 +79,8 @@ func (c *Client) newPeer(r receiver, kind Kind, remote string, offers bool) (Pee
 	if c.cfg.Peers == nil {
 		return nil, errors.New("the client has no media")
 	}
-	return c.cfg.Peers(c.ctx, PeerConfig{
+	return c.cfg.Peers(c.loop.Context(), PeerConfig{
 		Kind: kind, Remote: remote, Name: c.nameOf(remote), Offers: offers,
-		Notify: func(e PeerEvent) {
-			select {
-			case c.mail <- peerEvent{to: r, what: e}:
-			default: // more than mailSize: the tests that flood count on it
-			}
-		},
+		Notify: func(e PeerEvent) { c.loop.Post(func() { r.peerEvent(c, e) }) },
 	})
-}
-
-func (c *Client) peerEvent(e peerEvent) {
-	if len(c.mail) == mailSize-1 {
-		c.note(Entry{Kind: "dropped"})
-	}
-	e.to.peerEvent(c, e.what)
 }

@@ -27,7 +27,7 @@ type tokenPeer struct {
 // channel of every call, also of later ones.
 func (c *Client) ShareScreen(ctx context.Context, on bool) error {
 	var failed error
-	err := c.do(ctx, func() {
+	err := c.loop.Do(ctx, func() {
 		switch {
 		case on && c.room == nil:
 			failed = errors.New("a screen is shared in a room")
@@ -75,7 +75,7 @@ func (c *Client) view(from, token string) {
 	}
 	t.peer = peer
 	c.views[t.key] = t
-	sdp, err := peer.Offer(c.ctx)
+	sdp, err := peer.Offer(c.loop.Context())
 	if err != nil {
 		c.endToken(t)
 		return
@@ -99,7 +99,7 @@ func (c *Client) onTokenOffer(from string, d wire.Description) {
 		_ = old.peer.Close() // it is given up
 	}
 	c.shares[t.key] = t
-	sdp, err := peer.Answer(c.ctx, d.SDP)
+	sdp, err := peer.Answer(c.loop.Context(), d.SDP)
 	if err != nil {
 		c.endToken(t)
 		return
@@ -116,7 +116,7 @@ func (c *Client) onTokenAnswer(from string, d wire.Description) {
 	if t == nil {
 		return
 	}
-	if t.peer.Accept(c.ctx, d.SDP) != nil {
+	if t.peer.Accept(c.loop.Context(), d.SDP) != nil {
 		c.endToken(t)
 	}
 }
