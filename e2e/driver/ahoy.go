@@ -6,13 +6,9 @@ import (
 	"errors"
 	"strconv"
 	"strings"
-	"sync"
-
-	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
 	"dragoman/dialects/ahoy/client"
-	"dragoman/media/mediatest"
 )
 
 // Ahoy has no candidates in answers, mutes by disabling the track, shares a screen as a
@@ -28,26 +24,23 @@ func ahoyDialect() Dialect {
 }
 
 type ahoy struct {
-	o       Options
-	devices *mediatest.Client
-	seats   *seats
-
-	mu     sync.Mutex
-	client *client.Client // nil: not joined
-	screen *client.Client // the second member; nil: no screen is shared
+	*base[client.Client]
+	sharer *client.Client // the second member; nil: no screen is shared
 }
 
 func newAhoy(o Options) Driver {
 	o.Media.NoCandidates = true
-	return &ahoy{o: o, devices: mediatest.NewClient(o.Media), seats: newSeats()}
+	a := &ahoy{}
+	a.base = newBase(o, a, (*client.Client).Kill)
+	return a
 }
 
 // Join creates the conference on a first connection, and joins on a second one,
 // like all clients.
 func (a *ahoy) Join(ctx context.Context, room string, as bridge.Role) error {
 	cfg := client.Config{
-		URL:    "ws://" + a.o.Addr + a.o.Path + "/",
-		Dialer: &websocket.Dialer{NetDialContext: a.o.Dial},
+		URL:    a.url("ws", "/"),
+		Dialer: a.dialer(),
 		Peers:  a.peer,
 	}
 	switch a.o.Habit {
@@ -73,9 +66,7 @@ func (a *ahoy) Join(ctx context.Context, room string, as bridge.Role) error {
 	if err != nil {
 		return err
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.client = c
+	a.setClient(c)
 	return nil
 }
 
@@ -84,24 +75,20 @@ const exists = 486
 // peer makes the client's side of a connection. It implements
 // client.Config.Peers.
 func (a *ahoy) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
-	p, err := a.devices.Peer()
+	p, err := a.newPeer()
 	if err != nil {
 		return nil, err
 	}
-	n := &ahoyPeer{Peer: p, seats: a.seats, use: u}
 	if !u.Publish {
-		n.at = place{who: u.Member.ID}
-		a.seats.put(n.at, p)
+		p.brings(u.Member.ID, bridge.Camera)
 	}
-	return n, nil
+	return &ahoyPeer{p, u}, nil
 }
 
 // ahoyPeer implements client.Negotiator.
 type ahoyPeer struct {
-	*mediatest.Peer
-	seats *seats
-	use   client.Use
-	at    place
+	*feedPeer
+	use client.Use
 }
 
 // Answer implements client.Negotiator.
@@ -120,49 +107,36 @@ func (p *ahoyPeer) Answer(ctx context.Context, offer string) (string, error) {
 }
 
 // Close implements client.Negotiator.
-func (p *ahoyPeer) Close() {
-	p.seats.remove(p.at, p.Peer)
-	_ = p.Peer.Close() // it is given up
-}
+func (p *ahoyPeer) Close() { _ = p.feedPeer.Close() }
 
-func (a *ahoy) joined() (*client.Client, error) {
+func (a *ahoy) setSharer(c *client.Client) (old *client.Client) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.client == nil {
-		return nil, ErrClosed
-	}
-	return a.client, nil
+	old, a.sharer = a.sharer, c
+	return old
 }
 
 func (a *ahoy) Publish(ctx context.Context, src bridge.Source) error {
-	c, err := a.joined()
-	if err != nil || src == bridge.Camera {
-		return errors.Join(err, ifJoined(c, func() error { return c.Publish(ctx, true, true) }))
-	}
-	screen, err := c.ShareScreen(ctx)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.screen = screen
-	return err
-}
-
-func ifJoined(c *client.Client, f func() error) error {
-	if c == nil {
-		return nil
-	}
-	return f()
+	return a.with(func(c *client.Client) error {
+		if src == bridge.Camera {
+			return c.Publish(ctx, true, true)
+		}
+		sharer, err := c.ShareScreen(ctx)
+		a.setSharer(sharer)
+		return err
+	})
 }
 
 func (a *ahoy) Unpublish(ctx context.Context, src bridge.Source) error {
-	c, err := a.joined()
-	if err != nil || src == bridge.Camera {
-		return errors.Join(err, ifJoined(c, func() error { return c.Publish(ctx, false, false) }))
-	}
-	a.mu.Lock()
-	screen := a.screen
-	a.screen = nil
-	a.mu.Unlock()
-	return ifJoined(screen, func() error { return screen.Leave(ctx) })
+	return a.with(func(c *client.Client) error {
+		if src == bridge.Camera {
+			return c.Publish(ctx, false, false)
+		}
+		if sharer := a.setSharer(nil); sharer != nil {
+			return sharer.Leave(ctx)
+		}
+		return nil
+	})
 }
 
 func (a *ahoy) Mute(_ context.Context, on bool) error {
@@ -182,86 +156,26 @@ func (a *ahoy) Say(ctx context.Context, to, text string) error {
 }
 
 func (a *ahoy) Kick(ctx context.Context, name string) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	id, err := a.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return c.Kick(ctx, id)
+	return a.withID(ctx, name, func(c *client.Client, id string) error { return c.Kick(ctx, id) })
 }
 
 func (a *ahoy) Lock(ctx context.Context, on bool) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	return c.Lock(ctx, on)
+	return a.with(func(c *client.Client) error { return c.Lock(ctx, on) })
 }
 
 func (a *ahoy) Leave(ctx context.Context) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	return errors.Join(a.Unpublish(ctx, bridge.Screen), c.Leave(ctx))
+	return a.with(func(c *client.Client) error { return errors.Join(a.Unpublish(ctx, bridge.Screen), c.Leave(ctx)) })
 }
 
 func (a *ahoy) Close() {
-	a.mu.Lock()
-	screen, c := a.screen, a.client
-	a.screen, a.client = nil, nil
-	a.mu.Unlock()
-	if screen != nil {
-		screen.Kill()
+	if sharer := a.setSharer(nil); sharer != nil {
+		sharer.Kill()
 	}
-	if c != nil {
-		c.Kill()
-	}
-	a.devices.Close()
+	a.base.Close()
 }
 
-func (a *ahoy) Hears(ctx context.Context, name string) error {
-	id, err := a.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return a.seats.hears(ctx, id)
-}
-
-func (a *ahoy) Deaf(ctx context.Context, name string) error {
-	id, err := a.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return a.seats.deaf(ctx, id)
-}
-
-func (a *ahoy) Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error) {
-	if src == bridge.Screen {
-		name += client.ScreenSuffix
-	}
-	id, err := a.id(ctx, name)
-	if err != nil {
-		return mediatest.Frame{}, err
-	}
-	return a.seats.sees(ctx, id, bridge.Camera) // a screen is a member of its own
-}
-
-// id waits until a member of that name is known, and returns the last one.
-func (a *ahoy) id(ctx context.Context, name string) (string, error) {
-	c, err := a.joined()
-	if err != nil {
-		return "", err
-	}
-	for {
-		log, err := c.Log(ctx)
-		if err != nil {
-			return "", err
-		}
-		id := ""
+func (a *ahoy) id(ctx context.Context, c *client.Client, name string) (string, error) {
+	return awaitID(ctx, c, name, func(log []client.Event) (id string) {
 		for _, e := range log {
 			for _, m := range ahoyNames(e) {
 				if m.Name == name {
@@ -269,47 +183,21 @@ func (a *ahoy) id(ctx context.Context, name string) (string, error) {
 				}
 			}
 		}
-		if id != "" {
-			return id, nil
-		}
-		if err := (ahoyStory{c}).more(ctx, len(log)); err != nil {
-			return "", err
-		}
-	}
+		return id
+	})
 }
 
-func (a *ahoy) Received(ctx context.Context, who string) (audio, video mediatest.Stats, err error) {
-	id, err := a.id(ctx, who)
-	if err == nil {
-		audio, video = a.seats.received(id)
-	}
-	return audio, video, err
+// A screen is the camera of a member of its own.
+func (a *ahoy) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
+	id, err := a.id(ctx, c, name+client.ScreenSuffix)
+	return feed{id, bridge.Camera}, err
 }
-
-func (a *ahoy) Source() uint32 { return a.devices.Source() }
 
 func (a *ahoy) Shows(w What) bool { return w != Whispered }
 
-func (a *ahoy) Saw(ctx context.Context, s Sight) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	return saw(ctx, ahoyStory{c}, s)
-}
+func (a *ahoy) history(c *client.Client) history { return logHistory[client.Event]{c, ahoyHistory} }
 
-func (a *ahoy) Times(ctx context.Context, s Sight) (int, error) {
-	c, err := a.joined()
-	if err != nil {
-		return 0, err
-	}
-	return times(ctx, ahoyStory{c}, s)
-}
-
-type ahoyStory struct{ *client.Client }
-
-func (s ahoyStory) told(ctx context.Context) ([][]Sight, error) {
-	log, err := s.Log(ctx)
+func ahoyHistory(_ context.Context, log []client.Event) [][]Sight {
 	all := make([][]Sight, len(log))
 	known := map[string]string{} // names by memberID: some get one only after they came
 	for i, e := range log {
@@ -326,7 +214,7 @@ func (s ahoyStory) told(ctx context.Context) ([][]Sight, error) {
 			all[i] = append(all[i], f(e)...)
 		}
 	}
-	return all, err
+	return all
 }
 
 // ahoyNamed is how messages name members.
@@ -351,11 +239,6 @@ func ahoyNames(e client.Event) []ahoyNamed {
 		}
 	}
 	return all
-}
-
-func (s ahoyStory) more(ctx context.Context, n int) error {
-	_, err := s.Wait(ctx, func(e client.Event) bool { return e.N > n })
-	return err
 }
 
 // ahoySights says what each message tells.

@@ -1,22 +1,15 @@
 package driver
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-
-	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
 	"dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
-	"dragoman/media/mediatest"
 )
 
 // asn publishes everything over one leg, and subscribes to camera and screen of a party
@@ -37,24 +30,21 @@ func asnDialect() Dialect {
 }
 
 type asn struct {
-	o       Options
-	devices *mediatest.Client
-	seats   *seats // by party
-
-	mu     sync.Mutex
-	client *client.Client // nil: not joined
-	sent   client.Media
+	*base[client.Client]
+	sent client.Media
 }
 
 func newAsn(o Options) Driver {
 	o.Media.Trickle = true
-	return &asn{o: o, devices: mediatest.NewClient(o.Media), seats: newSeats()}
+	a := &asn{}
+	a.base = newBase(o, a, (*client.Client).Kill)
+	return a
 }
 
 // Join makes the conference with a token of the user's account, where there is none.
 func (a *asn) Join(ctx context.Context, room string, _ bridge.Role) error {
 	cfg := client.Config{
-		URL: "ws://" + a.o.Addr + a.o.Path + "/ws", Dialer: &websocket.Dialer{NetDialContext: a.o.Dial}, Peers: a.peer,
+		URL: a.url("ws", "/ws"), Dialer: a.dialer(), Peers: a.peer,
 	}
 	if a.o.Habit == "ber" {
 		cfg.Encoding = rose.BER
@@ -62,17 +52,14 @@ func (a *asn) Join(ctx context.Context, room string, _ bridge.Role) error {
 	t := client.Ticket{Conference: room, Name: a.o.Name}
 	c, err := client.Join(ctx, cfg, t)
 	if r, ok := errors.AsType[*client.Refusal](err); ok && r.Number == int64(rose.ConferenceNotFound) {
-		h := &http.Client{Transport: &http.Transport{DialContext: a.o.Dial, DisableKeepAlives: true}}
-		if t.Token, err = client.Token(ctx, h, "http://"+a.o.Addr+a.o.Path, a.o.Name, "of "+a.o.Name, ""); err == nil {
+		if t.Token, err = client.Token(ctx, a.httpClient(), a.url("http", ""), a.o.Name, "of "+a.o.Name, ""); err == nil {
 			c, err = client.Join(ctx, cfg, t)
 		}
 	}
 	if err != nil {
 		return asnRefused(err)
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.client = c
+	a.setClient(c)
 	return nil
 }
 
@@ -85,26 +72,22 @@ func asnRefused(err error) error {
 
 // peer makes the client's end of a leg. It implements client.Config.Peers.
 func (a *asn) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
-	p, err := a.devices.Peer()
+	p, err := a.newPeer()
 	if err != nil {
 		return nil, err
 	}
-	n := &asnPeer{Peer: p, seats: a.seats}
-	if !u.Publish {
-		n.at = place{u.Party, bridge.Camera}
-		if u.Screen {
-			n.at.src = bridge.Screen
-		}
-		a.seats.put(n.at, p)
+	switch {
+	case u.Screen:
+		p.brings(u.Party, bridge.Screen)
+	case !u.Publish:
+		p.brings(u.Party, bridge.Camera)
 	}
-	return n, nil
+	return &asnPeer{feedPeer: p}, nil
 }
 
 // asnPeer is one leg. It implements client.Negotiator.
 type asnPeer struct {
-	*mediatest.Peer
-	seats  *seats
-	at     place
+	*feedPeer
 	camera bool // it is published
 	screen bool
 }
@@ -133,19 +116,7 @@ func (p *asnPeer) Offer(ctx context.Context, m client.Media) (string, []rose.Med
 }
 
 // Close implements client.Negotiator.
-func (p *asnPeer) Close() {
-	p.seats.remove(p.at, p.Peer)
-	_ = p.Peer.Close() // it is given up
-}
-
-func (a *asn) joined() (*client.Client, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.client == nil {
-		return nil, ErrClosed
-	}
-	return a.client, nil
-}
+func (p *asnPeer) Close() { _ = p.feedPeer.Close() }
 
 // send changes what is published. What is once on the leg stays there, and is
 // switched off and on by settings (dialects/asn/PROTOCOL.md 3504).
@@ -179,148 +150,62 @@ func (a *asn) Unpublish(ctx context.Context, src bridge.Source) error { return a
 
 // Mute tells the server. The microphone goes on.
 func (a *asn) Mute(ctx context.Context, on bool) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	return c.Mute(ctx, "", rose.MediaAudio, on)
+	return a.with(func(c *client.Client) error { return c.Mute(ctx, "", rose.MediaAudio, on) })
 }
 
 // MuteOther implements Muter.
 func (a *asn) MuteOther(ctx context.Context, name string, on bool) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	id, err := asnStory{c}.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return asnRefused(c.Mute(ctx, id, rose.MediaAudio, on))
-}
-
-func (a *asn) Say(context.Context, string, string) error {
-	_, err := a.joined()
-	return cmp.Or(err, ErrUnable)
+	return a.withID(ctx, name, func(c *client.Client, id string) error { return asnRefused(c.Mute(ctx, id, rose.MediaAudio, on)) })
 }
 
 func (a *asn) Kick(ctx context.Context, name string) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	id, err := asnStory{c}.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return asnRefused(c.Remove(ctx, id, ""))
-}
-
-func (a *asn) Lock(context.Context, bool) error {
-	_, err := a.joined()
-	return cmp.Or(err, ErrUnable)
+	return a.withID(ctx, name, func(c *client.Client, id string) error { return asnRefused(c.Remove(ctx, id, "")) })
 }
 
 func (a *asn) Leave(ctx context.Context) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	return c.Leave(ctx)
+	return a.with(func(c *client.Client) error { return c.Leave(ctx) })
 }
-
-func (a *asn) Close() {
-	a.mu.Lock()
-	c := a.client
-	a.client = nil
-	a.mu.Unlock()
-	if c != nil {
-		c.Kill()
-	}
-	a.devices.Close()
-}
-
-// id returns the party of somebody, once the client has been told of it.
-func (a *asn) id(ctx context.Context, name string) (string, error) {
-	c, err := a.joined()
-	if err != nil {
-		return "", err
-	}
-	return asnStory{c}.id(ctx, name)
-}
-
-func (a *asn) Hears(ctx context.Context, name string) error {
-	id, err := a.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return a.seats.hears(ctx, id)
-}
-
-func (a *asn) Deaf(ctx context.Context, name string) error {
-	id, err := a.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return a.seats.deaf(ctx, id)
-}
-
-func (a *asn) Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error) {
-	c, err := a.joined()
-	if err != nil {
-		return mediatest.Frame{}, err
-	}
-	at, err := asnStory{c}.find(ctx, name, src)
-	if err != nil {
-		return mediatest.Frame{}, err
-	}
-	return a.seats.sees(ctx, at.who, at.src)
-}
-
-func (a *asn) Received(ctx context.Context, name string) (audio, video mediatest.Stats, err error) {
-	id, err := a.id(ctx, name)
-	if err == nil {
-		audio, video = a.seats.received(id)
-	}
-	return audio, video, err
-}
-
-func (a *asn) Source() uint32 { return a.devices.Source() }
 
 func (a *asn) Shows(w What) bool { return !slices.Contains([]What{Said, Whispered, Locked}, w) }
 
-func (a *asn) Saw(ctx context.Context, want Sight) error {
-	c, err := a.joined()
-	if err != nil {
-		return err
-	}
-	return saw(ctx, asnStory{c}, want)
+func (a *asn) history(c *client.Client) history {
+	return logHistory[client.Event]{c, func(_ context.Context, log []client.Event) [][]Sight {
+		all, _ := asnReplay(log)
+		return all
+	}}
 }
 
-func (a *asn) Times(ctx context.Context, want Sight) (int, error) {
-	c, err := a.joined()
-	if err != nil {
-		return 0, err
-	}
-	return times(ctx, asnStory{c}, want)
+func (a *asn) id(ctx context.Context, c *client.Client, name string) (string, error) {
+	return asnFind(ctx, c, name, func(p rose.ConferenceParty) bool { return p.Contact.DisplayName == name })
 }
 
-type asnStory struct{ *client.Client }
+// A screen is shared by its owner, or by a second party that does nothing else.
+func (a *asn) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
+	id, err := asnFind(ctx, c, name+screenSuffix, func(p rose.ConferenceParty) bool {
+		_, shares := asnMedia(p, rose.MediaScreen)
+		return shares && (p.Contact.DisplayName == name || p.Contact.DisplayName == name+screenSuffix)
+	})
+	return feed{id, bridge.Screen}, err
+}
 
-// asnPeople are the parties of the room, as a client was told last, by id.
+// asnFind waits until a party that matches is in the room.
+func asnFind(ctx context.Context, c *client.Client, name string, match func(rose.ConferenceParty) bool) (string, error) {
+	return awaitID(ctx, c, name, func(log []client.Event) string {
+		_, people := asnReplay(log)
+		for id, p := range people {
+			if match(p) {
+				return id
+			}
+		}
+		return ""
+	})
+}
+
+// asnPeople is the latest state of each party, by id.
 type asnPeople map[string]rose.ConferenceParty
 
-func (s asnStory) told(ctx context.Context) ([][]Sight, error) {
-	all, _, err := s.replay(ctx)
-	return all, err
-}
-
-// replay returns what the log says, and who is in the room in the end.
-func (s asnStory) replay(ctx context.Context) ([][]Sight, asnPeople, error) {
-	log, err := s.Log(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
+// asnReplay returns the sights of a log, and who is in the room at its end.
+func asnReplay(log []client.Event) ([][]Sight, asnPeople) {
 	all, people, self := make([][]Sight, len(log)), asnPeople{}, ""
 	for i, e := range log {
 		if r, ok := e.Argument.(*rose.JoinConferenceResult); ok {
@@ -328,46 +213,7 @@ func (s asnStory) replay(ctx context.Context) ([][]Sight, asnPeople, error) {
 		}
 		all[i] = people.take(e, self)
 	}
-	return all, people, nil
-}
-
-func (s asnStory) more(ctx context.Context, n int) error {
-	_, err := s.Wait(ctx, func(e client.Event) bool { return e.N > n })
-	return err
-}
-
-// id waits until a party of a name is there.
-func (s asnStory) id(ctx context.Context, name string) (string, error) {
-	at, err := s.find(ctx, name, bridge.Camera)
-	return at.who, err
-}
-
-// find waits until somebody is there, or for a screen until it is shared: by the same
-// party, or by a second one that only does that (dialects/ahoy/PROTOCOL.md 9).
-func (s asnStory) find(ctx context.Context, name string, src bridge.Source) (place, error) {
-	for {
-		told, people, err := s.replay(ctx)
-		if err != nil {
-			return place{}, err
-		}
-		if at, ok := people.find(name, src); ok {
-			return at, nil
-		}
-		if err := s.more(ctx, len(told)); err != nil {
-			return place{}, fmt.Errorf("wait for a party called %s: %w", name, err)
-		}
-	}
-}
-
-func (l asnPeople) find(name string, src bridge.Source) (place, bool) {
-	for id, p := range l {
-		_, shares := asnMedia(p, rose.MediaScreen)
-		called := p.Contact.DisplayName
-		if called == name && (src == bridge.Camera || shares) || called == name+screenSuffix && src == bridge.Screen && shares {
-			return place{id, src}, true
-		}
-	}
-	return place{}, false
+	return all, people
 }
 
 // take takes in what a client was told, and returns what that means.

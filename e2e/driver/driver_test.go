@@ -54,17 +54,17 @@ func TestNotJoined(t *testing.T) {
 	}
 }
 
-// fakeStory tells one more entry a second.
-type fakeStory struct {
+// fakeHistory tells one more entry a second.
+type fakeHistory struct {
 	begin   time.Time
 	entries [][]Sight
 }
 
-func (s fakeStory) told(context.Context) ([][]Sight, error) {
+func (s fakeHistory) told(context.Context) ([][]Sight, error) {
 	return s.entries[:min(len(s.entries), int(time.Since(s.begin)/time.Second))], nil
 }
 
-func (s fakeStory) more(ctx context.Context, n int) error {
+func (s fakeHistory) more(ctx context.Context, n int) error {
 	if n >= len(s.entries) {
 		<-ctx.Done()
 		return ctx.Err()
@@ -79,7 +79,7 @@ func (s fakeStory) more(ctx context.Context, n int) error {
 
 func TestSaw(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := fakeStory{begin: time.Now(), entries: [][]Sight{
+		s := fakeHistory{begin: time.Now(), entries: [][]Sight{
 			{{What: Came, Who: "Ben"}}, nil, {{What: Said, Who: "Ben", Text: "hi"}, {What: Left, Who: "Ben"}}, {{What: Left, Who: "Carla"}},
 		}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -104,8 +104,8 @@ func TestSaw(t *testing.T) {
 // for the one that replaces it.
 func TestSeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSeats()
-		at := place{who: "Ben"}
+		s := newFeeds()
+		at := feed{who: "Ben"}
 		first, second := new(mediatest.Peer), new(mediatest.Peer)
 		var tried []*mediatest.Peer
 		done := make(chan error)
@@ -120,7 +120,7 @@ func TestSeats(t *testing.T) {
 			})
 		}()
 		synctest.Wait()
-		s.put(place{who: "Carla"}, second)
+		s.put(feed{who: "Carla"}, second)
 		s.put(at, first)
 		synctest.Wait()
 		s.remove(at, second) // is not there

@@ -4,17 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"net/http"
 	"strconv"
 	"strings"
-	"sync"
-
-	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
 	"dragoman/dialects/k3k/client"
-	"dragoman/media/mediatest"
 )
 
 // k3k comes in with a ticket for an invite, has one connection for each stream, and mutes
@@ -32,22 +26,18 @@ func k3kDialect() Dialect {
 }
 
 type k3k struct {
-	o       Options
-	devices *mediatest.Client
-	seats   *seats // by participant
-
-	mu     sync.Mutex
-	client *client.Client // nil: not joined
+	*base[client.Client]
 }
 
 func newK3k(o Options) Driver {
-	return &k3k{o: o, devices: mediatest.NewClient(o.Media), seats: newSeats()}
+	k := &k3k{}
+	k.base = newBase(o, k, (*client.Client).Close)
+	return k
 }
 
 // Join comes in as a guest by the invite of the room that has the name.
 func (k *k3k) Join(ctx context.Context, room string, as bridge.Role) error {
-	transport := &http.Transport{DialContext: k.o.Dial, DisableKeepAlives: true}
-	rest := client.REST{Base: "http://" + k.o.Addr + k.o.Path, HTTP: &http.Client{Transport: transport}}
+	rest := client.REST{Base: k.url("http", ""), HTTP: k.httpClient()}
 	c, err := k.join(ctx, rest, room, k.o.Secrets[as])
 	if r, ok := errors.AsType[*client.Refusal](err); ok {
 		return &Refused{Code: r.Code, Err: err}
@@ -62,9 +52,7 @@ func (k *k3k) Join(ctx context.Context, room string, as bridge.Role) error {
 	if err != nil {
 		return err
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.client = c
+	k.setClient(c)
 	return nil
 }
 
@@ -78,23 +66,21 @@ func (k *k3k) join(ctx context.Context, rest client.REST, room, secret string) (
 		return nil, err
 	}
 	return client.Join(ctx, client.Config{
-		URL:    "ws://" + k.o.Addr + k.o.Path + "/signaling",
-		Dialer: &websocket.Dialer{NetDialContext: k.o.Dial},
+		URL:    k.url("ws", "/signaling"),
+		Dialer: k.dialer(),
 		Name:   k.o.Name, Peers: k.peer, Web: k.o.Habit != "mustang",
 	}, pass)
 }
 
 // peer makes the client's end of a connection. It implements client.Config.Peers.
 func (k *k3k) peer(_ context.Context, s client.Session, publish bool) (client.Negotiator, error) {
-	p, err := k.devices.Peer()
+	p, err := k.newPeer()
 	if err != nil {
 		return nil, err
 	}
-	n := &k3kPeer{Peer: p, seats: k.seats}
 	switch {
 	case !publish:
-		n.at = place{s.Who, k3kSources[s.Sort]}
-		k.seats.put(n.at, p)
+		p.brings(s.Who, k3kSources[s.Sort])
 	case s.Sort == "screen":
 		err = p.PublishScreen()
 	default:
@@ -103,32 +89,10 @@ func (k *k3k) peer(_ context.Context, s client.Session, publish bool) (client.Ne
 	if err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
-	return n, nil
+	return p, nil
 }
 
 var k3kSources = map[string]bridge.Source{"video": bridge.Camera, "screen": bridge.Screen}
-
-// k3kPeer implements client.Negotiator.
-type k3kPeer struct {
-	*mediatest.Peer
-	seats *seats
-	at    place
-}
-
-// Close implements client.Negotiator.
-func (p *k3kPeer) Close() error {
-	p.seats.remove(p.at, p.Peer)
-	return p.Peer.Close()
-}
-
-func (k *k3k) joined() (*client.Client, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.client == nil {
-		return nil, ErrClosed
-	}
-	return k.client, nil
-}
 
 func k3kSort(src bridge.Source) string {
 	if src == bridge.Screen {
@@ -138,29 +102,19 @@ func k3kSort(src bridge.Source) string {
 }
 
 func (k *k3k) Publish(ctx context.Context, src bridge.Source) error {
-	c, err := k.joined()
-	if err != nil {
-		return err
-	}
-	return c.Publish(ctx, k3kSort(src), client.State{Audio: src == bridge.Camera, Video: true})
+	return k.with(func(c *client.Client) error {
+		return c.Publish(ctx, k3kSort(src), client.State{Audio: src == bridge.Camera, Video: true})
+	})
 }
 
 func (k *k3k) Unpublish(ctx context.Context, src bridge.Source) error {
-	c, err := k.joined()
-	if err != nil {
-		return err
-	}
-	return c.Unpublish(ctx, k3kSort(src))
+	return k.with(func(c *client.Client) error { return c.Unpublish(ctx, k3kSort(src)) })
 }
 
 // Mute tells the server. The microphone goes on, so that a server that relays all
 // the same is heard to.
 func (k *k3k) Mute(ctx context.Context, on bool) error {
-	c, err := k.joined()
-	if err != nil {
-		return err
-	}
-	return c.SetState(ctx, "video", client.State{Audio: !on, Video: true})
+	return k.with(func(c *client.Client) error { return c.SetState(ctx, "video", client.State{Audio: !on, Video: true}) })
 }
 
 func (k *k3k) Say(ctx context.Context, to, text string) error {
@@ -169,7 +123,7 @@ func (k *k3k) Say(ctx context.Context, to, text string) error {
 		return err
 	}
 	if to != "" {
-		if to, err = k.id(ctx, to); err != nil {
+		if to, err = k.id(ctx, c, to); err != nil {
 			return err
 		}
 	}
@@ -177,133 +131,45 @@ func (k *k3k) Say(ctx context.Context, to, text string) error {
 }
 
 func (k *k3k) Kick(ctx context.Context, name string) error {
-	c, err := k.joined()
-	if err != nil {
-		return err
-	}
-	id, err := k.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return c.Kick(ctx, id)
+	return k.withID(ctx, name, func(c *client.Client, id string) error { return c.Kick(ctx, id) })
 }
 
 // Choose implements Chooser (dialects/k3k/PROTOCOL.md 8.4).
 func (k *k3k) Choose(ctx context.Context, name string, layer int) error {
-	c, err := k.joined()
-	if err != nil {
-		return err
-	}
-	id, err := k.id(ctx, name)
-	if err != nil {
-		return err
-	}
 	wish := map[string]any{"video": layer >= 0}
 	if layer >= 0 {
 		wish["substream"] = layer
 	}
-	return c.Act(ctx, "media", "configure", map[string]any{"target": id, "media_session_type": "video", "configuration": wish})
-}
-
-func (k *k3k) Lock(context.Context, bool) error {
-	_, err := k.joined()
-	return errors.Join(err, ErrUnable)
+	return k.withID(ctx, name, func(c *client.Client, id string) error {
+		return c.Act(ctx, "media", "configure", map[string]any{"target": id, "media_session_type": "video", "configuration": wish})
+	})
 }
 
 func (k *k3k) Leave(ctx context.Context) error {
-	c, err := k.joined()
-	if err != nil {
-		return err
-	}
-	return c.Leave(ctx)
+	return k.with(func(c *client.Client) error { return c.Leave(ctx) })
 }
-
-func (k *k3k) Close() {
-	k.mu.Lock()
-	c := k.client
-	k.client = nil
-	k.mu.Unlock()
-	if c != nil {
-		c.Close()
-	}
-	k.devices.Close()
-}
-
-func (k *k3k) Hears(ctx context.Context, name string) error {
-	id, err := k.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return k.seats.hears(ctx, id)
-}
-
-func (k *k3k) Deaf(ctx context.Context, name string) error {
-	id, err := k.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return k.seats.deaf(ctx, id)
-}
-
-// Sees finds a screen with its owner, or with a second member that only shares it
-// (dialects/ahoy/PROTOCOL.md 9): the one of whom a screen was told.
-func (k *k3k) Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error) {
-	id, err := k.id(ctx, name)
-	if err == nil && src == bridge.Screen {
-		id, err = k.whose(ctx, func(p k3kPerson) bool {
-			return p.Media.Screen != nil && (p.ID == id || p.Control.Name == name+screenSuffix)
-		})
-	}
-	if err != nil {
-		return mediatest.Frame{}, err
-	}
-	return k.seats.sees(ctx, id, src)
-}
-
-func (k *k3k) Received(ctx context.Context, who string) (audio, video mediatest.Stats, err error) {
-	id, err := k.id(ctx, who)
-	if err == nil {
-		audio, video = k.seats.received(id)
-	}
-	return audio, video, err
-}
-
-func (k *k3k) Source() uint32 { return k.devices.Source() }
 
 func (k *k3k) Shows(w What) bool { return w != Locked }
 
-func (k *k3k) Saw(ctx context.Context, want Sight) error {
-	c, err := k.joined()
-	if err != nil {
-		return err
-	}
-	return saw(ctx, k3kStory{c, k.o.Name}, want)
+func (k *k3k) id(ctx context.Context, c *client.Client, name string) (string, error) {
+	return k3kFind(ctx, c, name, func(p k3kPerson) bool { return p.Control.Name == name })
 }
 
-func (k *k3k) Times(ctx context.Context, want Sight) (int, error) {
-	c, err := k.joined()
+// A screen is shared by its owner, or by a second participant that does nothing else.
+func (k *k3k) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
+	owner, err := k.id(ctx, c, name)
 	if err != nil {
-		return 0, err
+		return feed{}, err
 	}
-	return times(ctx, k3kStory{c, k.o.Name}, want)
+	id, err := k3kFind(ctx, c, name+screenSuffix, func(p k3kPerson) bool {
+		return p.Media.Screen != nil && (p.ID == owner || p.Control.Name == name+screenSuffix)
+	})
+	return feed{id, bridge.Screen}, err
 }
 
-// id waits until somebody of that name is known, and returns the last one.
-func (k *k3k) id(ctx context.Context, name string) (string, error) {
-	return k.whose(ctx, func(p k3kPerson) bool { return p.Control.Name == name })
-}
-
-func (k *k3k) whose(ctx context.Context, match func(k3kPerson) bool) (string, error) {
-	c, err := k.joined()
-	if err != nil {
-		return "", err
-	}
-	for {
-		log, err := c.Log(ctx)
-		if err != nil {
-			return "", err
-		}
-		id := ""
+// k3kFind waits until a message describes a participant that matches, and returns the latest.
+func k3kFind(ctx context.Context, c *client.Client, name string, match func(k3kPerson) bool) (string, error) {
+	return awaitID(ctx, c, name, func(log []client.Message) (id string) {
 		for _, m := range log {
 			for _, p := range k3kPeople(m) {
 				if match(p) {
@@ -311,13 +177,8 @@ func (k *k3k) whose(ctx context.Context, match func(k3kPerson) bool) (string, er
 				}
 			}
 		}
-		if id != "" {
-			return id, nil
-		}
-		if err := (k3kStory{c, ""}).more(ctx, len(log)); err != nil {
-			return "", fmt.Errorf("nobody is known who is meant: %w", err)
-		}
-	}
+		return id
+	})
 }
 
 // k3kPerson is somebody as messages describe them.
@@ -343,14 +204,14 @@ func k3kPeople(m client.Message) []k3kPerson {
 	return nil
 }
 
-type k3kStory struct {
-	*client.Client
-	own string // name
+func (k *k3k) history(c *client.Client) history {
+	return logHistory[client.Message]{c, func(ctx context.Context, log []client.Message) [][]Sight {
+		self, _ := c.Self(ctx)
+		return k3kHistory(log, self.ID, k.o.Name)
+	}}
 }
 
-func (s k3kStory) told(ctx context.Context) ([][]Sight, error) {
-	log, err := s.Log(ctx)
-	self, _ := s.Self(ctx)
+func k3kHistory(log []client.Message, ownID, ownName string) [][]Sight {
 	all := make([][]Sight, len(log))
 	known := map[string]k3kPerson{} // as told last
 	for i, m := range log {
@@ -359,10 +220,10 @@ func (s k3kStory) told(ctx context.Context) ([][]Sight, error) {
 			known[p.ID] = p
 		}
 		if f := k3kSights[m.Name]; f != nil {
-			all[i] = append(all[i], f(k3kTeller{m, self.ID, s.own, func(id string) string { return known[id].Control.Name }})...)
+			all[i] = append(all[i], f(k3kMessage{m, ownID, ownName, func(id string) string { return known[id].Control.Name }})...)
 		}
 	}
-	return all, err
+	return all
 }
 
 // k3kChanges says what is new about somebody.
@@ -393,23 +254,23 @@ func k3kOwner(name string) string {
 	return strings.TrimSuffix(name, screenSuffix)
 }
 
-// k3kTeller tells what a message means.
-type k3kTeller struct {
+// k3kMessage is a message with what is needed to understand it.
+type k3kMessage struct {
 	client.Message
 	self, own string              // id and name
 	name      func(string) string // of somebody, by id
 }
 
 // k3kSights says what each message tells.
-var k3kSights = map[string]func(m k3kTeller) []Sight{
-	"left": func(m k3kTeller) []Sight {
+var k3kSights = map[string]func(m k3kMessage) []Sight{
+	"left": func(m k3kMessage) []Sight {
 		var p struct{ ID string }
 		if json.Unmarshal(m.Raw, &p) != nil || m.Namespace != "control" {
 			return nil
 		}
 		return []Sight{{What: Left, Who: m.name(p.ID)}, {What: ScreenOff, Who: k3kOwner(m.name(p.ID))}}
 	},
-	"message_sent": func(m k3kTeller) []Sight {
+	"message_sent": func(m k3kMessage) []Sight {
 		switch {
 		case m.Source == m.self: // the own copy
 			return nil
@@ -418,24 +279,15 @@ var k3kSights = map[string]func(m k3kTeller) []Sight{
 		}
 		return []Sight{{What: Said, Who: m.name(m.Source), Text: m.Content}}
 	},
-	"focus_update": func(m k3kTeller) []Sight {
+	"focus_update": func(m k3kMessage) []Sight {
 		if m.name(m.Focus) == "" {
 			return nil
 		}
 		return []Sight{{What: Talks, Who: m.name(m.Focus)}}
 	},
-	"sdp_offer":         func(m k3kTeller) []Sight { return []Sight{{What: Renegotiate, Who: m.name(m.Source)}} },
-	"request_mute":      func(m k3kTeller) []Sight { return []Sight{{What: Muted, Who: m.own}} },
-	"kicked":            func(k3kTeller) []Sight { return []Sight{{What: ThrownOut}} },
-	"banned":            func(k3kTeller) []Sight { return []Sight{{What: ThrownOut}} },
-	client.Disconnected: func(k3kTeller) []Sight { return []Sight{{What: Gone}} },
-}
-
-func (s k3kStory) more(ctx context.Context, n int) error {
-	seen := 0
-	_, err := s.Wait(ctx, func(client.Message) bool {
-		seen++
-		return seen > n
-	})
-	return err
+	"sdp_offer":         func(m k3kMessage) []Sight { return []Sight{{What: Renegotiate, Who: m.name(m.Source)}} },
+	"request_mute":      func(m k3kMessage) []Sight { return []Sight{{What: Muted, Who: m.own}} },
+	"kicked":            func(k3kMessage) []Sight { return []Sight{{What: ThrownOut}} },
+	"banned":            func(k3kMessage) []Sight { return []Sight{{What: ThrownOut}} },
+	client.Disconnected: func(k3kMessage) []Sight { return []Sight{{What: Gone}} },
 }

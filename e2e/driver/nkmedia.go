@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/bridge"
 	"dragoman/dialects/nkmedia/client"
 	"dragoman/media/mediatest"
@@ -32,24 +30,21 @@ func nkmediaDialect() Dialect {
 }
 
 type nkmedia struct {
-	o       Options
-	devices *mediatest.Client
-	seats   *seats // by the id of the publisher's session
-
-	mu     sync.Mutex
-	client *client.Client // nil: not joined
-	camera string         // the own session; empty: nothing is published
+	*base[client.Client]
+	camera string // the own session; empty: nothing is published
 }
 
 func newNkmedia(o Options) Driver {
-	return &nkmedia{o: o, devices: mediatest.NewClient(o.Media), seats: newSeats()}
+	n := &nkmedia{}
+	n.base = newBase(o, n, (*client.Client).Kill)
+	return n
 }
 
 // Join logs in, makes the conference, and listens to its publishers.
 func (n *nkmedia) Join(ctx context.Context, room string, as bridge.Role) error {
 	c, err := client.Join(ctx, client.Config{
-		URL:    "ws://" + n.o.Addr + n.o.Path + "/",
-		Dialer: &websocket.Dialer{NetDialContext: n.o.Dial},
+		URL:    n.url("ws", "/"),
+		Dialer: n.dialer(),
 		Peers:  n.peer, Web: n.o.Habit == "web",
 	}, client.Ticket{
 		Conf: room, User: n.o.Name, Pass: "of " + n.o.Name,
@@ -58,9 +53,7 @@ func (n *nkmedia) Join(ctx context.Context, room string, as bridge.Role) error {
 	if err != nil {
 		return nkRefused(err)
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.client = c
+	n.setClient(c)
 	return nil
 }
 
@@ -73,42 +66,18 @@ func nkRefused(err error) error {
 
 // peer makes the client's end of a connection. It implements client.Config.Peers.
 func (n *nkmedia) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
-	p, err := n.devices.Peer()
+	p, err := n.newPeer()
 	if err != nil {
 		return nil, err
 	}
 	if !u.Publish {
-		at := place{who: u.Member.ID}
-		n.seats.put(at, p)
-		return &nkPeer{p, n.seats, at}, nil
+		p.brings(u.Member.ID, bridge.Camera)
+		return p, nil
 	}
 	if err := p.Publish(true, true); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
 	return p, nil
-}
-
-// nkPeer is the connection of a session that listens. It implements
-// client.Negotiator.
-type nkPeer struct {
-	*mediatest.Peer
-	seats *seats
-	at    place
-}
-
-// Close implements client.Negotiator.
-func (p *nkPeer) Close() error {
-	p.seats.remove(p.at, p.Peer)
-	return p.Peer.Close()
-}
-
-func (n *nkmedia) joined() (*client.Client, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.client == nil {
-		return nil, ErrClosed
-	}
-	return n.client, nil
 }
 
 func (n *nkmedia) session() string {
@@ -155,20 +124,12 @@ func (n *nkmedia) Unpublish(ctx context.Context, src bridge.Source) error {
 // Mute tells the server. The microphone goes on, so that a server that relays all
 // the same is heard to.
 func (n *nkmedia) Mute(ctx context.Context, on bool) error {
-	c, err := n.joined()
-	if err != nil {
-		return err
-	}
-	return c.Update(ctx, n.session(), &on, nil, nil)
+	return n.with(func(c *client.Client) error { return c.Update(ctx, n.session(), &on, nil, nil) })
 }
 
 // Limit implements Limiter.
 func (n *nkmedia) Limit(ctx context.Context, bitrate int) error {
-	c, err := n.joined()
-	if err != nil {
-		return err
-	}
-	return c.Update(ctx, n.session(), nil, nil, &bitrate)
+	return n.with(func(c *client.Client) error { return c.Update(ctx, n.session(), nil, nil, &bitrate) })
 }
 
 func (n *nkmedia) Say(ctx context.Context, to, text string) error {
@@ -182,79 +143,28 @@ func (n *nkmedia) Say(ctx context.Context, to, text string) error {
 	return c.Say(ctx, text)
 }
 
-func (n *nkmedia) Kick(context.Context, string) error {
-	_, err := n.joined()
-	return errors.Join(err, ErrUnable)
-}
-
-func (n *nkmedia) Lock(context.Context, bool) error {
-	_, err := n.joined()
-	return errors.Join(err, ErrUnable)
-}
-
 func (n *nkmedia) Leave(ctx context.Context) error {
-	c, err := n.joined()
-	if err != nil {
-		return err
-	}
-	return c.Leave(ctx)
-}
-
-func (n *nkmedia) Close() {
-	n.mu.Lock()
-	c := n.client
-	n.client = nil
-	n.mu.Unlock()
-	if c != nil {
-		c.Kill()
-	}
-	n.devices.Close()
+	return n.with(func(c *client.Client) error { return c.Leave(ctx) })
 }
 
 func (n *nkmedia) Hears(ctx context.Context, name string) error {
-	return n.follow(ctx, name, bridge.Camera, n.seats.hears)
+	return n.follow(ctx, name, bridge.Camera, n.feeds.hears)
 }
 
 func (n *nkmedia) Deaf(ctx context.Context, name string) error {
-	return n.follow(ctx, name, bridge.Camera, n.seats.deaf)
+	return n.follow(ctx, name, bridge.Camera, n.feeds.deaf)
 }
 
 func (n *nkmedia) Sees(ctx context.Context, name string, src bridge.Source) (f mediatest.Frame, err error) {
 	err = n.follow(ctx, name, src, func(ctx context.Context, id string) (err error) {
-		f, err = n.seats.sees(ctx, id, bridge.Camera) // a screen is a publisher of its own
+		f, err = n.feeds.sees(ctx, id, bridge.Camera) // a screen is a publisher of its own
 		return err
 	})
 	return f, err
 }
 
-func (n *nkmedia) Received(ctx context.Context, who string) (audio, video mediatest.Stats, err error) {
-	err = n.follow(ctx, who, bridge.Camera, func(_ context.Context, id string) error {
-		audio, video = n.seats.received(id)
-		return nil
-	})
-	return audio, video, err
-}
-
-func (n *nkmedia) Source() uint32 { return n.devices.Source() }
-
 func (n *nkmedia) Shows(w What) bool {
 	return !slices.Contains([]What{Muted, Unmuted, Talks, Locked, Whispered}, w)
-}
-
-func (n *nkmedia) Saw(ctx context.Context, want Sight) error {
-	c, err := n.joined()
-	if err != nil {
-		return err
-	}
-	return saw(ctx, nkStory{c}, want)
-}
-
-func (n *nkmedia) Times(ctx context.Context, want Sight) (int, error) {
-	c, err := n.joined()
-	if err != nil {
-		return 0, err
-	}
-	return times(ctx, nkStory{c}, want)
 }
 
 // follow calls f with the session that publishes somebody's camera or screen, once
@@ -264,16 +174,15 @@ func (n *nkmedia) follow(ctx context.Context, name string, src bridge.Source, f 
 	if err != nil {
 		return err
 	}
-	s := nkStory{c}
 	for {
-		id, err := s.publisher(ctx, name, src, "")
+		id, err := nkPublisher(ctx, c, name, src, "")
 		if err != nil {
 			return err
 		}
 		try, cancel := context.WithCancel(ctx)
 		var watch sync.WaitGroup
 		watch.Go(func() {
-			if _, err := s.publisher(try, name, src, id); err == nil {
+			if _, err := nkPublisher(try, c, name, src, id); err == nil {
 				cancel()
 			}
 		})
@@ -287,42 +196,44 @@ func (n *nkmedia) follow(ctx context.Context, name string, src bridge.Source, f 
 	}
 }
 
-type nkStory struct{ *client.Client }
+func (n *nkmedia) history(c *client.Client) history { return logHistory[client.Event]{c, nkHistory} }
 
-func (s nkStory) told(ctx context.Context) ([][]Sight, error) {
-	log, err := s.Log(ctx)
+func nkHistory(_ context.Context, log []client.Event) [][]Sight {
 	all := make([][]Sight, len(log))
 	var r nkRoster
 	for i, e := range log {
 		all[i] = r.take(e)
 	}
-	return all, err
+	return all
 }
 
-func (s nkStory) more(ctx context.Context, n int) error {
-	_, err := s.Wait(ctx, func(e client.Event) bool { return e.N > n })
-	return err
+func (n *nkmedia) id(ctx context.Context, c *client.Client, name string) (string, error) {
+	return nkPublisher(ctx, c, name, bridge.Camera, "")
 }
 
-// publisher waits until the session that publishes somebody's camera or screen is
-// another one than before.
-func (s nkStory) publisher(ctx context.Context, name string, src bridge.Source, before string) (string, error) {
-	for {
-		log, err := s.Log(ctx)
-		if err != nil {
-			return "", err
-		}
-		var r nkRoster
+// A screen is the camera of a publisher of its own.
+func (n *nkmedia) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
+	id, err := nkPublisher(ctx, c, name, bridge.Screen, "")
+	return feed{id, bridge.Camera}, err
+}
+
+// nkPublisher waits until a session other than before publishes somebody's camera or screen.
+func nkPublisher(ctx context.Context, c *client.Client, name string, src bridge.Source, before string) (string, error) {
+	var r nkRoster
+	id, err := awaitID(ctx, c, name, func(log []client.Event) string {
+		r = nkRoster{}
 		for _, e := range log {
 			r.take(e)
 		}
-		if id := r.publisher(name, src); id != "" && id != before {
-			return id, nil
+		if id := r.publisher(name, src); id != before {
+			return id
 		}
-		if err := s.more(ctx, len(log)); err != nil {
-			return "", fmt.Errorf("%w; in the conference are %+v", err, r.members)
-		}
+		return ""
+	})
+	if err != nil {
+		err = fmt.Errorf("%w; in the conference are %+v", err, r.members)
 	}
+	return id, err
 }
 
 // nkRoster is who is in the conference, as a client has been told, in the order in

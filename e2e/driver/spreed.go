@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/gorilla/websocket"
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
@@ -34,18 +33,14 @@ func spreedDialect() Dialect {
 const spreedPIN = "4711"
 
 type spreed struct {
-	o       Options
-	devices *mediatest.Client
-	seats   *seats // by session id
-
-	mu     sync.Mutex
-	client *client.Client // nil: not connected
+	*base[client.Client]
 }
 
 func newSpreed(o Options) Driver {
 	o.Media.Trickle = true
 	o.Media.Munge = mediatest.MungeSpreed
-	s := &spreed{o: o, devices: mediatest.NewClient(o.Media), seats: newSeats()}
+	s := &spreed{}
+	s.base = newBase(o, s, (*client.Client).Close)
 	s.devices.Silence(true)
 	s.devices.Dark(true)
 	return s
@@ -54,8 +49,8 @@ func newSpreed(o Options) Driver {
 func (s *spreed) Join(ctx context.Context, room string, as bridge.Role) error {
 	// The client lives until Close, not until ctx ends.
 	c, err := client.Dial(context.WithoutCancel(ctx), client.Config{
-		URL:    "ws://" + s.o.Addr + s.o.Path + "/ws",
-		Dialer: &websocket.Dialer{NetDialContext: s.o.Dial},
+		URL:    s.url("ws", "/ws"),
+		Dialer: s.dialer(),
 		Name:   s.o.Name, Peers: s.peer, Pickup: true, Idle: s.o.Habit == "ios",
 	})
 	if err != nil {
@@ -69,27 +64,23 @@ func (s *spreed) Join(ctx context.Context, room string, as bridge.Role) error {
 		}
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.client = c
+	s.setClient(c)
 	return nil
 }
 
 // peer makes the client's end of a connection. It implements client.Peers.
 func (s *spreed) peer(_ context.Context, cfg client.PeerConfig) (client.Peer, error) {
-	raw, err := s.devices.Peer()
+	raw, err := s.newPeer()
 	if err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &spreedPeer{Peer: raw, cfg: cfg, seats: s.seats, stop: stop}
+	p := &spreedPeer{feedPeer: raw, cfg: cfg, stop: stop}
 	switch cfg.Kind {
 	case client.Call:
 		err = raw.Publish(true, true)
-		p.at = place{cfg.Remote, bridge.Camera}
 	case client.View:
 		err = raw.Subscribe(0, 1)
-		p.at = place{cfg.Remote, bridge.Screen}
 	case client.Share:
 		err = raw.PublishScreen()
 	}
@@ -101,18 +92,19 @@ func (s *spreed) peer(_ context.Context, cfg client.PeerConfig) (client.Peer, er
 		return nil, errors.Join(err, raw.Close())
 	}
 	p.watch(ctx)
-	if p.at.who != "" {
-		s.seats.put(p.at, raw)
+	switch cfg.Kind {
+	case client.Call:
+		p.brings(cfg.Remote, bridge.Camera)
+	case client.View:
+		p.brings(cfg.Remote, bridge.Screen)
 	}
 	return p, nil
 }
 
 // spreedPeer implements client.Peer.
 type spreedPeer struct {
-	*mediatest.Peer
+	*feedPeer
 	cfg     client.PeerConfig
-	seats   *seats
-	at      place
 	stop    context.CancelFunc
 	watches sync.WaitGroup
 
@@ -201,19 +193,9 @@ func (p *spreedPeer) Message(text []byte) error { return p.Send(wire.Channel, tr
 
 // Close implements client.Peer.
 func (p *spreedPeer) Close() error {
-	p.seats.remove(p.at, p.Peer)
 	p.stop()
 	p.watches.Wait()
-	return p.Peer.Close()
-}
-
-func (s *spreed) joined() (*client.Client, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.client == nil {
-		return nil, ErrClosed
-	}
-	return s.client, nil
+	return p.feedPeer.Close()
 }
 
 func (s *spreed) Publish(ctx context.Context, src bridge.Source) error { return s.send(ctx, src, true) }
@@ -228,11 +210,7 @@ func (s *spreed) send(ctx context.Context, src bridge.Source, on bool) error {
 		s.devices.Dark(!on)
 		return nil
 	}
-	c, err := s.joined()
-	if err != nil {
-		return err
-	}
-	return c.ShareScreen(ctx, on)
+	return s.with(func(c *client.Client) error { return c.ShareScreen(ctx, on) })
 }
 
 func (s *spreed) Mute(_ context.Context, on bool) error {
@@ -252,8 +230,6 @@ func (s *spreed) Say(ctx context.Context, to, text string) error {
 	return err
 }
 
-func (s *spreed) Kick(context.Context, string) error { return ErrUnable }
-
 func (s *spreed) Lock(ctx context.Context, on bool) error {
 	c, err := s.joined()
 	if err != nil {
@@ -266,98 +242,24 @@ func (s *spreed) Lock(ctx context.Context, on bool) error {
 }
 
 func (s *spreed) Leave(ctx context.Context) error {
-	c, err := s.joined()
-	if err != nil {
-		return err
-	}
-	return c.Unload(ctx)
+	return s.with(func(c *client.Client) error { return c.Unload(ctx) })
 }
-
-func (s *spreed) Close() {
-	s.mu.Lock()
-	c := s.client
-	s.client = nil
-	s.mu.Unlock()
-	if c != nil {
-		c.Close()
-	}
-	s.devices.Close()
-}
-
-func (s *spreed) Hears(ctx context.Context, name string) error {
-	id, err := s.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return s.seats.hears(ctx, id)
-}
-
-func (s *spreed) Deaf(ctx context.Context, name string) error {
-	id, err := s.id(ctx, name)
-	if err != nil {
-		return err
-	}
-	return s.seats.deaf(ctx, id)
-}
-
-// Sees finds a screen with its owner, or with a second member that only shares it
-// (dialects/ahoy/PROTOCOL.md 9).
-func (s *spreed) Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error) {
-	names := []string{name}
-	if src == bridge.Screen {
-		names = append(names, name+screenSuffix)
-	}
-	id, err := s.id(ctx, names...)
-	if err != nil {
-		return mediatest.Frame{}, err
-	}
-	return s.seats.sees(ctx, id, src)
-}
-
-// screenSuffix ends the name of a member that shares a screen for somebody.
-const screenSuffix = " (screen)"
-
-func (s *spreed) Received(ctx context.Context, who string) (audio, video mediatest.Stats, err error) {
-	id, err := s.id(ctx, who)
-	if err == nil {
-		audio, video = s.seats.received(id)
-	}
-	return audio, video, err
-}
-
-func (s *spreed) Source() uint32 { return s.devices.Source() }
 
 func (s *spreed) Shows(w What) bool { return w != Muted && w != Unmuted }
 
-func (s *spreed) Saw(ctx context.Context, want Sight) error {
-	c, err := s.joined()
-	if err != nil {
-		return err
-	}
-	return saw(ctx, spreedStory{c}, want)
+func (s *spreed) id(ctx context.Context, c *client.Client, name string) (string, error) {
+	return spreedFind(ctx, c, name)
 }
 
-func (s *spreed) Times(ctx context.Context, want Sight) (int, error) {
-	c, err := s.joined()
-	if err != nil {
-		return 0, err
-	}
-	return times(ctx, spreedStory{c}, want)
+// A screen is shared by its owner, or by a second session that does nothing else.
+func (s *spreed) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
+	id, err := spreedFind(ctx, c, name, name+screenSuffix)
+	return feed{id, bridge.Screen}, err
 }
 
-// id waits until the session of somebody with one of the names is known, and
-// returns the last one.
-func (s *spreed) id(ctx context.Context, names ...string) (string, error) {
-	c, err := s.joined()
-	if err != nil {
-		return "", err
-	}
-	for {
-		log, err := c.Log(ctx)
-		if err != nil {
-			return "", err
-		}
-		id := ""
+// spreedFind waits until a session has one of the names, and returns the latest.
+func spreedFind(ctx context.Context, c *client.Client, names ...string) (string, error) {
+	return awaitID(ctx, c, names[0], func(log []client.Entry) (id string) {
 		for _, e := range log {
 			for who, session := range spreedNames(e) {
 				if slices.Contains(names, who) {
@@ -365,13 +267,8 @@ func (s *spreed) id(ctx context.Context, names ...string) (string, error) {
 				}
 			}
 		}
-		if id != "" {
-			return id, nil
-		}
-		if err := (spreedStory{c}).more(ctx, len(log)); err != nil {
-			return "", err
-		}
-	}
+		return id
+	})
 }
 
 // spreedNames returns the sessions that an entry names.
@@ -398,10 +295,9 @@ func spreedNames(e client.Entry) map[string]string {
 	return names
 }
 
-type spreedStory struct{ *client.Client }
+func (s *spreed) history(c *client.Client) history { return logHistory[client.Entry]{c, spreedHistory} }
 
-func (s spreedStory) told(ctx context.Context) ([][]Sight, error) {
-	log, err := s.Log(ctx)
+func spreedHistory(_ context.Context, log []client.Entry) [][]Sight {
 	all := make([][]Sight, len(log))
 	known := map[string]string{} // names by session, also of those who left
 	for i, e := range log {
@@ -428,16 +324,7 @@ func (s spreedStory) told(ctx context.Context) ([][]Sight, error) {
 			all[i] = append(all[i], Sight{What: Locked})
 		}
 	}
-	return all, err
-}
-
-func (s spreedStory) more(ctx context.Context, n int) error {
-	seen := 0
-	_, err := s.Wait(ctx, func(client.Entry) bool {
-		seen++
-		return seen > n
-	})
-	return err
+	return all
 }
 
 // spreedSights says what the entries of the log are.

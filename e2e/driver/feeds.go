@@ -15,45 +15,45 @@ const (
 	hush   = 1500 * time.Millisecond // without sound, for silence
 )
 
-// place is where a peer's media comes from.
-type place struct {
+// feed is where a peer's media comes from.
+type feed struct {
 	who string // as the dialect knows others: a name or an id
 	src bridge.Source
 }
 
-// seats knows which connection brings whose media now: a client's connections
+// feeds knows which connection brings whose media now: a client's connections
 // come and go while somebody waits for a picture.
-type seats struct {
+type feeds struct {
 	mu      sync.Mutex
-	peers   map[place]seat
+	peers   map[feed]carrier
 	changed chan struct{} // closed and replaced at every change
 }
 
-// seat is a peer with a context that ends when it is replaced or removed.
-type seat struct {
+// carrier is a peer with a context that ends when it is replaced or removed.
+type carrier struct {
 	*mediatest.Peer
 	context.Context
 	end context.CancelFunc
 }
 
-func newSeats() *seats {
-	return &seats{peers: map[place]seat{}, changed: make(chan struct{})}
+func newFeeds() *feeds {
+	return &feeds{peers: map[feed]carrier{}, changed: make(chan struct{})}
 }
 
-func (s *seats) put(at place, p *mediatest.Peer) {
+func (s *feeds) put(at feed, p *mediatest.Peer) {
 	ctx, end := context.WithCancel(context.Background())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if old, ok := s.peers[at]; ok {
 		old.end()
 	}
-	s.peers[at] = seat{p, ctx, end}
+	s.peers[at] = carrier{p, ctx, end}
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
 // remove forgets a peer, unless another one has taken its place.
-func (s *seats) remove(at place, p *mediatest.Peer) {
+func (s *feeds) remove(at feed, p *mediatest.Peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if old, ok := s.peers[at]; ok && old.Peer == p {
@@ -62,16 +62,16 @@ func (s *seats) remove(at place, p *mediatest.Peer) {
 	}
 }
 
-func (s *seats) at(at place) (seat, bool, <-chan struct{}) {
+func (s *feeds) at(at feed) (carrier, bool, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p, ok := s.peers[at]
 	return p, ok, s.changed
 }
 
-// wait calls f with the peer of a place until it succeeds, anew whenever there
+// wait calls f with the peer of a feed until it succeeds, anew whenever there
 // is another peer.
-func (s *seats) wait(ctx context.Context, at place, f func(context.Context, *mediatest.Peer) error) error {
+func (s *feeds) wait(ctx context.Context, at feed, f func(context.Context, *mediatest.Peer) error) error {
 	for {
 		p, ok, changed := s.at(at)
 		err := fmt.Errorf("no connection brings the media of %s", at.who)
@@ -93,22 +93,22 @@ func (s *seats) wait(ctx context.Context, at place, f func(context.Context, *med
 	}
 }
 
-func (s *seats) hears(ctx context.Context, who string) error {
-	return s.wait(ctx, place{who, bridge.Camera}, func(ctx context.Context, p *mediatest.Peer) error {
+func (s *feeds) hears(ctx context.Context, who string) error {
+	return s.wait(ctx, feed{who, bridge.Camera}, func(ctx context.Context, p *mediatest.Peer) error {
 		return p.WaitAudio(ctx, "")
 	})
 }
 
-func (s *seats) deaf(ctx context.Context, who string) error {
-	p, ok, _ := s.at(place{who, bridge.Camera})
+func (s *feeds) deaf(ctx context.Context, who string) error {
+	p, ok, _ := s.at(feed{who, bridge.Camera})
 	if !ok {
 		return nil
 	}
 	return p.WaitSilence(ctx, "", hush)
 }
 
-func (s *seats) sees(ctx context.Context, who string, src bridge.Source) (f mediatest.Frame, err error) {
-	err = s.wait(ctx, place{who, src}, func(ctx context.Context, p *mediatest.Peer) error {
+func (s *feeds) sees(ctx context.Context, who string, src bridge.Source) (f mediatest.Frame, err error) {
+	err = s.wait(ctx, feed{who, src}, func(ctx context.Context, p *mediatest.Peer) error {
 		if err := p.WaitVideo(ctx, "", frames); err != nil {
 			return err
 		}
@@ -124,8 +124,8 @@ func (s *seats) sees(ctx context.Context, who string, src bridge.Source) (f medi
 
 // received returns what has come over the connection that brings somebody's camera:
 // of each kind the stream that began last.
-func (s *seats) received(who string) (audio, video mediatest.Stats) {
-	p, ok, _ := s.at(place{who, bridge.Camera})
+func (s *feeds) received(who string) (audio, video mediatest.Stats) {
+	p, ok, _ := s.at(feed{who, bridge.Camera})
 	if !ok {
 		return audio, video
 	}
@@ -139,4 +139,30 @@ func (s *seats) received(who string) (audio, video mediatest.Stats) {
 		}
 	}
 	return audio, video
+}
+
+// feedPeer is a peer connection that gives up its feed, if it has one, when it is closed.
+type feedPeer struct {
+	*mediatest.Peer
+	feeds *feeds
+	at    feed
+}
+
+func (b *base[C]) newPeer() (*feedPeer, error) {
+	p, err := b.devices.Peer()
+	if err != nil {
+		return nil, err
+	}
+	return &feedPeer{Peer: p, feeds: b.feeds}, nil
+}
+
+// brings makes the peer the current one of a feed.
+func (p *feedPeer) brings(who string, src bridge.Source) {
+	p.at = feed{who, src}
+	p.feeds.put(p.at, p.Peer)
+}
+
+func (p *feedPeer) Close() error {
+	p.feeds.remove(p.at, p.Peer)
+	return p.Peer.Close()
 }

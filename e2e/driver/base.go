@@ -1,0 +1,152 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge"
+	"dragoman/media/mediatest"
+)
+
+// screenSuffix ends the name of a member that only shares somebody's screen
+// (dialects/ahoy/PROTOCOL.md 9).
+const screenSuffix = " (screen)"
+
+// protocol is what base needs to know of a dialect whose scripted client is a C.
+type protocol[C any] interface {
+	// history returns the client's log as sights.
+	history(c *C) history
+	// id waits until the client knows a participant, and returns the dialect's id for it.
+	id(ctx context.Context, c *C, name string) (string, error)
+	// screen waits until it is known which feed brings a participant's screen.
+	screen(ctx context.Context, c *C, name string) (feed, error)
+}
+
+// base is the half of a Driver that is the same in each dialect: devices, the client once it has
+// joined, and the Senses. Say, Kick and Lock return ErrUnable unless the dialect has its own.
+type base[C any] struct {
+	o        Options
+	protocol protocol[C]
+	kill     func(*C) // drops a client's connection
+	devices  *mediatest.Client
+	feeds    *feeds
+
+	mu     sync.Mutex // also guards the fields of the driver that embeds this
+	client *C         // nil: not joined
+}
+
+func newBase[C any](o Options, p protocol[C], kill func(*C)) *base[C] {
+	return &base[C]{o: o, protocol: p, kill: kill, devices: mediatest.NewClient(o.Media), feeds: newFeeds()}
+}
+
+// url returns the address of one of the dialect's paths.
+func (b *base[C]) url(scheme, path string) string { return scheme + "://" + b.o.Addr + b.o.Path + path }
+
+func (b *base[C]) dialer() *websocket.Dialer { return &websocket.Dialer{NetDialContext: b.o.Dial} }
+
+func (b *base[C]) httpClient() *http.Client {
+	return &http.Client{Transport: &http.Transport{DialContext: b.o.Dial, DisableKeepAlives: true}}
+}
+
+// setClient returns the client that was there before.
+func (b *base[C]) setClient(c *C) (old *C) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	old, b.client = b.client, c
+	return old
+}
+
+func (b *base[C]) joined() (*C, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.client == nil {
+		return nil, ErrClosed
+	}
+	return b.client, nil
+}
+
+// with calls f with the client, or returns ErrClosed if there is none.
+func (b *base[C]) with(f func(c *C) error) error {
+	c, err := b.joined()
+	if err != nil {
+		return err
+	}
+	return f(c)
+}
+
+// withID is with, and also waits for the id of a participant.
+func (b *base[C]) withID(ctx context.Context, name string, f func(c *C, id string) error) error {
+	return b.with(func(c *C) error {
+		id, err := b.protocol.id(ctx, c, name)
+		if err != nil {
+			return err
+		}
+		return f(c, id)
+	})
+}
+
+func (b *base[C]) unable() error {
+	_, err := b.joined()
+	return errors.Join(err, ErrUnable)
+}
+
+func (b *base[C]) Say(context.Context, string, string) error { return b.unable() }
+func (b *base[C]) Kick(context.Context, string) error        { return b.unable() }
+func (b *base[C]) Lock(context.Context, bool) error          { return b.unable() }
+
+func (b *base[C]) Close() {
+	if c := b.setClient(nil); c != nil {
+		b.kill(c)
+	}
+	b.devices.Close()
+}
+
+func (b *base[C]) Source() uint32 { return b.devices.Source() }
+
+func (b *base[C]) Hears(ctx context.Context, name string) error {
+	return b.withID(ctx, name, func(_ *C, id string) error { return b.feeds.hears(ctx, id) })
+}
+
+func (b *base[C]) Deaf(ctx context.Context, name string) error {
+	return b.withID(ctx, name, func(_ *C, id string) error { return b.feeds.deaf(ctx, id) })
+}
+
+func (b *base[C]) Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error) {
+	at := feed{src: src}
+	err := b.with(func(c *C) (err error) {
+		if src == bridge.Screen {
+			at, err = b.protocol.screen(ctx, c, name)
+		} else {
+			at.who, err = b.protocol.id(ctx, c, name)
+		}
+		return err
+	})
+	if err != nil {
+		return mediatest.Frame{}, err
+	}
+	return b.feeds.sees(ctx, at.who, at.src)
+}
+
+func (b *base[C]) Received(ctx context.Context, name string) (audio, video mediatest.Stats, err error) {
+	err = b.withID(ctx, name, func(_ *C, id string) error {
+		audio, video = b.feeds.received(id)
+		return nil
+	})
+	return audio, video, err
+}
+
+func (b *base[C]) Saw(ctx context.Context, want Sight) error {
+	return b.with(func(c *C) error { return saw(ctx, b.protocol.history(c), want) })
+}
+
+func (b *base[C]) Times(ctx context.Context, want Sight) (int, error) {
+	c, err := b.joined()
+	if err != nil {
+		return 0, err
+	}
+	return times(ctx, b.protocol.history(c), want)
+}
