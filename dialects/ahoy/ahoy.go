@@ -1,16 +1,15 @@
-// Package ahoy speaks the AhoyConference Server WebSocket API 1.0: JSON
-// requests, responses and indications over one WebSocket per client. The server
-// makes all offers, and every offer means a new connection.
+// Package ahoy speaks the AhoyConference Server WebSocket API 1.0: JSON requests, responses and
+// indications over one WebSocket per client. The server makes all offers, and each offer opens a
+// new peer connection. Comments cite the wire reference, PROTOCOL.md.
 //
-// PROTOCOL.md is the wire reference that comments name. One goroutine per
-// connection runs everything here (dialects.Serve), so there is no lock.
+// Each connection runs in one goroutine (dialects.Serve), without locks.
 //
-//	speaker   one connection: envelope, table of requests, joining
-//	seat      one membership: who is here (view.go), what is told of it
-//	          (render.go), what is asked of the room (room.go, chat.go)
-//	publisher what the client sends (publish.go)
-//	receiver  what the client gets of one member (subscribe.go)
-//	exchange  at most one unanswered request of ours at a time
+//	speaker    one connection: envelope, requests, joining
+//	seat       one membership: its view of the room (members.go), events (render.go)
+//	           and requests (moderation.go, chat.go)
+//	publisher  the media that the client sends (publish.go)
+//	receiver   the media that the client gets from one member (subscribe.go)
+//	exchange   sends our requests to the client one at a time
 package ahoy
 
 import (
@@ -59,7 +58,7 @@ type Redirect struct {
 	URL string
 }
 
-// Room is what a conference is like whose creator does not say.
+// Room is the default settings of conferences that clients create.
 type Room struct {
 	// Members at the same time. 0: no limit.
 	MaxMember int
@@ -79,7 +78,7 @@ type Room struct {
 	Unlisted bool
 }
 
-// DefaultConfig is what holds where the section says nothing.
+// DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{MaskIP: true, Notes: true, Create: true, Room: Room{
 		NeverJoined: 10 * time.Minute, EmptyTimeout: 2 * time.Minute, // PROTOCOL.md 8.5
@@ -129,14 +128,13 @@ func (Dialect) Name() string { return Name }
 // Subprotocols implements dialects.Dialect.
 func (Dialect) Subprotocols() []string { return []string{subprotocol} }
 
-// strangers is how long a socket may stay open without a conference: a socket
-// that only creates is closed by its client, and the screen extension forgets
-// some (PROTOCOL.md 4.2).
-const strangers = 3 * time.Minute
+// joinTimeout is how long a socket may stay open without a conference. The screen extension forgets
+// to close some (PROTOCOL.md 4.2).
+const joinTimeout = 3 * time.Minute
 
 // limits of a connection. The web client connects while its user still types.
 func limits() dialects.Limits {
-	return dialects.Limits{First: strangers, Join: strangers}
+	return dialects.Limits{First: joinTimeout, Join: joinTimeout}
 }
 
 // Mount implements dialects.Dialect. Clients may ask for any path (PROTOCOL.md 2).

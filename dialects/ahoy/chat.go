@@ -7,8 +7,8 @@ import (
 	"dragoman/bridge"
 )
 
-// What Ahoy members tell each other beside the plain text: the whole message
-// object, so that it arrives byte for byte (PROTOCOL.md 4.8, 10.5).
+// Between Ahoy members the whole message object travels beside the plain text, so that it arrives
+// byte for byte (PROTOCOL.md 4.8, 10.5).
 const (
 	chatAttr  = "ahoy/message" // of a Said
 	chatTopic = "ahoy/message" // of a Data, for what only Ahoy members understand
@@ -80,8 +80,8 @@ func chatOf(s string) (string, error) {
 	return string(b), err
 }
 
-// said renders a chat message. There is no private chat here, and what was said
-// to some is not shown as if it was said to all.
+// said renders a chat message to the room. Private and group messages are dropped: they would look
+// public.
 func (t *seat) said(_ context.Context, e bridge.Said) error {
 	if e.From == t.me.who().ID || !e.To.IsZero() || e.Group != "" {
 		return nil
@@ -117,8 +117,8 @@ func (t *seat) data(_ context.Context, e bridge.Data) error {
 	return t.s.say("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: e.Data})
 }
 
-// note tells in words what the protocol has no message for. It comes from the
-// member that it is about, because some clients drop what unknown members say.
+// note sends a chat line for something that the protocol cannot express. It comes from the member
+// that it is about, because some clients drop messages of unknown members.
 func (t *seat) note(about *member, text string) error {
 	if !t.s.cfg.Notes {
 		return nil

@@ -4,7 +4,7 @@ import (
 	"dragoman/bridge"
 )
 
-// outcome is what a response says about how it went.
+// outcome is the status and the reason of a response.
 type outcome struct {
 	status int
 	reason string

@@ -7,10 +7,9 @@ import (
 	"dragoman/dialects"
 )
 
-// exchange is requests of ours of one sort, one at a time: clients cannot tell
-// the answers of two apart (PROTOCOL.md 7.2, 7.3). While one is unanswered the latest of
-// those that come waits; it goes out when the first was answered or has timed
-// out.
+// exchange sends our requests of one type one at a time, because clients' answers to two cannot be
+// told apart (PROTOCOL.md 7.2, 7.3). While one is unanswered, only the latest further one is kept.
+// It goes out after the answer or its timeout.
 type exchange struct {
 	c       *dialects.Conn
 	id      string // transactionID of the one that is unanswered; empty: none is
@@ -18,8 +17,8 @@ type exchange struct {
 	next    func(context.Context) error
 }
 
-// free calls send now, or once there is no unanswered request any more.
-func (x *exchange) free(ctx context.Context, send func(context.Context) error) error {
+// whenFree calls send now, or once there is no unanswered request any more.
+func (x *exchange) whenFree(ctx context.Context, send func(context.Context) error) error {
 	if x.id != "" {
 		x.next = send
 		return nil
@@ -40,8 +39,8 @@ func (x *exchange) sent(id string, within time.Duration, fail func(context.Conte
 	})
 }
 
-// take ends the unanswered request if id is its own. Whoever takes goes on with
-// proceed.
+// take reports whether id is that of the unanswered request, and marks it answered. The caller
+// then calls proceed.
 func (x *exchange) take(id string) bool {
 	if x.id == "" || x.id != id {
 		return false
@@ -65,8 +64,8 @@ func (x *exchange) proceed(ctx context.Context) error {
 	return send(ctx)
 }
 
-// drop forgets what waits. What is unanswered stays so: its answer may still
-// come, and must not be taken for another's.
+// drop discards the waiting request. The unanswered one stays, so that its answer is not mistaken
+// for another's.
 func (x *exchange) drop() { x.next = nil }
 
 // end forgets everything.

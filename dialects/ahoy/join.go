@@ -122,9 +122,9 @@ func (s *speaker) join(ctx context.Context, m message) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	s.stay()
+	s.stopJoinTimer()
 	if session.At.Waiting {
-		s.wait = &knocker{session: session, request: m}
+		s.wait = &waitingJoin{session: session, request: m}
 		return answer{later: true}, nil
 	}
 	s.sit(session, session.At)
@@ -213,34 +213,33 @@ func (s *speaker) part(ctx context.Context, why bridge.Reason) error {
 		s.seat = nil
 		s.c.Log.Info("left")
 		s.c.Log = s.log
-		s.stray()
+		s.startJoinTimer()
 	default:
 		return nil
 	}
 	return s.c.Leave(ctx, session, why)
 }
 
-// stray ends the connection unless it joins again.
-func (s *speaker) stray() {
-	s.reap = s.c.After(strangers, func(context.Context) error { return dialects.ErrTimeout })
+// startJoinTimer closes the connection unless it joins within joinTimeout.
+func (s *speaker) startJoinTimer() {
+	s.cancelJoinTimer = s.c.After(joinTimeout, func(context.Context) error { return dialects.ErrTimeout })
 }
 
-// stay takes that back.
-func (s *speaker) stay() {
-	if s.reap != nil {
-		s.reap()
-		s.reap = nil
+// stopJoinTimer cancels startJoinTimer.
+func (s *speaker) stopJoinTimer() {
+	if s.cancelJoinTimer != nil {
+		s.cancelJoinTimer()
+		s.cancelJoinTimer = nil
 	}
 }
 
-// knocker waits to be let in: the response to its join waits with it
-// (PROTOCOL.md 4.2).
-type knocker struct {
+// waitingJoin is a join in the waiting room. Its response is sent on admission (PROTOCOL.md 4.2).
+type waitingJoin struct {
 	session *bridge.Session
 	request message
 }
 
-// waiting takes what one is told who waits.
+// waiting handles an event while the client is in the waiting room.
 func (s *speaker) waiting(ctx context.Context, e bridge.Event) error {
 	switch e := e.(type) {
 	case bridge.Admitted:
@@ -273,7 +272,7 @@ func (s *speaker) waiting(ctx context.Context, e bridge.Event) error {
 func (s *speaker) refuse(o outcome) error {
 	w := s.wait
 	s.wait = nil
-	s.stray()
+	s.startJoinTimer()
 	return s.reply(w.request, nil, o)
 }
 

@@ -10,8 +10,7 @@ import (
 // What follows has no message in the protocol and is told as a chat line
 // ("noted" in README.md).
 
-// changed notes a participant anew. Of what is different only hands and names
-// are told.
+// changed updates a participant. Only changes of hand and name are announced.
 func (t *seat) changed(_ context.Context, e bridge.Changed) error {
 	m := t.people[e.P.ID]
 	if m == nil {
@@ -26,7 +25,7 @@ func (t *seat) changed(_ context.Context, e bridge.Changed) error {
 		return t.introduce(m)
 	}
 	if e.What&bridge.NameChanged != 0 && before.Name != e.P.Name {
-		if err := t.note(m, known(before.Name)+" is now called "+known(e.P.Name)); err != nil {
+		if err := t.note(m, nameOrSomebody(before.Name)+" is now called "+nameOrSomebody(e.P.Name)); err != nil {
 			return err
 		}
 	}
@@ -35,13 +34,13 @@ func (t *seat) changed(_ context.Context, e bridge.Changed) error {
 		return nil
 	}
 	if up {
-		return t.note(m, known(e.P.Name)+" raises a hand")
+		return t.note(m, nameOrSomebody(e.P.Name)+" raises a hand")
 	}
-	return t.note(m, known(e.P.Name)+" lowers the hand")
+	return t.note(m, nameOrSomebody(e.P.Name)+" lowers the hand")
 }
 
-// known is a name for a sentence.
-func known(name string) string {
+// nameOrSomebody is a name for a sentence.
+func nameOrSomebody(name string) string {
 	if name == "" {
 		return "Somebody"
 	}
@@ -51,9 +50,9 @@ func known(name string) string {
 // person returns who did something, for a note; oneself when that is not known.
 func (t *seat) person(id bridge.ParticipantID) (*member, string) {
 	if m := t.people[id]; m != nil {
-		return m, known(m.who().Name)
+		return m, nameOrSomebody(m.who().Name)
 	}
-	return t.me, known("")
+	return t.me, nameOrSomebody("")
 }
 
 func (t *seat) recording(_ context.Context, e bridge.Recording) error {
@@ -64,8 +63,8 @@ func (t *seat) recording(_ context.Context, e bridge.Recording) error {
 	return t.note(m, "The recording has ended")
 }
 
-// knocked: one who is put back into the waiting room has to go, and waits when it
-// joins again.
+// knocked notes who is waiting. A client that is itself sent to the waiting room is disconnected,
+// and waits when it joins again.
 func (t *seat) knocked(_ context.Context, e bridge.Knocked) error {
 	if e.P.ID == t.me.who().ID {
 		return t.over(0)
@@ -73,7 +72,7 @@ func (t *seat) knocked(_ context.Context, e bridge.Knocked) error {
 	if e.Gone {
 		return nil
 	}
-	return t.note(t.me, known(e.P.Name)+" waits to be let in")
+	return t.note(t.me, nameOrSomebody(e.P.Name)+" waits to be let in")
 }
 
 func (t *seat) muteAsked(_ context.Context, e bridge.MuteAsked) error {
@@ -90,8 +89,8 @@ func (t *seat) invited(_ context.Context, e bridge.Invited) error {
 	return t.note(m, name+" asks you to join "+string(e.Room))
 }
 
-// restarting: the server says so itself. It is a member for as long as it speaks, because
-// some clients drop what unknown members say.
+// restarting announces a restart from a member that joins for this one message, because some
+// clients drop messages of unknown members.
 func (t *seat) restarting(_ context.Context, e bridge.Restarting) error {
 	if !t.s.cfg.Notes {
 		return nil

@@ -36,12 +36,12 @@ type publisher struct {
 
 // leg is a connection for the stream.
 type leg struct {
-	peer   bridge.Peer
-	kinds  kinds // asked for; once answered, what really comes
-	heard  kinds // of which the first packet came
-	layers []bridge.Layer
-	told   bool   // the room was told
-	hurry  func() // takes back the end of waiting for the other track; nil: it is not waited for
+	peer       bridge.Peer
+	kinds      kinds // asked for; once answered, what really comes
+	heard      kinds // of which the first packet came
+	layers     []bridge.Layer
+	told       bool   // the room was told
+	cancelWait func() // cancels the wait for the second track; may be nil
 }
 
 // share handles MEDIA_SHARE_request (PROTOCOL.md 4.4).
@@ -50,7 +50,7 @@ func (t *seat) share(ctx context.Context, m message) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	g := &t.giving
+	g := &t.publisher
 	want := kinds{bool(q.Audio), bool(q.Video)}
 	if want.none() {
 		if !maySpeak(t.me.who().Can) {
@@ -70,7 +70,7 @@ func (t *seat) share(ctx context.Context, m message) (answer, error) {
 	}
 	g.wish, g.source, g.retried = q, src, false
 	if g.exchange.id != "" {
-		return answer{}, g.exchange.free(ctx, g.again)
+		return answer{}, g.exchange.whenFree(ctx, g.again)
 	}
 	l, offer, err := g.open(ctx)
 	if err != nil {
@@ -149,7 +149,7 @@ func (g *publisher) ask(l *leg, offer bridge.SDP) error {
 	return g.t.s.say("MEDIA_RECEIVE_request", q)
 }
 
-// again opens a connection for what was wished last, and asks for it.
+// again opens and offers a connection for the client's latest share request.
 func (g *publisher) again(ctx context.Context) error {
 	l, offer, err := g.open(ctx)
 	if err != nil {
@@ -165,7 +165,7 @@ func (g *publisher) again(ctx context.Context) error {
 // received handles MEDIA_RECEIVE_response (PROTOCOL.md 7.2, 7.6). An answer that nobody has
 // asked for is ignored.
 func (t *seat) received(ctx context.Context, m message) error {
-	g := &t.giving
+	g := &t.publisher
 	if !g.exchange.take(m.transaction()) {
 		return nil
 	}
@@ -205,7 +205,7 @@ func (g *publisher) answered(ctx context.Context, l *leg, m message) {
 	g.current = l
 }
 
-// failed gives up a connection. What the one before it sends goes on.
+// failed gives up a connection. If it was to replace another, that one goes on.
 func (g *publisher) failed(ctx context.Context, l *leg, why string) {
 	if l == nil {
 		return
@@ -233,7 +233,7 @@ func (g *publisher) legOf(id bridge.PeerID) *leg {
 	return nil
 }
 
-// changed implements party. A connection that has failed is tried once more, and
+// changed implements peerOwner. A connection that has failed is tried once more, and
 // then the stream ends (PROTOCOL.md 10.2).
 func (g *publisher) changed(ctx context.Context, id bridge.PeerID, s bridge.PeerState) error {
 	l := g.legOf(id)
@@ -251,15 +251,15 @@ func (g *publisher) changed(ctx context.Context, id bridge.PeerID, s bridge.Peer
 		g.retried = true
 		g.close(l)
 		g.current = nil
-		return g.exchange.free(ctx, g.again)
+		return g.exchange.whenFree(ctx, g.again)
 	case bridge.PeerClosed:
 		g.failed(ctx, l, "the connection of a stream was closed")
 	}
 	return nil
 }
 
-// track implements party. The room is told of a stream when all of it is there,
-// or enough time has passed since some was (PROTOCOL.md 7.6).
+// track implements peerOwner. The stream is published when all its tracks have packets, or mediaTime
+// after the first (PROTOCOL.md 7.6).
 func (g *publisher) track(ctx context.Context, e bridge.PeerTrack) error {
 	l := g.legOf(e.Peer)
 	if l == nil || !e.Live {
@@ -280,10 +280,10 @@ func (g *publisher) track(ctx context.Context, e bridge.PeerTrack) error {
 
 // wait tells the room of the stream when mediaTime has passed, at the latest.
 func (g *publisher) wait(l *leg) {
-	if l.told || l.hurry != nil {
+	if l.told || l.cancelWait != nil {
 		return
 	}
-	l.hurry = g.t.s.c.After(mediaTime, func(ctx context.Context) error {
+	l.cancelWait = g.t.s.c.After(mediaTime, func(ctx context.Context) error {
 		g.publish(ctx, l)
 		return nil
 	})
@@ -330,7 +330,7 @@ func (g *publisher) forget() {
 	g.offered, g.current = nil, nil
 }
 
-// unpublish ends the stream in the room. The next one is another.
+// unpublish ends the stream in the room. The next one gets a new id.
 func (g *publisher) unpublish(ctx context.Context) {
 	if g.live {
 		err := g.t.session.Do(ctx, bridge.Unpublish{ID: g.pub})
@@ -352,8 +352,8 @@ func (g *publisher) close(l *leg) {
 	if l == nil {
 		return
 	}
-	if l.hurry != nil {
-		l.hurry()
+	if l.cancelWait != nil {
+		l.cancelWait()
 	}
 	g.t.disconnect(l.peer)
 }

@@ -61,8 +61,8 @@ func (t *seat) description(text string) error {
 // kicked ends the connection (PROTOCOL.md 5.3).
 func (t *seat) kicked(context.Context, bridge.Kicked) error { return t.over(0) }
 
-// ended: the conference is gone. Clients are told to go, but for a node that goes
-// down: they come back elsewhere by themselves.
+// ended ends the conference for the client. On a shutdown it only closes the connection, and the
+// client reconnects.
 func (t *seat) ended(_ context.Context, e bridge.Ended) error {
 	switch e.Reason {
 	case bridge.ByShutdown, bridge.ByMove:
@@ -84,20 +84,20 @@ func (t *seat) relocated(context.Context, bridge.Relocated) error {
 	return &dialects.Hangup{Code: websocket.CloseServiceRestart, Reason: "join again"}
 }
 
-// joinedBy tells a new member, without media even if it has some (PROTOCOL.md 5.1).
+// joinedBy announces a new member, always without media (PROTOCOL.md 5.1).
 func (t *seat) joinedBy(_ context.Context, e bridge.Joined) error {
 	if e.P.Kind.Hidden() {
 		return nil
 	}
 	m := t.addMember(e.P)
 	if e.P.Name == "" && e.P.Dialect != Name {
-		m.unnamed = t.s.c.After(naming, func(context.Context) error { return t.introduce(m) })
+		m.unnamed = t.s.c.After(nameTime, func(context.Context) error { return t.introduce(m) })
 		return nil
 	}
 	return t.welcomeMember(m)
 }
 
-// introduce tells a member that was kept back, and what it shares.
+// introduce announces a member that was held back for its name, and then its media.
 func (t *seat) introduce(m *member) error {
 	if m.unnamed == nil {
 		return nil
@@ -122,14 +122,14 @@ func (t *seat) left(_ context.Context, e bridge.Left) error {
 	return t.farewell(m)
 }
 
-// farewell forgets a member and tells so. Nothing is told about it afterwards.
+// farewell announces that a member has left, and cancels all further messages about it.
 func (t *seat) farewell(m *member) error {
 	unknown := m.unnamed != nil
 	m.forget()
 	id := m.id()
-	if r := t.getting[id]; r != nil {
+	if r := t.receivers[id]; r != nil {
 		r.end()
-		delete(t.getting, id)
+		delete(t.receivers, id)
 	}
 	if unknown {
 		return nil
@@ -155,8 +155,8 @@ func (t *seat) published(ctx context.Context, e bridge.Published) error {
 	return nil
 }
 
-// republished: mute is an event to everybody, oneself included; what is there or
-// not is told to the others only (PROTOCOL.md 8.3, 8.4).
+// republished announces a changed stream. Mute events go to everybody, its owner included; changed
+// tracks only to the others (PROTOCOL.md 8.3, 8.4).
 func (t *seat) republished(_ context.Context, e bridge.PublicationChanged) error {
 	m := t.streams[e.Pub.ID]
 	if m == nil {
@@ -171,9 +171,9 @@ func (t *seat) republished(_ context.Context, e bridge.PublicationChanged) error
 	t.touch(m)
 	if before.audio && after.audio && before.audioMuted != after.audioMuted {
 		if after.audioMuted {
-			return t.happened(m, "audio_muted")
+			return t.mediaEvent(m, "audio_muted")
 		}
-		return t.happened(m, "audio_unmuted")
+		return t.mediaEvent(m, "audio_unmuted")
 	}
 	return nil
 }
@@ -186,15 +186,15 @@ func (t *seat) unpublished(_ context.Context, e bridge.Unpublished) error {
 	delete(t.streams, e.Pub.ID)
 	m.stream = stream{}
 	if m == t.me {
-		if t.giving.pub == e.Pub.ID {
-			t.giving.revoked()
+		if t.publisher.pub == e.Pub.ID {
+			t.publisher.revoked()
 		}
 		return nil
 	}
 	if m.extra() {
 		return t.farewell(m)
 	}
-	if r := t.getting[m.id()]; r != nil {
+	if r := t.receivers[m.id()]; r != nil {
 		r.exchange.drop()
 		r.close()
 	}
@@ -209,19 +209,19 @@ func (t *seat) talking(_ context.Context, e bridge.Talking) error {
 	}
 	m.talking = e.On
 	if !e.On {
-		return t.happened(m, "stop_speaking")
+		return t.mediaEvent(m, "stop_speaking")
 	}
 	t.room.Speaker = e.ID
 	if m != t.me && !m.told.audio {
 		return nil // the message that there is sound says it, too
 	}
-	return t.happened(m, "start_speaking")
+	return t.mediaEvent(m, "start_speaking")
 }
 
-// happened sends a MEDIA_event (PROTOCOL.md 5.8).
-func (t *seat) happened(m *member, what string) error {
+// mediaEvent sends a MEDIA_event (PROTOCOL.md 5.8).
+func (t *seat) mediaEvent(m *member, what string) error {
 	if m.unnamed != nil {
-		return nil // how it is then, it is introduced
+		return nil // its introduction will have the current state
 	}
 	return t.s.say("MEDIA_event", &mediaEvent{Member: m.ref(), Event: what})
 }

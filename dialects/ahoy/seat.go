@@ -14,16 +14,16 @@ type seat struct {
 	room    bridge.Info // as it was told last
 	me      *member
 
-	people  map[bridge.ParticipantID]*member // oneself included
-	streams map[bridge.PublicationID]*member // who shares what
-	peers   map[bridge.PeerID]party          // connections of this client
-	getting map[string]*receiver             // what it receives, by memberID
-	giving  publisher                        // what it sends
-	at      []*member                        // who was there at the join, in order
+	people    map[bridge.ParticipantID]*member // oneself included
+	streams   map[bridge.PublicationID]*member // who shares what
+	peers     map[bridge.PeerID]peerOwner      // connections of this client
+	receivers map[string]*receiver             // what it receives, by memberID
+	publisher publisher                        // what it sends
+	at        []*member                        // who was there at the join, in order
 }
 
-// A party is what a connection belongs to: the publisher or a receiver.
-type party interface {
+// A peerOwner gets the events of a peer connection: the publisher or a receiver.
+type peerOwner interface {
 	changed(ctx context.Context, p bridge.PeerID, s bridge.PeerState) error
 	track(ctx context.Context, e bridge.PeerTrack) error
 }
@@ -31,21 +31,20 @@ type party interface {
 func newSeat(s *speaker, session *bridge.Session, at bridge.Snapshot) *seat {
 	t := &seat{
 		s: s, session: session, room: at.Room,
-		people:  map[bridge.ParticipantID]*member{},
-		streams: map[bridge.PublicationID]*member{},
-		peers:   map[bridge.PeerID]party{},
-		getting: map[string]*receiver{},
+		people:    map[bridge.ParticipantID]*member{},
+		streams:   map[bridge.PublicationID]*member{},
+		peers:     map[bridge.PeerID]peerOwner{},
+		receivers: map[string]*receiver{},
 	}
-	t.giving.t, t.giving.exchange.c = t, s.c
+	t.publisher.t, t.publisher.exchange.c = t, s.c
 	t.at = t.load(at)
 	t.me = t.addMember(at.Self)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // nobody needs the rest again
 	return t
 }
 
-// conferenceName is what members are told that a room is called. The web client lets
-// the extension that shares the screen join by it (PROTOCOL.md 4.2), and a room that is not listed
-// is not found by its title.
+// conferenceName returns the name that members see. The screen extension joins by it
+// (PROTOCOL.md 4.2), so an unlisted room, which cannot be found by its title, shows its id.
 func conferenceName(room bridge.Info) string {
 	if room.Title == "" || room.Unlisted {
 		return string(room.ID)
@@ -92,7 +91,7 @@ func (t *seat) iceServers() (all []iceServer) {
 	return all
 }
 
-// welcome tells what the response to the join cannot.
+// welcome sends the notes that follow the response to a join.
 func (t *seat) welcome(context.Context) error {
 	if t.room.Recording {
 		return t.note(t.me, "This conference is being recorded")
@@ -100,8 +99,8 @@ func (t *seat) welcome(context.Context) error {
 	return nil
 }
 
-// connect makes a connection for a party.
-func (t *seat) connect(ctx context.Context, p party, o bridge.PeerOptions) (bridge.Peer, error) {
+// connect opens a peer connection whose events go to p.
+func (t *seat) connect(ctx context.Context, p peerOwner, o bridge.PeerOptions) (bridge.Peer, error) {
 	peer, err := t.session.Connect(ctx, o)
 	if err != nil {
 		return nil, err
@@ -121,10 +120,10 @@ func (t *seat) disconnect(p bridge.Peer) {
 	}
 }
 
-// closePeers closes all connections and takes back what is to be told later.
+// closePeers closes all peer connections and cancels all pending messages.
 func (t *seat) closePeers() {
-	t.giving.end()
-	for _, r := range t.getting {
+	t.publisher.end()
+	for _, r := range t.receivers {
 		r.end()
 	}
 	for _, m := range t.people {
@@ -135,7 +134,7 @@ func (t *seat) closePeers() {
 	}
 }
 
-// forget takes back what is to be told of a member.
+// forget cancels the pending messages about a member.
 func (m *member) forget() {
 	if m.pending != nil {
 		m.pending()

@@ -16,13 +16,13 @@ import (
 
 // speaker is the state of one connection. It is in at most one conference.
 type speaker struct {
-	cfg   Config
-	names *dialects.Directory
-	c     *dialects.Conn
-	log   *slog.Logger // of the connection, without a member
-	seat  *seat        // nil: no member
-	wait  *knocker     // nil: does not wait to be let in
-	reap  func()       // takes back the end of a connection without a conference
+	cfg             Config
+	names           *dialects.Directory
+	c               *dialects.Conn
+	log             *slog.Logger // of the connection, without a member
+	seat            *seat        // nil: no member
+	wait            *waitingJoin // nil: does not wait to be let in
+	cancelJoinTimer func()       // cancels the join timer; may be nil
 
 	bad tally
 }
@@ -214,7 +214,7 @@ func (t *tally) more() int {
 	return t.n
 }
 
-// flood takes a frame that is no message.
+// flood counts a malformed frame, and ends the connection after too many.
 func (s *speaker) flood(err error) error {
 	s.c.Log.Debug("frame ignored", "err", err)
 	s.c.Refused()

@@ -15,7 +15,7 @@ type receiver struct {
 	exchange exchange
 	current  *reception // answered; nil: nothing is received
 	offered  *reception // not answered yet; nil: none is, or nobody wants it any more
-	hinted   bool       // that there is more than what is received
+	hinted   bool       // the client was told once that it misses a track
 }
 
 // reception is a connection on which a member's media go to the client.
@@ -51,7 +51,7 @@ func (t *seat) get(ctx context.Context, w wish) error {
 		return nil
 	}
 	want := kinds{bool(w.Audio), bool(w.Video)}
-	r := t.getting[w.MemberID]
+	r := t.receivers[w.MemberID]
 	switch {
 	case want.none():
 		if r != nil {
@@ -63,9 +63,9 @@ func (t *seat) get(ctx context.Context, w wish) error {
 		return nil // the client asks again when there is something
 	case r == nil:
 		r = &receiver{t: t, id: w.MemberID, exchange: exchange{c: t.s.c}}
-		t.getting[w.MemberID] = r
+		t.receivers[w.MemberID] = r
 	}
-	return r.exchange.free(ctx, func(ctx context.Context) error { return r.ask(ctx, m, want) })
+	return r.exchange.whenFree(ctx, func(ctx context.Context) error { return r.ask(ctx, m, want) })
 }
 
 // has returns what the member shares.
@@ -73,8 +73,8 @@ func (m *member) has() kinds {
 	return kinds{m.stream.audio != bridge.Absent, m.stream.video != bridge.Absent}
 }
 
-// ask makes a new connection and offers what was asked and is there. The one
-// before it goes on until the client has answered.
+// ask offers the wanted tracks that the member has on a new connection. The previous one goes on
+// until the client answers.
 func (r *receiver) ask(ctx context.Context, m *member, want kinds) error {
 	want = want.and(m.has())
 	if want.none() {
@@ -93,9 +93,9 @@ func (r *receiver) ask(ctx context.Context, m *member, want kinds) error {
 	return r.t.s.say("SDP_request", q)
 }
 
-// unanswered gives up an offer. One of the clients takes the offer that its last
-// request but one has brought for the answer to both, and overlooks the next. It
-// keeps what it has got; if that is less than there is, it is told once to ask again.
+// unanswered gives up an offer. After two quick requests, one client takes the first offer as the
+// reply to both and ignores the second. If it then has fewer tracks than exist, one
+// MEDIA_indication makes it ask again.
 func (r *receiver) unanswered(m *member) error {
 	missed := r.offered
 	r.drop(&r.offered)
@@ -126,7 +126,7 @@ func (r *receiver) open(ctx context.Context, m *member, want kinds) (bridge.SDP,
 // ignored.
 func (t *seat) described(ctx context.Context, m message) error {
 	id := m.transaction()
-	r := t.getting[id]
+	r := t.receivers[id]
 	if r == nil || !r.exchange.take(id) {
 		return nil
 	}
@@ -153,7 +153,7 @@ func (r *receiver) answered(ctx context.Context, m message) {
 	r.drop(&r.offered)
 }
 
-// changed implements party. What has failed is not tried again: the client asks
+// changed implements peerOwner. What has failed is not tried again: the client asks
 // when it wants to.
 func (r *receiver) changed(_ context.Context, id bridge.PeerID, s bridge.PeerState) error {
 	if s != bridge.PeerFailed && s != bridge.PeerClosed {
@@ -167,7 +167,7 @@ func (r *receiver) changed(_ context.Context, id bridge.PeerID, s bridge.PeerSta
 	return nil
 }
 
-// track implements party.
+// track implements peerOwner.
 func (*receiver) track(context.Context, bridge.PeerTrack) error { return nil }
 
 // drop closes a connection and forgets it; nil is none.

@@ -336,8 +336,7 @@ type (
 		envelope
 		From    memberRef       `json:"from"`
 		Message json.RawMessage `json:"message"`
-		// Notice is there where the server itself says something: clients of our own show
-		// it to everybody at once.
+		// Notice marks a message of the server itself. The lobby shows it at once.
 		Notice bool `json:"notice,omitempty"`
 	}
 	receiveMedia struct { // MEDIA_RECEIVE_request

@@ -1,16 +1,17 @@
-// Package asn speaks the conference interface of the UCServer family, version 6.4:
-// ROSE over WebSocket, HTTP and plain TCP, in JSON and in BER (package rose).
+// Package asn speaks the conference interface of the UCServer family, version 6.4: ROSE over
+// WebSocket, HTTP and plain TCP, in JSON and in BER (package rose). Comments cite the wire
+// reference, PROTOCOL.md. "Party" is the protocol's word for a participant.
 //
-// PROTOCOL.md is the wire reference that comments name. One goroutine per
-// connection runs everything of it, so there is no lock.
+// Each connection runs in one goroutine, without locks.
 //
-//	server     settings and routes; who calls (identity.go, token.go), what is a conference (conference.go)
-//	speaker    one connection: encoding, table of operations, its parties
-//	seat       one party: who is here (view.go), what is told of it (render.go)
-//	house      how a party is reached from another connection or over HTTP
-//	uplink     the publishing leg
-//	downlink   a subscription (subscribe.go: what is asked of it)
-//	meetings   what is scheduled (draft.go), and the mail about it (invite.go, package ical)
+//	server    settings and routes
+//	caller    one call: who makes it (identity.go), and its operation (operations.go)
+//	speaker   one connection: its encoding and its parties
+//	seat      one party: its view of the room (members.go) and its events (render.go)
+//	bus       how a party is reached from another connection or over HTTP
+//	uplink    the peer connection on which a party publishes
+//	downlink  the peer connection of one subscription
+//	draft     a scheduled meeting on its way to the store (meetings.go, invite.go)
 package asn
 
 import (
@@ -64,7 +65,7 @@ type Config struct {
 	Room Room
 }
 
-// Room is what conferences are like that are made here.
+// Room is the settings of conferences that this dialect creates.
 type Room struct {
 	// Parties at the same time. 0: no limit.
 	MaxMember int
@@ -74,7 +75,7 @@ type Room struct {
 	EmptyTimeout time.Duration
 }
 
-// DefaultConfig is what holds where the section says nothing.
+// DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
 		CallbackTimeout: 5 * time.Second, Adhoc: true, KeepAlive: 30 * time.Second, TokenLife: time.Hour,
@@ -82,7 +83,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// noDomain is the domain of nobody (RFC 2606).
+// noDomain is the default domain, reserved never to exist (RFC 2606).
 const noDomain = "dragoman.invalid"
 
 // Validate says which setting is wrong.
@@ -124,9 +125,9 @@ func (c Config) validateLogin() error {
 	return nil
 }
 
-// Advice says which settings are good for a trial only, and what to do about them:
-// by key of the section, or of the whole configuration. issuer says that there is an
-// identity provider, frame is the operator's limit in bytes, 0 for none.
+// Advice returns warnings about settings that are only fit for a trial, by configuration key.
+// issuer says that an identity provider is configured. frame is the operator's frame limit in
+// bytes, or 0.
 func (c Config) Advice(issuer bool, frame int64) map[string]string {
 	all := map[string]string{}
 	if c.UserFile == "" && c.Callback == "" && !issuer {
@@ -177,7 +178,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err != nil {
 		return err
 	}
-	d.server = &server{cfg: cfg, env: env, house: newHouse(env), passwords: passwords}
+	d.server = &server{cfg: cfg, env: env, bus: newBus(env), passwords: passwords}
 	if !env.Dev {
 		issuer := false
 		if env.Login != nil {
@@ -192,9 +193,9 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	return nil
 }
 
-// passwords returns who may log in with a password; nil: whoever the server lets in.
-// Where the section does not say it that is nobody: anybody could call himself the
-// organizer of a meeting.
+// passwords returns the gate for password logins, or nil to accept whomever the server's gate
+// accepts. Without a setting it refuses everybody, or anybody could claim to be a meeting's
+// organizer.
 func passwords(cfg Config, env dialects.Env) (bridge.Gate, error) {
 	switch {
 	case cfg.UserFile != "":
@@ -214,12 +215,12 @@ func (d *Dialect) Raw() (address string, serve func(ctx context.Context, c net.C
 	return d.server.cfg.RawListen, d.server.raw
 }
 
-// server is what all connections and requests have. It does not change.
+// server is the state that all connections and requests share. Only its cache changes.
 type server struct {
 	cfg   Config
 	env   dialects.Env
-	house house
-	told  shelf
+	bus   bus
+	cache partyCache
 
 	passwords bridge.Gate // who logs in, of those whom env.Gate lets in; nil: all of them
 }
@@ -238,13 +239,12 @@ func (d *server) mount(mux dialects.Mux) {
 		"/controller/client/ucws":    d.locate,
 		"/rest/{operation}":          d.rest,
 	} {
-		mux.HandleFunc(pattern, d.fromPages(h))
+		mux.HandleFunc(pattern, d.withCORS(h))
 	}
 }
 
-// fromPages lets pages of other hosts use a route, if they may (Fetch Standard, 3.2). A
-// browser asks first whether a request with such headers is welcome.
-func (d *server) fromPages(h http.HandlerFunc) http.HandlerFunc {
+// withCORS adds CORS headers for the origins in Config.Origins, and answers preflight requests.
+func (d *server) withCORS(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Add("Vary", "Origin")
 		if origin := r.Header.Get("Origin"); origin != "" && (slices.Contains(d.cfg.Origins, origin) || slices.Contains(d.cfg.Origins, "*")) {
@@ -264,8 +264,8 @@ func (d *server) fromPages(h http.HandlerFunc) http.HandlerFunc {
 // 1 MiB in base64, and what is around it.
 const maxMessage = 2 << 20
 
-// limits of a connection. One without a party is no stranger: meetings are
-// scheduled on it. Pings go out every 10 s, and three may be lost (PROTOCOL.md 4.1).
+// limits of a connection. It need not join, because it may only schedule meetings. Pings go out
+// every 10 s, and three may be lost (PROTOCOL.md 4.1).
 func limits() dialects.Limits {
 	return dialects.Limits{
 		Read: maxMessage, Rate: 50, Burst: 400, // a browser sends some twenty candidates for each leg

@@ -11,8 +11,7 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// conference is what is known of one: it is preallocated, or a room of that name
-// runs, or both.
+// conference is a scheduled meeting, a stored room, a running room, or several of these.
 type conference struct {
 	id      bridge.RoomID
 	meeting *persist.Entry      // nil: nobody has scheduled it
@@ -63,35 +62,34 @@ func passed(m persist.Meeting, now time.Time) bool {
 	return !m.Ends.At.After(now)
 }
 
-// way is how somebody comes into a conference.
-type way struct {
+// admission is the terms on which a caller joins a conference.
+type admission struct {
 	room      bridge.RoomID
 	create    *bridge.Spec // what to make it of, if nobody is there
 	moderator bool
 	secret    bridge.Secret // that moderators need
 }
 
-// way finds out how somebody may come in; claims is nil for who has no token
-// (PROTOCOL.md 3501).
-func (d *server) way(ctx context.Context, id bridge.RoomID, claims *Claims) (w way, err error) {
+// admit decides whether and how a caller may join. claims is nil without a token (PROTOCOL.md 3501).
+func (d *server) admit(ctx context.Context, id bridge.RoomID, claims *Claims) (w admission, err error) {
 	c, err := d.find(ctx, id)
 	if err != nil {
 		return w, err
 	}
-	w = way{room: id, secret: d.moderatorSecret(id)}
+	w = admission{room: id, secret: d.moderatorSecret(id)}
 	switch {
 	case c.over(time.Now()):
 		return w, fail(rose.ConferenceEnded, "the conference was cancelled, or is over")
 	case c.stored != nil:
-		spec := d.shape(c.stored.Spec)
+		spec := d.withDefaults(c.stored.Spec)
 		w.create = &spec
 		if s := spec.Secrets[bridge.Moderator]; s != "" {
 			w.secret = s
 		}
-	case c.live == nil && (claims == nil || !d.cfg.Adhoc || c.foreign(claims)):
+	case c.live == nil && (claims == nil || !d.cfg.Adhoc || c.boundToken(claims)):
 		return w, fail(rose.ConferenceNotFound, "there is no such conference")
 	case c.live == nil:
-		spec := d.shape(bridge.Spec{})
+		spec := d.withDefaults(bridge.Spec{})
 		spec.Secrets = map[bridge.Role]bridge.Secret{bridge.Moderator: w.secret}
 		w.create, w.moderator = &spec, true
 	}
@@ -101,12 +99,11 @@ func (d *server) way(ctx context.Context, id bridge.RoomID, claims *Claims) (w w
 	return w, nil
 }
 
-// foreign reports whether a token was made for a conference that is not there any
-// more: it makes no new one.
-func (conference) foreign(claims *Claims) bool { return claims.Conference != "" }
+// boundToken reports whether a token is bound to a conference. Such a token creates no new one.
+func (conference) boundToken(claims *Claims) bool { return claims.Conference != "" }
 
-// shape fills in what rooms that are made here are like.
-func (d *server) shape(s bridge.Spec) bridge.Spec {
+// withDefaults fills the unset fields of a spec from Config.Room.
+func (d *server) withDefaults(s bridge.Spec) bridge.Spec {
 	if s.Max == 0 {
 		s.Max = d.cfg.Room.MaxMember
 	}
@@ -119,8 +116,8 @@ func (d *server) shape(s bridge.Spec) bridge.Spec {
 	return s
 }
 
-// moderatorSecret is what moderators of rooms of ours give, and nobody is ever told:
-// with it the others are just users, whatever dialect they speak.
+// moderatorSecret derives the moderators' secret of a room. No client learns it. Because the room
+// has one, everybody else is a plain user, in any dialect.
 func (d *server) moderatorSecret(id bridge.RoomID) bridge.Secret {
 	return bridge.Secret(hex.EncodeToString(d.env.IDs.Key("asn-room\x00" + string(id))[:16]))
 }

@@ -34,14 +34,14 @@ func (t *seat) configurePublishing(ctx context.Context, a *rose.ConfigurePublish
 	if err != nil {
 		return nil, err
 	}
-	r := &rose.ConfigurePublishingResult{Party: t.d.told.describe(m)}
+	r := &rose.ConfigurePublishingResult{Party: t.d.cache.describe(m)}
 	if m == t.me {
 		r.PublishID = t.up.publishID()
 	}
 	return r, nil
 }
 
-// checkPublishing holds what is common to settings of a publishing leg.
+// checkPublishing validates the media settings of a publishing leg.
 func checkPublishing(all []rose.MediaSetting) error {
 	for _, s := range all {
 		if s.Quality != nil || s.MaxBitrate != nil {
@@ -51,7 +51,7 @@ func checkPublishing(all []rose.MediaSetting) error {
 	return checkSettings(all)
 }
 
-// configureSelf changes one's own leg and what one says of oneself.
+// configureSelf changes the party's own publishing leg and description.
 func (t *seat) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArgument) error {
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return err
@@ -64,10 +64,10 @@ func (t *seat) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArg
 		next.Contact = tidy(*a.Contact)
 	}
 	if a.Capabilities != nil {
-		next.Capabilities = once(*a.Capabilities)
+		next.Capabilities = withoutDuplicates(*a.Capabilities)
 	}
 	if a.Properties != nil {
-		next.Properties = own(a.Properties)
+		next.Properties = clientProperties(a.Properties)
 	}
 	if err := t.maySet(next, a.Media); err != nil {
 		return err
@@ -91,8 +91,8 @@ func (t *seat) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArg
 	return t.set(ctx, a.Media)
 }
 
-// maySet checks settings of one's own leg. What a moderator of another dialect
-// holds down stays down (README.md).
+// maySet checks settings of the party's own leg. It cannot undo what a moderator of another
+// dialect has imposed.
 func (t *seat) maySet(next rose.ConferenceParty, all []rose.MediaSetting) error {
 	capable := t.self.Capabilities
 	t.self.Capabilities = next.Capabilities
@@ -102,7 +102,7 @@ func (t *seat) maySet(next rose.ConferenceParty, all []rose.MediaSetting) error 
 		if on && !t.capable(s.MediaType) {
 			return fail(rose.MediaNotSupported, "the capability for this media was not announced")
 		}
-		if on && !(t.me.who().Can | t.lifts).Has(permission(s.MediaType)) {
+		if on && !(t.me.who().Can | t.restorable).Has(permission(s.MediaType)) {
 			return fail(rose.Forbidden, "you are not allowed to publish this media")
 		}
 		if p, ok := t.me.stream(s.MediaType); ok && s.Muted != nil && !*s.Muted && state(p, s.MediaType) == bridge.Silenced {
@@ -112,7 +112,7 @@ func (t *seat) maySet(next rose.ConferenceParty, all []rose.MediaSetting) error 
 	return nil
 }
 
-// describe changes what one says of oneself.
+// describe changes the party's contact, capabilities and properties.
 func (t *seat) describe(ctx context.Context, next rose.ConferenceParty) error {
 	text := string(rose.JSON.Marshal(&next))
 	if len(text) > bridge.MaxAttrs {
@@ -148,11 +148,11 @@ func (t *seat) setPublisher(ctx context.Context, on *bool) error {
 		if t.me.who().Can&publishing == 0 {
 			return nil
 		}
-		t.lifts |= t.me.who().Can & publishing
+		t.restorable |= t.me.who().Can & publishing
 		return t.d.command(ctx, t.room.ID, bridge.Permit{Target: t.id, Remove: publishing})
 	}
 	if t.me.who().Can&publishing == 0 {
-		if err := t.lift(ctx, publishing); err != nil {
+		if err := t.restore(ctx, publishing); err != nil {
 			return err
 		}
 	}
@@ -165,10 +165,10 @@ func (t *seat) setPublisher(ctx context.Context, on *bool) error {
 	return nil
 }
 
-// lift takes back what an asn moderator has taken, or the party has given up itself.
-func (t *seat) lift(ctx context.Context, want bridge.Permissions) error {
-	missing := want &^ t.me.who().Can & t.lifts
-	if want&^t.me.who().Can&^t.lifts == want {
+// restore restores permissions that an asn moderator has taken, or that the party has given up.
+func (t *seat) restore(ctx context.Context, want bridge.Permissions) error {
+	missing := want &^ t.me.who().Can & t.restorable
+	if want&^t.me.who().Can&^t.restorable == want {
 		return fail(rose.Forbidden, "you are not allowed to publish")
 	}
 	if missing == 0 {
@@ -189,8 +189,8 @@ func (t *seat) set(ctx context.Context, all []rose.MediaSetting) error {
 		}
 		if s.Enabled != nil {
 			w.off, w.revoked = !*s.Enabled, false
-			if need := permission(s.MediaType); *s.Enabled && !t.me.who().Can.Has(need) && t.lifts.Has(need) {
-				if err := t.lift(ctx, need); err != nil {
+			if need := permission(s.MediaType); *s.Enabled && !t.me.who().Can.Has(need) && t.restorable.Has(need) {
+				if err := t.restore(ctx, need); err != nil {
 					return err
 				}
 			}
@@ -200,8 +200,8 @@ func (t *seat) set(ctx context.Context, all []rose.MediaSetting) error {
 	return t.up.publish(ctx)
 }
 
-// permitted is called when the party may publish more, or less, than before. The
-// room has ended what is not permitted any more.
+// permitted handles a change of the party's permission to publish. The room has already ended what
+// is no longer allowed.
 func (t *seat) permitted(ctx context.Context) error {
 	for m, w := range t.wants {
 		if !t.me.who().Can.Has(permission(m)) {
@@ -215,11 +215,11 @@ func (t *seat) permitted(ctx context.Context) error {
 	return t.up.publish(ctx)
 }
 
-// note is what a moderator tells all parties of this dialect about one of them that it
-// is about to change: who is behind what follows, and what the room model has no word
-// for. When that is all, it sends another one that is Done; the party passes it on
-// when it has done its own part, and until then its changes are the moderator's.
-type note struct {
+// moderatorNote tells all asn parties that a moderator is about to change one of them. It lets them
+// attribute the changes, and carries the settings that the room model lacks. The moderator ends
+// with a second note, with Done set. The target repeats that one when it has done its part; until
+// then its changes are attributed to the moderator.
+type moderatorNote struct {
 	Target bridge.ParticipantID
 	Done   bool                              `json:",omitempty"`
 	Muted  map[rose.ConferenceMediaType]bool `json:",omitempty"` // to be set by the party itself
@@ -227,8 +227,8 @@ type note struct {
 }
 
 // obey does what a moderator wants of this party.
-func (t *seat) obey(ctx context.Context, n note) error {
-	t.lifts |= n.Lifts
+func (t *seat) obey(ctx context.Context, n moderatorNote) error {
+	t.restorable |= n.Lifts
 	for m, muted := range n.Muted {
 		w := t.wants[m]
 		w.muted = muted
@@ -253,7 +253,7 @@ func (t *seat) configureOther(ctx context.Context, m *member, a *rose.ConfigureP
 	if err != nil {
 		return err
 	}
-	n := note{Target: m.who().ID, Muted: map[rose.ConferenceMediaType]bool{}, Lifts: remove}
+	n := moderatorNote{Target: m.who().ID, Muted: map[rose.ConferenceMediaType]bool{}, Lifts: remove}
 	for _, s := range a.Media {
 		if s.Muted != nil {
 			n.Muted[s.MediaType] = *s.Muted
@@ -263,7 +263,7 @@ func (t *seat) configureOther(ctx context.Context, m *member, a *rose.ConfigureP
 		if err := t.announce(ctx, n); err != nil {
 			return err
 		}
-		defer func() { _ = t.announce(ctx, note{Target: n.Target, Done: true}) }() // who is out of the room changes nobody
+		defer func() { _ = t.announce(ctx, moderatorNote{Target: n.Target, Done: true}) }() // who is out of the room changes nobody
 	}
 	if err := t.permit(ctx, m, add, remove); err != nil {
 		return err
@@ -298,11 +298,11 @@ func has(c rose.ConferenceCapabilities, m rose.ConferenceMediaType) bool {
 	return slices.Contains(c.ClientCapabilities, int64(m))
 }
 
-// announce says who is behind what follows, or that it is all. For parties of other
-// dialects the room says so.
-func (t *seat) announce(ctx context.Context, n note) error {
+// announce sends a moderatorNote. For parties of other dialects the room's events name the
+// moderator.
+func (t *seat) announce(ctx context.Context, n moderatorNote) error {
 	if !n.Done {
-		t.blame[n.Target] = t.id
+		t.changedBy[n.Target] = t.id
 	}
 	return t.session.Do(ctx, bridge.Send{Topic: topicSettings, Data: marshal(n)})
 }
@@ -320,8 +320,8 @@ func (t *seat) permit(ctx context.Context, m *member, add, remove bridge.Permiss
 	return t.d.command(ctx, t.room.ID, c)
 }
 
-// muteOther mutes and unmutes streams of somebody. Unmuting is up to the owner's own
-// server, which has been told: only parties of this dialect expect it.
+// muteOther mutes and unmutes another party. Only asn parties expect to be unmuted by others;
+// their own seat does it, on the moderatorNote.
 func (t *seat) muteOther(ctx context.Context, m *member, all map[rose.ConferenceMediaType]bool) error {
 	for media, muted := range all {
 		if err := t.muteStream(ctx, m, media, muted); err != nil {
@@ -341,9 +341,9 @@ func (t *seat) muteOther(ctx context.Context, m *member, all map[rose.Conference
 	})
 }
 
-// muteStream silences a stream, or lets it go. A silenced one of this dialect is let
-// go at once, so that its owner can unmute it (PROTOCOL.md 3504). Clients of others do
-// not know that they may: some would be unmuted by the next thing that they say.
+// muteStream silences a stream, or releases it. An asn party's stream is released again at once,
+// so that its owner can unmute (PROTOCOL.md 3504). Those of other dialects stay silenced: some
+// would be unmuted by their next sound.
 func (t *seat) muteStream(ctx context.Context, m *member, media rose.ConferenceMediaType, muted bool) error {
 	p, there := m.stream(media)
 	if !there {
@@ -379,7 +379,7 @@ func tracksOf(media rose.ConferenceMediaType) []bridge.Track {
 // obeyTime is how long another party's server may take to do what a moderator wants.
 const obeyTime = 500 * time.Millisecond
 
-// await takes in events until a condition holds, or obeyTime has passed.
+// await handles events until a condition holds, or obeyTime has passed.
 func (t *seat) await(ctx context.Context, met func() bool) error {
 	timer := time.NewTimer(obeyTime)
 	defer timer.Stop()

@@ -8,11 +8,10 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// downlink is a subscription: one connection that carries media of one publisher.
+// downlink is a subscription: one peer connection that carries the media of one publisher.
 //
-// An m-line that was once negotiated for a media stays its own: what is not wanted
-// any more is inactive, and nothing of it is sent. So no media ever moves to the
-// place of another.
+// An m-line keeps the media type that it was negotiated for. If that is no longer wanted, the line
+// becomes inactive and is not reused.
 type downlink struct {
 	t      *seat
 	id     string
@@ -27,8 +26,7 @@ type downlink struct {
 	last     *rose.SDPOfferArgument
 }
 
-// wish is what the client wants of a media. It has an entry for as long as it wants
-// it.
+// wish is the client's settings for one subscribed media type.
 type wish struct {
 	paused  bool
 	quality rose.ConferenceQuality
@@ -51,8 +49,7 @@ func (d *downlink) active(m rose.ConferenceMediaType) bool {
 	return ok
 }
 
-// arrange makes the engine send what is active, and notes whether that needs another
-// offer.
+// arrange makes the engine send the active media.
 func (d *downlink) arrange(m *member) error {
 	for _, src := range []bridge.Source{bridge.Camera, bridge.Screen} {
 		if err := d.arrangeSource(m, src); err != nil {
@@ -83,7 +80,7 @@ func (d *downlink) arrangeSource(m *member, src bridge.Source) error {
 	return nil
 }
 
-// wanted is what of a source is active. The sound of a screen comes with it.
+// wanted returns the active tracks of a source. A screen includes its audio.
 func (d *downlink) wanted(m *member, src bridge.Source) (want sending) {
 	for _, media := range medias() {
 		at := placeOf(media)
@@ -136,8 +133,7 @@ func layer(p bridge.Publication, w wish) string {
 	case rose.QualityMedium:
 		best = (n - 1) / 2
 	}
-	// What layers of browsers cost at most, from the best one down (a third of the
-	// bitrate for half the size).
+	// A browser's best layer costs at most 1.5 Mbit/s, and each lower one a quarter of the one above.
 	for cost := int64(1_500_000); best > 0 && w.bitrate > 0 && cost>>(2*(n-1-best)) > w.bitrate; best-- {
 		continue
 	}
@@ -147,7 +143,7 @@ func layer(p bridge.Publication, w wish) string {
 	return p.Layers[best].RID
 }
 
-// offer offers what there is, unless an offer waits for its answer.
+// offer sends a new offer, or marks one as due while another awaits its answer.
 func (d *downlink) offer(ctx context.Context) error {
 	if d.offering || d.t.s.gone || d.t.downs[d.id] != d {
 		d.dirty = true
@@ -165,7 +161,7 @@ func (d *downlink) offer(ctx context.Context) error {
 	d.learn(sections(sdp))
 	d.offering = true
 	d.last = &rose.SDPOfferArgument{
-		SubscriptionID: d.id, SDP: string(dress(sdp, d.of.String(), d.mids, d.active)), Sections: []rose.MediaSection{},
+		SubscriptionID: d.id, SDP: string(rewriteOffer(sdp, d.of.String(), d.mids, d.active)), Sections: []rose.MediaSection{},
 	}
 	for _, s := range sections(sdp) {
 		if m, ok := d.mids[s.mid]; ok && !s.rejected && d.active(m) {
@@ -213,7 +209,7 @@ func (t *seat) answered(ctx context.Context, a *rose.SDPAnswerArgument) error {
 	return nil
 }
 
-// again tells a client that has come back what it may have missed.
+// again sends a reconnected client the offer that it may have missed.
 func (d *downlink) again(ctx context.Context) error {
 	if d.offering {
 		return d.t.s.tell(rose.OpSDPOffer, d.last)
@@ -272,8 +268,7 @@ func (d *downlink) review(ctx context.Context, m *member) error {
 // legID implements leg.
 func (d *downlink) legID() string { return d.id }
 
-// changed implements leg. What has failed is over: the client subscribes anew when it
-// wants to.
+// changed implements leg. A failed subscription ends; the client may subscribe again.
 func (d *downlink) changed(_ context.Context, state bridge.PeerState) error {
 	if state == bridge.PeerFailed || state == bridge.PeerClosed {
 		d.close()

@@ -72,8 +72,8 @@ func wellFormed(s string) bool {
 	return err == nil && a.Address == s
 }
 
-// into writes the draft into a meeting. known are those who were invited before, as they
-// were introduced: they keep their accounts and what they have answered.
+// into writes the draft into a meeting. Attendees who are in known keep their accounts and their
+// replies.
 func (d draft) into(m *persist.Meeting, known []persist.Attendee) error {
 	m.Title, m.About = d.subject, d.text
 	m.Starts.At, m.Ends.At = d.starts, d.ends
@@ -138,7 +138,7 @@ func plainContact(c persist.Contact) *rose.ConferenceContact {
 	return out
 }
 
-// contact returns somebody of a meeting as a client of ours has put it, if one has.
+// contact returns a person of a meeting, with the details that an asn client has given, if any.
 func contact(m persist.Meeting, c persist.Contact) rose.ConferenceContact {
 	var people map[string]json.RawMessage
 	var out rose.ConferenceContact
@@ -163,7 +163,7 @@ func draftOf(m persist.Meeting) draft {
 	return d
 }
 
-// change takes in what of an argument is there.
+// change applies the fields that an update has.
 func (d *draft) change(a *rose.UpdateMeetingArgument) {
 	d.notify = a.Notify
 	if a.Subject != nil {

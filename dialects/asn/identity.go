@@ -14,7 +14,7 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// account is a user that somebody vouches for. The zero one is nobody.
+// account is an authenticated user. The zero value is a guest.
 type account struct {
 	User  bridge.UserID `json:"user"`
 	Login string        `json:"login,omitempty"` // what was typed to log in
@@ -29,8 +29,8 @@ func (a account) id() persist.AccountID { return persist.AccountOf(a.User) }
 
 func (c Claims) account() account { return account{c.User, c.Login, c.Name, c.Mail} }
 
-// byPassword is the account of somebody whom the operator vouches for. A name that is an
-// address is taken for one where none is known.
+// byPassword returns the account of a password login. If no mail address is known, a login name
+// that is one counts.
 func byPassword(g bridge.Grant, login string) account {
 	a := account{User: g.User, Login: login}
 	if g.Name != login {
@@ -45,8 +45,8 @@ func byPassword(g bridge.Grant, login string) account {
 	return a
 }
 
-// byIssuer is the account of somebody whom the identity provider vouches for. An address
-// that it has not verified is no proof of whose meetings those are.
+// byIssuer returns the account of a user of the identity provider. Only a verified mail address
+// counts, because it gives access to meetings.
 func byIssuer(g bridge.Grant) account {
 	a := account{User: g.User, Name: g.Name}
 	if g.Profile != nil && g.Profile.MailVerified {
@@ -55,7 +55,7 @@ func byIssuer(g bridge.Grant) account {
 	return a
 }
 
-// logIn judges a user and a password.
+// logIn checks a user name and a password.
 func (d *server) logIn(ctx context.Context, r *http.Request, user string, password bridge.Secret) (account, error) {
 	c := bridge.Credentials{Dialect: Name, User: user, Secret: password}
 	if r != nil {
@@ -80,7 +80,7 @@ func (d *server) logIn(ctx context.Context, r *http.Request, user string, passwo
 	return byPassword(g, user), nil
 }
 
-// byToken judges a token: one of ours, or of the identity provider.
+// byToken checks a token of ours or of the identity provider.
 func (d *server) byToken(ctx context.Context, token bridge.Secret) (account, error) {
 	c, err := readToken(d.env.IDs, token)
 	if err == nil {
@@ -96,8 +96,8 @@ func (d *server) byToken(ctx context.Context, token bridge.Secret) (account, err
 	return byIssuer(g), nil
 }
 
-// byHeader returns who an Authorization header says is calling; nobody where there
-// is none (PROTOCOL.md 4.5).
+// byHeader authenticates the Authorization header. Without one the caller is a guest
+// (PROTOCOL.md 4.5).
 func (d *server) byHeader(r *http.Request) (account, error) {
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	switch strings.ToLower(scheme) {
@@ -115,8 +115,8 @@ func (d *server) byHeader(r *http.Request) (account, error) {
 	return account{}, bridge.Errorf(bridge.Unauthenticated, "the Authorization header is of an unknown scheme")
 }
 
-// byInvoke returns who an invoke says is calling (PROTOCOL.md 4.5). In JSON the
-// octets are encoded once more; clients that forget one of the two are understood.
+// byInvoke authenticates the credentials in an invoke (PROTOCOL.md 4.5). In JSON they are
+// base64-encoded twice; once is accepted, too.
 func (d *server) byInvoke(ctx context.Context, r *http.Request, auth *rose.AuthRequest) (account, error) {
 	unknown := bridge.Errorf(bridge.Unauthenticated, "the authentication cannot be read")
 	if !strings.EqualFold(auth.Auth.Method, "Basic") {
@@ -133,7 +133,7 @@ func (d *server) byInvoke(ctx context.Context, r *http.Request, auth *rose.AuthR
 	return d.logIn(ctx, r, user, bridge.Secret(password))
 }
 
-// caller is who calls an operation, and by what way.
+// caller is the account and the transport of one call.
 type caller struct {
 	d       *server
 	account account       // nobody: a guest
@@ -153,7 +153,7 @@ func (c *caller) user(token *bridge.Secret) (Claims, error) {
 	return Claims{User: c.account.User, Login: c.account.Login, Name: c.account.Name, Mail: c.account.Mail}, nil
 }
 
-// marshal is JSON of what is always fit for it.
+// marshal encodes a value that cannot fail to encode.
 func marshal(v any) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {

@@ -15,17 +15,16 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// Pictures are kept in the store, among the tickets: they are the only thing there
-// that any node finds, that is gone by itself after a time, and that can be
-// larger than the attributes of a participant. A ticket holds a part of a picture.
+// Pictures are stored as tickets, in parts. Tickets are visible to every node and expire by
+// themselves, and a picture does not fit into a participant's attributes.
 const (
 	imagePart    = 48 << 10 // bytes; in base64 and sealed a ticket holds no more than 64 KiB
 	pictureLife  = 24 * time.Hour
 	pictureRenew = 12 * time.Hour
 )
 
-// heads are the types of pictures that are taken, and what data of them begins with.
-var heads = map[string]func(data []byte) bool{
+// imageSignatures checks the first bytes of each accepted image type.
+var imageSignatures = map[string]func(data []byte) bool{
 	"image/jpeg": func(d []byte) bool { return bytes.HasPrefix(d, []byte("\xff\xd8\xff")) },
 	"image/png":  func(d []byte) bool { return bytes.HasPrefix(d, []byte("\x89PNG")) },
 	"image/gif": func(d []byte) bool {
@@ -43,7 +42,7 @@ type picture struct {
 
 // checkImage says what is wrong with a picture (PROTOCOL.md 3521).
 func checkImage(i rose.ConferenceImage) error {
-	begins := heads[strings.ToLower(i.ContentType)]
+	begins := imageSignatures[strings.ToLower(i.ContentType)]
 	switch {
 	case len(i.ImageData) > rose.MaxImage:
 		return fail(rose.TooLarge, "the image is larger than 1 MiB")
@@ -115,7 +114,7 @@ func (d *server) prolong(ctx context.Context, id string, until time.Time) error 
 	return nil
 }
 
-// dropImage forgets a picture, as far as it can; what is left goes by itself.
+// dropImage deletes a picture. Parts that it fails to delete expire.
 func (d *server) dropImage(ctx context.Context, id string) {
 	p, err := d.imageInfo(ctx, id)
 	for n := 0; err == nil && n <= p.Parts; n++ {

@@ -16,8 +16,8 @@ import (
 // mailTime is how long an answer waits for the mail server (PROTOCOL.md 8.2).
 const mailTime = 3 * time.Second
 
-// notified sends mails, if they are wanted, and notes the addresses to which they
-// could not be handed over. What takes longer goes on after the answer.
+// notified returns an outcome that sends the mails, if wanted, and adds the failed addresses to
+// missed. Slow deliveries go on after the answer.
 func (c *caller) notified(value rose.Value, missed *[]string, wanted bool, mails []persist.Mail) outcome {
 	out := outcome{value: value}
 	if !wanted || len(mails) == 0 {
@@ -49,8 +49,8 @@ type notice struct {
 	uninvited bool // only they are taken off it
 }
 
-// invitations are the mails about a meeting that is new or changed; before is whom it
-// had before, nil for a new one. Who was taken off it is told so.
+// invitations returns the mails about a new or changed meeting. Those in before who are no longer
+// attendees get a cancellation.
 func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []persist.Mail {
 	n := notice{method: ical.Request, word: "Invitation"}
 	if m.Sequence > 0 {
@@ -69,8 +69,8 @@ func (c *caller) cancellations(m persist.Meeting, reason string) []persist.Mail 
 	return c.letters(m, m.Attendees, notice{method: ical.Cancel, word: "Cancelled", reason: reason})
 }
 
-// letters are the mails to some people, as far as they have an address. What they say is
-// the same for all, and made once. It holds no token: who it reaches is a guest.
+// letters returns the same mail for each recipient with an address. It holds no token: its reader
+// joins as a guest.
 func (c *caller) letters(m persist.Meeting, to []persist.Attendee, n notice) []persist.Mail {
 	to = slices.DeleteFunc(slices.Clone(to), func(a persist.Attendee) bool { return !wellFormed(a.Mail) })
 	if len(to) == 0 {
@@ -94,7 +94,7 @@ func (c *caller) letters(m persist.Meeting, to []persist.Attendee, n notice) []p
 	return mails
 }
 
-// text is what a person reads.
+// text returns the body of the mail.
 func (c *caller) text(m persist.Meeting, n notice) string {
 	var text strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
@@ -116,7 +116,7 @@ func (c *caller) text(m persist.Meeting, n notice) string {
 	return text.String()
 }
 
-// event is what a calendar reads.
+// event returns the calendar attachment.
 func (c *caller) event(m persist.Meeting, listed []persist.Attendee, n notice) ical.Event {
 	link := c.joinURL(m.Room.Spec.ID)
 	e := ical.Event{
@@ -128,7 +128,7 @@ func (c *caller) event(m persist.Meeting, listed []persist.Attendee, n notice) i
 		e.Description = strings.TrimSpace(m.About + "\n\n" + link)
 	}
 	if from, ok := c.d.env.Mail.(persist.Addressed); ok && !wellFormed(e.Organizer.Mail) {
-		e.Organizer.Mail = from.Address().Mail // calendars take no invitation of nobody
+		e.Organizer.Mail = from.Address().Mail // calendars refuse an invitation without an organizer
 	}
 	for _, a := range listed {
 		if wellFormed(a.Mail) {

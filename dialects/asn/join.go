@@ -33,7 +33,7 @@ func (c *caller) join(ctx context.Context, a *rose.JoinConferenceArgument) (outc
 		}
 		return outcome{value: t.welcome(ctx)}, nil
 	}
-	w, err := c.d.way(ctx, room, claims)
+	w, err := c.d.admit(ctx, room, claims)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -80,10 +80,10 @@ func (c *caller) mayJoin(ctx context.Context, a *rose.JoinConferenceArgument) (r
 }
 
 // sit takes a seat.
-func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims *Claims, w way) (_ *seat, err error) {
+func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims *Claims, w admission) (_ *seat, err error) {
 	s := c.speaker
 	self := rose.ConferenceParty{
-		Contact: a.Contact, Capabilities: once(a.Capabilities), Properties: own(a.Properties), Media: []rose.PublishedMedia{},
+		Contact: a.Contact, Capabilities: withoutDuplicates(a.Capabilities), Properties: clientProperties(a.Properties), Media: []rose.PublishedMedia{},
 	}
 	if a.Image != nil {
 		id, bad := c.d.keepImage(ctx, *a.Image, time.Now().Add(pictureLife))
@@ -127,13 +127,13 @@ func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims
 	}
 	t.self = self
 	if !a.Publisher {
-		t.lifts = t.me.usual() // it may become a publisher, if its role is one that publishes
+		t.restorable = t.me.usual() // it may become a publisher, if its role is one that publishes
 	}
 	return t, t.begin(ctx, a)
 }
 
-// enter joins. Who would have to wait to be let in is refused: there is no word for
-// it, and a call is to be answered at once.
+// enter joins the room, and refuses if the party would have to wait: the protocol has no waiting
+// room, and a call must be answered at once.
 func (c *caller) enter(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
 	session, err := c.speaker.c.Join(ctx, req)
 	if bridge.CodeOf(err) == bridge.WrongSecret && req.Secret != "" {
@@ -152,7 +152,7 @@ func (c *caller) enter(ctx context.Context, req bridge.JoinRequest) (*bridge.Ses
 	return session, nil
 }
 
-// begin makes the party what it has asked to be. When there is no media node, it
+// begin applies the join's media settings and opens the publishing leg. If that fails, the party
 // leaves again.
 func (t *seat) begin(ctx context.Context, a *rose.JoinConferenceArgument) error {
 	for _, s := range a.Media {
@@ -169,7 +169,7 @@ func (t *seat) begin(ctx context.Context, a *rose.JoinConferenceArgument) error 
 	return nil
 }
 
-// comeBack makes the party of a session token this connection's (PROTOCOL.md 3501).
+// comeBack moves the party of a session token to this connection (PROTOCOL.md 3501).
 func (c *caller) comeBack(ctx context.Context, room bridge.RoomID, a *rose.JoinConferenceArgument) (*seat, error) {
 	id, ok := c.d.partyOf(*a.SessionToken)
 	if !ok {
@@ -200,7 +200,7 @@ func (c *caller) comeBack(ctx context.Context, room bridge.RoomID, a *rose.JoinC
 		}
 	}
 	next := t.self
-	next.Contact, next.Capabilities, next.Properties = a.Contact, once(a.Capabilities), own(a.Properties)
+	next.Contact, next.Capabilities, next.Properties = a.Contact, withoutDuplicates(a.Capabilities), clientProperties(a.Properties)
 	if err := t.describe(ctx, next); err != nil {
 		return nil, err
 	}
@@ -218,7 +218,7 @@ func (c *caller) comeBack(ctx context.Context, room bridge.RoomID, a *rose.JoinC
 // welcome is the answer to a join.
 func (t *seat) welcome(context.Context) *rose.JoinConferenceResult {
 	r := &rose.JoinConferenceResult{
-		SessionToken: t.token, PartyID: t.id.String(), Role: t.d.told.describe(t.me).Role,
+		SessionToken: t.token, PartyID: t.id.String(), Role: t.d.cache.describe(t.me).Role,
 		Room:    rose.ConferenceRoom{RoomID: string(t.room.ID), Created: t.room.Created},
 		Parties: t.parties(), KeepAliveTimeout: t.d.cfg.KeepAlive.Milliseconds(), PublishID: t.up.publishID(),
 	}
@@ -244,7 +244,7 @@ func (t *seat) welcome(context.Context) *rose.JoinConferenceResult {
 func (t *seat) parties() []rose.ConferenceParty {
 	all := make([]rose.ConferenceParty, 0, len(t.order))
 	for _, m := range t.order {
-		all = append(all, t.d.told.describe(m))
+		all = append(all, t.d.cache.describe(m))
 	}
 	return all
 }
@@ -295,8 +295,8 @@ func (t *seat) removeParty(ctx context.Context, a *rose.RemovePartyArgument) (*r
 	return new(rose.RemovePartyResult), err
 }
 
-// once leaves out numbers that occur twice (PROTOCOL.md 9).
-func once(c rose.ConferenceCapabilities) rose.ConferenceCapabilities {
+// withoutDuplicates leaves out numbers that occur twice (PROTOCOL.md 9).
+func withoutDuplicates(c rose.ConferenceCapabilities) rose.ConferenceCapabilities {
 	numbers := make([]int64, 0, len(c.ClientCapabilities))
 	for _, n := range c.ClientCapabilities {
 		if !slices.Contains(numbers, n) {
@@ -307,8 +307,8 @@ func once(c rose.ConferenceCapabilities) rose.ConferenceCapabilities {
 	return c
 }
 
-// own leaves out properties that the bridge sets.
-func own(all []rose.StringPair) []rose.StringPair {
+// clientProperties leaves out properties that the bridge sets.
+func clientProperties(all []rose.StringPair) []rose.StringPair {
 	return slices.DeleteFunc(slices.Clone(all), func(p rose.StringPair) bool {
 		return p.Key == propertyDialect || p.Key == propertyAvatar || p.Key == propertyHand
 	})

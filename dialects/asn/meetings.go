@@ -14,7 +14,7 @@ import (
 // meeting is a meeting as clients are told it (PROTOCOL.md 8.1, 8.3).
 func (c *caller) meeting(ctx context.Context, m persist.Meeting) (*rose.Meeting, error) {
 	var err error
-	if m.Attendees, err = c.d.introduce(ctx, m.Attendees); err != nil {
+	if m.Attendees, err = c.d.withContacts(ctx, m.Attendees); err != nil {
 		return nil, err
 	}
 	d := draftOf(m)
@@ -88,7 +88,7 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	who := claims.account().id()
 	m := persist.Meeting{
 		ID: meeting, Creator: who, Created: now, UpdatedBy: who,
-		Room: persist.StoredRoom{Creator: who, Spec: c.d.shape(bridge.Spec{
+		Room: persist.StoredRoom{Creator: who, Spec: c.d.withDefaults(bridge.Spec{
 			ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: c.d.moderatorSecret(id)},
 		})},
 	}
@@ -98,7 +98,7 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	if err := c.d.picture(ctx, a.Image, d.ends, &m); err != nil {
 		return outcome{}, err
 	}
-	if err := c.d.enlist(ctx, claims); err != nil {
+	if err := c.d.ensureAccount(ctx, claims); err != nil {
 		return outcome{}, err
 	}
 	if err := c.d.env.Store.Meetings().Create(ctx, m); err != nil {
@@ -112,8 +112,8 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	return c.notified(r, &r.NotNotified, a.Notify, c.invitations(m, nil)), nil
 }
 
-// organizer is whom the invitations name: the account, as far as somebody vouches for it,
-// and for the rest what the client says (PROTOCOL.md 8.1).
+// organizer returns the organizer that invitations name. The account's name and address override
+// the client's (PROTOCOL.md 8.1).
 func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceContact {
 	o := tidy(deref(given))
 	o.DisplayName = cmp.Or(claims.Name, o.DisplayName, claims.Login)
@@ -123,9 +123,9 @@ func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceCont
 	return o
 }
 
-// introduce fills in who attendees are that are known by their account only: those whom
-// other dialects have invited.
-func (d *server) introduce(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
+// withContacts adds name and address to attendees that have only an account, as those invited by
+// other dialects do.
+func (d *server) withContacts(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
 	all = slices.Clone(all)
 	for i, a := range all {
 		if a.Account.IsZero() || a.Contact != (persist.Contact{}) {
@@ -146,9 +146,8 @@ func (d *server) introduce(ctx context.Context, all []persist.Attendee) ([]persi
 	return all, nil
 }
 
-// enlist sees to it that a user has an account: others look up who has made
-// something.
-func (d *server) enlist(ctx context.Context, c Claims) error {
+// ensureAccount creates the user's account if it is missing: other dialects look up a meeting's creator.
+func (d *server) ensureAccount(ctx context.Context, c Claims) error {
 	_, err := d.env.Store.Accounts().Get(ctx, c.account().id())
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return err
@@ -159,8 +158,8 @@ func (d *server) enlist(ctx context.Context, c Claims) error {
 	return err
 }
 
-// mine finds a meeting that the caller may change (PROTOCOL.md 8.1).
-func (c *caller) mine(ctx context.Context, token *bridge.Secret, id string) (Claims, conference, error) {
+// editable finds a meeting that the caller may change (PROTOCOL.md 8.1).
+func (c *caller) editable(ctx context.Context, token *bridge.Secret, id string) (Claims, conference, error) {
 	claims, err := c.user(token)
 	if err != nil {
 		return claims, conference{}, err
@@ -179,14 +178,14 @@ func (c *caller) mine(ctx context.Context, token *bridge.Secret, id string) (Cla
 	case x.over(time.Now()):
 		err = fail(rose.ConferenceEnded, "the meeting was cancelled, or is over")
 	default:
-		x.meeting.Attendees, err = c.d.introduce(ctx, x.meeting.Attendees)
+		x.meeting.Attendees, err = c.d.withContacts(ctx, x.meeting.Attendees)
 	}
 	return claims, x, err
 }
 
 // update handles asnUpdateMeeting.
 func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (outcome, error) {
-	claims, x, err := c.mine(ctx, a.Token, a.ConferenceID)
+	claims, x, err := c.editable(ctx, a.Token, a.ConferenceID)
 	if err == nil {
 		err = rose.Check(a)
 	}
@@ -220,7 +219,7 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		c.d.dropImage(ctx, unused)
 	}
 	if err == nil {
-		m.Attendees, err = c.d.introduce(ctx, m.Attendees)
+		m.Attendees, err = c.d.withContacts(ctx, m.Attendees)
 	}
 	if err != nil {
 		return outcome{}, err
@@ -247,8 +246,8 @@ func (d *server) retitle(ctx context.Context, s bridge.Spec) error {
 	return err
 }
 
-// unusedImage is which of two pictures nobody sees any more, after a change to the new one
-// that may have failed; empty: neither.
+// unusedImage returns the picture to delete after an update: the old one, the new one if the
+// update failed, or none.
 func unusedImage(old, changed bridge.Spec, err error) string {
 	switch {
 	case changed.Attrs[attrImage] == "":
@@ -261,7 +260,7 @@ func unusedImage(old, changed bridge.Spec, err error) string {
 
 // cancel handles asnCancelMeeting.
 func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (outcome, error) {
-	claims, x, err := c.mine(ctx, a.Token, a.ConferenceID)
+	claims, x, err := c.editable(ctx, a.Token, a.ConferenceID)
 	if err == nil {
 		err = rose.Check(a)
 	}
@@ -285,13 +284,14 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 		return outcome{}, err
 	}
 	r := new(rose.CancelMeetingResult)
-	if m.Attendees, err = c.d.introduce(ctx, m.Attendees); err != nil {
+	if m.Attendees, err = c.d.withContacts(ctx, m.Attendees); err != nil {
 		return outcome{}, err
 	}
 	return c.notified(r, &r.NotNotified, a.Notify, c.cancellations(m, manyLines(deref(a.Reason)))), nil
 }
 
-// maxListed is how many meetings a list tells. Who has more is told to ask for fewer.
+// maxListed is the longest list of meetings. Beyond it the client is told to ask for a shorter
+// period.
 const maxListed = 10_000
 
 // list handles asnListScheduledMeetings.

@@ -7,8 +7,8 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// outcome is what an operation answers. rest, if there is one, completes the value
-// and may take until its ctx ends: it is called in another goroutine.
+// outcome is the result of an operation. If rest is set, it completes the value in another
+// goroutine, and may take until its context ends.
 type outcome struct {
 	value rose.Value
 	rest  func(ctx context.Context)
@@ -119,7 +119,7 @@ func (c *caller) perform(ctx context.Context, op rose.Operation, argument rose.V
 			c.failed()
 			return outcome{}, errNoParty()
 		}
-		v, err := c.d.house.forward(ctx, id, op, argument)
+		v, err := c.d.bus.forward(ctx, id, op, argument)
 		return outcome{value: v}, err
 	}
 	v, err := t.act(ctx, op, do, argument)
@@ -145,7 +145,7 @@ func (c *caller) seat(token *bridge.Secret) (*seat, error) {
 	return nil, nil
 }
 
-// failed tells the gate of a token that is none: somebody may be guessing.
+// failed reports an invalid token to the gate, which slows down guessing.
 func (c *caller) failed() {
 	who := bridge.Credentials{Dialect: Name}
 	if c.speaker != nil {

@@ -34,8 +34,8 @@ var renderers = dialects.NewRenderers(
 // event renders a room event for the client.
 func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
 
-// ended: the conference is over. A node that goes down says nothing but goodbye, when
-// the last party is out: clients come back by themselves (PROTOCOL.md 4.1).
+// ended tells the party that the conference is over. On a shutdown it only closes the connection
+// after the last party, and clients reconnect (PROTOCOL.md 4.1).
 func (t *seat) ended(_ context.Context, e bridge.Ended) error {
 	if e.Reason == bridge.ByShutdown || e.Reason == bridge.ByMove {
 		t.s.away = true
@@ -48,8 +48,7 @@ func (t *seat) kicked(_ context.Context, e bridge.Kicked) error {
 	return t.tellSelf(rose.ReasonRemoved, e.By, e.Reason)
 }
 
-// knocked: one who is put into the waiting room is out, for nobody waits in this dialect
-// (see enter).
+// knocked removes a party that is sent to the waiting room, which this dialect lacks (see enter).
 func (t *seat) knocked(ctx context.Context, e bridge.Knocked) error {
 	if e.P.ID != t.id || t.ending {
 		return nil
@@ -76,7 +75,7 @@ func (t *seat) removed(who bridge.ParticipantID, why rose.PartyRemovedReason, by
 	return a
 }
 
-// tell sends an event about the room, after what has changed before.
+// tell sends an event about the room, after any pending asnPartyChanged.
 func (t *seat) tell(op int64, argument rose.Value) error {
 	if err := t.tellChanges(); err != nil {
 		return err
@@ -91,11 +90,12 @@ func (t *seat) joined(_ context.Context, e bridge.Joined) error {
 	m := newMember(e.P)
 	t.members[e.P.ID] = m
 	t.order = append(t.order, m)
-	m.told = m.sight()
-	return t.tell(rose.OpPartyAdded, &rose.PartyAddedArgument{RoomID: string(t.room.ID), Party: t.d.told.describe(m)})
+	m.told = m.view()
+	return t.tell(rose.OpPartyAdded, &rose.PartyAddedArgument{RoomID: string(t.room.ID), Party: t.d.cache.describe(m)})
 }
 
-// restarting: there is no chat, so the server is a party until then, whose name says it.
+// restarting announces a restart. The protocol has no chat, so a party joins whose name is the
+// notice.
 func (t *seat) restarting(ctx context.Context, e bridge.Restarting) error {
 	switch {
 	case e.At.IsZero() && t.server != nil:
@@ -109,7 +109,7 @@ func (t *seat) restarting(ctx context.Context, e bridge.Restarting) error {
 	return nil
 }
 
-// reasons are what becomes of the reasons of the room model (PROTOCOL.md 12).
+// reasons maps the room model's reasons for leaving to the protocol's (PROTOCOL.md 12).
 var reasons = map[bridge.Reason]rose.PartyRemovedReason{
 	bridge.ByWish: rose.ReasonLeft, bridge.ByMove: rose.ReasonLeft,
 	bridge.ByModerator: rose.ReasonRemoved, bridge.Refused: rose.ReasonRemoved,
@@ -124,7 +124,7 @@ func (t *seat) left(_ context.Context, e bridge.Left) error {
 		return nil
 	}
 	delete(t.members, e.P.ID)
-	delete(t.blame, e.P.ID)
+	delete(t.changedBy, e.P.ID)
 	gone := func(o *member) bool { return o == m }
 	t.order, t.dirty = slices.DeleteFunc(t.order, gone), slices.DeleteFunc(t.dirty, gone)
 	for _, d := range t.downs {
@@ -138,8 +138,8 @@ func (t *seat) left(_ context.Context, e bridge.Left) error {
 	return t.talk.end(e.P.ID)
 }
 
-// changed takes somebody anew. What a moderator has permitted or forbidden oneself
-// has consequences for what is sent.
+// changed updates a participant. A change of the party's own permissions also changes what it
+// publishes.
 func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
 	m := t.find(e.P.ID)
 	if m == nil {
@@ -149,12 +149,12 @@ func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
 	m.take(e.P)
 	t.mark(m, e.By)
 	if m == t.me && role != e.P.Role {
-		t.lifts &= m.usual() // who was made a listener takes nothing back
+		t.restorable &= m.usual() // who was made a listener takes nothing back
 	}
 	if m != t.me || could&publishing == e.P.Can&publishing {
 		return nil
 	}
-	t.lifts &^= e.P.Can
+	t.restorable &^= e.P.Can
 	return t.permitted(ctx)
 }
 
@@ -166,7 +166,7 @@ func (t *seat) republished(ctx context.Context, e bridge.PublicationChanged) err
 	return t.streamed(ctx, e.Pub, e.By)
 }
 
-// streamed takes in a stream, new or changed.
+// streamed records a new or changed stream.
 func (t *seat) streamed(ctx context.Context, p bridge.Publication, by bridge.ParticipantID) error {
 	m := t.find(p.Owner)
 	if m == nil {
@@ -204,14 +204,13 @@ func (t *seat) unpublished(ctx context.Context, e bridge.Unpublished) error {
 // several commands of the room.
 const mergeTime = 10 * time.Millisecond
 
-// mark notes that a party is to be told anew, and who is behind it: whom the room
-// names, or the moderator whose changes are going on (see note). Who changed what
-// nobody sees is behind nothing.
+// mark schedules asnPartyChanged for a party. A visible change is attributed to by, or else to the
+// moderator who is changing the party (see moderatorNote).
 func (t *seat) mark(m *member, by bridge.ParticipantID) {
 	if by.IsZero() || by == m.who().ID {
-		by = t.blame[m.who().ID]
+		by = t.changedBy[m.who().ID]
 	}
-	if !by.IsZero() && t.d.told.changed(m) {
+	if !by.IsZero() && t.d.cache.changed(m) {
 		m.by = by
 	}
 	if slices.Contains(t.dirty, m) {
@@ -229,11 +228,11 @@ func (t *seat) tellChanges() error {
 	for _, m := range dirty {
 		by := m.by
 		m.by = bridge.ParticipantID{}
-		if !t.d.told.changed(m) {
+		if !t.d.cache.changed(m) {
 			continue
 		}
-		m.told = m.sight()
-		a := &rose.PartyChangedArgument{RoomID: string(t.room.ID), Party: t.d.told.describe(m)}
+		m.told = m.view()
+		a := &rose.PartyChangedArgument{RoomID: string(t.room.ID), Party: t.d.cache.describe(m)}
 		if !by.IsZero() {
 			a.ByPartyID = new(by.String())
 		}
@@ -249,21 +248,21 @@ func (t *seat) data(ctx context.Context, e bridge.Data) error {
 	if e.Topic != topicSettings {
 		return nil
 	}
-	var n note
+	var n moderatorNote
 	from := t.find(e.From)
 	if json.Unmarshal(e.Data, &n) != nil || from == nil {
 		return nil
 	}
 	switch {
 	case n.Done && n.Target == e.From:
-		delete(t.blame, n.Target)
+		delete(t.changedBy, n.Target)
 	case !from.moderates():
 	case n.Done && n.Target == t.id:
-		// What follows from all that came before it was done here by now.
-		delete(t.blame, t.id)
+		// All that the moderator asked for has been applied by now.
+		delete(t.changedBy, t.id)
 		return t.session.Do(ctx, bridge.Send{Topic: topicSettings, Data: marshal(n)})
 	case !n.Done:
-		t.blame[n.Target] = e.From
+		t.changedBy[n.Target] = e.From
 		if n.Target == t.id {
 			return t.obey(ctx, n)
 		}

@@ -78,9 +78,8 @@ func (s section) simulcast() (layers []bridge.Layer) {
 	return layers
 }
 
-// carried says which sections of a client's offer carry which media: as it says
-// itself, or else by the rule of PROTOCOL.md 11.2. Sections that carry nothing, or
-// something of another kind, are left out.
+// carried returns the media type of each mid of a client's offer: from said, or else by the rule
+// of PROTOCOL.md 11.2. Sections that send nothing, or do not fit their type, are left out.
 func carried(all []section, said []rose.MediaSection) map[string]rose.ConferenceMediaType {
 	out := map[string]rose.ConferenceMediaType{}
 	if said != nil {
@@ -140,10 +139,9 @@ func (s section) streamOf() string {
 	return ""
 }
 
-// dress makes an offer what clients expect (PROTOCOL.md 11.2): media that are not
-// wanted are inactive, and tracks are named after party and media. media says what
-// is on which mid.
-func dress(sdp bridge.SDP, party string, media map[string]rose.ConferenceMediaType, active func(rose.ConferenceMediaType) bool) bridge.SDP {
+// rewriteOffer rewrites an offer as clients expect it (PROTOCOL.md 11.2): unwanted media are inactive,
+// and tracks are named after party and media type. media has the type of each mid.
+func rewriteOffer(sdp bridge.SDP, party string, media map[string]rose.ConferenceMediaType, active func(rose.ConferenceMediaType) bool) bridge.SDP {
 	parts := strings.Split(string(sdp), "\r\nm=")
 	for i, part := range parts[1:] {
 		s := sections(bridge.SDP("m=" + part))[0]
@@ -151,12 +149,12 @@ func dress(sdp bridge.SDP, party string, media map[string]rose.ConferenceMediaTy
 		if !known {
 			continue
 		}
-		parts[i+1] = dressSection(part, party, m, active(m))
+		parts[i+1] = rewriteSection(part, party, m, active(m))
 	}
 	return bridge.SDP(strings.Join(parts, "\r\nm="))
 }
 
-func dressSection(part, party string, m rose.ConferenceMediaType, active bool) string {
+func rewriteSection(part, party string, m rose.ConferenceMediaType, active bool) string {
 	lines := strings.Split(part, "\r\n")
 	named := party + " " + party + "-" + string(rune('0'+m))
 	out := lines[:0]

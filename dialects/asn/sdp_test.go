@@ -60,13 +60,13 @@ func TestCarried(t *testing.T) {
 
 func TestDress(t *testing.T) {
 	media := map[string]rose.ConferenceMediaType{"0": 1, "1": 2}
-	got := string(dress(description, "p", media, func(m rose.ConferenceMediaType) bool { return m == 1 }))
+	got := string(rewriteOffer(description, "p", media, func(m rose.ConferenceMediaType) bool { return m == 1 }))
 	for _, want := range []string{"a=sendonly\r\na=msid:p p-1\r\na=ssrc:5 cname:x\r\na=ssrc:5 msid:p p-1\r\nm=video", "a=mid:1\r\na=inactive\r\n", "a=mid:2\r\na=sendonly\r\n"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
 		}
 	}
-	none := string(dress(description, "p", media, func(rose.ConferenceMediaType) bool { return false }))
+	none := string(rewriteOffer(description, "p", media, func(rose.ConferenceMediaType) bool { return false }))
 	if strings.Contains(none, "msid") || strings.Count(none, "a=inactive") != 2 || strings.Count(none, "\r\nm=") != 5 {
 		t.Errorf("with nothing active:\n%s", none)
 	}
@@ -107,7 +107,7 @@ func FuzzSections(f *testing.F) {
 			_ = s.simulcast()
 			_ = s.streamOf()
 		}
-		on := dress(bridge.SDP(text), "p", media, func(rose.ConferenceMediaType) bool { return true })
+		on := rewriteOffer(bridge.SDP(text), "p", media, func(rose.ConferenceMediaType) bool { return true })
 		if got := sections(on); len(got) > len(all) {
 			t.Errorf("%d sections became %d", len(all), len(got))
 		}

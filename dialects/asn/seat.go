@@ -11,39 +11,39 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// seat is one party. It outlives its connection: a client that comes back takes it
-// over (house.go), and then it belongs to another speaker.
+// seat is one party. It outlives its connection: a client that reconnects takes it over (bus.go),
+// and it then belongs to another speaker.
 type seat struct {
 	d       *server
 	s       *speaker        // whose connection it is bound to
 	session *bridge.Session // in the room
-	box     *bridge.Session // in the house
+	box     *bridge.Session // on the bus
 	id      bridge.ParticipantID
 	token   bridge.Secret
 	calls   pieces // for the box
 
-	deadline time.Time            // when it is removed, unless the client says something
-	self     rose.ConferenceParty // as the client has described itself
-	room     bridge.Info
-	me       *member
-	members  map[bridge.ParticipantID]*member              // the others
-	order    []*member                                     // everybody, in the order of joining
-	dirty    []*member                                     // to be told anew
-	blame    map[bridge.ParticipantID]bridge.ParticipantID // by party: the moderator who is changing it
-	server   *bridge.Participant                           // who says that the node restarts; nil: it does not
-	talk     *talking
+	deadline  time.Time            // when it is removed, unless the client says something
+	self      rose.ConferenceParty // as the client has described itself
+	room      bridge.Info
+	me        *member
+	members   map[bridge.ParticipantID]*member              // the others
+	order     []*member                                     // everybody, in the order of joining
+	dirty     []*member                                     // to be told anew
+	changedBy map[bridge.ParticipantID]bridge.ParticipantID // by party: the moderator who is changing it
+	server    *bridge.Participant                           // who says that the node restarts; nil: it does not
+	talk      *talking
 
-	up     *uplink // nil: just a member
-	wants  map[rose.ConferenceMediaType]setting
-	lifts  bridge.Permissions   // what an asn moderator has taken, and the party may take back
-	downs  map[string]*downlink // by subscription id
-	legs   map[bridge.PeerID]leg
-	ending bool
-	asking bool // the box is still needed, for a reply
-	remade bool // of what another node had, and has not begun yet
+	up         *uplink // nil: just a member
+	wants      map[rose.ConferenceMediaType]setting
+	restorable bridge.Permissions   // what an asn moderator has taken, and the party may take back
+	downs      map[string]*downlink // by subscription id
+	legs       map[bridge.PeerID]leg
+	ending     bool
+	asking     bool // the box is still needed, for a reply
+	remade     bool // rebuilt from another node, and its leg is not open yet
 }
 
-// A leg is what a connection belongs to.
+// A leg is the owner of a peer connection: an uplink or a downlink.
 type leg interface {
 	legID() string
 	changed(ctx context.Context, s bridge.PeerState) error
@@ -56,26 +56,26 @@ func (d *server) newSeat(ctx context.Context, s *speaker, session *bridge.Sessio
 	t := &seat{
 		d: d, s: s, session: session, id: session.At.Self.ID, token: d.sessionToken(session.At.Self.ID),
 		calls: pieces{}, wants: map[rose.ConferenceMediaType]setting{}, downs: map[string]*downlink{}, legs: map[bridge.PeerID]leg{},
-		blame: map[bridge.ParticipantID]bridge.ParticipantID{},
+		changedBy: map[bridge.ParticipantID]bridge.ParticipantID{},
 	}
 	t.talk = &talking{t: t, hush: map[bridge.ParticipantID]func(){}}
 	if err := t.open(ctx); err != nil {
 		return nil, err
 	}
-	t.look(session.At)
+	t.load(session.At)
 	return t, nil
 }
 
-// open gives the party its box, and the events of both to its connection.
+// open creates the party's box and attaches the party to its connection.
 func (t *seat) open(ctx context.Context) error {
-	box, err := t.s.c.Join(ctx, t.d.house.seat(t.id))
+	box, err := t.s.c.Join(ctx, t.d.bus.seat(t.id))
 	if err != nil {
 		return err
 	}
 	t.box = box
 	t.s.seats = append(t.s.seats, t)
 	t.touch()
-	t.after(t.d.cfg.KeepAlive, t.alive)
+	t.after(t.d.cfg.KeepAlive, t.checkKeepAlive)
 	t.after(pictureRenew, t.renewImage)
 	return nil
 }
@@ -95,8 +95,8 @@ func (t *seat) after(d time.Duration, f func(context.Context) error) (cancel fun
 // touch notes that the client is there (PROTOCOL.md 10).
 func (t *seat) touch() { t.deadline = time.Now().Add(t.d.cfg.KeepAlive) }
 
-// look takes in the room as it is.
-func (t *seat) look(at bridge.Snapshot) {
+// load builds the party's view from a snapshot.
+func (t *seat) load(at bridge.Snapshot) {
 	t.room = at.Room
 	t.members, t.order, t.dirty = map[bridge.ParticipantID]*member{}, nil, nil
 	t.me = newMember(at.Self)
@@ -121,7 +121,7 @@ func (t *seat) look(at bridge.Snapshot) {
 		}
 	}
 	for _, m := range t.order {
-		m.told = m.sight()
+		m.told = m.view()
 	}
 	t.talk.ids = nil
 	for _, p := range slices.Concat(at.Participants, []bridge.Participant{at.Self}) {
@@ -129,7 +129,7 @@ func (t *seat) look(at bridge.Snapshot) {
 			t.talk.start(p.ID)
 		}
 	}
-	t.session.At = bridge.Snapshot{} // it is as large as the room, and there are as many
+	t.session.At = bridge.Snapshot{} // one per party would grow with the square of the room
 }
 
 // find returns somebody who is here, oneself included; nil for nobody.
@@ -152,8 +152,8 @@ func (t *seat) act(ctx context.Context, op rose.Operation, do action, argument r
 	return v, err
 }
 
-// sync takes in what has happened in the room, so that an answer is as new as it
-// can be. What follows from it is told after the answer. It fails when the party is out.
+// sync handles pending room events, so that an answer is up to date. Their messages follow the
+// answer. It fails if the party is out of the room.
 func (t *seat) sync(ctx context.Context) error {
 	events, _ := t.session.Drain(ctx) // that the seat is lost is told again
 	for _, e := range events {
@@ -167,7 +167,7 @@ func (t *seat) sync(ctx context.Context) error {
 	return nil
 }
 
-// asked takes what the house is told.
+// asked handles a message to the party's box.
 func (t *seat) asked(ctx context.Context, e bridge.Event) error {
 	d, ok := e.(bridge.Data)
 	if !ok || d.Topic != topicCall && d.Topic != topicTakeover {
@@ -237,9 +237,9 @@ func (t *seat) release(ctx context.Context) bridge.ResumeToken {
 	return t.session.Detach(ctx, moveTime)
 }
 
-// takeOver makes a party this connection's that was another's.
+// takeOver moves a party from another connection to this one.
 func (s *speaker) takeOver(ctx context.Context, id bridge.ParticipantID, room bridge.RoomID) (*seat, error) {
-	r, err := s.d.house.ask(ctx, id, topicTakeover, call{Room: room})
+	r, err := s.d.bus.ask(ctx, id, topicTakeover, call{Room: room})
 	switch {
 	case err != nil:
 		return nil, err
@@ -260,13 +260,12 @@ func (s *speaker) takeOver(ctx context.Context, id bridge.ParticipantID, room br
 	if err := t.open(ctx); err != nil {
 		return nil, err
 	}
-	t.look(session.At)
+	t.load(session.At)
 	return t, nil
 }
 
-// remake makes a party of a session that comes from another node. What hung on the
-// seat there, legs and subscriptions, is gone; what the party has said of itself is in
-// the room.
+// remake rebuilds a party whose session comes from another node. Its legs are lost; its
+// description is read from the room.
 func (s *speaker) remake(ctx context.Context, session *bridge.Session) (*seat, error) {
 	t, err := s.d.newSeat(ctx, s, session)
 	if err != nil {
@@ -290,7 +289,7 @@ func (t *seat) end(ctx context.Context) {
 	t.s.c.Release(t.box)
 	if !t.asking {
 		if err := t.box.Leave(ctx, bridge.ByWish); err != nil {
-			t.s.c.Log.Warn("leaving the house", "err", err)
+			t.s.c.Log.Warn("leaving the bus", "err", err)
 		}
 	}
 	if t.self.ImageID != nil {
@@ -324,7 +323,7 @@ func (t *seat) disconnect(p bridge.Peer) {
 	}
 }
 
-// serve does something in the room as a program that may do everything.
+// command runs a command in a room as a hidden moderator.
 func (d *server) command(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
 	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
 	if err != nil {

@@ -101,7 +101,7 @@ func (s *speaker) answer(id int64, in invoke, v rose.Value, err error) error {
 	return s.write(rose.Answer(id, v))
 }
 
-// flush tells what has waited for an answer.
+// flush sends the events that have waited for an answer.
 func (s *speaker) flush() error {
 	for len(s.later) > 0 {
 		f := s.later[0]
@@ -113,7 +113,7 @@ func (s *speaker) flush() error {
 	return nil
 }
 
-// soon does something now, or after the answer that is being made.
+// soon calls f now or, during an operation, after its answer.
 func (s *speaker) soon(f func() error) error {
 	if s.busy {
 		s.later = append(s.later, f)
@@ -244,7 +244,7 @@ func (s *speaker) linger(ctx context.Context) {
 	}
 }
 
-// stay takes what the parties of a lost client are told.
+// stay handles the events of a lost client's parties.
 func (s *speaker) stay(ctx context.Context) {
 	for _, t := range slices.Clone(s.seats) {
 		for _, x := range []*bridge.Session{t.box, t.session} {
@@ -284,10 +284,10 @@ func (s *speaker) abandon() {
 	}
 }
 
-// alive looks whether the client still says that it is there.
-func (t *seat) alive(ctx context.Context) error {
+// checkKeepAlive removes the party if its keepalive has run out.
+func (t *seat) checkKeepAlive(ctx context.Context) error {
 	if rest := time.Until(t.deadline); rest > 0 {
-		t.after(rest, t.alive)
+		t.after(rest, t.checkKeepAlive)
 		return nil
 	}
 	s := t.s

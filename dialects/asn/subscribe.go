@@ -12,7 +12,7 @@ import (
 // maxDowns is how many subscriptions a party may have.
 const maxDowns = 200
 
-// checkSettings holds what is common to all lists of settings (PROTOCOL.md 3504, 3505,
+// checkSettings makes the checks that apply to any list of media settings (PROTOCOL.md 3504, 3505,
 // 3507).
 func checkSettings(all []rose.MediaSetting) error {
 	seen := map[rose.ConferenceMediaType]bool{}
@@ -162,7 +162,7 @@ func (t *seat) configureMedia(ctx context.Context, a *rose.ConfigureMediaArgumen
 	return d.settings(), err
 }
 
-// configure changes the wishes, and reports whether there are others than before.
+// configure applies settings, and reports whether a media type was added or removed.
 func (d *downlink) configure(all []rose.MediaSetting) (anew bool) {
 	for _, s := range all {
 		w := d.wishes[s.MediaType]

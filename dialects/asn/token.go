@@ -13,8 +13,8 @@ import (
 	"dragoman/dialects"
 )
 
-// Claims is what a token says: who somebody is, and perhaps of which conference a
-// moderator (PROTOCOL.md 3500).
+// Claims is the content of a token: a user, and optionally a conference that the user moderates
+// (PROTOCOL.md 3500).
 type Claims struct {
 	User       bridge.UserID `json:"sub"`
 	Login      string        `json:"preferred_username,omitempty"`
@@ -26,18 +26,18 @@ type Claims struct {
 	Expires    int64         `json:"exp"` // seconds
 }
 
-// errExpired says that a token was good.
+// errExpired marks a token that is authentic but has expired.
 var errExpired = errors.New("expired")
 
-// issuer is in every token, so that no other use of a key makes one.
+// issuer is in every token, so that nothing else signed with the key passes for one.
 const issuer = "dragoman/asn"
 
 // tokenKey is what tokens are signed with. All nodes of a cluster have the same.
 func tokenKey(ids dialects.IDs) []byte { return ids.Key("asn-token") }
 
-// MakeToken makes a token: a JWT (RFC 7519) signed with HMAC-SHA256, good for life.
-// Who has it may do what the user may. Where no address is said, a login that is one
-// is taken for it, as for those who come with a password.
+// MakeToken returns a JWT (RFC 7519) signed with HMAC-SHA256 that expires after life. Its bearer
+// may do what the user may. Without Mail, a Login that is a mail address is used, as for password
+// logins.
 func MakeToken(ids dialects.IDs, c Claims, life time.Duration) (bridge.Secret, error) {
 	if c.Mail == "" && wellFormed(c.Login) {
 		c.Mail = c.Login
@@ -75,8 +75,8 @@ func readToken(ids dialects.IDs, token bridge.Secret) (c Claims, err error) {
 // sessionScope is where the ids in session tokens are valid.
 const sessionScope = "asn-session"
 
-// sessionToken is the form of a party's id that authorizes its calls. Whether the
-// party is still there is for the house to say.
+// sessionToken seals a party's id into the token that authorizes its calls. Only the bus knows
+// whether the party still exists.
 func (d *server) sessionToken(id bridge.ParticipantID) bridge.Secret {
 	sealed := d.env.IDs.Seal(id.Array(), sessionScope)
 	return bridge.Secret(base64.RawURLEncoding.EncodeToString(sealed[:]))

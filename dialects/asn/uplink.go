@@ -126,7 +126,7 @@ func (u *uplink) negotiated(ctx context.Context, offer bridge.SDP, said []rose.M
 	return answer, nil
 }
 
-// claim says what comes on which m-lines.
+// claim tells the engine which m-lines carry which source.
 func (u *uplink) claim(mids map[bridge.Source][]string) error {
 	for src, s := range u.streams {
 		if slices.Equal(s.mids, mids[src]) {
@@ -144,8 +144,8 @@ func (u *uplink) claim(mids map[bridge.Source][]string) error {
 	return nil
 }
 
-// learn takes in what was agreed on. What is published is known from that, and not
-// from the first packets: others subscribe before those are there.
+// learn records the negotiated tracks. They are published from this, because others subscribe
+// before the first packets arrive.
 func (u *uplink) learn(offer, answer []section) {
 	for _, s := range u.streams {
 		s.audio, s.video, s.layers = false, false, nil
@@ -220,8 +220,7 @@ func (t *seat) capable(m rose.ConferenceMediaType) bool {
 	return slices.Contains(t.self.Capabilities.ClientCapabilities, int64(m))
 }
 
-// told takes in what has become of a stream of the party's own: somebody else may
-// have muted it.
+// told records the room's view of one of the party's streams, which a moderator may have muted.
 func (u *uplink) told(p bridge.Publication) {
 	if u == nil || p.ID != u.streams[p.Source].pub {
 		return
@@ -235,8 +234,8 @@ func (u *uplink) told(p bridge.Publication) {
 	}
 }
 
-// revoked takes in that a moderator has ended a stream, or is about to be told to have
-// taken the permission for it: see permitted.
+// revoked records that the room has ended one of the party's streams. If a lost permission was the
+// cause, permitted follows.
 func (u *uplink) revoked(id bridge.PublicationID) {
 	if u == nil {
 		return

@@ -157,7 +157,7 @@ func result(t *testing.T, ws *websocket.Conn, id int64, into rose.Value) {
 }
 
 // TestLargeOverHTTP: a picture of 1 MiB goes to a party that is on another connection
-// and comes back (house.go).
+// and comes back (bus.go).
 func TestLargeOverHTTP(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		ws := w.dial()

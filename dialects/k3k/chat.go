@@ -38,8 +38,7 @@ func (t *seat) sendMessage(ctx context.Context, q say) error {
 	err := t.session.Do(ctx, m)
 	switch code := bridge.CodeOf(err); {
 	case code == bridge.NotSupported:
-		// Switched off, or the other one's client cannot show it: it is not shown to
-		// anybody, and the sender is to know that.
+		// Chat is off, or the recipient cannot show it. The sender must know that nobody saw it.
 		return refuse("chat_disabled")
 	case code == bridge.Forbidden && q.Scope == group:
 		return nil
@@ -91,8 +90,7 @@ type marks struct {
 // maxMarks is how many people, and groups, are remembered.
 const maxMarks = 256
 
-// setSeen handles set_last_seen_timestamp. It is told to nobody, and comes back
-// after a resumption.
+// setSeen handles set_last_seen_timestamp. The mark is private, and survives a resumption.
 func (t *seat) setSeen(_ context.Context, q seen) error {
 	m := &t.s.pass.Seen
 	switch q.Scope {

@@ -8,12 +8,12 @@ import (
 	"dragoman/bridge"
 )
 
-// outcome is how an error is told.
+// outcome is how an error appears on the wire.
 type outcome struct {
 	status int    // of an HTTP answer (PROTOCOL.md 4.1)
 	code   string // in its body
-	// signal is the error in the namespace whose command failed (PROTOCOL.md 7.3, 8.5,
-	// 9); empty: silence. In media, forbidden is permission_denied.
+	// signal is the error code in the namespace of the failed command (PROTOCOL.md 7.3, 8.5, 9);
+	// empty: none is sent. In media, forbidden is permission_denied.
 	signal string
 	close  int // code with which a connection ends that lost its seat so (PROTOCOL.md 5.5)
 }

@@ -44,7 +44,7 @@ func (s *speaker) control(ctx context.Context, payload json.RawMessage) error {
 	if errors.Is(err, errUnread) {
 		err = refuse(invalidJSON)
 	}
-	return s.settle(nsControl, err)
+	return s.report(nsControl, err)
 }
 
 // join handles the action of that name (PROTOCOL.md 7.2, 7.4).
@@ -59,7 +59,7 @@ func (s *speaker) join(ctx context.Context, payload json.RawMessage) error {
 	name := strings.Join(strings.Fields(q.DisplayName), " ")
 	if given := strings.Contains(string(payload), `"display_name"`); given && name == "" || len(name) > longestName {
 		// The real server says so, and goes on.
-		if err := s.settle(nsControl, refuse("invalid_username")); err != nil {
+		if err := s.report(nsControl, refuse("invalid_username")); err != nil {
 			return err
 		}
 	}
@@ -68,7 +68,7 @@ func (s *speaker) join(ctx context.Context, payload json.RawMessage) error {
 		return s.blocked(err)
 	}
 	if session.At.Waiting {
-		s.wait = &knocker{session: session}
+		s.wait = &waitingJoin{session: session}
 		if s.pass.Admitted {
 			return s.admit(ctx)
 		}
@@ -117,13 +117,13 @@ func (s *speaker) take(ctx context.Context, name string) (*bridge.Session, error
 	}
 	if s.d.cfg.GrantPresenter && session.At.Self.Role != bridge.Moderator && session.At.Self.Can.Has(bridge.PublishScreen) {
 		session.At.Self.Can &^= bridge.PublishScreen // the snapshot is older
-		return session, s.d.serve(ctx, p.Room, bridge.Permit{Target: session.At.Self.ID, Remove: bridge.PublishScreen})
+		return session, s.d.command(ctx, p.Room, bridge.Permit{Target: session.At.Self.ID, Remove: bridge.PublishScreen})
 	}
 	return session, nil
 }
 
-// serve does something in a room as a program that may do everything.
-func (d *server) serve(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
+// command runs a command in a room as a hidden moderator.
+func (d *server) command(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
 	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
 	if err != nil {
 		return err
@@ -135,8 +135,8 @@ func (d *server) serve(ctx context.Context, room bridge.RoomID, c bridge.Command
 	return err
 }
 
-// blocked tells why one cannot come in. A full room may be tried again (PROTOCOL.md
-// 7.3); for all else the connection ends.
+// blocked refuses a join. A full room may be tried again (PROTOCOL.md 7.3); any other refusal ends
+// the connection.
 func (s *speaker) blocked(err error) error {
 	s.c.Log.Info("join refused", "room", s.pass.Room, "code", bridge.CodeOf(err), "err", err)
 	switch bridge.CodeOf(err) {
@@ -163,11 +163,11 @@ func (s *speaker) sit(ctx context.Context, session *bridge.Session, at bridge.Sn
 	return t.welcome(ctx, at)
 }
 
-// knocker is one in the waiting room.
-type knocker struct {
-	session  *bridge.Session
-	admitted bool
-	hurry    func() // takes back the end of waiting for enter_room; nil: it is not waited for
+// waitingJoin is a join in the waiting room.
+type waitingJoin struct {
+	session     *bridge.Session
+	admitted    bool
+	cancelEntry func() // cancels the automatic entry; may be nil
 }
 
 // enter handles enter_room (PROTOCOL.md 7.2).
@@ -180,7 +180,7 @@ func (s *speaker) enter(ctx context.Context, _ json.RawMessage) error {
 
 // goIn enters from the waiting room. Entered follows.
 func (s *speaker) goIn(ctx context.Context) error {
-	s.wait.calm()
+	s.wait.stopEntryTimer()
 	err := s.wait.session.Do(ctx, bridge.Enter{})
 	switch bridge.CodeOf(err) {
 	case 0:
@@ -192,24 +192,24 @@ func (s *speaker) goIn(ctx context.Context) error {
 	return s.blocked(err)
 }
 
-// admit lets in one who was let in before, and comes back (PROTOCOL.md 10).
+// admit lets in a resuming client that had been admitted before (PROTOCOL.md 10).
 func (s *speaker) admit(ctx context.Context) error {
-	return s.d.serve(ctx, s.pass.Room, bridge.Admit{Target: s.wait.session.At.Self.ID, OK: true})
+	return s.d.command(ctx, s.pass.Room, bridge.Admit{Target: s.wait.session.At.Self.ID, OK: true})
 }
 
-// waiting takes what one is told who waits.
+// waiting handles an event while the client is in the waiting room.
 func (s *speaker) waiting(ctx context.Context, e bridge.Event) error {
 	w := s.wait
 	switch e := e.(type) {
 	case bridge.Admitted:
 		w.admitted = true
 		if s.pass.Admitted {
-			return s.settle(nsControl, s.goIn(ctx))
+			return s.report(nsControl, s.goIn(ctx))
 		}
-		if after := s.d.cfg.EnterAfter; after > 0 && w.hurry == nil {
-			w.hurry = s.c.After(after, func(ctx context.Context) error {
-				w.hurry = nil
-				return s.settle(nsControl, s.goIn(ctx))
+		if after := s.d.cfg.EnterAfter; after > 0 && w.cancelEntry == nil {
+			w.cancelEntry = s.c.After(after, func(ctx context.Context) error {
+				w.cancelEntry = nil
+				return s.report(nsControl, s.goIn(ctx))
 			})
 		}
 		return s.say(nsModeration, "accepted", nil)
@@ -217,7 +217,7 @@ func (s *speaker) waiting(ctx context.Context, e bridge.Event) error {
 		return s.sit(ctx, w.session, e.At)
 	case bridge.Knocked: // of oneself: not admitted any more
 		w.admitted = false
-		w.calm()
+		w.stopEntryTimer()
 	case bridge.Kicked:
 		return s.kicked(e)
 	case bridge.Ended:
@@ -228,10 +228,10 @@ func (s *speaker) waiting(ctx context.Context, e bridge.Event) error {
 	return nil
 }
 
-// calm takes back that the client is brought in.
-func (w *knocker) calm() {
-	if w.hurry != nil {
-		w.hurry()
-		w.hurry = nil
+// stopEntryTimer cancels the automatic entry of Config.EnterAfter.
+func (w *waitingJoin) stopEntryTimer() {
+	if w.cancelEntry != nil {
+		w.cancelEntry()
+		w.cancelEntry = nil
 	}
 }

@@ -1,18 +1,16 @@
-// Package k3k speaks the signalling of the OpenTalk controller, known to the
-// Mustang client as the M3 protocol: REST for what is planned, and namespaced
-// JSON over one WebSocket per participant. The version is 0.3.1 with the additive
-// fields of 0.7.1.
+// Package k3k speaks the signalling of the OpenTalk controller, which the Mustang client calls the
+// M3 protocol: REST for rooms, events and invites, and namespaced JSON over one WebSocket per
+// participant. The version is 0.3.1 with the additive fields of 0.7.1. Comments cite the wire
+// reference, PROTOCOL.md.
 //
-// PROTOCOL.md is the wire reference that comments name. One goroutine per
-// connection runs everything of the signalling (dialects.Serve), so there is no
-// lock.
+// Each connection runs in one goroutine (dialects.Serve), without locks.
 //
-//	server        settings, routes; what tickets stand for (ticket.go), which room is meant (room.go)
-//	speaker       one connection: envelope, table of namespaces, joining and waiting
-//	seat          one membership: who is here (view.go), what is told of it (render.go)
-//	queue         one negotiation at a time
-//	publication   what the client sends: one connection per sort of media session
-//	subscription  what it gets: one connection per other participant and sort
+//	server        settings, the REST interface (rest*.go) and tickets (ticket.go)
+//	speaker       one connection: envelope, namespaces, joining, the waiting room
+//	seat          one membership: its view of the room (members.go) and events (render.go)
+//	queue         runs the connection's negotiations one at a time
+//	publication   a media session that the client sends
+//	subscription  a media session that the client receives
 package k3k
 
 import (
@@ -61,7 +59,7 @@ type Limits struct {
 	Tickets int
 }
 
-// Room is what rooms that are made here are like.
+// Room is the settings of rooms that this dialect creates.
 type Room struct {
 	// Participants at the same time. 0: no limit.
 	MaxMember int
@@ -89,7 +87,7 @@ func (r Room) stays() time.Duration {
 	return r.EmptyTimeout
 }
 
-// DefaultConfig is what holds where the section says nothing.
+// DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
 		Create: true, EnterAfter: 5 * time.Second, AvatarPrefix: "https://seccdn.libravatar.org/avatar/",
@@ -142,7 +140,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	return nil
 }
 
-// server is what all connections and requests have.
+// server is the state that all connections and requests share.
 type server struct {
 	cfg     Config
 	env     dialects.Env
@@ -157,8 +155,8 @@ func newServer(cfg Config, env dialects.Env) *server {
 	}
 }
 
-// Limits of a connection (PROTOCOL.md 5.3, 5.4). Who has a ticket has been looked at
-// already and may take its time, also to try again when the room is full.
+// Limits of a connection (PROTOCOL.md 5.3, 5.4). A client with a ticket is authorized already, so
+// it may take long to join, and retry while the room is full.
 func limits() dialects.Limits {
 	return dialects.Limits{
 		Read: 1_000_000, Rate: 100, Burst: 600, // a client describes a connection per participant

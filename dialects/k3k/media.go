@@ -26,7 +26,7 @@ var mediaActions = map[string]handler{
 
 // sdpAnswer handles the action of that name.
 func (t *seat) sdpAnswer(ctx context.Context, q describe) error {
-	sub := t.getting[key{q.Target, q.Sort}]
+	sub := t.subscriptions[key{q.Target, q.Sort}]
 	if sub == nil {
 		return refuse("handle_sdp_answer")
 	}
@@ -59,7 +59,7 @@ func (t *seat) endOfCandidates(ctx context.Context, q session) error {
 func (t *seat) addCandidate(ctx context.Context, q session, c bridge.Candidate) bool {
 	var peer bridge.Peer
 	if q.Target == t.me.who().ID {
-		p := t.giving[q.Sort]
+		p := t.publications[q.Sort]
 		if p == nil {
 			return false
 		}
@@ -70,7 +70,7 @@ func (t *seat) addCandidate(ctx context.Context, q session, c bridge.Candidate) 
 			return true
 		}
 		peer = p.peer
-	} else if sub := t.getting[key{q.Target, q.Sort}]; sub != nil {
+	} else if sub := t.subscriptions[key{q.Target, q.Sort}]; sub != nil {
 		peer = sub.peer
 	}
 	if peer == nil {
@@ -83,8 +83,8 @@ func (t *seat) addCandidate(ctx context.Context, q session, c bridge.Candidate) 
 	return bridge.CodeOf(err) != bridge.BadRequest
 }
 
-// topicMute tells k3k clients that they are asked to mute, and whether they may
-// refuse. The room's own question does not say that.
+// topicMute carries a request to mute between k3k clients, with the force flag that
+// bridge.MuteAsked lacks.
 const topicMute = Name + "/mute"
 
 // moderatorMute handles the action of that name (PROTOCOL.md 8.5). A forced mute is done
@@ -125,8 +125,7 @@ func (t *seat) mute(ctx context.Context, m *member, force bool) error {
 	return t.session.Do(ctx, bridge.Send{To: m.who().ID, Topic: topicMute, Data: data})
 }
 
-// muteAsked tells of a moderator of another dialect who asks. There is no word for
-// a camera.
+// muteAsked passes on another dialect's request to mute. The protocol has none for a camera.
 func (t *seat) muteAsked(_ context.Context, e bridge.MuteAsked) error {
 	if e.Track != bridge.Audio {
 		return nil
@@ -134,10 +133,10 @@ func (t *seat) muteAsked(_ context.Context, e bridge.MuteAsked) error {
 	return t.s.say(nsMedia, "request_mute", muteDoc{Issuer: e.By})
 }
 
-// silenced: the room drops one's sound. The client is asked to show that, if it was
-// not a moderator of this dialect, who tells it.
+// silenced sends a forced request_mute when the room has silenced the client. A k3k moderator
+// sends its own.
 func (t *seat) silenced(e bridge.PublicationChanged) error {
-	p := t.giving[sortOf(e.Pub.Source)]
+	p := t.publications[sortOf(e.Pub.Source)]
 	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.Silenced || e.By == t.me.who().ID {
 		return nil
 	}

@@ -23,8 +23,7 @@ type controlDoc struct {
 	Kind        string `json:"participation_kind"`
 	HandIsUp    bool   `json:"hand_is_up"`
 	JoinedAt    stamp  `json:"joined_at"`
-	// LeftAt is there and null for everybody who is here: one of the clients hides
-	// people without it.
+	// LeftAt is null, never absent, for present participants: one client hides those without the key.
 	LeftAt        *stamp `json:"left_at"`
 	HandUpdatedAt stamp  `json:"hand_updated_at"`
 	IsRoomOwner   bool   `json:"is_room_owner"`
@@ -124,8 +123,7 @@ type said struct {
 	Content   string               `json:"content"`
 	Scope     string               `json:"scope"`
 	Target    string               `json:"target,omitempty"`
-	// Notice is there where the server itself says something: clients of our own show it
-	// to everybody at once.
+	// Notice marks a message of the server itself. The lobby shows it at once.
 	Notice bool `json:"notice,omitempty"`
 }
 

@@ -116,7 +116,7 @@ func (t *seat) debrief(ctx context.Context, q debrief) error {
 	return t.debriefed(q.Scope, t.me.who().ID)
 }
 
-// holds reports whether somebody has to go.
+// holds reports whether the scope includes a member.
 func (k kickScope) holds(m *member) bool {
 	switch k {
 	case kickAll:
@@ -166,5 +166,5 @@ func (t *seat) data(ctx context.Context, e bridge.Data) error {
 	if do == nil || from == nil || from.who().Dialect != Name || !from.moderates() {
 		return nil
 	}
-	return t.s.settle(nsModeration, do(t, ctx, e))
+	return t.s.report(nsModeration, do(t, ctx, e))
 }

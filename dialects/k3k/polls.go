@@ -46,7 +46,7 @@ type poll struct {
 	Finished bool           `json:"finished,omitempty"`
 
 	version uint64
-	cancel  func() // takes back the end; nil: there is none
+	cancel  func() // cancels the end; nil: there is none
 }
 
 // pollDoc is what is told of a poll.
@@ -134,7 +134,7 @@ func (p *poll) results() pollResults {
 	return r
 }
 
-// run waits for the end. Every connection does, so that nobody has to say so.
+// run sets a timer for the poll's end. Each connection has its own, so no event is needed.
 func (p *poll) run(t *seat) {
 	if p.over() {
 		return
@@ -145,7 +145,7 @@ func (p *poll) run(t *seat) {
 	})
 }
 
-// stop takes back what run has begun.
+// stop cancels run.
 func (p *poll) stop() {
 	if p != nil && p.cancel != nil {
 		p.cancel()
@@ -185,7 +185,7 @@ func (t *seat) startPoll(ctx context.Context, q startPoll) error {
 // vote handles the action of that name. Clients of the later protocol may change
 // and withdraw their vote.
 func (t *seat) vote(ctx context.Context, q votePoll) error {
-	return t.insist(ctx, nsPolls, attempts, func(ctx context.Context) error {
+	return t.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
 		if t.poll.over() || t.poll.ID != q.ID {
 			return refuse("invalid_poll_id")
 		}
@@ -218,7 +218,7 @@ func (t *seat) finishPoll(ctx context.Context, q finishPoll) error {
 	if !t.me.moderates() {
 		return refuse(insufficient)
 	}
-	return t.insist(ctx, nsPolls, attempts, func(ctx context.Context) error {
+	return t.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
 		if t.poll.over() || t.poll.ID != q.ID {
 			return refuse("invalid_poll_id")
 		}

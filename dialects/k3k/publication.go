@@ -32,19 +32,19 @@ type publication struct {
 	told   bool               // the room knows of it
 
 	received [2]bool // packets come: of sound, of pictures
-	times    int     // that it was told to be up
-	overdue  func()  // takes back the next time
+	times    int     // how often webrtc_up was sent
+	overdue  func()  // cancels the next reminder
 }
 
-// The client completes a publication as soon as something of it is received. One that
-// was too busy to hear of that is told again.
+// The client sends publish_complete when it learns that media arrives. A client that was too busy
+// to notice is told again.
 const (
 	remindTime = 1500 * time.Millisecond // after it was told, while something is received
 	maxTold    = 4                       // times that it is told
 )
 
-// rest takes back what is to happen later.
-func (p *publication) rest() {
+// stopReminder cancels the pending reminder.
+func (p *publication) stopReminder() {
 	if p.overdue != nil {
 		p.overdue()
 		p.overdue = nil
@@ -62,10 +62,10 @@ func (t *seat) publish(ctx context.Context, q describe) error {
 	case q.Sort == screen && !t.me.presents():
 		return refuse(permissionError)
 	}
-	p := t.giving[q.Sort]
+	p := t.publications[q.Sort]
 	if p == nil {
 		p = &publication{t: t, sort: q.Sort, pub: bridge.NewPublicationID()}
-		t.giving[q.Sort] = p
+		t.publications[q.Sort] = p
 	}
 	if p.peer != nil && fingerprint(p.offer) == fingerprint(*q.SDP) {
 		p.offer = *q.SDP
@@ -92,7 +92,7 @@ func (p *publication) negotiate(ctx context.Context) error {
 	if err := p.end(ctx); err != nil {
 		return err
 	}
-	return p.t.s.settle(nsMedia, refuse(code))
+	return p.t.s.report(nsMedia, refuse(code))
 }
 
 // open makes the connection. It takes over from one that there is.
@@ -108,7 +108,7 @@ func (p *publication) open(ctx context.Context) (bridge.SDP, error) {
 		return "", err
 	}
 	old := p.peer
-	p.rest()
+	p.stopReminder()
 	p.peer, p.up, p.live, p.received, p.times = peer, false, nil, [2]bool{}, 0
 	defer p.t.disconnect(old)
 	if err := peer.Receive(p.pub, p.sort.source()); err != nil {
@@ -145,11 +145,10 @@ func (p *publication) renegotiate(ctx context.Context) error {
 	return p.answer(answer)
 }
 
-// publishComplete handles the action of that name: the others are told. One that
-// sends nothing is not announced, or they would ask for it in vain (PROTOCOL.md
-// 12.5).
+// publishComplete handles publish_complete and announces the stream. One without tracks is not
+// announced, or others would subscribe in vain (PROTOCOL.md 12.5).
 func (t *seat) publishComplete(ctx context.Context, q state) error {
-	p := t.giving[q.Sort]
+	p := t.publications[q.Sort]
 	if p == nil || p.peer == nil || p.kinds.none() {
 		return nil
 	}
@@ -157,11 +156,11 @@ func (t *seat) publishComplete(ctx context.Context, q state) error {
 		return err
 	}
 	p.told = true
-	p.rest()
+	p.stopReminder()
 	return t.queue.done(ctx, p.key())
 }
 
-// declare tells the room what of the stream is on. Both tracks change at once.
+// declare publishes the state of both tracks in the room.
 func (p *publication) declare(ctx context.Context, q state) error {
 	pub := bridge.Publication{ID: p.pub, Source: p.sort.source(), Layers: p.layers}
 	if p.kinds.audio {
@@ -186,7 +185,7 @@ func (t *seat) updateSession(ctx context.Context, q state) error {
 	if q.Sort == screen && !t.me.presents() {
 		return refuse(permissionError)
 	}
-	p := t.giving[q.Sort]
+	p := t.publications[q.Sort]
 	if p == nil || !p.told {
 		return nil
 	}
@@ -196,7 +195,7 @@ func (t *seat) updateSession(ctx context.Context, q state) error {
 // unpublishOwn handles unpublish. What is not published is no error (PROTOCOL.md
 // 8.3).
 func (t *seat) unpublishOwn(ctx context.Context, q unpublish) error {
-	p := t.giving[q.Sort]
+	p := t.publications[q.Sort]
 	if p == nil {
 		return nil
 	}
@@ -205,10 +204,10 @@ func (t *seat) unpublishOwn(ctx context.Context, q unpublish) error {
 
 // end ends the publication.
 func (p *publication) end(ctx context.Context) error {
-	if p.t.giving[p.sort] == p {
-		delete(p.t.giving, p.sort)
+	if p.t.publications[p.sort] == p {
+		delete(p.t.publications, p.sort)
 	}
-	p.rest()
+	p.stopReminder()
 	p.t.disconnect(p.peer)
 	if p.told {
 		err := p.t.session.Do(ctx, bridge.Unpublish{ID: p.pub})
@@ -219,10 +218,9 @@ func (p *publication) end(ctx context.Context) error {
 	return p.t.queue.drop(ctx, p.key())
 }
 
-// revoked is called when an own stream has ended: by oneself, by a moderator, or
-// with the permission.
+// revoked handles the end of one of the client's streams in the room, whatever has caused it.
 func (t *seat) revoked(ctx context.Context, pub bridge.Publication) error {
-	p := t.giving[sortOf(pub.Source)]
+	p := t.publications[sortOf(pub.Source)]
 	if p == nil || p.pub != pub.ID {
 		return nil
 	}
@@ -238,7 +236,7 @@ func (p *publication) down(ctx context.Context) error {
 	return p.end(ctx)
 }
 
-// changed implements party.
+// changed implements peerOwner.
 func (p *publication) changed(ctx context.Context, state bridge.PeerState) error {
 	switch state {
 	case bridge.PeerConnected:
@@ -259,10 +257,9 @@ func (p *publication) changed(ctx context.Context, state bridge.PeerState) error
 	return nil
 }
 
-// say tells that the connection is up, and then what comes over it: one of the clients
-// waits for the second only after the first (PROTOCOL.md 8.3), and for the first only
-// when its browser has taken the answer, which a busy one does when the connection is
-// up already.
+// say sends webrtc_up and then media_status, and schedules a repeat. One client listens for the
+// second only after the first (PROTOCOL.md 8.3), and for the first only once its browser has
+// applied the answer. On a busy machine the connection is up before that.
 func (p *publication) say() error {
 	p.times++
 	if err := p.t.s.say(nsMedia, "webrtc_up", p.key().doc()); err != nil {
@@ -281,8 +278,7 @@ func (p *publication) say() error {
 	return nil
 }
 
-// remind says it again when it is its turn, unless the client has not been told yet
-// what it waits for.
+// remind queues a repeat of webrtc_up and media_status, as soon as media arrives.
 func (p *publication) remind(ctx context.Context) error {
 	p.overdue = nil
 	if p.received == [2]bool{} {
@@ -302,7 +298,7 @@ func (p *publication) remind(ctx context.Context) error {
 	}})
 }
 
-// track implements party: packets come, or have an end.
+// track implements peerOwner: packets start or stop.
 func (p *publication) track(_ context.Context, e bridge.PeerTrack) error {
 	if e.Track == bridge.Video {
 		p.received[1] = e.Live

@@ -30,22 +30,20 @@ type slot struct {
 	open func(context.Context) error
 }
 
-// queue is the negotiations of one connection, one at a time. One of the clients
-// has a single waiter per type of message, which the first of that type takes
-// away whomever it is about: of two negotiations at once it loses one, and then
-// never publishes (PROTOCOL.md 13.1).
+// queue runs the negotiations of one connection one at a time. One client has a single listener
+// per message type, which the first such message consumes, whomever it is about. Of two concurrent
+// negotiations it loses one, and then never publishes (PROTOCOL.md 13.1).
 //
-// It holds at most one slot per key, so it is bounded by what is shown in the room.
+// There is at most one slot per key, so the room's streams bound its length.
 type queue struct {
 	after   func(time.Duration, func(context.Context) error) (cancel func())
 	waiting []slot
 	current *slot  // nil: none
-	expiry  func() // takes back the end of the current one's time
+	expiry  func() // cancels the end of the current one's time
 	running bool   // in next
 }
 
-// add appends a slot. One of the same key that waits keeps its place, and does
-// what the new one says; the current one of the same key is over.
+// add appends a slot. It replaces a waiting slot of the same key in place, and ends a current one.
 func (q *queue) add(ctx context.Context, s slot) error {
 	if i := q.find(s.key); i >= 0 {
 		q.waiting[i] = s
@@ -69,7 +67,7 @@ func (q *queue) extend(k key, d time.Duration) {
 	}
 }
 
-// done ends the slot of a key, waiting ones excepted, and goes on.
+// done ends the current slot if it has this key, and opens the next.
 func (q *queue) done(ctx context.Context, k key) error {
 	if q.at(k) {
 		q.end()

@@ -40,8 +40,8 @@ var renderers = dialects.NewRenderers(
 // event renders a room event for the client.
 func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
 
-// ended: the room is gone. A node that goes down is left with a code that makes
-// clients come back (PROTOCOL.md 5.5).
+// ended closes the connection when the room ends. On a shutdown the close code makes clients
+// reconnect (PROTOCOL.md 5.5).
 func (s *speaker) ended(why bridge.Reason) error {
 	code, message := websocket.CloseNormalClosure, ""
 	switch why {
@@ -71,8 +71,7 @@ func (s *speaker) relocated(e bridge.Relocated) error {
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 }
 
-// kicked ends the connection, and what let one skip the waiting room (PROTOCOL.md
-// 10).
+// kicked closes the connection. A resumption must pass the waiting room again (PROTOCOL.md 10).
 func (s *speaker) kicked(e bridge.Kicked) error {
 	s.pass.Admitted = false
 	message := "kicked"
@@ -146,17 +145,16 @@ func (t *seat) left(ctx context.Context, e bridge.Left) error {
 		return err
 	}
 	t.focus.end(e.P.ID)
-	return t.lookAt()
+	return t.tellFocus()
 }
 
-// knocked tells moderators who waits. Of oneself it says that one has been sent
-// into the waiting room.
+// knocked tells moderators who waits, or the client that it has been sent to the waiting room.
 func (t *seat) knocked(_ context.Context, e bridge.Knocked) error {
 	switch {
 	case e.P.ID == t.me.who().ID:
 		s := t.s
 		t.end()
-		s.seat, s.wait, s.pass.Admitted = nil, &knocker{session: t.session}, false
+		s.seat, s.wait, s.pass.Admitted = nil, &waitingJoin{session: t.session}, false
 		s.c.Log = s.log
 		if s.modern {
 			return s.say(nsModeration, "sent_to_waiting_room", nil)
@@ -168,12 +166,12 @@ func (t *seat) knocked(_ context.Context, e bridge.Knocked) error {
 	return t.s.say(nsModeration, "joined_waiting_room", person{ID: e.P.ID, Control: newMember(e.P).control()})
 }
 
-// changed tells somebody anew. Oneself is told of the role and the right to
-// present only (PROTOCOL.md 7.3, 8.2).
+// changed sends update for a participant. About itself the client only learns its role and its
+// right to present (PROTOCOL.md 7.3, 8.2).
 func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
 	m := t.known(e.P.ID)
 	if e.P.ID == t.me.who().ID {
-		return t.regraded(e.P)
+		return t.selfChanged(e.P)
 	}
 	if m == nil {
 		return nil
@@ -201,7 +199,7 @@ func (m *member) take(p bridge.Participant) {
 	}
 }
 
-func (t *seat) regraded(p bridge.Participant) error {
+func (t *seat) selfChanged(p bridge.Participant) error {
 	role, presents := t.me.role(), t.me.presents()
 	t.me.take(p)
 	if now := t.me.role(); now != role {
@@ -218,7 +216,7 @@ func (t *seat) regraded(p bridge.Participant) error {
 	return nil
 }
 
-// handsLowered: that raising hands was switched off says so by itself.
+// handsLowered reports that a moderator has lowered all hands. raise_hands_disabled implies it.
 func (t *seat) handsLowered(_ context.Context, e bridge.HandsLowered) error {
 	if !t.room.Hands {
 		return nil
@@ -235,7 +233,7 @@ func (t *seat) talks(_ context.Context, e bridge.Talking) error {
 	} else {
 		t.focus.end(e.ID)
 	}
-	return t.lookAt()
+	return t.tellFocus()
 }
 
 func (t *seat) peerChanged(ctx context.Context, e bridge.PeerChanged) error {

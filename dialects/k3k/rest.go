@@ -135,7 +135,7 @@ func (d *server) anywhere(w http.ResponseWriter, r *http.Request) {
 	d.signaling(w, r)
 }
 
-// common is what all answers have: CORS for any page, and an id of the request.
+// common adds the headers of all answers: CORS for any origin, and a request id.
 func common(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()
@@ -333,8 +333,8 @@ func (d *server) account(r *http.Request) (persist.Account, error) {
 	return a, err
 }
 
-// refused tells the operator why a token does not hold: its issuer, whom it is for, or
-// its end. The error names the user, and not the token.
+// refused logs why a token was refused: issuer, audience or expiry. The error never holds the
+// token.
 func (d *server) refused(r *http.Request, err error) {
 	d.env.Log.Info("log-in refused", "remote", dialects.Remote(r), "path", r.URL.Path, "err", err)
 }

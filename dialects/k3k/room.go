@@ -13,8 +13,8 @@ import (
 	"dragoman/dialects"
 )
 
-// Rooms and invites that are known by a name have ids that are made of it (product
-// 5): UUIDs of version 5 in the name space of URLs (RFC 9562, 5.5 and 6.6).
+// A room with a name, and its invite, have ids derived from that name: UUIDs of version 5 in the
+// URL namespace (RFC 9562, 5.5 and 6.6).
 const (
 	roomURL   = "dragoman:room/"
 	inviteURL = "dragoman:invite/"
@@ -50,7 +50,7 @@ type place struct {
 	stored *persist.StoredRoom // nil: it is only running
 }
 
-// errNoRoom says so.
+// errNoRoom is the error for an unknown room.
 func errNoRoom() error { return bridge.Errorf(bridge.NotFound, "there is no such room") }
 
 // find returns the room of a UUID.
@@ -86,8 +86,8 @@ func (d *server) search(ctx context.Context, match func(bridge.RoomID) bool) (pl
 	return place{id: found[0].ID}, nil
 }
 
-// invited returns the room that an invite code lets into. In the real controller
-// expired codes do, too, and only verify asks for that (PROTOCOL.md 4.5).
+// invited returns the valid invite of a code. The original controller accepts expired codes except
+// in invite/verify; see Config.ExpiredInvites (PROTOCOL.md 4.5).
 func (d *server) invited(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
 	i, err := d.env.Store.Invites().Get(ctx, code)
 	switch {
@@ -122,21 +122,21 @@ func (d *server) newRoom(who persist.AccountID, title, password string, waiting 
 		Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat, EmptyTimeout: c.EmptyTimeout,
 		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: owner},
 	}}
-	protect(&r, password)
+	setPassword(&r, password)
 	return r
 }
 
-// protect sets the password of a room; empty: none. Owners have a secret of their
+// setPassword sets the password of a room; empty: none. Owners have a secret of their
 // own, which nobody is told.
-func protect(r *persist.StoredRoom, password string) {
-	secrets := entrance(password)
+func setPassword(r *persist.StoredRoom, password string) {
+	secrets := passwordSecrets(password)
 	secrets[bridge.Moderator] = r.Spec.Secrets[bridge.Moderator]
 	r.Spec.Secrets = secrets
 }
 
-// entrance is a password as secrets of a room; empty: none. Without it nobody comes
+// passwordSecrets is a password as secrets of a room; empty: none. Without it nobody comes
 // in.
-func entrance(password string) map[bridge.Role]bridge.Secret {
+func passwordSecrets(password string) map[bridge.Role]bridge.Secret {
 	if password == "" {
 		return map[bridge.Role]bridge.Secret{}
 	}
@@ -152,7 +152,7 @@ func password(r persist.StoredRoom) *string {
 	return nil
 }
 
-// meetingOf returns what a room was made for; nil: nothing that is stored.
+// meetingOf returns the stored event that a room belongs to, or nil.
 func (d *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInfo, error) {
 	m, err := d.env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
 	switch bridge.CodeOf(err) {
@@ -246,7 +246,7 @@ func (d *server) begin(r *request, at place, p pass, q breakout) (reply, error) 
 	if err := q.check(); err != nil {
 		return reply{}, err
 	}
-	if err := d.knock(r, p); err != nil {
+	if err := d.probeJoin(r, p); err != nil {
 		return reply{}, err
 	}
 	if err := d.tickets.Take(bridge.Maker{User: p.User, Remote: dialects.Remote(r.Request)}); err != nil {
@@ -295,8 +295,7 @@ func (d *server) startInvited(r *request) (reply, error) {
 	return d.begin(r, at, p, q.breakout)
 }
 
-// admitted returns the invitation by which somebody comes, also an old one for who has been in
-// the room and comes back: it ends for those who come.
+// admitted returns the invite of a code. A guest who resumes may use one that has expired since.
 func (d *server) admitted(r *request, code persist.InviteCode, resumption string) (persist.Invite, error) {
 	who := d.credentials(r)
 	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
@@ -312,8 +311,8 @@ func (d *server) admitted(r *request, code persist.InviteCode, resumption string
 	return i, err
 }
 
-// prove returns the secret with which a guest who has given a password comes into a room.
-// One that is only running judges by itself.
+// prove checks a guest's password for a stored room, and returns the secret to join with. A room
+// that is not stored checks it at the join.
 func (d *server) prove(r *request, at place, given string) (string, error) {
 	if at.stored == nil {
 		return given, nil
@@ -328,8 +327,8 @@ func (d *server) prove(r *request, at place, given string) (string, error) {
 	return string(at.stored.Spec.Secrets[bridge.Speaker]), nil // one that is not asked for would be wrong
 }
 
-// passwordError is the answer to a password that does not open a room, or is not looked at
-// because somebody guesses: clients ask for another one.
+// passwordError answers a wrong password and a rate-limited guess alike, so that clients prompt
+// again.
 func passwordError(err error) error {
 	switch bridge.CodeOf(err) {
 	case bridge.WrongSecret, bridge.Unauthenticated, bridge.TooMany:

@@ -47,9 +47,9 @@ func sections(s bridge.SDP) []section {
 	return all
 }
 
-// received returns what the maker of an answer is going to receive. What somebody
-// publishes is known from that, not from its first packets: others subscribe
-// before those are there (PROTOCOL.md 12.2).
+// received returns the tracks that the author of an answer will receive. A publication is
+// announced from this, because others subscribe before its first packets arrive
+// (PROTOCOL.md 12.2).
 func received(answer bridge.SDP) (k kinds) {
 	for _, s := range sections(answer)[1:] {
 		gets := !s.rejected && !slices.Contains(s.lines, "a=inactive") && !slices.Contains(s.lines, "a=sendonly")
@@ -79,8 +79,8 @@ func simulcast(offer bridge.SDP) (layers []bridge.Layer) {
 	return layers
 }
 
-// fingerprint returns by what the maker of a description is known: another one is
-// another connection (RFC 8842).
+// fingerprint returns the DTLS fingerprint of a description. A new one means a new peer connection
+// (RFC 8842).
 func fingerprint(s bridge.SDP) string {
 	for _, section := range sections(s) {
 		for _, l := range section.lines {

@@ -20,21 +20,21 @@ type seat struct {
 	owners  map[bridge.PublicationID]*member // of streams, oneself included
 	held    map[bridge.ParticipantID]*held   // who is not told of yet
 
-	queue   *queue
-	offers  uint                    // how many were made
-	offered key                     // what was announced last, and is not asked for yet
-	prompt  bool                    // the client asked for the one before
-	peers   map[bridge.PeerID]party // connections of this client
-	giving  map[sort]*publication   // what it sends
-	getting map[key]*subscription   // what it receives
-	focus   focus
-	timer   *timer // nil: none runs
-	poll    *poll
-	server  *member // who says that the node restarts; nil: it does not
+	queue         *queue
+	offers        uint                        // how many were made
+	offered       key                         // what was announced last, and is not asked for yet
+	prompt        bool                        // the client asked for the one before
+	peers         map[bridge.PeerID]peerOwner // connections of this client
+	publications  map[sort]*publication       // what it sends
+	subscriptions map[key]*subscription       // what it receives
+	focus         focus
+	timer         *timer // nil: none runs
+	poll          *poll
+	server        *member // who says that the node restarts; nil: it does not
 }
 
-// A party is what a connection belongs to.
-type party interface {
+// A peerOwner gets the events of a peer connection: a publication or a subscription.
+type peerOwner interface {
 	changed(ctx context.Context, s bridge.PeerState) error
 	track(ctx context.Context, e bridge.PeerTrack) error
 }
@@ -42,13 +42,13 @@ type party interface {
 func newSeat(ctx context.Context, s *speaker, session *bridge.Session, at bridge.Snapshot) (*seat, error) {
 	t := &seat{
 		s: s, session: session, room: at.Room, me: newMember(at.Self),
-		members: map[bridge.ParticipantID]*member{},
-		owners:  map[bridge.PublicationID]*member{},
-		held:    map[bridge.ParticipantID]*held{},
-		queue:   &queue{after: s.c.After},
-		peers:   map[bridge.PeerID]party{},
-		giving:  map[sort]*publication{},
-		getting: map[key]*subscription{},
+		members:       map[bridge.ParticipantID]*member{},
+		owners:        map[bridge.PublicationID]*member{},
+		held:          map[bridge.ParticipantID]*held{},
+		queue:         &queue{after: s.c.After},
+		peers:         map[bridge.PeerID]peerOwner{},
+		publications:  map[sort]*publication{},
+		subscriptions: map[key]*subscription{},
 	}
 	var err error
 	t.meeting, err = s.d.meetingOf(ctx, at.Room.ID)
@@ -99,7 +99,7 @@ func (t *seat) welcome(ctx context.Context, at bridge.Snapshot) error {
 			return err
 		}
 	}
-	return t.lookAt()
+	return t.tellFocus()
 }
 
 // announceFirst notes the first media session as told, and returns the others.
@@ -111,7 +111,7 @@ func (t *seat) announceFirst() (others []key) {
 			switch {
 			case !ok:
 			case t.queue.current == nil:
-				m.note(sort, tell(p))
+				m.note(sort, mediaStateOf(p))
 				t.queue.occupy(k, subscribeTime)
 				t.expect(m, sort)
 			default:
@@ -150,9 +150,8 @@ func (t *seat) joined(at bridge.Snapshot) joinSuccess {
 	return j
 }
 
-// departed returns those who have left (PROTOCOL.md 7.4): clients look up there who has
-// written what they find in the chat. Of authors whom the room has forgotten that is all
-// there is.
+// departed returns the participants who have left (PROTOCOL.md 7.4). Clients look up the authors
+// of the chat history there, so authors whom the room has forgotten are added.
 func (t *seat) departed(at bridge.Snapshot) (all []person) {
 	known := map[bridge.ParticipantID]bool{t.me.who().ID: true}
 	for _, p := range at.Participants {
@@ -184,8 +183,8 @@ func (t *seat) person(m *member) person {
 	return d
 }
 
-// arrival is the same where somebody is told for the first time: with the groups
-// that both belong to (PROTOCOL.md 7.1).
+// arrival is person for a participant's first announcement, with the groups that it shares with
+// the client (PROTOCOL.md 7.1).
 func (t *seat) arrival(m *member) person {
 	d := t.person(m)
 	if d.Control.Kind == kindUser {
@@ -205,8 +204,8 @@ func (t *seat) update(m *member) error {
 	return t.s.say(nsControl, "update", t.person(m))
 }
 
-// connect makes a connection for a party.
-func (t *seat) connect(ctx context.Context, p party, o bridge.PeerOptions) (bridge.Peer, error) {
+// connect opens a peer connection whose events go to p.
+func (t *seat) connect(ctx context.Context, p peerOwner, o bridge.PeerOptions) (bridge.Peer, error) {
 	peer, err := t.session.Connect(ctx, o)
 	if err != nil {
 		return nil, err
@@ -226,16 +225,15 @@ func (t *seat) disconnect(p bridge.Peer) {
 	}
 }
 
-// end closes all connections and takes back what is to happen later. Who leaves
-// needs not tell the room what it sends no more.
+// end closes all peer connections and cancels all timers. The room ends the streams by itself.
 func (t *seat) end() {
 	t.queue.stop()
-	for _, p := range t.giving {
-		p.rest()
+	for _, p := range t.publications {
+		p.stopReminder()
 		t.disconnect(p.peer)
 	}
-	for _, s := range t.getting {
-		s.rest()
+	for _, s := range t.subscriptions {
+		s.stopReminder()
 		t.disconnect(s.peer)
 	}
 	for _, h := range t.held {

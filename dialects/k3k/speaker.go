@@ -19,8 +19,8 @@ type speaker struct {
 	pass   pass         // what the ticket stands for
 	modern bool         // the client speaks the later protocol
 
-	wait *knocker // in the waiting room; nil: not there
-	seat *seat    // nil: not in the room
+	wait *waitingJoin // in the waiting room; nil: not there
+	seat *seat        // nil: not in the room
 }
 
 // handler acts on a payload.
@@ -57,7 +57,7 @@ func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 func (s *speaker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
 	e, err := decode(f.Data)
 	if err != nil {
-		return s.settle(nsControl, refuse(invalidJSON))
+		return s.report(nsControl, refuse(invalidJSON))
 	}
 	switch {
 	case e.namespace == nsControl:
@@ -69,19 +69,18 @@ func (s *speaker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame)
 	}
 	actions, on := modules[e.namespace]
 	if !on {
-		return s.settle(nsControl, refuse("invalid_namespace"))
+		return s.report(nsControl, refuse("invalid_namespace"))
 	}
 	do := actions[actionOf(e.payload)]
 	if do == nil {
 		c.Refused()
 		return nil
 	}
-	return s.settle(e.namespace, do(s.seat, ctx, e.payload))
+	return s.report(e.namespace, do(s.seat, ctx, e.payload))
 }
 
-// settle tells the client what went wrong with its command. What comes back ends
-// the connection.
-func (s *speaker) settle(namespace string, err error) error {
+// report reports a command's error to the client. An error that it returns ends the connection.
+func (s *speaker) report(namespace string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -116,7 +115,7 @@ func (s *speaker) refused(namespace string, err error) {
 	s.c.Log.Debug("refused", "namespace", namespace, "err", err)
 }
 
-// say sends a message of now.
+// say sends a message with the current time.
 func (s *speaker) say(namespace, message string, fields any) error {
 	return s.sayAt(time.Now(), namespace, message, fields)
 }

@@ -42,7 +42,7 @@ func (t *seat) unpublished(ctx context.Context, e bridge.Unpublished) error {
 	return t.review(ctx, m, sortOf(e.Pub.Source))
 }
 
-// review makes the client know what somebody sends.
+// review brings the client up to date on one of a member's media sessions.
 func (t *seat) review(ctx context.Context, m *member, sort sort) error {
 	if t.held[m.who().ID] != nil {
 		return nil // later
@@ -50,7 +50,7 @@ func (t *seat) review(ctx context.Context, m *member, sort sort) error {
 	p, ok := m.stream(sort)
 	told := m.told[sort]
 	k := key{m.who().ID, sort}
-	switch sub := t.getting[k]; {
+	switch sub := t.subscriptions[k]; {
 	case !ok && told.pub.IsZero():
 		return t.queue.drop(ctx, k) // before it was announced
 	case !ok:
@@ -63,8 +63,8 @@ func (t *seat) review(ctx context.Context, m *member, sort sort) error {
 			return err
 		}
 		return t.announce(ctx, k)
-	case told != tell(p):
-		m.note(sort, tell(p))
+	case told != mediaStateOf(p):
+		m.note(sort, mediaStateOf(p))
 		return t.update(m)
 	}
 	return nil
@@ -84,16 +84,16 @@ func (t *seat) announce(ctx context.Context, k key) error {
 		if !ok {
 			return t.queue.done(ctx, k)
 		}
-		m.note(k.sort, tell(p))
+		m.note(k.sort, mediaStateOf(p))
 		t.expect(m, k.sort)
 		return t.update(m)
 	}})
 }
 
-// expect notes that the client may ask now for what it is told of. One that asked for
-// the one before will do so, even if its machine is too busy to do it at once, and a
-// further announcement would take away what it waits for then; some ask when they
-// please, and nobody asks for what is muted.
+// expect records that the client may now subscribe to an announced session. A client that
+// subscribed to the previous one gets more time: it will do so again, even if it is busy, and the
+// next announcement would consume its listener. No client subscribes to a session that is all
+// muted.
 func (t *seat) expect(m *member, sort sort) {
 	if told := m.told[sort]; !told.audio && !told.video {
 		return
@@ -105,21 +105,21 @@ func (t *seat) expect(m *member, sort sort) {
 	}
 }
 
-// asked is called when the client asks for something.
+// asked records that the client has subscribed.
 func (t *seat) asked(k key) {
 	if t.offered == k {
 		t.offered, t.prompt = key{}, true
 	}
 }
 
-// remind tells a media session once more, when it is its turn. A client that has lost
-// what it waited for asks anew then (PROTOCOL.md 13.1); others see nothing new.
+// remind queues a second announcement of a session whose offer is unanswered. A client that has
+// lost its listener subscribes again (PROTOCOL.md 13.1); others see no change.
 func (t *seat) remind(ctx context.Context, k key) error {
 	if t.queue.waits(k) {
 		return nil
 	}
 	return t.queue.add(ctx, slot{key: k, time: subscribeTime, open: func(ctx context.Context) error {
-		m, s := t.members[k.who], t.getting[k]
+		m, s := t.members[k.who], t.subscriptions[k]
 		if m == nil || s == nil || !s.offering {
 			return t.queue.done(ctx, k)
 		}
@@ -127,8 +127,8 @@ func (t *seat) remind(ctx context.Context, k key) error {
 	}})
 }
 
-// withdraw tells that a media session is over, in steps: one of the clients forgets
-// neither the flags of one that vanishes at once, nor its tile (PROTOCOL.md 13.2).
+// withdraw ends a media session in steps: flags off, webrtc_down, then an update without it.
+// Otherwise one client keeps its flags and its tile (PROTOCOL.md 13.2).
 func (t *seat) withdraw(ctx context.Context, m *member, sort sort) error {
 	k := key{m.who().ID, sort}
 	told, was := m.told[sort]
@@ -136,12 +136,12 @@ func (t *seat) withdraw(ctx context.Context, m *member, sort sort) error {
 		return t.queue.drop(ctx, k)
 	}
 	if told.audio || told.video {
-		m.note(sort, showing{pub: told.pub})
+		m.note(sort, mediaState{pub: told.pub})
 		if err := t.update(m); err != nil {
 			return err
 		}
 	}
-	if sub := t.getting[k]; sub != nil {
+	if sub := t.subscriptions[k]; sub != nil {
 		sub.close()
 		if err := t.s.say(nsMedia, "webrtc_down", k.doc()); err != nil {
 			return err

@@ -24,21 +24,21 @@ type subscription struct {
 	up       bool
 	paused   bool
 	sub      int    // the wished substream
-	overdue  func() // takes back what happens when the offer is not answered
+	overdue  func() // cancels the reminder for an unanswered offer
 }
 
 // answerTime is how long a client takes to answer an offer, unless it has lost it.
 const answerTime = 5 * time.Second
 
-// rest takes back what is to happen later.
-func (s *subscription) rest() {
+// stopReminder cancels the pending reminder.
+func (s *subscription) stopReminder() {
 	if s.overdue != nil {
 		s.overdue()
 		s.overdue = nil
 	}
 }
 
-// sends reports whether everything that a stream has can come over it.
+// sends reports whether the connection has m-lines for all wanted tracks of k.
 func (s *subscription) sends(k kinds) bool {
 	if s.audio {
 		k.video = false
@@ -59,14 +59,13 @@ func (t *seat) subscribe(ctx context.Context, q subscribe) error {
 	return t.get(ctx, k, q.WithoutVideo)
 }
 
-// resubscribe handles the action of that name: the same connection looks for
-// another way. A new one would not do: for the client, whose connection stays, that
-// has another partner in the handshake of DTLS, which it does not repeat.
+// resubscribe handles resubscribe by an ICE restart. A new peer connection would not work: the
+// client keeps its own, and does not repeat the DTLS handshake.
 func (t *seat) resubscribe(ctx context.Context, q session) error {
 	k := key{q.Target, q.Sort}
 	err := error(bridge.Errorf(bridge.NotFound, "there is no such subscription"))
 	var offer bridge.SDP
-	sub := t.getting[k]
+	sub := t.subscriptions[k]
 	if sub != nil {
 		offer, err = sub.restart(ctx)
 	}
@@ -106,17 +105,17 @@ func (t *seat) get(ctx context.Context, k key, audio bool) error {
 	}
 	if err != nil {
 		t.s.c.Log.Info("no connection for a subscription", "member", k.who, "err", err)
-		if err := t.s.settle(nsMedia, &refusal{"invalid_request_offer", &k}); err != nil {
+		if err := t.s.report(nsMedia, &refusal{"invalid_request_offer", &k}); err != nil {
 			return err
 		}
 		return t.queue.done(ctx, k)
 	}
-	if old := t.getting[k]; old != nil {
+	if old := t.subscriptions[k]; old != nil {
 		s.paused, s.sub = old.paused, old.sub
 		old.close()
 		s.prefer(p)
 	}
-	t.getting[k] = s
+	t.subscriptions[k] = s
 	s.overdue = t.s.c.After(answerTime, func(ctx context.Context) error {
 		s.overdue = nil
 		return t.remind(ctx, k)
@@ -149,10 +148,8 @@ func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 // codecs are all that clients can take (PROTOCOL.md 12.2).
 func codecs() []string { return []string{"opus", "VP8"} }
 
-// answered takes the client's answer. A second one to the same offer is told, and
-// does no harm (PROTOCOL.md 13.2). One to an offer that this one has replaced says
-// nothing: the client has been asked meanwhile, and answers that, too. By ids alone the
-// two cannot be told apart.
+// answered applies the client's answer. A second answer to one offer gets an error and does no
+// harm (PROTOCOL.md 13.2). An answer to a replaced offer, recognized by its mids, is ignored.
 func (s *subscription) answered(ctx context.Context, answer bridge.SDP) error {
 	if mid := firstMid(answer); mid != "" && !strings.HasPrefix(mid, s.mark) {
 		s.t.s.c.Log.Info("answer to an offer that is over", "peer", s.peer.ID())
@@ -166,11 +163,11 @@ func (s *subscription) answered(ctx context.Context, answer bridge.SDP) error {
 	}
 	if err == nil {
 		s.offering = false
-		s.rest()
+		s.stopReminder()
 		return nil
 	}
 	s.t.s.c.Log.Info("answer refused", "peer", s.peer.ID(), "err", err)
-	if err := s.t.s.settle(nsMedia, refuse("handle_sdp_answer")); err != nil || !s.offering {
+	if err := s.t.s.report(nsMedia, refuse("handle_sdp_answer")); err != nil || !s.offering {
 		return err
 	}
 	return s.t.queue.done(ctx, s.key)
@@ -180,7 +177,7 @@ func (s *subscription) answered(ctx context.Context, answer bridge.SDP) error {
 // at all (PROTOCOL.md 8.4).
 func (t *seat) configure(_ context.Context, q configure) error {
 	k := key{q.Target, q.Sort}
-	sub := t.getting[k]
+	sub := t.subscriptions[k]
 	if sub == nil {
 		return nil
 	}
@@ -207,7 +204,7 @@ func (s *subscription) prefer(p bridge.Publication) {
 	}
 }
 
-// changed implements party.
+// changed implements peerOwner.
 func (s *subscription) changed(ctx context.Context, state bridge.PeerState) error {
 	switch state {
 	case bridge.PeerConnected:
@@ -229,14 +226,14 @@ func (s *subscription) changed(ctx context.Context, state bridge.PeerState) erro
 	return s.t.queue.done(ctx, s.key)
 }
 
-// track implements party.
+// track implements peerOwner.
 func (*subscription) track(context.Context, bridge.PeerTrack) error { return nil }
 
 // close closes the connection.
 func (s *subscription) close() {
-	if s.t.getting[s.key] == s {
-		delete(s.t.getting, s.key)
+	if s.t.subscriptions[s.key] == s {
+		delete(s.t.subscriptions, s.key)
 	}
-	s.rest()
+	s.stopReminder()
 	s.t.disconnect(s.peer)
 }

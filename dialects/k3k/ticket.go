@@ -60,8 +60,7 @@ type tickets struct {
 	Resumption string `json:"resumption"`
 }
 
-// issue makes a ticket for somebody who may come in. The old token, which may be
-// empty, keeps the participant what it was.
+// issue makes a ticket. With a valid resumption token in old, the participant keeps its id.
 func (d *server) issue(ctx context.Context, p pass, old string) (tickets, error) {
 	was, err := d.redeem(ctx, p, old)
 	if err != nil {
@@ -87,8 +86,8 @@ func (d *server) keep(ctx context.Context, token string, v any, until time.Time)
 // errRunning says that the connection of a resumption token is still open.
 var errRunning = &restError{http.StatusBadRequest, "session_running", "the session of that token is still open"}
 
-// redeem returns what a resumption token stands for, and uses it up. nil: nothing,
-// for this user and room (PROTOCOL.md 5.2).
+// redeem uses up a resumption token and returns its record, or nil if it is not valid for this
+// user and room (PROTOCOL.md 5.2).
 func (d *server) redeem(ctx context.Context, p pass, token string) (*record, error) {
 	if len(token) != tokenLength {
 		return nil, nil
@@ -130,8 +129,8 @@ func readRecord(data []byte, err error) (*record, error) {
 	return r, err
 }
 
-// opened makes the resumption token good, now that its connection is open, and
-// keeps it so (PROTOCOL.md 5.2).
+// opened stores the resumption token of an open connection, and keeps renewing it
+// (PROTOCOL.md 5.2).
 func (s *speaker) opened(ctx context.Context) error {
 	err := s.d.keep(ctx, s.pass.Resumption, record{pass: s.pass, Live: true}, time.Now().Add(resumeLife))
 	if err != nil {

@@ -53,7 +53,7 @@ type timer struct {
 	Reason  string                `json:"reason,omitempty"`
 
 	version uint64
-	cancel  func() // takes back the end of a countdown; nil: there is none
+	cancel  func() // cancels the end of a countdown; nil: there is none
 }
 
 // timerDoc is what is told of a timer.
@@ -81,7 +81,7 @@ type (
 	}
 )
 
-// Bounds of timers, so that what is kept with a room has one.
+// Limits of a timer, which bound its room document.
 const (
 	longestTimer = 100 * 24 * 3600 // seconds
 	longestLabel = 1024            // bytes of a style, a title, a reason
@@ -109,8 +109,7 @@ func (m *timer) doc() *timerDoc {
 	return &m.timerDoc
 }
 
-// run waits for the end of a countdown. Every connection does, so that nobody has
-// to say so.
+// run sets a timer for a countdown's end. Each connection has its own, so no event is needed.
 func (m *timer) run(t *seat) {
 	if m.over() || m.EndsAt == nil {
 		return
@@ -121,7 +120,7 @@ func (m *timer) run(t *seat) {
 	})
 }
 
-// stop takes back what run has begun.
+// stop cancels run.
 func (m *timer) stop() {
 	if m != nil && m.cancel != nil {
 		m.cancel()
@@ -186,7 +185,7 @@ func (t *seat) setReady(ctx context.Context, q setReady) error {
 
 // changeTimer changes the timer that runs. Another id is ignored.
 func (t *seat) changeTimer(ctx context.Context, id bridge.MessageID, change func(*timer)) error {
-	return t.insist(ctx, nsTimer, attempts, func(ctx context.Context) error {
+	return t.retry(ctx, nsTimer, attempts, func(ctx context.Context) error {
 		if t.timer.over() || t.timer.ID != id {
 			return nil
 		}

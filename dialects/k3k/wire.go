@@ -22,8 +22,8 @@ const (
 	nsPolls      = "polls"
 )
 
-// errUnread says that a payload cannot be read: it names no action that there is,
-// or misses a field, or has one of another type (PROTOCOL.md 6).
+// errUnread is a payload with an unknown action, a missing field, or a field of the wrong type
+// (PROTOCOL.md 6).
 var errUnread = errors.New("the payload cannot be read")
 
 // frame is the envelope of what clients send (PROTOCOL.md 6).
@@ -50,7 +50,7 @@ func decode(data []byte) (frame, error) {
 	return frame{*e.Namespace, e.Payload}, nil
 }
 
-// actionOf returns what a payload wants; empty: it says nothing that there is.
+// actionOf returns the action of a payload, or "".
 func actionOf(payload json.RawMessage) string {
 	var a struct {
 		Action string `json:"action"`
@@ -61,8 +61,7 @@ func actionOf(payload json.RawMessage) string {
 	return a.Action
 }
 
-// A command is the fields of a payload. complete tells whether all that must be
-// there is.
+// A command is the fields of a payload. complete reports whether the required ones are present.
 type command interface{ complete() bool }
 
 // read decodes the fields of a payload.
@@ -104,8 +103,8 @@ func payloadOf(message string, fields any) (json.RawMessage, error) {
 	return append(head, b[1:]...), nil
 }
 
-// frameOf puts a payload, which is JSON, into its envelope. Whatever happens in a room is
-// told to everybody in it, so nothing is encoded twice.
+// frameOf wraps a JSON payload in its envelope without encoding it again. It runs once per event
+// and client.
 func frameOf(namespace string, at time.Time, payload json.RawMessage) []byte {
 	const around = len(`{"namespace":"","timestamp":"","payload":}`) + len(stampFormat)
 	b := make([]byte, 0, around+len(namespace)+len(payload))
@@ -114,8 +113,8 @@ func frameOf(namespace string, at time.Time, payload json.RawMessage) []byte {
 	return append(append(b, payload...), '}')
 }
 
-// stamp is a time on the wire (PROTOCOL.md 3): more exact than the second, because
-// one of the clients knows chat messages by it.
+// stamp is a time on the wire (PROTOCOL.md 3). It has microseconds, because one client identifies
+// chat messages by it.
 type stamp time.Time
 
 const stampFormat = "2006-01-02T15:04:05.000000Z"

@@ -8,7 +8,7 @@ import (
 	"dragoman/bridge"
 )
 
-// Words of fields (PROTOCOL.md 6.1, 8.2).
+// Allowed values of fields (PROTOCOL.md 6.1, 8.2).
 var (
 	audioCodecs = []string{"opus", "isac32", "isac16", "pcmu", "pcma"}
 	videoCodecs = []string{"vp8", "vp9", "h264"}
@@ -20,26 +20,25 @@ const (
 	sfu   = "sfu"
 )
 
-// codecNames are the codecs that there really are, as the room model names them.
+// codecNames maps the supported codecs to their names in the room model.
 var codecNames = map[string]string{
 	"opus": "opus", "pcmu": "PCMU", "pcma": "PCMA", "vp8": "VP8", "vp9": "VP9", "h264": "H264",
 }
 
-// Attributes of a room that say what its conference is like.
+// Room attributes that hold the settings of a conference.
 const (
 	attrBackend = Name + "/backend"
 	attrAudio   = Name + "/audio_codec"
 	attrVideo   = Name + "/video_codec"
 )
 
-// conference is what a conference is like.
+// conference is the settings of a conference.
 type conference struct {
 	backend, audio, video string
 	bitrate               int
 }
 
-// confOf returns what that of a room is like. A room of another dialect has the
-// usual codecs.
+// confOf returns a room's conference settings. Rooms of other dialects have the default codecs.
 func confOf(i bridge.Info) conference {
 	return conference{
 		backend: cmp.Or(i.Attrs[attrBackend], janus), audio: cmp.Or(i.Attrs[attrAudio], "opus"),
@@ -52,7 +51,7 @@ func (c conference) created() object {
 	return object{"class": sfu, "backend": c.backend, "audio_codec": c.audio, "video_codec": c.video, "bitrate": c.bitrate}
 }
 
-// codecs are all that is negotiated with its publishers.
+// codecs returns the only codecs that publishers may negotiate.
 func (c conference) codecs() []string { return []string{codecNames[c.audio], codecNames[c.video]} }
 
 // confOptions are the fields by which a conference is described; with a prefix in
@@ -111,7 +110,7 @@ func (s *speaker) createConf(ctx context.Context, q *request) (any, error) {
 	return q.conf(string(room), object{}), nil
 }
 
-// conference is what a client wants one to be like.
+// conference returns the settings that a command asks for, with defaults.
 func (s *speaker) conference(v values, prefix string) conference {
 	return conference{
 		backend: cmp.Or(v.text("backend"), janus), audio: cmp.Or(v.text(prefix+"audio_codec"), "opus"),
@@ -121,7 +120,7 @@ func (s *speaker) conference(v values, prefix string) conference {
 
 // makeRoom makes the room of a conference. Exists: there is one.
 func (s *speaker) makeRoom(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
-	if most := s.d.cfg.Limits.Conferences; !s.often(&s.made, most) {
+	if most := s.d.cfg.Limits.Conferences; !s.allowPerMinute(&s.made, most) {
 		return s.exceeded("conferences", most)
 	}
 	c := s.conference(v, prefix)
@@ -140,13 +139,13 @@ func (s *speaker) makeRoom(ctx context.Context, room bridge.RoomID, v values, pr
 	return translated(err, map[bridge.Code]int{bridge.Unavailable: noMediaServer})
 }
 
-// announce tells all connections that a conference was made, and what it is like.
+// announce tells all connections of a new conference and its settings.
 func (s *speaker) announce(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
 	body, err := rawOf(s.conference(v, prefix).created())
 	if err != nil {
 		return err
 	}
-	return send(ctx, s.house, bridge.ParticipantID{}, topicCreated, made{room, body})
+	return send(ctx, s.mailbox, bridge.ParticipantID{}, topicCreated, confNotice{room, body})
 }
 
 // destroyConf handles conf/destroy. It asks the room, whose rules may refuse
@@ -164,7 +163,7 @@ func (s *speaker) destroyConf(ctx context.Context, q *request) (any, error) {
 		if err != nil {
 			return err
 		}
-		return send(ctx, s.house, bridge.ParticipantID{}, topicGone, made{room, body})
+		return send(ctx, s.mailbox, bridge.ParticipantID{}, topicGone, confNotice{room, body})
 	})
 	return nil, s.visiting(ctx, room, func(x *bridge.Session) error {
 		if !x.At.Self.Can.Has(bridge.Managing) {
@@ -199,8 +198,8 @@ func (s *speaker) keepSecret(room bridge.RoomID, secret string) {
 	s.secrets[room] = bridge.Secret(secret)
 }
 
-// guessed forgets a password that is wrong, and reports it to the gate, which brakes
-// those who guess. It returns the error.
+// guessed forgets a password that the room has refused and reports it to the gate, which slows
+// down guessing. It returns err.
 func (s *speaker) guessed(room bridge.RoomID, err error) error {
 	if bridge.CodeOf(err) == bridge.WrongSecret {
 		delete(s.secrets, room)
@@ -254,10 +253,10 @@ func (s *speaker) confInfo(ctx context.Context, q *request) (any, error) {
 	return data, nil
 }
 
-// visit takes a hidden seat in a room: for a party, or with nil for a moment. It is
-// let in as this user would be, and may what the user may who is in: what a secret, a ban
-// or a waiting room keeps from the user is not seen by this way either.
-func (s *speaker) visit(ctx context.Context, room bridge.RoomID, p party) (*bridge.Session, error) {
+// visit takes a hidden seat in a room. Its events go to p; with nil, the caller leaves it at once.
+// The seat is admitted and permitted as the user would be, so it reveals nothing that a password,
+// a ban or a waiting room hides.
+func (s *speaker) visit(ctx context.Context, room bridge.RoomID, p seatHandler) (*bridge.Session, error) {
 	if p != nil && s.isBarred(ctx, room) {
 		return nil, refuse(unauthorized)
 	}
@@ -278,7 +277,7 @@ func (s *speaker) visit(ctx context.Context, room bridge.RoomID, p party) (*brid
 	return x, s.guessed(room, err)
 }
 
-// visiting lends a hidden seat in a room to a function.
+// visiting calls f with a temporary hidden seat in a room.
 func (s *speaker) visiting(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
 	x, err := s.visit(ctx, room, nil)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"dragoman/bridge"
 )
 
-// commands are all that there are (PROTOCOL.md 5, 6, 8).
+// commands returns the table of all commands (PROTOCOL.md 5, 6, 8).
 func commands() map[string]command {
 	all := map[string]command{}
 	maps.Copy(all, coreCommands())
@@ -65,14 +65,14 @@ func topicOf(v values) topic {
 	}
 }
 
-// subscribe handles event/subscribe. What is wanted need not exist yet.
+// subscribe handles event/subscribe. The object need not exist yet.
 func (s *speaker) subscribe(ctx context.Context, q *request) (any, error) {
 	t := topicOf(q.v)
 	if most := s.d.cfg.Limits.Subscriptions; s.subs.wished() >= most && s.subs.find(t) < 0 {
 		return nil, s.exceeded("subscriptions", most)
 	}
 	s.subs.add(subscription{topic: t, body: q.v.raw("body")})
-	if err := s.attend(ctx); err != nil {
+	if err := s.syncEventBus(ctx); err != nil {
 		return nil, err
 	}
 	return nil, s.watchFor(ctx, t)
@@ -82,7 +82,7 @@ func (s *speaker) subscribe(ctx context.Context, q *request) (any, error) {
 func (s *speaker) unsubscribe(ctx context.Context, q *request) (any, error) {
 	s.subs.remove(topicOf(q.v))
 	s.unwatch(ctx)
-	return nil, s.attend(ctx)
+	return nil, s.syncEventBus(ctx)
 }
 
 // getSubscriptions handles event/get_subscriptions (PROTOCOL.md 5.5).
@@ -96,14 +96,15 @@ func (s *speaker) getSubscriptions(context.Context, *request) (any, error) {
 	return all, nil
 }
 
-// sendEvent handles event/send. Events of our own classes could be forged.
+// sendEvent handles event/send. The server's own classes are refused, or clients could forge its
+// events.
 func (s *speaker) sendEvent(ctx context.Context, q *request) (any, error) {
 	t := topicOf(q.v)
 	if t.Class == core || t.Class == mediaClass {
 		return nil, refuse(unauthorized)
 	}
 	body := q.v.raw("body")
-	q.after(func(ctx context.Context) error { return s.shout(ctx, t, body) })
+	q.after(func(ctx context.Context) error { return s.broadcast(ctx, t, body) })
 	return nil, nil
 }
 
@@ -119,7 +120,7 @@ func (s *speaker) sessionEvent(_ context.Context, q *request) (any, error) {
 
 func (s *speaker) personal(q *request, subclass, obj string) (any, error) {
 	t := topic{core, subclass, cmp.Or(q.v.text("type"), anything), obj}
-	q.after(func(ctx context.Context) error { return s.shout(ctx, t, q.v.raw("body")) })
+	q.after(func(ctx context.Context) error { return s.broadcast(ctx, t, q.v.raw("body")) })
 	return nil, nil
 }
 
@@ -130,7 +131,7 @@ func (s *speaker) stopSession(ctx context.Context, q *request) (any, error) {
 		q.after(func(context.Context) error { return hangup("stopped") })
 		return object{"user": s.user}, nil
 	}
-	err := s.ask(ctx, s.house, s.d.halls.house.id(id), topicStop, asking{}, func(ctx context.Context, a answering) error {
+	err := s.ask(ctx, s.mailbox, s.d.buses.connections.id(id), topicStop, busRequest{}, func(ctx context.Context, a busReply) error {
 		data, err := a.outcome()
 		return q.answer(ctx, data, err)
 	})
@@ -140,54 +141,54 @@ func (s *speaker) stopSession(ctx context.Context, q *request) (any, error) {
 	return nil, errLater
 }
 
-// gathering is how long others have to say who they are.
-const gathering = 300 * time.Millisecond
+// rollCallTime is how long a roll call waits for answers.
+const rollCallTime = 300 * time.Millisecond
 
-// roll is a seat in the house that asks everybody who they are.
-type roll struct {
+// rollCall is a temporary seat on the connection bus that collects who is logged in.
+type rollCall struct {
 	*speaker
 	n   uint64
-	all []here
+	all []whoReply
 }
 
-func (r *roll) event(_ context.Context, e bridge.Event) error {
+func (r *rollCall) event(_ context.Context, e bridge.Event) error {
 	d, ok := e.(bridge.Data)
-	var h here
+	var h whoReply
 	if ok && d.Topic == topicHere && json.Unmarshal(d.Data, &h) == nil && h.N == r.n {
 		r.all = append(r.all, h)
 	}
 	return nil
 }
 
-func (*roll) lost(context.Context, error) error { return nil }
+func (*rollCall) lost(context.Context, error) error { return nil }
 
-// introduce tells who this connection is.
+// introduce answers a roll call.
 func (s *speaker) introduce(ctx context.Context, d bridge.Data) error {
-	var q who
+	var q whoQuery
 	if json.Unmarshal(d.Data, &q) != nil || q.User != "" && q.User != s.user {
 		return nil
 	}
-	h := here{N: q.N, User: s.user, API: s.api}
+	h := whoReply{N: q.N, User: s.user, API: s.api}
 	if s.obeys(q.By) {
 		h.Address = s.c.Request.RemoteAddr // people are not told where others are
 	}
-	return send(ctx, s.house, d.From, topicHere, h)
+	return send(ctx, s.mailbox, d.From, topicHere, h)
 }
 
 // gather asks all connections who they are, or those of one user.
-func (s *speaker) gather(ctx context.Context, q *request, user string, tell func([]here) (any, error)) (any, error) {
+func (s *speaker) gather(ctx context.Context, q *request, user string, tell func([]whoReply) (any, error)) (any, error) {
 	s.lastAsk++
-	r := &roll{speaker: s, n: s.lastAsk}
-	x, err := s.join(ctx, s.d.halls.house.seat(bridge.ParticipantID{}), r)
+	r := &rollCall{speaker: s, n: s.lastAsk}
+	x, err := s.join(ctx, s.d.buses.connections.seat(bridge.ParticipantID{}), r)
 	if err != nil {
 		return nil, err
 	}
-	if err := send(ctx, x, bridge.ParticipantID{}, topicWho, who{r.n, user, s.asker()}); err != nil {
+	if err := send(ctx, x, bridge.ParticipantID{}, topicWho, whoQuery{r.n, user, s.asker()}); err != nil {
 		return nil, err
 	}
-	s.c.After(gathering, func(ctx context.Context) error {
+	s.c.After(rollCallTime, func(ctx context.Context) error {
 		s.leave(ctx, x)
-		slices.SortFunc(r.all, func(a, b here) int { return cmp.Compare(a.API, b.API) })
+		slices.SortFunc(r.all, func(a, b whoReply) int { return cmp.Compare(a.API, b.API) })
 		data, err := tell(r.all)
 		return q.answer(ctx, data, err)
 	})
@@ -196,7 +197,7 @@ func (s *speaker) gather(ctx context.Context, q *request, user string, tell func
 
 // listUsers handles user/list.
 func (s *speaker) listUsers(ctx context.Context, q *request) (any, error) {
-	return s.gather(ctx, q, "", func(all []here) (any, error) {
+	return s.gather(ctx, q, "", func(all []whoReply) (any, error) {
 		users := map[string][]string{}
 		for _, h := range all {
 			users[h.User] = append(users[h.User], h.API)
@@ -207,7 +208,7 @@ func (s *speaker) listUsers(ctx context.Context, q *request) (any, error) {
 
 // getUser handles user/get.
 func (s *speaker) getUser(ctx context.Context, q *request) (any, error) {
-	return s.gather(ctx, q, q.v.text("user"), func(all []here) (any, error) {
+	return s.gather(ctx, q, q.v.text("user"), func(all []whoReply) (any, error) {
 		if len(all) == 0 {
 			return nil, refuse(userNotFound)
 		}
@@ -225,7 +226,7 @@ const maxLogs = 100
 
 // logged handles session/log (PROTOCOL.md 5.6).
 func (s *speaker) logged(_ context.Context, q *request) (any, error) {
-	if !s.often(&s.logs, maxLogs) {
+	if !s.allowPerMinute(&s.logs, maxLogs) {
 		return nil, nil
 	}
 	s.log.Debug("the client says", "source", cut(q.v.text("source")), "text", cut(q.v.text("message")))

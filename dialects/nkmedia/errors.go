@@ -44,8 +44,7 @@ const (
 	publisherStopped  = 304006
 )
 
-// texts are those of PROTOCOL.md 12: a part of the protocol. ~ is the part that
-// varies.
+// texts are part of the protocol, see PROTOCOL.md 12. ~ stands for the variable part.
 var texts = map[int]string{
 	internalError:     "Internal error",
 	timeout:           "Timeout",
@@ -81,7 +80,7 @@ var texts = map[int]string{
 	publisherStopped:  "Publisher stopped",
 }
 
-// fault is an error as clients are told it.
+// fault is an error on the wire.
 type fault struct {
 	Code int    `json:"code"`
 	Text string `json:"error"`
@@ -95,8 +94,8 @@ func refuse(code int, of ...string) *fault {
 	return &fault{code, strings.Replace(texts[code], "~", strings.Join(of, "."), 1)}
 }
 
-// outcomes gives each code of the room model the one that clients are told, where
-// the command knows no better one.
+// outcomes maps the room model's error codes to the protocol's. A command may choose a more
+// specific one.
 var outcomes = map[bridge.Code]int{
 	bridge.BadRequest:      invalidParameters,
 	bridge.Unauthenticated: unauthorized,
@@ -116,8 +115,8 @@ var outcomes = map[bridge.Code]int{
 	bridge.Internal:        internalError,
 }
 
-// faultOf translates an error, and reports false for one that is of the connection
-// and not for the client: it ends it.
+// faultOf translates an error for the client. It reports false for other errors, which end the
+// connection.
 func faultOf(err error) (*fault, bool) {
 	if f, ok := errors.AsType[*fault](err); ok {
 		return f, true

@@ -33,8 +33,7 @@ type field struct {
 	sub   []field
 }
 
-// maxText is how long a text may be that has no bound of its own, in bytes: a frame
-// is no longer.
+// maxText is the default limit of a text field, in bytes: about the size of a frame.
 const maxText = 1 << 20
 
 // values are the fields that a command was given, of the types string, int64,
@@ -51,15 +50,14 @@ func (v values) raw(name string) json.RawMessage {
 	return r
 }
 
-// reader reads the fields of a command. What is of the wrong type goes before what
-// is missing.
+// reader reads the fields of a command. A field of the wrong type is reported before a missing
+// one.
 type reader struct {
 	wrong, missing *fault
 	room           bool // a field was given by its name of other versions: room_… instead of conf_…
 }
 
-// parse reads the data of a command. rooms says that the client calls conferences
-// rooms, and is told so of fields that are missing.
+// parse reads the data of a command. If rooms is set, errors name fields room_… and not conf_….
 func parse(data json.RawMessage, table []field, rooms bool) (v values, room bool, err error) {
 	p := reader{room: rooms}
 	switch {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// exceeded refuses what is above a limit of the section. The refusal names the limit,
-// is counted, and is logged once for each connection.
+// exceeded returns the refusal for a configured limit, which it names. It is counted each time and
+// logged once per connection.
 func (s *speaker) exceeded(limit string, most int) error {
 	s.c.Refused()
 	if !s.exceeds[limit] {
@@ -17,9 +17,8 @@ func (s *speaker) exceeded(limit string, most int) error {
 	return refuse(otherReason, fmt.Sprintf("Too many %s: limits.%s is %d", limit, limit, most))
 }
 
-// often counts what may be done most times in a minute, and reports whether this one
-// still may.
-func (s *speaker) often(n *int, most int) bool {
+// allowPerMinute counts an action in n, and reports whether it is within most per minute.
+func (s *speaker) allowPerMinute(n *int, most int) bool {
 	if *n == 0 {
 		s.c.After(time.Minute, func(context.Context) error {
 			*n = 0

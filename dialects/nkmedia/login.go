@@ -20,14 +20,14 @@ const (
 	retries   = 10
 )
 
-// loginFields are those of a login. The session id is looked at apart.
+// loginFields are the fields of a login, except session_id: see sessionID.
 var loginFields = []field{
 	{name: "user", max: maxUser},
 	{name: "pass", also: "password", max: 64 << 10},
 }
 
-// login handles core/user/login. It is over before the next frame is looked at,
-// because clients do not wait for it (PROTOCOL.md 1).
+// login handles core/user/login. It finishes before the next frame is read, because clients do not
+// wait for its response (PROTOCOL.md 1).
 func (s *speaker) login(ctx context.Context, q *request, data json.RawMessage) error {
 	if err := s.write(ack{q.tid}); err != nil {
 		return err
@@ -43,13 +43,13 @@ func (s *speaker) login(ctx context.Context, q *request, data json.RawMessage) e
 	case err != nil || shown(v.text("user")) == "" || !v.has("pass") && s.d.cfg.Callback == "":
 		return s.unauthorized(ctx, q)
 	}
-	grant, err := s.admit(ctx, v, further(data))
+	grant, err := s.admit(ctx, v, extraFields(data))
 	if err != nil {
 		s.log.Info("login refused", "err", err)
 		return s.unauthorized(ctx, q)
 	}
 	s.user, s.grant, s.api, s.controls = shown(v.text("user")), grant, id, s.d.cfg.controller(v.text("user"))
-	switch err := s.enterHouse(ctx); {
+	switch err := s.openMailbox(ctx); {
 	case bridge.CodeOf(err) == bridge.Exists:
 		return s.refuseLogin(ctx, q, duplicateID)
 	case err != nil:
@@ -64,9 +64,9 @@ func (s *speaker) login(ctx context.Context, q *request, data json.RawMessage) e
 	return q.answer(ctx, object{"session_id": s.api}, nil)
 }
 
-// further returns what a client has sent to log in beside what we look at, for the program
-// that judges it; it may do without a password.
-func further(data json.RawMessage) []byte {
+// extraFields returns the login's fields other than user and password, for the callback. That may
+// accept a login without a password.
+func extraFields(data json.RawMessage) []byte {
 	var all map[string]json.RawMessage
 	if json.Unmarshal(data, &all) != nil {
 		return nil
@@ -88,8 +88,8 @@ func further(data json.RawMessage) []byte {
 // shown is a name as others see it: one line without control characters.
 func shown(name string) string { return strings.TrimSpace(bridge.SingleLine(name)) }
 
-// sessionID returns the id that the client wants, or a new one; false if that is
-// none.
+// sessionID returns the id that the client asks for, or a new one. It reports false for an invalid
+// id.
 func sessionID(data json.RawMessage) (string, bool) {
 	var all map[string]json.RawMessage
 	_ = json.Unmarshal(data, &all) // what is no object has no id
@@ -115,8 +115,7 @@ func (s *speaker) refuseLogin(ctx context.Context, q *request, code int) error {
 	return hangup(texts[code])
 }
 
-// unauthorized refuses a login, each time after a longer while. It may be tried
-// again.
+// unauthorized refuses a login after a delay that doubles each time. The client may try again.
 func (s *speaker) unauthorized(ctx context.Context, q *request) error {
 	if err := pause(ctx, min(firstWait<<min(s.failed, 10), longWait)); err != nil {
 		return err
@@ -136,8 +135,8 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// admit asks the gates: that of the server, which brakes those who guess, and that
-// of the dialect, if there is one.
+// admit asks the server's gate, which slows down guessing, and then the dialect's own, if there is
+// one.
 func (s *speaker) admit(ctx context.Context, v values, more []byte) (bridge.Grant, error) {
 	c := bridge.Credentials{Dialect: Name, Remote: s.c.Remote, User: v.text("user"), Secret: bridge.Secret(v.text("pass")), Fields: more}
 	grant, err := s.d.env.Gate.Admit(ctx, c)
@@ -151,16 +150,15 @@ func (s *speaker) admit(ctx context.Context, v values, more []byte) (bridge.Gran
 	return grant, err
 }
 
-// enterHouse takes the seat by which the API session is known. A client that comes
-// back at once with the same id may be here before its old connection is known to be
-// closed.
-func (s *speaker) enterHouse(ctx context.Context) error {
-	h := s.d.halls.house
+// openMailbox takes the connection's seat on the connection bus. It retries for a moment: a client
+// that reconnects with the same id may arrive before its old connection has closed.
+func (s *speaker) openMailbox(ctx context.Context) error {
+	h := s.d.buses.connections
 	req := h.seat(h.id(s.api))
 	for i := 0; ; i++ {
-		x, err := s.join(ctx, req, houseSeat{s})
+		x, err := s.join(ctx, req, connectionSeat{s})
 		if err == nil {
-			s.house = x
+			s.mailbox = x
 			return nil
 		}
 		if bridge.CodeOf(err) != bridge.Exists || i == retries {

@@ -8,7 +8,7 @@ import (
 	"dragoman/bridge"
 )
 
-// The types of session that there are (PROTOCOL.md 8.2).
+// The supported session types (PROTOCOL.md 8.2).
 const (
 	publish = "publish"
 	listen  = "listen"
@@ -28,19 +28,19 @@ type media struct {
 	options  values // of create
 	backend  string
 
-	room bridge.RoomID
-	desk *bridge.Session // where others reach it
-	seat *seat           // nil: none any more
-	peer bridge.Peer     // nil: not yet
-	pub  bridge.PublicationID
-	of   string // the session that is listened to
+	room    bridge.RoomID
+	mailbox *bridge.Session // where others reach it
+	seat    *seat           // nil: none any more
+	peer    bridge.Peer     // nil: not yet
+	pub     bridge.PublicationID
+	of      string // the session that is listened to
 
 	offer, answer *description
 	tracks        kinds // that are negotiated
-	heard         kinds // of what is listened to: what it may get without ending the session
+	heard         kinds // tracks that the publisher may have without ending this listener
 	mute          kinds // wished
 	published     bool
-	noted         bool // the others know what it is
+	noted         bool // its attrSession is set
 	made          bool // the conference was made for it
 	ended         bool
 
@@ -48,16 +48,16 @@ type media struct {
 	begin func(ctx context.Context) error // goes on with it
 	early []bridge.Candidate              // that came before the connection was made
 	some  bool                            // a candidate has come
-	ice   func()                          // takes the deadline for candidates back
+	ice   func()                          // cancels the timeout for candidates
 
-	clock    func()                                  // takes the deadline for the answer, or the end, back
-	outage   func()                                  // media is disconnected: takes the deadline back
+	clock    func()                                  // cancels wait_timeout or ready_timeout
+	outage   func()                                  // cancels the timeout that runs while media is disconnected
 	waiters  []func(ctx context.Context, over error) // for the offer or the answer
 	unfit    bool                                    // what it listens to now does not suit the connection
-	changing bool                                    // of what it listens to
+	changing bool                                    // a set_type is in progress
 }
 
-// event implements party, for the seat at the desk.
+// event implements seatHandler, for the seat on the session bus.
 func (m *media) event(ctx context.Context, e bridge.Event) error {
 	if d, ok := e.(bridge.Data); ok && d.Topic == topicAsk {
 		return m.asked(ctx, d)
@@ -65,27 +65,27 @@ func (m *media) event(ctx context.Context, e bridge.Event) error {
 	return nil
 }
 
-// deskParty makes a media session the party of its seat at the desk.
-type deskParty struct{ *media }
+// sessionSeat is a media session's seat on the session bus.
+type sessionSeat struct{ *media }
 
-// lost implements party: without that seat nobody reaches the session.
-func (d deskParty) lost(ctx context.Context, _ error) error { return d.end(ctx, sessionFailed) }
+// lost implements seatHandler: without that seat nobody reaches the session.
+func (d sessionSeat) lost(ctx context.Context, _ error) error { return d.end(ctx, sessionFailed) }
 
-// register takes the id. Others can ask for the session from now on.
+// register claims the session's id, which makes it reachable from other connections.
 func (m *media) register(ctx context.Context) error {
-	h := m.s.d.halls.desk
-	x, err := m.s.join(ctx, h.seat(h.id(m.id)), deskParty{m})
+	h := m.s.d.buses.sessions
+	x, err := m.s.join(ctx, h.seat(h.id(m.id)), sessionSeat{m})
 	if err != nil {
 		return translated(err, map[bridge.Code]int{bridge.Exists: duplicateID})
 	}
-	m.desk = x
+	m.mailbox = x
 	m.s.media[m.id] = m
 	return nil
 }
 
 func (m *media) topic(kind string) topic { return topic{mediaClass, sessionClass, kind, m.id} }
 
-// tell tells an event of the session (PROTOCOL.md 9).
+// tell emits an event of the session (PROTOCOL.md 9).
 func (m *media) tell(ctx context.Context, kind string, body object) error {
 	return m.s.emit(ctx, m.topic(kind), body, m.place())
 }
@@ -118,7 +118,7 @@ func (m *media) typed() object {
 	return d
 }
 
-// subscribe makes the client hear of the session, unless it does not want to.
+// subscribe subscribes the client to the session's events, unless it has opted out.
 func (m *media) subscribe() {
 	if on, ok := m.options["subscribe"].(bool); ok && !on {
 		return
@@ -153,12 +153,12 @@ func (m *media) discard(ctx context.Context) {
 	}
 }
 
-// maxPast is of how many sessions it is remembered that they have ended: a client that ends one
-// at that moment is not told that it may not.
+// maxPast is how many ended sessions are remembered, so that a destroy that crosses the end is not
+// refused.
 const maxPast = 256
 
-// close gives up all that the session has. What others see of it goes first
-// (PROTOCOL.md 10.6).
+// close releases all that the session holds. Its member leaves the conference before the session's
+// own event (PROTOCOL.md 10.6).
 func (m *media) close(ctx context.Context) {
 	m.ended = true
 	if m.s.media[m.id] == m { // or else its id was taken
@@ -180,14 +180,14 @@ func (m *media) close(ctx context.Context) {
 	}
 	if t := m.seat; t != nil {
 		if m.published {
-			m.try(t.x.Do(ctx, bridge.Unpublish{ID: m.pub}))
+			m.try(t.session.Do(ctx, bridge.Unpublish{ID: m.pub}))
 		}
 		if len(t.all) > 1 || t.reads {
 			m.try(t.note(ctx, m, ""))
 		}
 		t.drop(ctx, m)
 	}
-	m.s.leave(ctx, m.desk)
+	m.s.leave(ctx, m.mailbox)
 	for _, w := range m.waiters {
 		w(ctx, refuse(sessionNotFound))
 	}
@@ -205,14 +205,14 @@ func (m *media) try(err error) {
 func (m *media) abandon(ctx context.Context) {
 	raw, err := rawOf(reason(processStopped))
 	if err == nil && m.waits == nil {
-		err = m.s.stage(ctx, told{From: m.s.api, Topic: m.topic("destroyed"), Body: raw, Of: m.s.grant.User, Room: m.place()})
+		err = m.s.publishEvent(ctx, busEvent{From: m.s.api, Topic: m.topic("destroyed"), Body: raw, Of: m.s.grant.User, Room: m.place()})
 	}
 	if err != nil {
 		m.s.log.Debug("end of a session", "err", err)
 	}
 }
 
-// changed takes in what has become of the connection (PROTOCOL.md 10.7).
+// changed handles a change of the peer connection's state (PROTOCOL.md 10.7).
 func (m *media) changed(ctx context.Context, state bridge.PeerState) error {
 	if m.outage != nil {
 		m.outage()
@@ -227,9 +227,9 @@ func (m *media) changed(ctx context.Context, state bridge.PeerState) error {
 	return nil
 }
 
-// limit ends the session when a time has passed, given in seconds by an option; it
-// takes the place of an earlier one.
-func (m *media) limit(option string, usual int) {
+// setTimeout ends the session after as many seconds as an option says, or usual. It replaces an earlier
+// timeout.
+func (m *media) setTimeout(option string, usual int) {
 	if m.clock != nil {
 		m.clock()
 	}
@@ -242,7 +242,7 @@ func (m *media) limit(option string, usual int) {
 	})
 }
 
-// described lets those go on who have waited for a description.
+// described wakes the requests that wait for a description.
 func (m *media) described(ctx context.Context) {
 	waiters := m.waiters
 	m.waiters = nil
@@ -251,8 +251,8 @@ func (m *media) described(ctx context.Context) {
 	}
 }
 
-// expectCandidates ends the session when none come though they were announced, for
-// clients that ask for it (PROTOCOL.md 8.6).
+// expectCandidates ends the session if announced candidates do not come, provided that the client
+// has set the option (PROTOCOL.md 8.6).
 func (m *media) expectCandidates(d *description, option string) {
 	if d == nil || !d.Trickle || !m.options.flag(option) || hasCandidates(d.SDP) {
 		return

@@ -24,8 +24,8 @@ type plainMessage struct {
 	Text string `json:"text"`
 }
 
-// sayOf is a message as the room takes it. One that is not just a text is shown to
-// others by what of it can be read.
+// sayOf turns a message into a room command. Other dialects see only the readable part of a
+// structured message.
 func (s *speaker) sayOf(msg json.RawMessage) (bridge.Say, error) {
 	say := bridge.Say{ID: bridge.NewMessageID(), Text: readable(msg), Attrs: map[string]string{attrAPI: s.api}}
 	plain, err := encode(plainMessage{"text", say.Text})
@@ -48,8 +48,8 @@ func sameJSON(a, b []byte) bool {
 	return err == nil && err2 == nil && string(first) == string(second)
 }
 
-// readable returns what of a message people can read: its text, by the names that clients
-// have for it (the browser client says textMessage) or as the only one, or else all of it.
+// readable returns the text of a message: a field with a known name (the browser client's is
+// textMessage), else its only text field, else the whole JSON.
 func readable(msg json.RawMessage) string {
 	var all map[string]any
 	if json.Unmarshal(msg, &all) != nil {
@@ -74,8 +74,8 @@ func readable(msg json.RawMessage) string {
 	return cmp.Or(only, string(msg))
 }
 
-// entry is a message of the log on the wire. What we add goes before what its sender
-// has written (PROTOCOL.md 6.5).
+// entry renders a message of the log. Our fields override the sender's fields of the same name
+// (PROTOCOL.md 6.5).
 func entry(e bridge.Said) (json.RawMessage, error) {
 	all := map[string]json.RawMessage{}
 	text := []byte(e.Attrs[attrMessage])
@@ -113,7 +113,7 @@ func (s *speaker) logMessage(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	x, err := s.voice(ctx, room)
+	x, err := s.chatSeat(ctx, room)
 	if err != nil {
 		return nil, err
 	}
@@ -123,19 +123,19 @@ func (s *speaker) logMessage(ctx context.Context, q *request) (any, error) {
 			return nil
 		}
 		delete(s.says, say.ID)
-		s.hush(ctx, x)
+		s.releaseChatSeat(ctx, x)
 		return q.answer(ctx, nil, refuse(timeout))
 	})
 	if err := x.Do(ctx, say); err != nil {
 		delete(s.says, say.ID)
-		s.hush(ctx, x)
+		s.releaseChatSeat(ctx, x)
 		return nil, translated(err, map[bridge.Code]int{bridge.BadRequest: invalidParameters})
 	}
 	if err := x.Do(ctx, bridge.Touch{}); err != nil {
 		s.log.Debug("touch", "err", err)
 	}
 	q.after(func(ctx context.Context) error {
-		s.hush(ctx, x)
+		s.releaseChatSeat(ctx, x)
 		return nil
 	})
 	return nil, errLater
@@ -151,33 +151,33 @@ func (v visitor) event(ctx context.Context, e bridge.Event) error {
 	return nil
 }
 
-// lost implements party: what was not numbered by now never will be.
+// lost implements seatHandler: what was not numbered by now never will be.
 func (v visitor) lost(context.Context, error) error { return nil }
 
-// voice returns a seat in a room from which something can be said: one that others see,
-// or where there is nobody that from which the room is looked at, or a new one.
-func (s *speaker) voice(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
+// chatSeat returns the seat from which the client posts to a room: a visible one if anybody is there
+// to see it, else that of its watch, else a new hidden one.
+func (s *speaker) chatSeat(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
 	t, err := s.reader(ctx, room)
 	switch w := s.watches[room]; {
 	case err != nil:
 		return nil, err
 	case t != nil:
 		t.busy()
-		return t.x, nil
+		return t.session, nil
 	case w != nil:
-		return w.x, nil
+		return w.session, nil
 	}
 	return s.visit(ctx, room, visitor{s})
 }
 
-// hush gives up a seat that was taken to say something.
-func (s *speaker) hush(ctx context.Context, x *bridge.Session) {
-	if _, ok := s.parties[x].(visitor); ok {
+// releaseChatSeat gives up a seat that was taken to say something.
+func (s *speaker) releaseChatSeat(ctx context.Context, x *bridge.Session) {
+	if _, ok := s.handlers[x].(visitor); ok {
 		s.leave(ctx, x)
 	}
 }
 
-// numbered answers the request that a message is of, if it is one of ours.
+// numbered answers the msglog_send of a message once the room has numbered it.
 func (s *speaker) numbered(ctx context.Context, e bridge.Said) error {
 	q := s.says[e.ID]
 	if q == nil {
@@ -187,7 +187,7 @@ func (s *speaker) numbered(ctx context.Context, e bridge.Said) error {
 	return q.answer(ctx, object{"msg_id": e.Number}, nil)
 }
 
-// said tells a message of the log. What was said to one or to some is not in it.
+// said sends msglog_new_msg. Private and group messages are not part of the log.
 func (w *watch) said(ctx context.Context, e bridge.Said) error {
 	if err := w.numbered(ctx, e); err != nil {
 		return err

@@ -1,17 +1,15 @@
-// Package nkmedia speaks the WebSocket interface of NetComposer's NkMEDIA, in the
-// version that has the conference plugin: requests with class, subclass and cmd
-// both ways, on one connection per client.
+// Package nkmedia speaks the WebSocket interface of NetComposer's NkMEDIA, in the version with the
+// conference plugin. Client and server both send requests with class, subclass and cmd. Comments
+// cite the wire reference, PROTOCOL.md.
 //
-// PROTOCOL.md is the wire reference that comments name. One goroutine per
-// connection runs everything here (dialects.Serve), so there is no lock; what
-// connections have to know of each other goes through rooms (hall.go), so that it
-// does not matter on which node they are.
+// Each connection runs in one goroutine (dialects.Serve), without locks. Connections reach each
+// other through hidden rooms (bus.go), on whichever node they are.
 //
-//	speaker   one connection: envelope, login, table of commands, what we ask of it
-//	media     one media session of the client's: one connection of media
-//	seat      one membership in a room, for the sessions that are in it
-//	watch     what happens in a conference, for subscriptions
-//	roster    the members that a conference has, its foreign participants included
+//	speaker  one connection: envelope, login, commands, our requests to the client
+//	media    one media session, with its peer connection
+//	seat     one participant in a room, shared by the client's sessions there
+//	watch    a hidden seat that turns room events into conference events
+//	roster   the members of a conference, including those of other dialects
 package nkmedia
 
 import (
@@ -51,7 +49,7 @@ type Config struct {
 	Room Room
 }
 
-// Room is what conferences that are made here are like.
+// Room is the settings of conferences that this dialect creates.
 type Room struct {
 	// How long one is kept without anybody in it.
 	Idle time.Duration
@@ -75,7 +73,7 @@ type Limits struct {
 	Searches int
 }
 
-// DefaultConfig is what holds where the section says nothing (PROTOCOL.md 13).
+// DefaultConfig returns the defaults (PROTOCOL.md 13).
 func DefaultConfig() Config {
 	return Config{
 		CallbackTimeout: 4 * time.Second, Ping: time.Minute,
@@ -128,24 +126,24 @@ func (Dialect) Subprotocols() []string { return nil }
 // Paths implements dialects.PathDialect: the vendor's browser client asks for this one.
 func (Dialect) Paths() []string { return []string{"/nkapi/ws"} }
 
-// server is what all connections have. It does not change.
+// server is the read-only state that all connections share.
 type server struct {
 	cfg      Config
 	env      dialects.Env
 	users    bridge.Gate // who may log in, of those whom env.Gate lets in; nil: all of them
-	halls    halls
+	buses    buses
 	rooms    *dialects.Directory
 	commands map[string]command // by class/subclass/cmd
 }
 
-// quiet is how long a connection may say nothing (PROTOCOL.md 2).
-const quiet = 3 * time.Minute
+// idleTimeout is how long a connection may be silent (PROTOCOL.md 2).
+const idleTimeout = 3 * time.Minute
 
 // limits of a connection. The browser client sends its log by the dozen.
 func limits() dialects.Limits {
 	return dialects.Limits{
 		Read: 1<<20 + 64<<10, Rate: 50, Burst: 300,
-		Ping: 20 * time.Second, Pong: quiet, Talks: true, // who answers our own pings need not answer those
+		Ping: 20 * time.Second, Pong: idleTimeout, Talks: true, // who answers our own pings need not answer those
 		First: -1, Join: -1, // the speaker sees to that
 	}
 }
@@ -159,7 +157,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
-	d := &server{cfg: cfg, env: env, halls: newHalls(env.IDs), rooms: dialects.NewDirectory(env.Host), commands: commands()}
+	d := &server{cfg: cfg, env: env, buses: newBuses(env.IDs), rooms: dialects.NewDirectory(env.Host), commands: commands()}
 	var err error
 	if d.users, err = users(cfg, env); err != nil {
 		return err
@@ -175,9 +173,8 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	return nil
 }
 
-// users returns who may log in; nil: whoever the server lets in. Where the section
-// does not say it that is nobody: a node that serves other dialects starts all the
-// same.
+// users returns the gate for logins, or nil to accept whomever the server's gate accepts. Without
+// a setting it refuses everybody but is no error, so that the node still serves other dialects.
 func users(cfg Config, env dialects.Env) (bridge.Gate, error) {
 	switch {
 	case cfg.UserFile != "":

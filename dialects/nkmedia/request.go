@@ -7,11 +7,11 @@ import (
 	"reflect"
 )
 
-// errLater is what a command returns that is answered later.
+// errLater is returned by a command that answers later.
 var errLater = errors.New("answered later")
 
-// request is one thing that was asked for: by the client, or by that of another
-// connection about a session that is here.
+// request is one command in progress: this client's, or another client's about a session of this
+// connection.
 type request struct {
 	s                    *speaker
 	tid                  json.RawMessage
@@ -23,12 +23,12 @@ type request struct {
 	from  func(ctx context.Context, data any, f *fault) error // answers another connection; nil: it is the client's
 	then  []func(context.Context) error
 	done  bool
-	timer func() // takes the next ack back; nil: there is none
+	timer func() // cancels the next ack; may be nil
 }
 
 func (q *request) path() string { return q.class + "/" + q.subclass + "/" + q.cmd }
 
-// after has something done once the request was answered with success.
+// after queues f to run after a successful response.
 func (q *request) after(f func(context.Context) error) { q.then = append(q.then, f) }
 
 // answer answers the request, once, and does what follows.
@@ -56,7 +56,7 @@ func (q *request) answer(ctx context.Context, data any, err error) error {
 		return err
 	}
 	for _, next := range q.then {
-		if err := q.s.gentle(next(ctx)); err != nil {
+		if err := q.s.ignoreRefusal(next(ctx)); err != nil {
 			return err
 		}
 	}
@@ -73,8 +73,8 @@ func (q *request) run(ctx context.Context, f onSpeaker) error {
 	return q.answer(ctx, data, err)
 }
 
-// later has the client told that the answer takes a while (PROTOCOL.md 3.3). Those of
-// other connections tell theirs.
+// later acknowledges a request if its response takes long (PROTOCOL.md 3.3). A forwarded request
+// is acknowledged by the connection that it came from.
 func (q *request) later() {
 	if q.done || q.from != nil || q.timer != nil {
 		return
@@ -107,7 +107,7 @@ func (s *speaker) deliver(t topic, body any) error {
 		return err
 	}
 	for _, d := range s.subs.copies(t, raw) {
-		if err := s.demand("event", d); err != nil {
+		if err := s.sendRequest("event", d); err != nil {
 			return err
 		}
 	}
@@ -129,5 +129,5 @@ func rawOf(body any) (json.RawMessage, error) {
 func (s *speaker) ping(context.Context) error {
 	every := s.d.cfg.Ping
 	s.c.After(every, s.ping)
-	return s.demand("ping", object{"time": int(every.Seconds())})
+	return s.sendRequest("ping", object{"time": int(every.Seconds())})
 }

@@ -16,12 +16,13 @@ const (
 	listener  = "listener"
 )
 
-// attrSession begins the attributes by which participants of this dialect say which
-// of their sessions is what: "p" and the id of the publication, or "l" and the id of
-// the session that is listened to.
+// attrSession is the prefix of the participant attributes that describe its sessions, one per
+// session id. The value is "p" and the publication's id, or "l" and the id of the session that it
+// listens to.
 const attrSession = Name + "/session/"
 
-// member is one of a conference (PROTOCOL.md 6.4, 10.8).
+// member is a member of a conference as the protocol sees it: one per session (PROTOCOL.md 6.4,
+// 10.8).
 type member struct {
 	id, role, user, peer string
 	pub                  bridge.PublicationID // of publishers
@@ -33,20 +34,20 @@ type member struct {
 	listed               bool                 // the client has found it in a list, and has not been told
 }
 
-// more reports whether somebody else's stream has got sound or picture that it did not
-// have. Who listens to it has what it had at first, and has to begin anew.
-func (m member) more(was member) bool { return m.tracks.and(was.tracks) != m.tracks }
+// gainedTrack reports whether a foreign stream has gained audio or video. Its listeners must start again,
+// because sessions are never renegotiated.
+func (m member) gainedTrack(was member) bool { return m.tracks.and(was.tracks) != m.tracks }
 
-// anew reports whether a member that the client knows is over, or is to be, and begins
-// anew in a moment; late says that this is over.
-func (m member) anew(was member, late bool) bool {
+// restarts reports whether a known member is being stopped and started again. late says that the pause
+// in between has passed.
+func (m member) restarts(was member, late bool) bool {
 	if was.over {
 		return !late
 	}
-	return m.more(was)
+	return m.gainedTrack(was)
 }
 
-// same reports whether the client knows all of a member.
+// same reports whether there is nothing new to tell about a member.
 func (m member) same(was member) bool {
 	return !was.over && was.peer == m.peer && (m.nameless || !was.nameless)
 }
@@ -61,15 +62,15 @@ type memberDoc struct {
 
 func (m member) doc() memberDoc { return memberDoc{Peer: m.peer, Role: m.role, User: m.user} }
 
-// body is that of an event about it.
+// body returns the body of an event about the member.
 func (m member) body() memberDoc {
 	d := m.doc()
 	d.Session = m.id
 	return d
 }
 
-// person is a participant with its streams: what has to be known of it. Every client that
-// looks at a conference has one of each, so they are small, and share what they can.
+// person is a participant with its streams. Each watching client holds one per participant, so it
+// is kept small.
 type person struct {
 	id      bridge.ParticipantID
 	name    string // what it is called; empty: nobody knows
@@ -91,9 +92,9 @@ func (p *person) set(now bridge.Participant) {
 	p.name, p.dialect, p.joined, p.attrs = cmp.Or(now.Name, string(now.User)), now.Dialect, now.Joined, now.Attrs
 }
 
-// unsaid reports whether a nameless participant may be just about to say its name: in
-// some dialects it does so after it has come in, and may have begun to send.
-func (p *person) unsaid() bool {
+// namePending reports whether a nameless participant may still send its name. Clients of some dialects
+// do so after they have joined.
+func (p *person) namePending() bool {
 	return p.known && p.name == "" && time.Since(p.joined) < settleTime
 }
 
@@ -114,8 +115,8 @@ func newRoster(at bridge.Snapshot) *roster {
 	return r
 }
 
-// eldest returns all in the order in which they have come.
-func (r *roster) eldest() []*person {
+// byJoinTime returns the participants in the order of joining.
+func (r *roster) byJoinTime() []*person {
 	return slices.SortedStableFunc(slices.Values(r.people), func(a, b *person) int { return a.joined.Compare(b.joined) })
 }
 
@@ -128,7 +129,7 @@ func (r *roster) index(id bridge.ParticipantID) (int, bool) {
 	return slices.BinarySearchFunc(r.people, id, func(p *person, id bridge.ParticipantID) int { return compareIDs(p.id, id) })
 }
 
-// owner returns a participant, hidden if nobody has told of it.
+// owner returns a participant, and adds it as hidden if it is not known.
 func (r *roster) owner(id bridge.ParticipantID) *person {
 	i, ok := r.index(id)
 	if !ok {
@@ -144,7 +145,7 @@ func (r *roster) find(id bridge.ParticipantID) *person {
 	return nil
 }
 
-// subject returns whom an event is about, if it is about anybody's part in a room.
+// subject returns the participant whom a roster event is about.
 func subject(e bridge.Event) (id bridge.ParticipantID, ok bool) {
 	switch e := e.(type) {
 	case bridge.Joined:
@@ -163,8 +164,7 @@ func subject(e bridge.Event) (id bridge.ParticipantID, ok bool) {
 	return id, false
 }
 
-// apply takes an event in, and returns whose members may be different now; nil:
-// nobody's.
+// apply updates the roster and returns the participant whose members may have changed, or nil.
 func (r *roster) apply(e bridge.Event) *person {
 	id, ok := subject(e)
 	if !ok {
@@ -199,15 +199,15 @@ func (p *person) put(pub bridge.Publication) {
 	p.pubs = append(p.pubs, s)
 }
 
-// members returns what a participant is in a conference. Foreign ones are one
-// publisher for each stream, or without any a listener (PROTOCOL.md 10.8).
+// members returns the members that stand for a participant. One of another dialect is a publisher
+// per stream, or a listener if it has none (PROTOCOL.md 10.8).
 func (p *person) members() (all []member) {
 	if p.dialect == Name {
 		return p.own()
 	}
 	for _, pub := range p.pubs {
 		if !pub.has.none() {
-			all = append(all, member{id: memberID(pub.id), role: publisher, user: p.user(), pub: pub.id, soon: p.unsaid(), nameless: p.name == "", tracks: pub.has})
+			all = append(all, member{id: memberID(pub.id), role: publisher, user: p.user(), pub: pub.id, soon: p.namePending(), nameless: p.name == "", tracks: pub.has})
 		}
 	}
 	if len(all) == 0 && p.known {
@@ -252,7 +252,7 @@ func (p *person) own() (all []member) {
 	return all
 }
 
-// user returns what a participant is called; never nothing.
+// user returns a participant's name, or makes one up.
 func (p *person) user() string {
 	if p.name != "" {
 		return p.name
@@ -263,7 +263,7 @@ func (p *person) user() string {
 // memberID is the id of a stream as a session, unless its client has chosen one.
 func memberID(id bridge.PublicationID) string { return "session-" + id.String() }
 
-// member returns one by its id, and whose it is.
+// member returns the member with an id, and its participant.
 func (r *roster) member(id string) (member, *person) {
 	for _, p := range r.people {
 		for _, m := range p.members() {
@@ -275,7 +275,7 @@ func (r *roster) member(id string) (member, *person) {
 	return member{}, nil
 }
 
-// publishes returns what a stream has.
+// publishes returns the tracks of one of the participant's streams.
 func (p *person) publishes(id bridge.PublicationID) kinds {
 	for _, pub := range p.pubs {
 		if pub.id == id {

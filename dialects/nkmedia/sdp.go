@@ -19,9 +19,8 @@ func kindsOf(p bridge.Publication) kinds {
 	return kinds{p.Audio != bridge.Absent, p.Video != bridge.Absent}
 }
 
-// received returns what the maker of an answer is going to receive. What somebody
-// publishes is known from that, not from its first packets: it is told before those
-// are there (PROTOCOL.md 10.3).
+// received returns the tracks that the author of an answer will receive. A publication is
+// announced from this, before its first packets arrive (PROTOCOL.md 10.3).
 func received(answer bridge.SDP) (k kinds) {
 	kind, on := "", false
 	done := func() {

@@ -9,27 +9,25 @@ import (
 	"dragoman/dialects"
 )
 
-// seat is a participant of this client's in a room. At most one of its sessions
-// publishes; a further one that does so gets a seat of its own, because some
-// dialects show one camera of each participant.
+// seat is one of this client's participants in a room. At most one of its sessions publishes: some
+// dialects show one camera per participant, so a second publisher gets a seat of its own.
 type seat struct {
 	s       *speaker
-	x       *bridge.Session
+	session *bridge.Session
 	room    bridge.RoomID
 	conf    conference
 	waiting bool               // to be let in
 	self    bridge.Participant // as the room sees it
 	all     []*media
 	reads   bool   // it is kept for the message log, too
-	rest    func() // takes the end of that back; nil: there is none
+	rest    func() // cancels the timer that ends reads; may be nil
 }
 
-// maxSeat is how many sessions share a seat: a room allows it no more connections of media.
+// maxSeat is how many sessions share a seat. A room allows a participant no more peer connections.
 const maxSeat = 250
 
-// take takes a seat in a room for a session that publishes or listens, and gives it
-// to the session.
-func (s *speaker) take(ctx context.Context, room bridge.RoomID, m *media) error {
+// assignSeat gives a session a seat in a room, and joins if none has space for it.
+func (s *speaker) assignSeat(ctx context.Context, room bridge.RoomID, m *media) error {
 	i := slices.IndexFunc(s.seats, func(t *seat) bool {
 		return t.room == room && len(t.all) < maxSeat && (m.kind == listen || t.publisher() == nil)
 	})
@@ -48,7 +46,7 @@ func (s *speaker) take(ctx context.Context, room bridge.RoomID, m *media) error 
 	return nil
 }
 
-// sit takes a seat in a room that others see.
+// sit joins a room as a visible participant.
 func (s *speaker) sit(ctx context.Context, room bridge.RoomID, attrs map[string]string) (*seat, error) {
 	t := &seat{s: s, room: room}
 	x, err := s.join(ctx, bridge.JoinRequest{
@@ -58,19 +56,20 @@ func (s *speaker) sit(ctx context.Context, room bridge.RoomID, attrs map[string]
 	if err != nil {
 		return nil, s.guessed(room, err)
 	}
-	t.x, t.waiting, t.conf, t.self = x, x.At.Waiting, confOf(x.At.Room), x.At.Self
-	forget(x)
+	t.session, t.waiting, t.conf, t.self = x, x.At.Waiting, confOf(x.At.Room), x.At.Self
+	dropSnapshot(x)
 	s.seats = append(s.seats, t)
 	if _, barred := s.barred[room]; barred {
 		delete(s.barred, room)
 		if s.wants(string(room)) {
-			s.look(ctx, room, false)
+			s.watchRoom(ctx, room, false)
 		}
 	}
 	return t, nil
 }
 
-// seatIn returns a seat of this client's in a room from which it sees that; nil: none.
+// seatIn returns one of this client's seats in a room, or nil. Seats in the waiting room do not
+// count.
 func (s *speaker) seatIn(room bridge.RoomID) *seat {
 	i := slices.IndexFunc(s.seats, func(t *seat) bool { return t.room == room && !t.waiting })
 	if i < 0 {
@@ -94,13 +93,13 @@ func (t *seat) publisher() *media {
 // drop takes the seat from a session. With the last one it is given up.
 func (t *seat) drop(ctx context.Context, m *media) {
 	t.all = slices.DeleteFunc(t.all, func(o *media) bool { return o == m })
-	if w := t.s.watches[t.room]; w != nil && !t.waiting && !t.reads && len(t.all) == 0 && !w.controls && w.reads() && w.who.used() {
-		t.reads = t.x.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrReads: "1"}}) == nil
+	if w := t.s.watches[t.room]; w != nil && !t.waiting && !t.reads && len(t.all) == 0 && !w.controls && w.reads() && w.roster.used() {
+		t.reads = t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrReads: "1"}}) == nil
 	}
 	t.vacate(ctx)
 }
 
-// vacate gives the seat up if it is for nothing any more.
+// vacate leaves the room if the seat has no sessions and does not read.
 func (t *seat) vacate(ctx context.Context) {
 	if len(t.all) > 0 || t.reads || !slices.Contains(t.s.seats, t) {
 		return
@@ -109,24 +108,23 @@ func (t *seat) vacate(ctx context.Context) {
 		t.rest()
 	}
 	t.s.seats = slices.DeleteFunc(t.s.seats, func(o *seat) bool { return o == t })
-	t.s.leave(ctx, t.x)
+	t.s.leave(ctx, t.session)
 }
 
-// loss is what a client was permitted in a room until a moderator took it away. A client
-// that only listens has left when it may not any more: its next session must not bring the
-// permission back.
+// loss is the permissions that a moderator has taken from the client in a room. A listener leaves
+// the room when it loses its permission, and its next session must not get it back.
 type loss struct {
 	room time.Time // when it was made
 	can  bridge.Permissions
 }
 
-// lose remembers what the client has lost, for when it sits down again.
+// lose records the revoked permissions for the client's next join.
 func (t *seat) lose() {
-	lost := (t.s.losses[t.room].can | t.x.At.Self.Can) &^ t.self.Can
-	if len(t.s.losses) >= maxHeard {
+	lost := (t.s.losses[t.room].can | t.session.At.Self.Can) &^ t.self.Can
+	if len(t.s.losses) >= maxCached {
 		clear(t.s.losses)
 	}
-	t.s.losses[t.room] = loss{t.x.At.Room.Created, lost}
+	t.s.losses[t.room] = loss{t.session.At.Room.Created, lost}
 }
 
 // takenIn returns what a moderator has taken from the client in a room.
@@ -142,10 +140,9 @@ func (s *speaker) takenIn(ctx context.Context, room bridge.RoomID) bridge.Permis
 	return l.can
 }
 
-// note tells the others of this dialect what a session is; with nothing, that it is
-// none any more.
+// note sets a session's attrSession. An empty value removes it.
 func (t *seat) note(ctx context.Context, m *media, what string) error {
-	return t.x.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrSession + m.id: what}})
+	return t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrSession + m.id: what}})
 }
 
 // seatRenderers has the events that a seat acts on; watchRenderers has those of a subscription.
@@ -166,24 +163,24 @@ var seatRenderers = dialects.NewRenderers(
 	dialects.On((*seat).peerNegotiate),
 )
 
-// event implements party.
+// event implements seatHandler.
 func (t *seat) event(ctx context.Context, e bridge.Event) error {
 	return seatRenderers.Render(ctx, t, e)
 }
 
 func (t *seat) admitted(ctx context.Context, _ bridge.Admitted) error {
-	if err := t.x.Do(ctx, bridge.Enter{}); err != nil {
+	if err := t.session.Do(ctx, bridge.Enter{}); err != nil {
 		return t.end(ctx, userStop, err)
 	}
 	return nil
 }
 
 func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
-	if e.P.ID != t.x.At.Self.ID {
+	if e.P.ID != t.session.At.Self.ID {
 		return nil
 	}
 	if t.self = e.P; !e.P.Can.Has(bridge.Subscribing) {
-		return t.deafen(ctx)
+		return t.stopListening(ctx)
 	}
 	delete(t.s.losses, t.room)
 	return nil
@@ -191,7 +188,7 @@ func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
 
 func (t *seat) kicked(ctx context.Context, _ bridge.Kicked) error {
 	delete(t.s.losses, t.room) // a later join starts afresh
-	t.s.bar(t.x.At.Room)
+	t.s.bar(t.session.At.Room)
 	return t.end(ctx, userStop, refuse(unauthorized))
 }
 
@@ -199,17 +196,17 @@ func (t *seat) ended(ctx context.Context, _ bridge.Ended) error {
 	return t.end(ctx, confDestroyed, refuse(confNotFound))
 }
 
-// knocked: who is sent back to wait neither sends nor gets anything any more.
+// knocked ends the sessions of a client that is sent back to the waiting room.
 func (t *seat) knocked(ctx context.Context, e bridge.Knocked) error {
-	if e.P.ID != t.x.At.Self.ID || e.Gone {
+	if e.P.ID != t.session.At.Self.ID || e.Gone {
 		return nil
 	}
 	t.waiting = true
-	t.s.bar(t.x.At.Room)
+	t.s.bar(t.session.At.Room)
 	return t.end(ctx, userStop, nil)
 }
 
-// lost implements party.
+// lost implements seatHandler.
 func (t *seat) lost(ctx context.Context, err error) error { return t.end(ctx, sessionFailed, err) }
 
 func (t *seat) peerChanged(ctx context.Context, e bridge.PeerChanged) error {
@@ -234,7 +231,7 @@ func (t *seat) of(id bridge.PeerID) *media {
 	return t.all[i]
 }
 
-// each does something with the sessions that match, which may end by it.
+// each calls f for the sessions that match. f may end them.
 func (t *seat) each(match func(*media) bool, f func(*media) error) error {
 	for _, m := range slices.Clone(t.all) {
 		if match(m) {
@@ -246,8 +243,8 @@ func (t *seat) each(match func(*media) bool, f func(*media) error) error {
 	return nil
 }
 
-// republished ends what listens to a stream that has got sound or picture besides: the
-// client listens anew, to all of it.
+// republished ends the listeners of a stream that has gained a track, so that the client listens
+// again to all of it.
 func (t *seat) republished(ctx context.Context, pub bridge.Publication) error {
 	has := kindsOf(pub)
 	return t.each(func(m *media) bool { return m.kind == listen && m.pub == pub.ID && m.heard.and(has) != has }, func(m *media) error {
@@ -255,8 +252,8 @@ func (t *seat) republished(ctx context.Context, pub bridge.Publication) error {
 	})
 }
 
-// unpublished ends what a stream was for: the session that published it, because a
-// moderator has ended it, and those that listen to it.
+// unpublished ends the sessions that listen to a stream and, if a moderator has ended it, the one
+// that published it.
 func (t *seat) unpublished(ctx context.Context, pub bridge.Publication) error {
 	return t.each(func(m *media) bool { return m.pub == pub.ID }, func(m *media) error {
 		if m.kind == listen {
@@ -267,8 +264,8 @@ func (t *seat) unpublished(ctx context.Context, pub bridge.Publication) error {
 	})
 }
 
-// deafen ends the sessions that listen: it is not allowed any more.
-func (t *seat) deafen(ctx context.Context) error {
+// stopListening ends the sessions that listen: it is not allowed any more.
+func (t *seat) stopListening(ctx context.Context) error {
 	t.lose()
 	return t.each(func(m *media) bool { return m.kind == listen }, func(m *media) error { return m.end(ctx, userStop) })
 }
@@ -283,8 +280,8 @@ func (t *seat) entered(ctx context.Context, at bridge.Snapshot) error {
 	})
 }
 
-// end ends all that the seat is for: sessions that have begun for a reason, those that
-// wait with an error.
+// end ends all sessions of the seat: running ones with code, and those in the waiting room with
+// err.
 func (t *seat) end(ctx context.Context, code int, err error) error {
 	t.reads = false
 	defer t.vacate(ctx)

@@ -13,7 +13,7 @@ func sessionCommands() map[string]command {
 	id := field{name: "session_id", must: true, max: maxID}
 	with := func(f ...field) []field { return append([]field{id}, f...) }
 	return map[string]command{
-		"media/session/create":     {createFields(), sought((*speaker).createSession)},
+		"media/session/create":     {createFields(), withPublisher((*speaker).createSession)},
 		"media/session/destroy":    {with(), orForeign((*media).destroy, (*speaker).destroyForeign)},
 		"media/session/set_answer": {with(field{name: "answer", must: true, kind: isObject, sub: descriptionFields()}), on((*media).setAnswer)},
 		"media/session/get_offer": {with(), on(func(m *media, _ context.Context, q *request) (any, error) {
@@ -31,7 +31,7 @@ func sessionCommands() map[string]command {
 			field{name: "bitrate", kind: isNumber},
 		), orForeign((*media).update, (*speaker).updateForeign)},
 		"media/session/set_type": {with(
-			field{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo}, outsideTypes...)},
+			field{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo}, unimplementedTypes...)},
 			field{name: "publisher_id", also: "publisher", max: maxID},
 		), on((*media).setType)},
 		"media/session/get_info": {with(), orForeign((*media).info, (*speaker).foreignInfo)},
@@ -44,7 +44,7 @@ type (
 	onSpeaker func(*speaker, context.Context, *request) (any, error)
 )
 
-// on makes a command of one of a session, which may be that of another connection.
+// on runs f on the session that a request names, on whichever connection that is.
 func on(f onMedia) onSpeaker { return orElse(f, nil) }
 
 func orElse(f onMedia, other onSpeaker) onSpeaker {
@@ -60,8 +60,8 @@ func orElse(f onMedia, other onSpeaker) onSpeaker {
 	}
 }
 
-// orForeign is on, with what is done about members that this client does not control:
-// those of other people, and of other dialects.
+// orForeign is on, with a fallback for members that this client does not control: those of other
+// users and dialects.
 func orForeign(f onMedia, other onSpeaker) onSpeaker {
 	own := orElse(f, other)
 	return func(s *speaker, ctx context.Context, q *request) (any, error) {
@@ -87,7 +87,8 @@ func (m *media) destroy(_ context.Context, q *request) (any, error) {
 	return nil, nil
 }
 
-// destroyForeign ends the stream of a member, if the room lets this client do that. Nothing else is refused (PROTOCOL.md 8.9, 10.8).
+// destroyForeign ends another member's stream, if the room allows it. An unknown session is no
+// error (PROTOCOL.md 8.9, 10.8).
 func (s *speaker) destroyForeign(ctx context.Context, q *request) (any, error) {
 	if s.past[q.v.text("session_id")] {
 		return nil, nil
@@ -109,7 +110,7 @@ func (s *speaker) moderate(ctx context.Context, p place, all ...bridge.Command) 
 		return refuse(unauthorized)
 	}
 	for _, c := range all {
-		if err := t.x.Do(ctx, c); err != nil {
+		if err := t.session.Do(ctx, c); err != nil {
 			return translated(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound})
 		}
 	}
@@ -137,7 +138,7 @@ func (m *media) setAnswer(ctx context.Context, q *request) (any, error) {
 		return nil, mediaFault(err)
 	}
 	m.answer = answer
-	m.limit("ready_timeout", 86_400)
+	m.setTimeout("ready_timeout", 86_400)
 	m.expectCandidates(answer, "no_answer_trickle_ice")
 	q.after(func(ctx context.Context) error {
 		m.described(ctx)
@@ -186,8 +187,8 @@ const (
 	maxCandidate = 4 << 10 // bytes of one
 )
 
-// setCandidate handles set_candidate (PROTOCOL.md 8.6). Its sender cannot do anything
-// about one that is of no use.
+// setCandidate handles set_candidate (PROTOCOL.md 8.6). An unusable candidate is no error: the
+// client could do nothing about it.
 func (m *media) setCandidate(ctx context.Context, q *request) (any, error) {
 	c := bridge.Candidate{Text: q.v.text("candidate"), Mid: q.v.text("sdpMid"), Index: q.v.number("sdpMLineIndex")}
 	if c.Text == "" {
@@ -251,8 +252,8 @@ func (m *media) info(_ context.Context, q *request) (any, error) {
 	return d, nil
 }
 
-// foreignInfo tells of a member what everybody in its conference is told (PROTOCOL.md
-// 10.8).
+// foreignInfo answers get_info with what anybody in the member's conference may know
+// (PROTOCOL.md 10.8).
 func (s *speaker) foreignInfo(ctx context.Context, q *request) (any, error) {
 	p, err := s.member(ctx, q)
 	if err != nil {

@@ -18,7 +18,7 @@ const (
 	core         = "core"
 	mediaClass   = "media"
 	confClass    = "conf"
-	roomClass    = "room" // what conferences are called before and after
+	roomClass    = "room" // what other versions call conferences
 	sessionClass = "session"
 )
 
@@ -49,21 +49,21 @@ type speaker struct {
 	made     int                             // conferences, within the minute
 	says     map[bridge.MessageID]*request   // messages that are not numbered yet
 
-	parties map[*bridge.Session]party
-	house   *bridge.Session // where every connection is
-	desk    *bridge.Session // from where sessions of others are asked; nil: not yet
-	watcher *bridge.Session // where events of sessions of others are told; nil: no wish for them
-	asks    map[uint64]*question
-	lastAsk uint64
-	looking bool // for conferences that there are not yet
+	handlers  map[*bridge.Session]seatHandler
+	mailbox   *bridge.Session // on the connection bus
+	askFrom   *bridge.Session // on the session bus, to ask others; nil: not needed yet
+	eventFeed *bridge.Session // on the event bus; nil: no subscription needs it
+	asks      map[uint64]*question
+	lastAsk   uint64
+	looking   bool // a poll for conferences is scheduled
 
-	demands demands
+	pending pendingRequests
 	logs    int             // that the client has sent within the minute
 	exceeds map[string]bool // limits, by name: that they were reached is logged
 }
 
-// party is what a seat of this connection is for.
-type party interface {
+// seatHandler gets the events of one of the connection's seats.
+type seatHandler interface {
 	event(ctx context.Context, e bridge.Event) error
 	lost(ctx context.Context, err error) error
 }
@@ -72,16 +72,16 @@ func newSpeaker(d *server) *speaker {
 	return &speaker{
 		d: d, media: map[string]*media{}, watches: map[bridge.RoomID]*watch{},
 		secrets: map[bridge.RoomID]bridge.Secret{}, heard: map[string]bridge.RoomID{}, past: map[string]bool{}, missed: map[bridge.RoomID]bool{},
-		says: map[bridge.MessageID]*request{}, parties: map[*bridge.Session]party{},
-		asks: map[uint64]*question{}, demands: demands{open: map[int]*awaited{}}, exceeds: map[string]bool{}, entries: map[bridge.RoomID]bool{}, barred: map[bridge.RoomID]time.Time{},
+		says: map[bridge.MessageID]*request{}, handlers: map[*bridge.Session]seatHandler{},
+		asks: map[uint64]*question{}, pending: pendingRequests{open: map[int]*awaited{}}, exceeds: map[string]bool{}, entries: map[bridge.RoomID]bool{}, barred: map[bridge.RoomID]time.Time{},
 		losses: map[bridge.RoomID]loss{},
 	}
 }
 
-// Open implements dialects.Speaker. Who does not log in is not kept.
+// Open implements dialects.Speaker. A client that does not log in is disconnected.
 func (s *speaker) Open(_ context.Context, c *dialects.Conn) error {
 	s.c, s.log = c, c.Log
-	c.After(quiet, func(context.Context) error {
+	c.After(idleTimeout, func(context.Context) error {
 		if s.user == "" {
 			return hangup("nobody has logged in")
 		}
@@ -97,7 +97,7 @@ func hangup(why string) error {
 
 // Frame implements dialects.Speaker.
 func (s *speaker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
-	defer func() { s.demands.spoke = time.Now() }()
+	defer func() { s.pending.spoke = time.Now() }()
 	m, err := decode(f.Data)
 	if err != nil {
 		c.Refused()
@@ -155,7 +155,7 @@ func find(q *request) (command, error) {
 	if q.class != core && q.class != mediaClass {
 		return command{}, refuse(notImplemented)
 	}
-	if outside(q) {
+	if unimplemented(q) {
 		return command{}, refuse(notImplemented)
 	}
 	c, ok := q.s.d.commands[q.path()]
@@ -165,8 +165,9 @@ func find(q *request) (command, error) {
 	return c, nil
 }
 
-// outside reports whether a request is for what lies outside (PROTOCOL.md 11).
-func outside(q *request) bool {
+// unimplemented reports whether a request is for a part of the protocol that is not implemented
+// (PROTOCOL.md 11).
+func unimplemented(q *request) bool {
 	switch q.class + "/" + q.subclass {
 	case "media/call":
 		return strings.Contains(" create ringing accepted rejected hangup set_candidate set_candidate_end get_info get_list ", " "+q.cmd+" ")
@@ -186,28 +187,28 @@ type command struct {
 
 // Event implements dialects.Speaker.
 func (s *speaker) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
-	if p := s.parties[x]; p != nil {
-		return s.gentle(p.event(ctx, e))
+	if p := s.handlers[x]; p != nil {
+		return s.ignoreRefusal(p.event(ctx, e))
 	}
 	return nil
 }
 
 // Lost implements dialects.Speaker.
 func (s *speaker) Lost(ctx context.Context, _ *dialects.Conn, x *bridge.Session, err error) error {
-	p := s.parties[x]
-	delete(s.parties, x)
+	p := s.handlers[x]
+	delete(s.handlers, x)
 	if bridge.CodeOf(err) == bridge.Lagged {
 		return hangup("too slow")
 	}
 	if p == nil {
 		return nil
 	}
-	return s.gentle(p.lost(ctx, err))
+	return s.ignoreRefusal(p.lost(ctx, err))
 }
 
-// gentle logs what a room has refused and no client waits for. Other errors end the
+// ignoreRefusal logs and drops a room's refusal that no request waits for. Other errors pass, and end the
 // connection.
-func (s *speaker) gentle(err error) error {
+func (s *speaker) ignoreRefusal(err error) error {
 	if _, ours := faultOf(err); ours {
 		s.log.Debug("refused", "err", err)
 		return nil
@@ -223,19 +224,19 @@ func (s *speaker) Close(ctx context.Context, _ *dialects.Conn, _ error) {
 	}
 }
 
-// join takes a seat whose events go to a party.
-func (s *speaker) join(ctx context.Context, req bridge.JoinRequest, p party) (*bridge.Session, error) {
+// join takes a seat whose events go to p.
+func (s *speaker) join(ctx context.Context, req bridge.JoinRequest, p seatHandler) (*bridge.Session, error) {
 	req.Dialect = Name
 	x, err := s.c.Join(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	s.parties[x] = p
+	s.handlers[x] = p
 	return x, nil
 }
 
-// forget gives up what a session knows of the room as it was: in a crowd that is much.
-func forget(x *bridge.Session) {
+// dropSnapshot frees a session's snapshot, which is large in a large room.
+func dropSnapshot(x *bridge.Session) {
 	x.At.Participants, x.At.Publications, x.At.Chat, x.At.Docs = nil, nil, nil, nil
 }
 
@@ -244,7 +245,7 @@ func (s *speaker) leave(ctx context.Context, x *bridge.Session) {
 	if x == nil {
 		return
 	}
-	delete(s.parties, x)
+	delete(s.handlers, x)
 	if err := s.c.Leave(ctx, x, bridge.ByWish); err != nil {
 		s.log.Warn("leaving", "err", err)
 	}

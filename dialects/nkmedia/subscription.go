@@ -8,7 +8,7 @@ import (
 	"dragoman/bridge"
 )
 
-// anything is what a subscription names where it does not choose.
+// anything is the wildcard of subscriptions.
 const anything = "*"
 
 // maxBody is how much a subscription may add to each event, in bytes: it is kept.
@@ -17,15 +17,15 @@ const maxBody = 4 << 10
 // topic is what an event is about, or what a subscription wants (PROTOCOL.md 5.1).
 type topic struct{ Class, Subclass, Type, Obj string }
 
-// subscription is one of a connection's.
+// subscription is a connection's subscription to events.
 type subscription struct {
 	topic
 	body json.RawMessage // nil: none
 	auto bool            // nobody has asked for it
 }
 
-// of returns what a subscription wants of the events of conferences: those are called by
-// their ids, and clients write them with blanks around, too.
+// of returns the subscription's topic for comparison with e. Conference ids are normalized,
+// because clients may write them with spaces around.
 func (s subscription) of(e topic) topic {
 	t := s.topic
 	if room, err := bridge.Normalize(t.Obj); err == nil && e.Class == mediaClass && e.Subclass == confClass {
@@ -37,8 +37,8 @@ func (s subscription) of(e topic) topic {
 // subscriptions are those of one connection, oldest first.
 type subscriptions []subscription
 
-// add adds one. One of the same topic takes the place of that: nothing is
-// delivered twice for it.
+// add adds a subscription, or replaces the one with the same topic, so that no event is delivered
+// twice.
 func (l *subscriptions) add(s subscription) {
 	i := l.find(s.topic)
 	switch {
@@ -63,7 +63,7 @@ func (l *subscriptions) remove(t topic) {
 	*l = slices.DeleteFunc(*l, func(s subscription) bool { return s.topic == t })
 }
 
-// forget removes one that nobody has asked for.
+// forget removes an automatic subscription.
 func (l *subscriptions) forget(t topic) {
 	*l = slices.DeleteFunc(*l, func(s subscription) bool { return s.topic == t && s.auto })
 }
@@ -72,9 +72,8 @@ func (l *subscriptions) find(t topic) int {
 	return slices.IndexFunc(*l, func(s subscription) bool { return s.topic == t })
 }
 
-// level returns at which of the three levels a subscription matches an event, and
-// false if at none: by subclass and type, by subclass, or whatever they are. One
-// with a type and no subclass matches nothing (PROTOCOL.md 5.3).
+// level returns how a subscription matches an event: 0 by subclass and type, 1 by subclass, 2 by
+// class alone. A subscription with a type and no subclass matches nothing (PROTOCOL.md 5.3).
 func (t topic) level(e topic) (n int, ok bool) {
 	if t.Class != e.Class || t.Obj != e.Obj && t.Obj != anything {
 		return 0, false
@@ -91,8 +90,8 @@ func (t topic) level(e topic) (n int, ok bool) {
 	return 0, false
 }
 
-// copies returns what is delivered of an event: once for each subscription that
-// matches. Of those of one level that add the same, one counts.
+// copies returns one delivery per matching subscription. Subscriptions of the same level and body
+// count once.
 func (l subscriptions) copies(e topic, body json.RawMessage) (all []delivery) {
 	type seen struct {
 		level    int
@@ -123,7 +122,7 @@ func (l subscriptions) copies(e topic, body json.RawMessage) (all []delivery) {
 	return all
 }
 
-// merge adds what a subscription adds. The event's own keys win.
+// merge adds a subscription's body to an event's. The event's keys win.
 func merge(body, add json.RawMessage) json.RawMessage {
 	switch {
 	case isEmpty(add):

@@ -10,23 +10,22 @@ import (
 	"dragoman/dialects"
 )
 
-// Bounds of looking on.
+// Times of watches.
 const (
-	lookout    = time.Second     // how often it looks for those that there are not yet
-	settleTime = 2 * time.Second // until a foreign participant is taken for what it seems to be: a listener, nameless
-	partTime   = settleTime / 8  // the same for one whose last stream has ended: whoever goes does it by then
+	pollInterval = time.Second     // between polls for conferences that do not exist yet
+	settleTime   = 2 * time.Second // for a foreign participant to publish or get a name
+	partTime     = settleTime / 8  // for it to leave after its last stream has ended
 )
 
-// watch is a hidden seat in a room whose events are those of the conference
-// (PROTOCOL.md 7).
+// watch is a hidden seat that turns a room's events into conference events (PROTOCOL.md 7).
 type watch struct {
 	*speaker
-	x    *bridge.Session
-	room bridge.RoomID
-	who  *roster
-	told map[bridge.ParticipantID][]member // what the client knows of those who are not settled
-	soon map[bridge.ParticipantID]func()   // who is looked at again in a moment
-	api  bool                              // a client of this dialect ends it
+	session *bridge.Session
+	room    bridge.RoomID
+	roster  *roster
+	told    map[bridge.ParticipantID][]member // what the client knows of those who are not settled
+	soon    map[bridge.ParticipantID]func()   // who is looked at again in a moment
+	api     bool                              // a client of this dialect ends it
 
 	refused bool // it was not let in to read, just now
 }
@@ -44,12 +43,11 @@ func (s *speaker) wants(room string) bool {
 	})
 }
 
-// watchFor looks on where a new subscription asks for it. What is there already is
-// told to nobody.
+// watchFor starts the watches that a new subscription needs. Existing members cause no events.
 func (s *speaker) watchFor(ctx context.Context, t topic) error {
 	switch {
 	case t.Obj == anything && s.wants(anything):
-		if err := s.lookAll(ctx, false); err != nil {
+		if err := s.watchAll(ctx, false); err != nil {
 			return err
 		}
 	default:
@@ -57,7 +55,7 @@ func (s *speaker) watchFor(ctx context.Context, t topic) error {
 		if err != nil || !s.wants(string(room)) {
 			return nil
 		}
-		if s.look(ctx, room, false); s.watches[room] != nil {
+		if s.watchRoom(ctx, room, false); s.watches[room] != nil {
 			s.watches[room].appear(ctx) // it may have been looked at before, among all
 		}
 	}
@@ -65,34 +63,33 @@ func (s *speaker) watchFor(ctx context.Context, t topic) error {
 	return nil
 }
 
-// unwatch goes from where no subscription asks any more.
+// unwatch stops the watches that no subscription needs.
 func (s *speaker) unwatch(ctx context.Context) {
 	for room, w := range s.watches {
 		if !s.wants(string(room)) {
 			w.stop()
-			s.leave(ctx, w.x)
+			s.leave(ctx, w.session)
 		}
 		w.appear(ctx)
 	}
 }
 
-// keepLooking looks for conferences that there are not yet, as long as any is
-// wanted.
+// keepLooking polls for wanted conferences that do not exist yet.
 func (s *speaker) keepLooking() {
 	if s.looking {
 		return
 	}
 	s.looking = true
-	s.c.After(lookout, func(ctx context.Context) error {
+	s.c.After(pollInterval, func(ctx context.Context) error {
 		s.looking = false
 		wanted := s.missing()
 		if s.wants(anything) {
-			if err := s.gentle(s.lookAll(ctx, true)); err != nil {
+			if err := s.ignoreRefusal(s.watchAll(ctx, true)); err != nil {
 				return err
 			}
 		}
 		for _, room := range wanted {
-			s.look(ctx, room, true)
+			s.watchRoom(ctx, room, true)
 		}
 		if s.wants(anything) || len(s.missing()) > 0 {
 			s.keepLooking()
@@ -101,8 +98,7 @@ func (s *speaker) keepLooking() {
 	})
 }
 
-// missing returns the conferences that are named by subscriptions and not looked
-// at.
+// missing returns the conferences that subscriptions name and that have no watch.
 func (s *speaker) missing() (all []bridge.RoomID) {
 	for _, sub := range s.subs {
 		if sub.Obj == anything {
@@ -116,23 +112,23 @@ func (s *speaker) missing() (all []bridge.RoomID) {
 	return all
 }
 
-// lookAll looks at all rooms that are listed.
-func (s *speaker) lookAll(ctx context.Context, news bool) error {
+// watchAll watches all listed rooms.
+func (s *speaker) watchAll(ctx context.Context, news bool) error {
 	infos, err := s.d.rooms.List(ctx)
 	if err != nil {
 		return err
 	}
 	for _, info := range infos {
 		if s.watches[info.ID] == nil {
-			s.look(ctx, info.ID, news)
+			s.watchRoom(ctx, info.ID, news)
 		}
 	}
 	return nil
 }
 
-// look takes a seat from which a room is looked at. With news, that it is there is
-// told, and who is in it. What cannot be looked at is not.
-func (s *speaker) look(ctx context.Context, room bridge.RoomID, news bool) {
+// watchRoom starts to watch a room, unless the room refuses. With news, the client gets events for the
+// room and its members.
+func (s *speaker) watchRoom(ctx context.Context, room bridge.RoomID, news bool) {
 	if s.watches[room] != nil {
 		return
 	}
@@ -148,24 +144,24 @@ func (s *speaker) look(ctx context.Context, room bridge.RoomID, news bool) {
 		s.log.Debug("cannot look at a room", "room", string(room), "err", err)
 		return
 	}
-	w.x, w.who = x, newRoster(x.At)
+	w.session, w.roster = x, newRoster(x.At)
 	w.api = slices.ContainsFunc(x.At.Docs, func(d bridge.Doc) bool { return d.Key == docEnd })
-	forget(x)
+	dropSnapshot(x)
 	s.watches[room] = w
 	if err := w.begin(ctx, news); err != nil {
 		s.log.Debug("cannot tell of a room", "room", string(room), "err", err) // the connection is about to end
 	}
 }
 
-// begin tells of a room, or takes it for known.
+// begin sends events for the room and its members or, without news, marks them as known.
 func (w *watch) begin(ctx context.Context, news bool) error {
 	if news {
-		if err := w.tell("created", confOf(w.x.At.Room).created()); err != nil {
+		if err := w.tell("created", confOf(w.session.At.Room).created()); err != nil {
 			return err
 		}
 	}
-	for _, p := range w.who.eldest() {
-		if !news && !p.unsaid() {
+	for _, p := range w.roster.byJoinTime() {
+		if !news && !p.namePending() {
 			w.told[p.id] = w.others(p)
 			w.settle(p, w.told[p.id])
 		} else if err := w.review(ctx, p, false); err != nil {
@@ -176,18 +172,17 @@ func (w *watch) begin(ctx context.Context, news bool) error {
 	return nil
 }
 
-// others returns what a participant is in the conference. That it reads itself is told to
-// no client.
+// others returns the members that stand for a participant, without this client's own reader seat.
 func (s *speaker) others(p *person) []member {
 	all := p.members()
-	if len(all) == 1 && all[0].reader && slices.ContainsFunc(s.seats, func(t *seat) bool { return t.x.At.Self.ID == p.id }) {
+	if len(all) == 1 && all[0].reader && slices.ContainsFunc(s.seats, func(t *seat) bool { return t.session.At.Self.ID == p.id }) {
 		return nil
 	}
 	return all
 }
 
-// settle forgets what the client was told of a participant if that is just what there is:
-// of a crowd, nearly all.
+// settle drops the record of what the client knows of a participant if it equals the roster. That
+// saves most of the memory in a large room.
 func (w *watch) settle(p *person, now []member) {
 	told := w.told[p.id]
 	if p.settled = len(told) > 0 && w.soon[p.id] == nil && slices.EqualFunc(told, now, func(a, b member) bool {
@@ -198,20 +193,20 @@ func (w *watch) settle(p *person, now []member) {
 	}
 }
 
-// recall remembers what the client was told of a participant, before that changes.
+// recall restores the record that settle has dropped, before the roster changes.
 func (w *watch) recall(id bridge.ParticipantID) {
-	if p := w.who.find(id); p != nil && p.settled {
+	if p := w.roster.find(id); p != nil && p.settled {
 		w.told[id], p.settled = w.others(p), false
 	}
 }
 
-// created takes in that a client has made a conference.
+// created handles the message that a client has created a conference.
 func (s *speaker) created(ctx context.Context, data []byte) error {
-	var m made
+	var m confNotice
 	if json.Unmarshal(data, &m) != nil || !s.wants(string(m.Room)) || s.watches[m.Room] != nil {
 		return nil
 	}
-	s.look(ctx, m.Room, true)
+	s.watchRoom(ctx, m.Room, true)
 	if s.watches[m.Room] != nil {
 		return nil
 	}
@@ -223,10 +218,9 @@ func (s *speaker) created(ctx context.Context, data []byte) error {
 	return s.deliver(topic{mediaClass, confClass, "created", string(m.Room)}, m.Body)
 }
 
-// gone takes in that a client has ended a conference, for those that could not be
-// looked at.
+// gone handles the message that a client has destroyed a conference which could not be watched.
 func (s *speaker) gone(data []byte) error {
-	var m made
+	var m confNotice
 	if json.Unmarshal(data, &m) != nil || !s.missed[m.Room] || s.watches[m.Room] != nil {
 		return nil
 	}
@@ -259,7 +253,7 @@ var watchRenderers = dialects.NewRenderers(
 	dialects.On(memberChanged[bridge.Unpublished]),
 )
 
-// event implements party.
+// event implements seatHandler.
 func (w *watch) event(ctx context.Context, e bridge.Event) error {
 	return watchRenderers.Render(ctx, w, e)
 }
@@ -269,7 +263,7 @@ func memberChanged[E bridge.Event](w *watch, ctx context.Context, event E) error
 	e := bridge.Event(event)
 	id, _ := subject(e)
 	w.recall(id)
-	p := w.who.apply(e)
+	p := w.roster.apply(e)
 	if err := w.review(ctx, p, false); err != nil {
 		return err
 	}
@@ -280,17 +274,17 @@ func memberChanged[E bridge.Event](w *watch, ctx context.Context, event E) error
 	return nil
 }
 
-// roomChanged leaves a room that nobody from outside may look into any more, until it may.
+// roomChanged suspends an outsider's watch while the room is locked or has a waiting room.
 func (w *watch) roomChanged(ctx context.Context, room bridge.Info) error {
 	if !room.Locked && !room.WaitingRoom || w.inside(w.room) || w.controls {
 		return nil
 	}
-	w.leave(ctx, w.x)
+	w.leave(ctx, w.session)
 	return w.lost(ctx, nil)
 }
 
-// docEnd is a document of a room that a client of this dialect is about to end:
-// who comes in between is to know it, too.
+// docEnd marks a room that a client of this dialect is about to destroy. It is a room document, so
+// that a watch that starts in between sees it, too.
 const docEnd = Name + "/end"
 
 // end is why the conference has ended (PROTOCOL.md 10.6).
@@ -305,10 +299,10 @@ func (w *watch) end(why bridge.Reason) object {
 	return reason(code)
 }
 
-// reason is the body of an end.
+// reason returns the body of a destroyed event.
 func reason(code int) object { return object{"code": code, "reason": texts[code]} }
 
-// lost implements party. A room that has not ended is looked for again.
+// lost implements seatHandler. A room that has not ended is looked for again.
 func (w *watch) lost(context.Context, error) error {
 	w.stop()
 	if w.wants(string(w.room)) {
@@ -328,10 +322,9 @@ func (w *watch) stop() {
 	clear(w.soon)
 }
 
-// review tells what is different about the members that a participant is. Nobody is
-// gone for a moment who stays: who they are now is told before who they are not any
-// more. Who may be just about to send, to go, or to say a name, is given a moment;
-// late says that it is over.
+// review sends the events for changes in a participant's members. New members start before old
+// ones stop, so that a participant who stays never seems gone. If it may be about to publish,
+// leave or get a name, the events wait a moment; late says that this has passed.
 func (w *watch) review(ctx context.Context, p *person, late bool) error {
 	want, told := w.others(p), w.told[p.id]
 	kept, wait, err := w.begun(want, told, late)
@@ -357,13 +350,13 @@ func (w *watch) review(ctx context.Context, p *person, late bool) error {
 	return nil
 }
 
-// listed returns all members for a list that a client has asked for. Who has no name yet
-// is told of in a moment. What is listed is to be told to be over, when it is, even if it
-// never was told to have begun.
+// listed returns the members for a list that the client has asked for, without those who may still
+// get a name. It records them, so that the client gets stopped_member for each even without a
+// started_member.
 func (s *speaker) listed(room bridge.RoomID, r *roster) (all []member) {
 	w := s.watches[room]
 	for _, p := range r.people {
-		if p.unsaid() {
+		if p.namePending() {
 			continue
 		}
 		if w != nil {
@@ -377,7 +370,7 @@ func (s *speaker) listed(room bridge.RoomID, r *roster) (all []member) {
 			}
 		}
 		if w != nil {
-			if p := w.who.find(p.id); p != nil {
+			if p := w.roster.find(p.id); p != nil {
 				w.settle(p, s.others(p))
 			}
 		}
@@ -385,8 +378,8 @@ func (s *speaker) listed(room bridge.RoomID, r *roster) (all []member) {
 	return all
 }
 
-// begun tells what is new of the members that a participant is to be. It returns those
-// that the client knows of now, and after how long more are to be told; 0: never.
+// begun sends started_member for new members. It returns the members that the client then knows,
+// and how long to wait before the next review, or 0 for none.
 func (w *watch) begun(want, told []member, late bool) (kept []member, wait time.Duration, err error) {
 	for _, m := range want {
 		i := indexOf(told, m.id)
@@ -397,7 +390,7 @@ func (w *watch) begun(want, told []member, late bool) (kept []member, wait time.
 			if i >= 0 {
 				kept = append(kept, told[i])
 			}
-		case known && m.anew(told[i], late): // when those who listen have been told that this is over
+		case known && m.restarts(told[i], late): // when those who listen have been told that this is over
 			if !told[i].over {
 				err = w.tell("stopped_member", told[i].body())
 			}
@@ -420,8 +413,7 @@ func indexOf(all []member, id string) int {
 	return slices.IndexFunc(all, func(m member) bool { return m.id == id })
 }
 
-// later looks at a participant again in a moment, unless it does so already; or it
-// does not any more.
+// later schedules another review of a participant, unless one is pending. A wait of 0 cancels it.
 func (w *watch) later(p *person, wait time.Duration) {
 	cancel := w.soon[p.id]
 	switch {

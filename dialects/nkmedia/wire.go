@@ -32,7 +32,7 @@ type frame struct {
 	tid                  json.RawMessage // a number or a text, as it came
 }
 
-// decode reads a frame. Keys are compared exactly, and further ones passed over.
+// decode reads a frame. Keys are case-sensitive, and unknown ones are ignored.
 func decode(data []byte) (f frame, err error) {
 	if !utf8.Valid(data) {
 		return f, errFrame // it would break those it is passed on to
@@ -84,7 +84,7 @@ func (f frame) number() int {
 	return n
 }
 
-// What we send. Members of data are left out by those who make it.
+// The frames that we send.
 type (
 	response struct {
 		Result string          `json:"result"`
@@ -94,7 +94,7 @@ type (
 	ack struct {
 		ACK json.RawMessage `json:"ack"`
 	}
-	demand struct {
+	serverRequest struct {
 		Class string `json:"class"`
 		Cmd   string `json:"cmd"`
 		Data  any    `json:"data,omitempty"`

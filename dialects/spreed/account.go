@@ -19,8 +19,7 @@ func (s *speaker) userID() bridge.UserID {
 	return bridge.UserID(userPrefix + s.user)
 }
 
-// onAuthentication makes the session a user's (PROTOCOL.md 5.9). It cannot be
-// undone.
+// onAuthentication authenticates the session as a user (PROTOCOL.md 5.9). It cannot be undone.
 func (s *speaker) onAuthentication(ctx context.Context, r wire.Request) error {
 	switch {
 	case r.Authentication == nil || r.Authentication.Authentication == nil:
@@ -40,5 +39,5 @@ func (s *speaker) onAuthentication(ctx context.Context, r wire.Request) error {
 	if err := s.reply(r.Iid, s.self()); err != nil {
 		return err
 	}
-	return s.spread(ctx)
+	return s.shareStatus(ctx)
 }

@@ -11,8 +11,7 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// Attributes of a chat message by which the speakers of other Spreed clients give
-// it back as it came.
+// Attributes of a chat message that let other Spreed clients get it unchanged.
 const (
 	attrChat    = "spreed/chat"    // the message without its text, as JSON
 	attrChannel = "spreed/channel" // the whole document, which came over a data channel
@@ -38,15 +37,14 @@ func (s *speaker) onChat(ctx context.Context, r wire.Request) error {
 	c.Chat = &m
 	if c.To == "" {
 		s.counts.broadcastChats.Add(1)
-		return s.shout(ctx, c)
+		return s.chatToRoom(ctx, c)
 	}
 	s.counts.unicastChats.Add(1)
-	return s.address(ctx, c)
+	return s.chatToOne(ctx, c)
 }
 
-// address sends a private document to whom it is for. What is for nobody is
-// confirmed like everything else.
-func (s *speaker) address(ctx context.Context, c wire.Chat) error {
+// chatToOne sends a private chat document. It is confirmed even if the recipient does not exist.
+func (s *speaker) chatToOne(ctx context.Context, c wire.Chat) error {
 	to, ok := s.route(c.To)
 	switch contact := c.Chat.Status != nil && c.Chat.Status.ContactRequest != nil; {
 	case contact && ok && !to.to.virtual:
@@ -73,9 +71,8 @@ func (s *speaker) sent(to, mid string) error {
 	}})
 }
 
-// shout says something to the room. Nothing is confirmed, also not that there is
-// no room.
-func (s *speaker) shout(ctx context.Context, c wire.Chat) error {
+// chatToRoom sends a chat document to the room. There is no confirmation and no error.
+func (s *speaker) chatToRoom(ctx context.Context, c wire.Chat) error {
 	if s.at == nil {
 		return nil
 	}
@@ -85,13 +82,13 @@ func (s *speaker) shout(ctx context.Context, c wire.Chat) error {
 		if err != nil {
 			return err
 		}
-		return s.gentle(s.at.session.Do(ctx, bridge.Send{Topic: topicShout, Data: data}))
+		return s.ignoreRefusal(s.at.session.Do(ctx, bridge.Send{Topic: topicShout, Data: data}))
 	}
 	say, err := sayOf(*c.Chat, text)
 	if err != nil {
 		return err
 	}
-	return s.gentle(s.at.session.Do(ctx, say))
+	return s.ignoreRefusal(s.at.session.Do(ctx, say))
 }
 
 // sayOf is a message as the room takes it.
@@ -104,9 +101,8 @@ func sayOf(m wire.Message, text string) (bridge.Say, error) {
 	return bridge.Say{ID: bridge.NewMessageID(), Text: text, Attrs: map[string]string{attrChat: string(extra)}}, err
 }
 
-// plain is a message as a text for those who know nothing else: a file is its name
-// and size, a place its coordinates (PROTOCOL.md 14.11). Empty: there is nothing to
-// be read.
+// plain returns a message as text for other dialects: a file becomes its name and size, a place
+// its coordinates (PROTOCOL.md 14.11). It is empty if there is nothing to read.
 func plain(m wire.Message) string {
 	if m.Status == nil {
 		return m.Message
@@ -141,13 +137,13 @@ func (m *meeting) whisper(ctx context.Context, x *member, c wire.Chat, raw []byt
 	default:
 		err = m.s.pass(ctx, x.ID, c)
 	}
-	if err := m.s.gentle(err); err != nil || raw != nil {
+	if err := m.s.ignoreRefusal(err); err != nil || raw != nil {
 		return err
 	}
 	return m.s.sent(c.To, c.Chat.Mid)
 }
 
-// tell passes a private message on, and confirms it as far as that goes.
+// tell sends a private message through the room, and reports it as sent or delivered.
 func (m *meeting) tell(ctx context.Context, x *member, c wire.Chat, text string, raw []byte) error {
 	say, err := sayOf(*c.Chat, text)
 	if err != nil {
@@ -161,7 +157,7 @@ func (m *meeting) tell(ctx context.Context, x *member, c wire.Chat, text string,
 		if x.virtual() && !x.Shows.Has(bridge.ShowsPrivateChat) && m.room.Chat {
 			return m.aside(x, "cannot read private messages")
 		}
-		return m.s.gentle(err)
+		return m.s.ignoreRefusal(err)
 	}
 	mid := c.Chat.Mid
 	if mid == "" {
@@ -180,8 +176,7 @@ func (m *meeting) tell(ctx context.Context, x *member, c wire.Chat, text string,
 	return m.state(x, &wire.ChatStatus{State: wire.StateDelivered, Mid: mid})
 }
 
-// signal passes on what a client says about messages to one whom the bridge speaks
-// for.
+// signal passes typing and read receipts on to a member of another dialect.
 func (m *meeting) signal(ctx context.Context, x *member, st *wire.ChatStatus) error {
 	switch {
 	case st == nil:
@@ -191,17 +186,17 @@ func (m *meeting) signal(ctx context.Context, x *member, st *wire.ChatStatus) er
 	case len(st.SeenMids) > 0:
 		return m.session.Do(ctx, bridge.Seen{Scope: x.ID.String(), At: time.Now()})
 	}
-	return nil // that it was delivered nobody else wants to know
+	return nil // other dialects have no delivery receipts
 }
 
-// state tells the client how its messages to somebody fare.
+// state sends the client a chat status from a member.
 func (m *meeting) state(x *member, st *wire.ChatStatus) error {
 	return m.unicast(x, wire.Chat{To: m.s.id, Type: wire.TypeChat, Chat: &wire.Message{
 		Time: stamp(time.Now()), NoEcho: true, Status: st,
 	}})
 }
 
-// aside is a remark that only the client is to read.
+// aside sends the client a private note from a member.
 func (m *meeting) aside(x *member, text string) error {
 	if !m.s.cfg.Notes {
 		return nil
@@ -235,7 +230,7 @@ func (m *meeting) said(e bridge.Said) error {
 		if spreed {
 			p.Dialect = Name
 		}
-		x = &member{id: m.s.forms.of(p)}
+		x = &member{id: m.s.ids.of(p)}
 		x.take(p)
 	}
 	if e.To.IsZero() {
@@ -250,8 +245,7 @@ func (m *meeting) said(e bridge.Said) error {
 	return m.unicast(x, wire.Chat{To: m.s.id, Type: wire.TypeChat, Chat: &msg})
 }
 
-// typing tells that somebody types to the client; that somebody types to all is
-// not told in this protocol.
+// typing reports that a member is typing to the client. The protocol has no typing to the room.
 func (m *meeting) typing(e bridge.TypingNow) error {
 	x := m.members[e.From]
 	if x == nil || e.To != m.self.ID {

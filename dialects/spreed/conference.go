@@ -11,8 +11,7 @@ import (
 // maxConference is how many members a client may name (PROTOCOL.md 5.14).
 const maxConference = 100
 
-// onConference passes a client's own conference on. In rooms that call by
-// themselves there is none.
+// onConference forwards a client's Conference document. It is ignored in rooms of type Conference.
 func (s *speaker) onConference(ctx context.Context, r wire.Request) error {
 	if r.Conference == nil || len(r.Conference.Conference) > maxConference {
 		return nil
@@ -24,7 +23,7 @@ func (s *speaker) onConference(ctx context.Context, r wire.Request) error {
 		s.at.calls.conference = r.Conference.ID
 	}
 	for _, id := range r.Conference.Conference {
-		to, ok := s.forms.parse(id)
+		to, ok := s.ids.parse(id)
 		if !ok || to.virtual || to.id == s.me {
 			continue
 		}
@@ -35,8 +34,8 @@ func (s *speaker) onConference(ctx context.Context, r wire.Request) error {
 	return nil
 }
 
-// announce tells the conference of a room that calls by itself: the client calls
-// all who sort above it and are not in a call with it yet (PROTOCOL.md 5.14).
+// announce sends the Conference document of a room of type Conference. The client then calls every
+// member whose Id sorts above its own and with whom it has no call (PROTOCOL.md 5.14).
 func (k *calls) announce(ctx context.Context) error {
 	m := k.m
 	if !m.key.automatic() || len(m.order) == 0 {
@@ -53,11 +52,12 @@ func (k *calls) announce(ctx context.Context) error {
 	return nil
 }
 
-// crowd is from how many others on a client is told of newcomers only: lists of all, for
-// all, at each join would grow with the cube of a room. Who comes in is told everybody.
+// crowd is the number of other members from which a Conference document names only the newcomer.
+// Full lists to everybody at each join would grow with the cube of the room's size. The newcomer
+// still gets the full list.
 const crowd = 40
 
-// greet tells the conference that somebody belongs to, who has just come.
+// greet sends the Conference document for a newcomer.
 func (k *calls) greet(ctx context.Context, x *member) error {
 	if !k.m.key.automatic() || len(k.m.order) < crowd {
 		return k.announce(ctx)
@@ -101,9 +101,9 @@ func (k *calls) watchIdle() {
 	})
 }
 
-// gather brings a client that is in a call with one participant of a meeting into
-// calls with all of it, in a room where people call by hand (PROTOCOL.md 14.7). The
-// conference is From one that the client is in a call with.
+// gather extends a client's call with one participant to the whole meeting, in rooms where people
+// call by hand (PROTOCOL.md 14.7). The Conference document is From a member that the client has a
+// call with.
 func (k *calls) gather(ctx context.Context) error {
 	m := k.m
 	if m.key.automatic() || k.s().cfg.Peers == peersRelay {
@@ -135,8 +135,8 @@ func (k *calls) gather(ctx context.Context) error {
 	return m.s.write(wire.Envelope{Data: doc, From: from.who.id, To: m.s.id, A: m.proof(from.who)})
 }
 
-// meets reports whether a member is in the meeting, not only in the room: of Spreed
-// sessions only those who send something.
+// meets reports whether a member takes part in the meeting. A Spreed session does so only while it
+// sends media.
 func (k *calls) meets(x *member) bool {
 	if x.virtual() {
 		return true
@@ -145,8 +145,7 @@ func (k *calls) meets(x *member) bool {
 	return ok && (p.Audio != bridge.Absent || p.Video != bridge.Absent)
 }
 
-// common reports whether a conference is one in which nobody has to be asked: the
-// room's own.
+// common reports whether a conference is the room's own, whose calls need no consent.
 func (k *calls) common(conference string) bool {
 	return conference != "" && conference == k.m.key.String()
 }

@@ -93,7 +93,7 @@ const (
 
 const moduleContacts = "contacts"
 
-// DefaultConfig is what holds where the section says nothing.
+// DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
 		Title: "Spreed WebRTC", Version: "0.29.7",

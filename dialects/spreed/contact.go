@@ -42,11 +42,11 @@ func (s *speaker) sendContact(ctx context.Context, to bridge.ParticipantID, c wi
 	if err != nil {
 		return err
 	}
-	return s.gentle(s.house.Do(ctx, bridge.Send{To: to, Topic: topicContact, Data: data}))
+	return s.ignoreRefusal(s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicContact, Data: data}))
 }
 
-// contactAsked does the receiver's half: a request gets its token, an acceptance
-// must be of what this user has asked, a refusal loses its token.
+// contactAsked does the receiver's half: it adds the token to a request, checks that an acceptance
+// answers this user's request, and removes the token from a refusal.
 func (s *speaker) contactAsked(ctx context.Context, d bridge.Data) error {
 	n := read[contactNote](d)
 	r := n.request()
@@ -55,7 +55,7 @@ func (s *speaker) contactAsked(ctx context.Context, d bridge.Data) error {
 		return nil
 	case s.user == "" || s.user == n.User:
 		return nil
-	case s.at.exiled(d.From, s.forms.trace(bridge.Participant{User: bridge.UserID(userPrefix + n.User)})...):
+	case s.at.blocks(d.From, s.ids.digests(bridge.Participant{User: bridge.UserID(userPrefix + n.User)})...):
 		return nil
 	case r.Success:
 		if p, ok := s.tokens.openPair(r.Token); !ok || p.Asker != s.user || p.Asked != n.User {
@@ -72,11 +72,11 @@ func (s *speaker) contactAsked(ctx context.Context, d bridge.Data) error {
 		if err != nil {
 			return err
 		}
-		if err := s.gentle(s.house.Do(ctx, bridge.Send{To: d.From, Topic: topicSent, Data: data})); err != nil {
+		if err := s.ignoreRefusal(s.mailbox.Do(ctx, bridge.Send{To: d.From, Topic: topicSent, Data: data})); err != nil {
 			return err
 		}
 	}
-	return s.unicast(address{id: d.From}, s.forms.session(d.From), n.Chat)
+	return s.unicast(address{id: d.From}, s.ids.session(d.From), n.Chat)
 }
 
 func (s *speaker) contactSent(_ context.Context, d bridge.Data) error {
@@ -98,9 +98,9 @@ func (s *speaker) findContact(ctx context.Context, iid string, q wire.Lookup) er
 	if !ok {
 		return s.reply(iid, refused(codeBadRequest, "the token is somebody else's"))
 	}
-	g := &gathering{s: s, iid: iid, q: q, user: user}
+	g := &contactLookup{s: s, iid: iid, q: q, user: user}
 	for n := range maxIndexed {
-		err := s.query(ctx, s.forms.seatOf(user, n), topicLookup, question{User: user, Subscribe: true}, g.take, g.late)
+		err := s.query(ctx, s.ids.seatOf(user, n), topicLookup, question{User: user, Subscribe: true}, g.take, g.late)
 		if err == nil {
 			g.waits++
 		}
@@ -108,8 +108,8 @@ func (s *speaker) findContact(ctx context.Context, iid string, q wire.Lookup) er
 	return g.done()
 }
 
-// gathering are the answers of the sessions of a user.
-type gathering struct {
+// contactLookup collects the answers of a user's sessions.
+type contactLookup struct {
 	s     *speaker
 	iid   string
 	q     wire.Lookup
@@ -118,7 +118,7 @@ type gathering struct {
 	users []wire.User
 }
 
-func (g *gathering) take(_ context.Context, a answer) error {
+func (g *contactLookup) take(_ context.Context, a answer) error {
 	var u wire.User
 	if json.Unmarshal(a.User, &u) == nil {
 		g.users = append(g.users, u)
@@ -127,19 +127,18 @@ func (g *gathering) take(_ context.Context, a answer) error {
 	return g.done()
 }
 
-func (g *gathering) late(context.Context) error {
+func (g *contactLookup) late(context.Context) error {
 	g.waits--
 	return g.done()
 }
 
-// done replies once nobody is waited for. Of somebody who is not there a session
-// is told that nobody has.
-func (g *gathering) done() error {
+// done replies once all answers are in. For a user who is offline it makes up a session.
+func (g *contactLookup) done() error {
 	if g.waits > 0 {
 		return nil
 	}
 	if len(g.users) == 0 {
-		id := g.s.forms.session(bridge.NewParticipantID())
+		id := g.s.ids.session(bridge.NewParticipantID())
 		g.users = []wire.User{{ID: id, Userid: g.user, Prio: wire.Prio}}
 	}
 	return g.s.found(g.iid, g.q, g.users...)

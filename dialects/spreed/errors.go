@@ -22,9 +22,9 @@ const (
 	codeNoSession        = "no_such_session"
 )
 
-// codes says each code of the bridge in words of the protocol. Web clients ask for
-// a PIN at authorization_required and invalid_credentials, so a locked room is
-// one of them: who knows the moderators' secret comes in.
+// codes maps the room model's error codes to the protocol's. Web clients prompt for a PIN at
+// authorization_required and invalid_credentials. A locked room uses these, because the
+// moderators' secret opens it.
 func codes() map[bridge.Code]string {
 	return map[bridge.Code]string{
 		bridge.BadRequest:      codeBadRequest,
@@ -60,7 +60,7 @@ func refusal(err error) wire.Error {
 	return refused(code, bridge.MessageOf(err))
 }
 
-// refusedHello is the refusal of one who wanted to come into a room.
+// refusedHello translates an error of a join. gave says that the client has sent credentials.
 func refusedHello(err error, gave bool) wire.Error {
 	e := refusal(err)
 	switch bridge.CodeOf(err) {

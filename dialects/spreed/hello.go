@@ -54,7 +54,7 @@ func (s *speaker) onHello(ctx context.Context, r wire.Request) error {
 	return s.join(ctx, t)
 }
 
-// part leaves the rooms that are not the one that is asked for.
+// part leaves any room other than the requested one.
 func (s *speaker) part(ctx context.Context, key roomKey) error {
 	s.stopKnocking(ctx)
 	if s.back != nil && s.back.key != key {
@@ -77,7 +77,7 @@ func (s *speaker) leave(ctx context.Context) error {
 	at := s.at
 	s.at = nil
 	at.calls.close(ctx)
-	return s.gentle(s.c.Leave(ctx, at.session, bridge.ByWish))
+	return s.ignoreRefusal(s.c.Leave(ctx, at.session, bridge.ByWish))
 }
 
 // onLeave handles Leave (PROTOCOL.md 5.3).
@@ -89,8 +89,8 @@ func (s *speaker) onLeave(ctx context.Context, _ wire.Request) error {
 	return s.leave(ctx)
 }
 
-// fail refuses a Hello. Who was in that room is not any more: where the original
-// server keeps a ghost, this is a clean leave (PROTOCOL.md 5.2).
+// fail refuses a Hello. A client that was in that room leaves it; the original server keeps a
+// ghost (PROTOCOL.md 5.2).
 func (s *speaker) fail(ctx context.Context, t ticket, e wire.Error) error {
 	if err := s.abandon(ctx); err != nil {
 		return err
@@ -101,8 +101,7 @@ func (s *speaker) fail(ctx context.Context, t ticket, e wire.Error) error {
 	return s.reply(t.iid, e)
 }
 
-// judge tells what speaks against letting a client in, as far as it can be told
-// before it tries.
+// judge returns the refusal of a join, as far as it is known without joining.
 func (s *speaker) judge(ctx context.Context, t *ticket) *wire.Error {
 	info, err := s.env.Host.Lookup(ctx, t.room)
 	exists := err == nil
@@ -149,13 +148,13 @@ func judgePIN(t ticket, info bridge.Info, exists bool) *wire.Error {
 // what clients call a PIN.
 func needsSecret(i bridge.Info) bool { return i.Secured[bridge.Speaker] && i.Secured[bridge.Listener] }
 
-// probe checks the credentials of one who has a seat in the room already.
+// probe checks the credentials of a client that has a seat in the room already.
 func (s *speaker) probe(ctx context.Context, t ticket) *wire.Error {
 	err := s.try(ctx, t.room, t.secret)
 	if err == nil {
 		return nil
 	}
-	s.braked(t, err)
+	s.reportWrongSecret(t, err)
 	e := refusedHello(err, t.gave)
 	return &e
 }
@@ -175,8 +174,8 @@ func (s *speaker) try(ctx context.Context, room bridge.RoomID, secret bridge.Sec
 	return err
 }
 
-// braked tells the gate of a wrong secret.
-func (s *speaker) braked(t ticket, err error) {
+// reportWrongSecret reports a wrong secret to the gate.
+func (s *speaker) reportWrongSecret(t ticket, err error) {
 	if bridge.CodeOf(err) == bridge.WrongSecret {
 		s.env.Gate.Failed(s.credentials(t))
 	}
@@ -195,7 +194,7 @@ func (s *speaker) join(ctx context.Context, t ticket) error {
 	}
 	session, err := s.c.Join(ctx, s.request(t, grant))
 	if err != nil {
-		s.braked(t, err)
+		s.reportWrongSecret(t, err)
 		return s.reply(t.iid, refusedHello(err, t.gave))
 	}
 	s.counts.joins.Add(1)
@@ -238,14 +237,14 @@ func pin(p bridge.Secret) map[bridge.Role]bridge.Secret {
 
 // again is a Hello for the room that the client is in (PROTOCOL.md 5.2).
 func (s *speaker) again(ctx context.Context, t ticket) error {
-	if err := s.spread(ctx); err != nil {
+	if err := s.shareStatus(ctx); err != nil {
 		return err
 	}
 	return s.at.enterAgain(ctx, t.iid)
 }
 
-// comeBack takes the seat again that the client had before it came back. Its calls
-// have gone on meanwhile (PROTOCOL.md 14.6).
+// comeBack resumes the seat of a client that has reconnected. Its calls have gone on meanwhile
+// (PROTOCOL.md 14.6).
 func (s *speaker) comeBack(ctx context.Context, t ticket) error {
 	back := s.back
 	s.back = nil
@@ -259,9 +258,9 @@ func (s *speaker) comeBack(ctx context.Context, t ticket) error {
 	s.c.Attach(session)
 	m, ok := session.Memo.(*meeting)
 	if !ok || session.At.Waiting {
-		// The seat is there, what hung on it is not.
+		// The seat exists, but its calls are lost.
 		if err := s.c.Leave(ctx, session, bridge.ByWish); err != nil {
-			return s.gentle(err)
+			return s.ignoreRefusal(err)
 		}
 		return s.join(ctx, t)
 	}
@@ -270,7 +269,7 @@ func (s *speaker) comeBack(ctx context.Context, t ticket) error {
 	if err := m.attach(ctx, s, session); err != nil {
 		return err
 	}
-	if err := s.spread(ctx); err != nil {
+	if err := s.shareStatus(ctx); err != nil {
 		return err
 	}
 	return m.enterAgain(ctx, t.iid)

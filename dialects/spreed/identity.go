@@ -10,21 +10,21 @@ import (
 	"dragoman/dialects"
 )
 
-// virtual begins the ids of participants of other dialects. Every other id sorts
-// below it, so that clients always call them (PROTOCOL.md 14.1).
+// virtual is the prefix of the Ids of participants of other dialects. It sorts above every other
+// Id, so clients always make the call (PROTOCOL.md 14.1).
 const virtual = "~"
 
-// forms turns participant ids into what clients see, and back.
-type forms struct{ ids dialects.IDs }
+// idCodec converts between participant ids and the ids that clients see.
+type idCodec struct{ ids dialects.IDs }
 
 // session returns the Id of a Spreed session.
-func (f forms) session(id bridge.ParticipantID) string {
+func (f idCodec) session(id bridge.ParticipantID) string {
 	sealed := f.ids.Seal(id.Array(), Name)
 	return base64.RawURLEncoding.EncodeToString(sealed[:])
 }
 
 // of returns the Id under which clients see a participant.
-func (f forms) of(p bridge.Participant) string {
+func (f idCodec) of(p bridge.Participant) string {
 	if p.Dialect == Name {
 		return f.session(p.ID)
 	}
@@ -39,7 +39,7 @@ type address struct {
 }
 
 // parse returns whom an Id means, and false for an Id that is none of ours.
-func (f forms) parse(id string) (a address, ok bool) {
+func (f idCodec) parse(id string) (a address, ok bool) {
 	scope := Name
 	if rest, is := strings.CutPrefix(id, virtual); is {
 		id, scope, a.virtual = rest, "spreed-virtual", true
@@ -57,17 +57,17 @@ func (f forms) parse(id string) (a address, ok bool) {
 }
 
 // secret returns the Sid that proves the ownership of an Id.
-func (f forms) secret(id bridge.ParticipantID) string {
+func (f idCodec) secret(id bridge.ParticipantID) string {
 	return f.mac("spreed-sid", id.Bytes())[:32]
 }
 
-// picture returns the name of a session's picture, and pictured whose it is.
-func (f forms) picture(id bridge.ParticipantID) string {
+// picture returns the name of a session's picture. pictured is its inverse.
+func (f idCodec) picture(id bridge.ParticipantID) string {
 	sealed := f.ids.Seal(id.Array(), "spreed-picture")
 	return base64.RawURLEncoding.EncodeToString(sealed[:])
 }
 
-func (f forms) pictured(name string) (id bridge.ParticipantID, ok bool) {
+func (f idCodec) pictured(name string) (id bridge.ParticipantID, ok bool) {
 	sealed, err := base64.RawURLEncoding.Strict().DecodeString(name)
 	if err != nil {
 		return id, false
@@ -80,7 +80,7 @@ func (f forms) pictured(name string) (id bridge.ParticipantID, ok bool) {
 }
 
 // user returns the Suserid that vouches for a Userid.
-func (f forms) user(id string) string {
+func (f idCodec) user(id string) string {
 	if id == "" {
 		return ""
 	}
@@ -90,7 +90,7 @@ func (f forms) user(id string) string {
 }
 
 // seatOf returns the nth of the seats at which the sessions of a user are found.
-func (f forms) seatOf(user string, n int) bridge.ParticipantID {
+func (f idCodec) seatOf(user string, n int) bridge.ParticipantID {
 	h := hmac.New(sha256.New, f.ids.Key("spreed-user-seat"))
 	h.Write([]byte{byte(n)})
 	h.Write([]byte(user))
@@ -98,7 +98,7 @@ func (f forms) seatOf(user string, n int) bridge.ParticipantID {
 	return id
 }
 
-func (f forms) mac(use string, data []byte) string {
+func (f idCodec) mac(use string, data []byte) string {
 	h := hmac.New(sha256.New, f.ids.Key(use))
 	h.Write(data)
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))

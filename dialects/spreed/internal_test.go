@@ -53,7 +53,7 @@ func TestEveryCode(t *testing.T) {
 }
 
 func TestForms(t *testing.T) {
-	f := forms{testIDs()}
+	f := idCodec{testIDs()}
 	id := bridge.NewParticipantID()
 	own, theirs := f.session(id), f.of(bridge.Participant{ID: id, Dialect: "ahoy"})
 	if own != f.of(bridge.Participant{ID: id, Dialect: Name}) {
@@ -76,7 +76,7 @@ func TestForms(t *testing.T) {
 			t.Errorf("%q is somebody", bad)
 		}
 	}
-	other := forms{dialects.NewIDs([]byte("the key of another cluster, too"))}
+	other := idCodec{dialects.NewIDs([]byte("the key of another cluster, too"))}
 	if _, ok := other.parse(own); ok {
 		t.Error("an Id holds with another key")
 	}
@@ -326,7 +326,7 @@ func TestCandidate(t *testing.T) {
 }
 
 func FuzzTokens(f *testing.F) {
-	k, g := newTokens(testIDs()), forms{testIDs()}
+	k, g := newTokens(testIDs()), idCodec{testIDs()}
 	now := time.Unix(1_700_000_000, 0)
 	id := bridge.NewParticipantID()
 	f.Add(k.sealClaim(claim{id: id, user: "bob"}, now))

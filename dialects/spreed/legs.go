@@ -19,9 +19,8 @@ const (
 	legUp                      // both descriptions are there
 )
 
-// leg is the peer connection that the client has, or will have, with one other
-// participant: down comes what that one publishes, up goes what the client sends
-// on every leg alike (PROTOCOL.md 14.1).
+// leg is the client's peer connection with one other participant. It receives that participant's
+// stream and sends the client's own, which is the same on every leg (PROTOCOL.md 14.1).
 type leg struct {
 	who        *member
 	peer       bridge.Peer // nil while asking
@@ -39,7 +38,7 @@ type leg struct {
 	live       [2]bool              // which tracks come, per bridge.Track
 	screen     string               // token of the Spreed client's screen that was announced last
 	late       []byte               // that announcement, until the channel is open
-	stop       func()               // takes the timer back
+	stop       func()               // cancels the timer
 }
 
 // maxEarly is how many candidates are kept for a leg that has no peer yet.
@@ -54,7 +53,7 @@ type calls struct {
 	conference string // of a room where people call by hand; empty: none
 	tried      map[bridge.ParticipantID]int
 	rung       bool
-	idle       func() // takes the timer of watchIdle back
+	idle       func() // cancels the timer of watchIdle
 }
 
 func newCalls(m *meeting) calls {
@@ -100,7 +99,7 @@ func (k *calls) remove(ctx context.Context, l *leg) {
 		delete(k.legs, l.who.ID)
 	}
 	k.order = slices.DeleteFunc(k.order, func(o *leg) bool { return o == l })
-	k.up.feed(ctx)
+	k.up.chooseLeg(ctx)
 	if l.peer != nil {
 		if err := l.peer.Close(); err != nil {
 			k.s().c.Log.Debug("close", "peer", l.peer.ID(), "err", err)
@@ -111,7 +110,7 @@ func (k *calls) remove(ctx context.Context, l *leg) {
 	}
 }
 
-// close ends all legs without a word.
+// close ends all legs without a Bye.
 func (k *calls) close(ctx context.Context) {
 	k.idle()
 	for _, l := range slices.Clone(k.order) {
@@ -166,7 +165,7 @@ func (k *calls) answer(ctx context.Context, l *leg) error {
 		k.candidate(ctx, l, c)
 	}
 	l.early = nil
-	k.up.feed(ctx)
+	k.up.chooseLeg(ctx)
 	doc := wire.Answer{To: k.s().id, Type: wire.TypeAnswer, Answer: object(wire.Description{Type: "answer", SDP: string(sdp)})}
 	if err := k.m.unicast(l.who, doc); err != nil {
 		return err
@@ -201,8 +200,8 @@ func (k *calls) offer(ctx context.Context, x *member, conference string) error {
 	})})
 }
 
-// giveUp ends a leg that cannot be had, and tells the client so in the other side's
-// name.
+// giveUp ends a leg that could not be set up. If the client made the offer, it gets a Bye from the
+// other side.
 func (k *calls) giveUp(ctx context.Context, l *leg, reason string, err error) error {
 	k.s().c.Log.Debug("call", "participant", l.who.ID, "code", bridge.CodeOf(err), "err", err)
 	offered := l.state != legOffered
@@ -248,8 +247,8 @@ func (k *calls) failed(ctx context.Context, l *leg, reason string) error {
 	return k.redial(l.who, ours && l.conference != "")
 }
 
-// redial has the client call somebody again, or calls it. Each time it takes
-// longer, and after some times it is over until somebody comes or goes.
+// redial sets a call up again with exponential backoff; ours says that we make the offer. After
+// redials attempts it stops until somebody joins or leaves.
 func (k *calls) redial(x *member, ours bool) error {
 	tried := k.tried[x.ID]
 	if tried >= redials {
@@ -269,8 +268,8 @@ func (k *calls) redial(x *member, ours bool) error {
 	return nil
 }
 
-// renew makes a call anew that would have to be renegotiated: clients hang up at
-// that (PROTOCOL.md 14.5).
+// renew replaces a call that would need renegotiation, at which clients hang up
+// (PROTOCOL.md 14.5).
 func (k *calls) renew(ctx context.Context, l *leg) error {
 	if l == nil || l.state != legUp || !k.m.key.automatic() {
 		return nil
@@ -285,7 +284,7 @@ func (k *calls) renew(ctx context.Context, l *leg) error {
 	return k.announce(ctx)
 }
 
-// show sends down another stream of a member, in the place of the last one.
+// show replaces the stream that a member's leg sends.
 func (k *calls) show(x *member, p bridge.Publication) error {
 	l := k.legs[x.ID]
 	if l == nil || l.peer == nil || l.stream == p.ID {
@@ -294,13 +293,13 @@ func (k *calls) show(x *member, p bridge.Publication) error {
 	if now, ok := k.m.camera(x.ID); !ok || now.ID != p.ID {
 		return nil
 	}
-	_ = k.s().gentle(l.peer.Drop(l.stream)) // it may be gone already
+	_ = k.s().ignoreRefusal(l.peer.Drop(l.stream)) // it may be gone already
 	l.stream = p.ID
-	return k.s().gentle(l.peer.Send(p.ID, bridge.SendOptions{Stream: x.id}))
+	return k.s().ignoreRefusal(l.peer.Send(p.ID, bridge.SendOptions{Stream: x.id}))
 }
 
-// attach goes on for a client that came back: what was connected stays, what was in
-// the middle of something ends, as does what is with somebody who has left.
+// attach resumes after a reconnect. Connected legs stay; those still negotiating and those with
+// departed members end.
 func (k *calls) attach(ctx context.Context) error {
 	k.idle, k.rung = func() {}, false
 	k.up.attach(ctx)
@@ -324,8 +323,8 @@ func (k *calls) attach(ctx context.Context) error {
 	return nil
 }
 
-// origin returns what tells a connection's offers from those of others: the
-// session id of the o= line (RFC 8866, 5.2).
+// origin returns the session id of the o= line, which identifies a peer connection across its
+// offers (RFC 8866, 5.2).
 func origin(sdp string) string {
 	for line := range strings.Lines(sdp) {
 		if rest, ok := strings.CutPrefix(line, "o="); ok {
@@ -349,5 +348,5 @@ func (k *calls) candidate(ctx context.Context, l *leg, c bridge.Candidate) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, candidateTime)
 	defer cancel()
-	_ = k.s().gentle(l.peer.AddCandidate(ctx, c))
+	_ = k.s().ignoreRefusal(l.peer.AddCandidate(ctx, c))
 }

@@ -11,12 +11,12 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// hear is what is done with what another speaker says.
-type hear func(s *speaker, ctx context.Context, d bridge.Data) error
+// busHandler handles a message from another speaker.
+type busHandler func(s *speaker, ctx context.Context, d bridge.Data) error
 
-// hearing are the topics of the house.
-func hearing() map[string]hear {
-	return map[string]hear{
+// busHandlers returns the handler of each topic of the bus.
+func busHandlers() map[string]busHandler {
+	return map[string]busHandler{
 		topicDocument: (*speaker).document,
 		topicTakeover: (*speaker).handOver,
 		topicNonce:    (*speaker).takeNonce,
@@ -28,9 +28,9 @@ func hearing() map[string]hear {
 	}
 }
 
-// told takes what came to a seat in the house.
-func (s *speaker) told(ctx context.Context, d bridge.Data) error {
-	if h := s.notes[d.Topic]; h != nil && !s.leaving {
+// onBusMessage dispatches a message from the bus.
+func (s *speaker) onBusMessage(ctx context.Context, d bridge.Data) error {
+	if h := s.busHandlers[d.Topic]; h != nil && !s.leaving {
 		return h(s, ctx, d)
 	}
 	return nil
@@ -39,10 +39,10 @@ func (s *speaker) told(ctx context.Context, d bridge.Data) error {
 // document is a document of another session for this client (PROTOCOL.md 3.2).
 func (s *speaker) document(_ context.Context, d bridge.Data) error {
 	by, doc := signed(d.Data)
-	if s.at.exiled(d.From, by) || s.at.intrudes(d.From, doc) {
+	if s.at.blocks(d.From, by) || s.at.intrudes(d.From, doc) {
 		return nil
 	}
-	return s.unicast(address{id: d.From}, s.forms.session(d.From), json.RawMessage(doc))
+	return s.unicast(address{id: d.From}, s.ids.session(d.From), json.RawMessage(doc))
 }
 
 // unicast writes a document of somebody.
@@ -50,14 +50,14 @@ func (s *speaker) unicast(from address, id string, doc any) error {
 	return s.write(wire.Envelope{Data: doc, From: id, To: s.id, A: s.vouch(from)})
 }
 
-// vouch returns the attestation of somebody. All that are made within attestRotate are
-// the same, so that none has to be kept.
+// vouch returns a session's attestation. It is the same within each attestRotate, so it needs no
+// cache.
 func (s *speaker) vouch(a address) string {
 	return s.tokens.attestation(a, time.Now().Truncate(attestRotate))
 }
 
-// pass sends a document to the client of a session, wherever it is. Whether it
-// arrives nobody is told (PROTOCOL.md 3.3).
+// pass sends a document to the client of a session, wherever it is. Delivery is not confirmed
+// (PROTOCOL.md 3.3).
 func (s *speaker) pass(ctx context.Context, to bridge.ParticipantID, doc any) error {
 	data, err := json.Marshal(doc)
 	if err != nil {
@@ -68,9 +68,9 @@ func (s *speaker) pass(ctx context.Context, to bridge.ParticipantID, doc any) er
 	}
 	if at := s.at; at != nil && at.members[to] != nil && !at.members[to].Away {
 		// In the room that both are in, it keeps its place among the room's events.
-		return s.gentle(at.session.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: data}))
+		return s.ignoreRefusal(at.session.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: data}))
 	}
-	return s.gentle(s.house.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: s.sign(data)}))
+	return s.ignoreRefusal(s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: s.sign(data)}))
 }
 
 // respond answers a question of another speaker, or of an HTTP handler.
@@ -79,7 +79,7 @@ func (s *speaker) respond(ctx context.Context, d bridge.Data, a answer) error {
 	if err != nil {
 		return err
 	}
-	return s.gentle(s.house.Do(ctx, bridge.Send{To: d.From, Topic: topicAnswer, Data: data}))
+	return s.ignoreRefusal(s.mailbox.Do(ctx, bridge.Send{To: d.From, Topic: topicAnswer, Data: data}))
 }
 
 func read[T any](d bridge.Data) (v T) {
@@ -96,7 +96,7 @@ func (s *speaker) query(ctx context.Context, to bridge.ParticipantID, topic stri
 	if err != nil {
 		return err
 	}
-	if err := s.house.Do(ctx, bridge.Send{To: to, Topic: topic, Data: data}); err != nil {
+	if err := s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topic, Data: data}); err != nil {
 		return err
 	}
 	s.asked[n] = &asked{took: took, expire: s.after(askTime, func(ctx context.Context) error {
@@ -124,7 +124,7 @@ func (s *speaker) introduce(ctx context.Context, d bridge.Data) error {
 		return nil
 	}
 	if q.Subscribe {
-		s.addFan(d.From)
+		s.addWatcher(d.From)
 	}
 	user, err := json.Marshal(s.entry())
 	if err != nil {
@@ -138,11 +138,10 @@ func (s *speaker) entry() wire.User {
 	return wire.User{ID: s.id, Userid: s.user, Ua: s.ua, Rev: s.rev, Prio: wire.Prio, Status: s.status}
 }
 
-// takeNonce keeps a nonce with which the client may become a user, if whoever
-// brings it knows the Sid.
+// takeNonce issues an authentication nonce, if the asker knows the session's Sid.
 func (s *speaker) takeNonce(ctx context.Context, d bridge.Data) error {
 	q := read[question](d)
-	sid := s.forms.secret(s.me)
+	sid := s.ids.secret(s.me)
 	if subtle.ConstantTimeCompare([]byte(q.Sid), []byte(sid)) != 1 || s.user != "" {
 		return s.respond(ctx, d, answer{N: q.N})
 	}
@@ -153,7 +152,7 @@ func (s *speaker) takeNonce(ctx context.Context, d bridge.Data) error {
 // handOver gives all that this session has to its client's new connection, and
 // ends (PROTOCOL.md 4.1).
 func (s *speaker) handOver(ctx context.Context, d bridge.Data) error {
-	a := answer{OK: true, Rev: s.rev, Fans: s.fans}
+	a := answer{OK: true, Rev: s.rev, Fans: s.watchers}
 	switch {
 	case s.at != nil:
 		at := s.at
@@ -174,18 +173,18 @@ func (s *speaker) handOver(ctx context.Context, d bridge.Data) error {
 // maxIndexed is how many sessions of one user are found.
 const maxIndexed = 8
 
-// enlist takes a seat in the house at which the sessions of this user are found.
+// enlist takes one of the seats on the bus at which this user's sessions are looked up.
 func (s *speaker) enlist(ctx context.Context) {
 	if s.user == "" || s.index != nil || s.gone {
 		return
 	}
 	for n := range maxIndexed {
-		id := s.forms.seatOf(s.user, n)
+		id := s.ids.seatOf(s.user, n)
 		probe := bridge.Send{To: id, Topic: topicLookup + "?"}
-		if bridge.CodeOf(s.house.Do(ctx, probe)) != bridge.NotFound {
+		if bridge.CodeOf(s.mailbox.Do(ctx, probe)) != bridge.NotFound {
 			continue // somebody sits there
 		}
-		x, err := s.c.Join(ctx, s.server.house.seat(id))
+		x, err := s.c.Join(ctx, s.server.bus.seat(id))
 		if err == nil {
 			s.index = x
 		}

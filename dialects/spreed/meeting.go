@@ -27,7 +27,7 @@ type meeting struct {
 	calls   calls
 	screens screens
 	permits permits
-	exiles  []exile
+	blocked []kickedMember
 	moved   bool // to another node, or another connection of the same client
 }
 
@@ -80,7 +80,7 @@ func (m *meeting) enterAgain(ctx context.Context, iid string) error {
 	if err := m.welcome(ctx, iid); err != nil {
 		return err
 	}
-	return m.s.gentle(m.session.Do(ctx, bridge.Send{Topic: topicJoined}))
+	return m.s.ignoreRefusal(m.session.Do(ctx, bridge.Send{Topic: topicJoined}))
 }
 
 func (m *meeting) welcome(ctx context.Context, iid string) error {
@@ -93,16 +93,15 @@ func (m *meeting) welcome(ctx context.Context, iid string) error {
 	return m.calls.announce(ctx)
 }
 
-// publish makes the client's camera known before anything comes of it, so that
-// those who answer its calls can say what they will get.
+// publish publishes the client's camera before it has tracks, so that others can put it into their
+// answers.
 func (m *meeting) publish(ctx context.Context) {
 	if m.self.Can&(bridge.PublishAudio|bridge.PublishVideo) != 0 {
-		_ = m.s.gentle(m.calls.up.tell(ctx))
+		_ = m.s.ignoreRefusal(m.calls.up.tell(ctx))
 	}
 }
 
-// attach gives the meeting to the client's new connection. What was in the middle
-// of something is broken off.
+// attach gives the meeting to the client's new connection. Unfinished negotiations end.
 func (m *meeting) attach(ctx context.Context, s *speaker, session *bridge.Session) error {
 	m.s, m.session = s, session
 	m.load(session.At)
@@ -122,8 +121,8 @@ func (m *meeting) detach(ctx context.Context) bridge.ResumeToken {
 	return m.session.Detach(ctx, handoverTime)
 }
 
-// over tells a client that it is not in the room any more: calls end, and nobody
-// is there. It stays connected.
+// over shows the client that it is out of the room: a Bye and a Left for each member. The socket
+// stays open.
 func (m *meeting) over(ctx context.Context) error {
 	for _, x := range slices.Clone(m.order) {
 		if err := m.gone(ctx, x, wire.Soft); err != nil {
@@ -143,7 +142,7 @@ func (m *meeting) users(ctx context.Context) []wire.User {
 	for _, x := range m.order {
 		all = append(all, m.user(x))
 	}
-	all = append(all, m.s.everywhere(ctx, m.room.ID)...)
+	all = append(all, m.s.globalUsers(ctx, m.room.ID)...)
 	return all[:min(most, len(all))]
 }
 
@@ -153,8 +152,8 @@ func (m *meeting) user(x *member) wire.User {
 	}
 }
 
-// everywhere lists the members of the room that every room shows.
-func (s *speaker) everywhere(ctx context.Context, not bridge.RoomID) (all []wire.User) {
+// globalUsers lists the members of Config.GlobalRoom.
+func (s *speaker) globalUsers(ctx context.Context, not bridge.RoomID) (all []wire.User) {
 	room, err := bridge.Normalize(s.cfg.GlobalRoom)
 	if s.cfg.GlobalRoom == "" || err != nil || room == not {
 		return nil
@@ -188,7 +187,7 @@ func ua(x *member) string {
 	return x.Attrs[attrUa]
 }
 
-// status is what others see of a member: of a Spreed session what it said itself.
+// status returns a member's Status. That of a Spreed session is passed on unchanged.
 func status(x *member) json.RawMessage {
 	if said, ok := x.Attrs[attrStatus]; !x.virtual() {
 		if !ok {

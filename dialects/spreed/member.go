@@ -10,9 +10,8 @@ import (
 	"dragoman/bridge"
 )
 
-// member is another participant, as far as a client has to do with it. Each client of a
-// room has one for each of the others, so there is nothing in it that can be looked up,
-// and what is the same for all clients is shared.
+// member is another participant as this client sees it. Each client holds one per participant, so
+// it is kept small and shares what it can.
 type member struct {
 	ID       bridge.ParticipantID
 	Name     string
@@ -27,20 +26,20 @@ type member struct {
 	person   unique.Handle[person]
 	id       string // as clients see it
 	rev      uint64
-	film     film
-	screenOf *member // whose screen it is, and nothing else; nil: somebody
+	camera   cameraState
+	screenOf *member // the owner, if this participant is only a screen
 }
 
-// person is by what two participants are known to be one.
+// person identifies two participants as the same human.
 type person struct{ user, remote string }
 
-// film is the camera of a member: the one that a call with it shows.
-type film struct {
+// cameraState is the camera that a call with a member shows.
+type cameraState struct {
 	id           bridge.PublicationID // zero: there is none
 	audio, video bridge.TrackState
 }
 
-// take takes in what the room says of a member.
+// take updates a member from the room's view of it.
 func (x *member) take(p bridge.Participant) {
 	x.ID, x.Name, x.Dialect, x.Attrs = p.ID, p.Name, p.Dialect, p.Attrs
 	x.Can, x.Shows, x.Talking, x.Away, x.raised = p.Can, p.Shows, p.Talking, p.Away, !p.Hand.IsZero()
@@ -51,14 +50,14 @@ func personOf(p bridge.Participant) unique.Handle[person] {
 	return unique.Make(person{string(p.User), p.Remote.String()})
 }
 
-// virtual reports whether the bridge speaks for it.
+// virtual reports whether the member is of another dialect, so that the bridge plays its part.
 func (x *member) virtual() bool { return x.Dialect != Name }
 
 func (x *member) address() address { return address{id: x.ID, virtual: x.virtual()} }
 
-// revOf returns the Rev of a member (PROTOCOL.md 5.7). A Spreed session counts by
-// itself. For others it is the seconds since they joined: it never goes back, also
-// not for a client that comes back, and it is about the same on every node.
+// revOf returns the Rev of a member (PROTOCOL.md 5.7). A Spreed session counts its own. For others
+// it is the seconds since they joined, which never decreases, even after a reconnect to another
+// node.
 func revOf(x *member, last uint64) uint64 {
 	if !x.virtual() {
 		rev, err := strconv.ParseUint(x.Attrs[attrRev], 10, 64)
@@ -73,11 +72,11 @@ func revOf(x *member, last uint64) uint64 {
 
 // add notes a participant, who may have been here before.
 func (m *meeting) add(p bridge.Participant) *member {
-	x := &member{id: unique.Make(m.s.forms.of(p)).Value()}
+	x := &member{id: unique.Make(m.s.ids.of(p)).Value()}
 	x.take(p)
 	x.rev = revOf(x, 0)
 	if old := m.members[p.ID]; old != nil {
-		x.film = old.film
+		x.camera = old.camera
 		m.order = slices.DeleteFunc(m.order, func(o *member) bool { return o == old })
 	}
 	m.members[p.ID] = x
@@ -87,15 +86,14 @@ func (m *meeting) add(p bridge.Participant) *member {
 	return x
 }
 
-// put notes a stream. Where somebody has more cameras than one, that with the least id
-// is the one that is shown.
+// put records a stream. Of several cameras, the one with the lowest id is shown.
 func (m *meeting) put(p bridge.Publication) {
 	x := m.members[p.Owner]
 	if x == nil || p.Source != bridge.Camera {
 		m.streams[p.ID] = p
 		return
 	}
-	if last := x.film.id; !last.IsZero() && last != p.ID {
+	if last := x.camera.id; !last.IsZero() && last != p.ID {
 		if last.String() < p.ID.String() {
 			m.streams[p.ID] = p
 			return
@@ -103,17 +101,17 @@ func (m *meeting) put(p bridge.Publication) {
 		m.streams[last], _ = m.camera(x.ID)
 		delete(m.streams, p.ID)
 	}
-	x.film = film{p.ID, p.Audio, p.Video}
+	x.camera = cameraState{p.ID, p.Audio, p.Video}
 }
 
 // drop forgets a stream.
 func (m *meeting) drop(p bridge.Publication) {
 	delete(m.streams, p.ID)
 	x := m.members[p.Owner]
-	if x == nil || x.film.id != p.ID {
+	if x == nil || x.camera.id != p.ID {
 		return
 	}
-	x.film = film{}
+	x.camera = cameraState{}
 	var next []bridge.Publication
 	for _, o := range m.streams {
 		if o.Owner == x.ID && o.Source == bridge.Camera {
@@ -130,8 +128,8 @@ func (m *meeting) drop(p bridge.Publication) {
 // camera returns the stream of a member that a call with it shows.
 func (m *meeting) camera(id bridge.ParticipantID) (found bridge.Publication, ok bool) {
 	x := m.members[id]
-	if x == nil || x.film.id.IsZero() {
+	if x == nil || x.camera.id.IsZero() {
 		return found, false
 	}
-	return bridge.Publication{ID: x.film.id, Owner: id, Source: bridge.Camera, Audio: x.film.audio, Video: x.film.video}, true
+	return bridge.Publication{ID: x.camera.id, Owner: id, Source: bridge.Camera, Audio: x.camera.audio, Video: x.camera.video}, true
 }

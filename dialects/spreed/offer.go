@@ -10,7 +10,7 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// To whom a document between peers goes.
+// route is the recipient of a document between peers.
 type route struct {
 	to address
 	x  *member // nil: it is in another room, or in none
@@ -19,7 +19,7 @@ type route struct {
 // route finds whom a client means. False: nobody, the document is dropped
 // (PROTOCOL.md 3.3).
 func (s *speaker) route(id string) (r route, ok bool) {
-	if r.to, ok = s.forms.parse(id); !ok {
+	if r.to, ok = s.ids.parse(id); !ok {
 		return r, false
 	}
 	if s.at != nil {
@@ -27,22 +27,22 @@ func (s *speaker) route(id string) (r route, ok bool) {
 			r.x = x
 		}
 	}
-	return r, r.x != nil || !r.to.virtual // those whom the bridge speaks for are reached in their room only
+	return r, r.x != nil || !r.to.virtual // other dialects are reached in their room only
 }
 
-// peerToPeer reports whether documents about calls go from client to client: they
-// do where there is no common room, and where the operator wants it so. Who may not
-// speak is heard through the bridge in any case, and so not at all.
+// peerToPeer reports whether call documents go directly from client to client: without a common
+// room, or with peers: relay. A participant who may not publish always goes through the bridge,
+// which enforces that.
 func (s *speaker) peerToPeer(r route) bool {
 	return r.x == nil || !r.to.virtual && s.cfg.Peers == peersRelay && mayTalk(s.at.self.Can) && mayTalk(r.x.Can)
 }
 
-// apart reports whether a document belongs to a connection between two clients of a room
-// that is made with a token.
-func apart(r route, token string) bool { return token != "" && r.x != nil && !r.to.virtual }
+// betweenClients reports whether a document belongs to a token connection between two Spreed clients of the
+// room.
+func betweenClients(r route, token string) bool { return token != "" && r.x != nil && !r.to.virtual }
 
-// barred reports whether a description for another client of the room may not pass. One
-// that cannot be read may be for a screen.
+// barred reports whether a description for another client of the room must be dropped. An
+// unreadable one counts as a screen.
 func (s *speaker) barred(r route, d wire.Description, err error) bool {
 	switch {
 	case r.x == nil || r.to.virtual:
@@ -67,7 +67,7 @@ func (s *speaker) onOffer(ctx context.Context, r wire.Request) error {
 	switch {
 	case s.barred(to, d, err):
 		return nil
-	case s.peerToPeer(to), apart(to, d.Token):
+	case s.peerToPeer(to), betweenClients(to, d.Token):
 		return s.pass(ctx, to.to.id, r.Offer)
 	case err != nil || d.SDP == "":
 		return nil
@@ -91,7 +91,7 @@ func (s *speaker) onAnswer(ctx context.Context, r wire.Request) error {
 	switch {
 	case s.barred(to, d, err):
 		return nil
-	case s.peerToPeer(to), apart(to, d.Token):
+	case s.peerToPeer(to), betweenClients(to, d.Token):
 		return s.pass(ctx, to.to.id, r.Answer)
 	case err != nil:
 		return nil
@@ -116,9 +116,9 @@ func (s *speaker) onCandidate(ctx context.Context, r wire.Request) error {
 	var c wire.ICE
 	err := json.Unmarshal(r.Candidate.Candidate, &c)
 	switch {
-	case apart(to, c.Token) && !s.at.permits.candidate(s.at.self.Can, to.x.Can, c):
+	case betweenClients(to, c.Token) && !s.at.permits.candidate(s.at.self.Can, to.x.Can, c):
 		return nil
-	case s.peerToPeer(to), apart(to, c.Token):
+	case s.peerToPeer(to), betweenClients(to, c.Token):
 		return s.pass(ctx, to.to.id, r.Candidate)
 	case err != nil:
 		return nil
@@ -170,9 +170,8 @@ func (s *speaker) onBye(ctx context.Context, r wire.Request) error {
 	return s.pass(ctx, to.to.id, r.Bye)
 }
 
-// offered takes the client's call to a member. With one whom the bridge speaks for,
-// and in the conference of the room, it is taken at once; else the other client is
-// asked (PROTOCOL.md 14.7, 14.8).
+// offered handles the client's call to a member. It is answered at once for another dialect and in
+// the room's own conference. Otherwise the other client is rung first (PROTOCOL.md 14.7, 14.8).
 func (k *calls) offered(ctx context.Context, x *member, d wire.Description) error {
 	if !k.m.key.automatic() && d.Conference != "" {
 		k.conference = d.Conference
@@ -205,13 +204,13 @@ func (k *calls) offered(ctx context.Context, x *member, d wire.Description) erro
 // callNote says that the sender's client calls.
 type callNote struct{ Conference string }
 
-// ask has the other client's speaker call it.
+// ask makes the member's speaker call its client.
 func (k *calls) ask(ctx context.Context, x *member, conference string) error {
 	data, err := json.Marshal(callNote{Conference: conference})
 	if err != nil {
 		return err
 	}
-	return k.s().gentle(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicCall, Data: data}))
+	return k.s().ignoreRefusal(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicCall, Data: data}))
 }
 
 // called calls the client, because a member's client called it.
@@ -231,7 +230,7 @@ func (k *calls) called(ctx context.Context, x *member, n callNote) error {
 }
 
 func (k *calls) accept(ctx context.Context, x *member) error {
-	return k.s().gentle(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicAccept}))
+	return k.s().ignoreRefusal(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicAccept}))
 }
 
 // accepted answers the client's call once the other client has taken it.
@@ -253,11 +252,11 @@ func (k *calls) answered(ctx context.Context, l *leg, d wire.Description) error 
 	short, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
 	if err := l.peer.Accept(short, bridge.SDP(d.SDP)); err != nil {
-		_ = k.s().gentle(err)
+		_ = k.s().ignoreRefusal(err)
 		return k.failed(ctx, l, "error")
 	}
 	l.state, l.origin = legUp, origin(d.SDP)
-	k.up.feed(ctx)
+	k.up.chooseLeg(ctx)
 	if !l.who.virtual() {
 		return k.accept(ctx, l.who)
 	}
@@ -267,19 +266,18 @@ func (k *calls) answered(ctx context.Context, l *leg, d wire.Description) error 
 	return k.gather(ctx)
 }
 
-// broken reports whether a Bye says that something failed, where everybody is called:
-// that is no wish to hang up (PROTOCOL.md 14.6).
+// broken reports whether a Bye in a room of type Conference means a failure, and not a wish to
+// hang up (PROTOCOL.md 14.6).
 func (k *calls) broken(why wire.Object) bool {
 	var r wire.Reason
 	_ = json.Unmarshal(why, &r) // whatever else is in there
 	return k.m.key.automatic() && slices.Contains([]string{"failed", "error", "busy", "unsupported"}, r.Reason)
 }
 
-// lost has a call made anew that the client could not make, or has lost. The leg may
-// be unknown here: a client that comes back too late believes for a while in the calls
-// that it had.
+// lost redials a call that has failed on the client. l may be nil: a client that reconnects too
+// late still reports on its old calls.
 func (k *calls) lost(ctx context.Context, x *member, l *leg) error {
-	ours := !x.virtual() && x.id < k.s().id // who sorts below calls
+	ours := !x.virtual() && x.id < k.s().id // the lower Id makes the call
 	if l != nil {
 		ours = l.ours && l.conference != ""
 		k.remove(ctx, l)
@@ -292,7 +290,7 @@ func (k *calls) report(ctx context.Context, x *member, why wire.Object) error {
 	if x.virtual() {
 		return nil
 	}
-	return k.s().gentle(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicBye, Data: why}))
+	return k.s().ignoreRefusal(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicBye, Data: why}))
 }
 
 // byeFrom ends the call with a member whose client has hung up.

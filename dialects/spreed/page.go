@@ -51,13 +51,12 @@ func (c *Config) settings() settings {
 
 func (s *server) settings(r *http.Request) settings {
 	c := s.cfg.settings()
-	c.B, c.Token = s.root(r).Path, s.forms.mac("spreed-server", nil)
+	c.B, c.Token = s.root(r).Path, s.ids.mac("spreed-server", nil)
 	return c
 }
 
-// frame is what the pages are made of, and what the main one gives to the client's
-// scripts, under names that they expect. What operators add to the pages of the original
-// server they add to its templates here: ExtraDHead and ExtraDBody are empty.
+// frame is the data of the page templates, under the names that the client's scripts expect.
+// ExtraDHead and ExtraDBody are empty: operators edit the templates instead.
 type frame struct {
 	App                    string
 	Cfg                    settings
@@ -79,9 +78,9 @@ func (s *server) frame(r *http.Request) frame {
 	}
 }
 
-// root is where clients reach the dialect. A page and what it loads are at one place: on
-// a listener of the dialect's own that is where the request has asked. Without a port it
-// has asked a proxy, which speaks what the public address says.
+// root returns the URL at which this request reached the dialect, so that a page and its assets
+// have one origin. A host without a port means a proxy, whose scheme is that of the public
+// address.
 func (s *server) root(r *http.Request) *url.URL {
 	o, base := s.env.Outside, dialects.Base(r)
 	if known := o.Root(r); known != nil && known.Path == base {
@@ -104,8 +103,7 @@ func (s *server) room(w http.ResponseWriter, r *http.Request) {
 	s.render(w, s.pages.page, s.frame(r))
 }
 
-// asset serves static/…; a ver= segment behind it changes nothing but how long it
-// may be kept.
+// asset serves static/…. A ver= segment only makes the file cacheable for a year.
 func (s *server) asset(w http.ResponseWriter, r *http.Request) {
 	rest := r.PathValue("path")
 	if version, tail, ok := strings.Cut(rest, "/"); ok && strings.HasPrefix(version, "ver=") {

@@ -48,9 +48,8 @@ func extension(mime string) string {
 	return ""
 }
 
-// extract takes the picture out of a status that holds one as a data URL, and puts
-// its name there. Everything else in a status is passed on as it is, also a
-// buddyPicture that is no text. No status at all is nil.
+// extract replaces a data URL in a status's buddyPicture with the picture's name, and returns the
+// picture. The rest of the status is unchanged; null becomes nil.
 func extract(status json.RawMessage, name func(picture) string) (_ json.RawMessage, p picture, found bool) {
 	if bytes.Equal(status, []byte("null")) {
 		return nil, p, false
@@ -89,7 +88,7 @@ func decodePicture(url string) (p picture, ok bool) {
 	}
 	media, _, err := mime.ParseMediaType(kind)
 	if err != nil || !strings.HasPrefix(media, "image/") || media == "image/svg+xml" {
-		return p, false // a script in our origin would be none of ours
+		return p, false // SVG could run scripts in our origin
 	}
 	data, err := base64.StdEncoding.DecodeString(body)
 	if err != nil || len(data) == 0 {
@@ -101,7 +100,7 @@ func decodePicture(url string) (p picture, ok bool) {
 
 // imageName is how others are told of the picture.
 func (s *speaker) imageName(p picture) string {
-	return imagePrefix + s.forms.picture(s.me) + "/" + p.tag + extension(p.mime)
+	return imagePrefix + s.ids.picture(s.me) + "/" + p.tag + extension(p.mime)
 }
 
 // avatar is the picture for other dialects: a URL.
@@ -139,12 +138,12 @@ const cacheTime = 24 * time.Hour
 // buddy serves static/img/buddy/{flags}/{imageid}/{rest}. Only the image id is
 // looked at.
 func (s *server) buddy(w http.ResponseWriter, r *http.Request) {
-	id, ok := s.forms.pictured(r.PathValue("image"))
+	id, ok := s.ids.pictured(r.PathValue("image"))
 	if !ok {
 		http.NotFound(w, r)
 		return
 	}
-	parts, err := s.house.ask(r.Context(), id, topicPicture, question{})
+	parts, err := s.bus.ask(r.Context(), id, topicPicture, question{})
 	if err != nil || !parts[0].OK {
 		http.NotFound(w, r)
 		return

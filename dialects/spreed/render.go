@@ -14,12 +14,12 @@ import (
 // renderers has the events that a meeting acts on. README.md lists the others.
 var renderers = dialects.NewRenderers(
 	dialects.On(func(m *meeting, ctx context.Context, e bridge.Joined) error {
-		m.pardon(e.P)
+		m.unblock(e.P)
 		return m.joined(ctx, m.add(e.P))
 	}),
 	dialects.On(func(m *meeting, ctx context.Context, e bridge.Left) error {
 		if e.Reason == bridge.ByModerator {
-			m.exile(e.P)
+			m.block(e.P)
 		}
 		return m.left(ctx, e)
 	}),
@@ -77,7 +77,7 @@ func (m *meeting) broadcast(x *member, doc any) error {
 // proof is the attestation of a member (PROTOCOL.md 4).
 func (m *meeting) proof(x *member) string { return m.s.vouch(x.address()) }
 
-// joined tells a newcomer, then the conference that it belongs to.
+// joined announces a newcomer, and then the conference that it belongs to.
 func (m *meeting) joined(ctx context.Context, x *member) error {
 	if x.screenOf != nil {
 		return nil
@@ -95,8 +95,8 @@ func (m *meeting) joined(ctx context.Context, x *member) error {
 	return nil
 }
 
-// left tells that somebody is gone. Calls do not end by Left, so that they are
-// ended before (PROTOCOL.md 14.6).
+// left announces that a member has gone. Left does not end a call, so a Bye comes first
+// (PROTOCOL.md 14.6).
 func (m *meeting) left(ctx context.Context, e bridge.Left) error {
 	x := m.members[e.P.ID]
 	if x == nil {
@@ -133,7 +133,7 @@ func (m *meeting) changed(ctx context.Context, e bridge.Changed) error {
 			return nil
 		}
 		m.publish(ctx)
-		m.calls.up.feed(ctx)
+		m.calls.up.chooseLeg(ctx)
 		if m.s.cfg.Peers != peersRelay {
 			return nil // the others see to it
 		}

@@ -117,7 +117,7 @@ type sessionProof struct {
 	Secret string `json:"secret"`
 }
 
-// nonce is what makes a session a user's.
+// nonceReply carries the nonce with which a session authenticates.
 type nonceReply struct {
 	Nonce     string `json:"nonce"`
 	Userid    string `json:"userid"`
@@ -163,11 +163,11 @@ func (s *server) userOf(r *http.Request, p sessionProof) (user string, ok bool) 
 // askNonce asks the live session for a nonce. Empty: it has another Sid, or is a
 // user's already.
 func (s *server) askNonce(ctx context.Context, id, sid, user string) (string, error) {
-	to, ok := s.forms.parse(id)
+	to, ok := s.ids.parse(id)
 	if !ok || to.virtual {
 		return "", bridge.Errorf(bridge.NotFound, "there is no such session")
 	}
-	answers, err := s.house.ask(ctx, to.id, topicNonce, question{Sid: sid, User: user})
+	answers, err := s.bus.ask(ctx, to.id, topicNonce, question{Sid: sid, User: user})
 	if err != nil {
 		return "", err
 	}

@@ -6,14 +6,15 @@ import (
 	"strings"
 )
 
-// originOf reads the two parts of a path that say which page shows a sandbox, as that
-// page knows itself: "https:" and "meet.example:8443".
+// originOf reads the embedding page's origin from two path segments, such as "https:" and
+// "meet.example:8443".
 func originOf(scheme, host string) (origin string, ok bool) {
 	ok = (scheme == "http:" || scheme == "https:") && hosts.MatchString(host)
 	return scheme + "//" + host, ok
 }
 
-// hosts is a host with or without a port. It goes into a policy, so nothing else may.
+// hosts matches a host with an optional port. It is strict because the value goes into a policy
+// header.
 var hosts = regexp.MustCompile(`^([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]+)?$`)
 
 // sandbox serves sandbox/{scheme}/{host}/{name}.html: pages in which the client shows
@@ -40,9 +41,9 @@ func (s *server) sandbox(w http.ResponseWriter, r *http.Request) {
 	s.render(w, t, f)
 }
 
-// sandboxPolicy is what a sandbox may load. Opened by itself, too, it is nobody's page:
-// it is made to run what others have sent. That of YouTube is never shown from here: the
-// client takes its text.
+// sandboxPolicy returns the policy of a sandbox page. It runs content from other participants, so
+// it has an opaque origin even if opened directly. The YouTube sandbox is never rendered from
+// here: the client only fetches its text.
 func sandboxPolicy(name, origin string) string {
 	const apart = "default-src 'none'; frame-ancestors 'self'; sandbox allow-scripts"
 	switch name {

@@ -10,9 +10,9 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// screens are the token connections of a client in one room (PROTOCOL.md 11, 14.12):
-// the screens of others that it looks at, and its own, which is got once for all
-// whom the bridge speaks for. Between Spreed clients screens go from peer to peer.
+// screens are a client's token connections in one room (PROTOCOL.md 11, 14.12): the screens that
+// it views, and its own, which is fetched once for all other dialects. Between Spreed clients,
+// screens go from peer to peer.
 type screens struct {
 	m     *meeting
 	views []*view
@@ -30,7 +30,7 @@ type view struct {
 	over   bool // says good-bye
 }
 
-// pull is the connection over which a client's screen is got.
+// pull is the connection over which we receive the client's screen.
 type pull struct {
 	via    *member // in whose name
 	token  string
@@ -43,14 +43,13 @@ type pull struct {
 // maxViews is how many screens a client can look at.
 const maxViews = 32
 
-// firstID is far from where clients begin to count: theirs and ours name the same
-// connections to the same peers.
+// firstID is far above the ids that clients count from, because theirs and ours share one
+// namespace.
 const firstID = 1_000_000
 
 func newScreens(m *meeting) screens { return screens{m: m, last: firstID} }
 
-// token is by what a screen is asked for. It is made of what is known anyway, so
-// that none has to be remembered.
+// token returns the token by which a screen is requested. It is derived, and needs no state.
 func (m *meeting) token(x *member, p bridge.Publication) string {
 	return "screenshare_" + x.id + "_" + p.ID.String()
 }
@@ -67,8 +66,8 @@ func (v *screens) announce(p bridge.Publication) {
 	}
 }
 
-// tell tells the screens of a member on a leg that was just opened, and the
-// client's own to the member.
+// tell announces screens on a leg whose channel has just opened: the member's to the client, and
+// the client's to the member.
 func (v *screens) tell(ctx context.Context, l *leg) {
 	if !l.who.virtual() {
 		if l.late != nil {
@@ -96,7 +95,7 @@ func (v *screens) repeat(ctx context.Context, x *member) {
 		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: v.own.token},
 	})
 	if err == nil {
-		_ = v.m.s.gentle(v.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicChannel, Data: doc}))
+		_ = v.m.s.ignoreRefusal(v.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicChannel, Data: doc}))
 	}
 }
 
@@ -124,12 +123,12 @@ func (v *screens) say(l *leg, p bridge.Publication) {
 		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: v.m.token(l.who, p)},
 	})
 	if err == nil {
-		_ = v.m.s.gentle(l.peer.Message(wire.Channel, true, doc))
+		_ = v.m.s.ignoreRefusal(l.peer.Message(wire.Channel, true, doc))
 	}
 }
 
-// offered answers a client that asks one whom the bridge speaks for with a token.
-// One that is not known is ignored, as the web client does.
+// offered answers the client's offer for the screen of a member of another dialect. An unknown
+// token is ignored, as the web client does.
 func (v *screens) offered(ctx context.Context, x *member, d wire.Description) error {
 	var stream bridge.PublicationID
 	for _, p := range v.m.streams {
@@ -145,7 +144,7 @@ func (v *screens) offered(ctx context.Context, x *member, d wire.Description) er
 	defer cancel()
 	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{"VP8"}})
 	if err != nil {
-		return v.m.s.gentle(err)
+		return v.m.s.ignoreRefusal(err)
 	}
 	w := &view{who: x, id: string(d.ID), token: d.Token, stream: stream, peer: peer}
 	v.views = append(v.views, w)
@@ -156,7 +155,7 @@ func (v *screens) offered(ctx context.Context, x *member, d wire.Description) er
 	}
 	if err != nil {
 		v.remove(w)
-		return v.m.s.gentle(err)
+		return v.m.s.ignoreRefusal(err)
 	}
 	return v.m.unicast(x, wire.Answer{To: v.m.s.id, Type: wire.TypeAnswer, Answer: object(wire.Description{
 		Type: "answer", SDP: string(sdp), Token: d.Token, ID: d.ID,
@@ -177,7 +176,7 @@ func (v *screens) remove(w *view) {
 		return
 	}
 	v.views = slices.DeleteFunc(v.views, func(o *view) bool { return o == w })
-	_ = v.m.s.gentle(w.peer.Close())
+	_ = v.m.s.ignoreRefusal(w.peer.Close())
 }
 
 // dismiss ends a view: the client is told on its channel, and the connection stays
@@ -207,8 +206,8 @@ func (v *screens) unpublished(_ context.Context, p bridge.Publication) {
 	}
 }
 
-// gone ends what hangs on a member who leaves. The own screen is then got in
-// somebody else's name: the token still holds.
+// gone ends the connections with a member who leaves. The client's own screen is fetched again in
+// another member's name, with the same token.
 func (v *screens) gone(ctx context.Context, x *member) {
 	for _, w := range slices.Clone(v.views) {
 		if w.who == x {
@@ -216,13 +215,12 @@ func (v *screens) gone(ctx context.Context, x *member) {
 		}
 	}
 	if p := v.own; p != nil && p.via != nil && p.via.ID == x.ID {
-		v.unplug(p)
-		v.plug(ctx, p)
+		v.stopPull(p)
+		v.startPull(ctx, p)
 	}
 }
 
-// attach goes on for a client that came back: what hung on those who have left
-// ends.
+// attach resumes after a reconnect, and ends the connections with members who have left.
 func (v *screens) attach(ctx context.Context) {
 	for _, w := range slices.Clone(v.views) {
 		if w.who = v.m.members[w.who.ID]; w.who == nil || w.over {
@@ -234,35 +232,34 @@ func (v *screens) attach(ctx context.Context) {
 		return
 	}
 	if p.via = v.m.members[p.via.ID]; p.via == nil {
-		v.unplug(p)
-		v.plug(ctx, p)
+		v.stopPull(p)
+		v.startPull(ctx, p)
 	}
 }
 
-// shared takes in that the client shares its screen. It says so on every leg.
+// shared handles the client's announcement of its screen, which comes on every leg.
 func (v *screens) shared(ctx context.Context, token string) {
 	if v.own != nil && v.own.token == token {
 		if v.own.peer == nil {
-			v.plug(ctx, v.own)
+			v.startPull(ctx, v.own)
 		}
 		return
 	}
 	v.stopped(ctx)
 	v.own = &pull{token: token, stream: bridge.NewPublicationID()}
-	v.plug(ctx, v.own)
+	v.startPull(ctx, v.own)
 }
 
-// joined gets the client's screen when there is somebody whom the bridge speaks
-// for at last.
+// joined fetches the client's screen once a member of another dialect is there.
 func (v *screens) joined(ctx context.Context) {
 	if v.own != nil && v.own.peer == nil {
-		v.plug(ctx, v.own)
+		v.startPull(ctx, v.own)
 	}
 }
 
-// plug asks the client for its screen, in the name of somebody whom the bridge
-// speaks for. Without one nobody needs it from here.
-func (v *screens) plug(ctx context.Context, p *pull) {
+// startPull asks the client for its screen in the name of a member of another dialect. Without one, the
+// bridge does not need it.
+func (v *screens) startPull(ctx context.Context, p *pull) {
 	i := slices.IndexFunc(v.m.order, (*member).virtual)
 	if i < 0 || !v.m.self.Can.Has(bridge.PublishScreen) {
 		return
@@ -271,7 +268,7 @@ func (v *screens) plug(ctx context.Context, p *pull) {
 	defer cancel()
 	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{"VP8"}, Channels: []string{wire.Channel}})
 	if err != nil {
-		_ = v.m.s.gentle(err)
+		_ = v.m.s.ignoreRefusal(err)
 		return
 	}
 	v.last++
@@ -282,19 +279,19 @@ func (v *screens) plug(ctx context.Context, p *pull) {
 		sdp, err = peer.Offer(ctx)
 	}
 	if err != nil {
-		_ = v.m.s.gentle(err)
-		v.unplug(p)
+		_ = v.m.s.ignoreRefusal(err)
+		v.stopPull(p)
 		return
 	}
 	err = v.m.unicast(p.via, wire.Offer{To: v.m.s.id, Type: wire.TypeOffer, Offer: object(wire.Description{
 		Type: "offer", SDP: string(sdp), Token: p.token, ID: json.RawMessage(p.id),
 	})})
-	_ = v.m.s.gentle(err) // a socket that is lost is noticed by its reader
+	_ = v.m.s.ignoreRefusal(err) // a socket that is lost is noticed by its reader
 }
 
-func (v *screens) unplug(p *pull) {
+func (v *screens) stopPull(p *pull) {
 	if p.peer != nil {
-		_ = v.m.s.gentle(p.peer.Close())
+		_ = v.m.s.ignoreRefusal(p.peer.Close())
 	}
 	p.peer, p.via, p.id = nil, nil, ""
 }
@@ -308,14 +305,14 @@ func (v *screens) answered(ctx context.Context, x *member, d wire.Description) e
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
 	if err := p.peer.Accept(ctx, bridge.SDP(d.SDP)); err != nil {
-		v.unplug(p)
-		return v.m.s.gentle(err)
+		v.stopPull(p)
+		return v.m.s.ignoreRefusal(err)
 	}
 	if p.live {
 		return nil
 	}
 	p.live = true
-	return v.m.s.gentle(v.m.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
+	return v.m.s.ignoreRefusal(v.m.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
 		ID: p.stream, Source: bridge.Screen, Video: bridge.Live,
 	}}))
 }
@@ -327,9 +324,9 @@ func (v *screens) stopped(ctx context.Context) {
 		return
 	}
 	v.own = nil
-	v.unplug(p)
+	v.stopPull(p)
 	if p.live {
-		_ = v.m.s.gentle(v.m.session.Do(ctx, bridge.Unpublish{ID: p.stream}))
+		_ = v.m.s.ignoreRefusal(v.m.session.Do(ctx, bridge.Unpublish{ID: p.stream}))
 	}
 }
 
@@ -346,7 +343,7 @@ func (v *screens) candidate(ctx context.Context, x *member, c wire.ICE) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, candidateTime)
 	defer cancel()
-	_ = v.m.s.gentle(peer.AddCandidate(ctx, candidateOf(c)))
+	_ = v.m.s.ignoreRefusal(peer.AddCandidate(ctx, candidateOf(c)))
 }
 
 // of returns what a peer belongs to.

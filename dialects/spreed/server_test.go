@@ -132,7 +132,7 @@ func TestHouse(t *testing.T) {
 			t.Errorf("listed: %v, %v", rooms, err)
 		}
 		if n := w.Rooms.Counts().Rooms; n != 1 {
-			t.Errorf("%d rooms run, want the house", n)
+			t.Errorf("%d rooms run, want the bus", n)
 		}
 		if err := w.Close(); err != nil {
 			t.Error(err)

@@ -32,19 +32,19 @@ type speaker struct {
 	status  json.RawMessage
 	image   picture
 
-	house *bridge.Session
-	index *bridge.Session // where the sessions of the user are found; nil: not there
-	asked map[uint64]*asked
-	lastN uint64
-	fans  []bridge.ParticipantID // who wants to know when this session ends
+	mailbox  *bridge.Session
+	index    *bridge.Session // where the sessions of the user are found; nil: not there
+	asked    map[uint64]*asked
+	lastN    uint64
+	watchers []bridge.ParticipantID // who wants to know when this session ends
 
 	at       *meeting // nil: in no room
 	knocking *knock   // nil: not waiting to be let in
 	back     *seat    // the room that this client was in before it came back; nil: none
-	leaving  bool     // whoever takes over has it all
+	leaving  bool     // a new connection has taken the session over
 }
 
-// seat is a room that a client left without wanting to.
+// seat is the seat that a reconnected client may resume.
 type seat struct {
 	key    roomKey
 	token  bridge.ResumeToken
@@ -57,8 +57,8 @@ type asked struct {
 	expire func()
 }
 
-// maxFans is how many sessions are told of the end of one.
-const maxFans = 100
+// maxWatchers is how many sessions are told of the end of one.
+const maxWatchers = 100
 
 // Open implements dialects.Speaker: Self is sent before anything is received
 // (PROTOCOL.md 5.1).
@@ -74,13 +74,13 @@ func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 	} else {
 		s.me = bridge.NewParticipantID()
 	}
-	s.id = s.forms.session(s.me)
+	s.id = s.ids.session(s.me)
 	c.Log = c.Log.With("participant", s.me)
-	house, err := c.Join(ctx, s.server.house.seat(s.me))
+	mailbox, err := c.Join(ctx, s.server.bus.seat(s.me))
 	if err != nil {
 		return err
 	}
-	s.house = house
+	s.mailbox = mailbox
 	if s.user != "" {
 		s.counts.users.Add(1)
 		s.enlist(ctx)
@@ -88,10 +88,9 @@ func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 	return s.reply("", s.self())
 }
 
-// takeOver asks whoever has this session's seat for it: the old connection, or
-// what lingers of it.
+// takeOver takes the session over from its previous connection, which may be open or lingering.
 func (s *speaker) takeOver(ctx context.Context) error {
-	answers, err := s.server.house.ask(ctx, s.me, topicTakeover, question{})
+	answers, err := s.server.bus.ask(ctx, s.me, topicTakeover, question{})
 	switch bridge.CodeOf(err) {
 	case 0:
 	case bridge.NotFound, bridge.Unavailable: // it is gone, or will find that it is replaced
@@ -101,7 +100,7 @@ func (s *speaker) takeOver(ctx context.Context) error {
 	}
 	s.counts.takenOver.Add(1)
 	a := answers[0]
-	s.rev, s.fans = a.Rev, a.Fans
+	s.rev, s.watchers = a.Rev, a.Fans
 	if a.Token != "" {
 		s.back = &seat{key: a.Room, token: a.Token}
 		s.back.expire = s.after(handoverTime, s.abandon)
@@ -109,7 +108,7 @@ func (s *speaker) takeOver(ctx context.Context) error {
 	return nil
 }
 
-// abandon gives up the room that the client was in before, and has not asked for.
+// abandon gives up the seat that a reconnected client has not resumed.
 func (s *speaker) abandon(ctx context.Context) error {
 	if s.back == nil {
 		return nil
@@ -122,14 +121,14 @@ func (s *speaker) abandon(ctx context.Context) error {
 	if err != nil {
 		return nil // it has ended by itself
 	}
-	return s.gentle(session.Leave(ctx, bridge.ByLoss))
+	return s.ignoreRefusal(session.Leave(ctx, bridge.ByLoss))
 }
 
 // self is what a client is told of itself.
 func (s *speaker) self() wire.Self {
 	w := wire.Self{
-		Type: wire.TypeSelf, ID: s.id, Sid: s.forms.secret(s.me),
-		Userid: s.user, Suserid: s.forms.user(s.user),
+		Type: wire.TypeSelf, ID: s.id, Sid: s.ids.secret(s.me),
+		Userid: s.user, Suserid: s.ids.user(s.user),
 		Token:   s.tokens.sealClaim(claim{id: s.me, user: s.user}, time.Now()),
 		Version: s.cfg.Version, ApiVersion: wire.APIVersion, Stun: []string{},
 	}
@@ -187,20 +186,19 @@ func (s *speaker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame)
 		return nil
 	}
 	h := s.requests[r.Type]
-	if h == nil || s.stranger() && !forStrangers(r.Type) {
+	if h == nil || s.needsCode() && !allowedWithoutCode(r.Type) {
 		c.Refused()
 		return nil
 	}
-	ctx, cancel := steady(ctx)
+	ctx, cancel := detached(ctx)
 	defer cancel()
 	return h(s, ctx, r)
 }
 
-// steady returns a context that goes on when the connection ends. What a client says
-// last (Bye to everybody, and then the socket is closed) is to be done, and what was
-// begun is to be finished, for the client may come back.
-func steady(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), steadyTime)
+// detached returns a context that outlives the connection. A client's last documents (its Byes) must
+// still be handled, and work in progress must finish because the client may reconnect.
+func detached(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), detachedTime)
 }
 
 func (s *speaker) onSelf(_ context.Context, r wire.Request) error { return s.reply(r.Iid, s.self()) }
@@ -214,12 +212,12 @@ func (s *speaker) onAlive(_ context.Context, r wire.Request) error {
 
 // Event implements dialects.Speaker.
 func (s *speaker) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
-	ctx, cancel := steady(ctx)
+	ctx, cancel := detached(ctx)
 	defer cancel()
 	switch {
-	case x == s.house || x == s.index:
+	case x == s.mailbox || x == s.index:
 		if d, ok := e.(bridge.Data); ok {
-			return s.told(ctx, d)
+			return s.onBusMessage(ctx, d)
 		}
 	case s.knocking != nil && x == s.knocking.session:
 		return s.knocking.event(ctx, e)
@@ -239,8 +237,8 @@ func (s *speaker) Lost(ctx context.Context, c *dialects.Conn, x *bridge.Session,
 		s.index = nil
 		s.enlist(ctx)
 		return nil
-	case x == s.house:
-		c.Log.Debug("house", "err", err)
+	case x == s.mailbox:
+		c.Log.Debug("mailbox", "err", err)
 		return &dialects.Hangup{} // taken over, or the node goes
 	case s.at != nil && x == s.at.session:
 		at := s.at
@@ -267,12 +265,12 @@ func (s *speaker) Close(ctx context.Context, c *dialects.Conn, err error) {
 	if s.back != nil {
 		_ = s.abandon(ctx) // there is nobody to be told
 	}
-	if s.leaving || s.house == nil {
+	if s.leaving || s.mailbox == nil {
 		return
 	}
 	if s.at != nil && lost(err) && s.cfg.Grace > 0 && s.at.calls.alive() {
 		if s.at.session.Away(ctx, true, s.cfg.Grace) == nil {
-			c.Release(s.house)
+			c.Release(s.mailbox)
 			c.Release(s.at.session)
 			return
 		}
@@ -290,8 +288,7 @@ func (s *speaker) Close(ctx context.Context, c *dialects.Conn, err error) {
 	s.farewell(ctx)
 }
 
-// lost reports whether a client may come back: unless its page has gone away, it
-// tries to, also after it has given up on a slow connection by itself.
+// lost reports whether the client will try to reconnect. It does unless its page was closed.
 func lost(err error) bool {
 	e, closed := errors.AsType[*websocket.CloseError](err)
 	return errors.Is(err, dialects.ErrGone) && (!closed || e.Code != websocket.CloseGoingAway)
@@ -300,7 +297,7 @@ func lost(err error) bool {
 // farewell tells the sessions that asked for it that this one has ended (PROTOCOL.md
 // 5.6).
 func (s *speaker) farewell(ctx context.Context) {
-	for _, fan := range s.fans {
+	for _, fan := range s.watchers {
 		_ = s.pass(ctx, fan, wire.Left{Type: wire.TypeLeft, ID: s.id, Status: wire.Hard}) // who is gone needs no telling
 	}
 }
@@ -331,18 +328,17 @@ func (s *speaker) after(d time.Duration, f func(ctx context.Context) error) (can
 	return s.c.After(d, f)
 }
 
-// gentle swallows what a room refuses, because the protocol has no answer to it,
-// and logs it.
-func (s *speaker) gentle(err error) error {
+// ignoreRefusal logs and drops an error for which the protocol has no reply.
+func (s *speaker) ignoreRefusal(err error) error {
 	if err != nil {
 		s.c.Log.Debug("refused", "code", bridge.CodeOf(err), "err", err)
 	}
 	return nil
 }
 
-// addFan notes who wants to be told of the end of this session.
-func (s *speaker) addFan(id bridge.ParticipantID) {
-	if len(s.fans) < maxFans && !slices.Contains(s.fans, id) {
-		s.fans = append(s.fans, id)
+// addWatcher notes who wants to be told of the end of this session.
+func (s *speaker) addWatcher(id bridge.ParticipantID) {
+	if len(s.watchers) < maxWatchers && !slices.Contains(s.watchers, id) {
+		s.watchers = append(s.watchers, id)
 	}
 }

@@ -1,18 +1,15 @@
-// Package spreed speaks the Spreed WebRTC channeling protocol: JSON documents over
-// one WebSocket per client, and a REST API beside it. Its clients call each other
-// peer to peer; the bridge plays every other peer.
+// Package spreed speaks the Spreed WebRTC channeling protocol: JSON documents over one WebSocket
+// per client, and a REST API. Its clients call each other peer to peer; the bridge plays every
+// other peer. Comments cite the wire reference, PROTOCOL.md.
 //
-// PROTOCOL.md is the wire reference that comments name. One goroutine per
-// connection runs everything here (dialects.Serve), so there is no lock.
+// Each connection runs in one goroutine (dialects.Serve), without locks.
 //
-//	server    what all connections share, and the routes
-//	house     the hidden room in which every connection is seated, so that
-//	          sessions find each other without a registry
-//	speaker   one connection: envelope, table of requests, identity, status
-//	meeting   one room as its client sees it: who is here, what is told of it
-//	calls     the legs: one peer connection per other participant, and the
-//	          upload that is taken on one of them
-//	screens   peer connections made with a token
+//	server   the routes, and the state that all connections share
+//	bus      the hidden room through which sessions reach each other
+//	speaker  one connection: envelope, requests, identity, status
+//	meeting  one room as one client sees it
+//	calls    one peer connection (leg) per other participant
+//	screens  the peer connections that are made with a token
 package spreed
 
 import (
@@ -46,15 +43,15 @@ type server struct {
 	cfg    Config
 	names  naming
 	env    dialects.Env
-	forms  forms
+	ids    idCodec
 	tokens tokens
-	house  house
+	bus    bus
 	rooms  *dialects.Directory
 	pages  pages
 
-	requests map[string]handle
-	notes    map[string]hear
-	counts   counts
+	requests    map[string]handle
+	busHandlers map[string]busHandler
+	counts      counts
 }
 
 // counts are what stats tell (PROTOCOL.md 1.2).
@@ -84,29 +81,27 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	s := &server{
 		cfg: cfg, names: names, env: env, pages: pages,
-		forms: forms{env.IDs}, tokens: newTokens(env.IDs), house: newHouse(env), rooms: dialects.NewDirectory(env.Host),
-		requests: requests(), notes: hearing(),
+		ids: idCodec{env.IDs}, tokens: newTokens(env.IDs), bus: newBus(env), rooms: dialects.NewDirectory(env.Host),
+		requests: requests(), busHandlers: busHandlers(),
 	}
 	s.routes(mux)
 	return nil
 }
 
-// limits are those of PROTOCOL.md 2. A client may stay silent as long as it answers
-// pings. What it may say at once is more than with the original server: for each
-// participant a browser sends some twenty messages, most of them candidates, when it
-// enters a room. An answer that has to wait behind those comes too late: clients take
-// a stream without packets in its first second for one without a picture, for good
-// (PROTOCOL.md 12.1).
+// limits follow PROTOCOL.md 2. A client may stay silent while it answers pings. The burst is
+// larger than the original server's, because a joining browser sends some twenty messages per
+// participant. An answer delayed behind those comes too late: clients treat a stream without
+// packets in its first second as having no video, for good (PROTOCOL.md 12.1).
 func limits() dialects.Limits {
 	return dialects.Limits{
-		Read: 1 << 20, Rate: 20, Burst: entering,
+		Read: 1 << 20, Rate: 20, Burst: joinBurst,
 		Ping: pingTime, Pong: pongTime, Write: writeTime,
 		First: -1, Join: -1,
 	}
 }
 
-// entering is how many messages a client may send at once: for a room of twenty.
-const entering = 400
+// joinBurst is how many messages a client may send at once: for a room of twenty.
+const joinBurst = 400
 
 // channeling serves the WebSocket. When the client is lost and its calls are not,
 // the speaker stays a while, in this goroutine.

@@ -57,7 +57,7 @@ func (s *speaker) onStatus(ctx context.Context, r wire.Request) error {
 	s.status = named(status)
 	s.rev++
 	s.toldRev = s.rev
-	return s.spread(ctx)
+	return s.shareStatus(ctx)
 }
 
 // attrs is the session as its room knows it.
@@ -74,7 +74,7 @@ func (s *speaker) attrs() map[string]string {
 // name is what the client calls itself.
 func (s *speaker) name() string { return cut(knownOf(s.status).DisplayName, bridge.MaxName) }
 
-// named returns a status with a name that people can be shown.
+// named returns the status with control characters removed from its displayName.
 func named(status json.RawMessage) json.RawMessage {
 	var fields map[string]json.RawMessage
 	var name string
@@ -93,15 +93,15 @@ func named(status json.RawMessage) json.RawMessage {
 	return changed
 }
 
-// spread tells the room what is different.
-func (s *speaker) spread(ctx context.Context) error {
+// shareStatus sends the session's name and attributes to the room.
+func (s *speaker) shareStatus(ctx context.Context) error {
 	if s.at == nil {
 		return nil
 	}
 	if err := s.at.session.Do(ctx, bridge.Rename{Name: s.name()}); err != nil {
-		return s.gentle(err)
+		return s.ignoreRefusal(err)
 	}
-	return s.gentle(s.at.session.Do(ctx, bridge.SetAttrs{Attrs: s.attrs()}))
+	return s.ignoreRefusal(s.at.session.Do(ctx, bridge.SetAttrs{Attrs: s.attrs()}))
 }
 
 // cut shortens a text to so many bytes, at a character.

@@ -104,8 +104,7 @@ func templatesIn(dir fs.FS) (found []string, err error) {
 	return found, err
 }
 
-// try renders the pages once: what a template uses and there is not, the operator is to
-// hear of before anybody else.
+// try renders each page once, so that a broken template fails at startup.
 func (p pages) try(cfg Config) error {
 	f := frame{App: "main", Cfg: cfg.settings(), S: assetPath, Languages: []string{"en"}}
 	for _, t := range p.all.Templates() {

@@ -18,8 +18,8 @@ import (
 	"dragoman/dialects"
 )
 
-// tokens makes what clients keep and show again. All of it can be read back on
-// any node without a table, and nobody else can make it.
+// tokens issues and verifies the tokens that clients hold. Any node can verify them without stored
+// state.
 type tokens struct {
 	resume, contact, notes cipher.AEAD
 	attest                 []byte
@@ -138,7 +138,7 @@ func (t tokens) openPair(token string) (p pair, ok bool) {
 	return p, ok && json.Unmarshal(plain, &p) == nil && p.Asker != "" && p.Asked != ""
 }
 
-// other returns the one of the pair that a user is not.
+// other returns the other user of the pair, and false if user is not in it.
 func (p pair) other(user string) (string, bool) {
 	switch user {
 	case p.Asker:

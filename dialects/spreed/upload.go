@@ -6,26 +6,24 @@ import (
 	"dragoman/bridge"
 )
 
-// upload is what the client sends. It sends the same on every leg; it is taken on
-// one, and on another when that one ends (PROTOCOL.md 14.9).
+// upload is the client's camera and microphone. The client sends them on every leg; we take them
+// from one, and switch when that ends (PROTOCOL.md 14.9).
 //
-// A client cannot be renegotiated, so what may be taken later has to be agreed on
-// when the leg is made: some legs receive, for a publication that nobody knows and
-// that is dropped when the leg's turn comes. The others are answered sendonly, to
-// spare the client's uplink. Those that are offered to the client all receive: it
-// adds its tracks before it looks at the offer, and renegotiates at once when there
-// is no place for them.
+// Legs cannot be renegotiated, so spares must be set up to receive from the start. They receive
+// into an unannounced publication until their turn comes. Further legs are answered sendonly to
+// save the client's uplink. Legs that we offer always receive: the client adds its tracks before
+// it reads the offer, and would renegotiate at once if they had no m-line.
 type upload struct {
 	m   *meeting
 	id  bridge.PublicationID
 	on  *leg // nil: nothing is taken
 	now bridge.Publication
 	off [2]bool // per bridge.Track: nothing comes
-	// takes back the end of waiting for the other track; nil: it is not waited for
+	// cancels the wait for the second track; may be nil
 	late func()
 }
 
-// spares is how many legs besides the one in use could be taken over to at once.
+// spares is how many legs are kept ready to take over the upload.
 const spares = 2
 
 func newUpload(m *meeting) upload {
@@ -57,19 +55,19 @@ func (u *upload) prepare(ctx context.Context, l *leg) {
 	u.hold(l)
 }
 
-// hold has a leg receive for nobody, so that it can be taken over to.
+// hold makes a leg a spare.
 func (u *upload) hold(l *leg) {
 	id := bridge.NewPublicationID()
 	if err := l.peer.Receive(id, bridge.Camera); err != nil {
-		_ = u.m.s.gentle(err)
+		_ = u.m.s.ignoreRefusal(err)
 		return
 	}
 	l.spare, l.takes = id, true
 }
 
-// feed chooses the leg: the one it is, while that is connected or no other is; else
-// the first that is connected; else the first there is.
-func (u *upload) feed(ctx context.Context) {
+// chooseLeg chooses the leg to take the upload from. It prefers a connected one, then the current one,
+// then the oldest.
+func (u *upload) chooseLeg(ctx context.Context) {
 	if !u.allowed() {
 		u.on = nil
 		return
@@ -94,27 +92,27 @@ func (u *upload) feed(ctx context.Context) {
 // take takes the upload on a leg from now on.
 func (u *upload) take(ctx context.Context, l *leg) {
 	if !l.spare.IsZero() {
-		_ = u.m.s.gentle(l.peer.Drop(l.spare))
+		_ = u.m.s.ignoreRefusal(l.peer.Drop(l.spare))
 		l.spare = bridge.PublicationID{}
 	}
 	if err := l.peer.Receive(u.id, bridge.Camera); err != nil {
-		_ = u.m.s.gentle(err)
+		_ = u.m.s.ignoreRefusal(err)
 		return
 	}
 	old := u.on
 	u.on, l.takes = l, true
 	if old != nil && old != l && old.takes { // it may come back
-		_ = u.m.s.gentle(old.peer.Drop(u.id))
+		_ = u.m.s.ignoreRefusal(old.peer.Drop(u.id))
 		u.hold(old)
 	}
 	off := [2]bool{u.off[0] && !l.live[0], u.off[1] && !l.live[1]}
 	if off != u.off {
 		u.off = off
-		_ = u.m.s.gentle(u.tell(ctx))
+		_ = u.m.s.ignoreRefusal(u.tell(ctx))
 	}
 }
 
-// revive has a leg made anew when none is left on which the client sends.
+// revive redials a leg when the client sends on none.
 func (u *upload) revive() {
 	k := &u.m.calls
 	k.s().after(redialFirst, func(ctx context.Context) error {
@@ -149,7 +147,7 @@ func (u *upload) track(t bridge.Track) bridge.TrackState {
 	return bridge.Live
 }
 
-// heard takes in that a track of the client comes on a leg, or comes no more.
+// heard handles a track of the client that starts or stops on a leg.
 func (u *upload) heard(ctx context.Context, l *leg, e bridge.PeerTrack) error {
 	if e.Track > bridge.Video || e.Pub != u.id && e.Pub != l.spare {
 		return nil
@@ -164,17 +162,17 @@ func (u *upload) heard(ctx context.Context, l *leg, e bridge.PeerTrack) error {
 		u.wait()
 		return nil
 	}
-	return u.m.s.gentle(u.tell(ctx))
+	return u.m.s.ignoreRefusal(u.tell(ctx))
 }
 
-// wait gives the other track the time to come before the first one is told: clients
-// of some dialects make a connection anew for each change.
+// wait delays publishing the first track until the second may have come. Clients of some dialects
+// reconnect at each change.
 func (u *upload) wait() {
 	u.late = u.m.s.after(otherTime, func(ctx context.Context) error {
 		if u.m.s.at != u.m {
 			return nil
 		}
-		return u.m.s.gentle(u.tell(ctx))
+		return u.m.s.ignoreRefusal(u.tell(ctx))
 	})
 }
 
@@ -186,11 +184,11 @@ func (u *upload) stopWaiting() {
 	}
 }
 
-// attach goes on for a client that came back.
+// attach resumes after a reconnect.
 func (u *upload) attach(ctx context.Context) {
 	if u.late != nil { // the timer has gone with the last connection
 		u.late = nil
-		_ = u.m.s.gentle(u.tell(ctx))
+		_ = u.m.s.ignoreRefusal(u.tell(ctx))
 	}
 }
 
@@ -200,10 +198,10 @@ func (u *upload) silence(ctx context.Context) {
 		return
 	}
 	u.off = [2]bool{true, true}
-	_ = u.m.s.gentle(u.tell(ctx))
+	_ = u.m.s.ignoreRefusal(u.tell(ctx))
 }
 
-// changed takes in what the room makes of it.
+// changed records the room's view of the publication.
 func (u *upload) changed(p bridge.Publication) {
 	if p.ID == u.id {
 		u.now = p

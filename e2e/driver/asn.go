@@ -12,10 +12,10 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// asn publishes everything over one leg, and subscribes to camera and screen of a party
-// apart (dialects/asn/PROTOCOL.md 11). There is no chat and no lock. Who has a token makes the
-// conference and moderates it; so that others than the first one are users, a token
-// is only taken where a guest finds no conference. Of secrets there is no word.
+// asn publishes everything on one leg, and has separate subscriptions for a party's camera and
+// screen (dialects/asn/PROTOCOL.md 11). It has no chat, lock or password. A token creates the
+// conference and makes a moderator, so the driver only gets one if it finds no conference as a
+// guest.
 func asnDialect() Dialect {
 	number := func(n rose.ConferenceError) string { return strconv.Itoa(int(n)) }
 	return Dialect{

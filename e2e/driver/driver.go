@@ -1,11 +1,9 @@
-// Package driver has one interface for scripted clients of every dialect, with
-// real media behind them, so that a scenario is written once and runs for every
-// pair of dialects.
+// Package driver puts one interface in front of the scripted clients of all dialects, so that a
+// scenario is written once and runs for every pair of them.
 //
-// A driver joins the signalling client of a dialect (package
-// dialects/<name>/client) with synthetic devices (package media/mediatest). It
-// does what that dialect's real clients do; where a dialect cannot do or cannot
-// show something, it says so by Unable and Shows.
+// A driver connects a dialect's signalling client (dialects/<name>/client) to synthetic devices
+// with real media (media/mediatest), and behaves as the dialect's real clients do. ErrUnable and
+// Shows tell what a dialect cannot do or show. The part that drivers share is in base.go.
 package driver
 
 import (
@@ -28,9 +26,8 @@ var ErrClosed = errors.New("the connection is closed")
 // Driver is a scripted client. Its methods may be called from any goroutine;
 // those that wait end with their context.
 type Driver interface {
-	// Join goes into a room, which is made if there is none. as says which of the
-	// secrets of Options is given; NoRole: none. Where only those who send or receive
-	// are in a room, it may be Publish that is Refused.
+	// Join joins a room, and creates it if needed. as selects one of Options.Secrets; NoRole gives
+	// none. In a dialect that joins by media, the refusal may come from Publish instead.
 	Join(ctx context.Context, room string, as bridge.Role) error
 	// Publish begins to send the camera with its microphone, or the screen.
 	Publish(ctx context.Context, src bridge.Source) error
@@ -38,19 +35,19 @@ type Driver interface {
 	Unpublish(ctx context.Context, src bridge.Source) error
 	// Mute silences the own microphone, the way clients of the dialect do.
 	Mute(ctx context.Context, on bool) error
-	// Say says something to one, or to everybody: to is empty.
+	// Say sends a chat message to a participant or, if to is empty, to the room.
 	Say(ctx context.Context, to, text string) error
 	// Kick throws somebody out.
 	Kick(ctx context.Context, name string) error
-	// Lock lets nobody in any more.
+	// Lock locks or unlocks the room.
 	Lock(ctx context.Context, on bool) error
-	// Leave goes the way the user of a client goes.
+	// Leave leaves as a user of the real client does.
 	Leave(ctx context.Context) error
 
 	Senses
 
-	// Close gives up all that is left, without a word if the client is still there.
-	// It returns when nothing of the driver runs any more.
+	// Close drops the connection without leaving, and returns when all of the driver's goroutines have
+	// ended.
 	Close()
 }
 
@@ -66,7 +63,7 @@ type Muter interface {
 	MuteOther(ctx context.Context, name string, on bool) error
 }
 
-// Chooser is a Driver whose clients can say how much of a picture they want.
+// Chooser is a Driver whose clients can choose a simulcast layer.
 type Chooser interface {
 	// Choose asks for a layer of somebody's camera, 0 for the lowest, 2 for the best; less
 	// than 0: no picture at all.
@@ -77,29 +74,28 @@ type Chooser interface {
 type Senses interface {
 	// Hears waits until sound comes from a participant that is not silence.
 	Hears(ctx context.Context, name string) error
-	// Deaf waits until no sound has come from a participant for a while.
+	// Deaf waits until a participant has been silent for 1.5 s.
 	Deaf(ctx context.Context, name string) error
 	// Sees waits until a few more whole frames have come from a participant's
 	// camera or screen, and returns the last one.
 	Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error)
-	// Received returns what has come of a participant's microphone and camera so far,
-	// over the connection that brings them now.
+	// Received returns the statistics of a participant's microphone and camera on the current
+	// connection.
 	Received(ctx context.Context, name string) (audio, video mediatest.Stats, err error)
-	// Saw waits until the client has been told something, or returns at once if it
-	// was told before.
+	// Saw waits until the client has got a matching event. Earlier events count.
 	Saw(ctx context.Context, s Sight) error
-	// Times returns how often it was told.
+	// Times returns how many matching events the client has got.
 	Times(ctx context.Context, s Sight) (int, error)
 	// Source is the number that the frames of the own camera and screen carry.
 	Source() uint32
-	// Shows reports whether clients of this dialect are told such things.
+	// Shows reports whether the dialect has events of this kind.
 	Shows(w What) bool
 }
 
-// What is something that clients are told.
+// What is the kind of a Sight.
 type What string
 
-// What clients may be told.
+// The kinds of Sight.
 const (
 	Came        What = "came"         // Who is in the room
 	Left        What = "left"         // Who is not any more
@@ -116,8 +112,8 @@ const (
 	Renegotiate What = "renegotiated" // the media of Who was set up, once more or for the first time
 )
 
-// Sight is something that a client is told: What, about Who by name, and Text.
-// Empty Who and Text match any.
+// Sight is a room event as a client has seen it, in the same form for all dialects. Who is a
+// participant's name. In a pattern, an empty Who or Text matches any.
 type Sight struct {
 	What      What
 	Who, Text string
@@ -140,7 +136,7 @@ func (s Sight) matches(told Sight) bool {
 	return s.What == told.What && (s.Who == "" || s.Who == told.Who) && (s.Text == "" || s.Text == told.Text)
 }
 
-// Refused is that the server does not let one in, in the words of the dialect.
+// Refused is the error of a join that the server has refused.
 type Refused struct {
 	Code string // status or error code as it stands on the wire
 	Err  error
@@ -158,7 +154,7 @@ type Options struct {
 	Path    string // before the dialect's own paths: "/ahoy"; empty: the dialect owns the root
 	Name    string // of the user
 	Secrets map[bridge.Role]string
-	// Habit makes a client of another kind, the name of one of Dialect.Habits; empty: the usual.
+	// Habit selects one of Dialect.Habits by name; empty: the default client.
 	Habit string
 	// Dial opens connections to Addr for the signalling; nil: over TCP.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -174,11 +170,11 @@ type Dialect struct {
 	// Refusals are the codes with which the dialect refuses, as Refused.Code has
 	// them.
 	Refusals map[bridge.Code]string
-	// Habits are kinds of clients beside the usual one.
+	// Habits are the other real clients that the driver can imitate.
 	Habits []Habit
-	// Private says whether its clients can write to one alone.
+	// Private says that its clients can send private messages.
 	Private bool
-	// Moderates says whether its clients can throw out.
+	// Moderates says that its clients can kick.
 	Moderates bool
 	// LocksBySecret says that its clients lock a room by setting a secret.
 	LocksBySecret bool
@@ -198,7 +194,7 @@ type Dialect struct {
 	LongestMessage int
 }
 
-// Habit is a kind of client beside the usual one of a dialect.
+// Habit is another real client of a dialect, with its own quirks.
 type Habit struct {
 	Name string
 	// Foreign says that such a client does not call others of its own dialect by

@@ -15,14 +15,14 @@ const (
 	hush   = 1500 * time.Millisecond // without sound, for silence
 )
 
-// feed is where a peer's media comes from.
+// feed names a participant's camera or screen.
 type feed struct {
 	who string // as the dialect knows others: a name or an id
 	src bridge.Source
 }
 
-// feeds knows which connection brings whose media now: a client's connections
-// come and go while somebody waits for a picture.
+// feeds tracks the current peer connection of each feed, which may be replaced while a test waits
+// for a picture.
 type feeds struct {
 	mu      sync.Mutex
 	peers   map[feed]carrier

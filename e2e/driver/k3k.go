@@ -111,8 +111,8 @@ func (k *k3k) Unpublish(ctx context.Context, src bridge.Source) error {
 	return k.with(func(c *client.Client) error { return c.Unpublish(ctx, k3kSort(src)) })
 }
 
-// Mute tells the server. The microphone goes on, so that a server that relays all
-// the same is heard to.
+// Mute only tells the server. The microphone keeps sending, so a server that still forwards it is
+// caught.
 func (k *k3k) Mute(ctx context.Context, on bool) error {
 	return k.with(func(c *client.Client) error { return c.SetState(ctx, "video", client.State{Audio: !on, Video: true}) })
 }

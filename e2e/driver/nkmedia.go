@@ -14,10 +14,9 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// NkMEDIA has one connection for each stream, and mutes by telling the server, which
-// relays no more. Who has no session is in no conference, so it is refused when it
-// publishes (dialects/nkmedia/PROTOCOL.md 10.1, 8.7, 8.2). There is no lock, no kick, no
-// screen and no message to one alone.
+// NkMEDIA has one connection per stream, and mutes on the server. A client is in a conference only
+// while it has a session, so a refusal comes when it publishes (dialects/nkmedia/PROTOCOL.md 10.1,
+// 8.7, 8.2). There is no lock, kick, screen or private message.
 func nkmediaDialect() Dialect {
 	const unauthorized = "100030"
 	return Dialect{
@@ -121,8 +120,8 @@ func (n *nkmedia) Unpublish(ctx context.Context, src bridge.Source) error {
 	return c.Destroy(ctx, id)
 }
 
-// Mute tells the server. The microphone goes on, so that a server that relays all
-// the same is heard to.
+// Mute only tells the server. The microphone keeps sending, so a server that still forwards it is
+// caught.
 func (n *nkmedia) Mute(ctx context.Context, on bool) error {
 	return n.with(func(c *client.Client) error { return c.Update(ctx, n.session(), &on, nil, nil) })
 }

@@ -16,9 +16,9 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Spreed has the camera in every call from the start and mutes it unheard, trickles
-// candidates, mangles its descriptions (dialects/spreed/PROTOCOL.md 14.10, 12.1), locks with
-// a PIN, and cannot throw out.
+// Spreed has the camera in every call from the start, mutes without telling anybody, trickles
+// candidates and rewrites its descriptions (dialects/spreed/PROTOCOL.md 14.10, 12.1). It locks
+// with a PIN and cannot kick.
 func spreedDialect() Dialect {
 	return Dialect{
 		Name: "spreed", New: newSpreed, Private: true, LocksBySecret: true, Habits: []Habit{{Name: "ios", Foreign: true}},

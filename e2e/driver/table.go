@@ -23,7 +23,7 @@ type entry struct{ column, listener, speaker string }
 // Got notes that a listener has received something.
 func (t *Table) Got(column, listener, speaker string) { t.note(column, listener, speaker, true) }
 
-// Unable notes that one of both dialects has no such thing.
+// Unable records that one of the two dialects lacks the feature.
 func (t *Table) Unable(column, listener, speaker string) { t.note(column, listener, speaker, false) }
 
 func (t *Table) note(column, listener, speaker string, got bool) {

@@ -27,7 +27,7 @@ const Subprotocol = "conference-protocol"
 // ScreenSuffix ends the name of a member that shares a screen (PROTOCOL.md 9).
 const ScreenSuffix = " (screen)"
 
-// ErrClosed is what calls answer once the connection is over.
+// ErrClosed is returned once the connection has ended.
 var ErrClosed = clientloop.ErrClosed
 
 // A Negotiator is the client's side of one connection. A client answers one
@@ -54,7 +54,7 @@ type Config struct {
 	// be called from several goroutines. nil: the client has no media, asks for none
 	// and refuses offers.
 	Peers func(ctx context.Context, u Use) (Negotiator, error)
-	// Blind leaves out asking for the media of others.
+	// Blind keeps the client from subscribing to others.
 	Blind  bool
 	Quirks Quirks
 }
@@ -177,9 +177,8 @@ func (q Quirks) flag(on bool) any {
 	return 0
 }
 
-// Join connects, joins a conference and, unless it is Blind, asks for the media
-// of everybody in it. With Ticket.Create it first creates the conference; that it
-// exists already is as good.
+// Join connects, joins a conference and, unless Config.Blind is set, subscribes to everybody in
+// it. With Ticket.Create it first creates the conference, unless that exists.
 func Join(ctx context.Context, cfg Config, t Ticket) (*Client, error) {
 	if t.Create {
 		_, err := Create(ctx, cfg, Conference{ID: t.Room, Name: t.Room})

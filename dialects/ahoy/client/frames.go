@@ -62,7 +62,7 @@ func text(f frame) string {
 	return f.Description
 }
 
-// unwrap takes what the clients of the field show of a chat text (PROTOCOL.md 4.8).
+// unwrap returns the part of a chat text that real clients display (PROTOCOL.md 4.8).
 func unwrap(s string) string {
 	var object struct {
 		Chat *string `json:"chat"`

@@ -23,7 +23,7 @@ import (
 	"dragoman/dialects/internal/clientloop"
 )
 
-// ErrClosed is what calls answer once the connection is over.
+// ErrClosed is returned once the connection has ended.
 var ErrClosed = clientloop.ErrClosed
 
 // callTime is how long a client waits for an answer (PROTOCOL.md 2.3).
@@ -56,15 +56,15 @@ type Use struct {
 
 // A Negotiator is the client's side of one leg.
 type Negotiator interface {
-	// Offer is called for the publishing leg: what it sends from now on is m. The
-	// sections say what is on which m-line; nil: the rule of PROTOCOL.md 11.2.
+	// Offer is called for the publishing leg, which is to send m. The sections name the media type of
+	// each m-line; nil leaves that to the rule of PROTOCOL.md 11.2.
 	Offer(ctx context.Context, m Media) (offer string, sections []rose.MediaSection, err error)
 	Accept(ctx context.Context, answer string) error
 	// Answer is called for subscriptions.
 	Answer(ctx context.Context, offer string) (answer string, err error)
 	AddCandidate(text, mid string, index int) error
-	// OnCandidate takes a function for the own candidates, as they are found; an empty
-	// text is their end. It is called before anything else, and may never call back.
+	// OnCandidate sets the function that gets the local candidates; an empty text ends them. It is
+	// called first. A Negotiator that does not trickle need never call the function.
 	OnCandidate(func(text, mid string, index int))
 	Close()
 }

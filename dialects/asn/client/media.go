@@ -150,8 +150,7 @@ func (c *Client) drop(s sub) {
 	delete(c.subs, s)
 }
 
-// close closes a leg beside the loop: it may wait for a candidate of its own to be
-// told, which the loop does.
+// close closes a leg in a task: Close may wait for a candidate callback, which needs the loop.
 func (c *Client) close(l *leg) {
 	c.loop.Go(func(context.Context) { l.Close() })
 }
@@ -170,8 +169,8 @@ func (c *Client) settings(s sub) (all []rose.MediaSetting) {
 	return all
 }
 
-// subscribe gets media of a party. The offer may come before this knows the id that
-// it is for; then it is kept.
+// subscribe subscribes to a party. An offer that arrives before the subscription's id is known is
+// kept until then.
 func (c *Client) subscribe(ctx context.Context, s sub) {
 	a := &rose.SubscribeMediaArgument{PartyID: s.party}
 	if c.loop.Do(ctx, func() { a.SessionToken, a.Media = c.session, c.settings(s) }) != nil {
@@ -200,7 +199,7 @@ func (c *Client) subscribe(ctx context.Context, s sub) {
 	})
 }
 
-// extend asks for what a party publishes besides.
+// extend adds the media that a party has started to publish since.
 func (c *Client) extend(ctx context.Context, s sub, l *leg) {
 	a := &rose.ConfigureMediaArgument{SubscriptionID: l.id}
 	if c.loop.Do(ctx, func() { a.SessionToken, a.Media = c.session, c.settings(s) }) != nil || len(a.Media) == 0 {
@@ -284,8 +283,8 @@ func (c *Client) forLeg(id string, v rose.Value) {
 	}
 }
 
-// Publish sends m from now on; nothing of it ends what is sent. It returns when the
-// server has answered.
+// Publish offers to send m, and returns when the server has answered. The zero Media stops
+// sending.
 func (c *Client) Publish(ctx context.Context, m Media) error {
 	var id string
 	var l *leg

@@ -1,5 +1,5 @@
-// Package ical writes the calendar objects of invitations: one VEVENT in an
-// iCalendar object (RFC 5545) that asks for something or takes it back (RFC 5546).
+// Package ical writes the calendar attachment of an invitation: one VEVENT (RFC 5545), as a
+// request or a cancellation (RFC 5546).
 package ical
 
 import (
@@ -126,8 +126,8 @@ func escape(s string) string {
 	return b.String()
 }
 
-// parameter makes the value of a parameter, in quotes where it needs them (RFC 5545,
-// 3.2). Quotes have no way to be said.
+// parameter returns a parameter value, quoted if needed (RFC 5545, 3.2). The format cannot escape
+// quotes.
 func parameter(s string) string {
 	s = plain(strings.ReplaceAll(s, `"`, ""))
 	if strings.ContainsAny(s, ":;,") {

@@ -6,8 +6,7 @@ import (
 	ber "github.com/go-asn1-ber/asn1-ber"
 )
 
-// Any is what an operation carries: an argument, a result, an error. To be written
-// it has a Value; what was read is told by Into.
+// Any is an operation's argument, result or error. Set Value to write one; call Into to read one.
 type Any struct {
 	Value  Value
 	text   json.RawMessage
@@ -17,8 +16,8 @@ type Any struct {
 // Present reports whether there is anything.
 func (a Any) Present() bool { return a.Value != nil || a.text != nil || a.packet != nil }
 
-// Into reads what came in. Nothing at all is read like a value without fields, as
-// far as none is mandatory (PROTOCOL.md 2.5). The error is a *Mistyped.
+// Into decodes into v. An absent value counts as one without fields (PROTOCOL.md 2.5). The error
+// is a *Mistyped.
 func (a Any) Into(v Value) error {
 	if a.packet != nil {
 		return readBER(a.packet, v)

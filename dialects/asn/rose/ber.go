@@ -51,8 +51,8 @@ func header(data []byte) (head, length int, ok bool) {
 	return 2 + n, length, true
 }
 
-// Length returns how long the BER message is that data begins with, as far as its
-// header says; 0: the header is not complete yet. The error is ErrUnread.
+// Length returns the length of the BER message at the start of data, or 0 if its header is
+// incomplete. The error is ErrUnread.
 func Length(data []byte) (int, error) {
 	if len(data) < 2 || data[1] > 0x80 && len(data) < 2+int(data[1]&0x7f) && data[1] <= 0x84 {
 		return 0, nil
@@ -243,8 +243,7 @@ func readChoice(p *ber.Packet, v Value) error {
 	return nil
 }
 
-// berReader reads the elements of one SEQUENCE. Those at its end that nobody knows
-// are left over.
+// berReader reads the elements of one SEQUENCE. Unknown ones at its end are ignored.
 type berReader struct {
 	rest []*ber.Packet
 	path string
@@ -274,8 +273,8 @@ func (r *berReader) fail(f field) {
 	}
 }
 
-// take takes the element of a field that must be there, out of another one where
-// the tag is explicit; nil: it is not there.
+// take returns the element of a mandatory field, unwrapped if its tag is explicit, or nil if it is
+// missing.
 func (r *berReader) take(f field) *ber.Packet {
 	if !r.has(f) {
 		r.fail(f)

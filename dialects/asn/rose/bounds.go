@@ -15,7 +15,7 @@ const (
 	MaxToken = 32 << 10  // bytes; those of identity providers are long
 )
 
-// Unfit says that a member has a value that it cannot have.
+// Unfit is the error for a member whose value is out of bounds.
 type Unfit struct {
 	Member string
 	Large  bool // it is too long; otherwise it is no value of its enumeration

@@ -45,9 +45,9 @@ func Detect(data []byte) (Encoding, bool) {
 // without one of the four members.
 var ErrUnread = errors.New("the text is no message")
 
-// Decode reads a message. What is wrapped into an array is taken out (PROTOCOL.md
-// 3.2). The error is ErrUnread, or a *Mistyped; then what could be read of the
-// message is returned with it, in any case its kind.
+// Decode reads a message, which may be wrapped in an array (PROTOCOL.md 3.2). The error is
+// ErrUnread or a *Mistyped. With the latter, the readable part of the message is returned, at
+// least its kind.
 func (e Encoding) Decode(data []byte) (*Message, error) {
 	m := new(Message)
 	var err error

@@ -163,8 +163,8 @@ func readJSON(text json.RawMessage, v Value) error {
 	return &Mistyped{Member: *r.bad}
 }
 
-// jsonReader reads the members of one object. It goes on after an error, so that
-// what can be read of an envelope is.
+// jsonReader reads the members of one object. It continues after an error, to recover as much of
+// an envelope as it can.
 type jsonReader struct {
 	members map[string]json.RawMessage
 	path    string

@@ -1,11 +1,8 @@
-// Package rose is the messages of the asn dialect: the ROSE envelope, the
-// operations of the conference interface and their types, in JSON and in BER
-// (X.690).
+// Package rose has the messages of the asn dialect: the ROSE envelope, and the operations and
+// types of the conference interface, in JSON and in BER (X.690).
 //
-// Types are made of the ASN.1 modules in ../schema by the program gen. Each walks
-// through its fields in the order of the module; what is done with them is up to
-// the walker: it writes or reads JSON, writes or reads BER, or checks bounds. The
-// package has no server in it.
+// The program gen generates the types from the ASN.1 modules in ../schema. Each type passes its
+// fields, in order, to a walker, which writes or reads JSON or BER, or checks bounds.
 package rose
 
 //go:generate go run ./gen

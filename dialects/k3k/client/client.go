@@ -1,11 +1,9 @@
-// Package client is a scripted signalling client of the k3k dialect. It behaves as
-// one of the two real clients do: the Mustang client, whose waiters the first
-// message of a type takes away whomever it is about, and which publishes only when
-// all its first subscriptions are up (PROTOCOL.md 13.1, 13.2); or the web client,
-// which knows messages by whom they are about.
+// Package client is a scripted signalling client of the k3k dialect. It imitates one of two real
+// clients. Mustang's listener for a message type is consumed by the first such message, whomever
+// that is about, and it publishes only when its first subscriptions are up (PROTOCOL.md 13.1,
+// 13.2). The web client matches messages by participant.
 //
-// It knows no media: it is handed the client's side of each connection through
-// Config.Peers.
+// It has no media of its own: Config.Peers supplies the peer connections.
 package client
 
 import (
@@ -25,10 +23,10 @@ const (
 	LaterProtocol = "opentalk-signaling-json-v1.0"
 )
 
-// ErrClosed is what calls answer once the connection is over.
+// ErrClosed is returned once the connection has ended.
 var ErrClosed = clientloop.ErrClosed
 
-// Blocked is that the server does not let one into the room.
+// Blocked is the error of a join that the server has refused.
 type Blocked struct {
 	Message string // the last that was told, like "join_blocked" or "banned"; may be empty
 	Close   int    // the code with which the connection was closed; 0: it is open
@@ -59,7 +57,7 @@ type Config struct {
 	// Peers makes the client's side of a connection: publish says that it sends.
 	// nil: the client has no media and subscribes to nothing.
 	Peers func(ctx context.Context, s Session, publish bool) (Negotiator, error)
-	// Web makes the habits those of the web client.
+	// Web imitates the web client instead of Mustang.
 	Web bool
 }
 

@@ -55,7 +55,7 @@ func (c *Client) closePeers() {
 	}
 }
 
-// act is do, but nothing once ctx is over, which may have been ended in the loop.
+// act is Loop.Do, but skips f if ctx has ended by the time the loop gets to it.
 func (c *Client) act(ctx context.Context, f func()) error {
 	err := context.Canceled
 	if lost := c.loop.Do(ctx, func() {

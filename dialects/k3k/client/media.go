@@ -140,8 +140,7 @@ func (s Session) with(key string, v any) map[string]any {
 	return m
 }
 
-// subscribe gets a session of somebody. A real client does not tell anybody when
-// it cannot, either.
+// subscribe subscribes to a session. Like a real client, it gives up silently.
 func (c *Client) subscribe(ctx context.Context, s Session) {
 	offer, err := c.expect(ctx, c.about("sdp_offer", s), "subscribe", s.of())
 	if err != nil {

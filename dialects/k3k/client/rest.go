@@ -25,7 +25,7 @@ type Refusal struct {
 // Error implements error.
 func (r *Refusal) Error() string { return fmt.Sprintf("refused: %d %s", r.Status, r.Code) }
 
-// Pass is what lets into a room, once, within 30 s.
+// Pass is a ticket for one join within 30 s, and its resumption token.
 type Pass struct {
 	Ticket     string `json:"ticket"`
 	Resumption string `json:"resumption"`

@@ -21,7 +21,7 @@ import (
 	"dragoman/dialects/internal/clientloop"
 )
 
-// ErrClosed is what calls answer once the connection is over.
+// ErrClosed is returned once the connection has ended.
 var ErrClosed = clientloop.ErrClosed
 
 // A Negotiator is the client's side of one connection. There is no renegotiation.
@@ -48,9 +48,9 @@ type Config struct {
 	// Peers makes the client's side of a connection. It may be called from several
 	// goroutines. nil: the client has no media and listens to nobody.
 	Peers func(ctx context.Context, u Use) (Negotiator, error)
-	// Blind leaves out listening to others.
+	// Blind keeps the client from listening to others.
 	Blind bool
-	// Web makes the habits those of the browser client.
+	// Web imitates the browser client.
 	Web bool
 	// Mute answers neither events nor pings, as a client that hangs.
 	Mute bool

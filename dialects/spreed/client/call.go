@@ -235,8 +235,8 @@ func (c *Client) onBye(r wire.Received) {
 	c.drop(r.From)
 }
 
-// drop ends a call on this side. The conference is forgotten with the last but
-// one (PROTOCOL.md 12.1).
+// drop ends a call on this side. With fewer than two calls left, the conference is forgotten
+// (PROTOCOL.md 12.1).
 func (c *Client) drop(id string) {
 	x := c.calls[id]
 	if x == nil {

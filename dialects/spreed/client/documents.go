@@ -31,8 +31,7 @@ func handlers() map[string]handle {
 	}
 }
 
-// frame takes what the server says. What has an Iid goes to the request that
-// waits for it, besides.
+// frame handles a document. One with an Iid also goes to the request that waits for it.
 func (c *Client) frame(data []byte) {
 	var r wire.Received
 	if json.Unmarshal(data, &r) != nil {
@@ -51,9 +50,8 @@ func (c *Client) frame(data []byte) {
 	}
 }
 
-// isRoom reports whether a document is a Room: its Type is the type of the room, so
-// that in a room of type Conference it says Conference. The web client takes it for
-// an empty one of those (PROTOCOL.md 5.4).
+// isRoom recognizes a Room document. Its Type is the room's type, so it may say Conference, and
+// the web client then takes it for an empty Conference document (PROTOCOL.md 5.4).
 func isRoom(doc []byte) bool {
 	var d struct{ Name *string }
 	return json.Unmarshal(doc, &d) == nil && d.Name != nil

@@ -10,8 +10,8 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// tokenKey is by what a token connection is known (PROTOCOL.md 11). Both sides count their ids
-// from 0, so two who look at each other's screen have connections of the same id.
+// tokenKey identifies a token connection (PROTOCOL.md 11). The id alone does not: both sides count
+// from 0.
 type tokenKey struct{ remote, token, id string }
 
 // tokenPeer is a peer connection made with a token.

@@ -9,8 +9,8 @@ import (
 // keys are those of what goes from client to client.
 var keys = []string{"type", "sdp", "_conference", "_token", "_id", "sdpMLineIndex", "sdpMid", "candidate"}
 
-// exact reads an object as the other client does: encoding/json takes "_TOKEN" for
-// "_token", too, and would believe the last of both.
+// exact decodes with case-sensitive keys, as the receiving client does. encoding/json would let
+// "_TOKEN" override "_token".
 func exact(data []byte, into any) error {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(data, &fields); err != nil {

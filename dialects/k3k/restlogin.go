@@ -1,0 +1,163 @@
+package k3k
+
+import (
+	"context"
+	"maps"
+	"mime"
+	"net/http"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// issuer handles GET auth/login (PROTOCOL.md 4.2).
+func (d *server) issuer(*request) (reply, error) {
+	_, url := d.env.Login.Issuer()
+	type provider struct {
+		Name string `json:"name"`
+		URL  string `json:"url"`
+	}
+	return reply{body: map[string]provider{"oidc": {"default", url}}}, nil
+}
+
+// login handles POST auth/login.
+func (d *server) login(r *request) (reply, error) {
+	q, err := body[struct {
+		IDToken *string `json:"id_token"`
+	}](r)
+	if err == nil {
+		err = required(q.IDToken != nil)
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	grant, err := d.env.Login.ByIDToken(r.Context(), bridge.Secret(*q.IDToken))
+	switch bridge.CodeOf(err) {
+	case 0:
+	case bridge.BadRequest:
+		d.refused(r.Request, err)
+		return reply{}, &restError{http.StatusBadRequest, "invalid_claims", "the token lacks claims that are needed"}
+	case bridge.Unauthenticated:
+		d.refused(r.Request, err)
+		return reply{}, &expired{"invalid_token"}
+	default:
+		return reply{}, err
+	}
+	a, err := d.enroll(r.Context(), grant, nil)
+	if err != nil {
+		return reply{}, err
+	}
+	if err := d.noteClient(r, a); err != nil {
+		return reply{}, err
+	}
+	return reply{body: struct {
+		Permissions []string `json:"permissions"`
+	}{[]string{}}}, nil
+}
+
+// enroll creates or renews a user's account; a new one gets attrs. One client skips auth/login and
+// comes with an access token alone.
+func (d *server) enroll(ctx context.Context, grant bridge.Grant, attrs map[string]string) (persist.Account, error) {
+	a := persist.Account{
+		ID: persist.AccountOf(grant.User), User: grant.User, Name: grant.Name, Until: grant.Expires, Created: time.Now(), Attrs: attrs,
+	}
+	if p := grant.Profile; p != nil {
+		a.Profile = *p
+		a.First, a.Last, a.Nickname = bridge.SingleLine(p.First), bridge.SingleLine(p.Last), bridge.SingleLine(p.Nickname)
+		for _, name := range []string{p.Nickname, strings.TrimSpace(p.First + " " + p.Last), grant.Name, string(grant.User)} {
+			if name = bridge.SingleLine(name); name != "" {
+				a.Name = name
+				break
+			}
+		}
+	}
+	return d.env.Store.Accounts().LogIn(ctx, a)
+}
+
+// noteClient remembers which client a user has logged in with. Only Mustang sends the content type
+// text/json (PROTOCOL.md 4).
+func (d *server) noteClient(r *request, a persist.Account) error {
+	client := ""
+	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "text/json" {
+		client = mustang
+	}
+	if a.Attrs[attrClient] == client {
+		return nil
+	}
+	_, err := d.env.Store.Accounts().Change(r.Context(), a.ID, func(a *persist.Account) error {
+		a.Attrs = maps.Clone(a.Attrs)
+		if client == "" {
+			delete(a.Attrs, attrClient)
+			return nil
+		}
+		if a.Attrs == nil {
+			a.Attrs = map[string]string{}
+		}
+		a.Attrs[attrClient] = client
+		return nil
+	})
+	return err
+}
+
+// turnServer is one server of a TURN answer (PROTOCOL.md 4.6).
+type turnServer struct {
+	Username string   `json:"username,omitempty"`
+	Password string   `json:"password,omitempty"`
+	TTL      string   `json:"ttl,omitempty"` // when the credentials expire
+	URIs     []string `json:"uris"`
+}
+
+// turn handles GET turn. An invite code will do for guests.
+func (d *server) turn(r *request) (reply, error) {
+	who, err := d.mayTurn(r)
+	if err != nil {
+		return reply{}, err
+	}
+	all := []turnServer{}
+	if d.env.ICE == nil {
+		return servers(who, all), nil
+	}
+	for _, s := range d.env.ICE() {
+		if s.Username != "" && who.Attrs[attrClient] == mustang {
+			continue // it forgets the credentials, and its browser refuses the rest (PROTOCOL.md 4.6)
+		}
+		t := turnServer{URIs: s.URLs}
+		if s.Username != "" {
+			t.Username, t.Password = s.Username, s.Credential
+			t.TTL = decimal(time.Now().Add(s.TTL).Unix())
+		}
+		all = append(all, t)
+	}
+	return servers(who, all), nil
+}
+
+// servers returns the answer to GET turn. Without servers, a user of the web client gets no body.
+// Mustang cannot join without a list, and guests get one because they may use either client
+// (PROTOCOL.md 4.6).
+func servers(who persist.Account, all []turnServer) reply {
+	if len(all) == 0 && !who.ID.IsZero() && who.Attrs[attrClient] != mustang {
+		return empty()
+	}
+	return reply{body: all}
+}
+
+// mayTurn returns who asks; a guest with an invite is zero.
+func (d *server) mayTurn(r *request) (persist.Account, error) {
+	var code persist.InviteCode
+	if code.UnmarshalText([]byte(bearer(r.Request))) == nil {
+		_, err := d.invited(r.Context(), code)
+		if bridge.CodeOf(err) == bridge.NotFound {
+			return persist.Account{}, &expired{"invalid_token"}
+		}
+		return persist.Account{}, err
+	}
+	return d.account(r.Request)
+}
+
+// guestTurn handles POST turn, which one client sends by mistake as a guest, without credentials.
+// It cannot join unless it gets an array (PROTOCOL.md 4.6).
+func (d *server) guestTurn(*request) (reply, error) {
+	return reply{body: []turnServer{}}, nil
+}

@@ -1,0 +1,366 @@
+package k3k
+
+import (
+	"crypto/md5" //nolint:gosec // as the services of pictures have it
+	"crypto/subtle"
+	"encoding/hex"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects"
+)
+
+// opens reports whether a password is that of a room, which has one.
+func opens(r persist.StoredRoom, given string) bool {
+	return subtle.ConstantTimeCompare([]byte(r.Spec.Secrets[bridge.Speaker]), []byte(given)) == 1
+}
+
+func (d *server) credentials(r *request) bridge.Credentials {
+	return bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request)}
+}
+
+// probeJoin finds out whether a running room would refuse a client, by a hidden join and leave.
+func (d *server) probeJoin(r *request, p pass) error {
+	s, err := d.env.Host.Join(r.ctx(), bridge.JoinRequest{
+		Room: p.Room, User: p.User, Kind: bridge.Service, Dialect: Name,
+		Remote: dialects.Remote(r.Request), Secret: bridge.Secret(p.Secret), Invited: !p.ByName,
+	})
+	switch bridge.CodeOf(err) {
+	case 0:
+		return s.Leave(r.ctx(), bridge.ByWish)
+	case bridge.NotFound, bridge.RoomLocked, bridge.RoomFull, bridge.Forbidden: // it waits
+		return nil // told when it joins
+	case bridge.WrongSecret, bridge.Unauthenticated:
+		who := d.credentials(r)
+		who.Room = p.Room
+		d.env.Gate.Failed(who)
+	case bridge.Banned:
+		return &restError{http.StatusForbidden, "banned_from_room", "you have been banned from this room"}
+	}
+	return passwordError(err)
+}
+
+// verify handles POST invite/verify (PROTOCOL.md 4.5).
+func (d *server) verify(r *request) (reply, error) {
+	q, err := body[struct {
+		Code *persist.InviteCode `json:"invite_code"`
+	}](r)
+	if err == nil {
+		err = required(q.Code != nil)
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	who := d.credentials(r)
+	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
+		return reply{}, err
+	}
+	i, err := d.invited(r.ctx(), *q.Code)
+	if err == nil && !i.Good(time.Now()) {
+		err = bridge.Errorf(bridge.NotFound, "there is no such invite")
+	}
+	if bridge.CodeOf(err) == bridge.NotFound {
+		d.env.Gate.Failed(who)
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	at, err := d.find(r.ctx(), RoomUUID(i.Room))
+	if err != nil {
+		return reply{}, err
+	}
+	secured := at.stored != nil && password(*at.stored) != nil
+	if at.stored == nil {
+		info, err := d.env.Host.Lookup(r.ctx(), at.id)
+		if err != nil {
+			return reply{}, err
+		}
+		secured = info.Secured[bridge.Speaker] && info.Secured[bridge.Listener]
+	}
+	return reply{body: struct {
+		Room     string `json:"room_id"`
+		Password bool   `json:"password_required"`
+	}{RoomUUID(i.Room), secured}}, nil
+}
+
+// byName handles POST names, our own extension: it returns the ids of a named room. If allowed, it
+// creates the room with the given password; an existing room keeps its own.
+func (d *server) byName(r *request) (reply, error) {
+	q, err := body[struct {
+		Name     string           `json:"name"`
+		Password optional[string] `json:"password"`
+	}](r)
+	secured := roomFields{Password: q.Password}
+	if err == nil {
+		err = secured.check()
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	room, err := bridge.Normalize(q.Name)
+	if err != nil {
+		return reply{}, err
+	}
+	if _, err := d.env.Gate.Admit(r.ctx(), bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request), Room: room}); err != nil {
+		return reply{}, err
+	}
+	if _, err = d.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && d.cfg.Create {
+		c := d.cfg.Room
+		err = d.env.Host.Create(r.ctx(), bridge.Spec{
+			ID: room, Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat,
+			EmptyTimeout: c.stays(), Secrets: passwordSecrets(secured.password()), Maker: bridge.Maker{Remote: dialects.Remote(r.Request)},
+		})
+		if bridge.CodeOf(err) == bridge.Exists {
+			err = nil
+		}
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	return reply{body: struct {
+		Room   string `json:"room_id"`
+		Invite string `json:"invite_code"`
+	}{RoomUUID(room), InviteUUID(room)}}, nil
+}
+
+// roomDoc is the resource of a room (PROTOCOL.md 4.5).
+type roomDoc struct {
+	ID          bridge.RoomID `json:"id"`
+	CreatedBy   publicProfile `json:"created_by"`
+	CreatedAt   stamp         `json:"created_at"`
+	Password    *string       `json:"password"`
+	WaitingRoom bool          `json:"waiting_room"`
+}
+
+func (d *server) roomDoc(r *request, room persist.StoredRoom) (roomDoc, error) {
+	creator, err := d.profileOf(r.ctx(), room.Creator)
+	return roomDoc{room.Spec.ID, creator, stamp(room.Created), password(room), room.Spec.WaitingRoom}, err
+}
+
+// ownRoom returns the stored room of a request to its creator and, if guest is set, to those who
+// may join it.
+func (d *server) ownRoom(r *request, guest bool) (persist.StoredRoom, error) {
+	at, err := d.find(r.ctx(), r.PathValue("room"))
+	if err != nil {
+		return persist.StoredRoom{}, err
+	}
+	if at.stored == nil {
+		return persist.StoredRoom{}, denied // nobody's
+	}
+	if at.stored.Creator == r.me.ID {
+		return *at.stored, nil
+	}
+	may, err := d.mayStart(r.ctx(), r.me, *at.stored)
+	if err == nil && (!may || !guest) {
+		err = denied
+	}
+	return *at.stored, err
+}
+
+func (d *server) listRooms(r *request) (reply, error) {
+	per, err := number(r, "per_page", 30, 1, 100)
+	if err != nil {
+		return reply{}, err
+	}
+	page, err := number(r, "page", 1, 1, 1<<20)
+	if err != nil {
+		return reply{}, err
+	}
+	rooms, n, err := d.env.Store.Rooms().List(r.ctx(), r.me.ID, (page-1)*per, per)
+	if err != nil {
+		return reply{}, err
+	}
+	all := []roomDoc{}
+	for _, room := range rooms {
+		doc, err := d.roomDoc(r, room)
+		if err != nil {
+			return reply{}, err
+		}
+		all = append(all, doc)
+	}
+	return reply{body: all, header: pages(r, page, max(1, (n+per-1)/per))}, nil
+}
+
+// pages makes the links of an answer in pages (RFC 8288).
+func pages(r *request, page, last int) http.Header {
+	var links []string
+	add := func(rel string, n int) {
+		if n < 1 || n > last {
+			return
+		}
+		links = append(links, link(r, "page", strconv.Itoa(n), rel))
+	}
+	add("first", 1)
+	add("prev", page-1)
+	add("next", page+1)
+	add("last", last)
+	return http.Header{"Link": {strings.Join(links, ", ")}}
+}
+
+// link is one link to the same list.
+func link(r *request, key, value, rel string) string {
+	u := *r.URL
+	q := u.Query()
+	q.Set(key, value)
+	u.RawQuery = q.Encode()
+	u.Path = strings.TrimSuffix(dialects.Base(r.Request), "/") + u.Path
+	return "<" + u.RequestURI() + `>; rel="` + rel + `"`
+}
+
+// number reads a number of the query.
+func number(r *request, key string, usual, least, most int) (int, error) {
+	text := r.URL.Query().Get(key)
+	if text == "" {
+		return usual, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < least || n > most {
+		return 0, &invalidField{key, "out_of_range", "the number is out of range"}
+	}
+	return n, nil
+}
+
+func decimal(n int64) string { return strconv.FormatInt(n, 10) }
+
+// roomFields are the fields of a request that creates or changes a room.
+type roomFields struct {
+	Password    optional[string] `json:"password"`
+	WaitingRoom *bool            `json:"waiting_room"`
+}
+
+// check checks the length of the password.
+func (f roomFields) check() error {
+	if p := f.Password.v; p != nil && (*p == "" || len(*p) > longestTitle) {
+		return &invalidField{"password", "invalid_length", "the password is too short or too long"}
+	}
+	return nil
+}
+
+func (f roomFields) password() string {
+	if f.Password.v == nil {
+		return ""
+	}
+	return *f.Password.v
+}
+
+func (f roomFields) waits() bool { return f.WaitingRoom != nil && *f.WaitingRoom }
+
+// apply changes a room.
+func (f roomFields) apply(room *persist.StoredRoom) {
+	if f.Password.set {
+		setPassword(room, f.password())
+	}
+	if f.WaitingRoom != nil {
+		room.Spec.WaitingRoom = *f.WaitingRoom
+	}
+	room.Updated = time.Now()
+}
+
+func (d *server) makeRoom(r *request) (reply, error) {
+	q, err := body[roomFields](r)
+	if err == nil {
+		err = q.check()
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	if err := d.mayKeep(r); err != nil {
+		return reply{}, err
+	}
+	room := d.newRoom(r.me.ID, "", q.password(), q.waits())
+	if err := d.env.Store.Rooms().Create(r.ctx(), room); err != nil {
+		return reply{}, err
+	}
+	doc, err := d.roomDoc(r, room)
+	return reply{body: doc}, err
+}
+
+// mayKeep answers TooMany to a user who has many rooms already.
+func (d *server) mayKeep(r *request) error {
+	_, n, err := d.env.Store.Rooms().List(r.ctx(), r.me.ID, 0, 1)
+	if err == nil && n >= d.cfg.Limits.Rooms {
+		err = bridge.Errorf(bridge.TooMany, "you have %d rooms and events: delete some (dialects.k3k.limits.rooms)", n)
+	}
+	return err
+}
+
+func (d *server) getRoom(r *request) (reply, error) {
+	room, err := d.ownRoom(r, true)
+	if err != nil {
+		return reply{}, err
+	}
+	doc, err := d.roomDoc(r, room)
+	return reply{body: doc}, err
+}
+
+func (d *server) changeRoom(r *request) (reply, error) {
+	q, err := body[roomFields](r)
+	if err == nil {
+		err = q.check()
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	room, err := d.ownRoom(r, false)
+	if err != nil {
+		return reply{}, err
+	}
+	room, err = d.env.Store.Rooms().Change(r.ctx(), room.Spec.ID, func(room *persist.StoredRoom) error {
+		q.apply(room)
+		return nil
+	})
+	if err == nil {
+		err = d.changed(r, room, q)
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	doc, err := d.roomDoc(r, room)
+	return reply{body: doc}, err
+}
+
+// changed gives a running room its new password. The stored waiting room setting only applies when
+// a room starts (PROTOCOL.md 10).
+func (d *server) changed(r *request, room persist.StoredRoom, f roomFields) error {
+	if !f.Password.set {
+		return nil
+	}
+	return unlessStopped(d.command(r.ctx(), room.Spec.ID, bridge.SetSecrets{Secrets: room.Spec.Secrets}))
+}
+
+// unlessStopped drops the error that a room is not running.
+func unlessStopped(err error) error {
+	if code := bridge.CodeOf(err); code == bridge.NotFound || code == bridge.Closed {
+		return nil
+	}
+	return err
+}
+
+func (d *server) deleteRoom(r *request) (reply, error) {
+	room, err := d.ownRoom(r, false)
+	if err == nil {
+		err = d.env.Store.Rooms().Delete(r.ctx(), room.Spec.ID)
+	}
+	if err == nil {
+		err = unlessStopped(d.command(r.ctx(), room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
+	}
+	return empty(), err
+}
+
+func (d *server) roomTariff(r *request) (reply, error) {
+	room, err := d.ownRoom(r, true)
+	return reply{body: d.tariff(bridge.Info{Max: room.Spec.Max})}, err
+}
+
+// avatar returns the avatar URL for a mail address.
+func (d *server) avatar(mail string) string {
+	if d.cfg.AvatarPrefix == "" {
+		return ""
+	}
+	sum := md5.Sum([]byte(strings.ToLower(strings.TrimSpace(mail)))) //nolint:gosec // as above
+	return d.cfg.AvatarPrefix + hex.EncodeToString(sum[:])
+}

@@ -1,0 +1,133 @@
+package nkmedia
+
+import (
+	"context"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// update handles update_media (PROTOCOL.md 8.7). Only what is given changes.
+func (m *media) update(ctx context.Context, q *request) (any, error) {
+	was := m.mute
+	if q.v.has("mute_audio") {
+		m.mute.audio = q.v.flag("mute_audio")
+	}
+	if q.v.has("mute_video") {
+		m.mute.video = q.v.flag("mute_video")
+	}
+	if m.peer == nil {
+		return nil, nil // in the waiting room: the new state applies on admission
+	}
+	if m.kind == listen {
+		return nil, m.prefer(m.pub)
+	}
+	for track, k := range map[bridge.Track]struct{ told, muted, before bool }{
+		bridge.Audio: {m.tracks.audio && q.v.has("mute_audio"), m.mute.audio, was.audio},
+		bridge.Video: {m.tracks.video && q.v.has("mute_video"), m.mute.video, was.video},
+	} {
+		if !k.told {
+			continue
+		}
+		// Set the state even if the client repeats itself: a moderator may have changed it since.
+		err := m.seat.session.Do(ctx, bridge.SetTrack{ID: m.pub, Track: track, Muted: k.muted})
+		if err != nil && k.muted != k.before {
+			m.mute = was
+			return nil, err
+		}
+	}
+	if q.v.has("bitrate") {
+		return nil, mediaFault(m.peer.Limit(q.v.number("bitrate")))
+	}
+	return nil, nil
+}
+
+// updateForeign mutes or unmutes another member, if the room allows it. A member who has muted
+// itself stays muted.
+func (s *speaker) updateForeign(ctx context.Context, q *request) (any, error) {
+	p, err := s.member(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	var all []bridge.Command
+	for track, name := range []string{"mute_audio", "mute_video"} {
+		if q.v.has(name) {
+			on := q.v.flag(name)
+			all = append(all, bridge.Mute{Targets: []bridge.ParticipantID{p.owner}, Track: bridge.Track(track), Force: on, Off: !on})
+		}
+	}
+	return nil, s.moderate(ctx, p, all...)
+}
+
+// fitTime is how long we wait for the engine to report that a stream does not fit a connection.
+const fitTime = 20 * time.Millisecond
+
+// setType handles set_type: another publisher of the same conference, on the same
+// connection (PROTOCOL.md 8.8).
+func (m *media) setType(ctx context.Context, q *request) (any, error) {
+	switch {
+	case q.v.text("type") != listen || m.kind != listen:
+		return nil, refuse(notImplemented)
+	case q.v.text("publisher_id") == "":
+		return nil, refuse(missingField, "publisher_id")
+	case m.answer == nil || m.changing:
+		return nil, refuse(invalidOperation)
+	}
+	p, ok := m.s.searchIn(ctx, []bridge.RoomID{m.seat.room}, q.v.text("publisher_id"))
+	if !ok || p.role != publisher {
+		return nil, refuse(invalidPublisher)
+	}
+	if m.tracks.and(p.has).none() {
+		return nil, refuse(incompatible)
+	}
+	if p.pub == m.pub {
+		q.after(func(ctx context.Context) error { return m.tell(ctx, "type", m.typed()) })
+		return nil, nil
+	}
+	old := m.pub
+	if err := m.change(p.pub, m.tracks.and(p.has)); err != nil {
+		return nil, err
+	}
+	m.changing = true
+	m.s.c.After(fitTime, func(ctx context.Context) error { return m.switched(ctx, q, p, old) })
+	return nil, errLater
+}
+
+// change sends another publication on the existing m-lines.
+func (m *media) change(to bridge.PublicationID, tracks kinds) error {
+	m.unfit = false
+	if err := m.peer.Drop(m.pub); err != nil {
+		return mediaFault(err)
+	}
+	if err := m.send(to, tracks); err != nil {
+		_ = m.send(m.pub, m.tracks) // the first error says more
+		return err
+	}
+	m.pub, m.heard = to, kinds{true, true} // on the lines that the client has wanted
+	return nil
+}
+
+// switched answers set_type after fitTime. If the new stream does not fit, the old one is
+// restored.
+func (m *media) switched(ctx context.Context, q *request, p place, old bridge.PublicationID) error {
+	m.changing = false
+	if m.ended {
+		return q.answer(ctx, nil, refuse(sessionNotFound))
+	}
+	if m.unfit {
+		if err := m.change(old, m.tracks); err != nil {
+			m.s.log.Info("the stream before is gone", "err", err)
+			if err := q.answer(ctx, nil, refuse(incompatible)); err != nil {
+				return err
+			}
+			return m.end(ctx, publisherStopped)
+		}
+		return q.answer(ctx, nil, refuse(incompatible))
+	}
+	m.of = p.id
+	if err := m.seat.note(ctx, m, "l"+m.of); err != nil {
+		return q.answer(ctx, nil, err)
+	}
+	q.after(func(ctx context.Context) error { return m.tell(ctx, "type", m.typed()) })
+	return q.answer(ctx, nil, nil)
+}

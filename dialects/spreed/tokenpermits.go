@@ -1,0 +1,116 @@
+package spreed
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/dialects/spreed/wire"
+)
+
+// permits are the allowed token connections between this client and other Spreed clients: those
+// without media, and those of a sender who may share a screen. Their media bypasses the bridge, so
+// only their signalling can be refused (PROTOCOL.md 11).
+type permits struct{ known []string }
+
+// maxPermits is how many tokens are remembered for candidates, the latest.
+const maxPermits = 64
+
+// description reports whether a description for a token connection may pass. self and x are the
+// permissions of the client and the recipient.
+func (p *permits) description(self, x bridge.Permissions, d wire.Description) bool {
+	sends, gets := mediaDirections(d.SDP)
+	if sends && !self.Has(bridge.PublishScreen) || gets && !x.Has(bridge.PublishScreen) {
+		return false
+	}
+	if !slices.Contains(p.known, d.Token) {
+		p.known = append(p.known, d.Token)
+		p.known = p.known[max(0, len(p.known)-maxPermits):]
+	}
+	return true
+}
+
+// candidate reports the same for a candidate, which does not say what it is for.
+func (p *permits) candidate(self, x bridge.Permissions, c wire.ICE) bool {
+	return self.Has(bridge.PublishScreen) && x.Has(bridge.PublishScreen) || slices.Contains(p.known, c.Token)
+}
+
+// mediaDirections reports whether the author of a description can send or receive media with it. An
+// unreadable description can do both.
+func mediaDirections(sdp string) (sends, gets bool) {
+	if !strings.HasPrefix(sdp, "v=0") {
+		return true, true
+	}
+	usual, ways := "sendrecv", []string{} // of the description, of each section with media
+	media := false
+	for line := range strings.Lines(sdp) {
+		kind, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		switch f := strings.Fields(value); {
+		case kind == "m" && len(f) > 1:
+			if media = f[0] != "application" && f[1] != "0"; media {
+				ways = append(ways, usual)
+			}
+		case kind != "a" || !slices.Contains([]string{"sendrecv", "sendonly", "recvonly", "inactive"}, value):
+		case media:
+			ways[len(ways)-1] = value
+		case len(ways) == 0:
+			usual = value
+		}
+	}
+	both := slices.Contains(ways, "sendrecv")
+	return both || slices.Contains(ways, "sendonly"), both || slices.Contains(ways, "recvonly")
+}
+
+// mayTalk reports whether a participant may send audio and video. If not, its media must go
+// through the bridge, where it can be stopped.
+func mayTalk(can bridge.Permissions) bool { return can.Has(bridge.PublishAudio | bridge.PublishVideo) }
+
+// restricted restarts the calls with other Spreed clients after a change of permissions. Ending a
+// call is the only way to stop media that goes from client to client.
+func (m *meeting) restricted(ctx context.Context, was, is bridge.Permissions, others ...*member) error {
+	hidden, relayed := was.Has(bridge.PublishScreen) && !is.Has(bridge.PublishScreen), m.s.cfg.Peers == peersRelay
+	anew := false
+	for _, x := range others {
+		l := m.calls.legs[x.ID]
+		switch {
+		case x.virtual() || !m.key.automatic():
+		case relayed && (hidden || mayTalk(was) != mayTalk(is)):
+			if l != nil {
+				m.calls.remove(ctx, l)
+			}
+			if err := m.calls.bye(x, ""); err != nil {
+				return err
+			}
+			anew = true
+		case hidden && l != nil && l.screen != "":
+			if err := m.calls.renew(ctx, l); err != nil {
+				return err
+			}
+		}
+	}
+	if anew {
+		return m.calls.announce(ctx)
+	}
+	return nil
+}
+
+// intrudes reports whether a document from outside the room claims to belong to its conference.
+// Clients would accept such a call without asking.
+func (m *meeting) intrudes(from bridge.ParticipantID, doc []byte) bool {
+	if m == nil || m.members[from] != nil {
+		return false
+	}
+	var d struct {
+		ID    string `json:"Id"`
+		Offer wire.Description
+	}
+	_ = json.Unmarshal(doc, &d) // most documents have neither
+	for _, conference := range []string{d.ID, d.Offer.Conference} {
+		if conference != "" && (conference == m.key.String() || conference == m.calls.conference) {
+			return true
+		}
+	}
+	return false
+}
