@@ -1,27 +1,73 @@
 package media
 
-import "net/netip"
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+)
 
-// AdvertisedAddrs returns the UDP addresses that clients are told for media, and the local
-// address that stands behind each.
-func (e *Engine) AdvertisedAddrs() map[netip.AddrPort]netip.AddrPort {
-	told := map[netip.AddrPort]netip.AddrPort{}
-	for _, socket := range e.reach.Offered() {
-		if len(e.advertise) == 0 {
-			told[socket] = socket
+// address is one entry of Advertise.
+type address struct {
+	public netip.Addr
+	port   uint16     // 0: that of the socket
+	local  netip.Addr // invalid: any
+}
+
+func parseAdvertise(list []string) ([]address, error) {
+	var all []address
+	for _, text := range list {
+		a, err := parseAddress(text)
+		if err != nil {
+			return nil, fmt.Errorf("advertise: %q: %w", text, err)
 		}
-		for _, a := range e.advertise {
-			if a.local.IsValid() && a.local != socket.Addr() || a.public.Is4() != socket.Addr().Is4() {
-				continue
-			}
-			public := netip.AddrPortFrom(a.public, socket.Port())
-			if a.port != 0 {
-				public = netip.AddrPortFrom(a.public, a.port)
-			}
-			if _, taken := told[public]; !taken {
-				told[public] = socket
-			}
+		all = append(all, a)
+	}
+	return all, nil
+}
+
+func parseAddress(text string) (a address, err error) {
+	public, local, mapped := strings.Cut(text, "/")
+	if mapped {
+		if a.local, err = netip.ParseAddr(local); err != nil {
+			return a, errors.New("the local address is none")
 		}
 	}
-	return told
+	if a.public, err = netip.ParseAddr(public); err == nil {
+		return a, nil
+	}
+	ap, err := netip.ParseAddrPort(public)
+	if err != nil || ap.Port() == 0 {
+		return a, errors.New("want address, address:port, and either with /local")
+	}
+	a.public, a.port = ap.Addr(), ap.Port()
+	return a, nil
+}
+
+// advertised turns a candidate (RFC 8839, 5.1) of the machine's into those that
+// clients are told. Component 2 is left out: there is no RTCP of its own.
+func advertised(candidate string, list []address) []string {
+	f := strings.Fields(candidate)
+	if len(f) < 8 || f[1] != "1" {
+		return nil
+	}
+	local, err := netip.ParseAddr(f[4])
+	if err != nil || len(list) == 0 {
+		return []string{candidate}
+	}
+	var all []string
+	for _, a := range list {
+		if a.local.IsValid() && a.local != local || a.public.Is4() != local.Is4() {
+			continue
+		}
+		out := slices.Clone(f)
+		out[4] = a.public.String()
+		if a.port != 0 {
+			out[5] = strconv.Itoa(int(a.port))
+		}
+		all = append(all, strings.Join(out, " "))
+	}
+	return all
 }

@@ -1,13 +1,13 @@
-// Package media is the bridge's SFU. It implements bridge.Media on Pion: ICE,
-// DTLS, SRTP and SCTP are Pion's, what happens to packets between is not.
+// Package media is the bridge's SFU. It implements bridge.Media, with Pion for ICE, DTLS
+// and SCTP.
 //
-// An Engine has the sockets, the publications of this node, and its peers. A peer
-// is one PeerConnection: its incoming m-lines feed publications, its outgoing
-// ones are subscriptions of them. Package forward connects the two.
+// An Engine has the sockets and the publications of this node. Packets enter through a
+// peer (a client's PeerConnection), a Relay (another node) or an Inlet (a program). Each
+// of the three owns a flow, which routes RTP and handles RTCP. Package forward connects
+// the receivers of one flow to the senders of others, and to Outlets.
 //
-// Pion hands every decrypted packet to a buffer of ours (inbound.go) instead of
-// queueing it for a goroutine per track; from there to the subscribers' sockets
-// it is one call. There are no interceptors.
+// A packet is forwarded in the goroutine that decrypted it. There are no interceptors,
+// and no queue or goroutine per track.
 //
 // Locks. A peer's negotiation is guarded by its mu, the engine's maps by the
 // engine's. A peer's mu may be held while the engine's is taken, and either while

@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"sync"
 	"testing"
 	"time"
 
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
+	"dragoman/media/internal/secure"
+	"dragoman/media/internal/socket"
 	"dragoman/media/port"
 	"dragoman/media/srtp"
 )
@@ -17,14 +20,14 @@ import (
 // fanOut forwards pictures of one layer to n subscribers in a loop of a real
 // port, encrypted, over loopback to a socket that nobody reads.
 type fanOut struct {
-	engine Engine // as far as links need it
-	layer  *forward.Layer
-	seq    uint16
-	body   []byte
-	now    int64
-	burst  forward.Burst
-	job    func(out *port.Batch)
-	done   chan struct{}
+	port  *port.Port
+	layer *forward.Layer
+	seq   uint16
+	body  []byte
+	now   int64
+	burst forward.Burst
+	job   func(out *port.Batch)
+	done  chan struct{}
 }
 
 // RequestKey implements forward.Upstream.
@@ -72,17 +75,21 @@ func newFanOut(tb testing.TB, n int) *fanOut {
 	f.layer = source.Add(forward.Spec{Codec: forward.VP8, Rate: 90000, SSRC: 1})
 	track := forward.NewTrack()
 	track.Feed(source, 1)
-	f.engine.rooms.New = func() any { return new([]byte) }
+	clock := timebase{time.Now()}
+	if f.port, err = port.Open(port.Config{Addr: "127.0.0.1:0", Buffer: socket.BufferSize, Now: clock.now}); err != nil {
+		tb.Fatal(err)
+	}
 	for i := range n {
 		send, err := srtp.NewSender(srtp.GCM128, srtp.Keys{Key: make([]byte, 16), Salt: make([]byte, 12)})
 		if err != nil {
 			tb.Fatal(err)
 		}
-		l := &link{p: &peer{e: &f.engine}}
-		l.send.Store(send)
-		l.udp.Store(port.NewTarget(sink.LocalAddr().(*net.UDPAddr).AddrPort()))
-		w := &rtpWriter{link: l, ssrc: uint32(i)}
-		w.agree(forward.Extensions{Time: 3, Number: 4}, &estimate.History{})
+		l := secure.NewLink(secure.Config{Lock: new(sync.Mutex), Port: f.port})
+		l.Start(send, nil)
+		l.SelectTarget(port.NewTarget(sink.LocalAddr().(*net.UDPAddr).AddrPort()))
+		w := new(secure.Writer)
+		w.Init(l, uint32(i))
+		w.SetExtensions(forward.Extensions{Time: 3, Number: 4}, &estimate.History{})
 		d := forward.NewDown(forward.DownConfig{SSRC: uint32(i), Rate: 90000, Writer: w})
 		d.SetFormats(forward.Formats{0: 96})
 		d.SetLive(true)
@@ -94,13 +101,9 @@ func newFanOut(tb testing.TB, n int) *fanOut {
 // run does a job in a loop.
 func (f *fanOut) run(tb testing.TB, job func(out *port.Batch)) {
 	tb.Helper()
-	begin := time.Now()
-	p, err := port.Open(port.Config{Addr: "127.0.0.1:0", Buffer: socketBuffer, Now: func() int64 { return int64(time.Since(begin)) }})
-	if err != nil {
-		tb.Fatal(err)
-	}
+	p := f.port
 	defer p.Close()
-	f.job, f.engine.port = job, p
+	f.job = job
 	conn, err := p.Mux(f).GetConn("a", p.LocalAddr())
 	if err != nil {
 		tb.Fatal(err)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"dragoman/bridge/bridgetest/fileorder"
 )
 
 // Media stands on bridge and Pion, and on nothing else of ours. Package forward
@@ -13,7 +15,12 @@ import (
 func TestImports(t *testing.T) {
 	allowed := []string{"dragoman/bridge", "dragoman/media", "github.com/pion/", "golang.org/x/"}
 	pure := []string{"dragoman/bridge"}
-	rules := map[string][]string{"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "pages": {"golang.org/x/sys/"}}
+	rules := map[string][]string{
+		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "pages": {"golang.org/x/sys/"},
+		"internal/codec":  {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
+		"internal/socket": {"dragoman/media/port", "github.com/pion/", "golang.org/x/"},
+		"internal/secure": {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/internal/socket", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
+	}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() || strings.Contains(path, "testdata") {
 			return err
@@ -22,7 +29,7 @@ func TestImports(t *testing.T) {
 		if err != nil {
 			return nil //nolint:nilerr // a folder without Go files
 		}
-		list, strict := rules[path]
+		list, strict := rules[filepath.ToSlash(path)]
 		if !strict {
 			list = allowed
 		}
@@ -44,3 +51,5 @@ func TestImports(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestFileOrder(t *testing.T) { fileorder.Check(t, ".") }

@@ -3,13 +3,14 @@ package media
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
+	"github.com/pion/rtcp"
+
 	"dragoman/bridge"
 	"dragoman/media/forward"
-	"dragoman/media/sdp"
+	"dragoman/media/internal/codec"
 )
 
 // Inlet feeds a publication with RTP that comes from neither a client nor another node:
@@ -17,13 +18,16 @@ import (
 // the program does that. All methods may be called from any goroutine, but not by what
 // NewInlet was given.
 type Inlet struct {
-	e    *Engine
-	p    *peer // without a PeerConnection
-	key  func(rid string)
-	of   *taken
-	shut atomic.Uint64 // packets behind a closed gate
+	flow flow
 
-	mu      sync.Mutex // guards what follows; taken before the peer's arriving
+	e       *shared
+	onClose func(*Inlet)
+	done    chan struct{} // closed after Close
+	key     func(rid string)
+	feed    *feed
+	shut    atomic.Uint64 // packets behind a closed gate
+
+	mu      sync.Mutex // guards what follows; taken before the flow's arriving
 	closed  bool
 	next    uint32 // SSRC that was given last
 	streams map[uint32]*InletStream
@@ -36,60 +40,57 @@ type InletStream struct {
 	rid   string
 	pt    uint8 // of its format
 
-	// Guarded by the peer's arriving.
+	// Guarded by the flow's arriving.
 	sink   sink
 	closed bool
 }
 
-// NewInlet opens the way into a publication. key is asked for a key frame of a layer, at
-// most twice a second for each; it does not wait, and does not call back. Exists: a client
-// of this node, a relay or another inlet feeds the publication; a client or a relay that
-// comes later takes it over with its first packet.
-func (e *Engine) NewInlet(id bridge.PublicationID, key func(rid string)) (*Inlet, error) {
-	in := &Inlet{e: e, key: key, p: newFar(e, e.log.With("inlet", id)), streams: map[uint32]*InletStream{}}
-	in.p.inlet, in.p.quit = in, make(chan struct{})
-	of, err := in.p.take(id, (*publication).fed)
-	if err != nil {
+func newInlet(e *shared, id bridge.PublicationID, key func(rid string), onClose func(*Inlet)) (*Inlet, error) {
+	in := &Inlet{e: e, key: key, onClose: onClose, done: make(chan struct{}), streams: map[uint32]*InletStream{}}
+	e.initServerFlow(&in.flow, in)
+	var err error
+	if in.feed, err = newFeed(&in.flow, &e.pubs, id, (*publication).fed); err != nil {
 		return nil, err
 	}
-	in.of = of
-	ins := of.ins[:]
-	in.p.feedback.ins.Store(&ins)
-	in.p.connected.Store(true)
-	e.mu.Lock()
-	if e.closed {
-		e.mu.Unlock()
-		e.pubs.release(of.pub)
-		return nil, bridge.Errorf(bridge.Unavailable, "the media engine is closed")
-	}
-	e.inlets[in] = true
-	e.publish()
-	e.mu.Unlock()
-	for _, t := range of.ins {
-		t.feed(of.pub, e.now())
-	}
-	e.nudge()
+	in.flow.setTracks(in.feed.ins[:], nil)
+	in.flow.connected.Store(true)
 	return in, nil
 }
 
-// Offer says what can be had, lowest layer first, and which gates are open: what comes to
-// a closed one goes nowhere. Before the first Offer both are closed.
-func (in *Inlet) Offer(o RelayOffer) {
+// start makes the inlet the source of its publication.
+func (in *Inlet) start() {
+	for _, t := range in.feed.ins {
+		t.attach(in.feed.pub, in.e.now())
+	}
+	in.e.demand.signal()
+}
+
+// requestKeyFrame implements flowOwner.
+func (in *Inlet) requestKeyFrame(_ *receiver, l *forward.Layer) { in.key(l.RID) }
+
+// The rest of flowOwner is empty: an inlet has no network and sends nothing.
+func (*Inlet) sendRTCP([]rtcp.Packet) {}
+func (*Inlet) checkTimeout(int64)     {}
+func (*Inlet) allocateLayers(int64)   {}
+
+// SetAvailability says what can be had, lowest layer first, and which gates are open: what comes to
+// a closed one goes nowhere. Before the first call both are closed.
+func (in *Inlet) SetAvailability(o Availability) {
 	in.mu.Lock()
 	if in.closed {
 		in.mu.Unlock()
 		return
 	}
-	in.p.arriving.Lock()
-	for i, was := range in.of.open {
+	in.flow.arriving.Lock()
+	for i, was := range in.feed.open {
 		if was && !o.Open[i] {
 			in.clear(bridge.Track(i)) //nolint:gosec // one of two
 		}
 	}
-	in.of.offered(o)
-	in.p.arriving.Unlock()
+	in.feed.setAvailability(o)
+	in.flow.arriving.Unlock()
 	in.mu.Unlock()
-	in.e.nudge()
+	in.e.demand.signal()
 }
 
 // clear ends all layers of a track, which begin anew with their next packet. Both locks
@@ -100,7 +101,7 @@ func (in *Inlet) clear(track bridge.Track) {
 			s.sink.stream = nil
 		}
 	}
-	to, now := in.of.ins[track], in.e.now()
+	to, now := in.feed.ins[track], in.e.now()
 	for _, l := range *to.layers.Load() {
 		to.drop(l.RID, now)
 	}
@@ -108,20 +109,20 @@ func (in *Inlet) clear(track bridge.Track) {
 
 // open reports whether a gate is open.
 func (in *Inlet) open(track bridge.Track) bool {
-	in.p.arriving.Lock()
-	defer in.p.arriving.Unlock()
-	return in.of.open[track]
+	in.flow.arriving.Lock()
+	defer in.flow.arriving.Unlock()
+	return in.feed.open[track]
 }
 
-// Take makes place for a layer, of a codec by its name, "VP8", with its format parameters
+// AddStream makes place for a layer, of a codec by its name, "VP8", with its format parameters
 // behind a semicolon if they matter: "H264;packetization-mode=1;profile-level-id=42e01f".
 // It takes the place of the stream that had the layer. NotSupported: the engine does not
 // have the codec.
-func (in *Inlet) Take(track bridge.Track, rid, codec string) (*InletStream, error) {
+func (in *Inlet) AddStream(track bridge.Track, rid, format string) (*InletStream, error) {
 	if track > bridge.Video {
 		return nil, bridge.Errorf(bridge.BadRequest, "there is no such track")
 	}
-	n, err := codecNumber(track, codec)
+	n, err := codec.ByName(kindOf(track), format)
 	if err != nil {
 		return nil, err
 	}
@@ -137,28 +138,12 @@ func (in *Inlet) Take(track bridge.Track, rid, codec string) (*InletStream, erro
 		}
 	}
 	in.next++
-	to := in.of.route(track, rid, in.next)
+	to := in.feed.route(track, rid, in.next)
 	to.in.route.Store(to)
-	s := &InletStream{in: in, track: track, rid: rid, pt: formats[n].pt, sink: sink{p: in.p, ssrc: in.next}}
-	s.sink.follow(to, rid)
+	s := &InletStream{in: in, track: track, rid: rid, pt: codec.Formats[n].PT, sink: sink{flow: &in.flow, ssrc: in.next}}
+	s.sink.setRoute(to, rid)
 	in.streams[in.next] = s
 	return s, nil
-}
-
-// codecNumber returns the number of a codec as Take has it.
-func codecNumber(track bridge.Track, codec string) (int, error) {
-	name, params, exact := strings.Cut(codec, ";")
-	n := slices.IndexFunc(formats[:], func(f format) bool {
-		if trackOf(f.kind) != track || !strings.EqualFold(f.name, name) {
-			return false
-		}
-		at, ok := number(sdp.Codec{Name: name, Rate: f.rate, Params: params})
-		return !exact || ok && formats[at].profile == f.profile
-	})
-	if n < 0 {
-		return 0, bridge.Errorf(bridge.NotSupported, "no codec %q", codec)
-	}
-	return n, nil
 }
 
 func errInlet() error { return bridge.Errorf(bridge.Closed, "the inlet is closed") }
@@ -168,20 +153,20 @@ func errInlet() error { return bridge.Errorf(bridge.Closed, "the inlet is closed
 // level is that of sound (RFC 6464). Exists: a client or a relay has taken the publication
 // over.
 func (s *InletStream) Write(rtp []byte, level uint8, hasLevel bool) error {
-	p := s.in.p
+	f := &s.in.flow
 	var h forward.Header
 	if err := h.Parse(rtp); err != nil {
-		p.feedback.malformed.Add(1)
+		f.malformed.Add(1)
 		return err
 	}
-	p.arriving.Lock()
-	defer p.arriving.Unlock()
+	f.arriving.Lock()
+	defer f.arriving.Unlock()
 	switch {
 	case s.closed:
 		return errInlet()
-	case !s.in.of.ins[s.track].source.Feeding():
+	case !s.in.feed.ins[s.track].source.Feeding():
 		return bridge.Errorf(bridge.Exists, "somebody else feeds the stream")
-	case !s.in.of.open[s.track]:
+	case !s.in.feed.open[s.track]:
 		s.in.shut.Add(1)
 		return nil
 	}
@@ -190,12 +175,12 @@ func (s *InletStream) Write(rtp []byte, level uint8, hasLevel bool) error {
 	return nil
 }
 
-// Report takes what a sender report (RFC 3550, 6.4.1) says, so that sound and picture
+// SenderReport takes what a sender report (RFC 3550, 6.4.1) says, so that sound and picture
 // stay together. All streams of an inlet share the clock that ntp is of.
-func (s *InletStream) Report(ntp uint64, rtp uint32) {
-	p := s.in.p
-	p.arriving.Lock()
-	defer p.arriving.Unlock()
+func (s *InletStream) SenderReport(ntp uint64, rtp uint32) {
+	f := &s.in.flow
+	f.arriving.Lock()
+	defer f.arriving.Unlock()
 	if l := s.sink.stream; l != nil && !s.closed {
 		l.SenderReport(ntp, rtp, s.in.e.now())
 	}
@@ -204,9 +189,9 @@ func (s *InletStream) Report(ntp uint64, rtp uint32) {
 // end stops the stream; what it fed stays. It returns when no packet is being handled any
 // more.
 func (s *InletStream) end() {
-	p := s.in.p
-	p.arriving.Lock()
-	defer p.arriving.Unlock()
+	f := &s.in.flow
+	f.arriving.Lock()
+	defer f.arriving.Unlock()
 	s.closed, s.sink.stream = true, nil
 }
 
@@ -220,9 +205,9 @@ func (s *InletStream) Close() {
 	}
 	delete(in.streams, s.sink.ssrc)
 	s.end()
-	in.p.arriving.Lock()
-	defer in.p.arriving.Unlock()
-	in.of.ins[s.track].drop(s.rid, in.e.now())
+	in.flow.arriving.Lock()
+	defer in.flow.arriving.Unlock()
+	in.feed.ins[s.track].drop(s.rid, in.e.now())
 }
 
 // Close ends the inlet and all its streams. It is idempotent.
@@ -230,7 +215,7 @@ func (in *Inlet) Close() {
 	in.mu.Lock()
 	if in.closed {
 		in.mu.Unlock()
-		<-in.p.done
+		<-in.done
 		return
 	}
 	in.closed = true
@@ -239,23 +224,16 @@ func (in *Inlet) Close() {
 		delete(in.streams, ssrc)
 	}
 	in.mu.Unlock()
-	in.p.connected.Store(false)
+	in.flow.connected.Store(false)
 	now := in.e.now()
-	for _, t := range in.of.ins {
-		t.starve(in.of.pub, now)
+	for _, t := range in.feed.ins {
+		t.detach(in.feed.pub, now)
 	}
-	in.e.pubs.release(in.of.pub)
-	close(in.p.quit)
-	in.p.post.close()
-	in.e.mu.Lock()
-	delete(in.e.inlets, in)
-	in.e.publish()
-	in.e.totals.mu.Lock()
-	in.e.totals.past.add(in.p.counts())
-	in.e.totals.mu.Unlock()
-	in.e.mu.Unlock()
-	in.e.nudge()
-	close(in.p.done)
+	in.e.pubs.release(in.feed.pub)
+	in.flow.close()
+	in.onClose(in)
+	in.e.demand.signal()
+	close(in.done)
 }
 
 // InletStats is what an operator sees of an inlet. Bytes are with headers.
@@ -272,15 +250,15 @@ type InletStats struct {
 func (in *Inlet) Stats() InletStats {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	f := &in.p.feedback
-	sound, picture := in.of.ins[bridge.Audio], in.of.ins[bridge.Video]
+	f := &in.flow
+	sound, picture := in.feed.ins[bridge.Audio], in.feed.ins[bridge.Video]
 	s := InletStats{
 		PacketsIn: f.packetsIn.Load(), BytesIn: f.bytesIn.Load(), Shut: in.shut.Load(), Malformed: f.malformed.Load(),
-		Feeds: !in.closed && sound.source.Feeding() && picture.source.Feeding(), Talking: sound.talks(),
+		Feeds: !in.closed && sound.source.Feeding() && picture.source.Feeding(), Talking: sound.talking(),
 	}
 	for _, ssrc := range slices.Sorted(maps.Keys(in.streams)) {
 		o := in.streams[ssrc]
-		s.Takes = append(s.Takes, taking{of: in.of.pub.id, track: o.track, rid: o.rid, in: in.of.ins[o.track]}.stats(ssrc))
+		s.Takes = append(s.Takes, receivedLayer{of: in.feed.pub.id, track: o.track, rid: o.rid, in: in.feed.ins[o.track]}.stats(ssrc))
 	}
 	return s
 }

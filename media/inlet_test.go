@@ -18,16 +18,16 @@ type hop struct {
 	buf []byte
 }
 
-func newHop(tb testing.TB, in *Inlet, track bridge.Track, codec string, payload []byte) *hop {
+func newHop(tb testing.TB, e *Engine, in *Inlet, track bridge.Track, codec string, payload []byte) *hop {
 	tb.Helper()
-	s, err := in.Take(track, "", codec)
+	s, err := in.AddStream(track, "", codec)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	h := &hop{in: s, buf: append(make([]byte, 12), payload...)}
 	h.buf[0] = 0x80
-	h.out, err = in.e.NewOutlet(OutletConfig{
-		Publication: in.of.pub.id, Track: track,
+	h.out, err = e.NewOutlet(OutletConfig{
+		Publication: in.feed.pub.id, Track: track,
 		Write: func(p *rtp.Header, _ []byte, _ uint8, _ bool) error { h.at = *p; return nil },
 	})
 	if err != nil {
@@ -58,10 +58,10 @@ func newHops(tb testing.TB) (sound, picture *hop) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	in.Offer(RelayOffer{Open: [2]bool{true, true}})
+	in.SetAvailability(Availability{Open: [2]bool{true, true}})
 	body := make([]byte, 1100) // of a key frame, with a picture id
 	copy(body, []byte{0x90, 0x80, 0x81, 0x01, 0x10, 0, 0, 0x9d, 0x01, 0x2a, 0x80, 0x02, 0x68, 0x01})
-	sound, picture = newHop(tb, in, bridge.Audio, "opus", make([]byte, 80)), newHop(tb, in, bridge.Video, "VP8", body)
+	sound, picture = newHop(tb, e, in, bridge.Audio, "opus", make([]byte, 80)), newHop(tb, e, in, bridge.Video, "VP8", body)
 	sound.push(tb, 960)
 	picture.push(tb, 3000)
 	return sound, picture
@@ -72,7 +72,7 @@ func TestInletReports(t *testing.T) {
 	sound, picture := newHops(t)
 	const ntp = 5000 << 32
 	after := func(h *hop, rate float64) float64 {
-		h.in.Report(ntp, binary.BigEndian.Uint32(h.buf[4:])+uint32(rate)) // a second after its packet
+		h.in.SenderReport(ntp, binary.BigEndian.Uint32(h.buf[4:])+uint32(rate)) // a second after its packet
 		ts, _, _, ok := h.out.down.Report(h.in.in.e.now())
 		if !ok || h.at.Timestamp == 0 {
 			t.Fatal("nothing was sent")

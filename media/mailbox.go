@@ -6,9 +6,8 @@ import (
 	"dragoman/bridge"
 )
 
-// mailbox tells events to a session, in order and without a lock held, from
-// whatever goroutine finds out first. There is nobody to wait for: whoever comes
-// while another one is telling leaves its event there.
+// mailbox delivers events to a session in order, with no lock held. Nobody waits: while one
+// goroutine is delivering, others only add to its queue.
 type mailbox struct {
 	notify func(bridge.Event)
 
@@ -25,9 +24,9 @@ func newMailbox(notify func(bridge.Event)) *mailbox {
 	return b
 }
 
-// leave puts an event into the mailbox. Somebody must flush it afterwards, when
+// enqueue puts an event into the mailbox. Somebody must flush it afterwards, when
 // no lock is held any more.
-func (b *mailbox) leave(e bridge.Event) {
+func (b *mailbox) enqueue(e bridge.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.closed {
@@ -37,7 +36,7 @@ func (b *mailbox) leave(e bridge.Event) {
 
 // post tells an event.
 func (b *mailbox) post(e bridge.Event) {
-	b.leave(e)
+	b.enqueue(e)
 	b.flush()
 }
 

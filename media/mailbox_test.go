@@ -41,7 +41,7 @@ func TestMailbox(t *testing.T) {
 	if len(got) != 2000 {
 		t.Errorf("%d events", len(got))
 	}
-	b.leave(bridge.PeerMessage{})
+	b.enqueue(bridge.PeerMessage{})
 	b.close()
 	closed = true
 	b.post(bridge.PeerMessage{})

@@ -2,7 +2,6 @@ package media
 
 import (
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -10,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
 )
 
 // OutletConfig is what an outlet is made from.
@@ -17,9 +17,9 @@ type OutletConfig struct {
 	Publication bridge.PublicationID
 	Track       bridge.Track
 	RID         string        // the layer; empty without simulcast
-	Room        bridge.RoomID // of the publication, for Wishes
+	Room        bridge.RoomID // of the publication, for Demands
 	// Write takes each packet, as Outlet says. It does not wait for the network, calls
-	// nothing of the outlet but WantKey, and keeps nothing: the header is its own to change until it
+	// nothing of the outlet but RequestKeyFrame, and keeps nothing: the header is its own to change until it
 	// returns, the payload is shared. What level says is of sound (RFC 6464). An error is
 	// counted.
 	Write func(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error
@@ -30,17 +30,17 @@ type OutletConfig struct {
 // layer, where no client of this node feeds the publication. The function gets packets in
 // the goroutines in which they arrive. All methods may be called from any goroutine.
 type Outlet struct {
-	e    *Engine
-	cfg  OutletConfig
-	pub  *publication
-	down *forward.Down
-	key  atomic.Bool // a key frame is wanted
-	hold atomic.Bool // Pause
-	end  func()
+	e       *shared
+	cfg     OutletConfig
+	pub     *publication
+	down    *forward.Down
+	key     atomic.Bool // a key frame is wanted
+	paused  atomic.Bool // Pause
+	end     func()
+	onClose func(*Outlet)
 }
 
-// NewOutlet begins to hand out a layer, whether or not there is any of it yet.
-func (e *Engine) NewOutlet(cfg OutletConfig) (*Outlet, error) {
+func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, error) {
 	if cfg.Write == nil || cfg.Publication.IsZero() || cfg.Track > bridge.Video {
 		return nil, bridge.Errorf(bridge.BadRequest, "an outlet needs a publication, one of its tracks, and a function")
 	}
@@ -53,44 +53,32 @@ func (e *Engine) NewOutlet(cfg OutletConfig) (*Outlet, error) {
 	if sound {
 		rate = 48000
 	}
-	o := &Outlet{e: e, cfg: cfg, pub: pub}
+	o := &Outlet{e: e, cfg: cfg, pub: pub, onClose: onClose}
 	o.down = forward.NewDown(forward.DownConfig{
 		SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: true, Writer: &outletWriter{write: cfg.Write},
 	})
-	o.down.SetFormats(relayFormats())
+	o.down.SetFormats(codec.DefaultTypes())
 	o.down.Aim(cfg.RID, false)
 	o.end = sync.OnceFunc(o.close)
 	o.down.SetLive(true)
 	pub.tracks[cfg.Track].Add(o.down, e.now())
-	e.mu.Lock()
-	closed := e.closed
-	if !closed {
-		all := append(slices.Clone(*e.outlets.Load()), o)
-		e.outlets.Store(&all)
-	}
-	e.mu.Unlock()
-	if closed {
-		o.Close()
-		return nil, bridge.Errorf(bridge.Unavailable, "the media engine is closed")
-	}
-	e.nudge()
 	return o, nil
 }
 
-// WantKey asks whoever sends the layer for a key frame, at the engine's next tick, and at
+// RequestKeyFrame asks whoever sends the layer for a key frame, at the engine's next tick, and at
 // most twice a second for all who ask; a wish that comes too early is kept. It takes no
 // lock, and may be called from anywhere.
-func (o *Outlet) WantKey() { o.key.Store(true) }
+func (o *Outlet) RequestKeyFrame() { o.key.Store(true) }
 
 // Pause stops what is handed out, or lets it begin again with a key frame: numbers go on
 // as if nothing had been missed. While it is paused, it wishes for nothing.
 func (o *Outlet) Pause(on bool) {
-	if o.hold.Swap(on) == on {
+	if o.paused.Swap(on) == on {
 		return
 	}
 	o.down.Aim(o.cfg.RID, on)
 	o.pub.tracks[o.cfg.Track].Update(o.e.now())
-	o.e.nudge()
+	o.e.demand.signal()
 }
 
 // tick does what is due.
@@ -112,32 +100,8 @@ func (o *Outlet) close() {
 	o.down.SetLive(false) // and nothing brings it back
 	o.pub.tracks[o.cfg.Track].Remove(o.down)
 	o.e.pubs.release(o.pub)
-	o.e.mu.Lock()
-	all := slices.DeleteFunc(slices.Clone(*o.e.outlets.Load()), func(x *Outlet) bool { return x == o })
-	o.e.outlets.Store(&all)
-	var s Stats
-	s.send(o.down.Stats())
-	o.e.totals.mu.Lock()
-	o.e.totals.past.add(s)
-	o.e.totals.mu.Unlock()
-	o.e.mu.Unlock()
-	o.e.nudge()
-}
-
-// wish adds what the outlet wants.
-func (o *Outlet) wish(w RelayWish) RelayWish {
-	if o.cfg.Room != "" {
-		w.Room = o.cfg.Room
-	}
-	if o.cfg.Track == bridge.Audio {
-		w.Sound = true
-		return w
-	}
-	w.Video = true
-	if !slices.Contains(w.Layers, o.cfg.RID) {
-		w.Layers = append(w.Layers, o.cfg.RID)
-	}
-	return w
+	o.onClose(o)
+	o.e.demand.signal()
 }
 
 // outletWriter hands packets to a function. It implements forward.Writer, which is called

@@ -1,14 +1,13 @@
 package media
 
 import (
-	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"slices"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/pion/ice/v4"
 	"github.com/pion/rtcp"
 	"github.com/pion/webrtc/v4"
 
@@ -18,51 +17,40 @@ import (
 
 // peer is one PeerConnection. It implements bridge.Peer.
 type peer struct {
-	// What each packet needs comes first, so that it is in one line of the cache.
-	arriving sync.Mutex // one packet comes in at a time; contended only while keys are made
-	routes   atomic.Pointer[routes]
-	feedback feedback
-	burst    forward.Burst // what came in and is not forwarded yet; under arriving
+	flow flow
 
-	e    *Engine
-	cfg  bridge.PeerConfig
-	log  *slog.Logger
-	pc   *webrtc.PeerConnection
-	api  *webrtc.API
-	post *mailbox
-	ssrc uint32 // of our RTCP
-	quit chan struct{}
-	done chan struct{} // closed after Close
+	e       *shared
+	cfg     bridge.PeerConfig
+	log     *slog.Logger
+	pc      *webrtc.PeerConnection
+	api     *webrtc.API
+	events  *mailbox
+	onClose func(*peer)
+	quit    chan struct{}
+	done    chan struct{} // closed after Close
 
-	link      *link  // nil: all is Pion's
-	relay     *Relay // not nil: it has no PeerConnection, and no lines
-	inlet     *Inlet // the same
-	clock     forward.Clock
-	sinks     atomic.Int64
-	connected atomic.Bool
-	most      atomic.Int64 // bit/s of its video; 0: the engine's limit
-	channels  channels
-	moves     moves
+	channels channels
+	roaming  roaming
 
 	// Held by one method that negotiates or claims, so that they follow each other.
 	// Taken before mu.
-	turn   sync.Mutex
-	next   candidates
-	active bool // we are the DTLS client, because the client insists
+	turn       sync.Mutex
+	candidates candidates
+	dtlsClient bool // we are the DTLS client, because the client insists
 
-	mu       sync.Mutex // guards what follows
-	closed   bool
-	told     bridge.PeerState
-	deadline int64 // when the transport must be up; 0: no hurry
-	begun    int64 // when both sides could begin to find a way
-	stuck    bool  // they take long
-	offer    string
-	offering bool // an offer waits for its answer
-	agreed   bool // a negotiation has been completed …
-	ours     bool // … and we had offered
-	lines    []*line
-	receives []*receive
-	sends    []*send
+	mu        sync.Mutex // guards what follows
+	closed    bool
+	state     bridge.PeerState
+	deadline  int64 // when the transport must be up; 0: no hurry
+	begun     int64 // when both sides could begin to find a way
+	stuck     bool  // they take long
+	offer     string
+	offering  bool // an offer waits for its answer
+	agreed    bool // a negotiation has been completed …
+	weOffered bool // … and we had offered
+	lines     []*line
+	receives  []*receive
+	sends     []*send
 }
 
 // line is an m-line of sound or picture.
@@ -71,14 +59,14 @@ type line struct {
 	mid  string // empty until it was offered
 	tr   *webrtc.RTPTransceiver
 
-	in       *incoming // nil: nothing has come in here
+	in       *receiver // nil: nothing has come in here
 	receive  *receive  // who claims what comes in; nil: nobody
 	theirs   bool      // the client has offered to send
 	incoming bool      // negotiated
 
-	out      *outgoing // nil: nothing was ever sent here
-	send     *send     // whose publication is sent; nil: nobody's
-	outgoing bool      // negotiated
+	out      *sender // nil: nothing was ever sent here
+	send     *send   // whose publication is sent; nil: nobody's
+	outgoing bool    // negotiated
 }
 
 // need is a track that a claim asks for.
@@ -108,62 +96,6 @@ type send struct {
 
 const defaultTimeout = 30 * time.Second
 
-func newPeer(e *Engine, cfg bridge.PeerConfig) (*peer, error) {
-	p := &peer{
-		e: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "room", cfg.Room, "participant", cfg.Owner),
-		post: newMailbox(cfg.Notify), ssrc: rand.Uint32(), quit: make(chan struct{}), done: make(chan struct{}),
-	}
-	p.feedback.init(p)
-	p.most.Store(int64(max(0, cfg.MaxBitrate)))
-	if e.port != nil {
-		p.link = &link{p: p}
-	}
-	if err := knownCodecs(cfg.Codecs); err != nil {
-		return nil, err
-	}
-	var err error
-	if p.api, err = e.api(p); err != nil {
-		return nil, err
-	}
-	cert, err := e.certificate()
-	if err != nil {
-		return nil, err
-	}
-	p.pc, err = p.api.NewPeerConnection(webrtc.Configuration{Certificates: []webrtc.Certificate{cert}})
-	if err != nil {
-		return nil, fmt.Errorf("make a peer connection: %w", err)
-	}
-	p.pc.SCTP().Transport().ICETransport().OnSelectedCandidatePairChange(func(pair *webrtc.ICECandidatePair) {
-		p.moves.chose(pair)
-		if p.link != nil {
-			p.link.choose(pair)
-		}
-	})
-	if p.link != nil {
-		p.link.begin(p.pc)
-	}
-	p.pc.OnConnectionStateChange(func(webrtc.PeerConnectionState) { p.changed() })
-	p.pc.OnICECandidate(p.gathered)
-	if err := p.openChannels(); err != nil {
-		_ = p.pc.Close()
-		return nil, err
-	}
-	return p, nil
-}
-
-// knownCodecs refuses codecs that the engine does not have.
-func knownCodecs(names []string) error {
-	for _, n := range names {
-		if !slices.ContainsFunc(formats[:], func(f format) bool { return f.allowed([]string{n}) }) {
-			return bridge.Errorf(bridge.NotSupported, "no codec %q", n)
-		}
-	}
-	return nil
-}
-
-// far reports whether there is no client at the other end.
-func (p *peer) far() bool { return p.relay != nil || p.inlet != nil }
-
 // ID implements bridge.Peer.
 func (p *peer) ID() bridge.PeerID { return p.cfg.ID }
 
@@ -190,8 +122,6 @@ func (p *peer) do(f func() error, then ...func()) error {
 	return f()
 }
 
-func errClosed() error { return bridge.Errorf(bridge.Closed, "the peer is closed") }
-
 func (p *peer) isClosed() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -206,30 +136,30 @@ var states = map[webrtc.PeerConnectionState]bridge.PeerState{
 	webrtc.PeerConnectionStateClosed:       bridge.PeerClosed,
 }
 
-// changed tells what has become of the connection. Pion calls it from a new
+// onStateChange tells what has become of the connection. Pion calls it from a new
 // goroutine each time, so it looks at what is true now.
-func (p *peer) changed() {
+func (p *peer) onStateChange() {
 	p.mu.Lock()
 	s, ok := states[p.pc.ConnectionState()]
-	if !ok || s == p.told || p.closed || p.told == bridge.PeerFailed || p.told == bridge.PeerClosed {
+	if !ok || s == p.state || p.closed || p.state == bridge.PeerFailed || p.state == bridge.PeerClosed {
 		p.mu.Unlock()
 		return
 	}
-	p.tell(s)
+	p.setState(s)
 	p.mu.Unlock()
 	p.update()
 }
 
-// tell posts a state. The lock is held, so that states are told in order.
-func (p *peer) tell(s bridge.PeerState) {
-	p.told = s
+// setState posts a state. The lock is held, so that states are told in order.
+func (p *peer) setState(s bridge.PeerState) {
+	p.state = s
 	up := s == bridge.PeerConnected
 	if up {
 		p.deadline, p.stuck = 0, false
 	}
-	p.connected.Store(up || s == bridge.PeerDisconnected)
+	p.flow.connected.Store(up || s == bridge.PeerDisconnected)
 	p.log.Info("peer changed", "state", stateNames[s])
-	p.post.leave(bridge.PeerChanged{Peer: p.cfg.ID, State: s})
+	p.events.enqueue(bridge.PeerChanged{Peer: p.cfg.ID, State: s})
 }
 
 var stateNames = [...]string{
@@ -240,80 +170,48 @@ var stateNames = [...]string{
 // update puts the transport's state into what is sent, and tells what was left
 // in the mailbox.
 func (p *peer) update() {
-	up := p.connected.Load()
+	up := p.flow.connected.Load()
 	now := p.e.now()
 	p.mu.Lock()
 	for _, l := range p.lines {
 		if l.out != nil {
-			l.out.live(up && l.outgoing, now)
+			l.out.setLive(up && l.outgoing, now)
 		}
 	}
 	p.mu.Unlock()
-	p.post.flush()
+	p.events.flush()
 }
 
-// failIfLate fails a peer whose transport is not up in time.
-func (p *peer) failIfLate(now int64) {
-	p.mu.Lock()
-	p.late(now)
-	late := p.deadline != 0 && now > p.deadline && !p.closed && p.told == bridge.PeerNew
-	if late {
-		p.deadline = 0
-		p.tell(bridge.PeerFailed)
+// sendRTCP implements flowOwner.
+func (p *peer) sendRTCP(packets []rtcp.Packet) {
+	if p.flow.link.Active() {
+		p.flow.link.WriteRTCP(packets)
+		return
 	}
-	p.mu.Unlock()
-	if late {
-		p.post.flush()
-	}
+	_ = p.pc.WriteRTCP(packets)
 }
 
-// writeRTCP sends feedback; what cannot be sent is lost.
-func (p *peer) writeRTCP(packets ...rtcp.Packet) {
-	switch {
-	case !p.connected.Load():
-	case p.link.up():
-		p.link.writeRTCP(packets)
-	case p.pc != nil:
-		_ = p.pc.WriteRTCP(packets)
-	}
+// requestKeyFrame implements flowOwner.
+func (*peer) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyRequest(l) }
+
+// candidates are those of the client. They are guarded by the peer's turn.
+type candidates struct {
+	early  []string // that came before the description
+	taken  int
+	remote bool // there is a description
 }
 
-// Close implements bridge.Peer.
-func (p *peer) Close() error {
-	p.mu.Lock()
-	if p.closed {
-		p.mu.Unlock()
-		<-p.done
-		return nil
-	}
-	p.closed = true
-	p.mu.Unlock()
-	close(p.quit) // whoever negotiates gives up
-	p.turn.Lock()
-	p.release()
-	p.turn.Unlock()
-	err := p.pc.GracefulClose()
-	if p.link != nil {
-		p.link.close()
-	}
-	p.post.close()
-	p.e.forget(p)
-	close(p.done)
-	if err != nil {
-		return fmt.Errorf("close peer: %w", err)
-	}
-	return nil
+// channels are the data channels of a peer, by label. Of two with the same label
+// the newer one that is open is used.
+type channels struct {
+	mu   sync.Mutex
+	list []*webrtc.DataChannel
 }
 
-// release gives up all claims.
-func (p *peer) release() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := p.e.now()
-	for len(p.receives) > 0 {
-		p.dropReceive(p.receives[0], now)
-	}
-	for len(p.sends) > 0 {
-		p.dropSend(p.sends[0], now)
-	}
+// roaming follows a client whose address changes during a connection, after a NAT rebinding
+// or a change of network. ICE alone would keep the dead path until it times out half a
+// minute later.
+type roaming struct {
+	chosen atomic.Pointer[netip.AddrPort]
+	remote ice.Candidate // of chosen, as far as it is known; of the agent's goroutine
 }

@@ -3,6 +3,8 @@ package media
 import (
 	"sync"
 
+	"github.com/pion/webrtc/v4"
+
 	"dragoman/bridge"
 	"dragoman/media/forward"
 )
@@ -74,4 +76,28 @@ func (r *registry) all() []*publication {
 		list = append(list, p)
 	}
 	return list
+}
+
+const (
+	audio = webrtc.RTPCodecTypeAudio
+	video = webrtc.RTPCodecTypeVideo
+)
+
+func trackOf(kind webrtc.RTPCodecType) bridge.Track {
+	if kind == video {
+		return bridge.Video
+	}
+	return bridge.Audio
+}
+
+// fed reports whether anything feeds the publication.
+func (p *publication) fed() bool {
+	return p.tracks[bridge.Audio].Source() != nil || p.tracks[bridge.Video].Source() != nil
+}
+
+func kindOf(t bridge.Track) webrtc.RTPCodecType {
+	if t == bridge.Video {
+		return video
+	}
+	return audio
 }

@@ -38,10 +38,10 @@ func relayed(ctx context.Context, t *testing.T, a, b *media.Engine, change func(
 func pull(t *testing.T, a *media.Engine, at, bt *media.Relay, id bridge.PublicationID, track bridge.Track, rid string) uint32 {
 	t.Helper()
 	must(t, bt.Watch(id))
-	bt.Offered(id, a.Offer(id))
-	ssrc, err := bt.Take(id, track, rid)
+	bt.SetAvailability(id, a.Availability(id))
+	ssrc, err := bt.Receive(id, track, rid)
 	must(t, err)
-	must(t, at.Serve(id, track, rid, ssrc))
+	must(t, at.Send(id, track, rid, ssrc))
 	return ssrc
 }
 
@@ -67,11 +67,11 @@ func TestRelay(t *testing.T) {
 	at, bt := relayed(ctx, t, a, b, nil)
 	_, first := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
 	must(t, first.WaitConnected(ctx))
-	until(ctx, t, "a wish", func() bool { w := b.Wishes()[p.id]; return w.Sound && w.Video && w.Room == "room" })
-	if o := a.Offer(p.id); !o.Here || !o.Sound || len(o.Layers) != 1 || !o.Open[bridge.Video] {
+	until(ctx, t, "a wish", func() bool { w := b.Demands()[p.id]; return w.Sound && w.Video && w.Room == "room" })
+	if o := a.Availability(p.id); !o.FromClient || !o.Sound || len(o.Layers) != 1 || !o.Open[bridge.Video] {
 		t.Fatalf("offered: %+v", o)
 	}
-	if o := b.Offer(p.id); o.Here {
+	if o := b.Availability(p.id); o.FromClient {
 		t.Fatalf("offered by who has it not: %+v", o)
 	}
 	pull(t, a, at, bt, p.id, bridge.Audio, "")
@@ -108,8 +108,8 @@ func TestRelay(t *testing.T) {
 		t.Errorf("%d packets crossed, %d were sent: %+v", video, camera, in)
 	}
 	// The last one has gone.
-	at.Unserve(ssrc)
-	bt.Untake(ssrc)
+	at.StopSending(ssrc)
+	bt.StopReceiving(ssrc)
 	bt.Unwatch(p.id)
 	if in := bt.Stats(); len(in.Takes) != 0 || in.PacketsIn == 0 {
 		t.Errorf("after the end: %+v", in)
@@ -124,14 +124,14 @@ func TestRelay(t *testing.T) {
 func TestRelayedLayers(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
-	until(ctx, t, "three layers", func() bool { return len(a.Offer(p.id).Layers) == 3 })
+	until(ctx, t, "three layers", func() bool { return len(a.Availability(p.id).Layers) == 3 })
 	at, bt := relayed(ctx, t, a, b, nil)
 	s, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
 	must(t, s.Prefer(p.id, bridge.LayerWish{RID: "q"}))
 	must(t, bt.Watch(p.id))
-	bt.Offered(p.id, a.Offer(p.id))
+	bt.SetAvailability(p.id, a.Availability(p.id))
 	wished := func(rid string) func() bool {
-		return func() bool { return slices.Equal(b.Wishes()[p.id].Layers, []string{rid}) }
+		return func() bool { return slices.Equal(b.Demands()[p.id].Layers, []string{rid}) }
 	}
 	until(ctx, t, "a wish for q", wished("q"))
 	low := pull(t, a, at, bt, p.id, bridge.Video, "q")
@@ -144,8 +144,8 @@ func TestRelayedLayers(t *testing.T) {
 	}
 	high := pull(t, a, at, bt, p.id, bridge.Video, "f")
 	until(ctx, t, "the better layer", func() bool { return c.Stats()[p.id.String()+"/video"].Last.Layer == 2 })
-	at.Unserve(low)
-	bt.Untake(low)
+	at.StopSending(low)
+	bt.StopReceiving(low)
 	must(t, c.WaitVideo(ctx, "", 30))
 	v := c.Stats()[p.id.String()+"/video"]
 	clean(t, "video", v)
@@ -189,7 +189,7 @@ func TestRelayRepairsAndGates(t *testing.T) {
 	a.Gate(p.id, bridge.Audio, false)
 	a.Gate(p.id, bridge.Video, false)
 	must(t, c.WaitSilence(ctx, "", 300*time.Millisecond))
-	bt.Offered(p.id, a.Offer(p.id))
+	bt.SetAvailability(p.id, a.Availability(p.id))
 	_, late := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
 	must(t, late.WaitConnected(ctx))
 	crossed := at.Stats().PacketsOut
@@ -213,13 +213,13 @@ func TestRelayRefusals(t *testing.T) {
 		err  error
 		want bridge.Code
 	}{
-		"an SSRC again":              {at.Serve(p.id, bridge.Video, "", ssrc), bridge.BadRequest},
-		"an SSRC that is too high":   {at.Serve(p.id, bridge.Video, "", 1<<31), bridge.BadRequest},
-		"a track that there is not":  {at.Serve(p.id, 2, "", ssrc+1), bridge.BadRequest},
-		"what is relayed itself":     {bt.Serve(p.id, bridge.Video, "", 1), bridge.NotFound},
-		"what nobody has":            {at.Serve(bridge.NewPublicationID(), bridge.Video, "", ssrc+1), bridge.NotFound},
+		"an SSRC again":              {at.Send(p.id, bridge.Video, "", ssrc), bridge.BadRequest},
+		"an SSRC that is too high":   {at.Send(p.id, bridge.Video, "", 1<<31), bridge.BadRequest},
+		"a track that there is not":  {at.Send(p.id, 2, "", ssrc+1), bridge.BadRequest},
+		"what is relayed itself":     {bt.Send(p.id, bridge.Video, "", 1), bridge.NotFound},
+		"what nobody has":            {at.Send(bridge.NewPublicationID(), bridge.Video, "", ssrc+1), bridge.NotFound},
 		"to watch what is of here":   {at.Watch(p.id), bridge.Exists},
-		"to take what is not viewed": {func() error { _, err := bt.Take(bridge.NewPublicationID(), 0, ""); return err }(), bridge.NotFound},
+		"to take what is not viewed": {func() error { _, err := bt.Receive(bridge.NewPublicationID(), 0, ""); return err }(), bridge.NotFound},
 	} {
 		if code := bridge.CodeOf(got.err); code != got.want {
 			t.Errorf("%s: %v", what, got.err)
@@ -262,7 +262,7 @@ func TestRelayIsLost(t *testing.T) {
 	begin := time.Now()
 	must(t, at.Close())
 	select {
-	case <-bt.Over():
+	case <-bt.Done():
 	case <-ctx.Done():
 		t.Fatal("nothing is noticed")
 	}
@@ -270,10 +270,10 @@ func TestRelayIsLost(t *testing.T) {
 		t.Errorf("noticed after %v", d)
 	}
 	must(t, bt.Close())
-	if w := b.Wishes()[p.id]; !w.Video {
+	if w := b.Demands()[p.id]; !w.Video {
 		t.Errorf("nobody wants it any more: %+v", w)
 	}
-	if _, err := bt.Take(p.id, bridge.Video, ""); bridge.CodeOf(err) != bridge.Closed {
+	if _, err := bt.Receive(p.id, bridge.Video, ""); bridge.CodeOf(err) != bridge.Closed {
 		t.Error("taken from a relay that is closed:", err)
 	}
 	at, bt = relayed(ctx, t, a, b, nil)

@@ -6,26 +6,12 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
 )
 
 // relayLevel is the header extension id of the audio level (RFC 6464) on relays.
 // There are no others.
 const relayLevel = 1
-
-// taking is a layer that comes in.
-type taking struct {
-	of    bridge.PublicationID
-	track bridge.Track
-	rid   string
-	in    *incoming
-}
-
-// serving is a layer that goes out.
-type serving struct {
-	*outgoing
-	of  *publication
-	rid string
-}
 
 // Watch makes the relay feed a publication, of which nothing comes in yet. Exists: a
 // client of this node feeds it.
@@ -35,71 +21,71 @@ func (r *Relay) Watch(id bridge.PublicationID) error {
 	switch {
 	case r.closed:
 		return errClosed()
-	case r.takes[id] != nil:
+	case r.feeds[id] != nil:
 		return nil
 	}
-	t, err := r.p.take(id, (*publication).local)
+	t, err := newFeed(&r.flow, &r.e.pubs, id, (*publication).fromClient)
 	if err != nil {
 		return err
 	}
 	for i, in := range t.ins {
 		t.pub.tracks[i].Feed(in.source, r.e.now())
 	}
-	r.takes[id] = t
-	r.watch()
+	r.feeds[id] = t
+	r.updateTracks()
 	return nil
 }
 
-// Offered says what the other node has of a publication that is watched.
-func (r *Relay) Offered(id bridge.PublicationID, o RelayOffer) {
+// SetAvailability says what the other node has of a publication that is watched.
+func (r *Relay) SetAvailability(id bridge.PublicationID, o Availability) {
 	r.mu.Lock()
-	t := r.takes[id]
+	t := r.feeds[id]
 	if t != nil {
-		t.offered(o)
+		t.setAvailability(o)
 	}
 	r.mu.Unlock()
-	r.e.nudge()
+	r.e.demand.signal()
 }
 
-// Take makes place for a layer that will come in, and returns the SSRC that it is to
-// have.
-func (r *Relay) Take(id bridge.PublicationID, track bridge.Track, rid string) (ssrc uint32, err error) {
+// Receive prepares for a layer of a watched publication, and returns the SSRC that the other
+// node is to send it on.
+func (r *Relay) Receive(id bridge.PublicationID, track bridge.Track, rid string) (ssrc uint32, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := r.takes[id]
+	t := r.feeds[id]
 	switch {
 	case r.closed:
 		return 0, errClosed()
 	case t == nil || track > bridge.Video:
 		return 0, bridge.Errorf(bridge.NotFound, "the stream is not watched")
-	case len(r.taking) >= maxRelayed/2:
+	case len(r.receiving) >= maxRelayed/2:
 		return 0, bridge.Errorf(bridge.TooMany, "too many streams from one node")
 	case r.next == 1<<31-1:
 		return 0, bridge.Errorf(bridge.TooMany, "the relay is used up")
 	}
 	r.next++
-	r.taking[r.next] = &taking{of: id, track: track, rid: rid, in: t.ins[track]}
+	r.receiving[r.next] = &receivedLayer{of: id, track: track, rid: rid, in: t.ins[track]}
 	r.reroute()
 	return r.next, nil
 }
 
-// Untake ends that.
-func (r *Relay) Untake(ssrc uint32) {
+// StopReceiving undoes Receive.
+func (r *Relay) StopReceiving(ssrc uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.untake(ssrc)
+	r.stopReceiving(ssrc)
 }
 
-func (r *Relay) untake(ssrc uint32) {
-	t := r.taking[ssrc]
+func (r *Relay) stopReceiving(ssrc uint32) {
+	t := r.receiving[ssrc]
 	if t == nil {
 		return
 	}
-	delete(r.taking, ssrc)
+	delete(r.receiving, ssrc)
 	r.reroute()
-	r.p.link.forget(ssrc) // no packet of it is being handled any more
-	r.p.arriving.Lock()
-	defer r.p.arriving.Unlock()
+	r.flow.forget(ssrc) // no packet of it is being handled any more
+	r.flow.arriving.Lock()
+	defer r.flow.arriving.Unlock()
 	t.in.drop(t.rid, r.e.now())
 }
 
@@ -111,31 +97,31 @@ func (r *Relay) Unwatch(id bridge.PublicationID) {
 }
 
 func (r *Relay) unwatch(id bridge.PublicationID) {
-	t := r.takes[id]
+	t := r.feeds[id]
 	if t == nil {
 		return
 	}
-	for ssrc, o := range r.taking {
+	for ssrc, o := range r.receiving {
 		if o.of == id {
-			r.untake(ssrc)
+			r.stopReceiving(ssrc)
 		}
 	}
-	delete(r.takes, id)
+	delete(r.feeds, id)
 	for i, in := range t.ins {
 		t.pub.tracks[i].Starve(in.source, r.e.now())
 	}
 	r.e.pubs.release(t.pub)
-	r.watch()
+	r.updateTracks()
 }
 
 // reroute says where what comes in belongs. The lock is held.
 func (r *Relay) reroute() {
-	all := &routes{ssrcs: make(map[uint32]*route, len(r.taking))}
-	before := r.p.routes.Load()
-	for ssrc, t := range r.taking {
+	all := &routes{ssrcs: make(map[uint32]*route, len(r.receiving))}
+	before := r.flow.routes.Load()
+	for ssrc, t := range r.receiving {
 		to := before.ssrcs[ssrc]
 		if to == nil {
-			to = r.takes[t.of].route(t.track, t.rid, ssrc)
+			to = r.feeds[t.of].route(t.track, t.rid, ssrc)
 			to.level = relayLevel
 			for i := range to.nack {
 				to.nack[i] = true
@@ -144,34 +130,33 @@ func (r *Relay) reroute() {
 		}
 		all.ssrcs[ssrc] = to
 	}
-	r.p.routes.Store(all)
+	r.flow.routes.Store(all)
 }
 
-// watch gives feedback its lists. The lock is held.
-func (r *Relay) watch() {
-	var ins []*incoming
-	for _, t := range r.takes {
+// updateTracks gives the flow the current tracks. The lock is held.
+func (r *Relay) updateTracks() {
+	var ins []*receiver
+	for _, t := range r.feeds {
 		ins = append(ins, t.ins[:]...)
 	}
-	outs := make([]*outgoing, 0, len(r.serves))
-	for _, s := range r.serves {
-		outs = append(outs, s.outgoing)
+	outs := make([]*sender, 0, len(r.sending))
+	for _, s := range r.sending {
+		outs = append(outs, s.sender)
 	}
-	r.p.feedback.ins.Store(&ins)
-	r.p.feedback.outs.Store(&outs)
+	r.flow.setTracks(ins, outs)
 }
 
-// Serve sends a layer of a publication that a client of this node feeds, under an SSRC
+// Send sends a layer of a publication that a client of this node feeds, under an SSRC
 // that is higher than any before it. NotFound: none feeds it.
-func (r *Relay) Serve(id bridge.PublicationID, track bridge.Track, rid string, ssrc uint32) error {
+func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ssrc uint32) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case r.closed || !r.p.link.up():
+	case r.closed || !r.flow.link.Active():
 		return errClosed()
 	case track > bridge.Video || ssrc <= r.newest || ssrc >= 1<<31:
 		return bridge.Errorf(bridge.BadRequest, "the stream cannot be asked for like that")
-	case len(r.serves) >= maxRelayed/2:
+	case len(r.sending) >= maxRelayed/2:
 		return bridge.Errorf(bridge.TooMany, "too many streams to one node")
 	}
 	r.newest = ssrc
@@ -179,67 +164,43 @@ func (r *Relay) Serve(id bridge.PublicationID, track bridge.Track, rid string, s
 	if err != nil {
 		return err
 	}
-	if !pub.local() {
+	if !pub.fromClient() {
 		r.e.pubs.release(pub)
 		return bridge.Errorf(bridge.NotFound, "no client of this node has the stream")
 	}
-	kind := audio
-	if track == bridge.Video {
-		kind = video
-	}
-	o := newOutgoing(r.p, kind, &send{id: id})
+	o := newSender(&r.flow, kindOf(track), id.String())
 	o.begin(ssrc, 0)
-	o.writer.agree(forward.Extensions{Level: relayLevel}, nil)
-	o.down.SetFormats(relayFormats())
+	o.writer.SetExtensions(forward.Extensions{Level: relayLevel}, nil)
+	o.down.SetFormats(codec.DefaultTypes())
 	o.down.Aim(rid, false)
-	r.serves[ssrc] = &serving{outgoing: o, of: pub, rid: rid}
-	r.watch()
-	o.join(pub.tracks[track], r.e.now())
-	o.live(true, r.e.now())
+	r.sending[ssrc] = &sentLayer{sender: o, of: pub, rid: rid}
+	r.updateTracks()
+	o.attach(pub.tracks[track], r.e.now())
+	o.setLive(true, r.e.now())
 	return nil
 }
 
-// relayFormats are our own payload types: nodes speak of formats as offers do.
-func relayFormats() (all forward.Formats) {
-	for i := range all {
-		all[i] = forward.NoFormat
-	}
-	for i := range formats {
-		all[i] = formats[i].pt
-	}
-	return all
-}
-
-// Unserve ends that.
-func (r *Relay) Unserve(ssrc uint32) {
+// StopSending undoes Send.
+func (r *Relay) StopSending(ssrc uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.unserve(ssrc)
+	r.stopSending(ssrc)
 }
 
-func (r *Relay) unserve(ssrc uint32) {
-	s := r.serves[ssrc]
+func (r *Relay) stopSending(ssrc uint32) {
+	s := r.sending[ssrc]
 	if s == nil {
 		return
 	}
-	delete(r.serves, ssrc)
-	r.watch()
-	s.part()
-	if send := r.p.link.send.Load(); send != nil {
-		send.Retire(ssrc)
-	}
+	delete(r.sending, ssrc)
+	r.updateTracks()
+	s.detach()
+	r.flow.link.RetireOutgoing(ssrc)
 	r.e.pubs.release(s.of)
 	c := s.down.Stats()
 	r.past.PacketsOut += c.Packets
 	r.past.BytesOut += c.Bytes
 	r.past.Repeated += c.Repeated
-}
-
-// RelayCounts is what a relay has counted. Bytes in are with headers, out of payload.
-type RelayCounts struct {
-	PacketsIn, BytesIn   uint64
-	PacketsOut, BytesOut uint64
-	Repeated             uint64 // of PacketsOut
 }
 
 // RelayStats is what an operator sees of a relay.
@@ -252,41 +213,20 @@ type RelayStats struct {
 	Serves     []RelayStream
 }
 
-// RelayStream is a layer that goes over a relay.
-type RelayStream struct {
-	Publication bridge.PublicationID
-	Track       bridge.Track
-	RID         string
-	SSRC        uint32
-	In          forward.LayerStats // of what comes in
-	Out         forward.DownStats  // of what goes out
-}
-
-// stats returns what there is to see of a layer that comes in with an SSRC.
-func (t taking) stats(ssrc uint32) RelayStream {
-	s := RelayStream{Publication: t.of, Track: t.track, RID: t.rid, SSRC: ssrc}
-	for _, l := range *t.in.layers.Load() {
-		if l.SSRC == ssrc {
-			s.In = l.Stats()
-		}
-	}
-	return s
-}
-
 // Stats returns what was counted.
 func (r *Relay) Stats() RelayStats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f := &r.p.feedback
-	s := RelayStats{RelayCounts: r.past, Up: r.p.connected.Load() && !r.closed, Frozen: r.frozen}
+	f := &r.flow
+	s := RelayStats{RelayCounts: r.past, Up: r.flow.connected.Load() && !r.closed, Frozen: r.frozen}
 	s.PacketsIn, s.BytesIn = f.packetsIn.Load(), f.bytesIn.Load()
-	all := r.p.counts()
+	all := r.flow.counts()
 	s.Lost, s.Dropped = all.Lost, all.Dropped
-	for _, ssrc := range slices.Sorted(maps.Keys(r.taking)) {
-		s.Takes = append(s.Takes, r.taking[ssrc].stats(ssrc))
+	for _, ssrc := range slices.Sorted(maps.Keys(r.receiving)) {
+		s.Takes = append(s.Takes, r.receiving[ssrc].stats(ssrc))
 	}
-	for _, ssrc := range slices.Sorted(maps.Keys(r.serves)) {
-		o := r.serves[ssrc]
+	for _, ssrc := range slices.Sorted(maps.Keys(r.sending)) {
+		o := r.sending[ssrc]
 		c := o.down.Stats()
 		s.Serves = append(s.Serves, RelayStream{Publication: o.of.id, Track: trackOf(o.kind), RID: o.rid, SSRC: ssrc, Out: c})
 		s.PacketsOut += c.Packets

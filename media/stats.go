@@ -1,7 +1,6 @@
 package media
 
 import (
-	"sync"
 	"time"
 
 	"dragoman/bridge"
@@ -46,12 +45,6 @@ type Drops struct {
 	Failed    uint64 // writes to a connection that is no more
 }
 
-// totals keeps the counters of peers that are closed.
-type totals struct {
-	mu   sync.Mutex
-	past Stats
-}
-
 func (s *Stats) add(o Stats) {
 	s.PacketsIn += o.PacketsIn
 	s.BytesIn += o.BytesIn
@@ -80,49 +73,11 @@ func (s *Stats) add(o Stats) {
 	s.Dropped.Failed += o.Dropped.Failed
 }
 
-// Stats returns the engine's counters.
-func (e *Engine) Stats() Stats {
-	e.mu.Lock()
-	peers := make([]*peer, 0, len(e.peers))
-	for p := range e.peers {
-		peers = append(peers, p)
-	}
-	e.totals.mu.Lock()
-	s := e.totals.past
-	e.totals.mu.Unlock()
-	s.Peers = len(peers)
-	for in := range e.inlets {
-		peers = append(peers, in.p)
-	}
-	outlets := *e.outlets.Load()
-	e.mu.Unlock()
-	for _, p := range peers {
-		s.add(p.counts())
-	}
-	for _, o := range outlets {
-		s.send(o.down.Stats())
-	}
-	for _, pub := range e.pubs.all() {
-		s.Publications++
-		s.Subscriptions += max(pub.tracks[bridge.Audio].Receivers(), pub.tracks[bridge.Video].Receivers())
-	}
-	if e.port != nil {
-		s.Dropped.port(e.port.Stats())
-	} else {
-		s.Dropped.Socket = e.udp.full.Load()
-	}
-	if e.tcp != nil {
-		s.Dropped.Socket += e.tcp.full.Load()
-	}
-	return s
-}
-
 // port takes what the fast engine's port has dropped; the rest is among Sockets.
 func (d *Drops) port(c port.Stats) { d.Socket, d.Unknown = c.Full, c.Unknown }
 
-// counts adds up what a peer has counted.
-func (p *peer) counts() (s Stats) {
-	f := &p.feedback
+// counts adds up what the flow has counted.
+func (f *flow) counts() (s Stats) {
 	s.PacketsIn, s.BytesIn = f.packetsIn.Load(), f.bytesIn.Load()
 	s.Dropped.Malformed, s.Dropped.Unrouted = f.malformed.Load(), f.unrouted.Load()
 	s.Dropped.Forged, s.Dropped.Replayed = f.forged.Load(), f.replayed.Load()
@@ -185,45 +140,18 @@ type StreamStats struct {
 	Sent        forward.DownStats    // of what goes out
 }
 
-// PeerStats returns what there is to know of every peer.
-func (e *Engine) PeerStats() []PeerStats {
-	var all []PeerStats
-	for _, p := range *e.snapshot.Load() {
-		if !p.far() {
-			all = append(all, p.stats())
-		}
-	}
-	return all
+// Sockets is what the engine's sockets have counted of what was not as it should be.
+type Sockets struct {
+	Strangers  uint64 // STUN requests of strangers beyond what is queued
+	Overrun    uint64 // packets that an ICE agent was too slow for
+	Truncated  uint64 // packets longer than any that is read
+	Unsent     uint64 // packets that the system refused to send
+	Splits     uint64 // messages that had to be sent packet by packet
+	TCP        int64  // connections over TCP that are open
+	TCPRefused uint64 // and those above the limit
 }
 
-func (p *peer) stats() PeerStats {
-	f := &p.feedback
-	f.capacity.Lock()
-	rate, _ := f.capacity.guess.Estimate()
-	f.capacity.Unlock()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := PeerStats{
-		ID: p.cfg.ID, Room: p.cfg.Room, Owner: p.cfg.Owner, State: p.told, Unreached: p.stuck, Estimate: rate,
-		PacketsIn: f.packetsIn.Load(), BytesIn: f.bytesIn.Load(), Path: p.link.describe(),
-		RoundTrip: time.Duration(f.roundTrip.Load()),
-	}
-	for _, l := range p.lines {
-		if l.in != nil {
-			in := StreamStats{Publication: l.in.claimed(), Track: trackOf(l.kind)}
-			for _, layer := range *l.in.layers.Load() {
-				in.Layers = append(in.Layers, layer.Stats())
-			}
-			s.Receives = append(s.Receives, in)
-		}
-		if l.out != nil {
-			out := StreamStats{Track: trackOf(l.kind), Sent: l.out.down.Stats()}
-			out.Layer, _ = l.out.down.Current()
-			if l.send != nil {
-				out.Publication = l.send.id
-			}
-			s.Sends = append(s.Sends, out)
-		}
-	}
-	return s
+// socketsOf is what the fast engine's port has counted, but for what is among Drops.
+func socketsOf(c port.Stats) Sockets {
+	return Sockets{Strangers: c.Strangers, Overrun: c.QueueFull, Truncated: c.Truncated, Unsent: c.Failed, Splits: c.Splits}
 }

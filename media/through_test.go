@@ -63,7 +63,7 @@ func gaps(e *media.Engine) int { return 3 * int(e.Stats().NACKsOut) }
 // through lays a pipe for a layer.
 func through(t *testing.T, a *media.Engine, in *media.Inlet, id bridge.PublicationID, track bridge.Track, rid string) (*media.Outlet, *pipe) {
 	t.Helper()
-	to, err := in.Take(track, rid, a.Offer(id).Codecs[track])
+	to, err := in.AddStream(track, rid, a.Availability(id).Codecs[track])
 	must(t, err)
 	p := &pipe{t: t, to: to}
 	out, err := a.NewOutlet(media.OutletConfig{Publication: id, Track: track, RID: rid, Write: p.write})
@@ -83,10 +83,10 @@ func newInlet(t *testing.T, e *media.Engine, id bridge.PublicationID, key func(s
 }
 
 // offered waits for what a client has published.
-func offered(ctx context.Context, t *testing.T, e *media.Engine, id bridge.PublicationID, layers int) media.RelayOffer {
+func offered(ctx context.Context, t *testing.T, e *media.Engine, id bridge.PublicationID, layers int) media.Availability {
 	t.Helper()
-	until(ctx, t, "an offer", func() bool { o := e.Offer(id); return o.Sound && len(o.Layers) == layers })
-	return e.Offer(id)
+	until(ctx, t, "an offer", func() bool { o := e.Availability(id); return o.Sound && len(o.Layers) == layers })
+	return e.Availability(id)
 }
 
 // A camera of one engine is seen and heard at another one to which a program carries it,
@@ -97,17 +97,17 @@ func TestThrough(t *testing.T) {
 		from, to := way[0], way[1]
 		p := publish(ctx, t, from, mediatest.Config{}, bridge.PeerOptions{})
 		o := offered(ctx, t, from, p.id, 1)
-		if !o.Here || o.Through || o.Codecs != [2]string{"opus", "VP8"} || o.Params[bridge.Audio] == "" {
+		if !o.FromClient || o.FromInlet || o.Codecs != [2]string{"opus", "VP8"} || o.Params[bridge.Audio] == "" {
 			t.Fatalf("offered: %+v", o)
 		}
-		wished := to.Wished()
+		wished := to.DemandChanged()
 		_, c := subscribe(ctx, t, to, p.id, mediatest.Config{}, bridge.PeerOptions{})
 		must(t, c.WaitConnected(ctx))
 		<-wished
-		until(ctx, t, "a wish", func() bool { w := to.Wishes()[p.id]; return w.Sound && w.Video })
+		until(ctx, t, "a wish", func() bool { w := to.Demands()[p.id]; return w.Sound && w.Video })
 		in := newInlet(t, to, p.id, nil)
-		in.Offer(o)
-		if o := to.Offer(p.id); o.Here || !o.Through {
+		in.SetAvailability(o)
+		if o := to.Availability(p.id); o.FromClient || !o.FromInlet {
 			t.Errorf("offered by the inlet: %+v", o)
 		}
 		_, sound := through(t, from, in, p.id, bridge.Audio, "")
@@ -127,7 +127,7 @@ func TestThrough(t *testing.T) {
 		if s := in.Stats(); !s.Feeds || !s.Talking || s.PacketsIn == 0 || len(s.Takes) != 2 || s.Takes[0].In.Nacked > 0 || s.Shut > 0 {
 			t.Errorf("inlet: %+v", s)
 		}
-		if w := to.Wishes()[p.id]; !w.Video {
+		if w := to.Demands()[p.id]; !w.Video {
 			t.Errorf("what an inlet feeds is not wished any more: %+v", w)
 		}
 		if n, _ := picture.seen(); to.Stats().PacketsIn < uint64(n) || from.Stats().PacketsOut < uint64(n) {
@@ -145,15 +145,15 @@ func TestThroughLayers(t *testing.T) {
 	var outs sync.Map // of rid
 	in := newInlet(t, b, p.id, func(rid string) {
 		if out, ok := outs.Load(rid); ok {
-			out.(*media.Outlet).WantKey()
+			out.(*media.Outlet).RequestKeyFrame()
 		}
 	})
-	in.Offer(o)
+	in.SetAvailability(o)
 	s, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
 	var before *media.Outlet
 	for i, rid := range []string{"q", "f", "h"} {
 		must(t, s.Prefer(p.id, bridge.LayerWish{RID: rid}))
-		until(ctx, t, "a wish for "+rid, func() bool { return slices.Equal(b.Wishes()[p.id].Layers, []string{rid}) })
+		until(ctx, t, "a wish for "+rid, func() bool { return slices.Equal(b.Demands()[p.id].Layers, []string{rid}) })
 		out, _ := through(t, a, in, p.id, bridge.Video, rid)
 		outs.Store(rid, out)
 		want := map[string]int{"q": 0, "h": 1, "f": 2}[rid]
@@ -187,7 +187,7 @@ func TestThroughGates(t *testing.T) {
 	in := newInlet(t, b, p.id, func(string) {
 		keys.Add(1)
 		if out := out.Load(); out != nil {
-			out.WantKey()
+			out.RequestKeyFrame()
 		}
 	})
 	x, picture := through(t, a, in, p.id, bridge.Video, "")
@@ -199,13 +199,13 @@ func TestThroughGates(t *testing.T) {
 	if n := c.Stats()[p.id.String()+"/video"].Packets; n > 0 {
 		t.Errorf("%d packets came before the gate was open", n)
 	}
-	in.Offer(o)
+	in.SetAvailability(o)
 	must(t, c.WaitVideo(ctx, "", 15))
 	if keys.Load() == 0 {
 		t.Error("no key frame was asked for")
 	}
 	o.Open[bridge.Video] = false
-	in.Offer(o)
+	in.SetAvailability(o)
 	before, _ := picture.seen()
 	until(ctx, t, "packets for the closed gate", func() bool { n, _ := picture.seen(); return n > before+60 })
 	shown := c.Stats()[p.id.String()+"/video"].Frames
@@ -214,7 +214,7 @@ func TestThroughGates(t *testing.T) {
 		t.Errorf("%d frames came through the closed gate", n-shown)
 	}
 	o.Open[bridge.Video] = true
-	in.Offer(o)
+	in.SetAvailability(o)
 	must(t, c.WaitVideo(ctx, "", 15))
 	clean(t, "video", c.Stats()[p.id.String()+"/video"])
 }
@@ -242,8 +242,8 @@ func TestInletYields(t *testing.T) {
 	in := newInlet(t, b, p.id, key)
 	_, err = b.NewInlet(p.id, key)
 	exists("an inlet beside another", err)
-	in.Offer(media.RelayOffer{Open: [2]bool{true, true}})
-	s, err := in.Take(bridge.Video, "", "vp8")
+	in.SetAvailability(media.Availability{Open: [2]bool{true, true}})
+	s, err := in.AddStream(bridge.Video, "", "vp8")
 	must(t, err)
 	packet := []byte{0x80, 0xe0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0x10, 0x10, 0, 0, 0x9d, 0x01, 0x2a, 0x80, 0x02, 0x68, 0x01}
 	must(t, s.Write(packet, 0, false))
@@ -255,19 +255,19 @@ func TestInletYields(t *testing.T) {
 	}
 	bt.Unwatch(p.id)
 	for _, codec := range []string{"opus", "VP7", "H264;packetization-mode=1;profile-level-id=640032"} {
-		if _, err := in.Take(bridge.Video, "", codec); bridge.CodeOf(err) != bridge.NotSupported {
+		if _, err := in.AddStream(bridge.Video, "", codec); bridge.CodeOf(err) != bridge.NotSupported {
 			t.Errorf("%s: %v", codec, err)
 		}
 	}
-	if _, err := in.Take(2, "", "VP8"); bridge.CodeOf(err) != bridge.BadRequest {
+	if _, err := in.AddStream(2, "", "VP8"); bridge.CodeOf(err) != bridge.BadRequest {
 		t.Error(err)
 	}
-	next, err := in.Take(bridge.Video, "", "H264;packetization-mode=1;profile-level-id=42e01f")
+	next, err := in.AddStream(bridge.Video, "", "H264;packetization-mode=1;profile-level-id=42e01f")
 	must(t, err)
 	for what, err := range map[string]error{
 		"a stream whose place was taken": s.Write(packet, 0, false),
 		"a stream that is closed":        func() error { next.Close(); next.Close(); s.Close(); return next.Write(packet, 0, false) }(),
-		"an inlet that is closed":        func() error { in.Close(); in.Close(); _, err := in.Take(0, "", "opus"); return err }(),
+		"an inlet that is closed":        func() error { in.Close(); in.Close(); _, err := in.AddStream(0, "", "opus"); return err }(),
 	} {
 		if bridge.CodeOf(err) != bridge.Closed {
 			t.Errorf("%s: %v", what, err)
@@ -284,7 +284,7 @@ func TestThroughClosedEngine(t *testing.T) {
 	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
 	o := offered(ctx, t, a, p.id, 1)
 	in := newInlet(t, b, p.id, nil)
-	in.Offer(o)
+	in.SetAvailability(o)
 	out, x := through(t, a, in, p.id, bridge.Video, "")
 	until(ctx, t, "packets", func() bool { n, _ := x.seen(); return n > 10 })
 	must(t, b.Close())
@@ -293,9 +293,9 @@ func TestThroughClosedEngine(t *testing.T) {
 		defer x.mu.Unlock()
 		return bridge.CodeOf(x.refused) == bridge.Closed
 	})
-	in.Offer(o)
+	in.SetAvailability(o)
 	in.Close()
-	x.to.Report(1, 1)
+	x.to.SenderReport(1, 1)
 	x.to.Close()
 	if s := b.Stats(); s.PacketsIn == 0 || s.Publications != 0 {
 		t.Errorf("afterwards: %+v", s)
@@ -312,7 +312,7 @@ func TestThroughClosedEngine(t *testing.T) {
 	if after, _ := x.seen(); after != n {
 		t.Errorf("%d packets after Close", after-n)
 	}
-	out.WantKey()
+	out.RequestKeyFrame()
 	out.Close()
 	if s := a.Stats(); s.PacketsOut < uint64(n) {
 		t.Errorf("afterwards: %+v", s)
@@ -329,7 +329,7 @@ func TestOutletWishes(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	wished := b.Wished()
+	wished := b.DemandChanged()
 	var packets atomic.Int64
 	count := func(*rtp.Header, []byte, uint8, bool) error { packets.Add(1); return nil }
 	for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
@@ -342,15 +342,15 @@ func TestOutletWishes(t *testing.T) {
 	case <-time.After(patience):
 		t.Fatal("nobody was told")
 	}
-	if w := b.Wishes()[p.id]; !w.Sound || !w.Video || !slices.Equal(w.Layers, []string{"h"}) || w.Room != "far" {
+	if w := b.Demands()[p.id]; !w.Sound || !w.Video || !slices.Equal(w.Layers, []string{"h"}) || w.Room != "far" {
 		t.Errorf("wishes: %+v", w)
 	}
-	if len(a.Wishes()) > 0 {
-		t.Errorf("wishes for its own: %+v", a.Wishes())
+	if len(a.Demands()) > 0 {
+		t.Errorf("wishes for its own: %+v", a.Demands())
 	}
 	in := newInlet(t, b, p.id, nil)
-	in.Offer(o)
-	if of := b.Offer(p.id); !of.Through || len(of.Layers) != 3 || !of.Open[bridge.Video] {
+	in.SetAvailability(o)
+	if of := b.Availability(p.id); !of.FromInlet || len(of.Layers) != 3 || !of.Open[bridge.Video] {
 		t.Errorf("offered: %+v", of)
 	}
 	through(t, a, in, p.id, bridge.Video, "h")
@@ -363,7 +363,7 @@ func TestOutletPauses(t *testing.T) {
 	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
 	o := offered(ctx, t, a, p.id, 1)
 	in := newInlet(t, b, p.id, nil)
-	in.Offer(o)
+	in.SetAvailability(o)
 	_, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitConnected(ctx))
 	out, x := through(t, a, in, p.id, bridge.Video, "")

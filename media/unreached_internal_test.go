@@ -35,7 +35,7 @@ func TestClientWithoutMediaIsLogged(t *testing.T) {
 	}
 	for _, now := range []int64{unreachedAfter, unreachedAfter + 2, unreachedAfter + 3} {
 		for _, p := range peers {
-			p.failIfLate(now)
+			p.checkTimeout(now)
 			if s := p.stats(); s.Unreached != (now > unreachedAfter) {
 				t.Errorf("after %d ns it is said to be without media: %v", now, s.Unreached)
 			}

@@ -114,7 +114,7 @@ func (f *Federation) run() {
 func (f *Federation) wish() {
 	tick := time.NewTicker(tickTime)
 	defer tick.Stop()
-	wished := f.cfg.Media.Wished()
+	wished := f.cfg.Media.DemandChanged()
 	for {
 		select {
 		case <-wished:
@@ -122,10 +122,10 @@ func (f *Federation) wish() {
 		case <-f.ctx.Done():
 			return
 		}
-		rooms := map[bridge.RoomID]map[bridge.PublicationID]media.RelayWish{}
-		for id, w := range f.cfg.Media.Wishes() {
+		rooms := map[bridge.RoomID]map[bridge.PublicationID]media.Demand{}
+		for id, w := range f.cfg.Media.Demands() {
 			if rooms[w.Room] == nil {
-				rooms[w.Room] = map[bridge.PublicationID]media.RelayWish{}
+				rooms[w.Room] = map[bridge.PublicationID]media.Demand{}
 			}
 			rooms[w.Room][id] = w
 		}

@@ -42,7 +42,7 @@ func (s *flow) run(pub *lksdk.RemoteTrackPublication) {
 	pub.OnRTCP(func(p rtcp.Packet) {
 		if in := s.in.Load(); in != nil {
 			if r, ok := p.(*rtcp.SenderReport); ok {
-				in.Report(r.NTPTime, r.RTPTime)
+				in.SenderReport(r.NTPTime, r.RTPTime)
 			}
 		}
 	})
@@ -81,7 +81,7 @@ func (s *flow) take() (*supply, error) {
 	if line := s.track.Codec().SDPFmtpLine; line != "" && s.at.track == bridge.Video {
 		codec += ";" + line
 	}
-	to, err := in.Take(s.at.track, s.at.rid, codec)
+	to, err := in.AddStream(s.at.track, s.at.rid, codec)
 	if bridge.CodeOf(err) == bridge.Closed {
 		return nil, nil //nolint:nilnil // there will be another one, or none
 	} else if err != nil {

@@ -125,7 +125,7 @@ func costs(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode
 
 	cam := n.peer(mediatest.Config{Level: 20}, bridge.PeerOptions{})
 	cam.shoot(ctx, b)
-	until(ctx, b, "the camera", func() bool { return n.Offer(cam.id).Here })
+	until(ctx, b, "the camera", func() bool { return n.Availability(cam.id).FromClient })
 	before, _ := span(none)
 	p := newStand(ctx, b, n, s, "cost out", false)
 	p.set([]bridge.Publication{pubOf(cam, bridge.Live, bridge.Live)})
@@ -140,7 +140,7 @@ func costs(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode
 	v := newViewer(b, n, s, "cost in")
 	v.open("Paul", true, true)
 	v.mu.Lock() // for somebody who costs nothing
-	v.always = map[bridge.PublicationID]media.RelayWish{idOf("Paul", bridge.Camera): {Room: "room", Video: true, Layers: []string{""}}}
+	v.always = map[bridge.PublicationID]media.Demand{idOf("Paul", bridge.Camera): {Room: "room", Video: true, Layers: []string{""}}}
 	v.mu.Unlock()
 	until(ctx, b, "packets that come in", func() bool { return v.stats().Packets > 100 })
 	after, packets = span(func() uint64 { return v.stats().Packets })

@@ -209,7 +209,7 @@ type viewer struct {
 	t       testing.TB
 	mu      sync.Mutex
 	gates   map[bridge.PublicationID][2]bool
-	always  map[bridge.PublicationID]media.RelayWish // besides those of clients
+	always  map[bridge.PublicationID]media.Demand // besides those of clients
 	talking []string
 }
 
@@ -237,7 +237,7 @@ func newViewer(t testing.TB, n mediaNode, s *livekittest.Server, room string) *v
 	quit, done := make(chan struct{}), make(chan struct{})
 	go func() { // as the room's actor does
 		defer close(done)
-		wished := n.Wished()
+		wished := n.DemandChanged()
 		for tick := time.NewTicker(200 * time.Millisecond); ; {
 			select {
 			case <-wished:
@@ -245,7 +245,7 @@ func newViewer(t testing.TB, n mediaNode, s *livekittest.Server, room string) *v
 			case <-quit:
 				return
 			}
-			wishes := n.Wishes()
+			wishes := n.Demands()
 			v.mu.Lock()
 			maps.Copy(wishes, v.always)
 			v.mu.Unlock()
@@ -287,7 +287,7 @@ func pubOf(c client, audio, video bridge.TrackState) bridge.Publication {
 func TestTracks(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	c := n.publish(ctx, true)
-	until(ctx, t, "three layers", func() bool { o := n.Offer(c.id); return len(o.Layers) == 3 && o.Sound })
+	until(ctx, t, "three layers", func() bool { o := n.Availability(c.id); return len(o.Layers) == 3 && o.Sound })
 	p := newStand(ctx, t, n, s, "r", false)
 	pub := pubOf(c, bridge.Live, bridge.Live)
 	p.set([]bridge.Publication{pub})

@@ -223,8 +223,8 @@ func (p *peering) tick(now time.Time) {
 }
 
 // look has views take what this node wants of theirs.
-func (p *peering) look(wishes map[bridge.PublicationID]media.RelayWish, foreign map[bridge.PublicationID]string) {
-	want, open := map[bridge.PublicationID]media.RelayWish{}, map[bridge.PublicationID][2]bool{}
+func (p *peering) look(wishes map[bridge.PublicationID]media.Demand, foreign map[bridge.PublicationID]string) {
+	want, open := map[bridge.PublicationID]media.Demand{}, map[bridge.PublicationID][2]bool{}
 	cameras := map[string]string{}
 	for _, who := range p.room.people {
 		if server, theirs := federated(who); theirs && server == p.server.Name && who.Attrs[attrCamera] != "" {

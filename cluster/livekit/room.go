@@ -34,10 +34,10 @@ type room struct {
 	calls chan func()   // from goroutines of peerings
 
 	mu    sync.Mutex
-	runs  bool                                     // the room runs on this node
-	sits  map[bridge.ParticipantID]bool            // whose clients this node has
-	views []Peering                                // for Peerings
-	wants map[bridge.PublicationID]media.RelayWish // what clients of this node want in the room
+	runs  bool                                  // the room runs on this node
+	sits  map[bridge.ParticipantID]bool         // whose clients this node has
+	views []Peering                             // for Peerings
+	wants map[bridge.PublicationID]media.Demand // what clients of this node want in the room
 
 	// Of the goroutine.
 	session  *bridge.Session
@@ -83,9 +83,9 @@ func (r *room) set(runs bool, sits map[bridge.ParticipantID]bool) {
 }
 
 // want says what clients of this node want in the room.
-func (r *room) want(wishes map[bridge.PublicationID]media.RelayWish) {
+func (r *room) want(wishes map[bridge.PublicationID]media.Demand) {
 	r.mu.Lock()
-	changed := !maps.EqualFunc(r.wants, wishes, func(a, b media.RelayWish) bool {
+	changed := !maps.EqualFunc(r.wants, wishes, func(a, b media.Demand) bool {
 		return a.Sound == b.Sound && a.Video == b.Video && slices.Equal(a.Layers, b.Layers)
 	})
 	r.wants = wishes
@@ -95,7 +95,7 @@ func (r *room) want(wishes map[bridge.PublicationID]media.RelayWish) {
 	}
 }
 
-func (r *room) wishes() map[bridge.PublicationID]media.RelayWish {
+func (r *room) wishes() map[bridge.PublicationID]media.Demand {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.wants

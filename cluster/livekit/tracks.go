@@ -190,7 +190,7 @@ func (t *tracks) reconcile(now time.Time) {
 	}
 	wanted := map[upKey]bool{}
 	for _, pub := range want {
-		offer := t.cfg.engine.Offer(pub.ID)
+		offer := t.cfg.engine.Availability(pub.ID)
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 			if pub.State(track) != bridge.Absent {
 				key := upKey{pub.ID, track}
@@ -202,7 +202,7 @@ func (t *tracks) reconcile(now time.Time) {
 	for key, u := range t.ups { // only this goroutine changes them
 		if !wanted[key] {
 			u.unpublish()
-			u.prime(false, media.RelayOffer{})
+			u.prime(false, media.Availability{})
 			t.forget(key)
 		}
 	}
@@ -235,7 +235,7 @@ func (t *tracks) forget(key upKey) {
 }
 
 // compare looks at one track.
-func (t *tracks) compare(u *up, pub bridge.Publication, offer media.RelayOffer, again bool, now time.Time) {
+func (t *tracks) compare(u *up, pub bridge.Publication, offer media.Availability, again bool, now time.Time) {
 	live := pub.State(u.key.track) == bridge.Live
 	codec := codecOf(offer, u.key.track)
 	if u.published() && codec.MimeType != "" && u.outdated(codec, offer) {
@@ -266,7 +266,7 @@ func (t *tracks) compare(u *up, pub bridge.Publication, offer media.RelayOffer, 
 func (t *tracks) clear() {
 	for key, u := range t.ups {
 		u.release()
-		u.prime(false, media.RelayOffer{})
+		u.prime(false, media.Availability{})
 		t.forget(key)
 	}
 }
@@ -300,7 +300,7 @@ func trackSource(src bridge.Source, track bridge.Track) livekit.TrackSource {
 
 // codecOf returns the codec of what comes in of a track; no MimeType: none does, or
 // LiveKit does not have it.
-func codecOf(o media.RelayOffer, track bridge.Track) webrtc.RTPCodecCapability {
+func codecOf(o media.Availability, track bridge.Track) webrtc.RTPCodecCapability {
 	rates := map[string]uint32{"PCMU": 8000, "PCMA": 8000, "opus": 48000, "VP8": 90000, "VP9": 90000, "H264": 90000, "AV1": 90000}
 	name := o.Codecs[track]
 	c := webrtc.RTPCodecCapability{ClockRate: rates[name], SDPFmtpLine: o.Params[track]}

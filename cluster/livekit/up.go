@@ -123,13 +123,13 @@ func (u *up) is(pub lksdk.TrackPublication) bool {
 // wantKeys asks for key frames of all layers.
 func (u *up) wantKeys() {
 	for _, l := range u.flows() {
-		l.out.WantKey()
+		l.out.RequestKeyFrame()
 	}
 }
 
 // outdated reports whether what comes in is not what was published: another codec, or a
 // layer that was not among them.
-func (u *up) outdated(codec webrtc.RTPCodecCapability, offer media.RelayOffer) bool {
+func (u *up) outdated(codec webrtc.RTPCodecCapability, offer media.Availability) bool {
 	if codec.MimeType != u.codec.MimeType {
 		return true
 	}
@@ -139,7 +139,7 @@ func (u *up) outdated(codec webrtc.RTPCodecCapability, offer media.RelayOffer) b
 }
 
 // ready reports whether enough is known of a track to publish it.
-func (u *up) ready(pub bridge.Publication, offer media.RelayOffer, now time.Time) bool {
+func (u *up) ready(pub bridge.Publication, offer media.Availability, now time.Time) bool {
 	if u.seen.IsZero() {
 		u.seen = now
 	}
@@ -154,7 +154,7 @@ func (u *up) ready(pub bridge.Publication, offer media.RelayOffer, now time.Time
 
 // prime wishes for a track that comes only when it is wanted, so that its codec gets
 // known.
-func (u *up) prime(on bool, offer media.RelayOffer) {
+func (u *up) prime(on bool, offer media.Availability) {
 	rid := ""
 	if u.key.track == bridge.Video && len(offer.Layers) > 0 {
 		rid = offer.Layers[0].RID
@@ -222,7 +222,7 @@ func (u *up) make(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all 
 			return all, err
 		}
 		all = append(all, l)
-		l.track.OnBind(l.out.WantKey)
+		l.track.OnBind(l.out.RequestKeyFrame)
 		if len(layers) > 1 {
 			l.gauge = &gauge{note: u.t.nudge}
 			l.gauge.at.Store(time.Now().UnixNano())
@@ -239,7 +239,7 @@ func (u *up) obey(l *upLayer, p rtcp.Packet) {
 	switch p.(type) {
 	case *rtcp.PictureLossIndication, *rtcp.FullIntraRequest:
 		before := l.asked.Swap(time.Now().UnixNano())
-		l.out.WantKey()
+		l.out.RequestKeyFrame()
 		if l.gauge != nil && time.Now().UnixNano()-before > int64(askedTime) {
 			u.t.nudge()
 		}
@@ -344,7 +344,7 @@ func closeLayers(all []*upLayer) (packets, bytes uint64) {
 
 // exported returns the layers to publish a track with, lowest first, one for what has
 // none. LiveKit's widths differ, by which the SDK puts them in order.
-func exported(pub bridge.Publication, offer media.RelayOffer, track bridge.Track) []forward.Offer {
+func exported(pub bridge.Publication, offer media.Availability, track bridge.Track) []forward.Offer {
 	if track == bridge.Audio {
 		return []forward.Offer{{}}
 	}

@@ -46,7 +46,7 @@ func TestExported(t *testing.T) {
 		"four":              {bridge.Video, nil, []forward.Offer{offer("a", 1, 1, 0), offer("b", 2, 2, 0), offer("c", 3, 3, 0), offer("d", 4, 4, 0)}, []forward.Offer{offer("b", 2, 2, 0), offer("c", 3, 3, 0), offer("d", 4, 4, 0)}},
 		"layers that ended": {bridge.Video, all, []forward.Offer{offer("", 640, 360, 1)}, []forward.Offer{offer("", 640, 360, 1)}},
 	} {
-		got := exported(bridge.Publication{Layers: c.layers}, media.RelayOffer{Layers: c.offered}, c.track)
+		got := exported(bridge.Publication{Layers: c.layers}, media.Availability{Layers: c.offered}, c.track)
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, not %v", what, got, c.want)
 		}
@@ -55,7 +55,7 @@ func TestExported(t *testing.T) {
 
 // TestCodecOf: what LiveKit does not have is not published.
 func TestCodecOf(t *testing.T) {
-	o := media.RelayOffer{Codecs: [2]string{"opus", "H264"}, Params: [2]string{"minptime=10", "packetization-mode=1"}}
+	o := media.Availability{Codecs: [2]string{"opus", "H264"}, Params: [2]string{"minptime=10", "packetization-mode=1"}}
 	if c := codecOf(o, bridge.Audio); c.MimeType != "audio/opus" || c.ClockRate != 48000 || c.Channels != 2 || c.SDPFmtpLine != "minptime=10" {
 		t.Errorf("opus: %+v", c)
 	}

@@ -45,7 +45,7 @@ type views struct {
 	count viewCounts
 
 	mu     sync.Mutex // guards what follows
-	wants  map[bridge.PublicationID]media.RelayWish
+	wants  map[bridge.PublicationID]media.Demand
 	gates  map[bridge.PublicationID][2]bool
 	feeds  map[bridge.PublicationID]*supply
 	views  map[livekit.VideoQuality]*view
@@ -97,7 +97,7 @@ type supply struct {
 	in    *media.Inlet // nil: somebody else feeds it
 	hold  time.Time    // until when nothing is done about that
 	idle  time.Time    // since when nobody wants it; zero: somebody does
-	offer media.RelayOffer
+	offer media.Availability
 	takes map[target]*time.Time // what is wanted, and since when it is not: zero
 
 	keys sync.Mutex // guards flows; nothing is called with it held
@@ -119,7 +119,7 @@ func newViews(cfg viewsConfig) *views {
 }
 
 // want says what is wanted of publications of this LiveKit room.
-func (v *views) want(all map[bridge.PublicationID]media.RelayWish) {
+func (v *views) want(all map[bridge.PublicationID]media.Demand) {
 	v.mu.Lock()
 	v.wants = all
 	v.mu.Unlock()
@@ -220,7 +220,7 @@ func over(idle *time.Time, now time.Time) bool {
 }
 
 // streams returns what is wanted of a publication, of what there is. The lock is held.
-func (v *views) streams(id bridge.PublicationID, w media.RelayWish) (all []target) {
+func (v *views) streams(id bridge.PublicationID, w media.Demand) (all []target) {
 	info, open := v.known[id], v.gates[id]
 	has := func(track bridge.Track) bool {
 		// While they are muted nothing comes anyway, and it should come at once afterwards.
@@ -265,16 +265,16 @@ func (v *views) feed(id bridge.PublicationID, f *supply, now time.Time) {
 			v.cfg.log.Debug("a stream of LiveKit is not fed", "publication", id, "err", err)
 			return
 		}
-		f.in, f.offer = in, media.RelayOffer{}
+		f.in, f.offer = in, media.Availability{}
 	}
 	if f.in == nil {
 		return
 	}
 	info := v.known[id]
-	o := media.RelayOffer{Open: v.gates[id], Sound: info[bridge.Audio] != nil, Layers: offersOf(info[bridge.Video])}
+	o := media.Availability{Open: v.gates[id], Sound: info[bridge.Audio] != nil, Layers: offersOf(info[bridge.Video])}
 	if o.Open != f.offer.Open || !slices.Equal(o.Layers, f.offer.Layers) {
 		f.offer = o
-		f.in.Offer(o)
+		f.in.SetAvailability(o)
 	}
 }
 

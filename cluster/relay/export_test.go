@@ -25,9 +25,9 @@ func Asked(room bridge.RoomID, elsewhere func(bridge.RoomID, bridge.PublicationI
 	r.log = r.cfg.Log
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	defer r.stop()
-	wishes := map[bridge.PublicationID]media.RelayWish{}
+	wishes := map[bridge.PublicationID]media.Demand{}
 	for _, id := range ids {
-		wishes[id] = media.RelayWish{Room: room}
+		wishes[id] = media.Demand{Room: room}
 	}
 	newPlaces(r).find(wishes, time.Now())
 	r.tasks.Wait()

@@ -143,7 +143,7 @@ func (r *Relays) settle(l *lane, err error) {
 	r.log.Info("media lane up", "peer", string(l.node))
 	r.tasks.Go(func() {
 		select {
-		case <-l.relay.Over():
+		case <-l.relay.Done():
 			if l.ctx.Err() == nil && !r.leaves(l) {
 				r.count.lost.Add(1)
 				r.log.Warn("media lane lost", "peer", string(l.node))

@@ -36,7 +36,7 @@ func newPlaces(r *Relays) *places {
 
 // find returns where what is wanted comes from, as far as it is known, and asks for the
 // rest. What is not wanted is forgotten.
-func (p *places) find(wishes map[bridge.PublicationID]media.RelayWish, now time.Time) map[bridge.PublicationID]bridge.NodeID {
+func (p *places) find(wishes map[bridge.PublicationID]media.Demand, now time.Time) map[bridge.PublicationID]bridge.NodeID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	at := map[bridge.PublicationID]bridge.NodeID{}
@@ -127,7 +127,7 @@ func (p *places) found(id bridge.PublicationID) {
 
 // loudest returns whose sound is taken, of all who are wanted: in each room those who
 // talk, or talked last.
-func (r *Relays) loudest(wishes map[bridge.PublicationID]media.RelayWish, now time.Time) map[bridge.PublicationID]bool {
+func (r *Relays) loudest(wishes map[bridge.PublicationID]media.Demand, now time.Time) map[bridge.PublicationID]bool {
 	rooms := map[bridge.RoomID][]bridge.PublicationID{}
 	for id, w := range wishes {
 		if w.Sound {

@@ -15,7 +15,7 @@ import (
 
 // want is what this node's clients want of a publication.
 type want struct {
-	media.RelayWish
+	media.Demand
 	loud bool // its sound is among those that are taken
 }
 
@@ -37,7 +37,7 @@ type puller struct {
 // pulled is a publication that is watched.
 type pulled struct {
 	room  bridge.RoomID
-	offer media.RelayOffer
+	offer media.Availability
 	takes map[layer]*take
 	idle  time.Time // since when nobody wants it; zero: somebody does
 	hold  time.Time // until when nothing is asked for, after a refusal
@@ -251,7 +251,7 @@ func (p *puller) layers(id bridge.PublicationID, it *pulled, w want, now time.Ti
 		if now.Before(it.hold) {
 			continue
 		}
-		ssrc, err := p.lane.relay.Take(id, at.track, at.rid)
+		ssrc, err := p.lane.relay.Receive(id, at.track, at.rid)
 		if err != nil {
 			it.hold = now.Add(maxWait)
 			p.r.log.Warn("a stream of another node is not taken", "peer", string(p.node), "err", err)
@@ -264,7 +264,7 @@ func (p *puller) layers(id bridge.PublicationID, it *pulled, w want, now time.Ti
 	for at, t := range it.takes {
 		if !slices.Contains(wanted, at) && over(&t.idle, now) {
 			p.r.count.dropped.Add(1)
-			p.lane.relay.Untake(t.ssrc)
+			p.lane.relay.StopReceiving(t.ssrc)
 			delete(it.takes, at)
 			q.Drop = append(q.Drop, t.ssrc)
 		}
@@ -273,7 +273,7 @@ func (p *puller) layers(id bridge.PublicationID, it *pulled, w want, now time.Ti
 
 // wanted returns the layers that are wanted of those that there are.
 func (it *pulled) wanted(w want) (all []layer) {
-	if !it.offer.Here {
+	if !it.offer.FromClient {
 		return nil
 	}
 	if w.Sound && w.loud && it.offer.Sound {
@@ -295,7 +295,7 @@ func (p *puller) hear(o link.RelayOffers) {
 			continue
 		}
 		it.offer = offered(of)
-		p.lane.relay.Offered(of.ID, it.offer)
+		p.lane.relay.SetAvailability(of.ID, it.offer)
 		if of.Here {
 			p.r.places.found(of.ID)
 		} else {
@@ -306,7 +306,7 @@ func (p *puller) hear(o link.RelayOffers) {
 		for _, it := range p.of {
 			for at, t := range it.takes {
 				if t.ssrc == ssrc {
-					p.lane.relay.Untake(ssrc)
+					p.lane.relay.StopReceiving(ssrc)
 					delete(it.takes, at)
 					it.hold = time.Now().Add(time.Second)
 				}
@@ -329,8 +329,8 @@ func (p *puller) talk(who []bridge.PublicationID) {
 	p.talking = who
 }
 
-func offered(o link.RelayOffer) media.RelayOffer {
-	m := media.RelayOffer{Here: o.Here, Talking: o.Talking, Open: [2]bool{o.Open, o.OpenVideo}, Sound: o.Sound}
+func offered(o link.RelayOffer) media.Availability {
+	m := media.Availability{FromClient: o.Here, Talking: o.Talking, Open: [2]bool{o.Open, o.OpenVideo}, Sound: o.Sound}
 	for _, l := range o.Layers {
 		m.Layers = append(m.Layers, forward.Offer(l))
 	}

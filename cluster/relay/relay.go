@@ -169,7 +169,7 @@ func (r *Relays) spawn(f func()) {
 func (r *Relays) run() {
 	ticker := time.NewTicker(lookGap)
 	defer ticker.Stop()
-	wished := r.cfg.Media.Wished()
+	wished := r.cfg.Media.DemandChanged()
 	for {
 		began := time.Now()
 		r.look(began)
@@ -186,7 +186,7 @@ func (r *Relays) run() {
 
 // look gives each other node's puller what is wanted of it.
 func (r *Relays) look(now time.Time) {
-	wishes := r.cfg.Media.Wishes()
+	wishes := r.cfg.Media.Demands()
 	at := r.places.find(wishes, now)
 	loud := r.loudest(wishes, now)
 	per := map[bridge.NodeID]map[bridge.PublicationID]want{}
@@ -198,7 +198,7 @@ func (r *Relays) look(now time.Time) {
 		if per[node] == nil {
 			per[node] = map[bridge.PublicationID]want{}
 		}
-		per[node][id] = want{RelayWish: w, loud: loud[id]}
+		per[node][id] = want{Demand: w, loud: loud[id]}
 	}
 	r.mu.Lock()
 	for node := range per {

@@ -262,7 +262,7 @@ func TestNoSeatNoMedia(t *testing.T) {
 	var ssrc uint32
 	take := func() link.RelayTake {
 		w.must(h.relay.Watch(cam.pub))
-		n, err := h.relay.Take(cam.pub, bridge.Video, "")
+		n, err := h.relay.Receive(cam.pub, bridge.Video, "")
 		w.must(err)
 		ssrc = n
 		return link.RelayTake{ID: cam.pub, Track: bridge.Video, SSRC: n}

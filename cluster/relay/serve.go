@@ -154,7 +154,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 			continue
 		}
 		w := s.watches[t.ID]
-		if w == nil || !s.may(w.room, t.ID, time.Now()) || s.l.relay.Serve(t.ID, t.Track, t.RID, t.SSRC) != nil {
+		if w == nil || !s.may(w.room, t.ID, time.Now()) || s.l.relay.Send(t.ID, t.Track, t.RID, t.SSRC) != nil {
 			s.r.count.refused.Add(1)
 			refused = append(refused, t.SSRC)
 			continue
@@ -168,7 +168,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 func (s *server) drop(ssrc uint32) {
 	if _, on := s.serves[ssrc]; on {
 		delete(s.serves, ssrc)
-		s.l.relay.Unserve(ssrc)
+		s.l.relay.StopSending(ssrc)
 	}
 }
 
@@ -286,9 +286,9 @@ func (s *seats) knows(id bridge.PublicationID) bool {
 }
 
 func (s *server) offer(id bridge.PublicationID) link.RelayOffer {
-	m := s.r.cfg.Media.Offer(id)
+	m := s.r.cfg.Media.Availability(id)
 	o := link.RelayOffer{
-		ID: id, Here: m.Here, Talking: m.Talking, Open: m.Open[bridge.Audio], OpenVideo: m.Open[bridge.Video], Sound: m.Sound,
+		ID: id, Here: m.FromClient, Talking: m.Talking, Open: m.Open[bridge.Audio], OpenVideo: m.Open[bridge.Video], Sound: m.Sound,
 	}
 	for _, l := range m.Layers {
 		o.Layers = append(o.Layers, link.RelayLayer(l))

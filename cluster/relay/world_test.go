@@ -197,8 +197,8 @@ func (w *world) publish(n int, room bridge.RoomID, cfg mediatest.Config) *client
 		layers = 3
 	}
 	w.until("a camera", func() bool {
-		o := c.node.engine.Offer(c.pub)
-		return o.Here && o.Sound && len(o.Layers) == layers && o.Open[bridge.Video]
+		o := c.node.engine.Availability(c.pub)
+		return o.FromClient && o.Sound && len(o.Layers) == layers && o.Open[bridge.Video]
 	})
 	return c
 }

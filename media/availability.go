@@ -1,0 +1,67 @@
+package media
+
+import (
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
+)
+
+// Availability returns what this node's clients, or its inlets, have of a publication.
+func (e *Engine) Availability(id bridge.PublicationID) (o Availability) {
+	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+		track := e.pubs.track(id, t)
+		if track == nil {
+			return o
+		}
+		o.Open[t] = track.Open()
+		s := track.Source()
+		if s == nil {
+			continue
+		}
+		in, ok := s.Upstream().(*receiver)
+		if !ok {
+			continue
+		}
+		switch owner := in.flow.owner.(type) {
+		case *peer:
+			o.FromClient = true
+			o.Talking = o.Talking || in.talking()
+		case *Inlet:
+			o.FromInlet = true
+			o.Open[t] = o.Open[t] && owner.open(t)
+		default:
+			continue
+		}
+		o.add(t, s, e.now())
+	}
+	return o
+}
+
+// add adds what a source has.
+func (o *Availability) add(t bridge.Track, s *forward.Source, now int64) {
+	layers := s.Layers()
+	if len(layers) > 0 {
+		f := &codec.Formats[layers[0].Format]
+		o.Codecs[t], o.Params[t] = f.Name, f.Params
+	}
+	if t == bridge.Audio {
+		o.Sound = len(layers) > 0
+		return
+	}
+	if o.Layers = slices.Clone(s.Offered()); len(o.Layers) > 0 {
+		return
+	}
+	for _, l := range layers {
+		if len(layers) > 1 && l.Idle(now) > relayStalled {
+			continue
+		}
+		w, h := l.Size()
+		o.Layers = append(o.Layers, forward.Offer{RID: l.RID, Width: w, Height: h, Bitrate: l.Bitrate()})
+	}
+}
+
+// relayStalled is after how long without packets a simulcast layer is not offered.
+const relayStalled = 1500 * time.Millisecond

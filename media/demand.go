@@ -1,0 +1,94 @@
+package media
+
+import (
+	"slices"
+
+	"dragoman/bridge"
+)
+
+// Demand is what this node's clients want of a publication that none of them feeds.
+type Demand struct {
+	Room   bridge.RoomID
+	Sound  bool
+	Video  bool
+	Layers []string // rids of the layers, of those that can be had
+}
+
+// Demands returns what this node's clients, and its outlets, want of publications that
+// none of its clients feeds.
+func (e *Engine) Demands() map[bridge.PublicationID]Demand {
+	all := map[bridge.PublicationID]Demand{}
+	for _, f := range *e.snapshot.Load() {
+		if p, ok := f.owner.(*peer); ok && p.flow.connected.Load() {
+			p.addDemands(e.now(), all)
+		}
+	}
+	for _, o := range *e.outlets.Load() {
+		if !o.paused.Load() && !o.pub.fromClient() {
+			all[o.cfg.Publication] = o.addDemand(all[o.cfg.Publication])
+		}
+	}
+	return all
+}
+
+// DemandChanged returns a new channel that is signalled when Demands may have changed. It
+// lives as long as the engine, so call this once per listener.
+func (e *Engine) DemandChanged() <-chan struct{} { return e.demand.subscribe() }
+
+// addDemands adds what the client wants.
+func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
+	defer p.events.flush()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	far := slices.DeleteFunc(slices.Clone(p.lines), func(l *line) bool { return !l.sendsRemote() })
+	if len(far) == 0 {
+		return
+	}
+	p.allocate(now)
+	for _, l := range far {
+		w := all[l.send.id]
+		w.Room = p.cfg.Room
+		if w.add(l) {
+			all[l.send.id] = w
+		}
+	}
+}
+
+// sendsRemote reports whether the client gets here what another node's client feeds. The
+// peer's lock is held.
+func (l *line) sendsRemote() bool {
+	return l.send != nil && l.send.pub != nil && l.out != nil && l.out.up && l.out.track != nil && !l.send.pub.fromClient()
+}
+
+// add adds what is wanted on a line. It reports whether anything is.
+func (w *Demand) add(l *line) bool {
+	wish, sub := l.send.wish, &l.out.sub
+	if l.kind == audio {
+		w.Sound = w.Sound || !wish.Silent
+		return w.Sound || w.Video
+	}
+	if wish.NoMore {
+		return w.Sound || w.Video
+	}
+	w.Video = true
+	if at := sub.Target(); at >= 0 && !slices.Contains(w.Layers, sub.Layers[at].RID) {
+		w.Layers = append(w.Layers, sub.Layers[at].RID)
+	}
+	return true
+}
+
+// addDemand adds what the outlet wants.
+func (o *Outlet) addDemand(w Demand) Demand {
+	if o.cfg.Room != "" {
+		w.Room = o.cfg.Room
+	}
+	if o.cfg.Track == bridge.Audio {
+		w.Sound = true
+		return w
+	}
+	w.Video = true
+	if !slices.Contains(w.Layers, o.cfg.RID) {
+		w.Layers = append(w.Layers, o.cfg.RID)
+	}
+	return w
+}

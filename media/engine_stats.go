@@ -1,0 +1,97 @@
+package media
+
+import (
+	"time"
+
+	"dragoman/bridge"
+)
+
+// Sockets returns the counters of the engine's sockets. Without the fast engine only
+// those of TCP count.
+func (e *Engine) Sockets() (s Sockets) {
+	if e.port != nil {
+		s = socketsOf(e.port.Stats())
+	}
+	if e.tcp != nil {
+		s.TCP, s.TCPRefused = e.tcp.Connections()
+	}
+	return s
+}
+
+// Stats returns the engine's counters.
+func (e *Engine) Stats() Stats {
+	e.mu.Lock()
+	flows := make([]*flow, 0, len(e.peers)+len(e.inlets))
+	for p := range e.peers {
+		flows = append(flows, &p.flow)
+	}
+	for in := range e.inlets {
+		flows = append(flows, &in.flow)
+	}
+	s := e.past
+	s.Peers = len(e.peers)
+	outlets := *e.outlets.Load()
+	e.mu.Unlock()
+	for _, f := range flows {
+		s.add(f.counts())
+	}
+	for _, o := range outlets {
+		s.send(o.down.Stats())
+	}
+	for _, pub := range e.pubs.all() {
+		s.Publications++
+		s.Subscriptions += max(pub.tracks[bridge.Audio].Receivers(), pub.tracks[bridge.Video].Receivers())
+	}
+	if e.port != nil {
+		s.Dropped.port(e.port.Stats())
+	} else {
+		s.Dropped.Socket = e.udp.Dropped()
+	}
+	if e.tcp != nil {
+		s.Dropped.Socket += e.tcp.Dropped()
+	}
+	return s
+}
+
+// PeerStats returns what there is to know of every peer.
+func (e *Engine) PeerStats() []PeerStats {
+	var all []PeerStats
+	for _, f := range *e.snapshot.Load() {
+		if p, ok := f.owner.(*peer); ok {
+			all = append(all, p.stats())
+		}
+	}
+	return all
+}
+
+func (p *peer) stats() PeerStats {
+	f := &p.flow
+	f.capacity.Lock()
+	rate, _ := f.capacity.estimator.Estimate()
+	f.capacity.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := PeerStats{
+		ID: p.cfg.ID, Room: p.cfg.Room, Owner: p.cfg.Owner, State: p.state, Unreached: p.stuck, Estimate: rate,
+		PacketsIn: f.packetsIn.Load(), BytesIn: f.bytesIn.Load(), Path: p.flow.link.Transport(),
+		RoundTrip: time.Duration(f.roundTrip.Load()),
+	}
+	for _, l := range p.lines {
+		if l.in != nil {
+			in := StreamStats{Publication: l.in.claimed(), Track: trackOf(l.kind)}
+			for _, layer := range *l.in.layers.Load() {
+				in.Layers = append(in.Layers, layer.Stats())
+			}
+			s.Receives = append(s.Receives, in)
+		}
+		if l.out != nil {
+			out := StreamStats{Track: trackOf(l.kind), Sent: l.out.down.Stats()}
+			out.Layer, _ = l.out.down.Current()
+			if l.send != nil {
+				out.Publication = l.send.id
+			}
+			s.Sends = append(s.Sends, out)
+		}
+	}
+	return s
+}

@@ -1,0 +1,260 @@
+package media
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pion/rtcp"
+	"github.com/pion/webrtc/v4"
+
+	"dragoman/bridge"
+	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
+	"dragoman/media/level"
+)
+
+// receiver is one incoming track with its simulcast layers. It implements forward.Upstream.
+type receiver struct {
+	flow      *flow
+	kind      webrtc.RTPCodecType
+	source    *forward.Source
+	route     atomic.Pointer[route] // nil: the client does not send here now
+	layers    atomic.Pointer[[]*stream]
+	announced atomic.Bool // PeerTrack, of the present claim
+	fir       atomic.Uint32
+
+	mu     sync.Mutex // guards what follows; taken last
+	pub    bridge.PublicationID
+	meter  *level.Meter
+	silent bool // has been told
+}
+
+// stream is a layer with the SSRC that it comes from.
+type stream struct {
+	*forward.Layer
+	repair uint32 // SSRC of its retransmissions; 0: none seen
+}
+
+func newReceiver(f *flow, kind webrtc.RTPCodecType) *receiver {
+	in := &receiver{flow: f, kind: kind}
+	in.source = forward.NewSource(in, &f.clock)
+	in.layers.Store(&[]*stream{})
+	return in
+}
+
+// attach makes the receiver the source of a publication's track.
+func (in *receiver) attach(pub *publication, now int64) {
+	track := pub.tracks[trackOf(in.kind)]
+	in.mu.Lock()
+	again := in.pub == pub.id
+	in.pub = pub.id
+	if !again && in.kind == audio {
+		in.meter, in.silent = level.New(level.Config{}), false
+	}
+	in.mu.Unlock()
+	if again && track.Source() == in.source {
+		return
+	}
+	in.announced.Store(false)
+	track.Feed(in.source, now)
+	in.announce()
+}
+
+// detach undoes attach.
+func (in *receiver) detach(pub *publication, now int64) {
+	in.stopMeter()
+	in.announceEnd(pub.id)
+	pub.tracks[trackOf(in.kind)].Starve(in.source, now)
+}
+
+// stopMeter forgets the publication and its audio levels. The caller flushes the events.
+func (in *receiver) stopMeter() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.meter != nil && in.meter.Talking() {
+		in.flow.events.enqueue(bridge.PeerHeard{Pub: in.pub})
+	}
+	in.pub, in.meter = bridge.PublicationID{}, nil
+}
+
+// announceEnd queues the event that an announced track has ended.
+func (in *receiver) announceEnd(pub bridge.PublicationID) {
+	if in.announced.Swap(false) {
+		in.flow.events.enqueue(bridge.PeerTrack{Peer: in.flow.peerID, Pub: pub, Track: trackOf(in.kind)})
+	}
+}
+
+// claimed returns whose packets these are, zero for nobody's.
+func (in *receiver) claimed() bridge.PublicationID {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.pub
+}
+
+// Began implements forward.Upstream.
+func (in *receiver) Began(*forward.Source, *forward.Layer) {
+	in.announce()
+	in.flow.events.flush()
+}
+
+// announce queues PeerTrack, once, when an attached track has packets. The caller flushes
+// the events.
+func (in *receiver) announce() {
+	pub := in.claimed()
+	if pub.IsZero() || len(in.source.Layers()) == 0 || in.announced.Swap(true) {
+		return
+	}
+	in.flow.events.enqueue(bridge.PeerTrack{
+		Peer: in.flow.peerID, Pub: pub, Track: trackOf(in.kind), Live: true, Layers: in.describe(),
+	})
+}
+
+// describe returns the layers, lowest first, as far as they are known; none
+// without simulcast.
+func (in *receiver) describe() (all []bridge.Layer) {
+	r := in.route.Load()
+	if r == nil || !r.simulcast {
+		return nil
+	}
+	for _, l := range in.source.Layers() {
+		w, h := l.Size()
+		all = append(all, bridge.Layer{RID: l.RID, Width: w, Height: h})
+	}
+	for _, rid := range r.rids {
+		if !slices.ContainsFunc(all, func(l bridge.Layer) bool { return l.RID == rid }) {
+			all = append(all, bridge.Layer{RID: rid})
+		}
+	}
+	return all
+}
+
+// RequestKey implements forward.Upstream.
+func (in *receiver) RequestKey(l *forward.Layer) {
+	if in.route.Load() != nil {
+		in.flow.owner.requestKeyFrame(in, l)
+	}
+}
+
+// sendKeyRequest asks for a key frame by PLI, or by FIR if only that was negotiated.
+func (in *receiver) sendKeyRequest(l *forward.Layer) {
+	r := in.route.Load()
+	if r == nil {
+		return
+	}
+	if r.pli || !r.fir {
+		in.flow.writeRTCP(&rtcp.PictureLossIndication{SenderSSRC: in.flow.ssrc, MediaSSRC: l.SSRC})
+		return
+	}
+	in.flow.writeRTCP(&rtcp.FullIntraRequest{
+		SenderSSRC: in.flow.ssrc, MediaSSRC: l.SSRC,
+		FIR: []rtcp.FIREntry{{SSRC: l.SSRC, SequenceNumber: uint8(in.fir.Add(1))}},
+	})
+}
+
+// layer returns the layer that packets of an SSRC belong to, and makes it if
+// need be. nil: they are not wanted now. It is called by the goroutine that
+// decrypts.
+func (in *receiver) layer(r *route, rid string, ssrc uint32, format int, now int64) *stream {
+	list := *in.layers.Load()
+	i := slices.IndexFunc(list, func(s *stream) bool { return s.RID == rid })
+	if i >= 0 {
+		s := list[i]
+		if s.SSRC == ssrc && s.Format == format {
+			return s
+		}
+		// Another SSRC takes over when it has been declared and the old one has not, or
+		// when the old one is silent.
+		const silent = 500 * time.Millisecond
+		replaced := slices.Contains(r.declared, ssrc) && !slices.Contains(r.declared, s.SSRC)
+		if s.SSRC != ssrc && !replaced && s.Idle(now) < silent {
+			return nil
+		}
+	}
+	f := &codec.Formats[format]
+	s := &stream{Layer: in.source.Add(forward.Spec{
+		RID: rid, Codec: f.Codec, Format: format, Rate: f.Rate, SSRC: ssrc, Repair: r.nack[format], Due: &in.flow.due,
+	})}
+	list = slices.Clone(list)
+	if i >= 0 {
+		list[i] = s
+	} else {
+		list = append(list, s)
+	}
+	in.layers.Store(&list)
+	return s
+}
+
+// drop forgets a layer that does not come any more. The flow's arriving is held.
+func (in *receiver) drop(rid string, now int64) {
+	list := slices.DeleteFunc(slices.Clone(*in.layers.Load()), func(s *stream) bool { return s.RID == rid })
+	in.layers.Store(&list)
+	in.source.Remove(rid, now)
+}
+
+// talking reports whether somebody is heard talking.
+func (in *receiver) talking() bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.meter != nil && in.meter.Talking()
+}
+
+// repaired returns the layer whose retransmissions an SSRC carries.
+func (in *receiver) repaired(rid string, ssrc uint32) *stream {
+	for _, s := range *in.layers.Load() {
+		if s.RID == rid {
+			s.repair = ssrc
+			return s
+		}
+	}
+	return nil
+}
+
+// meterPacket follows the level of an audio packet.
+func (in *receiver) meterPacket(now int64, l uint8, known bool, size int) {
+	in.mu.Lock()
+	if in.meter == nil {
+		in.mu.Unlock()
+		return
+	}
+	value, voice := level.Unknown, false
+	if known {
+		value, voice = l&0x7f, l&0x80 != 0
+	}
+	c := in.meter.Packet(time.Duration(now), value, voice, size)
+	in.reportLevelAndUnlock(c)
+}
+
+// meterTick notices the end of sound, and that another peer has taken over.
+func (in *receiver) meterTick(now int64) {
+	if pub := in.claimed(); !pub.IsZero() && !in.source.Feeding() {
+		in.stopMeter()
+		in.announced.Store(false)
+		in.flow.events.flush()
+		return
+	}
+	in.mu.Lock()
+	if in.meter == nil || !in.flow.connected.Load() {
+		in.mu.Unlock()
+		return
+	}
+	in.reportLevelAndUnlock(in.meter.Tick(time.Duration(now)))
+}
+
+// reportLevelAndUnlock tells what a meter has found out. It unlocks.
+func (in *receiver) reportLevelAndUnlock(c level.Change) {
+	pub := in.pub
+	if c == 0 {
+		in.mu.Unlock()
+		return
+	}
+	in.mu.Unlock()
+	if c.Has(level.Started) || c.Has(level.Stopped) {
+		in.flow.events.enqueue(bridge.PeerHeard{Pub: pub, Talking: c.Has(level.Started)})
+	}
+	if in.flow.detectMute && (c.Has(level.Muted) || c.Has(level.Unmuted)) {
+		in.flow.events.enqueue(bridge.PeerSilence{Pub: pub, Silent: c.Has(level.Muted)})
+	}
+	in.flow.events.flush()
+}

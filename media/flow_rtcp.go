@@ -1,0 +1,168 @@
+package media
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/pion/rtcp"
+
+	"dragoman/media/estimate"
+)
+
+// arrived notes a packet for transport-wide feedback.
+func (f *flow) arrived(ssrc uint32, seq uint16, now int64) {
+	f.arrivals.Lock()
+	defer f.arrivals.Unlock()
+	f.arrivals.recorder.Record(ssrc, seq, now/int64(time.Microsecond))
+	f.arrivals.any = true
+}
+
+// handleForSSRC acts on what a packet says of one SSRC. via is forward.Arrival.Out of what
+// is repeated.
+func (f *flow) handleForSSRC(ssrc uint32, packet rtcp.Packet, via any) {
+	now := f.now()
+	switch r := packet.(type) {
+	case *rtcp.SenderReport:
+		if s := f.stream(ssrc); s != nil && r.SSRC == ssrc {
+			s.SenderReport(r.NTPTime, r.RTPTime, now)
+		}
+		f.handleReports(ssrc, r.Reports)
+	case *rtcp.ReceiverReport:
+		f.handleReports(ssrc, r.Reports)
+	case *rtcp.ReceiverEstimatedMaximumBitrate:
+		if len(r.SSRCs) > 0 && r.SSRCs[0] == ssrc { // it comes once for each
+			f.capacity.Lock()
+			f.capacity.estimator.REMB(time.Duration(now), int(min(r.Bitrate, 1e9)))
+			f.capacity.Unlock()
+		}
+	default:
+		if out := f.out(ssrc); out != nil {
+			out.handleFeedback(packet, now, via)
+		}
+	}
+}
+
+// handleFeedback does what the receiver of a stream asks for.
+func (o *sender) handleFeedback(packet rtcp.Packet, now int64, via any) {
+	switch r := packet.(type) {
+	case *rtcp.PictureLossIndication:
+		o.down.WantKey(now)
+	case *rtcp.FullIntraRequest:
+		asked := len(r.FIR) == 0
+		for _, e := range r.FIR {
+			asked = asked || e.SSRC == o.down.SSRC()
+		}
+		if asked {
+			o.down.WantKey(now)
+		}
+	case *rtcp.TransportLayerNack:
+		o.down.Repeat(expandNACK(r.Nacks), now, via)
+	}
+}
+
+// expandNACK lists the packets that a NACK asks for, up to a bound.
+func expandNACK(pairs []rtcp.NackPair) []uint16 {
+	const most = 256
+	var all []uint16
+	for _, pair := range pairs {
+		all = append(all, pair.PacketID)
+		for bit := range 16 {
+			if pair.LostPackets&(1<<bit) != 0 {
+				all = append(all, pair.PacketID+uint16(bit)+1)
+			}
+		}
+		if len(all) >= most {
+			return all[:most]
+		}
+	}
+	return all
+}
+
+// handleReports takes what reports say of a stream of ours.
+func (f *flow) handleReports(ssrc uint32, reports []rtcp.ReceptionReport) {
+	for _, r := range reports {
+		if rtt, ok := roundTrip(r, f.begin.Add(time.Duration(f.now()))); ok {
+			f.roundTrip.Store(int64(rtt))
+		}
+		out := f.out(ssrc)
+		switch {
+		case r.SSRC != ssrc || out == nil:
+		case out.kind == video:
+			f.capacity.Lock()
+			f.capacity.worst = max(f.capacity.worst, r.FractionLost)
+			f.capacity.Unlock()
+		case r.FractionLost > 0:
+			out.down.Loses(f.now())
+		}
+	}
+}
+
+func (f *flow) stream(ssrc uint32) *stream {
+	for _, in := range *f.ins.Load() {
+		for _, s := range *in.layers.Load() {
+			if s.SSRC == ssrc {
+				return s
+			}
+		}
+	}
+	return nil
+}
+
+func (f *flow) out(ssrc uint32) *sender {
+	for _, o := range *f.outs.Load() {
+		if o.down.SSRC() == ssrc {
+			return o
+		}
+	}
+	return nil
+}
+
+// readRTCP takes a compound packet, for one SSRC or for all that it concerns. What is
+// repeated is sent via forward.Arrival.Out.
+func (f *flow) readRTCP(b []byte, only *uint32, via any) {
+	const header = 4
+	for len(b) >= header {
+		n := header + header*int(binary.BigEndian.Uint16(b[2:]))
+		if n > len(b) {
+			break
+		}
+		if one := b[:n]; estimate.IsFeedback(one) {
+			f.handleTWCC(one)
+		} else {
+			f.handleRTCP(one, only, via)
+		}
+		b = b[n:]
+	}
+	if len(b) > 0 {
+		f.malformed.Add(1)
+	}
+}
+
+// handleTWCC takes transport-wide feedback. Where it comes several times, once for each SSRC in
+// a compound packet, only the first tells anything.
+func (f *flow) handleTWCC(b []byte) {
+	f.capacity.Lock()
+	defer f.capacity.Unlock()
+	if f.capacity.sent != nil && !f.capacity.estimator.TWCC(time.Duration(f.now()), f.capacity.sent, b) {
+		f.malformed.Add(1)
+	}
+}
+
+// handleRTCP takes one packet of a compound one.
+func (f *flow) handleRTCP(b []byte, only *uint32, via any) {
+	packets, err := rtcp.Unmarshal(b)
+	if err != nil {
+		f.malformed.Add(1)
+		return
+	}
+	for _, packet := range packets {
+		ssrcs := packet.DestinationSSRC()
+		for i, ssrc := range ssrcs {
+			if only != nil && *only != ssrc || slices.Contains(ssrcs[:i], ssrc) {
+				continue
+			}
+			f.handleForSSRC(ssrc, packet, via)
+		}
+	}
+}

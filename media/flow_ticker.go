@@ -1,0 +1,207 @@
+package media
+
+import (
+	"time"
+
+	"github.com/pion/rtcp"
+
+	"dragoman/media/internal/codec"
+)
+
+// tick does the periodic work. Unless the flow is marked as due, most of it runs only on
+// every tenth tick.
+func (f *flow) tick(now int64) {
+	f.ticks++
+	n := f.ticks
+	if n%everyFifth == 0 {
+		f.sendTWCC()
+	}
+	if !f.due.Take() && n%everyTenth != 0 {
+		return
+	}
+	f.owner.checkTimeout(now)
+	if !f.connected.Load() {
+		return
+	}
+	f.sendNACKs(now)
+	f.probe(now)
+	for _, o := range *f.outs.Load() {
+		o.down.Tick(now)
+	}
+	if n%everyTenth == 0 {
+		for _, o := range *f.outs.Load() {
+			o.down.Blank(now, codec.VP8)
+		}
+		for _, in := range *f.ins.Load() {
+			in.meterTick(now)
+		}
+		f.owner.allocateLayers(now)
+		f.events.flush()
+	}
+	if f.reportSoon.Swap(false) || n%everySecond == 0 {
+		f.receiverReport(now)
+	}
+	if n%everySecond == 0 {
+		f.estimateLoss(now)
+	}
+	if n%everyTwoSeconds == 0 || n == everyTenth {
+		f.senderReports(now)
+	}
+}
+
+// sendNACKs asks for packets that are missing, and for key frames that are due.
+func (f *flow) sendNACKs(now int64) {
+	for _, in := range *f.ins.Load() {
+		for _, s := range *in.layers.Load() {
+			f.nacks = s.Tick(now, f.nacks[:0])
+			if len(f.nacks) > 0 {
+				f.writeRTCP(&rtcp.TransportLayerNack{
+					SenderSSRC: f.ssrc, MediaSSRC: s.SSRC, Nacks: rtcp.NackPairsFromSequenceNumbers(f.nacks),
+				})
+			}
+		}
+	}
+}
+
+func (f *flow) sendTWCC() {
+	f.arrivals.Lock()
+	var packets []rtcp.Packet
+	if f.arrivals.any {
+		packets = f.arrivals.recorder.BuildFeedbackPacket()
+		f.arrivals.any = false
+	}
+	f.arrivals.Unlock()
+	for _, packet := range packets {
+		f.writeRTCP(packet)
+	}
+}
+
+// receiverReport says what came, and how much may come.
+func (f *flow) receiverReport(now int64) {
+	const most = 31 // reports in a packet (RFC 3550, 6.4.2)
+	var reports []rtcp.ReceptionReport
+	var ssrcs []uint32
+	allowed, remb := 0, false
+	for _, in := range *f.ins.Load() {
+		r := in.route.Load()
+		if r == nil {
+			continue
+		}
+		allowed += in.allowedBitrate()
+		remb = remb || r.remb
+		for _, s := range *in.layers.Load() {
+			if report, ok := s.Report(now); ok && len(reports) < most {
+				reports = append(reports, rtcp.ReceptionReport{
+					SSRC: report.SSRC, FractionLost: report.Fraction, TotalLost: report.Lost,
+					LastSequenceNumber: report.Highest, Jitter: report.Jitter,
+					LastSenderReport: report.LastReport, Delay: report.Delay,
+				})
+			}
+			ssrcs = append(ssrcs, s.SSRC)
+		}
+	}
+	if len(ssrcs) == 0 {
+		return
+	}
+	packets := []rtcp.Packet{&rtcp.ReceiverReport{SSRC: f.ssrc, Reports: reports}}
+	if remb {
+		packets = append(packets, &rtcp.ReceiverEstimatedMaximumBitrate{
+			SenderSSRC: f.ssrc, Bitrate: float32(max(allowed, unwantedBitrate)), SSRCs: ssrcs,
+		})
+	}
+	f.writeRTCP(packets...)
+}
+
+const (
+	// unwantedBitrate is what a client may send that nobody wants, in bit/s.
+	unwantedBitrate = 50_000
+	audioBitrate    = 64_000
+	// minVideoBitrate is what a client is always asked for if somebody watches, in bit/s.
+	minVideoBitrate = 100_000
+	// headroom is the part of what viewers could take that a publisher is asked for: frames differ.
+	headroom = 0.85
+)
+
+// allowedBitrate is this track's share of REMB, in bit/s: zero if it is not attached or its
+// gate is closed, and without simulcast no more than its viewers can take.
+func (in *receiver) allowedBitrate() int {
+	switch {
+	case !in.source.Wanted():
+		return 0
+	case in.kind == audio:
+		return audioBitrate
+	}
+	most := int(in.flow.maxBitrate.Load())
+	if room := in.source.Room(); room > 0 {
+		most = min(most, max(int(headroom*float64(room)), minVideoBitrate))
+	}
+	return most
+}
+
+// senderReports says how timestamps and time belong together.
+func (f *flow) senderReports(now int64) {
+	ntp := ntpTime(f.begin.Add(time.Duration(now)))
+	for _, o := range *f.outs.Load() {
+		ts, packets, octets, ok := o.down.Report(now)
+		if !ok {
+			continue
+		}
+		f.writeRTCP(
+			&rtcp.SenderReport{SSRC: o.down.SSRC(), NTPTime: ntp, RTPTime: ts, PacketCount: packets, OctetCount: octets},
+			&rtcp.SourceDescription{Chunks: []rtcp.SourceDescriptionChunk{{
+				Source: o.down.SSRC(), Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: o.stream}},
+			}}},
+		)
+	}
+}
+
+// roundTrip computes the round-trip time from a reception report (RFC 3550, 6.4.1), in which
+// times count 1/65536 s. It is false if the report refers to no recent sender report.
+func roundTrip(r rtcp.ReceptionReport, arrived time.Time) (time.Duration, bool) {
+	units := int32(uint32(ntpTime(arrived)>>16) - r.LastSenderReport - r.Delay)
+	rtt := time.Duration(units) * time.Second >> 16
+	return max(rtt, time.Microsecond), r.LastSenderReport != 0 && rtt.Abs() < time.Minute // rounding can make it negative
+}
+
+// probe sends the padding that shows whether a client can take more.
+func (f *flow) probe(now int64) {
+	f.capacity.Lock()
+	n := f.capacity.estimator.Padding(time.Duration(now))
+	if f.capacity.estimator.Probing(time.Duration(now)) {
+		f.due.Mark()
+	}
+	f.capacity.Unlock()
+	for _, o := range *f.outs.Load() {
+		if n <= 0 {
+			return
+		}
+		if o.kind == video {
+			n -= o.down.Pad(now, n)
+		}
+	}
+}
+
+// estimateLoss gives the estimator the higher of the reported loss and the share of packets
+// that were repeated. Repeats on the same SSRC hide loss from receiver reports.
+func (f *flow) estimateLoss(now int64) {
+	var packets, repeated uint64
+	for _, o := range *f.outs.Load() {
+		if o.kind == video {
+			c := o.down.Stats()
+			packets += c.Packets
+			repeated += c.Repeated - c.Retransmitted
+		}
+	}
+	sent, again := packets-f.capacity.before.packets, repeated-f.capacity.before.repeated
+	f.capacity.before.packets, f.capacity.before.repeated = packets, repeated
+	f.capacity.Lock()
+	defer f.capacity.Unlock()
+	worst := f.capacity.worst
+	f.capacity.worst = 0
+	const few = 20 // packets that tell nothing
+	if sent < few {
+		return
+	}
+	worst = max(worst, uint8(min(again*256/sent, 255)))
+	f.capacity.estimator.Loss(time.Duration(now), worst)
+}

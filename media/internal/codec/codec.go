@@ -1,0 +1,296 @@
+// Package codec is the table of formats and header extensions that the engine negotiates.
+package codec
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pion/webrtc/v4"
+
+	"dragoman/bridge"
+	"dragoman/media/forward"
+	"dragoman/media/sdp"
+)
+
+// Format is a codec with its parameters, as it is negotiated.
+type Format struct {
+	Name     string // RFC 4855
+	Kind     webrtc.RTPCodecType
+	Rate     int
+	channels int
+	Params   string
+	profile  string // of params: what has to be equal on both sides
+	PT, rtx  uint8  // in our offers; rtx 0: none
+	Codec    forward.Codec
+}
+
+// Formats lists what the engine supports, in order of preference. Package forward knows a
+// format by its index. Read-only.
+var Formats = [...]Format{
+	{Name: "opus", Kind: webrtc.RTPCodecTypeAudio, Rate: 48000, channels: 2, Params: "minptime=10;useinbandfec=1", PT: 111},
+	{Name: "G722", Kind: webrtc.RTPCodecTypeAudio, Rate: 8000, PT: 9},
+	{Name: "PCMU", Kind: webrtc.RTPCodecTypeAudio, Rate: 8000, PT: 0},
+	{Name: "PCMA", Kind: webrtc.RTPCodecTypeAudio, Rate: 8000, PT: 8},
+	{Name: "VP8", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, PT: 96, rtx: 97, Codec: forward.VP8},
+	h264("42e01f", 1, 102), h264("42e01f", 0, 104),
+	h264("42001f", 1, 106), h264("42001f", 0, 108),
+	h264("4d001f", 1, 112), h264("640c1f", 1, 114),
+	{Name: "VP9", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, Params: "profile-id=0", profile: "0", PT: 98, rtx: 99, Codec: forward.VP9},
+	{Name: "VP9", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, Params: "profile-id=2", profile: "2", PT: 100, rtx: 101, Codec: forward.VP9},
+	{Name: "AV1", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, PT: 45, rtx: 46, Codec: forward.AV1},
+}
+
+// VP8 is the index of VP8 in Formats.
+var VP8 = slices.IndexFunc(Formats[:], func(f Format) bool { return f.Codec == forward.VP8 })
+
+// h264Order is which profiles a decoder of another also takes, the simplest
+// first.
+var h264Order = []string{"42e0", "4200", "4d00", "640c"}
+
+func h264(profile string, mode int, pt uint8) Format {
+	f := Format{
+		Name: "H264", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, Codec: forward.H264, PT: pt, rtx: pt + 1,
+		Params: fmt.Sprintf("level-asymmetry-allowed=1;packetization-mode=%d;profile-level-id=%s", mode, profile),
+	}
+	f.profile = f.profileOf(f.Params)
+	return f
+}
+
+func (f *Format) mime() string {
+	if f.Kind == webrtc.RTPCodecTypeAudio {
+		return "audio/" + f.Name
+	}
+	return "video/" + f.Name
+}
+
+// profileOf returns the part of format parameters that decides whether two sides
+// mean the same.
+func (f *Format) profileOf(params string) string {
+	get := func(key, missing string) string {
+		for p := range strings.SplitSeq(params, ";") {
+			if k, v, ok := strings.Cut(strings.TrimSpace(p), "="); ok && strings.EqualFold(k, key) {
+				return strings.ToLower(strings.TrimSpace(v))
+			}
+		}
+		return missing
+	}
+	switch f.Codec {
+	case forward.VP9:
+		return get("profile-id", "0")
+	case forward.H264: // RFC 6184, 8.1: without, it is the baseline profile
+		level := get("profile-level-id", "42000a")
+		if len(level) < 4 {
+			return ""
+		}
+		profile := level[:4]
+		if profile[:2] == "42" && strings.ContainsRune("4567cdef", rune(profile[2])) {
+			profile = "42e0" // constrained baseline, however it is spelled
+		}
+		return profile + "/" + get("packetization-mode", "0")
+	}
+	return ""
+}
+
+// Index returns the index in Formats of a negotiated codec, or false if it is not there.
+func Index(c sdp.Codec) (int, bool) {
+	i := slices.IndexFunc(Formats[:], func(f Format) bool {
+		return strings.EqualFold(f.Name, c.Name) && f.Rate == c.Rate && f.profileOf(c.Params) == f.profile
+	})
+	return i, i >= 0
+}
+
+// Opus is the index of Opus in Formats; redPT is the payload type of RED in our offers.
+const (
+	Opus  = 0
+	redPT = 63
+)
+
+// RedundantType returns the payload type of redundant sound (RFC 2198) in an m-line, and whether
+// it has one for Opus.
+func RedundantType(m sdp.Media) (uint8, bool) {
+	sound, ok := m.Codec(Formats[Opus].Name)
+	red, there := m.Codec("red")
+	pt, _, _ := strings.Cut(red.Params, "/")
+	return red.Type, ok && there && red.Rate == sound.Rate && pt == strconv.Itoa(int(sound.Type))
+}
+
+// videoFeedback is what RTCP feedback (RFC 4585) we take and give for video.
+var videoFeedback = []webrtc.RTCPFeedback{
+	{Type: "nack"},
+	{Type: "nack", Parameter: "pli"},
+	{Type: "ccm", Parameter: "fir"},
+	{Type: "goog-remb"},
+	{Type: "transport-cc"},
+}
+
+// audioFeedback is the same for audio.
+var audioFeedback = []webrtc.RTCPFeedback{{Type: "transport-cc"}}
+
+// URIs of header extensions.
+const (
+	URILevel     = "urn:ietf:params:rtp-hdrext:ssrc-audio-level" // RFC 6464
+	URITime      = "http://www.webrtc.org/experiments/rtp-hdrext/abs-send-time"
+	URITransport = "http://www.ietf.org/id/draft-holmer-rmcat-transport-wide-cc-extensions-01"
+	URIMid       = "urn:ietf:params:rtp-hdrext:sdes:mid"                    // RFC 9143
+	URIRID       = "urn:ietf:params:rtp-hdrext:sdes:rtp-stream-id"          // RFC 8852
+	URIRepaired  = "urn:ietf:params:rtp-hdrext:sdes:repaired-rtp-stream-id" // RFC 8852
+)
+
+// extensions lists the header extensions of each kind.
+var extensions = map[webrtc.RTPCodecType][]string{
+	webrtc.RTPCodecTypeAudio: {URILevel, URIMid, URITime, URITransport},
+	webrtc.RTPCodecTypeVideo: {URIMid, URITime, URITransport, URIRID, URIRepaired},
+}
+
+// Allowed reports whether a peer that is limited to names has a format.
+func (f *Format) Allowed(names []string) bool {
+	return len(names) == 0 || slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, f.Name) })
+}
+
+// Parameters returns the format and its retransmission as Pion has them.
+func (f *Format) Parameters() []webrtc.RTPCodecParameters {
+	feedback := videoFeedback
+	if f.Kind == webrtc.RTPCodecTypeAudio {
+		feedback = audioFeedback
+	}
+	all := []webrtc.RTPCodecParameters{{
+		RTPCodecCapability: webrtc.RTPCodecCapability{
+			MimeType: f.mime(), ClockRate: uint32(f.Rate), Channels: uint16(f.channels),
+			SDPFmtpLine: f.Params, RTCPFeedback: feedback,
+		},
+		PayloadType: webrtc.PayloadType(f.PT),
+	}}
+	if f == &Formats[Opus] {
+		all = append(all, webrtc.RTPCodecParameters{
+			RTPCodecCapability: webrtc.RTPCodecCapability{
+				MimeType: "audio/red", ClockRate: uint32(f.Rate), Channels: uint16(f.channels),
+				SDPFmtpLine: fmt.Sprintf("%d/%d", f.PT, f.PT),
+			},
+			PayloadType: redPT,
+		})
+	}
+	if f.rtx != 0 {
+		all = append(all, webrtc.RTPCodecParameters{
+			RTPCodecCapability: webrtc.RTPCodecCapability{
+				MimeType: webrtc.MimeTypeRTX, ClockRate: 90000, SDPFmtpLine: fmt.Sprintf("apt=%d", f.PT),
+			},
+			PayloadType: webrtc.PayloadType(f.rtx),
+		})
+	}
+	return all
+}
+
+// MediaEngine returns what Pion may negotiate for a peer.
+func MediaEngine(names []string) (*webrtc.MediaEngine, error) {
+	m := &webrtc.MediaEngine{}
+	for i := range Formats {
+		f := &Formats[i]
+		if !f.Allowed(names) {
+			continue
+		}
+		for _, p := range f.Parameters() {
+			if err := m.RegisterCodec(p, f.Kind); err != nil {
+				return nil, fmt.Errorf("codec %s: %w", f.Name, err)
+			}
+		}
+	}
+	for _, kind := range []webrtc.RTPCodecType{webrtc.RTPCodecTypeAudio, webrtc.RTPCodecTypeVideo} { // in this order, for the same ids always
+		for _, uri := range extensions[kind] {
+			if err := m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: uri}, kind); err != nil {
+				return nil, fmt.Errorf("header extension %s: %w", uri, err)
+			}
+		}
+	}
+	return m, nil
+}
+
+// RTXTypes returns, for each format in f, the payload type of its retransmissions among
+// codecs.
+func RTXTypes(codecs []sdp.Codec, f forward.Formats) (out forward.Formats) {
+	for i := range out {
+		out[i] = forward.NoFormat
+	}
+	for _, c := range codecs {
+		of, is := RTXTarget(c)
+		for i := range out {
+			if is && f[i] == of {
+				out[i] = c.Type
+			}
+		}
+	}
+	return out
+}
+
+// RTXTarget returns the payload type that a codec retransmits (RFC 4588, 8.6),
+// false if it does no such thing.
+func RTXTarget(c sdp.Codec) (uint8, bool) {
+	apt, is := strings.CutPrefix(c.Params, "apt=")
+	of, err := strconv.ParseUint(apt, 10, 7)
+	return uint8(of), is && err == nil && strings.EqualFold(c.Name, "rtx")
+}
+
+// PayloadTypes returns under which payload types a client takes our formats. A
+// decoder for an H.264 profile takes the simpler ones too.
+func PayloadTypes(codecs []sdp.Codec) (out forward.Formats) {
+	for i := range out {
+		out[i] = forward.NoFormat
+	}
+	for _, c := range codecs {
+		if n, ok := Index(c); ok && out[n] == forward.NoFormat {
+			out[n] = c.Type
+		}
+	}
+	for i := range Formats {
+		if Formats[i].Codec != forward.H264 || out[i] != forward.NoFormat {
+			continue
+		}
+		profile, mode, _ := strings.Cut(Formats[i].profile, "/")
+		for _, better := range h264Order[slices.Index(h264Order, profile)+1:] {
+			n := slices.IndexFunc(Formats[:], func(f Format) bool { return f.profile == better+"/"+mode })
+			if n >= 0 && out[n] != forward.NoFormat {
+				out[i] = out[n]
+				break
+			}
+		}
+	}
+	return out
+}
+
+// ByName returns the index of a format such as "VP8" or "VP9;profile-id=2".
+func ByName(kind webrtc.RTPCodecType, codec string) (int, error) {
+	name, params, exact := strings.Cut(codec, ";")
+	n := slices.IndexFunc(Formats[:], func(f Format) bool {
+		if f.Kind != kind || !strings.EqualFold(f.Name, name) {
+			return false
+		}
+		at, ok := Index(sdp.Codec{Name: name, Rate: f.Rate, Params: params})
+		return !exact || ok && Formats[at].profile == f.profile
+	})
+	if n < 0 {
+		return 0, bridge.Errorf(bridge.NotSupported, "no codec %q", codec)
+	}
+	return n, nil
+}
+
+// DefaultTypes returns the payload types of our offers, which relays and outlets use too.
+func DefaultTypes() (all forward.Formats) {
+	for i := range all {
+		all[i] = forward.NoFormat
+	}
+	for i := range Formats {
+		all[i] = Formats[i].PT
+	}
+	return all
+}
+
+// CheckNames refuses codecs that the engine does not have.
+func CheckNames(names []string) error {
+	for _, n := range names {
+		if !slices.ContainsFunc(Formats[:], func(f Format) bool { return f.Allowed([]string{n}) }) {
+			return bridge.Errorf(bridge.NotSupported, "no codec %q", n)
+		}
+	}
+	return nil
+}

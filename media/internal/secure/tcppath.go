@@ -1,0 +1,102 @@
+package secure
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pion/ice/v4"
+)
+
+// TCPMux wraps the shared TCP listener for the link's ICE agent.
+func (l *Link) TCPMux(shared *ice.TCPMuxDefault) ice.TCPMux { return tcpMux{shared, l} }
+
+// tcpMux is the TCP listener as the ICE agent of one link has it: RTP and RTCP
+// are taken out of what comes in.
+type tcpMux struct {
+	*ice.TCPMuxDefault
+	l *Link
+}
+
+// GetConnByUfrag implements ice.TCPMux.
+func (m tcpMux) GetConnByUfrag(ufrag string, v6 bool, local net.IP) (net.PacketConn, error) {
+	c, err := m.TCPMuxDefault.GetConnByUfrag(ufrag, v6, local)
+	if err != nil {
+		return nil, err
+	}
+	path := &tcpPath{PacketConn: c, l: m.l}
+	m.l.mu.Lock()
+	defer m.l.mu.Unlock()
+	m.l.paths = append(m.l.paths, path)
+	return path, nil
+}
+
+// tcpPath is a TCP candidate of ours.
+type tcpPath struct {
+	net.PacketConn
+	l *Link
+
+	mu      sync.Mutex
+	remotes []netip.AddrPort // that we have heard of, newest last
+	touched int64            // of the agent's reader
+}
+
+// maxRemotes is how many connections of a client are told apart.
+const maxRemotes = 16
+
+// ReadFrom implements net.PacketConn.
+func (t *tcpPath) ReadFrom(b []byte) (int, net.Addr, error) {
+	for {
+		n, from, err := t.PacketConn.ReadFrom(b)
+		if err != nil || n == 0 {
+			return n, from, err
+		}
+		t.addRemote(from)
+		if b[0] < 20 || b[0] >= 192 || b[0] >= 64 && b[0] < 128 {
+			return n, from, nil // STUN, or nothing that there is
+		}
+		now := t.l.cfg.Now()
+		if !t.l.Packet(b[:n], now, nil) {
+			return n, from, nil
+		}
+		if now-t.touched > int64(time.Second) {
+			t.touched = now
+			return 0, from, nil // ICE hears that the client is alive
+		}
+	}
+}
+
+// addRemote notes where a connection comes from.
+func (t *tcpPath) addRemote(from net.Addr) {
+	a, ok := from.(*net.TCPAddr)
+	if !ok {
+		return
+	}
+	at := a.AddrPort()
+	at = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if slices.Contains(t.remotes, at) {
+		return
+	}
+	if len(t.remotes) == maxRemotes {
+		t.remotes = append(t.remotes[:0], t.remotes[1:]...)
+	}
+	t.remotes = append(t.remotes, at)
+}
+
+func (t *tcpPath) hasRemote(at netip.AddrPort) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Contains(t.remotes, at)
+}
+
+// Close implements net.PacketConn.
+func (t *tcpPath) Close() error {
+	t.l.mu.Lock()
+	t.l.paths = slices.DeleteFunc(t.l.paths, func(p *tcpPath) bool { return p == t })
+	t.l.mu.Unlock()
+	return t.PacketConn.Close()
+}

@@ -1,0 +1,45 @@
+package secure
+
+import "errors"
+
+// windowSize is how far behind the newest packet one may be that is sent late.
+const windowSize = 512
+
+// sentWindow remembers which sequence numbers of a stream were sent. A packet sent again
+// would get a new transport-wide number, and GCM must never encrypt two different packets
+// under one nonce.
+type sentWindow struct {
+	begun bool
+	high  uint16
+	sent  [windowSize / 64]uint64
+}
+
+var errTwice = errors.New("the packet was sent before")
+
+// first reports whether a packet is sent for the first time. Of those before the very
+// first one nobody knows.
+func (o *sentWindow) first(seq uint16) bool {
+	if !o.begun {
+		o.begun, o.high = true, seq-1
+		for i := range o.sent {
+			o.sent[i] = ^uint64(0)
+		}
+	}
+	switch ahead := int(int16(seq - o.high)); {
+	case ahead > windowSize:
+		o.sent = [windowSize / 64]uint64{}
+		o.high = seq
+	case ahead > 0:
+		for ; o.high != seq; o.high++ {
+			o.sent[(o.high+1)%windowSize/64] &^= 1 << ((o.high + 1) % 64)
+		}
+	case ahead <= -windowSize:
+		return false
+	}
+	word, bit := &o.sent[seq%windowSize/64], uint64(1)<<(seq%64)
+	if *word&bit != 0 {
+		return false
+	}
+	*word |= bit
+	return true
+}

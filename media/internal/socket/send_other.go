@@ -1,0 +1,18 @@
+//go:build !unix
+
+package socket
+
+import (
+	"net"
+	"net/netip"
+)
+
+// sender sends, and waits where the system has no other way.
+type sender struct{ conn *net.UDPConn }
+
+func newSender(conn *net.UDPConn) (sender, error) { return sender{conn}, nil }
+
+func (s *sender) send(b, control []byte, to netip.AddrPort) (int, error) {
+	n, _, err := s.conn.WriteMsgUDPAddrPort(b, control, to)
+	return n, err
+}

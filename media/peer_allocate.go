@@ -1,0 +1,112 @@
+package media
+
+import (
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/media/forward"
+	"dragoman/media/layer"
+)
+
+// allocate shares what the client can take among what is sent to it. The lock is
+// held.
+func (p *peer) allocate(now int64) {
+	var subs []*layer.Subscription
+	var outs []*sender
+	var sent uint64
+	var choices []forward.Choice // of one line after another
+	spare := p.flow.history(false) != nil
+	for _, l := range p.lines {
+		o := l.out
+		if o == nil || !l.outgoing {
+			continue
+		}
+		c := o.down.Stats()
+		sent += c.Bytes - c.RepeatedBytes // what layers cost, not what repairs do
+		if l.send == nil || o.track == nil {
+			continue
+		}
+		p.reportMismatch(o, l.send)
+		o.sub.Audio, o.sub.Wish, o.sub.Spare = l.kind == audio, l.send.wish, spare
+		o.sub.Layers = o.sub.Layers[:0]
+		choices = o.track.Choices(choices[:0], now)
+		for _, c := range choices {
+			o.sub.Layers = append(o.sub.Layers, layer.Layer{RID: c.RID, Bitrate: c.Bitrate, Last: time.Duration(c.Last)})
+		}
+		subs, outs = append(subs, &o.sub), append(outs, o)
+	}
+	f := &p.flow
+	f.capacity.Lock()
+	if sent > f.capacity.sentTo {
+		f.capacity.estimator.Sent(time.Duration(now), int(sent-f.capacity.sentTo))
+	}
+	f.capacity.sentTo = sent
+	rate, known := f.capacity.estimator.Estimate()
+	numbered := f.capacity.estimator.Numbered(time.Duration(now))
+	f.capacity.Unlock()
+	allowRedundancy(now, rate, totalAudioBitrate(subs), outs)
+	aside := 0 // what the estimator leaves out
+	if numbered {
+		aside = totalAudioBitrate(subs)
+	}
+	p.e.allocator.Allocate(time.Duration(now), rate+aside, known, subs)
+	if want := p.e.allocator.Wanted(subs) - aside; known && want > 0 {
+		f.capacity.Lock()
+		f.capacity.estimator.Probe(time.Duration(now), want)
+		f.capacity.Unlock()
+		f.due.Mark()
+	}
+	for _, o := range outs {
+		o.down.SetDemand(o.sub.Wish.RID)
+		o.down.SetPace(rate, int64(tick))
+		if o.down.SetRoom(o.sub.Room()); o.sub.Wish.NoMore {
+			o.down.SetRoom(forward.Unwatched)
+		}
+		o.applyAllocation(now)
+	}
+}
+
+// totalAudioBitrate is the bit rate of all sound.
+func totalAudioBitrate(subs []*layer.Subscription) (sum int) {
+	for _, s := range subs {
+		if s.Audio && len(s.Layers) > 0 {
+			sum += s.Layers[0].Bitrate
+		}
+	}
+	return sum
+}
+
+// allowRedundancy permits RED while all audio then fits into half of the client's bandwidth,
+// and adds its cost to the layers. rate is that bandwidth (0: unknown), sound the audio
+// without RED, both in bit/s.
+func allowRedundancy(now int64, rate, sound int, outs []*sender) {
+	room := rate == 0 || forward.RedundantCost*sound <= rate/2
+	for _, o := range outs {
+		if !o.sub.Audio {
+			continue
+		}
+		times := o.down.Afford(room, now)
+		for i := range o.sub.Layers {
+			o.sub.Layers[i].Bitrate *= times
+		}
+	}
+}
+
+// allocateLayers implements flowOwner.
+func (p *peer) allocateLayers(now int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.allocate(now)
+}
+
+// reportMismatch reports, once, that the client has no codec for a track. The lock is held.
+func (p *peer) reportMismatch(o *sender, s *send) {
+	mismatch := o.down.Mismatch()
+	if mismatch == o.missed {
+		return
+	}
+	if o.missed = mismatch; mismatch {
+		p.log.Warn("a track is not forwarded: the client has no codec for it", "publication", s.id, "kind", o.kind)
+		p.events.enqueue(bridge.PeerTrack{Peer: p.cfg.ID, Pub: s.id, Track: trackOf(o.kind)})
+	}
+}
