@@ -119,21 +119,21 @@ func (s Setup) Write(w io.Writer) error {
 	return err
 }
 
-// Open is a port that has to be open for the node, and to whom.
-type Open struct{ Port, What, To string }
+// FirewallRule is a port that has to be open for the node, and to whom.
+type FirewallRule struct{ Port, What, To string }
 
 // Ports lists the ports to open, and those that are taken on the machine.
-func (s Setup) Ports() []Open {
-	web := Open{"443/tcp", "pages and signalling", "everybody"}
-	all := []Open{web}
+func (s Setup) Ports() []FirewallRule {
+	web := FirewallRule{"443/tcp", "pages and signalling", "everybody"}
+	all := []FirewallRule{web}
 	if s.Proxy != "" {
-		all = []Open{{web.Port, web.What + ", by " + s.Proxy, web.To}, {"80/tcp", "leads to 443, and for certificates, by " + s.Proxy, web.To}}
+		all = []FirewallRule{{web.Port, web.What + ", by " + s.Proxy, web.To}, {"80/tcp", "leads to 443, and for certificates, by " + s.Proxy, web.To}}
 	}
 	all = append(all,
-		Open{"7000/udp", "sound and pictures", web.To}, Open{"7000/tcp", "the same where UDP is blocked", web.To},
-		Open{"3478/udp", "TURN", web.To}, Open{"3478/tcp", "TURN", web.To})
+		FirewallRule{"7000/udp", "sound and pictures", web.To}, FirewallRule{"7000/tcp", "the same where UDP is blocked", web.To},
+		FirewallRule{"3478/udp", "TURN", web.To}, FirewallRule{"3478/tcp", "TURN", web.To})
 	if s.Proxy != "" {
-		all = append(all, Open{"8080/tcp", "what " + s.Proxy + " asks", "this machine"})
+		all = append(all, FirewallRule{"8080/tcp", "what " + s.Proxy + " asks", "this machine"})
 	}
-	return append(all, Open{"9090/tcp", "dashboard, admin API and metrics", "this machine"})
+	return append(all, FirewallRule{"9090/tcp", "dashboard, admin API and metrics", "this machine"})
 }

@@ -345,14 +345,14 @@ func (c *Config) checkLoopback(p *Problems) {
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(listeners)) {
-		p.add(path, c.Local(path, listeners[path]))
+		p.add(path, c.RequireLoopback(path, listeners[path]))
 	}
 }
 
-// Local says as Problems what is wrong with listening at an address, for listeners
+// RequireLoopback says as Problems what is wrong with listening at an address, for listeners
 // that Validate does not know because they are in the own section of a dialect: in
 // development mode all are on loopback.
-func (c *Config) Local(path, address string) error {
+func (c *Config) RequireLoopback(path, address string) error {
 	if !c.Dev || c.Insecure || address == "" || isLoopback(address) {
 		return nil
 	}

@@ -35,8 +35,8 @@ type finding struct {
 	Advice string `json:"advice,omitempty"`
 }
 
-// patient is what the checks look at.
-type patient struct {
+// checkup is what the checks look at.
+type checkup struct {
 	cfg      config.Config
 	raw      map[string]string // listeners for plain TCP, by key
 	running  bool              // a node of this configuration answers already
@@ -50,7 +50,7 @@ type patient struct {
 }
 
 // outside is how the shared listener is reached.
-func (p *patient) outside() dialects.Outside {
+func (p *checkup) outside() dialects.Outside {
 	o := dialects.Outside{TLS: p.cfg.TLS.Mode != "off", Bound: func() (shared, own string) { return p.cfg.HTTP.Listen, "" }}
 	if u, err := url.Parse(p.cfg.HTTP.PublicURL); err == nil && u.Host != "" {
 		o.Public = u
@@ -59,8 +59,8 @@ func (p *patient) outside() dialects.Outside {
 }
 
 // checks are made in this order.
-func checks() []func(context.Context, *patient) []finding {
-	return []func(context.Context, *patient) []finding{
+func checks() []func(context.Context, *checkup) []finding {
+	return []func(context.Context, *checkup) []finding{
 		checkNode, checkPorts, checkAddresses, checkClients, checkCertificate, checkSecrets, checkProxy, checkClock, checkSystem, checkStop,
 		checkData, checkOthers, checkCluster, checkLiveKit, checkLogins, checkMeetings, checkMail,
 	}
@@ -86,9 +86,9 @@ func doctorCommand() *cobra.Command {
 		if err != nil {
 			return loaded.Explain(err)
 		}
-		p := &patient{
+		p := &checkup{
 			cfg: loaded.Config, raw: raw, now: time.Now(), systemd: isThere("/run/systemd/system"),
-			files: loaded.Files(), tells: loaded.Tells(), kernel: "/proc/sys", notifies: unitNotifies("/"),
+			files: loaded.Files(), tells: loaded.HasInlineSecret(), kernel: "/proc/sys", notifies: unitNotifies("/"),
 		}
 		found := []finding{{What: "configuration", Grade: "ok", Text: "is right"}}
 		for _, check := range checks() {
@@ -116,7 +116,7 @@ func doctorCommand() *cobra.Command {
 	return c
 }
 
-func checkNode(ctx context.Context, p *patient) []finding {
+func checkNode(ctx context.Context, p *checkup) []finding {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	p.admin = "http://" + dialects.Reachable(p.cfg.Admin.Listen)
@@ -132,7 +132,7 @@ func checkNode(ctx context.Context, p *patient) []finding {
 }
 
 // checkPorts tries every address, unless the node itself holds them.
-func checkPorts(ctx context.Context, p *patient) []finding {
+func checkPorts(ctx context.Context, p *checkup) []finding {
 	if p.running {
 		return nil
 	}
@@ -193,7 +193,7 @@ func try(ctx context.Context, network, address string) error {
 }
 
 // checkAddresses says what clients will be told of where media goes.
-func checkAddresses(_ context.Context, p *patient) []finding {
+func checkAddresses(_ context.Context, p *checkup) []finding {
 	const what = "media address"
 	if len(p.cfg.Media.Advertise) > 0 {
 		return []finding{{what, "ok", "clients are told " + strings.Join(p.cfg.Media.Advertise, ", "), ""}}
@@ -244,7 +244,7 @@ func local() []netip.Addr {
 	return out
 }
 
-func checkProxy(_ context.Context, p *patient) []finding {
+func checkProxy(_ context.Context, p *checkup) []finding {
 	u, err := url.Parse(p.cfg.HTTP.PublicURL)
 	if p.cfg.Dev || err != nil {
 		return nil
@@ -264,7 +264,7 @@ func checkProxy(_ context.Context, p *patient) []finding {
 	return nil
 }
 
-func checkData(_ context.Context, p *patient) []finding {
+func checkData(_ context.Context, p *checkup) []finding {
 	const what = "data directory"
 	if p.cfg.DataDir == "" {
 		if p.cfg.Dev {
@@ -282,10 +282,10 @@ func checkData(_ context.Context, p *patient) []finding {
 }
 
 // checkOthers asks those whom the node needs.
-func checkOthers(ctx context.Context, p *patient) []finding {
+func checkOthers(ctx context.Context, p *checkup) []finding {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	database, issuer := serve.Reach(ctx, p.cfg)
+	database, issuer := serve.Ping(ctx, p.cfg)
 	var found []finding
 	switch {
 	case database != nil:
@@ -310,7 +310,7 @@ func checkOthers(ctx context.Context, p *patient) []finding {
 
 // checkIssuersClock compares our clock with that of the identity provider: its tokens hold for
 // a time.
-func checkIssuersClock(ctx context.Context, p *patient) []finding {
+func checkIssuersClock(ctx context.Context, p *checkup) []finding {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(p.cfg.OIDC.Issuer, "/")+"/.well-known/openid-configuration", http.NoBody)
 	if err != nil {
 		return nil
@@ -332,12 +332,12 @@ func checkIssuersClock(ctx context.Context, p *patient) []finding {
 }
 
 // speaks reports whether a dialect is switched on.
-func (p *patient) speaks(dialect string) bool {
+func (p *checkup) speaks(dialect string) bool {
 	return slices.ContainsFunc(p.cfg.Dialects, func(d config.Dialect) bool { return d.Name == dialect && d.Enabled })
 }
 
 // checkMeetings looks whether meetings can be made and mailed about.
-func checkMeetings(_ context.Context, p *patient) []finding {
+func checkMeetings(_ context.Context, p *checkup) []finding {
 	c := asn.DefaultConfig()
 	if p.cfg.Dev || !p.speaks(asn.Name) || p.cfg.Section(asn.Name)(&c) != nil {
 		return nil
@@ -358,7 +358,7 @@ func checkMeetings(_ context.Context, p *patient) []finding {
 }
 
 // checkMail greets the mail server and logs in, as the node does before it hands mail over.
-func checkMail(ctx context.Context, p *patient) []finding {
+func checkMail(ctx context.Context, p *checkup) []finding {
 	const what = "mail.server"
 	if p.cfg.Mail.Server == "" {
 		return nil
@@ -370,7 +370,7 @@ func checkMail(ctx context.Context, p *patient) []finding {
 }
 
 // checkLogins looks whether clients that cannot come in as guests can log in.
-func checkLogins(_ context.Context, p *patient) []finding {
+func checkLogins(_ context.Context, p *checkup) []finding {
 	c := nkmedia.DefaultConfig()
 	if p.cfg.Dev || !p.speaks(nkmedia.Name) || p.cfg.Section(nkmedia.Name)(&c) != nil || c.UserFile != "" || c.Callback != "" {
 		return nil
@@ -387,7 +387,7 @@ func isThere(path string) bool {
 }
 
 // checkStop says who ends meetings before their time.
-func checkStop(_ context.Context, p *patient) []finding {
+func checkStop(_ context.Context, p *checkup) []finding {
 	const usual = 90 * time.Second // DefaultTimeoutStopSec
 	needs := p.cfg.Drain.Timeout + p.cfg.Drain.Spread
 	if !p.systemd || needs <= usual || p.notifies {

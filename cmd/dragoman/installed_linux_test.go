@@ -147,7 +147,7 @@ func installed(t *testing.T, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := checkStop(t.Context(), &patient{cfg: config.Default(), systemd: true, notifies: unitNotifies(root)}); len(found) > 0 {
+	if found := checkStop(t.Context(), &checkup{cfg: config.Default(), systemd: true, notifies: unitNotifies(root)}); len(found) > 0 {
 		t.Errorf("the doctor warns of the package's own unit: %v", found)
 	}
 	unit := write(t, "dragoman.service", strings.ReplaceAll(string(text), "/usr/bin/dragoman", at("bin/dragoman")))

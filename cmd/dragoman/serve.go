@@ -137,7 +137,7 @@ func stay(c *cobra.Command, server *serve.Server, cfg config.Config, portsFile s
 	defer end()
 	tasks.Go(func() { systemd.watch(over, server.Alive) })
 	tasks.Go(func() {
-		for acts := []func(){func() { systemd.goes(server.Patience()); drain() }, server.Hurry}; len(acts) > 0; {
+		for acts := []func(){func() { systemd.goes(server.StopTimeout()); drain() }, server.SkipDrain}; len(acts) > 0; {
 			select {
 			case <-signals:
 				acts[0]()
@@ -170,7 +170,7 @@ func greet(c *cobra.Command, server *serve.Server, cfg config.Config, portsFile 
 		}
 	}
 	if cfg.Dev || isTerminal(c.OutOrStdout()) {
-		return server.Greet(c.OutOrStdout())
+		return server.WriteBanner(c.OutOrStdout())
 	}
 	return nil
 }

@@ -173,7 +173,7 @@ func TestAnnouncedClients(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		if _, err := conn.Write([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 4000 443\r\nGET " + MirrorPath + " HTTP/1.0\r\nHost: x\r\n\r\n")); err != nil {
+		if _, err := conn.Write([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 4000 443\r\nGET " + WhoamiPath + " HTTP/1.0\r\nHost: x\r\n\r\n")); err != nil {
 			t.Fatal(err)
 		}
 		var answer strings.Builder

@@ -41,7 +41,7 @@ func (s *Server) openCluster(e *media.Engine) error {
 	s.mu.Lock()
 	s.node, s.relays, s.all.Host = node, relays, node
 	s.mu.Unlock()
-	s.tasks.Go(func() { s.weigh(node.Gossip) })
+	s.tasks.Go(func() { s.reportLoad(node.Gossip) })
 	gossip, link := addresses(node)
 	s.log.Info("one of a cluster", "node", string(node.Gossip.Self().ID), "gossip", gossip, "link", link)
 	return nil
@@ -112,12 +112,12 @@ func (s *Server) drainNode(ctx context.Context, node string, on bool) error {
 // that they might have.
 const settling = 5 * time.Second
 
-// furnish makes the rooms of the configuration, and those that an operator has made to be
+// createRooms makes the rooms of the configuration, and those that an operator has made to be
 // kept. Those of a cluster may be there.
-func (s *Server) furnish(ctx context.Context) error {
+func (s *Server) createRooms(ctx context.Context) error {
 	var rooms []bridge.Spec // made at once, before another node looks for them
 	for _, r := range s.cfg.Rooms {
-		rooms = append(rooms, s.furnished(ctx, r))
+		rooms = append(rooms, s.configuredSpec(ctx, r))
 	}
 	if s.node == nil {
 		for _, r := range rooms {
@@ -163,13 +163,13 @@ func (s *Server) restore(ctx context.Context) {
 }
 
 const (
-	weighing = 5 * time.Second // how often the other nodes are told how busy this one is
-	seats    = 50              // sessions by which it is one class busier
+	loadInterval = 5 * time.Second // how often the other nodes are told how busy this one is
+	seats        = 50              // sessions by which it is one class busier
 )
 
-// weigh tells the other nodes how busy this one is: they place new rooms by it.
-func (s *Server) weigh(g *cluster.Gossip) {
-	tick := time.NewTicker(weighing)
+// reportLoad tells the other nodes how busy this one is: they place new rooms by it.
+func (s *Server) reportLoad(g *cluster.Gossip) {
+	tick := time.NewTicker(loadInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -206,12 +206,12 @@ func (s *Server) kept(ctx context.Context, id bridge.RoomID) *bridge.Spec {
 	if !ok {
 		return nil
 	}
-	out := s.furnished(ctx, r)
+	out := s.configuredSpec(ctx, r)
 	return &out
 }
 
-// furnished is a room of the configuration, with what an operator has agreed for it since.
-func (s *Server) furnished(ctx context.Context, r config.Room) bridge.Spec {
+// configuredSpec is a room of the configuration, with what an operator has agreed for it since.
+func (s *Server) configuredSpec(ctx context.Context, r config.Room) bridge.Spec {
 	out := spec(r)
 	id, err := bridge.Normalize(r.Name)
 	if err == nil {

@@ -190,7 +190,7 @@ func TestLeave(t *testing.T) {
 	wait(t, "it drains", nodes[0].Draining)
 	wait(t, "the room is elsewhere", func() bool { return slices.Contains(nodes[1].list(t)["n1"].Rooms, "demo") })
 	nodes[0].Drain(false) // it ends: nobody takes that back
-	nodes[0].Hurry()
+	nodes[0].SkipDrain()
 	select {
 	case err := <-over:
 		if err != nil {

@@ -16,7 +16,7 @@ func TestWhoMayImportWhat(t *testing.T) {
 		places  []string
 		why     string
 	}{
-		{"github.com/prometheus/", []string{"dragoman/cmd/serve"}, "all metric names are in cmd/serve/metrics.go"},
+		{"github.com/prometheus/", []string{"dragoman/cmd/serve"}, "all metric names are in cmd/serve/metrics_list.go"},
 		{"go.opentelemetry.io/", []string{"dragoman/cmd/serve"}, "spans come from wrapped ports and hooks, see cmd/serve/trace.go"},
 		{"github.com/spf13/viper", []string{"dragoman/config"}, "only config reads configurations"},
 		{"go.yaml.in/yaml", []string{"dragoman/config"}, "only config reads configurations"},

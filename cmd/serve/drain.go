@@ -39,7 +39,7 @@ func (s *Server) setDraining(on bool) {
 	}
 }
 
-// drain is what the node does before it ends. Hurry ends it.
+// drain is what the node does before it ends. SkipDrain ends it.
 func (s *Server) drain() {
 	s.mu.Lock()
 	if s.stay != nil {

@@ -124,7 +124,7 @@ const webhookPath = "/livekit/webhook"
 func (s *Server) shared() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch f := s.federation.Load(); {
-		case r.URL.Path == MirrorPath:
+		case r.URL.Path == WhoamiPath:
 			s.mirror(w, r)
 		case r.URL.Path != webhookPath || len(s.now().LiveKit) == 0:
 			s.router.ServeHTTP(w, r)

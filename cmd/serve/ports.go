@@ -15,7 +15,7 @@ type Ports struct {
 	Admin    string            `json:"admin"`
 	UDP      string            `json:"media_udp"`
 	TCP      string            `json:"media_tcp,omitempty"`
-	TURN     *Relay            `json:"turn,omitempty"`
+	TURN     *TURNPorts        `json:"turn,omitempty"`
 	Dialects map[string]string `json:"dialects"`         // own listeners, by dialect
 	Raw      map[string]string `json:"raw,omitempty"`    // listeners for plain TCP, by dialect
 	Gossip   string            `json:"gossip,omitempty"` // as other nodes are told; none without a cluster
@@ -23,8 +23,8 @@ type Ports struct {
 	PID      int               `json:"pid"`
 }
 
-// Relay are the addresses of the TURN server; an empty one is none.
-type Relay struct {
+// TURNPorts are the addresses of the TURN server; an empty one is none.
+type TURNPorts struct {
 	UDP string `json:"udp,omitempty"`
 	TCP string `json:"tcp,omitempty"`
 	TLS string `json:"tls,omitempty"`

@@ -159,8 +159,8 @@ func takeRooms(ctx context.Context, s *Server, was, is *config.Config) (later []
 		case info.Members == 0:
 			err = s.command(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd})
 		case stays:
-			err = s.command(ctx, id, rearranged(now)...)
-			later = append(later, rigid(r, now)...)
+			err = s.command(ctx, id, liveSettings(now)...)
+			later = append(later, deferredSettings(r, now)...)
 		default:
 			later = append(later, "rooms: "+r.Name+" stays, because people are in it")
 		}
@@ -169,7 +169,7 @@ func takeRooms(ctx context.Context, s *Server, was, is *config.Config) (later []
 		}
 	}
 	for _, r := range is.Rooms {
-		if err := s.furnishAgain(ctx, r); err != nil {
+		if err := s.ensureRoom(ctx, r); err != nil {
 			return later, err
 		}
 	}
@@ -189,9 +189,9 @@ func byRoom(rooms []config.Room) map[bridge.RoomID]config.Room {
 // roomEnds is how long a room that was closed may take to be gone.
 const roomEnds = 2 * time.Second
 
-// furnishAgain makes a room of the configuration unless there is one.
-func (s *Server) furnishAgain(ctx context.Context, r config.Room) error {
-	made := s.furnished(ctx, r)
+// ensureRoom makes a room of the configuration unless there is one.
+func (s *Server) ensureRoom(ctx context.Context, r config.Room) error {
+	made := s.configuredSpec(ctx, r)
 	var err error
 	s.until(ctx, time.Now().Add(roomEnds), func() bool {
 		if err = s.all.Create(ctx, made); bridge.CodeOf(err) != bridge.Exists {
@@ -206,9 +206,9 @@ func (s *Server) furnishAgain(ctx context.Context, r config.Room) error {
 	return err
 }
 
-// rearranged are the commands that give a room the settings that can change while people are
+// liveSettings are the commands that give a room the settings that can change while people are
 // in it.
-func rearranged(r config.Room) []bridge.Command {
+func liveSettings(r config.Room) []bridge.Command {
 	is := spec(r)
 	return []bridge.Command{
 		bridge.Describe{Title: &is.Title, About: &is.About},
@@ -220,8 +220,8 @@ func rearranged(r config.Room) []bridge.Command {
 	}
 }
 
-// rigid names the settings of a room that changed and cannot while people are in it.
-func rigid(was, is config.Room) (later []string) {
+// deferredSettings names the settings of a room that changed and cannot while people are in it.
+func deferredSettings(was, is config.Room) (later []string) {
 	for key, changed := range map[string]bool{
 		"default_role": was.DefaultRole != is.DefaultRole, "limit": was.Limit != is.Limit, "keep_chat": was.KeepChat != is.KeepChat,
 		"max_bitrate": was.MaxBitrate != is.MaxBitrate, "unlisted": was.Unlisted != is.Unlisted, "home": was.Home != is.Home,

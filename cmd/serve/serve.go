@@ -268,7 +268,7 @@ func (s *Server) open(ctx context.Context) error {
 	if err := s.openFederation(engine); err != nil {
 		return err
 	}
-	if err := s.furnish(ctx); err != nil {
+	if err := s.createRooms(ctx); err != nil {
 		return err
 	}
 	if err := s.startRecordings(); err != nil {
@@ -282,7 +282,7 @@ func (s *Server) open(ctx context.Context) error {
 }
 
 // Run starts the server and keeps it up until ctx ends; then it drains and
-// closes. Hurry ends draining.
+// closes. SkipDrain ends draining.
 func (s *Server) Run(ctx context.Context) error {
 	if err := s.Start(ctx); err != nil {
 		return err
@@ -306,14 +306,14 @@ func (s *Server) Alive(ctx context.Context) error {
 	return admin.Beat(ctx, s.rooms)
 }
 
-// Patience is how long the server may take to go once it was told to.
-func (s *Server) Patience() time.Duration {
+// StopTimeout is how long the server may take to go once it was told to.
+func (s *Server) StopTimeout() time.Duration {
 	d := s.now().Drain
 	return d.Timeout + d.Spread + closing + farewell
 }
 
-// Hurry ends draining at once.
-func (s *Server) Hurry() { s.hurry() }
+// SkipDrain ends draining at once.
+func (s *Server) SkipDrain() { s.hurry() }
 
 // closing is how long the rooms may take to end.
 const closing = 10 * time.Second
@@ -407,7 +407,7 @@ func (s *Server) Ports() Ports {
 	}
 	if s.turn != nil {
 		udp, tcp, tls := s.turn.Addrs()
-		p.TURN = &Relay{text(udp), text(tcp), text(tls)}
+		p.TURN = &TURNPorts{text(udp), text(tcp), text(tls)}
 	}
 	return p
 }

@@ -286,7 +286,7 @@ func TestDrainEnds(t *testing.T) {
 			signal()
 			if c.hurry {
 				wait(t, "draining", s.Draining)
-				s.Hurry()
+				s.SkipDrain()
 			}
 			for what, done := range map[string]<-chan struct{}{"the client": ann.Done(), "the server": closed(t, over)} {
 				select {
@@ -513,7 +513,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 func TestGreeting(t *testing.T) {
 	s := start(t, free())
 	var b strings.Builder
-	if err := s.Greet(&b); err != nil {
+	if err := s.WriteBanner(&b); err != nil {
 		t.Fatal(err)
 	}
 	p := s.Ports()

@@ -36,10 +36,10 @@ func (h lateHistory) Clear(ctx context.Context, room bridge.RoomID) error {
 	return h.History().Clear(ctx, room)
 }
 
-// Reach asks what a node needs from elsewhere, for people who want to know before
+// Ping asks what a node needs from elsewhere, for people who want to know before
 // they start one: a database that is not embedded, and the identity provider. An
 // absent one is not asked and is no error.
-func Reach(ctx context.Context, cfg config.Config) (database, issuer error) {
+func Ping(ctx context.Context, cfg config.Config) (database, issuer error) {
 	if url := string(cfg.Store.URL); url != "" && !strings.HasPrefix(url, "sqlite:") {
 		var db *store.DB
 		if db, database = store.Open(ctx, store.Config{URL: url, Key: cfg.Store.Key}); database == nil {

@@ -39,7 +39,7 @@ func TestDoctorAndCertificate(t *testing.T) {
 		text := string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data}))
 		return write(t, name, "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n"))
 	}
-	p := &patient{cfg: config.Default(), now: now}
+	p := &checkup{cfg: config.Default(), now: now}
 	p.cfg.TLS = config.TLS{Mode: "files", CertFile: saved("cert.pem", "CERTIFICATE", der), KeyFile: saved("key.pem", "EC PRIVATE KEY", private)}
 	for _, c := range []struct {
 		public string

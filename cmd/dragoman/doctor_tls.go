@@ -16,7 +16,7 @@ import (
 const soon = 14 * 24 * time.Hour
 
 // checkCertificate looks at the certificate as a client would.
-func checkCertificate(_ context.Context, p *patient) []finding {
+func checkCertificate(_ context.Context, p *checkup) []finding {
 	const what = "certificate"
 	if p.cfg.TLS.Mode != "files" {
 		return nil
@@ -44,7 +44,7 @@ func checkCertificate(_ context.Context, p *patient) []finding {
 }
 
 // hostsCovered says which names of ours the certificate does not hold for.
-func hostsCovered(p *patient, leaf *x509.Certificate) (found []finding) {
+func hostsCovered(p *checkup, leaf *x509.Certificate) (found []finding) {
 	var hosts []string
 	if u, err := url.Parse(p.cfg.HTTP.PublicURL); err == nil && u.Hostname() != "" {
 		hosts = append(hosts, u.Hostname())
@@ -63,7 +63,7 @@ func hostsCovered(p *patient, leaf *x509.Certificate) (found []finding) {
 }
 
 // labelsCovered says the same of names that clients make of ours.
-func labelsCovered(p *patient, leaf *x509.Certificate) (found []finding) {
+func labelsCovered(p *checkup, leaf *x509.Certificate) (found []finding) {
 	public := p.outside().Public
 	if public == nil {
 		return nil

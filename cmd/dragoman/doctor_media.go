@@ -22,7 +22,7 @@ const (
 )
 
 // checkMedia calls every address that clients are told for media.
-func checkMedia(ctx context.Context, r *serve.Rehearsal, arrived func() uint64) []finding {
+func checkMedia(ctx context.Context, r *serve.DryRun, arrived func() uint64) []finding {
 	const what = "media.advertise"
 	var found []finding
 	silent := func(at netip.AddrPort, network, key, why string) {
@@ -87,9 +87,9 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return (&net.Dialer{Timeout: asking}).DialContext(ctx, network, address)
 }
 
-// checkRelays asks the TURN server at every address that clients are told.
-func checkRelays(ctx context.Context, r *serve.Rehearsal) (found []finding) {
-	for _, at := range r.Relays {
+// checkTURN asks the TURN server at every address that clients are told.
+func checkTURN(ctx context.Context, r *serve.DryRun) (found []finding) {
+	for _, at := range r.TURN {
 		if err := bound(ctx, at); err != nil {
 			found = append(found, finding{
 				at.Key, "fail", fmt.Sprintf("TURN does not answer at %s by %s, which clients are told: %s", at.Address, at.Transport, err),
@@ -104,7 +104,7 @@ func checkRelays(ctx context.Context, r *serve.Rehearsal) (found []finding) {
 
 // bound asks a TURN server how it sees us (RFC 8489, a binding request), which it answers to
 // anybody.
-func bound(ctx context.Context, at serve.RelayAt) error {
+func bound(ctx context.Context, at serve.TURNListener) error {
 	network := at.Transport
 	if network == "tls" {
 		network = "tcp"

@@ -12,7 +12,7 @@ import (
 )
 
 // checkSecrets looks who on this machine can read or change what the configuration names.
-func checkSecrets(_ context.Context, p *patient) (found []finding) {
+func checkSecrets(_ context.Context, p *checkup) (found []finding) {
 	for _, key := range slices.Sorted(maps.Keys(p.files)) {
 		name := p.files[key]
 		info, err := os.Stat(name)

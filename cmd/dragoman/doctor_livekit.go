@@ -18,7 +18,7 @@ const mostSkew = 30 * time.Second
 
 // checkLiveKit asks each LiveKit server whether it takes the key, and looks whether they
 // can tell this node what happens.
-func checkLiveKit(ctx context.Context, p *patient) []finding {
+func checkLiveKit(ctx context.Context, p *checkup) []finding {
 	var found []finding
 	for i, s := range p.cfg.LiveKit {
 		what := fmt.Sprintf("livekit[%d]", i)
@@ -77,7 +77,7 @@ func exposed(to string) bool {
 
 // checkWebhook says where LiveKit servers may tell what happens, and looks whether a node
 // that runs can be reached there.
-func checkWebhook(ctx context.Context, p *patient) finding {
+func checkWebhook(ctx context.Context, p *checkup) finding {
 	const what = "livekit webhook"
 	at := p.outside().Shared(nil).String() + "livekit/webhook"
 	hint := "leavers and restarts are noticed sooner when the servers' configuration has webhook: {api_key: …, urls: [" + at + "]}"

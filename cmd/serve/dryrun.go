@@ -13,31 +13,31 @@ import (
 	"dragoman/media"
 )
 
-// A Rehearsal is what clients reach of a node: for people who want to know whether they do.
-type Rehearsal struct {
+// A DryRun is what clients reach of a node: for people who want to know whether they do.
+type DryRun struct {
 	server *Server
 	// UDP and TCP are the addresses that clients are told for media.
 	UDP, TCP []netip.AddrPort
-	// Relays are the listeners of the TURN server, as clients are told.
-	Relays []RelayAt
+	// TURN are the listeners of the TURN server, as clients are told.
+	TURN []TURNListener
 }
 
-// RelayAt is a listener of the TURN server.
-type RelayAt struct {
+// TURNListener is a listener of the TURN server.
+type TURNListener struct {
 	Key       string // of the configuration
 	Transport string // udp, tcp, tls
 	Address   string // host:port
 }
 
-// Rehearse opens the shared listener, which answers at MirrorPath only, media and TURN, and
+// StartDryRun opens the shared listener, which answers at WhoamiPath only, media and TURN, and
 // nothing else: no room, no database, no other node. Close ends it. Beside a node that runs
 // it opens nothing, and knows what that one tells its clients.
-func Rehearse(ctx context.Context, cfg config.Config, running bool) (*Rehearsal, error) {
+func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun, error) {
 	s, err := New(cfg, Options{})
 	if err != nil {
 		return nil, err
 	}
-	r := &Rehearsal{server: s}
+	r := &DryRun{server: s}
 	if err := r.open(ctx, running); err != nil {
 		_ = r.Close() // the first error says more
 		return nil, err
@@ -45,7 +45,7 @@ func Rehearse(ctx context.Context, cfg config.Config, running bool) (*Rehearsal,
 	return r, nil
 }
 
-func (r *Rehearsal) open(ctx context.Context, running bool) error {
+func (r *DryRun) open(ctx context.Context, running bool) error {
 	s, c := r.server, r.server.cfg.Media
 	c.Engine = "auto" // which counts what arrives
 	udp, tcp := portOf(c.UDP), portOf(c.TCP)
@@ -75,7 +75,7 @@ func (r *Rehearsal) open(ctx context.Context, running bool) error {
 		r.relays(text(udp), text(tcp), text(tls))
 	}
 	b, err := s.public("http", "http.listen", s.cfg.HTTP.Listen, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if q.URL.Path != MirrorPath {
+		if q.URL.Path != WhoamiPath {
 			http.Error(w, "the doctor is here", http.StatusServiceUnavailable)
 			return
 		}
@@ -108,7 +108,7 @@ func portOf(address string) uint16 {
 }
 
 // told lists where clients send media. A port that is 0 is not known.
-func (r *Rehearsal) told(engine *media.Engine, udp, tcp uint16) {
+func (r *DryRun) told(engine *media.Engine, udp, tcp uint16) {
 	for told, local := range engine.AdvertisedAddrs() {
 		at := func(port uint16) netip.AddrPort {
 			if told.Port() != local.Port() {
@@ -127,20 +127,20 @@ func (r *Rehearsal) told(engine *media.Engine, udp, tcp uint16) {
 	slices.SortFunc(r.TCP, netip.AddrPort.Compare)
 }
 
-func (r *Rehearsal) relays(udp, tcp, tls string) {
+func (r *DryRun) relays(udp, tcp, tls string) {
 	at := map[string]string{"udp": udp, "tcp": tcp, "tls": tls}
 	for _, transport := range slices.Sorted(maps.Keys(at)) {
 		if bound := at[transport]; bound != "" {
-			r.Relays = append(r.Relays, RelayAt{"media.turn." + transport, transport, r.server.turnAt(bound)})
+			r.TURN = append(r.TURN, TURNListener{"media.turn." + transport, transport, r.server.turnAt(bound)})
 		}
 	}
 }
 
 // Arrived counts what has come for media from addresses that no client has.
-func (r *Rehearsal) Arrived() uint64 { return r.server.engine.Stats().Dropped.Unknown }
+func (r *DryRun) Arrived() uint64 { return r.server.engine.Stats().Dropped.Unknown }
 
 // Node is what the shared listener calls itself.
-func (r *Rehearsal) Node() string { return r.server.process }
+func (r *DryRun) Node() string { return r.server.process }
 
 // Close ends what was opened.
-func (r *Rehearsal) Close() error { return r.server.Close() }
+func (r *DryRun) Close() error { return r.server.Close() }

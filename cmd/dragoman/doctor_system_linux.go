@@ -12,7 +12,7 @@ import (
 
 // checkClock asks the kernel whether anything keeps the clock right. Tokens and
 // certificates hold for a time, so a clock that is wrong refuses good ones.
-func checkClock(context.Context, *patient) []finding {
+func checkClock(context.Context, *checkup) []finding {
 	const what = "clock"
 	var t unix.Timex
 	if _, err := unix.Adjtimex(&t); err != nil {
@@ -30,7 +30,7 @@ const (
 )
 
 // checkSystem looks at limits that are met only under load.
-func checkSystem(_ context.Context, p *patient) []finding {
+func checkSystem(_ context.Context, p *checkup) []finding {
 	var found []finding
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err == nil {

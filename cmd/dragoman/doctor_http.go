@@ -21,8 +21,8 @@ import (
 
 // checkClients does what clients do: it asks by http.public_url, and calls the addresses that
 // they are told for media and TURN. Where no node runs, it stands in for one for a moment.
-func checkClients(ctx context.Context, p *patient) []finding {
-	r, err := serve.Rehearse(ctx, p.cfg, p.running)
+func checkClients(ctx context.Context, p *checkup) []finding {
+	r, err := serve.StartDryRun(ctx, p.cfg, p.running)
 	if err != nil {
 		return []finding{{"clients", "warn", "it was not tried whether they get through: " + err.Error(), ""}}
 	}
@@ -32,14 +32,14 @@ func checkClients(ctx context.Context, p *patient) []finding {
 	if p.running {
 		arrived = func() uint64 { return strangers(ctx, p.admin) }
 	}
-	return append(append(found, checkMedia(ctx, r, arrived)...), checkRelays(ctx, r)...)
+	return append(append(found, checkMedia(ctx, r, arrived)...), checkTURN(ctx, r)...)
 }
 
 // asking is how long who is asked may take.
 const asking = 5 * time.Second
 
 // checkPublic asks the node by the way that clients take.
-func checkPublic(ctx context.Context, p *patient, r *serve.Rehearsal) []finding {
+func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 	const what = "http.public_url"
 	public := strings.TrimSuffix(p.cfg.HTTP.PublicURL, "/")
 	if public == "" {
@@ -51,14 +51,14 @@ func checkPublic(ctx context.Context, p *patient, r *serve.Rehearsal) []finding 
 		if p.cfg.TLS.Mode != "off" {
 			here.Scheme = "https"
 		}
-		direct, err := mirrored(ctx, here.String(), &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // it is on this machine, and told nothing
+		direct, err := whoami(ctx, here.String(), &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // it is on this machine, and told nothing
 		if err != nil {
 			return []finding{{what, "warn", "the node does not say who it is: " + err.Error(), "is it of another version?"}}
 		}
 		node = direct.Node
 	}
 	lead := "have its DNS record lead to the reverse proxy, and the proxy to http.listen (" + p.cfg.HTTP.Listen + "), or correct http.public_url"
-	seen, err := mirrored(ctx, public, nil)
+	seen, err := whoami(ctx, public, nil)
 	switch {
 	case err != nil:
 		return []finding{{what, "fail", public + " does not lead here: " + err.Error(), lead}}
@@ -81,11 +81,11 @@ func checkPublic(ctx context.Context, p *patient, r *serve.Rehearsal) []finding 
 	return found
 }
 
-// mirrored asks a node how it sees us.
-func mirrored(ctx context.Context, root string, c *tls.Config) (seen serve.Seen, err error) {
+// whoami asks a node how it sees us.
+func whoami(ctx context.Context, root string, c *tls.Config) (seen serve.Whoami, err error) {
 	ctx, cancel := context.WithTimeout(ctx, asking)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, root+serve.MirrorPath, http.NoBody)
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, root+serve.WhoamiPath, http.NoBody)
 	if err != nil {
 		return seen, err
 	}
@@ -111,7 +111,7 @@ func mirrored(ctx context.Context, root string, c *tls.Config) (seen serve.Seen,
 func upgraded(ctx context.Context, root string) error {
 	ctx, cancel := context.WithTimeout(ctx, asking)
 	defer cancel()
-	ws, answer, err := (&websocket.Dialer{}).DialContext(ctx, "ws"+strings.TrimPrefix(root, "http")+serve.MirrorPath, nil)
+	ws, answer, err := (&websocket.Dialer{}).DialContext(ctx, "ws"+strings.TrimPrefix(root, "http")+serve.WhoamiPath, nil)
 	if answer != nil {
 		answer.Body.Close()
 	}
@@ -123,7 +123,7 @@ func upgraded(ctx context.Context, root string) error {
 	}
 	defer ws.Close()
 	_ = ws.SetReadDeadline(time.Now().Add(asking)) // reading says what is wrong
-	var seen serve.Seen
+	var seen serve.Whoami
 	return ws.ReadJSON(&seen)
 }
 

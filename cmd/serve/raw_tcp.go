@@ -31,7 +31,7 @@ func (s *Server) rawPorts(mounted []dialects.Route) error {
 			continue
 		}
 		p := rawPort{d.Name(), "dialects." + d.Name() + ".raw_listen", address, serve}
-		if err := s.cfg.Local(p.key, p.address); err != nil {
+		if err := s.cfg.RequireLoopback(p.key, p.address); err != nil {
 			return err
 		}
 		s.raw = append(s.raw, p)

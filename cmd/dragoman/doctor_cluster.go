@@ -12,7 +12,7 @@ import (
 )
 
 // checkCluster looks whether the node would find the others.
-func checkCluster(ctx context.Context, p *patient) []finding {
+func checkCluster(ctx context.Context, p *checkup) []finding {
 	s := p.cfg.Cluster
 	if !s.Enabled() {
 		return nil
@@ -74,13 +74,13 @@ func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []finding
 			continue
 		}
 		found = append(found, finding{what, "ok", fmt.Sprintf("%s answers, and knows %d nodes", seed, len(others)), ""})
-		found = append(found, checkTwins(s, others, running)...)
+		found = append(found, checkDuplicateName(s, others, running)...)
 	}
 	return found
 }
 
-// checkTwins says whether another node has the name that this one has, or will have.
-func checkTwins(s cluster.Settings, others []cluster.Node, running bool) []finding {
+// checkDuplicateName says whether another node has the name that this one has, or will have.
+func checkDuplicateName(s cluster.Settings, others []cluster.Node, running bool) []finding {
 	name, err := s.Called()
 	if err != nil {
 		return nil

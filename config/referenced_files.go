@@ -47,8 +47,8 @@ func filesIn(value any, path string, out map[string]string) {
 	}
 }
 
-// Tells reports whether the configuration file itself has a secret in it.
-func (l *Loaded) Tells() bool {
+// HasInlineSecret reports whether the configuration file itself has a secret in it.
+func (l *Loaded) HasInlineSecret() bool {
 	if l.in.doc == nil {
 		return false
 	}

@@ -10,12 +10,12 @@ import (
 	"dragoman/dialects"
 )
 
-// MirrorPath is where the shared listener tells who asks how it sees them. The doctor asks
+// WhoamiPath is where the shared listener tells who asks how it sees them. The doctor asks
 // there by http.public_url, to learn what a reverse proxy lets through.
-const MirrorPath = "/dragoman/mirror"
+const WhoamiPath = "/dragoman/mirror"
 
-// Seen is how a node sees who asks.
-type Seen struct {
+// Whoami is how a node sees who asks.
+type Whoami struct {
 	Node   string `json:"node"`   // of this process; nobody else's
 	Remote string `json:"remote"` // the address
 	Scheme string `json:"scheme"` // http, https
@@ -23,7 +23,7 @@ type Seen struct {
 
 // mirror answers a request, and over a WebSocket where it is asked for one.
 func (s *Server) mirror(w http.ResponseWriter, r *http.Request) {
-	seen := Seen{Node: s.process, Remote: dialects.Remote(r).String(), Scheme: "http"}
+	seen := Whoami{Node: s.process, Remote: dialects.Remote(r).String(), Scheme: "http"}
 	if r.Header.Get("X-Forwarded-Proto") == "https" {
 		seen.Scheme = "https"
 	}

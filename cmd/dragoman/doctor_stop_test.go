@@ -9,7 +9,7 @@ import (
 )
 
 func TestDoctorKnowsWhenSystemdKills(t *testing.T) {
-	p := &patient{cfg: config.Default(), systemd: true}
+	p := &checkup{cfg: config.Default(), systemd: true}
 	found := checkStop(t.Context(), p)
 	if len(found) != 1 || found[0].Grade != "warn" || !strings.Contains(found[0].Advice, "TimeoutStopSec=1920") {
 		t.Errorf("the defaults: %+v", found)

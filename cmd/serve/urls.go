@@ -53,8 +53,8 @@ func (s *Server) ways(r *http.Request, room bridge.RoomID) []lobby.Way {
 	return out
 }
 
-// Greet tells a person what to open.
-func (s *Server) Greet(w io.Writer) error {
+// WriteBanner tells a person what to open.
+func (s *Server) WriteBanner(w io.Writer) error {
 	var b strings.Builder
 	root, p := s.outside(all.Entry{}, config.Dialect{}).Shared(nil).String(), s.Ports()
 	if s.cfg.Dev {

@@ -22,7 +22,7 @@ type health struct {
 
 const (
 	looking  = time.Second     // between two looks at the database
-	patient  = 2 * time.Second // for its answer
+	checkup  = 2 * time.Second // for its answer
 	writing  = 10              // looks of which one also writes
 	freeDisk = 1 << 20         // bytes that a disk with a database of ours needs
 )
@@ -47,7 +47,7 @@ func (s *Server) watchStore() {
 
 // tryStore says what is wrong with the database.
 func (s *Server) tryStore(write bool) error {
-	ctx, cancel := context.WithTimeout(s.base, patient)
+	ctx, cancel := context.WithTimeout(s.base, checkup)
 	defer cancel()
 	if file := s.db.file; file != "" {
 		if free, known := diskFree(filepath.Dir(file)); known && free < freeDisk {

@@ -162,7 +162,7 @@ func TestDoctorBesideANode(t *testing.T) {
 
 // TestDoctorAndSmallBuffers: what the kernel allows is not ours to change in a test.
 func TestDoctorAndSmallBuffers(t *testing.T) {
-	p := &patient{kernel: t.TempDir()}
+	p := &checkup{kernel: t.TempDir()}
 	core := filepath.Join(p.kernel, "net", "core")
 	if err := os.MkdirAll(core, 0o700); err != nil {
 		t.Fatal(err)
