@@ -23,7 +23,7 @@ func TestHabits(t *testing.T) {
 	for _, first := range driver.Dialects() {
 		for _, habit := range first.Habits {
 			for _, second := range driver.Dialects() {
-				if !habit.Foreign || second.Name != first.Name {
+				if !habit.WaitsToBeCalled || second.Name != first.Name {
 					meet(t, n, habit.Name+"/"+first.Name+"-"+second.Name, first, second, habits(habit))
 				}
 			}

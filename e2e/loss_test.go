@@ -51,7 +51,7 @@ func (m *meeting) watch(d driver.Dialect, name string, more ...func(*driver.Opti
 	m.Helper()
 	p := m.person(d, name, more...)
 	m.do("join", func(ctx context.Context) error { return p.Join(ctx, m.room, bridge.NoRole) })
-	if d.ByMedia {
+	if d.JoinsByMedia {
 		m.do("publish", func(ctx context.Context) error { return p.Publish(ctx, bridge.Camera) })
 	}
 	return p

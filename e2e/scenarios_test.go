@@ -59,7 +59,7 @@ func chat(m *meeting) {
 		}
 	}
 	defer m.part(c)
-	if !m.pair[0].Private {
+	if !m.pair[0].PrivateChat {
 		return
 	}
 	m.saw(m.a, driver.Sight{What: driver.Came, Who: "Ben"})
@@ -117,7 +117,7 @@ func moderatorMute(m *meeting) {
 func kick(m *meeting) {
 	c := m.enter(m.pair[1], "Greta")
 	m.look(m.all(), m.all())
-	if m.pair[0].Moderates {
+	if m.pair[0].CanKick {
 		m.do("kick", func(ctx context.Context) error { return m.a.Kick(ctx, "Ben") })
 	} else {
 		m.must(unable(m.a.Kick(m.ctx, "Ben")), "kick")
@@ -154,7 +154,7 @@ func lock(m *meeting) {
 		code = bridge.Unauthenticated
 	}
 	for _, d := range m.pair {
-		if !d.Vouched || code == bridge.RoomLocked {
+		if !d.JoinsByToken || code == bridge.RoomLocked {
 			m.refused(d, "Emma", code)
 		}
 	}

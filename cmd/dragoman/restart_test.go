@@ -72,7 +72,7 @@ func visitor(ctx context.Context, t *testing.T, p serve.Ports, d driver.Dialect,
 	v := d.New(driver.Options{Addr: p.HTTP, Path: "/" + d.Name, Name: name, Media: mediatest.Config{Sparse: true}})
 	t.Cleanup(v.Close)
 	err := v.Join(ctx, room, bridge.NoRole)
-	if err == nil && d.ByMedia {
+	if err == nil && d.JoinsByMedia {
 		err = v.Publish(ctx, bridge.Camera)
 	}
 	return v, err

@@ -184,7 +184,7 @@ func (s *speaker) enlist(ctx context.Context) {
 		if bridge.CodeOf(s.mailbox.Do(ctx, probe)) != bridge.NotFound {
 			continue // somebody sits there
 		}
-		x, err := s.c.Join(ctx, s.server.bus.seat(id))
+		x, err := s.c.Join(ctx, s.bus.seat(id))
 		if err == nil {
 			s.index = x
 		}

@@ -76,7 +76,7 @@ func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 	}
 	s.id = s.ids.session(s.me)
 	c.Log = c.Log.With("participant", s.me)
-	mailbox, err := c.Join(ctx, s.server.bus.seat(s.me))
+	mailbox, err := c.Join(ctx, s.bus.seat(s.me))
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 
 // takeOver takes the session over from its previous connection, which may be open or lingering.
 func (s *speaker) takeOver(ctx context.Context) error {
-	answers, err := s.server.bus.ask(ctx, s.me, topicTakeover, question{})
+	answers, err := s.bus.ask(ctx, s.me, topicTakeover, question{})
 	switch bridge.CodeOf(err) {
 	case 0:
 	case bridge.NotFound, bridge.Unavailable: // it is gone, or will find that it is replaced

@@ -59,7 +59,7 @@ func (c *town) locked(people []*person) {
 		x := p.d.New(driver.Options{Addr: n.ports.HTTP, Path: "/" + p.d.Name, Name: "Late"})
 		ctx, cancel := context.WithTimeout(c.Context(), patience)
 		err := x.Join(ctx, "meeting", bridge.NoRole)
-		if err == nil && p.d.ByMedia {
+		if err == nil && p.d.JoinsByMedia {
 			err = x.Publish(ctx, bridge.Camera)
 		}
 		if _, ok := errors.AsType[*driver.Refused](err); !ok {

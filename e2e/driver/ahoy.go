@@ -15,7 +15,7 @@ import (
 // second member, and knows roles by password (dialects/ahoy/PROTOCOL.md 7.5, 8.2, 10.4, 4.3).
 func ahoyDialect() Dialect {
 	return Dialect{
-		Name: "ahoy", New: newAhoy, Moderates: true, Habits: []Habit{{Name: "ahoy-js"}, {Name: "ahoykit"}},
+		Name: "ahoy", New: newAhoy, CanKick: true, Habits: []Habit{{Name: "ahoy-js"}, {Name: "ahoykit"}},
 		Refusals: map[bridge.Code]string{
 			bridge.WrongSecret: "403", bridge.Unauthenticated: "403", bridge.NotFound: "404",
 			bridge.RoomLocked: "470", bridge.RoomFull: "486", bridge.Banned: "403",
@@ -31,7 +31,7 @@ type ahoy struct {
 func newAhoy(o Options) Driver {
 	o.Media.NoCandidates = true
 	a := &ahoy{}
-	a.base = newBase(o, a, (*client.Client).Kill)
+	a.base = newBase(o, protocol[client.Client]{(*client.Client).Kill, a.history, a.id, a.screen})
 	return a
 }
 
@@ -103,7 +103,7 @@ func (p *ahoyPeer) Answer(ctx context.Context, offer string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return p.Peer.Answer(ctx, offer)
+	return p.feedPeer.Answer(ctx, offer)
 }
 
 // Close implements client.Negotiator.

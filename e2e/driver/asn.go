@@ -19,7 +19,7 @@ import (
 func asnDialect() Dialect {
 	number := func(n rose.ConferenceError) string { return strconv.Itoa(int(n)) }
 	return Dialect{
-		Name: "asn", New: newAsn, Moderates: true, NoLock: true, NoChat: true,
+		Name: "asn", New: newAsn, CanKick: true, NoLock: true, NoChat: true,
 		Habits: []Habit{{Name: "ber"}},
 		Refusals: map[bridge.Code]string{
 			bridge.WrongSecret: number(rose.TokenInvalid), bridge.Unauthenticated: number(rose.TokenInvalid),
@@ -37,7 +37,7 @@ type asn struct {
 func newAsn(o Options) Driver {
 	o.Media.Trickle = true
 	a := &asn{}
-	a.base = newBase(o, a, (*client.Client).Kill)
+	a.base = newBase(o, protocol[client.Client]{(*client.Client).Kill, a.history, a.id, a.screen})
 	return a
 }
 
@@ -111,7 +111,7 @@ func (p *asnPeer) Offer(ctx context.Context, m client.Media) (string, []rose.Med
 	if err != nil {
 		return "", nil, err
 	}
-	offer, err := p.Peer.Offer(ctx)
+	offer, err := p.feedPeer.Offer(ctx)
 	return offer, nil, err
 }
 

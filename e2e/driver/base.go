@@ -17,13 +17,15 @@ import (
 const screenSuffix = " (screen)"
 
 // protocol is what base needs to know of a dialect whose scripted client is a C.
-type protocol[C any] interface {
+type protocol[C any] struct {
+	// kill drops the connection.
+	kill func(c *C)
 	// history returns the client's log as sights.
-	history(c *C) history
+	history func(c *C) history
 	// id waits until the client knows a participant, and returns the dialect's id for it.
-	id(ctx context.Context, c *C, name string) (string, error)
+	id func(ctx context.Context, c *C, name string) (string, error)
 	// screen waits until it is known which feed brings a participant's screen.
-	screen(ctx context.Context, c *C, name string) (feed, error)
+	screen func(ctx context.Context, c *C, name string) (feed, error)
 }
 
 // base is the half of a Driver that is the same in each dialect: devices, the client once it has
@@ -31,7 +33,6 @@ type protocol[C any] interface {
 type base[C any] struct {
 	o        Options
 	protocol protocol[C]
-	kill     func(*C) // drops a client's connection
 	devices  *mediatest.Client
 	feeds    *feeds
 
@@ -39,8 +40,8 @@ type base[C any] struct {
 	client *C         // nil: not joined
 }
 
-func newBase[C any](o Options, p protocol[C], kill func(*C)) *base[C] {
-	return &base[C]{o: o, protocol: p, kill: kill, devices: mediatest.NewClient(o.Media), feeds: newFeeds()}
+func newBase[C any](o Options, p protocol[C]) *base[C] {
+	return &base[C]{o: o, protocol: p, devices: mediatest.NewClient(o.Media), feeds: newFeeds()}
 }
 
 // url returns the address of one of the dialect's paths.
@@ -100,7 +101,7 @@ func (b *base[C]) Lock(context.Context, bool) error          { return b.unable()
 
 func (b *base[C]) Close() {
 	if c := b.setClient(nil); c != nil {
-		b.kill(c)
+		b.protocol.kill(c)
 	}
 	b.devices.Close()
 }

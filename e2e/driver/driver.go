@@ -172,10 +172,10 @@ type Dialect struct {
 	Refusals map[bridge.Code]string
 	// Habits are the other real clients that the driver can imitate.
 	Habits []Habit
-	// Private says that its clients can send private messages.
-	Private bool
-	// Moderates says that its clients can kick.
-	Moderates bool
+	// PrivateChat says that its clients can send private messages.
+	PrivateChat bool
+	// CanKick says that its clients can kick.
+	CanKick bool
 	// LocksBySecret says that its clients lock a room by setting a secret.
 	LocksBySecret bool
 	// NoLock says that its clients cannot lock a room.
@@ -184,11 +184,11 @@ type Dialect struct {
 	NoChat bool
 	// NoScreen says that its clients cannot share a screen.
 	NoScreen bool
-	// ByMedia says that its clients are in the room only while they send or receive.
-	ByMedia bool
-	// Vouched says that its clients come with a signed invitation, which opens a room whatever
+	// JoinsByMedia says that its clients are in the room only while they send or receive.
+	JoinsByMedia bool
+	// JoinsByToken says that its clients come with a signed invitation, which opens a room whatever
 	// its secrets are.
-	Vouched bool
+	JoinsByToken bool
 	// LongestMessage is how much of a chat message the dialect passes on, in bytes;
 	// 0: any that a frame has room for.
 	LongestMessage int
@@ -197,9 +197,9 @@ type Dialect struct {
 // Habit is another real client of a dialect, with its own quirks.
 type Habit struct {
 	Name string
-	// Foreign says that such a client does not call others of its own dialect by
+	// WaitsToBeCalled says that such a client does not call others of its own dialect by
 	// itself.
-	Foreign bool
+	WaitsToBeCalled bool
 }
 
 // Dialects returns all dialects that there are drivers for, by name.

@@ -16,7 +16,7 @@ import (
 // There is no lock.
 func k3kDialect() Dialect {
 	return Dialect{
-		Name: "k3k", New: newK3k, Private: true, Moderates: true, NoLock: true, LongestMessage: 4096,
+		Name: "k3k", New: newK3k, PrivateChat: true, CanKick: true, NoLock: true, LongestMessage: 4096,
 		Habits: []Habit{{Name: "mustang"}},
 		Refusals: map[bridge.Code]string{
 			bridge.WrongSecret: "wrong_room_password", bridge.Unauthenticated: "wrong_room_password", bridge.NotFound: "not_found",
@@ -31,7 +31,7 @@ type k3k struct {
 
 func newK3k(o Options) Driver {
 	k := &k3k{}
-	k.base = newBase(o, k, (*client.Client).Close)
+	k.base = newBase(o, protocol[client.Client]{(*client.Client).Close, k.history, k.id, k.screen})
 	return k
 }
 

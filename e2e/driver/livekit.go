@@ -25,7 +25,7 @@ import (
 func livekitDialect() Dialect {
 	const unauthorized, forbidden = "401", "403"
 	return Dialect{
-		Name: "livekit", New: newLivekit, Private: true, Moderates: true, NoLock: true, Vouched: true,
+		Name: "livekit", New: newLivekit, PrivateChat: true, CanKick: true, NoLock: true, JoinsByToken: true,
 		Refusals: map[bridge.Code]string{
 			bridge.WrongSecret: unauthorized, bridge.Unauthenticated: unauthorized, bridge.NotFound: "404",
 			bridge.RoomLocked: forbidden, bridge.RoomFull: forbidden, bridge.Banned: forbidden,

@@ -20,7 +20,7 @@ import (
 func nkmediaDialect() Dialect {
 	const unauthorized = "100030"
 	return Dialect{
-		Name: "nkmedia", New: newNkmedia, NoLock: true, NoScreen: true, ByMedia: true, Habits: []Habit{{Name: "web"}},
+		Name: "nkmedia", New: newNkmedia, NoLock: true, NoScreen: true, JoinsByMedia: true, Habits: []Habit{{Name: "web"}},
 		Refusals: map[bridge.Code]string{
 			bridge.WrongSecret: unauthorized, bridge.Unauthenticated: unauthorized, bridge.NotFound: "304001",
 			bridge.RoomLocked: unauthorized, bridge.RoomFull: "100040", bridge.Banned: unauthorized,
@@ -35,7 +35,7 @@ type nkmedia struct {
 
 func newNkmedia(o Options) Driver {
 	n := &nkmedia{}
-	n.base = newBase(o, n, (*client.Client).Kill)
+	n.base = newBase(o, protocol[client.Client]{(*client.Client).Kill, n.history, n.id, n.screen})
 	return n
 }
 

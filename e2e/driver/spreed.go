@@ -21,7 +21,7 @@ import (
 // with a PIN and cannot kick.
 func spreedDialect() Dialect {
 	return Dialect{
-		Name: "spreed", New: newSpreed, Private: true, LocksBySecret: true, Habits: []Habit{{Name: "ios", Foreign: true}},
+		Name: "spreed", New: newSpreed, PrivateChat: true, LocksBySecret: true, Habits: []Habit{{Name: "ios", WaitsToBeCalled: true}},
 		Refusals: map[bridge.Code]string{
 			bridge.WrongSecret: "invalid_credentials", bridge.Unauthenticated: "authorization_required",
 			bridge.RoomLocked: "authorization_required", bridge.RoomFull: "unknown", bridge.Banned: "invalid_credentials",
@@ -40,7 +40,7 @@ func newSpreed(o Options) Driver {
 	o.Media.Trickle = true
 	o.Media.Munge = mediatest.MungeSpreed
 	s := &spreed{}
-	s.base = newBase(o, s, (*client.Client).Close)
+	s.base = newBase(o, protocol[client.Client]{(*client.Client).Close, s.history, s.id, s.screen})
 	s.devices.Silence(true)
 	s.devices.Dark(true)
 	return s
@@ -138,7 +138,7 @@ func (p *spreedPeer) watch(ctx context.Context) {
 
 // Answer implements client.Peer.
 func (p *spreedPeer) Answer(ctx context.Context, offer string) (string, error) {
-	sdp, err := p.Peer.Answer(ctx, offer)
+	sdp, err := p.feedPeer.Answer(ctx, offer)
 	if err == nil {
 		err = p.described()
 	}
@@ -147,7 +147,7 @@ func (p *spreedPeer) Answer(ctx context.Context, offer string) (string, error) {
 
 // Accept implements client.Peer.
 func (p *spreedPeer) Accept(ctx context.Context, answer string) error {
-	if err := p.Peer.Accept(ctx, answer); err != nil {
+	if err := p.feedPeer.Accept(ctx, answer); err != nil {
 		return err
 	}
 	return p.described()
@@ -185,7 +185,7 @@ func (p *spreedPeer) add(c wire.ICE) error {
 		index = *c.SDPMLineIndex
 	}
 	text := strings.TrimSpace(strings.TrimPrefix(c.Candidate, "a="))
-	return p.Peer.AddCandidate(text, c.SDPMid, index)
+	return p.feedPeer.AddCandidate(text, c.SDPMid, index)
 }
 
 // Message implements client.Peer.

@@ -4,10 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"log/slog"
-	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -15,34 +11,23 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/dialects"
 	"dragoman/dialects/ahoy"
 	"dragoman/dialects/ahoy/client"
 	"dragoman/dialects/ahoy/percent"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 )
 
 // world is a node in memory, and what its clients have sent.
 type world struct {
-	*transcript.Local
-	t     *testing.T
-	media *bridgetest.Media
+	*dialecttest.World
 
 	mu    sync.Mutex
 	sent  []map[string]any
 	peers []*negotiator
 }
-
-type open struct{}
-
-func (open) Admit(context.Context, bridge.Credentials) (bridge.Grant, error) {
-	return bridge.Grant{}, nil
-}
-func (open) Failed(bridge.Credentials) {}
 
 // Frame implements dialects.Tap.
 func (w *world) Frame(_ dialects.ConnID, dir dialects.Direction, data []byte) {
@@ -51,7 +36,7 @@ func (w *world) Frame(_ dialects.ConnID, dir dialects.Direction, data []byte) {
 	}
 	var m map[string]any
 	if err := json.Unmarshal(data, &m); err != nil {
-		w.t.Errorf("a client sends %q", data)
+		w.T.Errorf("a client sends %q", data)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -68,7 +53,7 @@ func (w *world) last(kind string) map[string]any {
 			return m
 		}
 	}
-	w.t.Errorf("no client has sent a %s", kind)
+	w.T.Errorf("no client has sent a %s", kind)
 	return nil
 }
 
@@ -101,10 +86,8 @@ func (n *negotiator) Close() {
 
 // fire makes the server hear the media, soon.
 func (w *world) fire(n *negotiator) {
-	for _, p := range w.media.Peers() {
-		if strings.Contains(n.offer, fmt.Sprintf("a=ice-pwd:%x\r\n", p.ID().Array())) {
-			time.AfterFunc(100*time.Millisecond, func() { p.Fire(bridge.PeerChanged{State: bridge.PeerConnected}) })
-		}
+	if p := w.PeerOf(n.offer); p != nil {
+		time.AfterFunc(100*time.Millisecond, func() { p.Fire(bridge.PeerChanged{State: bridge.PeerConnected}) })
 	}
 }
 
@@ -124,21 +107,11 @@ func (w *world) of(name string, publish bool) (all []*negotiator) {
 func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, media: &bridgetest.Media{}}
-		rooms := bridge.NewLocal(bridge.LocalConfig{Media: w.media})
-		mux := http.NewServeMux()
-		if err := ahoy.New().Mount(mux, dialects.Env{
-			Host: rooms, Gate: open{}, IDs: dialects.NewIDs([]byte("a key of this test, and no other")),
-			Log: slog.New(slog.DiscardHandler), Tap: w, Config: func(any) error { return nil },
-		}); err != nil {
-			t.Fatal(err)
-		}
-		w.Local = transcript.Handler(mux)
+		w := &world{World: dialecttest.New(t, dialecttest.Options{})}
+		w.Env.Tap = w
+		w.Open(ahoy.New())
 		f(t, w)
 		if err := w.Close(); err != nil {
-			t.Error(err)
-		}
-		if err := rooms.Close(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -147,7 +120,7 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 func (w *world) config(q client.Quirks) client.Config {
 	return client.Config{
 		URL:    "ws://dragoman.test/ahoy",
-		Dialer: &websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }},
+		Dialer: dialecttest.Dialer(w.Local),
 		Quirks: q,
 		Peers: func(_ context.Context, u client.Use) (client.Negotiator, error) {
 			n := &negotiator{w: w, use: u}
@@ -163,12 +136,12 @@ func (w *world) config(q client.Quirks) client.Config {
 }
 
 func (w *world) join(q client.Quirks, t client.Ticket) *client.Client {
-	w.t.Helper()
-	c, err := client.Join(w.t.Context(), w.config(q), t)
+	w.T.Helper()
+	c, err := client.Join(w.T.Context(), w.config(q), t)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
-	w.t.Cleanup(c.Close)
+	w.T.Cleanup(c.Close)
 	return c
 }
 

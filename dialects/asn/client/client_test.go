@@ -3,9 +3,6 @@ package client_test
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"net"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,48 +11,32 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/store"
-	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 )
 
 // world is a node in memory.
-type world struct {
-	t     *testing.T
-	w     *transcript.Local
-	ids   dialects.IDs
-	media *bridgetest.Media
-}
+type world struct{ *dialecttest.World }
 
 func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(dir, "store.db"), Key: "a key of this test, and no other"})
+		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(dir, "store.db"), Key: dialecttest.Key})
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := &world{t: t, ids: dialects.NewIDs([]byte("a key of this test, and no other")), media: &bridgetest.Media{}}
-		rooms := bridge.NewLocal(bridge.LocalConfig{Media: w.media})
-		mux := http.NewServeMux()
-		err = asn.New().Mount(mux, dialects.Env{
-			Host: rooms, Gate: gate.Open{}, Dev: true, Store: db, IDs: w.ids, Log: slog.New(slog.DiscardHandler),
-			Config: func(any) error { return nil },
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.w = transcript.Handler(mux)
+		w := &world{World: dialecttest.New(t, dialecttest.Options{})}
+		w.Env.Gate, w.Env.Dev, w.Env.Store = gate.Open{}, true, db
+		w.Open(asn.New())
 		f(t, w)
-		if err := errors.Join(w.w.Close(), rooms.Close(context.Background())); err != nil {
+		if err := w.Close(); err != nil {
 			t.Error(err)
 		}
 		synctest.Wait()
@@ -68,7 +49,7 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 func (w *world) config(e rose.Encoding, d *devices) client.Config {
 	c := client.Config{
 		URL: "ws://dragoman.test/ws", Encoding: e,
-		Dialer: &websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.w.Dial(ctx) }},
+		Dialer: dialecttest.Dialer(w.Local),
 	}
 	if d != nil {
 		c.Peers = d.peer
@@ -77,14 +58,11 @@ func (w *world) config(e rose.Encoding, d *devices) client.Config {
 }
 
 func (w *world) token(user string) bridge.Secret {
-	w.t.Helper()
-	h := &http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return w.w.Dial(ctx) },
-	}}
-	token, err := client.Token(w.t.Context(), h, "http://dragoman.test", user, "any", "")
+	w.T.Helper()
+	h := dialecttest.HTTPClient(w.Local)
+	token, err := client.Token(w.T.Context(), h, "http://dragoman.test", user, "any", "")
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	return token
 }

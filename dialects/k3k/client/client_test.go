@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -16,29 +15,18 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/store"
-	"dragoman/dialects"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/k3k/client"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 )
 
 // world is a node that speaks k3k over connections in memory, with media that
 // connects as soon as it is negotiated.
 type world struct {
-	*transcript.Local
-	t     *testing.T
-	rooms *bridge.Local
-	media *bridgetest.Media
+	*dialecttest.World
 }
-
-type gate struct{}
-
-func (gate) Admit(context.Context, bridge.Credentials) (bridge.Grant, error) {
-	return bridge.Grant{}, nil
-}
-func (gate) Failed(bridge.Credentials) {}
 
 // issuer believes that a token is the name of a user.
 type issuer struct{}
@@ -59,23 +47,15 @@ func inWorld(t *testing.T, f func(t *testing.T, w *world)) {
 	t.Helper()
 	url := "sqlite:" + t.TempDir() + "/k3k.db"
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: url, Key: "a key of this test, and no other"})
+		db, err := store.Open(t.Context(), store.Config{URL: url, Key: dialecttest.Key})
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := &world{t: t, media: &bridgetest.Media{Connects: true}}
-		w.rooms = bridge.NewLocal(bridge.LocalConfig{Media: w.media})
-		mux := http.NewServeMux()
-		err = k3k.New().Mount(mux, dialects.Env{
-			Host: w.rooms, Gate: gate{}, Store: db, Login: issuer{}, IDs: dialects.NewIDs([]byte("a key of this test, and no other")),
-			Log: slog.New(slog.DiscardHandler), Config: func(any) error { return nil },
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.Local = transcript.Handler(mux)
+		w := &world{World: dialecttest.New(t, dialecttest.Options{})}
+		w.Engine.Connects, w.Env.Store, w.Env.Login = true, db, issuer{}
+		w.Open(k3k.New())
 		f(t, w)
-		if err := errors.Join(w.Close(), w.rooms.Close(context.Background()), db.Close()); err != nil {
+		if err := errors.Join(w.Close(), db.Close()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -83,22 +63,19 @@ func inWorld(t *testing.T, f func(t *testing.T, w *world)) {
 
 // rest is how a user, or a guest, asks over HTTP.
 func (w *world) rest(token string) client.REST {
-	return client.REST{Base: "http://k3k.test", Token: token, HTTP: &http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) },
-	}}}
+	return client.REST{Base: "http://k3k.test", Token: token, HTTP: dialecttest.HTTPClient(w.Local)}
 }
 
 // meet makes a room and returns an invite.
 func (w *world) meet(password string) client.Place {
-	w.t.Helper()
+	w.T.Helper()
 	r := w.rest("ann")
-	if err := r.Login(w.t.Context(), "ann"); err != nil {
-		w.t.Fatal(err)
+	if err := r.Login(w.T.Context(), "ann"); err != nil {
+		w.T.Fatal(err)
 	}
-	p, err := r.Meet(w.t.Context(), "Meeting", password)
+	p, err := r.Meet(w.T.Context(), "Meeting", password)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	return p
 }
@@ -111,29 +88,29 @@ type seat struct {
 }
 
 func (w *world) join(p client.Pass, name string, change func(*client.Config)) *seat {
-	w.t.Helper()
+	w.T.Helper()
 	s := &seat{w: w, name: name}
 	cfg := client.Config{
 		URL: "ws://k3k.test/signaling", Name: name,
-		Dialer: &websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }},
+		Dialer: dialecttest.Dialer(w.Local),
 		Peers:  func(context.Context, client.Session, bool) (client.Negotiator, error) { return &side{w: w}, nil },
 	}
 	if change != nil {
 		change(&cfg)
 	}
 	var err error
-	if s.Client, err = client.Join(w.t.Context(), cfg, p); err != nil {
-		w.t.Fatal(err)
+	if s.Client, err = client.Join(w.T.Context(), cfg, p); err != nil {
+		w.T.Fatal(err)
 	}
 	return s
 }
 
 // guest comes in by invite code.
 func (w *world) guest(at client.Place, name string, change func(*client.Config)) *seat {
-	w.t.Helper()
-	p, err := w.rest("").StartInvited(w.t.Context(), at.Invite, "", "")
+	w.T.Helper()
+	p, err := w.rest("").StartInvited(w.T.Context(), at.Invite, "", "")
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	return w.join(p, name, change)
 }
@@ -149,7 +126,7 @@ func (s *side) Offer(context.Context) (string, error) {
 
 // Accept lets packets arrive.
 func (s *side) Accept(_ context.Context, answer string) error {
-	for _, p := range s.w.media.Peers() {
+	for _, p := range s.w.Engine.Peers() {
 		if raw := p.ID().Array(); strings.Contains(answer, fmt.Sprintf("a=ice-pwd:%x\r\n", raw)) {
 			for _, pub := range p.Receives() {
 				p.Fire(bridge.PeerTrack{Pub: pub, Track: bridge.Audio, Live: true})
@@ -169,11 +146,11 @@ func (s *side) Close() error { return nil }
 // subscriptions returns how many streams a client gets over connections that are
 // up.
 func (s *seat) subscriptions() (n int) {
-	me, err := s.Self(s.w.t.Context())
+	me, err := s.Self(s.w.T.Context())
 	if err != nil {
-		s.w.t.Fatal(err)
+		s.w.T.Fatal(err)
 	}
-	for _, p := range s.w.media.Peers() {
+	for _, p := range s.w.Engine.Peers() {
 		if p.Config.Owner.String() == me.ID && !p.Closed() && p.Remote() != "" {
 			n += len(p.Sends())
 		}
@@ -344,7 +321,7 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 		cfg := client.Config{URL: "ws://k3k.test/signaling", Dialer: &websocket.Dialer{
-			NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) },
+			NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Local.Dial(ctx) },
 		}}
 		if _, err := client.Join(t.Context(), cfg, client.Pass{Ticket: "x"}); err == nil {
 			t.Error("a ticket that is none lets in")

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -17,34 +15,27 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/dialects"
 	"dragoman/dialects/nkmedia"
 	"dragoman/dialects/nkmedia/client"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 )
 
 // world is a node that speaks NkMEDIA over connections in memory, with media that
 // connects as soon as it is negotiated.
 type world struct {
-	*transcript.Local
-	t     *testing.T
-	rooms *bridge.Local
-	media *bridgetest.Media
+	*dialecttest.World
 
 	mu    sync.Mutex
 	sides []*side
 }
 
-type gate struct{}
-
-func (gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func admit(c bridge.Credentials) (bridge.Grant, error) {
 	if c.Secret == "wrong" {
 		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "no")
 	}
 	return bridge.Grant{User: bridge.UserID("test:" + c.User)}, nil
 }
-func (gate) Failed(bridge.Credentials) {}
 
 // inWorld runs a test in virtual time, once for each kind of client.
 func inWorld(t *testing.T, f func(t *testing.T, w *world, cfg client.Config)) {
@@ -52,22 +43,14 @@ func inWorld(t *testing.T, f func(t *testing.T, w *world, cfg client.Config)) {
 	for _, web := range []bool{false, true} {
 		t.Run(fmt.Sprintf("web %v", web), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := &world{t: t, media: &bridgetest.Media{Connects: true}}
-				w.rooms = bridge.NewLocal(bridge.LocalConfig{Media: w.media})
-				mux := http.NewServeMux()
-				err := nkmedia.New().Mount(mux, dialects.Env{
-					Host: w.rooms, Gate: gate{}, Dev: true, IDs: dialects.NewIDs([]byte("a key of this test, and no other")),
-					Log: slog.New(slog.DiscardHandler), Config: func(any) error { return nil },
-				})
-				if err != nil {
-					t.Fatal(err)
-				}
-				w.Local = transcript.Handler(mux)
+				w := &world{World: dialecttest.New(t, dialecttest.Options{})}
+				w.Engine.Connects, w.Env.Dev, w.Gate.Decide = true, true, admit
+				w.Open(nkmedia.New())
 				f(t, w, client.Config{
 					URL: "ws://nkmedia.test/nkapi/ws", Web: web, Peers: w.peer,
-					Dialer: &websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }},
+					Dialer: dialecttest.Dialer(w.Local),
 				})
-				if err := errors.Join(w.Close(), w.rooms.Close(context.Background())); err != nil {
+				if err := w.Close(); err != nil {
 					t.Error(err)
 				}
 			})
@@ -117,13 +100,13 @@ func (s *side) Close() error {
 }
 
 func (w *world) join(cfg client.Config, t client.Ticket) *client.Client {
-	w.t.Helper()
+	w.T.Helper()
 	if t.Pass == "" {
 		t.Pass = "s"
 	}
-	c, err := client.Join(w.t.Context(), cfg, t)
+	c, err := client.Join(w.T.Context(), cfg, t)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	return c
 }
@@ -176,8 +159,8 @@ func TestMeeting(t *testing.T) {
 		muted, most := true, 100_000
 		must(t, ann.Update(ctx, id, &muted, &muted, &most))
 		synctest.Wait()
-		peer := w.media.Peers()[0]
-		if pub := peer.Receives()[0]; w.media.Open(pub, bridge.Audio) || w.media.Open(pub, bridge.Video) || peer.MaxBitrate() != most {
+		peer := w.Engine.Peers()[0]
+		if pub := peer.Receives()[0]; w.Engine.Open(pub, bridge.Audio) || w.Engine.Open(pub, bridge.Video) || peer.MaxBitrate() != most {
 			t.Errorf("ann is muted, and her limit is %d", peer.MaxBitrate())
 		}
 		members, err := ann.Members(ctx)
@@ -212,7 +195,7 @@ func TestMeeting(t *testing.T) {
 // TestForeign: a participant of another dialect is heard, with its screen.
 func TestForeign(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world, cfg client.Config) {
-		s, err := w.rooms.Join(t.Context(), bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed", Dialect: "other"})
+		s, err := w.Rooms.Join(t.Context(), bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed", Dialect: "other"})
 		must(t, err)
 		ann := w.join(cfg, client.Ticket{Conf: "x", User: "ann"})
 		for _, src := range []bridge.Source{bridge.Camera, bridge.Screen} {
@@ -243,7 +226,7 @@ func TestRefusals(t *testing.T) {
 		refused("a wrong password", err, client.Unauthorized)
 		_, err = client.Join(t.Context(), cfg, client.Ticket{Conf: "none", User: "ann", Pass: "s"})
 		refused("no conference", err, 304001)
-		must(t, w.rooms.Create(t.Context(), bridge.Spec{ID: "s", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "p", bridge.Listener: "q"}}))
+		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "s", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "p", bridge.Listener: "q"}}))
 		_, err = client.Join(t.Context(), cfg, client.Ticket{Conf: "s", User: "ann", Pass: "s", Password: "no"})
 		refused("a wrong password of the room", err, client.Unauthorized)
 		ann := w.join(cfg, client.Ticket{Conf: "s", User: "ann", Password: "p", Session: "device"})
