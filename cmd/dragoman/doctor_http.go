@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,6 +33,9 @@ func checkClients(ctx context.Context, p *checkup) []finding {
 	if p.running {
 		arrived = func() uint64 { return strangers(ctx, p.admin) }
 	}
+	if !p.running && p.cfg.TLS.Mode == "acme" && p.cfg.Media.TURN.CertFile == "" { // no certificate yet
+		r.TURN = slices.DeleteFunc(r.TURN, func(l serve.TURNListener) bool { return l.Transport == "tls" })
+	}
 	return append(append(found, checkMedia(ctx, r, arrived)...), checkTURN(ctx, r)...)
 }
 
@@ -45,13 +49,19 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 	if public == "" {
 		return nil
 	}
-	node := r.Node()
-	if p.running {
+	var node string
+	switch {
+	case !p.running && p.cfg.TLS.Mode == "acme":
+		return []finding{{what, "warn", "not tried: only a running node has its ACME certificate", "start the node, and run the doctor again"}}
+	case !p.running:
+		node = r.Node()
+	default:
 		here := url.URL{Scheme: "http", Host: dialects.Reachable(p.cfg.HTTP.Listen)}
 		if p.cfg.TLS.Mode != "off" {
 			here.Scheme = "https"
 		}
-		direct, err := whoami(ctx, here.String(), &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // it is on this machine, and told nothing
+		// A node with ACME chooses its certificate by the name that is asked for.
+		direct, err := whoami(ctx, here.String(), &tls.Config{ServerName: p.outside().Public.Hostname(), InsecureSkipVerify: true}) //nolint:gosec // it is on this machine, and told nothing
 		if err != nil {
 			return []finding{{what, "warn", "the node does not say who it is: " + err.Error(), "is it of another version?"}}
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -181,4 +182,37 @@ func TestDoctorAndSmallBuffers(t *testing.T) {
 	if len(advice) != 1 || !strings.Contains(advice[0], "sysctl -w net.core.rmem_max=") {
 		t.Errorf("%q", advice)
 	}
+}
+
+// TestDoctorWithACME: such a node has no certificate before it runs, and none for its address.
+func TestDoctorWithACME(t *testing.T) {
+	names := make(chan string, 2)
+	node := httptest.NewUnstartedServer(http.NotFoundHandler())
+	node.TLS = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		names <- hello.ServerName
+		return nil, nil
+	}}
+	node.StartTLS()
+	defer node.Close()
+	p := &checkup{}
+	p.cfg.TLS.Mode, p.cfg.HTTP.Listen = "acme", node.Listener.Addr().String()
+	p.cfg.HTTP.PublicURL = strings.Replace(node.URL, "127.0.0.1", "localhost", 1)
+	contains(t, fmt.Sprint(checkPublic(t.Context(), p, nil)), "warn", "start the node")
+	p.running = true
+	if found := checkPublic(t.Context(), p, nil); len(names) == 0 || <-names != "localhost" {
+		t.Errorf("the node was not asked by its name: %v", found)
+	}
+}
+
+// TestTURNWithItsOwnCertificate: a node that leaves HTTPS to a proxy offers TURN over TLS.
+func TestTURNWithItsOwnCertificate(t *testing.T) {
+	cert, key := pair(t)
+	c := healthy(t)
+	c["media"] = fmt.Sprintf("{udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: ['127.0.0.1'], turn: {tls: '127.0.0.1:0', cert_file: '%s', key_file: '%s'}}", cert, key)
+	t.Setenv("SSL_CERT_FILE", cert) // read once, hence a process of its own
+	doctor, out := program(t, "doctor", "-c", configured(t, c))
+	if err := doctor.Wait(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	contains(t, out.String(), "TURN answers")
 }
