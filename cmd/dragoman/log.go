@@ -4,8 +4,10 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 
+	"dragoman/bridge"
 	"dragoman/config"
 )
 
@@ -22,13 +24,22 @@ type byPart struct {
 }
 
 func newByPart(c config.Log, w io.Writer) byPart {
-	o := &slog.HandlerOptions{Level: slog.LevelDebug}
+	o := &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: maskInternalRoom}
 	h := byPart{Handler: slog.NewTextHandler(w, o), levels: &atomic.Pointer[map[string]slog.Level]{}}
 	if c.Format == "json" || c.Format == "auto" && !isTerminal(w) {
 		h.Handler = slog.NewJSONHandler(w, o)
 	}
 	h.set(c)
 	return h
+}
+
+// maskInternalRoom keeps the secret part of an internal room's name out of the log.
+func maskInternalRoom(_ []string, a slog.Attr) slog.Attr {
+	if a.Key != "room" || !bridge.RoomID(a.Value.String()).Internal() {
+		return a
+	}
+	dialect, _, _ := strings.Cut(a.Value.String(), "*")
+	return slog.String(a.Key, dialect+"*")
 }
 
 // set takes other levels.

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/config"
+)
+
+func TestLogHidesTheNamesOfInternalRooms(t *testing.T) {
+	for _, format := range []string{"text", "json"} {
+		var out strings.Builder
+		log := newLog(config.Log{Level: "info", Format: format}, &out)
+		log.With("room", "spreed*hidden").Info("room ended")
+		log.Info("room reborn", "room", bridge.RoomID("nkmedia*events*hidden"))
+		log.Info("room ended", "room", "team")
+		for text, want := range map[string]bool{"hidden": false, "spreed*": true, "nkmedia*": true, "team": true} {
+			if strings.Contains(out.String(), text) != want {
+				t.Errorf("%q in the log: want %t\n%s", text, want, &out)
+			}
+		}
+	}
+}
