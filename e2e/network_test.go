@@ -4,8 +4,8 @@ import (
 	"context"
 	"path/filepath"
 	"testing"
-	"time"
 
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/config"
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
@@ -75,7 +75,7 @@ func replay(t *testing.T, name, target string) {
 	}
 	s := stage.New(w)
 	defer s.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
 	defer cancel()
 	if err := transcript.Play(ctx, script, s); err != nil {
 		t.Errorf("%s: %v", name, err)

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/relay"
@@ -28,7 +29,7 @@ func TestMain(m *testing.M) {
 }
 
 // patience is how long a test waits for what should come.
-const patience = 40 * time.Second
+var patience = pace.Patience()
 
 // node is one of a cluster, over real sockets.
 type node struct {

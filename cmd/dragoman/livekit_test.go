@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cmd/serve"
 	"dragoman/config"
@@ -65,7 +66,7 @@ func TestDoctorAndLiveKit(t *testing.T) {
 // listed waits until a room there is among the peerings, and returns the list.
 func listed(t *testing.T, theirs string) string {
 	t.Helper()
-	for end := time.After(10 * time.Second); ; {
+	for end := time.After(pace.Stretch(10 * time.Second)); ; {
 		text := want(t, exitOK, "room", "peerings")
 		if strings.Contains(text, theirs) {
 			return text

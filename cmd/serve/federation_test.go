@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
@@ -79,7 +79,7 @@ func TestFederation(t *testing.T) {
 	c.Rooms = []config.Room{{Name: "demo", Home: "main/stage"}, {Name: "alone"}}
 	s := start(t, c)
 	to(s)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
 	defer cancel()
 	lena := server.Join(t, "stage", "lena", livekittest.JoinOptions{Name: "Lena"})
 	join(t, ahoy(s), "demo", "Ann")
@@ -161,7 +161,7 @@ func TestFederationOfNodes(t *testing.T) {
 		c.LiveKit = []livekit.Settings{mains(server)}
 		c.LiveKit[0].Rooms = []string{"stand*"}
 	}, "n0", "n1")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
 	defer cancel()
 	lena := server.Join(t, "standup", "lena", livekittest.JoinOptions{Name: "Lena"})
 	for i, name := range []string{"Ann", "Bea"} {

@@ -8,6 +8,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 )
@@ -45,7 +46,7 @@ func TestIdleConnectionsDoNotKeepANodeUp(t *testing.T) {
 	})
 	select {
 	case <-over:
-	case <-time.After(5 * time.Second):
+	case <-time.After(pace.Stretch(5 * time.Second)):
 		t.Error("the node is still up")
 	}
 }

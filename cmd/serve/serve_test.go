@@ -133,7 +133,7 @@ func TestStartStop(t *testing.T) {
 	}
 	select {
 	case <-a.Done():
-	case <-time.After(5 * time.Second):
+	case <-time.After(pace.Stretch(5 * time.Second)):
 		t.Error("a client outlives the server")
 	}
 	if _, err := plain.Get("http://" + p.HTTP + "/"); err == nil {
@@ -265,7 +265,7 @@ func TestDrain(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(pace.Stretch(10 * time.Second)):
 		t.Error("draining goes on without anybody")
 	}
 }
@@ -291,7 +291,7 @@ func TestDrainEnds(t *testing.T) {
 			for what, done := range map[string]<-chan struct{}{"the client": ann.Done(), "the server": closed(t, over)} {
 				select {
 				case <-done:
-				case <-time.After(10 * time.Second):
+				case <-time.After(pace.Stretch(10 * time.Second)):
 					t.Errorf("%s stays", what)
 				}
 			}

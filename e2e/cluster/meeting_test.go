@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/e2e/driver"
 )
 
@@ -105,7 +106,7 @@ func TestOwnerDies(t *testing.T) {
 	people = slices.DeleteFunc(slices.Clone(people), func(p *person) bool { return p.at == owner })
 	longest := c.flow(people)
 	owner.signal(syscall.SIGKILL)
-	took := c.attend(10*time.Second, "meeting", names(people)...)
+	took := c.attend(pace.Stretch(10*time.Second), "meeting", names(people)...)
 	t.Logf("the room is back after %s", took.Round(time.Millisecond))
 	gap := longest()
 	t.Logf("nobody has missed anybody's picture for longer than %s", gap.Round(time.Millisecond))
@@ -192,7 +193,7 @@ func TestSecondSignal(t *testing.T) {
 	b.signal(syscall.SIGTERM)
 	c.until("it drains", func() bool { return c.owner("meeting") == a && len(a.list()) == 2 && a.list()[1].State == "draining" })
 	b.signal(syscall.SIGTERM)
-	took := c.within(10*time.Second, "it ends", func() bool { return len(c.live()) == 1 })
+	took := c.within(pace.Stretch(10*time.Second), "it ends", func() bool { return len(c.live()) == 1 })
 	t.Logf("ended after %s", took.Round(time.Millisecond))
 	c.see([]*person{ann}, driver.Sight{What: driver.Left, Who: "Ben"})
 	c.attend(patience, "meeting", "Ann")

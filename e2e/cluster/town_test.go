@@ -17,13 +17,14 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/bridge/store/pgtest"
 	"dragoman/dialects/admin"
 	inprocess "dragoman/e2e/node"
 )
 
 // patience is for what happens at once: it ends tests that fail.
-const patience = 30 * time.Second
+var patience = pace.Patience()
 
 // world is what all tests of this package share.
 var world struct { //nolint:gochecknoglobals // made once by TestMain

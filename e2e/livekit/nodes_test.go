@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
@@ -40,9 +41,9 @@ func TestThreeNodes(t *testing.T) {
 		c.choose(p, "Lara", -1)
 	}
 	for _, n := range c.nodes {
-		c.below(15*time.Second, "no picture comes to "+n.name, atMost, c.bytes(n.root(), "r", "lk", false))
+		c.below(pace.Stretch(15*time.Second), "no picture comes to "+n.name, atMost, c.bytes(n.root(), "r", "lk", false))
 	}
-	c.below(15*time.Second, "nobody sends the best layer", lowRate/8, func() uint64 { return uint64(inside.SentBytes(livekittest.Camera, "f")) })
+	c.below(pace.Stretch(15*time.Second), "nobody sends the best layer", lowRate/8, func() uint64 { return uint64(inside.SentBytes(livekittest.Camera, "f")) })
 	c.layer(people[1], "Lara", 2)
 	one := c.rate(c.bytes(c.nodes[1].root(), "r", "lk", false))
 	c.layer(people[2], "Lara", 2)
@@ -88,7 +89,7 @@ func (c *town) dies(lk *livekittest.Server, all []driver.Member, at map[string]*
 		}
 	}
 	owner.kill()
-	took := c.attend(20*time.Second, roots, "r", names...)
+	took := c.attend(pace.Stretch(20*time.Second), roots, "r", names...)
 	c.Logf("%s is gone: the room is complete after %s", owner.name, took.Round(10*time.Millisecond))
 	c.alone(lk, "r", names...)
 	for _, m := range left {

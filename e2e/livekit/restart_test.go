@@ -10,6 +10,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
@@ -38,7 +39,7 @@ func TestRestart(t *testing.T) {
 	s.look([]driver.Member{anna}, []driver.Member{anna}) // ours go on
 	s.away(3 * time.Second)
 	lk.Restart()
-	took := s.within(10*time.Second, "media both ways", func(ctx context.Context) error {
+	took := s.within(pace.Stretch(10*time.Second), "media both ways", func(ctx context.Context) error {
 		r := driver.Look(ctx, []driver.Member{lara}, []driver.Member{anna})
 		_, err := anna.Sees(ctx, "Lara", bridge.Camera)
 		return errors.Join(r.Err(), err)
@@ -76,7 +77,7 @@ func TestAway(t *testing.T) {
 	lara.Close()
 	lk.Restart()
 	luc, _ := s.guest(lk, "r", "Luc", livekittest.JoinOptions{})
-	took := s.within(35*time.Second, "both are back", func(ctx context.Context) error {
+	took := s.within(pace.Stretch(35*time.Second), "both are back", func(ctx context.Context) error {
 		return driver.Look(ctx, []driver.Member{anna, luc}, []driver.Member{anna, luc}).Err()
 	})
 	t.Logf("back after %s", took.Round(100*time.Millisecond))

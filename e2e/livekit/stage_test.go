@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
@@ -19,7 +20,7 @@ import (
 )
 
 // patience is for what happens at once: it ends tests that fail.
-const patience = 30 * time.Second
+var patience = pace.Patience()
 
 // stage is LiveKit servers, nodes, and who is there.
 type stage struct {
@@ -29,7 +30,7 @@ type stage struct {
 
 func newStage(t *testing.T) *stage {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	t.Cleanup(cancel)
 	return &stage{T: t, ctx: ctx}
 }

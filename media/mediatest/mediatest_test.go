@@ -14,6 +14,8 @@ import (
 	"github.com/pion/rtp"
 	"github.com/pion/rtp/codecs"
 	"go.uber.org/goleak"
+
+	"dragoman/bridge/bridgetest/pace"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(Stuck)) }
@@ -161,7 +163,7 @@ func TestReceiverHears(t *testing.T) {
 
 // Two clients talk to each other without anything between, and give up together.
 func TestClientsTalk(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
 	defer cancel()
 	a, b := NewClient(Config{}), NewClient(Config{Level: 20})
 	defer a.Close()
@@ -215,7 +217,7 @@ func connect(ctx context.Context, t *testing.T, p, q *Peer) {
 // TestFollow: a camera sends as much as the other side allows, if it is such a
 // client.
 func TestFollow(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
 	defer cancel()
 	const usual, limit = 800_000, 200_000
 	for follow, want := range map[bool]int{false: usual, true: limit} {

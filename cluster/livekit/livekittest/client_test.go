@@ -10,12 +10,13 @@ import (
 	"github.com/livekit/protocol/livekit"
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/media/mediatest"
 )
 
 func within(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
 	t.Cleanup(cancel)
 	return ctx
 }
