@@ -216,25 +216,14 @@ func (p *person) members() (all []member) {
 	return all
 }
 
-// sessions returns the attributes by which a participant tells of its sessions, in order.
-func (p *person) sessions() (keys []string) {
-	for key := range p.attrs {
-		if strings.HasPrefix(key, attrSession) {
-			keys = append(keys, key)
-		}
-	}
-	if len(keys) > 1 {
-		slices.Sort(keys)
-	}
-	return keys
-}
-
-// own returns the sessions of a participant of this dialect.
+// own returns the sessions of a participant of this dialect, ordered by id.
 func (p *person) own() (all []member) {
-	for _, key := range p.sessions() {
-		id := key[len(attrSession):]
+	for key, what := range p.attrs {
+		id, ok := strings.CutPrefix(key, attrSession)
+		if !ok {
+			continue
+		}
 		m := member{id: id, role: listener, user: p.user()}
-		what := p.attrs[key]
 		if peer, ok := strings.CutPrefix(what, "l"); ok {
 			m.peer = peer
 		} else {
@@ -246,6 +235,7 @@ func (p *person) own() (all []member) {
 		}
 		all = append(all, m)
 	}
+	slices.SortFunc(all, func(a, b member) int { return strings.Compare(a.id, b.id) })
 	if len(all) == 0 && p.known && p.attrs[attrReads] != "" {
 		all = append(all, member{id: "session-" + p.id.String(), role: listener, user: p.user(), soon: true, reader: true})
 	}
