@@ -12,7 +12,7 @@ import (
 // Serve implements link.Handler: what another node begins.
 func (h *Host) Serve(ctx context.Context, first *link.Envelope, s *link.Stream) {
 	if a, ok := first.Body.(link.Attach); ok {
-		h.host(ctx, a, s)
+		h.serveGuests(ctx, a, s)
 		return
 	}
 	if relays := h.relays.Load(); relays != nil && isRelay(first.Body) {
@@ -24,9 +24,6 @@ func (h *Host) Serve(ctx context.Context, first *link.Envelope, s *link.Stream) 
 	answer, err := h.reply(ctx, s.Peer, first.Body)
 	_ = s.Send(&link.Envelope{Number: first.Number, Body: answer, Err: err})
 }
-
-// An answerer answers one kind of question.
-type answerer func(h *Host, ctx context.Context, from bridge.NodeID, question any) (any, error)
 
 func on[Q any](f func(h *Host, ctx context.Context, from bridge.NodeID, q Q) (any, error)) answerer {
 	return func(h *Host, ctx context.Context, from bridge.NodeID, question any) (any, error) {
@@ -52,17 +49,8 @@ func answers() map[reflect.Type]answerer {
 	}
 }
 
-// reply answers a question of a node.
-func (h *Host) reply(ctx context.Context, from bridge.NodeID, question any) (any, error) {
-	answer, ok := h.answers[reflect.TypeOf(question)]
-	if !ok {
-		return nil, bridge.Errorf(bridge.NotSupported, "a node cannot be asked that")
-	}
-	return answer(h, ctx, from, question)
-}
-
 func (h *Host) answerLocate(ctx context.Context, _ bridge.NodeID, q link.Locate) (any, error) {
-	found, err := h.dir.locate(ctx, q.Room, q.Make)
+	found, err := h.dir.Locate(ctx, q.Room, q.Make)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +70,7 @@ func (h *Host) answerHolds(_ context.Context, _ bridge.NodeID, q link.Holds) (an
 }
 
 func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Announce) (any, error) {
-	lost, won := h.dir.announced(from, q)
+	lost, won := h.dir.Announced(from, q)
 	for _, w := range won {
 		loser := w.Owner
 		for _, have := range q.Have {
@@ -103,17 +91,17 @@ func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Anno
 }
 
 func (h *Host) answerYield(_ context.Context, _ bridge.NodeID, q link.Yield) (any, error) {
-	h.yield(q.To)
+	h.handOver(q.To)
 	return nil, nil //nolint:nilnil // there is nothing to say
 }
 
 func (h *Host) answerAdopt(ctx context.Context, _ bridge.NodeID, q link.Adopt) (any, error) {
-	defer h.turns.of(q.At.Room)()
+	defer h.roomLocks.lock(q.At.Room)()
 	h.own(q.At)
-	if err := h.revive(q.Was); err != nil {
+	if err := h.reopen(q.Was); err != nil {
 		return nil, err
 	}
-	h.runs(q.At.Room)
+	h.markRunning(q.At.Room)
 	_, _, err := h.local.ClaimLocalSeats(ctx, q.At.Room, nil, nil, &q.Was, nil)
 	return nil, err
 }
@@ -123,12 +111,12 @@ func (h *Host) answerCreate(ctx context.Context, _ bridge.NodeID, q link.Create)
 	if err != nil {
 		return nil, err
 	}
-	defer h.turns.of(id)()
+	defer h.roomLocks.lock(id)()
 	h.own(link.Holding{Room: id, Owner: h.self, Epoch: q.Epoch})
 	if err := h.local.Create(ctx, q.Spec); err != nil {
 		return nil, err
 	}
-	h.runs(id)
+	h.markRunning(id)
 	return nil, nil //nolint:nilnil // there is nothing to say
 }
 

@@ -9,6 +9,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
 	"dragoman/cluster"
+	"dragoman/cluster/placement"
 )
 
 // benchPair is two nodes over loopback with TLS; the room runs on the second, and the
@@ -39,7 +40,7 @@ func benchPair(b *testing.B, members int) []*bridge.Session {
 	room := bridge.RoomID("")
 	for i := 0; room == ""; i++ {
 		name := bridge.RoomID(fmt.Sprint(i))
-		if home, _ := cluster.HomeOf(name, nodes[0].Gossip.View().Nodes); home.ID == nodes[1].Gossip.Self().ID {
+		if home, _ := placement.Home(name, nodes[0].Gossip.View().Nodes); home.ID == nodes[1].Gossip.Self().ID {
 			room = name
 		}
 	}

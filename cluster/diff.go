@@ -6,9 +6,9 @@ import (
 	"dragoman/bridge"
 )
 
-// difference returns what those inside have to be told so that they know a room as it
+// diffRoom returns what those inside have to be told so that they know a room as it
 // is now, in an order in which nothing is named that has not been told.
-func difference(was, is *mirror) (tell []bridge.Event) {
+func diffRoom(was, is *mirror) (tell []bridge.Event) {
 	add := func(e bridge.Event) { tell = append(tell, e) }
 	if !bridge.SameSettings(was.room, is.room) {
 		add(bridge.RoomChanged{Room: is.room})
@@ -29,7 +29,7 @@ func difference(was, is *mirror) (tell []bridge.Event) {
 			add(bridge.Left{P: p, Reason: bridge.ByLoss})
 		}
 	}
-	tell = append(tell, peopleNow(was, is)...)
+	tell = append(tell, diffPeople(was, is)...)
 	for _, p := range is.pubs {
 		switch i := slices.IndexFunc(was.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }); {
 		case i < 0:
@@ -38,11 +38,11 @@ func difference(was, is *mirror) (tell []bridge.Event) {
 			add(bridge.PublicationChanged{Pub: p})
 		}
 	}
-	return append(tell, talkNow(was, is)...)
+	return append(tell, diffChatAndDocs(was, is)...)
 }
 
-// peopleNow tells who has come, and who is different.
-func peopleNow(was, is *mirror) (tell []bridge.Event) {
+// diffPeople tells who has come, and who is different.
+func diffPeople(was, is *mirror) (tell []bridge.Event) {
 	for _, p := range is.people {
 		i := indexOf(was.people, p.ID)
 		if i < 0 {
@@ -60,8 +60,8 @@ func peopleNow(was, is *mirror) (tell []bridge.Event) {
 	return tell
 }
 
-// talkNow tells what was said, and which documents are different.
-func talkNow(was, is *mirror) (tell []bridge.Event) {
+// diffChatAndDocs tells what was said, and which documents are different.
+func diffChatAndDocs(was, is *mirror) (tell []bridge.Event) {
 	if len(was.chat) > 0 && len(is.chat) == 0 {
 		tell = append(tell, bridge.ChatCleared{})
 	}
@@ -88,16 +88,16 @@ func talkNow(was, is *mirror) (tell []bridge.Event) {
 	return tell
 }
 
-// lateNow returns what was said in another half of the room, and is not kept: it is for
+// missedMessages returns what was said in another half of the room, and is not kept: it is for
 // those who were there then.
-func lateNow(was, is *mirror) (said []bridge.Said) {
+func missedMessages(was, is *mirror) (said []bridge.Said) {
 	known := map[bridge.MessageID]bool{}
-	for _, all := range [][]bridge.Said{was.lately, was.chat, is.chat} {
+	for _, all := range [][]bridge.Said{was.recent, was.chat, is.chat} {
 		for _, s := range all {
 			known[s.ID] = true
 		}
 	}
-	for _, s := range is.lately {
+	for _, s := range is.recent {
 		if !known[s.ID] {
 			said = append(said, s)
 		}
@@ -105,8 +105,8 @@ func lateNow(was, is *mirror) (said []bridge.Said) {
 	return said
 }
 
-// knockNow tells those who may admit who waits.
-func knockNow(was, is *mirror) (tell []bridge.Event) {
+// diffWaiting tells those who may admit who waits.
+func diffWaiting(was, is *mirror) (tell []bridge.Event) {
 	for _, p := range was.knocking {
 		if indexOf(is.knocking, p.ID) < 0 {
 			tell = append(tell, bridge.Knocked{P: p, Gone: true})

@@ -16,20 +16,18 @@ const (
 	guestGrace = 5 * time.Second
 	// maxJoins is how many clients of one node may be coming into one room at once.
 	maxJoins = 64
-	// replays is how many answers are kept for a node that asks again.
-	replays = 1024
 )
 
 // guests are the seats that another node has in a room of this one, over one stream.
 type guests struct {
-	h     *Host
-	room  bridge.RoomID
-	s     *link.Stream
-	trunk *bridge.Trunk
-	again *replay
-	joins chan struct{} // held by those who are coming in
-	epoch uint64
-	calm  time.Time // when the room takes commands
+	h           *Host
+	room        bridge.RoomID
+	s           *link.Stream
+	trunk       *bridge.Trunk
+	again       *replay
+	joins       chan struct{} // held by those who are coming in
+	epoch       uint64
+	pausedUntil time.Time // when the room takes commands
 
 	moving atomic.Bool   // the room has been handed over, or is about to be
 	serves chan struct{} // held by who has something done in the room, until it is answered; capacity 1
@@ -45,37 +43,8 @@ type guest struct {
 	id  bridge.ParticipantID
 }
 
-// replay is what a node was answered last in a room, whatever the stream. A command
-// that is asked again, because the stream broke before the answer came, is answered
-// and not applied again.
-type replay struct {
-	mu      sync.Mutex
-	answers map[uint64]error
-	order   []uint64
-	used    time.Time
-}
-
-func (r *replay) get(n uint64) (error, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	err, ok := r.answers[n]
-	return err, ok
-}
-
-func (r *replay) put(n uint64, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.answers[n] = err
-	r.order = append(r.order, n)
-	r.used = time.Now()
-	if len(r.order) > replays {
-		delete(r.answers, r.order[0])
-		r.order = r.order[1:]
-	}
-}
-
-// host serves a stream of another node to a room of this one.
-func (h *Host) host(ctx context.Context, a link.Attach, s *link.Stream) {
+// serveGuests serves a stream of another node to a room of this one.
+func (h *Host) serveGuests(ctx context.Context, a link.Attach, s *link.Stream) {
 	g := &guests{
 		h: h, room: a.Room, s: s, trunk: bridge.NewTrunk(0), seats: map[uint32]guest{},
 		epoch: a.Epoch, joins: make(chan struct{}, maxJoins), again: h.replayOf(s.Peer, a.Room), serves: make(chan struct{}, 1),
@@ -90,7 +59,7 @@ func (h *Host) host(ctx context.Context, a link.Attach, s *link.Stream) {
 		return
 	}
 	defer func() {
-		h.leave(g)
+		h.removeGuests(g)
 		_ = h.local.AbandonTrunk(h.ctx, g.room, g.trunk, guestGrace)
 	}()
 	if s.Send(&link.Envelope{Body: attached}) != nil {
@@ -119,7 +88,7 @@ func (h *Host) host(ctx context.Context, a link.Attach, s *link.Stream) {
 // attach gives the node the seats that it claims, unless the room has gone: then it
 // returns where.
 func (g *guests) attach(ctx context.Context, a link.Attach) (attached link.Attached, to *link.Holding, err error) {
-	defer g.h.turns.of(a.Room)()
+	defer g.h.roomLocks.lock(a.Room)()
 	if to, gone := g.h.ownUnlessGone(link.Holding{Room: a.Room, Owner: g.h.self, Epoch: a.Epoch}); gone {
 		return attached, &to, nil
 	}
@@ -127,14 +96,14 @@ func (g *guests) attach(ctx context.Context, a link.Attach) (attached link.Attac
 		attached, err = g.claim(ctx, a)
 	}
 	if err == nil {
-		g.h.enter(g)
+		g.h.addGuests(g)
 	}
 	return attached, nil, err
 }
 
 func (g *guests) claim(ctx context.Context, a link.Attach) (link.Attached, error) {
 	if a.Was != nil {
-		if err := g.h.revive(*a.Was); err != nil {
+		if err := g.h.reopen(*a.Was); err != nil {
 			return link.Attached{}, err
 		}
 	}
@@ -149,8 +118,8 @@ func (g *guests) claim(ctx context.Context, a link.Attach) (link.Attached, error
 	if err != nil {
 		return link.Attached{}, err
 	}
-	g.h.runs(a.Room)
-	g.calm = g.h.calm(a.Room)
+	g.h.markRunning(a.Room)
+	g.pausedUntil = g.h.pausedUntil(a.Room)
 	attached := link.Attached{State: &state, Taken: make([]bool, len(links))}
 	for i, l := range links {
 		if attached.Taken[i] = l != nil; l != nil {
@@ -221,11 +190,11 @@ func (g *guests) answer(e *link.Envelope, body any, err error) {
 // order, so that a node that asks too much has to wait.
 func (g *guests) serve(ctx context.Context, e *link.Envelope, tasks *sync.WaitGroup) {
 	if join, ok := e.Body.(link.Join); ok {
-		g.beside(ctx, tasks, func() { g.join(ctx, e, join.Request) })
+		g.joinAsync(ctx, tasks, func() { g.join(ctx, e, join.Request) })
 		return
 	}
 	if _, ok := e.Body.(bridge.Command); ok {
-		pauseUntil(ctx, g.calm)
+		pauseUntil(ctx, g.pausedUntil)
 	}
 	g.serves <- struct{}{}
 	defer func() { <-g.serves }()
@@ -268,8 +237,8 @@ func (g *guests) serve(ctx context.Context, e *link.Envelope, tasks *sync.WaitGr
 	g.answer(e, nil, err)
 }
 
-// beside does a join while other things go on, if there are not too many.
-func (g *guests) beside(ctx context.Context, tasks *sync.WaitGroup, join func()) {
+// joinAsync does a join while other things go on, if there are not too many.
+func (g *guests) joinAsync(ctx context.Context, tasks *sync.WaitGroup, join func()) {
 	select {
 	case g.joins <- struct{}{}:
 	case <-ctx.Done():
@@ -335,6 +304,30 @@ func (g *guests) join(ctx context.Context, e *link.Envelope, req bridge.JoinRequ
 		_ = in.Leave(ctx, bridge.ByLoss)
 		return
 	}
-	g.h.runs(g.room)
+	g.h.markRunning(g.room)
 	g.answer(e, link.Seated{At: at}, nil)
+}
+
+func (h *Host) guestsOf(room bridge.RoomID) (of []*guests) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for g := range h.guests {
+		if g.room == room {
+			of = append(of, g)
+		}
+	}
+	return of
+}
+
+// addGuests notes a stream of guests.
+func (h *Host) addGuests(g *guests) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.guests[g] = struct{}{}
+}
+
+func (h *Host) removeGuests(g *guests) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.guests, g)
 }

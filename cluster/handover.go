@@ -2,46 +2,26 @@ package cluster
 
 import (
 	"context"
-	"hash/fnv"
 	"slices"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
+	"dragoman/cluster/placement"
 )
 
-// turns are held by who changes whether a room runs here: who opens it, gives seats in it
-// to those whom a node brings, or hands it over. A room that comes and goes would else be
-// opened a second time, or be told to people who have just followed it elsewhere. Rooms
-// share them, and nobody who has one waits for another node.
-type turns [64]chan struct{} // capacity 1 each
-
-func (t *turns) init() {
-	for i := range t {
-		t[i] = make(chan struct{}, 1)
-	}
-}
-
-// of takes the turn of a room, and returns how it is given back.
-func (t *turns) of(room bridge.RoomID) (done func()) {
-	h := fnv.New32a()
-	_, _ = h.Write([]byte(room)) // never fails
-	turn := t[h.Sum32()%uint32(len(t))]
-	turn <- struct{}{}
-	return func() { <-turn }
-}
-
-// yield hands a room over to another node: its people with it, whether they are
+// handOver hands a room over to another node: its people with it, whether they are
 // clients of this node or of others.
-func (h *Host) yield(to link.Holding) {
-	state, guests, p, err := h.surrender(to)
+func (h *Host) handOver(to link.Holding) {
+	state, guests, p, err := h.stopRoom(to)
 	if err != nil { // it has just ended, or gone: nobody has anything to follow
 		h.log.Debug("a room that was to be handed over is gone", "room", string(to.Room), "err", err)
 		return
 	}
 	h.yielded.Add(1)
 	h.log.Info("room handed over", "room", string(to.Room), "peer", string(to.Owner))
-	h.give(to, state)
+	h.sendRoom(to, state)
 	for _, g := range guests {
 		g.depart(to)
 	}
@@ -50,22 +30,22 @@ func (h *Host) yield(to link.Holding) {
 	}
 }
 
-// surrender ends a room here that is to go on elsewhere, and returns who has to follow it:
+// stopRoom ends a room here that is to go on elsewhere, and returns who has to follow it:
 // other nodes, and this one's presence, if it has clients there.
-func (h *Host) surrender(to link.Holding) (state bridge.State, guests []*guests, p *presence, err error) {
-	defer h.turns.of(to.Room)()
+func (h *Host) stopRoom(to link.Holding) (state bridge.State, guests []*guests, p *presence, err error) {
+	defer h.roomLocks.lock(to.Room)()
 	h.mu.Lock()
 	p = h.rooms[to.Room]
 	o, ok := h.owned[to.Room]
 	if ok = ok && to.Owner != h.self; ok { // only one who asks for it finds it owned
-		h.past[to.Room] = past{to: to, was: o.epoch, at: time.Now()}
+		h.past[to.Room] = movedRoom{to: to, was: o.epoch, at: time.Now()}
 		delete(h.owned, to.Room)
 	}
 	h.mu.Unlock()
 	if !ok {
 		return state, nil, nil, bridge.Errorf(bridge.NotFound, "the room is not here any more")
 	}
-	h.dir.moved(to)
+	h.dir.Moved(to)
 	guests = h.guestsOf(to.Room)
 	for _, g := range guests {
 		g.moving.Store(true)
@@ -86,20 +66,9 @@ func (h *Host) surrender(to link.Holding) (state bridge.State, guests []*guests,
 	return state, guests, p, err
 }
 
-// discard ends a room that somebody has opened here by coming in just as it was handed over.
-func (h *Host) discard(room bridge.RoomID) {
-	defer h.turns.of(room)()
-	h.mu.Lock()
-	_, owned := h.owned[room]
-	h.mu.Unlock()
-	if !owned {
-		_, _ = h.local.HandOver(h.ctx, room) // there mostly is none
-	}
-}
-
-// give gives a room to its new owner, who else would not have it before somebody
+// sendRoom gives a room to its new owner, who else would not have it before somebody
 // comes who knows it.
-func (h *Host) give(to link.Holding, state bridge.State) {
+func (h *Host) sendRoom(to link.Holding, state bridge.State) {
 	ctx, cancel := context.WithTimeout(h.ctx, askTime)
 	defer cancel()
 	if _, err := h.ask(ctx, to.Owner, link.Adopt{At: to, Was: state}); err != nil {
@@ -165,7 +134,7 @@ func (h *Host) Evacuate(ctx context.Context) error {
 	case <-ctx.Done():
 		return interrupted(ctx.Err())
 	}
-	others := slices.DeleteFunc(h.nodes(true), func(n Node) bool { return n.ID == h.self })
+	others := slices.DeleteFunc(h.nodes(true), func(n membership.Node) bool { return n.ID == h.self })
 	for _, room := range h.local.Rooms() {
 		if ctx.Err() != nil {
 			return interrupted(ctx.Err())
@@ -173,8 +142,8 @@ func (h *Host) Evacuate(ctx context.Context) error {
 		h.mu.Lock()
 		o, known := h.owned[room]
 		h.mu.Unlock()
-		if next, ok := pickNode(room, others); ok && known {
-			h.yield(link.Holding{Room: room, Owner: next.ID, Epoch: moved(o.epoch)})
+		if next, ok := placement.PickNode(room, others); ok && known {
+			h.handOver(link.Holding{Room: room, Owner: next.ID, Epoch: placement.EpochAfterMove(o.epoch)})
 		}
 	}
 	return nil

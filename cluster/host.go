@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"reflect"
 	"slices"
@@ -16,14 +15,16 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
+	"dragoman/cluster/placement"
 )
 
 // Members is what a Host has to know of the cluster. Gossip is one.
 type Members interface {
 	// Self is this node.
-	Self() Node
+	Self() membership.Node
 	// View is the cluster as it is known now.
-	View() *View
+	View() *membership.View
 	// Drain tells the others that this node takes nothing new, or does again.
 	Drain(on bool)
 }
@@ -60,53 +61,48 @@ type Stats struct {
 // Host is all the rooms of a cluster, as a bridge.Host: those that run here and those
 // that run on other nodes look the same.
 type Host struct {
-	cfg     Config
-	self    bridge.NodeID
-	log     *slog.Logger
-	local   *bridge.Local
-	mesh    *link.Mesh
-	dir     *directory
-	clock   clock
-	answers map[reflect.Type]answerer
-	news    chan struct{} // a room is new here; capacity 1
-	leaving chan struct{} // held by who hands rooms over; capacity 1
-	turns   turns
-	ctx     context.Context
-	stop    context.CancelFunc
-	tasks   sync.WaitGroup
-	calls   atomic.Uint64 // numbers of calls: none is used twice, or an old answer would be taken for the new one
-	reborn  atomic.Uint64
-	yielded atomic.Uint64
-	lagged  atomic.Uint64
-	relays  atomic.Pointer[link.Handler] // nil: there are none
+	cfg       Config
+	self      bridge.NodeID
+	log       *slog.Logger
+	local     *bridge.Local
+	mesh      *link.Mesh
+	dir       *placement.Directory
+	clock     placement.Clock
+	answers   map[reflect.Type]answerer
+	news      chan struct{} // a room is new here; capacity 1
+	leaving   chan struct{} // held by who hands rooms over; capacity 1
+	roomLocks roomLocks
+	ctx       context.Context
+	stop      context.CancelFunc
+	tasks     sync.WaitGroup
+	calls     atomic.Uint64 // numbers of calls: none is used twice, or an old answer would be taken for the new one
+	reborn    atomic.Uint64
+	yielded   atomic.Uint64
+	lagged    atomic.Uint64
+	relays    atomic.Pointer[link.Handler] // nil: there are none
 
 	mu       sync.Mutex
 	draining bool
 	rooms    map[bridge.RoomID]*presence // where this node has clients
-	owned    map[bridge.RoomID]owning    // that run here, or are about to
-	past     map[bridge.RoomID]past      // that ran here, and go on elsewhere
-	calmed   map[bridge.RoomID]time.Time // that were opened anew: when they take commands
+	owned    map[bridge.RoomID]ownedRoom // that run here, or are about to
+	past     map[bridge.RoomID]movedRoom // that ran here, and go on elsewhere
+	paused   map[bridge.RoomID]time.Time // that were opened anew: when they take commands
 	guests   map[*guests]struct{}
 	replays  map[replayKey]*replay
 }
 
-// owning is a room of this node, and which home has been told.
-type owning struct {
-	epoch uint64
-	told  bridge.NodeID
-	since time.Time
+// ownedRoom is a room of this node, and which home has been told.
+type ownedRoom struct {
+	epoch       uint64
+	announcedTo bridge.NodeID
+	since       time.Time
 }
 
-// past is where a room has gone.
-type past struct {
+// movedRoom is where a room has gone.
+type movedRoom struct {
 	to  link.Holding
 	was uint64 // the epoch that it had here
 	at  time.Time
-}
-
-type replayKey struct {
-	node bridge.NodeID
-	room bridge.RoomID
 }
 
 var (
@@ -114,77 +110,13 @@ var (
 	_ bridge.Place = (*Host)(nil)
 )
 
-// New makes a host of the rooms of a cluster. Close ends it; the Local and the
-// membership are their owners'.
-func New(cfg Config) *Host {
-	h := &Host{
-		cfg: cfg, self: cfg.Members.Self().ID, local: cfg.Local, log: cfg.Log,
-		rooms: map[bridge.RoomID]*presence{}, owned: map[bridge.RoomID]owning{}, past: map[bridge.RoomID]past{}, calmed: map[bridge.RoomID]time.Time{},
-		guests: map[*guests]struct{}{}, replays: map[replayKey]*replay{}, answers: answers(), leaving: make(chan struct{}, 1), news: make(chan struct{}, 1),
-	}
-	if h.log == nil {
-		h.log = slog.New(slog.DiscardHandler)
-	}
-	h.cfg.Beat = cmp.Or(cfg.Beat, time.Second)
-	h.turns.init()
-	h.log = h.log.With("node", string(h.self))
-	h.ctx, h.stop = context.WithCancel(context.Background())
-	h.dir = &directory{
-		clock: &h.clock, nodes: h.nodes, has: func(id bridge.NodeID) bool { return h.mesh.Usable(id) }, ask: h.ask,
-		entries: map[bridge.RoomID]entry{}, flights: map[bridge.RoomID]chan struct{}{}, changed: time.Now(),
-	}
-	h.mesh = link.New(link.Config{
-		Self: h.self, Identity: cfg.Identity, Listener: cfg.Listener, Dial: cfg.Dial, Handler: h, Beat: cfg.Beat, Log: h.log,
-	})
-	h.tasks.Go(h.watch)
-	return h
-}
-
-// Close ends all links. Clients of this node in rooms of others lose their seats, and
-// rooms of this node their clients of others. It waits until all has ended.
-func (h *Host) Close() {
-	h.mu.Lock()
-	h.stop() // nothing begins any more
-	rooms := slices.Collect(maps.Values(h.rooms))
-	h.mu.Unlock()
-	for _, p := range rooms {
-		p.mu.Lock()
-		local := p.local
-		p.mu.Unlock()
-		if !local {
-			p.giveUp(bridge.Errorf(bridge.Closed, "the server is shutting down"), bridge.Ended{Reason: bridge.ByShutdown})
-		}
-	}
-	h.mesh.Close()
-	h.tasks.Wait()
-}
-
-// Stats returns what was counted.
-func (h *Host) Stats() Stats {
-	s := Stats{Links: h.mesh.Stats(), Reborn: h.reborn.Load(), Yielded: h.yielded.Load(), Lagged: h.lagged.Load()}
-	h.dir.mu.Lock()
-	s.Homes = len(h.dir.entries)
-	h.dir.mu.Unlock()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	s.Owned, s.Guests = len(h.owned), len(h.guests)
-	for _, p := range h.rooms {
-		p.mu.Lock()
-		if !p.local {
-			s.Remote++
-		}
-		p.mu.Unlock()
-	}
-	return s
-}
-
 // nodes are those that answer; with place, that new rooms may be placed on. By ID.
-func (h *Host) nodes(place bool) (nodes []Node) {
+func (h *Host) nodes(place bool) (nodes []membership.Node) {
 	for _, n := range h.cfg.Members.View().Nodes {
 		if n.ID == h.self {
 			n = h.cfg.Members.Self()
 		}
-		if n.Speaks() && h.mesh.Usable(n.ID) && (!place || n.State == Up) {
+		if n.Compatible() && h.mesh.Usable(n.ID) && (!place || n.State == membership.Up) {
 			nodes = append(nodes, n)
 		}
 	}
@@ -203,9 +135,9 @@ func (h *Host) ask(ctx context.Context, id bridge.NodeID, question any) (any, er
 func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (link.Located, error) {
 	for {
 		err := bridge.Error{Code: bridge.Unavailable, Msg: "no node takes new rooms"}
-		home, ok := homeOf(room, h.nodes(true))
+		home, ok := placement.Home(room, h.nodes(true))
 		if !ok && !create {
-			home, ok = homeOf(room, h.nodes(false))
+			home, ok = placement.Home(room, h.nodes(false))
 		}
 		if ok {
 			inner, cancel := context.WithTimeout(ctx, 2*askTime)
@@ -213,7 +145,7 @@ func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (lin
 			cancel()
 			found, is := answer.(link.Located)
 			if failed == nil && is {
-				h.clock.saw(found.Epoch)
+				h.clock.Observe(found.Epoch)
 				return found, nil
 			}
 			if bridge.CodeOf(failed) != bridge.Unavailable {
@@ -228,18 +160,13 @@ func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (lin
 	}
 }
 
-// bounded gives a context that has no end one.
-func bounded(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, most)
-}
-
 // Create makes a room where its home wants it. Exists: there is one of that id.
 func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
 	id, err := bridge.Normalize(string(s.ID))
 	if err != nil {
 		return err
 	}
-	ctx, cancel := bounded(ctx, joinTime)
+	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
 	at, err := h.locate(ctx, id, true)
 	if err != nil {
@@ -251,7 +178,7 @@ func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
 
 // Lookup tells what may be known of a room. NotFound: there is none.
 func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
-	ctx, cancel := bounded(ctx, joinTime)
+	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
 	at, err := h.locate(ctx, id, false)
 	if err != nil {
@@ -265,16 +192,16 @@ func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error
 // List tells of all rooms of all nodes that answer and that are not unlisted, by id.
 func (h *Host) List(ctx context.Context) ([]bridge.Info, error) {
 	list := []bridge.Info{}
-	for _, rooms := range h.Where(ctx) {
+	for _, rooms := range h.RoomsByNode(ctx) {
 		list = append(list, rooms...)
 	}
 	slices.SortFunc(list, func(a, b bridge.Info) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	return slices.CompactFunc(list, func(a, b bridge.Info) bool { return a.ID == b.ID }), nil
 }
 
-// Where tells of the nodes that answer, and of the rooms of each that are not unlisted,
+// RoomsByNode tells of the nodes that answer, and of the rooms of each that are not unlisted,
 // by id.
-func (h *Host) Where(ctx context.Context) map[bridge.NodeID][]bridge.Info {
+func (h *Host) RoomsByNode(ctx context.Context) map[bridge.NodeID][]bridge.Info {
 	where := map[bridge.NodeID][]bridge.Info{}
 	for id, listed := range askAll[link.Listed](ctx, h, h.nodes(false), link.ListRooms{}) {
 		where[id] = listed.Rooms
@@ -285,7 +212,7 @@ func (h *Host) Where(ctx context.Context) map[bridge.NodeID][]bridge.Info {
 // Reports asks the other nodes how something of theirs does, and returns what those say
 // that answer: what their Config.Report has returned.
 func (h *Host) Reports(ctx context.Context, topic string) map[bridge.NodeID][]byte {
-	others := slices.DeleteFunc(h.nodes(false), func(n Node) bool { return n.ID == h.self })
+	others := slices.DeleteFunc(h.nodes(false), func(n membership.Node) bool { return n.ID == h.self })
 	told := map[bridge.NodeID][]byte{}
 	for id, one := range askAll[link.Reported](ctx, h, others, link.Report{Topic: topic}) {
 		told[id] = one.Data
@@ -295,8 +222,8 @@ func (h *Host) Reports(ctx context.Context, topic string) map[bridge.NodeID][]by
 
 // askAll asks nodes the same at once, and returns the answers of those that give one in
 // time.
-func askAll[T any](ctx context.Context, h *Host, nodes []Node, question any) map[bridge.NodeID]T {
-	ctx, cancel := bounded(ctx, askTime)
+func askAll[T any](ctx context.Context, h *Host, nodes []membership.Node, question any) map[bridge.NodeID]T {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	var all sync.WaitGroup
 	var mu sync.Mutex
@@ -330,18 +257,9 @@ func (h *Host) AskDrain(ctx context.Context, node string, on bool) error {
 	return bridge.Errorf(bridge.NotFound, "no node %q answers", node)
 }
 
-// Join takes a seat in a room, wherever it runs. Unavailable also while the node
-// drains and there is another one to go to.
-func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	if h.drains() && !req.Kind.Hidden() && h.Others() { // programs of ours look at what runs
-		return nil, bridge.Errorf(bridge.Unavailable, "this server takes nobody any more: try another one")
-	}
-	return h.local.JoinAt(ctx, h, req)
-}
-
-// Others reports whether there is another node that takes clients.
-func (h *Host) Others() bool {
-	return slices.ContainsFunc(h.nodes(true), func(n Node) bool { return n.ID != h.self })
+// HasOtherNodes reports whether there is another node that takes clients.
+func (h *Host) HasOtherNodes() bool {
+	return slices.ContainsFunc(h.nodes(true), func(n membership.Node) bool { return n.ID != h.self })
 }
 
 func (h *Host) drains() bool {
@@ -350,77 +268,20 @@ func (h *Host) drains() bool {
 	return h.draining
 }
 
-// Seat takes a seat in a room, wherever it runs.
-func (h *Host) Seat(ctx context.Context, req bridge.JoinRequest, out *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
-	if err := req.Check(); err != nil {
-		return nil, bridge.Snapshot{}, err
+// An answerer answers one kind of question.
+type answerer func(h *Host, ctx context.Context, from bridge.NodeID, question any) (any, error)
+
+// reply answers a question of a node.
+func (h *Host) reply(ctx context.Context, from bridge.NodeID, question any) (any, error) {
+	answer, ok := h.answers[reflect.TypeOf(question)]
+	if !ok {
+		return nil, bridge.Errorf(bridge.NotSupported, "a node cannot be asked that")
 	}
-	if req.ID.IsZero() {
-		req.ID = bridge.NewParticipantID() // so that it may be asked twice, and comes once
-	}
-	if req.Since.IsZero() {
-		req.Since = time.Now()
-	}
-	ctx, cancel := bounded(ctx, joinTime)
-	defer cancel()
-	for begun := time.Now(); ; {
-		p, err := h.presence(ctx, req.Room, req.Create != nil)
-		if err != nil {
-			return nil, bridge.Snapshot{}, err
-		}
-		l, at, err := p.join(ctx, req, out)
-		// A room that is not where it is said to be may be on the way there.
-		_, moved := isMoved(err)
-		if moved = moved || bridge.CodeOf(err) == bridge.NotFound && time.Since(begun) < wayTime; !moved || ctx.Err() != nil {
-			return l, at, err
-		}
-		if out.Over() { // the room was handed over as the client sat down
-			return nil, bridge.Snapshot{}, bridge.Errorf(bridge.Unavailable, "the room is moving: try again")
-		}
-		pause(ctx, 10*time.Millisecond)
-	}
+	return answer(h, ctx, from, question)
 }
 
-// presence returns what this node has of a room, and begins it where there is
-// nothing.
-func (h *Host) presence(ctx context.Context, room bridge.RoomID, create bool) (*presence, error) {
-	h.mu.Lock()
-	p := h.rooms[room]
-	h.mu.Unlock()
-	if p != nil {
-		return p, nil
-	}
-	at, err := h.locate(ctx, room, create)
-	if err != nil {
-		return nil, err
-	}
-	if to, gone := h.movedTo(room, at.Epoch); gone && at.Owner == h.self {
-		at.Owner, at.Epoch = to.Owner, to.Epoch // its home has not heard of it yet
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if p := h.rooms[room]; p != nil {
-		return p, nil
-	}
-	if h.ctx.Err() != nil {
-		return nil, bridge.Errorf(bridge.Unavailable, "the server is shutting down")
-	}
-	p = newPresence(h, link.Holding{Room: room, Owner: at.Owner, Epoch: at.Epoch})
-	p.calm = h.calmed[room]
-	h.rooms[room] = p
-	if p.local {
-		h.ownLocked(p.at)
-	} else {
-		h.tasks.Go(p.run)
-	}
-	return p, nil
-}
+// Self is this node.
+func (h *Host) Self() bridge.NodeID { return h.self }
 
-// drop forgets a presence that has ended.
-func (h *Host) drop(p *presence) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.rooms[p.room] == p {
-		delete(h.rooms, p.room)
-	}
-}
+// Usable reports whether a node answers.
+func (h *Host) Usable(id bridge.NodeID) bool { return h.mesh.Usable(id) }

@@ -150,7 +150,7 @@ func TestWhereAndAskDrain(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		where := third.Where(t.Context())
+		where := third.RoomsByNode(t.Context())
 		all := 0
 		for _, n := range c.Nodes {
 			if len(where[n.ID()]) != len(n.Local.Rooms()) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/bridgetest/fileorder"
 )
 
 // TestImports holds the dependency rule for this folder: arrows point towards bridge (CONTRIBUTING.md).
@@ -14,9 +15,11 @@ func TestImports(t *testing.T) {
 		may []string // besides the standard library
 		why string
 	}{
-		root:            {[]string{"dragoman/bridge", root + "/link", "github.com/hashicorp/memberlist"}, "a cluster joins rooms, gossip and links; it knows no dialect and no media"},
-		root + "/link":  {[]string{"dragoman/bridge", "google.golang.org/grpc"}, "a link carries commands and events between nodes"},
-		root + "/relay": {[]string{"dragoman/bridge", root + "/link", "dragoman/media", "dragoman/media/forward"}, "relays join the media engines of nodes; they know no dialect, and of the cluster what they say themselves"},
+		root:                 {[]string{"dragoman/bridge", root + "/link", root + "/membership", root + "/placement"}, "a cluster joins rooms, gossip and links; it knows no dialect and no media"},
+		root + "/membership": {[]string{"dragoman/bridge", root + "/link", "github.com/hashicorp/memberlist"}, "membership knows nodes, and no rooms"},
+		root + "/placement":  {[]string{"dragoman/bridge", root + "/link", root + "/membership"}, "placement picks nodes for rooms, and runs none"},
+		root + "/link":       {[]string{"dragoman/bridge", "google.golang.org/grpc"}, "a link carries commands and events between nodes"},
+		root + "/relay":      {[]string{"dragoman/bridge", root + "/link", "dragoman/media", "dragoman/media/forward"}, "relays join the media engines of nodes; they know no dialect, and of the cluster what they say themselves"},
 		root + "/livekit": {[]string{
 			"dragoman/bridge", "dragoman/media", "dragoman/media/forward", "github.com/google/uuid", "github.com/livekit/protocol",
 			"github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "github.com/twitchtv/twirp", "google.golang.org/protobuf",
@@ -24,7 +27,7 @@ func TestImports(t *testing.T) {
 		root + "/livekit/quiet":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "go.uber.org/zap"}, "it keeps the SDK silent, and does nothing else"},
 		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/mediatest", "dragoman/bridge/bridgetest/pace"}, "it joins as LiveKit's own clients do, and knows no server but by its address"},
 		root + "/livekit/livekittest": {[]string{"github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/bridge/bridgetest/pace"}, "tests start a server with it, and join it as LiveKit's own clients do"},
-		root + "/clustertest":         {[]string{"dragoman/bridge", root, root + "/link", "github.com/hashicorp/memberlist"}, "tests of dialects use it, so it may drag in nothing but the cluster"},
+		root + "/clustertest":         {[]string{"dragoman/bridge", root, root + "/link", root + "/membership", "github.com/hashicorp/memberlist"}, "tests of dialects use it, so it may drag in nothing but the cluster"},
 	}
 	seen := 0
 	for pkg, imports := range bridgetest.Imports(t, "cluster") {
@@ -57,3 +60,5 @@ func mayImport(path string, may []string) bool {
 	}
 	return false
 }
+
+func TestFileOrder(t *testing.T) { fileorder.Check(t, ".") }

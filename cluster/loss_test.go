@@ -13,8 +13,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
-	"dragoman/cluster"
 	"dragoman/cluster/clustertest"
+	"dragoman/cluster/placement"
 )
 
 // town is a cluster with people in a room.
@@ -65,7 +65,7 @@ func inTown(t *testing.T, nodes int, f func(t *testing.T, c *town)) {
 func (c *town) roomOf(n *clustertest.Node) bridge.RoomID {
 	for i := range 10_000 {
 		room := bridge.RoomID(fmt.Sprint("room-", i))
-		if home, ok := cluster.HomeOf(room, n.Gossip.View().Nodes); ok && home.ID == n.ID() {
+		if home, ok := placement.Home(room, n.Gossip.View().Nodes); ok && home.ID == n.ID() {
 			return room
 		}
 	}

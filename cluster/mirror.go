@@ -20,7 +20,7 @@ type mirror struct {
 	knocking []bridge.Participant
 	pubs     []bridge.Publication
 	chat     []bridge.Said
-	lately   []bridge.Said // see bridge.Lately
+	recent   []bridge.Said // see bridge.AppendRecent
 	docs     []bridge.Doc  // by key
 	gone     []bridge.Departed
 }
@@ -29,7 +29,7 @@ type mirror struct {
 func mirrorOf(s bridge.State) mirror {
 	m := mirror{
 		version: s.Version, estate: s.Estate, room: s.Room, live: true,
-		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), lately: slices.Clone(s.Recent), gone: s.Gone,
+		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), recent: slices.Clone(s.Recent), gone: s.Gone,
 	}
 	for _, p := range s.Members {
 		switch {
@@ -52,7 +52,7 @@ func (m *mirror) enter(at bridge.Snapshot) {
 	m.live, m.version, m.room = true, at.Version, at.Room
 	m.people, m.pubs = slices.Clone(at.Participants), slices.Clone(at.Publications)
 	m.chat, m.docs = slices.Clone(at.Chat), slices.Clone(at.Docs)
-	m.knocking, m.lately, m.gone = slices.Clone(at.Knocking), nil, at.Gone
+	m.knocking, m.recent, m.gone = slices.Clone(at.Knocking), nil, at.Gone
 }
 
 // add takes in a seat of this node's own that is inside: it is not told that it has
@@ -65,7 +65,7 @@ func (m *mirror) add(self bridge.Participant) {
 
 // state is the room as it would be opened anew, with the people who are expected in it.
 func (m *mirror) state() bridge.State {
-	s := bridge.State{Version: m.version, Estate: m.estate, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Recent: m.lately, Gone: m.gone}
+	s := bridge.State{Version: m.version, Estate: m.estate, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Recent: m.recent, Gone: m.gone}
 	s.Estate.Locked = m.room.Locked
 	if !m.live {
 		return s // who is inside is not known
@@ -93,7 +93,7 @@ func (m *mirror) apply(e bridge.Event) {
 	case bridge.Said:
 		m.said(e)
 	case bridge.ChatCleared:
-		m.chat, m.lately = nil, nil
+		m.chat, m.recent = nil, nil
 	case bridge.DocChanged:
 		m.doc(e.Doc)
 	case bridge.Published:
@@ -136,7 +136,7 @@ func (m *mirror) said(e bridge.Said) {
 	if !e.To.IsZero() || e.Group != "" {
 		return
 	}
-	if m.lately = bridge.AppendRecent(m.lately, e); m.estate.Spec.KeepChat == 0 {
+	if m.recent = bridge.AppendRecent(m.recent, e); m.estate.Spec.KeepChat == 0 {
 		return
 	}
 	m.chat = append(m.chat, e)

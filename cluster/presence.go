@@ -11,23 +11,6 @@ import (
 	"dragoman/cluster/link"
 )
 
-// The times of a presence.
-const (
-	// answerTime is how long the owner of a room may take to answer.
-	answerTime = 2 * time.Second
-	// commandTime is how long a command waits. An owner that hangs is known to be lost
-	// after three heartbeats; the next one is given what it has not answered, so that what
-	// is said in between reaches everybody.
-	commandTime = 6 * time.Second
-	// wayTime is how long a room that is handed over may take.
-	wayTime = time.Second
-	// joinTime is the same for those who come in: a secret may take long to check,
-	// and a room to be found.
-	joinTime = 10 * time.Second
-	// patience is how long clients are kept whose room cannot be reached.
-	patience = 30 * time.Second
-)
-
 // presence is what this node's clients have of one room: seats, wherever the room
 // runs, and what is known of it. When the room goes to another node the seats go with
 // it, and the sessions that hold them notice only what is different then.
@@ -41,21 +24,21 @@ type presence struct {
 	stop context.CancelFunc
 	turn chan struct{} // held by who sends on the stream; capacity 1
 
-	mu       sync.Mutex
-	at       link.Holding
-	local    bool      // the room runs here
-	moving   bool      // and is about to go elsewhere
-	moves    uint64    // how often it did so
-	calm     time.Time // when it takes commands, if it runs here
-	closed   bool
-	entering int // clients that are being seated in a room of this node: it is not idle
-	seats    map[uint32]*seat
-	calls    map[uint64]*call
-	lastN    uint32       // number of the last seat
-	stream   *link.Stream // nil: there is no way to the room
-	changed  chan struct{}
-	mirror   mirror
-	known    uint64 // epoch of the room that the mirror is of; 0: of none
+	mu          sync.Mutex
+	at          link.Holding
+	local       bool      // the room runs here
+	moving      bool      // and is about to go elsewhere
+	moves       uint64    // how often it did so
+	pausedUntil time.Time // when it takes commands, if it runs here
+	closed      bool
+	entering    int // clients that are being seated in a room of this node: it is not idle
+	seats       map[uint32]*seat
+	calls       map[uint64]*call
+	lastN       uint32       // number of the last seat
+	stream      *link.Stream // nil: there is no way to the room
+	changed     chan struct{}
+	mirror      mirror
+	known       uint64 // epoch of the room that the mirror is of; 0: of none
 }
 
 // call is something that the owner is asked and has not answered.
@@ -121,34 +104,6 @@ func (p *presence) join(ctx context.Context, req bridge.JoinRequest, out *bridge
 	return s, at, nil
 }
 
-// wait waits for a channel, but not longer than ctx and a second.
-func wait(ctx context.Context, c <-chan struct{}) {
-	t := time.NewTimer(time.Second)
-	defer t.Stop()
-	select {
-	case <-c:
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
-
-// pause waits for a time, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
-
-// pauseUntil waits for a time, or until ctx ends.
-func pauseUntil(ctx context.Context, t time.Time) {
-	if d := time.Until(t); !t.IsZero() && d > 0 {
-		pause(ctx, d)
-	}
-}
-
 // joinHere seats a client in a room of this node.
 func (p *presence) joinHere(ctx context.Context, s *seat) (bridge.Link, bridge.Snapshot, error) {
 	p.mu.Lock()
@@ -163,7 +118,7 @@ func (p *presence) joinHere(ctx context.Context, s *seat) (bridge.Link, bridge.S
 		s.req.Secret, s.req.Create = "", nil // not needed any more
 		p.seats[s.n] = s
 		p.mu.Unlock()
-		p.h.runs(p.room)
+		p.h.markRunning(p.room)
 		return s, at, nil
 	}
 	p.mu.Unlock()
@@ -293,7 +248,7 @@ func (p *presence) claims() (claims []bridge.Claim, seats []*seat) {
 // is held.
 func (p *presence) adopt(is bridge.State, seats []*seat, taken func(i int) bool) {
 	now := mirrorOf(is)
-	tell, knocks, late := difference(&p.mirror, &now), knockNow(&p.mirror, &now), lateNow(&p.mirror, &now)
+	tell, knocks, late := diffRoom(&p.mirror, &now), diffWaiting(&p.mirror, &now), missedMessages(&p.mirror, &now)
 	p.mirror, p.known = now, p.at.Epoch
 	for i, s := range seats {
 		if !taken(i) {
@@ -307,5 +262,34 @@ func (p *presence) adopt(is bridge.State, seats []*seat, taken func(i int) bool)
 				s.catchUp(late)
 			}
 		}
+	}
+}
+
+// drop forgets a presence that has ended.
+func (h *Host) drop(p *presence) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.rooms[p.room] == p {
+		delete(h.rooms, p.room)
+	}
+}
+
+// inside reports whether one of the seats is inside, so that what all are told is told
+// to this node.
+func (p *presence) inside() bool {
+	for _, s := range p.seats {
+		if !s.waiting {
+			return true
+		}
+	}
+	return false
+}
+
+// sendAsync sends something whose answer nobody waits for. The mutex is held.
+func (p *presence) sendAsync(s *seat, body any) {
+	c := &call{number: p.h.calls.Add(1), seat: s, body: body, done: make(chan error, 1), on: p.stream}
+	p.calls[c.number] = c
+	if stream := p.stream; stream != nil {
+		p.h.tasks.Go(func() { p.send(stream.Context(), stream, c) })
 	}
 }

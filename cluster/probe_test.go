@@ -22,8 +22,8 @@ func TestProbe(t *testing.T) {
 		t.Fatal(err)
 	}
 	seed := n.Gossip.View().Nodes[0].Gossip
-	if nodes, err := cluster.Probe(t.Context(), s, seed); err != nil || nodes != 1 {
-		t.Errorf("%d, %v", nodes, err)
+	if nodes, err := cluster.Probe(t.Context(), s, seed); err != nil || len(nodes) != 1 {
+		t.Errorf("%d, %v", len(nodes), err)
 	}
 	other := settings(t, "b")
 	key := base64.StdEncoding.EncodeToString(make([]byte, 32))

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -32,7 +33,7 @@ func (p *presence) run() {
 		case code == bridge.Closed:
 			p.giveUp(bridge.Errorf(bridge.Closed, "the room has ended"), bridge.Ended{Reason: bridge.ByEnd})
 			return
-		case time.Since(lost) > patience:
+		case time.Since(lost) > unreachableTimeout:
 			p.giveUp(bridge.Errorf(bridge.Closed, "the room cannot be reached"), bridge.Relocated{})
 			return
 		default:
@@ -52,7 +53,7 @@ func (p *presence) find(err error) (here bool) {
 	at := p.at
 	p.mu.Unlock()
 	if at.Owner != p.h.self && err != nil && !p.h.mesh.Usable(at.Owner) {
-		ctx, cancel := bounded(p.ctx, 2*askTime)
+		ctx, cancel := context.WithTimeout(p.ctx, 2*askTime)
 		defer cancel()
 		found, err := p.h.locate(ctx, p.room, true)
 		if err != nil {
@@ -173,7 +174,7 @@ func (p *presence) giveUp(err error, last bridge.Event) {
 // openHere opens the room on this node, for the seats that are here and those that
 // other nodes will bring. It reports whether it runs here now.
 func (p *presence) openHere() bool {
-	defer p.h.turns.of(p.room)()
+	defer p.h.roomLocks.lock(p.room)()
 	p.mu.Lock()
 	was, at := p.mirror.state(), p.at
 	claims, seats := p.claims()
@@ -187,7 +188,7 @@ func (p *presence) openHere() bool {
 		p.mu.Unlock()
 		return false
 	}
-	if err := p.h.revive(was); err != nil {
+	if err := p.h.reopen(was); err != nil {
 		p.h.log.Warn("a room was not opened anew", "room", string(p.room), "err", err)
 		return false
 	}
@@ -207,12 +208,12 @@ func (p *presence) openHere() bool {
 	for i, s := range seats {
 		s.link = links[i]
 	}
-	p.local, p.calm = true, p.h.calm(p.room)
+	p.local, p.pausedUntil = true, p.h.pausedUntil(p.room)
 	pending := p.calls
 	p.calls = map[uint64]*call{}
 	p.wake()
 	p.mu.Unlock()
-	p.h.runs(p.room)
+	p.h.markRunning(p.room)
 	p.h.log.Info("room reborn", "room", string(p.room))
 	for _, c := range pending {
 		p.h.tasks.Go(func() { p.redo(c) })

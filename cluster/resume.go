@@ -26,7 +26,7 @@ func (h *Host) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Se
 
 // release asks all other nodes for a seat.
 func (h *Host) release(ctx context.Context, token bridge.ResumeToken) (at link.Released, found bool) {
-	ctx, cancel := bounded(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	var all sync.WaitGroup
 	var mu sync.Mutex

@@ -56,10 +56,10 @@ func (s *seat) here() (in bridge.Link, moves uint64) {
 	return s.link, s.p.moves
 }
 
-// calm waits until the room takes commands, if it was opened anew on this node.
-func (s *seat) calm(ctx context.Context) {
+// waitForPause waits until the room takes commands, if it was opened anew on this node.
+func (s *seat) waitForPause(ctx context.Context) {
 	s.p.mu.Lock()
-	t := s.p.calm
+	t := s.p.pausedUntil
 	s.p.mu.Unlock()
 	pauseUntil(ctx, t)
 }
@@ -113,7 +113,7 @@ func (s *seat) perform(ctx context.Context, in bridge.Link, body any) (at bridge
 		at, err = in.(bridge.Retaker).Retake(ctx, out)
 		return at, true, err
 	case bridge.Command:
-		s.calm(ctx)
+		s.waitForPause(ctx)
 		return at, true, in.Do(ctx, body)
 	}
 	return at, true, bridge.Errorf(bridge.BadRequest, "a seat cannot be asked that")
@@ -224,7 +224,7 @@ func (s *seat) tell(e bridge.Event) {
 		return
 	}
 	s.over = bridge.Errorf(bridge.Lagged, "the connection is too slow for this room")
-	s.p.later(s, link.Leave{Reason: bridge.TooSlow})
+	s.p.sendAsync(s, link.Leave{Reason: bridge.TooSlow})
 }
 
 // end ends the session. The mutex is held.

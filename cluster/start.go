@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
 )
 
 // Settings are the cluster that this node is one of. There is none without seeds and
@@ -62,7 +63,7 @@ func (s Settings) Enabled() bool { return len(s.Seeds) > 0 || s.KeyFile != "" }
 func (s Settings) Check() error {
 	var errs []error
 	if s.Node != "" {
-		errs = append(errs, problem("node", checkName(s.Node)))
+		errs = append(errs, problem("node", membership.CheckName(s.Node)))
 	}
 	for _, a := range []struct {
 		key, addr string
@@ -73,7 +74,7 @@ func (s Settings) Check() error {
 		{"advertise", s.Advertise, true},
 		{"link.advertise", s.Link.Advertise, true},
 	} {
-		if _, _, err := hostPort(a.addr); err != nil && (a.addr != "" || !a.optional) {
+		if _, _, err := membership.SplitHostPort(a.addr); err != nil && (a.addr != "" || !a.optional) {
 			errs = append(errs, problem(a.key, err))
 		}
 	}
@@ -124,7 +125,7 @@ type Parts struct {
 // Running is this node as one of a cluster.
 type Running struct {
 	*Host
-	Gossip *Gossip
+	Gossip *membership.Gossip
 
 	keyFile string
 }
@@ -135,12 +136,12 @@ func Start(s Settings, p Parts) (*Running, error) {
 		return nil, err
 	}
 	var err error
-	if s.Node, err = s.Called(); err != nil {
+	if s.Node, err = s.NodeName(); err != nil {
 		return nil, err
 	}
-	var keys []Key
+	var keys []membership.Key
 	if s.KeyFile != "" {
-		if keys, err = ReadKeys(s.KeyFile); err != nil {
+		if keys, err = membership.ReadKeys(s.KeyFile); err != nil {
 			return nil, err
 		}
 	}
@@ -152,7 +153,7 @@ func Start(s Settings, p Parts) (*Running, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for links: %w", err)
 	}
-	gossip, err := NewGossip(GossipConfig{
+	gossip, err := membership.NewGossip(membership.GossipConfig{
 		Cluster: s.Name, Node: s.Node, Bind: s.Bind, Advertise: s.Advertise, Seeds: s.Seeds, Keys: keys,
 		Link: s.linkAddress(l.Addr()), Media: p.Media, Version: p.Version, Log: p.Log,
 	})
@@ -164,8 +165,8 @@ func Start(s Settings, p Parts) (*Running, error) {
 	return &Running{Host: h, Gossip: gossip, keyFile: s.KeyFile}, nil
 }
 
-// Called is the name of this node.
-func (s Settings) Called() (string, error) {
+// NodeName is the name of this node.
+func (s Settings) NodeName() (string, error) {
 	if s.Node != "" {
 		return s.Node, nil
 	}
@@ -176,7 +177,7 @@ func (s Settings) Called() (string, error) {
 
 // identity is what the node proves itself with: nothing only where Check has seen to
 // it that all is on loopback.
-func (s Settings) identity(keys []Key) (*link.Identity, error) {
+func (s Settings) identity(keys []membership.Key) (*link.Identity, error) {
 	switch {
 	case s.Link.CertFile != "":
 		return link.FromFiles(s.Node, s.Link.CertFile, s.Link.PrivateKeyFile, s.Link.CAFile)
@@ -215,13 +216,13 @@ func outward() string {
 	return host
 }
 
-// Rekey reads the key file again: see ParseKeys for how keys are rotated. Links that
+// Rekey reads the key file again: see membership.ParseKeys for how keys are rotated. Links that
 // are made of the keys take the new ones when the node starts anew.
 func (n *Running) Rekey() error {
 	if n.keyFile == "" {
 		return nil
 	}
-	keys, err := ReadKeys(n.keyFile)
+	keys, err := membership.ReadKeys(n.keyFile)
 	if err != nil {
 		return err
 	}
@@ -234,4 +235,20 @@ func (n *Running) Leave(ctx context.Context) error {
 	err := n.Drain(ctx, true)
 	n.Close()
 	return errors.Join(err, n.Gossip.Leave(ctx))
+}
+
+// Probe returns the nodes that a seed knows, asking as a node with these settings would:
+// see membership.Probe.
+func Probe(ctx context.Context, s Settings, seed string) (nodes []membership.Node, err error) {
+	var keys []membership.Key
+	if s.KeyFile != "" {
+		if keys, err = membership.ReadKeys(s.KeyFile); err != nil {
+			return nil, err
+		}
+	}
+	host, _, err := membership.SplitHostPort(s.Bind)
+	if err != nil {
+		return nil, err
+	}
+	return membership.Probe(ctx, membership.GossipConfig{Cluster: s.Name, Node: "doctor", Bind: net.JoinHostPort(host, "0"), Keys: keys}, seed)
 }

@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster"
+	"dragoman/cluster/clustertest"
 )
 
 func settings(t *testing.T, name string) cluster.Settings {
@@ -22,7 +23,7 @@ func benchSettings(t testing.TB, dir, name string) cluster.Settings {
 	s := cluster.DefaultSettings()
 	s.Node, s.Bind, s.Link.Listen = name, "127.0.0.1:0", "127.0.0.1:0"
 	s.KeyFile = filepath.Join(dir, "keys")
-	line := base64.StdEncoding.EncodeToString(testKey) + "\n"
+	line := base64.StdEncoding.EncodeToString(clustertest.Key()) + "\n"
 	if err := os.WriteFile(s.KeyFile, []byte(line), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -138,4 +139,9 @@ func TestAdvertise(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// lastProbe is what memberlist leaves behind.
+func lastProbe() goleak.Option {
+	return goleak.IgnoreAnyFunction(clustertest.LastProbe)
 }

@@ -10,20 +10,21 @@ import (
 	"dragoman/bridge"
 	"dragoman/cluster"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
 )
 
 // LinkPort is where nodes link.
 const LinkPort = 7947
 
 // Key is the key of gossip and links in tests.
-func Key() cluster.Key { return cluster.Key("a key of 32 bytes for tests only") }
+func Key() membership.Key { return membership.Key("a key of 32 bytes for tests only") }
 
 // Node is a node of a cluster in memory.
 type Node struct {
 	*cluster.Host
 	Machine *Host
 	Local   *bridge.Local
-	Gossip  *cluster.Gossip
+	Gossip  *membership.Gossip
 
 	dead bool
 }
@@ -57,18 +58,18 @@ func NewCluster(n int, log *slog.Logger, local func() bridge.LocalConfig) (*Clus
 // Add starts one more node; change edits how.
 func (c *Cluster) Add(change ...func(*cluster.Config)) (*Node, error) {
 	machine, name := c.Net.Host(), fmt.Sprintf("n%d", len(c.Nodes))
-	cfg := cluster.GossipConfig{
-		Cluster: "test", Node: name, Keys: []cluster.Key{Key()}, Link: machine.At(LinkPort),
+	cfg := membership.GossipConfig{
+		Cluster: "test", Node: name, Keys: []membership.Key{Key()}, Link: machine.At(LinkPort),
 		Transport: machine.Gossip(), Log: c.Log,
 	}
 	if len(c.Nodes) > 0 {
 		cfg.Seeds = []string{c.Nodes[0].Machine.Addr.String()}
 	}
-	gossip, err := cluster.NewGossip(cfg)
+	gossip, err := membership.NewGossip(cfg)
 	if err != nil {
 		return nil, err
 	}
-	identity, err := link.FromKeys(name, []cluster.Key{Key()})
+	identity, err := link.FromKeys(name, []membership.Key{Key()})
 	if err != nil {
 		return nil, err
 	}
@@ -135,13 +136,13 @@ func (c *Cluster) Close() error {
 
 // fixed is a membership that never changes.
 type fixed struct {
-	self cluster.Node
-	view *cluster.View
+	self membership.Node
+	view *membership.View
 }
 
-func (f fixed) Self() cluster.Node  { return f.self }
-func (f fixed) View() *cluster.View { return f.view }
-func (fixed) Drain(bool)            {}
+func (f fixed) Self() membership.Node  { return f.self }
+func (f fixed) View() *membership.View { return f.view }
+func (fixed) Drain(bool)               {}
 
 // Elsewhere is a Host whose rooms all run on another node: what dialects are tested
 // on beside a bridge.Local, as they must not notice.
@@ -161,20 +162,20 @@ func (e *Elsewhere) Break() { e.net.Reset() }
 // NewElsewhere makes one, whose sessions are of cfg, in a network in memory.
 func NewElsewhere(cfg bridge.LocalConfig) (*Elsewhere, error) {
 	net := New(1)
-	view := &cluster.View{Version: 1}
+	view := &membership.View{Version: 1}
 	machines := [2]*Host{net.Host(), net.Host()}
 	for i, name := range []string{"edge", "owner"} {
-		view.Nodes = append(view.Nodes, cluster.Node{
-			ID: bridge.NodeID(name + "-0"), Name: name, Link: machines[i].At(LinkPort), Proto: cluster.Proto,
+		view.Nodes = append(view.Nodes, membership.Node{
+			ID: bridge.NodeID(name + "-0"), Name: name, Link: machines[i].At(LinkPort), Proto: membership.Proto,
 		})
 	}
-	view.Nodes[0].State = cluster.Draining // so that no room is placed there
+	view.Nodes[0].State = membership.Draining // so that no room is placed there
 	there := cfg
 	there.Media = nil
 	e := &Elsewhere{net: net, Edge: bridge.NewLocal(cfg), Owner: bridge.NewLocal(there)}
 	hosts := [2]*cluster.Host{}
 	for i, local := range []*bridge.Local{e.Edge, e.Owner} {
-		identity, err := link.FromKeys(view.Nodes[i].Name, []cluster.Key{Key()})
+		identity, err := link.FromKeys(view.Nodes[i].Name, []membership.Key{Key()})
 		if err != nil {
 			return nil, err
 		}

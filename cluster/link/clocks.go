@@ -6,8 +6,8 @@ import "time"
 // invitations and certificates of one node end on the others by their clocks.
 const MaxSkew = 5 * time.Second
 
-// compare looks at the clock of another node.
-func (m *Mesh) compare(p *peer, b Beat, now time.Time) {
+// compareClocks looks at the clock of another node.
+func (m *Mesh) compareClocks(p *peer, b Beat, now time.Time) {
 	if b.At == 0 {
 		return
 	}

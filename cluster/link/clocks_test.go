@@ -21,7 +21,7 @@ func TestClocksApart(t *testing.T) {
 		ahead time.Duration
 		lines int
 	}{{time.Second, 0}, {-10 * time.Minute, 1}, {-10 * time.Minute, 1}, {0, 1}, {time.Minute, 2}} {
-		m.compare(p, Beat{At: now.Add(c.ahead).UnixMilli()}, now)
+		m.compareClocks(p, Beat{At: now.Add(c.ahead).UnixMilli()}, now)
 		if n := strings.Count(log.String(), "peer=n2"); n != c.lines {
 			t.Errorf("%s: %d lines, want %d: %s", c.ahead, n, c.lines, log.String())
 		}
@@ -29,7 +29,7 @@ func TestClocksApart(t *testing.T) {
 			t.Errorf("%s: the skew is %s", c.ahead, got)
 		}
 	}
-	if m.compare(p, Beat{}, now); m.Stats().Skew < 59*time.Second {
+	if m.compareClocks(p, Beat{}, now); m.Stats().Skew < 59*time.Second {
 		t.Error("a node that does not say has a clock")
 	}
 }

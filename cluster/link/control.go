@@ -110,7 +110,7 @@ func (m *Mesh) caller(ctx context.Context) (*peer, error) {
 		return nil, status.Error(codes.Unauthenticated, "who is there?")
 	}
 	id := bridge.NodeID(ids[0])
-	if err := m.proves(ctx, id); err != nil {
+	if err := m.verifyPeer(ctx, id); err != nil {
 		m.refuse(id, err)
 		return nil, status.Error(codes.Unauthenticated, "the certificate is not that of the node")
 	}
@@ -122,8 +122,8 @@ func (m *Mesh) caller(ctx context.Context) (*peer, error) {
 	return nil, status.Error(codes.Unavailable, "the node is not known yet")
 }
 
-// proves demands that the certificate of a connection names the node.
-func (m *Mesh) proves(ctx context.Context, id bridge.NodeID) error {
+// verifyPeer demands that the certificate of a connection names the node.
+func (m *Mesh) verifyPeer(ctx context.Context, id bridge.NodeID) error {
 	if m.cfg.Identity == nil {
 		return nil
 	}
@@ -212,7 +212,7 @@ func (m *Mesh) beat(p *peer, s *Stream, live *session, received <-chan *Envelope
 			case Call:
 				m.tasks.Go(func() { m.called(p, live, b.Stream) })
 			case Beat:
-				m.compare(p, b, time.Now())
+				m.compareClocks(p, b, time.Now())
 			}
 		case err = <-heard:
 		case n := <-live.calls:

@@ -88,7 +88,7 @@ func (r *Relays) open(l *lane) {
 			err = bridge.Errorf(bridge.Internal, "the node does not answer what it was asked")
 		}
 	}
-	r.settle(l, err)
+	r.finishOpening(l, err)
 }
 
 // begin makes this end's relay.
@@ -115,8 +115,8 @@ func paramsOf(e link.RelayEnd) media.RelayParams {
 	return media.RelayParams{Ufrag: e.Ufrag, Password: e.Password, Candidates: e.Candidates, Fingerprint: e.Fingerprint}
 }
 
-// settle says whether a lane is up, and watches over one that is.
-func (r *Relays) settle(l *lane, err error) {
+// finishOpening says whether a lane is up, and watches over one that is.
+func (r *Relays) finishOpening(l *lane, err error) {
 	r.mu.Lock()
 	l.err = err
 	began := l.used
@@ -258,7 +258,7 @@ func (r *Relays) Serve(ctx context.Context, first *link.Envelope, s *link.Stream
 		}
 		_ = s.Send(&link.Envelope{Number: first.Number})
 	case link.RelayPull:
-		if err := r.served(ctx, body, s); err != nil {
+		if err := r.servePull(ctx, body, s); err != nil {
 			_ = s.Send(&link.Envelope{Number: first.Number, Err: err})
 		}
 	}
@@ -284,19 +284,19 @@ func (r *Relays) answer(ctx context.Context, from bridge.NodeID, q link.RelayEnd
 		was.stop() // its other end is gone, or gives way
 	}
 	if err := r.begin(ctx, l); err != nil {
-		r.settle(l, err)
+		r.finishOpening(l, err)
 		return link.RelayEnd{}, err
 	}
 	r.spawn(func() {
 		ctx, cancel := context.WithTimeout(l.ctx, openTime)
 		defer cancel()
-		r.settle(l, l.relay.Connect(ctx, paramsOf(q)))
+		r.finishOpening(l, l.relay.Connect(ctx, paramsOf(q)))
 	})
 	return endOf(l), nil
 }
 
-// served serves a stream of a node that wants media.
-func (r *Relays) served(ctx context.Context, first link.RelayPull, s *link.Stream) error {
+// servePull serves a stream of a node that wants media.
+func (r *Relays) servePull(ctx context.Context, first link.RelayPull, s *link.Stream) error {
 	r.mu.Lock()
 	l := r.lanes[s.Peer]
 	r.mu.Unlock()

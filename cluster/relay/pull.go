@@ -122,7 +122,7 @@ func (p *puller) session() error {
 	}
 	if p.lane != l {
 		p.lane, p.of = l, map[bridge.PublicationID]*pulled{} // what came over another one has ended
-		p.talk(nil)
+		p.setTalkers(nil)
 	}
 	defer context.AfterFunc(l.ctx, cancel)()
 	s, err := p.r.cfg.Cluster.Open(ctx, p.node)
@@ -171,7 +171,7 @@ func (p *puller) follow(ctx context.Context, s *link.Stream) error {
 		}
 		select {
 		case o := <-heard:
-			p.hear(o)
+			p.applyOffers(o)
 		case err := <-failed:
 			return err
 		case <-p.wake:
@@ -287,14 +287,14 @@ func (it *pulled) wanted(w want) (all []layer) {
 	return all
 }
 
-// hear takes what the node says that it has.
-func (p *puller) hear(o link.RelayOffers) {
+// applyOffers takes what the node says that it has.
+func (p *puller) applyOffers(o link.RelayOffers) {
 	for _, of := range o.Of {
 		it := p.of[of.ID]
 		if it == nil {
 			continue
 		}
-		it.offer = offered(of)
+		it.offer = availabilityOf(of)
 		p.lane.relay.SetAvailability(of.ID, it.offer)
 		if of.Here {
 			p.r.places.found(of.ID)
@@ -319,17 +319,17 @@ func (p *puller) hear(o link.RelayOffers) {
 			talking = append(talking, id)
 		}
 	}
-	p.talk(talking)
+	p.setTalkers(talking)
 	p.r.nudge()
 }
 
-func (p *puller) talk(who []bridge.PublicationID) {
+func (p *puller) setTalkers(who []bridge.PublicationID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.talking = who
 }
 
-func offered(o link.RelayOffer) media.Availability {
+func availabilityOf(o link.RelayOffer) media.Availability {
 	m := media.Availability{FromClient: o.Here, Talking: o.Talking, Open: [2]bool{o.Open, o.OpenVideo}, Sound: o.Sound}
 	for _, l := range o.Layers {
 		m.Layers = append(m.Layers, forward.Offer(l))

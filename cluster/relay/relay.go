@@ -59,11 +59,19 @@ type Cluster interface {
 	Relay(h link.Handler)
 }
 
+// Media is what relays need of this node's media.Engine.
+type Media interface {
+	NewRelay(ctx context.Context, cfg media.RelayConfig) (*media.Relay, error)
+	Availability(id bridge.PublicationID) media.Availability
+	Demands() map[bridge.PublicationID]media.Demand
+	DemandChanged() <-chan struct{}
+}
+
 // Config is what relays are made of.
 type Config struct {
 	Settings
 	Cluster Cluster
-	Media   *media.Engine
+	Media   Media
 	// Elsewhere reports whether a stream comes from no node, but from a server that its
 	// viewers' nodes ask themselves. nil: there is none.
 	Elsewhere func(room bridge.RoomID, id bridge.PublicationID) bool
@@ -172,7 +180,7 @@ func (r *Relays) run() {
 	wished := r.cfg.Media.DemandChanged()
 	for {
 		began := time.Now()
-		r.look(began)
+		r.reconcile(began)
 		pause(r.ctx, rest*time.Since(began))
 		select {
 		case <-wished:
@@ -184,8 +192,8 @@ func (r *Relays) run() {
 	}
 }
 
-// look gives each other node's puller what is wanted of it.
-func (r *Relays) look(now time.Time) {
+// reconcile gives each other node's puller what is wanted of it.
+func (r *Relays) reconcile(now time.Time) {
 	wishes := r.cfg.Media.Demands()
 	at := r.places.find(wishes, now)
 	loud := r.loudest(wishes, now)

@@ -93,7 +93,7 @@ func (s *server) run(ctx context.Context, first link.RelayPull, stream *link.Str
 		if more {
 			refused = s.apply(q)
 		}
-		if o := s.tell(refused, time.Now()); len(o.Of)+len(o.Refused) > 0 {
+		if o := s.offers(refused, time.Now()); len(o.Of)+len(o.Refused) > 0 {
 			if err := stream.Send(&link.Envelope{Body: o}); err != nil {
 				return err
 			}
@@ -154,7 +154,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 			continue
 		}
 		w := s.watches[t.ID]
-		if w == nil || !s.may(w.room, t.ID, time.Now()) || s.l.relay.Send(t.ID, t.Track, t.RID, t.SSRC) != nil {
+		if w == nil || !s.authorized(w.room, t.ID, time.Now()) || s.l.relay.Send(t.ID, t.Track, t.RID, t.SSRC) != nil {
 			s.r.count.refused.Add(1)
 			refused = append(refused, t.SSRC)
 			continue
@@ -182,9 +182,9 @@ func (s *server) forget(id bridge.PublicationID) {
 	}
 }
 
-// may reports whether the node has a seat in a room that may receive, and a stream is of
+// authorized reports whether the node has a seat in a room that may receive, and a stream is of
 // that room, as far as is known, and sees to it that it is known.
-func (s *server) may(room bridge.RoomID, id bridge.PublicationID, now time.Time) bool {
+func (s *server) authorized(room bridge.RoomID, id bridge.PublicationID, now time.Time) bool {
 	is := s.rooms[room]
 	if is == nil {
 		is = &seats{pubs: map[bridge.PublicationID]bool{}}
@@ -251,8 +251,8 @@ func (s *server) leave(room bridge.RoomID) {
 	}
 }
 
-// tell returns what the node has to be told.
-func (s *server) tell(refused []uint32, now time.Time) link.RelayOffers {
+// offers returns what the node has to be told.
+func (s *server) offers(refused []uint32, now time.Time) link.RelayOffers {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := link.RelayOffers{Refused: refused}
@@ -261,12 +261,12 @@ func (s *server) tell(refused []uint32, now time.Time) link.RelayOffers {
 		rooms[w.room] = true
 		is := link.RelayOffer{ID: id}
 		switch {
-		case s.may(w.room, id, now):
+		case s.authorized(w.room, id, now):
 			is = s.offer(id)
 		case !s.rooms[w.room].knows(id):
 			continue
 		}
-		if w.told == nil || !same(*w.told, is, now.Sub(w.at) < rateGap) {
+		if w.told == nil || !sameOffer(*w.told, is, now.Sub(w.at) < rateGap) {
 			w.told, w.at = &is, now
 			o.Of = append(o.Of, is)
 		}
@@ -296,9 +296,9 @@ func (s *server) offer(id bridge.PublicationID) link.RelayOffer {
 	return o
 }
 
-// same reports whether two offers are the same, or with soon so much alike that what
+// sameOffer reports whether two offers are the same, or with soon so much alike that what
 // is different can wait: bit rates.
-func same(a, b link.RelayOffer, soon bool) bool {
+func sameOffer(a, b link.RelayOffer, soon bool) bool {
 	if len(a.Layers) != len(b.Layers) {
 		return false
 	}

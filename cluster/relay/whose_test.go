@@ -41,7 +41,7 @@ func TestTheOwnerSaysWhoseAStreamIs(t *testing.T) {
 	may := func(id bridge.PublicationID) bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return s.may("lobby", id, time.Now())
+		return s.authorized("lobby", id, time.Now())
 	}
 	if may(own) {
 		t.Error("it may before anybody was asked")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/cluster"
+	"dragoman/cluster/membership"
 )
 
 // checkCluster looks whether the node would find the others.
@@ -31,7 +32,7 @@ func checkKeys(s cluster.Settings) []finding {
 	if s.KeyFile == "" {
 		return []finding{{what, "ok", "none: nodes of this machine only", ""}}
 	}
-	keys, err := cluster.ReadKeys(s.KeyFile)
+	keys, err := membership.ReadKeys(s.KeyFile)
 	if err != nil {
 		return []finding{{what, "fail", cause(err), "\"openssl rand -base64 32\" makes a key; the file is the same on all nodes, and the user that runs the node reads it"}}
 	}
@@ -65,7 +66,7 @@ func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []finding
 	defer cancel()
 	var found []finding
 	for _, seed := range s.Seeds {
-		others, err := cluster.Look(ctx, s, seed)
+		others, err := cluster.Probe(ctx, s, seed)
 		if err != nil {
 			found = append(found, finding{
 				what, "warn", seed + ": " + cause(err),
@@ -80,8 +81,8 @@ func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []finding
 }
 
 // checkDuplicateName says whether another node has the name that this one has, or will have.
-func checkDuplicateName(s cluster.Settings, others []cluster.Node, running bool) []finding {
-	name, err := s.Called()
+func checkDuplicateName(s cluster.Settings, others []membership.Node, running bool) []finding {
+	name, err := s.NodeName()
 	if err != nil {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
 	"dragoman/cluster/livekit"
+	"dragoman/cluster/membership"
 	"dragoman/cluster/relay"
 	"dragoman/config"
 	"dragoman/dialects/admin"
@@ -60,7 +61,7 @@ func (s *Server) clustered() *cluster.Running {
 	return s.node
 }
 
-// Rekey reads the keys of the cluster again: see cluster.ParseKeys for how they are
+// Rekey reads the keys of the cluster again: see membership.ParseKeys for how they are
 // changed. Without a cluster there is nothing to read.
 func (s *Server) Rekey() error {
 	if n := s.clustered(); n != nil {
@@ -76,7 +77,7 @@ func (s *Server) nodes(ctx context.Context) []admin.Node {
 	if n == nil {
 		return nil
 	}
-	where, self := n.Where(ctx), n.Gossip.Self()
+	where, self := n.RoomsByNode(ctx), n.Gossip.Self()
 	var out []admin.Node
 	for _, at := range n.Gossip.View().Nodes {
 		if at.ID == self.ID {
@@ -168,7 +169,7 @@ const (
 )
 
 // reportLoad tells the other nodes how busy this one is: they place new rooms by it.
-func (s *Server) reportLoad(g *cluster.Gossip) {
+func (s *Server) reportLoad(g *membership.Gossip) {
 	tick := time.NewTicker(loadInterval)
 	defer tick.Stop()
 	for {
@@ -184,7 +185,7 @@ func (s *Server) reportLoad(g *cluster.Gossip) {
 // clusterStats is what this node has counted as one of a cluster.
 type clusterStats struct {
 	host   cluster.Stats
-	gossip cluster.GossipStats
+	gossip membership.GossipStats
 	relays relay.Stats
 }
 

@@ -127,7 +127,7 @@ func (s *Server) warn(at time.Time, told map[bridge.ParticipantID]bool) {
 // alone reports whether there is no other node to which clients could go.
 func (s *Server) alone() bool {
 	node := s.clustered()
-	return node == nil || !node.Others()
+	return node == nil || !node.HasOtherNodes()
 }
 
 const (

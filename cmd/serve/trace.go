@@ -47,7 +47,7 @@ func (s *Server) openTraces(ctx context.Context) error {
 	if cfg.Endpoint == "" {
 		return nil
 	}
-	node, _ := s.cfg.Cluster.Called() // spans are useful without a host name, too
+	node, _ := s.cfg.Cluster.NodeName() // spans are useful without a host name, too
 	service, err := resource.New(ctx, resource.WithAttributes(
 		attribute.String("service.name", "dragoman"), attribute.String("service.version", s.version), attribute.String("service.instance.id", node),
 	), resource.WithFromEnv())

@@ -1,4 +1,4 @@
-package cluster
+package placement
 
 import (
 	"fmt"
@@ -8,13 +8,14 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
 )
 
-func manyNodes(n int) []Node {
-	nodes := make([]Node, n)
+func manyNodes(n int) []membership.Node {
+	nodes := make([]membership.Node, n)
 	for i := range nodes {
 		name := fmt.Sprintf("node-%d", i)
-		nodes[i] = Node{Name: name, ID: bridge.NodeID(name + "-boot"), Proto: Proto}
+		nodes[i] = membership.Node{Name: name, ID: bridge.NodeID(name + "-boot"), Proto: membership.Proto}
 	}
 	return nodes
 }
@@ -29,8 +30,8 @@ func TestSpread(t *testing.T) {
 		count, moved := map[bridge.NodeID]int{}, 0
 		for i := range rooms {
 			room := bridge.RoomID(fmt.Sprint("room ", i))
-			was, _ := homeOf(room, before)
-			is, _ := homeOf(room, nodes)
+			was, _ := Home(room, before)
+			is, _ := Home(room, nodes)
 			count[was.ID]++
 			if was.ID != is.ID {
 				moved++
@@ -55,31 +56,31 @@ func TestSpread(t *testing.T) {
 }
 
 func TestHome(t *testing.T) {
-	if _, ok := homeOf("r", nil); ok {
+	if _, ok := Home("r", nil); ok {
 		t.Error("a room has a home though there are no nodes")
 	}
 	nodes := manyNodes(5)
-	home, _ := homeOf("r", nodes)
+	home, _ := Home("r", nodes)
 	again := home
 	again.ID = bridge.NodeID(home.Name + "-later")
-	if now, _ := homeOf("r", append(nodes, again)); now.ID != again.ID {
+	if now, _ := Home("r", append(nodes, again)); now.ID != again.ID {
 		t.Errorf("the home is %s, and %s has started later", now.ID, again.ID)
 	}
 }
 
-func TestSettle(t *testing.T) {
+func TestPickNode(t *testing.T) {
 	nodes := manyNodes(5)
-	home, _ := homeOf("r", nodes)
+	home, _ := Home("r", nodes)
 	for i := range nodes {
 		nodes[i].Load = 3
 	}
-	at := func(load uint8) Node {
+	at := func(load uint8) membership.Node {
 		for i := range nodes {
 			if nodes[i].ID == home.ID {
 				nodes[i].Load = load
 			}
 		}
-		n, ok := pickNode("r", nodes)
+		n, ok := PickNode("r", nodes)
 		if !ok {
 			t.Fatal("there is no place for the room")
 		}
@@ -91,48 +92,48 @@ func TestSettle(t *testing.T) {
 	if n := at(5); n.ID == home.ID || n.Load != 3 {
 		t.Errorf("two classes above the others, the room goes to %+v", n)
 	}
-	if _, ok := pickNode("r", nil); ok {
+	if _, ok := PickNode("r", nil); ok {
 		t.Error("a room has a place though there are no nodes")
 	}
 }
 
 func TestClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var a, b clock
-		last := a.now()
+		var a, b Clock
+		last := a.Now()
 		for range 1000 {
-			if next := a.now(); next <= last {
+			if next := a.Now(); next <= last {
 				t.Fatalf("%d after %d", next, last)
 			} else {
 				last = next
 			}
 		}
-		b.saw(last)
-		if now := b.now(); now <= last {
+		b.Observe(last)
+		if now := b.Now(); now <= last {
 			t.Errorf("%d after %d was seen", now, last)
 		}
-		b.saw(last + 1<<60)
-		if now := b.now(); now > last+1<<50 {
+		b.Observe(last + 1<<60)
+		if now := b.Now(); now > last+1<<50 {
 			t.Errorf("a clock from far ahead is believed: %d", now)
 		}
 		time.Sleep(time.Second) // in a synctest bubble
-		if b.now() <= a.now()-2*moves {
+		if b.Now() <= a.Now()-2*moveBits {
 			t.Error("clocks drift apart")
 		}
 	})
 }
 
 func TestEpochs(t *testing.T) {
-	var c clock
-	first, second := c.now(), c.now()
+	var c Clock
+	first, second := c.Now(), c.Now()
 	if !older(link.Holding{Epoch: first}, link.Holding{Epoch: second}) || older(link.Holding{Epoch: second}, link.Holding{Epoch: first}) {
 		t.Error("the room that was born later wins")
 	}
-	handed := moved(moved(second))
+	handed := EpochAfterMove(EpochAfterMove(second))
 	if !older(link.Holding{Epoch: handed}, link.Holding{Epoch: second}) || older(link.Holding{Epoch: handed}, link.Holding{Epoch: first}) {
 		t.Error("a room that was handed over does not win over its former owner, or wins over an older one")
 	}
-	if !sameBirth(handed, second) || sameBirth(handed, first) {
+	if !SameBirth(handed, second) || SameBirth(handed, first) {
 		t.Error("births are mixed up")
 	}
 }

@@ -1,4 +1,4 @@
-package cluster_test
+package membership_test
 
 import (
 	"context"
@@ -14,18 +14,18 @@ import (
 
 	"go.uber.org/goleak"
 
-	"dragoman/cluster"
 	"dragoman/cluster/clustertest"
+	"dragoman/cluster/membership"
 )
 
-var testKey = cluster.Key("a key of 32 bytes of this test..")
+var testKey = membership.Key("a key of 32 bytes of this test..")
 
 // swarm is nodes that gossip in memory.
 type swarm struct {
 	t     *testing.T
 	net   *clustertest.Network
 	hosts []*clustertest.Host
-	nodes []*cluster.Gossip
+	nodes []*membership.Gossip
 }
 
 func newSwarm(t *testing.T, n int) *swarm {
@@ -37,11 +37,11 @@ func newSwarm(t *testing.T, n int) *swarm {
 }
 
 // add starts a node whose seed is the first one.
-func (s *swarm) add(change func(*cluster.GossipConfig)) *cluster.Gossip {
+func (s *swarm) add(change func(*membership.GossipConfig)) *membership.Gossip {
 	s.t.Helper()
 	h := s.net.Host()
-	cfg := cluster.GossipConfig{
-		Cluster: "test", Node: fmt.Sprintf("n%03d", len(s.nodes)), Keys: []cluster.Key{testKey},
+	cfg := membership.GossipConfig{
+		Cluster: "test", Node: fmt.Sprintf("n%03d", len(s.nodes)), Keys: []membership.Key{testKey},
 		Link: h.At(7947), Version: "1.0", Transport: h.Gossip(),
 	}
 	if len(s.hosts) > 0 {
@@ -50,7 +50,7 @@ func (s *swarm) add(change func(*cluster.GossipConfig)) *cluster.Gossip {
 	if change != nil {
 		change(&cfg)
 	}
-	g, err := cluster.NewGossip(cfg)
+	g, err := membership.NewGossip(cfg)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func (s *swarm) close() {
 
 // await waits until all of some nodes see as many members, and returns how long
 // that took.
-func (s *swarm) await(most time.Duration, members int, nodes ...*cluster.Gossip) time.Duration {
+func (s *swarm) await(most time.Duration, members int, nodes ...*membership.Gossip) time.Duration {
 	s.t.Helper()
 	begin := time.Now()
 	for _, g := range nodes {
@@ -122,7 +122,7 @@ func TestStateAndLoad(t *testing.T) {
 		defer s.close()
 		s.await(time.Minute, 3, s.nodes...)
 		s.nodes[1].Drain(true)
-		seen := func(ok func(cluster.Node) bool) {
+		seen := func(ok func(membership.Node) bool) {
 			t.Helper()
 			synctest.Wait()
 			for _, g := range s.nodes {
@@ -132,13 +132,13 @@ func TestStateAndLoad(t *testing.T) {
 			}
 		}
 		time.Sleep(300 * time.Millisecond) // in a synctest bubble
-		seen(func(n cluster.Node) bool {
-			return n.State == cluster.Draining && n.Version == "1.0" && n.Link == s.hosts[1].At(7947) && n.Name == "n001"
+		seen(func(n membership.Node) bool {
+			return n.State == membership.Draining && n.Version == "1.0" && n.Link == s.hosts[1].At(7947) && n.Name == "n001"
 		})
 		s.nodes[1].Drain(false)
 		s.nodes[1].SetLoad(7)
 		time.Sleep(6 * time.Second) // in a synctest bubble
-		seen(func(n cluster.Node) bool { return n.State == cluster.Up && n.Load == 7 })
+		seen(func(n membership.Node) bool { return n.State == membership.Up && n.Load == 7 })
 	})
 }
 
@@ -177,7 +177,7 @@ func TestHundredNodes(t *testing.T) {
 		defer s.close()
 		t.Logf("100 nodes know each other after %v and %d packets", s.await(time.Minute, 100, s.nodes...), s.net.Sent())
 		s.hosts[50].Kill()
-		rest := append(append([]*cluster.Gossip(nil), s.nodes[:50]...), s.nodes[51:]...)
+		rest := append(append([]*membership.Gossip(nil), s.nodes[:50]...), s.nodes[51:]...)
 		t.Logf("a crash is known after %v", s.await(15*time.Second, 99, rest...))
 	})
 }
@@ -187,10 +187,12 @@ func TestWrongKeyAndCluster(t *testing.T) {
 		s := newSwarm(t, 3)
 		defer s.close()
 		s.await(time.Minute, 3, s.nodes...)
-		for _, change := range []func(*cluster.GossipConfig){
-			func(c *cluster.GossipConfig) { c.Keys = []cluster.Key{cluster.Key("another key of 32 bytes ........")} },
-			func(c *cluster.GossipConfig) { c.Keys = nil },
-			func(c *cluster.GossipConfig) { c.Cluster = "other" },
+		for _, change := range []func(*membership.GossipConfig){
+			func(c *membership.GossipConfig) {
+				c.Keys = []membership.Key{membership.Key("another key of 32 bytes ........")}
+			},
+			func(c *membership.GossipConfig) { c.Keys = nil },
+			func(c *membership.GossipConfig) { c.Cluster = "other" },
 		} {
 			before := s.nodes[0].Stats().Rejected
 			stranger := s.add(change)
@@ -210,8 +212,8 @@ func TestRotateKeys(t *testing.T) {
 		s := newSwarm(t, 3)
 		defer s.close()
 		s.await(time.Minute, 3, s.nodes...)
-		fresh := cluster.Key("the next key of this test, 32 by")
-		for _, keys := range [][]cluster.Key{{testKey, fresh}, {fresh, testKey}, {fresh}} {
+		fresh := membership.Key("the next key of this test, 32 by")
+		for _, keys := range [][]membership.Key{{testKey, fresh}, {fresh, testKey}, {fresh}} {
 			for _, g := range s.nodes {
 				if err := g.Rekey(keys); err != nil {
 					t.Fatal(err)
@@ -220,7 +222,7 @@ func TestRotateKeys(t *testing.T) {
 			}
 			s.await(time.Second, 3, s.nodes...)
 		}
-		late := s.add(func(c *cluster.GossipConfig) { c.Keys = []cluster.Key{fresh} })
+		late := s.add(func(c *membership.GossipConfig) { c.Keys = []membership.Key{fresh} })
 		s.await(time.Minute, 4, append(s.nodes[:3:3], late)...)
 		old := s.add(nil)
 		time.Sleep(time.Minute) // in a synctest bubble
@@ -243,7 +245,7 @@ func TestRestart(t *testing.T) {
 		defer s.close()
 		s.await(time.Minute, 3, s.nodes...)
 		s.hosts[2].Kill()
-		again := s.add(func(c *cluster.GossipConfig) { c.Node = "n002" })
+		again := s.add(func(c *membership.GossipConfig) { c.Node = "n002" })
 		s.await(5*time.Second, 3, s.nodes[0], s.nodes[1], again)
 		if _, ok := s.nodes[0].View().Get(again.Self().ID); !ok {
 			t.Error("the node that came again is not a member")
@@ -256,7 +258,7 @@ func TestSeedsByName(t *testing.T) {
 		s := newSwarm(t, 2)
 		defer s.close()
 		asked, addrs := 0, []netip.Addr{s.hosts[0].Addr, s.hosts[1].Addr}
-		late := s.add(func(c *cluster.GossipConfig) {
+		late := s.add(func(c *membership.GossipConfig) {
 			c.Seeds = []string{"nodes.test:7946"}
 			c.Lookup = func(_ context.Context, host string) ([]netip.Addr, error) {
 				if asked++; asked == 1 || host != "nodes.test" {
@@ -280,15 +282,15 @@ func lastProbe() goleak.Option {
 // TestOverTheNetwork gossips over real sockets.
 func TestOverTheNetwork(t *testing.T) {
 	defer goleak.VerifyNone(t, lastProbe())
-	start := func(name, seed string) *cluster.Gossip {
-		cfg := cluster.GossipConfig{
-			Cluster: "test", Node: name, Bind: "127.0.0.1:0", Keys: []cluster.Key{testKey}, Link: "127.0.0.1:1",
+	start := func(name, seed string) *membership.Gossip {
+		cfg := membership.GossipConfig{
+			Cluster: "test", Node: name, Bind: "127.0.0.1:0", Keys: []membership.Key{testKey}, Link: "127.0.0.1:1",
 			Log: slog.New(slog.DiscardHandler),
 		}
 		if seed != "" {
 			cfg.Seeds = []string{seed}
 		}
-		g, err := cluster.NewGossip(cfg)
+		g, err := membership.NewGossip(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -313,20 +315,20 @@ func TestOverTheNetwork(t *testing.T) {
 
 func TestBadConfig(t *testing.T) {
 	long := strings.Repeat("x", 300)
-	for name, change := range map[string]func(*cluster.GossipConfig){
-		"no name":        func(c *cluster.GossipConfig) { c.Node = "" },
-		"bad name":       func(c *cluster.GossipConfig) { c.Node = "a b" },
-		"long cluster":   func(c *cluster.GossipConfig) { c.Cluster = long },
-		"no port":        func(c *cluster.GossipConfig) { c.Link = "host" },
-		"long link":      func(c *cluster.GossipConfig) { c.Link = long + ":1" },
-		"long version":   func(c *cluster.GossipConfig) { c.Version = long },
-		"bad bind":       func(c *cluster.GossipConfig) { c.Bind = "nowhere" },
-		"bad advertise":  func(c *cluster.GossipConfig) { c.Advertise = "a:b" },
-		"key of 5 bytes": func(c *cluster.GossipConfig) { c.Keys = []cluster.Key{cluster.Key("short")} },
+	for name, change := range map[string]func(*membership.GossipConfig){
+		"no name":        func(c *membership.GossipConfig) { c.Node = "" },
+		"bad name":       func(c *membership.GossipConfig) { c.Node = "a b" },
+		"long cluster":   func(c *membership.GossipConfig) { c.Cluster = long },
+		"no port":        func(c *membership.GossipConfig) { c.Link = "host" },
+		"long link":      func(c *membership.GossipConfig) { c.Link = long + ":1" },
+		"long version":   func(c *membership.GossipConfig) { c.Version = long },
+		"bad bind":       func(c *membership.GossipConfig) { c.Bind = "nowhere" },
+		"bad advertise":  func(c *membership.GossipConfig) { c.Advertise = "a:b" },
+		"key of 5 bytes": func(c *membership.GossipConfig) { c.Keys = []membership.Key{membership.Key("short")} },
 	} {
-		cfg := cluster.GossipConfig{Node: "a", Bind: "127.0.0.1:0", Link: "127.0.0.1:1"}
+		cfg := membership.GossipConfig{Node: "a", Bind: "127.0.0.1:0", Link: "127.0.0.1:1"}
 		change(&cfg)
-		if g, err := cluster.NewGossip(cfg); err == nil {
+		if g, err := membership.NewGossip(cfg); err == nil {
 			_ = g.Close()
 			t.Errorf("%s was taken", name)
 		}
@@ -338,7 +340,7 @@ func TestBadConfig(t *testing.T) {
 func TestLinesEnd(t *testing.T) {
 	var said strings.Builder
 	s := newSwarm(t, 0)
-	g := s.add(func(c *cluster.GossipConfig) { c.Log = slog.New(slog.NewTextHandler(&said, nil)) })
+	g := s.add(func(c *membership.GossipConfig) { c.Log = slog.New(slog.NewTextHandler(&said, nil)) })
 	g.Say("[WARN] memberlist: before")
 	if err := g.Close(); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package cluster
+package membership
 
 import (
 	"math/rand/v2"
@@ -17,8 +17,8 @@ func (g *Gossip) rejoin() {
 	was := map[bridge.NodeID]sighting{}
 	twins := map[bridge.NodeID]bool{}
 	for {
-		twins = g.recognize(twins)
-		g.seek(was)
+		twins = g.findTwins(twins)
+		g.joinMissing(was)
 		select {
 		case <-ticker.C:
 		case <-g.ctx.Done():
@@ -33,8 +33,8 @@ type sighting struct {
 	last time.Time
 }
 
-// seek joins what is missing, and waits for the answers.
-func (g *Gossip) seek(was map[bridge.NodeID]sighting) {
+// joinMissing joins what is missing, and waits for the answers.
+func (g *Gossip) joinMissing(was map[bridge.NodeID]sighting) {
 	view := g.View()
 	here := map[string]bool{}
 	now := time.Now()
@@ -70,7 +70,7 @@ func missing(was map[bridge.NodeID]sighting, view *View, now time.Time) (addrs [
 		anew := slices.ContainsFunc(view.Nodes, func(n Node) bool { return n.Name == s.Name && n.ID > id })
 		switch {
 		case here:
-		case anew || now.Sub(s.last) > remember:
+		case anew || now.Sub(s.last) > rejoinWindow:
 			delete(was, id)
 		default:
 			addrs = append(addrs, s.Gossip)
@@ -92,9 +92,9 @@ func (g *Gossip) join(addr string) {
 	g.joins.Add(1)
 }
 
-// recognize looks for other nodes with this one's name, and returns them. One that was
+// findTwins looks for other nodes with this one's name, and returns them. One that was
 // there already is told of: a node that was restarted is there twice for a moment.
-func (g *Gossip) recognize(before map[bridge.NodeID]bool) map[bridge.NodeID]bool {
+func (g *Gossip) findTwins(before map[bridge.NodeID]bool) map[bridge.NodeID]bool {
 	now := map[bridge.NodeID]bool{}
 	count := 0
 	for _, n := range g.View().Nodes {

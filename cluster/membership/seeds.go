@@ -1,4 +1,4 @@
-package cluster
+package membership
 
 import (
 	"context"
@@ -55,16 +55,18 @@ func lookupIP(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
-// advertised is the address that others are told; gossip knows no names.
-func (g *Gossip) advertised() (addr string, port int, err error) {
-	host, port, err := hostPort(g.cfg.Advertise)
+// Lookup finds the addresses of a host.
+type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+
+// SplitHostPort splits host:port. Its errors are fit to show to an operator.
+func SplitHostPort(addr string) (host string, port int, err error) {
+	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
-		return "", 0, err
+		return "", 0, bridge.Errorf(bridge.BadRequest, "the address %q is not host:port", addr)
 	}
-	failed := error(bridge.Errorf(bridge.BadRequest, "it has no address"))
-	for _, at := range resolve(g.ctx, []string{g.cfg.Advertise}, g.cfg.Lookup, func(_ string, err error) { failed = err }) {
-		host, _, err := hostPort(at)
-		return host, port, err
+	n, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return "", 0, bridge.Errorf(bridge.BadRequest, "the port of %q is not a number", addr)
 	}
-	return "", 0, &bridge.Error{Code: bridge.BadRequest, Msg: "the address " + host + " that others are to be told is not found", Err: failed}
+	return host, int(n), nil
 }

@@ -1,4 +1,4 @@
-package cluster
+package membership
 
 import (
 	"crypto/rand"
@@ -57,8 +57,8 @@ type Node struct {
 	Load    uint8 // class of load: 0 idle … 255 full
 }
 
-// Speaks reports whether a link to the node can be had.
-func (n Node) Speaks() bool { return n.Proto == Proto }
+// Compatible reports whether a link to the node can be had.
+func (n Node) Compatible() bool { return n.Proto == Proto }
 
 // View is what a node knows of the cluster at some moment. It is never changed.
 type View struct {
@@ -82,10 +82,10 @@ func (v *View) Get(id bridge.NodeID) (Node, bool) {
 // Replaced is closed when there is a newer view.
 func (v *View) Replaced() <-chan struct{} { return v.replaced }
 
-// boot returns what makes the id of a node another one with every start: a node
+// bootID returns what makes the id of a node another one with every start: a node
 // that was restarted under its old name would be taken for the old one for up to a
 // minute. Later starts sort behind earlier ones.
-func boot() string {
+func bootID() string {
 	var raw [10]byte
 	var ms [8]byte
 	binary.BigEndian.PutUint64(ms[:], uint64(time.Now().UnixMilli()))
@@ -97,9 +97,9 @@ func boot() string {
 // NameOf returns the configured name in a node's id.
 func NameOf(id bridge.NodeID) string { return link.NameOf(id) }
 
-// checkName tells whether a node may be called that: what certificates, logs and
+// CheckName tells whether a node may be called that: what certificates, logs and
 // host names can hold.
-func checkName(name string) error {
+func CheckName(name string) error {
 	if name == "" || len(name) > MaxName || strings.ContainsFunc(name, func(c rune) bool {
 		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' && c != '_' && c != '.'
 	}) {

@@ -1,11 +1,10 @@
-package cluster
+package membership
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"maps"
-	"net"
 	"slices"
 	"time"
 
@@ -14,27 +13,11 @@ import (
 	"dragoman/bridge"
 )
 
-// Probe is Look for those who want to know how many nodes there are.
-func Probe(ctx context.Context, s Settings, seed string) (nodes int, err error) {
-	all, err := Look(ctx, s, seed)
-	return len(all), err
-}
-
-// Look asks a seed as a node with these settings would, and returns the nodes that it
-// knows. For that moment the others see a member to which nobody links and that owns
-// nothing. Unavailable: it does not answer, or not with these keys and this name.
-func Look(ctx context.Context, s Settings, seed string) (nodes []Node, err error) {
-	var keys []Key
-	if s.KeyFile != "" {
-		if keys, err = ReadKeys(s.KeyFile); err != nil {
-			return nil, err
-		}
-	}
-	host, _, err := hostPort(s.Bind)
-	if err != nil {
-		return nil, err
-	}
-	g, err := prepareGossip(GossipConfig{Cluster: s.Name, Node: "doctor", Bind: net.JoinHostPort(host, "0"), Keys: keys})
+// Probe joins a seed briefly and returns the nodes that it knows. Meanwhile the others see
+// a member to which nobody links. Unavailable: the seed does not answer, or has other keys
+// or another cluster name.
+func Probe(ctx context.Context, cfg GossipConfig, seed string) ([]Node, error) {
+	g, err := prepareGossip(cfg)
 	if err != nil {
 		return nil, err
 	}

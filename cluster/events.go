@@ -44,7 +44,7 @@ func (p *presence) take(e *link.Envelope) (idle bool) {
 			delete(p.seats, e.Seat)
 		}
 	case bridge.Event:
-		p.hear(e, body)
+		p.applyEvent(e, body)
 	default:
 		p.answered(e)
 	}
@@ -57,19 +57,8 @@ func (p *presence) take(e *link.Envelope) (idle bool) {
 	return idle
 }
 
-// inside reports whether one of the seats is inside, so that what all are told is told
-// to this node.
-func (p *presence) inside() bool {
-	for _, s := range p.seats {
-		if !s.waiting {
-			return true
-		}
-	}
-	return false
-}
-
-// hear takes an event, once for all the seats that are told it.
-func (p *presence) hear(env *link.Envelope, e bridge.Event) {
+// applyEvent takes an event, once for all the seats that are told it.
+func (p *presence) applyEvent(env *link.Envelope, e bridge.Event) {
 	if len(env.To) == 0 {
 		p.mirror.apply(e)
 		return
@@ -88,14 +77,14 @@ func (p *presence) hear(env *link.Envelope, e bridge.Event) {
 			s.note(e)
 			s.tell(e)
 		default:
-			p.hearFor(s, e)
+			p.applyEventFor(s, e)
 			p.mirror.version, applied = env.Version, true
 		}
 	}
 }
 
-// hearFor takes an event in for the first of the seats that are told it.
-func (p *presence) hearFor(s *seat, e bridge.Event) {
+// applyEventFor takes an event in for the first of the seats that are told it.
+func (p *presence) applyEventFor(s *seat, e bridge.Event) {
 	switch k, own := e.(bridge.Knocked); {
 	case own && k.P.ID == s.self.ID: // put into the waiting room
 	default:
@@ -126,20 +115,20 @@ func (p *presence) answered(e *link.Envelope) {
 	if c == nil {
 		// Nobody waits any more. A seat that was taken for nobody is given up.
 		if _, ok := e.Body.(link.Seated); ok && p.seats[e.Seat] == nil {
-			p.later(&seat{p: p, n: e.Seat}, link.Leave{Reason: bridge.ByLoss})
+			p.sendAsync(&seat{p: p, n: e.Seat}, link.Leave{Reason: bridge.ByLoss})
 		}
 		return
 	}
 	if seated, ok := e.Body.(link.Seated); ok && e.Err == nil {
 		c.at = seated.At
-		p.sit(c.seat, seated.At)
+		p.confirmSeat(c.seat, seated.At)
 	}
 	c.done <- e.Err
 }
 
-// sit takes in that the owner has given a seat, or told it the room anew, and then
+// confirmSeat takes in that the owner has given a seat, or told it the room anew, and then
 // what the seat was told before the answer came.
-func (p *presence) sit(s *seat, at bridge.Snapshot) {
+func (p *presence) confirmSeat(s *seat, at bridge.Snapshot) {
 	if p.seats[s.n] == nil {
 		s.self, s.waiting = at.Self, at.Waiting
 		s.req.Secret, s.req.Create = "", nil // not needed any more
@@ -157,16 +146,7 @@ func (p *presence) sit(s *seat, at bridge.Snapshot) {
 			s.tell(e.Event)
 			continue
 		}
-		p.hearFor(s, e.Event)
+		p.applyEventFor(s, e.Event)
 		p.mirror.version = e.version
-	}
-}
-
-// later sends something whose answer nobody waits for. The mutex is held.
-func (p *presence) later(s *seat, body any) {
-	c := &call{number: p.h.calls.Add(1), seat: s, body: body, done: make(chan error, 1), on: p.stream}
-	p.calls[c.number] = c
-	if stream := p.stream; stream != nil {
-		p.h.tasks.Go(func() { p.send(stream.Context(), stream, c) })
 	}
 }

@@ -1,11 +1,6 @@
-package cluster
+package membership
 
 import (
-	"context"
-	"log/slog"
-	"strings"
-	"sync"
-
 	"github.com/hashicorp/memberlist"
 
 	"dragoman/bridge"
@@ -25,7 +20,7 @@ func (d delegate) NotifyJoin(m *memberlist.Node) { d.NotifyUpdate(m) }
 
 func (d delegate) NotifyUpdate(m *memberlist.Node) {
 	n := Node{ID: bridge.NodeID(m.Name), Name: NameOf(bridge.NodeID(m.Name)), Gossip: m.Address()}
-	_ = parseMeta(m.Meta, &n) // one that is not understood has no Proto: see Speaks
+	_ = parseMeta(m.Meta, &n) // one that is not understood has no Proto: see Compatible
 	d.g.mu.Lock()
 	d.g.members[n.ID] = n
 	d.g.mu.Unlock()
@@ -42,39 +37,4 @@ func (d delegate) NotifyLeave(m *memberlist.Node) {
 	delete(d.g.members, id)
 	d.g.mu.Unlock()
 	signal(d.g.notice)
-}
-
-// lines passes memberlist's log lines on. They say "[LEVEL] memberlist: what". Once it is
-// shut down, memberlist may still have something to say, which nobody is to hear.
-type lines struct {
-	g *Gossip
-
-	mu    sync.RWMutex
-	ended bool
-}
-
-// end returns when nothing is being written, and nothing will be.
-func (l *lines) end() {
-	l.mu.Lock()
-	l.ended = true
-	l.mu.Unlock()
-}
-
-func (l *lines) Write(line []byte) (int, error) {
-	text := strings.TrimSpace(string(line))
-	level, text, _ := strings.Cut(strings.TrimPrefix(text, "["), "] ")
-	text = strings.TrimPrefix(text, "memberlist: ")
-	if strings.Contains(text, "decrypt") || strings.Contains(text, "label") {
-		l.g.rejected.Add(1)
-	}
-	at := slog.LevelDebug
-	if level == "WARN" || level == "ERR" || level == "ERROR" {
-		at = slog.LevelWarn
-	}
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if !l.ended {
-		l.g.log.Log(context.Background(), at, text)
-	}
-	return len(line), nil
 }

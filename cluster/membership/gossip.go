@@ -1,16 +1,11 @@
-package cluster
+package membership
 
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"log"
 	"log/slog"
 	"maps"
-	"net"
-	"net/netip"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,9 +14,6 @@ import (
 
 	"dragoman/bridge"
 )
-
-// Lookup finds the addresses of a host.
-type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
 // GossipConfig is what a Gossip is made of. Zero fields are defaults where that is
 // said.
@@ -55,7 +47,7 @@ const (
 	dialTimeout      = 3 * time.Second
 
 	rejoinInterval = 10 * time.Second
-	remember       = time.Hour       // how long missing nodes are sought
+	rejoinWindow   = time.Hour       // how long missing nodes are sought
 	maxRejoins     = 8               // missing nodes that are sought at once
 	loadInterval   = 5 * time.Second // how often others are told of another load
 	leaveTime      = 5 * time.Second
@@ -76,19 +68,19 @@ type GossipStats struct {
 // missing, so that the parts of a cluster become one again. It carries membership
 // and nothing else.
 type Gossip struct {
-	cfg    GossipConfig
-	log    *slog.Logger
-	list   *memberlist.Memberlist
-	lines  *lines // of list
-	ring   *memberlist.Keyring
-	id     bridge.NodeID
-	view   atomic.Pointer[View]
-	meta   atomic.Pointer[[]byte]
-	notice chan struct{} // something has changed; capacity 1
-	tell   chan struct{} // self is to be told anew at once; capacity 1
-	ctx    context.Context
-	stop   context.CancelFunc
-	tasks  sync.WaitGroup
+	cfg       GossipConfig
+	log       *slog.Logger
+	list      *memberlist.Memberlist
+	logWriter *logWriter // of list
+	ring      *memberlist.Keyring
+	id        bridge.NodeID
+	view      atomic.Pointer[View]
+	meta      atomic.Pointer[[]byte]
+	notice    chan struct{} // something has changed; capacity 1
+	tell      chan struct{} // self is to be told anew at once; capacity 1
+	ctx       context.Context
+	stop      context.CancelFunc
+	tasks     sync.WaitGroup
 
 	joins, failed, rejected atomic.Uint64
 	twins                   atomic.Int64
@@ -100,117 +92,6 @@ type Gossip struct {
 	members map[bridge.NodeID]Node // as memberlist told
 	left    []bridge.NodeID        // who said that it goes, and went, since they were last sought
 	closed  bool
-}
-
-// NewGossip starts to gossip and to seek the seeds. It does not wait for them.
-// Leave or Close end it.
-func NewGossip(cfg GossipConfig) (*Gossip, error) {
-	g, err := prepareGossip(cfg)
-	if err != nil {
-		return nil, err
-	}
-	mc, err := g.memberlistConfig()
-	if err != nil {
-		return nil, err
-	}
-	if g.list, err = memberlist.Create(mc); err != nil {
-		return nil, fmt.Errorf("gossip at %s: %w", cfg.Bind, err)
-	}
-	g.see()
-	g.tasks.Go(g.watch)
-	g.tasks.Go(g.rejoin)
-	g.tasks.Go(g.announce)
-	return g, nil
-}
-
-func prepareGossip(cfg GossipConfig) (*Gossip, error) {
-	if err := checkName(cfg.Node); err != nil {
-		return nil, err
-	}
-	if len(cfg.Cluster) > memberlist.LabelMaxSize {
-		return nil, bridge.Errorf(bridge.BadRequest, "the cluster's name is longer than %d bytes", memberlist.LabelMaxSize)
-	}
-	for _, addr := range []string{cfg.Link, cfg.Media} {
-		if addr != "" {
-			if err := checkAddress(addr); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if cfg.Log == nil {
-		cfg.Log = slog.New(slog.DiscardHandler)
-	}
-	if cfg.Lookup == nil {
-		cfg.Lookup = lookupIP
-	}
-	cfg.Bind = cmp.Or(cfg.Bind, net.JoinHostPort("", strconv.Itoa(defaultPort)))
-	g := &Gossip{
-		cfg: cfg, id: bridge.NodeID(cfg.Node + "-" + boot()),
-		notice: make(chan struct{}, 1), tell: make(chan struct{}, 1), members: map[bridge.NodeID]Node{},
-	}
-	g.log = cfg.Log.With("node", string(g.id))
-	g.lines = &lines{g: g}
-	g.self = Node{ID: g.id, Name: cfg.Node, Link: cfg.Link, Media: cfg.Media, Version: cfg.Version, Proto: Proto}
-	if err := g.encodeSelf(); err != nil {
-		return nil, err
-	}
-	g.view.Store(&View{Nodes: []Node{g.self}, replaced: make(chan struct{})})
-	g.ctx, g.stop = context.WithCancel(context.Background())
-	return g, nil
-}
-
-// memberlistConfig returns what memberlist is told. The times are those of the
-// package; what is not set here is what memberlist recommends for a local network.
-func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
-	mc := memberlist.DefaultLANConfig()
-	mc.Name, mc.Label = string(g.id), g.cfg.Cluster
-	mc.ProbeInterval, mc.ProbeTimeout = probeInterval, probeTimeout
-	mc.SuspicionMult, mc.SuspicionMaxTimeoutMult = suspicionMult, suspicionMaxMult
-	mc.GossipInterval, mc.PushPullInterval = gossipInterval, pushPullInterval
-	mc.GossipToTheDeadTime, mc.TCPTimeout = gossipToTheDead, dialTimeout
-	mc.EnableCompression = false // messages are small, and what is encrypted anyway is dear enough
-	mc.Delegate, mc.Events = delegate{g}, delegate{g}
-	mc.Logger = log.New(g.lines, "", 0)
-	if len(g.cfg.Keys) > 0 {
-		ring, err := memberlist.NewKeyring(rawKeys(g.cfg.Keys), g.cfg.Keys[0])
-		if err != nil {
-			return nil, err
-		}
-		g.ring, mc.Keyring = ring, ring
-	}
-	var err error
-	if mc.BindAddr, mc.BindPort, err = hostPort(g.cfg.Bind); err != nil {
-		return nil, err
-	}
-	mc.BindAddr = cmp.Or(mc.BindAddr, "0.0.0.0")
-	mc.AdvertisePort = mc.BindPort
-	if g.cfg.Advertise != "" {
-		if mc.AdvertiseAddr, mc.AdvertisePort, err = g.advertised(); err != nil {
-			return nil, err
-		}
-	}
-	mc.Transport = g.cfg.Transport
-	return mc, nil
-}
-
-func rawKeys(keys []Key) [][]byte {
-	raw := make([][]byte, len(keys))
-	for i, k := range keys {
-		raw[i] = k
-	}
-	return raw
-}
-
-func hostPort(addr string) (host string, port int, err error) {
-	host, text, err := net.SplitHostPort(addr)
-	if err != nil {
-		return "", 0, bridge.Errorf(bridge.BadRequest, "the address %q is not host:port", addr)
-	}
-	n, err := strconv.ParseUint(text, 10, 16)
-	if err != nil {
-		return "", 0, bridge.Errorf(bridge.BadRequest, "the port of %q is not a number", addr)
-	}
-	return host, int(n), nil
 }
 
 // Self returns this node.
@@ -316,7 +197,7 @@ func (g *Gossip) Close() error {
 	}
 	g.stop()
 	err := g.list.Shutdown()
-	g.lines.end()
+	g.logWriter.end()
 	g.tasks.Wait()
 	return err
 }
@@ -326,15 +207,15 @@ func (g *Gossip) watch() {
 	for {
 		select {
 		case <-g.notice:
-			g.see()
+			g.refreshView()
 		case <-g.ctx.Done():
 			return
 		}
 	}
 }
 
-// see replaces the view by what memberlist knows now, if that is something else.
-func (g *Gossip) see() {
+// refreshView replaces the view by what memberlist knows now, if that is something else.
+func (g *Gossip) refreshView() {
 	g.mu.Lock()
 	nodes := slices.Collect(maps.Values(g.members))
 	g.mu.Unlock()
@@ -354,7 +235,7 @@ func (g *Gossip) logChange(old *View, nodes []Node) {
 		switch was, known := old.Get(n.ID); {
 		case !known && n.ID != g.id:
 			g.log.Info("node joined", "peer", string(n.ID), "link", n.Link, "version", n.Version)
-			if !n.Speaks() {
+			if !n.Compatible() {
 				g.log.Warn("a node of another version is not linked to", "peer", string(n.ID), "proto", n.Proto)
 			}
 		case known && was.State != n.State:

@@ -1,4 +1,4 @@
-package cluster
+package placement
 
 import (
 	"context"
@@ -10,11 +10,12 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
 )
 
 // desk is a directory with nodes that a test makes up.
 type desk struct {
-	*directory
+	*Directory
 	mu    sync.Mutex
 	alive map[bridge.NodeID]bool
 	holds map[bridge.NodeID]link.Holding // what a node says that it owns
@@ -27,9 +28,8 @@ func newDesk() *desk {
 	for _, n := range nodes {
 		d.alive[n.ID] = true
 	}
-	d.directory = &directory{
-		clock: &clock{}, entries: map[bridge.RoomID]entry{}, flights: map[bridge.RoomID]chan struct{}{},
-		nodes: func(bool) (up []Node) {
+	d.Directory = NewDirectory(&Clock{}, Cluster{
+		Nodes: func(bool) (up []membership.Node) {
 			for _, n := range nodes {
 				if d.alive[n.ID] {
 					up = append(up, n)
@@ -37,8 +37,8 @@ func newDesk() *desk {
 			}
 			return up
 		},
-		has: func(id bridge.NodeID) bool { return d.alive[id] },
-		ask: func(ctx context.Context, id bridge.NodeID, question any) (any, error) {
+		Usable: func(id bridge.NodeID) bool { return d.alive[id] },
+		Ask: func(ctx context.Context, id bridge.NodeID, question any) (any, error) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			d.asked++
@@ -47,13 +47,14 @@ func newDesk() *desk {
 			}
 			return nil, errors.New("no")
 		},
-	}
+	})
+	d.changed = time.Time{} // the cluster has been stable for long
 	return d
 }
 
 func (d *desk) find1(t *testing.T, create bool) (link.Located, bridge.Code) {
 	t.Helper()
-	at, err := d.locate(t.Context(), "r", create)
+	at, err := d.Locate(t.Context(), "r", create)
 	return at, bridge.CodeOf(err)
 }
 
@@ -72,7 +73,7 @@ func TestLocate(t *testing.T) {
 		if again, code := d.find1(t, false); code != 0 || again != at {
 			t.Errorf("found at %+v, %v", again, code)
 		}
-		d.announced(at.Owner, link.Announce{Have: []link.Holding{{Room: "r", Epoch: at.Epoch}}})
+		d.Announced(at.Owner, link.Announce{Have: []link.Holding{{Room: "r", Epoch: at.Epoch}}})
 		time.Sleep(time.Hour) // in a synctest bubble
 		if again, code := d.find1(t, false); code != 0 || again != at {
 			t.Errorf("found at %+v, %v", again, code)
@@ -82,7 +83,7 @@ func TestLocate(t *testing.T) {
 		if code != 0 || next.Owner == at.Owner || next.Epoch <= at.Epoch {
 			t.Errorf("placed again at %+v, %v", next, code)
 		}
-		d.announced(next.Owner, link.Announce{Gone: []bridge.RoomID{"r"}})
+		d.Announced(next.Owner, link.Announce{Gone: []bridge.RoomID{"r"}})
 		if _, code := d.find1(t, false); code != bridge.NotFound {
 			t.Errorf("a room that is gone: %v", code)
 		}
@@ -101,27 +102,27 @@ func TestUnsure(t *testing.T) {
 		d := newDesk()
 		owner, other := manyNodes(3)[0].ID, manyNodes(3)[1].ID
 		d.holds[owner], d.holds[other] = link.Holding{Room: "r", Epoch: 7}, link.Holding{Room: "r", Epoch: 9}
-		d.unsettle()
+		d.MembershipChanged()
 		if at, code := d.find1(t, true); code != 0 || at.Owner != owner || at.Epoch != 7 || d.asked != 3 {
 			t.Errorf("found at %+v, %v, after %d questions", at, code, d.asked)
 		}
 		delete(d.entries, "r")
-		time.Sleep(unsure + time.Second) // in a synctest bubble
+		time.Sleep(distrustTime + time.Second) // in a synctest bubble
 		if _, code := d.find1(t, false); code != bridge.NotFound || d.asked != 3 {
 			t.Errorf("a home that is sure: %v after %d questions", code, d.asked)
 		}
 		placed, _ := d.find1(t, true)
-		time.Sleep(pending) // in a synctest bubble: the owner has not said that it has the room
+		time.Sleep(ReservationTime) // in a synctest bubble: the owner has not said that it has the room
 		if at, code := d.find1(t, false); code != 0 || at.Owner != owner || d.asked != 6 {
 			t.Errorf("found at %+v, %v, after %d questions; was placed at %+v", at, code, d.asked, placed)
 		}
 		d.put(link.Holding{Room: "s", Owner: owner}, time.Now())
-		home, _ := homeOf("s", d.nodes(true))
-		d.sweep(home.ID)
+		home, _ := Home("s", d.cluster.Nodes(true))
+		d.Sweep(home.ID)
 		if _, ok := d.entries["s"]; ok {
 			t.Error("a place that nobody has taken is kept")
 		}
-		d.sweep("another node")
+		d.Sweep("another node")
 		if len(d.entries) != 0 {
 			t.Errorf("a node that is not the home keeps %d entries", len(d.entries))
 		}
@@ -132,12 +133,12 @@ func TestUnsure(t *testing.T) {
 func TestOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk()
-		d.unsettle()
+		d.MembershipChanged()
 		var all sync.WaitGroup
 		found := make(chan link.Located, 50)
 		for range cap(found) {
 			all.Go(func() {
-				at, err := d.locate(t.Context(), "r", true)
+				at, err := d.Locate(t.Context(), "r", true)
 				if err != nil {
 					t.Error(err)
 				}
@@ -163,7 +164,7 @@ func TestConflict(t *testing.T) {
 	nodes := manyNodes(3)
 	old, young := link.Holding{Room: "r", Owner: nodes[0].ID, Epoch: 1000}, link.Holding{Room: "r", Owner: nodes[1].ID, Epoch: 2000}
 	tell := func(d *desk, h link.Holding) (lost, won []link.Holding) {
-		return d.announced(h.Owner, link.Announce{Have: []link.Holding{{Room: h.Room, Epoch: h.Epoch}}})
+		return d.Announced(h.Owner, link.Announce{Have: []link.Holding{{Room: h.Room, Epoch: h.Epoch}}})
 	}
 	d := newDesk()
 	if lost, won := tell(d, old); len(lost)+len(won) != 0 {
@@ -182,7 +183,7 @@ func TestConflict(t *testing.T) {
 	if lost, won := tell(d, young); len(lost)+len(won) != 0 {
 		t.Errorf("against a place that nobody has taken: %v, %v", lost, won)
 	}
-	d.moved(link.Holding{Room: "r", Owner: nodes[0].ID, Epoch: moved(2000)})
+	d.Moved(link.Holding{Room: "r", Owner: nodes[0].ID, Epoch: EpochAfterMove(2000)})
 	if at, _, _ := d.get("r"); at.Owner != nodes[0].ID {
 		t.Errorf("after it was handed over: %+v", at)
 	}

@@ -1,4 +1,4 @@
-package cluster
+package placement
 
 import (
 	"context"
@@ -7,26 +7,35 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
 )
 
 // The times of the directory.
 const (
-	// unsure is how long after a change of the cluster a home does not trust that it
+	// distrustTime is how long after a change of the cluster a home does not trust that it
 	// knows of all its rooms, and asks everybody.
-	unsure = 3 * time.Second
-	// pending is how long a place that was given to a new room is kept for it.
-	pending = 10 * time.Second
-	// askTime bounds one question to another node.
-	askTime = 2 * time.Second
+	distrustTime = 3 * time.Second
+	// ReservationTime is how long a place that was given to a new room is kept for it.
+	ReservationTime = 10 * time.Second
+	// AskTimeout bounds one question to another node.
+	AskTimeout = 2 * time.Second
 )
 
-// directory is what a node knows as the home of rooms: who owns them. It is not
+// Cluster is what a Directory needs of the other nodes.
+type Cluster struct {
+	// Nodes returns the nodes that answer; with place, only those that take new rooms.
+	Nodes func(place bool) []membership.Node
+	// Usable reports whether a node answers.
+	Usable func(bridge.NodeID) bool
+	// Ask sends a question of package link to a node, which may be this one.
+	Ask func(ctx context.Context, id bridge.NodeID, question any) (any, error)
+}
+
+// Directory is what a node knows as the home of rooms: who owns them. It is not
 // replicated; a home that is new asks, and owners tell it.
-type directory struct {
-	clock *clock
-	nodes func(place bool) []Node // those that answer; with place, that rooms may be placed on
-	has   func(bridge.NodeID) bool
-	ask   func(ctx context.Context, id bridge.NodeID, question any) (any, error)
+type Directory struct {
+	clock   *Clock
+	cluster Cluster
 
 	mu      sync.Mutex
 	entries map[bridge.RoomID]entry
@@ -41,8 +50,23 @@ type entry struct {
 	expires time.Time // zero: the owner has announced it
 }
 
-// unsettle notes that the cluster has changed.
-func (d *directory) unsettle() {
+// NewDirectory returns an empty directory, which at first asks all nodes for unknown rooms.
+func NewDirectory(clock *Clock, cluster Cluster) *Directory {
+	return &Directory{
+		clock: clock, cluster: cluster, changed: time.Now(),
+		entries: map[bridge.RoomID]entry{}, flights: map[bridge.RoomID]chan struct{}{},
+	}
+}
+
+// Len returns the number of rooms in the directory.
+func (d *Directory) Len() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.entries)
+}
+
+// MembershipChanged notes that the cluster has changed.
+func (d *Directory) MembershipChanged() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.changed = time.Now()
@@ -50,27 +74,27 @@ func (d *directory) unsettle() {
 
 // get returns a valid entry, or says that there was one: those of owners that are gone
 // are dropped, and those of owners that have not announced the room.
-func (d *directory) get(room bridge.RoomID) (e entry, ok, dropped bool) {
+func (d *Directory) get(room bridge.RoomID) (e entry, ok, dropped bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	e, ok = d.entries[room]
-	if ok && (!e.expires.IsZero() && !time.Now().Before(e.expires) || !d.has(e.Owner)) {
+	if ok && (!e.expires.IsZero() && !time.Now().Before(e.expires) || !d.cluster.Usable(e.Owner)) {
 		delete(d.entries, room)
 		return entry{}, false, true
 	}
 	return e, ok, false
 }
 
-func (d *directory) put(h link.Holding, expires time.Time) {
+func (d *Directory) put(h link.Holding, expires time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.entries[h.Room] = entry{Holding: h, expires: expires}
 }
 
-// locate answers who owns a room; with create it gives a place to one that nobody
+// Locate answers who owns a room; with create it gives a place to one that nobody
 // has. NotFound: nobody has it. Of several who ask for one room at once, one looks
 // for it.
-func (d *directory) locate(ctx context.Context, room bridge.RoomID, create bool) (link.Located, error) {
+func (d *Directory) Locate(ctx context.Context, room bridge.RoomID, create bool) (link.Located, error) {
 	for {
 		e, ok, dropped := d.get(room)
 		if ok {
@@ -82,7 +106,7 @@ func (d *directory) locate(ctx context.Context, room bridge.RoomID, create bool)
 			flight = make(chan struct{})
 			d.flights[room] = flight
 		}
-		sure := time.Since(d.changed) > unsure && !dropped
+		sure := time.Since(d.changed) > distrustTime && !dropped
 		d.mu.Unlock()
 		if !flying {
 			found, err := d.find(ctx, room, create, sure)
@@ -95,17 +119,13 @@ func (d *directory) locate(ctx context.Context, room bridge.RoomID, create bool)
 		select {
 		case <-flight:
 		case <-ctx.Done():
-			return link.Located{}, interrupted(ctx.Err())
+			return link.Located{}, &bridge.Error{Code: bridge.Unavailable, Msg: "the cluster did not answer in time", Err: ctx.Err()}
 		}
 	}
 }
 
-func interrupted(cause error) error {
-	return &bridge.Error{Code: bridge.Unavailable, Msg: "the cluster did not answer in time", Err: cause}
-}
-
 // find looks for a room that has no entry.
-func (d *directory) find(ctx context.Context, room bridge.RoomID, create, sure bool) (link.Located, error) {
+func (d *Directory) find(ctx context.Context, room bridge.RoomID, create, sure bool) (link.Located, error) {
 	if !sure {
 		if h, ok := d.askAll(ctx, room); ok {
 			d.put(h, time.Time{})
@@ -115,29 +135,29 @@ func (d *directory) find(ctx context.Context, room bridge.RoomID, create, sure b
 	if !create {
 		return link.Located{}, bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
-	n, ok := pickNode(room, d.nodes(true))
+	n, ok := PickNode(room, d.cluster.Nodes(true))
 	if !ok {
 		return link.Located{}, bridge.Errorf(bridge.Unavailable, "no node takes new rooms")
 	}
-	h := link.Holding{Room: room, Owner: n.ID, Epoch: d.clock.now()}
-	d.put(h, time.Now().Add(pending))
+	h := link.Holding{Room: room, Owner: n.ID, Epoch: d.clock.Now()}
+	d.put(h, time.Now().Add(ReservationTime))
 	return link.Located{Owner: h.Owner, Epoch: h.Epoch}, nil
 }
 
 // askAll asks every node whether it owns a room, and returns the oldest owner.
-func (d *directory) askAll(ctx context.Context, room bridge.RoomID) (oldest link.Holding, found bool) {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+func (d *Directory) askAll(ctx context.Context, room bridge.RoomID) (oldest link.Holding, found bool) {
+	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	var mu sync.Mutex
-	for _, n := range d.nodes(false) {
+	for _, n := range d.cluster.Nodes(false) {
 		all.Go(func() {
-			answer, err := d.ask(ctx, n.ID, link.Holds{Room: room})
+			answer, err := d.cluster.Ask(ctx, n.ID, link.Holds{Room: room})
 			at, ok := answer.(link.Located)
 			if err != nil || !ok {
 				return
 			}
-			d.clock.saw(at.Epoch)
+			d.clock.Observe(at.Epoch)
 			h := link.Holding{Room: room, Owner: at.Owner, Epoch: at.Epoch}
 			mu.Lock()
 			defer mu.Unlock()
@@ -155,21 +175,21 @@ func older(a, b link.Holding) bool {
 	return a.Epoch < b.Epoch || a.Epoch == b.Epoch && a.Owner < b.Owner
 }
 
-// moved notes that a room was handed over, if this node is asked about it.
-func (d *directory) moved(to link.Holding) {
+// Moved notes that a room was handed over, if this node is asked about it.
+func (d *Directory) Moved(to link.Holding) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if _, ok := d.entries[to.Room]; ok {
-		d.entries[to.Room] = entry{Holding: to, expires: time.Now().Add(pending)}
+		d.entries[to.Room] = entry{Holding: to, expires: time.Now().Add(ReservationTime)}
 	}
 }
 
-// announced takes in what an owner has and had. It returns the rooms that the owner
+// Announced takes in what an owner has and had. It returns the rooms that the owner
 // must hand over to older ones, and those that others must hand over to it.
-func (d *directory) announced(from bridge.NodeID, a link.Announce) (lost []link.Holding, won []link.Holding) {
+func (d *Directory) Announced(from bridge.NodeID, a link.Announce) (lost []link.Holding, won []link.Holding) {
 	for _, h := range a.Have {
 		h.Owner = from
-		d.clock.saw(h.Epoch)
+		d.clock.Observe(h.Epoch)
 		was, ok, _ := d.get(h.Room)
 		switch {
 		case !ok || was.Owner == from || !was.expires.IsZero() && older(h, was.Holding):
@@ -191,14 +211,14 @@ func (d *directory) announced(from bridge.NodeID, a link.Announce) (lost []link.
 	return lost, won
 }
 
-// sweep drops places that nobody has taken, owners that are gone, and rooms whose home
+// Sweep drops places that nobody has taken, owners that are gone, and rooms whose home
 // is another node now: their owners tell that one.
-func (d *directory) sweep(self bridge.NodeID) {
-	nodes := d.nodes(true)
+func (d *Directory) Sweep(self bridge.NodeID) {
+	nodes := d.cluster.Nodes(true)
 	d.mu.Lock()
 	rooms := make([]bridge.RoomID, 0, len(d.entries))
 	for room := range d.entries {
-		if home, ok := homeOf(room, nodes); ok && home.ID != self {
+		if home, ok := Home(room, nodes); ok && home.ID != self {
 			delete(d.entries, room)
 			continue
 		}

@@ -9,12 +9,6 @@ import (
 
 // What relays of media need of a node: see package relay.
 
-// Self is this node.
-func (h *Host) Self() bridge.NodeID { return h.self }
-
-// Usable reports whether a node answers.
-func (h *Host) Usable(id bridge.NodeID) bool { return h.mesh.Usable(id) }
-
 // Ask puts a question about relays to another node and returns the answer.
 func (h *Host) Ask(ctx context.Context, id bridge.NodeID, question any) (any, error) {
 	return h.mesh.Ask(ctx, id, question)
@@ -54,7 +48,7 @@ func (h *Host) Place(ctx context.Context, q link.Place) (link.Placed, error) {
 		owner = h.self
 	}
 	p.mu.Unlock()
-	ctx, cancel := bounded(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	answer, err := h.ask(ctx, owner, q)
 	placed, ok := answer.(link.Placed)

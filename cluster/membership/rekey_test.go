@@ -1,4 +1,4 @@
-package cluster
+package membership
 
 import (
 	"bytes"
@@ -32,18 +32,18 @@ func TestTwinsAreRecognized(t *testing.T) {
 	var log bytes.Buffer
 	g := &Gossip{cfg: GossipConfig{Node: "a"}, id: "a-1", log: slog.New(slog.NewTextHandler(&log, nil))}
 	g.view.Store(&View{Nodes: []Node{{ID: "a-1", Name: "a"}, {ID: "a-2", Name: "a"}, {ID: "b-1", Name: "b"}}})
-	seen := g.recognize(nil)
+	seen := g.findTwins(nil)
 	if g.twins.Load() != 0 || log.Len() > 0 {
 		t.Errorf("at once: %s", log.String())
 	}
 	for range 3 {
-		seen = g.recognize(seen)
+		seen = g.findTwins(seen)
 	}
 	if g.twins.Load() != 1 || strings.Count(log.String(), "peer=a-2") != 1 {
 		t.Errorf("%d twins: %s", g.twins.Load(), log.String())
 	}
 	g.view.Store(&View{Nodes: []Node{{ID: "a-1", Name: "a"}}})
-	if seen = g.recognize(seen); len(seen) != 0 || g.twins.Load() != 0 {
+	if seen = g.findTwins(seen); len(seen) != 0 || g.twins.Load() != 0 {
 		t.Error("who has gone is still there")
 	}
 }

@@ -1,0 +1,27 @@
+package cluster
+
+import (
+	"hash/fnv"
+
+	"dragoman/bridge"
+)
+
+// roomLocks serialize opening a room here, seating another node's clients in it, and handing
+// it over. Without them a room that leaves and returns could be opened twice. Rooms share
+// the locks by hash; no holder waits for another node.
+type roomLocks [64]chan struct{} // capacity 1 each
+
+func (t *roomLocks) init() {
+	for i := range t {
+		t[i] = make(chan struct{}, 1)
+	}
+}
+
+// lock locks a room and returns the function that unlocks it.
+func (t *roomLocks) lock(room bridge.RoomID) (done func()) {
+	h := fnv.New32a()
+	_, _ = h.Write([]byte(room)) // never fails
+	turn := t[h.Sum32()%uint32(len(t))]
+	turn <- struct{}{}
+	return func() { <-turn }
+}
