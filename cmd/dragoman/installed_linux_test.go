@@ -131,6 +131,7 @@ func installed(t *testing.T, name string) {
 		"share/fish/vendor_completions.d/dragoman.fish": "dragoman",
 		"share/doc/dragoman/dragoman.yaml":              "# The shared listener",
 		"share/doc/dragoman/nginx.conf":                 "proxy_pass",
+		"share/doc/dragoman/LICENSE":                    "Apache License",
 		"lib/sysusers.d/dragoman.conf":                  "u dragoman",
 	} {
 		text, err := os.ReadFile(at(name))

@@ -10,6 +10,14 @@ description: |
   A conferencing bridge
   Clients of several old protocols connect to it unmodified, and meet in the same rooms.
 license: Apache-2.0
+# For ACME, OpenID Connect, mail and webhooks over TLS.
+recommends: [ca-certificates]
+# The install script needs a shell and useradd.
+overrides:
+  deb:
+    depends: [passwd]
+  rpm:
+    depends: [/bin/sh, /usr/bin/install, /usr/sbin/useradd]
 contents:
   - src: ${ROOT}/usr
     dst: /usr
