@@ -129,6 +129,14 @@ func (p *tracedPeer) Restart(ctx context.Context) (bridge.SDP, error) {
 	return p.step(ctx, "restart", r.Restart)
 }
 
+// Usage implements bridge.UsageReporter.
+func (p *tracedPeer) Usage() bridge.Usage {
+	if r, ok := p.Peer.(bridge.UsageReporter); ok {
+		return r.Usage()
+	}
+	return bridge.Usage{}
+}
+
 // Close implements bridge.Peer.
 func (p *tracedPeer) Close() error {
 	p.finish("closed", nil)

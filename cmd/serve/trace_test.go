@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -166,6 +167,21 @@ func TestTraceOfAFailedNegotiation(t *testing.T) {
 		t.Fatal(err)
 	}
 	collector.await(t, flatSpan{"name": "negotiation", "dragoman.outcome": "failed", "error": "unavailable"})
+}
+
+// TestTracedPeerHidesNothing: optional interfaces are found by type assertion, so a method that
+// the wrapper lacks would switch a feature off whenever tracing is on.
+func TestTracedPeerHidesNothing(t *testing.T) {
+	peer, err := start(t, free()).engine.NewPeer(t.Context(), bridge.PeerConfig{ID: bridge.NewPeerID(), Notify: func(bridge.Event) {}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer peer.Close()
+	for method := range reflect.TypeOf(peer).Methods() {
+		if _, ok := reflect.TypeFor[*tracedPeer]().MethodByName(method.Name); !ok {
+			t.Errorf("tracedPeer does not pass on %s", method.Name)
+		}
+	}
 }
 
 // TestTracesAreOptIn also shows that a node sends its last spans before it exits.
