@@ -91,6 +91,9 @@ func (l *Loop) Write(kind int, data []byte) {
 // Close sends a close frame, if it still can, and then does what Stop does.
 func (l *Loop) Close() {
 	bye := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
-	_ = l.Do(l.ctx, func() { l.socket.ws.WriteControl(websocket.CloseMessage, bye, time.Now().Add(closeTimeout)) })
+	_ = l.Do(l.ctx, func() {
+		l.socket.ws.WriteControl(websocket.CloseMessage, bye, time.Now().Add(closeTimeout))
+		l.Detach() // or the server's reply could count as a lost connection
+	})
 	l.Stop()
 }
