@@ -32,8 +32,14 @@ func TestTaps(t *testing.T) {
 			room := "tapped " + d.Name
 			askAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":true}`, room))
 			joinSparse(t, n, d, "elsewhere "+d.Name, "Stranger")
-			joinSparse(t, n, d, room, "Anna")
+			anna := joinSparse(t, n, d, room, "Anna")
 			askAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":false}`, room))
+			if d.Name == "nkmedia" { // its clients are participants once they have media
+				if err := anna.Publish(t.Context(), bridge.Camera); err != nil {
+					t.Fatal(err)
+				}
+			}
+			watchable(t, n, room)
 			files, _ := filepath.Glob(filepath.Join(dir, "*-"+d.Name+"-*"))
 			if len(files) != 1 {
 				t.Fatalf("files: %q", files)
@@ -82,6 +88,22 @@ func TestRoundTripIsShown(t *testing.T) {
 		}
 	}
 	t.Error("Ben has no round-trip time")
+}
+
+// watchable checks that the live view finds the connection of the participant in a room.
+func watchable(t *testing.T, n *node.Node, name string) {
+	t.Helper()
+	var room admin.Room
+	if err := json.Unmarshal(askAdmin(t, n, "GET", "rooms/"+name, ""), &room); err != nil || len(room.Participants) != 1 {
+		t.Fatalf("%+v, %v", room, err)
+	}
+	resp, err := http.Get(n.Admin() + "/api/v1/participants/" + room.Participants[0].ID + "/wire")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+		t.Errorf("the live view answers %s", resp.Status)
+	}
 }
 
 func joinSparse(t *testing.T, n *node.Node, d driver.Dialect, room, name string) driver.Driver {

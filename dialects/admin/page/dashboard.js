@@ -12,9 +12,9 @@ const inRoom = (id, rest) => "rooms/" + encodeURIComponent(id) + rest;
 
 function tracks(p) {
   if (!p.streams.length) return ["–"];
-  return p.streams.map((s) => {
+  return p.streams.flatMap((s) => {
     const what = ["audio", "video"].filter((t) => s[t] !== "absent").map((t) => `${t} ${s[t]}${rate(s.id, t)}`);
-    return el("div", {}, s.source + ": " + (what.join(", ") || "nothing yet"));
+    return (what.length ? what : ["nothing yet"]).map((text) => el("div", {}, `${s.source}: ${text}`));
   });
 }
 

@@ -26,8 +26,8 @@ export function graph(into, title, say) {
     values.push(value);
     if (values.length > most) values.shift();
     const top = Math.max(...values) || 1;
-    const first = most - values.length; // the newest is at the right edge
-    line.setAttribute("points", values.map((v, i) => `${first + i},${(height - 1 - (height - 2) * v / top).toFixed(1)}`).join(" "));
+    const step = (most - 1) / Math.max(values.length - 1, 1); // the samples so far fill the width
+    line.setAttribute("points", values.map((v, i) => `${(i * step).toFixed(1)},${(height - 1 - (height - 2) * v / top).toFixed(1)}`).join(" "));
     now.textContent = say(value);
     picture.setAttribute("aria-label", `${title} over the last minutes, at most ${say(top)}`);
   };

@@ -10,6 +10,7 @@ let watching = null; // the AbortController of the request
 function readable(value, names) {
   const named = (name) => names.get(name) ?? `‹${name}›`;
   return JSON.stringify(value, (_, v) => {
+    if (typeof v === "string" && v.startsWith("candidate:")) return "‹candidate›"; // a transcript has a made-up address
     if (typeof v === "string") return v.replace(/\$\{([\w:]+)\}/g, (_, name) => named(name));
     if (!v) return v;
     if (v.$sdp) return v.$sdp;
