@@ -82,6 +82,8 @@ func TestStage(t *testing.T) {
 {"who":"a","do":"media","silent":["b"]}
 {"who":"b","do":"media","publish":"camera"}
 {"who":"a","do":"media","hears":["b"]}
+{"who":"b","do":"media","hangs_up":"#1"}
+{"who":"a","do":"media","silent":["b"]}
 `)
 	if err != nil {
 		t.Fatal(err)

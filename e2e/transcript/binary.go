@@ -2,9 +2,11 @@ package transcript
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 )
 
 // A Redactor is a Codec that finds credentials even in messages that it cannot decode in full.
@@ -21,6 +23,21 @@ func (r *Recording) decoded(who string, data []byte) (v any, encoding string, er
 	}
 	return nil, "", errors.New("nobody knows the encoding")
 }
+
+// answerBody reads the body of an HTTP answer: JSON, or binary data that a codec knows.
+func answerBody(codecs map[string]Codec, who string, data []byte) (any, error) {
+	if !utf8.Valid(data) {
+		for _, c := range codecs {
+			if v, err := c.Decode(who, data); err == nil {
+				return v, nil
+			}
+		}
+	}
+	return decode(data)
+}
+
+// digest stands for a binary body that nobody can read: it can be compared, and shows no secret.
+func digest(data []byte) any { return map[string]any{"sha256": fmt.Sprintf("%x", sha256.Sum256(data))} }
 
 // binary puts data into a step that no codec has decoded.
 func (r *Recording) binary(s *Step, data []byte) {

@@ -30,7 +30,8 @@
 //	secret   "as" is a name for a text that is not to be written down; whoever plays the script has it
 //	stall    who reads no more, and so answers no ping: a stuck or half-open client
 //	http     a request: method, path, query, host, headers, "body" (JSON) or "text",
-//	         "expect":{"status","headers","body","text"}; "binary" (base64) is a body that is no text
+//	         "expect":{"status","headers","body","text"}; "binary" (base64) is a body that is no text. The "body" of a
+//	         binary answer is what a codec makes of it, or else {"sha256":"…"}
 //	wait     time passes: "for"
 //	media    a real media client behind who: publish, hears, sees, silent, hangs_up. For worlds that are a Stage, with
 //	         "needs":["media"]

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/gorilla/websocket"
 )
@@ -36,14 +37,18 @@ func (p *player) fetch(req *http.Request, s *Step) error {
 	if want == nil {
 		return nil
 	}
+	body, err := answerBody(p.codecs, s.Who, data)
+	if err != nil && !utf8.Valid(data) {
+		body, err = digest(data), nil
+	}
 	if p.fetched != nil {
-		if body, err := decode(data); err == nil && !want.Text.Set {
+		if err == nil && !want.Text.Set {
 			p.fetched(s, body)
 		} else {
 			p.fetched(s, string(data))
 		}
 	}
-	if diffs := p.compare(resp, data, want); len(diffs) > 0 {
+	if diffs := p.compare(resp, data, Value{err == nil, body}, want); len(diffs) > 0 {
 		return &Failure{
 			What:        fmt.Sprintf("%s %s is answered otherwise: %s", req.Method, req.URL.RequestURI(), resp.Status),
 			Differences: diffs,
@@ -53,7 +58,7 @@ func (p *player) fetch(req *http.Request, s *Step) error {
 	return nil
 }
 
-func (p *player) compare(resp *http.Response, data []byte, want *Expect) []Difference {
+func (p *player) compare(resp *http.Response, data []byte, body Value, want *Expect) []Difference {
 	var diffs []Difference
 	if want.Status != 0 && want.Status != resp.StatusCode {
 		diffs = append(diffs, Difference{"status", fmt.Sprint(want.Status), fmt.Sprint(resp.StatusCode), Changed})
@@ -80,11 +85,10 @@ func (p *player) compare(resp *http.Response, data []byte, want *Expect) []Diffe
 		add("text", want.Text.V, string(data))
 	}
 	if want.Body.Set {
-		body, err := decode(data)
-		if err != nil {
+		if !body.Set {
 			return append(diffs, Difference{"body", "JSON", shorten(string(data)), Changed})
 		}
-		add("body", want.Body.V, body)
+		add("body", want.Body.V, body.V)
 	}
 	return diffs
 }

@@ -336,10 +336,12 @@ func (r *Recording) request(req *http.Request, body []byte, resp *http.Response,
 				s.Expect.Headers[k] = Value{true, d.answerHeader(k, v)}
 			}
 		}
-		switch v, err := decode(answer); {
+		switch v, err := answerBody(r.codecs, "", answer); {
+		case err != nil && !utf8.Valid(answer):
+			s.Expect.Body = Value{true, digest(answer)}
 		case err == nil:
 			s.Expect.Body = Value{true, d.heard(nil, v)}
-		case len(answer) > 0 && utf8.Valid(answer):
+		case len(answer) > 0:
 			s.Expect.Text = Value{true, d.text(string(answer), true)}
 		}
 		return true
