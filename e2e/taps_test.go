@@ -33,6 +33,7 @@ func TestTaps(t *testing.T) {
 			askAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":true}`, room))
 			joinSparse(t, n, d, "elsewhere "+d.Name, "Stranger")
 			anna := joinSparse(t, n, d, room, "Anna")
+			file := awaitFile(t, filepath.Join(dir, "*-"+d.Name+"-*"), "Anna") // Spreed clients say their name after the join
 			askAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":false}`, room))
 			if d.Name == "nkmedia" { // its clients are participants once they have media
 				if err := anna.Publish(t.Context(), bridge.Camera); err != nil {
@@ -40,13 +41,9 @@ func TestTaps(t *testing.T) {
 				}
 			}
 			watchable(t, n, room)
-			files, _ := filepath.Glob(filepath.Join(dir, "*-"+d.Name+"-*"))
-			if len(files) != 1 {
-				t.Fatalf("files: %q", files)
-			}
-			data, _ := os.ReadFile(files[0])
+			data, _ := os.ReadFile(file)
 			text := string(data)
-			s, err := transcript.Load(files[0])
+			s, err := transcript.Load(file)
 			if err != nil || !strings.Contains(text, "Anna") || strings.Contains(text, "Stranger") || strings.Contains(text, "elsewhere") || strings.Contains(text, "eyJhbGci") {
 				t.Fatalf("%v\n%s", err, text)
 			}
@@ -88,6 +85,20 @@ func TestRoundTripIsShown(t *testing.T) {
 		}
 	}
 	t.Error("Ben has no round-trip time")
+}
+
+// awaitFile waits until exactly one file matches a pattern, and has a text in it.
+func awaitFile(t *testing.T, pattern, text string) string {
+	t.Helper()
+	for tick, end := time.Tick(10*time.Millisecond), time.Now().Add(patience); time.Now().Before(end); <-tick {
+		if files, _ := filepath.Glob(pattern); len(files) == 1 {
+			if data, _ := os.ReadFile(files[0]); strings.Contains(string(data), text) {
+				return files[0]
+			}
+		}
+	}
+	t.Fatalf("there is not exactly one %s with %q in it", pattern, text)
+	return ""
 }
 
 // watchable checks that the live view finds the connection of the participant in a room.
