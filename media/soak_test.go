@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/media/mediatest"
@@ -37,6 +36,7 @@ func TestJoinsAndLeavesLeaveNothing(t *testing.T) {
 	const (
 		before = 60 // until pools and maps have grown
 		joins  = 200
+		rounds = 3
 		beside = 20   // at once, because ICE takes its time
 		each   = 1500 // bytes: less than anything that a connection could leave
 	)
@@ -94,13 +94,19 @@ func TestJoinsAndLeavesLeaveNothing(t *testing.T) {
 		all.Wait()
 	}
 	visits(before)
-	was, begin := settled(), time.Now()
-	visits(joins)
-	is := settled()
-	t.Logf("%d joins and leaves in %s: %d KiB, then %d KiB; %d goroutines, then %d",
-		joins, time.Since(begin), was.memory>>10, is.memory>>10, was.goroutines, is.goroutines)
-	if is.memory > was.memory+joins*each || is.goroutines > was.goroutines+10 {
-		t.Errorf("grown from %+v to %+v", was, is)
+	// A leak grows in every round. Pools, stacks and the runtime's own records grow only until they
+	// fit the busiest moment, which on a busy machine need not be in the first visits.
+	first := settled()
+	for round, was := 1, first; ; round++ {
+		visits(joins)
+		is := settled()
+		t.Logf("%d joins and leaves: %+v, then %+v", joins, was, is)
+		if is.memory <= was.memory+joins*each && is.goroutines <= first.goroutines+10 {
+			break
+		}
+		if was = is; round == rounds {
+			t.Fatalf("grown in each of %d rounds, from %+v to %+v", rounds, first, is)
+		}
 	}
 	if n := len(e.PeerStats()); n != 1 {
 		t.Errorf("%d peers are left", n)

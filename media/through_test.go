@@ -360,7 +360,8 @@ func TestOutletWishes(t *testing.T) {
 // What is paused comes again with a key frame, with numbers that go on.
 func TestOutletPauses(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t, onePath), newEngine(t, onePath)
-	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
+	// Each frame fits one packet: a pause begins at once, and would cut a longer one in two.
+	p := publish(ctx, t, a, mediatest.Config{FPS: 15, Bitrate: 36_000}, bridge.PeerOptions{})
 	o := offered(ctx, t, a, p.id, 1)
 	in := newInlet(t, b, p.id, nil)
 	in.SetAvailability(o)
