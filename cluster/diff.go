@@ -105,15 +105,15 @@ func missedMessages(was, is *mirror) (said []bridge.Said) {
 	return said
 }
 
-// diffWaiting tells those who may admit who waits.
-func diffWaiting(was, is *mirror) (tell []bridge.Event) {
-	for _, p := range was.knocking {
-		if indexOf(is.knocking, p.ID) < 0 {
+// diffWaiting returns the events that turn one list of waiting people into another.
+func diffWaiting(was, is []bridge.Participant) (tell []bridge.Event) {
+	for _, p := range was {
+		if indexOf(is, p.ID) < 0 {
 			tell = append(tell, bridge.Knocked{P: p, Gone: true})
 		}
 	}
-	for _, p := range is.knocking {
-		if i := indexOf(was.knocking, p.ID); i < 0 || bridge.ParticipantChanges(was.knocking[i], p) != 0 {
+	for _, p := range is {
+		if i := indexOf(was, p.ID); i < 0 || bridge.ParticipantChanges(was[i], p) != 0 {
 			tell = append(tell, bridge.Knocked{P: p})
 		}
 	}

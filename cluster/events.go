@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"dragoman/bridge"
 	"dragoman/cluster/link"
 )
@@ -130,7 +132,7 @@ func (p *presence) answered(e *link.Envelope) {
 // what the seat was told before the answer came.
 func (p *presence) confirmSeat(s *seat, at bridge.Snapshot) {
 	if p.seats[s.n] == nil {
-		s.self, s.waiting = at.Self, at.Waiting
+		s.self, s.waiting, s.knocking = at.Self, at.Waiting, slices.Clone(at.Knocking)
 		s.req.Secret, s.req.Create = "", nil // not needed any more
 		p.seats[s.n] = s
 		if !s.waiting {

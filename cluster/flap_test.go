@@ -92,3 +92,31 @@ func TestRecordingStaysEnded(t *testing.T) {
 		}
 	})
 }
+
+// A node hears of the waiting room only while one of its clients may admit. What it heard for
+// one moderator is not news for the next one when the room moves.
+func TestWaitingRoomIsNotToldAgainAfterAMove(t *testing.T) {
+	inTown(t, 2, func(t *testing.T, c *town) {
+		owner, edge := c.Nodes[0], c.Nodes[1]
+		room := c.roomOf(owner)
+		host := c.join(owner, bridge.JoinRequest{Room: room, Name: "host", AtMost: bridge.Moderator})
+		c.join(edge, bridge.JoinRequest{Room: room, Name: "listener", AtMost: bridge.Listener})
+		first := c.join(edge, bridge.JoinRequest{Room: room, Name: "first", AtMost: bridge.Moderator})
+		host.must(bridge.SetWaitingRoom{On: true})
+		guest := c.join(owner, bridge.JoinRequest{Room: room, Name: "guest", AtMost: bridge.Speaker})
+		for _, d := range []*dweller{first, guest} {
+			if err := d.Leave(t.Context(), bridge.ByWish); err != nil {
+				t.Fatal(err)
+			}
+		}
+		second := c.join(edge, bridge.JoinRequest{Room: room, Name: "second", AtMost: bridge.Moderator})
+		if err := owner.Drain(t.Context(), true); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second) // in a synctest bubble
+		c.read()
+		if len(second.told) > 0 {
+			t.Errorf("nothing has changed, and the moderator is told %+v", second.told)
+		}
+	})
+}

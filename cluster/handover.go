@@ -50,12 +50,8 @@ func (h *Host) stopRoom(to link.Holding) (state bridge.State, guests []*guests, 
 	for _, g := range guests {
 		g.moving.Store(true)
 	}
-	if p != nil {
-		p.mu.Lock()
-		if p.moving = p.local; p.moving {
-			p.moves++
-		}
-		p.mu.Unlock()
+	if p != nil && !p.beginMove() {
+		p = nil
 	}
 	if state, err = h.local.HandOver(h.ctx, to.Room); err != nil && p != nil {
 		p.mu.Lock()
@@ -64,6 +60,20 @@ func (h *Host) stopRoom(to link.Holding) (state bridge.State, guests []*guests, 
 		p.mu.Unlock()
 	}
 	return state, guests, p, err
+}
+
+// beginMove reports whether the seats are in the room that is being stopped, and if so marks
+// them as moving. They are not if the room came back while they were still following it away:
+// its state would then not be what their clients were told.
+func (p *presence) beginMove() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.local || p.moving {
+		return false
+	}
+	p.moving = true
+	p.moves++
+	return true
 }
 
 // sendRoom gives a room to its new owner, who else would not have it before somebody
@@ -79,10 +89,6 @@ func (h *Host) sendRoom(to link.Holding, state bridge.State) {
 // follow takes the seats of a room that ran here to its new owner.
 func (p *presence) follow(to link.Holding, state bridge.State) {
 	p.mu.Lock()
-	if !p.moving {
-		p.mu.Unlock()
-		return
-	}
 	p.mirror, p.known = mirrorOf(state), 0
 	for n, s := range p.seats {
 		i := slices.IndexFunc(state.Members, func(m bridge.Member) bool { return m.Participant.ID == s.self.ID })
@@ -92,6 +98,7 @@ func (p *presence) follow(to link.Holding, state bridge.State) {
 		}
 		m := state.Members[i]
 		s.self, s.waiting, s.admitted, s.recording = m.Participant, m.Waiting, m.Admitted, m.Records
+		s.knocking = p.mirror.knockingFor(s.self)
 	}
 	p.at, p.local, p.moving = to, false, false
 	idle := len(p.seats) == 0

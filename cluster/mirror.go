@@ -124,11 +124,24 @@ func (m *mirror) applyPeople(e bridge.Event) {
 			m.people[i].Talking = e.On
 		}
 	case bridge.Knocked:
-		m.knocking = without(m.knocking, e.P.ID)
-		if !e.Gone {
-			m.knocking = append(m.knocking, e.P)
-		}
+		m.knocking = withKnock(m.knocking, e)
 	}
+}
+
+// withKnock applies an event to a list of waiting people.
+func withKnock(waiting []bridge.Participant, e bridge.Knocked) []bridge.Participant {
+	if waiting = without(waiting, e.P.ID); e.Gone {
+		return waiting
+	}
+	return append(waiting, e.P)
+}
+
+// knockingFor returns a copy of who waits, or nobody for a participant who may not admit.
+func (m *mirror) knockingFor(self bridge.Participant) []bridge.Participant {
+	if !self.Can.Has(bridge.Admitting) {
+		return nil
+	}
+	return slices.Clone(m.knocking)
 }
 
 // said keeps a message to everybody, as the room does.
@@ -188,10 +201,7 @@ func (m *mirror) snapshot(self bridge.Participant) bridge.Snapshot {
 		Version: m.version, Room: m.room, Self: self,
 		Participants: without(slices.Clone(m.people), self.ID), Chat: slices.Clone(m.chat), Docs: slices.Clone(m.docs), Gone: slices.Clip(m.gone),
 	}
-	s.Room.Members = len(m.people)
-	if self.Can.Has(bridge.Admitting) {
-		s.Knocking = slices.Clone(m.knocking)
-	}
+	s.Room.Members, s.Knocking = len(m.people), m.knockingFor(self)
 	for _, p := range m.pubs {
 		if p.Owner != self.ID {
 			s.Publications = append(s.Publications, p)

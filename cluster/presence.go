@@ -248,7 +248,7 @@ func (p *presence) claims() (claims []bridge.Claim, seats []*seat) {
 // is held.
 func (p *presence) adopt(is bridge.State, seats []*seat, taken func(i int) bool) {
 	now := mirrorOf(is)
-	tell, knocks, late := diffRoom(&p.mirror, &now), diffWaiting(&p.mirror, &now), missedMessages(&p.mirror, &now)
+	tell, late := diffRoom(&p.mirror, &now), missedMessages(&p.mirror, &now)
 	p.mirror, p.known = now, p.at.Epoch
 	for i, s := range seats {
 		if !taken(i) {
@@ -258,11 +258,12 @@ func (p *presence) adopt(is bridge.State, seats []*seat, taken func(i int) bool)
 		}
 		for _, m := range is.Members {
 			if m.Participant.ID == s.self.ID {
-				s.adopt(m, tell, knocks, &p.mirror)
+				s.adopt(m, tell, &p.mirror)
 				s.catchUp(late)
 			}
 		}
 	}
+	p.mirror.live = p.inside()
 }
 
 // drop forgets a presence that has ended.

@@ -124,7 +124,7 @@ func (p *presence) sendAll(stream *link.Stream) {
 		for _, c := range p.calls {
 			if c.on != stream {
 				unsent = append(unsent, c)
-				c.on = stream
+				c.on, c.seat.early = stream, nil // a join that is asked again gets a new snapshot
 			}
 		}
 		if len(unsent) == 0 {

@@ -25,6 +25,7 @@ type seat struct {
 	waiting   bool
 	admitted  bool
 	watches   map[bridge.PublicationID]string // what it receives, and the layer it wants
+	knocking  []bridge.Participant            // who waits, as this client was told: only those who may admit are
 	recording bool
 	lastSaid  bridge.MessageID
 	over      error
@@ -249,11 +250,14 @@ func (s *seat) note(e bridge.Event) {
 	case bridge.Knocked:
 		if e.P.ID == s.self.ID {
 			s.self, s.waiting, s.admitted = e.P, true, false
+		} else {
+			s.knocking = withKnock(s.knocking, e)
 		}
 	case bridge.Admitted:
 		s.admitted = true
 	case bridge.Entered:
 		s.self, s.waiting, s.admitted = e.At.Self, false, false
+		s.knocking = slices.Clone(e.At.Knocking)
 	case bridge.Talking:
 		if e.ID == s.self.ID {
 			s.self.Talking = e.On
@@ -269,11 +273,12 @@ func (s *seat) note(e bridge.Event) {
 	}
 }
 
-// adopt tells the client what is different about the room, tell and knocks, and about
+// adopt tells the client what is different about the room (tell), about who waits, and about
 // itself. The mutex is held.
-func (s *seat) adopt(m bridge.Member, tell, knocks []bridge.Event, now *mirror) {
-	was, self := s.waiting, s.self
+func (s *seat) adopt(m bridge.Member, tell []bridge.Event, now *mirror) {
+	was, self, knocking := s.waiting, s.self, s.knocking
 	s.self, s.waiting, s.admitted = m.Participant, m.Waiting, m.Admitted
+	s.knocking = now.knockingFor(s.self)
 	switch {
 	case was && !m.Waiting:
 		s.tell(bridge.Entered{At: now.snapshot(s.self)})
@@ -290,10 +295,8 @@ func (s *seat) adopt(m bridge.Member, tell, knocks []bridge.Event, now *mirror) 
 	for _, e := range tell {
 		s.tell(e)
 	}
-	if s.self.Can.Has(bridge.Admitting) {
-		for _, e := range knocks {
-			s.tell(e)
-		}
+	for _, e := range diffWaiting(knocking, s.knocking) {
+		s.tell(e)
 	}
 }
 
