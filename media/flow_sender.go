@@ -24,6 +24,7 @@ type sender struct {
 	track      *forward.Track // nil: carries nothing
 	up         bool           // live has been told the down
 	named      bool           // its tracks have streams of their own
+	spent      bool           // such a track has ended: the next needs another sender
 	missed     bool           // a mismatch has been told
 	sub        layer.Subscription
 }

@@ -51,6 +51,7 @@ type peer struct {
 	lines     []*line
 	receives  []*receive
 	sends     []*send
+	replaced  int // senders; see reuse
 }
 
 // line is an m-line of sound or picture.

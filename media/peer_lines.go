@@ -61,7 +61,7 @@ func (p *peer) planSend(s *send, n *need) {
 // transceivers gives lines what they lack of Pion's.
 func (p *peer) transceivers() error {
 	for i, l := range p.lines {
-		if l.send != nil && l.out == nil {
+		if l.send != nil && (l.out == nil || l.out.spent) {
 			if err := p.addSender(l); err != nil {
 				return err
 			}
@@ -108,13 +108,29 @@ func (p *peer) addSender(l *line) (err error) {
 	}
 	encoding := sender.GetParameters().Encodings[0]
 	out.begin(uint32(encoding.SSRC), uint32(encoding.RTX.SSRC))
+	if l.out != nil {
+		l.out.detach()
+		out.down.CountFrom(l.out.down.Stats())
+	}
 	l.out = out
 	p.attach(l, l.send)
 	return nil
 }
 
-// reuse gives a sender to a line that had none.
+// maxReplaced bounds the SRTP state of replaced senders, which stays in case an SSRC is drawn again.
+const maxReplaced = 4096
+
+// reuse gives a sender to a line that had none, or whose own is spent: libwebrtc does not play
+// a track that comes on the SSRC which its m-line had before it was inactive.
 func (p *peer) reuse(l *line, out *sender) (*webrtc.RTPSender, error) {
+	if old := l.tr.Sender(); old != nil {
+		if p.replaced++; p.replaced > maxReplaced {
+			return nil, bridge.Errorf(bridge.TooMany, "m-lines were reused %d times: the client needs a new connection", maxReplaced)
+		}
+		if err := old.Stop(); err != nil {
+			return nil, err
+		}
+	}
 	sender, err := p.api.NewRTPSender(out, p.pc.SCTP().Transport())
 	if err != nil {
 		return nil, err

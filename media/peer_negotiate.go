@@ -151,18 +151,13 @@ func (p *peer) describe(ctx context.Context, d webrtc.SessionDescription) (strin
 	if p.flow.link != nil {
 		p.flow.link.SetCredentials(sdp.Credentials(d.SDP))
 	}
-	gathered := webrtc.GatheringCompletePromise(p.pc)
 	if err := p.pc.SetLocalDescription(d); err != nil {
 		return "", fmt.Errorf("set own description: %w", err)
 	}
 	text := d.SDP
 	if !p.cfg.Trickle {
-		select {
-		case <-gathered:
-		case <-ctx.Done():
-			return "", ctx.Err()
-		case <-p.quit:
-			return "", errClosed()
+		if err := p.awaitCandidates(ctx); err != nil {
+			return "", err
 		}
 		text = p.pc.LocalDescription().SDP
 	}
@@ -171,6 +166,29 @@ func (p *peer) describe(ctx context.Context, d webrtc.SessionDescription) (strin
 		return "", err
 	}
 	return sdp.Bitrate(text, int(p.flow.maxBitrate.Load())), nil
+}
+
+// awaitCandidates waits until ours are gathered. The state decides, not Pion's promise: that can
+// miss the end of a gathering that has already begun, as it has after an ICE restart. And a
+// description that is ready goes out even if a busy machine has used up the time of ctx.
+func (p *peer) awaitCandidates(ctx context.Context) error {
+	changed := make(chan struct{}, 1)
+	p.pc.OnICEGatheringStateChange(func(webrtc.ICEGatheringState) {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})
+	for p.pc.ICEGatheringState() != webrtc.ICEGatheringStateComplete {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-p.quit:
+			return errClosed()
+		}
+	}
+	return nil
 }
 
 // setMaxBitrate limits each video of the client, in bit/s; 0: the engine's limit.

@@ -130,9 +130,10 @@ func enableAudioNACK(m *sdp.MediaDescription) {
 }
 
 // numbers reports whether we may number the packets of a line for the whole transport:
-// of pictures only, and of those that are repeated in a stream of their own.
+// of pictures only, and of those that are repeated in a stream of their own. An idle line keeps
+// the option, because Chromium does not offer again what an answer has left out.
 func (l sdpLine) numbers(m *sdp.MediaDescription) bool {
-	return m.MediaName.Media == "video" && l.repair != 0
+	return m.MediaName.Media == "video" && (l.repair != 0 || !l.send)
 }
 
 func direction(recv, send bool) string {

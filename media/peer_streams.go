@@ -273,6 +273,7 @@ func (s *send) free(n *need) {
 		l.send = nil
 		if l.out != nil {
 			l.out.detach()
+			l.out.spent = l.out.named
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package media_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -17,15 +18,16 @@ func TestStreamsOfTheirOwn(t *testing.T) {
 	as := func(name string, noAudio, noVideo bool) bridge.SendOptions {
 		return bridge.SendOptions{NoAudio: noAudio, NoVideo: noVideo, Streams: [2]string{name + "|sound", name + "|picture"}}
 	}
-	offers := func(lines int, has, not string) {
+	offers := func(lines int, has, not string) string {
 		t.Helper()
 		offer, _ := serverOffers(ctx, t, s, c)
 		if n := strings.Count(offer, "\nm="); n != lines || !strings.Contains(offer, has) || not != "" && strings.Contains(offer, not) {
 			t.Errorf("%d m-lines, want %d, with %q and not %q:\n%s", n, lines, has, not, offer)
 		}
+		return offer
 	}
 	must(t, s.Send(a.id, as("one", false, true)))
-	offers(1, "msid:one|sound ", "picture")
+	ssrc := regexp.MustCompile(`a=ssrc:\d+ `).FindString(offers(1, "msid:one|sound ", "picture"))
 	must(t, c.WaitAudio(ctx, "one|sound"))
 	must(t, s.Send(a.id, as("one", false, false)))
 	offers(2, "msid:one|picture ", "")
@@ -40,7 +42,7 @@ func TestStreamsOfTheirOwn(t *testing.T) {
 	offers(4, "a=recvonly", "msid:")
 	offers(4, "a=recvonly", "msid:")
 	must(t, s.Send(a.id, as("three", false, false)))
-	offers(4, "msid:three|sound ", "")
+	offers(4, "msid:three|sound ", ssrc) // libwebrtc would not play it
 	must(t, c.WaitVideo(ctx, "three|picture", 5))
 	must(t, c.WaitAudio(ctx, "three|sound"))
 }

@@ -44,3 +44,10 @@ func (d *Down) Report(now int64) (ts, packets, octets uint32, ok bool) {
 	}
 	return ts, uint32(c.Packets - c.Repeated), uint32(c.Bytes - c.RepeatedBytes), true
 }
+
+// CountFrom continues the counters of a Down that this one replaces, so that sums never fall.
+func (d *Down) CountFrom(s DownStats) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.counts = s
+}
