@@ -179,7 +179,7 @@ func (s *Server) lobby() (http.Handler, error) {
 		return http.NotFoundHandler(), nil
 	}
 	c := lobby.Config{
-		Version: s.version,
+		Version: s.version, Dev: s.cfg.Dev,
 		Dialects: func() []lobby.Dialect {
 			var out []lobby.Dialect
 			for i, e := range s.entries {

@@ -28,6 +28,8 @@ type Config struct {
 	Ways func(r *http.Request, room bridge.RoomID) []Way
 	// Version is told to the page.
 	Version string
+	// Dev tells the page of development mode, in which it signs LiveKit's tokens itself.
+	Dev bool
 }
 
 // Dialect is one that a visitor may choose.
@@ -149,7 +151,8 @@ func (c Config) server(w http.ResponseWriter, r *http.Request) {
 		Version  string    `json:"version"`
 		Dialects []Dialect `json:"dialects"`
 		Rooms    []string  `json:"rooms"`
-	}{c.Version, []Dialect{}, []string{}}
+		Dev      bool      `json:"development"`
+	}{c.Version, []Dialect{}, []string{}, c.Dev}
 	for _, d := range c.Dialects() {
 		if Speaks(d.Name) {
 			out.Dialects = append(out.Dialects, d)

@@ -150,7 +150,7 @@ func TestOnlyDialectsThatThePageSpeaksAreOffered(t *testing.T) {
 	if len(out.Dialects) != 1 || out.Dialects[0].Name != "ahoy" || out.Dialects[0].Path != "/ahoy/" || len(out.Rooms) != 1 {
 		t.Errorf("%+v", out)
 	}
-	for name, want := range map[string]bool{"ahoy": true, "k3k": true, "spreed": true, "nkmedia": true, "asn": true, "asnmedia": false, "k3kmedia": false, "nkcalls": false, "esperanto": false, "lobby": false, "panel": false, "../lobby": false} {
+	for name, want := range map[string]bool{"ahoy": true, "k3k": true, "spreed": true, "nkmedia": true, "asn": true, "livekit": true, "asnmedia": false, "k3kmedia": false, "nkcalls": false, "esperanto": false, "lobby": false, "panel": false, "../lobby": false} {
 		if Speaks(name) != want {
 			t.Errorf("Speaks(%q) = %v", name, !want)
 		}

@@ -22,7 +22,8 @@ type habits struct {
 	kicks  bool   // where there is no password, it removes others
 }
 
-// dialects are all that the lobby speaks.
+// dialects are the legacy ones. The lobby speaks LiveKit's, too, but a sixth tab in each meeting is
+// too much for two cores: see TestLobbyLiveKit.
 var dialects = map[string]habits{
 	"ahoy":    {name: "Anna", shares: true, told: true},
 	"asn":     {name: "Greta", shares: true, told: true},
@@ -32,7 +33,12 @@ var dialects = map[string]habits{
 }
 
 // habits returns those of the guest's dialect.
-func (g *guest) habits() habits { return dialects[g.dialect] }
+func (g *guest) habits() habits {
+	if g.dialect == "livekit" {
+		return habits{shares: true, told: true}
+	}
+	return dialects[g.dialect]
+}
 
 // TestLobby lets two browsers meet in pairs of dialects: each decodes the other's
 // picture and sound and shows the other's words, where both have a chat.
@@ -53,7 +59,7 @@ func TestLobby(t *testing.T) {
 	}
 }
 
-// TestMeeting lets browsers meet in one room, one for each dialect that the lobby
+// TestMeeting lets browsers meet in one room, one for each legacy dialect that the lobby
 // speaks: each decodes the pictures of all others, hears them and, where its protocol
 // has a chat, reads them; a screen, a mute and a camera that is off reach all others,
 // and a moderator removes somebody. On the second engine, those have the one cipher of
@@ -69,8 +75,8 @@ func TestMeeting(t *testing.T) {
 			for j, dialect := range slices.Sorted(maps.Keys(dialects)) {
 				all = append(all, attend(t, n, dialect, ciphers[(i+j)%len(ciphers)]))
 			}
-			if offered := eval[int](all[0], `document.querySelectorAll("[name=dialect]").length`); offered != len(all) {
-				t.Fatalf("the lobby speaks %d dialects, %d are here", offered, len(all))
+			if offered := eval[int](all[0], `document.querySelectorAll("[name=dialect]").length`); offered != len(all)+1 {
+				t.Fatalf("the lobby speaks %d dialects, want LiveKit's and the %d that are here", offered, len(all))
 			}
 			meeting(all, tt.turns)
 		})

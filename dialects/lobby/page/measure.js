@@ -3,12 +3,12 @@
 // measure reads the inbound streams of each participant.
 export async function measure(client) {
   const out = new Map(); // id → {frames, audioEnergy, packets…}
-  for (const { id, pc } of client.connections()) {
+  for (const { id, pc, receivers = [pc] } of client.connections()) {
     const m = out.get(id) || { frames: 0, width: 0, height: 0, audioEnergy: 0, audioPackets: 0, audioBytes: 0, videoPackets: 0, state: "" };
     m.state = pc.connectionState;
-    let report;
-    try { report = await pc.getStats(); } catch { continue; }
-    for (const s of report.values()) {
+    let reports;
+    try { reports = await Promise.all(receivers.map((r) => r.getStats())); } catch { continue; }
+    for (const s of reports.flatMap((r) => [...r.values()])) {
       if (s.type !== "inbound-rtp") continue;
       if (s.kind === "video") {
         m.frames += s.framesDecoded || 0;
