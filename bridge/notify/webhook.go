@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -67,6 +66,8 @@ type Event struct {
 	Type   string    `json:"type"`
 	At     time.Time `json:"at"`
 	Data   any       `json:"data"`
+
+	body []byte // posted instead, to an Endpoint
 }
 
 // Webhooks posts what happens in rooms, to each program in order. Close ends it; what waits
@@ -93,6 +94,7 @@ type Webhooks struct {
 type hook struct {
 	Webhook
 	queue chan Event
+	sign  func(http.Header, []byte) error // of an Endpoint; nil: Standard Webhooks
 }
 
 // WebhookStats is what was counted: events that a program has taken, that were given up, and
@@ -111,7 +113,7 @@ func newWebhooks(all []Webhook, log *slog.Logger, pauses []time.Duration) *Webho
 	}}
 	w.ctx, w.stop = context.WithCancel(context.Background())
 	for _, one := range all {
-		h := hook{one, make(chan Event, hookQueue)}
+		h := hook{Webhook: one, queue: make(chan Event, hookQueue)}
 		w.hooks = append(w.hooks, h)
 		w.tasks.Go(func() { w.post(h) })
 	}
@@ -165,7 +167,7 @@ func (w *Webhooks) post(h hook) {
 
 // deliver posts an event until it is taken, refused for good, or too old.
 func (w *Webhooks) deliver(h hook, e Event) {
-	body, err := json.Marshal(e)
+	body, err := e.encode()
 	if err != nil {
 		w.failed.Add(1)
 		return
@@ -195,11 +197,15 @@ func (w *Webhooks) try(h hook, e Event, attempt int, id string, body []byte) (fi
 	if err != nil {
 		return true, err
 	}
-	at := strconv.FormatInt(time.Now().Unix(), 10)
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("Webhook-Id", id)
-	r.Header.Set("Webhook-Timestamp", at)
-	r.Header.Set("Webhook-Signature", "v1,"+Sign(h.Secret, id, at, body))
+	if h.sign == nil {
+		at := strconv.FormatInt(time.Now().Unix(), 10)
+		r.Header.Set("Content-Type", "application/json")
+		r.Header.Set("Webhook-Id", id)
+		r.Header.Set("Webhook-Timestamp", at)
+		r.Header.Set("Webhook-Signature", "v1,"+Sign(h.Secret, id, at, body))
+	} else if err := h.sign(r.Header, body); err != nil {
+		return true, err
+	}
 	if w.Trace != nil {
 		done := w.Trace(r, e, attempt)
 		defer func() { done(err) }()

@@ -107,6 +107,8 @@ func (p *peering) exports(who bridge.Participant) bool {
 	switch {
 	case p.server.Export == exportNone || who.Kind.Hidden():
 		return false
+	case who.Attrs[attrVia] != "": // two Dragomans that name each other would pass it back and forth for ever
+		return false
 	case theirs && (!p.server.Transit || server == p.server.Name || slices.Contains(pathOf(who.Attrs), p.room.f.cfg.Cluster)):
 		return false
 	case p.server.Export == exportPublishers:

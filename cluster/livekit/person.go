@@ -26,6 +26,9 @@ const (
 	attrCamera    = "livekit.camera"    // of several, the SID of the first
 )
 
+// attrVia marks the puppets of a federation that has joined our room by the LiveKit dialect.
+const attrVia = "livekit.via"
+
 // maxAttr is how much of an attribute of theirs is taken, in bytes.
 const maxAttr = 1024
 

@@ -78,6 +78,7 @@ type Server struct {
 	counts    map[string]*dialects.Counts
 	router    *dialects.Router
 	taps      *tap.Hub
+	notifiers []dialects.Notifier
 	raw       []rawPort   // what the dialects want besides
 	slots     slots       // connections on all listeners for clients
 	mailer    *lateMailer // nil: no mail server is configured
@@ -201,6 +202,7 @@ func (s *Server) mount(entries []all.Entry) error {
 	if s.router, err = dialects.NewRouter(routes, page); err != nil {
 		return err
 	}
+	s.notifiers = notifiers(routes)
 	return errors.Join(s.checkRecordings(), s.rawPorts(routes))
 }
 

@@ -178,12 +178,17 @@ func (t *seat) saidBy(ctx context.Context, e bridge.Said) error {
 		if err := t.introduce(ctx, m); err != nil {
 			return err
 		}
+	} else if t.federates() {
+		return nil // see sees
 	}
 	return t.data.tell(e)
 }
 
-// remember tells what was said before the client came.
+// remember tells what was said before the client came. A federation would say it all again.
 func (d *data) remember(chat []bridge.Said) {
+	if d.t.federates() {
+		return
+	}
 	for _, e := range chat {
 		if err := d.tell(e); err != nil {
 			d.t.s.c.Log.Debug("an old message is lost", "err", err)

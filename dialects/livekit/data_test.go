@@ -16,27 +16,26 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
 	dialect "dragoman/dialects/livekit"
+	"dragoman/e2e/dialecttest"
 )
 
 // peer is the connection on which the server tells a client something.
 func (p *person) peer() *bridgetest.Peer {
-	p.w.t.Helper()
-	for _, peer := range p.w.media.Peers() {
-		for _, m := range p.w.rooms.Rooms() {
-			if peer.Config.Room == m && len(peer.Config.Lossy) == 1 && peer.Config.Owner.String() == p.id() && !peer.Closed() {
-				return peer
-			}
+	p.w.T.Helper()
+	for _, peer := range p.w.Engine.Peers() {
+		if len(peer.Config.Lossy) == 1 && peer.Config.Owner.String() == p.id() && !peer.Closed() {
+			return peer
 		}
 	}
-	p.w.t.Fatalf("%s has no connection", p.name)
+	p.w.T.Fatalf("%s has no connection", p.name)
 	return nil
 }
 
 // id is the client's in the room.
 func (p *person) id() string {
-	s, err := p.w.rooms.Join(context.Background(), bridge.JoinRequest{Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator})
+	s, err := p.w.Rooms.Join(context.Background(), bridge.JoinRequest{Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator})
 	if err != nil {
-		p.w.t.Fatal(err)
+		p.w.T.Fatal(err)
 	}
 	defer func() { _ = s.Leave(context.Background(), bridge.ByWish) }() // nobody notices
 	for _, x := range s.At.Participants {
@@ -49,10 +48,10 @@ func (p *person) id() string {
 
 // sends sends a packet.
 func (p *person) sends(label string, packet *livekit.DataPacket) {
-	p.w.t.Helper()
+	p.w.T.Helper()
 	raw, err := proto.Marshal(packet)
 	if err != nil {
-		p.w.t.Fatal(err)
+		p.w.T.Fatal(err)
 	}
 	p.peer().Fire(bridge.PeerMessage{Label: label, Data: raw})
 	calm()
@@ -63,7 +62,7 @@ func (p *person) packets() (all []*livekit.DataPacket) {
 	for _, m := range p.peer().Messages() {
 		packet := &livekit.DataPacket{}
 		if err := proto.Unmarshal(m.Data, packet); err != nil || m.Text {
-			p.w.t.Errorf("%s is sent %q: %v", p.name, m.Data, err)
+			p.w.T.Errorf("%s is sent %q: %v", p.name, m.Data, err)
 		}
 		all = append(all, packet)
 	}
@@ -156,7 +155,7 @@ func TestChat(t *testing.T) {
 		}
 		said := 0
 		_, _ = last[bridge.Said](mo)
-		for _, e := range mo.seen {
+		for _, e := range mo.Seen {
 			if x, ok := e.(bridge.Said); ok && x.Name == "ANN" {
 				said++
 			}
@@ -195,7 +194,7 @@ func TestData(t *testing.T) {
 		if e, told := last[bridge.Data](mo); told {
 			t.Errorf("other dialects are told %+v", e)
 		}
-		before := w.count.Refused.Load()
+		before := w.Env.Counts.Refused.Load()
 		for range 5 {
 			raw, err := proto.Marshal(user("many"))
 			if err != nil {
@@ -204,7 +203,7 @@ func TestData(t *testing.T) {
 			ann.peer().Fire(bridge.PeerMessage{Label: "_lossy", Data: raw})
 		}
 		calm()
-		if n := w.count.Refused.Load() - before; n != 3 {
+		if n := w.Env.Counts.Refused.Load() - before; n != 3 {
 			t.Errorf("%d of 5 packets at once were too many, want 3", n)
 		}
 	}, func(c *dialect.Config) { c.Lossy = 10 })
@@ -321,5 +320,5 @@ func (s signer) Do(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	r.Header.Set("Authorization", "Bearer "+token)
-	return s.w.transport().RoundTrip(r)
+	return dialecttest.HTTPClient(s.w.Local).Transport.RoundTrip(r)
 }

@@ -36,6 +36,7 @@ type visit struct {
 	auto   bool // subscribes to everything by itself
 	back   bool // wants its session again …
 	sid    string
+	via    string               // see attrVia
 	first  *livekit.JoinRequest // of a single connection: what it publishes at once
 }
 
@@ -55,6 +56,7 @@ func (d *server) visit(r *http.Request, v1 bool) (v visit, err error) {
 	if v.room, err = bridge.Normalize(v.Video.Room); err != nil {
 		return v, err
 	}
+	v.via = v.Attributes[attrCluster] // before the client adds its own
 	if text := r.FormValue("join_request"); text != "" {
 		return v, v.readJoin(text)
 	}
@@ -135,6 +137,9 @@ func (d *server) request(v visit, r *http.Request) bridge.JoinRequest {
 		Attrs: map[string]string{attrIdentity: v.Identity, attrSession: rand.Text(), attrKind: cmp.Or(v.Kind, "standard")},
 	}
 	req.Without = (publishing | talking | bridge.Subscribing) &^ permissions(v.Video.ToPermission())
+	if v.via != "" {
+		req.Attrs[attrVia] = v.via
+	}
 	if v.Metadata != "" {
 		req.Attrs[attrMetadata] = v.Metadata
 	}

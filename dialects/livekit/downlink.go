@@ -22,6 +22,7 @@ type downlink struct {
 	names   map[string]place                        // the same, by the ids of the tracks
 	fresh   map[string]bool                         // tracks of which nothing is sent yet
 	has     map[string]string                       // ids of tracks in the last description, by m-line
+	unsure  map[string]bool                         // those of them that the client may not have applied yet; see agreed
 	free    [2]int                                  // m-lines of the last offer that carry nothing, by kind
 	tries   int                                     // to get more of them
 	asked   uint32                                  // id of the last offer
@@ -231,7 +232,7 @@ func (t *seat) answered(ctx context.Context, q *livekit.SessionDescription) erro
 func (d *downlink) begin() {
 	var ready []string
 	for _, sid := range d.has {
-		if d.fresh[sid] {
+		if d.fresh[sid] && !d.unsure[sid] {
 			ready = append(ready, sid)
 		}
 	}
@@ -284,11 +285,19 @@ func (d *downlink) require(missing [2]int) error {
 	}})
 }
 
-// agreed takes in what we have answered to an offer of the client's.
+// agreed takes in what we have answered to an offer of the client's. Firefox may never show a
+// track whose packets overtake the answer, so it is asked for one more offer first: that proves
+// that it has applied the answer.
 func (d *downlink) agreed(offer, answer bridge.SDP) error {
-	d.has, d.free = carried(answer), free(offer, answer)
+	before := d.has
+	d.has, d.free, d.unsure = carried(answer), free(offer, answer), map[string]bool{}
+	for mid, sid := range d.has {
+		if before[mid] != sid && fromFirefox(offer) {
+			d.unsure[sid], d.tries = true, 0
+		}
+	}
 	d.begin()
-	if missing, same := d.behind(); !same && d.pending == nil {
+	if missing, same := d.behind(); len(d.unsure) > 0 || !same && d.pending == nil {
 		return d.require(missing)
 	}
 	return nil

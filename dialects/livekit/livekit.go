@@ -12,6 +12,7 @@
 //	downlink  what it gets
 //	chat      text streams, and what else goes over data channels (data.go)
 //	service   RoomService
+//	notifier  webhooks (webhook.go, roomwatch.go)
 package livekit
 
 import (
@@ -37,6 +38,8 @@ type Config struct {
 	Create bool
 	// Packets that may get lost which one client may send within a second, to all or to some. Those above are dropped.
 	Lossy int
+	// Programs that get LiveKit's webhooks: about all rooms, and people of all dialects.
+	Webhooks []Webhook
 }
 
 // Key is an API key.
@@ -69,16 +72,16 @@ func (c Config) Validate() error {
 }
 
 // Dialect is the LiveKit dialect.
-type Dialect struct{}
+type Dialect struct{ webhooks []dialects.Webhook }
 
 // New returns the dialect.
-func New() Dialect { return Dialect{} }
+func New() *Dialect { return &Dialect{} }
 
 // Name implements dialects.Dialect.
-func (Dialect) Name() string { return Name }
+func (*Dialect) Name() string { return Name }
 
 // Subprotocols implements dialects.Dialect: clients ask for none.
-func (Dialect) Subprotocols() []string { return nil }
+func (*Dialect) Subprotocols() []string { return nil }
 
 // server is what all connections and requests have.
 type server struct {
@@ -87,7 +90,7 @@ type server struct {
 }
 
 // Mount implements dialects.Dialect.
-func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
+func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()
 	if err := env.Config(&cfg); err != nil {
 		return err
@@ -100,6 +103,13 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	if len(cfg.Keys) == 0 {
 		env.Log.Info("nobody can join: there is no API key", "set", "dialects.livekit.keys")
+	}
+	for i, w := range cfg.Webhooks {
+		key, err := w.signer(cfg.Keys)
+		if err != nil {
+			return fmt.Errorf("webhooks[%d].%w", i, err)
+		}
+		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Sign: key.sign})
 	}
 	(&server{cfg: cfg, env: env}).mount(mux)
 	return nil

@@ -18,6 +18,7 @@ import (
 
 	"dragoman/bridge"
 	dialect "dragoman/dialects/livekit"
+	"dragoman/e2e/dialecttest"
 )
 
 // TestJoin: what clients rely on when they join (PROTOCOL.md 5.3).
@@ -41,7 +42,7 @@ func TestJoin(t *testing.T) {
 		if len(o.GetMidToTrackId()) != 2 || !strings.Contains(o.GetSdp(), "a=msid:"+j.GetOtherParticipants()[0].GetSid()+"|TR_") {
 			t.Errorf("the offer has %v:\n%s", o.GetMidToTrackId(), o.GetSdp())
 		}
-		if len(w.media.Sending(camera)) != 1 {
+		if len(w.Engine.Sending(camera)) != 1 {
 			t.Error("nothing is sent")
 		}
 		if e, ok := last[bridge.Joined](mo); !ok || e.P.Name != "ANN" || e.P.User != "livekit:ann" || e.P.Role != bridge.Speaker {
@@ -104,6 +105,19 @@ func TestSingle(t *testing.T) {
 		if q := heard(ann, (*livekit.SignalResponse).GetMediaSectionsRequirement); q != nil {
 			t.Errorf("asked for %v, and nothing is missing", q)
 		}
+		// Firefox gets a track only after it has offered once more.
+		camera := mo.publishes(bridge.Camera)
+		firefox := offer("audio 0 -", "video 1 -", "audio 2 -", "video 3 -", "audio 4 -", "video 5 -")
+		firefox.Offer.Sdp = strings.Replace(firefox.Offer.Sdp, "o=-", "o=mozilla", 1)
+		for _, held := range []bool{true, false} {
+			ann.forget()
+			ann.does(firefox)
+			time.Sleep(time.Second) // of synctest: it takes no time
+			wish, _ := w.Engine.Sending(camera)[0].Wish(camera)
+			if asked := heard(ann, (*livekit.SignalResponse).GetMediaSectionsRequirement) != nil; asked != held || wish.NoMore != held {
+				t.Errorf("asked to offer: %t, held back: %t, want %t", asked, wish.NoMore, held)
+			}
+		}
 	})
 }
 
@@ -146,7 +160,7 @@ func TestRefusals(t *testing.T) {
 			if c.token != "" && strings.Contains(string(text), c.token) {
 				t.Errorf("%s: the answer repeats the token", name)
 			}
-			ws, r, err := w.dialer().Dial("ws://dragoman.test/rtc", http.Header{"Authorization": {"Bearer " + c.token}})
+			ws, r, err := dialecttest.Dialer(w.Local).Dial("ws://dragoman.test/rtc", http.Header{"Authorization": {"Bearer " + c.token}})
 			if err == nil {
 				ws.Close()
 			}
@@ -167,7 +181,7 @@ func TestValidate(t *testing.T) {
 			if r := w.get(http.MethodGet, "/rtc/validate?access_token="+token(t, "x"), nil); r.StatusCode != http.StatusOK {
 				t.Errorf("who may come in: %s", r.Status)
 			}
-			if rooms := w.rooms.Rooms(); len(rooms) > 1 {
+			if rooms, _ := w.Rooms.List(w.T.Context()); len(rooms) > 1 {
 				t.Errorf("there are %v", rooms)
 			}
 			w.guest("Mo")
@@ -201,7 +215,7 @@ func TestEnds(t *testing.T) {
 		"the room ends":   {func(_ *world, mo *guest, _ *person) { mo.does(bridge.CloseRoom{}) }, "ROOM_DELETED DISCONNECT"},
 		"the same person": {func(w *world, _ *guest, _ *person) { w.join("ann") }, "DUPLICATE_IDENTITY DISCONNECT"},
 		"no connection": {func(w *world, _ *guest, _ *person) {
-			for _, p := range w.media.Peers() {
+			for _, p := range w.Engine.Peers() {
 				p.Fire(bridge.PeerChanged{State: bridge.PeerFailed})
 			}
 			calm()
@@ -237,7 +251,7 @@ func TestWaitingRoom(t *testing.T) {
 		}
 		e, _ := last[bridge.Knocked](mo)
 		mo.does(bridge.Admit{Target: e.P.ID, OK: true})
-		if who := ann.sees("Mo"); len(who.GetTracks()) != 2 || len(w.media.Sending(camera)) != 1 || !ann.sees("ANN").GetPermission().GetCanPublish() {
+		if who := ann.sees("Mo"); len(who.GetTracks()) != 2 || len(w.Engine.Sending(camera)) != 1 || !ann.sees("ANN").GetPermission().GetCanPublish() {
 			t.Errorf("let in, she sees %v, and is %v", who, ann.sees("ANN"))
 		}
 	})
@@ -310,8 +324,8 @@ func TestFrames(t *testing.T) {
 		calm()
 		ann.mu.Lock()
 		defer ann.mu.Unlock()
-		if !websocket.IsCloseError(ann.end, websocket.CloseNormalClosure) || w.count.Refused.Load() != 1 {
-			t.Errorf("%v, %d refused", ann.end, w.count.Refused.Load())
+		if !websocket.IsCloseError(ann.end, websocket.CloseNormalClosure) || w.Env.Counts.Refused.Load() != 1 {
+			t.Errorf("%v, %d refused", ann.end, w.Env.Counts.Refused.Load())
 		}
 	})
 }

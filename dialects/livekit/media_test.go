@@ -88,7 +88,7 @@ func TestPair(t *testing.T) {
 			}
 			ann.does(&livekit.SignalRequest_Leave{Leave: &livekit.LeaveRequest{}})
 			_, _ = last[bridge.Left](mo)
-			mo.seen = nil
+			mo.Seen = nil
 		}
 	})
 }
@@ -143,7 +143,7 @@ func TestSubscribe(t *testing.T) {
 		mo := w.guest("Mo")
 		ann := w.connect("ann", "/rtc?auto_subscribe=0", token(t, "ann"))
 		camera := mo.publishes(bridge.Camera, bridge.Layer{RID: "q", Width: 320, Height: 180}, bridge.Layer{RID: "h", Width: 640, Height: 360}, bridge.Layer{RID: "f", Width: 1280, Height: 720})
-		if n := len(w.media.Sending(camera)); n != 0 {
+		if n := len(w.Engine.Sending(camera)); n != 0 {
 			t.Errorf("%d get what nobody has asked for", n)
 		}
 		who := ann.sees("Mo")
@@ -154,7 +154,7 @@ func TestSubscribe(t *testing.T) {
 			}})
 		}
 		want(true, picture)
-		to := w.media.Sending(camera)
+		to := w.Engine.Sending(camera)
 		if len(to) != 1 || !to[0].Options(camera).NoAudio || to[0].Options(camera).Streams[bridge.Video] != who.GetSid()+"|"+picture {
 			t.Fatalf("the picture alone is %+v", to)
 		}
@@ -184,7 +184,7 @@ func TestSubscribe(t *testing.T) {
 			t.Errorf("with sound the offer has %v", o.GetMidToTrackId())
 		}
 		want(false, sound, picture)
-		if o := heard(ann, (*livekit.SignalResponse).GetOffer); len(o.GetMidToTrackId()) != 0 || len(w.media.Sending(camera)) != 0 {
+		if o := heard(ann, (*livekit.SignalResponse).GetOffer); len(o.GetMidToTrackId()) != 0 || len(w.Engine.Sending(camera)) != 0 {
 			t.Errorf("without both the offer has %v", o.GetMidToTrackId())
 		}
 	})

@@ -2,61 +2,44 @@ package livekit
 
 import (
 	"context"
-	"reflect"
 	"slices"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
-// renderer tells the client of one type of event.
-type renderer func(*seat, context.Context, bridge.Event) error
+// renderers has the events that a seat acts on. README.md lists the others.
+var renderers = dialects.NewRenderers(
+	dialects.On((*seat).roomChanged),
+	dialects.On((*seat).recording),
+	dialects.On((*seat).ended),
+	dialects.On((*seat).relocated),
+	dialects.On((*seat).kicked),
+	dialects.On((*seat).joined),
+	dialects.On((*seat).left),
+	dialects.On((*seat).knocked),
+	dialects.On((*seat).admitted),
+	dialects.On((*seat).entered),
+	dialects.On((*seat).changed),
+	dialects.On((*seat).published),
+	dialects.On((*seat).republished),
+	dialects.On((*seat).unpublished),
+	dialects.On((*seat).talks),
+	dialects.On((*seat).rated),
+	dialects.On((*seat).muteAsked),
+	dialects.On((*seat).saidBy),
+	dialects.On((*seat).told),
+	dialects.On((*seat).peerChanged),
+	dialects.On((*seat).peerNegotiate),
+	dialects.On((*seat).peerChannel),
+	dialects.On((*seat).peerMessage),
+)
 
-// renderers has every event that clients are told of, in whatever words. README.md says what
-// becomes of the others.
-var renderers = map[reflect.Type]renderer{
-	reflect.TypeFor[bridge.RoomChanged]():        on((*seat).roomChanged),
-	reflect.TypeFor[bridge.Recording]():          on((*seat).recording),
-	reflect.TypeFor[bridge.Ended]():              on((*seat).ended),
-	reflect.TypeFor[bridge.Relocated]():          on((*seat).relocated),
-	reflect.TypeFor[bridge.Kicked]():             on((*seat).kicked),
-	reflect.TypeFor[bridge.Joined]():             on((*seat).joined),
-	reflect.TypeFor[bridge.Left]():               on((*seat).left),
-	reflect.TypeFor[bridge.Knocked]():            on((*seat).knocked),
-	reflect.TypeFor[bridge.Admitted]():           on((*seat).admitted),
-	reflect.TypeFor[bridge.Entered]():            on((*seat).entered),
-	reflect.TypeFor[bridge.Changed]():            on((*seat).changed),
-	reflect.TypeFor[bridge.Published]():          on((*seat).published),
-	reflect.TypeFor[bridge.PublicationChanged](): on((*seat).republished),
-	reflect.TypeFor[bridge.Unpublished]():        on((*seat).unpublished),
-	reflect.TypeFor[bridge.Talking]():            on((*seat).talks),
-	reflect.TypeFor[bridge.MuteAsked]():          on((*seat).muteAsked),
-	reflect.TypeFor[bridge.Said]():               on((*seat).saidBy),
-	reflect.TypeFor[bridge.Data]():               on((*seat).told),
-	reflect.TypeFor[bridge.PeerChanged]():        on((*seat).peerChanged),
-	reflect.TypeFor[bridge.PeerNegotiate]():      on((*seat).peerNegotiate),
-	reflect.TypeFor[bridge.PeerChannel]():        on((*seat).peerChannel),
-	reflect.TypeFor[bridge.PeerMessage]():        on((*seat).peerMessage),
-}
-
-func on[E bridge.Event](f func(*seat, context.Context, E) error) renderer {
-	return func(t *seat, ctx context.Context, e bridge.Event) error {
-		if own, ok := e.(E); ok {
-			return f(t, ctx, own)
-		}
-		return nil
-	}
-}
-
-// event tells the client of an event.
-func (t *seat) event(ctx context.Context, e bridge.Event) error {
-	if tell := renderers[reflect.TypeOf(e)]; tell != nil {
-		return tell(t, ctx, e)
-	}
-	return nil
-}
+// event renders a room event for the client.
+func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
 
 func (t *seat) roomChanged(_ context.Context, e bridge.RoomChanged) error {
 	before := t.room
@@ -101,7 +84,7 @@ func (t *seat) kicked(context.Context, bridge.Kicked) error {
 const nameTime = 1500 * time.Millisecond
 
 func (t *seat) joined(_ context.Context, e bridge.Joined) error {
-	if e.P.Kind.Hidden() {
+	if !t.sees(e.P) {
 		return nil
 	}
 	m := &member{}

@@ -11,7 +11,7 @@ import (
 
 // Requests names all that clients can ask: by the path, by the name in SignalRequest, by the
 // name in DataPacket after "data", and the calls of RoomService.
-func (Dialect) Requests() []string {
+func (*Dialect) Requests() []string {
 	var routes dialects.Patterns
 	(&server{}).mount(&routes)
 	all := []string(routes)

@@ -139,7 +139,11 @@ func (t *seat) resume(ctx context.Context) error {
 	if err := t.tellRoom(); err != nil {
 		return err
 	}
+	t.up.watching = false
+	t.up.watchDemand()
+	t.watchQuality(bridge.Usage{}, 0)
 	for _, x := range t.up.tracks {
+		x.told.layers = 0                               // the last update may have been lost
 		if err := t.up.release(ctx, x.of); err != nil { // the old connection's timers are gone
 			return err
 		}

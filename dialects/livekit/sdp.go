@@ -53,8 +53,12 @@ func (l *line) read(text string) {
 				l.rids = append(l.rids, strings.TrimPrefix(rid, "~"))
 			}
 		}
+		// Browsers offer the lowest first, the Rust core the best.
+		slices.SortStableFunc(l.rids, func(a, b string) int { return slices.Index(ridsByQuality, a) - slices.Index(ridsByQuality, b) })
 	}
 }
+
+func fromFirefox(s bridge.SDP) bool { return strings.Contains(string(s), "\no=mozilla") }
 
 // kinds are what descriptions call tracks.
 var kinds = [...]string{bridge.Audio: "audio", bridge.Video: "video"}

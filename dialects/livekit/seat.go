@@ -80,6 +80,7 @@ func (t *seat) welcome(ctx context.Context) error {
 		return err
 	}
 	t.data.remember(at.Chat)
+	t.watchQuality(bridge.Usage{}, 0)
 	if err := t.down.reviewAll(ctx); err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ func (t *seat) refresh(context.Context) error {
 	p.CanUpdateMetadata, p.Hidden, p.Recorder, p.Agent = t.describes, grant.Hidden, grant.Recorder, grant.Agent //nolint:staticcheck // old clients read it
 	grant.UpdateFromPermission(p)
 	grant.RoomAdmin = grant.RoomAdmin && t.self.Role == bridge.Moderator
-	token, err := t.s.renew(t.me, grant)
+	token, err := t.s.renew(t.me, grant, t.federates())
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,9 @@
 package livekit
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -195,7 +197,7 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 				}
 				c := bridge.Mute{Targets: []bridge.ParticipantID{p.ID}, Source: pub.Source, Track: track, Force: q.GetMuted(), Off: !q.GetMuted()}
 				err := x.Do(ctx, c)
-				if err == nil && q.GetMuted() && p.Dialect == Name {
+				if err == nil && q.GetMuted() && native(p) {
 					c.Force, c.Off = false, true
 					err = x.Do(ctx, c)
 				}
@@ -221,9 +223,14 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 			}
 			out.Permission = may
 		}
-		if p.Dialect != Name && (q.GetName() != "" || q.GetMetadata() != "" || len(q.GetAttributes()) > 0) {
+		if !native(p) && (q.GetName() != "" || q.GetMetadata() != "" || len(q.GetAttributes()) > 0) {
 			return bridge.Errorf(bridge.NotSupported, "people of other dialects say themselves what they are called")
 		}
+		// The seat applies these in a moment. Programs expect them in the answer.
+		out.Name, out.Metadata = cmp.Or(q.GetName(), out.Name), cmp.Or(q.GetMetadata(), out.Metadata)
+		out.Attributes = maps.Collect(maps.All(out.Attributes))
+		maps.Copy(out.Attributes, q.GetAttributes())
+		maps.DeleteFunc(out.Attributes, func(_, value string) bool { return value == "" })
 		raw, err := proto.Marshal(q)
 		if err != nil {
 			return err
@@ -236,7 +243,7 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 // UpdateSubscriptions implements livekit.RoomService.
 func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubscriptionsRequest) (*livekit.UpdateSubscriptionsResponse, error) {
 	return &livekit.UpdateSubscriptionsResponse{}, s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
-		if p.Dialect != Name {
+		if !native(p) {
 			return bridge.Errorf(bridge.NotSupported, "people of other dialects choose themselves what they get")
 		}
 		raw, err := proto.Marshal(q)

@@ -78,10 +78,14 @@ func (d *server) open(token string) (p pass, err error) {
 const refreshTime = 5 * time.Minute
 
 // renew signs a token with which a client comes back as what it is now.
-func (p pass) renew(m *member, grant *auth.VideoGrant) (string, error) {
+func (p pass) renew(m *member, grant *auth.VideoGrant, federates bool) (string, error) {
 	who := m.who()
+	attributes := who.attributes()
+	if !federates {
+		delete(attributes, attrCluster) // a client must not get its own claim signed
+	}
 	return auth.NewAccessToken(p.key.Key, string(p.key.Secret)).SetIdentity(p.Identity).SetName(who.name).SetMetadata(who.metadata).
-		SetAttributes(who.attributes()).SetKind(p.GetParticipantKind()).SetVideoGrant(grant).
+		SetAttributes(attributes).SetKind(p.GetParticipantKind()).SetVideoGrant(grant).
 		SetValidFor(max(2*refreshTime, time.Until(p.expires))).ToJWT()
 }
 

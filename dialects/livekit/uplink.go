@@ -19,6 +19,9 @@ type uplink struct {
 	peer   bridge.Peer // nil: nothing was offered yet
 	tracks []*track    // in the order in which they were announced
 	loose  []line      // m-lines that send, and no track is known for
+
+	watching bool // a look at the demand is due
+	firefox  bool
 }
 
 // track is one that the client has announced.
@@ -29,6 +32,7 @@ type track struct {
 	of   *stream
 	mid  string // of its m-line; empty: not offered yet
 	rids []string
+	told demand
 }
 
 // stream is a publication: what one may send of one source, sound and picture.
@@ -121,6 +125,7 @@ func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
 	}
 	x.info.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: x.info.MimeType, Cid: q.GetCid(), Layers: q.GetLayers()}}
 	u.tracks = append(u.tracks, x)
+	u.watchDemand()
 	return x, nil
 }
 
@@ -176,6 +181,7 @@ func (u *uplink) answer(ctx context.Context, offer bridge.SDP) (bridge.SDP, erro
 	if err := u.connect(ctx); err != nil {
 		return "", err
 	}
+	u.firefox = fromFirefox(offer)
 	return u.peer.Answer(ctx, offer)
 }
 

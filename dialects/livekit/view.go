@@ -20,10 +20,14 @@ import (
 const (
 	attrIdentity = "livekit.identity"
 	attrKind     = "livekit.kind"
+	attrVia      = "livekit.via" // the cluster whose federation has signed the token; ours does not export such a seat
 	attrSession  = "livekit/session"
 	attrMetadata = "livekit/metadata"
 	attrOwn      = "livekit/own/" // before the names of the attributes that clients know
 )
+
+// attrCluster is the attribute by which the tokens of a federation name its cluster.
+const attrCluster = "bridge.cluster"
 
 // attrHand is the attribute by which clients are told of a raised hand, in milliseconds
 // since 1970, and may raise one.
@@ -65,7 +69,7 @@ func personOf(p bridge.Participant) person {
 		id: p.ID, sid: participantSID(p), identity: foreign + p.ID.String(), name: p.Name, metadata: p.Attrs[attrMetadata],
 		only: p.Attrs[attrOnly], kind: kindOf(p), can: p.Can, joined: p.Joined.UnixMilli(),
 	}
-	if p.Dialect == Name && p.Kind != bridge.Federated {
+	if native(p) {
 		who.identity = cmp.Or(p.Attrs[attrIdentity], who.identity)
 	}
 	own := map[string]string{}
@@ -92,6 +96,19 @@ func (p person) attributes() (all map[string]string) {
 	return all
 }
 
+// native reports whether somebody is a client of this dialect. People whom a federation seats
+// have its name, too.
+func native(p bridge.Participant) bool { return p.Dialect == Name && p.Kind != bridge.Federated }
+
+// federates reports whether the client is another Dragoman.
+func (t *seat) federates() bool { return t.self.Attrs[attrVia] != "" }
+
+// sees reports whether the client is told of somebody. Another Dragoman does not get those whom
+// this one has imported: two that name each other would import them back and forth for ever.
+func (t *seat) sees(p bridge.Participant) bool {
+	return !p.Kind.Hidden() && (p.Kind != bridge.Federated || !t.federates())
+}
+
 // look takes in the room as it is.
 func (t *seat) look(at bridge.Snapshot) {
 	versions := t.members
@@ -100,7 +117,7 @@ func (t *seat) look(at bridge.Snapshot) {
 	t.me.take(at.Self)
 	t.members[at.Self.ID] = t.me
 	for _, p := range at.Participants {
-		if !p.Kind.Hidden() {
+		if t.sees(p) {
 			m := &member{}
 			m.take(p)
 			t.members[p.ID] = m
@@ -167,16 +184,20 @@ func (p person) info(pubs []bridge.Publication) *livekit.ParticipantInfo {
 // gone is a member who has left.
 func (t *seat) gone(m *member, why bridge.Reason) *livekit.ParticipantInfo {
 	i := t.info(m)
-	i.State, i.Tracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, livekit.DisconnectReason_CLIENT_INITIATED
+	i.State, i.Tracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, disconnectReason(why)
+	return i
+}
+
+func disconnectReason(why bridge.Reason) livekit.DisconnectReason {
 	switch why {
 	case bridge.ByModerator:
-		i.DisconnectReason = livekit.DisconnectReason_PARTICIPANT_REMOVED
+		return livekit.DisconnectReason_PARTICIPANT_REMOVED
 	case bridge.ByLoss, bridge.TooSlow:
-		i.DisconnectReason = livekit.DisconnectReason_CONNECTION_TIMEOUT
+		return livekit.DisconnectReason_CONNECTION_TIMEOUT
 	case bridge.ByMove:
-		i.DisconnectReason = livekit.DisconnectReason_MIGRATION
+		return livekit.DisconnectReason_MIGRATION
 	}
-	return i
+	return livekit.DisconnectReason_CLIENT_INITIATED
 }
 
 // sourceOf is what LiveKit calls a track of a publication.

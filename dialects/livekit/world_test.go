@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -21,22 +19,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
-	"dragoman/dialects"
 	dialect "dragoman/dialects/livekit"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 )
 
 // world is a node in memory, with media that a test scripts.
-type world struct {
-	*transcript.Local
-	t     *testing.T
-	rooms *bridge.Local
-	media *bridgetest.Media
-	count dialects.Counts
-}
+type world struct{ *dialecttest.World }
 
 // shelf is a store that has tickets only.
 type shelf struct {
@@ -73,25 +63,12 @@ func (s *shelf) Take(_ context.Context, ticket bridge.Secret) ([]byte, error) {
 func inBubble(t *testing.T, f func(w *world), configure ...func(*dialect.Config)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, media: &bridgetest.Media{Connects: true}}
-		w.rooms = bridge.NewLocal(bridge.LocalConfig{Media: w.media})
-		mux := http.NewServeMux()
-		err := dialect.New().Mount(mux, dialects.Env{
-			Host: w.rooms, Gate: gate.Open{}, Dev: true, Store: &shelf{all: map[bridge.Secret][]byte{}}, Log: slog.New(slog.DiscardHandler),
-			IDs: dialects.NewIDs([]byte("a key of this test, and no other")), Counts: &w.count,
-			Config: func(into any) error {
-				for _, f := range configure {
-					f(into.(*dialect.Config))
-				}
-				return nil
-			},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.Local = transcript.Handler(mux)
+		w := &world{dialecttest.New(t, dialecttest.Options{})}
+		w.Engine.Connects = true
+		w.Env.Dev, w.Env.Store, w.Env.Config = true, &shelf{all: map[bridge.Secret][]byte{}}, dialecttest.Section(configure...)
+		w.Open(dialect.New())
 		defer func() {
-			if err := errors.Join(w.Close(), w.rooms.Close(context.Background())); err != nil {
+			if err := w.Close(); err != nil {
 				t.Error(err)
 			}
 		}()
@@ -107,7 +84,7 @@ func calm() {
 }
 
 // token is one of the development mode, for somebody who may do everything that people do.
-func token(t *testing.T, identity string, change ...func(*auth.VideoGrant)) string {
+func token(t testing.TB, identity string, change ...func(*auth.VideoGrant)) string {
 	t.Helper()
 	g := &auth.VideoGrant{RoomJoin: true, Room: "r"}
 	g.SetCanUpdateOwnMetadata(true)
@@ -131,24 +108,20 @@ type person struct {
 	end  error
 }
 
-func (w *world) dialer() *websocket.Dialer {
-	return &websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }}
-}
-
 // join connects, by the older protocol unless the path says otherwise.
 func (w *world) join(identity string, change ...func(*auth.VideoGrant)) *person {
-	w.t.Helper()
-	return w.connect(identity, "/rtc?protocol=17", token(w.t, identity, change...))
+	w.T.Helper()
+	return w.connect(identity, "/rtc?protocol=17", token(w.T, identity, change...))
 }
 
 func (w *world) connect(identity, path, token string) *person {
-	w.t.Helper()
-	ws, resp, err := w.dialer().Dial("ws://dragoman.test"+path, http.Header{"Authorization": {"Bearer " + token}})
+	w.T.Helper()
+	ws, resp, err := dialecttest.Dialer(w.Local).Dial("ws://dragoman.test"+path, http.Header{"Authorization": {"Bearer " + token}})
 	if resp != nil {
 		resp.Body.Close()
 	}
 	if err != nil {
-		w.t.Fatalf("%s joins: %v", identity, err)
+		w.T.Fatalf("%s joins: %v", identity, err)
 	}
 	p := &person{w: w, ws: ws, name: identity}
 	go func() {
@@ -169,13 +142,13 @@ func (w *world) connect(identity, path, token string) *person {
 			if o := m.GetOffer(); o != nil {
 				answer, err := transcript.Wish{Type: "answer"}.Answer(o.Sdp)
 				if err != nil {
-					w.t.Error(err)
+					w.T.Error(err)
 				}
 				p.say(&livekit.SignalRequest_Answer{Answer: &livekit.SessionDescription{Type: "answer", Sdp: answer}})
 			}
 		}
 	}()
-	w.t.Cleanup(func() { ws.Close() })
+	w.T.Cleanup(func() { ws.Close() })
 	calm()
 	return p
 }
@@ -209,11 +182,11 @@ func (p *person) say(part any) {
 	case *livekit.SignalRequest_Trickle:
 		q.Message = m
 	default:
-		p.w.t.Errorf("nobody says %T", part)
+		p.w.T.Errorf("nobody says %T", part)
 	}
 	data, err := proto.Marshal(q)
 	if err != nil {
-		p.w.t.Error(err)
+		p.w.T.Error(err)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -303,35 +276,23 @@ func addTrack(cid string, src livekit.TrackSource, layers ...*livekit.VideoLayer
 }
 
 // guest is somebody in the room itself, of another dialect.
-type guest struct {
-	w    *world
-	s    *bridge.Session
-	seen []bridge.Event
-}
+type guest struct{ *dialecttest.Guest }
 
 func (w *world) guest(name string, change ...func(*bridge.JoinRequest)) *guest {
-	w.t.Helper()
+	w.T.Helper()
 	req := bridge.JoinRequest{Room: "r", Create: &bridge.Spec{KeepChat: 10}, Name: name, Dialect: "other", Shows: bridge.ShowsPrivateChat}
 	for _, f := range change {
 		f(&req)
 	}
-	s, err := w.rooms.Join(context.Background(), req)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return &guest{w: w, s: s}
+	return &guest{w.Join(req)}
 }
 
 func (g *guest) does(c bridge.Command) {
-	g.w.t.Helper()
-	if err := g.s.Do(context.Background(), c); err != nil {
-		g.w.t.Errorf("%T: %v", c, err)
-	}
+	g.Must(c)
 	calm()
 }
 
 func (g *guest) publishes(src bridge.Source, layers ...bridge.Layer) bridge.PublicationID {
-	g.w.t.Helper()
 	id := bridge.NewPublicationID()
 	g.does(bridge.Publish{Publication: bridge.Publication{ID: id, Source: src, Audio: bridge.Live, Video: bridge.Live, Layers: layers}})
 	return id
@@ -339,9 +300,8 @@ func (g *guest) publishes(src bridge.Source, layers ...bridge.Layer) bridge.Publ
 
 // last returns the last event of a type that the guest was told; false: there is none.
 func last[E bridge.Event](g *guest) (found E, ok bool) {
-	events, _ := g.s.Drain(context.Background())
-	g.seen = append(g.seen, events...)
-	for _, e := range g.seen {
+	g.Events()
+	for _, e := range g.Seen {
 		if x, is := e.(E); is {
 			found, ok = x, true
 		}
@@ -351,22 +311,18 @@ func last[E bridge.Event](g *guest) (found E, ok bool) {
 
 // get asks over HTTP.
 func (w *world) get(method, path string, header http.Header) *http.Response {
-	w.t.Helper()
+	w.T.Helper()
 	u, err := url.Parse("http://dragoman.test" + path)
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	if header == nil {
 		header = http.Header{}
 	}
-	r, err := w.transport().RoundTrip(&http.Request{Method: method, URL: u, Header: header})
+	r, err := dialecttest.HTTPClient(w.Local).Transport.RoundTrip(&http.Request{Method: method, URL: u, Header: header})
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
-	w.t.Cleanup(func() { r.Body.Close() })
+	w.T.Cleanup(func() { r.Body.Close() })
 	return r
-}
-
-func (w *world) transport() *http.Transport {
-	return &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }}
 }

@@ -1,0 +1,29 @@
+package notify
+
+import (
+	"encoding/json"
+	"net/http"
+)
+
+// Endpoint adds a receiver whose events have another protocol's form, with the same queue,
+// retries and counters as the others. sign sets the headers of each try. post does not wait;
+// room and kind are for the log. Endpoint must be called before Close.
+func (w *Webhooks) Endpoint(url string, sign func(h http.Header, body []byte) error) (post func(room, kind string, body []byte)) {
+	h := hook{Webhook: Webhook{URL: url}, queue: make(chan Event, hookQueue), sign: sign}
+	w.tasks.Go(func() { w.post(h) })
+	return func(room, kind string, body []byte) {
+		select {
+		case h.queue <- Event{Room: room, Type: kind, body: body}:
+		default:
+			w.lost.Add(1)
+		}
+	}
+}
+
+// encode returns the body of the request.
+func (e Event) encode() ([]byte, error) {
+	if e.body != nil {
+		return e.body, nil
+	}
+	return json.Marshal(e)
+}

@@ -1,0 +1,125 @@
+package livekit
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/livekit/protocol/auth"
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// Webhook is a receiver of LiveKit's webhooks (PROTOCOL.md 16).
+type Webhook struct {
+	// Where events are posted: http:// or https://.
+	URL string
+	// The name of the API key that signs them. Empty: the first of keys.
+	Key string
+}
+
+// signer returns the key that signs for a receiver. Errors begin with the setting.
+func (w Webhook) signer(keys []Key) (Key, error) {
+	if u, err := url.Parse(w.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return Key{}, errors.New("url: is not like https://app.example.org/webhook")
+	}
+	i := slices.IndexFunc(keys, func(k Key) bool { return w.Key == "" || k.Key == w.Key })
+	if i < 0 {
+		return Key{}, errors.New("key: must name one of keys")
+	}
+	return keys[i], nil
+}
+
+// signatureTime is how long a signature is valid. Each try is signed anew.
+const signatureTime = 5 * time.Minute
+
+// sign puts a token that holds the hash of the body into the header, without "Bearer".
+func (k Key) sign(h http.Header, body []byte) error {
+	sum := sha256.Sum256(body)
+	token, err := auth.NewAccessToken(k.Key, string(k.Secret)).SetValidFor(signatureTime).SetSha256(base64.StdEncoding.EncodeToString(sum[:])).ToJWT()
+	h.Set("Authorization", token)
+	h.Set("Content-Type", "application/webhook+json")
+	return err
+}
+
+// Webhooks implements dialects.Notifier.
+func (d *Dialect) Webhooks() []dialects.Webhook { return d.webhooks }
+
+// scanTime is how often Notify looks for new rooms. A visit that is over by then is not reported.
+const scanTime = 100 * time.Millisecond
+
+// Notify implements dialects.Notifier. It has a hidden seat in each room.
+func (*Dialect) Notify(ctx context.Context, rooms dialects.NodeRooms, post func(room, kind string, body []byte)) {
+	n := &notifier{rooms: rooms, post: post, wake: make(chan struct{}, 1), watched: map[bridge.RoomID]*roomWatch{}}
+	scan := time.NewTicker(scanTime)
+	defer scan.Stop()
+	for {
+		select {
+		case <-scan.C:
+			n.scan(ctx)
+		case <-n.wake:
+			n.drain(ctx)
+		case <-ctx.Done():
+			for _, w := range n.watched {
+				_ = w.session.Leave(ctx, bridge.ByShutdown) // the room ends, too
+			}
+			return
+		}
+	}
+}
+
+// notifier watches the rooms of a node.
+type notifier struct {
+	rooms   dialects.NodeRooms
+	post    func(room, kind string, body []byte)
+	wake    chan struct{}
+	watched map[bridge.RoomID]*roomWatch
+}
+
+func (n *notifier) join(ctx context.Context, id bridge.RoomID) (*bridge.Session, error) {
+	return n.rooms.Join(ctx, bridge.JoinRequest{Room: id, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name, Wake: n.wake})
+}
+
+func (n *notifier) scan(ctx context.Context) {
+	for _, id := range n.rooms.Rooms() {
+		if n.watched[id] != nil {
+			continue
+		}
+		if s, err := n.join(ctx, id); err == nil { // or it has just ended
+			n.watched[id] = watchRoom(s, n.send)
+		}
+	}
+}
+
+func (n *notifier) drain(ctx context.Context) {
+	for id, w := range n.watched {
+		events, lost := w.session.Drain(ctx)
+		for _, e := range events {
+			w.event(e)
+		}
+		if bridge.CodeOf(lost) == bridge.Lagged { // events are missing: a new snapshot shows which
+			if s, err := n.join(ctx, id); err == nil {
+				w.sync(s)
+				continue
+			}
+			w.event(bridge.Ended{Reason: bridge.ByEnd})
+		}
+		if lost != nil {
+			delete(n.watched, id)
+		}
+	}
+}
+
+func (n *notifier) send(e *livekit.WebhookEvent) {
+	if body, err := protojson.Marshal(e); err == nil { // only invalid UTF-8 fails, which rooms refuse
+		n.post(e.Room.Name, e.Event, body)
+	}
+}

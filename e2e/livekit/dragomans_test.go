@@ -1,0 +1,112 @@
+package livekit
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	protocol "github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
+	"dragoman/cluster/livekit"
+	"dragoman/cluster/livekit/guest"
+	"dragoman/config"
+	"dragoman/e2e/driver"
+	"dragoman/e2e/node"
+	"dragoman/media/mediatest"
+)
+
+const peerSecret = "a secret of two Dragomans in a test"
+
+// doorOf is the LiveKit dialect of a node that dragoman has started.
+func doorOf(n *node.Node) guest.Door {
+	return guest.Door{URL: "ws://" + n.Ports().HTTP + "/livekit", Key: "peer", Secret: peerSecret}
+}
+
+// dragoman starts an installation that takes another for its LiveKit server; nil: none.
+func (s *stage) dragoman(name string, peer *node.Node) *node.Node {
+	return node.Start(s.T, node.Options{Config: func(c *config.Config) {
+		c.Cluster.Name = name
+		c.Dialects = []config.Dialect{{Name: "ahoy", Enabled: true}, {Name: "livekit", Enabled: true, Settings: map[string]any{
+			"keys": []any{map[string]any{"key": "peer", "secret": peerSecret}},
+		}}}
+		if peer != nil {
+			p := livekit.DefaultSettings()
+			p.Name, p.URL, p.Key, p.Secret, p.Rooms = "peer", doorOf(peer).URL, "peer", peerSecret, []string{"*"}
+			c.LiveKit = []livekit.Settings{p}
+		}
+	}})
+}
+
+// TestTwoDragomans: one federates to the dialect of the other. People of both see, hear and read
+// each other once, choose layers, and are muted and removed from the other side.
+func TestTwoDragomans(t *testing.T) {
+	s := newStage(t)
+	west := s.dragoman("west", nil)
+	east := s.dragoman("east", west)
+	client := func(n *node.Node, name string) (driver.Member, *Guest) {
+		g := driver.NewGuest(doorOf(n), name, guest.JoinOptions{Media: mediatest.Config{Simulcast: true, FPS: 10, Bitrate: 64_000}})
+		return s.join(driver.Member{Driver: g, Name: name, Dialect: "livekit"}, "r"), g
+	}
+	walt, w := client(west, "Walt")
+	emma, e := client(east, "Emma")
+	anna := s.at(west, "ahoy", "r", "Anna", func(o *driver.Options) { o.Media.Sparse = true })
+	all, roots := []driver.Member{walt, emma, anna}, []string{west.Admin(), east.Admin()}
+	s.look(all, all)
+	for c, name := range map[*guest.Client]string{w.Client(): "Emma", e.Client(): "Walt"} {
+		for _, q := range []protocol.VideoQuality{protocol.VideoQuality_LOW, protocol.VideoQuality_HIGH} {
+			s.within(pace.Patience(), q.String()+" of "+name, func(ctx context.Context) error {
+				id := c.Named(name)[0]
+				return errors.Join(c.SetQuality(id, guest.Camera, q), c.WaitLayer(ctx, id, guest.Camera, uint8(q)))
+			})
+		}
+	}
+	pairs := [][2]driver.Member{{walt, emma}, {emma, walt}}
+	for _, p := range pairs {
+		from, to := p[0], p[1]
+		s.do("say", func(ctx context.Context) error {
+			return errors.Join(from.Say(ctx, "", "to all"), from.Say(ctx, to.Name, "to you"))
+		})
+		s.saw(to, driver.Sight{What: driver.Whispered, Who: from.Name, Text: "to you"})
+		s.saw(anna, driver.Sight{What: driver.Said, Who: from.Name, Text: "to all"})
+		s.do("share", func(ctx context.Context) error {
+			err := from.Publish(ctx, bridge.Screen)
+			_, unseen := to.Sees(ctx, from.Name, bridge.Screen)
+			return errors.Join(err, unseen)
+		})
+	}
+	s.do("mute Walt", func(ctx context.Context) error { return e.MuteOther(ctx, "Walt", true) })
+	s.saw(walt, driver.Sight{What: driver.Muted, Who: "Walt"})
+	s.attend(pace.Patience(), roots, "r", "Anna", "Emma", "Walt")
+	for _, p := range pairs {
+		s.times(p[1], driver.Sight{What: driver.Came, Who: p[0].Name}, 1)
+		s.times(p[1], driver.Sight{What: driver.Said, Text: "to all"}, 1)
+	}
+	s.times(anna, driver.Sight{What: driver.Said, Text: "to you"}, 0)
+	s.do("remove Anna", func(ctx context.Context) error { return emma.Kick(ctx, "Anna") })
+	s.saw(anna, driver.Sight{What: driver.ThrownOut})
+	s.do("remove Emma", func(ctx context.Context) error { return walt.Kick(ctx, "Emma") })
+	s.saw(emma, driver.Sight{What: driver.ThrownOut})
+	s.attend(pace.Patience(), roots[:1], "r", "Walt")
+}
+
+// TestOneHop: in a chain of three, the middle one passes nobody on in either direction. So
+// nobody can go round when the chain is closed to a ring.
+func TestOneHop(t *testing.T) {
+	s := newStage(t)
+	west := s.dragoman("west", nil)
+	middle := s.dragoman("middle", west)
+	east := s.dragoman("east", middle)
+	join := func(n *node.Node, name string) {
+		g := driver.NewGuest(doorOf(n), name, guest.JoinOptions{})
+		t.Cleanup(g.Close)
+		s.do(name+" joins", func(ctx context.Context) error { return g.Join(ctx, "r", bridge.NoRole) })
+	}
+	join(west, "Walt")
+	join(east, "Emma")
+	s.attend(pace.Patience(), []string{middle.Admin()}, "r", "Emma", "Walt")
+	join(middle, "Mia") // where she has arrived, those before her would have
+	s.attend(pace.Patience(), []string{west.Admin()}, "r", "Mia", "Walt")
+	s.attend(pace.Patience(), []string{east.Admin()}, "r", "Emma", "Mia")
+}
