@@ -28,7 +28,7 @@ type foreigner struct{ *guest }
 
 // decoded is what its page tells of somebody else.
 type decoded struct {
-	Name, Identity            string
+	Name, Identity, SID       string
 	Frames, Width, Height     int
 	ScreenFrames, ScreenWidth int
 	Shares, Muted, Speaking   bool
@@ -37,10 +37,12 @@ type decoded struct {
 
 // report is what its page tells.
 type report struct {
-	Joined       bool
-	Problems     []string
-	Chat         []struct{ Name, Text string }
-	Participants []decoded
+	Joined         bool
+	Reconnects     int
+	Layers         []bool // of its own camera: which are sent
+	Problems, Data []string
+	Chat           []struct{ Name, Text string }
+	Participants   []decoded
 }
 
 func (p report) find(name string) (decoded, error) {
@@ -72,9 +74,14 @@ func serve(t *testing.T) string {
 // come opens the page.
 func come(t *testing.T, root, name string) foreigner {
 	t.Helper()
+	return comeIn(t, &chromium, root, name)
+}
+
+func comeIn(t *testing.T, in *shared, root, name string) foreigner {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	b := chromium.tab(t, name+"-livekit")
+	b := in.tab(t, name+"-livekit")
 	f := foreigner{&guest{T: t, Tab: b, name: name, dialect: "livekit"}}
 	t.Cleanup(func() {
 		if t.Failed() || pictures() {
@@ -96,6 +103,7 @@ func (f foreigner) till(what string, met func(p report) error) {
 	ctx, cancel := context.WithTimeout(f.Context(), patience)
 	defer cancel()
 	begin := time.Now()
+	var last error // before the time was up
 	for {
 		asked := time.Now()
 		p, err := Eval[report](ctx, f.Tab, "window.client.stats()")
@@ -107,10 +115,13 @@ func (f foreigner) till(what string, met func(p report) error) {
 			f.Logf("%s (livekit) %s after %s", f.name, what, time.Since(begin).Round(time.Millisecond))
 			return
 		}
+		if ctx.Err() == nil {
+			last = fmt.Errorf("%w; problems %q", err, p.Problems)
+		}
 		select {
 		case <-next:
 		case <-ctx.Done():
-			f.Fatalf("%s (livekit) %s: %v; problems %q", f.name, what, err, p.Problems)
+			f.Fatalf("%s (livekit) %s: %v", f.name, what, last)
 		}
 	}
 }
@@ -147,12 +158,12 @@ func names(all []*guest) string {
 }
 
 // samples are a picture and sound of the browser's encoders.
-func (f foreigner) samples() (picture []byte, sound [][]byte) {
+func (f foreigner) samples(width int) (picture []byte, sound [][]byte) {
 	f.Helper()
 	got := eval[struct {
 		Picture string
 		Sound   []string
-	}](f.guest, "window.client.samples(640, 360)")
+	}](f.guest, fmt.Sprintf("window.client.samples(%d, %d)", width, width*9/16))
 	picture, err := base64.StdEncoding.DecodeString(got.Picture)
 	for _, s := range got.Sound {
 		packet, wrong := base64.StdEncoding.DecodeString(s)
@@ -173,7 +184,7 @@ func (f foreigner) enters(lk lkguest.Door, room string) *livekittest.Client {
 		f.Fatal(err)
 	}
 	f.run(fmt.Sprintf("window.client.join(%q, %q)", lk.URL, token))
-	picture, sound := f.samples()
+	picture, sound := f.samples(640)
 	ctx, cancel := context.WithTimeout(f.Context(), patience)
 	defer cancel()
 	luc, err := lk.Dial(ctx, room, "luc", livekittest.JoinOptions{Name: "Luc", Picture: picture, Sound: sound, Media: mediatest.Config{FPS: 15}})

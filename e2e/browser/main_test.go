@@ -23,6 +23,13 @@ var patience = 2 * pace.Patience() //nolint:gochecknoglobals // measured once
 func beside() int { return max(3, runtime.GOMAXPROCS(0)) }
 
 func TestMain(m *testing.M) {
+	if os.Getenv(asNode) != "" {
+		if err := runNode(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	if err := flag.Set("test.parallel", strconv.Itoa(beside())); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

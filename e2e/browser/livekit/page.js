@@ -3,12 +3,14 @@
 "use strict";
 
 (() => {
-  const { Room, RoomEvent, Track } = window.LivekitClient;
+  const { Room, RoomEvent, Track, VideoPreset } = window.LivekitClient;
   const room = new Room({ adaptiveStream: false, dynacast: true });
   const chat = [];
   const problems = [];
   let joined = false;
   let screen;
+  let reconnects = 0;
+  const data = [];
 
   const tile = (participant, track) => {
     const box = document.createElement("div");
@@ -27,6 +29,8 @@
       document.querySelector(`[data-sid="${track.sid}"]`)?.remove();
     })
     .on(RoomEvent.TrackSubscriptionFailed, (sid) => problems.push(`no subscription of ${sid}`))
+    .on(RoomEvent.DataReceived, (payload) => data.push(new TextDecoder().decode(payload)))
+    .on(RoomEvent.Reconnected, () => reconnects++)
     .on(RoomEvent.Disconnected, (reason) => {
       joined = false;
       problems.push(`disconnected: ${reason}`);
@@ -40,6 +44,31 @@
     line.textContent = `${name}: ${text}`;
     document.getElementById("chat").append(line);
   });
+
+  room.registerByteStreamHandler("file", async (reader) => data.push(`${new Blob(await reader.readAll()).size} bytes`));
+  room.registerRpcMethod("echo", async ({ payload }) => payload);
+
+  // canvasTrack has five plain pictures a second, which cost little.
+  const canvasTrack = (width, height) => {
+    const canvas = Object.assign(document.createElement("canvas"), { width, height }), g = canvas.getContext("2d");
+    let n = 0;
+    setInterval(() => {
+      g.fillStyle = n++ % 2 ? "navy" : "teal";
+      g.fillRect(0, 0, 32, 32);
+    }, 200);
+    const [track] = canvas.captureStream().getVideoTracks();
+    track.getSettings = () => ({ width, height }); // Firefox does not say it of a canvas
+    return track;
+  };
+
+  // publishCanvas sends layers whose sizes a busy machine does not change.
+  const publishCanvas = ({ width, height }) => {
+    document.getElementById("tiles").style.visibility = "hidden";
+    return room.localParticipant.publishTrack(canvasTrack(width, height), {
+      source: Track.Source.Camera, degradationPreference: "maintain-resolution", videoEncoding: { maxBitrate: 60000, maxFramerate: 10 },
+      videoSimulcastLayers: [new VideoPreset(width / 2, height / 2, 30000, 10)],
+    });
+  };
 
   // inbound is what the browser has received and decoded of a track.
   const inbound = async (track) => {
@@ -56,7 +85,7 @@
     const shared = p.getTrackPublication(Track.Source.ScreenShare);
     const [v, a, s] = await Promise.all([inbound(camera?.track), inbound(sound?.track), inbound(shared?.track)]);
     return {
-      name: p.name, identity: p.identity, kind: p.kind, attributes: p.attributes,
+      name: p.name, identity: p.identity, sid: p.sid, kind: p.kind, attributes: p.attributes,
       frames: v.framesDecoded ?? 0, width: v.frameWidth ?? 0, height: v.frameHeight ?? 0, dropped: v.framesDropped ?? 0,
       screenFrames: s.framesDecoded ?? 0, screenWidth: s.frameWidth ?? 0, shares: !!shared,
       energy: a.totalAudioEnergy ?? 0, samples: a.totalSamplesReceived ?? 0,
@@ -85,22 +114,34 @@
   };
 
   window.client = {
-    async join(url, token) {
+    // join sends the camera, or a canvas if a size is given.
+    async join(url, token, size) {
       await room.connect(url, token);
-      await room.localParticipant.setMicrophoneEnabled(true);
-      await room.localParticipant.setCameraEnabled(true, { resolution: { width: 640, height: 360, frameRate: 15 } });
+      await room.localParticipant.setMicrophoneEnabled(true, { echoCancellation: false, noiseSuppression: false, autoGainControl: false }, size && { red: false, audioPreset: { maxBitrate: 12000 } });
+      if (size) await publishCanvas(size);
+      else await room.localParticipant.setCameraEnabled(true, { resolution: { width: 640, height: 360, frameRate: 15 } });
       joined = true;
     },
     say: (text) => room.localParticipant.sendText(text, { topic: "lk.chat" }),
+    send: (text, reliable, to) => room.localParticipant.publishData(new TextEncoder().encode(text), { reliable, destinationIdentities: [to] }),
+    async sendBytes(size, to) {
+      const writer = await room.localParticipant.streamBytes({ topic: "file", destinationIdentities: [to] });
+      await writer.write(new Uint8Array(size));
+      await writer.close();
+    },
+    call: (payload, to) => room.localParticipant.performRpc({ destinationIdentity: to, method: "echo", payload }),
+    rename: (name) => room.localParticipant.setName(name),
+    choose: (quality) => room.remoteParticipants.forEach((p) => p.getTrackPublication(Track.Source.Camera).setVideoQuality(quality)),
     mute: (on) => room.localParticipant.setMicrophoneEnabled(!on),
     async share(stream) {
-      screen = stream.getVideoTracks()[0];
+      screen = stream?.getVideoTracks()[0] ?? canvasTrack(320, 180);
       await room.localParticipant.publishTrack(screen, { source: Track.Source.ScreenShare, simulcast: false });
     },
     unshare: () => room.localParticipant.unpublishTrack(screen),
     leave: () => room.disconnect(),
     stats: async () => ({
-      joined, chat, problems,
+      joined, chat, data, problems, reconnects,
+      layers: room.localParticipant.getTrackPublication(Track.Source.Camera)?.track?.sender?.getParameters().encodings.map((e) => e.active),
       participants: await Promise.all([...room.remoteParticipants.values()].map(describe)),
     }),
     // samples makes a picture of VP8 that is a key frame, and a second of Opus, for

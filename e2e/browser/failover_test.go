@@ -1,0 +1,107 @@
+package browser
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"os/exec"
+	"sync"
+	"testing"
+
+	server "dragoman/cmd/serve"
+	"dragoman/config"
+	"dragoman/e2e/node"
+)
+
+// asNode is the variable that makes the test binary a node, which a test can kill.
+const asNode = "DRAGOMAN_E2E_NODE"
+
+// runNode prints the address of a node, and serves until its input ends.
+func runNode() error {
+	c := config.Development()
+	c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+	s, err := server.New(c, server.Options{Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	if err != nil {
+		return err
+	}
+	if err := s.Start(context.Background()); err != nil {
+		return err
+	}
+	fmt.Println(s.Ports().HTTP)
+	io.Copy(io.Discard, os.Stdin)
+	return s.Close()
+}
+
+// failover is a load balancer before a node in a process of its own, with a spare one.
+type failover struct {
+	net.Listener
+	first *exec.Cmd
+	spare *node.Node
+
+	mu      sync.Mutex
+	target  string
+	clients []net.Conn
+}
+
+func startFailover(t *testing.T) *failover {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	f := &failover{Listener: l, first: exec.CommandContext(t.Context(), os.Args[0]), spare: node.Start(t, node.Options{})}
+	f.first.Env, f.first.Stderr = append(os.Environ(), asNode+"=1"), t.Output()
+	_, err = f.first.StdinPipe()
+	check(t, err)
+	out, err := f.first.StdoutPipe()
+	check(t, err, f.first.Start())
+	t.Cleanup(func() {
+		f.Close()
+		f.cut()
+		f.first.Wait()
+	})
+	_, err = fmt.Fscanln(out, &f.target)
+	check(t, err)
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			go f.forward(c)
+		}
+	}()
+	return f
+}
+
+func (f *failover) forward(client net.Conn) {
+	defer client.Close()
+	f.mu.Lock()
+	f.clients = append(f.clients, client)
+	target := f.target
+	f.mu.Unlock()
+	upstream, err := net.Dial("tcp", target)
+	if err != nil {
+		return
+	}
+	go func() {
+		io.Copy(upstream, client)
+		upstream.Close()
+	}()
+	io.Copy(client, upstream)
+}
+
+// cut closes all sockets, without a close frame. Media do not pass here.
+func (f *failover) cut() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, c := range f.clients {
+		c.Close()
+	}
+	f.clients = nil
+}
+
+// kill kills the first node. New connections go to the spare one.
+func (f *failover) kill() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.target = f.spare.Ports().HTTP
+	return f.first.Process.Kill()
+}
