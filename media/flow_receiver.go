@@ -66,7 +66,7 @@ func (in *receiver) attach(pub *publication, now int64) {
 func (in *receiver) detach(pub *publication, now int64) {
 	in.stopMeter()
 	in.announceEnd(pub.id)
-	pub.tracks[trackOf(in.kind)].Starve(in.source, now)
+	pub.tracks[trackOf(in.kind)].RemoveSource(in.source, now)
 }
 
 // stopMeter forgets the publication and its audio levels. The caller flushes the events.

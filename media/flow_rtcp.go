@@ -93,7 +93,7 @@ func (f *flow) handleReports(ssrc uint32, reports []rtcp.ReceptionReport) {
 			f.capacity.worst = max(f.capacity.worst, r.FractionLost)
 			f.capacity.Unlock()
 		case r.FractionLost > 0:
-			out.down.Loses(f.now())
+			out.down.NoteLoss(f.now())
 		}
 	}
 }

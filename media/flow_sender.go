@@ -59,7 +59,7 @@ func (o *sender) canCarry(pub *publication) bool {
 		return true
 	}
 	all := pub.tracks[trackOf(o.kind)].Formats()
-	return len(all) == 0 || o.down.Takes(all)
+	return len(all) == 0 || o.down.HasFormat(all)
 }
 
 // attach subscribes to a track, in place of the current one.
@@ -171,7 +171,7 @@ func (o *sender) applyAllocation(now int64) {
 	if at := o.sub.Target(); at >= 0 {
 		rid = o.sub.Layers[at].RID
 	}
-	if o.down.Aim(rid, paused) {
+	if o.down.SetTarget(rid, paused) {
 		o.track.Update(now)
 		o.flow.demand.signal()
 	}

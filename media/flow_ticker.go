@@ -132,7 +132,7 @@ func (in *receiver) allowedBitrate() int {
 		return audioBitrate
 	}
 	most := int(in.flow.maxBitrate.Load())
-	if room := in.source.Room(); room > 0 {
+	if room := in.source.Budget(); room > 0 {
 		most = min(most, max(int(headroom*float64(room)), minVideoBitrate))
 	}
 	return most

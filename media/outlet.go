@@ -58,7 +58,7 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 		SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: true, Writer: &outletWriter{write: cfg.Write},
 	})
 	o.down.SetFormats(codec.DefaultTypes())
-	o.down.Aim(cfg.RID, false)
+	o.down.SetTarget(cfg.RID, false)
 	o.end = sync.OnceFunc(o.close)
 	o.down.SetLive(true)
 	pub.tracks[cfg.Track].Add(o.down, e.now())
@@ -76,7 +76,7 @@ func (o *Outlet) Pause(on bool) {
 	if o.paused.Swap(on) == on {
 		return
 	}
-	o.down.Aim(o.cfg.RID, on)
+	o.down.SetTarget(o.cfg.RID, on)
 	o.pub.tracks[o.cfg.Track].Update(o.e.now())
 	o.e.demand.signal()
 }

@@ -59,8 +59,8 @@ func (p *peer) allocate(now int64) {
 	for _, o := range outs {
 		o.down.SetDemand(o.sub.Wish.RID)
 		o.down.SetPace(rate, int64(tick))
-		if o.down.SetRoom(o.sub.Room()); o.sub.Wish.NoMore {
-			o.down.SetRoom(forward.Unwatched)
+		if o.down.SetBudget(o.sub.Budget()); o.sub.Wish.NoMore {
+			o.down.SetBudget(forward.Unwatched)
 		}
 		o.applyAllocation(now)
 	}
@@ -85,7 +85,7 @@ func allowRedundancy(now int64, rate, sound int, outs []*sender) {
 		if !o.sub.Audio {
 			continue
 		}
-		times := o.down.Afford(room, now)
+		times := o.down.AllowRedundancy(room, now)
 		for i := range o.sub.Layers {
 			o.sub.Layers[i].Bitrate *= times
 		}

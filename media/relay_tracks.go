@@ -108,7 +108,7 @@ func (r *Relay) unwatch(id bridge.PublicationID) {
 	}
 	delete(r.feeds, id)
 	for i, in := range t.ins {
-		t.pub.tracks[i].Starve(in.source, r.e.now())
+		t.pub.tracks[i].RemoveSource(in.source, r.e.now())
 	}
 	r.e.pubs.release(t.pub)
 	r.updateTracks()
@@ -172,7 +172,7 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 	o.begin(ssrc, 0)
 	o.writer.SetExtensions(forward.Extensions{Level: relayLevel}, nil)
 	o.down.SetFormats(codec.DefaultTypes())
-	o.down.Aim(rid, false)
+	o.down.SetTarget(rid, false)
 	r.sending[ssrc] = &sentLayer{sender: o, of: pub, rid: rid}
 	r.updateTracks()
 	o.attach(pub.tracks[track], r.e.now())

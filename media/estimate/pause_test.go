@@ -42,7 +42,7 @@ func TestScreenFitsItsOnlyViewer(t *testing.T) {
 		before := v.at[0]
 		v.watch(s)
 		goal := 2_000_000 // what the encoder has got to a second after it was asked
-		if room := v.video.Room(); room > 0 {
+		if room := v.video.Budget(); room > 0 {
 			goal = min(goal, max(room*85/100, 100_000))
 		}
 		v.layers[0].Bitrate = goal

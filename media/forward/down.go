@@ -163,9 +163,9 @@ func (d *Down) SetLive(live bool) {
 	}
 }
 
-// Aim says which layer to send at best, by rid, empty for the best there is, or
+// SetTarget says which layer to send at best, by rid, empty for the best there is, or
 // to send none. It reports whether that is new; Track.Update must follow then.
-func (d *Down) Aim(rid string, paused bool) (changed bool) {
+func (d *Down) SetTarget(rid string, paused bool) (changed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	changed = d.target != rid || d.paused != paused
@@ -173,11 +173,11 @@ func (d *Down) Aim(rid string, paused bool) (changed bool) {
 	return changed
 }
 
-// Unwatched is the room of a subscription that nobody looks at.
+// Unwatched is the budget of a subscription that nobody looks at.
 const Unwatched = -1
 
-// SetRoom says how much of the track the client could take, in bit/s; 0: there is no limit.
-func (d *Down) SetRoom(bps int) { d.room.Store(int64(bps)) }
+// SetBudget says how much of the track the client could take, in bit/s; 0: there is no limit.
+func (d *Down) SetBudget(bps int) { d.room.Store(int64(bps)) }
 
 // Mismatch reports whether the track has packets that the client has no format
 // for.
@@ -327,8 +327,8 @@ func (d *Down) pick(layers []*Layer, now int64) *Layer {
 	return best
 }
 
-// Takes reports whether the client has a payload type for one of the formats.
-func (d *Down) Takes(numbers []int) bool {
+// HasFormat reports whether the client has a payload type for one of the formats.
+func (d *Down) HasFormat(numbers []int) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, n := range numbers {

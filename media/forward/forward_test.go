@@ -313,7 +313,7 @@ func TestFormatsDecideWhatIsForwarded(t *testing.T) {
 	if d.Mismatch() || len(out.packets) != 2 { // from the cache, and the new one
 		t.Errorf("mismatch %v, %d packets", d.Mismatch(), len(out.packets))
 	}
-	if !slices.Equal(track.Formats(), []int{5}) || !d.Takes([]int{1, 5}) || d.Takes([]int{1}) {
+	if !slices.Equal(track.Formats(), []int{5}) || !d.HasFormat([]int{1, 5}) || d.HasFormat([]int{1}) {
 		t.Errorf("formats %v", track.Formats())
 	}
 }

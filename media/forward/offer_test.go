@@ -23,7 +23,7 @@ func TestExactSendsNoOtherLayer(t *testing.T) {
 	f[4] = 100
 	d.SetFormats(f)
 	d.SetLive(true)
-	d.Aim("f", false)
+	d.SetTarget("f", false)
 	track.Add(d, 0)
 	frame(t, low, 1, true, ms)
 	if len(out.packets) != 0 {

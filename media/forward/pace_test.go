@@ -158,7 +158,7 @@ func TestPausedPictureIsNotRepeated(t *testing.T) {
 	if d.Repeat([]uint16{h.Seq}, now, nil) != 1 {
 		t.Error("nothing is repeated")
 	}
-	d.Aim("", true)
+	d.SetTarget("", true)
 	track.Update(now)
 	if d.Repeat([]uint16{h.Seq, h.Seq - 1}, now+1000*ms, nil) != 0 {
 		t.Error("a picture that is paused is repeated")

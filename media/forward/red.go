@@ -94,16 +94,16 @@ func (d *Down) SetRedundant(pt uint8, format int) {
 	d.red.pt, d.red.format = pt, format
 }
 
-// Loses says that the client has lost something.
-func (d *Down) Loses(now int64) {
+// NoteLoss says that the client has lost something.
+func (d *Down) NoteLoss(now int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.red.until = now + redFor
 }
 
-// Afford says whether the client has room for redundant sound, and returns how many times as much
+// AllowRedundancy says whether the client has room for redundant sound, and returns how many times as much
 // the sound takes then.
-func (d *Down) Afford(room bool, now int64) int {
+func (d *Down) AllowRedundancy(room bool, now int64) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.red.dear = !room; room && d.red.pt != NoFormat && now < d.red.until {

@@ -57,7 +57,7 @@ func TestRedundantSound(t *testing.T) {
 	now += redBegin
 	for i := range 60 {
 		if i == 20 {
-			d.Loses(now)
+			d.NoteLoss(now)
 		}
 		l.Push(rtp{seq: uint16(i), ts: uint32(960 * i), payload: word(i)}.header(t), Arrival{At: now})
 		now += 20 * ms
@@ -121,10 +121,10 @@ func TestRedundancyAllocatesNothing(t *testing.T) {
 		l.Push(h, Arrival{At: now})
 	}
 	for range 100 {
-		d.Loses(now)
+		d.NoteLoss(now)
 		push()
 	}
-	if n := testing.AllocsPerRun(1000, func() { d.Loses(now); push() }); n != 0 {
+	if n := testing.AllocsPerRun(1000, func() { d.NoteLoss(now); push() }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
@@ -186,7 +186,7 @@ func TestSoundFarAway(t *testing.T) {
 				t.Fatal(err)
 			}
 			if i > 0 && lost() {
-				d.Loses(now)
+				d.NoteLoss(now)
 				continue
 			}
 			if h.PT == 63 && !far.Restore(&h, Arrival{At: now}) {

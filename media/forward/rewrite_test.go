@@ -75,7 +75,7 @@ func play(t *testing.T, script string) string {
 	f[4] = 100
 	s.down.SetFormats(f)
 	s.down.SetLive(true)
-	s.down.Aim("a", false)
+	s.down.SetTarget("a", false)
 	s.track.Add(s.down, s.now)
 	var b strings.Builder
 	for line := range strings.Lines(script) {
@@ -105,12 +105,12 @@ func (s *stage) step(f []string) {
 	case "in":
 		s.in(f[1], f[2:])
 	case "want":
-		s.down.Aim(f[1], false)
+		s.down.SetTarget(f[1], false)
 		s.track.Update(s.now)
 	case "gate":
 		s.track.Gate(f[1] == "open", s.now)
 	case "leave":
-		s.track.Starve(s.source, s.now)
+		s.track.RemoveSource(s.source, s.now)
 	case "source":
 		s.source = NewSource(s.up, &Clock{})
 		s.track.Feed(s.source, s.now)
@@ -221,7 +221,7 @@ func TestNumbersGoRound(t *testing.T) {
 	for i := range 140_000 {
 		now += 10 * ms
 		if i%1000 == 0 {
-			d.Aim([]string{"a", "b"}[i/1000%2], false)
+			d.SetTarget([]string{"a", "b"}[i/1000%2], false)
 			track.Update(now)
 		}
 		for j, l := range layers {

@@ -130,9 +130,9 @@ func (s *Source) Wanted() bool {
 	return t != nil && t.Open() && s.Feeding()
 }
 
-// Room returns the most that anybody who watches could take of a source with one layer, in bit/s;
+// Budget returns the most that anybody who watches could take of a source with one layer, in bit/s;
 // 0: there is no limit.
-func (s *Source) Room() int {
+func (s *Source) Budget() int {
 	t := s.Track()
 	if t == nil || len(s.Layers()) != 1 {
 		return 0

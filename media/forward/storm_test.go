@@ -196,7 +196,7 @@ func TestStorm(t *testing.T) {
 					s.frame(n)
 				}
 				if n%50 == 0 {
-					s.down.Aim([]string{"a", "b"}[n/50%2], false)
+					s.down.SetTarget([]string{"a", "b"}[n/50%2], false)
 					track.Update(s.now)
 				}
 				if s.burst == nil {

@@ -35,7 +35,7 @@ func (t *Track) Source() *Source {
 // with them until s has a packet that they can begin with.
 func (t *Track) Feed(s *Source, now int64) {
 	if was := s.track.Swap(t); was != nil && was != t {
-		was.Starve(s, now)
+		was.RemoveSource(s, now)
 	}
 	t.mu.Lock()
 	t.source = s
@@ -43,8 +43,8 @@ func (t *Track) Feed(s *Source, now int64) {
 	t.Update(now)
 }
 
-// Starve takes a source away, whether it feeds the track or only did so before.
-func (t *Track) Starve(s *Source, now int64) {
+// RemoveSource takes a source away, whether it feeds the track or only did so before.
+func (t *Track) RemoveSource(s *Source, now int64) {
 	s.track.CompareAndSwap(t, nil)
 	t.mu.Lock()
 	if t.source == s {

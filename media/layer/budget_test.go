@@ -30,8 +30,8 @@ func TestRoom(t *testing.T) {
 		subs := append([]*Subscription{sound}, test.subs...)
 		a.Allocate(start, test.bps, test.bps > 0, subs)
 		for i, s := range test.subs {
-			if s.Room() != test.room[i] {
-				t.Errorf("%s: there is room for %d, not %d", name, s.Room(), test.room[i])
+			if s.Budget() != test.room[i] {
+				t.Errorf("%s: there is room for %d, not %d", name, s.Budget(), test.room[i])
 			}
 		}
 		if got := a.Wanted(subs); got != test.more {

@@ -6,9 +6,9 @@ package layer
 // filled is the part of its room that a picture uses when it is taken to want more.
 const filled = 0.6
 
-// Room returns how much of a picture of one layer there is room for, in bit/s; 0: nobody knows a
+// Budget returns how much of a picture of one layer there is room for, in bit/s; 0: nobody knows a
 // limit, or there are several layers.
-func (s *Subscription) Room() int { return int(s.room) }
+func (s *Subscription) Budget() int { return int(s.room) }
 
 // shown reports whether it is a picture that somebody looks at.
 func (s *Subscription) shown() bool { return !s.Audio && !s.Wish.NoMore && len(s.Layers) > 0 }
