@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
@@ -20,6 +22,19 @@ func at(n int, f func(int)) {
 		all.Go(func() { f(i) })
 	}
 	all.Wait()
+}
+
+// change makes a change, and asks again while the database is busy: SQLite gives its lock to
+// two handles in no fair order, so on a slow machine one of them can run into its time limit.
+func change[K, V, R any](t *testing.T, do func(context.Context, K, func(*V) error) (R, error), key K, edit func(*V) error) {
+	t.Helper()
+	_, err := do(t.Context(), key, edit)
+	for end := time.Now().Add(pace.Patience()); bridge.CodeOf(err) == bridge.Unavailable && time.Now().Before(end); {
+		_, err = do(t.Context(), key, edit)
+	}
+	if err != nil {
+		t.Error(err)
+	}
 }
 
 // No change is lost, whoever makes it: two handles stand for two nodes.
@@ -35,30 +50,22 @@ func TestChangesTogether(t *testing.T) {
 		at(8, func(i int) {
 			db := nodes[i%2]
 			for range each {
-				if _, err := db.Meetings().Change(t.Context(), m.ID, func(m *persist.Meeting) error {
+				change(t, db.Meetings().Change, m.ID, func(m *persist.Meeting) error {
 					m.Sequence++
 					m.Attendees = append(m.Attendees, persist.Attendee{Contact: persist.Contact{Mail: fmt.Sprint(m.Sequence)}})
 					m.Room.Spec.Max++
 					return nil
-				}); err != nil {
-					t.Error(err)
-				}
-				if _, err := db.Rooms().Change(t.Context(), m.Room.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Max++; return nil }); err != nil {
-					t.Error(err)
-				}
-				if _, err := db.Accounts().Change(t.Context(), ann, func(a *persist.Account) error {
+				})
+				change(t, db.Rooms().Change, m.Room.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Max++; return nil })
+				change(t, db.Accounts().Change, ann, func(a *persist.Account) error {
 					n, _ := strconv.Atoi(a.Attrs["n"])
 					a.Attrs = map[string]string{"n": strconv.Itoa(n + 1)}
 					return nil
-				}); err != nil {
-					t.Error(err)
-				}
-				if _, err := db.Invites().Change(t.Context(), inv.Code, func(i *persist.Invite) error {
+				})
+				change(t, db.Invites().Change, inv.Code, func(i *persist.Invite) error {
 					i.Updated = i.Updated.Add(time.Second)
 					return nil
-				}); err != nil {
-					t.Error(err)
-				}
+				})
 			}
 		})
 		e := must(nodes[0].Meetings().Get(t.Context(), m.ID, ann))(t)
