@@ -2,9 +2,12 @@ package cluster_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+	"dragoman/cluster/clustertest"
 )
 
 // changed counts who was told to have left, and which streams to have ended.
@@ -117,6 +120,28 @@ func TestWaitingRoomIsNotToldAgainAfterAMove(t *testing.T) {
 		c.read()
 		if len(second.told) > 0 {
 			t.Errorf("nothing has changed, and the moderator is told %+v", second.told)
+		}
+	})
+}
+
+// A room exists also in the moment in which the link to its node is being dialled again.
+func TestRoomIsFoundWhileALinkIsRedialed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, err := clustertest.NewElsewhere(bridge.LocalConfig{Media: &bridgetest.Media{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer e.Close(t.Context())
+		if err := e.Create(t.Context(), bridge.Spec{ID: "r"}); err != nil {
+			t.Fatal(err)
+		}
+		e.Break()
+		synctest.Wait()
+		if _, err := e.Lookup(t.Context(), "r"); err != nil {
+			t.Error(err)
+		}
+		if _, err := e.Lookup(t.Context(), "other"); bridge.CodeOf(err) != bridge.NotFound {
+			t.Errorf("a room that nobody has: %v", err)
 		}
 	})
 }

@@ -133,7 +133,7 @@ func (h *Host) ask(ctx context.Context, id bridge.NodeID, question any) (any, er
 
 // locate finds out who owns a room, or is to own it, from its home.
 func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (link.Located, error) {
-	for {
+	for begun := time.Now(); ; {
 		err := bridge.Error{Code: bridge.Unavailable, Msg: "no node takes new rooms"}
 		home, ok := placement.Home(room, h.nodes(true))
 		if !ok && !create {
@@ -148,7 +148,9 @@ func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (lin
 				h.clock.Observe(found.Epoch)
 				return found, nil
 			}
-			if bridge.CodeOf(failed) != bridge.Unavailable {
+			// A room that nobody seems to have may be behind a link that has just broken.
+			redialing := max(time.Since(h.mesh.LastLoss()), time.Since(begun)) < redialTime
+			if code := bridge.CodeOf(failed); code != bridge.Unavailable && (code != bridge.NotFound || !redialing) {
 				return link.Located{}, cmp.Or[error](failed, bridge.Errorf(bridge.Internal, "the home of the room does not answer what it was asked"))
 			}
 			err.Err = failed

@@ -19,6 +19,8 @@ const (
 	commandTime = 6 * time.Second
 	// handoverTime is how long a room that is handed over may take.
 	handoverTime = time.Second
+	// redialTime is how long a broken link to a healthy node may take to come back.
+	redialTime = time.Second
 	// joinTime is the same for those who come in: a secret may take long to check,
 	// and a room to be found.
 	joinTime = 10 * time.Second

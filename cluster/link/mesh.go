@@ -72,6 +72,7 @@ type Mesh struct {
 	mu      sync.Mutex
 	peers   map[bridge.NodeID]*peer
 	changed chan struct{} // closed when the usable peers have changed
+	lost    time.Time     // when a peer last stopped being usable
 	next    uint64        // number of the next Call
 }
 
@@ -215,6 +216,13 @@ func (m *Mesh) Usable(id bridge.NodeID) bool {
 	return id == m.cfg.Self || p != nil && p.live != nil
 }
 
+// LastLoss returns when a link last broke; zero: none has.
+func (m *Mesh) LastLoss() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lost
+}
+
 // Changed is closed when other nodes are usable than were.
 func (m *Mesh) Changed() <-chan struct{} {
 	m.mu.Lock()
@@ -231,6 +239,9 @@ func (m *Mesh) set(p *peer, old, s *session) bool {
 		return false
 	}
 	p.live = s
+	if s == nil {
+		m.lost = time.Now()
+	}
 	close(m.changed)
 	m.changed = make(chan struct{})
 	return true
