@@ -192,9 +192,9 @@ func TestKnownByAccount(t *testing.T) {
 }
 
 // TestInvitationsOfMany: what all attendees are told is made once.
-func TestInvitationsOfMany(t *testing.T) {
-	w := newWorld(t).open()
-	defer shut(t, w)
+func TestInvitationsOfMany(t *testing.T) { inBubble(t, nil, invitationsOfMany) }
+
+func invitationsOfMany(t *testing.T, w *world) {
 	var all []rose.MeetingAttendee
 	for i := range 500 {
 		all = append(all, attendee(fmt.Sprint("Person ", i), fmt.Sprintf("p%d@example.org", i), rose.RoleUser))
