@@ -137,7 +137,7 @@ func (s *suite) test(args []string) error {
 	}
 	tests, scanned := testjson.ScanTestOutput(testjson.ScanConfig{
 		RunID: len(s.parts), Stdout: stdout, Stderr: stderr, Execution: s.tests, IgnoreNonJSONOutputLines: true,
-		Handler: progress{s, testjson.NewEventFormatter(s.out, "pkgname", testjson.FormatOptions{HideEmptyPackages: true})},
+		Handler: progress{s, testjson.NewEventFormatter(s.out, "pkgname-and-test-fails", testjson.FormatOptions{HideEmptyPackages: true})},
 	})
 	s.tests = tests
 	err = errors.Join(scanned, cmd.Wait())
@@ -145,7 +145,7 @@ func (s *suite) test(args []string) error {
 	return err
 }
 
-// progress tells of each package when it is done.
+// progress tells of each package when it is done, and of each test that fails at once.
 type progress struct {
 	s *suite
 	testjson.EventFormatter
