@@ -15,7 +15,7 @@ func (w *Webhooks) Endpoint(url string, sign func(h http.Header, body []byte) er
 		select {
 		case h.queue <- Event{Room: room, Type: kind, body: body}:
 		default:
-			w.lost.Add(1)
+			w.lose()
 		}
 	}
 }

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -30,6 +31,8 @@ type Webhook struct {
 	Secret bridge.Secret
 	// Which rooms it is told of: names, or beginnings (team-*). Empty: all but unlisted ones.
 	Rooms []string
+	// How many events may wait for it; further ones are lost, and counted. 0: 10000.
+	Queue int
 }
 
 // Check says what is wrong with a webhook; errors begin with the key.
@@ -40,6 +43,8 @@ func (w Webhook) Check() error {
 		return errors.New("url: is not like https://hooks.example.org/dragoman") // the value may hold a secret
 	case len(w.Secret) < 16:
 		return errors.New("secret: has fewer than 16 characters")
+	case w.Queue < 0 || w.Queue > maxHookQueue:
+		return fmt.Errorf("queue: is not between 0 and %d", maxHookQueue)
 	}
 	return nil
 }
@@ -52,8 +57,9 @@ func (w Webhook) wants(room string) bool {
 }
 
 const (
-	hookQueue = 1000             // events that wait for one program; further ones are lost, and counted
-	hookTime  = 10 * time.Second // for one answer
+	hookQueue    = 10_000           // the default of Webhook.Queue: a thousand people who join and publish at once fit
+	maxHookQueue = 1_000_000        // its memory is taken at the start
+	hookTime     = 10 * time.Second // for one answer
 )
 
 // hookPauses are those between tries; then an event is given up.
@@ -113,7 +119,7 @@ func newWebhooks(all []Webhook, log *slog.Logger, pauses []time.Duration) *Webho
 	}}
 	w.ctx, w.stop = context.WithCancel(context.Background())
 	for _, one := range all {
-		h := hook{Webhook: one, queue: make(chan Event, hookQueue)}
+		h := hook{Webhook: one, queue: make(chan Event, cmp.Or(one.Queue, hookQueue))}
 		w.hooks = append(w.hooks, h)
 		w.tasks.Go(func() { w.post(h) })
 	}
@@ -149,8 +155,15 @@ func (w *Webhooks) Tell(room, kind string, data any, last bool) {
 		select {
 		case h.queue <- e:
 		default:
-			w.lost.Add(1)
+			w.lose()
 		}
+	}
+}
+
+// lose counts an event that finds its queue full, and logs one in a thousand.
+func (w *Webhooks) lose() {
+	if n := w.lost.Add(1); n%1000 == 1 {
+		w.log.Warn("webhook events are lost: make their receiver answer faster, or raise webhooks[].queue", "lost", n)
 	}
 }
 
