@@ -169,7 +169,8 @@ func TestIdle(t *testing.T) {
 					c := client{name: fmt.Sprintf("%s, publishes: %t", d.Name, publishes)}
 					c.Driver = d.New(driver.Options{Addr: at, Path: "/" + d.Name, Name: c.name, Media: mediatest.Config{Sparse: true}})
 					defer c.Close()
-					err := c.Join(ctx, program, bridge.NoRole)
+					// A room for each dialect: the test runs beside others, and has no time for everybody's media.
+					err := c.Join(ctx, program+" "+d.Name, bridge.NoRole)
 					if err == nil && publishes {
 						err = c.Publish(ctx, bridge.Camera)
 					}
