@@ -54,8 +54,13 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.socket(w, r)
 		return
 	}
-	body := &keep{ReadCloser: r.Body}
-	r.Body = body
+	// Read ahead, because a server may answer before it has read the request.
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxBody))
+	if err != nil {
+		http.Error(w, "the recorder cannot read the request", http.StatusBadRequest)
+		return
+	}
+	r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(body), r.Body))
 	p.plain.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), bodyKey{}, body)))
 }
 
@@ -85,12 +90,11 @@ func (p *proxy) rewrite(r *httputil.ProxyRequest) {
 // answered records a request with its answer, before the client can go on: what it says next
 // may need what it was told.
 func (p *proxy) answered(resp *http.Response) error {
-	sent, _ := resp.Request.Context().Value(bodyKey{}).(*keep)
+	sent, _ := resp.Request.Context().Value(bodyKey{}).([]byte)
 	req := resp.Request.Clone(context.Background())
 	req.URL.Path = trimBase(p.world, req.URL.Path)
 	req.URL.RawPath = ""
-	// The answer may come before the whole request was read; then it is not all there.
-	record := func(answer []byte) { p.recording.request(req, sent.data.Bytes(), resp, answer) }
+	record := func(answer []byte) { p.recording.request(req, sent, resp, answer) }
 	if resp.ContentLength < 0 || resp.ContentLength > maxBody {
 		answer := &keep{ReadCloser: resp.Body}
 		answer.done = func() { record(answer.data.Bytes()) }
