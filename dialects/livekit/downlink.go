@@ -286,13 +286,14 @@ func (d *downlink) require(missing [2]int) error {
 }
 
 // agreed takes in what we have answered to an offer of the client's. Firefox may never show a
-// track whose packets overtake the answer, so it is asked for one more offer first: that proves
-// that it has applied the answer.
+// track whose packets overtake the answer, and the Go SDK only after many seconds. They are asked
+// for one more offer first, which proves that they have applied the answer.
 func (d *downlink) agreed(offer, answer bridge.SDP) error {
 	before := d.has
+	confirm := fromFirefox(offer) || d.t.s.first.GetClientInfo().GetSdk() == livekit.ClientInfo_GO
 	d.has, d.free, d.unsure = carried(answer), free(offer, answer), map[string]bool{}
 	for mid, sid := range d.has {
-		if before[mid] != sid && fromFirefox(offer) {
+		if before[mid] != sid && confirm {
 			d.unsure[sid], d.tries = true, 0
 		}
 	}
