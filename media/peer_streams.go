@@ -203,6 +203,8 @@ func (p *peer) attach(l *line, s *send) {
 		l.out.setStreamID(s.o)
 	}
 	if l.out != nil && s.pub != nil {
+		// The wish may be older than the line, and the next allocation is too late for a pause.
+		l.out.down.SetTarget(s.wish.RID, l.kind == video && s.wish.NoMore || l.kind == audio && s.wish.Silent)
 		l.out.attach(s.pub.tracks[trackOf(l.kind)], p.e.now())
 	}
 }

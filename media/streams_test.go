@@ -46,3 +46,28 @@ func TestStreamsOfTheirOwn(t *testing.T) {
 	must(t, c.WaitVideo(ctx, "three|picture", 5))
 	must(t, c.WaitAudio(ctx, "three|sound"))
 }
+
+// A subscription that is paused before it has an m-line sends nothing, not even until the next
+// allocation: such packets would reach the client ahead of their description.
+func TestPausedFromTheStart(t *testing.T) {
+	ctx, e := testContext(t), newEngine(t)
+	heard := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
+	paused := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, heard.id, mediatest.Config{}, bridge.PeerOptions{})
+	paused.awaitTrack(ctx, paused.id, bridge.Video, true)
+	must(t, c.WaitVideo(ctx, heard.id.String(), 1))
+	must(t, s.Send(paused.id, bridge.SendOptions{}))
+	must(t, s.Prefer(paused.id, bridge.LayerWish{NoMore: true, Silent: true}))
+	serverOffers(ctx, t, s, c)
+	must(t, c.WaitVideo(ctx, heard.id.String(), 5))
+	for _, p := range e.PeerStats() {
+		for _, out := range p.Sends {
+			if out.Publication == paused.id && out.Sent.Packets > 0 {
+				t.Errorf("%d packets of track %d", out.Sent.Packets, out.Track)
+			}
+		}
+	}
+	must(t, s.Prefer(paused.id, bridge.LayerWish{}))
+	must(t, c.WaitVideo(ctx, paused.id.String(), 5))
+	must(t, c.WaitAudio(ctx, paused.id.String()))
+}
