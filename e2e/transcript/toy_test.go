@@ -103,10 +103,12 @@ func (t *toy) frame(c *toyClient, m toyMsg) {
 		id := fmt.Sprintf("%X", sha256.Sum256([]byte(rand.Text())))[:26]
 		t.mu.Lock()
 		t.members[c] = id
-		others := len(t.members) - 1
 		t.mu.Unlock()
-		c.send(map[string]any{"joined": id, "at": time.Now(), "others": others, "tid": m.Tid})
-		t.tell(c, map[string]any{"came": id})
+		others := t.others(c) // before the answer, upon which the next one may join
+		c.send(map[string]any{"joined": id, "at": time.Now(), "others": len(others), "tid": m.Tid})
+		for _, o := range others {
+			o.send(map[string]any{"came": id})
+		}
 	case "say":
 		t.tell(c, map[string]any{"said": m.Text, "by": t.members[c]})
 	case "both":
@@ -129,16 +131,19 @@ func (t *toy) frame(c *toyClient, m toyMsg) {
 	}
 }
 
-func (t *toy) tell(from *toyClient, v any) {
+func (t *toy) others(from *toyClient) (others []*toyClient) {
 	t.mu.Lock()
-	var others []*toyClient
+	defer t.mu.Unlock()
 	for c := range t.members {
 		if c != from {
 			others = append(others, c)
 		}
 	}
-	t.mu.Unlock()
-	for _, c := range others {
+	return others
+}
+
+func (t *toy) tell(from *toyClient, v any) {
+	for _, c := range t.others(from) {
 		c.send(v)
 	}
 }
