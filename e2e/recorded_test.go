@@ -104,9 +104,12 @@ func twoMeet(t *testing.T, d driver.Dialect, addr string, rec *transcript.Record
 		both = append(both, c)
 	}
 	a, b := both[0], both[1]
-	for _, c := range both { // both are told what the other one sends: nobody finds it there by chance
-		must(c.Publish(ctx, bridge.Camera))
+	// Both are told what the other one sends: nobody finds it there by chance.
+	must(a.Publish(ctx, bridge.Camera))
+	if d.Name == "nkmedia" { // listening makes a member too, and two that are made at once come in any order
+		sees(b, "Anna", bridge.Camera)
 	}
+	must(b.Publish(ctx, bridge.Camera))
 	sees(b, "Anna", bridge.Camera)
 	sees(a, "Ben", bridge.Camera)
 	must(a.Say(ctx, "", "hello"))
