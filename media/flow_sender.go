@@ -17,7 +17,7 @@ import (
 type sender struct {
 	flow       *flow
 	kind       webrtc.RTPCodecType
-	stream, id string
+	stream, id string // never change: Pion and the ticker read them at any time
 	down       *forward.Down
 	repair     uint32 // SSRC of retransmissions; 0: none
 	writer     secure.Writer
@@ -33,12 +33,9 @@ func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
 	return &sender{flow: f, kind: kind, stream: stream, id: stream + "-" + kind.String()}
 }
 
-// setStreamID uses the MediaStream id that the options give this track, if any. Pion reads
-// it for the next description.
-func (o *sender) setStreamID(options bridge.SendOptions) {
-	if id := options.Streams[trackOf(o.kind)]; id != "" {
-		o.stream, o.id, o.named = id, id+"-"+o.kind.String(), true
-	}
+// pausedBy reports whether a wish is for nothing of this track.
+func (o *sender) pausedBy(w bridge.LayerWish) bool {
+	return o.kind == video && w.NoMore || o.kind == audio && w.Silent
 }
 
 // begin makes the stream with the SSRCs that Pion has chosen, for packets and for
@@ -167,7 +164,7 @@ func allHaveRTX(f, repairs forward.Formats) bool {
 
 // applyAllocation sends what was allocated.
 func (o *sender) applyAllocation(now int64) {
-	rid, paused := "", (o.sub.Wish.NoMore || o.sub.Starved()) && o.kind == video || o.sub.Wish.Silent && o.kind == audio
+	rid, paused := "", o.pausedBy(o.sub.Wish) || o.kind == video && o.sub.Starved()
 	if at := o.sub.Target(); at >= 0 {
 		rid = o.sub.Layers[at].RID
 	}

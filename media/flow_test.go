@@ -127,3 +127,14 @@ func TestFlowOnlyChecksTimeoutUntilConnected(t *testing.T) {
 		t.Errorf("%d RTCP packets, %d allocations, %d timeout checks", len(f.rtcp), f.allocations, f.timeouts)
 	}
 }
+
+// Pion and the ticker read the name of a sender at any time, so a track of another name needs
+// another sender.
+func TestSenderIsNotRenamed(t *testing.T) {
+	p := &peer{}
+	l := &line{kind: audio, out: newSender(&p.flow, audio, "first")}
+	p.attach(l, &send{o: bridge.SendOptions{Streams: [2]string{bridge.Audio: "second"}}})
+	if l.out.StreamID() != "first" || !l.out.spent {
+		t.Errorf("the sender is %q, to be replaced: %t", l.out.StreamID(), l.out.spent)
+	}
+}

@@ -84,8 +84,9 @@ func (p *peer) transceivers() error {
 
 // addSender makes a line ready to send. The lock is held.
 func (p *peer) addSender(l *line) (err error) {
-	out := newSender(&p.flow, l.kind, cmp.Or(l.send.o.Stream, l.send.id.String()))
-	out.setStreamID(l.send.o)
+	own := l.send.o.Streams[trackOf(l.kind)]
+	out := newSender(&p.flow, l.kind, cmp.Or(own, l.send.o.Stream, l.send.id.String()))
+	out.named = own != ""
 	var sender *webrtc.RTPSender
 	if l.tr == nil {
 		way := webrtc.RTPTransceiverDirectionSendonly

@@ -199,12 +199,16 @@ func (l *line) takes(s *send) bool {
 // attach makes a line carry a publication, as soon as it can send. The lock is held.
 func (p *peer) attach(l *line, s *send) {
 	l.send = s
-	if l.out != nil {
-		l.out.setStreamID(s.o)
+	if l.out == nil {
+		return
 	}
-	if l.out != nil && s.pub != nil {
+	if own := s.o.Streams[trackOf(l.kind)]; own != "" && own != l.out.stream {
+		l.out.spent = true // the next description has a sender of that name
+		return
+	}
+	if s.pub != nil {
 		// The wish may be older than the line, and the next allocation is too late for a pause.
-		l.out.down.SetTarget(s.wish.RID, l.kind == video && s.wish.NoMore || l.kind == audio && s.wish.Silent)
+		l.out.down.SetTarget(s.wish.RID, l.out.pausedBy(s.wish))
 		l.out.attach(s.pub.tracks[trackOf(l.kind)], p.e.now())
 	}
 }
