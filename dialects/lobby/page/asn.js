@@ -5,7 +5,7 @@
 import { Emitter, Socket, Trouble, WAITS, socketURL } from "./wire.js";
 import { Media, kinds } from "./asnmedia.js";
 
-const PATIENCE = 5000; // ms until an answer is given up
+const PATIENCE = 10000; // ms until an answer is given up
 const TRIES = 20; // to come back
 const EVENT = 99999; // the invokeID of what nobody answers
 
@@ -73,11 +73,11 @@ class Rose {
     for (const id of [...this.waiting.keys()]) this.#answered(id).reject(new Trouble("unreachable", "The connection to the server is lost."));
   }
 
-  // call resolves with the result.
-  call(name, argument, authentication) {
+  // call resolves with the result. A patient one waits for as long as the socket is open.
+  call(name, argument, { authentication, patient } = {}) {
     return new Promise((resolve, reject) => {
       const id = ++this.last;
-      const timer = setTimeout(() => this.#answered(id)?.reject(new Trouble("unreachable", `The server did not answer ${name}.`)), PATIENCE);
+      const timer = patient ? null : setTimeout(() => this.#answered(id)?.reject(new Trouble("unreachable", `The server did not answer ${name}.`)), PATIENCE);
       this.waiting.set(id, { resolve, reject, timer });
       this.#send(id, name, argument, authentication);
     });
@@ -186,7 +186,7 @@ export class Client extends Emitter {
   async #token() {
     const authdata = base64(base64(this.account.user.replaceAll(":", " ") + ":" + this.account.password));
     try {
-      return (await this.rose.call("asnRequestAuthToken", {}, { auth: { method: "Basic", authdata } })).u8sToken;
+      return (await this.rose.call("asnRequestAuthToken", {}, { authentication: { auth: { method: "Basic", authdata } } })).u8sToken;
     } catch (e) {
       if (e.problem !== NO_ACCOUNT) throw e;
       throw new Trouble("account", "There is no such room yet. Who has an account here can open it.");
@@ -235,6 +235,10 @@ export class Client extends Emitter {
 
   // call and event speak for our party.
   call(name, argument = {}) { return this.rose.call(name, { u8sSessionToken: this.session, ...argument }); }
+
+  // order is a call for media, which nobody would repeat. It has no deadline: a busy page runs
+  // its timers before it reads the answers that have come long since.
+  order(name, argument) { return this.rose.call(name, { u8sSessionToken: this.session, ...argument }, { patient: true }); }
 
   event(name, argument) { this.rose.event(name, { u8sSessionToken: this.session, ...argument }); }
 

@@ -146,9 +146,9 @@ class Subscription extends Leg {
     const { client } = this.media, types = this.wanted, missing = types.filter((t) => !this.asked.includes(t));
     if (!missing.length || !client.inside) return;
     if (this.id) {
-      await client.call("asnConfigureMedia", { u8sSubscriptionID: this.id, media: list(missing, { bEnabled: true }) });
+      await client.order("asnConfigureMedia", { u8sSubscriptionID: this.id, media: list(missing, { bEnabled: true }) });
     } else {
-      const { u8sSubscriptionID: id } = await client.call("asnSubscribeMedia", { u8sPartyID: this.who, media: list(types) });
+      const { u8sSubscriptionID: id } = await client.order("asnSubscribeMedia", { u8sPartyID: this.who, media: list(types) });
       if (this.closed) {
         this.media.unsubscribe(id);
         return;
@@ -241,8 +241,8 @@ export class Media {
   async #replace() {
     if (this.giving || !this.client.inside) return;
     try {
-      await this.client.call("asnConfigurePublishing", { bPublisher: false });
-      const { u8sPublishID: id } = await this.client.call("asnConfigurePublishing", { bPublisher: true });
+      await this.client.order("asnConfigurePublishing", { bPublisher: false });
+      const { u8sPublishID: id } = await this.client.order("asnConfigurePublishing", { bPublisher: true });
       if (id && !this.giving) await this.publish(id, this.client.stream);
     } catch (e) {
       this.client.emit("problem", { text: `The others do not see what you send. ${e.message}` });
@@ -279,7 +279,7 @@ export class Media {
 
   // enable switches the screen. The server keeps that for the next leg, too.
   async #enable(on) {
-    await this.client.call("asnConfigurePublishing", { media: list(["screen"], { bEnabled: on }) });
+    await this.client.order("asnConfigurePublishing", { media: list(["screen"], { bEnabled: on }) });
     this.ended = !on;
   }
 
@@ -313,7 +313,7 @@ export class Media {
   }
 
   unsubscribe(id) {
-    if (id && this.client.inside) this.client.call("asnUnsubscribeMedia", { u8sSubscriptionID: id }).catch(() => {}); // it is gone already
+    if (id && this.client.inside) this.client.order("asnUnsubscribeMedia", { u8sSubscriptionID: id }).catch(() => {}); // it is gone already
   }
 
   // renew makes all connections anew.
@@ -331,7 +331,7 @@ export class Media {
       const type = s.wanted.find((t) => t !== "audio");
       if (s.shown !== shown || !s.id || !type) continue;
       const setting = { ...(video !== undefined && { bMuted: !video }), ...(substream !== undefined && { eQuality: substream + 1 }) };
-      await this.client.call("asnConfigureMedia", { u8sSubscriptionID: s.id, media: list([type], setting) });
+      await this.client.order("asnConfigureMedia", { u8sSubscriptionID: s.id, media: list([type], setting) });
     }
   }
 

@@ -51,8 +51,10 @@ export class Calls {
   }
 
   // request sends class/subclass/cmd and resolves with the data of the answer.
-  // onlong is called if that takes long, and as often as the server says so.
-  request(what, data, onlong = () => {}) {
+  // onlong is called if that takes long, and as often as the server says so. A patient
+  // request is for media, which nobody would ask for again: a busy page runs its timers before
+  // it reads the answers that have come long since.
+  request(what, data, { onlong = () => {}, patient } = {}) {
     const [sort, subclass, cmd] = what.split("/");
     const tid = ++this.tid;
     return new Promise((resolve, reject) => {
@@ -63,7 +65,7 @@ export class Calls {
         f(x);
       };
       const silence = () => end(reject, new Trouble("unreachable", `The server did not answer ${what}.`));
-      timer = setTimeout(silence, PATIENCE);
+      timer = setTimeout(silence, patient ? LONGER : PATIENCE);
       this.waiting.set(tid, {
         ack: () => {
           clearTimeout(timer);

@@ -122,7 +122,7 @@ export class Client extends Emitter {
     const offer = { sdp: await gathered(pc) };
     const waits = () => this.emit("problem", { text: "This takes long. Perhaps somebody has to let you in." });
     const request = this.#secret({ type: "publish", session_id: id, conf_id: this.room, wait_reply: true, offer, ...this.#mutes() });
-    const { answer } = await this.calls.request("media/session/create", request, waits);
+    const { answer } = await this.calls.request("media/session/create", request, { onlong: waits });
     await pc.setRemoteDescription({ type: "answer", sdp: answer.sdp });
     this.emit("problem", { text: "" });
   }
@@ -148,12 +148,12 @@ export class Client extends Emitter {
     };
     try {
       const request = this.#secret({ type: "listen", session_id: id, publisher_id: publisher, wait_reply: true });
-      const { offer } = await this.calls.request("media/session/create", request);
+      const { offer } = await this.calls.request("media/session/create", request, { patient: true });
       if (this.listening.get(publisher) !== l) return this.#destroy(id); // it has ended meanwhile
       this.#show(publisher, offer.sdp);
       await pc.setRemoteDescription({ type: "offer", sdp: offer.sdp });
       await pc.setLocalDescription();
-      await this.calls.request("media/session/set_answer", { session_id: id, answer: { sdp: await gathered(pc) } });
+      await this.calls.request("media/session/set_answer", { session_id: id, answer: { sdp: await gathered(pc) } }, { patient: true });
     } catch (e) {
       if (this.listening.get(publisher) !== l) return;
       this.frames.add("note", "media", `negotiation failed: ${e.message}`);
