@@ -104,7 +104,7 @@ func (m *meeting) person(d driver.Dialect, name string, more ...func(*driver.Opt
 		m.place++
 	}
 	addr, path := at.Place(d.Name)
-	o := driver.Options{Addr: addr, Path: path, Name: name, Media: mediatest.Config{Sparse: true}}
+	o := driver.Options{Addr: addr, Path: path, Name: name, Media: mediatest.Config{Sparse: true, FewCodecs: true}}
 	if m.pair[0].Name != "" {
 		o.Media.FPS = few // a pair costs little, and waits for pictures most of the time
 	}

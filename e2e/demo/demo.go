@@ -29,7 +29,7 @@ const Room = "demo"
 const patience = 3 * time.Minute
 
 // devices are few pictures and little sound: each of twelve people gets those of eleven others, on one machine.
-var devices = mediatest.Config{Sparse: true} //nolint:gochecknoglobals // it does not change
+var devices = mediatest.Config{Sparse: true, FewCodecs: true} //nolint:gochecknoglobals // it does not change
 
 // Play lets one person of each dialect meet, and then a second one of each, so that
 // each dialect meets each. The error says what did not arrive; all that did is printed

@@ -33,6 +33,9 @@ type Config struct {
 	// Sparse sends a third of the sound, and eight small pictures a second unless FPS says
 	// something else, and less of both on a slow machine: for tests that look at other things.
 	Sparse bool
+	// FewCodecs knows only Opus and VP8. What a description costs Pion grows with the square
+	// of its codecs.
+	FewCodecs bool
 	// Level is the loudness of the microphone in -dBov, default 30.
 	Level uint8
 	// NoCandidates leaves candidates out of every description, as the clients of
@@ -110,8 +113,16 @@ func Sound(source, n uint32) []byte {
 // sparseFPS is how many pictures Config.Sparse sends on a fast machine.
 const sparseFPS = 8
 
-// NewClient starts a client's devices. Close ends them.
-func NewClient(cfg Config) *Client {
+// SoundStep says that every so many packets of sound are sent.
+func (cfg Config) SoundStep() int {
+	if !cfg.Sparse {
+		return 1
+	}
+	return 3 * sparseFPS / min(cfg.WithDefaults().FPS, sparseFPS)
+}
+
+// WithDefaults fills in what is not set.
+func (cfg Config) WithDefaults() Config {
 	if cfg.FPS == 0 && cfg.Sparse {
 		cfg.FPS = max(pace.Thin(sparseFPS), 2)
 	}
@@ -130,6 +141,12 @@ func NewClient(cfg Config) *Client {
 	if cfg.Codec == "" {
 		cfg.Codec = webrtc.MimeTypeVP8
 	}
+	return cfg
+}
+
+// NewClient starts a client's devices. Close ends them.
+func NewClient(cfg Config) *Client {
+	cfg = cfg.WithDefaults()
 	var id [4]byte
 	_, _ = rand.Read(id[:])
 	c := &Client{cfg: cfg, source: binary.BigEndian.Uint32(id[:]), done: make(chan struct{}), peers: map[*Peer]bool{}}
@@ -200,10 +217,7 @@ func (c *Client) Close() {
 func (c *Client) record() {
 	begin := time.Now()
 	gap := time.Second / time.Duration(c.cfg.FPS)
-	step := 1 // of the numbers of sound that are sent
-	if c.cfg.Sparse {
-		step = 3 * sparseFPS / min(c.cfg.FPS, sparseFPS)
-	}
+	step := c.cfg.SoundStep()
 	var sound, picture int
 	next := time.NewTimer(0)
 	defer next.Stop()

@@ -9,17 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pion/ice/v4"
-	"github.com/pion/interceptor"
-	"github.com/pion/interceptor/pkg/twcc"
-	"github.com/pion/logging"
 	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
-	"github.com/pion/sdp/v3"
-	"github.com/pion/transport/v4/stdnet"
 	"github.com/pion/webrtc/v4"
-
-	"dragoman/bridge/bridgetest/pace"
 )
 
 // A Peer is one PeerConnection of a client. Tracks and channels that it is given
@@ -81,67 +73,6 @@ func (c *Client) Peer() (*Peer, error) {
 	}
 	c.peers[p] = true
 	return p, nil
-}
-
-func (c *Client) api(came *arrivals) (*webrtc.API, error) {
-	m, r := &webrtc.MediaEngine{}, &interceptor.Registry{}
-	if err := m.RegisterDefaultCodecs(); err != nil {
-		return nil, err
-	}
-	if c.cfg.Redundant {
-		if err := m.RegisterCodec(redundant, webrtc.RTPCodecTypeAudio); err != nil {
-			return nil, err
-		}
-	}
-	err := m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: levelURI}, webrtc.RTPCodecTypeAudio)
-	if err != nil {
-		return nil, err
-	}
-	if err := m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: sdp.SDESMidURI}, webrtc.RTPCodecTypeAudio); err != nil {
-		return nil, err
-	}
-	// Not webrtc.RegisterDefaultInterceptors: its statistics nobody reads; and with the
-	// headers of simulcast, packets that are still on their way when their m-line is
-	// switched off make Pion read from a stream that it later reads from elsewhere, too.
-	quiet := logging.NewDefaultLoggerFactory()
-	quiet.DefaultLogLevel = logging.LogLevelDisabled // what it would say is found out by waiting
-	if err := errors.Join(
-		webrtc.ConfigureNack(m, r), webrtc.ConfigureRTCPReports(r),
-		webrtc.ConfigureTWCCSenderWithOptions(m, r, twcc.WithLoggerFactory(quiet)),
-	); err != nil {
-		return nil, err
-	}
-	if len(c.camera) > 1 {
-		if err := webrtc.ConfigureSimulcastExtensionHeaders(m); err != nil {
-			return nil, err
-		}
-	}
-	m.RegisterFeedback(webrtc.RTCPFeedback{Type: "nack"}, webrtc.RTPCodecTypeAudio) // see silentNACK
-	s := webrtc.SettingEngine{LoggerFactory: quiet}
-	s.SetSRTPReplayProtectionWindow(1024) // as browsers
-	if came != nil {
-		plain, err := stdnet.NewNet()
-		if err != nil {
-			return nil, err
-		}
-		s.SetNet(stamped{plain, came})
-	}
-	if c.cfg.SRTP != 0 {
-		s.SetSRTPProtectionProfiles(c.cfg.SRTP)
-	}
-	s.SetIncludeLoopbackCandidate(!c.cfg.NoLoopback)
-	s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled) // it would open two sockets, and run six goroutines
-	s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
-	if c.cfg.TCP {
-		s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeTCP4})
-	}
-	s.SetInterfaceFilter(func(name string) bool { return strings.HasPrefix(name, "lo") != c.cfg.NoLoopback })
-	s.SetPrflxAcceptanceMinWait(0)
-	s.SetHostAcceptanceMinWait(0)
-	// A check goes out every 200 ms. What is given up is not tried again.
-	s.SetICEMaxBindingRequests(uint16(pace.Patience() / (200 * time.Millisecond)))
-	s.SetICETimeouts(pace.Stretch(5*time.Second), pace.Patience(), 2*time.Second)
-	return webrtc.NewAPI(webrtc.WithMediaEngine(m), webrtc.WithInterceptorRegistry(r), webrtc.WithSettingEngine(s)), nil
 }
 
 // update changes what waiters look at.

@@ -30,7 +30,7 @@ type JoinOptions struct {
 	Single bool
 	// Grant changes what the client may do: without it everything that people do.
 	Grant func(g *auth.VideoGrant)
-	// Media is what the devices are like: Simulcast, Bitrate, FPS and Level count.
+	// Media is what the devices are like: Simulcast, Bitrate, FPS, Level and Sparse count.
 	Media mediatest.Config
 	// Picture is a key frame of VP8 that is sent instead of synthetic ones, and Sound are
 	// packets of Opus: for those who decode what they get. Nil: synthetic.
@@ -76,6 +76,9 @@ type Door struct {
 func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*Client, error) {
 	if o.Name == "" {
 		o.Name = identity
+	}
+	if o.Media.Sparse {
+		o.Media = o.Media.WithDefaults()
 	}
 	if o.Media.Bitrate == 0 {
 		o.Media.Bitrate = 300_000

@@ -124,7 +124,7 @@ func (c *Client) speak(d *device) error {
 		return err
 	}
 	d.tracks = []*lksdk.LocalTrack{t}
-	m := &mic{sound: c.o.Sound, source: rand.Uint32()}
+	m := &mic{sound: c.o.Sound, source: rand.Uint32(), step: uint32(c.o.Media.SoundStep())}
 	if c.o.NoLevels {
 		return t.StartWrite(m, nil)
 	}
@@ -137,16 +137,17 @@ type mic struct {
 	sound  [][]byte // nil: synthetic
 	source uint32
 	n      uint32
+	step   uint32 // from one n to the next
 }
 
 // NextSample implements lksdk.SampleProvider.
 func (m *mic) NextSample(ctx context.Context) (media.Sample, error) {
-	m.n++
+	m.n += m.step
 	data := mediatest.Sound(m.source, m.n)
 	if len(m.sound) > 0 {
 		data = m.sound[int(m.n)%len(m.sound)]
 	}
-	return media.Sample{Data: data, Duration: mediatest.SoundGap}, ctx.Err()
+	return media.Sample{Data: data, Duration: time.Duration(m.step) * mediatest.SoundGap}, ctx.Err()
 }
 
 // meter is a microphone that tells its level. It implements lksdk.AudioSampleProvider.

@@ -1,0 +1,101 @@
+package mediatest
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/pion/ice/v4"
+	"github.com/pion/interceptor"
+	"github.com/pion/interceptor/pkg/twcc"
+	"github.com/pion/logging"
+	"github.com/pion/sdp/v3"
+	"github.com/pion/transport/v4/stdnet"
+	"github.com/pion/webrtc/v4"
+
+	"dragoman/bridge/bridgetest/pace"
+)
+
+// fewCodecs returns those of Config.FewCodecs, as Pion has them by default.
+func fewCodecs() []webrtc.RTPCodecParameters {
+	type codec = webrtc.RTPCodecCapability
+	feedback := []webrtc.RTCPFeedback{{Type: "goog-remb"}, {Type: "ccm", Parameter: "fir"}}
+	return []webrtc.RTPCodecParameters{
+		{PayloadType: 111, RTPCodecCapability: codec{MimeType: webrtc.MimeTypeOpus, ClockRate: 48000, Channels: 2, SDPFmtpLine: "minptime=10;useinbandfec=1"}},
+		{PayloadType: 96, RTPCodecCapability: codec{MimeType: webrtc.MimeTypeVP8, ClockRate: 90000, RTCPFeedback: feedback}},
+		{PayloadType: 97, RTPCodecCapability: codec{MimeType: webrtc.MimeTypeRTX, ClockRate: 90000, SDPFmtpLine: "apt=96"}},
+	}
+}
+
+func (c *Client) registerCodecs(m *webrtc.MediaEngine) (err error) {
+	if !c.cfg.FewCodecs {
+		return m.RegisterDefaultCodecs()
+	}
+	for _, codec := range fewCodecs() {
+		kind, _, _ := strings.Cut(codec.MimeType, "/")
+		err = errors.Join(err, m.RegisterCodec(codec, webrtc.NewRTPCodecType(kind)))
+	}
+	return err
+}
+
+// api configures Pion for one connection.
+func (c *Client) api(came *arrivals) (*webrtc.API, error) {
+	m, r := &webrtc.MediaEngine{}, &interceptor.Registry{}
+	if err := c.registerCodecs(m); err != nil {
+		return nil, err
+	}
+	if c.cfg.Redundant {
+		if err := m.RegisterCodec(redundant, webrtc.RTPCodecTypeAudio); err != nil {
+			return nil, err
+		}
+	}
+	err := m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: levelURI}, webrtc.RTPCodecTypeAudio)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: sdp.SDESMidURI}, webrtc.RTPCodecTypeAudio); err != nil {
+		return nil, err
+	}
+	// Not webrtc.RegisterDefaultInterceptors: its statistics nobody reads; and with the
+	// headers of simulcast, packets that are still on their way when their m-line is
+	// switched off make Pion read from a stream that it later reads from elsewhere, too.
+	quiet := logging.NewDefaultLoggerFactory()
+	quiet.DefaultLogLevel = logging.LogLevelDisabled // what it would say is found out by waiting
+	if err := errors.Join(
+		webrtc.ConfigureNack(m, r), webrtc.ConfigureRTCPReports(r),
+		webrtc.ConfigureTWCCSenderWithOptions(m, r, twcc.WithLoggerFactory(quiet)),
+	); err != nil {
+		return nil, err
+	}
+	if len(c.camera) > 1 {
+		if err := webrtc.ConfigureSimulcastExtensionHeaders(m); err != nil {
+			return nil, err
+		}
+	}
+	m.RegisterFeedback(webrtc.RTCPFeedback{Type: "nack"}, webrtc.RTPCodecTypeAudio) // see silentNACK
+	s := webrtc.SettingEngine{LoggerFactory: quiet}
+	s.SetSRTPReplayProtectionWindow(1024) // as browsers
+	if came != nil {
+		plain, err := stdnet.NewNet()
+		if err != nil {
+			return nil, err
+		}
+		s.SetNet(stamped{plain, came})
+	}
+	if c.cfg.SRTP != 0 {
+		s.SetSRTPProtectionProfiles(c.cfg.SRTP)
+	}
+	s.SetIncludeLoopbackCandidate(!c.cfg.NoLoopback)
+	s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled) // it would open two sockets, and run six goroutines
+	s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
+	if c.cfg.TCP {
+		s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeTCP4})
+	}
+	s.SetInterfaceFilter(func(name string) bool { return strings.HasPrefix(name, "lo") != c.cfg.NoLoopback })
+	s.SetPrflxAcceptanceMinWait(0)
+	s.SetHostAcceptanceMinWait(0)
+	// A check goes out every 200 ms. What is given up is not tried again.
+	s.SetICEMaxBindingRequests(uint16(pace.Patience() / (200 * time.Millisecond)))
+	s.SetICETimeouts(pace.Stretch(5*time.Second), pace.Patience(), 2*time.Second)
+	return webrtc.NewAPI(webrtc.WithMediaEngine(m), webrtc.WithInterceptorRegistry(r), webrtc.WithSettingEngine(s)), nil
+}
