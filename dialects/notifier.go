@@ -18,8 +18,9 @@ type Notifier interface {
 
 // Webhook is one receiver.
 type Webhook struct {
-	URL  string
-	Sign func(h http.Header, body []byte) error // sets the headers of a request
+	URL   string
+	Queue int                                    // events that may wait; 0: the default
+	Sign  func(h http.Header, body []byte) error // sets the headers of a request
 }
 
 // NodeRooms are the rooms that run on this node.

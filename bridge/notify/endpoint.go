@@ -1,15 +1,16 @@
 package notify
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 )
 
-// Endpoint adds a receiver whose events have another protocol's form, with the same queue,
-// retries and counters as the others. sign sets the headers of each try. post does not wait;
-// room and kind are for the log. Endpoint must be called before Close.
-func (w *Webhooks) Endpoint(url string, sign func(h http.Header, body []byte) error) (post func(room, kind string, body []byte)) {
-	h := hook{Webhook: Webhook{URL: url}, queue: make(chan Event, hookQueue), sign: sign}
+// Endpoint adds a receiver whose events have another protocol's form, with the same retries and
+// counters as the others. queue is as in Webhook; sign sets the headers of each try. post does
+// not wait; room and kind are for the log. Endpoint must be called before Close.
+func (w *Webhooks) Endpoint(url string, queue int, sign func(h http.Header, body []byte) error) (post func(room, kind string, body []byte)) {
+	h := hook{Webhook: Webhook{URL: url}, queue: make(chan Event, cmp.Or(queue, hookQueue)), sign: sign}
 	w.tasks.Go(func() { w.post(h) })
 	return func(room, kind string, body []byte) {
 		select {

@@ -24,7 +24,7 @@ func notifiers(routes []dialects.Route) (all []dialects.Notifier) {
 func (s *Server) startNotifier(n dialects.Notifier, w *notify.Webhooks) {
 	var endpoints []func(room, kind string, body []byte)
 	for _, h := range n.Webhooks() {
-		endpoints = append(endpoints, w.Endpoint(h.URL, h.Sign))
+		endpoints = append(endpoints, w.Endpoint(h.URL, h.Queue, h.Sign))
 	}
 	s.tasks.Go(func() {
 		n.Notify(s.base, meetingRooms{s.rooms}, func(room, kind string, body []byte) {

@@ -109,7 +109,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		if err != nil {
 			return fmt.Errorf("webhooks[%d].%w", i, err)
 		}
-		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Sign: key.sign})
+		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, Sign: key.sign})
 	}
 	(&server{cfg: cfg, env: env}).mount(mux)
 	return nil

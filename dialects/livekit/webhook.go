@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -24,12 +25,20 @@ type Webhook struct {
 	URL string
 	// The name of the API key that signs them. Empty: the first of keys.
 	Key string
+	// How many events may wait for the receiver; further ones are lost and counted. 0: 10 000.
+	Queue int
 }
+
+// maxQueue bounds Webhook.Queue, whose memory is taken at the start.
+const maxQueue = 1_000_000
 
 // signer returns the key that signs for a receiver. Errors begin with the setting.
 func (w Webhook) signer(keys []Key) (Key, error) {
 	if u, err := url.Parse(w.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return Key{}, errors.New("url: is not like https://app.example.org/webhook")
+	}
+	if w.Queue < 0 || w.Queue > maxQueue {
+		return Key{}, fmt.Errorf("queue: is not between 0 and %d", maxQueue)
 	}
 	i := slices.IndexFunc(keys, func(k Key) bool { return w.Key == "" || k.Key == w.Key })
 	if i < 0 {

@@ -103,8 +103,9 @@ func TestWebhooksCatchUp(t *testing.T) {
 
 func TestWebhookSettings(t *testing.T) {
 	for want, hook := range map[string]dialect.Webhook{
-		"webhooks[0].url": {URL: "app.example.org"},
-		"webhooks[0].key": {URL: "https://app.example.org", Key: "other"},
+		"webhooks[0].url":   {URL: "app.example.org"},
+		"webhooks[0].queue": {URL: "https://app.example.org", Queue: -1},
+		"webhooks[0].key":   {URL: "https://app.example.org", Key: "other"},
 	} {
 		err := dialect.New().Mount(http.NewServeMux(), dialects.Env{Dev: true, Log: slog.New(slog.DiscardHandler), Config: func(c any) error {
 			c.(*dialect.Config).Webhooks = []dialect.Webhook{hook}
