@@ -80,6 +80,7 @@ func flags() []chromedp.ExecAllocatorOption {
 		"auto-select-desktop-capture-source":  "Entire screen",
 		"autoplay-policy":                     "no-user-gesture-required",
 		"allow-loopback-in-peer-connection":   true,
+		"audio-buffer-size":                   "4096", // samples: fewer wake-ups for each voice
 		"disable-extensions":                  true,
 		"ignore-certificate-errors":           true, // tests make their own
 		"disable-features":                    strings.Join(unwanted, ","),
@@ -92,8 +93,8 @@ func flags() []chromedp.ExecAllocatorOption {
 }
 
 // fps are the pictures a second of the fake camera: tests wait for a number of them, and each
-// takes time. Chromium makes no fewer than five.
-func fps() int { return max(5, pace.Thin(15)) }
+// takes time.
+func fps() int { return max(10, pace.Thin(15)) }
 
 // plain takes sound as it comes from the microphone: what a browser does against echoes
 // takes a tenth of the time of a meeting, and would take the beeps of others for some.

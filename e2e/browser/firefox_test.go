@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,9 +35,8 @@ func TestFirefox(t *testing.T) {
 			var all []*guest
 			for j, dialect := range slices.Sorted(maps.Keys(dialects)) {
 				in := []*shared{&firefox, &chromium}[(i+j)%2]
-				all = append(all, openIn(t, in, n, dialects[dialect].name, dialect, url.Values{"room": {"meeting"}, "height": {"240"}, "autojoin": {"1"}}))
+				all = append(all, crowd(t, in, n, dialects[dialect].name, dialect).join())
 			}
-			together(all, "is in the meeting", func(g *guest) func(s stats) error { return g.joined })
 			meet(all, all)
 			talk(all)
 			share(all[0], all[1:]...)

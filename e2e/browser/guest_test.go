@@ -48,10 +48,40 @@ type guest struct {
 // enough frames have to be decoded for a picture to be there.
 const enough = 20
 
+// small is the height of pictures whose size is of no interest.
+const small = "120"
+
+// crowd opens the lobby for one of many in a room, who is yet to join. The page is drawn only
+// for screenshots: without a graphics card, drawing costs more than decoding.
+func crowd(t *testing.T, in *shared, n *node.Node, name, dialect string) *guest {
+	t.Helper()
+	g := openIn(t, in, n, name, dialect, url.Values{"room": {"meeting"}, "height": {small}})
+	g.run(`document.body.style.display = "none"`)
+	return g
+}
+
+// frugal makes a page send five pictures a second, and telephone sound in long packets: for
+// rooms in which more than five people decode each other on one machine.
+const frugal = `(() => {
+	const get = navigator.mediaDevices.getUserMedia, set = RTCPeerConnection.prototype.setRemoteDescription;
+	navigator.mediaDevices.getUserMedia = (wish) => get({ ...wish, video: wish.video && { ...wish.video, frameRate: { max: 5 } } });
+	RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
+		return set.call(this, { type, sdp: sdp.replaceAll("useinbandfec=1", "useinbandfec=0;ptime=60;maxplaybackrate=8000") });
+	};
+})()`
+
+// join presses the button, and waits until the guest is in the meeting.
+func (g *guest) join() *guest {
+	g.Helper()
+	g.run(`window.lobby.join()`)
+	g.entered()
+	return g
+}
+
 // enter opens the lobby and joins, with a small picture.
 func enter(t *testing.T, n *node.Node, room, name, dialect string) *guest {
 	t.Helper()
-	g := open(t, n, name, dialect, url.Values{"room": {room}, "autojoin": {"1"}, "height": {"240"}})
+	g := open(t, n, name, dialect, url.Values{"room": {room}, "autojoin": {"1"}, "height": {small}})
 	g.entered()
 	return g
 }
@@ -122,7 +152,8 @@ func (g *guest) save(when string) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	dir := filepath.Join(os.TempDir(), "dragoman-e2e", g.Name())
-	if err := g.Save(ctx, dir, when); err != nil {
+	_, err := Eval[string](ctx, g.Tab, `document.body.style.display = ""`)
+	if err := errors.Join(err, g.Save(ctx, dir, when)); err != nil {
 		g.Logf("save %s: %v", g.name, err)
 	}
 	g.Logf("a picture and the console of %s are in %s", g.name, dir)

@@ -3,6 +3,7 @@ package browser
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -159,16 +160,17 @@ func TestLiveKitClients(t *testing.T) {
 		})
 		second.Leave()
 	}
-	// What Node sends and what Firefox gets do not always come back after a killed node: see the
-	// known faults in dialects/livekit/README.md.
-	replace(all[2])
-	all = all[:2]
+	if runtime.GOOS+"/"+runtime.GOARCH != "linux/amd64" {
+		t.Log("Node leaves early: livekit/package.json has a core that reconnects without deadlocks only for linux/amd64")
+		replace(all[2])
+		all = all[:2]
+	}
 	check(t, nodes.kill())
 	each(func(f foreigner) { // the names come from refreshed tokens
-		f.finds("has a new session", 1, func(d decoded) bool { return d.SID != sids[d.Identity] && d.Name == "Dr. "+d.Identity })
+		f.finds("has a new session", len(all)-1, func(d decoded) bool { return d.SID != sids[d.Identity] && d.Name == "Dr. "+d.Identity })
 		f.has("has reconnected", func(p report) bool { return p.Reconnects > 1 })
 	})
-	all[0].decodesAll(1)
+	each(func(f foreigner) { f.decodesAll(len(all) - 1) })
 	each(replace)
 }
 

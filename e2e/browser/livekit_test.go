@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -262,9 +261,7 @@ func play(t *testing.T, n *node.Node, lk lkguest.Door) {
 	m := &mixed{T: t, lara: come(t, serve(t), "Lara")}
 	m.luc = m.lara.enters(lk, "meeting")
 	for _, dialect := range []string{"ahoy", "k3k", "spreed"} {
-		g := open(t, n, dialects[dialect].name, dialect, url.Values{"room": {"meeting"}, "height": {"240"}, "autojoin": {"1"}})
-		g.entered()
-		m.ours = append(m.ours, g)
+		m.ours = append(m.ours, crowd(t, &chromium, n, dialects[dialect].name, dialect).join())
 	}
 	m.meet()
 	if pictures() {

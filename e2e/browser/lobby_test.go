@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -87,12 +86,10 @@ func TestMeeting(t *testing.T) {
 // cipher.
 func attend(t *testing.T, n *node.Node, dialect string, by cipher) *guest {
 	t.Helper()
-	g := open(t, n, dialects[dialect].name, dialect, url.Values{"room": {"meeting"}, "height": {"240"}})
+	g := crowd(t, &chromium, n, dialects[dialect].name, dialect)
 	g.encrypt = by
 	g.run(by.script)
-	g.run(`window.lobby.join()`)
-	g.entered()
-	return g
+	return g.join()
 }
 
 // meeting is what happens in one. The first ones mute and darken themselves.
@@ -243,10 +240,10 @@ func share(from *guest, others ...*guest) {
 	}
 	from.run(`(async () => {
 		const c = document.createElement("canvas");
-		c.width = 800; c.height = 600;
+		c.width = 400; c.height = 160;
 		const g = c.getContext("2d");
 		let n = 0;
-		window.drawing = setInterval(() => { g.fillStyle = n % 2 ? "navy" : "teal"; g.fillRect(0, 0, 800, 600); g.fillStyle = "white"; g.font = "80px sans-serif"; g.fillText(String(n++), 40, 120); }, 50);
+		window.drawing = setInterval(() => { g.fillStyle = "navy"; g.fillRect(0, 0, c.width, c.height); g.fillStyle = "white"; g.font = "80px sans-serif"; g.fillText(String(n++), 40, 120); }, 50);
 		const screen = c.captureStream(15);
 		screen.getVideoTracks()[0].contentHint = "detail"; // as a captured display is by itself
 		await window.lobby.share(screen);

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"os/exec"
 	"slices"
 	"testing"
@@ -61,13 +60,15 @@ func TestAnotherNetwork(t *testing.T) {
 			laptop.browser.Close()
 		}
 	})
-	q := url.Values{"room": {"walk"}, "height": {"240"}, "autojoin": {"1"}}
 	var all []*guest
 	for _, dialect := range slices.Sorted(maps.Keys(dialects)) {
-		all = append(all, openIn(t, &laptop, n, dialects[dialect].name, dialect, q))
+		all = append(all, crowd(t, &laptop, n, dialects[dialect].name, dialect))
 	}
-	all = append(all, openIn(t, &chromium, n, "Ben", "ahoy", q)) // stays where he is
-	together(all, "is in the meeting", func(g *guest) func(s stats) error { return g.joined })
+	all = append(all, crowd(t, &chromium, n, "Ben", "ahoy")) // stays where he is
+	for _, g := range all {
+		g.run(frugal)
+		g.join()
+	}
 	together(all, "sees and hears all others", func(g *guest) func(s stats) error { return goOn(g, all) })
 	node.IP(t, "-n "+walkers+" addr del "+subnet+"2/24 dev eth0")
 	node.IP(t, "-n "+walkers+" addr add "+subnet+"3/24 dev eth0")
