@@ -42,6 +42,7 @@ func (s *stage) dragoman(name string, peer *node.Node) *node.Node {
 // TestTwoDragomans: one federates to the dialect of the other. People of both see, hear and read
 // each other once, choose layers, and are muted and removed from the other side.
 func TestTwoDragomans(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	west := s.dragoman("west", nil)
 	east := s.dragoman("east", west)
@@ -51,7 +52,7 @@ func TestTwoDragomans(t *testing.T) {
 	}
 	walt, w := client(west, "Walt")
 	emma, e := client(east, "Emma")
-	anna := s.at(west, "ahoy", "r", "Anna", func(o *driver.Options) { o.Media.Sparse = true })
+	anna := s.at(west, "ahoy", "r", "Anna")
 	all, roots := []driver.Member{walt, emma, anna}, []string{west.Admin(), east.Admin()}
 	s.look(all, all)
 	for c, name := range map[*guest.Client]string{w.Client(): "Emma", e.Client(): "Walt"} {
@@ -94,6 +95,7 @@ func TestTwoDragomans(t *testing.T) {
 // TestOneHop: in a chain of three, the middle one passes nobody on in either direction. So
 // nobody can go round when the chain is closed to a ring.
 func TestOneHop(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	west := s.dragoman("west", nil)
 	middle := s.dragoman("middle", west)

@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"flag"
 	"os"
 	"testing"
 
@@ -9,5 +10,6 @@ import (
 
 func TestMain(m *testing.M) {
 	quiet.SDK()
+	_ = flag.Set("test.parallel", "3") // they mostly wait; the command line may say something else
 	os.Exit(m.Run())
 }

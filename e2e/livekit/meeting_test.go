@@ -15,11 +15,13 @@ import (
 	"dragoman/e2e/demo"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/media/mediatest"
 )
 
 // TestMeeting: one client of each dialect here, two at a LiveKit server. All hear, see
 // and read all, see screens, and see each other mute, and leave.
 func TestMeeting(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
@@ -50,14 +52,15 @@ func TestMeeting(t *testing.T) {
 // gather lets one of each dialect and two of LiveKit's enter, one of these first, the
 // other one last.
 func gather(s *stage, m *demo.Meeting, n *node.Node, lk *livekittest.Server, room string, reverse bool) error {
+	devices := cheap(mediatest.Config{})
 	guest := func(name string) driver.Member {
-		return driver.Member{Driver: New(lk, name, livekittest.JoinOptions{}), Name: name, Dialect: Dialect}
+		return driver.Member{Driver: New(lk, name, livekittest.JoinOptions{Media: devices}), Name: name, Dialect: Dialect}
 	}
 	all := []driver.Member{guest("Lara")}
 	for _, d := range driver.Dialects() {
 		addr, path := n.Place(d.Name)
 		name := "Of " + d.Name
-		all = append(all, driver.Member{Driver: d.New(driver.Options{Addr: addr, Path: path, Name: name}), Name: name, Dialect: d.Name})
+		all = append(all, driver.Member{Driver: d.New(driver.Options{Addr: addr, Path: path, Name: name, Media: devices}), Name: name, Dialect: d.Name})
 	}
 	all = append(all, guest("Luc"))
 	if reverse {
@@ -73,6 +76,7 @@ func gather(s *stage, m *demo.Meeting, n *node.Node, lk *livekittest.Server, roo
 // TestCameraLater: who has only a microphone at first is seen by all as soon as the camera
 // goes on, is heard when it goes off, and seen again.
 func TestCameraLater(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})

@@ -21,6 +21,7 @@ import (
 // layer, however many watch it there, and only while somebody does. Nobody appears twice.
 // When the node with the roster is killed, another one takes it over.
 func TestThreeNodes(t *testing.T) {
+	t.Parallel()
 	lk := livekittest.Start(t, livekittest.Options{})
 	c := newTown(t, lk, 3)
 	var people []driver.Member
@@ -120,6 +121,7 @@ func (c *town) dies(lk *livekittest.Server, all []driver.Member, at map[string]*
 // TestTwoClusters: two clusters have the same LiveKit room. People of one are seen in the
 // other, once, and what is said comes once.
 func TestTwoClusters(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	var nodes []*node.Node
@@ -161,6 +163,7 @@ func TestTwoClusters(t *testing.T) {
 // TestTwoRooms: two rooms of a node have the same LiveKit room, by two peerings. Their people
 // do not meet each other by it, but all of LiveKit's.
 func TestTwoRooms(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	only := func(room string) func(p *livekit.Settings) {

@@ -21,6 +21,7 @@ import (
 // TestThrough (recipe 3): two LiveKit rooms meet through one of ours, and nothing is lost
 // or doubled on the way, and nobody comes round.
 func TestThrough(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	through := func(theirs string) func(*livekit.Settings) {
@@ -68,6 +69,7 @@ func (s *stage) settle() { s.away(5 * time.Second) }
 // TestSpeakers (recipe 4): who is loud is told of as a speaker, both ways; who is silent,
 // or does not say how loud it is, is not.
 func TestSpeakers(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
@@ -93,6 +95,7 @@ func TestSpeakers(t *testing.T) {
 // TestModeration (recipe 5): moderators of each side mute and remove people of the other,
 // if these are no moderators themselves.
 func TestModeration(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
@@ -161,6 +164,7 @@ func (s *stage) id(n *node.Node, name string) (id string) {
 // who is LiveKit's own as federated, and these see each of ours once. That somebody says to
 // be one of ours changes nothing.
 func TestEdges(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Cluster(t, 2, peered(peering(lk, "lk")))

@@ -19,6 +19,7 @@ import (
 // TestRestart (recipe 6): LiveKit is killed and started again. Media are back soon, who
 // was mute is so at the server, and nobody who went meanwhile is left on either side.
 func TestRestart(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
@@ -61,7 +62,7 @@ func TestRestart(t *testing.T) {
 // TestAway (recipe 6): LiveKit is away for longer than its clients wait. Ours come back
 // by themselves.
 func TestAway(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})

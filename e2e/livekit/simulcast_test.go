@@ -34,6 +34,7 @@ const atMost = highRate / 8 / 3
 // a viewer gets each one that it asks for within a second or so, its requests for key
 // frames arrive, and what nobody looks at does not leave the node.
 func TestSimulcastOut(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
@@ -109,6 +110,7 @@ func (s *stage) bytes(root, room, server string, out bool) func() uint64 {
 // TestSimulcastIn (recipe 2): who sends three layers there can be watched here in each of
 // them. What nobody here wants is not taken, and then not even sent by who publishes it.
 func TestSimulcastIn(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})

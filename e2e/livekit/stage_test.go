@@ -17,6 +17,7 @@ import (
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/media/mediatest"
 )
 
 // patience is for what happens at once: it ends tests that fail.
@@ -62,7 +63,17 @@ func (s *stage) enter(addr string, dialect, room, name string, edit ...func(*dri
 	for _, f := range edit {
 		f(&o)
 	}
+	o.Media = cheap(o.Media)
 	return s.join(driver.Member{Driver: d.New(o), Name: name, Dialect: dialect}, room)
+}
+
+// cheap makes devices send little, unless their layers or their loudness are of interest.
+func cheap(c mediatest.Config) mediatest.Config {
+	c.FewCodecs = true
+	if !c.Simulcast && c.Level == 0 {
+		c.Sparse, c.FPS = true, 8
+	}
+	return c
 }
 
 // at is enter at a node of this process.
@@ -75,6 +86,9 @@ func (s *stage) at(n *node.Node, dialect, room, name string, edit ...func(*drive
 // guest lets somebody join at a LiveKit server.
 func (s *stage) guest(lk *livekittest.Server, room, name string, o livekittest.JoinOptions) (driver.Member, *livekittest.Client) {
 	s.Helper()
+	if !o.NoLevels {
+		o.Media = cheap(o.Media)
+	}
 	g := New(lk, name, o)
 	m := s.join(driver.Member{Driver: g, Name: name, Dialect: Dialect}, room)
 	return m, g.Client()
