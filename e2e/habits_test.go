@@ -5,13 +5,14 @@ import (
 	"runtime"
 	"strconv"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/media/mediatest"
 )
 
 // TestHabits lets clients of other kinds than the usual one meet each dialect:
@@ -87,14 +88,8 @@ func TestNothingIsLeft(t *testing.T) {
 func settle(t *testing.T, before goleak.Option) {
 	t.Helper()
 	rooms := goleak.IgnoreAnyFunction("dragoman/bridge.(*room).loop")
-	for deadline := time.Now().Add(2 * patience); ; {
-		err := goleak.Find(before, rooms) // looks again and again for a while
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
+	if err := leaks.Find(2*patience, before, rooms, goleak.IgnoreTopFunction(mediatest.Stuck)); err != nil {
+		t.Fatal(err)
 	}
 }
 

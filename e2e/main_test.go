@@ -12,7 +12,9 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster/clustertest"
+	"dragoman/cluster/livekit/quiet"
 	"dragoman/e2e/driver"
 	"dragoman/media/mediatest"
 )
@@ -32,17 +34,18 @@ func TestMain(m *testing.M) {
 	if text := os.Getenv(serverEnv); text != "" {
 		os.Exit(beServer(text))
 	}
+	quiet.SDK()
 	flag.Parse()
 	// Parallel tests wait for deadlines of a minute; they need no CPU of their own.
 	if err := flag.Set("test.parallel", parallel()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(mediatest.Stuck),
+	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
-func parallel() string { return cmp.Or(os.Getenv("E2E_PARALLEL"), "12") }
+func parallel() string { return cmp.Or(os.Getenv("E2E_PARALLEL"), "18") }
 
 // beChild joins, publishes, says so, and stays until it is killed.
 func beChild(text string) int {
@@ -55,7 +58,7 @@ func beChild(text string) int {
 		if !ok {
 			return fmt.Errorf("no dialect %q", c.Dialect)
 		}
-		p := d.New(driver.Options{Addr: c.Addr, Path: c.Path, Name: c.Name, Media: mediatest.Config{Sparse: true}})
+		p := d.New(driver.Options{Addr: c.Addr, Path: c.Path, Name: c.Name, Media: mediatest.Config{Sparse: true, FewCodecs: true}})
 		defer p.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
 	"dragoman/media"
 	"dragoman/media/mediatest"
@@ -36,7 +37,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	goleak.VerifyTestMain(everyEngine{m}, goleak.IgnoreTopFunction(mediatest.Stuck))
+	leaks.Main(everyEngine{m}, goleak.IgnoreTopFunction(mediatest.Stuck))
 }
 
 // engineUnderTest is the media.Config.Engine of newEngine.

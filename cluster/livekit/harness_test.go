@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"slices"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit"
@@ -24,12 +24,7 @@ import (
 
 func TestMain(m *testing.M) {
 	quiet.SDK()
-	goleak.VerifyTestMain(livekittest.Main{M: m}, goleak.Cleanup(func(code int) {
-		http.DefaultTransport.(*http.Transport).CloseIdleConnections() //nolint:forcetypeassert // it is one
-		settle := time.NewTimer(300 * time.Millisecond)                // what the SDK ends by itself
-		<-settle.C
-		os.Exit(code)
-	}),
+	leaks.Main(livekittest.Main{M: m},
 		goleak.IgnoreAnyFunction(clustertest.LastProbe),
 		// Clients of the SDK that are closed sleep on, for ten seconds when their server has gone.
 		goleak.IgnoreAnyFunction(sdk+"Close.func1"), goleak.IgnoreAnyFunction(sdk+"handleDisconnect.func1"))

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster"
 	"dragoman/cluster/clustertest"
@@ -24,7 +25,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(mediatest.Stuck),
+	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 

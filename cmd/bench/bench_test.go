@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/media/mediatest"
 )
 
@@ -20,7 +21,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(mediatest.Stuck))
+	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck))
 }
 
 func TestRun(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/gate/oidctest"
@@ -31,6 +32,7 @@ import (
 	"dragoman/dialects/all"
 	asn "dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
+	"dragoman/media/mediatest"
 )
 
 // runMain makes a test binary the program that is tested.
@@ -41,7 +43,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	goleak.VerifyTestMain(m)
+	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck))
 }
 
 // dragoman runs a command line in this process.

@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest/pace"
+	"dragoman/cluster/livekit/guest"
 	"dragoman/cmd/serve"
 	"dragoman/e2e/driver"
 	"dragoman/media/mediatest"
@@ -120,9 +121,16 @@ func TestStopWithAMeeting(t *testing.T) {
 	}
 	end(syscall.SIGTERM)
 	for name, v := range in {
-		if err := v.Saw(ctx, driver.Sight{What: driver.Gone}); err != nil && !errors.Is(err, driver.ErrClosed) {
+		if err := toldOfTheEnd(ctx, v); err != nil && !errors.Is(err, driver.ErrClosed) {
 			t.Errorf("%s is not told of the end: %v", name, err)
 		}
 	}
 	<-over
+}
+
+func toldOfTheEnd(ctx context.Context, v driver.Driver) error {
+	if g, ok := v.(*driver.Guest); ok { // which looks for another node for a minute
+		return g.Client().WaitTold(ctx, guest.Told{What: guest.Reconnecting})
+	}
+	return v.Saw(ctx, driver.Sight{What: driver.Gone})
 }

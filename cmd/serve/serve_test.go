@@ -25,6 +25,7 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
@@ -37,7 +38,7 @@ import (
 // member, which waits for its answer for up to a second.
 func TestMain(m *testing.M) {
 	quiet.SDK()
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction(clustertest.LastProbe),
+	leaks.Main(m, goleak.IgnoreAnyFunction(clustertest.LastProbe),
 		goleak.IgnoreAnyFunction("github.com/caddyserver/certmagic.(*RingBufferRateLimiter).loop")) // one for each authority, for good
 }
 

@@ -19,13 +19,14 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/media/mediatest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(mediatest.Stuck)) }
+func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck)) }
 
 // idle is for how long nothing happens: three times what either proxy allows.
 const idle = 3 * time.Minute
@@ -167,7 +168,7 @@ func TestIdle(t *testing.T) {
 			for _, d := range driver.Dialects() {
 				for _, publishes := range []bool{false, true} {
 					c := client{name: fmt.Sprintf("%s, publishes: %t", d.Name, publishes)}
-					c.Driver = d.New(driver.Options{Addr: at, Path: "/" + d.Name, Name: c.name, Media: mediatest.Config{Sparse: true}})
+					c.Driver = d.New(driver.Options{Addr: at, Path: "/" + d.Name, Name: c.name, Media: mediatest.Config{Sparse: true, FewCodecs: true}})
 					defer c.Close()
 					// A room for each dialect: the test runs beside others, and has no time for everybody's media.
 					err := c.Join(ctx, program+" "+d.Name, bridge.NoRole)

@@ -10,11 +10,12 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/e2e/transcript"
 	"dragoman/media/mediatest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(mediatest.Stuck)) }
+func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck)) }
 
 // relay passes what one of two clients says to the other.
 func relay() http.Handler {

@@ -15,10 +15,11 @@ import (
 	"github.com/pion/rtp/codecs"
 	"go.uber.org/goleak"
 
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(Stuck)) }
+func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(Stuck)) }
 
 func TestFrame(t *testing.T) {
 	for _, f := range []Frame{

@@ -1,0 +1,36 @@
+// Package leaks finds goroutines that never end. goleak by itself waits for less than a second,
+// which libraries that close in the background overrun on a busy machine.
+package leaks
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"dragoman/bridge/bridgetest/pace"
+)
+
+// Find waits until no goroutines are left but those that options ignore, and names those that stay.
+func Find(within time.Duration, options ...goleak.Option) error {
+	for deadline := time.Now().Add(within); ; {
+		http.DefaultClient.CloseIdleConnections()
+		if err := goleak.Find(options...); err == nil || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+// Main runs the tests of a package and exits, with a failure if they leave goroutines behind.
+func Main(m goleak.TestingM, options ...goleak.Option) {
+	code := m.Run()
+	if code == 0 {
+		if err := Find(pace.Stretch(5*time.Second), options...); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			code = 1
+		}
+	}
+	os.Exit(code)
+}
