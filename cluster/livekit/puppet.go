@@ -3,6 +3,7 @@ package livekit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -117,6 +118,10 @@ func (p *puppet) run(ctx context.Context) {
 		c := p.server.connect(ctx, p.identity(is), p.hears, p.callbacks)
 		if ctx.Err() != nil {
 			hangUp(c.room)
+			break
+		}
+		if errors.Is(c.err, errRemoved) {
+			p.removed()
 			break
 		}
 		if c.err != nil {
@@ -289,8 +294,7 @@ func (p *puppet) goesOn(ctx context.Context, why livekit.DisconnectReason, wait 
 		p.halt(nil)
 		return false
 	case livekit.DisconnectReason_PARTICIPANT_REMOVED:
-		p.halt(bridge.Errorf(bridge.Forbidden, "a participant was removed there"))
-		p.kicked(p.id)
+		p.removed()
 		return false
 	case livekit.DisconnectReason_ROOM_DELETED:
 		p.status.set(Failed, bridge.Errorf(bridge.Closed, "their room was closed there"))
@@ -298,6 +302,11 @@ func (p *puppet) goesOn(ctx context.Context, why livekit.DisconnectReason, wait 
 	}
 	p.status.set(Connecting, nil)
 	return pause(ctx, wait.next(nil))
+}
+
+func (p *puppet) removed() {
+	p.halt(errRemoved)
+	p.kicked(p.id)
 }
 
 func (p *puppet) halt(err error) {

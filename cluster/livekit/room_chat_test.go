@@ -8,6 +8,7 @@ import (
 	protocol "github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
 )
 
@@ -71,7 +72,7 @@ func TestPrivateChat(t *testing.T) {
 	must(t, err)
 	ann.sees("Ben", "Lucy", "Max")
 	ann.do(bridge.Say{ID: bridge.NewMessageID(), To: ann.who("Lucy").ID, Text: "for you"})
-	must(t, lucy.WaitTold(ctx, livekittest.Told{What: livekittest.Said, Name: "Ann", Text: "for you"}))
+	must(t, lucy.WaitTold(ctx, livekittest.Told{What: private(), Name: "Ann", Text: "for you"}))
 	lucy.Say("and for you", id)
 	event(ann, "a private message", func(e bridge.Said) bool {
 		return e.Name == "Lucy" && e.To == ann.At.Self.ID && e.Text == "and for you"
@@ -79,7 +80,8 @@ func TestPrivateChat(t *testing.T) {
 	lucy.Say("all")
 	must(t, max.WaitTold(ctx, livekittest.Told{What: livekittest.Said, Text: "all"}))
 	event(ben, "what is for all", func(e bridge.Said) bool { return e.Text == "all" })
-	if max.Times(livekittest.Told{What: livekittest.Said}) != 1 || ben.heard("Lucy", "and for you", true)+ben.heard("Lucy", "and for you", false) > 0 {
+	read := max.Times(livekittest.Told{What: livekittest.Said}) + max.Times(livekittest.Told{What: lkguest.Whispered})
+	if read != 1 || ben.heard("Lucy", "and for you", true)+ben.heard("Lucy", "and for you", false) > 0 {
 		t.Error("others have read what was private")
 	}
 }

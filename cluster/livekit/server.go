@@ -128,13 +128,20 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 	ctx, cancel := context.WithTimeout(ctx, 2*connectTime)
 	defer cancel()
 	if err := room.JoinWithContextAndToken(ctx, s.URL, string(token), options...); err != nil {
+		why := room.DisconnectReason()
 		room.Disconnect()
+		if why == livekit.DisconnectReason_PARTICIPANT_REMOVED {
+			return nil, errRemoved
+		}
 		s.count.refused.Add(1)
 		return nil, s.scrub(err, token)
 	}
 	s.count.joins.Add(1)
 	return room, nil
 }
+
+// errRemoved is why a connection fails whose participant was removed while it was being made.
+var errRemoved = bridge.Errorf(bridge.Forbidden, "a participant was removed there")
 
 // maxErrorText is how much is shown of an error, in bytes.
 const maxErrorText = 300

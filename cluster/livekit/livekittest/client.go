@@ -59,7 +59,7 @@ func (s *Server) Join(t testing.TB, room, identity string, o JoinOptions) *Clien
 
 // Door is the server as clients know it.
 func (s *Server) Door() guest.Door {
-	return guest.Door{URL: s.URL(), Key: Key, Secret: secret, Rooms: s.rooms}
+	return guest.Door{URL: s.URL(), Key: Key, Secret: Secret, Rooms: s.rooms}
 }
 
 // Dial lets somebody into a room, who has to Leave.

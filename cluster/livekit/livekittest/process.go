@@ -61,7 +61,7 @@ func try(dir string, o Options) (*process, error) {
 		return nil, err
 	}
 	p := &process{binary: binary, file: filepath.Join(dir, "livekit.yaml"), addr: fmt.Sprintf("127.0.0.1:%d", ports[0])}
-	text := fmt.Sprintf(configuration, ports[0], ports[1], ports[2], Key, secret)
+	text := fmt.Sprintf(configuration, ports[0], ports[1], ports[2], Key, Secret)
 	if o.Webhook != "" {
 		text += fmt.Sprintf("webhook: {api_key: %s, urls: [%q]}\n", Key, o.Webhook)
 	}

@@ -9,8 +9,8 @@ import (
 // Key is the only API key that servers know.
 const Key = "devkey"
 
-// secret is what it is signed with: at least 32 characters.
-const secret = "not a secret, as only tests have it"
+// Secret is what it is signed with: at least 32 characters.
+const Secret = "not a secret, as only tests have it"
 
 // Options are what a test may choose of a server.
 type Options struct {
@@ -69,9 +69,9 @@ func (s *Server) Kill() {
 func (s *Server) URL() string { return "ws://" + s.addr }
 
 // Secret is what Key is signed with.
-func (s *Server) Secret() string { return secret }
+func (s *Server) Secret() string { return Secret }
 
 // API is the server's room service.
 func (s *Server) API() *lksdk.RoomServiceClient {
-	return lksdk.NewRoomServiceClient("http://"+s.addr, Key, secret)
+	return lksdk.NewRoomServiceClient("http://"+s.addr, Key, Secret)
 }

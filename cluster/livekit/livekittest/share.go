@@ -21,6 +21,10 @@ type common struct {
 
 var shared common
 
+// ServerEnv is the variable that makes Share return a running server, which knows Key and
+// Secret: its host, port and path.
+const ServerEnv = "LIVEKIT_TEST_SERVER"
+
 // Share returns the server of all tests of this process that neither kill nor pause nor
 // configure it. Each has rooms of its own: Join and Token take the test's names for them, and
 // Room says what the server calls them. The process has to end by Main.
@@ -37,6 +41,9 @@ func (c *common) get() (*process, int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.tests++
+	if addr := os.Getenv(ServerEnv); addr != "" {
+		return &process{addr: addr}, c.tests, nil
+	}
 	if c.is == nil && c.err == nil {
 		if c.dir, c.err = os.MkdirTemp("", "livekit-"); c.err == nil {
 			c.is, c.err = launch(c.dir, Options{})
