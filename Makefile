@@ -14,14 +14,15 @@ BENCH   ?= --rounds 3
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 # Without the paths of this checkout, so that another one need not build everything anew.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
-# Those with much real media have the machine for themselves, one after another: ten people who
-# all see each other are all that two cores can do with the race detector.
-ALONE   := ./e2e ./media ./cmd/dragoman ./cmd/serve ./cluster/relay ./cmd/bench
-# Those with a LiveKit server, those with browsers, and one that waits for minutes, as proxies do.
-LIVE    := ./cluster/livekit ./e2e/livekit
-BROWSER := ./e2e/browser
-IDLE    := ./e2e/proxies
+# Packages by what they need of the machine; CONTRIBUTING.md says which run side by side.
+WAITING := ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cmd/dragoman ./cmd/serve ./cluster/relay
+BUSY    := ./e2e ./media ./cmd/bench
+OUTSIDE := ./e2e/browser ./e2e/cluster
 TEST    := -vet=all -timeout=30m
+# SQLite is translated C, whose memory the race detector does not watch: it would only slow it down.
+RACE    := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc=-race=false -count=1 $(TEST)
+# Or else each process of a test waits for a second at its end.
+export GORACE := atexit_sleep_ms=0 $(GORACE)
 
 .PHONY: run cluster build test test-fast test-flaky bench profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
 
@@ -41,15 +42,15 @@ build: ## build bin/dragoman
 # The race detector would see little of what runs in browsers and in processes of their own.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
-	bin/suite -- -race -count=1 -p=3 $(TEST) $(IDLE) ./... -- -race -count=1 -p=1 $(TEST) $(ALONE) $(LIVE) -- -count=1 -p=1 $(TEST) $(BROWSER) ./e2e/cluster
+	bin/suite -events bin/tests.json -- $(RACE) -p=3 $(WAITING) ++ $(RACE) -p=2 ./... -- $(RACE) -p=1 $(BUSY) -- -count=1 -p=1 $(TEST) $(OUTSIDE)
 
 test-fast: bin/suite postgresql iproute2 ## the inner loop: without the race detector, browsers and LiveKit, and only what has changed
-	bin/suite -without "$(LIVE) $(BROWSER) $(IDLE) ./e2e/cluster ./cmd/bench" -- $(TEST) ./...
+	bin/suite -without "$(OUTSIDE) ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cmd/bench" -- $(TEST) ./...
 
-PKG   ?= $(ALONE)
+PKG   ?= $(BUSY)
 TIMES ?= 10
 test-flaky: bin/suite postgresql iproute2 $(LIVEKIT) ## run PKG="./media ./e2e" TIMES times, on a machine that is busy with something else
-	bin/suite -times $(TIMES) -busy 1 -- -race -count=1 -p=1 $(TEST) $(PKG)
+	bin/suite -times $(TIMES) -busy 1 -- $(RACE) -p=1 $(PKG)
 
 bin/suite: $(wildcard .ci/suite/*)
 	@mkdir -p bin

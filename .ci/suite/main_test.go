@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,7 +9,7 @@ import (
 )
 
 // TestSuite runs packages of a module of its own: one good, one with a test that fails in one
-// part, one that does not build.
+// part, one with a data race, one that does not build.
 func TestSuite(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -16,6 +17,8 @@ func TestSuite(t *testing.T) {
 		"good/a_test.go": "package good\n\nimport \"testing\"\n\nfunc TestGood(t *testing.T) {}\n",
 		"bad/a_test.go": "package bad\n\nimport \"testing\"\n\nfunc TestBad(t *testing.T) {\n" +
 			"t.Run(\"one (1)\", func(t *testing.T) { t.Error(\"wrong\") })\nt.Run(\"two\", func(t *testing.T) {})\n}\n",
+		"racy/a_test.go": "package racy\n\nimport \"testing\"\n\nvar n int\n\nfunc TestRacy(t *testing.T) {\n" +
+			"done := make(chan bool)\ngo func() { n++; close(done) }()\nn++\n<-done\n}\n",
 		"none/a.go":        "package none\n",
 		"broken/a_test.go": "package broken\n\nfunc x() { y() }\n",
 	} {
@@ -28,17 +31,18 @@ func TestSuite(t *testing.T) {
 		}
 	}
 	var out strings.Builder
-	s := suite{out: &out, dir: dir}
-	sets, err := s.expand(split([]string{"-count=1", "-timeout=1m", "./bad", "--", "./..."}), []string{"./none"})
-	if err != nil {
+	s := suite{out: &out, events: io.Discard, dir: dir}
+	parts := split([]string{"-count=1", "-timeout=1m", "./bad", "++", "./...", "--", "-race", "./racy"})
+	if err := s.expand(parts, []string{"./none"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.run(sets, 1); err == nil {
+	if err := s.run(parts); err == nil {
 		t.Error("nothing has failed")
 	}
-	s.report()
+	out.Reset()
+	report(&out, parts)
 	for _, want := range []string{
-		"=== Slowest", "TestGood", "wrong",
+		"=== Slowest", "TestGood", "wrong", "undefined: y", "racy.TestRacy.func1()",
 		"go test -timeout=1m -run '^TestBad$/^one_\\(1\\)$' example.org/m/bad\n", "go test example.org/m/broken\n",
 	} {
 		if !strings.Contains(out.String(), want) {
