@@ -221,6 +221,13 @@ type (
 		Live   bool
 		Layers []Layer // of a simulcast video track, lowest first
 	}
+	// PeerStarved says that a picture is paused because the client's network has no room for
+	// it, or that it goes on.
+	PeerStarved struct {
+		Peer   PeerID
+		Pub    PublicationID
+		Paused bool
+	}
 	// PeerChannel says that a data channel opened or closed.
 	PeerChannel struct {
 		Peer  PeerID
@@ -288,5 +295,6 @@ func (e PeerNegotiate) key() string {
 func (PeerTrack) key() string     { return "" }
 func (PeerChannel) key() string   { return "" }
 func (PeerMessage) key() string   { return "" }
+func (e PeerStarved) key() string { return "starved/" + string(e.Peer.uuid[:]) + string(e.Pub.uuid[:]) }
 func (e PeerHeard) key() string   { return "h/" + string(e.Pub.uuid[:]) }
 func (e PeerSilence) key() string { return "m/" + string(e.Pub.uuid[:]) }

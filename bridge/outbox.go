@@ -257,6 +257,8 @@ func peerOf(e Event) (id PeerID, ok bool) {
 		return e.Peer, true
 	case PeerTrack:
 		return e.Peer, true
+	case PeerStarved:
+		return e.Peer, true
 	case PeerChannel:
 		return e.Peer, true
 	case PeerMessage:

@@ -251,6 +251,7 @@ func allEvents() []Event {
 		PeerChanged{},
 		PeerNegotiate{},
 		PeerTrack{},
+		PeerStarved{},
 		PeerChannel{},
 		PeerMessage{},
 		PeerHeard{},

@@ -345,6 +345,9 @@ func (p *Peer) Fire(e bridge.Event) {
 	case bridge.PeerTrack:
 		t.Peer = p.ID()
 		e = t
+	case bridge.PeerStarved:
+		t.Peer = p.ID()
+		e = t
 	case bridge.PeerChannel:
 		t.Peer = p.ID()
 		e = t

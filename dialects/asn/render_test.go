@@ -27,6 +27,7 @@ func TestEveryEvent(t *testing.T) {
 		"PeerChannel":  "no data channels",
 		"PeerMessage":  "no data channels",
 		"PeerHeard":    "the session makes Talking of it",
+		"PeerStarved":  "no message",
 		"PeerSilence":  "the session makes PublicationChanged of it",
 	})
 }

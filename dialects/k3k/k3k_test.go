@@ -101,7 +101,6 @@ var (
 	// elsewhere are messages and codes that no transcript hears, and where else
 	// they are: README.md says why the first are never sent.
 	elsewhere = map[string]string{
-		"media/webrtc_slow":           "never sent",
 		"media/sdp_candidate":         "never sent",
 		"media/sdp_end_of_candidates": "never sent",
 		"invalid_payload":             "a body that breaks off",

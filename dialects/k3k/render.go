@@ -35,6 +35,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*seat).restarting),
 	dialects.On((*seat).peerChanged),
 	dialects.On((*seat).peerTrack),
+	dialects.On((*seat).peerStarved),
 )
 
 // event renders a room event for the client.
@@ -248,4 +249,16 @@ func (t *seat) peerTrack(ctx context.Context, e bridge.PeerTrack) error {
 		return p.track(ctx, e)
 	}
 	return nil
+}
+
+// peerStarved says that a picture is paused for want of bandwidth. Its end has no message.
+func (t *seat) peerStarved(_ context.Context, e bridge.PeerStarved) error {
+	s, ok := t.peers[e.Peer].(*subscription)
+	if !ok || !e.Paused {
+		return nil
+	}
+	return t.s.say(nsMedia, "webrtc_slow", struct {
+		sessionDoc
+		Direction string `json:"direction"`
+	}{s.key.doc(), "downstream"})
 }

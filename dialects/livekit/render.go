@@ -34,6 +34,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*seat).told),
 	dialects.On((*seat).peerChanged),
 	dialects.On((*seat).peerNegotiate),
+	dialects.On((*seat).peerStarved),
 	dialects.On((*seat).peerChannel),
 	dialects.On((*seat).peerMessage),
 )

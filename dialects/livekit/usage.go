@@ -159,3 +159,18 @@ func (t *seat) rated(_ context.Context, e bridge.Quality) error {
 		ConnectionQuality: &livekit.ConnectionQualityUpdate{Updates: []*livekit.ConnectionQualityInfo{i}},
 	}})
 }
+
+// peerStarved tells the client that a picture is paused for want of bandwidth, or goes on.
+func (t *seat) peerStarved(_ context.Context, e bridge.PeerStarved) error {
+	state := &livekit.StreamStateInfo{TrackSid: trackSID(e.Pub, bridge.Video)}
+	owner := t.members[t.down.names[state.TrackSid].pub.Owner]
+	if owner == nil {
+		return nil // it has ended
+	}
+	if state.ParticipantSid = owner.who().sid; e.Paused {
+		state.State = livekit.StreamState_PAUSED
+	}
+	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_StreamStateUpdate{
+		StreamStateUpdate: &livekit.StreamStateUpdate{StreamStates: []*livekit.StreamStateInfo{state}},
+	}})
+}

@@ -71,3 +71,24 @@ func TestConnectionQuality(t *testing.T) {
 		}
 	})
 }
+
+// TestStreamState: a picture that is paused for want of bandwidth is told, and so is its return.
+func TestStreamState(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ann, ben := w.join("ann"), w.join("ben")
+		ann.does(addTrack("cam", livekit.TrackSource_CAMERA))
+		ann.does(offer("video 0 cam"))
+		for _, want := range []livekit.StreamState{livekit.StreamState_PAUSED, livekit.StreamState_ACTIVE} {
+			for _, p := range w.Engine.Peers() {
+				for _, pub := range p.Sends() {
+					p.Fire(bridge.PeerStarved{Pub: pub, Paused: want == livekit.StreamState_PAUSED})
+				}
+			}
+			calm()
+			got, of := heard(ben, (*livekit.SignalResponse).GetStreamStateUpdate).GetStreamStates(), ben.sees("ANN")
+			if len(got) != 1 || got[0].State != want || got[0].ParticipantSid != of.GetSid() || got[0].TrackSid != of.GetTracks()[0].GetSid() {
+				t.Errorf("told %v, want %v of %v", got, want, of)
+			}
+		}
+	})
+}

@@ -28,6 +28,7 @@ func TestEveryEvent(t *testing.T) {
 		"PeerChannel":   "data channels carry nothing",
 		"PeerMessage":   "data channels carry nothing",
 		"PeerHeard":     "the session makes Talking of it",
+		"PeerStarved":   "no message",
 		"PeerSilence":   "the session makes PublicationChanged of it",
 	})
 }

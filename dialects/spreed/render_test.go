@@ -19,6 +19,7 @@ func TestEveryEvent(t *testing.T) {
 		"HandsLowered":  "Changed follows for each",
 		"PeerCandidate": "candidates are in the descriptions",
 		"PeerHeard":     "the session makes Talking of it",
+		"PeerStarved":   "no message",
 		"PeerSilence":   "the session makes PublicationChanged of it",
 	})
 }

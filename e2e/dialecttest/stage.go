@@ -105,6 +105,8 @@ func Report(p *bridgetest.Peer, what string) error {
 		for _, pub := range p.Receives() {
 			p.Fire(bridge.PeerTrack{Pub: pub, Track: track})
 		}
+	case "starved", "fed": // its picture is paused for want of bandwidth, or goes on
+		p.Fire(bridge.PeerStarved{Pub: p.Sends()[0], Paused: what == "starved"})
 	case "mute", "unmute":
 		p.Config.Notify(bridge.PeerSilence{Pub: p.Receives()[0], Silent: what == "mute"})
 	case "talk", "hush":

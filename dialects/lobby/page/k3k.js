@@ -316,6 +316,7 @@ const messages = {
   "control/room_deleted": (c) => c.over("time", "The room is closed."),
   "media/sdp_answer": (c, m) => c.media.link(m)?.answered?.(m.sdp),
   "media/sdp_offer": (c, m) => c.media.link(m)?.offered?.(m.sdp),
+  "media/webrtc_slow": (c) => c.emit("slow", {}),
   "media/webrtc_up": (c, m) => c.media.up(m),
   "media/webrtc_down": (c, m) => c.media.link(m)?.down(),
   "media/media_status": (c, m) => c.media.received(m),

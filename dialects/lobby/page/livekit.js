@@ -84,6 +84,7 @@ export class Client extends Emitter {
     speakersChanged: ({ speakers = [] }) => {
       for (const s of speakers) this.emit("member", { id: s.sid, talking: !!s.active });
     },
+    streamStateUpdate: ({ streamStates = [] }) => { if (streamStates.some((s) => s.state)) this.emit("slow", {}); },
     requestResponse: (m) => {
       if (!m.addTrack) return;
       this.#unpublish((x) => x.track.id === m.addTrack.cid);

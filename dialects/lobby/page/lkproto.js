@@ -28,6 +28,7 @@ export const SignalResponse = {
   2: ["answer", Description], 3: ["offer", Description], 5: ["update", { 1: ["participants", [Participant]] }],
   6: ["trackPublished", { 1: ["cid", TEXT], 2: ["track", Track] }], 8: ["leave", Leave], 9: ["mute", Mute],
   10: ["speakersChanged", { 1: ["speakers", [{ 1: ["sid", TEXT], 3: ["active", BOOL] }]] }],
+  13: ["streamStateUpdate", { 1: ["streamStates", [{ 2: ["trackSid", TEXT], 3: ["state", INT] }]] }],
   17: ["trackUnpublished", { 1: ["trackSid", TEXT] }], 18: ["pong", INT],
   22: ["requestResponse", { 2: ["reason", INT], 3: ["message", TEXT], 5: ["addTrack", AddTrack] }],
 };

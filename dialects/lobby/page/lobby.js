@@ -134,6 +134,11 @@ function listen(c, dialect, want) {
   c.on("media", mine((x) => stage.media(x.id, x.stream)));
   c.on("chat", mine(line));
   c.on("problem", mine((x) => status(x.text)));
+  c.on("slow", mine(() => { // not every protocol says when it is over
+    const text = "Your connection is slow. Pictures stand still for a while, so that you hear everybody.";
+    status(text);
+    setTimeout(() => { if ($("status").textContent === text) status(""); }, 15000);
+  }));
   c.on("notice", mine((x) => notice(c, x.text)));
   c.on("room", mine((x) => {
     if (x.locked !== undefined) showLock(x.locked);
