@@ -16,6 +16,7 @@ type Loss struct {
 	Reordered float64 // held back until some others have passed
 	Doubled   float64
 	Delay     time.Duration // of every packet
+	Jitter    time.Duration // by which that varies either way; packets stay in order
 	Rate      int           // what passes to each client, in bit/s; 0: everything
 	// Checks is how many of ICE's connectivity checks to each client are lost before one
 	// passes: a client that has no time yet.
@@ -144,6 +145,9 @@ type path struct {
 
 	checks func(*Loss) int // how many checks are lost
 	asked  int             // checks so far
+
+	mu      sync.Mutex
+	delayed []func() // oldest first
 }
 
 // held is a packet that waits until others have passed it.
@@ -169,7 +173,7 @@ func (w *path) pass(b []byte, send func([]byte)) {
 		w.p.drops.Add(1)
 		return
 	}
-	delay += l.Delay
+	delay += l.Delay - l.Jitter + rand.N(2*l.Jitter+1)
 	switch r := rand.Float64(); {
 	case r < w.part(l):
 		w.p.drops.Add(1)
@@ -217,5 +221,13 @@ func (w *path) send(b []byte, delay time.Duration, send func([]byte)) {
 		return
 	}
 	b = append([]byte(nil), b...)
-	time.AfterFunc(delay, func() { send(b) })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.delayed = append(w.delayed, func() { send(b) })
+	time.AfterFunc(delay, func() { // timers overtake each other, so each sends the oldest packet
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.delayed[0]()
+		w.delayed = w.delayed[1:]
+	})
 }
