@@ -14,6 +14,9 @@ import (
 // second.
 const movedAfter = 3500 * time.Millisecond
 
+// nominatedAfter is the same where the client says that it uses the new path.
+const nominatedAfter = 1100 * time.Millisecond
+
 // chose takes what ICE has chosen.
 func (m *roaming) chose(pair *webrtc.ICECandidatePair) {
 	if ip, err := netip.ParseAddr(pair.Remote.Address); err == nil && pair.Local.Protocol == webrtc.ICEProtocolUDP {
@@ -25,7 +28,7 @@ func (m *roaming) chose(pair *webrtc.ICECandidatePair) {
 }
 
 // moved reports whether ICE is to go over to the path that an authentic request has come by.
-func (p *peer) moved(_ *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
+func (p *peer) moved(request *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
 	m, was := &p.roaming, p.roaming.chosen.Load()
 	ip, err := netip.ParseAddr(remote.Address())
 	if was == nil || err != nil || !remote.NetworkType().IsUDP() {
@@ -35,7 +38,11 @@ func (p *peer) moved(_ *stun.Message, _, remote ice.Candidate, _ *ice.CandidateP
 		m.remote = remote
 		return false
 	}
-	if p.silence(*was) < movedAfter {
+	after := movedAfter
+	if request.Contains(stun.AttrUseCandidate) {
+		after = nominatedAfter
+	}
+	if p.silence(*was) < after {
 		return false
 	}
 	p.log.Info("the client has moved", "from", was.String())
