@@ -133,3 +133,35 @@ func TestPublisherIsAskedForWhatFits(t *testing.T) {
 	proxy.Set(mediatest.Loss{})
 	until(ctx, t, "more to be asked for", func() bool { return p.peer.MaxBitrate() >= 1_500_000 })
 }
+
+// A viewer for whom a picture is paused is told so, gets stills, and the picture again when
+// there is room.
+func TestStarvedViewer(t *testing.T) {
+	ctx := testContext(t)
+	e, proxy := lossyEngine(t)
+	p := publish(ctx, t, e, mediatest.Config{Bitrate: 600_000}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{NoCandidates: true}, bridge.PeerOptions{})
+	told := func(paused bool) {
+		t.Helper()
+		s.await(ctx, "pause, or its end", func(e bridge.Event) bool {
+			got, ok := e.(bridge.PeerStarved)
+			return ok && got.Pub == p.id && got.Paused == paused
+		})
+	}
+	must(t, c.WaitVideo(ctx, "", 5))
+	proxy.Set(mediatest.Loss{Rate: 300_000, Delay: 10 * time.Millisecond})
+	told(true)
+	sent := func() (keys uint64) {
+		for _, peer := range e.PeerStats() {
+			for _, out := range peer.Sends {
+				keys += out.Sent.KeyFrames
+			}
+		}
+		return keys
+	}
+	before := sent()
+	until(ctx, t, "a still", func() bool { return sent() > before })
+	proxy.Set(mediatest.Loss{})
+	told(false)
+	must(t, c.WaitVideo(ctx, "", 20))
+}

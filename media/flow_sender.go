@@ -26,6 +26,7 @@ type sender struct {
 	named      bool           // its tracks have streams of their own
 	spent      bool           // such a track has ended: the next needs another sender
 	missed     bool           // a mismatch has been told
+	starved    bool           // a pause for want of bandwidth has been told
 	sub        layer.Subscription
 }
 
@@ -62,7 +63,7 @@ func (o *sender) canCarry(pub *publication) bool {
 // attach subscribes to a track, in place of the current one.
 func (o *sender) attach(t *forward.Track, now int64) {
 	o.detach()
-	o.track, o.missed = t, false
+	o.track, o.missed, o.starved = t, false, false
 	t.Add(o.down, now)
 	o.flow.demand.signal()
 }
@@ -171,5 +172,9 @@ func (o *sender) applyAllocation(now int64) {
 	if o.down.SetTarget(rid, paused) {
 		o.track.Update(now)
 		o.flow.demand.signal()
+	}
+	if o.kind == video {
+		o.down.SetBaseOnly(o.sub.BaseOnly(), now)
+		o.track.Still(o.down, o.sub.StillRate(), now)
 	}
 }

@@ -51,7 +51,8 @@ type peer struct {
 	lines     []*line
 	receives  []*receive
 	sends     []*send
-	replaced  int // senders; see reuse
+	viewer    *viewer // nil: no video is sent
+	replaced  int     // senders; see reuse
 }
 
 // line is an m-line of sound or picture.

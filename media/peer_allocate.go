@@ -1,6 +1,7 @@
 package media
 
 import (
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -27,22 +28,21 @@ func (p *peer) allocate(now int64) {
 			continue
 		}
 		p.reportMismatch(o, l.send)
+		p.reportStarved(o, l.send)
 		o.sub.Audio, o.sub.Wish, o.sub.Spare = l.kind == audio, l.send.wish, spare
-		o.sub.Layers = o.sub.Layers[:0]
-		choices = o.track.Choices(choices[:0], now)
-		for _, c := range choices {
-			o.sub.Layers = append(o.sub.Layers, layer.Layer{RID: c.RID, Bitrate: c.Bitrate, Last: time.Duration(c.Last)})
-		}
+		choices = o.updateLayers(choices, now)
 		subs, outs = append(subs, &o.sub), append(outs, o)
 	}
+	p.countSiblings(subs)
 	f := &p.flow
 	f.capacity.Lock()
 	if sent > f.capacity.sentTo {
 		f.capacity.estimator.Sent(time.Duration(now), int(sent-f.capacity.sentTo))
 	}
 	f.capacity.sentTo = sent
+	f.capacity.estimator.SetSound(totalAudioBitrate(subs) * 3 / 2) // its packets are small: a third is headers
 	rate, known := f.capacity.estimator.Estimate()
-	numbered := f.capacity.estimator.Numbered(time.Duration(now))
+	numbered, lossy := f.capacity.estimator.Numbered(time.Duration(now)), f.capacity.estimator.Lossy()
 	f.capacity.Unlock()
 	allowRedundancy(now, rate, totalAudioBitrate(subs), outs)
 	aside := 0 // what the estimator leaves out
@@ -51,18 +51,75 @@ func (p *peer) allocate(now int64) {
 	}
 	p.e.allocator.Allocate(time.Duration(now), rate+aside, known, subs)
 	if want := p.e.allocator.Wanted(subs) - aside; known && want > 0 {
-		f.capacity.Lock()
-		f.capacity.estimator.Probe(time.Duration(now), want)
-		f.capacity.Unlock()
-		f.due.Mark()
+		p.probeFor(want, now)
 	}
 	for _, o := range outs {
+		o.down.SetLossy(lossy)
 		o.down.SetDemand(o.sub.Wish.RID)
 		o.down.SetPace(rate, int64(tick))
 		if o.down.SetBudget(o.sub.Budget()); o.sub.Wish.NoMore {
 			o.down.SetBudget(forward.Unwatched)
 		}
 		o.applyAllocation(now)
+	}
+}
+
+// updateLayers tells the subscription what its track has. choices is room to work in.
+func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Choice {
+	if o.sub.Starved() || o.sub.BaseOnly() {
+		source := o.track.Source()
+		o.sub.Fixed = source == nil || source.Budget() == 0
+	}
+	o.sub.Layers = o.sub.Layers[:0]
+	choices = o.track.Choices(choices[:0], now)
+	for _, c := range choices {
+		o.sub.Layers = append(o.sub.Layers, layer.Layer{RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Last: time.Duration(c.Last)})
+	}
+	return choices
+}
+
+// countSiblings tells subscriptions of the participant's other connections with video. The lock
+// is held.
+func (p *peer) countSiblings(subs []*layer.Subscription) {
+	if !slices.ContainsFunc(subs, func(s *layer.Subscription) bool { return !s.Audio }) {
+		if p.viewer != nil {
+			p.e.viewers.release(p.cfg.Owner)
+			p.viewer = nil
+		}
+		return
+	}
+	if p.viewer == nil {
+		p.viewer = p.e.viewers.acquire(p.cfg.Owner)
+	}
+	for _, s := range subs {
+		s.Siblings = int(p.viewer.peers.Load()) - 1
+	}
+}
+
+// probeTurn is how long a probe keeps the participant's other connections from probing: until
+// the queue that it has made is gone.
+const probeTurn = int64(350 * time.Millisecond)
+
+// probeFor finds out whether the client takes a rate, in bit/s. The lock is held.
+func (p *peer) probeFor(bps int, now int64) {
+	if p.viewer == nil || now < p.viewer.nextProbe.Load() {
+		return
+	}
+	c := &p.flow.capacity
+	c.Lock()
+	defer c.Unlock()
+	if c.estimator.Probe(time.Duration(now), bps); c.estimator.Probing(time.Duration(now)) {
+		p.viewer.nextProbe.Store(now + probeTurn)
+		p.flow.due.Mark()
+	}
+}
+
+// reportStarved reports when a picture is paused for want of bandwidth, and when that ends. The
+// lock is held.
+func (p *peer) reportStarved(o *sender, s *send) {
+	if o.starved != o.sub.Starved() {
+		o.starved = !o.starved
+		p.events.enqueue(bridge.PeerStarved{Peer: p.cfg.ID, Pub: s.id, Paused: o.starved})
 	}
 }
 

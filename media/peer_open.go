@@ -154,4 +154,5 @@ func (p *peer) release() {
 	for len(p.sends) > 0 {
 		p.dropSend(p.sends[0], now)
 	}
+	p.countSiblings(nil)
 }

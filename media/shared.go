@@ -39,6 +39,7 @@ type shared struct {
 	tcpMux *ice.TCPMuxDefault
 
 	pubs            registry
+	viewers         viewers
 	allocator       *layer.Allocator
 	demand          broadcast    // signalled when subscriptions change
 	warnedUnreached atomic.Int64 // when a client without media was last logged; 0: never

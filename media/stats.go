@@ -39,6 +39,7 @@ type Drops struct {
 	Stale     uint64 // too late
 	Oversized uint64
 	Padding   uint64 // left out: nothing but padding
+	Thinned   uint64 // left out: upper temporal layers, for subscribers with little bandwidth
 	Congested uint64 // no room in a socket, and the rest of that frame
 	Outrun    uint64 // left out of the beginning of a subscription: it took too long
 	Socket    uint64 // packets that a socket had no room for
@@ -67,6 +68,7 @@ func (s *Stats) add(o Stats) {
 	s.Dropped.Stale += o.Dropped.Stale
 	s.Dropped.Oversized += o.Dropped.Oversized
 	s.Dropped.Padding += o.Dropped.Padding
+	s.Dropped.Thinned += o.Dropped.Thinned
 	s.Dropped.Outrun += o.Dropped.Outrun
 	s.Unrepaired += o.Unrepaired
 	s.Dropped.Congested += o.Dropped.Congested
@@ -109,6 +111,7 @@ func (s *Stats) send(c forward.DownStats) {
 	s.NACKsIn += c.Nacked
 	s.Placeholders += c.Blanks
 	s.Dropped.Padding += c.Skipped
+	s.Dropped.Thinned += c.Thinned
 	s.Dropped.Outrun += c.Outrun
 	s.Unrepaired += c.Unrepaired
 	s.Dropped.Congested += c.Congested + c.Cut

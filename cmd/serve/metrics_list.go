@@ -266,6 +266,7 @@ func dropMetrics() map[string]metric[media.Drops] {
 		"oversized": drop(func(d media.Drops) uint64 { return d.Oversized }),
 		"padding":   drop(func(d media.Drops) uint64 { return d.Padding }),
 		"congested": drop(func(d media.Drops) uint64 { return d.Congested }),
+		"thinned":   drop(func(d media.Drops) uint64 { return d.Thinned }),
 		"outrun":    drop(func(d media.Drops) uint64 { return d.Outrun }),
 		"socket":    drop(func(d media.Drops) uint64 { return d.Socket }),
 		"forged":    drop(func(d media.Drops) uint64 { return d.Forged }),

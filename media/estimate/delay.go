@@ -11,6 +11,7 @@ const (
 	lasting  = 300 * time.Millisecond // one that does not go away for so long is congestion
 	window   = 10 * time.Second       // in which the shortest way is looked for
 	rigid    = 2 * time.Second        // a queue that neither grows nor shrinks for so long is none: the way has become longer
+	sudden   = 50 * time.Millisecond  // a queue grows by less from one packet to the next, unless it goes on growing
 	wobble   = 0.2                    // by how much it may vary, in parts
 )
 
@@ -23,6 +24,9 @@ type delays struct {
 	queued   time.Duration // of the newest packet
 	way      time.Duration // of the newest packet, by two clocks
 	jitter   time.Duration // how much that differs from packet to packet (RFC 3550, 6.4.1)
+
+	step  time.Duration // the delay, if it came all at once and has not doubled since; else 0
+	began time.Duration // when it came
 
 	busy  bool          // there is a queue …
 	from  time.Duration // … and since then, by the receiver's clock, it is counted …
@@ -48,10 +52,16 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 	}
 	d.way = way
 	d.shortest[1] = min(d.shortest[1], way)
+	before := d.queued
 	d.queued = way - min(d.shortest[0], d.shortest[1])
 	if d.queued < queueing+uneven*d.jitter {
-		d.busy = false
+		d.busy, d.step = false, 0
 		return 0
+	}
+	if d.queued-before > sudden && before < 2*queueing {
+		d.step, d.began = d.queued, arrived
+	} else if d.queued > 2*d.step {
+		d.step = 0
 	}
 	if !d.busy {
 		d.busy, d.since, d.low, d.high = true, arrived, math.MaxInt64, 0
@@ -75,6 +85,9 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 		d.shortest = [2]time.Duration{way, way}
 		d.windowAt, d.busy = now, false
 		return 0
+	}
+	if d.step > 0 && arrived-d.began < 2*rigid {
+		return 0 // another route, or a client that was busy
 	}
 	return rate
 }

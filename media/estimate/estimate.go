@@ -35,6 +35,7 @@ type Bandwidth struct {
 	moved time.Duration // when rate was touched last
 	cutAt time.Duration
 	sent  meter
+	sound float64 // see SetSound
 
 	// Of transport-wide feedback.
 	numbered bool // there is any
@@ -52,6 +53,10 @@ func New() *Bandwidth { return &Bandwidth{cutAt: math.MinInt64 / 2} }
 // Sent says how many bytes have left since it was told last, repairs and padding
 // excluded.
 func (b *Bandwidth) Sent(now time.Duration, size int) { b.sent.add(now, size) }
+
+// SetSound says how much is sent beside what is numbered, in bit/s. In a queue it gives way to
+// the rest, which so seems to have more room than there is.
+func (b *Bandwidth) SetSound(bps int) { b.sound = float64(bps) }
 
 // Numbered reports whether the guess is of the packets alone that are numbered for the
 // whole transport.
@@ -98,7 +103,7 @@ func (b *Bandwidth) TWCC(now time.Duration, h *History, feedback []byte) bool {
 		}
 	})
 	b.probed(now)
-	switch sent, part := b.losses.judge(); {
+	switch sent, part := b.losses.judge(!b.delays.busy); {
 	case sent > 0:
 		if b.rate > 0 {
 			sent = math.Min(sent, b.rate)
@@ -112,7 +117,7 @@ func (b *Bandwidth) TWCC(now time.Duration, h *History, feedback []byte) bool {
 
 // probed takes what a probe has shown, if it is over.
 func (b *Bandwidth) probed(now time.Duration) {
-	if bps, _, over := b.probe.judge(now); over && bps > b.rate && b.rate > 0 {
+	if bps, _, over := b.probe.judge(now, b.sound); over && bps > b.rate && b.rate > 0 {
 		b.rate, b.moved = bps, now
 	}
 }
@@ -128,7 +133,7 @@ func (b *Bandwidth) fate(now, left, arrived time.Duration, size int, received bo
 	}
 	b.acked.add(now, size)
 	if carried := b.delays.add(now, left, arrived, size); carried > 0 {
-		b.cut(now, backoff*carried)
+		b.cut(now, max(backoff*(carried+b.sound)-b.sound, floor))
 	}
 }
 
@@ -145,7 +150,8 @@ func (b *Bandwidth) Probe(now time.Duration, bps int) {
 	if b.probe.gap > probeFirst {
 		step = probeShy
 	}
-	b.probe.begin(now, math.Min(float64(bps)*probeExcess, step*b.rate), b.acked.rate(now))
+	beside := b.acked.rate(now)
+	b.probe.begin(now, max(min((float64(bps)+b.sound)*probeExcess-b.sound, step*b.rate+(probeExcess-1)*b.sound), beside+probeLeast), beside)
 }
 
 // Padding returns how many bytes of padding are to be sent now. It is called every
@@ -175,7 +181,7 @@ func (b *Bandwidth) cut(now time.Duration, bps float64) {
 	}
 	b.cutAt, b.moved = now, now
 	b.probe.wait(now)
-	b.losses = losses{part: b.losses.part}
+	b.losses = losses{past: b.losses.past}
 }
 
 // grow raises the rate for the time since it was moved. A rate far above what is
@@ -197,6 +203,9 @@ func (b *Bandwidth) grow(now time.Duration) {
 		b.rate = 0
 	}
 }
+
+// Lossy reports whether the path loses much however little is sent, and has no queue.
+func (b *Bandwidth) Lossy() bool { return b.losses.natural > lossy/2 && !b.delays.busy }
 
 // Estimate returns the guess in bit/s; ok is false when there is none.
 func (b *Bandwidth) Estimate() (int, bool) { return int(b.rate), b.rate > 0 }

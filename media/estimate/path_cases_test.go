@@ -24,6 +24,7 @@ func TestPaths(t *testing.T) {
 		"with jitter":            {path{rate: 800_000, queue: 500 * ms, jitter: 40 * ms}, 1, 2, 600 * ms, 0},
 		"with much jitter":       {path{rate: 5e6, queue: 500 * ms, delay: 140 * ms, jitter: 120 * ms}, 2, 0, 500 * ms, 0},
 		"lossy and wide":         {path{rate: 5e6, queue: 200 * ms, loss: 0.05}, 2, 0, 200 * ms, 2000},
+		"very lossy and wide":    {path{rate: 5e6, queue: 200 * ms, loss: 0.13}, 2, 0, 200 * ms, 2000},
 		"lossy and narrow":       {path{rate: 800_000, queue: 500 * ms, loss: 0.05}, 1, 2, 600 * ms, 1000},
 		"beside others":          {path{rate: 1.6e6, queue: 500 * ms, beside: 0.5}, 1, 0, 600 * ms, 0},
 		"enough for the least":   {path{rate: 250_000, queue: 300 * ms}, 0, 0, 400 * ms, 100},
@@ -76,15 +77,14 @@ func TestPathChanges(t *testing.T) {
 	}
 }
 
-// A way that becomes longer is not congestion for long.
+// A way that becomes longer is no congestion.
 func TestPathBecomesLonger(t *testing.T) {
 	v := newViewer(newPath(path{rate: 5e6, queue: 300 * ms}))
 	v.watch(20 * s)
 	v.path.delay = 180 * ms
-	v.watch(12 * s)
 	v.forget()
-	v.watch(10 * s)
-	if v.at[2] < 9*s {
+	v.watch(22 * s)
+	if v.changes > 0 {
 		bps, _ := v.b.Estimate()
 		t.Errorf("the layers were sent for %v; the guess is %d", v.at, bps)
 	}

@@ -17,6 +17,7 @@ type path struct {
 	delay  time.Duration // of the rest of the way
 	jitter time.Duration // at most, of the rest of the way; packets stay in order
 	loss   float64       // parts, at random
+	voices int           // beside the first one
 	beside float64       // parts of the rate that others take
 
 	h       *History
@@ -162,7 +163,9 @@ func (v *viewer) forget() {
 func (v *viewer) watch(d time.Duration) {
 	const step = 20 * ms
 	for end := v.now + d; v.now < end; v.now += step {
-		v.path.speak(v.now)
+		for range 1 + v.path.voices {
+			v.path.speak(v.now)
+		}
 		if v.now%(100*ms) == 0 {
 			if cc := v.path.feedback(v.now); cc != nil {
 				v.b.TWCC(v.now, v.path.h, marshal(cc))
@@ -185,6 +188,7 @@ func (v *viewer) choose() {
 	for i := range v.layers {
 		v.layers[i].Last = v.now
 	}
+	v.b.SetSound((1 + v.path.voices) * 48_000)
 	bps, known := v.b.Estimate()
 	subs := []*layer.Subscription{v.video}
 	if v.a.Allocate(v.now, bps, known, subs) {

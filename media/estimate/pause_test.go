@@ -61,3 +61,33 @@ func TestScreenFitsItsOnlyViewer(t *testing.T) {
 		}
 	}
 }
+
+// Even from the lowest estimate a probe has enough packets to show something.
+func TestPictureComesBackFromNextToNothing(t *testing.T) {
+	v := newViewer(newPath(path{rate: 60_000, queue: 300 * ms}))
+	v.layers = []layer.Layer{{Bitrate: 400_000}}
+	v.video.Layers, v.video.Spare = v.layers, true
+	if v.watch(20 * s); !v.video.Starved() {
+		t.Fatal("the picture is not paused")
+	}
+	v.path.rate = 3e6
+	if v.watch(15 * s); v.video.Starved() {
+		t.Error("the picture stays paused")
+	}
+}
+
+// Where sound takes most of a path, a picture that nearly fits stays away.
+func TestPictureDoesNotDisplaceVoices(t *testing.T) {
+	v := newViewer(newPath(path{rate: 350_000, queue: 300 * ms, voices: 4}))
+	v.layers = []layer.Layer{{Bitrate: 120_000}}
+	v.video.Layers, v.video.Spare, v.video.Siblings = v.layers, true, 4
+	v.watch(10 * s)
+	v.forget()
+	v.path.unheard = 0
+	if v.watch(time.Minute); v.path.unheard > 0 || v.at[0] > 0 {
+		t.Errorf("%d packets of sound were lost; the picture was sent for %s", v.path.unheard, v.at[0])
+	}
+	if bps, _ := v.b.Estimate(); bps > 140_000 {
+		t.Errorf("the estimate is %d bit/s, where sound leaves 110 000", bps)
+	}
+}

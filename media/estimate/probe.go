@@ -11,6 +11,7 @@ const (
 	probeStep   = 2               // of what is known: more would do harm if it is not there
 	probeShy    = 1.5             // the same after some that have failed: what is too much gets lost
 	probeFew    = 8               // packets, which prove nothing
+	probeLeast  = 130_000         // bit/s of padding, which make more packets than that
 	probeLosses = 0.2             // parts lost, at which it has failed
 	probeGood   = 0.9             // of the rate that was sent: if so much arrives, all may
 	probeShare  = 0.95            // of what arrives is believed
@@ -93,8 +94,8 @@ func (p *probe) take(left, arrived time.Duration, size int, received bool) bool 
 }
 
 // judge returns what the path carries, 0 for not known, and whether that is all that
-// it was asked for, if the probe is over.
-func (p *probe) judge(now time.Duration) (bps float64, good, over bool) {
+// it was asked for, if the probe is over. sound is as in Bandwidth.SetSound.
+func (p *probe) judge(now time.Duration, sound float64) (bps float64, good, over bool) {
 	if p.goal == 0 || now < p.until || !p.over && now < p.until+probeAnswer {
 		return 0, false, false
 	}
@@ -105,6 +106,9 @@ func (p *probe) judge(now time.Duration) (bps float64, good, over bool) {
 		bps, good = probeShare*min(got, sent), true
 	default:
 		bps = backoff * got
+	}
+	if bps > 0 { // sound was slowed down as much as the probe
+		bps = max(0, bps-sound*(1-bps/sent))
 	}
 	p.goal = 0
 	p.due = now

@@ -2,13 +2,13 @@ package forward
 
 import "time"
 
-// blanker shows a still picture while there is none to forward.
+// blanker shows a placeholder while there is none to forward.
 type blanker struct {
 	frame []byte // VP8 key frame; nil: not wanted
 	at    int64  // when it was last shown
 }
 
-// blankGap is the time between two still pictures.
+// blankGap is the time between two placeholders.
 const blankGap = int64(time.Second)
 
 // blankHead is a payload descriptor (RFC 7741, 4.2) of a whole frame with a picture
@@ -23,13 +23,13 @@ func blankHead(head *[maxDescriptor]byte, s shift) []byte {
 	return head[:]
 }
 
-// Blank shows the still picture if nothing else is shown and it is time to. vp8
+// Blank shows the placeholder if nothing else is shown and it is time to. vp8
 // is the number of the format it is in.
 func (d *Down) Blank(now int64, vp8 int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	b := &d.blank
-	if b.frame == nil || !d.live || d.current != nil || d.formats[vp8] == NoFormat {
+	if b.frame == nil || !d.live || d.current != nil || d.still.rate > 0 || d.formats[vp8] == NoFormat {
 		return
 	}
 	if b.at != 0 && now-b.at < blankGap {

@@ -20,6 +20,7 @@ type Formats [MaxFormats]uint8
 // own, whatever layers and sources it is made of.
 type Down struct {
 	waiting atomic.Bool // Tick has something to do
+	lossy   atomic.Bool // see SetLossy
 	room    atomic.Int64
 	demand  atomic.Pointer[string]
 	soon    *Due
@@ -27,31 +28,32 @@ type Down struct {
 	// Guards what follows, but for what never changes. It is contended only while feedback
 	// is answered. What each packet looks at comes first, so that it is in few lines of the
 	// cache: with hundreds of subscriptions, all of it is read anew for each packet.
-	mu      sync.Mutex
-	live    bool
-	sound   bool // never changes
-	begun   bool
-	open    bool   // a frame has begun and not ended
-	cut     bool   // the rest of a frame is dropped
-	tail    uint16 // packets that were numbered last and never came
-	cutTS   uint32
-	lastTS  uint32
-	last    shift  // numbers of the last payload descriptor
-	ssrc    uint32 // never changes
-	current *Layer
-	wanted  *Layer
-	now     segment // of current
-	lastIn  uint64  // of current
-	caught  uint64  // last packet that catching up has sent
-	chase   uint64  // packet that catching up is at; 0: it is not going on
-	lastOut uint64
-	lastAt  int64
-	held    int64  // since when a key frame of wanted waits for the end of a frame; 0: none does
-	credit  int    // how many packets may be repeated
-	writer  Writer // never changes
-	out     Packet
-	head    [maxDescriptor]byte
-	counts  DownStats
+	mu       sync.Mutex
+	live     bool
+	sound    bool // never changes
+	begun    bool
+	open     bool   // a frame has begun and not ended
+	cut      bool   // the rest of a frame is dropped
+	baseOnly bool   // upper temporal layers are to be left out
+	tail     uint16 // packets that were numbered last and never came
+	cutTS    uint32
+	lastTS   uint32
+	last     shift  // numbers of the last payload descriptor
+	ssrc     uint32 // never changes
+	current  *Layer
+	wanted   *Layer
+	now      segment // of current
+	lastIn   uint64  // of current
+	caught   uint64  // last packet that catching up has sent
+	chase    uint64  // packet that catching up is at; 0: it is not going on
+	lastOut  uint64
+	lastAt   int64
+	held     int64  // since when a key frame of wanted waits for the end of a frame; 0: none does
+	credit   int    // how many packets may be repeated
+	writer   Writer // never changes
+	out      Packet
+	head     [maxDescriptor]byte
+	counts   DownStats
 
 	rate     int64 // never changes
 	exact    bool  // never changes
@@ -66,6 +68,7 @@ type Down struct {
 	red      red
 	wishes   wishes
 	blank    blanker
+	still    still
 
 	over      uint64 // packets before this one are not repeated: what was paused begins anew
 	repair    uint32 // SSRC of retransmissions; 0: packets are repeated as they were
@@ -81,6 +84,7 @@ type segment struct {
 	delta    int64  // outgoing minus incoming
 	ts       uint32
 	pt       uint8
+	baseOnly bool // upper temporal layers are left out
 	shift    shift
 }
 
@@ -170,6 +174,9 @@ func (d *Down) SetTarget(rid string, paused bool) (changed bool) {
 	defer d.mu.Unlock()
 	changed = d.target != rid || d.paused != paused
 	d.target, d.paused = rid, paused
+	if !paused {
+		d.still = still{}
+	}
 	return changed
 }
 
@@ -239,7 +246,7 @@ func (d *Down) abandon(l *Layer) {
 
 func (d *Down) halt() {
 	d.stop()
-	d.wanted = nil
+	d.wanted, d.still = nil, still{}
 }
 
 // stop closes the segment.
@@ -298,8 +305,8 @@ func (d *Down) choose(layers []*Layer, now int64) *Layer {
 	return l
 }
 
-// pick returns the target if it is there, else the best, of those that are
-// live.
+// pick returns the target, or the nearest layer that is live, a lower one first. Without a
+// target it is the best.
 func (d *Down) pick(layers []*Layer, now int64) *Layer {
 	if d.paused {
 		return nil
@@ -313,11 +320,12 @@ func (d *Down) pick(layers []*Layer, now int64) *Layer {
 		return nil
 	}
 	var best *Layer
+	reached := false
 	for _, l := range layers {
-		if len(layers) > 1 && l.Idle(now) > stalled {
-			continue
+		if len(layers) == 1 || l.Idle(now) <= stalled {
+			best = l
 		}
-		if best = l; d.target != "" && l.RID == d.target {
+		if reached = reached || d.target != "" && l.RID == d.target; reached && best != nil {
 			break
 		}
 	}

@@ -44,10 +44,17 @@ type discard struct{}
 func (discard) Write(*Packet) error { return nil }
 
 func TestKeyFrameRequestsAreMerged(t *testing.T) {
+	for rid, want := range map[string]int{"": 3, "q": 2} {
+		mergeKeyFrameRequests(t, rid, want)
+	}
+}
+
+func mergeKeyFrameRequests(t *testing.T, rid string, want int) {
+	t.Helper()
 	up := newSink()
 	track, src := NewTrack(), NewSource(up, &Clock{})
 	track.Feed(src, 0)
-	l := video(src, "a")
+	l := video(src, rid)
 	now := 1000 * ms
 	l.Push(rtp{seq: 1, payload: vp8Frame{begins: true, body: "x"}.payload()}.header(t), Arrival{At: now})
 	var downs []*Down
@@ -60,15 +67,15 @@ func TestKeyFrameRequestsAreMerged(t *testing.T) {
 		}
 		l.Tick(now, nil)
 	}
-	if n := up.keys["a"]; n != 3 {
-		t.Errorf("%d key frame requests in 1.1 s, want 3", n)
+	if n := up.keys[rid]; n != want {
+		t.Errorf("%d key frame requests in 1.1 s, want %d", n, want)
 	}
 	// An answered wish is not asked again.
 	l.Push(rtp{seq: 2, ts: 9, payload: vp8Frame{begins: true, key: true, body: "x"}.payload()}.header(t), Arrival{At: now})
 	for ; now < 5000*ms; now += 20 * ms {
 		l.Tick(now, nil)
 	}
-	if n := up.keys["a"]; n != 3 {
+	if n := up.keys[rid]; n != want {
 		t.Errorf("%d key frame requests after the answer", n)
 	}
 }

@@ -76,6 +76,7 @@ type vp8Frame struct {
 	narrow      bool // picture ids of 7 bits
 	plain       bool // no numbers
 	tl0, idx    uint8
+	tid         uint8 // temporal layer
 	body        string
 }
 
@@ -91,7 +92,7 @@ func (v vp8Frame) payload() []byte {
 	case v.narrow:
 		b = []byte{first | 0x80, 0xf0, byte(v.pid) & 0x7f, v.tl0, v.idx & 0x1f}
 	default:
-		b = []byte{first | 0x80, 0xf0, 0x80 | byte(v.pid>>8), byte(v.pid), v.tl0, v.idx & 0x1f}
+		b = []byte{first | 0x80, 0xf0, 0x80 | byte(v.pid>>8), byte(v.pid), v.tl0, v.tid<<6 | v.idx&0x1f}
 	}
 	frame := []byte{0x11, 0, 0}
 	if v.key {

@@ -59,9 +59,10 @@ type Layer struct {
 	counts   reception
 
 	measured struct {
-		at    int64
-		bytes uint64
+		at, times    int64
+		bytes, upper uint64
 	}
+	upperRate atomic.Int64 // of rate, in temporal layers above the base
 }
 
 // keyFrame is where the last key frame begins.
@@ -230,7 +231,11 @@ func (l *Layer) WantKey(now int64) {
 // askKey sends a wish that is due.
 func (l *Layer) askKey(now int64) {
 	last := l.asked.Load()
-	if !l.wanted.Load() || last != 0 && now-last < keyGap {
+	gap := keyGap
+	if l.RID != "" {
+		gap *= 2 // the answer is key frames of all layers, which take that long to leave a browser
+	}
+	if !l.wanted.Load() || last != 0 && now-last < gap {
 		return
 	}
 	if l.asked.CompareAndSwap(last, max(now, 1)) {
@@ -307,13 +312,28 @@ func (l *Layer) measure(now int64) {
 		return
 	}
 	if m.at != 0 {
-		rate := int64(float64(l.counts.bytes-m.bytes) * 8e9 / float64(passed))
-		if last := l.rate.Load(); last != 0 {
-			rate = (rate + last) / 2
+		parts := int64(2)
+		if m.times++; l.RID != "" {
+			parts = min(max(m.times/3, 2), steady)
 		}
-		l.rate.Store(rate)
+		average(&l.rate, l.counts.bytes-m.bytes, passed, parts)
+		average(&l.upperRate, l.counts.upper-m.upper, passed, parts)
 	}
-	m.at, m.bytes = now, l.counts.bytes
+	m.at, m.bytes, m.upper = now, l.counts.bytes, l.counts.upper
+}
+
+// steady is over how many measurements the rate of a simulcast layer is averaged, once it has
+// settled. A key frame is a peak and then a dip in all layers: viewers who followed that would
+// change layers, and ask for the next key frame.
+const steady = 10
+
+// average moves a bit rate by one of some parts towards that of so many bytes in so many ns.
+func average(bps *atomic.Int64, bytes uint64, passed, parts int64) {
+	rate := int64(float64(bytes) * 8e9 / float64(passed))
+	if last := bps.Load(); last != 0 {
+		rate = (rate + (parts-1)*last) / parts
+	}
+	bps.Store(rate)
 }
 
 // recent returns where a subscription that is new can begin: at the last key

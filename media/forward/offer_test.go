@@ -77,7 +77,7 @@ func TestChoices(t *testing.T) {
 		t.Errorf("choices are %v", all)
 	}
 	src.Offer([]Offer{{RID: "q", Bitrate: 100}, {RID: "f", Bitrate: 900}})
-	want := []Choice{{"q", 100, 2 * ms}, {"f", 900, 2 * ms}}
+	want := []Choice{{RID: "q", Bitrate: 100, Last: 2 * ms}, {RID: "f", Bitrate: 900, Last: 2 * ms}}
 	if all := track.Choices(nil, 2*ms); !reflect.DeepEqual(all, want) {
 		t.Errorf("choices are %v", all)
 	}

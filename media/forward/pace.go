@@ -61,6 +61,7 @@ func (d *Down) Tick(now int64) {
 	}
 	d.out.At = now
 	d.remind(now)
+	d.sendStill(now)
 	d.advance()
 	queue := d.pace.queue
 	done := 0

@@ -6,7 +6,8 @@ type reception struct {
 	first    uint64
 	packets  uint64
 	bytes    uint64
-	jitter   int64 // ticks, times 16
+	upper    uint64 // of bytes, in temporal layers above the base
+	jitter   int64  // ticks, times 16
 	transit  int64
 	received uint64 // since first
 
@@ -28,6 +29,9 @@ func (r *reception) add(p *packet, h *Header) {
 	r.packets++
 	r.received++
 	r.bytes += uint64(len(h.Payload))
+	if p.picture.vp8.upper {
+		r.upper += uint64(len(h.Payload))
+	}
 }
 
 // arrive updates the jitter.

@@ -33,6 +33,10 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	return n
 }
 
+// SetLossy has each retransmission sent twice: one that is lost stops the picture until the client
+// asks again.
+func (d *Down) SetLossy(on bool) { d.lossy.Store(on) }
+
 // mend repeats a packet if that makes sense, and returns how many it wrote.
 func (d *Down) mend(seq uint16, now int64) int {
 	number := d.lastOut + uint64(int64(int16(seq-uint16(d.lastOut))))
@@ -78,6 +82,10 @@ func (d *Down) again(s *segment, in uint64, now int64) bool {
 	switch pt, ok := d.repairType(s); {
 	case ok && (p.n > 0 || d.numbered):
 		d.retransmit(s, &p, pt, now)
+		if d.lossy.Load() {
+			d.retransmit(s, &p, pt, now)
+			d.counts.Repeated++
+		}
 	case d.numbered:
 		return false
 	default:

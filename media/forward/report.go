@@ -11,7 +11,8 @@ type DownStats struct {
 	Redundant      uint64 // of sound, with what was before (RFC 2198)
 	Padding        uint64 // packets of nothing else; not in Packets
 	Skipped        uint64 // padding that was left out
-	Blanks         uint64 // still pictures
+	Thinned        uint64 // of temporal layers that were left out
+	Blanks         uint64 // placeholders
 	Unrepaired     uint64 // asked for again while too many repairs waited
 	Outrun         uint64 // left out of the beginning: the ring did not have them any more
 	Congested      uint64 // dropped by the writer

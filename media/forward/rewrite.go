@@ -115,19 +115,22 @@ func (d *Down) pass(l *Layer, p *packet) {
 	}
 	late := p.seq <= d.lastIn
 	if p.n == 0 && !late {
+		d.counts.Skipped++
 		d.skip(p.seq)
 		return
 	}
 	if !late {
+		if (d.baseOnly || d.now.baseOnly) && d.thin(p) {
+			return
+		}
 		d.lastIn = p.seq
 	}
 	d.send(s, p, late)
 }
 
-// skip leaves out a packet that is only padding, so that no gap is left. It is
-// not left out where it fills a gap.
+// skip leaves out the newest packet, so that no gap is left. A late one fills a gap, and cannot
+// be left out.
 func (d *Down) skip(seq uint64) {
-	d.counts.Skipped++
 	if seq > d.now.from {
 		d.archive(seq - 1)
 		// What is missing before it keeps its numbers.
@@ -201,11 +204,13 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 	o.Marker, o.PT, o.Seq, o.TS = p.marker, s.pt, uint16(out), p.ts+s.ts
 	o.Level, o.HasLevel, o.Time, o.Padding = p.level, p.heard, time, 0
 	o.Head, o.Body = nil, p.payload()
-	if p.n == 0 {
-		o.Padding = max(p.pad, 1)
-	}
 	v := &p.picture.vp8
-	if v.size > 0 && (s.shift != (shift{}) || v.narrow()) {
+	switch {
+	case p.n == 0:
+		o.Padding = max(p.pad, 1)
+	case s.baseOnly && v.upper: // it came late, and has a number
+		o.Marker, o.Body, o.Padding = false, nil, 1
+	case v.size > 0 && (s.shift != (shift{}) || v.narrow()):
 		o.Head = v.rewrite(d.head[:], o.Body, s.shift)
 		o.Body = o.Body[v.size:]
 	}

@@ -99,6 +99,7 @@ func (t *Track) Layers() []*Layer {
 type Choice struct {
 	RID     string
 	Bitrate int   // bit/s; 0: not known
+	Base    int   // see Layer.BaseBitrate
 	Last    int64 // when its last packet came
 }
 
@@ -117,7 +118,7 @@ func (t *Track) Choices(all []Choice, now int64) []Choice {
 		return all
 	}
 	for _, l := range s.Layers() {
-		all = append(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Last: l.Last()})
+		all = append(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Base: l.BaseBitrate(), Last: l.Last()})
 	}
 	return all
 }

@@ -2,6 +2,7 @@ package layer
 
 import (
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 )
@@ -50,6 +51,60 @@ func TestModestPictureIsNotPaused(t *testing.T) {
 		}
 		if s.Starved() != want {
 			t.Errorf("%d bit/s: paused %v", bitrate, s.Starved())
+		}
+	}
+}
+
+// What is modest is so for all pictures of a participant together, on one connection or several.
+func TestSmallPicturesAddUp(t *testing.T) {
+	for _, tt := range []struct{ pictures, siblings, starved int }{{3, 0, 2}, {1, 2, 1}} {
+		a, subs := New(Config{}), make([]*Subscription, tt.pictures)
+		for i := range subs {
+			subs[i] = &Subscription{Spare: true, Siblings: tt.siblings, Layers: []Layer{{Bitrate: 150_000, Last: start}}}
+		}
+		a.Allocate(start, 90_000, true, subs)
+		a.Allocate(start+grace, 90_000, true, subs)
+		starved, stills := 0, 0
+		for _, s := range subs {
+			if stills += s.StillRate(); s.Starved() {
+				starved++
+			}
+		}
+		if starved != tt.starved || stills == 0 || stills > 30_000/(1+tt.siblings) {
+			t.Errorf("%+v: %d are paused, with stills of %d bit/s", tt, starved, stills)
+		}
+	}
+}
+
+// Temporal layers go before the picture does, and each step back up is asked about.
+func TestBaseLayerBeforeAPause(t *testing.T) {
+	a, now := New(Config{}), start
+	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Base: 300_000, Last: start}}}}
+	for _, step := range []struct {
+		bps    int
+		diet   diet
+		wanted int
+	}{{500_000, baseOnly, 1_040_000}, {200_000, starved, 400_000}, {330_000, starved, 400_000}, {750_000, baseOnly, 1_040_000}, {2_000_000, whole, 0}} {
+		for range 2 {
+			now += grace
+			a.Allocate(now, step.bps, true, subs)
+		}
+		if got := subs[0].diet; got != step.diet || a.Wanted(subs) != step.wanted || (subs[0].Target() == Paused) != (got == starved) {
+			t.Errorf("%+v: diet %d, target %d, %d wanted", step, got, subs[0].Target(), a.Wanted(subs))
+		}
+	}
+}
+
+// A picture that just fits comes back only if its publisher was asked to make it so.
+func TestDipIsNoReasonToComeBack(t *testing.T) {
+	for _, fixed := range []bool{false, true} {
+		a, s := New(Config{}), &Subscription{Spare: true, Fixed: fixed}
+		for i, bitrate := range []int{400_000, 400_000, 290_000} {
+			s.Layers = []Layer{{Bitrate: bitrate, Last: start}}
+			a.Allocate(start+time.Duration(i)*grace, 300_000, true, []*Subscription{s})
+		}
+		if s.Starved() != fixed {
+			t.Errorf("fixed %t: paused %t", fixed, s.Starved())
 		}
 	}
 }

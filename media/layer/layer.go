@@ -31,6 +31,7 @@ const Paused = -1
 type Layer struct {
 	RID     string
 	Bitrate int           // bit/s, measured; 0: not known yet
+	Base    int           // of Bitrate, in its temporal base layer; 0: it has no other
 	Last    time.Duration // when its latest packet arrived; 0: none yet
 }
 
@@ -43,6 +44,10 @@ type Subscription struct {
 	// Spare lets a picture be paused of which not even the lowest layer fits, so that it does
 	// no harm to the sound.
 	Spare bool
+	// Fixed says that the publisher is not asked for less, so that a lower bitrate will not last.
+	Fixed bool
+	// Siblings is how many other connections carry pictures to the same participant.
+	Siblings int
 
 	target  int // index into Layers plus one; 0: Paused
 	rid     string
@@ -55,8 +60,10 @@ type Subscription struct {
 
 	short  bool          // the lowest layer does not fit …
 	scarce time.Duration // … since then
-	off    bool          // so it is paused, until there is …
-	need   float64       // … as much as this, in bit/s
+	diet   diet          // so it gets less, until there is …
+	need   float64       // … so much more, in bit/s
+	failed float64       // the bitrate that did not fit
+	stills float64       // see StillRate
 	room   float64       // of a picture of one layer; 0: no limit is known
 
 	choice []int // live layers within the wish, lowest first
@@ -109,14 +116,14 @@ func New(cfg Config) *Allocator {
 // has changed. bps is what the peer can take in bit/s, as estimate.Bandwidth.Estimate
 // returns it: without an estimate everybody gets the best it wishes.
 func (a *Allocator) Allocate(now time.Duration, bps int, known bool, subs []*Subscription) bool {
-	left := float64(bps)
+	left, used := float64(bps), 0.0
 	if !known {
 		left = math.Inf(1)
 	}
 	for _, s := range subs {
 		s.look(a.cfg.Dead)
 		if s.Audio {
-			left -= s.cost(0)
+			left, used = left-s.cost(0), used+s.cost(0)
 		}
 	}
 	if known {
@@ -129,16 +136,17 @@ func (a *Allocator) Allocate(now time.Duration, bps int, known bool, subs []*Sub
 		if !known {
 			s.room = 0
 		}
-		s.starve(now, left)
-		left -= s.cost(0)
+		s.starve(now, left, used)
+		left, used = left-s.cost(0), used+s.cost(0)
 	}
 	left = climb(subs, left, func(s *Subscription, to int) float64 { return 0 }, func(s *Subscription) int { return s.now })
-	climb(subs, left, func(s *Subscription, to int) float64 {
+	left = climb(subs, left, func(s *Subscription, to int) float64 {
 		if known && s.Layers[s.choice[to]].Bitrate == 0 {
 			return math.Inf(1) // nobody knows what it costs
 		}
 		return a.cfg.Margin * s.cost(to)
 	}, func(s *Subscription) int { return len(s.choice) - 1 })
+	shareStills(left, subs)
 	changed := false
 	for _, s := range subs {
 		changed = s.settle(now, a.cfg) || changed
@@ -152,11 +160,11 @@ func (a *Allocator) Allocate(now time.Duration, bps int, known bool, subs []*Sub
 func (a *Allocator) Wanted(subs []*Subscription) int {
 	sum, least := 0.0, math.Inf(1)
 	for _, s := range subs {
-		if s.off {
+		sum += s.cost(s.plan)
+		if s.diet != whole {
 			least = min(least, s.need)
 			continue
 		}
-		sum += s.cost(s.plan)
 		if more := s.more(); more > 0 {
 			least = min(least, more)
 		}
@@ -197,6 +205,9 @@ func climb(subs []*Subscription, left float64, margin func(*Subscription, int) f
 
 // cost returns the bitrate of a position in choice.
 func (s *Subscription) cost(at int) float64 {
+	if at == 0 {
+		return s.lowest(s.diet)
+	}
 	if at >= len(s.choice) {
 		return 0
 	}
@@ -219,7 +230,11 @@ func (s *Subscription) look(dead time.Duration) {
 	freshest := slices.MaxFunc(s.Layers, func(a, b Layer) int { return cmp.Compare(a.Last, b.Last) }).Last
 	at := slices.IndexFunc(s.Layers, func(l Layer) bool { return l.RID == s.rid })
 	for i, l := range s.Layers[:best+1] {
-		if !s.Audio && freshest-l.Last > dead {
+		most := dead
+		if i <= at && at < len(s.Layers)-1 && s.Spare {
+			most *= 3 // encoders skip frames after a key frame, and the next layer may not fit
+		}
+		if !s.Audio && freshest-l.Last > most {
 			continue
 		}
 		if s.target > 0 && i <= at {
@@ -228,38 +243,6 @@ func (s *Subscription) look(dead time.Duration) {
 		s.choice = append(s.choice, i)
 	}
 }
-
-const (
-	// modest is what a picture takes that is never paused, in bit/s: it leaves room for sound nearly
-	// everywhere, and the guess may be wrong where a client is busy.
-	modest = 160_000
-
-	tight = 0.9                     // of a layer's bitrate: with less, it does not fit; bitrates vary
-	grace = 1200 * time.Millisecond // for so long it may be so: a key frame makes it so
-)
-
-// starve finds out whether a picture has to be paused, or can come back, with so much left
-// for it.
-func (s *Subscription) starve(now time.Duration, left float64) {
-	need := tight * s.cost(0)
-	if s.off {
-		need = s.cost(0)
-	}
-	switch short := s.Spare && need > left && s.cost(0) > modest; {
-	case !short:
-		s.short, s.off = false, false
-	case !s.short:
-		s.short, s.scarce = true, now
-	case now-s.scarce >= grace:
-		s.off = true
-	}
-	if s.off {
-		s.need, s.choice = s.cost(0), s.choice[:0]
-	}
-}
-
-// Starved reports whether the picture is paused because not even its lowest layer fits.
-func (s *Subscription) Starved() bool { return s.off }
 
 // settle moves the target towards the plan, and reports whether it moved.
 func (s *Subscription) settle(now time.Duration, cfg Config) bool {

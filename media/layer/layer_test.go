@@ -19,7 +19,7 @@ const (
 
 // three returns the layers of a usual publication, all alive.
 func three(now time.Duration) []Layer {
-	return []Layer{{"q", 150_000, now}, {"h", 500_000, now}, {"f", 1_500_000, now}}
+	return []Layer{{RID: "q", Bitrate: 150_000, Last: now}, {RID: "h", Bitrate: 500_000, Last: now}, {RID: "f", Bitrate: 1_500_000, Last: now}}
 }
 
 // moment is one call of Allocate with one subscription.
@@ -118,7 +118,7 @@ func TestAllocateMany(t *testing.T) {
 		"a publication without layers yet": {1e6, []*Subscription{{Layers: []Layer{}}}, []int{Paused}},
 		"without simulcast":                {1, []*Subscription{{Layers: []Layer{{Bitrate: 2e6, Last: start}}, Wish: bridge.LayerWish{RID: "f"}}}, []int{0}},
 		"nothing has come yet":             {1e6, []*Subscription{{Layers: []Layer{{RID: "q"}, {RID: "f"}}}}, []int{0}},
-		"not measured yet":                 {5e6, []*Subscription{{Layers: []Layer{{"q", 100_000, start}, {"f", 0, start}}}}, []int{0}},
+		"not measured yet":                 {5e6, []*Subscription{{Layers: []Layer{{RID: "q", Bitrate: 100_000, Last: start}, {RID: "f", Bitrate: 0, Last: start}}}}, []int{0}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, s := range test.subs {

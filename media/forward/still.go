@@ -1,0 +1,111 @@
+package forward
+
+import "time"
+
+// still is what a subscription gets that is paused for want of bandwidth: a key frame now and
+// then, so slowly that sound does not queue behind it.
+type still struct {
+	rate    int64 // bit/s; 0: there are none
+	due     int64 // when the next packet may leave, or the next frame be taken
+	packets []packet
+	segment segment
+}
+
+const (
+	// stillGap is the time between two stills. Each may cost all viewers a key frame.
+	stillGap = int64(5 * time.Second)
+	// maxStill is how many packets a still may have. Larger key frames are not shown.
+	maxStill = 128
+)
+
+// Still shows stills of the lowest layer to a paused subscription, at a rate in bit/s; 0: none.
+// It is called some times a second.
+func (t *Track) Still(d *Down, bps int, now int64) {
+	if !d.stillDue(bps, now) {
+		return
+	}
+	t.mu.Lock() // so that a gate which closes meanwhile ends the still
+	var ask *Layer
+	if t.source != nil && t.Open() {
+		if all := t.source.Layers(); len(all) > 0 && !d.takeStill(all[0], now) {
+			ask = all[0]
+		}
+	}
+	t.mu.Unlock()
+	if ask != nil && now-ask.asked.Load() >= stillGap {
+		ask.WantKey(now)
+	}
+}
+
+func (d *Down) stillDue(bps int, now int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s := &d.still
+	if bps == 0 || s.rate == 0 {
+		*s = still{due: now + stillGap} // the last frame before the pause is the first still
+	}
+	s.rate = int64(bps)
+	return now >= s.due && len(s.packets) == 0
+}
+
+// takeStill begins to send the layer's latest key frame. It reports false if it needs a new one.
+func (d *Down) takeStill(l *Layer, now int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.live || !d.paused || d.current != nil || d.formats[l.Format] == NoFormat {
+		return true
+	}
+	frame := l.copyKeyFrame(now - stillGap)
+	if frame == nil {
+		return false
+	}
+	d.enter(l, &frame[0])
+	d.still.packets, d.still.segment = frame, d.now
+	d.current, d.now = nil, segment{}
+	d.wait()
+	return true
+}
+
+// sendStill sends the next packet of a still, if it is due. Lost ones are not repeated.
+func (d *Down) sendStill(now int64) {
+	s := &d.still
+	if len(s.packets) == 0 {
+		return
+	}
+	d.wait()
+	if now < s.due {
+		return
+	}
+	p := &s.packets[0]
+	p.sent = SendTime(now)
+	d.send(&s.segment, p, false)
+	s.packets, s.due = s.packets[1:], now+int64(p.n)*8*int64(time.Second)/s.rate
+	if len(s.packets) == 0 {
+		s.packets, s.due = nil, now+stillGap
+	}
+}
+
+// copyKeyFrame returns the latest key frame, if it is whole and has come after a time.
+func (l *Layer) copyKeyFrame(after int64) []packet {
+	l.mu.Lock()
+	key, n := l.key, 0
+	for i := range maxStill {
+		p := l.ring.get(key.seq + uint64(i))
+		if p == nil || !key.known || key.at < after {
+			break
+		}
+		if p.marker {
+			n = i + 1
+			break
+		}
+	}
+	l.mu.Unlock()
+	var frame []packet
+	for i := range n {
+		frame = append(frame, packet{})
+		if !l.fetch(key.seq+uint64(i), &frame[i], new(slot)) {
+			return nil
+		}
+	}
+	return frame
+}
