@@ -24,7 +24,7 @@ RACE    := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.or
 # Or else each process of a test waits for a second at its end.
 export GORACE := atexit_sleep_ms=0 $(GORACE)
 
-.PHONY: run cluster build test test-fast test-flaky bench profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
+.PHONY: run cluster build test test-fast test-flaky bench net profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
 
 help: ## say what there is
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-10s %s\n", $$1, $$2}'
@@ -42,7 +42,7 @@ build: ## build bin/dragoman
 # The race detector would see little of what runs in browsers and in processes of their own.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
-	bin/suite -events bin/tests.json -- $(RACE) -p=3 $(WAITING) ++ $(RACE) -p=2 ./... -- $(RACE) -p=1 $(BUSY) -- -count=1 -p=1 $(TEST) $(OUTSIDE)
+	bin/suite -events bin/tests.json -- $(RACE) -p=4 $(WAITING) -- $(RACE) -p=1 $(BUSY) ++ $(RACE) -p=2 ./... -- -count=1 -p=1 $(TEST) $(OUTSIDE)
 
 test-fast: bin/suite postgresql iproute2 ## the inner loop: without the race detector, browsers and LiveKit, and only what has changed
 	bin/suite -without "$(OUTSIDE) ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cmd/bench" -- $(TEST) ./...
@@ -59,6 +59,10 @@ bin/suite: $(wildcard .ci/suite/*)
 bench: build $(LIVEKIT) ## measure forwarding beside a LiveKit server, and the parts by themselves (BENCH="--duration 3s" is short)
 	$(GO) test -run '^$$' -bench . -benchmem ./bridge/... ./media/... ./cluster/livekit
 	$(BIN) bench --livekit $(LIVEKIT) $(BENCH)
+
+ROUNDS ?= 3
+net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure sound and picture on poor networks in Chromium, beside a LiveKit server (five minutes for each of ROUNDS)
+	$(GO) test -run '^$$' -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser
 
 profile: build ## show where forwarding spends its time, as a flame graph in the browser
 	$(BIN) bench --scenario "1 publisher to 200" --profile bin/cpu.prof

@@ -54,7 +54,7 @@ func (p report) find(name string) (decoded, error) {
 }
 
 // serve serves the page and LiveKit's client.
-func serve(t *testing.T) string {
+func serve(t testing.TB) string {
 	t.Helper()
 	const client = "livekit/node_modules/livekit-client/dist/livekit-client.umd.js"
 	if _, err := os.Stat(client); err != nil {

@@ -49,7 +49,7 @@ func (n *nodeJS) eval(ctx context.Context, expression string) ([]byte, error) {
 	return result.Value, err
 }
 
-func check(t *testing.T, errs ...error) {
+func check(t testing.TB, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ type process struct {
 	binary string
 	file   string // its configuration
 	addr   string
+	udp    int // the port of media
 	cmd    *exec.Cmd
 	ended  chan struct{} // closed when cmd has
 }
@@ -60,7 +61,7 @@ func try(dir string, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &process{binary: binary, file: filepath.Join(dir, "livekit.yaml"), addr: fmt.Sprintf("127.0.0.1:%d", ports[0])}
+	p := &process{binary: binary, file: filepath.Join(dir, "livekit.yaml"), addr: fmt.Sprintf("127.0.0.1:%d", ports[0]), udp: ports[1]}
 	text := fmt.Sprintf(configuration, ports[0], ports[1], ports[2], Key, Secret)
 	if o.Webhook != "" {
 		text += fmt.Sprintf("webhook: {api_key: %s, urls: [%q]}\n", Key, o.Webhook)

@@ -1,6 +1,7 @@
 package livekittest
 
 import (
+	"fmt"
 	"testing"
 
 	lksdk "github.com/livekit/server-sdk-go/v2"
@@ -67,6 +68,9 @@ func (s *Server) Kill() {
 
 // URL is where clients connect to: "ws://…".
 func (s *Server) URL() string { return "ws://" + s.addr }
+
+// UDP is the address of its media.
+func (s *Server) UDP() string { return fmt.Sprint("127.0.0.1:", s.udp) }
 
 // Secret is what Key is signed with.
 func (s *Server) Secret() string { return Secret }

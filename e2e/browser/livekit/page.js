@@ -63,7 +63,6 @@
 
   // publishCanvas sends layers whose sizes a busy machine does not change.
   const publishCanvas = ({ width, height }) => {
-    document.getElementById("tiles").style.visibility = "hidden";
     return room.localParticipant.publishTrack(canvasTrack(width, height), {
       source: Track.Source.Camera, degradationPreference: "maintain-resolution", videoEncoding: { maxBitrate: 60000, maxFramerate: 10 },
       videoSimulcastLayers: [new VideoPreset(width / 2, height / 2, 30000, 10)],
@@ -116,6 +115,7 @@
   window.client = {
     // join sends the camera, or a canvas if a size is given.
     async join(url, token, size) {
+      document.body.style.display = "none"; // but for screenshots: drawing costs more than decoding
       await room.connect(url, token);
       await room.localParticipant.setMicrophoneEnabled(true, { echoCancellation: false, noiseSuppression: false, autoGainControl: false }, size && { red: false, audioPreset: { maxBitrate: 12000 } });
       if (size) await publishCanvas(size);

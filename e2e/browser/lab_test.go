@@ -1,0 +1,241 @@
+package browser
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	lkguest "dragoman/cluster/livekit/guest"
+	"dragoman/cluster/livekit/livekittest"
+	"dragoman/e2e/node"
+	"dragoman/media/mediatest"
+)
+
+// BenchmarkPoorNetworks is `make net`: livekit-client in Chromium behind poor networks, at a node
+// and at a LiveKit server in turn. It prints a table with one figure for each round.
+func BenchmarkPoorNetworks(b *testing.B) {
+	browser, err := startChromium(b.Context(), chromedp.Flag("audio-buffer-size", false)) // gaps depend on it
+	check(b, err)
+	defer browser.Close()
+	n, lk := node.Start(b, node.Options{Level: slog.LevelError}), livekittest.Start(b, livekittest.Options{})
+	ours := &lab{B: b, browser: browser, page: serve(b), door: door(n.Ports().HTTP), udp: n.Ports().UDP}
+	theirs := &lab{B: b, browser: browser, page: ours.page, door: lk.Door(), udp: lk.UDP()}
+	for round := 1; b.Loop(); round++ {
+		for _, scenario := range []func(*lab){(*lab).simulcast, (*lab).oneLayer} {
+			for _, l := range []*lab{ours, theirs} {
+				fmt.Printf("round %d at %s\n", round, l.door.URL)
+				l.door.Rooms = fmt.Sprint(round, "-")
+				scenario(l)
+				l.clear()
+			}
+		}
+	}
+	fmt.Println("\n| | Dragoman | LiveKit |\n|---|---|---|")
+	for i, r := range ours.rows {
+		fmt.Printf("| %s | %s | %s |\n", r.name, strings.Join(r.figures, " · "), strings.Join(theirs.rows[i].figures, " · "))
+	}
+}
+
+// Times of a scenario.
+const (
+	rampTime    = 10 * time.Second // for publishers to reach their bit rates
+	adaptTime   = 8 * time.Second  // from when a network gets poor until it is measured
+	measureTime = 20 * time.Second
+)
+
+// simulcast: a camera with three layers, one good viewer, and six with troubles of their own.
+func (l *lab) simulcast() {
+	const width, ms = 960, time.Millisecond
+	l.publish("layers", device{Width: width, FPS: 15, Bitrate: 1_000_000, Simulcast: true})
+	good := l.watch("layers", mediatest.Loss{})
+	five := l.watch("layers", mediatest.Loss{Up: 0.05, Down: 0.05, Delay: 150 * ms})
+	ten := l.watch("layers", mediatest.Loss{Up: 0.1, Down: 0.1, Delay: 150 * ms})
+	lossy := l.watch("layers", mediatest.Loss{Up: 0.15, Down: 0.15, Delay: 20 * ms})
+	jittery := l.watch("layers", mediatest.Loss{Delay: 200 * ms, Jitter: 60 * ms})
+	narrow := l.watch("layers", mediatest.Loss{Rate: 400_000, Delay: 20 * ms})
+	moving := l.watch("layers", mediatest.Loss{})
+	l.worsen()
+	l.note("300 ms round trip, 5 % loss: sound concealed, %", five.concealed())
+	l.note("the same, 10 %", ten.concealed())
+	l.note("15 % loss: picture frozen, s", lossy.frozen())
+	l.note("200 ms ± 60 ms: below the high layer, s", jittery.while(func(_, s sample) bool { return s.Width < width }))
+	l.note("400 kbit/s: sound concealed, %", narrow.concealed())
+	l.note("the good viewer's freezes meanwhile", good.gain(func(s sample) float64 { return s.Freezes }))
+	narrow.proxy.Set(mediatest.Loss{Rate: 3_000_000, Delay: 20 * ms})
+	moving.proxy.Move()
+	l.record(measureTime)
+	l.note("400 kbit/s become 3 Mbit/s: below the high layer, s", narrow.while(func(_, s sample) bool { return s.Width < width }))
+	l.note("the viewer's router changes its address: picture frozen, s", moving.frozen())
+}
+
+// oneLayer: rooms whose publishers have no simulcast.
+func (l *lab) oneLayer() {
+	rooms := []struct {
+		name    string
+		devices []device
+		good    bool // somebody takes everything, so the publisher is not asked for less
+		rate    int
+		poor    *watcher
+	}{
+		{name: "one layer", devices: []device{{Width: 640, FPS: 15, Bitrate: 700_000}}, good: true, rate: 300_000},
+		{name: "temporal layers", devices: []device{{Width: 640, FPS: 15, Bitrate: 700_000, Temporal: true}}, good: true, rate: 600_000},
+		{name: "three small cameras", devices: slices.Repeat([]device{{Width: 320, FPS: 15, Bitrate: 140_000}}, 3), good: true, rate: 300_000},
+		{name: "a screen", devices: []device{{Width: 1280, FPS: 5, Bitrate: 1_500_000, Screen: true}}, rate: 500_000},
+	}
+	for i, r := range rooms {
+		for _, d := range r.devices {
+			l.publish(r.name, d)
+		}
+		if r.good {
+			l.watch(r.name, mediatest.Loss{})
+		}
+		rooms[i].poor = l.watch(r.name, mediatest.Loss{Rate: r.rate, Delay: 20 * time.Millisecond})
+	}
+	l.worsen()
+	for _, r := range rooms {
+		name := fmt.Sprintf("%s, %d kbit/s: ", r.name, r.rate/1000)
+		l.note(name+"sound concealed, %", r.poor.concealed())
+		l.note(name+"frames seen (more is better)", r.poor.gain(func(s sample) float64 { return s.Frames }))
+	}
+}
+
+// lab is one server with its clients, and what was measured there.
+type lab struct {
+	*testing.B
+	browser   *Browser
+	page, udp string
+	door      lkguest.Door
+	tabs      []*Tab
+	watchers  []*watcher
+	rows      []labRow
+}
+
+type labRow struct {
+	name    string
+	figures []string
+}
+
+func (l *lab) note(name string, figure float64) {
+	i := slices.IndexFunc(l.rows, func(r labRow) bool { return r.name == name })
+	if i < 0 {
+		i, l.rows = len(l.rows), append(l.rows, labRow{name: name})
+	}
+	l.rows[i].figures = append(l.rows[i].figures, strings.TrimSuffix(fmt.Sprintf("%.1f", figure), ".0"))
+}
+
+// join opens a tab, and calls a method of livekit/lab.js there.
+func (l *lab) join(room, method string, argument any) *Tab {
+	ctx, cancel := context.WithTimeout(l.Context(), patience)
+	defer cancel()
+	name := fmt.Sprint(method, len(l.tabs))
+	tab, err := l.browser.Tab(ctx, name)
+	check(l, err)
+	l.tabs = append(l.tabs, tab)
+	token, err := l.door.Token(room, name, lkguest.JoinOptions{})
+	check(l, err, tab.Open(ctx, l.page), tab.Wait(ctx, "window.LivekitClient"))
+	script, err := os.ReadFile("livekit/lab.js")
+	check(l, err)
+	arguments, err := json.Marshal([]any{l.door.URL, token, argument})
+	check(l, err)
+	_, err = Eval[any](ctx, tab, fmt.Sprintf("%s; window.lab.%s(...%s)", script, method, arguments))
+	check(l, err)
+	return tab
+}
+
+// device is a camera or a screen, beside a microphone.
+type device struct {
+	Width, FPS, Bitrate         int
+	Simulcast, Screen, Temporal bool
+}
+
+func (l *lab) publish(room string, d device) { l.join(room, "publish", d) }
+
+// watch adds a viewer, whose network is good until worsen.
+func (l *lab) watch(room string, network mediatest.Loss) *watcher {
+	proxy, err := mediatest.NewProxy()
+	check(l, err)
+	proxy.Start(net.UDPAddrFromAddrPort(netip.MustParseAddrPort(l.udp)))
+	w := &watcher{tab: l.join(room, "watch", proxy.Addr().Port()), proxy: proxy, network: network}
+	l.watchers = append(l.watchers, w)
+	return w
+}
+
+// worsen gives the viewers their networks, and measures.
+func (l *lab) worsen() {
+	l.record(rampTime)
+	for _, w := range l.watchers {
+		if last := w.samples[len(w.samples)-1]; last.Frames == 0 || last.Sound == 0 {
+			l.Fatalf("over a good network %s gets %+v", w.tab.name, last)
+		}
+		w.proxy.Set(w.network)
+	}
+	l.record(adaptTime)
+	l.record(measureTime)
+}
+
+// record takes the samples of a time.
+func (l *lab) record(d time.Duration) {
+	<-time.After(d)
+	for _, w := range l.watchers {
+		var err error
+		w.samples, err = Eval[[]sample](l.Context(), w.tab, "window.lab.take()")
+		check(l, err)
+	}
+}
+
+func (l *lab) clear() {
+	for _, tab := range l.tabs {
+		tab.Close()
+	}
+	for _, w := range l.watchers {
+		check(l, w.proxy.Close())
+	}
+	l.tabs, l.watchers = nil, nil
+}
+
+// watcher is a viewer behind a proxy of its own.
+type watcher struct {
+	tab     *Tab
+	proxy   *mediatest.Proxy
+	network mediatest.Loss
+	samples []sample // four a second
+}
+
+// sample is what a browser has counted until a time, in seconds. Sound is in samples.
+type sample struct{ At, Frames, Width, Freezes, Sound, Concealed float64 }
+
+// gain is by how much a counter has grown. It begins anew when a client reconnects.
+func (w *watcher) gain(counter func(sample) float64) (sum float64) {
+	for i, s := range w.samples[1:] {
+		sum += max(0, counter(s)-counter(w.samples[i]))
+	}
+	return sum
+}
+
+// while is for how many seconds something was so.
+func (w *watcher) while(so func(before, s sample) bool) (seconds float64) {
+	for i, s := range w.samples[1:] {
+		if so(w.samples[i], s) {
+			seconds += s.At - w.samples[i].At
+		}
+	}
+	return seconds
+}
+
+func (w *watcher) frozen() float64 {
+	return w.while(func(before, s sample) bool { return s.Frames == before.Frames })
+}
+
+func (w *watcher) concealed() float64 {
+	return 100 * w.gain(func(s sample) float64 { return s.Concealed }) / w.gain(func(s sample) float64 { return s.Sound })
+}

@@ -1,0 +1,84 @@
+// The clients of lab_test.go: livekit-client with devices that fill their bit rates, or with a
+// record of what it gets.
+(() => {
+  const { Room, RoomEvent, Track, VideoPreset } = window.LivekitClient;
+  const room = new Room({ adaptiveStream: false, dynacast: false });
+  const samples = [];
+
+  // detour makes a port of loopback the only way for media.
+  function detour(port) {
+    const pc = RTCPeerConnection.prototype, { addIceCandidate, setRemoteDescription } = pc;
+    const bare = ({ type, sdp }) => ({ type, sdp: sdp.replace(/^a=(candidate|end-of-candidates).*\r\n/gm, "") });
+    Object.defineProperty(pc, "onicecandidate", { set() {} });
+    pc.addIceCandidate = async () => {};
+    pc.setRemoteDescription = async function (description) {
+      await setRemoteDescription.call(this, bare(description));
+      await addIceCandidate.call(this, { candidate: `candidate:1 1 udp 1 127.0.0.1 ${port} typ host`, sdpMLineIndex: 0 });
+    };
+    for (const name of ["createOffer", "createAnswer"]) {
+      const create = pc[name];
+      pc[name] = async function (options) { return bare(await create.call(this, options)); };
+    }
+  }
+
+  // picture is coloured squares, a few of which change with each frame.
+  function picture(width, fps) {
+    const canvas = Object.assign(document.createElement("canvas"), { width, height: width * 9 / 16 }), g = canvas.getContext("2d");
+    setInterval(() => {
+      for (let i = 0; i < width / 16; i++) {
+        g.fillStyle = `hsl(${Math.random() * 360} 40% ${30 + Math.random() * 40}%)`;
+        g.fillRect(Math.random() * width, Math.random() * canvas.height, 24, 24);
+      }
+    }, 1000 / fps);
+    return canvas.captureStream().getVideoTracks()[0];
+  }
+
+  function tone() {
+    const audio = new AudioContext(), out = new MediaStreamAudioDestinationNode(audio, { channelCount: 1 });
+    const saw = new OscillatorNode(audio, { type: "sawtooth", frequency: 180 });
+    saw.connect(new GainNode(audio, { gain: 0.3 })).connect(out);
+    saw.start();
+    return out.stream.getAudioTracks()[0];
+  }
+
+  async function sample(tracks) {
+    const sum = { frames: 0, width: 0, freezes: 0, sound: 0, concealed: 0 };
+    for (const track of tracks) {
+      for (const s of (await track.receiver.getStats()).values()) {
+        if (s.type !== "inbound-rtp") continue;
+        sum.frames += s.framesDecoded ?? 0;
+        sum.width += s.frameWidth ?? 0;
+        sum.freezes += s.freezeCount ?? 0;
+        sum.sound += s.totalSamplesReceived ?? 0;
+        sum.concealed += s.concealedSamples ?? 0;
+      }
+    }
+    samples.push({ ...sum, at: performance.now() / 1000 });
+  }
+
+  window.lab = {
+    async publish(url, token, { Width, FPS, Bitrate, Simulcast, Screen, Temporal }) {
+      await room.connect(url, token, { autoSubscribe: false });
+      const me = room.localParticipant, encoding = { maxBitrate: Bitrate, maxFramerate: FPS };
+      await me.publishTrack(tone(), { source: Track.Source.Microphone, dtx: false, forceStereo: false, audioPreset: { maxBitrate: 32000 } });
+      const { track } = await me.publishTrack(picture(Width, FPS), {
+        source: Screen ? Track.Source.ScreenShare : Track.Source.Camera, degradationPreference: "maintain-resolution",
+        simulcast: Simulcast, videoEncoding: encoding, screenShareEncoding: encoding,
+        videoSimulcastLayers: [4, 2].map((n) => new VideoPreset(Width / n, Width / n * 9 / 16, Math.round(Bitrate / n ** 1.5), FPS)),
+      });
+      if (!Temporal) return;
+      const parameters = track.sender.getParameters();
+      parameters.encodings[0].scalabilityMode = "L1T3";
+      await track.sender.setParameters(parameters);
+    },
+    async watch(url, token, port) {
+      detour(port);
+      const tracks = new Set();
+      room.on(RoomEvent.TrackSubscribed, (track) => tracks.add(track) && track.attach());
+      room.on(RoomEvent.TrackUnsubscribed, (track) => tracks.delete(track));
+      await room.connect(url, token);
+      setInterval(() => sample(tracks), 250);
+    },
+    take: () => samples.splice(0),
+  };
+})()
