@@ -41,7 +41,9 @@ func (r *room) loop(stop <-chan struct{}) {
 		}
 		select {
 		case l := <-r.requests:
-			l.done <- r.serve(l)
+			a := r.serve(l)
+			r.noteIdle() // who gets the answer may make the next room at once
+			l.done <- a
 		case <-timer.C:
 			r.clock.armed = time.Time{}
 			r.expire(time.Now())
@@ -50,10 +52,12 @@ func (r *room) loop(stop <-chan struct{}) {
 			r.end(ByShutdown)
 		}
 		r.dropSlow()
-		r.idle.Store(r.inside+r.waiting == 0)
+		r.noteIdle()
 	}
 	r.finish()
 }
+
+func (r *room) noteIdle() { r.idle.Store(r.inside+r.waiting == 0) }
 
 // serve does what a request asks for.
 func (r *room) serve(l request) answer {
