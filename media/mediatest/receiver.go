@@ -59,7 +59,8 @@ type Receiver struct {
 	started bool
 	next    uint64 // the lowest extended sequence number that is missing
 	high    uint64
-	gap     time.Time // since when next is missing, zero: it is not
+	gap     time.Time // since when packets are waited for …
+	gapTo   uint64    // … that are before this one
 	held    map[uint64]*rtp.Packet
 
 	lastTS  uint32
@@ -143,15 +144,14 @@ func (r *Receiver) drain(now time.Time) {
 		if p := r.held[r.next]; p != nil {
 			delete(r.held, r.next)
 			r.next++
-			r.gap = time.Time{}
 			r.ordered(p, now)
 			continue
 		}
 		if len(r.held) == 0 {
 			return
 		}
-		if r.gap.IsZero() {
-			r.gap = now
+		if r.next > r.gapTo {
+			r.gap, r.gapTo = now, r.high
 		}
 		if now.Sub(r.gap) < patience {
 			return
