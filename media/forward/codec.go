@@ -123,14 +123,7 @@ func describe(b []byte) (d descriptor) {
 		flags := b[1]
 		at = 2
 		if flags&hasPID != 0 && at < len(b) {
-			d.pidAt = uint8(at)
-			d.pid = uint16(b[at] & 0x7f)
-			if d.wide = b[at]&0x80 != 0; d.wide {
-				if at++; at < len(b) {
-					d.pid = d.pid<<8 | uint16(b[at])
-				}
-			}
-			at++
+			at = d.readPID(b, at)
 		}
 		if flags&hasTL0 != 0 && at < len(b) {
 			d.tl0At, d.tl0 = uint8(at), b[at]
@@ -149,6 +142,17 @@ func describe(b []byte) (d descriptor) {
 	}
 	d.size = uint8(at)
 	return d
+}
+
+// readPID reads the picture id at a place, and returns where it ends.
+func (d *descriptor) readPID(b []byte, at int) int {
+	d.pidAt, d.pid = uint8(at), uint16(b[at]&0x7f)
+	if d.wide = b[at]&0x80 != 0; d.wide {
+		if at++; at < len(b) {
+			d.pid = d.pid<<8 | uint16(b[at])
+		}
+	}
+	return at + 1
 }
 
 // maxDescriptor is the size of the longest descriptor, in bytes.

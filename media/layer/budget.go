@@ -48,9 +48,9 @@ func share(left float64, subs []*Subscription) {
 }
 
 // more returns how much more than it has a picture of one layer could use, in bit/s: as much again,
-// which is to be found out; 0: it has room enough.
+// which is to be found out; 0: it has room enough, or is smaller than any publisher is asked for.
 func (s *Subscription) more() float64 {
-	if s.room == 0 || s.cost(0) < filled*s.room {
+	if s.room == 0 || s.cost(0) < filled*s.room || s.cost(0) <= trifle {
 		return 0
 	}
 	return s.cost(0)

@@ -19,13 +19,14 @@ func TestRoom(t *testing.T) {
 		room []int
 		more int // that is wanted
 	}{
-		"nothing known":        {0, []*Subscription{one(2_000_000)}, []int{0}, 0},
-		"alone":                {530_000, []*Subscription{one(2_000_000)}, []int{500_000}, 2_000_000 + 30_000 + 2_000_000},
-		"alone, and small":     {530_000, []*Subscription{one(100_000)}, []int{500_000}, 0},
-		"two alike":            {630_000, []*Subscription{one(2_000_000), one(1_000_000)}, []int{300_000, 300_000}, 2_000_000 + 1_000_000 + 30_000 + 1_000_000},
-		"a screen and cameras": {1_030_000, []*Subscription{one(2_000_000), {Layers: three(start)}}, []int{850_000, 0}, 2_000_000 + 30_000 + 150_000 + 400_000},
-		"nothing is left":      {10_000, []*Subscription{one(50_000)}, []int{1}, 50_000 + 30_000 + 50_000},
-		"one is not looked at": {530_000, []*Subscription{hidden, one(2_000_000)}, []int{0, 500_000}, 2_000_000 + 30_000 + 2_000_000},
+		"nothing known":          {0, []*Subscription{one(2_000_000)}, []int{0}, 0},
+		"alone":                  {530_000, []*Subscription{one(2_000_000)}, []int{500_000}, 2_000_000 + 30_000 + 2_000_000},
+		"alone, and small":       {530_000, []*Subscription{one(100_000)}, []int{500_000}, 0},
+		"two alike":              {630_000, []*Subscription{one(2_000_000), one(1_000_000)}, []int{300_000, 300_000}, 2_000_000 + 1_000_000 + 30_000 + 1_000_000},
+		"a screen and cameras":   {1_030_000, []*Subscription{one(2_000_000), {Layers: three(start)}}, []int{850_000, 0}, 2_000_000 + 30_000 + 150_000 + 400_000},
+		"nothing is left":        {10_000, []*Subscription{one(90_000)}, []int{1}, 90_000 + 30_000 + 90_000},
+		"too small to ask about": {10_000, []*Subscription{one(50_000)}, []int{1}, 0},
+		"one is not looked at":   {530_000, []*Subscription{hidden, one(2_000_000)}, []int{0, 500_000}, 2_000_000 + 30_000 + 2_000_000},
 	} {
 		a := New(Config{})
 		subs := append([]*Subscription{sound}, test.subs...)
