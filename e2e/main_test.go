@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
-func parallel() string { return cmp.Or(os.Getenv("E2E_PARALLEL"), "18") }
+func parallel() string { return cmp.Or(os.Getenv("E2E_PARALLEL"), "16") }
 
 // beChild joins, publishes, says so, and stays until it is killed.
 func beChild(text string) int {

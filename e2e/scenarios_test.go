@@ -108,6 +108,7 @@ func moderatorMute(m *meeting) {
 	m.do("silence", func(ctx context.Context) error { return m.a.Deaf(ctx, "Ben") })
 	m.do("the other way", func(ctx context.Context) error { return m.b.Hears(ctx, "Anna") })
 	m.admin(http.MethodPost, m.path()+"/mute", map[string]any{"participants": who, "track": "audio", "off": true}, nil)
+	m.after(m.a, m.b) // or his node has not heard of that yet
 	m.do("unmute", func(ctx context.Context) error { return m.b.Mute(ctx, false) })
 	m.look(m.all(), m.all())
 }

@@ -19,9 +19,8 @@ import (
 )
 
 // TestMeeting: one client of each dialect here, two at a LiveKit server. All hear, see
-// and read all, see screens, and see each other mute, and leave.
+// and read all, see screens, and see each other mute, and leave. It is too large to run beside others.
 func TestMeeting(t *testing.T) {
-	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
