@@ -118,7 +118,7 @@ func (r *Receiver) Push(p *rtp.Packet, now time.Time) {
 // compare checks a packet of sound as it comes: what it carries, and that its timestamp
 // belongs to it.
 func (r *Receiver) compare(p *rtp.Packet, now time.Time) {
-	if r.stats.Kind != "audio" || len(p.Payload) <= 3 {
+	if r.stats.Kind != "audio" || silent(p.Payload) {
 		return
 	}
 	if len(p.Payload) != audioBytes || p.Payload[0] != 0x78 || slices.Max(p.Payload[9:]) > 0 {
@@ -179,12 +179,18 @@ func (r *Receiver) ordered(p *rtp.Packet, now time.Time) {
 	}
 }
 
+// silent reports whether a payload is Opus' silence. LiveKit servers make some, filled up to 80
+// bytes, until the first packet of a track comes, and when it is muted.
+func silent(payload []byte) bool {
+	return len(payload) <= 3 || string(payload[:3]) == "\xf8\xff\xfe"
+}
+
 // audio judges sound by its level; packets that do not say one by what they carry.
 func (r *Receiver) audio(p *rtp.Packet) {
 	r.stats.Level = 127
 	if ext := p.GetExtension(r.level); r.level != 0 && len(ext) > 0 {
 		r.stats.Level = ext[0] & 0x7f
-	} else if len(p.Payload) > 3 {
+	} else if !silent(p.Payload) {
 		r.stats.Level = loud
 	}
 	if r.stats.Level == 127 {
