@@ -15,7 +15,7 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 # Without the paths of this checkout, so that another one need not build everything anew.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # Packages by what they need of the machine; CONTRIBUTING.md says which run side by side.
-WAITING := ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cmd/serve ./cluster/relay
+WAITING := ./e2e/livekit ./cluster/livekit ./cmd/serve ./cluster/relay ./cluster/livekit/livekittest
 # A meeting of a dozen is all that two cores can do with the race detector.
 BUSY    := ./e2e ./media ./cmd/dragoman ./cmd/bench
 OUTSIDE := ./e2e/browser ./e2e/cluster
@@ -43,10 +43,11 @@ build: ## build bin/dragoman
 # The race detector would see little of what runs in browsers and in processes of their own.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
-	bin/suite -events bin/tests.json -- $(RACE) -p=3 $(WAITING) ++ $(RACE) -p=2 ./... -- $(RACE) -p=1 $(BUSY) -- -count=1 -p=1 $(TEST) $(OUTSIDE)
+	bin/suite -events bin/tests.json -- $(RACE) ./e2e/proxies ++ $(RACE) -p=3 ./... -- $(RACE) -p=2 $(WAITING) \
+	  -- $(RACE) -p=1 $(BUSY) -- -count=1 -p=1 $(TEST) $(OUTSIDE)
 
 test-fast: bin/suite postgresql iproute2 ## the inner loop: without the race detector, browsers and LiveKit, and only what has changed
-	bin/suite -without "$(OUTSIDE) ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cmd/bench" -- $(TEST) ./...
+	bin/suite -without "$(OUTSIDE) ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cluster/livekit/livekittest ./cmd/bench" -- $(TEST) ./...
 
 PKG   ?= $(BUSY)
 TIMES ?= 10

@@ -79,6 +79,10 @@ func TestSpeakers(t *testing.T) {
 	kim, anna := s.at(n, "k3k", "r", "Kim", level(10)), s.at(n, "ahoy", "r", "Anna", level(127))
 	lara, _ := s.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: mediatest.Config{Level: 10}})
 	luc, _ := s.guest(lk, "r", "Luc", livekittest.JoinOptions{NoLevels: true})
+	// Only changes are told, and these voices have none: they take a breath when all listen.
+	s.together([]driver.Member{kim, lara}, "begins to talk", func(ctx context.Context, m driver.Member) error {
+		return errors.Join(anna.Hears(ctx, m.Name), luc.Hears(ctx, m.Name), m.Mute(ctx, true), luc.Deaf(ctx, m.Name), m.Mute(ctx, false))
+	})
 	s.saw(lara, driver.Sight{What: driver.Talks, Who: "Kim"})
 	s.saw(luc, driver.Sight{What: driver.Talks, Who: "Kim"})
 	s.saw(anna, driver.Sight{What: driver.Talks, Who: "Lara"})
