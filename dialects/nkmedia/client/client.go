@@ -182,20 +182,26 @@ func (c *Client) lookAround(ctx context.Context) error {
 	if err := c.Do(ctx, "core/event/subscribe", sub, nil); err != nil {
 		return err
 	}
+	// Events that follow the answer may be taken before the list is.
+	if err := c.loop.Do(ctx, func() { c.stopped = map[string]bool{} }); err != nil {
+		return err
+	}
 	var info struct {
 		Members map[string]Member `json:"members"`
 	}
 	if err := c.Do(ctx, c.conf("get_info"), c.named(object{}), &info); err != nil {
 		if r, ok := errors.AsType[*Refusal](err); ok && r.Code == Unauthorized && c.ticket.Password == "" {
-			return c.loop.Do(ctx, func() {}) // a waiting room: it may be let in when it publishes
+			return c.loop.Do(ctx, func() { c.stopped = nil }) // a waiting room: it may be let in when it publishes
 		}
 		return err
 	}
 	return c.loop.Do(ctx, func() {
 		for id, m := range info.Members {
-			m.ID = id
-			c.meet(m, Present)
+			if m.ID = id; !c.stopped[id] {
+				c.meet(m, Present)
+			}
 		}
+		c.stopped = nil
 	})
 }
 

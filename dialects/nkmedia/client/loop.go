@@ -24,6 +24,7 @@ type Client struct {
 
 	// The loop alone uses what follows.
 	members map[string]Member
+	stopped map[string]bool       // members that have gone while their list is asked for; nil: it is not
 	own     map[string]bool       // sessions of this client
 	links   map[string]Negotiator // by the own session
 	listens map[string]string     // own sessions, by whom they listen to; empty: on the way

@@ -91,6 +91,9 @@ func (c *Client) happened(f frame) {
 		c.meet(e.Member, "")
 	case "stopped_member":
 		delete(c.members, e.Member.ID)
+		if c.stopped != nil {
+			c.stopped[e.Member.ID] = true
+		}
 	case "destroyed":
 		c.over(e)
 	}
