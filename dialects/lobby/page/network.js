@@ -5,6 +5,7 @@
 import { answers } from "./returning.js";
 
 const LOOK = 700; // ms in which something comes by a connection that works
+const WARY = 100; // looks for which connections are watched after a change: longer than servers wait for a dead socket
 
 const pause = (ms) => new Promise((r) => setTimeout(r, ms));
 
@@ -39,13 +40,31 @@ export class Network {
         if (!connections.length && !fresh) return;
         const before = await received(connections);
         await pause(this.look);
-        if (await received(connections) > before) return;
+        if (await received(connections) > before) {
+          this.#watch(client, connections);
+          return;
+        }
         if (!(await answers()) || client !== this.joined()) continue;
+        this.watched = null;
         client.moved();
         return;
       }
     } finally {
       this.busy = false;
+    }
+  }
+
+  // watch: some connections find the new way by themselves, but a socket never does. If one of
+  // them is lost soon after, the network was another one after all.
+  async #watch(client, connections) {
+    const watched = this.watched = connections.map(({ pc }) => pc).filter((pc) => !["new", "connecting"].includes(pc.connectionState));
+    const current = () => this.watched === watched && client === this.joined();
+    for (let n = 0; n < WARY && current(); n++) {
+      if (watched.some((pc) => ["disconnected", "failed"].includes(pc.connectionState)) && await answers() && current()) {
+        client.moved();
+        return;
+      }
+      await pause(this.look);
     }
   }
 }

@@ -34,3 +34,13 @@ test("who is alone comes back only if there was no network", async () => {
   await m.network.check(true);
   assert.equal(m.moved(), 1);
 });
+
+test("one connection that finds the new way does not hide that the others are lost", async () => {
+  globalThis.fetch = async () => ({ ok: true });
+  let bytes = 0;
+  const pcs = [10, 0].map((comes) => ({ connectionState: "connected", getStats: async () => new Map([["t", { type: "transport", bytesReceived: bytes += comes }]]) }));
+  const client = { connections: () => pcs.map((pc) => ({ pc })) }, moved = new Promise((r) => { client.moved = () => r(true); });
+  await new Network(() => client, 1).check(true);
+  pcs[1].connectionState = "disconnected";
+  assert.ok(await moved);
+});
