@@ -160,6 +160,11 @@ func TestReceiverHears(t *testing.T) {
 	if r.Stats().Loud != 3 || r.Stats().Silent != 3 || r.Stats().Level != 127 {
 		t.Errorf("%+v", r.Stats())
 	}
+	r = NewReceiver("", "audio", "opus", 1)
+	r.Push(&rtp.Packet{Payload: append([]byte{0xf8, 0xff, 0xfe}, make([]byte, 77)...)}, time.Unix(0, 0))
+	if r.Stats().Silent != 1 || r.Stats().Wrong != 0 {
+		t.Errorf("LiveKit's silence: %+v", r.Stats())
+	}
 }
 
 // Two clients talk to each other without anything between, and give up together.
