@@ -14,7 +14,8 @@ import (
 // second.
 const movedAfter = 3500 * time.Millisecond
 
-// nominatedAfter is the same where the client says that it uses the new path.
+// nominatedAfter is the same where only the port is new, as after a restart of a router, and the
+// client says that it uses that path.
 const nominatedAfter = 1100 * time.Millisecond
 
 // chose takes what ICE has chosen.
@@ -39,7 +40,7 @@ func (p *peer) moved(request *stun.Message, _, remote ice.Candidate, _ *ice.Cand
 		return false
 	}
 	after := movedAfter
-	if request.Contains(stun.AttrUseCandidate) {
+	if request.Contains(stun.AttrUseCandidate) && ip.Unmap() == was.Addr() {
 		after = nominatedAfter
 	}
 	if p.silence(*was) < after {

@@ -75,7 +75,7 @@ func (l *lab) simulcast() {
 	moving.proxy.Move()
 	l.record(measureTime)
 	l.note("400 kbit/s become 3 Mbit/s: below the high layer, s", narrow.while(func(_, s sample) bool { return s.Width < width }))
-	l.note("the viewer's router changes its address: picture frozen, s", moving.frozen())
+	l.note("the viewer's router changes its port: picture frozen, s", moving.frozen())
 }
 
 // oneLayer: rooms whose publishers have no simulcast.
