@@ -151,7 +151,8 @@ func (b *Bandwidth) Probe(now time.Duration, bps int) {
 		step = probeShy
 	}
 	beside := b.acked.rate(now)
-	b.probe.begin(now, max(min((float64(bps)+b.sound)*probeExcess-b.sound, step*b.rate+(probeExcess-1)*b.sound), beside+probeLeast), beside)
+	goal := min(probeExcess*float64(bps), step*b.rate) + (probeExcess-1)*b.sound
+	b.probe.begin(now, max(goal, beside+probeLeast), beside)
 }
 
 // Padding returns how many bytes of padding are to be sent now. It is called every

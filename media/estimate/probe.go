@@ -52,7 +52,7 @@ func (s *span) rate(bytes int) float64 {
 
 // begin sends a probe for a rate, unless it is too early for another.
 func (p *probe) begin(now time.Duration, goal, beside float64) {
-	if p.goal > 0 || now < p.due || goal <= beside {
+	if p.goal > 0 || now < p.due {
 		return
 	}
 	*p = probe{goal: goal, beside: beside, from: now, until: now + probeLength, gap: p.gap}

@@ -312,6 +312,9 @@ func (l *Layer) measure(now int64) {
 		return
 	}
 	if m.at != 0 {
+		if l.counts.bytes == m.bytes && l.Idle(now) > stalled {
+			m.times = 0 // it has to settle again
+		}
 		parts := int64(2)
 		if m.times++; l.RID != "" {
 			parts = min(max(m.times/3, 2), steady)

@@ -161,3 +161,19 @@ func TestKeyFrameHardlyMovesTheBitrate(t *testing.T) {
 		}
 	}
 }
+
+// A layer that was stopped for a while must not seem cheap for long when it is back.
+func TestBitrateOfAResumedLayer(t *testing.T) {
+	l, now := &Layer{Spec: Spec{RID: "h"}}, ms
+	sending := slices.Repeat([]uint64{25_000}, 40)
+	for _, bytes := range slices.Concat(sending, make([]uint64, 20), sending[:4]) {
+		if now += int64(measureGap); bytes > 0 {
+			l.lastAt.Store(now)
+		}
+		l.counts.bytes += bytes
+		l.measure(now)
+	}
+	if l.Bitrate() < 360_000 {
+		t.Errorf("%d of 400 000 bit/s after two seconds", l.Bitrate())
+	}
+}
