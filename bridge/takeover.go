@@ -114,10 +114,10 @@ func (l *Local) ClaimLocalSeats(
 			}
 		}
 		if was != nil {
-			r.mergeChatAndDocs(*was)
 			if len(claims) == 0 {
 				r.expect(*was)
 			}
+			r.mergeChatAndDocs(*was) // after their authors, whose names clients look up
 			r.sortStreams(was.Publications)
 		}
 		s := r.state()

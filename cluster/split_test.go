@@ -10,7 +10,7 @@ import (
 )
 
 // TestSaidOnBothSides: after a split everybody has heard what was said on the other side
-// since they came, once, also in a room that keeps no chat.
+// since they came, once, also in a room that keeps no chat; and knows by then who said it.
 func TestSaidOnBothSides(t *testing.T) {
 	inTown(t, 2, func(t *testing.T, c *town) {
 		room := c.roomOf(c.Nodes[0])
@@ -48,12 +48,7 @@ func TestSaidOnBothSides(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s has lost its seat: %v", name, err)
 			}
-			for _, e := range events {
-				if said, ok := e.(bridge.Said); ok {
-					heard[name] = append(heard[name], said.Text)
-				}
-			}
-			slices.Sort(heard[name])
+			heard[name] = saidByThosePresent(t, events)
 		}
 		for name, want := range map[string][]string{"ann": {"before", "here", "late", "there"}, "ben": {"before", "here", "late", "there"}, "cem": {"late"}} {
 			if !slices.Equal(heard[name], want) {
@@ -61,4 +56,25 @@ func TestSaidOnBothSides(t *testing.T) {
 			}
 		}
 	})
+}
+
+// saidByThosePresent returns the texts among events, sorted. None may be of somebody who is told
+// to join only afterwards: clients would show it without a name.
+func saidByThosePresent(t *testing.T, events []bridge.Event) (texts []string) {
+	t.Helper()
+	last := map[bridge.ParticipantID]string{}
+	for _, e := range events {
+		switch e := e.(type) {
+		case bridge.Said:
+			texts, last[e.From] = append(texts, e.Text), e.Text
+		case bridge.Left:
+			delete(last, e.P.ID)
+		case bridge.Joined:
+			if text, ok := last[e.P.ID]; ok {
+				t.Errorf("%q came before its author %s", text, e.P.Name)
+			}
+		}
+	}
+	slices.Sort(texts)
+	return texts
 }
