@@ -47,11 +47,25 @@ func (c *Client) Times(s Told) (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, told := range c.told {
+		if told.Name == "" && s.Name != "" {
+			told.Name = c.nameOf(told.Who)
+		}
 		if s.matches(told) {
 			n++
 		}
 	}
 	return n
+}
+
+// nameOf returns the name with which somebody came. A message may be here first: it takes a data
+// channel, and the news of its author the WebSocket. The mutex is held.
+func (c *Client) nameOf(identity string) string {
+	for _, told := range slices.Backward(c.told) {
+		if told.What == Came && told.Who == identity {
+			return told.Name
+		}
+	}
+	return ""
 }
 
 // WaitTold waits until the client was told something, or returns at once if it was told
