@@ -4,9 +4,17 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
+
+func TestGistLeavesLogsOut(t *testing.T) {
+	logs := slices.Repeat([]string{`  time=12:00 msg=linked`, `  {"time":"12:00","msg":"linked"}`}, gistSize)
+	if got := strings.TrimSpace(gist(append([]string{"a_test.go:1: wrong"}, logs...))); got != "a_test.go:1: wrong" {
+		t.Errorf("the gist is %q", got)
+	}
+}
 
 // TestSuite runs packages of a module of its own: one good, one with a test that fails in one
 // part, one with a data race, one that does not build.

@@ -60,7 +60,7 @@ func section(out io.Writer, title string, lines []string) {
 }
 
 // noise are the logs of servers, and what go test says of every test.
-var noise = regexp.MustCompile(`^\s*(time=|=== |--- |$)`)
+var noise = regexp.MustCompile(`^\s*(time=|\{"time":|=== |--- |$)`)
 
 // gist is the start of a panic, or else the last things that a test has said.
 func gist(output []string) string {
