@@ -59,10 +59,11 @@ type Layer struct {
 	counts   reception
 
 	measured struct {
-		at, times    int64
-		bytes, upper uint64
+		at, times int64
+		bytes     uint64
+		above     [temporalSteps]uint64
 	}
-	upperRate atomic.Int64 // of rate, in temporal layers above the base
+	rateAbove [temporalSteps]atomic.Int64 // of rate, above each temporal layer
 }
 
 // keyFrame is where the last key frame begins.
@@ -320,9 +321,11 @@ func (l *Layer) measure(now int64) {
 			parts = min(max(m.times/3, 2), steady)
 		}
 		average(&l.rate, l.counts.bytes-m.bytes, passed, parts)
-		average(&l.upperRate, l.counts.upper-m.upper, passed, parts)
+		for i := range m.above {
+			average(&l.rateAbove[i], l.counts.above[i]-m.above[i], passed, parts)
+		}
 	}
-	m.at, m.bytes, m.upper = now, l.counts.bytes, l.counts.upper
+	m.at, m.bytes, m.above = now, l.counts.bytes, l.counts.above
 }
 
 // steady is over how many measurements the rate of a simulcast layer is averaged, once it has

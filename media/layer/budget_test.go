@@ -80,7 +80,7 @@ func TestSmallPicturesAddUp(t *testing.T) {
 // Temporal layers go before the picture does, and each step back up is asked about.
 func TestBaseLayerBeforeAPause(t *testing.T) {
 	a, now := New(Config{}), start
-	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Base: 300_000, Last: start}}}}
+	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Temporal: [2]int{300_000}, Last: start}}}}
 	for _, step := range []struct {
 		bps    int
 		diet   diet
@@ -92,6 +92,37 @@ func TestBaseLayerBeforeAPause(t *testing.T) {
 		}
 		if got := subs[0].diet; got != step.diet || a.Wanted(subs) != step.wanted || (subs[0].Target() == Paused) != (got == starved) {
 			t.Errorf("%+v: diet %d, target %d, %d wanted", step, got, subs[0].Target(), a.Wanted(subs))
+		}
+	}
+}
+
+func TestTemporalLayersGoOneByOne(t *testing.T) {
+	a, now := New(Config{}), start
+	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Temporal: [2]int{300_000, 500_000}, Last: start}}}}
+	for _, step := range []struct {
+		bps    int
+		layers uint8
+		wanted int
+	}{{600_000, 2, 1_040_000}, {400_000, 1, 650_000}, {600_000, 1, 650_000}, {650_000, 2, 1_040_000}, {2_000_000, 0, 0}} {
+		for range 2 {
+			now += grace
+			a.Allocate(now, step.bps, true, subs)
+		}
+		if got := subs[0].TemporalLayers(); got != step.layers || a.Wanted(subs) != step.wanted {
+			t.Errorf("%+v: %d layers, %d wanted", step, got, a.Wanted(subs))
+		}
+	}
+}
+
+// Encoders skip frames after a key frame: that is no reason to send a layer that does not fit.
+func TestLowLayerMayStallForAWhile(t *testing.T) {
+	for stall, stays := range map[time.Duration]bool{2 * time.Second: true, 4 * time.Second: false} {
+		a, s := New(Config{}), &Subscription{Spare: true, Layers: three(start)}
+		a.Allocate(start, 200_000, true, []*Subscription{s})
+		s.Layers = three(start + stall)
+		s.Layers[0].Last = start
+		if a.Allocate(start+stall, 200_000, true, []*Subscription{s}); (s.Target() == 0) != stays {
+			t.Errorf("after %s: layer %d", stall, s.Target())
 		}
 	}
 }
