@@ -211,9 +211,27 @@ func (p *person) members() (all []member) {
 		}
 	}
 	if len(all) == 0 && p.known {
-		all = append(all, member{id: "session-" + p.id.String(), role: listener, user: p.user(), soon: true, nameless: p.name == ""})
+		m := p.asListener()
+		m.soon = true
+		all = append(all, m)
 	}
 	return all
+}
+
+// asListener returns the member that stands for a participant of another dialect without a stream.
+func (p *person) asListener() member {
+	return member{id: "session-" + p.id.String(), role: listener, user: p.user(), nameless: p.name == ""}
+}
+
+// withStandIn adds a listener while a participant's only member restarts, or it would seem gone.
+func (p *person) withStandIn(want, told []member, late bool) []member {
+	if len(want) != 1 || !p.known {
+		return want
+	}
+	if i := indexOf(told, want[0].id); i < 0 || told[i].listed || !want[0].restarts(told[i], late) {
+		return want
+	}
+	return []member{p.asListener(), want[0]}
 }
 
 // own returns the sessions of a participant of this dialect, ordered by id.

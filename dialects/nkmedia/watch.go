@@ -326,7 +326,8 @@ func (w *watch) stop() {
 // ones stop, so that a participant who stays never seems gone. If it may be about to publish,
 // leave or get a name, the events wait a moment; late says that this has passed.
 func (w *watch) review(ctx context.Context, p *person, late bool) error {
-	want, told := w.others(p), w.told[p.id]
+	told := w.told[p.id]
+	want := p.withStandIn(w.others(p), told, late)
 	kept, wait, err := w.begun(want, told, late)
 	if err != nil {
 		return err
