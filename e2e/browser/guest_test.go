@@ -62,9 +62,20 @@ func crowd(t *testing.T, in *shared, n *node.Node, name, dialect string) *guest 
 
 // frugal makes a page send five pictures a second, and telephone sound in long packets: for
 // rooms in which more than five people decode each other on one machine.
+//
+// The pictures come from a canvas. All pages share one fake camera, which has four buffers: pages
+// that skip frames each keep another one, and the camera stops for good.
 const frugal = `(() => {
 	const get = navigator.mediaDevices.getUserMedia, set = RTCPeerConnection.prototype.setRemoteDescription;
-	navigator.mediaDevices.getUserMedia = (wish) => get({ ...wish, video: wish.video && { ...wish.video, frameRate: { max: 5 } } });
+	navigator.mediaDevices.getUserMedia = async ({ audio }) => {
+		const canvas = Object.assign(document.createElement("canvas"), { width: 96, height: 96 }), g = canvas.getContext("2d");
+		let n = 0;
+		setInterval(() => {
+			g.fillStyle = n++ % 2 ? "navy" : "teal";
+			g.fillRect(0, 0, 32, 32);
+		}, 200);
+		return new MediaStream([...(await get({ audio })).getTracks(), ...canvas.captureStream().getTracks()]);
+	};
 	RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
 		return set.call(this, { type, sdp: sdp.replaceAll("useinbandfec=1", "useinbandfec=0;ptime=60;maxplaybackrate=8000") });
 	};
