@@ -174,7 +174,7 @@ func (o *sender) applyAllocation(now int64) {
 		o.flow.demand.signal()
 	}
 	if o.kind == video {
-		o.down.SetTemporalLayers(o.sub.TemporalLayers(), now)
+		o.down.SetBaseOnly(o.sub.BaseOnly(), now)
 		o.track.Still(o.down, o.sub.StillRate(), now)
 	}
 }

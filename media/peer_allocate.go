@@ -66,14 +66,14 @@ func (p *peer) allocate(now int64) {
 
 // updateLayers tells the subscription what its track has. choices is room to work in.
 func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Choice {
-	if o.sub.Starved() || o.sub.TemporalLayers() > 0 {
+	if o.sub.Starved() || o.sub.BaseOnly() {
 		source := o.track.Source()
 		o.sub.Fixed = source == nil || source.Budget() == 0
 	}
 	o.sub.Layers = o.sub.Layers[:0]
 	choices = o.track.Choices(choices[:0], now)
 	for _, c := range choices {
-		o.sub.Layers = append(o.sub.Layers, layer.Layer{RID: c.RID, Bitrate: c.Bitrate, Temporal: c.Temporal, Last: time.Duration(c.Last)})
+		o.sub.Layers = append(o.sub.Layers, layer.Layer{RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Last: time.Duration(c.Last)})
 	}
 	return choices
 }

@@ -104,8 +104,8 @@ type descriptor struct {
 	tl0, key     uint8
 	pidAt, tl0At uint8 // where they are; 0: not there
 	keyAt        uint8
-	wide         bool  // pid has 15 bits in the packet, not 7
-	tid          uint8 // temporal layer
+	wide         bool // pid has 15 bits in the packet, not 7
+	upper        bool // of a temporal layer above the base
 }
 
 func describe(b []byte) (d descriptor) {
@@ -130,9 +130,7 @@ func describe(b []byte) (d descriptor) {
 			at++
 		}
 		if flags&(hasTID|hasKey) != 0 && at < len(b) {
-			if flags&hasTID != 0 {
-				d.tid = b[at] >> 6
-			}
+			d.upper = flags&hasTID != 0 && b[at]>>6 > 0
 			if flags&hasKey != 0 {
 				d.keyAt, d.key = uint8(at), b[at]&0x1f
 			}

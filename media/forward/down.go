@@ -32,10 +32,10 @@ type Down struct {
 	live     bool
 	sound    bool // never changes
 	begun    bool
-	open     bool          // a frame has begun and not ended
-	cut      bool          // the rest of a frame is dropped
-	temporal temporalLimit // wanted; see now for what is sent
-	tail     uint16        // packets that were numbered last and never came
+	open     bool   // a frame has begun and not ended
+	cut      bool   // the rest of a frame is dropped
+	baseOnly bool   // upper temporal layers are to be left out
+	tail     uint16 // packets that were numbered last and never came
 	cutTS    uint32
 	lastTS   uint32
 	last     shift  // numbers of the last payload descriptor
@@ -84,7 +84,7 @@ type segment struct {
 	delta    int64  // outgoing minus incoming
 	ts       uint32
 	pt       uint8
-	temporal temporalLimit
+	baseOnly bool // upper temporal layers are left out
 	shift    shift
 }
 

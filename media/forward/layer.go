@@ -59,11 +59,10 @@ type Layer struct {
 	counts   reception
 
 	measured struct {
-		at, times int64
-		bytes     uint64
-		above     [temporalSteps]uint64
+		at, times    int64
+		bytes, upper uint64
 	}
-	rateAbove [temporalSteps]atomic.Int64 // of rate, above each temporal layer
+	upperRate atomic.Int64 // of rate, in temporal layers above the base
 }
 
 // keyFrame is where the last key frame begins.
@@ -321,11 +320,9 @@ func (l *Layer) measure(now int64) {
 			parts = min(max(m.times/3, 2), steady)
 		}
 		average(&l.rate, l.counts.bytes-m.bytes, passed, parts)
-		for i := range m.above {
-			average(&l.rateAbove[i], l.counts.above[i]-m.above[i], passed, parts)
-		}
+		average(&l.upperRate, l.counts.upper-m.upper, passed, parts)
 	}
-	m.at, m.bytes, m.above = now, l.counts.bytes, l.counts.above
+	m.at, m.bytes, m.upper = now, l.counts.bytes, l.counts.upper
 }
 
 // steady is over how many measurements the rate of a simulcast layer is averaged, once it has

@@ -6,8 +6,8 @@ type reception struct {
 	first    uint64
 	packets  uint64
 	bytes    uint64
-	above    [temporalSteps]uint64 // of bytes, above each temporal layer
-	jitter   int64                 // ticks, times 16
+	upper    uint64 // of bytes, in temporal layers above the base
+	jitter   int64  // ticks, times 16
 	transit  int64
 	received uint64 // since first
 
@@ -29,8 +29,8 @@ func (r *reception) add(p *packet, h *Header) {
 	r.packets++
 	r.received++
 	r.bytes += uint64(len(h.Payload))
-	for i := range min(p.picture.vp8.tid, temporalSteps) {
-		r.above[i] += uint64(len(h.Payload))
+	if p.picture.vp8.upper {
+		r.upper += uint64(len(h.Payload))
 	}
 }
 

@@ -2,9 +2,7 @@ package forward
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -45,14 +43,14 @@ func (w *watching) sent() (all []string) {
 func TestBaseOnly(t *testing.T) {
 	w := newWatching(t)
 	w.push(1, false, vp8Frame{begins: true, pid: 1, tid: 1, body: "begun"})
-	w.down.SetTemporalLayers(1, w.now)
+	w.down.SetBaseOnly(true, w.now)
 	w.push(2, true, vp8Frame{pid: 1, tid: 1, body: "ended"})
 	w.push(3, false, vp8Frame{begins: true, pid: 2, tid: 2, body: "upper"})
 	w.push(5, true, vp8Frame{begins: true, pid: 3, tl0: 1, body: "base"})
 	w.push(4, true, vp8Frame{pid: 2, tid: 2, body: "late"})
 	w.now += 1000 * ms
 	asked := w.up.keys[""]
-	w.down.SetTemporalLayers(0, w.now)
+	w.down.SetBaseOnly(false, w.now)
 	w.push(6, true, vp8Frame{begins: true, pid: 4, tl0: 1, tid: 1, body: "refers to what is missing"})
 	w.push(7, true, vp8Frame{begins: true, key: true, pid: 5, tl0: 2, body: "again"})
 	w.push(8, true, vp8Frame{begins: true, pid: 6, tl0: 2, tid: 2, body: "upper"})
@@ -71,42 +69,14 @@ func TestBaseOnly(t *testing.T) {
 	}
 }
 
-// Fewer temporal layers start with the next frame, more with a key frame.
-func TestTemporalLimits(t *testing.T) {
-	w, seq := newWatching(t), uint16(0)
-	for _, step := range []struct {
-		layers uint8
-		key    bool
-		sent   int // of four frames
-		asks   bool
-	}{{2, false, 2, false}, {1, false, 1, false}, {2, false, 1, true}, {2, true, 2, true}, {2, false, 2, false}, {0, true, 4, true}} {
-		w.now += 1000 * ms
-		sent, asked := len(w.sent()), w.up.keys[""]
-		w.down.SetTemporalLayers(step.layers, w.now)
-		for _, tid := range []uint8{0, 2, 1, 2} {
-			seq++
-			w.push(seq, true, vp8Frame{begins: true, key: step.key && tid == 0, pid: seq, tid: tid})
-		}
-		if sent, asks := len(w.sent())-sent, w.up.keys[""] > asked; sent != step.sent || asks != step.asks {
-			t.Errorf("%+v: %d sent, asked for a key frame: %t", step, sent, asks)
-		}
-	}
-	for i, p := range w.sent() {
-		if !strings.HasPrefix(p, fmt.Sprintf("seq %d ", i+1)) || !strings.Contains(p, fmt.Sprintf(" pid %d ", i+1)) {
-			t.Errorf("a gap before %s", p)
-		}
-	}
-}
-
 func TestBaseBitrate(t *testing.T) {
 	w := newWatching(t)
 	w.track.Tick(w.now)
 	for i, tid := range []uint8{2, 1, 2, 0} {
 		w.push(uint16(i+1), true, vp8Frame{begins: true, tid: tid})
 	}
-	w.track.Tick(w.now + 1000*ms)
-	if all, got := w.layer.Bitrate(), w.layer.TemporalBitrates(); all == 0 || got != [2]int{all / 4, all / 2} {
-		t.Errorf("%d of %d bit/s", got, all)
+	if w.track.Tick(w.now + 1000*ms); w.layer.Bitrate() == 0 || 4*w.layer.BaseBitrate() != w.layer.Bitrate() {
+		t.Errorf("%d of %d bit/s", w.layer.BaseBitrate(), w.layer.Bitrate())
 	}
 }
 

@@ -120,7 +120,7 @@ func (d *Down) pass(l *Layer, p *packet) {
 		return
 	}
 	if !late {
-		if (d.temporal != 0 || d.now.temporal != 0) && d.thin(p) {
+		if (d.baseOnly || d.now.baseOnly) && d.thin(p) {
 			return
 		}
 		d.lastIn = p.seq
@@ -208,7 +208,7 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 	switch {
 	case p.n == 0:
 		o.Padding = max(p.pad, 1)
-	case s.temporal.drops(v.tid): // it came late, and has a number
+	case s.baseOnly && v.upper: // it came late, and has a number
 		o.Marker, o.Body, o.Padding = false, nil, 1
 	case v.size > 0 && (s.shift != (shift{}) || v.narrow()):
 		o.Head = v.rewrite(d.head[:], o.Body, s.shift)

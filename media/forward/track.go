@@ -97,10 +97,10 @@ func (t *Track) Layers() []*Layer {
 
 // Choice is a layer that a subscription can have.
 type Choice struct {
-	RID      string
-	Bitrate  int                // bit/s; 0: not known
-	Temporal [temporalSteps]int // see Layer.TemporalBitrates
-	Last     int64              // when its last packet came
+	RID     string
+	Bitrate int   // bit/s; 0: not known
+	Base    int   // see Layer.BaseBitrate
+	Last    int64 // when its last packet came
 }
 
 // Choices appends what subscriptions can have, lowest first: what comes in, or where
@@ -118,7 +118,7 @@ func (t *Track) Choices(all []Choice, now int64) []Choice {
 		return all
 	}
 	for _, l := range s.Layers() {
-		all = append(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Temporal: l.TemporalBitrates(), Last: l.Last()})
+		all = append(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Base: l.BaseBitrate(), Last: l.Last()})
 	}
 	return all
 }

@@ -80,7 +80,7 @@ func TestSmallPicturesAddUp(t *testing.T) {
 // Temporal layers go before the picture does, and each step back up is asked about.
 func TestBaseLayerBeforeAPause(t *testing.T) {
 	a, now := New(Config{}), start
-	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Temporal: [2]int{300_000}, Last: start}}}}
+	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Base: 300_000, Last: start}}}}
 	for _, step := range []struct {
 		bps    int
 		diet   diet
@@ -96,20 +96,16 @@ func TestBaseLayerBeforeAPause(t *testing.T) {
 	}
 }
 
-func TestTemporalLayersGoOneByOne(t *testing.T) {
-	a, now := New(Config{}), start
-	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Temporal: [2]int{300_000, 500_000}, Last: start}}}}
-	for _, step := range []struct {
-		bps    int
-		layers uint8
-		wanted int
-	}{{600_000, 2, 1_040_000}, {400_000, 1, 650_000}, {600_000, 1, 650_000}, {650_000, 2, 1_040_000}, {2_000_000, 0, 0}} {
-		for range 2 {
-			now += grace
-			a.Allocate(now, step.bps, true, subs)
+// A picture that just fits comes back only if its publisher was asked to make it so.
+func TestDipIsNoReasonToComeBack(t *testing.T) {
+	for _, fixed := range []bool{false, true} {
+		a, s := New(Config{}), &Subscription{Spare: true, Fixed: fixed}
+		for i, bitrate := range []int{400_000, 400_000, 290_000} {
+			s.Layers = []Layer{{Bitrate: bitrate, Last: start}}
+			a.Allocate(start+time.Duration(i)*grace, 300_000, true, []*Subscription{s})
 		}
-		if got := subs[0].TemporalLayers(); got != step.layers || a.Wanted(subs) != step.wanted {
-			t.Errorf("%+v: %d layers, %d wanted", step, got, a.Wanted(subs))
+		if s.Starved() != fixed {
+			t.Errorf("fixed %t: paused %t", fixed, s.Starved())
 		}
 	}
 }
@@ -123,20 +119,6 @@ func TestLowLayerMayStallForAWhile(t *testing.T) {
 		s.Layers[0].Last = start
 		if a.Allocate(start+stall, 200_000, true, []*Subscription{s}); (s.Target() == 0) != stays {
 			t.Errorf("after %s: layer %d", stall, s.Target())
-		}
-	}
-}
-
-// A picture that just fits comes back only if its publisher was asked to make it so.
-func TestDipIsNoReasonToComeBack(t *testing.T) {
-	for _, fixed := range []bool{false, true} {
-		a, s := New(Config{}), &Subscription{Spare: true, Fixed: fixed}
-		for i, bitrate := range []int{400_000, 400_000, 290_000} {
-			s.Layers = []Layer{{Bitrate: bitrate, Last: start}}
-			a.Allocate(start+time.Duration(i)*grace, 300_000, true, []*Subscription{s})
-		}
-		if s.Starved() != fixed {
-			t.Errorf("fixed %t: paused %t", fixed, s.Starved())
 		}
 	}
 }

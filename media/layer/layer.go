@@ -29,10 +29,10 @@ const Paused = -1
 // Layer is one layer of a publication as it arrives. A track without simulcast
 // has one, with an empty RID.
 type Layer struct {
-	RID      string
-	Bitrate  int           // bit/s, measured; 0: not known yet
-	Temporal [2]int        // of Bitrate, in one temporal layer and in two; 0: it has none above them
-	Last     time.Duration // when its latest packet arrived; 0: none yet
+	RID     string
+	Bitrate int           // bit/s, measured; 0: not known yet
+	Base    int           // of Bitrate, in its temporal base layer; 0: it has no other
+	Last    time.Duration // when its latest packet arrived; 0: none yet
 }
 
 // Subscription is one track of one subscriber. The caller sets the exported

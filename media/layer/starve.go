@@ -7,13 +7,9 @@ type diet int
 
 const (
 	whole diet = iota
-	baseAndNext
 	baseOnly
 	starved
 )
-
-// temporalLayers returns how many temporal layers a diet leaves; 0: it is not about those.
-func (d diet) temporalLayers() uint8 { return [...]uint8{baseAndNext: 2, baseOnly: 1, starved: 0}[d] }
 
 // Estimates are wrong where a client is busy, so pictures that leave room for sound nearly
 // everywhere are never reduced. In bit/s.
@@ -50,8 +46,8 @@ func (s *Subscription) starve(now time.Duration, left, used float64) {
 	}
 	switch s.diet {
 	case whole:
-	case baseAndNext, baseOnly:
-		s.need, s.choice, s.now = s.needs(s.diet-1)-s.lowest(s.diet), s.choice[:1], 0
+	case baseOnly:
+		s.need, s.choice, s.now = s.needs(whole)-s.lowest(baseOnly), s.choice[:1], 0
 	case starved:
 		s.need, s.choice, s.now = s.needs(baseOnly), s.choice[:0], 0
 	}
@@ -69,20 +65,20 @@ func (s *Subscription) needs(d diet) float64 {
 	}
 }
 
-// lowest returns the bitrate of the lowest layer, or of what a diet leaves of it.
+// lowest returns the bitrate of the lowest layer, or of its temporal base.
 func (s *Subscription) lowest(d diet) float64 {
 	if len(s.choice) == 0 {
 		return 0
 	}
 	l := s.Layers[s.choice[0]]
-	if n := d.temporalLayers(); n > 0 && l.Temporal[n-1] > 0 {
-		return float64(l.Temporal[n-1])
+	if d == baseOnly && l.Base > 0 {
+		return float64(l.Base)
 	}
 	return float64(l.Bitrate)
 }
 
-// TemporalLayers returns to how many temporal layers the lowest layer is cut; 0: it is not.
-func (s *Subscription) TemporalLayers() uint8 { return s.diet.temporalLayers() }
+// BaseOnly reports whether only the temporal base of the lowest layer fits.
+func (s *Subscription) BaseOnly() bool { return s.diet == baseOnly }
 
 // Starved reports whether the picture is paused because not even that fits.
 func (s *Subscription) Starved() bool { return s.diet == starved }
