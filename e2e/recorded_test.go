@@ -68,7 +68,8 @@ func TestRecorder(t *testing.T) {
 			if err := s.Write(&file); err != nil {
 				t.Fatal(err)
 			}
-			if s, err = transcript.Read(strings.NewReader(file.String())); err != nil {
+			s, err := transcript.Read(strings.NewReader(file.String()))
+			if err != nil {
 				t.Fatalf("%v in\n%s", err, file.String())
 			}
 			for range 2 {
