@@ -73,10 +73,9 @@ func (d *Directory) MembershipChanged() {
 }
 
 // get returns a valid entry, or says that there was one: those of owners that are gone
-// are dropped, and those of owners that have not announced the room.
+// are dropped, and those of owners that have not announced the room. The caller holds mu
+// until it has acted on the answer.
 func (d *Directory) get(room bridge.RoomID) (e entry, ok, dropped bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	e, ok = d.entries[room]
 	if ok && (!e.expires.IsZero() && !time.Now().Before(e.expires) || !d.cluster.Usable(e.Owner)) {
 		delete(d.entries, room)
@@ -96,11 +95,12 @@ func (d *Directory) put(h link.Holding, expires time.Time) {
 // for it.
 func (d *Directory) Locate(ctx context.Context, room bridge.RoomID, create bool) (link.Located, error) {
 	for {
+		d.mu.Lock()
 		e, ok, dropped := d.get(room)
 		if ok {
+			d.mu.Unlock()
 			return link.Located{Owner: e.Owner, Epoch: e.Epoch}, nil
 		}
-		d.mu.Lock()
 		flight, flying := d.flights[room]
 		if !flying {
 			flight = make(chan struct{})
@@ -187,22 +187,22 @@ func (d *Directory) Moved(to link.Holding) {
 // Announced takes in what an owner has and had. It returns the rooms that the owner
 // must hand over to older ones, and those that others must hand over to it.
 func (d *Directory) Announced(from bridge.NodeID, a link.Announce) (lost []link.Holding, won []link.Holding) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for _, h := range a.Have {
 		h.Owner = from
 		d.clock.Observe(h.Epoch)
 		was, ok, _ := d.get(h.Room)
 		switch {
 		case !ok || was.Owner == from || !was.expires.IsZero() && older(h, was.Holding):
-			d.put(h, time.Time{})
+			d.entries[h.Room] = entry{Holding: h}
 		case older(h, was.Holding):
-			d.put(h, time.Time{})
+			d.entries[h.Room] = entry{Holding: h}
 			won = append(won, was.Holding)
 		default:
 			lost = append(lost, was.Holding)
 		}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	for _, room := range a.Gone {
 		if d.entries[room].Owner == from {
 			delete(d.entries, room)
@@ -216,16 +216,12 @@ func (d *Directory) Announced(from bridge.NodeID, a link.Announce) (lost []link.
 func (d *Directory) Sweep(self bridge.NodeID) {
 	nodes := d.cluster.Nodes(true)
 	d.mu.Lock()
-	rooms := make([]bridge.RoomID, 0, len(d.entries))
+	defer d.mu.Unlock()
 	for room := range d.entries {
 		if home, ok := Home(room, nodes); ok && home.ID != self {
 			delete(d.entries, room)
-			continue
+		} else {
+			d.get(room)
 		}
-		rooms = append(rooms, room)
-	}
-	d.mu.Unlock()
-	for _, room := range rooms {
-		d.get(room)
 	}
 }
