@@ -204,14 +204,18 @@ func (c *Conn) has(x *bridge.Session) bool { return slices.Contains(c.sessions, 
 // somebody to take it, so that pressure reaches the client's socket.
 func (c *Conn) read(ctx context.Context, frames chan<- Frame) error {
 	tokens, renew := newBucket(c.limits), true
+	pong := func() error {
+		c.wire.expect(c.limits.Pong)
+		return ctx.Err() // or else the deadline that ends us might just have been lost
+	}
 	for {
 		if renew {
 			c.wire.expect(c.limits.Pong)
 		}
 		if ctx.Err() != nil {
-			return ErrGone // or else the deadline that ends us might just have been lost
+			return ErrGone // as after a pong
 		}
-		f, err := c.wire.read(c.limits.Read, c.limits.Pong)
+		f, err := c.wire.read(c.limits.Read, pong)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrGone, err)
 		}

@@ -13,8 +13,9 @@ import (
 type wire interface {
 	// expect lets the next read wait for so long, where the wire has pings.
 	expect(patience time.Duration)
-	// read returns the next frame, of at most limit bytes. A pong renews the patience.
-	read(limit int64, patience time.Duration) (Frame, error)
+	// read returns the next frame, of at most limit bytes. It calls pong for each pong
+	// before it, and gives up if that fails.
+	read(limit int64, pong func() error) (Frame, error)
 	write(f Frame, within time.Duration) error
 	// ping asks whether the client is there, where the wire can.
 	ping(within time.Duration) error
@@ -30,9 +31,9 @@ type socket struct{ *websocket.Conn }
 
 func (s socket) expect(patience time.Duration) { s.SetReadDeadline(time.Now().Add(patience)) }
 
-func (s socket) read(limit int64, patience time.Duration) (Frame, error) {
+func (s socket) read(limit int64, pong func() error) (Frame, error) {
 	s.SetReadLimit(limit)
-	s.SetPongHandler(func(string) error { return s.SetReadDeadline(time.Now().Add(patience)) })
+	s.SetPongHandler(func(string) error { return pong() })
 	kind, data, err := s.ReadMessage()
 	return Frame{Binary: kind == websocket.BinaryMessage, Data: data}, err
 }
@@ -73,7 +74,7 @@ type stream struct {
 	r      *bufio.Reader
 }
 
-func (s stream) read(limit int64, _ time.Duration) (Frame, error) { return s.framer.Next(s.r, limit) }
+func (s stream) read(limit int64, _ func() error) (Frame, error) { return s.framer.Next(s.r, limit) }
 
 func (s stream) write(f Frame, within time.Duration) error {
 	if err := s.SetWriteDeadline(time.Now().Add(within)); err != nil {

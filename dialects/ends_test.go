@@ -1,0 +1,227 @@
+package dialects_test
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// TestShutdown: when the node goes, clients are told, and their seats are left.
+func TestShutdown(t *testing.T) {
+	var n *node
+	s := &talker{open: func(ctx context.Context, c *dialects.Conn) error {
+		_, err := n.join(ctx, c)
+		return err
+	}}
+	inBubble(t, s, func(t *testing.T, node *node) {
+		n = node
+		w := n.member()
+		p := n.dial()
+		synctest.Wait()
+		n.stop()
+		if code := p.closed(); code != websocket.CloseGoingAway {
+			t.Errorf("closed with %d", code)
+		}
+		if got := w.left(); !slices.Equal(got, []bridge.Reason{bridge.ByShutdown}) {
+			t.Errorf("it left by %v", got)
+		}
+		if !errors.Is(s.closed()[0], dialects.ErrShutdown) {
+			t.Errorf("closed with %v", s.closed())
+		}
+	})
+}
+
+// TestEnds: what ends a connection decides the close code, and why seats are
+// left.
+func TestEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		err    error
+		silent bool
+		code   int
+		why    bridge.Reason
+	}{
+		"a good bye":            {&dialects.Hangup{Code: 1000, Reason: "bye"}, false, 1000, bridge.ByWish},
+		"a refusal":             {&dialects.Hangup{Code: 1008, Reason: "no"}, false, 1008, bridge.ByLoss},
+		"wrapped":               {fmt.Errorf("x: %w", &dialects.Hangup{Code: 4001}), false, 4001, bridge.ByLoss},
+		"without a close frame": {&dialects.Hangup{}, false, 0, bridge.ByLoss},
+		"cut":                   {&dialects.Hangup{Code: 1008}, true, 0, bridge.ByLoss},
+		"a plain error":         {errors.New("x"), false, 1011, bridge.ByLoss},
+		"too slow":              {bridge.Errorf(bridge.Lagged, "x"), false, 1008, bridge.ByLoss},
+		"too late":              {dialects.ErrTimeout, false, 1008, bridge.ByLoss},
+		"shutdown":              {dialects.ErrShutdown, false, 1001, bridge.ByShutdown},
+		"gone":                  {dialects.ErrGone, false, 0, bridge.ByLoss},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var n *node
+			s := &talker{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
+				if _, err := n.join(ctx, conn); err != nil {
+					return err
+				}
+				if err := conn.Write([]byte("last words")); err != nil {
+					return err
+				}
+				return c.err
+			}}
+			inBubble(t, s, func(t *testing.T, node *node) {
+				n = node
+				n.o.Silent = c.silent
+				w := n.member()
+				p := n.dial()
+				p.send("x")
+				if code := p.closed(); code != c.code {
+					t.Errorf("closed with %d, want %d", code, c.code)
+				}
+				if !slices.Equal(p.got, []string{"last words"}) {
+					t.Errorf("it read %q", p.got)
+				}
+				if got := w.left(); !slices.Equal(got, []bridge.Reason{c.why}) {
+					t.Errorf("it left by %v, want %v", got, c.why)
+				}
+				if got := s.closed(); len(got) != 1 || !errors.Is(got[0], c.err) {
+					t.Errorf("Close was called with %v", got)
+				}
+			})
+		})
+	}
+}
+
+// TestClientGoes: a client that says goodbye wishes to leave, one that is just
+// gone does not.
+func TestClientGoes(t *testing.T) {
+	for name, c := range map[string]struct {
+		code int
+		why  bridge.Reason
+	}{"normal": {1000, bridge.ByWish}, "the page goes": {1001, bridge.ByWish}, "an error": {1002, bridge.ByLoss}, "gone": {0, bridge.ByLoss}} {
+		t.Run(name, func(t *testing.T) {
+			var n *node
+			s := &talker{open: func(ctx context.Context, conn *dialects.Conn) error {
+				_, err := n.join(ctx, conn)
+				return err
+			}}
+			inBubble(t, s, func(t *testing.T, node *node) {
+				n = node
+				w := n.member()
+				p := n.dial()
+				synctest.Wait()
+				if c.code != 0 {
+					if err := p.ws.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(c.code, "")); err != nil {
+						t.Error(err)
+					}
+				} else {
+					p.ws.Close()
+				}
+				if got := w.left(); !slices.Equal(got, []bridge.Reason{c.why}) {
+					t.Errorf("it left by %v, want %v", got, c.why)
+				}
+			})
+		})
+	}
+}
+
+// TestPanic: a speaker that panics costs its own client only.
+func TestPanic(t *testing.T) {
+	var n *node
+	s := &talker{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
+		if _, err := n.join(ctx, conn); err != nil {
+			return err
+		}
+		panic(http.ErrAbortHandler) //nolint:forbidigo // the one that net/http does not print
+	}}
+	inBubble(t, s, func(t *testing.T, node *node) {
+		n = node
+		w := n.member()
+		p := n.dial()
+		p.send("x")
+		if code := p.closed(); code != 1011 {
+			t.Errorf("closed with %d", code)
+		}
+		if got := w.left(); !slices.Equal(got, []bridge.Reason{bridge.ByLoss}) {
+			t.Errorf("it left by %v", got)
+		}
+		if len(s.closed()) != 1 {
+			t.Errorf("Close was called with %v", s.closed())
+		}
+	})
+}
+
+// TestLinger: what was written last arrives, although the client goes on sending.
+func TestLinger(t *testing.T) {
+	s := &talker{frame: func(_ context.Context, c *dialects.Conn, _ dialects.Frame) error {
+		if err := c.Write([]byte("go")); err != nil {
+			return err
+		}
+		return &dialects.Hangup{Code: 1000}
+	}}
+	inBubble(t, s, func(t *testing.T, n *node) {
+		start := time.Now()
+		p := n.dialDeaf()
+		for range 50 {
+			p.send("more")
+		}
+		go p.read()
+		if code := p.closed(); code != 1000 || !slices.Equal(p.got, []string{"go"}) {
+			t.Errorf("closed with %d after %q", code, p.got)
+		}
+		p.ws.Close()
+		synctest.Wait()
+		if n.env.Counts.Open.Load() != 0 || time.Since(start) > 2*time.Second {
+			t.Errorf("it lingers: %d are open after %s", n.env.Counts.Open.Load(), time.Since(start))
+		}
+		n.dialDeaf().send("x") // never closes its side
+		wait(3 * time.Second)
+		if n.env.Counts.Open.Load() != 0 {
+			t.Error("a client that does not close is waited for")
+		}
+	})
+}
+
+// latePong is a connection on which a pong arrives just as its reader is interrupted.
+type latePong struct {
+	net.Conn
+	sent bool
+}
+
+func (c *latePong) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if errors.Is(err, os.ErrDeadlineExceeded) && !c.sent {
+		c.sent = true
+		return copy(b, "\x8a\x80mask"), nil
+	}
+	return n, err
+}
+
+type withLatePong struct{ http.ResponseWriter }
+
+func (w withLatePong) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c, buffers, err := http.NewResponseController(w.ResponseWriter).Hijack()
+	return &latePong{Conn: c}, buffers, err
+}
+
+// TestPongDoesNotDelayTheEnd: a pong renews the deadline of a reader, but not of one that has to end.
+func TestPongDoesNotDelayTheEnd(t *testing.T) {
+	s := &talker{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
+		wait(time.Second) // the reader waits for the next frame
+		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
+	}}
+	inBubble(t, s, func(t *testing.T, n *node) {
+		n.wrap = func(w http.ResponseWriter) http.ResponseWriter { return withLatePong{w} }
+		n.dial().send("bye")
+		wait(2 * time.Second)
+		if len(s.closed()) != 1 {
+			t.Error("the connection is open after the server has hung up")
+		}
+	})
+}
