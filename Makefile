@@ -25,7 +25,7 @@ RACE    := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.or
 # Or else each process of a test waits for a second at its end.
 export GORACE := atexit_sleep_ms=0 $(GORACE)
 
-.PHONY: run cluster build test test-fast test-flaky bench net profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
+.PHONY: run cluster build test test-fast test-flaky test-shaken bench net profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
 
 help: ## say what there is
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-10s %s\n", $$1, $$2}'
@@ -53,6 +53,9 @@ PKG   ?= $(BUSY)
 TIMES ?= 10
 test-flaky: bin/suite postgresql iproute2 $(LIVEKIT) ## run PKG="./media ./e2e" TIMES times, on a machine that is busy with something else
 	bin/suite -times $(TIMES) -busy 1 -- $(RACE) -p=1 $(PKG)
+
+test-shaken: bin/suite postgresql iproute2 $(LIVEKIT) ## run PKG TIMES times, with goroutines that overtake each other at random
+	bin/suite -shake bin/shake -- $(TEST) -count=$(TIMES) -cpu=1 -p=2 $(PKG)
 
 bin/suite: $(wildcard .ci/suite/*)
 	@mkdir -p bin

@@ -34,6 +34,7 @@ func main() {
 func run() error {
 	times := flag.Int("times", 1, "run everything so many `times`")
 	busy := flag.Int("busy", 0, "keep so many `cores` busy with nothing meanwhile")
+	shake := flag.String("shake", "", "let goroutines overtake each other at random; keep what that needs in this `folder`")
 	without := flag.String("without", "", "`packages` that are no part of ./..., with blanks between them")
 	events := flag.String("events", os.DevNull, "keep all that go test -json says in this `file`")
 	flag.Parse()
@@ -49,6 +50,11 @@ func run() error {
 	}
 	s := suite{out: os.Stdout, events: file}
 	parts := split(flag.Args())
+	if *shake != "" {
+		if err := shakeAll(parts, *shake); err != nil {
+			return errors.Join(err, file.Close())
+		}
+	}
 	if err = s.expand(parts, strings.Fields(*without)); err == nil {
 		parts = slices.Repeat(parts, *times)
 		err = s.run(parts)

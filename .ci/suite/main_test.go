@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -62,5 +63,17 @@ func TestSuite(t *testing.T) {
 	}
 	if t.Failed() {
 		t.Log(out.String())
+	}
+}
+
+// TestPatchesFit: the places at which goroutines are to give way are there in this version of Go.
+func TestPatchesFit(t *testing.T) {
+	dir, parts := t.TempDir(), split([]string{"sync", "runtime"})
+	if err := shakeAll(parts, dir); err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command("go", "list", parts[0].args[0], "-f={{.Imports}}", "sync", "runtime").CombinedOutput()
+	if err != nil {
+		t.Fatalf("Go does not take the overlay: %v\n%s", err, out)
 	}
 }

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// patches make goroutines give way at locks and selects, so that an order of events that comes
+// once in a thousand runs comes once in a few. They are pairs of a text in a file of the standard
+// library and its replacement. Go's own files are not changed: the compiler reads an overlay.
+var patches = map[string][][2]string{
+	"sync/mutex.go": {
+		{"\nimport (", "\nimport (\n\t\"runtime\""},
+		{"\tm.mu.Lock()", "\truntime.Shake(); m.mu.Lock()"},
+		{"\tm.mu.Unlock()", "\tm.mu.Unlock(); runtime.Shake()"},
+	},
+	"runtime/select.go": {
+		{"block bool) (int, bool) {", "block bool) (int, bool) { Shake()"},
+		{"\nconst debugSelect", `
+// Shake gives way one time in 16, and one time in 128 for long.
+func Shake() {
+	gp := getg()
+	if cheaprandn(16) != 0 || gp.m.locks != 0 || gp.m.preemptoff != "" || gp.lockedm != 0 {
+		return
+	}
+	Gosched()
+	if cheaprandn(8) == 0 {
+		for range 30 {
+			Gosched()
+		}
+	}
+}
+
+const debugSelect`},
+	},
+}
+
+// shakeAll has all parts built with the patches, which it writes into a folder.
+func shakeAll(parts []part, dir string) error {
+	root, err := exec.Command("go", "env", "GOROOT").Output()
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	replace := map[string]string{}
+	for name, changes := range patches {
+		from := filepath.Join(strings.TrimSpace(string(root)), "src", name)
+		replace[from] = filepath.Join(dir, filepath.Base(name)+".txt") // or else ./... finds it
+		if err := patch(from, replace[from], changes); err != nil {
+			return err
+		}
+	}
+	overlay, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(dir, "overlay.json")
+	for i := range parts {
+		parts[i].args = append([]string{"-overlay=" + file}, parts[i].args...)
+	}
+	return os.WriteFile(file, overlay, 0o644)
+}
+
+// patch writes a changed copy of a file.
+func patch(from, to string, changes [][2]string) error {
+	data, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	text := string(data)
+	for _, c := range changes {
+		if strings.Count(text, c[0]) != 1 {
+			return fmt.Errorf("%s does not have %q once: fit .ci/suite/shake.go to this version of Go", from, c[0])
+		}
+		text = strings.Replace(text, c[0], c[1], 1)
+	}
+	return os.WriteFile(to, []byte(text), 0o644)
+}
