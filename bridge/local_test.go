@@ -346,7 +346,8 @@ func TestCloseGivesUp(t *testing.T) {
 	s, err := l.Join(ctx(t), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{}})
 	code(t, err, 0)
 	code(t, s.Do(ctx(t), camera(bridge.NewPublicationID(), bridge.Muted, bridge.Live)), 0)
-	s.Detach(ctx(t), time.Minute) // the caretaker hangs in media
+	s.Detach(ctx(t), time.Minute)
+	block <- struct{}{} // the caretaker hangs in media
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	err = l.Close(ended)
@@ -356,13 +357,16 @@ func TestCloseGivesUp(t *testing.T) {
 	code(t, l.Close(context.Background()), 0)
 }
 
-// stuckMedia is a media whose gates are stuck.
+// stuckMedia is a media whose gates take a signal from block, and are stuck until it is closed.
 type stuckMedia struct {
 	*bridgetest.Media
 	block chan struct{}
 }
 
-func (m stuckMedia) Gate(bridge.PublicationID, bridge.Track, bool) { <-m.block }
+func (m stuckMedia) Gate(bridge.PublicationID, bridge.Track, bool) {
+	<-m.block
+	<-m.block
+}
 
 func TestInterrupted(t *testing.T) {
 	c := newScene(t, bridge.Spec{})

@@ -148,6 +148,8 @@ func (m *Member) Unread() []bridge.Event {
 
 // Lost returns the error that the seat was lost with, nil while it stands.
 func (m *Member) Lost() error {
+	// A room ends seats after it has answered or told: by its next answer it is done with that.
+	_, _ = m.room.Lookup(context.Background(), m.room.ID)
 	m.drain()
 	return m.lost
 }

@@ -79,6 +79,7 @@ func (s *swarm) await(most time.Duration, members int, nodes ...*membership.Goss
 			}
 		}
 	}
+	synctest.Wait() // for all else that happens at that instant
 	return time.Since(begin)
 }
 

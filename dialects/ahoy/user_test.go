@@ -128,6 +128,7 @@ func (u *user) next() object {
 		if !ok {
 			u.t.Fatalf("the connection is closed: %v", u.over)
 		}
+		synctest.Wait() // until the server has done all that goes with it
 		return m
 	case <-late.C:
 		u.t.Fatal("nothing comes")

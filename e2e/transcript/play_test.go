@@ -35,7 +35,8 @@ func TestPlayFails(t *testing.T) {
 	const dial = `{"who":"a","do":"dial","path":"/ws"}` + "\n"
 	for name, c := range map[string]struct{ lines, want string }{
 		"other value": {dial + `{"who":"a","dir":">","msg":{"do":"both"}}
-			{"who":"a","dir":"<","msg":{"n":"b","list":[3,1,4],"more":1}}`, "line 4: a: heard something else\n" +
+			{"do":"wait","for":"1s"}
+			{"who":"a","dir":"<","msg":{"n":"b","list":[3,1,4],"more":1}}`, "line 5: a: heard something else\n" +
 			"  $.list[2]\n    want 4\n    got  2\n  $.more\n    want 1\n    got  nothing\n  $.n\n    want \"b\"\n    got  \"a\"\n" +
 			"  last frames\n    > {\"do\":\"both\"}\n    < {\"list\":[3,1,2],\"n\":\"a\"}\n  not asked for yet"},
 		"unexpected member": {dial + `{"who":"a","dir":">","msg":{"do":"both"}}
