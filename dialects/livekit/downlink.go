@@ -195,10 +195,15 @@ func (d *downlink) offer(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
 	sdp, err := d.peer.Offer(ctx)
-	if err != nil {
+	switch {
+	case err == nil:
+		return d.send(sdp)
+	case ctx.Err() != nil: // the client may come back to its seat
 		return err
 	}
-	return d.send(sdp)
+	// A client that leaves closes its connection, which may overtake its goodbye.
+	d.t.s.c.Log.Info("no offer can be made", "err", err)
+	return d.t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 }
 
 func (d *downlink) send(sdp bridge.SDP) error {

@@ -220,6 +220,11 @@ func TestEnds(t *testing.T) {
 			}
 			calm()
 		}, "CONNECTION_TIMEOUT RECONNECT"},
+		"the connection is closed before an offer": {func(w *world, mo *guest, _ *person) {
+			camera := mo.publishes(bridge.Camera)
+			w.Engine.Sending(camera)[0].Close()
+			mo.does(bridge.Unpublish{ID: camera})
+		}, "STATE_MISMATCH RECONNECT"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(w *world) {
