@@ -79,7 +79,6 @@ func (s *swarm) await(most time.Duration, members int, nodes ...*membership.Goss
 			}
 		}
 	}
-	synctest.Wait() // for all else that happens at that instant
 	return time.Since(begin)
 }
 
@@ -248,6 +247,7 @@ func TestRestart(t *testing.T) {
 		s.hosts[2].Kill()
 		again := s.add(func(c *membership.GossipConfig) { c.Node = "n002" })
 		s.await(5*time.Second, 3, s.nodes[0], s.nodes[1], again)
+		synctest.Wait() // they were three with the dead one, too
 		if _, ok := s.nodes[0].View().Get(again.Self().ID); !ok {
 			t.Error("the node that came again is not a member")
 		}
@@ -269,6 +269,7 @@ func TestSeedsByName(t *testing.T) {
 			}
 		})
 		s.await(time.Minute, 3, s.nodes...)
+		synctest.Wait() // a join is counted after it has changed the view
 		if late.Stats().Joins == 0 {
 			t.Error("no seed was joined")
 		}
