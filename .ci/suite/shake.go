@@ -9,14 +9,20 @@ import (
 	"strings"
 )
 
-// patches make goroutines give way at locks and selects, so that an order of events that comes
-// once in a thousand runs comes once in a few. They are pairs of a text in a file of the standard
+// patches make goroutines give way at locks and selects, and some reads of TCP late, so that an
+// order of events that is rare becomes common. They are pairs of a text in a file of the standard
 // library and its replacement. Go's own files are not changed: the compiler reads an overlay.
 var patches = map[string][][2]string{
 	"sync/mutex.go": {
 		{"\nimport (", "\nimport (\n\t\"runtime\""},
 		{"\tm.mu.Lock()", "\truntime.Shake(); m.mu.Lock()"},
 		{"\tm.mu.Unlock()", "\tm.mu.Unlock(); runtime.Shake()"},
+	},
+	"net/fd_posix.go": {
+		{"n, err = fd.pfd.Read(p)", `n, err = fd.pfd.Read(p)
+	if n > 0 && fd.sotype == syscall.SOCK_STREAM && randIntn(8) == 0 {
+		time.Sleep(time.Duration(randIntn(100)) * time.Millisecond)
+	}`},
 	},
 	"runtime/select.go": {
 		{"block bool) (int, bool) {", "block bool) (int, bool) { Shake()"},
