@@ -1,0 +1,53 @@
+package livekit_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/auth"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+	"dragoman/dialects/crowdtest"
+	dialect "dragoman/dialects/livekit"
+	"dragoman/e2e/dialecttest"
+)
+
+// BenchmarkCrowd is a large room.
+func BenchmarkCrowd(b *testing.B) { crowdtest.Run(b, clients) }
+
+// TestBurst: who comes, shares, mutes and goes at once throws nobody out.
+func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
+
+// TestGrowth: a large room does not cost everybody a copy of everybody.
+func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
+
+// clients opens a node for many clients. Those who ask in JSON are answered in JSON.
+func clients(b testing.TB) crowdtest.Clients {
+	w := dialecttest.New(b, dialecttest.Options{})
+	w.Env.Dev, w.Env.Store, w.Env.Config = true, &shelf{all: map[bridge.Secret][]byte{}}, dialecttest.Section[dialect.Config]()
+	w.Env.Limits = dialects.Limits{Rate: 1e6, Burst: 1e6}
+	w.OpenForCrowd(dialect.New())
+	grant := &auth.VideoGrant{RoomJoin: true, Room: "r"}
+	grant.SetCanUpdateOwnMetadata(true)
+	return crowdtest.Clients{
+		Join: func(i int) (*websocket.Conn, error) {
+			token, err := auth.NewAccessToken("devkey", "secret").SetIdentity(fmt.Sprint(i)).SetName(fmt.Sprint("Guest ", i)).SetVideoGrant(grant).ToJWT()
+			if err != nil {
+				return nil, err
+			}
+			ws, _, err := dialecttest.Dialer(w.Local).Dial("ws://dragoman.test/rtc?protocol=17", http.Header{"Authorization": {"Bearer " + token}})
+			if err == nil {
+				_, _, err = ws.ReadMessage()
+			}
+			return ws, err
+		},
+		Joined:  "Guest ",
+		Change:  func(n int) string { return fmt.Sprintf(`{"updateMetadata":{"name":"Name %d"}}`, n) },
+		Changed: "Name ",
+		Host:    w.Rooms, Room: "r",
+		Ask: `{"pingReq":{"timestamp":"1"}}`, Answer: `"pongResp"`,
+	}
+}
