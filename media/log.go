@@ -11,11 +11,14 @@ import (
 // pionLog takes Pion's logs. What Pion calls an error is often only a connection
 // that ended, so everything is debug here. It implements logging.LoggerFactory
 // and logging.LeveledLogger.
-type pionLog struct{ log *slog.Logger }
+type pionLog struct {
+	log   *slog.Logger
+	scope string // added when a line is written: Pion makes a dozen loggers for each connection
+}
 
 // NewLogger implements logging.LoggerFactory.
 func (l pionLog) NewLogger(scope string) logging.LeveledLogger {
-	return pionLog{l.log.With("pion", scope)}
+	return pionLog{l.log, scope}
 }
 
 func (l pionLog) say(format string, args ...any) {
@@ -25,7 +28,7 @@ func (l pionLog) say(format string, args ...any) {
 	if len(args) > 0 {
 		format = fmt.Sprintf(format, args...)
 	}
-	l.log.Debug(format)
+	l.log.Debug(format, "pion", l.scope)
 }
 
 // Trace says nothing: there is a line for each packet.

@@ -214,6 +214,13 @@ type channels struct {
 // or a change of network. ICE alone would keep the dead path until it times out half a
 // minute later.
 type roaming struct {
-	chosen atomic.Pointer[netip.AddrPort]
-	remote ice.Candidate // of chosen, as far as it is known; of the agent's goroutine
+	chosen atomic.Pointer[udpPath] // nil: ICE is still looking, or has chosen TCP
+	remote ice.Candidate           // of chosen, as far as it is known; of the agent's goroutine
+	ufrag  string                  // ours, which a restart of ICE changes; guarded by the peer's turn
+}
+
+// udpPath is where the client is, and since when that is known.
+type udpPath struct {
+	at    netip.AddrPort
+	since int64
 }

@@ -148,8 +148,10 @@ func (p *peer) Accept(_ context.Context, answer bridge.SDP) error {
 
 // describe sets a description of Pion's and returns what goes on the wire.
 func (p *peer) describe(ctx context.Context, d webrtc.SessionDescription) (string, error) {
+	ufrag, pwd := sdp.Credentials(d.SDP)
+	p.roaming.described(ufrag)
 	if p.flow.link != nil {
-		p.flow.link.SetCredentials(sdp.Credentials(d.SDP))
+		p.flow.link.SetCredentials(ufrag, pwd)
 	}
 	if err := p.pc.SetLocalDescription(d); err != nil {
 		return "", fmt.Errorf("set own description: %w", err)

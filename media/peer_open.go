@@ -46,7 +46,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 		return nil, fmt.Errorf("make a peer connection: %w", err)
 	}
 	p.pc.SCTP().Transport().ICETransport().OnSelectedCandidatePairChange(func(pair *webrtc.ICECandidatePair) {
-		p.roaming.chose(pair)
+		p.roaming.chose(pair, e.now())
 		if p.flow.link != nil {
 			p.flow.link.SelectPair(pair)
 		}
@@ -70,7 +70,7 @@ func (p *peer) newAPI() (*webrtc.API, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := webrtc.SettingEngine{LoggerFactory: pionLog{e.log.With("peer", p.cfg.ID)}, BufferFactory: p.flow.pionBuffer}
+	s := webrtc.SettingEngine{LoggerFactory: pionLog{log: p.log}, BufferFactory: p.flow.pionBuffer}
 	network, err := e.network()
 	if err != nil {
 		return nil, err

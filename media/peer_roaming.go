@@ -19,13 +19,21 @@ const movedAfter = 3500 * time.Millisecond
 const nominatedAfter = 1100 * time.Millisecond
 
 // chose takes what ICE has chosen.
-func (m *roaming) chose(pair *webrtc.ICECandidatePair) {
+func (m *roaming) chose(pair *webrtc.ICECandidatePair, now int64) {
 	if ip, err := netip.ParseAddr(pair.Remote.Address); err == nil && pair.Local.Protocol == webrtc.ICEProtocolUDP {
-		at := netip.AddrPortFrom(ip.Unmap(), pair.Remote.Port)
-		m.chosen.Store(&at)
+		m.chosen.Store(&udpPath{netip.AddrPortFrom(ip.Unmap(), pair.Remote.Port), now})
 		return
 	}
 	m.chosen.Store(nil)
+}
+
+// described takes the ICE name of a description of ours. After a restart it is ICE that chooses:
+// a path that is taken without a nomination leaves the client checking until it gives up.
+func (m *roaming) described(ufrag string) {
+	if ufrag != "" && ufrag != m.ufrag {
+		m.ufrag = ufrag
+		m.chosen.Store(nil)
+	}
 }
 
 // moved reports whether ICE is to go over to the path that an authentic request has come by.
@@ -35,31 +43,34 @@ func (p *peer) moved(request *stun.Message, _, remote ice.Candidate, _ *ice.Cand
 	if was == nil || err != nil || !remote.NetworkType().IsUDP() {
 		return false
 	}
-	if at := netip.AddrPortFrom(ip.Unmap(), uint16(remote.Port())); at == *was { //nolint:gosec // a port
+	at := netip.AddrPortFrom(ip.Unmap(), uint16(remote.Port())) //nolint:gosec // a port
+	if at == was.at {
 		m.remote = remote
 		return false
 	}
 	after := movedAfter
-	if request.Contains(stun.AttrUseCandidate) && ip.Unmap() == was.Addr() {
+	if request.Contains(stun.AttrUseCandidate) && ip.Unmap() == was.at.Addr() {
 		after = nominatedAfter
 	}
 	if p.silence(*was) < after {
 		return false
 	}
-	p.log.Info("the client has moved", "from", was.String())
+	p.log.Info("the client has moved", "from", was.at.String())
+	m.remote = remote
+	m.chosen.Store(&udpPath{at, p.e.now()}) // Pion says so later, and the next request may be here before
 	return true
 }
 
 // silence returns for how long nothing has come from where the client was.
-func (p *peer) silence(at netip.AddrPort) time.Duration {
+func (p *peer) silence(was udpPath) time.Duration {
 	var last time.Duration
 	switch m := &p.roaming; {
 	case p.flow.link != nil:
-		last = time.Duration(p.e.port.Heard(p.flow.link, at))
+		last = time.Duration(p.e.port.Heard(p.flow.link, was.at))
 	case m.remote != nil:
 		last = m.remote.LastReceived().Sub(p.e.begin)
 	default:
 		return 0
 	}
-	return time.Duration(p.e.now()) - last
+	return time.Duration(p.e.now()) - max(last, time.Duration(was.since))
 }

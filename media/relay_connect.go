@@ -116,13 +116,13 @@ func (r *Relay) handshaker(conn net.Conn, want string) (*dtls.Conn, error) {
 	if r.cfg.Controlling {
 		return dtls.ClientWithOptions(over, to,
 			dtls.WithCertificates(r.keys.cert), dtls.WithInsecureSkipVerify(true), dtls.WithVerifyPeerCertificate(check),
-			dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM), dtls.WithLoggerFactory(pionLog{r.log}),
+			dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM), dtls.WithLoggerFactory(pionLog{log: r.log}),
 			dtls.WithFlightInterval(dtlsRetry), dtls.WithExtendedMasterSecret(dtls.RequireExtendedMasterSecret))
 	}
 	return dtls.ServerWithOptions(over, to,
 		dtls.WithCertificates(r.keys.cert), dtls.WithInsecureSkipVerify(true), dtls.WithVerifyPeerCertificate(check),
 		dtls.WithClientAuth(dtls.RequireAnyClientCert), dtls.WithInsecureSkipVerifyHello(true),
-		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM), dtls.WithLoggerFactory(pionLog{r.log}),
+		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM), dtls.WithLoggerFactory(pionLog{log: r.log}),
 		dtls.WithFlightInterval(dtlsRetry), dtls.WithExtendedMasterSecret(dtls.RequireExtendedMasterSecret))
 }
 

@@ -44,7 +44,7 @@ func (r *Relay) agent() (*ice.Agent, error) {
 		return nil, err
 	}
 	opts := []ice.AgentOption{
-		ice.WithNet(network), ice.WithLoggerFactory(pionLog{r.log}),
+		ice.WithNet(network), ice.WithLoggerFactory(pionLog{log: r.log}),
 		ice.WithNetworkTypes([]ice.NetworkType{ice.NetworkTypeUDP4, ice.NetworkTypeUDP6}),
 		ice.WithCandidateTypes([]ice.CandidateType{ice.CandidateTypeHost}),
 		ice.WithMulticastDNSMode(ice.MulticastDNSModeDisabled), ice.WithDisableActiveTCP(),

@@ -19,33 +19,65 @@ type silentFor struct {
 
 func (c silentFor) LastReceived() time.Time { return time.Now().Add(-c.time) }
 
+const oldAddress, otherAddress = "192.0.2.1", "192.0.2.2"
+
+// roamingPeer is a peer whose ICE has chosen a path some time ago.
+func roamingPeer(ago time.Duration) *peer {
+	p := &peer{e: &shared{timebase: timebase{time.Now().Add(-time.Hour)}}, log: slog.New(slog.DiscardHandler)}
+	p.roaming.described("first")
+	p.roaming.chose(&webrtc.ICECandidatePair{
+		Local: &webrtc.ICECandidate{Protocol: webrtc.ICEProtocolUDP}, Remote: &webrtc.ICECandidate{Address: oldAddress, Port: 1000},
+	}, p.e.now()-int64(ago))
+	p.roaming.remote = silentFor{time: time.Hour}
+	return p
+}
+
+func candidateAt(t *testing.T, address string) ice.Candidate {
+	t.Helper()
+	c, err := ice.NewCandidateHost(&ice.CandidateHostConfig{Network: "udp", Address: address, Port: 2000})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
 // A client is followed early only to another port, and only if it nominates that.
 func TestWhenAClientIsFollowed(t *testing.T) {
-	const old, other = "192.0.2.1", "192.0.2.2"
 	for _, tt := range []struct {
 		address   string
 		nominated bool
 		after     time.Duration
-	}{{old, true, nominatedAfter}, {old, false, movedAfter}, {other, true, movedAfter}} {
+	}{{oldAddress, true, nominatedAfter}, {oldAddress, false, movedAfter}, {otherAddress, true, movedAfter}} {
 		synctest.Test(t, func(t *testing.T) {
-			p := &peer{e: &shared{timebase: timebase{time.Now()}}, log: slog.New(slog.DiscardHandler)}
-			p.roaming.chose(&webrtc.ICECandidatePair{
-				Local: &webrtc.ICECandidate{Protocol: webrtc.ICEProtocolUDP}, Remote: &webrtc.ICECandidate{Address: old, Port: 1000},
-			})
-			from, err := ice.NewCandidateHost(&ice.CandidateHostConfig{Network: "udp", Address: tt.address, Port: 2000})
-			if err != nil {
-				t.Fatal(err)
-			}
 			request := stun.New()
 			if tt.nominated {
 				request.Add(stun.AttrUseCandidate, nil)
 			}
 			for silence, want := range map[time.Duration]bool{tt.after - 1: false, tt.after: true} {
+				p := roamingPeer(time.Minute)
 				p.roaming.remote = silentFor{time: silence}
-				if got := p.moved(request, nil, from, nil); got != want {
+				if got := p.moved(request, nil, candidateAt(t, tt.address), nil); got != want {
 					t.Errorf("%+v: followed after %s: %t", tt, silence, got)
 				}
 			}
 		})
 	}
+}
+
+// Clients check all their paths while ICE chooses and just after. None of that is a move.
+func TestChecksAreNoMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		followed := func(p *peer, address string) bool { return p.moved(stun.New(), nil, candidateAt(t, address), nil) }
+		if followed(roamingPeer(0), otherAddress) {
+			t.Error("a path that has just been chosen is left")
+		}
+		p := roamingPeer(time.Minute)
+		if p.roaming.described("second"); followed(p, otherAddress) {
+			t.Error("a path is chosen in the middle of a restart")
+		}
+		p = roamingPeer(time.Minute)
+		if p.roaming.described("first"); !followed(p, otherAddress) || followed(p, oldAddress) {
+			t.Error("a client that has moved is not followed exactly once")
+		}
+	})
 }

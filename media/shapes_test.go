@@ -262,7 +262,9 @@ func TestICERestartByUs(t *testing.T) {
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
 	must(t, s.Send(a.id, bridge.SendOptions{}))
 	first, _ := serverOffers(ctx, t, s, c)
-	must(t, c.WaitVideo(ctx, a.id.String(), 10))
+	for begin := time.Now(); time.Since(begin) < 4*time.Second; { // old enough to be taken for one that has moved
+		must(t, c.WaitVideo(ctx, a.id.String(), 10))
+	}
 	r, ok := s.Peer.(bridge.Restarter)
 	if !ok {
 		t.Fatal("the engine's peers cannot restart")
@@ -279,6 +281,7 @@ func TestICERestartByUs(t *testing.T) {
 		t.Errorf("no fresh credentials, or no candidates:\n%s", offer)
 	}
 	must(t, c.WaitVideo(ctx, a.id.String(), 30))
+	must(t, c.WaitConnected(ctx)) // only a path that we have nominated ends its checks
 }
 
 func ufrag(text string) string {

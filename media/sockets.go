@@ -16,7 +16,7 @@ import (
 )
 
 func (e *shared) listen() (err error) {
-	logger := pionLog{e.log}.NewLogger("ice")
+	logger := pionLog{e.log, "ice"}
 	if err := e.listenUDP(logger); err != nil {
 		return fmt.Errorf("listen for media on udp %s: %w", e.cfg.UDP, err)
 	}
