@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -48,6 +49,7 @@ type receiver struct {
 	at      *[inboxSize][sourceSize]byte // nil: the socket has one address
 	bound   *inbox
 	n       int // headers that the last call has used; at first all have to be made
+	within  time.Duration
 	err     error
 	run     func(fd uintptr) bool
 }
@@ -220,8 +222,9 @@ func (s *socket) close() error {
 }
 
 // receive implements device.
-func (s *socket) receive(in *inbox) error {
+func (s *socket) receive(in *inbox, within time.Duration) error {
 	r := &s.in
+	r.within = within
 	if r.bound != in {
 		r.bound, r.n = in, inboxSize
 		for i := range r.headers {
@@ -269,11 +272,20 @@ func (s *socket) receive(in *inbox) error {
 
 func (s *socket) readSome(fd uintptr) bool {
 	r := &s.in
+	flags := uintptr(unix.MSG_WAITFORONE)
+	if r.within > 0 { // recvmmsg's own timeout is looked at only when a packet has come
+		timeout := unix.NsecToTimespec(int64(r.within))
+		_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, &timeout, nil)
+		flags = unix.MSG_DONTWAIT
+	}
 	for {
-		n, _, errno := unix.Syscall6(unix.SYS_RECVMMSG, fd, uintptr(unsafe.Pointer(&r.headers[0])), inboxSize, unix.MSG_WAITFORONE, 0, 0)
+		n, _, errno := unix.Syscall6(unix.SYS_RECVMMSG, fd, uintptr(unsafe.Pointer(&r.headers[0])), inboxSize, flags, 0, 0)
 		switch errno {
 		case 0:
 			r.n, r.err = int(n), nil
+			return true
+		case unix.EAGAIN:
+			r.n, r.err = 0, nil
 			return true
 		case unix.EINTR:
 		default:

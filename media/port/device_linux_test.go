@@ -169,7 +169,29 @@ func TestReadAfterTheEnd(t *testing.T) {
 	if err := devs[0].close(); err != nil {
 		t.Error(err)
 	}
-	if err := devs[0].receive(new(inbox)); !errors.Is(err, net.ErrClosed) {
+	if err := devs[0].receive(new(inbox), 0); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("it says %v", err)
+	}
+}
+
+// A read with a time ends without packets, and one that finds some does not wait.
+func TestReadWithin(t *testing.T) {
+	devs, at, err := listen("udp", "127.0.0.1:0", 1, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dev, in := devs[0], new(inbox)
+	defer func() { _ = dev.close() }()
+	if n := testing.AllocsPerRun(10, func() { err = dev.receive(in, time.Microsecond) }); n != 0 || err != nil || in.n != 0 {
+		t.Errorf("%d packets, %v allocations, %v", in.n, n, err)
+	}
+	if err := dev.write([]byte("one"), NewTarget(at.AddrPort()), true); err != nil {
+		t.Fatal(err)
+	}
+	for in.n == 0 && err == nil { // a signal ends the wait early
+		err = dev.receive(in, time.Hour)
+	}
+	if err != nil || string(in.bufs[0][:in.size[0]]) != "one" {
+		t.Errorf("read %q, %v", in.bufs[0][:in.size[0]], err)
 	}
 }

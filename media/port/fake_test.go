@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // fake is a socket in memory.
@@ -34,8 +35,13 @@ func newFake() *fake {
 	return &fake{in: make(chan []datagram), done: make(chan struct{}), gso: true}
 }
 
-func (f *fake) receive(in *inbox) error {
+func (f *fake) receive(in *inbox, within time.Duration) error {
+	var over <-chan time.Time
+	if in.n = 0; within > 0 {
+		over = time.After(within)
+	}
 	select {
+	case <-over:
 	case <-f.done:
 		return net.ErrClosed
 	case all := <-f.in:

@@ -10,8 +10,9 @@ import (
 
 // device is a socket as the system at hand offers it.
 type device interface {
-	// receive waits for packets and reads as many as there are and fit.
-	receive(in *inbox) error
+	// receive waits for packets and reads as many as there are and fit. It returns without any
+	// after a time, unless that is 0.
+	receive(in *inbox, within time.Duration) error
 	// send sends messages without waiting. It returns how many it sent, and what is
 	// wrong with the next one if it could not send all.
 	send(messages []message, pieces [][]byte) (int, error)
@@ -35,12 +36,6 @@ const (
 	// packet of a client's: they keep to less than 1500.
 	bufferSize = 2048
 )
-
-// yieldEvery is how often a loop asks Go's scheduler for its turn, in nanoseconds. It
-// waits in the kernel, not for the scheduler, which takes that for one long turn: after
-// 10 ms of it (forcePreemptNS) a monitor thread would look every 20 us, at a tenth of the
-// processor, whether it can take the turn away.
-const yieldEvery = int64(8 * time.Millisecond)
 
 // inbox is what was read at once.
 type inbox struct {
@@ -70,9 +65,9 @@ func newLoop(p *Port, id int, d device) *loop {
 // run reads until the socket is closed.
 func (l *loop) run() {
 	const most = 1000 // errors in a row
-	yielded := l.p.cfg.Now()
+	var turn turns
 	for bad := 0; bad < most; {
-		if err := l.dev.receive(&l.in); err != nil {
+		if err := l.dev.receive(&l.in, turn.wait()); err != nil {
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
@@ -87,8 +82,7 @@ func (l *loop) run() {
 			l.handle(i, now)
 		}
 		l.batch.finish()
-		if now-yielded > yieldEvery {
-			yielded = now
+		if turn.over(now, l.in.n) {
 			runtime.Gosched()
 		}
 	}
