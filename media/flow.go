@@ -71,7 +71,8 @@ type flow struct {
 	arrivals struct {
 		sync.Mutex
 		recorder *twcc.Recorder
-		any      bool
+		any      bool // since the last feedback
+		video    bool // among them
 	}
 	capacity capacity
 

@@ -11,11 +11,11 @@ import (
 )
 
 // arrived notes a packet for transport-wide feedback.
-func (f *flow) arrived(ssrc uint32, seq uint16, now int64) {
+func (f *flow) arrived(ssrc uint32, seq uint16, sound bool, now int64) {
 	f.arrivals.Lock()
 	defer f.arrivals.Unlock()
 	f.arrivals.recorder.Record(ssrc, seq, now/int64(time.Microsecond))
-	f.arrivals.any = true
+	f.arrivals.any, f.arrivals.video = true, f.arrivals.video || !sound
 }
 
 // handleForSSRC acts on what a packet says of one SSRC. via is forward.Arrival.Out of what

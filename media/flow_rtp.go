@@ -99,7 +99,7 @@ func (s *sink) take(h *forward.Header, size int, now int64, out *port.Batch) {
 	routed := s.routes == r || s.resolve(r, h)
 	if s.transport != 0 {
 		if x := h.Extension(s.transport); len(x) == 2 {
-			s.flow.arrived(s.ssrc, binary.BigEndian.Uint16(x), now)
+			s.flow.arrived(s.ssrc, binary.BigEndian.Uint16(x), s.sound, now)
 		}
 	}
 	if !routed {

@@ -138,3 +138,23 @@ func TestSenderIsNotRenamed(t *testing.T) {
 		t.Errorf("the sender is %q, to be replaced: %t", l.out.StreamID(), l.out.spent)
 	}
 }
+
+func TestFeedbackOfSoundAloneIsRarer(t *testing.T) {
+	for sound, want := range map[bool]int{false: 10, true: 5} {
+		f, _ := newTestFlow()
+		for seq := range uint16(everySecond) {
+			f.arrived(testSSRC, seq, sound, f.at)
+			f.advance(1)
+		}
+		told := 0
+		for _, p := range f.rtcp {
+			if feedback, ok := p.(*rtcp.TransportLayerCC); ok {
+				want--
+				told += int(feedback.PacketStatusCount)
+			}
+		}
+		if want != 0 || told != everySecond {
+			t.Errorf("sound alone: %t: %d reports too few, %d packets told", sound, want, told)
+		}
+	}
+}

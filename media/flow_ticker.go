@@ -14,7 +14,7 @@ func (f *flow) tick(now int64) {
 	f.ticks++
 	n := f.ticks
 	if n%everyFifth == 0 {
-		f.sendTWCC()
+		f.sendTWCC(n%everyTenth == 0)
 	}
 	if !f.due.Take() && n%everyTenth != 0 {
 		return
@@ -63,12 +63,14 @@ func (f *flow) sendNACKs(now int64) {
 	}
 }
 
-func (f *flow) sendTWCC() {
+// sendTWCC says when packets arrived. Sound alone waits until it is due: feedback ten times a
+// second would be a sixth of all packets of a room of two voices.
+func (f *flow) sendTWCC(soundDue bool) {
 	f.arrivals.Lock()
 	var packets []rtcp.Packet
-	if f.arrivals.any {
+	if f.arrivals.video || f.arrivals.any && soundDue {
 		packets = f.arrivals.recorder.BuildFeedbackPacket()
-		f.arrivals.any = false
+		f.arrivals.any, f.arrivals.video = false, false
 	}
 	f.arrivals.Unlock()
 	for _, packet := range packets {
