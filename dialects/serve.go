@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +28,10 @@ type Options struct {
 	Before func() bool
 }
 
-const readBuffer = 4 << 10 // bytes
+const readBuffer = 1 << 10 // bytes: most frames are shorter, and longer ones are read past it
+
+// writeBuffers are lent to a WebSocket while it writes, which most of them seldom do.
+var writeBuffers sync.Pool
 
 var lastConn atomic.Uint64 // makes ConnIDs unique in this process
 
@@ -46,7 +50,8 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s Speaker
 		// A size makes the upgrader read the connection itself. What it reads through
 		// net/http ends the request's context when the client goes, which would look
 		// like the end of the node.
-		ReadBufferSize: readBuffer,
+		ReadBufferSize:  readBuffer,
+		WriteBufferPool: &writeBuffers,
 		// Pages of other hosts are served everywhere in the field; what protects a
 		// room is its secret, not the page (dialects/ahoy/PROTOCOL.md 2, dialects/spreed/PROTOCOL.md 2).
 		CheckOrigin: func(*http.Request) bool { return true },
