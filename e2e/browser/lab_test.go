@@ -71,6 +71,7 @@ func (l *lab) simulcast() {
 	l.note("200 ms ± 60 ms: below the high layer, s", jittery.while(func(_, s sample) bool { return s.Width < width }))
 	l.note("400 kbit/s: sound concealed, %", narrow.concealed())
 	l.note("the good viewer's freezes meanwhile", good.gain(func(s sample) float64 { return s.Freezes }))
+	l.note("and the key frames that it gets", good.gain(func(s sample) float64 { return s.Keys }))
 	narrow.proxy.Set(mediatest.Loss{Rate: 3_000_000, Delay: 20 * ms})
 	moving.proxy.Move()
 	l.record(measureTime)
@@ -212,7 +213,7 @@ type watcher struct {
 }
 
 // sample is what a browser has counted until a time, in seconds. Sound is in samples.
-type sample struct{ At, Frames, Width, Freezes, Sound, Concealed float64 }
+type sample struct{ At, Frames, Width, Freezes, Keys, Sound, Concealed float64 }
 
 // gain is by how much a counter has grown. It begins anew when a client reconnects.
 func (w *watcher) gain(counter func(sample) float64) (sum float64) {

@@ -42,13 +42,14 @@
   }
 
   async function sample(tracks) {
-    const sum = { frames: 0, width: 0, freezes: 0, sound: 0, concealed: 0 };
+    const sum = { frames: 0, width: 0, freezes: 0, keys: 0, sound: 0, concealed: 0 };
     for (const track of tracks) {
       for (const s of (await track.receiver.getStats()).values()) {
         if (s.type !== "inbound-rtp") continue;
         sum.frames += s.framesDecoded ?? 0;
         sum.width += s.frameWidth ?? 0;
         sum.freezes += s.freezeCount ?? 0;
+        sum.keys += s.keyFramesDecoded ?? 0;
         sum.sound += s.totalSamplesReceived ?? 0;
         sum.concealed += s.concealedSamples ?? 0;
       }
