@@ -43,6 +43,9 @@ func (p *peer) allocate(now int64) {
 	f.capacity.estimator.SetSound(totalAudioBitrate(subs) * 3 / 2) // its packets are small: a third is headers
 	rate, known := f.capacity.estimator.Estimate()
 	numbered, lossy := f.capacity.estimator.Numbered(time.Duration(now)), f.capacity.estimator.Lossy()
+	for _, s := range subs {
+		s.Losing = numbered && f.capacity.estimator.Losing()
+	}
 	f.capacity.Unlock()
 	allowRedundancy(now, rate, totalAudioBitrate(subs), outs)
 	aside := 0 // what the estimator leaves out

@@ -208,6 +208,9 @@ func (b *Bandwidth) grow(now time.Duration) {
 // Lossy reports whether the path loses much however little is sent, and has no queue.
 func (b *Bandwidth) Lossy() bool { return b.losses.natural > lossy/2 && !b.delays.busy }
 
+// Losing reports whether the latest sample has lost more than a good path does, for whatever reason.
+func (b *Bandwidth) Losing() bool { return b.losses.part > 2*clean }
+
 // Estimate returns the guess in bit/s; ok is false when there is none.
 func (b *Bandwidth) Estimate() (int, bool) { return int(b.rate), b.rate > 0 }
 

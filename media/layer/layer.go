@@ -46,6 +46,9 @@ type Subscription struct {
 	Spare bool
 	// Fixed says that the publisher is not asked for less, so that a lower bitrate will not last.
 	Fixed bool
+	// Losing says that packets get lost. Padding gets through all the same, but a higher layer
+	// seldom lasts, and each change costs all viewers a key frame.
+	Losing bool
 	// Siblings is how many other connections carry pictures to the same participant.
 	Siblings int
 
@@ -91,8 +94,9 @@ type Config struct {
 }
 
 const (
-	maxHold = time.Minute
-	lasting = 10 // a layer that is kept for so many times Hold was no mistake
+	maxHold    = time.Minute
+	losingHold = 30 * time.Second // in place of a shorter Hold, see Subscription.Losing
+	lasting    = 10               // a layer that is kept for so many times Hold was no mistake
 )
 
 // An Allocator shares the bandwidth of one peer among its subscriptions.
@@ -283,7 +287,7 @@ func (s *Subscription) move(now time.Duration, cfg Config) {
 		}
 	case !s.waits:
 		s.waits, s.waiting = true, now
-	case now-s.waiting >= s.hold:
+	case now-s.waiting >= s.hold && (!s.Losing || now-s.waiting >= losingHold):
 		s.now, s.raised = s.plan, now
 	}
 }

@@ -28,6 +28,7 @@ type moment struct {
 	bps   int           // 0: no estimate
 	wish  bridge.LayerWish
 	dead  string // rid of a layer that has stopped 2 s ago
+	lossy bool
 	want  int
 }
 
@@ -48,6 +49,18 @@ func TestAllocateOne(t *testing.T) {
 		"up with patience":         {{bps: 200_000, want: 0}, {after: 2 * s, bps: 5e6, want: 0}, {after: 900 * ms, bps: 5e6, want: 0}, {after: 100 * ms, bps: 5e6, want: 2}},
 		"room must last":           {{bps: 200_000, want: 0}, {after: 2 * s, bps: 5e6, want: 0}, {after: 500 * ms, bps: 2e5, want: 0}, {after: 500 * ms, bps: 5e6, want: 0}, {after: 900 * ms, bps: 5e6, want: 0}},
 		"the beginning is no time": {{bps: 200_000, want: 0}, {after: 500 * ms, bps: 5e6, want: 2}},
+		"long patience while packets get lost": {
+			{bps: 200_000, want: 0},
+			{after: 2 * s, bps: 5e6, lossy: true, want: 0},
+			{after: 29 * s, bps: 5e6, lossy: true, want: 0},
+			{after: s, bps: 5e6, lossy: true, want: 2},
+		},
+		"and no longer than that lasts": {
+			{bps: 200_000, want: 0},
+			{after: 2 * s, bps: 5e6, lossy: true, want: 0},
+			{after: 5 * s, bps: 5e6, lossy: true, want: 0},
+			{after: ms, bps: 5e6, want: 2},
+		},
 		"more patience after a mistake": {
 			{bps: 200_000, want: 0},
 			{after: 2 * s, bps: 5e6, want: 0},
@@ -75,7 +88,7 @@ func TestAllocateOne(t *testing.T) {
 			now := start
 			for i, m := range moments {
 				now += m.after
-				sub.Layers, sub.Wish = three(now), m.wish
+				sub.Layers, sub.Wish, sub.Losing = three(now), m.wish, m.lossy
 				for j := range sub.Layers {
 					if sub.Layers[j].RID == m.dead {
 						sub.Layers[j].Last -= 2 * s
