@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,9 +29,6 @@ type Options struct {
 
 const readBuffer = 1 << 10 // bytes: most frames are shorter, and longer ones are read past it
 
-// writeBuffers are lent to a WebSocket while it writes, which most of them seldom do.
-var writeBuffers sync.Pool
-
 var lastConn atomic.Uint64 // makes ConnIDs unique in this process
 
 // Serve upgrades the request and runs the speaker until either side is done. It
@@ -50,8 +46,7 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s Speaker
 		// A size makes the upgrader read the connection itself. What it reads through
 		// net/http ends the request's context when the client goes, which would look
 		// like the end of the node.
-		ReadBufferSize:  readBuffer,
-		WriteBufferPool: &writeBuffers,
+		ReadBufferSize: readBuffer,
 		// Pages of other hosts are served everywhere in the field; what protects a
 		// room is its secret, not the page (dialects/ahoy/PROTOCOL.md 2, dialects/spreed/PROTOCOL.md 2).
 		CheckOrigin: func(*http.Request) bool { return true },
