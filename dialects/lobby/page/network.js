@@ -9,19 +9,21 @@ const WARY = 100; // looks for which connections are watched after a change: lon
 
 const pause = (ms) => new Promise((r) => setTimeout(r, ms));
 
-// received counts the bytes that have come by all connections.
-async function received(connections) {
-  let bytes = 0;
-  for (const { pc } of connections) {
+// received counts the bytes that have come by each connection.
+function received(pcs) {
+  return Promise.all(pcs.map(async (pc) => {
+    let bytes = 0;
     for (const s of (await pc.getStats()).values()) if (s.type === "transport") bytes += s.bytesReceived;
-  }
-  return bytes;
+    return bytes;
+  }));
 }
+
+const begins = (pc) => ["new", "connecting"].includes(pc.connectionState);
 
 export class Network {
   // joined returns the client that is in a meeting; null: none is.
   constructor(joined, look = LOOK) {
-    Object.assign(this, { joined, look, busy: false });
+    Object.assign(this, { joined, look, busy: false, fresh: false });
   }
 
   listen() {
@@ -30,18 +32,20 @@ export class Network {
   }
 
   // check has the client connect anew if the server is there, but nothing comes from it any
-  // more. fresh says that there was no network for a moment.
+  // more. fresh says that there was no network for a moment: then one silent connection is enough.
   async check(fresh) {
+    this.fresh ||= fresh;
     if (this.busy) return;
     this.busy = true;
     try {
       for (let client = this.joined(); client && client === this.joined();) {
-        const connections = client.connections();
-        if (!connections.length && !fresh) return;
-        const before = await received(connections);
+        const pcs = client.connections().map(({ pc }) => pc);
+        if (!pcs.length && !this.fresh) return;
+        const before = await received(pcs);
         await pause(this.look);
-        if (await received(connections) > before) {
-          this.#watch(client, connections);
+        const after = await received(pcs), silent = pcs.filter((_, i) => after[i] <= before[i]);
+        if (silent.length < pcs.length && (!this.fresh || silent.every((pc) => begins(pc) || pc.connectionState === "closed"))) {
+          this.#watch(client, pcs);
           return;
         }
         if (!(await answers()) || client !== this.joined()) continue;
@@ -50,14 +54,14 @@ export class Network {
         return;
       }
     } finally {
-      this.busy = false;
+      this.busy = this.fresh = false;
     }
   }
 
   // watch: some connections find the new way by themselves, but a socket never does. If one of
   // them is lost soon after, the network was another one after all.
-  async #watch(client, connections) {
-    const watched = this.watched = connections.map(({ pc }) => pc).filter((pc) => !["new", "connecting"].includes(pc.connectionState));
+  async #watch(client, pcs) {
+    const watched = this.watched = pcs.filter((pc) => !begins(pc));
     const current = () => this.watched === watched && client === this.joined();
     for (let n = 0; n < WARY && current(); n++) {
       if (watched.some((pc) => ["disconnected", "failed"].includes(pc.connectionState)) && await answers() && current()) {

@@ -35,12 +35,30 @@ test("who is alone comes back only if there was no network", async () => {
   assert.equal(m.moved(), 1);
 });
 
-test("one connection that finds the new way does not hide that the others are lost", async () => {
+// A client with one connection that has found the new way, and a silent one in a state.
+function halfway(state) {
   globalThis.fetch = async () => ({ ok: true });
-  let bytes = 0;
-  const pcs = [10, 0].map((comes) => ({ connectionState: "connected", getStats: async () => new Map([["t", { type: "transport", bytesReceived: bytes += comes }]]) }));
-  const client = { connections: () => pcs.map((pc) => ({ pc })) }, moved = new Promise((r) => { client.moved = () => r(true); });
-  await new Network(() => client, 1).check(true);
-  pcs[1].connectionState = "disconnected";
-  assert.ok(await moved);
+  const pcs = [[10, "connected"], [0, state]].map(([comes, connectionState]) => {
+    let bytes = 0;
+    return { connectionState, getStats: async () => new Map([["t", { type: "transport", bytesReceived: bytes += comes }]]) };
+  });
+  const m = { pcs, times: 0 }, client = { connections: () => pcs.map((pc) => ({ pc })) };
+  m.moved = new Promise((r) => { client.moved = () => r(++m.times); });
+  return Object.assign(m, { network: new Network(() => client, 1) });
+}
+
+test("one connection that finds the new way does not hide that the others are lost", async () => {
+  const m = halfway("connected");
+  await m.network.check(false);
+  assert.equal(m.times, 0);
+  m.pcs[1].connectionState = "disconnected";
+  assert.equal(await m.moved, 1);
+});
+
+test("after a moment without a network, a silent connection is not waited for", async () => {
+  for (const [state, times] of [["connected", 1], ["connecting", 0], ["closed", 0]]) {
+    const m = halfway(state);
+    await Promise.all([m.network.check(false), m.network.check(true)]);
+    assert.equal(m.times, times, state);
+  }
 });
