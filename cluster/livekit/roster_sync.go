@@ -95,6 +95,7 @@ func (r *roster) look(now time.Time) {
 		}
 	}
 	r.catchUp(now)
+	r.talk(now)
 }
 
 // there returns who is to be seated, by identity.
@@ -202,8 +203,9 @@ func (r *roster) talk(now time.Time) {
 		}
 	}
 	for who, s := range r.seats {
-		if s.session != nil && !s.waiting && s.talking != on[who] && r.do(s, bridge.ReportTalking{On: on[who]}) {
-			s.talking = on[who]
+		talks := on[who] && s.audible()
+		if s.session != nil && !s.waiting && s.talking != talks && r.do(s, bridge.ReportTalking{On: talks}) {
+			s.talking = talks
 		}
 	}
 }

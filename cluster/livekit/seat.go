@@ -47,6 +47,17 @@ func (r *roster) newSeat(p person) *seat {
 	}
 }
 
+// audible reports whether the room has been told of a microphone that is on. It ignores that
+// others talk, and LiveKit may tell of a voice before it tells of the end of a mute.
+func (s *seat) audible() bool {
+	for _, p := range s.sent {
+		if p.Source == bridge.Camera && p.Audio == bridge.Live {
+			return true
+		}
+	}
+	return false
+}
+
 // join takes a seat for somebody.
 func (r *roster) join(s *seat, now time.Time) {
 	if s.removed == s.person.sid || now.Before(s.retry) {

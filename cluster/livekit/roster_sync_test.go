@@ -1,0 +1,36 @@
+package livekit
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// That somebody speaks comes by another connection than the end of the mute, and may come first.
+func TestVoiceBeforeTheEndOfAMute(t *testing.T) {
+	ctx, now := t.Context(), time.Now()
+	rooms := bridge.NewLocal(bridge.LocalConfig{})
+	defer func() { _ = rooms.Close(context.Background()) }()
+	session, err := rooms.Join(ctx, bridge.JoinRequest{Room: "room", Create: &bridge.Spec{}, Name: "Lucy", Dialect: "livekit"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	lucy := &seat{session: session, sent: map[bridge.PublicationID]bridge.Publication{}}
+	r := &roster{seats: map[string]*seat{"lucy": lucy}, speaks: map[bridge.ParticipantID]speakers{{}: {who: []string{"lucy"}, at: now}}}
+	r.ctx, r.log = ctx, slog.New(slog.DiscardHandler)
+	camera := bridge.Publication{ID: bridge.NewPublicationID()}
+	for _, camera.Audio = range []bridge.TrackState{bridge.Muted, bridge.Live, bridge.Muted, bridge.Live} {
+		r.do(lucy, bridge.Publish{Publication: camera})
+		lucy.sent[camera.ID] = camera
+		r.talk(now)
+		events, err := session.Drain(ctx)
+		talks := slices.ContainsFunc(events, func(e bridge.Event) bool { talk, ok := e.(bridge.Talking); return ok && talk.On })
+		if err != nil || talks != (camera.Audio == bridge.Live) {
+			t.Errorf("with a microphone that is %v: told %+v, %v", camera.Audio, events, err)
+		}
+	}
+}
