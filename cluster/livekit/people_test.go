@@ -74,10 +74,10 @@ func TestProfile(t *testing.T) {
 	ann.sees("Lucia")
 	lucy.SetAttributes(map[string]string{"handRaised": "true"})
 	ann.wait("a hand", func() bool { return !ann.one("Lucia").Hand.IsZero() })
+	own := func() bool { return lucy.Room.LocalParticipant.Attributes()["handRaised"] != "" }
+	must(t, lucy.Wait(ctx, "her own hand", own)) // she may be told after Ann
 	ann.do(bridge.LowerHands{Targets: []bridge.ParticipantID{ann.who("Lucia").ID}})
-	must(t, lucy.Wait(ctx, "the hand to be lowered", func() bool {
-		return lucy.Room.LocalParticipant.Attributes()["handRaised"] == ""
-	}))
+	must(t, lucy.Wait(ctx, "the hand to be lowered", func() bool { return !own() }))
 	lucy.SetAttributes(map[string]string{"handRaised": "true"})
 	ann.wait("a hand again", func() bool { return !ann.one("Lucia").Hand.IsZero() })
 }
