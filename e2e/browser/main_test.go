@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"dragoman/bridge/bridgetest/pace"
 )
 
@@ -35,6 +37,10 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	flag.Parse() // which may say something else
+	if err := equalShares(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
 	code := m.Run()
 	for _, b := range []*shared{&chromium, &firefox} {
 		if b.browser != nil {
@@ -42,6 +48,26 @@ func TestMain(m *testing.M) {
 		}
 	}
 	os.Exit(code)
+}
+
+// equalShares starts this process anew without root's right to raise priorities, if it has that.
+// Chromium and Node use it for their sound and their network: a full meeting then leaves Firefox
+// and the server so little time that connections fail. Benchmarks keep it: they count gaps in sound.
+func equalShares() error {
+	runtime.LockOSThread() // the right is a thread's, and a new program gets that of its caller
+	defer runtime.UnlockOSThread()
+	has, _ := unix.PrctlRetInt(unix.PR_CAPBSET_READ, unix.CAP_SYS_NICE, 0, 0, 0)
+	if has != 1 || flag.Lookup("test.bench").Value.String() != "" {
+		return nil
+	}
+	if err := unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0, 0, 0); err != nil {
+		return nil //nolint:nilerr // not root
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	return unix.Exec(self, os.Args, os.Environ())
 }
 
 // shared is a browser in which tests open their tabs. The first one starts it.
