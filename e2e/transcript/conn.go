@@ -40,8 +40,9 @@ type conn struct {
 	ws      socket
 	web     *websocket.Conn // the same as ws; nil for plain TCP
 	gate    *gate
-	frames  chan frame // closed when reading ended
-	err     error      // why reading ended; to be read when frames is closed
+	frames  chan frame    // closed when reading ended
+	err     error         // why reading ended; to be read when frames is closed
+	ponged  chan struct{} // capacity 1
 	log     []string
 	offer   string   // the last that was heard
 	answers []string // heard, and not handed to the stage yet
@@ -108,7 +109,14 @@ func connect(ctx context.Context, w World, d websocket.Dialer, url string, heade
 		return nil, 0, err
 	}
 	ws.SetReadLimit(readLimit)
-	c.ws, c.web = ws, ws
+	c.ws, c.web, c.ponged = ws, ws, make(chan struct{}, 1)
+	ws.SetPongHandler(func(string) error {
+		select {
+		case c.ponged <- struct{}{}:
+		default:
+		}
+		return nil
+	})
 	return c, resp.StatusCode, nil
 }
 

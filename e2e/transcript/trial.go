@@ -61,6 +61,7 @@ type trial struct {
 	at     int             // index of the step that is played
 	rare   map[string]bool // kinds of frames that were missing
 
+	unread     *ear    // who has said something last that the server may not have read yet
 	negotiated float64 // when clients last said something of their media, as it was recorded; 0: never
 }
 
@@ -107,60 +108,6 @@ func Try(ctx context.Context, s *Script, w World, o Options) *Report {
 	return t.report
 }
 
-// mediaTime is the recorded pause after a negotiation from which on its media count as having
-// been up. It only tells how to read the recording; the replay waits for the media themselves.
-const mediaTime = 1000 // ms
-
-// pace waits for the media where the recorded clients had them: what a server tells depends on
-// that, and a script is played faster than people act. A newcomer always waits, because no frame
-// tells of the media of somebody who is alone in a room.
-func (t *trial) pace(ctx context.Context, s *Step) {
-	stage, ok := t.world.(Settler)
-	if !ok || s.T == 0 || slices.Contains([]string{"hear", "fresh", "secret", "ignore", "answer"}, s.kind()) {
-		return
-	}
-	if t.negotiated > 0 && (s.T-t.negotiated > mediaTime || s.kind() == "dial") {
-		t.settle(ctx, stage)
-	}
-	if describes(s.Msg.V) {
-		t.negotiated = s.T
-	}
-}
-
-// settle takes frames until the media of the stage are up.
-func (t *trial) settle(ctx context.Context, stage Settler) {
-	limited, cancel := context.WithTimeout(ctx, answer)
-	defer cancel()
-	settled := make(chan struct{})
-	go func() {
-		defer close(settled)
-		_ = stage.Settle(limited) // what does not come up shows in what the server says then
-	}()
-	for {
-		select {
-		case ev := <-t.inbox:
-			t.take(ctx, ev)
-		case <-settled:
-			return
-		}
-	}
-}
-
-// describes reports whether a message has a session description in it.
-func describes(v any) bool {
-	switch v := v.(type) {
-	case []any:
-		return slices.ContainsFunc(v, describes)
-	case map[string]any:
-		for k, x := range v {
-			if k == "$sdp" || describes(x) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // declare gives a name its value: that of the options, or one that is made up.
 func (t *trial) declare(s *Step) {
 	value, ok := t.Values[s.As]
@@ -178,6 +125,7 @@ func (t *trial) declare(s *Step) {
 // step plays one step. The error ends the trial.
 func (t *trial) step(ctx context.Context, s *Step) error {
 	t.pace(ctx, s)
+	t.takeTurns(ctx, s)
 	switch s.kind() {
 	case "fresh", "secret":
 		t.declare(s)

@@ -26,6 +26,7 @@ type ear struct {
 	replies []Step // what is answered to what
 	dialled *Step
 	spoke   bool // the client has said something
+	noPongs bool // the server does not answer pings
 }
 
 // sound is one frame that was heard.

@@ -1,9 +1,11 @@
 package transcript
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -192,5 +194,51 @@ func TestFreshen(t *testing.T) {
 	const id = "session-0123abcd-89ab-4def-8123-456789abcdef"
 	if got := vary(id); got == id || len(got) != len(id) || !strings.HasPrefix(got, "session-") {
 		t.Errorf("an id like %s is %s", id, got)
+	}
+}
+
+// What one client says without an answer is read before the next one asks, also if it is long on its way.
+func TestTurnsOfARecording(t *testing.T) {
+	const recorded = `{"transcript":1,"dialect":"ahoy","title":"t","needs":[]}
+{"who":"a","do":"dial","t":1,"path":"/far"}
+{"who":"b","do":"dial","t":2,"path":"/"}
+{"who":"a","dir":">","t":3,"msg":{"do":"mute"}}
+{"who":"b","dir":">","t":4,"msg":{"do":"look"}}
+{"who":"b","dir":"<","t":5,"msg":{"muted":true}}
+`
+	for name, c := range map[string]struct {
+		way   time.Duration
+		pongs bool
+	}{"far away": {time.Second, true}, "without pongs": {0, false}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var muted atomic.Bool
+				w := Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					ws, err := (&websocket.Upgrader{}).Upgrade(w, r, nil)
+					if err != nil {
+						return
+					}
+					defer ws.Close()
+					if !c.pongs {
+						ws.SetPingHandler(func(string) error { return nil })
+					}
+					for _, _, err := ws.ReadMessage(); err == nil; _, _, err = ws.ReadMessage() {
+						if r.URL.Path == "/far" {
+							time.Sleep(c.way) //nolint:forbidigo // in a bubble
+							muted.Store(true)
+						} else {
+							_ = ws.WriteJSON(map[string]bool{"muted": muted.Load()})
+						}
+					}
+				}))
+				s, err := Read(strings.NewReader(recorded))
+				if err != nil {
+					t.Fatal(err)
+				}
+				if err := errors.Join(Try(t.Context(), s, w, Options{}).Failure(), w.Close()); err != nil {
+					t.Error(err)
+				}
+			})
+		})
 	}
 }
