@@ -204,6 +204,8 @@ func (c *Client) update(change func()) {
 
 // Wait waits until met returns true, and looks whenever anything has come or changed.
 func (c *Client) Wait(ctx context.Context, what string, met func() bool) error {
+	names := time.NewTicker(time.Second / 4) // the SDK tells nobody that one has changed
+	defer names.Stop()
 	for {
 		c.mu.Lock()
 		changed := c.changed
@@ -213,6 +215,7 @@ func (c *Client) Wait(ctx context.Context, what string, met func() bool) error {
 		}
 		select {
 		case <-changed:
+		case <-names.C:
 		case <-ctx.Done():
 			return fmt.Errorf("%s waits for %s: %w; there are %v; told last: %v", c.identity, what, ctx.Err(), c.People(), c.lately())
 		}

@@ -44,11 +44,14 @@ func (s Told) matches(told Told) bool {
 
 // Times returns how often the client was told something; empty fields match any.
 func (c *Client) Times(s Told) (n int) {
+	here := c.Named(s.Name)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, told := range c.told {
-		if told.Name == "" && s.Name != "" {
-			told.Name = c.nameOf(told.Who)
+		// Some get a name only after they came. And a message may be here before its author: it
+		// takes a data channel, and the news of people the WebSocket.
+		if told.Name == "" && (slices.Contains(here, told.Who) || c.wasNamed(told.Who, s.Name)) {
+			told.Name = s.Name
 		}
 		if s.matches(told) {
 			n++
@@ -57,15 +60,9 @@ func (c *Client) Times(s Told) (n int) {
 	return n
 }
 
-// nameOf returns the name with which somebody came. A message may be here first: it takes a data
-// channel, and the news of its author the WebSocket. The mutex is held.
-func (c *Client) nameOf(identity string) string {
-	for _, told := range slices.Backward(c.told) {
-		if told.What == Came && told.Who == identity {
-			return told.Name
-		}
-	}
-	return ""
+// wasNamed reports whether anything was told of somebody by a name. The mutex is held.
+func (c *Client) wasNamed(identity, name string) bool {
+	return name != "" && slices.ContainsFunc(c.told, func(told Told) bool { return told.Who == identity && told.Name == name })
 }
 
 // WaitTold waits until the client was told something, or returns at once if it was told
