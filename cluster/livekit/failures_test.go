@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -202,7 +203,7 @@ func TestPeer(t *testing.T) {
 	} {
 		ann := s.join(c.room, "Ann")
 		if c.peer != nil {
-			if len(s.Peerings()) != 0 {
+			if slices.ContainsFunc(s.Peerings(), func(p livekit.Peering) bool { return p.Room == c.room }) {
 				t.Errorf("%s is peered: %+v", c.room, s.Peerings())
 			}
 			must(t, c.peer())

@@ -19,28 +19,39 @@ func TestModeratedHere(t *testing.T) {
 	ann := s.join("meeting", "Ann") // a moderator, as the room has no secret
 	must(t, lucy.Publish(livekittest.Microphone))
 	id := ann.who("Lucy").ID
+	is := func(want bridge.TrackState) bool {
+		for _, p := range ann.pubs {
+			if p.Owner == id {
+				return p.Audio == want
+			}
+		}
+		return false
+	}
 	audio := func(want bridge.TrackState) {
 		t.Helper()
-		ann.wait("the state of Lucy's sound", func() bool {
-			for _, p := range ann.pubs {
-				if p.Owner == id {
-					return p.Audio == want
-				}
-			}
-			return false
+		ann.wait("the state of Lucy's sound", func() bool { return is(want) })
+	}
+	// Who unmutes before the server's API has answered may be muted by that call all the same.
+	unmutes := func() {
+		t.Helper()
+		s.until(ctx, "Lucy's sound to be on", func() bool {
+			must(t, lucy.Mute(livekittest.Microphone, false))
+			ann.mu.Lock()
+			defer ann.mu.Unlock()
+			return is(bridge.Live)
 		})
 	}
 	audio(bridge.Live)
 	ann.do(bridge.Mute{Targets: []bridge.ParticipantID{id}, Track: bridge.Audio})
 	audio(bridge.Muted)
 	muted := func() bool { return lucy.Room.LocalParticipant.GetTrackPublication(livekittest.Microphone).IsMuted() }
-	must(t, lucy.Wait(ctx, "to be muted", muted), lucy.Mute(livekittest.Microphone, false))
-	audio(bridge.Live)
+	must(t, lucy.Wait(ctx, "to be muted", muted))
+	unmutes()
 	ann.do(bridge.Mute{Targets: []bridge.ParticipantID{id}, Track: bridge.Audio, Force: true})
 	audio(bridge.Silenced)
 	must(t, lucy.Wait(ctx, "to be muted", muted), lucy.Mute(livekittest.Microphone, false))
 	ann.do(bridge.Mute{Targets: []bridge.ParticipantID{id}, Track: bridge.Audio, Off: true})
-	audio(bridge.Live)
+	unmutes()
 
 	ann.do(bridge.Kick{Target: id, Reason: "enough"})
 	must(t, lucy.WaitTold(ctx, livekittest.Told{What: livekittest.Gone, Text: protocol.DisconnectReason_PARTICIPANT_REMOVED.String()}))

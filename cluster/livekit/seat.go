@@ -47,8 +47,8 @@ func (r *roster) newSeat(p person) *seat {
 	}
 }
 
-// audible reports whether the room has been told of a microphone that is on. It ignores that
-// others talk, and LiveKit may tell of a voice before it tells of the end of a mute.
+// audible reports whether the room has been told of a microphone that is on. Until then the room
+// drops a report of talking, and LiveKit may tell of a voice before it tells of the end of a mute.
 func (s *seat) audible() bool {
 	for _, p := range s.sent {
 		if p.Source == bridge.Camera && p.Audio == bridge.Live {
