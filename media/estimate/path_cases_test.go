@@ -100,3 +100,14 @@ func TestKeyFramesAreNoCongestion(t *testing.T) {
 		t.Errorf("a guess of %d after %d key frames, layers %v", bps, v.keys, v.at)
 	}
 }
+
+// A path counts as losing while it loses much, whether it is full or not, and not after that.
+func TestLosing(t *testing.T) {
+	v := newViewer(newPath(path{rate: 5e6, queue: 200 * ms}))
+	for _, v.path.loss = range []float64{0, 0.15, 0} {
+		v.watch(20 * s)
+		if got := v.b.Losing(); got != (v.path.loss > 0) {
+			t.Errorf("with %v of the packets lost: losing is %t", v.path.loss, got)
+		}
+	}
+}
