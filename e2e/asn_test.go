@@ -51,17 +51,18 @@ func TestModeratorOfASN(t *testing.T) {
 			m.saw(p, driver.Sight{What: driver.Muted, Who: "Ben"})
 		}
 	}
-	for _, p := range others {
-		m.do("silence", func(ctx context.Context) error { return p.Deaf(ctx, "Ben") })
-		before, _, err := p.Received(m.ctx, "Ben")
-		m.must(err, "count")
-		m.do("pictures go on", func(ctx context.Context) error { _, err := p.Sees(ctx, "Ben", bridge.Camera); return err })
-		after, _, err := p.Received(m.ctx, "Ben")
-		m.must(err, "count")
-		if before.Packets == 0 || after.Packets != before.Packets {
-			t.Errorf("%s has got %d packets of sound, and then %d", p.Name, before.Packets, after.Packets)
+	m.each(others, "pictures go on without sound", func(ctx context.Context, p driver.Member) error {
+		if err := p.Deaf(ctx, "Ben"); err != nil {
+			return err
 		}
-	}
+		before, _, err := p.Received(ctx, "Ben")
+		_, unseen := p.Sees(ctx, "Ben", bridge.Camera)
+		after, _, uncounted := p.Received(ctx, "Ben")
+		if err = errors.Join(err, unseen, uncounted); err == nil && (before.Packets == 0 || after.Packets != before.Packets) {
+			err = fmt.Errorf("%d packets of sound, and then %d", before.Packets, after.Packets)
+		}
+		return err
+	})
 	m.do("remove", func(ctx context.Context) error { return anna.Kick(ctx, "Ben") })
 	m.saw(ben, driver.Sight{What: driver.ThrownOut})
 	for _, p := range others {

@@ -96,14 +96,14 @@ func killed(m *meeting, witnesses []driver.Member) {
 	for _, d := range driver.Dialects() {
 		all = append(all, m.process(d))
 	}
-	for _, w := range witnesses {
-		for _, d := range driver.Dialects() {
-			m.saw(w, driver.Sight{What: driver.Came, Who: anna(d)})
-			m.do("see "+anna(d), func(ctx context.Context) error {
-				_, err := w.Sees(ctx, anna(d), bridge.Camera)
+	for _, d := range driver.Dialects() {
+		m.each(witnesses, "see "+anna(d), func(ctx context.Context, w driver.Member) error {
+			if err := w.Saw(ctx, driver.Sight{What: driver.Came, Who: anna(d)}); err != nil {
 				return err
-			})
-		}
+			}
+			_, err := w.Sees(ctx, anna(d), bridge.Camera)
+			return err
+		})
 	}
 	for _, cmd := range all {
 		m.must(cmd.Process.Kill(), "kill")

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"dragoman/bridge"
@@ -148,6 +149,24 @@ func (m *meeting) do(what string, f func(ctx context.Context) error) {
 	ctx, cancel := context.WithTimeout(m.ctx, patience)
 	defer cancel()
 	m.must(f(ctx), "%s", what)
+}
+
+// each does something for several people at the same time.
+func (m *meeting) each(people []driver.Member, what string, f func(ctx context.Context, p driver.Member) error) {
+	m.Helper()
+	m.do(what, func(ctx context.Context) error {
+		errs := make([]error, len(people))
+		var all sync.WaitGroup
+		for i, p := range people {
+			all.Go(func() {
+				if err := f(ctx, p); err != nil {
+					errs[i] = fmt.Errorf("%s: %w", p.Name, err)
+				}
+			})
+		}
+		all.Wait()
+		return errors.Join(errs...)
+	})
 }
 
 // saw waits until somebody was told something.
