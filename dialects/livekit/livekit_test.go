@@ -334,3 +334,24 @@ func TestFrames(t *testing.T) {
 		}
 	})
 }
+
+// Who leaves in the middle of a word is no speaker any more: the SDKs do not conclude that.
+func TestSpeakerLeaves(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ann, mo := w.join("ann"), w.guest("Mo")
+		mo.publishes(bridge.Camera)
+		speaks := func(want bool) {
+			t.Helper()
+			if all := heard(ann, (*livekit.SignalResponse).GetSpeakersChanged).GetSpeakers(); len(all) != 1 || all[0].GetActive() != want {
+				t.Errorf("the speakers are %v, want one who is active: %t", all, want)
+			}
+		}
+		mo.does(bridge.ReportTalking{On: true})
+		speaks(true)
+		if err := mo.Leave(t.Context(), bridge.ByWish); err != nil {
+			t.Error(err)
+		}
+		calm()
+		speaks(false)
+	})
+}

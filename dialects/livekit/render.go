@@ -121,6 +121,11 @@ func (t *seat) left(_ context.Context, e bridge.Left) error {
 		m.naming()
 		return nil
 	}
+	if m.talks { // or else clients keep it among the speakers
+		if err := t.tellTalking(m, false); err != nil {
+			return err
+		}
+	}
 	return t.update(t.gone(m, e.Reason))
 }
 
@@ -257,8 +262,13 @@ func (t *seat) talks(_ context.Context, e bridge.Talking) error {
 	if m == nil || m.held() {
 		return nil
 	}
-	s := &livekit.SpeakerInfo{Sid: m.who().sid, Active: e.On}
-	if e.On {
+	return t.tellTalking(m, e.On)
+}
+
+func (t *seat) tellTalking(m *member, on bool) error {
+	m.talks = on
+	s := &livekit.SpeakerInfo{Sid: m.who().sid, Active: on}
+	if on {
 		s.Level = 0.5
 	}
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SpeakersChanged{

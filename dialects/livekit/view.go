@@ -53,6 +53,7 @@ type member struct {
 	is      unique.Handle[person]
 	pubs    []bridge.Publication // oldest first
 	version uint32               // of what the client was told last
+	talks   bool                 // as the client was told last
 	naming  func()               // takes back that it is told without a name; nil: it was told
 }
 
@@ -130,7 +131,7 @@ func (t *seat) look(at bridge.Snapshot) {
 	}
 	for id, m := range t.members {
 		if was := versions[id]; was != nil {
-			m.version = was.version
+			m.version, m.talks = was.version, was.talks
 		}
 	}
 	t.session.At = bridge.Snapshot{} // it is as large as the room, and there are as many
