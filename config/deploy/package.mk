@@ -18,7 +18,7 @@ BINARY     ?= bin/release/$(HERE)/dragoman
 
 # What the tests of samples need: the programs that the samples are for. Debian has no Helm.
 export PATH := $(CURDIR)/bin/helm/bin:$(PATH)
-test test-fast: caddy pgbouncer fail2ban pebble helm
+test test-fast test-flaky test-shaken: caddy pgbouncer fail2ban pebble helm
 
 caddy:
 	@command -v caddy >/dev/null 2>&1 || $(call install,caddy)
