@@ -72,7 +72,7 @@ func TestCodecOf(t *testing.T) {
 // has one without.
 func TestOffersOf(t *testing.T) {
 	layers := []*livekit.VideoLayer{{Quality: livekit.VideoQuality_HIGH, Width: 1280, Height: 720, Bitrate: 9}, {Quality: livekit.VideoQuality_LOW, Width: 320, Height: 180}}
-	want := []forward.Offer{{RID: "q", Width: 320, Height: 180}, {RID: "f", Width: 1280, Height: 720, Bitrate: 9}}
+	want := []forward.Offer{{RID: "q", Width: 320, Height: 180, Bitrate: 115_200}, {RID: "f", Width: 1280, Height: 720, Bitrate: 9}}
 	one := []forward.Offer{{Width: 640, Height: 480}}
 	told := func(layers []*livekit.VideoLayer) *livekit.TrackInfo {
 		info := &livekit.TrackInfo{Width: 640, Height: 480}
@@ -83,10 +83,14 @@ func TestOffersOf(t *testing.T) {
 		info *livekit.TrackInfo
 		want []forward.Offer
 	}{
-		"nothing":                     {nil, nil},
-		"none":                        {&livekit.TrackInfo{Width: 640, Height: 480}, one},
-		"one":                         {told(layers[:1]), one},
-		"two":                         {told(layers), want},
+		"nothing": {nil, nil},
+		"none":    {&livekit.TrackInfo{Width: 640, Height: 480}, one},
+		"one":     {told(layers[:1]), one},
+		"two":     {told(layers), want},
+		"two without bit rates, one without a size": {
+			told([]*livekit.VideoLayer{{Quality: livekit.VideoQuality_LOW, Width: 160, Height: 90}, {Quality: livekit.VideoQuality_HIGH}}),
+			[]forward.Offer{offer("q", 160, 90, 28_800), offer("f", 0, 0, 1_843_200)},
+		},
 		"two that the codec tells of": {&livekit.TrackInfo{Codecs: []*livekit.SimulcastCodecInfo{{Layers: layers}}}, want},
 	} {
 		if got := offersOf(c.info); !slices.Equal(got, c.want) {

@@ -13,7 +13,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/forward"
 )
 
 // viewsConfig is what views have to know.
@@ -368,29 +367,4 @@ func qualityOf(rid string) livekit.VideoQuality {
 		return livekit.VideoQuality_MEDIUM
 	}
 	return livekit.VideoQuality_HIGH
-}
-
-// offersOf returns the layers of a track, lowest first; one without a name of what has no
-// others.
-func offersOf(info *livekit.TrackInfo) (all []forward.Offer) {
-	if info == nil {
-		return nil
-	}
-	var layers []*livekit.VideoLayer
-	if len(info.Codecs) > 0 {
-		layers = slices.Clone(info.Codecs[0].Layers)
-	}
-	if len(layers) == 0 {
-		layers = slices.Clone(info.Layers) //nolint:staticcheck // older servers tell no others
-	}
-	slices.SortFunc(layers, func(a, b *livekit.VideoLayer) int { return int(a.Quality) - int(b.Quality) })
-	for _, l := range layers {
-		if rid := rids()[l.Quality]; rid != "" {
-			all = append(all, forward.Offer{RID: rid, Width: int(l.Width), Height: int(l.Height), Bitrate: int(l.Bitrate)})
-		}
-	}
-	if len(all) < 2 {
-		return []forward.Offer{{Width: int(info.Width), Height: int(info.Height)}}
-	}
-	return all
 }
