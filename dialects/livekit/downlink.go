@@ -102,7 +102,11 @@ func (d *downlink) forget() {
 // review makes what is sent of a publication what the client wants of it.
 func (d *downlink) review(ctx context.Context, pub bridge.Publication) error {
 	want := [2]bool{d.wants(pub, bridge.Audio), d.wants(pub, bridge.Video)}
-	if want == d.sent[pub.ID] || d.peer == nil && d.t.s.single { // there the client has to offer first
+	if want == d.sent[pub.ID] {
+		d.chooseAgain(pub)
+		return nil
+	}
+	if d.peer == nil && d.t.s.single { // there the client has to offer first
 		return nil
 	}
 	if err := d.connect(ctx); err != nil {
@@ -358,51 +362,4 @@ func (t *seat) subscribe(ctx context.Context, q *livekit.UpdateSubscription) err
 		}
 	}
 	return t.down.reviewAll(ctx)
-}
-
-// prefer takes how much of pictures the client wants.
-func (t *seat) prefer(_ context.Context, q *livekit.UpdateTrackSettings) error {
-	for _, sid := range q.GetTrackSids() {
-		if len(t.down.looks) < maxWishes {
-			t.down.looks[sid] = q
-		}
-	}
-	for _, sid := range q.GetTrackSids() {
-		if at, sent := t.down.names[sid]; sent {
-			if err := t.down.choose(at.pub); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// choose has the engine send the layer that the client wants.
-func (d *downlink) choose(pub bridge.Publication) error {
-	if d.sent[pub.ID] == [2]bool{} {
-		return nil
-	}
-	video, audio := trackSID(pub.ID, bridge.Video), trackSID(pub.ID, bridge.Audio)
-	look := d.looks[video]
-	w := bridge.LayerWish{NoMore: look.GetDisabled() || d.fresh[video], Silent: d.looks[audio].GetDisabled() || d.fresh[audio]}
-	if look != nil && len(pub.Layers) > 0 {
-		w.RID = layerFor(look, pub.Layers)
-	}
-	return d.peer.Prefer(pub.ID, w)
-}
-
-// layerFor returns the lowest layer that is high enough, or else the best; where sizes are not
-// known, or not asked for, it goes by quality (PROTOCOL.md 10).
-func layerFor(q *livekit.UpdateTrackSettings, layers []bridge.Layer) string {
-	best := layers[len(layers)-1]
-	if q.GetWidth() == 0 || best.Height == 0 {
-		n := len(layers) - 1 - (int(livekit.VideoQuality_HIGH) - int(min(q.GetQuality(), livekit.VideoQuality_HIGH)))
-		return layers[max(0, n)].RID
-	}
-	for _, l := range layers {
-		if l.Height*10 >= int(q.GetHeight())*9 {
-			return l.RID
-		}
-	}
-	return best.RID
 }

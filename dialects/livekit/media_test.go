@@ -246,3 +246,22 @@ func TestGrants(t *testing.T) {
 		})
 	}
 }
+
+// Layers that only a later offer names are told to the others, and what one of them has wished for holds.
+func TestLayersComeLater(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann, ben := w.guest("Mo"), w.join("ann"), w.join("ben")
+		ann.does(offer("video 0 cam"))
+		ann.does(addTrack("cam", livekit.TrackSource_CAMERA, layers()...))
+		sid := heard(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
+		ben.does(&livekit.SignalRequest_TrackSetting{TrackSetting: &livekit.UpdateTrackSettings{TrackSids: []string{sid}, Quality: livekit.VideoQuality_LOW}})
+		ann.does(offer("video 0 cam q h f"))
+		e, _ := last[bridge.PublicationChanged](mo)
+		if len(e.Pub.Layers) != 3 {
+			t.Fatalf("the others are told %+v", e)
+		}
+		if wish, _ := w.Engine.Sending(e.Pub.ID)[0].Wish(e.Pub.ID); wish.RID != "q" {
+			t.Errorf("Ben wants the lowest, and gets %+v", wish)
+		}
+	})
+}

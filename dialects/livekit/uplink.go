@@ -215,7 +215,14 @@ func (u *uplink) see(ctx context.Context, offered []line) error {
 		switch {
 		case x.mid == "":
 		case i >= 0:
+			rids := u.loose[i].rids
 			u.loose = slices.Delete(u.loose, i, i+1)
+			if len(rids) > len(x.rids) { // the Go SDK may offer while it still adds layers
+				x.rids, x.told.layers = rids, 0
+				if err := u.publish(ctx, x.of); err != nil {
+					return err
+				}
+			}
 		default:
 			ended = append(ended, x)
 		}
@@ -332,23 +339,6 @@ func (u *uplink) release(ctx context.Context, of *stream) error {
 	}
 	of.late = true
 	return u.publish(ctx, of)
-}
-
-// layers are those of a picture, lowest first; none without simulcast. Sizes are those that
-// were announced.
-func (x *track) layers() (all []bridge.Layer) {
-	if len(x.rids) < 2 {
-		return nil
-	}
-	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce them there
-	for i, rid := range x.rids {
-		l := bridge.Layer{RID: rid}
-		if len(sizes) == len(x.rids) {
-			l.Width, l.Height = int(sizes[i].Width), int(sizes[i].Height)
-		}
-		all = append(all, l)
-	}
-	return all
 }
 
 // settle has the client mute what somebody else has muted, or a moderator silenced.

@@ -1,0 +1,91 @@
+package livekit
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+)
+
+// layers are those of a picture, lowest first; none without simulcast. Sizes are those that
+// were announced.
+func (x *track) layers() (all []bridge.Layer) {
+	if len(x.rids) < 2 {
+		return nil
+	}
+	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce them there
+	for i, rid := range x.rids {
+		l := bridge.Layer{RID: rid}
+		if len(sizes) == len(x.rids) {
+			l.Width, l.Height = int(sizes[i].Width), int(sizes[i].Height)
+		}
+		all = append(all, l)
+	}
+	return all
+}
+
+// prefer takes how much of pictures the client wants.
+func (t *seat) prefer(_ context.Context, q *livekit.UpdateTrackSettings) error {
+	for _, sid := range q.GetTrackSids() {
+		if len(t.down.looks) < maxWishes {
+			t.down.looks[sid] = q
+		}
+	}
+	for _, sid := range q.GetTrackSids() {
+		if at, sent := t.down.names[sid]; sent {
+			if err := t.down.choose(at.pub); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// choose has the engine send the layer that the client wants.
+func (d *downlink) choose(pub bridge.Publication) error {
+	if d.sent[pub.ID] == [2]bool{} {
+		return nil
+	}
+	video, audio := trackSID(pub.ID, bridge.Video), trackSID(pub.ID, bridge.Audio)
+	look := d.looks[video]
+	w := bridge.LayerWish{NoMore: look.GetDisabled() || d.fresh[video], Silent: d.looks[audio].GetDisabled() || d.fresh[audio]}
+	if look != nil && len(pub.Layers) > 0 {
+		w.RID = layerFor(look, pub.Layers)
+	}
+	return d.peer.Prefer(pub.ID, w)
+}
+
+// chooseAgain is for a picture that is sent and has got other layers.
+func (d *downlink) chooseAgain(pub bridge.Publication) {
+	video := trackSID(pub.ID, bridge.Video)
+	if at, sent := d.names[video]; !sent || slices.Equal(at.pub.Layers, pub.Layers) {
+		return
+	}
+	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+		if d.sent[pub.ID][t] {
+			d.names[trackSID(pub.ID, t)] = place{pub, t}
+		}
+	}
+	if err := d.choose(pub); err != nil {
+		d.t.s.c.Log.Debug("no layer can be chosen", "publication", pub.ID, "err", err) // it has just ended
+	}
+}
+
+// layerFor returns the lowest layer that is high enough, or else the best; where sizes are not
+// known, or not asked for, it goes by quality (PROTOCOL.md 10).
+func layerFor(q *livekit.UpdateTrackSettings, layers []bridge.Layer) string {
+	best := layers[len(layers)-1]
+	if q.GetWidth() == 0 || best.Height == 0 {
+		n := len(layers) - 1 - (int(livekit.VideoQuality_HIGH) - int(min(q.GetQuality(), livekit.VideoQuality_HIGH)))
+		return layers[max(0, n)].RID
+	}
+	for _, l := range layers {
+		if l.Height*10 >= int(q.GetHeight())*9 {
+			return l.RID
+		}
+	}
+	return best.RID
+}
