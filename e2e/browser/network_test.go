@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"os/exec"
 	"slices"
 	"testing"
@@ -60,22 +61,55 @@ func TestAnotherNetwork(t *testing.T) {
 			laptop.browser.Close()
 		}
 	})
-	var all []*guest
-	for _, dialect := range slices.Sorted(maps.Keys(dialects)) {
-		all = append(all, crowd(t, &laptop, n, dialects[dialect].name, dialect))
+	host := 2
+	move := func(t *testing.T) {
+		node.IP(t, fmt.Sprintf("-n %s addr del %s%d/24 dev eth0", walkers, subnet, host))
+		host++
+		node.IP(t, fmt.Sprintf("-n %s addr add %s%d/24 dev eth0", walkers, subnet, host))
 	}
-	all = append(all, crowd(t, &chromium, n, "Ben", "ahoy")) // stays where he is
-	for _, g := range all {
-		g.run(frugal)
-		g.join()
+	legacy := slices.Sorted(maps.Keys(dialects))
+	// With a meeting of two the machine has time to spare: the log tells what a person would wait.
+	for _, dialect := range append(legacy, "livekit") {
+		t.Run(dialect, func(t *testing.T) {
+			q := url.Values{"room": {dialect}, "height": {small}}
+			both := []*guest{openIn(t, &laptop, n, "Anna", dialect, q), openIn(t, &chromium, n, "Ben", dialect, q)}
+			for _, g := range both {
+				g.run(humming)
+				g.join()
+			}
+			together(both, "sees and hears the other", func(g *guest) func(s stats) error { return goOn(g, both) })
+			move(t)
+			together(both, "sees and hears the other again", func(g *guest) func(s stats) error { return goOn(g, both) })
+		})
 	}
-	together(all, "sees and hears all others", func(g *guest) func(s stats) error { return goOn(g, all) })
-	node.IP(t, "-n "+walkers+" addr del "+subnet+"2/24 dev eth0")
-	node.IP(t, "-n "+walkers+" addr add "+subnet+"3/24 dev eth0")
-	together(all, "sees and hears all others again", func(g *guest) func(s stats) error { return goOn(g, all) })
+	t.Run("all", func(t *testing.T) {
+		var all []*guest
+		for _, dialect := range legacy {
+			all = append(all, crowd(t, &laptop, n, dialects[dialect].name, dialect))
+		}
+		all = append(all, crowd(t, &chromium, n, "Ben", "ahoy")) // stays where he is
+		for _, g := range all {
+			g.run(frugal)
+			g.join()
+		}
+		together(all, "sees and hears all others", func(g *guest) func(s stats) error { return goOn(g, all) })
+		move(t)
+		together(all, "sees and hears all others again", func(g *guest) func(s stats) error { return goOn(g, all) })
+	})
 }
 
-// goOn returns what is so when more pictures come of all others.
+// humming makes a page send a tone without a pause: the fake microphone beeps once a second.
+const humming = `(() => {
+	const get = navigator.mediaDevices.getUserMedia;
+	navigator.mediaDevices.getUserMedia = async ({ video }) => {
+		const sound = new AudioContext(), tone = sound.createOscillator(), out = sound.createMediaStreamDestination();
+		tone.connect(out);
+		tone.start();
+		return new MediaStream([...out.stream.getTracks(), ...(await get({ video })).getTracks()]);
+	};
+})()`
+
+// goOn returns what is so when more pictures and sound come of all others.
 func goOn(g *guest, all []*guest) func(s stats) error {
 	var each []func(s stats) error
 	for _, o := range all {
@@ -92,24 +126,24 @@ func goOn(g *guest, all []*guest) func(s stats) error {
 	}
 }
 
-// goesOn returns what is so when more pictures of somebody come, who may have a new seat while
-// the old one is still there.
+// goesOn returns what is so when more pictures of somebody come, and sound with them. They may have a
+// new seat while the old one is still there.
 func goesOn(name string) func(s stats) error {
-	last, more := map[string]int{}, 0
+	last, more, heard := map[string]person{}, 0, false
 	return func(s stats) error {
-		loud := false
 		for _, p := range s.Participants {
 			if p.Name != name {
 				continue
 			}
-			if before, known := last[p.ID]; known && p.Frames > before {
-				more += p.Frames - before
+			if before, known := last[p.ID]; known && p.Frames > before.Frames {
+				more += p.Frames - before.Frames
+				// The first two may have been on their way, with their sound.
+				heard = heard || more > 2 && p.AudioEnergy > before.AudioEnergy+1e-4
 			}
-			last[p.ID] = p.Frames
-			loud = loud || p.NonSilent
+			last[p.ID] = p
 		}
-		if more < 5 || !loud {
-			return fmt.Errorf("%s: %d more frames, non-silent %t", name, more, loud)
+		if more < 5 || !heard {
+			return fmt.Errorf("%s: %d more frames, with sound: %t", name, more, heard)
 		}
 		return nil
 	}
