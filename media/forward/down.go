@@ -270,13 +270,12 @@ func (d *Down) archive(to uint64) {
 	d.before = append(d.before, s)
 }
 
-// choose decides on a layer. It returns the layer if a key frame of it is
-// needed.
-func (d *Down) choose(layers []*Layer, now int64) *Layer {
+// choose decides on a layer, and reports whether that is another one than is sent.
+func (d *Down) choose(layers []*Layer, now int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.live {
-		return nil
+		return false
 	}
 	usable := make([]*Layer, 0, len(layers))
 	for _, l := range layers {
@@ -286,20 +285,26 @@ func (d *Down) choose(layers []*Layer, now int64) *Layer {
 	}
 	d.mismatch = len(usable) == 0 && len(layers) > 0
 	if len(usable) == 0 {
-		return nil // what was sent until now, of an older source, may go on
+		return false // what was sent until now, of an older source, may go on
 	}
 	l := d.pick(usable, now)
 	if l != d.wanted {
 		d.wanted, d.held = l, 0
 	}
-	switch {
-	case l == nil:
+	if l == nil {
 		d.stop()
 		d.over = d.lastOut + 1
-		return nil
-	case l == d.current:
-		return nil
-	case d.current == nil && d.catchUp(l, now):
+	}
+	return l != d.current
+}
+
+// start begins with the chosen layer if nothing is sent yet and the layer remembers enough. It
+// returns the layer if a key frame of it is needed.
+func (d *Down) start(now int64) *Layer {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	l := d.wanted
+	if !d.live || l == nil || l == d.current || d.current == nil && d.catchUp(l, now) {
 		return nil
 	}
 	return l

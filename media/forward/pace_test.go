@@ -164,3 +164,24 @@ func TestPausedPictureIsNotRepeated(t *testing.T) {
 		t.Error("a picture that is paused is repeated")
 	}
 }
+
+// writerFunc implements Writer.
+type writerFunc func(*Packet) error
+
+func (f writerFunc) Write(p *Packet) error { return f(p) }
+
+// A packet that arrives just after a new subscription has caught up is forwarded only if the
+// layer knows of the subscription by then.
+func TestListedWhileCatchingUp(t *testing.T) {
+	track, l := longStart(3)
+	written := 0
+	subscribed(track, writerFunc(func(*Packet) error {
+		if written++; len(*l.downs.Load()) != 1 {
+			t.Errorf("packet %d is sent to a subscription that the layer does not know", written)
+		}
+		return nil
+	}), 10)
+	if written != 3 {
+		t.Errorf("%d packets are sent, want 3", written)
+	}
+}

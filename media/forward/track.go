@@ -170,17 +170,23 @@ func (t *Track) Remove(d *Down) {
 // Update chooses anew what everybody gets. It is called when sources, wishes or
 // bit rates have changed.
 func (t *Track) Update(now int64) {
+	var changing []*Down
 	var keys []*Layer
 	t.mu.Lock()
 	if t.source != nil && !t.closed.Load() {
 		layers := t.source.Layers()
 		for _, d := range t.downs {
-			if l := d.choose(layers, now); l != nil && !slices.Contains(keys, l) {
-				keys = append(keys, l)
+			if d.choose(layers, now) {
+				changing = append(changing, d)
 			}
 		}
 	}
-	t.list()
+	t.list() // before anybody catches up, or what arrives meanwhile reaches it neither way
+	for _, d := range changing {
+		if l := d.start(now); l != nil && !slices.Contains(keys, l) {
+			keys = append(keys, l)
+		}
+	}
 	t.mu.Unlock()
 	for _, l := range keys {
 		l.WantKey(now)
