@@ -307,8 +307,7 @@ func (k *calls) attach(ctx context.Context) error {
 		l.stop = func() {}
 		x := k.m.members[l.who.ID]
 		if x == nil || l.state != legUp || !l.connected {
-			k.remove(ctx, l)
-			if err := k.bye(l.who, ""); err != nil {
+			if err := k.drop(ctx, l, x); err != nil {
 				return err
 			}
 			continue
@@ -321,6 +320,16 @@ func (k *calls) attach(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// drop ends a leg that has not outlived the socket; x is nil if its member has left. If another
+// Spreed client was the caller, we call again in its name: its own leg goes on, so it will not.
+func (k *calls) drop(ctx context.Context, l *leg, x *member) error {
+	k.remove(ctx, l)
+	if err := k.bye(l.who, ""); err != nil || x == nil || x.virtual() || !l.ours || !k.m.key.automatic() || l.conference == "" {
+		return err
+	}
+	return k.redial(x, true)
 }
 
 // origin returns the session id of the o= line, which identifies a peer connection across its
