@@ -23,7 +23,7 @@ const begins = (pc) => ["new", "connecting"].includes(pc.connectionState);
 export class Network {
   // joined returns the client that is in a meeting; null: none is.
   constructor(joined, look = LOOK) {
-    Object.assign(this, { joined, look, busy: false, fresh: false });
+    Object.assign(this, { joined, look, busy: false, fresh: false, again: false });
   }
 
   listen() {
@@ -35,16 +35,19 @@ export class Network {
   // more. fresh says that there was no network for a moment: then one silent connection is enough.
   async check(fresh) {
     this.fresh ||= fresh;
+    this.again = this.busy;
     if (this.busy) return;
     this.busy = true;
     try {
       for (let client = this.joined(); client && client === this.joined();) {
         const pcs = client.connections().map(({ pc }) => pc);
         if (!pcs.length && !this.fresh) return;
+        this.again = false;
         const before = await received(pcs);
         await pause(this.look);
         const after = await received(pcs), silent = pcs.filter((_, i) => after[i] <= before[i]);
         if (silent.length < pcs.length && (!this.fresh || silent.every((pc) => begins(pc) || pc.connectionState === "closed"))) {
+          if (this.again) continue; // what came may have come before the latest change
           this.#watch(client, pcs);
           return;
         }

@@ -19,6 +19,15 @@ test("who has another network connects anew, if nothing comes and the server is 
   assert.equal(up, 3);
 });
 
+test("a change while the one before is looked at is looked at, too", async () => {
+  globalThis.fetch = async () => ({ ok: true });
+  let looks = 0, moved = 0;
+  const pc = { getStats: async () => new Map([["t", { type: "transport", bytesReceived: Math.min(++looks, 2) }]]) };
+  const client = { connections: () => [{ pc }], moved: () => { moved++; } }, network = new Network(() => client, 1);
+  await Promise.all([network.check(false), network.check(true)]);
+  assert.equal(moved, 1);
+});
+
 test("what works is left alone", async () => {
   globalThis.fetch = async () => ({ ok: true });
   const m = meeting(10);
