@@ -2,7 +2,7 @@
 # exception stands beside the exception.
 version: "2"
 run:
-  timeout: 10m
+  timeout: 1h # .ci/run gives it only the time that tests leave
   tests: true
 linters:
   default: none
