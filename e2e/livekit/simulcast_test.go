@@ -142,7 +142,8 @@ func TestSimulcastIn(t *testing.T) {
 	})
 	s.layer(kim, "Lara", 2)
 	s.do("leave", kim.Leave)
-	s.below(pace.Stretch(15*time.Second), "nothing is sent to a node where nobody is", 1, sent("f"))
+	// A goodbye that crosses a message of the server's counts as a loss: then the seat is kept for a while.
+	s.below(patience, "nothing is sent to a node where nobody is", 1, sent("f"))
 }
 
 // layer lets somebody ask for a layer, and waits until it comes.
