@@ -7,6 +7,8 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime"
+	"strconv"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -36,7 +38,7 @@ func TestMain(m *testing.M) {
 	}
 	quiet.SDK()
 	flag.Parse()
-	// Parallel tests wait for deadlines of a minute; they need no CPU of their own.
+	// Parallel tests mostly wait for pictures.
 	if err := flag.Set("test.parallel", parallel()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -45,7 +47,11 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
-func parallel() string { return cmp.Or(os.Getenv("E2E_PARALLEL"), "16") }
+// parallel is six meetings for each core. With many more, connections take so long that the
+// server gives them up.
+func parallel() string {
+	return cmp.Or(os.Getenv("E2E_PARALLEL"), strconv.Itoa(min(6*runtime.GOMAXPROCS(0), 16)))
+}
 
 // beChild joins, publishes, says so, and stays until it is killed.
 func beChild(text string) int {
