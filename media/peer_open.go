@@ -133,13 +133,14 @@ func (p *peer) Close() error {
 	p.turn.Lock()
 	p.release()
 	p.turn.Unlock()
-	err := p.pc.GracefulClose()
+	// Pion closes everything whatever it returns. Its errors are goodbyes that could not be said:
+	// to a client that is gone, or on a data channel that opened meanwhile.
+	if err := p.pc.GracefulClose(); err != nil {
+		p.log.Debug("the client was not told of the end", "error", err)
+	}
 	p.flow.close()
 	p.onClose(p)
 	close(p.done)
-	if err != nil {
-		return fmt.Errorf("close peer: %w", err)
-	}
 	return nil
 }
 

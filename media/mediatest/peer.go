@@ -277,9 +277,9 @@ func (p *Peer) Close() error {
 	p.turn.Lock()
 	p.closed = true
 	p.turn.Unlock()
-	err := p.pc.GracefulClose()
+	_ = p.pc.GracefulClose() // it closes everything, and fails only to say goodbye
 	p.wg.Wait()
-	return err
+	return nil
 }
 
 // Stuck is the function of Pion's in which a connection that is closed in the middle of
