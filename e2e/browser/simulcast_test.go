@@ -126,12 +126,19 @@ func (g *guest) simulcasts() {
 func (g *guest) watch(other string) {
 	g.Helper()
 	g.run(watching)
-	g.run(fmt.Sprintf(`(async () => {
-		window.watchedID = (await window.lobby.stats()).participants.find((p) => p.name === %q).id;
-		const { pc } = window.lobby.connections().find((c) => c.id === window.watchedID);
-		const receiver = pc.getReceivers().find((r) => r.track.kind === "video");
-		window.watching(receiver.track, receiver);
-	})()`, other))
+	g.until("receives "+other, func(s stats) error {
+		p, err := s.find(other, false)
+		if err == nil && !eval[bool](g, fmt.Sprintf(`(() => {
+			window.watchedID = %q;
+			const pc = window.lobby.connections().find((c) => c.id === window.watchedID)?.pc;
+			const receiver = pc?.getReceivers().find((r) => r.track.kind === "video");
+			if (receiver) window.watching(receiver.track, receiver);
+			return !!receiver;
+		})()`, p.ID)) {
+			return errors.New("there is no connection with a picture yet")
+		}
+		return err
+	})
 }
 
 // sees waits until what comes is as it should be.
