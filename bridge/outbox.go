@@ -72,7 +72,7 @@ func newOutbox(size int, wake chan struct{}, count *counters) *Outbox {
 func (o *Outbox) Push(e Event) bool { return o.push(e, e.key(), 0) }
 
 // push is Push for a caller that pushes one event to many and asks for its key
-// only once. Many that are told the same have the same version; 0: nobody else has.
+// only once. A trunk carries the room's version with it; 0: the room does not tell it.
 func (o *Outbox) push(e Event, key string, version uint64) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -80,7 +80,7 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 		return false
 	}
 	if o.trunk != nil {
-		o.trunk.push(o.seat, e, key, version)
+		o.trunk.push([]uint32{o.seat}, e, key, version)
 		return true
 	}
 	if i, ok := o.at[key]; ok {

@@ -180,10 +180,19 @@ func (r *room) tellOthers(not *member, e Event) {
 func (r *room) tellSome(e Event, match func(*member) bool) {
 	r.version++
 	key := e.key()
+	// A node gets the event for all its seats or for none, whenever its link breaks.
+	remote := map[*Trunk][]uint32{}
 	for _, m := range r.order {
-		if !m.waiting && (match == nil || match(m)) && !m.out.push(e, key, r.version) {
+		switch t := m.out.trunk; {
+		case m.waiting || match != nil && !match(m):
+		case t != nil && !m.out.Over():
+			remote[t] = append(remote[t], m.out.seat)
+		case !m.out.push(e, key, r.version):
 			r.slow = append(r.slow, m)
 		}
+	}
+	for t, seats := range remote {
+		t.push(seats, e, key, r.version)
 	}
 }
 

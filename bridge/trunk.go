@@ -13,7 +13,7 @@ const maxTrunkBytes = 16 << 20
 
 // Trunk carries what a room tells several seats to whoever speaks for them all, as
 // another node does for its clients: an event that many are told is in it once,
-// with the seats that it is for. Like an Outbox it never blocks; one that nobody
+// with all the seats that it is for. Like an Outbox it never blocks; one that nobody
 // reads fast enough is lost as a whole, and its seats stay: whoever reads it gets
 // them back with Local.ClaimSeats and another trunk.
 type Trunk struct {
@@ -24,8 +24,7 @@ type Trunk struct {
 	queue  []Parcel
 	unread int // events in it
 	bytes  int
-	at     map[string]int // where in queue the last event of a key is, but for the newest
-	key    string         // of the newest event
+	at     map[string]int // where in queue the last event of a key is
 	lost   error          // why nothing is taken any more
 	begun  bool
 }
@@ -61,7 +60,6 @@ func (t *Trunk) Put(note any) { t.add(Parcel{Note: note}) }
 func (t *Trunk) Take() ([]Parcel, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.seal()
 	queue := slices.DeleteFunc(t.queue, func(p Parcel) bool {
 		return p.Event == nil && p.Over == nil && !p.Restart && p.Note == nil // merged into a newer one
 	})
@@ -85,7 +83,7 @@ func (t *Trunk) lose(why error) {
 }
 
 func (t *Trunk) reset() {
-	t.queue, t.unread, t.bytes, t.key = nil, 0, 0, ""
+	t.queue, t.unread, t.bytes = nil, 0, 0
 	clear(t.at)
 }
 
@@ -101,7 +99,6 @@ func (t *Trunk) add(p Parcel) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost == nil {
-		t.seal()
 		clear(t.at) // nothing moves from in front of it to behind it
 		t.queue = append(t.queue, p)
 		t.signal()
@@ -122,57 +119,43 @@ func (t *Trunk) tell(e Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost == nil {
-		t.seal()
-		t.queue = append(t.queue, Parcel{Event: e})
-		t.key = e.key()
-		t.signal()
+		t.unread++
+		t.enqueue(Parcel{Event: e}, e.key())
 	}
 }
 
-// push adds an event for a seat. It always stands: a trunk that is lost keeps its
-// seats. Version is 0 for an event that no other seat is told.
-func (t *Trunk) push(seat uint32, e Event, key string, version uint64) {
+// push adds an event for seats. It always stands: a trunk that is lost keeps its seats.
+func (t *Trunk) push(to []uint32, e Event, key string, version uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost != nil {
 		return
 	}
-	if n := len(t.queue); n > 0 && version != 0 {
-		if last := &t.queue[n-1]; last.Event != nil && last.Version == version {
-			last.To = append(last.To, seat)
-			return
-		}
-	}
-	t.seal()
 	if t.unread >= t.size || t.bytes > maxTrunkBytes {
 		t.lose(Errorf(Lagged, "the link to another node is too slow for this room"))
 		return
 	}
-	t.queue = append(t.queue, Parcel{Version: version, Event: e, To: []uint32{seat}})
 	t.unread++
 	t.bytes += weight(e)
-	t.key = key
-	t.signal()
+	t.enqueue(Parcel{Version: version, Event: e, To: to}, key)
 }
 
-// seal notes that nobody else is told the newest event, and merges what it makes
-// old: an event of the same key for the same seats.
-func (t *Trunk) seal() {
-	key, now := t.key, len(t.queue)-1
-	t.key = ""
-	if key == "" {
-		return
-	}
-	if was, ok := t.at[key]; ok && slices.Equal(t.queue[was].To, t.queue[now].To) {
-		t.queue[now].Event = merged(t.queue[was].Event, t.queue[now].Event)
+// enqueue appends an event, and merges what it makes old: one of the same key for the same seats.
+func (t *Trunk) enqueue(p Parcel, key string) {
+	if was, ok := t.at[key]; ok && slices.Equal(t.queue[was].To, p.To) {
+		p.Event = merged(t.queue[was].Event, p.Event)
 		t.bytes -= weight(t.queue[was].Event)
 		t.queue[was] = Parcel{}
 		t.unread--
 	}
-	t.at[key] = now
-	if len(t.queue) >= 4*t.size {
+	if key != "" {
+		t.at[key] = len(t.queue)
+	}
+	t.queue = append(t.queue, p)
+	if key != "" && len(t.queue) >= 4*t.size {
 		t.compact()
 	}
+	t.signal()
 }
 
 // compact closes the gaps that merging has left.

@@ -2,7 +2,9 @@ package bridge_test
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
+	"sync"
 	"testing"
 
 	"dragoman/bridge"
@@ -129,5 +131,40 @@ func TestTrunkBytes(t *testing.T) {
 	}
 	if _, err := trunk.Take(); bridge.CodeOf(err) != bridge.Lagged {
 		t.Errorf("20 MB were kept: %v", err)
+	}
+}
+
+// TestTrunkCarriesEventsWhole: a node whose link breaks between two parts of an event would
+// hold it for told, and some of its clients would never hear of it.
+func TestTrunkCarriesEventsWhole(t *testing.T) {
+	const seats, lines = 40, 2000
+	c := bridgetest.NewRoom(t, bridge.Spec{})
+	trunk := bridge.NewTrunk(0)
+	var last bridge.Link
+	for n := range uint32(seats) {
+		last = sit(t, c, trunk.Branch(n), fmt.Sprint(n))
+	}
+	var talker sync.WaitGroup
+	defer talker.Wait()
+	talker.Go(func() {
+		for range lines {
+			if err := last.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "x"}); err != nil {
+				trunk.Lose(err)
+			}
+		}
+	})
+	for said := 0; said < lines; runtime.Gosched() {
+		parcels, err := trunk.Take()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range parcels {
+			if _, ok := p.Event.(bridge.Said); !ok {
+				continue
+			}
+			if said++; len(p.To) != seats {
+				t.Fatalf("line %d is for %d of %d seats", said, len(p.To), seats)
+			}
+		}
 	}
 }

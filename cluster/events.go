@@ -65,8 +65,7 @@ func (p *presence) applyEvent(env *link.Envelope, e bridge.Event) {
 		p.mirror.apply(e)
 		return
 	}
-	// An event may come in two parts, if it was taken from the trunk while the room
-	// was still telling it.
+	// Owners of the first release may send an event in two parts.
 	applied := p.mirror.version == env.Version
 	for _, n := range env.To {
 		s := p.seats[n]
