@@ -326,8 +326,12 @@ func (k *calls) attach(ctx context.Context) error {
 // Spreed client was the caller, we call again in its name: its own leg goes on, so it will not.
 func (k *calls) drop(ctx context.Context, l *leg, x *member) error {
 	k.remove(ctx, l)
-	if err := k.bye(l.who, ""); err != nil || x == nil || x.virtual() || !l.ours || !k.m.key.automatic() || l.conference == "" {
+	if err := k.bye(l.who, ""); err != nil {
 		return err
+	}
+	spreedCalled := x != nil && !x.virtual() && l.ours && l.conference != ""
+	if !spreedCalled || !k.m.key.automatic() {
+		return nil
 	}
 	return k.redial(x, true)
 }
