@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"dragoman/bridge"
@@ -154,19 +153,7 @@ func (m *meeting) do(what string, f func(ctx context.Context) error) {
 // each does something for several people at the same time.
 func (m *meeting) each(people []driver.Member, what string, f func(ctx context.Context, p driver.Member) error) {
 	m.Helper()
-	m.do(what, func(ctx context.Context) error {
-		errs := make([]error, len(people))
-		var all sync.WaitGroup
-		for i, p := range people {
-			all.Go(func() {
-				if err := f(ctx, p); err != nil {
-					errs[i] = fmt.Errorf("%s: %w", p.Name, err)
-				}
-			})
-		}
-		all.Wait()
-		return errors.Join(errs...)
-	})
+	m.do(what, func(ctx context.Context) error { return driver.Each(ctx, people, f) })
 }
 
 // saw waits until somebody was told something.

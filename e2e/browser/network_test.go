@@ -62,10 +62,13 @@ func TestAnotherNetwork(t *testing.T) {
 		}
 	})
 	host := 2
-	move := func(t *testing.T) {
+	outliveMove := func(t *testing.T, all []*guest) {
+		more := func(g *guest) func(s stats) error { return goOn(g, all) }
+		together(all, "sees and hears the others", more)
 		node.IP(t, fmt.Sprintf("-n %s addr del %s%d/24 dev eth0", walkers, subnet, host))
 		host++
 		node.IP(t, fmt.Sprintf("-n %s addr add %s%d/24 dev eth0", walkers, subnet, host))
+		together(all, "sees and hears the others again", more)
 	}
 	legacy := slices.Sorted(maps.Keys(dialects))
 	// With a meeting of two the machine has time to spare: the log tells what a person would wait.
@@ -77,9 +80,7 @@ func TestAnotherNetwork(t *testing.T) {
 				g.run(humming)
 				g.join()
 			}
-			together(both, "sees and hears the other", func(g *guest) func(s stats) error { return goOn(g, both) })
-			move(t)
-			together(both, "sees and hears the other again", func(g *guest) func(s stats) error { return goOn(g, both) })
+			outliveMove(t, both)
 		})
 	}
 	t.Run("all", func(t *testing.T) {
@@ -92,9 +93,7 @@ func TestAnotherNetwork(t *testing.T) {
 			g.run(frugal)
 			g.join()
 		}
-		together(all, "sees and hears all others", func(g *guest) func(s stats) error { return goOn(g, all) })
-		move(t)
-		together(all, "sees and hears all others again", func(g *guest) func(s stats) error { return goOn(g, all) })
+		outliveMove(t, all)
 	})
 }
 

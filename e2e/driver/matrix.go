@@ -17,6 +17,21 @@ type Member struct {
 	Name, Dialect string
 }
 
+// Each does something for several members at the same time. Errors name whose they are.
+func Each(ctx context.Context, members []Member, f func(ctx context.Context, m Member) error) error {
+	errs := make([]error, len(members))
+	var all sync.WaitGroup
+	for i, m := range members {
+		all.Go(func() {
+			if err := f(ctx, m); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", m.Name, err)
+			}
+		})
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
 // Reception is what one member got of another one's camera and microphone.
 type Reception struct {
 	Heard, Saw bool

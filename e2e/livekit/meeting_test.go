@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"sync"
 	"testing"
 
 	"dragoman/bridge"
@@ -109,17 +107,5 @@ func TestCameraLater(t *testing.T) {
 // together waits until it is so for all of several people, at the same time.
 func (s *stage) together(all []driver.Member, what string, f func(ctx context.Context, m driver.Member) error) {
 	s.Helper()
-	s.do(what, func(ctx context.Context) error {
-		errs := make([]error, len(all))
-		var wg sync.WaitGroup
-		for i, m := range all {
-			wg.Go(func() {
-				if err := f(ctx, m); err != nil {
-					errs[i] = fmt.Errorf("%s %s: %w", m.Name, what, err)
-				}
-			})
-		}
-		wg.Wait()
-		return errors.Join(errs...)
-	})
+	s.do(what, func(ctx context.Context) error { return driver.Each(ctx, all, f) })
 }
