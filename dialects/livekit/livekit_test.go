@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/base64"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -353,5 +354,33 @@ func TestSpeakerLeaves(t *testing.T) {
 		}
 		calm()
 		speaks(false)
+	})
+}
+
+func TestSpeakersAfterComingBack(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ann, leaves, stops, begins := w.join("ann"), w.guest("Leaves"), w.guest("Stops"), w.guest("Begins")
+		for _, g := range []*guest{leaves, stops, begins} {
+			g.publishes(bridge.Camera)
+			g.does(bridge.ReportTalking{On: g != begins})
+		}
+		want := map[string]bool{ann.sees("Leaves").GetSid(): false, ann.sees("Stops").GetSid(): false, ann.sees("Begins").GetSid(): true}
+		ann.ws.Close()
+		calm()
+		stops.does(bridge.ReportTalking{})
+		begins.does(bridge.ReportTalking{On: true})
+		if err := leaves.Leave(t.Context(), bridge.ByWish); err != nil {
+			t.Error(err)
+		}
+		ann = w.connect("ann", "/rtc?reconnect=1&sid="+ann.sees("ANN").GetSid(), token(t, "ann"))
+		got := map[string]bool{}
+		for _, m := range ann.told {
+			for _, s := range m.GetSpeakersChanged().GetSpeakers() {
+				got[s.GetSid()] = s.GetActive()
+			}
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("she is told %v, want %v", got, want)
+		}
 	})
 }

@@ -121,10 +121,8 @@ func (t *seat) left(_ context.Context, e bridge.Left) error {
 		m.naming()
 		return nil
 	}
-	if m.talks { // or else clients keep it among the speakers
-		if err := t.tellTalking(m, false); err != nil {
-			return err
-		}
+	if err := t.tellTalking(m, false); err != nil { // or else clients keep it among the speakers
+		return err
 	}
 	return t.update(t.gone(m, e.Reason))
 }
@@ -265,7 +263,11 @@ func (t *seat) talks(_ context.Context, e bridge.Talking) error {
 	return t.tellTalking(m, e.On)
 }
 
+// tellTalking tells whether a member speaks, unless the client knows.
 func (t *seat) tellTalking(m *member, on bool) error {
+	if m.talks == on {
+		return nil
+	}
 	m.talks = on
 	s := &livekit.SpeakerInfo{Sid: m.who().sid, Active: on}
 	if on {

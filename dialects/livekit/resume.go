@@ -112,8 +112,8 @@ func (t *seat) yield() error {
 
 // resume tells the client what has changed, and looks for new ways to it (PROTOCOL.md 14).
 func (t *seat) resume(ctx context.Context) error {
-	before := t.members
-	t.look(t.session.At)
+	before, at := t.members, t.session.At
+	t.look(at)
 	t.down.forget()
 	err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
 		IceServers: t.iceServers(), ServerInfo: serverInfo(), LastMessageSeq: t.heard,
@@ -121,19 +121,7 @@ func (t *seat) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var all []*livekit.ParticipantInfo
-	for id, m := range before {
-		if t.members[id] == nil && !m.held() {
-			all = append(all, t.gone(m, bridge.ByWish))
-		}
-	}
-	all = append(all, t.info(t.me))
-	for _, m := range t.members {
-		if m != t.me && !m.held() {
-			all = append(all, t.info(m))
-		}
-	}
-	if err := t.update(all...); err != nil {
+	if err := t.retell(before, at); err != nil {
 		return err
 	}
 	if err := t.tellRoom(); err != nil {
@@ -155,6 +143,37 @@ func (t *seat) resume(ctx context.Context) error {
 		return err
 	}
 	return t.down.reviewAll(ctx)
+}
+
+// retell tells a client who is here and who speaks; before is whom it knows.
+func (t *seat) retell(before map[bridge.ParticipantID]*member, at bridge.Snapshot) error {
+	var all []*livekit.ParticipantInfo
+	for id, m := range before {
+		if t.members[id] != nil || m.held() {
+			continue
+		}
+		if err := t.tellTalking(m, false); err != nil {
+			return err
+		}
+		all = append(all, t.gone(m, bridge.ByWish))
+	}
+	all = append(all, t.info(t.me))
+	for _, m := range t.members {
+		if m != t.me {
+			all = append(all, t.info(m))
+		}
+	}
+	if err := t.update(all...); err != nil {
+		return err
+	}
+	for _, p := range append([]bridge.Participant{at.Self}, at.Participants...) {
+		if m := t.members[p.ID]; m != nil {
+			if err := t.tellTalking(m, p.Talking); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // sync takes what the client has after it came back. Tracks that we do not know are published
