@@ -93,9 +93,10 @@ func (c *nodes) close() {
 func (c *nodes) await(from, to int, usable bool, most time.Duration) time.Duration {
 	c.t.Helper()
 	begin := time.Now()
-	for c.mesh[from].Usable(c.all[to].ID) != usable {
+	m := c.mesh[from]
+	for changed := m.Changed(); m.Usable(c.all[to].ID) != usable; changed = m.Changed() {
 		select {
-		case <-c.mesh[from].Changed():
+		case <-changed:
 		case <-time.After(most - time.Since(begin)):
 			c.t.Fatalf("usable from %d to %d is %v after %v", from, to, !usable, most)
 		}
