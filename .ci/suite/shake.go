@@ -9,14 +9,19 @@ import (
 	"strings"
 )
 
-// patches make goroutines give way at locks and selects, and some reads of TCP late, so that an
-// order of events that is rare becomes common. They are pairs of a text in a file of the standard
-// library and its replacement. Go's own files are not changed: the compiler reads an overlay.
+// patches make goroutines give way at locks, channels and selects, and some reads of TCP late, so
+// that an order of events that is rare becomes common. They are pairs of a text in a file of the
+// standard library and its replacement. Go's own files are not changed: the compiler reads an overlay.
 var patches = map[string][][2]string{
 	"sync/mutex.go": {
 		{"\nimport (", "\nimport (\n\t\"runtime\""},
 		{"\tm.mu.Lock()", "\truntime.Shake(); m.mu.Lock()"},
 		{"\tm.mu.Unlock()", "\tm.mu.Unlock(); runtime.Shake()"},
+	},
+	"runtime/chan.go": {
+		{"\tchansend(c, elem, true, sys.GetCallerPC())", "\tShake(); chansend(c, elem, true, sys.GetCallerPC()); Shake()"},
+		{"\tchanrecv(c, elem, true)", "\tchanrecv(c, elem, true); Shake()"},
+		{"_, received = chanrecv(c, elem, true)", "_, received = chanrecv(c, elem, true); Shake()"},
 	},
 	"net/fd_posix.go": {
 		{"n, err = fd.pfd.Read(p)", `n, err = fd.pfd.Read(p)
@@ -27,11 +32,15 @@ var patches = map[string][][2]string{
 	"runtime/select.go": {
 		{"block bool) (int, bool) {", "block bool) (int, bool) { Shake()"},
 		{"\nconst debugSelect", `
-// Shake gives way one time in 16, and one time in 128 for long.
+// Shake gives way one time in 16, and one time in 128 for long. One time in 2048 it stalls for
+// up to 30 ms, as a thread does on a busy machine, unless time is virtual.
 func Shake() {
 	gp := getg()
-	if cheaprandn(16) != 0 || gp.m.locks != 0 || gp.m.preemptoff != "" || gp.lockedm != 0 {
+	if cheaprandn(16) != 0 || gp.m.locks != 0 || gp.m.preemptoff != "" || gp.lockedm != 0 || isSystemGoroutine(gp, false) {
 		return
+	}
+	if gp.bubble == nil && cheaprandn(128) == 0 {
+		timeSleep(int64(cheaprandn(30e6)))
 	}
 	Gosched()
 	if cheaprandn(8) == 0 {
