@@ -129,6 +129,10 @@ func TestSeats(t *testing.T) {
 			t.Errorf("%v, %d tried", err, len(tried))
 		}
 		s.remove(at, second)
+		if p, _, _ := s.at(at); p.Peer != first {
+			t.Error("the connection that is left does not count")
+		}
+		s.remove(at, first)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := s.wait(ctx, at, nil); err == nil || !strings.Contains(err.Error(), "no connection brings the media of Ben") {

@@ -3,6 +3,7 @@ package driver
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,11 +23,13 @@ type feed struct {
 }
 
 // feeds tracks the current peer connection of each feed, which may be replaced while a test waits
-// for a picture.
+// for a picture. It is the newest that is not closed: a client may make one for an offer that is
+// over, even after the one that it keeps.
 type feeds struct {
 	mu      sync.Mutex
+	open    map[feed][]*mediatest.Peer // oldest first
 	peers   map[feed]carrier
-	changed chan struct{} // closed and replaced at every change
+	changed chan struct{} // closed and replaced whenever a peer becomes a current one
 }
 
 // carrier is a peer with a context that ends when it is replaced or removed.
@@ -37,28 +40,36 @@ type carrier struct {
 }
 
 func newFeeds() *feeds {
-	return &feeds{peers: map[feed]carrier{}, changed: make(chan struct{})}
+	return &feeds{open: map[feed][]*mediatest.Peer{}, peers: map[feed]carrier{}, changed: make(chan struct{})}
 }
 
 func (s *feeds) put(at feed, p *mediatest.Peer) {
-	ctx, end := context.WithCancel(context.Background())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if old, ok := s.peers[at]; ok {
-		old.end()
-	}
-	s.peers[at] = carrier{p, ctx, end}
-	close(s.changed)
-	s.changed = make(chan struct{})
+	s.open[at] = append(s.open[at], p)
+	s.choose(at)
 }
 
-// remove forgets a peer, unless another one has taken its place.
 func (s *feeds) remove(at feed, p *mediatest.Peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if old, ok := s.peers[at]; ok && old.Peer == p {
+	s.open[at] = slices.DeleteFunc(s.open[at], func(o *mediatest.Peer) bool { return o == p })
+	if s.peers[at].Peer == p {
+		s.choose(at)
+	}
+}
+
+// choose makes the newest open peer of a feed its current one. The mutex is held.
+func (s *feeds) choose(at feed) {
+	if old, ok := s.peers[at]; ok {
 		old.end()
 		delete(s.peers, at)
+	}
+	if open := s.open[at]; len(open) > 0 {
+		ctx, end := context.WithCancel(context.Background())
+		s.peers[at] = carrier{open[len(open)-1], ctx, end}
+		close(s.changed)
+		s.changed = make(chan struct{})
 	}
 }
 
@@ -86,7 +97,7 @@ func (s *feeds) wait(ctx context.Context, at feed, f func(context.Context, *medi
 			return err
 		}
 		select {
-		case <-changed: // it changes before p.Context ends
+		case <-changed:
 		case <-ctx.Done():
 			return err
 		}
