@@ -18,6 +18,7 @@ func TestImports(t *testing.T) {
 	rules := map[string][]string{
 		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "pages": {"golang.org/x/sys/"},
 		"internal/codec":  {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
+		"internal/hangup": {"github.com/pion/"},
 		"internal/socket": {"dragoman/media/port", "github.com/pion/", "golang.org/x/"},
 		"internal/secure": {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/internal/socket", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
 	}

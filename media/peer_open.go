@@ -11,6 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/internal/codec"
+	"dragoman/media/internal/hangup"
 )
 
 func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, error) {
@@ -133,9 +134,7 @@ func (p *peer) Close() error {
 	p.turn.Lock()
 	p.release()
 	p.turn.Unlock()
-	// Pion closes everything whatever it returns. Its errors are goodbyes that could not be said:
-	// to a client that is gone, or on a data channel that opened meanwhile.
-	if err := p.pc.GracefulClose(); err != nil {
+	if err := hangup.Close(p.pc); err != nil {
 		p.log.Debug("the client was not told of the end", "error", err)
 	}
 	p.flow.close()

@@ -12,6 +12,8 @@ import (
 	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
+
+	"dragoman/media/internal/hangup"
 )
 
 // A Peer is one PeerConnection of a client. Tracks and channels that it is given
@@ -277,7 +279,7 @@ func (p *Peer) Close() error {
 	p.turn.Lock()
 	p.closed = true
 	p.turn.Unlock()
-	_ = p.pc.GracefulClose() // it closes everything, and fails only to say goodbye
+	_ = hangup.Close(p.pc) // it fails only to say goodbye
 	p.wg.Wait()
 	return nil
 }
@@ -285,5 +287,5 @@ func (p *Peer) Close() error {
 // Stuck is the function of Pion's in which a connection that is closed in the middle of
 // its handshake may leave a goroutine behind: the keys are there after it was closed,
 // and nobody takes its first packet any more. Tests that look for what is left ignore
-// it.
+// it, because LiveKit's SDK closes its connections itself.
 const Stuck = "github.com/pion/srtp/v3.(*SessionSRTP).decrypt"
