@@ -91,7 +91,7 @@ func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Anno
 }
 
 func (h *Host) answerYield(_ context.Context, _ bridge.NodeID, q link.Yield) (any, error) {
-	h.handOver(q.To)
+	h.yield(q.To)
 	return nil, nil //nolint:nilnil // there is nothing to say
 }
 

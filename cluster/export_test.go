@@ -17,3 +17,7 @@ func (h *Host) HandOver(room bridge.RoomID, to bridge.NodeID) bool {
 	}
 	return ok
 }
+
+// ForgetHomes makes the node forget who owns the rooms whose home it is, as it does while
+// its view of the cluster differs from that of their owners.
+func (h *Host) ForgetHomes() { h.dir.Sweep("") }

@@ -11,6 +11,17 @@ import (
 	"dragoman/cluster/placement"
 )
 
+// yield hands a room over to an owner that a home says is older. The room may have gone and come
+// back since the home was told of it, and is the older one then.
+func (h *Host) yield(to link.Holding) {
+	h.mu.Lock()
+	ours := link.Holding{Room: to.Room, Owner: h.self, Epoch: h.owned[to.Room].epoch}
+	h.mu.Unlock()
+	if placement.Older(to, ours) {
+		h.handOver(to)
+	}
+}
+
 // handOver hands a room over to another node: its people with it, whether they are
 // clients of this node or of others.
 func (h *Host) handOver(to link.Holding) {

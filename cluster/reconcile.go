@@ -12,12 +12,18 @@ import (
 	"dragoman/cluster/placement"
 )
 
+// announceAgain is how often homes are told of all rooms. A home forgets an owner that it does not
+// hear for a moment, which the owner need not notice, and may then place the room a second time.
+const announceAgain = 10 * time.Second
+
 // watch follows the cluster, and sees to it that homes know of the rooms of this
 // node.
 func (h *Host) watch() {
-	ticker := time.NewTicker(h.cfg.Beat)
+	ticker, again := time.NewTicker(h.cfg.Beat), time.NewTicker(announceAgain)
 	defer ticker.Stop()
+	defer again.Stop()
 	for {
+		all := false
 		view, changed := h.cfg.Members.View(), h.mesh.Changed()
 		h.mesh.Update(peersOf(view))
 		select {
@@ -26,11 +32,13 @@ func (h *Host) watch() {
 		case <-changed:
 			h.dir.MembershipChanged()
 		case <-ticker.C:
+		case <-again.C:
+			all = true
 		case <-h.news:
 		case <-h.ctx.Done():
 			return
 		}
-		h.reconcile()
+		h.reconcile(all)
 	}
 }
 
@@ -43,9 +51,10 @@ func peersOf(v *membership.View) (peers []link.Peer) {
 	return peers
 }
 
-// reconcile compares the rooms that run here with what homes know, and tells them.
-func (h *Host) reconcile() {
-	for home, a := range h.unannounced(h.nodes(true), time.Now()) {
+// reconcile compares the rooms that run here with what homes know, and tells them what is
+// new, or all.
+func (h *Host) reconcile(all bool) {
+	for home, a := range h.unannounced(h.nodes(true), time.Now(), all) {
 		h.tasks.Go(func() { h.announce(home, *a) })
 	}
 	if h.drains() {
@@ -58,7 +67,7 @@ func (h *Host) reconcile() {
 }
 
 // unannounced returns what homes have to be told.
-func (h *Host) unannounced(nodes []membership.Node, now time.Time) map[bridge.NodeID]*link.Announce {
+func (h *Host) unannounced(nodes []membership.Node, now time.Time, all bool) map[bridge.NodeID]*link.Announce {
 	news := map[bridge.NodeID]*link.Announce{}
 	of := func(home bridge.NodeID) *link.Announce {
 		if news[home] == nil {
@@ -82,7 +91,7 @@ func (h *Host) unannounced(nodes []membership.Node, now time.Time) map[bridge.No
 				a := of(o.announcedTo)
 				a.Gone = append(a.Gone, room)
 			}
-		case running[room] && ok && home.ID != o.announcedTo:
+		case running[room] && ok && (all || home.ID != o.announcedTo):
 			a := of(home.ID)
 			a.Have = append(a.Have, link.Holding{Room: room, Epoch: o.epoch})
 		}
@@ -143,6 +152,6 @@ func (h *Host) announce(home bridge.NodeID, a link.Announce) {
 	}
 	h.mu.Unlock()
 	for _, to := range conflicts.Rooms {
-		h.handOver(to)
+		h.yield(to)
 	}
 }

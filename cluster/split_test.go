@@ -78,3 +78,26 @@ func saidByThosePresent(t *testing.T, events []bridge.Event) (texts []string) {
 	slices.Sort(texts)
 	return texts
 }
+
+// TestHomeForgets: a room that is opened twice, because its home has forgotten the owner, becomes one.
+func TestHomeForgets(t *testing.T) {
+	inTown(t, 2, func(t *testing.T, c *town) {
+		room := c.roomOf(c.Nodes[0])
+		if err := c.Nodes[1].Local.Create(t.Context(), bridge.Spec{ID: room, KeepChat: 100}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second) // in a synctest bubble
+		c.join(c.Nodes[1], bridge.JoinRequest{Room: room, Name: "ann"})
+		time.Sleep(time.Minute) // in a synctest bubble
+		c.Nodes[0].ForgetHomes()
+		c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Name: "ben"})
+		if !slices.Contains(c.Nodes[0].Local.Rooms(), room) {
+			t.Fatal("the room was not opened twice")
+		}
+		owner := c.owner(room, 15*time.Second, c.Nodes...)
+		time.Sleep(time.Second) // in a synctest bubble
+		if info, err := owner.Local.Lookup(t.Context(), room); err != nil || info.Members != 2 {
+			t.Errorf("%d of 2 are in the room: %v", info.Members, err)
+		}
+	})
+}

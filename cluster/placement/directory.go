@@ -84,10 +84,17 @@ func (d *Directory) get(room bridge.RoomID) (e entry, ok, dropped bool) {
 	return e, ok, false
 }
 
-func (d *Directory) put(h link.Holding, expires time.Time) {
+// put notes where a room was found or placed, and returns where it is: an owner may have
+// announced it meanwhile.
+func (d *Directory) put(h link.Holding, expires time.Time) link.Located {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.entries[h.Room] = entry{Holding: h, expires: expires}
+	e, ok, _ := d.get(h.Room)
+	if !ok {
+		e = entry{Holding: h, expires: expires}
+		d.entries[h.Room] = e
+	}
+	return link.Located{Owner: e.Owner, Epoch: e.Epoch}
 }
 
 // Locate answers who owns a room; with create it gives a place to one that nobody
@@ -128,8 +135,7 @@ func (d *Directory) Locate(ctx context.Context, room bridge.RoomID, create bool)
 func (d *Directory) find(ctx context.Context, room bridge.RoomID, create, sure bool) (link.Located, error) {
 	if !sure {
 		if h, ok := d.askAll(ctx, room); ok {
-			d.put(h, time.Time{})
-			return link.Located{Owner: h.Owner, Epoch: h.Epoch}, nil
+			return d.put(h, time.Time{}), nil
 		}
 	}
 	if !create {
@@ -140,8 +146,7 @@ func (d *Directory) find(ctx context.Context, room bridge.RoomID, create, sure b
 		return link.Located{}, bridge.Errorf(bridge.Unavailable, "no node takes new rooms")
 	}
 	h := link.Holding{Room: room, Owner: n.ID, Epoch: d.clock.Now()}
-	d.put(h, time.Now().Add(ReservationTime))
-	return link.Located{Owner: h.Owner, Epoch: h.Epoch}, nil
+	return d.put(h, time.Now().Add(ReservationTime)), nil
 }
 
 // askAll asks every node whether it owns a room, and returns the oldest owner.
@@ -161,7 +166,7 @@ func (d *Directory) askAll(ctx context.Context, room bridge.RoomID) (oldest link
 			h := link.Holding{Room: room, Owner: at.Owner, Epoch: at.Epoch}
 			mu.Lock()
 			defer mu.Unlock()
-			if !found || older(h, oldest) {
+			if !found || Older(h, oldest) {
 				oldest, found = h, true
 			}
 		})
@@ -170,8 +175,8 @@ func (d *Directory) askAll(ctx context.Context, room bridge.RoomID) (oldest link
 	return oldest, found
 }
 
-// older reports whether a holding wins over another one of the same room.
-func older(a, b link.Holding) bool {
+// Older reports whether a holding wins over another one of the same room.
+func Older(a, b link.Holding) bool {
 	return a.Epoch < b.Epoch || a.Epoch == b.Epoch && a.Owner < b.Owner
 }
 
@@ -194,9 +199,9 @@ func (d *Directory) Announced(from bridge.NodeID, a link.Announce) (lost []link.
 		d.clock.Observe(h.Epoch)
 		was, ok, _ := d.get(h.Room)
 		switch {
-		case !ok || was.Owner == from || !was.expires.IsZero() && older(h, was.Holding):
+		case !ok || was.Owner == from || !was.expires.IsZero() && Older(h, was.Holding):
 			d.entries[h.Room] = entry{Holding: h}
-		case older(h, was.Holding):
+		case Older(h, was.Holding):
 			d.entries[h.Room] = entry{Holding: h}
 			won = append(won, was.Holding)
 		default:

@@ -188,3 +188,17 @@ func TestConflict(t *testing.T) {
 		t.Errorf("after it was handed over: %+v", at)
 	}
 }
+
+// TestAnnouncedWhileAsking: an owner that tells of a room while it is looked for has it.
+func TestAnnouncedWhileAsking(t *testing.T) {
+	d := newDesk()
+	owner := manyNodes(3)[0].ID
+	d.cluster.Ask = func(context.Context, bridge.NodeID, any) (any, error) {
+		d.Announced(owner, link.Announce{Have: []link.Holding{{Room: "r", Epoch: 7}}})
+		return nil, errors.New("no")
+	}
+	d.MembershipChanged()
+	if at, code := d.find1(t, true); code != 0 || at != (link.Located{Owner: owner, Epoch: 7}) {
+		t.Errorf("found at %+v, %v", at, code)
+	}
+}

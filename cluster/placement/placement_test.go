@@ -126,11 +126,11 @@ func TestClock(t *testing.T) {
 func TestEpochs(t *testing.T) {
 	var c Clock
 	first, second := c.Now(), c.Now()
-	if !older(link.Holding{Epoch: first}, link.Holding{Epoch: second}) || older(link.Holding{Epoch: second}, link.Holding{Epoch: first}) {
+	if !Older(link.Holding{Epoch: first}, link.Holding{Epoch: second}) || Older(link.Holding{Epoch: second}, link.Holding{Epoch: first}) {
 		t.Error("the room that was born later wins")
 	}
 	handed := EpochAfterMove(EpochAfterMove(second))
-	if !older(link.Holding{Epoch: handed}, link.Holding{Epoch: second}) || older(link.Holding{Epoch: handed}, link.Holding{Epoch: first}) {
+	if !Older(link.Holding{Epoch: handed}, link.Holding{Epoch: second}) || Older(link.Holding{Epoch: handed}, link.Holding{Epoch: first}) {
 		t.Error("a room that was handed over does not win over its former owner, or wins over an older one")
 	}
 	if !SameBirth(handed, second) || SameBirth(handed, first) {
