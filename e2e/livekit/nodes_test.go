@@ -45,14 +45,9 @@ func TestThreeNodes(t *testing.T) {
 		c.below(pace.Stretch(15*time.Second), "no picture comes to "+n.name, atMost, c.bytes(n.root(), "r", "lk", false))
 	}
 	c.below(pace.Stretch(15*time.Second), "nobody sends the best layer", lowRate/8, func() uint64 { return uint64(inside.SentBytes(livekittest.Camera, "f")) })
-	c.layer(people[1], "Lara", 2)
-	one := c.rate(c.bytes(c.nodes[1].root(), "r", "lk", false))
-	c.layer(people[2], "Lara", 2)
-	c.layer(people[3], "Lara", 2)
-	three := c.rate(c.bytes(c.nodes[1].root(), "r", "lk", false))
-	t.Logf("for one viewer %d bytes a second come, for three %d", one, three)
-	if one < atMost || three > one*3/2 {
-		t.Errorf("the best layer of %d bytes a second comes more than once", highRate/8)
+	for i, p := range people[1:4] {
+		c.layer(p, "Lara", 2)
+		c.between(patience, fmt.Sprint("the best layer comes once for ", i+1), atMost, highRate/8*3/2, c.bytes(c.nodes[1].root(), "r", "lk", false))
 	}
 	c.layer(people[2], "Lara", 0)
 	for _, tt := range []struct {
@@ -67,9 +62,7 @@ func TestThreeNodes(t *testing.T) {
 			return err
 		})
 	}
-	if rate := c.rate(c.bytes(c.nodes[0].root(), "r", "lk", false)); rate > atMost {
-		t.Errorf("%d bytes a second come to a node where nobody watches", rate)
-	}
+	c.below(pace.Stretch(15*time.Second), "no picture comes where nobody watches", atMost, c.bytes(c.nodes[0].root(), "r", "lk", false))
 	c.dies(lk, all, at)
 }
 

@@ -67,9 +67,7 @@ func TestSimulcastOut(t *testing.T) {
 	s.do("the best again", func(ctx context.Context) error {
 		return errors.Join(lara.SetQuality(id, livekittest.Camera, livekit.VideoQuality_HIGH), lara.WaitLayer(ctx, id, livekittest.Camera, 2))
 	})
-	if rate := s.rate(s.bytes(n.Admin(), "r", "lk", true)); rate < atMost {
-		t.Errorf("with the best layer only %d bytes a second leave", rate)
-	}
+	s.above("the best layer leaves", atMost, s.bytes(n.Admin(), "r", "lk", true))
 }
 
 // keyed waits until a request for a key frame has brought one. The server drops those that
@@ -117,9 +115,7 @@ func TestSimulcastIn(t *testing.T) {
 	_, lara := s.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true, Bitrate: highRate}})
 	kim := s.at(n, "k3k", "r", "Kim")
 	s.layer(kim, "Lara", 2)
-	if rate := s.rate(s.bytes(n.Admin(), "r", "lk", false)); rate < atMost {
-		t.Errorf("with the best layer only %d bytes a second come", rate)
-	}
+	s.above("the best layer comes", atMost, s.bytes(n.Admin(), "r", "lk", false))
 	sent := func(rid string) func() uint64 {
 		return func() uint64 { return uint64(lara.SentBytes(livekittest.Camera, rid)) }
 	}
@@ -132,9 +128,7 @@ func TestSimulcastIn(t *testing.T) {
 	}
 	s.below(pace.Stretch(15*time.Second), "only the lowest layer comes", atMost, s.bytes(n.Admin(), "r", "lk", false))
 	s.below(pace.Stretch(15*time.Second), "nobody sends the best layer", lowRate/8, sent("f"))
-	if rate := s.rate(sent("q")); rate < lowRate/8/2 {
-		t.Errorf("the lowest layer is sent with %d bytes a second", rate)
-	}
+	s.above("the lowest layer is sent", lowRate/8/2, sent("q"))
 	s.do("no picture", func(ctx context.Context) error { return kim.Driver.(driver.Chooser).Choose(ctx, "Lara", -1) })
 	s.below(pace.Stretch(15*time.Second), "nobody sends any layer", lowRate/8/4, sent("q"))
 	s.do("and again", func(ctx context.Context) error {

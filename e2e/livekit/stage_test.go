@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"testing"
@@ -232,9 +233,21 @@ func (s *stage) rate(count func() uint64) uint64 {
 // below waits until a count grows by less than so many bytes per second.
 func (s *stage) below(most time.Duration, what string, limit uint64, count func() uint64) {
 	s.Helper()
+	s.between(most, what, 0, limit, count)
+}
+
+// above waits until a count grows by at least so many bytes per second.
+func (s *stage) above(what string, least uint64, count func() uint64) {
+	s.Helper()
+	s.between(patience, what, least, math.MaxUint64, count)
+}
+
+// between waits for a rate within bounds. Any one second may have a stall in it, or what follows one.
+func (s *stage) between(most time.Duration, what string, least, limit uint64, count func() uint64) {
+	s.Helper()
 	var last uint64
 	took := s.until(most, what, func() error {
-		if last = s.rate(count); last >= limit {
+		if last = s.rate(count); last < least || last >= limit {
 			return fmt.Errorf("%d bytes a second", last)
 		}
 		return nil
