@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/chromedp/cdproto/log"
@@ -44,7 +45,10 @@ func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (*
 		end()
 		os.RemoveAll(profile) //nolint:errcheck // a temporary folder
 	}
-	b.open = func(ctx context.Context, c *console) (driver, error) { return openChromium(first, c) }
+	var tabs atomic.Int32
+	b.open = func(ctx context.Context, c *console) (driver, error) {
+		return openChromium(first, c, cameras[int(tabs.Add(1))%len(cameras)])
+	}
 	if _, err := chromedp.Run(first, chromedp.Evaluate[bool]("true")); err != nil { // it starts
 		b.Close()
 		return nil, fmt.Errorf("start %s: %w", path, err)
@@ -75,7 +79,7 @@ func flags() []chromedp.ExecAllocatorOption {
 		"disable-dev-shm-usage":               true,
 		"disable-background-timer-throttling": true,
 		"disable-renderer-backgrounding":      true,
-		"use-fake-device-for-media-stream":    fmt.Sprintf("fps=%d", fps()),
+		"use-fake-device-for-media-stream":    fmt.Sprintf("fps=%d,device-count=%d", fps(), slices.Max(cameras)+1),
 		"use-fake-ui-for-media-stream":        true,
 		"auto-select-desktop-capture-source":  "Entire screen",
 		"autoplay-policy":                     "no-user-gesture-required",
@@ -96,12 +100,21 @@ func flags() []chromedp.ExecAllocatorOption {
 // takes time.
 func fps() int { return max(10, pace.Thin(15)) }
 
-// plain takes sound as it comes from the microphone: what a browser does against echoes
-// takes a tenth of the time of a meeting, and would take the beeps of others for some.
-const plain = `if (navigator.mediaDevices) {
+// cameras are the numbers of the fake ones that tabs take in turn. A camera has four buffers: when
+// as many busy pages each keep another one, it stops for good. Chromium has ten at most, of which
+// 1 measures depth and 2 sends JPEG.
+var cameras = []int{0, 3, 4, 5, 6, 7, 8, 9}
+
+// devices gives a page the camera of a number, and sound as it comes from the microphone: what a
+// browser does against echoes takes a tenth of the time of a meeting, and would take the beeps of
+// others for some.
+const devices = `if (navigator.mediaDevices) {
 	const get = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 	const audio = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };
-	navigator.mediaDevices.getUserMedia = (wish) => get({ ...wish, audio: wish.audio && audio });
+	navigator.mediaDevices.getUserMedia = async (wish) => {
+		const { deviceId } = (await navigator.mediaDevices.enumerateDevices()).find((d) => d.label === "fake_device_%d");
+		return get({ audio: wish.audio && audio, video: wish.video && { ...wish.video, deviceId: { exact: deviceId } } });
+	};
 }`
 
 // chromiumTab is a tab in a window and a profile of its own.
@@ -110,11 +123,11 @@ type chromiumTab struct {
 	end context.CancelFunc
 }
 
-func openChromium(first context.Context, c *console) (*chromiumTab, error) {
+func openChromium(first context.Context, c *console, camera int) (*chromiumTab, error) {
 	ctx, end := chromedp.NewContext(first, chromedp.WithNewBrowserContext())
 	err := chromedp.Listen(ctx, c.listen) // and it opens
 	if err == nil {
-		_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: plain})
+		_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: fmt.Sprintf(devices, camera)})
 	}
 	if err != nil {
 		end()

@@ -60,11 +60,8 @@ func crowd(t *testing.T, in *shared, n *node.Node, name, dialect string) *guest 
 	return g
 }
 
-// frugal makes a page send five pictures a second, and telephone sound in long packets: for
-// rooms in which more than five people decode each other on one machine.
-//
-// The pictures come from a canvas. All pages share one fake camera, which has four buffers: pages
-// that skip frames each keep another one, and the camera stops for good.
+// frugal makes a page send five pictures of a canvas a second, and telephone sound in long packets:
+// for rooms in which more than five people decode each other on one machine.
 const frugal = `(() => {
 	const get = navigator.mediaDevices.getUserMedia, set = RTCPeerConnection.prototype.setRemoteDescription;
 	navigator.mediaDevices.getUserMedia = async ({ audio }) => {
