@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	protocol "github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 )
@@ -89,10 +89,7 @@ func TestRefused(t *testing.T) {
 	set := settings(server, "there")
 	set.Secret = "this is not the secret of the server"
 	nobody := settings(server, "nobody")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	nobody.URL = "ws://" + l.Addr().String()
-	must(t, l.Close())
+	nobody.URL = "ws://" + vacant.Addr(t)
 	s := newSite(t, "here", set, nobody)
 	s.join("meeting", "Ann")
 	s.until(within(t), "both to fail", func() bool {

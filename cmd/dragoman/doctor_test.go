@@ -15,24 +15,14 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/bridge/notify/smtptest"
 )
-
-// vacant returns an address of this machine at which nobody listens.
-func vacant(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
 
 // healthy is the configuration of a node with which nothing is wrong, by section.
 func healthy(t *testing.T) map[string]string {
 	t.Helper()
-	at := vacant(t)
+	at := vacant.Addr(t)
 	mail, _ := smtptest.Start(t)
 	return map[string]string{
 		"http":     fmt.Sprintf("{listen: '%s', public_url: 'http://%s'}", at, at),
@@ -90,7 +80,7 @@ func TestDoctorFindsFaults(t *testing.T) {
 	if err := os.Chmod(readable, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	taken := vacant(t)
+	taken := vacant.Addr(t)
 	l, err := net.Listen("tcp", taken)
 	if err != nil {
 		t.Fatal(err)
@@ -104,11 +94,11 @@ func TestDoctorFindsFaults(t *testing.T) {
 			c["media"] = "{udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: ['127.0.0.2']}"
 		}, []string{"fail   media.advertise", "127.0.0.2", "correct media.advertise"}},
 		"a proxy that drops Upgrade": {func(c map[string]string) {
-			at := vacant(t)
+			at := vacant.Addr(t)
 			c["http"] = fmt.Sprintf("{listen: '%s', public_url: '%s'}", at, dropping(t, at))
 		}, []string{"fail   http.public_url", "lets no WebSocket through", "Upgrade and Connection"}},
 		"a name that leads elsewhere": {func(c map[string]string) {
-			c["http"] = fmt.Sprintf("{listen: '127.0.0.1:0', public_url: 'http://%s'}", vacant(t))
+			c["http"] = fmt.Sprintf("{listen: '127.0.0.1:0', public_url: 'http://%s'}", vacant.Addr(t))
 		}, []string{"fail   http.public_url", "does not lead here", "correct http.public_url"}},
 		"a closed port of TURN": {func(c map[string]string) {
 			c["media"] = "{udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: ['127.0.0.1'], turn: {udp: '127.0.0.1:0', host: 127.0.0.2}}"

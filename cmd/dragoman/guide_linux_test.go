@@ -14,6 +14,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/dialects/ahoy/client"
 	asn "dragoman/dialects/asn/client"
 )
@@ -52,12 +53,12 @@ func followGuide(t *testing.T, binary string) {
 		script += strings.ReplaceAll(commands, "/etc/", etc+"/")
 	}
 	cert, key := pair(t)
-	https, web, admin := vacant(t), vacant(t), vacant(t)
+	https, web, admin := vacant.Addr(t), vacant.Addr(t), vacant.Addr(t)
 	c := exec.CommandContext(t.Context(), "bash", "-c", script+"turn meeting")
 	c.Env = append(os.Environ(), "etc="+etc, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "SSL_CERT_FILE="+cert,
 		"DRAGOMAN_HTTP_LISTEN="+web, "DRAGOMAN_HTTP_PUBLIC_URL=https://"+https, "DRAGOMAN_ADMIN_LISTEN="+admin, "DRAGOMAN_ADMIN_URL="+admin,
-		"DRAGOMAN_MEDIA_UDP="+vacant(t), "DRAGOMAN_MEDIA_TCP="+vacant(t), "DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1",
-		"DRAGOMAN_MEDIA_TURN_UDP="+vacant(t), "DRAGOMAN_MEDIA_TURN_TCP="+vacant(t), "DRAGOMAN_DATA_DIR="+filepath.Join(etc, "data"))
+		"DRAGOMAN_MEDIA_UDP="+vacant.Addr(t), "DRAGOMAN_MEDIA_TCP="+vacant.Addr(t), "DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1",
+		"DRAGOMAN_MEDIA_TURN_UDP="+vacant.Addr(t), "DRAGOMAN_MEDIA_TURN_TCP="+vacant.Addr(t), "DRAGOMAN_DATA_DIR="+filepath.Join(etc, "data"))
 	stdin, _ := c.StdinPipe()
 	stdout, _ := c.StdoutPipe()
 	if err := c.Start(); err != nil {
@@ -70,7 +71,7 @@ func followGuide(t *testing.T, binary string) {
 		switch lines.Text() {
 		case "turn: nginx":
 			text := strings.ReplaceAll(read(t, etc, "nginx/conf.d/dragoman.conf"), "127.0.0.1:8080", web)
-			runs(t, "nginx", write(t, "nginx.conf", fronts["nginx"].change(text, https, vacant(t), cert, key, etc)), etc, https)
+			runs(t, "nginx", write(t, "nginx.conf", fronts["nginx"].change(text, https, vacant.Addr(t), cert, key, etc)), etc, https)
 			fmt.Fprintln(stdin)
 		case "turn: meeting":
 			meetBehindProxy(t, https, admin)

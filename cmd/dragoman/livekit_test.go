@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cmd/serve"
 	"dragoman/config"
@@ -41,7 +42,7 @@ func TestDoctorAndLiveKit(t *testing.T) {
 		w.WriteHeader(http.StatusUnauthorized)
 	}))
 	defer off.Close()
-	at := vacant(t)
+	at := vacant.Addr(t)
 	contains(t, want(t, exitOK, "doctor", "-c", liveKitNode(t, at, "http://"+at, good)),
 		"livekit[0]", "main (LiveKit 1.", ") answers and takes the key; rooms there: 0", "http://"+at+"/livekit/webhook, once a node runs", "urls: [http://"+at+"/livekit/webhook]")
 	for what, c := range map[string]struct {

@@ -23,6 +23,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/bridge/notify/smtptest"
@@ -347,12 +348,7 @@ func TestHashOfAPassword(t *testing.T) {
 
 func TestRecordAndReplay(t *testing.T) {
 	p := here(t)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := listener.Addr().String()
-	listener.Close()
+	at := vacant.Addr(t)
 	out := filepath.Join(t.TempDir(), "recorded.jsonl")
 	c, log := program(t, "record", "--listen", at, "--upstream", "ws://"+p.Dialects["ahoy"], "--dialect", "ahoy", "--out", out)
 	wait(t, "the recorder", func() bool {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 	asn "dragoman/dialects/asn/client"
@@ -89,8 +90,8 @@ func TestProxies(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			https := vacant(t)
-			file := write(t, name, fronts[proxy].change(strings.ReplaceAll(string(text), "127.0.0.1:8080", p.HTTP), https, vacant(t), cert, key, dir))
+			https := vacant.Addr(t)
+			file := write(t, name, fronts[proxy].change(strings.ReplaceAll(string(text), "127.0.0.1:8080", p.HTTP), https, vacant.Addr(t), cert, key, dir))
 			runs(t, proxy, file, dir, https)
 			d := &websocket.Dialer{
 				NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {

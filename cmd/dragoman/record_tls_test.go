@@ -8,7 +8,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/e2e/transcript/ber"
 )
 
@@ -40,19 +40,15 @@ func TestRecordOldTLSAndOtherBodies(t *testing.T) {
 	}
 	key := write(t, "key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
 	cert := write(t, "cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: old.Certificate().Raw})))
-	l, err := net.Listen("tcp", "127.0.0.19:0") // an address on which no other test takes the port meanwhile
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
+	at := vacant.Addr(t)
 	file := filepath.Join(t.TempDir(), "old.jsonl")
-	recorder, log := program(t, "record", "--listen", l.Addr().String(), "--certificate", cert, "--key", key,
+	recorder, log := program(t, "record", "--listen", at, "--certificate", cert, "--key", key,
 		"--upstream", old.URL, "--ca", cert, "--tls-min", "1.0", "--dialect", "asn", "--out", file)
 	client := old.Client()
 	client.Transport.(*http.Transport).TLSClientConfig.ServerName = "127.0.0.1"
 	for _, path := range []string{"/xml", "/ber", "/other"} {
 		wait(t, "the recorder", func() bool {
-			resp, err := client.Post("https://"+l.Addr().String()+path, "text/plain", bytes.NewReader(nil))
+			resp, err := client.Post("https://"+at+path, "text/plain", bytes.NewReader(nil))
 			if err == nil {
 				io.Copy(io.Discard, resp.Body)
 				resp.Body.Close()

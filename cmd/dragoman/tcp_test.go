@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
@@ -32,13 +33,9 @@ func TestRecordPlainTCP(t *testing.T) {
 		}})
 	}
 	old, fresh := start("asn"), start()
-	l, err := net.Listen("tcp", "127.0.0.18:0") // an address on which no other test takes the port meanwhile
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
+	at := vacant.Addr(t)
 	file := filepath.Join(dir, "proxy.jsonl")
-	recorder, log := program(t, "record", "--listen", l.Addr().String(), "--upstream", "tcp://"+old.Ports().Raw["asn"], "--dialect", "asn", "--out", file)
+	recorder, log := program(t, "record", "--listen", at, "--upstream", "tcp://"+old.Ports().Raw["asn"], "--dialect", "asn", "--out", file)
 
 	login := base64.StdEncoding.EncodeToString([]byte(base64.StdEncoding.EncodeToString([]byte("ann:s3cr3t-word"))))
 	call := json.RawMessage(`{"invoke":{"invokeID":1,"operationID":3500,"argument":{},"authentication":{"auth":{"method":"Basic","authdata":"` + login + `"}}}}`)
@@ -49,7 +46,7 @@ func TestRecordPlainTCP(t *testing.T) {
 	for _, f := range []dialects.Frame{{Data: call}, {Binary: true, Data: packet}} {
 		var c net.Conn
 		wait(t, "the recorder", func() bool {
-			c, err = net.Dial("tcp", l.Addr().String())
+			c, err = net.Dial("tcp", at)
 			return err == nil
 		})
 		defer c.Close()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -10,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/dialects/ahoy/client"
 )
 
@@ -17,12 +17,7 @@ import (
 // that ends by a signal, and returns the files that it has written.
 func recorded(t *testing.T, upstream string, end syscall.Signal) (dir, secrets string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := l.Addr().String()
-	l.Close()
+	at := vacant.Addr(t)
 	dir = t.TempDir()
 	secrets = filepath.Join(t.TempDir(), "secrets")
 	c, log := program(t, "record", "--listen", at, "--upstream", upstream, "--dialect", "ahoy", "--out", filepath.Join(dir, "talk.jsonl"), "--secrets", secrets)

@@ -21,18 +21,8 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest/vacant"
 )
-
-// vacant returns an address of this machine at which nobody listens.
-func vacant(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
 
 // names answers that every name leads to this machine.
 func names(t *testing.T) string {
@@ -100,9 +90,9 @@ func pebble(t *testing.T, asks string) (directory, trusted string) {
 		return name
 	}
 	trusted = save("cert.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	at := vacant(t)
+	at := vacant.Addr(t)
 	settings, err := json.Marshal(map[string]any{"pebble": map[string]any{
-		"listenAddress": at, "managementListenAddress": vacant(t), "certificate": trusted,
+		"listenAddress": at, "managementListenAddress": vacant.Addr(t), "certificate": trusted,
 		"privateKey": save("key.pem", pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: private})),
 		"httpPort":   1, "tlsPort": netip.MustParseAddrPort(asks).Port(),
 	}})
@@ -138,7 +128,7 @@ func pebble(t *testing.T, asks string) (directory, trusted string) {
 func TestCertificateByACME(t *testing.T) {
 	c := free()
 	c.Dev, c.DataDir = false, t.TempDir()
-	c.HTTP.Listen, c.HTTP.PublicURL = vacant(t), "https://meet.example.org"
+	c.HTTP.Listen, c.HTTP.PublicURL = vacant.Addr(t), "https://meet.example.org"
 	c.TLS.Mode = "acme"
 	c.TLS.ACME.Directory, c.TLS.ACME.CAFile = pebble(t, c.HTTP.Listen)
 	s := start(t, c)

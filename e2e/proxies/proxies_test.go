@@ -21,6 +21,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/media/mediatest"
@@ -77,12 +78,7 @@ func debians(t *testing.T) string {
 // front starts a proxy in front of an address, and returns where it listens.
 func front(t *testing.T, program, to string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at, dir := l.Addr().String(), t.TempDir()
-	l.Close()
+	at, dir := vacant.Addr(t), t.TempDir()
 	file := filepath.Join(dir, "conf")
 	args, text := []string{"-c", file, "-p", dir}, fmt.Sprintf(nginx, dir, at, to)
 	if program == "haproxy" {

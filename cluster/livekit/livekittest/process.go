@@ -4,18 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest/vacant"
 )
 
 // process is a server that runs, or has run.
@@ -57,9 +55,11 @@ func try(dir string, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	ports, err := freePorts()
-	if err != nil {
-		return nil, err
+	var ports [3]int // a server that is down for a while gets them again
+	for i := range ports {
+		if ports[i], err = vacant.Port(); err != nil {
+			return nil, err
+		}
 	}
 	p := &process{binary: binary, file: filepath.Join(dir, "livekit.yaml"), addr: fmt.Sprintf("127.0.0.1:%d", ports[0]), udp: ports[1]}
 	text := fmt.Sprintf(configuration, ports[0], ports[1], ports[2], Key, Secret)
@@ -99,36 +99,6 @@ var build = sync.OnceValues(func() (string, error) {
 	}
 	return binary, nil
 })
-
-// freePorts returns ports that nobody has, by TCP or UDP. Nobody is given them who asks for any,
-// so that a server that is down for a while gets its own again.
-func freePorts() (all [3]int, err error) {
-	const first, tries = 10_000, 1000
-	for i := range all {
-		for range tries {
-			all[i] = first + rand.IntN(first)
-			if err = free(all[i]); err == nil && !slices.Contains(all[:i], all[i]) {
-				break
-			}
-		}
-	}
-	return all, err
-}
-
-// free reports why a port cannot be had.
-func free(port int) error {
-	at := fmt.Sprintf("127.0.0.1:%d", port)
-	l, err := net.Listen("tcp", at)
-	if err != nil {
-		return err
-	}
-	defer l.Close()
-	c, err := net.ListenPacket("udp", at)
-	if err != nil {
-		return err
-	}
-	return c.Close()
-}
 
 // errEnded is why a server does not answer that has given up.
 var errEnded = errors.New("LiveKit has ended")

@@ -1,0 +1,59 @@
+// Package vacant finds ports for programs that tests start later, or for nobody to listen on.
+//
+// A port that was got by listening on 0 and closing will not do: the kernel gives it to the next
+// listener or connection that asks for any.
+package vacant
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"sync/atomic"
+	"testing"
+)
+
+// The ports are below those that systems hand out (from 32768), and below LiveKit's relays.
+const first, count = 10_000, 10_000
+
+//nolint:gochecknoglobals // ports are the machine's
+var (
+	start = rand.IntN(count) // so that processes side by side are far apart
+	tried atomic.Int64
+)
+
+// Port returns a port of 127.0.0.1 that nobody has, by TCP or UDP, and another one each time.
+func Port() (port int, err error) {
+	for range count {
+		port = first + (start+int(tried.Add(1)))%count
+		if err = free(port); err == nil {
+			break
+		}
+	}
+	return port, err
+}
+
+// Addr returns 127.0.0.1 with such a port.
+func Addr(t testing.TB) string {
+	t.Helper()
+	port, err := Port()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return addr(port)
+}
+
+func addr(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
+
+// free reports why a port cannot be had.
+func free(port int) error {
+	l, err := net.Listen("tcp", addr(port))
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	c, err := net.ListenPacket("udp", addr(port))
+	if err != nil {
+		return err
+	}
+	return c.Close()
+}
