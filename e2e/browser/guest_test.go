@@ -204,7 +204,7 @@ func (g *guest) wait(what string, met func(s stats) error) (stats, error) {
 	g.Helper()
 	ctx, cancel := context.WithTimeout(g.Context(), patience)
 	defer cancel()
-	var err error
+	err := errors.New("the page does not answer")
 	begin := time.Now()
 	for {
 		asked := time.Now()

@@ -2,6 +2,7 @@
 // its sockets and connections lead nowhere then, and it may take half a minute until they
 // say so.
 
+import { statsOf } from "./measure.js";
 import { answers } from "./returning.js";
 
 const LOOK = 700; // ms in which something comes by a connection that works
@@ -13,7 +14,7 @@ const pause = (ms) => new Promise((r) => setTimeout(r, ms));
 function received(pcs) {
   return Promise.all(pcs.map(async (pc) => {
     let bytes = 0;
-    for (const s of (await pc.getStats()).values()) if (s.type === "transport") bytes += s.bytesReceived;
+    for (const s of (await statsOf(pc)).values()) if (s.type === "transport") bytes += s.bytesReceived;
     return bytes;
   }));
 }

@@ -71,3 +71,12 @@ test("after a moment without a network, a silent connection is not waited for", 
     assert.equal(m.times, times, state);
   }
 });
+
+test("a connection that is closed and never gives its numbers holds nothing up", async () => {
+  const pc = { connectionState: "closed", getStats: () => new Promise(() => {}) };
+  let joined = { connections: () => [{ pc }], moved: () => { joined = null; } };
+  const network = new Network(() => joined, 1);
+  globalThis.fetch = async () => ({ ok: true });
+  await network.check(false);
+  assert.equal(network.busy, false);
+});
