@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"runtime"
 	"time"
 )
 
@@ -83,7 +82,7 @@ func (l *loop) run() {
 		}
 		l.batch.finish()
 		if turn.over(now, l.in.n) {
-			runtime.Gosched()
+			yield()
 		}
 	}
 	l.p.cfg.Log.Error("gave up reading the media port")

@@ -105,6 +105,7 @@ func start(cfg Config, reach *Reach, devices []device) *Port {
 	for i, d := range devices {
 		p.loops = append(p.loops, newLoop(p, i, d))
 	}
+	allowThreads(len(p.loops))
 	for _, l := range p.loops {
 		p.wg.Go(l.run)
 	}
@@ -155,6 +156,7 @@ func (p *Port) Close() error {
 		errs = append(errs, l.dev.close())
 	}
 	p.wg.Wait()
+	allowThreads(-len(p.loops))
 	return errors.Join(errs...)
 }
 

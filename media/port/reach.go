@@ -52,7 +52,7 @@ func (r *Reach) Offered() (all []netip.AddrPort) {
 	if !at.IsUnspecified() && !r.Here {
 		return all
 	}
-	for _, a := range addresses() {
+	for _, a := range r.addresses() {
 		switch {
 		case a.Is6() && at.Is4():
 		case r.Here && (a.IsLoopback() || a.Is4() != at.Is4()):
@@ -79,12 +79,17 @@ func (r *Reach) Admits(host netip.Addr) bool {
 	if r == nil || !r.Here || host.IsLoopback() {
 		return true
 	}
+	return slices.Contains(r.addresses(), host)
+}
+
+// addresses returns those of the machine, and asks the kernel only now and then.
+func (r *Reach) addresses() []netip.Addr {
 	m := r.known.Load()
 	if m == nil || time.Since(m.at) > machineFresh {
 		m = &machine{at: time.Now(), all: addresses()}
 		r.known.Store(m)
 	}
-	return slices.Contains(m.all, host)
+	return m.all
 }
 
 // Listen opens a socket for an address, "host:port". Where that is a loopback address and

@@ -1,17 +1,30 @@
 package port
 
-import "time"
+import (
+	"time"
+	_ "unsafe" // for go:linkname
+)
+
+// yield begins a new turn on the same thread. runtime.Gosched wakes another one each time, which
+// costs as much as forwarding ten packets. Go keeps this function for callers like us
+// (go.dev/issue/67401).
+//
+//go:linkname yield runtime.goyield
+func yield()
 
 const (
-	// yieldEvery is how often a loop asks Go's scheduler for its turn. It waits in the kernel,
+	// longestTurn is after how long a loop has to yield to Go's scheduler. It waits in the kernel,
 	// which the scheduler takes for one long turn. After 10 ms of that (forcePreemptNS) a monitor
 	// thread takes the turn away, and then wakes fifty times in a row to look for more.
-	yieldEvery = int64(8 * time.Millisecond)
-	// denseGap is the mean time between reads below which packets wake a loop often enough.
-	// A read with a time limit costs a system call more.
-	denseGap = int64(500 * time.Microsecond)
+	longestTurn = int64(9500 * time.Microsecond)
+	// shortestTurn is after how long it yields if it is awake anyway, so as not to be woken for it.
+	shortestTurn = int64(time.Millisecond)
+	// denseGap is the longest time between reads with which packets wake a loop often enough, if
+	// there was no longer one for denseAfter. A read with a time limit costs a system call more.
+	denseGap   = int64(6 * time.Millisecond)
+	denseAfter = int64(100 * time.Millisecond)
 	// idleAfter is after how long without a packet a loop waits without a limit.
-	idleAfter = int64(100 * time.Millisecond)
+	idleAfter = int64(300 * time.Millisecond)
 )
 
 // turns says when a loop yields to the scheduler, and how long it may wait for packets so as not
@@ -20,17 +33,18 @@ type turns struct {
 	now     int64 // when the last read ended
 	yielded int64
 	heard   int64 // when the last packet came; 0: never
-	gap     int64 // moving mean of the time between reads that brought packets
+	paused  int64 // when a packet last came after more than denseGap
 }
 
 // over takes a read of n packets, and reports whether the loop has to yield.
 func (t *turns) over(now int64, n int) bool {
 	if t.now = now; n > 0 {
-		const parts = 8
-		t.gap += (min(now-t.heard, yieldEvery) - t.gap) / parts
+		if now-t.heard > denseGap {
+			t.paused = now
+		}
 		t.heard = now
 	}
-	if now-t.yielded < yieldEvery {
+	if now-t.yielded < shortestTurn {
 		return false
 	}
 	t.yielded = now
@@ -39,8 +53,8 @@ func (t *turns) over(now int64, n int) bool {
 
 // wait returns how long the next read may wait; 0: until a packet comes.
 func (t *turns) wait() time.Duration {
-	if t.gap < denseGap || t.now-t.heard > idleAfter {
+	if t.heard-t.paused > denseAfter || t.now-t.heard > idleAfter {
 		return 0
 	}
-	return time.Duration(t.yielded + yieldEvery - t.now)
+	return time.Duration(t.yielded + longestTurn - t.now)
 }

@@ -44,7 +44,7 @@ func TestTurnsAreShort(t *testing.T) {
 		if dense := int64(step) < denseGap; dense != (limited == 0) {
 			t.Errorf("a packet every %s: %d reads have a time limit", step, limited)
 		}
-		if int64(wakes) > idleAfter+yieldEvery {
+		if int64(wakes) > idleAfter+longestTurn {
 			t.Errorf("a packet every %s: the loop wakes for %s after the last one", step, wakes)
 		}
 	}

@@ -34,7 +34,7 @@ var slowness = sync.OnceValue(func() float64 {
 	for range rounds {
 		begin := time.Now()
 		var all sync.WaitGroup
-		for range runtime.GOMAXPROCS(0) {
+		for range processors {
 			all.Go(work)
 		}
 		all.Wait()
@@ -43,6 +43,9 @@ var slowness = sync.OnceValue(func() float64 {
 	slices.Sort(took)
 	return min(max(float64(took[rounds/2])/float64(quick), 1), 4)
 })
+
+// processors is read before a media port adds the threads of its loops.
+var processors = runtime.GOMAXPROCS(0)
 
 // work touches memory, which is what the race detector makes slow.
 func work() {
