@@ -25,8 +25,11 @@ const (
 	full      = blockSize / pageSize
 	// most is how many blocks are looked at in one pass. A block that has to be copied
 	// takes half a millisecond, one that is as it should be a few microseconds.
-	most  = 128
-	every = 5 * time.Second
+	most = 128
+	// fewest is how many blocks a heap must have. In a smaller one the TLB has room for what packets
+	// touch, and copying would cost more than it saves.
+	fewest = 16
+	every  = 5 * time.Second
 )
 
 // errNever says that this system has no such pages, or is not to use them.
@@ -55,7 +58,7 @@ type pass struct{ next uintptr }
 // and returns how many of them are large pages now.
 func (p *pass) run() (large int, err error) {
 	blocks, err := heap()
-	if err != nil {
+	if err != nil || len(blocks) < fewest {
 		return 0, err
 	}
 	from, dense := 0, dense()
