@@ -1,5 +1,5 @@
 // Package media is the bridge's SFU. It implements bridge.Media, with Pion for ICE, DTLS
-// and SCTP.
+// and SCTP (internal/transport).
 //
 // An Engine has the sockets and the publications of this node. Packets enter through a
 // peer (a client's PeerConnection), a Relay (another node) or an Inlet (a program). Each

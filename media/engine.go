@@ -122,12 +122,16 @@ func (e *Engine) removePeer(p *peer) {
 
 // NewRelay opens one end of a relay. It returns when the addresses to offer are known.
 func (e *Engine) NewRelay(ctx context.Context, cfg RelayConfig) (*Relay, error) {
-	r, err := newRelay(ctx, &e.shared, cfg, e.removeRelay)
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	r, err := newRelay(&e.shared, cfg, e.removeRelay)
 	if err != nil {
 		return nil, err
 	}
 	if err := e.register(func() { e.relays[r] = true }); err != nil {
-		return nil, errors.Join(err, r.ice.Close())
+		r.transport.Close()
+		return nil, err
 	}
 	return r, nil
 }

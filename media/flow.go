@@ -49,18 +49,18 @@ type flow struct {
 	arriving           sync.Mutex // one packet comes in at a time; contended only while keys are made
 	routes             atomic.Pointer[routes]
 	packetsIn, bytesIn atomic.Uint64
-	lastSink           *sink            // saves the lookup in sinks; guarded by arriving
-	burst              forward.Burst    // received and not yet forwarded; guarded by arriving
-	sinks              map[uint32]*sink // by SSRC, for packets from the link; guarded by arriving
+	lastSink           *sink         // saves the lookup in sinks; guarded by arriving
+	burst              forward.Burst // received and not yet forwarded; guarded by arriving
+	arrivals           arrivals
+	sinks              map[uint32]*sink // by SSRC; guarded by arriving
 
 	flowConfig
-	link        *secure.Link // nil: Pion encrypts, or there is no network
-	clock       forward.Clock
-	ins         atomic.Pointer[[]*receiver]
-	outs        atomic.Pointer[[]*sender]
-	connected   atomic.Bool
-	maxBitrate  atomic.Int64 // of each incoming video, in bit/s, as REMB announces it
-	pionBuffers atomic.Int64 // how many are open
+	link       *secure.Link // nil: there is no network
+	clock      forward.Clock
+	ins        atomic.Pointer[[]*receiver]
+	outs       atomic.Pointer[[]*sender]
+	connected  atomic.Bool
+	maxBitrate atomic.Int64 // of each incoming video, in bit/s, as REMB announces it
 
 	due                 forward.Due
 	reportSoon          atomic.Bool // send a receiver report at the next tick
@@ -68,17 +68,27 @@ type flow struct {
 	forged, replayed    atomic.Uint64 // SRTP
 	roundTrip           atomic.Int64  // ns, from the latest reception report
 
-	arrivals struct {
-		sync.Mutex
-		recorder *twcc.Recorder
-		any      bool // since the last feedback
-		video    bool // among them
-	}
 	capacity capacity
 
 	// Used only by the ticker.
-	nacks []uint16
-	ticks uint64
+	nacks    []uint16
+	ticks    uint64
+	recorder *twcc.Recorder // nil: nothing has come with a transport-wide number
+	recorded []arrival      // room for the next arrivals
+}
+
+// arrivals are the packets with transport-wide numbers since the last feedback. They are only
+// listed when they come: the recorder's state would be cold each time.
+type arrivals struct {
+	sync.Mutex
+	list  []arrival
+	video bool // among them
+}
+
+type arrival struct {
+	at   int64
+	ssrc uint32
+	seq  uint16
 }
 
 // capacity is how much a client can take.
@@ -98,7 +108,6 @@ func (f *flow) init(cfg flowConfig) {
 	f.flowConfig = cfg
 	f.sinks = map[uint32]*sink{}
 	f.setTracks(nil, nil)
-	f.arrivals.recorder = twcc.NewRecorder(cfg.ssrc)
 	f.capacity.estimator = estimate.New()
 }
 

@@ -10,12 +10,19 @@ import (
 	"dragoman/media/estimate"
 )
 
+// maxArrivals is how many packets wait for feedback, a tenth of a second of some 500 Mbit/s. The
+// sender takes further ones for lost.
+const maxArrivals = 8192
+
 // arrived notes a packet for transport-wide feedback.
 func (f *flow) arrived(ssrc uint32, seq uint16, sound bool, now int64) {
-	f.arrivals.Lock()
-	defer f.arrivals.Unlock()
-	f.arrivals.recorder.Record(ssrc, seq, now/int64(time.Microsecond))
-	f.arrivals.any, f.arrivals.video = true, f.arrivals.video || !sound
+	a := &f.arrivals
+	a.Lock()
+	defer a.Unlock()
+	if len(a.list) < maxArrivals {
+		a.list = append(a.list, arrival{now, ssrc, seq})
+	}
+	a.video = a.video || !sound
 }
 
 // handleForSSRC acts on what a packet says of one SSRC. via is forward.Arrival.Out of what
@@ -118,9 +125,8 @@ func (f *flow) out(ssrc uint32) *sender {
 	return nil
 }
 
-// readRTCP takes a compound packet, for one SSRC or for all that it concerns. What is
-// repeated is sent via forward.Arrival.Out.
-func (f *flow) readRTCP(b []byte, only *uint32, via any) {
+// readRTCP takes a compound packet. What is repeated is sent via forward.Arrival.Out.
+func (f *flow) readRTCP(b []byte, via any) {
 	const header = 4
 	for len(b) >= header {
 		n := header + header*int(binary.BigEndian.Uint16(b[2:]))
@@ -130,7 +136,7 @@ func (f *flow) readRTCP(b []byte, only *uint32, via any) {
 		if one := b[:n]; estimate.IsFeedback(one) {
 			f.handleTWCC(one)
 		} else {
-			f.handleRTCP(one, only, via)
+			f.handleRTCP(one, via)
 		}
 		b = b[n:]
 	}
@@ -139,8 +145,7 @@ func (f *flow) readRTCP(b []byte, only *uint32, via any) {
 	}
 }
 
-// handleTWCC takes transport-wide feedback. Where it comes several times, once for each SSRC in
-// a compound packet, only the first tells anything.
+// handleTWCC takes transport-wide feedback.
 func (f *flow) handleTWCC(b []byte) {
 	f.capacity.Lock()
 	defer f.capacity.Unlock()
@@ -150,7 +155,7 @@ func (f *flow) handleTWCC(b []byte) {
 }
 
 // handleRTCP takes one packet of a compound one.
-func (f *flow) handleRTCP(b []byte, only *uint32, via any) {
+func (f *flow) handleRTCP(b []byte, via any) {
 	packets, err := rtcp.Unmarshal(b)
 	if err != nil {
 		f.malformed.Add(1)
@@ -159,7 +164,7 @@ func (f *flow) handleRTCP(b []byte, only *uint32, via any) {
 	for _, packet := range packets {
 		ssrcs := packet.DestinationSSRC()
 		for i, ssrc := range ssrcs {
-			if only != nil && *only != ssrc || slices.Contains(ssrcs[:i], ssrc) {
+			if slices.Contains(ssrcs[:i], ssrc) {
 				continue
 			}
 			f.handleForSSRC(ssrc, packet, via)

@@ -3,9 +3,6 @@ package media
 import (
 	"encoding/binary"
 	"errors"
-	"io"
-
-	"github.com/pion/transport/v4/packetio"
 
 	"dragoman/media/forward"
 	"dragoman/media/internal/secure"
@@ -13,45 +10,8 @@ import (
 	"dragoman/media/srtp"
 )
 
-// Pion gives each SSRC a buffer that it writes decrypted packets to, and lets us
-// make the buffer. Ours passes each packet on at once, in the goroutine that
-// decrypts: one for the RTP of a connection, and one for its RTCP. So there is no
-// queue, and no goroutine for each track. A link does without Pion here.
-
-// maxSinks is how many SSRCs a client may use, for RTP and for RTCP; those that
-// we send on do not count. What comes on more is dropped.
-const maxSinks = 256
-
-// pionBuffer makes the buffer for an SSRC. Pion calls it from different goroutines.
-func (f *flow) pionBuffer(kind packetio.BufferPacketType, ssrc uint32) io.ReadWriteCloser {
-	rtcp := kind == packetio.RTCPBufferPacket
-	ours := rtcp && f.out(ssrc) != nil
-	if f.pionBuffers.Add(1) > maxSinks && !ours {
-		f.pionBuffers.Add(-1)
-		return discard{}
-	}
-	if rtcp {
-		return &rtcpSink{flow: f, ssrc: ssrc}
-	}
-	return &sink{flow: f, ssrc: ssrc}
-}
-
-// discard is a buffer that nothing comes out of. All of ours are, because Pion
-// does not have to read.
-type discard struct{}
-
-// Read implements io.Reader.
-func (discard) Read([]byte) (int, error) { return 0, io.EOF }
-
-// Write implements io.Writer.
-func (discard) Write(b []byte) (int, error) { return len(b), nil }
-
-// Close implements io.Closer.
-func (discard) Close() error { return nil }
-
 // sink takes the RTP of one SSRC.
 type sink struct {
-	discard
 	flow *flow
 	ssrc uint32
 
@@ -68,25 +28,6 @@ type sink struct {
 	stream    *stream
 	route     *route
 	rid       string
-}
-
-// Close implements io.Closer.
-func (s *sink) Close() error {
-	s.flow.pionBuffers.Add(-1)
-	return nil
-}
-
-// Write takes a packet from Pion.
-func (s *sink) Write(b []byte) (int, error) {
-	var h forward.Header
-	if h.Parse(b) != nil {
-		s.flow.malformed.Add(1)
-		return len(b), nil
-	}
-	s.flow.arriving.Lock()
-	defer s.flow.arriving.Unlock()
-	s.take(&h, len(b), s.flow.now(), nil)
-	return len(b), nil
 }
 
 // take takes a packet of size bytes. The flow's arriving is held. What is to be
@@ -244,26 +185,6 @@ func ridOf(r *routes, in *route, h *forward.Header) string {
 	return string(h.Extension(id))
 }
 
-// rtcpSink takes the RTCP that concerns one SSRC: theirs in a sender's report,
-// ours in all feedback.
-type rtcpSink struct {
-	discard
-	flow *flow
-	ssrc uint32
-}
-
-// Close implements io.Closer.
-func (c *rtcpSink) Close() error {
-	c.flow.pionBuffers.Add(-1)
-	return nil
-}
-
-// Write takes a packet. One that concerns several SSRCs comes once for each.
-func (c *rtcpSink) Write(b []byte) (int, error) {
-	c.flow.readRTCP(b, &c.ssrc, nil)
-	return len(b), nil
-}
-
 // Rejected implements secure.Receiver.
 func (f *flow) Rejected(err error) {
 	switch {
@@ -297,10 +218,10 @@ func (f *flow) ReceiveRTP(b []byte, now int64, out *port.Batch) {
 // ReceiveRTCP implements secure.Receiver.
 func (f *flow) ReceiveRTCP(b []byte, out *port.Batch) {
 	if out == nil {
-		f.readRTCP(b, nil, nil) // a nil *port.Batch would not be a nil interface
+		f.readRTCP(b, nil) // a nil *port.Batch would not be a nil interface
 		return
 	}
-	f.readRTCP(b, nil, out)
+	f.readRTCP(b, out)
 }
 
 // openLink gives the flow a link of its own. p is nil on the portable engine.

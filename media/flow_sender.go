@@ -13,25 +13,25 @@ import (
 	"dragoman/media/sdp"
 )
 
-// sender is one outgoing track. It implements webrtc.TrackLocal.
+// sender is one outgoing track.
 type sender struct {
-	flow       *flow
-	kind       webrtc.RTPCodecType
-	stream, id string // never change: Pion and the ticker read them at any time
-	down       *forward.Down
-	repair     uint32 // SSRC of retransmissions; 0: none
-	writer     secure.Writer
-	track      *forward.Track // nil: carries nothing
-	up         bool           // live has been told the down
-	named      bool           // its tracks have streams of their own
-	spent      bool           // such a track has ended: the next needs another sender
-	missed     bool           // a mismatch has been told
-	starved    bool           // a pause for want of bandwidth has been told
-	sub        layer.Subscription
+	flow    *flow
+	kind    webrtc.RTPCodecType
+	stream  string // never changes: the ticker reads it at any time
+	down    *forward.Down
+	repair  uint32 // SSRC of retransmissions; 0: none
+	writer  secure.Writer
+	track   *forward.Track // nil: carries nothing
+	up      bool           // live has been told the down
+	named   bool           // its tracks have streams of their own
+	spent   bool           // such a track has ended: the next needs another sender
+	missed  bool           // a mismatch has been told
+	starved bool           // a pause for want of bandwidth has been told
+	sub     layer.Subscription
 }
 
 func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
-	return &sender{flow: f, kind: kind, stream: stream, id: stream + "-" + kind.String()}
+	return &sender{flow: f, kind: kind, stream: stream}
 }
 
 // pausedBy reports whether a wish is for nothing of this track.
@@ -39,7 +39,7 @@ func (o *sender) pausedBy(w bridge.LayerWish) bool {
 	return o.kind == video && w.NoMore || o.kind == audio && w.Silent
 }
 
-// begin makes the stream with the SSRCs that Pion has chosen, for packets and for
+// begin makes the stream with its SSRCs, for packets and for
 // retransmissions, of which there may be none.
 func (o *sender) begin(ssrc, repair uint32) {
 	cfg := forward.DownConfig{SSRC: ssrc, Rate: 48000, Sound: o.kind == audio, Writer: &o.writer, Exact: !o.flow.client, Due: &o.flow.due}
@@ -117,34 +117,6 @@ func (o *sender) setNegotiated(a negotiatedLine, now int64) {
 	if o.track != nil {
 		o.track.Update(now)
 	}
-}
-
-// ID implements webrtc.TrackLocal.
-func (o *sender) ID() string { return o.id }
-
-// RID implements webrtc.TrackLocal.
-func (o *sender) RID() string { return "" }
-
-// StreamID implements webrtc.TrackLocal.
-func (o *sender) StreamID() string { return o.stream }
-
-// Kind implements webrtc.TrackLocal.
-func (o *sender) Kind() webrtc.RTPCodecType { return o.kind }
-
-// Bind implements webrtc.TrackLocal. Which payload type is used depends on what
-// is forwarded, so the answer is of no consequence.
-func (o *sender) Bind(c webrtc.TrackLocalContext) (webrtc.RTPCodecParameters, error) {
-	o.writer.Bind(c.WriteStream())
-	if all := c.CodecParameters(); len(all) > 0 {
-		return all[0], nil
-	}
-	return webrtc.RTPCodecParameters{}, nil
-}
-
-// Unbind implements webrtc.TrackLocal.
-func (o *sender) Unbind(webrtc.TrackLocalContext) error {
-	o.writer.Bind(nil)
-	return nil
 }
 
 // hasTWCC reports whether transport-wide feedback was negotiated.

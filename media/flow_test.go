@@ -134,13 +134,13 @@ func TestSenderIsNotRenamed(t *testing.T) {
 	p := &peer{}
 	l := &line{kind: audio, out: newSender(&p.flow, audio, "first")}
 	p.attach(l, &send{o: bridge.SendOptions{Streams: [2]string{bridge.Audio: "second"}}})
-	if l.out.StreamID() != "first" || !l.out.spent {
-		t.Errorf("the sender is %q, to be replaced: %t", l.out.StreamID(), l.out.spent)
+	if l.out.stream != "first" || !l.out.spent {
+		t.Errorf("the sender is %q, to be replaced: %t", l.out.stream, l.out.spent)
 	}
 }
 
 func TestFeedbackOfSoundAloneIsRarer(t *testing.T) {
-	for sound, want := range map[bool]int{false: 10, true: 5} {
+	for sound, want := range map[bool]int{false: 10, true: 1} {
 		f, _ := newTestFlow()
 		for seq := range uint16(everySecond) {
 			f.arrived(testSSRC, seq, sound, f.at)

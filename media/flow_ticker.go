@@ -3,6 +3,7 @@ package media
 import (
 	"time"
 
+	"github.com/pion/interceptor/pkg/twcc"
 	"github.com/pion/rtcp"
 
 	"dragoman/media/internal/codec"
@@ -14,7 +15,7 @@ func (f *flow) tick(now int64) {
 	f.ticks++
 	n := f.ticks
 	if n%everyFifth == 0 {
-		f.sendTWCC(n%everyTenth == 0)
+		f.sendTWCC(n%everySecond == 0)
 	}
 	if !f.due.Take() && n%everyTenth != 0 {
 		return
@@ -66,14 +67,22 @@ func (f *flow) sendNACKs(now int64) {
 // sendTWCC says when packets arrived. Sound alone waits until it is due: feedback ten times a
 // second would be a sixth of all packets of a room of two voices.
 func (f *flow) sendTWCC(soundDue bool) {
-	f.arrivals.Lock()
-	var packets []rtcp.Packet
-	if f.arrivals.video || f.arrivals.any && soundDue {
-		packets = f.arrivals.recorder.BuildFeedbackPacket()
-		f.arrivals.any, f.arrivals.video = false, false
+	a := &f.arrivals
+	a.Lock()
+	list := a.list
+	if len(list) == 0 || !a.video && !soundDue {
+		a.Unlock()
+		return
 	}
-	f.arrivals.Unlock()
-	for _, packet := range packets {
+	a.list, a.video = f.recorded[:0], false
+	a.Unlock()
+	if f.recorded = list; f.recorder == nil {
+		f.recorder = twcc.NewRecorder(f.ssrc)
+	}
+	for _, p := range list {
+		f.recorder.Record(p.ssrc, p.seq, p.at/int64(time.Microsecond))
+	}
+	for _, packet := range f.recorder.BuildFeedbackPacket() {
 		f.writeRTCP(packet)
 	}
 }

@@ -46,13 +46,9 @@ func TestPaths(t *testing.T) {
 			must(t, d.WaitAudio(ctx, ""))
 			must(t, c.WaitBitrate(ctx, 10_000_000)) // RTCP
 			clean(t, "video", d.Stats()[id.String()+"/video"])
-			want := x.path
-			if engineUnderTest == "portable" {
-				want = ""
-			}
 			for _, p := range e.PeerStats() {
-				if p.Path != want {
-					t.Errorf("a peer's packets take %q, not %q", p.Path, want)
+				if p.Path != x.path {
+					t.Errorf("a peer's packets take %q, not %q", p.Path, x.path)
 				}
 			}
 			if d := e.Stats().Dropped; d.Forged+d.Replayed+d.Malformed > 0 {

@@ -13,53 +13,80 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
+	"dragoman/media/internal/transport"
+	"dragoman/media/sdp"
 )
 
-// peer is one PeerConnection. It implements bridge.Peer.
+// peer is our end of a client's PeerConnection. It implements bridge.Peer.
 type peer struct {
 	flow flow
 
-	e       *shared
-	cfg     bridge.PeerConfig
-	log     *slog.Logger
-	pc      *webrtc.PeerConnection
-	api     *webrtc.API
-	events  *mailbox
-	onClose func(*peer)
-	quit    chan struct{}
-	done    chan struct{} // closed after Close
+	e         *shared
+	cfg       bridge.PeerConfig
+	log       *slog.Logger
+	identity  *transport.Identity
+	transport *transport.Transport
+	events    *mailbox
+	onClose   func(*peer)
+	done      chan struct{} // closed after Close
 
-	channels channels
-	roaming  roaming
+	roaming roaming
 
 	// Held by one method that negotiates or claims, so that they follow each other.
 	// Taken before mu.
 	turn       sync.Mutex
 	candidates candidates
-	dtlsClient bool // we are the DTLS client, because the client insists
+	session    session
+	codecs     *codec.Catalog
+	channels   *transport.Channels // nil: none were agreed on
 
 	mu        sync.Mutex // guards what follows
 	closed    bool
 	state     bridge.PeerState
-	deadline  int64 // when the transport must be up; 0: no hurry
-	begun     int64 // when both sides could begin to find a way
-	stuck     bool  // they take long
-	offer     string
-	offering  bool // an offer waits for its answer
-	agreed    bool // a negotiation has been completed …
-	weOffered bool // … and we had offered
+	deadline  int64  // when the transport must be up; 0: no hurry
+	begun     int64  // when both sides could begin to find a way
+	stuck     bool   // they take long
+	agreed    bool   // a negotiation has been completed …
+	weOffered bool   // … and we had offered
+	mixed     bool   // the client takes header extensions of both sizes
+	slots     []slot // the m-lines of the last description, in its order
 	lines     []*line
 	receives  []*receive
 	sends     []*send
 	viewer    *viewer // nil: no video is sent
-	replaced  int     // senders; see reuse
+	replaced  int     // senders; see maxReplaced
+}
+
+// session is what the descriptions of a peer have in common.
+type session struct {
+	id, version     uint64 // of ours
+	offer           *offer // waits for its answer; nil: none does
+	ufrag, password string // the client's; empty: it has not described a transport
+	dtlsClient      bool   // we are, because the client insists
+}
+
+// offer is one of ours, as it was sent and by meaning.
+type offer struct {
+	text  string
+	lines sdp.Summary
+}
+
+// slot is the place of an m-line.
+type slot struct {
+	mid  string
+	line *line // nil: neither sound nor picture
+	data bool  // it carries data channels; if neither this nor a line, it is rejected
 }
 
 // line is an m-line of sound or picture.
 type line struct {
 	kind webrtc.RTPCodecType
 	mid  string // empty until it was offered
-	tr   *webrtc.RTPTransceiver
+
+	formats  codec.Set // that an offer may have; 0: any
+	layers   []sdp.RID // that the client has offered to send
+	rejected bool      // by either side, in the last negotiation
 
 	in       *receiver // nil: nothing has come in here
 	receive  *receive  // who claims what comes in; nil: nobody
@@ -130,19 +157,19 @@ func (p *peer) isClosed() bool {
 	return p.closed
 }
 
-// states is what Pion's states are to a dialect.
-var states = map[webrtc.PeerConnectionState]bridge.PeerState{
-	webrtc.PeerConnectionStateConnected:    bridge.PeerConnected,
-	webrtc.PeerConnectionStateDisconnected: bridge.PeerDisconnected,
-	webrtc.PeerConnectionStateFailed:       bridge.PeerFailed,
-	webrtc.PeerConnectionStateClosed:       bridge.PeerClosed,
+// states is what a transport's states are to a dialect.
+var states = map[transport.State]bridge.PeerState{
+	transport.Connected:    bridge.PeerConnected,
+	transport.Disconnected: bridge.PeerDisconnected,
+	transport.Failed:       bridge.PeerFailed,
+	transport.Closed:       bridge.PeerClosed,
 }
 
-// onStateChange tells what has become of the connection. Pion calls it from a new
-// goroutine each time, so it looks at what is true now.
+// onStateChange tells what has become of the connection. Several goroutines call it, so it looks
+// at what is true now.
 func (p *peer) onStateChange() {
 	p.mu.Lock()
-	s, ok := states[p.pc.ConnectionState()]
+	s, ok := states[p.transport.State()]
 	if !ok || s == p.state || p.closed || p.state == bridge.PeerFailed || p.state == bridge.PeerClosed {
 		p.mu.Unlock()
 		return
@@ -161,6 +188,9 @@ func (p *peer) setState(s bridge.PeerState) {
 	}
 	p.flow.connected.Store(up || s == bridge.PeerDisconnected)
 	p.log.Info("peer changed", "state", stateNames[s])
+	if err := p.transport.Err(); err != nil {
+		p.log.Info("the transport has failed", "error", err)
+	}
 	p.events.enqueue(bridge.PeerChanged{Peer: p.cfg.ID, State: s})
 }
 
@@ -185,29 +215,15 @@ func (p *peer) update() {
 }
 
 // sendRTCP implements flowOwner.
-func (p *peer) sendRTCP(packets []rtcp.Packet) {
-	if p.flow.link.Active() {
-		p.flow.link.WriteRTCP(packets)
-		return
-	}
-	_ = p.pc.WriteRTCP(packets)
-}
+func (p *peer) sendRTCP(packets []rtcp.Packet) { p.flow.link.WriteRTCP(packets) }
 
 // requestKeyFrame implements flowOwner.
 func (*peer) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyRequest(l) }
 
 // candidates are those of the client. They are guarded by the peer's turn.
 type candidates struct {
-	early  []string // that came before the description
-	taken  int
-	remote bool // there is a description
-}
-
-// channels are the data channels of a peer, by label. Of two with the same label
-// the newer one that is open is used.
-type channels struct {
-	mu   sync.Mutex
-	list []*webrtc.DataChannel
+	early []string // that came before the description
+	taken int
 }
 
 // roaming follows a client whose address changes during a connection, after a NAT rebinding

@@ -12,8 +12,7 @@ import (
 // allocate shares what the client can take among what is sent to it. The lock is
 // held.
 func (p *peer) allocate(now int64) {
-	var subs []*layer.Subscription
-	var outs []*sender
+	subs, outs := make([]*layer.Subscription, 0, 4), make([]*sender, 0, 4) // as a rule on the stack
 	var sent uint64
 	var choices []forward.Choice // of one line after another
 	spare := p.flow.history(false) != nil

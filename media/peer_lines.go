@@ -2,9 +2,10 @@ package media
 
 import (
 	"cmp"
-	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/pion/webrtc/v4"
 
@@ -34,7 +35,11 @@ func (p *peer) plan() error {
 			}
 		}
 	}
-	return p.transceivers()
+	if err := p.addSenders(); err != nil {
+		return err
+	}
+	p.addSlots()
+	return nil
 }
 
 func (p *peer) planReceive(r *receive, n *need) {
@@ -58,131 +63,105 @@ func (p *peer) planSend(s *send, n *need) {
 	p.attach(p.lines[i], s)
 }
 
-// transceivers gives lines what they lack of Pion's.
-func (p *peer) transceivers() error {
+// addSlots gives a place in the description to what is used and has none. The lock is held.
+func (p *peer) addSlots() {
 	for i, l := range p.lines {
-		if l.send != nil && (l.out == nil || l.out.spent) {
-			if err := p.addSender(l); err != nil {
-				return err
-			}
+		if l.send == nil && l.receive == nil || slices.ContainsFunc(p.slots, func(s slot) bool { return s.line == l }) {
+			continue
 		}
-		if l.tr == nil {
-			tr, err := p.pc.AddTransceiverFromKind(l.kind, webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionRecvonly})
-			if err != nil {
-				return fmt.Errorf("add a transceiver: %w", err)
-			}
-			l.tr = tr
+		if l.mid == "" {
+			l.mid = p.freeMid(p.cfg.Mark, i)
+			l.restrict()
 		}
-		if mark := p.cfg.Mark; mark != "" && l.tr.Mid() == "" {
-			if err := l.tr.SetMid(mark + strconv.Itoa(i)); err != nil {
-				return fmt.Errorf("name an m-line: %w", err)
-			}
-		}
+		p.slots = append(p.slots, slot{mid: l.mid, line: l})
 	}
-	return nil
+	if len(p.cfg.Channels)+len(p.cfg.Lossy) > 0 && !slices.ContainsFunc(p.slots, func(s slot) bool { return s.line == nil }) {
+		p.slots = append(p.slots, slot{mid: p.freeMid("", len(p.slots)), data: true})
+	}
 }
 
-// addSender makes a line ready to send. The lock is held.
-func (p *peer) addSender(l *line) (err error) {
-	own := l.send.o.Streams[trackOf(l.kind)]
-	out := newSender(&p.flow, l.kind, cmp.Or(own, l.send.o.Stream, l.send.id.String()))
-	out.named = own != ""
-	var sender *webrtc.RTPSender
-	if l.tr == nil {
-		way := webrtc.RTPTransceiverDirectionSendonly
-		if l.receive != nil {
-			way = webrtc.RTPTransceiverDirectionSendrecv
-		}
-		l.tr, err = p.pc.AddTransceiverFromTrack(out, webrtc.RTPTransceiverInit{Direction: way})
-		if err != nil {
-			return fmt.Errorf("add a transceiver: %w", err)
-		}
-		sender = l.tr.Sender()
-		if l.receive == nil {
-			p.restrict(l)
-		}
-	} else {
-		sender, err = p.reuse(l, out)
-		if err != nil {
-			return fmt.Errorf("add a sender: %w", err)
+// freeMid returns a mid that no m-line has had: a mark and a number, from some number on.
+// The lock is held.
+func (p *peer) freeMid(mark string, n int) string {
+	for ; ; n++ {
+		mid := mark + strconv.Itoa(n)
+		if !slices.ContainsFunc(p.slots, func(s slot) bool { return s.mid == mid }) && p.lineOf(mid) == nil {
+			return mid
 		}
 	}
-	encoding := sender.GetParameters().Encodings[0]
-	out.begin(uint32(encoding.SSRC), uint32(encoding.RTX.SSRC))
-	if l.out != nil {
-		l.out.detach()
-		out.down.CountFrom(l.out.down.Stats())
+}
+
+// lineOf returns the line with a mid, or nil. The lock is held.
+func (p *peer) lineOf(mid string) *line {
+	if i := slices.IndexFunc(p.lines, func(l *line) bool { return l.mid == mid }); i >= 0 {
+		return p.lines[i]
 	}
-	l.out = out
-	p.attach(l, l.send)
 	return nil
 }
 
 // maxReplaced bounds the SRTP state of replaced senders, which stays in case an SSRC is drawn again.
 const maxReplaced = 4096
 
-// reuse gives a sender to a line that had none, or whose own is spent: libwebrtc does not play
-// a track that comes on the SSRC which its m-line had before it was inactive.
-func (p *peer) reuse(l *line, out *sender) (*webrtc.RTPSender, error) {
-	if old := l.tr.Sender(); old != nil {
-		if p.replaced++; p.replaced > maxReplaced {
-			return nil, bridge.Errorf(bridge.TooMany, "m-lines were reused %d times: the client needs a new connection", maxReplaced)
+// addSenders gives a sender to each line that is to send and has none, or whose own is spent:
+// libwebrtc does not play a track that comes on the SSRC which its m-line had before it was
+// inactive. The lock is held.
+func (p *peer) addSenders() error {
+	for _, l := range p.lines {
+		if l.send == nil || l.out != nil && !l.out.spent {
+			continue
 		}
-		if err := old.Stop(); err != nil {
-			return nil, err
+		own := l.send.o.Streams[trackOf(l.kind)]
+		out := newSender(&p.flow, l.kind, cmp.Or(own, l.send.o.Stream, l.send.id.String()))
+		out.named = own != ""
+		out.begin(max(rand.Uint32(), 1), max(rand.Uint32(), 1))
+		if l.out != nil {
+			if p.replaced++; p.replaced > maxReplaced {
+				return bridge.Errorf(bridge.TooMany, "m-lines were reused %d times: the client needs a new connection", maxReplaced)
+			}
+			l.out.detach()
+			out.down.CountFrom(l.out.down.Stats())
 		}
+		l.out = out
+		p.attach(l, l.send)
 	}
-	sender, err := p.api.NewRTPSender(out, p.pc.SCTP().Transport())
-	if err != nil {
-		return nil, err
-	}
-	if err := l.tr.SetSender(sender, out); err != nil {
-		return nil, err
-	}
-	return sender, nil
+	return nil
 }
 
-// restrict limits a line that only sends to the codec of what it sends, if that
-// is known.
-func (p *peer) restrict(l *line) {
-	var known []int
-	if l.send.pub != nil {
-		known = l.send.pub.tracks[trackOf(l.kind)].Formats()
+// restrict limits a new line that only sends to the codec of what it sends, if that is known.
+func (l *line) restrict() {
+	if l.receive != nil || l.send.pub == nil {
+		return
 	}
-	var all []webrtc.RTPCodecParameters
-	for i := range codec.Formats {
-		f := &codec.Formats[i]
-		same := slices.ContainsFunc(known, func(n int) bool { return codec.Formats[n].Name == f.Name })
-		if f.Kind == l.kind && f.Allowed(p.cfg.Codecs) && (len(known) == 0 || same) {
-			all = append(all, f.Parameters()...)
-		}
-	}
-	if len(all) > 0 {
-		_ = l.tr.SetCodecPreferences(all) // they are Pion's own
+	for _, n := range l.send.pub.tracks[trackOf(l.kind)].Formats() {
+		l.formats |= codec.Named([]string{codec.Formats[n].Name})
 	}
 }
+
+// maxLines is how many m-lines a client may have named in all its offers together.
+const maxLines = 4096
 
 // matchOffer finds the lines of an offer, and gives needs those that suit.
 func (p *peer) matchOffer(theirs sdp.Summary) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if err := p.checkOffer(theirs); err != nil {
+		return err
+	}
 	var lines []*line
+	p.slots = nil
+	data := false
 	for _, m := range theirs.Media {
-		if m.Kind != "audio" && m.Kind != "video" {
-			continue
+		at := slot{mid: strings.Clone(m.MID)} // or else it would keep the whole text
+		if kind := webrtc.NewRTPCodecType(m.Kind); m.Kind == kind.String() && kind != 0 {
+			if at.line = p.lineOf(at.mid); at.line == nil {
+				at.line = &line{kind: kind, mid: at.mid}
+			}
+			p.matchLine(at.line, m)
+			lines = append(lines, at.line)
+		} else if !m.Rejected && !data {
+			at.data, data = true, true
 		}
-		l, err := p.lineFor(m)
-		if err != nil {
-			return err
-		}
-		l.theirs = m.Direction.Sends() && !m.Rejected
-		lines = append(lines, l)
-		if !m.Direction.Receives() || m.Rejected || l.send != nil || !l.usable() {
-			continue
-		}
-		if s := p.waiting(l); s != nil {
-			p.attach(l, s)
-		}
+		p.slots = append(p.slots, at)
 	}
 	for _, l := range p.lines {
 		if !slices.Contains(lines, l) {
@@ -190,27 +169,60 @@ func (p *peer) matchOffer(theirs sdp.Summary) error {
 		}
 	}
 	p.lines = lines
-	return p.transceivers()
+	return p.addSenders()
 }
 
-// usable reports whether the client and we have a codec for a line. Where we have none, Pion
-// rejects the line, but fails if something is to be sent there.
-func (l *line) usable() bool {
-	r := l.tr.Receiver()
-	return r == nil || len(r.GetParameters().Codecs) > 0
+// checkOffer refuses an offer before anything of it is taken. The lock is held.
+func (p *peer) checkOffer(theirs sdp.Summary) error {
+	n := len(p.lines)
+	for _, m := range theirs.Media {
+		switch l := p.lineOf(m.MID); {
+		case l == nil:
+			n++
+		case l.kind.String() != m.Kind:
+			return bridge.Errorf(bridge.BadRequest, "m-line %.20q was %s and cannot become %.20s", m.MID, l.kind, m.Kind)
+		}
+	}
+	if n > maxLines {
+		return bridge.Errorf(bridge.TooMany, "offers have named more than %d m-lines: the client needs a new connection", maxLines)
+	}
+	return nil
 }
 
-// lineFor returns the line of an offered m-line. The lock is held.
-func (p *peer) lineFor(m sdp.Media) (*line, error) {
-	if i := slices.IndexFunc(p.lines, func(l *line) bool { return l.mid == m.MID }); i >= 0 {
-		return p.lines[i], nil
+// matchLine takes what a client offers on a line. The lock is held.
+func (p *peer) matchLine(l *line, m sdp.Media) {
+	ours, _ := p.codecs.Answer(m, false)
+	l.formats, l.rejected = codec.SetOf(ours), m.Rejected || len(ours) == 0
+	l.theirs, l.layers = m.Direction.Sends() && !m.Rejected, nil
+	if p.cfg.Simulcast {
+		l.layers = layersOf(m)
 	}
-	all := p.pc.GetTransceivers()
-	i := slices.IndexFunc(all, func(t *webrtc.RTPTransceiver) bool { return t.Mid() == m.MID })
-	if i < 0 {
-		return nil, bridge.Errorf(bridge.BadRequest, "m-line %q cannot be used", m.MID)
+	if m.Direction.Receives() && !l.rejected && l.send == nil {
+		if s := p.waiting(l); s != nil {
+			p.attach(l, s)
+		}
 	}
-	return &line{kind: all[i].Kind(), mid: m.MID, tr: all[i]}, nil
+}
+
+// matchAnswer notes what a client has taken of an offer, for the next one.
+func (p *peer) matchAnswer(ours, theirs sdp.Summary) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, offered := range ours.Media {
+		l := p.slots[i].line
+		m, answered := theirs.ByMID(offered.MID)
+		m.Rejected = m.Rejected || !answered
+		if l == nil {
+			p.slots[i].data = p.slots[i].data && !m.Rejected
+			continue
+		}
+		if l.rejected = m.Rejected; !l.rejected {
+			l.formats = codec.SetOf(m.Codecs)
+		}
+		if offered.Direction.Sends() && m.Direction.Receives() {
+			p.codecs.Declined(offered, m)
+		}
+	}
 }
 
 // waiting returns a publication that is to be sent and could be on a line; its
@@ -225,30 +237,6 @@ func (p *peer) waiting(l *line) *send {
 		}
 	}
 	return nil
-}
-
-// sdpLines says how the lines are described: an offer has what is claimed, an
-// answer all that the client has offered to send.
-func (p *peer) sdpLines(offer bool) (all []sdpLine) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, l := range p.lines {
-		l.mid = l.tr.Mid()
-		w := sdpLine{mid: l.mid, recv: l.theirs, send: l.send != nil}
-		if offer {
-			// Clients on Pion never take a line again that was inactive in two offers.
-			free := l.send == nil && l.out != nil && l.out.named
-			w.recv = l.receive != nil || l.theirs || free
-			if p.cfg.Simulcast && w.recv && l.kind == video {
-				w.rids = simulcastRIDs
-			}
-		}
-		if l.out != nil {
-			w.ssrc, w.repair = l.out.down.SSRC(), l.out.repair
-		}
-		all = append(all, w)
-	}
-	return all
 }
 
 // agree finds out what is to flow on a line.

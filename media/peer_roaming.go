@@ -1,12 +1,12 @@
 package media
 
 import (
-	"net/netip"
 	"time"
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/stun/v4"
-	"github.com/pion/webrtc/v4"
+
+	"dragoman/media/internal/secure"
 )
 
 // movedAfter is how long the old path must be silent before a request from a new address
@@ -19,37 +19,39 @@ const movedAfter = 3500 * time.Millisecond
 const nominatedAfter = 1100 * time.Millisecond
 
 // chose takes what ICE has chosen.
-func (m *roaming) chose(pair *webrtc.ICECandidatePair, now int64) {
-	if ip, err := netip.ParseAddr(pair.Remote.Address); err == nil && pair.Local.Protocol == webrtc.ICEProtocolUDP {
-		m.chosen.Store(&udpPath{netip.AddrPortFrom(ip.Unmap(), pair.Remote.Port), now})
+func (m *roaming) chose(local, remote ice.Candidate, now int64) {
+	if at, ok := secure.AddrOf(remote); ok && local.NetworkType().IsUDP() {
+		m.chosen.Store(&udpPath{at, now})
 		return
 	}
 	m.chosen.Store(nil)
 }
 
-// described takes the ICE name of a description of ours. After a restart it is ICE that chooses:
-// a path that is taken without a nomination leaves the client checking until it gives up.
-func (m *roaming) described(ufrag string) {
-	if ufrag != "" && ufrag != m.ufrag {
-		m.ufrag = ufrag
-		m.chosen.Store(nil)
+// described takes the ICE name of a description of ours, and reports whether it is new. After a
+// restart it is ICE that chooses: a path that is taken without a nomination leaves the client
+// checking until it gives up.
+func (m *roaming) described(ufrag string) bool {
+	if ufrag == m.ufrag {
+		return false
 	}
+	m.ufrag = ufrag
+	m.chosen.Store(nil)
+	return true
 }
 
 // moved reports whether ICE is to go over to the path that an authentic request has come by.
 func (p *peer) moved(request *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
 	m, was := &p.roaming, p.roaming.chosen.Load()
-	ip, err := netip.ParseAddr(remote.Address())
-	if was == nil || err != nil || !remote.NetworkType().IsUDP() {
+	at, ok := secure.AddrOf(remote)
+	if was == nil || !ok || !remote.NetworkType().IsUDP() {
 		return false
 	}
-	at := netip.AddrPortFrom(ip.Unmap(), uint16(remote.Port())) //nolint:gosec // a port
 	if at == was.at {
 		m.remote = remote
 		return false
 	}
 	after := movedAfter
-	if request.Contains(stun.AttrUseCandidate) && ip.Unmap() == was.at.Addr() {
+	if request.Contains(stun.AttrUseCandidate) && at.Addr() == was.at.Addr() {
 		after = nominatedAfter
 	}
 	if p.silence(*was) < after {
@@ -65,7 +67,7 @@ func (p *peer) moved(request *stun.Message, _, remote ice.Candidate, _ *ice.Cand
 func (p *peer) silence(was udpPath) time.Duration {
 	var last time.Duration
 	switch m := &p.roaming; {
-	case p.flow.link != nil:
+	case p.e.port != nil:
 		last = time.Duration(p.e.port.Heard(p.flow.link, was.at))
 	case m.remote != nil:
 		last = m.remote.LastReceived().Sub(p.e.begin)

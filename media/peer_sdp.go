@@ -1,172 +1,122 @@
 package media
 
 import (
-	"fmt"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/pion/sdp/v3"
-
 	"dragoman/media/internal/codec"
+	"dragoman/media/internal/transport"
+	"dragoman/media/sdp"
 )
-
-// What goes on the wire differs from what Pion thinks that it has said: Pion's
-// transceivers know neither what is claimed, nor how to limit bitrates, nor
-// addresses with mapped ports. Its own local description stays as it made it; the
-// text is edited.
-
-// sdpLine is how an m-line is described.
-type sdpLine struct {
-	mid        string
-	recv, send bool
-	ssrc       uint32   // of what is sent
-	repair     uint32   // of its retransmissions; 0: there are none
-	rids       []string // layers that an offer asks for, lowest first
-}
 
 // simulcastRIDs are the layers that our offers ask for, lowest first: clients
 // that split their picture in n layers halve it from each to the one before it
 // (W3C WebRTC, 5.2, scaleResolutionDownBy).
-var simulcastRIDs = []string{"q", "h", "f"}
+var simulcastRIDs = []sdp.RID{{ID: "q", Initial: true}, {ID: "h", Initial: true}, {ID: "f", Initial: true}}
 
-// editLocalSDP edits a description of Pion's.
-func (p *peer) editLocalSDP(text string, lines []sdpLine) (string, error) {
-	var d sdp.SessionDescription
-	if err := d.UnmarshalString(text); err != nil {
-		return "", fmt.Errorf("read own description: %w", err)
-	}
-	next := 0
-	for i, m := range d.MediaDescriptions {
-		for j := range m.Attributes {
-			if a := &m.Attributes[j]; a.Key == "setup" && a.Value == "passive" && p.dtlsClient {
-				a.Value = "active"
-			}
+// offerLines describes all m-lines by what is claimed.
+func (p *peer) offerLines() sdp.Summary {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := sdp.Summary{Mixed: !p.agreed || p.mixed}
+	for _, at := range p.slots {
+		m := dataLine(at)
+		if at.line != nil {
+			m = p.offerLine(at.line)
 		}
-		if m.MediaName.Media != "audio" && m.MediaName.Media != "video" {
-			p.candidatesOf(m)
-			continue
+		if s.Media = append(s.Media, m); !m.Rejected {
+			s.Bundle = append(s.Bundle, m.MID)
 		}
-		if next == len(lines) {
-			return "", fmt.Errorf("own description has an m-line %d that nobody knows", i)
-		}
-		lines[next].edit(m)
-		p.candidatesOf(m)
-		next++
 	}
-	out, err := d.Marshal()
-	if err != nil {
-		return "", fmt.Errorf("write own description: %w", err)
-	}
-	return string(out), nil
+	return s
 }
 
-// candidatesOf leaves of an m-line's candidates those that clients are told.
-func (p *peer) candidatesOf(m *sdp.MediaDescription) {
-	var all []sdp.Attribute
-	seen := map[string]bool{}
-	for _, a := range m.Attributes {
-		if a.Key != "candidate" {
-			all = append(all, a)
-			continue
-		}
-		if p.cfg.Trickle {
-			continue
-		}
-		for _, c := range advertised(a.Value, p.e.advertise) {
-			if !seen[c] {
-				seen[c] = true
-				all = append(all, sdp.Attribute{Key: "candidate", Value: c})
-			}
+// offerLine describes one m-line of sound or picture. The lock is held.
+func (p *peer) offerLine(l *line) sdp.Media {
+	// Clients on Pion never take a line again that was inactive in two offers.
+	free := l.send == nil && l.out != nil && l.out.named
+	recv := l.receive != nil || l.theirs || free
+	m := sdp.Media{Kind: l.kind.String(), MID: l.mid}
+	m.Codecs, m.Extensions = p.codecs.Offer(m.Kind, l.formats, recv)
+	if p.cfg.Simulcast && recv && l.kind == video {
+		if m.RIDs = l.layers; len(m.RIDs) == 0 {
+			m.RIDs = simulcastRIDs
 		}
 	}
-	m.Attributes = slices.DeleteFunc(all, func(a sdp.Attribute) bool { return p.cfg.Trickle && a.Key == "end-of-candidates" })
+	m.Rejected = len(m.Codecs) == 0 || l.rejected && l.send == nil && l.receive == nil
+	p.direct(&m, l, recv)
+	return m
 }
 
-// edit makes an m-line say what is meant.
-func (l sdpLine) edit(m *sdp.MediaDescription) {
-	sortCodecs(m, l.recv)
-	enableAudioNACK(m)
-	own, repair, numbers := strconv.FormatUint(uint64(l.ssrc), 10), strconv.FormatUint(uint64(l.repair), 10), l.numbers(m)
-	m.Attributes = slices.DeleteFunc(m.Attributes, func(a sdp.Attribute) bool {
-		switch a.Key {
-		case "sendrecv", "sendonly", "recvonly", "inactive", "mid":
-			return true
-		case "ssrc-group":
-			return !l.send || l.repair == 0 || a.Value != "FID "+own+" "+repair
-		case "msid":
-			return !l.send
-		case "ssrc":
-			ssrc, _, _ := strings.Cut(a.Value, " ")
-			return !l.send || ssrc != own && ssrc != repair
-		case "rtcp-fb", "extmap":
-			return !l.recv && !numbers && (strings.HasSuffix(a.Value, " transport-cc") || strings.HasSuffix(a.Value, " "+codec.URITransport))
+// answerLines describes the m-lines of an offer: with all that the client has offered to send.
+func (p *peer) answerLines(theirs sdp.Summary) sdp.Summary {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := sdp.Summary{Mixed: theirs.Mixed}
+	for i, at := range p.slots {
+		m := dataLine(at)
+		if l := at.line; l != nil {
+			m = sdp.Media{Kind: l.kind.String(), MID: l.mid, Rejected: l.rejected, RIDs: l.layers}
+			m.Codecs, m.Extensions = p.codecs.Answer(theirs.Media[i], l.theirs)
+			p.direct(&m, l, l.theirs)
 		}
-		return false
+		s.Media = append(s.Media, m)
+	}
+	s.Bundle = slices.DeleteFunc(slices.Clone(theirs.Bundle), func(mid string) bool {
+		m, _ := s.ByMID(mid)
+		return m.Rejected
 	})
-	m.Attributes = append(m.Attributes,
-		sdp.Attribute{Key: "mid", Value: l.mid}, sdp.Attribute{Key: direction(l.recv, l.send)})
-	if len(l.rids) == 0 {
-		return
-	}
-	for _, rid := range l.rids {
-		m.Attributes = append(m.Attributes, sdp.Attribute{Key: "rid", Value: rid + " recv"})
-	}
-	m.Attributes = append(m.Attributes, sdp.Attribute{Key: "simulcast", Value: "recv " + strings.Join(l.rids, ";")})
+	return s
 }
 
-// enableAudioNACK asks for sound to be repeated. Browsers never offer that; Chromium repeats
-// what it sends, and asks for what it gets, if the other side's description says so,
-// whether that is an offer or an answer. Others make nothing of it.
-func enableAudioNACK(m *sdp.MediaDescription) {
-	for _, a := range m.Attributes {
-		pt, encoding, _ := strings.Cut(a.Value, " ")
-		ask := sdp.Attribute{Key: "rtcp-fb", Value: pt + " nack"}
-		if a.Key == "rtpmap" && strings.HasPrefix(strings.ToLower(encoding), "opus/") && !slices.Contains(m.Attributes, ask) {
-			m.Attributes = append(m.Attributes, ask)
-			return
+// dataLine describes an m-line of data channels.
+func dataLine(at slot) sdp.Media {
+	return sdp.Media{Kind: "application", MID: at.mid, Rejected: !at.data, Direction: sdp.SendRecv, MaxMessage: transport.MaxMessage}
+}
+
+// direct says in an m-line what goes which way. The lock is held.
+func (p *peer) direct(m *sdp.Media, l *line, recv bool) {
+	recv = recv && !m.Rejected
+	send := l.send != nil && !m.Rejected
+	m.Direction = direction(recv, send)
+	if recv && l.kind == video {
+		m.Bitrate = int(p.flow.maxBitrate.Load())
+	}
+	if send {
+		m.Streams, m.SSRCs = []string{l.out.stream}, []uint32{l.out.down.SSRC()}
+		if _, rtx := m.Codec("rtx"); rtx && l.out.repair != 0 {
+			m.SSRCs = append(m.SSRCs, l.out.repair)
+		}
+	}
+	// We number packets for the whole transport only of pictures that are repeated in a stream of
+	// their own. An idle line keeps the option: Chromium does not offer again what an answer has left out.
+	if numbers := l.kind == video && len(m.SSRCs) != 1; !recv && !numbers {
+		maps.DeleteFunc(m.Extensions, func(uri string, _ uint16) bool { return uri == codec.URITransport })
+		for i := range m.Codecs {
+			m.Codecs[i].Feedback = slices.DeleteFunc(m.Codecs[i].Feedback, func(f string) bool { return f == "transport-cc" })
 		}
 	}
 }
 
-// numbers reports whether we may number the packets of a line for the whole transport:
-// of pictures only, and of those that are repeated in a stream of their own. An idle line keeps
-// the option, because Chromium does not offer again what an answer has left out.
-func (l sdpLine) numbers(m *sdp.MediaDescription) bool {
-	return m.MediaName.Media == "video" && (l.repair != 0 || !l.send)
-}
-
-func direction(recv, send bool) string {
+func direction(recv, send bool) sdp.Direction {
 	switch {
 	case recv && send:
-		return "sendrecv"
+		return sdp.SendRecv
 	case recv:
-		return "recvonly"
+		return sdp.RecvOnly
 	case send:
-		return "sendonly"
+		return sdp.SendOnly
 	}
-	return "inactive"
+	return sdp.Inactive
 }
 
-// sortCodecs puts the codecs that we like best first: who receives a description sends the first one.
-// Where sound comes in, redundant sound is best: a repetition from far away is too late, and
-// Chromium has it only if it is before Opus.
-func sortCodecs(m *sdp.MediaDescription, comes bool) {
-	order := map[string]int{} // by payload type
-	for _, a := range m.Attributes {
-		if a.Key != "rtpmap" {
-			continue
+// layersOf returns the simulcast layers that a client offers to send.
+func layersOf(m sdp.Media) (all []sdp.RID) {
+	for _, r := range m.RIDs {
+		if r.Send {
+			all = append(all, sdp.RID{ID: strings.Clone(r.ID), Initial: r.Initial})
 		}
-		pt, encoding, _ := strings.Cut(a.Value, " ")
-		name, _, _ := strings.Cut(encoding, "/")
-		i := slices.IndexFunc(codec.Formats[:], func(f codec.Format) bool { return strings.EqualFold(f.Name, name) })
-		switch {
-		case i < 0 && comes && strings.EqualFold(name, "red") && m.MediaName.Media == "audio":
-			i = -1
-		case i < 0:
-			i = len(codec.Formats)
-		}
-		order[pt] = i
 	}
-	slices.SortStableFunc(m.MediaName.Formats, func(a, b string) int { return order[a] - order[b] })
+	return all
 }

@@ -1,22 +1,16 @@
 package media
 
 import (
-	"crypto/sha256"
-	"crypto/tls"
-	"encoding/hex"
-	"fmt"
 	"log/slog"
 	"net/netip"
 	"sync"
 	"time"
 
-	"github.com/pion/dtls/v3"
-	"github.com/pion/dtls/v3/pkg/crypto/selfsign"
-	"github.com/pion/ice/v4"
 	"github.com/pion/rtcp"
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/internal/transport"
 )
 
 // Relay is the way of media to another node's engine: one ICE agent and one DTLS
@@ -32,17 +26,11 @@ type Relay struct {
 	log       *slog.Logger
 	onClose   func(*Relay)
 	ours      RelayParams
-	keys      relayKeys
-	ice       *ice.Agent
+	transport *transport.Transport
 	closeDone chan struct{} // closed after Close
-	over      chan struct{} // closed when it is lost, or closed
-	end       func()
-	wg        sync.WaitGroup
 
 	mu        sync.Mutex // guards what follows; taken before package forward's
-	dtls      *dtls.Conn
 	closed    bool
-	frozen    bool
 	next      uint32 // SSRC that was taken last
 	newest    uint32 // SSRC that was served last
 	feeds     map[bridge.PublicationID]*feed
@@ -78,7 +66,7 @@ const maxRelayed = 16384
 func (r *Relay) Params() RelayParams { return r.ours }
 
 // Done is closed when the relay is lost, or closed.
-func (r *Relay) Done() <-chan struct{} { return r.over }
+func (r *Relay) Done() <-chan struct{} { return r.transport.Done() }
 
 // The times of a relay's transport: nothing heard for
 // relayFrozen, and then for relayLost more, and it is given up.
@@ -87,25 +75,6 @@ const (
 	relayLost      = 2 * time.Second
 	relayKeepalive = 500 * time.Millisecond
 )
-
-// relayKeys is what an end of a relay proves itself with.
-type relayKeys struct {
-	cert        tls.Certificate
-	fingerprint string
-}
-
-func newRelayKeys() (relayKeys, error) {
-	cert, err := selfsign.GenerateSelfSigned()
-	if err != nil {
-		return relayKeys{}, fmt.Errorf("make a certificate: %w", err)
-	}
-	return relayKeys{cert: cert, fingerprint: fingerprint(cert.Certificate[0])}, nil
-}
-
-func fingerprint(der []byte) string {
-	sum := sha256.Sum256(der)
-	return hex.EncodeToString(sum[:])
-}
 
 // sentLayer is a layer that goes out.
 type sentLayer struct {

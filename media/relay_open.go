@@ -2,73 +2,49 @@ package media
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
-	"sync"
 
 	"github.com/pion/ice/v4"
 
 	"dragoman/bridge"
+	"dragoman/media/internal/transport"
 )
 
-func newRelay(ctx context.Context, e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) {
+func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) {
 	r := &Relay{
-		e: e, cfg: cfg, log: e.log.With("relay", cfg.Peer), onClose: onClose,
-		closeDone: make(chan struct{}), over: make(chan struct{}),
+		e: e, cfg: cfg, log: e.log.With("relay", cfg.Peer), onClose: onClose, closeDone: make(chan struct{}),
 		feeds: map[bridge.PublicationID]*feed{}, receiving: map[uint32]*receivedLayer{}, sending: map[uint32]*sentLayer{},
 	}
-	r.end = sync.OnceFunc(func() { close(r.over) })
 	e.initServerFlow(&r.flow, r)
 	r.flow.openLink(e.port)
-	var err error
-	if r.keys, err = newRelayKeys(); err != nil {
+	identity, err := transport.NewIdentity()
+	if err != nil {
 		return nil, err
 	}
-	if r.ice, err = r.agent(); err != nil {
-		return nil, fmt.Errorf("make an ICE agent: %w", err)
+	agent, err := e.agentOptions(r.flow.link, false)
+	if err != nil {
+		return nil, err
 	}
-	if err := r.gather(ctx); err != nil {
-		return nil, errors.Join(err, r.ice.Close())
+	r.transport, err = transport.New(transport.Config{
+		Link: r.flow.link, Identity: identity, Log: pionLog{log: r.log}, MaxSSRCs: maxRelayed,
+		OnState: func() { r.log.Debug("relay changed", "state", stateNames[states[r.transport.State()]]) },
+		Agent: append(agent, ice.WithIPFilter(r.allowsIP),
+			ice.WithDisconnectedTimeout(relayFrozen), ice.WithFailedTimeout(relayLost), ice.WithKeepaliveInterval(relayKeepalive),
+			ice.WithMaxBindingRequests(checksWithin(relayFrozen+relayLost))),
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := r.gather(identity); err != nil {
+		r.transport.Close()
+		return nil, err
 	}
 	return r, nil
-}
-
-// agent makes the ICE agent, on the engine's port.
-func (r *Relay) agent() (*ice.Agent, error) {
-	network, err := r.e.network()
-	if err != nil {
-		return nil, err
-	}
-	opts := []ice.AgentOption{
-		ice.WithNet(network), ice.WithLoggerFactory(pionLog{log: r.log}),
-		ice.WithNetworkTypes([]ice.NetworkType{ice.NetworkTypeUDP4, ice.NetworkTypeUDP6}),
-		ice.WithCandidateTypes([]ice.CandidateType{ice.CandidateTypeHost}),
-		ice.WithMulticastDNSMode(ice.MulticastDNSModeDisabled), ice.WithDisableActiveTCP(),
-		ice.WithHostAcceptanceMinWait(0), ice.WithPrflxAcceptanceMinWait(0),
-		ice.WithDisconnectedTimeout(relayFrozen), ice.WithFailedTimeout(relayLost), ice.WithKeepaliveInterval(relayKeepalive),
-		ice.WithMaxBindingRequests(checksWithin(relayFrozen + relayLost)),
-		ice.WithIPFilter(r.allowsIP),
-	}
-	if r.e.port != nil {
-		opts = append(opts, ice.WithUDPMux(r.e.port.Mux(r.flow.link)))
-	} else {
-		opts = append(opts, ice.WithUDPMux(r.e.udpMux))
-	}
-	if r.e.cfg.Loopback || r.e.onLoopback() {
-		opts = append(opts, ice.WithIncludeLoopback())
-	}
-	agent, err := ice.NewAgentWithOptions(opts...)
-	if err != nil {
-		return nil, err
-	}
-	return agent, errors.Join(
-		agent.OnConnectionStateChange(r.changed),
-		agent.OnSelectedCandidatePairChange(func(_, to ice.Candidate) { r.choose(to) }),
-	)
 }
 
 // allowsIP reports whether an address of this machine is one for relays.
@@ -80,59 +56,48 @@ func (r *Relay) allowsIP(ip net.IP) bool {
 }
 
 // gather finds out what to tell the other end.
-func (r *Relay) gather(ctx context.Context) error {
-	done := make(chan struct{})
-	end := sync.OnceFunc(func() { close(done) })
-	if err := r.ice.OnCandidate(func(c ice.Candidate) {
-		if c == nil {
-			end()
-		}
-	}); err != nil {
-		return err
-	}
-	if err := r.ice.GatherCandidates(); err != nil {
-		return fmt.Errorf("look for addresses: %w", err)
-	}
-	select {
-	case <-done:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	all, err := r.ice.GetLocalCandidates()
+func (r *Relay) gather(identity *transport.Identity) error {
+	local, err := r.transport.Local()
 	if err != nil {
 		return err
 	}
-	for _, c := range all {
-		text := c.Marshal()
-		r.ours.Candidates = append(r.ours.Candidates, text)
-		for _, told := range advertised(text, r.e.advertise) {
+	if len(local.Candidates) == 0 {
+		return bridge.Errorf(bridge.Unavailable, "there is no address for relays")
+	}
+	r.ours = RelayParams{Ufrag: local.Ufrag, Password: bridge.Secret(local.Password), Fingerprint: hex.EncodeToString(identity.Fingerprint.Sum)}
+	for _, text := range local.Candidates {
+		for _, told := range append([]string{text}, advertised(text, r.e.advertise)...) {
 			if !slices.Contains(r.ours.Candidates, told) {
 				r.ours.Candidates = append(r.ours.Candidates, told)
 			}
 		}
 	}
-	if len(all) == 0 {
-		return bridge.Errorf(bridge.Unavailable, "there is no address for relays")
-	}
-	ufrag, password, err := r.ice.GetLocalUserCredentials()
-	r.ours.Ufrag, r.ours.Password, r.ours.Fingerprint = ufrag, bridge.Secret(password), r.keys.fingerprint
-	return err
+	return nil
 }
 
-// changed takes the state of the transport.
-func (r *Relay) changed(s ice.ConnectionState) {
-	r.log.Debug("relay changed", "state", strings.ToLower(s.String()))
-	r.mu.Lock()
-	switch s {
-	case ice.ConnectionStateDisconnected:
-		r.frozen = true
-	case ice.ConnectionStateConnected, ice.ConnectionStateCompleted:
-		r.frozen = false
+// Connect joins the two ends. It returns when packets may go both ways.
+func (r *Relay) Connect(ctx context.Context, theirs RelayParams) error {
+	for _, text := range theirs.Candidates {
+		if err := r.transport.AddCandidate(text, theirs.Ufrag); err != nil {
+			return bridge.Errorf(bridge.BadRequest, "%q is no candidate", text)
+		}
 	}
-	r.mu.Unlock()
-	if s == ice.ConnectionStateFailed || s == ice.ConnectionStateClosed {
-		r.end()
+	err := r.transport.Start(transport.Remote{
+		Ufrag: theirs.Ufrag, Password: string(theirs.Password), Fingerprint: transport.ParseFingerprint("sha-256 " + theirs.Fingerprint),
+		Controlling: r.cfg.Controlling, DTLSClient: r.cfg.Controlling,
+	})
+	if err == nil {
+		err = r.transport.Wait(ctx)
 	}
+	if errors.Is(err, transport.ErrStranger) {
+		return bridge.Errorf(bridge.Unauthenticated, "the certificate is not that of the other node")
+	}
+	if err != nil {
+		return fmt.Errorf("reach the other node: %w", err)
+	}
+	r.flow.connected.Store(true)
+	r.log.Info("relay connected")
+	return nil
 }
 
 // Close ends the relay and all that goes over it. It is idempotent.
@@ -144,22 +109,13 @@ func (r *Relay) Close() error {
 		return nil
 	}
 	r.closed = true
-	conn := r.dtls
 	r.mu.Unlock()
-	r.end()
 	r.release()
 	r.flow.connected.Store(false)
-	if conn != nil {
-		_ = conn.Close() // the other end may be gone
-	}
-	err := r.ice.GracefulClose()
-	r.wg.Wait()
+	r.transport.Close()
 	r.flow.close()
 	r.onClose(r)
 	close(r.closeDone)
-	if err != nil {
-		return fmt.Errorf("close relay: %w", err)
-	}
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
+	"dragoman/media/internal/transport"
 )
 
 // relayLevel is the header extension id of the audio level (RFC 6464) on relays.
@@ -218,7 +219,7 @@ func (r *Relay) Stats() RelayStats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f := &r.flow
-	s := RelayStats{RelayCounts: r.past, Up: r.flow.connected.Load() && !r.closed, Frozen: r.frozen}
+	s := RelayStats{RelayCounts: r.past, Up: r.flow.connected.Load() && !r.closed, Frozen: r.transport.State() == transport.Disconnected}
 	s.PacketsIn, s.BytesIn = f.packetsIn.Load(), f.bytesIn.Load()
 	all := r.flow.counts()
 	s.Lost, s.Dropped = all.Lost, all.Dropped

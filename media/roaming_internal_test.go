@@ -8,7 +8,6 @@ import (
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/stun/v4"
-	"github.com/pion/webrtc/v4"
 )
 
 // silentFor is a candidate from which nothing has come for a time.
@@ -25,9 +24,8 @@ const oldAddress, otherAddress = "192.0.2.1", "192.0.2.2"
 func roamingPeer(ago time.Duration) *peer {
 	p := &peer{e: &shared{timebase: timebase{time.Now().Add(-time.Hour)}}, log: slog.New(slog.DiscardHandler)}
 	p.roaming.described("first")
-	p.roaming.chose(&webrtc.ICECandidatePair{
-		Local: &webrtc.ICECandidate{Protocol: webrtc.ICEProtocolUDP}, Remote: &webrtc.ICECandidate{Address: oldAddress, Port: 1000},
-	}, p.e.now()-int64(ago))
+	was, _ := ice.NewCandidateHost(&ice.CandidateHostConfig{Network: "udp", Address: oldAddress, Port: 1000})
+	p.roaming.chose(was, was, p.e.now()-int64(ago))
 	p.roaming.remote = silentFor{time: time.Hour}
 	return p
 }

@@ -1,9 +1,6 @@
 package media
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	crand "crypto/rand"
 	"fmt"
 	"log/slog"
 	"math"
@@ -14,10 +11,11 @@ import (
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/transport/v4/stdnet"
-	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
+	"dragoman/media/internal/secure"
 	"dragoman/media/internal/socket"
+	"dragoman/media/internal/transport"
 	"dragoman/media/layer"
 	"dragoman/media/port"
 )
@@ -45,7 +43,7 @@ type shared struct {
 	warnedUnreached atomic.Int64 // when a client without media was last logged; 0: never
 
 	cacheMu sync.Mutex // guards what follows
-	cert    *webrtc.Certificate
+	cert    *transport.Identity
 	net     *stdnet.Net // interfaces of the machine …
 	netAt   int64       // … as they were at that time
 }
@@ -59,25 +57,45 @@ func (e *shared) initServerFlow(f *flow, owner flowOwner) {
 	f.routes.Store(&routes{ssrcs: map[uint32]*route{}})
 }
 
-// certificate returns the certificate that all peers share, and makes a new one
-// in time.
-func (e *shared) certificate() (webrtc.Certificate, error) {
+// identity returns the certificate that all peers share, and makes a new one in time.
+func (e *shared) identity() (*transport.Identity, error) {
 	const margin = 7 * 24 * time.Hour // longer than any peer lives
 	e.cacheMu.Lock()
 	defer e.cacheMu.Unlock()
-	if e.cert != nil && time.Until(e.cert.Expires()) > margin {
-		return *e.cert, nil
+	if e.cert == nil || time.Until(e.cert.Expires()) < margin {
+		cert, err := transport.NewIdentity()
+		if err != nil {
+			return nil, err
+		}
+		e.cert = cert
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
+	return e.cert, nil
+}
+
+// agentOptions puts an ICE agent on the engine's UDP port, and on its TCP port if that is wanted.
+func (e *shared) agentOptions(link *secure.Link, tcp bool) ([]ice.AgentOption, error) {
+	network, err := e.network()
 	if err != nil {
-		return webrtc.Certificate{}, fmt.Errorf("make a key: %w", err)
+		return nil, err
 	}
-	cert, err := webrtc.GenerateCertificate(key)
-	if err != nil {
-		return webrtc.Certificate{}, fmt.Errorf("make a certificate: %w", err)
+	udpMux, tcpMux := e.udpMux, ice.TCPMux(e.tcpMux)
+	if e.port != nil {
+		udpMux, tcpMux = e.port.Mux(link), link.TCPMux(e.tcpMux)
 	}
-	e.cert = cert
-	return *cert, nil
+	all := []ice.AgentOption{
+		ice.WithNet(network), ice.WithUDPMux(udpMux), ice.WithCandidateTypes([]ice.CandidateType{ice.CandidateTypeHost}),
+		ice.WithMulticastDNSMode(ice.MulticastDNSModeDisabled), ice.WithDisableActiveTCP(),
+		ice.WithHostAcceptanceMinWait(0), ice.WithPrflxAcceptanceMinWait(0),
+		ice.WithSrflxAcceptanceMinWait(0), ice.WithRelayAcceptanceMinWait(0),
+	}
+	networks := []ice.NetworkType{ice.NetworkTypeUDP4, ice.NetworkTypeUDP6}
+	if tcp && e.tcpMux != nil {
+		all, networks = append(all, ice.WithTCPMux(tcpMux)), append(networks, ice.NetworkTypeTCP4, ice.NetworkTypeTCP6)
+	}
+	if e.cfg.Loopback || e.reach.At.Addr().IsLoopback() {
+		all = append(all, ice.WithIncludeLoopback())
+	}
+	return append(all, ice.WithNetworkTypes(networks)), nil
 }
 
 // network returns the machine's interfaces, which all peers share, because they
@@ -107,10 +125,6 @@ func checksWithin(timeout time.Duration) uint16 {
 const (
 	disconnectAfter = 5 * time.Second
 	keepalive       = 2 * time.Second
-	dtlsRetry       = 200 * time.Millisecond
-	// replayWindow is how many packets a repair may come behind the newest one, where
-	// there is no RTX. Pion's 64 are a quarter of a second of video; browsers have 1024.
-	replayWindow = 1024
 )
 
 func errClosed() error { return bridge.Errorf(bridge.Closed, "the peer is closed") }

@@ -91,8 +91,6 @@ func (e *shared) Addrs() (udp, tcp net.Addr) {
 	return net.UDPAddrFromAddrPort(e.reach.At), tcp
 }
 
-func (e *shared) onLoopback() bool { return e.reach.At.Addr().IsLoopback() }
-
 // AdvertisedAddrs returns the UDP addresses that clients are told for media, and the local
 // address that stands behind each.
 func (e *shared) AdvertisedAddrs() map[netip.AddrPort]netip.AddrPort {

@@ -125,7 +125,7 @@ type PeerStats struct {
 	Owner     bridge.ParticipantID
 	State     bridge.PeerState
 	Unreached bool   // the client has not found a way to us for some seconds, or never did
-	Path      string // of what we send, "udp" or "tcp"; empty: through Pion
+	Path      string // of what we send, "udp" or "tcp"; empty: not connected
 	Estimate  int    // what the client can take, in bit/s; 0: not known
 	Receives  []StreamStats
 	Sends     []StreamStats

@@ -13,7 +13,7 @@ import (
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
 
-	"dragoman/media/internal/hangup"
+	"dragoman/media/mediatest/internal/hangup"
 )
 
 // A Peer is one PeerConnection of a client. Tracks and channels that it is given

@@ -7,7 +7,7 @@ import (
 )
 
 // static are the payload types that need no a=rtpmap (RFC 3551, 6), with what
-// the line would say. Pion knows only three of them without it.
+// the line would say.
 var static = map[string]map[uint8]string{
 	"audio": {
 		0: "PCMU/8000", 3: "GSM/8000", 4: "G723/8000", 5: "DVI4/8000", 6: "DVI4/16000", 7: "LPC/8000",
@@ -25,8 +25,7 @@ var nothing = []string{"0"}
 
 // codecs leaves in an m-line the payload types that are described, and of their
 // attributes those whose payload type is left. Clients that edit their own
-// description leave numbers without a meaning behind (dialects/spreed/PROTOCOL.md 12.1), which
-// Pion refuses.
+// description leave numbers without a meaning behind (dialects/spreed/PROTOCOL.md 12.1).
 func (l *lifting) codecs(s *section) {
 	if !s.rtp() || s.rejected() && slices.Equal(s.formats, nothing) {
 		return

@@ -43,22 +43,25 @@ type RID struct {
 
 // Media is one m-line by meaning.
 type Media struct {
-	Kind       string // "audio", "video", "application" or what else was written
-	MID        string // may be empty in old texts
-	Proto      string
-	Port       int
-	Rejected   bool // port 0 without a=bundle-only: there is nothing here
-	Direction  Direction
-	Codecs     []Codec
-	RIDs       []RID    // in the order of a=simulcast where there is one
-	Streams    []string // MediaStream ids (RFC 8830), of a=msid or of old ssrc lines; without "-"
-	SSRCs      []uint32 // as they appear
-	Candidates []string // "candidate:…"
-	Setup      string   // actpass, active, passive, holdconn or empty
-	Ufrag      string
-	Bitrate    int               // bit/s by b=TIAS or b=AS; 0: not told
-	Extensions map[string]uint16 // header extension ids by URI (RFC 8285)
-	SCTPPort   int               // of a data channel section
+	Kind        string // "audio", "video", "application" or what else was written
+	MID         string // may be empty in old texts
+	Proto       string
+	Port        int
+	Rejected    bool // port 0 without a=bundle-only: there is nothing here
+	Direction   Direction
+	Codecs      []Codec
+	RIDs        []RID    // in the order of a=simulcast where there is one
+	Streams     []string // MediaStream ids (RFC 8830), of a=msid or of old ssrc lines; without "-"
+	SSRCs       []uint32 // as they appear
+	Candidates  []string // "candidate:…"
+	Setup       string   // actpass, active, passive, holdconn or empty
+	Ufrag       string
+	Password    string            // of ICE
+	Fingerprint string            // the first one: "sha-256 AB:CD:…"
+	Bitrate     int               // bit/s by b=TIAS or b=AS; 0: not told
+	Extensions  map[string]uint16 // header extension ids by URI (RFC 8285)
+	SCTPPort    int               // of a data channel section
+	MaxMessage  int               // the same: the longest that its author takes, in bytes; 0: not told
 }
 
 // Codec returns the codec of that name, in any case.
@@ -75,6 +78,7 @@ func (m Media) Codec(name string) (Codec, bool) {
 type Summary struct {
 	Bundle []string // the mids of the first BUNDLE group
 	Lite   bool     // ICE-lite
+	Mixed  bool     // header extensions of one and of two bytes may take turns (RFC 8285, 6)
 	Media  []Media
 }
 
@@ -116,12 +120,17 @@ func Describe(text string) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
+	return d.summary(), nil
+}
+
+func (d *description) summary() Summary {
 	s := Summary{Bundle: d.bundle()}
+	_, s.Mixed = d.get("extmap-allow-mixed")
 	_, s.Lite = d.get("ice-lite")
 	for _, m := range d.media {
 		s.Media = append(s.Media, m.describe(d))
 	}
-	return s, nil
+	return s
 }
 
 // bundle returns the mids of the first BUNDLE group.
@@ -172,10 +181,15 @@ func (s *section) describe(d *description) Media {
 		return v
 	}
 	m.Setup, m.Ufrag = inherit("setup"), inherit("ice-ufrag")
+	m.Password, m.Fingerprint = inherit("ice-pwd"), inherit("fingerprint")
 	for _, a := range s.attrs {
 		switch a.key {
 		case "candidate":
 			m.Candidates = append(m.Candidates, a.String())
+		case "max-message-size":
+			if n, err := strconv.ParseUint(a.value, 10, 31); err == nil {
+				m.MaxMessage = int(n)
+			}
 		case "extmap":
 			m.extension(a.value)
 		case "ssrc":

@@ -3,7 +3,6 @@ package sdp
 import (
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"dragoman/bridge"
@@ -124,42 +123,6 @@ func TestDirection(t *testing.T) {
 	}
 }
 
-func TestBitrate(t *testing.T) {
-	const head = "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n"
-	const limit = "b=AS:500\r\nb=TIAS:500900\r\n"
-	audio := "m=audio 9 UDP/TLS/RTP/SAVPF 111\r\nc=IN IP4 0.0.0.0\r\na=recvonly\r\n"
-	video := func(b, rest string) string {
-		return "m=video 9 UDP/TLS/RTP/SAVPF 96\r\ni=camera\r\nc=IN IP4 0.0.0.0\r\n" + b + rest
-	}
-	for name, test := range map[string]struct{ in, want string }{
-		"receiving":         {head + audio + video("", "a=recvonly\r\n"), head + audio + video(limit, "a=recvonly\r\n")},
-		"both ways":         {head + video("", "a=sendrecv\r\n") + audio, head + video(limit, "a=sendrecv\r\n") + audio},
-		"nothing said":      {head + video("", ""), head + video(limit, "")},
-		"two of them":       {head + video("", "") + video("", "a=x\r\n"), head + video(limit, "") + video(limit, "a=x\r\n")},
-		"sending":           {head + video("", "a=sendonly\r\n"), head + video("", "a=sendonly\r\n")},
-		"session says so":   {head + "a=inactive\r\n" + video("", "a=x\r\n"), head + "a=inactive\r\n" + video("", "a=x\r\n")},
-		"rejected":          {head + "m=video 0 x 96\r\na=x\r\n", head + "m=video 0 x 96\r\na=x\r\n"},
-		"replaced":          {head + video("b=AS:9\r\nb=RS:1\r\nb=TIAS:8000\r\n", "a=recvonly\r\n"), head + video(limit+"b=RS:1\r\n", "a=recvonly\r\n")},
-		"no c=":             {head + "m=video 9 x 96\r\na=x\r\n", head + "m=video 9 x 96\r\n" + limit + "a=x\r\n"},
-		"not a description": {"nonsense\r\n", "nonsense\r\n"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if got := Bitrate(test.in, 500_900); got != test.want {
-				t.Errorf("got\n%s\nwant\n%s", got, test.want)
-			}
-			if again := Bitrate(Bitrate(test.in, 500_900), 500_900); again != test.want {
-				t.Error("a second time changes it")
-			}
-			if got := Bitrate(test.in, 0); got != test.in {
-				t.Error("no limit is a limit")
-			}
-		})
-	}
-	if got := Bitrate(head+video("", ""), 10); !strings.Contains(got, "b=AS:1\r\nb=TIAS:10\r\n") {
-		t.Errorf("very little is none:\n%s", got)
-	}
-}
-
 func TestLowerLeavesNonsense(t *testing.T) {
 	if got := (Lifted{}).Lower("nonsense"); got != "nonsense" {
 		t.Error(got)
@@ -175,17 +138,5 @@ func TestLowerOfForeignWithoutFormats(t *testing.T) {
 	lowered := l.Lower("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\na=group:BUNDLE 0\r\nm=audio 0 UDP/TLS/RTP/SAVPF 0\r\nm=application 0 UDP/DTLS/SCTP webrtc-datachannel\r\na=mid:1\r\n")
 	if want := "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\nm=audio 0 RTP/SAVPF 0\r\na=inactive\r\nm=text 0 TCP/X 0\r\nc=IN IP4 0.0.0.0\r\n"; lowered != want {
 		t.Errorf("got\n%s\nwant\n%s", lowered, want)
-	}
-}
-
-func TestCredentials(t *testing.T) {
-	for text, want := range map[string][2]string{
-		"v=0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 0\r\na=ice-ufrag:one\r\na=ice-pwd:two\r\nm=video 9 UDP/TLS/RTP/SAVPF 96\r\na=ice-ufrag:three\r\na=ice-pwd:four\r\n": {"one", "two"},
-		"v=0\na=ice-pwd:b\na=ice-ufrag:a\n": {"a", "b"},
-		"v=0\r\n":                           {},
-	} {
-		if ufrag, pwd := Credentials(text); ufrag != want[0] || pwd != want[1] {
-			t.Errorf("%q: %q %q", text, ufrag, pwd)
-		}
 	}
 }

@@ -1,8 +1,8 @@
-// Package sdp stands between the session descriptions of old browsers and those
-// that Pion takes. It owns the difference and nothing else: Lift turns what a
-// client sent into a unified-plan description with mids, BUNDLE, current profile
-// names and codecs that are all described; Lower writes an answer of ours in the
-// client's own form; Describe reads any of them by meaning.
+// Package sdp reads the session descriptions of old and new browsers, and writes ours.
+// Lift turns what a client sent into a unified-plan description with mids, BUNDLE,
+// current profile names and codecs that are all described; Own is a description of
+// ours; Lower writes an answer in the client's own form; Describe reads any of them
+// by meaning. What to offer and to answer is not decided here.
 //
 // The package is pure. It keeps no state, starts no goroutine, reads no clock and
 // knows no peer. Texts of clients are hostile input: everything is bounded by

@@ -18,7 +18,6 @@ func holds(t *testing.T, text string) (Lifted, bool) {
 	if _, err := LiftAnswer(text, ourOffer); err != nil && bridge.CodeOf(err) != bridge.BadRequest {
 		t.Fatalf("an answer is not the client's fault: %v", err)
 	}
-	Bitrate(text, 1000)
 	Candidate(text)
 	if _, err := Describe(text); err != nil && bridge.CodeOf(err) != bridge.BadRequest {
 		t.Fatalf("not the reader's fault: %v", err)

@@ -12,18 +12,19 @@ import (
 
 // Lifted is a client's description in modern form.
 type Lifted struct {
-	// Text is what Pion takes: unified plan, CRLF, every m-line with a mid, a
+	// Text is in unified plan, CRLF, every m-line with a mid, a
 	// direction, described codecs, and DTLS-SRTP or SCTP over DTLS. The m-lines of
 	// the client keep their places.
 	Text string
 	// Dropped says what could not be kept, one entry each, for the log.
 	Dropped []string
+	// Summary is Text by meaning.
+	Summary Summary
 	form    form
 }
 
 // Lift turns a client's offer into modern form. It is bridge.BadRequest when
-// that cannot be done. An offer whose m-lines are all rejected is lifted, though
-// Pion will not take it.
+// that cannot be done. An offer whose m-lines are all rejected is lifted, too.
 func Lift(raw string) (Lifted, error) { return lift(raw, nil) }
 
 // LiftAnswer turns a client's answer to an offer of ours into modern form. The
@@ -55,7 +56,7 @@ var steps = []struct {
 	{session: (*lifting).mids},    // before Firefox 38, and edited texts
 	{session: (*lifting).align},   // an answer against its offer
 	{media: (*lifting).foreign},   // m-lines of other protocols: old RTP data channels, fax
-	{session: (*lifting).inherit}, // from the session to m-lines: Pion prefers the session's, RFC 8839 the m-line's
+	{session: (*lifting).inherit}, // from the session to m-lines that have none of their own (RFC 8839)
 	{media: (*lifting).codecs},    // payload types that nothing describes (dialects/spreed/PROTOCOL.md 12.1)
 	{media: (*lifting).profile},   // RTP/SAVPF, DTLS/SCTP 5000
 	{media: (*lifting).leftovers}, // SDES keys, google-ice
@@ -63,7 +64,7 @@ var steps = []struct {
 	{media: (*lifting).tracks},   // plan B
 	{session: (*lifting).bundle}, // clients without BUNDLE get the first m-line only
 	{media: (*lifting).candidates},
-	{session: (*lifting).transport}, // what Pion reads of the first bundled m-line must stand there
+	{session: (*lifting).transport}, // the first bundled m-line has it
 }
 
 func lift(raw string, offer *description) (Lifted, error) {
@@ -93,7 +94,7 @@ func lift(raw string, offer *description) (Lifted, error) {
 	if len(text) > MaxSize {
 		return Lifted{}, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
 	}
-	return Lifted{Text: text, Dropped: l.dropped, form: l.form}, nil
+	return Lifted{Text: text, Dropped: l.dropped, Summary: l.summary(), form: l.form}, nil
 }
 
 // drop notes what is left out, up to a bound.
@@ -243,8 +244,8 @@ func (l *lifting) inherit() error {
 	return nil
 }
 
-// foreign closes m-lines of protocols that are not ours, in a form that Pion
-// answers: were they missing, every m-line after them would have another place.
+// foreign closes m-lines of protocols that are not ours, and keeps them:
+// were they missing, every m-line after them would have another place.
 func (l *lifting) foreign(s *section) {
 	data := s.kind == "application" && strings.HasSuffix(s.proto, "DTLS/SCTP")
 	if data || s.rtp() && strings.Contains("/"+s.proto+"/", "/RTP/") {
@@ -319,8 +320,7 @@ func (l *lifting) leftovers(s *section) {
 	}
 }
 
-// extensions removes header extensions that cannot be read: Pion takes none if
-// there is one of them.
+// extensions removes header extensions that cannot be read.
 func (l *lifting) extensions(s *section) {
 	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool {
 		if a.key != "extmap" {

@@ -242,19 +242,6 @@ func TestPlanBIsBounded(t *testing.T) {
 	}
 }
 
-func TestSimulcastNeedsTwoPartsOfMSID(t *testing.T) {
-	for msid, want := range map[string]string{"": "a=msid:- v\r\n", "a=msid:cam\r\n": "a=msid:cam v\r\n", "a=msid:cam x y\r\n": "a=msid:cam x\r\n"} {
-		l, err := Lift("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\na=group:BUNDLE v\r\n" + transport +
-			"m=video 9 RTP/SAVPF 34\r\na=mid:v\r\na=rid:q send\r\na=rid:h send\r\na=simulcast:send q;h\r\n" + msid)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !strings.Contains(l.Text, want) {
-			t.Errorf("with %q there is no %q in\n%s", msid, want, l.Text)
-		}
-	}
-}
-
 func TestCandidate(t *testing.T) {
 	const good = "candidate:1 1 udp 2130706431 192.0.2.7 5000 typ host generation 0"
 	for in, want := range map[string]string{

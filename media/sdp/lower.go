@@ -99,6 +99,6 @@ func (sh shape) lower(m *section) {
 		m.set("mid", sh.mid)
 	}
 	if m.rtp() && !slices.ContainsFunc(m.attrs, isDirection) {
-		m.add(string(Inactive), "") // Pion says nothing of an m-line without a common codec
+		m.add(string(Inactive), "") // without, it would be sendrecv
 	}
 }

@@ -28,7 +28,6 @@ func (l *lifting) tracks(s *section) {
 	sources := sourcesOf(s)
 	if len(sources) < 2 || slices.ContainsFunc(s.attrs, func(a attr) bool { return a.key == "rid" }) {
 		keep(s, sources)
-		l.simulcast(s)
 		return
 	}
 	first := sources[0]
@@ -48,23 +47,6 @@ func (l *lifting) tracks(s *section) {
 		l.media = append(l.media, extra)
 	}
 	keep(s, []source{first})
-}
-
-// simulcast makes sure that a simulcast m-line has an msid of two parts: Pion
-// finds no layers without.
-func (l *lifting) simulcast(s *section) {
-	if _, ok := s.get("rid"); !ok {
-		return
-	}
-	msid, _ := s.get("msid")
-	switch f := strings.Fields(msid); len(f) {
-	case 0:
-		s.set("msid", "- "+s.mid())
-	case 1:
-		s.set("msid", f[0]+" "+s.mid())
-	default:
-		s.set("msid", f[0]+" "+f[1])
-	}
 }
 
 // extra makes an m-line for a further track of s, nil when there are enough or

@@ -134,6 +134,14 @@ func control(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }
 // String writes the description in the order of RFC 8866, 5, with CRLF.
 func (d *description) String() string {
 	var b strings.Builder
+	size := 0
+	for _, at := range d.bodies() {
+		size += 128 // the other lines, about
+		for _, a := range at.attrs {
+			size += len("a=:\r\n") + len(a.key) + len(a.value)
+		}
+	}
+	b.Grow(size)
 	line := func(key byte, value string) {
 		if value != "" {
 			b.WriteByte(key)
@@ -149,7 +157,12 @@ func (d *description) String() string {
 		}
 		line('t', time)
 		for _, a := range at.attrs {
-			line('a', a.String())
+			b.WriteString("a=")
+			if b.WriteString(a.key); a.value != "" {
+				b.WriteByte(':')
+				b.WriteString(a.value)
+			}
+			b.WriteString("\r\n")
 		}
 	}
 	line('v', "0")

@@ -51,8 +51,8 @@ func (l *lifting) bundle() error {
 }
 
 // disguise gives rejected m-lines the codecs of a live one of their kind. They
-// mean nothing there, but Pion takes the payload types of a kind from the first
-// m-line it sees.
+// mean nothing there, and come back in the answer; clients on Pion take the payload types
+// of a kind from the first m-line they see.
 func (l *lifting) disguise() {
 	for _, m := range l.media {
 		live := slices.IndexFunc(l.media, func(o *section) bool { return o.kind == m.kind && !o.rejected() })
@@ -70,7 +70,7 @@ func (l *lifting) disguise() {
 	}
 }
 
-// candidates leaves out what Pion could not use: broken lines, the component of
+// candidates leaves out what ICE could not use: broken lines, the component of
 // RTCP, which is multiplexed, and TCP from before RFC 6544.
 func (l *lifting) candidates(s *section) {
 	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool { return a.key == "candidate" && !usable(a.value) })
@@ -163,8 +163,8 @@ func lend(head *section, bundled []*section, keys []string) {
 // strength orders the hash functions of fingerprints (RFC 8122, 5).
 var strength = []string{"sha-512", "sha-384", "sha-256", "sha-224", "sha-1"}
 
-// fingerprints leaves the readable ones, the strongest first: Pion takes the
-// first it finds.
+// fingerprints leaves the readable ones, the strongest first: that one
+// is checked.
 func fingerprints(s *section) {
 	var all []string
 	for _, v := range s.all("fingerprint") {
@@ -183,19 +183,4 @@ func fingerprints(s *section) {
 	for i, v := range all {
 		s.attrs = slices.Insert(s.attrs, at+i, attr{"fingerprint", v})
 	}
-}
-
-// Credentials returns what a description of ours asks with (RFC 8839, 5.4): all its
-// lines share a transport, so that the first ones are those of all.
-func Credentials(text string) (ufrag, pwd string) {
-	for line := range strings.Lines(text) {
-		line = strings.TrimRight(line, "\r\n")
-		if v, ok := strings.CutPrefix(line, "a=ice-ufrag:"); ok && ufrag == "" {
-			ufrag = v
-		}
-		if v, ok := strings.CutPrefix(line, "a=ice-pwd:"); ok && pwd == "" {
-			pwd = v
-		}
-	}
-	return ufrag, pwd
 }

@@ -1,4 +1,5 @@
-// Package codec is the table of formats and header extensions that the engine negotiates.
+// Package codec is the table of formats and header extensions that the engine negotiates, and
+// says which of them a description has, under which numbers.
 package codec
 
 import (
@@ -39,7 +40,7 @@ var Formats = [...]Format{
 	h264("4d001f", 1, 112), h264("640c1f", 1, 114),
 	{Name: "VP9", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, Params: "profile-id=0", profile: "0", PT: 98, rtx: 99, Codec: forward.VP9},
 	{Name: "VP9", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, Params: "profile-id=2", profile: "2", PT: 100, rtx: 101, Codec: forward.VP9},
-	{Name: "AV1", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, PT: 45, rtx: 46, Codec: forward.AV1},
+	{Name: "AV1", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, profile: "0", PT: 45, rtx: 46, Codec: forward.AV1},
 }
 
 // VP8 is the index of VP8 in Formats.
@@ -58,13 +59,6 @@ func h264(profile string, mode int, pt uint8) Format {
 	return f
 }
 
-func (f *Format) mime() string {
-	if f.Kind == webrtc.RTPCodecTypeAudio {
-		return "audio/" + f.Name
-	}
-	return "video/" + f.Name
-}
-
 // profileOf returns the part of format parameters that decides whether two sides
 // mean the same.
 func (f *Format) profileOf(params string) string {
@@ -79,6 +73,8 @@ func (f *Format) profileOf(params string) string {
 	switch f.Codec {
 	case forward.VP9:
 		return get("profile-id", "0")
+	case forward.AV1:
+		return get("profile", "0")
 	case forward.H264: // RFC 6184, 8.1: without, it is the baseline profile
 		level := get("profile-level-id", "42000a")
 		if len(level) < 4 {
@@ -117,16 +113,17 @@ func RedundantType(m sdp.Media) (uint8, bool) {
 }
 
 // videoFeedback is what RTCP feedback (RFC 4585) we take and give for video.
-var videoFeedback = []webrtc.RTCPFeedback{
-	{Type: "nack"},
-	{Type: "nack", Parameter: "pli"},
-	{Type: "ccm", Parameter: "fir"},
-	{Type: "goog-remb"},
-	{Type: "transport-cc"},
-}
+var videoFeedback = []string{"nack", "nack pli", "ccm fir", "goog-remb", "transport-cc"}
 
 // audioFeedback is the same for audio.
-var audioFeedback = []webrtc.RTCPFeedback{{Type: "transport-cc"}}
+var audioFeedback = []string{"transport-cc"}
+
+func (f *Format) feedback() []string {
+	if f.Kind == webrtc.RTPCodecTypeAudio {
+		return audioFeedback
+	}
+	return videoFeedback
+}
 
 // URIs of header extensions.
 const (
@@ -139,71 +136,14 @@ const (
 )
 
 // extensions lists the header extensions of each kind.
-var extensions = map[webrtc.RTPCodecType][]string{
-	webrtc.RTPCodecTypeAudio: {URILevel, URIMid, URITime, URITransport},
-	webrtc.RTPCodecTypeVideo: {URIMid, URITime, URITransport, URIRID, URIRepaired},
+var extensions = map[string][]string{
+	"audio": {URILevel, URIMid, URITime, URITransport},
+	"video": {URIMid, URITime, URITransport, URIRID, URIRepaired},
 }
 
 // Allowed reports whether a peer that is limited to names has a format.
 func (f *Format) Allowed(names []string) bool {
 	return len(names) == 0 || slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, f.Name) })
-}
-
-// Parameters returns the format and its retransmission as Pion has them.
-func (f *Format) Parameters() []webrtc.RTPCodecParameters {
-	feedback := videoFeedback
-	if f.Kind == webrtc.RTPCodecTypeAudio {
-		feedback = audioFeedback
-	}
-	all := []webrtc.RTPCodecParameters{{
-		RTPCodecCapability: webrtc.RTPCodecCapability{
-			MimeType: f.mime(), ClockRate: uint32(f.Rate), Channels: uint16(f.channels),
-			SDPFmtpLine: f.Params, RTCPFeedback: feedback,
-		},
-		PayloadType: webrtc.PayloadType(f.PT),
-	}}
-	if f == &Formats[Opus] {
-		all = append(all, webrtc.RTPCodecParameters{
-			RTPCodecCapability: webrtc.RTPCodecCapability{
-				MimeType: "audio/red", ClockRate: uint32(f.Rate), Channels: uint16(f.channels),
-				SDPFmtpLine: fmt.Sprintf("%d/%d", f.PT, f.PT),
-			},
-			PayloadType: redPT,
-		})
-	}
-	if f.rtx != 0 {
-		all = append(all, webrtc.RTPCodecParameters{
-			RTPCodecCapability: webrtc.RTPCodecCapability{
-				MimeType: webrtc.MimeTypeRTX, ClockRate: 90000, SDPFmtpLine: fmt.Sprintf("apt=%d", f.PT),
-			},
-			PayloadType: webrtc.PayloadType(f.rtx),
-		})
-	}
-	return all
-}
-
-// MediaEngine returns what Pion may negotiate for a peer.
-func MediaEngine(names []string) (*webrtc.MediaEngine, error) {
-	m := &webrtc.MediaEngine{}
-	for i := range Formats {
-		f := &Formats[i]
-		if !f.Allowed(names) {
-			continue
-		}
-		for _, p := range f.Parameters() {
-			if err := m.RegisterCodec(p, f.Kind); err != nil {
-				return nil, fmt.Errorf("codec %s: %w", f.Name, err)
-			}
-		}
-	}
-	for _, kind := range []webrtc.RTPCodecType{webrtc.RTPCodecTypeAudio, webrtc.RTPCodecTypeVideo} { // in this order, for the same ids always
-		for _, uri := range extensions[kind] {
-			if err := m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: uri}, kind); err != nil {
-				return nil, fmt.Errorf("header extension %s: %w", uri, err)
-			}
-		}
-	}
-	return m, nil
 }
 
 // RTXTypes returns, for each format in f, the payload type of its retransmissions among

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/pion/ice/v4"
 	"github.com/pion/stun/v4"
-	"github.com/pion/webrtc/v4"
 
 	"dragoman/media/port"
 )
@@ -92,10 +92,11 @@ func linkOn(p *port.Port) *Link { return NewLink(Config{Port: p}) }
 // chooses makes ICE choose an address.
 func chooses(t *testing.T, l *Link, at netip.AddrPort) {
 	t.Helper()
-	l.SelectPair(&webrtc.ICECandidatePair{
-		Local:  &webrtc.ICECandidate{Address: "192.0.2.1", Protocol: webrtc.ICEProtocolUDP},
-		Remote: &webrtc.ICECandidate{Address: at.Addr().String(), Port: at.Port(), Protocol: webrtc.ICEProtocolUDP},
-	})
+	c, err := ice.NewCandidateHost(&ice.CandidateHostConfig{Network: "udp", Address: at.Addr().String(), Port: int(at.Port())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.SelectPair(c, c)
 }
 
 // Only what comes from where packets go to is answered, once ICE has chosen that, until

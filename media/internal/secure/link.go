@@ -1,15 +1,16 @@
 package secure
 
 import (
-	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/pion/ice/v4"
 	"github.com/pion/rtcp"
-	"github.com/pion/webrtc/v4"
 
+	"dragoman/media/internal/socket"
 	"dragoman/media/port"
 	"dragoman/media/srtp"
 )
@@ -33,7 +34,7 @@ type Config struct {
 	Now      func() int64 // the engine's clock, in nanoseconds
 }
 
-// Link carries the SRTP of one connection past Pion, on the path that ICE has selected.
+// Link carries the SRTP of one connection, on the path that ICE has selected.
 // It implements port.Handler.
 type Link struct {
 	// The fields that every packet needs come first, to share a cache line.
@@ -45,54 +46,37 @@ type Link struct {
 	cfg     Config
 
 	consent atomic.Pointer[consent] // nil: no ICE credentials yet
-	keys    keys
+	early   [][]byte                // media that came before the keys; guarded by cfg.Lock
+	overTCP atomic.Bool
 
 	mu    sync.Mutex // guards paths
 	paths []*tcpPath
 }
 
-// NewLink returns a link that leaves all packets to Pion until it is started.
-func NewLink(cfg Config) *Link { return &Link{cfg: cfg} }
+// maxEarly is how many packets wait for the keys: the other end may have them first, and begins
+// with a key frame.
+const maxEarly = 128
 
-// CaptureKeys makes Pion reveal its DTLS handshake, which StartAfterDTLS needs.
-func (l *Link) CaptureKeys(s *webrtc.SettingEngine) {
-	s.SetDTLSKeyLogWriter(&l.keys)
-	s.SetDTLSServerHelloMessageHook(l.keys.onOwnHello)
-}
+// NewLink returns a link that carries nothing until it is started.
+func NewLink(cfg Config) *Link { return &Link{cfg: cfg} }
 
 // detour is where packets go that do not go by the port.
 type detour struct {
 	path *tcpPath // nil: not by TCP
 	addr net.Addr // on the path
-	conn net.Conn // of a relay through the portable engine
-}
-
-// StartAfterDTLS starts the link when the handshake of pc completes. If the keys were not
-// captured, it logs a warning and media stays with Pion.
-func (l *Link) StartAfterDTLS(pc *webrtc.PeerConnection, log *slog.Logger) {
-	pc.SCTP().Transport().OnStateChange(func(s webrtc.DTLSTransportState) {
-		if s == webrtc.DTLSTransportStateConnected {
-			l.connect(log)
-		}
-	})
-}
-
-// connect begins when DTLS is done, before anybody is told.
-func (l *Link) connect(log *slog.Logger) {
-	send, receive, err := l.keys.session()
-	if err != nil {
-		log.Warn("media goes through the portable engine", "err", err)
-		return
-	}
-	l.Start(send, receive)
+	conn net.Conn // ICE's, on the portable engine
 }
 
 // Start makes the link encrypt and decrypt from now on.
 func (l *Link) Start(send *srtp.Sender, receive *srtp.Receiver) {
 	l.cfg.Lock.Lock()
+	defer l.cfg.Lock.Unlock()
 	l.receive = receive
-	l.cfg.Lock.Unlock()
 	l.send.Store(send)
+	for _, b := range l.early {
+		l.open(b, l.cfg.Now(), nil)
+	}
+	l.early = nil
 }
 
 // ForgetIncoming frees the SRTP state of an SSRC that has ended. Config.Lock is held.
@@ -110,36 +94,45 @@ func (l *Link) RetireOutgoing(ssrc uint32) {
 }
 
 // Close makes the link discard all incoming media. Config.Lock is held.
-func (l *Link) Close() { l.closed, l.receive = true, nil }
+func (l *Link) Close() { l.closed, l.receive, l.early = true, nil, nil }
 
 // SelectTarget sends to an address through the port from now on.
 func (l *Link) SelectTarget(to *port.Target) { l.udp.Store(to) }
 
-// SelectConn sends through a connection of Pion's ICE, for an engine without a port.
-func (l *Link) SelectConn(conn net.Conn) { l.detour.Store(&detour{conn: conn}) }
+// SelectConn sends through ICE's own connection, if the engine has no port.
+func (l *Link) SelectConn(conn net.Conn) {
+	if l.cfg.Port == nil {
+		l.detour.Store(&detour{conn: conn})
+	}
+}
 
-// Active reports whether the link has taken media over from Pion. A nil link has not.
+// Active reports whether the link has its keys. A nil link has not.
 func (l *Link) Active() bool { return l != nil && l.send.Load() != nil }
 
-// SelectPair follows the candidate pair that ICE has selected. It must not call Pion, which
-// holds locks while it waits for this callback.
-func (l *Link) SelectPair(pair *webrtc.ICECandidatePair) {
-	ip, err := netip.ParseAddr(pair.Remote.Address)
-	if err != nil {
+// SelectPair follows the candidates that ICE has selected.
+func (l *Link) SelectPair(local, remote ice.Candidate) {
+	l.overTCP.Store(local.NetworkType().IsTCP())
+	to, ok := AddrOf(remote)
+	if !ok || l.cfg.Port == nil {
 		return
 	}
-	to := netip.AddrPortFrom(ip.Unmap(), pair.Remote.Port)
 	if c := l.consent.Load(); c != nil {
 		defer c.chosen.Store(true)
 	}
-	if pair.Local.Protocol == webrtc.ICEProtocolUDP {
+	if local.NetworkType().IsUDP() {
 		l.udp.Store(l.cfg.Port.Target(l, to))
 		return
 	}
-	if path := l.path(pair.Local.Address, to); path != nil {
+	if path := l.path(local.Address(), to); path != nil {
 		l.detour.Store(&detour{path: path, addr: net.TCPAddrFromAddrPort(to)})
 		l.udp.Store(nil) // last: there is somewhere to go at any time
 	}
+}
+
+// AddrOf returns where a candidate is, or false if it has a name for an address.
+func AddrOf(c ice.Candidate) (netip.AddrPort, bool) {
+	ip, err := netip.ParseAddr(c.Address())
+	return netip.AddrPortFrom(ip.Unmap(), uint16(c.Port())), err == nil //nolint:gosec // a port
 }
 
 // path returns the TCP candidate that has a connection to an address.
@@ -159,20 +152,27 @@ func (l *Link) path(local string, to netip.AddrPort) *tcpPath {
 
 // Packet implements port.Handler.
 func (l *Link) Packet(b []byte, now int64, out *port.Batch) bool {
-	if l.send.Load() == nil {
-		if b[0] < 64 {
-			l.keys.sniffHello(b)
-		}
-		return false
-	}
 	if b[0] < 128 { // DTLS
 		return false
 	}
 	l.cfg.Lock.Lock()
 	defer l.cfg.Lock.Unlock()
+	l.open(b, now, out)
+	return true
+}
+
+// Take takes a packet that ICE has read, and reports whether it was media.
+func (l *Link) Take(b []byte) bool { return l.Packet(b, l.cfg.Now(), nil) }
+
+// open decrypts a packet for the Receiver. Config.Lock is held.
+func (l *Link) open(b []byte, now int64, out *port.Batch) {
 	var err error
 	switch {
 	case l.closed:
+	case l.receive == nil && len(l.early) < maxEarly:
+		l.early = append(l.early, slices.Clone(b))
+	case l.receive == nil:
+		err = srtp.ErrStale
 	case port.IsRTCP(b):
 		if b, err = l.receive.OpenRTCP(b); err == nil {
 			l.cfg.Receiver.ReceiveRTCP(b, out)
@@ -185,13 +185,12 @@ func (l *Link) Packet(b []byte, now int64, out *port.Batch) bool {
 	if err != nil {
 		l.cfg.Receiver.Rejected(err)
 	}
-	return true
 }
 
 // WriteRTCP sends a compound packet.
 func (l *Link) WriteRTCP(packets []rtcp.Packet) {
 	b, err := rtcp.Marshal(packets)
-	if err != nil || !l.hasRoute() {
+	if err != nil || !l.Active() || !l.hasRoute() {
 		return
 	}
 	if b, err = l.send.Load().SealRTCP(append(make([]byte, 0, len(b)+srtp.MaxOverhead), b...)); err == nil {
@@ -212,35 +211,20 @@ func (l *Link) write(b []byte) error {
 		_, err := to.path.WriteTo(b, to.addr)
 		return err
 	}
-	_, err := to.conn.Write(b)
+	n, err := to.conn.Write(b)
+	if n == 0 && err == nil { // ICE does not pass on why a socket did not write
+		return socket.ErrFull
+	}
 	return err
 }
 
-// Transport returns "udp" or "tcp", or "" while Pion sends the packets.
+// Transport returns "udp" or "tcp", or "" while the link is not active.
 func (l *Link) Transport() string {
-	if !l.Active() || !l.hasRoute() {
+	switch {
+	case !l.Active() || !l.hasRoute():
 		return ""
-	}
-	if l.udp.Load() == nil && l.detour.Load().path != nil {
+	case l.overTCP.Load():
 		return "tcp"
 	}
 	return "udp"
-}
-
-// Demux returns conn without its RTP and RTCP, which go to the link. DTLS reads the rest.
-func (l *Link) Demux(conn net.Conn) net.Conn { return &demuxConn{conn, l} }
-
-type demuxConn struct {
-	net.Conn
-	l *Link
-}
-
-// Read implements net.Conn.
-func (c *demuxConn) Read(b []byte) (int, error) {
-	for {
-		n, err := c.Conn.Read(b)
-		if err != nil || n == 0 || !c.l.Packet(b[:n], c.l.cfg.Now(), nil) {
-			return n, err
-		}
-	}
 }

@@ -7,9 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pion/rtp"
-	"github.com/pion/webrtc/v4"
-
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
 	"dragoman/media/internal/socket"
@@ -17,46 +14,25 @@ import (
 	"dragoman/media/srtp"
 )
 
-// Writer writes what goes out on an m-line, through the peer's link or through
-// Pion. It implements forward.Writer.
+// Writer writes what goes out on an m-line to a link. It implements forward.Writer.
 type Writer struct {
-	link *Link // nil: through Pion
+	link *Link
 	ssrc uint32
 
-	mu     sync.Mutex // contended only while Pion binds
+	mu     sync.Mutex // contended only during a negotiation
 	ids    forward.Extensions
 	own    *srtp.SendStream
 	sent   *estimate.History // nil: packets are not numbered
 	flow   port.Flow
 	window sentWindow
 	repair *srtp.SendStream // of retransmissions
-	buf    []byte
-	stream webrtc.TrackLocalWriter
-	pion   *pionHeader // nil: nothing was written through Pion
-}
-
-// pionHeader is a header with extensions that keep their places, so that nothing
-// is allocated.
-type pionHeader struct {
-	rtp.Header
-	level  [1]byte
-	time   [3]byte
-	number [2]byte
 }
 
 // buffers holds *[]byte for packets that are sent outside a batch.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Init prepares a Writer in place, so that it can lie next to the state of its stream.
-// With a nil link it always writes through Pion.
 func (w *Writer) Init(link *Link, ssrc uint32) { w.link, w.ssrc = link, ssrc }
-
-// Bind sets Pion's writer, which is used while the link is not active; nil removes it.
-func (w *Writer) Bind(s webrtc.TrackLocalWriter) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.stream = s
-}
 
 // SetExtensions sets the negotiated header extensions. If they include transport-wide
 // sequence numbers, sent assigns these.
@@ -69,7 +45,7 @@ func (w *Writer) SetExtensions(ids forward.Extensions, sent *estimate.History) {
 		}
 		w.window = sentWindow{}
 	}
-	w.ids, w.pion, w.sent = ids, nil, nil
+	w.ids, w.sent = ids, nil
 	if ids.Number != 0 {
 		w.sent = sent
 	}
@@ -79,16 +55,16 @@ func (w *Writer) SetExtensions(ids forward.Extensions, sent *estimate.History) {
 func (w *Writer) Write(p *forward.Packet) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !w.link.Active() {
+		return net.ErrClosed
+	}
 	if w.sent != nil {
 		if p.SSRC == w.ssrc && !w.window.first(p.Seq) {
 			return errTwice
 		}
 		p.Number = w.sent.Next(time.Duration(p.At), forward.HeaderSize+p.Size())
 	}
-	if w.link.Active() {
-		return w.seal(p)
-	}
-	return w.writeThroughPion(p)
+	return w.seal(p)
 }
 
 // seal encrypts straight into the room that is sent from.
@@ -142,58 +118,4 @@ func (w *Writer) encrypter(ssrc uint32) *srtp.SendStream {
 		*at = w.link.send.Load().Stream(ssrc)
 	}
 	return *at
-}
-
-// writeThroughPion writes through Pion.
-func (w *Writer) writeThroughPion(p *forward.Packet) error {
-	if w.stream == nil {
-		return net.ErrClosed
-	}
-	if w.pion == nil {
-		w.pion = &pionHeader{}
-	}
-	h := &w.pion.Header
-	h.Version, h.Marker, h.PayloadType = 2, p.Marker, p.PT
-	h.SequenceNumber, h.Timestamp, h.SSRC = p.Seq, p.TS, p.SSRC
-	h.Padding, h.PaddingSize = p.Padding > 0, p.Padding
-	if err := w.extend(p); err != nil {
-		return err
-	}
-	payload := p.Body
-	if len(p.Head) > 0 {
-		w.buf = append(append(w.buf[:0], p.Head...), p.Body...)
-		payload = w.buf
-	}
-	n, err := w.stream.WriteRTP(h, payload)
-	if err != nil {
-		return err
-	}
-	if n == 0 { // Pion does not pass on why a socket did not write
-		return forward.ErrCongested
-	}
-	return nil
-}
-
-// extend puts header extensions into Pion's header.
-func (w *Writer) extend(p *forward.Packet) error {
-	h := w.pion
-	if w.ids.Level != 0 && p.HasLevel {
-		h.level[0] = p.Level
-		if err := h.SetExtension(w.ids.Level, h.level[:]); err != nil {
-			return err
-		}
-	}
-	if w.ids.Time != 0 {
-		h.time = [3]byte{byte(p.Time >> 16), byte(p.Time >> 8), byte(p.Time)}
-		if err := h.SetExtension(w.ids.Time, h.time[:]); err != nil {
-			return err
-		}
-	}
-	if w.ids.Number != 0 {
-		h.number = [2]byte{byte(p.Number >> 8), byte(p.Number)}
-		if err := h.SetExtension(w.ids.Number, h.number[:]); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -1,0 +1,158 @@
+package media_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/media"
+	"dragoman/media/mediatest"
+	"dragoman/media/sdp"
+)
+
+// samples returns the offers of old and new browsers by name.
+func samples(t testing.TB) map[string]string {
+	t.Helper()
+	files, err := filepath.Glob("sdp/testdata/offers/*.sdp")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no samples: %v", err)
+	}
+	all := map[string]string{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		all[strings.TrimSuffix(filepath.Base(file), ".sdp")] = string(text)
+	}
+	return all
+}
+
+// lite makes an engine that only answers checks, and so asks none of the samples' addresses.
+func lite(c *media.Config) { c.ICELite = true }
+
+func described(t testing.TB, text bridge.SDP) sdp.Summary {
+	t.Helper()
+	s, err := sdp.Describe(string(text))
+	must(t, err)
+	return s
+}
+
+// fits holds an answer to RFC 3264, 6: the offer's m-lines, with some of its codecs and extensions
+// under its numbers, and nothing that goes a way which was not offered.
+func fits(t testing.TB, offer, answer sdp.Summary) {
+	t.Helper()
+	if len(answer.Media) != len(offer.Media) {
+		t.Fatalf("%d m-lines answer %d", len(answer.Media), len(offer.Media))
+	}
+	for i, a := range answer.Media {
+		o := offer.Media[i]
+		if a.Kind != o.Kind || a.Proto != o.Proto || o.Rejected && !a.Rejected {
+			t.Errorf("m-line %d: %+v answers %+v", i, a, o)
+		}
+		if a.Rejected || a.Kind == "application" {
+			continue
+		}
+		if a.Direction.Sends() && !o.Direction.Receives() || a.Direction.Receives() && !o.Direction.Sends() {
+			t.Errorf("m-line %d: %s answers %s", i, a.Direction, o.Direction)
+		}
+		for _, c := range a.Codecs {
+			if !slices.ContainsFunc(o.Codecs, func(d sdp.Codec) bool { return d.Type == c.Type && d.Name == c.Name }) {
+				t.Errorf("m-line %d: %+v was not offered", i, c)
+			}
+		}
+	}
+}
+
+// meanings adds what the payload types of a description mean to what they have meant so far.
+func meanings(t testing.TB, so map[uint8]string, s sdp.Summary) {
+	t.Helper()
+	for _, m := range s.Media {
+		for _, c := range m.Codecs {
+			is := strings.ToLower(c.Name)
+			if is == "rtx" {
+				is += " " + c.Params
+			}
+			if was, used := so[c.Type]; used && was != is && !m.Rejected {
+				t.Errorf("payload type %d was %s and is %s", c.Type, was, is)
+			} else if !m.Rejected {
+				so[c.Type] = is
+			}
+		}
+	}
+}
+
+// Each browser's offer is answered, and an offer of ours after it keeps what both have said.
+func TestOffersOfAllBrowsers(t *testing.T) {
+	ctx, e := testContext(t), newEngine(t, lite)
+	for name, text := range samples(t) {
+		t.Run(name, func(t *testing.T) {
+			s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Simulcast: true})
+			must(t, s.Receive(bridge.NewPublicationID(), bridge.Camera))
+			must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
+			answer, err := s.Answer(ctx, bridge.SDP(text))
+			must(t, err)
+			ours := described(t, answer)
+			fits(t, described(t, bridge.SDP(text)), ours)
+			if !slices.ContainsFunc(ours.Media, func(m sdp.Media) bool { return !m.Rejected && len(m.Candidates) > 0 }) {
+				t.Errorf("no m-line that can be reached:\n%s", answer)
+			}
+			must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
+			again, err := s.Offer(ctx)
+			must(t, err)
+			next, used := described(t, again), map[uint8]string{}
+			meanings(t, used, ours)
+			meanings(t, used, next)
+			for i, m := range ours.Media {
+				if n := next.Media[i]; !m.Rejected && (n.Rejected || m.MID != "" && n.MID != m.MID) {
+					t.Errorf("m-line %d was %+v and is %+v", i, m, n)
+				}
+			}
+		})
+	}
+}
+
+// An m-line cannot change its kind, and trying costs the connection nothing.
+func TestLineKeepsItsKind(t *testing.T) {
+	ctx, e := testContext(t), newEngine(t)
+	p := publish(ctx, t, e, mediatest.Config{FewCodecs: true}, bridge.PeerOptions{})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{FewCodecs: true}))
+	must(t, s.Send(p.id, bridge.SendOptions{}))
+	must(t, c.Subscribe(1, 1))
+	offer, _ := clientOffers(ctx, t, s, c)
+	if _, err := s.Answer(ctx, bridge.SDP(strings.Replace(offer, "m=audio", "m=video", 1))); bridge.CodeOf(err) != bridge.BadRequest {
+		t.Errorf("sound becomes a picture: %v", err)
+	}
+	serverOffers(ctx, t, s, c)
+	must(t, c.WaitVideo(ctx, "", 5))
+	must(t, c.WaitAudio(ctx, ""))
+}
+
+// Whatever a client offers and then answers, it is refused as its own fault or taken.
+func FuzzNegotiation(f *testing.F) {
+	for _, text := range samples(f) {
+		f.Add(text, text)
+	}
+	cfg := media.Default()
+	cfg.UDP, cfg.TCP, cfg.ICELite = "127.0.0.1:0", "", true
+	e, err := media.New(cfg)
+	must(f, err)
+	f.Cleanup(func() { _ = e.Close() })
+	f.Fuzz(func(t *testing.T, offer, answer string) {
+		s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Simulcast: true, Channels: []string{"default"}})
+		must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
+		theirs := func(err error) {
+			if code := bridge.CodeOf(err); err != nil && code != bridge.BadRequest && code != bridge.TooMany {
+				t.Fatalf("not the client's fault: %v", err)
+			}
+		}
+		text, err := s.Answer(t.Context(), bridge.SDP(offer))
+		if theirs(err); err == nil {
+			described(t, text)
+		}
+		_, err = s.Offer(t.Context())
+		must(t, err)
+		theirs(s.Accept(t.Context(), bridge.SDP(answer)))
+	})
+}

@@ -1,0 +1,50 @@
+package media_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/media/mediatest"
+)
+
+// Whoever has ICE's password but another certificate than the description names gets no media.
+func TestAnotherCertificate(t *testing.T) {
+	ctx, e := testContext(t), newEngine(t)
+	fingerprint := regexp.MustCompile(`a=fingerprint:.*\r`)
+	for _, told := range []string{"sha-256 " + strings.Repeat("AB:", 31) + "AB", "sha-256 nonsense"} {
+		for _, setup := range []string{"active", "passive"} {
+			munge := func(text string) string {
+				text = strings.ReplaceAll(text, "a=setup:actpass", "a=setup:"+setup)
+				return fingerprint.ReplaceAllString(text, "a=fingerprint:"+told+"\r")
+			}
+			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{Munge: munge, FewCodecs: true}))
+			must(t, c.Subscribe(1, 0))
+			clientOffers(ctx, t, s, c)
+			s.awaitState(ctx, bridge.PeerFailed)
+			for _, event := range s.told() {
+				if c, ok := event.(bridge.PeerChanged); ok && c.State == bridge.PeerConnected {
+					t.Errorf("connected to %s as %s", told, setup)
+				}
+			}
+		}
+	}
+}
+
+// A client that starts SCTP although it has no m-line for that loses none of its media by it.
+func TestDataThatNobodyReads(t *testing.T) {
+	ctx, e := testContext(t), newEngine(t)
+	id := bridge.NewPublicationID()
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{FewCodecs: true}))
+	must(t, s.Receive(id, bridge.Camera))
+	must(t, c.Publish(true, true))
+	must(t, c.OpenChannel("unwanted"))
+	offer, err := c.Offer(ctx)
+	must(t, err)
+	answer, err := s.Answer(ctx, bridge.SDP(strings.Replace(offer, "m=application 9", "m=application 0", 1)))
+	must(t, err)
+	must(t, c.Accept(ctx, strings.Replace(string(answer), "m=application 0", "m=application 9", 1)))
+	_, viewer := subscribe(ctx, t, e, id, mediatest.Config{FewCodecs: true}, bridge.PeerOptions{})
+	must(t, viewer.WaitVideo(ctx, "", 60)) // four seconds, in which SCTP asks three times
+}

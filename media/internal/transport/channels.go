@@ -1,0 +1,209 @@
+package transport
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/pion/datachannel"
+	"github.com/pion/dtls/v3"
+	"github.com/pion/sctp"
+)
+
+const (
+	// MaxMessage is the longest message that the other end is told to send, in bytes.
+	MaxMessage = 1<<16 - 1
+	// maxBuffered is how many bytes may wait for an end that does not read.
+	maxBuffered = 1 << 20
+	// maxChannels is how many data channels a transport has at most.
+	maxChannels = 16
+	// sctpMTU keeps a packet with its DTLS record within 1228 bytes, and so within IPv6's 1280.
+	sctpMTU = 1191
+	// smallMessage is the room that a channel keeps for reading, in bytes.
+	smallMessage = 1024
+)
+
+// What Send says of a message that it has not taken.
+var (
+	ErrNotOpen = errors.New("the data channel is not open")
+	ErrUnread  = errors.New("the client does not read its data channel")
+)
+
+// ChannelConfig says which data channels (RFC 8831) we open. Those that the other end opens are
+// taken in any case. The functions are called for one channel at a time, in order.
+type ChannelConfig struct {
+	Reliable, Lossy []string // labels; lossy ones neither keep order nor repeat
+	MaxMessage      uint32   // bytes that the other end takes; 0: as many as we do
+	EvenIDs         bool     // we are the DTLS client (RFC 8832, 6)
+	OnChange        func(label string, open bool)
+	OnMessage       func(label string, text bool, data []byte)
+}
+
+// Channels are the data channels of a transport.
+type Channels struct {
+	t   *Transport
+	cfg ChannelConfig
+
+	mu    sync.Mutex // guards what follows
+	assoc *sctp.Association
+	list  []*datachannel.DataChannel
+}
+
+// OpenChannels starts SCTP as soon as the transport is secured. It is called once, after Start.
+func (t *Transport) OpenChannels(cfg ChannelConfig) *Channels {
+	c := &Channels{t: t, cfg: cfg}
+	t.mu.Lock()
+	t.channels = c
+	a := t.dtls
+	t.mu.Unlock()
+	_, _ = a.open() // so that it does not rest for a moment
+	t.spawn(func() {
+		if t.Wait(t.ctx) != nil {
+			return
+		}
+		if conn, err := a.open(); err == nil {
+			c.run(conn)
+		}
+	})
+	return c
+}
+
+// run returns when the association has ended.
+func (c *Channels) run(conn *dtls.Conn) {
+	log := c.t.cfg.Log.NewLogger("channels")
+	most := c.cfg.MaxMessage
+	if most == 0 {
+		most = MaxMessage
+	}
+	assoc, err := sctp.ClientWithOptions(
+		sctp.WithNetConn(conn), sctp.WithLoggerFactory(c.t.cfg.Log), sctp.WithMTU(sctpMTU), sctp.WithMaxMessageSize(most))
+	if err != nil {
+		log.Warnf("no data channels: %v", err)
+		return
+	}
+	c.setAssociation(assoc)
+	defer c.setAssociation(nil)
+	if err := c.dial(assoc); err != nil {
+		log.Warnf("cannot open a data channel: %v", err)
+	}
+	for {
+		stream, err := assoc.AcceptStream()
+		if err != nil {
+			return
+		}
+		stream.SetDefaultPayloadType(sctp.PayloadTypeWebRTCBinary)
+		d, err := datachannel.Server(stream, &datachannel.Config{LoggerFactory: c.t.cfg.Log})
+		if err != nil || !c.add(d, true) {
+			log.Warnf("a data channel is refused, as none or as one of more than %d: %v", maxChannels, err)
+			_ = stream.Close()
+		}
+	}
+}
+
+func (c *Channels) setAssociation(a *sctp.Association) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.assoc = a
+}
+
+// dial opens our channels.
+func (c *Channels) dial(assoc *sctp.Association) error {
+	id := uint16(1)
+	if c.cfg.EvenIDs {
+		id = 0
+	}
+	for i, label := range slices.Concat(c.cfg.Reliable, c.cfg.Lossy) {
+		cfg := datachannel.Config{Label: label, Priority: datachannel.ChannelPriorityNormal, LoggerFactory: c.t.cfg.Log}
+		if i >= len(c.cfg.Reliable) {
+			cfg.ChannelType = datachannel.ChannelTypePartialReliableRexmitUnordered
+		}
+		d, err := datachannel.Dial(assoc, id, &cfg)
+		if err != nil {
+			return err
+		}
+		c.add(d, false)
+		id += 2
+	}
+	return nil
+}
+
+// add reads a channel from now on, unless there are too many.
+func (c *Channels) add(d *datachannel.DataChannel, open bool) bool {
+	c.mu.Lock()
+	full := len(c.list) >= maxChannels
+	if !full {
+		c.list = append(c.list, d)
+	}
+	c.mu.Unlock()
+	if !full {
+		c.t.spawn(func() { c.read(d, open) })
+	}
+	return !full
+}
+
+// read tells what happens on a channel until it ends. One of ours is open when the other end has
+// acknowledged it, which Pion tells from another goroutine; a message may overtake that.
+func (c *Channels) read(d *datachannel.DataChannel, open bool) {
+	var once sync.Once
+	opened := func() { once.Do(func() { c.cfg.OnChange(d.Label, true) }) }
+	if d.OnOpen(opened); open {
+		opened()
+	}
+	small := make([]byte, smallMessage)
+	for room := small; ; {
+		n, text, err := d.ReadDataChannel(room)
+		if errors.Is(err, io.ErrShortBuffer) { // the message waits; SCTP's window of 1 MiB bounds it
+			room = make([]byte, 4*len(room))
+			continue
+		}
+		if err != nil {
+			break
+		}
+		opened()
+		c.cfg.OnMessage(d.Label, text, slices.Clone(room[:n]))
+		room = small
+	}
+	once.Do(func() {})
+	c.mu.Lock()
+	c.list = slices.DeleteFunc(c.list, func(o *datachannel.DataChannel) bool { return o == d })
+	c.mu.Unlock()
+	c.cfg.OnChange(d.Label, false)
+}
+
+// Send sends a message on the newest channel with a label. A nil receiver has none.
+func (c *Channels) Send(label string, text bool, data []byte) error {
+	d := c.find(label)
+	switch {
+	case d == nil:
+		return ErrNotOpen
+	case d.BufferedAmount()+uint64(len(data)) > maxBuffered:
+		return ErrUnread
+	}
+	_, err := d.WriteDataChannel(data, text)
+	return err
+}
+
+func (c *Channels) find(label string) *datachannel.DataChannel {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, d := range slices.Backward(c.list) {
+		if d.Label == label {
+			return d
+		}
+	}
+	return nil
+}
+
+// abort tells the other end that all channels have ended.
+func (c *Channels) abort() {
+	c.mu.Lock()
+	assoc := c.assoc
+	c.mu.Unlock()
+	if assoc != nil {
+		assoc.Abort("")
+	}
+}

@@ -1,0 +1,84 @@
+package transport
+
+import (
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/pion/dtls/v3"
+
+	"dragoman/media/srtp"
+)
+
+// dtlsRetry is after how long a flight of the handshake is first repeated.
+const dtlsRetry = 200 * time.Millisecond
+
+// handshake gives the link its keys.
+func (t *Transport) handshake(a *association, r Remote) error {
+	conn, err := a.handshake(t.ctx, func(over net.PacketConn) (*dtls.Conn, error) { return t.dial(over, r) })
+	if err != nil {
+		return fmt.Errorf("DTLS handshake: %w", err)
+	}
+	send, receive, err := keys(conn, r.DTLSClient)
+	if err != nil {
+		return err
+	}
+	if t.cfg.MaxSSRCs > 0 {
+		receive.Allow(t.cfg.MaxSSRCs)
+	}
+	t.cfg.Link.Start(send, receive)
+	t.change(func() {})
+	close(t.secured)
+	a.rest(!r.DTLSClient)
+	return nil
+}
+
+// dial makes our end of DTLS.
+func (t *Transport) dial(over net.PacketConn, r Remote) (*dtls.Conn, error) {
+	both := []dtls.Option{
+		dtls.WithCertificates(t.cfg.Identity.cert),
+		dtls.WithInsecureSkipVerify(true), dtls.WithVerifyPeerCertificate(r.Fingerprint.verify), // no authority signs
+		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AEAD_AES_256_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80),
+		dtls.WithLoggerFactory(t.cfg.Log), dtls.WithFlightInterval(dtlsRetry),
+	}
+	if r.DTLSClient {
+		var all []dtls.ClientOption
+		for _, o := range both {
+			all = append(all, o)
+		}
+		return dtls.ClientWithOptions(over, otherEnd, all...)
+	}
+	// ICE has verified the address, so no cookie has to.
+	all := []dtls.ServerOption{dtls.WithClientAuth(dtls.RequireAnyClientCert), dtls.WithInsecureSkipVerifyHello(true)}
+	for _, o := range both {
+		all = append(all, o)
+	}
+	return dtls.ServerWithOptions(over, otherEnd, all...)
+}
+
+// keys makes the two directions of SRTP of a finished handshake (RFC 5764, 4.2).
+func keys(conn *dtls.Conn, client bool) (*srtp.Sender, *srtp.Receiver, error) {
+	state, done := conn.ConnectionState()
+	chosen, agreed := conn.SelectedSRTPProtectionProfile()
+	if !done || !agreed {
+		return nil, nil, srtp.ErrProfile
+	}
+	profile := srtp.Profile(chosen)
+	raw, err := state.ExportKeyingMaterial(srtp.Exporter, nil, profile.Exported())
+	if err != nil {
+		return nil, nil, err
+	}
+	ours, theirs, err := profile.Split(raw)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !client {
+		ours, theirs = theirs, ours
+	}
+	send, err := srtp.NewSender(profile, ours)
+	if err != nil {
+		return nil, nil, err
+	}
+	receive, err := srtp.NewReceiver(profile, theirs)
+	return send, receive, err
+}

@@ -1,0 +1,88 @@
+package transport
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/pion/ice/v4"
+)
+
+// Local is what the other end has to know to reach us.
+type Local struct {
+	Ufrag, Password string
+	Candidates      []string // RFC 8839, 5.1, without "candidate:"; the best first
+}
+
+// Local returns the same until the next Restart. It asks nobody: the candidates are those of
+// sockets that are open.
+func (t *Transport) Local() (Local, error) {
+	if t.local != nil {
+		return *t.local, nil
+	}
+	var l Local
+	var err error
+	if l.Ufrag, l.Password, err = t.agent.GetLocalUserCredentials(); err != nil {
+		return l, err
+	}
+	all, err := t.gather()
+	if err != nil {
+		return l, fmt.Errorf("look for addresses: %w", err)
+	}
+	slices.SortStableFunc(all, func(a, b ice.Candidate) int { return cmp.Compare(b.Priority(), a.Priority()) })
+	for _, c := range all {
+		l.Candidates = append(l.Candidates, c.Marshal())
+	}
+	t.local = &l
+	return l, nil
+}
+
+func (t *Transport) gather() ([]ice.Candidate, error) {
+	done := make(chan struct{})
+	end := sync.OnceFunc(func() { close(done) })
+	err := t.agent.OnCandidate(func(c ice.Candidate) {
+		if c == nil {
+			end()
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := t.agent.GatherCandidates(); err != nil {
+		return nil, err
+	}
+	select {
+	case <-done:
+		return t.agent.GetLocalCandidates()
+	case <-t.stopped:
+		return nil, net.ErrClosed
+	}
+}
+
+// Restart makes new credentials and forgets all candidates (RFC 8445, 9). ICE goes on after
+// Local and Redirect.
+func (t *Transport) Restart() error {
+	t.local = nil
+	return t.agent.Restart("", "")
+}
+
+// Redirect takes the other end's credentials after a restart.
+func (t *Transport) Redirect(ufrag, password string) error {
+	return t.agent.SetRemoteCredentials(ufrag, password)
+}
+
+// AddCandidate takes a candidate of the other end's, with or without "candidate:". One that says
+// it belongs to other credentials than ufrag is late, and left out.
+func (t *Transport) AddCandidate(text, ufrag string) error {
+	c, err := ice.UnmarshalCandidate(strings.TrimPrefix(text, "candidate:"))
+	if err != nil {
+		return err
+	}
+	if of, named := c.GetExtension("ufrag"); named && of.Value != ufrag {
+		return nil
+	}
+	return t.agent.AddRemoteCandidate(c)
+}

@@ -1,0 +1,86 @@
+package media
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/media/internal/transport"
+	"dragoman/media/sdp"
+)
+
+// connect gives the transport what a description of the client's says of it. The turn is held.
+func (p *peer) connect(theirs sdp.Summary, offer bool) error {
+	head, _ := theirs.ByMID(theirs.Bundle[0])
+	s := &p.session
+	var err error
+	switch {
+	case s.ufrag == "":
+		s.dtlsClient = slices.ContainsFunc(theirs.Media, func(m sdp.Media) bool { return m.Setup == "passive" })
+		// Who offers controls, unless only one side can (RFC 8445, 6.1.1).
+		controlling := !offer
+		if theirs.Lite != p.e.cfg.ICELite {
+			controlling = theirs.Lite
+		}
+		err = p.transport.Start(transport.Remote{
+			Ufrag: strings.Clone(head.Ufrag), Password: strings.Clone(head.Password), Lite: theirs.Lite,
+			Fingerprint: transport.ParseFingerprint(strings.Clone(head.Fingerprint)), Controlling: controlling, DTLSClient: s.dtlsClient,
+		})
+	case offer && (head.Ufrag != s.ufrag || head.Password != s.password):
+		if err = p.transport.Restart(); err != nil {
+			break
+		}
+		fallthrough
+	default:
+		err = p.transport.Redirect(strings.Clone(head.Ufrag), strings.Clone(head.Password))
+	}
+	if err != nil {
+		return fmt.Errorf("start ICE: %w", err)
+	}
+	s.ufrag, s.password = strings.Clone(head.Ufrag), strings.Clone(head.Password)
+	p.addCandidates(head.Candidates)
+	return nil
+}
+
+// describe returns the text of m-lines with our end of the transport. The turn is held.
+func (p *peer) describe(lines sdp.Summary, setup string) (string, error) {
+	local, err := p.transport.Local()
+	if err != nil {
+		return "", err
+	}
+	p.flow.link.SetCredentials(local.Ufrag, local.Password)
+	told := []string{}
+	for _, c := range local.Candidates {
+		for _, t := range advertised(c, p.e.advertise) {
+			if !slices.Contains(told, t) {
+				told = append(told, t)
+			}
+		}
+	}
+	if fresh := p.roaming.described(local.Ufrag); p.cfg.Trickle {
+		if fresh {
+			p.trickle(told, lines)
+		}
+		told = nil
+	}
+	p.session.version++
+	lines.Lite = p.e.cfg.ICELite
+	return sdp.Own{
+		Summary: lines, ID: p.session.id, Version: p.session.version, Setup: setup,
+		Ufrag: local.Ufrag, Password: local.Password, Fingerprint: p.identity.Fingerprint.String(), Candidates: told,
+	}.String(), nil
+}
+
+// trickle tells our candidates one by one, and then that there are no more. All belong to the
+// first m-line of the bundle.
+func (p *peer) trickle(candidates []string, lines sdp.Summary) {
+	mid := "0"
+	if len(lines.Bundle) > 0 {
+		mid = strings.Clone(lines.Bundle[0])
+	}
+	for _, c := range candidates {
+		p.events.enqueue(bridge.PeerCandidate{Peer: p.cfg.ID, Candidate: bridge.Candidate{Text: "candidate:" + c, Mid: mid}})
+	}
+	p.events.enqueue(bridge.PeerCandidate{Peer: p.cfg.ID, Candidate: bridge.Candidate{Mid: mid}})
+}
