@@ -31,7 +31,7 @@ type conn struct {
 	rooms    map[bridge.RoomID]int // number of seats in each
 	last     seat                  // for the list of failures
 	notFound string                // a refusal that counts if no join succeeds after it
-	history  backlog
+	history  history
 	over     bool
 }
 
@@ -53,7 +53,7 @@ func (o observer) Connected(from *dialects.Conn) dialects.ConnObserver {
 
 func (c *conn) Frame(dir dialects.Direction, f dialects.Frame) {
 	if c.hub.cfg.History > 0 || len(*c.hub.running.Load()) > 0 {
-		c.emit(event{kind: framed, dir: dir, frame: dialects.Frame{Binary: f.Binary, Data: bytes.Clone(f.Data)}})
+		c.emit(event{kind: framed, dir: dir, frame: f})
 	}
 }
 
@@ -62,11 +62,15 @@ func (c *conn) emit(e event) {
 	defer c.mu.Unlock()
 	e.conn, e.at = c, time.Now()
 	if e.kind == closed {
-		c.over, c.history = true, backlog{}
+		c.over, c.history = true, history{}
 	} else if c.hub.cfg.History > 0 {
 		c.history.add(e, c.hub.cfg.History)
 	}
-	for _, t := range *c.hub.running.Load() {
+	taps := *c.hub.running.Load()
+	if len(taps) > 0 {
+		e.frame.Data = bytes.Clone(e.frame.Data) // the connection goes on using it
+	}
+	for _, t := range taps {
 		switch {
 		case !t.selects(c.dialect, c):
 		case c.rooms[bridge.RoomID(t.of.Room)] > 0:
@@ -163,7 +167,7 @@ func (c *conn) watch(t *tap) error {
 		return errNotHere()
 	}
 	t.only = c
-	for _, e := range c.history.events {
+	for _, e := range c.history.events(c) {
 		t.push(e)
 	}
 	t.push(event{kind: resumed, conn: c, at: time.Now()}) // so that the view of a quiet client opens at once

@@ -33,16 +33,18 @@ type event struct {
 	exchange *exchange
 }
 
+// eventOverhead is about what an event takes by itself, in bytes.
+const eventOverhead = 128
+
 // size estimates the bytes of memory that the event keeps alive.
 func (e event) size() int {
-	const overhead = 128
 	switch {
 	case e.kind == requested:
-		return overhead + requestSize(e.exchange.request) + len(e.exchange.body) + len(e.exchange.answer)
+		return eventOverhead + requestSize(e.exchange.request) + len(e.exchange.body) + len(e.exchange.answer)
 	case e.kind == dialed && e.conn.request != nil:
-		return overhead + requestSize(e.conn.request)
+		return eventOverhead + requestSize(e.conn.request)
 	}
-	return overhead + len(e.frame.Data)
+	return eventOverhead + len(e.frame.Data)
 }
 
 func requestSize(r *http.Request) int {
