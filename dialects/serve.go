@@ -27,7 +27,7 @@ type Options struct {
 	Before func() bool
 }
 
-const readBuffer = 1 << 10 // bytes: most frames are shorter, and longer ones are read past it
+const frameBuffer = 1 << 10 // bytes: most frames are shorter, and longer ones are read and written past it
 
 var lastConn atomic.Uint64 // makes ConnIDs unique in this process
 
@@ -46,7 +46,7 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s Speaker
 		// A size makes the upgrader read the connection itself. What it reads through
 		// net/http ends the request's context when the client goes, which would look
 		// like the end of the node.
-		ReadBufferSize: readBuffer,
+		ReadBufferSize: frameBuffer, WriteBufferSize: frameBuffer,
 		// Pages of other hosts are served everywhere in the field; what protects a
 		// room is its secret, not the page (dialects/ahoy/PROTOCOL.md 2, dialects/spreed/PROTOCOL.md 2).
 		CheckOrigin: func(*http.Request) bool { return true },
@@ -63,7 +63,7 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s Speaker
 // have left.
 func ServeRaw(ctx context.Context, nc net.Conn, env Env, o Options, f Framer, s Speaker) {
 	remote := Remote(&http.Request{RemoteAddr: nc.RemoteAddr().String()})
-	serve(ctx, &Conn{Remote: remote, Env: env, wire: stream{nc, f, bufio.NewReaderSize(nc, readBuffer)}}, o, s)
+	serve(ctx, &Conn{Remote: remote, Env: env, wire: stream{nc, f, bufio.NewReaderSize(nc, frameBuffer)}}, o, s)
 }
 
 func serve(ctx context.Context, c *Conn, o Options, s Speaker) {
