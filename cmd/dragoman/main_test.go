@@ -429,14 +429,6 @@ func TestDoctor(t *testing.T) {
 	contains(t, want(t, exitOK, append(append([]string{"doctor"}, free...), "--admin-listen="+p.Admin)...), "runs and takes clients")
 }
 
-func TestDemo(t *testing.T) {
-	text := want(t, exitOK, "demo")
-	contains(t, text, "all see it")
-	for _, s := range sections() {
-		contains(t, text, " joins with "+s.Name)
-	}
-}
-
 func TestLogIsJSONForProgramsAndTextForPeople(t *testing.T) {
 	r, w := io.Pipe()
 	go func() {

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"dragoman/e2e/driver"
+)
+
+// TestDemo has the machine for itself: two people of each dialect, who all see each other, are
+// about what two cores can do with the race detector.
+func TestDemo(t *testing.T) {
+	text := want(t, exitOK, "demo")
+	t.Logf("\n%s", text)
+	contains(t, text, "Anna joins with ahoy", "sound+picture", "and all read it", "shares a screen, and all see it", "Anna leaves")
+	for _, s := range sections() {
+		if line := " joins with " + s.Name + "\n"; strings.Count(text, line) != 2 {
+			t.Errorf("not twice %q", line)
+		}
+	}
+	for _, c := range driver.Columns() {
+		able := 0
+		for _, s := range driver.Dialects() {
+			for _, l := range driver.Dialects() {
+				if unable := c == "chat" && (s.NoChat || l.NoChat) || c == "screen" && s.NoScreen; !unable {
+					able++
+				}
+			}
+		}
+		contains(t, text, fmt.Sprintf("%-6s  %d of %d", c, able, able))
+	}
+}
