@@ -18,6 +18,8 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 WAITING := ./e2e/livekit ./cluster/livekit ./cmd/serve ./cluster/relay ./cluster/livekit/livekittest
 # A meeting of a dozen is all that two cores can do with the race detector.
 BUSY    := ./e2e ./media ./cmd/dragoman ./cmd/bench
+# Tests of ./e2e that wait for the server's own deadlines, in a process of their own.
+PATIENT := '^(TestLoss|TestNothingIsLeft)$$'
 OUTSIDE := ./e2e/browser ./e2e/cluster
 TEST    := -vet=all -timeout=30m
 # SQLite is translated C, whose memory the race detector does not watch: it would only slow it down.
@@ -43,8 +45,9 @@ build: ## build bin/dragoman
 # The race detector would see little of what runs in browsers and in processes of their own.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
-	bin/suite -events bin/tests.json -- $(RACE) ./e2e/proxies ++ $(RACE) -p=3 ./... -- $(RACE) -p=2 $(WAITING) \
-	  -- $(RACE) -p=1 $(BUSY) -- -count=1 -p=1 $(TEST) $(OUTSIDE)
+	bin/suite -events bin/tests.json -- $(RACE) ./e2e/proxies + $(RACE) -run=$(PATIENT) ./e2e ++ $(RACE) -p=3 ./... \
+	  -- $(RACE) -p=2 $(WAITING) -- $(RACE) -skip=$(PATIENT) ./e2e -- $(RACE) -p=1 $(filter-out ./e2e,$(BUSY)) \
+	  -- -count=1 -p=1 $(TEST) $(OUTSIDE)
 
 test-fast: bin/suite postgresql iproute2 ## the inner loop: without the race detector, browsers and LiveKit, and only what has changed
 	bin/suite -without "$(OUTSIDE) ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cluster/livekit/livekittest ./cmd/bench" -- $(TEST) ./...

@@ -22,7 +22,8 @@ import (
 
 // TestLoss is about clients that do not say that they go: one of each dialect in a room, seen
 // by one of each, who only watch where they can. The rooms fill one after another, and all wait
-// for the server's own deadlines at once. No other test runs beside it: see TestDemo.
+// for the server's own deadlines at once. No other test runs beside it: its rooms are about
+// what two cores can do with the race detector.
 func TestLoss(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	var filling sync.Mutex

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,18 +29,22 @@ func TestRecorded(t *testing.T) {
 		t.Fatalf("%d recordings, %v: want one of each dialect", len(files), err)
 	}
 	n := node.Start(t, node.Options{})
+	var dialects sync.WaitGroup
+	defer dialects.Wait()
 	for _, name := range files {
 		s, err := transcript.Load(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Run(s.Dialect, func(t *testing.T) {
-			t.Parallel()
-			for i := range times {
-				if r := demand(t, s, n.URL()); !r.Same() {
-					t.Fatalf("run %d: %s", i+1, explained(t, name, r))
+		// Not parallel subtests, which queue behind all meetings: these take longest, and only wait.
+		dialects.Go(func() {
+			t.Run(s.Dialect, func(t *testing.T) {
+				for i := range times {
+					if r := demand(t, s, n.URL()); !r.Same() {
+						t.Fatalf("run %d: %s", i+1, explained(t, name, r))
+					}
 				}
-			}
+			})
 		})
 	}
 }

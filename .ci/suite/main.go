@@ -1,11 +1,11 @@
 // Command suite runs tests, and says at the end which were the slowest, what failed, and how
 // to run just that again.
 //
-//	suite [FLAGS] -- GO_TEST_ARGUMENTS [(-- | ++) GO_TEST_ARGUMENTS]...
+//	suite [FLAGS] -- GO_TEST_ARGUMENTS [(-- | + | ++) GO_TEST_ARGUMENTS]...
 //
 // Each set of arguments is a `go test` of its own. One after "--" starts when all before it have
-// ended. One after "++" runs beside the one before it, at a lower priority: tests that only
-// compute use the time that tests with real media spend waiting.
+// ended. One after "+" runs beside the one before it, and one after "++" does so at a lower
+// priority: tests that only compute use the time that tests with real media spend waiting.
 // Flags are written -name=value. ./... stands for all packages that are named nowhere else.
 package main
 
@@ -66,20 +66,21 @@ func run() error {
 // part is one `go test`.
 type part struct {
 	args      []string
-	beside    bool                // it runs beside the one before it
+	beside    bool                // it runs beside the one before it …
+	humble    bool                // … at a lower priority
 	tests     *testjson.Execution // nil: it has not run
 	took, cpu time.Duration
 	race      []string // see noteRace
 }
 
-// split cuts arguments at each "--" and "++".
+// split cuts arguments at each "--", "+" and "++".
 func split(args []string) []part {
 	parts := []part{{}}
 	for _, arg := range args {
-		if last := &parts[len(parts)-1]; arg != "--" && arg != "++" {
+		if last := &parts[len(parts)-1]; arg != "--" && arg != "+" && arg != "++" {
 			last.args = append(last.args, arg)
 		} else {
-			parts = append(parts, part{beside: arg == "++"})
+			parts = append(parts, part{beside: arg != "--", humble: arg == "++"})
 		}
 	}
 	return parts
@@ -145,7 +146,7 @@ func (s *suite) run(parts []part) error {
 // test runs one part.
 func (s *suite) test(p *part) error {
 	args := append([]string{"go", "test", "-json"}, p.args...)
-	if p.beside {
+	if p.humble {
 		args = append([]string{"nice", "-n", "7"}, args...) // a fifth of the weight: slow, but never starved
 	}
 	cmd := exec.Command(args[0], args[1:]...)
