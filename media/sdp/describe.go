@@ -280,10 +280,13 @@ func (c *Codec) name(text string) {
 	}
 }
 
+// maxRIDs is how many simulcast streams of an m-line are read. Browsers have three or four.
+const maxRIDs = 16
+
 func (s *section) rids() []RID {
 	var all []RID
 	for _, v := range s.all("rid") {
-		if f := strings.Fields(v); len(f) > 1 {
+		if f := strings.Fields(v); len(f) > 1 && name(f[0]) && len(all) < maxRIDs {
 			all = append(all, RID{ID: f[0], Send: f[1] == "send", Initial: true})
 		}
 	}

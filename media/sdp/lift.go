@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"dragoman/bridge"
 )
@@ -260,12 +261,19 @@ func (l *lifting) foreign(s *section) {
 	}
 }
 
+// name reports whether a text can be a mid or a rid: one word, and short enough for a header
+// extension (RFC 8285, 4.3).
+func name(s string) bool {
+	const longest = 255
+	return s != "" && len(s) <= longest && !strings.ContainsFunc(s, unicode.IsSpace)
+}
+
 // mids names every m-line, by what its group calls it where that can be told.
 func (l *lifting) mids() error {
 	taken := map[string]bool{}
 	for _, m := range l.media {
 		mid := m.mid()
-		if mid == "" || strings.ContainsAny(mid, " \t") || taken[mid] {
+		if !name(mid) || taken[mid] {
 			m.remove("mid")
 			continue
 		}
@@ -280,7 +288,7 @@ func (l *lifting) mids() error {
 		if i < len(group) {
 			names = append(names, group[i])
 		}
-		names = slices.DeleteFunc(names, func(n string) bool { return !slices.Contains(group, n) })
+		names = slices.DeleteFunc(names, func(n string) bool { return !name(n) || !slices.Contains(group, n) })
 		for n := i; m.mid() == ""; n++ {
 			names = append(names, strconv.Itoa(n))
 			if at := slices.IndexFunc(names, func(n string) bool { return !taken[n] }); at >= 0 {
