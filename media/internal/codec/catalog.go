@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,8 +46,12 @@ type Catalog struct {
 	formats [len(Formats)]naming
 	red     number
 	taken   [128]bool         // payload types
-	ids     map[string]uint16 // of header extensions by URI, also of those that we do not know
+	ids     map[string]uint16 // of our header extensions, by URI
+	takenID [oneByteIDs + 1]bool
 }
+
+// oneByteIDs is how many extensions a header of one byte can tell apart (RFC 8285, 4.2).
+const oneByteIDs = 14
 
 // naming is what a connection calls a format.
 type naming struct {
@@ -163,17 +168,10 @@ func (c *Catalog) assign(to *number, usual uint8) bool {
 }
 
 func (c *Catalog) offerExtensions(kind string) map[string]uint16 {
-	const most = 14 // ids in a header of one byte (RFC 8285, 4.2)
-	var taken [most + 1]bool
-	for _, id := range c.ids {
-		if id <= most {
-			taken[id] = true
-		}
-	}
 	ids := map[string]uint16{}
 	for _, uri := range extensions[kind] {
-		if free := slices.Index(taken[1:], false); c.ids[uri] == 0 && free >= 0 {
-			c.ids[uri], taken[free+1] = uint16(free+1), true //nolint:gosec // at most 14
+		if free := slices.Index(c.takenID[1:], false); c.ids[uri] == 0 && free >= 0 {
+			c.ids[uri], c.takenID[free+1] = uint16(free+1), true //nolint:gosec // at most 14
 		}
 		if id := c.ids[uri]; id != 0 {
 			ids[uri] = id
@@ -182,26 +180,56 @@ func (c *Catalog) offerExtensions(kind string) map[string]uint16 {
 	return ids
 }
 
-// maxExtensions is how many header extensions of a client's are remembered: as many as have ids.
-const maxExtensions = 255
-
-// Learn takes the numbers of an m-line of the client's.
+// Learn takes the numbers of an m-line of the client's. Where it gives one of ours another meaning,
+// as it may after it has declined that, what had the number gets a new one.
 func (c *Catalog) Learn(theirs sdp.Media) {
 	if theirs.Rejected {
 		return
 	}
-	for uri, id := range theirs.Extensions {
-		if _, known := c.ids[uri]; !known && len(c.ids) < maxExtensions {
-			c.ids[strings.Clone(uri)] = id
-		}
+	c.learnExtensions(theirs)
+	for _, t := range theirs.Codecs {
+		c.vacate(t)
+		c.taken[t.Type] = true
 	}
 	for _, t := range theirs.Codecs {
 		if i, ok := Index(t); ok && !c.formats[i].pt.set {
 			c.formats[i] = naming{pt: number{t.Type, true}, params: strings.Clone(t.Params)}
 		}
-		c.taken[t.Type] = true
 	}
 	c.learnRepairs(theirs)
+}
+
+func (c *Catalog) learnExtensions(theirs sdp.Media) {
+	for uri, id := range theirs.Extensions {
+		maps.DeleteFunc(c.ids, func(ours string, was uint16) bool { return was == id && ours != uri })
+		if id <= oneByteIDs {
+			c.takenID[id] = true
+		}
+	}
+	for _, uri := range extensions[theirs.Kind] {
+		if id, ok := theirs.Extensions[uri]; ok {
+			c.ids[uri] = id
+		}
+	}
+}
+
+// vacate takes the payload type of a codec away from whatever else has it.
+func (c *Catalog) vacate(t sdp.Codec) {
+	pt := number{t.Type, true}
+	at, known := Index(t)
+	of, repairs := RTXTarget(t)
+	for i := range c.formats {
+		n := &c.formats[i]
+		if n.pt == pt && (!known || at != i) {
+			*n = naming{}
+		}
+		if n.rtx == pt && (!repairs || n.pt.n != of) {
+			n.rtx = number{}
+		}
+	}
+	if c.red == pt && !strings.EqualFold(t.Name, "red") {
+		c.red = number{}
+	}
 }
 
 // learnRepairs takes how the client names retransmissions and redundant sound, or that it has none.

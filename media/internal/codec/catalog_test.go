@@ -122,3 +122,19 @@ func TestOfferWithoutNumbersLeft(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+// A client may give a number that it has declined another meaning.
+func TestNumbersThatTheClientTakes(t *testing.T) {
+	c := NewCatalog([]string{"VP8", "H264"})
+	c.Offer("video", Named([]string{"VP8"}), false) // 96 and 97; the rid has the id 4
+	theirs := media(t, "video", []string{"96 VP8/90000", "120 rtx/90000 apt=96", "97 H264/90000"},
+		"a=extmap:4 urn:ietf:params:rtp-hdrext:toffset", "a=extmap:8 "+URIMid)
+	c.Learn(theirs)
+	codecs, ids := c.Offer("video", SetOf(theirs.Codecs), false)
+	if got, want := list(codecs, ids), "96 VP8, 97 H264, 120 rtx apt=96, 109 rtx apt=97"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+	if ids[URIMid] != 8 || ids[URIRID] != 6 {
+		t.Errorf("extensions %v", ids)
+	}
+}
