@@ -129,11 +129,42 @@ func TestLineKeepsItsKind(t *testing.T) {
 	must(t, c.WaitAudio(ctx, ""))
 }
 
+// A client that holds a line is sent nothing there; one that stops it gets the track on a new one.
+func TestLinesThatAClientTurnsAndStops(t *testing.T) {
+	ctx, e := testContext(t), newEngine(t, lite)
+	s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{})
+	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
+	line := func(port, mid string, d sdp.Direction) string {
+		return "m=audio " + port + " UDP/TLS/RTP/SAVPF 0\na=mid:" + mid + "\na=" + string(d) + "\n"
+	}
+	for i, step := range []struct {
+		bundle, lines string
+		want          sdp.Direction // of the last line
+	}{
+		{"a", line("9", "a", sdp.RecvOnly), sdp.SendOnly},
+		{"a", line("9", "a", sdp.SendOnly), sdp.RecvOnly},
+		{"a", line("9", "a", sdp.SendRecv), sdp.SendRecv},
+		{"b", line("0", "a", sdp.Inactive) + line("9", "b", sdp.RecvOnly), sdp.SendOnly},
+		{"c", line("9", "c", sdp.RecvOnly), sdp.SendOnly},
+	} {
+		offer := bridge.SDP("v=0\na=ice-ufrag:name\na=ice-pwd:secret\na=fingerprint:sha-1 00\na=group:BUNDLE " + step.bundle + "\n" + step.lines)
+		text, err := s.Answer(ctx, offer)
+		must(t, err)
+		answer := described(t, text)
+		fits(t, described(t, offer), answer)
+		if got := answer.Media[len(answer.Media)-1].Direction; got != step.want {
+			t.Errorf("step %d: %s, want %s", i, got, step.want)
+		}
+	}
+}
+
 // Whatever a client offers and then answers, it is refused as its own fault or taken.
 func FuzzNegotiation(f *testing.F) {
 	for _, text := range samples(f) {
 		f.Add(text, text)
 	}
+	const transport = "v=0\na=ice-ufrag:name\na=ice-pwd:secret\na=fingerprint:sha-1 00\n"
+	f.Add(transport+"m=audio 9 RTP/SAVPF 0\na=mid:two\u00a0words\n", "")
 	cfg := media.Default()
 	cfg.UDP, cfg.TCP, cfg.ICELite = "127.0.0.1:0", "", true
 	e, err := media.New(cfg)

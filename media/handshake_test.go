@@ -1,11 +1,14 @@
 package media_test
 
 import (
+	"log/slog"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/media"
 	"dragoman/media/mediatest"
 )
 
@@ -28,6 +31,36 @@ func TestAnotherCertificate(t *testing.T) {
 					t.Errorf("connected to %s as %s", told, setup)
 				}
 			}
+		}
+	}
+}
+
+// lines is a log that several goroutines write.
+type lines struct {
+	sync.Mutex
+	strings.Builder
+}
+
+func (l *lines) Write(b []byte) (int, error) {
+	l.Lock()
+	defer l.Unlock()
+	return l.Builder.Write(b)
+}
+
+func TestPasswordsAreNotLogged(t *testing.T) {
+	var log lines
+	ctx, e := testContext(t), newEngine(t, func(c *media.Config) {
+		c.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{FewCodecs: true}))
+	must(t, c.Subscribe(1, 0))
+	offer, answer := clientOffers(ctx, t, s, c)
+	s.awaitState(ctx, bridge.PeerConnected)
+	log.Lock()
+	defer log.Unlock()
+	for _, text := range []string{offer, answer} {
+		if m := described(t, bridge.SDP(text)).Media[0]; strings.Contains(log.String(), m.Password) || !strings.Contains(log.String(), "Started agent") {
+			t.Errorf("a password is logged, or ICE is not:\n%s", log.String())
 		}
 	}
 }

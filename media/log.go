@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/pion/logging"
 )
@@ -24,6 +25,9 @@ func (l pionLog) NewLogger(scope string) logging.LeveledLogger {
 func (l pionLog) say(format string, args ...any) {
 	if !l.log.Enabled(context.Background(), slog.LevelDebug) {
 		return
+	}
+	if before, _, secret := strings.Cut(format, ", remotePwd"); secret { // ICE says so when it starts
+		format, args = before, args[:min(len(args), strings.Count(before, "%"))]
 	}
 	if len(args) > 0 {
 		format = fmt.Sprintf(format, args...)

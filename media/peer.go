@@ -223,7 +223,7 @@ func (*peer) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyRequest
 // candidates are those of the client. They are guarded by the peer's turn.
 type candidates struct {
 	early []string // that came before the description
-	taken int
+	taken []uint64 // hashes of those that ICE has had since it was last started
 }
 
 // roaming follows a client whose address changes during a connection, after a NAT rebinding

@@ -147,6 +147,7 @@ func (p *peer) matchOffer(theirs sdp.Summary) error {
 	if err := p.checkOffer(theirs); err != nil {
 		return err
 	}
+	p.abandon(theirs)
 	var lines []*line
 	p.slots = nil
 	data := false
@@ -170,6 +171,26 @@ func (p *peer) matchOffer(theirs sdp.Summary) error {
 	}
 	p.lines = lines
 	return p.addSenders()
+}
+
+// abandon frees what is sent on lines that an offer has stopped or left out, so that it can have
+// another. The lock is held.
+func (p *peer) abandon(theirs sdp.Summary) {
+	for _, l := range p.lines {
+		if m, there := theirs.ByMID(l.mid); there && !m.Rejected {
+			continue
+		}
+		if l.layers = nil; l.send == nil {
+			continue
+		}
+		s := l.send
+		for _, n := range s.needs {
+			if n.line == l {
+				s.free(n)
+				n.line = nil
+			}
+		}
+	}
 }
 
 // checkOffer refuses an offer before anything of it is taken. The lock is held.

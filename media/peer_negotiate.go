@@ -27,7 +27,7 @@ func (p *peer) propose(restart bool) (out bridge.SDP, err error) {
 			return err
 		}
 		if restart {
-			if err := p.transport.Restart(); err != nil {
+			if err := p.restartICE(); err != nil {
 				return fmt.Errorf("restart ICE: %w", err)
 			}
 		}

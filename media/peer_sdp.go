@@ -45,7 +45,7 @@ func (p *peer) offerLine(l *line) sdp.Media {
 		}
 	}
 	m.Rejected = len(m.Codecs) == 0 || l.rejected && l.send == nil && l.receive == nil
-	p.direct(&m, l, recv)
+	p.direct(&m, l, recv, true)
 	return m
 }
 
@@ -59,7 +59,7 @@ func (p *peer) answerLines(theirs sdp.Summary) sdp.Summary {
 		if l := at.line; l != nil {
 			m = sdp.Media{Kind: l.kind.String(), MID: l.mid, Rejected: l.rejected, RIDs: l.layers}
 			m.Codecs, m.Extensions = p.codecs.Answer(theirs.Media[i], l.theirs)
-			p.direct(&m, l, l.theirs)
+			p.direct(&m, l, l.theirs, theirs.Media[i].Direction.Receives())
 		}
 		s.Media = append(s.Media, m)
 	}
@@ -75,10 +75,9 @@ func dataLine(at slot) sdp.Media {
 	return sdp.Media{Kind: "application", MID: at.mid, Rejected: !at.data, Direction: sdp.SendRecv, MaxMessage: transport.MaxMessage}
 }
 
-// direct says in an m-line what goes which way. The lock is held.
-func (p *peer) direct(m *sdp.Media, l *line, recv bool) {
-	recv = recv && !m.Rejected
-	send := l.send != nil && !m.Rejected
+// direct says in an m-line what goes which way, of those that are open. The lock is held.
+func (p *peer) direct(m *sdp.Media, l *line, recv, send bool) {
+	recv, send = recv && !m.Rejected, send && l.send != nil && !m.Rejected
 	m.Direction = direction(recv, send)
 	if recv && l.kind == video {
 		m.Bitrate = int(p.flow.maxBitrate.Load())

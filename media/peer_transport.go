@@ -28,7 +28,7 @@ func (p *peer) connect(theirs sdp.Summary, offer bool) error {
 			Fingerprint: transport.ParseFingerprint(strings.Clone(head.Fingerprint)), Controlling: controlling, DTLSClient: s.dtlsClient,
 		})
 	case offer && (head.Ufrag != s.ufrag || head.Password != s.password):
-		if err = p.transport.Restart(); err != nil {
+		if err = p.restartICE(); err != nil {
 			break
 		}
 		fallthrough

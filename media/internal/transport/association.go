@@ -152,7 +152,8 @@ func (w *wire) ReadFrom(b []byte) (int, net.Addr, error) {
 	return n, otherEnd, err
 }
 
-// WriteTo loses a packet while ICE has no path, as during a restart: DTLS and SCTP repeat.
+// WriteTo loses a packet while ICE has no path, as during a restart or when a TCP connection is
+// gone: DTLS and SCTP repeat.
 func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 	if w.muted.Load() {
 		return len(b), nil
@@ -160,13 +161,14 @@ func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 	if protocol.ContentType(b[0]) == protocol.ContentTypeChangeCipherSpec {
 		w.last.Store(new(slices.Clone(b)))
 	}
-	if _, err := w.Write(b); err != nil && !errors.Is(err, ice.ErrNoCandidatePairs) {
+	_, err := w.Write(b)
+	if err != nil && !errors.Is(err, ice.ErrNoCandidatePairs) && !errors.Is(err, io.ErrClosedPipe) {
 		return 0, err
 	}
 	return len(b), nil
 }
 
-// Close is called by DTLS after a goodbye of either end, and closes the ICE agent.
+// Close is called by DTLS after a goodbye of either end or a failed handshake, and closes the ICE agent.
 func (w *wire) Close() error {
 	if _ = w.in.Close(); w.muted.Load() {
 		return nil

@@ -190,9 +190,9 @@ func (t *Transport) change(f func()) {
 	case t.state >= Failed:
 	case t.ice == ice.ConnectionStateFailed:
 		t.fail(errNoPath)
+	case !t.cfg.Link.Active(): // if a handshake has closed the agent, it is about to say why
 	case t.ice == ice.ConnectionStateClosed:
 		t.state = Closed
-	case !t.cfg.Link.Active():
 	case t.ice == ice.ConnectionStateDisconnected:
 		t.state = Disconnected
 	case t.ice == ice.ConnectionStateConnected || was == Connecting:
