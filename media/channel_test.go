@@ -3,7 +3,9 @@ package media_test
 import (
 	"bytes"
 	"context"
+	"sync"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/media/mediatest"
@@ -31,7 +33,7 @@ func TestDataChannels(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx, e := testContext(t), newEngine(t)
 			s, c := newSide(t, e, bridge.NewParticipantID(), tt.o), newPeer(t, newClient(t, mediatest.Config{}))
-			got := make(chan mediatestMessage, 8)
+			got := make(chan mediatestMessage, 1024)
 			c.OnMessage(func(label string, text bool, data []byte) {
 				got <- mediatestMessage{label, text, string(data)}
 			})
@@ -49,18 +51,47 @@ func TestDataChannels(t *testing.T) {
 			s.awaitChannel(ctx, "default", true)
 			must(t, c.WaitChannel(ctx, "default"))
 			for _, m := range []mediatestMessage{{"default", true, "text"}, {"default", false, "\x00binary"}} {
-				must(t, s.Message(m.label, m.text, []byte(m.data)))
-				if r := <-got; r != m {
-					t.Errorf("client got %+v, want %+v", r, m)
-				}
-				must(t, c.Send(m.label, m.text, []byte(m.data)))
-				s.await(ctx, "message", func(e bridge.Event) bool {
-					r, ok := e.(bridge.PeerMessage)
-					return ok && r.Label == m.label && r.Text == m.text && string(r.Data) == m.data
+				lossy := len(tt.o.Lossy) > 0
+				deliver(t, lossy, func() error { return s.Message(m.label, m.text, []byte(m.data)) }, func() {
+					r := <-got
+					for lossy && r != m { // the one before, again
+						r = <-got
+					}
+					if r != m {
+						t.Errorf("client got %+v, want %+v", r, m)
+					}
+				})
+				deliver(t, lossy, func() error { return c.Send(m.label, m.text, []byte(m.data)) }, func() {
+					s.await(ctx, "message", func(e bridge.Event) bool {
+						r, ok := e.(bridge.PeerMessage)
+						return ok && r.Label == m.label && r.Text == m.text && string(r.Data) == m.data
+					})
 				})
 			}
 		})
 	}
+}
+
+// deliver sends a message and waits for it. On a lossy channel it is sent until then: SCTP gives
+// up a packet there as soon as a later one has overtaken it.
+func deliver(t *testing.T, lossy bool, send func() error, wait func()) {
+	t.Helper()
+	must(t, send())
+	ctx, stop := context.WithCancel(t.Context())
+	var repeats sync.WaitGroup
+	defer repeats.Wait()
+	defer stop()
+	repeats.Go(func() {
+		for tick := time.Tick(time.Second); lossy; {
+			select {
+			case <-tick:
+				_ = send() // wait says if nothing arrives
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	wait()
 }
 
 type mediatestMessage struct {
