@@ -1,11 +1,12 @@
 // Command suite runs tests, and says at the end which were the slowest, what failed, and how
 // to run just that again.
 //
-//	suite [FLAGS] -- GO_TEST_ARGUMENTS [(-- | + | ++) GO_TEST_ARGUMENTS]...
+//	suite [FLAGS] -- GO_TEST_ARGUMENTS [(-- | + | ++ | then) GO_TEST_ARGUMENTS]...
 //
 // Each set of arguments is a `go test` of its own. One after "--" starts when all before it have
 // ended. One after "+" runs beside the one before it, and one after "++" does so at a lower
 // priority: tests that only compute use the time that tests with real media spend waiting.
+// One after "then" starts when the one before it has ended, and at its priority.
 // Flags are written -name=value. ./... stands for all packages that are named nowhere else.
 package main
 
@@ -68,19 +69,25 @@ type part struct {
 	args      []string
 	beside    bool                // it runs beside the one before it …
 	humble    bool                // … at a lower priority
+	follows   bool                // it waits for the one before it, and for no other
 	tests     *testjson.Execution // nil: it has not run
 	took, cpu time.Duration
-	race      []string // see noteRace
+
+	race           []string // see noteRace, which has …
+	stacks, wanted int      // … seen so many stacks, and wants so many more lines of the last
 }
 
-// split cuts arguments at each "--", "+" and "++".
+// split cuts arguments at each "--", "+", "++" and "then".
 func split(args []string) []part {
 	parts := []part{{}}
 	for _, arg := range args {
-		if last := &parts[len(parts)-1]; arg != "--" && arg != "+" && arg != "++" {
-			last.args = append(last.args, arg)
-		} else {
+		switch last := &parts[len(parts)-1]; arg {
+		case "--", "+", "++":
 			parts = append(parts, part{beside: arg != "--", humble: arg == "++"})
+		case "then":
+			parts = append(parts, part{beside: true, follows: true, humble: last.humble})
+		default:
+			last.args = append(last.args, arg)
 		}
 	}
 	return parts
@@ -133,11 +140,19 @@ func (s *suite) list(packages []string) ([]string, error) {
 func (s *suite) run(parts []part) error {
 	errs := make([]error, len(parts))
 	var running sync.WaitGroup
+	ended := make([]chan struct{}, len(parts))
 	for i := range parts {
 		if !parts[i].beside {
 			running.Wait()
 		}
-		running.Go(func() { errs[i] = s.test(&parts[i]) })
+		ended[i] = make(chan struct{})
+		running.Go(func() {
+			defer close(ended[i])
+			if parts[i].follows {
+				<-ended[i-1]
+			}
+			errs[i] = s.test(&parts[i])
+		})
 	}
 	running.Wait()
 	return errors.Join(errs...)

@@ -17,13 +17,26 @@ func TestGistLeavesLogsOut(t *testing.T) {
 	}
 }
 
-// TestSuite runs packages of a module of its own: one good, one with a test that fails in one
+func TestBothStacksOfARaceAreKept(t *testing.T) {
+	const short, long = "Read at 0x1 by goroutine 7:\n  a()\n", "Previous write at 0x1 by goroutine 8:\n"
+	var p part
+	for line := range strings.Lines("WARNING\n" + short + "\n" + long + strings.Repeat("  b()\n", 20) + "\n" + short) {
+		p.noteRace(line)
+	}
+	if got := strings.Join(p.race, ""); got != short+long+strings.Repeat("  b()\n", 8) {
+		t.Errorf("kept:\n%s", got)
+	}
+}
+
+// TestSuite runs packages of a module of its own: one good, one that follows it, one with a test that fails in one
 // part, one with a data race, one that does not build.
 func TestSuite(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"go.mod":         "module example.org/m\n\ngo 1.24\n",
-		"good/a_test.go": "package good\n\nimport \"testing\"\n\nfunc TestGood(t *testing.T) {}\n",
+		"good/a_test.go": "package good\n\nimport (\"os\"; \"testing\")\n\nfunc TestGood(t *testing.T) { os.Mkdir(\"done\", 0o700) }\n",
+		"next/a_test.go": "package next\n\nimport (\"os\"; \"testing\")\n\n" +
+			"func TestNext(t *testing.T) { if os.Remove(\"../good/done\") != nil { t.Error(\"too early\") } }\n",
 		"bad/a_test.go": "package bad\n\nimport \"testing\"\n\nfunc TestBad(t *testing.T) {\n" +
 			"t.Run(\"one (1)\", func(t *testing.T) { t.Error(\"wrong\") })\nt.Run(\"two\", func(t *testing.T) {})\n}\n",
 		"racy/a_test.go": "package racy\n\nimport \"testing\"\n\nvar n int\n\nfunc TestRacy(t *testing.T) {\n" +
@@ -41,7 +54,7 @@ func TestSuite(t *testing.T) {
 	}
 	var out strings.Builder
 	s := suite{out: &out, events: io.Discard, dir: dir}
-	parts := split([]string{"-count=1", "-timeout=1m", "./bad", "++", "./...", "--", "-race", "./racy"})
+	parts := split([]string{"-count=1", "-timeout=1m", "./bad", "++", "./...", "then", "./next", "--", "-race", "./racy"})
 	if err := s.expand(parts, []string{"./none"}); err != nil {
 		t.Fatal(err)
 	}
@@ -60,6 +73,9 @@ func TestSuite(t *testing.T) {
 	}
 	if strings.Contains(out.String(), "none") {
 		t.Error("it runs what it is to leave out")
+	}
+	if strings.Contains(out.String(), "too early") {
+		t.Error("a part has not waited for the one that it follows")
 	}
 	if t.Failed() {
 		t.Log(out.String())

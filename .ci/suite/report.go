@@ -89,8 +89,14 @@ var access = regexp.MustCompile(`(?i)^(previous )?(atomic )?(read|write) at 0x`)
 // of any test, also of one that passes.
 func (p *part) noteRace(line string) {
 	const each = 9 // lines: a heading and four calls
-	if len(p.race)%each != 0 || len(p.race) < 2*each && access.MatchString(line) {
-		p.race = append(p.race, line)
+	switch {
+	case p.stacks < 2 && access.MatchString(line):
+		p.stacks, p.wanted = p.stacks+1, each
+	case strings.TrimSpace(line) == "": // the end of a stack
+		p.wanted = 0
+	}
+	if p.wanted > 0 {
+		p.race, p.wanted = append(p.race, line), p.wanted-1
 	}
 }
 
