@@ -23,9 +23,13 @@ func Chromium(ctx context.Context) (*Browser, error) { return startChromium(ctx)
 
 // startChromium takes options beside the usual ones.
 func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (*Browser, error) {
-	path, err := find("chromium", "chromium", "chromium-browser", "google-chrome")
+	// The shell is Chromium without windows and bars, which cost a second or two for each tab.
+	path, err := find("chromium", "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 	if err != nil {
 		return nil, err
+	}
+	if path == "/usr/bin/chromium-headless-shell" { // Debian's script, which would be killed in its place
+		path = "/usr/lib/chromium/chromium-headless-shell"
 	}
 	profile, err := os.MkdirTemp("", "chromium-")
 	if err != nil {

@@ -57,13 +57,24 @@ func crowd(t *testing.T, in *shared, n *node.Node, name, dialect string) *guest 
 	t.Helper()
 	g := openIn(t, in, n, name, dialect, url.Values{"room": {"meeting"}, "height": {small}})
 	g.run(`document.body.style.display = "none"`)
+	g.run(telephone)
 	return g
 }
 
-// frugal makes a page send five pictures of a canvas a second, and telephone sound in long packets:
-// for rooms in which more than five people decode each other on one machine.
+// telephone makes a page send narrow sound in long packets, at a rate at which Opus takes its
+// cheaper mode. Sound as browsers send it by themselves, which pairs have, is a third of what a
+// crowd costs.
+const telephone = `(() => {
+	const set = RTCPeerConnection.prototype.setRemoteDescription;
+	RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
+		return set.call(this, { type, sdp: sdp.replaceAll("useinbandfec=1", "useinbandfec=0;ptime=120;maxplaybackrate=8000;maxaveragebitrate=80000") });
+	};
+})()`
+
+// frugal makes a page send five pictures of a canvas a second: for rooms in which more than five
+// people decode each other on one machine.
 const frugal = `(() => {
-	const get = navigator.mediaDevices.getUserMedia, set = RTCPeerConnection.prototype.setRemoteDescription;
+	const get = navigator.mediaDevices.getUserMedia;
 	navigator.mediaDevices.getUserMedia = async ({ audio }) => {
 		const canvas = Object.assign(document.createElement("canvas"), { width: 96, height: 96 }), g = canvas.getContext("2d");
 		let n = 0;
@@ -72,9 +83,6 @@ const frugal = `(() => {
 			g.fillRect(0, 0, 32, 32);
 		}, 200);
 		return new MediaStream([...(await get({ audio })).getTracks(), ...canvas.captureStream().getTracks()]);
-	};
-	RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
-		return set.call(this, { type, sdp: sdp.replaceAll("useinbandfec=1", "useinbandfec=0;ptime=60;maxplaybackrate=8000") });
 	};
 })()`
 

@@ -114,7 +114,7 @@ func (f foreigner) till(what string, met func(p report) error) {
 			f.Logf("%s (livekit) %s after %s", f.name, what, time.Since(begin).Round(time.Millisecond))
 			return
 		}
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 			last = fmt.Errorf("%w; problems %q", err, p.Problems)
 		}
 		select {

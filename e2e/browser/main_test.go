@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -50,24 +51,28 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// equalShares starts this process anew without root's right to raise priorities, if it has that.
-// Chromium and Node use it for their sound and their network: a full meeting then leaves Firefox
-// and the server so little time that connections fail. Benchmarks keep it: they count gaps in sound.
+// slack is how late the timers of browsers and servers may be, so that the kernel wakes many of
+// their threads at once. In a virtual machine that saves a third of what a meeting costs.
+const slack = 10 * time.Millisecond
+
+// equalShares starts this process anew with slack, and without root's right to raise priorities.
+// Chromium and Node use that for their sound and their network: a full meeting then leaves Firefox
+// and the server so little time that connections fail. Benchmarks stay as they are: they count gaps
+// in sound.
 func equalShares() error {
-	runtime.LockOSThread() // the right is a thread's, and a new program gets that of its caller
-	defer runtime.UnlockOSThread()
-	has, _ := unix.PrctlRetInt(unix.PR_CAPBSET_READ, unix.CAP_SYS_NICE, 0, 0, 0)
-	if has != 1 || flag.Lookup("test.bench").Value.String() != "" {
+	const again = "DRAGOMAN_E2E_AGAIN"
+	if os.Getenv(again) != "" || flag.Lookup("test.bench").Value.String() != "" {
 		return nil
 	}
-	if err := unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0, 0, 0); err != nil {
-		return nil //nolint:nilerr // not root
-	}
+	runtime.LockOSThread() // both are a thread's, and a new program gets those of its caller
+	defer runtime.UnlockOSThread()
+	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0)  // without it, tests only take longer
+	_ = unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0, 0, 0) // only root can, and has to
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	return unix.Exec(self, os.Args, os.Environ())
+	return unix.Exec(self, os.Args, append(os.Environ(), again+"=1"))
 }
 
 // shared is a browser in which tests open their tabs. The first one starts it.
