@@ -18,14 +18,13 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 WAITING := ./e2e/livekit ./cluster/livekit ./cmd/serve ./cluster/relay ./cluster/livekit/livekittest
 # A meeting of a dozen is all that two cores can do with the race detector.
 BUSY    := ./e2e ./media ./cmd/dragoman ./cmd/bench
-# Tests of ./e2e that wait for the server's own deadlines, in a process of their own.
-PATIENT := '^(TestLoss|TestNothingIsLeft)$$'
-OUTSIDE := ./e2e/browser ./e2e/cluster
-TEST    := -vet=all -timeout=30m
-# SQLite is translated C, whose memory the race detector does not watch: it would only slow it down.
-RACE    := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc=-race=false -count=1 $(TEST)
-# Or else each process of a test waits for a second at its end.
-export GORACE := atexit_sleep_ms=0 $(GORACE)
+TEST    := -vet=all -timeout=45m
+# Translated C, and arithmetic on memory of its own: the race detector would only slow it down.
+UNWATCHED := modernc.org/sqlite/lib modernc.org/libc crypto/ecdh crypto/internal/fips140/edwards25519/... \
+  crypto/internal/fips140/bigmod golang.org/x/crypto/argon2 regexp/...
+RACE    := -race $(foreach p,$(UNWATCHED),-gcflags=$(p)=-race=false) -count=1 $(TEST)
+# Or else each process of a test waits for a second at its end, and takes a tenth longer.
+export GORACE := atexit_sleep_ms=0 no_huge_pages_for_shadow=0 $(GORACE)
 
 .PHONY: run cluster build test test-fast test-flaky test-shaken bench net profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
 
@@ -45,12 +44,12 @@ build: ## build bin/dragoman
 # The race detector would see little of what runs in browsers and in processes of their own.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
-	bin/suite -events bin/tests.json -- $(RACE) ./e2e/proxies + $(RACE) -run=$(PATIENT) ./e2e ++ $(RACE) -p=3 ./... \
-	  -- $(RACE) -p=2 $(WAITING) -- $(RACE) -skip=$(PATIENT) ./e2e -- $(RACE) -p=1 $(filter-out ./e2e,$(BUSY)) \
-	  -- -count=1 -p=1 $(TEST) $(OUTSIDE)
+	@GOGC=300 bin/suite -events bin/tests.json -- $(RACE) -p=1 $(BUSY) + $(RACE) -p=2 $(WAITING) \
+	  + $(RACE) ./e2e/proxies then -count=1 $(TEST) ./e2e/cluster ++ $(RACE) -p=2 ./... \
+	  -- -count=1 $(TEST) ./e2e/browser
 
 test-fast: bin/suite postgresql iproute2 ## the inner loop: without the race detector, browsers and LiveKit, and only what has changed
-	bin/suite -without "$(OUTSIDE) ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cluster/livekit/livekittest ./cmd/bench" -- $(TEST) ./...
+	bin/suite -without "./e2e/browser ./e2e/cluster ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cluster/livekit/livekittest ./cmd/bench" -- $(TEST) ./...
 
 PKG   ?= $(BUSY)
 TIMES ?= 10
@@ -103,8 +102,8 @@ fuzz: ## fuzz every decoder for FUZZ each (default 10s)
 demo: build ## play a scripted mixed meeting and print who heard whom
 	$(BIN) demo
 
-chromium:
-	@command -v chromium >/dev/null 2>&1 || $(call install,chromium)
+chromium: # its shell costs a third less; where that is not to be had, the browser does
+	@command -v chromium-headless-shell >/dev/null 2>&1 || ( $(call install,chromium-headless-shell) ) || command -v chromium
 
 firefox:
 	@command -v firefox-esr >/dev/null 2>&1 || command -v firefox >/dev/null 2>&1 || $(call install,firefox-esr)

@@ -164,7 +164,7 @@ func TestIdle(t *testing.T) {
 			for _, d := range driver.Dialects() {
 				for _, publishes := range []bool{false, true} {
 					c := client{name: fmt.Sprintf("%s, publishes: %t", d.Name, publishes)}
-					c.Driver = d.New(driver.Options{Addr: at, Path: "/" + d.Name, Name: c.name, Media: mediatest.Config{Sparse: true, FewCodecs: true}})
+					c.Driver = d.New(driver.Options{Addr: at, Path: "/" + d.Name, Name: c.name, Media: mediatest.Config{Sparse: true, FPS: 1, FewCodecs: true}})
 					defer c.Close()
 					// A room for each dialect: the test runs beside others, and has no time for everybody's media.
 					err := c.Join(ctx, program+" "+d.Name, bridge.NoRole)
