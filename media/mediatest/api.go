@@ -7,6 +7,7 @@ import (
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/interceptor"
+	"github.com/pion/interceptor/pkg/nack"
 	"github.com/pion/interceptor/pkg/twcc"
 	"github.com/pion/logging"
 	"github.com/pion/sdp/v3"
@@ -38,6 +39,16 @@ func (c *Client) registerCodecs(m *webrtc.MediaEngine) (err error) {
 	return err
 }
 
+// feedbackGap is how often a connection tells what has come, and asks for what has not. At the
+// usual rate that is more work than sparse media are.
+func (cfg Config) feedbackGap() time.Duration {
+	const usual = 100 * time.Millisecond
+	if cfg.Sparse {
+		return pace.Stretch(2 * usual)
+	}
+	return usual
+}
+
 // api configures Pion for one connection.
 func (c *Client) api(came *arrivals) (*webrtc.API, error) {
 	m, r := &webrtc.MediaEngine{}, &interceptor.Registry{}
@@ -62,8 +73,9 @@ func (c *Client) api(came *arrivals) (*webrtc.API, error) {
 	quiet := logging.NewDefaultLoggerFactory()
 	quiet.DefaultLogLevel = logging.LogLevelDisabled // what it would say is found out by waiting
 	if err := errors.Join(
-		webrtc.ConfigureNack(m, r), webrtc.ConfigureRTCPReports(r),
-		webrtc.ConfigureTWCCSenderWithOptions(m, r, twcc.WithLoggerFactory(quiet)),
+		webrtc.ConfigureNackWithOptions(m, r, []nack.GeneratorOption{nack.GeneratorInterval(c.cfg.feedbackGap())}),
+		webrtc.ConfigureRTCPReports(r),
+		webrtc.ConfigureTWCCSenderWithOptions(m, r, twcc.WithLoggerFactory(quiet), twcc.SendInterval(c.cfg.feedbackGap())),
 	); err != nil {
 		return nil, err
 	}
