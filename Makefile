@@ -15,10 +15,11 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 # Without the paths of this checkout, so that another one need not build everything anew.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # Packages by what they need of the machine; CONTRIBUTING.md says which run side by side.
-WAITING := ./e2e/livekit ./cluster/livekit ./cmd/serve ./cluster/relay ./cluster/livekit/livekittest
-# A meeting of a dozen is all that two cores can do with the race detector.
-BUSY    := ./e2e ./media ./cmd/dragoman ./cmd/bench
+WAITING := ./e2e/livekit ./cluster/livekit ./media ./cmd/serve ./cluster/relay ./cluster/livekit/livekittest
+COMMANDS := ./cmd/dragoman ./cmd/bench
 TEST    := -vet=all -timeout=45m
+# The race detector would see little of what runs in browsers and in processes of their own.
+PLAIN   := -count=1 $(TEST)
 # Translated C, and arithmetic on memory of its own: the race detector would only slow it down.
 UNWATCHED := modernc.org/sqlite/lib modernc.org/libc crypto/ecdh crypto/internal/fips140/edwards25519/... \
   crypto/internal/fips140/bigmod golang.org/x/crypto/argon2 regexp/...
@@ -41,17 +42,22 @@ build: ## build bin/dragoman
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
-# The race detector would see little of what runs in browsers and in processes of their own.
+# A meeting of a dozen is all that two cores can do with the race detector. Tests that have one
+# come first and begin at different times; then they wait, and "++" takes what they leave.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
-	@GOGC=300 bin/suite -events bin/tests.json -- $(RACE) -p=1 $(BUSY) + $(RACE) -p=2 $(WAITING) \
-	  + $(RACE) ./e2e/proxies then -count=1 $(TEST) ./e2e/cluster ++ $(RACE) -p=2 ./... \
-	  -- -count=1 $(TEST) ./e2e/browser
+	@GOGC=300 bin/suite -events bin/tests.json -- \
+	     $(RACE) -run='^TestNothingIsLeft$$' ./e2e then $(RACE) -p=1 $(COMMANDS) \
+	   + $(PLAIN) ./e2e/cluster then $(RACE) -run='^TestLoss$$' ./e2e \
+	   + $(RACE) ./e2e/proxies \
+	  ++ $(RACE) -p=2 ./... \
+	  -- $(RACE) -skip='^(TestNothingIsLeft|TestLoss)$$' ./e2e + $(RACE) -p=2 $(WAITING) \
+	  -- $(PLAIN) ./e2e/browser
 
 test-fast: bin/suite postgresql iproute2 ## the inner loop: without the race detector, browsers and LiveKit, and only what has changed
 	bin/suite -without "./e2e/browser ./e2e/cluster ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cluster/livekit/livekittest ./cmd/bench" -- $(TEST) ./...
 
-PKG   ?= $(BUSY)
+PKG   ?= ./e2e ./media $(COMMANDS)
 TIMES ?= 10
 test-flaky: bin/suite postgresql iproute2 $(LIVEKIT) ## run PKG="./media ./e2e" TIMES times, on a machine that is busy with something else
 	bin/suite -times $(TIMES) -busy 1 -- $(RACE) -p=1 $(PKG)
