@@ -31,7 +31,8 @@ type Config struct {
 	// they begin when a frame is made, and end when it has been read.
 	Departures *Departures
 	// Sparse sends a third of the sound, and eight small pictures a second unless FPS says
-	// something else, and less of both on a slow machine: for tests that look at other things.
+	// something else, and less of both on a slow machine, with less feedback: for tests that look at
+	// other things.
 	Sparse bool
 	// FewCodecs knows only Opus and VP8. What a description costs Pion grows with the square
 	// of its codecs.

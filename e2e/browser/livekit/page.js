@@ -69,9 +69,15 @@
     });
   };
 
-  // inbound is what the browser has received and decoded of a track.
+  // inbound is what the browser has received and decoded of a track. Firefox may never answer when
+  // the connection is closed meanwhile, which no event tells.
   const inbound = async (track) => {
-    const report = await track?.receiver?.getStats();
+    const receiver = track?.receiver;
+    let look;
+    const closed = new Promise((resolve) => {
+      look = setInterval(() => receiver?.transport?.state === "closed" && resolve(), 200);
+    });
+    const report = await Promise.race([closed, receiver?.getStats()]).finally(() => clearInterval(look));
     for (const s of report?.values() ?? []) {
       if (s.type === "inbound-rtp") return s;
     }
