@@ -66,6 +66,7 @@ type flow struct {
 	reportSoon          atomic.Bool // send a receiver report at the next tick
 	malformed, unrouted atomic.Uint64
 	forged, replayed    atomic.Uint64 // SRTP
+	stale               atomic.Uint64 // SRTP, too
 	roundTrip           atomic.Int64  // ns, from the latest reception report
 
 	capacity capacity

@@ -190,8 +190,10 @@ func (f *flow) Rejected(err error) {
 	switch {
 	case errors.Is(err, srtp.ErrForged):
 		f.forged.Add(1)
-	case errors.Is(err, srtp.ErrReplayed), errors.Is(err, srtp.ErrStale):
+	case errors.Is(err, srtp.ErrReplayed):
 		f.replayed.Add(1)
+	case errors.Is(err, srtp.ErrStale):
+		f.stale.Add(1)
 	default:
 		f.malformed.Add(1)
 	}

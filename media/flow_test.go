@@ -80,7 +80,8 @@ func TestFlowCountsDrops(t *testing.T) {
 	f.ReceiveRTCP([]byte{0x80, 201, 0, 9}, nil)
 	f.Rejected(srtp.ErrForged)
 	f.Rejected(srtp.ErrReplayed)
-	if got, want := f.counts().Dropped, (Drops{Duplicate: 1, Unrouted: 1, Malformed: 2, Forged: 1, Replayed: 1}); got != want {
+	f.Rejected(srtp.ErrStale)
+	if got, want := f.counts().Dropped, (Drops{Duplicate: 1, Unrouted: 1, Malformed: 2, Forged: 1, Replayed: 1, Stale: 1}); got != want {
 		t.Errorf("dropped %+v, want %+v", got, want)
 	}
 }

@@ -36,7 +36,7 @@ type Drops struct {
 	Unknown   uint64 // from addresses that no connection has; counted by the fast engine
 	Unrouted  uint64 // of no m-line or codec that was negotiated
 	Duplicate uint64
-	Stale     uint64 // too late
+	Stale     uint64 // too late, or more than can wait for the keys of a new connection
 	Oversized uint64
 	Padding   uint64 // left out: nothing but padding
 	Thinned   uint64 // left out: upper temporal layers, for subscribers with little bandwidth
@@ -82,7 +82,7 @@ func (d *Drops) port(c port.Stats) { d.Socket, d.Unknown = c.Full, c.Unknown }
 func (f *flow) counts() (s Stats) {
 	s.PacketsIn, s.BytesIn = f.packetsIn.Load(), f.bytesIn.Load()
 	s.Dropped.Malformed, s.Dropped.Unrouted = f.malformed.Load(), f.unrouted.Load()
-	s.Dropped.Forged, s.Dropped.Replayed = f.forged.Load(), f.replayed.Load()
+	s.Dropped.Forged, s.Dropped.Replayed, s.Dropped.Stale = f.forged.Load(), f.replayed.Load(), f.stale.Load()
 	for _, in := range *f.ins.Load() {
 		for _, l := range *in.layers.Load() {
 			c := l.Stats()
