@@ -51,7 +51,8 @@ test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(
 	   + $(PLAIN) ./e2e/cluster then $(RACE) -run='^TestLoss$$' ./e2e \
 	   + $(RACE) ./e2e/proxies \
 	  ++ $(RACE) -p=2 ./... \
-	  -- $(RACE) -skip='^(TestNothingIsLeft|TestLoss)$$' ./e2e + $(RACE) -p=2 $(WAITING) \
+	  -- $(RACE) -p=2 $(WAITING) \
+	  -- $(RACE) -skip='^(TestNothingIsLeft|TestLoss)$$' ./e2e \
 	  -- $(PLAIN) ./e2e/browser
 
 test-fast: bin/suite postgresql iproute2 ## the inner loop: without the race detector, browsers and LiveKit, and only what has changed

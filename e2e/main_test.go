@@ -47,8 +47,7 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
-// parallel is six meetings for each core. With many more, connections take so long that the
-// server gives them up.
+// parallel is at most six meetings for each core; fewer run where that is too much, see meetings.
 func parallel() string {
 	return cmp.Or(os.Getenv("E2E_PARALLEL"), strconv.Itoa(min(6*runtime.GOMAXPROCS(0), 16)))
 }

@@ -57,10 +57,14 @@ func hold(t *testing.T, n *node.Node, all []scenario, more ...*node.Node) {
 	}
 }
 
+// meetings holds back those of pairs for which there is no time yet.
+var meetings pace.Gate //nolint:gochecknoglobals // time is the process's
+
 // meet lets people of a pair of dialects meet.
 func meet(t *testing.T, n *node.Node, name string, first, second driver.Dialect, play func(m *meeting)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel() // most of it is waiting
+		t.Cleanup(meetings.Enter(t.Context()))
 		play(newMeeting(t, n, first, second))
 	})
 }
