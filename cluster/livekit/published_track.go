@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -62,10 +63,14 @@ type gauge struct {
 	lksdk.BaseSampleProvider
 	at   atomic.Int64 // when it was wanted last, in ns since 1970
 	note func()       // it is wanted again
+	over atomic.Bool  // its layer is closed; the SDK's Close misses a writer that is just starting
 }
 
 // NextSample implements lksdk.SampleProvider.
 func (g *gauge) NextSample(ctx context.Context) (sdkmedia.Sample, error) {
+	if g.over.Load() {
+		return sdkmedia.Sample{}, io.EOF
+	}
 	return sdkmedia.Sample{Duration: gaugeTime}, ctx.Err()
 }
 
@@ -78,8 +83,13 @@ func (g *gauge) CurrentAudioLevel() uint8 {
 	return 0
 }
 
-// Close implements lksdk.SampleProvider.
-func (g *gauge) Close() error { return nil }
+// close ends a layer's track, and its gauge.
+func (l *upLayer) close() {
+	if l.gauge != nil {
+		l.gauge.over.Store(true)
+	}
+	_ = l.track.Close() // it never fails
+}
 
 // wanted reports whether LiveKit wants the layer.
 func (l *upLayer) wanted(now time.Time) bool {
@@ -334,7 +344,7 @@ func (u *up) release() {
 func closeLayers(all []*upLayer) (packets, bytes uint64) {
 	for _, l := range all {
 		l.out.Close()
-		_ = l.track.Close() // which ends its gauge, and never fails
+		l.close()
 		c := l.out.Stats()
 		packets += c.Packets
 		bytes += c.Bytes

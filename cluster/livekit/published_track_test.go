@@ -1,10 +1,14 @@
 package livekit
 
 import (
+	"errors"
+	"io"
 	"slices"
 	"testing"
 
 	"github.com/livekit/protocol/livekit"
+	lksdk "github.com/livekit/server-sdk-go/v2"
+	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
 	"dragoman/media"
@@ -101,5 +105,22 @@ func TestOffersOf(t *testing.T) {
 		if qualityOf(rid) != q {
 			t.Errorf("%q comes over %v", rid, qualityOf(rid))
 		}
+	}
+}
+
+// TestGaugeEnds: a writer of the SDK's that starts when its layer has been closed is cancelled by
+// nobody, and ends all the same.
+func TestGaugeEnds(t *testing.T) {
+	track, err := lksdk.NewLocalTrack(webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeVP8})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &upLayer{track: track, gauge: &gauge{}}
+	if _, err := l.gauge.NextSample(t.Context()); err != nil {
+		t.Errorf("while it is open: %v", err)
+	}
+	l.close()
+	if _, err := l.gauge.NextSample(t.Context()); !errors.Is(err, io.EOF) {
+		t.Errorf("when it is closed: %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/livekit/protocol/auth"
@@ -55,6 +56,7 @@ type Client struct {
 	sent     *counter
 	wg       sync.WaitGroup
 	once     sync.Once
+	gone     atomic.Bool // over, for those that make samples
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced at every change
@@ -154,6 +156,7 @@ func (c *Client) Source() uint32 { return c.source }
 func (c *Client) Leave() {
 	c.once.Do(func() {
 		c.update(func() { c.over = true })
+		c.gone.Store(true)
 		c.Room.Disconnect()
 	})
 	c.wg.Wait()

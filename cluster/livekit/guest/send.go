@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -124,16 +125,30 @@ func (c *Client) speak(d *device) error {
 		return err
 	}
 	d.tracks = []*lksdk.LocalTrack{t}
-	m := &mic{sound: c.o.Sound, source: rand.Uint32(), step: uint32(c.o.Media.SoundStep())}
+	m := &mic{feeder: feeder{gone: &c.gone}, sound: c.o.Sound, source: rand.Uint32(), step: uint32(c.o.Media.SoundStep())}
 	if c.o.NoLevels {
 		return t.StartWrite(m, nil)
 	}
 	return t.StartWrite(&meter{m, c.o.Media.Level}, nil)
 }
 
+// feeder is what all that make samples have.
+type feeder struct {
+	lksdk.BaseSampleProvider
+	gone *atomic.Bool // the client has left; the SDK does not end a writer that is just starting
+}
+
+// err returns why no more samples are to be asked for.
+func (f feeder) err(ctx context.Context) error {
+	if f.gone.Load() {
+		return io.EOF
+	}
+	return ctx.Err()
+}
+
 // mic makes sound. It implements lksdk.SampleProvider.
 type mic struct {
-	lksdk.BaseSampleProvider
+	feeder
 	sound  [][]byte // nil: synthetic
 	source uint32
 	n      uint32
@@ -147,7 +162,7 @@ func (m *mic) NextSample(ctx context.Context) (media.Sample, error) {
 	if len(m.sound) > 0 {
 		data = m.sound[int(m.n)%len(m.sound)]
 	}
-	return media.Sample{Data: data, Duration: time.Duration(m.step) * mediatest.SoundGap}, ctx.Err()
+	return media.Sample{Data: data, Duration: time.Duration(m.step) * mediatest.SoundGap}, m.err(ctx)
 }
 
 // meter is a microphone that tells its level. It implements lksdk.AudioSampleProvider.
@@ -179,7 +194,7 @@ func (c *Client) shoot(d *device, opts *lksdk.TrackPublicationOptions, simulcast
 	id := fmt.Sprintf("camera-%08x", rand.Uint32())
 	var errs []error
 	for i, p := range layers {
-		p.source, p.fps, p.real = c.source, c.o.Media.FPS, c.o.Picture
+		p.gone, p.source, p.fps, p.real = &c.gone, c.source, c.o.Media.FPS, c.o.Picture
 		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(p.obey)}
 		if simulcast {
 			options = append(options, lksdk.WithSimulcast(id, &livekit.VideoLayer{
@@ -198,7 +213,7 @@ func (c *Client) shoot(d *device, opts *lksdk.TrackPublicationOptions, simulcast
 
 // picture makes one layer of a camera, or a screen. It implements lksdk.SampleProvider.
 type picture struct {
-	lksdk.BaseSampleProvider
+	feeder
 	source              uint32
 	layer               uint8
 	width, bitrate, fps int
@@ -221,7 +236,7 @@ func (p *picture) obey(packet rtcp.Packet) {
 // NextSample implements lksdk.SampleProvider.
 func (p *picture) NextSample(ctx context.Context) (media.Sample, error) {
 	if p.real != nil {
-		return media.Sample{Data: p.real, Duration: time.Second / time.Duration(p.fps)}, ctx.Err()
+		return media.Sample{Data: p.real, Duration: time.Second / time.Duration(p.fps)}, p.err(ctx)
 	}
 	f := mediatest.Frame{
 		Key: p.key.Swap(false) || p.number == 0, Width: p.width, Height: p.height(),
@@ -232,7 +247,7 @@ func (p *picture) NextSample(ctx context.Context) (media.Sample, error) {
 	if f.Key {
 		size *= 3
 	}
-	return media.Sample{Data: f.Append(nil, size), Duration: time.Second / time.Duration(p.fps)}, ctx.Err()
+	return media.Sample{Data: f.Append(nil, size), Duration: time.Second / time.Duration(p.fps)}, p.err(ctx)
 }
 
 // counter counts what is sent, by SSRC. It implements interceptor.Factory.
