@@ -90,11 +90,18 @@ func (c *Client) read(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, 
 			c.o.Delay(time.Since(now.Last.Sent))
 		}
 		update(func(f *Flow) { f.Stats = in.Stats() })
-		if now := time.Now(); in.Stuck() && now.Sub(asked) > keyGap { // like a decoder that cannot go on
+		if now := time.Now(); stuck(in) && now.Sub(asked) > keyGap {
 			asked = now
 			p.WritePLI(t.SSRC())
 		}
 	}
+}
+
+// stuck reports whether a decoder would ask for a key frame: it cannot go on, or what it got
+// first was not the key frame of what follows.
+func stuck(in *mediatest.Receiver) bool {
+	s := in.Stats()
+	return in.Stuck() || s.Frames == 0 && s.Foreign > 0 && s.Undecodable > 0
 }
 
 // levelID is the number of the header extension of audio levels; 0: there is none.
