@@ -56,11 +56,10 @@ type Client struct {
 	sent     *counter
 	wg       sync.WaitGroup
 	once     sync.Once
-	gone     atomic.Bool // over, for those that make samples
+	over     atomic.Bool // it has left; set under mu, so that wg does not grow afterwards
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced at every change
-	over    bool
 	told    []Told
 	muted   map[livekit.TrackSource]bool
 	sends   map[livekit.TrackSource]*device
@@ -155,8 +154,7 @@ func (c *Client) Source() uint32 { return c.source }
 // Leave goes out of the room. It is idempotent.
 func (c *Client) Leave() {
 	c.once.Do(func() {
-		c.update(func() { c.over = true })
-		c.gone.Store(true)
+		c.update(func() { c.over.Store(true) })
 		c.Room.Disconnect()
 	})
 	c.wg.Wait()

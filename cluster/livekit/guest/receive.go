@@ -38,7 +38,7 @@ func (c *Client) receive(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublicatio
 	var nth int
 	begun := false
 	c.update(func() {
-		if c.over {
+		if c.over.Load() {
 			return
 		}
 		begun = true

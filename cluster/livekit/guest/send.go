@@ -125,7 +125,7 @@ func (c *Client) speak(d *device) error {
 		return err
 	}
 	d.tracks = []*lksdk.LocalTrack{t}
-	m := &mic{feeder: feeder{gone: &c.gone}, sound: c.o.Sound, source: rand.Uint32(), step: uint32(c.o.Media.SoundStep())}
+	m := &mic{feeder: feeder{gone: &c.over}, sound: c.o.Sound, source: rand.Uint32(), step: uint32(c.o.Media.SoundStep())}
 	if c.o.NoLevels {
 		return t.StartWrite(m, nil)
 	}
@@ -194,7 +194,7 @@ func (c *Client) shoot(d *device, opts *lksdk.TrackPublicationOptions, simulcast
 	id := fmt.Sprintf("camera-%08x", rand.Uint32())
 	var errs []error
 	for i, p := range layers {
-		p.gone, p.source, p.fps, p.real = &c.gone, c.source, c.o.Media.FPS, c.o.Picture
+		p.gone, p.source, p.fps, p.real = &c.over, c.source, c.o.Media.FPS, c.o.Picture
 		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(p.obey)}
 		if simulcast {
 			options = append(options, lksdk.WithSimulcast(id, &livekit.VideoLayer{
