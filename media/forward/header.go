@@ -143,6 +143,12 @@ type Writer interface {
 	Write(p *Packet) error
 }
 
+// A Gatherer is a Writer that sends several packets at once for less than one by one.
+type Gatherer interface {
+	// Gather calls write with a Packet.Out, which may be nil, and sends what was written with it.
+	Gather(write func(out any))
+}
+
 // ErrCongested is what a Writer says when it had to drop a packet.
 var ErrCongested = errors.New("no room to send")
 

@@ -114,10 +114,23 @@ func (d *Down) chased(seq uint64) bool { return d.chase != 0 && seq >= d.chase }
 
 // advance goes on with catching up.
 func (d *Down) advance() {
-	l := d.current
-	if d.chase == 0 || l == nil {
+	if d.chase == 0 || d.current == nil {
 		return
 	}
+	g, ok := d.writer.(Gatherer)
+	if !ok || d.out.Out != nil {
+		d.replay(d.current)
+		return
+	}
+	g.Gather(func(out any) {
+		d.out.Out = out
+		d.replay(d.current)
+		d.out.Out = nil
+	})
+}
+
+// replay sends what the ring has beyond the packet that catching up is at, as far as the pace allows.
+func (d *Down) replay(l *Layer) {
 	var p packet
 	room := l.ring.borrow()
 	defer l.ring.pool.Put(room)

@@ -39,6 +39,43 @@ func follows(t *testing.T, r *sent, n int) {
 	}
 }
 
+// gatherer notes how many packets it was given at once.
+type gatherer struct {
+	t      *testing.T
+	counts []int
+}
+
+func (g *gatherer) Gather(write func(out any)) {
+	n := 0
+	write(&n)
+	g.counts = append(g.counts, n)
+}
+
+func (g *gatherer) Write(p *Packet) error {
+	if n, ok := p.Out.(*int); ok {
+		*n++
+	} else {
+		g.t.Errorf("packet %d is sent by itself", p.Seq)
+	}
+	return nil
+}
+
+// What the pace allows of a beginning leaves at once.
+func TestBeginningIsGathered(t *testing.T) {
+	track, _ := longStart(100)
+	g := &gatherer{t: t}
+	d := NewDown(DownConfig{Rate: 90000, Writer: g})
+	d.formats[4] = 100
+	d.SetLive(true)
+	track.Add(d, 200)
+	for now := range int64(5) {
+		d.Tick(201 + now)
+	}
+	if want := []int{paceMost, paceMost, 100 - 2*paceMost}; !slices.Equal(g.counts, want) || d.out.Out != nil {
+		t.Errorf("packets at once: %v, not %v; what is next goes to %v", g.counts, want, d.out.Out)
+	}
+}
+
 // A new subscription gets the beginning bit by bit, and what comes in meanwhile after
 // it.
 func TestBeginningIsPaced(t *testing.T) {

@@ -32,7 +32,7 @@ type Target struct {
 	to   netip.AddrPort             // never changes
 	from atomic.Pointer[netip.Addr] // address of this machine to send from; nil: the system chooses
 	last atomic.Int64               // when something came from there, to a second; 0: nothing yet
-	at   [LoopsMost]place           // by batch, whose loop alone uses it
+	at   [LoopsMost + 1]place       // by batch, whose loop alone uses it; the last is the spare one's
 }
 
 // place is where a batch has a target's packets.
@@ -75,7 +75,7 @@ func (f *Flow) drop(b []byte) {
 }
 
 // Batch is what a loop sends when it has handled all that came together. Only
-// that loop uses it, within Handler's methods and Job.Finish.
+// that loop uses it, within Handler's methods and Job.Finish. Port.Together lends one to others.
 type Batch struct {
 	p    *Port
 	dev  device
@@ -277,6 +277,18 @@ func (p *Port) Send(b []byte, to *Target) error {
 		p.counts.failed.Add(1)
 	}
 	return err
+}
+
+// Together lends a batch to any goroutine, and sends what fill has put into it. A port has one to
+// lend, for which nobody waits: while it is out, fill gets nil and sends by itself.
+func (p *Port) Together(fill func(out *Batch)) {
+	if !p.lent.TryLock() {
+		fill(nil)
+		return
+	}
+	defer p.lent.Unlock()
+	fill(&p.spare)
+	p.spare.finish()
 }
 
 // Addr is where the target is.

@@ -52,6 +52,27 @@ func TestMessages(t *testing.T) {
 	}
 }
 
+// Who is no loop sends with one call, too, and never waits for somebody else who does.
+func TestTogether(t *testing.T) {
+	p, f := newPort(t, nil)
+	to := NewTarget(at(1))
+	for round := 1; round <= 2; round++ {
+		p.Together(func(out *Batch) {
+			for i := range 3 {
+				add(out, 1000, byte(i), to, nil)
+			}
+			p.Together(func(second *Batch) {
+				if second != nil {
+					t.Error("the batch is lent twice")
+				}
+			})
+		})
+		if sent := f.took(); len(sent) != 3 || sent[0].of != 3 || f.calls != round {
+			t.Errorf("round %d: %d packets, %d calls", round, len(sent), f.calls)
+		}
+	}
+}
+
 func TestLongMessages(t *testing.T) {
 	b, f, _ := newBatch(t)
 	small, big := NewTarget(at(1)), NewTarget(at(2))

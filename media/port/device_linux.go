@@ -22,7 +22,8 @@ import (
 //
 // Its loop waits in the system call that reads, not in Go's poller: that one is woken
 // for every packet that has left, too, and hands each one that came over to another
-// thread.
+// thread. It is written by RawConn.Control, because RawConn.Write has a lock: the loop would queue
+// behind every report and every handshake.
 type socket struct {
 	file    *os.File
 	raw     syscall.RawConn
@@ -30,7 +31,7 @@ type socket struct {
 	v6      bool
 	gso     atomic.Bool
 	in      receiver
-	out     sender
+	out     [2]sender // for its loop and the port's spare batch, so that neither waits
 	singles sync.Pool // of *single
 }
 
@@ -158,13 +159,13 @@ func newSocket(c *net.UDPConn, buffer int) (*socket, error) {
 	if err := c.Close(); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	s.in.run, s.out.run = s.readSome, s.writeSome
-	s.out.headers = make([]mmsghdr, messagesMost)
-	s.out.names = make([]unix.RawSockaddrInet6, messagesMost)
-	s.out.controls = make([][controlSize]byte, messagesMost)
+	s.in.run = s.readSome
+	for i := range s.out {
+		s.out[i].init()
+	}
 	s.singles.New = func() any {
 		o := &single{}
-		o.run = func(fd uintptr) bool {
+		o.run = func(fd uintptr) {
 			flags := unix.MSG_DONTWAIT
 			if o.wait {
 				flags = 0
@@ -176,7 +177,6 @@ func newSocket(c *net.UDPConn, buffer int) (*socket, error) {
 					_, o.err = unix.SendmsgN(int(fd), o.b, o.from[:o.n], o.to, flags)
 				}
 			}
-			return true
 		}
 		return o
 	}

@@ -7,8 +7,12 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
+	"sync"
 	"testing"
 	"time"
+
+	"dragoman/bridge/bridgetest/pace"
 )
 
 // open opens a real port.
@@ -136,6 +140,44 @@ func TestUnreachable(t *testing.T) {
 	long := make([]byte, 40_000)
 	if n, err := s.send([]message{{good, 0, 2}}, [][]byte{long, long}); n != 0 || !errors.Is(err, errSplit) {
 		t.Error(n, err)
+	}
+}
+
+// While one system call writes, or waits for room, others go on.
+func TestWritersDoNotQueue(t *testing.T) {
+	p := open(t, Config{Addr: "127.0.0.1:0"})
+	c := client(t, "udp4")
+	s, to := p.loops[0].dev.(*socket), NewTarget(c.LocalAddr().(*net.UDPAddr).AddrPort())
+	inside, done := make(chan struct{}), make(chan struct{})
+	s.out[0].run = func(fd uintptr) {
+		close(inside)
+		select {
+		case <-done:
+		case <-time.After(pace.Patience()):
+			t.Error("the others wait for the first")
+		}
+		s.out[0].writeSome(fd)
+	}
+	var first sync.WaitGroup
+	first.Go(func() { _, _ = s.send([]message{{to, 0, 1}}, [][]byte{[]byte("3")}) })
+	<-inside
+	if err := p.Send([]byte("1"), to); err != nil {
+		t.Error(err)
+	}
+	p.Together(func(out *Batch) { add(out, 1, '2', to, nil) })
+	close(done)
+	first.Wait()
+	var got []byte
+	for range 3 {
+		b := make([]byte, 10)
+		n, err := c.Read(b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, b[:n]...)
+	}
+	if slices.Sort(got); string(got) != "123" {
+		t.Errorf("%q has come", got)
 	}
 }
 

@@ -55,6 +55,9 @@ type Port struct {
 	counts counts
 	pool   sync.Pool // of *buffer
 
+	lent  sync.Mutex // guards spare
+	spare Batch
+
 	mu     sync.RWMutex
 	closed bool
 	names  map[name]*conn
@@ -105,6 +108,7 @@ func start(cfg Config, reach *Reach, devices []device) *Port {
 	for i, d := range devices {
 		p.loops = append(p.loops, newLoop(p, i, d))
 	}
+	p.spare.init(p, devices[0], LoopsMost)
 	allowThreads(len(p.loops))
 	for _, l := range p.loops {
 		p.wg.Go(l.run)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
+	"sync"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -17,15 +18,23 @@ const (
 	controlSize = segmentSize + sourceSize
 )
 
-// sender is what a loop writes with.
+// sender is what a batch is written with.
 type sender struct {
+	used     sync.Mutex
 	headers  []mmsghdr
 	vectors  []unix.Iovec
 	names    []unix.RawSockaddrInet6
 	controls [][controlSize]byte
 	n        int
 	err      error
-	run      func(fd uintptr) bool
+	run      func(fd uintptr)
+}
+
+func (o *sender) init() {
+	o.run = o.writeSome
+	o.headers = make([]mmsghdr, messagesMost)
+	o.names = make([]unix.RawSockaddrInet6, messagesMost)
+	o.controls = make([][controlSize]byte, messagesMost)
 }
 
 // single is one packet that is written. It is kept in a pool with its closure, so
@@ -39,7 +48,7 @@ type single struct {
 	n    int // of from; 0: the system chooses
 	wait bool
 	err  error
-	run  func(fd uintptr) bool
+	run  func(fd uintptr)
 }
 
 // putAddr writes an address for the kernel, and returns its length.
@@ -59,7 +68,12 @@ func (s *socket) reaches(to netip.AddrPort) bool { return s.v6 || to.Addr().Is4(
 
 // send implements device.
 func (s *socket) send(messages []message, pieces [][]byte) (int, error) {
-	o := &s.out
+	o := &s.out[0]
+	if !o.used.TryLock() {
+		o = &s.out[1]
+		o.used.Lock()
+	}
+	defer o.used.Unlock()
 	o.vectors = o.vectors[:0]
 	count := min(len(messages), messagesMost)
 	for _, m := range messages[:count] {
@@ -86,7 +100,7 @@ func (s *socket) send(messages []message, pieces [][]byte) (int, error) {
 		return 0, unix.EAFNOSUPPORT
 	}
 	o.n = count
-	if err := s.raw.Write(o.run); err != nil {
+	if err := s.raw.Control(o.run); err != nil {
 		return 0, err
 	}
 	return o.n, s.verdict(messages[o.n:], o.err)
@@ -112,26 +126,24 @@ func (s *socket) say(h *unix.Msghdr, c *[controlSize]byte, m message, piece int)
 	h.SetControllen(n)
 }
 
-func (s *socket) writeSome(fd uintptr) bool {
-	o := &s.out
+func (o *sender) writeSome(fd uintptr) {
 	for {
-		n, errno := s.system(fd)
+		n, errno := o.system(fd)
 		switch errno {
 		case 0:
 			o.n, o.err = n, nil
-			return true
+			return
 		case unix.EINTR:
 		default:
 			o.n, o.err = 0, errno
-			return true
+			return
 		}
 	}
 }
 
 // system sends messages, and returns how many. One of one packet, as those of sound are,
 // is less work for the kernel if it is not wrapped.
-func (s *socket) system(fd uintptr) (int, unix.Errno) {
-	o := &s.out
+func (o *sender) system(fd uintptr) (int, unix.Errno) {
 	if h := &o.headers[0].hdr; o.n == 1 && h.Iovlen == 1 && h.Control == nil {
 		v := h.Iov
 		_, _, errno := unix.Syscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(v.Base)), uintptr(v.Len), unix.MSG_DONTWAIT,
@@ -178,7 +190,7 @@ func (s *socket) write(b []byte, to *Target, wait bool) error {
 		o.to4.Port, o.to4.Addr = int(to.to.Port()), to.to.Addr().As4()
 		o.to = &o.to4
 	}
-	err := s.raw.Write(o.run)
+	err := s.raw.Control(o.run)
 	o.b = nil
 	if err == nil {
 		err = o.err

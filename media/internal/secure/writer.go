@@ -14,7 +14,8 @@ import (
 	"dragoman/media/srtp"
 )
 
-// Writer writes what goes out on an m-line to a link. It implements forward.Writer.
+// Writer writes what goes out on an m-line to a link. It implements forward.Writer and
+// forward.Gatherer.
 type Writer struct {
 	link *Link
 	ssrc uint32
@@ -65,6 +66,15 @@ func (w *Writer) Write(p *forward.Packet) error {
 		p.Number = w.sent.Next(time.Duration(p.At), forward.HeaderSize+p.Size())
 	}
 	return w.seal(p)
+}
+
+// Gather implements forward.Gatherer.
+func (w *Writer) Gather(write func(out any)) {
+	if w.link.udp.Load() == nil {
+		write(nil)
+		return
+	}
+	w.link.cfg.Port.Together(func(out *port.Batch) { write(out) })
 }
 
 // seal encrypts straight into the room that is sent from.
