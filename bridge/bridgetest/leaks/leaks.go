@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"runtime"
 	"time"
 
 	"go.uber.org/goleak"
@@ -15,11 +16,22 @@ import (
 
 // Find waits until no goroutines are left but those that options ignore, and names those that stay.
 func Find(within time.Duration, options ...goleak.Option) error {
-	for deadline := time.Now().Add(within); ; {
+	for deadline := time.Now().Add(within); ; fewer(runtime.NumGoroutine()) {
 		http.DefaultClient.CloseIdleConnections()
 		if err := goleak.Find(options...); err == nil || time.Now().After(deadline) {
 			return err
 		}
+	}
+}
+
+// fewer waits until there are fewer goroutines than n, but not for long: others may have come in
+// their place. To count is cheap, while goleak stops the process twenty times to read all stacks.
+func fewer(n int) {
+	const gap, looks = 50 * time.Millisecond, 40
+	tick := time.NewTicker(gap)
+	defer tick.Stop()
+	for i := 0; i < looks && runtime.NumGoroutine() >= n; i++ {
+		<-tick.C
 	}
 }
 
