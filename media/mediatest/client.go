@@ -229,6 +229,10 @@ func (c *Client) record() {
 		case <-next.C:
 		}
 		passed := time.Since(begin)
+		if c.cfg.Sparse { // to make up for lost time would add to what has held it up
+			sound = max(sound, int(passed/SoundGap)/step*step)
+			picture = max(picture, int(passed/gap))
+		}
 		for ; time.Duration(sound)*SoundGap <= passed; sound += step {
 			c.speak(uint32(sound))
 		}
