@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"runtime"
-	"strconv"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -46,16 +45,17 @@ func habits(habit driver.Habit) func(m *meeting) {
 
 // TestNothingIsLeft: when everybody has gone, nothing of them runs any more on a
 // server that goes on, and their memory is given back. It counts what runs in the whole
-// process, so that no other test runs beside it.
+// process, so that no other test runs beside it. Each meeting has one person of each dialect and a
+// second of one, so that each dialect meets its own kind, too.
 func TestNothingIsLeft(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	before := goleak.IgnoreCurrent()
-	gather := func(round string, names ...string) {
-		m := &meeting{T: t, home: t, ctx: t.Context(), node: n, room: "left " + round}
+	gather := func(twice driver.Dialect) {
+		m := &meeting{T: t, home: t, ctx: t.Context(), node: n, room: "left " + twice.Name}
 		var people []driver.Member
 		for _, d := range driver.Dialects() {
-			for _, name := range names {
-				people = append(people, m.enter(d, name+" "+d.Name))
+			if people = append(people, m.enter(d, "Anna "+d.Name)); d.Name == twice.Name {
+				people = append(people, m.enter(d, "Ben "+d.Name)) // of the two, one says goodbye and one does not
 			}
 		}
 		m.look(people, people)
@@ -71,15 +71,15 @@ func TestNothingIsLeft(t *testing.T) {
 			p.Close()
 		}
 	}
-	gather("first", "Anna", "Ben")
+	gather(driver.Dialects()[0])
 	settle(t, before)
 	first := live()
-	for round := range 5 {
-		gather(strconv.Itoa(round), "Anna")
+	for _, d := range driver.Dialects()[1:] {
+		gather(d)
 	}
 	settle(t, before)
 	if grown := live() - first; grown > 16<<20 {
-		t.Errorf("five more meetings have left %d MiB", grown>>20)
+		t.Errorf("the other meetings have left %d MiB", grown>>20)
 	}
 }
 
