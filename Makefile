@@ -42,8 +42,8 @@ build: ## build bin/dragoman
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
-# A meeting of a dozen is all that two cores can do with the race detector. Tests that have one
-# come first and begin at different times; then they wait, and "++" takes what they leave.
+# Tests with large meetings come first and begin at different times; then they wait, and "++"
+# takes what they leave.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
 	@GOGC=300 bin/suite -events bin/tests.json -- \

@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"dragoman/bridge/bridgetest/norace"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/membership"
 )
@@ -171,7 +172,9 @@ func TestLoss(t *testing.T) {
 	})
 }
 
-func TestHundredNodes(t *testing.T) {
+func TestHundredNodes(t *testing.T) { norace.Run(t, hundredNodes) }
+
+func hundredNodes(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSwarm(t, 100)
 		defer s.close()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/norace"
 	"dragoman/cluster/link"
 	"dragoman/cluster/membership"
 )
@@ -22,7 +23,9 @@ func manyNodes(n int) []membership.Node {
 
 // TestSpread: rooms are spread within 20 % of even over a hundred nodes, and a node
 // that joins takes at most 1.5/n of them, from nobody to anybody but itself.
-func TestSpread(t *testing.T) {
+func TestSpread(t *testing.T) { norace.Run(t, spread) }
+
+func spread(t *testing.T) {
 	const rooms = 100_000
 	for _, n := range []int{3, 10, 100} {
 		nodes := manyNodes(n + 1)

@@ -5,12 +5,15 @@ import (
 	"strings"
 	"testing"
 
+	"dragoman/bridge/bridgetest/norace"
 	"dragoman/e2e/driver"
 )
 
-// TestDemo has the machine for itself: two people of each dialect, who all see each other, are
-// about what two cores can do with the race detector.
-func TestDemo(t *testing.T) {
+// With the race detector twelve people who all see each other need more than a core. It watches
+// the same steps with fewer in TestMeeting of e2e/livekit.
+func TestDemo(t *testing.T) { norace.Run(t, playDemo) }
+
+func playDemo(t *testing.T) {
 	text := want(t, exitOK, "demo")
 	t.Logf("\n%s", text)
 	contains(t, text, "Anna joins with ahoy", "sound+picture", "and all read it", "shares a screen, and all see it", "Anna leaves")
