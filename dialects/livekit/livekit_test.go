@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"encoding/base64"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -332,55 +331,6 @@ func TestFrames(t *testing.T) {
 		defer ann.mu.Unlock()
 		if !websocket.IsCloseError(ann.end, websocket.CloseNormalClosure) || w.Env.Counts.Refused.Load() != 1 {
 			t.Errorf("%v, %d refused", ann.end, w.Env.Counts.Refused.Load())
-		}
-	})
-}
-
-// Who leaves in the middle of a word is no speaker any more: the SDKs do not conclude that.
-func TestSpeakerLeaves(t *testing.T) {
-	inBubble(t, func(w *world) {
-		ann, mo := w.join("ann"), w.guest("Mo")
-		mo.publishes(bridge.Camera)
-		speaks := func(want bool) {
-			t.Helper()
-			if all := heard(ann, (*livekit.SignalResponse).GetSpeakersChanged).GetSpeakers(); len(all) != 1 || all[0].GetActive() != want {
-				t.Errorf("the speakers are %v, want one who is active: %t", all, want)
-			}
-		}
-		mo.does(bridge.ReportTalking{On: true})
-		speaks(true)
-		if err := mo.Leave(t.Context(), bridge.ByWish); err != nil {
-			t.Error(err)
-		}
-		calm()
-		speaks(false)
-	})
-}
-
-func TestSpeakersAfterComingBack(t *testing.T) {
-	inBubble(t, func(w *world) {
-		ann, leaves, stops, begins := w.join("ann"), w.guest("Leaves"), w.guest("Stops"), w.guest("Begins")
-		for _, g := range []*guest{leaves, stops, begins} {
-			g.publishes(bridge.Camera)
-			g.does(bridge.ReportTalking{On: g != begins})
-		}
-		want := map[string]bool{ann.sees("Leaves").GetSid(): false, ann.sees("Stops").GetSid(): false, ann.sees("Begins").GetSid(): true}
-		ann.ws.Close()
-		calm()
-		stops.does(bridge.ReportTalking{})
-		begins.does(bridge.ReportTalking{On: true})
-		if err := leaves.Leave(t.Context(), bridge.ByWish); err != nil {
-			t.Error(err)
-		}
-		ann = w.connect("ann", "/rtc?reconnect=1&sid="+ann.sees("ANN").GetSid(), token(t, "ann"))
-		got := map[string]bool{}
-		for _, m := range ann.told {
-			for _, s := range m.GetSpeakersChanged().GetSpeakers() {
-				got[s.GetSid()] = s.GetActive()
-			}
-		}
-		if !maps.Equal(got, want) {
-			t.Errorf("she is told %v, want %v", got, want)
 		}
 	})
 }

@@ -155,6 +155,9 @@ func (t *seat) entered(ctx context.Context, e bridge.Entered) error {
 	if err := t.update(all...); err != nil {
 		return err
 	}
+	if err := t.tellTalkers(e.At); err != nil {
+		return err
+	}
 	if err := t.tellRoom(); err != nil {
 		return err
 	}
@@ -268,13 +271,37 @@ func (t *seat) tellTalking(m *member, on bool) error {
 	if m.talks == on {
 		return nil
 	}
-	m.talks = on
+	return t.tellSpeakers(m.speaks(on))
+}
+
+// tellTalkers tells a client that has come, or come back, who speaks. It repeats what was told of
+// the others, which may have been lost with a connection.
+func (t *seat) tellTalkers(at bridge.Snapshot) error {
+	var all []*livekit.SpeakerInfo
+	for _, p := range append([]bridge.Participant{at.Self}, at.Participants...) {
+		if m := t.members[p.ID]; m != nil && (p.Talking || m.talked) {
+			all = append(all, m.speaks(p.Talking))
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return t.tellSpeakers(all...)
+}
+
+// speaks returns what tells a client whether the member speaks, and takes it for told.
+func (m *member) speaks(on bool) *livekit.SpeakerInfo {
+	m.talks, m.talked = on, true
 	s := &livekit.SpeakerInfo{Sid: m.who().sid, Active: on}
 	if on {
 		s.Level = 0.5
 	}
+	return s
+}
+
+func (t *seat) tellSpeakers(all ...*livekit.SpeakerInfo) error {
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SpeakersChanged{
-		SpeakersChanged: &livekit.SpeakersChanged{Speakers: []*livekit.SpeakerInfo{s}},
+		SpeakersChanged: &livekit.SpeakersChanged{Speakers: all},
 	}})
 }
 

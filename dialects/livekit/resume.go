@@ -166,14 +166,7 @@ func (t *seat) retell(before map[bridge.ParticipantID]*member, at bridge.Snapsho
 	if err := t.update(all...); err != nil {
 		return err
 	}
-	for _, p := range append([]bridge.Participant{at.Self}, at.Participants...) {
-		if m := t.members[p.ID]; m != nil {
-			if err := t.tellTalking(m, p.Talking); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return t.tellTalkers(at)
 }
 
 // sync takes what the client has after it came back. Tracks that we do not know are published

@@ -79,6 +79,9 @@ func (t *seat) welcome(ctx context.Context) error {
 	if err := t.refresh(ctx); err != nil {
 		return err
 	}
+	if err := t.tellTalkers(at); err != nil {
+		return err
+	}
 	t.data.remember(at.Chat)
 	t.watchQuality(bridge.Usage{}, 0)
 	if err := t.down.reviewAll(ctx); err != nil {

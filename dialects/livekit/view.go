@@ -54,6 +54,7 @@ type member struct {
 	pubs    []bridge.Publication // oldest first
 	version uint32               // of what the client was told last
 	talks   bool                 // as the client was told last
+	talked  bool                 // it was told of that at all
 	naming  func()               // takes back that it is told without a name; nil: it was told
 }
 
@@ -131,7 +132,7 @@ func (t *seat) look(at bridge.Snapshot) {
 	}
 	for id, m := range t.members {
 		if was := versions[id]; was != nil {
-			m.version, m.talks = was.version, was.talks
+			m.version, m.talks, m.talked = was.version, was.talks, was.talked
 		}
 	}
 	t.session.At = bridge.Snapshot{} // it is as large as the room, and there are as many
