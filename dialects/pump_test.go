@@ -185,6 +185,35 @@ func TestPongOfATalker(t *testing.T) {
 	}
 }
 
+// A ping is answered when what came before it is done, and the wait does not count against the client.
+func TestPingWaitsItsTurn(t *testing.T) {
+	const slow = time.Minute // longer than a client has for its own pong
+	s := &talker{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
+		<-time.After(slow)
+		return nil
+	}}
+	inBubble(t, s, func(t *testing.T, n *node) {
+		n.o.Limits = dialects.Limits{First: -1, Join: -1}
+		p, ponged := n.dialDeaf(), make(chan string, 1)
+		p.ws.SetPongHandler(func(data string) error {
+			ponged <- data
+			return nil
+		})
+		go p.read()
+		begin := time.Now()
+		p.send("takes long")
+		if err := p.ws.WriteControl(websocket.PingMessage, []byte("done?"), time.Time{}); err != nil {
+			t.Fatal(err)
+		}
+		if data, took := <-ponged, time.Since(begin); data != "done?" || took != slow {
+			t.Errorf("pong %q after %s", data, took)
+		}
+		if wait(time.Hour); len(s.closed()) != 0 {
+			t.Errorf("closed with %v", s.closed())
+		}
+	})
+}
+
 func TestDeadlines(t *testing.T) {
 	for name, c := range map[string]struct {
 		limits dialects.Limits

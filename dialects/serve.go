@@ -106,11 +106,11 @@ func (c *Conn) run(ctx context.Context, s Speaker) error {
 	if err := s.Open(ctx, c); err != nil {
 		return err
 	}
-	frames := make(chan Frame)
+	frames, idle := make(chan Frame), make(chan struct{})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		stop(c.read(ctx, frames))
+		stop(c.read(ctx, frames, idle))
 	}()
 	defer func() {
 		stop(nil)
@@ -127,6 +127,7 @@ func (c *Conn) run(ctx context.Context, s Speaker) error {
 		case f := <-frames:
 			c.spoken = true
 			err = s.Frame(ctx, c, f)
+		case idle <- struct{}{}:
 		case <-c.wake:
 			err = c.drain(ctx, s)
 		case <-c.timers.clock.C:
@@ -202,12 +203,9 @@ func (c *Conn) has(x *bridge.Session) bool { return slices.Contains(c.sessions, 
 
 // read passes frames on, one at a time: a frame is read only when there is
 // somebody to take it, so that pressure reaches the client's socket.
-func (c *Conn) read(ctx context.Context, frames chan<- Frame) error {
+func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct{}) error {
 	tokens, renew := newBucket(c.limits), true
-	pong := func() error {
-		c.wire.expect(c.limits.Pong)
-		return ctx.Err() // or else the deadline that ends us might just have been lost
-	}
+	c.control(ctx, idle)
 	for {
 		if renew {
 			c.wire.expect(c.limits.Pong)
@@ -215,7 +213,7 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame) error {
 		if ctx.Err() != nil {
 			return ErrGone // as after a pong
 		}
-		f, err := c.wire.read(c.limits.Read, pong)
+		f, err := c.wire.read(c.limits.Read)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrGone, err)
 		}
@@ -239,8 +237,31 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame) error {
 		}
 		// Its pongs wait behind the frames that we leave in the socket. Otherwise,
 		// who sends but answers no ping is one that does not read.
-		renew = c.limits.Talks || wait > 0 || time.Since(begin) > time.Second
+		renew = c.limits.Talks || wait > 0 || time.Since(begin) > heldUp
 	}
+}
+
+// heldUp is how long the reader may wait for the speaker at the cost of the client's time to pong.
+const heldUp = time.Second
+
+// control takes pings and pongs. A ping is answered when what came before it has been done, which is
+// the only way to know that of a message without an answer: a replay keeps its clients in order by it.
+func (c *Conn) control(ctx context.Context, idle <-chan struct{}) {
+	pong := func() error {
+		c.wire.expect(c.limits.Pong)
+		return ctx.Err() // or else the deadline that ends us might just have been lost
+	}
+	c.wire.onControl(func() error {
+		begin := time.Now()
+		select {
+		case <-idle:
+		case <-ctx.Done():
+		}
+		if time.Since(begin) > heldUp {
+			return pong()
+		}
+		return ctx.Err()
+	}, pong)
 }
 
 func (c *Conn) pause(ctx context.Context, d time.Duration) bool {

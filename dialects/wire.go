@@ -13,9 +13,11 @@ import (
 type wire interface {
 	// expect lets the next read wait for so long, where the wire has pings.
 	expect(patience time.Duration)
-	// read returns the next frame, of at most limit bytes. It calls pong for each pong
-	// before it, and gives up if that fails.
-	read(limit int64, pong func() error) (Frame, error)
+	// onControl has read call ping before it answers a ping, and pong for each pong. It gives up
+	// if they fail.
+	onControl(ping, pong func() error)
+	// read returns the next frame, of at most limit bytes.
+	read(limit int64) (Frame, error)
 	write(f Frame, within time.Duration) error
 	// ping asks whether the client is there, where the wire can.
 	ping(within time.Duration) error
@@ -31,9 +33,19 @@ type socket struct{ *websocket.Conn }
 
 func (s socket) expect(patience time.Duration) { s.SetReadDeadline(time.Now().Add(patience)) }
 
-func (s socket) read(limit int64, pong func() error) (Frame, error) {
-	s.SetReadLimit(limit)
+func (s socket) onControl(ping, pong func() error) {
+	answer := s.PingHandler()
+	s.SetPingHandler(func(data string) error {
+		if err := ping(); err != nil {
+			return err
+		}
+		return answer(data)
+	})
 	s.SetPongHandler(func(string) error { return pong() })
+}
+
+func (s socket) read(limit int64) (Frame, error) {
+	s.SetReadLimit(limit)
 	kind, data, err := s.ReadMessage()
 	return Frame{Binary: kind == websocket.BinaryMessage, Data: data}, err
 }
@@ -74,7 +86,8 @@ type stream struct {
 	r      *bufio.Reader
 }
 
-func (s stream) read(limit int64, _ func() error) (Frame, error) { return s.framer.Next(s.r, limit) }
+func (s stream) onControl(_, _ func() error)     {}
+func (s stream) read(limit int64) (Frame, error) { return s.framer.Next(s.r, limit) }
 
 func (s stream) write(f Frame, within time.Duration) error {
 	if err := s.SetWriteDeadline(time.Now().Add(within)); err != nil {
