@@ -89,10 +89,14 @@ func writes(arg string) bool {
 // patience is how long a test waits for what should come.
 var patience = pace.Patience()
 
+// running holds back tests for which there is no time yet.
+var running pace.Gate
+
 // testContext lets the test run beside others, and ends it in time.
 func testContext(t *testing.T) context.Context {
 	t.Helper()
 	t.Parallel()
+	t.Cleanup(running.Enter(t.Context()))
 	return limited(t)
 }
 

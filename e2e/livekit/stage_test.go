@@ -30,8 +30,12 @@ type stage struct {
 	ctx context.Context
 }
 
+// stages holds back tests for which there is no time yet.
+var stages pace.Gate //nolint:gochecknoglobals // time is the process's
+
 func newStage(t *testing.T) *stage {
 	t.Helper()
+	t.Cleanup(stages.Enter(t.Context()))
 	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	t.Cleanup(cancel)
 	return &stage{T: t, ctx: ctx}

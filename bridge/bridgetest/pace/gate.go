@@ -2,6 +2,9 @@ package pace
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"runtime"
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
@@ -9,32 +12,42 @@ import (
 )
 
 // A Gate lets parallel tests with real media begin only while their process keeps up with those
-// that run. Their cameras and timers do not wait: with too many at once work piles up without end,
-// and connections are given up. The zero value is ready.
+// that run, and the machine has time to spare. Their cameras and timers do not wait: with too many
+// at once work piles up without end, and connections are given up. The zero value is ready.
 type Gate struct {
 	turn    sync.Mutex // of who waits for calm
 	running atomic.Int32
+	stat    func() string // nil: /proc/stat
 }
 
 // Enter waits until there is time to spare, nobody else is inside, or ctx ends. The test calls
 // leave at its end.
 func (g *Gate) Enter(ctx context.Context) (leave func()) {
-	const (
-		looks = 5 // in a row, long enough for the work of who came last to show
-		gap   = 50 * time.Millisecond
-	)
 	g.turn.Lock()
 	defer g.turn.Unlock()
-	tick := time.NewTicker(gap)
-	defer tick.Stop()
-	for calm := 0; calm < looks && g.running.Load() > 0 && ctx.Err() == nil; {
-		<-tick.C
-		if calm++; backlog() > 2*processors {
-			calm = 0
-		}
+	for g.running.Load() > 0 && ctx.Err() == nil && !g.calm() { //nolint:revive // calm waits
 	}
 	g.running.Add(1)
 	return func() { g.running.Add(-1) }
+}
+
+// calm watches for long enough that the work of who came last shows.
+func (g *Gate) calm() bool {
+	const (
+		looks = 5
+		gap   = 50 * time.Millisecond
+		least = 0.3 // of a core: about what a pair takes with the race detector
+	)
+	tick := time.NewTicker(gap)
+	defer tick.Stop()
+	spare, all := g.times()
+	for range looks {
+		if <-tick.C; backlog() > 2*processors {
+			return false
+		}
+	}
+	spareNow, allNow := g.times()
+	return (spareNow-spare)*float64(runtime.NumCPU()) >= least*(allNow-all)
 }
 
 // backlog returns how many goroutines wait for a processor.
@@ -42,4 +55,24 @@ func backlog() int {
 	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(sample)
 	return int(sample[0].Value.Uint64())
+}
+
+// times returns for how long the machine's cores have had nothing to do but what has a low
+// priority, and for how long they have run, in ticks; both 0 where the system does not say.
+func (g *Gate) times() (spare, all float64) {
+	stat := g.stat
+	if stat == nil {
+		stat = procStat
+	}
+	var user, nice, system, idle, disk, irq, soft, stolen float64
+	if _, err := fmt.Sscan(stat(), new(string), &user, &nice, &system, &idle, &disk, &irq, &soft, &stolen); err != nil {
+		return 0, 0
+	}
+	spare = nice + idle + disk
+	return spare, spare + user + system + irq + soft + stolen
+}
+
+func procStat() string {
+	text, _ := os.ReadFile("/proc/stat") // only Linux has it
+	return string(text)
 }
