@@ -51,8 +51,9 @@ func TestPaths(t *testing.T) {
 					t.Errorf("a peer's packets take %q, not %q", p.Path, x.path)
 				}
 			}
-			if d := e.Stats().Dropped; d.Forged+d.Replayed+d.Malformed > 0 {
-				t.Errorf("%+v", d)
+			// A client that is slow is asked twice for a packet, and repeats it twice.
+			if s := e.Stats(); s.Dropped.Forged+s.Dropped.Malformed > 0 || s.Dropped.Replayed > s.NACKsOut {
+				t.Errorf("%+v", s)
 			}
 		})
 	}

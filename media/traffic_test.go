@@ -275,6 +275,11 @@ func TestRepairOverLossyNetwork(t *testing.T) {
 			ctx := testContext(t)
 			e, proxy := lossyEngine(t)
 			cfg := mediatest.Config{NoCandidates: true, Bitrate: 600_000, Munge: tt.munge}
+			if tt.delay > 0 {
+				// Sound that was repaired on its way up is kept for another third of a second. Ten
+				// requests a second would be three tries, all of which are lost now and then.
+				cfg.NACKGap = mediatest.SoundGap
+			}
 			p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
 			r, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, cfg))
 			must(t, r.Send(p.id, bridge.SendOptions{}))
@@ -341,10 +346,10 @@ func TestSimulcast(t *testing.T) {
 	}
 	must(t, s.Prefer(p.id, bridge.LayerWish{NoMore: true}))
 	must(t, c.WaitAudio(ctx, stream))
-	frames := c.Stats()[stream+"/video"].Frames
-	must(t, c.WaitAudio(ctx, stream))
-	if n := c.Stats()[stream+"/video"].Frames; n != frames {
-		t.Errorf("%d frames though none are wished", n-frames)
+	stopped := time.Now() // earlier frames may be on their way still
+	must(t, c.WaitPackets(ctx, stream, "audio", 15))
+	if last := c.Stats()[stream+"/video"].Last; last.Sent.After(stopped) {
+		t.Errorf("a frame is sent %s after none are wished", last.Sent.Sub(stopped))
 	}
 	must(t, s.Prefer(p.id, bridge.LayerWish{NoMore: true, Silent: true}))
 	must(t, c.WaitSilence(ctx, stream, 200*time.Millisecond))

@@ -1,6 +1,7 @@
 package mediatest
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
@@ -73,7 +74,7 @@ func (c *Client) api(came *arrivals) (*webrtc.API, error) {
 	quiet := logging.NewDefaultLoggerFactory()
 	quiet.DefaultLogLevel = logging.LogLevelDisabled // what it would say is found out by waiting
 	if err := errors.Join(
-		webrtc.ConfigureNackWithOptions(m, r, []nack.GeneratorOption{nack.GeneratorInterval(c.cfg.feedbackGap())}),
+		webrtc.ConfigureNackWithOptions(m, r, []nack.GeneratorOption{nack.GeneratorInterval(cmp.Or(c.cfg.NACKGap, c.cfg.feedbackGap()))}),
 		webrtc.ConfigureRTCPReports(r),
 		webrtc.ConfigureTWCCSenderWithOptions(m, r, twcc.WithLoggerFactory(quiet), twcc.SendInterval(c.cfg.feedbackGap())),
 	); err != nil {

@@ -3,6 +3,7 @@ package mediatest
 import (
 	"crypto/rand"
 	"encoding/binary"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,8 @@ type Config struct {
 	// something else, and less of both on a slow machine, with less feedback: for tests that look at
 	// other things.
 	Sparse bool
+	// NACKGap is how often a connection asks for what is missing; 0: with each feedback.
+	NACKGap time.Duration
 	// FewCodecs knows only Opus and VP8. What a description costs Pion grows with the square
 	// of its codecs.
 	FewCodecs bool
@@ -228,8 +231,13 @@ func (c *Client) record() {
 			return
 		case <-next.C:
 		}
+		if c.cfg.Sparse {
+			// It queues behind what it has sent, and does not make up for lost time: a process
+			// with too much to do gets fewer packets, and not ever more to do.
+			runtime.Gosched()
+		}
 		passed := time.Since(begin)
-		if c.cfg.Sparse { // to make up for lost time would add to what has held it up
+		if c.cfg.Sparse {
 			sound = max(sound, int(passed/SoundGap)/step*step)
 			picture = max(picture, int(passed/gap))
 		}
