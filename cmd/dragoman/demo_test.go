@@ -10,7 +10,7 @@ import (
 )
 
 // With the race detector twelve people who all see each other need more than a core. It watches
-// the same steps with fewer in TestMeeting of e2e/livekit.
+// the same steps with fewer in TestSmallMeeting of e2e/livekit.
 func TestDemo(t *testing.T) { norace.Run(t, playDemo) }
 
 func playDemo(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/norace"
 
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/demo"
@@ -17,27 +18,38 @@ import (
 )
 
 // TestMeeting: one client of each dialect here, two at a LiveKit server. All hear, see
-// and read all, see screens, and see each other mute, and leave. It is too large to run beside others.
+// and read all, see screens, and see each other mute, and leave.
 func TestMeeting(t *testing.T) {
+	t.Parallel()
+	norace.Run(t, func(t *testing.T) { meet(t, driver.Dialects()) })
+}
+
+// TestSmallMeeting is the same with as many as the race detector leaves time for on a busy machine.
+func TestSmallMeeting(t *testing.T) {
+	t.Parallel()
+	meet(t, driver.Dialects()[:2])
+}
+
+func meet(t *testing.T, ours []driver.Dialect) {
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
 	var out bytes.Buffer
 	m := &demo.Meeting{Out: &out}
 	defer func() { m.Close() }()
-	err := gather(s, m, n, lk, "meeting", false)
+	err := gather(s, m, n, lk, ours, "meeting", false)
 	if err == nil {
 		err = errors.Join(m.Look(s.ctx), m.Talk(s.ctx), m.Share(s.ctx, slices.Clone(m.Members)), m.Mute(s.ctx, slices.Clone(m.Members)), m.Leave(s.ctx))
 	}
 	if err == nil { // and now those see the others leave who have left first
-		err = errors.Join(gather(s, m, n, lk, "again", true), m.Look(s.ctx), m.Leave(s.ctx))
+		err = errors.Join(gather(s, m, n, lk, ours, "again", true), m.Look(s.ctx), m.Leave(s.ctx))
 	}
 	t.Logf("%s\n\n%s", &out, &m.Table)
 	if err != nil {
 		t.Fatal(err)
 	}
 	// Of each dialect there is one, who gets nothing of its own kind.
-	dialects := len(driver.Dialects())
+	dialects := len(ours)
 	want := (dialects+1)*(dialects+1) - dialects
 	for _, c := range driver.Columns() {
 		if got, unable := m.Table.Count(c); got+unable != want {
@@ -48,13 +60,13 @@ func TestMeeting(t *testing.T) {
 
 // gather lets one of each dialect and two of LiveKit's enter, one of these first, the
 // other one last.
-func gather(s *stage, m *demo.Meeting, n *node.Node, lk *livekittest.Server, room string, reverse bool) error {
+func gather(s *stage, m *demo.Meeting, n *node.Node, lk *livekittest.Server, ours []driver.Dialect, room string, reverse bool) error {
 	devices := cheap(mediatest.Config{})
 	guest := func(name string) driver.Member {
 		return driver.Member{Driver: New(lk, name, livekittest.JoinOptions{Media: devices}), Name: name, Dialect: Dialect}
 	}
 	all := []driver.Member{guest("Lara")}
-	for _, d := range driver.Dialects() {
+	for _, d := range ours {
 		addr, path := n.Place(d.Name)
 		name := "Of " + d.Name
 		all = append(all, driver.Member{Driver: d.New(driver.Options{Addr: addr, Path: path, Name: name, Media: devices}), Name: name, Dialect: d.Name})
