@@ -7,23 +7,42 @@ import (
 	"strings"
 	"testing"
 
+	"dragoman/bridge/bridgetest/pace"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/e2e/node"
 	"dragoman/media/mediatest"
 )
 
 // TestLiveKitMatrix: LiveKit's four clients and one of each other dialect see, hear and read each
-// other, all in one room at the same time.
+// other, all in one room at the same time. Ten who decode each other take more than a core: on a
+// machine that has no more, those of the other dialects come two at a time.
 func TestLiveKitMatrix(t *testing.T) {
 	n := node.Start(t, node.Options{})
+	atOnce := len(dialects)
+	if spare := pace.Spare(); spare < 1.25 {
+		atOnce = 2
+		t.Logf("%.1f cores are free: %d dialects at a time", spare, atOnce)
+	}
 	d := door(n.Ports().HTTP)
-	var ours []*guest
+	var pages []*guest
 	for _, dialect := range slices.Sorted(maps.Keys(dialects)) {
-		ours = append(ours, crowd(t, &chromium, n, dialect, dialect))
+		pages = append(pages, crowd(t, &chromium, n, dialect, dialect))
 	}
 	theirs := official(t, d, map[string]int{"Chromium": 160, "Firefox": 160, "Node": 160})
 	picture, sound := theirs[0].samples(160)
 	goSDK := dial(t, d, "Go", lkguest.JoinOptions{Picture: picture, Sound: sound, Media: mediatest.Config{FPS: 5}}, lkguest.Microphone, lkguest.Camera)
+	var before []*guest
+	for ours := range slices.Chunk(pages, atOnce) {
+		for _, g := range before {
+			g.leaves()
+		}
+		matrix(t, ours, theirs, goSDK)
+		before = ours
+	}
+}
+
+// matrix lets pages of the lobby join, and all see, hear and read all.
+func matrix(t *testing.T, ours []*guest, theirs []foreigner, goSDK *lkguest.Client) {
 	all := []*guest{theirs[0].guest, theirs[1].guest, theirs[2].guest, {name: "Go"}}
 	noChat := map[*guest]bool{}
 	for _, g := range ours {

@@ -2,9 +2,6 @@ package pace
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"runtime"
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
@@ -40,14 +37,13 @@ func (g *Gate) calm() bool {
 	)
 	tick := time.NewTicker(gap)
 	defer tick.Stop()
-	spare, all := g.times()
+	spare := watch(g.stat)
 	for range looks {
 		if <-tick.C; backlog() > 2*processors {
 			return false
 		}
 	}
-	spareNow, allNow := g.times()
-	return (spareNow-spare)*float64(runtime.NumCPU()) >= least*(allNow-all)
+	return spare() >= least
 }
 
 // backlog returns how many goroutines wait for a processor.
@@ -55,24 +51,4 @@ func backlog() int {
 	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(sample)
 	return int(sample[0].Value.Uint64())
-}
-
-// times returns for how long the machine's cores have had nothing to do but what has a low
-// priority, and for how long they have run, in ticks; both 0 where the system does not say.
-func (g *Gate) times() (spare, all float64) {
-	stat := g.stat
-	if stat == nil {
-		stat = procStat
-	}
-	var user, nice, system, idle, disk, irq, soft, stolen float64
-	if _, err := fmt.Sscan(stat(), new(string), &user, &nice, &system, &idle, &disk, &irq, &soft, &stolen); err != nil {
-		return 0, 0
-	}
-	spare = nice + idle + disk
-	return spare, spare + user + system + irq + soft + stolen
-}
-
-func procStat() string {
-	text, _ := os.ReadFile("/proc/stat") // only Linux has it
-	return string(text)
 }
