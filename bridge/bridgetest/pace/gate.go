@@ -22,7 +22,10 @@ type Gate struct {
 func (g *Gate) Enter(ctx context.Context) (leave func()) {
 	g.turn.Lock()
 	defer g.turn.Unlock()
-	for g.running.Load() > 0 && ctx.Err() == nil && !g.calm() { //nolint:revive // calm waits
+	for g.running.Load() > 0 && ctx.Err() == nil {
+		if g.calm() {
+			break
+		}
 	}
 	g.running.Add(1)
 	return func() { g.running.Add(-1) }
