@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"os/exec"
 	"testing"
+	"time"
 )
 
 // Run runs the body of a top-level test without the race detector: in a build of its own if this
@@ -17,8 +18,12 @@ func Run(t *testing.T, body func(t *testing.T)) {
 		body(t)
 		return
 	}
+	var left time.Duration // 0: no limit. A test binary that times out ends none of its children.
+	if end, ok := t.Deadline(); ok {
+		left = max(time.Until(end), time.Second)
+	}
 	//nolint:gosec // the name of a test function
-	out, err := exec.CommandContext(t.Context(), "go", "test", "-race=false", "-vet=off", "-count=1", "-timeout=0",
+	out, err := exec.CommandContext(t.Context(), "go", "test", "-race=false", "-vet=off", "-count=1", "-timeout="+left.String(),
 		"-v", "-run=^"+t.Name()+"$", ".").CombinedOutput()
 	// With a margin, so that go test -json takes no line of it for one of this process.
 	t.Logf("without the race detector:\n| %s", bytes.ReplaceAll(bytes.TrimSpace(out), []byte("\n"), []byte("\n| ")))
