@@ -4,8 +4,8 @@
 //	suite [FLAGS] -- GO_TEST_ARGUMENTS [(-- | + | ++ | then) GO_TEST_ARGUMENTS]...
 //
 // Each set of arguments is a `go test` of its own. One after "--" starts when all before it have
-// ended. One after "+" runs beside the one before it, and one after "++" does so at a lower
-// priority: tests that only compute use the time that tests with real media spend waiting.
+// ended. One after "+" runs beside the one before it. One after "++" does so at a lower priority,
+// and no "--" waits for it: tests that only compute use the time that all others spend waiting.
 // One after "then" starts when the one before it has ended, and at its priority.
 // Flags are written -name=value. ./... stands for all packages that are named nowhere else.
 package main
@@ -139,11 +139,15 @@ func (s *suite) list(packages []string) ([]string, error) {
 // run runs all parts, also after one that failed: a run is to tell everything.
 func (s *suite) run(parts []part) error {
 	errs := make([]error, len(parts))
-	var running sync.WaitGroup
+	var stage, background sync.WaitGroup
 	ended := make([]chan struct{}, len(parts))
 	for i := range parts {
 		if !parts[i].beside {
-			running.Wait()
+			stage.Wait()
+		}
+		running := &stage
+		if parts[i].humble {
+			running = &background
 		}
 		ended[i] = make(chan struct{})
 		running.Go(func() {
@@ -154,7 +158,8 @@ func (s *suite) run(parts []part) error {
 			errs[i] = s.test(&parts[i])
 		})
 	}
-	running.Wait()
+	stage.Wait()
+	background.Wait()
 	return errors.Join(errs...)
 }
 
@@ -162,7 +167,7 @@ func (s *suite) run(parts []part) error {
 func (s *suite) test(p *part) error {
 	args := append([]string{"go", "test", "-json"}, p.args...)
 	if p.humble {
-		args = append([]string{"nice", "-n", "7"}, args...) // a fifth of the weight: slow, but never starved
+		args = append([]string{"nice", "-n", "10"}, args...) // a tenth of the weight: slow, but never starved
 	}
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = s.dir
