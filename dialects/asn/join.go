@@ -179,6 +179,8 @@ func (c *caller) comeBack(ctx context.Context, room bridge.RoomID, a *rose.JoinC
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return nil, err
 	}
+	ctx, cancel := detached(ctx) // half moved, the party would be lost with this connection
+	defer cancel()
 	t, err := c.seat(a.SessionToken)
 	switch {
 	case err != nil:

@@ -167,6 +167,11 @@ func (t *seat) sync(ctx context.Context) error {
 	return nil
 }
 
+// detached returns the context of a call that the loss of its connection does not break off.
+func detached(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), callTime)
+}
+
 // asked handles a message to the party's box.
 func (t *seat) asked(ctx context.Context, e bridge.Event) error {
 	d, ok := e.(bridge.Data)
@@ -181,6 +186,8 @@ func (t *seat) asked(ctx context.Context, e bridge.Event) error {
 	if err := json.Unmarshal(message, &c); err != nil {
 		return nil //nolint:nilerr // nobody of ours has said that
 	}
+	ctx, cancel := detached(ctx) // a client comes back just when its connection is lost
+	defer cancel()
 	box := t.box
 	t.asking = true
 	r := t.reply(ctx, d.Topic, c)
