@@ -214,6 +214,29 @@ func TestPingWaitsItsTurn(t *testing.T) {
 	})
 }
 
+// What a client says just before it goes is done, unless that takes long.
+func TestLastFrame(t *testing.T) {
+	for takes, broken := range map[time.Duration]bool{100 * time.Millisecond: false, time.Minute: true} {
+		var ended error
+		s := &talker{frame: func(ctx context.Context, _ *dialects.Conn, _ dialects.Frame) error {
+			select {
+			case <-time.After(takes):
+			case <-ctx.Done():
+			}
+			ended = ctx.Err()
+			return nil
+		}}
+		inBubble(t, s, func(t *testing.T, n *node) {
+			p := n.dial()
+			p.send("bye")
+			p.ws.Close()
+			if wait(2 * time.Second); len(s.closed()) != 1 || (ended != nil) != broken {
+				t.Errorf("a frame that takes %s has ended with %v; closed with %v", takes, ended, s.closed())
+			}
+		})
+	}
+}
+
 func TestDeadlines(t *testing.T) {
 	for name, c := range map[string]struct {
 		limits dialects.Limits

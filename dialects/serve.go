@@ -110,7 +110,9 @@ func (c *Conn) run(ctx context.Context, s Speaker) error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		stop(c.read(ctx, frames, idle))
+		err := c.read(ctx, frames, idle)
+		c.finish(ctx, idle)
+		stop(err)
 	}()
 	defer func() {
 		stop(nil)
@@ -243,6 +245,15 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct
 
 // heldUp is how long the reader may wait for the speaker at the cost of the client's time to pong.
 const heldUp = time.Second
+
+// finish gives the speaker a moment for the last frame: what a client says just before it goes counts.
+func (c *Conn) finish(ctx context.Context, idle <-chan struct{}) {
+	select {
+	case <-idle:
+	case <-time.After(heldUp):
+	case <-ctx.Done():
+	}
+}
 
 // control takes pings and pongs. A ping is answered when what came before it has been done, which is
 // the only way to know that of a message without an answer: a replay keeps its clients in order by it.
