@@ -76,7 +76,7 @@ func calledBack(ctx context.Context, at netip.AddrPort, arrived func() uint64) b
 		select {
 		case <-tick.C:
 		case <-end:
-			return false
+			return arrived() >= before+calls
 		case <-ctx.Done():
 			return false
 		}
@@ -121,8 +121,12 @@ func bound(ctx context.Context, at serve.TURNListener) error {
 	const header = 20
 	request := append([]byte{0, 1, 0, 0, 0x21, 0x12, 0xa4, 0x42}, rand.Text()[:12]...)
 	answer := make([]byte, 1500)
-	for range 2 { // a packet may be lost
-		if err = c.SetDeadline(time.Now().Add(heard)); err != nil {
+	tries := 1 // a handshake that has timed out cannot go on
+	if network == "udp" {
+		tries = 3 // a packet may be lost
+	}
+	for range tries {
+		if err = c.SetDeadline(time.Now().Add(asking / time.Duration(tries))); err != nil {
 			return err
 		}
 		if _, err = c.Write(request); err == nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 
 	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/bridge/notify/smtptest"
+	"dragoman/cmd/serve"
 )
 
 // healthy is the configuration of a node with which nothing is wrong, by section.
@@ -205,4 +207,20 @@ func TestTURNWithItsOwnCertificate(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	contains(t, out.String(), "TURN answers")
+}
+
+// TestTURNThatIsSlow: a handshake that takes longer than a packet does is not taken for a closed port.
+func TestTURNThatIsSlow(t *testing.T) {
+	t.Parallel()
+	slow := httptest.NewUnstartedServer(http.NotFoundHandler())
+	slow.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		<-time.After(heard * 11 / 10)
+		return nil, nil
+	}}
+	slow.StartTLS()
+	defer slow.Close()
+	err := bound(t.Context(), serve.TURNListener{Transport: "tls", Address: slow.Listener.Addr().String()})
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); !ok {
+		t.Errorf("got %v, want to be told that nobody knows its certificate", err)
+	}
 }
