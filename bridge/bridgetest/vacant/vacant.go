@@ -5,10 +5,11 @@
 package vacant
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"sync/atomic"
+	"syscall"
 	"testing"
 )
 
@@ -39,21 +40,23 @@ func Addr(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return addr(port)
+	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
-func addr(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
-
-// free reports why a port cannot be had.
+// free reports why a port cannot be had. No process is started meanwhile: it would hold a copy of
+// the socket until its program is loaded, and so keep the port from whom it is meant for.
 func free(port int) error {
-	l, err := net.Listen("tcp", addr(port))
-	if err != nil {
-		return err
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	for _, kind := range []int{syscall.SOCK_STREAM, syscall.SOCK_DGRAM} {
+		s, err := syscall.Socket(syscall.AF_INET, kind, 0) // package net may take the lock, too
+		if err != nil {
+			return err
+		}
+		err = syscall.Bind(s, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port})
+		if err = errors.Join(err, syscall.Close(s)); err != nil {
+			return err
+		}
 	}
-	defer l.Close()
-	c, err := net.ListenPacket("udp", addr(port))
-	if err != nil {
-		return err
-	}
-	return c.Close()
+	return nil
 }

@@ -1,7 +1,10 @@
 package vacant
 
 import (
+	"context"
 	"net"
+	"os/exec"
+	"sync"
 	"testing"
 )
 
@@ -18,5 +21,31 @@ func TestTakenPortIsLeftOut(t *testing.T) {
 	tried.Store(0)
 	if again := Addr(t); again == at {
 		t.Errorf("%s is taken", at)
+	}
+}
+
+// A process that is started while a port is tried must not get hold of it.
+func TestBesideNewProcesses(t *testing.T) {
+	port, err := Port()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var starting sync.WaitGroup
+	defer starting.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	starting.Go(func() {
+		defer stop()
+		for i := 0; i < 200 && ctx.Err() == nil; i++ {
+			if err := exec.Command("true").Run(); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	for ctx.Err() == nil {
+		if err := free(port); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
