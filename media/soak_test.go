@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/media"
 	"dragoman/media/mediatest"
 )
 
@@ -14,7 +15,7 @@ import (
 type footprint struct{ memory, goroutines int }
 
 // settled returns the footprint once it does not shrink any more.
-func settled() footprint {
+func settled(e *media.Engine) footprint {
 	least := footprint{memory: 1 << 62}
 	for range 10 {
 		runtime.GC()
@@ -26,7 +27,21 @@ func settled() footprint {
 		}
 		least = now
 	}
+	least.memory -= keptForRepairs(e)
 	return least
+}
+
+// keptForRepairs is the memory of the last packets of cameras. It grows with time until there are
+// 512 of each, and so by more in a round that takes longer.
+func keptForRepairs(e *media.Engine) (bytes int) {
+	for _, p := range e.PeerStats() {
+		for _, in := range p.Receives {
+			if in.Track == bridge.Video && len(in.Layers) > 0 {
+				bytes += int(min(in.Layers[0].Packets, 512)) * 1500
+			}
+		}
+	}
+	return bytes
 }
 
 // Who joins and leaves leaves nothing behind: what the engine and its clients hold does
@@ -96,10 +111,10 @@ func TestJoinsAndLeavesLeaveNothing(t *testing.T) {
 	visits(before)
 	// A leak grows in every round. Pools, stacks and the runtime's own records grow only until they
 	// fit the busiest moment, which on a busy machine need not be in the first visits.
-	first := settled()
+	first := settled(e)
 	for round, was := 1, first; ; round++ {
 		visits(joins)
-		is := settled()
+		is := settled(e)
 		t.Logf("%d joins and leaves: %+v, then %+v", joins, was, is)
 		if is.memory <= was.memory+joins*each && is.goroutines <= first.goroutines+10 {
 			break

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/pace"
 	"dragoman/media"
 	"dragoman/media/mediatest"
 )
@@ -285,6 +286,8 @@ func TestRepairOverLossyNetwork(t *testing.T) {
 			must(t, r.Send(p.id, bridge.SendOptions{}))
 			_, answer := serverOffers(ctx, t, r, c)
 			must(t, c.WaitVideo(ctx, "", 10))
+			stalled := pace.WatchStalls()
+			defer stalled()
 			proxy.Set(mediatest.Loss{Up: 0.05, Down: 0.05, Reordered: 0.02, Doubled: 0.01, Delay: tt.delay})
 			must(t, c.WaitVideo(ctx, "", 150))
 			proxy.Set(mediatest.Loss{})
@@ -299,7 +302,9 @@ func TestRepairOverLossyNetwork(t *testing.T) {
 				t.Errorf("picture: %+v", v)
 			}
 			a := c.Stats()[p.id.String()+"/audio"]
-			if v.MaxDelay > time.Second { // two thirds of a second of sound are kept for repairs
+			// Two thirds of a second of sound are kept, and repairs on both ways need most of that.
+			if stall := stalled(); a.Lost > 0 && (v.MaxDelay > time.Second || stall > time.Second/5) {
+				t.Logf("%d packets of sound are lost, and the process has stood still for %s", a.Lost, stall)
 				a.Lost = 0
 			}
 			if a.Lost+a.Duplicates+a.Wrong+a.Backward > 0 || a.Packets < 200 || a.Late == 0 {

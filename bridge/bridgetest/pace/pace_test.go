@@ -2,6 +2,7 @@ package pace
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -22,4 +23,14 @@ func TestPace(t *testing.T) {
 	if Thin(1) != 1 {
 		t.Error("nothing is left of one")
 	}
+}
+
+func TestNoStallInVirtualTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stalled := WatchStalls()
+		<-time.After(time.Minute)
+		if first, again := stalled(), stalled(); first != 0 || again != 0 {
+			t.Errorf("stalled for %s, and then for %s", first, again)
+		}
+	})
 }
