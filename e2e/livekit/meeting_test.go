@@ -18,9 +18,9 @@ import (
 )
 
 // TestMeeting: one client of each dialect here, two at a LiveKit server. All hear, see
-// and read all, see screens, and see each other mute, and leave.
+// and read all, see screens, and see each other mute, and leave. No other test runs beside
+// it: the gate would take the time in which its process is built for time to spare.
 func TestMeeting(t *testing.T) {
-	t.Parallel()
 	norace.Run(t, func(t *testing.T) { meet(t, driver.Dialects()) })
 }
 
