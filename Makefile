@@ -43,7 +43,7 @@ build: ## build bin/dragoman
 	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
 # Tests with large meetings come first and begin at different times. "++" takes what the stages
-# leave, and has ended when the browsers need both cores.
+# leave.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
 	@GOGC=300 bin/suite -events bin/tests.json -- \

@@ -7,6 +7,8 @@
 // ended. One after "+" runs beside the one before it. One after "++" does so at a lower priority,
 // and no "--" waits for it: tests that only compute use the time that all others spend waiting.
 // One after "then" starts when the one before it has ended, and at its priority.
+// Where the machine has no two cores for them, all of them run one after another,
+// package by package: meetings with real media fall apart when they have to share a core.
 // Flags are written -name=value. ./... stands for all packages that are named nowhere else.
 package main
 
@@ -58,6 +60,10 @@ func run() error {
 	}
 	if err = s.expand(parts, strings.Fields(*without)); err == nil {
 		parts = slices.Repeat(parts, *times)
+		if cores := ourCores(); cores < enough {
+			fmt.Printf("Tests get %.1f cores of this machine: one package at a time, which takes twice as long.\n", cores)
+			queue(parts)
+		}
 		err = s.run(parts)
 		report(s.out, parts)
 	}
@@ -167,7 +173,7 @@ func (s *suite) run(parts []part) error {
 func (s *suite) test(p *part) error {
 	args := append([]string{"go", "test", "-json"}, p.args...)
 	if p.humble {
-		args = append([]string{"nice", "-n", "10"}, args...) // a tenth of the weight: slow, but never starved
+		args = append([]string{"nice", "-n", "7"}, args...) // a fifth of the weight: slow, but never starved
 	}
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = s.dir

@@ -28,6 +28,20 @@ func TestBothStacksOfARaceAreKept(t *testing.T) {
 	}
 }
 
+func TestQueue(t *testing.T) {
+	parts := split(strings.Fields("-race ./a then ./b + ./c ++ -p=2 ./d ./e"))
+	queue(parts)
+	var got []string
+	for _, p := range parts {
+		if got = append(got, strings.Join(p.args, " ")); p.beside || p.humble {
+			t.Errorf("%v runs beside another part", p.args)
+		}
+	}
+	if want := []string{"-p=1 -race ./a", "-p=1 ./b", "-p=1 ./c", "-p=1 ./d ./e"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // TestSuite runs packages of a module of its own: one good, one that follows it and ends only
 // after the next stage has begun, one with a test that fails in one part, one with a data race,
 // one that does not build.
