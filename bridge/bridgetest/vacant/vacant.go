@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -24,6 +25,10 @@ var (
 
 // Port returns a port of 127.0.0.1 that nobody has, by TCP or UDP, and another one each time.
 func Port() (port int, err error) {
+	// Once, package os tries the kernel out with a process that ignores the lock of free.
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release() // it was only looked up
+	}
 	for range count {
 		port = first + (start+int(tried.Add(1)))%count
 		if err = free(port); err == nil {
