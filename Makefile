@@ -42,8 +42,8 @@ build: ## build bin/dragoman
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
-# Tests with large meetings come first and begin at different times. "++" takes what the stages
-# leave.
+# Tests with large meetings come first and begin at different times; then they wait, and "++"
+# takes what they leave.
 test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
 	$(GO) test -C .ci/suite .
 	@GOGC=300 bin/suite -events bin/tests.json -- \

@@ -4,11 +4,11 @@
 //	suite [FLAGS] -- GO_TEST_ARGUMENTS [(-- | + | ++ | then) GO_TEST_ARGUMENTS]...
 //
 // Each set of arguments is a `go test` of its own. One after "--" starts when all before it have
-// ended. One after "+" runs beside the one before it. One after "++" does so at a lower priority,
-// and no "--" waits for it: tests that only compute use the time that all others spend waiting.
+// ended. One after "+" runs beside the one before it, and one after "++" does so at a lower
+// priority: tests that only compute use the time that tests with real media spend waiting.
 // One after "then" starts when the one before it has ended, and at its priority.
-// Where the machine has no two cores for them, all of them run one after another,
-// package by package: meetings with real media fall apart when they have to share a core.
+// Where the machine has no two cores for them, all of them run one after another, package by
+// package: meetings with real media fall apart when they have to share a core.
 // Flags are written -name=value. ./... stands for all packages that are named nowhere else.
 package main
 
@@ -145,15 +145,11 @@ func (s *suite) list(packages []string) ([]string, error) {
 // run runs all parts, also after one that failed: a run is to tell everything.
 func (s *suite) run(parts []part) error {
 	errs := make([]error, len(parts))
-	var stage, background sync.WaitGroup
+	var running sync.WaitGroup
 	ended := make([]chan struct{}, len(parts))
 	for i := range parts {
 		if !parts[i].beside {
-			stage.Wait()
-		}
-		running := &stage
-		if parts[i].humble {
-			running = &background
+			running.Wait()
 		}
 		ended[i] = make(chan struct{})
 		running.Go(func() {
@@ -164,8 +160,7 @@ func (s *suite) run(parts []part) error {
 			errs[i] = s.test(&parts[i])
 		})
 	}
-	stage.Wait()
-	background.Wait()
+	running.Wait()
 	return errors.Join(errs...)
 }
 

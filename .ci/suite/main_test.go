@@ -42,21 +42,19 @@ func TestQueue(t *testing.T) {
 	}
 }
 
-// TestSuite runs packages of a module of its own: one good, one that follows it and ends only
-// after the next stage has begun, one with a test that fails in one part, one with a data race,
-// one that does not build.
+// TestSuite runs packages of a module of its own: one good, one that follows it, one with a test that fails in one
+// part, one with a data race, one that does not build.
 func TestSuite(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"go.mod":         "module example.org/m\n\ngo 1.24\n",
 		"good/a_test.go": "package good\n\nimport (\"os\"; \"testing\")\n\nfunc TestGood(t *testing.T) { os.Mkdir(\"done\", 0o700) }\n",
-		"next/a_test.go": "package next\n\nimport (\"os\"; \"testing\"; \"time\")\n\n" +
-			"func TestNext(t *testing.T) { if os.Remove(\"../good/done\") != nil { t.Error(\"too early\") }\n" +
-			"for range time.Tick(time.Second / 50) { if os.Remove(\"../racy/begun\") == nil { return } } }\n",
+		"next/a_test.go": "package next\n\nimport (\"os\"; \"testing\")\n\n" +
+			"func TestNext(t *testing.T) { if os.Remove(\"../good/done\") != nil { t.Error(\"too early\") } }\n",
 		"bad/a_test.go": "package bad\n\nimport \"testing\"\n\nfunc TestBad(t *testing.T) {\n" +
 			"t.Run(\"one (1)\", func(t *testing.T) { t.Error(\"wrong\") })\nt.Run(\"two\", func(t *testing.T) {})\n}\n",
-		"racy/a_test.go": "package racy\n\nimport (\"os\"; \"testing\")\n\nvar n int\n\nfunc TestRacy(t *testing.T) {\n" +
-			"os.Mkdir(\"begun\", 0o700)\ndone := make(chan bool)\ngo func() { n++; close(done) }()\nn++\n<-done\n}\n",
+		"racy/a_test.go": "package racy\n\nimport \"testing\"\n\nvar n int\n\nfunc TestRacy(t *testing.T) {\n" +
+			"done := make(chan bool)\ngo func() { n++; close(done) }()\nn++\n<-done\n}\n",
 		"none/a.go":        "package none\n",
 		"broken/a_test.go": "package broken\n\nfunc x() { y() }\n",
 	} {
@@ -70,8 +68,8 @@ func TestSuite(t *testing.T) {
 	}
 	var out strings.Builder
 	s := suite{out: &out, events: io.Discard, dir: dir}
-	// No result may come from the cache: the tests leave marks for each other.
-	parts := split(strings.Fields("-count=1 -timeout=1m ./bad ++ -count=1 ./... then -count=1 -timeout=3m ./next -- -race ./racy"))
+	// No result may come from the cache: one test leaves a mark for the next.
+	parts := split(strings.Fields("-count=1 -timeout=1m ./bad ++ -count=1 ./... then -count=1 ./next -- -race ./racy"))
 	if err := s.expand(parts, []string{"./none"}); err != nil {
 		t.Fatal(err)
 	}
@@ -93,9 +91,6 @@ func TestSuite(t *testing.T) {
 	}
 	if strings.Contains(out.String(), "too early") {
 		t.Error("a part has not waited for the one that it follows")
-	}
-	if strings.Contains(out.String(), "timed out") {
-		t.Error("a stage has waited for a part in the background")
 	}
 	if t.Failed() {
 		t.Log(out.String())
