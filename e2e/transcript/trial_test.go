@@ -145,21 +145,23 @@ func TestTryInParallel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := Handler(reciter("?", `{"messageType":"JOIN_response","status":403,"reason":"OK","memberID":"7","x":1}`,
-		`{"messageType":"SECOND_indication","n":2,"member":"7"}`, `{"messageType":"FIRST_indication","n":1}`, "?", `{"messageType":"THIRD_indication","n":3}`))
-	defer w.Close()
-	const times = 1000
-	for range 2 {
-		all := make(chan string, times)
-		for range times {
-			go func() { all <- told(Try(t.Context(), s, w, Options{})) }()
-		}
-		for range times {
-			if got := <-all; got != "4 changed $.status $.x, 6 reordered" {
-				t.Fatalf("one finds %q", got)
+	synctest.Test(t, func(t *testing.T) { // or a busy machine is taken for a server that is late
+		w := Handler(reciter("?", `{"messageType":"JOIN_response","status":403,"reason":"OK","memberID":"7","x":1}`,
+			`{"messageType":"SECOND_indication","n":2,"member":"7"}`, `{"messageType":"FIRST_indication","n":1}`, "?", `{"messageType":"THIRD_indication","n":3}`))
+		defer w.Close()
+		const times = 1000
+		for range 2 {
+			all := make(chan string, times)
+			for range times {
+				go func() { all <- told(Try(t.Context(), s, w, Options{})) }()
+			}
+			for range times {
+				if got := <-all; got != "4 changed $.status $.x, 6 reordered" {
+					t.Fatalf("one finds %q", got)
+				}
 			}
 		}
-	}
+	})
 }
 
 // Names in a transcript that was written by hand can be new in each run, too.
