@@ -88,7 +88,8 @@ func TestNothingIsLeft(t *testing.T) {
 func settle(t *testing.T, before goleak.Option) {
 	t.Helper()
 	rooms := goleak.IgnoreAnyFunction("dragoman/bridge.(*room).loop")
-	if err := leaks.Find(2*patience, before, rooms, goleak.IgnoreTopFunction(mediatest.Stuck)); err != nil {
+	sdk := goleak.IgnoreAnyFunction(mediatest.Unstopped)
+	if err := leaks.Find(2*patience, before, rooms, sdk, goleak.IgnoreTopFunction(mediatest.Stuck)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck),
+	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck), goleak.IgnoreAnyFunction(mediatest.Unstopped),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 

@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck))
+	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck), goleak.IgnoreAnyFunction(mediatest.Unstopped))
 }
 
 // dragoman runs a command line in this process.

@@ -27,7 +27,9 @@ import (
 	"dragoman/media/mediatest"
 )
 
-func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck)) }
+func TestMain(m *testing.M) {
+	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck), goleak.IgnoreAnyFunction(mediatest.Unstopped))
+}
 
 // idle is for how long nothing happens: three times what either proxy allows.
 const idle = 3 * time.Minute

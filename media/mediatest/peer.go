@@ -289,3 +289,8 @@ func (p *Peer) Close() error {
 // and nobody takes its first packet any more. Tests that look for what is left ignore
 // it, because LiveKit's SDK closes its connections itself.
 const Stuck = "github.com/pion/srtp/v3.(*SessionSRTP).decrypt"
+
+// Unstopped is the function of LiveKit's SDK that stays when a track is negotiated just as its
+// connection is closed: Pion then starts a sender that it has stopped already, and nothing ends the
+// reading of its RTCP. Tests ignore it where the SDK is their client and not a part of the server.
+const Unstopped = "github.com/livekit/server-sdk-go/v2.(*LocalTrack).rtcpWorker"
