@@ -2,8 +2,8 @@
 # exception stands beside the exception.
 version: "2"
 run:
-  timeout: 1h # .ci/run gives it only the time that tests leave
   tests: true
+  build-tags: [long] # includes the files of every test tier
 linters:
   default: none
   enable:

@@ -14,23 +14,15 @@ BENCH   ?= --rounds 3
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 # Without the paths of this checkout, so that another one need not build everything anew.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
-# Packages by what they need of the machine; CONTRIBUTING.md says which run side by side.
-WAITING := ./e2e/livekit ./cluster/livekit ./media ./cmd/serve ./cluster/relay ./cluster/livekit/livekittest
-COMMANDS := ./cmd/dragoman ./cmd/bench
-TEST    := -vet=all -timeout=45m
-# The race detector would see little of what runs in browsers and in processes of their own.
-PLAIN   := -count=1 $(TEST)
-# Translated C, and arithmetic on memory of its own: the race detector would only slow it down.
-UNWATCHED := modernc.org/sqlite/lib modernc.org/libc crypto/ecdh crypto/internal/fips140/edwards25519/... \
-  crypto/internal/fips140/bigmod golang.org/x/crypto/argon2 regexp/...
-RACE    := -race $(foreach p,$(UNWATCHED),-gcflags=$(p)=-race=false) -count=1 $(TEST)
-# Or else each process of a test waits for a second at its end, and takes a tenth longer.
-export GORACE := atexit_sleep_ms=0 no_huge_pages_for_shadow=0 $(GORACE)
+# The program is static. Only the race detector needs cgo.
+export CGO_ENABLED := 0
+RACE    := CGO_ENABLED=1 $(GO) test -race
+JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-flaky test-shaken bench net profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
 
 help: ## say what there is
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-10s %s\n", $$1, $$2}'
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
 
 run: build ## start one node on loopback; prints what to open
 	$(BIN) serve --dev
@@ -42,41 +34,48 @@ build: ## build bin/dragoman
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
-# Tests with large meetings come first and begin at different times; then they wait, and "++"
-# takes what they leave.
-test: bin/suite chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## everything that must hold, with the race detector, real browsers, PostgreSQL and LiveKit
-	$(GO) test -C .ci/suite .
-	@GOGC=300 bin/suite -events bin/tests.json -- \
-	     $(RACE) -run='^TestNothingIsLeft$$' ./e2e then $(RACE) -p=1 $(COMMANDS) \
-	   + $(PLAIN) ./e2e/cluster then $(RACE) -run='^TestLoss$$' ./e2e \
-	   + $(RACE) ./e2e/proxies \
-	  ++ $(RACE) -p=2 ./... \
-	  -- $(RACE) -p=2 $(WAITING) \
-	  -- $(RACE) -skip='^(TestNothingIsLeft|TestLoss)$$' ./e2e \
-	  -- $(PLAIN) ./e2e/browser
+# Build constraints assign test files to the tiers; see CONTRIBUTING.md.
+test: ## run the test gate; needs only Go
+	$(GO) test ./...
 
-test-fast: bin/suite postgresql iproute2 ## the inner loop: without the race detector, browsers and LiveKit, and only what has changed
-	bin/suite -without "./e2e/browser ./e2e/cluster ./e2e/proxies ./e2e/livekit ./cluster/livekit ./cluster/livekit/livekittest ./cmd/bench" -- $(TEST) ./...
+test-fast: test
 
-PKG   ?= ./e2e ./media $(COMMANDS)
+# -short runs a tenth of the seeds of the randomized tests.
+test-race: ## run the tests without real-time deadlines under the race detector; needs a C compiler
+	$(RACE) -short ./...
+
+test-smoke: chromium postgresql npm ## run the store on PostgreSQL, the lobby's scripts, and one meeting in Chromium
+	$(GO) test -tags smoke -count=1 -p 1 ./bridge/store ./dialects/lobby ./e2e/browser
+
+# constrained lists the packages that have a test file whose build constraint matches a regular expression.
+constrained = $(sort $(dir $(shell grep -rlE '^//go:build ($(1))$$' --include='*_test.go' --exclude-dir=node_modules --exclude-dir=bin .)))
+LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
+
+# The second pass runs even if the first one fails. Under the race detector, two cores carry four
+# meetings at a time.
+test-long: chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+	status=0; \
+	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
+	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
+	exit $$status
+
 TIMES ?= 10
-test-flaky: bin/suite postgresql iproute2 $(LIVEKIT) ## run PKG="./media ./e2e" TIMES times, on a machine that is busy with something else
-	bin/suite -times $(TIMES) -busy 1 -- $(RACE) -p=1 $(PKG)
+test-flaky: ## run the gate's tests of PKG, TIMES times, while another process keeps a core busy
+	@(while :; do :; done) & trap "kill $$!" EXIT INT TERM; \
+	$(GO) test -count=$(TIMES) -timeout 0 -run '$(value RUN)' $(or $(PKG),./...)
 
-test-shaken: bin/suite postgresql iproute2 $(LIVEKIT) ## run PKG TIMES times, with goroutines that overtake each other at random
-	bin/suite -shake bin/shake -- $(TEST) -count=$(TIMES) -cpu=1 -p=2 $(PKG)
+test-shaken: ## run the gate's tests of PKG, TIMES times, with goroutines that yield at random
+	overlay=$$(GO=$(GO) .ci/shake bin/shake) && \
+	$(GO) test -overlay $$overlay -count=$(TIMES) -cpu=1 -timeout 0 -run '$(value RUN)' $(or $(PKG),./...)
 
-bin/suite: $(wildcard .ci/suite/*)
-	@mkdir -p bin
-	$(GO) build -C .ci/suite -o $(CURDIR)/$@ .
-
-bench: build $(LIVEKIT) ## measure forwarding beside a LiveKit server, and the parts by themselves (BENCH="--duration 3s" is short)
-	$(GO) test -run '^$$' -bench . -benchmem ./bridge/... ./media/... ./cluster/livekit
+bench: build postgresql $(LIVEKIT) ## measure forwarding beside a LiveKit server, and the parts by themselves (BENCH="--duration 3s" is short)
+	$(GO) test -run '^$$' -bench . -benchmem -tags smoke ./bridge/... ./media/...
+	$(GO) test -run '^$$' -bench . -benchmem -tags long ./cluster/livekit
 	$(BIN) bench --livekit $(LIVEKIT) $(BENCH)
 
 ROUNDS ?= 3
 net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure sound and picture on poor networks in Chromium, beside a LiveKit server (five minutes for each of ROUNDS)
-	$(GO) test -run '^$$' -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser
+	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser
 
 profile: build ## show where forwarding spends its time, as a flame graph in the browser
 	$(BIN) bench --scenario "1 publisher to 200" --profile bin/cpu.prof
@@ -91,9 +90,14 @@ $(LIVEKIT_JS): e2e/browser/livekit/package-lock.json | npm
 	npm ci --prefix e2e/browser/livekit --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
 
-lint: ## hold the bar of CONTRIBUTING.md
+$(JS_LINT): .ci/lint/package-lock.json | npm
+	npm ci --prefix .ci/lint --ignore-scripts --no-audit --no-fund --loglevel=error
+	@touch $@
+
+lint: $(JS_LINT) ## lint Go and JavaScript, and type-check JavaScript
 	$(LINT) run ./...
-	$(GO) -C .ci/suite vet .
+	.ci/lint/node_modules/.bin/eslint --config .ci/lint/eslint.config.mjs --max-warnings 0 .
+	node .ci/lint/typecheck.mjs
 
 fmt: ## format
 	$(LINT) fmt ./...
@@ -137,4 +141,4 @@ install = { echo "$(1) is missing: installing Debian's package"; \
 include config/deploy/package.mk
 
 clean: ## remove what was built
-	rm -rf bin e2e/browser/livekit/node_modules
+	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules

@@ -17,10 +17,8 @@ func TestImports(t *testing.T) {
 	}{
 		core:                           {nil, "the room model knows nobody: what it needs of others it declares as a port (Media, Place, Gate), which they implement"},
 		core + "/bridgetest":           {[]string{core}, "tests of every package use it, so it may drag in nothing but the model"},
-		core + "/bridgetest/pace":      {nil, "tests of every package wait by it"},
-		core + "/bridgetest/leaks":     {[]string{core + "/bridgetest/pace", "go.uber.org/goleak"}, "it looks at goroutines, whoever has started them"},
+		core + "/bridgetest/leaks":     {[]string{core + "/bridgetest", "go.uber.org/goleak"}, "it looks at goroutines, whoever has started them"},
 		core + "/bridgetest/vacant":    {nil, "it only tries ports"},
-		core + "/bridgetest/norace":    {nil, "it only runs the go command"},
 		core + "/gate":                 {[]string{core, "golang.org/x/crypto", "golang.org/x/time", "github.com/golang-jwt", "github.com/coreos/go-oidc"}, "a gate judges credentials: it needs their formats, not media, dialects or the cluster"},
 		core + "/gate/oidctest":        {[]string{"github.com/zitadel/oidc", "github.com/go-jose/go-jose", "golang.org/x/oauth2"}, "tests log in with it: it knows OpenID Connect and nothing of ours"},
 		core + "/persist":              {[]string{core}, "dialects import it, so it declares stored data and knows no database"},

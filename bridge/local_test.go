@@ -19,7 +19,7 @@ func newLocal(t *testing.T, cfg bridge.LocalConfig) *bridge.Local {
 	t.Helper()
 	l := bridge.NewLocal(cfg)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
 		defer cancel()
 		if err := l.Close(ctx); err != nil {
 			t.Errorf("close: %v", err)

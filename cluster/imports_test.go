@@ -25,8 +25,8 @@ func TestImports(t *testing.T) {
 			"github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "github.com/twitchtv/twirp", "google.golang.org/protobuf",
 		}, "a federation joins rooms and media with LiveKit; it knows no dialect and no node but its own"},
 		root + "/livekit/quiet":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "go.uber.org/zap"}, "it keeps the SDK silent, and does nothing else"},
-		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/mediatest", "dragoman/bridge/bridgetest/pace"}, "it joins as LiveKit's own clients do, and knows no server but by its address"},
-		root + "/livekit/livekittest": {[]string{"github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/bridge/bridgetest/pace", "dragoman/bridge/bridgetest/vacant"}, "tests start a server with it, and join it as LiveKit's own clients do"},
+		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/mediatest"}, "it joins as LiveKit's own clients do, and knows no server but by its address"},
+		root + "/livekit/livekittest": {[]string{"github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/bridge/bridgetest", "dragoman/bridge/bridgetest/vacant"}, "tests start a server with it, and join it as LiveKit's own clients do"},
 		root + "/clustertest":         {[]string{"dragoman/bridge", root, root + "/link", root + "/membership", "github.com/hashicorp/memberlist"}, "tests of dialects use it, so it may drag in nothing but the cluster"},
 	}
 	seen := 0

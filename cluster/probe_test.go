@@ -5,15 +5,14 @@ import (
 	"os"
 	"testing"
 
-	"go.uber.org/goleak"
-
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster"
 )
 
 // TestProbe: whether a seed answers, and to whom, is known without a node.
 func TestProbe(t *testing.T) {
-	defer goleak.VerifyNone(t, lastProbe())
+	defer leaks.Check(t, lastProbe())
 	local := bridge.NewLocal(bridge.LocalConfig{})
 	defer local.Close(t.Context())
 	s := settings(t, "a")

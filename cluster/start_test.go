@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster"
 	"dragoman/cluster/clustertest"
 )
@@ -32,7 +33,7 @@ func benchSettings(t testing.TB, dir, name string) cluster.Settings {
 
 // TestStart: two nodes over real sockets, with links of gossip's key; one leaves.
 func TestStart(t *testing.T) {
-	defer goleak.VerifyNone(t, lastProbe())
+	defer leaks.Check(t, lastProbe())
 	var nodes []*cluster.Running
 	var locals []*bridge.Local
 	for _, name := range []string{"a", "b"} {
@@ -118,7 +119,7 @@ func TestSettings(t *testing.T) {
 
 // TestAdvertise: others are told an address, also where the settings have a name.
 func TestAdvertise(t *testing.T) {
-	defer goleak.VerifyNone(t, lastProbe())
+	defer leaks.Check(t, lastProbe())
 	local := bridge.NewLocal(bridge.LocalConfig{})
 	defer local.Close(t.Context())
 	for advertise, want := range map[string]string{"localhost:7946": "127.0.0.1", "192.0.2.7:1": "192.0.2.7", "no-such-host.invalid:1": ""} {

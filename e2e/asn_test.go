@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package e2e
 
 import (
@@ -20,6 +22,7 @@ import (
 	ics "github.com/arran4/golang-ical"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/notify/smtptest"
 	"dragoman/cmd/serve"
@@ -169,7 +172,7 @@ func expect(t *testing.T, got <-chan smtptest.Mail, want map[string]string) {
 				t.Errorf("%s is told %q, want %q", p.To, told, want[p.To])
 			}
 			delete(want, p.To)
-		case <-time.After(patience):
+		case <-time.After(bridgetest.Timeout):
 			t.Fatalf("no mail to %v", want)
 		}
 	}
@@ -215,7 +218,7 @@ func read(t *testing.T, p smtptest.Mail) string {
 // taken back.
 func TestScheduledMeeting(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	address, got := smtptest.Start(t)
 	h := hosted{t.TempDir(), address}

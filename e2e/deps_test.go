@@ -30,7 +30,7 @@ func TestImports(t *testing.T) {
 		"transcript/habits":         {nil, "what is known of a protocol is known of any server that speaks it"},
 		"transcript/report":         {[]string{"dragoman/e2e/transcript"}, "it tells what was found, and finds nothing itself"},
 		"transcript/ber":            {[]string{"dragoman/dialects/asn/rose"}, "it is an encoding"},
-		"transcript/transcripttest": {[]string{"dragoman/e2e/transcript"}, "it only hands transcripts to the testing package"},
+		"transcript/transcripttest": {[]string{"dragoman/bridge/bridgetest", "dragoman/e2e/transcript"}, "it only hands transcripts to the testing package"},
 		"dialecttest": {
 			[]string{
 				"dragoman/bridge", "dragoman/bridge/bridgetest", "dragoman/cluster/clustertest", "dragoman/dialects",
@@ -50,7 +50,7 @@ func TestImports(t *testing.T) {
 		"stage":   {[]string{"dragoman/e2e/transcript", "dragoman/media/mediatest"}, "the stage gives transcripts media, and nothing else"},
 		"guards":  {nil, "guards are tests"},
 		"demo":    {[]string{"dragoman/bridge", "dragoman/e2e/driver", "dragoman/media/mediatest"}, "the demo is a script of drivers, and says what devices they have"},
-		"browser": {[]string{"dragoman/bridge/bridgetest/pace", "github.com/chromedp/*", "github.com/gorilla/websocket"}, "the browser knows no server but by its address"},
+		"browser": {[]string{"github.com/chromedp/*", "github.com/gorilla/websocket"}, "the browser knows no server but by its address"},
 		"livekit": {
 			[]string{
 				"dragoman/cluster/livekit/livekittest", "dragoman/e2e/driver",

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package e2e
 
 import (
@@ -12,6 +14,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/config"
 	"dragoman/dialects/k3k/client"
@@ -27,7 +30,7 @@ func TestK3kAllAtOnce(t *testing.T) {
 	if !ok {
 		t.Fatal("there is no driver for k3k")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	m := &meeting{T: t, home: t, ctx: ctx, node: node.Start(t, node.Options{}), room: "all at once"}
 	var people []driver.Member
@@ -80,7 +83,7 @@ func k3kOwned(t *testing.T) *k3kRoom {
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
 		c.OIDC.Issuer, c.OIDC.ClientIDs = issuer.URL(), []string{oidctest.Mustang}
 	}})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	t.Cleanup(cancel)
 	addr, path := n.Place("k3k")
 	r := &k3kRoom{T: t, ctx: ctx, base: addr + path}
@@ -210,7 +213,7 @@ func TestK3kRoomOfItsOwner(t *testing.T) {
 func TestRelay(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Media.TURN.UDP = "127.0.0.1:0" }})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	m := &meeting{T: t, home: t, ctx: ctx, node: n, room: "relayed"}
 	k3k, _ := driver.Lookup("k3k")

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package e2e
 
 import (
@@ -22,11 +24,5 @@ func TestOneConnection(t *testing.T) {
 		door := guest.Door{URL: "ws://" + o.Addr + o.Path, Key: "devkey", Secret: "secret"}
 		return driver.NewGuest(door, o.Name, guest.JoinOptions{Media: o.Media, Single: true})
 	}
-	for _, pair := range [][2]driver.Dialect{{one, other}, {other, one}} {
-		meet(t, n, pair[0].Name+"-"+pair[1].Name, pair[0], pair[1], func(m *meeting) {
-			for _, s := range scenarios() {
-				m.scene(s)
-			}
-		})
-	}
+	playScenarios(t, []pair{{one, other}, {other, one}}, n)
 }

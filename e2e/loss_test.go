@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -7,15 +9,14 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 )
@@ -63,7 +64,7 @@ func anna(d driver.Dialect) string { return "Anna of " + d.Name }
 
 // lost is by when a client that is gone has left for the others: the longest
 // deadline for a pong (Spreed: 60 s), and the grace of a seat after it (30 s).
-var lost = pace.Stretch(2 * time.Minute)
+const lost = 2 * time.Minute
 
 // goOnce waits until all witnesses have seen everybody leave who is lost, and checks that
 // they saw it once.
@@ -159,7 +160,8 @@ func halfOpen(m *meeting, witnesses []driver.Member) {
 	}
 }
 
-// stuck: clients do not read any more, while another one talks.
+// stuck: clients stop reading while another one talks. The witnesses still get every message.
+// TestOutboxBoundsBytes in package bridge checks the bound on what is queued for such a client.
 func stuck(m *meeting, witnesses []driver.Member) {
 	stop := make(chan struct{})
 	for _, d := range driver.Dialects() {
@@ -173,23 +175,16 @@ func stuck(m *meeting, witnesses []driver.Member) {
 		}
 	}
 	close(stop)
-	before := heap()
 	// More than the kernel takes for somebody with such a window, in fewer frames
 	// than one may send at once.
 	talker := witnesses[slices.IndexFunc(driver.Dialects(), func(d driver.Dialect) bool { return !d.NoChat && d.LongestMessage == 0 })]
-	long := strings.Repeat("long ", 12<<10)
-	for range 24 {
-		m.do("say", func(ctx context.Context) error { return talker.Say(ctx, "", long) })
-	}
-	m.Cleanup(func() {
-		if grown := heap() - before; grown > 512<<20 {
-			m.Errorf("the heap has grown by %d MiB", grown>>20)
+	for i := range 24 {
+		text := strconv.Itoa(i) + strings.Repeat(" long", 12<<10)
+		m.do("say", func(ctx context.Context) error { return talker.Say(ctx, "", text) })
+		for _, w := range witnesses {
+			if d, _ := driver.Lookup(w.Dialect); w.Name != talker.Name && w.Shows(driver.Said) && d.LongestMessage == 0 {
+				m.saw(w, driver.Sight{What: driver.Said, Who: talker.Name, Text: text})
+			}
 		}
-	})
-}
-
-func heap() int64 {
-	var s runtime.MemStats
-	runtime.ReadMemStats(&s)
-	return int64(s.HeapAlloc)
+	}
 }

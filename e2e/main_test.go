@@ -1,19 +1,18 @@
+//go:build !race || long
+
 package e2e
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
-	"runtime"
-	"strconv"
 	"testing"
 
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
@@ -37,19 +36,9 @@ func TestMain(m *testing.M) {
 		os.Exit(beServer(text))
 	}
 	quiet.SDK()
-	flag.Parse()
-	// Parallel tests mostly wait for pictures.
-	if err := flag.Set("test.parallel", parallel()); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	bridgetest.SetParallel(16)
 	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck), goleak.IgnoreAnyFunction(mediatest.Unstopped),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
-}
-
-// parallel is at most six meetings for each core; fewer run where that is too much, see meetings.
-func parallel() string {
-	return cmp.Or(os.Getenv("E2E_PARALLEL"), strconv.Itoa(min(6*runtime.GOMAXPROCS(0), 16)))
 }
 
 // beChild joins, publishes, says so, and stays until it is killed.
@@ -65,7 +54,7 @@ func beChild(text string) int {
 		}
 		p := d.New(driver.Options{Addr: c.Addr, Path: c.Path, Name: c.Name, Media: mediatest.Config{Sparse: true, FewCodecs: true}})
 		defer p.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
 		defer cancel()
 		if err := p.Join(ctx, c.Room, bridge.NoRole); err != nil {
 			return err

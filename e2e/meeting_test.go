@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package e2e
 
 import (
@@ -10,14 +12,11 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/media/mediatest"
 )
-
-// patience is for anything to happen that happens at once.
-var patience = pace.Patience() //nolint:gochecknoglobals // measured once
 
 // meeting is people in a room of their own, whose first two are one of each dialect of a pair.
 type meeting struct {
@@ -28,7 +27,7 @@ type meeting struct {
 	more  []*node.Node
 	place int // the node by which the next one comes, of more; none: node
 	room  string
-	pair  [2]driver.Dialect
+	pair  pair
 	a, b  driver.Member
 	marks int
 	seen  bool // both have got each other, and nothing has happened since
@@ -41,39 +40,50 @@ type scenario struct {
 	play func(m *meeting)
 }
 
-// hold lets each ordered pair of dialects play all scenarios, one after another, in one room:
-// most of what a scenario costs is that people come in. With more nodes of a cluster people
-// come by them in turn.
-func hold(t *testing.T, n *node.Node, all []scenario, more ...*node.Node) {
-	for _, first := range driver.Dialects() {
-		for _, second := range driver.Dialects() {
-			meet(t, n, first.Name+"-"+second.Name, first, second, func(m *meeting) {
-				m.more = more
-				for _, s := range all {
-					m.scene(s)
-				}
-			})
+// pair is an ordered pair of dialects.
+type pair [2]driver.Dialect
+
+func (p pair) String() string { return p[0].Name + "-" + p[1].Name }
+
+// pairs pairs each dialect with the one that is offset places after it in driver.Dialects, for
+// each offset. Offset 0 pairs a dialect with itself, and offset 1 is a ring of all dialects.
+func pairs(offsets ...int) (all []pair) {
+	dialects := driver.Dialects()
+	for _, offset := range offsets {
+		for i, d := range dialects {
+			all = append(all, pair{d, dialects[(i+offset)%len(dialects)]})
 		}
 	}
+	return all
 }
 
-// meetings holds back those of pairs for which there is no time yet.
-var meetings pace.Gate //nolint:gochecknoglobals // time is the process's
+// playScenarios lets each pair play all scenarios in order in one room, because joining is the
+// most expensive part of a scenario. Participants join through the nodes of more in turn, if there
+// are any, and otherwise through n.
+func playScenarios(t *testing.T, all []pair, n *node.Node, more ...*node.Node) {
+	for _, p := range all {
+		meet(t, n, p.String(), p[0], p[1], func(m *meeting) {
+			m.more = more
+			for _, s := range scenarios() {
+				m.scene(s)
+			}
+		})
+	}
+}
 
 // meet lets people of a pair of dialects meet.
 func meet(t *testing.T, n *node.Node, name string, first, second driver.Dialect, play func(m *meeting)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel() // most of it is waiting
-		t.Cleanup(meetings.Enter(t.Context()))
 		play(newMeeting(t, n, first, second))
 	})
 }
 
 // newMeeting makes a meeting in a room of its own.
 func newMeeting(t *testing.T, n *node.Node, first, second driver.Dialect) *meeting {
-	ctx, cancel := context.WithTimeout(t.Context(), 10*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*bridgetest.Timeout) // for calls outside of do
 	t.Cleanup(cancel)
-	m := &meeting{T: t, home: t, ctx: ctx, node: n, pair: [2]driver.Dialect{first, second}}
+	m := &meeting{T: t, home: t, ctx: ctx, node: n, pair: pair{first, second}}
 	m.room = strings.NewReplacer("/", " ", "_", " ").Replace(t.Name())
 	return m
 }
@@ -124,7 +134,7 @@ func (m *meeting) person(d driver.Dialect, name string, more ...func(*driver.Opt
 func (m *meeting) enter(d driver.Dialect, name string, more ...func(*driver.Options)) driver.Member {
 	m.Helper()
 	p := m.person(d, name, more...)
-	ctx, cancel := context.WithTimeout(m.ctx, patience)
+	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
 	defer cancel()
 	m.must(p.Join(ctx, m.room, bridge.NoRole), "%s joins with %s", name, d.Name)
 	m.must(p.Publish(ctx, bridge.Camera), "%s publishes with %s", name, d.Name)
@@ -145,11 +155,11 @@ func (m *meeting) must(err error, format string, args ...any) {
 	}
 }
 
-// do calls f with a context that ends after patience.
+// do calls f with a context that ends after the timeout.
 func (m *meeting) do(what string, f func(ctx context.Context) error) {
 	m.Helper()
 	m.seen = false
-	ctx, cancel := context.WithTimeout(m.ctx, patience)
+	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
 	defer cancel()
 	m.must(f(ctx), "%s", what)
 }
@@ -186,7 +196,7 @@ func (m *meeting) after(from, to driver.Member) {
 // times checks how often somebody was told something.
 func (m *meeting) times(p driver.Member, s driver.Sight, want int) {
 	m.Helper()
-	ctx, cancel := context.WithTimeout(m.ctx, patience)
+	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
 	defer cancel()
 	got, err := p.Times(ctx, s)
 	if err != nil || got != want {
@@ -202,7 +212,7 @@ func (m *meeting) look(listeners, speakers []driver.Member) driver.Matrix {
 	if both && m.seen {
 		return driver.Matrix{}
 	}
-	ctx, cancel := context.WithTimeout(m.ctx, patience)
+	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
 	defer cancel()
 	matrix := driver.Look(ctx, listeners, speakers)
 	m.Logf("\n%s", matrix)
@@ -247,7 +257,7 @@ func (m *meeting) path() string { return "/api/v1/rooms/" + strings.ReplaceAll(m
 func (m *meeting) refused(d driver.Dialect, name string, code bridge.Code) {
 	m.Helper()
 	p := m.person(d, name)
-	ctx, cancel := context.WithTimeout(m.ctx, patience)
+	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
 	defer cancel()
 	err := p.Join(ctx, m.room, bridge.NoRole)
 	if err == nil {

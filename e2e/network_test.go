@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package e2e
 
 import (
@@ -5,11 +7,12 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
 	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/transcripttest"
 )
 
 // TestTranscripts plays this folder's own transcripts: over the network, with
@@ -73,9 +76,10 @@ func replay(t *testing.T, name, target string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	transcripttest.SetTimeout(script)
 	s := stage.New(w)
 	defer s.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	if err := transcript.Play(ctx, script, s); err != nil {
 		t.Errorf("%s: %v", name, err)

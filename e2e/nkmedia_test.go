@@ -1,9 +1,12 @@
+//go:build !race || long
+
 package e2e
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"dragoman/bridge"
@@ -16,14 +19,19 @@ import (
 // (dialects/nkmedia/PROTOCOL.md 8.7) holds at the receivers, whatever dialect they speak.
 func TestUpdateMedia(t *testing.T) {
 	t.Parallel()
+	playUpdateMedia(t, pairs(1))
+}
+
+// playUpdateMedia plays the pairs whose first dialect is NkMEDIA.
+func playUpdateMedia(t *testing.T, all []pair) {
 	n := node.Start(t, node.Options{})
-	nkmedia, ok := driver.Lookup("nkmedia")
-	if !ok {
+	all = slices.DeleteFunc(all, func(p pair) bool { return p[0].Name != "nkmedia" })
+	if len(all) == 0 {
 		t.Fatal("there is no driver for NkMEDIA")
 	}
 	for _, s := range []scenario{{name: "bitrate", play: bitrate}, {name: "silence", play: silence}} {
-		for _, other := range driver.Dialects() {
-			meet(t, n, s.name+"/nkmedia-"+other.Name, nkmedia, other, s.play)
+		for _, p := range all {
+			meet(t, n, s.name+"/"+p.String(), p[0], p[1], s.play)
 		}
 	}
 }

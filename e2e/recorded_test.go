@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package e2e
 
 import (
@@ -8,22 +10,26 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/report"
+	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/mediatest"
 )
 
 // TestRecorded plays meetings of two people of the lobby, as the recorder has written them: on a
-// fresh node, and nine times more on the same one, all dialects at a time.
+// fresh node, and once more on the same one, all dialects at a time.
 func TestRecorded(t *testing.T) {
 	t.Parallel()
-	const times = 10
+	replayRecordings(t, 2)
+}
+
+func replayRecordings(t *testing.T, times int) {
 	files, err := filepath.Glob("../dialects/*/testdata/recorded/*.jsonl")
 	if err != nil || len(files) < 5 {
 		t.Fatalf("%d recordings, %v: want one of each dialect", len(files), err)
@@ -36,6 +42,7 @@ func TestRecorded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		transcripttest.SetTimeout(s)
 		// Not parallel subtests, which queue behind all meetings: these take longest, and only wait.
 		dialects.Go(func() {
 			t.Run(s.Dialect, func(t *testing.T) {
@@ -77,6 +84,7 @@ func TestRecorder(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v in\n%s", err, file.String())
 			}
+			transcripttest.SetTimeout(s)
 			for range 2 {
 				if r := demand(t, s, n.URL()); !r.Same() {
 					t.Fatalf("%s\n%s", explained(t, d.Name, r), file.String())
@@ -89,7 +97,7 @@ func TestRecorder(t *testing.T) {
 // twoMeet is a short meeting: sound and pictures, a word, a mute, and a screen.
 func twoMeet(t *testing.T, d driver.Dialect, addr string, rec *transcript.Recording) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	must := func(err error) {
 		t.Helper()
@@ -145,7 +153,7 @@ func demand(t *testing.T, s *transcript.Script, address string) *transcript.Repo
 	}
 	media := stage.New(w)
 	defer media.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	return transcript.Try(ctx, s, media, transcript.Options{})
 }

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package e2e
 
 import (
@@ -12,9 +14,10 @@ import (
 	"dragoman/e2e/node"
 )
 
+// TestScenarios plays each dialect with itself and with the next one. matrix_test.go has the other pairs.
 func TestScenarios(t *testing.T) {
 	t.Parallel()
-	hold(t, node.Start(t, node.Options{}), scenarios())
+	playScenarios(t, pairs(0, 1), node.Start(t, node.Options{}))
 }
 
 // TestScenariosOverNodes plays them in a cluster: the first one comes by one node, the
@@ -22,7 +25,7 @@ func TestScenarios(t *testing.T) {
 func TestScenariosOverNodes(t *testing.T) {
 	t.Parallel()
 	n := node.Cluster(t, 3)
-	hold(t, n[2], scenarios(), n[0], n[1])
+	playScenarios(t, pairs(0), n[2], n[0], n[1])
 }
 
 func scenarios() []scenario {

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package e2e
 
 import (
@@ -13,11 +15,13 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/mediatest"
 )
 
@@ -50,6 +54,7 @@ func TestTaps(t *testing.T) {
 			if d.Name == "livekit" { // its transcripts are for reading
 				return
 			}
+			transcripttest.SetTimeout(s)
 			if r := demand(t, s, n.URL()+"/"+d.Name); !r.Same() || len(r.Untried) > 0 {
 				t.Errorf("%s\n%s", explained(t, d.Name, r), text)
 			}
@@ -63,7 +68,7 @@ func TestRoundTripIsShown(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	d := driver.Dialects()[0]
 	anna, ben := joinSparse(t, n, d, "trip", "Anna"), joinSparse(t, n, d, "trip", "Ben")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	if err := anna.Publish(ctx, bridge.Camera); err != nil {
 		t.Fatal(err)
@@ -90,7 +95,7 @@ func TestRoundTripIsShown(t *testing.T) {
 // awaitFile waits until exactly one file matches a pattern, and has a text in it.
 func awaitFile(t *testing.T, pattern, text string) string {
 	t.Helper()
-	for tick, end := time.Tick(10*time.Millisecond), time.Now().Add(patience); time.Now().Before(end); <-tick {
+	for tick, end := time.Tick(10*time.Millisecond), time.Now().Add(bridgetest.Timeout); time.Now().Before(end); <-tick {
 		if files, _ := filepath.Glob(pattern); len(files) == 1 {
 			if data, _ := os.ReadFile(files[0]); strings.Contains(string(data), text) {
 				return files[0]
@@ -119,7 +124,7 @@ func watchable(t *testing.T, n *node.Node, name string) {
 
 func joinSparse(t *testing.T, n *node.Node, d driver.Dialect, room, name string) driver.Driver {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	addr, path := n.Place(d.Name)
 	c := d.New(driver.Options{Addr: addr, Path: path, Name: name, Media: mediatest.Config{Sparse: true}})

@@ -1,17 +1,22 @@
+//go:build !race || long
+
 package media_test
 
 import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/media"
 	"dragoman/media/mediatest"
 )
 
 // A client that has been offered something, and has no time for three seconds to answer the
 // checks of its address, is connected when it has.
-func TestBusyClient(t *testing.T) {
+func TestBusyClient(t *testing.T) { forBothEngines(t, testBusyClient) }
+
+func testBusyClient(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
-	e, proxy := lossyEngine(t)
+	e, proxy := lossyEngine(t, engine)
 	proxy.Set(mediatest.Loss{Checks: 15})
 	p := publish(ctx, t, e, mediatest.Config{NoCandidates: true, Sparse: true}, bridge.PeerOptions{})
 	p.awaitState(ctx, bridge.PeerConnected)

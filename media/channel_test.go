@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package media_test
 
 import (
@@ -8,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media"
 	"dragoman/media/mediatest"
 )
 
@@ -19,7 +22,9 @@ func (s *side) awaitChannel(ctx context.Context, label string, open bool) {
 	})
 }
 
-func TestDataChannels(t *testing.T) {
+func TestDataChannels(t *testing.T) { forBothEngines(t, testDataChannels) }
+
+func testDataChannels(t *testing.T, engine func(*media.Config)) {
 	tests := []struct {
 		name string
 		o    bridge.PeerOptions
@@ -31,7 +36,7 @@ func TestDataChannels(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			ctx, e := testContext(t), newEngine(t)
+			ctx, e := testContext(t), newEngine(t, engine)
 			s, c := newSide(t, e, bridge.NewParticipantID(), tt.o), newPeer(t, newClient(t, mediatest.Config{}))
 			got := make(chan mediatestMessage, 1024)
 			c.OnMessage(func(label string, text bool, data []byte) {

@@ -1,108 +1,70 @@
+//go:build !race || long
+
 package media_test
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/bridge/bridgetest/pace"
 	"dragoman/media"
 	"dragoman/media/mediatest"
 )
 
-// engineEnv names the engine that a process of this test binary tests; empty: all.
-const engineEnv = "MEDIA_ENGINE"
-
-// beside is how many tests run at once in a process. They mostly wait, but what they send has to
-// be done in time, on a machine that is busy as well.
-func beside() string { return cmp.Or(os.Getenv("MEDIA_PARALLEL"), strconv.Itoa(max(pace.Thin(16), 4))) }
-
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", beside()); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	bridgetest.SetParallel(16)
 	leaks.Main(everyEngine{m}, goleak.IgnoreTopFunction(mediatest.Stuck))
 }
 
-// engineUnderTest is the media.Config.Engine of newEngine.
-var engineUnderTest = cmp.Or(os.Getenv(engineEnv), "auto")
+var (
+	// engines are the values of media.Config.Engine on which all tests run. The long tier adds
+	// the portable engine; in the gate only the tests that use forBothEngines run on it.
+	engines = []string{"auto"}
+	// defaultEngine is the engine of newEngine in the current run of all tests.
+	defaultEngine string
+)
 
-// everyEngine runs all tests on each engine, in two processes side by side.
+// everyEngine runs all tests once for each of engines.
 type everyEngine struct{ m *testing.M }
 
 func (e everyEngine) Run() int {
-	if os.Getenv(engineEnv) != "" || measures() {
-		return e.m.Run()
+	for _, defaultEngine = range engines {
+		if code := e.m.Run(); code != 0 {
+			fmt.Fprintf(os.Stderr, "the default media engine was %q\n", defaultEngine)
+			return code
+		}
 	}
-	var out bytes.Buffer
-	other := exec.Command(os.Args[0], slices.DeleteFunc(slices.Clone(os.Args[1:]), writes)...)
-	other.Env = append(os.Environ(), engineEnv+"=portable")
-	other.Stdout, other.Stderr = &out, &out
-	if err := other.Start(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	code := e.m.Run()
-	if code != 0 {
-		fmt.Fprintln(os.Stderr, "on engine auto; alone: "+engineEnv+"=auto")
-	}
-	err := other.Wait()
-	if err != nil || testing.Verbose() {
-		_, _ = out.WriteTo(os.Stdout)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "on engine portable; alone: "+engineEnv+"=portable:", err)
-		return 1
-	}
-	return code
+	return 0
 }
 
-// measures reports whether this is no run of tests: nothing may disturb a benchmark.
-func measures() bool {
-	return slices.ContainsFunc([]string{"test.bench", "test.fuzz", "test.list"}, func(name string) bool {
-		return flag.Lookup(name).Value.String() != ""
-	})
+// forBothEngines runs a test of socket I/O, which is where the engines differ, as a parallel
+// subtest on each. The test passes engine to newEngine.
+func forBothEngines(t *testing.T, test func(t *testing.T, engine func(*media.Config))) {
+	t.Parallel()
+	for _, name := range []string{"auto", "portable"} {
+		t.Run(name, func(t *testing.T) { test(t, func(c *media.Config) { c.Engine = name }) })
+	}
 }
-
-// writes reports whether an argument names a file that only one process may write.
-func writes(arg string) bool {
-	name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-	return strings.HasSuffix(name, "profile") || slices.Contains([]string{"test.trace", "test.testlogfile", "test.gocoverdir"}, name)
-}
-
-// patience is how long a test waits for what should come.
-var patience = pace.Patience()
-
-// running holds back tests for which there is no time yet.
-var running pace.Gate
 
 // testContext lets the test run beside others, and ends it in time.
 func testContext(t *testing.T) context.Context {
 	t.Helper()
 	t.Parallel()
-	t.Cleanup(running.Enter(t.Context()))
 	return limited(t)
 }
 
 func limited(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -111,7 +73,7 @@ func limited(t *testing.T) context.Context {
 func newEngine(t *testing.T, change ...func(*media.Config)) *media.Engine {
 	t.Helper()
 	cfg := media.Default()
-	cfg.UDP, cfg.TCP, cfg.Engine = "127.0.0.1:0", "", engineUnderTest
+	cfg.UDP, cfg.TCP, cfg.Engine = "127.0.0.1:0", "", defaultEngine
 	if os.Getenv("MEDIA_LOG") != "" {
 		cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package media_test
 
 import (
@@ -14,8 +16,12 @@ import (
 // Some browsers do not talk to loopback addresses. A server for this machine only can be had
 // at another address of it as well, where it has one.
 func TestThisMachineByAnotherAddress(t *testing.T) {
+	forBothEngines(t, testThisMachineByAnotherAddress)
+}
+
+func testThisMachineByAnotherAddress(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
-	e := newEngine(t)
+	e := newEngine(t, engine)
 	other := false
 	for told := range e.AdvertisedAddrs() {
 		other = other || !told.Addr().IsLoopback()
@@ -43,8 +49,10 @@ func another(t *testing.T) netip.Addr {
 }
 
 // Who says what clients are told has nothing else told.
-func TestOnlyWhatIsAdvertised(t *testing.T) {
-	e := newEngine(t, func(c *media.Config) { c.Advertise = []string{"127.0.0.1"} })
+func TestOnlyWhatIsAdvertised(t *testing.T) { forBothEngines(t, testOnlyWhatIsAdvertised) }
+
+func testOnlyWhatIsAdvertised(t *testing.T, engine func(*media.Config)) {
+	e := newEngine(t, engine, func(c *media.Config) { c.Advertise = []string{"127.0.0.1"} })
 	for told := range e.AdvertisedAddrs() {
 		if !strings.HasPrefix(told.String(), "127.0.0.1:") {
 			t.Errorf("clients are told %s", told)

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package media_test
 
 import (
@@ -13,7 +15,9 @@ import (
 )
 
 // Whatever the client is like, media goes past Pion if it can, both ways.
-func TestPaths(t *testing.T) {
+func TestPaths(t *testing.T) { forBothEngines(t, testPaths) }
+
+func testPaths(t *testing.T, engine func(*media.Config)) {
 	munge := func(setup string) func(string) string {
 		return func(text string) string { return strings.ReplaceAll(text, "a=setup:actpass", "a=setup:"+setup) }
 	}
@@ -32,7 +36,7 @@ func TestPaths(t *testing.T) {
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			ctx := testContext(t)
-			e := newEngine(t, func(c *media.Config) { c.TCP = "127.0.0.1:0" })
+			e := newEngine(t, engine, func(c *media.Config) { c.TCP = "127.0.0.1:0" })
 			id, owner := bridge.NewPublicationID(), bridge.NewParticipantID()
 			s, c := newSide(t, e, owner, bridge.PeerOptions{}), newPeer(t, newClient(t, x.cfg))
 			must(t, s.Receive(id, bridge.Camera))
@@ -60,8 +64,12 @@ func TestPaths(t *testing.T) {
 }
 
 // Strangers who talk to the port are not heard, and cost nobody a frame.
-func TestStrangers(t *testing.T) {
-	ctx, e := testContext(t), newEngine(t)
+func TestStrangers(t *testing.T) { forBothEngines(t, testStrangers) }
+
+func testStrangers(t *testing.T, engine func(*media.Config)) {
+	var cfg media.Config
+	engine(&cfg)
+	ctx, e := testContext(t), newEngine(t, engine)
 	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	_, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, "", 5))
@@ -81,7 +89,7 @@ func TestStrangers(t *testing.T) {
 		_ = stranger.Close()
 	}
 	clean(t, "video", c.Stats()[p.id.String()+"/video"])
-	if engineUnderTest == "auto" {
+	if cfg.Engine == "auto" {
 		until(ctx, t, "all of them to be dropped", func() bool { return e.Stats().Dropped.Unknown == 50 })
 	}
 }

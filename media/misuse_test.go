@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package media_test
 
 import (
@@ -218,7 +220,9 @@ func TestNobodyComes(t *testing.T) {
 	s.awaitState(ctx, bridge.PeerFailed)
 }
 
-func TestEngineCloses(t *testing.T) {
+func TestEngineCloses(t *testing.T) { forBothEngines(t, testEngineCloses) }
+
+func testEngineCloses(t *testing.T, engine func(*media.Config)) {
 	e, err := media.New(media.Config{UDP: "127.0.0.1:0", TCP: "127.0.0.1:0"})
 	must(t, err)
 	if _, err := e.NewPeer(t.Context(), bridge.PeerConfig{ID: bridge.NewPeerID(), Notify: func(bridge.Event) {}}); err != nil {

@@ -1,19 +1,24 @@
+//go:build !race || long
+
 package media_test
 
 import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/media"
 	"dragoman/media/mediatest"
 )
 
 // Clients whose addresses change see and are seen again, whoever has offered, and without a
 // negotiation.
-func TestClientsMove(t *testing.T) {
+func TestClientsMove(t *testing.T) { forBothEngines(t, testClientsMove) }
+
+func testClientsMove(t *testing.T, engine func(*media.Config)) {
 	for name, client := range map[string]bool{"the client has offered": true, "we have": false} {
 		t.Run(name, func(t *testing.T) {
 			ctx := testContext(t)
-			e, proxy := lossyEngine(t)
+			e, proxy := lossyEngine(t, engine)
 			cfg := mediatest.Config{NoCandidates: true}
 			p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
 			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, cfg))

@@ -33,9 +33,7 @@ func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) 
 	r.transport, err = transport.New(transport.Config{
 		Link: r.flow.link, Identity: identity, Log: pionLog{log: r.log}, MaxSSRCs: maxRelayed,
 		OnState: func() { r.log.Debug("relay changed", "state", stateNames[states[r.transport.State()]]) },
-		Agent: append(agent, ice.WithIPFilter(r.allowsIP),
-			ice.WithDisconnectedTimeout(relayFrozen), ice.WithFailedTimeout(relayLost), ice.WithKeepaliveInterval(relayKeepalive),
-			ice.WithMaxBindingRequests(checksWithin(relayFrozen+relayLost))),
+		Agent:   append(append(agent, ice.WithIPFilter(r.allowsIP)), relayTimeouts()...),
 	})
 	if err != nil {
 		return nil, err
@@ -128,5 +126,13 @@ func (r *Relay) release() {
 	}
 	for ssrc := range r.sending {
 		r.stopSending(ssrc)
+	}
+}
+
+// relayTimeouts makes an ICE agent detect a lost node within seconds.
+func relayTimeouts() []ice.AgentOption {
+	return []ice.AgentOption{
+		ice.WithDisconnectedTimeout(relayFrozen), ice.WithFailedTimeout(relayLost), ice.WithKeepaliveInterval(relayKeepalive),
+		ice.WithMaxBindingRequests(checksWithin(relayFrozen + relayLost)),
 	}
 }

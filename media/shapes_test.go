@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package media_test
 
 import (
@@ -99,9 +101,11 @@ func TestTrickle(t *testing.T) {
 	s.awaitTrack(ctx, id, bridge.Video, true)
 }
 
-func TestTCP(t *testing.T) {
+func TestTCP(t *testing.T) { forBothEngines(t, testTCP) }
+
+func testTCP(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
-	e := newEngine(t, func(c *media.Config) { c.TCP = "127.0.0.1:0" })
+	e := newEngine(t, engine, func(c *media.Config) { c.TCP = "127.0.0.1:0" })
 	cfg := mediatest.Config{TCP: true}
 	p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
 	_, c := subscribe(ctx, t, e, p.id, cfg, bridge.PeerOptions{})
@@ -109,22 +113,15 @@ func TestTCP(t *testing.T) {
 	must(t, c.WaitAudio(ctx, ""))
 }
 
-func TestLite(t *testing.T) {
+func TestLite(t *testing.T) { forBothEngines(t, testLite) }
+
+func testLite(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
-	e := newEngine(t, func(c *media.Config) { c.ICELite = true })
+	e := newEngine(t, engine, func(c *media.Config) { c.ICELite = true })
 	p := publish(ctx, t, e, mediatest.Config{NoCandidates: true}, bridge.PeerOptions{})
 	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
 	s.awaitState(ctx, bridge.PeerConnected)
 	must(t, c.WaitVideo(ctx, "", 10))
-}
-
-// Ahoy's clients send no candidates; that may not cost time.
-func TestConnectsAtOnce(t *testing.T) {
-	ctx, e := testContext(t), newEngine(t)
-	begin := time.Now()
-	p := publish(ctx, t, e, mediatest.Config{NoCandidates: true, Sparse: true}, bridge.PeerOptions{})
-	p.awaitState(ctx, bridge.PeerConnected)
-	t.Logf("connected after %s", time.Since(begin))
 }
 
 func TestAudioOnly(t *testing.T) {
@@ -233,8 +230,10 @@ func TestScreenBesideLayers(t *testing.T) {
 }
 
 // A client may restart ICE, as it does when its network changes.
-func TestICERestart(t *testing.T) {
-	ctx, e := testContext(t), newEngine(t)
+func TestICERestart(t *testing.T) { forBothEngines(t, testICERestart) }
+
+func testICERestart(t *testing.T, engine func(*media.Config)) {
+	ctx, e := testContext(t), newEngine(t, engine)
 	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
 	must(t, s.Send(a.id, bridge.SendOptions{}))
@@ -256,8 +255,10 @@ func TestICERestart(t *testing.T) {
 }
 
 // The engine may, too, when the client says that nothing comes any more.
-func TestICERestartByUs(t *testing.T) {
-	ctx, e := testContext(t), newEngine(t)
+func TestICERestartByUs(t *testing.T) { forBothEngines(t, testICERestartByUs) }
+
+func testICERestartByUs(t *testing.T, engine func(*media.Config)) {
+	ctx, e := testContext(t), newEngine(t, engine)
 	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
 	must(t, s.Send(a.id, bridge.SendOptions{}))
@@ -293,8 +294,10 @@ func ufrag(text string) string {
 	return ""
 }
 
-func TestClientCloses(t *testing.T) {
-	ctx, e := testContext(t), newEngine(t)
+func TestClientCloses(t *testing.T) { forBothEngines(t, testClientCloses) }
+
+func testClientCloses(t *testing.T, engine func(*media.Config)) {
+	ctx, e := testContext(t), newEngine(t, engine)
 	p := publish(ctx, t, e, mediatest.Config{Sparse: true}, bridge.PeerOptions{})
 	p.awaitState(ctx, bridge.PeerConnected)
 	must(t, p.peer.WaitConnected(ctx))
@@ -328,9 +331,11 @@ func TestOldFeederStaysOut(t *testing.T) {
 	}
 }
 
-func TestAdvertisedAddresses(t *testing.T) {
+func TestAdvertisedAddresses(t *testing.T) { forBothEngines(t, testAdvertisedAddresses) }
+
+func testAdvertisedAddresses(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
-	e := newEngine(t, func(c *media.Config) {
+	e := newEngine(t, engine, func(c *media.Config) {
 		c.TCP = "127.0.0.1:0"
 		c.Advertise = []string{"203.0.113.7:17000", "198.51.100.1/127.0.0.1", "192.0.2.1/10.0.0.1", "2001:db8::1"}
 	})

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package media_test
 
 import (
@@ -11,6 +13,7 @@ import (
 	"github.com/pion/rtp"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/media"
 	"dragoman/media/mediatest"
 )
@@ -339,7 +342,7 @@ func TestOutletWishes(t *testing.T) {
 	}
 	select {
 	case <-wished:
-	case <-time.After(patience):
+	case <-time.After(bridgetest.Timeout):
 		t.Fatal("nobody was told")
 	}
 	if w := b.Demands()[p.id]; !w.Sound || !w.Video || !slices.Equal(w.Layers, []string{"h"}) || w.Room != "far" {

@@ -1,25 +1,20 @@
+//go:build !race || long
+
 package media_test
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
 	"dragoman/media"
 	"dragoman/media/mediatest"
 )
 
-// clean reports frames that were damaged on the way. Where the machine was too slow for its own
-// loopback, so that packets never came or a second late, there may be some.
+// clean fails if frames were damaged on the way.
 func clean(t *testing.T, what string, v mediatest.Stats) {
 	t.Helper()
-	if v.Lost > 0 || v.MaxDelay > time.Second {
-		t.Logf("%s: %d packets lost on loopback, or up to %s late", what, v.Lost, v.MaxDelay)
-		return
-	}
 	if v.Broken+v.Undecodable+v.IDGaps+v.Backward > 0 {
 		t.Errorf("%s: %+v", what, v)
 	}
@@ -104,11 +99,10 @@ func TestGate(t *testing.T) {
 	e.Gate(p.id, bridge.Audio, false)
 	e.Gate(p.id, bridge.Video, false)
 	e.Gate(bridge.NewPublicationID(), bridge.Audio, false)
-	must(t, c.WaitSilence(ctx, "", 300*time.Millisecond))
-	frames := c.Stats()[p.id.String()+"/video"].Frames
-	must(t, c.WaitSilence(ctx, "", 300*time.Millisecond))
-	if n := c.Stats()[p.id.String()+"/video"].Frames; n != frames {
-		t.Errorf("%d frames through a closed gate", n-frames)
+	closed := time.Now() // earlier frames may still be in flight
+	must(t, c.WaitSilence(ctx, "", 600*time.Millisecond))
+	if last := c.Stats()[p.id.String()+"/video"].Last; last.Sent.After(closed) {
+		t.Errorf("a frame that was sent %s after the gate closed was forwarded", last.Sent.Sub(closed))
 	}
 	p.await(ctx, "talking behind a closed gate", func(e bridge.Event) bool {
 		h, ok := e.(bridge.PeerHeard)
@@ -150,9 +144,7 @@ func TestPlaceholder(t *testing.T) {
 	must(t, s.Send(id, bridge.SendOptions{Stream: "tile"}))
 	serverOffers(ctx, t, s, c)
 	must(t, c.WaitConnected(ctx))
-	begin := time.Now()
 	must(t, c.WaitForeign(ctx, "tile"))
-	t.Logf("first picture after %s", time.Since(begin))
 	must(t, c.WaitForeign(ctx, "tile"))
 
 	owner, client := bridge.NewParticipantID(), newClient(t, mediatest.Config{})
@@ -225,25 +217,25 @@ func TestSilentWish(t *testing.T) {
 	must(t, c.WaitAudio(ctx, ""))
 }
 
-func TestLateJoinerSeesAtOnce(t *testing.T) {
+// The synthetic camera sends key frames only on request, so a late joiner sees nothing unless the
+// engine supplies one.
+func TestLateJoinerGetsAKeyFrame(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	for range 3 {
 		_, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
 		must(t, c.WaitConnected(ctx))
-		begin := time.Now()
 		must(t, c.WaitVideo(ctx, "", 1))
-		t.Logf("first frame after %s", time.Since(begin))
 	}
 }
 
-func lossyEngine(t *testing.T) (*media.Engine, *mediatest.Proxy) {
+func lossyEngine(t *testing.T, change ...func(*media.Config)) (*media.Engine, *mediatest.Proxy) {
 	t.Helper()
 	proxy, err := mediatest.NewProxy()
 	must(t, err)
 	t.Cleanup(func() { _ = proxy.Close() })
-	e := newEngine(t, func(c *media.Config) { c.Advertise = []string{proxy.Addr().String()} })
+	e := newEngine(t, append(change, func(c *media.Config) { c.Advertise = []string{proxy.Addr().String()} })...)
 	udp, _ := e.Addrs()
 	proxy.Start(udp)
 	return e, proxy
@@ -258,69 +250,6 @@ func withoutRTX(text string) string {
 			return text
 		}
 		text = less
-	}
-}
-
-// Every packet of sound and every frame arrives, once and as it was, though packets are
-// lost and reordered on both ways.
-func TestRepairOverLossyNetwork(t *testing.T) {
-	for _, tt := range []struct {
-		name  string
-		munge func(string) string
-		delay time.Duration
-	}{
-		{name: "retransmissions of their own"},
-		{"far away, without retransmissions of their own", withoutRTX, 40 * time.Millisecond},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			ctx := testContext(t)
-			e, proxy := lossyEngine(t)
-			cfg := mediatest.Config{NoCandidates: true, Bitrate: 600_000, Munge: tt.munge}
-			if tt.delay > 0 {
-				// Sound that was repaired on its way up is kept for another third of a second. Ten
-				// requests a second would be three tries, all of which are lost now and then.
-				cfg.NACKGap = mediatest.SoundGap
-			}
-			p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
-			r, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, cfg))
-			must(t, r.Send(p.id, bridge.SendOptions{}))
-			_, answer := serverOffers(ctx, t, r, c)
-			must(t, c.WaitVideo(ctx, "", 10))
-			stalled := pace.WatchStalls()
-			defer stalled()
-			proxy.Set(mediatest.Loss{Up: 0.05, Down: 0.05, Reordered: 0.02, Doubled: 0.01, Delay: tt.delay})
-			must(t, c.WaitVideo(ctx, "", 150))
-			proxy.Set(mediatest.Loss{})
-			must(t, c.WaitVideo(ctx, "", 30))
-			must(t, c.WaitAudio(ctx, "")) // heard in order, so that all before has come
-			v := c.Stats()[p.id.String()+"/video"]
-			clean(t, "video", v)
-			own := strings.Contains(answer, " rtx/")
-			// Frames are counted one after the other. Pion asks on for what has come in a
-			// stream of its own; otherwise nothing comes twice.
-			if v.Lost+v.Foreign+v.Backward > 0 || v.Frames < 190 || !own && v.Duplicates > 0 {
-				t.Errorf("picture: %+v", v)
-			}
-			a := c.Stats()[p.id.String()+"/audio"]
-			// Two thirds of a second of sound are kept, and repairs on both ways need most of that.
-			if stall := stalled(); a.Lost > 0 && (v.MaxDelay > time.Second || stall > time.Second/5) {
-				t.Logf("%d packets of sound are lost, and the process has stood still for %s", a.Lost, stall)
-				a.Lost = 0
-			}
-			if a.Lost+a.Duplicates+a.Wrong+a.Backward > 0 || a.Packets < 200 || a.Late == 0 {
-				t.Errorf("sound: %+v", a)
-			}
-			if proxy.Drops() < 50 || v.Late == 0 {
-				t.Errorf("%d packets dropped, %d late: the network was not bad", proxy.Drops(), v.Late)
-			}
-			s := e.Stats()
-			if s.NACKsIn == 0 || s.NACKsOut == 0 || s.Repeated == 0 {
-				t.Errorf("nothing was repaired: %+v", s)
-			}
-			if own && (s.Retransmitted == 0 || s.Retransmitted >= s.Repeated) || !own && s.Retransmitted != 0 { // sound has none
-				t.Errorf("%d of %d repairs have a stream of their own", s.Retransmitted, s.Repeated)
-			}
-		})
 	}
 }
 

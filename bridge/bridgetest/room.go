@@ -30,7 +30,7 @@ func NewRoom(t testing.TB, s bridge.Spec) *Room {
 	media := &Media{}
 	l := bridge.NewLocal(bridge.LocalConfig{Media: media})
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 		defer cancel()
 		if err := l.Close(ctx); err != nil {
 			t.Errorf("close the rooms: %v", err)

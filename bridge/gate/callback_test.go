@@ -73,7 +73,7 @@ func TestCallback(t *testing.T) {
 }
 
 func TestCallbackIsBounded(t *testing.T) {
-	in, out := make(chan bool), make(chan bool)
+	in, out := make(chan bool, 1), make(chan bool)
 	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		in <- true
 		<-out
@@ -100,11 +100,10 @@ func TestCallbackIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { <-in }()
 	if _, err := slow.Admit(context.Background(), bridge.Credentials{User: "ann"}); bridge.CodeOf(err) != bridge.Unavailable {
 		t.Errorf("no answer in time: %v", err)
 	}
-	out <- true
+	close(out) // the request may have timed out before it reached the server
 	for _, bad := range []string{"", "ftp://x/", "http://", ":"} {
 		if _, err := gate.NewCallback(gate.CallbackConfig{URL: bad}); err == nil {
 			t.Errorf("%q is taken for an address", bad)

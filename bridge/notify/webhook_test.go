@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 )
 
 // TestSign: the example of the specification of Standard Webhooks.
@@ -55,7 +56,7 @@ func TestWebhooks(t *testing.T) {
 			t.Errorf("%d: %+v", i, e)
 		}
 	}
-	for end := time.After(5 * time.Second); w.Stats() != (WebhookStats{Sent: 2, Failed: 1}); {
+	for end := time.After(bridgetest.Timeout); w.Stats() != (WebhookStats{Sent: 2, Failed: 1}); {
 		select {
 		case <-time.After(time.Millisecond):
 		case <-end:

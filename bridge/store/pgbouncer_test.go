@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -5,17 +7,17 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
 )
 
 // TestPgBouncer: behind a real pooler that gives each transaction another connection, many at
 // once store, change and read, and the tables are made there, too.
 func TestPgBouncer(t *testing.T) {
-	direct := engines[1].url(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	direct := newPostgresDatabase(t)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	url, err := postgres.server.Pool(ctx, direct)
 	ok(t, err)

@@ -13,23 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
-	"dragoman/bridge/store/pgtest"
 )
 
 const key bridge.Secret = "a key for tests, and for nothing else"
-
-// postgres is the server of all tests in this process; it is started by the first
-// that wants it.
-var postgres struct {
-	once   sync.Once
-	server *pgtest.Server
-	err    error
-}
 
 func TestMain(m *testing.M) {
 	if url := os.Getenv(childURL); url != "" {
@@ -37,38 +27,32 @@ func TestMain(m *testing.M) {
 		return
 	}
 	code := m.Run()
-	if postgres.server != nil {
-		if err := postgres.server.Close(); err != nil {
+	for _, e := range engines {
+		if err := e.stop(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			code = 1
 		}
 	}
-	if err := goleak.Find(); err != nil && code == 0 {
+	if err := leaks.Find(); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
 	os.Exit(code)
 }
 
-// engines are the databases on which everything has to hold.
-var engines = []struct {
+// engine is a database system that the store supports.
+type engine struct {
 	name string
-	url  func(testing.TB) string // of a new, empty database
-}{
-	{"sqlite", func(t testing.TB) string { return "sqlite:" + filepath.Join(t.TempDir(), "data", "store test.db") }},
-	{"postgres", func(t testing.TB) string {
-		t.Helper()
-		postgres.once.Do(func() { postgres.server, postgres.err = pgtest.Start(context.Background()) })
-		if postgres.err != nil {
-			t.Fatal(postgres.err)
-		}
-		url, err := postgres.server.Database(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return url
-	}},
+	url  func(testing.TB) string // creates an empty database
+	stop func() error            // is called after the last test
 }
+
+// engines are the databases on which every test runs. The smoke and long tiers add PostgreSQL.
+var engines = []engine{{
+	name: "sqlite",
+	url:  func(t testing.TB) string { return "sqlite:" + filepath.Join(t.TempDir(), "data", "store test.db") },
+	stop: func() error { return nil },
+}}
 
 func open(t testing.TB, url string) *store.DB {
 	t.Helper()

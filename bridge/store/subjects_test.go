@@ -202,8 +202,9 @@ func TestRooms(t *testing.T) {
 		fails(t, bridge.BadRequest, err)
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
 
+		before := time.Now().Truncate(time.Second)
 		ok(t, s.Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "dated"}}))
-		if r := must(s.Get(t.Context(), "dated"))(t); time.Since(r.Created) > time.Minute || r.Updated != r.Created {
+		if r := must(s.Get(t.Context(), "dated"))(t); r.Created.Before(before) || r.Created.After(time.Now()) || r.Updated != r.Created {
 			t.Errorf("%+v", r)
 		}
 		ok(t, s.Delete(t.Context(), want.Spec.ID))

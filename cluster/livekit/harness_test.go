@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package livekit_test
 
 import (
@@ -11,30 +13,15 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/bridge/bridgetest/pace"
-	"dragoman/cluster/clustertest"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
-	"dragoman/cluster/livekit/quiet"
 )
-
-func TestMain(m *testing.M) {
-	quiet.SDK()
-	leaks.Main(livekittest.Main{M: m},
-		goleak.IgnoreAnyFunction(clustertest.LastProbe),
-		// Clients of the SDK that are closed sleep on, for ten seconds when their server has gone.
-		goleak.IgnoreAnyFunction(sdk+"Close.func1"), goleak.IgnoreAnyFunction(sdk+"handleDisconnect.func1"))
-}
-
-const sdk = "github.com/livekit/server-sdk-go/v2.(*RTCEngine)."
 
 func within(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

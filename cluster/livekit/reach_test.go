@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package livekit
 
 import (
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
 )
 
@@ -44,7 +47,7 @@ func TestReach(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := good
 			c.change(&s)
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 			defer cancel()
 			got, err := Reach(ctx, s)
 			if bridge.CodeOf(err) != c.code {

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest/norace"
+	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/membership"
 )
@@ -172,19 +172,6 @@ func TestLoss(t *testing.T) {
 	})
 }
 
-func TestHundredNodes(t *testing.T) { norace.Run(t, hundredNodes) }
-
-func hundredNodes(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		s := newSwarm(t, 100)
-		defer s.close()
-		t.Logf("100 nodes know each other after %v and %d packets", s.await(time.Minute, 100, s.nodes...), s.net.Sent())
-		s.hosts[50].Kill()
-		rest := append(append([]*membership.Gossip(nil), s.nodes[:50]...), s.nodes[51:]...)
-		t.Logf("a crash is known after %v", s.await(15*time.Second, 99, rest...))
-	})
-}
-
 func TestWrongKeyAndCluster(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSwarm(t, 3)
@@ -286,7 +273,7 @@ func lastProbe() goleak.Option {
 
 // TestOverTheNetwork gossips over real sockets.
 func TestOverTheNetwork(t *testing.T) {
-	defer goleak.VerifyNone(t, lastProbe())
+	defer leaks.Check(t, lastProbe())
 	start := func(name, seed string) *membership.Gossip {
 		cfg := membership.GossipConfig{
 			Cluster: "test", Node: name, Bind: "127.0.0.1:0", Keys: []membership.Key{testKey}, Link: "127.0.0.1:1",

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package relay_test
 
 import (
@@ -53,7 +55,7 @@ func TestOncePerLink(t *testing.T) {
 		t.Errorf("%d packets crossed, each of three viewers has got %d", crossed, seen)
 	}
 	for _, v := range viewers {
-		if s := v.video(cam.pub); s.Lost == 0 && s.Broken+s.Undecodable+s.IDGaps > 0 {
+		if s := v.video(cam.pub); s.Broken+s.Undecodable+s.IDGaps > 0 {
 			t.Errorf("damaged on the way: %+v", s)
 		}
 	}
@@ -96,7 +98,7 @@ func TestWantedLayersOnly(t *testing.T) {
 	w.until("the end of all", func() bool { return len(b.taken(a)) == 0 })
 	w.must(v.peer.Prefer(cam.pub, bridge.LayerWish{}))
 	v.sees(cam.pub, 15)
-	if s := v.video(cam.pub); s.Lost == 0 && s.Broken+s.Undecodable > 0 {
+	if s := v.video(cam.pub); s.Broken+s.Undecodable > 0 {
 		t.Errorf("damaged on the way: %+v", s)
 	}
 }
@@ -143,17 +145,15 @@ func TestDeaths(t *testing.T) {
 	v := w.watch(1, room, cam.pub)
 	v.sees(cam.pub, 15)
 	opened := b.relays.Stats().Opened
-	usual := v.gap(cam.pub, func() { v.sees(cam.pub, 60) })
-	gap := v.gap(cam.pub, func() {
-		w.nodes[2].down()
-		w.until("the room elsewhere", func() bool { return a.Stats().Owned+b.Stats().Owned == 1 })
-		v.sees(cam.pub, 60)
-	})
-	t.Logf("the longest time without a frame is %v while the owner of the room dies, %v before", gap, usual)
-	if gap > max(time.Second, 3*usual) {
-		t.Errorf("%v without a frame", gap)
+	before := v.video(cam.pub)
+	w.nodes[2].down()
+	w.until("the room elsewhere", func() bool { return a.Stats().Owned+b.Stats().Owned == 1 })
+	v.sees(cam.pub, 30)
+	after := v.video(cam.pub)
+	if sent, received := int(after.Last.Number-before.Last.Number), after.Frames-before.Frames; received != sent {
+		t.Errorf("%d of %d frames arrived while the owner failed over", received, sent)
 	}
-	if s := v.video(cam.pub); s.Lost == 0 && s.Broken+s.Undecodable > 0 {
+	if s := v.video(cam.pub); s.Broken+s.Undecodable > 0 {
 		t.Errorf("damaged while the owner died: %+v", s)
 	}
 	if s := b.relays.Stats(); s.Opened != opened || s.Lost != 0 || s.Pulled != 2 {
@@ -183,7 +183,7 @@ func TestPulledAgain(t *testing.T) {
 	t.Cleanup(again.Close)
 	v.sees(cam.pub, 30)
 	v.hears(cam.pub)
-	if s := v.video(cam.pub); s.Lost == 0 && s.Broken+s.Undecodable > 0 {
+	if s := v.video(cam.pub); s.Broken+s.Undecodable > 0 {
 		t.Errorf("damaged on the way: %+v", s)
 	}
 	if s := b.relays.Stats(); s.Opened != 2 || s.PacketsIn == 0 {

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package relay_test
 
 import (
@@ -15,8 +17,8 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/relay"
@@ -28,9 +30,6 @@ func TestMain(m *testing.M) {
 	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
-
-// patience is how long a test waits for what should come.
-var patience = pace.Patience()
 
 // node is one of a cluster, over real sockets.
 type node struct {
@@ -53,7 +52,7 @@ type world struct {
 // newWorld starts a cluster. Its nodes are called a, b, c and so on.
 func newWorld(t *testing.T, nodes int, change ...func(*relay.Settings, *media.Config)) *world {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	t.Cleanup(cancel)
 	w := &world{t: t, ctx: ctx}
 	dir := t.TempDir()
@@ -239,32 +238,6 @@ func (c *client) hears(id bridge.PublicationID) {
 
 func (c *client) video(id bridge.PublicationID) mediatest.Stats {
 	return c.far.Stats()[id.String()+"/video"]
-}
-
-// gap returns the longest time without a frame of a camera while something is done.
-func (c *client) gap(id bridge.PublicationID, do func()) (longest time.Duration) {
-	done, measured := make(chan struct{}), make(chan time.Duration)
-	go func() {
-		tick := time.NewTicker(5 * time.Millisecond)
-		defer tick.Stop()
-		frames, since, longest := c.video(id).Frames, time.Now(), time.Duration(0)
-		for {
-			select {
-			case <-tick.C:
-			case <-done:
-				measured <- longest
-				return
-			}
-			longest = max(longest, time.Since(since))
-			if n := c.video(id).Frames; n != frames {
-				frames, since = n, time.Now()
-			}
-		}
-	}()
-	defer func() { longest = <-measured }()
-	defer close(done)
-	do()
-	return 0
 }
 
 // taken lists the layers that come in at a node from another one, as "video q".

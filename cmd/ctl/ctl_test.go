@@ -6,12 +6,12 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"go.uber.org/goleak"
+	"dragoman/bridge/bridgetest/leaks"
 
 	"dragoman/dialects/admin"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaks.Main(m) }
 
 func TestWhatANodeMaySay(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package main
 
 import (
@@ -5,15 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge/bridgetest/norace"
 	"dragoman/e2e/driver"
 )
 
 // With the race detector twelve people who all see each other need more than a core. It watches
 // the same steps with fewer in TestSmallMeeting of e2e/livekit.
-func TestDemo(t *testing.T) { norace.Run(t, playDemo) }
-
-func playDemo(t *testing.T) {
+func TestDemo(t *testing.T) {
 	text := want(t, exitOK, "demo")
 	t.Logf("\n%s", text)
 	contains(t, text, "Anna joins with ahoy", "sound+picture", "and all read it", "shares a screen, and all see it", "Anna leaves")

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -11,15 +13,16 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 )
 
 // TestRelease builds the program as packages have it, one file that needs no other, and uses it
-// so. It is linked of what other tests have compiled.
+// so.
 func TestRelease(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "dragoman")
-	build := exec.Command("go", "build", "-ldflags", "-s -w -linkmode=external -extldflags=-static", "-o", name, ".")
+	build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", name, ".")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -31,7 +34,7 @@ func TestRelease(t *testing.T) {
 // notes reads what the program tells systemd, until it is something.
 func notes(t *testing.T, c *net.UnixConn, until ...string) {
 	t.Helper()
-	if err := c.SetReadDeadline(time.Now().Add(pace.Patience())); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(bridgetest.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	missing := append([]string(nil), until...)

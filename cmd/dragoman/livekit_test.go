@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -8,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cmd/serve"
@@ -67,7 +69,7 @@ func TestDoctorAndLiveKit(t *testing.T) {
 // listed waits until a room there is among the peerings, and returns the list.
 func listed(t *testing.T, theirs string) string {
 	t.Helper()
-	for end := time.After(pace.Stretch(10 * time.Second)); ; {
+	for end := time.After(bridgetest.Timeout); ; {
 		text := want(t, exitOK, "room", "peerings")
 		if strings.Contains(text, theirs) {
 			return text

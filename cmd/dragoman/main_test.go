@@ -21,8 +21,8 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/bridge/bridgetest/pace"
 	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/gate/oidctest"
@@ -178,7 +178,7 @@ func program(t *testing.T, args ...string) (*exec.Cmd, *bytes.Buffer) {
 
 func wait(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(pace.Patience())
+	deadline := time.After(bridgetest.Timeout)
 	for !ok() {
 		select {
 		case <-time.After(10 * time.Millisecond):

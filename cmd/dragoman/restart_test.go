@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package main
 
 import (
@@ -12,7 +14,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/guest"
 	"dragoman/cmd/serve"
 	"dragoman/e2e/driver"
@@ -62,7 +64,7 @@ func TestStopWithIdleConnections(t *testing.T) {
 	end(syscall.SIGTERM)
 	select {
 	case <-over:
-	case <-time.After(pace.Stretch(5 * time.Second)):
+	case <-time.After(bridgetest.Timeout):
 		t.Error("the node is still up")
 	}
 }
@@ -84,7 +86,7 @@ func visitor(ctx context.Context, t *testing.T, p serve.Ports, d driver.Dialect,
 func TestStopWithAMeeting(t *testing.T) {
 	t.Parallel()
 	end, over, p := running(t, "--drain-timeout=30m", "--drain-spread=0s")
-	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	in := map[string]driver.Driver{}
 	enter := func(d driver.Dialect, name string) {

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package main
 
 import (
@@ -13,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/config"
 	"dragoman/dialects"
@@ -50,7 +52,7 @@ func TestRecordPlainTCP(t *testing.T) {
 			return err == nil
 		})
 		defer c.Close()
-		c.SetDeadline(time.Now().Add(pace.Patience()))
+		c.SetDeadline(time.Now().Add(bridgetest.Timeout))
 		c.Write(asn.Framer().Pack(f))
 		if got, err := asn.Framer().Next(bufio.NewReader(c), 1<<20); err != nil || got.Binary != f.Binary {
 			t.Fatalf("%q, %v", got.Data, err)

@@ -1,3 +1,5 @@
+//go:build long
+
 package serve
 
 import (
@@ -20,7 +22,7 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/vacant"
 )
 
@@ -133,7 +135,7 @@ func TestCertificateByACME(t *testing.T) {
 	c.TLS.ACME.Directory, c.TLS.ACME.CAFile = pebble(t, c.HTTP.Listen)
 	s := start(t, c)
 	var issuer string
-	for end := time.After(pace.Patience()); !strings.Contains(issuer, "Pebble"); {
+	for end := time.After(bridgetest.Timeout); !strings.Contains(issuer, "Pebble"); {
 		conn, err := tls.Dial("tcp", s.Ports().HTTP, &tls.Config{ServerName: "meet.example.org", InsecureSkipVerify: true}) //nolint:gosec // its name is looked at below
 		if err == nil {
 			leaf := conn.ConnectionState().PeerCertificates[0]
@@ -148,34 +150,6 @@ func TestCertificateByACME(t *testing.T) {
 		case <-time.After(20 * time.Millisecond):
 		case <-end:
 			t.Fatalf("no certificate: %v", err)
-		}
-	}
-}
-
-// TestAnnouncedClients: a trusted proxy says by the PROXY protocol who a client is, and nobody
-// else does.
-func TestAnnouncedClients(t *testing.T) {
-	for trusted, says := range map[string]string{"127.0.0.1": `"remote":"192.0.2.7"`, "127.0.0.9": "400 Bad Request"} {
-		c := free()
-		c.HTTP.ProxyProtocol, c.HTTP.TrustedProxies = true, []string{trusted}
-		conn, err := net.Dial("tcp", start(t, c).Ports().HTTP)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		if _, err := conn.Write([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 4000 443\r\nGET " + WhoamiPath + " HTTP/1.0\r\nHost: x\r\n\r\n")); err != nil {
-			t.Fatal(err)
-		}
-		var answer strings.Builder
-		buf := make([]byte, 4096)
-		for n, err := conn.Read(buf); ; n, err = conn.Read(buf) {
-			answer.Write(buf[:n])
-			if err != nil {
-				break
-			}
-		}
-		if !strings.Contains(answer.String(), says) {
-			t.Errorf("trusted %s: no %s in %s", trusted, says, &answer)
 		}
 	}
 }

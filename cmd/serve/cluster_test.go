@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/ahoy/client"
@@ -38,7 +39,7 @@ func townOf(t *testing.T, change func(*config.Config), names ...string) (nodes [
 		c := free()
 		c.Store.URL, c.Store.Key = bridge.Secret("sqlite:"+filepath.Join(dir, "db")), "a key that all of them share"
 		c.Rooms = []config.Room{{Name: "standup", Title: "Stand-up"}}
-		c.Drain = config.Drain{Timeout: time.Minute}
+		c.Drain = config.Drain{Timeout: time.Hour}
 		c.Cluster.Node, c.Cluster.KeyFile, c.Cluster.Bind, c.Cluster.Link.Listen = name, keys, "127.0.0.1:0", "127.0.0.1:0"
 		if len(nodes) > 0 {
 			c.Cluster.Seeds = []string{nodes[0].Ports().Gossip}
@@ -152,7 +153,7 @@ func TestNodeDrain(t *testing.T) {
 		wait(t, "it is "+state, func() bool { return nodes[1].list(t)["n0"].State == state })
 		if on {
 			wait(t, "the rooms are elsewhere", func() bool { return slices.Contains(nodes[1].list(t)["n1"].Rooms, "demo") })
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 			c, err := client.Join(ctx, client.Config{URL: ahoy(nodes[0])}, client.Ticket{Room: "demo", Name: "Carla"})
 			if err == nil {
 				c.Close()
@@ -196,7 +197,7 @@ func TestLeave(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(closing):
+	case <-time.After(bridgetest.Timeout):
 		t.Fatal("it does not end")
 	}
 	<-ann.Done()

@@ -1,8 +1,9 @@
+//go:build long
+
 package serve
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -11,7 +12,7 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
@@ -53,21 +54,6 @@ func hooks(t *testing.T) (where string, to func(*Server)) {
 	return s.URL, func(n *Server) { node.Store(&url.URL{Scheme: "http", Host: n.Ports().HTTP, Path: webhookPath}) }
 }
 
-func (s *Server) metric(t *testing.T, line string) bool {
-	t.Helper()
-	_, text := get(t, "http://"+s.Ports().Admin+"/metrics")
-	return strings.Contains(text, "\n"+line)
-}
-
-func (s *Server) peered(t *testing.T) []admin.Peering {
-	t.Helper()
-	var got struct{ Peerings []admin.Peering }
-	if status := s.ask(t, "GET", "peerings", nil, &got); status != 200 {
-		t.Fatalf("peerings: %d", status)
-	}
-	return got.Peerings
-}
-
 // TestFederation: somebody of an Ahoy client and somebody of a LiveKit client are in each
 // other's room; an operator sees it, and kicks the one from there; webhooks are taken,
 // if they are signed; when the node goes, its people leave the LiveKit room.
@@ -79,7 +65,7 @@ func TestFederation(t *testing.T) {
 	c.Rooms = []config.Room{{Name: "demo", Home: "main/stage"}, {Name: "alone"}}
 	s := start(t, c)
 	to(s)
-	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	lena := server.Join(t, "stage", "lena", livekittest.JoinOptions{Name: "Lena"})
 	join(t, ahoy(s), "demo", "Ann")
@@ -161,7 +147,7 @@ func TestFederationOfNodes(t *testing.T) {
 		c.LiveKit = []livekit.Settings{mains(server)}
 		c.LiveKit[0].Rooms = []string{"stand*"}
 	}, "n0", "n1")
-	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	lena := server.Join(t, "standup", "lena", livekittest.JoinOptions{Name: "Lena"})
 	for i, name := range []string{"Ann", "Bea"} {
@@ -229,44 +215,4 @@ func id(t *testing.T, text string) (out bridge.ParticipantID) {
 		t.Fatal(err)
 	}
 	return out
-}
-
-// TestWithoutAFederation: nothing of it is there where no server is configured.
-func TestWithoutAFederation(t *testing.T) {
-	s := start(t, free())
-	if s.metric(t, "dragoman_livekit") {
-		t.Error("there are metrics")
-	}
-	with, _ := get(t, "http://"+s.Ports().HTTP+webhookPath)
-	without, _ := get(t, "http://"+s.Ports().HTTP+"/livekit/else")
-	if with != without {
-		t.Errorf("webhooks are answered: %d, not %d", with, without)
-	}
-	if status := s.ask(t, "POST", "rooms/x/peerings", admin.Peer{Server: "main"}, nil); status != 501 {
-		t.Errorf("peer: %d", status)
-	}
-}
-
-// TestLiveKitThatIsAway: a node starts, and its rooms go on, when nobody answers; the
-// operator is told, without the secret.
-func TestLiveKitThatIsAway(t *testing.T) {
-	c := free()
-	to := livekit.DefaultSettings()
-	to.Name, to.URL, to.Key, to.Secret, to.Rooms = "main", "ws://127.0.0.1:1", "key", "a secret of the server", []string{"*"}
-	c.LiveKit = []livekit.Settings{to}
-	s := start(t, c)
-	join(t, ahoy(s), "demo", "Ann")
-	wait(t, "the peering has failed", func() bool {
-		all := s.peered(t)
-		return len(all) == 1 && all[0].State == "failed" && strings.Contains(all[0].Error, "refused") && all[0].Origin == "rule"
-	})
-	wait(t, "that is counted", func() bool { return s.metric(t, `dragoman_livekit_peerings{state="failed"} 1`) })
-	r, err := plain.Get("http://" + s.Ports().Admin + "/api/v1/peerings")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Body.Close()
-	if text, err := io.ReadAll(r.Body); err != nil || strings.Contains(string(text), "a secret") || strings.Contains(string(text), "eyJ") {
-		t.Errorf("%v: %s", err, text)
-	}
 }

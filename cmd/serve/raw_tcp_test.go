@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 )
 
@@ -33,7 +34,7 @@ func TestRawTCP(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.SetDeadline(time.Now().Add(10 * time.Second))
+		n.SetDeadline(time.Now().Add(bridgetest.Timeout))
 		if _, err := io.WriteString(n, "J0000002{}"); err != nil {
 			t.Fatal(err)
 		}
@@ -50,7 +51,7 @@ func TestRawTCP(t *testing.T) {
 	if _, err := second.Read(head); err == nil {
 		t.Error("a second one is served above the limit")
 	}
-	second.SetReadDeadline(time.Now().Add(10 * time.Second))
+	second.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
 	first.Close()
 	if _, err := io.ReadFull(second, head); err != nil {
 		t.Errorf("the second one is not served when there is room: %v", err)

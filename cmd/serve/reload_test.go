@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"log/slog"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -127,9 +124,18 @@ func (l *lines) String() string {
 	return l.text.String()
 }
 
-// TestRefusedLogIns: each wrong password is one line, with what a client chooses behind its
-// address, and the sample for fail2ban finds it, as text and as JSON.
+// TestRefusedLogIns: each wrong password is logged once, and the password is not.
 func TestRefusedLogIns(t *testing.T) {
+	refuseTwoLogins(t, func(t *testing.T, log string) {
+		if n := strings.Count(log, `"log-in refused"`); n != 2 || strings.Contains(log, "wr0ng") {
+			t.Errorf("%d refusals are logged; want 2, without the passwords:\n%s", n, log)
+		}
+	})
+}
+
+// refuseTwoLogins passes the log of two failed logins to check, once as text and once as JSON. The
+// client's name imitates the log line of another address.
+func refuseTwoLogins(t *testing.T, check func(t *testing.T, log string)) {
 	for name, handler := range map[string]func(*lines) slog.Handler{
 		"text": func(l *lines) slog.Handler { return slog.NewTextHandler(l, nil) },
 		"json": func(l *lines) slog.Handler { return slog.NewJSONHandler(l, nil) },
@@ -152,20 +158,7 @@ func TestRefusedLogIns(t *testing.T) {
 					t.Fatal("a wrong password lets in")
 				}
 			}
-			if text := log.String(); strings.Contains(text, "wr0ng") {
-				t.Errorf("a password is told:\n%s", text)
-			}
-			file := filepath.Join(t.TempDir(), "log")
-			if err := os.WriteFile(file, []byte(log.String()), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			out, err := exec.Command("fail2ban-regex", "--print-all-matched", file, "../../config/deploy/fail2ban/filter.d/dragoman.conf").CombinedOutput()
-			if errors.Is(err, exec.ErrNotFound) {
-				t.Fatal("install Debian's package fail2ban")
-			}
-			if err != nil || !strings.Contains(string(out), "2 matched") {
-				t.Errorf("%v\n%s\n%s", err, out, log)
-			}
+			check(t, log.String())
 		})
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 )
@@ -46,7 +46,7 @@ func TestIdleConnectionsDoNotKeepANodeUp(t *testing.T) {
 	})
 	select {
 	case <-over:
-	case <-time.After(pace.Stretch(5 * time.Second)):
+	case <-time.After(bridgetest.Timeout):
 		t.Error("the node is still up")
 	}
 }

@@ -25,8 +25,8 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/config"
@@ -99,7 +99,7 @@ func join(t *testing.T, url, room, name string) *client.Client {
 
 func wait(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(pace.Patience())
+	deadline := time.After(bridgetest.Timeout)
 	for !ok() {
 		select {
 		case <-time.After(5 * time.Millisecond):
@@ -134,7 +134,7 @@ func TestStartStop(t *testing.T) {
 	}
 	select {
 	case <-a.Done():
-	case <-time.After(pace.Stretch(5 * time.Second)):
+	case <-time.After(bridgetest.Timeout):
 		t.Error("a client outlives the server")
 	}
 	if _, err := plain.Get("http://" + p.HTTP + "/"); err == nil {
@@ -148,7 +148,7 @@ func TestWaysToADialect(t *testing.T) {
 	s := start(t, c)
 	p := s.Ports()
 	dial := func(url, host, protocol string) error {
-		d := websocket.Dialer{Subprotocols: strings.Fields(protocol), HandshakeTimeout: 5 * time.Second}
+		d := websocket.Dialer{Subprotocols: strings.Fields(protocol), HandshakeTimeout: bridgetest.Timeout}
 		header := http.Header{}
 		if host != "" {
 			header.Set("Host", host)
@@ -238,7 +238,7 @@ func TestPortsFile(t *testing.T) {
 
 func TestDrain(t *testing.T) {
 	c := free()
-	c.Drain = config.Drain{Timeout: time.Minute}
+	c.Drain = config.Drain{Timeout: time.Hour}
 	s := start(t, c)
 	p := s.Ports()
 	ann := join(t, "ws://"+p.HTTP+"/ahoy/", "demo", "Ann")
@@ -266,7 +266,7 @@ func TestDrain(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(pace.Stretch(10 * time.Second)):
+	case <-time.After(bridgetest.Timeout):
 		t.Error("draining goes on without anybody")
 	}
 }
@@ -292,7 +292,7 @@ func TestDrainEnds(t *testing.T) {
 			for what, done := range map[string]<-chan struct{}{"the client": ann.Done(), "the server": closed(t, over)} {
 				select {
 				case <-done:
-				case <-time.After(pace.Stretch(10 * time.Second)):
+				case <-time.After(bridgetest.Timeout):
 					t.Errorf("%s stays", what)
 				}
 			}

@@ -7,15 +7,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"dragoman/bridge"
-	"dragoman/bridge/store/pgtest"
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 )
 
@@ -50,122 +48,6 @@ func logged(t *testing.T, c config.Config) (*Server, *book) {
 	}
 	t.Cleanup(func() { _ = s.Close() })
 	return s, log
-}
-
-// way is a way to a database that can be blocked: what is sent waits then.
-type way struct {
-	net.Listener
-	to    string
-	mu    sync.Mutex // held while it is blocked
-	tasks sync.WaitGroup
-}
-
-func newWay(t *testing.T, to string) *way {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := &way{Listener: l, to: to}
-	w.tasks.Go(w.serve)
-	t.Cleanup(func() {
-		l.Close()
-		w.tasks.Wait()
-	})
-	return w
-}
-
-func (w *way) serve() {
-	for {
-		near, err := w.Accept()
-		if err != nil {
-			return
-		}
-		far, err := net.Dial("tcp", w.to)
-		if err != nil {
-			near.Close()
-			continue
-		}
-		for _, c := range [][2]net.Conn{{near, far}, {far, near}} {
-			w.tasks.Go(func() {
-				defer near.Close()
-				defer far.Close()
-				_, _ = io.Copy(writer(func(p []byte) (int, error) {
-					w.mu.Lock()
-					defer w.mu.Unlock()
-					return c[1].Write(p)
-				}), c[0])
-			})
-		}
-	}
-}
-
-// writer is a function that writes.
-type writer func([]byte) (int, error)
-
-func (f writer) Write(p []byte) (int, error) { return f(p) }
-
-// A node whose database hangs says so where load balancers, people and programs look, until
-// it does not any more. Conversation goes on, and is kept.
-func TestADatabaseThatHangs(t *testing.T) {
-	postgres, err := pgtest.Start(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := postgres.Close(); err != nil {
-			t.Error(err)
-		}
-	}()
-	at, err := postgres.Database(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	u, err := url.Parse(at)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := newWay(t, u.Host)
-	u.Host = w.Addr().String()
-	c := free()
-	c.Store = config.Store{URL: bridge.Secret(u.String()), Key: "a key of enough characters"}
-	c.Rooms = []config.Room{{Name: "hall", KeepChat: 10}}
-	s, log := logged(t, c)
-	ready := "http://" + s.Ports().Admin + "/readyz"
-	if status, text := get(t, ready); status != 200 {
-		t.Fatalf("%d %s", status, text)
-	}
-	ann := join(t, ahoy(s), "hall", "Ann")
-
-	w.mu.Lock()
-	wait(t, "it is not ready", func() bool {
-		status, text := get(t, ready)
-		return status == 503 && strings.Contains(text, "database")
-	})
-	for range 3 { // it is looked at again, and told once
-		s.health.found(s.tryStore(true), s)
-	}
-	if status, _ := get(t, "http://"+s.Ports().Admin+"/livez"); status != 200 {
-		t.Errorf("it does not live: %d", status)
-	}
-	if _, text := get(t, "http://"+s.Ports().Admin+"/metrics"); !strings.Contains(text, "dragoman_store_usable 0") || !strings.Contains(text, "dragoman_store_outages_total 1") {
-		t.Error("the metrics do not say so")
-	}
-	if err := ann.Say(t.Context(), "is it slow?"); err != nil {
-		t.Errorf("talk: %v", err)
-	}
-	w.mu.Unlock()
-
-	wait(t, "it is ready again", func() bool { status, _ := get(t, ready); return status == 200 })
-	for line, want := range map[string]int{"the database cannot be used": 1, "the database can be used again": 1} {
-		if n := log.count(line); n != want {
-			t.Errorf("%d lines: %s", n, line)
-		}
-	}
-	wait(t, "what was said is kept", func() bool {
-		said, err := s.stored.History().Last(t.Context(), "hall", 10)
-		return err == nil && len(said) == 1
-	})
 }
 
 // A disk without space is seen before a write fails.
@@ -204,7 +86,7 @@ func TestBodiesThatNeverEnd(t *testing.T) {
 		if _, err := io.WriteString(conn, "POST /k3k/v1/names HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{"); err != nil {
 			t.Fatal(err)
 		}
-		_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+		_ = conn.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
 		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%s: the connection stays open: %v", at, err)
 		}

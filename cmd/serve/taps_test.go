@@ -11,7 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 )
@@ -23,7 +23,7 @@ func TestRecordingByAPI(t *testing.T) {
 	c.Admin.Keys = []config.AdminKey{{Name: "ops", Key: full}, {Name: "eyes", Key: readOnly, ReadOnly: true}}
 	c.Recording.Dir, c.Recording.Dialects = t.TempDir(), []string{"ahoy"}
 	s := start(t, c)
-	api := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: pace.Patience()}
+	api := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: bridgetest.Timeout}
 	ask := func(status int, key, method, path, body string) io.Reader {
 		t.Helper()
 		r, _ := http.NewRequest(method, "http://"+s.Ports().Admin+"/api/v1/"+path, strings.NewReader(body))

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/notify/smtptest"
 	"dragoman/bridge/persist"
@@ -91,7 +91,7 @@ func (o *otlpReceiver) await(t *testing.T, want flatSpan) (found flatSpan) {
 }
 
 func TestTraces(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	collector, traces := newOTLPReceiver(t)
 	var parents sync.Map

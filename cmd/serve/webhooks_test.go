@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/notify"
 )
 
@@ -29,7 +29,7 @@ func TestWebhooksTellOfRooms(t *testing.T) {
 	seen := map[string]bool{}
 	until := func(kind string) {
 		t.Helper()
-		for end := time.After(pace.Patience()); !seen[kind]; {
+		for end := time.After(bridgetest.Timeout); !seen[kind]; {
 			select {
 			case e := <-got:
 				if e.Room != "demo" || e.Number == 0 {

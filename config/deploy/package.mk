@@ -14,11 +14,11 @@ RELEASE    := CGO_ENABLED=0 GOOS=linux $(GO) build -buildvcs=auto -trimpath -ldf
 # What is installed; by default it is built first.
 BINARY     ?= bin/release/$(HERE)/dragoman
 
-.PHONY: install package image caddy pgbouncer fail2ban pebble helm FORCE
+.PHONY: install package image caddy pgbouncer fail2ban pebble helm systemd FORCE
 
 # What the tests of samples need: the programs that the samples are for. Debian has no Helm.
 export PATH := $(CURDIR)/bin/helm/bin:$(PATH)
-test test-fast test-flaky test-shaken: caddy pgbouncer fail2ban pebble helm
+test-long: caddy pgbouncer fail2ban pebble helm systemd
 
 caddy:
 	@command -v caddy >/dev/null 2>&1 || $(call install,caddy)
@@ -31,6 +31,9 @@ fail2ban:
 
 pebble:
 	@command -v pebble >/dev/null 2>&1 || $(call install,pebble)
+
+systemd:
+	@command -v systemd-analyze >/dev/null 2>&1 || $(call install,systemd)
 
 helm: # from conda-forge, or else built by Go, which takes some minutes
 	@command -v helm >/dev/null 2>&1 || \

@@ -15,14 +15,14 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
+	"dragoman/bridge/bridgetest/leaks"
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
 	"dragoman/dialects"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaks.Main(m) }
 
 const (
 	full = "a-key-that-may-do-everything"
@@ -68,7 +68,7 @@ func start(t *testing.T, change func(*Config)) *node {
 	n.Server = httptest.NewServer(mux)
 	t.Cleanup(func() {
 		n.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
 		defer cancel()
 		if err := n.rooms.Close(ctx); err != nil {
 			t.Error(err)
@@ -193,7 +193,7 @@ func next[E bridge.Event](t *testing.T, s *bridge.Session) E {
 		}
 		select {
 		case <-s.Ready():
-		case <-time.After(5 * time.Second):
+		case <-time.After(bridgetest.Timeout):
 			t.Fatalf("no %T came", *new(E))
 		}
 	}
@@ -357,7 +357,7 @@ func TestHealth(t *testing.T) {
 	if left := n.rooms.Stats(); left.Participants != 0 || left.Sessions != 0 {
 		t.Errorf("the heartbeat leaves something: %+v", left)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	if err := n.rooms.Close(ctx); err != nil {
 		t.Fatal(err)
@@ -414,7 +414,7 @@ func TestEventsTellWhatHappens(t *testing.T) {
 	n := start(t, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"demo"}`, nil)
 	bob := n.join("demo", "Bob")
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	r := n.listen(ctx, "")
 	if e := r.until("room"); e.Room != "demo" || len(e.Is.Participants) != 1 {
@@ -459,7 +459,7 @@ func TestEventsOfOneRoomAndNoWords(t *testing.T) {
 	n := start(t, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"demo"}`, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"other"}`, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	r := n.listen(ctx, "?room=demo")
 	bob, eve := n.join("demo", "Bob"), n.join("other", "Eve")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 )
 
 // federation is one that does as it is told.
@@ -164,7 +165,7 @@ func TestHome(t *testing.T) {
 func TestEventsOfPeerings(t *testing.T) {
 	n, f := federated(t)
 	n.want(204, "POST", "/api/v1/rooms/demo/peerings", `{"server":"main"}`, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	r, other := n.listen(ctx, ""), n.listen(ctx, "?room=elsewhere")
 	var told []string

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package asn_test
 
 import (
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	opengate "dragoman/bridge/gate"
 	"dragoman/bridge/store"
 	"dragoman/dialects"
@@ -47,7 +50,7 @@ func (s *realSide) Close() { _ = s.Peer.Close() }
 
 // TestRealMedia: a camera, a screen and a pause with the real engine behind.
 func TestRealMedia(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	set := media.Default()
 	set.UDP, set.TCP = "127.0.0.1:0", ""

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package browser
 
 import (
@@ -9,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"dragoman/bridge/bridgetest"
 )
 
 // A machine without a browser is told what it lacks, and the test fails.
@@ -32,7 +36,7 @@ func TestBrowser(t *testing.T) {
 		</script>`))
 	}))
 	defer page.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	b := chromium.tab(t, "b")
 	if err := b.Open(ctx, page.URL); err != nil {

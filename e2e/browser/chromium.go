@@ -14,8 +14,6 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
-
-	"dragoman/bridge/bridgetest/pace"
 )
 
 // Chromium starts a Chromium, which has to be closed.
@@ -83,7 +81,7 @@ func flags() []chromedp.ExecAllocatorOption {
 		"disable-dev-shm-usage":               true,
 		"disable-background-timer-throttling": true,
 		"disable-renderer-backgrounding":      true,
-		"use-fake-device-for-media-stream":    fmt.Sprintf("fps=%d,device-count=%d", fps(), slices.Max(cameras)+1),
+		"use-fake-device-for-media-stream":    fmt.Sprintf("fps=%d,device-count=%d", fps, slices.Max(cameras)+1),
 		"use-fake-ui-for-media-stream":        true,
 		"auto-select-desktop-capture-source":  "Entire screen",
 		"autoplay-policy":                     "no-user-gesture-required",
@@ -100,9 +98,8 @@ func flags() []chromedp.ExecAllocatorOption {
 	return options
 }
 
-// fps are the pictures a second of the fake camera: tests wait for a number of them, and each
-// takes time.
-func fps() int { return max(10, pace.Thin(15)) }
+// fps is the frame rate of the fake camera.
+const fps = 15
 
 // cameras are the numbers of the fake ones that tabs take in turn. A camera has four buffers: when
 // as many busy pages each keep another one, it stops for good. Chromium has ten at most, of which

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package browser
 
 import (
@@ -14,6 +16,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	dialect "dragoman/dialects"
 	"dragoman/dialects/admin"
 )
@@ -76,7 +79,7 @@ func TestDashboardOfAFederation(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := httptest.NewServer(mux)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer func() {
 		cancel()
 		page.CloseClientConnections()

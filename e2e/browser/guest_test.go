@@ -1,3 +1,5 @@
+//go:build (smoke || long) && !race
+
 package browser
 
 import (
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/node"
 )
 
@@ -126,7 +129,7 @@ func openIn(t *testing.T, in *shared, n *node.Node, name, dialect string, q url.
 // follow opens the lobby by a link.
 func follow(t *testing.T, in *shared, link, name, dialect string) *guest {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	b := in.tab(t, name+"-"+dialect)
 	g := &guest{T: t, Tab: b, name: name, dialect: dialect}
@@ -165,7 +168,7 @@ func pictures() bool { return os.Getenv("DRAGOMAN_E2E_PICTURES") != "" }
 
 // save keeps a picture of the page and what it said.
 func (g *guest) save(when string) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
 	defer cancel()
 	dir := filepath.Join(os.TempDir(), "dragoman-e2e", g.Name())
 	_, err := Eval[string](ctx, g.Tab, `document.body.style.display = ""`)
@@ -210,7 +213,7 @@ func pause(took time.Duration) <-chan time.Time { return time.After(max(200*time
 
 func (g *guest) wait(what string, met func(s stats) error) (stats, error) {
 	g.Helper()
-	ctx, cancel := context.WithTimeout(g.Context(), patience)
+	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
 	defer cancel()
 	err := errors.New("the page does not answer")
 	begin := time.Now()
@@ -238,7 +241,7 @@ func (g *guest) wait(what string, met func(s stats) error) (stats, error) {
 
 func (g *guest) run(expression string) {
 	g.Helper()
-	ctx, cancel := context.WithTimeout(g.Context(), patience)
+	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
 	defer cancel()
 	if _, err := Eval[any](ctx, g.Tab, "(async () => { await ("+expression+"); return true })()"); err != nil {
 		g.Fatalf("%s (%s) %s: %v", g.name, g.dialect, expression, err)
@@ -342,4 +345,56 @@ func (g *guest) misses(other *guest) {
 		}
 		return nil
 	})
+}
+
+// goOn returns what is so when more pictures and sound come of all others.
+func goOn(g *guest, all []*guest) func(s stats) error {
+	var each []func(s stats) error
+	for _, o := range all {
+		if o != g {
+			each = append(each, goesOn(o.name))
+		}
+	}
+	return func(s stats) error {
+		var errs []error
+		for _, met := range each {
+			errs = append(errs, met(s))
+		}
+		return errors.Join(errs...)
+	}
+}
+
+// eval evaluates an expression that has to have a value.
+func eval[T any](g *guest, expression string) T {
+	g.Helper()
+	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
+	defer cancel()
+	v, err := Eval[T](ctx, g.Tab, expression)
+	if err != nil {
+		g.Fatalf("%s (%s) %s: %v", g.name, g.dialect, expression, err)
+	}
+	return v
+}
+
+// goesOn returns what is so when more pictures of somebody come, and sound with them. They may have a
+// new seat while the old one is still there.
+func goesOn(name string) func(s stats) error {
+	last, more, heard := map[string]person{}, 0, false
+	return func(s stats) error {
+		for _, p := range s.Participants {
+			if p.Name != name {
+				continue
+			}
+			if before, known := last[p.ID]; known && p.Frames > before.Frames {
+				more += p.Frames - before.Frames
+				// The first two may have been on their way, with their sound.
+				heard = heard || more > 2 && p.AudioEnergy > before.AudioEnergy+1e-4
+			}
+			last[p.ID] = p
+		}
+		if more < 5 || !heard {
+			return fmt.Errorf("%s: %d more frames, with sound: %t", name, more, heard)
+		}
+		return nil
+	}
 }

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package browser
 
 import (
@@ -15,6 +17,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"dragoman/bridge/bridgetest"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/node"
@@ -136,7 +139,7 @@ func (l *lab) note(name string, figure float64) {
 
 // join opens a tab, and calls a method of livekit/lab.js there.
 func (l *lab) join(room, method string, argument any) *Tab {
-	ctx, cancel := context.WithTimeout(l.Context(), patience)
+	ctx, cancel := context.WithTimeout(l.Context(), bridgetest.Timeout)
 	defer cancel()
 	name := fmt.Sprint(method, len(l.tabs))
 	tab, err := l.browser.Tab(ctx, name)

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package browser
 
 import (
@@ -9,6 +11,7 @@ import (
 
 	"github.com/livekit/protocol/livekit"
 
+	"dragoman/bridge/bridgetest"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/e2e/node"
@@ -22,7 +25,7 @@ func door(addr string) lkguest.Door {
 }
 
 func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package browser
 
 import (
@@ -7,22 +9,15 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge/bridgetest/pace"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/e2e/node"
 	"dragoman/media/mediatest"
 )
 
 // TestLiveKitMatrix: LiveKit's four clients and one of each other dialect see, hear and read each
-// other, all in one room at the same time. Ten who decode each other take more than a core: on a
-// machine that has no more, those of the other dialects come two at a time.
+// other, all in one room at the same time. Ten participants need more than one core.
 func TestLiveKitMatrix(t *testing.T) {
 	n := node.Start(t, node.Options{})
-	atOnce := len(dialects)
-	if spare := pace.Spare(); spare < 1.25 {
-		atOnce = 2
-		t.Logf("%.1f cores are free: %d dialects at a time", spare, atOnce)
-	}
 	d := door(n.Ports().HTTP)
 	var pages []*guest
 	for _, dialect := range slices.Sorted(maps.Keys(dialects)) {
@@ -31,14 +26,7 @@ func TestLiveKitMatrix(t *testing.T) {
 	theirs := official(t, d, map[string]int{"Chromium": 160, "Firefox": 160, "Node": 160})
 	picture, sound := theirs[0].samples(160)
 	goSDK := dial(t, d, "Go", lkguest.JoinOptions{Picture: picture, Sound: sound, Media: mediatest.Config{FPS: 5}}, lkguest.Microphone, lkguest.Camera)
-	var before []*guest
-	for ours := range slices.Chunk(pages, atOnce) {
-		for _, g := range before {
-			g.leaves()
-		}
-		matrix(t, ours, theirs, goSDK)
-		before = ours
-	}
+	matrix(t, pages, theirs, goSDK)
 }
 
 // matrix lets pages of the lobby join, and all see, hear and read all.

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package browser
 
 import (
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
@@ -58,7 +61,7 @@ func serve(t testing.TB) string {
 	t.Helper()
 	const client = "livekit/node_modules/livekit-client/dist/livekit-client.umd.js"
 	if _, err := os.Stat(client); err != nil {
-		t.Fatalf("LiveKit's client is missing: npm ci --ignore-scripts in e2e/browser/livekit; \"make test\" does (%v)", err)
+		t.Fatalf("LiveKit's client is missing: npm ci --ignore-scripts in e2e/browser/livekit; \"make test-long\" does (%v)", err)
 	}
 	mux := http.NewServeMux()
 	for _, name := range []string{"livekit/index.html", "livekit/page.js", client} {
@@ -78,7 +81,7 @@ func come(t *testing.T, root, name string) foreigner {
 
 func comeIn(t *testing.T, in *shared, root, name string) foreigner {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	b := in.tab(t, name+"-livekit")
 	f := foreigner{&guest{T: t, Tab: b, name: name, dialect: "livekit"}}
@@ -99,7 +102,7 @@ func comeIn(t *testing.T, in *shared, root, name string) foreigner {
 // till waits until what the page tells satisfies met.
 func (f foreigner) till(what string, met func(p report) error) {
 	f.Helper()
-	ctx, cancel := context.WithTimeout(f.Context(), patience)
+	ctx, cancel := context.WithTimeout(f.Context(), bridgetest.Timeout)
 	defer cancel()
 	begin := time.Now()
 	var last error // before the time was up
@@ -184,7 +187,7 @@ func (f foreigner) enters(lk lkguest.Door, room string) *livekittest.Client {
 	}
 	f.run(fmt.Sprintf("window.client.join(%q, %q)", lk.URL, token))
 	picture, sound := f.samples(640)
-	ctx, cancel := context.WithTimeout(f.Context(), patience)
+	ctx, cancel := context.WithTimeout(f.Context(), bridgetest.Timeout)
 	defer cancel()
 	luc, err := lk.Dial(ctx, room, "luc", livekittest.JoinOptions{Name: "Luc", Picture: picture, Sound: sound, Media: mediatest.Config{FPS: 15}})
 	if err != nil {
@@ -202,7 +205,7 @@ func (f foreigner) enters(lk lkguest.Door, room string) *livekittest.Client {
 func TestLiveKitAlone(t *testing.T) {
 	t.Parallel()
 	quiet.SDK()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	lk, lara := livekittest.Start(t, livekittest.Options{}), come(t, serve(t), "Lara")
 	luc := lara.enters(lk.Door(), "r")
@@ -299,7 +302,7 @@ func (m *mixed) second() *guest { return &guest{T: m.T, name: "Luc", dialect: "l
 // do waits for something that the one by the SDK gets of everybody who is named.
 func (m *mixed) do(what string, of []*guest, f func(ctx context.Context, identity, name string) error) {
 	m.Helper()
-	ctx, cancel := context.WithTimeout(m.Context(), patience)
+	ctx, cancel := context.WithTimeout(m.Context(), bridgetest.Timeout)
 	defer cancel()
 	for _, o := range of {
 		id, err := m.luc.WaitNamed(ctx, o.name)
@@ -451,7 +454,7 @@ func (m *mixed) leave() {
 		}
 		return nil
 	})
-	ctx, cancel := context.WithTimeout(m.Context(), patience)
+	ctx, cancel := context.WithTimeout(m.Context(), bridgetest.Timeout)
 	defer cancel()
 	if err := m.luc.WaitTold(ctx, livekittest.Told{What: livekittest.Left, Name: out.name}); err != nil {
 		m.Fatal(err)

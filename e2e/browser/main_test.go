@@ -1,24 +1,23 @@
+//go:build (smoke || long) && !race
+
 package browser
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"runtime"
-	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 )
-
-// patience is how long a test waits for what should come, before it fails. Browsers have
-// much to do until a meeting runs: they start, and encode and decode for everybody in it.
-var patience = 2 * pace.Patience() //nolint:gochecknoglobals // measured once
 
 // beside is how many tests run at the same time. They mostly wait for pictures, but each
 // tab takes a quarter of a core while it sends and receives: those with more than three
@@ -33,14 +32,11 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	if err := flag.Set("test.parallel", strconv.Itoa(beside())); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	flag.Parse() // which may say something else
-	if err := equalShares(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+	bridgetest.SetParallel(beside())
+	if flag.Lookup("test.bench").Value.String() == "" { // benchmarks count gaps in audio
+		if err := shareCPU(); err != nil {
+			fmt.Fprintln(os.Stderr, "large meetings may overload this machine; run them with CGO_ENABLED=0, as make does:", err)
+		}
 	}
 	code := m.Run()
 	for _, b := range []*shared{&chromium, &firefox} {
@@ -55,24 +51,20 @@ func TestMain(m *testing.M) {
 // their threads at once. In a virtual machine that saves a third of what a meeting costs.
 const slack = 10 * time.Millisecond
 
-// equalShares starts this process anew with slack, and without root's right to raise priorities.
-// Chromium and Node use that for their sound and their network: a full meeting then leaves Firefox
-// and the server so little time that connections fail. Benchmarks stay as they are: they count gaps
-// in sound.
-func equalShares() error {
-	const again = "DRAGOMAN_E2E_AGAIN"
-	if os.Getenv(again) != "" || flag.Lookup("test.bench").Value.String() != "" {
+// shareCPU sets the timer slack, and drops root's capability to raise priorities. Chromium and Node
+// use that capability for their audio and network threads, which in a large meeting starves Firefox
+// and the server. Both are attributes of a thread, and child processes inherit them.
+func shareCPU() error {
+	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(slack), 0); errno != 0 {
+		return fmt.Errorf("set the timer slack: %w", errno)
+	}
+	if os.Geteuid() != 0 {
 		return nil
 	}
-	runtime.LockOSThread() // both are a thread's, and a new program gets those of its caller
-	defer runtime.UnlockOSThread()
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0)  // without it, tests only take longer
-	_ = unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0, 0, 0) // only root can, and has to
-	self, err := os.Executable()
-	if err != nil {
-		return err
+	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0); errno != 0 {
+		return fmt.Errorf("drop CAP_SYS_NICE: %w", errno)
 	}
-	return unix.Exec(self, os.Args, append(os.Environ(), again+"=1"))
+	return nil
 }
 
 // shared is a browser in which tests open their tabs. The first one starts it.
@@ -95,7 +87,7 @@ func (s *shared) tab(t *testing.T, name string) *Tab {
 	if s.err != nil {
 		t.Fatal(s.err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	tab, err := s.browser.Tab(ctx, name)
 	if err != nil {
@@ -103,4 +95,11 @@ func (s *shared) tab(t *testing.T, name string) *Tab {
 	}
 	t.Cleanup(tab.Close)
 	return tab
+}
+
+func check(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
 }

@@ -1,8 +1,9 @@
+//go:build long && !race
+
 package browser
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -107,43 +108,3 @@ const humming = `(() => {
 		return new MediaStream([...out.stream.getTracks(), ...(await get({ video })).getTracks()]);
 	};
 })()`
-
-// goOn returns what is so when more pictures and sound come of all others.
-func goOn(g *guest, all []*guest) func(s stats) error {
-	var each []func(s stats) error
-	for _, o := range all {
-		if o != g {
-			each = append(each, goesOn(o.name))
-		}
-	}
-	return func(s stats) error {
-		var errs []error
-		for _, met := range each {
-			errs = append(errs, met(s))
-		}
-		return errors.Join(errs...)
-	}
-}
-
-// goesOn returns what is so when more pictures of somebody come, and sound with them. They may have a
-// new seat while the old one is still there.
-func goesOn(name string) func(s stats) error {
-	last, more, heard := map[string]person{}, 0, false
-	return func(s stats) error {
-		for _, p := range s.Participants {
-			if p.Name != name {
-				continue
-			}
-			if before, known := last[p.ID]; known && p.Frames > before.Frames {
-				more += p.Frames - before.Frames
-				// The first two may have been on their way, with their sound.
-				heard = heard || more > 2 && p.AudioEnergy > before.AudioEnergy+1e-4
-			}
-			last[p.ID] = p
-		}
-		if more < 5 || !heard {
-			return fmt.Errorf("%s: %d more frames, with sound: %t", name, more, heard)
-		}
-		return nil
-	}
-}

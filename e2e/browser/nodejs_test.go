@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package browser
 
 import (
@@ -47,11 +49,4 @@ func (n *nodeJS) eval(ctx context.Context, expression string) ([]byte, error) {
 		err = errors.New(result.Error)
 	}
 	return result.Value, err
-}
-
-func check(t testing.TB, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
 }

@@ -1,7 +1,8 @@
+//go:build long && !race
+
 package browser
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -69,18 +70,6 @@ const watching = `window.watching = (track, receiver) => {
 
 // camera is the sender of the camera, in the page of who is watched.
 const camera = `window.lobby.connections().flatMap((c) => c.pc.getSenders()).find((s) => s.track?.kind === "video")`
-
-// eval evaluates an expression that has to have a value.
-func eval[T any](g *guest, expression string) T {
-	g.Helper()
-	ctx, cancel := context.WithTimeout(g.Context(), patience)
-	defer cancel()
-	v, err := Eval[T](ctx, g.Tab, expression)
-	if err != nil {
-		g.Fatalf("%s (%s) %s: %v", g.name, g.dialect, expression, err)
-	}
-	return v
-}
 
 // layers returns what a browser sends of each layer of its camera, by rid.
 func (g *guest) layers() map[string]sentLayer {

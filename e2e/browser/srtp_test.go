@@ -1,3 +1,5 @@
+//go:build (smoke || long) && !race
+
 package browser
 
 import "slices"

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package browser
 
 import (
@@ -7,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 	"dragoman/e2e/node"
@@ -21,7 +24,7 @@ func TestDashboardShowsTheWire(t *testing.T) {
 		c.Recording.Dir, c.Rooms = dir, []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "s3same"}}}
 	}})
 	b := chromium.tab(t, "dashboard")
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*bridgetest.Timeout)
 	defer cancel()
 	must := func(err error) {
 		t.Helper()

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package cluster
 
 import (
@@ -5,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/dialects/asn/client"
 	"dragoman/e2e/driver"
 )
@@ -18,7 +21,7 @@ func TestComeBackElsewhere(t *testing.T) {
 	at := func(n *node) client.Config { return client.Config{URL: "ws://" + n.ports.HTTP + "/asn/ws"} }
 	var ann *client.Client
 	join := func(n *node, ticket client.Ticket) (err error) {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 		defer cancel()
 		if ann, err = client.Join(ctx, at(n), ticket); err == nil {
 			t.Cleanup(ann.Kill)
@@ -28,7 +31,7 @@ func TestComeBackElsewhere(t *testing.T) {
 	if err := join(c.nodes[0], client.Ticket{Conference: "meeting", Name: "Ann"}); err != nil {
 		t.Fatal(err)
 	}
-	c.attend(patience, "meeting", "Ann", "Ben")
+	c.attend(bridgetest.Timeout, "meeting", "Ann", "Ben")
 	id := c.nodes[2].id("meeting", "Ann")
 	session, err := ann.Session(t.Context())
 	if err != nil {
@@ -43,7 +46,7 @@ func TestComeBackElsewhere(t *testing.T) {
 		if err != nil || self == nil || self.PartyID != id {
 			t.Fatalf("came back to %s as %+v, %v; was %s", n.name, self, err, id)
 		}
-		c.attend(patience, "meeting", "Ann", "Ben")
+		c.attend(bridgetest.Timeout, "meeting", "Ann", "Ben")
 	}
 	c.see([]*person{ben}, driver.Sight{What: driver.Came, Who: "Ann"})
 	c.times([]*person{ben}, driver.Sight{What: driver.Came, Who: "Ann"}, 1)
@@ -58,5 +61,5 @@ func TestComeBackElsewhere(t *testing.T) {
 	if err := join(c.nodes[2], client.Ticket{Conference: "meeting", Name: "Ann"}); err != nil {
 		t.Fatal(err)
 	}
-	c.attend(patience, "meeting", "Ann", "Ben")
+	c.attend(bridgetest.Timeout, "meeting", "Ann", "Ben")
 }

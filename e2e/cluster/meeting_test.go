@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package cluster
 
 import (
@@ -11,7 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
 )
 
@@ -20,7 +22,7 @@ import (
 func TestMeeting(t *testing.T) {
 	c := three(t)
 	people := c.spread("meeting")
-	c.attend(patience, "meeting", names(people)...)
+	c.attend(bridgetest.Timeout, "meeting", names(people)...)
 	for _, p := range people {
 		c.see(people, driver.Sight{What: driver.Came, Who: p.Name})
 	}
@@ -45,7 +47,7 @@ func TestMeeting(t *testing.T) {
 	c.do("leave", gone.Leave)
 	people = people[1:]
 	c.see(people, driver.Sight{What: driver.Left, Who: gone.Name})
-	c.attend(patience, "meeting", names(people)...)
+	c.attend(bridgetest.Timeout, "meeting", names(people)...)
 	c.times(people, driver.Sight{What: driver.Left, Who: out.Name}, 1)
 	c.times(people, driver.Sight{What: driver.Left, Who: gone.Name}, 1)
 	c.times(people, driver.Sight{What: driver.Left, Who: people[0].Name}, 0)
@@ -58,7 +60,7 @@ func (c *town) locked(people []*person) {
 	for i, p := range people {
 		n := c.nodes[(i+1)%len(c.nodes)]
 		x := p.d.New(driver.Options{Addr: n.ports.HTTP, Path: "/" + p.d.Name, Name: "Late"})
-		ctx, cancel := context.WithTimeout(c.Context(), patience)
+		ctx, cancel := context.WithTimeout(c.Context(), bridgetest.Timeout)
 		err := x.Join(ctx, "meeting", bridge.NoRole)
 		if err == nil && p.d.JoinsByMedia {
 			err = x.Publish(ctx, bridge.Camera)
@@ -80,7 +82,7 @@ func (c *town) nine(room string) (people []*person) {
 		d := all[i%len(all)]
 		people = append(people, c.enter(c.nodes[i/3], d, room, fmt.Sprintf("P%d %s", i, d.Name)))
 	}
-	c.attend(patience, room, names(people)...)
+	c.attend(bridgetest.Timeout, room, names(people)...)
 	return people
 }
 
@@ -106,7 +108,7 @@ func TestOwnerDies(t *testing.T) {
 	people = slices.DeleteFunc(slices.Clone(people), func(p *person) bool { return p.at == owner })
 	longest := c.flow(people)
 	owner.signal(syscall.SIGKILL)
-	took := c.attend(pace.Stretch(10*time.Second), "meeting", names(people)...)
+	took := c.attend(10*time.Second, "meeting", names(people)...)
 	t.Logf("the room is back after %s", took.Round(time.Millisecond))
 	gap := longest()
 	t.Logf("nobody has missed anybody's picture for longer than %s", gap.Round(time.Millisecond))
@@ -136,7 +138,7 @@ func TestOwnerDies(t *testing.T) {
 	}
 	late := c.enter(people[0].at, dialect(t, "ahoy"), "meeting", "Late")
 	c.see(people, driver.Sight{What: driver.Came, Who: "Late"})
-	c.attend(patience, "meeting", append(names(people), late.Name)...)
+	c.attend(bridgetest.Timeout, "meeting", append(names(people), late.Name)...)
 }
 
 // TestRollingDrain: all nodes are told to go and started anew, one after another. Each
@@ -144,7 +146,7 @@ func TestOwnerDies(t *testing.T) {
 func TestRollingDrain(t *testing.T) {
 	c := three(t)
 	people := c.spread("meeting")
-	c.attend(patience, "meeting", names(people)...)
+	c.attend(bridgetest.Timeout, "meeting", names(people)...)
 	for i, n := range c.nodes {
 		n.signal(syscall.SIGTERM)
 		next := c.nodes[(i+1)%len(c.nodes)]
@@ -157,7 +159,7 @@ func TestRollingDrain(t *testing.T) {
 				people[j] = c.enter(next, p.d, "meeting", fmt.Sprint("Of ", p.Dialect, " again ", i))
 			}
 		}
-		c.within(patience, n.name+" ends", func() bool {
+		c.within(bridgetest.Timeout, n.name+" ends", func() bool {
 			select {
 			case <-n.over:
 				return true
@@ -168,7 +170,7 @@ func TestRollingDrain(t *testing.T) {
 		if code := n.cmd.ProcessState.ExitCode(); code != 0 {
 			t.Errorf("%s ends with %d", n.name, code)
 		}
-		c.attend(patience, "meeting", names(people)...)
+		c.attend(bridgetest.Timeout, "meeting", names(people)...)
 		for _, p := range people { // who stayed has seen nobody go who is here
 			c.times(people, driver.Sight{What: driver.Left, Who: p.Name}, 0)
 		}
@@ -193,8 +195,8 @@ func TestSecondSignal(t *testing.T) {
 	b.signal(syscall.SIGTERM)
 	c.until("it drains", func() bool { return c.owner("meeting") == a && len(a.list()) == 2 && a.list()[1].State == "draining" })
 	b.signal(syscall.SIGTERM)
-	took := c.within(pace.Stretch(10*time.Second), "it ends", func() bool { return len(c.live()) == 1 })
+	took := c.within(10*time.Second, "it ends", func() bool { return len(c.live()) == 1 })
 	t.Logf("ended after %s", took.Round(time.Millisecond))
 	c.see([]*person{ann}, driver.Sight{What: driver.Left, Who: "Ben"})
-	c.attend(patience, "meeting", "Ann")
+	c.attend(bridgetest.Timeout, "meeting", "Ann")
 }

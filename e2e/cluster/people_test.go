@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package cluster
 
 import (
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
 )
 
@@ -56,7 +59,7 @@ func names(people []*person) (all []string) {
 
 func (c *town) do(what string, f func(ctx context.Context) error) {
 	c.Helper()
-	ctx, cancel := context.WithTimeout(c.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.Context(), bridgetest.Timeout)
 	defer cancel()
 	if err := f(ctx); err != nil {
 		c.Fatalf("%s: %v", what, err)
@@ -97,7 +100,7 @@ func (c *town) look(people []*person) {
 	for _, p := range people {
 		all = append(all, p.Member)
 	}
-	ctx, cancel := context.WithTimeout(c.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.Context(), bridgetest.Timeout)
 	defer cancel()
 	matrix := driver.Look(ctx, all, all)
 	c.Logf("\n%s", matrix)

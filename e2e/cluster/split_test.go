@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package cluster
 
 import (
@@ -7,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
 	inprocess "dragoman/e2e/node"
 )
@@ -110,7 +113,7 @@ func TestSplit(t *testing.T) {
 	people := c.nine("meeting")
 	left, right := people[:6], people[6:]
 	w.cut(2, true)
-	c.within(patience, "both sides have the room for themselves", func() bool {
+	c.within(bridgetest.Timeout, "both sides have the room for themselves", func() bool {
 		return len(c.nodes[0].people("meeting")) == 6 && len(c.nodes[1].people("meeting")) == 6 && len(c.nodes[2].people("meeting")) == 3
 	})
 	for _, side := range [][]*person{left, right} {

@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package cluster
 
 import (
@@ -17,14 +19,11 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/store/pgtest"
 	"dragoman/dialects/admin"
 	inprocess "dragoman/e2e/node"
 )
-
-// patience is for what happens at once: it ends tests that fail.
-var patience = pace.Patience()
 
 // world is what all tests of this package share.
 var world struct { //nolint:gochecknoglobals // made once by TestMain
@@ -199,7 +198,7 @@ func (n *node) signal(s syscall.Signal) {
 // until waits for something that happens soon.
 func (c *town) until(what string, ok func() bool) {
 	c.Helper()
-	c.within(patience, what, ok)
+	c.within(bridgetest.Timeout, what, ok)
 }
 
 // within waits for something, and returns how long it took.

@@ -1,3 +1,5 @@
+//go:build long
+
 package livekit
 
 import (
@@ -8,7 +10,7 @@ import (
 	protocol "github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/guest"
 	"dragoman/config"
@@ -57,7 +59,7 @@ func TestTwoDragomans(t *testing.T) {
 	s.look(all, all)
 	for c, name := range map[*guest.Client]string{w.Client(): "Emma", e.Client(): "Walt"} {
 		for _, q := range []protocol.VideoQuality{protocol.VideoQuality_LOW, protocol.VideoQuality_HIGH} {
-			s.within(pace.Patience(), q.String()+" of "+name, func(ctx context.Context) error {
+			s.within(bridgetest.Timeout, q.String()+" of "+name, func(ctx context.Context) error {
 				id := c.Named(name)[0]
 				return errors.Join(c.SetQuality(id, guest.Camera, q), c.WaitLayer(ctx, id, guest.Camera, uint8(q)))
 			})
@@ -79,7 +81,7 @@ func TestTwoDragomans(t *testing.T) {
 	}
 	s.do("mute Walt", func(ctx context.Context) error { return e.MuteOther(ctx, "Walt", true) })
 	s.saw(walt, driver.Sight{What: driver.Muted, Who: "Walt"})
-	s.attend(pace.Patience(), roots, "r", "Anna", "Emma", "Walt")
+	s.attend(bridgetest.Timeout, roots, "r", "Anna", "Emma", "Walt")
 	for _, p := range pairs {
 		s.times(p[1], driver.Sight{What: driver.Came, Who: p[0].Name}, 1)
 		s.times(p[1], driver.Sight{What: driver.Said, Text: "to all"}, 1)
@@ -89,7 +91,7 @@ func TestTwoDragomans(t *testing.T) {
 	s.saw(anna, driver.Sight{What: driver.ThrownOut})
 	s.do("remove Emma", func(ctx context.Context) error { return walt.Kick(ctx, "Emma") })
 	s.saw(emma, driver.Sight{What: driver.ThrownOut})
-	s.attend(pace.Patience(), roots[:1], "r", "Walt")
+	s.attend(bridgetest.Timeout, roots[:1], "r", "Walt")
 }
 
 // TestOneHop: in a chain of three, the middle one passes nobody on in either direction. So
@@ -107,8 +109,8 @@ func TestOneHop(t *testing.T) {
 	}
 	join(west, "Walt")
 	join(east, "Emma")
-	s.attend(pace.Patience(), []string{middle.Admin()}, "r", "Emma", "Walt")
+	s.attend(bridgetest.Timeout, []string{middle.Admin()}, "r", "Emma", "Walt")
 	join(middle, "Mia") // where she has arrived, those before her would have
-	s.attend(pace.Patience(), []string{west.Admin()}, "r", "Mia", "Walt")
-	s.attend(pace.Patience(), []string{east.Admin()}, "r", "Emma", "Mia")
+	s.attend(bridgetest.Timeout, []string{west.Admin()}, "r", "Mia", "Walt")
+	s.attend(bridgetest.Timeout, []string{east.Admin()}, "r", "Emma", "Mia")
 }

@@ -1,15 +1,17 @@
+//go:build long
+
 package livekit
 
 import (
-	"flag"
 	"os"
 	"testing"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/quiet"
 )
 
 func TestMain(m *testing.M) {
 	quiet.SDK()
-	_ = flag.Set("test.parallel", "3") // they mostly wait; the command line may say something else
+	bridgetest.SetParallel(3)
 	os.Exit(m.Run())
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package livekit
 
 import (
@@ -8,7 +10,6 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/norace"
 
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/demo"
@@ -17,14 +18,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// TestMeeting: one client of each dialect here, two at a LiveKit server. All hear, see
-// and read all, see screens, and see each other mute, and leave. No other test runs beside
-// it: the gate would take the time in which its process is built for time to spare.
-func TestMeeting(t *testing.T) {
-	norace.Run(t, func(t *testing.T) { meet(t, driver.Dialects()) })
-}
-
-// TestSmallMeeting is the same with as many as the race detector leaves time for on a busy machine.
+// TestSmallMeeting takes the paths of TestMeeting with few enough participants for the race detector.
 func TestSmallMeeting(t *testing.T) {
 	t.Parallel()
 	meet(t, driver.Dialects()[:2])

@@ -1,3 +1,5 @@
+//go:build long
+
 package livekit
 
 import (
@@ -8,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
@@ -35,26 +37,26 @@ func TestThreeNodes(t *testing.T) {
 	names := []string{"P0", "P1", "P2", "P3", "P4", "Lara"}
 	all := append(slices.Clone(people), lara)
 	c.look(all, all)
-	c.attend(patience, []string{c.nodes[0].root(), c.nodes[1].root(), c.nodes[2].root()}, "r", names...)
+	c.attend(bridgetest.Timeout, []string{c.nodes[0].root(), c.nodes[1].root(), c.nodes[2].root()}, "r", names...)
 	c.alone(lk, "r", names...)
 
 	for _, p := range people {
 		c.choose(p, "Lara", -1)
 	}
 	for _, n := range c.nodes {
-		c.below(pace.Stretch(15*time.Second), "no picture comes to "+n.name, atMost, c.bytes(n.root(), "r", "lk", false))
+		c.below(15*time.Second, "no picture comes to "+n.name, atMost, c.bytes(n.root(), "r", "lk", false))
 	}
-	c.below(pace.Stretch(15*time.Second), "nobody sends the best layer", lowRate/8, func() uint64 { return uint64(inside.SentBytes(livekittest.Camera, "f")) })
+	c.below(15*time.Second, "nobody sends the best layer", lowRate/8, func() uint64 { return uint64(inside.SentBytes(livekittest.Camera, "f")) })
 	for i, p := range people[1:4] {
 		c.layer(p, "Lara", 2)
-		c.between(patience, fmt.Sprint("the best layer comes once for ", i+1), atMost, highRate/8*3/2, c.bytes(c.nodes[1].root(), "r", "lk", false))
+		c.between(bridgetest.Timeout, fmt.Sprint("the best layer comes once for ", i+1), atMost, highRate/8*3/2, c.bytes(c.nodes[1].root(), "r", "lk", false))
 	}
 	c.layer(people[2], "Lara", 0)
 	for _, tt := range []struct {
 		node, most int // streams: the sound, and a layer
 	}{{0, 1}, {1, 3}, {2, 1}} {
 		n := c.nodes[tt.node]
-		c.until(patience, "streams of "+n.name, func() error {
+		c.until(bridgetest.Timeout, "streams of "+n.name, func() error {
 			p, err := c.show(n.root(), "r", "lk")
 			if err == nil && p.Views > tt.most {
 				err = fmt.Errorf("%s takes %d streams, want at most %d", n.name, p.Views, tt.most)
@@ -62,7 +64,7 @@ func TestThreeNodes(t *testing.T) {
 			return err
 		})
 	}
-	c.below(pace.Stretch(15*time.Second), "no picture comes where nobody watches", atMost, c.bytes(c.nodes[0].root(), "r", "lk", false))
+	c.below(15*time.Second, "no picture comes where nobody watches", atMost, c.bytes(c.nodes[0].root(), "r", "lk", false))
 	c.dies(lk, all, at)
 }
 
@@ -83,7 +85,7 @@ func (c *town) dies(lk *livekittest.Server, all []driver.Member, at map[string]*
 		}
 	}
 	owner.kill()
-	took := c.attend(pace.Stretch(20*time.Second), roots, "r", names...)
+	took := c.attend(20*time.Second, roots, "r", names...)
 	c.Logf("%s is gone: the room is complete after %s", owner.name, took.Round(10*time.Millisecond))
 	c.alone(lk, "r", names...)
 	for _, m := range left {
@@ -105,7 +107,7 @@ func (c *town) dies(lk *livekittest.Server, all []driver.Member, at map[string]*
 		c.saw(m, driver.Sight{What: driver.Said, Who: "Luc", Text: "who is there?"})
 	}
 	c.settle()
-	c.attend(patience, roots, "r", append(names, "Luc")...)
+	c.attend(bridgetest.Timeout, roots, "r", append(names, "Luc")...)
 	for _, m := range left {
 		c.times(m, driver.Sight{What: driver.Said, Who: "Luc"}, 1)
 	}
@@ -138,7 +140,7 @@ func TestTwoClusters(t *testing.T) {
 		}
 	}
 	s.settle()
-	s.attend(patience, []string{nodes[0].Admin(), nodes[1].Admin()}, "r", "Anna", "Ben", "Lara")
+	s.attend(bridgetest.Timeout, []string{nodes[0].Admin(), nodes[1].Admin()}, "r", "Anna", "Ben", "Lara")
 	s.alone(lk, "r", "Anna", "Ben", "Lara")
 	for _, m := range all {
 		for _, of := range all {
@@ -169,8 +171,8 @@ func TestTwoRooms(t *testing.T) {
 		s.look([]driver.Member{m, lara}, []driver.Member{m, lara})
 	}
 	s.settle()
-	s.attend(patience, []string{n.Admin()}, "r", "Anna", "Lara")
-	s.attend(patience, []string{n.Admin()}, "q", "Ben", "Lara")
+	s.attend(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Lara")
+	s.attend(bridgetest.Timeout, []string{n.Admin()}, "q", "Ben", "Lara")
 	s.alone(lk, "stage", "Anna", "Ben", "Lara")
 	s.do("leave", func(ctx context.Context) error { return errors.Join(anna.Leave(ctx), lara.Leave(ctx)) })
 	s.saw(ben, driver.Sight{What: driver.Left, Who: "Lara"})

@@ -1,3 +1,5 @@
+//go:build long
+
 package livekit
 
 import (
@@ -10,6 +12,7 @@ import (
 	protocol "github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/dialects/admin"
@@ -53,7 +56,7 @@ func TestThrough(t *testing.T) {
 	s.settle()
 	s.alone(lk, "first", "Lara", "Anna", "Luc")
 	s.alone(lk, "second", "Luc", "Anna", "Lara")
-	s.attend(patience, []string{n.Admin()}, "r", "Anna", "Lara", "Luc")
+	s.attend(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Lara", "Luc")
 	for _, m := range []driver.Member{luc, anna} {
 		s.times(m, driver.Sight{What: driver.Said, Text: "to all"}, 1)
 	}
@@ -135,7 +138,7 @@ func TestModeration(t *testing.T) {
 	s.saw(kim, driver.Sight{What: driver.Left, Who: "Anna"})
 	anna.Close()
 	s.settle()
-	s.attend(patience, []string{n.Admin()}, "r", "Kim", "Lara")
+	s.attend(bridgetest.Timeout, []string{n.Admin()}, "r", "Kim", "Lara")
 	s.alone(lk, "r", "Kim", "Lara")
 }
 
@@ -150,7 +153,7 @@ func (s *stage) act(n *node.Node, what string, in any) {
 // id is the id of somebody in a room r.
 func (s *stage) id(n *node.Node, name string) (id string) {
 	s.Helper()
-	s.until(patience, name+" is there", func() error {
+	s.until(bridgetest.Timeout, name+" is there", func() error {
 		var r admin.Room
 		err := node.Operator(n.Admin()).Do(s.ctx, http.MethodGet, "/api/v1/rooms/r", nil, &r)
 		for _, p := range r.Participants {
@@ -180,7 +183,7 @@ func TestEdges(t *testing.T) {
 	all := []driver.Member{anna, kim, lara, forged, other}
 	s.look(all, all)
 	s.settle()
-	s.attend(patience, roots, "r", "Anna", "Kim", "Lara", "Luc", "Mia")
+	s.attend(bridgetest.Timeout, roots, "r", "Anna", "Kim", "Lara", "Luc", "Mia")
 	s.alone(lk, "r", "Anna", "Kim", "Lara", "Luc", "Mia")
 	for _, root := range roots {
 		var r admin.Room

@@ -1,3 +1,5 @@
+//go:build long
+
 package livekit
 
 import (
@@ -10,7 +12,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
@@ -40,15 +42,15 @@ func TestRestart(t *testing.T) {
 	s.look([]driver.Member{anna}, []driver.Member{anna}) // ours go on
 	s.away(3 * time.Second)
 	lk.Restart()
-	took := s.within(pace.Stretch(10*time.Second), "media both ways", func(ctx context.Context) error {
+	took := s.within(10*time.Second, "media both ways", func(ctx context.Context) error {
 		r := driver.Look(ctx, []driver.Member{lara}, []driver.Member{anna})
 		_, err := anna.Sees(ctx, "Lara", bridge.Camera)
 		return errors.Join(r.Err(), err)
 	})
 	t.Logf("media are back %s after LiveKit", took.Round(10*time.Millisecond))
-	s.attend(patience, []string{n.Admin()}, "r", "Anna", "Kim", "Lara")
+	s.attend(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Kim", "Lara")
 	s.alone(lk, "r", "Lara", "Kim", "Anna")
-	s.until(patience, "Kim is mute at the server", func() error { return mute(s.ctx, lk, "r", "Kim", true) })
+	s.until(bridgetest.Timeout, "Kim is mute at the server", func() error { return mute(s.ctx, lk, "r", "Kim", true) })
 	s.do("silence", func(ctx context.Context) error {
 		return errors.Join(lara.Deaf(ctx, "Kim"), anna.Deaf(ctx, "Lara"))
 	})
@@ -74,15 +76,15 @@ func TestAway(t *testing.T) {
 	if p, err := s.show(n.Admin(), "r", "lk"); err != nil || p.State == "up" {
 		t.Errorf("the peering is %+v, %v", p, err)
 	}
-	s.attend(patience, []string{n.Admin()}, "r", "Anna")
+	s.attend(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna")
 	lara.Close()
 	lk.Restart()
 	luc, _ := s.guest(lk, "r", "Luc", livekittest.JoinOptions{})
-	took := s.within(pace.Stretch(35*time.Second), "both are back", func(ctx context.Context) error {
+	took := s.within(35*time.Second, "both are back", func(ctx context.Context) error {
 		return driver.Look(ctx, []driver.Member{anna, luc}, []driver.Member{anna, luc}).Err()
 	})
 	t.Logf("back after %s", took.Round(100*time.Millisecond))
-	s.attend(patience, []string{n.Admin()}, "r", "Anna", "Luc")
+	s.attend(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Luc")
 	s.alone(lk, "r", "Luc", "Anna")
 }
 
@@ -99,7 +101,7 @@ func (s *stage) away(d time.Duration) {
 // alone waits until exactly these are in a LiveKit room, as the server tells.
 func (s *stage) alone(lk *livekittest.Server, room string, names ...string) {
 	s.Helper()
-	s.until(patience, "everybody is there once", func() error {
+	s.until(bridgetest.Timeout, "everybody is there once", func() error {
 		all, err := lk.API().ListParticipants(s.ctx, &livekit.ListParticipantsRequest{Room: room})
 		if err != nil {
 			return err

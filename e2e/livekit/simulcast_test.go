@@ -1,3 +1,5 @@
+//go:build long
+
 package livekit
 
 import (
@@ -10,7 +12,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
@@ -50,7 +52,7 @@ func TestSimulcastOut(t *testing.T) {
 		t.Errorf("the track is %v", track)
 	}
 	for _, q := range []livekit.VideoQuality{livekit.VideoQuality_LOW, livekit.VideoQuality_MEDIUM, livekit.VideoQuality_HIGH, livekit.VideoQuality_LOW} {
-		took := s.within(pace.Stretch(10*time.Second), fmt.Sprint("switch to ", q), func(ctx context.Context) error {
+		took := s.within(10*time.Second, fmt.Sprint("switch to ", q), func(ctx context.Context) error {
 			return errors.Join(lara.SetQuality(id, livekittest.Camera, q), lara.WaitLayer(ctx, id, livekittest.Camera, uint8(q)))
 		})
 		t.Logf("%v after %s", q, took.Round(time.Millisecond))
@@ -63,7 +65,7 @@ func TestSimulcastOut(t *testing.T) {
 	if f := lara.Received(id, livekittest.Microphone); f.Wrong+f.Lost > 0 || f.Level != 30 {
 		t.Errorf("Lara heard %+v", f)
 	}
-	s.below(pace.Stretch(15*time.Second), "only the lowest layer leaves", atMost, s.bytes(n.Admin(), "r", "lk", true))
+	s.below(15*time.Second, "only the lowest layer leaves", atMost, s.bytes(n.Admin(), "r", "lk", true))
 	s.do("the best again", func(ctx context.Context) error {
 		return errors.Join(lara.SetQuality(id, livekittest.Camera, livekit.VideoQuality_HIGH), lara.WaitLayer(ctx, id, livekittest.Camera, 2))
 	})
@@ -75,7 +77,7 @@ func TestSimulcastOut(t *testing.T) {
 func (s *stage) keyed(c *livekittest.Client, id string) {
 	s.Helper()
 	keys := c.Received(id, livekittest.Camera).KeyFrames
-	s.within(pace.Stretch(5*time.Second), "a key frame that was asked for", func(ctx context.Context) error {
+	s.within(5*time.Second, "a key frame that was asked for", func(ctx context.Context) error {
 		for {
 			if err := c.WritePLI(id, livekittest.Camera); err != nil {
 				return err
@@ -126,24 +128,24 @@ func TestSimulcastIn(t *testing.T) {
 	if _, video, err := kim.Received(s.ctx, "Lara"); err != nil || video.Broken > video.Switches || video.Undecodable+video.Lost > 0 || video.Last.Source != lara.Source() {
 		t.Errorf("Kim received %+v, %v", video, err)
 	}
-	s.below(pace.Stretch(15*time.Second), "only the lowest layer comes", atMost, s.bytes(n.Admin(), "r", "lk", false))
-	s.below(pace.Stretch(15*time.Second), "nobody sends the best layer", lowRate/8, sent("f"))
+	s.below(15*time.Second, "only the lowest layer comes", atMost, s.bytes(n.Admin(), "r", "lk", false))
+	s.below(15*time.Second, "nobody sends the best layer", lowRate/8, sent("f"))
 	s.above("the lowest layer is sent", lowRate/8/2, sent("q"))
 	s.do("no picture", func(ctx context.Context) error { return kim.Driver.(driver.Chooser).Choose(ctx, "Lara", -1) })
-	s.below(pace.Stretch(15*time.Second), "nobody sends any layer", lowRate/8/4, sent("q"))
+	s.below(15*time.Second, "nobody sends any layer", lowRate/8/4, sent("q"))
 	s.do("and again", func(ctx context.Context) error {
 		return errors.Join(kim.Driver.(driver.Chooser).Choose(ctx, "Lara", 2), kim.Hears(ctx, "Lara"))
 	})
 	s.layer(kim, "Lara", 2)
 	s.do("leave", kim.Leave)
 	// A goodbye that crosses a message of the server's counts as a loss: then the seat is kept for a while.
-	s.below(patience, "nothing is sent to a node where nobody is", 1, sent("f"))
+	s.below(bridgetest.Timeout, "nothing is sent to a node where nobody is", 1, sent("f"))
 }
 
 // layer lets somebody ask for a layer, and waits until it comes.
 func (s *stage) layer(m driver.Member, of string, layer int) time.Duration {
 	s.Helper()
-	return s.within(patience, fmt.Sprint("layer ", layer), func(ctx context.Context) error {
+	return s.within(bridgetest.Timeout, fmt.Sprint("layer ", layer), func(ctx context.Context) error {
 		if err := m.Driver.(driver.Chooser).Choose(ctx, of, layer); err != nil {
 			return err
 		}

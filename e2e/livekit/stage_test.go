@@ -1,3 +1,5 @@
+//go:build long
+
 package livekit
 
 import (
@@ -11,7 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
@@ -21,22 +23,15 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// patience is for what happens at once: it ends tests that fail.
-var patience = pace.Patience()
-
 // stage is LiveKit servers, nodes, and who is there.
 type stage struct {
 	*testing.T
 	ctx context.Context
 }
 
-// stages holds back tests for which there is no time yet.
-var stages pace.Gate //nolint:gochecknoglobals // time is the process's
-
 func newStage(t *testing.T) *stage {
 	t.Helper()
-	t.Cleanup(stages.Enter(t.Context()))
-	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*bridgetest.Timeout)
 	t.Cleanup(cancel)
 	return &stage{T: t, ctx: ctx}
 }
@@ -113,7 +108,7 @@ func (s *stage) join(m driver.Member, room string) driver.Member {
 
 func (s *stage) do(what string, f func(ctx context.Context) error) {
 	s.Helper()
-	s.within(patience, what, f)
+	s.within(bridgetest.Timeout, what, f)
 }
 
 // within is do, and says how long it took, which may be so long at most.
@@ -151,7 +146,7 @@ func (s *stage) until(most time.Duration, what string, met func() error) time.Du
 // look waits until all hear and see all.
 func (s *stage) look(listeners, speakers []driver.Member) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	ctx, cancel := context.WithTimeout(s.ctx, bridgetest.Timeout)
 	defer cancel()
 	m := driver.Look(ctx, listeners, speakers)
 	s.Logf("\n%s", m)
@@ -243,7 +238,7 @@ func (s *stage) below(most time.Duration, what string, limit uint64, count func(
 // above waits until a count grows by at least so many bytes per second.
 func (s *stage) above(what string, least uint64, count func() uint64) {
 	s.Helper()
-	s.between(patience, what, least, math.MaxUint64, count)
+	s.between(bridgetest.Timeout, what, least, math.MaxUint64, count)
 }
 
 // between waits for a rate within bounds. Any one second may have a stall in it, or what follows one.

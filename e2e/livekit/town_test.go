@@ -1,3 +1,5 @@
+//go:build long
+
 package livekit
 
 import (
@@ -16,6 +18,7 @@ import (
 	"syscall"
 	"testing"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
@@ -56,7 +59,7 @@ func newTown(t *testing.T, lk *livekittest.Server, size int) *town {
 	for i := range size {
 		c.start(fmt.Sprint("n", i))
 	}
-	c.until(patience, "they are one cluster", func() error {
+	c.until(bridgetest.Timeout, "they are one cluster", func() error {
 		for _, n := range c.nodes {
 			if list := c.list(n); len(list) != size || slices.ContainsFunc(list, func(o admin.Node) bool { return !o.Answers }) {
 				return fmt.Errorf("%s knows %+v", n.name, list)
@@ -107,7 +110,7 @@ func (c *town) start(name string) {
 			c.Logf("the last words of %s:\n%s", name, log.Bytes()[max(0, log.Len()-16<<10):])
 		}
 	})
-	c.until(patience, name+" serves", func() error {
+	c.until(bridgetest.Timeout, name+" serves", func() error {
 		data, err := os.ReadFile(ports)
 		return errors.Join(err, json.Unmarshal(data, &p.ports))
 	})
@@ -130,7 +133,7 @@ func (c *town) list(n *process) []admin.Node {
 // owner is the node on which a room runs, and which has its roster, as one of them says.
 func (c *town) owner(of *process, room string) (at *process) {
 	c.Helper()
-	c.until(patience, "the room has an owner", func() error {
+	c.until(bridgetest.Timeout, "the room has an owner", func() error {
 		for _, one := range c.list(of) {
 			if slices.Contains(one.Rooms, room) {
 				for _, n := range c.nodes {

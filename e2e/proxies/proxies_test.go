@@ -1,3 +1,5 @@
+//go:build long && !race
+
 package proxies
 
 import (
@@ -19,8 +21,8 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/bridge/bridgetest/pace"
 	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
@@ -146,7 +148,7 @@ func TestIdle(t *testing.T) {
 	for _, program := range []string{"nginx", "haproxy"} {
 		t.Run(program, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), idle+pace.Patience())
+			ctx, cancel := context.WithTimeout(t.Context(), idle+bridgetest.Timeout)
 			defer cancel()
 			ws, r, err := websocket.DefaultDialer.DialContext(ctx, "ws://"+front(t, program, silent(t)), nil)
 			if err != nil {

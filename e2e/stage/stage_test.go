@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package stage
 
 import (
@@ -12,6 +14,7 @@ import (
 
 	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/mediatest"
 )
 
@@ -71,6 +74,7 @@ func play(t *testing.T, lines string) error {
 	if err != nil {
 		t.Fatal(err)
 	}
+	transcripttest.SetTimeout(script)
 	s := New(w)
 	defer s.Close()
 	return transcript.Play(t.Context(), script, s)

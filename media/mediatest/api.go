@@ -14,8 +14,13 @@ import (
 	"github.com/pion/sdp/v3"
 	"github.com/pion/transport/v4/stdnet"
 	"github.com/pion/webrtc/v4"
+)
 
-	"dragoman/bridge/bridgetest/pace"
+// A client shares its host with the server and with many other clients, so it tolerates longer
+// gaps in connectivity checks than a browser does.
+const (
+	iceDisconnectedTimeout = 20 * time.Second
+	iceFailedTimeout       = 2 * time.Minute
 )
 
 // fewCodecs returns those of Config.FewCodecs, as Pion has them by default.
@@ -45,7 +50,7 @@ func (c *Client) registerCodecs(m *webrtc.MediaEngine) (err error) {
 func (cfg Config) feedbackGap() time.Duration {
 	const usual = 100 * time.Millisecond
 	if cfg.Sparse {
-		return pace.Stretch(2 * usual)
+		return 2 * usual
 	}
 	return usual
 }
@@ -108,7 +113,7 @@ func (c *Client) api(came *arrivals) (*webrtc.API, error) {
 	s.SetPrflxAcceptanceMinWait(0)
 	s.SetHostAcceptanceMinWait(0)
 	// A check goes out every 200 ms. What is given up is not tried again.
-	s.SetICEMaxBindingRequests(uint16(pace.Patience() / (200 * time.Millisecond)))
-	s.SetICETimeouts(pace.Stretch(5*time.Second), pace.Patience(), 2*time.Second)
+	s.SetICEMaxBindingRequests(uint16(iceFailedTimeout / (200 * time.Millisecond)))
+	s.SetICETimeouts(iceDisconnectedTimeout, iceFailedTimeout, 2*time.Second)
 	return webrtc.NewAPI(webrtc.WithMediaEngine(m), webrtc.WithInterceptorRegistry(r), webrtc.WithSettingEngine(s)), nil
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/pion/transport/v4/stdnet"
+
+	"dragoman/bridge/bridgetest"
 )
 
 // TestArrivals: a packet has come when the kernel had it, however late it is read; and what
@@ -44,7 +46,7 @@ func TestArrivals(t *testing.T) {
 	// The kernel begins to look at the time a moment after it was asked to.
 	began := time.Now()
 	for sent := late(packet(96, 1)); a.of(7, 1).After(sent); sent = late(packet(96, 1)) {
-		if time.Since(began) > 10*time.Second {
+		if time.Since(began) > bridgetest.Timeout {
 			t.Fatal("packets come when they are read")
 		}
 	}

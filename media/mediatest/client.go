@@ -11,8 +11,6 @@ import (
 	"github.com/pion/dtls/v3"
 	"github.com/pion/rtp/codecs"
 	"github.com/pion/webrtc/v4"
-
-	"dragoman/bridge/bridgetest/pace"
 )
 
 // Config is what a synthetic client is like.
@@ -31,9 +29,8 @@ type Config struct {
 	// frame (on Linux; elsewhere, until it was read). Those of sound are measured, too. Without,
 	// they begin when a frame is made, and end when it has been read.
 	Departures *Departures
-	// Sparse sends a third of the sound, and eight small pictures a second unless FPS says
-	// something else, and less of both on a slow machine, with less feedback: for tests that look at
-	// other things.
+	// Sparse sends a third of the audio packets, eight small frames a second unless FPS is set,
+	// and half of the feedback. It is for tests that are not about media quality.
 	Sparse bool
 	// NACKGap is how often a connection asks for what is missing; 0: with each feedback.
 	NACKGap time.Duration
@@ -114,7 +111,7 @@ func Sound(source, n uint32) []byte {
 	return payload
 }
 
-// sparseFPS is how many pictures Config.Sparse sends on a fast machine.
+// sparseFPS is the default frame rate with Config.Sparse.
 const sparseFPS = 8
 
 // SoundStep says that every so many packets of sound are sent.
@@ -128,7 +125,7 @@ func (cfg Config) SoundStep() int {
 // WithDefaults fills in what is not set.
 func (cfg Config) WithDefaults() Config {
 	if cfg.FPS == 0 && cfg.Sparse {
-		cfg.FPS = max(pace.Thin(sparseFPS), 2)
+		cfg.FPS = sparseFPS
 	}
 	if cfg.FPS == 0 {
 		cfg.FPS = 15

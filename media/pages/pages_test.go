@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/goleak"
+	"dragoman/bridge/bridgetest/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaks.Main(m) }
 
 func TestBlocks(t *testing.T) {
 	const maps = `00400000-01000000 r-xp 00000000 fe:00 1                         /bin/dragoman

@@ -1,3 +1,5 @@
+//go:build long
+
 package port
 
 import (
@@ -10,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"dragoman/bridge/bridgetest"
 )
 
 // A machine with several addresses answers from the one that was asked, and what follows
@@ -92,7 +96,7 @@ func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 // hears reads packets that have to come from an address.
 func hears(t *testing.T, c *net.UDPConn, from string, n int) {
 	t.Helper()
-	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
 	for range n {
 		_, at, err := c.ReadFromUDPAddrPort(make([]byte, bufferSize))
 		if err != nil {

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/goleak"
+	"dragoman/bridge/bridgetest/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaks.Main(m) }
 
 // bubble runs a test in virtual time with two connections.
 func bubble(t *testing.T, f func(t *testing.T, p *Port, dev *fake, a, b *agent, ha, hb *taker)) {

@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"github.com/pion/webrtc/v4"
-	"go.uber.org/goleak"
+
+	"dragoman/bridge/bridgetest/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaks.Main(m) }
 
 // registered are the codecs of the connections under test: of each sort one, and
 // one retransmission, because Pion writes several in any order.

@@ -17,8 +17,9 @@ import (
 	"time"
 
 	pion "github.com/pion/turn/v5"
-	"github.com/pion/webrtc/v4"
-	"go.uber.org/goleak"
+
+	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/bridgetest/leaks"
 
 	"dragoman/bridge"
 	"dragoman/media"
@@ -26,7 +27,7 @@ import (
 	"dragoman/media/turn"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaks.Main(m) }
 
 const any = "127.0.0.1:0"
 
@@ -57,48 +58,6 @@ func certificate(t *testing.T) *tls.Config {
 	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
 	must(t, err)
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
-}
-
-// TestMediaByRelay: a client that may only use the relay sends and gets sound and
-// picture, by UDP and by TCP, also where the engine is told by another address than
-// its own.
-func TestMediaByRelay(t *testing.T) {
-	for name, c := range map[string]struct{ url, public string }{
-		"udp":         {"turn:%s?transport=udp", ""},
-		"tcp":         {"turn:%s?transport=tcp", ""},
-		"mapped port": {"turn:%s?transport=udp", "127.0.0.1:9"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
-			defer cancel()
-			m := media.Default()
-			m.UDP, m.TCP = any, ""
-			if c.public != "" {
-				m.Advertise = []string{c.public}
-			}
-			e, err := media.New(m)
-			must(t, err)
-			defer func() { must(t, e.Close()) }()
-			s := start(t, turn.Config{UDP: any, TCP: any, Media: e.AdvertisedAddrs()})
-			udp, tcp, _ := s.Addrs()
-			at := udp
-			if strings.HasSuffix(c.url, "tcp") {
-				at = tcp
-			}
-			user, password, life := s.Credentials(time.Now())
-			if life != 12*time.Hour {
-				t.Errorf("credentials are good for %s", life)
-			}
-			devices := mediatest.NewClient(mediatest.Config{Relay: webrtc.ICEServer{
-				URLs: []string{fmt.Sprintf(c.url, at)}, Username: user, Credential: string(password),
-			}})
-			defer devices.Close()
-			exchange(ctx, t, e, devices)
-			if got := s.Stats(); got.Allocations < 2 || got.Refused != 0 {
-				t.Errorf("%+v", got)
-			}
-		})
-	}
 }
 
 // exchange publishes by the engine and gets it back.
@@ -179,7 +138,7 @@ func TestNobodyElse(t *testing.T) {
 	_, err = relay.WriteTo([]byte("to media"), net.UDPAddrFromAddrPort(told))
 	must(t, err)
 	b := make([]byte, 100)
-	must(t, ours.SetReadDeadline(time.Now().Add(30*time.Second)))
+	must(t, ours.SetReadDeadline(time.Now().Add(bridgetest.Timeout)))
 	n, from, err := ours.ReadFrom(b)
 	must(t, err)
 	if string(b[:n]) != "to media" {
@@ -189,7 +148,7 @@ func TestNobodyElse(t *testing.T) {
 	must(t, err)
 	_, err = ours.WriteTo([]byte("from media"), from)
 	must(t, err)
-	must(t, relay.SetReadDeadline(time.Now().Add(30*time.Second)))
+	must(t, relay.SetReadDeadline(time.Now().Add(bridgetest.Timeout)))
 	n, source, err := relay.ReadFrom(b)
 	must(t, err)
 	if string(b[:n]) != "from media" || source.String() != told.String() {

@@ -7,16 +7,17 @@ import (
 	"net/http"
 	"os"
 	"runtime"
+	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 )
 
 // Find waits until no goroutines are left but those that options ignore, and names those that stay.
-func Find(within time.Duration, options ...goleak.Option) error {
-	for deadline := time.Now().Add(within); ; fewer(runtime.NumGoroutine()) {
+func Find(options ...goleak.Option) error {
+	for deadline := time.Now().Add(bridgetest.Timeout); ; fewer(runtime.NumGoroutine()) {
 		http.DefaultClient.CloseIdleConnections()
 		if err := goleak.Find(options...); err == nil || time.Now().After(deadline) {
 			return err
@@ -35,11 +36,19 @@ func fewer(n int) {
 	}
 }
 
+// Check fails a test that leaves goroutines behind.
+func Check(t testing.TB, options ...goleak.Option) {
+	t.Helper()
+	if err := Find(options...); err != nil {
+		t.Error(err)
+	}
+}
+
 // Main runs the tests of a package and exits, with a failure if they leave goroutines behind.
 func Main(m goleak.TestingM, options ...goleak.Option) {
 	code := m.Run()
 	if code == 0 {
-		if err := Find(pace.Stretch(5*time.Second), options...); err != nil {
+		if err := Find(options...); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			code = 1
 		}

@@ -35,7 +35,7 @@ type Server struct {
 }
 
 // ErrMissing says that there is no PostgreSQL on this machine.
-var ErrMissing = errors.New("postgresql is missing: install Debian's package (apt-get install postgresql); \"make test\" does")
+var ErrMissing = errors.New("postgresql is missing: install Debian's package (apt-get install postgresql); \"make test-smoke\" does")
 
 // Start starts a server and waits until it answers.
 func Start(ctx context.Context) (*Server, error) {

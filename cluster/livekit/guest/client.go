@@ -15,10 +15,13 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 	"github.com/pion/interceptor"
 
-	"dragoman/bridge/bridgetest/pace"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/media/mediatest"
 )
+
+// connectTimeout bounds the setup of a peer connection. The SDK's default is too short for a host
+// that also runs the server and many other clients.
+const connectTimeout = 30 * time.Second
 
 // JoinOptions are what a client is like.
 type JoinOptions struct {
@@ -103,7 +106,7 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 		return nil, err
 	}
 	options := []lksdk.ConnectOption{
-		lksdk.WithAutoSubscribe(!o.Manual), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(pace.Stretch(5 * time.Second)),
+		lksdk.WithAutoSubscribe(!o.Manual), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(connectTimeout),
 		lksdk.WithLogger(quiet.Logger()),
 		lksdk.WithInterceptors([]interceptor.Factory{c.sent}), lksdk.WithIncludeDefaultInterceptors(true),
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/guest"
 )
 
@@ -47,7 +47,7 @@ const (
 // Join lets somebody into a room, and out of it at the end of the test.
 func (s *Server) Join(t testing.TB, room, identity string, o JoinOptions) *Client {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	c, err := s.Dial(ctx, room, identity, o)
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build long
+
 package livekittest
 
 import (
@@ -10,13 +12,13 @@ import (
 	"github.com/livekit/protocol/livekit"
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/media/mediatest"
 )
 
 func within(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), pace.Patience())
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"dragoman/bridge/bridgetest/pace"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/bridgetest/vacant"
 )
 
@@ -72,7 +72,7 @@ func try(dir string, o Options) (*process, error) {
 	return p, p.start()
 }
 
-// build returns the server's binary. "make test" has made it before, by the same rule;
+// build returns the server's binary. "make test-long" has made it before, by the same rule;
 // otherwise it takes some minutes, once.
 var build = sync.OnceValues(func() (string, error) {
 	root, err := filepath.Abs(".")
@@ -117,7 +117,7 @@ func (p *process) start() error {
 		defer close(ended)
 		_ = cmd.Wait() // out says why
 	}()
-	ctx, cancel := context.WithTimeout(context.Background(), pace.Patience())
+	ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()

@@ -2,12 +2,13 @@ package livekittest
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"strings"
 	"sync"
 	"testing"
+
+	"dragoman/bridge/bridgetest"
 )
 
 // common is the server that tests of this process share.
@@ -21,9 +22,9 @@ type common struct {
 
 var shared common
 
-// ServerEnv is the variable that makes Share return a running server, which knows Key and
-// Secret: its host, port and path.
-const ServerEnv = "LIVEKIT_TEST_SERVER"
+// ShareRunning makes Share return a server that is already running and accepts Key and Secret.
+// The address is a host, a port and a path. Call it from TestMain.
+func ShareRunning(addr string) { shared.is = &process{addr: addr} }
 
 // Share returns the server of all tests of this process that neither kill nor pause nor
 // configure it. Each has rooms of its own: Join and Token take the test's names for them, and
@@ -41,9 +42,6 @@ func (c *common) get() (*process, int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.tests++
-	if addr := os.Getenv(ServerEnv); addr != "" {
-		return &process{addr: addr}, c.tests, nil
-	}
 	if c.is == nil && c.err == nil {
 		if c.dir, c.err = os.MkdirTemp("", "livekit-"); c.err == nil {
 			c.is, c.err = launch(c.dir, Options{})
@@ -69,15 +67,9 @@ func (c *common) end() error {
 // it for a testing.M.
 type Main struct{ M *testing.M }
 
-// together is how many tests run at a time, if the command line does not say: they mostly wait.
-const together = "8"
-
 // Run runs the tests, and returns the exit code.
 func (m Main) Run() int {
-	if err := flag.Set("test.parallel", together); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
+	bridgetest.SetParallel(8)
 	code := m.M.Run()
 	if err := shared.end(); err != nil {
 		fmt.Fprintln(os.Stderr, errors.Join(errors.New("the shared LiveKit server leaves something"), err))

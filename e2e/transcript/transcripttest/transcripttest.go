@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/transcript"
 )
 
@@ -37,6 +38,16 @@ func Dir(t *testing.T, dir string, newWorld func(t *testing.T) transcript.World)
 				}
 			})
 		})
+	}
+}
+
+// SetTimeout gives each step that has no "within" the timeout of tests. It is for scripts that are
+// played in real time, where the default of a few seconds would fail on a loaded machine.
+func SetTimeout(s *transcript.Script) {
+	for i := range s.Steps {
+		if s.Steps[i].Within == 0 {
+			s.Steps[i].Within = transcript.Duration(bridgetest.Timeout)
+		}
 	}
 }
 

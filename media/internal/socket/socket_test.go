@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"dragoman/bridge/bridgetest"
 )
 
 // A client that does not read its TCP connection gets no more video, then no
@@ -28,7 +30,6 @@ func TestTCPWriteDoesNotWait(t *testing.T) {
 	}
 	defer c.Close()
 	picture, sound := make([]byte, 1200), make([]byte, 100)
-	begin := time.Now()
 	fill := func(b []byte) (n int) {
 		for {
 			if _, err := c.Write(b); err != nil {
@@ -46,13 +47,12 @@ func TestTCPWriteDoesNotWait(t *testing.T) {
 	if n := fill(sound); n < (tcpQueue-videoQueue)/2 {
 		t.Errorf("%d bytes of sound behind the video", n)
 	}
-	t.Logf("it took %s", time.Since(begin))
 	if l.full.Load() == 0 {
 		t.Error("nobody counts")
 	}
 	// It reads on, and all that was taken arrives.
 	go func() { _, _ = io.Copy(io.Discard, client) }()
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	for deadline := time.Now().Add(bridgetest.Timeout); ; {
 		if _, err := c.Write(picture); err == nil {
 			break
 		}

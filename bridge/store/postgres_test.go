@@ -1,0 +1,51 @@
+//go:build smoke || long
+
+package store_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+
+	"dragoman/bridge/store/pgtest"
+)
+
+//nolint:gochecknoinits // the build tag selects the engines
+func init() { engines = append(engines, engine{"postgres", newPostgresDatabase, stopPostgres}) }
+
+// postgres is the server that all tests share. The first test that needs it starts it.
+var postgres struct {
+	once   sync.Once
+	server *pgtest.Server
+	err    error
+}
+
+func newPostgresDatabase(t testing.TB) string {
+	t.Helper()
+	postgres.once.Do(func() { postgres.server, postgres.err = pgtest.Start(context.Background()) })
+	ok(t, postgres.err)
+	return must(postgres.server.Database(t.Context()))(t)
+}
+
+func stopPostgres() error {
+	if postgres.server == nil {
+		return nil
+	}
+	return postgres.server.Close()
+}
+
+// What happens to connections behind our back is no trouble of ours: a pooler gives each
+// transaction another one, on which nothing was prepared, and after a failover those that
+// stay lead to a server that only reads.
+func TestConnectionsChange(t *testing.T) {
+	db := open(t, newPostgresDatabase(t))
+	ok(t, db.Usable(t.Context()))
+	for name, statement := range map[string]string{
+		"ann": "DEALLOCATE ALL", "ben": "SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY",
+	} {
+		account(t, db, name)
+		ok(t, db.OnAll(t.Context(), statement))
+		ok(t, db.Usable(t.Context()))
+		account(t, db, name+" again")
+	}
+}

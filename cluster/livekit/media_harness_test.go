@@ -1,0 +1,283 @@
+//go:build !race || long
+
+package livekit
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/livekit/protocol/auth"
+	"github.com/livekit/protocol/livekit"
+	lksdk "github.com/livekit/server-sdk-go/v2"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+	"dragoman/cluster/livekit/livekittest"
+	"dragoman/cluster/livekit/quiet"
+	"dragoman/media"
+	"dragoman/media/mediatest"
+)
+
+func within(t testing.TB) context.Context {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func must(t testing.TB, errs ...error) {
+	t.Helper()
+	for _, err := range errs {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// until waits until something holds that nothing tells.
+func until(ctx context.Context, t testing.TB, what string, holds func() bool) {
+	t.Helper()
+	for tick := time.NewTicker(10 * time.Millisecond); !holds(); {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			t.Fatal("waited in vain for:", what)
+		}
+	}
+}
+
+func testLog() *slog.Logger {
+	if os.Getenv("MEDIA_LOG") == "" {
+		return nil
+	}
+	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
+}
+
+// mediaNode is an engine with what a room would say to it.
+type mediaNode struct {
+	*media.Engine
+	t testing.TB
+}
+
+func newMediaNode(t testing.TB) mediaNode {
+	t.Helper()
+	cfg := media.Default()
+	cfg.UDP, cfg.TCP = "127.0.0.1:0", ""
+	e, err := media.New(cfg)
+	must(t, err)
+	t.Cleanup(func() { must(t, e.Close()) })
+	return mediaNode{e, t}
+}
+
+// client is a legacy client that publishes, or receives.
+type client struct {
+	side bridge.Peer
+	pc   *mediatest.Peer
+	dev  *mediatest.Client
+	id   bridge.PublicationID
+}
+
+func (n mediaNode) peer(cfg mediatest.Config, o bridge.PeerOptions) client {
+	n.t.Helper()
+	return n.peerOf(bridge.NewParticipantID(), cfg, o)
+}
+
+func (n mediaNode) peerOf(owner bridge.ParticipantID, cfg mediatest.Config, o bridge.PeerOptions) client {
+	n.t.Helper()
+	c := client{dev: mediatest.NewClient(cfg), id: bridge.NewPublicationID()}
+	n.t.Cleanup(c.dev.Close)
+	var err error
+	c.side, err = n.NewPeer(n.t.Context(), bridge.PeerConfig{
+		ID: bridge.NewPeerID(), Room: "room", Owner: owner, Notify: func(bridge.Event) {}, PeerOptions: o,
+	})
+	must(n.t, err)
+	n.t.Cleanup(func() { c.side.Close() })
+	c.pc, err = c.dev.Peer()
+	must(n.t, err)
+	return c
+}
+
+// join negotiates, with an offer of the engine's.
+func (c client) join(ctx context.Context, t testing.TB) {
+	t.Helper()
+	offer, err := c.side.Offer(ctx)
+	must(t, err)
+	answer, err := c.pc.Answer(ctx, string(offer))
+	must(t, err, c.side.Accept(ctx, bridge.SDP(answer)))
+}
+
+// publish lets a client publish its camera and its microphone.
+func (n mediaNode) publish(ctx context.Context, simulcast bool) client {
+	n.t.Helper()
+	c := n.peer(mediatest.Config{Simulcast: simulcast, Level: 20}, bridge.PeerOptions{Simulcast: simulcast})
+	c.shoot(ctx, n.t)
+	return c
+}
+
+// shoot publishes.
+func (c client) shoot(ctx context.Context, t testing.TB) {
+	t.Helper()
+	must(t, c.side.Receive(c.id, bridge.Camera))
+	offer, err := c.side.Offer(ctx)
+	must(t, err, c.pc.Publish(true, true))
+	answer, err := c.pc.Answer(ctx, string(offer))
+	must(t, err, c.side.Accept(ctx, bridge.SDP(answer)))
+}
+
+// watch lets a client receive a publication.
+func (n mediaNode) watch(ctx context.Context, id bridge.PublicationID) client {
+	n.t.Helper()
+	c := n.peer(mediatest.Config{}, bridge.PeerOptions{})
+	c.id = id
+	must(n.t, c.side.Send(id, bridge.SendOptions{}))
+	c.join(ctx, n.t)
+	must(n.t, c.pc.WaitConnected(ctx))
+	return c
+}
+
+func (c client) video() mediatest.Stats { return c.pc.Stats()[c.id.String()+"/video"] }
+
+// dial joins a room of a server, as the federation does.
+func dial(ctx context.Context, s *livekittest.Server, id string, grant auth.VideoGrant, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
+	token, err := Settings{Key: livekittest.Key, Secret: bridge.Secret(s.Secret())}.token(identity{id: id, grant: grant})
+	if err != nil {
+		return nil, err
+	}
+	room := lksdk.NewRoom(cb)
+	return room, room.JoinWithContextAndToken(ctx, s.URL(), string(token),
+		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(bridgetest.Timeout),
+		lksdk.WithRetransmitBufferSize(256), lksdk.WithLogger(quiet.Logger()))
+}
+
+// stand is tracks with a room for them.
+type stand struct {
+	*tracks
+	room  *lksdk.Room
+	mu    sync.Mutex
+	mutes []bridge.Track // by moderators
+}
+
+func newStand(ctx context.Context, t testing.TB, n mediaNode, s *livekittest.Server, room string, transit bool) *stand {
+	t.Helper()
+	p := &stand{}
+	p.tracks = newTracks(tracksConfig{engine: n.Engine, room: "room", transit: transit, log: testLog(), onMuted: func(_ bridge.PublicationID, track bridge.Track) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.mutes = append(p.mutes, track)
+	}})
+	cb := &lksdk.RoomCallback{ParticipantCallback: p.callbacks(), OnLocalTrackSubscribed: p.subscribed, OnReconnected: p.reconnected}
+	grant := puppetGrant(s.Room(room), bridge.PublishAudio|bridge.PublishVideo|bridge.PublishScreen)
+	var err error
+	p.room, err = dial(ctx, s, "ours/puppet", grant, cb)
+	must(t, err)
+	p.attach(p.room)
+	quit, done := make(chan struct{}), make(chan struct{})
+	go func() { // as the puppet does
+		defer close(done)
+		for tick := time.NewTicker(200 * time.Millisecond); ; {
+			select {
+			case now := <-tick.C:
+				p.look(now)
+			case <-quit:
+				return
+			}
+		}
+	}()
+	t.Cleanup(func() {
+		close(quit)
+		<-done
+		p.close()
+		p.room.Disconnect()
+	})
+	return p
+}
+
+func (p *stand) muted() []bridge.Track {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.mutes)
+}
+
+// viewer is views with what the room of this node would say to them.
+type viewer struct {
+	*views
+	t       testing.TB
+	mu      sync.Mutex
+	gates   map[bridge.PublicationID][2]bool
+	always  map[bridge.PublicationID]media.Demand // besides those of clients
+	talking []string
+}
+
+func idOf(who string, src bridge.Source) bridge.PublicationID {
+	return publicationID("server", "room", who, src)
+}
+
+func newViewer(t testing.TB, n mediaNode, s *livekittest.Server, room string) *viewer {
+	t.Helper()
+	v := &viewer{t: t, gates: map[bridge.PublicationID][2]bool{}}
+	v.views = newViews(viewsConfig{
+		engine: n.Engine, log: testLog(), ids: func(who string, info *livekit.TrackInfo) bridge.PublicationID {
+			src, _ := sourceOf(info)
+			return idOf(who, src)
+		},
+		dial: func(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
+			return dial(ctx, s, "ours/node/"+name, observerGrant(s.Room(room)), cb)
+		},
+		speakers: func(all []string) {
+			v.mu.Lock()
+			defer v.mu.Unlock()
+			v.talking = all
+		},
+	})
+	quit, done := make(chan struct{}), make(chan struct{})
+	go func() { // as the room's actor does
+		defer close(done)
+		wished := n.DemandChanged()
+		for tick := time.NewTicker(200 * time.Millisecond); ; {
+			select {
+			case <-wished:
+			case <-tick.C:
+			case <-quit:
+				return
+			}
+			wishes := n.Demands()
+			v.mu.Lock()
+			maps.Copy(wishes, v.always)
+			v.mu.Unlock()
+			v.want(wishes)
+		}
+	}()
+	t.Cleanup(func() {
+		close(quit)
+		<-done
+		v.close()
+	})
+	return v
+}
+
+// open opens or closes the gates of somebody's camera, and of its microphone.
+func (v *viewer) open(who string, sound, picture bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.gates[idOf(who, bridge.Camera)] = [2]bool{sound, picture}
+	v.gate(maps.Clone(v.gates))
+}
+
+func (v *viewer) talks() []string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.talking
+}
+
+func pubOf(c client, audio, video bridge.TrackState) bridge.Publication {
+	return bridge.Publication{ID: c.id, Source: bridge.Camera, Audio: audio, Video: video}
+}
+
+// Tests that look at layers have the process for themselves: which layers come depends on how
+// much bandwidth there seems to be, and that on how busy the machine is.

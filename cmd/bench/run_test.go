@@ -1,0 +1,41 @@
+//go:build long
+
+package bench
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestRun expects a minimum throughput in real time.
+func TestRun(t *testing.T) {
+	r, err := Run(t.Context(), Options{
+		Scenarios: []Scenario{
+			{Name: "one to three", Publishers: 1, Subscribers: 3},
+			{Name: "meeting of three", Publishers: 3, Meeting: true},
+			{Name: "two rooms of two", Publishers: 2, Meeting: true, Rooms: 2, Audio: true},
+		},
+		Duration: time.Second,
+		Bitrate:  300_000,
+		Progress: func(s string) { t.Log(s) },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []struct{ subscribers, frames, packets int }{{3, 60, 200}, {3, 60, 200}, {4, 0, 150}} {
+		x := r[i]
+		if x.Subscribers != want.subscribers || x.Received < uint64(want.packets) || x.CPU <= 0 || x.PacketsPerSecond() <= 0 ||
+			x.Bytes < x.Received || x.Cores < 1 || x.Frames < want.frames || x.Damaged > 0 || x.Median <= 0 || x.Worst < x.Median || x.Memory < 1<<20 || x.Idle < 1<<20 {
+			t.Errorf("%+v", x)
+		}
+	}
+	var b strings.Builder
+	if _, err := r.WriteTo(&b); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Count(b.String(), "one to three") != 4 { // table, two plots, capacity
+		t.Errorf("table:\n%s", b.String())
+	}
+	t.Logf("\n%s", b.String())
+}

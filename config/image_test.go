@@ -1,0 +1,44 @@
+package config
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// TestImage: the image runs the program as nobody, asks it how it does, and what it sets is known.
+func TestImage(t *testing.T) {
+	text, err := os.ReadFile("deploy/Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, image, ok := strings.Cut(string(text), "\nFROM scratch\n")
+	if !ok {
+		t.Fatal("the image is not made from scratch")
+	}
+	set := map[string]string{}
+	for line := range strings.Lines(image) {
+		what, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		set[what] = value
+	}
+	if set["USER"] == "" || strings.HasPrefix(set["USER"], "0") || !strings.Contains(set["HEALTHCHECK"], `"healthcheck"`) || set["ENTRYPOINT"] != `["/dragoman"]` {
+		t.Errorf("%q", set)
+	}
+	name, value, _ := strings.Cut(set["ENV"], "=")
+	t.Setenv(name, value)
+	var compose struct {
+		Configs map[string]struct{ Content string }
+	}
+	if text, err = os.ReadFile("deploy/compose.yaml"); err != nil {
+		t.Fatal(err)
+	}
+	if err := yaml.Unmarshal(text, &compose); err != nil {
+		t.Fatal(err)
+	}
+	l, err := Load(Options{File: file(t, compose.Configs["dragoman"].Content), Sections: sections()})
+	if err != nil || len(l.Unused) > 0 || l.DataDir != "/data" {
+		t.Errorf("%v, %q, %q", err, l.Unused, l.DataDir)
+	}
+}

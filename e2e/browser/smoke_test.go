@@ -1,0 +1,31 @@
+//go:build (smoke || long) && !race
+
+package browser
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"dragoman/e2e/node"
+)
+
+// TestAllDialectsMeet is the browser test of the smoke tier. One Chromium tab for each dialect
+// joins the same room, decodes the audio and video of all others, and reads their chat messages.
+func TestAllDialectsMeet(t *testing.T) {
+	n := node.Start(t, node.Options{})
+	var all []*guest
+	for _, dialect := range append(slices.Sorted(maps.Keys(dialects)), "livekit") {
+		g := crowd(t, &chromium, n, dialect, dialect)
+		g.run(frugal)
+		all = append(all, g.join())
+	}
+	if offered := eval[int](all[0], `document.querySelectorAll("[name=dialect]").length`); offered != len(all) {
+		t.Fatalf("the lobby offers %d dialects, and the meeting has %d", offered, len(all))
+	}
+	for _, g := range all {
+		g.until("sees and hears all", goOn(g, all))
+	}
+	talk(all)
+	all[0].leaves(all[1:]...)
+}

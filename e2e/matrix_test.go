@@ -1,0 +1,47 @@
+//go:build long && !race
+
+package e2e
+
+import (
+	"testing"
+
+	"dragoman/e2e/driver"
+	"dragoman/e2e/node"
+)
+
+// The tests of this file complete those of the gate to every ordered pair of dialects.
+
+// pairsFrom returns the pairs of all offsets from the given one.
+func pairsFrom(offset int) (all []pair) {
+	for ; offset < len(driver.Dialects()); offset++ {
+		all = append(all, pairs(offset)...)
+	}
+	return all
+}
+
+func TestScenariosMatrix(t *testing.T) {
+	t.Parallel()
+	playScenarios(t, pairsFrom(2), node.Start(t, node.Options{}))
+}
+
+func TestScenariosOverNodesMatrix(t *testing.T) {
+	t.Parallel()
+	n := node.Cluster(t, 3)
+	playScenarios(t, pairsFrom(1), n[2], n[0], n[1])
+}
+
+func TestHabitsMatrix(t *testing.T) {
+	t.Parallel()
+	playHabits(t, append(pairs(0), pairsFrom(2)...))
+}
+
+func TestUpdateMediaMatrix(t *testing.T) {
+	t.Parallel()
+	playUpdateMedia(t, append(pairs(0), pairsFrom(2)...))
+}
+
+// TestRecordedRepeatedly finds differences that only some replays have.
+func TestRecordedRepeatedly(t *testing.T) {
+	t.Parallel()
+	replayRecordings(t, 10)
+}

@@ -1,0 +1,69 @@
+//go:build long && !race
+
+package media_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/media/mediatest"
+)
+
+// Every packet of sound and every frame arrives, once and as it was, though packets are
+// lost and reordered on both ways. Retransmission has a real-time deadline: the engine caches two
+// thirds of a second of audio, and retransmissions on both hops need most of that.
+func TestRepairOverLossyNetwork(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		munge func(string) string
+		delay time.Duration
+	}{
+		{name: "retransmissions of their own"},
+		{"far away, without retransmissions of their own", withoutRTX, 40 * time.Millisecond},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			ctx := testContext(t)
+			e, proxy := lossyEngine(t)
+			cfg := mediatest.Config{NoCandidates: true, Bitrate: 600_000, Munge: tt.munge}
+			if tt.delay > 0 {
+				// Sound that was repaired on its way up is kept for another third of a second. Ten
+				// requests a second would be three tries, all of which are lost now and then.
+				cfg.NACKGap = mediatest.SoundGap
+			}
+			p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
+			r, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, cfg))
+			must(t, r.Send(p.id, bridge.SendOptions{}))
+			_, answer := serverOffers(ctx, t, r, c)
+			must(t, c.WaitVideo(ctx, "", 10))
+			proxy.Set(mediatest.Loss{Up: 0.05, Down: 0.05, Reordered: 0.02, Doubled: 0.01, Delay: tt.delay})
+			must(t, c.WaitVideo(ctx, "", 150))
+			proxy.Set(mediatest.Loss{})
+			must(t, c.WaitVideo(ctx, "", 30))
+			must(t, c.WaitAudio(ctx, "")) // heard in order, so that all before has come
+			v := c.Stats()[p.id.String()+"/video"]
+			clean(t, "video", v)
+			own := strings.Contains(answer, " rtx/")
+			// Frames are counted one after the other. Pion asks on for what has come in a
+			// stream of its own; otherwise nothing comes twice.
+			if v.Lost+v.Foreign+v.Backward > 0 || v.Frames < 190 || !own && v.Duplicates > 0 {
+				t.Errorf("picture: %+v", v)
+			}
+			a := c.Stats()[p.id.String()+"/audio"]
+			if a.Lost+a.Duplicates+a.Wrong+a.Backward > 0 || a.Packets < 200 || a.Late == 0 {
+				t.Errorf("sound: %+v", a)
+			}
+			if proxy.Drops() < 50 || v.Late == 0 {
+				t.Errorf("%d packets dropped, %d late: the network was not bad", proxy.Drops(), v.Late)
+			}
+			s := e.Stats()
+			if s.NACKsIn == 0 || s.NACKsOut == 0 || s.Repeated == 0 {
+				t.Errorf("nothing was repaired: %+v", s)
+			}
+			if own && (s.Retransmitted == 0 || s.Retransmitted >= s.Repeated) || !own && s.Retransmitted != 0 { // sound has none
+				t.Errorf("%d of %d repairs have a stream of their own", s.Retransmitted, s.Repeated)
+			}
+		})
+	}
+}

@@ -1,0 +1,61 @@
+//go:build !race || long
+
+package turn_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pion/webrtc/v4"
+
+	"dragoman/bridge/bridgetest"
+
+	"dragoman/media"
+	"dragoman/media/mediatest"
+	"dragoman/media/turn"
+)
+
+// TestMediaByRelay: a client that may only use the relay sends and gets sound and
+// picture, by UDP and by TCP, also where the engine is told by another address than
+// its own.
+func TestMediaByRelay(t *testing.T) {
+	for name, c := range map[string]struct{ url, public string }{
+		"udp":         {"turn:%s?transport=udp", ""},
+		"tcp":         {"turn:%s?transport=tcp", ""},
+		"mapped port": {"turn:%s?transport=udp", "127.0.0.1:9"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+			defer cancel()
+			m := media.Default()
+			m.UDP, m.TCP = any, ""
+			if c.public != "" {
+				m.Advertise = []string{c.public}
+			}
+			e, err := media.New(m)
+			must(t, err)
+			defer func() { must(t, e.Close()) }()
+			s := start(t, turn.Config{UDP: any, TCP: any, Media: e.AdvertisedAddrs()})
+			udp, tcp, _ := s.Addrs()
+			at := udp
+			if strings.HasSuffix(c.url, "tcp") {
+				at = tcp
+			}
+			user, password, life := s.Credentials(time.Now())
+			if life != 12*time.Hour {
+				t.Errorf("credentials are good for %s", life)
+			}
+			devices := mediatest.NewClient(mediatest.Config{Relay: webrtc.ICEServer{
+				URLs: []string{fmt.Sprintf(c.url, at)}, Username: user, Credential: string(password),
+			}})
+			defer devices.Close()
+			exchange(ctx, t, e, devices)
+			if got := s.Stats(); got.Allocations < 2 || got.Refused != 0 {
+				t.Errorf("%+v", got)
+			}
+		})
+	}
+}
