@@ -74,7 +74,8 @@ type Chooser interface {
 type Senses interface {
 	// Hears waits until sound comes from a participant that is not silence.
 	Hears(ctx context.Context, name string) error
-	// Deaf waits until a participant has been silent for 1.5 s.
+	// Deaf waits until a participant has been silent for 1.5 s. It fails if the client does not
+	// receive that participant's media at all.
 	Deaf(ctx context.Context, name string) error
 	// Sees waits until a few more whole frames have come from a participant's
 	// camera or screen, and returns the last one.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/media/mediatest"
 )
 
@@ -37,7 +38,7 @@ func TestDialects(t *testing.T) {
 func TestNotJoined(t *testing.T) {
 	for _, d := range Dialects() {
 		p := d.New(Options{Name: "Anna", Addr: "127.0.0.1:1"})
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 		for what, err := range map[string]error{
 			"say": p.Say(ctx, "", "x"), "lock": p.Lock(ctx, true), "leave": p.Leave(ctx),
 			"share": p.Publish(ctx, bridge.Screen), "hear": p.Hears(ctx, "Ben"), "saw": p.Saw(ctx, Sight{What: Came}),
@@ -52,6 +53,17 @@ func TestNotJoined(t *testing.T) {
 		cancel()
 		p.Close()
 	}
+}
+
+// A feed that does not exist is not a silent one.
+func TestDeafNeedsTheFeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := newFeeds().deaf(ctx, "Ben"); err == nil {
+			t.Error("a participant without a peer connection counts as silent")
+		}
+	})
 }
 
 // fakeHistory tells one more entry a second.

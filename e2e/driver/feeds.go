@@ -111,11 +111,9 @@ func (s *feeds) hears(ctx context.Context, who string) error {
 }
 
 func (s *feeds) deaf(ctx context.Context, who string) error {
-	p, ok, _ := s.at(feed{who, bridge.Camera})
-	if !ok {
-		return nil
-	}
-	return p.WaitSilence(ctx, "", hush)
+	return s.wait(ctx, feed{who, bridge.Camera}, func(ctx context.Context, p *mediatest.Peer) error {
+		return p.WaitSilence(ctx, "", hush)
+	})
 }
 
 func (s *feeds) sees(ctx context.Context, who string, src bridge.Source) (f mediatest.Frame, err error) {

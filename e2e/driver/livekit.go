@@ -285,6 +285,9 @@ func (g *Guest) Deaf(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	if err := c.Wait(ctx, "the microphone of "+name, func() bool { return c.Track(id, guest.Microphone) != nil }); err != nil {
+		return err
+	}
 	return c.WaitQuiet(ctx, id, guest.Microphone, hush)
 }
 
