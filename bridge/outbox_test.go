@@ -107,6 +107,19 @@ func TestOutboxTakesBursts(t *testing.T) {
 	}
 }
 
+// The bytes that are queued for a client that does not read are bounded, not only the events.
+func TestOutboxBoundsBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, message, queued := NewOutbox(16, nil), Said{Text: string(make([]byte, MaxText))}, 0
+		for o.Push(message) {
+			queued += MaxText
+		}
+		if queued < maxBurstBytes/2 || queued > maxBurstBytes+MaxText {
+			t.Errorf("%d MiB are queued, want about %d", queued>>20, maxBurstBytes>>20)
+		}
+	})
+}
+
 func TestOutboxOverflows(t *testing.T) { synctest.Test(t, overflows) }
 
 func overflows(t *testing.T) {
