@@ -37,7 +37,7 @@ func TestBesideNewProcesses(t *testing.T) {
 	starting.Go(func() {
 		defer stop()
 		for i := 0; i < 200 && ctx.Err() == nil; i++ {
-			if err := exec.Command("true").Run(); err != nil {
+			if err := exec.Command("/bin/sh", "-c", ":").Run(); err != nil {
 				t.Error(err)
 				return
 			}
