@@ -8,7 +8,7 @@ import (
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/logging"
-	"github.com/pion/transport/v4/vnet"
+	"github.com/pion/transport/v5/vnet"
 )
 
 // icePair is an ICE agent with the engine's options and a client's agent on a virtual network.

@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/pion/transport/v4"
+	"github.com/pion/transport/v5"
 	"golang.org/x/sys/unix"
 )
 

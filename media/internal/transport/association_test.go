@@ -11,7 +11,7 @@ import (
 	"github.com/pion/dtls/v3"
 	"github.com/pion/dtls/v3/pkg/protocol"
 	"github.com/pion/logging"
-	"github.com/pion/transport/v4/dpipe"
+	"github.com/pion/transport/v5/dpipe"
 
 	"dragoman/bridge/bridgetest/leaks"
 )
