@@ -72,7 +72,7 @@ func (a *association) take(b []byte) {
 		}
 		return
 	}
-	_, _ = a.wire.in.Write(b) // what finds no room is lost, as on the way here
+	_, _ = a.wire.in.Write(b, nil) // what finds no room is lost, as on the way here
 }
 
 // handshake runs the handshake of the connection that open makes.
@@ -148,7 +148,7 @@ func newWire(path net.Conn) *wire {
 
 // ReadFrom implements net.PacketConn.
 func (w *wire) ReadFrom(b []byte) (int, net.Addr, error) {
-	n, err := w.in.Read(b)
+	n, _, err := w.in.Read(b, nil)
 	return n, otherEnd, err
 }
 
