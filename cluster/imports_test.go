@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/fileorder"
 )
 
 // TestImports holds the dependency rule for this folder: arrows point towards bridge (CONTRIBUTING.md).
@@ -60,5 +59,3 @@ func mayImport(path string, may []string) bool {
 	}
 	return false
 }
-
-func TestFileOrder(t *testing.T) { fileorder.Check(t, ".") }

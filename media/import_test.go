@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"dragoman/bridge/bridgetest/fileorder"
 )
 
 // Media stands on bridge and Pion, and on nothing else of ours. Package forward
@@ -53,5 +51,3 @@ func TestImports(t *testing.T) {
 		t.Fatal(err)
 	}
 }
-
-func TestFileOrder(t *testing.T) { fileorder.Check(t, ".") }
