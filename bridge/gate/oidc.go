@@ -293,7 +293,7 @@ func (o *OIDC) verify(client context.Context, token bridge.Secret) (*claims, err
 	keys := &attempt{keySet: d.keys}
 	v := oidc.NewVerifier(o.cfg.Issuer, keys, &oidc.Config{
 		SkipClientIDCheck: true, SupportedSigningAlgs: algorithms(),
-		Now: func() time.Time { return time.Now().Add(-o.cfg.Skew) },
+		SkipExpiryCheck: true, // see checkTimes
 	})
 	t, err := v.Verify(ctx, string(token))
 	switch {
@@ -306,8 +306,8 @@ func (o *OIDC) verify(client context.Context, token bridge.Secret) (*claims, err
 	if err := t.Claims(c); err != nil {
 		return nil, &bridge.Error{Code: bridge.BadRequest, Msg: "the claims of the token are not of the right types", Err: clip(err)}
 	}
-	if c.Issued > 0 && time.Unix(int64(c.Issued), 0).After(time.Now().Add(o.cfg.Skew)) {
-		return nil, o.refuse(errors.New("it was issued in the future"))
+	if err := checkTimes(t, o.cfg.Skew); err != nil {
+		return nil, o.refuse(err)
 	}
 	return c, nil
 }
@@ -319,6 +319,9 @@ func (o *OIDC) refuse(err error) error {
 	msg := "the token does not hold"
 	if _, expired := errors.AsType[*oidc.TokenExpiredError](err); expired {
 		msg = "the token has expired"
+	}
+	if errors.Is(err, errNotValidYet) {
+		msg = "the token is not valid yet: check the clocks of its issuer and this server"
 	}
 	return &bridge.Error{Code: bridge.Unauthenticated, Msg: msg, Err: clip(err)}
 }

@@ -335,3 +335,12 @@ func TestSkew(t *testing.T) {
 		})
 	}
 }
+
+func TestTokenFromTheFuture(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.i.Set(oidctest.Settings{Ahead: 2 * time.Minute})
+		if _, err := s.id(s.login(oidctest.Mustang).ID); !strings.Contains(bridge.MessageOf(err), "not valid yet") {
+			t.Errorf("the client is sent %q", bridge.MessageOf(err))
+		}
+	})
+}
