@@ -248,7 +248,8 @@ type Snapshot struct {
 	Publications []Publication // of the others and of hidden federated ones; oldest first
 	Chat         []Said        // the last few, if the room keeps them
 	Docs         []Doc
-	Gone         []Departed // who was in this meeting and has left, the last few. Not to be changed: shared
+	Gone         []Departed    // who was in this meeting and has left, the last few. Not to be changed: shared
+	Hidden       []Participant // hidden clients, oldest first; only for this server's moderating services, and no event updates it
 }
 
 // Doc is a shared document of a room (a poll, a timer): the room stores and

@@ -300,6 +300,18 @@ func (r *room) info() Info {
 	return i
 }
 
+// isHiddenClient reports whether a member is a hidden client, as opposed to a service of this
+// server or a visible participant's second membership. A service has a role limit and no user.
+func (m *member) isHiddenClient() bool {
+	return m.Kind.Hidden() && m.of.IsZero() && (m.maxRole == NoRole || m.User != "")
+}
+
+// seesHidden reports whether a member is a moderating service of this server. No client sees
+// hidden participants, whatever its role.
+func (m *member) seesHidden() bool {
+	return m.Kind.Hidden() && m.of.IsZero() && !m.isHiddenClient() && m.Can.Has(Kicking)
+}
+
 // snapshot is the room as m may see it.
 func (r *room) snapshot(m *member) Snapshot {
 	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting}
@@ -309,6 +321,8 @@ func (r *room) snapshot(m *member) Snapshot {
 	}
 	for _, o := range r.order {
 		switch {
+		case o.isHiddenClient() && m.seesHidden():
+			s.Hidden = append(s.Hidden, o.Participant)
 		case o == m || o.Kind.Hidden():
 		case !o.waiting:
 			s.Participants = append(s.Participants, o.Participant)

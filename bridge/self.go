@@ -21,21 +21,27 @@ func (c Rename) apply(r *room, m *member) error {
 	return nil
 }
 
-func (c SetAttrs) apply(r *room, m *member) error {
-	if _, ok := c.Attrs[AttrGroups]; ok {
-		return Errorf(Forbidden, "nobody chooses groups for themselves")
+// mergeAttrs returns a copy of old with the changes applied; an empty value removes an attribute.
+func mergeAttrs(old, changes map[string]string) (map[string]string, error) {
+	if _, ok := changes[AttrGroups]; ok {
+		return nil, Errorf(Forbidden, "nobody chooses groups for themselves")
 	}
-	attrs := maps.Clone(m.Attrs)
+	attrs := maps.Clone(old)
 	if attrs == nil {
 		attrs = map[string]string{}
 	}
-	for k, v := range c.Attrs {
+	for k, v := range changes {
 		attrs[k] = v
 		if v == "" {
 			delete(attrs, k)
 		}
 	}
-	if err := checkAttrs(attrs, MaxAttrs); err != nil {
+	return attrs, checkAttrs(attrs, MaxAttrs)
+}
+
+func (c SetAttrs) apply(r *room, m *member) error {
+	attrs, err := mergeAttrs(m.Attrs, c.Attrs)
+	if err != nil {
 		return err
 	}
 	if !maps.Equal(attrs, m.Attrs) {

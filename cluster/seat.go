@@ -210,6 +210,9 @@ func (s *seat) claim() bridge.Claim {
 		},
 		Publications: s.p.mirror.published(s.self.ID),
 	}
+	if s.req.Vouched { // AtMost is then the initial role, not a limit
+		c.Member.Most = bridge.NoRole
+	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.watches), func(a, b bridge.PublicationID) int {
 		return strings.Compare(a.String(), b.String())
 	}) {

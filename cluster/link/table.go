@@ -263,6 +263,7 @@ func commands() []any {
 		bridge.Mute{},
 		bridge.SetRole{},
 		bridge.Permit{},
+		bridge.Amend{},
 		bridge.LowerHands{},
 		bridge.Kick{},
 		bridge.Admit{},
