@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,7 +45,7 @@ func (n *node) completePeople(c *cobra.Command, args []string, typed string) ([]
 	}
 	return n.names(func(ctx context.Context, client *ctl.Client) (names []string) {
 		if r, err := client.Room(ctx, args[0]); err == nil {
-			for _, p := range r.Participants {
+			for _, p := range slices.Concat(r.Participants, r.Hidden) {
 				names = append(names, p.Name)
 			}
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -115,7 +116,7 @@ func withPeople(ctx context.Context, n *node, room string, named []string, do fu
 // whoIs finds somebody in a room. Several people may have one name.
 func whoIs(r admin.Room, who string) (id bridge.ParticipantID, err error) {
 	var found []string
-	for _, p := range r.Participants {
+	for _, p := range slices.Concat(r.Participants, r.Hidden) {
 		if p.ID == who || p.Name == who {
 			found = append(found, p.ID)
 		}

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -120,17 +122,20 @@ func describe(t *table, r admin.Room) {
 	if r.Ends != nil {
 		t.row("ends", r.Ends.Local().Format(time.DateTime))
 	}
-	if len(r.Participants) == 0 {
+	if len(r.Participants)+len(r.Hidden) == 0 {
 		return
 	}
 	t.row()
 	t.row("NAME", "DIALECT", "ROLE", "STREAMS", "ID")
-	for _, p := range r.Participants {
+	for i, p := range slices.Concat(r.Participants, r.Hidden) {
 		var streams []string
 		for _, s := range p.Streams {
 			streams = append(streams, fmt.Sprintf("%s (audio %s, video %s)", s.Source, s.Audio, s.Video))
 		}
 		name := p.Name
+		if i >= len(r.Participants) {
+			name = cmp.Or(name, p.User) + " (hidden)"
+		}
 		if p.Waiting {
 			name += " (waits)"
 		}

@@ -36,6 +36,7 @@ func (d *Dialect) show(w http.ResponseWriter, r *http.Request) error {
 	}
 	return d.enter(r.Context(), id, func(s *bridge.Session) error {
 		view := viewOf(s.At)
+		view.Hidden = hiddenOf(s.At)
 		view.Node = d.where(r.Context())[view.ID]
 		answer(w, http.StatusOK, view)
 		return nil

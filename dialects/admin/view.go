@@ -25,6 +25,7 @@ type Room struct {
 	Created      time.Time     `json:"created"`
 	Ends         *time.Time    `json:"ends"` // null: no end is known
 	Participants []Participant `json:"participants,omitempty"`
+	Hidden       []Participant `json:"hidden,omitempty"` // hidden clients; only in the response to GET rooms/{room}
 }
 
 // Participant is somebody in a room as the API shows it.

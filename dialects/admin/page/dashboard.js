@@ -171,7 +171,7 @@ async function peerings() {
 function row(room, p) {
   const silenced = p.streams.some((s) => s.source === "camera" && s.audio === "silenced");
   const name = el("td", { className: p.talking ? "talking" : "" }, p.name || "(no name)");
-  for (const [on, text] of [[p.kind === "federated", p.from ? "from " + p.from : "federated"], [p.hand, "hand up"], [p.away, "away"], [p.waiting, "waits"]]) {
+  for (const [on, text] of [[p.kind === "federated", p.from ? "from " + p.from : "federated"], [p.hand, "hand up"], [p.away, "away"], [p.waiting, "waits"], [room.hidden?.includes(p), "hidden"]]) {
     if (on) name.append(" ", el("span", { className: "badge" }, text));
   }
   if (unreached.includes(p.id)) {
@@ -188,8 +188,19 @@ function row(room, p) {
       }),
       el("button", {
         type: "button", className: "danger", textContent: "Kick",
-        onclick: () => confirm(`Throw ${p.name || "this participant"} out of ${room.id}?`) && act("POST", inRoom(room.id, "/kick"), { participant: p.id }),
+        onclick: () => confirm(`Throw ${p.name || "this participant"} out of ${room.id}?`) && act("POST", inRoom(room.id, "/kick"), { participant: p.id }).then(() => room.hidden && loadHidden(room)),
       })));
+}
+
+// No event reports hidden participants, so they are fetched on request.
+async function loadHidden(room) {
+  try {
+    room.hidden = (await (await call("GET", inRoom(room.id, ""))).json()).hidden || [];
+    note(`${room.id} has ${room.hidden.length} hidden participants`);
+    draw();
+  } catch (e) {
+    $("problem").textContent = e.message;
+  }
 }
 
 function card(room) {
@@ -199,14 +210,16 @@ function card(room) {
     el("span", { className: "badge" }, `${room.members}${room.max ? " of " + room.max : ""}`),
     ...flags.map((f) => el("span", { className: "badge" }, f)),
     el("span", { className: "actions" },
+      el("button", { type: "button", textContent: "Show hidden", onclick: () => loadHidden(room) }),
       el("button", { type: "button", textContent: room.locked ? "Unlock" : "Lock", onclick: () => act("POST", inRoom(room.id, "/lock"), { on: !room.locked }) }),
       el("button", {
         type: "button", className: "danger", textContent: "Close",
         onclick: () => confirm(`Close ${room.id} for everybody?`) && act("DELETE", inRoom(room.id, "")),
       })));
-  if (!people.length) return el("article", {}, head);
+  const listed = people.concat(room.hidden || []);
+  if (!listed.length) return el("article", {}, head);
   const titles = ["Name", "Dialect", "Role", "Streams", "Round trip", "Since", ""].map((t) => el("th", { scope: "col" }, t));
-  return el("article", {}, head, grid(titles, people.map((p) => row(room, p))));
+  return el("article", {}, head, grid(titles, listed.map((p) => row(room, p))));
 }
 
 function totals() {
