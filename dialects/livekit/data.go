@@ -194,7 +194,7 @@ func (t *seat) told(ctx context.Context, e bridge.Data) error {
 			return nil
 		}
 		if p := q.GetPermission(); p != nil {
-			t.describes = p.GetCanUpdateMetadata()
+			t.storeGrants(ctx, p)
 		}
 		err := t.redescribe(ctx, &livekit.UpdateParticipantMetadata{Name: q.GetName(), Metadata: q.GetMetadata(), Attributes: q.GetAttributes()})
 		if err != nil {

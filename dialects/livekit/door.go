@@ -52,17 +52,26 @@ func (d *server) visit(r *http.Request, v1 bool) (v visit, err error) {
 		return v, bridge.Errorf(bridge.BadRequest, "the identity of the token is empty, or longer than %d bytes", maxIdentity)
 	case strings.HasPrefix(v.Identity, foreign):
 		return v, bridge.Errorf(bridge.BadRequest, "identities that begin with %s are those of other dialects", foreign)
+	case r.FormValue("publish") != "": // it would replace the identity's main connection
+		return v, bridge.Errorf(bridge.BadRequest, "publish-only connections (the publish parameter) are not supported")
 	}
 	if v.room, err = bridge.Normalize(v.Video.Room); err != nil {
 		return v, err
 	}
 	v.via = v.Attributes[attrCluster] // before the client adds its own
 	if text := r.FormValue("join_request"); text != "" {
-		return v, v.readJoin(text)
+		err = v.readJoin(text, d.cfg.MaxRequestElements)
+		return v, err
 	}
 	if v1 {
 		return v, bridge.Errorf(bridge.BadRequest, "there is no join_request")
 	}
+	err = v.readQuery(r)
+	return v, err
+}
+
+// readQuery reads the parameters of a client with two connections (PROTOCOL.md 4).
+func (v *visit) readQuery(r *http.Request) error {
 	yes := func(key, usual string) bool {
 		value := cmp.Or(r.FormValue(key), usual)
 		return value == "1" || value == "true"
@@ -72,15 +81,15 @@ func (d *server) visit(r *http.Request, v1 bool) (v visit, err error) {
 		var attributes map[string]string
 		raw, err := base64.URLEncoding.DecodeString(text)
 		if err != nil || json.Unmarshal(raw, &attributes) != nil {
-			return v, bridge.Errorf(bridge.BadRequest, "cannot decode attributes")
+			return bridge.Errorf(bridge.BadRequest, "cannot decode attributes")
 		}
-		return v, v.describe("", attributes)
+		return v.describe("", attributes)
 	}
-	return v, nil
+	return nil
 }
 
 // readJoin reads the request of a single connection (PROTOCOL.md 4, 5.1).
-func (v *visit) readJoin(text string) error {
+func (v *visit) readJoin(text string, maxElements int) error {
 	bad := bridge.Errorf(bridge.BadRequest, "cannot decode join_request")
 	raw, err := base64.URLEncoding.DecodeString(text)
 	wrapped, q := &livekit.WrappedJoinRequest{}, &livekit.JoinRequest{}
@@ -97,7 +106,9 @@ func (v *visit) readJoin(text string) error {
 			return bad
 		}
 	}
-	if proto.Unmarshal(data, q) != nil {
+	if err := decodeRequest(data, false, maxElements, q); bridge.CodeOf(err) == bridge.TooMany {
+		return bridge.Errorf(bridge.BadRequest, "%s", bridge.MessageOf(err))
+	} else if err != nil {
 		return bad
 	}
 	v.single, v.first = true, q
@@ -136,7 +147,8 @@ func (d *server) request(v visit, r *http.Request) bridge.JoinRequest {
 		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Vouched: true, Invited: true, AtMost: role(v.Video),
 		Attrs: map[string]string{attrIdentity: v.Identity, attrSession: rand.Text(), attrKind: cmp.Or(v.Kind, "standard")},
 	}
-	req.Without = (publishing | talking | bridge.Subscribing) &^ permissions(v.Video.ToPermission())
+	can, exact := splitPermission(tokenPermission(v.Video))
+	req.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
 	if v.via != "" {
 		req.Attrs[attrVia] = v.via
 	}

@@ -356,10 +356,8 @@ func (t *seat) subscribe(ctx context.Context, q *livekit.UpdateSubscription) err
 	for _, p := range q.GetParticipantTracks() {
 		all = append(all, p.GetTrackSids()...)
 	}
-	for _, sid := range all {
-		if len(t.down.wishes) < maxWishes {
-			t.down.wishes[sid] = q.GetSubscribe()
-		}
+	if err := t.reportFailure(storePreference(t, t.down.wishes, all, q.GetSubscribe())); err != nil {
+		return err
 	}
 	return t.down.reviewAll(ctx)
 }

@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/livekit/protocol/livekit"
@@ -83,6 +84,9 @@ var twirpCodes = map[bridge.Code]twirp.ErrorCode{
 func twirpError(err error) error {
 	if err == nil {
 		return nil
+	}
+	if e, ok := errors.AsType[twirp.Error](err); ok {
+		return e
 	}
 	code, ok := twirpCodes[bridge.CodeOf(err)]
 	if !ok {

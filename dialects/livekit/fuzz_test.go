@@ -25,7 +25,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		var v visit
 		v.ClaimGrants = &auth.ClaimGrants{Video: &auth.VideoGrant{}}
-		if err := v.readJoin(base64.URLEncoding.EncodeToString([]byte(text))); v.Metadata != "" || len(v.Attributes) > 0 {
+		if err := v.readJoin(base64.URLEncoding.EncodeToString([]byte(text)), DefaultConfig().MaxRequestElements); v.Metadata != "" || len(v.Attributes) > 0 {
 			t.Errorf("a client describes itself without the grant: %v", err)
 		}
 	})

@@ -29,10 +29,9 @@ func (x *track) layers() (all []bridge.Layer) {
 
 // prefer takes how much of pictures the client wants.
 func (t *seat) prefer(_ context.Context, q *livekit.UpdateTrackSettings) error {
-	for _, sid := range q.GetTrackSids() {
-		if len(t.down.looks) < maxWishes {
-			t.down.looks[sid] = q
-		}
+	look := &livekit.UpdateTrackSettings{Disabled: q.GetDisabled(), Quality: q.GetQuality(), Width: q.GetWidth(), Height: q.GetHeight()}
+	if err := t.reportFailure(storePreference(t, t.down.looks, q.GetTrackSids(), look)); err != nil {
+		return err
 	}
 	for _, sid := range q.GetTrackSids() {
 		if at, sent := t.down.names[sid]; sent {

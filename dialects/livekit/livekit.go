@@ -38,6 +38,10 @@ type Config struct {
 	Create bool
 	// Packets that may get lost which one client may send within a second, to all or to some. Those above are dropped.
 	Lossy int
+	// Maximum number of fields and list entries in one signalling request. A larger request is refused before it is decoded.
+	MaxRequestElements int
+	// Maximum size in bytes of the request that announces a track, with its name and layers.
+	MaxTrackInfoBytes int
 	// Programs that get LiveKit's webhooks: about all rooms, and people of all dialects.
 	Webhooks []Webhook
 }
@@ -51,7 +55,9 @@ type Key struct {
 }
 
 // DefaultConfig is what holds where the section says nothing.
-func DefaultConfig() Config { return Config{Create: true, Lossy: 500} }
+func DefaultConfig() Config {
+	return Config{Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10}
+}
 
 // Validate says which setting is wrong.
 func (c Config) Validate() error {
@@ -64,6 +70,9 @@ func (c Config) Validate() error {
 			return fmt.Errorf("keys[%d].key: %q is there twice", i, k.Key)
 		}
 		known[k.Key] = true
+	}
+	if c.MaxRequestElements <= 0 || c.MaxTrackInfoBytes <= 0 {
+		return errors.New("max_request_elements and max_track_info_bytes must be above zero")
 	}
 	if c.Lossy <= 0 {
 		return errors.New("lossy: must be above zero")

@@ -191,10 +191,10 @@ func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
 	}
 	could := t.self.Can
 	t.self = e.P
+	if err := t.up.revokeForbidden(ctx); err != nil {
+		return err
+	}
 	if could != e.P.Can {
-		if err := t.up.revoke(func(x *track) bool { return !e.P.Can.Has(needs(x.of.src, x.is)) }); err != nil {
-			return err
-		}
 		if err := t.down.reviewAll(ctx); err != nil {
 			return err
 		}

@@ -127,6 +127,9 @@ func (t *seat) resume(ctx context.Context) error {
 	if err := t.tellRoom(); err != nil {
 		return err
 	}
+	if err := t.up.revokeForbidden(ctx); err != nil {
+		return err
+	}
 	t.up.watching = false
 	t.up.watchDemand()
 	t.watchQuality(bridge.Usage{}, 0)

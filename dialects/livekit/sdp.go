@@ -40,7 +40,7 @@ func (l *line) read(text string) {
 	key, value, _ := strings.Cut(strings.TrimPrefix(text, "a="), ":")
 	switch key {
 	case "mid":
-		l.mid = value
+		l.mid = copyID(value)
 	case "msid":
 		l.stream, l.track, _ = strings.Cut(value, " ")
 	case "sendonly", "recvonly", "inactive":
@@ -49,14 +49,20 @@ func (l *line) read(text string) {
 		_, list, _ := strings.Cut(value, "send ")
 		list, _, _ = strings.Cut(list, " ")
 		for rid := range strings.SplitSeq(list, ";") {
-			if rid, _, _ = strings.Cut(strings.TrimPrefix(rid, "~"), ","); rid != "" {
-				l.rids = append(l.rids, strings.TrimPrefix(rid, "~"))
+			if rid, _, _ = strings.Cut(strings.TrimPrefix(rid, "~"), ","); rid != "" && len(l.rids) <= bridge.MaxLayers { // one too many, which the room refuses
+				l.rids = append(l.rids, copyID(strings.TrimPrefix(rid, "~")))
 			}
 		}
 		// Browsers offer the lowest first, the Rust core the best.
 		slices.SortStableFunc(l.rids, func(a, b string) int { return slices.Index(ridsByQuality, a) - slices.Index(ridsByQuality, b) })
 	}
 }
+
+// maxID is the longest mid or rid that an RTP header extension can carry, in bytes (RFC 8285).
+const maxID = 255
+
+// copyID copies a mid or rid, so that a track does not keep the whole SDP in memory.
+func copyID(s string) string { return strings.Clone(s[:min(len(s), maxID)]) }
 
 func fromFirefox(s bridge.SDP) bool { return strings.Contains(string(s), "\no=mozilla") }
 

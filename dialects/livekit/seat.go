@@ -11,23 +11,22 @@ import (
 
 // seat is one membership. It outlives the connection of its client for a while.
 type seat struct {
-	s         *speaker
-	session   *bridge.Session
-	room      bridge.Info
-	self      bridge.Participant
-	me        *member
-	members   map[bridge.ParticipantID]*member // oneself included
-	describes bool                             // may change its own name, metadata and attributes
-	waiting   bool                             // to be let in
-	up        uplink
-	down      downlink
-	data      data
-	heard     uint32 // number of the last message that must not get lost
-	renewal   func() // takes back the next token; nil: none is due
+	s       *speaker
+	session *bridge.Session
+	room    bridge.Info
+	self    bridge.Participant
+	me      *member
+	members map[bridge.ParticipantID]*member // oneself included
+	waiting bool                             // to be let in
+	up      uplink
+	down    downlink
+	data    data
+	heard   uint32 // number of the last message that must not get lost
+	renewal func() // takes back the next token; nil: none is due
 }
 
 func newSeat(s *speaker) *seat {
-	t := &seat{s: s, session: s.session, waiting: s.session.At.Waiting, describes: s.Video.GetCanUpdateOwnMetadata()}
+	t := &seat{s: s, session: s.session, waiting: s.session.At.Waiting}
 	t.up.t, t.down.t, t.data.t = t, t, t
 	t.down.init()
 	return t
@@ -105,8 +104,8 @@ func (t *seat) welcome(ctx context.Context) error {
 // again and again.
 func (t *seat) refresh(context.Context) error {
 	grant := t.s.Video.Clone()
-	p := permission(t.self.Can)
-	p.CanUpdateMetadata, p.Hidden, p.Recorder, p.Agent = t.describes, grant.Hidden, grant.Recorder, grant.Agent //nolint:staticcheck // old clients read it
+	p := t.me.who().permission()
+	p.Hidden = grant.Hidden // a recorder is hidden without this grant
 	grant.UpdateFromPermission(p)
 	grant.RoomAdmin = grant.RoomAdmin && t.self.Role == bridge.Moderator
 	token, err := t.s.renew(t.me, grant, t.federates())
@@ -133,7 +132,7 @@ func (t *seat) tellRoom() error {
 // answered.
 func (t *seat) describe(ctx context.Context, q *livekit.UpdateParticipantMetadata) error {
 	err := error(bridge.Errorf(bridge.Forbidden, "the token lacks canUpdateOwnMetadata"))
-	if t.describes && !t.waiting {
+	if t.me.who().grants&grantUpdateMetadata != 0 && !t.waiting {
 		err = t.redescribe(ctx, q)
 	}
 	answer := &livekit.RequestResponse{

@@ -1,14 +1,14 @@
 package livekit
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 
 	"github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"dragoman/bridge"
 )
@@ -22,14 +22,18 @@ const maxCall = 1 << 20
 
 type passKey struct{}
 
-// service returns the handler of RoomService. Who asks without a token that holds is told so
-// by the call itself, as it is told what the token lacks.
+// service returns the handler of RoomService. A call without any RoomService grant is refused
+// before its body is decoded.
 func (d *server) service() http.Handler {
 	calls := livekit.NewRoomServiceServer(service{d})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, err := d.pass(r.Context(), r)
+		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList {
+			err = bridge.Errorf(bridge.Unauthenticated, "permissions denied")
+		}
 		if err != nil {
-			p = pass{}
+			_ = twirp.WriteError(w, twirpError(err)) // fails only if the caller has disconnected
+			return
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxCall)
 		calls.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), passKey{}, p)))
@@ -68,9 +72,23 @@ func (d *server) command(ctx context.Context, room bridge.RoomID, c bridge.Comma
 	return d.visitRoom(ctx, room, func(s *bridge.Session) error { return s.Do(ctx, c) })
 }
 
+// refuseFields fails if a request sets one of the named fields, which this server cannot honour.
+func refuseFields(q proto.Message, names ...protoreflect.Name) error {
+	m := q.ProtoReflect()
+	for _, name := range names {
+		if m.Has(m.Descriptor().Fields().ByName(name)) {
+			return twirp.InvalidArgumentError(string(name), "is not supported by this server; leave it out")
+		}
+	}
+	return nil
+}
+
 // CreateRoom implements livekit.RoomService. One that is there stays as it is.
 func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (*livekit.Room, error) {
 	if err := may(ctx, creates); err != nil {
+		return nil, err
+	}
+	if err := refuseFields(q, "egress", "agents", "room_preset", "node_id", "replay_enabled", "min_playout_delay", "max_playout_delay", "sync_streams"); err != nil {
 		return nil, err
 	}
 	id, err := bridge.Normalize(q.GetName())
@@ -100,9 +118,17 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 		return nil, err
 	}
 	out := &livekit.ListRoomsResponse{}
+	seen := map[string]bool{}
 	for _, name := range q.GetNames() {
-		if info, err := s.d.env.Host.Lookup(ctx, bridge.RoomID(name)); err == nil {
+		if seen[name] {
+			continue
+		}
+		seen[name] = true
+		info, err := s.d.env.Host.Lookup(ctx, bridge.RoomID(name))
+		if code := bridge.CodeOf(err); err == nil {
 			out.Rooms = append(out.Rooms, roomInfo(info))
+		} else if code != bridge.NotFound && code != bridge.BadRequest && code != bridge.Closed {
+			return nil, twirpError(err)
 		}
 	}
 	if len(q.GetNames()) > 0 {
@@ -123,6 +149,11 @@ func (s service) DeleteRoom(ctx context.Context, q *livekit.DeleteRoomRequest) (
 	return &livekit.DeleteRoomResponse{}, twirpError(s.d.command(ctx, bridge.RoomID(q.GetRoom()), bridge.CloseRoom{Reason: bridge.ByEnd}))
 }
 
+// everyone returns a room's participants, the hidden ones last.
+func everyone(at bridge.Snapshot) []bridge.Participant {
+	return slices.Concat(at.Participants, at.Hidden)
+}
+
 // people returns who is in a room, by identity.
 func people(at bridge.Snapshot) (all []*livekit.ParticipantInfo, ids map[string]bridge.ParticipantID) {
 	pubs := map[bridge.ParticipantID][]bridge.Publication{}
@@ -130,7 +161,7 @@ func people(at bridge.Snapshot) (all []*livekit.ParticipantInfo, ids map[string]
 		pubs[p.Owner] = append(pubs[p.Owner], p)
 	}
 	ids = map[string]bridge.ParticipantID{}
-	for _, p := range at.Participants {
+	for _, p := range everyone(at) {
 		i := personOf(p).info(pubs[p.ID])
 		all, ids[i.Identity] = append(all, i), p.ID
 	}
@@ -159,12 +190,12 @@ func (s service) with(ctx context.Context, room, identity string, f func(*bridge
 		return err
 	}
 	return twirpError(s.d.visitRoom(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
-		all, ids := people(x.At)
-		i := slices.IndexFunc(x.At.Participants, func(p bridge.Participant) bool { return p.ID == ids[identity] })
+		all, _ := people(x.At)
+		i := slices.IndexFunc(all, func(info *livekit.ParticipantInfo) bool { return info.GetIdentity() == identity })
 		if i < 0 {
 			return bridge.Errorf(bridge.NotFound, "participant does not exist")
 		}
-		return f(x, x.At.Participants[i], all[i])
+		return f(x, everyone(x.At)[i], all[i])
 	}))
 }
 
@@ -179,65 +210,21 @@ func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantI
 
 // RemoveParticipant implements livekit.RoomService.
 func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (*livekit.RemoveParticipantResponse, error) {
-	return &livekit.RemoveParticipantResponse{}, s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
-		return x.Do(ctx, bridge.Kick{Target: p.ID})
-	})
-}
-
-// MutePublishedTrack implements livekit.RoomService. LiveKit's clients may unmute themselves
-// afterwards; those of other dialects are silenced until somebody lifts that, as not all of
-// them can say that they unmute.
-func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrackRequest) (*livekit.MuteRoomTrackResponse, error) {
-	out := &livekit.MuteRoomTrackResponse{}
-	return out, s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
-		for _, pub := range x.At.Publications {
-			for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
-				if pub.Owner != p.ID || trackSID(pub.ID, track) != q.GetTrackSid() {
-					continue
-				}
-				c := bridge.Mute{Targets: []bridge.ParticipantID{p.ID}, Source: pub.Source, Track: track, Force: q.GetMuted(), Off: !q.GetMuted()}
-				err := x.Do(ctx, c)
-				if err == nil && q.GetMuted() && native(p) {
-					c.Force, c.Off = false, true
-					err = x.Do(ctx, c)
-				}
-				out.Track = trackInfo(pub, track)
-				out.Track.Muted = true // who was silenced unmutes by itself
-				return err
-			}
+	if err := may(ctx, manages(q.GetRoom())); err != nil {
+		return nil, err
+	}
+	if err := refuseFields(q, "revoke_token_ts"); err != nil {
+		return nil, err
+	}
+	room := bridge.RoomID(q.GetRoom())
+	return &livekit.RemoveParticipantResponse{}, twirpError(s.d.visitRoom(ctx, room, func(x *bridge.Session) error {
+		_, ids := people(x.At)
+		id, listed := ids[q.GetIdentity()]
+		if !listed { // in the waiting room, or hidden in a room whose owner is of an older version
+			id = participantID(room, q.GetIdentity())
 		}
-		return bridge.Errorf(bridge.NotFound, "track is not found")
-	})
-}
-
-// UpdateParticipant implements livekit.RoomService. Clients of other dialects describe
-// themselves.
-func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdateParticipantRequest) (out *livekit.ParticipantInfo, err error) {
-	err = s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, i *livekit.ParticipantInfo) error {
-		out = i
-		if may := q.GetPermission(); may != nil {
-			const all = publishing | talking | bridge.Subscribing
-			can := permissions(may)
-			if err := x.Do(ctx, bridge.Permit{Target: p.ID, Add: can, Remove: all &^ can}); err != nil {
-				return err
-			}
-			out.Permission = may
-		}
-		if !native(p) && (q.GetName() != "" || q.GetMetadata() != "" || len(q.GetAttributes()) > 0) {
-			return bridge.Errorf(bridge.NotSupported, "people of other dialects say themselves what they are called")
-		}
-		// The seat applies these in a moment. Programs expect them in the answer.
-		out.Name, out.Metadata = cmp.Or(q.GetName(), out.Name), cmp.Or(q.GetMetadata(), out.Metadata)
-		out.Attributes = maps.Collect(maps.All(out.Attributes))
-		maps.Copy(out.Attributes, q.GetAttributes())
-		maps.DeleteFunc(out.Attributes, func(_, value string) bool { return value == "" })
-		raw, err := proto.Marshal(q)
-		if err != nil {
-			return err
-		}
-		return x.Do(ctx, bridge.Send{To: p.ID, Topic: topicBe, Data: raw})
-	})
-	return out, err
+		return x.Do(ctx, bridge.Kick{Target: id})
+	}))
 }
 
 // UpdateSubscriptions implements livekit.RoomService.
@@ -246,11 +233,17 @@ func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubsc
 		if !native(p) {
 			return bridge.Errorf(bridge.NotSupported, "people of other dialects choose themselves what they get")
 		}
-		raw, err := proto.Marshal(q)
-		if err != nil {
-			return err
+		sids := slices.Clone(q.GetTrackSids())
+		for _, tracks := range q.GetParticipantTracks() {
+			sids = append(sids, tracks.GetTrackSids()...)
 		}
-		return x.Do(ctx, bridge.Send{To: p.ID, Topic: topicTake, Data: raw})
+		switch {
+		case slices.ContainsFunc(sids, func(sid string) bool { return !isTrackSID(sid) }):
+			return errTrackSID()
+		case len(sids) > maxWishes:
+			return bridge.Errorf(bridge.BadRequest, "a call may name at most %d tracks", maxWishes)
+		}
+		return sendToSession(ctx, x, p, topicTake, &livekit.UpdateSubscriptionsRequest{TrackSids: sids, Subscribe: q.GetSubscribe()})
 	})
 }
 
@@ -258,6 +251,9 @@ func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubsc
 func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*livekit.SendDataResponse, error) {
 	if err := may(ctx, manages(q.GetRoom())); err != nil {
 		return nil, err
+	}
+	if n := len(q.GetNonce()); n != 0 && n != 16 {
+		return nil, twirp.InvalidArgumentError("nonce", "must be absent or have 16 bytes")
 	}
 	raw, err := proto.Marshal(&livekit.DataPacket{
 		DestinationIdentities: q.GetDestinationIdentities(),
@@ -282,7 +278,7 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 			}
 		}
 		for _, one := range to {
-			if err := x.Do(ctx, bridge.Send{To: one, Topic: topic, Data: raw}); err != nil {
+			if err := x.Do(ctx, bridge.Send{To: one, Topic: topic, Data: raw}); err != nil && bridge.CodeOf(err) != bridge.NotFound { // one that has just left
 				return err
 			}
 		}

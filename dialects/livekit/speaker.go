@@ -64,6 +64,7 @@ var said = (&livekit.SignalRequest{}).ProtoReflect().Descriptor().Oneofs().ByNam
 // Open implements dialects.Speaker.
 func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 	s.c = c
+	defer s.dropJoinData()
 	if s.back {
 		return s.comeBack(ctx)
 	}
@@ -76,19 +77,21 @@ func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 // Frame implements dialects.Speaker. Text is JSON, and is answered by JSON (PROTOCOL.md 4).
 func (s *speaker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
 	q := &livekit.SignalRequest{}
-	var err error
-	if s.text = !f.Binary; s.text {
-		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(f.Data, q)
-	} else {
-		err = proto.Unmarshal(f.Data, q)
+	s.text = !f.Binary
+	err := decodeRequest(f.Data, s.text, s.d.cfg.MaxRequestElements, q)
+	if bridge.CodeOf(err) == bridge.TooMany {
+		return s.seat.reportFailure(err)
 	}
 	if err != nil {
 		c.Refused()
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "this is no request"} // the client comes back
 	}
 	what := q.ProtoReflect().WhichOneof(said)
-	if what == nil || requests[what.Name()] == nil {
+	if what == nil || what.Name() == "update_layers" { // obsolete: LiveKit's server ignores it too
 		return nil
+	}
+	if requests[what.Name()] == nil {
+		return s.seat.refuseUnsupported(q, what)
 	}
 	return requests[what.Name()](s.seat, ctx, q)
 }
@@ -157,4 +160,23 @@ func (t *seat) pingAgain(_ context.Context, q *livekit.Ping) error {
 func (t *seat) refuse(r *livekit.RequestResponse) error {
 	t.s.c.Refused()
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: r}})
+}
+
+// reportFailure sends err, if there is one, for a request that has no response of its own.
+func (t *seat) reportFailure(err error) error {
+	if err == nil {
+		return nil
+	}
+	return t.refuse(&livekit.RequestResponse{Reason: reasonOf(err), Message: bridge.MessageOf(err)})
+}
+
+// refuseUnsupported responds to a request that the protocol defines and this server lacks.
+func (t *seat) refuseUnsupported(q *livekit.SignalRequest, what protoreflect.FieldDescriptor) error {
+	r := &livekit.RequestResponse{Reason: livekit.RequestResponse_UNSUPPORTED_TYPE, Message: string(what.Name()) + " is not supported"}
+	if what.Message() != nil {
+		if request, ok := q.ProtoReflect().Get(what).Message().Interface().(interface{ GetRequestId() uint32 }); ok {
+			r.RequestId = request.GetRequestId()
+		}
+	}
+	return t.refuse(r)
 }

@@ -33,8 +33,9 @@ func (d *server) pass(ctx context.Context, r *http.Request) (pass, error) {
 	}
 	p, err := d.open(token)
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(token)}
-	late := errors.Is(err, jwt.ErrTokenExpired)
-	switch e := bridge.Prove(ctx, d.env.Gate, who, err == nil || late); bridge.CodeOf(e) {
+	// The signature is verified before the times, so neither of these is a failed login.
+	late, early := errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenNotValidYet)
+	switch e := bridge.Prove(ctx, d.env.Gate, who, err == nil || late || early); bridge.CodeOf(e) {
 	case 0:
 	case bridge.Unauthenticated:
 		return p, bridge.Errorf(bridge.Unauthenticated, "there is no token")
@@ -45,6 +46,9 @@ func (d *server) pass(ctx context.Context, r *http.Request) (pass, error) {
 	}
 	if late {
 		return p, bridge.Errorf(bridge.Unauthenticated, "the token has expired")
+	}
+	if early {
+		return p, bridge.Errorf(bridge.Unauthenticated, "the token is not valid yet: check its nbf claim and the clocks of its issuer and this server")
 	}
 	return p, nil
 }
@@ -94,55 +98,10 @@ func role(g *auth.VideoGrant) bridge.Role {
 	switch {
 	case g.RoomAdmin:
 		return bridge.Moderator
-	case g.GetCanPublish():
+	case tokenPermission(g).GetCanPublish():
 		return bridge.Speaker
 	}
 	return bridge.Listener
-}
-
-// sources are what may be published, by what the room asks for.
-var sources = []struct {
-	needs bridge.Permissions
-	of    []livekit.TrackSource
-}{
-	{bridge.PublishVideo, []livekit.TrackSource{livekit.TrackSource_CAMERA}},
-	{bridge.PublishAudio, []livekit.TrackSource{livekit.TrackSource_MICROPHONE}},
-	{bridge.PublishScreen, []livekit.TrackSource{livekit.TrackSource_SCREEN_SHARE, livekit.TrackSource_SCREEN_SHARE_AUDIO}},
-}
-
-// What goes with canPublishData, and all that one may publish.
-const (
-	talking    = bridge.SendingData | bridge.Chatting | bridge.ChattingPrivately
-	publishing = bridge.PublishAudio | bridge.PublishVideo | bridge.PublishScreen
-)
-
-// permissions are what grants permit, of that which they are about.
-func permissions(p *livekit.ParticipantPermission) (can bridge.Permissions) {
-	for _, s := range sources {
-		if p.CanPublish && (len(p.CanPublishSources) == 0 || slices.Contains(p.CanPublishSources, s.of[0])) {
-			can |= s.needs
-		}
-	}
-	if p.CanSubscribe {
-		can |= bridge.Subscribing
-	}
-	if p.CanPublishData {
-		can |= talking
-	}
-	return can
-}
-
-// permission is the reverse.
-func permission(can bridge.Permissions) *livekit.ParticipantPermission {
-	p := &livekit.ParticipantPermission{
-		CanSubscribe: can.Has(bridge.Subscribing), CanPublish: can&publishing != 0, CanPublishData: can.Has(bridge.SendingData),
-	}
-	for _, s := range sources {
-		if can.Has(s.needs) && !can.Has(publishing) {
-			p.CanPublishSources = append(p.CanPublishSources, s.of...)
-		}
-	}
-	return p
 }
 
 // kinds are what LiveKit calls sorts of participants, as the attribute has them that the

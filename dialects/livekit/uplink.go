@@ -77,8 +77,9 @@ func (u *uplink) infos() (all []*livekit.TrackInfo) {
 func (t *seat) addTrack(ctx context.Context, q *livekit.AddTrackRequest) error {
 	x, err := t.up.announce(q)
 	if err != nil {
+		echo := &livekit.AddTrackRequest{Cid: q.GetCid(), Type: q.GetType(), Source: q.GetSource()} // clients match by cid
 		return t.refuse(&livekit.RequestResponse{
-			Reason: reasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_AddTrack{AddTrack: q},
+			Reason: reasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_AddTrack{AddTrack: echo},
 		})
 	}
 	if x == nil {
@@ -95,6 +96,9 @@ func (t *seat) addTrack(ctx context.Context, q *livekit.AddTrackRequest) error {
 
 // announce notes a track, if the client may have it; nil: it has that one already.
 func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
+	if err := checkTrackSize(q, u.t.s.d.cfg.MaxTrackInfoBytes); err != nil {
+		return nil, err
+	}
 	is, src := bridge.Audio, bridge.Camera
 	if q.GetType() == livekit.TrackType_VIDEO {
 		is = bridge.Video
@@ -107,7 +111,7 @@ func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
 		return nil, bridge.Errorf(bridge.NotSupported, "neither data tracks nor backup codecs are taken here")
 	case q.GetEncryption() != livekit.Encryption_NONE:
 		return nil, bridge.Errorf(bridge.NotSupported, "end-to-end encryption is not possible here: not all dialects know it")
-	case u.t.waiting || !u.t.self.Can.Has(needs(src, is)):
+	case !u.t.mayPublish(q.GetSource(), src, is):
 		return nil, bridge.Errorf(bridge.Forbidden, "you are not allowed to publish that")
 	case len(u.tracks) >= 2*bridge.MaxPublications:
 		return nil, bridge.Errorf(bridge.TooMany, "nobody may publish more than %d tracks", 2*bridge.MaxPublications)
@@ -118,7 +122,7 @@ func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
 	x.info = &livekit.TrackInfo{
 		Sid: trackSID(x.of.id, is), Type: q.GetType(), Name: q.GetName(), Muted: q.GetMuted(), Width: q.GetWidth(), Height: q.GetHeight(),
 		Source: q.GetSource(), Layers: q.GetLayers(), Simulcast: len(q.GetLayers()) > 1, DisableRed: q.GetDisableRed(),
-		Stream: cmp.Or(q.GetStream(), [...]string{"camera", "screen"}[src]), AudioFeatures: q.GetAudioFeatures(), MimeType: "audio/opus",
+		Stream: cmp.Or(q.GetStream(), [...]string{"camera", "screen"}[src]), AudioFeatures: knownFeatures(q.GetAudioFeatures()), MimeType: "audio/opus",
 	}
 	if is == bridge.Video {
 		x.info.MimeType = "video/VP8"
@@ -396,23 +400,31 @@ func (t *seat) mute(ctx context.Context, q *livekit.MuteTrackRequest) error {
 		return nil
 	}
 	err := t.session.Do(ctx, bridge.SetTrack{ID: x.of.id, Track: x.is, Muted: q.GetMuted()})
-	if bridge.CodeOf(err) != bridge.Forbidden {
-		return nil // or the track has just ended
+	if code := bridge.CodeOf(err); err == nil || code == bridge.NotFound || code == bridge.Closed {
+		return nil // done, or the track has just ended
 	}
-	x.info.Muted = true
+	failure := &livekit.RequestResponse{Reason: reasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_Mute{Mute: q}}
+	if err := t.refuse(failure); err != nil || q.GetMuted() {
+		return err
+	}
+	x.info.Muted = true // clients do not act on the refusal
 	return t.muteClient(x.info.Sid)
 }
 
 func (t *seat) audioTrack(_ context.Context, q *livekit.UpdateLocalAudioTrack) error {
-	if x := t.up.bySID(q.GetTrackSid()); x != nil {
-		x.info.AudioFeatures = q.GetFeatures()
+	x := t.up.bySID(q.GetTrackSid())
+	if x == nil {
+		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateAudioTrack{UpdateAudioTrack: q}})
 	}
+	x.info.AudioFeatures = knownFeatures(q.GetFeatures())
 	return nil
 }
 
 func (t *seat) videoTrack(_ context.Context, q *livekit.UpdateLocalVideoTrack) error {
-	if x := t.up.bySID(q.GetTrackSid()); x != nil {
-		x.info.Width, x.info.Height = q.GetWidth(), q.GetHeight()
+	x := t.up.bySID(q.GetTrackSid())
+	if x == nil {
+		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateVideoTrack{UpdateVideoTrack: q}})
 	}
+	x.info.Width, x.info.Height = q.GetWidth(), q.GetHeight()
 	return nil
 }

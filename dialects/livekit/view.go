@@ -45,6 +45,8 @@ type person struct {
 	only                          string // who may get what it sends; see allow.go
 	kind                          livekit.ParticipantInfo_Kind
 	can                           bridge.Permissions
+	grants                        grants
+	hidden                        bool
 	joined                        int64 // milliseconds since 1970
 }
 
@@ -71,6 +73,8 @@ func personOf(p bridge.Participant) person {
 		id: p.ID, sid: participantSID(p), identity: foreign + p.ID.String(), name: p.Name, metadata: p.Attrs[attrMetadata],
 		only: p.Attrs[attrOnly], kind: kindOf(p), can: p.Can, joined: p.Joined.UnixMilli(),
 	}
+	who.grants, _ = grantsOf(p)
+	who.hidden = p.Kind.Hidden()
 	if native(p) {
 		who.identity = cmp.Or(p.Attrs[attrIdentity], who.identity)
 	}
@@ -158,7 +162,6 @@ func (t *seat) info(m *member) *livekit.ParticipantInfo {
 	i.Version = m.version
 	if m == t.me {
 		i.Tracks = t.up.infos()
-		i.Permission.CanUpdateMetadata = t.describes
 		if t.waiting {
 			i.Permission = &livekit.ParticipantPermission{}
 		}
@@ -170,7 +173,7 @@ func (t *seat) info(m *member) *livekit.ParticipantInfo {
 func (p person) info(pubs []bridge.Publication) *livekit.ParticipantInfo {
 	i := &livekit.ParticipantInfo{
 		Sid: p.sid, Identity: p.identity, Name: p.name, State: livekit.ParticipantInfo_ACTIVE, Metadata: p.metadata,
-		JoinedAt: p.joined / 1000, JoinedAtMs: p.joined, Permission: permission(p.can), Kind: p.kind, Attributes: p.attributes(),
+		JoinedAt: p.joined / 1000, JoinedAtMs: p.joined, Permission: p.permission(), Kind: p.kind, Attributes: p.attributes(),
 	}
 	for _, pub := range pubs {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {

@@ -1,0 +1,139 @@
+package livekit_test
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"dragoman/bridge"
+)
+
+func liveHeap() int64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties the victim caches of sync.Pool
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc) //nolint:gosec // far below 2^63
+}
+
+func fakeTrackSID(n int) string { return fmt.Sprintf("TR_%016d", n) }
+
+// Each case sends 16 requests of about 800 kB, of which the node must keep almost nothing.
+func TestLargeRequestsAreNotKept(t *testing.T) {
+	large := strings.Repeat("x", 800_000)
+	unknown := protowire.AppendString(protowire.AppendTag(nil, 999, protowire.BytesType), large)
+	for name, request := range map[string]func(n int) any{
+		"layers": func(n int) any {
+			return addTrack(fmt.Sprint(n), livekit.TrackSource_CAMERA, slices.Repeat([]*livekit.VideoLayer{{}}, 15_000)...)
+		},
+		"track name": func(n int) any { return addTrack(fmt.Sprint(n, large[:400_000]), livekit.TrackSource_CAMERA) },
+		"unknown field": func(n int) any {
+			layer := &livekit.VideoLayer{}
+			layer.ProtoReflect().SetUnknown(unknown)
+			return addTrack(fmt.Sprint(n), livekit.TrackSource_CAMERA, layer)
+		},
+		"subscription": func(n int) any {
+			return &livekit.SignalRequest_Subscription{Subscription: &livekit.UpdateSubscription{TrackSids: []string{fmt.Sprint("TR_", n, large)}}}
+		},
+		"track setting": func(n int) any {
+			return &livekit.SignalRequest_TrackSetting{TrackSetting: &livekit.UpdateTrackSettings{TrackSids: []string{fakeTrackSID(n), large}}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(w *world) {
+				ann := w.join("ann")
+				before := liveHeap()
+				for n := range 16 {
+					ann.does(request(n))
+					ann.forget()
+				}
+				if grown := liveHeap() - before; grown > 4<<20 {
+					t.Errorf("the heap grew by %d bytes", grown)
+				}
+			})
+		})
+	}
+}
+
+// sendFrame sends a request that say does not know, and returns the request_response to it.
+func (p *person) sendFrame(kind int, data []byte) *livekit.RequestResponse {
+	p.forget()
+	if err := p.ws.WriteMessage(kind, data); err != nil {
+		p.w.T.Fatal(err)
+	}
+	calm()
+	return heard(p, (*livekit.SignalResponse).GetRequestResponse)
+}
+
+func TestRequestsAreRefusedWithAReason(t *testing.T) {
+	layers := func(n int) *livekit.SignalRequest {
+		return &livekit.SignalRequest{Message: addTrack("v", livekit.TrackSource_CAMERA, slices.Repeat([]*livekit.VideoLayer{{}}, n)...)}
+	}
+	inBubble(t, func(w *world) {
+		ann := w.join("ann")
+		for name, c := range map[string]struct {
+			q      *livekit.SignalRequest
+			reason livekit.RequestResponse_Reason
+			text   string
+		}{
+			"400000 layers": {layers(400_000), livekit.RequestResponse_LIMIT_EXCEEDED, "dialects.livekit.max_request_elements"},
+			"9 layers":      {layers(9), livekit.RequestResponse_LIMIT_EXCEEDED, "8 layers"},
+			"long name": {
+				&livekit.SignalRequest{Message: addTrack(strings.Repeat("x", 10_000), livekit.TrackSource_CAMERA)},
+				livekit.RequestResponse_LIMIT_EXCEEDED, "dialects.livekit.max_track_info_bytes",
+			},
+			"unknown video track": {
+				&livekit.SignalRequest{Message: &livekit.SignalRequest_UpdateVideoTrack{UpdateVideoTrack: &livekit.UpdateLocalVideoTrack{}}},
+				livekit.RequestResponse_NOT_FOUND, "",
+			},
+			"data blob": {
+				&livekit.SignalRequest{Message: &livekit.SignalRequest_StoreDataBlobRequest{StoreDataBlobRequest: &livekit.StoreDataBlobRequest{}}},
+				livekit.RequestResponse_UNSUPPORTED_TYPE, "store_data_blob_request",
+			},
+		} {
+			data, err := proto.Marshal(c.q)
+			if err != nil {
+				t.Fatal(err)
+			}
+			before := w.Env.Counts.Refused.Load()
+			r := ann.sendFrame(websocket.BinaryMessage, data)
+			if r.GetReason() != c.reason || !strings.Contains(r.GetMessage(), c.text) || w.Env.Counts.Refused.Load() != before+1 {
+				t.Errorf("%s: %s %q, counted %d times", name, r.GetReason(), r.GetMessage(), w.Env.Counts.Refused.Load()-before)
+			}
+		}
+		before := w.Env.Counts.Refused.Load()
+		ann.sendFrame(websocket.TextMessage, []byte(`{"subscription":{"participantTracks":[`+strings.Repeat("{},", 100_000)+`{}]}}`))
+		if w.Env.Counts.Refused.Load() != before+1 {
+			t.Error("a JSON request with 100000 elements is not refused")
+		}
+	})
+}
+
+// Preferences for tracks that do not exist must not block those for tracks that do.
+func TestUnsubscribeAfterManyPreferences(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo := w.guest("Mo")
+		camera := mo.publishes(bridge.Camera)
+		ann := w.join("ann")
+		var absent, present []string
+		for n := range 10_000 {
+			absent = append(absent, fakeTrackSID(n))
+		}
+		for _, track := range ann.sees("Mo").GetTracks() {
+			present = append(present, track.GetSid())
+		}
+		for _, sids := range [][]string{absent, present} {
+			ann.does(&livekit.SignalRequest_Subscription{Subscription: &livekit.UpdateSubscription{TrackSids: sids}})
+		}
+		if len(w.Engine.Sending(camera)) != 0 {
+			t.Error("the unsubscription was ignored")
+		}
+	})
+}

@@ -1,0 +1,181 @@
+package livekit
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/livekit/protocol/auth"
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+)
+
+// attrGrants is the participant attribute that holds grants as a decimal number. Participants of
+// other dialects lack it, as do those whose node is of an older version.
+const attrGrants = "livekit/grants"
+
+// grants are the parts of a ParticipantPermission that bridge.Permissions cannot express. Bit n
+// of the low byte is set if canPublishSources lists TrackSource n. Nodes exchange the number, so
+// the bits must not change.
+type grants uint16
+
+const (
+	listedSources grants = 0xff
+
+	grantUpdateMetadata grants = 1 << (iota + 7)
+	grantRecorder
+	grantAgent
+	grantMetrics
+	grantAgentSession
+)
+
+// The permissions that canPublishData stands for, those of canPublish, and all that a
+// ParticipantPermission decides.
+const (
+	talking    = bridge.SendingData | bridge.Chatting | bridge.ChattingPrivately
+	publishing = bridge.PublishAudio | bridge.PublishVideo | bridge.PublishScreen
+	grantable  = publishing | talking | bridge.Subscribing
+)
+
+// sourceNeeds has the room permissions that each source needs.
+var sourceNeeds = [...]bridge.Permissions{
+	livekit.TrackSource_UNKNOWN:            bridge.PublishAudio | bridge.PublishVideo,
+	livekit.TrackSource_CAMERA:             bridge.PublishVideo,
+	livekit.TrackSource_MICROPHONE:         bridge.PublishAudio,
+	livekit.TrackSource_SCREEN_SHARE:       bridge.PublishScreen,
+	livekit.TrackSource_SCREEN_SHARE_AUDIO: bridge.PublishScreen,
+}
+
+func validSource(s livekit.TrackSource) bool { return s >= 0 && int(s) < len(sourceNeeds) }
+
+// tokenPermission returns a token's permission. Unlike VideoGrant.ToPermission, it does not
+// read a misspelt source as a grant of UNKNOWN.
+func tokenPermission(v *auth.VideoGrant) *livekit.ParticipantPermission {
+	p := v.ToPermission()
+	p.CanPublishSources = nil
+	for _, name := range v.CanPublishSources {
+		if s, ok := livekit.TrackSource_value[strings.ToUpper(name)]; ok {
+			p.CanPublishSources = append(p.CanPublishSources, livekit.TrackSource(s))
+		}
+	}
+	if len(v.CanPublishSources) > 0 && len(p.CanPublishSources) == 0 {
+		p.CanPublish = false
+	}
+	return p
+}
+
+// flagsOf maps each flag of grants to its field in p.
+func flagsOf(p *livekit.ParticipantPermission) map[grants]*bool {
+	return map[grants]*bool{
+		grantUpdateMetadata: &p.CanUpdateMetadata, grantMetrics: &p.CanSubscribeMetrics, grantAgentSession: &p.CanManageAgentSession,
+		grantRecorder: &p.Recorder, grantAgent: &p.Agent, //nolint:staticcheck // tokens and old clients use them
+	}
+}
+
+// splitPermission returns the part of p that the room enforces and the part that this dialect does.
+func splitPermission(p *livekit.ParticipantPermission) (can bridge.Permissions, g grants) {
+	for _, s := range p.GetCanPublishSources() {
+		if validSource(s) {
+			g |= 1 << s
+		}
+	}
+	switch {
+	case !p.GetCanPublish():
+	case len(p.GetCanPublishSources()) == 0:
+		can = publishing
+	default:
+		can = g.needs()
+	}
+	if p.GetCanSubscribe() {
+		can |= bridge.Subscribing
+	}
+	if p.GetCanPublishData() {
+		can |= talking
+	}
+	for flag, field := range flagsOf(p) {
+		if *field {
+			g |= flag
+		}
+	}
+	return can, g
+}
+
+func grantsOf(p bridge.Participant) (g grants, ok bool) {
+	text, ok := p.Attrs[attrGrants]
+	if !ok || !native(p) {
+		return 0, false
+	}
+	n, err := strconv.ParseUint(text, 10, 16)
+	return grants(n), err == nil
+}
+
+func (g grants) encode() string { return strconv.Itoa(int(g)) }
+
+// needs returns the room permissions of the listed sources.
+func (g grants) needs() (can bridge.Permissions) {
+	for s, needs := range sourceNeeds {
+		if g&(1<<s) != 0 {
+			can |= needs
+		}
+	}
+	return can
+}
+
+// allows reports whether the list of sources allows s. A room permission that a moderator has
+// added beyond the list covers all of its sources.
+func (g grants) allows(s livekit.TrackSource) bool {
+	if g&listedSources == 0 || validSource(s) && g&(1<<s) != 0 {
+		return true
+	}
+	return validSource(s) && s != livekit.TrackSource_UNKNOWN && !g.needs().Has(sourceNeeds[s])
+}
+
+// permission is the reverse of splitPermission.
+func (p person) permission() *livekit.ParticipantPermission {
+	out := &livekit.ParticipantPermission{
+		CanSubscribe: p.can.Has(bridge.Subscribing), CanPublishData: p.can.Has(bridge.SendingData), Hidden: p.hidden,
+	}
+	for flag, field := range flagsOf(out) {
+		*field = p.grants&flag != 0
+	}
+	unlisted := p.grants&listedSources == 0
+	if unlisted && p.can.Has(publishing) {
+		out.CanPublish = true
+		return out
+	}
+	for s := livekit.TrackSource_UNKNOWN; validSource(s); s++ {
+		if p.can.Has(sourceNeeds[s]) && p.grants.allows(s) && (s != livekit.TrackSource_UNKNOWN || !unlisted) {
+			out.CanPublishSources = append(out.CanPublishSources, s)
+		}
+	}
+	out.CanPublish = len(out.CanPublishSources) > 0
+	return out
+}
+
+// mayPublish reports whether the client may publish a track with the source that it declares.
+// Subscribers see the source that follows from src and kind, so that one must be allowed too.
+func (t *seat) mayPublish(declared livekit.TrackSource, src bridge.Source, kind bridge.Track) bool {
+	who := t.me.who()
+	return !t.waiting && who.can.Has(needs(src, kind)) && who.grants.allows(declared) &&
+		(declared == livekit.TrackSource_UNKNOWN || who.grants.allows(sourceOf(src, kind)))
+}
+
+// revokeForbidden ends the tracks that the client may no longer publish.
+func (u *uplink) revokeForbidden(ctx context.Context) error {
+	var affected []*stream
+	err := u.revoke(func(x *track) bool {
+		forbidden := !u.t.mayPublish(x.info.GetSource(), x.of.src, x.is)
+		if forbidden && !slices.Contains(affected, x.of) {
+			affected = append(affected, x.of)
+		}
+		return forbidden
+	})
+	for _, of := range affected {
+		if err == nil {
+			err = u.publish(ctx, of)
+		}
+	}
+	return err
+}

@@ -1,0 +1,290 @@
+package livekit_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	"github.com/livekit/protocol/auth"
+	"github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
+
+	"dragoman/bridge"
+	dialect "dragoman/dialects/livekit"
+	"dragoman/e2e/dialecttest"
+)
+
+func (w *world) roomService() livekit.RoomService {
+	return livekit.NewRoomServiceProtobufClient("http://dragoman.test", signer{w})
+}
+
+// updateParticipant calls UpdateParticipant in the room r and waits for its effects.
+func (w *world) updateParticipant(q *livekit.UpdateParticipantRequest) (*livekit.ParticipantInfo, error) {
+	defer calm()
+	q.Room = "r"
+	return w.roomService().UpdateParticipant(w.T.Context(), q)
+}
+
+func wantTwirpError(t *testing.T, what string, err error, code twirp.ErrorCode, text string) {
+	t.Helper()
+	if e, ok := errors.AsType[twirp.Error](err); !ok || e.Code() != code || !strings.Contains(e.Msg(), text) {
+		t.Errorf("%s: got %v, want %s with %q", what, err, code, text)
+	}
+}
+
+func hiddenGrant(g *auth.VideoGrant) { g.Hidden = true }
+
+func TestRoomServiceManagesHiddenParticipants(t *testing.T) {
+	for name, grant := range map[string]func(*auth.VideoGrant){"hidden": hiddenGrant, "recorder": func(g *auth.VideoGrant) { g.Recorder = true }} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(w *world) {
+				ctx, api := w.T.Context(), w.roomService()
+				ann, bot := w.join("ann", func(g *auth.VideoGrant) { g.RoomAdmin = true }), w.join("bot", grant)
+				list, err := api.ListParticipants(ctx, &livekit.ListParticipantsRequest{Room: "r"})
+				if err != nil || len(list.GetParticipants()) != 2 {
+					t.Errorf("ListParticipants: %v, %v", list, err)
+				}
+				id := &livekit.RoomParticipantIdentity{Room: "r", Identity: "bot"}
+				if info, err := api.GetParticipant(ctx, id); err != nil || !info.GetPermission().GetHidden() {
+					t.Errorf("GetParticipant: %v, %v", info, err)
+				}
+				if _, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "bot", Name: "Notes"}); err != nil || bot.sees("Notes") == nil {
+					t.Errorf("UpdateParticipant had no effect: %v", err)
+				}
+				if ann.sees("BOT") != nil || ann.sees("Notes") != nil {
+					t.Error("a client sees the hidden participant")
+				}
+				_, err = api.RemoveParticipant(ctx, id)
+				if calm(); err != nil || bot.over() != "PARTICIPANT_REMOVED DISCONNECT" {
+					t.Errorf("RemoveParticipant: %q, %v", bot.over(), err)
+				}
+				_, err = api.RemoveParticipant(ctx, id)
+				wantTwirpError(t, "second RemoveParticipant", err, twirp.NotFound, "participant")
+			})
+		})
+	}
+}
+
+// A refused UpdateParticipant changes nothing, not even its valid fields.
+func TestUpdateParticipantRefusals(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo := w.guest("Mo")
+		ann := w.join("ann")
+		w.join("bot", hiddenGrant)
+		other := ann.sees("Mo").GetIdentity()
+		none := &livekit.ParticipantPermission{}
+		screen := &livekit.ParticipantPermission{CanPublish: true, CanPublishSources: []livekit.TrackSource{livekit.TrackSource_SCREEN_SHARE}}
+		for name, c := range map[string]struct {
+			q    *livekit.UpdateParticipantRequest
+			code twirp.ErrorCode
+			text string
+		}{
+			"hide":                  {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Permission: &livekit.ParticipantPermission{Hidden: true}}, twirp.FailedPrecondition, "hidden"},
+			"unhide":                {&livekit.UpdateParticipantRequest{Identity: "bot", Permission: none}, twirp.FailedPrecondition, "hidden"},
+			"recorder":              {&livekit.UpdateParticipantRequest{Identity: "ann", Permission: &livekit.ParticipantPermission{Recorder: true}}, twirp.FailedPrecondition, "recorder"}, //nolint:staticcheck // old programs set it
+			"large metadata":        {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Metadata: strings.Repeat("m", 100_000), Permission: none}, twirp.InvalidArgument, "65536"},
+			"long name":             {&livekit.UpdateParticipantRequest{Identity: "ann", Name: strings.Repeat("n", 300), Permission: none}, twirp.InvalidArgument, "256"},
+			"name, other dialect":   {&livekit.UpdateParticipantRequest{Identity: other, Name: "x", Permission: none}, twirp.Unimplemented, "other dialects"},
+			"source, other dialect": {&livekit.UpdateParticipantRequest{Identity: other, Permission: screen}, twirp.Unimplemented, "other dialects"},
+		} {
+			_, err := w.updateParticipant(c.q)
+			wantTwirpError(t, name, err, c.code, c.text)
+		}
+		if e, changed := last[bridge.Changed](mo); changed {
+			t.Errorf("a refused request changed %s", e.P.Name)
+		}
+	})
+}
+
+func TestUpdateParticipantWhileReconnecting(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ann := w.join("ann")
+		sid := ann.sees("ANN").GetSid()
+		ann.ws.Close()
+		calm()
+		if _, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Metadata: "new", Permission: &livekit.ParticipantPermission{}}); err != nil {
+			t.Error(err)
+		}
+		_, err := w.roomService().UpdateSubscriptions(w.T.Context(), &livekit.UpdateSubscriptionsRequest{Room: "r", Identity: "ann"})
+		wantTwirpError(t, "UpdateSubscriptions", err, twirp.Unavailable, "reconnecting")
+		ann = w.connect("ann", "/rtc?reconnect=1&sid="+sid, token(t, "ann"))
+		if info := ann.sees("ANN"); info.GetMetadata() != "new" || info.GetPermission().GetCanUpdateMetadata() {
+			t.Errorf("after the reconnect: %v", info)
+		}
+	})
+}
+
+func TestRemoteUnmuteIsRefused(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann := w.guest("Mo"), w.join("ann")
+		ann.does(addTrack("mic", livekit.TrackSource_MICROPHONE))
+		ann.does(offer("audio 0 mic"))
+		mute := func(on bool) error {
+			defer calm()
+			sid := heard(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
+			_, err := w.roomService().MutePublishedTrack(w.T.Context(), &livekit.MuteRoomTrackRequest{Room: "r", Identity: "ann", TrackSid: sid, Muted: on})
+			return err
+		}
+		if err := mute(true); err != nil {
+			t.Error(err)
+		}
+		wantTwirpError(t, "unmute", mute(false), twirp.FailedPrecondition, "unmute")
+
+		joined, _ := last[bridge.Joined](mo)
+		mo.does(bridge.Mute{Targets: []bridge.ParticipantID{joined.P.ID}, Track: bridge.Audio, Force: true})
+		err := mute(true)
+		if e, _ := last[bridge.PublicationChanged](mo); err != nil || e.Pub.Audio != bridge.Silenced {
+			t.Errorf("muting lifted a moderator's force-mute: %v, %v", e.Pub, err)
+		}
+	})
+}
+
+func TestRoomServiceRefusesUnsupportedFields(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ctx, api := w.T.Context(), w.roomService()
+		for field, q := range map[string]*livekit.CreateRoomRequest{
+			"egress":            {Name: "r", Egress: &livekit.RoomEgress{Tracks: &livekit.AutoTrackEgress{}}},
+			"agents":            {Name: "r", Agents: []*livekit.RoomAgentDispatch{{AgentName: "a"}}},
+			"room_preset":       {Name: "r", RoomPreset: "p"},
+			"min_playout_delay": {Name: "r", MinPlayoutDelay: 100},
+		} {
+			_, err := api.CreateRoom(ctx, q)
+			wantTwirpError(t, field, err, twirp.InvalidArgument, field)
+		}
+		w.join("ann")
+		_, err := api.SendData(ctx, &livekit.SendDataRequest{Room: "r", Nonce: []byte("short")})
+		wantTwirpError(t, "nonce", err, twirp.InvalidArgument, "nonce")
+		_, err = api.UpdateSubscriptions(ctx, &livekit.UpdateSubscriptionsRequest{Room: "r", Identity: "ann", TrackSids: []string{"mic"}})
+		wantTwirpError(t, "track sid", err, twirp.NotFound, "track")
+		_, err = api.RemoveParticipant(ctx, &livekit.RoomParticipantIdentity{Room: "r", Identity: "ann", RevokeTokenTs: 1})
+		wantTwirpError(t, "revoke_token_ts", err, twirp.InvalidArgument, "revoke_token_ts")
+		if list, err := api.ListRooms(ctx, &livekit.ListRoomsRequest{Names: []string{"r", "none", "", "r"}}); err != nil || len(list.GetRooms()) != 1 {
+			t.Errorf("ListRooms with a repeated name: %v, %v", list, err)
+		}
+	})
+}
+
+// refreshedSources returns canPublishSources of the last token that the client received.
+func (p *person) refreshedSources() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, m := range slices.Backward(p.told) {
+		if v, err := auth.ParseAPIToken(m.GetRefreshToken()); err == nil {
+			_, claims, err := v.Verify("secret")
+			if err != nil {
+				p.w.T.Fatal(err)
+			}
+			if !claims.Video.GetCanPublish() {
+				return []string{"none"}
+			}
+			return claims.Video.CanPublishSources
+		}
+	}
+	return nil
+}
+
+// publishableSources announces a track of each source and returns those that are accepted.
+func (p *person) publishableSources() (accepted []string) {
+	for source := livekit.TrackSource_UNKNOWN; source <= livekit.TrackSource_SCREEN_SHARE_AUDIO; source++ {
+		name := strings.ToLower(source.String())
+		p.does(addTrack(name, source))
+		if heard(p, (*livekit.SignalResponse).GetTrackPublished).GetCid() == name {
+			accepted = append(accepted, name)
+		}
+	}
+	return accepted
+}
+
+func TestSourceGrantsAreExact(t *testing.T) {
+	inBubble(t, func(w *world) {
+		for i, sources := range [][]string{
+			{"screen_share"}, {"screen_share_audio"}, {"camera"}, {"unknown"}, {"camera", "microphone", "screen_share", "screen_share_audio"},
+		} {
+			grant := &auth.VideoGrant{CanPublishSources: sources}
+			byToken := w.join(fmt.Sprint("token", i), func(g *auth.VideoGrant) { g.CanPublishSources = sources })
+			byUpdate := w.join(fmt.Sprint("update", i))
+			if _, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: byUpdate.name, Permission: grant.ToPermission()}); err != nil {
+				t.Error(err)
+			}
+			for _, p := range []*person{byToken, byUpdate} {
+				if got := p.refreshedSources(); !slices.Equal(got, sources) {
+					t.Errorf("%s: the refreshed token grants %v, want %v", p.name, got, sources)
+				}
+				if got := p.publishableSources(); !slices.Equal(got, sources) {
+					t.Errorf("%s: publishes %v, want %v", p.name, got, sources)
+				}
+			}
+		}
+		typo := w.join("typo", func(g *auth.VideoGrant) { g.CanPublishSources = []string{"webcam"} })
+		if got := typo.publishableSources(); got != nil || !slices.Equal(typo.refreshedSources(), []string{"none"}) {
+			t.Errorf("an invalid source name grants %v, and %v after a refresh", got, typo.refreshedSources())
+		}
+		ann := w.join("ann", func(g *auth.VideoGrant) { g.CanPublishSources = []string{"screen_share"} })
+		mislabelled := addTrack("a", livekit.TrackSource_SCREEN_SHARE)
+		mislabelled.AddTrack.Type = livekit.TrackType_AUDIO
+		if ann.does(mislabelled); heard(ann, (*livekit.SignalResponse).GetTrackPublished) != nil {
+			t.Error("screen_share allows an audio track")
+		}
+	})
+}
+
+func TestWithdrawnSourceEndsItsTrack(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann := w.guest("Mo"), w.join("ann")
+		ann.does(addTrack("v", livekit.TrackSource_SCREEN_SHARE))
+		ann.does(addTrack("a", livekit.TrackSource_SCREEN_SHARE_AUDIO))
+		ann.does(offer("video 0 v", "audio 1 a"))
+		audio := heard(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
+		grant := &auth.VideoGrant{CanPublishSources: []string{"screen_share"}}
+		_, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Permission: grant.ToPermission()})
+		if err != nil || heard(ann, (*livekit.SignalResponse).GetTrackUnpublished).GetTrackSid() != audio {
+			t.Errorf("the publisher is not notified: %v", err)
+		}
+		if e, _ := last[bridge.PublicationChanged](mo); e.Pub.Audio != bridge.Absent || e.Pub.Video != bridge.Live {
+			t.Errorf("the publication is %+v", e.Pub)
+		}
+	})
+}
+
+// failureCounter is a gate that counts failed logins.
+type failureCounter struct {
+	bridge.Gate
+	failures int
+}
+
+func (g *failureCounter) Failed(bridge.Credentials) { g.failures++ }
+
+func TestTokenFromTheFutureIsNoFailedLogin(t *testing.T) {
+
+	w := &world{dialecttest.New(t, dialecttest.Options{})}
+	counter := &failureCounter{Gate: w.Env.Gate}
+	w.Env.Dev, w.Env.Gate, w.Env.Config = true, counter, dialecttest.Section[dialect.Config]()
+	w.Open(dialect.New())
+	defer w.Close()
+	for _, c := range []struct {
+		secret, text string
+		failures     int
+	}{{"secret", "not valid yet", 0}, {"wrong", "not signed", 2}} {
+		text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
+			"iss": "devkey", "sub": "ann", "nbf": time.Now().Add(time.Hour).Unix(), "video": map[string]any{"roomJoin": true, "roomList": true, "room": "r"},
+		}).SignedString([]byte(c.secret))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range []string{"/rtc/validate", "/twirp/livekit.RoomService/ListRooms"} {
+			r := w.get(http.MethodPost, path, http.Header{"Authorization": {"Bearer " + text}, "Content-Type": {"application/protobuf"}})
+			if body, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusUnauthorized || !strings.Contains(string(body), c.text) {
+				t.Errorf("%s: %s %q, want 401 with %q", path, r.Status, body, c.text)
+			}
+		}
+		if counter.failures != c.failures {
+			t.Errorf("%s: %d failed logins, want %d", c.text, counter.failures, c.failures)
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package livekit
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
+	"google.golang.org/protobuf/proto"
+
+	"dragoman/bridge"
+)
+
+// UpdateParticipant implements livekit.RoomService. It applies the whole request or none of it.
+func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdateParticipantRequest) (out *livekit.ParticipantInfo, err error) {
+	err = s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+		c, err := amendment(p, q)
+		if err != nil {
+			return err
+		}
+		after, err := c.Preview(p)
+		if err != nil {
+			return err
+		}
+		if err := applyAmendment(ctx, x, p, c, q); err != nil {
+			return err
+		}
+		if c.Hand != nil && !*c.Hand {
+			after.Hand = time.Time{}
+		} else if c.Hand != nil && after.Hand.IsZero() {
+			after.Hand = time.Now()
+		}
+		out = personOf(after).info(slices.DeleteFunc(slices.Clone(x.At.Publications), func(pub bridge.Publication) bool { return pub.Owner != p.ID }))
+		return nil
+	})
+	return out, err
+}
+
+// amendment translates a request into a room command, or refuses it.
+func amendment(p bridge.Participant, q *livekit.UpdateParticipantRequest) (bridge.Amend, error) {
+	c := bridge.Amend{Target: p.ID, Name: strings.TrimSpace(q.GetName()), Attrs: own(q.GetAttributes())}
+	if !native(p) && (q.GetName() != "" || q.GetMetadata() != "" || len(q.GetAttributes()) > 0) {
+		return c, bridge.Errorf(bridge.NotSupported, "cannot change the name, metadata or attributes of participants of other dialects")
+	}
+	if q.GetMetadata() != "" {
+		c.Attrs[attrMetadata] = q.GetMetadata()
+	}
+	if slices.ContainsFunc(handKeys, func(key string) bool { _, set := q.GetAttributes()[key]; return set }) {
+		c.Hand = new(len(keysOf(q.GetAttributes())) > 0)
+	}
+	if q.GetPermission() == nil {
+		return c, nil
+	}
+	if err := checkPermission(p, q.GetPermission()); err != nil {
+		return c, err
+	}
+	can, g := splitPermission(q.GetPermission())
+	c.Add, c.Remove = can, grantable&^can
+	if native(p) {
+		c.Attrs[attrGrants] = g.encode()
+	}
+	return c, nil
+}
+
+// checkPermission refuses a permission that cannot take effect for p.
+func checkPermission(p bridge.Participant, want *livekit.ParticipantPermission) error {
+	can, g := splitPermission(want)
+	current, known := grantsOf(p)
+	wider := false // whether the room permissions alone would allow a source that is not listed
+	for s := livekit.TrackSource_CAMERA; validSource(s); s++ {
+		wider = wider || can.Has(sourceNeeds[s]) && !g.allows(s)
+	}
+	switch {
+	case slices.ContainsFunc(want.GetCanPublishSources(), func(s livekit.TrackSource) bool { return !validSource(s) }):
+		return bridge.Errorf(bridge.BadRequest, "permission.can_publish_sources has an invalid source")
+	case want.GetHidden() != p.Kind.Hidden():
+		return twirp.FailedPrecondition.Errorf("cannot change permission.hidden of a connected participant: send %t, or let it rejoin with a new token", p.Kind.Hidden())
+	case (g^current)&grantRecorder != 0 && (known || p.Kind != bridge.Recorder):
+		return twirp.FailedPrecondition.Error("cannot change permission.recorder of a connected participant: let it rejoin with a new token")
+	case wider && !known:
+		return bridge.Errorf(bridge.NotSupported,
+			"cannot enforce these sources for participants of other dialects or on older nodes: list screen_share and screen_share_audio together, and omit unknown")
+	}
+	return nil
+}
+
+// applyAmendment runs c. If the room's owner or the participant's node is of an older version,
+// it sends the request to the participant's session, which applies it asynchronously.
+func applyAmendment(ctx context.Context, x *bridge.Session, p bridge.Participant, c bridge.Amend, q *livekit.UpdateParticipantRequest) error {
+	permit := bridge.Permit{Target: p.ID, Add: c.Add, Remove: c.Remove}
+	if !native(p) {
+		return x.Do(ctx, permit)
+	}
+	if _, known := grantsOf(p); known {
+		if err := x.Do(ctx, c); bridge.CodeOf(err) != bridge.NotSupported {
+			return err
+		}
+	}
+	if err := sendToSession(ctx, x, p, topicBe, q); err != nil {
+		return err
+	}
+	return x.Do(ctx, permit)
+}
+
+// sendToSession sends a RoomService request to a participant's session. A session without a
+// connection would discard it.
+func sendToSession(ctx context.Context, x *bridge.Session, p bridge.Participant, topic string, q proto.Message) error {
+	if p.Away {
+		return bridge.Errorf(bridge.Unavailable, "the participant is reconnecting; try again")
+	}
+	raw, err := proto.Marshal(q)
+	if err != nil {
+		return err
+	}
+	return x.Do(ctx, bridge.Send{To: p.ID, Topic: topic, Data: raw})
+}
+
+// storeGrants applies a permission that arrived by topicBe.
+func (t *seat) storeGrants(ctx context.Context, p *livekit.ParticipantPermission) {
+	_, g := splitPermission(p)
+	g = g&^grantRecorder | t.me.who().grants&grantRecorder
+	if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrGrants: g.encode()}}); err != nil {
+		t.s.c.Log.Warn("could not store the participant's grants", "err", err)
+	}
+}
+
+// MutePublishedTrack implements livekit.RoomService. LiveKit's clients may unmute themselves
+// afterwards. Those of other dialects stay force-muted until that is lifted, because not all of
+// them can signal that they unmute.
+func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrackRequest) (*livekit.MuteRoomTrackResponse, error) {
+	out := &livekit.MuteRoomTrackResponse{}
+	return out, s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+		for _, pub := range x.At.Publications {
+			for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
+				if pub.Owner != p.ID || pub.State(track) == bridge.Absent || trackSID(pub.ID, track) != q.GetTrackSid() {
+					continue
+				}
+				out.Track = trackInfo(pub, track)
+				out.Track.Muted = out.Track.Muted || q.GetMuted()
+				return setMuted(ctx, x, p, pub, track, q.GetMuted())
+			}
+		}
+		return bridge.Errorf(bridge.NotFound, "track is not found")
+	})
+}
+
+// setMuted mutes a track. The only unmute that it performs is to lift the force-mute by which it
+// mutes participants of other dialects.
+func setMuted(ctx context.Context, x *bridge.Session, p bridge.Participant, pub bridge.Publication, track bridge.Track, muted bool) error {
+	force := bridge.Mute{Targets: []bridge.ParticipantID{p.ID}, Source: pub.Source, Track: track, Force: true}
+	lift := force
+	lift.Force, lift.Off = false, true
+	switch state := pub.State(track); {
+	case muted && state == bridge.Silenced, !muted && state == bridge.Live:
+		return nil
+	case !muted && state == bridge.Silenced && !native(p):
+		return x.Do(ctx, lift)
+	case !muted:
+		return twirp.FailedPrecondition.Error("remote unmute is not supported: only the participant can unmute its track")
+	}
+	if err := x.Do(ctx, force); err != nil || !native(p) {
+		return err
+	}
+	return x.Do(ctx, lift)
+}
