@@ -122,9 +122,8 @@ func (d *downlink) review(ctx context.Context, pub bridge.Publication) error {
 		NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video],
 		Streams: [2]string{sid + "|" + trackSID(pub.ID, bridge.Audio), sid + "|" + trackSID(pub.ID, bridge.Video)},
 	})
-	if err != nil { // it has just ended, or the right to it
-		d.t.s.c.Log.Debug("a stream cannot be sent", "publication", pub.ID, "err", err)
-		return nil
+	if err != nil {
+		return d.reportSubscriptionFailure(pub, want, err)
 	}
 	for t, had := range d.sent[pub.ID] {
 		if want[t] && !had {

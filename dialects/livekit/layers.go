@@ -88,3 +88,23 @@ func layerFor(q *livekit.UpdateTrackSettings, layers []bridge.Layer) string {
 	}
 	return best.RID
 }
+
+// reportSubscriptionFailure notifies the client of the wanted tracks that cannot be sent to it.
+func (d *downlink) reportSubscriptionFailure(pub bridge.Publication, want [2]bool, cause error) error {
+	if code := bridge.CodeOf(cause); code == bridge.NotFound || code == bridge.Forbidden {
+		return nil // the publication or the permission has just ended, and an event reports that
+	}
+	d.t.s.c.Log.Info("subscription failed", "publication", pub.ID, "err", cause)
+	for track, had := range d.sent[pub.ID] {
+		if had || !want[track] {
+			continue
+		}
+		err := d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{
+			SubscriptionResponse: &livekit.SubscriptionResponse{TrackSid: trackSID(pub.ID, bridge.Track(track))},
+		}})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -150,14 +150,18 @@ func (t *seat) describe(ctx context.Context, q *livekit.UpdateParticipantMetadat
 
 // redescribe gives the room what is not empty.
 func (t *seat) redescribe(ctx context.Context, q *livekit.UpdateParticipantMetadata) error {
-	if name := strings.TrimSpace(q.GetName()); name != "" && name != t.self.Name {
-		if err := t.session.Do(ctx, bridge.Rename{Name: name}); err != nil {
-			return err
-		}
-	}
 	attrs := own(q.GetAttributes())
 	if q.GetMetadata() != "" {
 		attrs[attrMetadata] = q.GetMetadata()
+	}
+	name := strings.TrimSpace(q.GetName())
+	if _, err := (bridge.Amend{Name: name, Attrs: attrs}).Preview(t.self); err != nil {
+		return err // before any part is applied
+	}
+	if name != "" && name != t.self.Name {
+		if err := t.session.Do(ctx, bridge.Rename{Name: name}); err != nil {
+			return err
+		}
 	}
 	if len(attrs) > 0 {
 		if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: attrs}); err != nil {

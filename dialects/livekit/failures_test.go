@@ -1,0 +1,121 @@
+package livekit_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/livekit/protocol/auth"
+	"github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
+
+	"dragoman/bridge"
+	dialect "dragoman/dialects/livekit"
+	"dragoman/e2e/dialecttest"
+)
+
+type failingHost struct {
+	bridge.Host
+	fail func(bridge.Command) error
+}
+
+func (h failingHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	s, err := h.Host.Join(ctx, req)
+	if err == nil {
+		s.Link = failingLink{s.Link, h.fail}
+	}
+	return s, err
+}
+
+type failingLink struct {
+	bridge.Link
+	fail func(bridge.Command) error
+}
+
+func (l failingLink) Do(ctx context.Context, c bridge.Command) error {
+	if err := l.fail(c); err != nil {
+		return err
+	}
+	return l.Link.Do(ctx, c)
+}
+
+// withFailingCommands is inBubble for a node whose commands fail with the error that fail returns.
+func withFailingCommands(t *testing.T, fail func(bridge.Command) error, f func(w *world)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{dialecttest.New(t, dialecttest.Options{})}
+		w.Engine.Connects = true
+		w.Env.Dev, w.Env.Config = true, dialecttest.Section[dialect.Config]()
+		w.Env.Host = failingHost{w.Env.Host, fail}
+		w.Open(dialect.New())
+		f(w)
+		if err := w.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestFailedUnmuteIsReported(t *testing.T) {
+	withFailingCommands(t, func(c bridge.Command) error {
+		if _, ok := c.(bridge.SetTrack); ok {
+			return bridge.Errorf(bridge.Unavailable, "the room cannot be reached")
+		}
+		return nil
+	}, func(w *world) {
+		ann := w.join("ann")
+		mic := addTrack("mic", livekit.TrackSource_MICROPHONE)
+		mic.AddTrack.Muted = true
+		ann.does(mic)
+		ann.does(offer("audio 0 mic"))
+		sid := heard(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
+		ann.does(&livekit.SignalRequest_Mute{Mute: &livekit.MuteTrackRequest{Sid: sid}})
+		r := heard(ann, (*livekit.SignalResponse).GetRequestResponse)
+		if r.GetReason() == livekit.RequestResponse_OK || !heard(ann, (*livekit.SignalResponse).GetMute).GetMuted() {
+			t.Errorf("the client believes that it is unmuted: %v", r)
+		}
+	})
+}
+
+// A room's owner of an older version does not know Amend.
+func TestUpdateParticipantWithAnOlderOwner(t *testing.T) {
+	var refused atomic.Bool
+	withFailingCommands(t, func(c bridge.Command) error {
+		if _, ok := c.(bridge.Amend); !ok {
+			return nil
+		}
+		refused.Store(true)
+		return bridge.Errorf(bridge.NotSupported, "unknown command")
+	}, func(w *world) {
+		ann := w.join("ann")
+		grant := &auth.VideoGrant{CanPublishSources: []string{"screen_share"}}
+		_, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Name: "Ann Lee", Permission: grant.ToPermission()})
+		if got := ann.refreshedSources(); err != nil || !refused.Load() || ann.sees("Ann Lee") == nil || len(got) != 1 {
+			t.Errorf("sources %v, error %v", got, err)
+		}
+		_, err = w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Metadata: strings.Repeat("m", 100_000)})
+		wantTwirpError(t, "large metadata", err, twirp.InvalidArgument, "65536")
+	})
+}
+
+func TestRefusedUpdateMetadataChangesNothing(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ann := w.join("ann")
+		ann.does(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{Name: "Ann Lee", Metadata: strings.Repeat("m", 100_000)}})
+		if r := heard(ann, (*livekit.SignalResponse).GetRequestResponse); r.GetReason() != livekit.RequestResponse_LIMIT_EXCEEDED || ann.sees("Ann Lee") != nil {
+			t.Errorf("%s, and renamed: %t", r.GetReason(), ann.sees("Ann Lee") != nil)
+		}
+	})
+}
+
+func TestFailedSubscriptionIsReported(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann := w.guest("Mo"), w.join("ann")
+		ann.peer().Close()
+		mo.publishes(bridge.Camera)
+		if heard(ann, (*livekit.SignalResponse).GetSubscriptionResponse).GetTrackSid() == "" {
+			t.Error("no subscription_response")
+		}
+	})
+}
