@@ -25,6 +25,7 @@ type Grant struct {
 	Name    string // as the voucher knows it; empty: what the client says
 	Role    Role   // at most this; NoRole: whatever the room gives
 	Add     Permissions
+	Issued  time.Time // of the token; zero: unknown
 	Expires time.Time // zero: never
 	Profile *Profile  // what the voucher knows of the user; may be nil. Not to be changed: shared
 	// Complete says that an access token has all the claims that a log-in needs, and may

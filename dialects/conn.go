@@ -75,6 +75,7 @@ type Conn struct {
 	spoken   bool              // had a frame once
 	timers   timers
 	doubt    doubt
+	logins   watchedLogins
 	owed     atomic.Int64 // answers that the client has to give
 }
 

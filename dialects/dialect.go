@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 )
 
@@ -61,7 +62,8 @@ type Env struct {
 	Counts  *Counts            // may be nil
 	Config  func(any) error    // decodes the dialect's own section, strictly
 
-	Observer Observer // may be nil
+	Observer    Observer          // may be nil
+	Revocations *gate.Revocations // may be nil; see VerifyLogin and Conn.WatchLogin
 }
 
 // ICEServer is a STUN or TURN server as a client has to be told (W3C WebRTC,

@@ -47,6 +47,7 @@ type Counts struct {
 	Throttled                                              atomic.Int64 // frames that had to wait
 	Refused                                                atomic.Int64 // bad frames, as the dialect reports them
 	Lagged, Timeouts                                       atomic.Int64 // connections closed for that
+	Revoked                                                atomic.Int64 // tokens refused and sessions ended because their login is no longer valid
 }
 
 // A bucket is a token bucket (one token a frame). It is used by one goroutine.

@@ -75,6 +75,7 @@ func serve(ctx context.Context, c *Conn, o Options, s Speaker) {
 	c.limits = limits.Or(o.Limits).Or(DefaultLimits)
 	c.limits.Ping = min(c.limits.Ping, longestSilence)
 	c.wake, c.timers = make(chan struct{}, 1), newTimers()
+	c.logins = watchedLogins{lifetime: ctx, signal: make(chan struct{}, 1)}
 	c.Log = c.Env.Log.With("conn", uint64(c.ID))
 	defer c.wire.net().Close()
 	if n := c.Env.Counts; n != nil {
@@ -132,6 +133,8 @@ func (c *Conn) run(ctx context.Context, s Speaker) error {
 		case idle <- struct{}{}:
 		case <-c.wake:
 			err = c.drain(ctx, s)
+		case <-c.Revoked():
+			err = c.EndRevoked(ctx)
 		case <-c.timers.clock.C:
 			err = c.timers.run(ctx)
 		case <-ping.C:

@@ -139,8 +139,12 @@ func (c *claims) grant(user bridge.UserID) bridge.Grant {
 		groups = c.Groups2
 	}
 	both := strings.TrimSpace(c.Given + " " + c.Family)
+	var issued time.Time
+	if c.Issued > 0 {
+		issued = time.Unix(int64(c.Issued), 0)
+	}
 	return bridge.Grant{
-		User: user, Name: short(cmp.Or(c.Nickname, c.Name, both, c.Username, c.Mail)), Expires: c.expires,
+		User: user, Issued: issued, Name: short(cmp.Or(c.Nickname, c.Name, both, c.Username, c.Mail)), Expires: c.expires,
 		Profile: &bridge.Profile{
 			Mail: c.Mail, MailVerified: bool(c.Verified), First: c.Given, Last: c.Family, Nickname: c.Nickname,
 			Phone: c.Phone, Tenant: c.Tenant, Tariff: c.Tariff, Groups: groups,

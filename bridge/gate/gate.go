@@ -2,7 +2,7 @@
 // those who guess, and the check of secrets that are stored as hashes.
 //
 // A gate works in the goroutine of the client that knocks, before any room is
-// asked. It may be slow; it owns no goroutine.
+// asked. It may be slow; it owns no goroutine. Revocations invalidates logins afterwards.
 package gate
 
 import (

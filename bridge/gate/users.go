@@ -143,7 +143,24 @@ func (u *Users) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, er
 	if !Check(who.hash, c.Secret) || !known {
 		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the user or the password is wrong")
 	}
-	return bridge.Grant{User: bridge.UserID("file:" + c.User), Name: cmp.Or(who.name, c.User), Profile: profileOf(who.mail)}, nil
+	return who.grant(c.User), nil
+}
+
+// Lookup returns the current account of a user without checking a password. It reports false if
+// the user is not listed or u is nil.
+func (u *Users) Lookup(name string) (bridge.Grant, bool) {
+	if u == nil {
+		return bridge.Grant{}, false
+	}
+	who, listed := u.find(name)
+	if !listed {
+		return bridge.Grant{}, false
+	}
+	return who.grant(name), true
+}
+
+func (p person) grant(name string) bridge.Grant {
+	return bridge.Grant{User: bridge.UserID(fileUserPrefix + name), Name: cmp.Or(p.name, name), Profile: profileOf(p.mail)}
 }
 
 // profileOf is what an operator says of a user; nil: nothing.
@@ -164,7 +181,7 @@ func (*Users) Failed(bridge.Credentials) {}
 func (u *Users) find(name string) (person, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if now, err := u.stat(); err != nil || now != u.stamp {
+	if now, err := u.stat(); now != u.stamp { // zero after an error, which is logged once
 		u.stamp = now
 		if err == nil {
 			var all map[string]person

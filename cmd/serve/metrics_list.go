@@ -40,6 +40,8 @@ func dialectMetrics() []metric[*dialects.Counts] {
 	return []metric[c]{
 		newMetric(gauge, "connections", "Client connections that are open.", func(s c) int64 { return s.Open.Load() }, label),
 		newMetric(counter, "connections_total", "Client connections that were accepted.", func(s c) int64 { return s.Accepted.Load() }, label),
+		newMetric(counter, "logins_revoked_total", "Tokens refused and sessions ended because the login was revoked or the account deleted.",
+			func(s c) int64 { return s.Revoked.Load() }, label),
 		newMetric(counter, "frames_received_total", "Frames from clients.", func(s c) int64 { return s.FramesIn.Load() }, label),
 		newMetric(counter, "frames_sent_total", "Frames to clients.", func(s c) int64 { return s.FramesOut.Load() }, label),
 		newMetric(counter, "frame_received_bytes_total", "Bytes of frames from clients.", func(s c) int64 { return s.BytesIn.Load() }, label),

@@ -101,7 +101,7 @@ func (s *Server) adminPage() (http.Handler, error) {
 	c := admin.Config{
 		Keys: keys, Open: s.cfg.Dev, Local: s.rooms, Ready: s.ready, Started: s.up.Load,
 		Metrics: s.metrics(), Version: s.version, Traffic: s.traffic, Unreached: s.unreached, Drain: s.drainNode, Reload: s.Reload, Peerings: s.peerings(),
-		RoundTrips: s.roundTrips, Failures: s.taps.Failures, Taps: s.taps,
+		RoundTrips: s.roundTrips, Failures: s.taps.Failures, Taps: s.taps, Revoke: s.revoked.Revoke,
 		Ways: func(room bridge.RoomID) []admin.Way {
 			var out []admin.Way
 			for _, w := range s.ways(nil, room) {

@@ -64,6 +64,7 @@ type Server struct {
 	health    health       // of db
 	stored    *lateStore
 	oidc      *gate.OIDC // nil: no issuer is configured
+	revoked   *gate.Revocations
 	rooms     *bridge.Local
 	all       *lateHost        // rooms of this node, or of the cluster
 	doors     *lateHost        // as dialects reach them
@@ -135,6 +136,7 @@ func New(cfg config.Config, o Options) (*Server, error) {
 			return s.stored.Invites().Get(ctx, code)
 		}),
 	}
+	s.revoked = gate.NewRevocations(func() persist.Tickets { return s.stored.Tickets() }, o.Log)
 	s.gate = gate.Open{}
 	if !cfg.Dev {
 		s.brake = gate.NewBrake(gate.Open{}, gate.BrakeConfig(cfg.Brake))
@@ -193,7 +195,7 @@ func (s *Server) mount(entries []all.Entry) error {
 			Dialect: d, Hosts: set.Hosts, Prefix: set.RoutePrefix(), Label: e.Label,
 			Env: dialects.Env{
 				Host: s.doors, Gate: s.gate, Observer: s.taps.Observer(d.Name()),
-				Store: s.stored, Login: login, Dev: s.cfg.Dev, Mail: mail, ICE: s.ice,
+				Store: s.stored, Login: s.revoked.Identity(login), Revocations: s.revoked, Dev: s.cfg.Dev, Mail: mail, ICE: s.ice,
 				IDs: dialects.NewIDs(s.key), Outside: s.outside(e, set), Log: s.log.With("dialect", d.Name()),
 				Limits: limits(s.cfg.Limits), Now: func() dialects.Limits { return limits(s.now().Limits) }, Counts: counts, Config: s.cfg.Section(d.Name()),
 			},
@@ -248,6 +250,7 @@ func (s *Server) open(ctx context.Context) error {
 	s.db, s.stored.Store = db, db
 	s.mu.Unlock()
 	s.tasks.Go(s.watchStore)
+	s.tasks.Go(func() { s.revoked.Run(s.base) })
 	cfg := s.cfg.Media
 	cfg.Log = s.log.With("part", "media")
 	engine, err := media.New(cfg)

@@ -57,6 +57,8 @@ type Config struct {
 	Drain func(ctx context.Context, node string, on bool) error
 	// Reload reads the configuration of this node again; nil: it cannot be done.
 	Reload func(ctx context.Context) (Reloaded, error)
+	// Revoke invalidates a user's logins on all nodes; see gate.Revocations.Revoke. It may be nil.
+	Revoke func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
 	// Peerings is the federation with LiveKit; nil: no server is configured.
 	Peerings Peerings
 	// Version is shown on the page.
@@ -124,6 +126,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/nodes":                             d.nodes,
 		"POST /api/v1/nodes/drain":                      d.drain,
 		"POST /api/v1/nodes/reload":                     d.reload,
+		"POST /api/v1/users/revoke":                     d.revokeUser,
 		"POST /api/v1/rooms/{room}/move":                d.move,
 		"GET /api/v1/peerings":                          d.peerings,
 		"POST /api/v1/rooms":                            d.create,

@@ -47,6 +47,8 @@ type Config struct {
 	KeepAlive time.Duration
 	// How long a token is good that a client has asked for.
 	TokenLife time.Duration
+	// How long after a login its tokens can be renewed; at least token_life applies. Users of user_file have no such limit, because the file is checked each time.
+	LoginLife time.Duration
 	// The WebSocket that clients are sent to with a token. Empty: the one by which they reach this dialect, http.public_url included.
 	TargetURL string
 	// What the link to a meeting begins with; its id follows. Empty: the lobby, below http.public_url if that is set.
@@ -78,7 +80,7 @@ type Room struct {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		CallbackTimeout: 5 * time.Second, Adhoc: true, KeepAlive: 30 * time.Second, TokenLife: time.Hour,
+		CallbackTimeout: 5 * time.Second, Adhoc: true, KeepAlive: 30 * time.Second, TokenLife: time.Hour, LoginLife: 24 * time.Hour,
 		Domain: noDomain, Realm: "Dragoman", Room: Room{EmptyTimeout: time.Second},
 	}
 }
@@ -93,6 +95,8 @@ func (c Config) Validate() error {
 		return errors.New("keep_alive: at least a second")
 	case c.TokenLife <= 0:
 		return errors.New("token_life: must be positive")
+	case c.LoginLife <= 0:
+		return errors.New("login_life: must be positive")
 	case c.Domain == "":
 		return errors.New("domain: must not be empty")
 	case c.Room.MaxMember < 0 || c.Room.MaxVideoBitrate < 0 || c.Room.EmptyTimeout <= 0:

@@ -148,7 +148,7 @@ func sameMail(a, b string) bool { return a != "" && strings.EqualFold(a, b) }
 
 // requestToken handles asnRequestAuthToken.
 func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgument) (outcome, error) {
-	claims, err := c.user(nil)
+	claims, err := c.user(ctx, nil)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -156,11 +156,11 @@ func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgum
 		return outcome{}, err
 	}
 	if a.ConferenceID != nil {
-		if claims.Conference, err = c.bound(ctx, *a.ConferenceID); err != nil {
+		if claims.Conference, err = c.bound(ctx, *a.ConferenceID, claims.account()); err != nil {
 			return outcome{}, err
 		}
 	}
-	life := c.d.cfg.TokenLife
+	life := c.d.tokenLife(claims.account())
 	token, err := MakeToken(c.d.env.IDs, claims, life)
 	if err != nil {
 		return outcome{}, err
@@ -171,7 +171,7 @@ func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgum
 }
 
 // bound checks the conference that a token is to be bound to.
-func (c *caller) bound(ctx context.Context, text string) (bridge.RoomID, error) {
+func (c *caller) bound(ctx context.Context, text string, who account) (bridge.RoomID, error) {
 	id, err := bridge.Normalize(text)
 	if err != nil {
 		return "", err
@@ -184,7 +184,7 @@ func (c *caller) bound(ctx context.Context, text string) (bridge.RoomID, error) 
 		return "", fail(rose.ConferenceNotFound, "there is no such conference")
 	case x.over(time.Now()):
 		return "", fail(rose.ConferenceEnded, "the conference was cancelled, or is over")
-	case !x.moderates(c.account):
+	case !x.moderates(who):
 		return "", fail(rose.Forbidden, "only the organizer and moderators get a token for this conference")
 	}
 	return id, nil

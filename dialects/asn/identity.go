@@ -1,12 +1,14 @@
 package asn
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -20,6 +22,9 @@ type account struct {
 	Login string        `json:"login,omitempty"` // what was typed to log in
 	Name  string        `json:"name,omitempty"`  // empty: nobody knows more than that
 	Mail  string        `json:"mail,omitempty"`  // believed: meetings know their people by it
+
+	AuthTime int64 `json:"auth_time_ms,omitempty"` // Unix milliseconds of the login
+	Expires  int64 `json:"exp,omitempty"`          // Unix seconds at which the presented token expires; 0: no token
 }
 
 func (a account) known() bool { return a.User != "" }
@@ -27,12 +32,18 @@ func (a account) known() bool { return a.User != "" }
 // id is the account in the store.
 func (a account) id() persist.AccountID { return persist.AccountOf(a.User) }
 
-func (c Claims) account() account { return account{c.User, c.Login, c.Name, c.Mail} }
+func (c Claims) account() account {
+	return account{User: c.User, Login: c.Login, Name: c.Name, Mail: c.Mail, AuthTime: cmp.Or(c.AuthTime, c.Issued*1000), Expires: c.Expires}
+}
+
+func (a account) claims() Claims {
+	return Claims{User: a.User, Login: a.Login, Name: a.Name, Mail: a.Mail, AuthTime: a.AuthTime, Expires: a.Expires}
+}
 
 // byPassword returns the account of a password login. If no mail address is known, a login name
 // that is one counts.
-func byPassword(g bridge.Grant, login string) account {
-	a := account{User: g.User, Login: login}
+func byPassword(g bridge.Grant, login string, at time.Time) account {
+	a := account{User: g.User, Login: login, AuthTime: at.UnixMilli()}
 	if g.Name != login {
 		a.Name = g.Name
 	}
@@ -47,8 +58,8 @@ func byPassword(g bridge.Grant, login string) account {
 
 // byIssuer returns the account of a user of the identity provider. Only a verified mail address
 // counts, because it gives access to meetings.
-func byIssuer(g bridge.Grant) account {
-	a := account{User: g.User, Name: g.Name}
+func byIssuer(g bridge.Grant, at time.Time) account {
+	a := account{User: g.User, Name: g.Name, AuthTime: at.UnixMilli()}
 	if g.Profile != nil && g.Profile.MailVerified {
 		a.Mail = g.Profile.Mail
 	}
@@ -64,6 +75,7 @@ func (d *server) logIn(ctx context.Context, r *http.Request, user string, passwo
 	if user == "" {
 		return account{}, bridge.Errorf(bridge.Unauthenticated, "there is no user name")
 	}
+	at := time.Now() // before the check, so that a concurrent revocation covers this login
 	g, err := d.env.Gate.Admit(ctx, c)
 	if err == nil && d.passwords != nil {
 		g, err = d.passwords.Admit(ctx, c)
@@ -77,23 +89,24 @@ func (d *server) logIn(ctx context.Context, r *http.Request, user string, passwo
 	if err != nil {
 		return account{}, err
 	}
-	return byPassword(g, user), nil
+	return byPassword(g, user, at), nil
 }
 
 // byToken checks a token of ours or of the identity provider.
 func (d *server) byToken(ctx context.Context, token bridge.Secret) (account, error) {
 	c, err := readToken(d.env.IDs, token)
 	if err == nil {
-		return c.account(), nil
+		return d.verifyAccount(ctx, c.account())
 	}
 	if d.env.Login == nil || errors.Is(err, errExpired) {
 		return account{}, err
 	}
+	at := time.Now()
 	g, err := d.env.Login.ByIDToken(ctx, token)
 	if err != nil {
 		return account{}, err
 	}
-	return byIssuer(g), nil
+	return byIssuer(g, at), nil
 }
 
 // byHeader authenticates the Authorization header. Without one the caller is a guest
@@ -143,14 +156,18 @@ type caller struct {
 
 // user returns the account of a call: that of the token in its argument, or of the
 // connection. Unauthenticated: there is none.
-func (c *caller) user(token *bridge.Secret) (Claims, error) {
+func (c *caller) user(ctx context.Context, token *bridge.Secret) (Claims, error) {
 	if token != nil {
-		return readToken(c.d.env.IDs, *token)
+		claims, err := readToken(c.d.env.IDs, *token)
+		if err != nil {
+			return Claims{}, err
+		}
+		return c.d.verifyClaims(ctx, claims)
 	}
 	if !c.account.known() {
 		return Claims{}, bridge.Errorf(bridge.Unauthenticated, "a user account is needed")
 	}
-	return Claims{User: c.account.User, Login: c.account.Login, Name: c.account.Name, Mail: c.account.Mail}, nil
+	return c.d.verifyClaims(ctx, c.account.claims())
 }
 
 // marshal encodes a value that cannot fail to encode.

@@ -66,7 +66,10 @@ func (c *caller) mayJoin(ctx context.Context, a *rose.JoinConferenceArgument) (r
 		return "", nil, err
 	}
 	if a.Token == nil {
-		return room, nil, nil
+		if c.account.known() && a.SessionToken == nil {
+			_, err = c.d.verifyAccount(ctx, c.account)
+		}
+		return room, nil, err
 	}
 	got, err := readToken(c.d.env.IDs, *a.Token)
 	if err == nil && got.Conference != "" && got.Conference != room {
@@ -76,7 +79,8 @@ func (c *caller) mayJoin(ctx context.Context, a *rose.JoinConferenceArgument) (r
 		c.failed()
 		return "", nil, err
 	}
-	return room, &got, nil
+	got, err = c.d.verifyClaims(ctx, got)
+	return room, &got, err
 }
 
 // sit takes a seat.
@@ -108,10 +112,12 @@ func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims
 	if w.moderator {
 		req.AtMost, req.Secret = bridge.Moderator, w.secret
 	}
+	who := c.account
 	if claims != nil {
-		req.User, req.Kind = claims.User, bridge.Person
-	} else if c.account.known() {
-		req.User, req.Kind = c.account.User, bridge.Person
+		who = claims.account()
+	}
+	if who.known() {
+		req.User, req.Kind = who.User, bridge.Person
 	}
 	if !a.Publisher {
 		req.Without = publishing
@@ -126,6 +132,7 @@ func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims
 		return nil, err
 	}
 	t.self = self
+	t.watchLogin(c.d.loginOf(who))
 	if !a.Publisher {
 		t.restorable = t.me.usual() // it may become a publisher, if its role is one that publishes
 	}

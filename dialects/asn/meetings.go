@@ -68,7 +68,7 @@ func (d *server) picture(ctx context.Context, i *rose.ConferenceImage, ends time
 
 // schedule handles asnScheduleMeeting.
 func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) (outcome, error) {
-	claims, err := c.user(a.Token)
+	claims, err := c.user(ctx, a.Token)
 	if err == nil {
 		err = rose.Check(a)
 	}
@@ -160,7 +160,7 @@ func (d *server) ensureAccount(ctx context.Context, c Claims) error {
 
 // editable finds a meeting that the caller may change (PROTOCOL.md 8.1).
 func (c *caller) editable(ctx context.Context, token *bridge.Secret, id string) (Claims, conference, error) {
-	claims, err := c.user(token)
+	claims, err := c.user(ctx, token)
 	if err != nil {
 		return claims, conference{}, err
 	}
@@ -296,7 +296,7 @@ const maxListed = 10_000
 
 // list handles asnListScheduledMeetings.
 func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument) (outcome, error) {
-	claims, err := c.user(a.Token)
+	claims, err := c.user(ctx, a.Token)
 	if err == nil {
 		err = rose.Check(a)
 	}

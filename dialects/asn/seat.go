@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -21,6 +22,9 @@ type seat struct {
 	id      bridge.ParticipantID
 	token   bridge.Secret
 	calls   pieces // for the box
+
+	login     gate.Login // with which the party joined
+	stopWatch func()     // ends the watch of login; may be nil
 
 	deadline  time.Time            // when it is removed, unless the client says something
 	self      rose.ConferenceParty // as the client has described itself
@@ -58,6 +62,8 @@ func (d *server) newSeat(ctx context.Context, s *speaker, session *bridge.Sessio
 		calls: pieces{}, wants: map[rose.ConferenceMediaType]setting{}, downs: map[string]*downlink{}, legs: map[bridge.PeerID]leg{},
 		changedBy: map[bridge.ParticipantID]bridge.ParticipantID{},
 	}
+	// A party from another node has no token here; the time of its join stands in for its login.
+	t.login = d.loginOf(account{User: session.At.Self.User, AuthTime: session.At.Self.Joined.UnixMilli()})
 	t.talk = &talking{t: t, hush: map[bridge.ParticipantID]func(){}}
 	if err := t.open(ctx); err != nil {
 		return nil, err
@@ -74,6 +80,7 @@ func (t *seat) open(ctx context.Context) error {
 	}
 	t.box = box
 	t.s.seats = append(t.s.seats, t)
+	t.watchLogin(t.login)
 	t.touch()
 	t.after(t.d.cfg.KeepAlive, t.checkKeepAlive)
 	t.after(pictureRenew, t.renewImage)
@@ -236,6 +243,7 @@ const moveTime = 15 * time.Second
 // release gives the seat to another connection, which resumes it with the token.
 func (t *seat) release(ctx context.Context) bridge.ResumeToken {
 	t.talk.stop()
+	t.unwatchLogin()
 	s := t.s
 	s.seats = slices.DeleteFunc(s.seats, func(o *seat) bool { return o == t })
 	s.c.Release(t.session)
@@ -290,6 +298,7 @@ func (t *seat) end(ctx context.Context) {
 		return
 	}
 	t.ending = true
+	t.unwatchLogin()
 	t.talk.stop()
 	t.s.seats = slices.DeleteFunc(t.s.seats, func(o *seat) bool { return o == t })
 	t.s.c.Release(t.session)

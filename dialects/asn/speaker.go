@@ -34,6 +34,7 @@ type speaker struct {
 // Open implements dialects.Speaker.
 func (s *speaker) Open(_ context.Context, c *dialects.Conn) error {
 	s.c = c
+	s.watchLogin()
 	if s.session != "" {
 		c.After(sessionRenew, s.renew)
 	}
@@ -236,6 +237,8 @@ func (s *speaker) linger(ctx context.Context) {
 		select {
 		case <-s.c.Wake():
 			s.stay(ctx)
+		case <-s.c.Revoked():
+			_ = s.c.EndRevoked(ctx) // there is no connection left to close
 		case <-timer.C:
 			s.expire(ctx, bridge.ByLoss)
 		case <-ctx.Done():

@@ -1,6 +1,7 @@
 package asn
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -20,7 +21,8 @@ type Claims struct {
 	Login      string        `json:"preferred_username,omitempty"`
 	Name       string        `json:"name,omitempty"`
 	Mail       string        `json:"email,omitempty"`
-	Conference bridge.RoomID `json:"conference,omitempty"` // empty: of those that the user organizes or moderates
+	Conference bridge.RoomID `json:"conference,omitempty"`   // empty: of those that the user organizes or moderates
+	AuthTime   int64         `json:"auth_time_ms,omitempty"` // Unix milliseconds of the login; renewal keeps it. 0: same as Issued
 	Issuer     string        `json:"iss"`
 	Issued     int64         `json:"iat"` // seconds
 	Expires    int64         `json:"exp"` // seconds
@@ -48,6 +50,7 @@ func MakeToken(ids dialects.IDs, c Claims, life time.Duration) (bridge.Secret, e
 	}
 	now := time.Now()
 	c.Issuer, c.Issued, c.Expires = issuer, now.Unix(), now.Add(life).Unix()
+	c.AuthTime = cmp.Or(c.AuthTime, now.UnixMilli())
 	text, err := jwt.Signed(s).Claims(c).Serialize()
 	return bridge.Secret(text), err
 }

@@ -165,7 +165,10 @@ func (d *server) bySession(ctx context.Context, session bridge.Secret) (a accoun
 	if err == nil {
 		err = json.Unmarshal(data, &a)
 	}
-	return a, err
+	if err != nil {
+		return a, err
+	}
+	return d.verifyAccount(ctx, a)
 }
 
 // proxied is the WebSocket of the web proxy.

@@ -69,6 +69,7 @@ var routes = []route{
 type request struct {
 	*http.Request
 	me persist.Account // zero: nobody is logged in
+	at time.Time       // taken before the access token is checked
 }
 
 // reply is the answer. Without a body it is empty.
@@ -156,7 +157,7 @@ func common(h http.Handler) http.Handler {
 func (d *server) handle(r route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		q.Body = http.MaxBytesReader(w, q.Body, maxBody)
-		own := &request{Request: q}
+		own := &request{Request: q, at: time.Now()}
 		var err error
 		if !r.open {
 			own.me, err = d.account(q)

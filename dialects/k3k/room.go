@@ -209,7 +209,7 @@ func (d *server) start(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	p := pass{Room: at.id, User: r.me.User, Avatar: d.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
+	p := pass{Room: at.id, User: r.me.User, Issued: r.at, Avatar: d.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
 	if at.stored != nil {
 		may, err := d.mayStart(r.ctx(), r.me, *at.stored)
 		if err != nil {

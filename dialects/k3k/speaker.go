@@ -50,6 +50,7 @@ var modules = map[string]map[string]handler{
 // Open implements dialects.Speaker.
 func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 	s.c, s.log = c, c.Log
+	s.watchLogin()
 	return s.opened(ctx)
 }
 

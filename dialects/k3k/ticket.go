@@ -11,6 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/dialects"
 )
 
@@ -26,7 +27,8 @@ const (
 type pass struct {
 	Room       bridge.RoomID        `json:"room"`
 	ID         bridge.ParticipantID `json:"id"`
-	User       bridge.UserID        `json:"user,omitempty"` // empty: a guest
+	User       bridge.UserID        `json:"user,omitempty"`  // empty: a guest
+	Issued     time.Time            `json:"issued,omitzero"` // when the user's access token was checked
 	Owner      bool                 `json:"owner,omitempty"`
 	ByName     bool                 `json:"by_name,omitempty"` // knows what the room is called, which is no invitation
 	Avatar     string               `json:"avatar,omitempty"`
@@ -224,5 +226,26 @@ func (d *server) ticket(r *http.Request, u upgrade) (p pass, err error) {
 	if err == nil {
 		err = json.Unmarshal(data, &p)
 	}
+	if err != nil {
+		return p, err
+	}
+	// Resumption tokens are in the same table. As a ticket, one would renew itself without any check.
+	if p.Resumption == u.ticket {
+		return p, invalid
+	}
+	l, err := d.env.VerifyLogin(r.Context(), p.login())
+	if bridge.CodeOf(err) == bridge.Unauthenticated {
+		return p, invalid
+	}
+	p.Issued = l.Issued
 	return p, err
+}
+
+func (p pass) login() gate.Login { return gate.Login{User: p.User, Issued: p.Issued} }
+
+// watchLogin closes the connection when the user's login is revoked.
+func (s *speaker) watchLogin() {
+	s.c.WatchLogin(s.pass.login(), func(context.Context) error {
+		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: dialects.RevokedReason}
+	})
 }

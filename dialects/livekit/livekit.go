@@ -42,6 +42,8 @@ type Config struct {
 	MaxRequestElements int
 	// Maximum size in bytes of the request that announces a track, with its name and layers.
 	MaxTrackInfoBytes int
+	// How long after an application has issued a token it is refreshed. A client stays connected beyond that, but needs a new token to reconnect. It never shortens the token's own lifetime.
+	LoginLife time.Duration
 	// Programs that get LiveKit's webhooks: about all rooms, and people of all dialects.
 	Webhooks []Webhook
 }
@@ -56,7 +58,7 @@ type Key struct {
 
 // DefaultConfig is what holds where the section says nothing.
 func DefaultConfig() Config {
-	return Config{Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10}
+	return Config{Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour}
 }
 
 // Validate says which setting is wrong.
@@ -73,6 +75,9 @@ func (c Config) Validate() error {
 	}
 	if c.MaxRequestElements <= 0 || c.MaxTrackInfoBytes <= 0 {
 		return errors.New("max_request_elements and max_track_info_bytes must be above zero")
+	}
+	if c.LoginLife <= 0 {
+		return errors.New("login_life: must be positive")
 	}
 	if c.Lossy <= 0 {
 		return errors.New("lossy: must be above zero")

@@ -65,6 +65,7 @@ var said = (&livekit.SignalRequest{}).ProtoReflect().Descriptor().Oneofs().ByNam
 func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 	s.c = c
 	defer s.dropJoinData()
+	s.watchLogin()
 	if s.back {
 		return s.comeBack(ctx)
 	}

@@ -22,6 +22,9 @@ type pass struct {
 	*auth.ClaimGrants
 	key     Key
 	expires time.Time
+
+	issued       time.Time // of the application's token, which a refresh keeps
+	refreshUntil time.Time // see Config.LoginLife
 }
 
 // pass reads the token of a request, which is in the header or, from browsers, in the query
@@ -50,7 +53,7 @@ func (d *server) pass(ctx context.Context, r *http.Request) (pass, error) {
 	if early {
 		return p, bridge.Errorf(bridge.Unauthenticated, "the token is not valid yet: check its nbf claim and the clocks of its issuer and this server")
 	}
-	return p, nil
+	return d.verifyLogin(ctx, p)
 }
 
 // open verifies a token.
@@ -67,7 +70,7 @@ func (d *server) open(token string) (p pass, err error) {
 	if err != nil {
 		return p, err
 	}
-	p = pass{ClaimGrants: claims, key: d.cfg.Keys[i]}
+	p = pass{ClaimGrants: claims, key: d.cfg.Keys[i], issued: issueTime(registered)}
 	if registered.ExpiresAt != nil {
 		p.expires = registered.ExpiresAt.Time
 	}
@@ -88,9 +91,8 @@ func (p pass) renew(m *member, grant *auth.VideoGrant, federates bool) (string, 
 	if !federates {
 		delete(attributes, attrCluster) // a client must not get its own claim signed
 	}
-	return auth.NewAccessToken(p.key.Key, string(p.key.Secret)).SetIdentity(p.Identity).SetName(who.name).SetMetadata(who.metadata).
-		SetAttributes(attributes).SetKind(p.GetParticipantKind()).SetVideoGrant(grant).
-		SetValidFor(max(2*refreshTime, time.Until(p.expires))).ToJWT()
+	return p.signRefreshed(auth.NewAccessToken(p.key.Key, string(p.key.Secret)).SetIdentity(p.Identity).SetName(who.name).SetMetadata(who.metadata).
+		SetAttributes(attributes).SetKind(p.GetParticipantKind()).SetVideoGrant(grant).GetGrants())
 }
 
 // role is what the grants of a token make of somebody (PROTOCOL.md 18.1).

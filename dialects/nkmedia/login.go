@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
+	"dragoman/dialects"
 )
 
 // Bounds of logins (PROTOCOL.md 4).
@@ -43,6 +45,7 @@ func (s *speaker) login(ctx context.Context, q *request, data json.RawMessage) e
 	case err != nil || shown(v.text("user")) == "" || !v.has("pass") && s.d.cfg.Callback == "":
 		return s.unauthorized(ctx, q)
 	}
+	at := time.Now() // before the check, so that a concurrent revocation covers this login
 	grant, err := s.admit(ctx, v, extraFields(data))
 	if err != nil {
 		s.log.Info("login refused", "err", err)
@@ -60,8 +63,17 @@ func (s *speaker) login(ctx context.Context, q *request, data json.RawMessage) e
 	for _, t := range own {
 		s.subs.add(subscription{topic: t, auto: true})
 	}
+	s.watchLogin(at)
 	q.after(s.ping)
 	return q.answer(ctx, object{"session_id": s.api}, nil)
+}
+
+// watchLogin closes the connection when its login is revoked or the user is deleted.
+func (s *speaker) watchLogin(issued time.Time) {
+	file, _ := s.d.users.(*gate.Users)
+	s.c.WatchLogin(gate.Login{User: s.grant.User, Issued: issued, File: file}, func(context.Context) error {
+		return hangup(dialects.RevokedReason)
+	})
 }
 
 // extraFields returns the login's fields other than user and password, for the callback. That may

@@ -31,7 +31,11 @@ func (s *speaker) onAuthentication(ctx context.Context, r wire.Request) error {
 	if p.Userid == "" || !s.nonce.opens(p.Nonce, p.Userid, time.Now()) {
 		return s.reply(r.Iid, refused(codeBadSession, "the nonce does not hold for this user"))
 	}
-	s.user, s.nonce = p.Userid, nonce{}
+	if err := s.verifyLogin(ctx, p.Userid, s.nonce.made); err != nil {
+		return s.reply(r.Iid, refused(codeBadSession, bridge.MessageOf(err)))
+	}
+	s.user, s.loggedIn, s.nonce = p.Userid, s.nonce.made, nonce{}
+	s.watchLogin()
 	s.rev++
 	s.toldRev = s.rev
 	s.counts.users.Add(1)

@@ -65,6 +65,8 @@ type Users struct {
 	Secret bridge.Secret
 	// The header with the user, for httpheader. Only that of a trusted proxy is believed: see http.trusted_proxies.
 	Header string
+	// How long after authenticating a user can resume a session, at most 30 days. Afterwards the client must authenticate again.
+	LoginLife time.Duration
 	// Anybody may register.
 	AllowRegistration bool
 	// What follows the @ of users who register.
@@ -100,7 +102,7 @@ func DefaultConfig() Config {
 		Type: typeConference, DefaultRoom: "lobby", Create: true,
 		Peers: peersTerminate, Grace: graceTime, Notes: true,
 		Modules: []string{"screensharing", "youtube", "presentation", moduleContacts},
-		Users:   Users{Mode: modeSecret, Header: "x-userid", Realm: "local"},
+		Users:   Users{Mode: modeSecret, Header: "x-userid", Realm: "local", LoginLife: 24 * time.Hour},
 	}
 }
 
@@ -128,6 +130,9 @@ func (c *Config) Validate() error {
 func (u *Users) validate() error {
 	if !slices.Contains([]string{modeSecret, modeHeader, modeCertificate}, u.Mode) {
 		return fmt.Errorf("users.mode: there is no mode %q", u.Mode)
+	}
+	if u.LoginLife <= 0 || u.LoginLife > resumeLife {
+		return errors.New("users.login_life: must be positive and at most 720h")
 	}
 	if u.Enabled && u.Mode == modeSecret && u.Secret == "" {
 		return errors.New("users.secret: is needed for the mode sharedsecret")

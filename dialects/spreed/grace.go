@@ -22,6 +22,9 @@ func (s *speaker) linger(ctx context.Context) {
 				s.end(err)
 				return
 			}
+		case <-s.c.Revoked():
+			s.end(s.c.EndRevoked(ctx))
+			return
 		case <-ctx.Done():
 		}
 	}

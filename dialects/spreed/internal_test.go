@@ -101,7 +101,7 @@ func TestTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newTokens(testIDs())
 		now := time.Now()
-		who := claim{id: bridge.NewParticipantID(), user: "bob"}
+		who := claim{id: bridge.NewParticipantID(), user: "bob", issued: time.Unix(now.Unix(), 0)}
 		token := k.sealClaim(who, now)
 		if token == k.sealClaim(who, now) {
 			t.Error("each Self has a token of its own")

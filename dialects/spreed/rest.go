@@ -136,6 +136,9 @@ func (s *server) patchSession(w http.ResponseWriter, r *http.Request) {
 	if err == nil && ok && r.PathValue("id") == p.ID {
 		nonce, err = s.askNonce(r.Context(), p.ID, p.Sid, user)
 	}
+	if nonce != "" { // checked last, so that a revocation covers either the proof or the nonce
+		err = s.verifyProof(r.Context(), user, p)
+	}
 	if err != nil || nonce == "" {
 		s.refuse(w, http.StatusForbidden, "session_patch_failed", "the session cannot be authenticated")
 		return

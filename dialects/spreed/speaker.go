@@ -21,16 +21,17 @@ type speaker struct {
 	c    *dialects.Conn
 	gone bool // there is no client any more
 
-	me      bridge.ParticipantID
-	id      string // as clients see it
-	user    string // empty: nobody in particular
-	coded   bool   // has shown an access code
-	nonce   nonce
-	ua      string
-	rev     uint64
-	toldRev uint64 // as of the last Status
-	status  json.RawMessage
-	image   picture
+	me       bridge.ParticipantID
+	id       string    // as clients see it
+	user     string    // empty: nobody in particular
+	loggedIn time.Time // when the user authenticated
+	coded    bool      // has shown an access code
+	nonce    nonce
+	ua       string
+	rev      uint64
+	toldRev  uint64 // as of the last Status
+	status   json.RawMessage
+	image    picture
 
 	mailbox  *bridge.Session
 	index    *bridge.Session // where the sessions of the user are found; nil: not there
@@ -65,9 +66,13 @@ const maxWatchers = 100
 func (s *speaker) Open(ctx context.Context, c *dialects.Conn) error {
 	s.c = c
 	s.asked, s.coded = map[uint64]*asked{}, s.codeShown(c.Request)
-	who, known := s.tokens.openClaim(c.Request.URL.Query().Get("t"), time.Now())
+	who, known, err := s.resumeClaim(ctx)
+	if err != nil {
+		return err
+	}
 	if known {
-		s.me, s.user = who.id, who.user
+		s.me, s.user, s.loggedIn = who.id, who.user, who.issued
+		s.watchLogin()
 		if err := s.takeOver(ctx); err != nil {
 			return err
 		}
@@ -129,7 +134,7 @@ func (s *speaker) self() wire.Self {
 	w := wire.Self{
 		Type: wire.TypeSelf, ID: s.id, Sid: s.ids.secret(s.me),
 		Userid: s.user, Suserid: s.ids.user(s.user),
-		Token:   s.tokens.sealClaim(claim{id: s.me, user: s.user}, time.Now()),
+		Token:   s.resumeToken(),
 		Version: s.cfg.Version, ApiVersion: wire.APIVersion, Stun: []string{},
 	}
 	if s.env.ICE == nil {

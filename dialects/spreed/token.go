@@ -59,8 +59,9 @@ func open(a cipher.AEAD, token string) (plain []byte, ok bool) {
 
 // A claim is what a resume token says: who the client is (PROTOCOL.md 4.1).
 type claim struct {
-	id   bridge.ParticipantID
-	user string
+	id     bridge.ParticipantID
+	user   string
+	issued time.Time // set by openClaim
 }
 
 // A resume token holds the time it was made, the id, and the user.
@@ -78,7 +79,7 @@ func (t tokens) openClaim(token string, now time.Time) (c claim, ok bool) {
 		return c, false
 	}
 	c.id, ok = bridge.ParticipantIDFrom(plain[8:claimHead])
-	c.user = string(plain[claimHead:])
+	c.user, c.issued = string(plain[claimHead:]), time.Unix(int64(binary.BigEndian.Uint64(plain)), 0)
 	return c, ok
 }
 

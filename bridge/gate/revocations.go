@@ -1,0 +1,187 @@
+package gate
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// fileUserPrefix starts the ID of a user who is listed in a user file.
+const fileUserPrefix = "file:"
+
+// A Login is the authentication that a token or a connection derives from.
+type Login struct {
+	User bridge.UserID // empty for a guest
+	// Issued is when the user authenticated. Renewing a token does not change it. It is zero
+	// if the credential has no issue time.
+	Issued time.Time
+	// File is the user file of the dialect, or nil. A user of a user file must be listed in it.
+	File *Users
+}
+
+// FileUser returns the user's name in the user file. It reports false for other account sources.
+func (l Login) FileUser() (name string, ok bool) {
+	return strings.CutPrefix(string(l.User), fileUserPrefix)
+}
+
+// deleted reports whether the user came from a user file and is no longer listed.
+func (l Login) deleted() bool {
+	name, ok := l.FileUser()
+	if !ok {
+		return false
+	}
+	_, listed := l.File.Lookup(name)
+	return !listed
+}
+
+// revocation is the stored record of a user's latest revocation.
+type revocation struct {
+	At           time.Time `json:"at"`
+	UndatedUntil time.Time `json:"undated_until"`
+}
+
+// covers reports whether a credential with the given issue time is revoked.
+func (r revocation) covers(issued time.Time) bool {
+	if issued.IsZero() {
+		return time.Now().Before(r.UndatedUntil)
+	}
+	return !issued.After(r.At)
+}
+
+// revocationLife is how long a revocation is stored. It must outlast every token, and operators
+// choose the lifetime of tokens freely.
+const revocationLife = 100 * 365 * 24 * time.Hour
+
+// revocationTicket returns the ticket under which a user's revocation is stored. Its length must
+// not be 64: k3k redeems any ticket of that length that a client names.
+func revocationTicket(user bridge.UserID) bridge.Secret {
+	sum := sha256.Sum256([]byte(user))
+	return bridge.Secret("revocation/" + hex.EncodeToString(sum[:]))
+}
+
+// generationTicket holds a random value that changes with every revocation, so that a node polls
+// one row instead of one for each connected user.
+const generationTicket bridge.Secret = "revocation/generation"
+
+// Revocations invalidates users' logins on all nodes that share a store. A nil *Revocations has
+// no revocations; its Verify still checks the user file.
+type Revocations struct {
+	tickets func() persist.Tickets
+	log     *slog.Logger
+
+	mu      sync.Mutex
+	watches map[*loginWatch]struct{}
+}
+
+// NewRevocations returns a Revocations. The store is not accessed until a method is called.
+// Watches need Run.
+func NewRevocations(tickets func() persist.Tickets, log *slog.Logger) *Revocations {
+	return &Revocations{tickets: tickets, log: log, watches: map[*loginWatch]struct{}{}}
+}
+
+// Revoke invalidates every login of the user up to now, and returns that time. Credentials
+// without an issue time cannot be told from new ones: all are refused for the duration undated.
+func (r *Revocations) Revoke(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error) {
+	rec, err := r.load(ctx, user)
+	if err != nil {
+		return time.Time{}, err
+	}
+	// The second write covers logins that were verified while the first was being committed.
+	for range 2 {
+		now := time.Now()
+		if now.After(rec.At) {
+			rec.At = now
+		}
+		rec.UndatedUntil = now.Add(undated)
+		data, err := json.Marshal(rec)
+		if err != nil {
+			return time.Time{}, err
+		}
+		if err := r.tickets().Put(ctx, revocationTicket(user), data, now.Add(revocationLife)); err != nil {
+			return time.Time{}, err
+		}
+	}
+	return rec.At, r.tickets().Put(ctx, generationTicket, []byte(rand.Text()), time.Now().Add(revocationLife))
+}
+
+// load returns the user's revocation, or the zero value if there is none.
+func (r *Revocations) load(ctx context.Context, user bridge.UserID) (rec revocation, err error) {
+	data, err := r.tickets().Get(ctx, revocationTicket(user))
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return rec, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &rec)
+	}
+	if err != nil {
+		return rec, &bridge.Error{Code: bridge.Unavailable, Msg: "cannot check the account: the database is unavailable", Err: err}
+	}
+	return rec, nil
+}
+
+// ErrRevoked is the cause of the error for a revoked login or a deleted account.
+var ErrRevoked = errors.New("login revoked")
+
+// Verify checks that a login is still valid. It returns the login with an unknown or future issue
+// time replaced by the current time. The error is Unauthenticated with the cause ErrRevoked, or
+// Unavailable if the store cannot be read.
+func (r *Revocations) Verify(ctx context.Context, l Login) (Login, error) {
+	now := time.Now()
+	if l.deleted() {
+		return l, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the account no longer exists", Err: ErrRevoked}
+	}
+	if r != nil && l.User != "" {
+		rec, err := r.load(ctx, l.User)
+		if err != nil {
+			return l, err
+		}
+		if rec.covers(l.Issued) {
+			return l, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the login was revoked; log in again", Err: ErrRevoked}
+		}
+	}
+	if l.Issued.IsZero() || l.Issued.After(now) {
+		l.Issued = now
+	}
+	return l, nil
+}
+
+// Identity returns id with the added check that its tokens are not revoked.
+func (r *Revocations) Identity(id bridge.Identity) bridge.Identity { return revocableIdentity{id, r} }
+
+// revocableIdentity refuses an identity provider's tokens that were issued before a revocation.
+type revocableIdentity struct {
+	bridge.Identity
+	revocations *Revocations
+}
+
+// ByIDToken implements bridge.Identity.
+func (i revocableIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+	g, err := i.Identity.ByIDToken(ctx, token)
+	return i.verify(ctx, g, err)
+}
+
+// ByAccessToken implements bridge.Identity.
+func (i revocableIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+	g, err := i.Identity.ByAccessToken(ctx, token)
+	return i.verify(ctx, g, err)
+}
+
+func (i revocableIdentity) verify(ctx context.Context, g bridge.Grant, err error) (bridge.Grant, error) {
+	if err == nil {
+		_, err = i.revocations.Verify(ctx, Login{User: g.User, Issued: g.Issued})
+	}
+	if err != nil {
+		return bridge.Grant{}, err
+	}
+	return g, nil
+}

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dragoman/dialects/admin"
+)
+
+func userCommand() *cobra.Command {
+	c := &cobra.Command{Use: "user", Short: "Manage users' sessions through the admin API"}
+	c.AddCommand(userRevoke(nodeFlags(c)))
+	return c
+}
+
+const userRevokeHelp = `Ends a user's sessions on all nodes within a few seconds, and invalidates the tokens that were
+issued to the user until now. The user can log in again: to prevent that, first delete or disable
+the account at its source.
+
+USER starts with the source of the account, and is case-sensitive:
+
+  file:NAME                  a user file (asn, NkMEDIA)
+  callback:ID                a login callback: the "user" of its response, or else the login name
+  oidc:ISSUER_NAME/SUBJECT   the identity provider: oidc.name (default: the issuer's host) and "sub"
+  token:NAME                 tokens from "dragoman token asn --user NAME"
+  spreed:USERID              a Spreed user
+  livekit:IDENTITY           a LiveKit identity, in all rooms
+
+Some credentials have no issue time: Spreed's useridcombo, and JWTs without "iat" or "nbf". Old
+and new ones look the same, so all of the user's are refused for --refuse-undated. Set it to the
+longest lifetime that you give them.`
+
+func userRevoke(n *node) *cobra.Command {
+	var (
+		output  string
+		undated time.Duration
+	)
+	c := &cobra.Command{
+		Use: "revoke USER", Short: "End a user's sessions and invalidate the user's tokens", Args: cobra.ExactArgs(1),
+		Long: userRevokeHelp, Example: "  dragoman user revoke file:ann", ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(c *cobra.Command, args []string) error {
+			client, err := n.client()
+			if err != nil {
+				return err
+			}
+			r, err := client.Revoke(c.Context(), admin.Revoke{User: args[0], RefuseUndated: undated.String()})
+			if err != nil {
+				return err
+			}
+			return show(c, output, r, func(t *table) {
+				t.row("revoked the logins of " + r.User + " up to " + r.At.Format(time.RFC3339))
+				if undated > 0 {
+					t.row("credentials without an issue time are refused until " + r.UndatedUntil.Format(time.RFC3339))
+				}
+				if len(r.OtherVersions) > 0 {
+					t.row("warning: these nodes run another version and may ignore the revocation: " + strings.Join(r.OtherVersions, ", "))
+				}
+			})
+		},
+	}
+	c.Flags().DurationVar(&undated, "refuse-undated", admin.DefaultRefuseUndated, "how long to refuse the user's credentials that have no issue time")
+	outputFlag(c, &output)
+	return c
+}

@@ -1,0 +1,85 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// DefaultRefuseUndated is the default of Revoke.RefuseUndated.
+const DefaultRefuseUndated = 24 * time.Hour
+
+// accountSources are the prefixes of user IDs. "open" is used in development mode.
+var accountSources = []string{"file", "callback", "oidc", "token", "spreed", "livekit", "open"}
+
+// Revoke is the request to end a user's sessions and invalidate the user's tokens.
+type Revoke struct {
+	User string `json:"user"` // with its source, such as "file:ann"
+	// RefuseUndated is how long the user's credentials without an issue time are refused, such
+	// as "1h". Empty means DefaultRefuseUndated.
+	RefuseUndated string `json:"refuse_undated,omitempty"`
+}
+
+// Revoked is the response to Revoke.
+type Revoked struct {
+	User         string    `json:"user"`
+	At           time.Time `json:"at"`            // logins up to this time are invalid
+	UndatedUntil time.Time `json:"undated_until"` // credentials without an issue time are refused until then
+	// OtherVersions names the nodes that run another version and may not enforce revocations.
+	OtherVersions []string `json:"other_versions"`
+}
+
+// validate checks the request and returns RefuseUndated.
+func (q Revoke) validate() (time.Duration, error) {
+	if source, name, _ := strings.Cut(q.User, ":"); name == "" || !slices.Contains(accountSources, source) {
+		return 0, bridge.Errorf(bridge.BadRequest,
+			"invalid user: expected file:NAME, callback:ID, oidc:ISSUER_NAME/SUBJECT, token:NAME, spreed:USERID or livekit:IDENTITY")
+	}
+	if q.RefuseUndated == "" {
+		return DefaultRefuseUndated, nil
+	}
+	undated, err := time.ParseDuration(q.RefuseUndated)
+	if err != nil || undated < 0 {
+		return 0, bridge.Errorf(bridge.BadRequest, "invalid refuse_undated: expected a duration that is not negative, such as 24h")
+	}
+	return undated, nil
+}
+
+func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
+	var in Revoke
+	if err := read(w, r, &in); err != nil {
+		return err
+	}
+	undated, err := in.validate()
+	if err != nil {
+		return err
+	}
+	if d.cfg.Revoke == nil {
+		return bridge.Errorf(bridge.NotSupported, "this node cannot revoke logins")
+	}
+	at, err := d.cfg.Revoke(r.Context(), bridge.UserID(in.User), undated)
+	if err != nil {
+		return err
+	}
+	d.log.Info("logins revoked", "user", in.User)
+	answer(w, http.StatusOK, Revoked{User: in.User, At: at.UTC(), UndatedUntil: at.Add(undated).UTC(), OtherVersions: d.otherVersions(r.Context())})
+	return nil
+}
+
+// otherVersions returns the names of the nodes whose version differs from this node's.
+func (d *Dialect) otherVersions(ctx context.Context) []string {
+	names := []string{}
+	if d.cfg.Nodes == nil {
+		return names
+	}
+	for _, n := range d.cfg.Nodes(ctx) {
+		if !n.Self && n.Version != d.cfg.Version {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,67 @@
+package livekit
+
+import (
+	"context"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	"github.com/livekit/protocol/auth"
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	"dragoman/bridge/gate"
+)
+
+// issueTime returns a token's "iat", or else its "nbf". It is zero if the token has neither; some
+// SDKs write 0.
+func issueTime(c *jwt.RegisteredClaims) time.Time {
+	for _, t := range []*jwt.NumericDate{c.IssuedAt, c.NotBefore} {
+		if t != nil && t.Unix() > 0 {
+			return t.Time
+		}
+	}
+	return time.Time{}
+}
+
+// login returns the login that the token stands for. A token without an identity has no user.
+func (p pass) login() gate.Login {
+	if p.Identity == "" {
+		return gate.Login{}
+	}
+	return gate.Login{User: bridge.UserID("livekit:" + p.Identity), Issued: p.issued}
+}
+
+// verifyLogin refuses a revoked token, and sets how long a valid one may be refreshed.
+func (d *server) verifyLogin(ctx context.Context, p pass) (pass, error) {
+	l, err := d.env.VerifyLogin(ctx, p.login())
+	p.issued, p.refreshUntil = l.Issued, l.Issued.Add(d.cfg.LoginLife)
+	return p, err
+}
+
+// signRefreshed signs the successor of a token. It keeps the original "iat", so that a refresh
+// neither escapes a revocation nor extends Config.LoginLife.
+func (p pass) signRefreshed(grants *auth.ClaimGrants) (string, error) {
+	now := time.Now()
+	expires := now.Add(2 * refreshTime)
+	if !p.expires.IsZero() && expires.After(p.refreshUntil) {
+		expires = p.refreshUntil
+	}
+	if p.expires.After(expires) {
+		expires = p.expires
+	}
+	claims := struct {
+		jwt.RegisteredClaims
+		*auth.ClaimGrants
+	}{jwt.RegisteredClaims{
+		Issuer: p.key.Key, Subject: p.Identity,
+		IssuedAt: jwt.NewNumericDate(p.issued), NotBefore: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(expires),
+	}, grants}
+	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(p.key.Secret))
+}
+
+// watchLogin disconnects the client for good when its token is revoked.
+func (s *speaker) watchLogin() {
+	s.c.WatchLogin(s.login(), func(context.Context) error {
+		return s.dismiss(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
+	})
+}

@@ -1,0 +1,72 @@
+package livekit_test
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+
+	dialect "dragoman/dialects/livekit"
+	"dragoman/e2e/dialecttest"
+)
+
+func (w *world) acceptsToken(token string) bool {
+	resp := w.get(http.MethodGet, "/rtc/validate", http.Header{"Authorization": {"Bearer " + token}})
+	defer resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
+}
+
+func (p *person) refreshedToken() string {
+	return heard(p, func(m *livekit.SignalResponse) *livekit.SignalResponse_RefreshToken {
+		r, _ := m.Message.(*livekit.SignalResponse_RefreshToken)
+		return r
+	}).RefreshToken
+}
+
+func TestRevokedIdentity(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{dialecttest.New(t, dialecttest.Options{})}
+		w.Engine.Connects, w.Env.Dev = true, true
+		w.EnableRevocations()
+		w.Open(dialect.New())
+		defer w.Close()
+		original := token(t, "ann")
+		ann, bob := w.connect("ann", "/rtc?protocol=17", original), w.join("bob")
+		if _, err := w.Env.Revocations.Revoke(t.Context(), "livekit:ann", 0); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Second) // the next sweep is still to come
+		ann.does(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{Name: "Annie"}})
+		w.AwaitSweeps()
+		leave := heard(ann, (*livekit.SignalResponse).GetLeave)
+		if leave.GetReason() != livekit.DisconnectReason_PARTICIPANT_REMOVED || leave.GetAction() != livekit.LeaveRequest_DISCONNECT {
+			t.Errorf("leave request: %v", leave)
+		}
+		if o, r := w.acceptsToken(original), w.acceptsToken(ann.refreshedToken()); o || r {
+			t.Errorf("accepted after the revocation: original %t, refreshed %t", o, r)
+		}
+		if heard(bob, (*livekit.SignalResponse).GetLeave) != nil || !w.acceptsToken(bob.refreshedToken()) {
+			t.Error("another identity lost access")
+		}
+		if !w.acceptsToken(token(t, "ann")) {
+			t.Error("a new token was refused")
+		}
+	})
+}
+
+func TestRefreshIsBounded(t *testing.T) {
+	inBubble(t, func(w *world) {
+		current, start := token(w.T, "ann"), time.Now()
+		for w.acceptsToken(current) && time.Since(start) < 8*24*time.Hour {
+			p := w.connect("ann", "/rtc?protocol=17", current)
+			current = p.refreshedToken()
+			p.ws.Close()
+			<-time.After(9 * time.Minute)
+		}
+		if got := time.Since(start).Truncate(time.Hour); got != 7*24*time.Hour {
+			w.T.Errorf("the token was refreshed for %s, want 168h", got)
+		}
+	})
+}

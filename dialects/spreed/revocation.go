@@ -1,0 +1,74 @@
+package spreed
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/gate"
+	"dragoman/dialects"
+)
+
+// verifyLogin checks that a user's login is not revoked. issued is zero if it is unknown.
+func (s *server) verifyLogin(ctx context.Context, user string, issued time.Time) error {
+	_, err := s.env.VerifyLogin(ctx, gate.Login{User: bridge.UserID(userPrefix + user), Issued: issued})
+	return err
+}
+
+// resumeClaim reads the request's resume token. A user's token counts as unknown when its login
+// is no longer valid: the client then gets a new session and authenticates again.
+func (s *speaker) resumeClaim(ctx context.Context) (who claim, known bool, err error) {
+	who, known = s.tokens.openClaim(s.c.Request.URL.Query().Get("t"), time.Now())
+	if !known || who.user == "" {
+		return who, known, nil
+	}
+	if !s.cfg.Users.Enabled || time.Since(who.issued) > s.cfg.Users.LoginLife {
+		s.c.Log.Info("resumption refused: users are disabled, or the login is older than dialects.spreed.users.login_life")
+		return claim{}, false, nil
+	}
+	err = s.verifyLogin(ctx, who.user, who.issued)
+	if bridge.CodeOf(err) == bridge.Unauthenticated {
+		return claim{}, false, nil
+	}
+	return who, err == nil, err
+}
+
+// resumeToken returns a new resume token. A user's token is dated to the login, so that resuming
+// does not extend the login.
+func (s *speaker) resumeToken() string {
+	issued := time.Now()
+	if s.user != "" {
+		issued = s.loggedIn
+	}
+	return s.tokens.sealClaim(claim{id: s.me, user: s.user}, issued)
+}
+
+// watchLogin closes the connection when the user's login is revoked.
+func (s *speaker) watchLogin() {
+	s.c.WatchLogin(gate.Login{User: s.userID(), Issued: s.loggedIn}, func(context.Context) error {
+		return &dialects.Hangup{Reason: dialects.RevokedReason}
+	})
+}
+
+// verifyProof checks that the credential in a login request is not revoked. A proxy's header and
+// a client certificate authenticate the request itself; a useridcombo is a stored token.
+func (s *server) verifyProof(ctx context.Context, user string, p sessionProof) error {
+	if s.cfg.Users.Mode != modeSecret {
+		return nil
+	}
+	return s.verifyLogin(ctx, user, s.comboIssued(user, p.Combo))
+}
+
+// comboIssued returns when register issued a useridcombo. It is zero for one that a page has
+// signed, which has only an expiry time.
+func (s *server) comboIssued(user, useridcombo string) time.Time {
+	id, inRealm := strings.CutSuffix(user, "@"+s.cfg.Users.Realm)
+	until, _, _ := strings.Cut(useridcombo, ":")
+	expires, err := strconv.ParseInt(until, 10, 64)
+	if err != nil || !inRealm || new(bridge.UUID).UnmarshalText([]byte(id)) != nil {
+		return time.Time{}
+	}
+	return time.Unix(expires, 0).Add(-comboLife)
+}
