@@ -331,6 +331,9 @@ func (d *downlink) restart(ctx context.Context) error {
 
 // trickle takes a candidate of the client's, which may come before its description.
 func (t *seat) trickle(ctx context.Context, q *livekit.TrickleRequest) error {
+	if err := t.answerJoinOffer(ctx); err != nil {
+		return err
+	}
 	c, err := candidate(q.GetCandidateInit())
 	if err == nil && q.GetTarget() == livekit.SignalTarget_SUBSCRIBER && t.down.peer != nil {
 		err = t.down.peer.AddCandidate(ctx, c)

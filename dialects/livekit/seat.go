@@ -23,6 +23,8 @@ type seat struct {
 	data    data
 	heard   uint32 // number of the last message that must not get lost
 	renewal func() // takes back the next token; nil: none is due
+
+	joinOffer *livekit.SessionDescription // not answered yet; see handleJoinOffer
 }
 
 func newSeat(s *speaker) *seat {
@@ -95,7 +97,7 @@ func (t *seat) welcome(ctx context.Context) error {
 		}
 	}
 	if q := t.s.first.GetPublisherOffer(); q.GetSdp() != "" {
-		return t.offered(ctx, q)
+		return t.handleJoinOffer(ctx, q)
 	}
 	return nil
 }

@@ -159,6 +159,7 @@ func (u *uplink) place(src bridge.Source, is bridge.Track) *stream {
 // offered answers an offer of the client's (PROTOCOL.md 5). What it cannot agree on with us, it
 // tries anew.
 func (t *seat) offered(ctx context.Context, q *livekit.SessionDescription) error {
+	t.joinOffer = nil
 	answer, err := t.up.answer(ctx, bridge.SDP(q.GetSdp()))
 	if err != nil {
 		t.s.c.Log.Info("an offer cannot be answered", "err", err)

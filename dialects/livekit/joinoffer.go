@@ -1,0 +1,33 @@
+package livekit
+
+import (
+	"context"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+)
+
+// joinOfferDelay is the longest time for which the offer in a join request stays unanswered.
+const joinOfferDelay = 2 * time.Second
+
+// handleJoinOffer answers the offer that came with the join request.
+//
+// The Go SDK starts reading responses before it applies that offer locally, and discards an answer
+// that arrives in between. Its answer is therefore delayed until its first ICE candidate, which it
+// gathers only after applying the offer.
+func (t *seat) handleJoinOffer(ctx context.Context, offer *livekit.SessionDescription) error {
+	if t.s.first.GetClientInfo().GetSdk() != livekit.ClientInfo_GO {
+		return t.offered(ctx, offer)
+	}
+	t.joinOffer = offer
+	t.s.c.After(joinOfferDelay, t.answerJoinOffer)
+	return nil
+}
+
+// answerJoinOffer answers a delayed offer, if there is one.
+func (t *seat) answerJoinOffer(ctx context.Context) error {
+	if t.joinOffer == nil {
+		return nil
+	}
+	return t.offered(ctx, t.joinOffer)
+}
