@@ -57,7 +57,7 @@ func (c Say) apply(r *room, m *member) error {
 // may say it again, as the answer was lost with the room.
 func (r *room) alreadySaid(id MessageID) bool {
 	is := func(s Said) bool { return s.ID == id }
-	return r.inheritedSilence != nil && (slices.ContainsFunc(r.recent, is) || slices.ContainsFunc(r.chat, is))
+	return r.reopened && (slices.ContainsFunc(r.recent, is) || slices.ContainsFunc(r.chat, is))
 }
 
 func (c Say) check() error {

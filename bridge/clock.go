@@ -17,6 +17,7 @@ func (r *room) due() time.Time {
 	sooner(r.clock.ends)
 	sooner(r.clock.warn)
 	sooner(r.clock.empty)
+	sooner(r.clock.rejoin)
 	for _, t := range r.clock.away {
 		sooner(t)
 	}
@@ -70,10 +71,9 @@ func (r *room) warnNext(now time.Time) {
 // emptied looks whether anybody is left. Nobody inside: the lock lifts, or nobody
 // could. Nobody at all: the room's last time begins.
 func (r *room) emptied(now time.Time) {
-	if r.inside == 0 && r.locked {
-		r.locked = false
-		r.markDirty()
-		r.tell(RoomChanged{Room: r.info()})
+	r.unlockIfEmpty()
+	if r.inside == 0 && r.waiting == 0 {
+		r.emptySince = now
 	}
 	if r.inside == 0 && r.waiting == 0 && !r.spec.Keep {
 		r.clock.empty = now.Add(r.spec.EmptyTimeout)

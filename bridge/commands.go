@@ -89,6 +89,8 @@ type (
 		Ban    bool
 		Reason string
 	}
+	// LiftBans lifts all bans of the room. Needs Kicking.
+	LiftBans struct{}
 	// Admit lets somebody in from the waiting room, or refuses. Needs Admitting.
 	Admit struct {
 		Target ParticipantID

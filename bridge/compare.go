@@ -28,7 +28,7 @@ func ParticipantChanges(a, b Participant) (what What) {
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.
 func SamePublication(a, b Publication) bool {
 	return a.Owner == b.Owner && a.Source == b.Source && a.Audio == b.Audio && a.Video == b.Video &&
-		slices.Equal(a.Layers, b.Layers)
+		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience)
 }
 
 // SameSettings reports whether two states of a room agree in all that RoomChanged announces.

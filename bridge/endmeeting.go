@@ -43,7 +43,8 @@ func (r *room) resetMeeting(why Reason, now time.Time) {
 		r.tell(DocChanged{Doc: Doc{Key: key, Version: d.Version + 1, Owner: d.Owner}})
 	}
 	clear(r.sent)
-	r.inheritedSilence, r.gone, r.joined = nil, nil, time.Time{}
+	r.expireRejoining()
+	r.absentMutes, r.gone, r.joined = nil, nil, time.Time{}
 	r.endAt(r.spec.Ends, now)
 	r.log.Info("meeting ended", "reason", why.String())
 }

@@ -19,10 +19,13 @@ func (h *heldSeat) enforce(e Event) bool {
 		h.trackStarted(e)
 	case Published:
 		h.setPublication(e.Pub)
+		h.applyAudience(e.Pub)
 	case PublicationChanged:
 		h.setPublication(e.Pub)
+		h.applyAudience(e.Pub)
 	case Unpublished:
 		h.endPublication(e.Pub)
+		h.forgetAudience(e.Pub.ID)
 	case Kicked, Ended, Relocated:
 		h.closePeers()
 	default:
@@ -53,6 +56,7 @@ func (h *heldSeat) enforceSelf(e Event) {
 		h.waiting = false
 		h.mu.Unlock()
 		h.permit(e.At.Self.Can)
+		h.applyAudiences(e.At)
 	case Knocked:
 		if e.P.ID == h.self {
 			h.enterWaitingRoom()
@@ -65,6 +69,7 @@ func (h *heldSeat) enforceSelf(e Event) {
 func (h *heldSeat) enterWaitingRoom() {
 	h.mu.Lock()
 	h.waiting, h.talking = true, false
+	clear(h.denied)
 	h.mu.Unlock()
 	h.closePeers()
 }
@@ -89,6 +94,7 @@ func (h *heldSeat) permit(can Permissions) {
 				end = append(end, sending{l.Peer, pub})
 			}
 			clear(l.sends)
+			clear(l.wishes)
 		}
 		clear(h.subs)
 	}

@@ -39,17 +39,21 @@ type heldSeat struct {
 	peers   []*leg
 	opening map[PeerID]struct{} // peers that are being made
 	feeds   map[PublicationID]*feed
-	subs    map[PublicationID]int // how many peers send it
+	subs    map[PublicationID]int          // how many peers send it
+	denied  map[PublicationID]deniedTracks // only publications with a denied track
 }
 
 func newHeldSeat(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *heldSeat {
-	return &heldSeat{
+	h := &heldSeat{
 		local: l, link: link, room: room, self: at.Self.ID, kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
 		maxBitrate: at.Room.MaxBitrate, waiting: at.Waiting, can: at.Self.Can,
 		opening: map[PeerID]struct{}{},
 		feeds:   map[PublicationID]*feed{},
 		subs:    map[PublicationID]int{},
+		denied:  map[PublicationID]deniedTracks{},
 	}
+	h.applyAudiences(at)
+	return h
 }
 
 // heldBy reports whether the session may use the held seat.
@@ -242,4 +246,5 @@ type leg struct {
 	detect   bool // its client mutes without saying so
 	receives map[PublicationID]struct{}
 	sends    map[PublicationID]struct{}
+	wishes   map[PublicationID]LayerWish // as the dialect gave them
 }

@@ -51,6 +51,8 @@ type JoinRequest struct {
 	// asked for then. Bans, locks, the waiting room and the maximum hold, and it can be given
 	// another role later. It is believed.
 	Vouched bool
+	// Private refuses the join with Forbidden if the room is public (Spec.Public).
+	Private bool
 }
 
 // A Place seats clients: a room of this process, or one of another node.

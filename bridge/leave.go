@@ -7,6 +7,11 @@ import (
 
 // remove takes a member's seat. Its session ends with err; the others are told.
 func (r *room) remove(m *member, why Reason, err error) {
+	if m.counts() && (why == ByShutdown || why == ByLoss && (m.expected || m.cutOff())) {
+		r.allowRejoin(visitorOf(m.Participant))
+	}
+	r.rememberMutes(m)
+	r.unsaved = r.unsaved || r.locked // the checkpoint lists who is inside
 	m.out.End(err)
 	m.Talking = false // Left says so, too
 	r.forget(m)

@@ -28,8 +28,12 @@ func (l *leg) Send(pub PublicationID, o SendOptions) error {
 			return err
 		}
 	}
+	err := l.pauseDenied(pub)
 	l.hold.addSent(l, pub)
-	if err := l.Peer.Send(pub, o); err != nil {
+	if err == nil {
+		err = l.Peer.Send(pub, o)
+	}
+	if err != nil {
 		l.hold.unsubscribe(l.hold.dropped(l, pub))
 		return err
 	}
@@ -133,6 +137,7 @@ func (h *heldSeat) dropped(l *leg, pub PublicationID) []PublicationID {
 		return nil
 	}
 	delete(l.sends, pub)
+	delete(l.wishes, pub)
 	if h.subs[pub]--; h.subs[pub] > 0 {
 		return nil
 	}
@@ -189,7 +194,7 @@ func (h *heldSeat) connect(ctx context.Context, o PeerOptions) (Peer, error) {
 	}
 	l := &leg{
 		Peer: p, hold: h, detect: o.DetectMute,
-		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{},
+		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{}, wishes: map[PublicationID]LayerWish{},
 	}
 	if !h.opened(id, l) {
 		_ = p.Close()

@@ -23,6 +23,9 @@ type LocalConfig struct {
 	// History keeps the chat of rooms that are kept when empty (Spec.Keep) and have
 	// KeepChat: it is there again in the next process. nil: it goes with this one.
 	History History
+	// Checkpoints keeps the passwords, bans, locks and forced mutes of running rooms. nil: a
+	// restart loses them.
+	Checkpoints Checkpoints
 	// Invite reports whether a code, which a client gave as its password, is a valid
 	// invitation to a room with Spec.Invited. nil: no code is.
 	Invite func(ctx context.Context, room RoomID, code UUID) (bool, error)
@@ -120,7 +123,7 @@ func (l *Local) Create(ctx context.Context, s Spec) error {
 	if err != nil {
 		return err
 	}
-	past, err := l.lastSaid(ctx, s)
+	restore, err := l.loadRoom(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -129,7 +132,7 @@ func (l *Local) Create(ctx context.Context, s Spec) error {
 	if l.rooms[s.ID] != nil {
 		return Errorf(Exists, "there is such a room already")
 	}
-	_, err = l.start(s, past)
+	_, err = l.open(s, restore)
 	return err
 }
 
@@ -144,9 +147,17 @@ func (l *Local) lastSaid(ctx context.Context, s Spec) ([]Said, error) {
 	return l.cfg.History.Last(ctx, s.ID, s.KeepChat)
 }
 
-// start makes a room and runs it. The mutex is held.
-func (l *Local) start(s Spec, past []Said) (*room, error) {
-	return l.open(s, func(r *room) { r.remember(past) })
+// loadRoom reads the stored chat and checkpoint of a room, and returns a function that applies them.
+func (l *Local) loadRoom(ctx context.Context, s Spec) (func(*room), error) {
+	past, err := l.lastSaid(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	saved, err := l.loadCheckpoint(ctx, s.ID)
+	return func(r *room) {
+		r.remember(past)
+		r.restore(saved)
+	}, err
 }
 
 // open makes a room, lets before fill it, and runs it. The mutex is held.
@@ -164,6 +175,7 @@ func (l *Local) open(s Spec, before func(*room)) (*room, error) {
 	if l.remembers(s) {
 		l.startArchive(r)
 	}
+	r.checkpoints = l.newCheckpointer(r)
 	before(r)
 	l.rooms[s.ID] = r
 	l.count.rooms.Add(1)
@@ -173,6 +185,7 @@ func (l *Local) open(s Spec, before func(*room)) (*room, error) {
 		if r.past != nil {
 			r.past.end()
 		}
+		r.closeCheckpoints()
 		r.log.Info("room ended", "reason", r.why.String())
 		l.mu.Lock()
 		delete(l.rooms, s.ID)

@@ -103,12 +103,12 @@ func (l *Local) room(ctx context.Context, req JoinRequest) (*room, error) {
 	s := *req.Create
 	s.ID = req.Room
 	if !req.trusted() {
-		s.Maker = Maker{User: req.User, Remote: req.Remote}
+		s.Maker.User, s.Maker.Remote = req.User, req.Remote
 	}
 	if s, err = prepareSpec(s, l.cfg.Defaults); err != nil {
 		return nil, err
 	}
-	past, err := l.lastSaid(ctx, s)
+	restore, err := l.loadRoom(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (l *Local) room(ctx context.Context, req JoinRequest) (*room, error) {
 	if r := l.rooms[req.Room]; r != nil {
 		return r, nil // made by another one meanwhile
 	}
-	return l.start(s, past)
+	return l.open(s, restore)
 }
 
 // invited looks whether somebody shows an invitation: its code in the place of the

@@ -35,6 +35,7 @@ func (r *room) loop(stop <-chan struct{}) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for !r.over {
+		r.saveCheckpoint()
 		if next := r.due(); next != r.clock.armed {
 			r.clock.armed = next
 			timer.Reset(time.Until(next))
@@ -74,7 +75,11 @@ func (r *room) serve(l request) answer {
 	if err != nil {
 		r.count.refused.Add(1)
 	}
-	return answer{err, r.rest}
+	rest, saved := r.rest, r.saveCheckpoint()
+	if rest == nil {
+		rest = saved
+	}
+	return answer{err, rest}
 }
 
 // finish tells everybody that the room is over.
@@ -110,6 +115,9 @@ func (r *room) expire(now time.Time) {
 		if t, ok := r.clock.away[m]; ok && past(t) {
 			r.remove(m, ByLoss, Errorf(Closed, "the connection was lost for too long"))
 		}
+	}
+	if past(r.clock.rejoin) {
+		r.expireRejoining()
 	}
 	switch {
 	case past(r.clock.ends):

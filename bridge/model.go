@@ -163,7 +163,8 @@ type Publication struct {
 	Owner        ParticipantID
 	Source       Source
 	Audio, Video TrackState
-	Layers       []Layer // lowest first; none without simulcast. Not to be changed: shared
+	Layers       []Layer   // lowest first; none without simulcast. Not to be changed: shared
+	Audience     *Audience // nil: every participant with Subscribing
 }
 
 // State returns the state of one track.
@@ -205,6 +206,7 @@ type Spec struct {
 type Maker struct {
 	User   UserID
 	Remote netip.Addr
+	Client bool // a client chose the room's name and passwords, not the operator
 }
 
 // Info is what may be known of a room from outside. It holds no secret.
@@ -225,6 +227,9 @@ type Info struct {
 	Unlisted     bool
 	Attrs        map[string]string // not to be changed: shared
 	Home         string            // the LiveKit room that its maker peers it with; empty: none
+	Invited      bool              // see Spec.Invited
+	Users        bool              // see Spec.Users
+	Public       bool              // see Spec.Public
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"slices"
 	"time"
 )
 
@@ -17,6 +18,11 @@ func (c Mute) apply(r *room, m *member) error {
 	targets, err := r.findAll(c.Targets, func(t *member) bool { return t != m && t.Role < Moderator })
 	if err != nil {
 		return err
+	}
+	if c.Off {
+		r.liftAbsentMutes(c.Source, c.Track, func(v Visitor) bool {
+			return len(c.Targets) == 0 || slices.ContainsFunc(targets, func(t *member) bool { return v.sameAccount(visitorOf(t.Participant)) })
+		})
 	}
 	for _, t := range targets {
 		if c.Force || c.Off {
@@ -35,13 +41,13 @@ func (r *room) silence(t *member, src Source, track Track, on bool, by Participa
 	t.silenced[src][track] = on
 	r.markDirty()
 	for _, p := range r.pubOrder {
-		if p.owner != t || p.Source != src {
+		if p.owner != t {
 			continue
 		}
-		switch state := p.State(track); {
-		case on && state != Absent:
+		switch state, muted := p.State(track), t.silenced.covers(p.Source, track); {
+		case muted && state != Absent:
 			r.setTrack(p, track, Silenced, by)
-		case !on && state == Silenced:
+		case !muted && state == Silenced:
 			r.setTrack(p, track, Muted, by)
 		}
 	}
@@ -206,6 +212,16 @@ func (r *room) ban(t *member) error {
 	for _, key := range keys {
 		r.banned[key] = struct{}{}
 	}
+	r.markDirty()
+	return nil
+}
+
+func (LiftBans) apply(r *room, m *member) error {
+	if err := m.may(Kicking); err != nil {
+		return err
+	}
+	clear(r.banned)
+	r.bans = 0
 	r.markDirty()
 	return nil
 }

@@ -53,9 +53,9 @@ func TestMute(t *testing.T) {
 			except: map[string]string{"lis": ""},
 		},
 		{
-			name: "a screen is not meant", by: "mo", told: "PublicationChanged",
+			name: "muting the camera leaves the screen", by: "mo", told: "PublicationChanged",
 			before: func(c *scene) { c.ann.Shares(bridge.Screen) },
-			cmd:    mute(at("ann"), bridge.Audio, true, false),
+			cmd:    mute(at("ann"), bridge.Video, true, false),
 		},
 		{
 			name: "a screen", by: "mo", told: "PublicationChanged",

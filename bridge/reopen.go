@@ -12,16 +12,9 @@ func (r *room) inherit(s State) {
 	r.version = s.Version + 1<<20 // newer than anything that the other has told anybody
 	r.created, r.joined, r.locked = e.Created, e.Joined, e.Locked
 	r.banned, r.sent, r.bans = setOfKeys(e.Banned), setOfKeys(e.Sent), len(e.Banned)
-	r.gone = s.Gone
-	r.inheritedSilence = map[ParticipantID][2][2]bool{}
-	for _, h := range e.Silenced {
-		if h.Source > Screen {
-			continue
-		}
-		of := r.inheritedSilence[h.ID]
-		of[h.Source] = [2]bool{Audio: h.Audio, Video: h.Video}
-		r.inheritedSilence[h.ID] = of
-	}
+	r.gone, r.reopened = s.Gone, true
+	r.loadMutes(e.Silenced)
+	r.allowRejoin(e.Rejoining...)
 	now := time.Now()
 	r.endAt(e.Ends, now)
 	r.clock.empty = now.Add(r.spec.EmptyTimeout)
@@ -88,12 +81,14 @@ func (r *room) claim(c Claim, out *Outbox) (*member, bool) {
 	m = &member{
 		Participant: c.Member.Participant, out: out, maxRole: c.Member.Most, extra: c.Member.Extra,
 		waiting: c.Member.Waiting, admitted: c.Member.Admitted, of: c.Member.Of, since: c.Since, score: -1,
-		silenced: r.inheritedSilence[c.Member.Participant.ID], lastSaid: c.LastSaid,
+		silenced: r.takeMutesOf(c.Member.Participant.ID), lastSaid: c.LastSaid,
 	}
 	m.Talking = false // said again by whoever hears it
 	away := m.Away
 	m.Away = false
-	r.clock.empty = time.Time{}
+	r.clock.empty, r.emptySince = time.Time{}, time.Time{}
+	r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return v.ID == m.ID })
+	r.unsaved = true
 	r.members[m.ID] = m
 	r.insertByAge(m)
 	r.count.participants.Add(1)
@@ -204,7 +199,7 @@ func (r *room) expect(s State) {
 		}
 		m := &member{
 			Participant: was.Participant, out: discardOutbox(), maxRole: was.Most, extra: was.Extra,
-			waiting: was.Waiting, admitted: was.Admitted, of: was.Of, score: -1, silenced: r.inheritedSilence[id], expected: true,
+			waiting: was.Waiting, admitted: was.Admitted, of: was.Of, score: -1, silenced: r.takeMutesOf(id), expected: true,
 		}
 		m.Talking = false
 		r.members[id] = m

@@ -86,6 +86,7 @@ func (h *heldSeat) resume(ctx context.Context, away *absence) (*Session, error) 
 		return nil, errNoSeat()
 	}
 	h.permit(at.Self.Can)
+	h.applyAudiences(at)
 	return s, nil
 }
 

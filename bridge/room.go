@@ -54,11 +54,17 @@ type room struct {
 	why   Reason // of the end
 	slow  []*member
 
-	past             *archive                     // where the chat is kept for the next process; nil: nowhere
-	rest             func(context.Context)        // what who gave the command has to do after it; nil: nothing
-	dirty            bool                         // the estate has changed
-	handedOver       bool                         // goes on elsewhere: nobody is told of the end
-	inheritedSilence map[ParticipantID][2][2]bool // whom a moderator had silenced in the room that this one was
+	past       *archive              // where the chat is kept for the next process; nil: nowhere
+	rest       func(context.Context) // what who gave the command has to do after it; nil: nothing
+	dirty      bool                  // the estate has changed
+	handedOver bool                  // goes on elsewhere: nobody is told of the end
+
+	reopened    bool          // taken over from another node
+	absentMutes []absentMute  // oldest first
+	emptySince  time.Time     // when the last participant left; zero: the room is not empty
+	rejoining   []Visitor     // disconnected by the server while the room was locked
+	checkpoints *checkpointer // nil: the room has no checkpoints
+	unsaved     bool          // the checkpoint has changed
 }
 
 // member is a seat in a room.
@@ -69,7 +75,7 @@ type member struct {
 	extra    Permissions // what the gate granted above any role
 	waiting  bool        // in the waiting room
 	admitted bool        // may Enter
-	silenced [2][2]bool  // by a moderator, per Source and Track
+	silenced forcedMutes
 	lastSaid MessageID
 	since    time.Time // when its client took the seat
 	expected bool      // its node is on the way with it
@@ -282,15 +288,16 @@ func (m *member) may(want Permissions) error {
 
 // clock is what a room waits for. A zero time is not waited for.
 type clock struct {
-	ends  time.Time // the end of the room, if it has one
-	warn  time.Time // when to say that the end is near
-	empty time.Time // the end of an empty room
-	away  map[*member]time.Time
-	armed time.Time // what the loop's timer is set to
+	ends   time.Time // the end of the room, if it has one
+	warn   time.Time // when to say that the end is near
+	empty  time.Time // the end of an empty room
+	away   map[*member]time.Time
+	rejoin time.Time // the end of the wait for room.rejoining
+	armed  time.Time // what the loop's timer is set to
 }
 
 // markDirty notes that the estate has changed. Nodes are told when the request is done.
-func (r *room) markDirty() { r.dirty = true }
+func (r *room) markDirty() { r.dirty, r.unsaved = true, true }
 
 // info is the room as it may be known from outside.
 func (r *room) info() Info {

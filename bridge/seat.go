@@ -90,6 +90,9 @@ func (s seat) post(ctx context.Context, f func(*room) error) error {
 // knock asks at the door: Banned, or what is to be checked.
 func (r *room) knock(ctx context.Context, req JoinRequest) (door, error) {
 	return ask(ctx, r, func(r *room) (door, error) {
+		if req.Private && r.spec.Public() {
+			return door{}, ErrPublic()
+		}
 		if key, ok := banKeyOf(req.User, req.Remote); ok && !req.trusted() {
 			if _, banned := r.banned[key]; banned {
 				return door{}, Errorf(Banned, "you have been banned from this room")
@@ -97,6 +100,12 @@ func (r *room) knock(ctx context.Context, req JoinRequest) (door, error) {
 		}
 		return door{secrets: r.spec.Secrets, usual: r.spec.Default, invited: r.spec.Invited, users: r.spec.Users, version: r.door}, nil
 	})
+}
+
+// ErrPublic returns the error for a JoinRequest.Private in a public room.
+func ErrPublic() error {
+	return Errorf(Forbidden, "cannot join: a client without a credential has created a room of this name; "+
+		"use another name, or ask the operator to open or define the room")
 }
 
 // errDoorChanged says that the secrets were replaced while they were checked.
@@ -172,8 +181,14 @@ func (r *room) admit(m *member, p pass, fresh bool) error {
 	if err := r.refuse(m, old, p, fresh); err != nil {
 		return err
 	}
+	r.restoreMutes(m, p)
+	r.noteRejoined(m)
+	r.unsaved = r.unsaved || r.locked && m.counts()
 	if old != nil && r.replace(old, m) {
 		return nil
+	}
+	if !m.Kind.Hidden() {
+		r.emptySince = time.Time{}
 	}
 	m.Joined = r.uniqueJoinTime(m.Joined)
 	if m.counts() {
@@ -231,7 +246,7 @@ func (r *room) refuse(m, old *member, p pass, fresh bool) error {
 	if fresh && old != nil {
 		return Errorf(Exists, "somebody is here under that id already")
 	}
-	if r.locked && !p.key && !p.trusted && old == nil {
+	if r.locked && !p.key && !p.trusted && old == nil && r.findRejoining(m.Participant) < 0 {
 		return Errorf(RoomLocked, "the room is locked")
 	}
 	if (old == nil || !old.counts()) && m.counts() && r.full() {
@@ -269,11 +284,13 @@ func (r *room) replace(old, m *member) bool {
 	over := Errorf(Closed, "you have joined this room from elsewhere")
 	if !m.counts() || !old.counts() {
 		r.remove(old, ByMove, over)
+		m.silenced.add(r.takeMutesOf(m.ID))
 		return false
 	}
 	old.out.End(over)
 	r.forget(old)
-	m.Joined, m.silenced = old.Joined, old.silenced
+	m.Joined = old.Joined
+	m.silenced.add(old.silenced)
 	r.members[m.ID] = m
 	r.order[slices.Index(r.order, old)] = m
 	if what := ParticipantChanges(old.Participant, m.Participant); what != 0 {

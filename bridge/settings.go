@@ -1,9 +1,12 @@
 package bridge
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 func (c Lock) apply(r *room, m *member) error {
-	return r.setting(m, nil, &r.locked, c.On)
+	return r.setting(m, func() { r.rejoining = nil }, &r.locked, c.On)
 }
 
 func (c AllowChat) apply(r *room, m *member) error {
@@ -128,6 +131,9 @@ func (c CloseRoom) apply(r *room, m *member) error {
 		r.end(why)
 	} else {
 		r.endMeeting(why)
+	}
+	if r.over {
+		r.rest = func(context.Context) { <-r.quit } // the name is free when the command returns
 	}
 	return nil
 }

@@ -49,8 +49,13 @@ func (s Spec) Info() Info {
 		ID: s.ID, Title: s.Title, About: s.About, Secured: secured, Max: s.Max, Ends: s.Ends,
 		WaitingRoom: s.WaitingRoom, Hands: !s.NoHands, Chat: !s.NoChat,
 		MaxBitrate: s.MaxBitrate, Unlisted: s.Unlisted, Home: s.Home, Attrs: s.Attrs,
+		Invited: s.Invited, Users: s.Users, Public: s.Public(),
 	}
 }
+
+// Public reports whether a client created the room and it requires neither an invitation nor an
+// account. Its passwords do not count, because any client could have chosen them.
+func (s Spec) Public() bool { return s.Maker.Client && !s.Keep && !s.Invited && !s.Users }
 
 func checkSpec(s Spec) error {
 	switch {

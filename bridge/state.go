@@ -13,14 +13,15 @@ import (
 // Event it goes to nodes through a Trunk, never to sessions. The type's name is part of the
 // protocol between nodes.
 type Estate struct {
-	Spec     Spec // as the settings are now
-	Created  time.Time
-	Joined   time.Time // the first join ever
-	Ends     time.Time // the end, if there is one
-	Locked   bool
-	Banned   []Ban
-	Silenced []Silence
-	Sent     []Ban // who was put into the waiting room, and waits whenever it comes
+	Spec      Spec // as the settings are now
+	Created   time.Time
+	Joined    time.Time // the first join ever
+	Ends      time.Time // the end, if there is one
+	Locked    bool
+	Banned    []Ban
+	Silenced  []Silence
+	Sent      []Ban     // who was put into the waiting room, and waits whenever it comes
+	Rejoining []Visitor // disconnected by the server; they may pass the lock
 }
 
 func (Estate) key() string { return "estate" }
@@ -36,6 +37,7 @@ type Silence struct {
 	ID           ParticipantID
 	Source       Source
 	Audio, Video bool
+	Of           Visitor
 }
 
 // Member is a participant with all that its room knows of it.
@@ -87,13 +89,7 @@ func (r *room) estate() Estate {
 		Spec: r.spec, Created: r.created, Joined: r.joined, Ends: r.clock.ends, Locked: r.locked,
 	}
 	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.sent)
-	for _, m := range r.order {
-		for src, tracks := range m.silenced {
-			if tracks != [2]bool{} {
-				e.Silenced = append(e.Silenced, Silence{ID: m.ID, Source: Source(src), Audio: tracks[Audio], Video: tracks[Video]})
-			}
-		}
-	}
+	e.Silenced, e.Rejoining = r.listMutes(), slices.Clone(r.rejoining)
 	return e
 }
 

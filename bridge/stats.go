@@ -15,13 +15,14 @@ type Stats struct {
 	Merged       uint64 // of which an older unread one went
 	Lagged       uint64 // readers that were too slow
 	Unkept       uint64 // changes of the chat that the history has not taken
+	Unsaved      uint64 // failed writes of checkpoints
 }
 
 // counters is where rooms, outboxes and sessions count.
 type counters struct {
 	rooms, participants, sessions, detached, peers atomic.Int64
 
-	commands, refused, events, merged, lagged, unkept atomic.Uint64
+	commands, refused, events, merged, lagged, unkept, unsaved atomic.Uint64
 }
 
 func (c *counters) stats() Stats {
@@ -37,5 +38,6 @@ func (c *counters) stats() Stats {
 		Merged:       c.merged.Load(),
 		Lagged:       c.lagged.Load(),
 		Unkept:       c.unkept.Load(),
+		Unsaved:      c.unsaved.Load(),
 	}
 }

@@ -72,7 +72,7 @@ func (m *member) adopt(p *Publication) {
 	p.Owner = m.ID
 	p.Layers = slices.Clone(p.Layers)
 	for _, t := range tracks() {
-		if p.State(t) != Absent && m.silenced[p.Source][t] {
+		if p.State(t) != Absent && m.silenced.covers(p.Source, t) {
 			p.set(t, Silenced)
 		}
 	}
@@ -98,6 +98,8 @@ func checkPublication(p Publication) error {
 		return Errorf(BadRequest, "a track is absent, live or muted")
 	case len(p.Layers) > MaxLayers:
 		return Errorf(BadRequest, "a stream has at most %d layers", MaxLayers)
+	case p.Audience != nil && max(len(p.Audience.Audio), len(p.Audience.Video)) > MaxAudience:
+		return Errorf(BadRequest, "the audience of a track lists at most %d participants", MaxAudience)
 	}
 	for i, l := range p.Layers {
 		if !validRID(l.RID) || l.Width < 0 || l.Height < 0 {

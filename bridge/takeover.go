@@ -30,7 +30,12 @@ func (l *Local) Reopen(s State) error {
 	if l.rooms[spec.ID] != nil {
 		return Errorf(Exists, "there is such a room already")
 	}
-	_, err = l.open(spec, func(r *room) { r.inherit(s) })
+	_, err = l.open(spec, func(r *room) {
+		r.inherit(s)
+		if r.checkpoints != nil {
+			r.checkpoints.stored = true // by the previous node, possibly
+		}
+	})
 	return err
 }
 

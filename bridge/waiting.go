@@ -55,6 +55,7 @@ func (c Enter) apply(r *room, m *member) error {
 	m.waiting, m.admitted = false, false
 	r.waiting--
 	r.inside++
+	r.unsaved = r.unsaved || r.locked
 	r.gone = RemoveDeparted(r.gone, m.ID)
 	// Those who were here first are older.
 	r.order = append(slices.DeleteFunc(r.order, func(o *member) bool { return o == m }), m)
@@ -108,6 +109,7 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 		r.clock.away[t] = away
 	}
 	t.waiting = true
+	r.unsaved = r.unsaved || r.locked
 	r.waiting++
 	r.sendOut(t, true)
 	r.removeHidden(func(o *member) bool { return o.of == t.ID })

@@ -30,6 +30,7 @@ type Store interface {
 	Rooms() Rooms
 	Invites() Invites
 	History() bridge.History
+	Checkpoints() bridge.Checkpoints
 	Tickets() Tickets
 	// Ready tells whether the database answers.
 	Ready(ctx context.Context) error

@@ -279,7 +279,7 @@ func (s meetings) Delete(ctx context.Context, id persist.MeetingID) error {
 		if err != nil || n > 0 {
 			return err
 		}
-		return deleteRoom(ctx, tx, m.Room.Spec.ID)
+		return s.deleteRoom(ctx, tx, m.Room.Spec.ID)
 	})
 }
 

@@ -208,11 +208,14 @@ func (s rooms) Delete(ctx context.Context, id bridge.RoomID) error {
 	if plain(string(id)) != nil {
 		return bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
-	return s.writing(ctx, "room", func(ctx context.Context, tx *sql.Tx) error { return deleteRoom(ctx, tx, id) })
+	return s.writing(ctx, "room", func(ctx context.Context, tx *sql.Tx) error { return s.deleteRoom(ctx, tx, id) })
 }
 
 // deleteRoom removes a room with all that refers to it.
-func deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) error {
+func (db *DB) deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) error {
+	if err := db.deleteCheckpoint(ctx, tx, id); err != nil {
+		return err
+	}
 	if _, err := tx.ExecContext(ctx, `DELETE FROM chats WHERE room = $1`, string(id)); err != nil {
 		return err
 	}

@@ -19,26 +19,30 @@ func (s tickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, ex
 	if ticket == "" || len(value) > maxTicket {
 		return bridge.Errorf(bridge.BadRequest, "a ticket is not empty, and stands for at most %d bytes", maxTicket)
 	}
-	hash := s.seal.hash(ticket)
 	return s.writing(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) error {
-		now, err := s.clock(ctx, tx)
-		if err != nil {
-			return err
-		}
-		if _, err := tx.ExecContext(ctx, `DELETE FROM tickets WHERE expires <= $1`, now); err != nil {
-			return err
-		}
-		_, err = tx.ExecContext(ctx, `INSERT INTO tickets (hash, value, expires) VALUES ($1, $2, $3)
-			ON CONFLICT (hash) DO UPDATE SET value = excluded.value, expires = excluded.expires`,
-			hash, s.seal.close("ticket "+hash, value), now+time.Until(expires).Microseconds())
-		return err
+		return s.putTicket(ctx, tx, s.seal.hash(ticket), value, expires)
 	})
+}
+
+// putTicket encrypts and stores a value, and deletes the expired ones.
+func (db *DB) putTicket(ctx context.Context, tx *sql.Tx, hash string, value []byte, expires time.Time) error {
+	now, err := db.clock(ctx, tx)
+	if err != nil {
+		return err
+	}
+	if _, err := tx.ExecContext(ctx, `DELETE FROM tickets WHERE expires <= $1`, now); err != nil {
+		return err
+	}
+	_, err = tx.ExecContext(ctx, `INSERT INTO tickets (hash, value, expires) VALUES ($1, $2, $3)
+		ON CONFLICT (hash) DO UPDATE SET value = excluded.value, expires = excluded.expires`,
+		hash, db.seal.close("ticket "+hash, value), now+time.Until(expires).Microseconds())
+	return err
 }
 
 // Get implements persist.Tickets.
 func (s tickets) Get(ctx context.Context, ticket bridge.Secret) (value []byte, err error) {
 	err = s.reading(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
-		value, err = s.find(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, ticket)
+		value, err = s.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, s.seal.hash(ticket))
 		return err
 	})
 	return value, err
@@ -47,21 +51,20 @@ func (s tickets) Get(ctx context.Context, ticket bridge.Secret) (value []byte, e
 // Take implements persist.Tickets.
 func (s tickets) Take(ctx context.Context, ticket bridge.Secret) (value []byte, err error) {
 	err = s.writing(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
-		value, err = s.find(ctx, tx, `DELETE FROM tickets WHERE hash = $1 AND expires > $2 RETURNING value`, ticket)
+		value, err = s.findTicket(ctx, tx, `DELETE FROM tickets WHERE hash = $1 AND expires > $2 RETURNING value`, s.seal.hash(ticket))
 		return err
 	})
 	return value, err
 }
 
-func (s tickets) find(ctx context.Context, tx *sql.Tx, query string, ticket bridge.Secret) ([]byte, error) {
-	now, err := s.clock(ctx, tx)
+func (db *DB) findTicket(ctx context.Context, tx *sql.Tx, query, hash string) ([]byte, error) {
+	now, err := db.clock(ctx, tx)
 	if err != nil {
 		return nil, err
 	}
-	hash := s.seal.hash(ticket)
 	var sealed string
 	if err := tx.QueryRowContext(ctx, query, hash, now).Scan(&sealed); err != nil {
 		return nil, err
 	}
-	return s.seal.open("ticket "+hash, sealed)
+	return db.seal.open("ticket "+hash, sealed)
 }

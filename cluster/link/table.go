@@ -266,6 +266,7 @@ func commands() []any {
 		bridge.Amend{},
 		bridge.LowerHands{},
 		bridge.Kick{},
+		bridge.LiftBans{},
 		bridge.Admit{},
 		bridge.SendToWaiting{},
 		bridge.MoveTo{},

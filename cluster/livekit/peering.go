@@ -135,10 +135,11 @@ func (p *peering) puppet(who bridge.Participant) {
 	one.set(who, p.streams(who.ID))
 }
 
-// streams returns what somebody publishes, by id.
+// streams returns the publications of a participant, sorted by ID. Those with an audience are not
+// exported, because the remote server would not enforce it.
 func (p *peering) streams(owner bridge.ParticipantID) (pubs []bridge.Publication) {
 	for _, pub := range p.room.pubs {
-		if pub.Owner == owner {
+		if pub.Owner == owner && pub.Audience == nil {
 			pubs = append(pubs, pub)
 		}
 	}

@@ -26,7 +26,7 @@ func roomKick(n *node) *cobra.Command {
 		},
 		ValidArgsFunction: n.completePeople,
 	}
-	c.Flags().BoolVar(&kick.Ban, "ban", false, "let nobody of that user in again while the room lives")
+	c.Flags().BoolVar(&kick.Ban, "ban", false, "refuse this user, or this guest's address, until the room ends or \"room unban\" is run")
 	c.Flags().StringVar(&kick.Reason, "reason", "", "what they are told, where their client shows it")
 	return c
 }

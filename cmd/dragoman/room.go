@@ -53,6 +53,7 @@ func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Look after the rooms of a node, over its admin listener"}
 	n := nodeFlags(c)
 	c.AddCommand(roomList(n), roomShow(n), roomCreate(n), roomClose(n), roomCard(n),
+		roomInvite(n), roomUnban(n),
 		roomKick(n), roomMute(n, false), roomMute(n, true), roomLock(n, true), roomLock(n, false), roomMove(n), roomPeer(n), roomUnpeer(n), roomPeerings(n))
 	return c
 }

@@ -132,9 +132,7 @@ func New(cfg config.Config, o Options) (*Server, error) {
 	s.stop = sync.OnceValue(s.close)
 	local := bridge.LocalConfig{
 		Media: s.media, Check: gate.Check, History: lateHistory{s.stored}, Log: slog.New(roomLog{o.Log.Handler()}), Rooms: cfg.Limits.Rooms, Unused: cfg.Limits.UnusedRooms,
-		Invite: persist.CheckInvite(func(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
-			return s.stored.Invites().Get(ctx, code)
-		}),
+		Invite: s.stored.checkInvite, Checkpoints: lateCheckpoints{s.stored},
 	}
 	s.revoked = gate.NewRevocations(func() persist.Tickets { return s.stored.Tickets() }, o.Log)
 	s.gate = gate.Open{}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
@@ -34,6 +35,29 @@ func (h lateHistory) Last(ctx context.Context, room bridge.RoomID, most int) ([]
 
 func (h lateHistory) Clear(ctx context.Context, room bridge.RoomID) error {
 	return h.History().Clear(ctx, room)
+}
+
+// lateCheckpoints is the checkpoints of such a store.
+type lateCheckpoints struct{ *lateStore }
+
+func (c lateCheckpoints) Save(ctx context.Context, saved bridge.Checkpoint, expires time.Time) error {
+	return c.Checkpoints().Save(ctx, saved, expires)
+}
+
+func (c lateCheckpoints) Load(ctx context.Context, room bridge.RoomID) (bridge.Checkpoint, error) {
+	return c.Checkpoints().Load(ctx, room)
+}
+
+func (c lateCheckpoints) Delete(ctx context.Context, room bridge.RoomID) error {
+	return c.Checkpoints().Delete(ctx, room)
+}
+
+// checkInvite reports whether a code is an operator's or a stored invitation to a room.
+func (s *lateStore) checkInvite(ctx context.Context, room bridge.RoomID, code bridge.UUID) (bool, error) {
+	if valid, err := (persist.RoomCodes{Tickets: s.Tickets()}).Valid(ctx, room, code); valid || err != nil {
+		return valid, err
+	}
+	return persist.CheckInvite(s.Invites().Get)(ctx, room, code)
 }
 
 // Ping asks what a node needs from elsewhere, for people who want to know before

@@ -134,6 +134,9 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"POST /api/v1/rooms/{room}/kick":                d.kick,
 		"POST /api/v1/rooms/{room}/mute":                d.mute,
 		"POST /api/v1/rooms/{room}/lock":                d.lock,
+		"DELETE /api/v1/rooms/{room}/bans":              d.liftBans,
+		"POST /api/v1/rooms/{room}/invites":             d.createInvite,
+		"POST /api/v1/rooms/{room}/invites/revoke":      d.revokeInvite,
 		"POST /api/v1/rooms/{room}/peerings":            d.peer,
 		"DELETE /api/v1/rooms/{room}/peerings/{server}": d.unpeer,
 	} {

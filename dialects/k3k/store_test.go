@@ -38,13 +38,14 @@ func newMemory() *memory {
 
 func gone() error { return bridge.Errorf(bridge.NotFound, "there is no such thing") }
 
-func (m *memory) Accounts() persist.Accounts  { return accounts{m} }
-func (m *memory) Meetings() persist.Meetings  { return meetings{m} }
-func (m *memory) Rooms() persist.Rooms        { return rooms{m} }
-func (m *memory) Invites() persist.Invites    { return invites{m} }
-func (m *memory) History() bridge.History     { return nil }
-func (m *memory) Tickets() persist.Tickets    { return tickets{m} }
-func (m *memory) Ready(context.Context) error { return nil }
+func (m *memory) Accounts() persist.Accounts      { return accounts{m} }
+func (m *memory) Meetings() persist.Meetings      { return meetings{m} }
+func (m *memory) Rooms() persist.Rooms            { return rooms{m} }
+func (m *memory) Invites() persist.Invites        { return invites{m} }
+func (m *memory) Checkpoints() bridge.Checkpoints { return nil }
+func (m *memory) History() bridge.History         { return nil }
+func (m *memory) Tickets() persist.Tickets        { return tickets{m} }
+func (m *memory) Ready(context.Context) error     { return nil }
 
 func (m *memory) with(f func() error) error {
 	m.mu.Lock()

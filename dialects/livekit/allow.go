@@ -3,6 +3,7 @@ package livekit
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -10,26 +11,102 @@ import (
 	"dragoman/bridge"
 )
 
-// attrOnly is the attribute in which a client says who alone may get its tracks. Clients of
-// this dialect hold to it; others do not know it (README.md).
+// attrOnly is the attribute that holds a client's subscription permissions. It decides what LiveKit
+// clients are offered, also on nodes of the previous release. bridge.Audience enforces the same
+// rule for all dialects.
 const attrOnly = "livekit/only"
 
-// allow takes who may get the client's own tracks (PROTOCOL.md 10): all, as a matter of form, or
-// those that are named.
+// subscribers is the participants that a client allows to receive its tracks.
+type subscribers struct {
+	all     []bridge.ParticipantID
+	byTrack map[string][]bridge.ParticipantID // by the sid of an announced track
+}
+
+// audience returns the audience of one of the client's publications; nil allows everyone.
+func (s *subscribers) audience(pub bridge.PublicationID) *bridge.Audience {
+	if s == nil {
+		return nil
+	}
+	return &bridge.Audience{
+		Audio: slices.Concat(s.all, s.byTrack[trackSID(pub, bridge.Audio)]),
+		Video: slices.Concat(s.all, s.byTrack[trackSID(pub, bridge.Video)]),
+	}
+}
+
+// resolveSubscriber returns the participant that a permission names. An identity may join later.
+func (t *seat) resolveSubscriber(p *livekit.TrackPermission) (id bridge.ParticipantID, ok bool) {
+	identity := p.GetParticipantIdentity()
+	if text, isForeign := strings.CutPrefix(identity, foreign); isForeign {
+		err := id.UnmarshalText([]byte(text))
+		return id, err == nil
+	}
+	if identity != "" {
+		return participantID(t.room.ID, identity), true
+	}
+	for id, m := range t.members {
+		if m.who().sid == p.GetParticipantSid() {
+			return id, true
+		}
+	}
+	return id, false
+}
+
+// readSubscribers resolves subscription permissions. Entries above bridge.MaxAudience allow nothing.
+func (t *seat) readSubscribers(q *livekit.SubscriptionPermission) *subscribers {
+	if q.GetAllParticipants() {
+		return nil
+	}
+	s := &subscribers{byTrack: map[string][]bridge.ParticipantID{}}
+	entries := q.GetTrackPermissions()
+	if len(entries) > bridge.MaxAudience {
+		t.s.c.Refused()
+		t.s.c.Log.Warn("subscription permissions truncated: they list more participants than a room holds", "limit", bridge.MaxAudience)
+		entries = entries[:bridge.MaxAudience]
+	}
+	for _, p := range entries {
+		id, ok := t.resolveSubscriber(p)
+		if ok && p.GetAllTracks() {
+			s.all = append(s.all, id)
+		}
+		for _, x := range t.up.tracks {
+			if sid := x.info.GetSid(); ok && !p.GetAllTracks() && slices.Contains(p.GetTrackSids(), sid) {
+				s.byTrack[sid] = append(s.byTrack[sid], id)
+			}
+		}
+	}
+	return s
+}
+
+// allow sets which participants may receive the client's tracks (PROTOCOL.md 10). A track whose
+// audience the room does not accept is unpublished.
 func (t *seat) allow(ctx context.Context, q *livekit.SubscriptionPermission) error {
+	before := t.subscribers
+	if t.subscribers = t.readSubscribers(q); before == nil && t.subscribers == nil {
+		return nil
+	}
+	for _, x := range slices.Clone(t.up.tracks) {
+		if !x.of.live {
+			continue
+		}
+		if err := t.up.publish(ctx, x.of); err != nil {
+			return err
+		}
+	}
 	only := ""
-	if !q.GetAllParticipants() {
+	if t.subscribers != nil {
 		text, err := protojson.Marshal(q)
 		if err != nil {
 			return err
 		}
 		only = string(text)
 	}
-	if only == t.self.Attrs[attrOnly] || t.waiting {
-		return nil
+	err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: only}})
+	if bridge.CodeOf(err) == bridge.BadRequest { // too large for an attribute: the audience decides alone
+		err = t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: ""}})
 	}
-	if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: only}}); err != nil {
-		t.s.c.Log.Info("who may subscribe cannot be changed", "err", err)
+	if err != nil { // the client sends its permissions again after reconnecting
+		t.s.c.Log.Info("cannot change subscription permissions", "err", err)
+		return t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	return nil
 }
@@ -37,8 +114,8 @@ func (t *seat) allow(ctx context.Context, q *livekit.SubscriptionPermission) err
 // allowed reports whether the owner of a publication lets this client have a track of it.
 func (t *seat) allowed(pub bridge.Publication, track bridge.Track) bool {
 	owner := t.members[pub.Owner].who()
-	if owner.only == "" {
-		return true
+	if allows := pub.Allows(t.self.ID, track); !allows || owner.only == "" {
+		return allows
 	}
 	q, me := &livekit.SubscriptionPermission{}, t.me.who()
 	if protojson.Unmarshal([]byte(owner.only), q) != nil {

@@ -144,7 +144,7 @@ const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridg
 func (d *server) request(v visit, r *http.Request) bridge.JoinRequest {
 	req := bridge.JoinRequest{
 		Room: v.room, ID: participantID(v.room, v.Identity), User: bridge.UserID("livekit:" + v.Identity), Name: cut(v.Name, bridge.MaxName),
-		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Vouched: true, Invited: true, AtMost: role(v.Video),
+		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Vouched: true, Invited: true, Private: !d.isOpen(v.room), AtMost: role(v.Video),
 		Attrs: map[string]string{attrIdentity: v.Identity, attrSession: rand.Text(), attrKind: cmp.Or(v.Kind, "standard")},
 	}
 	can, exact := splitPermission(tokenPermission(v.Video))
@@ -169,7 +169,7 @@ func (d *server) request(v visit, r *http.Request) bridge.JoinRequest {
 		req.Kind = bridge.Phone
 	}
 	if d.cfg.Create {
-		spec := roomSpec(v.room, v.GetRoomConfiguration())
+		spec := d.protect(roomSpec(v.room, v.GetRoomConfiguration()))
 		req.Create = &spec
 	}
 	return req
@@ -238,6 +238,8 @@ func (d *server) try(ctx context.Context, req bridge.JoinRequest) error {
 		req.AtMost = bridge.NoRole // a server that goes down lets programs in, which moderate
 	case err != nil:
 		return err
+	case req.Private && info.Public:
+		return bridge.ErrPublic()
 	case !req.Kind.Hidden() && info.Max > 0 && info.Members >= info.Max && !info.WaitingRoom:
 		return bridge.Errorf(bridge.RoomFull, "the room is full: it takes %d", info.Max)
 	case info.WaitingRoom:

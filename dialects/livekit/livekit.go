@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
@@ -36,6 +37,8 @@ type Config struct {
 	Keys []Key
 	// Who joins a room that there is not opens it. Otherwise rooms are made by RoomService, by other dialects and in the configuration.
 	Create bool
+	// Names of rooms that token holders may share with clients that have no credential; * matches any text. In other rooms that a token or RoomService creates, clients of other dialects need an invitation code. In development mode all rooms are open.
+	OpenRooms []string
 	// Packets that may get lost which one client may send within a second, to all or to some. Those above are dropped.
 	Lossy int
 	// Maximum number of fields and list entries in one signalling request. A larger request is refused before it is decoded.
@@ -99,8 +102,9 @@ func (*Dialect) Subprotocols() []string { return nil }
 
 // server is what all connections and requests have.
 type server struct {
-	cfg Config
-	env dialects.Env
+	cfg       Config
+	env       dialects.Env
+	openRooms *regexp.Regexp // nil: none
 }
 
 // Mount implements dialects.Dialect.
@@ -125,7 +129,11 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		}
 		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, Sign: key.sign})
 	}
-	(&server{cfg: cfg, env: env}).mount(mux)
+	openRooms, err := compileOpenRooms(cfg.OpenRooms)
+	if err != nil {
+		return fmt.Errorf("open_rooms: %w", err)
+	}
+	(&server{cfg: cfg, env: env, openRooms: openRooms}).mount(mux)
 	return nil
 }
 

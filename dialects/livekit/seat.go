@@ -24,7 +24,8 @@ type seat struct {
 	heard   uint32 // number of the last message that must not get lost
 	renewal func() // takes back the next token; nil: none is due
 
-	joinOffer *livekit.SessionDescription // not answered yet; see handleJoinOffer
+	joinOffer   *livekit.SessionDescription // not answered yet; see handleJoinOffer
+	subscribers *subscribers                // nil: every participant may receive the client's tracks
 }
 
 func newSeat(s *speaker) *seat {

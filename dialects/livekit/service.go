@@ -95,11 +95,14 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	if err != nil {
 		return nil, twirpError(err)
 	}
-	err = s.d.env.Host.Create(ctx, roomSpec(id, &livekit.RoomConfiguration{
+	err = s.d.env.Host.Create(ctx, s.d.protect(roomSpec(id, &livekit.RoomConfiguration{
 		EmptyTimeout: q.GetEmptyTimeout(), DepartureTimeout: q.GetDepartureTimeout(), MaxParticipants: q.GetMaxParticipants(), Metadata: q.GetMetadata(),
-	}))
+	})))
 	if err != nil && bridge.CodeOf(err) != bridge.Exists {
 		return nil, twirpError(err)
+	}
+	if info, err := s.d.env.Host.Lookup(ctx, id); err == nil && info.Public && !s.d.isOpen(id) {
+		return nil, twirpError(bridge.Errorf(bridge.Exists, "cannot create the room: a client without a credential has created a room of this name"))
 	}
 	return s.room(ctx, id)
 }

@@ -285,7 +285,7 @@ func (u *uplink) claim(ctx context.Context, of *stream) error {
 
 // now is a publication as it is now.
 func (u *uplink) now(of *stream) bridge.Publication {
-	p := bridge.Publication{ID: of.id, Source: of.src}
+	p := bridge.Publication{ID: of.id, Source: of.src, Audience: u.t.subscribers.audience(of.id)}
 	for _, x := range u.tracks {
 		if x.of != of || x.mid == "" {
 			continue

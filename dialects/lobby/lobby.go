@@ -165,7 +165,9 @@ func (c Config) server(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		for _, i := range infos {
-			out.Rooms = append(out.Rooms, string(i.ID))
+			if !i.Invited {
+				out.Rooms = append(out.Rooms, string(i.ID))
+			}
 		}
 	}
 	reply(w, out)

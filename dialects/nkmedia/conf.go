@@ -133,6 +133,7 @@ func (s *speaker) makeRoom(ctx context.Context, room bridge.RoomID, v values, pr
 	}
 	err := s.d.env.Host.Create(ctx, bridge.Spec{
 		ID: room, MaxBitrate: c.bitrate, KeepChat: s.d.cfg.Room.KeepLog, NeverJoined: idle, EmptyTimeout: idle, Maker: maker,
+		Users: !s.d.cfg.Room.Open && !s.d.env.Dev,
 		Attrs: map[string]string{attrBackend: c.backend, attrAudio: c.audio, attrVideo: c.video},
 	})
 	s.d.rooms.Renew()
@@ -216,7 +217,9 @@ func (s *speaker) listConfs(ctx context.Context, q *request) (any, error) {
 	}
 	all := make([]object, 0, len(infos))
 	for _, i := range infos {
-		all = append(all, q.conf(string(i.ID), object{"class": sfu}))
+		if !i.Invited { // the name of a LiveKit token's room is not public
+			all = append(all, q.conf(string(i.ID), object{"class": sfu}))
+		}
 	}
 	return all, nil
 }

@@ -57,6 +57,8 @@ type Room struct {
 	KeepLog int
 	// Limit of each publisher's video where its creator sets none, in bit/s. 0: none.
 	MaxBitrate int
+	// Admit guests of other dialects, who have no account. Always on in development mode.
+	Open bool
 }
 
 // Limits is what one connection may have and do.

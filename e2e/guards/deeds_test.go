@@ -2,9 +2,11 @@ package guards
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 )
 
 // deed is what somebody does to others, or learns of them.
@@ -79,7 +81,12 @@ var (
 	}
 	receives = &deed{
 		name: "receives a camera", by: bridge.Subscribe{}, needs: bridge.Subscribing,
-		done: func(s *scene) bool { return len(s.node.media.Sending(s.camera)) > 0 },
+		done: func(s *scene) bool {
+			return slices.ContainsFunc(s.node.media.Sending(s.camera), func(p *bridgetest.Peer) bool {
+				wish, _ := p.Wish(s.camera)
+				return !s.restricted || !wish.Silent || !wish.NoMore
+			})
+		},
 	}
 	endsStream = &deed{
 		name: "ends another's stream", by: bridge.Unpublish{}, needs: bridge.MutingOthers,
@@ -239,5 +246,6 @@ var byServer = map[string]string{
 	"ReportQuality": "nobody sends it",
 	"Unsubscribe":   "it ends what one receives",
 	"Want":          "it is about a stream that one receives",
+	"LiftBans":      "only the admin API sends it",
 	"Touch":         "it keeps an empty room, for hidden participants",
 }

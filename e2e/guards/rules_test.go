@@ -83,6 +83,18 @@ func rules() []rule {
 			name: "silenced", after: silence,
 			may: func(d *deed, _ bridge.Permissions) (bool, bool) { return false, d.voice },
 		},
+		rule{
+			name: "silenced, and comes again", after: func(s *scene) { silence(s); throwOut(false)(s) }, again: true,
+			may: func(d *deed, _ bridge.Permissions) (bool, bool) { return false, d.voice },
+		},
+		rule{
+			name: "outside the audience", before: restrictAudience,
+			may: func(d *deed, _ bridge.Permissions) (bool, bool) { return false, d == receives },
+		},
+		rule{
+			name: "removed from the audience", moderator: true, after: func(s *scene) { promote(s); restrictAudience(s) },
+			may: func(d *deed, _ bridge.Permissions) (bool, bool) { return false, d == receives },
+		},
 	)
 	return append(all, exclusions()...)
 }
@@ -129,6 +141,19 @@ func silence(s *scene) {
 			})
 		}
 	}
+}
+
+// restrictAudience allows only the host to receive Winnie's camera.
+func restrictAudience(s *scene) {
+	only := []bridge.ParticipantID{s.host.id()}
+	err := s.winnie.do(bridge.Publish{Publication: bridge.Publication{
+		ID: s.camera, Audio: bridge.Live, Video: bridge.Live, Audience: &bridge.Audience{Audio: only, Video: only},
+	}})
+	if err != nil {
+		s.node.t.Error(err)
+	}
+	s.restricted = true
+	calm()
 }
 
 func putBack(on bool) func(*scene) {

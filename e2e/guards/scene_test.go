@@ -157,18 +157,19 @@ func (n *node) close() {
 
 // scene is a room with somebody in it who is to be left alone.
 type scene struct {
-	node    *node
-	tongue  *tongue
-	room    bridge.RoomID
-	spec    bridge.Spec
-	host    *member // hidden; imposes the rules
-	winnie  *member // the witness, of another dialect, with camera and screen
-	knut    *member // waits to be let in; nil: nobody does
-	camera  bridge.PublicationID
-	actor   *person
-	peer    *person              // of the actor's dialect; nil: nobody
-	pietsID bridge.ParticipantID // of the peer; zero: it has not come in
-	before  bridge.Info
+	node       *node
+	tongue     *tongue
+	room       bridge.RoomID
+	spec       bridge.Spec
+	host       *member // hidden; imposes the rules
+	winnie     *member // the witness, of another dialect, with camera and screen
+	knut       *member // waits to be let in; nil: nobody does
+	camera     bridge.PublicationID
+	actor      *person
+	peer       *person              // of the actor's dialect; nil: nobody
+	pietsID    bridge.ParticipantID // of the peer; zero: it has not come in
+	before     bridge.Info
+	restricted bool // Winnie's camera has an audience, so a paused subscription does not count
 }
 
 // What is only known to those who are in the room, and what the actor says there.

@@ -1,0 +1,271 @@
+package bridge_test
+
+import (
+	"context"
+	"net/netip"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+)
+
+func guestAt(name, addr string) bridge.JoinRequest {
+	return bridge.JoinRequest{Room: "room", Name: name, Dialect: "test", Kind: bridge.Guest, Remote: netip.MustParseAddr(addr)}
+}
+
+func userAt(name, addr string) bridge.JoinRequest {
+	req := guestAt(name, addr)
+	req.User, req.Kind = bridge.UserID("test:"+name), bridge.Person
+	return req
+}
+
+func asService() bridge.JoinRequest {
+	return bridge.JoinRequest{Room: "room", Kind: bridge.Service, AtMost: bridge.Moderator}
+}
+
+func mustJoin(t *testing.T, l *bridge.Local, req bridge.JoinRequest) *bridge.Session {
+	t.Helper()
+	s, err := l.Join(t.Context(), req)
+	code(t, err, 0)
+	return s
+}
+
+func joinError(t *testing.T, l *bridge.Local, req bridge.JoinRequest) error {
+	_, err := l.Join(t.Context(), req)
+	return err
+}
+
+// forceMuted publishes audio from a source and reports whether the room mutes it.
+func forceMuted(t *testing.T, s *bridge.Session, src bridge.Source) bool {
+	t.Helper()
+	pub := bridge.Publication{ID: bridge.NewPublicationID(), Source: src, Audio: bridge.Live}
+	code(t, s.Do(t.Context(), bridge.Publish{Publication: pub}), 0)
+	return bridge.CodeOf(s.Do(t.Context(), bridge.SetTrack{ID: pub.ID, Track: bridge.Audio})) == bridge.Forbidden
+}
+
+func forceMute(s *bridge.Session) bridge.Mute {
+	return bridge.Mute{Targets: []bridge.ParticipantID{s.At.Self.ID}, Force: true}
+}
+
+func TestForcedMuteFollowsTheParticipant(t *testing.T) {
+	const home, office = "192.0.2.1", "192.0.2.2"
+	for name, c := range map[string]struct {
+		muted, next bridge.JoinRequest
+		stays, want bool
+	}{
+		"user rejoins from another address":   {muted: userAt("ann", home), next: userAt("ann", office), want: true},
+		"user opens a second session":         {muted: userAt("ann", home), next: userAt("ann", office), stays: true, want: true},
+		"user rejoins as a guest":             {muted: userAt("ann", home), next: guestAt("Eve", home), want: true},
+		"guest rejoins under another name":    {muted: guestAt("Ann", home), next: guestAt("Eve", home), want: true},
+		"guest opens a second session":        {muted: guestAt("Ann", home), next: guestAt("Ann", home), stays: true, want: true},
+		"colleague joins beside the guest":    {muted: guestAt("Ann", office), next: guestAt("Ben", office), stays: true},
+		"other user joins from the address":   {muted: guestAt("Ann", office), next: userAt("ben", office)},
+		"namesake joins from another address": {muted: guestAt("Ann", office), next: guestAt("Ann", home)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := bridgetest.NewRoom(t, bridge.Spec{})
+			muted := mustJoin(t, r.Local, c.muted)
+			r.Service().Does(forceMute(muted))
+			if !c.stays {
+				code(t, muted.Leave(t.Context(), bridge.ByWish), 0)
+			}
+			equal(t, "force-muted", forceMuted(t, mustJoin(t, r.Local, c.next), bridge.Camera), c.want)
+		})
+	}
+}
+
+func TestForcedMuteEnds(t *testing.T) {
+	for name, end := range map[string]func(*bridgetest.Member){
+		"lifted for all":     func(m *bridgetest.Member) { m.Does(bridge.Mute{Off: true}) },
+		"after a long pause": func(*bridgetest.Member) { after(bridge.DefaultEmptyTimeout + time.Second) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := bridgetest.NewRoom(t, bridge.Spec{Keep: true})
+				ann, host := mustJoin(t, r.Local, userAt("ann", "192.0.2.1")), r.Service()
+				host.Does(forceMute(ann))
+				code(t, ann.Leave(t.Context(), bridge.ByWish), 0)
+				end(host)
+				equal(t, "force-muted", forceMuted(t, mustJoin(t, r.Local, userAt("ann", "192.0.2.1")), bridge.Camera), false)
+			})
+		})
+	}
+}
+
+func TestForcedMuteCoversScreenAudio(t *testing.T) {
+	c := newScene(t, bridge.Spec{})
+	shared := c.ann.Shares(bridge.Screen)
+	screenAudio := func() bridge.TrackState {
+		c.bob.Unread()
+		return c.bob.View.Publication(shared).Audio
+	}
+	mute := forceMute(c.ann.Session)
+	c.mo.Does(mute, bridge.Mute{Targets: mute.Targets, Source: bridge.Screen, Off: true})
+	equal(t, "audio of the shared screen", screenAudio(), bridge.Silenced)
+	equal(t, "audio of a new screen is force-muted", forceMuted(t, c.ann.Session, bridge.Screen), true)
+	c.mo.Does(bridge.Mute{Targets: mute.Targets, Off: true})
+	equal(t, "audio after lifting", screenAudio(), bridge.Muted)
+}
+
+func TestAudience(t *testing.T) {
+	c := connect(t, bridge.Spec{}, bridge.PeerOptions{})
+	restrict := func(a *bridge.Audience) {
+		c.ann.Does(bridge.Publish{Publication: bridge.Publication{ID: c.cam, Audio: bridge.Live, Video: bridge.Live, Audience: a}})
+		c.bob.Unread()
+	}
+	expectWish := func(when string, p *bridgetest.Peer, want bridge.LayerWish) {
+		t.Helper()
+		got, _ := p.Wish(c.cam)
+		equal(t, when, got, want)
+	}
+	restrict(&bridge.Audience{Audio: []bridge.ParticipantID{id(c.bob)}})
+	expectWish("only audio is allowed", c.downF, bridge.LayerWish{NoMore: true})
+	code(t, c.down.Prefer(c.cam, bridge.LayerWish{RID: "h"}), 0)
+	expectWish("the dialect asks for video", c.downF, bridge.LayerWish{RID: "h", NoMore: true})
+
+	late, err := c.Enter("Late", bridge.Moderator).Connect(t.Context(), bridge.PeerOptions{})
+	code(t, err, 0)
+	code(t, late.Send(c.cam, bridge.SendOptions{}), 0)
+	expectWish("a late joiner", c.Media.Peer(late.ID()), bridge.LayerWish{NoMore: true, Silent: true})
+
+	restrict(nil)
+	expectWish("the restriction is lifted", c.downF, bridge.LayerWish{RID: "h"})
+}
+
+// memoryCheckpoints implements bridge.Checkpoints for one room.
+type memoryCheckpoints struct {
+	mu      sync.Mutex
+	saved   bridge.Checkpoint
+	expires time.Time
+	err     error
+}
+
+func (m *memoryCheckpoints) Save(_ context.Context, c bridge.Checkpoint, expires time.Time) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.err == nil {
+		m.saved, m.expires = c, expires
+	}
+	return m.err
+}
+
+func (m *memoryCheckpoints) Load(context.Context, bridge.RoomID) (bridge.Checkpoint, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.err == nil && !time.Now().Before(m.expires) {
+		return bridge.Checkpoint{}, bridge.Errorf(bridge.NotFound, "no checkpoint")
+	}
+	return m.saved, m.err
+}
+
+func (m *memoryCheckpoints) Delete(ctx context.Context, _ bridge.RoomID) error {
+	return m.Save(ctx, bridge.Checkpoint{}, time.Time{})
+}
+
+func (m *memoryCheckpoints) fail(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.err = err
+}
+
+// afterCrash returns a store with the current content, which the crashed node cannot change.
+func (m *memoryCheckpoints) afterCrash() *memoryCheckpoints {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return &memoryCheckpoints{saved: m.saved, expires: m.expires}
+}
+
+func startRoom(t *testing.T, store *memoryCheckpoints, keep bool) *bridge.Local {
+	t.Helper()
+	l := newLocal(t, bridge.LocalConfig{Checkpoints: store})
+	code(t, l.Create(t.Context(), bridge.Spec{ID: "room", Keep: keep}), 0)
+	return l
+}
+
+// moderate bans Eve, force-mutes Ann and locks the room.
+func moderate(t *testing.T, l *bridge.Local) (host, ann *bridge.Session) {
+	t.Helper()
+	host, ann = mustJoin(t, l, asService()), mustJoin(t, l, guestAt("Ann", "192.0.2.1"))
+	eve := mustJoin(t, l, userAt("eve", "192.0.2.9"))
+	for _, c := range []bridge.Command{bridge.Kick{Target: eve.At.Self.ID, Ban: true}, forceMute(ann), bridge.Lock{On: true}} {
+		code(t, host.Do(t.Context(), c), 0)
+	}
+	return host, ann
+}
+
+func TestModerationSurvivesTheNode(t *testing.T) {
+	for name, stop := range map[string]func(t *testing.T, l *bridge.Local, ann *bridge.Session){
+		"crash":                      func(*testing.T, *bridge.Local, *bridge.Session) {},
+		"crash after a long meeting": func(*testing.T, *bridge.Local, *bridge.Session) { after(3 * time.Hour) },
+		"shutdown": func(t *testing.T, l *bridge.Local, ann *bridge.Session) {
+			code(t, ann.Leave(t.Context(), bridge.ByShutdown), 0)
+			code(t, l.Close(t.Context()), 0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := &memoryCheckpoints{}
+				l := startRoom(t, store, false)
+				_, ann := moderate(t, l)
+				stop(t, l, ann)
+
+				l = startRoom(t, store.afterCrash(), false)
+				code(t, joinError(t, l, userAt("eve", "192.0.2.8")), bridge.Banned)
+				code(t, joinError(t, l, guestAt("Ben", "192.0.2.1")), bridge.RoomLocked)
+				ann = mustJoin(t, l, guestAt("Ann", "192.0.2.1"))
+				equal(t, "force-muted", forceMuted(t, ann, bridge.Camera), true)
+				code(t, joinError(t, l, guestAt("Ann", "192.0.2.1")), bridge.RoomLocked)
+				code(t, ann.Leave(t.Context(), bridge.ByWish), 0)
+				mustJoin(t, l, guestAt("Ben", "192.0.2.2"))
+			})
+		})
+	}
+}
+
+func TestKeptRoomRetainsOnlyBans(t *testing.T) {
+	for name, outage := range map[string]time.Duration{"short outage": time.Minute, "long outage": 48 * time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := &memoryCheckpoints{}
+				moderate(t, startRoom(t, store, true))
+				store = store.afterCrash()
+				after(outage)
+				l := startRoom(t, store, true)
+				after(time.Hour)
+				equal(t, "force-muted", forceMuted(t, mustJoin(t, l, guestAt("Ann", "192.0.2.1")), bridge.Camera), false)
+				mustJoin(t, l, guestAt("Ben", "192.0.2.2"))
+				code(t, joinError(t, l, userAt("eve", "192.0.2.9")), bridge.Banned)
+
+				code(t, mustJoin(t, l, asService()).Do(t.Context(), bridge.LiftBans{}), 0)
+				mustJoin(t, startRoom(t, store.afterCrash(), true), userAt("eve", "192.0.2.9"))
+			})
+		})
+	}
+}
+
+func TestCheckpointEndsWithTheRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startRoom(t, &memoryCheckpoints{}, false)
+		host, _ := moderate(t, l)
+		code(t, host.Do(t.Context(), bridge.CloseRoom{}), 0)
+		code(t, l.Create(t.Context(), bridge.Spec{ID: "room"}), 0)
+		mustJoin(t, l, userAt("eve", "192.0.2.9"))
+	})
+}
+
+func TestCheckpointIsRetried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &memoryCheckpoints{}
+		l := startRoom(t, store, false)
+		store.fail(bridge.Errorf(bridge.Unavailable, "the database is down"))
+		moderate(t, l)
+		code(t, l.Create(t.Context(), bridge.Spec{ID: "other"}), bridge.Unavailable)
+		equal(t, "failures are counted", l.Stats().Unsaved > 0, true)
+		store.fail(nil)
+		after(time.Minute)
+		code(t, joinError(t, startRoom(t, store.afterCrash(), false), userAt("eve", "192.0.2.9")), bridge.Banned)
+	})
+}

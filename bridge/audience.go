@@ -1,0 +1,104 @@
+package bridge
+
+import "slices"
+
+// MaxAudience is the number of participants that an Audience may list for each track.
+const MaxAudience = DefaultMax
+
+// Audience lists the only participants that may receive the tracks of a publication. They need not
+// be in the room yet. An Audience is shared and must not be modified.
+type Audience struct{ Audio, Video []ParticipantID }
+
+// Allows reports whether a participant may receive a track. The owner always may.
+func (p Publication) Allows(id ParticipantID, t Track) bool {
+	switch {
+	case p.Audience == nil || p.Owner == id:
+		return true
+	case t == Video:
+		return slices.Contains(p.Audience.Video, id)
+	}
+	return slices.Contains(p.Audience.Audio, id)
+}
+
+func (a *Audience) equal(b *Audience) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return slices.Equal(a.Audio, b.Audio) && slices.Equal(a.Video, b.Video)
+}
+
+// deniedTracks marks, by Track, the tracks of a publication that a session may not receive.
+type deniedTracks [2]bool
+
+// restrict pauses the denied tracks in a wish.
+func (d deniedTracks) restrict(w LayerWish) LayerWish {
+	w.Silent, w.NoMore = w.Silent || d[Audio], w.NoMore || d[Video]
+	return w
+}
+
+// applyAudience pauses or resumes the tracks of a publication on all peers that send it. A denied
+// track stays negotiated, so it resumes in every dialect without a new offer.
+func (h *heldSeat) applyAudience(pub Publication) {
+	denied := deniedTracks{!pub.Allows(h.self, Audio), !pub.Allows(h.self, Video)}
+	h.mu.Lock()
+	if h.denied[pub.ID] == denied {
+		h.mu.Unlock()
+		return
+	}
+	h.denied[pub.ID] = denied
+	if denied == (deniedTracks{}) {
+		delete(h.denied, pub.ID)
+	}
+	wishes := map[*leg]LayerWish{}
+	for _, l := range h.peers {
+		if _, sends := l.sends[pub.ID]; sends {
+			wishes[l] = denied.restrict(l.wishes[pub.ID])
+		}
+	}
+	h.mu.Unlock()
+	for l, w := range wishes {
+		_ = l.Peer.Prefer(pub.ID, w) // fails only if the peer no longer sends the publication
+	}
+}
+
+// applyAudiences applies the audiences of all publications in a snapshot.
+func (h *heldSeat) applyAudiences(at Snapshot) {
+	for _, pub := range at.Publications {
+		h.applyAudience(pub)
+	}
+}
+
+// forgetAudience evicts the entry of a publication that has ended. A peer that still sends it stays
+// paused, because the publisher's last packets may be in flight.
+func (h *heldSeat) forgetAudience(pub PublicationID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.denied, pub)
+}
+
+// Prefer passes a wish to the engine, restricted to the tracks that this participant may receive.
+func (l *leg) Prefer(pub PublicationID, w LayerWish) error {
+	l.hold.mu.Lock()
+	if _, sends := l.sends[pub]; sends {
+		l.wishes[pub] = w
+	}
+	w = l.hold.denied[pub].restrict(w)
+	l.hold.mu.Unlock()
+	return l.Peer.Prefer(pub, w)
+}
+
+// pauseDenied pauses the denied tracks of a publication before the peer starts to send it. The
+// engine accepts a wish only for a known publication, so that is first added without tracks.
+func (l *leg) pauseDenied(pub PublicationID) error {
+	l.hold.mu.Lock()
+	denied := l.hold.denied[pub]
+	_, sends := l.sends[pub]
+	l.hold.mu.Unlock()
+	if sends || denied == (deniedTracks{}) {
+		return nil
+	}
+	if err := l.Peer.Send(pub, SendOptions{NoAudio: true, NoVideo: true}); err != nil {
+		return err
+	}
+	return l.Peer.Prefer(pub, denied.restrict(LayerWish{}))
+}

@@ -1,0 +1,252 @@
+package bridge
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Checkpoints stores the access rules of running rooms, so that they survive a restart or the loss
+// of a node.
+type Checkpoints interface {
+	// Save replaces the checkpoint of the room c.Spec.ID.
+	Save(ctx context.Context, c Checkpoint, expires time.Time) error
+	// Load returns NotFound if the room has no checkpoint or it has expired.
+	Load(ctx context.Context, room RoomID) (Checkpoint, error)
+	// Delete succeeds also if the room has no checkpoint.
+	Delete(ctx context.Context, room RoomID) error
+}
+
+// Checkpoint is the access rules of a room at one time. It contains the room's secrets.
+type Checkpoint struct {
+	Spec      Spec
+	Saved     time.Time
+	Locked    bool
+	Rejoining []Visitor // participants who may pass the lock
+	Banned    []Ban
+	Sent      []Ban // as in Estate
+	Silenced  []Silence
+}
+
+const (
+	checkpointLife     = time.Hour            // after a longer outage, the meeting is over
+	keptCheckpointLife = 400 * 24 * time.Hour // for the bans and the lock of a room with Spec.Keep
+	checkpointRefresh  = 10 * time.Minute
+)
+
+// restricts reports whether losing the checkpoint would admit or unmute a participant.
+func (c Checkpoint) restricts() bool {
+	if c.Locked || len(c.Banned)+len(c.Sent)+len(c.Silenced) > 0 {
+		return true
+	}
+	s := c.Spec // a room with Keep is opened from its definition
+	return !s.Keep && (len(s.Secrets) > 0 || s.Invited || s.Users || s.WaitingRoom || s.Default == Listener || s.Default == Speaker)
+}
+
+func (c Checkpoint) expiry(now time.Time) time.Time {
+	if c.Spec.Keep {
+		return now.Add(keptCheckpointLife)
+	}
+	if ends := c.Spec.Ends; !ends.IsZero() && ends.Before(now.Add(checkpointLife)) {
+		return ends
+	}
+	return now.Add(checkpointLife)
+}
+
+// checkpoint returns the room's current checkpoint. It runs in the loop.
+func (r *room) checkpoint() Checkpoint {
+	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sent), Silenced: r.listMutes()}
+	if !r.locked {
+		return c
+	}
+	c.Rejoining = slices.Clone(r.rejoining)
+	for _, m := range r.order {
+		if m.counts() {
+			c.Rejoining = append(c.Rejoining, visitorOf(m.Participant))
+		}
+	}
+	return c
+}
+
+// restore applies the checkpoint of a room's previous instance. The caller has chosen the Spec.
+func (r *room) restore(c *Checkpoint) {
+	if c == nil {
+		return
+	}
+	r.checkpoints.stored = true
+	if c.Spec.Keep != r.spec.Keep { // the name now belongs to a different room
+		return
+	}
+	r.banned, r.bans = setOfKeys(c.Banned), min(len(c.Banned), MaxBans)
+	if time.Since(c.Saved) > checkpointLife {
+		r.locked = c.Locked && len(c.Rejoining) == 0
+		return
+	}
+	r.locked, r.sent = c.Locked, setOfKeys(c.Sent)
+	r.allowRejoin(c.Rejoining...)
+	r.loadMutes(c.Silenced)
+	r.emptySince = time.Now().Add(rejoinTime)
+}
+
+// loadCheckpoint returns nil if the room has no checkpoint. While the store is unavailable, rooms
+// do not open: they would admit banned participants.
+func (l *Local) loadCheckpoint(ctx context.Context, id RoomID) (*Checkpoint, error) {
+	if l.cfg.Checkpoints == nil || id.Internal() {
+		return nil, nil
+	}
+	c, err := l.cfg.Checkpoints.Load(ctx, id)
+	switch CodeOf(err) {
+	case 0:
+		return &c, nil
+	case NotFound:
+		return nil, nil
+	}
+	return nil, err
+}
+
+// checkpointer writes the checkpoints of one room. Only the latest one is pending, and the room
+// never waits for the store.
+type checkpointer struct {
+	store Checkpoints
+	log   *slog.Logger
+	count *counters
+	wake  chan struct{} // capacity 1
+	stop  chan struct{}
+	done  chan struct{}
+
+	// Owned by the room's loop.
+	running bool
+	stored  bool // the store has a checkpoint of the room, or will have
+
+	mu      sync.Mutex
+	latest  Checkpoint
+	written chan struct{} // closed when latest is in the store; nil: it is
+}
+
+func (l *Local) newCheckpointer(r *room) *checkpointer {
+	if l.cfg.Checkpoints == nil || r.id.Internal() {
+		return nil
+	}
+	return &checkpointer{
+		store: l.cfg.Checkpoints, log: r.log, count: &l.count,
+		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
+	}
+}
+
+// put queues a checkpoint; one without restrictions deletes the stored one. The returned function,
+// which may be nil, waits briefly for the write.
+func (w *checkpointer) put(c Checkpoint) func(context.Context) {
+	restricts := c.restricts()
+	if !restricts && !w.stored {
+		return nil
+	}
+	w.stored = restricts
+	w.mu.Lock()
+	if w.latest = c; w.written == nil {
+		w.written = make(chan struct{})
+	}
+	written := w.written
+	w.mu.Unlock()
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+	if !w.running {
+		w.running = true
+		go w.run()
+	}
+	return func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, archiveWait)
+		defer cancel()
+		select {
+		case <-written:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// close writes a pending checkpoint, for at most archiveDrainTime, and stops the goroutine.
+func (w *checkpointer) close() {
+	if w.running {
+		close(w.stop)
+		<-w.done
+	}
+}
+
+func (w *checkpointer) run() {
+	defer close(w.done)
+	timer := time.NewTimer(checkpointRefresh)
+	defer timer.Stop()
+	for {
+		refresh := false
+		select {
+		case <-w.wake:
+		case <-timer.C:
+			refresh = true
+		case <-w.stop:
+			w.write(false)
+			return
+		}
+		if w.write(refresh) {
+			timer.Reset(checkpointRefresh)
+		} else {
+			timer.Reset(maxArchiveBackoff)
+		}
+	}
+}
+
+// write stores the latest checkpoint if it is pending or due for a refresh, and reports success.
+func (w *checkpointer) write(refresh bool) bool {
+	w.mu.Lock()
+	c, written := w.latest, w.written
+	w.written = nil
+	w.mu.Unlock()
+	if written == nil && (!refresh || !c.restricts()) {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), archiveDrainTime)
+	defer cancel()
+	var err error
+	if c.Saved = time.Now(); c.restricts() {
+		err = w.store.Save(ctx, c, c.expiry(c.Saved))
+	} else {
+		err = w.store.Delete(ctx, c.Spec.ID)
+	}
+	if written != nil {
+		close(written)
+	}
+	if err == nil {
+		return true
+	}
+	w.count.unsaved.Add(1)
+	w.log.Warn("cannot store the room's passwords, bans, lock and forced mutes; a restart would lose the latest changes", "err", err)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.written == nil {
+		w.written = make(chan struct{})
+	}
+	return false
+}
+
+// saveCheckpoint queues a checkpoint if the room has changed; see checkpointer.put.
+func (r *room) saveCheckpoint() func(context.Context) {
+	if r.checkpoints == nil || !r.unsaved || r.over {
+		return nil
+	}
+	r.unsaved = false
+	return r.checkpoints.put(r.checkpoint())
+}
+
+// closeCheckpoints deletes the checkpoint of a room that has ended for good, and stops the writer.
+// A room with Spec.Keep retains its bans until its definition is deleted.
+func (r *room) closeCheckpoints() {
+	if r.checkpoints == nil {
+		return
+	}
+	if !r.spec.Keep && !r.handedOver && r.why != ByShutdown {
+		r.checkpoints.put(Checkpoint{Spec: Spec{ID: r.id}})
+	}
+	r.checkpoints.close()
+}
