@@ -11,7 +11,7 @@ import (
 // Join takes a seat in a room, wherever it runs. Unavailable also while the node
 // drains and there is another one to go to.
 func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	if h.drains() && !req.Kind.Hidden() && h.HasOtherNodes() { // programs of ours look at what runs
+	if h.drains() && (!req.Kind.Hidden() || req.Vouched) && h.HasOtherNodes() { // programs of ours look at what runs
 		return nil, bridge.Errorf(bridge.Unavailable, "this server takes nobody any more: try another one")
 	}
 	return h.local.JoinAt(ctx, h, req)

@@ -88,7 +88,7 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	if err := may(ctx, creates); err != nil {
 		return nil, err
 	}
-	if err := refuseFields(q, "egress", "agents", "room_preset", "node_id", "replay_enabled", "min_playout_delay", "max_playout_delay", "sync_streams"); err != nil {
+	if err := refuseFields(q, "egress", "agents", "room_preset", "replay_enabled"); err != nil {
 		return nil, err
 	}
 	id, err := bridge.Normalize(q.GetName())
