@@ -23,13 +23,14 @@ func TestImports(t *testing.T) {
 		"transcript/tap": {
 			[]string{
 				"dragoman/bridge", "dragoman/dialects", "dragoman/dialects/admin", "dragoman/e2e/transcript", "dragoman/e2e/transcript/ber",
-				"github.com/gorilla/websocket", "github.com/livekit/protocol/livekit", "google.golang.org/protobuf/*",
+				"dragoman/e2e/transcript/lkproto", "github.com/gorilla/websocket",
 			},
 			"taps see connections and their encodings, and nothing else of a node",
 		},
 		"transcript/habits":         {nil, "what is known of a protocol is known of any server that speaks it"},
 		"transcript/report":         {[]string{"dragoman/e2e/transcript"}, "it tells what was found, and finds nothing itself"},
 		"transcript/ber":            {[]string{"dragoman/dialects/asn/rose"}, "it is an encoding"},
+		"transcript/lkproto":        {[]string{"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/*"}, "it is an encoding"},
 		"transcript/transcripttest": {[]string{"dragoman/bridge/bridgetest", "dragoman/e2e/transcript"}, "it only hands transcripts to the testing package"},
 		"dialecttest": {
 			[]string{

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/habits"
 )
 
 // recorder is the command that records.
@@ -42,7 +45,7 @@ func recordCommand() *cobra.Command {
 	f.StringVar(&r.listen, "listen", "127.0.0.1:9000", "where clients connect")
 	f.StringVar(&r.address, "upstream", "", "the server: http, https, ws or wss; tcp or tls for asn's plain TCP")
 	f.StringVar(&r.out, "out", "", "file to write; it must not exist")
-	f.StringVar(&r.dialect, "dialect", "", "what they speak: ahoy, asn, k3k, nkmedia or spreed; of another protocol less is known")
+	f.StringVar(&r.dialect, "dialect", "", "the clients' dialect: "+strings.Join(habits.Names(), ", ")+"; with any other name, secrets may remain in the file")
 	f.StringVar(&r.title, "title", "recorded", "what the file is about, for its header")
 	f.StringVar(&r.hidden, "secrets", "", "file for the secrets, for replay --secrets; it must not exist. Without, they are written nowhere")
 	f.StringVar(&r.certificate, "certificate", "", "certificate for clients that want TLS, in PEM")
@@ -79,7 +82,7 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	rec.Decode(codecs())
+	rec.Decode(codecs(r.dialect))
 	if r.hidden != "" {
 		kept, err := create(r.hidden)
 		if err != nil {
@@ -89,7 +92,9 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 		rec.Reveal(func(name, value string) { _ = json.NewEncoder(kept).Encode(map[string]string{name: value}) }) // the transcript counts
 	}
 	troubles := r.troubles(c, rec)
+	r.warnOfSecrets(c, 0)
 	err = r.between(c, l, rec, world)
+	r.warnOfSecrets(c, rec.Undecoded())
 	if n := rec.Parts(); n > 0 {
 		c.PrintErrf("%d parts of web pages were passed on and left out\n", n)
 	}
@@ -97,6 +102,18 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 		err = errors.Join(err, fmt.Errorf("the server was not reached %d times: what clients wanted then is not in %s", n, r.out))
 	}
 	return err
+}
+
+// warnOfSecrets warns if the file may contain secrets that the recorder could not find.
+func (r *recorder) warnOfSecrets(c *cobra.Command, undecoded int) {
+	if !slices.Contains(habits.Names(), r.dialect) {
+		c.PrintErrf("WARNING: unknown dialect %q: %s may contain passwords, tokens and client addresses. Do not share it unchecked. Known dialects: %s\n",
+			r.dialect, r.out, strings.Join(habits.Names(), ", "))
+	}
+	if undecoded > 0 {
+		c.PrintErrf("WARNING: %d binary messages could not be decoded: %s may contain their secrets, in base64. Do not share it unchecked, and check --dialect\n",
+			undecoded, r.out)
+	}
 }
 
 // troubles prints what goes wrong between us and the server, and counts it.

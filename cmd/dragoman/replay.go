@@ -199,7 +199,7 @@ func played(ctx context.Context, s *transcript.Script, w transcript.World, limit
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	media := stage.New(w)
-	o.Codecs, o.Framer = codecs(), framer(s.Dialect)
+	o.Codecs, o.Framer = codecs(s.Dialect), framer(s.Dialect)
 	rep := transcript.Try(ctx, s, media, o)
 	if err := media.Close(); rep.Err == nil {
 		rep.Err = err

@@ -21,6 +21,7 @@ import (
 	"dragoman/dialects/asn"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/ber"
+	"dragoman/e2e/transcript/lkproto"
 )
 
 // server is one that transcripts are recorded of or played against.
@@ -77,8 +78,13 @@ func (s *server) reach(c *cobra.Command, w transcript.World) error {
 	return conn.Close()
 }
 
-// codecs are the encodings of binary messages.
-func codecs() map[string]transcript.Codec { return map[string]transcript.Codec{"ber": ber.New()} }
+// codecs are the encodings of a dialect's binary messages.
+func codecs(dialect string) map[string]transcript.Codec {
+	if dialect == "livekit" {
+		return map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}}
+	}
+	return map[string]transcript.Codec{"ber": ber.New()}
+}
 
 // framer returns how a dialect delimits messages on plain TCP; nil if it has no such transport.
 func framer(dialect string) dialects.Framer {

@@ -5,7 +5,9 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -15,9 +17,57 @@ type Redactor interface {
 	Redact(data []byte) []byte
 }
 
-func (r *Recording) decoded(who string, data []byte) (v any, encoding string, err error) {
+// A RequestDecoder is a Codec in which clients and servers use different message types. Its
+// Decode method reads the server's.
+type RequestDecoder interface {
+	DecodeRequest(who string, data []byte) (msg any, err error)
+}
+
+// A CallDecoder is a Codec whose servers accept their protobuf HTTP calls in JSON, too.
+type CallDecoder interface {
+	DecodeCall(path string, request, response []byte) (jsonRequest, jsonResponse []byte, err error)
+}
+
+func isProtobuf(h http.Header) bool { return strings.Contains(h.Get("Content-Type"), "protobuf") }
+
+// callAsJSON converts a protobuf call, which may pass for text but has no keys by which to
+// find secrets. Bodies that no codec converts are dropped if the recording omits binary data.
+func (r *Recording) callAsJSON(req *http.Request, body, answer []byte) (_ *http.Request, jsonBody, jsonAnswer []byte) {
+	for _, c := range r.codecs {
+		calls, ok := c.(CallDecoder)
+		if !ok {
+			continue
+		}
+		if jsonBody, jsonAnswer, err := calls.DecodeCall(req.URL.Path, body, answer); err == nil {
+			req = req.Clone(req.Context())
+			req.Header.Set("Content-Type", "application/json")
+			return req, jsonBody, jsonAnswer
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.omitBinary {
+		return req, nil, nil
+	}
+	r.undecoded++
+	return req, body, answer
+}
+
+// Undecoded returns how many binary messages were recorded that no codec could decode. They
+// may contain secrets.
+func (r *Recording) Undecoded() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.undecoded
+}
+
+func (r *Recording) decoded(who string, server bool, data []byte) (v any, encoding string, err error) {
 	for name, c := range r.codecs {
-		if v, err := c.Decode(who, data); err == nil {
+		decode := c.Decode
+		if requests, ok := c.(RequestDecoder); ok && !server {
+			decode = requests.DecodeRequest
+		}
+		if v, err := decode(who, data); err == nil {
 			return v, name, nil
 		}
 	}
@@ -51,6 +101,8 @@ func (r *Recording) binary(s *Step, data []byte) {
 		}
 	}
 	s.Binary = r.d.scrub(data)
+	maskEmbedded(s.Binary)
+	r.undecoded++
 }
 
 // scrub returns binary data without the secrets that are known.

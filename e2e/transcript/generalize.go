@@ -105,7 +105,11 @@ func (d *distiller) heard(path []string, v any) any {
 		}
 		return out
 	case string:
-		return d.heardText(path, v)
+		pattern := d.heardText(path, v)
+		if _, literal := pattern.(string); literal {
+			return d.unlessEmbedded(v, pattern)
+		}
+		return pattern
 	case json.Number:
 		return d.heardNumber(path, v)
 	}
@@ -128,6 +132,9 @@ func (d *distiller) heardNumber(path []string, n json.Number) any {
 	key := keyOf(n)
 	if k, ok := d.known.get(key); ok && d.habits.Member(path...) == habits.Given {
 		return matcherOf("$ref", k.name)
+	}
+	if isNumericSecret(last(path)) {
+		return matcherOf("$any", true)
 	}
 	if _, ok := d.said.get(key); ok {
 		return n
@@ -191,6 +198,9 @@ func (d *distiller) sense(s string) any {
 	}
 	if _, err := netip.ParseAddr(s); err == nil {
 		return matcherOf("$re", "[0-9a-fA-F.:]+")
+	}
+	if d.exampleFor(s) != "" {
+		return matcherOf("$re", `[0-9a-fA-F.:\[\]]+`)
 	}
 	if isCandidate(s) {
 		return matcherOf("$re", `(?s)(a=)?candidate:.*`)
@@ -268,7 +278,7 @@ func (d *distiller) sent(path []string, v any) any {
 		if k, ok := d.known.get(keyOf(v)); ok && d.habits.Member(path...) == habits.Given {
 			return matcherOf("$ref", k.name)
 		}
-		if key := strings.ToLower(last(path)); key == "pin" || key == "pass" || strings.HasSuffix(key, "password") {
+		if isNumericSecret(last(path)) {
 			return d.secret(path, v.String()) // replayed as a text, which is better than a leak
 		}
 		d.said.put(keyOf(v), struct{}{})
@@ -307,9 +317,11 @@ func (d *distiller) sentText(path []string, s string) string {
 			return text
 		}
 		return d.fresh(path, s)
+	case d.exampleFor(s) != "" && !strings.Contains(strings.ToLower(last(path)), "version"):
+		return d.exampleFor(s)
 	}
 	d.said.put(keyOf(s), struct{}{})
-	return d.insert(s)
+	return d.replaceEmbedded(s, d.insert)
 }
 
 // fresh declares what a client makes up: it is something else each time.

@@ -49,6 +49,7 @@ type Recording struct {
 
 	now        func() time.Time
 	omitBinary bool // binary data that no codec reads is left out
+	undecoded  int  // binary messages that are recorded although no codec reads them
 }
 
 // sink takes the steps of a recording.
@@ -71,8 +72,10 @@ func header(dialect, title string) Header {
 
 func newRecording(to sink, dialect string) *Recording {
 	now := time.Now()
+	d := newDistiller(dialect)
 	return &Recording{
-		to: to, d: newDistiller(dialect), start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
+		to: to, d: d, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
+		omitBinary: d.habits.OmitsBinary(),
 	}
 }
 
@@ -247,7 +250,7 @@ func (r *Recording) frame(id dialects.ConnID, server bool, kind int, data []byte
 	r.add(server, s, func(d *distiller, s *Step) bool {
 		v, err := decode(data)
 		if kind == websocket.BinaryMessage {
-			v, s.Encoding, err = r.decoded(s.Who, data)
+			v, s.Encoding, err = r.decoded(s.Who, server, data)
 		}
 		switch {
 		case err == nil:
@@ -327,6 +330,9 @@ func (r *Recording) request(req *http.Request, body []byte, resp *http.Response,
 		r.mu.Unlock()
 		return
 	}
+	if isProtobuf(req.Header) {
+		req, body, answer = r.callAsJSON(req, body, answer)
+	}
 	r.add(false, Step{Do: "http", Method: req.Method}, func(d *distiller, s *Step) bool {
 		d.address(s, req)
 		s.Expect = &Expect{Status: resp.StatusCode, Headers: map[string]Value{}}
@@ -352,7 +358,7 @@ func (r *Recording) request(req *http.Request, body []byte, resp *http.Response,
 func (r *Recording) body(d *distiller, s *Step, kind string, body []byte) {
 	v, err := decode(body)
 	if err != nil && !utf8.Valid(body) {
-		v, s.Encoding, err = r.decoded("", body)
+		v, s.Encoding, err = r.decoded("", false, body)
 	}
 	form, formErr := url.ParseQuery(string(body))
 	switch {

@@ -139,7 +139,7 @@ func (d *distiller) path(u *url.URL) string {
 			continue
 		}
 		if text == part {
-			parts[i] = d.insert(part)
+			parts[i] = d.replaceEmbedded(part, d.insert)
 		}
 	}
 	return strings.Join(parts, "/")
@@ -203,7 +203,7 @@ func (d *distiller) cookies(value string) string {
 // answerHeader makes a pattern of a header of the server's. Cookies are remembered.
 func (d *distiller) answerHeader(name, value string) any {
 	if name != "Set-Cookie" {
-		return d.insert(value)
+		return d.text(value, true)
 	}
 	cookie, _, _ := strings.Cut(value, ";")
 	key, v, _ := strings.Cut(cookie, "=")

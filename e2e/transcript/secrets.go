@@ -184,7 +184,7 @@ func (d *distiller) text(s string, server bool) any {
 		return d.wish(s, m)
 	}
 	if server {
-		return d.heardWords(s)
+		return d.unlessEmbedded(s, d.heardWords(s))
 	}
 	s = secretIn.ReplaceAllStringFunc(s, func(found string) string {
 		p := secretIn.FindStringSubmatch(found)
@@ -194,7 +194,7 @@ func (d *distiller) text(s string, server bool) any {
 		return p[1] + p[2] + d.hide([]string{p[1]}, p[3])
 	})
 	d.said.put(keyOf(s), struct{}{})
-	return d.insertAgain(s)
+	return d.replaceEmbedded(s, d.insertAgain)
 }
 
 // insertAgain is insert for a text in which some names stand already.

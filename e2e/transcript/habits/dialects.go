@@ -111,12 +111,13 @@ func k3k() *Dialect {
 	}
 }
 
-// livekit is for the JSON form of its messages, as taps write them.
+// livekit is for the JSON form of its messages, as recordings write them.
 func livekit() *Dialect {
-	return &Dialect{members: sorted(map[Sort]string{
+	return &Dialect{omitsBinary: true, members: sorted(map[Sort]string{
 		Given:   "sid",
 		Passing: "iceServers sifTrailer",
-		Secret:  "join_request", // has a session description in it
+		// join_request contains SDP. The others are of egress and ingress, whose URLs contain stream keys.
+		Secret: "join_request url urls accountKey account_key streamKey stream_key signingKey signing_key",
 	})}
 }
 

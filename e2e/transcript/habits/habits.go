@@ -36,6 +36,8 @@ type Dialect struct {
 	heaps []string
 	ranks bool // what clients do depends on whose id sorts above whose
 	reply *Reply
+
+	omitsBinary bool
 }
 
 // Frame is what a message is, apart from what it says.
@@ -79,6 +81,13 @@ func Of(name string) *Dialect {
 	}
 	return &Dialect{}
 }
+
+// Names lists the dialects whose secrets are known.
+func Names() []string { return []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} }
+
+// OmitsBinary reports whether binary data that cannot be decoded is left out of recordings,
+// because it is likely to contain credentials.
+func (d *Dialect) OmitsBinary() bool { return d.omitsBinary }
 
 // Member returns the sort of a member. The path is its key and the keys above it, the
 // outermost first.

@@ -3,16 +3,12 @@ package tap
 import (
 	"errors"
 	"io"
-	"strings"
 
 	"github.com/gorilla/websocket"
-	"github.com/livekit/protocol/livekit"
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
 
-	"dragoman/dialects"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/ber"
+	"dragoman/e2e/transcript/lkproto"
 )
 
 // output is where a transcript goes.
@@ -51,8 +47,11 @@ func (w *writer) script(dialect string) (*script, error) {
 	if err != nil {
 		return nil, errors.Join(err, out.Close())
 	}
-	if dialect == "asn" {
+	switch dialect {
+	case "asn":
 		r.Decode(map[string]transcript.Codec{"ber": ber.New()})
+	case "livekit":
+		r.Decode(map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}})
 	}
 	w.scripts[dialect] = &script{r.Feed(), r, out}
 	return w.scripts[dialect], nil
@@ -99,7 +98,7 @@ func (w *writer) connection(s *script, e event) {
 	}
 	switch e.kind {
 	case framed:
-		s.Frame(c.id, e.dir, readable(c.dialect, e.dir, e.frame))
+		s.Frame(c.id, e.dir, e.frame)
 	case closed:
 		s.Closed(c.id, e.ending)
 		delete(w.open, c)
@@ -107,14 +106,11 @@ func (w *writer) connection(s *script, e event) {
 }
 
 func (s *script) exchange(x *exchange) {
-	switch {
-	case websocket.IsWebSocketUpgrade(x.request):
+	if websocket.IsWebSocketUpgrade(x.request) {
 		s.Dial(0, x.request, x.response.StatusCode, "")
-	case strings.Contains(x.request.Header.Get("Content-Type"), "protobuf"): // may pass for text, but has no keys by which to find secrets
-		s.Request(x.request, nil, x.response, nil)
-	default:
-		s.Request(x.request, x.body, x.response, x.answer)
+		return
 	}
+	s.Request(x.request, x.body, x.response, x.answer)
 }
 
 func (s *script) close() error { return errors.Join(s.recording.Close(), s.out.Close()) }
@@ -124,25 +120,6 @@ func (w *writer) close() (err error) {
 		err = errors.Join(err, s.close())
 	}
 	return err
-}
-
-// readable turns LiveKit's protobuf into its JSON form, in which secrets can be hidden.
-func readable(dialect string, dir dialects.Direction, f dialects.Frame) dialects.Frame {
-	if dialect != "livekit" || !f.Binary {
-		return f
-	}
-	var m proto.Message = &livekit.SignalRequest{}
-	if dir == dialects.Out {
-		m = &livekit.SignalResponse{}
-	}
-	if proto.Unmarshal(f.Data, m) != nil {
-		return f
-	}
-	text, err := protojson.Marshal(m)
-	if err != nil {
-		return f
-	}
-	return dialects.Frame{Data: text}
 }
 
 // live is the output of a live view. Only recordings of several clients seek and truncate.
