@@ -137,7 +137,9 @@ type Room struct {
 	Title string
 	// A description for those who join.
 	About string
-	// Passwords, one per role. None: the room is open.
+	// The password that everyone needs to join; it admits speakers. It can be combined with secrets.moderator. asn clients cannot send a room password and are refused; a LiveKit token replaces it. Empty: secrets decides.
+	Password bridge.Secret
+	// Passwords, one per role. Everyone needs one only if both speaker and listener are set: with speaker alone, listeners need no password, and without speaker nobody does.
 	Secrets Secrets
 	// The role of those who come without a password, and at most of those who do not give the moderators'. Empty: speaker. One of: listener, speaker, moderator.
 	DefaultRole string

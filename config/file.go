@@ -22,6 +22,8 @@ type document struct {
 	values map[string]any // nested as the keys are; each dialect under its name
 	lines  map[string]int // of each key, by path
 	listed []string       // dialects in the file; nil: it has no such list
+
+	warnings Problems
 }
 
 func (d *document) where(path string) string {
@@ -47,6 +49,7 @@ type reader struct {
 	doc      *document
 	sections []Section
 	all      []string // every key there is, for suggestions
+	lines    []string // of the file
 	problems Problems
 }
 
@@ -65,6 +68,7 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 		return nil, Problems{{Where: fmt.Sprintf("%s:%d", name, notText(text)), Text: "is not UTF-8: save it as UTF-8"}}
 	}
 	text = plainBlanks(text)
+	r.lines = yamlLineBreak.Split(text, -1)
 	dec := yaml.NewDecoder(strings.NewReader(text))
 	var node yaml.Node
 	if err := dec.Decode(&node); err != nil {
@@ -108,6 +112,10 @@ func (r *reader) section(n *yaml.Node, fields []field, path string, into map[str
 		}
 		f, isFile := find(fields, key.Value)
 		if f == nil {
+			if secret := splitSecret(n, i, fields); secret != "" {
+				r.addf(key, join(path, secret), "needs a space after the colon, and a comma ends the value: %s", quoteIt)
+				continue
+			}
 			r.addf(key, "", "unknown key %q%s", at, r.suggest(key.Value, fields))
 			continue
 		}
@@ -116,8 +124,10 @@ func (r *reader) section(n *yaml.Node, fields []field, path string, into map[str
 		case f.value.Type() == dialectsType:
 			into[key.Value] = r.dialects(value, at)
 		case isFile:
+			r.checkSecretFile(n, value, *f, at)
 			into[key.Value] = r.scalar(value, at)
 		default:
+			r.checkValue(value, *f, at)
 			into[key.Value] = r.field(value, f.value, at)
 		}
 	}
@@ -182,7 +192,7 @@ func (r *reader) scalar(n *yaml.Node, path string) any {
 	case n.Kind == yaml.AliasNode:
 		r.addf(n, path, "aliases are not understood: write the value")
 	default:
-		r.addf(n, path, "is one value, not a list and not a section")
+		r.addf(n, path, "is one value, not a list and not a section: if it starts with [ or {, %s", quoteIt)
 	}
 	return nil
 }

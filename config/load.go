@@ -57,6 +57,8 @@ type Loaded struct {
 	// Unused are DRAGOMAN_ variables that mean nothing. They are no error: where
 	// services find each other by variables, some carry any service's name.
 	Unused []string
+	// Warnings are values that are valid but probably not what the operator meant.
+	Warnings Problems
 
 	sections []Section
 	in       *layers
@@ -105,6 +107,8 @@ func Load(o Options) (*Loaded, error) {
 	}
 	in.read(l)
 	l.Unused = in.unused()
+	in.warnOfOpenRooms(l.Rooms)
+	l.Warnings = in.warnings
 	if err := l.Validate(); err != nil {
 		in.problems.add("", err)
 	}
@@ -126,6 +130,7 @@ type layers struct {
 	origins  map[string]string
 	known    []string // environment variables
 	problems Problems
+	warnings Problems
 }
 
 // open reads the file. What is wrong with single keys is noted: so may others be.
@@ -140,6 +145,7 @@ func (in *layers) open(l *Loaded, name string) error {
 	} else if err != nil {
 		return err
 	}
+	in.warnings = in.doc.warnings
 	if err := in.viper.MergeConfigMap(in.doc.values); err != nil {
 		return fmt.Errorf("configuration: %w", err)
 	}
@@ -176,6 +182,7 @@ func (in *layers) leaf(one leaf, keep func(any)) {
 	in.viper.SetDefault(one.path, plain(one.value))
 	if !isSections(one.value.Type()) {
 		in.bind(one.path, one.value.Type() != secretType)
+		defer in.checkOverrides(one)
 	}
 	if one.value.Type() == secretType {
 		in.bind(one.path+"_file", true)

@@ -51,14 +51,28 @@ func unreadable(name, text string, err error) error {
 		if !strings.Contains(err.Error(), kind) {
 			continue
 		}
-		// The parser names the section at best. The line is the first with which it
-		// says so.
-		lines := strings.SplitAfter(text, "\n")
-		at := sort.Search(len(lines)-1, func(i int) bool {
-			err := yaml.Unmarshal([]byte(strings.Join(lines[:i+1], "")), new(yaml.Node))
-			return err != nil && strings.Contains(err.Error(), kind)
-		})
-		return Problems{{Where: fmt.Sprintf("%s:%d", name, at+1), Text: "is not indented as the lines of its section: indent with spaces, all keys of one section alike"}}
+		return Problems{{Where: fmt.Sprintf("%s:%d", name, firstLineWith(text, kind)), Text: "is not indented as the lines of its section: indent with spaces, all keys of one section alike"}}
+	}
+	for _, kind := range unquoted {
+		if strings.Contains(err.Error(), kind) { // the parser's own message may quote a secret
+			return Problems{{Where: fmt.Sprintf("%s:%d", name, firstLineWith(text, kind)), Text: "a value starts with a character that is YAML syntax, such as * & ! @ % > or |: " + quoteIt}}
+		}
 	}
 	return fmt.Errorf("%s: %w", name, err)
+}
+
+// unquoted are the parser's messages for values that need quotes.
+var unquoted = []string{
+	"unknown anchor", "cannot start any token", "did not find expected comment or line break", "did not find expected alphabetic or numeric character",
+	"found undefined tag handle", "did not find expected whitespace or line break", "did not find expected tag URI", "did not find URI escaped octet",
+}
+
+// firstLineWith returns the first line up to which the text fails to parse with a message. The
+// parser itself names the section at best.
+func firstLineWith(text, message string) int {
+	lines := strings.SplitAfter(text, "\n")
+	return 1 + sort.Search(len(lines)-1, func(i int) bool {
+		err := yaml.Unmarshal([]byte(strings.Join(lines[:i+1], "")), new(yaml.Node))
+		return err != nil && strings.Contains(err.Error(), message)
+	})
 }

@@ -282,6 +282,7 @@ func (c *Config) checkRooms(p *Problems) {
 		} {
 			p.add(path+".secrets."+role, gate.Valid(secret))
 		}
+		r.checkPassword(p, path)
 		p.notNegative(path+".max", int64(r.Max))
 		p.notNegative(path+".limit", int64(r.Limit))
 		p.notNegative(path+".keep_chat", int64(r.KeepChat))

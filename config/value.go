@@ -225,8 +225,7 @@ func plain(v reflect.Value) any {
 // type does not.
 func shown(f field) any {
 	v := plain(f.value)
-	switch f.name {
-	case "secret", "password", "codes", "pin":
+	if hasSecretName(f.name) {
 		if list, ok := v.([]any); ok {
 			for i := range list {
 				list[i] = redacted

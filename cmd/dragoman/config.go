@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"log/slog"
 
 	"github.com/spf13/cobra"
 
@@ -59,11 +60,18 @@ func configCheck() *cobra.Command {
 		for _, name := range loaded.Unused {
 			c.PrintErrln(unused(loaded, name))
 		}
+		for _, w := range loaded.Warnings {
+			c.PrintErrln("warning:", w.Error())
+		}
 		what := "the defaults of development mode are"
 		if src.file != "" {
 			what = src.file + " is"
 		}
-		_, err = fmt.Fprintf(c.OutOrStdout(), "%s right\n", what)
+		verdict := "right"
+		if len(loaded.Warnings) > 0 {
+			verdict = "valid, but see the warnings"
+		}
+		_, err = fmt.Fprintf(c.OutOrStdout(), "%s %s\n", what, verdict)
 		return err
 	}
 	return c
@@ -75,6 +83,12 @@ func configDocs() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			return config.WriteReference(c.OutOrStdout(), sections())
 		},
+	}
+}
+
+func logWarnings(log *slog.Logger, loaded *config.Loaded) {
+	for _, w := range loaded.Warnings {
+		log.Warn("configuration warning", "where", w.Where, "key", w.Path, "problem", w.Text)
 	}
 }
 

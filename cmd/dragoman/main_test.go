@@ -295,7 +295,7 @@ func here(t *testing.T) serve.Ports {
 func TestRoomCommands(t *testing.T) {
 	admin := "--url=" + here(t).Admin // the scheme may be left out
 	contains(t, want(t, exitOK, "room", "create", "team/stand up", "--max=5", "--title=Daily", "--moderator-password-file="+write(t, "pw", "secret\n"), admin), "Daily", "0 of 5", "moderator")
-	contains(t, want(t, exitOK, "room", "list", admin), "ROOM", "team/stand up", "yes")
+	contains(t, want(t, exitOK, "room", "list", admin), "ROOM", "team/stand up", "only moderators need a password")
 	contains(t, want(t, exitOK, "room", "list", "-o", "json", admin), `"id": "team/stand up"`)
 	contains(t, want(t, exitOK, "room", "show", "team/stand up", admin), "Daily")
 	card := want(t, exitOK, "room", "card", "team/stand up", admin)

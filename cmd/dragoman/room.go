@@ -74,7 +74,7 @@ func roomList(n *node) *cobra.Command {
 			return show(c, output, rooms, func(t *table) {
 				t.row("ROOM", "MEMBERS", "LOCKED", "PASSWORD", "SINCE")
 				for _, r := range rooms {
-					t.row(r.ID, members(r), yes(r.Locked), yes(len(r.Secured) > 0), r.Created.Local().Format(time.DateTime))
+					t.row(r.ID, members(r), yes(r.Locked), r.PasswordStatus(), r.Created.Local().Format(time.DateTime))
 				}
 			})
 		},
@@ -117,6 +117,7 @@ func describe(t *table, r admin.Room) {
 	}
 	t.row("members", members(r))
 	t.row("locked", yes(r.Locked))
+	t.row("password", r.PasswordStatus())
 	if len(r.Secured) > 0 {
 		t.row("passwords", strings.Join(r.Secured, ", "))
 	}
@@ -149,9 +150,8 @@ func describe(t *table, r admin.Room) {
 
 func roomCreate(n *node) *cobra.Command {
 	var (
-		output  string
-		spec    admin.Spec
-		secrets = map[string]*string{"listener": new(string), "speaker": new(string), "moderator": new(string)}
+		output string
+		spec   admin.Spec
 	)
 	c := &cobra.Command{
 		Use: "create ROOM", Short: "Make a room", Args: cobra.ExactArgs(1),
@@ -160,20 +160,16 @@ func roomCreate(n *node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			spec.ID, spec.Secrets = args[0], map[string]string{}
-			for role, name := range secrets {
-				if *name == "" {
-					continue
-				}
-				secret, err := bridge.ReadSecretFile(*name)
-				if err != nil {
-					return fmt.Errorf("password of the %ss: %w", role, err)
-				}
-				spec.Secrets[role] = string(secret)
+			spec.ID = args[0]
+			if err := readPasswords(c, &spec); err != nil {
+				return err
 			}
 			r, err := client.Create(c.Context(), spec)
 			if err != nil {
 				return err
+			}
+			for _, text := range spec.Warnings() {
+				c.PrintErrln("warning:", text)
 			}
 			return show(c, output, r, func(t *table) { describe(t, r) })
 		},
@@ -188,11 +184,49 @@ func roomCreate(n *node) *cobra.Command {
 	f.BoolVar(&spec.Keep, "keep", false, "it stays when it is empty")
 	f.StringVar(&spec.Home, "home", "", "LiveKit server with a room of which it is one: its name, or name/their room")
 	f.BoolVar(&spec.Unlisted, "unlisted", false, "lists leave it out")
-	for role, to := range secrets {
-		f.StringVar(to, role+"-password-file", "", "file with the password of "+role+"s")
+	f.String("password-file", "", "file with the password that everyone needs; it admits speakers")
+	for _, role := range passwordRoles {
+		f.String(role+"-password-file", "", "file with the password of "+role+"s")
 	}
 	outputFlag(c, &output)
 	return c
+}
+
+var passwordRoles = []string{"listener", "speaker", "moderator"}
+
+// readPasswords reads the files that the password flags name.
+func readPasswords(c *cobra.Command, spec *admin.Spec) (err error) {
+	if spec.Password, err = readPasswordFlag(c, "password-file"); err != nil {
+		return err
+	}
+	spec.Secrets = map[string]string{}
+	for _, role := range passwordRoles {
+		password, err := readPasswordFlag(c, role+"-password-file")
+		if err != nil {
+			return err
+		}
+		if password != nil {
+			spec.Secrets[role] = *password
+		}
+	}
+	return nil
+}
+
+// readPasswordFlag returns nil if the flag is not given. An empty value, as from an unset shell
+// variable, is an error: it would leave the room open.
+func readPasswordFlag(c *cobra.Command, name string) (password *string, err error) {
+	flag := c.Flags().Lookup(name)
+	if !flag.Changed {
+		return password, nil
+	}
+	if flag.Value.String() == "" {
+		return nil, usageError{fmt.Errorf("--%s is empty: name a file, or leave the flag out", name)}
+	}
+	secret, err := bridge.ReadSecretFile(flag.Value.String())
+	if err != nil {
+		return nil, fmt.Errorf("--%s: %w", name, err)
+	}
+	return new(string(secret)), nil
 }
 
 func roomClose(n *node) *cobra.Command {

@@ -67,7 +67,7 @@ func (s *source) load() (*config.Loaded, error) {
 }
 
 // again reads the configuration once more, from where it came.
-func (s *source) again() (config.Config, error) {
+func (s *source) again(log *slog.Logger) (config.Config, error) {
 	loaded, err := s.load()
 	if err == nil {
 		err = loaded.Explain(serve.Check(loaded.Config))
@@ -75,6 +75,7 @@ func (s *source) again() (config.Config, error) {
 	if err != nil {
 		return config.Config{}, err
 	}
+	logWarnings(log, loaded)
 	return loaded.Config, nil
 }
 
@@ -102,9 +103,10 @@ func serveCommand() *cobra.Command {
 		for _, name := range loaded.Unused {
 			log.Warn("this variable means nothing", "name", name, "meant", loaded.Suggest(name))
 		}
+		logWarnings(log, loaded)
 		tune(loaded.Runtime)
 		server, err := serve.New(loaded.Config, serve.Options{
-			Log: log, Version: called(), Read: src.again,
+			Log: log, Version: called(), Read: func() (config.Config, error) { return src.again(log) },
 			Tune: func(now config.Config) {
 				lines.set(now.Log)
 				tune(now.Runtime)

@@ -201,17 +201,9 @@ var roles = map[string]bridge.Role{"listener": bridge.Listener, "speaker": bridg
 
 // spec is a room of the configuration as the room model takes it.
 func spec(r config.Room) bridge.Spec {
-	s := bridge.Spec{
-		ID: bridge.RoomID(r.Name), Title: r.Title, About: r.About, Secrets: map[bridge.Role]bridge.Secret{},
+	return bridge.Spec{
+		ID: bridge.RoomID(r.Name), Title: r.Title, About: r.About, Secrets: r.RoleSecrets(),
 		Default: cmp.Or(roles[r.DefaultRole], bridge.Speaker), Max: r.Max, Limit: r.Limit, WaitingRoom: r.WaitingRoom,
 		NoChat: r.NoChat, NoHands: r.NoHands, KeepChat: r.KeepChat, MaxBitrate: r.MaxBitrate, Unlisted: r.Unlisted, Home: r.Home, Keep: true,
 	}
-	for role, secret := range map[bridge.Role]bridge.Secret{
-		bridge.Listener: r.Secrets.Listener, bridge.Speaker: r.Secrets.Speaker, bridge.Moderator: r.Secrets.Moderator,
-	} {
-		if secret != "" {
-			s.Secrets[role] = secret
-		}
-	}
-	return s
 }

@@ -85,7 +85,8 @@ type Spec struct {
 	ID          string            `json:"id"`
 	Title       string            `json:"title,omitempty"`
 	About       string            `json:"about,omitempty"`
-	Secrets     map[string]string `json:"secrets,omitempty"` // by role
+	Password    *string           `json:"password,omitempty"` // for everyone; admits speakers
+	Secrets     map[string]string `json:"secrets,omitempty"`  // by role
 	DefaultRole string            `json:"default_role,omitempty"`
 	Max         int               `json:"max,omitempty"`
 	Limit       string            `json:"limit,omitempty"` // a duration: 1h30m
@@ -103,7 +104,7 @@ func (s Spec) spec() (bridge.Spec, error) {
 	out := bridge.Spec{
 		Title: s.Title, About: s.About, Max: s.Max, WaitingRoom: s.WaitingRoom, NoHands: s.NoHands, NoChat: s.NoChat,
 		MaxBitrate: s.MaxBitrate, Keep: s.Keep, KeepChat: s.KeepChat, Unlisted: s.Unlisted,
-		Home: s.Home, Secrets: map[bridge.Role]bridge.Secret{},
+		Home: s.Home,
 	}
 	var err error
 	if out.ID, err = bridge.Normalize(s.ID); err != nil {
@@ -121,16 +122,38 @@ func (s Spec) spec() (bridge.Spec, error) {
 		return out, err
 	}
 	out.Default = cmp.Or(out.Default, bridge.Speaker) // an operator's room has its moderators
+	out.Secrets, err = s.secrets(out.Default)
+	return out, err
+}
+
+func (s Spec) secrets(defaultRole bridge.Role) (map[bridge.Role]bridge.Secret, error) {
+	secrets := map[bridge.Role]bridge.Secret{}
 	for name, secret := range s.Secrets {
 		role, err := roleNamed(name)
 		if err != nil || role == bridge.NoRole {
-			return out, bridge.Errorf(bridge.BadRequest, "secrets are for listener, speaker and moderator")
+			return nil, bridge.Errorf(bridge.BadRequest, "secrets are for listener, speaker and moderator")
 		}
 		if secret != "" {
-			out.Secrets[role] = bridge.Secret(secret)
+			secrets[role] = bridge.Secret(secret)
 		}
 	}
-	return out, nil
+	if s.Password == nil {
+		return secrets, nil
+	}
+	password := bridge.Secret(*s.Password)
+	if err := bridge.CheckRoomPassword(secrets, password, defaultRole); err != nil {
+		return nil, err
+	}
+	return bridge.WithRoomPassword(secrets, password), nil
+}
+
+// Warnings lists the ways in which the room would be more open than its passwords suggest.
+func (s Spec) Warnings() []string {
+	spec, err := s.spec()
+	if err != nil {
+		return nil
+	}
+	return bridge.RoomPasswordWarnings(spec.Secrets, spec.Default)
 }
 
 func roleNamed(name string) (bridge.Role, error) {

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -15,7 +17,8 @@ type Room struct {
 	Members      int           `json:"members"`
 	Max          int           `json:"max"`
 	Locked       bool          `json:"locked"`
-	Secured      []string      `json:"secured"` // roles for which there is a password
+	Secured      []string      `json:"secured"`                // roles for which there is a password
+	PasswordGap  string        `json:"password_gap,omitempty"` // who needs no password although the room has one
 	WaitingRoom  bool          `json:"waiting_room"`
 	Hands        bool          `json:"hands"`
 	Chat         bool          `json:"chat"`
@@ -97,7 +100,7 @@ func roomOf(i bridge.Info) Room {
 	r := Room{
 		ID: string(i.ID), Title: i.Title, About: i.About, Members: i.Members, Max: i.Max, Locked: i.Locked,
 		Secured: []string{}, WaitingRoom: i.WaitingRoom, Hands: i.Hands, Chat: i.Chat, Recording: i.Recording,
-		MaxBitrate: i.MaxBitrate, Unlisted: i.Unlisted, Created: i.Created,
+		MaxBitrate: i.MaxBitrate, Unlisted: i.Unlisted, Created: i.Created, PasswordGap: bridge.PasswordGap(i.Secured),
 	}
 	for role := bridge.Listener; role <= bridge.Moderator; role++ {
 		if i.Secured[role] {
@@ -108,6 +111,19 @@ func roomOf(i bridge.Info) Room {
 		r.Ends = &i.Ends
 	}
 	return r
+}
+
+// PasswordStatus returns "yes" if everyone needs a password, "no" if the room has none, and
+// otherwise who needs none. It uses Secured, because older nodes do not send PasswordGap.
+func (r Room) PasswordStatus() string {
+	if len(r.Secured) == 0 {
+		return "no"
+	}
+	secured := map[bridge.Role]bool{}
+	for role, name := range roleNames {
+		secured[bridge.Role(role)] = slices.Contains(r.Secured, name)
+	}
+	return cmp.Or(bridge.PasswordGap(secured), "yes")
 }
 
 func participantOf(p bridge.Participant, waiting bool) Participant {

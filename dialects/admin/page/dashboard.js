@@ -205,10 +205,11 @@ async function loadHidden(room) {
 
 function card(room) {
   const people = room.participants || [];
-  const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.secured.length && "password", room.waiting_room && "waiting room", room.recording && "recording"].filter(Boolean);
+  const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.secured.length && !room.password_gap && "password", room.waiting_room && "waiting room", room.recording && "recording"].filter(Boolean);
   const head = el("header", {}, el("h3", {}, room.title && room.title !== room.id ? `${room.title} (${room.id})` : room.id),
     el("span", { className: "badge" }, `${room.members}${room.max ? " of " + room.max : ""}`),
     ...flags.map((f) => el("span", { className: "badge" }, f)),
+    ...(room.password_gap ? [el("span", { className: "badge bad" }, room.password_gap)] : []),
     el("span", { className: "actions" },
       el("button", { type: "button", textContent: "Show hidden", onclick: () => loadHidden(room) }),
       el("button", { type: "button", textContent: room.locked ? "Unlock" : "Lock", onclick: () => act("POST", inRoom(room.id, "/lock"), { on: !room.locked }) }),
@@ -369,8 +370,8 @@ $("login").onsubmit = (e) => {
 };
 $("create").onsubmit = (e) => {
   e.preventDefault();
-  act("POST", "rooms", { id: $("new-room").value });
-  $("new-room").value = "";
+  act("POST", "rooms", { id: $("new-room").value, password: $("new-password").value || undefined });
+  $("create").reset();
 };
 $("peer").onsubmit = async (e) => {
   e.preventDefault();

@@ -1,0 +1,52 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+
+	"dragoman/bridge"
+	"dragoman/bridge/gate"
+)
+
+var roles = map[string]bridge.Role{"listener": bridge.Listener, "speaker": bridge.Speaker, "moderator": bridge.Moderator}
+
+// RoleSecrets returns the passwords of a room by role, without empty ones.
+func (r Room) RoleSecrets() map[bridge.Role]bridge.Secret {
+	return bridge.WithRoomPassword(r.Secrets.byRole(), r.Password)
+}
+
+func (s Secrets) byRole() map[bridge.Role]bridge.Secret {
+	all := map[bridge.Role]bridge.Secret{bridge.Listener: s.Listener, bridge.Speaker: s.Speaker, bridge.Moderator: s.Moderator}
+	maps.DeleteFunc(all, func(_ bridge.Role, s bridge.Secret) bool { return s == "" })
+	return all
+}
+
+func (r Room) checkPassword(p *Problems, path string) {
+	if r.Password == "" {
+		return
+	}
+	p.add(path+".password", gate.Valid(r.Password))
+	if err := bridge.CheckRoomPassword(r.Secrets.byRole(), r.Password, roles[r.DefaultRole]); err != nil {
+		p.addf(path+".password", "%s", bridge.MessageOf(err))
+	}
+}
+
+// warnOfOpenRooms warns of rooms that are more open than their passwords suggest.
+func (in *layers) warnOfOpenRooms(rooms []Room) {
+	for i, r := range rooms {
+		path := fmt.Sprintf("rooms[%d]", i)
+		warn := func(key, text string) {
+			in.warnings = append(in.warnings, Problem{Path: path + key, Where: in.where(path + key), Text: text})
+		}
+		secrets := r.RoleSecrets()
+		for _, text := range bridge.RoomPasswordWarnings(secrets, roles[r.DefaultRole]) {
+			warn(".secrets", fmt.Sprintf("room %q: %s", r.Name, text))
+		}
+		for _, key := range []string{".password", ".secrets.speaker", ".secrets.listener", ".secrets.moderator"} {
+			if len(secrets) == 0 && in.doc != nil && in.doc.lines[path+key] > 0 {
+				warn(key, fmt.Sprintf("is empty, so room %q has no password", r.Name))
+				break
+			}
+		}
+	}
+}

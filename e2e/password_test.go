@@ -1,0 +1,71 @@
+//go:build !race || long
+
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+	"dragoman/config"
+	"dragoman/dialects/admin"
+	"dragoman/e2e/driver"
+	"dragoman/e2e/node"
+	"dragoman/media/mediatest"
+)
+
+// A room's password is required of the clients of every dialect, and makes no one a moderator.
+func TestRoomPassword(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "configured", Password: "sesame"}} }})
+	askAdmin(t, n, "POST", "rooms", `{"id":"created","password":"sesame"}`)
+	for _, room := range []string{"configured", "created"} {
+		admitted := 0
+		for _, d := range driver.Dialects() {
+			if d.Name == "livekit" { // a token replaces the password
+				continue
+			}
+			for _, password := range []string{"", "wrong"} {
+				if err := joinWithPassword(t, n, d, room, password); !errors.As(err, new(*driver.Refused)) {
+					t.Errorf("%s joins %s with %q: got %v, want a refusal", d.Name, room, password, err)
+				}
+			}
+			if d.Name == "asn" { // the protocol has no room password
+				continue
+			}
+			admitted++
+			if err := joinWithPassword(t, n, d, room, "sesame"); err != nil {
+				t.Errorf("%s joins %s: %v", d.Name, room, err)
+			}
+		}
+		var shown admin.Room
+		if err := json.Unmarshal(askAdmin(t, n, "GET", "rooms/"+room, ""), &shown); err != nil || len(shown.Participants) != admitted {
+			t.Errorf("%s: want %d participants, got %+v, %v", room, admitted, shown.Participants, err)
+		}
+		for _, p := range shown.Participants {
+			if p.Role != "speaker" {
+				t.Errorf("%s: the %s client is a %s", room, p.Dialect, p.Role)
+			}
+		}
+	}
+}
+
+func joinWithPassword(t *testing.T, n *node.Node, d driver.Dialect, room, password string) error {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	defer cancel()
+	addr, path := n.Place(d.Name)
+	c := d.New(driver.Options{
+		Addr: addr, Path: path, Name: d.Name, Secrets: map[bridge.Role]string{bridge.Speaker: password},
+		Media: mediatest.Config{Sparse: true, FewCodecs: true},
+	})
+	t.Cleanup(c.Close)
+	err := c.Join(ctx, room, bridge.Speaker)
+	if err == nil && d.Name == "nkmedia" { // its clients join by publishing
+		err = c.Publish(ctx, bridge.Camera)
+	}
+	return err
+}
