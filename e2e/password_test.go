@@ -21,7 +21,9 @@ import (
 func TestRoomPassword(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "configured", Password: "sesame"}} }})
-	askAdmin(t, n, "POST", "rooms", `{"id":"created","password":"sesame"}`)
+	if _, err := node.Operator(n.Admin()).Create(t.Context(), admin.Spec{ID: "created", Password: new("sesame")}); err != nil {
+		t.Fatal(err)
+	}
 	for _, room := range []string{"configured", "created"} {
 		admitted := 0
 		for _, d := range driver.Dialects() {

@@ -17,6 +17,7 @@ import (
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
 	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/lkproto"
 	"dragoman/e2e/transcript/report"
 	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/mediatest"
@@ -66,7 +67,7 @@ func TestRecorder(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, d := range driver.Dialects() {
-		if d.Name == "livekit" { // which is not JSON: nobody records it
+		if d.Name == "livekit" { // its times and ids differ in a replay; see TestRecorderRedactsLiveKit
 			continue
 		}
 		t.Run(d.Name, func(t *testing.T) {
@@ -91,6 +92,30 @@ func TestRecorder(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestRecorderRedactsLiveKit records a meeting of clients of LiveKit's SDK.
+func TestRecorderRedactsLiveKit(t *testing.T) {
+	t.Parallel()
+	server, err := transcript.Remote(node.Start(t, node.Options{}).URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, _ := driver.Lookup("livekit")
+	rec := transcript.NewRecording(d.Name, "two meet")
+	rec.Decode(map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}})
+	proxy := httptest.NewServer(rec.Proxy(server))
+	defer proxy.Close()
+	twoMeet(t, d, proxy.Listener.Addr().String(), rec)
+	var file strings.Builder
+	if err := rec.Script().Write(&file); err != nil || !strings.Contains(file.String(), "addTrack") {
+		t.Fatalf("%v in\n%s", err, file.String())
+	}
+	for _, leak := range []string{"eyJhbGci", "ice-pwd", `"binary"`, "left out"} {
+		if strings.Contains(file.String(), leak) {
+			t.Errorf("%s is in\n%s", leak, file.String())
+		}
 	}
 }
 
