@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/persist"
 )
 
 // fileUserPrefix starts the ID of a user who is listed in a user file.
@@ -73,10 +72,17 @@ func revocationTicket(user bridge.UserID) bridge.Secret {
 // one row instead of one for each connected user.
 const generationTicket bridge.Secret = "revocation/generation"
 
+// TicketStore is the part of persist.Tickets in which revocations are stored.
+type TicketStore interface {
+	Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error
+	// Get returns NotFound for an unknown ticket.
+	Get(ctx context.Context, ticket bridge.Secret) ([]byte, error)
+}
+
 // Revocations invalidates users' logins on all nodes that share a store. A nil *Revocations has
 // no revocations; its Verify still checks the user file.
 type Revocations struct {
-	tickets func() persist.Tickets
+	tickets func() TicketStore
 	log     *slog.Logger
 
 	mu      sync.Mutex
@@ -85,7 +91,7 @@ type Revocations struct {
 
 // NewRevocations returns a Revocations. The store is not accessed until a method is called.
 // Watches need Run.
-func NewRevocations(tickets func() persist.Tickets, log *slog.Logger) *Revocations {
+func NewRevocations(tickets func() TicketStore, log *slog.Logger) *Revocations {
 	return &Revocations{tickets: tickets, log: log, watches: map[*loginWatch]struct{}{}}
 }
 

@@ -13,12 +13,10 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
-	"dragoman/bridge/persist"
 )
 
 // flakyTickets is a ticket store that can be made unavailable, and counts its reads.
 type flakyTickets struct {
-	persist.Tickets
 	values sync.Map
 	down   atomic.Bool
 	reads  atomic.Int64
@@ -42,7 +40,7 @@ func (f *flakyTickets) Get(_ context.Context, ticket bridge.Secret) ([]byte, err
 
 // runRevocations starts a node's Revocations and returns between two sweeps.
 func runRevocations(t *testing.T, tickets *flakyTickets) *gate.Revocations {
-	r := gate.NewRevocations(func() persist.Tickets { return tickets }, slog.New(slog.DiscardHandler))
+	r := gate.NewRevocations(func() gate.TicketStore { return tickets }, slog.New(slog.DiscardHandler))
 	go r.Run(t.Context())
 	<-time.After(gate.SweepInterval / 2)
 	return r

@@ -134,7 +134,7 @@ func New(cfg config.Config, o Options) (*Server, error) {
 		Media: s.media, Check: gate.Check, History: lateHistory{s.stored}, Log: slog.New(roomLog{o.Log.Handler()}), Rooms: cfg.Limits.Rooms, Unused: cfg.Limits.UnusedRooms,
 		Invite: s.stored.checkInvite, Checkpoints: lateCheckpoints{s.stored},
 	}
-	s.revoked = gate.NewRevocations(func() persist.Tickets { return s.stored.Tickets() }, o.Log)
+	s.revoked = gate.NewRevocations(func() gate.TicketStore { return s.stored.Tickets() }, o.Log)
 	s.gate = gate.Open{}
 	if !cfg.Dev {
 		s.brake = gate.NewBrake(gate.Open{}, gate.BrakeConfig(cfg.Brake))

@@ -8,14 +8,13 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
-	"dragoman/bridge/persist"
 )
 
 // EnableRevocations gives the world revocations that are stored in memory and enforced until the
 // test ends. Call it before the dialect is mounted.
 func (w *World) EnableRevocations() {
 	tickets := &memoryTickets{}
-	w.Env.Revocations = gate.NewRevocations(func() persist.Tickets { return tickets }, w.Env.Log)
+	w.Env.Revocations = gate.NewRevocations(func() gate.TicketStore { return tickets }, w.Env.Log)
 	go w.Env.Revocations.Run(w.T.Context())
 }
 
@@ -35,27 +34,19 @@ func (*World) AwaitSweeps() {
 	synctest.Wait()
 }
 
-// memoryTickets is a persist.Tickets whose tickets do not expire.
+// memoryTickets is a gate.TicketStore whose tickets do not expire.
 type memoryTickets struct{ values sync.Map }
 
-// Put implements persist.Tickets.
+// Put implements gate.TicketStore.
 func (m *memoryTickets) Put(_ context.Context, ticket bridge.Secret, value []byte, _ time.Time) error {
 	m.values.Store(ticket, value)
 	return nil
 }
 
-// Get implements persist.Tickets.
+// Get implements gate.TicketStore.
 func (m *memoryTickets) Get(_ context.Context, ticket bridge.Secret) ([]byte, error) {
-	return ticketValue(m.values.Load(ticket))
-}
-
-// Take implements persist.Tickets.
-func (m *memoryTickets) Take(_ context.Context, ticket bridge.Secret) ([]byte, error) {
-	return ticketValue(m.values.LoadAndDelete(ticket))
-}
-
-func ticketValue(v any, found bool) ([]byte, error) {
-	if data, ok := v.([]byte); found && ok {
+	v, _ := m.values.Load(ticket)
+	if data, ok := v.([]byte); ok {
 		return data, nil
 	}
 	return nil, bridge.Errorf(bridge.NotFound, "no such ticket")
