@@ -125,6 +125,7 @@ const MaxRoomID = 128
 // go, case stays. Control characters, text that is not UTF-8, nothing at all and
 // more than MaxRoomID bytes are BadRequest.
 func Normalize(name string) (RoomID, error) {
+	size := len(name)
 	name = strings.TrimSpace(name)
 	switch {
 	case name == "":
@@ -133,6 +134,9 @@ func Normalize(name string) (RoomID, error) {
 		return "", Errorf(BadRequest, "the room name is longer than %d bytes", MaxRoomID)
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return "", Errorf(BadRequest, "the room name has characters that cannot be shown")
+	}
+	if len(name) < size {
+		name = strings.Clone(name) // a substring would keep the padding alive
 	}
 	return RoomID(name), nil
 }

@@ -35,7 +35,7 @@ func checkAttrs(attrs map[string]string, most int) error {
 // SingleLine makes a name, or a title, what it looks like: one line, without anything that a
 // terminal or a page would obey instead of showing it. Rooms do so by themselves.
 func SingleLine(name string) string {
-	return strings.Map(func(c rune) rune {
+	line := strings.Map(func(c rune) rune {
 		switch {
 		case c == '\t' || c == '\n' || c == '\r' || c == '\u0085' || c == '\u2028' || c == '\u2029':
 			return ' '
@@ -44,6 +44,10 @@ func SingleLine(name string) string {
 		}
 		return c
 	}, name)
+	if len(line) < len(name) {
+		return strings.Clone(line) // the buffer of Map has the size of the input
+	}
+	return line
 }
 
 // Bounds of what a room is called.
