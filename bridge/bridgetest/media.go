@@ -16,6 +16,8 @@ type Media struct {
 	Connects bool
 	// Refuse, if not nil, is what NewPeer answers.
 	Refuse error
+	// RefuseOffers, if not nil, is what Offer of new peers returns.
+	RefuseOffers error
 
 	mu    sync.Mutex
 	peers []*Peer
@@ -36,7 +38,7 @@ func (m *Media) NewPeer(_ context.Context, cfg bridge.PeerConfig) (bridge.Peer, 
 	if m.Refuse != nil {
 		return nil, m.Refuse
 	}
-	p := &Peer{Config: cfg, connects: m.Connects, table: table{mark: cfg.Mark}}
+	p := &Peer{Config: cfg, connects: m.Connects, offerErr: m.RefuseOffers, table: table{mark: cfg.Mark}}
 	m.peers = append(m.peers, p)
 	return p, nil
 }

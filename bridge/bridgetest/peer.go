@@ -15,6 +15,7 @@ type Peer struct {
 	Config bridge.PeerConfig
 
 	connects bool
+	offerErr error
 
 	mu         sync.Mutex
 	closed     bool
@@ -133,6 +134,9 @@ func (p *Peer) MaxBitrate() int {
 
 // Offer describes what the peer would like to have.
 func (p *Peer) Offer(context.Context) (sdp bridge.SDP, err error) {
+	if p.offerErr != nil {
+		return "", p.offerErr
+	}
 	err = p.with(func() error {
 		if p.offering {
 			return bridge.Errorf(bridge.BadRequest, "an offer has not been answered yet")
