@@ -2,9 +2,12 @@ package k3k
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // longestMessage is how long a chat message may be, in bytes (PROTOCOL.md 9).
@@ -35,17 +38,43 @@ func (t *seat) sendMessage(ctx context.Context, q say) error {
 			return errUnread
 		}
 	}
-	err := t.session.Do(ctx, m)
-	switch code := bridge.CodeOf(err); {
-	case code == bridge.NotSupported:
-		// Chat is off, or the recipient cannot show it. The sender must know that nobody saw it.
-		return refuse("chat_disabled")
-	case code == bridge.Forbidden && q.Scope == group:
-		return nil
-	case code == bridge.NotFound && q.Scope == private:
-		return t.tellSaid(bridge.Said{ID: m.ID, From: t.me.who().ID, To: m.To, Text: m.Text, At: time.Now()})
+	if err := t.session.Do(ctx, m); err != nil {
+		return t.reportUndelivered(err)
 	}
-	return err
+	return nil
+}
+
+// reportUndelivered reports a chat message that the room has not accepted. The web client displays
+// no errors of this namespace, so a chat line follows unless the protocol has a code for the cause.
+func (t *seat) reportUndelivered(cause error) error {
+	switch bridge.CodeOf(cause) {
+	case bridge.NotSupported: // chat is off, or the recipient cannot display private messages
+		return refuse("chat_disabled")
+	case bridge.Forbidden:
+		return cause
+	}
+	if err := t.s.report(nsChat, refuse(outcomeOf(cause).code)); err != nil {
+		return err
+	}
+	return t.sendNotice(dialects.UndeliveredNotice(cause))
+}
+
+// sendNotice sends this client a chat line from the server. Clients look up the author of a line,
+// so the server joins for its duration.
+func (t *seat) sendNotice(text string) error {
+	if t.notifier == nil {
+		t.notifier = newMember(dialects.Herald(dialects.ServerName))
+	}
+	id := t.notifier.who().ID
+	if err := t.s.say(nsControl, "joined", t.arrival(t.notifier)); err != nil {
+		return err
+	}
+	d := saidDoc(bridge.Said{ID: bridge.NewMessageID(), From: id, Text: text})
+	d.Notice = true
+	if err := t.s.say(nsChat, "message_sent", d); err != nil {
+		return err
+	}
+	return t.s.say(nsControl, "left", idDoc{id})
 }
 
 // said tells a chat message. Its sender is told, too.
@@ -87,30 +116,45 @@ type marks struct {
 	Group   map[string]time.Time `json:"group,omitempty"`
 }
 
-// maxMarks is how many people, and groups, are remembered.
-const maxMarks = 256
+// Bounds of the private marks, and of the group marks. All marks must fit into a resumption token.
+const (
+	maxMarks     = 256
+	maxMarkBytes = 10 << 10 // of the ids or names together
+)
 
 // setSeen handles set_last_seen_timestamp. The mark is private, and survives a resumption.
 func (t *seat) setSeen(_ context.Context, q seen) error {
 	m := &t.s.pass.Seen
 	switch q.Scope {
 	case private:
-		mark(&m.Private, *q.Target, q.at())
+		return mark(&m.Private, *q.Target, q.at())
 	case group:
-		mark(&m.Group, *q.Target, q.at())
+		return mark(&m.Group, *q.Target, q.at())
 	default:
 		m.Room = q.at()
 	}
 	return nil
 }
 
-func mark(m *map[string]time.Time, of string, at time.Time) {
-	if *m == nil {
-		*m = map[string]time.Time{}
+// mark stores a mark. It evicts the oldest others to stay within the bounds.
+func mark(all *map[string]time.Time, target string, at time.Time) error {
+	if len(target) > maxMarkBytes {
+		return bridge.Errorf(bridge.BadRequest, "the target is longer than %d bytes", maxMarkBytes)
 	}
-	if _, known := (*m)[of]; known || len(*m) < maxMarks {
-		(*m)[of] = at
+	if *all == nil {
+		*all = map[string]time.Time{}
 	}
+	m := *all
+	delete(m, target)
+	size := len(target)
+	newestFirst := slices.SortedFunc(maps.Keys(m), func(a, b string) int { return m[b].Compare(m[a]) })
+	for i, other := range newestFirst {
+		if size += len(other); size > maxMarkBytes || i+1 >= maxMarks {
+			delete(m, other)
+		}
+	}
+	m[target] = at
+	return nil
 }
 
 // chatState is the chat as it is at the join, newest first.

@@ -6,6 +6,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // outcome is how an error appears on the wire.
@@ -13,7 +14,7 @@ type outcome struct {
 	status int    // of an HTTP answer (PROTOCOL.md 4.1)
 	code   string // in its body
 	// signal is the error code in the namespace of the failed command (PROTOCOL.md 7.3, 8.5, 9);
-	// empty: none is sent. In media, forbidden is permission_denied.
+	// empty: see signalCode. In media, forbidden is permission_denied.
 	signal string
 	close  int // code with which a connection ends that lost its seat so (PROTOCOL.md 5.5)
 }
@@ -51,6 +52,21 @@ func outcomeOf(err error) outcome {
 		return o
 	}
 	return outcomes[bridge.Internal]
+}
+
+// signalCode returns the code that reports a failed command in a namespace. Failures for which the
+// protocol has no code get that of the REST interface. The result is empty if room events already
+// tell the client what happened.
+func signalCode(namespace string, err error) string {
+	switch o := outcomeOf(err); {
+	case o.signal != "" && namespace == nsMedia:
+		return permissionError
+	case o.signal != "":
+		return o.signal
+	case dialects.IsServerFailure(err):
+		return o.code
+	}
+	return ""
 }
 
 // refusal is an error in the words of a namespace.

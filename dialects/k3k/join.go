@@ -56,7 +56,7 @@ func (s *speaker) join(ctx context.Context, payload json.RawMessage) error {
 	if s.seat != nil || s.wait != nil {
 		return refuse("already_joined")
 	}
-	name := strings.Join(strings.Fields(q.DisplayName), " ")
+	name := strings.Clone(strings.Join(strings.Fields(q.DisplayName), " ")) // a single field is a substring
 	if given := strings.Contains(string(payload), `"display_name"`); given && name == "" || len(name) > longestName {
 		// The real server says so, and goes on.
 		if err := s.report(nsControl, refuse("invalid_username")); err != nil {
@@ -77,13 +77,16 @@ func (s *speaker) join(ctx context.Context, payload json.RawMessage) error {
 	return s.sit(ctx, session, session.At)
 }
 
-// cut returns as much of a text as fits, in whole characters.
-func cut(s string, most int) string {
-	for len(s) > most {
-		_, n := utf8.DecodeLastRuneInString(s[:most+1])
-		s = s[:most+1-n]
+// cut truncates s to at most limit bytes at a character boundary. A truncated result is a copy,
+// so that it does not keep s alive.
+func cut(s string, limit int) string {
+	if len(s) <= limit {
+		return s
 	}
-	return s
+	for limit > 0 && !utf8.RuneStart(s[limit]) {
+		limit--
+	}
+	return strings.Clone(s[:limit])
 }
 
 // take takes the seat that the ticket stands for.

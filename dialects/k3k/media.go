@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // mediaActions are what clients ask of the namespace media (PROTOCOL.md 8.1).
@@ -36,7 +37,7 @@ func (t *seat) sdpAnswer(ctx context.Context, q describe) error {
 // sdpCandidate handles the action of that name.
 func (t *seat) sdpCandidate(ctx context.Context, q candidate) error {
 	text := *q.Candidate.Text
-	if text != "" && !strings.HasPrefix(strings.TrimPrefix(text, "a="), "candidate:") {
+	if len(text) > dialects.MaxCandidate || text != "" && !strings.HasPrefix(strings.TrimPrefix(text, "a="), "candidate:") {
 		return refuse("invalid_candidate")
 	}
 	c := bridge.Candidate{Text: text, Index: *q.Candidate.Index}
@@ -66,6 +67,8 @@ func (t *seat) addCandidate(ctx context.Context, q session, c bridge.Candidate) 
 		if p.peer == nil || t.queue.waits(p.key()) {
 			if len(p.early) < maxEarly {
 				p.early = append(p.early, c)
+			} else {
+				t.s.c.Refused() // only counted: the server has caused the delay (PROTOCOL.md 8.5)
 			}
 			return true
 		}

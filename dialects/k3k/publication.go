@@ -212,7 +212,10 @@ func (p *publication) end(ctx context.Context) error {
 	if p.told {
 		err := p.t.session.Do(ctx, bridge.Unpublish{ID: p.pub})
 		if code := bridge.CodeOf(err); err != nil && code != bridge.NotFound && code != bridge.Closed {
-			p.t.s.c.Log.Warn("unpublish", "err", err)
+			p.t.s.c.Log.Warn("unpublish failed", "err", err)
+			if err := p.t.s.report(nsMedia, err); err != nil {
+				return err
+			}
 		}
 	}
 	return p.t.queue.drop(ctx, p.key())

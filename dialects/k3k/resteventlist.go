@@ -157,10 +157,13 @@ func (d *server) invite(r *request) (reply, error) {
 	return empty(), err
 }
 
+// maxMailAddress is the length of the longest mail address, in bytes (RFC 5321, 4.5.3.1.3).
+const maxMailAddress = 254
+
 // byMail returns the attendee for a mail address: its account if there is one, else just the
 // address.
 func (d *server) byMail(r *request, address string) (who persist.Attendee, err error) {
-	if a, err := mail.ParseAddress(address); err != nil || a.Address != address {
+	if a, err := mail.ParseAddress(address); err != nil || a.Address != address || len(address) > maxMailAddress {
 		return who, &invalidField{"email", "invalid_email", "that is no address"}
 	}
 	a, err := d.env.Store.Accounts().ByMail(r.ctx(), address)

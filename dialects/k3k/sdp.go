@@ -69,7 +69,7 @@ func simulcast(offer bridge.SDP) (layers []bridge.Layer) {
 		for _, l := range s.lines {
 			if rid, ok := strings.CutPrefix(l, "a=rid:"); ok {
 				if name, direction, _ := strings.Cut(rid, " "); strings.HasPrefix(direction, "send") {
-					layers = append(layers, bridge.Layer{RID: name})
+					layers = append(layers, bridge.Layer{RID: strings.Clone(name)})
 				}
 			}
 		}

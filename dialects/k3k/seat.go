@@ -30,6 +30,7 @@ type seat struct {
 	focus         focus
 	timer         *timer // nil: none runs
 	poll          *poll
+	notifier      *member // the author of notices about failures; nil until the first
 	server        *member // who says that the node restarts; nil: it does not
 }
 

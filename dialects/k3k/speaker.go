@@ -101,11 +101,8 @@ func (s *speaker) report(namespace string, err error) error {
 		return err
 	}
 	s.refused(namespace, err)
-	code := outcomeOf(err).signal
-	if namespace == nsMedia && code != "" {
-		code = permissionError
-	}
-	if code == "" || namespace == nsModeration {
+	code := signalCode(namespace, err)
+	if code == "" {
 		return nil
 	}
 	return s.say(namespace, "error", errorDoc{Error: code})

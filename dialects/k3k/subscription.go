@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // subscription is what the client gets of one media session: one connection, whose
@@ -191,17 +192,21 @@ func (t *seat) configure(_ context.Context, q configure) error {
 		sub.paused = !*v
 	}
 	p, _ := t.members[q.Target].stream(q.Sort)
-	sub.prefer(p)
+	if !sub.prefer(p) {
+		return &refusal{"invalid_configure_request", &k}
+	}
 	return nil
 }
 
-// prefer tells the engine what the client wishes of a stream.
-func (s *subscription) prefer(p bridge.Publication) {
+// prefer passes the client's choice of layer to the engine, and reports whether it was accepted.
+func (s *subscription) prefer(p bridge.Publication) bool {
 	wish := layer(p, s.sub)
 	wish.NoMore = s.paused
-	if err := s.peer.Prefer(s.pub, wish); err != nil {
-		s.t.s.c.Log.Debug("prefer", "peer", s.peer.ID(), "err", err)
+	err := s.peer.Prefer(s.pub, wish)
+	if err != nil {
+		s.t.s.c.Log.Debug("layer selection failed", "peer", s.peer.ID(), "err", err)
 	}
+	return !dialects.IsServerFailure(err)
 }
 
 // changed implements peerOwner.

@@ -165,9 +165,9 @@ func (t *seat) stopTimer(ctx context.Context, q stopTimer) error {
 	if !t.me.moderates() {
 		return refuse(insufficient)
 	}
-	me := t.me.who().ID
+	me, reason := t.me.who().ID, cut(q.Reason, longestLabel)
 	return t.changeTimer(ctx, q.ID, func(m *timer) {
-		m.Stopped, m.Reason = &me, cut(q.Reason, longestLabel)
+		m.Stopped, m.Reason = &me, reason
 	})
 }
 
