@@ -128,6 +128,7 @@ func TestNoMedia(t *testing.T) {
 		if s := b.status("MEDIA_request", object{"members": []any{object{"memberID": a.id, "audio": true}}}); s != 200 {
 			t.Errorf("media: %d", s)
 		}
+		b.hearNote("could not be received: no port is left")
 		b.silent()
 		like(t, a.ask("MEDIA_SHARE_request", object{"audio": true}), object{"status": 500})
 		b.silent() // what A sends goes on
@@ -313,6 +314,7 @@ func TestRetryWithoutMedia(t *testing.T) {
 		b.hear("MEDIA_indication", object{"audio": on()})
 		w.Engine.Refuse = bridge.Errorf(bridge.Unavailable, "no port is left")
 		p.Fire(bridge.PeerChanged{State: bridge.PeerFailed})
+		a.hearNote("could not be shared: no port is left")
 		b.hear("MEDIA_indication", object{"audio": off(), "video": off()})
 		a.silent()
 	})

@@ -2,6 +2,7 @@ package ahoy
 
 import (
 	"context"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
@@ -108,4 +109,22 @@ func (t *seat) restarting(_ context.Context, e bridge.Restarting) error {
 		return err
 	}
 	return t.farewell(m)
+}
+
+// failureNoteGap is the shortest time between two notes about failures. One request can fail for
+// every member of a conference.
+const failureNoteGap = time.Second
+
+// noteFailure reports that the work behind a confirmed request has failed. The protocol has no
+// message for that.
+func (t *seat) noteFailure(what string, cause error) error {
+	if !dialects.IsServerFailure(cause) {
+		return nil
+	}
+	t.s.c.Refused()
+	if time.Since(t.lastFailure) < failureNoteGap {
+		return nil
+	}
+	t.lastFailure = time.Now()
+	return t.note(t.me, what+": "+bridge.MessageOf(cause))
 }

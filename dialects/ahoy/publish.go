@@ -19,6 +19,9 @@ const (
 	mediaTime   = time.Second      // from the first track, or the transport, to the other track
 )
 
+// shareFailed begins the note about a stream that could not be published.
+const shareFailed = "Your media could not be shared"
+
 // publisher is what the client sends: one stream over one connection, or two
 // while one replaces the other. There is at most one unanswered
 // MEDIA_RECEIVE_request (PROTOCOL.md 7.2).
@@ -157,7 +160,7 @@ func (g *publisher) again(ctx context.Context) error {
 		if g.current == nil {
 			g.unpublish(ctx)
 		}
-		return nil
+		return g.t.noteFailure(shareFailed, err)
 	}
 	return g.ask(l, offer)
 }
@@ -271,10 +274,9 @@ func (g *publisher) track(ctx context.Context, e bridge.PeerTrack) error {
 		l.heard.audio = true
 	}
 	if l.kinds.and(l.heard) == l.kinds {
-		g.publish(ctx, l)
-	} else {
-		g.wait(l)
+		return g.publish(ctx, l)
 	}
+	g.wait(l)
 	return nil
 }
 
@@ -284,15 +286,14 @@ func (g *publisher) wait(l *leg) {
 		return
 	}
 	l.cancelWait = g.t.s.c.After(mediaTime, func(ctx context.Context) error {
-		g.publish(ctx, l)
-		return nil
+		return g.publish(ctx, l)
 	})
 }
 
 // publish tells the room of the stream. Told again, it replaces the state.
-func (g *publisher) publish(ctx context.Context, l *leg) {
+func (g *publisher) publish(ctx context.Context, l *leg) error {
 	if l != g.current || l.told {
-		return
+		return nil
 	}
 	l.told, g.retried = true, false
 	p := bridge.Publication{ID: g.pub, Source: g.source, Layers: l.layers}
@@ -304,9 +305,10 @@ func (g *publisher) publish(ctx context.Context, l *leg) {
 	}
 	if err := g.t.session.Do(ctx, bridge.Publish{Publication: p}); err != nil {
 		g.failed(ctx, l, "the room does not take a stream: "+err.Error())
-		return
+		return g.t.noteFailure(shareFailed, err)
 	}
 	g.live = true
+	return nil
 }
 
 // stop ends the stream, as the client wishes. An offer that is not answered yet

@@ -14,12 +14,13 @@ type seat struct {
 	room    bridge.Info // as it was told last
 	me      *member
 
-	people    map[bridge.ParticipantID]*member // oneself included
-	streams   map[bridge.PublicationID]*member // who shares what
-	peers     map[bridge.PeerID]peerOwner      // connections of this client
-	receivers map[string]*receiver             // what it receives, by memberID
-	publisher publisher                        // what it sends
-	at        []*member                        // who was there at the join, in order
+	people      map[bridge.ParticipantID]*member // oneself included
+	streams     map[bridge.PublicationID]*member // who shares what
+	peers       map[bridge.PeerID]peerOwner      // connections of this client
+	receivers   map[string]*receiver             // what it receives, by memberID
+	publisher   publisher                        // what it sends
+	lastFailure time.Time                        // of the last note about a failure
+	at          []*member                        // who was there at the join, in order
 }
 
 // A peerOwner gets the events of a peer connection: the publisher or a receiver.

@@ -85,7 +85,7 @@ func (r *receiver) ask(ctx context.Context, m *member, want kinds) error {
 	if err != nil {
 		r.t.s.c.Log.Debug("no connection for a member's media", "member", m.who().ID, "err", err)
 		r.close()
-		return nil
+		return r.t.noteFailure("The media of "+nameOrSomebody(m.name())+" could not be received", err)
 	}
 	r.exchange.sent(r.id, answerTime, func(context.Context) error { return r.unanswered(m) })
 	q := &sendMedia{Member: m.ref(), SDP: string(offer)}

@@ -1,0 +1,41 @@
+package ahoy_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/e2e/dialecttest"
+)
+
+// hearNote fails the test unless the next message is a chat line that contains text.
+func (u *user) hearNote(text string) {
+	u.t.Helper()
+	if m := u.hear("CHAT_MESSAGE_indication", nil); !strings.Contains(fmt.Sprint(m["message"]), text) {
+		u.t.Errorf("got %v, want a note with %q", m, text)
+	}
+}
+
+func TestFailedPublicationIsNoted(t *testing.T) {
+	inWorld(t, func(w *world) { w.FailCommands(dialecttest.Unreachable[bridge.Publish]) }, func(_ *testing.T, w *world) {
+		w.Join(bridge.JoinRequest{Room: "r", Name: "z", Create: &bridge.Spec{}})
+		ann := w.member("r", "Ann")
+		ann.share(true, true)
+		ann.hearNote("Your media could not be shared: the room cannot be reached")
+	})
+}
+
+func TestFailedSubscriptionIsNoted(t *testing.T) {
+	inWorld(t, func(w *world) { w.Engine.Refuse = dialecttest.ErrUnreachable() }, func(t *testing.T, w *world) {
+		w.Join(bridge.JoinRequest{Room: "r", Name: "z", Create: &bridge.Spec{}}).Share(bridge.Camera, bridge.Live, bridge.Live)
+		ann := w.dial()
+		members := ann.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "Ann"})["members"].([]any)
+		wish := object{"memberID": members[0].(object)["memberID"], "audio": true}
+		if s := ann.status("MEDIA_request", object{"members": []any{wish, wish}}); s != 200 {
+			t.Fatalf("status %d", s)
+		}
+		ann.hearNote("The media of z could not be received")
+		ann.silent()
+	})
+}
