@@ -57,6 +57,9 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("X-Accel-Buffering", "no")
 	defer s.leave(r.Context())
 	if err := s.run(r.Context()); err != nil {
+		if !s.started {
+			return err
+		}
 		d.log.Debug("event stream", "err", err)
 	}
 	return nil
@@ -64,15 +67,16 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 
 // stream is one reader of events. It sits in each room as a hidden participant.
 type stream struct {
-	d     *Dialect
-	host  bridge.Host
-	most  int // rooms that it watches
-	tell  func(told) error
-	w     http.ResponseWriter
-	ctl   *http.ResponseController
-	only  bridge.RoomID // empty: all rooms
-	wake  chan struct{}
-	rooms map[bridge.RoomID]*bridge.Session
+	d       *Dialect
+	host    bridge.Host
+	most    int // rooms that it watches
+	tell    func(told) error
+	w       http.ResponseWriter
+	ctl     *http.ResponseController
+	started bool          // the response has been started
+	only    bridge.RoomID // empty: all rooms
+	wake    chan struct{}
+	rooms   map[bridge.RoomID]*bridge.Session
 
 	peerings map[peeringKey]Peering // as they were told last
 }
@@ -135,6 +139,7 @@ func (s *stream) enter(ctx context.Context) error {
 		}
 		s.rooms[id] = x
 		is := viewOf(x.At)
+		x.At = bridge.Snapshot{} // it would keep the chat and the documents of that moment alive
 		if err := s.tell(told{Kind: "room", Room: string(id), Is: &is}); err != nil {
 			return err
 		}
@@ -187,6 +192,7 @@ func (s *stream) write(text string) error {
 	if err := s.ctl.SetWriteDeadline(time.Now().Add(patience)); err != nil {
 		return err
 	}
+	s.started = true
 	if _, err := s.w.Write([]byte(text)); err != nil {
 		return err
 	}

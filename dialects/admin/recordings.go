@@ -133,7 +133,8 @@ func (d *Dialect) download(w http.ResponseWriter, r *http.Request) error {
 	defer f.Close()
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	if _, err := io.Copy(flushing{w}, f); err != nil {
-		d.log.Debug("download of a recording", "err", err)
+		d.log.Warn("download of a recording failed", "err", err)
+		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http breaks the connection, so the client sees that the file is incomplete
 	}
 	return nil
 }

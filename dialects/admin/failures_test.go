@@ -1,0 +1,58 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// unreadableTaps has recordings whose files fail after their first line.
+type unreadableTaps struct{ Taps }
+
+func (unreadableTaps) Open(string) (io.ReadCloser, error) {
+	return io.NopCloser(io.MultiReader(strings.NewReader("{}\n"), iotest.ErrReader(errors.New("disk failure")))), nil
+}
+
+func TestTruncatedDownloadFails(t *testing.T) {
+	n := start(t, func(c *Config) { c.Taps = unreadableTaps{} })
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.URL+"/api/v1/recordings/x.jsonl", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Authorization", "Bearer "+full)
+	res, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	if body, err := io.ReadAll(res.Body); err == nil {
+		t.Errorf("the download ends without an error after %q", body)
+	}
+}
+
+type unreachableHost struct{ bridge.Host }
+
+func (unreachableHost) List(context.Context) ([]bridge.Info, error) {
+	return nil, bridge.Errorf(bridge.Unavailable, "the rooms cannot be reached")
+}
+
+func TestEventStreamThatCannotStartFails(t *testing.T) {
+	mux := http.NewServeMux()
+	if err := New(Config{Open: true}).Mount(mux, dialects.Env{Host: unreachableHost{}, Log: slog.New(slog.DiscardHandler)}); err != nil {
+		t.Fatal(err)
+	}
+	w := httptest.NewRecorder()
+	mux.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/events", nil))
+	if w.Code != http.StatusServiceUnavailable {
+		t.Errorf("status %d, want 503", w.Code)
+	}
+}
