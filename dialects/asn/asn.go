@@ -65,6 +65,8 @@ type Config struct {
 	RawListen string
 	// What conferences are like that are made here.
 	Room Room
+	// How much one client may send and store.
+	Limits Limits
 }
 
 // Room is the settings of conferences that this dialect creates.
@@ -82,6 +84,7 @@ func DefaultConfig() Config {
 	return Config{
 		CallbackTimeout: 5 * time.Second, Adhoc: true, KeepAlive: 30 * time.Second, TokenLife: time.Hour, LoginLife: 24 * time.Hour,
 		Domain: noDomain, Realm: "Dragoman", Room: Room{EmptyTimeout: time.Second},
+		Limits: Limits{Elements: 50_000, Meetings: 10_000, ListSize: 32 << 20},
 	}
 }
 
@@ -114,7 +117,7 @@ func (c Config) Validate() error {
 	if _, _, err := net.SplitHostPort(c.RawListen); c.RawListen != "" && err != nil {
 		return errors.New("raw_listen: not host:port")
 	}
-	return nil
+	return c.Limits.validate()
 }
 
 func (c Config) validateLogin() error {

@@ -2,6 +2,7 @@ package asn
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"dragoman/bridge"
@@ -143,8 +144,18 @@ func layer(p bridge.Publication, w wish) string {
 	return p.Layers[best].RID
 }
 
-// offer sends a new offer, or marks one as due while another awaits its answer.
+// offer is sendOffer where no call waits for the result.
 func (d *downlink) offer(ctx context.Context) error {
+	err := d.sendOffer(ctx)
+	if _, failed := errors.AsType[*failure](err); failed {
+		return nil // logged; the connection and its other subscriptions go on
+	}
+	return err
+}
+
+// sendOffer sends a new offer, or marks one as due while another awaits its answer. If the engine
+// cannot create it, the subscription ends and the error is a *failure.
+func (d *downlink) sendOffer(ctx context.Context) error {
 	if d.offering || d.t.s.gone || d.t.downs[d.id] != d {
 		d.dirty = true
 		return nil
@@ -156,7 +167,7 @@ func (d *downlink) offer(ctx context.Context) error {
 	if err != nil {
 		d.t.s.c.Log.Warn("no offer for a subscription", "peer", d.peer.ID(), "err", err)
 		d.close()
-		return nil
+		return &failure{rose.Unavailable, "the offer could not be created; the subscription has ended", err}
 	}
 	d.learn(sections(sdp))
 	d.offering = true

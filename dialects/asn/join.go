@@ -323,13 +323,16 @@ func clientProperties(all []rose.StringPair) []rose.StringPair {
 	})
 }
 
-// cut returns as much of a text as fits, in whole characters.
-func cut(s string, most int) string {
-	for len(s) > most {
-		_, n := utf8.DecodeLastRuneInString(s[:most+1])
-		s = s[:most+1-n]
+// cut truncates s to at most limit bytes at a character boundary. A truncated result is a copy,
+// so that it does not keep s alive.
+func cut(s string, limit int) string {
+	if len(s) <= limit {
+		return s
 	}
-	return s
+	for limit > 0 && !utf8.RuneStart(s[limit]) {
+		limit--
+	}
+	return strings.Clone(s[:limit])
 }
 
 // trimAttribute takes the a= off a candidate.

@@ -95,13 +95,7 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	if err := d.into(&m, nil); err != nil {
 		return outcome{}, err
 	}
-	if err := c.d.picture(ctx, a.Image, d.ends, &m); err != nil {
-		return outcome{}, err
-	}
-	if err := c.d.ensureAccount(ctx, claims); err != nil {
-		return outcome{}, err
-	}
-	if err := c.d.env.Store.Meetings().Create(ctx, m); err != nil {
+	if err := c.d.storeMeeting(ctx, claims, &m, a.Image); err != nil {
 		return outcome{}, err
 	}
 	told, err := c.meeting(ctx, m)
@@ -110,6 +104,24 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	}
 	r := &rose.ScheduleMeetingResult{Meeting: *told}
 	return c.notified(r, &r.NotNotified, a.Notify, c.invitations(m, nil)), nil
+}
+
+// storeMeeting stores a new meeting with its image, which may be nil.
+func (d *server) storeMeeting(ctx context.Context, claims Claims, m *persist.Meeting, image *rose.ConferenceImage) error {
+	if err := d.checkMeetingLimit(ctx, m.Creator); err != nil {
+		return err
+	}
+	if err := d.picture(ctx, image, m.Ends.At, m); err != nil {
+		return err
+	}
+	err := d.ensureAccount(ctx, claims)
+	if err == nil {
+		err = d.env.Store.Meetings().Create(ctx, *m)
+	}
+	if err != nil && image != nil {
+		d.dropImage(ctx, m.Room.Spec.Attrs[attrImage])
+	}
+	return err
 }
 
 // organizer returns the organizer that invitations name. The account's name and address override
@@ -279,6 +291,9 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 	if err != nil {
 		return outcome{}, err
 	}
+	if id := m.Room.Spec.Attrs[attrImage]; id != "" {
+		c.d.dropImage(ctx, id) // only participants can fetch it
+	}
 	err = c.d.command(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd})
 	if code := bridge.CodeOf(err); err != nil && code != bridge.NotFound && code != bridge.Closed {
 		return outcome{}, err
@@ -289,6 +304,9 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 	}
 	return c.notified(r, &r.NotNotified, a.Notify, c.cancellations(m, manyLines(deref(a.Reason)))), nil
 }
+
+// listPage is how many meetings are loaded at a time. One can take as much memory as a message.
+const listPage = 25
 
 // maxListed is the longest list of meetings. Beyond it the client is told to ask for a shorter
 // period.
@@ -304,12 +322,13 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 		return outcome{}, err
 	}
 	q := persist.Query{
-		Viewer: claims.account().id(), Mail: claims.Mail, From: time.Now(), To: deref(a.To), Limit: 100, Attendees: persist.MaxAttendees,
+		Viewer: claims.account().id(), Mail: claims.Mail, From: time.Now(), To: deref(a.To), Limit: listPage, Attendees: persist.MaxAttendees,
 	}
 	if a.From != nil {
 		q.From = *a.From
 	}
 	r := &rose.ListScheduledMeetingsResult{Meetings: []rose.Meeting{}}
+	size, limit := 0, c.d.cfg.Limits.ListSize
 	for {
 		page, err := c.d.env.Store.Meetings().List(ctx, q)
 		if err != nil {
@@ -319,6 +338,9 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 			m, err := c.meeting(ctx, e.Meeting)
 			if err != nil {
 				return outcome{}, err
+			}
+			if size += len(rose.JSON.Marshal(m)); size > limit {
+				return outcome{}, fail(rose.TooMany, "the list exceeds %d bytes: request a shorter period with stFrom and stTo (dialects.asn.limits.list_size)", limit)
 			}
 			r.Meetings = append(r.Meetings, *m)
 		}

@@ -40,6 +40,9 @@ func (d *server) exchange(w http.ResponseWriter, r *http.Request, a account) (x 
 	if len(body) > 0 && body[0] == 0x30 { // a bare argument in BER
 		x.encoding = rose.BER
 	}
+	if x.answer = d.refuseOversized(x.encoding, body); x.answer != nil {
+		return x, true
+	}
 	c := &caller{d: d, account: a, request: r}
 	if len(body) > 0 && x.encoding.Enveloped(body) {
 		x.whole = true
@@ -104,6 +107,9 @@ func (c *caller) answer(ctx context.Context, id int64, in invoke) *rose.Message 
 	case in.event:
 		return nil
 	case err != nil:
+		if n := c.d.env.Counts; n != nil {
+			n.Refused.Add(1)
+		}
 		c.d.env.Log.Debug("refused", "operation", in.op.Name, "err", err)
 		return rose.Fail(id, failureOf(err).onWire())
 	}

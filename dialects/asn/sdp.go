@@ -49,7 +49,7 @@ func sections(sdp bridge.SDP) (all []section) {
 		last := &all[len(all)-1]
 		last.lines = append(last.lines, line)
 		if mid, ok := strings.CutPrefix(a, "mid:"); ok && isAttribute {
-			last.mid = mid
+			last.mid = strings.Clone(mid) // it outlives the SDP
 		} else if isAttribute && isDirection(a) {
 			last.direction = a
 		}
@@ -70,7 +70,7 @@ func (s section) simulcast() (layers []bridge.Layer) {
 	for _, l := range s.lines {
 		if rid, ok := strings.CutPrefix(l, "a=rid:"); ok && len(layers) < bridge.MaxLayers {
 			if name, direction, _ := strings.Cut(rid, " "); strings.HasPrefix(direction, "send") {
-				layers = append(layers, bridge.Layer{RID: name})
+				layers = append(layers, bridge.Layer{RID: strings.Clone(name)})
 			}
 		}
 	}

@@ -46,6 +46,9 @@ func (s *speaker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame)
 	if !s.heard { // what is of no encoding is refused in JSON
 		s.encoding, s.heard = rose.Detect(f.Data)
 	}
+	if reject := s.d.refuseOversized(s.encoding, f.Data); reject != nil {
+		return s.write(reject)
+	}
 	m, err := s.encoding.Decode(f.Data)
 	switch {
 	case m == nil:

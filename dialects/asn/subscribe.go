@@ -56,7 +56,7 @@ func (t *seat) subscribe(ctx context.Context, a *rose.SubscribeMediaArgument) (*
 		d.close()
 		return nil, err
 	}
-	err = t.s.soon(func() error { return d.offer(context.WithoutCancel(ctx)) })
+	err = d.sendOffer(context.WithoutCancel(ctx))
 	return &rose.SubscribeMediaResult{SubscriptionID: d.id}, err
 }
 
@@ -157,7 +157,7 @@ func (t *seat) configureMedia(ctx context.Context, a *rose.ConfigureMediaArgumen
 	}
 	var err error
 	if anew {
-		err = t.s.soon(func() error { return d.offer(context.WithoutCancel(ctx)) })
+		err = d.sendOffer(context.WithoutCancel(ctx))
 	}
 	return d.settings(), err
 }

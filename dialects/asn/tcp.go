@@ -84,11 +84,18 @@ func readPacket(r *bufio.Reader, limit int64) ([]byte, error) {
 			return nil, errLong
 		}
 		if length > 0 {
-			data := make([]byte, length)
-			_, err := io.ReadFull(r, data)
-			return data, err
+			return readFull(r, int64(length))
 		}
 	}
+}
+
+// readFull reads n bytes. It allocates as they arrive, so that a header alone takes no memory.
+func readFull(r io.Reader, n int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, n))
+	if err == nil && int64(len(data)) < n {
+		err = io.ErrUnexpectedEOF
+	}
+	return data, err
 }
 
 // readText reads a JSON message, or skips a false header and returns nil. One client counts UTF-16
@@ -118,8 +125,8 @@ func readText(r *bufio.Reader, limit int64) ([]byte, error) {
 	if length > limit {
 		return nil, errLong
 	}
-	data := make([]byte, length)
-	if _, err := io.ReadFull(r, data); err != nil {
+	data, err := readFull(r, length)
+	if err != nil {
 		return nil, err
 	}
 	return complete(r, data, limit)

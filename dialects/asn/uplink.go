@@ -65,24 +65,35 @@ func (u *uplink) publishID() *string {
 	return &u.id
 }
 
-// offered handles asnSDPOffer: the client publishes (PROTOCOL.md 11.2).
+// offered handles asnSDPOffer: the client publishes. An empty answer refuses the offer
+// (PROTOCOL.md 11.2).
 func (t *seat) offered(ctx context.Context, a *rose.SDPOfferArgument) error {
 	u := t.up
-	if u == nil || a.SubscriptionID != u.id || rose.Check(a) != nil {
+	if u == nil || a.SubscriptionID != u.id {
 		return errIgnored
+	}
+	answer, err := u.acceptOffer(ctx, a)
+	if err != nil {
+		t.s.c.Refused()
+		t.s.c.Log.Info("offer refused", "err", err)
+	}
+	return t.s.tell(rose.OpSDPAnswer, &rose.SDPAnswerArgument{SubscriptionID: u.id, SDP: string(answer)})
+}
+
+// acceptOffer negotiates an offer and publishes its tracks. If the room does not accept them, the
+// peer connection is closed: it has applied an answer that the client does not get.
+func (u *uplink) acceptOffer(ctx context.Context, a *rose.SDPOfferArgument) (bridge.SDP, error) {
+	if err := rose.Check(a); err != nil {
+		return "", err
 	}
 	answer, err := u.negotiated(ctx, bridge.SDP(a.SDP), a.Sections)
 	if err != nil {
-		t.s.c.Log.Info("an offer is refused", "err", err)
-		answer = ""
+		return "", err
 	}
-	if err := t.s.tell(rose.OpSDPAnswer, &rose.SDPAnswerArgument{SubscriptionID: u.id, SDP: string(answer)}); err != nil {
-		return err
+	if err := u.publish(ctx); err != nil {
+		return "", errors.Join(err, u.changed(ctx, bridge.PeerClosed))
 	}
-	if err != nil {
-		return nil //nolint:nilerr // the empty answer has said it
-	}
-	return u.publish(ctx)
+	return answer, nil
 }
 
 // errNothing says that nothing in an offer can be published.

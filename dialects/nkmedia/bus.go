@@ -189,11 +189,10 @@ func (s *speaker) deliverBroadcast(data []byte) error {
 	return s.deliver(t.Topic, t.Body)
 }
 
-// broadcast tells all connections of an event, this one included.
-func (s *speaker) broadcast(ctx context.Context, t topic, body json.RawMessage) error {
-	if err := s.deliver(t, body); err != nil {
-		return err
-	}
+// broadcast sends the event of a request to all connections. This one gets it after the response.
+func (s *speaker) broadcast(ctx context.Context, q *request, t topic) error {
+	body := q.v.raw("body")
+	q.after(func(context.Context) error { return s.deliver(t, body) })
 	return send(ctx, s.mailbox, bridge.ParticipantID{}, topicEvent, busEvent{From: s.api, Topic: t, Body: body})
 }
 

@@ -71,11 +71,16 @@ func (s *speaker) subscribe(ctx context.Context, q *request) (any, error) {
 	if most := s.d.cfg.Limits.Subscriptions; s.subs.wished() >= most && s.subs.find(t) < 0 {
 		return nil, s.exceeded("subscriptions", most)
 	}
+	isNew := s.subs.find(t) < 0
 	s.subs.add(subscription{topic: t, body: q.v.raw("body")})
-	if err := s.syncEventBus(ctx); err != nil {
-		return nil, err
+	err := s.syncEventBus(ctx)
+	if err == nil {
+		err = s.watchFor(ctx, t)
 	}
-	return nil, s.watchFor(ctx, t)
+	if err != nil && isNew {
+		s.subs.remove(t)
+	}
+	return nil, err
 }
 
 // unsubscribe handles event/unsubscribe.
@@ -103,25 +108,22 @@ func (s *speaker) sendEvent(ctx context.Context, q *request) (any, error) {
 	if t.Class == core || t.Class == mediaClass {
 		return nil, refuse(unauthorized)
 	}
-	body := q.v.raw("body")
-	q.after(func(ctx context.Context) error { return s.broadcast(ctx, t, body) })
-	return nil, nil
+	return nil, s.broadcast(ctx, q, t)
 }
 
 // userEvent handles user/send_event: to every connection of that user.
-func (s *speaker) userEvent(_ context.Context, q *request) (any, error) {
-	return s.personal(q, "user_event", q.v.text("user"))
+func (s *speaker) userEvent(ctx context.Context, q *request) (any, error) {
+	return s.personal(ctx, q, "user_event", q.v.text("user"))
 }
 
 // sessionEvent handles session/send_event: to one connection.
-func (s *speaker) sessionEvent(_ context.Context, q *request) (any, error) {
-	return s.personal(q, "session_event", q.v.text("session_id"))
+func (s *speaker) sessionEvent(ctx context.Context, q *request) (any, error) {
+	return s.personal(ctx, q, "session_event", q.v.text("session_id"))
 }
 
-func (s *speaker) personal(q *request, subclass, obj string) (any, error) {
+func (s *speaker) personal(ctx context.Context, q *request, subclass, obj string) (any, error) {
 	t := topic{core, subclass, cmp.Or(q.v.text("type"), anything), obj}
-	q.after(func(ctx context.Context) error { return s.broadcast(ctx, t, q.v.raw("body")) })
-	return nil, nil
+	return nil, s.broadcast(ctx, q, t)
 }
 
 // stopSession handles session/stop: that connection ends.
@@ -184,6 +186,7 @@ func (s *speaker) gather(ctx context.Context, q *request, user string, tell func
 		return nil, err
 	}
 	if err := send(ctx, x, bridge.ParticipantID{}, topicWho, whoQuery{r.n, user, s.asker()}); err != nil {
+		s.leave(ctx, x)
 		return nil, err
 	}
 	s.c.After(rollCallTime, func(ctx context.Context) error {

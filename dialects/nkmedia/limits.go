@@ -31,3 +31,11 @@ func (s *speaker) allowPerMinute(n *int, most int) bool {
 	*n++
 	return true
 }
+
+// earlyCandidateBytes returns the size of the candidates that all sessions have queued.
+func (s *speaker) earlyCandidateBytes() (n int) {
+	for _, m := range s.media {
+		n += m.earlyBytes
+	}
+	return n
+}

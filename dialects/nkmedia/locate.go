@@ -67,11 +67,9 @@ func (s *speaker) locate(ctx context.Context, id string, hint bridge.RoomID) (pl
 			rooms = append(rooms, t.room)
 		}
 	}
-	if p, ok := s.searchIn(ctx, rooms, id); ok {
-		return p, nil
-	}
-	if !isMemberID(id) {
-		return place{}, errNowhere()
+	p, err := s.searchIn(ctx, rooms, id)
+	if bridge.CodeOf(err) != bridge.NotFound || !isMemberID(id) {
+		return p, err
 	}
 	return s.search(ctx, id)
 }
@@ -105,25 +103,29 @@ func (s *speaker) search(ctx context.Context, id string) (place, error) {
 			rooms = append(rooms, i.ID)
 		}
 	}
-	if p, ok := s.searchIn(ctx, rooms, id); ok {
-		return p, nil
-	}
-	return place{}, errNowhere()
+	return s.searchIn(ctx, rooms, id)
 }
 
-// searchIn finds a member in one of some rooms, if the client may enter it.
-func (s *speaker) searchIn(ctx context.Context, rooms []bridge.RoomID, id string) (found place, ok bool) {
+// searchIn finds a member in those of the rooms that the client may enter. Without a match it
+// returns Unavailable if a room could not be reached, and otherwise NotFound.
+func (s *speaker) searchIn(ctx context.Context, rooms []bridge.RoomID, id string) (place, error) {
+	failure := errNowhere()
 	for _, room := range rooms {
-		_ = s.visiting(ctx, room, func(x *bridge.Session) error {
+		var found place
+		var ok bool
+		err := s.visiting(ctx, room, func(x *bridge.Session) error {
 			found, ok = placeIn(newRoster(x.At), room, id)
 			return nil
 		})
 		if ok {
 			s.remember(id, room)
-			return found, true
+			return found, nil
+		}
+		if bridge.CodeOf(err) == bridge.Unavailable {
+			failure = err
 		}
 	}
-	return place{}, false
+	return place{}, failure
 }
 
 func placeIn(r *roster, room bridge.RoomID, id string) (place, bool) {

@@ -44,17 +44,18 @@ type media struct {
 	made          bool // the conference was made for it
 	ended         bool
 
-	waits *request                        // the create that waits to be let in; nil: none does
-	begin func(ctx context.Context) error // goes on with it
-	early []bridge.Candidate              // that came before the connection was made
-	some  bool                            // a candidate has come
-	ice   func()                          // cancels the timeout for candidates
+	waits      *request                        // the create that waits to be let in; nil: none does
+	begin      func(ctx context.Context) error // goes on with it
+	early      []bridge.Candidate              // that came before the connection was made
+	earlyBytes int                             // their size
+	some       bool                            // a candidate has come
+	ice        func()                          // cancels the timeout for candidates
 
-	clock    func()                                  // cancels wait_timeout or ready_timeout
-	outage   func()                                  // cancels the timeout that runs while media is disconnected
-	waiters  []func(ctx context.Context, over error) // for the offer or the answer
-	unfit    bool                                    // what it listens to now does not suit the connection
-	changing bool                                    // a set_type is in progress
+	clock    func()    // cancels wait_timeout or ready_timeout
+	outage   func()    // cancels the timeout that runs while media is disconnected
+	waiters  []*waiter // for the offer or the answer
+	unfit    bool      // what it listens to now does not suit the connection
+	changing bool      // a set_type is in progress
 }
 
 // event implements seatHandler, for the seat on the session bus.
@@ -189,7 +190,7 @@ func (m *media) close(ctx context.Context) {
 	}
 	m.s.leave(ctx, m.mailbox)
 	for _, w := range m.waiters {
-		w(ctx, refuse(sessionNotFound))
+		w.wake(ctx, refuse(sessionNotFound))
 	}
 	m.waiters = nil
 }
@@ -247,7 +248,7 @@ func (m *media) described(ctx context.Context) {
 	waiters := m.waiters
 	m.waiters = nil
 	for _, w := range waiters {
-		w(ctx, nil)
+		w.wake(ctx, nil)
 	}
 }
 

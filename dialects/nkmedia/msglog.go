@@ -117,14 +117,16 @@ func (s *speaker) logMessage(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.says[say.ID] = q
+	id := say.ID // the timer must not keep the message alive
+	s.says[id] = q
 	s.c.After(answerTime, func(ctx context.Context) error { // the room may have ended meanwhile
-		if s.says[say.ID] == nil {
+		unanswered := s.says[id]
+		if unanswered == nil {
 			return nil
 		}
-		delete(s.says, say.ID)
+		delete(s.says, id)
 		s.releaseChatSeat(ctx, x)
-		return q.answer(ctx, nil, refuse(timeout))
+		return unanswered.answer(ctx, nil, refuse(timeout))
 	})
 	if err := x.Do(ctx, say); err != nil {
 		delete(s.says, say.ID)

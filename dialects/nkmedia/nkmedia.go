@@ -73,13 +73,15 @@ type Limits struct {
 	Watches int
 	// Searches through all rooms in a minute, for streams of other dialects that it was never told of.
 	Searches int
+	// Total size of the ICE candidates that are queued for its sessions in waiting rooms, in bytes.
+	CandidateBytes int
 }
 
 // DefaultConfig returns the defaults (PROTOCOL.md 13).
 func DefaultConfig() Config {
 	return Config{
 		CallbackTimeout: 4 * time.Second, Ping: time.Minute,
-		Limits: Limits{Sessions: 2000, Conferences: 600, Subscriptions: 5000, Watches: 2000, Searches: 300},
+		Limits: Limits{Sessions: 2000, Conferences: 600, Subscriptions: 5000, Watches: 2000, Searches: 300, CandidateBytes: 1 << 20},
 		Room:   Room{Idle: 5 * time.Minute, KeepLog: bridge.MaxKeepChat},
 	}
 }
@@ -97,7 +99,7 @@ func (c Config) Validate() error {
 	case c.Ping < time.Second || c.Ping > 2*time.Minute:
 		return errors.New("ping: from 1s to 2m, because who says nothing for 3m is gone")
 	}
-	if l := c.Limits; min(l.Sessions, l.Conferences, l.Subscriptions, l.Watches, l.Searches) < 1 {
+	if l := c.Limits; min(l.Sessions, l.Conferences, l.Subscriptions, l.Watches, l.Searches, l.CandidateBytes) < 1 {
 		return errors.New("limits: each is 1 or more")
 	}
 	return c.Room.validate()

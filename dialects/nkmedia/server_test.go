@@ -339,7 +339,7 @@ func TestLimits(t *testing.T) {
 	inBubble(t, func(w *world) {
 		w.Env.Log = slog.New(slog.NewTextHandler(&out, nil))
 		w.configure(func(c *nkmedia.Config) {
-			c.Limits = nkmedia.Limits{Sessions: 2, Conferences: 3, Subscriptions: 1, Watches: 1, Searches: 4}
+			c.Limits = nkmedia.Limits{Sessions: 2, Conferences: 3, Subscriptions: 1, Watches: 1, Searches: 4, CandidateBytes: 1}
 		})
 	}, func(t *testing.T, w *world) {
 		a := w.login("ann")

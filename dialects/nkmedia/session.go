@@ -160,12 +160,15 @@ func (m *media) wait(q *request, name string, get func() *description) (any, err
 	if get() != nil {
 		return tell(), nil
 	}
-	var wait func(ctx context.Context, over error)
-	stop := m.s.c.After(answerTime, func(ctx context.Context) error { return q.answer(ctx, nil, refuse(timeout)) })
-	wait = func(ctx context.Context, over error) {
+	w := new(waiter)
+	stop := m.s.c.After(answerTime, func(ctx context.Context) error {
+		m.waiters = slices.DeleteFunc(m.waiters, func(o *waiter) bool { return o == w })
+		return q.answer(ctx, nil, refuse(timeout))
+	})
+	w.wake = func(ctx context.Context, over error) {
 		switch {
 		case over == nil && get() == nil:
-			m.waiters = append(m.waiters, wait)
+			m.waiters = append(m.waiters, w)
 			return
 		case over == nil:
 			over = q.answer(ctx, tell(), nil)
@@ -177,8 +180,13 @@ func (m *media) wait(q *request, name string, get func() *description) (any, err
 			m.s.log.Debug("late answer", "err", over) // the connection is about to end
 		}
 	}
-	m.waiters = append(m.waiters, wait)
+	m.waiters = append(m.waiters, w)
 	return nil, errLater
+}
+
+// waiter is a request that waits for a session's offer or answer.
+type waiter struct {
+	wake func(ctx context.Context, over error) // over is not nil when the session has ended
 }
 
 // Bounds of candidates.
@@ -194,6 +202,9 @@ func (m *media) setCandidate(ctx context.Context, q *request) (any, error) {
 	if c.Text == "" {
 		return m.endCandidates(ctx, q)
 	}
+	if most := m.s.d.cfg.Limits.CandidateBytes; m.peer == nil && m.s.earlyCandidateBytes()+len(c.Text)+len(c.Mid) > most {
+		return nil, m.s.exceeded("candidate_bytes", most)
+	}
 	m.some = true
 	m.candidate(ctx, c)
 	return nil, nil
@@ -203,6 +214,9 @@ func (m *media) candidate(ctx context.Context, c bridge.Candidate) {
 	if m.peer == nil {
 		if len(m.early) < maxEarly {
 			m.early = append(m.early, c)
+			m.earlyBytes += len(c.Text) + len(c.Mid)
+		} else {
+			m.s.c.Refused()
 		}
 		return
 	}

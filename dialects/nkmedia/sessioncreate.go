@@ -190,7 +190,7 @@ func (m *media) start(ctx context.Context, q *request) (any, error) {
 	for _, c := range m.early {
 		m.candidate(ctx, c)
 	}
-	m.early = nil
+	m.early, m.earlyBytes = nil, 0
 	data := object{"session_id": m.id}
 	if m.kind != echo {
 		q.conf(string(m.seat.room), data)

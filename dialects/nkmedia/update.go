@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // update handles update_media (PROTOCOL.md 8.7). Only what is given changes.
@@ -17,11 +18,27 @@ func (m *media) update(ctx context.Context, q *request) (any, error) {
 		m.mute.video = q.v.flag("mute_video")
 	}
 	if m.peer == nil {
+		if q.v.has("bitrate") {
+			m.options["bitrate"] = q.v["bitrate"]
+		}
 		return nil, nil // in the waiting room: the new state applies on admission
 	}
 	if m.kind == listen {
 		return nil, m.prefer(m.pub)
 	}
+	if err := m.setTracks(ctx, q, was); err != nil {
+		m.mute = was
+		return nil, err
+	}
+	if q.v.has("bitrate") {
+		return nil, mediaFault(m.peer.Limit(q.v.number("bitrate")))
+	}
+	return nil, nil
+}
+
+// setTracks sends the room the mute states that a request names; was are those before it.
+func (m *media) setTracks(ctx context.Context, q *request, was kinds) error {
+	changes := m.mute != was || q.v.has("bitrate")
 	for track, k := range map[bridge.Track]struct{ told, muted, before bool }{
 		bridge.Audio: {m.tracks.audio && q.v.has("mute_audio"), m.mute.audio, was.audio},
 		bridge.Video: {m.tracks.video && q.v.has("mute_video"), m.mute.video, was.video},
@@ -31,15 +48,13 @@ func (m *media) update(ctx context.Context, q *request) (any, error) {
 		}
 		// Set the state even if the client repeats itself: a moderator may have changed it since.
 		err := m.seat.session.Do(ctx, bridge.SetTrack{ID: m.pub, Track: track, Muted: k.muted})
-		if err != nil && k.muted != k.before {
-			m.mute = was
-			return nil, err
+		// Clients repeat one state when they change the other. A forced mute must not block that.
+		repeated := changes && k.muted == k.before && bridge.CodeOf(err) == bridge.Forbidden
+		if err != nil && !repeated {
+			return err
 		}
 	}
-	if q.v.has("bitrate") {
-		return nil, mediaFault(m.peer.Limit(q.v.number("bitrate")))
-	}
-	return nil, nil
+	return nil
 }
 
 // updateForeign mutes or unmutes another member, if the room allows it. A member who has muted
@@ -48,6 +63,9 @@ func (s *speaker) updateForeign(ctx context.Context, q *request) (any, error) {
 	p, err := s.member(ctx, q)
 	if err != nil {
 		return nil, err
+	}
+	if q.v.has("bitrate") {
+		return nil, refuse(notImplemented)
 	}
 	var all []bridge.Command
 	for track, name := range []string{"mute_audio", "mute_video"} {
@@ -73,8 +91,11 @@ func (m *media) setType(ctx context.Context, q *request) (any, error) {
 	case m.answer == nil || m.changing:
 		return nil, refuse(invalidOperation)
 	}
-	p, ok := m.s.searchIn(ctx, []bridge.RoomID{m.seat.room}, q.v.text("publisher_id"))
-	if !ok || p.role != publisher {
+	p, err := m.s.searchIn(ctx, []bridge.RoomID{m.seat.room}, q.v.text("publisher_id"))
+	if dialects.IsServerFailure(err) {
+		return nil, err
+	}
+	if err != nil || p.role != publisher {
 		return nil, refuse(invalidPublisher)
 	}
 	if m.tracks.and(p.has).none() {

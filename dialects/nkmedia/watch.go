@@ -55,6 +55,9 @@ func (s *speaker) watchFor(ctx context.Context, t topic) error {
 		if err != nil || !s.wants(string(room)) {
 			return nil
 		}
+		if most := s.d.cfg.Limits.Watches; s.watches[room] == nil && len(s.watches) >= most {
+			return s.exceeded("watches", most)
+		}
 		if s.watchRoom(ctx, room, false); s.watches[room] != nil {
 			s.watches[room].appear(ctx) // it may have been looked at before, among all
 		}

@@ -37,13 +37,13 @@ func (s *speaker) onChat(ctx context.Context, r wire.Request) error {
 	c.Chat = &m
 	if c.To == "" {
 		s.counts.broadcastChats.Add(1)
-		return s.chatToRoom(ctx, c)
+		return s.reportChat(r.Iid, c, s.chatToRoom(ctx, c))
 	}
 	s.counts.unicastChats.Add(1)
-	return s.chatToOne(ctx, c)
+	return s.reportChat(r.Iid, c, s.chatToOne(ctx, c))
 }
 
-// chatToOne sends a private chat document. It is confirmed even if the recipient does not exist.
+// chatToOne sends a private chat document, and confirms it if it was delivered.
 func (s *speaker) chatToOne(ctx context.Context, c wire.Chat) error {
 	to, ok := s.route(c.To)
 	switch contact := c.Chat.Status != nil && c.Chat.Status.ContactRequest != nil; {
@@ -51,17 +51,18 @@ func (s *speaker) chatToOne(ctx context.Context, c wire.Chat) error {
 		return s.sendContact(ctx, to.to.id, c)
 	case contact:
 		return nil
-	case ok && to.x != nil:
-		return s.at.whisper(ctx, to.x, c, nil)
-	case ok:
-		if err := s.pass(ctx, to.to.id, c); err != nil {
-			return err
-		}
+	case !ok:
+		return bridge.Errorf(bridge.NotFound, "there is no such session")
+	case to.x != nil:
+		return s.at.sendPrivate(ctx, to.x, c, nil)
+	}
+	if err := s.deliver(ctx, to.to.id, c); err != nil {
+		return err
 	}
 	return s.sent(c.To, c.Chat.Mid)
 }
 
-// sent confirms a private message, also one to nobody.
+// sent confirms a private message.
 func (s *speaker) sent(to, mid string) error {
 	if mid == "" {
 		return nil
@@ -71,10 +72,10 @@ func (s *speaker) sent(to, mid string) error {
 	}})
 }
 
-// chatToRoom sends a chat document to the room. There is no confirmation and no error.
+// chatToRoom sends a chat document to the room. There is no confirmation.
 func (s *speaker) chatToRoom(ctx context.Context, c wire.Chat) error {
 	if s.at == nil {
-		return nil
+		return bridge.Errorf(bridge.Closed, "you are in no room")
 	}
 	text := plain(*c.Chat)
 	if text == "" {
@@ -82,13 +83,13 @@ func (s *speaker) chatToRoom(ctx context.Context, c wire.Chat) error {
 		if err != nil {
 			return err
 		}
-		return s.ignoreRefusal(s.at.session.Do(ctx, bridge.Send{Topic: topicShout, Data: data}))
+		return s.at.session.Do(ctx, bridge.Send{Topic: topicShout, Data: data})
 	}
 	say, err := sayOf(*c.Chat, text)
 	if err != nil {
 		return err
 	}
-	return s.ignoreRefusal(s.at.session.Do(ctx, say))
+	return s.at.session.Do(ctx, say)
 }
 
 // sayOf is a message as the room takes it.
@@ -123,11 +124,19 @@ func plain(m wire.Message) string {
 // whisper handles a private document to a member. raw is the document as it came
 // over a data channel, nil for one from the socket.
 func (m *meeting) whisper(ctx context.Context, x *member, c wire.Chat, raw []byte) error {
+	return m.s.reportChat("", c, m.sendPrivate(ctx, x, c, raw))
+}
+
+// sendPrivate is whisper, but returns a failure instead of reporting it.
+func (m *meeting) sendPrivate(ctx context.Context, x *member, c wire.Chat, raw []byte) error {
+	if err := m.s.checkFields(c.Chat.Mid); err != nil {
+		return err
+	}
 	text := plain(*c.Chat)
 	var err error
 	switch {
 	case !x.virtual() && x.Away: // it may be connected again and not yet here
-		err = m.s.pass(ctx, x.ID, c)
+		err = m.s.deliver(ctx, x.ID, c)
 	case text != "":
 		return m.tell(ctx, x, c, text, raw)
 	case x.virtual():
@@ -135,9 +144,9 @@ func (m *meeting) whisper(ctx context.Context, x *member, c wire.Chat, raw []byt
 	case raw != nil:
 		err = m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicChannel, Data: raw})
 	default:
-		err = m.s.pass(ctx, x.ID, c)
+		err = m.s.deliver(ctx, x.ID, c)
 	}
-	if err := m.s.ignoreRefusal(err); err != nil || raw != nil {
+	if err != nil || raw != nil {
 		return err
 	}
 	return m.s.sent(c.To, c.Chat.Mid)
@@ -157,7 +166,7 @@ func (m *meeting) tell(ctx context.Context, x *member, c wire.Chat, text string,
 		if x.virtual() && !x.Shows.Has(bridge.ShowsPrivateChat) && m.room.Chat {
 			return m.aside(x, "cannot read private messages")
 		}
-		return m.s.ignoreRefusal(err)
+		return err
 	}
 	mid := c.Chat.Mid
 	if mid == "" {
@@ -201,9 +210,14 @@ func (m *meeting) aside(x *member, text string) error {
 	if !m.s.cfg.Notes {
 		return nil
 	}
-	return m.unicast(x, wire.Chat{To: m.s.id, Type: wire.TypeChat, Chat: &wire.Message{
+	return m.unicast(x, noteTo(m.s.id, text))
+}
+
+// noteTo returns a note as a private chat document for a session.
+func noteTo(id, text string) wire.Chat {
+	return wire.Chat{To: id, Type: wire.TypeChat, Chat: &wire.Message{
 		Message: "* " + text, Time: stamp(time.Now()), NoEcho: true,
-	}})
+	}}
 }
 
 // said tells a chat message (PROTOCOL.md 14.11).

@@ -45,6 +45,16 @@ type Config struct {
 	Stats bool
 	// Who may say who they are.
 	Users Users
+	// How much the server stores for one connection.
+	Limits Limits
+}
+
+// Limits bounds the memory of one connection.
+type Limits struct {
+	// Length of an id, a token, a room name, a user agent or an ICE candidate, in bytes.
+	FieldSize int
+	// Total size of the offers and ICE candidates of calls that are still ringing, in bytes.
+	PendingSize int
 }
 
 // RoomType says of which type rooms are.
@@ -103,6 +113,7 @@ func DefaultConfig() Config {
 		Peers: peersTerminate, Grace: graceTime, Notes: true,
 		Modules: []string{"screensharing", "youtube", "presentation", moduleContacts},
 		Users:   Users{Mode: modeSecret, Header: "x-userid", Realm: "local", LoginLife: 24 * time.Hour},
+		Limits:  Limits{FieldSize: 4 << 10, PendingSize: 4 << 20},
 	}
 }
 
@@ -121,6 +132,8 @@ func (c *Config) Validate() error {
 		return errors.New("type: is missing")
 	case c.Peers != peersTerminate && c.Peers != peersRelay:
 		return fmt.Errorf("peers: %q is neither %s nor %s", c.Peers, peersTerminate, peersRelay)
+	case c.Limits.FieldSize < 1 || c.Limits.PendingSize < 1:
+		return errors.New("limits: must be above zero")
 	case c.Grace < 0:
 		return errors.New("grace: may not be negative")
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -42,7 +43,7 @@ func (s *speaker) sendContact(ctx context.Context, to bridge.ParticipantID, c wi
 	if err != nil {
 		return err
 	}
-	return s.ignoreRefusal(s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicContact, Data: data}))
+	return s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicContact, Data: data})
 }
 
 // contactAsked does the receiver's half: it adds the token to a request, checks that an acceptance
@@ -101,8 +102,11 @@ func (s *speaker) findContact(ctx context.Context, iid string, q wire.Lookup) er
 	g := &contactLookup{s: s, iid: iid, q: q, user: user}
 	for n := range maxIndexed {
 		err := s.query(ctx, s.ids.seatOf(user, n), topicLookup, question{User: user, Subscribe: true}, g.take, g.late)
-		if err == nil {
+		switch {
+		case err == nil:
 			g.waits++
+		case g.waits == 0 && dialects.IsServerFailure(err):
+			return s.sendError(iid, err) // the contact would appear to be offline
 		}
 	}
 	return g.done()

@@ -342,7 +342,7 @@ func origin(sdp string) string {
 	for line := range strings.Lines(sdp) {
 		if rest, ok := strings.CutPrefix(line, "o="); ok {
 			if f := strings.Fields(rest); len(f) > 1 {
-				return f[1]
+				return strings.Clone(f[1]) // a substring would keep the SDP alive
 			}
 		}
 	}
@@ -354,8 +354,13 @@ const candidateTime = time.Second
 
 func (k *calls) candidate(ctx context.Context, l *leg, c bridge.Candidate) {
 	if l.peer == nil {
-		if len(l.early) < maxEarly {
+		if err := k.checkPending(len(c.Text) + len(c.Mid)); err != nil {
+			_ = k.s().reportFailure(err) // the reader notices a lost socket
+		} else if len(l.early) < maxEarly {
+			c.Text = strings.Clone(c.Text)
 			l.early = append(l.early, c)
+		} else {
+			k.s().c.Refused()
 		}
 		return
 	}

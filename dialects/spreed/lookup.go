@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"dragoman/bridge"
@@ -56,9 +57,18 @@ func (s *speaker) vouch(a address) string {
 	return s.tokens.attestation(a, time.Now().Truncate(attestRotate))
 }
 
-// pass sends a document to the client of a session, wherever it is. Delivery is not confirmed
-// (PROTOCOL.md 3.3).
+// pass is deliver for documents without a confirmation. One for a session that does not exist is
+// dropped (PROTOCOL.md 3.3); other failures are reported.
 func (s *speaker) pass(ctx context.Context, to bridge.ParticipantID, doc any) error {
+	err := s.deliver(ctx, to, doc)
+	if errors.Is(err, dialects.ErrGone) {
+		return err
+	}
+	return s.reportFailure(err)
+}
+
+// deliver sends a document to the client of a session, in any room and on any node.
+func (s *speaker) deliver(ctx context.Context, to bridge.ParticipantID, doc any) error {
 	data, err := json.Marshal(doc)
 	if err != nil {
 		return err
@@ -68,9 +78,9 @@ func (s *speaker) pass(ctx context.Context, to bridge.ParticipantID, doc any) er
 	}
 	if at := s.at; at != nil && at.members[to] != nil && !at.members[to].Away {
 		// In the room that both are in, it keeps its place among the room's events.
-		return s.ignoreRefusal(at.session.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: data}))
+		return at.session.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: data})
 	}
-	return s.ignoreRefusal(s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: s.sign(data)}))
+	return s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: s.sign(data)})
 }
 
 // respond answers a question of another speaker, or of an HTTP handler.
@@ -237,7 +247,9 @@ func (s *speaker) findSession(ctx context.Context, iid string, q wire.Lookup) er
 		}
 		return s.found(iid, q, u)
 	}
-	if err := s.query(ctx, who.id, topicLookup, question{}, took, none); err != nil {
+	if err := s.query(ctx, who.id, topicLookup, question{}, took, none); dialects.IsServerFailure(err) {
+		return s.sendError(iid, err)
+	} else if err != nil {
 		return none(ctx)
 	}
 	return nil

@@ -45,18 +45,23 @@ func (m *meeting) ending(e bridge.Ending) error {
 	return nil
 }
 
-// restarting announces a restart from a session that joins for this one message. Clients open
-// their chat only for messages of others, and show only the names of known sessions.
+// restarting announces a restart.
 func (m *meeting) restarting(e bridge.Restarting) error {
 	if !m.s.cfg.Notes {
 		return nil
 	}
+	return m.sendNotice(dialects.RestartNotice(e))
+}
+
+// sendNotice sends a chat line from a session that joins for this one message. Clients open
+// their chat only for messages of others, and show only the names of known sessions.
+func (m *meeting) sendNotice(text string) error {
 	p := dialects.Herald(dialects.ServerName)
 	x := &member{id: m.s.ids.of(p)}
 	x.take(p)
 	for _, doc := range []any{
 		wire.Joined{Type: wire.TypeJoined, ID: x.id, Ua: ua(x), Prio: wire.Prio, Status: status(x)},
-		wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{Message: dialects.RestartNotice(e), Time: stamp(time.Now()), NoEcho: true}},
+		wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{Message: text, Time: stamp(time.Now()), NoEcho: true}},
 		wire.Left{Type: wire.TypeLeft, ID: x.id, Status: wire.Soft},
 	} {
 		if err := m.broadcast(x, doc); err != nil {

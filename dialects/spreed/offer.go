@@ -182,6 +182,12 @@ func (k *calls) offered(ctx context.Context, x *member, d wire.Description) erro
 	}
 	k.idle()
 	l := k.add(ctx, x, legAsking, d.Conference)
+	if cause := k.checkPending(len(d.SDP)); cause != nil {
+		if err := k.s().reportFailure(cause); err != nil {
+			return err
+		}
+		return k.hangUp(ctx, x, "error")
+	}
 	l.offer = d.SDP
 	if x.virtual() {
 		return k.answer(ctx, l)
@@ -210,7 +216,7 @@ func (k *calls) ask(ctx context.Context, x *member, conference string) error {
 	if err != nil {
 		return err
 	}
-	return k.s().ignoreRefusal(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicCall, Data: data}))
+	return k.s().reportFailure(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicCall, Data: data}))
 }
 
 // called calls the client, because a member's client called it.
@@ -230,7 +236,7 @@ func (k *calls) called(ctx context.Context, x *member, n callNote) error {
 }
 
 func (k *calls) accept(ctx context.Context, x *member) error {
-	return k.s().ignoreRefusal(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicAccept}))
+	return k.s().reportFailure(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicAccept}))
 }
 
 // accepted answers the client's call once the other client has taken it.
@@ -290,7 +296,7 @@ func (k *calls) report(ctx context.Context, x *member, why wire.Object) error {
 	if x.virtual() {
 		return nil
 	}
-	return k.s().ignoreRefusal(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicBye, Data: why}))
+	return k.s().reportFailure(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicBye, Data: why}))
 }
 
 // byeFrom ends the call with a member whose client has hung up.

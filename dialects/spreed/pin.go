@@ -55,7 +55,7 @@ func (m *meeting) shareRoom(ctx context.Context, doc wire.Room) error {
 		return err
 	}
 	sealed := seal(m.s.tokens.notes, plain)
-	return m.s.ignoreRefusal(m.session.Do(ctx, bridge.Send{Topic: topicRoom, Data: []byte(sealed)}))
+	return m.s.reportFailure(m.session.Do(ctx, bridge.Send{Topic: topicRoom, Data: []byte(sealed)}))
 }
 
 func (m *meeting) roomTold(ctx context.Context, x *member, sealed []byte) error {

@@ -109,7 +109,7 @@ func (v *screens) copied(x *member, doc []byte) {
 		return
 	}
 	l := v.m.calls.legs[x.ID]
-	if l == nil || l.screen == d.Screenshare.ID {
+	if l == nil || l.screen == d.Screenshare.ID || v.m.s.checkFields(string(doc)) != nil {
 		return
 	}
 	l.screen, l.late = d.Screenshare.ID, nil
@@ -144,7 +144,7 @@ func (v *screens) offered(ctx context.Context, x *member, d wire.Description) er
 	defer cancel()
 	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{"VP8"}})
 	if err != nil {
-		return v.m.s.ignoreRefusal(err)
+		return v.m.s.reportFailure(err)
 	}
 	w := &view{who: x, id: string(d.ID), token: d.Token, stream: stream, peer: peer}
 	v.views = append(v.views, w)
@@ -155,7 +155,7 @@ func (v *screens) offered(ctx context.Context, x *member, d wire.Description) er
 	}
 	if err != nil {
 		v.remove(w)
-		return v.m.s.ignoreRefusal(err)
+		return v.m.s.reportFailure(err)
 	}
 	return v.m.unicast(x, wire.Answer{To: v.m.s.id, Type: wire.TypeAnswer, Answer: object(wire.Description{
 		Type: "answer", SDP: string(sdp), Token: d.Token, ID: d.ID,
@@ -239,6 +239,10 @@ func (v *screens) attach(ctx context.Context) {
 
 // shared handles the client's announcement of its screen, which comes on every leg.
 func (v *screens) shared(ctx context.Context, token string) {
+	if err := v.m.s.checkFields(token); err != nil {
+		_ = v.m.s.reportFailure(err) // the reader notices a lost socket
+		return
+	}
 	if v.own != nil && v.own.token == token {
 		if v.own.peer == nil {
 			v.startPull(ctx, v.own)
@@ -268,7 +272,7 @@ func (v *screens) startPull(ctx context.Context, p *pull) {
 	defer cancel()
 	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{"VP8"}, Channels: []string{wire.Channel}})
 	if err != nil {
-		_ = v.m.s.ignoreRefusal(err)
+		_ = v.m.s.reportFailure(err)
 		return
 	}
 	v.last++
@@ -279,7 +283,7 @@ func (v *screens) startPull(ctx context.Context, p *pull) {
 		sdp, err = peer.Offer(ctx)
 	}
 	if err != nil {
-		_ = v.m.s.ignoreRefusal(err)
+		_ = v.m.s.reportFailure(err)
 		v.stopPull(p)
 		return
 	}
@@ -306,13 +310,13 @@ func (v *screens) answered(ctx context.Context, x *member, d wire.Description) e
 	defer cancel()
 	if err := p.peer.Accept(ctx, bridge.SDP(d.SDP)); err != nil {
 		v.stopPull(p)
-		return v.m.s.ignoreRefusal(err)
+		return v.m.s.reportFailure(err)
 	}
 	if p.live {
 		return nil
 	}
 	p.live = true
-	return v.m.s.ignoreRefusal(v.m.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
+	return v.m.s.reportFailure(v.m.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
 		ID: p.stream, Source: bridge.Screen, Video: bridge.Live,
 	}}))
 }
@@ -326,7 +330,7 @@ func (v *screens) stopped(ctx context.Context) {
 	v.own = nil
 	v.stopPull(p)
 	if p.live {
-		_ = v.m.s.ignoreRefusal(v.m.session.Do(ctx, bridge.Unpublish{ID: p.stream}))
+		_ = v.m.s.reportFailure(v.m.session.Do(ctx, bridge.Unpublish{ID: p.stream}))
 	}
 }
 

@@ -195,6 +195,9 @@ func (s *speaker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame)
 		c.Refused()
 		return nil
 	}
+	if err := s.checkFields(retainedFields(r)...); err != nil {
+		return s.sendError(r.Iid, err)
+	}
 	ctx, cancel := detached(ctx)
 	defer cancel()
 	return h(s, ctx, r)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"dragoman/bridge"
@@ -40,21 +41,20 @@ func knownOf(status json.RawMessage) (k known) {
 	return k
 }
 
-// onStatus replaces the status (PROTOCOL.md 5.7). One that is too large to be kept
-// is dropped; the original server has no such bound.
+// onStatus replaces the status (PROTOCOL.md 5.7). One that is too large to be stored is refused;
+// the original server has no such bound.
 func (s *speaker) onStatus(ctx context.Context, r wire.Request) error {
 	if r.Status == nil {
 		return nil
 	}
 	status, image, found := extract(r.Status.Status, func(i picture) string { return s.imageName(i) })
-	if len(status) > maxStatus {
-		s.c.Refused()
-		return nil
+	if status = named(status); len(status) > maxStatus {
+		return s.sendError(r.Iid, bridge.Errorf(bridge.BadRequest, "the status is longer than %d bytes", maxStatus))
 	}
 	if found {
 		s.image = image
 	}
-	s.status = named(status)
+	s.status = status
 	s.rev++
 	s.toldRev = s.rev
 	return s.shareStatus(ctx)
@@ -99,18 +99,19 @@ func (s *speaker) shareStatus(ctx context.Context) error {
 		return nil
 	}
 	if err := s.at.session.Do(ctx, bridge.Rename{Name: s.name()}); err != nil {
-		return s.ignoreRefusal(err)
+		return s.reportFailure(err)
 	}
-	return s.ignoreRefusal(s.at.session.Do(ctx, bridge.SetAttrs{Attrs: s.attrs()}))
+	return s.reportFailure(s.at.session.Do(ctx, bridge.SetAttrs{Attrs: s.attrs()}))
 }
 
-// cut shortens a text to so many bytes, at a character.
-func cut(text string, most int) string {
-	if len(text) <= most {
-		return text
+// cut truncates s to at most limit bytes at a character boundary. A truncated result is a copy,
+// so that it does not keep s alive.
+func cut(s string, limit int) string {
+	if len(s) <= limit {
+		return s
 	}
-	for most > 0 && !utf8.RuneStart(text[most]) {
-		most--
+	for limit > 0 && !utf8.RuneStart(s[limit]) {
+		limit--
 	}
-	return text[:most]
+	return strings.Clone(s[:limit])
 }

@@ -108,7 +108,7 @@ func (u *upload) take(ctx context.Context, l *leg) {
 	off := [2]bool{u.off[0] && !l.live[0], u.off[1] && !l.live[1]}
 	if off != u.off {
 		u.off = off
-		_ = u.m.s.ignoreRefusal(u.tell(ctx))
+		_ = u.m.s.reportFailure(u.tell(ctx))
 	}
 }
 
@@ -162,7 +162,7 @@ func (u *upload) heard(ctx context.Context, l *leg, e bridge.PeerTrack) error {
 		u.wait()
 		return nil
 	}
-	return u.m.s.ignoreRefusal(u.tell(ctx))
+	return u.m.s.reportFailure(u.tell(ctx))
 }
 
 // wait delays publishing the first track until the second may have come. Clients of some dialects
@@ -172,7 +172,7 @@ func (u *upload) wait() {
 		if u.m.s.at != u.m {
 			return nil
 		}
-		return u.m.s.ignoreRefusal(u.tell(ctx))
+		return u.m.s.reportFailure(u.tell(ctx))
 	})
 }
 
@@ -188,7 +188,7 @@ func (u *upload) stopWaiting() {
 func (u *upload) attach(ctx context.Context) {
 	if u.late != nil { // the timer has gone with the last connection
 		u.late = nil
-		_ = u.m.s.ignoreRefusal(u.tell(ctx))
+		_ = u.m.s.reportFailure(u.tell(ctx))
 	}
 }
 
@@ -198,7 +198,7 @@ func (u *upload) silence(ctx context.Context) {
 		return
 	}
 	u.off = [2]bool{true, true}
-	_ = u.m.s.ignoreRefusal(u.tell(ctx))
+	_ = u.m.s.reportFailure(u.tell(ctx))
 }
 
 // changed records the room's view of the publication.

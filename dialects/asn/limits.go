@@ -1,0 +1,68 @@
+package asn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"dragoman/bridge/persist"
+	"dragoman/dialects/asn/rose"
+)
+
+// Limits bounds the memory and the storage that one client can take.
+type Limits struct {
+	// Values in one message, at all levels. A meeting with 1000 attendees has up to 20000.
+	Elements int
+	// Upcoming meetings that one user has scheduled.
+	Meetings int
+	// Size of a list of meetings in JSON, in bytes.
+	ListSize int
+}
+
+func (l Limits) validate() error {
+	if min(l.Elements, l.Meetings, l.ListSize) < 1 {
+		return errors.New("limits: must be above zero")
+	}
+	return nil
+}
+
+// refuseOversized returns the reject for a message that exceeds Limits.Elements, or nil. The
+// message is not decoded, so the reject cannot name its invokeID.
+func (d *server) refuseOversized(e rose.Encoding, data []byte) *rose.Message {
+	limit := d.cfg.Limits.Elements
+	if e.Elements(data) <= limit {
+		return nil
+	}
+	if n := d.env.Counts; n != nil {
+		n.Refused.Add(1)
+	}
+	return rose.Refuse(0, rose.MistypedArgument, fmt.Sprintf("the message has more than %d values (dialects.asn.limits.elements)", limit))
+}
+
+// checkMeetingLimit returns an error if a user has reached Limits.Meetings. Past and cancelled
+// meetings do not count, because this protocol cannot delete them.
+func (d *server) checkMeetingLimit(ctx context.Context, user persist.AccountID) error {
+	limit := d.cfg.Limits.Meetings
+	if _, rooms, err := d.env.Store.Rooms().List(ctx, user, 0, 1); err != nil || rooms < limit {
+		return err // each meeting has a room, and rooms are cheaper to count
+	}
+	q, upcoming := persist.Query{Viewer: user, From: time.Now(), Limit: 100}, 0
+	for {
+		page, err := d.env.Store.Meetings().List(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, e := range page.Entries {
+			if e.Creator == user {
+				upcoming++
+			}
+		}
+		if upcoming >= limit {
+			return fail(rose.TooMany, "you have %d upcoming meetings: cancel some (dialects.asn.limits.meetings)", limit)
+		}
+		if q.After = page.Next; q.After == "" {
+			return nil
+		}
+	}
+}
