@@ -149,10 +149,9 @@ func TestRoomServiceRefusesUnsupportedFields(t *testing.T) {
 	inBubble(t, func(w *world) {
 		ctx, api := w.T.Context(), w.roomService()
 		for field, q := range map[string]*livekit.CreateRoomRequest{
-			"egress":            {Name: "r", Egress: &livekit.RoomEgress{Tracks: &livekit.AutoTrackEgress{}}},
-			"agents":            {Name: "r", Agents: []*livekit.RoomAgentDispatch{{AgentName: "a"}}},
-			"room_preset":       {Name: "r", RoomPreset: "p"},
-			"min_playout_delay": {Name: "r", MinPlayoutDelay: 100},
+			"egress":      {Name: "r", Egress: &livekit.RoomEgress{Tracks: &livekit.AutoTrackEgress{}}},
+			"agents":      {Name: "r", Agents: []*livekit.RoomAgentDispatch{{AgentName: "a"}}},
+			"room_preset": {Name: "r", RoomPreset: "p"},
 		} {
 			_, err := api.CreateRoom(ctx, q)
 			wantTwirpError(t, field, err, twirp.InvalidArgument, field)
