@@ -19,7 +19,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
 
 help: ## say what there is
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -98,6 +98,10 @@ lint: $(JS_LINT) ## lint Go and JavaScript, and type-check JavaScript
 	$(LINT) run ./...
 	.ci/lint/node_modules/.bin/eslint --config .ci/lint/eslint.config.mjs --max-warnings 0 .
 	node .ci/lint/typecheck.mjs
+
+# Not part of CI: the result changes with the database at vuln.go.dev, not only with the code.
+vuln: ## report known vulnerabilities in reachable code; needs network access (VULNDB=URL selects a mirror)
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 $(if $(VULNDB),-db $(VULNDB)) ./...
 
 fmt: ## format
 	$(LINT) fmt ./...
