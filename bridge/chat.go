@@ -32,24 +32,36 @@ func (c Say) apply(r *room, m *member) error {
 	case m.lastSaid == c.ID || r.alreadySaid(c.ID):
 		return nil // a repetition
 	}
-	m.lastSaid = c.ID
+	return c.deliver(r, m, to)
+}
+
+// deliver sends a valid message to one member, or with a nil to, to its group or the room.
+func (c Say) deliver(r *room, m, to *member) error {
 	said := Said{
 		ID: c.ID, From: m.ID, Name: m.Name, To: c.To, Group: c.Group,
 		Text: c.Text, Attrs: maps.Clone(c.Attrs), At: time.Now(),
 	}
-	switch {
-	case to != nil:
-		r.tellSome(said, func(o *member) bool { return o == to || o == m })
-	case c.Group != "":
-		r.tellSome(said, func(o *member) bool { return o.in(c.Group) })
-	default:
+	public := to == nil && c.Group == ""
+	receives := func(o *member) bool {
+		if to != nil {
+			return o == to || o == m
+		}
+		return public || o.in(c.Group)
+	}
+	if c.Paced {
+		if err := r.pace(m, said.size(), public, receives); err != nil {
+			return err
+		}
+	}
+	m.lastSaid = c.ID
+	if public {
 		r.said++
 		said.Number = r.said
 		r.keep(said)
 		most := r.spec.KeepChat
 		r.archive(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.id, said, most) })
-		r.tell(said)
 	}
+	r.tellSome(said, receives)
 	return nil
 }
 
@@ -200,16 +212,30 @@ func (c Send) apply(r *room, m *member) error {
 	if err != nil {
 		return err
 	}
+	return c.deliver(r, m, to)
+}
+
+// deliver sends a valid message to one member, or with a nil to, to the others.
+func (c Send) deliver(r *room, m, to *member) error {
+	of, _, _ := strings.Cut(c.Topic, "/")
+	own := of == m.Dialect // what only its own dialect understands
+	receives := func(o *member) bool {
+		if to != nil {
+			return o == to
+		}
+		return o != m && (!own || o.Dialect == m.Dialect || o.Kind.Hidden())
+	}
+	if c.Paced {
+		if err := r.pace(m, len(c.Data), false, receives); err != nil {
+			return err
+		}
+	}
 	e := Data{From: m.ID, To: c.To, Topic: c.Topic, Data: slices.Clone(c.Data)}
 	if to != nil {
 		r.tellOne(to, e)
-		return nil
+	} else {
+		r.tellSome(e, receives)
 	}
-	of, _, _ := strings.Cut(c.Topic, "/")
-	own := of == m.Dialect // what only its own dialect understands
-	r.tellSome(e, func(o *member) bool {
-		return o != m && (!own || o.Dialect == m.Dialect || o.Kind.Hidden())
-	})
 	return nil
 }
 

@@ -27,6 +27,9 @@ type (
 	ReportTalking struct{ On bool }
 	// ReportQuality is sent by the session: 0 lost, 5 perfect.
 	ReportQuality struct{ Score int }
+	// ReportCongestion reports that the client reads messages more slowly than they arrive. For
+	// CongestionLease, paced messages to it are refused.
+	ReportCongestion struct{ On bool }
 )
 
 // Streams.
@@ -116,6 +119,7 @@ type (
 		Group string
 		Text  string
 		Attrs map[string]string
+		Paced bool // the sender accepts backpressure; see IsCongested
 	}
 	// Typing says that one types, to one or to everybody. Needs Chatting.
 	Typing struct {
@@ -137,6 +141,7 @@ type (
 		To    ParticipantID
 		Topic string
 		Data  []byte
+		Paced bool // the sender accepts backpressure; see IsCongested
 	}
 	// PutDoc stores a shared document. IfVersion is the version that it replaces; 0:
 	// there must be none. AnyVersion: whatever there is. No value removes it. Needs

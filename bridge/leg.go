@@ -186,6 +186,7 @@ func (h *heldSeat) connect(ctx context.Context, o PeerOptions) (Peer, error) {
 	p, err := h.local.cfg.Media.NewPeer(ctx, PeerConfig{
 		ID: id, Room: h.room, Owner: h.self,
 		Notify:      func(e Event) { h.out.Push(e) },
+		AwaitIntake: h.out.awaitIntake,
 		PeerOptions: o,
 	})
 	if err != nil {

@@ -48,6 +48,7 @@ type Outbox struct {
 	end    error          // why nothing is taken any more
 	pushed uint64         // not counted yet, as counting takes longer than pushing
 	merges uint64
+	intake intake
 }
 
 // NewOutbox makes an outbox for size events, DefaultOutbox if 0. It
@@ -123,6 +124,10 @@ func (o *Outbox) add(e Event, key string) {
 	o.events = append(o.events, e)
 	o.unread++
 	o.bytes += weight(e)
+	if m, ok := e.(PeerMessage); ok {
+		o.intake.messages++
+		o.intake.bytes += len(m.Data)
+	}
 }
 
 // compact closes the gaps that merging has left.
@@ -139,6 +144,7 @@ func (o *Outbox) compact() {
 func (o *Outbox) reset() []Event {
 	events := o.events
 	o.events, o.unread, o.bytes, o.full = nil, 0, 0, time.Time{}
+	o.intake.messages, o.intake.bytes = 0, 0
 	clear(o.at)
 	return events
 }
@@ -198,7 +204,7 @@ func (o *Outbox) outdated() []Event {
 }
 
 // take returns the unread events but those that keep, if it is not nil, wants to
-// stay.
+// stay. With keep, retained messages stay too.
 func (o *Outbox) take(keep func(Event) bool) ([]Event, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -210,12 +216,13 @@ func (o *Outbox) take(keep func(Event) bool) ([]Event, error) {
 		if e == nil {
 			return true
 		}
-		if keep == nil || !keep(e) {
+		if keep == nil || !keep(e) && !o.retains(e) {
 			return false
 		}
 		o.add(e, e.key())
 		return true
 	})
+	o.intake.wakeReaders()
 	return taken, o.end
 }
 
@@ -232,6 +239,7 @@ func (o *Outbox) rewake(wake chan struct{}) {
 
 func (o *Outbox) finish(err error) {
 	o.end, o.woken = err, false
+	o.intake.wakeReaders()
 	o.signal()
 }
 

@@ -46,6 +46,9 @@ type PeerConfig struct {
 	// Notify takes the peer's events: Peer…. It is called from the engine's
 	// goroutines and never blocks.
 	Notify func(Event)
+	// AwaitIntake blocks until the session can take another PeerMessage, or done is closed. The
+	// engine calls it before each one, without holding a lock. It may be nil.
+	AwaitIntake func(done <-chan struct{})
 	PeerOptions
 }
 
@@ -153,7 +156,8 @@ type Peer interface {
 	// description it belongs to is kept, up to a bound.
 	AddCandidate(ctx context.Context, c Candidate) error
 	// Message sends on a data channel. Unavailable: the channel is not open, or the
-	// client does not read.
+	// client has not read earlier messages; a retry may succeed. BadRequest: the message exceeds
+	// the client's maximum message size.
 	Message(label string, text bool, data []byte) error
 	// Close ends the peer. It is idempotent, and no event comes after it returned.
 	Close() error

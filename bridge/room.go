@@ -83,6 +83,8 @@ type member struct {
 	of       ParticipantID // whose hidden seat it is; zero: nobody's
 	score    int           // of the connection; -1: not known
 	kick     Kicked        // what it was told when it was thrown out
+
+	congestion congestion
 }
 
 // publication is a stream and who receives it.

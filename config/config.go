@@ -267,6 +267,10 @@ type Limits struct {
 	FirstFrame time.Duration
 	// How long a client may take to join a room.
 	Join time.Duration
+	// Reliable data channel messages that may be queued for one client. Senders are paused long before; a client that exceeds it is disconnected. 0: 16MiB.
+	DataBuffer Size
+	// How long a client whose data channel has paused senders may take to read 128 KiB before it is disconnected. 0: 10s.
+	DataStall time.Duration
 	// Connections at the same time on all public listeners; further ones wait. 0: no limit.
 	Connections int
 	// Rooms at the same time.

@@ -17,6 +17,9 @@ type Limits struct {
 	Write time.Duration // deadline of a write
 	First time.Duration // until the first frame; negative: none
 	Join  time.Duration // until the first session; negative: none
+
+	DataBuffer int           // bytes queued for the reliable data channels of one session
+	DataStall  time.Duration // how long a congested data channel may make no progress
 }
 
 // DefaultLimits holds for a dialect that says nothing else.
@@ -24,6 +27,7 @@ var DefaultLimits = Limits{
 	Read: 256 << 10, Rate: 20, Burst: 60,
 	Ping: 20 * time.Second, Pong: 45 * time.Second, Write: 10 * time.Second,
 	First: 5 * time.Second, Join: 30 * time.Second,
+	DataBuffer: 16 << 20, DataStall: 10 * time.Second,
 }
 
 // longestSilence is how long nothing may be heard of the server on a connection.
@@ -37,6 +41,7 @@ func (l Limits) Or(other Limits) Limits {
 		Read: cmp.Or(l.Read, other.Read), Rate: cmp.Or(l.Rate, other.Rate), Burst: cmp.Or(l.Burst, other.Burst),
 		Ping: cmp.Or(l.Ping, other.Ping), Pong: cmp.Or(l.Pong, other.Pong), Talks: l.Talks || other.Talks, Write: cmp.Or(l.Write, other.Write),
 		First: cmp.Or(l.First, other.First), Join: cmp.Or(l.Join, other.Join),
+		DataBuffer: cmp.Or(l.DataBuffer, other.DataBuffer), DataStall: cmp.Or(l.DataStall, other.DataStall),
 	}
 }
 
@@ -48,6 +53,7 @@ type Counts struct {
 	Refused                                                atomic.Int64 // bad frames, as the dialect reports them
 	Lagged, Timeouts                                       atomic.Int64 // connections closed for that
 	Revoked                                                atomic.Int64 // tokens refused and sessions ended because their login is no longer valid
+	DataStalled                                            atomic.Int64 // receivers disconnected by a DataQueue
 }
 
 // A bucket is a token bucket (one token a frame). It is used by one goroutine.

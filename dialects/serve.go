@@ -178,14 +178,16 @@ func (c *Conn) drain(ctx context.Context, s Speaker) error {
 			continue
 		}
 		events, lost := x.Drain(ctx)
-		for _, e := range events {
+		for i, e := range events {
 			if !c.has(x) {
 				break
 			}
 			if err := c.doubts(x, e); err != nil {
+				x.Requeue(events[i:])
 				return err
 			}
 			if err := s.Event(ctx, c, x, e); err != nil {
+				x.Requeue(events[i+1:])
 				return err
 			}
 		}

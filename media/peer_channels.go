@@ -26,6 +26,9 @@ func (p *peer) openChannels(mine, theirs sdp.Summary) {
 			p.events.post(bridge.PeerChannel{Peer: p.cfg.ID, Label: label, Open: open})
 		},
 		OnMessage: func(label string, text bool, data []byte) {
+			if p.cfg.AwaitIntake != nil {
+				p.cfg.AwaitIntake(p.transport.Done())
+			}
 			p.events.post(bridge.PeerMessage{Peer: p.cfg.ID, Label: label, Text: text, Data: data})
 		},
 	})
@@ -37,6 +40,8 @@ func (p *peer) Message(label string, text bool, data []byte) error {
 		switch err := p.channels.Send(label, text, data); {
 		case errors.Is(err, transport.ErrNotOpen), errors.Is(err, transport.ErrUnread):
 			return bridge.Errorf(bridge.Unavailable, "%s", err)
+		case errors.Is(err, transport.ErrTooLarge):
+			return bridge.Errorf(bridge.BadRequest, "%s", err)
 		case err != nil:
 			return &bridge.Error{Code: bridge.Unavailable, Msg: "the data channel does not take the message", Err: err}
 		}

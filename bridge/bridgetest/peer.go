@@ -32,6 +32,8 @@ type Peer struct {
 	options    map[bridge.PublicationID]bridge.SendOptions
 	remote     bridge.SDP
 	usage      bridge.Usage
+	metered    bool
+	window     int // bytes; see Grant
 }
 
 // Message is one call of Peer.Message.
@@ -216,9 +218,22 @@ func (p *Peer) AddCandidate(_ context.Context, c bridge.Candidate) error {
 // Message remembers the message.
 func (p *Peer) Message(label string, text bool, data []byte) error {
 	return p.with(func() error {
+		if p.metered {
+			if len(data) > p.window {
+				return bridge.Errorf(bridge.Unavailable, "the client does not read its data channel")
+			}
+			p.window -= len(data)
+		}
 		p.messages = append(p.messages, Message{label, text, slices.Clone(data)})
 		return nil
 	})
+}
+
+// Grant lets Message accept n more bytes. Before the first call, Message accepts everything.
+func (p *Peer) Grant(n int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.metered, p.window = true, p.window+n
 }
 
 // Close closes the peer.

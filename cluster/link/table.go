@@ -287,6 +287,7 @@ func commands() []any {
 		bridge.Record{},
 		bridge.CloseRoom{},
 		bridge.Touch{},
+		bridge.ReportCongestion{},
 	}
 }
 

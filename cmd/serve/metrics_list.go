@@ -50,6 +50,7 @@ func dialectMetrics() []metric[*dialects.Counts] {
 		newMetric(counter, "frames_throttled_total", "Frames that had to wait because the client is too fast.", func(s c) int64 { return s.Throttled.Load() }, label),
 		newMetric(counter, "frames_refused_total", "Frames that the dialect could not take.", func(s c) int64 { return s.Refused.Load() }, label),
 		newMetric(counter, "connections_lagged_total", "Connections closed because the client read too slowly.", func(s c) int64 { return s.Lagged.Load() }, label),
+		newMetric(counter, "data_stalled_total", "Receivers disconnected because their reliable data channel stalled or overflowed.", func(s c) int64 { return s.DataStalled.Load() }, label),
 		newMetric(counter, "connections_timeout_total", "Connections closed because the client did not join in time.", func(s c) int64 { return s.Timeouts.Load() }, label),
 	}
 }

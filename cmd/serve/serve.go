@@ -223,6 +223,7 @@ func (s *Server) dialect(name string) (config.Dialect, bool) {
 func limits(l config.Limits) dialects.Limits {
 	return dialects.Limits{
 		Read: int64(l.Frame), Rate: l.Rate, Burst: l.Burst, Write: l.Write, First: l.FirstFrame, Join: l.Join,
+		DataBuffer: int(l.DataBuffer), DataStall: l.DataStall,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // What seats of this dialect tell each other, by the room. Topics that begin like that reach
@@ -19,7 +20,6 @@ const (
 	topicYield  = Name + "/yield"  // give up your connection: its client has come back
 	topicBe     = Name + "/be"     // an UpdateParticipantRequest: be like that
 	topicTake   = Name + "/take"   // an UpdateSubscriptionsRequest: take these tracks
-	maxWaiting  = 1 << 20          // bytes that wait for a client's data channel
 	lossyWindow = 200 * time.Millisecond
 )
 
@@ -27,63 +27,64 @@ const (
 type data struct {
 	t       *seat
 	writing []*message // that the client is in the middle of
-	open    bool       // the client can be told something
-	waits   [][]byte   // until then
-	size    int        // bytes of that
-	since   time.Time  // begin of the time in which lossy packets are counted
+	open    bool       // the reliable channel has opened
+	flow    dialects.DataFlow
+	queue   *dialects.DataQueue // of the reliable channel
+	since   time.Time           // begin of the time in which lossy packets are counted
 	lossy   int
 }
 
+// attach binds the data channels to the seat's current connection.
+func (d *data) attach() {
+	if d.queue == nil {
+		d.queue = d.flow.NewQueue(d.stalled)
+	}
+	d.t.session.RetainMessages(isReliable)
+	d.flow.Attach(d.t.s.c, d.t.session)
+}
+
+// isReliable reports whether an event carries a message that must survive a resumption.
+func isReliable(e bridge.Event) bool {
+	switch e := e.(type) {
+	case bridge.Said:
+		return true
+	case bridge.Data:
+		return e.Topic == topicPacket
+	case bridge.PeerMessage:
+		return e.Label != lossy
+	}
+	return false
+}
+
 func (t *seat) peerChannel(_ context.Context, e bridge.PeerChannel) error {
-	d := &t.data
 	if t.down.peer == nil || e.Peer != t.down.peer.ID() || e.Label != reliable || !e.Open {
 		return nil
 	}
-	waits := d.waits
-	d.open, d.waits, d.size = true, nil, 0
-	for _, raw := range waits {
-		d.write(reliable, raw)
-	}
+	t.data.open = true
+	t.data.queue.Open(t.down.peer, reliable, false)
 	return nil
-}
-
-// send tells the client something that must not get lost. What comes before there is a way
-// waits.
-func (d *data) send(p *livekit.DataPacket) error {
-	raw, err := proto.Marshal(p)
-	if err != nil {
-		return err
-	}
-	d.write(reliable, raw)
-	return nil
-}
-
-func (d *data) write(label string, raw []byte) {
-	switch {
-	case !d.open && label == lossy:
-	case !d.open && d.size+len(raw) <= maxWaiting:
-		d.waits, d.size = append(d.waits, raw), d.size+len(raw)
-	case d.open:
-		if err := d.t.down.peer.Message(label, false, raw); err != nil && label == reliable {
-			d.t.s.c.Log.Debug("a message is lost", "err", err)
-		}
-	}
 }
 
 // peerMessage takes a packet of the client's. It is passed on as it is, but for who has sent
 // it (PROTOCOL.md 13.1).
 func (t *seat) peerMessage(ctx context.Context, e bridge.PeerMessage) error {
 	p := &livekit.DataPacket{}
-	if proto.Unmarshal(e.Data, p) != nil || t.waiting {
-		t.s.c.Refused()
-		return nil
+	if err := t.decodePacket(e.Data, p); err != nil {
+		if e.Label == lossy {
+			t.s.c.Refused()
+			return nil
+		}
+		return t.data.packetFailed(err)
 	}
 	if e.Label == lossy && !t.data.mayLose(time.Now()) || t.repeated(p) {
 		return nil
 	}
 	to, all := t.destinations(p)
-	if t.data.hears(ctx, p, to, all) {
-		return nil
+	if all {
+		to = []bridge.ParticipantID{{}}
+	}
+	if chat, err := t.data.hears(ctx, p, to); chat {
+		return err
 	}
 	switch p.GetValue().(type) {
 	case *livekit.DataPacket_Speaker, *livekit.DataPacket_Metrics:
@@ -94,20 +95,36 @@ func (t *seat) peerMessage(ctx context.Context, e bridge.PeerMessage) error {
 		}
 	}
 	t.sign(p)
+	return t.data.forward(ctx, p, e.Label, to)
+}
+
+// decodePacket checks the size first, because a decoded packet can be many times larger.
+func (t *seat) decodePacket(raw []byte, p *livekit.DataPacket) error {
+	switch {
+	case t.waiting:
+		return bridge.Errorf(bridge.Forbidden, "you are in the waiting room")
+	case len(raw) > bridge.MaxText:
+		return bridge.Errorf(bridge.BadRequest, "the packet is longer than %d bytes", bridge.MaxText)
+	case proto.Unmarshal(raw, p) != nil:
+		return bridge.Errorf(bridge.BadRequest, "the packet is not a valid DataPacket")
+	}
+	return nil
+}
+
+// forward sends a packet to each destination. The zero ID is the whole room.
+func (d *data) forward(ctx context.Context, p *livekit.DataPacket, label string, to []bridge.ParticipantID) error {
 	raw, err := proto.Marshal(p)
 	if err != nil {
 		return err
 	}
-	topic := topicPacket
-	if e.Label == lossy {
-		topic = topicLossy
-	}
-	if all {
-		to = []bridge.ParticipantID{{}}
-	}
 	for _, id := range to {
-		if err := t.session.Do(ctx, bridge.Send{To: id, Topic: topic, Data: raw}); err != nil {
-			t.s.c.Log.Debug("a packet is not passed on", "err", err) // clients are not told either
+		if label != lossy {
+			err = d.flow.Do(ctx, bridge.Send{To: id, Topic: topicPacket, Data: raw, Paced: true}, d.packetFailed)
+		} else if d.t.session.Do(ctx, bridge.Send{To: id, Topic: topicLossy, Data: raw}) != nil {
+			d.t.s.c.Refused()
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -147,7 +164,8 @@ func (t *seat) destinations(p *livekit.DataPacket) (to []bridge.ParticipantID, a
 	if len(names)+len(sids) == 0 {
 		return nil, true
 	}
-	for _, name := range names {
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
 		if m := t.find(name); m != nil && m != t.me && !slices.Contains(to, m.who().id) {
 			to = append(to, m.who().id)
 		}
@@ -177,14 +195,20 @@ func (d *data) mayLose(now time.Time) bool {
 	return true
 }
 
+func (d *data) sendLossy(raw []byte) {
+	if d.open && d.t.down.peer != nil {
+		_ = d.t.down.peer.Message(lossy, false, raw) // a full channel drops the packet
+	}
+}
+
 // told takes what other seats of this dialect say, and hidden ones.
 func (t *seat) told(ctx context.Context, e bridge.Data) error {
 	visible := t.members[e.From] != nil
 	switch {
 	case e.Topic == topicPacket:
-		t.data.write(reliable, e.Data)
+		t.data.queue.Send(ctx, e.Data)
 	case e.Topic == topicLossy:
-		t.data.write(lossy, e.Data)
+		t.data.sendLossy(e.Data)
 	case visible: // the rest is for programs of our own to say
 	case e.Topic == topicYield:
 		return t.yield()

@@ -147,7 +147,7 @@ func (t *seat) admitted(ctx context.Context, _ bridge.Admitted) error {
 func (t *seat) entered(ctx context.Context, e bridge.Entered) error {
 	t.waiting = false
 	t.look(e.At)
-	t.data.remember(e.At.Chat)
+	t.data.remember(ctx, e.At.Chat)
 	var all []*livekit.ParticipantInfo
 	for _, m := range t.members {
 		all = append(all, t.info(m))

@@ -66,6 +66,7 @@ func (s *speaker) comeBack(ctx context.Context) error {
 	}
 	session.Memo, t.renewal = nil, nil
 	s.seat, t.s, t.session = t, s, session
+	t.data.attach()
 	return t.resume(ctx)
 }
 

@@ -32,6 +32,7 @@ func newSeat(s *speaker) *seat {
 	t := &seat{s: s, session: s.session, waiting: s.session.At.Waiting}
 	t.up.t, t.down.t, t.data.t = t, t, t
 	t.down.init()
+	t.data.attach()
 	return t
 }
 
@@ -84,7 +85,7 @@ func (t *seat) welcome(ctx context.Context) error {
 	if err := t.tellTalkers(at); err != nil {
 		return err
 	}
-	t.data.remember(at.Chat)
+	t.data.remember(ctx, at.Chat)
 	t.watchQuality(bridge.Usage{}, 0)
 	if err := t.down.reviewAll(ctx); err != nil {
 		return err
@@ -183,8 +184,9 @@ func (t *seat) redescribe(ctx context.Context, q *livekit.UpdateParticipantMetad
 // answered.
 func (t *seat) catchUp(ctx context.Context) error {
 	events, _ := t.session.Drain(ctx) // that the seat is lost is told again
-	for _, e := range events {
+	for i, e := range events {
 		if err := t.event(ctx, e); err != nil {
+			t.session.Requeue(events[i+1:])
 			return err
 		}
 	}

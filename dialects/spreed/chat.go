@@ -142,7 +142,7 @@ func (m *meeting) sendPrivate(ctx context.Context, x *member, c wire.Chat, raw [
 	case x.virtual():
 		err = m.signal(ctx, x, c.Chat.Status)
 	case raw != nil:
-		err = m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicChannel, Data: raw})
+		return m.calls.forward(ctx, x, raw)
 	default:
 		err = m.s.deliver(ctx, x.ID, c)
 	}

@@ -44,9 +44,10 @@ func (k *calls) channel(ctx context.Context, e bridge.PeerChannel) error {
 	}
 	l.open = e.Open
 	if e.Open {
+		l.queue.Open(l.peer, wire.Channel, true)
 		k.m.screens.tell(ctx, l) // also to those who come late (PROTOCOL.md 14.12)
 		if l.who.virtual() && l.who.Talking {
-			k.talk(l, true)
+			k.talk(ctx, l, true)
 		}
 	}
 	return nil
@@ -85,32 +86,53 @@ func (k *calls) message(ctx context.Context, e bridge.PeerMessage) error {
 	if l.who.virtual() {
 		return nil
 	}
-	return k.s().ignoreRefusal(k.m.session.Do(ctx, bridge.Send{To: l.who.ID, Topic: topicChannel, Data: e.Data}))
+	return k.forward(ctx, l.who, e.Data)
 }
 
-// pass writes a member's document on the data channel of its leg. It reports false if that is not
-// open.
+// forward sends a document to the data channel of another Spreed client. The protocol has no error
+// document. If the room is unreachable, the call therefore ends, as a direct connection would.
+func (k *calls) forward(ctx context.Context, x *member, doc []byte) error {
+	id := x.ID
+	return k.flow.Do(ctx, bridge.Send{To: id, Topic: topicChannel, Data: doc, Paced: true}, func(err error) error {
+		k.s().c.Log.Info("data channel document not delivered", "participant", id, "err", err)
+		k.s().c.Refused()
+		if l := k.legs[id]; l != nil && bridge.CodeOf(err) == bridge.Unavailable {
+			return k.failed(context.WithoutCancel(ctx), l, "failed")
+		}
+		return nil
+	})
+}
+
+// enqueue sends a member's document on the data channel of the call with it, if there is one.
+func (k *calls) enqueue(ctx context.Context, x *member, doc []byte) {
+	if l := k.legs[x.ID]; l != nil {
+		l.queue.Send(ctx, doc)
+	}
+}
+
+// pass writes a member's document on the data channel of the call with it. It reports false if
+// the channel cannot take the document now; the caller then uses the WebSocket.
 func (k *calls) pass(x *member, doc []byte) bool {
 	l := k.legs[x.ID]
-	return l != nil && l.open && l.peer.Message(wire.Channel, true, doc) == nil
+	return l != nil && l.open && l.queue.Empty() && l.peer.Message(wire.Channel, true, doc) == nil
 }
 
 // talking sends Talking for a member of another dialect. Spreed clients send their own.
-func (k *calls) talking(e bridge.Talking) error {
+func (k *calls) talking(ctx context.Context, e bridge.Talking) error {
 	x := k.m.members[e.ID]
 	if x == nil {
 		return nil
 	}
 	x.Talking = e.On
 	if l := k.legs[e.ID]; l != nil && l.open && x.virtual() {
-		k.talk(l, e.On)
+		k.talk(ctx, l, e.On)
 	}
 	return nil
 }
 
-func (k *calls) talk(l *leg, on bool) {
+func (k *calls) talk(ctx context.Context, l *leg, on bool) {
 	doc, err := json.Marshal(wire.Talking{Type: wire.TypeTalking, Talking: on})
 	if err == nil {
-		_ = k.s().ignoreRefusal(l.peer.Message(wire.Channel, true, doc))
+		l.queue.Send(ctx, doc)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -39,6 +40,7 @@ type leg struct {
 	screen     string               // token of the Spreed client's screen that was announced last
 	late       []byte               // that announcement, until the channel is open
 	stop       func()               // cancels the timer
+	queue      *dialects.DataQueue  // of the data channel
 }
 
 // maxEarly is how many candidates are kept for a leg that has no peer yet.
@@ -53,13 +55,14 @@ type calls struct {
 	conference string // of a room where people call by hand; empty: none
 	tried      map[bridge.ParticipantID]int
 	rung       bool
+	flow       *dialects.DataFlow
 	idle       func() // cancels the timer of watchIdle
 }
 
 func newCalls(m *meeting) calls {
 	return calls{
 		m: m, legs: map[bridge.ParticipantID]*leg{}, tried: map[bridge.ParticipantID]int{},
-		up: newUpload(m), idle: func() {},
+		up: newUpload(m), idle: func() {}, flow: new(dialects.DataFlow),
 	}
 }
 
@@ -86,6 +89,7 @@ func (k *calls) add(ctx context.Context, x *member, state legState, conference s
 		k.remove(ctx, old)
 	}
 	l := &leg{who: x, state: state, conference: conference, stop: func() {}}
+	l.queue = k.flow.NewQueue(func(ctx context.Context, _ error) error { return k.failed(ctx, l, "failed") })
 	k.legs[x.ID] = l
 	k.order = append(k.order, l)
 	return l
@@ -94,6 +98,7 @@ func (k *calls) add(ctx context.Context, x *member, state legState, conference s
 // remove ends a leg. What the client sends is taken on another one.
 func (k *calls) remove(ctx context.Context, l *leg) {
 	l.stop()
+	l.queue.Close()
 	l.connected, l.takes = false, false
 	if k.legs[l.who.ID] == l {
 		delete(k.legs, l.who.ID)
@@ -113,6 +118,7 @@ func (k *calls) remove(ctx context.Context, l *leg) {
 // close ends all legs without a Bye.
 func (k *calls) close(ctx context.Context) {
 	k.idle()
+	k.flow.Stop()
 	for _, l := range slices.Clone(k.order) {
 		k.remove(ctx, l)
 	}

@@ -37,6 +37,7 @@ func newMeeting(s *speaker, t ticket, session *bridge.Session) *meeting {
 		m.master = t.secret
 	}
 	m.calls = newCalls(m)
+	m.calls.flow.Attach(s.c, session)
 	m.screens = newScreens(m)
 	return m
 }
@@ -104,6 +105,7 @@ func (m *meeting) publish(ctx context.Context) {
 // attach gives the meeting to the client's new connection. Unfinished negotiations end.
 func (m *meeting) attach(ctx context.Context, s *speaker, session *bridge.Session) error {
 	m.s, m.session = s, session
+	m.calls.flow.Attach(s.c, session)
 	m.load(session.At)
 	if err := m.calls.attach(ctx); err != nil {
 		return err

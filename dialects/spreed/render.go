@@ -35,7 +35,7 @@ var renderers = dialects.NewRenderers(
 	on((*meeting).typing),
 	on((*meeting).seen),
 	dialects.On((*meeting).data),
-	on(func(m *meeting, e bridge.Talking) error { return m.calls.talking(e) }),
+	dialects.On(func(m *meeting, ctx context.Context, e bridge.Talking) error { return m.calls.talking(ctx, e) }),
 	on((*meeting).muteAsked),
 	on((*meeting).recording),
 	on((*meeting).ending),
@@ -208,7 +208,7 @@ func (m *meeting) streamed(ctx context.Context, p bridge.Publication) error {
 	case x == nil:
 		return nil
 	case p.Source == bridge.Screen:
-		m.screens.announce(p)
+		m.screens.announce(ctx, p)
 		return nil
 	case x.screenOf != nil:
 		return m.reveal(ctx, x)
@@ -241,7 +241,7 @@ func (m *meeting) data(ctx context.Context, e bridge.Data) error {
 	case topicBye:
 		return m.calls.byeFrom(ctx, x, e.Data)
 	case topicChannel:
-		m.screens.copied(x, e.Data)
+		m.screens.copied(ctx, x, e.Data)
 	}
 	return nil
 }

@@ -56,13 +56,13 @@ func (m *meeting) token(x *member, p bridge.Publication) string {
 
 // announce tells a new screen to the client, on the leg with its owner. What a
 // Spreed client shares it announces itself.
-func (v *screens) announce(p bridge.Publication) {
+func (v *screens) announce(ctx context.Context, p bridge.Publication) {
 	x := v.m.shown(p.Owner)
 	if x == nil || !x.virtual() {
 		return
 	}
 	if l := v.m.calls.legs[x.ID]; l != nil && l.open {
-		v.say(l, p)
+		v.say(ctx, l, p)
 	}
 }
 
@@ -71,7 +71,7 @@ func (v *screens) announce(p bridge.Publication) {
 func (v *screens) tell(ctx context.Context, l *leg) {
 	if !l.who.virtual() {
 		if l.late != nil {
-			v.m.calls.pass(l.who, l.late)
+			l.queue.Send(ctx, l.late)
 			l.late = nil
 		}
 		v.repeat(ctx, l.who)
@@ -79,7 +79,7 @@ func (v *screens) tell(ctx context.Context, l *leg) {
 	}
 	for _, p := range v.m.streams {
 		if p.Source == bridge.Screen && v.m.shown(p.Owner) == l.who {
-			v.say(l, p)
+			v.say(ctx, l, p)
 		}
 	}
 }
@@ -102,10 +102,10 @@ func (v *screens) repeat(ctx context.Context, x *member) {
 // copied takes a document of another Spreed client for the leg with it. A screen is
 // announced once, as soon as the channel is open: clients that are told twice show it
 // twice.
-func (v *screens) copied(x *member, doc []byte) {
+func (v *screens) copied(ctx context.Context, x *member, doc []byte) {
 	d, err := wire.DecodeChannel(doc)
 	if err != nil || d.Type != wire.TypeScreenshare || d.Screenshare == nil {
-		v.m.calls.pass(x, doc)
+		v.m.calls.enqueue(ctx, x, doc)
 		return
 	}
 	l := v.m.calls.legs[x.ID]
@@ -113,17 +113,19 @@ func (v *screens) copied(x *member, doc []byte) {
 		return
 	}
 	l.screen, l.late = d.Screenshare.ID, nil
-	if !v.m.calls.pass(x, doc) {
+	if l.open {
+		l.queue.Send(ctx, doc)
+	} else {
 		l.late = doc
 	}
 }
 
-func (v *screens) say(l *leg, p bridge.Publication) {
+func (v *screens) say(ctx context.Context, l *leg, p bridge.Publication) {
 	doc, err := json.Marshal(wire.ChannelDocument{
 		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: v.m.token(l.who, p)},
 	})
 	if err == nil {
-		_ = v.m.s.ignoreRefusal(l.peer.Message(wire.Channel, true, doc))
+		l.queue.Send(ctx, doc)
 	}
 }
 

@@ -256,6 +256,17 @@ func (w *world) fire(_ context.Context, s dialecttest.Act) (any, error) {
 			data = []byte(text)
 		}
 		p.Fire(bridge.PeerMessage{Label: "default", Text: !s.Private, Data: data})
+	case "stall":
+		p.Grant(0)
+	case "read":
+		p.Grant(1 << 30)
+	case "flood": // 200 documents of 50 kB
+		doc := fmt.Appendf(nil, `{"Type":"Presentation","Id":"%050000d","Presentation":{"id":"tok","Type":"Page"}}`, 0)
+		for range 200 {
+			p.Fire(bridge.PeerMessage{Label: "default", Text: true, Data: doc})
+		}
+	case "count":
+		return len(p.Messages()), nil
 	case "track":
 		receives := p.Receives()
 		if len(receives) == 0 {

@@ -242,10 +242,11 @@ func deeds() []*deed {
 
 // byServer are commands that no client has a way to: the server gives them by itself.
 var byServer = map[string]string{
-	"ReportTalking": "the session says so, as the engine hears it",
-	"ReportQuality": "nobody sends it",
-	"Unsubscribe":   "it ends what one receives",
-	"Want":          "it is about a stream that one receives",
-	"LiftBans":      "only the admin API sends it",
-	"Touch":         "it keeps an empty room, for hidden participants",
+	"ReportTalking":    "the session says so, as the engine hears it",
+	"ReportCongestion": "the server sends it for a slow data channel",
+	"ReportQuality":    "nobody sends it",
+	"Unsubscribe":      "it ends what one receives",
+	"Want":             "it is about a stream that one receives",
+	"LiftBans":         "only the admin API sends it",
+	"Touch":            "it keeps an empty room, for hidden participants",
 }

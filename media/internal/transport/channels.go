@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -26,12 +27,14 @@ const (
 
 // What Send says of a message that it has not taken.
 var (
-	ErrNotOpen = errors.New("the data channel is not open")
-	ErrUnread  = errors.New("the client does not read its data channel")
+	ErrNotOpen  = errors.New("the data channel is not open")
+	ErrUnread   = errors.New("the client does not read its data channel")
+	ErrTooLarge = errors.New("the message exceeds the client's maximum message size")
 )
 
 // ChannelConfig says which data channels (RFC 8831) we open. Those that the other end opens are
-// taken in any case. The functions are called for one channel at a time, in order.
+// taken in any case. The functions are called for one channel at a time, in order. While
+// OnMessage blocks, the channel is not read and SCTP flow control slows the other end down.
 type ChannelConfig struct {
 	Reliable, Lossy []string // labels; lossy ones neither keep order nor repeat
 	MaxMessage      uint32   // bytes that the other end takes; 0: as many as we do
@@ -72,12 +75,8 @@ func (t *Transport) OpenChannels(cfg ChannelConfig) *Channels {
 // run returns when the association has ended.
 func (c *Channels) run(conn *dtls.Conn) {
 	log := c.t.cfg.Log.NewLogger("channels")
-	most := c.cfg.MaxMessage
-	if most == 0 {
-		most = MaxMessage
-	}
 	assoc, err := sctp.ClientWithOptions(
-		sctp.WithNetConn(conn), sctp.WithLoggerFactory(c.t.cfg.Log), sctp.WithMTU(sctpMTU), sctp.WithMaxMessageSize(most))
+		sctp.WithNetConn(conn), sctp.WithLoggerFactory(c.t.cfg.Log), sctp.WithMTU(sctpMTU), sctp.WithMaxMessageSize(c.maxMessage()))
 	if err != nil {
 		log.Warnf("no data channels: %v", err)
 		return
@@ -100,6 +99,9 @@ func (c *Channels) run(conn *dtls.Conn) {
 		}
 	}
 }
+
+// maxMessage is the size of the largest message that the other end accepts, in bytes.
+func (c *Channels) maxMessage() uint32 { return cmp.Or(c.cfg.MaxMessage, MaxMessage) }
 
 func (c *Channels) setAssociation(a *sctp.Association) {
 	c.mu.Lock()
@@ -177,6 +179,8 @@ func (c *Channels) Send(label string, text bool, data []byte) error {
 	switch {
 	case d == nil:
 		return ErrNotOpen
+	case len(data) > min(int(c.maxMessage()), maxBuffered):
+		return ErrTooLarge
 	case d.BufferedAmount()+uint64(len(data)) > maxBuffered:
 		return ErrUnread
 	}

@@ -1,0 +1,93 @@
+package bridge
+
+import "slices"
+
+// A session's peers stop reading their data channels while this many of their messages, or
+// bytes, are unread. SCTP flow control then slows the client down.
+const (
+	intakeMessages = 64
+	intakeBytes    = 256 << 10
+)
+
+// intake is the flow control of PeerMessage events. The outbox's mutex guards it.
+type intake struct {
+	messages, bytes int // unread
+	paused          bool
+	changed         chan struct{}    // closed when a reader may continue; nil: no reader waits
+	retain          func(Event) bool // see Session.RetainMessages; may be nil
+}
+
+func (in *intake) wakeReaders() {
+	if in.changed != nil {
+		close(in.changed)
+		in.changed = nil
+	}
+}
+
+// awaitIntake implements PeerConfig.AwaitIntake.
+func (o *Outbox) awaitIntake(done <-chan struct{}) {
+	for in := &o.intake; ; {
+		o.mu.Lock()
+		if o.end != nil || !in.paused && in.messages < intakeMessages && in.bytes < intakeBytes {
+			o.mu.Unlock()
+			return
+		}
+		if in.changed == nil {
+			in.changed = make(chan struct{})
+		}
+		changed := in.changed
+		o.mu.Unlock()
+		select {
+		case <-changed:
+		case <-done:
+			return
+		}
+	}
+}
+
+// PauseIntake stops or resumes reading the data channels of the session's peers. Messages that
+// were already read are still delivered.
+func (s *Session) PauseIntake(paused bool) {
+	o := s.hold.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.intake.paused = paused
+	o.intake.wakeReaders()
+}
+
+// RetainMessages selects the Data, Said and PeerMessage events that stay queued between Detach
+// and Resume. By default they are discarded. Other goroutines call match, so it must depend only
+// on its argument.
+func (s *Session) RetainMessages(match func(Event) bool) {
+	o := s.hold.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.intake.retain = match
+}
+
+// Requeue takes back drained events that were not handled because the connection ended. Those
+// that RetainMessages selects go to the front of the queue.
+func (s *Session) Requeue(events []Event) {
+	o := s.hold.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	events = slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return !o.retains(e) })
+	if len(events) == 0 {
+		return
+	}
+	for _, e := range append(events, o.reset()...) {
+		if e != nil {
+			o.add(e, e.key())
+		}
+	}
+	o.signal()
+}
+
+// retains reports whether an event stays queued for a detached session. The mutex is held.
+func (o *Outbox) retains(e Event) bool {
+	switch e.(type) {
+	case Data, Said, PeerMessage:
+		return o.intake.retain != nil && o.intake.retain(e)
+	}
+	return false
+}
