@@ -40,9 +40,9 @@ type field struct {
 // NewCodec makes a codec of the table of this package.
 func NewCodec() *Codec {
 	c := &Codec{types: map[string]reflect.Type{}, names: map[reflect.Type]string{}, plans: map[reflect.Type]*plan{}}
-	for _, v := range table() {
+	for name, v := range wireTypes() {
 		t := reflect.TypeOf(v)
-		c.types[t.Name()], c.names[t] = t, t.Name()
+		c.types[name], c.names[t] = t, name
 		c.learn(t)
 	}
 	c.learn(reflect.TypeFor[head]())

@@ -210,6 +210,17 @@ func TestSecretsCross(t *testing.T) {
 	}
 }
 
+// TestWireNames pins the names of messages. Add a line to the file for a new type; never change one.
+func TestWireNames(t *testing.T) {
+	want, err := os.ReadFile("testdata/wire_names.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := link.WireNames(); !slices.Equal(got, strings.Fields(string(want))) {
+		t.Errorf("the wire names differ from testdata/wire_names.txt: %v", got)
+	}
+}
+
 var update = flag.Bool("update", false, "write testdata/shapes.txt anew") //nolint:gochecknoglobals // a flag of the test
 
 // TestShapes pins the numbers of fields: nodes of different versions talk to each

@@ -2,11 +2,22 @@ package link
 
 import (
 	"crypto/x509"
+	"maps"
+	"slices"
 	"testing"
 )
 
-// Table is what tests outside see of the table.
-func Table() []any { return table() }
+// WireNames returns the sorted wire names of all types.
+func WireNames() []string { return slices.Sorted(maps.Keys(wireTypes())) }
+
+// Table returns a value of each type, in the order of WireNames.
+func Table() (all []any) {
+	types := wireTypes()
+	for _, name := range WireNames() {
+		all = append(all, types[name])
+	}
+	return all
+}
 
 // MakeCertificate returns a node's certificate and key, and the authority, in DER.
 func MakeCertificate(t *testing.T, name string, key []byte) (cert, private, ca []byte) {

@@ -1,0 +1,138 @@
+package link
+
+import (
+	"maps"
+
+	"dragoman/bridge"
+)
+
+// wireTypes returns the types that links carry, by wire name: the messages of this package, all
+// commands, and all events except those of a session's own peers. Nodes of different versions
+// exchange these names, so a name stays when its Go type is renamed.
+func wireTypes() map[string]any {
+	all := messages()
+	maps.Copy(all, commands())
+	maps.Copy(all, events())
+	return all
+}
+
+func messages() map[string]any {
+	return map[string]any{
+		"Hello":       Hello{},
+		"Beat":        Beat{},
+		"Call":        Call{},
+		"Called":      Called{},
+		"Locate":      Locate{},
+		"Located":     Located{},
+		"Holds":       Holds{},
+		"Announce":    Announce{},
+		"Conflicts":   Conflicts{},
+		"Yield":       Yield{},
+		"Adopt":       Adopt{},
+		"Create":      Create{},
+		"LookUp":      LookUp{},
+		"Found":       Found{},
+		"ListRooms":   ListRooms{},
+		"Listed":      Listed{},
+		"Drain":       Drain{},
+		"Report":      Report{},
+		"Reported":    Reported{},
+		"RelayEnd":    RelayEnd{},
+		"RelayBye":    RelayBye{},
+		"RelayPull":   RelayPull{},
+		"RelayOffers": RelayOffers{},
+		"Place":       Place{},
+		"Placed":      Placed{},
+		"Release":     Release{},
+		"Released":    Released{},
+		"Attach":      Attach{},
+		"Attached":    Attached{},
+		"Join":        Join{},
+		"Seated":      Seated{},
+		"Leave":       Leave{},
+		"Away":        Away{},
+		"Retake":      Retake{},
+		"Restart":     Restart{},
+		"Over":        Over{},
+		"Moving":      Moving{},
+	}
+}
+
+func commands() map[string]any {
+	return map[string]any{
+		"Enter":            bridge.Enter{},
+		"Rename":           bridge.Rename{},
+		"SetAttrs":         bridge.SetAttrs{},
+		"RaiseHand":        bridge.RaiseHand{},
+		"ReportTalking":    bridge.ReportTalking{},
+		"ReportQuality":    bridge.ReportQuality{},
+		"Publish":          bridge.Publish{},
+		"SetTrack":         bridge.SetTrack{},
+		"Unpublish":        bridge.Unpublish{},
+		"Subscribe":        bridge.Subscribe{},
+		"Unsubscribe":      bridge.Unsubscribe{},
+		"Want":             bridge.Want{},
+		"Mute":             bridge.Mute{},
+		"SetRole":          bridge.SetRole{},
+		"Permit":           bridge.Permit{},
+		"Amend":            bridge.Amend{},
+		"LowerHands":       bridge.LowerHands{},
+		"Kick":             bridge.Kick{},
+		"LiftBans":         bridge.LiftBans{},
+		"Admit":            bridge.Admit{},
+		"SendToWaiting":    bridge.SendToWaiting{},
+		"MoveTo":           bridge.MoveTo{},
+		"Say":              bridge.Say{},
+		"Typing":           bridge.Typing{},
+		"Seen":             bridge.Seen{},
+		"ClearChat":        bridge.ClearChat{},
+		"Send":             bridge.Send{},
+		"PutDoc":           bridge.PutDoc{},
+		"Lock":             bridge.Lock{},
+		"SetSecrets":       bridge.SetSecrets{},
+		"Describe":         bridge.Describe{},
+		"SetEnd":           bridge.SetEnd{},
+		"SetWaitingRoom":   bridge.SetWaitingRoom{},
+		"AllowHands":       bridge.AllowHands{},
+		"AllowChat":        bridge.AllowChat{},
+		"SetMax":           bridge.SetMax{},
+		"Record":           bridge.Record{},
+		"CloseRoom":        bridge.CloseRoom{},
+		"Touch":            bridge.Touch{},
+		"ReportCongestion": bridge.ReportCongestion{},
+	}
+}
+
+func events() map[string]any {
+	return map[string]any{
+		"RoomChanged":        bridge.RoomChanged{},
+		"Ending":             bridge.Ending{},
+		"Recording":          bridge.Recording{},
+		"Ended":              bridge.Ended{},
+		"Relocated":          bridge.Relocated{},
+		"Joined":             bridge.Joined{},
+		"Left":               bridge.Left{},
+		"Knocked":            bridge.Knocked{},
+		"Admitted":           bridge.Admitted{},
+		"Entered":            bridge.Entered{},
+		"Changed":            bridge.Changed{},
+		"HandsLowered":       bridge.HandsLowered{},
+		"Published":          bridge.Published{},
+		"PublicationChanged": bridge.PublicationChanged{},
+		"Unpublished":        bridge.Unpublished{},
+		"Talking":            bridge.Talking{},
+		"Quality":            bridge.Quality{},
+		"Wanted":             bridge.Wanted{},
+		"Said":               bridge.Said{},
+		"ChatCleared":        bridge.ChatCleared{},
+		"SeenBy":             bridge.SeenBy{},
+		"TypingNow":          bridge.TypingNow{},
+		"Data":               bridge.Data{},
+		"DocChanged":         bridge.DocChanged{},
+		"Kicked":             bridge.Kicked{},
+		"MuteAsked":          bridge.MuteAsked{},
+		"Invited":            bridge.Invited{},
+		"Estate":             bridge.Estate{},
+		"Restarting":         bridge.Restarting{},
+	}
+}
