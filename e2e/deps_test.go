@@ -35,7 +35,7 @@ func TestImports(t *testing.T) {
 		"dialecttest": {
 			[]string{
 				"dragoman/bridge", "dragoman/bridge/bridgetest", "dragoman/cluster/clustertest", "dragoman/dialects",
-				"dragoman/dialects/schematest", "dragoman/e2e/transcript", "github.com/gorilla/websocket",
+				"dragoman/bridge/gate", "dragoman/bridge/persist", "dragoman/dialects/schematest", "dragoman/e2e/transcript", "github.com/gorilla/websocket",
 			},
 			"the tests of every dialect use it, so it knows none of them",
 		},

@@ -244,6 +244,7 @@ func deeds() []*deed {
 var byServer = map[string]string{
 	"ReportTalking":    "the session says so, as the engine hears it",
 	"ReportCongestion": "the server sends it for a slow data channel",
+	"Amend":            "only RoomService sends it, for the holder of an API key",
 	"ReportQuality":    "nobody sends it",
 	"Unsubscribe":      "it ends what one receives",
 	"Want":             "it is about a stream that one receives",
