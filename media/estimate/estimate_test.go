@@ -106,7 +106,7 @@ func TestTWCCRuns(t *testing.T) {
 			},
 		}
 		for range 12 {
-			cc.RecvDeltas = append(cc.RecvDeltas, &rtcp.RecvDelta{Delta: 10_000})
+			cc.RecvDeltas = append(cc.RecvDeltas, &rtcp.RecvDelta{Type: rtcp.TypeTCCPacketReceivedSmallDelta, Delta: 10_000})
 		}
 		b.TWCC(now, h, marshal(cc))
 		b.TWCC(now, h, marshal(cc)) // once more changes nothing
