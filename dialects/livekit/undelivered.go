@@ -7,6 +7,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // serverIdentity is the sender of chat notices. No token can have this identity.
@@ -37,14 +38,13 @@ func (d *data) packetFailed(err error) error {
 // message, so the user also gets a notice in the chat. A federation gets none, because it would
 // forward the notice as a message.
 func (d *data) chatFailed(ctx context.Context, err error) error {
-	const what = "chat message not delivered"
 	if !d.t.federates() {
-		notice := bridge.Said{ID: bridge.NewMessageID(), To: d.t.self.ID, Text: what + ": " + bridge.MessageOf(err), At: time.Now()}
+		notice := bridge.Said{ID: bridge.NewMessageID(), To: d.t.self.ID, Text: dialects.UndeliveredNotice(err), At: time.Now()}
 		if err := d.sendText(ctx, person{identity: serverIdentity}, notice); err != nil {
 			return err
 		}
 	}
-	return d.report(what, err)
+	return d.report("chat message not delivered", err)
 }
 
 // stalled disconnects a client that does not read its reliable channel.
