@@ -104,7 +104,7 @@ func TestForcedMuteCoversScreenAudio(t *testing.T) {
 	}
 	mute := forceMute(c.ann.Session)
 	c.mo.Does(mute, bridge.Mute{Targets: mute.Targets, Source: bridge.Screen, Off: true})
-	equal(t, "audio of the shared screen", screenAudio(), bridge.Silenced)
+	equal(t, "audio of the shared screen", screenAudio(), bridge.ForceMuted)
 	equal(t, "audio of a new screen is force-muted", forceMuted(t, c.ann.Session, bridge.Screen), true)
 	c.mo.Does(bridge.Mute{Targets: mute.Targets, Off: true})
 	equal(t, "audio after lifting", screenAudio(), bridge.Muted)

@@ -87,12 +87,12 @@ func roleBySecret(d door, given Secret, check func(stored, given Secret) bool) (
 // whom a role is granted (no dialect gives that kind to a client). It has that
 // role, whatever the room's secrets are; neither a ban nor a lock holds it up.
 func (req JoinRequest) trusted() bool {
-	return req.Kind.Hidden() && req.AtMost != NoRole && req.Of.IsZero() && !req.Vouched
+	return req.Kind.Hidden() && req.AtMost != NoRole && req.Of.IsZero() && !req.Authorized
 }
 
 // granted reports whether somebody else has given a role to who asks.
 func (req JoinRequest) granted() bool {
-	return (req.Kind == Federated || req.Vouched) && req.AtMost != NoRole
+	return (req.Kind == Federated || req.Authorized) && req.AtMost != NoRole
 }
 
 // passOf judges a request. Somebody of a federated server, to whom a role is granted, is

@@ -20,10 +20,10 @@ func TestAmendAppliesAllOrNothing(t *testing.T) {
 	equal(t, "events of refused commands", told(c.bob), "")
 
 	c.mo.Does(amend)
-	var what bridge.What
+	var what bridge.ChangeMask
 	for _, e := range c.bob.Unread() {
 		changed := e.(bridge.Changed)
-		what |= changed.What
+		what |= changed.Changes
 		equal(t, "name and attribute in every event", changed.P.Name+changed.P.Attrs["a"], "Lisab")
 	}
 	equal(t, "changes", what, bridge.NameChanged|bridge.AttrsChanged|bridge.HandChanged|bridge.RoleChanged)

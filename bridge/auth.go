@@ -43,23 +43,23 @@ type Gate interface {
 	Failed(c Credentials)
 }
 
-// A Brake holds up those who guess at the passwords of rooms, and nobody else: see
-// LocalConfig.Brake. Dialects tell the Gate of those that failed.
-type Brake interface {
+// A LoginLimiter holds up those who guess at the passwords of rooms, and nobody else: see
+// LocalConfig.LoginLimiter. Dialects tell the Gate of those that failed.
+type LoginLimiter interface {
 	// Try answers TooMany to one who has guessed too often to give this Secret now.
 	Try(c Credentials) error
 	// Opened notes that the Secret was right.
 	Opened(c Credentials)
 }
 
-// Prove has a client show a secret that its dialect judges, not a room: holds says whether
+// VerifySecret has a client show a secret that its dialect judges, not a room: holds says whether
 // it is right. The gate is told, and holds up those who guess. Unauthenticated: there is none;
 // WrongSecret; TooMany: it was not looked at.
-func Prove(ctx context.Context, g Gate, c Credentials, holds bool) error {
+func VerifySecret(ctx context.Context, g Gate, c Credentials, holds bool) error {
 	if _, err := g.Admit(ctx, c); err != nil {
 		return err
 	}
-	switch b, ok := g.(Brake); {
+	switch b, ok := g.(LoginLimiter); {
 	case !holds && c.Secret == "":
 		return Errorf(Unauthenticated, "a password is needed")
 	case !holds:

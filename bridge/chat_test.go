@@ -25,7 +25,7 @@ func TestNumbers(t *testing.T) {
 	ann.Does(bridge.ClearChat{})
 	bob.Says("3")
 	for _, want := range []uint64{1, 0, 2, 3} {
-		equal(t, "number", bridgetest.Told[bridge.Said](ann, nil).Number, want)
+		equal(t, "number", bridgetest.ExpectEvent[bridge.Said](ann, nil).Number, want)
 	}
 	chat := r.Service().At.Chat
 	if len(chat) != 1 || chat[0].Number != 3 {
@@ -44,7 +44,7 @@ func TestSay(t *testing.T) {
 		{
 			name: "to all", by: "lis", told: "Said", cmd: say("hi"),
 			after: func(t *testing.T, c *scene) {
-				s := bridgetest.Told[bridge.Said](c.bob, nil)
+				s := bridgetest.ExpectEvent[bridge.Said](c.bob, nil)
 				equal(t, "text", s.Text, "hi")
 				equal(t, "from", s.From, id(c.lis))
 				equal(t, "name", s.Name, "Lis")
@@ -221,7 +221,7 @@ func TestSendWithinADialect(t *testing.T) {
 	equal(t, "bob", told(c.bob), "Data")
 	s1.Does(bridge.Send{Topic: "spreed/call", To: id(program)})
 	program.View.Hidden = nil
-	d := bridgetest.Told(program, func(d bridge.Data) bool { return d.Topic == "spreed/call" })
+	d := bridgetest.ExpectEvent(program, func(d bridge.Data) bool { return d.Topic == "spreed/call" })
 	equal(t, "from", d.From, id(s1))
 	program.Does(bridge.Send{Topic: "spreed/answer", To: d.From})
 	s1.View.Hidden = func(who bridge.ParticipantID) bool { return who == id(program) }
@@ -241,7 +241,7 @@ func TestDocuments(t *testing.T) {
 	doc := func(value string, version uint64) func(*testing.T, *scene) {
 		return func(t *testing.T, c *scene) {
 			t.Helper()
-			e := bridgetest.Told[bridge.DocChanged](c.bob, nil)
+			e := bridgetest.ExpectEvent[bridge.DocChanged](c.bob, nil)
 			equal(t, "value", string(e.Doc.Value), value)
 			equal(t, "version", e.Doc.Version, version)
 			equal(t, "owner", e.Doc.Owner, id(c.ann))

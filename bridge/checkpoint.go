@@ -21,13 +21,13 @@ type Checkpoints interface {
 
 // Checkpoint is the access rules of a room at one time. It contains the room's secrets.
 type Checkpoint struct {
-	Spec      Spec
-	Saved     time.Time
-	Locked    bool
-	Rejoining []Visitor // participants who may pass the lock
-	Banned    []Ban
-	Sent      []Ban // as in Estate
-	Silenced  []Silence
+	Spec        Spec
+	Saved       time.Time
+	Locked      bool
+	Rejoining   []Visitor // participants who may pass the lock
+	Banned      []Ban
+	Sent        []Ban // as in Estate
+	ForcedMutes []ForcedMute
 }
 
 const (
@@ -38,7 +38,7 @@ const (
 
 // restricts reports whether losing the checkpoint would admit or unmute a participant.
 func (c Checkpoint) restricts() bool {
-	if c.Locked || len(c.Banned)+len(c.Sent)+len(c.Silenced) > 0 {
+	if c.Locked || len(c.Banned)+len(c.Sent)+len(c.ForcedMutes) > 0 {
 		return true
 	}
 	s := c.Spec // a room with Keep is opened from its definition
@@ -57,7 +57,7 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
-	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sent), Silenced: r.listMutes()}
+	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sent), ForcedMutes: r.listMutes()}
 	if !r.locked {
 		return c
 	}
@@ -86,7 +86,7 @@ func (r *room) restore(c *Checkpoint) {
 	}
 	r.locked, r.sent = c.Locked, setOfKeys(c.Sent)
 	r.allowRejoin(c.Rejoining...)
-	r.loadMutes(c.Silenced)
+	r.loadMutes(c.ForcedMutes)
 	r.emptySince = time.Now().Add(rejoinTime)
 }
 

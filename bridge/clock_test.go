@@ -47,7 +47,7 @@ func TestEmptyRoomEnds(t *testing.T) {
 		equal(t, "exists", exists(r), true)
 		after(2 * time.Second)
 		equal(t, "exists", exists(r), false)
-		equal(t, "reason", bridgetest.Told[bridge.Ended](watcher, nil).Reason, bridge.Unused)
+		equal(t, "reason", bridgetest.ExpectEvent[bridge.Ended](watcher, nil).Reason, bridge.Unused)
 	})
 }
 
@@ -134,7 +134,7 @@ func TestLimit(t *testing.T) {
 		began := time.Now()
 		ann := r.Enter("Ann", bridge.Speaker)
 		equal(t, "end", ann.At.Room.Ends, began.Add(time.Hour))
-		equal(t, "end told", bridgetest.Told[bridge.Ending](watcher, nil).At, began.Add(time.Hour))
+		equal(t, "end told", bridgetest.ExpectEvent[bridge.Ending](watcher, nil).At, began.Add(time.Hour))
 		left, ok := ann.At.Room.Remaining(began)
 		equal(t, "remaining", left, time.Hour)
 		equal(t, "has an end", ok, true)
@@ -144,11 +144,11 @@ func TestLimit(t *testing.T) {
 		for _, before := range []time.Duration{5 * time.Minute, time.Minute} {
 			after(time.Until(ann.At.Room.Ends) - before - time.Second)
 			equal(t, "early", told(ann), "")
-			bridgetest.Told[bridge.Ending](ann, nil)
+			bridgetest.ExpectEvent[bridge.Ending](ann, nil)
 			equal(t, "warned", time.Until(ann.At.Room.Ends), before)
 		}
 		after(time.Minute - time.Second)
-		equal(t, "reason", bridgetest.Told[bridge.Ended](ann, nil).Reason, bridge.ByTimeLimit)
+		equal(t, "reason", bridgetest.ExpectEvent[bridge.Ended](ann, nil).Reason, bridge.ByTimeLimit)
 		equal(t, "time", time.Since(began), time.Hour)
 		code(t, ann.Lost(), bridge.Closed)
 		equal(t, "exists", exists(r), false)

@@ -6,7 +6,7 @@ import (
 )
 
 // ParticipantChanges returns which parts differ between two states of a participant.
-func ParticipantChanges(a, b Participant) (what What) {
+func ParticipantChanges(a, b Participant) (what ChangeMask) {
 	if a.Name != b.Name {
 		what |= NameChanged
 	}

@@ -88,7 +88,7 @@ func (o *Outbox) congested() bool {
 	return o.bytes > pacedBytes || o.unread > burst*o.size/4
 }
 
-func (t *Trunk) congested(ignoreLoss bool) bool {
+func (t *NodeQueue) congested(ignoreLoss bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.lost != nil && !ignoreLoss || t.bytes > pacedBytes || t.unread > t.size/4

@@ -118,7 +118,7 @@ func (h *heldSeat) setPublication(pub Publication) {
 		f = &feed{resendGate: true} // media may know the stream, as it was when it ended
 		h.feeds[pub.ID] = f
 	}
-	switch lifted := f.published && f.pub.Audio == Silenced && pub.Audio == Muted; {
+	switch lifted := f.published && f.pub.Audio == ForceMuted && pub.Audio == Muted; {
 	case pub.Audio != Muted:
 		f.autoMuted = false
 	case lifted && f.leg != nil && f.leg.detect:
@@ -160,7 +160,7 @@ func (h *heldSeat) gate(f *feed) {
 	var changed []Track
 	for _, t := range tracks() {
 		heard := t == Audio && f.autoMuted
-		quiet := f.pub.State(t) == Silenced || f.pub.State(t) == Muted && !heard
+		quiet := f.pub.State(t) == ForceMuted || f.pub.State(t) == Muted && !heard
 		shut := !f.published || quiet || h.waiting || !h.can.Has(permissionFor(f.pub.Source, t))
 		if shut != f.gateClosed[t] || f.resendGate {
 			f.gateClosed[t] = shut

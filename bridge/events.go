@@ -43,13 +43,13 @@ func (r Reason) String() string {
 	return fmt.Sprintf("reason %d", uint8(r))
 }
 
-// What says which parts of a participant changed.
-type What uint16
+// ChangeMask says which parts of a participant changed.
+type ChangeMask uint16
 
 // The parts of a participant.
 const (
-	NameChanged What = 1 << iota
-	RoleChanged      // role or permissions
+	NameChanged ChangeMask = 1 << iota
+	RoleChanged            // role or permissions
 	HandChanged
 	AttrsChanged
 	PresenceChanged // Away
@@ -105,9 +105,9 @@ type (
 	Entered struct{ At Snapshot }
 	// Changed tells a participant anew; What says what is different.
 	Changed struct {
-		P    Participant
-		What What
-		By   ParticipantID
+		P       Participant
+		Changes ChangeMask
+		By      ParticipantID
 	}
 	// HandsLowered tells that a moderator lowered hands; a Changed for each follows.
 	HandsLowered struct{ By ParticipantID }

@@ -25,8 +25,8 @@ func TestExpected(t *testing.T) {
 		}
 		l := newLocal(t, bridge.LocalConfig{})
 		code(t, l.Reopen(was), 0)
-		bob := bridge.NewTrunk(0)
-		is, _, err := l.ClaimSeats(ctx(t), "r", bob, []bridge.Claim{at(id(c.bob))})
+		bob := bridge.NewNodeQueue(0)
+		is, _, err := l.ClaimMembers(ctx(t), "r", bob, []bridge.Claim{at(id(c.bob))})
 		code(t, err, 0)
 		equal(t, "members, the hidden one aside", len(is.Members), 4)
 		equal(t, "streams", len(is.Publications), 1)
@@ -36,7 +36,7 @@ func TestExpected(t *testing.T) {
 		ann := at(id(c.ann))
 		ann.Member.Participant.Hand = time.Now()
 		ann.Publications = nil
-		_, links, err := l.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), []bridge.Claim{ann})
+		_, links, err := l.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), []bridge.Claim{ann})
 		code(t, err, 0)
 		code(t, links[0].Do(ctx(t), bridge.Rename{Name: "Anna"}), 0)
 		time.Sleep(10 * time.Second) // in a synctest bubble
@@ -62,7 +62,7 @@ func TestExpected(t *testing.T) {
 		delete(told, "changed Ann")
 		delete(told, "changed Anna")
 		equal(t, "told besides", len(told), 0)
-		after, _, err := l.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), nil)
+		after, _, err := l.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), nil)
 		code(t, err, 0)
 		equal(t, "members", len(after.Members), 2)
 		info, err := l.Lookup(ctx(t), "r")

@@ -132,11 +132,11 @@ func (r *room) liftAbsentMutes(src Source, t Track, match func(Visitor) bool) {
 }
 
 // listMutes returns the forced mutes of members and of absent participants.
-func (r *room) listMutes() (all []Silence) {
+func (r *room) listMutes() (all []ForcedMute) {
 	add := func(v Visitor, mutes forcedMutes) {
 		for src, tracks := range mutes {
 			if tracks != [2]bool{} {
-				all = append(all, Silence{ID: v.ID, Source: Source(src), Audio: tracks[Audio], Video: tracks[Video], Of: v})
+				all = append(all, ForcedMute{ID: v.ID, Source: Source(src), Audio: tracks[Audio], Video: tracks[Video], Of: v})
 			}
 		}
 	}
@@ -152,7 +152,7 @@ func (r *room) listMutes() (all []Silence) {
 }
 
 // loadMutes is the reverse of listMutes for a room without members.
-func (r *room) loadMutes(all []Silence) {
+func (r *room) loadMutes(all []ForcedMute) {
 	for _, s := range all {
 		if s.Source > Screen {
 			continue

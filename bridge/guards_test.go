@@ -116,7 +116,7 @@ func TestPromoteWithoutWhatAllLack(t *testing.T) {
 		boss.Does(bridge.Permit{Target: id(m), Remove: bridge.PublishScreen})
 	}
 	c.mo.Does(bridge.SetRole{Target: id(lis), Role: bridge.Speaker})
-	got := bridgetest.Told(lis, func(e bridge.Changed) bool { return e.P.Role == bridge.Speaker })
+	got := bridgetest.ExpectEvent(lis, func(e bridge.Changed) bool { return e.P.Role == bridge.Speaker })
 	equal(t, "may speak", got.P.Can.Has(bridge.PublishAudio|bridge.PublishVideo), true)
 	equal(t, "may share", got.P.Can.Has(bridge.PublishScreen), false)
 }

@@ -46,18 +46,18 @@ type JoinRequest struct {
 	// permitted no more, and ends when that one leaves, waits or is thrown out.
 	// NotFound: nobody is inside under it.
 	Of ParticipantID
-	// Vouched says that the dialect has seen a proof of the operator's that the client may
+	// Authorized says that the dialect has seen a proof of the operator's that the client may
 	// come in, as what AtMost says: neither a secret nor an invitation nor an account is
 	// asked for then. Bans, locks, the waiting room and the maximum hold, and it can be given
 	// another role later. It is believed.
-	Vouched bool
+	Authorized bool
 	// Private refuses the join with Forbidden if the room is public (Spec.Public).
 	Private bool
 }
 
-// A Place seats clients: a room of this process, or one of another node.
-type Place interface {
-	Seat(ctx context.Context, req JoinRequest, out *Outbox) (Link, Snapshot, error)
+// A Admitter seats clients: a room of this process, or one of another node.
+type Admitter interface {
+	AddMember(ctx context.Context, req JoinRequest, out *Outbox) (Link, Snapshot, error)
 }
 
 // A Link is a seat in a room, wherever the room runs.
@@ -71,8 +71,8 @@ type Link interface {
 	Away(ctx context.Context, away bool, grace time.Duration) error
 }
 
-// A Retaker is a Link whose seat a client can take again after Away.
-type Retaker interface {
+// A Resumer is a Link whose seat a client can take again after Away.
+type Resumer interface {
 	// Retake ends Away and returns the room as it is now. At that moment it calls
 	// Restart on the outbox, which then takes all events that are newer. NotFound:
 	// the seat is gone.

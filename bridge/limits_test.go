@@ -75,9 +75,9 @@ func TestKeptRoomOutlivesItsMeetings(t *testing.T) {
 					mo.Shares(bridge.Camera)
 					mo.Does(bridge.Lock{On: true}, bridge.PutDoc{Key: "poll", Value: []byte("x")})
 					end.do(mo)
-					equal(t, "reason", bridgetest.Told[bridge.Ended](mo, nil).Reason, end.reason)
+					equal(t, "reason", bridgetest.ExpectEvent[bridge.Ended](mo, nil).Reason, end.reason)
 					code(t, mo.Lost(), bridge.Closed)
-					equal(t, "told the program", bridgetest.Told[bridge.Left](program, nil).P.ID, id(mo))
+					equal(t, "told the program", bridgetest.ExpectEvent[bridge.Left](program, nil).P.ID, id(mo))
 					program.Leaves()
 				}
 				code(t, r.Create(ctx(t), bridge.Spec{ID: r.ID}), bridge.Exists)

@@ -29,14 +29,14 @@ type LocalConfig struct {
 	// Invite reports whether a code, which a client gave as its password, is a valid
 	// invitation to a room with Spec.Invited. nil: no code is.
 	Invite func(ctx context.Context, room RoomID, code UUID) (bool, error)
-	// Brake is asked before a client gives a room a secret. nil: everybody may guess.
-	Brake   Brake
-	Log     *slog.Logger // default: none
-	Outbox  int          // events that a session may leave unread; default DefaultOutbox
-	Mailbox int          // requests that a room may leave unserved; default 256
-	Peers   int          // peers of one session; default 256
-	Rooms   int          // rooms at once; default 10 000
-	Unused  int          // of them, those in which nobody is that one user, or one address, has had made; default 1000
+	// LoginLimiter is asked before a client gives a room a secret. nil: everybody may guess.
+	LoginLimiter LoginLimiter
+	Log          *slog.Logger // default: none
+	Outbox       int          // events that a session may leave unread; default DefaultOutbox
+	Mailbox      int          // requests that a room may leave unserved; default 256
+	Peers        int          // peers of one session; default 256
+	Rooms        int          // rooms at once; default 10 000
+	Unused       int          // of them, those in which nobody is that one user, or one address, has had made; default 1000
 }
 
 const (

@@ -13,7 +13,7 @@ func (l *Local) Join(ctx context.Context, req JoinRequest) (*Session, error) {
 
 // JoinAt takes a seat at some place for a client of this process. It is for Hosts
 // that know more places than this one; the session is the Local's.
-func (l *Local) JoinAt(ctx context.Context, p Place, req JoinRequest) (*Session, error) {
+func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Session, error) {
 	out := newOutbox(l.cfg.Outbox, req.Wake, &l.count)
 	link, at, err := l.take(ctx, p, req, out)
 	if err != nil {
@@ -39,24 +39,24 @@ func (l *Local) JoinAt(ctx context.Context, p Place, req JoinRequest) (*Session,
 
 // take takes the seat, unless a client has to wait before it gives another secret. One
 // whose dialect knows it for invited does not guess.
-func (l *Local) take(ctx context.Context, p Place, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
-	if l.cfg.Brake == nil || req.Secret == "" || req.Invited || req.trusted() {
-		return p.Seat(ctx, req, out)
+func (l *Local) take(ctx context.Context, p Admitter, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
+	if l.cfg.LoginLimiter == nil || req.Secret == "" || req.Invited || req.trusted() {
+		return p.AddMember(ctx, req, out)
 	}
 	c := Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret}
-	if err := l.cfg.Brake.Try(c); err != nil {
+	if err := l.cfg.LoginLimiter.Try(c); err != nil {
 		return nil, Snapshot{}, err
 	}
-	link, at, err := p.Seat(ctx, req, out)
+	link, at, err := p.AddMember(ctx, req, out)
 	if err == nil {
-		l.cfg.Brake.Opened(c)
+		l.cfg.LoginLimiter.Opened(c)
 	}
 	return link, at, err
 }
 
-// Seat takes a seat in a room of this process. The outbox is told everything that
+// AddMember takes a seat in a room of this process. The outbox is told everything that
 // is newer than the snapshot.
-func (l *Local) Seat(ctx context.Context, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
+func (l *Local) AddMember(ctx context.Context, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
 	if err := checkRequest(req); err != nil {
 		return nil, Snapshot{}, err
 	}

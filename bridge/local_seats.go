@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Seated is a session of this process, for whoever empties it. The room may run
+// LocalSession is a session of this process, for whoever empties it. The room may run
 // elsewhere.
-type Seated struct {
+type LocalSession struct {
 	Room    RoomID
 	Self    ParticipantID
 	Kind    Kind
@@ -18,22 +18,22 @@ type Seated struct {
 	hold *heldSeat
 }
 
-// Seated lists all sessions, by participant, those of clients that are away too.
-func (l *Local) Seated() []Seated {
+// Sessions lists all sessions, by participant, those of clients that are away too.
+func (l *Local) Sessions() []LocalSession {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	list := make([]Seated, 0, len(l.holds))
+	list := make([]LocalSession, 0, len(l.holds))
 	for h := range l.holds {
-		list = append(list, Seated{Room: h.room, Self: h.self, Kind: h.kind, Dialect: h.dialect, hold: h})
+		list = append(list, LocalSession{Room: h.room, Self: h.self, Kind: h.kind, Dialect: h.dialect, hold: h})
 	}
-	slices.SortFunc(list, func(a, b Seated) int { return cmp.Compare(a.Self.String(), b.Self.String()) })
+	slices.SortFunc(list, func(a, b LocalSession) int { return cmp.Compare(a.Self.String(), b.Self.String()) })
 	return list
 }
 
 // Dismiss ends the session as the end of its room by ByShutdown would, so that the
 // client is sent away in the words of its dialect and comes back to another node. The
 // room goes on; the others in it are told Left. One that is over is left alone.
-func (s Seated) Dismiss(ctx context.Context) error {
+func (s LocalSession) Dismiss(ctx context.Context) error {
 	s.hold.mu.Lock()
 	over := s.hold.over
 	s.hold.mu.Unlock()
@@ -45,9 +45,9 @@ func (s Seated) Dismiss(ctx context.Context) error {
 	return s.hold.link.Leave(ctx, ByShutdown)
 }
 
-// People counts the sessions of people of this process, those who are away for a moment
+// CountParticipants counts the sessions of people of this process, those who are away for a moment
 // too: programs and people of other servers do not count.
-func (l *Local) People() (n int) {
+func (l *Local) CountParticipants() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for h := range l.holds {
@@ -69,7 +69,7 @@ func (l *Local) Meeting(ctx context.Context, id RoomID, moment time.Duration) bo
 }
 
 // Warn tells the session when its node goes.
-func (s Seated) Warn(at time.Time) { s.hold.out.Push(Restarting{At: at}) }
+func (s LocalSession) Warn(at time.Time) { s.hold.out.Push(Restarting{At: at}) }
 
 // SeatInfo is a seat that a client of this process has, in a room of any node.
 type SeatInfo struct {

@@ -12,9 +12,9 @@ import (
 func TestDismiss(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	l := c.Local
-	list := l.Seated()
+	list := l.Sessions()
 	equal(t, "sessions", len(list), 4)
-	i := slices.IndexFunc(list, func(s bridge.Seated) bool { return s.Self == id(c.ann) })
+	i := slices.IndexFunc(list, func(s bridge.LocalSession) bool { return s.Self == id(c.ann) })
 	ann := list[i]
 	equal(t, "room", ann.Room, c.ID)
 	equal(t, "kind", ann.Kind, c.ann.At.Self.Kind)
@@ -25,7 +25,7 @@ func TestDismiss(t *testing.T) {
 		t.Errorf("told %+v first", e)
 	}
 	code(t, lost, bridge.Closed)
-	equal(t, "sessions", len(l.Seated()), 3)
+	equal(t, "sessions", len(l.Sessions()), 3)
 	c.bob.Lost() // reads
 	left := 0
 	for _, e := range c.bob.Unread() {

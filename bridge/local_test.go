@@ -174,7 +174,7 @@ func TestHiddenOnes(t *testing.T) {
 	info, _ := c.Lookup(ctx(t), c.ID)
 	equal(t, "members", info.Members, 4)
 	program.Does(bridge.Lock{}, bridge.Rename{Name: "x"}, bridge.Typing{}, bridge.Seen{}, bridge.ReportTalking{On: true}, bridge.ReportQuality{Score: 1})
-	e := bridgetest.Told[bridge.RoomChanged](c.ann, nil)
+	e := bridgetest.ExpectEvent[bridge.RoomChanged](c.ann, nil)
 	equal(t, "hidden ones are not named", e.By.IsZero(), true)
 	equal(t, "ann", told(c.ann), "")
 	equal(t, "program", told(program), "RoomChanged Changed")
@@ -238,7 +238,7 @@ func TestReplacedStaysSilenced(t *testing.T) {
 	c.mo.Does(bridge.Mute{Targets: []bridge.ParticipantID{id(c.ann)}, Force: true})
 	again := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", AtMost: bridge.Speaker})
 	again.Shares(bridge.Camera)
-	equal(t, "sound", bridgetest.Told[bridge.Published](again, nil).Pub.Audio, bridge.Silenced)
+	equal(t, "sound", bridgetest.ExpectEvent[bridge.Published](again, nil).Pub.Audio, bridge.ForceMuted)
 }
 
 // Secrets that change while one is being checked are checked again.
@@ -329,7 +329,7 @@ func TestCloseEndsEverything(t *testing.T) {
 // elsewhere is a place whose seats are on no node of ours.
 type elsewhere struct{}
 
-func (elsewhere) Seat(context.Context, bridge.JoinRequest, *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
+func (elsewhere) AddMember(context.Context, bridge.JoinRequest, *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
 	return farLink{}, bridge.Snapshot{Self: bridge.Participant{ID: bridge.NewParticipantID()}}, nil
 }
 

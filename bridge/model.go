@@ -144,10 +144,10 @@ type TrackState uint8
 
 // The states of a track.
 const (
-	Absent   TrackState = iota // there is none
-	Live                       // it is forwarded
-	Muted                      // by its owner
-	Silenced                   // by a moderator: the server drops its packets
+	Absent     TrackState = iota // there is none
+	Live                         // it is forwarded
+	Muted                        // by its owner
+	ForceMuted                   // by a moderator: the server drops its packets
 )
 
 // Layer is one simulcast layer of a video track.

@@ -46,8 +46,8 @@ func (r *room) silence(t *member, src Source, track Track, on bool, by Participa
 		}
 		switch state, muted := p.State(track), t.silenced.covers(p.Source, track); {
 		case muted && state != Absent:
-			r.setTrack(p, track, Silenced, by)
-		case !muted && state == Silenced:
+			r.setTrack(p, track, ForceMuted, by)
+		case !muted && state == ForceMuted:
 			r.setTrack(p, track, Muted, by)
 		}
 	}

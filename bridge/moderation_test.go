@@ -32,9 +32,9 @@ func TestMute(t *testing.T) {
 	run(t, []row{
 		{name: "asked", by: "mo", cmd: mute(at("ann"), bridge.Audio, false, false), except: map[string]string{"ann": "MuteAsked"}},
 		{name: "all asked", by: "mo", told: "MuteAsked", cmd: mute(nil, bridge.Video, false, false), except: map[string]string{"mo": ""}},
-		{name: "forced", by: "mo", told: "PublicationChanged", cmd: mute(at("ann"), bridge.Audio, true, false), after: sound(bridge.Silenced)},
-		{name: "all forced", by: "mo", told: "PublicationChanged", cmd: mute(nil, bridge.Audio, true, false), after: sound(bridge.Silenced)},
-		{name: "forced again", by: "mo", before: silenced, cmd: mute(at("ann"), bridge.Audio, true, false), after: sound(bridge.Silenced)},
+		{name: "forced", by: "mo", told: "PublicationChanged", cmd: mute(at("ann"), bridge.Audio, true, false), after: sound(bridge.ForceMuted)},
+		{name: "all forced", by: "mo", told: "PublicationChanged", cmd: mute(nil, bridge.Audio, true, false), after: sound(bridge.ForceMuted)},
+		{name: "forced again", by: "mo", before: silenced, cmd: mute(at("ann"), bridge.Audio, true, false), after: sound(bridge.ForceMuted)},
 		{name: "lifted", by: "mo", told: "PublicationChanged", before: silenced, cmd: mute(at("ann"), bridge.Audio, false, true), after: sound(bridge.Muted)},
 		{name: "lifted from all", by: "mo", told: "PublicationChanged", before: silenced, cmd: mute(nil, bridge.Audio, false, true), after: sound(bridge.Muted)},
 		{name: "nothing to lift", by: "mo", cmd: mute(at("ann"), bridge.Audio, false, true), after: sound(bridge.Live)},
@@ -48,7 +48,7 @@ func TestMute(t *testing.T) {
 			before: func(c *scene) { c.mo.Does(mute(at("bob"), bridge.Audio, true, false)(c)) },
 			cmd:    func(*scene) bridge.Command { return camera(bridge.NewPublicationID(), bridge.Live, bridge.Live) },
 			after: func(t *testing.T, c *scene) {
-				equal(t, "sound", bridgetest.Told[bridge.Published](c.lis, nil).Pub.Audio, bridge.Silenced)
+				equal(t, "sound", bridgetest.ExpectEvent[bridge.Published](c.lis, nil).Pub.Audio, bridge.ForceMuted)
 			},
 			except: map[string]string{"lis": ""},
 		},
@@ -64,9 +64,9 @@ func TestMute(t *testing.T) {
 				return bridge.Mute{Targets: at("ann")(c), Source: bridge.Screen, Track: bridge.Video, Force: true}
 			},
 			after: func(t *testing.T, c *scene) {
-				e := bridgetest.Told[bridge.PublicationChanged](c.bob, nil)
+				e := bridgetest.ExpectEvent[bridge.PublicationChanged](c.bob, nil)
 				equal(t, "source", e.Pub.Source, bridge.Screen)
-				equal(t, "picture", e.Pub.Video, bridge.Silenced)
+				equal(t, "picture", e.Pub.Video, bridge.ForceMuted)
 				equal(t, "by", e.By, id(c.mo))
 				code(t, c.ann.Try(bridge.SetTrack{ID: e.Pub.ID, Track: bridge.Video}), bridge.Forbidden)
 			},
@@ -95,10 +95,10 @@ func TestRolesOfOthers(t *testing.T) {
 		{
 			name: "a listener now", by: "mo", told: "Unpublished Changed", cmd: role("ann", bridge.Listener),
 			after: func(t *testing.T, c *scene) {
-				e := bridgetest.Told[bridge.Changed](c.bob, nil)
+				e := bridgetest.ExpectEvent[bridge.Changed](c.bob, nil)
 				equal(t, "role", e.P.Role, bridge.Listener)
 				equal(t, "permissions", e.P.Can, bridge.Listener.Permissions())
-				equal(t, "what", e.What, bridge.RoleChanged)
+				equal(t, "what", e.Changes, bridge.RoleChanged)
 			},
 			except: map[string]string{"bob": ""},
 		},
@@ -112,7 +112,7 @@ func TestRolesOfOthers(t *testing.T) {
 		{
 			name: "no microphone any more", by: "mo", told: "PublicationChanged Changed", cmd: permit("ann", 0, bridge.PublishAudio),
 			after: func(t *testing.T, c *scene) {
-				equal(t, "sound", bridgetest.Told[bridge.PublicationChanged](c.bob, nil).Pub.Audio, bridge.Absent)
+				equal(t, "sound", bridgetest.ExpectEvent[bridge.PublicationChanged](c.bob, nil).Pub.Audio, bridge.Absent)
 			},
 			except: map[string]string{"bob": "Changed"},
 		},
@@ -124,8 +124,8 @@ func TestRolesOfOthers(t *testing.T) {
 			name: "no hand any more", by: "mo", told: "Changed", cmd: permit("ann", 0, bridge.RaisingHand),
 			before: func(c *scene) { c.ann.Does(bridge.RaiseHand{Up: true}) },
 			after: func(t *testing.T, c *scene) {
-				e := bridgetest.Told[bridge.Changed](c.bob, nil)
-				equal(t, "what", e.What, bridge.RoleChanged|bridge.HandChanged)
+				e := bridgetest.ExpectEvent[bridge.Changed](c.bob, nil)
+				equal(t, "what", e.Changes, bridge.RoleChanged|bridge.HandChanged)
 				equal(t, "hand is down", e.P.Hand.IsZero(), true)
 			},
 			except: map[string]string{"bob": ""},
@@ -153,7 +153,7 @@ func TestNobodyGivesWhatTheyDoNotHave(t *testing.T) {
 	code(t, boss.Try(bridge.Permit{Target: id(free), Add: bridge.Managing}), 0)
 	code(t, service.Try(bridge.SetRole{Target: id(free), Role: bridge.Moderator}), 0)
 	code(t, free.Try(bridge.SetRole{Target: id(boss), Role: bridge.Listener}), 0)
-	e := bridgetest.Told(c.mo, func(e bridge.Changed) bool { return e.P.ID == id(boss) })
+	e := bridgetest.ExpectEvent(c.mo, func(e bridge.Changed) bool { return e.P.ID == id(boss) })
 	equal(t, "what the gate granted above the role stays", e.P.Can, bridge.Listener.Permissions()|bridge.Managing)
 }
 
@@ -165,7 +165,7 @@ func TestWithout(t *testing.T) {
 	})
 	equal(t, "role", shy.At.Self.Role, bridge.Speaker)
 	equal(t, "permitted", shy.At.Self.Can, bridge.Listener.Permissions())
-	e := bridgetest.Told(c.mo, func(e bridge.Joined) bool { return e.P.ID == id(shy) })
+	e := bridgetest.ExpectEvent(c.mo, func(e bridge.Joined) bool { return e.P.ID == id(shy) })
 	equal(t, "told to others", e.P.Can, bridge.Listener.Permissions())
 	code(t, shy.Try(camera(bridge.NewPublicationID(), bridge.Live, bridge.Live)), bridge.Forbidden)
 	c.mo.Does(bridge.Permit{Target: id(shy), Add: bridge.PublishAudio | bridge.PublishVideo | bridge.Kicking})
@@ -208,12 +208,12 @@ func TestKick(t *testing.T) {
 		{
 			name: "kick", by: "mo", told: "Unpublished Left", cmd: kick("ann"),
 			after: func(t *testing.T, c *scene) {
-				left := bridgetest.Told[bridge.Left](c.bob, nil)
+				left := bridgetest.ExpectEvent[bridge.Left](c.bob, nil)
 				equal(t, "who", left.P.ID, id(c.ann))
 				equal(t, "why", left.Reason, bridge.ByModerator)
 				equal(t, "by", left.By, id(c.mo))
 				equal(t, "what was said", left.Text, "noise")
-				k := bridgetest.Told[bridge.Kicked](c.ann, nil)
+				k := bridgetest.ExpectEvent[bridge.Kicked](c.ann, nil)
 				equal(t, "by", k, bridge.Kicked{By: id(c.mo), Reason: "noise"})
 				code(t, c.ann.Lost(), bridge.Closed)
 				code(t, c.ann.Try(bridge.Rename{}), bridge.Closed)
@@ -255,7 +255,7 @@ func TestBan(t *testing.T) {
 		s, err := join(user, from)
 		code(t, err, 0)
 		c.mo.Does(bridge.Kick{Target: s.At.Self.ID, Ban: true})
-		equal(t, "banned", bridgetest.Told[bridge.Left](c.mo, nil).P.ID, s.At.Self.ID)
+		equal(t, "banned", bridgetest.ExpectEvent[bridge.Left](c.mo, nil).P.ID, s.At.Self.ID)
 	}
 	refused := func(user bridge.UserID, from string, want bridge.Code) {
 		t.Helper()

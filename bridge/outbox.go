@@ -33,7 +33,7 @@ const (
 type Outbox struct {
 	size  int
 	count *counters
-	trunk *Trunk // where events go instead, for the seat of this number; or nil
+	trunk *NodeQueue // where events go instead, for the seat of this number; or nil
 	seat  uint32
 
 	mu     sync.Mutex
@@ -157,7 +157,7 @@ func (o *Outbox) End(err error) {
 	if o.end == nil {
 		o.finish(err)
 		if o.trunk != nil {
-			o.trunk.add(Parcel{Over: err, To: []uint32{o.seat}})
+			o.trunk.add(NodeMessage{Over: err, To: []uint32{o.seat}})
 		}
 	}
 }
@@ -188,7 +188,7 @@ func (o *Outbox) Restart() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.trunk != nil && err == nil {
-		o.trunk.add(Parcel{Restart: true, To: []uint32{o.seat}})
+		o.trunk.add(NodeMessage{Restart: true, To: []uint32{o.seat}})
 	}
 	o.old = append(o.old, old...)
 	return err
@@ -287,7 +287,7 @@ func isPeerEvent(e Event) bool {
 
 // Branch returns an outbox for a seat whose events go into the trunk. It is given to
 // a Place, and never drained.
-func (t *Trunk) Branch(seat uint32) *Outbox {
+func (t *NodeQueue) Branch(seat uint32) *Outbox {
 	o := NewOutbox(1, nil)
 	o.trunk, o.seat = t, seat
 	return o
@@ -295,7 +295,7 @@ func (t *Trunk) Branch(seat uint32) *Outbox {
 
 // discardOutbox is an outbox that nobody reads.
 func discardOutbox() *Outbox {
-	t := NewTrunk(1)
+	t := NewNodeQueue(1)
 	t.Lose(Errorf(Closed, "nobody reads this"))
 	return t.Branch(0)
 }

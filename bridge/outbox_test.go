@@ -32,13 +32,13 @@ func TestOutboxMerges(t *testing.T) {
 	a, b := Participant{ID: NewParticipantID()}, Participant{ID: NewParticipantID()}
 	renamed := a
 	renamed.Name = "new"
-	o.Push(Changed{P: a, What: HandChanged})
+	o.Push(Changed{P: a, Changes: HandChanged})
 	o.Push(Talking{ID: b.ID, On: true})
 	o.Push(ChatCleared{})
-	o.Push(Changed{P: renamed, What: NameChanged, By: b.ID})
+	o.Push(Changed{P: renamed, Changes: NameChanged, By: b.ID})
 	o.Push(Talking{ID: b.ID})
 	o.Push(Talking{ID: a.ID})
-	expect(t, o, 0, ChatCleared{}, Changed{P: renamed, What: HandChanged | NameChanged, By: b.ID}, Talking{ID: b.ID}, Talking{ID: a.ID})
+	expect(t, o, 0, ChatCleared{}, Changed{P: renamed, Changes: HandChanged | NameChanged, By: b.ID}, Talking{ID: b.ID}, Talking{ID: a.ID})
 	o.Push(Talking{ID: b.ID, On: true}) // drained before: not merged any more
 	expect(t, o, 0, Talking{ID: b.ID, On: true})
 	if n := o.count.merged.Load(); n != 2 {

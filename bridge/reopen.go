@@ -8,12 +8,12 @@ import (
 
 // inherit makes a new room what another one was. Its people are expected.
 func (r *room) inherit(s State) {
-	e := s.Estate
+	e := s.Settings
 	r.version = s.Version + 1<<20 // newer than anything that the other has told anybody
 	r.created, r.joined, r.locked = e.Created, e.Joined, e.Locked
 	r.banned, r.sent, r.bans = setOfKeys(e.Banned), setOfKeys(e.Sent), len(e.Banned)
 	r.gone, r.reopened = s.Gone, true
-	r.loadMutes(e.Silenced)
+	r.loadMutes(e.ForcedMutes)
 	r.allowRejoin(e.Rejoining...)
 	now := time.Now()
 	r.endAt(e.Ends, now)
@@ -131,7 +131,7 @@ func (r *room) republish(m *member, pubs []Publication) {
 // checkStored is checkPublication for a stream whose tracks may be silenced.
 func checkStored(p Publication) error {
 	for _, t := range tracks() {
-		if p.State(t) == Silenced {
+		if p.State(t) == ForceMuted {
 			p.set(t, Muted)
 		}
 	}
@@ -151,7 +151,7 @@ func (r *room) insertByAge(m *member) {
 }
 
 // rewatch notes again what a client receives, as far as there is such.
-func (r *room) rewatch(m *member, watches []Watch) {
+func (r *room) rewatch(m *member, watches []Subscription) {
 	for _, w := range watches {
 		if p := r.pubs[w.ID]; p != nil && m.may(Subscribing) == nil {
 			p.watchers[m] = w.Layer

@@ -60,11 +60,11 @@ func TestRebirth(t *testing.T) {
 			t.Fatal(err)
 		}
 		code(t, other.Reopen(before), bridge.Exists)
-		trunk := bridge.NewTrunk(0)
+		trunk := bridge.NewNodeQueue(0)
 		claims := claimsOf(before)
 		claims[0].Recording = true
-		claims[2].Watches = []bridge.Watch{{ID: c.cam, Layer: "q"}}
-		after, links, err := other.ClaimSeats(ctx(t), "r", trunk, claims)
+		claims[2].Subscriptions = []bridge.Subscription{{ID: c.cam, Layer: "q"}}
+		after, links, err := other.ClaimMembers(ctx(t), "r", trunk, claims)
 		if err != nil || slices.Contains(links, nil) {
 			t.Fatalf("links %v, %v", links, err)
 		}
@@ -82,7 +82,7 @@ func TestRebirth(t *testing.T) {
 		equal(t, "chat", len(after.Chat), 1)
 		equal(t, "docs", string(after.Docs[0].Value), "x")
 		equal(t, "publications", len(after.Publications), len(before.Publications))
-		equal(t, "audio of Ann", after.Publications[0].Audio, bridge.Silenced)
+		equal(t, "audio of Ann", after.Publications[0].Audio, bridge.ForceMuted)
 		if after.Version <= before.Version {
 			t.Errorf("version %d after %d", after.Version, before.Version)
 		}
@@ -96,24 +96,24 @@ func TestRebirth(t *testing.T) {
 		p := bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}
 		code(t, links[2].Do(ctx(t), bridge.Publish{Publication: p}), 0)
 		for _, parcel := range must(trunk.Take()) {
-			if e, ok := parcel.Event.(bridge.Published); ok && e.Pub.Audio != bridge.Silenced {
+			if e, ok := parcel.Event.(bridge.Published); ok && e.Pub.Audio != bridge.ForceMuted {
 				t.Errorf("published %+v", e.Pub)
 			}
 		}
 		_, err = other.Join(ctx(t), bridge.JoinRequest{Room: "r", Secret: "s"})
 		code(t, err, bridge.RoomLocked)
 		// Nobody reads the trunk any more: the seats are kept for a while.
-		code(t, other.AbandonTrunk(ctx(t), "r", trunk, time.Minute), 0)
-		now, _, err := other.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), nil)
+		code(t, other.AbandonNodeQueue(ctx(t), "r", trunk, time.Minute), 0)
+		now, _, err := other.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), nil)
 		code(t, err, 0)
 		equal(t, "away", now.Members[1].Participant.Away, true)
 		// The same claims again change nothing; older ones are refused.
-		again := bridge.NewTrunk(0)
-		_, _, err = other.ClaimSeats(ctx(t), "r", again, claims)
+		again := bridge.NewNodeQueue(0)
+		_, _, err = other.ClaimMembers(ctx(t), "r", again, claims)
 		code(t, err, 0)
 		equal(t, "carries", len(carried(must(again.Take()))), 1)
 		claims[1].Since = claims[1].Since.Add(-time.Second)
-		_, links, err = other.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), claims[1:2])
+		_, links, err = other.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), claims[1:2])
 		code(t, err, 0)
 		if links[0] != nil {
 			t.Error("an old claim was taken")
@@ -121,7 +121,7 @@ func TestRebirth(t *testing.T) {
 	})
 }
 
-func must(parcels []bridge.Parcel, _ error) []bridge.Parcel { return parcels }
+func must(parcels []bridge.NodeMessage, _ error) []bridge.NodeMessage { return parcels }
 
 // TestAbsorb: what two rooms kept becomes one, in the order of time.
 func TestAbsorb(t *testing.T) {
@@ -141,10 +141,10 @@ func TestAbsorb(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			_, _, err := a.ClaimLocalSeats(ctx(t), "r", nil, nil, &s, nil)
+			_, _, err := a.ClaimLocalMembers(ctx(t), "r", nil, nil, &s, nil)
 			code(t, err, 0)
 		}
-		now, _, err := a.ClaimSeats(ctx(t), "r", bridge.NewTrunk(0), nil)
+		now, _, err := a.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -59,7 +59,7 @@ func worthKeeping(e Event) bool {
 func (h *heldSeat) resume(ctx context.Context, away *absence) (*Session, error) {
 	close(away.stop)
 	<-away.done
-	retaker, ok := h.link.(Retaker)
+	retaker, ok := h.link.(Resumer)
 	if !ok {
 		_ = h.leave(ctx, ByLoss)
 		return nil, errNoSeat()

@@ -61,7 +61,7 @@ func TestDetachAndResume(t *testing.T) {
 		equal(t, "the same peer", s.Peers()[0], c.up)
 		receives, _ := s.Carries(c.up.ID())
 		equal(t, "receives", receives[0], c.cam)
-		equal(t, "own publications", s.Published()[0].Video, bridge.Silenced)
+		equal(t, "own publications", s.Published()[0].Video, bridge.ForceMuted)
 		<-s.Ready()
 		events, err := s.Drain(ctx(t))
 		code(t, err, 0)
@@ -103,7 +103,7 @@ func TestGraceEnds(t *testing.T) {
 		equal(t, "closed", c.upF.Closed(), false)
 		c.bob.Unread()
 		after(2 * time.Second)
-		equal(t, "why", bridgetest.Told[bridge.Left](c.bob, nil).Reason, bridge.ByLoss)
+		equal(t, "why", bridgetest.ExpectEvent[bridge.Left](c.bob, nil).Reason, bridge.ByLoss)
 		equal(t, "closed", c.upF.Closed(), true)
 		_, err := c.Resume(ctx(t), token)
 		code(t, err, bridge.NotFound)
@@ -129,7 +129,7 @@ func TestDetachIsNotPossible(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newScene(t, bridge.Spec{})
 		equal(t, "no grace", c.ann.Detach(ctx(t), 0), "")
-		equal(t, "why", bridgetest.Told[bridge.Left](c.bob, nil).Reason, bridge.ByLoss)
+		equal(t, "why", bridgetest.ExpectEvent[bridge.Left](c.bob, nil).Reason, bridge.ByLoss)
 		c.mo.Does(bridge.Kick{Target: id(c.lis)})
 		token := c.lis.Detach(ctx(t), time.Minute)
 		synctest.Wait()
@@ -210,7 +210,7 @@ func TestShutdownWhileAway(t *testing.T) {
 
 // A seat whose link cannot be retaken is gone, and given up properly.
 func TestResumeOverALinkThatCannot(t *testing.T) {
-	for name, p := range map[string]bridge.Place{"no way": elsewhere{}, "an error": brittle{bridge.Unavailable}, "gone": brittle{bridge.Closed}} {
+	for name, p := range map[string]bridge.Admitter{"no way": elsewhere{}, "an error": brittle{bridge.Unavailable}, "gone": brittle{bridge.Closed}} {
 		l := newLocal(t, bridge.LocalConfig{})
 		s, err := l.JoinAt(ctx(t), p, bridge.JoinRequest{Room: "far"})
 		code(t, err, 0)
@@ -228,7 +228,7 @@ func TestResumeOverALinkThatCannot(t *testing.T) {
 // brittle is a place whose seats are lost when they are retaken.
 type brittle struct{ code bridge.Code }
 
-func (b brittle) Seat(context.Context, bridge.JoinRequest, *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
+func (b brittle) AddMember(context.Context, bridge.JoinRequest, *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
 	return brittleLink{farLink{}, b.code}, bridge.Snapshot{}, nil
 }
 

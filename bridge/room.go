@@ -189,7 +189,7 @@ func (r *room) tellSome(e Event, match func(*member) bool) {
 	r.version++
 	key := e.key()
 	// A node gets the event for all its seats or for none, whenever its link breaks.
-	remote := map[*Trunk][]uint32{}
+	remote := map[*NodeQueue][]uint32{}
 	for _, m := range r.order {
 		switch t := m.out.trunk; {
 		case m.waiting || match != nil && !match(m):
@@ -213,8 +213,8 @@ func (r *room) tellOne(m *member, e Event) {
 }
 
 // changed tells what is different about a participant to those who know it.
-func (r *room) changed(m *member, what What, by ParticipantID) {
-	e := Changed{P: m.Participant, What: what, By: by}
+func (r *room) changed(m *member, what ChangeMask, by ParticipantID) {
+	e := Changed{P: m.Participant, Changes: what, By: by}
 	switch {
 	case m.waiting:
 		r.tellOne(m, e)

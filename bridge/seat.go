@@ -161,7 +161,7 @@ func newMember(req JoinRequest, p pass, out *Outbox) *member {
 	if m.since.IsZero() {
 		m.since = now
 	}
-	if req.Vouched {
+	if req.Authorized {
 		m.maxRole = NoRole // it is the role to begin with
 	}
 	if m.ID.IsZero() {
@@ -294,7 +294,7 @@ func (r *room) replace(old, m *member) bool {
 	r.members[m.ID] = m
 	r.order[slices.Index(r.order, old)] = m
 	if what := ParticipantChanges(old.Participant, m.Participant); what != 0 {
-		r.tellOthers(m, Changed{P: m.Participant, What: what})
+		r.tellOthers(m, Changed{P: m.Participant, Changes: what})
 	}
 	return true
 }

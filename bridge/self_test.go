@@ -16,9 +16,9 @@ func TestAboutOneself(t *testing.T) {
 			name: "rename", by: "ann", told: "Changed",
 			cmd: func(*scene) bridge.Command { return bridge.Rename{Name: "Anna"} },
 			after: func(t *testing.T, c *scene) {
-				e := bridgetest.Told[bridge.Changed](c.bob, nil)
+				e := bridgetest.ExpectEvent[bridge.Changed](c.bob, nil)
 				equal(t, "name", e.P.Name, "Anna")
-				equal(t, "what", e.What, bridge.NameChanged)
+				equal(t, "what", e.Changes, bridge.NameChanged)
 				equal(t, "by", e.By, id(c.ann))
 				c.ann.Does(bridge.Rename{Name: "Anna"}) // tells nothing
 			},
@@ -28,11 +28,11 @@ func TestAboutOneself(t *testing.T) {
 			name: "a name with what a terminal would obey", by: "ann", told: "Changed Joined RoomChanged",
 			cmd: func(*scene) bridge.Command { return bridge.Rename{Name: "An\x00n\x1b[31m\nroot\u202e"} },
 			after: func(t *testing.T, c *scene) {
-				equal(t, "name", bridgetest.Told[bridge.Changed](c.bob, nil).P.Name, "Ann[31m root")
+				equal(t, "name", bridgetest.ExpectEvent[bridge.Changed](c.bob, nil).P.Name, "Ann[31m root")
 				equal(t, "name at the join", c.Join(bridge.JoinRequest{Name: "\u009bE\rve\u007f"}).At.Self.Name, "E ve")
 				title := "a\tb\x07\u2028c"
 				c.mo.Does(bridge.Describe{Title: &title})
-				equal(t, "title", bridgetest.Told[bridge.RoomChanged](c.bob, nil).Room.Title, "a b c")
+				equal(t, "title", bridgetest.ExpectEvent[bridge.RoomChanged](c.bob, nil).Room.Title, "a b c")
 			},
 			except: map[string]string{"bob": ""},
 		},
@@ -49,7 +49,7 @@ func TestAboutOneself(t *testing.T) {
 				return bridge.SetAttrs{Attrs: map[string]string{"a": "", "c": "3"}}
 			},
 			after: func(t *testing.T, c *scene) {
-				have := bridgetest.Told[bridge.Changed](c.mo, nil).P.Attrs
+				have := bridgetest.ExpectEvent[bridge.Changed](c.mo, nil).P.Attrs
 				if want := map[string]string{"b": "2", "c": "3"}; !maps.Equal(have, want) {
 					t.Errorf("attributes are %v, want %v", have, want)
 				}
@@ -71,7 +71,7 @@ func TestAboutOneself(t *testing.T) {
 			cmd: func(*scene) bridge.Command { return bridge.RaiseHand{Up: true} },
 			after: func(t *testing.T, c *scene) {
 				c.lis.Does(bridge.RaiseHand{Up: true}) // tells nothing
-				if bridgetest.Told[bridge.Changed](c.mo, nil).P.Hand.IsZero() {
+				if bridgetest.ExpectEvent[bridge.Changed](c.mo, nil).P.Hand.IsZero() {
 					t.Error("the hand is down")
 				}
 			},

@@ -217,7 +217,7 @@ func TestSubscriptions(t *testing.T) {
 	c.bob.Does(bridge.Want{ID: c.cam, Layer: "f"})
 	wanted := func(want string) {
 		t.Helper()
-		equal(t, "wanted", bridgetest.Told[bridge.Wanted](c.ann, nil).Layer, want)
+		equal(t, "wanted", bridgetest.ExpectEvent[bridge.Wanted](c.ann, nil).Layer, want)
 	}
 	wanted("f")
 	_, sends := c.bob.Carries(peers[0].ID())
@@ -333,7 +333,7 @@ func TestPeerThatFloodsCostsTheSeat(t *testing.T) {
 	}
 	code(t, c.ann.Lost(), bridge.Lagged)
 	equal(t, "closed", c.upF.Closed(), true)
-	equal(t, "why", bridgetest.Told[bridge.Left](c.bob, nil).Reason, bridge.TooSlow)
+	equal(t, "why", bridgetest.ExpectEvent[bridge.Left](c.bob, nil).Reason, bridge.TooSlow)
 }
 
 func TestTalkingIsReported(t *testing.T) {
@@ -404,7 +404,7 @@ func TestMuteIsFoundOut(t *testing.T) {
 	mute(bridge.Mute{Force: true})
 	silent(true)
 	silent(false)
-	c.sound(t, bridge.Silenced)
+	c.sound(t, bridge.ForceMuted)
 	c.open(t, false, true)
 	// Lifted, the track is as the client has it: it has no way to say so.
 	mute(bridge.Mute{Off: true})

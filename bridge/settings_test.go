@@ -87,7 +87,7 @@ func TestCloseRoom(t *testing.T) {
 		c := newScene(t, bridge.Spec{})
 		c.mo.Does(bridge.CloseRoom{Reason: reason})
 		for _, m := range []*bridgetest.Member{c.mo, c.ann, c.bob, c.lis} {
-			equal(t, "reason", bridgetest.Told[bridge.Ended](m, nil).Reason, want)
+			equal(t, "reason", bridgetest.ExpectEvent[bridge.Ended](m, nil).Reason, want)
 			code(t, m.Lost(), bridge.Closed)
 			code(t, m.Try(bridge.Rename{}), bridge.Closed)
 			m.Leaves()
@@ -104,7 +104,7 @@ func TestRecordingEndsWithItsRecorder(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	rec := c.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Moderator})
 	rec.Does(bridge.Record{On: true})
-	e := bridgetest.Told[bridge.Recording](c.ann, nil)
+	e := bridgetest.ExpectEvent[bridge.Recording](c.ann, nil)
 	equal(t, "hidden ones are not named", e, bridge.Recording{On: true})
 	rec.Leaves()
 	equal(t, "told", told(c.ann), "Recording")

@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// Estate is a room's settings, times, bans and forced mutes: all that another node needs to
+// ReplicatedSettings is a room's settings, times, bans and forced mutes: all that another node needs to
 // reopen it, apart from members, chat and documents. It holds the room's secrets. As an
 // Event it goes to nodes through a Trunk, never to sessions. The type's name is part of the
 // protocol between nodes.
-type Estate struct {
-	Spec      Spec // as the settings are now
-	Created   time.Time
-	Joined    time.Time // the first join ever
-	Ends      time.Time // the end, if there is one
-	Locked    bool
-	Banned    []Ban
-	Silenced  []Silence
-	Sent      []Ban     // who was put into the waiting room, and waits whenever it comes
-	Rejoining []Visitor // disconnected by the server; they may pass the lock
+type ReplicatedSettings struct {
+	Spec        Spec // as the settings are now
+	Created     time.Time
+	Joined      time.Time // the first join ever
+	Ends        time.Time // the end, if there is one
+	Locked      bool
+	Banned      []Ban
+	ForcedMutes []ForcedMute
+	Sent        []Ban     // who was put into the waiting room, and waits whenever it comes
+	Rejoining   []Visitor // disconnected by the server; they may pass the lock
 }
 
-func (Estate) key() string { return "estate" }
+func (ReplicatedSettings) key() string { return "estate" }
 
 // Ban identifies a banned person: by user, or a guest by address.
 type Ban struct {
@@ -32,8 +32,8 @@ type Ban struct {
 	From netip.Prefix
 }
 
-// Silence records which tracks of one source a moderator has muted by force.
-type Silence struct {
+// ForcedMute records which tracks of one source a moderator has muted by force.
+type ForcedMute struct {
 	ID           ParticipantID
 	Source       Source
 	Audio, Video bool
@@ -55,7 +55,7 @@ type Member struct {
 // several seats has to know. Waiting and hidden members are among the others.
 type State struct {
 	Version      uint64
-	Estate       Estate
+	Settings     ReplicatedSettings
 	Room         Info
 	Members      []Member
 	Publications []Publication
@@ -68,28 +68,28 @@ type State struct {
 // Claim is a seat that a node claims for its client, in a room that may not know of
 // it: because it was opened anew, or gave the client up.
 type Claim struct {
-	Seat         uint32 // of the trunk
-	Member       Member
-	Since        time.Time // when the client took the seat: of two claims of one participant the later counts
-	Publications []Publication
-	Watches      []Watch
-	Recording    bool // it is the one who records
-	LastSaid     MessageID
+	Seat          uint32 // of the trunk
+	Member        Member
+	Since         time.Time // when the client took the seat: of two claims of one participant the later counts
+	Publications  []Publication
+	Subscriptions []Subscription
+	Recording     bool // it is the one who records
+	LastSaid      MessageID
 }
 
-// Watch is a stream that a seat receives, and the layer that it wants.
-type Watch struct {
+// Subscription is a stream that a seat receives, and the layer that it wants.
+type Subscription struct {
 	ID    PublicationID
 	Layer string
 }
 
 // estate returns the room's. It runs in the loop.
-func (r *room) estate() Estate {
-	e := Estate{
+func (r *room) estate() ReplicatedSettings {
+	e := ReplicatedSettings{
 		Spec: r.spec, Created: r.created, Joined: r.joined, Ends: r.clock.ends, Locked: r.locked,
 	}
 	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.sent)
-	e.Silenced, e.Rejoining = r.listMutes(), slices.Clone(r.rejoining)
+	e.ForcedMutes, e.Rejoining = r.listMutes(), slices.Clone(r.rejoining)
 	return e
 }
 
@@ -116,7 +116,7 @@ func setOfKeys(all []Ban) map[banKey]struct{} {
 
 // state returns everything. It runs in the loop.
 func (r *room) state() State {
-	s := State{Version: r.version, Estate: r.estate(), Room: r.info(), Chat: slices.Clone(r.chat), Recent: slices.Clone(r.recent), Gone: slices.Clip(r.gone)}
+	s := State{Version: r.version, Settings: r.estate(), Room: r.info(), Chat: slices.Clone(r.chat), Recent: slices.Clone(r.recent), Gone: slices.Clip(r.gone)}
 	for _, m := range r.order {
 		s.Members = append(s.Members, Member{
 			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.of, Records: r.recorder == m,
@@ -163,8 +163,8 @@ func (r *room) flush() {
 		return
 	}
 	r.dirty = false
-	told := map[*Trunk]bool{}
-	var e Estate
+	told := map[*NodeQueue]bool{}
+	var e ReplicatedSettings
 	for _, m := range r.order {
 		t := m.out.trunk
 		if t == nil || told[t] {

@@ -73,7 +73,7 @@ func (m *member) adopt(p *Publication) {
 	p.Layers = slices.Clone(p.Layers)
 	for _, t := range tracks() {
 		if p.State(t) != Absent && m.silenced.covers(p.Source, t) {
-			p.set(t, Silenced)
+			p.set(t, ForceMuted)
 		}
 	}
 }
@@ -150,9 +150,9 @@ func (c SetTrack) apply(r *room, m *member) error {
 		return Errorf(Forbidden, "the stream belongs to somebody else")
 	case c.Track > Video || p.State(c.Track) == Absent:
 		return Errorf(BadRequest, "the stream has no such track")
-	case p.State(c.Track) == Silenced && c.Muted:
+	case p.State(c.Track) == ForceMuted && c.Muted:
 		return nil // as quiet as can be
-	case p.State(c.Track) == Silenced:
+	case p.State(c.Track) == ForceMuted:
 		return Errorf(Forbidden, "a moderator has muted you")
 	}
 	state := Live

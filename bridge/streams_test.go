@@ -28,7 +28,7 @@ func TestPublish(t *testing.T) {
 			name: "a camera", by: "bob", told: "Published",
 			cmd: func(c *scene) bridge.Command { return camera(fresh(), bridge.Live, bridge.Muted, "q", "h", "f") },
 			after: func(t *testing.T, c *scene) {
-				p := bridgetest.Told[bridge.Published](c.lis, nil).Pub
+				p := bridgetest.ExpectEvent[bridge.Published](c.lis, nil).Pub
 				equal(t, "owner", p.Owner, id(c.bob))
 				equal(t, "layers", len(p.Layers), 3)
 			},
@@ -61,7 +61,7 @@ func TestPublish(t *testing.T) {
 			return bridge.Publish{Publication: bridge.Publication{ID: fresh(), Source: 7}}
 		}},
 		{name: "silenced by oneself", by: "ann", want: bridge.BadRequest, cmd: func(*scene) bridge.Command {
-			return camera(fresh(), bridge.Silenced, bridge.Live)
+			return camera(fresh(), bridge.ForceMuted, bridge.Live)
 		}},
 		{name: "too many layers", by: "ann", want: bridge.BadRequest, cmd: func(*scene) bridge.Command {
 			return camera(fresh(), bridge.Live, bridge.Live, "1", "2", "3", "4", "5", "6", "7", "8", "9")
@@ -140,10 +140,10 @@ func TestTracks(t *testing.T) {
 		{name: "no such stream", by: "ann", want: bridge.NotFound, cmd: func(*scene) bridge.Command {
 			return bridge.SetTrack{ID: bridge.NewPublicationID()}
 		}},
-		{name: "silenced", by: "ann", want: bridge.Forbidden, before: silence, cmd: set(bridge.Audio, false), after: state(bridge.Silenced)},
-		{name: "muted while silenced", by: "ann", before: silence, cmd: set(bridge.Audio, true), after: state(bridge.Silenced)},
+		{name: "silenced", by: "ann", want: bridge.Forbidden, before: silence, cmd: set(bridge.Audio, false), after: state(bridge.ForceMuted)},
+		{name: "muted while silenced", by: "ann", before: silence, cmd: set(bridge.Audio, true), after: state(bridge.ForceMuted)},
 		{
-			name: "published anew while silenced", by: "ann", before: silence, after: state(bridge.Silenced),
+			name: "published anew while silenced", by: "ann", before: silence, after: state(bridge.ForceMuted),
 			cmd: func(c *scene) bridge.Command { return camera(c.cam, bridge.Live, bridge.Live) },
 		},
 		{
@@ -153,7 +153,7 @@ func TestTracks(t *testing.T) {
 				c.ann.Does(bridge.Unpublish{ID: c.cam})
 			},
 			cmd:   func(c *scene) bridge.Command { return camera(c.cam, bridge.Live, bridge.Live) },
-			after: state(bridge.Silenced),
+			after: state(bridge.ForceMuted),
 		},
 	})
 }
@@ -204,7 +204,7 @@ func TestWantedGoesWithItsReceiver(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	layer := func(want string) {
 		t.Helper()
-		equal(t, "wanted", bridgetest.Told[bridge.Wanted](c.ann, nil).Layer, want)
+		equal(t, "wanted", bridgetest.ExpectEvent[bridge.Wanted](c.ann, nil).Layer, want)
 	}
 	c.bob.Does(bridge.Want{ID: c.cam, Layer: "f"})
 	layer("f")

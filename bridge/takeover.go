@@ -17,7 +17,7 @@ func (l *Local) Rooms() []RoomID {
 // Reopen opens a room that another node had. Its people are brought by ClaimSeats: their
 // places are kept for them for a while. Exists: there is one of that id.
 func (l *Local) Reopen(s State) error {
-	spec := s.Estate.Spec
+	spec := s.Settings.Spec
 	if spec.Ends.Before(time.Now()) {
 		spec.Ends = time.Time{} // the estate knows the end
 	}
@@ -59,10 +59,10 @@ func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 	return s, err
 }
 
-// AbandonTrunk says that nobody reads a trunk any more: its seats are kept for the grace
+// AbandonNodeQueue says that nobody reads a trunk any more: its seats are kept for the grace
 // time without their clients. Seats that were taken through another trunk since stay
 // as they are. NotFound: there is no such room.
-func (l *Local) AbandonTrunk(ctx context.Context, id RoomID, t *Trunk, grace time.Duration) error {
+func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, t *NodeQueue, grace time.Duration) error {
 	t.Lose(Errorf(Closed, "nobody reads this any more"))
 	return l.call(ctx, id, func(r *room) error {
 		for _, m := range slices.Clone(r.order) {
@@ -79,26 +79,26 @@ func (l *Local) AbandonTrunk(ctx context.Context, id RoomID, t *Trunk, grace tim
 	})
 }
 
-// ClaimSeats gives a node the seats of its clients, through a trunk, and the room as it is
+// ClaimMembers gives a node the seats of its clients, through a trunk, and the room as it is
 // at that moment: all that the trunk carries then is newer. For each claim there is
 // a Link, nil for one whose participant is on another node now. NotFound: there is
 // no such room.
-func (l *Local) ClaimSeats(ctx context.Context, id RoomID, t *Trunk, claims []Claim) (State, []Link, error) {
+func (l *Local) ClaimMembers(ctx context.Context, id RoomID, t *NodeQueue, claims []Claim) (State, []Link, error) {
 	outs := make([]*Outbox, len(claims))
 	for i, c := range claims {
 		outs[i] = t.Branch(c.Seat)
 	}
-	return l.ClaimLocalSeats(ctx, id, claims, outs, nil, nil)
+	return l.ClaimLocalMembers(ctx, id, claims, outs, nil, nil)
 }
 
-// ClaimLocalSeats is ClaimSeats for seats whose outboxes, one for each claim, are not of a trunk:
+// ClaimLocalMembers is ClaimSeats for seats whose outboxes, one for each claim, are not of a trunk:
 // those of clients of this process. If was is not nil, the room takes in what another
 // room of the same id kept, or what another node knows of the room that was: messages
 // and documents; without claims also places for its people, whose nodes are on the way.
 // Before the seats are told anything, before, if it is not nil, is
 // called with the room as it is, so that it can tell them what is different from what
 // they know. It must not wait, nor call the Local.
-func (l *Local) ClaimLocalSeats(
+func (l *Local) ClaimLocalMembers(
 	ctx context.Context, id RoomID, claims []Claim, outs []*Outbox, was *State, before func(State, []Link),
 ) (State, []Link, error) {
 	type grant struct {
@@ -115,7 +115,7 @@ func (l *Local) ClaimLocalSeats(
 		}
 		for i, m := range taken {
 			if m != nil {
-				r.rewatch(m, claims[i].Watches)
+				r.rewatch(m, claims[i].Subscriptions)
 			}
 		}
 		if was != nil {

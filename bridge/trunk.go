@@ -11,17 +11,17 @@ const DefaultTrunk = 4096
 // maxTrunkBytes is about how many bytes of messages they may hold.
 const maxTrunkBytes = 16 << 20
 
-// Trunk carries what a room tells several seats to whoever speaks for them all, as
+// NodeQueue carries what a room tells several seats to whoever speaks for them all, as
 // another node does for its clients: an event that many are told is in it once,
 // with all the seats that it is for. Like an Outbox it never blocks; one that nobody
 // reads fast enough is lost as a whole, and its seats stay: whoever reads it gets
 // them back with Local.ClaimSeats and another trunk.
-type Trunk struct {
+type NodeQueue struct {
 	size int
 	wake chan struct{} // capacity 1
 
 	mu     sync.Mutex
-	queue  []Parcel
+	queue  []NodeMessage
 	unread int // events in it
 	bytes  int
 	at     map[string]int // where in queue the last event of a key is
@@ -29,8 +29,8 @@ type Trunk struct {
 	begun  bool
 }
 
-// Parcel is one thing that a Trunk carries: one of Event, Over, Restart and Note.
-type Parcel struct {
+// NodeMessage is one thing that a Trunk carries: one of Event, Over, Restart and Note.
+type NodeMessage struct {
 	Version uint64   // of the room, at an Event
 	Event   Event    // what is told
 	To      []uint32 // the seats that it is for; none: the node itself
@@ -39,28 +39,28 @@ type Parcel struct {
 	Note    any      // what Put was given
 }
 
-// NewTrunk makes a trunk for at most size events, DefaultTrunk if 0.
-func NewTrunk(size int) *Trunk {
+// NewNodeQueue makes a trunk for at most size events, DefaultTrunk if 0.
+func NewNodeQueue(size int) *NodeQueue {
 	if size <= 0 {
 		size = DefaultTrunk
 	}
-	return &Trunk{size: size, wake: make(chan struct{}, 1), at: map[string]int{}}
+	return &NodeQueue{size: size, wake: make(chan struct{}, 1), at: map[string]int{}}
 }
 
 // Ready is signalled when there is something to take.
-func (t *Trunk) Ready() <-chan struct{} { return t.wake }
+func (t *NodeQueue) Ready() <-chan struct{} { return t.wake }
 
 // Put adds something of its owner's, in its place between what the room tells:
 // behind everything that followed from a command, if it is put after the command was
 // answered.
-func (t *Trunk) Put(note any) { t.add(Parcel{Note: note}) }
+func (t *NodeQueue) Put(note any) { t.add(NodeMessage{Note: note}) }
 
 // Take returns all that is unread. The error is Lagged when the trunk was lost
 // because it was not read fast enough, and what Lose was given.
-func (t *Trunk) Take() ([]Parcel, error) {
+func (t *NodeQueue) Take() ([]NodeMessage, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	queue := slices.DeleteFunc(t.queue, func(p Parcel) bool {
+	queue := slices.DeleteFunc(t.queue, func(p NodeMessage) bool {
 		return p.Event == nil && p.Over == nil && !p.Restart && p.Note == nil // merged into a newer one
 	})
 	t.reset()
@@ -68,13 +68,13 @@ func (t *Trunk) Take() ([]Parcel, error) {
 }
 
 // Lose makes the trunk throw away whatever comes. Its seats stay.
-func (t *Trunk) Lose(why error) {
+func (t *NodeQueue) Lose(why error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lose(why)
 }
 
-func (t *Trunk) lose(why error) {
+func (t *NodeQueue) lose(why error) {
 	if t.lost == nil {
 		t.lost = why
 		t.reset()
@@ -82,12 +82,12 @@ func (t *Trunk) lose(why error) {
 	}
 }
 
-func (t *Trunk) reset() {
+func (t *NodeQueue) reset() {
 	t.queue, t.unread, t.bytes = nil, 0, 0
 	clear(t.at)
 }
 
-func (t *Trunk) signal() {
+func (t *NodeQueue) signal() {
 	select {
 	case t.wake <- struct{}{}:
 	default: // a signal is waiting already
@@ -95,7 +95,7 @@ func (t *Trunk) signal() {
 }
 
 // add appends something that is no event for many.
-func (t *Trunk) add(p Parcel) {
+func (t *NodeQueue) add(p NodeMessage) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost == nil {
@@ -106,7 +106,7 @@ func (t *Trunk) add(p Parcel) {
 }
 
 // begins reports whether this is the first time that it is asked.
-func (t *Trunk) begins() bool {
+func (t *NodeQueue) begins() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	begun := t.begun
@@ -115,17 +115,17 @@ func (t *Trunk) begins() bool {
 }
 
 // tell adds an event for the node itself.
-func (t *Trunk) tell(e Event) {
+func (t *NodeQueue) tell(e Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost == nil {
 		t.unread++
-		t.enqueue(Parcel{Event: e}, e.key())
+		t.enqueue(NodeMessage{Event: e}, e.key())
 	}
 }
 
 // push adds an event for seats. It always stands: a trunk that is lost keeps its seats.
-func (t *Trunk) push(to []uint32, e Event, key string, version uint64) {
+func (t *NodeQueue) push(to []uint32, e Event, key string, version uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost != nil {
@@ -137,15 +137,15 @@ func (t *Trunk) push(to []uint32, e Event, key string, version uint64) {
 	}
 	t.unread++
 	t.bytes += weight(e)
-	t.enqueue(Parcel{Version: version, Event: e, To: to}, key)
+	t.enqueue(NodeMessage{Version: version, Event: e, To: to}, key)
 }
 
 // enqueue appends an event, and merges what it makes old: one of the same key for the same seats.
-func (t *Trunk) enqueue(p Parcel, key string) {
+func (t *NodeQueue) enqueue(p NodeMessage, key string) {
 	if was, ok := t.at[key]; ok && slices.Equal(t.queue[was].To, p.To) {
 		p.Event = merged(t.queue[was].Event, p.Event)
 		t.bytes -= weight(t.queue[was].Event)
-		t.queue[was] = Parcel{}
+		t.queue[was] = NodeMessage{}
 		t.unread--
 	}
 	if key != "" {
@@ -159,7 +159,7 @@ func (t *Trunk) enqueue(p Parcel, key string) {
 }
 
 // compact closes the gaps that merging has left.
-func (t *Trunk) compact() {
+func (t *NodeQueue) compact() {
 	at, n := make(map[string]int, len(t.at)), 0
 	for i, p := range t.queue {
 		if p.Event == nil && p.Over == nil && !p.Restart && p.Note == nil {
@@ -193,8 +193,8 @@ func weight(e Event) int {
 // merged returns what replaces an unread event of the same key.
 func merged(old, e Event) Event {
 	if c, ok := e.(Changed); ok {
-		if what := c.What | old.(Changed).What; what != c.What {
-			c.What = what
+		if what := c.Changes | old.(Changed).Changes; what != c.Changes {
+			c.Changes = what
 			return c
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // carried returns what a trunk carries, in words.
-func carried(parcels []bridge.Parcel) (words []string) {
+func carried(parcels []bridge.NodeMessage) (words []string) {
 	for _, p := range parcels {
 		switch {
 		case p.Event == bridge.Event(nil):
@@ -33,11 +33,11 @@ func carried(parcels []bridge.Parcel) (words []string) {
 	return words
 }
 
-func isEstate(e bridge.Event) bool { _, ok := e.(bridge.Estate); return ok }
+func isEstate(e bridge.Event) bool { _, ok := e.(bridge.ReplicatedSettings); return ok }
 
 func sit(t *testing.T, c *bridgetest.Room, out *bridge.Outbox, name string) bridge.Link {
 	t.Helper()
-	l, _, err := c.Seat(t.Context(), bridge.JoinRequest{Room: c.ID, Name: name, AtMost: bridge.Moderator}, out)
+	l, _, err := c.AddMember(t.Context(), bridge.JoinRequest{Room: c.ID, Name: name, AtMost: bridge.Moderator}, out)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func sit(t *testing.T, c *bridgetest.Room, out *bridge.Outbox, name string) brid
 // what is old is merged only for the same seats.
 func TestTrunk(t *testing.T) {
 	c := bridgetest.NewRoom(t, bridge.Spec{})
-	trunk := bridge.NewTrunk(0)
+	trunk := bridge.NewNodeQueue(0)
 	a, b := sit(t, c, trunk.Branch(1), "Ann"), sit(t, c, trunk.Branch(2), "Bob")
 	expect := func(want ...string) {
 		t.Helper()
@@ -57,7 +57,7 @@ func TestTrunk(t *testing.T) {
 			t.Errorf("carries %q, %v, want %q", words, err, want)
 		}
 	}
-	if first, _ := trunk.Take(); !slices.ContainsFunc(first, func(p bridge.Parcel) bool { return p.Event != nil && isEstate(p.Event) }) {
+	if first, _ := trunk.Take(); !slices.ContainsFunc(first, func(p bridge.NodeMessage) bool { return p.Event != nil && isEstate(p.Event) }) {
 		t.Error("a node is not told the estate")
 	} else if words := carried(first); !slices.Equal(words, []string{"Joined[1]"}) {
 		t.Errorf("carries %q", words)
@@ -75,11 +75,11 @@ func TestTrunk(t *testing.T) {
 	parcels, _ := trunk.Take()
 	if words := carried(parcels); !slices.Equal(words, []string{"Changed[1 2]", "answer", "Changed[1 2]"}) {
 		t.Errorf("carries %q", words)
-	} else if e := parcels[0].Event.(bridge.Changed); e.P.Name != "An" || e.What != bridge.NameChanged|bridge.HandChanged {
+	} else if e := parcels[0].Event.(bridge.Changed); e.P.Name != "An" || e.Changes != bridge.NameChanged|bridge.HandChanged {
 		t.Errorf("merged into %+v", e)
 	}
 	retaken := trunk.Branch(1)
-	if _, err := a.(bridge.Retaker).Retake(t.Context(), retaken); err != nil {
+	if _, err := a.(bridge.Resumer).Retake(t.Context(), retaken); err != nil {
 		t.Fatal(err)
 	}
 	expect("over[1]", "restart[1]")
@@ -93,7 +93,7 @@ func TestTrunk(t *testing.T) {
 // TestTrunkLost: whoever is too slow loses the trunk, not the seats.
 func TestTrunkLost(t *testing.T) {
 	c := bridgetest.NewRoom(t, bridge.Spec{})
-	trunk := bridge.NewTrunk(3)
+	trunk := bridge.NewNodeQueue(3)
 	a := sit(t, c, trunk.Branch(1), "Ann")
 	for i := range 40 { // merged, and so not too much
 		if err := a.Do(t.Context(), bridge.Rename{Name: fmt.Sprint(i)}); err != nil {
@@ -112,8 +112,8 @@ func TestTrunkLost(t *testing.T) {
 	if got, err := trunk.Take(); len(got) != 0 || bridge.CodeOf(err) != bridge.Lagged {
 		t.Errorf("carries %q, %v", carried(got), err)
 	}
-	next := bridge.NewTrunk(0)
-	if at, err := a.(bridge.Retaker).Retake(t.Context(), next.Branch(1)); err != nil || at.Self.Name != "39" {
+	next := bridge.NewNodeQueue(0)
+	if at, err := a.(bridge.Resumer).Retake(t.Context(), next.Branch(1)); err != nil || at.Self.Name != "39" {
 		t.Errorf("the seat: %+v, %v", at.Self, err)
 	}
 }
@@ -121,11 +121,11 @@ func TestTrunkLost(t *testing.T) {
 // TestTrunkBytes: long messages count.
 func TestTrunkBytes(t *testing.T) {
 	c := bridgetest.NewRoom(t, bridge.Spec{})
-	trunk := bridge.NewTrunk(0)
+	trunk := bridge.NewNodeQueue(0)
 	a := sit(t, c, trunk.Branch(1), "Ann")
 	for i := range 100 {
 		_ = a.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: string(make([]byte, 200<<10))})
-		if _, err := a.(bridge.Retaker).Retake(t.Context(), trunk.Branch(1)); i < 20 && err != nil {
+		if _, err := a.(bridge.Resumer).Retake(t.Context(), trunk.Branch(1)); i < 20 && err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -139,7 +139,7 @@ func TestTrunkBytes(t *testing.T) {
 func TestTrunkCarriesEventsWhole(t *testing.T) {
 	const seats, lines = 40, 2000
 	c := bridgetest.NewRoom(t, bridge.Spec{})
-	trunk := bridge.NewTrunk(0)
+	trunk := bridge.NewNodeQueue(0)
 	var last bridge.Link
 	for n := range uint32(seats) {
 		last = sit(t, c, trunk.Branch(n), fmt.Sprint(n))

@@ -20,7 +20,7 @@ func TestVouched(t *testing.T) {
 		t.Fatal(err)
 	}
 	join := func(vouched bool, as bridge.Role, kind bridge.Kind) (*bridge.Session, bridge.Code) {
-		s, err := rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", AtMost: as, Vouched: vouched, Kind: kind})
+		s, err := rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", AtMost: as, Authorized: vouched, Kind: kind})
 		return s, bridge.CodeOf(err)
 	}
 	if _, got := join(false, bridge.Speaker, bridge.Person); got != bridge.Unauthenticated {

@@ -21,7 +21,7 @@ func TestWaiting(t *testing.T) {
 	c, wes := waitingScene(t)
 	equal(t, "waiting", wes.At.Waiting, true)
 	equal(t, "participants shown", len(wes.At.Participants)+len(wes.At.Publications), 0)
-	equal(t, "who waits", bridgetest.Told[bridge.Knocked](c.mo, nil).P.ID, id(wes))
+	equal(t, "who waits", bridgetest.ExpectEvent[bridge.Knocked](c.mo, nil).P.ID, id(wes))
 	equal(t, "ann", told(c.ann), "")
 	info, _ := c.Lookup(ctx(t), c.ID)
 	equal(t, "members", info.Members, 4)
@@ -95,7 +95,7 @@ func TestAdmit(t *testing.T) {
 	c.ann.Unread()
 	wes.Does(bridge.Enter{}, bridge.Enter{})
 	equal(t, "ann", told(c.ann), "Joined")
-	at := bridgetest.Told[bridge.Entered](wes, nil).At
+	at := bridgetest.ExpectEvent[bridge.Entered](wes, nil).At
 	equal(t, "participants shown", len(at.Participants), 4)
 	equal(t, "publications shown", len(at.Publications), 1)
 	equal(t, "members", at.Room.Members, 5)
@@ -107,14 +107,14 @@ func TestRefuse(t *testing.T) {
 	c, wes := waitingScene(t)
 	c.mo.Unread()
 	c.mo.Does(bridge.Admit{Target: id(wes)})
-	bridgetest.Told[bridge.Kicked](wes, nil)
+	bridgetest.ExpectEvent[bridge.Kicked](wes, nil)
 	code(t, wes.Lost(), bridge.Closed)
 	equal(t, "mo", told(c.mo), "Knocked")
 	equal(t, "ann", told(c.ann), "")
 
 	wes = c.Enter("Wes", bridge.Speaker)
 	c.mo.Does(bridge.Kick{Target: id(wes)})
-	bridgetest.Told[bridge.Kicked](wes, nil)
+	bridgetest.ExpectEvent[bridge.Kicked](wes, nil)
 
 	wes = c.Enter("Wes", bridge.Speaker)
 	c.mo.Does(bridge.Admit{Target: id(wes), OK: true}, bridge.Admit{Target: id(wes)})
@@ -126,7 +126,7 @@ func TestWhoWaitsLeaves(t *testing.T) {
 	c, wes := waitingScene(t)
 	c.mo.Unread()
 	wes.Leaves()
-	if e := bridgetest.Told[bridge.Knocked](c.mo, nil); !e.Gone {
+	if e := bridgetest.ExpectEvent[bridge.Knocked](c.mo, nil); !e.Gone {
 		t.Errorf("told %+v", e)
 	}
 	equal(t, "ann", told(c.ann), "")
@@ -176,7 +176,7 @@ func TestSendToWaiting(t *testing.T) {
 	code(t, c.ann.Try(bridge.Enter{}), bridge.Forbidden)
 	c.mo.Does(bridge.Admit{Target: id(c.ann), OK: true})
 	c.ann.Does(bridge.Enter{})
-	equal(t, "hand", bridgetest.Told[bridge.Entered](c.ann, nil).At.Self.Hand.IsZero(), true)
+	equal(t, "hand", bridgetest.ExpectEvent[bridge.Entered](c.ann, nil).At.Self.Hand.IsZero(), true)
 	code(t, c.mo.Try(bridge.SendToWaiting{}), bridge.NotFound)
 	code(t, c.mo.Try(bridge.SendToWaiting{Target: id(c.Service())}), bridge.NotSupported)
 }

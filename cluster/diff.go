@@ -51,7 +51,7 @@ func diffPeople(was, is *mirror) (tell []bridge.Event) {
 		}
 		old := was.people[i]
 		if what := bridge.ParticipantChanges(old, p); what != 0 {
-			tell = append(tell, bridge.Changed{P: p, What: what})
+			tell = append(tell, bridge.Changed{P: p, Changes: what})
 		}
 		if old.Talking != p.Talking {
 			tell = append(tell, bridge.Talking{ID: p.ID, On: p.Talking})

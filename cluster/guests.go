@@ -23,7 +23,7 @@ type guests struct {
 	h           *Host
 	room        bridge.RoomID
 	s           *link.Stream
-	trunk       *bridge.Trunk
+	trunk       *bridge.NodeQueue
 	again       *replay
 	joins       chan struct{} // held by those who are coming in
 	epoch       uint64
@@ -46,7 +46,7 @@ type guest struct {
 // serveGuests serves a stream of another node to a room of this one.
 func (h *Host) serveGuests(ctx context.Context, a link.Attach, s *link.Stream) {
 	g := &guests{
-		h: h, room: a.Room, s: s, trunk: bridge.NewTrunk(0), seats: map[uint32]guest{},
+		h: h, room: a.Room, s: s, trunk: bridge.NewNodeQueue(0), seats: map[uint32]guest{},
 		epoch: a.Epoch, joins: make(chan struct{}, maxJoins), again: h.replayOf(s.Peer, a.Room), serves: make(chan struct{}, 1),
 	}
 	attached, to, err := g.attach(ctx, a)
@@ -60,7 +60,7 @@ func (h *Host) serveGuests(ctx context.Context, a link.Attach, s *link.Stream) {
 	}
 	defer func() {
 		h.removeGuests(g)
-		_ = h.local.AbandonTrunk(h.ctx, g.room, g.trunk, guestGrace)
+		_ = h.local.AbandonNodeQueue(h.ctx, g.room, g.trunk, guestGrace)
 	}()
 	if s.Send(&link.Envelope{Body: attached}) != nil {
 		return
@@ -111,7 +111,7 @@ func (g *guests) claim(ctx context.Context, a link.Attach) (link.Attached, error
 	for i, c := range a.Claims {
 		outs[i] = g.trunk.Branch(c.Seat)
 	}
-	state, links, err := g.h.local.ClaimLocalSeats(ctx, a.Room, a.Claims, outs, a.Was, nil)
+	state, links, err := g.h.local.ClaimLocalMembers(ctx, a.Room, a.Claims, outs, a.Was, nil)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = bridge.Errorf(bridge.Closed, "the room has ended")
 	}
@@ -168,7 +168,7 @@ func (g *guests) forget(seat uint32) {
 }
 
 // envelope is what a parcel is on a link.
-func envelope(p bridge.Parcel) *link.Envelope {
+func envelope(p bridge.NodeMessage) *link.Envelope {
 	switch {
 	case p.Over != nil:
 		return &link.Envelope{Seat: p.To[0], Err: p.Over, Body: link.Over{}}
@@ -267,7 +267,7 @@ func (g *guests) depart(to link.Holding) {
 }
 
 func (g *guests) retake(ctx context.Context, e *link.Envelope, s guest) {
-	r, ok := s.Link.(bridge.Retaker)
+	r, ok := s.Link.(bridge.Resumer)
 	if !ok {
 		g.answer(e, nil, bridge.Errorf(bridge.NotFound, "the seat is gone"))
 		return
@@ -283,7 +283,7 @@ func (g *guests) join(ctx context.Context, e *link.Envelope, req bridge.JoinRequ
 		return
 	}
 	out := g.trunk.Branch(e.Seat)
-	in, at, err := g.h.local.Seat(ctx, req, out)
+	in, at, err := g.h.local.AddMember(ctx, req, out)
 	if g.moving.Load() {
 		if err == nil {
 			_ = in.Leave(ctx, bridge.ByMove) // if the room is here again, the client comes anew

@@ -32,7 +32,7 @@ func TestTokenHolderHasNoRoleLimitAfterFailover(t *testing.T) {
 	inTown(t, 3, func(t *testing.T, c *town) {
 		room := c.roomOf(c.Nodes[0])
 		mo := c.join(c.Nodes[1], bridge.JoinRequest{Room: room, Name: "Mo", AtMost: bridge.Moderator})
-		ann := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Ann", User: "ann", Vouched: true, AtMost: bridge.Listener})
+		ann := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Ann", User: "ann", Authorized: true, AtMost: bridge.Listener})
 		c.Kill(c.Nodes[0])
 		time.Sleep(10 * time.Second) // virtual time
 		c.owner(room, time.Second, c.Nodes[1:]...)

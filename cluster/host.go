@@ -106,8 +106,8 @@ type movedRoom struct {
 }
 
 var (
-	_ bridge.Host  = (*Host)(nil)
-	_ bridge.Place = (*Host)(nil)
+	_ bridge.Host     = (*Host)(nil)
+	_ bridge.Admitter = (*Host)(nil)
 )
 
 // nodes are those that answer; with place, that new rooms may be placed on. By ID.

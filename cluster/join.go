@@ -11,14 +11,14 @@ import (
 // Join takes a seat in a room, wherever it runs. Unavailable also while the node
 // drains and there is another one to go to.
 func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	if h.drains() && (!req.Kind.Hidden() || req.Vouched) && h.HasOtherNodes() { // programs of ours look at what runs
+	if h.drains() && (!req.Kind.Hidden() || req.Authorized) && h.HasOtherNodes() { // programs of ours look at what runs
 		return nil, bridge.Errorf(bridge.Unavailable, "this server takes nobody any more: try another one")
 	}
 	return h.local.JoinAt(ctx, h, req)
 }
 
-// Seat takes a seat in a room, wherever it runs.
-func (h *Host) Seat(ctx context.Context, req bridge.JoinRequest, out *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
+// AddMember takes a seat in a room, wherever it runs.
+func (h *Host) AddMember(ctx context.Context, req bridge.JoinRequest, out *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
 	if err := req.Check(); err != nil {
 		return nil, bridge.Snapshot{}, err
 	}

@@ -134,7 +134,7 @@ func (c *town) read() {
 func (c *town) same(owner *clustertest.Node, room bridge.RoomID, names ...string) {
 	c.t.Helper()
 	c.read()
-	s, _, err := owner.Local.ClaimSeats(context.Background(), room, bridge.NewTrunk(0), nil)
+	s, _, err := owner.Local.ClaimMembers(context.Background(), room, bridge.NewNodeQueue(0), nil)
 	if err != nil {
 		c.t.Fatalf("the room is not at %s: %v", owner.ID(), err)
 	}
@@ -277,11 +277,11 @@ func TestOwnerDies(t *testing.T) {
 				}
 			}
 		}
-		if now := guest.Published(); !slices.EqualFunc(media, now, func(a, b bridge.Publication) bool { return a.ID == b.ID }) || now[0].Audio != bridge.Silenced {
+		if now := guest.Published(); !slices.EqualFunc(media, now, func(a, b bridge.Publication) bool { return a.ID == b.ID }) || now[0].Audio != bridge.ForceMuted {
 			t.Errorf("has published %+v, and before %+v", now, media)
 		}
-		s, _, _ := owner.Local.ClaimSeats(t.Context(), room, bridge.NewTrunk(0), nil)
-		if e := s.Estate; !e.Locked || e.Spec.Secrets[bridge.Speaker] != "s" || len(s.Chat) != 1 || len(s.Docs) != 1 || len(e.Silenced) != 1 {
+		s, _, _ := owner.Local.ClaimMembers(t.Context(), room, bridge.NewNodeQueue(0), nil)
+		if e := s.Settings; !e.Locked || e.Spec.Secrets[bridge.Speaker] != "s" || len(s.Chat) != 1 || len(s.Docs) != 1 || len(e.ForcedMutes) != 1 {
 			t.Errorf("the estate is %+v, chat %+v", e, s.Chat)
 		}
 		if _, err := c.Nodes[1].Join(t.Context(), bridge.JoinRequest{Room: room, Secret: "s"}); bridge.CodeOf(err) != bridge.RoomLocked {

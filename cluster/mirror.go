@@ -14,7 +14,7 @@ import (
 type mirror struct {
 	live     bool // a seat is inside: what all are told is told to this node
 	version  uint64
-	estate   bridge.Estate
+	estate   bridge.ReplicatedSettings
 	room     bridge.Info
 	people   []bridge.Participant // inside, hidden ones left out; oldest first
 	knocking []bridge.Participant
@@ -28,7 +28,7 @@ type mirror struct {
 // mirrorOf is the mirror of a state.
 func mirrorOf(s bridge.State) mirror {
 	m := mirror{
-		version: s.Version, estate: s.Estate, room: s.Room, live: true,
+		version: s.Version, estate: s.Settings, room: s.Room, live: true,
 		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), recent: slices.Clone(s.Recent), gone: s.Gone,
 	}
 	for _, p := range s.Members {
@@ -65,8 +65,8 @@ func (m *mirror) add(self bridge.Participant) {
 
 // state is the room as it would be opened anew, with the people who are expected in it.
 func (m *mirror) state() bridge.State {
-	s := bridge.State{Version: m.version, Estate: m.estate, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Recent: m.recent, Gone: m.gone}
-	s.Estate.Locked = m.room.Locked
+	s := bridge.State{Version: m.version, Settings: m.estate, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Recent: m.recent, Gone: m.gone}
+	s.Settings.Locked = m.room.Locked
 	if !m.live {
 		return s // who is inside is not known
 	}
@@ -82,7 +82,7 @@ func (m *mirror) state() bridge.State {
 // apply takes in what the node was told.
 func (m *mirror) apply(e bridge.Event) {
 	switch e := e.(type) {
-	case bridge.Estate:
+	case bridge.ReplicatedSettings:
 		m.estate = e
 	case bridge.RoomChanged:
 		m.room = e.Room

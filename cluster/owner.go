@@ -98,7 +98,7 @@ func (h *Host) reopen(was bridge.State) error {
 	if err == nil {
 		h.reborn.Add(1)
 		h.mu.Lock()
-		h.paused[was.Estate.Spec.ID] = time.Now().Add(reopenPause)
+		h.paused[was.Settings.Spec.ID] = time.Now().Add(reopenPause)
 		h.mu.Unlock()
 	}
 	return err

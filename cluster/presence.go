@@ -109,7 +109,7 @@ func (p *presence) joinHere(ctx context.Context, s *seat) (bridge.Link, bridge.S
 	p.mu.Lock()
 	moves, gone := p.moves, p.moving
 	p.mu.Unlock()
-	in, at, err := p.h.local.Seat(ctx, s.req, s.out)
+	in, at, err := p.h.local.AddMember(ctx, s.req, s.out)
 	p.mu.Lock()
 	p.entering--
 	moved, closed := gone || p.moves != moves || !p.local, p.closed

@@ -40,7 +40,7 @@ func TestRebirthOfAll(t *testing.T) {
 		time.Sleep(10 * time.Second) // in a synctest bubble
 		owner := c.owner(room, time.Second, c.Nodes[1:]...)
 		c.same(owner, room, "mo", "rec", "waits", "let", "away", "gone")
-		s, _, err := owner.Local.ClaimSeats(t.Context(), room, bridge.NewTrunk(0), nil)
+		s, _, err := owner.Local.ClaimMembers(t.Context(), room, bridge.NewNodeQueue(0), nil)
 		if err != nil || !s.Room.Recording || !s.Room.WaitingRoom {
 			t.Errorf("the room is %+v, %v", s.Room, err)
 		}

@@ -40,7 +40,7 @@ type early struct {
 
 var (
 	_ bridge.Link    = (*seat)(nil)
-	_ bridge.Retaker = (*seat)(nil)
+	_ bridge.Resumer = (*seat)(nil)
 )
 
 // here returns the way to the room if it runs on this node; moves is how often it has gone
@@ -111,7 +111,7 @@ func (s *seat) perform(ctx context.Context, in bridge.Link, body any) (at bridge
 		s.p.mu.Lock()
 		out := s.out
 		s.p.mu.Unlock()
-		at, err = in.(bridge.Retaker).Retake(ctx, out)
+		at, err = in.(bridge.Resumer).Retake(ctx, out)
 		return at, true, err
 	case bridge.Command:
 		s.waitForPause(ctx)
@@ -210,13 +210,13 @@ func (s *seat) claim() bridge.Claim {
 		},
 		Publications: s.p.mirror.published(s.self.ID),
 	}
-	if s.req.Vouched { // AtMost is then the initial role, not a limit
+	if s.req.Authorized { // AtMost is then the initial role, not a limit
 		c.Member.Most = bridge.NoRole
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.watches), func(a, b bridge.PublicationID) int {
 		return strings.Compare(a.String(), b.String())
 	}) {
-		c.Watches = append(c.Watches, bridge.Watch{ID: id, Layer: s.watches[id]})
+		c.Subscriptions = append(c.Subscriptions, bridge.Subscription{ID: id, Layer: s.watches[id]})
 	}
 	return c
 }
@@ -289,7 +289,7 @@ func (s *seat) adopt(m bridge.Member, tell []bridge.Event, now *mirror) {
 		s.tell(bridge.Knocked{P: s.self})
 	case m.Waiting || s.self.Kind.Hidden():
 		if what := bridge.ParticipantChanges(self, s.self); what != 0 {
-			s.tell(bridge.Changed{P: s.self, What: what})
+			s.tell(bridge.Changed{P: s.self, Changes: what})
 		}
 	}
 	if was || m.Waiting {

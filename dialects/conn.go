@@ -21,9 +21,9 @@ type Frame struct {
 	Data   []byte
 }
 
-// A Speaker speaks a dialect on one connection. Its methods are called from one
+// A ConnHandler speaks a dialect on one connection. Its methods are called from one
 // goroutine, so it needs no lock. An error ends the connection; see Hangup.
-type Speaker interface {
+type ConnHandler interface {
 	// Open is called once, before anything else.
 	Open(ctx context.Context, c *Conn) error
 	// Frame takes what the client says.

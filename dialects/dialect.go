@@ -53,7 +53,7 @@ type Env struct {
 	Mail  persist.Mailer  // may be nil
 	IDs   IDs
 	// Outside is how clients reach the dialect: links and addresses are made of it.
-	Outside Outside
+	Outside PublicEndpoints
 	Log     *slog.Logger
 	Tap     Tap                // may be nil
 	ICE     func() []ICEServer // what clients are told, with fresh credentials; may be nil

@@ -17,9 +17,9 @@ const (
 // RestartSoon is the name of a Herald for clients that show names only. It stays true.
 const RestartSoon = "The server restarts soon"
 
-// Herald is a participant who is in no room. By it clients are told what the server has
+// RestartAnnouncer is a participant who is in no room. By it clients are told what the server has
 // to say: most of them show only what people say whom they know.
-func Herald(name string) bridge.Participant {
+func RestartAnnouncer(name string) bridge.Participant {
 	return bridge.Participant{ID: bridge.NewParticipantID(), Name: name, Dialect: ServerDialect, Joined: time.Now()}
 }
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// Outside is how clients reach a dialect from outside, whatever stands in front of
+// PublicEndpoints is how clients reach a dialect from outside, whatever stands in front of
 // the server. Cards, links, mails and pages are all made of it. The zero value goes
 // by what each request has asked for.
-type Outside struct {
+type PublicEndpoints struct {
 	Public  *url.URL // where the shared listener is reached (http.public_url); nil: where requests have asked
 	TLS     bool     // whether the listeners speak it themselves
 	Prefix  string   // of the dialect on the shared listener, with slashes at both ends
@@ -24,8 +24,8 @@ type Outside struct {
 	Bound func() (shared, own string)
 }
 
-// Way is one by which clients reach a dialect.
-type Way struct {
+// JoinMethod is one by which clients reach a dialect.
+type JoinMethod struct {
 	How  string // for people
 	Root url.URL
 }
@@ -34,7 +34,7 @@ type Way struct {
 // end. It is reached in the way in which the request has come; nil, for what nobody
 // asks for, is the way that an operator would name. Without any configuration there
 // is none for it: nil.
-func (o Outside) Root(r *http.Request) *url.URL {
+func (o PublicEndpoints) Root(r *http.Request) *url.URL {
 	root := o.Shared(r)
 	switch {
 	case root == nil:
@@ -54,23 +54,23 @@ func (o Outside) Root(r *http.Request) *url.URL {
 
 // Page returns the URL of the page on which people join from the browser, with a
 // slash at its end; nil: there is none, or nothing is known of it.
-func (o Outside) Page(r *http.Request) *url.URL {
+func (o PublicEndpoints) Page(r *http.Request) *url.URL {
 	if o.NoLobby {
 		return nil
 	}
 	return o.Shared(r)
 }
 
-// Ways lists all ways to the dialect: by its host names, by a listener of its own, by
+// JoinMethods lists all ways to the dialect: by its host names, by a listener of its own, by
 // its prefix on the shared one.
-func (o Outside) Ways(r *http.Request) []Way {
+func (o PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
 	shared := o.Shared(r)
 	if shared == nil {
 		return nil
 	}
-	var out []Way
+	var out []JoinMethod
 	add := func(how, scheme, host, path string) {
-		out = append(out, Way{how, url.URL{Scheme: scheme, Host: host, Path: path}})
+		out = append(out, JoinMethod{how, url.URL{Scheme: scheme, Host: host, Path: path}})
 	}
 	for _, h := range o.names(shared.Hostname()) {
 		add("by host name", shared.Scheme, withPort(h, shared.Port()), "/")
@@ -88,7 +88,7 @@ func (o Outside) Ways(r *http.Request) []Way {
 
 // names are the host names of the dialect. One that begins with its label needs no
 // configuration, but a name to put the label before.
-func (o Outside) names(shared string) []string {
+func (o PublicEndpoints) names(shared string) []string {
 	if o.Label == "" {
 		return o.Hosts
 	}
@@ -107,7 +107,7 @@ func (o Outside) names(shared string) []string {
 
 // Shared returns the root of the shared listener, as this client sees it; nil: nothing
 // is known of it.
-func (o Outside) Shared(r *http.Request) *url.URL {
+func (o PublicEndpoints) Shared(r *http.Request) *url.URL {
 	at, _ := o.bound()
 	switch {
 	case o.Public != nil:
@@ -123,14 +123,14 @@ func (o Outside) Shared(r *http.Request) *url.URL {
 	return nil
 }
 
-func (o Outside) bound() (shared, own string) {
+func (o PublicEndpoints) bound() (shared, own string) {
 	if o.Bound == nil {
 		return "", ""
 	}
 	return o.Bound()
 }
 
-func (o Outside) scheme() string {
+func (o PublicEndpoints) scheme() string {
 	if o.TLS {
 		return "https"
 	}
@@ -138,7 +138,7 @@ func (o Outside) scheme() string {
 }
 
 // isOwn reports whether a request has come by the dialect's own listener.
-func (o Outside) isOwn(r *http.Request) bool {
+func (o PublicEndpoints) isOwn(r *http.Request) bool {
 	at, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	_, own := o.bound()
 	if at == nil || own == "" {

@@ -63,7 +63,7 @@ func TestRootAndPage(t *testing.T) {
 		{"nobody asks, and there is a host name", meet, "uc.example", shared, "", false, false, "https://uc.example/", meet + "/"},
 		{"nobody asks, and nothing is said", "", "", shared, "", false, true, "https://127.0.0.1:8080/asn/", "https://127.0.0.1:8080/"},
 	} {
-		o := dialects.Outside{
+		o := dialects.PublicEndpoints{
 			Public: public(t, c.public), Hosts: strings.Fields(c.hosts), Prefix: "/asn/", TLS: c.speaks,
 			Bound: func() (string, string) { return shared, own },
 		}
@@ -78,8 +78,8 @@ func TestRootAndPage(t *testing.T) {
 }
 
 func TestOutsideWithoutConfiguration(t *testing.T) {
-	var o dialects.Outside
-	if o.Root(nil) != nil || o.Page(nil) != nil || o.Ways(nil) != nil {
+	var o dialects.PublicEndpoints
+	if o.Root(nil) != nil || o.Page(nil) != nil || o.JoinMethods(nil) != nil {
 		t.Error("something is known of nothing")
 	}
 	if got := o.Root(by("127.0.0.1:1", "a.example", true)).String(); got != "https://a.example/" {
@@ -104,12 +104,12 @@ func TestAllWays(t *testing.T) {
 		{"a label and an address", "https://192.0.2.1", "", "controller", "", "https://192.0.2.1/k3k/"},
 		{"a label and this machine", "", "", "controller", "", "http://controller.localhost:8080/ http://127.0.0.1:8080/k3k/"},
 	} {
-		o := dialects.Outside{
+		o := dialects.PublicEndpoints{
 			Public: public(t, c.public), Hosts: strings.Fields(c.hosts), Label: c.label, Prefix: "/k3k/",
 			Bound: func() (string, string) { return "127.0.0.1:8080", c.own },
 		}
 		var got []string
-		for _, w := range o.Ways(nil) {
+		for _, w := range o.JoinMethods(nil) {
 			got = append(got, w.Root.String())
 		}
 		if s := strings.Join(got, " "); s != c.want {

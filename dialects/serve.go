@@ -33,7 +33,7 @@ var lastConn atomic.Uint64 // makes ConnIDs unique in this process
 
 // Serve upgrades the request and runs the speaker until either side is done. It
 // returns when the connection is over and all its sessions have left.
-func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s Speaker) {
+func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHandler) {
 	if env.Dev && !fromHere(r) {
 		http.Error(w, "in development mode only pages of this machine may connect; a configuration lets others in", http.StatusForbidden)
 		return
@@ -61,12 +61,12 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s Speaker
 // ServeRaw runs the speaker on a connection of plain TCP until either side is done,
 // or ctx has ended. It returns when the connection is over and all its sessions
 // have left.
-func ServeRaw(ctx context.Context, nc net.Conn, env Env, o Options, f Framer, s Speaker) {
+func ServeRaw(ctx context.Context, nc net.Conn, env Env, o Options, f Framer, s ConnHandler) {
 	remote := Remote(&http.Request{RemoteAddr: nc.RemoteAddr().String()})
 	serve(ctx, &Conn{Remote: remote, Env: env, wire: stream{nc, f, bufio.NewReaderSize(nc, frameBuffer)}}, o, s)
 }
 
-func serve(ctx context.Context, c *Conn, o Options, s Speaker) {
+func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 	c.ID = ConnID(lastConn.Add(1))
 	limits := c.Env.Limits
 	if c.Env.Now != nil {
@@ -101,7 +101,7 @@ var errBroken = errors.New("the speaker has panicked")
 
 // run is the whole life of the connection: one select over what the client says,
 // what its rooms say, and time.
-func (c *Conn) run(ctx context.Context, s Speaker) error {
+func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	if err := s.Open(ctx, c); err != nil {
@@ -171,7 +171,7 @@ func (c *Conn) expect(d time.Duration, ok func() bool) {
 
 // drain hands the unread events of all sessions to the speaker. A session that it
 // releases meanwhile has nothing more to say.
-func (c *Conn) drain(ctx context.Context, s Speaker) error {
+func (c *Conn) drain(ctx context.Context, s ConnHandler) error {
 	c.unread = append(c.unread[:0], c.sessions...) // the speaker may join and leave
 	for _, x := range c.unread {
 		if !c.has(x) {
@@ -313,7 +313,7 @@ func (c *Conn) linger() {
 const endTime = 5 * time.Second
 
 // end tells the client, then the rooms. It reports whether the client was told.
-func (c *Conn) end(err error, s Speaker, silent bool) (told bool) {
+func (c *Conn) end(err error, s ConnHandler, silent bool) (told bool) {
 	if c.observer != nil {
 		c.observer.Closed(c.ending(err, silent))
 		c.observer = nil

@@ -55,7 +55,7 @@ func (p *peer) Answer(_ context.Context, offer bridge.SDP) (out bridge.SDP, err 
 		if p.session.offer != nil {
 			return errOffering()
 		}
-		lifted, err := sdp.Lift(string(offer))
+		lifted, err := sdp.Normalize(string(offer))
 		if err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ func (p *peer) Answer(_ context.Context, offer bridge.SDP) (out bridge.SDP, err 
 			return err
 		}
 		p.agree(lines, theirs, true)
-		out = bridge.SDP(lifted.Lower(text))
+		out = bridge.SDP(lifted.ToClientForm(text))
 		return nil
 	}, p.events.flush)
 	return out, wrap("answer", err)
@@ -93,7 +93,7 @@ func (p *peer) Accept(_ context.Context, answer bridge.SDP) error {
 		if ours == nil {
 			return bridge.Errorf(bridge.BadRequest, "there is no offer to be answered")
 		}
-		lifted, err := sdp.LiftAnswer(string(answer), ours.text)
+		lifted, err := sdp.NormalizeAnswer(string(answer), ours.text)
 		if err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (p *peer) Accept(_ context.Context, answer bridge.SDP) error {
 }
 
 // take takes the numbers and the transport of a description of the client's.
-func (p *peer) take(d sdp.Lifted, offer bool) error {
+func (p *peer) take(d sdp.Normalized, offer bool) error {
 	for _, what := range d.Dropped {
 		p.log.Debug("left out of a description", "what", what)
 	}

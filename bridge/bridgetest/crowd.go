@@ -244,7 +244,7 @@ func (c *crowd) enforced(h *head, at bridge.Snapshot) {
 	for _, p := range h.Published() {
 		for track, state := range map[bridge.Track]bridge.TrackState{bridge.Audio: p.Audio, bridge.Video: p.Video} {
 			open := c.media.Open(p.ID, track)
-			shut := state == bridge.Silenced || state == bridge.Muted && track == bridge.Video
+			shut := state == bridge.ForceMuted || state == bridge.Muted && track == bridge.Video
 			if shut && open || state == bridge.Live && !open {
 				c.t.Fatalf("track %d of %+v is open: %v", track, p, open)
 			}
@@ -323,7 +323,7 @@ func (c *crowd) allowed(at bridge.Snapshot) {
 
 // fresh is the room as a session would see it if it joined now.
 func (c *crowd) fresh(h *head) (bridge.Snapshot, error) {
-	s, _, err := c.stage.Owner().ClaimSeats(c.t.Context(), "r", bridge.NewTrunk(0), nil)
+	s, _, err := c.stage.Owner().ClaimMembers(c.t.Context(), "r", bridge.NewNodeQueue(0), nil)
 	if err != nil {
 		return bridge.Snapshot{}, err
 	}
@@ -344,7 +344,7 @@ func (c *crowd) leave() {
 	}
 	<-time.After(2 * time.Minute) // those who are away are given up
 	synctest.Wait()
-	s, _, err := c.stage.Owner().ClaimSeats(ctx, "r", bridge.NewTrunk(0), nil)
+	s, _, err := c.stage.Owner().ClaimMembers(ctx, "r", bridge.NewNodeQueue(0), nil)
 	if err != nil || len(s.Members)+len(s.Publications) != 0 || s.Room.Recording || !s.Room.Speaker.IsZero() {
 		c.t.Errorf("there is left: %+v, %v", s, err)
 	}

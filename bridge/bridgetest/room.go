@@ -66,7 +66,7 @@ func (r *Room) Enter(name string, role bridge.Role) *Member {
 		boss := r.Service()
 		boss.Does(bridge.SetRole{Target: m.At.Self.ID, Role: role})
 		boss.Leaves()
-		Told(m, func(c bridge.Changed) bool { return c.P.ID == m.At.Self.ID })
+		ExpectEvent(m, func(c bridge.Changed) bool { return c.P.ID == m.At.Self.ID })
 	}
 	return m
 }
@@ -168,9 +168,9 @@ func (m *Member) drain() {
 	m.next, m.lost = append(m.next, events...), err
 }
 
-// Told waits until a member is told an event of type E that matches, and returns
+// ExpectEvent waits until a member is told an event of type E that matches, and returns
 // it; what came before it is skipped. A nil match takes the first.
-func Told[E bridge.Event](m *Member, match func(E) bool) E {
+func ExpectEvent[E bridge.Event](m *Member, match func(E) bool) E {
 	m.room.t.Helper()
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()

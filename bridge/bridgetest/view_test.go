@@ -86,8 +86,8 @@ func TestViewFollows(t *testing.T) {
 	mo.Does(bridge.SetWaitingRoom{On: true})
 	wes := r.Join(bridge.JoinRequest{Name: "Wes", Secret: "l", AtMost: bridge.Listener})
 	wes.Does(bridge.Rename{Name: "Wesley"})
-	bridgetest.Told(mo, func(k bridge.Knocked) bool { return k.P.Name == "Wesley" })
-	bridgetest.Told(lis, func(c bridge.RoomChanged) bool { return c.Room.WaitingRoom })
+	bridgetest.ExpectEvent(mo, func(k bridge.Knocked) bool { return k.P.Name == "Wesley" })
+	bridgetest.ExpectEvent(lis, func(c bridge.RoomChanged) bool { return c.Room.WaitingRoom })
 
 	late := r.Service()
 	fresh := late.At
@@ -113,11 +113,11 @@ func TestViewFollows(t *testing.T) {
 			t.Errorf("%s: the difference is not seen", self.Name)
 		}
 	}
-	if p := lis.View.Publication(pub); p == nil || p.Audio != bridge.Silenced {
+	if p := lis.View.Publication(pub); p == nil || p.Audio != bridge.ForceMuted {
 		t.Errorf("publication %+v", p)
 	}
 	wes.Leaves()
-	bridgetest.Told(mo, func(k bridge.Knocked) bool { return k.Gone })
+	bridgetest.ExpectEvent(mo, func(k bridge.Knocked) bool { return k.Gone })
 	if len(mo.View.Knocking) != 0 || wes.Lost() == nil {
 		t.Error("Wes waits still")
 	}

@@ -12,19 +12,19 @@ import (
 	"dragoman/bridge"
 )
 
-// Anyone believes every token: for development, where only this machine can
+// DevIdentity believes every token: for development, where only this machine can
 // connect. The user is named after the token's claims if it is a JWT, whoever
 // signed it, and otherwise after its text. What clients need of a profile is made
 // up where the token leaves it out. It implements bridge.Identity.
-type Anyone struct{}
+type DevIdentity struct{}
 
-var _ bridge.Identity = Anyone{}
+var _ bridge.Identity = DevIdentity{}
 
 // Issuer implements bridge.Identity.
-func (Anyone) Issuer() (name, url string) { return "development", "" }
+func (DevIdentity) Issuer() (name, url string) { return "development", "" }
 
 // ByIDToken implements bridge.Identity. An empty token is Unauthenticated.
-func (Anyone) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (DevIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	if err := ctx.Err(); err != nil {
 		return bridge.Grant{}, unavailable(err)
 	}
@@ -45,7 +45,7 @@ func (Anyone) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant,
 }
 
 // ByAccessToken implements bridge.Identity.
-func (a Anyone) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (a DevIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	g, err := a.ByIDToken(ctx, token)
 	g.Complete = err == nil
 	return g, err

@@ -22,7 +22,7 @@ func TestAnyone(t *testing.T) {
 	}
 	claims := func(text string) string { return "x." + base64.RawURLEncoding.EncodeToString([]byte(text)) + ".x" }
 	long := strings.Repeat("bob", 50)
-	var who bridge.Identity = gate.Anyone{}
+	var who bridge.Identity = gate.DevIdentity{}
 	if name, url := who.Issuer(); name != "development" || url != "" {
 		t.Errorf("the issuer is %q, %q", name, url)
 	}

@@ -15,8 +15,8 @@ import (
 	"dragoman/bridge"
 )
 
-// BrakeConfig says when a Brake brakes. Zero fields are defaults.
-type BrakeConfig struct {
+// LoginLimiterConfig says when a Brake brakes. Zero fields are defaults.
+type LoginLimiterConfig struct {
 	Failures     int           // of one address within Window that brake it; default 10
 	RoomFailures int           // at one room within Window that brake it; default 100
 	Window       time.Duration // default 1 min
@@ -24,7 +24,7 @@ type BrakeConfig struct {
 	Size         int           // addresses and rooms that are remembered; default 20 000
 }
 
-// Brake is a gate in front of another, against those who guess: an address (of
+// LoginLimiter is a gate in front of another, against those who guess: an address (of
 // IPv6 the /64, which is one household) from which too many attempts have failed may
 // only try now and then for a while, and is answered TooMany in between. At a room where
 // too many have failed, whoever from, one failure is enough: many addresses together
@@ -35,25 +35,25 @@ type BrakeConfig struct {
 //
 // What it remembers is bounded: of more, those that failed longest ago are
 // forgotten.
-type Brake struct {
+type LoginLimiter struct {
 	gate bridge.Gate
-	cfg  BrakeConfig
+	cfg  LoginLimiterConfig
 	salt [16]byte // of what was right
 
 	mu     sync.Mutex
 	known  map[key]*list.Element // of *record
 	recent list.List             // the last to fail in front
 	right  map[[sha256.Size]byte]struct{}
-	stats  BrakeStats
+	stats  LoginLimiterStats
 }
 
 var (
-	_ bridge.Gate  = (*Brake)(nil)
-	_ bridge.Brake = (*Brake)(nil)
+	_ bridge.Gate         = (*LoginLimiter)(nil)
+	_ bridge.LoginLimiter = (*LoginLimiter)(nil)
 )
 
-// BrakeStats is what a Brake has counted.
-type BrakeStats struct {
+// LoginLimiterStats is what a Brake has counted.
+type LoginLimiterStats struct {
 	Known     int    // addresses and rooms that are remembered
 	Failures  uint64 // secrets and credentials that did not hold
 	Refused   uint64 // attempts that were braked
@@ -75,15 +75,15 @@ type record struct {
 	next  time.Time // when it may try again though it is braked
 }
 
-// NewBrake puts a brake in front of a gate.
-func NewBrake(g bridge.Gate, cfg BrakeConfig) *Brake {
-	b := &Brake{gate: g, cfg: cfg.usual(), known: map[key]*list.Element{}, right: map[[sha256.Size]byte]struct{}{}}
+// NewLoginLimiter puts a brake in front of a gate.
+func NewLoginLimiter(g bridge.Gate, cfg LoginLimiterConfig) *LoginLimiter {
+	b := &LoginLimiter{gate: g, cfg: cfg.usual(), known: map[key]*list.Element{}, right: map[[sha256.Size]byte]struct{}{}}
 	rand.Read(b.salt[:]) // never fails since Go 1.24
 	return b
 }
 
 // usual fills in what is zero.
-func (c BrakeConfig) usual() BrakeConfig {
+func (c LoginLimiterConfig) usual() LoginLimiterConfig {
 	c.Failures = cmp.Or(c.Failures, 10)
 	c.RoomFailures = cmp.Or(c.RoomFailures, 100)
 	c.Window = cmp.Or(c.Window, time.Minute)
@@ -93,7 +93,7 @@ func (c BrakeConfig) usual() BrakeConfig {
 }
 
 // Configure changes when it brakes. What it remembers stays.
-func (b *Brake) Configure(cfg BrakeConfig) {
+func (b *LoginLimiter) Configure(cfg LoginLimiterConfig) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.cfg = cfg.usual()
@@ -101,7 +101,7 @@ func (b *Brake) Configure(cfg BrakeConfig) {
 
 // Admit answers TooMany to a user who has to wait before another try, and otherwise what
 // the gate behind answers. Credentials that do not hold count as a failure.
-func (b *Brake) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (b *LoginLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
 	if err := b.Try(c); err != nil {
 		return bridge.Grant{}, err
 	}
@@ -118,7 +118,7 @@ func (b *Brake) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, 
 }
 
 // Try implements bridge.Brake.
-func (b *Brake) Try(c bridge.Credentials) error {
+func (b *LoginLimiter) Try(c bridge.Credentials) error {
 	if c.Secret == "" || !b.braked(c, time.Now()) {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (b *Brake) Try(c bridge.Credentials) error {
 }
 
 // Opened implements bridge.Brake.
-func (b *Brake) Opened(c bridge.Credentials) {
+func (b *LoginLimiter) Opened(c bridge.Credentials) {
 	if c.Secret == "" {
 		return
 	}
@@ -140,7 +140,7 @@ func (b *Brake) Opened(c bridge.Credentials) {
 }
 
 // sum stands for a secret, where it was given and by whom.
-func (b *Brake) sum(c bridge.Credentials) (sum [sha256.Size]byte) {
+func (b *LoginLimiter) sum(c bridge.Credentials) (sum [sha256.Size]byte) {
 	h := hmac.New(sha256.New, b.salt[:])
 	h.Write(fmt.Appendf(nil, "%q %q %q %q", addressOf(c.Remote).from, c.Room, c.User, string(c.Secret)))
 	h.Sum(sum[:0])
@@ -148,7 +148,7 @@ func (b *Brake) sum(c bridge.Credentials) (sum [sha256.Size]byte) {
 }
 
 // Failed counts a secret that the room has refused.
-func (b *Brake) Failed(c bridge.Credentials) {
+func (b *LoginLimiter) Failed(c bridge.Credentials) {
 	b.gate.Failed(c)
 	now := time.Now()
 	b.mu.Lock()
@@ -161,7 +161,7 @@ func (b *Brake) Failed(c bridge.Credentials) {
 }
 
 // Stats returns what was counted.
-func (b *Brake) Stats() BrakeStats {
+func (b *LoginLimiter) Stats() LoginLimiterStats {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.stats
@@ -171,10 +171,10 @@ func (b *Brake) Stats() BrakeStats {
 
 // pause is how long a braked address waits between two tries: it guesses as often as if
 // it was shut out for the whole time after each round of failures.
-func (b *Brake) pause() time.Duration { return b.cfg.Pause / time.Duration(b.cfg.Failures) }
+func (b *LoginLimiter) pause() time.Duration { return b.cfg.Pause / time.Duration(b.cfg.Failures) }
 
 // braked reports whether an attempt is refused.
-func (b *Brake) braked(c bridge.Credentials, now time.Time) bool {
+func (b *LoginLimiter) braked(c bridge.Credentials, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	from := b.find(addressOf(c.Remote))
@@ -200,7 +200,7 @@ func (b *Brake) braked(c bridge.Credentials, now time.Time) bool {
 	return true
 }
 
-func (b *Brake) find(k key) *record {
+func (b *LoginLimiter) find(k key) *record {
 	if e, ok := b.known[k]; ok {
 		return e.Value.(*record)
 	}
@@ -208,7 +208,7 @@ func (b *Brake) find(k key) *record {
 }
 
 // count notes a failure.
-func (b *Brake) count(k key, most int, now time.Time) {
+func (b *LoginLimiter) count(k key, most int, now time.Time) {
 	e, ok := b.known[k]
 	if !ok {
 		for b.recent.Len() >= b.cfg.Size {

@@ -11,12 +11,12 @@ import (
 	"dragoman/bridge"
 )
 
-// Open lets everybody in and believes what they say: for development, where only
+// AllowAll lets everybody in and believes what they say: for development, where only
 // this machine can connect. Who names no user is a guest.
-type Open struct{}
+type AllowAll struct{}
 
 // Admit grants whatever the room gives, to a user of the name that was given.
-func (Open) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (AllowAll) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
 	if err := ctx.Err(); err != nil {
 		return bridge.Grant{}, &bridge.Error{Code: bridge.Unavailable, Msg: "the server did not answer in time", Err: err}
 	}
@@ -27,4 +27,4 @@ func (Open) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, erro
 }
 
 // Failed does nothing: nobody is refused here for failing. See Brake.
-func (Open) Failed(bridge.Credentials) {}
+func (AllowAll) Failed(bridge.Credentials) {}

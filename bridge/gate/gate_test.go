@@ -18,7 +18,7 @@ import (
 )
 
 func TestOpen(t *testing.T) {
-	var g bridge.Gate = gate.Open{}
+	var g bridge.Gate = gate.AllowAll{}
 	grant, err := g.Admit(t.Context(), bridge.Credentials{User: "ann"})
 	if err != nil || grant != (bridge.Grant{User: "open:ann", Name: "ann"}) {
 		t.Errorf("granted %+v, %v", grant, err)
@@ -35,7 +35,7 @@ func TestOpen(t *testing.T) {
 
 // TestNobody: no login is believed, which is nobody's failure.
 func TestNobody(t *testing.T) {
-	var g bridge.Gate = gate.Nobody{}
+	var g bridge.Gate = gate.DenyAll{}
 	grant, err := g.Admit(t.Context(), bridge.Credentials{User: "ann", Secret: "x"})
 	if bridge.CodeOf(err) != bridge.Forbidden || grant != (bridge.Grant{}) {
 		t.Errorf("granted %+v, %v", grant, err)
@@ -61,7 +61,7 @@ func (s strict) Failed(bridge.Credentials) { s.failed.Add(1) }
 // knock is who knocks at a brake, where from and what comes of it.
 type knock struct {
 	t *testing.T
-	b *gate.Brake
+	b *gate.LoginLimiter
 }
 
 func (k knock) answers(want bridge.Code, from, room, secret string) {
@@ -75,14 +75,14 @@ func (k knock) answers(want bridge.Code, from, room, secret string) {
 	}
 }
 
-func newKnock(t *testing.T, cfg gate.BrakeConfig) (k knock, failed *atomic.Int32) {
+func newKnock(t *testing.T, cfg gate.LoginLimiterConfig) (k knock, failed *atomic.Int32) {
 	failed = new(atomic.Int32)
-	return knock{t, gate.NewBrake(strict{failed}, cfg)}, failed
+	return knock{t, gate.NewLoginLimiter(strict{failed}, cfg)}, failed
 }
 
 func TestBrakeByAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, failed := newKnock(t, gate.BrakeConfig{Failures: 3})
+		k, failed := newKnock(t, gate.LoginLimiterConfig{Failures: 3})
 		for range 2 {
 			k.answers(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
 		}
@@ -105,7 +105,7 @@ func TestBrakeByAddress(t *testing.T) {
 		if failed.Load() != 7 {
 			t.Errorf("the gate behind was told of %d failures", failed.Load())
 		}
-		if s := k.b.Stats(); s != (gate.BrakeStats{Known: 2, Failures: 7, Refused: 2}) {
+		if s := k.b.Stats(); s != (gate.LoginLimiterStats{Known: 2, Failures: 7, Refused: 2}) {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -115,7 +115,7 @@ func TestBrakeByAddress(t *testing.T) {
 // who gives nothing, comes in; others have a try now and then.
 func TestBrakeLetsThoseInWhoKnow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := gate.NewBrake(gate.Open{}, gate.BrakeConfig{})
+		b := gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{})
 		c := bridge.Credentials{Remote: netip.MustParseAddr("192.0.2.1"), Room: "r", Secret: "right"}
 		answers := func(want bridge.Code, secret bridge.Secret) {
 			t.Helper()
@@ -142,7 +142,7 @@ func TestBrakeLetsThoseInWhoKnow(t *testing.T) {
 }
 
 func TestBrakeTakesANetworkForOne(t *testing.T) {
-	k, _ := newKnock(t, gate.BrakeConfig{Failures: 2})
+	k, _ := newKnock(t, gate.LoginLimiterConfig{Failures: 2})
 	k.answers(bridge.Unauthenticated, "2001:db8::1", "", "guess")
 	k.answers(bridge.Unauthenticated, "2001:db8::2", "", "guess")
 	k.answers(bridge.TooMany, "2001:db8::3%eth0", "", "word")
@@ -156,7 +156,7 @@ func TestBrakeTakesANetworkForOne(t *testing.T) {
 // those who know.
 func TestBrakeByRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, _ := newKnock(t, gate.BrakeConfig{Failures: 3, RoomFailures: 20})
+		k, _ := newKnock(t, gate.LoginLimiterConfig{Failures: 3, RoomFailures: 20})
 		from := func(i int) string { return fmt.Sprintf("198.51.100.%d", i) }
 		for i := range 20 {
 			k.answers(bridge.Unauthenticated, from(i), "r", "guess")
@@ -174,7 +174,7 @@ func TestBrakeByRoom(t *testing.T) {
 }
 
 func TestBrakeForgetsTheOldest(t *testing.T) {
-	k, _ := newKnock(t, gate.BrakeConfig{Failures: 1, Size: 3})
+	k, _ := newKnock(t, gate.LoginLimiterConfig{Failures: 1, Size: 3})
 	for i := range 5 {
 		k.answers(bridge.Unauthenticated, fmt.Sprintf("192.0.2.%d", i), "", "guess")
 	}
@@ -191,7 +191,7 @@ func TestBrakeForgetsTheOldest(t *testing.T) {
 }
 
 func TestBrakeIsForMany(t *testing.T) {
-	k, _ := newKnock(t, gate.BrakeConfig{Size: 10})
+	k, _ := newKnock(t, gate.LoginLimiterConfig{Size: 10})
 	var all sync.WaitGroup
 	for i := range 4 {
 		all.Go(func() {

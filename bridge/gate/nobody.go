@@ -6,33 +6,33 @@ import (
 	"dragoman/bridge"
 )
 
-// Nobody believes no token and no password: there are guests only. It implements
+// DenyAll believes no token and no password: there are guests only. It implements
 // bridge.Identity and bridge.Gate.
-type Nobody struct{}
+type DenyAll struct{}
 
 var (
-	_ bridge.Identity = Nobody{}
-	_ bridge.Gate     = Nobody{}
+	_ bridge.Identity = DenyAll{}
+	_ bridge.Gate     = DenyAll{}
 )
 
 // Issuer implements bridge.Identity.
-func (Nobody) Issuer() (name, url string) { return "none", "" }
+func (DenyAll) Issuer() (name, url string) { return "none", "" }
 
 // ByIDToken implements bridge.Identity.
-func (Nobody) ByIDToken(context.Context, bridge.Secret) (bridge.Grant, error) {
+func (DenyAll) ByIDToken(context.Context, bridge.Secret) (bridge.Grant, error) {
 	return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "nobody can log in here, there are guests only")
 }
 
 // ByAccessToken implements bridge.Identity.
-func (n Nobody) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (n DenyAll) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	return n.ByIDToken(ctx, token)
 }
 
 // Admit implements bridge.Gate. It is Forbidden, and not Unauthenticated: who tries
 // guesses nothing, and is not to be held up elsewhere for it.
-func (Nobody) Admit(context.Context, bridge.Credentials) (bridge.Grant, error) {
+func (DenyAll) Admit(context.Context, bridge.Credentials) (bridge.Grant, error) {
 	return bridge.Grant{}, bridge.Errorf(bridge.Forbidden, "nobody can log in here")
 }
 
 // Failed implements bridge.Gate.
-func (Nobody) Failed(bridge.Credentials) {}
+func (DenyAll) Failed(bridge.Credentials) {}

@@ -22,10 +22,10 @@ type Mailer struct {
 	mails  persist.Mails
 	holder string // who we are to the store
 
-	in    chan []persist.Letter // new ones
-	work  chan []persist.Letter // for the senders
-	again chan time.Duration    // until a letter is due that has failed
-	ctx   context.Context       // nothing new is begun after it
+	in    chan []persist.QueuedMail // new ones
+	work  chan []persist.QueuedMail // for the senders
+	again chan time.Duration        // until a letter is due that has failed
+	ctx   context.Context           // nothing new is begun after it
 	stop  context.CancelFunc
 	cut   context.Context // of conversations: it ends a little later
 	end   context.CancelFunc
@@ -62,7 +62,7 @@ func New(cfg Config, mails persist.Mails, o Options) *Mailer {
 	}
 	m := &Mailer{
 		cfg: cfg, o: o, log: o.Log, mails: mails, holder: rand.Text(),
-		in: make(chan []persist.Letter), work: make(chan []persist.Letter),
+		in: make(chan []persist.QueuedMail), work: make(chan []persist.QueuedMail),
 		again: make(chan time.Duration), told: map[string]chan error{},
 	}
 	from := cfg.Sender()
@@ -108,7 +108,7 @@ func (m *Mailer) Stats() Stats {
 func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 	errs := make([]error, len(mails))
 	results := make([]chan error, len(mails)) // nil: the mail was not queued
-	var letters []persist.Letter
+	var letters []persist.QueuedMail
 	for i, one := range mails {
 		if _, errs[i] = envelope(one.To.Mail); errs[i] != nil {
 			m.refused.Add(1)
@@ -116,7 +116,7 @@ func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 		}
 		one.To.Name = oneLine(one.To.Name) // not every database keeps control characters
 		results[i] = make(chan error, 1)
-		letters = append(letters, persist.Letter{ID: rand.Text(), Mail: one, Written: time.Now()})
+		letters = append(letters, persist.QueuedMail{ID: rand.Text(), Mail: one, Written: time.Now()})
 		m.listen(letters[len(letters)-1].ID, results[i])
 	}
 	if len(letters) == 0 {
@@ -178,7 +178,7 @@ func (m *Mailer) tell(id string, err error) {
 
 // queue keeps letters and gives them to the dispatcher. What that does not take any
 // more, another process does.
-func (m *Mailer) queue(ctx context.Context, letters []persist.Letter) error {
+func (m *Mailer) queue(ctx context.Context, letters []persist.QueuedMail) error {
 	if m.ctx.Err() != nil {
 		m.refused.Add(int64(len(letters)))
 		return bridge.Errorf(bridge.Unavailable, "the server is shutting down")
@@ -205,7 +205,7 @@ func (m *Mailer) queue(ctx context.Context, letters []persist.Letter) error {
 // dispatch hands letters to the senders: new ones, and when there are none of them,
 // those in the store that are due.
 func (m *Mailer) dispatch() {
-	var ready []persist.Letter
+	var ready []persist.QueuedMail
 	due := newAlarm()
 	defer due.Stop()
 	hold := time.NewTicker(holdTime / 3)
@@ -241,7 +241,7 @@ func (m *Mailer) dispatch() {
 }
 
 // look takes what is due, and says when to look again.
-func (m *Mailer) look() (letters []persist.Letter, next time.Duration) {
+func (m *Mailer) look() (letters []persist.QueuedMail, next time.Duration) {
 	m.counting.Lock()
 	letters, all, err := m.mails.Take(m.ctx, m.holder, holdTime, batch*m.cfg.Senders)
 	if err == nil {
@@ -283,7 +283,7 @@ func (m *Mailer) sender() {
 }
 
 // settle notes how a letter went, before the next one is sent.
-func (m *Mailer) settle(l persist.Letter, began time.Time, err error) {
+func (m *Mailer) settle(l persist.QueuedMail, began time.Time, err error) {
 	if err != nil && m.cut.Err() != nil {
 		return // we have hung up ourselves
 	}

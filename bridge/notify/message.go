@@ -23,7 +23,7 @@ func envelope(address string) (*mail.Address, error) {
 // message makes a mail: a text and, where there is one, a calendar object, of which
 // the reader's program shows what it can (RFC 6047). All tries of a letter make the
 // same Message-ID. wide says that addresses may have other than ASCII.
-func (m *Mailer) message(l persist.Letter, to *mail.Address, wide bool) *gomail.Msg {
+func (m *Mailer) message(l persist.QueuedMail, to *mail.Address, wide bool) *gomail.Msg {
 	msg := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
 	msg.FromMailAddress(m.from)
 	msg.ToMailAddress(&mail.Address{Name: oneLine(l.To.Name), Address: to.Address})

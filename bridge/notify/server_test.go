@@ -211,7 +211,7 @@ func TestNextProcess(t *testing.T) {
 				first.Post(ctx, []persist.Mail{to("a@example.org"), to("b@example.org")})
 				if dies {
 					// Nothing is let go by it: the letters are as they were put.
-					if err := db.Mails().Put(t.Context(), "dead", time.Minute, []persist.Letter{{ID: "x", Mail: to("c@example.org"), Written: time.Now()}}, 10); err != nil {
+					if err := db.Mails().Put(t.Context(), "dead", time.Minute, []persist.QueuedMail{{ID: "x", Mail: to("c@example.org"), Written: time.Now()}}, 10); err != nil {
 						t.Fatal(err)
 					}
 				}

@@ -55,7 +55,7 @@ type conversation struct {
 
 // converse hands letters over on one connection. It returns how many of them are
 // done with; the others need another one.
-func (m *Mailer) converse(letters []persist.Letter) int {
+func (m *Mailer) converse(letters []persist.QueuedMail) int {
 	began := time.Now()
 	c, err := m.connect()
 	if err != nil {
@@ -153,7 +153,7 @@ func (c *conversation) bye() {
 const byeTime = 5 * time.Second
 
 // deliver hands one letter over.
-func (c *conversation) deliver(l persist.Letter) error {
+func (c *conversation) deliver(l persist.QueuedMail) error {
 	to, err := envelope(l.To.Mail)
 	if err != nil {
 		return &refusal{err}

@@ -138,9 +138,9 @@ func (w *Webhooks) Stats() WebhookStats {
 	return WebhookStats{w.sent.Load(), w.failed.Load(), w.lost.Load()}
 }
 
-// Tell posts an event of a room to whoever wants it, and does not wait. With the last one the
+// Send posts an event of a room to whoever wants it, and does not wait. With the last one the
 // room's numbers are forgotten.
-func (w *Webhooks) Tell(room, kind string, data any, last bool) {
+func (w *Webhooks) Send(room, kind string, data any, last bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.numbers[room]++

@@ -47,10 +47,10 @@ func TestWebhooks(t *testing.T) {
 	defer s.Close()
 	w := newWebhooks([]Webhook{{URL: s.URL, Secret: secret, Rooms: []string{"team-*"}}}, slog.New(slog.DiscardHandler), []time.Duration{1, 1, 1})
 	defer w.Close()
-	w.Tell("other", "room", nil, false)
-	w.Tell("team-a", "joined", "Ann", false)
-	w.Tell("team-a", "left", "Ann", false)
-	w.Tell("team-a", "closed", nil, true)
+	w.Send("other", "room", nil, false)
+	w.Send("team-a", "joined", "Ann", false)
+	w.Send("team-a", "left", "Ann", false)
+	w.Send("team-a", "closed", nil, true)
 	for i, number := range []uint64{1, 1, 1, 2, 3} {
 		if e := <-got; e.Number != number || e.Room != "team-a" {
 			t.Errorf("%d: %+v", i, e)

@@ -31,8 +31,8 @@ type Mailer interface {
 // else can be named.
 type Addressed interface{ Address() Contact }
 
-// A Letter is a mail that waits to be handed over.
-type Letter struct {
+// A QueuedMail is a mail that waits to be handed over.
+type QueuedMail struct {
 	ID string // random. A mail program knows by it what it gets twice
 	Mail
 	Written time.Time
@@ -52,9 +52,9 @@ type Backlog struct {
 type Mails interface {
 	// Put keeps letters, which the holder is about to send. TooMany, and none is kept:
 	// more than most would wait, or more than a quarter of that of one Sender.
-	Put(ctx context.Context, holder string, hold time.Duration, letters []Letter, most int) error
+	Put(ctx context.Context, holder string, hold time.Duration, letters []QueuedMail, most int) error
 	// Take gives the holder letters that are due and that nobody holds.
-	Take(ctx context.Context, holder string, hold time.Duration, limit int) (due []Letter, all Backlog, err error)
+	Take(ctx context.Context, holder string, hold time.Duration, limit int) (due []QueuedMail, all Backlog, err error)
 	// Hold keeps what the holder has for some time from now; 0: lets it go.
 	Hold(ctx context.Context, holder string, hold time.Duration) error
 	// Later notes that a letter was tried, and is due again after a pause.

@@ -69,7 +69,7 @@ func encodeCheckpoint(c bridge.Checkpoint) ([]byte, error) {
 		Spec: spec(c.Spec), Secrets: map[bridge.Role]string{}, ByClient: c.Spec.Maker.Client, Saved: c.Saved, Locked: c.Locked,
 		Rejoining: convertAll(c.Rejoining, func(v bridge.Visitor) visitor { return visitor(v) }),
 		Banned:    convertAll(c.Banned, toBan), Sent: convertAll(c.Sent, toBan),
-		Muted: convertAll(c.Silenced, func(s bridge.Silence) forcedMute { return forcedMute{visitor(s.Of), s.Source, s.Audio, s.Video} }),
+		Muted: convertAll(c.ForcedMutes, func(s bridge.ForcedMute) forcedMute { return forcedMute{visitor(s.Of), s.Source, s.Audio, s.Video} }),
 	}
 	for role, secret := range c.Spec.Secrets {
 		row.Secrets[role] = string(secret)
@@ -87,8 +87,8 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error
 		Spec: bridge.Spec(row.Spec), Saved: row.Saved, Locked: row.Locked,
 		Rejoining: convertAll(row.Rejoining, func(v visitor) bridge.Visitor { return bridge.Visitor(v) }),
 		Banned:    convertAll(row.Banned, toBan), Sent: convertAll(row.Sent, toBan),
-		Silenced: convertAll(row.Muted, func(m forcedMute) bridge.Silence {
-			return bridge.Silence{ID: m.Of.ID, Source: m.Source, Audio: m.Audio, Video: m.Video, Of: bridge.Visitor(m.Of)}
+		ForcedMutes: convertAll(row.Muted, func(m forcedMute) bridge.ForcedMute {
+			return bridge.ForcedMute{ID: m.Of.ID, Source: m.Source, Audio: m.Audio, Video: m.Video, Of: bridge.Visitor(m.Of)}
 		}),
 	}
 	c.Spec.ID, c.Spec.Maker.Client, c.Spec.Secrets = room, row.ByClient, map[bridge.Role]bridge.Secret{}

@@ -22,7 +22,7 @@ func TestCheckpoints(t *testing.T) {
 			},
 			Saved: noon, Locked: true, Rejoining: []bridge.Visitor{ann},
 			Banned: []bridge.Ban{{From: from}, {User: "test:eve"}}, Sent: []bridge.Ban{{User: "test:ben"}},
-			Silenced: []bridge.Silence{{ID: ann.ID, Source: bridge.Screen, Video: true, Of: ann}},
+			ForcedMutes: []bridge.ForcedMute{{ID: ann.ID, Source: bridge.Screen, Video: true, Of: ann}},
 		}
 		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "room"}}))
 		ok(t, db.Checkpoints().Save(ctx, want, time.Now().Add(time.Hour)))

@@ -34,7 +34,7 @@ func bodyOfMail(m persist.Mail) mailBody {
 const share = 4
 
 // Put implements persist.Mails.
-func (s mails) Put(ctx context.Context, holder string, hold time.Duration, letters []persist.Letter, most int) error {
+func (s mails) Put(ctx context.Context, holder string, hold time.Duration, letters []persist.QueuedMail, most int) error {
 	return s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.clock(ctx, tx)
 		if err != nil {
@@ -70,7 +70,7 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 }
 
 // room refuses letters for which there is none.
-func room(ctx context.Context, tx *sql.Tx, letters []persist.Letter, most int) error {
+func room(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, most int) error {
 	all, err := count(ctx, tx, `SELECT COUNT(*) FROM letters`)
 	if err == nil && all+len(letters) > most {
 		err = bridge.Errorf(bridge.TooMany, "too much mail waits already")
@@ -96,7 +96,7 @@ func room(ctx context.Context, tx *sql.Tx, letters []persist.Letter, most int) e
 }
 
 // Take implements persist.Mails.
-func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limit int) (due []persist.Letter, all persist.Backlog, err error) {
+func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limit int) (due []persist.QueuedMail, all persist.Backlog, err error) {
 	err = s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.clock(ctx, tx)
 		if err != nil {
@@ -108,7 +108,7 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 			return err
 		}
 		var of []string // which mail each letter is
-		due, err = collect(ctx, tx, func(r row) (l persist.Letter, err error) {
+		due, err = collect(ctx, tx, func(r row) (l persist.QueuedMail, err error) {
 			var mail string
 			var queued int64
 			err = r.Scan(&l.ID, &mail, ident{&l.Sender}, &l.To.Name, &l.To.Mail, moment{&l.Written}, &queued, &l.Tries)
@@ -127,7 +127,7 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 }
 
 // readMails adds to letters what their mails say; of tells which mail each is.
-func readMails(ctx context.Context, tx *sql.Tx, letters []persist.Letter, of []string) error {
+func readMails(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, of []string) error {
 	read := map[string]mailBody{}
 	for i := range letters {
 		b, known := read[of[i]]

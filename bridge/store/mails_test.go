@@ -13,9 +13,9 @@ import (
 )
 
 // letters are mails of one text to some people.
-func letters(sender bridge.UserID, from, n int) (all []persist.Letter) {
+func letters(sender bridge.UserID, from, n int) (all []persist.QueuedMail) {
 	for i := range n {
-		all = append(all, persist.Letter{
+		all = append(all, persist.QueuedMail{
 			ID: fmt.Sprint(sender, from+i), Written: noon,
 			Mail: persist.Mail{To: persist.Contact{Name: `65" screen`, Mail: fmt.Sprintf("p%d@example.org", i)}, Subject: "Plans", Text: "Come.", Sender: persist.AccountOf(sender)},
 		})

@@ -217,7 +217,7 @@ func (h here) Counts() bridge.Stats { return h.Stats() }
 func (h here) Warn(at time.Time)    { warn(h.Local, at) }
 
 func warn(l *bridge.Local, at time.Time) {
-	for _, s := range l.Seated() {
+	for _, s := range l.Sessions() {
 		s.Warn(at)
 	}
 }

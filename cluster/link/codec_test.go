@@ -305,7 +305,7 @@ func BenchmarkEvent(b *testing.B) {
 	c := link.NewCodec()
 	e := &link.Envelope{To: []uint32{1, 2, 3}, Version: 77, Body: bridge.Changed{P: bridge.Participant{
 		ID: bridge.NewParticipantID(), Name: "Ann", Dialect: "ahoy", Joined: time.Now(), Attrs: map[string]string{"device": "x"},
-	}, What: bridge.NameChanged}}
+	}, Changes: bridge.NameChanged}}
 	size := 0
 	for b.Loop() {
 		raw, err := c.Encode(e)

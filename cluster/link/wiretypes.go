@@ -132,7 +132,7 @@ func events() map[string]any {
 		"Kicked":             bridge.Kicked{},
 		"MuteAsked":          bridge.MuteAsked{},
 		"Invited":            bridge.Invited{},
-		"Estate":             bridge.Estate{},
+		"Estate":             bridge.ReplicatedSettings{},
 		"Restarting":         bridge.Restarting{},
 	}
 }

@@ -66,7 +66,7 @@ func TestTracks(t *testing.T) {
 		return next[2] == before[2] && next[1] == before[1]
 	})
 	t.Logf("HIGH after %v, having been stopped", change(livekit.VideoQuality_HIGH))
-	pub.Audio, pub.Video = bridge.Muted, bridge.Silenced
+	pub.Audio, pub.Video = bridge.Muted, bridge.ForceMuted
 	p.set([]bridge.Publication{pub})
 	for _, src := range []livekit.TrackSource{livekittest.Camera, livekittest.Microphone} {
 		must(t, ben.WaitTold(ctx, livekittest.Told{What: livekittest.Muted, Who: who, Text: src.String()}))

@@ -39,7 +39,7 @@ func (r *roster) work() {
 // obey mutes somebody of LiveKit there whom a moderator of ours has silenced.
 func (r *roster) obey(s *seat, p bridge.Publication) {
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		if p.State(t) == bridge.Silenced {
+		if p.State(t) == bridge.ForceMuted {
 			r.hush(s, p.ID, t)
 		}
 	}

@@ -50,7 +50,7 @@ func TestModeratedHere(t *testing.T) {
 	must(t, lucy.Wait(ctx, "to be muted", muted))
 	unmutes()
 	ann.do(bridge.Mute{Targets: []bridge.ParticipantID{id}, Track: bridge.Audio, Force: true})
-	audio(bridge.Silenced)
+	audio(bridge.ForceMuted)
 	must(t, lucy.Wait(ctx, "to be muted", muted), lucy.Mute(livekittest.Microphone, false))
 	ann.do(bridge.Mute{Targets: []bridge.ParticipantID{id}, Track: bridge.Audio, Off: true})
 	unmutes()

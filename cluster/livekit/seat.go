@@ -278,12 +278,12 @@ func (r *roster) ordered(s *seat, e bridge.Event) {
 
 // changed notes what the room says of somebody of LiveKit.
 func (r *roster) changed(s *seat, e bridge.Changed) {
-	if e.What&bridge.RoleChanged != 0 {
+	if e.Changes&bridge.RoleChanged != 0 {
 		s.can = e.P.Can
 		clear(s.cut) // what had to end with a permission may come again with it
 		nudge(r.feed.changed)
 	}
-	if e.What&bridge.HandChanged != 0 && e.By != s.id && e.P.Hand.IsZero() {
+	if e.Changes&bridge.HandChanged != 0 && e.By != s.id && e.P.Hand.IsZero() {
 		s.hand, s.lowered = false, time.Now().Add(lowerTime)
 		r.lower(s)
 	}

@@ -50,8 +50,8 @@ type checkup struct {
 }
 
 // outside is how the shared listener is reached.
-func (p *checkup) outside() dialects.Outside {
-	o := dialects.Outside{TLS: p.cfg.TLS.Mode != "off", Bound: func() (shared, own string) { return p.cfg.HTTP.Listen, "" }}
+func (p *checkup) outside() dialects.PublicEndpoints {
+	o := dialects.PublicEndpoints{TLS: p.cfg.TLS.Mode != "off", Bound: func() (shared, own string) { return p.cfg.HTTP.Listen, "" }}
 	if u, err := url.Parse(p.cfg.HTTP.PublicURL); err == nil && u.Host != "" {
 		o.Public = u
 	}

@@ -12,19 +12,19 @@ import (
 // refusals is the brake against those who guess, with a line in the log for each secret that
 // did not hold: one that programs like fail2ban can read (config/deploy/fail2ban).
 type refusals struct {
-	*gate.Brake
+	*gate.LoginLimiter
 	log  *slog.Logger
 	taps *tap.Hub
 }
 
 var (
-	_ bridge.Gate  = refusals{}
-	_ bridge.Brake = refusals{}
+	_ bridge.Gate         = refusals{}
+	_ bridge.LoginLimiter = refusals{}
 )
 
 // Admit implements bridge.Gate.
 func (r refusals) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
-	g, err := r.Brake.Admit(ctx, c)
+	g, err := r.LoginLimiter.Admit(ctx, c)
 	switch bridge.CodeOf(err) {
 	case bridge.Unauthenticated, bridge.WrongSecret, bridge.TooMany:
 		r.note(c)
@@ -34,13 +34,13 @@ func (r refusals) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant
 
 // Failed implements bridge.Gate.
 func (r refusals) Failed(c bridge.Credentials) {
-	r.Brake.Failed(c)
+	r.LoginLimiter.Failed(c)
 	r.note(c)
 }
 
 // Try implements bridge.Brake.
 func (r refusals) Try(c bridge.Credentials) error {
-	err := r.Brake.Try(c)
+	err := r.LoginLimiter.Try(c)
 	if err != nil {
 		r.note(c)
 	}

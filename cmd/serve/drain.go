@@ -56,7 +56,7 @@ func (s *Server) drain() {
 // In a cluster only this node's clients have to go: the rooms go on elsewhere. A client
 // that is in no meeting holds up nothing; where the node ends (final), it goes with it.
 func (s *Server) empty(ctx context.Context, final bool) {
-	s.log.Info("draining", "timeout", s.now().Drain.Timeout.String(), "people", s.rooms.People(), "connections", s.connections())
+	s.log.Info("draining", "timeout", s.now().Drain.Timeout.String(), "people", s.rooms.CountParticipants(), "connections", s.connections())
 	node := s.clustered()
 	if node != nil {
 		if err := node.Evacuate(ctx); err != nil {
@@ -64,7 +64,7 @@ func (s *Server) empty(ctx context.Context, final bool) {
 		}
 	}
 	s.meetings(ctx, time.Now().Add(s.now().Drain.Timeout))
-	if s.rooms.People() == 0 && (final || node == nil) {
+	if s.rooms.CountParticipants() == 0 && (final || node == nil) {
 		return
 	}
 	ends := s.endings(ctx)
@@ -86,12 +86,12 @@ func (s *Server) empty(ctx context.Context, final bool) {
 // meetings waits until the meetings are over, or until an end, of which it tells people
 // when it is near.
 func (s *Server) meetings(ctx context.Context, end time.Time) {
-	if s.rooms.People() == 0 {
+	if s.rooms.CountParticipants() == 0 {
 		return
 	}
 	var empty time.Time // since when nobody is there
 	over := func() bool {
-		if s.rooms.People() > 0 {
+		if s.rooms.CountParticipants() > 0 {
 			empty = time.Time{}
 		} else if empty.IsZero() {
 			empty = time.Now()
@@ -116,7 +116,7 @@ func (s *Server) meetings(ctx context.Context, end time.Time) {
 
 // warn tells the clients of this node when it goes, each once.
 func (s *Server) warn(at time.Time, told map[bridge.ParticipantID]bool) {
-	for _, x := range s.rooms.Seated() {
+	for _, x := range s.rooms.Sessions() {
 		if !told[x.Self] && x.Dialect != federation {
 			told[x.Self] = true
 			x.Warn(at)
@@ -167,7 +167,7 @@ func (s *Server) endings(ctx context.Context) (ends []func()) {
 // hears of more than one room come first: what ends them ends its connection.
 func (s *Server) dismissals() (ends []func()) {
 	var later []func()
-	for _, x := range s.rooms.Seated() {
+	for _, x := range s.rooms.Sessions() {
 		end := func() {
 			ctx, cancel := context.WithTimeout(s.base, time.Second)
 			defer cancel()

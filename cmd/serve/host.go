@@ -75,14 +75,14 @@ func (h *host) Create(ctx context.Context, s bridge.Spec) error {
 // Join implements bridge.Host.
 func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
 	// Dialects have rooms in which their programs speak to each other for clients that are in.
-	program := req.Kind.Hidden() && req.AtMost != bridge.NoRole && !req.Vouched
+	program := req.Kind.Hidden() && req.AtMost != bridge.NoRole && !req.Authorized
 	if program {
 		return h.Host.Join(ctx, req)
 	}
 	if !h.open(ctx, req.Room) {
 		return nil, errDraining()
 	}
-	if !req.Kind.Hidden() || req.Vouched { // other hidden clients only look at running rooms
+	if !req.Kind.Hidden() || req.Authorized { // other hidden clients only look at running rooms
 		var err error
 		if req.Create, err = h.specForJoin(ctx, req); err != nil {
 			return nil, err

@@ -53,7 +53,7 @@ type collector struct {
 	media    []metric[media.Stats]
 	drops    map[string]metric[media.Drops]
 	taps     []metric[tap.Stats]
-	brake    []metric[gate.BrakeStats]
+	brake    []metric[gate.LoginLimiterStats]
 	store    []metric[store.Stats]
 	health   []metric[storeHealth]
 	sockets  []metric[media.Sockets]

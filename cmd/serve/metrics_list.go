@@ -78,8 +78,8 @@ func mediaMetrics() []metric[media.Stats] {
 	}
 }
 
-func brakeMetrics() []metric[gate.BrakeStats] {
-	type b = gate.BrakeStats
+func brakeMetrics() []metric[gate.LoginLimiterStats] {
+	type b = gate.LoginLimiterStats
 	return []metric[b]{
 		newMetric(gauge, "brake_known", "Addresses and rooms that the brake against guessing remembers.", func(s b) int64 { return int64(s.Known) }),
 		newMetric(counter, "brake_failures_total", "Secrets and credentials that did not hold.", func(s b) uint64 { return s.Failures }),

@@ -118,7 +118,7 @@ func takeLimits(_ context.Context, s *Server, was, is *config.Config) ([]string,
 
 func takeBrake(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
 	if s.brake != nil {
-		s.brake.Configure(gate.BrakeConfig(is.Brake))
+		s.brake.Configure(gate.LoginLimiterConfig(is.Brake))
 	}
 	return nil, nil
 }

@@ -71,8 +71,8 @@ type Server struct {
 	node      *cluster.Running // nil: not one of a cluster
 	relays    *relay.Relays    // with the node
 	gate      bridge.Gate
-	brake     *gate.Brake // nil in development mode
-	entries   []all.Entry // those that are switched on
+	brake     *gate.LoginLimiter // nil in development mode
+	entries   []all.Entry        // those that are switched on
 	settings  []config.Dialect
 	keys      *tls.Config // of the listeners for clients; nil: none, or not read yet, see secure
 	authority *authority  // nil: no ACME
@@ -135,11 +135,11 @@ func New(cfg config.Config, o Options) (*Server, error) {
 		Invite: s.stored.checkInvite, Checkpoints: lateCheckpoints{s.stored},
 	}
 	s.revoked = gate.NewRevocations(func() gate.TicketStore { return s.stored.Tickets() }, o.Log)
-	s.gate = gate.Open{}
+	s.gate = gate.AllowAll{}
 	if !cfg.Dev {
-		s.brake = gate.NewBrake(gate.Open{}, gate.BrakeConfig(cfg.Brake))
+		s.brake = gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig(cfg.Brake))
 		told := refusals{s.brake, o.Log, s.taps}
-		s.gate, local.Brake = told, told
+		s.gate, local.LoginLimiter = told, told
 	}
 	s.rooms = bridge.NewLocal(local)
 	s.all = &lateHost{s.rooms}

@@ -141,9 +141,9 @@ func (s *Server) login() (bridge.Identity, error) {
 	o := s.cfg.OIDC
 	switch {
 	case o.Issuer == "" && s.cfg.Dev:
-		return gate.Anyone{}, nil
+		return gate.DevIdentity{}, nil
 	case o.Issuer == "":
-		return gate.Nobody{}, nil
+		return gate.DenyAll{}, nil
 	}
 	var required []string // nil: the default
 	if len(o.Required) > 0 {

@@ -22,8 +22,8 @@ func (s *Server) scheme() string {
 }
 
 // outside is how clients reach a dialect, and the lobby; the zero Dialect is none.
-func (s *Server) outside(e all.Entry, d config.Dialect) dialects.Outside {
-	o := dialects.Outside{
+func (s *Server) outside(e all.Entry, d config.Dialect) dialects.PublicEndpoints {
+	o := dialects.PublicEndpoints{
 		TLS: s.cfg.TLS.Mode != "off", Hosts: d.Hosts, Label: e.Label, NoLobby: !s.cfg.Lobby.Enabled,
 		Bound: func() (shared, own string) {
 			p := s.Ports()
@@ -45,7 +45,7 @@ func reachable(address string) string { return dialects.Reachable(address) }
 func (s *Server) ways(r *http.Request, room bridge.RoomID) []lobby.Way {
 	var out []lobby.Way
 	for i, e := range s.entries {
-		for _, w := range s.outside(e, s.settings[i]).Ways(r) {
+		for _, w := range s.outside(e, s.settings[i]).JoinMethods(r) {
 			address, enter := e.Card(&w.Root, string(room))
 			out = append(out, lobby.Way{Dialect: e.Title, How: w.How, URL: address, Room: enter})
 		}

@@ -17,7 +17,7 @@ func (s *Server) openWebhooks() {
 	s.tasks.Go(func() {
 		defer w.Close()
 		if len(s.cfg.Webhooks) > 0 {
-			s.operator.Load().Report(s.base, w.Tell)
+			s.operator.Load().Report(s.base, w.Send)
 		}
 		<-s.base.Done()
 	})

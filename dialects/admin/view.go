@@ -81,7 +81,7 @@ var (
 	kindNames   = []string{bridge.Person: "person", bridge.Guest: "guest", bridge.Phone: "phone", bridge.Federated: "federated", bridge.Recorder: "recorder", bridge.Service: "service"}
 	sourceNames = []string{bridge.Camera: "camera", bridge.Screen: "screen"}
 	trackNames  = []string{bridge.Audio: "audio", bridge.Video: "video"}
-	stateNames  = []string{bridge.Absent: "absent", bridge.Live: "live", bridge.Muted: "muted", bridge.Silenced: "silenced"}
+	stateNames  = []string{bridge.Absent: "absent", bridge.Live: "live", bridge.Muted: "muted", bridge.ForceMuted: "silenced"}
 	reasonNames = []string{
 		bridge.ByWish: "left", bridge.ByLoss: "lost", bridge.ByModerator: "kicked", bridge.ByTimeLimit: "time limit",
 		bridge.ByEnd: "closed", bridge.TooSlow: "too slow", bridge.ByShutdown: "shutdown", bridge.ByMove: "moved", bridge.Refused: "refused", bridge.Unused: "unused",

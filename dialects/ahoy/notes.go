@@ -25,13 +25,13 @@ func (t *seat) changed(_ context.Context, e bridge.Changed) error {
 	if m.unnamed != nil && e.P.Name != "" {
 		return t.introduce(m)
 	}
-	if e.What&bridge.NameChanged != 0 && before.Name != e.P.Name {
+	if e.Changes&bridge.NameChanged != 0 && before.Name != e.P.Name {
 		if err := t.note(m, nameOrSomebody(before.Name)+" is now called "+nameOrSomebody(e.P.Name)); err != nil {
 			return err
 		}
 	}
 	up, was := !e.P.Hand.IsZero(), before.Raised
-	if e.What&bridge.HandChanged == 0 || up == was {
+	if e.Changes&bridge.HandChanged == 0 || up == was {
 		return nil
 	}
 	if up {
@@ -101,7 +101,7 @@ func (t *seat) restarting(_ context.Context, e bridge.Restarting) error {
 		return err
 	}
 	m := &member{told: none()}
-	m.take(t, dialects.Herald(dialects.ServerName))
+	m.take(t, dialects.RestartAnnouncer(dialects.ServerName))
 	if err := t.welcomeMember(m); err != nil {
 		return err
 	}

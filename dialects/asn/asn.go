@@ -214,7 +214,7 @@ func passwords(cfg Config, env dialects.Env) (bridge.Gate, error) {
 	case env.Dev:
 		return nil, nil
 	}
-	return gate.Nobody{}, nil
+	return gate.DenyAll{}, nil
 }
 
 // Raw implements dialects.RawDialect (PROTOCOL.md 4.4).

@@ -105,7 +105,7 @@ func (t *seat) maySet(next rose.ConferenceParty, all []rose.MediaSetting) error 
 		if on && !(t.me.who().Can | t.restorable).Has(permission(s.MediaType)) {
 			return fail(rose.Forbidden, "you are not allowed to publish this media")
 		}
-		if p, ok := t.me.stream(s.MediaType); ok && s.Muted != nil && !*s.Muted && state(p, s.MediaType) == bridge.Silenced {
+		if p, ok := t.me.stream(s.MediaType); ok && s.Muted != nil && !*s.Muted && state(p, s.MediaType) == bridge.ForceMuted {
 			return fail(rose.Forbidden, "a moderator has muted you")
 		}
 	}

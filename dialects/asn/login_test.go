@@ -19,7 +19,7 @@ import (
 
 // counting is a gate that believes everybody, and counts who has failed.
 type counting struct {
-	opengate.Open
+	opengate.AllowAll
 	failures int
 }
 
@@ -83,7 +83,7 @@ func TestAdvice(t *testing.T) {
 	}{{true, ""}, {false, all}} {
 		var out bytes.Buffer
 		w := newWorld(t)
-		w.Env.Dev, w.Env.Login, w.Env.Limits.Read = c.dev, opengate.Nobody{}, 1<<20
+		w.Env.Dev, w.Env.Login, w.Env.Limits.Read = c.dev, opengate.DenyAll{}, 1<<20
 		w.Env.Log = slog.New(slog.NewTextHandler(&out, nil))
 		w.open()
 		if n := strings.Count(out.String(), "level=WARN"); n != len(strings.Fields(c.want)) {

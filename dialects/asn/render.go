@@ -103,7 +103,7 @@ func (t *seat) restarting(ctx context.Context, e bridge.Restarting) error {
 		t.server = nil
 		return t.left(ctx, bridge.Left{P: bridge.Participant{ID: gone}})
 	case !e.At.IsZero() && t.server == nil:
-		t.server = new(dialects.Herald(dialects.RestartSoon))
+		t.server = new(dialects.RestartAnnouncer(dialects.RestartSoon))
 		return t.joined(ctx, bridge.Joined{P: *t.server})
 	}
 	return nil

@@ -14,16 +14,16 @@ import (
 func TestWays(t *testing.T) {
 	public := &url.URL{Scheme: "https", Host: "meet.example.org"}
 	for name, c := range map[string]struct {
-		o                    dialects.Outside
+		o                    dialects.PublicEndpoints
 		target, join, server string
 	}{
-		"nothing is known": {dialects.Outside{}, "ws://dragoman.test/ws", "http://dragoman.test/?dialect=asn&room=", "http://dragoman.test"},
+		"nothing is known": {dialects.PublicEndpoints{}, "ws://dragoman.test/ws", "http://dragoman.test/?dialect=asn&room=", "http://dragoman.test"},
 		"behind a proxy": {
-			dialects.Outside{Public: public, Prefix: "/asn/"},
+			dialects.PublicEndpoints{Public: public, Prefix: "/asn/"},
 			"wss://meet.example.org/asn/ws", "https://meet.example.org/?dialect=asn&room=", "https://meet.example.org/asn",
 		},
 		"a host name of its own": {
-			dialects.Outside{Public: public, Prefix: "/asn/", Hosts: []string{"dragoman.test"}},
+			dialects.PublicEndpoints{Public: public, Prefix: "/asn/", Hosts: []string{"dragoman.test"}},
 			"wss://dragoman.test/ws", "https://meet.example.org/?dialect=asn&room=", "https://dragoman.test",
 		},
 	} {

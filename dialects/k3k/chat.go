@@ -63,7 +63,7 @@ func (t *seat) reportUndelivered(cause error) error {
 // so the server joins for its duration.
 func (t *seat) sendNotice(text string) error {
 	if t.notifier == nil {
-		t.notifier = newMember(dialects.Herald(dialects.ServerName))
+		t.notifier = newMember(dialects.RestartAnnouncer(dialects.ServerName))
 	}
 	id := t.notifier.who().ID
 	if err := t.s.say(nsControl, "joined", t.arrival(t.notifier)); err != nil {

@@ -14,9 +14,9 @@ import (
 // that clients show; not who has been in, or needs none.
 func TestGuessing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		brake := brakes.NewBrake(brakes.Open{}, brakes.BrakeConfig{Failures: 3})
+		brake := brakes.NewLoginLimiter(brakes.AllowAll{}, brakes.LoginLimiterConfig{Failures: 3})
 		w := newWorldOn(t, func(c bridge.LocalConfig) (clustertest.Rooms, error) {
-			c.Brake = brake
+			c.LoginLimiter = brake
 			return clustertest.Topologies()["here"](c)
 		})
 		w.Env.Gate = brake

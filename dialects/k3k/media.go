@@ -140,7 +140,7 @@ func (t *seat) muteAsked(_ context.Context, e bridge.MuteAsked) error {
 // sends its own.
 func (t *seat) silenced(e bridge.PublicationChanged) error {
 	p := t.publications[sortOf(e.Pub.Source)]
-	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.Silenced || e.By == t.me.who().ID {
+	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.ForceMuted || e.By == t.me.who().ID {
 		return nil
 	}
 	if by := t.members[e.By]; by != nil && by.who().Dialect == Name {

@@ -12,7 +12,7 @@ import (
 // too, because one client has no chat.
 func (t *seat) restarting(_ context.Context, e bridge.Restarting) error {
 	if t.server == nil {
-		t.server = newMember(dialects.Herald(dialects.RestartSoon))
+		t.server = newMember(dialects.RestartAnnouncer(dialects.RestartSoon))
 		if err := t.s.say(nsControl, "joined", t.arrival(t.server)); err != nil {
 			return err
 		}

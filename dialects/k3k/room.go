@@ -320,7 +320,7 @@ func (d *server) prove(r *request, at place, given string) (string, error) {
 	if password(*at.stored) != nil {
 		who := d.credentials(r)
 		who.Room, who.Secret = at.id, bridge.Secret(given)
-		if err := bridge.Prove(r.ctx(), d.env.Gate, who, opens(*at.stored, given)); err != nil {
+		if err := bridge.VerifySecret(r.ctx(), d.env.Gate, who, opens(*at.stored, given)); err != nil {
 			return "", passwordError(err)
 		}
 	}

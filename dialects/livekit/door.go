@@ -144,7 +144,7 @@ const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridg
 func (d *server) request(v visit, r *http.Request) bridge.JoinRequest {
 	req := bridge.JoinRequest{
 		Room: v.room, ID: participantID(v.room, v.Identity), User: bridge.UserID("livekit:" + v.Identity), Name: cut(v.Name, bridge.MaxName),
-		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Vouched: true, Invited: true, Private: !d.isOpen(v.room), AtMost: role(v.Video),
+		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Authorized: true, Invited: true, Private: !d.isOpen(v.room), AtMost: role(v.Video),
 		Attrs: map[string]string{attrIdentity: v.Identity, attrSession: rand.Text(), attrKind: cmp.Or(v.Kind, "standard")},
 	}
 	can, exact := splitPermission(tokenPermission(v.Video))

@@ -121,7 +121,7 @@ func TestMute(t *testing.T) {
 			t.Errorf("silenced: %v", m)
 		}
 		ann.forget()
-		if got := mute(false); got != bridge.Silenced || heard(ann, (*livekit.SignalResponse).GetMute) == nil {
+		if got := mute(false); got != bridge.ForceMuted || heard(ann, (*livekit.SignalResponse).GetMute) == nil {
 			t.Errorf("unmutes although silenced: %v", got)
 		}
 		mo.does(bridge.Mute{Targets: target, Off: true})

@@ -139,7 +139,7 @@ func TestRemoteUnmuteIsRefused(t *testing.T) {
 		joined, _ := last[bridge.Joined](mo)
 		mo.does(bridge.Mute{Targets: []bridge.ParticipantID{joined.P.ID}, Track: bridge.Audio, Force: true})
 		err := mute(true)
-		if e, _ := last[bridge.PublicationChanged](mo); err != nil || e.Pub.Audio != bridge.Silenced {
+		if e, _ := last[bridge.PublicationChanged](mo); err != nil || e.Pub.Audio != bridge.ForceMuted {
 			t.Errorf("muting lifted a moderator's force-mute: %v, %v", e.Pub, err)
 		}
 	})

@@ -153,9 +153,9 @@ func setMuted(ctx context.Context, x *bridge.Session, p bridge.Participant, pub 
 	lift := force
 	lift.Force, lift.Off = false, true
 	switch state := pub.State(track); {
-	case muted && state == bridge.Silenced, !muted && state == bridge.Live:
+	case muted && state == bridge.ForceMuted, !muted && state == bridge.Live:
 		return nil
-	case !muted && state == bridge.Silenced && !native(p):
+	case !muted && state == bridge.ForceMuted && !native(p):
 		return x.Do(ctx, lift)
 	case !muted:
 		return twirp.FailedPrecondition.Error("remote unmute is not supported: only the participant can unmute its track")

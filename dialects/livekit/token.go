@@ -38,7 +38,7 @@ func (d *server) pass(ctx context.Context, r *http.Request) (pass, error) {
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(token)}
 	// The signature is verified before the times, so neither of these is a failed login.
 	late, early := errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenNotValidYet)
-	switch e := bridge.Prove(ctx, d.env.Gate, who, err == nil || late || early); bridge.CodeOf(e) {
+	switch e := bridge.VerifySecret(ctx, d.env.Gate, who, err == nil || late || early); bridge.CodeOf(e) {
 	case 0:
 	case bridge.Unauthenticated:
 		return p, bridge.Errorf(bridge.Unauthenticated, "there is no token")

@@ -350,7 +350,7 @@ func (u *uplink) release(ctx context.Context, of *stream) error {
 func (u *uplink) settle(pub bridge.Publication, others bool) error {
 	for _, x := range u.tracks {
 		state := pub.State(x.is)
-		muted := state == bridge.Silenced || others && state == bridge.Muted
+		muted := state == bridge.ForceMuted || others && state == bridge.Muted
 		if x.of.id != pub.ID || x.info.Muted || !muted {
 			continue
 		}

@@ -217,7 +217,7 @@ func sourceOf(src bridge.Source, t bridge.Track) livekit.TrackSource {
 func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 	state := pub.State(t)
 	i := &livekit.TrackInfo{
-		Sid: trackSID(pub.ID, t), Muted: state == bridge.Muted || state == bridge.Silenced, Source: sourceOf(pub.Source, t),
+		Sid: trackSID(pub.ID, t), Muted: state == bridge.Muted || state == bridge.ForceMuted, Source: sourceOf(pub.Source, t),
 		Stream: map[bridge.Source]string{bridge.Camera: "camera", bridge.Screen: "screen"}[pub.Source], MimeType: "audio/opus",
 	}
 	if t == bridge.Audio {

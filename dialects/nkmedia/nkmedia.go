@@ -191,5 +191,5 @@ func users(cfg Config, env dialects.Env) (bridge.Gate, error) {
 		return nil, nil
 	}
 	env.Log.Warn("nobody can log in: set dialects.nkmedia.user_file or dialects.nkmedia.callback")
-	return gate.Nobody{}, nil
+	return gate.DenyAll{}, nil
 }

@@ -33,7 +33,7 @@ func (s *server) codeKnown(code string) bool {
 // proveCode checks an access code through the gate, which slows down guessing.
 func (s *server) proveCode(r *http.Request, code string) error {
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(strings.ToLower(code))}
-	return bridge.Prove(r.Context(), s.env.Gate, who, s.codeKnown(code))
+	return bridge.VerifySecret(r.Context(), s.env.Gate, who, s.codeKnown(code))
 }
 
 // codeProof returns the cookie value for a code. It is valid while the code is configured.

@@ -56,7 +56,7 @@ func (m *meeting) restarting(e bridge.Restarting) error {
 // sendNotice sends a chat line from a session that joins for this one message. Clients open
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(text string) error {
-	p := dialects.Herald(dialects.ServerName)
+	p := dialects.RestartAnnouncer(dialects.ServerName)
 	x := &member{id: m.s.ids.of(p)}
 	x.take(p)
 	for _, doc := range []any{
@@ -91,9 +91,9 @@ func (m *meeting) noteSilenced(old bridge.Publication, e bridge.PublicationChang
 	for track, what := range [...]string{bridge.Audio: "microphone", bridge.Video: "camera"} {
 		was, is := old.State(bridge.Track(track)), e.Pub.State(bridge.Track(track))
 		switch {
-		case is == bridge.Silenced && was != bridge.Silenced:
+		case is == bridge.ForceMuted && was != bridge.ForceMuted:
 			return m.remark(m.members[e.By], "switched off your %s", what)
-		case is != bridge.Silenced && was == bridge.Silenced:
+		case is != bridge.ForceMuted && was == bridge.ForceMuted:
 			return m.remark(m.members[e.By], "lets you use your %s again", what)
 		}
 	}

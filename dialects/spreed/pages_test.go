@@ -158,7 +158,7 @@ func TestPageAddresses(t *testing.T) {
 	defer w.Rooms.Close(context.Background())
 	dir := checkout(t)
 	w.cfg = func(c *spreed.Config) { c.Assets = dir }
-	w.Env.Outside = dialects.Outside{
+	w.Env.Outside = dialects.PublicEndpoints{
 		Public: &url.URL{Scheme: "https", Host: "dragoman.example"}, Prefix: "/spreed/", Hosts: []string{"meet.old.example"},
 	}
 	router, err := dialects.NewRouter([]dialects.Route{{Dialect: spreed.New(), Env: w.Env, Hosts: w.Env.Outside.Hosts}}, http.NotFoundHandler())

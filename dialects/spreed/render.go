@@ -129,7 +129,7 @@ func (m *meeting) changed(ctx context.Context, e bridge.Changed) error {
 	if e.P.ID == m.self.ID {
 		was := m.self.Can
 		m.self = e.P
-		if e.What&bridge.RoleChanged == 0 {
+		if e.Changes&bridge.RoleChanged == 0 {
 			return nil
 		}
 		m.publish(ctx)
@@ -145,7 +145,7 @@ func (m *meeting) changed(ctx context.Context, e bridge.Changed) error {
 	}
 	told := x.Attrs[attrTold] != e.P.Attrs[attrTold]
 	if x.virtual() {
-		told = e.What&(bridge.NameChanged|bridge.AttrsChanged) != 0
+		told = e.Changes&(bridge.NameChanged|bridge.AttrsChanged) != 0
 	}
 	was := x.Can
 	raised := !x.raised && !e.P.Hand.IsZero()
@@ -165,7 +165,7 @@ func (m *meeting) changed(ctx context.Context, e bridge.Changed) error {
 			return err
 		}
 	}
-	if raised && e.What&bridge.HandChanged != 0 {
+	if raised && e.Changes&bridge.HandChanged != 0 {
 		return m.remark(x, "raises a hand")
 	}
 	if was != x.Can {

@@ -322,7 +322,7 @@ func TestUserModes(t *testing.T) {
 func TestGuessedCodes(t *testing.T) {
 	w := newWorld(t)
 	defer w.Rooms.Close(context.Background())
-	w.Env.Gate = guards.NewBrake(guards.Open{}, guards.BrakeConfig{Failures: 3})
+	w.Env.Gate = guards.NewLoginLimiter(guards.AllowAll{}, guards.LoginLimiterConfig{Failures: 3})
 	w.cfg = func(c *spreed.Config) { c.Codes = []string{"sesame", "other"} }
 	mux := http.NewServeMux()
 	if err := spreed.New().Mount(mux, w.Env); err != nil {

@@ -141,7 +141,7 @@ func (u *upload) track(t bridge.Track) bridge.TrackState {
 	switch was := u.now.State(t); {
 	case u.off[t] || !u.m.self.Can.Has(may[t]):
 		return bridge.Absent
-	case was == bridge.Muted || was == bridge.Silenced:
+	case was == bridge.Muted || was == bridge.ForceMuted:
 		return bridge.Muted // the room knows better
 	}
 	return bridge.Live

@@ -98,7 +98,7 @@ var (
 		name: "mutes another", by: bridge.Mute{}, needs: bridge.MutingOthers,
 		done: func(s *scene) bool {
 			return told[bridge.MuteAsked](s.winnie, nil) || told(s.winnie, func(e bridge.PublicationChanged) bool {
-				return e.Pub.Owner == s.winnie.id() && (e.Pub.Audio == bridge.Silenced || e.Pub.Audio == bridge.Muted)
+				return e.Pub.Owner == s.winnie.id() && (e.Pub.Audio == bridge.ForceMuted || e.Pub.Audio == bridge.Muted)
 			})
 		},
 	}
@@ -211,7 +211,7 @@ var (
 
 // regraded reports whether Winnie has got another role, or other permissions.
 func (s *scene) regraded() bool {
-	return told(s.winnie, func(e bridge.Changed) bool { return e.P.ID == s.winnie.id() && e.What&bridge.RoleChanged != 0 })
+	return told(s.winnie, func(e bridge.Changed) bool { return e.P.ID == s.winnie.id() && e.Changes&bridge.RoleChanged != 0 })
 }
 
 // manages is a deed that changes a setting of the room.

@@ -13,16 +13,16 @@ import (
 )
 
 // holds checks what must hold for any text, and returns what was lifted.
-func holds(t *testing.T, text string) (Lifted, bool) {
+func holds(t *testing.T, text string) (Normalized, bool) {
 	t.Helper()
-	if _, err := LiftAnswer(text, ourOffer); err != nil && bridge.CodeOf(err) != bridge.BadRequest {
+	if _, err := NormalizeAnswer(text, ourOffer); err != nil && bridge.CodeOf(err) != bridge.BadRequest {
 		t.Fatalf("an answer is not the client's fault: %v", err)
 	}
 	Candidate(text)
 	if _, err := Describe(text); err != nil && bridge.CodeOf(err) != bridge.BadRequest {
 		t.Fatalf("not the reader's fault: %v", err)
 	}
-	l, err := Lift(text)
+	l, err := Normalize(text)
 	if err != nil {
 		if e, ok := errors.AsType[*bridge.Error](err); !ok || e.Code != bridge.BadRequest || e.Msg == "" {
 			t.Fatalf("an offer is not the client's fault: %v", err)
@@ -32,7 +32,7 @@ func holds(t *testing.T, text string) (Lifted, bool) {
 	if len(l.Text) > MaxSize || len(l.Dropped) > 32 {
 		t.Fatalf("%d bytes, %d dropped", len(l.Text), len(l.Dropped))
 	}
-	again, err := Lift(l.Text)
+	again, err := Normalize(l.Text)
 	if err != nil {
 		t.Fatalf("what was lifted cannot be lifted: %v\n%s", err, l.Text)
 	}
@@ -50,7 +50,7 @@ func holds(t *testing.T, text string) (Lifted, bool) {
 		}
 		mids[m.MID] = true
 	}
-	lowered, err := Describe(l.Lower(l.Text))
+	lowered, err := Describe(l.ToClientForm(l.Text))
 	offer, err2 := Describe(text)
 	if err != nil || err2 != nil || len(lowered.Media) != len(offer.Media) {
 		t.Fatalf("the client's %d m-lines are answered by %d (%v, %v)\n%s\nof\n%s", len(offer.Media), len(lowered.Media), err, err2, l.Text, text)
@@ -125,7 +125,7 @@ func mixture(random *rand.Rand, texts, lines []string) string {
 }
 
 // taken lets Pion have what was lifted.
-func taken(t *testing.T, text string, l Lifted) {
+func taken(t *testing.T, text string, l Normalized) {
 	t.Helper()
 	s, err := Describe(l.Text)
 	if err != nil {
@@ -146,7 +146,7 @@ func taken(t *testing.T, text string, l Lifted) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lowered, err := Describe(l.Lower(answer.SDP))
+	lowered, err := Describe(l.ToClientForm(answer.SDP))
 	if err != nil || len(lowered.Media) != len(offered.Media) {
 		t.Fatalf("%d m-lines are answered by %d (%v)\n%s\nof\n%s", len(offered.Media), len(lowered.Media), err, answer.SDP, text)
 	}

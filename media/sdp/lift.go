@@ -11,8 +11,8 @@ import (
 	"dragoman/bridge"
 )
 
-// Lifted is a client's description in modern form.
-type Lifted struct {
+// Normalized is a client's description in modern form.
+type Normalized struct {
 	// Text is in unified plan, CRLF, every m-line with a mid, a
 	// direction, described codecs, and DTLS-SRTP or SCTP over DTLS. The m-lines of
 	// the client keep their places.
@@ -24,18 +24,18 @@ type Lifted struct {
 	form    form
 }
 
-// Lift turns a client's offer into modern form. It is bridge.BadRequest when
+// Normalize turns a client's offer into modern form. It is bridge.BadRequest when
 // that cannot be done. An offer whose m-lines are all rejected is lifted, too.
-func Lift(raw string) (Lifted, error) { return lift(raw, nil) }
+func Normalize(raw string) (Normalized, error) { return lift(raw, nil) }
 
-// LiftAnswer turns a client's answer to an offer of ours into modern form. The
+// NormalizeAnswer turns a client's answer to an offer of ours into modern form. The
 // offer, as it was sent, lends the answer what old clients leave out: mids, and
 // m-lines that they do not know. All m-lines may be rejected: see
 // Media.Rejected. An offer that cannot be read is bridge.Internal.
-func LiftAnswer(raw, offer string) (Lifted, error) {
+func NormalizeAnswer(raw, offer string) (Normalized, error) {
 	ours, err := parse(offer)
 	if err != nil {
-		return Lifted{}, &bridge.Error{Code: bridge.Internal, Err: fmt.Errorf("the offer that was answered: %w", err)}
+		return Normalized{}, &bridge.Error{Code: bridge.Internal, Err: fmt.Errorf("the offer that was answered: %w", err)}
 	}
 	return lift(raw, ours)
 }
@@ -68,22 +68,22 @@ var steps = []struct {
 	{session: (*lifting).transport}, // the first bundled m-line has it
 }
 
-func lift(raw string, offer *description) (Lifted, error) {
+func lift(raw string, offer *description) (Normalized, error) {
 	if len(raw) > MaxSize {
-		return Lifted{}, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
+		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
 	}
 	d, err := parse(unwrap(raw))
 	if err != nil {
-		return Lifted{}, err
+		return Normalized{}, err
 	}
 	if len(d.media) == 0 {
-		return Lifted{}, bridge.Errorf(bridge.BadRequest, "the session description has no media")
+		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description has no media")
 	}
 	l := &lifting{description: d, offer: offer, form: formOf(d)}
 	for _, step := range steps {
 		if step.session != nil {
 			if err := step.session(l); err != nil {
-				return Lifted{}, err
+				return Normalized{}, err
 			}
 			continue
 		}
@@ -93,9 +93,9 @@ func lift(raw string, offer *description) (Lifted, error) {
 	}
 	text := l.String()
 	if len(text) > MaxSize {
-		return Lifted{}, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
+		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
 	}
-	return Lifted{Text: text, Dropped: l.dropped, Summary: l.summary(), form: l.form}, nil
+	return Normalized{Text: text, Dropped: l.dropped, Summary: l.summary(), form: l.form}, nil
 }
 
 // drop notes what is left out, up to a bound.

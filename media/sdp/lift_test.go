@@ -65,11 +65,11 @@ func difference(want, got string) string {
 	return "one is longer"
 }
 
-func liftSample(t *testing.T, name, text string) Lifted {
+func liftSample(t *testing.T, name, text string) Normalized {
 	t.Helper()
-	lift := Lift
+	lift := Normalize
 	if strings.Contains(name, "answers") {
-		lift = func(text string) (Lifted, error) { return LiftAnswer(text, ourOffer) }
+		lift = func(text string) (Normalized, error) { return NormalizeAnswer(text, ourOffer) }
 	}
 	l, err := lift(text)
 	if err != nil {
@@ -99,11 +99,11 @@ func TestLiftGolden(t *testing.T) {
 // The escaped answer says the same as the plain one, but for its title.
 func TestEscapedIsPlain(t *testing.T) {
 	answers := samples(t, "answers")
-	plain, err := LiftAnswer(answers["testdata/answers/chrome-plain"], ourOffer)
+	plain, err := NormalizeAnswer(answers["testdata/answers/chrome-plain"], ourOffer)
 	if err != nil {
 		t.Fatal(err)
 	}
-	escaped, err := LiftAnswer(answers["testdata/answers/ahoy-js-escaped"], ourOffer)
+	escaped, err := NormalizeAnswer(answers["testdata/answers/ahoy-js-escaped"], ourOffer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func TestLiftRefuses(t *testing.T) {
 			strings.Repeat(audio, 100), "256 KiB"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := Lift(test.text)
+			_, err := Normalize(test.text)
 			if bridge.CodeOf(err) != bridge.BadRequest || !strings.Contains(bridge.MessageOf(err), test.says) {
 				t.Errorf("got %v, want a bad request that says %q", err, test.says)
 			}
@@ -172,18 +172,18 @@ func TestLiftAnswerRefuses(t *testing.T) {
 		"video where the offer has audio":    head + line("video") + line("audio"),
 		"the session description has no ICE": "v=0\r\n" + line("audio") + line("video"),
 	} {
-		if _, err := LiftAnswer(text, ourOffer); bridge.CodeOf(err) != bridge.BadRequest || !strings.Contains(bridge.MessageOf(err), says) {
+		if _, err := NormalizeAnswer(text, ourOffer); bridge.CodeOf(err) != bridge.BadRequest || !strings.Contains(bridge.MessageOf(err), says) {
 			t.Errorf("got %v, want a bad request that says %q", err, says)
 		}
 	}
-	if _, err := LiftAnswer(head+line("audio"), "nonsense"); bridge.CodeOf(err) != bridge.Internal {
+	if _, err := NormalizeAnswer(head+line("audio"), "nonsense"); bridge.CodeOf(err) != bridge.Internal {
 		t.Errorf("an offer that is none: %v", err)
 	}
 }
 
 // An answer may refuse everything, even without credentials: dialects/ahoy/PROTOCOL.md 7.6.
 func TestAllRefused(t *testing.T) {
-	l, err := LiftAnswer("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\nm=audio 0 RTP/SAVPF 111\r\nm=video 0 RTP/SAVPF 96\r\n", ourOffer)
+	l, err := NormalizeAnswer("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\nm=audio 0 RTP/SAVPF 111\r\nm=video 0 RTP/SAVPF 96\r\n", ourOffer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +205,7 @@ func TestTransportMovesToTheFirst(t *testing.T) {
 		"a=candidate:1 1 udp 1 192.0.2.1 9 typ host\r\n" +
 		"m=video 9 RTP/SAVPF 34\r\na=mid:b\r\n" +
 		"m=audio 9 RTP/SAVPF 0\r\na=mid:c\r\na=ice-ufrag:other\r\na=ice-pwd:q\r\na=candidate:2 1 udp 1 192.0.2.2 9 typ host\r\n"
-	l, err := Lift(text)
+	l, err := Normalize(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,7 +230,7 @@ func TestPlanBIsBounded(t *testing.T) {
 		id := string(rune('A'+i/26)) + string(rune('a'+i%26))
 		b.WriteString("a=ssrc:1" + strings.Repeat("0", i%5) + strings.Repeat("1", i/26) + string(rune('1'+i%9)) + " msid:" + id + " t\r\n")
 	}
-	l, err := Lift(b.String())
+	l, err := Normalize(b.String())
 	if err != nil {
 		t.Fatal(err)
 	}

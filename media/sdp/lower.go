@@ -36,11 +36,11 @@ func formOf(d *description) form {
 	return f
 }
 
-// Lower writes an answer of ours in the form of the client's offer: its
+// ToClientForm writes an answer of ours in the form of the client's offer: its
 // protocols, its mids or none, data channels as it knows them, and no m-lines
 // that it did not write. Texts that cannot be read are returned as they are. The
 // result is never percent-escaped: clients that escape take both.
-func (l Lifted) Lower(answer string) string {
+func (l Normalized) ToClientForm(answer string) string {
 	d, err := parse(answer)
 	if err != nil {
 		return answer

@@ -111,7 +111,7 @@ func TestPionAnswersAndLower(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := liftSample(t, name, text)
 			answer := pionAnswer(t, l.Text)
-			lowered := l.Lower(answer)
+			lowered := l.ToClientForm(answer)
 			matches(t, unwrap(text), lowered)
 			for _, m := range masks {
 				lowered = m.random.ReplaceAllString(lowered, m.fixed)
@@ -207,19 +207,19 @@ func TestModernStaysAsItIs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := Lift(offer.SDP)
+	l, err := Normalize(offer.SDP)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(l.Dropped) > 0 {
 		t.Errorf("dropped %q", l.Dropped)
 	}
-	again, err := Lift(l.Text)
+	again, err := Normalize(l.Text)
 	if err != nil || again.Text != l.Text {
 		t.Errorf("%v, %s", err, difference(l.Text, again.Text))
 	}
 	answer := pionAnswer(t, l.Text)
-	if got := l.Lower(answer); got != answer {
+	if got := l.ToClientForm(answer); got != answer {
 		t.Error(difference(answer, got))
 	}
 }
@@ -241,7 +241,7 @@ func TestPionTakesAnswers(t *testing.T) {
 			if err := pc.SetLocalDescription(offer); err != nil {
 				t.Fatal(err)
 			}
-			l, err := LiftAnswer(text, offer.SDP)
+			l, err := NormalizeAnswer(text, offer.SDP)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -33,7 +33,7 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 			t.Fatal(err)
 		}
 		w := &world{World: dialecttest.New(t, dialecttest.Options{})}
-		w.Env.Gate, w.Env.Dev, w.Env.Store = gate.Open{}, true, db
+		w.Env.Gate, w.Env.Dev, w.Env.Store = gate.AllowAll{}, true, db
 		w.Open(asn.New())
 		f(t, w)
 		if err := w.Close(); err != nil {
