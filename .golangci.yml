@@ -80,7 +80,7 @@ linters:
         linters: [cyclop, errcheck, funlen, revive, bodyclose]
       # A sleep in a synctest bubble takes no time.
       - path: _test\.go
-        source: "synctest"
+        source: "synctest|virtual time"
         linters: [forbidigo]
       # The command line talks to people on standard output.
       - path: ^(cmd|e2e)/

@@ -263,6 +263,9 @@ func TestCheckpointIsRetried(t *testing.T) {
 		store.fail(bridge.Errorf(bridge.Unavailable, "the database is down"))
 		moderate(t, l)
 		code(t, l.Create(t.Context(), bridge.Spec{ID: "other"}), bridge.Unavailable)
+		probe := asService()
+		probe.Room, probe.Create = "liveness probe", &bridge.Spec{}
+		mustJoin(t, l, probe)
 		equal(t, "failures are counted", l.Stats().Unsaved > 0, true)
 		store.fail(nil)
 		after(time.Minute)

@@ -108,9 +108,11 @@ func (l *Local) room(ctx context.Context, req JoinRequest) (*room, error) {
 	if s, err = prepareSpec(s, l.cfg.Defaults); err != nil {
 		return nil, err
 	}
-	restore, err := l.loadRoom(ctx, s)
-	if err != nil {
-		return nil, err
+	restore := func(*room) {}
+	if !req.trusted() { // the liveness probe opens a room, and must not depend on the store
+		if restore, err = l.loadRoom(ctx, s); err != nil {
+			return nil, err
+		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

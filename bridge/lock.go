@@ -31,8 +31,9 @@ func (r *room) findRejoining(p Participant) int {
 	})
 }
 
-// noteRejoined removes a member who has returned from r.rejoining.
+// noteRejoined updates the participants who may pass the lock after a member has joined.
 func (r *room) noteRejoined(m *member) {
+	r.unsaved = r.unsaved || r.locked && m.counts()
 	if i := r.findRejoining(m.Participant); i >= 0 && !m.Kind.Hidden() {
 		r.rejoining = slices.Delete(r.rejoining, i, i+1)
 		r.markDirty()

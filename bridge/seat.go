@@ -183,7 +183,6 @@ func (r *room) admit(m *member, p pass, fresh bool) error {
 	}
 	r.restoreMutes(m, p)
 	r.noteRejoined(m)
-	r.unsaved = r.unsaved || r.locked && m.counts()
 	if old != nil && r.replace(old, m) {
 		return nil
 	}

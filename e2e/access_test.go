@@ -146,6 +146,9 @@ func TestTokenRoomIsClosed(t *testing.T) {
 	}
 	p.admits("livekit", "Lena", "by API", "")
 	for _, room := range []string{"by token", "by API"} {
+		if r, err := p.operator().Room(t.Context(), room); err != nil || r.PasswordStatus() != "invitation required" {
+			t.Errorf("the operator sees %q as %q: %v", room, r.PasswordStatus(), err)
+		}
 		for _, dialect := range []string{"ahoy", "asn", "k3k", "nkmedia", "spreed"} {
 			p.refuses(dialect, "Anna", room, "")
 		}

@@ -19,6 +19,7 @@ type Room struct {
 	Locked       bool          `json:"locked"`
 	Secured      []string      `json:"secured"`                // roles for which there is a password
 	PasswordGap  string        `json:"password_gap,omitempty"` // who needs no password although the room has one
+	Requires     string        `json:"requires,omitempty"`     // "invitation" or "account", in addition to any password
 	WaitingRoom  bool          `json:"waiting_room"`
 	Hands        bool          `json:"hands"`
 	Chat         bool          `json:"chat"`
@@ -107,6 +108,12 @@ func roomOf(i bridge.Info) Room {
 			r.Secured = append(r.Secured, named(roleNames, role))
 		}
 	}
+	switch {
+	case i.Invited:
+		r.Requires, r.PasswordGap = "invitation", ""
+	case i.Users:
+		r.Requires, r.PasswordGap = "account", ""
+	}
 	if !i.Ends.IsZero() {
 		r.Ends = &i.Ends
 	}
@@ -116,6 +123,9 @@ func roomOf(i bridge.Info) Room {
 // PasswordStatus returns "yes" if everyone needs a password, "no" if the room has none, and
 // otherwise who needs none. It uses Secured, because older nodes do not send PasswordGap.
 func (r Room) PasswordStatus() string {
+	if r.Requires != "" {
+		return r.Requires + " required"
+	}
 	if len(r.Secured) == 0 {
 		return "no"
 	}

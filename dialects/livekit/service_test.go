@@ -87,7 +87,7 @@ func TestUpdateParticipantRefusals(t *testing.T) {
 		}{
 			"hide":                  {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Permission: &livekit.ParticipantPermission{Hidden: true}}, twirp.FailedPrecondition, "hidden"},
 			"unhide":                {&livekit.UpdateParticipantRequest{Identity: "bot", Permission: none}, twirp.FailedPrecondition, "hidden"},
-			"recorder":              {&livekit.UpdateParticipantRequest{Identity: "ann", Permission: &livekit.ParticipantPermission{Recorder: true}}, twirp.FailedPrecondition, "recorder"}, //nolint:staticcheck // old programs set it
+			"recorder":              {&livekit.UpdateParticipantRequest{Identity: "ann", Permission: &livekit.ParticipantPermission{Recorder: true}}, twirp.FailedPrecondition, "recorder"},
 			"large metadata":        {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Metadata: strings.Repeat("m", 100_000), Permission: none}, twirp.InvalidArgument, "65536"},
 			"long name":             {&livekit.UpdateParticipantRequest{Identity: "ann", Name: strings.Repeat("n", 300), Permission: none}, twirp.InvalidArgument, "256"},
 			"name, other dialect":   {&livekit.UpdateParticipantRequest{Identity: other, Name: "x", Permission: none}, twirp.Unimplemented, "other dialects"},
@@ -260,7 +260,6 @@ type failureCounter struct {
 func (g *failureCounter) Failed(bridge.Credentials) { g.failures++ }
 
 func TestTokenFromTheFutureIsNoFailedLogin(t *testing.T) {
-
 	w := &world{dialecttest.New(t, dialecttest.Options{})}
 	counter := &failureCounter{Gate: w.Env.Gate}
 	w.Env.Dev, w.Env.Gate, w.Env.Config = true, counter, dialecttest.Section[dialect.Config]()

@@ -205,7 +205,7 @@ async function loadHidden(room) {
 
 function card(room) {
   const people = room.participants || [];
-  const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.secured.length && !room.password_gap && "password", room.waiting_room && "waiting room", room.recording && "recording"].filter(Boolean);
+  const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.requires ? room.requires + " required" : room.secured.length && !room.password_gap && "password", room.waiting_room && "waiting room", room.recording && "recording"].filter(Boolean);
   const head = el("header", {}, el("h3", {}, room.title && room.title !== room.id ? `${room.title} (${room.id})` : room.id),
     el("span", { className: "badge" }, `${room.members}${room.max ? " of " + room.max : ""}`),
     ...flags.map((f) => el("span", { className: "badge" }, f)),
