@@ -117,7 +117,7 @@ func passOf(d door, req JoinRequest, check func(stored, given Secret) bool) (pas
 	case d.invited && !req.Invited && !p.key:
 		return pass{}, uninvited(req.Secret)
 	case d.users && req.User == "" && !p.key:
-		return pass{}, Errorf(Unauthenticated, "only users come in: log in, or give the moderators' password")
+		return pass{}, Errorf(Unauthenticated, "the room requires an account: log in, or enter the moderator password")
 	case req.AtMost != NoRole:
 		p.role = min(p.role, req.AtMost)
 	}
@@ -129,9 +129,9 @@ func passOf(d door, req JoinRequest, check func(stored, given Secret) bool) (pas
 // is missing where they ask for passwords.
 func uninvited(given Secret) error {
 	if given == "" {
-		return Errorf(Unauthenticated, "only who is invited comes in: give the code of the invitation as the password")
+		return Errorf(Unauthenticated, "the room requires an invitation: enter the invitation code as the password")
 	}
-	return Errorf(WrongSecret, "that is no invitation to this room, or not any more")
+	return Errorf(WrongSecret, "the invitation code is invalid for this room or has expired")
 }
 
 // banKey identifies a banned person.

@@ -78,7 +78,7 @@ func (a *archive) await(ctx context.Context, e *entry) {
 		defer a.mu.Unlock()
 		if len(a.queue) > 0 && !a.behind {
 			a.behind = true
-			a.log.Warn("the chat is kept late: the database is slow")
+			a.log.Warn("storing chat messages is delayed: the database is slow")
 		}
 	}
 }
@@ -130,7 +130,7 @@ func (a *archive) write(e *entry) {
 	a.queue = a.queue[1:]
 	a.behind = a.behind && len(a.queue) > 0
 	if err != nil {
-		a.log.Warn("the chat is not kept", "err", err)
+		a.log.Warn("cannot store chat history change; dropping it", "err", err)
 		a.lose(e)
 		return
 	}

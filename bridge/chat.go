@@ -81,7 +81,7 @@ func (c Say) check() error {
 	case !utf8.ValidString(c.Text):
 		return Errorf(BadRequest, "the message is not UTF-8")
 	case !c.To.IsZero() && c.Group != "":
-		return Errorf(BadRequest, "a message is for one or for a group, not for both")
+		return Errorf(BadRequest, "a message cannot have both a recipient and a group")
 	case len(c.Text) > MaxText:
 		return Errorf(BadRequest, "the message is longer than %d bytes", MaxText)
 	}
@@ -166,7 +166,7 @@ func (c Seen) apply(r *room, m *member) error {
 		return err
 	}
 	if len(c.Scope) > maxScope {
-		return Errorf(BadRequest, "that is longer than %d bytes", maxScope)
+		return Errorf(BadRequest, "the scope of the read receipt is longer than %d bytes", maxScope)
 	}
 	var id ParticipantID
 	e := SeenBy{By: m.ID, Scope: c.Scope, At: c.At}
@@ -204,7 +204,7 @@ func (c Send) apply(r *room, m *member) error {
 	}
 	switch {
 	case c.Topic == "" || len(c.Topic) > maxScope || !utf8.ValidString(c.Topic):
-		return Errorf(BadRequest, "the message has no proper topic")
+		return Errorf(BadRequest, "the message topic is empty, too long or not UTF-8")
 	case len(c.Data) > MaxText:
 		return Errorf(BadRequest, "the message is longer than %d bytes", MaxText)
 	}
@@ -267,17 +267,17 @@ func (c PutDoc) apply(r *room, m *member) error {
 func (r *room) checkDoc(c PutDoc, old Doc) error {
 	switch {
 	case c.Key == "" || len(c.Key) > maxScope || !utf8.ValidString(c.Key):
-		return Errorf(BadRequest, "the document has no proper name")
+		return Errorf(BadRequest, "the document name is empty, too long or not UTF-8")
 	case c.IfVersion == 0 && old.Version != 0:
-		return Errorf(Exists, "there is such a document already")
+		return Errorf(Exists, "the document already exists")
 	case c.IfVersion != AnyVersion && c.IfVersion != old.Version:
-		return Errorf(Exists, "the document has been changed by somebody else")
+		return Errorf(Exists, "the document was changed by another participant")
 	case len(c.Value) == 0 && old.Version == 0:
 		return Errorf(NotFound, "there is no such document")
 	case old.Version == 0 && len(r.docs) >= maxDocs:
 		return Errorf(TooMany, "the room has too many documents")
 	case len(c.Value) > 0 && r.docBytes-old.size()+len(c.Key)+len(c.Value) > MaxDocs:
-		return Errorf(BadRequest, "the documents of the room are longer than %d bytes", MaxDocs)
+		return Errorf(BadRequest, "the room's documents would exceed %d bytes in total", MaxDocs)
 	}
 	return nil
 }

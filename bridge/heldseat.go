@@ -101,13 +101,13 @@ func (h *heldSeat) open(id PeerID, waits bool) error {
 	defer h.mu.Unlock()
 	switch {
 	case h.local.cfg.Media == nil:
-		return Errorf(NotSupported, "there is no media here")
+		return Errorf(NotSupported, "media is not available on this server")
 	case h.over:
 		return Errorf(Closed, "you are not in the room any more")
 	case h.waiting && !waits:
-		return Errorf(Forbidden, "you have not been let in yet")
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
 	case len(h.peers)+len(h.opening) >= h.local.cfg.Peers:
-		return Errorf(TooMany, "there are too many connections")
+		return Errorf(TooMany, "the session has too many peer connections")
 	}
 	h.opening[id] = struct{}{}
 	return nil

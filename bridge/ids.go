@@ -49,11 +49,11 @@ func (u UUID) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
 func (u *UUID) UnmarshalText(text []byte) error {
 	s := string(text)
 	if len(s) != 36 || s[8] != '-' || s[13] != '-' || s[18] != '-' || s[23] != '-' {
-		return Errorf(BadRequest, "not an id")
+		return Errorf(BadRequest, "invalid id: expected a UUID")
 	}
 	raw, err := hex.DecodeString(s[0:8] + s[9:13] + s[14:18] + s[19:23] + s[24:])
 	if err != nil {
-		return Errorf(BadRequest, "not an id")
+		return Errorf(BadRequest, "invalid id: expected a UUID")
 	}
 	copy(u[:], raw)
 	return nil
@@ -65,7 +65,7 @@ func (u UUID) MarshalBinary() ([]byte, error) { return u[:], nil }
 // UnmarshalBinary implements encoding.BinaryUnmarshaler.
 func (u *UUID) UnmarshalBinary(b []byte) error {
 	if len(b) != len(u) {
-		return Errorf(BadRequest, "not an id")
+		return Errorf(BadRequest, "invalid id: expected a UUID")
 	}
 	copy(u[:], b)
 	return nil
@@ -129,11 +129,11 @@ func Normalize(name string) (RoomID, error) {
 	name = strings.TrimSpace(name)
 	switch {
 	case name == "":
-		return "", Errorf(BadRequest, "the room has no name")
+		return "", Errorf(BadRequest, "the room name is empty")
 	case len(name) > MaxRoomID:
 		return "", Errorf(BadRequest, "the room name is longer than %d bytes", MaxRoomID)
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
-		return "", Errorf(BadRequest, "the room name has characters that cannot be shown")
+		return "", Errorf(BadRequest, "the room name contains control characters or is not UTF-8")
 	}
 	if len(name) < size {
 		name = strings.Clone(name) // a substring would keep the padding alive

@@ -84,7 +84,7 @@ func checkRequest(req JoinRequest) error {
 	if id, err := Normalize(string(req.Room)); err != nil {
 		return err
 	} else if id != req.Room {
-		return Errorf(BadRequest, "the name of the room begins or ends with a blank")
+		return Errorf(BadRequest, "the room name begins or ends with white space")
 	}
 	switch {
 	case req.AtMost > Moderator:

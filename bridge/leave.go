@@ -107,6 +107,6 @@ func (r *room) dropStaleSeat(m *member) {
 	}
 	i := slices.IndexFunc(r.order, func(o *member) bool { return o != m && m.samePerson(o) && o.cutOff() })
 	if i >= 0 {
-		r.remove(r.order[i], ByLoss, Errorf(Closed, "you have come back from elsewhere"))
+		r.remove(r.order[i], ByLoss, Errorf(Closed, "you have reconnected on another connection"))
 	}
 }

@@ -54,7 +54,7 @@ func (l *leg) Drop(pub PublicationID) error {
 func (l *leg) Restart(ctx context.Context) (SDP, error) {
 	r, ok := l.Peer.(Restarter)
 	if !ok {
-		return "", Errorf(NotSupported, "the connection cannot begin anew")
+		return "", Errorf(NotSupported, "the peer connection does not support an ICE restart")
 	}
 	return r.Restart(ctx)
 }

@@ -49,7 +49,7 @@ func TestFullRoomSaysHowManyItTakes(t *testing.T) {
 	r.Enter("Ann", bridge.Speaker)
 	_, err := r.Local.Join(ctx(t), bridge.JoinRequest{Room: r.ID})
 	code(t, err, bridge.RoomFull)
-	if !strings.Contains(bridge.MessageOf(err), "takes 1") {
+	if !strings.Contains(bridge.MessageOf(err), "maximum is 1") {
 		t.Errorf("told %q", bridge.MessageOf(err))
 	}
 }

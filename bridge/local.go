@@ -102,7 +102,7 @@ func (l *Local) Close(ctx context.Context) error {
 	case <-done:
 		return nil
 	case <-ctx.Done():
-		return &Error{Code: Unavailable, Msg: "some rooms have not ended in time", Err: ctx.Err()}
+		return &Error{Code: Unavailable, Msg: "timed out waiting for rooms to close", Err: ctx.Err()}
 	}
 }
 
@@ -130,7 +130,7 @@ func (l *Local) Create(ctx context.Context, s Spec) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.rooms[s.ID] != nil {
-		return Errorf(Exists, "there is such a room already")
+		return Errorf(Exists, "the room already exists")
 	}
 	_, err = l.open(s, restore)
 	return err
@@ -166,7 +166,7 @@ func (l *Local) open(s Spec, before func(*room)) (*room, error) {
 		return nil, errShutdown()
 	}
 	if len(l.rooms) >= l.cfg.Rooms {
-		return nil, Errorf(Unavailable, "there are %d rooms already (limits.rooms)", l.cfg.Rooms)
+		return nil, Errorf(Unavailable, "cannot create the room: the server already has %d rooms (limits.rooms)", l.cfg.Rooms)
 	}
 	if err := l.checkUnusedLimit(s.Maker); err != nil {
 		return nil, err
@@ -215,7 +215,7 @@ func (l *Local) checkUnusedLimit(who Maker) error {
 	if max(user, from) < l.cfg.Unused {
 		return nil
 	}
-	return Errorf(TooMany, "there are %d rooms already that were made from where you are, and nobody is in them (limits.unused_rooms)", l.cfg.Unused)
+	return Errorf(TooMany, "cannot create the room: your account or address already has %d empty rooms (limits.unused_rooms)", l.cfg.Unused)
 }
 
 func errShutdown() error { return Errorf(Unavailable, "the server is shutting down") }

@@ -13,7 +13,7 @@ func (c Mute) apply(r *room, m *member) error {
 	case c.Track > Video || c.Source > Screen:
 		return Errorf(BadRequest, "there is no such track")
 	case c.Source == Screen && !c.Force && !c.Off:
-		return Errorf(BadRequest, "nobody can be asked to mute a screen")
+		return Errorf(BadRequest, "a screen share can only be force-muted")
 	}
 	targets, err := r.findAll(c.Targets, func(t *member) bool { return t != m && t.Role < Moderator })
 	if err != nil {
@@ -67,7 +67,7 @@ func (c SetRole) apply(r *room, m *member) error {
 	case t.maxRole != NoRole && c.Role > t.maxRole:
 		return Errorf(Forbidden, "this participant may not have that role")
 	case c.Role > m.Role && !m.Can.Has(c.Role.Permissions()&^t.Can):
-		return Errorf(Forbidden, "you cannot give what you do not have")
+		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
 	}
 	// What was taken from everybody, moderators included, comes back with no role.
 	r.setPermissions(t, c.Role, c.Role.Permissions()&(m.Can|t.Can)|t.extra, m.by())
@@ -85,9 +85,9 @@ func (c Permit) apply(r *room, m *member) error {
 	can := t.Can&^c.Remove | c.Add
 	switch added := can &^ t.Can; {
 	case t.maxRole != NoRole && !(t.maxRole.Permissions() | t.extra).Has(added):
-		return Errorf(Forbidden, "this participant may not be permitted that")
+		return Errorf(Forbidden, "this participant may not be granted that permission")
 	case !m.Can.Has(added):
-		return Errorf(Forbidden, "you cannot give what you do not have")
+		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
 	}
 	r.setPermissions(t, t.Role, can, m.by())
 	return nil
@@ -205,7 +205,7 @@ func (r *room) ban(t *member) error {
 		return nil
 	}
 	if _, already := r.banned[keys[0]]; !already && r.bans >= MaxBans {
-		return Errorf(TooMany, "nobody else can be banned from this room")
+		return Errorf(TooMany, "the room has reached its maximum number of bans")
 	} else if !already {
 		r.bans++
 	}

@@ -296,6 +296,6 @@ func (t *NodeQueue) Branch(seat uint32) *Outbox {
 // discardOutbox is an outbox that nobody reads.
 func discardOutbox() *Outbox {
 	t := NewNodeQueue(1)
-	t.Lose(Errorf(Closed, "nobody reads this"))
+	t.Lose(Errorf(Closed, "the node queue has no reader"))
 	return t.Branch(0)
 }

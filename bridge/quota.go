@@ -39,7 +39,7 @@ func (q *Quota) Take(who Maker) error {
 	keys := keysOf(Participant{User: who.User, Remote: who.Remote})
 	for _, k := range keys {
 		if q.count[k] >= q.most {
-			return Errorf(TooMany, "more than %d within a minute: %s", q.most, q.what)
+			return Errorf(TooMany, "rate limit exceeded: more than %d per minute: %s", q.most, q.what)
 		}
 	}
 	for _, k := range keys {

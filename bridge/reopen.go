@@ -73,7 +73,7 @@ func (r *room) claim(c Claim, out *Outbox) (*member, bool) {
 			return m, true
 		}
 	case m != nil:
-		m.out.End(Errorf(Closed, "you have come back from elsewhere"))
+		m.out.End(Errorf(Closed, "you have reconnected on another connection"))
 		m.out, m.since = out, c.Since
 		r.setAway(m, c.Member.Participant.Away, reseatGrace)
 		return m, true
@@ -225,7 +225,7 @@ func (r *room) expect(s State) {
 // are told what is different.
 func (r *room) arrive(m *member, c Claim, out *Outbox) bool {
 	if m.waiting != c.Member.Waiting {
-		r.remove(m, ByMove, Errorf(Closed, "you have come back from elsewhere"))
+		r.remove(m, ByMove, Errorf(Closed, "you have reconnected on another connection"))
 		return false
 	}
 	old := m.Participant

@@ -280,7 +280,7 @@ func (r *room) findAll(ids []ParticipantID, match func(*member) bool) ([]*member
 // may answers Forbidden to one who waits or lacks a permission.
 func (m *member) may(want Permissions) error {
 	if m.waiting {
-		return Errorf(Forbidden, "you have not been let in yet")
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
 	}
 	if !m.Can.Has(want) {
 		return Errorf(Forbidden, "you are not allowed to do that")
@@ -362,4 +362,4 @@ func (r *room) record(recorder, by *member) {
 	r.tell(Recording{On: r.recording, By: by.by()})
 }
 
-func errNoSeat() error { return Errorf(NotFound, "the seat is gone") }
+func errNoSeat() error { return Errorf(NotFound, "the participant is no longer in the room") }

@@ -44,10 +44,10 @@ func (s seat) Away(ctx context.Context, away bool, grace time.Duration) error {
 func (s seat) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
 	return ask(ctx, s.room, func(r *room) (at Snapshot, err error) {
 		if r.members[s.m.ID] != s.m {
-			return at, Errorf(NotFound, "the seat is gone")
+			return at, Errorf(NotFound, "the participant is no longer in the room")
 		}
 		if s.m.out != out {
-			s.m.out.End(Errorf(Closed, "you have come back from elsewhere"))
+			s.m.out.End(Errorf(Closed, "you have reconnected on another connection"))
 			s.m.out = out
 		}
 		r.setAway(s.m, false, 0)
@@ -175,7 +175,7 @@ func (r *room) admit(m *member, p pass, fresh bool) error {
 	old := r.members[m.ID]
 	waits := (r.spec.WaitingRoom || r.sentOut(m)) && !p.proven()
 	if waits && m.Kind.Hidden() && m.of.IsZero() {
-		return Errorf(Forbidden, "who has to wait to be let in does not look in either")
+		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}
 	m.waiting = waits && !m.Kind.Hidden()
 	if err := r.refuse(m, old, p, fresh); err != nil {
@@ -243,7 +243,7 @@ func (r *room) uniqueJoinTime(at time.Time) time.Time {
 // is not locked out, and takes no place but its own.
 func (r *room) refuse(m, old *member, p pass, fresh bool) error {
 	if fresh && old != nil {
-		return Errorf(Exists, "somebody is here under that id already")
+		return Errorf(Exists, "a participant with that id is already in the room")
 	}
 	if r.locked && !p.key && !p.trusted && old == nil && r.findRejoining(m.Participant) < 0 {
 		return Errorf(RoomLocked, "the room is locked")
@@ -270,7 +270,7 @@ func (m *member) counts() bool { return !m.waiting && !m.Kind.Hidden() }
 func (r *room) full() bool { return r.inside >= cmp.Or(r.spec.Max, DefaultMax) }
 
 func (r *room) errFull() error {
-	return Errorf(RoomFull, "the room is full: it takes %d", cmp.Or(r.spec.Max, DefaultMax))
+	return Errorf(RoomFull, "the room is full: the maximum is %d", cmp.Or(r.spec.Max, DefaultMax))
 }
 
 // replace gives the seat of old to m, who has the same id: the client has come
@@ -280,7 +280,7 @@ func (r *room) errFull() error {
 // is seated.
 func (r *room) replace(old, m *member) bool {
 	r.tellOne(old, Relocated{})
-	over := Errorf(Closed, "you have joined this room from elsewhere")
+	over := Errorf(Closed, "you have joined this room on another connection")
 	if !m.counts() || !old.counts() {
 		r.remove(old, ByMove, over)
 		m.silenced.add(r.takeMutesOf(m.ID))

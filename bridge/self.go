@@ -24,7 +24,7 @@ func (c Rename) apply(r *room, m *member) error {
 // mergeAttrs returns a copy of old with the changes applied; an empty value removes an attribute.
 func mergeAttrs(old, changes map[string]string) (map[string]string, error) {
 	if _, ok := changes[AttrGroups]; ok {
-		return nil, Errorf(Forbidden, "nobody chooses groups for themselves")
+		return nil, Errorf(Forbidden, "participants cannot change their own groups")
 	}
 	attrs := maps.Clone(old)
 	if attrs == nil {
@@ -119,7 +119,7 @@ func (c ReportQuality) apply(r *room, m *member) error {
 		return err
 	}
 	if c.Score < 0 || c.Score > 5 {
-		return Errorf(BadRequest, "a quality is a number from 0 to 5")
+		return Errorf(BadRequest, "the connection quality must be between 0 and 5")
 	}
 	if m.score != c.Score && !m.Kind.Hidden() {
 		m.score = c.Score

@@ -87,4 +87,4 @@ func (s *Session) Carries(id PeerID) (receives, sends []PublicationID) {
 // Published returns the session's own publications as they were told last.
 func (s *Session) Published() []Publication { return s.hold.published() }
 
-func errDetached() error { return Errorf(Closed, "the session has been given up") }
+func errDetached() error { return Errorf(Closed, "the session is detached") }

@@ -82,7 +82,7 @@ func (c SetEnd) apply(r *room, m *member) error {
 	}
 	now := time.Now()
 	if !c.At.IsZero() && !c.At.After(now) {
-		return Errorf(BadRequest, "the end is in the past")
+		return Errorf(BadRequest, "the end time is in the past")
 	}
 	if !c.At.Equal(r.clock.ends) {
 		r.endAt(c.At, now)
@@ -96,7 +96,7 @@ func (c SetMax) apply(r *room, m *member) error {
 		return err
 	}
 	if c.Max < 0 {
-		return Errorf(BadRequest, "a maximum is not negative")
+		return Errorf(BadRequest, "the maximum number of participants must not be negative")
 	}
 	if c.Max != r.spec.Max {
 		r.spec.Max = c.Max

@@ -62,13 +62,13 @@ func checkSpec(s Spec) error {
 	case s.Default > Moderator:
 		return Errorf(BadRequest, "there is no such role")
 	case s.Max < 0 || s.MaxBitrate < 0:
-		return Errorf(BadRequest, "a limit is not negative")
+		return Errorf(BadRequest, "the room's limits must not be negative")
 	case s.Limit < 0 || s.NeverJoined < 0 || s.EmptyTimeout < 0:
-		return Errorf(BadRequest, "a time is not negative")
+		return Errorf(BadRequest, "the room's durations must not be negative")
 	case s.KeepChat < 0 || s.KeepChat > MaxKeepChat:
-		return Errorf(BadRequest, "a room keeps at most %d messages", MaxKeepChat)
+		return Errorf(BadRequest, "a room can store at most %d chat messages", MaxKeepChat)
 	case !s.Ends.IsZero() && !s.Ends.After(time.Now()):
-		return Errorf(BadRequest, "the end is in the past")
+		return Errorf(BadRequest, "the end time is in the past")
 	}
 	if err := checkAttrs(s.Attrs, MaxAttrs); err != nil {
 		return err

@@ -48,11 +48,11 @@ func (c Publish) apply(r *room, m *member) error {
 	old := r.pubs[p.ID]
 	switch {
 	case old != nil && old.owner != m:
-		return Errorf(Exists, "the stream belongs to somebody else")
+		return Errorf(Exists, "the stream belongs to another participant")
 	case old != nil && old.Source != p.Source:
-		return Errorf(Exists, "the stream shows something else already")
+		return Errorf(Exists, "the stream is already published with a different source")
 	case old == nil && m.pubs >= MaxPublications:
-		return Errorf(TooMany, "nobody may publish more than %d streams", MaxPublications)
+		return Errorf(TooMany, "a participant may publish at most %d streams", MaxPublications)
 	}
 	m.adopt(&p)
 	switch {
@@ -93,9 +93,9 @@ func checkPublication(p Publication) error {
 	case p.ID.IsZero():
 		return Errorf(BadRequest, "the stream has no id")
 	case p.Source > Screen:
-		return Errorf(BadRequest, "a stream shows a camera or a screen")
+		return Errorf(BadRequest, "the stream's source must be a camera or a screen")
 	case p.Audio > Muted || p.Video > Muted:
-		return Errorf(BadRequest, "a track is absent, live or muted")
+		return Errorf(BadRequest, "a track's state must be absent, live or muted")
 	case len(p.Layers) > MaxLayers:
 		return Errorf(BadRequest, "a stream has at most %d layers", MaxLayers)
 	case p.Audience != nil && max(len(p.Audience.Audio), len(p.Audience.Video)) > MaxAudience:
@@ -103,10 +103,10 @@ func checkPublication(p Publication) error {
 	}
 	for i, l := range p.Layers {
 		if !validRID(l.RID) || l.Width < 0 || l.Height < 0 {
-			return Errorf(BadRequest, "the stream has a layer without a proper name or size")
+			return Errorf(BadRequest, "the stream has a layer with an invalid RID or size")
 		}
 		if slices.ContainsFunc(p.Layers[:i], func(o Layer) bool { return o.RID == l.RID }) {
-			return Errorf(BadRequest, "the stream has two layers of one name")
+			return Errorf(BadRequest, "the stream has two layers with the same RID")
 		}
 	}
 	return nil
@@ -147,7 +147,7 @@ func (c SetTrack) apply(r *room, m *member) error {
 	case p == nil:
 		return Errorf(NotFound, "there is no such stream")
 	case p.owner != m:
-		return Errorf(Forbidden, "the stream belongs to somebody else")
+		return Errorf(Forbidden, "the stream belongs to another participant")
 	case c.Track > Video || p.State(c.Track) == Absent:
 		return Errorf(BadRequest, "the stream has no such track")
 	case p.State(c.Track) == ForceMuted && c.Muted:
@@ -189,7 +189,7 @@ func (c Unpublish) apply(r *room, m *member) error {
 	case p == nil:
 		return Errorf(NotFound, "there is no such stream")
 	case p.owner != m && !m.Can.Has(MutingOthers):
-		return Errorf(Forbidden, "the stream belongs to somebody else")
+		return Errorf(Forbidden, "the stream belongs to another participant")
 	}
 	r.unpublish(p)
 	return nil
@@ -239,7 +239,7 @@ func (c Want) apply(r *room, m *member) error {
 		return err
 	}
 	if c.Layer != "" && !validRID(c.Layer) {
-		return Errorf(BadRequest, "that is no name of a layer")
+		return Errorf(BadRequest, "invalid layer RID")
 	}
 	p.watchers[m] = c.Layer
 	r.updateWantedLayer(p)

@@ -28,7 +28,7 @@ func (l *Local) Reopen(s State) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.rooms[spec.ID] != nil {
-		return Errorf(Exists, "there is such a room already")
+		return Errorf(Exists, "the room already exists")
 	}
 	_, err = l.open(spec, func(r *room) {
 		r.inherit(s)
@@ -63,7 +63,7 @@ func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 // time without their clients. Seats that were taken through another trunk since stay
 // as they are. NotFound: there is no such room.
 func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, t *NodeQueue, grace time.Duration) error {
-	t.Lose(Errorf(Closed, "nobody reads this any more"))
+	t.Lose(Errorf(Closed, "the node queue was abandoned"))
 	return l.call(ctx, id, func(r *room) error {
 		for _, m := range slices.Clone(r.order) {
 			if m.out.trunk == t {

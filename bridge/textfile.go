@@ -13,7 +13,7 @@ import (
 )
 
 // ErrNotText says that a file is neither UTF-8 nor, with a mark, UTF-16.
-var ErrNotText = errors.New("it is not UTF-8: save it as UTF-8")
+var ErrNotText = errors.New("the file is not valid UTF-8: save it as UTF-8")
 
 // ReadTextFile reads a file that people write: see DecodeText.
 func ReadTextFile(name string) (string, error) {
@@ -44,7 +44,7 @@ func ReadSecretFile(name string) (Secret, error) {
 		return "", err
 	}
 	if text == "" || len(text) > MaxSecretFile {
-		return "", fmt.Errorf("%s holds no secret: it has to have 1 to %d bytes", name, MaxSecretFile)
+		return "", fmt.Errorf("%s is not a valid secret file: it must contain 1 to %d bytes", name, MaxSecretFile)
 	}
 	return Secret(text), nil
 }

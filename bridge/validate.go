@@ -76,7 +76,7 @@ func checkSecrets(secrets map[Role]Secret) (map[Role]Secret, error) {
 func checkTexts(title, about string) error {
 	switch {
 	case len(title) > MaxTitle || len(about) > MaxAbout:
-		return Errorf(BadRequest, "the title is longer than %d bytes, or the description than %d", MaxTitle, MaxAbout)
+		return Errorf(BadRequest, "the title is longer than %d bytes or the description is longer than %d", MaxTitle, MaxAbout)
 	case !utf8.ValidString(title) || !utf8.ValidString(about):
 		return Errorf(BadRequest, "the title or the description is not UTF-8")
 	}

@@ -46,7 +46,7 @@ func (c Enter) apply(r *room, m *member) error {
 	case !m.waiting:
 		return nil // done before
 	case !m.admitted:
-		return Errorf(Forbidden, "you have not been let in yet")
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
 	case r.full():
 		return r.errFull()
 	}
@@ -78,7 +78,7 @@ func (c Admit) apply(r *room, m *member) error {
 		r.letIn(t)
 	default:
 		r.tellOne(t, Kicked{By: m.byTo(t)})
-		r.remove(t, Refused, Errorf(Closed, "you have not been let in"))
+		r.remove(t, Refused, Errorf(Closed, "you were not admitted to the room"))
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 	case t == nil:
 		return Errorf(NotFound, "there is no such participant")
 	case t.Kind.Hidden():
-		return Errorf(NotSupported, "this participant cannot wait")
+		return Errorf(NotSupported, "this participant cannot be moved to the waiting room")
 	case t.waiting && !t.admitted:
 		return nil // done before
 	case t.waiting:
