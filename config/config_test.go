@@ -171,7 +171,7 @@ func TestMistakesAreToldWithTheirLine(t *testing.T) {
 		{"choice", "log:\n  level: warning", `dragoman.yaml:2: log.level: "warning" is not one of debug, info, warn, error; did you mean "warn"?`},
 		{"public url", "http:\n  public_url: meet.example.org", `dragoman.yaml:2: http.public_url: "meet.example.org" is not like https://`},
 		{"proxies", "http:\n  trusted_proxies: [10.0.0.0/33]", `dragoman.yaml:2: http.trusted_proxies: "10.0.0.0/33" is neither`},
-		{"room without name", "rooms:\n  - title: x", `dragoman.yaml:2: rooms[0].name: the room has no name`},
+		{"room without name", "rooms:\n  - title: x", `dragoman.yaml:2: rooms[0].name: the room name is empty`},
 		{"room twice", "rooms:\n  - name: x\n  - name: ' x '", `dragoman.yaml:3: rooms[1].name: there are two rooms "x"`},
 		{"open admin", "admin:\n  listen: ':9090'", `dragoman.yaml:2: admin.listen: :9090 can be reached by others and there are no admin.keys`},
 		{"weak key", "admin:\n  keys:\n    - name: a\n      key: short", `dragoman.yaml:4: admin.keys[0].key: has fewer than 16 characters`},
@@ -393,7 +393,7 @@ func TestSampleIsValidAndComplete(t *testing.T) {
 		}
 		lines = append(lines, line)
 	}
-	if _, err := Load(Options{File: file(t, strings.Join(lines, "")), Sections: sections()}); err == nil || !strings.Contains(err.Error(), "rooms[0].name: the room has no name") || strings.Contains(err.Error(), "unknown key") {
+	if _, err := Load(Options{File: file(t, strings.Join(lines, "")), Sections: sections()}); err == nil || !strings.Contains(err.Error(), "rooms[0].name: the room name is empty") || strings.Contains(err.Error(), "unknown key") {
 		t.Errorf("%v", err)
 	}
 }

@@ -49,7 +49,7 @@ func TestEmptySecrets(t *testing.T) {
 		"rooms: [{name: a, password_file: ''}]":                 "rooms[0].password_file: is empty",
 		"rooms: [{name: a, password: x, password_file: ''}]":    "",
 		"store:\n  key_file:\n":                                 "store.key_file: is empty",
-		"store: {key_file: " + file(t, " \n") + "}":             "holds no secret",
+		"store: {key_file: " + file(t, " \n") + "}":             "is not a valid secret file",
 		"dialects: [{name: spreed, codes: ['']}]":               "dialects.spreed.codes[0]: is empty",
 		"dialects: [{name: spreed, key: redacted}]":             "dialects.spreed.key: ",
 	} {

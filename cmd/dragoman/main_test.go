@@ -306,7 +306,7 @@ func TestRoomCommands(t *testing.T) {
 	if text := want(t, exitOK, "room", "show", "team/stand up", "-o", "json", admin); strings.Contains(text, "secret\"") {
 		t.Errorf("a password is shown: %s", text)
 	}
-	contains(t, want(t, exitFailed, "room", "create", "team/stand up", admin), "such a room already")
+	contains(t, want(t, exitFailed, "room", "create", "team/stand up", admin), "the room already exists")
 	contains(t, want(t, exitFailed, "room", "create", "x", "--limit=soon", admin), "duration")
 	want(t, exitOK, "room", "close", "team/stand up", admin)
 	contains(t, want(t, exitNotFound, "room", "close", "team/stand up", admin), "no such room")

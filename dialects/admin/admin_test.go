@@ -320,14 +320,14 @@ func TestBadRequestsAreExplained(t *testing.T) {
 		{"/api/v1/rooms", `{"id":"a"}{}`, "after the end"},
 		{"/api/v1/rooms", `{"id":"a","colour":1}`, `there is no field \"colour\"`},
 		{"/api/v1/rooms", `{"id":1}`, "id cannot be a number"},
-		{"/api/v1/rooms", `{"id":""}`, "no name"},
+		{"/api/v1/rooms", `{"id":""}`, "name is empty"},
 		{"/api/v1/rooms", `{"id":"a","max":-1}`, "at least 0"},
 		{"/api/v1/rooms", `{"id":"a","limit":"soon"}`, "duration"},
 		{"/api/v1/rooms", `{"id":"a","default_role":"king"}`, "not a role"},
 		{"/api/v1/rooms", `{"id":"a","secrets":{"king":"x"}}`, "secrets are for"},
 		{"/api/v1/rooms", `{"id":"` + strings.Repeat("a", maxBody) + `"}`, "not a JSON document"},
 		{"/api/v1/rooms/demo/kick", `{}`, "participant is missing"},
-		{"/api/v1/rooms/demo/kick", `{"participant":"me"}`, "not an id"},
+		{"/api/v1/rooms/demo/kick", `{"participant":"me"}`, "invalid id"},
 		{"/api/v1/rooms/demo/mute", `{"track":"smell"}`, "audio or video"},
 	} {
 		status, text := n.do("POST", c.path, full, c.body)

@@ -146,7 +146,7 @@ func TestRefusals(t *testing.T) {
 			"no key of ours":   {sign("guessed", time.Hour), 401, "not signed"},
 			"too late":         {expired, 401, "expired"},
 			"no right to join": {token(t, "x", func(g *auth.VideoGrant) { g.RoomJoin = false }), 401, "permissions denied"},
-			"no room":          {token(t, "x", in("")), 400, "no name"},
+			"no room":          {token(t, "x", in("")), 400, "name is empty"},
 			"another's name":   {token(t, "~x"), 400, "other dialects"},
 			"no such room":     {token(t, "x", in("none")), 404, "requested room does not exist"},
 			"locked":           {token(t, "x"), 403, "locked"},
