@@ -1,9 +1,9 @@
-// Package client is a scripted signalling client of the k3k dialect. It imitates one of two real
-// clients. Mustang's listener for a message type is consumed by the first such message, whomever
-// that is about, and it publishes only when its first subscriptions are up (PROTOCOL.md 13.1,
-// 13.2). The web client matches messages by participant.
+// Package client is a scripted signalling client of the k3k dialect. It imitates one of two real clients.
+// Mustang's listener for a message type is consumed by the first message of that type, whichever participant it is
+// about, and Mustang publishes only when its first subscriptions are up (PROTOCOL.md 13.1, 13.2). The web client
+// matches messages by participant.
 //
-// It has no media of its own: Config.Peers supplies the peer connections.
+// The package handles no media: Config.Peers supplies the peer connections.
 package client
 
 import (
@@ -17,7 +17,7 @@ import (
 	"dragoman/dialects/internal/clientloop"
 )
 
-// The subprotocols.
+// WebSocket subprotocols.
 const (
 	Protocol      = "k3k-signaling-json-v1.0"
 	LaterProtocol = "opentalk-signaling-json-v1.0"
@@ -28,46 +28,46 @@ var ErrClosed = clientloop.ErrClosed
 
 // Blocked is the error of a join that the server has refused.
 type Blocked struct {
-	Message string // the last that was told, like "join_blocked" or "banned"; may be empty
-	Close   int    // the code with which the connection was closed; 0: it is open
+	Message string // the server's last message, such as "join_blocked"; may be empty
+	Close   int    // the WebSocket close code; 0 if the server did not close the connection
 }
 
 // Error implements error.
 func (b *Blocked) Error() string { return fmt.Sprintf("join: %s %d", b.Message, b.Close) }
 
-// A Negotiator is the client's side of one connection.
+// A Negotiator is the client's side of one peer connection.
 type Negotiator interface {
-	// Offer is called for what is published; Accept takes the answer.
+	// Offer creates the offer of a publication, and Accept applies its answer.
 	Offer(ctx context.Context) (offer string, err error)
 	Accept(ctx context.Context, answer string) error
-	// Answer is called for what is received.
+	// Answer answers the offer of a subscription.
 	Answer(ctx context.Context, offer string) (answer string, err error)
 	Close() error
 }
 
-// Session names a media session: whose, and "video" or "screen".
+// Session identifies a media session by participant ID and type, "video" or "screen".
 type Session struct{ Who, Sort string }
 
-// Config is what a client needs.
+// Config configures a client.
 type Config struct {
-	URL      string            // ws:// or wss://, of the signalling
+	URL      string            // the signalling URL, ws:// or wss://
 	Dialer   *websocket.Dialer // nil: websocket.DefaultDialer
 	Protocol string            // empty: Protocol
 	Name     string
-	// Peers makes the client's side of a connection: publish says that it sends.
-	// nil: the client has no media and subscribes to nothing.
+	// Peers creates the client's side of a peer connection; publish is true if the client sends on it. If Peers is
+	// nil, the client has no media and does not subscribe.
 	Peers func(ctx context.Context, s Session, publish bool) (Negotiator, error)
 	// Web imitates the web client instead of Mustang.
 	Web bool
 }
 
-// State is what a media session sends.
+// State reports which tracks of a media session are on.
 type State struct {
 	Audio bool `json:"audio"`
 	Video bool `json:"video"`
 }
 
-// Person is somebody in the room, as this client knows it.
+// Person is a participant as this client knows it.
 type Person struct {
 	ID      string `json:"id"`
 	Control struct {
@@ -83,7 +83,7 @@ type Person struct {
 	} `json:"media"`
 }
 
-// session returns what somebody sends; nil: nothing.
+// session returns the state of one of the participant's media sessions, or nil.
 func (p Person) session(sort string) *State {
 	if sort == "screen" {
 		return p.Media.Screen
@@ -91,11 +91,11 @@ func (p Person) session(sort string) *State {
 	return p.Media.Video
 }
 
-// Message is a frame of the server.
+// Message is a message from the server.
 type Message struct {
 	Namespace string
 	Name      string // "message" of the payload
-	ID        string // whom or what it is about
+	ID        string // ID of the participant or object that the message is about
 	Source    string
 	Sort      string
 	Error     string
@@ -107,13 +107,13 @@ type Message struct {
 	Target    string
 	Focus     string
 	Raw       json.RawMessage // the payload
-	Code      int             // of Disconnected: the close code; 0: there was no close frame
+	Code      int             // for Disconnected, the close code; 0 if there was no close frame
 }
 
-// Disconnected is the name of the last message of the log: the connection is over.
+// Disconnected is the name of the message that is logged last, when the connection has ended.
 const Disconnected = "disconnected"
 
-// payload is what a client looks at of a payload.
+// payload holds the fields of a payload that the client uses.
 type payload struct {
 	Message      string   `json:"message"`
 	ID           string   `json:"id"`
@@ -132,8 +132,7 @@ type payload struct {
 	Participants []Person `json:"participants"`
 }
 
-// Join connects with a ticket and joins. It returns when the client is in the room,
-// or waits to be let in.
+// Join connects with a ticket and joins. It returns when the client is in the room or in the waiting room.
 func Join(ctx context.Context, cfg Config, p Pass) (*Client, error) {
 	c, err := dial(ctx, cfg, p)
 	if err != nil {
@@ -177,7 +176,7 @@ func (c *Client) Act(ctx context.Context, namespace, action string, fields map[s
 	return c.loop.Do(ctx, func() { c.write(map[string]any{"namespace": namespace, "payload": p}) })
 }
 
-// Say sends a chat message, to one or to everybody.
+// Say sends a chat message to one participant, or to the room if to is empty.
 func (c *Client) Say(ctx context.Context, to, text string) error {
 	f := map[string]any{"scope": "global", "content": text}
 	if to != "" {
@@ -186,20 +185,20 @@ func (c *Client) Say(ctx context.Context, to, text string) error {
 	return c.Act(ctx, "chat", "send_message", f)
 }
 
-// SetState mutes and unmutes what is published.
+// SetState mutes or unmutes the tracks of a publication.
 func (c *Client) SetState(ctx context.Context, sort string, s State) error {
 	return c.Act(ctx, "media", "update_media_session", state(sort, s))
 }
 
-// Kick throws somebody out.
+// Kick removes a participant from the room.
 func (c *Client) Kick(ctx context.Context, who string) error {
 	return c.Act(ctx, "moderation", "kick", map[string]any{"target": who})
 }
 
-// Unpublish ends what Publish began.
+// Unpublish ends a publication.
 func (c *Client) Unpublish(ctx context.Context, sort string) error {
 	return c.loop.Do(ctx, func() {
-		c.drop(Session{c.self.ID, sort})
+		c.closePeer(Session{c.self.ID, sort})
 		c.command("unpublish", map[string]any{"media_session_type": sort})
 	})
 }
@@ -211,12 +210,12 @@ func state(sort string, s State) map[string]any {
 	}
 }
 
-// Self returns the own participant.
+// Self returns the client's own participant.
 func (c *Client) Self(ctx context.Context) (p Person, err error) {
 	return p, c.loop.Read(ctx, func() { p = c.self })
 }
 
-// People returns the others.
+// People returns the other participants.
 func (c *Client) People(ctx context.Context) (all []Person, err error) {
 	err = c.loop.Read(ctx, func() {
 		for _, p := range c.people {
@@ -226,8 +225,7 @@ func (c *Client) People(ctx context.Context) (all []Person, err error) {
 	return all, err
 }
 
-// Leave goes the way real clients go: what is published ends, then the connection
-// is closed.
+// Leave leaves as real clients do: it unpublishes, and then closes the connection.
 func (c *Client) Leave(ctx context.Context) error {
 	err := c.loop.Do(ctx, func() {
 		for s := range c.links {
@@ -236,13 +234,12 @@ func (c *Client) Leave(ctx context.Context) error {
 			}
 		}
 		if !c.cfg.Web {
-			c.command("unpublish", map[string]any{"media_session_type": "screen"}) // whatever it shares
+			c.command("unpublish", map[string]any{"media_session_type": "screen"}) // even if it is not sharing the screen
 		}
 	})
 	c.loop.Close()
 	return err
 }
 
-// Close gives the connection up without a word, and returns when nothing of the
-// client runs any more.
+// Close drops the connection without a close frame, and waits for the client's goroutines to exit.
 func (c *Client) Close() { c.loop.Stop() }

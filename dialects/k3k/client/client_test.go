@@ -22,13 +22,13 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// world is a node that speaks k3k over connections in memory, with media that
-// connects as soon as it is negotiated.
+// world is a node with the k3k dialect and in-memory connections. Its peer connections connect as soon as they are
+// negotiated.
 type world struct {
 	*dialecttest.World
 }
 
-// issuer believes that a token is the name of a user.
+// issuer accepts a user's name as the token.
 type issuer struct{}
 
 func (issuer) Issuer() (name, url string) { return "test", "" }
@@ -42,7 +42,7 @@ func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.
 	return i.ByIDToken(ctx, token)
 }
 
-// inWorld runs a test of a node with a real store, in virtual time.
+// inWorld runs f in virtual time, with a node that has an SQLite store.
 func inWorld(t *testing.T, f func(t *testing.T, w *world)) {
 	t.Helper()
 	url := "sqlite:" + t.TempDir() + "/k3k.db"
@@ -61,12 +61,12 @@ func inWorld(t *testing.T, f func(t *testing.T, w *world)) {
 	})
 }
 
-// rest is how a user, or a guest, asks over HTTP.
+// rest returns a REST client for a user, or for a guest if token is empty.
 func (w *world) rest(token string) client.REST {
 	return client.REST{Base: "http://k3k.test", Token: token, HTTP: dialecttest.HTTPClient(w.Local)}
 }
 
-// meet makes a room and returns an invite.
+// meet creates a room and returns an invite to it.
 func (w *world) meet(password string) client.Place {
 	w.T.Helper()
 	r := w.rest("ann")
@@ -80,20 +80,20 @@ func (w *world) meet(password string) client.Place {
 	return p
 }
 
-// seat is a client with what its connections are.
-type seat struct {
+// testClient is a client with its name and its node.
+type testClient struct {
 	*client.Client
 	w    *world
 	name string
 }
 
-func (w *world) join(p client.Pass, name string, change func(*client.Config)) *seat {
+func (w *world) join(p client.Pass, name string, change func(*client.Config)) *testClient {
 	w.T.Helper()
-	s := &seat{w: w, name: name}
+	s := &testClient{w: w, name: name}
 	cfg := client.Config{
 		URL: "ws://k3k.test/signaling", Name: name,
 		Dialer: dialecttest.Dialer(w.Local),
-		Peers:  func(context.Context, client.Session, bool) (client.Negotiator, error) { return &side{w: w}, nil },
+		Peers:  func(context.Context, client.Session, bool) (client.Negotiator, error) { return &fakePeer{w: w}, nil },
 	}
 	if change != nil {
 		change(&cfg)
@@ -105,8 +105,8 @@ func (w *world) join(p client.Pass, name string, change func(*client.Config)) *s
 	return s
 }
 
-// guest comes in by invite code.
-func (w *world) guest(at client.Place, name string, change func(*client.Config)) *seat {
+// guest joins with an invite code.
+func (w *world) guest(at client.Place, name string, change func(*client.Config)) *testClient {
 	w.T.Helper()
 	p, err := w.rest("").StartInvited(w.T.Context(), at.Invite, "", "")
 	if err != nil {
@@ -117,15 +117,15 @@ func (w *world) guest(at client.Place, name string, change func(*client.Config))
 
 func web(c *client.Config) { c.Web, c.Protocol = true, client.LaterProtocol }
 
-// side is the client's side of a connection that has nothing behind it.
-type side struct{ w *world }
+// fakePeer is a Negotiator without media.
+type fakePeer struct{ w *world }
 
-func (s *side) Offer(context.Context) (string, error) {
+func (s *fakePeer) Offer(context.Context) (string, error) {
 	return transcript.Wish{Type: "offer", Audio: "sendrecv", Video: "sendrecv"}.Offer(), nil
 }
 
-// Accept lets packets arrive.
-func (s *side) Accept(_ context.Context, answer string) error {
+// Accept simulates the arrival of the published packets at the server.
+func (s *fakePeer) Accept(_ context.Context, answer string) error {
 	for _, p := range s.w.Engine.Peers() {
 		if raw := p.ID().Array(); strings.Contains(answer, fmt.Sprintf("a=ice-pwd:%x\r\n", raw)) {
 			for _, pub := range p.Receives() {
@@ -137,15 +137,14 @@ func (s *side) Accept(_ context.Context, answer string) error {
 	return nil
 }
 
-func (s *side) Answer(_ context.Context, offer string) (string, error) {
+func (s *fakePeer) Answer(_ context.Context, offer string) (string, error) {
 	return transcript.Wish{Type: "answer"}.Answer(offer)
 }
 
-func (s *side) Close() error { return nil }
+func (s *fakePeer) Close() error { return nil }
 
-// subscriptions returns how many streams a client gets over connections that are
-// up.
-func (s *seat) subscriptions() (n int) {
+// subscriptions returns the number of streams that the client receives on negotiated peer connections.
+func (s *testClient) subscriptions() (n int) {
 	me, err := s.Self(s.w.T.Context())
 	if err != nil {
 		s.w.T.Fatal(err)
@@ -160,16 +159,16 @@ func (s *seat) subscriptions() (n int) {
 
 func all() client.State { return client.State{Audio: true, Video: true} }
 
-// TestFiveAtOnce: five clients that lose waiters when two negotiations are under
-// way come in at the same moment; all end up with all media (PROTOCOL.md 13.1).
-func TestFiveAtOnce(t *testing.T) {
+// TestConcurrentJoins checks that five clients that join concurrently all receive all streams, although Mustang
+// loses listeners when two negotiations overlap (PROTOCOL.md 13.1).
+func TestConcurrentJoins(t *testing.T) {
 	for name, habit := range map[string]func(*client.Config){"mustang": nil, "web": web} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				at := w.meet("")
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				seats := make([]*seat, 5)
+				seats := make([]*testClient, 5)
 				for i := range seats {
 					seats[i] = w.guest(at, fmt.Sprint("g", i), habit)
 				}
@@ -186,7 +185,7 @@ func TestFiveAtOnce(t *testing.T) {
 				synctest.Wait()
 				for _, s := range seats {
 					if n := s.subscriptions(); n != len(seats)-1 {
-						t.Errorf("%s gets %d streams of %d", s.name, n, len(seats)-1)
+						t.Errorf("%s receives %d streams, want %d", s.name, n, len(seats)-1)
 					}
 				}
 				for _, s := range seats {
@@ -197,13 +196,13 @@ func TestFiveAtOnce(t *testing.T) {
 	}
 }
 
-// TestLate: one who comes into a room with publishers gets all, and publishes.
-func TestLate(t *testing.T) {
+// TestLateJoiner checks that a client that joins a room with publishers receives all streams and can publish.
+func TestLateJoiner(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		at := w.meet("")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		var seats []*seat
+		var seats []*testClient
 		for i := range 4 {
 			s := w.guest(at, fmt.Sprint("g", i), nil)
 			if err := s.Publish(ctx, "video", all()); err != nil {
@@ -214,10 +213,10 @@ func TestLate(t *testing.T) {
 		time.Sleep(10 * time.Second) // synctest
 		for _, s := range seats {
 			if n := s.subscriptions(); n != 3 {
-				t.Errorf("%s gets %d streams", s.name, n)
+				t.Errorf("%s receives %d streams, want 3", s.name, n)
 			}
 		}
-		// One ends, and begins anew: nobody is left with a frozen duplicate.
+		// One client unpublishes and publishes again. No client may keep a frozen duplicate.
 		if err := seats[0].Unpublish(ctx, "video"); err != nil {
 			t.Fatal(err)
 		}
@@ -232,10 +231,10 @@ func TestLate(t *testing.T) {
 				t.Fatal(err)
 			}
 			if i := slices.IndexFunc(log, func(m client.Message) bool { return m.Name == "error" }); i >= 0 {
-				t.Errorf("%s was told %s", s.name, log[i].Raw)
+				t.Errorf("%s received an error: %s", s.name, log[i].Raw)
 			}
 			if n := s.subscriptions(); n != 3 {
-				t.Errorf("%s gets %d streams after a camera began anew", s.name, n)
+				t.Errorf("%s receives %d streams after a camera was republished, want 3", s.name, n)
 			}
 		}
 		for _, s := range seats {
@@ -256,7 +255,7 @@ func TestTalkAndModerate(t *testing.T) {
 		}
 		owner := w.join(pass, "Ann", nil)
 		if _, err := w.rest("").StartInvited(ctx, at.Invite, "", ""); !refusedWith(err, http.StatusUnauthorized, "wrong_room_password") {
-			t.Errorf("without the password: %v", err)
+			t.Errorf("start without the password: got %v, want wrong_room_password", err)
 		}
 		if pass, err = w.rest("").StartInvited(ctx, at.Invite, "pw", ""); err != nil {
 			t.Fatal(err)
@@ -286,7 +285,7 @@ func TestTalkAndModerate(t *testing.T) {
 			t.Errorf("%+v, %v", m, err)
 		}
 		time.Sleep(time.Second) // synctest: the server notices that it is gone
-		// Its token still makes it the same participant.
+		// The resumption token restores the participant ID.
 		if pass, err = w.rest("").StartInvited(ctx, at.Invite, "pw", pass.Resumption); err != nil {
 			t.Fatal(err)
 		}
@@ -295,7 +294,7 @@ func TestTalkAndModerate(t *testing.T) {
 			t.Errorf("%+v, %v; want %s", me, err, people[0].ID)
 		}
 		if _, err := w.rest("").StartInvited(ctx, at.Invite, "pw", pass.Resumption); !refusedWith(err, http.StatusBadRequest, "session_running") {
-			t.Errorf("while it runs: %v", err)
+			t.Errorf("resuming an open session: got %v, want session_running", err)
 		}
 		if _, err := w.rest("").Named(ctx, "demo"); err != nil {
 			t.Error(err)
@@ -304,7 +303,7 @@ func TestTalkAndModerate(t *testing.T) {
 		again.Close()
 		owner.Close()
 		if err := owner.Say(ctx, "", "x"); !errors.Is(err, client.ErrClosed) {
-			t.Errorf("after the end: %v", err)
+			t.Errorf("Say after Close: got %v, want ErrClosed", err)
 		}
 	})
 }
@@ -324,7 +323,7 @@ func TestRefused(t *testing.T) {
 			NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Local.Dial(ctx) },
 		}}
 		if _, err := client.Join(t.Context(), cfg, client.Pass{Ticket: "x"}); err == nil {
-			t.Error("a ticket that is none lets in")
+			t.Error("an invalid ticket was accepted")
 		}
 	})
 }

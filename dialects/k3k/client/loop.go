@@ -17,33 +17,33 @@ type Client struct {
 	loop *clientloop.Loop
 	log  *clientloop.Log[Message]
 
-	// The loop alone uses what follows.
+	// Only the loop accesses the following fields.
 	self   Person
 	people map[string]*Person
-	flags  map[Session]State  // as told last; the Mustang client does not clear them
-	tiles  map[Session]func() // ends what gets it: subscribed to, and not told to be down
+	flags  map[Session]State  // as last received; Mustang does not clear them
+	tiles  map[Session]func() // cancels the subscription to each session; deleted on webrtc_down
 	links  map[Session]Negotiator
 	listen []*waiter
 }
 
-// waiter is a listener for a future message, as the real clients have them.
+// waiter is a listener for a future message, like those of the real clients.
 type waiter struct {
-	name  string // one-shot: the first message of that name takes it away; empty: it stays until it matches
+	name  string // if set, the first message of this name consumes the waiter, even if it does not match
 	match func(Message) bool
 	found chan Message // capacity 1
-	next  *waiter      // waits from the moment on that this one has found something; may be nil
+	next  *waiter      // starts listening when this waiter has matched; may be nil
 }
 
 func start(cfg Config, ws *websocket.Conn) *Client {
 	c := &Client{cfg: cfg, people: map[string]*Person{}, flags: map[Session]State{}, tiles: map[Session]func(){}, links: map[Session]Negotiator{}}
-	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.take, Ended: c.ended, Cleanup: c.closePeers})
+	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.onFrame, Ended: c.ended, Cleanup: c.closePeers})
 	c.log = clientloop.NewLog[Message](c.loop, maxLog)
 	c.loop.Start(ws)
 	return c
 }
 
 func (c *Client) ended(closeCode int) {
-	c.note(Message{Name: Disconnected, Code: closeCode})
+	c.dispatch(Message{Name: Disconnected, Code: closeCode})
 	for _, w := range c.listen {
 		close(w.found)
 	}
@@ -51,12 +51,12 @@ func (c *Client) ended(closeCode int) {
 
 func (c *Client) closePeers() {
 	for s := range c.links {
-		c.drop(s)
+		c.closePeer(s)
 	}
 }
 
-// act is Loop.Do, but skips f if ctx has ended by the time the loop gets to it.
-func (c *Client) act(ctx context.Context, f func()) error {
+// runInLoop is Loop.Do, but skips f if ctx has ended by the time the loop gets to it.
+func (c *Client) runInLoop(ctx context.Context, f func()) error {
 	err := context.Canceled
 	if lost := c.loop.Do(ctx, func() {
 		if err = ctx.Err(); err == nil {
@@ -77,17 +77,17 @@ func (c *Client) write(v any) {
 	c.loop.Write(websocket.TextMessage, data)
 }
 
-// command sends a command of the namespace media. It is called in the loop.
+// command sends a command of the media namespace. It must be called in the loop.
 func (c *Client) command(action string, fields map[string]any) {
 	fields["action"] = action
 	c.write(map[string]any{"namespace": "media", "payload": fields})
 }
 
-// maxLog is how many messages are kept; older ones are forgotten.
+// maxLog is the number of messages that the log retains.
 const maxLog = 4096
 
-// note writes a message into the log, and gives it to those who wait.
-func (c *Client) note(m Message) {
+// dispatch logs a message and delivers it to the waiters.
+func (c *Client) dispatch(m Message) {
 	c.log.Add(m)
 	var next []*waiter
 	c.listen = slices.DeleteFunc(c.listen, func(w *waiter) bool {
@@ -101,7 +101,7 @@ func (c *Client) note(m Message) {
 				next = append(next, w.next)
 			}
 		}
-		return match || w.name != "" // a one-shot waiter that got another's message hears nothing any more
+		return match || w.name != "" // a one-shot waiter is also lost to a message about another participant
 	})
 	c.listen = append(c.listen, next...)
 }

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 )
 
-// take takes a frame.
-func (c *Client) take(data []byte) {
+// onFrame handles a frame from the server.
+func (c *Client) onFrame(data []byte) {
 	var f struct {
 		Namespace string          `json:"namespace"`
 		Payload   json.RawMessage `json:"payload"`
@@ -15,45 +15,45 @@ func (c *Client) take(data []byte) {
 	if json.Unmarshal(data, &f) != nil || json.Unmarshal(f.Payload, &p) != nil {
 		return
 	}
-	c.apply(p, f.Payload)
-	c.note(Message{
+	c.applyMessage(p, f.Payload)
+	c.dispatch(Message{
 		Namespace: f.Namespace, Name: p.Message, ID: p.ID, Source: p.Source, Sort: p.Sort, Error: p.Error, SDP: p.SDP, Kind: p.Kind,
 		Receiving: p.Receiving, Content: p.Content, Scope: p.Scope, Target: p.Target, Focus: p.Focus, Raw: f.Payload,
 	})
 }
 
-// apply does what follows from a message.
-func (c *Client) apply(p payload, raw json.RawMessage) {
+// applyMessage updates the client's state from a message.
+func (c *Client) applyMessage(p payload, raw json.RawMessage) {
 	switch p.Message {
 	case "join_success":
 		c.self.ID, c.self.Control.Role = p.ID, p.Role
 		c.self.Control.Name = c.cfg.Name
 		for i := range p.Participants {
-			c.know(&p.Participants[i])
+			c.updatePerson(&p.Participants[i])
 		}
 	case "joined", "update":
 		who := new(Person)
 		if json.Unmarshal(raw, who) == nil && who.ID != "" {
-			c.know(who)
+			c.updatePerson(who)
 		}
 	case "left":
 		delete(c.people, p.ID)
 		for _, sort := range sorts() {
-			c.down(Session{p.ID, sort})
+			c.endSession(Session{p.ID, sort})
 			delete(c.flags, Session{p.ID, sort})
 		}
 	case "role_updated":
 		c.self.Control.Role = p.NewRole
 	case "webrtc_down":
-		c.down(Session{p.Source, p.Sort})
+		c.endSession(Session{p.Source, p.Sort})
 	}
 }
 
 func sorts() [2]string { return [...]string{"video", "screen"} }
 
-// know notes somebody anew, and subscribes to what is new. The Mustang client keeps
-// flags that are not told any more (PROTOCOL.md 13.2).
-func (c *Client) know(p *Person) {
+// updatePerson stores a participant and subscribes to its new sessions. Mustang keeps the flags of a session that
+// is missing from an update (PROTOCOL.md 13.2).
+func (c *Client) updatePerson(p *Person) {
 	c.people[p.ID] = p
 	for _, sort := range sorts() {
 		s := Session{p.ID, sort}
@@ -75,26 +75,26 @@ func (c *Client) know(p *Person) {
 	}
 }
 
-// down forgets a session that is over. The Mustang client goes on to wait for what it
-// has asked for (PROTOCOL.md 13.2).
-func (c *Client) down(s Session) {
-	c.drop(s)
+// endSession removes a session that has ended. Mustang keeps waiting for the responses to its pending requests
+// (PROTOCOL.md 13.2).
+func (c *Client) endSession(s Session) {
+	c.closePeer(s)
 	if stop := c.tiles[s]; stop != nil && c.cfg.Web {
 		stop()
 	}
 	delete(c.tiles, s)
 }
 
-// drop closes a connection.
-func (c *Client) drop(s Session) {
+// closePeer closes the peer connection of a session.
+func (c *Client) closePeer(s Session) {
 	if n := c.links[s]; n != nil {
-		_ = n.Close() // it is over in any case
+		_ = n.Close() // the session has ended in any case
 		delete(c.links, s)
 	}
 }
 
-// about makes a waiter for a message about a session.
-func (c *Client) about(name string, s Session) *waiter {
+// newWaiter returns a waiter for a message about a session.
+func (c *Client) newWaiter(name string, s Session) *waiter {
 	w := &waiter{found: make(chan Message, 1), match: func(m Message) bool {
 		return m.Name == name && m.Source == s.Who && m.Sort == s.Sort
 	}}
@@ -104,9 +104,9 @@ func (c *Client) about(name string, s Session) *waiter {
 	return w
 }
 
-// expect sends a command and waits for what it brings about.
+// expect sends a command and waits for the message that w matches.
 func (c *Client) expect(ctx context.Context, w *waiter, action string, fields map[string]any) (Message, error) {
-	err := c.act(ctx, func() {
+	err := c.runInLoop(ctx, func() {
 		c.listen = append(c.listen, w)
 		c.command(action, fields)
 	})
@@ -116,37 +116,37 @@ func (c *Client) expect(ctx context.Context, w *waiter, action string, fields ma
 	return w.wait(ctx)
 }
 
-// link makes the client's side of a connection.
-func (c *Client) link(ctx context.Context, s Session, publish bool) (Negotiator, error) {
+// openPeer creates the client's side of a peer connection.
+func (c *Client) openPeer(ctx context.Context, s Session, publish bool) (Negotiator, error) {
 	n, err := c.cfg.Peers(ctx, s, publish)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.act(ctx, func() { c.drop(s); c.links[s] = n }); err != nil {
+	if err := c.runInLoop(ctx, func() { c.closePeer(s); c.links[s] = n }); err != nil {
 		_ = n.Close()
 		return nil, err
 	}
 	return n, nil
 }
 
-// of are the fields that name a session.
-func (s Session) of() map[string]any {
+// fields returns the command fields that identify the session.
+func (s Session) fields() map[string]any {
 	return map[string]any{"target": s.Who, "media_session_type": s.Sort}
 }
 
 func (s Session) with(key string, v any) map[string]any {
-	m := s.of()
+	m := s.fields()
 	m[key] = v
 	return m
 }
 
 // subscribe subscribes to a session. Like a real client, it gives up silently.
 func (c *Client) subscribe(ctx context.Context, s Session) {
-	offer, err := c.expect(ctx, c.about("sdp_offer", s), "subscribe", s.of())
+	offer, err := c.expect(ctx, c.newWaiter("sdp_offer", s), "subscribe", s.fields())
 	if err != nil {
 		return
 	}
-	n, err := c.link(ctx, s, false)
+	n, err := c.openPeer(ctx, s, false)
 	if err != nil {
 		return
 	}
@@ -154,14 +154,14 @@ func (c *Client) subscribe(ctx context.Context, s Session) {
 	if err != nil {
 		return
 	}
-	if _, err = c.expect(ctx, c.about("webrtc_up", s), "sdp_answer", s.with("sdp", answer)); err != nil {
+	if _, err = c.expect(ctx, c.newWaiter("webrtc_up", s), "sdp_answer", s.with("sdp", answer)); err != nil {
 		return
 	}
 	_ = c.Act(ctx, "media", "configure", s.with("configuration", map[string]any{"video": true}))
 }
 
-// Publish sends the camera with its microphone ("video"), or the screen. The
-// Mustang client first waits until all that it has subscribed to is up.
+// Publish sends the camera with the microphone ("video"), or the screen. Mustang first waits until all its
+// subscriptions are up.
 func (c *Client) Publish(ctx context.Context, sort string, st State) error {
 	if !c.cfg.Web {
 		if err := c.loop.WaitIdle(ctx); err != nil {
@@ -172,7 +172,7 @@ func (c *Client) Publish(ctx context.Context, sort string, st State) error {
 	if err := c.loop.Do(ctx, func() { s = Session{c.self.ID, sort} }); err != nil {
 		return err
 	}
-	n, err := c.link(ctx, s, true)
+	n, err := c.openPeer(ctx, s, true)
 	if err != nil {
 		return err
 	}
@@ -180,11 +180,11 @@ func (c *Client) Publish(ctx context.Context, sort string, st State) error {
 	if err != nil {
 		return err
 	}
-	answered, up, receiving := c.about("sdp_answer", s), c.about("webrtc_up", s), c.about("media_status", s)
+	answered, up, receiving := c.newWaiter("sdp_answer", s), c.newWaiter("webrtc_up", s), c.newWaiter("media_status", s)
 	answered.next = up
 	if c.cfg.Web {
 		err = c.loop.Do(ctx, func() { c.listen = append(c.listen, receiving) })
-	} else { // it listens for the second only when it has the first
+	} else { // Mustang listens for media_status only after webrtc_up
 		up.next = receiving
 	}
 	var answer Message

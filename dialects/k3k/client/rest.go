@@ -9,17 +9,17 @@ import (
 	"net/http"
 )
 
-// REST is what a client asks over HTTP (PROTOCOL.md 4).
+// REST is a client of the REST interface (PROTOCOL.md 4).
 type REST struct {
 	Base  string       // http:// or https://, without /v1
 	HTTP  *http.Client // nil: http.DefaultClient
-	Token string       // of a user who has logged in; empty: a guest
+	Token string       // access token of a logged-in user; empty for a guest
 }
 
-// Refusal is an answer of the server that is an error.
+// Refusal is an error response from the server.
 type Refusal struct {
 	Status int
-	Code   string // empty: the permission layer, which says nothing
+	Code   string // empty if the response has no body, as from the permission layer
 }
 
 // Error implements error.
@@ -31,14 +31,14 @@ type Pass struct {
 	Resumption string `json:"resumption"`
 }
 
-// Place is a room, and an invite to it.
+// Place is a room and an invite to it.
 type Place struct {
 	Room   string `json:"room_id"`
 	Invite string `json:"invite_code"`
-	Event  string `json:"-"` // that Meet has made
+	Event  string `json:"-"` // ID of the event that Meet has created
 }
 
-// Do sends a request and decodes the answer into answer, unless that is nil.
+// Do sends a request and decodes the response into answer, unless answer is nil.
 func (r REST) Do(ctx context.Context, method, path string, body, answer any) error {
 	data, err := json.Marshal(body)
 	if err != nil {
@@ -48,7 +48,7 @@ func (r REST) Do(ctx context.Context, method, path string, body, answer any) err
 	if err != nil {
 		return err
 	}
-	q.Header.Set("Content-Type", "text/json") // as one of the clients says
+	q.Header.Set("Content-Type", "text/json") // as Mustang does
 	if r.Token != "" {
 		q.Header.Set("Authorization", "Bearer "+r.Token)
 	}
@@ -79,12 +79,12 @@ func (r REST) Do(ctx context.Context, method, path string, body, answer any) err
 	return json.Unmarshal(data, answer)
 }
 
-// Login makes the user of a token known.
+// Login logs in with an ID token, which creates the user's account if necessary.
 func (r REST) Login(ctx context.Context, idToken string) error {
 	return r.Do(ctx, http.MethodPost, "/auth/login", map[string]string{"id_token": idToken}, nil)
 }
 
-// Meet makes an event that begins at once, and an invite to its room.
+// Meet creates an ad hoc event and an invite to its room.
 func (r REST) Meet(ctx context.Context, title, password string) (Place, error) {
 	event := map[string]any{
 		"title": title, "description": "", "is_time_independent": true, "waiting_room": false,
@@ -105,24 +105,24 @@ func (r REST) Meet(ctx context.Context, title, password string) (Place, error) {
 	return p, err
 }
 
-// Invite invites somebody to an event by an address.
+// Invite invites a mail address to an event.
 func (r REST) Invite(ctx context.Context, event, mail string) error {
 	return r.Do(ctx, http.MethodPost, "/events/"+event+"/invites", map[string]string{"email": mail}, nil)
 }
 
-// Named returns the room of a name, which is opened where that is allowed.
+// Named returns the room with the given name. The server creates it if its configuration allows that.
 func (r REST) Named(ctx context.Context, name string) (Place, error) {
 	var p Place
 	err := r.Do(ctx, http.MethodPost, "/names", map[string]string{"name": name}, &p)
 	return p, err
 }
 
-// Start lets the user into a room.
+// Start requests a ticket for the logged-in user.
 func (r REST) Start(ctx context.Context, room, resumption string) (Pass, error) {
 	return r.start(ctx, "/rooms/"+room+"/start", map[string]any{"breakout_room": nil}, resumption)
 }
 
-// StartInvited lets a guest into a room, the way guests go.
+// StartInvited requests a ticket for a guest, with the same sequence of requests as a real client.
 func (r REST) StartInvited(ctx context.Context, invite, password, resumption string) (Pass, error) {
 	if err := r.Do(ctx, http.MethodPost, "/turn", struct{}{}, new([]any)); err != nil {
 		return Pass{}, err
