@@ -10,32 +10,36 @@ import (
 	"dragoman/dialects"
 )
 
-// longestMessage is how long a chat message may be, in bytes (PROTOCOL.md 9).
+// longestMessage is the maximum length of a chat message, in bytes (PROTOCOL.md 9).
 const longestMessage = 4096
 
-// chatActions are what clients ask of the namespace chat (PROTOCOL.md 9).
+// chatActions maps the actions of the chat namespace to their handlers (PROTOCOL.md 9).
 var chatActions = map[string]handler{
-	"send_message": to((*seat).sendMessage),
-	"enable_chat": to(func(t *seat, ctx context.Context, _ nothing) error {
+	"send_message": decoded((*membership).sendMessage),
+	"enable_chat": decoded(func(t *membership, ctx context.Context, _ noFields) error {
 		return t.session.Do(ctx, bridge.AllowChat{On: true})
 	}),
-	"disable_chat":            to(func(t *seat, ctx context.Context, _ nothing) error { return t.session.Do(ctx, bridge.AllowChat{}) }),
-	"clear_history":           to(func(t *seat, ctx context.Context, _ nothing) error { return t.session.Do(ctx, bridge.ClearChat{}) }),
-	"set_last_seen_timestamp": to((*seat).setSeen),
+	"disable_chat": decoded(func(t *membership, ctx context.Context, _ noFields) error {
+		return t.session.Do(ctx, bridge.AllowChat{})
+	}),
+	"clear_history": decoded(func(t *membership, ctx context.Context, _ noFields) error {
+		return t.session.Do(ctx, bridge.ClearChat{})
+	}),
+	"set_last_seen_timestamp": decoded((*membership).setSeen),
 }
 
 // sendMessage handles send_message.
-func (t *seat) sendMessage(ctx context.Context, q say) error {
+func (t *membership) sendMessage(ctx context.Context, q sendMessageCommand) error {
 	if *q.Content == "" {
 		return nil
 	}
-	m := bridge.Say{ID: bridge.NewMessageID(), Text: cut(*q.Content, longestMessage)}
+	m := bridge.Say{ID: bridge.NewMessageID(), Text: truncate(*q.Content, longestMessage)}
 	switch q.Scope {
 	case group:
 		m.Group = *q.Target
 	case private:
 		if err := m.To.UnmarshalText([]byte(*q.Target)); err != nil {
-			return errUnread
+			return errBadPayload
 		}
 	}
 	if err := t.session.Do(ctx, m); err != nil {
@@ -46,56 +50,56 @@ func (t *seat) sendMessage(ctx context.Context, q say) error {
 
 // reportUndelivered reports a chat message that the room has not accepted. The web client displays
 // no errors of this namespace, so a chat line follows unless the protocol has a code for the cause.
-func (t *seat) reportUndelivered(cause error) error {
+func (t *membership) reportUndelivered(cause error) error {
 	switch bridge.CodeOf(cause) {
 	case bridge.NotSupported: // chat is off, or the recipient cannot display private messages
 		return refuse("chat_disabled")
 	case bridge.Forbidden:
 		return cause
 	}
-	if err := t.s.report(nsChat, refuse(outcomeOf(cause).code)); err != nil {
+	if err := t.s.reportError(nsChat, refuse(wireErrorOf(cause).code)); err != nil {
 		return err
 	}
 	return t.sendNotice(dialects.UndeliveredNotice(cause))
 }
 
-// sendNotice sends this client a chat line from the server. Clients look up the author of a line,
-// so the server joins for its duration.
-func (t *seat) sendNotice(text string) error {
+// sendNotice sends this client a chat message from the server. Clients look up the author of a message, so a
+// participant for the server joins before it and leaves after it.
+func (t *membership) sendNotice(text string) error {
 	if t.notifier == nil {
 		t.notifier = newMember(dialects.RestartAnnouncer(dialects.ServerName))
 	}
-	id := t.notifier.who().ID
-	if err := t.s.say(nsControl, "joined", t.arrival(t.notifier)); err != nil {
+	id := t.notifier.info().ID
+	if err := t.s.send(nsControl, "joined", t.joinedPerson(t.notifier)); err != nil {
 		return err
 	}
 	d := saidDoc(bridge.Said{ID: bridge.NewMessageID(), From: id, Text: text})
 	d.Notice = true
-	if err := t.s.say(nsChat, "message_sent", d); err != nil {
+	if err := t.s.send(nsChat, "message_sent", d); err != nil {
 		return err
 	}
-	return t.s.say(nsControl, "left", idDoc{id})
+	return t.s.send(nsControl, "left", idDoc{id})
 }
 
-// said tells a chat message. Its sender is told, too.
-func (t *seat) said(ctx context.Context, e bridge.Said) error {
+// onSaid sends a chat message to the client. The sender receives its own message, too.
+func (t *membership) onSaid(ctx context.Context, e bridge.Said) error {
 	if e.Text == "" {
-		return nil // only what another dialect has added
+		return nil // the message has only attachments of another dialect
 	}
-	if err := t.show(ctx, e.From); err != nil {
+	if err := t.announcePending(ctx, e.From); err != nil {
 		return err
 	}
-	return t.tellSaid(e)
+	return t.sendChatMessage(e)
 }
 
-func (t *seat) tellSaid(e bridge.Said) error {
-	return t.s.sayAt(e.At, nsChat, "message_sent", saidDoc(e))
+func (t *membership) sendChatMessage(e bridge.Said) error {
+	return t.s.sendAt(e.At, nsChat, "message_sent", saidDoc(e))
 }
 
-// saidDoc is a chat message on the wire. The target of a private one is who gets
-// it, in both copies.
-func saidDoc(e bridge.Said) said {
-	d := said{ID: e.ID, Source: e.From, Content: cut(e.Text, longestMessage), Scope: string(global)}
+// saidDoc converts a chat message to its wire form. The target of a private message is the recipient, in the
+// sender's copy as well.
+func saidDoc(e bridge.Said) chatMessage {
+	d := chatMessage{ID: e.ID, Source: e.From, Content: truncate(e.Text, longestMessage), Scope: string(global)}
 	switch {
 	case !e.To.IsZero():
 		d.Scope, d.Target = string(private), e.To.String()
@@ -105,41 +109,42 @@ func saidDoc(e bridge.Said) said {
 	return d
 }
 
-func (t *seat) chatCleared(_ context.Context, e bridge.ChatCleared) error {
-	return t.s.say(nsChat, "history_cleared", issuedBy{e.By})
+func (t *membership) onChatCleared(_ context.Context, e bridge.ChatCleared) error {
+	return t.s.send(nsChat, "history_cleared", issuedBy{e.By})
 }
 
-// marks are how far somebody has read.
-type marks struct {
+// readMarks are the times up to which a participant has read each conversation.
+type readMarks struct {
 	Room    time.Time            `json:"room,omitzero"`
 	Private map[string]time.Time `json:"private,omitempty"`
 	Group   map[string]time.Time `json:"group,omitempty"`
 }
 
-// Bounds of the private marks, and of the group marks. All marks must fit into a resumption token.
+// Limits that apply separately to private and to group read marks. All marks must fit into the record of a
+// resumption token.
 const (
 	maxMarks     = 256
-	maxMarkBytes = 10 << 10 // of the ids or names together
+	maxMarkBytes = 10 << 10 // total size of the participant IDs or group names
 )
 
-// setSeen handles set_last_seen_timestamp. The mark is private, and survives a resumption.
-func (t *seat) setSeen(_ context.Context, q seen) error {
-	m := &t.s.pass.Seen
+// setSeen handles set_last_seen_timestamp. Other participants do not see the read mark. It survives a resumption.
+func (t *membership) setSeen(_ context.Context, q lastSeenCommand) error {
+	m := &t.s.claims.Seen
 	switch q.Scope {
 	case private:
-		return mark(&m.Private, *q.Target, q.at())
+		return storeReadMark(&m.Private, *q.Target, q.at())
 	case group:
-		return mark(&m.Group, *q.Target, q.at())
+		return storeReadMark(&m.Group, *q.Target, q.at())
 	default:
 		m.Room = q.at()
 	}
 	return nil
 }
 
-// mark stores a mark. It evicts the oldest others to stay within the bounds.
-func mark(all *map[string]time.Time, target string, at time.Time) error {
+// storeReadMark stores a read mark. It evicts the oldest marks to stay within the limits.
+func storeReadMark(all *map[string]time.Time, target string, at time.Time) error {
 	if len(target) > maxMarkBytes {
-		return bridge.Errorf(bridge.BadRequest, "the target is longer than %d bytes", maxMarkBytes)
+		return bridge.Errorf(bridge.BadRequest, "the read mark's target is longer than %d bytes", maxMarkBytes)
 	}
 	if *all == nil {
 		*all = map[string]time.Time{}
@@ -157,12 +162,12 @@ func mark(all *map[string]time.Time, target string, at time.Time) error {
 	return nil
 }
 
-// chatState is the chat as it is at the join, newest first.
-func (t *seat) chatState(at bridge.Snapshot) chatState {
-	seen := t.s.pass.Seen
+// chatState returns the chat part of join_success, with the newest message first.
+func (t *membership) chatState(at bridge.Snapshot) chatState {
+	seen := t.s.claims.Seen
 	c := chatState{
-		Enabled: t.room.Chat, Room: []said{}, Groups: []groupHistory{}, Private: []privateHistory{},
-		SeenRoom: when(seen.Room), SeenPrivate: stamps(seen.Private), SeenGroup: stamps(seen.Group),
+		Enabled: t.room.Chat, Room: []chatMessage{}, Groups: []groupHistory{}, Private: []privateHistory{},
+		SeenRoom: stampOrNil(seen.Room), SeenPrivate: stamps(seen.Private), SeenGroup: stamps(seen.Group),
 	}
 	for i := range at.Chat {
 		e := at.Chat[len(at.Chat)-1-i]
@@ -170,11 +175,11 @@ func (t *seat) chatState(at bridge.Snapshot) chatState {
 			continue
 		}
 		d := saidDoc(e)
-		d.Timestamp = when(e.At)
+		d.Timestamp = stampOrNil(e.At)
 		c.Room = append(c.Room, d)
 	}
 	for _, g := range t.me.groups() {
-		c.Groups = append(c.Groups, groupHistory{g, []said{}})
+		c.Groups = append(c.Groups, groupHistory{g, []chatMessage{}})
 	}
 	return c
 }

@@ -6,11 +6,11 @@ import (
 	"dragoman/bridge"
 )
 
-// What clients send (PROTOCOL.md 7.2, 8.1, 9 and 10). Fields that must be there and
-// whose zero value means something are pointers.
+// The payloads that clients send (PROTOCOL.md 7.2, 8.1, 9 and 10). A required field is a pointer if its zero value
+// is valid.
 type (
-	nothing struct{}
-	join    struct {
+	noFields struct{}
+	join     struct {
 		DisplayName string `json:"display_name"`
 	}
 	target struct {
@@ -18,9 +18,9 @@ type (
 	}
 	session struct {
 		Target bridge.ParticipantID `json:"target"`
-		Sort   sort                 `json:"media_session_type"`
+		Sort   sessionType          `json:"media_session_type"`
 	}
-	describe struct {
+	sdpCommand struct {
 		session
 		SDP *bridge.SDP `json:"sdp"`
 	}
@@ -42,15 +42,15 @@ type (
 			Substream *uint8 `json:"substream"`
 		} `json:"configuration"`
 	}
-	state struct {
-		Sort  sort `json:"media_session_type"`
+	stateCommand struct {
+		Sort  sessionType `json:"media_session_type"`
 		State *struct {
 			Audio *bool `json:"audio"`
 			Video *bool `json:"video"`
 		} `json:"media_session_state"`
 	}
 	unpublish struct {
-		Sort sort `json:"media_session_type"`
+		Sort sessionType `json:"media_session_type"`
 	}
 	moderatorMute struct {
 		Targets *[]bridge.ParticipantID `json:"targets"`
@@ -59,12 +59,12 @@ type (
 	presenters struct {
 		IDs *[]bridge.ParticipantID `json:"participant_ids"`
 	}
-	say struct {
+	sendMessageCommand struct {
 		Scope   scope   `json:"scope"`
 		Target  *string `json:"target"`
 		Content *string `json:"content"`
 	}
-	seen struct {
+	lastSeenCommand struct {
 		Scope     scope   `json:"scope"`
 		Target    *string `json:"target"`
 		Timestamp *stamp  `json:"timestamp"`
@@ -78,40 +78,40 @@ type (
 	}
 )
 
-func (nothing) complete() bool    { return true }
-func (join) complete() bool       { return true }
-func (c target) complete() bool   { return !c.Target.IsZero() }
-func (c session) complete() bool  { return !c.Target.IsZero() && c.Sort != "" }
-func (c describe) complete() bool { return c.session.complete() && c.SDP != nil }
+func (noFields) complete() bool     { return true }
+func (join) complete() bool         { return true }
+func (c target) complete() bool     { return !c.Target.IsZero() }
+func (c session) complete() bool    { return !c.Target.IsZero() && c.Sort != "" }
+func (c sdpCommand) complete() bool { return c.session.complete() && c.SDP != nil }
 func (c candidate) complete() bool {
 	return c.session.complete() && c.Candidate != nil && c.Candidate.Text != nil && c.Candidate.Index != nil && *c.Candidate.Index >= 0
 }
 func (c configure) complete() bool { return c.session.complete() && c.Configuration != nil }
-func (c state) complete() bool {
+func (c stateCommand) complete() bool {
 	return c.Sort != "" && c.State != nil && c.State.Audio != nil && c.State.Video != nil
 }
-func (c unpublish) complete() bool     { return c.Sort != "" }
-func (c moderatorMute) complete() bool { return c.Targets != nil && c.Force != nil }
-func (c presenters) complete() bool    { return c.IDs != nil }
-func (c say) complete() bool           { return c.Content != nil && c.Scope.complete(c.Target) }
-func (c seen) complete() bool          { return c.Timestamp != nil && c.Scope.complete(c.Target) }
-func (c debrief) complete() bool       { return c.Scope != "" }
-func (c rename) complete() bool        { return !c.Target.IsZero() && c.Name != nil }
+func (c unpublish) complete() bool          { return c.Sort != "" }
+func (c moderatorMute) complete() bool      { return c.Targets != nil && c.Force != nil }
+func (c presenters) complete() bool         { return c.IDs != nil }
+func (c sendMessageCommand) complete() bool { return c.Content != nil && c.Scope.complete(c.Target) }
+func (c lastSeenCommand) complete() bool    { return c.Timestamp != nil && c.Scope.complete(c.Target) }
+func (c debrief) complete() bool            { return c.Scope != "" }
+func (c rename) complete() bool             { return !c.Target.IsZero() && c.Name != nil }
 
-// at returns when the client has read.
-func (c seen) at() time.Time { return time.Time(*c.Timestamp) }
+// at returns the time up to which the client has read.
+func (c lastSeenCommand) at() time.Time { return time.Time(*c.Timestamp) }
 
-// scope is whom a chat message is for.
+// scope is the audience of a chat message.
 type scope string
 
-// The scopes.
+// Scopes of a chat message.
 const (
 	global  scope = "global"
 	group   scope = "group"
 	private scope = "private"
 )
 
-// complete reports whether there is such a scope and its target can be one.
+// complete reports whether the scope is known and the target is valid for it.
 func (s scope) complete(target *string) bool {
 	switch s {
 	case global:
@@ -125,7 +125,7 @@ func (s scope) complete(target *string) bool {
 	return false
 }
 
-// kickScope is who has to go in a debriefing.
+// kickScope selects the participants that a debriefing removes from the room.
 type kickScope string
 
 // The scopes of a debriefing.
@@ -135,11 +135,11 @@ const (
 	kickAll    kickScope = "all"
 )
 
-// UnmarshalText takes the three scopes.
+// UnmarshalText accepts only the three known scopes.
 func (k *kickScope) UnmarshalText(text []byte) error {
 	switch *k = kickScope(text); *k {
 	case kickGuests, kickUsers, kickAll:
 		return nil
 	}
-	return errUnread
+	return errBadPayload
 }

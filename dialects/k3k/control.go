@@ -6,8 +6,8 @@ import (
 	"dragoman/bridge"
 )
 
-// raiseHand handles raise_hand. The sender gets nothing back (PROTOCOL.md 7.2).
-func (t *seat) raiseHand(ctx context.Context, _ nothing) error {
+// raiseHand handles raise_hand. The sender gets no response (PROTOCOL.md 7.2).
+func (t *membership) raiseHand(ctx context.Context, _ noFields) error {
 	err := t.session.Do(ctx, bridge.RaiseHand{Up: true})
 	if bridge.CodeOf(err) == bridge.NotSupported {
 		return refuse("raise_hands_disabled")
@@ -16,36 +16,36 @@ func (t *seat) raiseHand(ctx context.Context, _ nothing) error {
 }
 
 // lowerHand handles lower_hand.
-func (t *seat) lowerHand(ctx context.Context, _ nothing) error {
+func (t *membership) lowerHand(ctx context.Context, _ noFields) error {
 	return t.session.Do(ctx, bridge.RaiseHand{})
 }
 
 // grantModerator handles grant_moderator_role (PROTOCOL.md 7.5).
-func (t *seat) grantModerator(ctx context.Context, q target) error {
-	return t.regrade(ctx, q.Target, bridge.Moderator)
+func (t *membership) grantModerator(ctx context.Context, q target) error {
+	return t.setRole(ctx, q.Target, bridge.Moderator)
 }
 
 // revokeModerator handles revoke_moderator_role.
-func (t *seat) revokeModerator(ctx context.Context, q target) error {
-	return t.regrade(ctx, q.Target, bridge.Speaker)
+func (t *membership) revokeModerator(ctx context.Context, q target) error {
+	return t.setRole(ctx, q.Target, bridge.Speaker)
 }
 
-func (t *seat) regrade(ctx context.Context, id bridge.ParticipantID, role bridge.Role) error {
+func (t *membership) setRole(ctx context.Context, id bridge.ParticipantID, role bridge.Role) error {
 	m := t.member(id)
 	switch {
-	case !t.me.who().Can.Has(bridge.Managing):
+	case !t.me.info().Can.Has(bridge.Managing):
 		return refuse(insufficient)
-	case m == nil || m.moderates() == (role == bridge.Moderator):
+	case m == nil || m.isModerator() == (role == bridge.Moderator):
 		return refuse("nothing_to_do")
-	case m.owns():
+	case m.isOwner():
 		return refuse("target_is_room_owner")
 	}
 	return t.session.Do(ctx, bridge.SetRole{Target: id, Role: role})
 }
 
-// member returns somebody who is here, oneself included; nil for nobody.
-func (t *seat) member(id bridge.ParticipantID) *member {
-	if id == t.me.who().ID {
+// member returns an announced participant or the client itself. It returns nil for any other ID.
+func (t *membership) member(id bridge.ParticipantID) *member {
+	if id == t.me.info().ID {
 		return t.me
 	}
 	return t.members[id]

@@ -9,25 +9,25 @@ import (
 	"dragoman/dialects"
 )
 
-// outcome is how an error appears on the wire.
-type outcome struct {
-	status int    // of an HTTP answer (PROTOCOL.md 4.1)
-	code   string // in its body
-	// signal is the error code in the namespace of the failed command (PROTOCOL.md 7.3, 8.5, 9);
-	// empty: see signalCode. In media, forbidden is permission_denied.
+// wireError is the wire representation of a bridge error code.
+type wireError struct {
+	status int    // HTTP status (PROTOCOL.md 4.1)
+	code   string // error code in the HTTP response body
+	// signal is the error code in the namespace of the failed command (PROTOCOL.md 7.3, 8.5, 9). If it is empty,
+	// signalCode decides. The media namespace uses permission_denied instead.
 	signal string
-	close  int // code with which a connection ends that lost its seat so (PROTOCOL.md 5.5)
+	close  int // WebSocket close code if the error ends the membership (PROTOCOL.md 5.5)
 }
 
-// Codes of errors that appear in more than one place.
+// Error codes that are used in more than one place.
 const (
 	insufficient    = "insufficient_permissions"
 	invalidJSON     = "invalid_json"
 	permissionError = "permission_denied"
 )
 
-// outcomes gives each code what clients are told.
-var outcomes = map[bridge.Code]outcome{
+// wireErrors maps each bridge error code to its wire representation.
+var wireErrors = map[bridge.Code]wireError{
 	bridge.BadRequest:      {http.StatusBadRequest, "bad_request", "", websocket.CloseInternalServerErr},
 	bridge.Unauthenticated: {http.StatusUnauthorized, "unauthorized", insufficient, websocket.CloseNormalClosure},
 	bridge.WrongSecret:     {http.StatusUnauthorized, "wrong_room_password", insufficient, websocket.CloseNormalClosure},
@@ -46,19 +46,18 @@ var outcomes = map[bridge.Code]outcome{
 	bridge.Internal:        {http.StatusInternalServerError, "internal_server_error", "", websocket.CloseInternalServerErr},
 }
 
-// outcomeOf translates an error.
-func outcomeOf(err error) outcome {
-	if o, ok := outcomes[bridge.CodeOf(err)]; ok {
+// wireErrorOf returns the wire representation of err. An error without a known code counts as Internal.
+func wireErrorOf(err error) wireError {
+	if o, ok := wireErrors[bridge.CodeOf(err)]; ok {
 		return o
 	}
-	return outcomes[bridge.Internal]
+	return wireErrors[bridge.Internal]
 }
 
-// signalCode returns the code that reports a failed command in a namespace. Failures for which the
-// protocol has no code get that of the REST interface. The result is empty if room events already
-// tell the client what happened.
+// signalCode returns the code that reports a failed command in a namespace. A failure for which the signalling
+// protocol has no code gets the REST code. The result is empty if room events already inform the client.
 func signalCode(namespace string, err error) string {
-	switch o := outcomeOf(err); {
+	switch o := wireErrorOf(err); {
 	case o.signal != "" && namespace == nsMedia:
 		return permissionError
 	case o.signal != "":
@@ -69,11 +68,11 @@ func signalCode(namespace string, err error) string {
 	return ""
 }
 
-// refusal is an error in the words of a namespace.
+// refusal is a signalling error with a code that a namespace defines.
 type refusal struct {
 	code string
-	// of is the media session that some errors name.
-	of *key
+	// of is the media session that the error refers to, or nil.
+	of *sessionKey
 }
 
 // Error implements error.
@@ -81,9 +80,9 @@ func (r *refusal) Error() string { return "refused: " + r.code }
 
 func refuse(code string) error { return &refusal{code: code} }
 
-// errorDoc is the fields of an error message.
+// errorDoc is the payload of an error message.
 type errorDoc struct {
 	Error  string                `json:"error"`
 	Source *bridge.ParticipantID `json:"source,omitempty"`
-	Sort   sort                  `json:"media_session_type,omitempty"`
+	Sort   sessionType           `json:"media_session_type,omitempty"`
 }

@@ -6,18 +6,18 @@ import (
 	"dragoman/bridge"
 )
 
-// TestEveryCode: one table says what becomes of each code of the room model.
+// TestEveryCode checks that wireErrors has a valid entry for each bridge error code.
 func TestEveryCode(t *testing.T) {
 	for _, c := range bridge.Codes() {
-		o, ok := outcomes[c]
+		o, ok := wireErrors[c]
 		if !ok || o.status < 400 || o.code == "" || o.close < 1000 {
-			t.Errorf("%v: %+v", c, o)
+			t.Errorf("code %v has a missing or invalid wire error: %+v", c, o)
 		}
 	}
-	if len(outcomes) != len(bridge.Codes()) {
-		t.Errorf("there are %d codes, and outcomes for %d", len(bridge.Codes()), len(outcomes))
+	if len(wireErrors) != len(bridge.Codes()) {
+		t.Errorf("bridge has %d error codes, but wireErrors has %d entries", len(bridge.Codes()), len(wireErrors))
 	}
-	if o := outcomeOf(errUnread); o.status != 500 {
-		t.Errorf("an error without a code is %+v", o)
+	if o := wireErrorOf(errBadPayload); o.status != 500 {
+		t.Errorf("an error without a code maps to %+v, want status 500", o)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 type fields = map[string]any
 
-// asOwner runs f with the owner of a new room. Commands fail as fail says; it may be nil.
+// asOwner runs f with a client that owns a new room. fail, which may be nil, injects errors into room commands.
 func asOwner(t *testing.T, fail func(bridge.Command) error, f func(*testing.T, *world, *client.Client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

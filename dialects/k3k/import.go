@@ -12,19 +12,20 @@ import (
 	"dragoman/dialects"
 )
 
-// Imported counts what Import has done.
+// Imported is the result of Import.
 type Imported struct {
 	Events, Rooms, Invites int
-	Present                int      // were in the store already
-	Skipped                []string // what was left out, and why
+	Present                int      // number of items that were already in the store
+	Skipped                []string // skipped items, each with the reason
 }
 
-// exported is an event, a room or an invite as a controller lists it (PROTOCOL.md 4.4, 4.5).
+// exported is an event, a room or an invite in the form in which an OpenTalk controller lists it (PROTOCOL.md 4.4,
+// 4.5).
 type exported struct {
 	eventFields
 	expiration
 	ID        string       `json:"id"`
-	Type      string       `json:"type"` // of events only
+	Type      string       `json:"type"` // set only for events
 	CreatedBy exportedUser `json:"created_by"`
 	CreatedAt time.Time    `json:"created_at"`
 	Room      struct {
@@ -46,9 +47,9 @@ type exportedUser struct {
 	Mail string `json:"email"`
 }
 
-// Import stores the items of another controller's lists of events, rooms and invites, in any
-// order, under the ids and codes that they have there. What is stored already stays as it is.
-// Of env it uses Store and Config.
+// Import stores events, rooms and invites that were exported from an OpenTalk controller. The items may be in any
+// order, and keep their IDs and invite codes. Items that are already stored are not changed. Import uses only
+// env.Store and env.Config.
 func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (done Imported, err error) {
 	d := &server{cfg: DefaultConfig(), env: env}
 	if err := env.Config(&d.cfg); err != nil {
@@ -58,8 +59,8 @@ func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (don
 	for i, item := range items {
 		var x exported
 		switch {
-		case json.Unmarshal(item, &x) != nil: // the error might quote a code
-			done.Skipped = append(done.Skipped, fmt.Sprintf("item %d: it is no event, room or invite", i+1))
+		case json.Unmarshal(item, &x) != nil: // not reported: the error might quote an invite code
+			done.Skipped = append(done.Skipped, fmt.Sprintf("item %d: not an event, a room or an invite", i+1))
 		case !x.Code.IsZero():
 			invites = append(invites, x)
 		case x.Type != "":
@@ -68,7 +69,7 @@ func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (don
 			rooms = append(rooms, x)
 		}
 	}
-	for _, x := range events { // first, because they give their rooms a title
+	for _, x := range events { // first, because an event gives its room a title
 		done.count(&done.Events, "event "+x.ID, d.importEvent(ctx, x))
 	}
 	for _, x := range rooms {
@@ -98,11 +99,11 @@ func (i *Imported) count(stored *int, what string, err error) {
 func (d *server) importedRoom(ctx context.Context, x exported, id string, f roomFields) (room persist.StoredRoom, err error) {
 	var uuid bridge.UUID
 	if uuid.UnmarshalText([]byte(id)) != nil || uuid.IsZero() {
-		return room, errors.New("the id of the room is no UUID")
+		return room, errors.New("the room ID is not a UUID")
 	}
 	owner, err := d.env.Store.Accounts().ByMail(ctx, x.CreatedBy.Mail)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return room, fmt.Errorf("its owner %q has to log in here once, with a verified address (or see oidc.trust_mail)", x.CreatedBy.Mail)
+		return room, fmt.Errorf("no account for the owner %q: the owner must log in once with a verified mail address (or see oidc.trust_mail)", x.CreatedBy.Mail)
 	}
 	room = d.newRoom(owner.ID, "", f.password(), f.waits())
 	room.Spec.ID, room.Created = bridge.RoomID(uuid.String()), x.CreatedAt
@@ -114,7 +115,7 @@ func (d *server) importEvent(ctx context.Context, x exported) error {
 	case x.Type != "single" && x.Type != "recurring":
 		return errors.New("changes to single dates of a series are not imported")
 	case x.Truncated:
-		return errors.New("its invitees are incomplete: export with invitees_max=1000")
+		return errors.New("the list of invitees is truncated: export with invitees_max=1000")
 	}
 	room, err := d.importedRoom(ctx, x, x.Room.ID, x.Room.roomFields)
 	if err != nil {

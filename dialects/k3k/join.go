@@ -11,75 +11,74 @@ import (
 	"dragoman/dialects"
 )
 
-// longestName is how long a display name may be, in bytes (PROTOCOL.md 7.2).
+// longestName is the maximum length of a display name, in bytes (PROTOCOL.md 7.2).
 const longestName = 100
 
-// controlActions are those that need no membership; the rest need one (PROTOCOL.md
-// 7.2).
+// The actions of the control namespace (PROTOCOL.md 7.2). memberActions need a membership; controlActions do not.
 var (
-	controlActions = map[string]func(*speaker, context.Context, json.RawMessage) error{
-		"join":       (*speaker).join,
-		"enter_room": (*speaker).enter,
+	controlActions = map[string]func(*connHandler, context.Context, json.RawMessage) error{
+		"join":       (*connHandler).join,
+		"enter_room": (*connHandler).enter,
 	}
-	seatedActions = map[string]handler{
-		"raise_hand":            to((*seat).raiseHand),
-		"lower_hand":            to((*seat).lowerHand),
-		"grant_moderator_role":  to((*seat).grantModerator),
-		"revoke_moderator_role": to((*seat).revokeModerator),
+	memberActions = map[string]handler{
+		"raise_hand":            decoded((*membership).raiseHand),
+		"lower_hand":            decoded((*membership).lowerHand),
+		"grant_moderator_role":  decoded((*membership).grantModerator),
+		"revoke_moderator_role": decoded((*membership).revokeModerator),
 	}
 )
 
-// control acts on a payload of the namespace control, in every state.
-func (s *speaker) control(ctx context.Context, payload json.RawMessage) error {
+// handleControl handles a payload of the control namespace, in any connection state.
+func (s *connHandler) handleControl(ctx context.Context, payload json.RawMessage) error {
 	action := actionOf(payload)
-	err := errUnread
+	err := errBadPayload
 	if do := controlActions[action]; do != nil {
 		err = do(s, ctx, payload)
-	} else if do := seatedActions[action]; do != nil {
+	} else if do := memberActions[action]; do != nil {
 		err = refuse("not_yet_joined")
-		if s.seat != nil {
-			err = do(s.seat, ctx, payload)
+		if s.membership != nil {
+			err = do(s.membership, ctx, payload)
 		}
 	}
-	if errors.Is(err, errUnread) {
+	if errors.Is(err, errBadPayload) {
 		err = refuse(invalidJSON)
 	}
-	return s.report(nsControl, err)
+	return s.reportError(nsControl, err)
 }
 
-// join handles the action of that name (PROTOCOL.md 7.2, 7.4).
-func (s *speaker) join(ctx context.Context, payload json.RawMessage) error {
-	q, err := read[join](payload)
+// join handles the join action (PROTOCOL.md 7.2, 7.4).
+func (s *connHandler) join(ctx context.Context, payload json.RawMessage) error {
+	q, err := decodeCommand[join](payload)
 	if err != nil {
 		return err
 	}
-	if s.seat != nil || s.wait != nil {
+	if s.membership != nil || s.wait != nil {
 		return refuse("already_joined")
 	}
-	name := strings.Clone(strings.Join(strings.Fields(q.DisplayName), " ")) // a single field is a substring
+	name := strings.Clone(strings.Join(strings.Fields(q.DisplayName), " ")) // without the clone, a one-word name would retain the whole input
 	if given := strings.Contains(string(payload), `"display_name"`); given && name == "" || len(name) > longestName {
-		// The real server says so, and goes on.
-		if err := s.report(nsControl, refuse("invalid_username")); err != nil {
+		// The original server reports the error and continues with the join.
+		if err := s.reportError(nsControl, refuse("invalid_username")); err != nil {
 			return err
 		}
 	}
-	session, err := s.take(ctx, cut(name, bridge.MaxName))
+	session, err := s.joinRoom(ctx, truncate(name, bridge.MaxName))
 	if err != nil {
-		return s.blocked(err)
+		return s.refuseJoin(err)
 	}
 	if session.At.Waiting {
 		s.wait = &waitingJoin{session: session}
-		if s.pass.Admitted {
-			return s.admit(ctx)
+		if s.claims.Admitted {
+			return s.readmit(ctx)
 		}
-		return s.say(nsModeration, "in_waiting_room", nil)
+		return s.send(nsModeration, "in_waiting_room", nil)
 	}
-	return s.sit(ctx, session, session.At)
+	return s.startMembership(ctx, session, session.At)
 }
 
-// cut truncates s to at most limit bytes at a character boundary. A truncated result is a copy,
-// so that it does not keep s alive.
-func cut(s string, limit int) string {
+// truncate shortens s to at most limit bytes, at a character boundary. A shortened result is a copy, so that it
+// does not keep s alive.
+func truncate(s string, limit int) string {
 	if len(s) <= limit {
 		return s
 	}
@@ -89,9 +88,9 @@ func cut(s string, limit int) string {
 	return strings.Clone(s[:limit])
 }
 
-// take takes the seat that the ticket stands for.
-func (s *speaker) take(ctx context.Context, name string) (*bridge.Session, error) {
-	p := s.pass
+// joinRoom joins the room that the ticket was issued for.
+func (s *connHandler) joinRoom(ctx context.Context, name string) (*bridge.Session, error) {
+	p := s.claims
 	req := bridge.JoinRequest{
 		Room: p.Room, ID: p.ID, User: p.User, Name: name, Kind: bridge.Guest, Dialect: Name,
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting,
@@ -119,14 +118,14 @@ func (s *speaker) take(ctx context.Context, name string) (*bridge.Session, error
 		return nil, err
 	}
 	if s.d.cfg.GrantPresenter && session.At.Self.Role != bridge.Moderator && session.At.Self.Can.Has(bridge.PublishScreen) {
-		session.At.Self.Can &^= bridge.PublishScreen // the snapshot is older
-		return session, s.d.command(ctx, p.Room, bridge.Permit{Target: session.At.Self.ID, Remove: bridge.PublishScreen})
+		session.At.Self.Can &^= bridge.PublishScreen // the snapshot predates the Permit command below
+		return session, s.d.runAsModerator(ctx, p.Room, bridge.Permit{Target: session.At.Self.ID, Remove: bridge.PublishScreen})
 	}
 	return session, nil
 }
 
-// command runs a command in a room as a hidden moderator.
-func (d *server) command(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
+// runAsModerator runs a command in a room as a hidden moderator.
+func (d *server) runAsModerator(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
 	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
 	if err != nil {
 		return err
@@ -138,35 +137,35 @@ func (d *server) command(ctx context.Context, room bridge.RoomID, c bridge.Comma
 	return err
 }
 
-// blocked refuses a join. A full room may be tried again (PROTOCOL.md 7.3); any other refusal ends
-// the connection.
-func (s *speaker) blocked(err error) error {
-	s.c.Log.Info("join refused", "room", s.pass.Room, "code", bridge.CodeOf(err), "err", err)
+// refuseJoin reports a failed join. If the room is full, the client may retry (PROTOCOL.md 7.3). Any other failure
+// closes the connection.
+func (s *connHandler) refuseJoin(err error) error {
+	s.c.Log.Info("join refused", "room", s.claims.Room, "code", bridge.CodeOf(err), "err", err)
 	switch bridge.CodeOf(err) {
 	case bridge.RoomFull:
-		return s.say(nsControl, "join_blocked", blockedDoc{"participant_limit_reached"})
+		return s.send(nsControl, "join_blocked", blockedDoc{"participant_limit_reached"})
 	case bridge.Banned:
-		if err := s.say(nsModeration, "banned", nil); err != nil {
+		if err := s.send(nsModeration, "banned", nil); err != nil {
 			return err
 		}
 	}
-	return &dialects.Hangup{Code: outcomeOf(err).close}
+	return &dialects.Hangup{Code: wireErrorOf(err).close}
 }
 
-// sit begins a membership.
-func (s *speaker) sit(ctx context.Context, session *bridge.Session, at bridge.Snapshot) error {
+// startMembership creates the membership and sends join_success.
+func (s *connHandler) startMembership(ctx context.Context, session *bridge.Session, at bridge.Snapshot) error {
 	s.c.Log = s.log.With("room", at.Room.ID, "participant", at.Self.ID)
 	s.c.Log.Info("joined")
-	s.wait, s.pass.Admitted = nil, true
-	t, err := newSeat(ctx, s, session, at)
+	s.wait, s.claims.Admitted = nil, true
+	t, err := newMembership(ctx, s, session, at)
 	if err != nil {
 		return err
 	}
-	s.seat = t
-	return t.welcome(ctx, at)
+	s.membership = t
+	return t.sendJoinSuccess(ctx, at)
 }
 
-// waitingJoin is a join in the waiting room.
+// waitingJoin is the state of a client in the waiting room.
 type waitingJoin struct {
 	session     *bridge.Session
 	admitted    bool
@@ -174,64 +173,64 @@ type waitingJoin struct {
 }
 
 // enter handles enter_room (PROTOCOL.md 7.2).
-func (s *speaker) enter(ctx context.Context, _ json.RawMessage) error {
+func (s *connHandler) enter(ctx context.Context, _ json.RawMessage) error {
 	if s.wait == nil || !s.wait.admitted {
 		return refuse("not_accepted_or_not_in_waiting_room")
 	}
-	return s.goIn(ctx)
+	return s.enterRoom(ctx)
 }
 
-// goIn enters from the waiting room. Entered follows.
-func (s *speaker) goIn(ctx context.Context) error {
+// enterRoom moves the client from the waiting room into the room. On success, the room sends an Entered event.
+func (s *connHandler) enterRoom(ctx context.Context) error {
 	s.wait.stopEntryTimer()
 	err := s.wait.session.Do(ctx, bridge.Enter{})
 	switch bridge.CodeOf(err) {
 	case 0:
 		return nil
-	case bridge.Forbidden: // a moderator thought better of it
+	case bridge.Forbidden: // a moderator has withdrawn the admission
 		s.wait.admitted = false
 		return refuse("not_accepted_or_not_in_waiting_room")
 	}
-	return s.blocked(err)
+	return s.refuseJoin(err)
 }
 
-// admit lets in a resuming client that had been admitted before (PROTOCOL.md 10).
-func (s *speaker) admit(ctx context.Context) error {
-	return s.d.command(ctx, s.pass.Room, bridge.Admit{Target: s.wait.session.At.Self.ID, OK: true})
+// readmit admits a resuming client that was admitted before (PROTOCOL.md 10).
+func (s *connHandler) readmit(ctx context.Context) error {
+	return s.d.runAsModerator(ctx, s.claims.Room, bridge.Admit{Target: s.wait.session.At.Self.ID, OK: true})
 }
 
-// waiting handles an event while the client is in the waiting room.
-func (s *speaker) waiting(ctx context.Context, e bridge.Event) error {
+// onWaitingEvent handles a room event while the client is in the waiting room.
+func (s *connHandler) onWaitingEvent(ctx context.Context, e bridge.Event) error {
 	w := s.wait
 	switch e := e.(type) {
 	case bridge.Admitted:
 		w.admitted = true
-		if s.pass.Admitted {
-			return s.report(nsControl, s.goIn(ctx))
+		if s.claims.Admitted {
+			return s.reportError(nsControl, s.enterRoom(ctx))
 		}
 		if after := s.d.cfg.EnterAfter; after > 0 && w.cancelEntry == nil {
 			w.cancelEntry = s.c.After(after, func(ctx context.Context) error {
 				w.cancelEntry = nil
-				return s.report(nsControl, s.goIn(ctx))
+				return s.reportError(nsControl, s.enterRoom(ctx))
 			})
 		}
-		return s.say(nsModeration, "accepted", nil)
+		return s.send(nsModeration, "accepted", nil)
 	case bridge.Entered:
-		return s.sit(ctx, w.session, e.At)
-	case bridge.Knocked: // of oneself: not admitted any more
+		return s.startMembership(ctx, w.session, e.At)
+	case bridge.Knocked: // about this client: its admission was withdrawn
 		w.admitted = false
 		w.stopEntryTimer()
 	case bridge.Kicked:
-		return s.kicked(e)
+		return s.onKicked(e)
 	case bridge.Ended:
-		return s.ended(e.Reason)
+		return s.onEnded(e.Reason)
 	case bridge.Relocated:
-		return s.relocated(e)
+		return s.onRelocated(e)
 	}
 	return nil
 }
 
-// stopEntryTimer cancels the automatic entry of Config.EnterAfter.
+// stopEntryTimer cancels the automatic entry after Config.EnterAfter.
 func (w *waitingJoin) stopEntryTimer() {
 	if w.cancelEntry != nil {
 		w.cancelEntry()

@@ -1,13 +1,12 @@
-// Package k3k speaks the signalling of the OpenTalk controller, which the Mustang client calls the
-// M3 protocol: REST for rooms, events and invites, and namespaced JSON over one WebSocket per
-// participant. The version is 0.3.1 with the additive fields of 0.7.1. Comments cite the wire
-// reference, PROTOCOL.md.
+// Package k3k implements the signalling of the OpenTalk controller, which the Mustang client calls the M3
+// protocol: REST for rooms, events and invites, and namespaced JSON over one WebSocket per participant. The
+// version is 0.3.1 with the additive fields of 0.7.1. Comments cite the wire reference, PROTOCOL.md.
 //
 // Each connection runs in one goroutine (dialects.Serve), without locks.
 //
 //	server        settings, the REST interface (rest*.go) and tickets (ticket.go)
-//	speaker       one connection: envelope, namespaces, joining, the waiting room
-//	seat          one membership: its view of the room (members.go) and events (render.go)
+//	connHandler   one connection: envelope, namespaces, joining, the waiting room
+//	membership    the client in a room: its view of the participants (members.go) and events (render.go)
 //	queue         runs the connection's negotiations one at a time
 //	publication   a media session that the client sends
 //	subscription  a media session that the client receives
@@ -25,62 +24,66 @@ import (
 // Name is the name of the dialect.
 const Name = "k3k"
 
-// The subprotocols: that of controllers until 0.3.1, and the later one.
+// WebSocket subprotocols. Controllers up to 0.3.1 use oldProtocol; later ones use newProtocol.
 const (
 	oldProtocol = "k3k-signaling-json-v1.0"
 	newProtocol = "opentalk-signaling-json-v1.0"
 )
 
-// Config is the dialect's own section.
+// Config is the dialect's section of the configuration.
 type Config struct {
-	// Rooms that are known by a name can be opened by clients of this dialect, too. Otherwise they come into those that there are.
+	// Allow k3k clients to create named rooms (POST /v1/names). If false, they can only join named rooms that
+	// already exist.
 	Create bool
-	// Only moderators share their screen, until they grant it to others.
+	// Allow only moderators to share their screen, until a moderator grants the presenter role to another
+	// participant.
 	GrantPresenter bool
-	// Invitations that have expired still let in, as those of the original controller do: there only POST invite/verify asks for the end.
+	// Admit guests with expired invites. The original controller does so: it checks expiry only in POST
+	// invite/verify.
 	ExpiredInvites bool
-	// Who was let in from the waiting room and does not enter by itself is brought in after that time: one of the clients never does. 0: never.
+	// Time after which a participant who was admitted from the waiting room enters automatically. The Mustang
+	// client never sends enter_room. 0 disables automatic entry.
 	EnterAfter time.Duration
-	// What stands before the MD5 of an address of electronic mail, to make the address of a picture. Empty: no pictures.
+	// Prefix of avatar URLs; the MD5 hash of the user's mail address is appended. Empty disables avatars.
 	AvatarPrefix string
-	// What rooms that are made here are like.
+	// Settings of the rooms that this dialect creates.
 	Room Room
-	// What one client may have the server keep.
+	// Limits on the data that one client can make the server store.
 	Limits Limits
 }
 
-// Limits bound what one client may have the server keep.
+// Limits restricts the data that one client can make the server store.
 type Limits struct {
-	// Rooms of one user, with those of events.
+	// Maximum number of rooms per user, including the rooms of events.
 	Rooms int
-	// Invitations to one room.
+	// Maximum number of invites per room.
 	Invites int
-	// Tickets that one user, or one address, gets within a minute: one for each time that somebody comes in.
+	// Maximum number of tickets per minute for one user or one IP address. Each join uses one ticket.
 	Tickets int
 }
 
-// Room is the settings of rooms that this dialect creates.
+// Room holds the settings of the rooms that this dialect creates.
 type Room struct {
-	// Participants at the same time. 0: no limit.
+	// Maximum number of concurrent participants. 0 sets no limit for the room; the server's limit still applies.
 	MaxMember int
-	// How long a meeting lasts, from the first join. 0: no limit.
+	// Maximum duration of a meeting, counted from the first join. 0 means no limit.
 	TimeLimit time.Duration
-	// Limit of each participant's video, in kbit/s. 0: no limit of its own.
+	// Maximum video bitrate per participant, in kbit/s. 0 sets no limit for the room.
 	MaxVideoBitrate int
-	// Chat messages that are kept for those who join later.
+	// Number of chat messages stored for late joiners, at most 1000.
 	KeepChat int
-	// How long a room outlives its last participant, with its chat, its bans and its switches. Rooms that are known by a name stay for two minutes while this is 1s.
+	// How long an empty room keeps running, with its chat, bans and settings. With the default of 1s, named rooms
+	// keep running for two minutes; any other value applies to them, too.
 	EmptyTimeout time.Duration
-	// Clients of other dialects who know the id of a room come in without an invitation.
+	// Allow clients of other dialects to join with the room ID alone, without an invite.
 	Open bool
 }
 
-// emptyTimeout is the usual EmptyTimeout. It is not that of rooms that are known by a name:
-// see DECISIONS.md 16.
+// emptyTimeout is the default of Room.EmptyTimeout. It does not apply to named rooms (DECISIONS.md 16).
 const emptyTimeout = time.Second
 
-// stays is the EmptyTimeout of rooms that are known by a name; 0: as in other dialects.
-func (r Room) stays() time.Duration {
+// namedRoomTimeout returns the EmptyTimeout for named rooms. Zero selects the bridge's default.
+func (r Room) namedRoomTimeout() time.Duration {
 	if r.EmptyTimeout == emptyTimeout {
 		return 0
 	}
@@ -96,18 +99,18 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate says which setting is wrong.
+// Validate returns an error that names the first invalid setting.
 func (c Config) Validate() error {
 	r := c.Room
 	switch {
 	case c.EnterAfter < 0:
 		return errors.New("enter_after: must not be negative")
 	case r.MaxMember < 0 || r.TimeLimit < 0 || r.MaxVideoBitrate < 0 || r.KeepChat < 0 || r.EmptyTimeout <= 0:
-		return errors.New("room: nothing here may be negative, and empty_timeout not zero")
+		return errors.New("room: values must not be negative, and empty_timeout must be greater than zero")
 	case c.Limits.Rooms <= 0 || c.Limits.Invites <= 0 || c.Limits.Tickets <= 0:
-		return errors.New("limits: must be above zero")
+		return errors.New("limits: rooms, invites and tickets must be greater than zero")
 	case r.KeepChat > bridge.MaxKeepChat:
-		return errors.New("room.keep_chat: at most 1000")
+		return errors.New("room.keep_chat: must be at most 1000")
 	}
 	return nil
 }
@@ -134,7 +137,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		return err
 	}
 	if env.Store == nil || env.Login == nil {
-		return errors.New("it needs a store for its rooms, and somebody who vouches for users")
+		return errors.New("the dialect requires a store for its rooms and an identity provider for its users")
 	}
 	newServer(cfg, env).mount(mux)
 	return nil
@@ -155,11 +158,11 @@ func newServer(cfg Config, env dialects.Env) *server {
 	}
 }
 
-// Limits of a connection (PROTOCOL.md 5.3, 5.4). A client with a ticket is authorized already, so
-// it may take long to join, and retry while the room is full.
+// limits returns the limits of a connection (PROTOCOL.md 5.3, 5.4). A client with a ticket is already authorized,
+// so it may take long to join, and may retry while the room is full.
 func limits() dialects.Limits {
 	return dialects.Limits{
-		Read: 1_000_000, Rate: 100, Burst: 600, // a client describes a connection per participant
+		Read: 1_000_000, Rate: 100, Burst: 600, // a client negotiates one peer connection per participant
 		Ping: 15 * time.Second, Pong: 35 * time.Second,
 		First: time.Minute, Join: time.Hour,
 	}

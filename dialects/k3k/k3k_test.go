@@ -18,7 +18,7 @@ import (
 	"dragoman/e2e/transcript/transcripttest"
 )
 
-// settings are the folders of transcripts, with what is different about the node.
+// settings maps each transcript folder to the node configuration that it needs.
 var settings = map[string]func(*world){
 	"testdata": func(*world) {},
 	"testdata/limit": func(w *world) {
@@ -53,15 +53,14 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-// types counts what all transcripts speak.
-func types(t *testing.T, key func(transcript.Spoken) string) (sent, heard map[string]int) {
+// countMessages counts the messages that all transcripts send and expect, grouped by key.
+func countMessages(t *testing.T, key func(transcript.Spoken) string) (sent, heard map[string]int) {
 	t.Helper()
 	return dialecttest.Spoken(t, key, slices.Collect(maps.Keys(settings))...)
 }
 
-// The tables of PROTOCOL.md: what clients send, what they are told, and what can
-// go wrong, by section. Names are "namespace/action", "namespace/message" and
-// "namespace/error code".
+// The tables of PROTOCOL.md: actions, server messages and error codes by namespace. Each row starts with its
+// section number.
 var (
 	actions = map[string]string{
 		"control":    "7.2 join enter_room raise_hand lower_hand grant_moderator_role revoke_moderator_role",
@@ -87,29 +86,29 @@ var (
 		"polls":      "11.3 insufficient_permissions invalid_choice_count invalid_poll_id invalid_choice_id invalid_choice_description invalid_duration invalid_topic_length voted_already still_running",
 		"timer":      "11.4 insufficient_permissions invalid_duration timer_already_running",
 	}
-	// requests are those of section 4, as method and path with {} for ids.
+	// requests lists the REST requests of section 4, as method and path with {} for IDs.
 	requests = map[string]string{
 		"4.2": "GET /auth/login,POST /auth/login",
 		"4.3": "GET /users/me,PATCH /users/me,GET /users/{},GET /users/find,GET /users/me/tariff,GET /rooms/{}/tariff",
 		"4.4": "POST /events,GET /events,GET /events/{},PATCH /events/{},DELETE /events/{},GET /events/{}/invites,POST /events/{}/invites,DELETE /events/{}/invites/{},PATCH /events/{}/invite,DELETE /events/{}/invite,PUT /users/me/event_favorites/{},DELETE /users/me/event_favorites/{}",
 		"4.5": "GET /rooms,POST /rooms,GET /rooms/{},PATCH /rooms/{},DELETE /rooms/{},POST /rooms/{}/invites,GET /rooms/{}/invites,GET /rooms/{}/invites/{},PUT /rooms/{}/invites/{},DELETE /rooms/{}/invites/{},POST /invite/verify,POST /rooms/{}/start,POST /rooms/{}/start_invited",
 		"4.6": "GET /turn,POST /turn",
-		"0":   "POST /names", // ours
+		"0":   "POST /names", // a Dragoman extension
 	}
-	// codes are those of error bodies.
+	// codes lists the codes of REST error bodies.
 	codes = "bad_request unauthorized not_found validation_failed invalid_json invalid_content_type payload_overflow unknown_sub invalid_claims query_too_short invalid_event banned_from_room no_breakout_rooms session_running wrong_room_password missing_protocol missing_ticket invalid_ticket internal_server_error"
-	// elsewhere are messages and codes that no transcript hears, and where else
-	// they are: README.md says why the first are never sent.
+	// elsewhere lists the messages and codes that no transcript expects, with the reason. DECISIONS.md 8 explains
+	// why candidates are never sent.
 	elsewhere = map[string]string{
 		"media/sdp_candidate":         "never sent",
 		"media/sdp_end_of_candidates": "never sent",
-		"invalid_payload":             "a body that breaks off",
+		"invalid_payload":             "needs a truncated request body",
 	}
 )
 
-// TestEveryRowHasATranscript lists what of PROTOCOL.md no transcript speaks.
+// TestEveryRowHasATranscript reports the rows of PROTOCOL.md that no transcript covers.
 func TestEveryRowHasATranscript(t *testing.T) {
-	sent, heard := types(t, spoken)
+	sent, heard := countMessages(t, messageName)
 	for what, table := range map[string]map[string]string{"sends": actions, "hears": messages, "hears error": failures} {
 		counts := heard
 		if what == "sends" {
@@ -137,18 +136,18 @@ func TestEveryRowHasATranscript(t *testing.T) {
 	bodies := expectedCodes(t)
 	for code := range strings.FieldsSeq(codes) {
 		if !bodies[code] {
-			t.Errorf("no transcript is answered %s (4.1)", code)
+			t.Errorf("no transcript expects the error code %s (4.1)", code)
 		}
 	}
 	for name := range elsewhere {
 		if heard[name] > 0 || bodies[name] {
-			t.Errorf("%s is in a transcript, and said not to be", name)
+			t.Errorf("%s is listed in elsewhere, but a transcript expects it", name)
 		}
 	}
 }
 
-// spoken is the name of a frame or a request.
-func spoken(f transcript.Spoken) string {
+// messageName returns the name under which a frame or an HTTP request is counted.
+func messageName(f transcript.Spoken) string {
 	if f.HTTP != nil {
 		return f.HTTP.Method + " " + pattern(f.HTTP.Path)
 	}
@@ -165,7 +164,7 @@ func spoken(f transcript.Spoken) string {
 	return name
 }
 
-// pattern returns a path below /v1 with {} for ids.
+// pattern returns a path below /v1, with {} in place of IDs.
 func pattern(path string) string {
 	parts := strings.Split(strings.TrimPrefix(path, "/v1"), "/")
 	for i, p := range parts {
@@ -176,11 +175,11 @@ func pattern(path string) string {
 	return strings.Join(parts, "/")
 }
 
-// expectedCodes returns the codes that error bodies have in transcripts.
+// expectedCodes returns the REST error codes that transcripts expect.
 func expectedCodes(t *testing.T) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
-	types(t, func(f transcript.Spoken) string {
+	countMessages(t, func(f transcript.Spoken) string {
 		if f.HTTP == nil || f.HTTP.Expect == nil {
 			return ""
 		}
@@ -195,16 +194,16 @@ func expectedCodes(t *testing.T) map[string]bool {
 func TestNames(t *testing.T) {
 	d := k3k.New()
 	if d.Name() != "k3k" || len(d.Subprotocols()) != 2 {
-		t.Errorf("the dialect is %q and speaks %q", d.Name(), d.Subprotocols())
+		t.Errorf("got name %q and subprotocols %q, want k3k and two subprotocols", d.Name(), d.Subprotocols())
 	}
 }
 
 func TestConfig(t *testing.T) {
 	for name, change := range map[string]func(*k3k.Config){
-		"negative grace":   func(c *k3k.Config) { c.EnterAfter = -1 },
-		"negative members": func(c *k3k.Config) { c.Room.MaxMember = -1 },
-		"no end of rooms":  func(c *k3k.Config) { c.Room.EmptyTimeout = 0 },
-		"too much chat":    func(c *k3k.Config) { c.Room.KeepChat = 1001 },
+		"negative enter_after": func(c *k3k.Config) { c.EnterAfter = -1 },
+		"negative members":     func(c *k3k.Config) { c.Room.MaxMember = -1 },
+		"zero empty_timeout":   func(c *k3k.Config) { c.Room.EmptyTimeout = 0 },
+		"too much chat":        func(c *k3k.Config) { c.Room.KeepChat = 1001 },
 	} {
 		c := k3k.DefaultConfig()
 		if err := c.Validate(); err != nil {
@@ -212,12 +211,12 @@ func TestConfig(t *testing.T) {
 		}
 		change(&c)
 		if c.Validate() == nil {
-			t.Errorf("%s is valid", name)
+			t.Errorf("%s: Validate accepted the configuration", name)
 		}
 		w := newWorld(t)
 		w.Env.Config = func(into any) error { *into.(*k3k.Config) = c; return nil }
 		if k3k.New().Mount(http.NewServeMux(), w.Env) == nil {
-			t.Errorf("%s is mounted", name)
+			t.Errorf("%s: Mount accepted the configuration", name)
 		}
 		if err := w.Rooms.Close(t.Context()); err != nil {
 			t.Fatal(err)
@@ -226,7 +225,7 @@ func TestConfig(t *testing.T) {
 	w := newWorld(t)
 	w.Env.Store = nil
 	if k3k.New().Mount(http.NewServeMux(), w.Env) == nil {
-		t.Error("it is mounted without a store")
+		t.Error("Mount succeeded without a store")
 	}
 	if err := w.Rooms.Close(t.Context()); err != nil {
 		t.Fatal(err)

@@ -8,8 +8,7 @@ import (
 	"dragoman/dialects/k3k"
 )
 
-// TestLimits: what one client can have the server keep is bounded, and the refusal says by
-// what.
+// TestLimits checks that requests beyond the limits on rooms, invites and tickets are refused and counted.
 func TestLimits(t *testing.T) {
 	inWorld(t, func(c *k3k.Config) { c.Limits = k3k.Limits{Rooms: 2, Invites: 2, Tickets: 3} }, func(t *testing.T, w *world) {
 		ann := w.rest("ann")
@@ -17,7 +16,7 @@ func TestLimits(t *testing.T) {
 		refused := func(what string, err error) {
 			t.Helper()
 			if got := codeOf(err); got != "too_many_requests" {
-				t.Errorf("%s is answered %q (%v)", what, got, err)
+				t.Errorf("%s: got code %q (%v), want too_many_requests", what, got, err)
 			}
 		}
 		at, err := ann.Meet(t.Context(), "One", "")
@@ -35,14 +34,14 @@ func TestLimits(t *testing.T) {
 		_, err = ann.Start(t.Context(), at.Room, "")
 		refused("a fourth ticket", err)
 		if n := w.Env.Counts.Refused.Load(); n != 4 {
-			t.Errorf("%d refusals are counted", n)
+			t.Errorf("counted %d refusals, want 4", n)
 		}
 	})
 }
 
-// TestNamedRoomStays: who reloads the page of a room that is known by a name finds it; an
-// operator's own time holds there, too.
-func TestNamedRoomStays(t *testing.T) {
+// TestNamedRoomEmptyTimeout checks that an empty named room survives a page reload by default, and that a
+// configured empty_timeout applies to it.
+func TestNamedRoomEmptyTimeout(t *testing.T) {
 	for set, want := range map[time.Duration]time.Duration{0: bridge.DefaultEmptyTimeout, 20 * time.Second: 20 * time.Second} {
 		inWorld(t, func(c *k3k.Config) {
 			if set > 0 {
@@ -54,11 +53,11 @@ func TestNamedRoomStays(t *testing.T) {
 			must(t, w.Join(bridge.JoinRequest{Room: "lobby"}).Leave(t.Context(), bridge.ByWish))
 			time.Sleep(want - time.Second) // synctest
 			if _, err := w.Rooms.Lookup(t.Context(), "lobby"); err != nil {
-				t.Errorf("with %s set it is gone before %s: %v", set, want, err)
+				t.Errorf("empty_timeout %s: the room ended before %s: %v", set, want, err)
 			}
 			time.Sleep(2 * time.Second) // synctest
 			if _, err := w.Rooms.Lookup(t.Context(), "lobby"); bridge.CodeOf(err) != bridge.NotFound {
-				t.Errorf("with %s set it is there after %s: %v", set, want, err)
+				t.Errorf("empty_timeout %s: the room still exists after %s: %v", set, want, err)
 			}
 		})
 	}

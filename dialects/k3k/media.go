@@ -8,34 +8,34 @@ import (
 	"dragoman/dialects"
 )
 
-// mediaActions are what clients ask of the namespace media (PROTOCOL.md 8.1).
+// mediaActions maps the actions of the media namespace to their handlers (PROTOCOL.md 8.1).
 var mediaActions = map[string]handler{
-	"publish":               to((*seat).publish),
-	"publish_complete":      to((*seat).publishComplete),
-	"update_media_session":  to((*seat).updateSession),
-	"unpublish":             to((*seat).unpublishOwn),
-	"subscribe":             to((*seat).subscribe),
-	"resubscribe":           to((*seat).resubscribe),
-	"sdp_answer":            to((*seat).sdpAnswer),
-	"sdp_candidate":         to((*seat).sdpCandidate),
-	"sdp_end_of_candidates": to((*seat).endOfCandidates),
-	"configure":             to((*seat).configure),
-	"moderator_mute":        to((*seat).moderatorMute),
-	"grant_presenter_role":  to((*seat).grantPresenter),
-	"revoke_presenter_role": to((*seat).revokePresenter),
+	"publish":               decoded((*membership).publish),
+	"publish_complete":      decoded((*membership).publishComplete),
+	"update_media_session":  decoded((*membership).updateSession),
+	"unpublish":             decoded((*membership).unpublishOwn),
+	"subscribe":             decoded((*membership).subscribe),
+	"resubscribe":           decoded((*membership).resubscribe),
+	"sdp_answer":            decoded((*membership).sdpAnswer),
+	"sdp_candidate":         decoded((*membership).sdpCandidate),
+	"sdp_end_of_candidates": decoded((*membership).endOfCandidates),
+	"configure":             decoded((*membership).configure),
+	"moderator_mute":        decoded((*membership).moderatorMute),
+	"grant_presenter_role":  decoded((*membership).grantPresenter),
+	"revoke_presenter_role": decoded((*membership).revokePresenter),
 }
 
-// sdpAnswer handles the action of that name.
-func (t *seat) sdpAnswer(ctx context.Context, q describe) error {
-	sub := t.subscriptions[key{q.Target, q.Sort}]
+// sdpAnswer handles sdp_answer.
+func (t *membership) sdpAnswer(ctx context.Context, q sdpCommand) error {
+	sub := t.subscriptions[sessionKey{q.Target, q.Sort}]
 	if sub == nil {
 		return refuse("handle_sdp_answer")
 	}
-	return sub.answered(ctx, *q.SDP)
+	return sub.applyAnswer(ctx, *q.SDP)
 }
 
-// sdpCandidate handles the action of that name.
-func (t *seat) sdpCandidate(ctx context.Context, q candidate) error {
+// sdpCandidate handles sdp_candidate.
+func (t *membership) sdpCandidate(ctx context.Context, q candidate) error {
 	text := *q.Candidate.Text
 	if len(text) > dialects.MaxCandidate || text != "" && !strings.HasPrefix(strings.TrimPrefix(text, "a="), "candidate:") {
 		return refuse("invalid_candidate")
@@ -48,18 +48,18 @@ func (t *seat) sdpCandidate(ctx context.Context, q candidate) error {
 }
 
 // endOfCandidates handles sdp_end_of_candidates.
-func (t *seat) endOfCandidates(ctx context.Context, q session) error {
+func (t *membership) endOfCandidates(ctx context.Context, q session) error {
 	if !t.addCandidate(ctx, q, bridge.Candidate{Index: -1}) {
 		return refuse("invalid_end_of_candidates")
 	}
 	return nil
 }
 
-// addCandidate gives a candidate to the connection it is for. Those that come
-// before that is made are kept: that is not the client's fault (PROTOCOL.md 13.1).
-func (t *seat) addCandidate(ctx context.Context, q session, c bridge.Candidate) bool {
+// addCandidate passes an ICE candidate to its peer connection, and reports whether it was accepted. Candidates for
+// a queued publication are buffered, because the server has caused that delay (PROTOCOL.md 13.1).
+func (t *membership) addCandidate(ctx context.Context, q session, c bridge.Candidate) bool {
 	var peer bridge.Peer
-	if q.Target == t.me.who().ID {
+	if q.Target == t.me.info().ID {
 		p := t.publications[q.Sort]
 		if p == nil {
 			return false
@@ -73,7 +73,7 @@ func (t *seat) addCandidate(ctx context.Context, q session, c bridge.Candidate) 
 			return true
 		}
 		peer = p.peer
-	} else if sub := t.subscriptions[key{q.Target, q.Sort}]; sub != nil {
+	} else if sub := t.subscriptions[sessionKey{q.Target, q.Sort}]; sub != nil {
 		peer = sub.peer
 	}
 	if peer == nil {
@@ -81,20 +81,18 @@ func (t *seat) addCandidate(ctx context.Context, q session, c bridge.Candidate) 
 	}
 	err := peer.AddCandidate(ctx, c)
 	if err != nil {
-		t.s.c.Log.Debug("candidate refused", "peer", peer.ID(), "err", err)
+		t.s.c.Log.Debug("could not add ICE candidate", "peer", peer.ID(), "err", err)
 	}
 	return bridge.CodeOf(err) != bridge.BadRequest
 }
 
-// topicMute carries a request to mute between k3k clients, with the force flag that
-// bridge.MuteAsked lacks.
+// topicMute carries a mute request between k3k clients, with the force flag that bridge.MuteAsked lacks.
 const topicMute = Name + "/mute"
 
-// moderatorMute handles the action of that name (PROTOCOL.md 8.5). A forced mute is done
-// by the room, and lifted at once, so that its owner can unmute, as clients of this
-// dialect expect.
-func (t *seat) moderatorMute(ctx context.Context, q moderatorMute) error {
-	if !t.me.who().Can.Has(bridge.MutingOthers) {
+// moderatorMute handles moderator_mute (PROTOCOL.md 8.5). The room applies a forced mute and lifts it immediately,
+// because k3k clients expect that the muted participant can unmute.
+func (t *membership) moderatorMute(ctx context.Context, q moderatorMute) error {
+	if !t.me.info().Can.Has(bridge.MutingOthers) {
 		return refuse(permissionError)
 	}
 	for _, id := range *q.Targets {
@@ -109,8 +107,8 @@ func (t *seat) moderatorMute(ctx context.Context, q moderatorMute) error {
 	return nil
 }
 
-func (t *seat) mute(ctx context.Context, m *member, force bool) error {
-	one := []bridge.ParticipantID{m.who().ID}
+func (t *membership) mute(ctx context.Context, m *member, force bool) error {
+	one := []bridge.ParticipantID{m.info().ID}
 	if force {
 		for _, off := range []bool{false, true} {
 			if err := t.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio, Force: !off, Off: off}); err != nil {
@@ -118,54 +116,53 @@ func (t *seat) mute(ctx context.Context, m *member, force bool) error {
 			}
 		}
 	}
-	if m.who().Dialect != Name {
+	if m.info().Dialect != Name {
 		return t.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio})
 	}
-	data, err := encode(muteDoc{Issuer: t.me.who().ID, Force: force})
+	data, err := encode(muteDoc{Issuer: t.me.info().ID, Force: force})
 	if err != nil {
 		return err
 	}
-	return t.session.Do(ctx, bridge.Send{To: m.who().ID, Topic: topicMute, Data: data})
+	return t.session.Do(ctx, bridge.Send{To: m.info().ID, Topic: topicMute, Data: data})
 }
 
-// muteAsked passes on another dialect's request to mute. The protocol has none for a camera.
-func (t *seat) muteAsked(_ context.Context, e bridge.MuteAsked) error {
+// onMuteAsked forwards a mute request from another dialect. The protocol has no such request for video.
+func (t *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 	if e.Track != bridge.Audio {
 		return nil
 	}
-	return t.s.say(nsMedia, "request_mute", muteDoc{Issuer: e.By})
+	return t.s.send(nsMedia, "request_mute", muteDoc{Issuer: e.By})
 }
 
-// silenced sends a forced request_mute when the room has silenced the client. A k3k moderator
-// sends its own.
-func (t *seat) silenced(e bridge.PublicationChanged) error {
-	p := t.publications[sortOf(e.Pub.Source)]
-	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.ForceMuted || e.By == t.me.who().ID {
+// onForceMuted sends a forced request_mute when the room has force-muted the client. It sends nothing if the
+// moderator is a k3k client, which sends its own request.
+func (t *membership) onForceMuted(e bridge.PublicationChanged) error {
+	p := t.publications[sessionTypeOf(e.Pub.Source)]
+	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.ForceMuted || e.By == t.me.info().ID {
 		return nil
 	}
-	if by := t.members[e.By]; by != nil && by.who().Dialect == Name {
+	if by := t.members[e.By]; by != nil && by.info().Dialect == Name {
 		return nil
 	}
-	return t.s.say(nsMedia, "request_mute", muteDoc{Issuer: e.By, Force: true})
+	return t.s.send(nsMedia, "request_mute", muteDoc{Issuer: e.By, Force: true})
 }
 
 // grantPresenter handles grant_presenter_role.
-func (t *seat) grantPresenter(ctx context.Context, q presenters) error {
+func (t *membership) grantPresenter(ctx context.Context, q presenters) error {
 	return t.permit(ctx, *q.IDs, func(m *member) (bridge.Permit, bool) {
-		return bridge.Permit{Target: m.who().ID, Add: bridge.PublishScreen}, !m.presents()
+		return bridge.Permit{Target: m.info().ID, Add: bridge.PublishScreen}, !m.isPresenter()
 	})
 }
 
-// revokePresenter handles revoke_presenter_role. Moderators may share their screen
-// in any case.
-func (t *seat) revokePresenter(ctx context.Context, q presenters) error {
+// revokePresenter handles revoke_presenter_role. Moderators can always share their screen.
+func (t *membership) revokePresenter(ctx context.Context, q presenters) error {
 	return t.permit(ctx, *q.IDs, func(m *member) (bridge.Permit, bool) {
-		return bridge.Permit{Target: m.who().ID, Remove: bridge.PublishScreen}, m.presents() && !m.moderates()
+		return bridge.Permit{Target: m.info().ID, Remove: bridge.PublishScreen}, m.isPresenter() && !m.isModerator()
 	})
 }
 
-func (t *seat) permit(ctx context.Context, ids []bridge.ParticipantID, change func(*member) (bridge.Permit, bool)) error {
-	if !t.me.who().Can.Has(bridge.Managing) {
+func (t *membership) permit(ctx context.Context, ids []bridge.ParticipantID, change func(*member) (bridge.Permit, bool)) error {
+	if !t.me.info().Can.Has(bridge.Managing) {
 		return refuse(permissionError)
 	}
 	for _, id := range ids {

@@ -20,22 +20,21 @@ const (
 
 // Attributes of participants.
 const (
-	attrAvatar = "avatar"    // the address of a picture, as other dialects have it, too
-	attrOwner  = "k3k/owner" // made the room
+	attrAvatar = "avatar"    // avatar URL; other dialects use the same attribute
+	attrOwner  = "k3k/owner" // set for the creator of the room
 )
 
-// member is a participant as one client sees it. A room of a thousand has a million of them, so
-// their common data is interned.
+// member is a participant as one client sees it. A room of a thousand participants has a million members, so their
+// common data is interned.
 type member struct {
-	is      unique.Handle[participant]
-	hand    int64                // when it was raised or lowered last, as in participant
-	talking bool                 // when it was told of first
-	streams []bridge.Publication // oldest first; of each sort the first that has a track is shown
-	told    map[sort]mediaState  // what the client was told; no entry: nothing
+	interned  unique.Handle[participant]
+	hand      int64                      // when the hand was last raised or lowered, in Unix nanoseconds
+	talking   bool                       // whether the participant was talking when the member was created
+	streams   []bridge.Publication       // oldest first; the client sees the first of each session type that has a track
+	announced map[sessionType]mediaState // state last sent to the client; no entry if the session is not announced
 }
 
-// participant is the fields of a bridge.Participant that this dialect uses. Times are Unix
-// nanoseconds.
+// participant holds the fields of a bridge.Participant that this dialect uses. Times are Unix nanoseconds.
 type participant struct {
 	ID      bridge.ParticipantID
 	User    bridge.UserID
@@ -45,13 +44,13 @@ type participant struct {
 	Role    bridge.Role
 	Can     bridge.Permissions
 	Joined  int64
-	Hand    int64 // when it was raised; 0: it is down
+	Hand    int64 // when the hand was raised; 0 if it is down
 	Avatar  string
 	Groups  string // as in bridge.AttrGroups
-	Owner   bool   // made the room
+	Owner   bool   // created the room
 }
 
-func shared(p bridge.Participant) unique.Handle[participant] {
+func internParticipant(p bridge.Participant) unique.Handle[participant] {
 	s := participant{
 		ID: p.ID, User: p.User, Name: p.Name, Dialect: p.Dialect, Kind: p.Kind, Role: p.Role, Can: p.Can, Joined: p.Joined.UnixNano(),
 		Avatar: p.Attrs[attrAvatar], Groups: p.Attrs[bridge.AttrGroups], Owner: p.Attrs[attrOwner] != "",
@@ -63,32 +62,32 @@ func shared(p bridge.Participant) unique.Handle[participant] {
 }
 
 func newMember(p bridge.Participant) *member {
-	m := &member{is: shared(p), talking: p.Talking}
-	m.hand = cmp.Or(m.who().Hand, m.who().Joined)
+	m := &member{interned: internParticipant(p), talking: p.Talking}
+	m.hand = cmp.Or(m.info().Hand, m.info().Joined)
 	return m
 }
 
-func (m *member) who() participant { return m.is.Value() }
+func (m *member) info() participant { return m.interned.Value() }
 
-// note notes what the client is told of a stream.
-func (m *member) note(of sort, s mediaState) {
-	if m.told == nil {
-		m.told = map[sort]mediaState{}
+// setAnnounced records the state of a media session as it is sent to the client.
+func (m *member) setAnnounced(of sessionType, s mediaState) {
+	if m.announced == nil {
+		m.announced = map[sessionType]mediaState{}
 	}
-	m.told[of] = s
+	m.announced[of] = s
 }
 
-// mediaState is what a client may know of a stream. The zero one is none.
+// mediaState is the state of a media session that a client sees. The zero value means that there is no session.
 type mediaState struct {
 	pub          bridge.PublicationID
-	audio, video bool // sent, and not muted
+	audio, video bool // the track exists and is not muted
 }
 
 func mediaStateOf(p bridge.Publication) mediaState {
 	return mediaState{p.ID, p.Audio == bridge.Live, p.Video == bridge.Live}
 }
 
-// doc is the object of a media session; nil: there is none.
+// doc returns the wire object of the media session, or nil if there is no session.
 func (s mediaState) doc() *stateDoc {
 	if s.pub.IsZero() {
 		return nil
@@ -96,8 +95,8 @@ func (s mediaState) doc() *stateDoc {
 	return &stateDoc{Video: s.video, Audio: s.audio}
 }
 
-// put notes a stream, new or changed.
-func (m *member) put(p bridge.Publication) {
+// putStream adds or replaces a stream.
+func (m *member) putStream(p bridge.Publication) {
 	if i := slices.IndexFunc(m.streams, func(o bridge.Publication) bool { return o.ID == p.ID }); i >= 0 {
 		m.streams[i] = p
 		return
@@ -105,34 +104,33 @@ func (m *member) put(p bridge.Publication) {
 	m.streams = append(m.streams, p)
 }
 
-// remove forgets a stream.
-func (m *member) remove(p bridge.Publication) {
+// removeStream deletes a stream.
+func (m *member) removeStream(p bridge.Publication) {
 	m.streams = slices.DeleteFunc(m.streams, func(o bridge.Publication) bool { return o.ID == p.ID })
 }
 
-// stream returns the stream of a sort that is shown: clients know one of each.
-func (m *member) stream(sort sort) (bridge.Publication, bool) {
+// stream returns the stream that the client sees for a session type. Clients support only one stream of each type.
+func (m *member) stream(sort sessionType) (bridge.Publication, bool) {
 	for _, p := range m.streams {
-		if sortOf(p.Source) == sort && !kindsOf(p).none() {
+		if sessionTypeOf(p.Source) == sort && !kindsOf(p).none() {
 			return p, true
 		}
 	}
 	return bridge.Publication{}, false
 }
 
-func (m *member) moderates() bool { return m.who().Role == bridge.Moderator }
+func (m *member) isModerator() bool { return m.info().Role == bridge.Moderator }
 
-// owns reports whether this is the one who made the room. Only this dialect can
-// say so.
-func (m *member) owns() bool { return m.who().Dialect == Name && m.who().Owner }
+// isOwner reports whether the member created the room. The attribute is trusted only for k3k participants.
+func (m *member) isOwner() bool { return m.info().Dialect == Name && m.info().Owner }
 
-func (m *member) presents() bool { return m.who().Can.Has(bridge.PublishScreen) }
+func (m *member) isPresenter() bool { return m.info().Can.Has(bridge.PublishScreen) }
 
 func (m *member) kind() string {
 	switch {
-	case m.who().Kind == bridge.Phone:
+	case m.info().Kind == bridge.Phone:
 		return kindPhone
-	case m.who().User != "":
+	case m.info().User != "":
 		return kindUser
 	}
 	return kindGuest
@@ -140,57 +138,57 @@ func (m *member) kind() string {
 
 func (m *member) role() string {
 	switch {
-	case m.moderates():
+	case m.isModerator():
 		return roleModerator
-	case m.who().User != "":
+	case m.info().User != "":
 		return kindUser
 	}
 	return kindGuest
 }
 
 func (m *member) groups() []string {
-	return strings.FieldsFunc(m.who().Groups, func(r rune) bool { return r == '\n' })
+	return strings.FieldsFunc(m.info().Groups, func(r rune) bool { return r == '\n' })
 }
 
-// control is the object of that name (PROTOCOL.md 7.1).
+// control returns the member's "control" object (PROTOCOL.md 7.1).
 func (m *member) control() controlDoc {
-	who := m.who()
+	who := m.info()
 	return controlDoc{
 		DisplayName: who.Name, Role: m.role(), AvatarURL: who.Avatar, Kind: m.kind(), HandIsUp: who.Hand != 0,
-		JoinedAt: stamp(time.Unix(0, who.Joined)), HandUpdatedAt: stamp(time.Unix(0, m.hand)), IsRoomOwner: m.owns(),
+		JoinedAt: stamp(time.Unix(0, who.Joined)), HandUpdatedAt: stamp(time.Unix(0, m.hand)), IsRoomOwner: m.isOwner(),
 	}
 }
 
-// focus is who talks, first in first out; the head is what clients show large
+// focus is a FIFO queue of the participants who are talking. Clients show the first one in the large view
 // (PROTOCOL.md 8.6).
 type focus struct {
-	talking []bridge.ParticipantID
-	told    bridge.ParticipantID // zero: nobody
+	talking  []bridge.ParticipantID
+	lastSent bridge.ParticipantID // focus last sent to the client; zero if none
 }
 
-// start notes that somebody begins to talk.
+// start records that a participant has started talking.
 func (f *focus) start(id bridge.ParticipantID) {
 	f.end(id)
 	f.talking = append(f.talking, id)
 }
 
-// end notes that somebody does not talk any more, or is gone.
+// end records that a participant has stopped talking or has left.
 func (f *focus) end(id bridge.ParticipantID) {
 	f.talking = slices.DeleteFunc(f.talking, func(o bridge.ParticipantID) bool { return o == id })
 }
 
-// head returns who is in focus, zero for nobody, and whether that is news.
+// head returns the participant in focus, or zero, and reports whether the focus has changed since the last call.
 func (f *focus) head() (id bridge.ParticipantID, news bool) {
 	if len(f.talking) > 0 {
 		id = f.talking[0]
 	}
-	news = id != f.told
-	f.told = id
+	news = id != f.lastSent
+	f.lastSent = id
 	return id, news
 }
 
-// tellFocus tells who is in focus, when that has changed.
-func (t *seat) tellFocus() error {
+// sendFocus sends focus_update if the focus has changed.
+func (t *membership) sendFocus() error {
 	id, news := t.focus.head()
 	if !news {
 		return nil
@@ -199,5 +197,5 @@ func (t *seat) tellFocus() error {
 	if id.IsZero() {
 		d.Focus = nil
 	}
-	return t.s.say(nsMedia, "focus_update", d)
+	return t.s.send(nsMedia, "focus_update", d)
 }

@@ -5,14 +5,14 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// person is the object of a participant: one key per module (PROTOCOL.md 7.1).
+// person is the wire object of a participant, with one key per module (PROTOCOL.md 7.1).
 type person struct {
 	ID      bridge.ParticipantID `json:"id"`
 	Control controlDoc           `json:"control"`
 	Media   *mediaDoc            `json:"media,omitempty"`
 	Chat    *groupsDoc           `json:"chat,omitempty"`
 	Timer   *readyDoc            `json:"timer,omitempty"`
-	// Waiting is only there for those in the waiting room (PROTOCOL.md 10).
+	// Waiting is set only for participants in the waiting room (PROTOCOL.md 10).
 	Waiting string `json:"waiting_room_state,omitempty"`
 }
 
@@ -23,7 +23,7 @@ type controlDoc struct {
 	Kind        string `json:"participation_kind"`
 	HandIsUp    bool   `json:"hand_is_up"`
 	JoinedAt    stamp  `json:"joined_at"`
-	// LeftAt is null, never absent, for present participants: one client hides those without the key.
+	// LeftAt is null, never absent, for present participants: one client hides participants without the key.
 	LeftAt        *stamp `json:"left_at"`
 	HandUpdatedAt stamp  `json:"hand_updated_at"`
 	IsRoomOwner   bool   `json:"is_room_owner"`
@@ -35,7 +35,7 @@ type mediaDoc struct {
 	Screen      *stateDoc `json:"screen,omitempty"`
 }
 
-// stateDoc is what a media session sends.
+// stateDoc reports which tracks of a media session are on.
 type stateDoc struct {
 	Video bool `json:"video"`
 	Audio bool `json:"audio"`
@@ -49,7 +49,7 @@ type readyDoc struct {
 	Ready bool `json:"ready_status"`
 }
 
-// joinSuccess is all that a client is told when it comes in (PROTOCOL.md 7.4).
+// joinSuccess is the payload of join_success: the room's state at the join (PROTOCOL.md 7.4).
 type joinSuccess struct {
 	ID           bridge.ParticipantID `json:"id"`
 	DisplayName  string               `json:"display_name"`
@@ -67,7 +67,7 @@ type joinSuccess struct {
 	Participants []person             `json:"participants"`
 }
 
-// tariffDoc is what the installation allows (PROTOCOL.md 4.3, 7.4).
+// tariffDoc lists the quotas and modules of the installation (PROTOCOL.md 4.3, 7.4).
 type tariffDoc struct {
 	ID       persist.AccountID        `json:"id"`
 	Name     string                   `json:"name"`
@@ -87,17 +87,17 @@ type eventInfo struct {
 	IsAdhoc bool              `json:"is_adhoc"`
 }
 
-// moderationDoc is how the room is moderated. The last two are for moderators.
+// moderationDoc holds the room's moderation settings. Only moderators receive the waiting room fields.
 type moderationDoc struct {
 	RaiseHands  bool      `json:"raise_hands_enabled"`
 	WaitingRoom *bool     `json:"waiting_room_enabled,omitempty"`
 	Waiting     *[]person `json:"waiting_room_participants,omitempty"`
 }
 
-// chatState is the chat as it is at the join (PROTOCOL.md 9).
+// chatState is the chat part of join_success (PROTOCOL.md 9).
 type chatState struct {
 	Enabled     bool             `json:"enabled"`
-	Room        []said           `json:"room_history"`
+	Room        []chatMessage    `json:"room_history"`
 	Groups      []groupHistory   `json:"groups_history"`
 	Private     []privateHistory `json:"private_history"`
 	SeenRoom    *stamp           `json:"last_seen_timestamp_global"`
@@ -106,32 +106,32 @@ type chatState struct {
 }
 
 type groupHistory struct {
-	Name    string `json:"name"`
-	History []said `json:"history"`
+	Name    string        `json:"name"`
+	History []chatMessage `json:"history"`
 }
 
 type privateHistory struct {
 	Correspondent bridge.ParticipantID `json:"correspondent"`
-	History       []said               `json:"history"`
+	History       []chatMessage        `json:"history"`
 }
 
-// said is a chat message. In an event its time is the envelope's.
-type said struct {
+// chatMessage is a chat message. In message_sent it has no Timestamp, because the envelope carries the time.
+type chatMessage struct {
 	ID        bridge.MessageID     `json:"id"`
 	Source    bridge.ParticipantID `json:"source"`
 	Timestamp *stamp               `json:"timestamp,omitempty"`
 	Content   string               `json:"content"`
 	Scope     string               `json:"scope"`
 	Target    string               `json:"target,omitempty"`
-	// Notice marks a message of the server itself. The lobby shows it at once.
+	// Notice marks a message from the server itself. The lobby page shows it immediately.
 	Notice bool `json:"notice,omitempty"`
 }
 
-// What is told of a media session (PROTOCOL.md 8.2).
+// Payloads of the media namespace (PROTOCOL.md 8.2).
 type (
 	sessionDoc struct {
 		Source bridge.ParticipantID `json:"source"`
-		Sort   sort                 `json:"media_session_type"`
+		Sort   sessionType          `json:"media_session_type"`
 	}
 	sdpDoc struct {
 		SDP bridge.SDP `json:"sdp"`
@@ -151,7 +151,7 @@ type (
 	}
 )
 
-// Other events with few fields.
+// Small payloads of the other namespaces.
 type (
 	idDoc struct {
 		ID bridge.ParticipantID `json:"id"`

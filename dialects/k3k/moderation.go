@@ -11,83 +11,81 @@ import (
 	"dragoman/dialects"
 )
 
-// moderationActions are what clients ask of the namespace moderation. Those who may
-// not are ignored (PROTOCOL.md 10).
+// moderationActions maps the actions of the moderation namespace to their handlers. Actions from clients that are
+// not moderators are ignored (PROTOCOL.md 10).
 var moderationActions = map[string]handler{
-	"kick":                 moderate((*seat).kick),
-	"ban":                  moderate((*seat).ban),
-	"accept":               moderate((*seat).accept),
-	"enable_waiting_room":  moderate(post(bridge.SetWaitingRoom{On: true})),
-	"disable_waiting_room": moderate(post(bridge.SetWaitingRoom{})),
-	"enable_raise_hands":   moderate(post(bridge.AllowHands{On: true})),
-	"disable_raise_hands":  moderate(post(bridge.AllowHands{})),
-	"reset_raised_hands":   moderate(post(bridge.LowerHands{})),
-	"debrief":              moderate((*seat).debrief),
-	"send_to_waiting_room": moderate((*seat).sendToWaiting),
-	"change_display_name":  moderate((*seat).changeName),
+	"kick":                 moderatorOnly((*membership).kick),
+	"ban":                  moderatorOnly((*membership).ban),
+	"accept":               moderatorOnly((*membership).accept),
+	"enable_waiting_room":  moderatorOnly(runCommand(bridge.SetWaitingRoom{On: true})),
+	"disable_waiting_room": moderatorOnly(runCommand(bridge.SetWaitingRoom{})),
+	"enable_raise_hands":   moderatorOnly(runCommand(bridge.AllowHands{On: true})),
+	"disable_raise_hands":  moderatorOnly(runCommand(bridge.AllowHands{})),
+	"reset_raised_hands":   moderatorOnly(runCommand(bridge.LowerHands{})),
+	"debrief":              moderatorOnly((*membership).debrief),
+	"send_to_waiting_room": moderatorOnly((*membership).sendToWaiting),
+	"change_display_name":  moderatorOnly((*membership).changeName),
 }
 
-// moderate makes a handler of what only moderators may do.
-func moderate[T command](f func(*seat, context.Context, T) error) handler {
-	do := to(f)
-	return func(t *seat, ctx context.Context, payload json.RawMessage) error {
-		if !t.me.moderates() {
+// moderatorOnly returns a handler that calls f for moderators and ignores other clients.
+func moderatorOnly[T command](f func(*membership, context.Context, T) error) handler {
+	do := decoded(f)
+	return func(t *membership, ctx context.Context, payload json.RawMessage) error {
+		if !t.me.isModerator() {
 			return nil
 		}
 		return do(t, ctx, payload)
 	}
 }
 
-func post(c bridge.Command) func(*seat, context.Context, nothing) error {
-	return func(t *seat, ctx context.Context, _ nothing) error { return t.session.Do(ctx, c) }
+func runCommand(c bridge.Command) func(*membership, context.Context, noFields) error {
+	return func(t *membership, ctx context.Context, _ noFields) error { return t.session.Do(ctx, c) }
 }
 
-func (t *seat) kick(ctx context.Context, q target) error {
+func (t *membership) kick(ctx context.Context, q target) error {
 	return t.session.Do(ctx, bridge.Kick{Target: q.Target})
 }
 
-// ban handles the action of that name. Guests come back under another name, so the
-// protocol does not pretend that they can be kept out.
-func (t *seat) ban(ctx context.Context, q target) error {
+// ban handles the ban action. The protocol refuses to ban guests, because they can rejoin under another name.
+func (t *membership) ban(ctx context.Context, q target) error {
 	m := t.member(q.Target)
 	if m == nil {
 		return nil
 	}
-	if m.who().User == "" {
+	if m.info().User == "" {
 		return refuse("cannot_ban_guest")
 	}
 	return t.session.Do(ctx, bridge.Kick{Target: q.Target, Ban: true})
 }
 
-func (t *seat) accept(ctx context.Context, q target) error {
+func (t *membership) accept(ctx context.Context, q target) error {
 	return t.session.Do(ctx, bridge.Admit{Target: q.Target, OK: true})
 }
 
-// sendToWaiting handles send_to_waiting_room, which switches the waiting room on.
-func (t *seat) sendToWaiting(ctx context.Context, q target) error {
+// sendToWaiting handles send_to_waiting_room, which also enables the waiting room.
+func (t *membership) sendToWaiting(ctx context.Context, q target) error {
 	if m := t.member(q.Target); m == nil {
 		return nil
-	} else if m.owns() {
+	} else if m.isOwner() {
 		return refuse("cannot_send_room_owner_to_waiting_room")
 	}
 	return t.session.Do(ctx, bridge.SendToWaiting{Target: q.Target})
 }
 
-// What clients of this dialect are told by others through the room.
+// Topics of the data messages that k3k connections send each other through the room.
 const (
 	topicName    = Name + "/name"
 	topicDebrief = Name + "/debrief"
 )
 
-// changeName handles change_display_name. Only this dialect has such a thing, so
-// only its guests can be renamed.
-func (t *seat) changeName(ctx context.Context, q rename) error {
+// changeName handles change_display_name. No other dialect has this feature, so only k3k guests can be renamed.
+func (t *membership) changeName(ctx context.Context, q rename) error {
 	name := strings.Join(strings.Fields(*q.Name), " ")
 	m := t.member(q.Target)
 	switch {
-	case m == nil || !t.me.who().Can.Has(bridge.Managing):
+	case m == nil || !t.me.info().Can.Has(bridge.Managing):
 		return nil
-	case m.who().User != "" || m.who().Dialect != Name:
+	case m.info().User != "" || m.info().Dialect != Name:
 		return refuse("cannot_change_name_of_registered_users")
 	case name == "" || len(name) > longestName:
 		return refuse("invalid_display_name")
@@ -95,9 +93,9 @@ func (t *seat) changeName(ctx context.Context, q rename) error {
 	return t.session.Do(ctx, bridge.Send{To: q.Target, Topic: topicName, Data: []byte(name)})
 }
 
-// debrief handles the action of that name: the waiting room is switched on, and
-// those in scope have to go. Clients of this dialect are told why.
-func (t *seat) debrief(ctx context.Context, q debrief) error {
+// debrief handles the debrief action: it enables the waiting room and removes the participants in scope. k3k
+// clients receive the reason; clients of other dialects are kicked.
+func (t *membership) debrief(ctx context.Context, q debrief) error {
 	if err := t.session.Do(ctx, bridge.SetWaitingRoom{On: true}); err != nil {
 		return err
 	}
@@ -105,66 +103,66 @@ func (t *seat) debrief(ctx context.Context, q debrief) error {
 		return err
 	}
 	for _, m := range t.order {
-		if m.who().Dialect == Name || !q.Scope.holds(m) {
+		if m.info().Dialect == Name || !q.Scope.includes(m) {
 			continue
 		}
-		err := t.session.Do(ctx, bridge.Kick{Target: m.who().ID})
+		err := t.session.Do(ctx, bridge.Kick{Target: m.info().ID})
 		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return err
 		}
 	}
-	return t.debriefed(q.Scope, t.me.who().ID)
+	return t.onDebrief(q.Scope, t.me.info().ID)
 }
 
-// holds reports whether the scope includes a member.
-func (k kickScope) holds(m *member) bool {
+// includes reports whether the scope includes a member.
+func (k kickScope) includes(m *member) bool {
 	switch k {
 	case kickAll:
 		return true
 	case kickUsers:
-		return !m.moderates()
+		return !m.isModerator()
 	}
 	return m.role() == kindGuest
 }
 
-// debriefed tells that the meeting is over, or over for others.
-func (t *seat) debriefed(scope kickScope, by bridge.ParticipantID) error {
-	if !scope.holds(t.me) {
-		return t.s.say(nsModeration, "debriefing_started", issuedBy{by})
+// onDebrief ends the client's session if it is in scope, and otherwise sends debriefing_started.
+func (t *membership) onDebrief(scope kickScope, by bridge.ParticipantID) error {
+	if !scope.includes(t.me) {
+		return t.s.send(nsModeration, "debriefing_started", issuedBy{by})
 	}
-	t.s.pass.Admitted = false
-	if err := t.s.say(nsModeration, "session_ended", issuedBy{by}); err != nil {
+	t.s.claims.Admitted = false
+	if err := t.s.send(nsModeration, "session_ended", issuedBy{by}); err != nil {
 		return err
 	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 }
 
-// topics is what speakers of this dialect tell each other. Only moderators do.
-var topics = map[string]func(*seat, context.Context, bridge.Data) error{
-	topicMute: func(t *seat, _ context.Context, e bridge.Data) error {
+// topics maps the topics of data messages between k3k connections to their handlers. Only moderators send them.
+var topics = map[string]func(*membership, context.Context, bridge.Data) error{
+	topicMute: func(t *membership, _ context.Context, e bridge.Data) error {
 		var d muteDoc
 		if json.Unmarshal(e.Data, &d) != nil {
 			return nil
 		}
-		return t.s.say(nsMedia, "request_mute", muteDoc{Issuer: e.From, Force: d.Force})
+		return t.s.send(nsMedia, "request_mute", muteDoc{Issuer: e.From, Force: d.Force})
 	},
-	topicName: func(t *seat, ctx context.Context, e bridge.Data) error {
+	topicName: func(t *membership, ctx context.Context, e bridge.Data) error {
 		return t.session.Do(ctx, bridge.Rename{Name: string(e.Data)})
 	},
-	topicDebrief: func(t *seat, _ context.Context, e bridge.Data) error {
+	topicDebrief: func(t *membership, _ context.Context, e bridge.Data) error {
 		var scope kickScope
 		if scope.UnmarshalText(e.Data) != nil {
 			return nil
 		}
-		return t.debriefed(scope, e.From)
+		return t.onDebrief(scope, e.From)
 	},
 }
 
-// data takes what another speaker of this dialect tells.
-func (t *seat) data(ctx context.Context, e bridge.Data) error {
+// onData handles a data message from a k3k moderator, and ignores all others.
+func (t *membership) onData(ctx context.Context, e bridge.Data) error {
 	do, from := topics[e.Topic], t.member(e.From)
-	if do == nil || from == nil || from.who().Dialect != Name || !from.moderates() {
+	if do == nil || from == nil || from.info().Dialect != Name || !from.isModerator() {
 		return nil
 	}
-	return t.s.report(nsModeration, do(t, ctx, e))
+	return t.s.reportError(nsModeration, do(t, ctx, e))
 }

@@ -7,61 +7,61 @@ import (
 	"dragoman/bridge"
 )
 
-// nameTime is how long a nameless participant is held back.
+// nameTime is how long the announcement of a participant without a name is delayed.
 const nameTime = time.Second
 
-// held is a participant who has not been announced yet. Clients of some dialects send their name
-// after joining, and one k3k client keeps the first name that it is told.
-type held struct {
+// pendingMember is a participant who has not been announced yet. Clients of some dialects send their name after
+// joining, and one k3k client keeps the first name that it receives.
+type pendingMember struct {
 	*member
 	cancel func() // cancels the timeout
 }
 
-// nameless reports whether a participant who joined that long ago may still send a name.
-func nameless(p bridge.Participant, ago time.Duration) bool {
+// awaitsName reports whether a participant may still send a name. ago is the time since it joined.
+func awaitsName(p bridge.Participant, ago time.Duration) bool {
 	return p.Name == "" && p.User == "" && p.Dialect != Name && ago < nameTime
 }
 
-// hold holds a participant back for the rest of nameTime.
-func (t *seat) hold(p bridge.Participant, ago time.Duration) {
-	t.held[p.ID] = &held{newMember(p), t.s.c.After(nameTime-ago, func(ctx context.Context) error {
-		return t.show(ctx, p.ID)
+// addPending delays the announcement of a participant for the rest of nameTime.
+func (t *membership) addPending(p bridge.Participant, ago time.Duration) {
+	t.pending[p.ID] = &pendingMember{newMember(p), t.s.c.After(nameTime-ago, func(ctx context.Context) error {
+		return t.announcePending(ctx, p.ID)
 	})}
 }
 
-// known returns a member, whether announced or held, or nil.
-func (t *seat) known(id bridge.ParticipantID) *member {
-	if h := t.held[id]; h != nil {
+// findMember returns an announced or pending member, or nil.
+func (t *membership) findMember(id bridge.ParticipantID) *member {
+	if h := t.pending[id]; h != nil {
 		return h.member
 	}
 	return t.members[id]
 }
 
-// forget removes a held member and returns it, or nil.
-func (t *seat) forget(id bridge.ParticipantID) *member {
-	h := t.held[id]
+// removePending removes a pending member and returns it, or nil.
+func (t *membership) removePending(id bridge.ParticipantID) *member {
+	h := t.pending[id]
 	if h == nil {
 		return nil
 	}
 	h.cancel()
-	delete(t.held, id)
+	delete(t.pending, id)
 	return h.member
 }
 
-// show announces a held member and its streams.
-func (t *seat) show(ctx context.Context, id bridge.ParticipantID) error {
-	m := t.forget(id)
+// announcePending announces a pending member and its streams.
+func (t *membership) announcePending(ctx context.Context, id bridge.ParticipantID) error {
+	m := t.removePending(id)
 	if m == nil {
 		return nil
 	}
-	t.add(m)
-	if err := t.s.say(nsControl, "joined", t.arrival(m)); err != nil {
+	t.addMember(m)
+	if err := t.s.send(nsControl, "joined", t.joinedPerson(m)); err != nil {
 		return err
 	}
-	for _, sort := range sorts() {
-		if err := t.review(ctx, m, sort); err != nil {
+	for _, sort := range sessionTypes() {
+		if err := t.syncSession(ctx, m, sort); err != nil {
 			return err
 		}
 	}
-	return t.tellFocus()
+	return t.sendFocus()
 }

@@ -9,11 +9,11 @@ import (
 	"dragoman/bridge"
 )
 
-// pollActions are what clients ask of the namespace polls (PROTOCOL.md 11.3).
+// pollActions maps the actions of the polls namespace to their handlers (PROTOCOL.md 11.3).
 var pollActions = map[string]handler{
-	"start":  to((*seat).startPoll),
-	"vote":   to((*seat).vote),
-	"finish": to((*seat).finishPoll),
+	"start":  decoded((*membership).startPoll),
+	"vote":   decoded((*membership).vote),
+	"finish": decoded((*membership).finishPoll),
 }
 
 type (
@@ -38,18 +38,18 @@ func (c startPoll) complete() bool {
 func (c votePoll) complete() bool   { return !c.ID.IsZero() }
 func (c finishPoll) complete() bool { return !c.ID.IsZero() }
 
-// poll is one that was started, as it is kept with the room.
+// poll is the state of a poll, stored as a room document.
 type poll struct {
 	pollDoc
 	Ends     stamp          `json:"ends"`
-	Votes    map[string]int `json:"votes,omitempty"` // by who
+	Votes    map[string]int `json:"votes,omitempty"` // by participant ID
 	Finished bool           `json:"finished,omitempty"`
 
 	version uint64
-	cancel  func() // cancels the end; nil: there is none
+	cancel  func() // cancels the timer for the poll's end; may be nil
 }
 
-// pollDoc is what is told of a poll.
+// pollDoc is the wire object of a poll.
 type pollDoc struct {
 	ID       bridge.MessageID `json:"id"`
 	Topic    string           `json:"topic"`
@@ -82,7 +82,7 @@ const (
 	shortestPoll, longestPoll   = 2, 3600
 )
 
-// check says what is wrong with a new poll.
+// check validates a new poll.
 func (c startPoll) check() error {
 	badChoice := func(s string) bool { return s == "" || len(s) > longestChoice }
 	switch topic, n := len(*c.Topic), len(*c.Choices); {
@@ -98,7 +98,7 @@ func (c startPoll) check() error {
 	return nil
 }
 
-// readPoll reads the document; nil: there is none.
+// readPoll decodes a room document. It returns nil if the document is empty or invalid.
 func readPoll(d bridge.Doc) *poll {
 	p := &poll{version: d.Version}
 	if len(d.Value) == 0 || json.Unmarshal(d.Value, p) != nil {
@@ -107,12 +107,12 @@ func readPoll(d bridge.Doc) *poll {
 	return p
 }
 
-// over reports whether nobody votes any more.
+// over reports whether voting has ended or there is no poll.
 func (p *poll) over() bool {
 	return p == nil || p.Finished || !time.Now().Before(time.Time(p.Ends))
 }
 
-// doc is what is told of a poll that runs, at the join; nil: none does.
+// doc returns the poll's object for join_success, or nil if no poll is running.
 func (p *poll) doc() *pollDoc {
 	if p.over() {
 		return nil
@@ -134,18 +134,18 @@ func (p *poll) results() pollResults {
 	return r
 }
 
-// run sets a timer for the poll's end. Each connection has its own, so no event is needed.
-func (p *poll) run(t *seat) {
+// scheduleEnd sets a timer for the poll's end. Each connection has its own timer, so no room event is needed.
+func (p *poll) scheduleEnd(t *membership) {
 	if p.over() {
 		return
 	}
 	p.cancel = t.s.c.After(time.Until(time.Time(p.Ends)), func(context.Context) error {
 		p.cancel = nil
-		return t.s.say(nsPolls, "done", p.results())
+		return t.s.send(nsPolls, "done", p.results())
 	})
 }
 
-// stop cancels run.
+// stop cancels the timer of scheduleEnd.
 func (p *poll) stop() {
 	if p != nil && p.cancel != nil {
 		p.cancel()
@@ -153,8 +153,8 @@ func (p *poll) stop() {
 	}
 }
 
-func (t *seat) startPoll(ctx context.Context, q startPoll) error {
-	if !t.me.moderates() {
+func (t *membership) startPoll(ctx context.Context, q startPoll) error {
+	if !t.me.isModerator() {
 		return refuse(insufficient)
 	}
 	if err := q.check(); err != nil {
@@ -165,7 +165,7 @@ func (t *seat) startPoll(ctx context.Context, q startPoll) error {
 	}
 	now := time.Now()
 	p := poll{
-		pollDoc: pollDoc{ID: bridge.NewMessageID(), Topic: *q.Topic, Live: *q.Live, Duration: *q.Duration, Started: when(now)},
+		pollDoc: pollDoc{ID: bridge.NewMessageID(), Topic: *q.Topic, Live: *q.Live, Duration: *q.Duration, Started: stampOrNil(now)},
 		Ends:    stamp(now.Add(time.Duration(*q.Duration) * time.Second)),
 	}
 	for i, text := range *q.Choices {
@@ -175,26 +175,25 @@ func (t *seat) startPoll(ctx context.Context, q startPoll) error {
 	if t.poll != nil {
 		version = t.poll.version
 	}
-	err := t.put(ctx, docPoll, p, version)
+	err := t.putDoc(ctx, docPoll, p, version)
 	if bridge.CodeOf(err) == bridge.Exists {
 		return refuse("still_running")
 	}
 	return err
 }
 
-// vote handles the action of that name. Clients of the later protocol may change
-// and withdraw their vote.
-func (t *seat) vote(ctx context.Context, q votePoll) error {
+// vote handles the vote action. Clients that use newProtocol may change or withdraw their vote.
+func (t *membership) vote(ctx context.Context, q votePoll) error {
 	return t.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
 		if t.poll.over() || t.poll.ID != q.ID {
 			return refuse("invalid_poll_id")
 		}
 		p := *t.poll
-		me := t.me.who().ID.String()
+		me := t.me.info().ID.String()
 		_, voted := p.Votes[me]
 		switch {
 		case q.Choice == nil && !t.s.modern:
-			return errUnread
+			return errBadPayload
 		case q.Choice != nil && (*q.Choice < 0 || *q.Choice >= len(p.Choices)):
 			return refuse("invalid_choice_id")
 		case voted && !t.s.modern:
@@ -210,12 +209,12 @@ func (t *seat) vote(ctx context.Context, q votePoll) error {
 			votes[me] = *q.Choice
 		}
 		p.Votes = votes
-		return t.put(ctx, docPoll, p, p.version)
+		return t.putDoc(ctx, docPoll, p, p.version)
 	})
 }
 
-func (t *seat) finishPoll(ctx context.Context, q finishPoll) error {
-	if !t.me.moderates() {
+func (t *membership) finishPoll(ctx context.Context, q finishPoll) error {
+	if !t.me.isModerator() {
 		return refuse(insufficient)
 	}
 	return t.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
@@ -224,16 +223,16 @@ func (t *seat) finishPoll(ctx context.Context, q finishPoll) error {
 		}
 		p := *t.poll
 		p.Finished = true
-		return t.put(ctx, docPoll, p, p.version)
+		return t.putDoc(ctx, docPoll, p, p.version)
 	})
 }
 
-// pollChanged tells what is different about the poll.
-func (t *seat) pollChanged(now *poll) error {
+// pollChanged stores the new state of the poll and notifies the client of the change.
+func (t *membership) pollChanged(now *poll) error {
 	was := t.poll
 	was.stop()
 	t.poll = now
-	now.run(t)
+	now.scheduleEnd(t)
 	switch {
 	case now == nil:
 		return nil
@@ -242,12 +241,12 @@ func (t *seat) pollChanged(now *poll) error {
 			return nil
 		}
 		told := now.pollDoc
-		told.Started = nil // the envelope has it
-		return t.s.say(nsPolls, "started", told)
+		told.Started = nil // the envelope carries the time
+		return t.s.send(nsPolls, "started", told)
 	case now.Finished && !was.Finished:
-		return t.s.say(nsPolls, "done", now.results())
+		return t.s.send(nsPolls, "done", now.results())
 	case now.Live && !now.Finished:
-		return t.s.say(nsPolls, "live_update", now.results())
+		return t.s.send(nsPolls, "live_update", now.results())
 	}
 	return nil
 }

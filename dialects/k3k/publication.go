@@ -14,52 +14,52 @@ const (
 	screenBitrate = 8_000_000
 )
 
-// maxEarly is how many candidates are kept for a connection that is not made yet.
+// maxEarly is the maximum number of ICE candidates buffered for a peer connection that does not exist yet.
 const maxEarly = 64
 
-// publication is what the client sends of one sort.
+// publication is a media session that the client sends. There is at most one per session type.
 type publication struct {
-	t      *seat
-	sort   sort
-	pub    bridge.PublicationID
-	peer   bridge.Peer // nil: not made yet
-	offer  bridge.SDP  // as it came last
-	kinds  kinds       // negotiated
-	layers []bridge.Layer
-	early  []bridge.Candidate // that came before the connection was made
-	up     bool
-	live   []bridge.PeerTrack // what came or ended before webrtc_up
-	told   bool               // the room knows of it
+	t         *membership
+	sort      sessionType
+	pub       bridge.PublicationID
+	peer      bridge.Peer // nil until the negotiation starts
+	offer     bridge.SDP  // the client's latest offer
+	kinds     kinds       // negotiated
+	layers    []bridge.Layer
+	early     []bridge.Candidate // received before the peer connection was created
+	up        bool
+	live      []bridge.PeerTrack // track events to report after webrtc_up
+	published bool               // published in the room
 
-	received [2]bool // packets come: of sound, of pictures
-	times    int     // how often webrtc_up was sent
-	overdue  func()  // cancels the next reminder
+	received       [2]bool // whether audio [0] and video [1] packets are arriving
+	times          int     // number of webrtc_up messages sent
+	cancelReminder func()  // cancels the next reminder
 }
 
-// The client sends publish_complete when it learns that media arrives. A client that was too busy
-// to notice is told again.
+// The client sends publish_complete when it learns that its media arrives. A busy client may miss webrtc_up and
+// media_status, so both are repeated.
 const (
-	remindTime = 1500 * time.Millisecond // after it was told, while something is received
-	maxTold    = 4                       // times that it is told
+	remindTime    = 1500 * time.Millisecond // interval between repeats, while media arrives
+	maxUpMessages = 4                       // maximum number of webrtc_up messages
 )
 
 // stopReminder cancels the pending reminder.
 func (p *publication) stopReminder() {
-	if p.overdue != nil {
-		p.overdue()
-		p.overdue = nil
+	if p.cancelReminder != nil {
+		p.cancelReminder()
+		p.cancelReminder = nil
 	}
 }
 
-func (p *publication) key() key { return key{p.t.me.who().ID, p.sort} }
+func (p *publication) key() sessionKey { return sessionKey{p.t.me.info().ID, p.sort} }
 
-// publish handles the action of that name (PROTOCOL.md 8.3). It has to wait while
-// another negotiation is under way.
-func (t *seat) publish(ctx context.Context, q describe) error {
+// publish handles the publish action (PROTOCOL.md 8.3). The offer is queued while another negotiation is in
+// progress.
+func (t *membership) publish(ctx context.Context, q sdpCommand) error {
 	switch {
-	case q.Target != t.me.who().ID:
+	case q.Target != t.me.info().ID:
 		return refuse("invalid_sdp_offer")
-	case q.Sort == screen && !t.me.presents():
+	case q.Sort == screen && !t.me.isPresenter():
 		return refuse(permissionError)
 	}
 	p := t.publications[q.Sort]
@@ -75,16 +75,16 @@ func (t *seat) publish(ctx context.Context, q describe) error {
 	return t.queue.add(ctx, slot{key: p.key(), time: connectTime, open: p.negotiate})
 }
 
-// negotiate makes a connection and answers the client's offer.
+// negotiate creates a peer connection and answers the client's offer.
 func (p *publication) negotiate(ctx context.Context) error {
 	answer, err := p.open(ctx)
 	if err == nil && p.kinds.none() {
-		err = errors.New("nothing is sent")
+		err = errors.New("the offer sends no audio and no video")
 	}
 	if err == nil {
-		return p.answer(answer)
+		return p.sendAnswer(answer)
 	}
-	p.t.s.c.Log.Info("no connection for a publication", "err", err)
+	p.t.s.c.Log.Info("could not create the peer connection for a publication", "err", err)
 	code := "invalid_sdp_offer"
 	if bridge.CodeOf(err) == bridge.Forbidden {
 		code = permissionError
@@ -92,10 +92,10 @@ func (p *publication) negotiate(ctx context.Context) error {
 	if err := p.end(ctx); err != nil {
 		return err
 	}
-	return p.t.s.report(nsMedia, refuse(code))
+	return p.t.s.reportError(nsMedia, refuse(code))
 }
 
-// open makes the connection. It takes over from one that there is.
+// open creates the peer connection, replacing any previous one, and returns the answer.
 func (p *publication) open(ctx context.Context) (bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, offerTime)
 	defer cancel()
@@ -118,50 +118,50 @@ func (p *publication) open(ctx context.Context) (bridge.SDP, error) {
 	if err != nil {
 		return "", err
 	}
-	p.kinds, p.layers = received(answer), simulcast(p.offer)
+	p.kinds, p.layers = receivedKinds(answer), simulcastLayers(p.offer)
 	for _, c := range p.early {
 		if err := peer.AddCandidate(ctx, c); err != nil {
-			p.t.s.c.Log.Debug("candidate left out", "peer", peer.ID(), "err", err)
+			p.t.s.c.Log.Debug("could not add buffered ICE candidate", "peer", peer.ID(), "err", err)
 		}
 	}
 	p.early = nil
 	return answer, nil
 }
 
-func (p *publication) answer(answer bridge.SDP) error {
-	return p.t.s.say(nsMedia, "sdp_answer", sdpDoc{answer, p.key().doc()})
+func (p *publication) sendAnswer(answer bridge.SDP) error {
+	return p.t.s.send(nsMedia, "sdp_answer", sdpDoc{answer, p.key().doc()})
 }
 
-// renegotiate answers a further offer on the same connection.
+// renegotiate answers a subsequent offer on the same peer connection.
 func (p *publication) renegotiate(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, offerTime)
 	defer cancel()
 	answer, err := p.peer.Answer(bounded, p.offer)
 	if err != nil {
-		p.t.s.c.Log.Info("offer refused", "peer", p.peer.ID(), "err", err)
+		p.t.s.c.Log.Info("renegotiation offer refused", "peer", p.peer.ID(), "err", err)
 		return refuse("invalid_sdp_offer")
 	}
-	p.kinds, p.layers = received(answer), simulcast(p.offer)
-	return p.answer(answer)
+	p.kinds, p.layers = receivedKinds(answer), simulcastLayers(p.offer)
+	return p.sendAnswer(answer)
 }
 
-// publishComplete handles publish_complete and announces the stream. One without tracks is not
-// announced, or others would subscribe in vain (PROTOCOL.md 12.5).
-func (t *seat) publishComplete(ctx context.Context, q state) error {
+// publishComplete handles publish_complete and publishes the stream in the room. A stream without tracks is not
+// published, because subscriptions to it would fail (PROTOCOL.md 12.5).
+func (t *membership) publishComplete(ctx context.Context, q stateCommand) error {
 	p := t.publications[q.Sort]
 	if p == nil || p.peer == nil || p.kinds.none() {
 		return nil
 	}
-	if err := p.declare(ctx, q); err != nil {
+	if err := p.publishState(ctx, q); err != nil {
 		return err
 	}
-	p.told = true
+	p.published = true
 	p.stopReminder()
 	return t.queue.done(ctx, p.key())
 }
 
-// declare publishes the state of both tracks in the room.
-func (p *publication) declare(ctx context.Context, q state) error {
+// publishState publishes the state of both tracks in the room.
+func (p *publication) publishState(ctx context.Context, q stateCommand) error {
 	pub := bridge.Publication{ID: p.pub, Source: p.sort.source(), Layers: p.layers}
 	if p.kinds.audio {
 		pub.Audio = trackState(*q.State.Audio)
@@ -179,22 +179,21 @@ func trackState(on bool) bridge.TrackState {
 	return bridge.Muted
 }
 
-// updateSession handles update_media_session: the server stops or resumes to relay
-// (PROTOCOL.md 8.3).
-func (t *seat) updateSession(ctx context.Context, q state) error {
-	if q.Sort == screen && !t.me.presents() {
+// updateSession handles update_media_session, which pauses or resumes the forwarding of each track (PROTOCOL.md
+// 8.3).
+func (t *membership) updateSession(ctx context.Context, q stateCommand) error {
+	if q.Sort == screen && !t.me.isPresenter() {
 		return refuse(permissionError)
 	}
 	p := t.publications[q.Sort]
-	if p == nil || !p.told {
+	if p == nil || !p.published {
 		return nil
 	}
-	return p.declare(ctx, q)
+	return p.publishState(ctx, q)
 }
 
-// unpublishOwn handles unpublish. What is not published is no error (PROTOCOL.md
-// 8.3).
-func (t *seat) unpublishOwn(ctx context.Context, q unpublish) error {
+// unpublishOwn handles unpublish. It is not an error if the session is not published (PROTOCOL.md 8.3).
+func (t *membership) unpublishOwn(ctx context.Context, q unpublish) error {
 	p := t.publications[q.Sort]
 	if p == nil {
 		return nil
@@ -202,18 +201,18 @@ func (t *seat) unpublishOwn(ctx context.Context, q unpublish) error {
 	return p.end(ctx)
 }
 
-// end ends the publication.
+// end closes the peer connection, unpublishes the stream and frees its slot in the queue.
 func (p *publication) end(ctx context.Context) error {
 	if p.t.publications[p.sort] == p {
 		delete(p.t.publications, p.sort)
 	}
 	p.stopReminder()
 	p.t.disconnect(p.peer)
-	if p.told {
+	if p.published {
 		err := p.t.session.Do(ctx, bridge.Unpublish{ID: p.pub})
 		if code := bridge.CodeOf(err); err != nil && code != bridge.NotFound && code != bridge.Closed {
 			p.t.s.c.Log.Warn("unpublish failed", "err", err)
-			if err := p.t.s.report(nsMedia, err); err != nil {
+			if err := p.t.s.reportError(nsMedia, err); err != nil {
 				return err
 			}
 		}
@@ -221,75 +220,75 @@ func (p *publication) end(ctx context.Context) error {
 	return p.t.queue.drop(ctx, p.key())
 }
 
-// revoked handles the end of one of the client's streams in the room, whatever has caused it.
-func (t *seat) revoked(ctx context.Context, pub bridge.Publication) error {
-	p := t.publications[sortOf(pub.Source)]
+// onOwnUnpublished handles the end of one of the client's streams in the room, for any cause.
+func (t *membership) onOwnUnpublished(ctx context.Context, pub bridge.Publication) error {
+	p := t.publications[sessionTypeOf(pub.Source)]
 	if p == nil || p.pub != pub.ID {
 		return nil
 	}
-	p.told = false
-	return p.down(ctx)
+	p.published = false
+	return p.sendDownAndEnd(ctx)
 }
 
-// down ends the publication and tells its owner.
-func (p *publication) down(ctx context.Context) error {
-	if err := p.t.s.say(nsMedia, "webrtc_down", p.key().doc()); err != nil {
+// sendDownAndEnd sends webrtc_down and ends the publication.
+func (p *publication) sendDownAndEnd(ctx context.Context) error {
+	if err := p.t.s.send(nsMedia, "webrtc_down", p.key().doc()); err != nil {
 		return err
 	}
 	return p.end(ctx)
 }
 
-// changed implements peerOwner.
-func (p *publication) changed(ctx context.Context, state bridge.PeerState) error {
+// onState implements peerOwner.
+func (p *publication) onState(ctx context.Context, state bridge.PeerState) error {
 	switch state {
 	case bridge.PeerConnected:
 		if p.up {
 			return nil
 		}
 		p.up = true
-		if err := p.say(); err != nil {
+		if err := p.sendUp(); err != nil {
 			return err
 		}
-		if p.told {
+		if p.published {
 			return p.t.queue.done(ctx, p.key())
 		}
 		p.t.queue.extend(p.key(), completeTime)
 	case bridge.PeerFailed, bridge.PeerClosed:
-		return p.down(ctx)
+		return p.sendDownAndEnd(ctx)
 	}
 	return nil
 }
 
-// say sends webrtc_up and then media_status, and schedules a repeat. One client listens for the
-// second only after the first (PROTOCOL.md 8.3), and for the first only once its browser has
-// applied the answer. On a busy machine the connection is up before that.
-func (p *publication) say() error {
+// sendUp sends webrtc_up and then media_status, and schedules a repeat. One client listens for media_status only
+// after webrtc_up (PROTOCOL.md 8.3), and for webrtc_up only after its browser has applied the answer. On a busy
+// host the connection is up before that.
+func (p *publication) sendUp() error {
 	p.times++
-	if err := p.t.s.say(nsMedia, "webrtc_up", p.key().doc()); err != nil {
+	if err := p.t.s.send(nsMedia, "webrtc_up", p.key().doc()); err != nil {
 		return err
 	}
 	live := p.live
 	p.live = nil
 	for _, e := range live {
-		if err := p.status(e.Track, e.Live); err != nil {
+		if err := p.sendStatus(e.Track, e.Live); err != nil {
 			return err
 		}
 	}
-	if !p.told && p.times < maxTold {
-		p.overdue = p.t.s.c.After(remindTime, p.remind)
+	if !p.published && p.times < maxUpMessages {
+		p.cancelReminder = p.t.s.c.After(remindTime, p.remind)
 	}
 	return nil
 }
 
 // remind queues a repeat of webrtc_up and media_status, as soon as media arrives.
 func (p *publication) remind(ctx context.Context) error {
-	p.overdue = nil
+	p.cancelReminder = nil
 	if p.received == [2]bool{} {
-		p.overdue = p.t.s.c.After(remindTime, p.remind)
+		p.cancelReminder = p.t.s.c.After(remindTime, p.remind)
 		return nil
 	}
 	return p.t.queue.add(ctx, slot{key: p.key(), time: completeTime, open: func(ctx context.Context) error {
-		if p.told {
+		if p.published {
 			return p.t.queue.done(ctx, p.key())
 		}
 		for i, track := range [...]bridge.Track{bridge.Audio, bridge.Video} {
@@ -297,12 +296,12 @@ func (p *publication) remind(ctx context.Context) error {
 				p.live = append(p.live, bridge.PeerTrack{Track: track, Live: true})
 			}
 		}
-		return p.say()
+		return p.sendUp()
 	}})
 }
 
-// track implements peerOwner: packets start or stop.
-func (p *publication) track(_ context.Context, e bridge.PeerTrack) error {
+// onTrack implements peerOwner. It reports that a track's packets have started or stopped.
+func (p *publication) onTrack(_ context.Context, e bridge.PeerTrack) error {
 	if e.Track == bridge.Video {
 		p.received[1] = e.Live
 	} else {
@@ -312,13 +311,13 @@ func (p *publication) track(_ context.Context, e bridge.PeerTrack) error {
 		p.live = append(p.live, e)
 		return nil
 	}
-	return p.status(e.Track, e.Live)
+	return p.sendStatus(e.Track, e.Live)
 }
 
-func (p *publication) status(track bridge.Track, live bool) error {
+func (p *publication) sendStatus(track bridge.Track, live bool) error {
 	kind := "audio"
 	if track == bridge.Video {
 		kind = "video"
 	}
-	return p.t.s.say(nsMedia, "media_status", statusDoc{p.key().doc(), kind, live})
+	return p.t.s.send(nsMedia, "media_status", statusDoc{p.key().doc(), kind, live})
 }

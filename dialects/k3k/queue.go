@@ -8,42 +8,42 @@ import (
 	"dragoman/bridge"
 )
 
-// How long a negotiation keeps others waiting (PROTOCOL.md 13.1).
+// How long each step of a negotiation may block the queue (PROTOCOL.md 13.1).
 const (
-	subscribeTime = 500 * time.Millisecond // from an announcement to the subscribe
-	promptTime    = 2 * time.Second        // the same, of a client that asked for the last one
-	connectTime   = 5 * time.Second        // from then on, and from a publish
+	subscribeTime = 500 * time.Millisecond // from an announcement to subscribe
+	promptTime    = 2 * time.Second        // the same, for a client that subscribed to the previous announcement
+	connectTime   = 5 * time.Second        // from subscribe or publish to webrtc_up
 	completeTime  = 500 * time.Millisecond // from webrtc_up to publish_complete
 )
 
-// key names a media session: whose, and which of the two.
-type key struct {
+// sessionKey identifies a media session by its participant and session type.
+type sessionKey struct {
 	who  bridge.ParticipantID
-	sort sort
+	sort sessionType
 }
 
 // A slot is one negotiation, or the announcement that leads to one.
 type slot struct {
-	key  key
-	time time.Duration // that it may take
-	// open begins it. It may end it, too, by done.
+	key  sessionKey
+	time time.Duration // how long the slot may block the queue
+	// open starts the negotiation. It may also end the slot by calling done.
 	open func(context.Context) error
 }
 
-// queue runs the negotiations of one connection one at a time. One client has a single listener
-// per message type, which the first such message consumes, whomever it is about. Of two concurrent
-// negotiations it loses one, and then never publishes (PROTOCOL.md 13.1).
+// queue runs the negotiations of one connection one at a time. One client has a single listener per message type,
+// which the first message of that type consumes, whichever participant it is about. That client loses one of two
+// concurrent negotiations, and then never publishes (PROTOCOL.md 13.1).
 //
-// There is at most one slot per key, so the room's streams bound its length.
+// There is at most one slot per key, so the number of streams in the room bounds the queue's length.
 type queue struct {
 	after   func(time.Duration, func(context.Context) error) (cancel func())
 	waiting []slot
-	current *slot  // nil: none
-	expiry  func() // cancels the end of the current one's time
-	running bool   // in next
+	current *slot  // nil if the queue is idle
+	expiry  func() // cancels the timeout of the current slot
+	running bool   // next is executing
 }
 
-// add appends a slot. It replaces a waiting slot of the same key in place, and ends a current one.
+// add appends a slot. A waiting slot with the same key is replaced in place; a current one is ended.
 func (q *queue) add(ctx context.Context, s slot) error {
 	if i := q.find(s.key); i >= 0 {
 		q.waiting[i] = s
@@ -53,56 +53,56 @@ func (q *queue) add(ctx context.Context, s slot) error {
 	return q.done(ctx, s.key)
 }
 
-// occupy makes a slot the current one, if there is none, without opening it.
-func (q *queue) occupy(k key, d time.Duration) {
+// occupy makes a slot current without opening it, if the queue is idle.
+func (q *queue) occupy(k sessionKey, d time.Duration) {
 	if q.current == nil {
 		q.begin(slot{key: k, time: d})
 	}
 }
 
-// extend gives the current slot more time, counted from now, if it is of that key.
-func (q *queue) extend(k key, d time.Duration) {
-	if q.at(k) {
-		q.clock(d)
+// extend resets the timeout of the current slot to d, if that slot has key k.
+func (q *queue) extend(k sessionKey, d time.Duration) {
+	if q.isCurrent(k) {
+		q.setTimeout(d)
 	}
 }
 
 // done ends the current slot if it has this key, and opens the next.
-func (q *queue) done(ctx context.Context, k key) error {
-	if q.at(k) {
+func (q *queue) done(ctx context.Context, k sessionKey) error {
+	if q.isCurrent(k) {
 		q.end()
 	}
 	return q.next(ctx)
 }
 
-// drop forgets the slot of a key, whether it waits or not, and goes on.
-func (q *queue) drop(ctx context.Context, k key) error {
+// drop removes the waiting or current slot with key k, and opens the next.
+func (q *queue) drop(ctx context.Context, k sessionKey) error {
 	if i := q.find(k); i >= 0 {
 		q.waiting = slices.Delete(q.waiting, i, i+1)
 	}
 	return q.done(ctx, k)
 }
 
-// waits reports whether a slot of that key has not been opened yet.
-func (q *queue) waits(k key) bool { return q.find(k) >= 0 }
+// waits reports whether a slot with key k is waiting to be opened.
+func (q *queue) waits(k sessionKey) bool { return q.find(k) >= 0 }
 
-// at reports whether the current slot is of that key.
-func (q *queue) at(k key) bool { return q.current != nil && q.current.key == k }
+// isCurrent reports whether the current slot has key k.
+func (q *queue) isCurrent(k sessionKey) bool { return q.current != nil && q.current.key == k }
 
-// stop forgets everything.
+// stop discards all slots.
 func (q *queue) stop() {
 	q.waiting = nil
 	q.end()
 }
 
-func (q *queue) find(k key) int {
+func (q *queue) find(k sessionKey) int {
 	return slices.IndexFunc(q.waiting, func(s slot) bool { return s.key == k })
 }
 
 // next opens slots until one stays open.
 func (q *queue) next(ctx context.Context) error {
 	if q.running {
-		return nil // a slot has ended while it was opened
+		return nil // a slot has ended inside its open function
 	}
 	q.running = true
 	defer func() { q.running = false }()
@@ -119,7 +119,7 @@ func (q *queue) next(ctx context.Context) error {
 
 func (q *queue) begin(s slot) {
 	q.current = &s
-	q.clock(s.time)
+	q.setTimeout(s.time)
 }
 
 func (q *queue) end() {
@@ -130,8 +130,8 @@ func (q *queue) end() {
 	}
 }
 
-// clock ends the current slot after a time.
-func (q *queue) clock(d time.Duration) {
+// setTimeout ends the current slot after d.
+func (q *queue) setTimeout(d time.Duration) {
 	if q.expiry != nil {
 		q.expiry()
 	}

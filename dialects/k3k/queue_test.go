@@ -13,13 +13,13 @@ import (
 	"dragoman/bridge"
 )
 
-// line is a queue in virtual time with what it opened. Its timers run in the test's
-// goroutine, as those of a connection run in the connection's.
-type line struct {
+// testQueue is a queue in virtual time that records the slots it opens. Its timers run in the test's goroutine, as
+// a connection's timers run in the connection's goroutine.
+type testQueue struct {
 	*queue
 	t      *testing.T
 	opened []string
-	keys   map[string]key
+	keys   map[string]sessionKey
 	timers []*timeout
 }
 
@@ -28,10 +28,10 @@ type timeout struct {
 	f  func(context.Context) error
 }
 
-func inQueue(t *testing.T, f func(l *line)) {
+func inQueue(t *testing.T, f func(l *testQueue)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := &line{t: t, keys: map[string]key{}}
+		l := &testQueue{t: t, keys: map[string]sessionKey{}}
 		l.queue = &queue{after: func(d time.Duration, f func(context.Context) error) func() {
 			own := &timeout{time.Now().Add(d), f}
 			l.timers = append(l.timers, own)
@@ -45,23 +45,23 @@ func inQueue(t *testing.T, f func(l *line)) {
 	})
 }
 
-func (l *line) key(name string) key {
+func (l *testQueue) key(name string) sessionKey {
 	k, ok := l.keys[name]
 	if !ok {
-		k = key{bridge.NewParticipantID(), camera}
+		k = sessionKey{bridge.NewParticipantID(), camera}
 		l.keys[name] = k
 	}
 	return k
 }
 
-func (l *line) announce(names ...string) {
+func (l *testQueue) announce(names ...string) {
 	l.t.Helper()
 	for _, name := range names {
 		l.put(name, subscribeTime, nil)
 	}
 }
 
-func (l *line) put(name string, d time.Duration, then func() error) {
+func (l *testQueue) put(name string, d time.Duration, then func() error) {
 	l.t.Helper()
 	err := l.add(l.t.Context(), slot{key: l.key(name), time: d, open: func(context.Context) error {
 		l.opened = append(l.opened, name)
@@ -75,22 +75,22 @@ func (l *line) put(name string, d time.Duration, then func() error) {
 	}
 }
 
-func (l *line) ends(name string) {
+func (l *testQueue) ends(name string) {
 	l.t.Helper()
 	if err := l.done(l.t.Context(), l.key(name)); err != nil {
 		l.t.Error(err)
 	}
 }
 
-func (l *line) forgets(name string) {
+func (l *testQueue) forgets(name string) {
 	l.t.Helper()
 	if err := l.drop(l.t.Context(), l.key(name)); err != nil {
 		l.t.Error(err)
 	}
 }
 
-// pass lets time pass.
-func (l *line) pass(d time.Duration) {
+// advance advances the clock by d and runs the timers that are due.
+func (l *testQueue) advance(d time.Duration) {
 	for end := time.Now().Add(d); ; {
 		var next *timeout
 		for _, o := range l.timers {
@@ -110,7 +110,7 @@ func (l *line) pass(d time.Duration) {
 	}
 }
 
-func (l *line) want(names string) {
+func (l *testQueue) want(names string) {
 	l.t.Helper()
 	if got := strings.Join(l.opened, " "); got != names {
 		l.t.Errorf("opened %q, want %q", got, names)
@@ -118,14 +118,14 @@ func (l *line) want(names string) {
 }
 
 func TestQueueOneAtATime(t *testing.T) {
-	inQueue(t, func(l *line) {
+	inQueue(t, func(l *testQueue) {
 		l.announce("a", "b", "c")
 		l.want("a")
 		l.ends("b") // not its turn yet
 		l.want("a")
 		l.ends("a")
 		l.want("a b")
-		l.ends("a") // over long since
+		l.ends("a") // has already ended
 		l.want("a b")
 		l.ends("b")
 		l.want("a b c")
@@ -133,65 +133,65 @@ func TestQueueOneAtATime(t *testing.T) {
 }
 
 func TestQueueTimes(t *testing.T) {
-	inQueue(t, func(l *line) {
+	inQueue(t, func(l *testQueue) {
 		l.announce("a", "b", "c")
-		l.pass(subscribeTime - 1)
+		l.advance(subscribeTime - 1)
 		l.want("a")
-		l.pass(1)
+		l.advance(1)
 		l.want("a b")
 		l.extend(l.key("b"), connectTime) // subscribed
 		l.extend(l.key("c"), time.Hour)   // not its turn
-		l.pass(connectTime - 1)
+		l.advance(connectTime - 1)
 		l.want("a b")
-		l.pass(1)
+		l.advance(1)
 		l.want("a b c")
 		l.ends("c")
-		l.pass(time.Hour)
+		l.advance(time.Hour)
 		l.announce("d")
 		l.want("a b c d")
 	})
 }
 
 func TestQueueDropAndReplace(t *testing.T) {
-	inQueue(t, func(l *line) {
+	inQueue(t, func(l *testQueue) {
 		l.announce("a", "b", "c")
 		l.forgets("b")
 		l.forgets("x")
 		if l.waits(l.key("b")) || !l.waits(l.key("c")) || l.waits(l.key("a")) {
-			t.Error("the wrong ones wait")
+			t.Error("want only c to be waiting")
 		}
-		l.put("c", connectTime, nil) // says it anew, and keeps its place
+		l.put("c", connectTime, nil) // replaces the waiting slot and keeps its position
 		l.announce("d")
 		l.forgets("a")
 		l.want("a c")
-		l.pass(subscribeTime)
-		l.want("a c") // it has the time of the second
+		l.advance(subscribeTime)
+		l.want("a c") // the replacement's timeout applies
 		l.put("c", connectTime, nil)
-		l.want("a c d") // the current one is over; the new one comes after those who wait
+		l.want("a c d") // the current slot ends, and the new one goes to the back
 		l.ends("d")
 		l.want("a c d c")
 	})
 }
 
 func TestQueueOccupy(t *testing.T) {
-	inQueue(t, func(l *line) {
+	inQueue(t, func(l *testQueue) {
 		l.occupy(l.key("a"), subscribeTime)
-		l.occupy(l.key("b"), time.Hour) // there is one
+		l.occupy(l.key("b"), time.Hour) // ignored: the queue is busy
 		l.announce("c")
 		l.want("")
-		l.pass(subscribeTime)
+		l.advance(subscribeTime)
 		l.want("c")
 	})
 }
 
-// A slot may end while it is opened, and an error ends the run but not the queue.
-func TestQueueInside(t *testing.T) {
-	inQueue(t, func(l *line) {
+// A slot may end inside its open function. An error from open stops next, but the queue stays usable.
+func TestQueueSlotEndsDuringOpen(t *testing.T) {
+	inQueue(t, func(l *testQueue) {
 		l.announce("a")
 		l.put("b", connectTime, func() error { return l.done(t.Context(), l.key("b")) })
 		l.put("c", connectTime, func() error { return errors.New("broken") })
 		l.put("d", connectTime, nil)
-		l.pass(subscribeTime)
+		l.advance(subscribeTime)
 		l.want("a b c broken")
 		l.ends("c")
 		l.want("a b c broken d")
@@ -199,20 +199,20 @@ func TestQueueInside(t *testing.T) {
 }
 
 func TestQueueStop(t *testing.T) {
-	inQueue(t, func(l *line) {
+	inQueue(t, func(l *testQueue) {
 		l.announce("a", "b")
 		l.stop()
-		l.pass(time.Hour)
+		l.advance(time.Hour)
 		l.want("a")
 	})
 }
 
-// Whatever happens, there is one current slot at most, nobody waits while there is
-// none, and everybody who is not dropped gets a turn.
+// FuzzQueue checks that at most one slot is current, that no slot waits while the queue is idle, and that every
+// slot that is not dropped is opened.
 func FuzzQueue(f *testing.F) {
 	f.Add([]byte{0, 1, 2, 16, 33, 50, 99})
 	f.Fuzz(func(t *testing.T, steps []byte) {
-		inQueue(t, func(l *line) {
+		inQueue(t, func(l *testQueue) {
 			waiting := map[string]bool{}
 			for _, b := range steps {
 				name := fmt.Sprint(b % 8)
@@ -227,23 +227,23 @@ func FuzzQueue(f *testing.F) {
 					delete(waiting, name)
 					l.forgets(name)
 				case 4:
-					l.pass(subscribeTime)
+					l.advance(subscribeTime)
 				}
 				for _, opened := range l.opened[before:] {
 					if !waiting[opened] {
-						t.Fatalf("%s was opened, and did not wait", opened)
+						t.Fatalf("slot %s was opened, but was not queued", opened)
 					}
 				}
 				if l.current == nil && len(l.waiting) > 0 {
-					t.Fatal("somebody waits for nothing")
+					t.Fatal("a slot is waiting while the queue is idle")
 				}
-				if slices.ContainsFunc(l.waiting, func(s slot) bool { return l.at(s.key) }) {
-					t.Fatal("one is current and waits")
+				if slices.ContainsFunc(l.waiting, func(s slot) bool { return l.isCurrent(s.key) }) {
+					t.Fatal("a key is both current and waiting")
 				}
 			}
-			l.pass(10 * subscribeTime)
+			l.advance(10 * subscribeTime)
 			if len(l.waiting) > 0 {
-				t.Fatal("somebody never gets a turn")
+				t.Fatal("a slot was never opened")
 			}
 		})
 	})

@@ -12,38 +12,40 @@ import (
 	"dragoman/dialects"
 )
 
-// renderers has the events that a seat acts on. README.md lists the others.
+// renderers holds the handlers of room events. render_test.go lists the events without a handler.
 var renderers = dialects.NewRenderers(
-	dialects.On((*seat).roomChanged),
-	dialects.On(func(t *seat, _ context.Context, e bridge.Ended) error { return t.s.ended(e.Reason) }),
-	dialects.On(func(t *seat, _ context.Context, e bridge.Relocated) error { return t.s.relocated(e) }),
-	dialects.On(func(t *seat, _ context.Context, e bridge.Kicked) error { return t.s.kicked(e) }),
-	dialects.On((*seat).joinedBy),
-	dialects.On((*seat).left),
-	dialects.On((*seat).knocked),
-	dialects.On((*seat).changed),
-	dialects.On((*seat).handsLowered),
-	dialects.On((*seat).published),
-	dialects.On((*seat).republished),
-	dialects.On((*seat).unpublished),
-	dialects.On((*seat).talks),
-	dialects.On((*seat).said),
-	dialects.On((*seat).chatCleared),
-	dialects.On((*seat).data),
-	dialects.On((*seat).docChanged),
-	dialects.On((*seat).muteAsked),
-	dialects.On((*seat).restarting),
-	dialects.On((*seat).peerChanged),
-	dialects.On((*seat).peerTrack),
-	dialects.On((*seat).peerStarved),
+	dialects.On((*membership).onRoomChanged),
+	dialects.On(func(t *membership, _ context.Context, e bridge.Ended) error { return t.s.onEnded(e.Reason) }),
+	dialects.On(func(t *membership, _ context.Context, e bridge.Relocated) error { return t.s.onRelocated(e) }),
+	dialects.On(func(t *membership, _ context.Context, e bridge.Kicked) error { return t.s.onKicked(e) }),
+	dialects.On((*membership).onJoined),
+	dialects.On((*membership).onLeft),
+	dialects.On((*membership).onKnocked),
+	dialects.On((*membership).onChanged),
+	dialects.On((*membership).onHandsLowered),
+	dialects.On((*membership).onPublished),
+	dialects.On((*membership).onPublicationChanged),
+	dialects.On((*membership).onUnpublished),
+	dialects.On((*membership).onTalking),
+	dialects.On((*membership).onSaid),
+	dialects.On((*membership).onChatCleared),
+	dialects.On((*membership).onData),
+	dialects.On((*membership).onDocChanged),
+	dialects.On((*membership).onMuteAsked),
+	dialects.On((*membership).onRestarting),
+	dialects.On((*membership).onPeerChanged),
+	dialects.On((*membership).onPeerTrack),
+	dialects.On((*membership).onPeerStarved),
 )
 
-// event renders a room event for the client.
-func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
+// onEvent translates a room event into messages to the client.
+func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
+	return renderers.Render(ctx, t, e)
+}
 
-// ended closes the connection when the room ends. On a shutdown the close code makes clients
-// reconnect (PROTOCOL.md 5.5).
-func (s *speaker) ended(why bridge.Reason) error {
+// onEnded closes the connection when the room ends. On a shutdown the close code makes clients reconnect
+// (PROTOCOL.md 5.5).
+func (s *connHandler) onEnded(why bridge.Reason) error {
 	code, message := websocket.CloseNormalClosure, ""
 	switch why {
 	case bridge.ByShutdown, bridge.ByMove:
@@ -56,36 +58,36 @@ func (s *speaker) ended(why bridge.Reason) error {
 		}
 	}
 	if message != "" {
-		if err := s.say(nsControl, message, nil); err != nil {
+		if err := s.send(nsControl, message, nil); err != nil {
 			return err
 		}
 	}
 	return &dialects.Hangup{Code: code}
 }
 
-// relocated: the seat was taken with the resumption token, or the room is on
-// another node.
-func (s *speaker) relocated(e bridge.Relocated) error {
+// onRelocated closes the connection, because another connection has resumed the participant or the room has moved
+// to another node.
+func (s *connHandler) onRelocated(e bridge.Relocated) error {
 	if e.Node != "" || e.URL != "" {
 		return &dialects.Hangup{Code: websocket.CloseServiceRestart}
 	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 }
 
-// kicked closes the connection. A resumption must pass the waiting room again (PROTOCOL.md 10).
-func (s *speaker) kicked(e bridge.Kicked) error {
-	s.pass.Admitted = false
+// onKicked closes the connection. A client that resumes must pass the waiting room again (PROTOCOL.md 10).
+func (s *connHandler) onKicked(e bridge.Kicked) error {
+	s.claims.Admitted = false
 	message := "kicked"
 	if e.Banned {
 		message = "banned"
 	}
-	if err := s.say(nsModeration, message, nil); err != nil {
+	if err := s.send(nsModeration, message, nil); err != nil {
 		return err
 	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 }
 
-func (t *seat) roomChanged(_ context.Context, e bridge.RoomChanged) error {
+func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
 	was := t.room
 	t.room = e.Room
 	by := issuedBy{e.By}
@@ -105,28 +107,28 @@ func (t *seat) roomChanged(_ context.Context, e bridge.RoomChanged) error {
 		if change.is {
 			message = change.on
 		}
-		if err := t.s.say(change.namespace, message, change.fields); err != nil {
+		if err := t.s.send(change.namespace, message, change.fields); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *seat) joinedBy(_ context.Context, e bridge.Joined) error {
+func (t *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	if e.P.Kind.Hidden() {
 		return nil
 	}
-	if nameless(e.P, 0) {
-		t.hold(e.P, 0)
+	if awaitsName(e.P, 0) {
+		t.addPending(e.P, 0)
 		return nil
 	}
 	m := newMember(e.P)
-	t.add(m)
-	return t.s.say(nsControl, "joined", t.arrival(m))
+	t.addMember(m)
+	return t.s.send(nsControl, "joined", t.joinedPerson(m))
 }
 
-func (t *seat) left(ctx context.Context, e bridge.Left) error {
-	if m := t.forget(e.P.ID); m != nil {
+func (t *membership) onLeft(ctx context.Context, e bridge.Left) error {
+	if m := t.removePending(e.P.ID); m != nil {
 		maps.DeleteFunc(t.owners, func(_ bridge.PublicationID, o *member) bool { return o == m })
 		return nil
 	}
@@ -134,7 +136,7 @@ func (t *seat) left(ctx context.Context, e bridge.Left) error {
 	if m == nil {
 		return nil
 	}
-	for _, sort := range sorts() {
+	for _, sort := range sessionTypes() {
 		if err := t.withdraw(ctx, m, sort); err != nil {
 			return err
 		}
@@ -142,56 +144,57 @@ func (t *seat) left(ctx context.Context, e bridge.Left) error {
 	delete(t.members, e.P.ID)
 	t.order = slices.DeleteFunc(t.order, func(o *member) bool { return o == m })
 	maps.DeleteFunc(t.owners, func(_ bridge.PublicationID, o *member) bool { return o == m })
-	if err := t.s.say(nsControl, "left", idDoc{e.P.ID}); err != nil {
+	if err := t.s.send(nsControl, "left", idDoc{e.P.ID}); err != nil {
 		return err
 	}
 	t.focus.end(e.P.ID)
-	return t.tellFocus()
+	return t.sendFocus()
 }
 
-// knocked tells moderators who waits, or the client that it has been sent to the waiting room.
-func (t *seat) knocked(_ context.Context, e bridge.Knocked) error {
+// onKnocked notifies a moderator of a change in the waiting room, or notifies the client that it has been sent
+// there.
+func (t *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 	switch {
-	case e.P.ID == t.me.who().ID:
+	case e.P.ID == t.me.info().ID:
 		s := t.s
 		t.end()
-		s.seat, s.wait, s.pass.Admitted = nil, &waitingJoin{session: t.session}, false
+		s.membership, s.wait, s.claims.Admitted = nil, &waitingJoin{session: t.session}, false
 		s.c.Log = s.log
 		if s.modern {
-			return s.say(nsModeration, "sent_to_waiting_room", nil)
+			return s.send(nsModeration, "sent_to_waiting_room", nil)
 		}
-		return s.say(nsModeration, "in_waiting_room", nil)
+		return s.send(nsModeration, "in_waiting_room", nil)
 	case e.Gone:
-		return t.s.say(nsModeration, "left_waiting_room", idDoc{e.P.ID})
+		return t.s.send(nsModeration, "left_waiting_room", idDoc{e.P.ID})
 	}
-	return t.s.say(nsModeration, "joined_waiting_room", person{ID: e.P.ID, Control: newMember(e.P).control()})
+	return t.s.send(nsModeration, "joined_waiting_room", person{ID: e.P.ID, Control: newMember(e.P).control()})
 }
 
-// changed sends update for a participant. About itself the client only learns its role and its
-// right to present (PROTOCOL.md 7.3, 8.2).
-func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
-	m := t.known(e.P.ID)
-	if e.P.ID == t.me.who().ID {
+// onChanged sends update for a participant. For itself, the client is notified only of its role and its right to
+// present (PROTOCOL.md 7.3, 8.2).
+func (t *membership) onChanged(ctx context.Context, e bridge.Changed) error {
+	m := t.findMember(e.P.ID)
+	if e.P.ID == t.me.info().ID {
 		return t.selfChanged(e.P)
 	}
 	if m == nil {
 		return nil
 	}
-	m.take(e.P)
-	if t.held[e.P.ID] == nil {
-		return t.update(m)
+	m.update(e.P)
+	if t.pending[e.P.ID] == nil {
+		return t.sendUpdate(m)
 	}
-	if nameless(e.P, 0) {
+	if awaitsName(e.P, 0) {
 		return nil
 	}
-	return t.show(ctx, e.P.ID)
+	return t.announcePending(ctx, e.P.ID)
 }
 
-// take notes a participant anew.
-func (m *member) take(p bridge.Participant) {
-	was := m.who().Hand
-	m.is = shared(p)
-	switch now := m.who().Hand; now {
+// update replaces the member's data and records when its hand changed.
+func (m *member) update(p bridge.Participant) {
+	was := m.info().Hand
+	m.interned = internParticipant(p)
+	switch now := m.info().Hand; now {
 	case was:
 	case 0:
 		m.hand = time.Now().UnixNano()
@@ -200,33 +203,34 @@ func (m *member) take(p bridge.Participant) {
 	}
 }
 
-func (t *seat) selfChanged(p bridge.Participant) error {
-	role, presents := t.me.role(), t.me.presents()
-	t.me.take(p)
+func (t *membership) selfChanged(p bridge.Participant) error {
+	role, presents := t.me.role(), t.me.isPresenter()
+	t.me.update(p)
 	if now := t.me.role(); now != role {
-		if err := t.s.say(nsControl, "role_updated", roleDoc{now}); err != nil {
+		if err := t.s.send(nsControl, "role_updated", roleDoc{now}); err != nil {
 			return err
 		}
 	}
-	switch now := t.me.presents(); {
+	switch now := t.me.isPresenter(); {
 	case now && !presents:
-		return t.s.say(nsMedia, "presenter_granted", nil)
+		return t.s.send(nsMedia, "presenter_granted", nil)
 	case !now && presents:
-		return t.s.say(nsMedia, "presenter_revoked", nil)
+		return t.s.send(nsMedia, "presenter_revoked", nil)
 	}
 	return nil
 }
 
-// handsLowered reports that a moderator has lowered all hands. raise_hands_disabled implies it.
-func (t *seat) handsLowered(_ context.Context, e bridge.HandsLowered) error {
+// onHandsLowered reports that a moderator has lowered all hands. It sends nothing after raise_hands_disabled,
+// which implies that.
+func (t *membership) onHandsLowered(_ context.Context, e bridge.HandsLowered) error {
 	if !t.room.Hands {
 		return nil
 	}
-	return t.s.say(nsModeration, "raised_hand_reset_by_moderator", issuedBy{e.By})
+	return t.s.send(nsModeration, "raised_hand_reset_by_moderator", issuedBy{e.By})
 }
 
-func (t *seat) talks(_ context.Context, e bridge.Talking) error {
-	if t.members[e.ID] == nil && e.ID != t.me.who().ID {
+func (t *membership) onTalking(_ context.Context, e bridge.Talking) error {
+	if t.members[e.ID] == nil && e.ID != t.me.info().ID {
 		return nil
 	}
 	if e.On {
@@ -234,30 +238,31 @@ func (t *seat) talks(_ context.Context, e bridge.Talking) error {
 	} else {
 		t.focus.end(e.ID)
 	}
-	return t.tellFocus()
+	return t.sendFocus()
 }
 
-func (t *seat) peerChanged(ctx context.Context, e bridge.PeerChanged) error {
+func (t *membership) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error {
 	if p := t.peers[e.Peer]; p != nil {
-		return p.changed(ctx, e.State)
+		return p.onState(ctx, e.State)
 	}
 	return nil
 }
 
-func (t *seat) peerTrack(ctx context.Context, e bridge.PeerTrack) error {
+func (t *membership) onPeerTrack(ctx context.Context, e bridge.PeerTrack) error {
 	if p := t.peers[e.Peer]; p != nil {
-		return p.track(ctx, e)
+		return p.onTrack(ctx, e)
 	}
 	return nil
 }
 
-// peerStarved says that a picture is paused for want of bandwidth. Its end has no message.
-func (t *seat) peerStarved(_ context.Context, e bridge.PeerStarved) error {
+// onPeerStarved sends webrtc_slow when video is paused for lack of bandwidth. The protocol has no message for the
+// resumption.
+func (t *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) error {
 	s, ok := t.peers[e.Peer].(*subscription)
 	if !ok || !e.Paused {
 		return nil
 	}
-	return t.s.say(nsMedia, "webrtc_slow", struct {
+	return t.s.send(nsMedia, "webrtc_slow", struct {
 		sessionDoc
 		Direction string `json:"direction"`
 	}{s.key.doc(), "downstream"})

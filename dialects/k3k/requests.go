@@ -2,8 +2,8 @@ package k3k
 
 import "slices"
 
-// Requests names all that clients can ask for: actions of the signalling as
-// namespace/action, and requests of the REST interface by their patterns.
+// Requests lists all requests that clients can send: signalling actions as namespace/action, and REST requests as
+// their route patterns.
 func (Dialect) Requests() []string {
 	all := []string{nsEcho}
 	for _, r := range routes {
@@ -12,7 +12,7 @@ func (Dialect) Requests() []string {
 	for action := range controlActions {
 		all = append(all, nsControl+"/"+action)
 	}
-	for action := range seatedActions {
+	for action := range memberActions {
 		all = append(all, nsControl+"/"+action)
 	}
 	for namespace, actions := range modules {

@@ -15,17 +15,17 @@ import (
 	"dragoman/dialects"
 )
 
-// maxBody is how long the body of a request may be, in bytes.
+// maxBody is the maximum size of a request body, in bytes.
 const maxBody = 256 << 10
 
-// A route is one request of the REST interface (PROTOCOL.md 4).
+// A route is one endpoint of the REST interface (PROTOCOL.md 4).
 type route struct {
-	pattern string // of http.ServeMux, below /v1
+	pattern string // an http.ServeMux pattern, relative to /v1
 	do      func(*server, *request) (reply, error)
-	open    bool // nobody has to be logged in
+	open    bool // no login is required
 }
 
-// routes is all of them.
+// routes lists all REST endpoints.
 var routes = []route{
 	{"GET /auth/login", (*server).issuer, true},
 	{"POST /auth/login", (*server).login, true},
@@ -43,18 +43,18 @@ var routes = []route{
 	{"PUT /users/me/event_favorites/{event}", (*server).favor, false},
 	{"DELETE /users/me/event_favorites/{event}", (*server).disfavor, false},
 	{"GET /rooms", (*server).listRooms, false},
-	{"POST /rooms", (*server).makeRoom, false},
+	{"POST /rooms", (*server).createRoom, false},
 	{"GET /rooms/{room}", (*server).getRoom, false},
 	{"PATCH /rooms/{room}", (*server).changeRoom, false},
 	{"DELETE /rooms/{room}", (*server).deleteRoom, false},
 	{"GET /rooms/{room}/tariff", (*server).roomTariff, false},
 	{"GET /rooms/{room}/invites", (*server).listInvites, false},
-	{"POST /rooms/{room}/invites", (*server).makeInvite, false},
+	{"POST /rooms/{room}/invites", (*server).createInvite, false},
 	{"GET /rooms/{room}/invites/{code}", (*server).getInvite, false},
 	{"PUT /rooms/{room}/invites/{code}", (*server).changeInvite, false},
 	{"DELETE /rooms/{room}/invites/{code}", (*server).deleteInvite, false},
 	{"GET /events", (*server).listEvents, false},
-	{"POST /events", (*server).makeEvent, false},
+	{"POST /events", (*server).createEvent, false},
 	{"GET /events/{event}", (*server).getEvent, false},
 	{"PATCH /events/{event}", (*server).changeEvent, false},
 	{"DELETE /events/{event}", (*server).deleteEvent, false},
@@ -65,25 +65,25 @@ var routes = []route{
 	{"DELETE /events/{event}/invite", (*server).declineEvent, false},
 }
 
-// request is one of a client.
+// request is a REST request with its authenticated user.
 type request struct {
 	*http.Request
-	me persist.Account // zero: nobody is logged in
+	me persist.Account // zero on routes that require no login
 	at time.Time       // taken before the access token is checked
 }
 
-// reply is the answer. Without a body it is empty.
+// reply is a REST response. A nil body sends no content.
 type reply struct {
-	status int // 0: 200
+	status int // 0 means 200
 	body   any
 	header http.Header
 }
 
-// empty is an answer without a body.
-func empty() reply { return reply{status: http.StatusNoContent} }
+// noContent returns a 204 response.
+func noContent() reply { return reply{status: http.StatusNoContent} }
 
-// restError is an error in the words of the REST interface. Without a code the
-// body is empty, as the permission layer answers (PROTOCOL.md 4.1).
+// restError is an error with an HTTP status and a REST error code. Without a code the response body is empty, like
+// that of the original controller's permission layer (PROTOCOL.md 4.1).
 type restError struct {
 	status  int
 	code    string
@@ -93,23 +93,22 @@ type restError struct {
 // Error implements error.
 func (e *restError) Error() string { return e.code + ": " + e.message }
 
-// denied is what the permission layer answers.
-var denied = &restError{status: http.StatusForbidden}
+// errDenied is the permission layer's response: 403 without a body.
+var errDenied = &restError{status: http.StatusForbidden}
 
-// invalidField is a validation that has failed (422).
+// invalidField is a validation error (422).
 type invalidField struct{ field, code, message string }
 
 // Error implements error.
 func (e *invalidField) Error() string { return e.field + ": " + e.code }
 
-// expired is an access token, or an ID token, that does not hold any more.
-type expired struct{ why string }
+// tokenError reports an invalid or expired access token or ID token.
+type tokenError struct{ why string }
 
 // Error implements error.
-func (e *expired) Error() string { return "unauthorized: " + e.why }
+func (e *tokenError) Error() string { return "unauthorized: " + e.why }
 
-// mount adds the routes. Clients spell the WebSocket's path in two ways, and one
-// looks for it below /v1, too.
+// mount adds the routes. Clients spell the WebSocket path in two ways, and one client also looks for it below /v1.
 func (d *server) mount(mux *http.ServeMux) {
 	api := http.NewServeMux()
 	for _, r := range routes {
@@ -117,18 +116,18 @@ func (d *server) mount(mux *http.ServeMux) {
 		api.Handle(method+" /v1"+path, d.handle(r))
 	}
 	api.Handle("/", d.handle(route{do: func(*server, *request) (reply, error) {
-		return reply{}, bridge.Errorf(bridge.NotFound, "there is no such thing")
+		return reply{}, bridge.Errorf(bridge.NotFound, "no such endpoint")
 	}}))
-	mux.Handle("/v1/", common(api))
+	mux.Handle("/v1/", withCommonHeaders(api))
 	for _, path := range []string{"/signaling", "/signalling", "/v1/signaling", "/v1/signalling"} {
 		mux.HandleFunc("GET "+path, d.signaling)
 	}
-	mux.HandleFunc("/", d.anywhere)
+	mux.HandleFunc("/", d.serveAnyPath)
 }
 
-// anywhere takes a WebSocket that asks for the protocol at any path: on a listener
-// that dialects share, that is how it gets here.
-func (d *server) anywhere(w http.ResponseWriter, r *http.Request) {
+// serveAnyPath accepts a WebSocket upgrade with a k3k subprotocol on any path. A listener that several dialects
+// share routes upgrades by subprotocol, not by path.
+func (d *server) serveAnyPath(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || readUpgrade(r.Header).protocol == "" {
 		http.NotFound(w, r)
 		return
@@ -136,8 +135,8 @@ func (d *server) anywhere(w http.ResponseWriter, r *http.Request) {
 	d.signaling(w, r)
 }
 
-// common adds the headers of all answers: CORS for any origin, and a request id.
-func common(h http.Handler) http.Handler {
+// withCommonHeaders adds the headers of all responses: CORS for any origin, and a request ID.
+func withCommonHeaders(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()
 		head.Set("Access-Control-Allow-Origin", "*")
@@ -153,21 +152,21 @@ func common(h http.Handler) http.Handler {
 	})
 }
 
-// handle answers a route.
+// handle returns the HTTP handler of a route.
 func (d *server) handle(r route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		q.Body = http.MaxBytesReader(w, q.Body, maxBody)
 		own := &request{Request: q, at: time.Now()}
 		var err error
 		if !r.open {
-			own.me, err = d.account(q)
+			own.me, err = d.authenticate(q)
 		}
 		var a reply
 		if err == nil {
 			a, err = r.do(d, own)
 		}
 		if err != nil {
-			d.fail(w, q, err)
+			d.writeError(w, q, err)
 			return
 		}
 		for k, v := range a.header {
@@ -187,7 +186,7 @@ func (d *server) write(w http.ResponseWriter, status int, kind string, body any)
 	}
 	data, err := encode(body)
 	if err != nil {
-		d.env.Log.Error("encode an answer", "err", err)
+		d.env.Log.Error("could not encode REST response", "err", err)
 		w.WriteHeader(http.StatusInternalServerError)
 		return
 	}
@@ -196,7 +195,7 @@ func (d *server) write(w http.ResponseWriter, status int, kind string, body any)
 	w.Write(data)
 }
 
-// failure is the body of an error (PROTOCOL.md 4.1).
+// failure is the body of an error response (PROTOCOL.md 4.1).
 type failure struct {
 	Code    string         `json:"code"`
 	Message string         `json:"message"`
@@ -209,20 +208,20 @@ type fieldFailure struct {
 	Message string `json:"message,omitempty"`
 }
 
-// fail answers an error.
-func (d *server) fail(w http.ResponseWriter, r *http.Request, err error) {
+// writeError writes the response for err.
+func (d *server) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	status, body := failureOf(err)
-	if e, ok := errors.AsType[*expired](err); ok {
+	if e, ok := errors.AsType[*tokenError](err); ok {
 		w.Header().Set("WWW-Authenticate", `Bearer error="`+e.why+`", error_description="log in again"`)
 	} else if status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer") // RFC 9110, 15.5.2
 	}
-	d.env.Log.Debug("refused", "path", r.URL.Path, "code", status, "err", err)
+	d.env.Log.Debug("REST request refused", "path", r.URL.Path, "code", status, "err", err)
 	if n := d.env.Counts; n != nil && status == http.StatusTooManyRequests {
 		n.Refused.Add(1)
 	}
 	if status == http.StatusInternalServerError {
-		d.env.Log.Error("request failed", "path", r.URL.Path, "err", err)
+		d.env.Log.Error("REST request failed", "path", r.URL.Path, "err", err)
 	}
 	if body == nil {
 		w.WriteHeader(status)
@@ -231,7 +230,7 @@ func (d *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	d.write(w, status, "text/json; charset=utf-8", body)
 }
 
-// failureOf translates an error.
+// failureOf returns the status and the body of the response for err.
 func failureOf(err error) (status int, body *failure) {
 	if e, ok := errors.AsType[*restError](err); ok {
 		if e.code == "" {
@@ -245,50 +244,50 @@ func failureOf(err error) (status int, body *failure) {
 			Errors: []fieldFailure{{e.field, e.code, e.message}},
 		}
 	}
-	if _, ok := errors.AsType[*expired](err); ok {
+	if _, ok := errors.AsType[*tokenError](err); ok {
 		return http.StatusUnauthorized, &failure{Code: "unauthorized", Message: "log in again"}
 	}
-	o := outcomeOf(err)
+	o := wireErrorOf(err)
 	message := bridge.MessageOf(err)
 	if o.status == http.StatusInternalServerError {
-		message = "something went wrong here"
+		message = "internal server error"
 	}
 	return o.status, &failure{Code: o.code, Message: message}
 }
 
-// body decodes the body of a request (PROTOCOL.md 4.1).
-func body[T any](r *request) (v T, err error) {
+// decodeBody decodes the JSON body of a request (PROTOCOL.md 4.1).
+func decodeBody[T any](r *request) (v T, err error) {
 	if kind := r.Header.Get("Content-Type"); kind != "" {
 		kind, _, err := mime.ParseMediaType(kind)
 		if err != nil || kind != "application/json" && kind != "text/json" {
-			return v, &restError{http.StatusBadRequest, "invalid_content_type", "the body has to be JSON"}
+			return v, &restError{http.StatusBadRequest, "invalid_content_type", "the request body must be JSON"}
 		}
 	}
 	data, err := io.ReadAll(r.Body)
 	if _, large := errors.AsType[*http.MaxBytesError](err); large {
-		return v, &restError{http.StatusBadRequest, "payload_overflow", "the body is too long"}
+		return v, &restError{http.StatusBadRequest, "payload_overflow", "the request body is too large"}
 	}
 	if err != nil {
-		return v, &restError{http.StatusBadRequest, "invalid_payload", "the body cannot be read"}
+		return v, &restError{http.StatusBadRequest, "invalid_payload", "could not read the request body"}
 	}
 	if json.Unmarshal(data, &v) != nil {
-		return v, &restError{http.StatusBadRequest, invalidJSON, "the body is not what it should be"}
+		return v, &restError{http.StatusBadRequest, invalidJSON, "the request body is not valid JSON or has a field of the wrong type"}
 	}
 	return v, nil
 }
 
-// required tells that a field is missing from a body.
+// required returns the error for a missing field unless ok is true.
 func required(ok bool) error {
 	if ok {
 		return nil
 	}
-	return &restError{http.StatusBadRequest, invalidJSON, "a field is missing"}
+	return &restError{http.StatusBadRequest, invalidJSON, "a required field is missing"}
 }
 
-// optional is a field that may be absent, or null.
+// optional is a JSON field that distinguishes an absent value from null.
 type optional[T any] struct {
 	set bool
-	v   *T // nil: null
+	v   *T // nil for null
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -297,7 +296,7 @@ func (o *optional[T]) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, &o.v)
 }
 
-// bearer returns the token of a request; "": there is none.
+// bearer returns the bearer token of a request, or "".
 func bearer(r *http.Request) string {
 	kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(kind, "Bearer") {
@@ -306,16 +305,16 @@ func bearer(r *http.Request) string {
 	return strings.TrimSpace(token)
 }
 
-// account returns who asks (PROTOCOL.md 4.1, 4.2).
-func (d *server) account(r *http.Request) (persist.Account, error) {
+// authenticate returns the account of the request's access token (PROTOCOL.md 4.1, 4.2).
+func (d *server) authenticate(r *http.Request) (persist.Account, error) {
 	token := bearer(r)
 	if token == "" {
 		return persist.Account{}, bridge.Errorf(bridge.Unauthenticated, "log in first")
 	}
 	grant, err := d.env.Login.ByAccessToken(r.Context(), bridge.Secret(token))
 	if bridge.CodeOf(err) == bridge.Unauthenticated || bridge.CodeOf(err) == bridge.BadRequest {
-		d.refused(r, err)
-		return persist.Account{}, &expired{"invalid_token"}
+		d.logRefusedToken(r, err)
+		return persist.Account{}, &tokenError{"invalid_token"}
 	}
 	if err != nil {
 		return persist.Account{}, err
@@ -325,20 +324,19 @@ func (d *server) account(r *http.Request) (persist.Account, error) {
 	over := err == nil && !a.Until.IsZero() && time.Now().After(a.Until)
 	switch {
 	case (unknown || over) && grant.Complete:
-		return d.enroll(r.Context(), grant, map[string]string{attrClient: mustang})
+		return d.upsertAccount(r.Context(), grant, map[string]string{attrClient: mustang})
 	case unknown:
 		return a, &restError{http.StatusUnauthorized, "unknown_sub", "log in first"}
 	case over:
-		return a, &expired{"invalid_request"}
+		return a, &tokenError{"invalid_request"}
 	}
 	return a, err
 }
 
-// refused logs why a token was refused: issuer, audience or expiry. The error never holds the
-// token.
-func (d *server) refused(r *http.Request, err error) {
+// logRefusedToken logs why a token was refused: issuer, audience or expiry. The error never contains the token.
+func (d *server) logRefusedToken(r *http.Request, err error) {
 	d.env.Log.Info("log-in refused", "remote", dialects.Remote(r), "path", r.URL.Path, "err", err)
 }
 
-// ctx is the context of the request.
+// ctx returns the context of the request.
 func (r *request) ctx() context.Context { return r.Context() }

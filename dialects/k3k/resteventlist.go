@@ -14,7 +14,7 @@ import (
 
 // listEvents handles GET events (PROTOCOL.md 4.4).
 func (d *server) listEvents(r *request) (reply, error) {
-	q, err := query(r)
+	q, err := parseEventQuery(r)
 	if err != nil {
 		return reply{}, err
 	}
@@ -37,23 +37,23 @@ func (d *server) listEvents(r *request) (reply, error) {
 	return a, nil
 }
 
-// query reads what events are asked for.
-func query(r *request) (q persist.Query, err error) {
+// parseEventQuery parses the query parameters of GET events.
+func parseEventQuery(r *request) (q persist.Query, err error) {
 	get := r.URL.Query().Get
 	q = persist.Query{Viewer: r.me.ID, After: get("after")}
 	if r.me.MailVerified {
 		q.Mail = r.me.Mail
 	}
-	if q.Attendees, err = number(r, "invitees_max", 0, 0, 1<<20); err != nil {
+	if q.Attendees, err = queryInt(r, "invitees_max", 0, 0, 1<<20); err != nil {
 		return q, err
 	}
-	if q.Limit, err = number(r, "per_page", 30, 1, 100); err != nil {
+	if q.Limit, err = queryInt(r, "per_page", 30, 1, 100); err != nil {
 		return q, err
 	}
 	for key, to := range map[string]*time.Time{"time_min": &q.From, "time_max": &q.To} {
 		if text := get(key); text != "" {
 			if *to, err = time.Parse(time.RFC3339Nano, text); err != nil {
-				return q, &invalidField{key, "invalid_value", "that is no time"}
+				return q, &invalidField{key, "invalid_value", "expected an RFC 3339 time"}
 			}
 		}
 	}
@@ -65,7 +65,7 @@ func query(r *request) (q persist.Query, err error) {
 		if text := get(key); text != "" {
 			on, err := strconv.ParseBool(text)
 			if err != nil {
-				return q, &invalidField{key, "invalid_value", "that is neither true nor false"}
+				return q, &invalidField{key, "invalid_value", "expected true or false"}
 			}
 			set(on)
 		}
@@ -76,7 +76,7 @@ func query(r *request) (q persist.Query, err error) {
 		}
 		answer, ok := answerOf(name)
 		if !ok {
-			return q, &invalidField{"invite_status", "invalid_value", "there is no such status"}
+			return q, &invalidField{"invite_status", "invalid_value", "unknown invite status"}
 		}
 		q.Answers = append(q.Answers, answer)
 	}
@@ -92,11 +92,11 @@ func answerOf(name string) (persist.Answer, bool) {
 	return 0, false
 }
 
-func (d *server) favor(r *request) (reply, error)    { return d.mark(r, true) }
-func (d *server) disfavor(r *request) (reply, error) { return d.mark(r, false) }
+func (d *server) favor(r *request) (reply, error)    { return d.setFavorite(r, true) }
+func (d *server) disfavor(r *request) (reply, error) { return d.setFavorite(r, false) }
 
-func (d *server) mark(r *request, on bool) (reply, error) {
-	e, err := d.entry(r, false)
+func (d *server) setFavorite(r *request, on bool) (reply, error) {
+	e, err := d.loadEvent(r, false)
 	if err != nil {
 		return reply{}, err
 	}
@@ -104,11 +104,11 @@ func (d *server) mark(r *request, on bool) (reply, error) {
 	if err == nil && changed && on {
 		return reply{status: http.StatusCreated}, nil
 	}
-	return empty(), err
+	return noContent(), err
 }
 
 func (d *server) listInvitees(r *request) (reply, error) {
-	e, err := d.entry(r, false)
+	e, err := d.loadEvent(r, false)
 	if err != nil {
 		return reply{}, err
 	}
@@ -116,9 +116,9 @@ func (d *server) listInvitees(r *request) (reply, error) {
 	return reply{body: all}, err
 }
 
-// invite handles POST events/{id}/invites: by account, or by an address.
+// invite handles POST events/{id}/invites. The invitee is given as an account ID or a mail address.
 func (d *server) invite(r *request) (reply, error) {
-	q, err := body[struct {
+	q, err := decodeBody[struct {
 		Invitee *persist.AccountID `json:"invitee"`
 		Mail    *string            `json:"email"`
 	}](r)
@@ -128,7 +128,7 @@ func (d *server) invite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	e, err := d.entry(r, true)
+	e, err := d.loadEvent(r, true)
 	if err != nil {
 		return reply{}, err
 	}
@@ -138,7 +138,7 @@ func (d *server) invite(r *request) (reply, error) {
 			return reply{}, err
 		}
 		who.Account = *q.Invitee
-	} else if who, err = d.byMail(r, *q.Mail); err != nil {
+	} else if who, err = d.attendeeByMail(r, *q.Mail); err != nil {
 		return reply{}, err
 	}
 	added := false
@@ -154,17 +154,16 @@ func (d *server) invite(r *request) (reply, error) {
 	if err == nil && added {
 		return reply{status: http.StatusCreated}, nil
 	}
-	return empty(), err
+	return noContent(), err
 }
 
-// maxMailAddress is the length of the longest mail address, in bytes (RFC 5321, 4.5.3.1.3).
+// maxMailAddress is the maximum length of a mail address, in bytes (RFC 5321, 4.5.3.1.3).
 const maxMailAddress = 254
 
-// byMail returns the attendee for a mail address: its account if there is one, else just the
-// address.
-func (d *server) byMail(r *request, address string) (who persist.Attendee, err error) {
+// attendeeByMail returns the attendee for a mail address: its account if there is one, otherwise only the address.
+func (d *server) attendeeByMail(r *request, address string) (who persist.Attendee, err error) {
 	if a, err := mail.ParseAddress(address); err != nil || a.Address != address || len(address) > maxMailAddress {
-		return who, &invalidField{"email", "invalid_email", "that is no address"}
+		return who, &invalidField{"email", "invalid_email", "invalid mail address"}
 	}
 	a, err := d.env.Store.Accounts().ByMail(r.ctx(), address)
 	switch bridge.CodeOf(err) {
@@ -177,7 +176,7 @@ func (d *server) byMail(r *request, address string) (who persist.Attendee, err e
 }
 
 func (d *server) uninvite(r *request) (reply, error) {
-	e, err := d.entry(r, true)
+	e, err := d.loadEvent(r, true)
 	if err != nil {
 		return reply{}, err
 	}
@@ -193,16 +192,20 @@ func (d *server) uninvite(r *request) (reply, error) {
 		}
 		return nil
 	})
-	return empty(), err
+	return noContent(), err
 }
 
-func (d *server) acceptEvent(r *request) (reply, error)  { return d.answer(r, persist.Accepted) }
-func (d *server) declineEvent(r *request) (reply, error) { return d.answer(r, persist.Declined) }
+func (d *server) acceptEvent(r *request) (reply, error) {
+	return d.answerInvitation(r, persist.Accepted)
+}
+func (d *server) declineEvent(r *request) (reply, error) {
+	return d.answerInvitation(r, persist.Declined)
+}
 
-// answer records a reply to an invitation. An attendee invited by address is linked to the account
-// from then on.
-func (d *server) answer(r *request, answer persist.Answer) (reply, error) {
-	e, err := d.entry(r, false)
+// answerInvitation records the response to an invitation. An attendee who was invited by mail address is linked to
+// the account from then on.
+func (d *server) answerInvitation(r *request, answer persist.Answer) (reply, error) {
+	e, err := d.loadEvent(r, false)
 	if err != nil {
 		return reply{}, err
 	}
@@ -217,5 +220,5 @@ func (d *server) answer(r *request, answer persist.Answer) (reply, error) {
 		}
 		return bridge.Errorf(bridge.NotFound, "you are not invited")
 	})
-	return empty(), err
+	return noContent(), err
 }

@@ -11,7 +11,7 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// eventDoc is the resource of an event (PROTOCOL.md 4.4).
+// eventDoc is the REST resource of an event (PROTOCOL.md 4.4).
 type eventDoc struct {
 	ID           persist.MeetingID `json:"id"`
 	CreatedBy    publicProfile     `json:"created_by"`
@@ -25,8 +25,8 @@ type eventDoc struct {
 	Invitees     []invitee         `json:"invitees"`
 	Timeless     bool              `json:"is_time_independent"`
 	AllDay       *bool             `json:"is_all_day,omitempty"`
-	StartsAt     *moment           `json:"starts_at,omitempty"`
-	EndsAt       *moment           `json:"ends_at,omitempty"`
+	StartsAt     *zonedTime        `json:"starts_at,omitempty"`
+	EndsAt       *zonedTime        `json:"ends_at,omitempty"`
 	Recurrence   []string          `json:"recurrence_pattern,omitempty"`
 	Adhoc        bool              `json:"is_adhoc"`
 	Type         string            `json:"type"`
@@ -46,20 +46,20 @@ type invitee struct {
 	Status  string `json:"status"`
 }
 
-// mailProfile is somebody who is known by an address only.
+// mailProfile is the profile of an invitee who is known only by a mail address.
 type mailProfile struct {
 	Kind      string `json:"kind"`
 	Mail      string `json:"email"`
 	AvatarURL string `json:"avatar_url"`
 }
 
-// moment is a time with its zone.
-type moment struct {
+// zonedTime is a time with its time zone.
+type zonedTime struct {
 	At   *stamp  `json:"datetime"`
 	Zone *string `json:"timezone"`
 }
 
-// statuses are what somebody said to an invitation.
+// statuses maps the responses to an invitation to their wire names.
 var statuses = map[persist.Answer]string{
 	persist.Unanswered: "pending", persist.Accepted: "accepted", persist.Tentative: "tentative", persist.Declined: "declined",
 }
@@ -94,12 +94,12 @@ func (d *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, erro
 	return doc, err
 }
 
-func momentOf(m persist.Moment) *moment {
+func momentOf(m persist.Moment) *zonedTime {
 	zone := m.Zone
 	if zone == "" {
 		zone = "UTC"
 	}
-	return &moment{when(m.At), &zone}
+	return &zonedTime{stampOrNil(m.At), &zone}
 }
 
 func (d *server) invitees(ctx context.Context, attendees []persist.Attendee) ([]invitee, error) {
@@ -123,14 +123,14 @@ func (d *server) invitees(ctx context.Context, attendees []persist.Attendee) ([]
 // eventFields are the fields of a request that creates or changes an event.
 type eventFields struct {
 	roomFields
-	Title       *string   `json:"title"`
-	Description *string   `json:"description"`
-	Timeless    *bool     `json:"is_time_independent"`
-	AllDay      *bool     `json:"is_all_day"`
-	StartsAt    *moment   `json:"starts_at"`
-	EndsAt      *moment   `json:"ends_at"`
-	Recurrence  *[]string `json:"recurrence_pattern"`
-	Adhoc       *bool     `json:"is_adhoc"`
+	Title       *string    `json:"title"`
+	Description *string    `json:"description"`
+	Timeless    *bool      `json:"is_time_independent"`
+	AllDay      *bool      `json:"is_all_day"`
+	StartsAt    *zonedTime `json:"starts_at"`
+	EndsAt      *zonedTime `json:"ends_at"`
+	Recurrence  *[]string  `json:"recurrence_pattern"`
+	Adhoc       *bool      `json:"is_adhoc"`
 }
 
 // Bounds of events (PROTOCOL.md 4.4).
@@ -140,32 +140,32 @@ const (
 	mostPatterns       = 4
 )
 
-// check checks the fields that are there.
+// check validates the fields that are present.
 func (f eventFields) check() error {
 	if err := f.roomFields.check(); err != nil {
 		return err
 	}
-	if err := length("title", f.Title, longestTitle); err != nil {
+	if err := checkLength("title", f.Title, longestTitle); err != nil {
 		return err
 	}
-	if err := length("description", f.Description, longestDescription); err != nil {
+	if err := checkLength("description", f.Description, longestDescription); err != nil {
 		return err
 	}
 	if f.Recurrence == nil {
 		return nil
 	}
 	if len(*f.Recurrence) > mostPatterns {
-		return &invalidField{"recurrence_pattern", "invalid_length", "there are too many patterns"}
+		return &invalidField{"recurrence_pattern", "invalid_length", "too many recurrence patterns"}
 	}
 	for _, p := range *f.Recurrence {
-		if err := length("recurrence_pattern", &p, longestPattern); err != nil {
+		if err := checkLength("recurrence_pattern", &p, longestPattern); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// apply changes a meeting.
+// apply copies the fields that are present to a meeting.
 func (f eventFields) apply(m *persist.Meeting, now time.Time, by persist.AccountID) error {
 	if f.Title != nil {
 		m.Title = bridge.SingleLine(*f.Title)
@@ -180,11 +180,11 @@ func (f eventFields) apply(m *persist.Meeting, now time.Time, by persist.Account
 	f.roomFields.apply(&m.Room)
 	m.Updated, m.UpdatedBy = now, by
 	m.Sequence++
-	return f.schedule(m)
+	return f.applySchedule(m)
 }
 
-// schedule changes when a meeting takes place.
-func (f eventFields) schedule(m *persist.Meeting) error {
+// applySchedule changes the times of a meeting.
+func (f eventFields) applySchedule(m *persist.Meeting) error {
 	timeless := m.Timeless
 	if f.Timeless != nil {
 		timeless = *f.Timeless
@@ -195,29 +195,29 @@ func (f eventFields) schedule(m *persist.Meeting) error {
 	m.Timeless, m.LastEnds = timeless, time.Time{}
 	switch {
 	case timeless && some:
-		return bridge.Errorf(bridge.BadRequest, "what is at no particular time has no times")
+		return bridge.Errorf(bridge.BadRequest, "a time-independent event must not have times or a recurrence pattern")
 	case timeless:
 		m.AllDay, m.Starts, m.Ends, m.Recurrence = false, persist.Moment{}, persist.Moment{}, nil
 		return nil
 	case was && !all:
-		return bridge.Errorf(bridge.BadRequest, "what is at a time has its beginning and its end")
+		return bridge.Errorf(bridge.BadRequest, "a scheduled event requires is_all_day, starts_at and ends_at")
 	}
 	return f.setTimes(m)
 }
 
-// setTimes sets what is given of a beginning, an end and their repetition.
+// setTimes sets the start, the end and the recurrence, as far as they are present.
 func (f eventFields) setTimes(m *persist.Meeting) error {
 	if f.AllDay != nil {
 		m.AllDay = *f.AllDay
 	}
 	for _, t := range []struct {
-		from *moment
+		from *zonedTime
 		to   *persist.Moment
 	}{{f.StartsAt, &m.Starts}, {f.EndsAt, &m.Ends}} {
 		if t.from == nil {
 			continue
 		}
-		at, err := t.from.read()
+		at, err := t.from.parse()
 		if err != nil {
 			return err
 		}
@@ -226,20 +226,20 @@ func (f eventFields) setTimes(m *persist.Meeting) error {
 	if f.Recurrence != nil {
 		m.Recurrence = *f.Recurrence
 	}
-	bad := func(p string) bool { return !recurs(p) }
+	bad := func(p string) bool { return !isRecurrenceRule(p) }
 	if m.Ends.At.Before(m.Starts.At) || slices.ContainsFunc(m.Recurrence, bad) {
 		return errEvent
 	}
 	return nil
 }
 
-// errEvent is a time or a pattern that cannot be.
-var errEvent = &restError{http.StatusUnprocessableEntity, "invalid_event", "the times or the patterns are not valid"}
+// errEvent reports an invalid time, time zone or recurrence pattern.
+var errEvent = &restError{http.StatusUnprocessableEntity, "invalid_event", "invalid time, time zone or recurrence pattern"}
 
-// read reads a time.
-func (m moment) read() (persist.Moment, error) {
+// parse validates the time and converts it to its stored form.
+func (m zonedTime) parse() (persist.Moment, error) {
 	if m.At == nil || m.Zone == nil {
-		return persist.Moment{}, &restError{http.StatusBadRequest, invalidJSON, "a time has no zone, or no time"}
+		return persist.Moment{}, &restError{http.StatusBadRequest, invalidJSON, "a time requires both datetime and timezone"}
 	}
 	if _, err := time.LoadLocation(*m.Zone); err != nil {
 		return persist.Moment{}, errEvent
@@ -247,8 +247,8 @@ func (m moment) read() (persist.Moment, error) {
 	return persist.Moment{At: time.Time(*m.At), Zone: *m.Zone}, nil
 }
 
-// recurs reports whether a pattern looks like one of RFC 5545, 3.8.5.
-func recurs(pattern string) bool {
+// isRecurrenceRule reports whether a pattern has the form of RFC 5545, 3.8.5.
+func isRecurrenceRule(pattern string) bool {
 	name, value, ok := strings.Cut(pattern, ":")
 	name, _, _ = strings.Cut(name, ";")
 	switch strings.ToUpper(name) {
@@ -260,8 +260,8 @@ func recurs(pattern string) bool {
 	return false
 }
 
-func (d *server) makeEvent(r *request) (reply, error) {
-	q, err := body[eventFields](r)
+func (d *server) createEvent(r *request) (reply, error) {
+	q, err := decodeBody[eventFields](r)
 	if err == nil {
 		err = required(q.Title != nil && q.Description != nil && q.Timeless != nil)
 	}
@@ -271,7 +271,7 @@ func (d *server) makeEvent(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.mayKeep(r); err != nil {
+	if err := d.checkRoomLimit(r); err != nil {
 		return reply{}, err
 	}
 	now := time.Now()
@@ -289,11 +289,12 @@ func (d *server) makeEvent(r *request) (reply, error) {
 	return reply{body: doc}, err
 }
 
-// mostInvitees is how many invitees are listed if the client sets no limit.
+// mostInvitees is the number of invitees that are listed if the client sets no limit.
 const mostInvitees = persist.MaxAttendees
 
-// entry returns the event of a request to its creator and, unless mine is set, to its invitees.
-func (d *server) entry(r *request, mine bool) (persist.Entry, error) {
+// loadEvent returns the event in the request's path. The user must be its creator or, unless mine is set, an
+// invitee.
+func (d *server) loadEvent(r *request, mine bool) (persist.Entry, error) {
 	var id persist.MeetingID
 	if id.UnmarshalText([]byte(r.PathValue("event"))) != nil {
 		return persist.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such event")
@@ -305,12 +306,12 @@ func (d *server) entry(r *request, mine bool) (persist.Entry, error) {
 	case e.Creator == r.me.ID:
 		return e, nil
 	case mine || !e.Involved && !invitedByMail(e.Meeting, r.me):
-		return e, denied
+		return e, errDenied
 	}
 	return e, nil
 }
 
-// invitedByMail reports whether an address of somebody's is invited.
+// invitedByMail reports whether the account's verified mail address is invited.
 func invitedByMail(m persist.Meeting, who persist.Account) bool {
 	return who.Mail != "" && who.MailVerified && slices.ContainsFunc(m.Attendees, func(a persist.Attendee) bool {
 		return a.Account.IsZero() && strings.EqualFold(a.Mail, who.Mail)
@@ -318,11 +319,11 @@ func invitedByMail(m persist.Meeting, who persist.Account) bool {
 }
 
 func (d *server) getEvent(r *request) (reply, error) {
-	most, err := number(r, "invitees_max", 0, 0, 1<<20)
+	most, err := queryInt(r, "invitees_max", 0, 0, 1<<20)
 	if err != nil {
 		return reply{}, err
 	}
-	e, err := d.entry(r, false)
+	e, err := d.loadEvent(r, false)
 	if err != nil {
 		return reply{}, err
 	}
@@ -331,25 +332,25 @@ func (d *server) getEvent(r *request) (reply, error) {
 }
 
 func (d *server) changeEvent(r *request) (reply, error) {
-	q, err := body[eventFields](r)
+	q, err := decodeBody[eventFields](r)
 	if err == nil {
 		err = q.check()
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	e, err := d.entry(r, true)
+	e, err := d.loadEvent(r, true)
 	if err != nil {
 		return reply{}, err
 	}
 	if q.empty() {
-		return empty(), nil
+		return noContent(), nil
 	}
 	e.Meeting, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
 		return q.apply(m, time.Now(), r.me.ID)
 	})
 	if err == nil {
-		err = d.changed(r, e.Room, q.roomFields)
+		err = d.updateRunningRoom(r, e.Room, q.roomFields)
 	}
 	if err != nil {
 		return reply{}, err
@@ -358,14 +359,14 @@ func (d *server) changeEvent(r *request) (reply, error) {
 	return reply{body: doc}, err
 }
 
-// empty reports whether nothing is to be changed.
+// empty reports whether no field is present.
 func (f eventFields) empty() bool {
 	return !f.Password.set && f.WaitingRoom == nil && f.Title == nil && f.Description == nil && f.Timeless == nil &&
 		f.AllDay == nil && f.StartsAt == nil && f.EndsAt == nil && f.Recurrence == nil && f.Adhoc == nil
 }
 
 func (d *server) deleteEvent(r *request) (reply, error) {
-	e, err := d.entry(r, true)
+	e, err := d.loadEvent(r, true)
 	if err == nil {
 		err = d.env.Store.Meetings().Delete(r.ctx(), e.ID)
 	}
@@ -373,7 +374,7 @@ func (d *server) deleteEvent(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if _, err := d.env.Store.Rooms().Get(r.ctx(), e.Room.Spec.ID); bridge.CodeOf(err) == bridge.NotFound {
-		return empty(), unlessStopped(d.command(r.ctx(), e.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
+		return noContent(), ignoreNotRunning(d.runAsModerator(r.ctx(), e.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
 	}
-	return empty(), nil
+	return noContent(), nil
 }

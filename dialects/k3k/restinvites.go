@@ -8,7 +8,7 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// inviteDoc is the resource of an invite (PROTOCOL.md 4.5).
+// inviteDoc is the REST resource of an invite (PROTOCOL.md 4.5).
 type inviteDoc struct {
 	Code       persist.InviteCode `json:"invite_code"`
 	Created    stamp              `json:"created"`
@@ -26,10 +26,10 @@ func (d *server) inviteDoc(r *request, i persist.Invite) (inviteDoc, error) {
 		return inviteDoc{}, err
 	}
 	updater, err := d.profileOf(r.ctx(), i.UpdatedBy)
-	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, i.Active, when(i.Expires)}, err
+	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, i.Active, stampOrNil(i.Expires)}, err
 }
 
-// expiration is what a body says of the end of an invite.
+// expiration is the request body that sets the expiry of an invite.
 type expiration struct {
 	Expiration optional[stamp] `json:"expiration"`
 }
@@ -41,18 +41,18 @@ func (e expiration) at() time.Time {
 	return time.Time(*e.Expiration.v)
 }
 
-func (d *server) makeInvite(r *request) (reply, error) {
-	q, err := body[expiration](r)
+func (d *server) createInvite(r *request) (reply, error) {
+	q, err := decodeBody[expiration](r)
 	if err != nil {
 		return reply{}, err
 	}
-	room, err := d.ownRoom(r, true)
+	room, err := d.loadRoom(r, true)
 	if err != nil {
 		return reply{}, err
 	}
 	_, n, err := d.env.Store.Invites().List(r.ctx(), room.Spec.ID, 0, 1)
 	if err == nil && n >= d.cfg.Limits.Invites {
-		err = bridge.Errorf(bridge.TooMany, "there are %d invitations to this room: use one of them (dialects.k3k.limits.invites)", n)
+		err = bridge.Errorf(bridge.TooMany, "invite limit reached: the room has %d invites; use one of them (dialects.k3k.limits.invites)", n)
 	}
 	if err != nil {
 		return reply{}, err
@@ -70,15 +70,15 @@ func (d *server) makeInvite(r *request) (reply, error) {
 }
 
 func (d *server) listInvites(r *request) (reply, error) {
-	room, err := d.ownRoom(r, false)
+	room, err := d.loadRoom(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	per, err := number(r, "per_page", 30, 1, 100)
+	per, err := queryInt(r, "per_page", 30, 1, 100)
 	if err != nil {
 		return reply{}, err
 	}
-	page, err := number(r, "page", 1, 1, 1<<20)
+	page, err := queryInt(r, "page", 1, 1, 1<<20)
 	if err != nil {
 		return reply{}, err
 	}
@@ -94,12 +94,12 @@ func (d *server) listInvites(r *request) (reply, error) {
 		}
 		all = append(all, doc)
 	}
-	return reply{body: all, header: pages(r, page, max(1, (n+per-1)/per))}, nil
+	return reply{body: all, header: pageLinks(r, page, max(1, (n+per-1)/per))}, nil
 }
 
-// ownInvite returns the invite of a request.
-func (d *server) ownInvite(r *request) (persist.Invite, error) {
-	room, err := d.ownRoom(r, false)
+// loadInvite returns the invite in the request's path. The user must be the creator of its room.
+func (d *server) loadInvite(r *request) (persist.Invite, error) {
+	room, err := d.loadRoom(r, false)
 	if err != nil {
 		return persist.Invite{}, err
 	}
@@ -115,7 +115,7 @@ func (d *server) ownInvite(r *request) (persist.Invite, error) {
 }
 
 func (d *server) getInvite(r *request) (reply, error) {
-	i, err := d.ownInvite(r)
+	i, err := d.loadInvite(r)
 	if err != nil {
 		return reply{}, err
 	}
@@ -124,11 +124,11 @@ func (d *server) getInvite(r *request) (reply, error) {
 }
 
 func (d *server) changeInvite(r *request) (reply, error) {
-	q, err := body[expiration](r)
+	q, err := decodeBody[expiration](r)
 	if err != nil {
 		return reply{}, err
 	}
-	i, err := d.ownInvite(r)
+	i, err := d.loadInvite(r)
 	if err != nil {
 		return reply{}, err
 	}
@@ -143,9 +143,9 @@ func (d *server) changeInvite(r *request) (reply, error) {
 	return reply{body: doc}, err
 }
 
-// deleteInvite deactivates an invite; its record stays.
+// deleteInvite deactivates an invite, but keeps its record.
 func (d *server) deleteInvite(r *request) (reply, error) {
-	i, err := d.ownInvite(r)
+	i, err := d.loadInvite(r)
 	if err != nil {
 		return reply{}, err
 	}

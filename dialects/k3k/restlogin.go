@@ -24,7 +24,7 @@ func (d *server) issuer(*request) (reply, error) {
 
 // login handles POST auth/login.
 func (d *server) login(r *request) (reply, error) {
-	q, err := body[struct {
+	q, err := decodeBody[struct {
 		IDToken *string `json:"id_token"`
 	}](r)
 	if err == nil {
@@ -37,19 +37,19 @@ func (d *server) login(r *request) (reply, error) {
 	switch bridge.CodeOf(err) {
 	case 0:
 	case bridge.BadRequest:
-		d.refused(r.Request, err)
-		return reply{}, &restError{http.StatusBadRequest, "invalid_claims", "the token lacks claims that are needed"}
+		d.logRefusedToken(r.Request, err)
+		return reply{}, &restError{http.StatusBadRequest, "invalid_claims", "the ID token lacks required claims"}
 	case bridge.Unauthenticated:
-		d.refused(r.Request, err)
-		return reply{}, &expired{"invalid_token"}
+		d.logRefusedToken(r.Request, err)
+		return reply{}, &tokenError{"invalid_token"}
 	default:
 		return reply{}, err
 	}
-	a, err := d.enroll(r.Context(), grant, nil)
+	a, err := d.upsertAccount(r.Context(), grant, nil)
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.noteClient(r, a); err != nil {
+	if err := d.storeClientType(r, a); err != nil {
 		return reply{}, err
 	}
 	return reply{body: struct {
@@ -57,9 +57,9 @@ func (d *server) login(r *request) (reply, error) {
 	}{[]string{}}}, nil
 }
 
-// enroll creates or renews a user's account; a new one gets attrs. One client skips auth/login and
-// comes with an access token alone.
-func (d *server) enroll(ctx context.Context, grant bridge.Grant, attrs map[string]string) (persist.Account, error) {
+// upsertAccount creates or updates a user's account. Only a new account gets attrs. It is also called for access
+// tokens, because one client skips auth/login.
+func (d *server) upsertAccount(ctx context.Context, grant bridge.Grant, attrs map[string]string) (persist.Account, error) {
 	a := persist.Account{
 		ID: persist.AccountOf(grant.User), User: grant.User, Name: grant.Name, Until: grant.Expires, Created: time.Now(), Attrs: attrs,
 	}
@@ -76,9 +76,9 @@ func (d *server) enroll(ctx context.Context, grant bridge.Grant, attrs map[strin
 	return d.env.Store.Accounts().LogIn(ctx, a)
 }
 
-// noteClient remembers which client a user has logged in with. Only Mustang sends the content type
-// text/json (PROTOCOL.md 4).
-func (d *server) noteClient(r *request, a persist.Account) error {
+// storeClientType stores which client a user has logged in with. Only Mustang sends the content type text/json
+// (PROTOCOL.md 4).
+func (d *server) storeClientType(r *request, a persist.Account) error {
 	client := ""
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "text/json" {
 		client = mustang
@@ -101,7 +101,7 @@ func (d *server) noteClient(r *request, a persist.Account) error {
 	return err
 }
 
-// turnServer is one server of a TURN answer (PROTOCOL.md 4.6).
+// turnServer is one entry of the response to GET turn (PROTOCOL.md 4.6).
 type turnServer struct {
 	Username string   `json:"username,omitempty"`
 	Password string   `json:"password,omitempty"`
@@ -109,19 +109,19 @@ type turnServer struct {
 	URIs     []string `json:"uris"`
 }
 
-// turn handles GET turn. An invite code will do for guests.
+// turn handles GET turn. Guests use an invite code as the bearer token.
 func (d *server) turn(r *request) (reply, error) {
-	who, err := d.mayTurn(r)
+	who, err := d.authorizeTURN(r)
 	if err != nil {
 		return reply{}, err
 	}
 	all := []turnServer{}
 	if d.env.ICE == nil {
-		return servers(who, all), nil
+		return turnReply(who, all), nil
 	}
 	for _, s := range d.env.ICE() {
 		if s.Username != "" && who.Attrs[attrClient] == mustang {
-			continue // it forgets the credentials, and its browser refuses the rest (PROTOCOL.md 4.6)
+			continue // Mustang drops the credentials, and its browser rejects a TURN server without them (PROTOCOL.md 4.6)
 		}
 		t := turnServer{URIs: s.URLs}
 		if s.Username != "" {
@@ -130,34 +130,33 @@ func (d *server) turn(r *request) (reply, error) {
 		}
 		all = append(all, t)
 	}
-	return servers(who, all), nil
+	return turnReply(who, all), nil
 }
 
-// servers returns the answer to GET turn. Without servers, a user of the web client gets no body.
-// Mustang cannot join without a list, and guests get one because they may use either client
-// (PROTOCOL.md 4.6).
-func servers(who persist.Account, all []turnServer) reply {
+// turnReply returns the response to GET turn. If there are no servers, a user of the web client gets no body.
+// Mustang cannot join without a list, and guests get one because they may use either client (PROTOCOL.md 4.6).
+func turnReply(who persist.Account, all []turnServer) reply {
 	if len(all) == 0 && !who.ID.IsZero() && who.Attrs[attrClient] != mustang {
-		return empty()
+		return noContent()
 	}
 	return reply{body: all}
 }
 
-// mayTurn returns who asks; a guest with an invite is zero.
-func (d *server) mayTurn(r *request) (persist.Account, error) {
+// authorizeTURN returns the account of the requester, or the zero account for a guest with a valid invite.
+func (d *server) authorizeTURN(r *request) (persist.Account, error) {
 	var code persist.InviteCode
 	if code.UnmarshalText([]byte(bearer(r.Request))) == nil {
-		_, err := d.invited(r.Context(), code)
+		_, err := d.findInvite(r.Context(), code)
 		if bridge.CodeOf(err) == bridge.NotFound {
-			return persist.Account{}, &expired{"invalid_token"}
+			return persist.Account{}, &tokenError{"invalid_token"}
 		}
 		return persist.Account{}, err
 	}
-	return d.account(r.Request)
+	return d.authenticate(r.Request)
 }
 
-// guestTurn handles POST turn, which one client sends by mistake as a guest, without credentials.
-// It cannot join unless it gets an array (PROTOCOL.md 4.6).
+// guestTurn handles POST turn, which one client sends by mistake as a guest, without credentials. That client
+// cannot join unless it gets an array (PROTOCOL.md 4.6).
 func (d *server) guestTurn(*request) (reply, error) {
 	return reply{body: []turnServer{}}, nil
 }

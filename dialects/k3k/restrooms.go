@@ -1,7 +1,7 @@
 package k3k
 
 import (
-	"crypto/md5" //nolint:gosec // as the services of pictures have it
+	"crypto/md5" //nolint:gosec // avatar services require MD5
 	"crypto/subtle"
 	"encoding/hex"
 	"net/http"
@@ -14,8 +14,8 @@ import (
 	"dragoman/dialects"
 )
 
-// opens reports whether a password is that of a room, which has one.
-func opens(r persist.StoredRoom, given string) bool {
+// passwordMatches reports whether given is the room's password. The room must have one.
+func passwordMatches(r persist.StoredRoom, given string) bool {
 	return subtle.ConstantTimeCompare([]byte(r.Spec.Secrets[bridge.Speaker]), []byte(given)) == 1
 }
 
@@ -23,8 +23,8 @@ func (d *server) credentials(r *request) bridge.Credentials {
 	return bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request)}
 }
 
-// probeJoin finds out whether a running room would refuse a client, by a hidden join and leave.
-func (d *server) probeJoin(r *request, p pass) error {
+// probeJoin checks whether a running room would refuse a client, by joining and leaving as a hidden participant.
+func (d *server) probeJoin(r *request, p ticketClaims) error {
 	s, err := d.env.Host.Join(r.ctx(), bridge.JoinRequest{
 		Room: p.Room, User: p.User, Kind: bridge.Service, Dialect: Name,
 		Remote: dialects.Remote(r.Request), Secret: bridge.Secret(p.Secret), Invited: !p.ByName,
@@ -32,8 +32,8 @@ func (d *server) probeJoin(r *request, p pass) error {
 	switch bridge.CodeOf(err) {
 	case 0:
 		return s.Leave(r.ctx(), bridge.ByWish)
-	case bridge.NotFound, bridge.RoomLocked, bridge.RoomFull, bridge.Forbidden: // it waits
-		return nil // told when it joins
+	case bridge.NotFound, bridge.RoomLocked, bridge.RoomFull, bridge.Forbidden: // Forbidden: the hidden participant would have to wait
+		return nil // reported when the client joins
 	case bridge.WrongSecret, bridge.Unauthenticated:
 		who := d.credentials(r)
 		who.Room = p.Room
@@ -46,7 +46,7 @@ func (d *server) probeJoin(r *request, p pass) error {
 
 // verify handles POST invite/verify (PROTOCOL.md 4.5).
 func (d *server) verify(r *request) (reply, error) {
-	q, err := body[struct {
+	q, err := decodeBody[struct {
 		Code *persist.InviteCode `json:"invite_code"`
 	}](r)
 	if err == nil {
@@ -59,7 +59,7 @@ func (d *server) verify(r *request) (reply, error) {
 	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
 		return reply{}, err
 	}
-	i, err := d.invited(r.ctx(), *q.Code)
+	i, err := d.findInvite(r.ctx(), *q.Code)
 	if err == nil && !i.Good(time.Now()) {
 		err = bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}
@@ -69,7 +69,7 @@ func (d *server) verify(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	at, err := d.find(r.ctx(), RoomUUID(i.Room))
+	at, err := d.findRoom(r.ctx(), RoomUUID(i.Room))
 	if err != nil {
 		return reply{}, err
 	}
@@ -87,10 +87,10 @@ func (d *server) verify(r *request) (reply, error) {
 	}{RoomUUID(i.Room), secured}}, nil
 }
 
-// byName handles POST names, our own extension: it returns the ids of a named room. If allowed, it
-// creates the room with the given password; an existing room keeps its own.
+// byName handles POST names, a Dragoman extension that returns the ID and the invite code of a named room. If
+// Config.Create allows it, a missing room is created with the given password. An existing room keeps its password.
 func (d *server) byName(r *request) (reply, error) {
-	q, err := body[struct {
+	q, err := decodeBody[struct {
 		Name     string           `json:"name"`
 		Password optional[string] `json:"password"`
 	}](r)
@@ -112,7 +112,7 @@ func (d *server) byName(r *request) (reply, error) {
 		c := d.cfg.Room
 		err = d.env.Host.Create(r.ctx(), bridge.Spec{
 			ID: room, Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat,
-			EmptyTimeout: c.stays(), Secrets: passwordSecrets(secured.password()), Maker: bridge.Maker{Remote: dialects.Remote(r.Request)},
+			EmptyTimeout: c.namedRoomTimeout(), Secrets: passwordSecrets(secured.password()), Maker: bridge.Maker{Remote: dialects.Remote(r.Request)},
 		})
 		if bridge.CodeOf(err) == bridge.Exists {
 			err = nil
@@ -127,7 +127,7 @@ func (d *server) byName(r *request) (reply, error) {
 	}{RoomUUID(room), InviteUUID(room)}}, nil
 }
 
-// roomDoc is the resource of a room (PROTOCOL.md 4.5).
+// roomDoc is the REST resource of a room (PROTOCOL.md 4.5).
 type roomDoc struct {
 	ID          bridge.RoomID `json:"id"`
 	CreatedBy   publicProfile `json:"created_by"`
@@ -141,32 +141,32 @@ func (d *server) roomDoc(r *request, room persist.StoredRoom) (roomDoc, error) {
 	return roomDoc{room.Spec.ID, creator, stamp(room.Created), password(room), room.Spec.WaitingRoom}, err
 }
 
-// ownRoom returns the stored room of a request to its creator and, if guest is set, to those who
-// may join it.
-func (d *server) ownRoom(r *request, guest bool) (persist.StoredRoom, error) {
-	at, err := d.find(r.ctx(), r.PathValue("room"))
+// loadRoom returns the stored room in the request's path. The user must be its creator or, if guest is set, an
+// invitee.
+func (d *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) {
+	at, err := d.findRoom(r.ctx(), r.PathValue("room"))
 	if err != nil {
 		return persist.StoredRoom{}, err
 	}
 	if at.stored == nil {
-		return persist.StoredRoom{}, denied // nobody's
+		return persist.StoredRoom{}, errDenied // a room that is not stored has no owner
 	}
 	if at.stored.Creator == r.me.ID {
 		return *at.stored, nil
 	}
 	may, err := d.mayStart(r.ctx(), r.me, *at.stored)
 	if err == nil && (!may || !guest) {
-		err = denied
+		err = errDenied
 	}
 	return *at.stored, err
 }
 
 func (d *server) listRooms(r *request) (reply, error) {
-	per, err := number(r, "per_page", 30, 1, 100)
+	per, err := queryInt(r, "per_page", 30, 1, 100)
 	if err != nil {
 		return reply{}, err
 	}
-	page, err := number(r, "page", 1, 1, 1<<20)
+	page, err := queryInt(r, "page", 1, 1, 1<<20)
 	if err != nil {
 		return reply{}, err
 	}
@@ -182,11 +182,11 @@ func (d *server) listRooms(r *request) (reply, error) {
 		}
 		all = append(all, doc)
 	}
-	return reply{body: all, header: pages(r, page, max(1, (n+per-1)/per))}, nil
+	return reply{body: all, header: pageLinks(r, page, max(1, (n+per-1)/per))}, nil
 }
 
-// pages makes the links of an answer in pages (RFC 8288).
-func pages(r *request, page, last int) http.Header {
+// pageLinks returns the Link header of a paginated response (RFC 8288).
+func pageLinks(r *request, page, last int) http.Header {
 	var links []string
 	add := func(rel string, n int) {
 		if n < 1 || n > last {
@@ -201,7 +201,7 @@ func pages(r *request, page, last int) http.Header {
 	return http.Header{"Link": {strings.Join(links, ", ")}}
 }
 
-// link is one link to the same list.
+// link returns a link to the requested URL with one query parameter replaced.
 func link(r *request, key, value, rel string) string {
 	u := *r.URL
 	q := u.Query()
@@ -211,8 +211,8 @@ func link(r *request, key, value, rel string) string {
 	return "<" + u.RequestURI() + `>; rel="` + rel + `"`
 }
 
-// number reads a number of the query.
-func number(r *request, key string, usual, least, most int) (int, error) {
+// queryInt parses an integer query parameter between least and most. It returns usual if the parameter is absent.
+func queryInt(r *request, key string, usual, least, most int) (int, error) {
 	text := r.URL.Query().Get(key)
 	if text == "" {
 		return usual, nil
@@ -249,7 +249,7 @@ func (f roomFields) password() string {
 
 func (f roomFields) waits() bool { return f.WaitingRoom != nil && *f.WaitingRoom }
 
-// apply changes a room.
+// apply copies the fields that are present to a room.
 func (f roomFields) apply(room *persist.StoredRoom) {
 	if f.Password.set {
 		setPassword(room, f.password())
@@ -260,15 +260,15 @@ func (f roomFields) apply(room *persist.StoredRoom) {
 	room.Updated = time.Now()
 }
 
-func (d *server) makeRoom(r *request) (reply, error) {
-	q, err := body[roomFields](r)
+func (d *server) createRoom(r *request) (reply, error) {
+	q, err := decodeBody[roomFields](r)
 	if err == nil {
 		err = q.check()
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.mayKeep(r); err != nil {
+	if err := d.checkRoomLimit(r); err != nil {
 		return reply{}, err
 	}
 	room := d.newRoom(r.me.ID, "", q.password(), q.waits())
@@ -279,17 +279,17 @@ func (d *server) makeRoom(r *request) (reply, error) {
 	return reply{body: doc}, err
 }
 
-// mayKeep answers TooMany to a user who has many rooms already.
-func (d *server) mayKeep(r *request) error {
+// checkRoomLimit returns TooMany if the user has reached Limits.Rooms.
+func (d *server) checkRoomLimit(r *request) error {
 	_, n, err := d.env.Store.Rooms().List(r.ctx(), r.me.ID, 0, 1)
 	if err == nil && n >= d.cfg.Limits.Rooms {
-		err = bridge.Errorf(bridge.TooMany, "you have %d rooms and events: delete some (dialects.k3k.limits.rooms)", n)
+		err = bridge.Errorf(bridge.TooMany, "room limit reached: you have %d rooms and events; delete some (dialects.k3k.limits.rooms)", n)
 	}
 	return err
 }
 
 func (d *server) getRoom(r *request) (reply, error) {
-	room, err := d.ownRoom(r, true)
+	room, err := d.loadRoom(r, true)
 	if err != nil {
 		return reply{}, err
 	}
@@ -298,14 +298,14 @@ func (d *server) getRoom(r *request) (reply, error) {
 }
 
 func (d *server) changeRoom(r *request) (reply, error) {
-	q, err := body[roomFields](r)
+	q, err := decodeBody[roomFields](r)
 	if err == nil {
 		err = q.check()
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	room, err := d.ownRoom(r, false)
+	room, err := d.loadRoom(r, false)
 	if err != nil {
 		return reply{}, err
 	}
@@ -314,7 +314,7 @@ func (d *server) changeRoom(r *request) (reply, error) {
 		return nil
 	})
 	if err == nil {
-		err = d.changed(r, room, q)
+		err = d.updateRunningRoom(r, room, q)
 	}
 	if err != nil {
 		return reply{}, err
@@ -323,17 +323,17 @@ func (d *server) changeRoom(r *request) (reply, error) {
 	return reply{body: doc}, err
 }
 
-// changed gives a running room its new password. The stored waiting room setting only applies when
-// a room starts (PROTOCOL.md 10).
-func (d *server) changed(r *request, room persist.StoredRoom, f roomFields) error {
+// updateRunningRoom applies a new password to a running room. The stored waiting room setting applies only when a
+// room starts (PROTOCOL.md 10).
+func (d *server) updateRunningRoom(r *request, room persist.StoredRoom, f roomFields) error {
 	if !f.Password.set {
 		return nil
 	}
-	return unlessStopped(d.command(r.ctx(), room.Spec.ID, bridge.SetSecrets{Secrets: room.Spec.Secrets}))
+	return ignoreNotRunning(d.runAsModerator(r.ctx(), room.Spec.ID, bridge.SetSecrets{Secrets: room.Spec.Secrets}))
 }
 
-// unlessStopped drops the error that a room is not running.
-func unlessStopped(err error) error {
+// ignoreNotRunning returns nil if err means that the room is not running, and err otherwise.
+func ignoreNotRunning(err error) error {
 	if code := bridge.CodeOf(err); code == bridge.NotFound || code == bridge.Closed {
 		return nil
 	}
@@ -341,18 +341,18 @@ func unlessStopped(err error) error {
 }
 
 func (d *server) deleteRoom(r *request) (reply, error) {
-	room, err := d.ownRoom(r, false)
+	room, err := d.loadRoom(r, false)
 	if err == nil {
 		err = d.env.Store.Rooms().Delete(r.ctx(), room.Spec.ID)
 	}
 	if err == nil {
-		err = unlessStopped(d.command(r.ctx(), room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
+		err = ignoreNotRunning(d.runAsModerator(r.ctx(), room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
 	}
-	return empty(), err
+	return noContent(), err
 }
 
 func (d *server) roomTariff(r *request) (reply, error) {
-	room, err := d.ownRoom(r, true)
+	room, err := d.loadRoom(r, true)
 	return reply{body: d.tariff(bridge.Info{Max: room.Spec.Max})}, err
 }
 

@@ -15,12 +15,12 @@ const (
 	attrLanguage   = "k3k/language"
 	attrDashboard  = "k3k/dashboard_theme"
 	attrConference = "k3k/conference_theme"
-	attrClient     = "k3k/client" // mustang, or nothing
+	attrClient     = "k3k/client" // mustang, or absent
 	mustang        = "mustang"
 	usualTheme     = "system"
 )
 
-// publicProfile is what others may know of a user (PROTOCOL.md 4.3).
+// publicProfile is the part of a user's profile that other users see (PROTOCOL.md 4.3).
 type publicProfile struct {
 	ID          persist.AccountID `json:"id"`
 	Mail        string            `json:"email"`
@@ -31,7 +31,7 @@ type publicProfile struct {
 	AvatarURL   string            `json:"avatar_url"`
 }
 
-// ownProfile is what one knows of oneself.
+// ownProfile is a user's complete profile, which only that user sees.
 type ownProfile struct {
 	publicProfile
 	Dashboard  string `json:"dashboard_theme"`
@@ -39,8 +39,8 @@ type ownProfile struct {
 	Language   string `json:"language"`
 }
 
-// noMail is the domain of made-up addresses. One client cannot join without something that looks
-// like an address (PROTOCOL.md 2).
+// noMail is the domain of placeholder mail addresses. One client cannot join unless the profile has a mail address
+// (PROTOCOL.md 2).
 const noMail = "@users.invalid"
 
 func (d *server) public(a persist.Account) publicProfile {
@@ -65,8 +65,8 @@ func (d *server) own(a persist.Account) ownProfile {
 	return p
 }
 
-// profileOf returns the profile of an account. Of one that is gone there is only
-// the id; zero is the operator.
+// profileOf returns the profile of an account. The profile of a deleted account has only its ID. The zero ID
+// stands for the operator.
 func (d *server) profileOf(ctx context.Context, id persist.AccountID) (publicProfile, error) {
 	a, err := d.env.Store.Accounts().Get(ctx, id)
 	if bridge.CodeOf(err) == bridge.NotFound {
@@ -79,7 +79,7 @@ func (d *server) me(r *request) (reply, error) { return reply{body: d.own(r.me)}
 
 // changeMe handles PATCH users/me.
 func (d *server) changeMe(r *request) (reply, error) {
-	q, err := body[struct {
+	q, err := decodeBody[struct {
 		Title       *string `json:"title"`
 		DisplayName *string `json:"display_name"`
 		Language    *string `json:"language"`
@@ -102,12 +102,12 @@ func (d *server) changeMe(r *request) (reply, error) {
 		{"conference_theme", q.Conference, 128},
 	} {
 		some = some || f.v != nil
-		if err := length(f.name, f.v, f.most); err != nil {
+		if err := checkLength(f.name, f.v, f.most); err != nil {
 			return reply{}, err
 		}
 	}
 	if !some {
-		return empty(), nil
+		return noContent(), nil
 	}
 	a, err := d.env.Store.Accounts().Change(r.ctx(), r.me.ID, func(a *persist.Account) error {
 		if q.DisplayName != nil {
@@ -130,11 +130,11 @@ func (d *server) changeMe(r *request) (reply, error) {
 	return reply{body: d.own(a)}, err
 }
 
-// longestTitle is how long titles and names may be, in characters.
+// longestTitle is the maximum length of titles and names, in characters.
 const longestTitle = 255
 
-// length checks the length of a field; nil: it is not given.
-func length(field string, v *string, most int) error {
+// checkLength checks the length of a field, in characters. A nil field is valid.
+func checkLength(field string, v *string, most int) error {
 	if v == nil || utf8.RuneCountInString(*v) <= most {
 		return nil
 	}
@@ -150,13 +150,13 @@ func (d *server) user(r *request) (reply, error) {
 	return reply{body: d.public(a)}, err
 }
 
-// shortestQuery is how much of a name has to be given.
+// shortestQuery is the minimum length of a user search, in characters.
 const shortestQuery = 3
 
-// foundUsers is how many are found at most.
+// foundUsers is the maximum number of results of a user search.
 const foundUsers = 5
 
-// kindProfile is the profile of somebody who is found, or invited.
+// kindProfile is the profile of a registered user in a search result or a list of invitees.
 type kindProfile struct {
 	publicProfile
 	Kind string `json:"kind"`
@@ -165,7 +165,7 @@ type kindProfile struct {
 func (d *server) findUsers(r *request) (reply, error) {
 	text := strings.TrimSpace(r.URL.Query().Get("q"))
 	if utf8.RuneCountInString(text) < shortestQuery {
-		return reply{}, &restError{400, "query_too_short", "at least three characters are needed"}
+		return reply{}, &restError{400, "query_too_short", "the query must have at least three characters"}
 	}
 	accounts, err := d.env.Store.Accounts().Find(r.ctx(), text, foundUsers)
 	if err != nil {

@@ -58,8 +58,8 @@ func TestRevokedUser(t *testing.T) {
 	})
 }
 
-// A connection stores its resumption token again. If that token opened connections, it would renew
-// itself for ever without an access token or an invitation.
+// A connection stores its resumption token periodically. If that token were accepted as a ticket, it could be
+// renewed forever without an access token or an invite.
 func TestResumptionTokenIsNoTicket(t *testing.T) {
 	inWorld(t, func(*k3k.Config) {}, func(t *testing.T, w *world) {
 		ann := w.rest("ann")

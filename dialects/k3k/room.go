@@ -3,7 +3,7 @@ package k3k
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha1" //nolint:gosec // RFC 9562 makes version 5 of it
+	"crypto/sha1" //nolint:gosec // version 5 UUIDs require SHA-1 (RFC 9562)
 	"math"
 	"net/http"
 	"time"
@@ -13,53 +13,52 @@ import (
 	"dragoman/dialects"
 )
 
-// A room with a name, and its invite, have ids derived from that name: UUIDs of version 5 in the
-// URL namespace (RFC 9562, 5.5 and 6.6).
+// The ID and the invite code of a named room are derived from its name, as version 5 UUIDs in the URL namespace
+// (RFC 9562, 5.5 and 6.6).
 const (
 	roomURL   = "dragoman:room/"
 	inviteURL = "dragoman:invite/"
 )
 
-// RoomUUID is the k3k id of a room that is known by a name. A name that is a UUID
-// is its own.
+// RoomUUID returns the k3k ID of a named room. A name that is already a UUID is returned in canonical form.
 func RoomUUID(room bridge.RoomID) string {
 	var id persist.MeetingID
 	if id.UnmarshalText([]byte(room)) == nil {
 		return id.String()
 	}
-	return named(roomURL + string(room)).String()
+	return uuidV5(roomURL + string(room)).String()
 }
 
-// InviteUUID is the invite code of a room that is known by a name.
-func InviteUUID(room bridge.RoomID) string { return named(inviteURL + string(room)).String() }
+// InviteUUID returns the invite code of a named room.
+func InviteUUID(room bridge.RoomID) string { return uuidV5(inviteURL + string(room)).String() }
 
-// named makes a UUID of version 5.
-func named(url string) (id persist.MeetingID) {
+// uuidV5 returns the version 5 UUID of a URL.
+func uuidV5(url string) (id persist.MeetingID) {
 	space := [16]byte{0x6b, 0xa7, 0xb8, 0x11, 0x9d, 0xad, 0x11, 0xd1, 0x80, 0xb4, 0x00, 0xc0, 0x4f, 0xd4, 0x30, 0xc8}
 	sum := sha1.Sum(append(space[:], url...)) //nolint:gosec // as above
 	sum[6] = sum[6]&0x0f | 0x50
 	sum[8] = sum[8]&0x3f | 0x80
 	p, _ := bridge.ParticipantIDFrom(sum[:16])
-	_ = id.UnmarshalText([]byte(p.String())) // the form is right
+	_ = id.UnmarshalText([]byte(p.String())) // cannot fail: the text is a UUID
 	return id
 }
 
-// place is a room that a request is about.
-type place struct {
+// roomRef is the room that a request refers to.
+type roomRef struct {
 	id     bridge.RoomID
-	stored *persist.StoredRoom // nil: it is only running
+	stored *persist.StoredRoom // nil if the room is running but not stored
 }
 
 // errNoRoom is the error for an unknown room.
 func errNoRoom() error { return bridge.Errorf(bridge.NotFound, "there is no such room") }
 
-// find returns the room of a UUID.
-func (d *server) find(ctx context.Context, uuid string) (place, error) {
+// findRoom returns the stored or running room with the given UUID.
+func (d *server) findRoom(ctx context.Context, uuid string) (roomRef, error) {
 	var id persist.MeetingID
 	if id.UnmarshalText([]byte(uuid)) != nil {
-		return place{}, errNoRoom()
+		return roomRef{}, errNoRoom()
 	}
-	p := place{id: bridge.RoomID(id.String())}
+	p := roomRef{id: bridge.RoomID(id.String())}
 	stored, err := d.env.Store.Rooms().Get(ctx, p.id)
 	if err == nil {
 		p.stored = &stored
@@ -71,24 +70,24 @@ func (d *server) find(ctx context.Context, uuid string) (place, error) {
 	if _, err = d.env.Host.Lookup(ctx, p.id); err == nil {
 		return p, nil
 	}
-	return d.search(ctx, func(r bridge.RoomID) bool { return RoomUUID(r) == string(p.id) })
+	return d.findNamedRoom(ctx, func(r bridge.RoomID) bool { return RoomUUID(r) == string(p.id) })
 }
 
-// search looks for a running room that is known by a name.
-func (d *server) search(ctx context.Context, match func(bridge.RoomID) bool) (place, error) {
+// findNamedRoom returns the first running, listed room whose name matches.
+func (d *server) findNamedRoom(ctx context.Context, match func(bridge.RoomID) bool) (roomRef, error) {
 	found, err := d.names.Find(ctx, func(r bridge.Info) bool { return match(r.ID) })
 	if err == nil && len(found) == 0 {
 		err = errNoRoom()
 	}
 	if err != nil {
-		return place{}, err
+		return roomRef{}, err
 	}
-	return place{id: found[0].ID}, nil
+	return roomRef{id: found[0].ID}, nil
 }
 
-// invited returns the valid invite of a code. The original controller accepts expired codes except
-// in invite/verify; see Config.ExpiredInvites (PROTOCOL.md 4.5).
-func (d *server) invited(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
+// findInvite returns the valid invite with the given code. The original controller accepts expired codes except in
+// invite/verify; see Config.ExpiredInvites (PROTOCOL.md 4.5).
+func (d *server) findInvite(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
 	i, err := d.env.Store.Invites().Get(ctx, code)
 	switch {
 	case err == nil && (i.Good(time.Now()) || i.Active && d.cfg.ExpiredInvites):
@@ -98,22 +97,22 @@ func (d *server) invited(ctx context.Context, code persist.InviteCode) (persist.
 	case bridge.CodeOf(err) != bridge.NotFound:
 		return i, err
 	}
-	p, err := d.search(ctx, func(r bridge.RoomID) bool { return InviteUUID(r) == code.String() })
+	p, err := d.findNamedRoom(ctx, func(r bridge.RoomID) bool { return InviteUUID(r) == code.String() })
 	return persist.Invite{Code: code, Room: p.id, Active: true}, err
 }
 
-// spec is what a room is made from.
+// spec returns the bridge.Spec with which a stored room is started.
 func (d *server) spec(r persist.StoredRoom) bridge.Spec {
 	r.Spec.Invited = r.Spec.Invited && !d.cfg.Room.Open
 	return r.Spec
 }
 
-// randomRoom makes the id of a new room, and a secret for those who own it.
+// randomRoom generates the ID of a new room and the secret for its owner.
 func randomRoom() (bridge.RoomID, bridge.Secret) {
 	return bridge.RoomID(persist.NewMeetingID().String()), bridge.Secret(rand.Text())
 }
 
-// newRoom is a room that somebody makes.
+// newRoom returns a new room that the account owns. It does not store the room.
 func (d *server) newRoom(who persist.AccountID, title, password string, waiting bool) persist.StoredRoom {
 	id, owner := randomRoom()
 	c, now := d.cfg.Room, time.Now()
@@ -126,16 +125,16 @@ func (d *server) newRoom(who persist.AccountID, title, password string, waiting 
 	return r
 }
 
-// setPassword sets the password of a room; empty: none. Owners have a secret of their
-// own, which nobody is told.
+// setPassword sets the password of a room; an empty password removes it. The owner's secret, which is never sent
+// to a client, is kept.
 func setPassword(r *persist.StoredRoom, password string) {
 	secrets := passwordSecrets(password)
 	secrets[bridge.Moderator] = r.Spec.Secrets[bridge.Moderator]
 	r.Spec.Secrets = secrets
 }
 
-// passwordSecrets is a password as secrets of a room; empty: none. Without it nobody comes
-// in.
+// passwordSecrets returns the room secrets that require a password from speakers and listeners. An empty password
+// yields no secrets.
 func passwordSecrets(password string) map[bridge.Role]bridge.Secret {
 	if password == "" {
 		return map[bridge.Role]bridge.Secret{}
@@ -144,7 +143,7 @@ func passwordSecrets(password string) map[bridge.Role]bridge.Secret {
 	return map[bridge.Role]bridge.Secret{bridge.Speaker: p, bridge.Listener: p}
 }
 
-// password returns the password of a room; nil: none.
+// password returns the password of a room, or nil.
 func password(r persist.StoredRoom) *string {
 	if s := string(r.Spec.Secrets[bridge.Speaker]); s != "" {
 		return &s
@@ -164,10 +163,10 @@ func (d *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInfo,
 	return nil, err
 }
 
-// tariff is what the installation allows in a room.
+// tariff returns the quotas and modules that apply to a room.
 func (d *server) tariff(room bridge.Info) tariffDoc {
 	t := tariffDoc{
-		Name: "dragoman", Quotas: map[string]int64{}, Enabled: enabled(),
+		Name: "dragoman", Quotas: map[string]int64{}, Enabled: enabledModules(),
 		Disabled: []string{}, Modules: map[string]moduleFeature{},
 	}
 	if room.Max > 0 {
@@ -182,41 +181,40 @@ func (d *server) tariff(room bridge.Info) tariffDoc {
 	return t
 }
 
-// enabled are the names of the modules.
-func enabled() []string { return append(sortedKeys(modules), nsEcho) }
+// enabledModules returns the names of the supported modules.
+func enabledModules() []string { return append(sortedKeys(modules), nsEcho) }
 
-// breakout is the field of a start that says which sub-room is meant. There are
-// none.
-type breakout struct {
+// startFields are the body fields that start and start_invited share. Breakout rooms are not supported.
+type startFields struct {
 	Room       *persist.MeetingID `json:"breakout_room"`
 	Resumption string             `json:"resumption"`
 }
 
-func (b breakout) check() error {
+func (b startFields) check() error {
 	if b.Room != nil {
-		return &restError{http.StatusBadRequest, "no_breakout_rooms", "there are no breakout rooms"}
+		return &restError{http.StatusBadRequest, "no_breakout_rooms", "breakout rooms are not supported"}
 	}
 	return nil
 }
 
 // start handles POST rooms/{id}/start (PROTOCOL.md 4.5).
 func (d *server) start(r *request) (reply, error) {
-	q, err := body[breakout](r)
+	q, err := decodeBody[startFields](r)
 	if err != nil {
 		return reply{}, err
 	}
-	at, err := d.find(r.ctx(), r.PathValue("room"))
+	at, err := d.findRoom(r.ctx(), r.PathValue("room"))
 	if err != nil {
 		return reply{}, err
 	}
-	p := pass{Room: at.id, User: r.me.User, Issued: r.at, Avatar: d.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
+	p := ticketClaims{Room: at.id, User: r.me.User, Issued: r.at, Avatar: d.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
 	if at.stored != nil {
 		may, err := d.mayStart(r.ctx(), r.me, *at.stored)
 		if err != nil {
 			return reply{}, err
 		}
 		if !may {
-			return reply{}, denied
+			return reply{}, errDenied
 		}
 		p.Owner = at.stored.Creator == r.me.ID
 		role := bridge.Speaker
@@ -225,11 +223,10 @@ func (d *server) start(r *request) (reply, error) {
 		}
 		p.Secret = string(at.stored.Spec.Secrets[role])
 	}
-	return d.begin(r, at, p, q)
+	return d.issueIfAllowed(r, at, p, q)
 }
 
-// mayStart reports whether somebody may come into a room: who made it, and those
-// who are invited by name.
+// mayStart reports whether a user may join a room: its creator and the invitees of its event may.
 func (d *server) mayStart(ctx context.Context, who persist.Account, room persist.StoredRoom) (bool, error) {
 	if room.Creator == who.ID {
 		return true, nil
@@ -241,8 +238,8 @@ func (d *server) mayStart(ctx context.Context, who persist.Account, room persist
 	return m.Involved || invitedByMail(m.Meeting, who), err
 }
 
-// begin makes a ticket, for those whom the room does not keep out.
-func (d *server) begin(r *request, at place, p pass, q breakout) (reply, error) {
+// issueIfAllowed issues a ticket, unless the room would refuse the client or the ticket quota is used up.
+func (d *server) issueIfAllowed(r *request, at roomRef, p ticketClaims, q startFields) (reply, error) {
 	if err := q.check(); err != nil {
 		return reply{}, err
 	}
@@ -252,15 +249,15 @@ func (d *server) begin(r *request, at place, p pass, q breakout) (reply, error) 
 	if err := d.tickets.Take(bridge.Maker{User: p.User, Remote: dialects.Remote(r.Request)}); err != nil {
 		return reply{}, err
 	}
-	t, err := d.issue(r.ctx(), p, q.Resumption)
+	t, err := d.issueTicket(r.ctx(), p, q.Resumption)
 	return reply{body: t}, err
 }
 
-// startInvited handles POST rooms/{id}/start_invited, whose checks come in this
-// order (PROTOCOL.md 4.5).
+// startInvited handles POST rooms/{id}/start_invited. The protocol fixes the order of the checks (PROTOCOL.md
+// 4.5).
 func (d *server) startInvited(r *request) (reply, error) {
-	q, err := body[struct {
-		breakout
+	q, err := decodeBody[struct {
+		startFields
 		Code     *string `json:"invite_code"`
 		Password *string `json:"password"`
 	}](r)
@@ -274,35 +271,36 @@ func (d *server) startInvited(r *request) (reply, error) {
 	if code.UnmarshalText([]byte(*q.Code)) != nil {
 		return reply{}, &invalidField{"invite_code", "invalid_value", "the invite code is not valid"}
 	}
-	i, err := d.admitted(r, code, q.Resumption)
+	i, err := d.checkInvite(r, code, q.Resumption)
 	if err != nil {
 		return reply{}, err
 	}
-	at, err := d.find(r.ctx(), r.PathValue("room"))
+	at, err := d.findRoom(r.ctx(), r.PathValue("room"))
 	if bridge.CodeOf(err) == bridge.NotFound || err == nil && at.id != i.Room {
 		return reply{}, bridge.Errorf(bridge.BadRequest, "the invite is for another room")
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	p := pass{Room: at.id, ByName: i.Created.IsZero()} // the code is made of the name then
+	p := ticketClaims{Room: at.id, ByName: i.Created.IsZero()} // an invite that is not stored was derived from the room's name
 	if q.Password != nil {
 		p.Secret = *q.Password
 	}
-	if p.Secret, err = d.prove(r, at, p.Secret); err != nil {
+	if p.Secret, err = d.verifyPassword(r, at, p.Secret); err != nil {
 		return reply{}, err
 	}
-	return d.begin(r, at, p, q.breakout)
+	return d.issueIfAllowed(r, at, p, q.startFields)
 }
 
-// admitted returns the invite of a code. A guest who resumes may use one that has expired since.
-func (d *server) admitted(r *request, code persist.InviteCode, resumption string) (persist.Invite, error) {
+// checkInvite returns the invite with the given code, subject to the login rate limit. A resuming guest may use an
+// invite that has expired since the join.
+func (d *server) checkInvite(r *request, code persist.InviteCode, resumption string) (persist.Invite, error) {
 	who := d.credentials(r)
 	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
 		return persist.Invite{}, err
 	}
-	i, err := d.invited(r.ctx(), code)
-	if bridge.CodeOf(err) == bridge.NotFound && d.left(r, resumption) {
+	i, err := d.findInvite(r.ctx(), code)
+	if bridge.CodeOf(err) == bridge.NotFound && d.isResumingGuest(r, resumption) {
 		i, err = d.env.Store.Invites().Get(r.ctx(), code)
 	}
 	if bridge.CodeOf(err) == bridge.NotFound {
@@ -311,23 +309,23 @@ func (d *server) admitted(r *request, code persist.InviteCode, resumption string
 	return i, err
 }
 
-// prove checks a guest's password for a stored room, and returns the secret to join with. A room
-// that is not stored checks it at the join.
-func (d *server) prove(r *request, at place, given string) (string, error) {
+// verifyPassword checks a guest's password for a stored room, and returns the secret to join with. A room that is
+// not stored checks the password at the join.
+func (d *server) verifyPassword(r *request, at roomRef, given string) (string, error) {
 	if at.stored == nil {
 		return given, nil
 	}
 	if password(*at.stored) != nil {
 		who := d.credentials(r)
 		who.Room, who.Secret = at.id, bridge.Secret(given)
-		if err := bridge.VerifySecret(r.ctx(), d.env.Gate, who, opens(*at.stored, given)); err != nil {
+		if err := bridge.VerifySecret(r.ctx(), d.env.Gate, who, passwordMatches(*at.stored, given)); err != nil {
 			return "", passwordError(err)
 		}
 	}
-	return string(at.stored.Spec.Secrets[bridge.Speaker]), nil // one that is not asked for would be wrong
+	return string(at.stored.Spec.Secrets[bridge.Speaker]), nil // empty if the room has no password; it would refuse an unneeded one
 }
 
-// passwordError answers a wrong password and a rate-limited guess alike, so that clients prompt
+// passwordError returns the same error for a wrong password and for a rate-limited attempt, so that clients prompt
 // again.
 func passwordError(err error) error {
 	switch bridge.CodeOf(err) {

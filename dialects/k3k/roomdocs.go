@@ -10,32 +10,32 @@ import (
 	"dragoman/bridge"
 )
 
-// Shared documents of a room, for what only this dialect knows.
+// Keys of the room documents that hold state specific to this dialect.
 const (
 	docTimer = Name + "/timer"
 	docPoll  = Name + "/poll"
 )
 
-// How often, and after what pause, a conflicting change of a document is retried.
+// Number of retries after a conflicting change of a document, and the pause before each.
 const (
 	attempts  = 20
 	retryTime = 20 * time.Millisecond
 )
 
-// load takes in a document of the snapshot.
-func (t *seat) load(d bridge.Doc) {
+// loadDoc restores the timer or the poll from a document of the snapshot.
+func (t *membership) loadDoc(d bridge.Doc) {
 	switch d.Key {
 	case docTimer:
 		t.timer = readTimer(d)
-		t.timer.run(t)
+		t.timer.scheduleEnd(t)
 	case docPoll:
 		t.poll = readPoll(d)
-		t.poll.run(t)
+		t.poll.scheduleEnd(t)
 	}
 }
 
-// docChanged tells what has become of a timer or a poll.
-func (t *seat) docChanged(_ context.Context, e bridge.DocChanged) error {
+// onDocChanged notifies the client of a change of the timer or the poll.
+func (t *membership) onDocChanged(_ context.Context, e bridge.DocChanged) error {
 	switch e.Doc.Key {
 	case docTimer:
 		return t.timerChanged(readTimer(e.Doc))
@@ -45,8 +45,8 @@ func (t *seat) docChanged(_ context.Context, e bridge.DocChanged) error {
 	return nil
 }
 
-// put stores a document.
-func (t *seat) put(ctx context.Context, key string, v any, version uint64) error {
+// putDoc stores a room document if its current version is the given one.
+func (t *membership) putDoc(ctx context.Context, key string, v any, version uint64) error {
 	data, err := json.Marshal(v)
 	if err != nil {
 		return err
@@ -54,18 +54,18 @@ func (t *seat) put(ctx context.Context, key string, v any, version uint64) error
 	return t.session.Do(ctx, bridge.PutDoc{Key: key, Value: data, IfVersion: version})
 }
 
-// retry changes a document, and tries again up to left times if somebody else has changed it
-// first.
-func (t *seat) retry(ctx context.Context, namespace string, left int, do func(context.Context) error) error {
+// retry calls do to change a document. If another participant has changed the document first, it retries up to
+// left times.
+func (t *membership) retry(ctx context.Context, namespace string, left int, do func(context.Context) error) error {
 	err := do(ctx)
 	if bridge.CodeOf(err) != bridge.Exists || left == 0 {
 		return err
 	}
 	t.s.c.After(retryTime, func(ctx context.Context) error {
-		if t.s.seat != t {
+		if t.s.membership != t {
 			return nil
 		}
-		return t.s.report(namespace, t.retry(ctx, namespace, left-1, do))
+		return t.s.reportError(namespace, t.retry(ctx, namespace, left-1, do))
 	})
 	return nil
 }

@@ -7,28 +7,27 @@ import (
 	"dragoman/bridge"
 )
 
-// kinds says which of the two tracks there are, or are asked for.
+// kinds records which tracks are present or requested.
 type kinds struct{ audio, video bool }
 
 func (k kinds) none() bool { return !k.audio && !k.video }
 
-// covers reports whether all of o are there.
+// covers reports whether k has every track that o has.
 func (k kinds) covers(o kinds) bool { return (k.audio || !o.audio) && (k.video || !o.video) }
 
-// kindsOf returns what a publication has.
+// kindsOf returns the tracks that a publication has.
 func kindsOf(p bridge.Publication) kinds {
 	return kinds{p.Audio != bridge.Absent, p.Video != bridge.Absent}
 }
 
-// section is one m-line of a description with the lines below it.
+// section is one media section of an SDP.
 type section struct {
 	kind     string
 	rejected bool
 	lines    []string
 }
 
-// sections splits a description (RFC 8866). The lines of the session are those of
-// the first one, which has no kind.
+// sections splits an SDP into sections (RFC 8866). The first one holds the session-level lines and has no kind.
 func sections(s bridge.SDP) []section {
 	all := []section{{}}
 	for line := range strings.Lines(string(s)) {
@@ -47,10 +46,9 @@ func sections(s bridge.SDP) []section {
 	return all
 }
 
-// received returns the tracks that the author of an answer will receive. A publication is
-// announced from this, because others subscribe before its first packets arrive
-// (PROTOCOL.md 12.2).
-func received(answer bridge.SDP) (k kinds) {
+// receivedKinds returns the tracks that the answerer will receive. A publication is announced with these tracks,
+// because other participants subscribe before its first packets arrive (PROTOCOL.md 12.2).
+func receivedKinds(answer bridge.SDP) (k kinds) {
 	for _, s := range sections(answer)[1:] {
 		gets := !s.rejected && !slices.Contains(s.lines, "a=inactive") && !slices.Contains(s.lines, "a=sendonly")
 		k.audio = k.audio || gets && s.kind == "audio"
@@ -59,9 +57,9 @@ func received(answer bridge.SDP) (k kinds) {
 	return k
 }
 
-// simulcast returns the rids that an offer sends, lowest layer first: clients name
-// the best one first (PROTOCOL.md 12.2).
-func simulcast(offer bridge.SDP) (layers []bridge.Layer) {
+// simulcastLayers returns the RIDs that an offer sends, lowest layer first. Clients list the highest layer first
+// (PROTOCOL.md 12.2).
+func simulcastLayers(offer bridge.SDP) (layers []bridge.Layer) {
 	for _, s := range sections(offer)[1:] {
 		if s.kind != "video" || !slices.ContainsFunc(s.lines, func(l string) bool { return strings.HasPrefix(l, "a=simulcast:") }) {
 			continue
@@ -79,8 +77,7 @@ func simulcast(offer bridge.SDP) (layers []bridge.Layer) {
 	return layers
 }
 
-// fingerprint returns the DTLS fingerprint of a description. A new one means a new peer connection
-// (RFC 8842).
+// fingerprint returns the DTLS fingerprint of an SDP. A new fingerprint means a new peer connection (RFC 8842).
 func fingerprint(s bridge.SDP) string {
 	for _, section := range sections(s) {
 		for _, l := range section.lines {
@@ -92,9 +89,9 @@ func fingerprint(s bridge.SDP) string {
 	return ""
 }
 
-// layer returns the wish for a substream: 2 is the best, 0 the lowest (PROTOCOL.md
-// 12.4). Streams of other dialects may have fewer layers, or other names for them.
-func layer(p bridge.Publication, substream int) bridge.LayerWish {
+// layerWish returns the simulcast layer for a substream: 2 is the highest, 0 the lowest (PROTOCOL.md 12.4).
+// Streams of other dialects may have fewer layers, or other RIDs.
+func layerWish(p bridge.Publication, substream int) bridge.LayerWish {
 	n := len(p.Layers)
 	if n == 0 || substream >= bestSubstream {
 		return bridge.LayerWish{}
@@ -102,10 +99,10 @@ func layer(p bridge.Publication, substream int) bridge.LayerWish {
 	return bridge.LayerWish{RID: p.Layers[substream*(n-1)/bestSubstream].RID}
 }
 
-// bestSubstream is the number of the best layer.
+// bestSubstream is the number of the highest layer.
 const bestSubstream = 2
 
-// firstMid returns the name of the first m-line that has one (RFC 9143); empty: none has.
+// firstMid returns the first MID of an SDP (RFC 9143), or "".
 func firstMid(d bridge.SDP) string {
 	for _, s := range sections(d)[1:] {
 		for _, line := range s.lines {

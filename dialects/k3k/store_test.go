@@ -12,8 +12,7 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// memory is a store that forgets with the test. It is as much of persist.Store as
-// the dialect uses, without its bounds.
+// memory is an in-memory persist.Store. It implements only the methods that the dialect uses, and no size limits.
 type memory struct {
 	mu      sync.Mutex
 	users   map[persist.AccountID]persist.Account
@@ -22,7 +21,7 @@ type memory struct {
 	stored  []persist.StoredRoom
 	codes   []persist.Invite
 	secrets map[bridge.Secret]kept
-	broken  error // what tickets answer, if not nil
+	broken  error // if not nil, ticket operations return it
 }
 
 type kept struct {
@@ -36,7 +35,7 @@ func newMemory() *memory {
 	}
 }
 
-func gone() error { return bridge.Errorf(bridge.NotFound, "there is no such thing") }
+func gone() error { return bridge.Errorf(bridge.NotFound, "no such record") }
 
 func (m *memory) Accounts() persist.Accounts      { return accounts{m} }
 func (m *memory) Meetings() persist.Meetings      { return meetings{m} }

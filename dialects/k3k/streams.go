@@ -6,72 +6,72 @@ import (
 	"dragoman/bridge"
 )
 
-// published notes a stream of somebody.
-func (t *seat) published(ctx context.Context, e bridge.Published) error {
-	m := t.known(e.Pub.Owner)
+// onPublished records a new stream of another participant and announces it.
+func (t *membership) onPublished(ctx context.Context, e bridge.Published) error {
+	m := t.findMember(e.Pub.Owner)
 	if m == nil {
-		return nil // one's own, or of somebody whom nobody sees
+		return nil // the client's own stream, or a hidden participant's
 	}
 	t.owners[e.Pub.ID] = m
-	m.put(e.Pub)
-	return t.review(ctx, m, sortOf(e.Pub.Source))
+	m.putStream(e.Pub)
+	return t.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
 }
 
-func (t *seat) republished(ctx context.Context, e bridge.PublicationChanged) error {
-	if e.Pub.Owner == t.me.who().ID {
-		return t.silenced(e)
+func (t *membership) onPublicationChanged(ctx context.Context, e bridge.PublicationChanged) error {
+	if e.Pub.Owner == t.me.info().ID {
+		return t.onForceMuted(e)
 	}
 	m := t.owners[e.Pub.ID]
 	if m == nil {
 		return nil
 	}
-	m.put(e.Pub)
-	return t.review(ctx, m, sortOf(e.Pub.Source))
+	m.putStream(e.Pub)
+	return t.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
 }
 
-func (t *seat) unpublished(ctx context.Context, e bridge.Unpublished) error {
-	if e.Pub.Owner == t.me.who().ID {
-		return t.revoked(ctx, e.Pub)
+func (t *membership) onUnpublished(ctx context.Context, e bridge.Unpublished) error {
+	if e.Pub.Owner == t.me.info().ID {
+		return t.onOwnUnpublished(ctx, e.Pub)
 	}
 	m := t.owners[e.Pub.ID]
 	if m == nil {
 		return nil
 	}
 	delete(t.owners, e.Pub.ID)
-	m.remove(e.Pub)
-	return t.review(ctx, m, sortOf(e.Pub.Source))
+	m.removeStream(e.Pub)
+	return t.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
 }
 
-// review brings the client up to date on one of a member's media sessions.
-func (t *seat) review(ctx context.Context, m *member, sort sort) error {
-	if t.held[m.who().ID] != nil {
-		return nil // later
+// syncSession brings the client up to date on one of a member's media sessions.
+func (t *membership) syncSession(ctx context.Context, m *member, sort sessionType) error {
+	if t.pending[m.info().ID] != nil {
+		return nil // announcePending will sync it
 	}
 	p, ok := m.stream(sort)
-	told := m.told[sort]
-	k := key{m.who().ID, sort}
+	told := m.announced[sort]
+	k := sessionKey{m.info().ID, sort}
 	switch sub := t.subscriptions[k]; {
 	case !ok && told.pub.IsZero():
-		return t.queue.drop(ctx, k) // before it was announced
+		return t.queue.drop(ctx, k) // the stream ended before it was announced
 	case !ok:
 		return t.withdraw(ctx, m, sort)
 	case told.pub.IsZero():
 		return t.announce(ctx, k)
-	case told.pub != p.ID, sub != nil && !sub.sends(kindsOf(p)):
-		// What was offered cannot be changed afterwards (PROTOCOL.md 12.5).
+	case told.pub != p.ID, sub != nil && !sub.covers(kindsOf(p)):
+		// A subscription cannot be renegotiated, so it is replaced (PROTOCOL.md 12.5).
 		if err := t.withdraw(ctx, m, sort); err != nil {
 			return err
 		}
 		return t.announce(ctx, k)
 	case told != mediaStateOf(p):
-		m.note(sort, mediaStateOf(p))
-		return t.update(m)
+		m.setAnnounced(sort, mediaStateOf(p))
+		return t.sendUpdate(m)
 	}
 	return nil
 }
 
-// announce tells a media session when it is its turn.
-func (t *seat) announce(ctx context.Context, k key) error {
+// announce queues the announcement of a media session.
+func (t *membership) announce(ctx context.Context, k sessionKey) error {
 	if t.queue.waits(k) {
 		return nil
 	}
@@ -84,37 +84,36 @@ func (t *seat) announce(ctx context.Context, k key) error {
 		if !ok {
 			return t.queue.done(ctx, k)
 		}
-		m.note(k.sort, mediaStateOf(p))
-		t.expect(m, k.sort)
-		return t.update(m)
+		m.setAnnounced(k.sort, mediaStateOf(p))
+		t.expectSubscribe(m, k.sort)
+		return t.sendUpdate(m)
 	}})
 }
 
-// expect records that the client may now subscribe to an announced session. A client that
-// subscribed to the previous one gets more time: it will do so again, even if it is busy, and the
-// next announcement would consume its listener. No client subscribes to a session that is all
-// muted.
-func (t *seat) expect(m *member, sort sort) {
-	if told := m.told[sort]; !told.audio && !told.video {
+// expectSubscribe records that the client may now subscribe to an announced session. A client that subscribed to
+// the previous one gets more time: it will subscribe again even if it is busy, and the next announcement would
+// consume its listener. No client subscribes to a session whose tracks are all muted.
+func (t *membership) expectSubscribe(m *member, sort sessionType) {
+	if told := m.announced[sort]; !told.audio && !told.video {
 		return
 	}
-	t.prompt = t.prompt && t.offered == key{}
-	t.offered = key{m.who().ID, sort}
+	t.prompt = t.prompt && t.offered == sessionKey{}
+	t.offered = sessionKey{m.info().ID, sort}
 	if t.prompt {
 		t.queue.extend(t.offered, promptTime)
 	}
 }
 
-// asked records that the client has subscribed.
-func (t *seat) asked(k key) {
+// recordSubscribe records that the client has subscribed.
+func (t *membership) recordSubscribe(k sessionKey) {
 	if t.offered == k {
-		t.offered, t.prompt = key{}, true
+		t.offered, t.prompt = sessionKey{}, true
 	}
 }
 
-// remind queues a second announcement of a session whose offer is unanswered. A client that has
-// lost its listener subscribes again (PROTOCOL.md 13.1); others see no change.
-func (t *seat) remind(ctx context.Context, k key) error {
+// reannounce queues a second announcement of a session whose offer is unanswered. A client that has lost its
+// listener subscribes again (PROTOCOL.md 13.1); other clients see no change.
+func (t *membership) reannounce(ctx context.Context, k sessionKey) error {
 	if t.queue.waits(k) {
 		return nil
 	}
@@ -123,39 +122,39 @@ func (t *seat) remind(ctx context.Context, k key) error {
 		if m == nil || s == nil || !s.offering {
 			return t.queue.done(ctx, k)
 		}
-		return t.update(m)
+		return t.sendUpdate(m)
 	}})
 }
 
-// withdraw ends a media session in steps: flags off, webrtc_down, then an update without it.
-// Otherwise one client keeps its flags and its tile (PROTOCOL.md 13.2).
-func (t *seat) withdraw(ctx context.Context, m *member, sort sort) error {
-	k := key{m.who().ID, sort}
-	told, was := m.told[sort]
+// withdraw ends a media session in three steps: an update with audio and video off, webrtc_down, and an update
+// without the session. Otherwise one client keeps the session's flags and its video tile (PROTOCOL.md 13.2).
+func (t *membership) withdraw(ctx context.Context, m *member, sort sessionType) error {
+	k := sessionKey{m.info().ID, sort}
+	told, was := m.announced[sort]
 	if !was {
 		return t.queue.drop(ctx, k)
 	}
 	if told.audio || told.video {
-		m.note(sort, mediaState{pub: told.pub})
-		if err := t.update(m); err != nil {
+		m.setAnnounced(sort, mediaState{pub: told.pub})
+		if err := t.sendUpdate(m); err != nil {
 			return err
 		}
 	}
 	if sub := t.subscriptions[k]; sub != nil {
 		sub.close()
-		if err := t.s.say(nsMedia, "webrtc_down", k.doc()); err != nil {
+		if err := t.s.send(nsMedia, "webrtc_down", k.doc()); err != nil {
 			return err
 		}
 	}
-	delete(m.told, sort)
+	delete(m.announced, sort)
 	if t.offered == k {
-		t.offered = key{}
+		t.offered = sessionKey{}
 	}
-	if err := t.update(m); err != nil {
+	if err := t.sendUpdate(m); err != nil {
 		return err
 	}
 	return t.queue.drop(ctx, k)
 }
 
-// doc names the media session on the wire.
-func (k key) doc() sessionDoc { return sessionDoc{k.who, k.sort} }
+// doc returns the fields that identify the media session on the wire.
+func (k sessionKey) doc() sessionDoc { return sessionDoc{k.who, k.sort} }

@@ -11,59 +11,59 @@ import (
 	"dragoman/dialects"
 )
 
-// subscription is what the client gets of one media session: one connection, whose
-// media are never renegotiated (PROTOCOL.md 12.1).
+// subscription is a media session that the client receives. It has its own peer connection, whose tracks are never
+// renegotiated (PROTOCOL.md 12.1).
 type subscription struct {
-	t        *seat
-	key      key
-	pub      bridge.PublicationID
-	peer     bridge.Peer
-	mark     string // what the mids of the offer begin with
-	kinds    kinds  // offered
-	audio    bool   // asked for sound only
-	offering bool   // the offer is not answered yet
-	up       bool
-	paused   bool
-	sub      int    // the wished substream
-	overdue  func() // cancels the reminder for an unanswered offer
+	t              *membership
+	key            sessionKey
+	pub            bridge.PublicationID
+	peer           bridge.Peer
+	mark           string // prefix of the MIDs in the offer
+	kinds          kinds  // offered
+	audio          bool   // the client requested audio only
+	offering       bool   // the offer is not answered yet
+	up             bool
+	paused         bool
+	sub            int    // the requested substream
+	cancelReminder func() // cancels the reminder for an unanswered offer
 }
 
-// answerTime is how long a client takes to answer an offer, unless it has lost it.
+// answerTime is the time after which an unanswered offer counts as lost.
 const answerTime = 5 * time.Second
 
 // stopReminder cancels the pending reminder.
 func (s *subscription) stopReminder() {
-	if s.overdue != nil {
-		s.overdue()
-		s.overdue = nil
+	if s.cancelReminder != nil {
+		s.cancelReminder()
+		s.cancelReminder = nil
 	}
 }
 
-// sends reports whether the connection has m-lines for all wanted tracks of k.
-func (s *subscription) sends(k kinds) bool {
+// covers reports whether the peer connection has an m-line for each track in k that the client wants.
+func (s *subscription) covers(k kinds) bool {
 	if s.audio {
 		k.video = false
 	}
 	return s.kinds.covers(k)
 }
 
-// subscribe handles the action of that name (PROTOCOL.md 8.4).
-func (t *seat) subscribe(ctx context.Context, q subscribe) error {
-	k := key{q.Target, q.Sort}
+// subscribe handles the subscribe action (PROTOCOL.md 8.4).
+func (t *membership) subscribe(ctx context.Context, q subscribe) error {
+	k := sessionKey{q.Target, q.Sort}
 	m := t.members[q.Target]
-	if q.Target != t.me.who().ID && m == nil {
+	if q.Target != t.me.info().ID && m == nil {
 		return nil
 	}
-	if q.Target == t.me.who().ID || m.told[q.Sort].pub.IsZero() {
+	if q.Target == t.me.info().ID || m.announced[q.Sort].pub.IsZero() {
 		return &refusal{"invalid_request_offer", &k}
 	}
-	return t.get(ctx, k, q.WithoutVideo)
+	return t.startSubscription(ctx, k, q.WithoutVideo)
 }
 
-// resubscribe handles resubscribe by an ICE restart. A new peer connection would not work: the
-// client keeps its own, and does not repeat the DTLS handshake.
-func (t *seat) resubscribe(ctx context.Context, q session) error {
-	k := key{q.Target, q.Sort}
+// resubscribe handles resubscribe with an ICE restart. A new peer connection would not work: the client keeps its
+// own, and does not repeat the DTLS handshake.
+func (t *membership) resubscribe(ctx context.Context, q session) error {
+	k := sessionKey{q.Target, q.Sort}
 	err := error(bridge.Errorf(bridge.NotFound, "there is no such subscription"))
 	var offer bridge.SDP
 	sub := t.subscriptions[k]
@@ -71,11 +71,11 @@ func (t *seat) resubscribe(ctx context.Context, q session) error {
 		offer, err = sub.restart(ctx)
 	}
 	if err != nil {
-		t.s.c.Log.Info("subscription does not begin anew", "member", k.who, "err", err)
+		t.s.c.Log.Info("ICE restart of a subscription failed", "member", k.who, "err", err)
 		return &refusal{"invalid_request_offer", &k}
 	}
 	sub.offering = true
-	return t.s.say(nsMedia, "sdp_offer", sdpDoc{offer, k.doc()})
+	return t.s.send(nsMedia, "sdp_offer", sdpDoc{offer, k.doc()})
 }
 
 func (s *subscription) restart(ctx context.Context) (bridge.SDP, error) {
@@ -83,16 +83,16 @@ func (s *subscription) restart(ctx context.Context) (bridge.SDP, error) {
 	defer cancel()
 	r, ok := s.peer.(bridge.Restarter)
 	if !ok {
-		return "", bridge.Errorf(bridge.NotSupported, "the connection cannot begin anew")
+		return "", bridge.Errorf(bridge.NotSupported, "the peer connection does not support ICE restarts")
 	}
 	return r.Restart(ctx)
 }
 
-// get makes a connection for a media session and offers it. It replaces the one
-// that there is.
-func (t *seat) get(ctx context.Context, k key, audio bool) error {
-	t.asked(k)
-	t.queue.occupy(k, connectTime) // one that was not announced just now
+// startSubscription creates a peer connection for a media session and sends its offer. It replaces an existing
+// subscription.
+func (t *membership) startSubscription(ctx context.Context, k sessionKey, audio bool) error {
+	t.recordSubscribe(k)
+	t.queue.occupy(k, connectTime) // in case this is not the session that was just announced
 	t.queue.extend(k, connectTime)
 	p, ok := t.members[k.who].stream(k.sort)
 	s := &subscription{t: t, key: k, pub: p.ID, kinds: kindsOf(p), audio: audio, offering: true, sub: bestSubstream}
@@ -105,8 +105,8 @@ func (t *seat) get(ctx context.Context, k key, audio bool) error {
 		offer, err = s.open(ctx)
 	}
 	if err != nil {
-		t.s.c.Log.Info("no connection for a subscription", "member", k.who, "err", err)
-		if err := t.s.report(nsMedia, &refusal{"invalid_request_offer", &k}); err != nil {
+		t.s.c.Log.Info("could not create the peer connection for a subscription", "member", k.who, "err", err)
+		if err := t.s.reportError(nsMedia, &refusal{"invalid_request_offer", &k}); err != nil {
 			return err
 		}
 		return t.queue.done(ctx, k)
@@ -114,17 +114,17 @@ func (t *seat) get(ctx context.Context, k key, audio bool) error {
 	if old := t.subscriptions[k]; old != nil {
 		s.paused, s.sub = old.paused, old.sub
 		old.close()
-		s.prefer(p)
+		s.applyLayer(p)
 	}
 	t.subscriptions[k] = s
-	s.overdue = t.s.c.After(answerTime, func(ctx context.Context) error {
-		s.overdue = nil
-		return t.remind(ctx, k)
+	s.cancelReminder = t.s.c.After(answerTime, func(ctx context.Context) error {
+		s.cancelReminder = nil
+		return t.reannounce(ctx, k)
 	})
-	return t.s.say(nsMedia, "sdp_offer", sdpDoc{offer, k.doc()})
+	return t.s.send(nsMedia, "sdp_offer", sdpDoc{offer, k.doc()})
 }
 
-// open makes the connection.
+// open creates the peer connection and returns its offer.
 func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, offerTime)
 	defer cancel()
@@ -146,17 +146,17 @@ func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 	return offer, err
 }
 
-// codecs are all that clients can take (PROTOCOL.md 12.2).
+// codecs returns the codecs that all k3k clients support (PROTOCOL.md 12.2).
 func codecs() []string { return []string{"opus", "VP8"} }
 
-// answered applies the client's answer. A second answer to one offer gets an error and does no
-// harm (PROTOCOL.md 13.2). An answer to a replaced offer, recognized by its mids, is ignored.
-func (s *subscription) answered(ctx context.Context, answer bridge.SDP) error {
+// applyAnswer applies the client's answer. A second answer to the same offer gets an error and has no other effect
+// (PROTOCOL.md 13.2). An answer to a replaced offer, recognized by its MIDs, is ignored.
+func (s *subscription) applyAnswer(ctx context.Context, answer bridge.SDP) error {
 	if mid := firstMid(answer); mid != "" && !strings.HasPrefix(mid, s.mark) {
-		s.t.s.c.Log.Info("answer to an offer that is over", "peer", s.peer.ID())
+		s.t.s.c.Log.Info("ignoring SDP answer to a replaced offer", "peer", s.peer.ID())
 		return nil
 	}
-	err := errors.New("there is no offer to be answered")
+	err := errors.New("no offer is pending")
 	if s.offering {
 		bounded, cancel := context.WithTimeout(ctx, offerTime)
 		defer cancel()
@@ -167,17 +167,17 @@ func (s *subscription) answered(ctx context.Context, answer bridge.SDP) error {
 		s.stopReminder()
 		return nil
 	}
-	s.t.s.c.Log.Info("answer refused", "peer", s.peer.ID(), "err", err)
-	if err := s.t.s.report(nsMedia, refuse("handle_sdp_answer")); err != nil || !s.offering {
+	s.t.s.c.Log.Info("SDP answer refused", "peer", s.peer.ID(), "err", err)
+	if err := s.t.s.reportError(nsMedia, refuse("handle_sdp_answer")); err != nil || !s.offering {
 		return err
 	}
 	return s.t.queue.done(ctx, s.key)
 }
 
-// configure handles the action of that name: which layer, and whether any picture
-// at all (PROTOCOL.md 8.4).
-func (t *seat) configure(_ context.Context, q configure) error {
-	k := key{q.Target, q.Sort}
+// configure handles the configure action, which selects a simulcast layer and pauses or resumes video (PROTOCOL.md
+// 8.4).
+func (t *membership) configure(_ context.Context, q configure) error {
+	k := sessionKey{q.Target, q.Sort}
 	sub := t.subscriptions[k]
 	if sub == nil {
 		return nil
@@ -192,15 +192,15 @@ func (t *seat) configure(_ context.Context, q configure) error {
 		sub.paused = !*v
 	}
 	p, _ := t.members[q.Target].stream(q.Sort)
-	if !sub.prefer(p) {
+	if !sub.applyLayer(p) {
 		return &refusal{"invalid_configure_request", &k}
 	}
 	return nil
 }
 
-// prefer passes the client's choice of layer to the engine, and reports whether it was accepted.
-func (s *subscription) prefer(p bridge.Publication) bool {
-	wish := layer(p, s.sub)
+// applyLayer passes the client's choice of layer to the engine. It returns false on a server failure.
+func (s *subscription) applyLayer(p bridge.Publication) bool {
+	wish := layerWish(p, s.sub)
 	wish.NoMore = s.paused
 	err := s.peer.Prefer(s.pub, wish)
 	if err != nil {
@@ -209,20 +209,20 @@ func (s *subscription) prefer(p bridge.Publication) bool {
 	return !dialects.IsServerFailure(err)
 }
 
-// changed implements peerOwner.
-func (s *subscription) changed(ctx context.Context, state bridge.PeerState) error {
+// onState implements peerOwner.
+func (s *subscription) onState(ctx context.Context, state bridge.PeerState) error {
 	switch state {
 	case bridge.PeerConnected:
 		if s.up {
-			return nil // it was lost for a moment
+			return nil // reconnected after a brief interruption
 		}
 		s.up = true
-		if err := s.t.s.say(nsMedia, "webrtc_up", s.key.doc()); err != nil {
+		if err := s.t.s.send(nsMedia, "webrtc_up", s.key.doc()); err != nil {
 			return err
 		}
 	case bridge.PeerFailed, bridge.PeerClosed:
 		s.close()
-		if err := s.t.s.say(nsMedia, "webrtc_down", s.key.doc()); err != nil {
+		if err := s.t.s.send(nsMedia, "webrtc_down", s.key.doc()); err != nil {
 			return err
 		}
 	default:
@@ -231,10 +231,10 @@ func (s *subscription) changed(ctx context.Context, state bridge.PeerState) erro
 	return s.t.queue.done(ctx, s.key)
 }
 
-// track implements peerOwner.
-func (*subscription) track(context.Context, bridge.PeerTrack) error { return nil }
+// onTrack implements peerOwner.
+func (*subscription) onTrack(context.Context, bridge.PeerTrack) error { return nil }
 
-// close closes the connection.
+// close removes the subscription and closes its peer connection.
 func (s *subscription) close() {
 	if s.t.subscriptions[s.key] == s {
 		delete(s.t.subscriptions, s.key)

@@ -15,7 +15,7 @@ import (
 	"dragoman/dialects"
 )
 
-// Lives of tickets and resumption tokens (PROTOCOL.md 5.1, 5.2).
+// Lifetimes and length of tickets and resumption tokens (PROTOCOL.md 5.1, 5.2).
 const (
 	ticketLife  = 30 * time.Second
 	resumeLife  = 2 * time.Minute
@@ -23,31 +23,31 @@ const (
 	tokenLength = 64
 )
 
-// pass is what a ticket stands for. It is kept in the store, sealed.
-type pass struct {
+// ticketClaims is the data that a ticket refers to. It is stored encrypted.
+type ticketClaims struct {
 	Room       bridge.RoomID        `json:"room"`
 	ID         bridge.ParticipantID `json:"id"`
-	User       bridge.UserID        `json:"user,omitempty"`  // empty: a guest
+	User       bridge.UserID        `json:"user,omitempty"`  // empty for a guest
 	Issued     time.Time            `json:"issued,omitzero"` // when the user's access token was checked
 	Owner      bool                 `json:"owner,omitempty"`
-	ByName     bool                 `json:"by_name,omitempty"` // knows what the room is called, which is no invitation
+	ByName     bool                 `json:"by_name,omitempty"` // the client knows only the room's name, which does not count as an invite
 	Avatar     string               `json:"avatar,omitempty"`
 	Groups     []string             `json:"groups,omitempty"`
-	Secret     string               `json:"secret,omitempty"` // of the room
+	Secret     string               `json:"secret,omitempty"` // the room secret to join with
 	Resumption string               `json:"resumption"`
 
-	// What lasts over a resumption.
-	Admitted bool  `json:"admitted,omitempty"` // the waiting room was passed
-	Seen     marks `json:"seen,omitzero"`
+	// State that survives a resumption.
+	Admitted bool      `json:"admitted,omitempty"` // admitted from the waiting room
+	Seen     readMarks `json:"seen,omitzero"`
 }
 
-// record is what a resumption token stands for.
-type record struct {
-	pass
+// resumptionRecord is the data that a resumption token refers to.
+type resumptionRecord struct {
+	ticketClaims
 	Live bool `json:"live,omitempty"` // its connection is open
 }
 
-// newToken makes 64 characters of letters and digits.
+// newToken returns 64 random letters and digits.
 func newToken() string {
 	b := make([]byte, 0, tokenLength+26)
 	for len(b) < tokenLength {
@@ -56,28 +56,28 @@ func newToken() string {
 	return string(b[:tokenLength])
 }
 
-// tickets is what REST answers to a start.
-type tickets struct {
+// startResponse is the response to start and start_invited.
+type startResponse struct {
 	Ticket     string `json:"ticket"`
 	Resumption string `json:"resumption"`
 }
 
-// issue makes a ticket. With a valid resumption token in old, the participant keeps its id.
-func (d *server) issue(ctx context.Context, p pass, old string) (tickets, error) {
-	was, err := d.redeem(ctx, p, old)
+// issueTicket creates and stores a ticket. If old is a valid resumption token, the participant keeps its ID.
+func (d *server) issueTicket(ctx context.Context, p ticketClaims, old string) (startResponse, error) {
+	was, err := d.redeemResumption(ctx, p, old)
 	if err != nil {
-		return tickets{}, err
+		return startResponse{}, err
 	}
 	p.ID, p.Resumption = bridge.NewParticipantID(), newToken()
 	if was != nil {
-		// The token is kept for as long as that is good, whatever the clocks of nodes say.
+		// The store expires the token, so no node's clock is compared here.
 		p.ID, p.Seen, p.Admitted = was.ID, was.Seen, was.Admitted
 	}
-	t := tickets{newToken(), p.Resumption}
-	return t, d.keep(ctx, t.Ticket, p, time.Now().Add(ticketLife))
+	t := startResponse{newToken(), p.Resumption}
+	return t, d.storeToken(ctx, t.Ticket, p, time.Now().Add(ticketLife))
 }
 
-func (d *server) keep(ctx context.Context, token string, v any, until time.Time) error {
+func (d *server) storeToken(ctx context.Context, token string, v any, until time.Time) error {
 	data, err := json.Marshal(v)
 	if err != nil {
 		return err
@@ -85,12 +85,12 @@ func (d *server) keep(ctx context.Context, token string, v any, until time.Time)
 	return d.env.Store.Tickets().Put(ctx, bridge.Secret(token), data, until)
 }
 
-// errRunning says that the connection of a resumption token is still open.
-var errRunning = &restError{http.StatusBadRequest, "session_running", "the session of that token is still open"}
+// errRunning reports that the connection of a resumption token is still open.
+var errRunning = &restError{http.StatusBadRequest, "session_running", "the session of this resumption token is still open"}
 
-// redeem uses up a resumption token and returns its record, or nil if it is not valid for this
+// redeemResumption consumes a resumption token and returns its record, or nil if the token is not valid for this
 // user and room (PROTOCOL.md 5.2).
-func (d *server) redeem(ctx context.Context, p pass, token string) (*record, error) {
+func (d *server) redeemResumption(ctx context.Context, p ticketClaims, token string) (*resumptionRecord, error) {
 	if len(token) != tokenLength {
 		return nil, nil
 	}
@@ -108,14 +108,14 @@ func (d *server) redeem(ctx context.Context, p pass, token string) (*record, err
 	}
 	r, err = readRecord(kept.Take(ctx, bridge.Secret(token)))
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil, nil // somebody else was faster
+		return nil, nil // a concurrent request has consumed the token
 	}
 	return r, err
 }
 
-// left reports whether a resumption token is of somebody who has left the room of a
-// request.
-func (d *server) left(r *request, token string) bool {
+// isResumingGuest reports whether a resumption token belongs to a guest who has left the room in the request's
+// path.
+func (d *server) isResumingGuest(r *request, token string) bool {
 	if len(token) != tokenLength {
 		return false
 	}
@@ -123,53 +123,53 @@ func (d *server) left(r *request, token string) bool {
 	return err == nil && !was.Live && was.User == "" && RoomUUID(was.Room) == r.PathValue("room")
 }
 
-func readRecord(data []byte, err error) (*record, error) {
-	r := new(record)
+func readRecord(data []byte, err error) (*resumptionRecord, error) {
+	r := new(resumptionRecord)
 	if err == nil {
 		err = json.Unmarshal(data, r)
 	}
 	return r, err
 }
 
-// opened stores the resumption token of an open connection, and keeps renewing it
-// (PROTOCOL.md 5.2).
-func (s *speaker) opened(ctx context.Context) error {
-	err := s.d.keep(ctx, s.pass.Resumption, record{pass: s.pass, Live: true}, time.Now().Add(resumeLife))
+// storeResumption stores the resumption token of an open connection, and schedules its renewal (PROTOCOL.md 5.2).
+func (s *connHandler) storeResumption(ctx context.Context) error {
+	err := s.d.storeToken(ctx, s.claims.Resumption, resumptionRecord{ticketClaims: s.claims, Live: true}, time.Now().Add(resumeLife))
 	if err != nil {
-		s.c.Log.Warn("resumption token", "err", err) // it cannot be used, then
+		s.c.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
 	}
-	s.c.After(resumeRenew, s.renew)
+	s.c.After(resumeRenew, s.renewResumption)
 	return nil
 }
 
-// renew keeps the token good. One that was used elsewhere ends the connection.
-func (s *speaker) renew(ctx context.Context) error {
-	_, err := s.d.env.Store.Tickets().Get(ctx, bridge.Secret(s.pass.Resumption))
+// renewResumption extends the lifetime of the resumption token. It closes the connection if the token has been
+// redeemed.
+func (s *connHandler) renewResumption(ctx context.Context) error {
+	_, err := s.d.env.Store.Tickets().Get(ctx, bridge.Secret(s.claims.Resumption))
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 	}
-	return s.opened(ctx)
+	return s.storeResumption(ctx)
 }
 
-// closed notes that the connection is over, so that the token can be used.
-func (s *speaker) closed(ctx context.Context) {
-	err := s.d.keep(ctx, s.pass.Resumption, record{pass: s.pass}, time.Now().Add(resumeLife))
+// releaseResumption marks the connection as closed, so that its resumption token can be redeemed.
+func (s *connHandler) releaseResumption(ctx context.Context) {
+	err := s.d.storeToken(ctx, s.claims.Resumption, resumptionRecord{ticketClaims: s.claims}, time.Now().Add(resumeLife))
 	if err != nil {
-		s.log.Warn("resumption token", "err", err)
+		s.log.Warn("could not release resumption token", "err", err)
 	}
 }
 
-// protocolHeader names the header that ticket and protocol come in.
+// protocolHeader is the header that carries the ticket and the subprotocol.
 const protocolHeader = "Sec-WebSocket-Protocol"
 
-// upgrade is what an upgrade asks for.
+// upgrade holds the subprotocol and the ticket of a WebSocket upgrade request.
 type upgrade struct {
-	protocol string // the first that we know; empty: none
+	protocol string // the first supported subprotocol, or empty
 	ticket   string
 	ticketed bool
 }
 
-// readUpgrade reads the subprotocols, in any order and spacing (PROTOCOL.md 5.3).
+// readUpgrade parses the subprotocols, in any order and spacing (PROTOCOL.md 5.3).
 func readUpgrade(h http.Header) (u upgrade) {
 	for _, line := range h.Values(protocolHeader) {
 		for name := range strings.SplitSeq(line, ",") {
@@ -186,34 +186,34 @@ func readUpgrade(h http.Header) (u upgrade) {
 	return u
 }
 
-// signaling is the WebSocket. What is wrong with the request is said before the
-// upgrade; the ticket is used up in any case.
+// signaling serves the WebSocket. An invalid request gets an HTTP error before the upgrade. The ticket is consumed
+// even if the upgrade fails.
 func (d *server) signaling(w http.ResponseWriter, r *http.Request) {
 	u := readUpgrade(r.Header)
 	if u.protocol == "" {
-		d.fail(w, r, &restError{http.StatusBadRequest, "missing_protocol", "none of the subprotocols is known"})
+		d.writeError(w, r, &restError{http.StatusBadRequest, "missing_protocol", "the request offers no supported WebSocket subprotocol"})
 		return
 	}
-	p, err := d.ticket(r, u)
+	p, err := d.redeemTicket(r, u)
 	if err != nil {
-		d.fail(w, r, err)
+		d.writeError(w, r, err)
 		return
 	}
-	r.Header.Set(protocolHeader, u.protocol) // nothing else is to be selected, or echoed
+	r.Header.Set(protocolHeader, u.protocol) // so that the ticket is never selected or echoed
 	dialects.Serve(w, r, d.env, dialects.Options{Subprotocols: []string{u.protocol}, Limits: limits()},
-		&speaker{d: d, pass: p, modern: u.protocol == newProtocol})
+		&connHandler{d: d, claims: p, modern: u.protocol == newProtocol})
 }
 
-// ticket takes the ticket of an upgrade.
-func (d *server) ticket(r *http.Request, u upgrade) (p pass, err error) {
+// redeemTicket consumes the ticket of an upgrade request and returns its claims.
+func (d *server) redeemTicket(r *http.Request, u upgrade) (p ticketClaims, err error) {
 	if !u.ticketed {
-		return p, &restError{http.StatusUnauthorized, "missing_ticket", "there is no ticket"}
+		return p, &restError{http.StatusUnauthorized, "missing_ticket", "the request has no ticket"}
 	}
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r)}
 	if _, err := d.env.Gate.Admit(r.Context(), who); err != nil {
 		return p, err
 	}
-	invalid := &restError{http.StatusUnauthorized, "invalid_ticket", "the ticket is not good, or not any more"}
+	invalid := &restError{http.StatusUnauthorized, "invalid_ticket", "the ticket is invalid or has expired"}
 	if len(u.ticket) != tokenLength {
 		d.env.Gate.Failed(who)
 		return p, invalid
@@ -229,7 +229,8 @@ func (d *server) ticket(r *http.Request, u upgrade) (p pass, err error) {
 	if err != nil {
 		return p, err
 	}
-	// Resumption tokens are in the same table. As a ticket, one would renew itself without any check.
+	// Resumption tokens are in the same table. If one were accepted as a ticket, it would be renewed without any
+	// check.
 	if p.Resumption == u.ticket {
 		return p, invalid
 	}
@@ -241,11 +242,11 @@ func (d *server) ticket(r *http.Request, u upgrade) (p pass, err error) {
 	return p, err
 }
 
-func (p pass) login() gate.Login { return gate.Login{User: p.User, Issued: p.Issued} }
+func (p ticketClaims) login() gate.Login { return gate.Login{User: p.User, Issued: p.Issued} }
 
 // watchLogin closes the connection when the user's login is revoked.
-func (s *speaker) watchLogin() {
-	s.c.WatchLogin(s.pass.login(), func(context.Context) error {
+func (s *connHandler) watchLogin() {
+	s.c.WatchLogin(s.claims.login(), func(context.Context) error {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: dialects.RevokedReason}
 	})
 }

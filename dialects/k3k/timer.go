@@ -8,11 +8,11 @@ import (
 	"dragoman/bridge"
 )
 
-// timerActions are what clients ask of the namespace timer (PROTOCOL.md 11.4).
+// timerActions maps the actions of the timer namespace to their handlers (PROTOCOL.md 11.4).
 var timerActions = map[string]handler{
-	"start":               to((*seat).startTimer),
-	"stop":                to((*seat).stopTimer),
-	"update_ready_status": to((*seat).setReady),
+	"start":               decoded((*membership).startTimer),
+	"stop":                decoded((*membership).stopTimer),
+	"update_ready_status": decoded((*membership).setReady),
 }
 
 type (
@@ -45,18 +45,18 @@ func (c startTimer) complete() bool {
 func (c stopTimer) complete() bool { return !c.ID.IsZero() }
 func (c setReady) complete() bool  { return !c.ID.IsZero() && c.Status != nil }
 
-// timer is one that was started, as it is kept with the room.
+// timer is the state of a timer, stored as a room document.
 type timer struct {
 	timerDoc
 	Ready   map[string]bool       `json:"ready,omitempty"`
-	Stopped *bridge.ParticipantID `json:"stopped_by,omitempty"` // nil: it runs
+	Stopped *bridge.ParticipantID `json:"stopped_by,omitempty"` // nil unless a moderator has stopped the timer
 	Reason  string                `json:"reason,omitempty"`
 
 	version uint64
-	cancel  func() // cancels the end of a countdown; nil: there is none
+	cancel  func() // cancels the expiry of a countdown; may be nil
 }
 
-// timerDoc is what is told of a timer.
+// timerDoc is the wire object of a timer.
 type timerDoc struct {
 	ID        bridge.MessageID `json:"timer_id"`
 	StartedAt stamp            `json:"started_at"`
@@ -84,10 +84,10 @@ type (
 // Limits of a timer, which bound its room document.
 const (
 	longestTimer = 100 * 24 * 3600 // seconds
-	longestLabel = 1024            // bytes of a style, a title, a reason
+	longestLabel = 1024            // bytes, for each of style, title and reason
 )
 
-// readTimer reads the document; nil: there is none.
+// readTimer decodes a room document. It returns nil if the document is empty or invalid.
 func readTimer(d bridge.Doc) *timer {
 	t := &timer{version: d.Version}
 	if len(d.Value) == 0 || json.Unmarshal(d.Value, t) != nil {
@@ -96,12 +96,12 @@ func readTimer(d bridge.Doc) *timer {
 	return t
 }
 
-// over reports whether the timer runs no more.
+// over reports whether the timer has stopped or expired, or is nil.
 func (m *timer) over() bool {
 	return m == nil || m.Stopped != nil || m.EndsAt != nil && !time.Now().Before(time.Time(*m.EndsAt))
 }
 
-// doc is what is told of a timer that runs; nil: none does.
+// doc returns the timer's object for join_success, or nil if no timer is running.
 func (m *timer) doc() *timerDoc {
 	if m.over() {
 		return nil
@@ -109,18 +109,18 @@ func (m *timer) doc() *timerDoc {
 	return &m.timerDoc
 }
 
-// run sets a timer for a countdown's end. Each connection has its own, so no event is needed.
-func (m *timer) run(t *seat) {
+// scheduleEnd schedules the expiry of a countdown. Each connection does so itself, so no room event is needed.
+func (m *timer) scheduleEnd(t *membership) {
 	if m.over() || m.EndsAt == nil {
 		return
 	}
 	m.cancel = t.s.c.After(time.Until(time.Time(*m.EndsAt)), func(context.Context) error {
 		m.cancel = nil
-		return t.s.say(nsTimer, "stopped", timerStopped{ID: m.ID, Kind: "expired"})
+		return t.s.send(nsTimer, "stopped", timerStopped{ID: m.ID, Kind: "expired"})
 	})
 }
 
-// stop cancels run.
+// stop cancels the expiry that scheduleEnd has scheduled.
 func (m *timer) stop() {
 	if m != nil && m.cancel != nil {
 		m.cancel()
@@ -128,52 +128,52 @@ func (m *timer) stop() {
 	}
 }
 
-// replaces is the version that the next document replaces.
-func (m *timer) replaces() uint64 {
+// docVersion returns the version of the stored document, or 0 if there is none.
+func (m *timer) docVersion() uint64 {
 	if m == nil {
 		return 0
 	}
 	return m.version
 }
 
-func (t *seat) startTimer(ctx context.Context, q startTimer) error {
+func (t *membership) startTimer(ctx context.Context, q startTimer) error {
 	now := time.Now()
 	m := timer{timerDoc: timerDoc{
 		ID: bridge.NewMessageID(), StartedAt: stamp(now), Kind: q.Kind,
-		Style: cut(q.Style, longestLabel), Title: cut(q.Title, longestLabel), Check: q.Check,
+		Style: truncate(q.Style, longestLabel), Title: truncate(q.Title, longestLabel), Check: q.Check,
 	}}
 	if q.Kind == countdown {
 		if *q.Duration == 0 || *q.Duration > longestTimer {
 			return refuse("invalid_duration")
 		}
-		m.EndsAt = when(now.Add(time.Duration(*q.Duration) * time.Second))
+		m.EndsAt = stampOrNil(now.Add(time.Duration(*q.Duration) * time.Second))
 	}
 	switch {
-	case !t.me.moderates():
+	case !t.me.isModerator():
 		return refuse(insufficient)
 	case !t.timer.over():
 		return refuse("timer_already_running")
 	}
-	err := t.put(ctx, docTimer, m, t.timer.replaces())
+	err := t.putDoc(ctx, docTimer, m, t.timer.docVersion())
 	if bridge.CodeOf(err) == bridge.Exists {
 		return refuse("timer_already_running")
 	}
 	return err
 }
 
-func (t *seat) stopTimer(ctx context.Context, q stopTimer) error {
-	if !t.me.moderates() {
+func (t *membership) stopTimer(ctx context.Context, q stopTimer) error {
+	if !t.me.isModerator() {
 		return refuse(insufficient)
 	}
-	me, reason := t.me.who().ID, cut(q.Reason, longestLabel)
+	me, reason := t.me.info().ID, truncate(q.Reason, longestLabel)
 	return t.changeTimer(ctx, q.ID, func(m *timer) {
 		m.Stopped, m.Reason = &me, reason
 	})
 }
 
-func (t *seat) setReady(ctx context.Context, q setReady) error {
+func (t *membership) setReady(ctx context.Context, q setReady) error {
 	return t.changeTimer(ctx, q.ID, func(m *timer) {
-		ready := map[string]bool{t.me.who().ID.String(): *q.Status}
+		ready := map[string]bool{t.me.info().ID.String(): *q.Status}
 		for who, status := range m.Ready {
 			if _, mine := ready[who]; !mine {
 				ready[who] = status
@@ -183,24 +183,24 @@ func (t *seat) setReady(ctx context.Context, q setReady) error {
 	})
 }
 
-// changeTimer changes the timer that runs. Another id is ignored.
-func (t *seat) changeTimer(ctx context.Context, id bridge.MessageID, change func(*timer)) error {
+// changeTimer changes the running timer. It does nothing if that timer has another ID.
+func (t *membership) changeTimer(ctx context.Context, id bridge.MessageID, change func(*timer)) error {
 	return t.retry(ctx, nsTimer, attempts, func(ctx context.Context) error {
 		if t.timer.over() || t.timer.ID != id {
 			return nil
 		}
 		m := *t.timer
 		change(&m)
-		return t.put(ctx, docTimer, m, m.version)
+		return t.putDoc(ctx, docTimer, m, m.version)
 	})
 }
 
-// timerChanged tells what is different about the timer.
-func (t *seat) timerChanged(now *timer) error {
+// timerChanged stores the new state of the timer and notifies the client of the change.
+func (t *membership) timerChanged(now *timer) error {
 	was := t.timer
 	was.stop()
 	t.timer = now
-	now.run(t)
+	now.scheduleEnd(t)
 	switch {
 	case now == nil:
 		return nil
@@ -208,20 +208,20 @@ func (t *seat) timerChanged(now *timer) error {
 		if now.over() {
 			return nil
 		}
-		return t.s.say(nsTimer, "started", now.timerDoc)
+		return t.s.send(nsTimer, "started", now.timerDoc)
 	case now.Stopped != nil && was.Stopped == nil:
-		return t.s.say(nsTimer, "stopped", timerStopped{now.ID, "by_moderator", now.Stopped, now.Reason})
+		return t.s.send(nsTimer, "stopped", timerStopped{now.ID, "by_moderator", now.Stopped, now.Reason})
 	}
 	return t.readyChanged(was, now)
 }
 
-func (t *seat) readyChanged(was, now *timer) error {
+func (t *membership) readyChanged(was, now *timer) error {
 	for _, who := range sortedKeys(now.Ready) {
 		status := now.Ready[who]
 		if before, known := was.Ready[who]; known && before == status {
 			continue
 		}
-		if err := t.s.say(nsTimer, "updated_ready_status", timerReady{now.ID, who, status}); err != nil {
+		if err := t.s.send(nsTimer, "updated_ready_status", timerReady{now.ID, who, status}); err != nil {
 			return err
 		}
 	}

@@ -22,11 +22,10 @@ const (
 	nsPolls      = "polls"
 )
 
-// errUnread is a payload with an unknown action, a missing field, or a field of the wrong type
-// (PROTOCOL.md 6).
-var errUnread = errors.New("the payload cannot be read")
+// errBadPayload reports an unknown action, a missing field, or a field of the wrong type (PROTOCOL.md 6).
+var errBadPayload = errors.New("invalid payload")
 
-// frame is the envelope of what clients send (PROTOCOL.md 6).
+// frame is the envelope of a client message (PROTOCOL.md 6).
 type frame struct {
 	namespace string
 	payload   json.RawMessage
@@ -35,7 +34,7 @@ type frame struct {
 // decode reads an envelope.
 func decode(data []byte) (frame, error) {
 	if !utf8.Valid(data) {
-		return frame{}, errors.New("the frame is not UTF-8") // it would break those it is passed on to
+		return frame{}, errors.New("the frame is not UTF-8") // forwarding it would break the recipients' connections
 	}
 	var e struct {
 		Namespace *string         `json:"namespace"`
@@ -61,22 +60,22 @@ func actionOf(payload json.RawMessage) string {
 	return a.Action
 }
 
-// A command is the fields of a payload. complete reports whether the required ones are present.
+// A command is a decoded payload. complete reports whether its required fields are present.
 type command interface{ complete() bool }
 
-// read decodes the fields of a payload.
-func read[T command](payload json.RawMessage) (T, error) {
+// decodeCommand decodes a payload and checks its required fields.
+func decodeCommand[T command](payload json.RawMessage) (T, error) {
 	var v T
 	if err := json.Unmarshal(payload, &v); err != nil {
-		return v, fmt.Errorf("%w: %w", errUnread, err)
+		return v, fmt.Errorf("%w: %w", errBadPayload, err)
 	}
 	if !v.complete() {
-		return v, fmt.Errorf("%w: a field is missing", errUnread)
+		return v, fmt.Errorf("%w: a field is missing", errBadPayload)
 	}
 	return v, nil
 }
 
-// encode writes JSON without escapes for HTML.
+// encode returns the JSON of v, without HTML escaping.
 func encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -87,7 +86,7 @@ func encode(v any) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
-// payloadOf makes the payload of a message from its fields, a struct or nil.
+// payloadOf builds the payload of a message from fields, which is a struct or nil.
 func payloadOf(message string, fields any) (json.RawMessage, error) {
 	head := []byte(`{"message":"` + message + `"`)
 	if fields == nil {
@@ -113,8 +112,8 @@ func frameOf(namespace string, at time.Time, payload json.RawMessage) []byte {
 	return append(append(b, payload...), '}')
 }
 
-// stamp is a time on the wire (PROTOCOL.md 3). It has microseconds, because one client identifies
-// chat messages by it.
+// stamp is a timestamp on the wire (PROTOCOL.md 3). It has microseconds, because one client identifies chat
+// messages by their timestamp.
 type stamp time.Time
 
 const stampFormat = "2006-01-02T15:04:05.000000Z"
@@ -124,15 +123,15 @@ func (s stamp) MarshalText() ([]byte, error) {
 	return time.Time(s).UTC().AppendFormat(nil, stampFormat), nil
 }
 
-// UnmarshalText takes any time of RFC 3339.
+// UnmarshalText accepts any RFC 3339 time.
 func (s *stamp) UnmarshalText(text []byte) error {
 	t, err := time.Parse(time.RFC3339Nano, string(text))
 	*s = stamp(t)
 	return err
 }
 
-// when returns a stamp for a time, nil for none.
-func when(t time.Time) *stamp {
+// stampOrNil converts t to a stamp. It returns nil for the zero time.
+func stampOrNil(t time.Time) *stamp {
 	if t.IsZero() {
 		return nil
 	}
@@ -140,40 +139,40 @@ func when(t time.Time) *stamp {
 	return &s
 }
 
-// A sort is the type of a media session: "video" is the camera with its
-// microphone, "screen" the screen with its sound (PROTOCOL.md 8).
-type sort string
+// A sessionType is the type of a media session: "video" is the camera with the microphone, "screen" the screen
+// with its audio (PROTOCOL.md 8).
+type sessionType string
 
-// The sorts.
+// Types of media sessions.
 const (
-	camera sort = "video"
-	screen sort = "screen"
+	camera sessionType = "video"
+	screen sessionType = "screen"
 )
 
-// UnmarshalText takes the two sorts.
-func (s *sort) UnmarshalText(text []byte) error {
-	switch *s = sort(text); *s {
+// UnmarshalText accepts only the two known session types.
+func (s *sessionType) UnmarshalText(text []byte) error {
+	switch *s = sessionType(text); *s {
 	case camera, screen:
 		return nil
 	}
-	return errors.New("there is no such media session")
+	return errors.New("unknown media session type")
 }
 
-// source is what a media session of a sort shows.
-func (s sort) source() bridge.Source {
+// source returns the bridge.Source of a session type.
+func (s sessionType) source() bridge.Source {
 	if s == screen {
 		return bridge.Screen
 	}
 	return bridge.Camera
 }
 
-// sortOf is the sort of a publication.
-func sortOf(s bridge.Source) sort {
+// sessionTypeOf returns the session type of a bridge.Source.
+func sessionTypeOf(s bridge.Source) sessionType {
 	if s == bridge.Screen {
 		return screen
 	}
 	return camera
 }
 
-// sorts are all of them, in the order in which they are announced.
-func sorts() [2]sort { return [...]sort{camera, screen} }
+// sessionTypes returns all session types, in the order in which they are announced.
+func sessionTypes() [2]sessionType { return [...]sessionType{camera, screen} }

@@ -30,7 +30,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// FuzzCommands: no payload makes a command that lacks what it must have.
+// FuzzCommands checks that a decoded command never lacks a required field.
 func FuzzCommands(f *testing.F) {
 	const id = `"35b94009-38db-453f-8e38-fb2635236e59"`
 	for _, s := range []string{
@@ -42,46 +42,46 @@ func FuzzCommands(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(_ *testing.T, data []byte) {
-		if v, err := read[describe](data); err == nil {
-			_, _ = len(*v.SDP), received(*v.SDP)
+		if v, err := decodeCommand[sdpCommand](data); err == nil {
+			_, _ = len(*v.SDP), receivedKinds(*v.SDP)
 		}
-		if v, err := read[candidate](data); err == nil {
+		if v, err := decodeCommand[candidate](data); err == nil {
 			_, _ = *v.Candidate.Index, *v.Candidate.Text
 		}
-		if v, err := read[state](data); err == nil {
+		if v, err := decodeCommand[stateCommand](data); err == nil {
 			_, _ = *v.State.Audio, *v.State.Video
 		}
-		if v, err := read[configure](data); err == nil {
+		if v, err := decodeCommand[configure](data); err == nil {
 			_ = *v.Configuration
 		}
-		if v, err := read[moderatorMute](data); err == nil {
+		if v, err := decodeCommand[moderatorMute](data); err == nil {
 			_, _ = *v.Targets, *v.Force
 		}
-		if v, err := read[presenters](data); err == nil {
+		if v, err := decodeCommand[presenters](data); err == nil {
 			_ = *v.IDs
 		}
-		if v, err := read[say](data); err == nil && v.Scope != global {
+		if v, err := decodeCommand[sendMessageCommand](data); err == nil && v.Scope != global {
 			_ = *v.Target
 		}
-		if v, err := read[seen](data); err == nil {
+		if v, err := decodeCommand[lastSeenCommand](data); err == nil {
 			v.at()
 		}
-		if v, err := read[rename](data); err == nil {
+		if v, err := decodeCommand[rename](data); err == nil {
 			_ = *v.Name
 		}
-		if v, err := read[startTimer](data); err == nil && v.Kind == countdown {
+		if v, err := decodeCommand[startTimer](data); err == nil && v.Kind == countdown {
 			_ = *v.Duration
 		}
-		if v, err := read[setReady](data); err == nil {
+		if v, err := decodeCommand[setReady](data); err == nil {
 			_ = *v.Status
 		}
-		if v, err := read[startPoll](data); err == nil {
+		if v, err := decodeCommand[startPoll](data); err == nil {
 			_ = v.check()
 		}
 	})
 }
 
-// FuzzDocuments: what others have put into a room's documents harms nobody.
+// FuzzDocuments checks that no content of a room document causes a panic.
 func FuzzDocuments(f *testing.F) {
 	f.Add([]byte(`{"kind":"countdown","ends_at":"2024-01-10T22:22:03Z"}`))
 	f.Add([]byte(`{"choices":[{"id":0,"content":"x"}],"votes":{"a":0,"b":7}}`))
@@ -100,8 +100,8 @@ func FuzzSDP(f *testing.F) {
 	f.Add("m=")
 	f.Fuzz(func(_ *testing.T, text string) {
 		s := bridge.SDP(text)
-		received(s)
-		simulcast(s)
+		receivedKinds(s)
+		simulcastLayers(s)
 		fingerprint(s)
 	})
 }
@@ -111,7 +111,7 @@ func FuzzUpgrade(f *testing.F) {
 	f.Fuzz(func(t *testing.T, a, b string) {
 		u := readUpgrade(http.Header{protocolHeader: {a, b}})
 		if u.protocol != "" && u.protocol != oldProtocol && u.protocol != newProtocol {
-			t.Errorf("%q was selected", u.protocol)
+			t.Errorf("selected the unsupported subprotocol %q", u.protocol)
 		}
 	})
 }
@@ -124,7 +124,7 @@ func FuzzREST(f *testing.F) {
 		if json.Unmarshal(data, &e) == nil && e.check() == nil {
 			m := persist.Meeting{Timeless: true}
 			if e.apply(&m, time.Now(), persist.AccountID{}) == nil && m.Timeless != (m.Starts.At.IsZero() && m.Starts.Zone == "") && !m.Starts.At.IsZero() {
-				t.Errorf("%s makes %+v", data, m)
+				t.Errorf("%s yields an inconsistent meeting: %+v", data, m)
 			}
 		}
 		var x expiration
@@ -137,16 +137,16 @@ func FuzzREST(f *testing.F) {
 func TestSDP(t *testing.T) {
 	const offer = "v=0\r\na=fingerprint:sha-256 AA:BB\r\nm=audio 9 x 111\r\na=sendonly\r\nm=video 9 x 96\r\na=sendonly\r\n" +
 		"a=rid:high send\r\na=rid:medium send\r\na=rid:low send\r\na=simulcast:send high;medium;low\r\n"
-	layers := simulcast(offer)
+	layers := simulcastLayers(offer)
 	names := []string{}
 	for _, l := range layers {
 		names = append(names, l.RID)
 	}
 	if !slices.Equal(names, []string{"low", "medium", "high"}) {
-		t.Errorf("the layers are %v, lowest first", names)
+		t.Errorf("layers = %v, want low, medium, high", names)
 	}
-	if simulcast("m=video 9 x 96\r\na=rid:a send\r\n") != nil {
-		t.Error("layers without simulcast")
+	if simulcastLayers("m=video 9 x 96\r\na=rid:a send\r\n") != nil {
+		t.Error("got layers from an offer without a=simulcast")
 	}
 	if fingerprint(offer) != "sha-256 aa:bb" {
 		t.Errorf("the fingerprint is %q", fingerprint(offer))
@@ -157,19 +157,19 @@ func TestSDP(t *testing.T) {
 		"m=audio 9 x 111\r\na=inactive\r\nm=video 9 x 96\r\na=sendonly\r\n": {},
 		"v=0\r\n": {},
 	} {
-		if got := received(answer); got != want {
+		if got := receivedKinds(answer); got != want {
 			t.Errorf("%q receives %v, want %v", answer, got, want)
 		}
 	}
 	p := bridge.Publication{Layers: layers}
 	for substream, rid := range []string{"low", "medium", ""} {
-		if got := layer(p, substream).RID; got != rid {
+		if got := layerWish(p, substream).RID; got != rid {
 			t.Errorf("substream %d is %q, want %q", substream, got, rid)
 		}
 	}
 	p.Layers = layers[:2]
-	if layer(p, 0).RID != "low" || layer(p, 1).RID != "low" || layer(bridge.Publication{}, 0).RID != "" {
-		t.Error("fewer layers")
+	if layerWish(p, 0).RID != "low" || layerWish(p, 1).RID != "low" || layerWish(bridge.Publication{}, 0).RID != "" {
+		t.Error("wrong layer for a publication with fewer than three layers")
 	}
 }
 
@@ -190,7 +190,7 @@ func TestPayload(t *testing.T) {
 		t.Errorf("%s, %v", got, err)
 	}
 	if _, err := payloadOf("m", make(chan int)); err == nil {
-		t.Error("a channel was encoded")
+		t.Error("payloadOf accepted a channel")
 	}
 }
 
@@ -205,32 +205,32 @@ func TestTokens(t *testing.T) {
 	}
 }
 
-// The forms are fixed: lobby and command line print them, and clients keep them.
+// The derived UUIDs must not change: the lobby and the command line print them, and clients store them.
 func TestNames(t *testing.T) {
-	if got := RoomUUID("demo"); got != named("dragoman:room/demo").String() || got[14] != '5' {
-		t.Errorf("the id of demo is %s", got)
+	if got := RoomUUID("demo"); got != uuidV5("dragoman:room/demo").String() || got[14] != '5' {
+		t.Errorf("RoomUUID(demo) = %s, want the version 5 UUID of its URL", got)
 	}
 	if id := "1FE81F50-C619-4106-86A2-2C3D0C96CEE1"; RoomUUID(bridge.RoomID(id)) != strings.ToLower(id) {
-		t.Error("a UUID is its own id")
+		t.Error("RoomUUID changed a name that is already a UUID")
 	}
 	if RoomUUID("demo") == InviteUUID("demo") || RoomUUID("demo") == RoomUUID("Demo") {
-		t.Error("two are the same")
+		t.Error("different names yield the same UUID")
 	}
-	// RFC 9562, A.4: www.example.com in the name space of host names; this is the
-	// same in that of URLs, as other programs make it.
-	if got := named("http://www.example.com/").String(); got != "fcde3c85-2270-590f-9e7c-ee003d65e0e2" {
-		t.Errorf("a version 5 UUID is %s", got)
+	// RFC 9562, A.4 has www.example.com in the DNS namespace. This is its counterpart in the URL namespace, as
+	// other implementations compute it.
+	if got := uuidV5("http://www.example.com/").String(); got != "fcde3c85-2270-590f-9e7c-ee003d65e0e2" {
+		t.Errorf("wrong version 5 UUID: %s", got)
 	}
 }
 
-func TestCut(t *testing.T) {
+func TestTruncate(t *testing.T) {
 	for _, c := range []struct {
 		in   string
 		most int
 		want string
 	}{{"abc", 3, "abc"}, {"abcd", 3, "abc"}, {"aé", 2, "a"}, {"éé", 3, "é"}, {"é", 1, ""}, {"", 0, ""}} {
-		if got := cut(c.in, c.most); got != c.want {
-			t.Errorf("cut(%q, %d) is %q, want %q", c.in, c.most, got, c.want)
+		if got := truncate(c.in, c.most); got != c.want {
+			t.Errorf("truncate(%q, %d) = %q, want %q", c.in, c.most, got, c.want)
 		}
 	}
 }

@@ -16,14 +16,13 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// world is a node that speaks k3k, with a store in memory.
+// world is a node with the k3k dialect and an in-memory store.
 type world struct {
 	*dialecttest.Stage
 	store *memory
 }
 
-// issuer believes tokens that are the name of a user; "ann@example.org" has an
-// address and names, too.
+// issuer accepts a user's name as the token, and derives the mail address and the profile from it.
 type issuer struct{}
 
 func (issuer) Issuer() (name, url string) { return "test", "https://login.example.org" }
@@ -32,11 +31,11 @@ func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, e
 	name, _, _ := strings.Cut(string(token), "@")
 	switch token {
 	case "bad", "":
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the token does not hold")
+		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "invalid token")
 	case "poor":
 		return bridge.Grant{}, bridge.Errorf(bridge.BadRequest, "there is no given_name")
 	case "down":
-		return bridge.Grant{}, bridge.Errorf(bridge.Unavailable, "the provider cannot be asked")
+		return bridge.Grant{}, bridge.Errorf(bridge.Unavailable, "the identity provider is unreachable")
 	}
 	first := strings.ToUpper(name[:1]) + name[1:]
 	return bridge.Grant{
@@ -47,7 +46,7 @@ func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, e
 	}, nil
 }
 
-// ByAccessToken takes the same tokens; that of "wes" has the claims that a log-in needs.
+// ByAccessToken accepts the same tokens. Only "wes" has all the claims of a login.
 func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	g, err := i.ByIDToken(ctx, token)
 	g.Complete = token == "wes"
@@ -85,7 +84,7 @@ func (w *world) open() *world {
 
 func (w *world) configure(change func(*k3k.Config)) { w.Env.Config = dialecttest.Section(change) }
 
-// inWorld runs a test of a node, with its section changed, in virtual time.
+// inWorld runs f in virtual time, with a node whose configuration change has modified.
 func inWorld(t *testing.T, change func(*k3k.Config), f func(t *testing.T, w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -97,12 +96,12 @@ func inWorld(t *testing.T, change func(*k3k.Config), f func(t *testing.T, w *wor
 	})
 }
 
-// rest is how a client asks the node; a token is that of a user.
+// rest returns a REST client for the node. An empty token makes it a guest.
 func (w *world) rest(token bridge.Secret) client.REST {
 	return client.REST{Base: "http://k3k.test", Token: string(token), HTTP: dialecttest.HTTPClient(w)}
 }
 
-// codeOf is the code of a refusal; empty: there is none.
+// codeOf returns the REST error code of err, or "".
 func codeOf(err error) string {
 	if r, ok := errors.AsType[*client.Refusal](err); ok {
 		return r.Code

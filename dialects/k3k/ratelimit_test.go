@@ -10,9 +10,9 @@ import (
 	"dragoman/dialects/k3k/client"
 )
 
-// TestGuessing: who tries one password after another is held up, and told so in the way
-// that clients show; not who has been in, or needs none.
-func TestGuessing(t *testing.T) {
+// TestPasswordRateLimit checks that repeated wrong passwords are throttled, with an error that clients display. A
+// password that has worked before, and a room without a password, are not affected.
+func TestPasswordRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		brake := brakes.NewLoginLimiter(brakes.AllowAll{}, brakes.LoginLimiterConfig{Failures: 3})
 		w := newWorldOn(t, func(c bridge.LocalConfig) (clustertest.Rooms, error) {
@@ -35,7 +35,7 @@ func TestGuessing(t *testing.T) {
 			t.Helper()
 			_, err := guest.StartInvited(t.Context(), at.Invite, password, "")
 			if got := codeOf(err); got != want || (err == nil) != (want == "") {
-				t.Errorf("%q is answered %v, want %q", password, err, want)
+				t.Errorf("password %q: got %v, want code %q", password, err, want)
 			}
 		}
 		const refused = "wrong_room_password"
@@ -48,12 +48,12 @@ func TestGuessing(t *testing.T) {
 		for i, at := range []client.Place{planned, named} {
 			start(at, "d", refused)
 			if held := brake.Stats().Refused; held != uint64(i+1) {
-				t.Errorf("%d guesses were held up, want %d", held, i+1)
+				t.Errorf("%d attempts were throttled, want %d", held, i+1)
 			}
 			start(at, "right", "")
 		}
 		if _, err := guest.StartInvited(t.Context(), open.Invite, "", ""); err != nil {
-			t.Errorf("a room without a password: %v", err)
+			t.Errorf("joining a room without a password failed: %v", err)
 		}
 	})
 }
