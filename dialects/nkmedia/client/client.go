@@ -1,12 +1,10 @@
-// Package client is a scripted signalling client of the NkMEDIA dialect. It behaves
-// as one of the two real clients do: that of the project (erl-client),
-// which asks for descriptions with wait_reply and answers events ok; or the
-// browser client of the vendor (web-client), which calls conferences rooms, does
-// not wait for its login, and answers events that it does not know with an error.
+// Package client is a scripted signalling client of the NkMEDIA dialect. It imitates one of two real clients. The
+// project's client (erl-client) requests SDPs with wait_reply and responds to events with ok. The vendor's browser
+// client (web-client) calls conferences rooms, does not wait for its login, and responds to unknown events with an
+// error.
 //
-// It listens to every publisher of its conference, each over a connection of its
-// own. It knows no media: it is handed the client's side of each connection
-// through Config.Peers.
+// The client listens to every publisher of its conference, each on its own peer connection. The package handles no
+// media: Config.Peers supplies the peer connections.
 package client
 
 import (
@@ -24,50 +22,50 @@ import (
 // ErrClosed is returned once the connection has ended.
 var ErrClosed = clientloop.ErrClosed
 
-// A Negotiator is the client's side of one connection. There is no renegotiation.
+// A Negotiator is the client's side of one peer connection. There is no renegotiation.
 type Negotiator interface {
-	// Offer is called for what is published; Accept takes the answer.
+	// Offer creates the offer of a publishing session, and Accept applies its answer.
 	Offer(ctx context.Context) (offer string, err error)
 	Accept(ctx context.Context, answer string) error
-	// Answer is called for what is listened to.
+	// Answer answers the offer of a listening session.
 	Answer(ctx context.Context, offer string) (answer string, err error)
 	Close() error
 }
 
-// Use says what a connection is for.
+// Use is the purpose of a peer connection.
 type Use struct {
 	Publish bool
-	Member  Member // whom it listens to; for Publish: nobody
+	Member  Member // the publisher to listen to; zero if Publish is set
 }
 
-// Config is what a client needs.
+// Config configures a client.
 type Config struct {
 	URL    string            // ws:// or wss://, any path
 	Dialer *websocket.Dialer // nil: websocket.DefaultDialer
-	Header http.Header       // of the upgrade request; may be nil
-	// Peers makes the client's side of a connection. It may be called from several
-	// goroutines. nil: the client has no media and listens to nobody.
+	Header http.Header       // headers of the upgrade request; may be nil
+	// Peers creates the client's side of a peer connection. It may be called concurrently. If Peers is nil, the
+	// client has no media and does not listen.
 	Peers func(ctx context.Context, u Use) (Negotiator, error)
-	// Blind keeps the client from listening to others.
+	// Blind disables listening to other publishers.
 	Blind bool
 	// Web imitates the browser client.
 	Web bool
-	// Mute answers neither events nor pings, as a client that hangs.
+	// Mute imitates a hung client, which responds to neither events nor pings.
 	Mute bool
 }
 
-// Ticket is what a client comes in with.
+// Ticket holds the credentials and the conference to join.
 type Ticket struct {
 	Conf    string // the conf_id
 	User    string
 	Pass    string
-	Session string // id of the API session; empty: the server's
-	// Password is that of a room of another dialect. It is a field of Dragoman's.
+	Session string // the API session ID; if empty, the server chooses one
+	// Password is the password of a room of another dialect. The field is a Dragoman extension.
 	Password string
-	Create   bool // make the conference, if there is none
+	Create   bool // create the conference if it does not exist
 }
 
-// Refusal is an error that the server answers.
+// Refusal is an error response from the server.
 type Refusal struct {
 	Request string // class/subclass/cmd
 	Code    int    `json:"code"`
@@ -77,7 +75,7 @@ type Refusal struct {
 // Error implements error.
 func (r *Refusal) Error() string { return fmt.Sprintf("%s: %d %s", r.Request, r.Code, r.Text) }
 
-// Codes of errors that this client looks at (PROTOCOL.md 12).
+// Error codes that this client checks for (PROTOCOL.md 12).
 const (
 	Unauthorized = 100030
 	ConfExists   = 304002
@@ -89,7 +87,7 @@ const (
 	Listener  = "listener"
 )
 
-// Member is one of the conference, as this client knows it.
+// Member is a conference member as this client knows it.
 type Member struct {
 	ID   string `json:"session_id"`
 	Role string `json:"role"`
@@ -97,31 +95,31 @@ type Member struct {
 	Peer string `json:"peer_id"`
 }
 
-// Event is something that happened to the client.
+// Event is an entry of the client's log: a server event or a local one.
 type Event struct {
 	N        int    // counts from 1
-	Subclass string // "conf", "session"; of what is no event of the server: empty
-	Type     string // "started_member", …, or one of the below
+	Subclass string // "conf" or "session"; empty for a local event
+	Type     string // a server event's type, such as "started_member", or one of the constants below
 	Obj      string
-	Member   Member          // of started_member, stopped_member; of msglog_new_msg: User only. Of Listening: whom
-	Text     string          // of a message; of Failed: why
-	Code     int             // of destroyed; of Disconnected: of the close frame, 0: there was none
-	Session  string          // the own session that Listening and Publishing are about
-	Body     json.RawMessage // of events of the server
+	Member   Member          // for started_member, stopped_member and Listening; for msglog_new_msg, only User is set
+	Text     string          // the text of a message, or the reason for Failed
+	Code     int             // the code of destroyed, or the close code of Disconnected (0 without a close frame)
+	Session  string          // the client's own session, for Listening and Publishing
+	Body     json.RawMessage // the body of a server event
 }
 
-// What the log has beside the events of the server.
+// Types of local events.
 const (
-	Present      = "present"      // a member that was there already
-	Listening    = "listening"    // an offer was answered
-	Publishing   = "publishing"   // an answer was taken
-	Failed       = "failed"       // a connection could not be made
-	Disconnected = "disconnected" // the connection is over; the last one
+	Present      = "present"      // a member was already in the conference at the join
+	Listening    = "listening"    // the client has answered a listening session's offer
+	Publishing   = "publishing"   // the client has applied a publishing session's answer
+	Failed       = "failed"       // a session could not be started, or a frame was invalid
+	Disconnected = "disconnected" // the connection has ended; always the last event
 )
 
-// Join connects, logs in, makes the conference if the ticket says so, subscribes to
-// its events and, unless it is blind, listens to its publishers. It returns when the
-// members are known. What the server refuses is a *Refusal.
+// Join connects, logs in, creates the conference if t.Create is set, subscribes to its events and, unless
+// cfg.Blind is set, listens to its publishers. It returns when the members are known. An error response from the
+// server is returned as a *Refusal.
 func Join(ctx context.Context, cfg Config, t Ticket) (*Client, error) {
 	ws, err := clientloop.Dial(ctx, cfg.Dialer, cfg.URL, cfg.Header)
 	if err != nil {
@@ -141,7 +139,7 @@ func (c *Client) join(ctx context.Context) error {
 		login["session_id"] = c.ticket.Session
 	}
 	create := object{"class": "sfu", "conf_id": c.ticket.Conf}
-	if c.cfg.Web { // its first command is right behind the login
+	if c.cfg.Web { // the browser client sends this command right after the login
 		create = object{
 			"class": "sfu", "backend": "nkmedia_janus", "room_id": c.ticket.Conf, "bitrate": 0,
 			"audio_codec": "opus", "video_codec": "vp8",
@@ -172,40 +170,39 @@ func (c *Client) join(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.lookAround(ctx)
+	return c.loadMembers(ctx)
 }
 
-// lookAround subscribes to the conference, then asks who is there: nobody is missed
-// in between.
-func (c *Client) lookAround(ctx context.Context) error {
+// loadMembers subscribes to the conference and then requests its members. In this order, no member is missed.
+func (c *Client) loadMembers(ctx context.Context) error {
 	sub := object{"class": "media", "subclass": c.subclass(), "obj_id": c.ticket.Conf}
 	if err := c.Do(ctx, "core/event/subscribe", sub, nil); err != nil {
 		return err
 	}
-	// Events that follow the answer may be taken before the list is.
+	// Events that follow the response may be handled before the list.
 	if err := c.loop.Do(ctx, func() { c.stopped = map[string]bool{} }); err != nil {
 		return err
 	}
 	var info struct {
 		Members map[string]Member `json:"members"`
 	}
-	if err := c.Do(ctx, c.conf("get_info"), c.named(object{}), &info); err != nil {
+	if err := c.Do(ctx, c.conf("get_info"), c.withConf(object{}), &info); err != nil {
 		if r, ok := errors.AsType[*Refusal](err); ok && r.Code == Unauthorized && c.ticket.Password == "" {
-			return c.loop.Do(ctx, func() { c.stopped = nil }) // a waiting room: it may be let in when it publishes
+			return c.loop.Do(ctx, func() { c.stopped = nil }) // a waiting room: the client may be admitted when it publishes
 		}
 		return err
 	}
 	return c.loop.Do(ctx, func() {
 		for id, m := range info.Members {
 			if m.ID = id; !c.stopped[id] {
-				c.meet(m, Present)
+				c.addMember(m, Present)
 			}
 		}
 		c.stopped = nil
 	})
 }
 
-// subclass is what the client calls conferences.
+// subclass returns the client's name for conferences.
 func (c *Client) subclass() string {
 	if c.cfg.Web {
 		return "room"
@@ -215,8 +212,8 @@ func (c *Client) subclass() string {
 
 func (c *Client) conf(cmd string) string { return "media/" + c.subclass() + "/" + cmd }
 
-// named adds the conference to the fields of a command, and its password.
-func (c *Client) named(data object) object {
+// withConf adds the conference ID and its password to the fields of a command.
+func (c *Client) withConf(data object) object {
 	data[c.subclass()+"_id"] = c.ticket.Conf
 	if c.ticket.Password != "" {
 		data["password"] = c.ticket.Password

@@ -21,13 +21,13 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// world is a node that speaks NkMEDIA over connections in memory, with media that
-// connects as soon as it is negotiated.
+// world is a node with the NkMEDIA dialect and in-memory connections. Its peer connections connect as soon as they
+// are negotiated.
 type world struct {
 	*dialecttest.World
 
 	mu    sync.Mutex
-	sides []*side
+	peers []*fakePeer
 }
 
 func admit(c bridge.Credentials) (bridge.Grant, error) {
@@ -58,8 +58,8 @@ func inWorld(t *testing.T, f func(t *testing.T, w *world, cfg client.Config)) {
 	}
 }
 
-// side is the client's side of a connection, without media.
-type side struct {
+// fakePeer is a Negotiator without media.
+type fakePeer struct {
 	use      client.Use
 	accepted string
 	fail     error
@@ -67,34 +67,34 @@ type side struct {
 }
 
 func (w *world) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
-	return w.side(u, nil), nil
+	return w.newFakePeer(u, nil), nil
 }
 
-func (w *world) side(u client.Use, fail error) *side {
+func (w *world) newFakePeer(u client.Use, fail error) *fakePeer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := &side{use: u, fail: fail}
-	w.sides = append(w.sides, s)
+	s := &fakePeer{use: u, fail: fail}
+	w.peers = append(w.peers, s)
 	return s
 }
 
-func (s *side) Offer(context.Context) (string, error) {
+func (s *fakePeer) Offer(context.Context) (string, error) {
 	return transcript.Wish{Type: "offer", Audio: "sendrecv", Video: "sendrecv"}.Offer(), s.fail
 }
 
-func (s *side) Accept(_ context.Context, answer string) error {
+func (s *fakePeer) Accept(_ context.Context, answer string) error {
 	s.accepted = answer
 	return s.fail
 }
 
-func (s *side) Answer(_ context.Context, offer string) (string, error) {
+func (s *fakePeer) Answer(_ context.Context, offer string) (string, error) {
 	if s.fail != nil {
 		return "", s.fail
 	}
 	return transcript.Wish{Type: "answer"}.Answer(offer)
 }
 
-func (s *side) Close() error {
+func (s *fakePeer) Close() error {
 	s.closed = true
 	return nil
 }
@@ -111,15 +111,15 @@ func (w *world) join(cfg client.Config, t client.Ticket) *client.Client {
 	return c
 }
 
-// saw waits for an event.
-func saw(t *testing.T, c *client.Client, kind string, match func(client.Event) bool) client.Event {
+// waitFor waits for an event.
+func waitFor(t *testing.T, c *client.Client, kind string, match func(client.Event) bool) client.Event {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	e, err := c.Wait(ctx, func(e client.Event) bool { return e.Type == kind && (match == nil || match(e)) })
 	if err != nil {
 		log, _ := c.Log(t.Context())
-		t.Fatalf("%s: %v; it saw %+v", kind, err, log)
+		t.Fatalf("no %s event: %v; log: %+v", kind, err, log)
 	}
 	return e
 }
@@ -135,7 +135,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestMeeting: two publish, each listens to the other, they talk, and one leaves.
+// TestMeeting checks that two clients can publish, listen to each other, chat and leave.
 func TestMeeting(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world, cfg client.Config) {
 		ctx := t.Context()
@@ -143,25 +143,25 @@ func TestMeeting(t *testing.T) {
 		id, err := ann.Publish(ctx, nil)
 		must(t, err)
 		bob := w.join(cfg, client.Ticket{Conf: "x", User: "bob", Create: true})
-		saw(t, bob, client.Present, about("ann"))
-		heard := saw(t, bob, client.Listening, about("ann"))
+		waitFor(t, bob, client.Present, about("ann"))
+		heard := waitFor(t, bob, client.Listening, about("ann"))
 		if heard.Member.ID != id || heard.Session == "" {
 			t.Errorf("bob listens to %+v", heard)
 		}
 		_, err = bob.Publish(ctx, map[string]any{"mute_video": true})
 		must(t, err)
-		saw(t, ann, client.Listening, about("bob"))
-		saw(t, ann, "started_member", func(e client.Event) bool { return e.Member.Role == client.Listener && e.Member.User == "bob" })
+		waitFor(t, ann, client.Listening, about("bob"))
+		waitFor(t, ann, "started_member", func(e client.Event) bool { return e.Member.Role == client.Listener && e.Member.User == "bob" })
 		must(t, bob.Say(ctx, "hello"))
-		if e := saw(t, ann, "msglog_new_msg", about("bob")); e.Text != "hello" || e.Subclass != "conf" {
-			t.Errorf("ann was told %+v", e)
+		if e := waitFor(t, ann, "msglog_new_msg", about("bob")); e.Text != "hello" || e.Subclass != "conf" {
+			t.Errorf("ann received the wrong message: %+v", e)
 		}
 		muted, most := true, 100_000
 		must(t, ann.Update(ctx, id, &muted, &muted, &most))
 		synctest.Wait()
 		peer := w.Engine.Peers()[0]
 		if pub := peer.Receives()[0]; w.Engine.Open(pub, bridge.Audio) || w.Engine.Open(pub, bridge.Video) || peer.MaxBitrate() != most {
-			t.Errorf("ann is muted, and her limit is %d", peer.MaxBitrate())
+			t.Errorf("ann is not muted, or her bitrate limit %d is wrong", peer.MaxBitrate())
 		}
 		members, err := ann.Members(ctx)
 		must(t, err)
@@ -169,30 +169,30 @@ func TestMeeting(t *testing.T) {
 			t.Errorf("the members are %+v", members)
 		}
 		must(t, ann.Leave(ctx))
-		saw(t, bob, "stopped_member", about("ann"))
+		waitFor(t, bob, "stopped_member", about("ann"))
 		synctest.Wait()
 		open := 0
-		for _, s := range w.sides {
+		for _, s := range w.peers {
 			if !s.closed {
 				open++
 			}
 		}
 		if open != 1 {
-			t.Errorf("%d connections are open, want that which bob sends on", open)
+			t.Errorf("%d peer connections are open, want only bob's publisher", open)
 		}
 		must(t, bob.EndConf(ctx))
-		saw(t, bob, "destroyed", func(e client.Event) bool { return e.Subclass == "conf" && e.Code == 100012 })
+		waitFor(t, bob, "destroyed", func(e client.Event) bool { return e.Subclass == "conf" && e.Code == 100012 })
 		bob.Close()
 		if _, err := bob.Log(ctx); err != nil {
 			t.Error(err)
 		}
 		if err := bob.Say(ctx, "x"); !errors.Is(err, client.ErrClosed) {
-			t.Errorf("after the end it says: %v", err)
+			t.Errorf("Say after Close: got %v, want ErrClosed", err)
 		}
 	})
 }
 
-// TestForeign: a participant of another dialect is heard, with its screen.
+// TestForeign checks that the client listens to the camera and the screen of a participant of another dialect.
 func TestForeign(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world, cfg client.Config) {
 		s, err := w.Rooms.Join(t.Context(), bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed", Dialect: "other"})
@@ -201,18 +201,18 @@ func TestForeign(t *testing.T) {
 		for _, src := range []bridge.Source{bridge.Camera, bridge.Screen} {
 			pub := bridge.Publication{ID: bridge.NewPublicationID(), Source: src, Audio: bridge.Live, Video: bridge.Live}
 			must(t, s.Do(t.Context(), bridge.Publish{Publication: pub}))
-			saw(t, ann, client.Listening, func(e client.Event) bool {
+			waitFor(t, ann, client.Listening, func(e client.Event) bool {
 				return e.Member.User == "Zed" && strings.HasSuffix(e.Member.ID, pub.ID.String())
 			})
 		}
 		must(t, s.Leave(t.Context(), bridge.ByWish))
-		saw(t, ann, "destroyed", func(e client.Event) bool { return e.Subclass == "session" && e.Code == 304006 })
+		waitFor(t, ann, "destroyed", func(e client.Event) bool { return e.Subclass == "session" && e.Code == 304006 })
 		ann.Kill()
 		<-ann.Done()
 	})
 }
 
-// TestRefusals: what the server refuses is told in its words.
+// TestRefusals checks that error responses are returned with the server's code and text.
 func TestRefusals(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world, cfg client.Config) {
 		refused := func(what string, err error, code int) {
@@ -231,7 +231,7 @@ func TestRefusals(t *testing.T) {
 		refused("a wrong password of the room", err, client.Unauthorized)
 		ann := w.join(cfg, client.Ticket{Conf: "s", User: "ann", Password: "p", Session: "device"})
 		_, err = ann.Publish(t.Context(), map[string]any{"type": "park"})
-		refused("a type from elsewhere", err, 100006)
+		refused("an unimplemented session type", err, 100006)
 		_, err = ann.Publish(t.Context(), nil)
 		must(t, err)
 		_, err = client.Join(t.Context(), cfg, client.Ticket{Conf: "s", User: "bob", Pass: "s", Session: "device"})
@@ -239,42 +239,42 @@ func TestRefusals(t *testing.T) {
 		cfg.Peers = nil
 		deaf := w.join(cfg, client.Ticket{Conf: "s", User: "deaf", Password: "p"})
 		if _, err := deaf.Publish(t.Context(), nil); err == nil {
-			t.Error("a client without media publishes")
+			t.Error("Publish succeeded without Config.Peers")
 		}
 		deaf.Close()
 		ann.Close()
 		cfg.URL = "ws://nkmedia.test:1/"
-		cfg.Dialer = &websocket.Dialer{NetDialContext: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("nobody") }}
+		cfg.Dialer = &websocket.Dialer{NetDialContext: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("connection refused") }}
 		if _, err := client.Join(t.Context(), cfg, client.Ticket{}); err == nil {
-			t.Error("nobody answers, and it is in")
+			t.Error("Join succeeded although dialing failed")
 		}
 	})
 }
 
-// TestHangs: a client that answers nothing is closed after five seconds; others do
-// not notice.
-func TestHangs(t *testing.T) {
+// TestUnresponsiveClient checks that a client that does not respond is disconnected after five seconds, and that
+// other clients are not affected.
+func TestUnresponsiveClient(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world, cfg client.Config) {
 		ann := w.join(cfg, client.Ticket{Conf: "x", User: "ann", Create: true})
 		deaf := cfg
 		deaf.Mute = true
 		start := time.Now()
 		bob := w.join(deaf, client.Ticket{Conf: "x", User: "bob"})
-		e := saw(t, bob, client.Disconnected, nil)
+		e := waitFor(t, bob, client.Disconnected, nil)
 		if took := time.Since(start); e.Code != websocket.CloseNormalClosure || took < 4900*time.Millisecond || took > 5100*time.Millisecond {
-			t.Errorf("it is closed with %d after %v", e.Code, took)
+			t.Errorf("closed with code %d after %v, want 1000 after 5s", e.Code, took)
 		}
 		bob.Close()
 		time.Sleep(10 * time.Minute) // in a synctest bubble
 		if _, err := ann.Publish(t.Context(), map[string]any{"create_conf": true}); err != nil {
-			t.Errorf("the other one: %v", err)
+			t.Errorf("the other client could not publish: %v", err)
 		}
 		ann.Close()
 	})
 }
 
-// TestBroken: a client whose media fails says so, and goes on.
-func TestBroken(t *testing.T) {
+// TestMediaFailure checks that a client reports a failure of its media and stays connected.
+func TestMediaFailure(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world, cfg client.Config) {
 		ann := w.join(cfg, client.Ticket{Conf: "x", User: "ann", Create: true})
 		_, err := ann.Publish(t.Context(), nil)
@@ -282,16 +282,16 @@ func TestBroken(t *testing.T) {
 		broken := errors.New("no camera")
 		bad := cfg
 		bad.Peers = func(_ context.Context, u client.Use) (client.Negotiator, error) {
-			return w.side(u, broken), nil
+			return w.newFakePeer(u, broken), nil
 		}
 		bob := w.join(bad, client.Ticket{Conf: "x", User: "bob"})
-		saw(t, bob, client.Failed, func(e client.Event) bool { return e.Member.User == "ann" && e.Text == "no camera" })
+		waitFor(t, bob, client.Failed, func(e client.Event) bool { return e.Member.User == "ann" && e.Text == "no camera" })
 		if _, err := bob.Publish(t.Context(), nil); !errors.Is(err, broken) {
 			t.Errorf("publish: %v", err)
 		}
 		bad.Peers = func(context.Context, client.Use) (client.Negotiator, error) { return nil, broken }
 		cid := w.join(bad, client.Ticket{Conf: "x", User: "cid"})
-		saw(t, cid, client.Failed, about("ann"))
+		waitFor(t, cid, client.Failed, about("ann"))
 		if _, err := cid.Publish(t.Context(), nil); !errors.Is(err, broken) {
 			t.Errorf("publish: %v", err)
 		}
@@ -299,13 +299,13 @@ func TestBroken(t *testing.T) {
 		blind.Blind = true
 		dan := w.join(blind, client.Ticket{Conf: "x", User: "dan"})
 		must(t, dan.Say(t.Context(), "hi"))
-		saw(t, ann, "msglog_new_msg", about("dan"))
+		waitFor(t, ann, "msglog_new_msg", about("dan"))
 		for _, c := range []*client.Client{bob, cid, dan, ann} {
 			c.Close()
 		}
 		synctest.Wait()
-		if i := slices.IndexFunc(w.sides, func(s *side) bool { return !s.closed }); i >= 0 {
-			t.Errorf("a connection is open: %+v", w.sides[i].use)
+		if i := slices.IndexFunc(w.peers, func(s *fakePeer) bool { return !s.closed }); i >= 0 {
+			t.Errorf("a peer connection is still open: %+v", w.peers[i].use)
 		}
 	})
 }

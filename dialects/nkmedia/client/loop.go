@@ -22,18 +22,18 @@ type Client struct {
 	loop   *clientloop.Loop
 	log    *clientloop.Log[Event]
 
-	// The loop alone uses what follows.
+	// Only the loop accesses the following fields.
 	members map[string]Member
-	stopped map[string]bool       // members that have gone while their list is asked for; nil: it is not
+	stopped map[string]bool       // members that stopped while get_info was pending; otherwise nil
 	own     map[string]bool       // sessions of this client
-	links   map[string]Negotiator // by the own session
-	listens map[string]string     // own sessions, by whom they listen to; empty: on the way
-	early   map[string]bool       // own sessions that had ended before their answer came
+	links   map[string]Negotiator // by the client's session ID
+	listens map[string]string     // the listening session of each publisher; empty while it is being created
+	early   map[string]bool       // sessions that ended before the response to their create arrived
 	pending map[int]chan reply
-	last    int // tid
+	last    int // the last tid used
 }
 
-// reply is what a request gets.
+// reply is the result of a request.
 type reply struct {
 	data json.RawMessage
 	err  error
@@ -49,7 +49,7 @@ type frame struct {
 	ACK    int             `json:"ack"`
 }
 
-// The first tid of each real client is one more.
+// The first tid of each real client is one more than these values.
 const (
 	erlTID = 1000
 	webTID = 1001
@@ -64,7 +64,7 @@ func start(cfg Config, t Ticket, ws *websocket.Conn) *Client {
 	if cfg.Web {
 		c.last = webTID
 	}
-	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.take, Ended: c.ended, Cleanup: c.closePeers})
+	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.onFrame, Ended: c.ended, Cleanup: c.closePeers})
 	c.log = clientloop.NewLog[Event](c.loop, maxLog)
 	c.loop.Start(ws)
 	return c
@@ -74,12 +74,12 @@ func (c *Client) ended(closeCode int) {
 	for _, ch := range c.pending {
 		ch <- reply{err: ErrClosed}
 	}
-	c.note(Event{Type: Disconnected, Code: closeCode})
+	c.logEvent(Event{Type: Disconnected, Code: closeCode})
 }
 
 func (c *Client) closePeers() {
 	for id := range c.links {
-		c.drop(id)
+		c.closePeer(id)
 	}
 }
 
@@ -89,7 +89,7 @@ type call struct {
 	ch   chan reply // capacity 1
 }
 
-// post sends a request: class/subclass/cmd.
+// post sends a request. path is class/subclass/cmd.
 func (c *Client) post(ctx context.Context, path string, data object) (call, error) {
 	part := strings.Split(path, "/")
 	q := call{path, make(chan reply, 1)}
@@ -104,7 +104,7 @@ func (c *Client) post(ctx context.Context, path string, data object) (call, erro
 	})
 }
 
-// wait waits for the answer and decodes its data.
+// wait waits for the response and decodes its data.
 func (q call) wait(ctx context.Context, into any) error {
 	select {
 	case r := <-q.ch:
@@ -120,8 +120,8 @@ func (q call) wait(ctx context.Context, into any) error {
 	}
 }
 
-// Do sends a request (class/subclass/cmd) and waits for its answer, whose data it
-// decodes; into may be nil. What the server refuses is a *Refusal.
+// Do sends a request (class/subclass/cmd), waits for the response, and decodes its data into into, which may be
+// nil. An error response is returned as a *Refusal.
 func (c *Client) Do(ctx context.Context, path string, data map[string]any, into any) error {
 	q, err := c.post(ctx, path, data)
 	if err != nil {
@@ -134,7 +134,7 @@ func (c *Client) write(v any) {
 	var data []byte
 	var err error
 	if c.cfg.Web {
-		data, err = json.MarshalIndent(v, "", "\t") // it is pretty
+		data, err = json.MarshalIndent(v, "", "\t") // the browser client indents its JSON
 	} else {
 		data, err = json.Marshal(v)
 	}
@@ -145,11 +145,11 @@ func (c *Client) write(v any) {
 	c.loop.Write(websocket.TextMessage, data)
 }
 
-// maxLog is how many events are kept; older ones are forgotten.
+// maxLog is the number of events that the log retains.
 const maxLog = 4096
 
-// note numbers an event and logs it.
-func (c *Client) note(e Event) {
+// logEvent numbers an event and logs it.
+func (c *Client) logEvent(e Event) {
 	e.N = c.log.Count() + 1
 	c.log.Add(e)
 }
@@ -163,6 +163,5 @@ func (c *Client) Wait(ctx context.Context, match func(Event) bool) (Event, error
 // Log returns the events so far.
 func (c *Client) Log(ctx context.Context) ([]Event, error) { return c.log.Events(ctx) }
 
-// Done is closed once the connection is over and everything that belongs to it
-// has ended.
+// Done returns a channel that is closed when the connection has ended and the client's goroutines have exited.
 func (c *Client) Done() <-chan struct{} { return c.loop.Done() }

@@ -9,25 +9,25 @@ import (
 	"strings"
 )
 
-// take handles one frame.
-func (c *Client) take(data []byte) {
+// onFrame handles a frame from the server.
+func (c *Client) onFrame(data []byte) {
 	var f frame
 	if err := json.Unmarshal(data, &f); err != nil {
-		c.note(Event{Type: Failed, Text: "not a message: " + err.Error()})
+		c.logEvent(Event{Type: Failed, Text: "invalid frame: " + err.Error()})
 		return
 	}
 	switch {
 	case f.Result != "":
-		c.answered(f)
+		c.onResponse(f)
 	case f.Class == "core" && f.Cmd == "event":
-		c.happened(f)
+		c.onEvent(f)
 	case f.Class != "":
 		c.reply(f.TID, true)
 	}
 }
 
-// answered gives an answer to whoever waits for it.
-func (c *Client) answered(f frame) {
+// onResponse passes a response to the call that waits for it.
+func (c *Client) onResponse(f frame) {
 	ch := c.pending[f.TID]
 	delete(c.pending, f.TID)
 	if ch == nil {
@@ -44,8 +44,7 @@ func (c *Client) answered(f frame) {
 	ch <- r
 }
 
-// reply answers a request of the server. The browser client knows one event only
-// (PROTOCOL.md 14).
+// reply responds to a server request. The browser client knows only one event (PROTOCOL.md 14).
 func (c *Client) reply(tid int, known bool) {
 	switch {
 	case c.cfg.Mute:
@@ -58,15 +57,15 @@ func (c *Client) reply(tid int, known bool) {
 	}
 }
 
-// body is what a client looks at of the body of an event.
+// body holds the fields of an event body that the client uses.
 type body struct {
 	Member
 	Code int    `json:"code"`
 	Text string `json:"text"`
 }
 
-// happened takes an event.
-func (c *Client) happened(f frame) {
+// onEvent handles a server event.
+func (c *Client) onEvent(f frame) {
 	var d struct {
 		Subclass string          `json:"subclass"`
 		Type     string          `json:"type"`
@@ -75,11 +74,11 @@ func (c *Client) happened(f frame) {
 	}
 	var b body
 	if err := json.Unmarshal(f.Data, &d); err != nil {
-		c.note(Event{Type: Failed, Text: "not an event: " + err.Error()})
+		c.logEvent(Event{Type: Failed, Text: "invalid event: " + err.Error()})
 		return
 	}
 	if d.Body != nil {
-		_ = json.Unmarshal(d.Body, &b) // of messages of any form only what there is
+		_ = json.Unmarshal(d.Body, &b) // messages are free-form, so a partial result is fine
 	}
 	e := Event{Subclass: d.Subclass, Type: d.Type, Obj: d.Obj, Member: b.Member, Text: b.Text, Code: b.Code, Body: d.Body}
 	if e.Subclass == "room" {
@@ -88,20 +87,20 @@ func (c *Client) happened(f frame) {
 	c.reply(f.TID, false)
 	switch e.Type {
 	case "started_member":
-		c.meet(e.Member, "")
+		c.addMember(e.Member, "")
 	case "stopped_member":
 		delete(c.members, e.Member.ID)
 		if c.stopped != nil {
 			c.stopped[e.Member.ID] = true
 		}
 	case "destroyed":
-		c.over(e)
+		c.onDestroyed(e)
 	}
-	c.note(e)
+	c.logEvent(e)
 }
 
-// over takes in the end of an own session.
-func (c *Client) over(e Event) {
+// onDestroyed handles the end of the conference or of one of the client's sessions.
+func (c *Client) onDestroyed(e Event) {
 	if e.Subclass != "session" {
 		clear(c.members)
 		return
@@ -109,12 +108,12 @@ func (c *Client) over(e Event) {
 	if !c.own[e.Obj] {
 		c.early[e.Obj] = true
 	}
-	c.forget(e.Obj)
+	c.removeSession(e.Obj)
 }
 
-// forget gives up an own session.
-func (c *Client) forget(id string) {
-	c.drop(id)
+// removeSession removes one of the client's sessions.
+func (c *Client) removeSession(id string) {
+	c.closePeer(id)
 	delete(c.own, id)
 	for of, session := range c.listens {
 		if session == id {
@@ -123,18 +122,18 @@ func (c *Client) forget(id string) {
 	}
 }
 
-// drop closes a connection.
-func (c *Client) drop(id string) {
+// closePeer closes the peer connection of a session.
+func (c *Client) closePeer(id string) {
 	if n := c.links[id]; n != nil {
-		_ = n.Close() // it is over in any case
+		_ = n.Close() // the session has ended in any case
 		delete(c.links, id)
 	}
 }
 
-// meet notes a member, and listens to it if it is a publisher that is not one's own.
-func (c *Client) meet(m Member, kind string) {
+// addMember records a member, and listens to it if it is another user's publisher.
+func (c *Client) addMember(m Member, kind string) {
 	if kind != "" {
-		c.note(Event{Type: kind, Obj: c.ticket.Conf, Member: m})
+		c.logEvent(Event{Type: kind, Obj: c.ticket.Conf, Member: m})
 	}
 	c.members[m.ID] = m
 	_, listens := c.listens[m.ID]
@@ -144,9 +143,9 @@ func (c *Client) meet(m Member, kind string) {
 	c.listens[m.ID] = ""
 	c.loop.Go(func(ctx context.Context) {
 		if err := c.listen(ctx, m); err != nil {
-			_ = c.loop.Do(ctx, func() { // it is over, or it is told
+			_ = c.loop.Do(ctx, func() { // fails only if the client has been closed
 				delete(c.listens, m.ID)
-				c.note(Event{Type: Failed, Member: m, Text: err.Error()})
+				c.logEvent(Event{Type: Failed, Member: m, Text: err.Error()})
 			})
 		}
 	})
@@ -157,14 +156,14 @@ type description struct {
 	SDP string `json:"sdp"`
 }
 
-// session is what create answers.
+// session is the response to session/create.
 type session struct {
 	ID     string      `json:"session_id"`
 	Offer  description `json:"offer"`
 	Answer description `json:"answer"`
 }
 
-// create makes a session.
+// create creates a session.
 func (c *Client) create(ctx context.Context, data object) (s session, err error) {
 	if !c.cfg.Web {
 		data["wait_reply"] = true
@@ -173,7 +172,7 @@ func (c *Client) create(ctx context.Context, data object) (s session, err error)
 	return s, c.Do(ctx, cmd, data, &s)
 }
 
-// listen gets what a publisher sends.
+// listen starts a session that receives a publisher's media.
 func (c *Client) listen(ctx context.Context, m Member) error {
 	data := object{"type": "listen", "publisher_id": m.ID}
 	if c.ticket.Password != "" {
@@ -187,7 +186,7 @@ func (c *Client) listen(ctx context.Context, m Member) error {
 	if err != nil {
 		return err
 	}
-	if err := c.link(ctx, s.ID, n, func() { c.listens[m.ID] = s.ID }); err != nil {
+	if err := c.attachPeer(ctx, s.ID, n, func() { c.listens[m.ID] = s.ID }); err != nil {
 		return err
 	}
 	answer, err := n.Answer(ctx, s.Offer.SDP)
@@ -198,13 +197,13 @@ func (c *Client) listen(ctx context.Context, m Member) error {
 	if err != nil {
 		return err
 	}
-	return c.loop.Do(ctx, func() { c.note(Event{Type: Listening, Member: m, Session: s.ID}) })
+	return c.loop.Do(ctx, func() { c.logEvent(Event{Type: Listening, Member: m, Session: s.ID}) })
 }
 
 var errEnded = errors.New("the session has ended")
 
-// link keeps the connection of an own session until the session ends.
-func (c *Client) link(ctx context.Context, id string, n Negotiator, then func()) error {
+// attachPeer keeps the peer connection of one of the client's sessions until the session ends.
+func (c *Client) attachPeer(ctx context.Context, id string, n Negotiator, then func()) error {
 	ended := false
 	err := c.loop.Do(ctx, func() {
 		if ended = c.early[id]; ended {
@@ -217,13 +216,13 @@ func (c *Client) link(ctx context.Context, id string, n Negotiator, then func())
 		err = errEnded
 	}
 	if err != nil {
-		_ = n.Close() // the first error says more
+		_ = n.Close() // the first error is more useful
 	}
 	return err
 }
 
-// Publish sends microphone and camera, and returns the id of the session when the
-// answer was taken. more are further fields of session/create.
+// Publish sends the microphone and the camera, and returns the session ID once the answer has been applied. more
+// holds additional fields for session/create.
 func (c *Client) Publish(ctx context.Context, more map[string]any) (id string, err error) {
 	if c.cfg.Peers == nil {
 		return "", errors.New("the client has no media")
@@ -234,29 +233,28 @@ func (c *Client) Publish(ctx context.Context, more map[string]any) (id string, e
 	}
 	offer, err := n.Offer(ctx)
 	if err != nil {
-		_ = n.Close() // the first error says more
+		_ = n.Close() // the first error is more useful
 		return "", err
 	}
-	data := c.named(object{"type": "publish", "offer": object{"sdp": offer}})
+	data := c.withConf(object{"type": "publish", "offer": object{"sdp": offer}})
 	for k, v := range more {
 		data[k] = v
 	}
 	s, err := c.create(ctx, data)
 	if err != nil {
-		_ = n.Close() // the first error says more
+		_ = n.Close() // the first error is more useful
 		return "", err
 	}
-	if err := c.link(ctx, s.ID, n, func() {}); err != nil {
+	if err := c.attachPeer(ctx, s.ID, n, func() {}); err != nil {
 		return s.ID, err
 	}
 	if err := n.Accept(ctx, s.Answer.SDP); err != nil {
 		return s.ID, err
 	}
-	return s.ID, c.loop.Do(ctx, func() { c.note(Event{Type: Publishing, Session: s.ID}) })
+	return s.ID, c.loop.Do(ctx, func() { c.logEvent(Event{Type: Publishing, Session: s.ID}) })
 }
 
-// Update changes mute states and the bitrate of an own session; nil leaves one as it
-// is.
+// Update changes the mute states and the bitrate of a session. A nil argument leaves its value unchanged.
 func (c *Client) Update(ctx context.Context, id string, audio, video *bool, bitrate *int) error {
 	data := object{"session_id": id}
 	if audio != nil {
@@ -278,21 +276,20 @@ func (c *Client) Destroy(ctx context.Context, id string) error {
 		cmd, data = "media/session/stop", object{"session_id": id, "code": 0, "reason": "user stop"}
 	}
 	err := c.Do(ctx, cmd, data, nil)
-	return cmp.Or(err, c.loop.Do(ctx, func() { c.forget(id) }))
+	return cmp.Or(err, c.loop.Do(ctx, func() { c.removeSession(id) }))
 }
 
-// Say writes a text into the message log.
+// Say appends a text message to the message log.
 func (c *Client) Say(ctx context.Context, text string) error {
-	return c.Do(ctx, c.conf("msglog_send"), c.named(object{"msg": object{"type": "text", "text": text}}), nil)
+	return c.Do(ctx, c.conf("msglog_send"), c.withConf(object{"msg": object{"type": "text", "text": text}}), nil)
 }
 
-// EndConf ends the conference for everybody.
+// EndConf destroys the conference.
 func (c *Client) EndConf(ctx context.Context) error {
-	return c.Do(ctx, c.conf("destroy"), c.named(object{}), nil)
+	return c.Do(ctx, c.conf("destroy"), c.withConf(object{}), nil)
 }
 
-// Members returns all members of the conference, one's own sessions included, by
-// user and id.
+// Members returns all members of the conference, including the client's own sessions, sorted by user and ID.
 func (c *Client) Members(ctx context.Context) (all []Member, err error) {
 	err = c.loop.Read(ctx, func() {
 		for _, m := range c.members {
@@ -305,8 +302,7 @@ func (c *Client) Members(ctx context.Context) (all []Member, err error) {
 	return all, err
 }
 
-// Leave ends the own sessions, as the user of a real client does, and closes the
-// connection.
+// Leave destroys the client's sessions, as a real client does, and closes the connection.
 func (c *Client) Leave(ctx context.Context) error {
 	var own []string
 	err := c.loop.Do(ctx, func() {
@@ -322,10 +318,9 @@ func (c *Client) Leave(ctx context.Context) error {
 	return err
 }
 
-// Close closes the connection, with all that belongs to it, and returns when that
-// is done.
+// Close closes the connection and its peer connections, and waits until that is done.
 func (c *Client) Close() { c.loop.Close() }
 
-// Kill drops the connection without a word, as a crash does, and returns when
-// everything that belongs to it has ended.
+// Kill drops the connection without a close frame, as a crash would, and waits for the client's goroutines to
+// exit.
 func (c *Client) Kill() { c.loop.Stop() }
