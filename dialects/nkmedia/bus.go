@@ -13,8 +13,8 @@ import (
 	"dragoman/dialects"
 )
 
-// bus is a hidden room through which connections send each other messages, across nodes. Clients
-// cannot enter it: its name and its password are derived from the cluster's key.
+// bus is a hidden room through which connections send each other messages, across nodes. Clients cannot join it:
+// its name and its password are derived from the cluster key.
 type bus struct {
 	room   bridge.RoomID
 	spec   bridge.Spec
@@ -24,14 +24,14 @@ type bus struct {
 
 // buses are the three hidden rooms of this dialect.
 //
-// On connections, each logged-in connection has a hidden seat whose id is derived from its API
-// session id. Only the first to ask gets it (bridge.JoinRequest.New), which keeps ids unique in a
-// cluster. A message to the seat reaches the connection.
+// On the connections bus, each logged-in connection has a hidden participant whose ID is derived from its API
+// session ID. Only the first join with an ID succeeds (bridge.JoinRequest.New), which keeps IDs unique in a
+// cluster. A message to that participant reaches the connection.
 //
-// On sessions, each media session has such a seat.
+// On the sessions bus, each media session has such a participant.
 //
-// On events sit the connections that subscribe to events of other connections' sessions. That room
-// exists only while there is one.
+// The events bus holds the connections that subscribe to events of other connections' sessions. That room exists
+// only while there is such a connection.
 type buses struct{ connections, sessions, events bus }
 
 func newBuses(ids dialects.IDs) buses {
@@ -46,18 +46,18 @@ func newBuses(ids dialects.IDs) buses {
 		return bus{
 			room: bridge.RoomID("nkmedia*" + name + "*" + mac("name/"+name)), key: key, secret: secret,
 			spec: bridge.Spec{
-				Keep: true, Unlisted: true, // hidden participants do not count: it is always empty
+				Keep: true, Unlisted: true, // hidden participants do not count, so the room is always empty
 				Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: secret, bridge.Speaker: secret, bridge.Listener: secret},
 			},
 		}
 	}
-	// The names are part of the room ids, which all nodes must agree on.
+	// The names are part of the room IDs, which must be the same on all nodes.
 	h := buses{make("house"), make("desk"), make("stage")}
 	h.events.spec.Keep = false
 	return h
 }
 
-// id derives a seat's id from the session id that clients know.
+// id derives a participant ID on the bus from a session ID that clients know.
 func (h bus) id(session string) bridge.ParticipantID {
 	m := hmac.New(sha256.New, h.key)
 	m.Write([]byte("seat/" + string(h.room) + "/" + session))
@@ -65,9 +65,9 @@ func (h bus) id(session string) bridge.ParticipantID {
 	return id
 }
 
-// seat is the request for a hidden seat that nobody else has; the zero id is a
-// random one.
-func (h bus) seat(id bridge.ParticipantID) bridge.JoinRequest {
+// joinRequest returns the request to join the bus as a hidden participant. The join fails if id is taken. A zero
+// id selects a random one.
+func (h bus) joinRequest(id bridge.ParticipantID) bridge.JoinRequest {
 	return bridge.JoinRequest{
 		Room: h.room, Create: &h.spec, ID: id, New: true,
 		Kind: bridge.Service, AtMost: bridge.Speaker, Dialect: Name,
@@ -79,29 +79,29 @@ const (
 	topicEvent   = Name + "/event"   // deliver an event: busEvent
 	topicCreated = Name + "/created" // a conference was created: confNotice
 	topicGone    = Name + "/gone"    // a client has destroyed a conference: confNotice
-	topicWho     = Name + "/who"     // roll call: whoQuery
-	topicHere    = Name + "/here"    // its answer: whoReply
-	topicStop    = Name + "/stop"    // hang up: busRequest
+	topicWho     = Name + "/who"     // list logged-in users: whoQuery
+	topicHere    = Name + "/here"    // reply to topicWho: whoReply
+	topicStop    = Name + "/stop"    // close the connection: busRequest
 	topicAsk     = Name + "/ask"     // run a command on a media session: busRequest
-	topicAnswer  = Name + "/answer"  // the answer to either: busReply
+	topicAnswer  = Name + "/answer"  // reply to topicStop or topicAsk: busReply
 )
 
 type (
 	busEvent struct {
-		From  string // the API session of the connection that tells it; it has delivered it already
+		From  string // API session of the sender, which has already delivered the event to its own client
 		Topic topic
 		Body  json.RawMessage `json:",omitempty"`
 		Of    bridge.UserID   `json:",omitempty"` // on the event bus: the session's user
-		Room  bridge.RoomID   `json:",omitempty"` // on the event bus: the session's room; empty: it is private
+		Room  bridge.RoomID   `json:",omitempty"` // on the event bus: the session's room; empty for an echo session
 	}
 	confNotice struct {
 		Room bridge.RoomID
-		Body json.RawMessage `json:",omitempty"` // of the event
+		Body json.RawMessage `json:",omitempty"` // body of the event
 	}
 	whoQuery struct {
 		N    uint64
-		User string `json:",omitempty"` // only this one
-		By   asker  `json:",omitzero"`
+		User string    `json:",omitempty"` // if set, only this user's connections reply
+		By   requester `json:",omitzero"`
 	}
 	whoReply struct {
 		N                  uint64
@@ -109,20 +109,20 @@ type (
 	}
 	busRequest struct {
 		N    uint64
-		Cmd  string          `json:",omitempty"` // of a session; empty: only where it is
+		Cmd  string          `json:",omitempty"` // a session command; empty to request only the session's room
 		Data json.RawMessage `json:",omitempty"`
-		By   asker           `json:",omitzero"`
+		By   requester       `json:",omitzero"`
 	}
 	busReply struct {
 		N      uint64
 		Data   json.RawMessage `json:",omitempty"`
 		Fault  *fault          `json:",omitempty"`
-		Room   bridge.RoomID   `json:",omitempty"` // where the session is, if others may go there
-		Denied bool            `json:",omitempty"` // it does not obey whoever asks
+		Room   bridge.RoomID   `json:",omitempty"` // the session's room; empty for an echo session
+		Denied bool            `json:",omitempty"` // the requester may not control the session
 	}
 )
 
-// send posts a message to a seat of the same bus, or with the zero id to all.
+// send sends a message to a participant of the same bus, or to all participants if to is zero.
 func send(ctx context.Context, x *bridge.Session, to bridge.ParticipantID, topic string, v any) error {
 	data, err := encode(v)
 	if err != nil {
@@ -131,12 +131,12 @@ func send(ctx context.Context, x *bridge.Session, to bridge.ParticipantID, topic
 	return x.Do(ctx, bridge.Send{To: to, Topic: topic, Data: data})
 }
 
-// connectionSeat is the connection's seat on the connection bus.
-type connectionSeat struct{ *speaker }
+// connectionBusHandler handles the events of the connection's participant on the connection bus.
+type connectionBusHandler struct{ *connHandler }
 
-func (s connectionSeat) event(ctx context.Context, e bridge.Event) error {
+func (s connectionBusHandler) onEvent(ctx context.Context, e bridge.Event) error {
 	if end, over := e.(bridge.Ended); over && end.Reason == bridge.ByShutdown {
-		return &dialects.Hangup{Code: websocket.CloseGoingAway, Reason: "going away"} // clients come back
+		return &dialects.Hangup{Code: websocket.CloseGoingAway, Reason: "going away"} // this code makes clients reconnect
 	}
 	d, ok := e.(bridge.Data)
 	if !ok {
@@ -146,19 +146,19 @@ func (s connectionSeat) event(ctx context.Context, e bridge.Event) error {
 	case topicEvent:
 		return s.deliverBroadcast(d.Data)
 	case topicCreated:
-		return s.created(ctx, d.Data)
+		return s.onConfCreated(ctx, d.Data)
 	case topicGone:
-		return s.gone(d.Data)
+		return s.onConfDestroyed(d.Data)
 	case topicWho:
-		return s.introduce(ctx, d)
+		return s.replyToUserQuery(ctx, d)
 	case topicAnswer:
-		return s.takeReply(ctx, d.Data)
+		return s.onBusReply(ctx, d.Data)
 	case topicStop:
 		var q busRequest
 		if json.Unmarshal(d.Data, &q) != nil {
 			return nil
 		}
-		if !s.obeys(q.By) {
+		if !s.allowsControl(q.By) {
 			return send(ctx, s.mailbox, d.From, topicAnswer, busReply{N: q.N, Denied: true})
 		}
 		data, err := encode(object{"user": s.user})
@@ -177,11 +177,13 @@ func orHangup(err error) error {
 	return hangup("stopped")
 }
 
-// lost ends the connection: without its seat nobody reaches it.
-func (s connectionSeat) lost(context.Context, error) error { return hangup("the server ends") }
+// onLost closes the connection, because other connections can no longer reach it.
+func (s connectionBusHandler) onLost(context.Context, error) error {
+	return hangup("server shutting down")
+}
 
 // deliverBroadcast delivers an event that another connection has broadcast.
-func (s *speaker) deliverBroadcast(data []byte) error {
+func (s *connHandler) deliverBroadcast(data []byte) error {
 	var t busEvent
 	if json.Unmarshal(data, &t) != nil || t.From == s.api {
 		return nil
@@ -189,15 +191,15 @@ func (s *speaker) deliverBroadcast(data []byte) error {
 	return s.deliver(t.Topic, t.Body)
 }
 
-// broadcast sends the event of a request to all connections. This one gets it after the response.
-func (s *speaker) broadcast(ctx context.Context, q *request, t topic) error {
+// broadcast sends the event in a request to all connections. This client receives it after the response.
+func (s *connHandler) broadcast(ctx context.Context, q *request, t topic) error {
 	body := q.v.raw("body")
 	q.after(func(context.Context) error { return s.deliver(t, body) })
 	return send(ctx, s.mailbox, bridge.ParticipantID{}, topicEvent, busEvent{From: s.api, Topic: t, Body: body})
 }
 
-// emit sends an event of a session to this client and to the event bus.
-func (s *speaker) emit(ctx context.Context, t topic, body object, room bridge.RoomID) error {
+// emit sends a session event to this client and to the event bus.
+func (s *connHandler) emit(ctx context.Context, t topic, body object, room bridge.RoomID) error {
 	raw, err := rawOf(body)
 	if err != nil {
 		return err
@@ -208,8 +210,8 @@ func (s *speaker) emit(ctx context.Context, t topic, body object, room bridge.Ro
 	return s.ignoreRefusal(s.publishEvent(ctx, busEvent{From: s.api, Topic: t, Body: raw, Of: s.grant.User, Room: room}))
 }
 
-// publishEvent posts to the event bus, unless no other connection listens there.
-func (s *speaker) publishEvent(ctx context.Context, t busEvent) error {
+// publishEvent sends an event to the event bus, unless no other connection is on that bus.
+func (s *connHandler) publishEvent(ctx context.Context, t busEvent) error {
 	h := s.d.buses.events
 	info, err := s.d.env.Host.Lookup(ctx, h.room)
 	alone := 0
@@ -222,18 +224,18 @@ func (s *speaker) publishEvent(ctx context.Context, t busEvent) error {
 	if s.eventFeed != nil {
 		return send(ctx, s.eventFeed, bridge.ParticipantID{}, topicEvent, t)
 	}
-	x, err := s.d.env.Host.Join(ctx, h.seat(bridge.ParticipantID{}))
+	x, err := s.d.env.Host.Join(ctx, h.joinRequest(bridge.ParticipantID{}))
 	if err != nil {
 		return err
 	}
-	defer func() { _ = x.Leave(ctx, bridge.ByWish) }() // hidden: nobody notices
+	defer func() { _ = x.Leave(ctx, bridge.ByWish) }() // a hidden participant leaves without an event
 	return send(ctx, x, bridge.ParticipantID{}, topicEvent, t)
 }
 
-// eventSeat is the connection's seat on the event bus.
-type eventSeat struct{ *speaker }
+// eventBusHandler handles the events of the connection's participant on the event bus.
+type eventBusHandler struct{ *connHandler }
 
-func (s eventSeat) event(ctx context.Context, e bridge.Event) error {
+func (s eventBusHandler) onEvent(ctx context.Context, e bridge.Event) error {
 	var t busEvent
 	if d, ok := e.(bridge.Data); ok && d.Topic == topicEvent && json.Unmarshal(d.Data, &t) == nil {
 		return s.deliverForeign(ctx, t)
@@ -241,21 +243,21 @@ func (s eventSeat) event(ctx context.Context, e bridge.Event) error {
 	return nil
 }
 
-func (s eventSeat) lost(ctx context.Context, _ error) error {
+func (s eventBusHandler) onLost(ctx context.Context, _ error) error {
 	s.eventFeed = nil
 	return s.syncEventBus(ctx)
 }
 
 // syncEventBus joins or leaves the event bus, as the subscriptions require.
-func (s *speaker) syncEventBus(ctx context.Context) error {
+func (s *connHandler) syncEventBus(ctx context.Context) error {
 	wanted := false
 	for _, sub := range s.subs {
-		wanted = wanted || !sub.auto && sub.Class == mediaClass && (sub.Subclass == sessionClass || sub.Subclass == anything)
+		wanted = wanted || !sub.auto && sub.Class == mediaClass && (sub.Subclass == sessionClass || sub.Subclass == wildcard)
 	}
 	switch {
 	case wanted && s.eventFeed == nil:
 		h := s.d.buses.events
-		x, err := s.join(ctx, bridge.JoinRequest{Room: h.room, Create: &h.spec, Secret: h.secret}, eventSeat{s})
+		x, err := s.join(ctx, bridge.JoinRequest{Room: h.room, Create: &h.spec, Secret: h.secret}, eventBusHandler{s})
 		if err != nil {
 			return err
 		}

@@ -8,36 +8,36 @@ import (
 	"dragoman/bridge"
 )
 
-// Nobody reads a conference's chat unseen. A client that reads without a media session gets a
-// visible seat: the others see a participant who sends nothing, and can remove it. If only readers
-// are left, these seats are given up so that the unused conference can end.
+// A client cannot read a conference's chat invisibly. A client that reads without a media session joins as a
+// visible participant, called a reader, which publishes nothing and can be kicked. If only readers remain, they
+// leave, so that the unused conference can end.
 //
 // Applications named in Config.Controllers are exempt.
 
-// attrReads marks a participant that is in a room to read.
+// attrReads marks a participant that has joined to read the message log.
 const attrReads = Name + "/reads"
 
-// readTime is how long a client without a subscription stays visible after it has used the log.
+// readTime is how long a client without a subscription stays visible after it has used the message log.
 const readTime = time.Minute
 
-// reads reports whether a participant only reads the log.
-func (p *person) reads() bool {
+// isReader reports whether a participant only reads the message log.
+func (p *rosterEntry) isReader() bool {
 	if p.dialect != Name || p.attrs[attrReads] == "" {
 		return false
 	}
-	all := p.own()
+	all := p.sessionMembers()
 	return len(all) == 1 && all[0].reader
 }
 
-// used reports whether any participant does more than read.
-func (r *roster) used() bool {
-	return slices.ContainsFunc(r.people, func(p *person) bool { return p.known && !p.reads() })
+// inUse reports whether any participant does more than read.
+func (r *roster) inUse() bool {
+	return slices.ContainsFunc(r.people, func(p *rosterEntry) bool { return p.known && !p.isReader() })
 }
 
-// reader returns the visible seat from which the client uses the log. It returns nil for an
-// application, and if the room is empty.
-func (s *speaker) reader(ctx context.Context, room bridge.RoomID) (*seat, error) {
-	if t := s.seatIn(room); t != nil || s.controls {
+// joinAsReader returns the membership through which the client uses the message log, and joins if necessary.
+// Instead of joining, it returns nil for a controller and for an empty room.
+func (s *connHandler) joinAsReader(ctx context.Context, room bridge.RoomID) (*membership, error) {
+	if t := s.membershipIn(room); t != nil || s.controls {
 		return t, nil
 	}
 	info, err := s.d.env.Host.Lookup(ctx, room)
@@ -49,70 +49,70 @@ func (s *speaker) reader(ctx context.Context, room bridge.RoomID) (*seat, error)
 	case info.Members == 0:
 		return nil, nil
 	}
-	t, err := s.sit(ctx, room, map[string]string{attrReads: "1"})
+	t, err := s.joinVisible(ctx, room, map[string]string{attrReads: "1"})
 	if err != nil {
 		return nil, err
 	}
-	if t.waiting { // a moderator has put the user there
-		t.vacate(ctx)
+	if t.waiting { // a moderator has sent the user to the waiting room
+		t.leaveIfUnused(ctx)
 		return nil, refuse(unauthorized)
 	}
 	t.reads = true
 	return t, nil
 }
 
-// busy keeps a reader's seat for another readTime.
-func (t *seat) busy() {
-	if t.rest != nil {
-		t.rest()
+// extendReading keeps a reader in the room for another readTime.
+func (t *membership) extendReading() {
+	if t.cancelReadTimer != nil {
+		t.cancelReadTimer()
 	}
-	t.rest = t.s.c.After(readTime, func(ctx context.Context) error {
-		t.rest = nil
-		if w := t.s.watches[t.room]; w == nil || !w.reads() {
+	t.cancelReadTimer = t.s.c.After(readTime, func(ctx context.Context) error {
+		t.cancelReadTimer = nil
+		if w := t.s.watches[t.room]; w == nil || !w.wantsMessages() {
 			t.reads = false
-			t.vacate(ctx)
+			t.leaveIfUnused(ctx)
 		}
 		return nil
 	})
 }
 
-// reads reports whether a subscription that names the conference asks for its messages.
-func (w *watch) reads() bool {
+// wantsMessages reports whether a subscription that names the conference matches its messages.
+func (w *watch) wantsMessages() bool {
 	return slices.ContainsFunc(w.subs, func(sub subscription) bool {
-		_, ok := sub.level(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)})
-		return ok && sub.Obj != anything
+		_, ok := sub.matchLevel(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)})
+		return ok && sub.Obj != wildcard
 	})
 }
 
-// hears reports whether the client is told what is said.
-func (w *watch) hears() bool { return w.controls || w.inside(w.room) || !w.roster.used() }
+// mayRead reports whether the client may receive the conference's messages.
+func (w *watch) mayRead() bool { return w.controls || w.inRoom(w.room) || !w.roster.inUse() }
 
-// appear takes a visible seat while the client reads, and gives it up afterwards. A client that
-// the room refuses gets no messages.
-func (w *watch) appear(ctx context.Context) {
-	t := w.seatIn(w.room)
+// syncReader joins as a reader while the client reads, and leaves afterwards. A client that the room refuses gets
+// no messages.
+func (w *watch) syncReader(ctx context.Context) {
+	t := w.membershipIn(w.room)
 	if _, barred := w.barred[w.room]; t != nil && !t.reads || w.controls || w.refused || barred {
 		return
 	}
-	reads := w.reads() && w.roster.used()
+	reads := w.wantsMessages() && w.roster.inUse()
 	switch {
 	case reads && t == nil:
-		if _, err := w.reader(ctx, w.room); err != nil {
-			w.log.Debug("not let in to read", "room", string(w.room), "err", err)
+		if _, err := w.joinAsReader(ctx, w.room); err != nil {
+			w.log.Debug("could not join the room to read its message log", "room", string(w.room), "err", err)
 			w.refused = true
 			w.c.After(readTime, func(context.Context) error {
 				w.refused = false
 				return nil
 			})
 		}
-	case !reads && t != nil && (t.rest == nil || !w.roster.used()):
+	case !reads && t != nil && (t.cancelReadTimer == nil || !w.roster.inUse()):
 		t.reads = false
-		t.vacate(ctx)
+		t.leaveIfUnused(ctx)
 	}
 }
 
-// bar notes that a moderator has sent the user away from a room.
-func (s *speaker) bar(room bridge.Info) {
+// bar records that a moderator has removed the user from a room.
+func (s *connHandler) bar(room bridge.Info) {
 	if len(s.barred) >= maxCached {
 		clear(s.barred)
 	}
@@ -121,7 +121,7 @@ func (s *speaker) bar(room bridge.Info) {
 
 // isBarred reports whether a moderator has removed the user from this room. A later room of the
 // same name does not count.
-func (s *speaker) isBarred(ctx context.Context, room bridge.RoomID) bool {
+func (s *connHandler) isBarred(ctx context.Context, room bridge.RoomID) bool {
 	since, barred := s.barred[room]
 	if !barred {
 		return false
@@ -130,10 +130,10 @@ func (s *speaker) isBarred(ctx context.Context, room bridge.RoomID) bool {
 	return err == nil && since.Equal(info.Created)
 }
 
-// sentAway stops the watch if p, whom a moderator has removed, is this client's user. It stays off
-// until the user joins again or the room is created anew.
-func (w *watch) sentAway(ctx context.Context, p bridge.Participant) bool {
-	others := slices.ContainsFunc(w.seats, func(t *seat) bool {
+// stopIfKicked stops the watch if p, whom a moderator has removed, is this client's user. The watch stays off
+// until the user joins again or the room is recreated.
+func (w *watch) stopIfKicked(ctx context.Context, p bridge.Participant) bool {
+	others := slices.ContainsFunc(w.memberships, func(t *membership) bool {
 		return t.room == w.room && !t.waiting && t.session.At.Self.ID != p.ID
 	})
 	if p.User == "" || p.User != w.grant.User || others || w.controls {

@@ -32,7 +32,7 @@ const (
 	attrVideo   = Name + "/video_codec"
 )
 
-// conference is the settings of a conference.
+// conference holds the settings of a conference.
 type conference struct {
 	backend, audio, video string
 	bitrate               int
@@ -46,7 +46,7 @@ func confOf(i bridge.Info) conference {
 	}
 }
 
-// created is the body of the event of that name.
+// created returns the body of the "created" event.
 func (c conference) created() object {
 	return object{"class": sfu, "backend": c.backend, "audio_codec": c.audio, "video_codec": c.video, "bitrate": c.bitrate}
 }
@@ -54,8 +54,7 @@ func (c conference) created() object {
 // codecs returns the only codecs that publishers may negotiate.
 func (c conference) codecs() []string { return []string{codecNames[c.audio], codecNames[c.video]} }
 
-// confOptions are the fields by which a conference is described; with a prefix in
-// session/create.
+// confOptions returns the fields that configure a conference. In session/create their names have a prefix.
 func confOptions(prefix string) []field {
 	return []field{
 		{name: prefix + "audio_codec", kind: isWord, words: audioCodecs},
@@ -64,7 +63,7 @@ func confOptions(prefix string) []field {
 	}
 }
 
-// confCommands are those of media/conf (PROTOCOL.md 6).
+// confCommands returns the commands of media/conf (PROTOCOL.md 6).
 func confCommands() map[string]command {
 	id := []field{{name: "conf_id", must: true, max: maxID}, {name: "password", max: maxID}}
 	create := append([]field{
@@ -73,16 +72,16 @@ func confCommands() map[string]command {
 		{name: "backend", kind: isWord, words: backends},
 	}, confOptions("")...)
 	return map[string]command{
-		"media/conf/create":      {create, (*speaker).createConf},
-		"media/conf/destroy":     {id, (*speaker).destroyConf},
-		"media/conf/get_list":    {[]field{{name: "service"}}, (*speaker).listConfs},
-		"media/conf/get_info":    {id, (*speaker).confInfo},
-		"media/conf/msglog_send": {slices.Concat(id, []field{{name: "msg", must: true, kind: isObject}}), (*speaker).logMessage},
-		"media/conf/msglog_get":  {id, (*speaker).messageLog},
+		"media/conf/create":      {create, (*connHandler).createConf},
+		"media/conf/destroy":     {id, (*connHandler).destroyConf},
+		"media/conf/get_list":    {[]field{{name: "service"}}, (*connHandler).listConfs},
+		"media/conf/get_info":    {id, (*connHandler).confInfo},
+		"media/conf/msglog_send": {slices.Concat(id, []field{{name: "msg", must: true, kind: isObject}}), (*connHandler).sendToLog},
+		"media/conf/msglog_get":  {id, (*connHandler).messageLog},
 	}
 }
 
-// roomNamed returns the room of a conference id.
+// roomNamed returns the room ID for the conference ID in the given field.
 func roomNamed(v values, name string) (bridge.RoomID, error) {
 	room, err := bridge.Normalize(v.text(name))
 	if err != nil {
@@ -92,7 +91,7 @@ func roomNamed(v values, name string) (bridge.RoomID, error) {
 }
 
 // createConf handles conf/create (PROTOCOL.md 6.1).
-func (s *speaker) createConf(ctx context.Context, q *request) (any, error) {
+func (s *connHandler) createConf(ctx context.Context, q *request) (any, error) {
 	if q.v.text("class") == "mcu" {
 		return nil, refuse(notImplemented)
 	}
@@ -103,25 +102,25 @@ func (s *speaker) createConf(ctx context.Context, q *request) (any, error) {
 			return nil, err
 		}
 	}
-	if err := s.makeRoom(ctx, room, q.v, ""); err != nil {
+	if err := s.createRoom(ctx, room, q.v, ""); err != nil {
 		return nil, err
 	}
-	q.after(func(ctx context.Context) error { return s.announce(ctx, room, q.v, "") })
-	return q.conf(string(room), object{}), nil
+	q.after(func(ctx context.Context) error { return s.announceConf(ctx, room, q.v, "") })
+	return q.addConfID(string(room), object{}), nil
 }
 
-// conference returns the settings that a command asks for, with defaults.
-func (s *speaker) conference(v values, prefix string) conference {
+// conference returns the settings that a command requests, with defaults.
+func (s *connHandler) conference(v values, prefix string) conference {
 	return conference{
 		backend: cmp.Or(v.text("backend"), janus), audio: cmp.Or(v.text(prefix+"audio_codec"), "opus"),
 		video: cmp.Or(v.text(prefix+"video_codec"), "vp8"), bitrate: cmp.Or(v.number(prefix+"bitrate"), s.d.cfg.Room.MaxBitrate),
 	}
 }
 
-// makeRoom makes the room of a conference. Exists: there is one.
-func (s *speaker) makeRoom(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
+// createRoom creates the room of a conference. It returns Exists if the room already exists.
+func (s *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
 	if most := s.d.cfg.Limits.Conferences; !s.allowPerMinute(&s.made, most) {
-		return s.exceeded("conferences", most)
+		return s.limitExceeded("conferences", most)
 	}
 	c := s.conference(v, prefix)
 	if c.backend == "nkmedia_fs" || codecNames[c.audio] == "" {
@@ -129,7 +128,7 @@ func (s *speaker) makeRoom(ctx context.Context, room bridge.RoomID, v values, pr
 	}
 	idle, maker := s.d.cfg.Room.Idle, bridge.Maker{User: s.grant.User, Remote: s.c.Remote}
 	if s.controls {
-		maker = bridge.Maker{} // an application makes the rooms of many
+		maker = bridge.Maker{} // exempt from the quota: an application creates rooms for many users
 	}
 	err := s.d.env.Host.Create(ctx, bridge.Spec{
 		ID: room, MaxBitrate: c.bitrate, KeepChat: s.d.cfg.Room.KeepLog, NeverJoined: idle, EmptyTimeout: idle, Maker: maker,
@@ -137,11 +136,11 @@ func (s *speaker) makeRoom(ctx context.Context, room bridge.RoomID, v values, pr
 		Attrs: map[string]string{attrBackend: c.backend, attrAudio: c.audio, attrVideo: c.video},
 	})
 	s.d.rooms.Renew()
-	return translated(err, map[bridge.Code]int{bridge.Unavailable: noMediaServer})
+	return remapError(err, map[bridge.Code]int{bridge.Unavailable: noMediaServer})
 }
 
-// announce tells all connections of a new conference and its settings.
-func (s *speaker) announce(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
+// announceConf notifies all connections of a new conference and its settings.
+func (s *connHandler) announceConf(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
 	body, err := rawOf(s.conference(v, prefix).created())
 	if err != nil {
 		return err
@@ -149,10 +148,9 @@ func (s *speaker) announce(ctx context.Context, room bridge.RoomID, v values, pr
 	return send(ctx, s.mailbox, bridge.ParticipantID{}, topicCreated, confNotice{room, body})
 }
 
-// destroyConf handles conf/destroy. It asks the room, whose rules may refuse
-// (PROTOCOL.md 10.8).
-func (s *speaker) destroyConf(ctx context.Context, q *request) (any, error) {
-	room, err := s.confIn(q)
+// destroyConf handles conf/destroy. The room's permissions apply (PROTOCOL.md 10.8).
+func (s *connHandler) destroyConf(ctx context.Context, q *request) (any, error) {
+	room, err := s.requestedRoom(q)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +164,7 @@ func (s *speaker) destroyConf(ctx context.Context, q *request) (any, error) {
 		}
 		return send(ctx, s.mailbox, bridge.ParticipantID{}, topicGone, confNotice{room, body})
 	})
-	return nil, s.visiting(ctx, room, func(x *bridge.Session) error {
+	return nil, s.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 		if !x.At.Self.Can.Has(bridge.Managing) {
 			return refuse(unauthorized)
 		}
@@ -179,29 +177,28 @@ func (s *speaker) destroyConf(ctx context.Context, q *request) (any, error) {
 	})
 }
 
-// confIn returns the room that a request is about, and remembers its password if
-// the client gives one.
-func (s *speaker) confIn(q *request) (bridge.RoomID, error) {
+// requestedRoom returns the room that a request names, and caches the room's password if the request has one.
+func (s *connHandler) requestedRoom(q *request) (bridge.RoomID, error) {
 	room, err := roomNamed(q.v, "conf_id")
 	if err == nil && q.v.has("password") {
-		s.keepSecret(room, q.v.text("password"))
+		s.cachePassword(room, q.v.text("password"))
 	}
 	return room, err
 }
 
-// maxSecrets is how many passwords of rooms a connection remembers.
+// maxSecrets is the maximum number of room passwords that a connection caches.
 const maxSecrets = 4096
 
-func (s *speaker) keepSecret(room bridge.RoomID, secret string) {
+func (s *connHandler) cachePassword(room bridge.RoomID, secret string) {
 	if len(s.secrets) >= maxSecrets {
 		clear(s.secrets)
 	}
 	s.secrets[room] = bridge.Secret(secret)
 }
 
-// guessed forgets a password that the room has refused and reports it to the gate, which slows
-// down guessing. It returns err.
-func (s *speaker) guessed(room bridge.RoomID, err error) error {
+// recordWrongPassword evicts the cached password if err is WrongSecret, and reports the failure to the login rate
+// limiter. It returns err.
+func (s *connHandler) recordWrongPassword(room bridge.RoomID, err error) error {
 	if bridge.CodeOf(err) == bridge.WrongSecret {
 		delete(s.secrets, room)
 		s.d.env.Gate.Failed(bridge.Credentials{Dialect: Name, Remote: s.c.Remote, Room: room, User: s.user})
@@ -210,7 +207,7 @@ func (s *speaker) guessed(room bridge.RoomID, err error) error {
 }
 
 // listConfs handles conf/get_list.
-func (s *speaker) listConfs(ctx context.Context, q *request) (any, error) {
+func (s *connHandler) listConfs(ctx context.Context, q *request) (any, error) {
 	infos, err := s.d.rooms.List(ctx)
 	if err != nil {
 		return nil, err
@@ -218,24 +215,24 @@ func (s *speaker) listConfs(ctx context.Context, q *request) (any, error) {
 	all := make([]object, 0, len(infos))
 	for _, i := range infos {
 		if !i.Invited { // the name of a LiveKit token's room is not public
-			all = append(all, q.conf(string(i.ID), object{"class": sfu}))
+			all = append(all, q.addConfID(string(i.ID), object{"class": sfu}))
 		}
 	}
 	return all, nil
 }
 
-// confInfo handles conf/get_info, and room/info of other versions (PROTOCOL.md 14).
-func (s *speaker) confInfo(ctx context.Context, q *request) (any, error) {
-	room, err := s.confIn(q)
+// confInfo handles conf/get_info, and room/info of other protocol versions (PROTOCOL.md 14).
+func (s *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
+	room, err := s.requestedRoom(q)
 	if err != nil {
 		return nil, err
 	}
 	var data object
-	err = s.visiting(ctx, room, func(x *bridge.Session) error {
+	err = s.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 		data = confOf(x.At.Room).created()
 		members, publishers, listeners := map[string]memberDoc{}, object{}, object{}
-		for _, m := range s.listed(room, newRoster(x.At)) {
-			s.remember(m.id, room)
+		for _, m := range s.listMembers(room, newRoster(x.At)) {
+			s.cacheRoom(m.id, room)
 			members[m.id] = m.doc()
 			if m.role == publisher {
 				publishers[m.id] = object{"user": m.user}
@@ -245,7 +242,7 @@ func (s *speaker) confInfo(ctx context.Context, q *request) (any, error) {
 		}
 		data["members"] = members
 		if q.room {
-			q.conf(string(room), data)
+			q.addConfID(string(room), data)
 			data["publishers"], data["listeners"] = publishers, listeners
 		}
 		return nil
@@ -256,18 +253,18 @@ func (s *speaker) confInfo(ctx context.Context, q *request) (any, error) {
 	return data, nil
 }
 
-// visit takes a hidden seat in a room. Its events go to p; with nil, the caller leaves it at once.
-// The seat is admitted and permitted as the user would be, so it reveals nothing that a password,
-// a ban or a waiting room hides.
-func (s *speaker) visit(ctx context.Context, room bridge.RoomID, p seatHandler) (*bridge.Session, error) {
+// joinHidden joins a room as a hidden participant whose events go to p. If p is nil, the caller must leave
+// immediately. The participant has the user's own access and permissions, so it reveals nothing that a password, a
+// ban or a waiting room protects.
+func (s *connHandler) joinHidden(ctx context.Context, room bridge.RoomID, p eventHandler) (*bridge.Session, error) {
 	if p != nil && s.isBarred(ctx, room) {
 		return nil, refuse(unauthorized)
 	}
-	t := s.seatIn(room)
+	t := s.membershipIn(room)
 	req := bridge.JoinRequest{
 		Room: room, Kind: bridge.Service, User: s.grant.User, Name: s.user, Secret: s.secrets[room], Dialect: Name, Remote: s.c.Remote,
 	}
-	if t != nil { // a hidden participant to whom a role is granted is let in anywhere
+	if t != nil { // an explicit role bypasses all admission checks, so only a client in the room gets one
 		req.AtMost, req.Add, req.Without = t.self.Role, t.self.Can, ^t.self.Can
 	}
 	var x *bridge.Session
@@ -277,15 +274,15 @@ func (s *speaker) visit(ctx context.Context, room bridge.RoomID, p seatHandler) 
 	} else {
 		x, err = s.d.env.Host.Join(ctx, req)
 	}
-	return x, s.guessed(room, err)
+	return x, s.recordWrongPassword(room, err)
 }
 
-// visiting calls f with a temporary hidden seat in a room.
-func (s *speaker) visiting(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	x, err := s.visit(ctx, room, nil)
+// withHiddenJoin calls f with a temporary hidden participant in a room.
+func (s *connHandler) withHiddenJoin(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
+	x, err := s.joinHidden(ctx, room, nil)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = x.Leave(ctx, bridge.ByWish) }() // hidden: nobody notices
+	defer func() { _ = x.Leave(ctx, bridge.ByWish) }() // a hidden participant leaves without an event
 	return f(x)
 }

@@ -8,37 +8,36 @@ import (
 	"dragoman/bridge"
 )
 
-// asker identifies the sender of a request to another connection. A session obeys its own user and
-// the applications in Config.Controllers. Everybody else can only moderate it as the room allows
-// (speaker.moderate).
-type asker struct {
-	User     bridge.UserID `json:",omitempty"` // whom the gate vouches for
+// requester identifies the sender of a request to another connection. A session can be controlled by its own user
+// and by the applications in Config.Controllers. Other users can only moderate it as far as the room allows
+// (connHandler.moderate).
+type requester struct {
+	User     bridge.UserID `json:",omitempty"` // the authenticated user
 	Controls bool          `json:",omitempty"`
 }
 
-func (s *speaker) asker() asker { return asker{s.grant.User, s.controls} }
+func (s *connHandler) requester() requester { return requester{s.grant.User, s.controls} }
 
-// mayControl reports whether it may control what belongs to a user.
-func (a asker) mayControl(owner bridge.UserID) bool {
+// mayControl reports whether the requester may control the connections and sessions of owner.
+func (a requester) mayControl(owner bridge.UserID) bool {
 	return a.Controls || a.User != "" && a.User == owner
 }
 
-// obeys reports whether a sender may control this connection and its sessions.
-func (s *speaker) obeys(by asker) bool { return by.mayControl(s.grant.User) }
+// allowsControl reports whether a requester may control this connection and its sessions.
+func (s *connHandler) allowsControl(by requester) bool { return by.mayControl(s.grant.User) }
 
-// controller reports whether the operator has named a user as an application.
-func (c Config) controller(user string) bool {
-	return slices.Contains(c.Controllers, user) || slices.Contains(c.Controllers, anything)
+// isController reports whether Controllers includes a user.
+func (c Config) isController(user string) bool {
+	return slices.Contains(c.Controllers, user) || slices.Contains(c.Controllers, wildcard)
 }
 
-// deliverForeign delivers an event of another connection's session. A client without control over it
-// only gets events from rooms that it may enter, and never a description, which holds the ICE
-// credentials.
-func (s *speaker) deliverForeign(ctx context.Context, t busEvent) error {
+// deliverForeign delivers an event of another connection's session. A client that does not control the session
+// only gets events from rooms that it may join, and never an SDP, which contains the ICE credentials.
+func (s *connHandler) deliverForeign(ctx context.Context, t busEvent) error {
 	if t.From == s.api {
 		return nil
 	}
-	if !s.asker().mayControl(t.Of) && (t.Topic.Type == "answer" || !s.mayEnter(ctx, t.Room)) {
+	if !s.requester().mayControl(t.Of) && (t.Topic.Type == "answer" || !s.mayEnter(ctx, t.Room)) {
 		return nil
 	}
 	return s.deliver(t.Topic, t.Body)
@@ -47,9 +46,9 @@ func (s *speaker) deliverForeign(ctx context.Context, t busEvent) error {
 // entryTime is how long the result of mayEnter is cached.
 const entryTime = 5 * time.Second
 
-// mayEnter reports whether the client is in a room, or would be let in and was not sent away.
-func (s *speaker) mayEnter(ctx context.Context, room bridge.RoomID) bool {
-	if room == "" || s.inside(room) || s.watches[room] != nil {
+// mayEnter reports whether the client is in a room, or would be admitted and has not been kicked.
+func (s *connHandler) mayEnter(ctx context.Context, room bridge.RoomID) bool {
+	if room == "" || s.inRoom(room) || s.watches[room] != nil {
 		return room != ""
 	}
 	open, known := s.entries[room]
@@ -60,7 +59,7 @@ func (s *speaker) mayEnter(ctx context.Context, room bridge.RoomID) bool {
 				return nil
 			})
 		}
-		open = !s.isBarred(ctx, room) && s.visiting(ctx, room, func(*bridge.Session) error { return nil }) == nil
+		open = !s.isBarred(ctx, room) && s.withHiddenJoin(ctx, room, func(*bridge.Session) error { return nil }) == nil
 		s.entries[room] = open
 	}
 	return open

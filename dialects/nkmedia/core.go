@@ -20,7 +20,7 @@ func commands() map[string]command {
 	return all
 }
 
-// topicFields are those of a subscription or an event (PROTOCOL.md 5.1).
+// topicFields returns the fields of a subscription or an event (PROTOCOL.md 5.1).
 func topicFields(body int64) []field {
 	return []field{
 		{name: "class", must: true, max: maxID},
@@ -32,44 +32,44 @@ func topicFields(body int64) []field {
 	}
 }
 
-// coreCommands are those of class core (PROTOCOL.md 5).
+// coreCommands returns the commands of the core class (PROTOCOL.md 5).
 func coreCommands() map[string]command {
 	id := field{name: "session_id", must: true, max: maxID}
 	user := field{name: "user", must: true, max: maxUser}
 	kind, body := field{name: "type", max: maxID}, field{name: "body", kind: isAny}
 	return map[string]command{
-		"core/event/subscribe":         {topicFields(maxBody), (*speaker).subscribe},
-		"core/event/unsubscribe":       {topicFields(0), (*speaker).unsubscribe},
-		"core/event/get_subscriptions": {nil, (*speaker).getSubscriptions},
-		"core/event/send":              {topicFields(0), (*speaker).sendEvent},
-		"core/core/event":              {topicFields(0), func(*speaker, context.Context, *request) (any, error) { return nil, nil }},
-		"core/user/list":               {nil, (*speaker).listUsers},
-		"core/user/get":                {[]field{user}, (*speaker).getUser},
-		"core/user/send_event":         {[]field{user, kind, body}, (*speaker).userEvent},
-		"core/session/send_event":      {[]field{id, kind, body}, (*speaker).sessionEvent},
-		"core/session/stop":            {[]field{id}, (*speaker).stopSession},
+		"core/event/subscribe":         {topicFields(maxBody), (*connHandler).subscribe},
+		"core/event/unsubscribe":       {topicFields(0), (*connHandler).unsubscribe},
+		"core/event/get_subscriptions": {nil, (*connHandler).getSubscriptions},
+		"core/event/send":              {topicFields(0), (*connHandler).sendEvent},
+		"core/core/event":              {topicFields(0), func(*connHandler, context.Context, *request) (any, error) { return nil, nil }},
+		"core/user/list":               {nil, (*connHandler).listUsers},
+		"core/user/get":                {[]field{user}, (*connHandler).getUser},
+		"core/user/send_event":         {[]field{user, kind, body}, (*connHandler).userEvent},
+		"core/session/send_event":      {[]field{id, kind, body}, (*connHandler).sessionEvent},
+		"core/session/stop":            {[]field{id}, (*connHandler).stopSession},
 		"core/session/log": {[]field{
 			{name: "source", must: true},
 			{name: "message", must: true},
 			{name: "level", kind: isNumber, min: 1, max: 7},
 			{name: "full_message"},
 			{name: "meta", kind: isAny},
-		}, (*speaker).logged},
+		}, (*connHandler).logClientMessage},
 	}
 }
 
 // topicOf returns the topic of a command.
 func topicOf(v values) topic {
 	return topic{
-		v.text("class"), cmp.Or(v.text("subclass"), anything), cmp.Or(v.text("type"), anything), cmp.Or(v.text("obj_id"), anything),
+		v.text("class"), cmp.Or(v.text("subclass"), wildcard), cmp.Or(v.text("type"), wildcard), cmp.Or(v.text("obj_id"), wildcard),
 	}
 }
 
 // subscribe handles event/subscribe. The object need not exist yet.
-func (s *speaker) subscribe(ctx context.Context, q *request) (any, error) {
+func (s *connHandler) subscribe(ctx context.Context, q *request) (any, error) {
 	t := topicOf(q.v)
-	if most := s.d.cfg.Limits.Subscriptions; s.subs.wished() >= most && s.subs.find(t) < 0 {
-		return nil, s.exceeded("subscriptions", most)
+	if most := s.d.cfg.Limits.Subscriptions; s.subs.countExplicit() >= most && s.subs.find(t) < 0 {
+		return nil, s.limitExceeded("subscriptions", most)
 	}
 	isNew := s.subs.find(t) < 0
 	s.subs.add(subscription{topic: t, body: q.v.raw("body")})
@@ -84,14 +84,14 @@ func (s *speaker) subscribe(ctx context.Context, q *request) (any, error) {
 }
 
 // unsubscribe handles event/unsubscribe.
-func (s *speaker) unsubscribe(ctx context.Context, q *request) (any, error) {
+func (s *connHandler) unsubscribe(ctx context.Context, q *request) (any, error) {
 	s.subs.remove(topicOf(q.v))
 	s.unwatch(ctx)
 	return nil, s.syncEventBus(ctx)
 }
 
 // getSubscriptions handles event/get_subscriptions (PROTOCOL.md 5.5).
-func (s *speaker) getSubscriptions(context.Context, *request) (any, error) {
+func (s *connHandler) getSubscriptions(context.Context, *request) (any, error) {
 	all := make([]object, 0, len(s.subs))
 	for _, sub := range s.subs {
 		all = append(all, object{
@@ -103,7 +103,7 @@ func (s *speaker) getSubscriptions(context.Context, *request) (any, error) {
 
 // sendEvent handles event/send. The server's own classes are refused, or clients could forge its
 // events.
-func (s *speaker) sendEvent(ctx context.Context, q *request) (any, error) {
+func (s *connHandler) sendEvent(ctx context.Context, q *request) (any, error) {
 	t := topicOf(q.v)
 	if t.Class == core || t.Class == mediaClass {
 		return nil, refuse(unauthorized)
@@ -111,49 +111,49 @@ func (s *speaker) sendEvent(ctx context.Context, q *request) (any, error) {
 	return nil, s.broadcast(ctx, q, t)
 }
 
-// userEvent handles user/send_event: to every connection of that user.
-func (s *speaker) userEvent(ctx context.Context, q *request) (any, error) {
-	return s.personal(ctx, q, "user_event", q.v.text("user"))
+// userEvent handles user/send_event, which sends an event to every connection of a user.
+func (s *connHandler) userEvent(ctx context.Context, q *request) (any, error) {
+	return s.sendDirectEvent(ctx, q, "user_event", q.v.text("user"))
 }
 
-// sessionEvent handles session/send_event: to one connection.
-func (s *speaker) sessionEvent(ctx context.Context, q *request) (any, error) {
-	return s.personal(ctx, q, "session_event", q.v.text("session_id"))
+// sessionEvent handles session/send_event, which sends an event to one connection.
+func (s *connHandler) sessionEvent(ctx context.Context, q *request) (any, error) {
+	return s.sendDirectEvent(ctx, q, "session_event", q.v.text("session_id"))
 }
 
-func (s *speaker) personal(ctx context.Context, q *request, subclass, obj string) (any, error) {
-	t := topic{core, subclass, cmp.Or(q.v.text("type"), anything), obj}
+func (s *connHandler) sendDirectEvent(ctx context.Context, q *request, subclass, obj string) (any, error) {
+	t := topic{core, subclass, cmp.Or(q.v.text("type"), wildcard), obj}
 	return nil, s.broadcast(ctx, q, t)
 }
 
-// stopSession handles session/stop: that connection ends.
-func (s *speaker) stopSession(ctx context.Context, q *request) (any, error) {
+// stopSession handles session/stop, which closes the connection with the given API session ID.
+func (s *connHandler) stopSession(ctx context.Context, q *request) (any, error) {
 	id := q.v.text("session_id")
 	if id == s.api {
 		q.after(func(context.Context) error { return hangup("stopped") })
 		return object{"user": s.user}, nil
 	}
-	err := s.ask(ctx, s.mailbox, s.d.buses.connections.id(id), topicStop, busRequest{}, func(ctx context.Context, a busReply) error {
-		data, err := a.outcome()
-		return q.answer(ctx, data, err)
+	err := s.callBus(ctx, s.mailbox, s.d.buses.connections.id(id), topicStop, busRequest{}, func(ctx context.Context, a busReply) error {
+		data, err := a.result()
+		return q.respond(ctx, data, err)
 	})
 	if err != nil {
-		return nil, translated(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound})
+		return nil, remapError(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound})
 	}
 	return nil, errLater
 }
 
-// rollCallTime is how long a roll call waits for answers.
+// rollCallTime is how long a userQuery waits for replies.
 const rollCallTime = 300 * time.Millisecond
 
-// rollCall is a temporary seat on the connection bus that collects who is logged in.
-type rollCall struct {
-	*speaker
+// userQuery is a temporary participant on the connection bus that collects the logged-in users.
+type userQuery struct {
+	*connHandler
 	n   uint64
 	all []whoReply
 }
 
-func (r *rollCall) event(_ context.Context, e bridge.Event) error {
+func (r *userQuery) onEvent(_ context.Context, e bridge.Event) error {
 	d, ok := e.(bridge.Data)
 	var h whoReply
 	if ok && d.Topic == topicHere && json.Unmarshal(d.Data, &h) == nil && h.N == r.n {
@@ -162,45 +162,45 @@ func (r *rollCall) event(_ context.Context, e bridge.Event) error {
 	return nil
 }
 
-func (*rollCall) lost(context.Context, error) error { return nil }
+func (*userQuery) onLost(context.Context, error) error { return nil }
 
-// introduce answers a roll call.
-func (s *speaker) introduce(ctx context.Context, d bridge.Data) error {
+// replyToUserQuery replies to a topicWho message.
+func (s *connHandler) replyToUserQuery(ctx context.Context, d bridge.Data) error {
 	var q whoQuery
 	if json.Unmarshal(d.Data, &q) != nil || q.User != "" && q.User != s.user {
 		return nil
 	}
 	h := whoReply{N: q.N, User: s.user, API: s.api}
-	if s.obeys(q.By) {
-		h.Address = s.c.Request.RemoteAddr // people are not told where others are
+	if s.allowsControl(q.By) {
+		h.Address = s.c.Request.RemoteAddr // only the same user and controllers see the address
 	}
 	return send(ctx, s.mailbox, d.From, topicHere, h)
 }
 
-// gather asks all connections who they are, or those of one user.
-func (s *speaker) gather(ctx context.Context, q *request, user string, tell func([]whoReply) (any, error)) (any, error) {
+// queryUsers requests the identity of all connections, or of one user's, and responds with the result of build.
+func (s *connHandler) queryUsers(ctx context.Context, q *request, user string, build func([]whoReply) (any, error)) (any, error) {
 	s.lastAsk++
-	r := &rollCall{speaker: s, n: s.lastAsk}
-	x, err := s.join(ctx, s.d.buses.connections.seat(bridge.ParticipantID{}), r)
+	r := &userQuery{connHandler: s, n: s.lastAsk}
+	x, err := s.join(ctx, s.d.buses.connections.joinRequest(bridge.ParticipantID{}), r)
 	if err != nil {
 		return nil, err
 	}
-	if err := send(ctx, x, bridge.ParticipantID{}, topicWho, whoQuery{r.n, user, s.asker()}); err != nil {
+	if err := send(ctx, x, bridge.ParticipantID{}, topicWho, whoQuery{r.n, user, s.requester()}); err != nil {
 		s.leave(ctx, x)
 		return nil, err
 	}
 	s.c.After(rollCallTime, func(ctx context.Context) error {
 		s.leave(ctx, x)
 		slices.SortFunc(r.all, func(a, b whoReply) int { return cmp.Compare(a.API, b.API) })
-		data, err := tell(r.all)
-		return q.answer(ctx, data, err)
+		data, err := build(r.all)
+		return q.respond(ctx, data, err)
 	})
 	return nil, errLater
 }
 
 // listUsers handles user/list.
-func (s *speaker) listUsers(ctx context.Context, q *request) (any, error) {
-	return s.gather(ctx, q, "", func(all []whoReply) (any, error) {
+func (s *connHandler) listUsers(ctx context.Context, q *request) (any, error) {
+	return s.queryUsers(ctx, q, "", func(all []whoReply) (any, error) {
 		users := map[string][]string{}
 		for _, h := range all {
 			users[h.User] = append(users[h.User], h.API)
@@ -210,8 +210,8 @@ func (s *speaker) listUsers(ctx context.Context, q *request) (any, error) {
 }
 
 // getUser handles user/get.
-func (s *speaker) getUser(ctx context.Context, q *request) (any, error) {
-	return s.gather(ctx, q, q.v.text("user"), func(all []whoReply) (any, error) {
+func (s *connHandler) getUser(ctx context.Context, q *request) (any, error) {
+	return s.queryUsers(ctx, q, q.v.text("user"), func(all []whoReply) (any, error) {
 		if len(all) == 0 {
 			return nil, refuse(userNotFound)
 		}
@@ -223,21 +223,20 @@ func (s *speaker) getUser(ctx context.Context, q *request) (any, error) {
 	})
 }
 
-// maxLogs is how many lines of its log a client may send in a minute; the rest is
-// dropped.
+// maxLogs is the maximum number of log lines per minute from one client. Further lines are dropped.
 const maxLogs = 100
 
-// logged handles session/log (PROTOCOL.md 5.6).
-func (s *speaker) logged(_ context.Context, q *request) (any, error) {
+// logClientMessage handles session/log (PROTOCOL.md 5.6).
+func (s *connHandler) logClientMessage(_ context.Context, q *request) (any, error) {
 	if !s.allowPerMinute(&s.logs, maxLogs) {
 		return nil, nil
 	}
-	s.log.Debug("the client says", "source", cut(q.v.text("source")), "text", cut(q.v.text("message")))
+	s.log.Debug("client log message", "source", truncateForLog(q.v.text("source")), "text", truncateForLog(q.v.text("message")))
 	return nil, nil
 }
 
-// cut shortens what is logged.
-func cut(text string) string {
+// truncateForLog limits the length of a client's text in the log.
+func truncateForLog(text string) string {
 	const most = 500
 	if len(text) > most {
 		return text[:most]

@@ -14,13 +14,13 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// BenchmarkCrowd is a large conference, in which each publishes.
+// BenchmarkCrowd measures a large conference in which every client publishes.
 func BenchmarkCrowd(b *testing.B) { crowdtest.Run(b, clients) }
 
-// TestBurst: who comes, shares, mutes and goes at once throws nobody out.
+// TestBurst checks that no client is disconnected when many join, publish, mute and leave concurrently.
 func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
 
-// TestGrowth: a large room does not cost everybody a copy of everybody.
+// TestGrowth checks that connections in a large room do not each store a copy of every participant.
 func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 
 var (
@@ -28,7 +28,7 @@ var (
 	answers  = []byte(`"result":`)
 )
 
-// reply answers a request of the server's, as clients have to.
+// reply returns the response that a server request requires, or nil for other frames.
 func reply(frame []byte) []byte {
 	if bytes.Contains(frame, answers) || !bytes.Contains(frame, []byte(`"class":"core"`)) {
 		return nil
@@ -40,8 +40,8 @@ func reply(frame []byte) []byte {
 	return fmt.Appendf(nil, `{"result":"ok","tid":%s}`, tid[1])
 }
 
-// clients opens a node for many clients, who come as the real ones do: each logs in,
-// subscribes to the conference, asks who is there, and publishes.
+// clients starts a node for crowdtest. Like a real client, each client logs in, subscribes to the conference,
+// requests its members, and publishes.
 func clients(b testing.TB) crowdtest.Clients {
 	w := newWorld(b)
 	w.Env.Limits = dialects.Limits{Rate: 1e6, Burst: 1e6}
@@ -75,7 +75,7 @@ func clients(b testing.TB) crowdtest.Clients {
 	}
 }
 
-// call asks the server something, and answers what it asks until it has answered.
+// call sends a request, and responds to server requests until the response arrives.
 func call(ws *websocket.Conn, q string) error {
 	err := ws.WriteMessage(websocket.TextMessage, []byte(`{"tid":1,`+q+`}`))
 	for err == nil {
@@ -86,7 +86,7 @@ func call(ws *websocket.Conn, q string) error {
 		if r := reply(frame); r != nil {
 			err = ws.WriteMessage(websocket.TextMessage, r)
 		} else if bytes.Contains(frame, answers) {
-			break // that a conference exists is an error, too
+			break // errors are ignored, because the conference usually exists already
 		}
 	}
 	return err

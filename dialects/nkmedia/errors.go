@@ -8,12 +8,12 @@ import (
 	"dragoman/bridge"
 )
 
-// Codes of errors and of the ends of sessions and conferences (PROTOCOL.md 12).
+// Error codes, also used as the reason in "destroyed" events (PROTOCOL.md 12).
 const (
 	internalError     = 100002
 	timeout           = 100005
 	notImplemented    = 100006
-	processStopped    = 100010 // the creating connection is gone
+	processStopped    = 100010 // the connection that created the session has closed
 	userStop          = 100011
 	apiStop           = 100012
 	unauthorized      = 100030
@@ -29,7 +29,7 @@ const (
 	missingField      = 100045
 	sessionTimeout    = 100060
 	sessionNotFound   = 100062
-	otherReason       = 100999 // what has no code of its own
+	otherReason       = 100999 // any error without a code of its own
 	noMediaServer     = 300001
 	sessionFailed     = 300003
 	incompatible      = 300004
@@ -44,7 +44,7 @@ const (
 	publisherStopped  = 304006
 )
 
-// texts are part of the protocol, see PROTOCOL.md 12. ~ stands for the variable part.
+// texts are the error texts that the protocol fixes (PROTOCOL.md 12). ~ stands for the variable part.
 var texts = map[int]string{
 	internalError:     "Internal error",
 	timeout:           "Timeout",
@@ -89,14 +89,13 @@ type fault struct {
 // Error implements error.
 func (f *fault) Error() string { return strconv.Itoa(f.Code) + " " + f.Text }
 
-// refuse makes a fault; of fills the part of its text that varies.
+// refuse returns the fault for a code. The strings in of fill the variable part of its text.
 func refuse(code int, of ...string) *fault {
 	return &fault{code, strings.Replace(texts[code], "~", strings.Join(of, "."), 1)}
 }
 
-// outcomes maps the room model's error codes to the protocol's. A command may choose a more
-// specific one.
-var outcomes = map[bridge.Code]int{
+// wireCodes maps the bridge's error codes to the protocol's. A command may choose a more specific one.
+var wireCodes = map[bridge.Code]int{
 	bridge.BadRequest:      invalidParameters,
 	bridge.Unauthenticated: unauthorized,
 	bridge.WrongSecret:     unauthorized,
@@ -107,7 +106,7 @@ var outcomes = map[bridge.Code]int{
 	bridge.RoomFull:        invalidOperation,
 	bridge.Banned:          unauthorized,
 	bridge.NotSupported:    notImplemented,
-	bridge.TooMany:         otherReason, // in the words of the room
+	bridge.TooMany:         otherReason, // with the bridge error's message as the text
 	bridge.Lagged:          noMediaServer,
 	bridge.Moved:           noMediaServer,
 	bridge.Unavailable:     noMediaServer,
@@ -115,7 +114,7 @@ var outcomes = map[bridge.Code]int{
 	bridge.Internal:        internalError,
 }
 
-// faultOf translates an error for the client. It reports false for other errors, which end the
+// faultOf converts a fault or a bridge error for the client. It returns false for any other error, which ends the
 // connection.
 func faultOf(err error) (*fault, bool) {
 	if f, ok := errors.AsType[*fault](err); ok {
@@ -125,15 +124,16 @@ func faultOf(err error) (*fault, bool) {
 		if e.Code == bridge.TooMany {
 			return refuse(otherReason, bridge.MessageOf(err)), true
 		}
-		if code, ok := outcomes[e.Code]; ok {
+		if code, ok := wireCodes[e.Code]; ok {
 			return refuse(code), true
 		}
 	}
 	return nil, false
 }
 
-// translated gives an error of the room model another code than outcomes does.
-func translated(err error, codes map[bridge.Code]int) error {
+// remapError converts a bridge error with one of the given codes to a fault, overriding wireCodes. Other errors
+// are returned unchanged.
+func remapError(err error, codes map[bridge.Code]int) error {
 	if code, ok := codes[bridge.CodeOf(err)]; ok {
 		return refuse(code)
 	}

@@ -100,7 +100,7 @@ func TestSubscriptionAboveWatchLimitIsRefused(t *testing.T) {
 			ann.expectCode(0, "media/conf/create", object{"class": "sfu", "conf_id": id})
 			ann.expectCode(want, "core/event/subscribe", object{"class": "media", "subclass": "conf", "obj_id": id})
 		}
-		if all := fmt.Sprint(ann.ask("core/event/get_subscriptions", object{})); strings.Contains(all, "obj_id:c1") {
+		if all := fmt.Sprint(ann.request("core/event/get_subscriptions", object{})); strings.Contains(all, "obj_id:c1") {
 			t.Errorf("the refused subscription is listed: %s", all)
 		}
 	})
@@ -123,7 +123,7 @@ func TestAnsweredMessagesAreNotRetained(t *testing.T) {
 	})
 }
 
-// inWaitingRoom creates sessions "0", "1" … that wait for admission.
+// inWaitingRoom creates sessions "0", "1" and so on, which wait for admission.
 func (u *user) inWaitingRoom(w *world, sessions int) {
 	w.Join(bridge.JoinRequest{Room: "c", Kind: bridge.Service, AtMost: bridge.Moderator, Create: &bridge.Spec{WaitingRoom: true, Default: bridge.Speaker, Keep: true}})
 	for i := range sessions {
@@ -141,10 +141,10 @@ func TestEarlyCandidatesAreBoundedPerConnection(t *testing.T) {
 		ann.inWaitingRoom(w, sessions)
 		var last object
 		for i := range sessions * each {
-			last = ann.ask("media/session/set_candidate", object{"session_id": fmt.Sprint(i / each), "sdpMLineIndex": 0, "candidate": strings.Repeat("x", 4000)})
+			last = ann.request("media/session/set_candidate", object{"session_id": fmt.Sprint(i / each), "sdpMLineIndex": 0, "candidate": strings.Repeat("x", 4000)})
 		}
 		if !strings.Contains(fmt.Sprint(last), "limits.candidate_bytes") {
-			t.Errorf("the last candidate is answered with %v", last)
+			t.Errorf("response to the last candidate = %v, want the candidate_bytes limit", last)
 		}
 	})
 }
@@ -163,7 +163,7 @@ func TestTimedOutRequestsAreNotRetained(t *testing.T) {
 				for range each {
 					ann.write(request)
 				}
-				ann.pass(7 * time.Second)
+				ann.advance(7 * time.Second)
 			}
 		})
 		if grown > rounds*each*1000/2 {

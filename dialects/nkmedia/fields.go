@@ -9,26 +9,26 @@ import (
 	"strings"
 )
 
-// fieldKind is what a field may be (PROTOCOL.md 3.6).
+// fieldKind is the type of a command's field (PROTOCOL.md 3.6).
 type fieldKind uint8
 
 const (
 	isText   fieldKind = iota
-	isNumber           // from min on
+	isNumber           // at least min
 	isFlag
 	isWord   // one of words
-	isObject // with the fields of sub; without any: whatever is in it
+	isObject // has the fields in sub; any content if sub is nil
 	isAny
 )
 
 // field is one field of a command.
 type field struct {
 	name  string
-	also  string // another name that clients have for it
+	also  string // an alternative name that clients use
 	kind  fieldKind
 	must  bool
 	min   int64
-	max   int64 // 0: none. Of all but numbers: the longest, in bytes; of texts 0: maxText
+	max   int64 // largest number, or maximum length in bytes; 0 means no limit, or maxText for text
 	words []string
 	sub   []field
 }
@@ -36,8 +36,8 @@ type field struct {
 // maxText is the default limit of a text field, in bytes: about the size of a frame.
 const maxText = 1 << 20
 
-// values are the fields that a command was given, of the types string, int64,
-// bool, values, and json.RawMessage for what may be anything.
+// values holds the parsed fields of a command. A value is a string, an int64, a bool, nested values, or a
+// json.RawMessage for free-form content.
 type values map[string]any
 
 func (v values) text(name string) string { s, _ := v[name].(string); return s }
@@ -50,16 +50,15 @@ func (v values) raw(name string) json.RawMessage {
 	return r
 }
 
-// reader reads the fields of a command. A field of the wrong type is reported before a missing
-// one.
-type reader struct {
+// fieldParser parses the fields of a command. A field of the wrong type is reported before a missing one.
+type fieldParser struct {
 	wrong, missing *fault
-	room           bool // a field was given by its name of other versions: room_… instead of conf_…
+	room           bool // the client uses the room_* field names of other versions instead of conf_*
 }
 
-// parse reads the data of a command. If rooms is set, errors name fields room_… and not conf_….
+// parse parses the data of a command. If rooms is set, errors use the room_* field names instead of conf_*.
 func parse(data json.RawMessage, table []field, rooms bool) (v values, room bool, err error) {
-	p := reader{room: rooms}
+	p := fieldParser{room: rooms}
 	switch {
 	case len(data) == 0 || string(compact(data)) == "[]":
 		data = json.RawMessage("{}")
@@ -87,15 +86,15 @@ func compact(data json.RawMessage) []byte {
 	return b.Bytes()
 }
 
-// object reads an object; prefix is the name that it has in texts, with a dot.
-func (p *reader) object(data json.RawMessage, table []field, prefix string) values {
+// object parses an object. prefix is its path in error texts, with a trailing dot.
+func (p *fieldParser) object(data json.RawMessage, table []field, prefix string) values {
 	var all map[string]json.RawMessage
 	if json.Unmarshal(data, &all) != nil {
-		return nil // it was valid JSON, and an object
+		return nil // unreachable: the data is a valid JSON object
 	}
 	v := values{}
 	for _, f := range table {
-		name, raw := p.look(all, f)
+		name, raw := p.lookup(all, f)
 		if raw == nil || string(raw) == "null" {
 			if f.must && p.missing == nil {
 				p.missing = refuse(missingField, prefix+name)
@@ -111,8 +110,8 @@ func (p *reader) object(data json.RawMessage, table []field, prefix string) valu
 	return v
 }
 
-// look finds a field by one of its names.
-func (p *reader) look(all map[string]json.RawMessage, f field) (name string, raw json.RawMessage) {
+// lookup finds a field by any of its names.
+func (p *fieldParser) lookup(all map[string]json.RawMessage, f field) (name string, raw json.RawMessage) {
 	if raw, ok := all[f.name]; ok {
 		return f.name, raw
 	}
@@ -134,7 +133,7 @@ func (p *reader) look(all map[string]json.RawMessage, f field) (name string, raw
 	return f.name, nil
 }
 
-func (p *reader) value(raw json.RawMessage, f field, prefix string) (any, bool) {
+func (p *fieldParser) value(raw json.RawMessage, f field, prefix string) (any, bool) {
 	switch f.kind {
 	case isText, isWord:
 		s, ok := asText(raw)
@@ -159,7 +158,7 @@ func (p *reader) value(raw json.RawMessage, f field, prefix string) (any, bool) 
 	return raw, f.max == 0 || int64(len(raw)) <= f.max
 }
 
-// asText takes a text, an integer, or a truth value as the word for it.
+// asText accepts a string, an integer or a boolean, and returns it as text.
 func asText(raw json.RawMessage) (s string, ok bool) {
 	switch {
 	case raw[0] == '"':
@@ -171,7 +170,7 @@ func asText(raw json.RawMessage) (s string, ok bool) {
 	return string(raw), err == nil
 }
 
-// asNumber takes an integer, or one in decimal digits.
+// asNumber accepts a 32-bit integer, as a JSON number or as a decimal string.
 func asNumber(raw json.RawMessage) (int64, bool) {
 	s := string(raw)
 	if raw[0] == '"' && json.Unmarshal(raw, &s) != nil {
@@ -181,7 +180,7 @@ func asNumber(raw json.RawMessage) (int64, bool) {
 	return n, err == nil && n >= math.MinInt32 && n <= math.MaxInt32
 }
 
-// asFlag takes a truth value, the word for one, 0 and 1.
+// asFlag accepts a boolean, the strings "true" and "false" in any case, and the numbers 0 and 1.
 func asFlag(raw json.RawMessage) (on, ok bool) {
 	s := string(raw)
 	if raw[0] == '"' {

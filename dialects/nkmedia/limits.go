@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// exceeded returns the refusal for a configured limit, which it names. It is counted each time and
-// logged once per connection.
-func (s *speaker) exceeded(limit string, most int) error {
+// limitExceeded returns the fault for a configured limit. The fault names the limit. Each refusal is counted, and
+// the first per connection and limit is logged.
+func (s *connHandler) limitExceeded(limit string, most int) error {
 	s.c.Refused()
 	if !s.exceeds[limit] {
 		s.exceeds[limit] = true
-		s.log.Warn("a client wants more than a limit", "user", s.user, "key", "dialects."+Name+".limits."+limit, "limit", most)
+		s.log.Warn("request refused: client exceeded a configured limit", "user", s.user, "key", "dialects."+Name+".limits."+limit, "limit", most)
 	}
 	return refuse(otherReason, fmt.Sprintf("Too many %s: limits.%s is %d", limit, limit, most))
 }
 
-// allowPerMinute counts an action in n, and reports whether it is within most per minute.
-func (s *speaker) allowPerMinute(n *int, most int) bool {
+// allowPerMinute counts an action in n, and reports whether the count is within the limit of most per minute.
+func (s *connHandler) allowPerMinute(n *int, most int) bool {
 	if *n == 0 {
 		s.c.After(time.Minute, func(context.Context) error {
 			*n = 0
@@ -32,8 +32,8 @@ func (s *speaker) allowPerMinute(n *int, most int) bool {
 	return true
 }
 
-// earlyCandidateBytes returns the size of the candidates that all sessions have queued.
-func (s *speaker) earlyCandidateBytes() (n int) {
+// earlyCandidateBytes returns the total size of the ICE candidates that the connection's sessions have queued.
+func (s *connHandler) earlyCandidateBytes() (n int) {
 	for _, m := range s.media {
 		n += m.earlyBytes
 	}

@@ -15,178 +15,179 @@ const (
 	echo    = "echo"
 )
 
-// Times of media (PROTOCOL.md 10.7, 13).
+// Media timeouts (PROTOCOL.md 10.7, 13).
 const (
-	negotiateTime = 4 * time.Second  // for one description, so that clients are answered in time
+	negotiateTime = 4 * time.Second  // for one SDP exchange, so that the client gets its response in time
 	lostTime      = 30 * time.Second // how long media may be disconnected
 )
 
-// media is one media session: one connection, never renegotiated (PROTOCOL.md 10.1).
-type media struct {
-	s        *speaker
+// mediaSession is an NkMEDIA session: one peer connection, which is never renegotiated (PROTOCOL.md 10.1).
+type mediaSession struct {
+	s        *connHandler
 	id, kind string
-	options  values // of create
+	options  values // the fields of session/create
 	backend  string
 
-	room    bridge.RoomID
-	mailbox *bridge.Session // where others reach it
-	seat    *seat           // nil: none any more
-	peer    bridge.Peer     // nil: not yet
-	pub     bridge.PublicationID
-	of      string // the session that is listened to
+	room        bridge.RoomID
+	mailbox     *bridge.Session // on the session bus, where other connections reach the session
+	membership  *membership     // nil until the session has joined its room
+	peer        bridge.Peer     // nil until the negotiation starts
+	pub         bridge.PublicationID
+	publisherID string // for a listener, the publisher's session ID
 
 	offer, answer *description
-	tracks        kinds // that are negotiated
+	tracks        kinds // the negotiated tracks
 	heard         kinds // tracks that the publisher may have without ending this listener
-	mute          kinds // wished
+	mute          kinds // the tracks that the client has muted
 	published     bool
-	noted         bool // its attrSession is set
-	made          bool // the conference was made for it
+	attrSet       bool // its attrSession is set
+	made          bool // the conference was created for this session
 	ended         bool
 
-	waits      *request                        // the create that waits to be let in; nil: none does
-	begin      func(ctx context.Context) error // goes on with it
-	early      []bridge.Candidate              // that came before the connection was made
-	earlyBytes int                             // their size
-	some       bool                            // a candidate has come
-	ice        func()                          // cancels the timeout for candidates
+	pendingCreate *request                        // the create request, while it waits for admission
+	begin         func(ctx context.Context) error // continues that request after admission
+	early         []bridge.Candidate              // received before the peer connection was created
+	earlyBytes    int                             // their size
+	gotCandidate  bool                            // at least one candidate has arrived
+	ice           func()                          // cancels the timeout for candidates
 
-	clock    func()    // cancels wait_timeout or ready_timeout
-	outage   func()    // cancels the timeout that runs while media is disconnected
-	waiters  []*waiter // for the offer or the answer
-	unfit    bool      // what it listens to now does not suit the connection
-	changing bool      // a set_type is in progress
+	cancelTimeout func()    // cancels wait_timeout or ready_timeout
+	outage        func()    // cancels the timeout that runs while media is disconnected
+	waiters       []*waiter // requests that wait for the offer or the answer
+	unfit         bool      // the new publisher's stream would need a renegotiation
+	changing      bool      // a set_type is in progress
 }
 
-// event implements seatHandler, for the seat on the session bus.
-func (m *media) event(ctx context.Context, e bridge.Event) error {
+// onEvent implements eventHandler for the session's participant on the session bus.
+func (m *mediaSession) onEvent(ctx context.Context, e bridge.Event) error {
 	if d, ok := e.(bridge.Data); ok && d.Topic == topicAsk {
-		return m.asked(ctx, d)
+		return m.onBusRequest(ctx, d)
 	}
 	return nil
 }
 
-// sessionSeat is a media session's seat on the session bus.
-type sessionSeat struct{ *media }
+// sessionBusHandler handles the events of a media session's participant on the session bus.
+type sessionBusHandler struct{ *mediaSession }
 
-// lost implements seatHandler: without that seat nobody reaches the session.
-func (d sessionSeat) lost(ctx context.Context, _ error) error { return d.end(ctx, sessionFailed) }
+// onLost implements eventHandler. It ends the session, which other connections can no longer reach.
+func (d sessionBusHandler) onLost(ctx context.Context, _ error) error {
+	return d.end(ctx, sessionFailed)
+}
 
-// register claims the session's id, which makes it reachable from other connections.
-func (m *media) register(ctx context.Context) error {
+// register claims the session's ID, which makes the session reachable from other connections.
+func (m *mediaSession) register(ctx context.Context) error {
 	h := m.s.d.buses.sessions
-	x, err := m.s.join(ctx, h.seat(h.id(m.id)), sessionSeat{m})
+	x, err := m.s.join(ctx, h.joinRequest(h.id(m.id)), sessionBusHandler{m})
 	if err != nil {
-		return translated(err, map[bridge.Code]int{bridge.Exists: duplicateID})
+		return remapError(err, map[bridge.Code]int{bridge.Exists: duplicateID})
 	}
 	m.mailbox = x
 	m.s.media[m.id] = m
 	return nil
 }
 
-func (m *media) topic(kind string) topic { return topic{mediaClass, sessionClass, kind, m.id} }
+func (m *mediaSession) topic(kind string) topic { return topic{mediaClass, sessionClass, kind, m.id} }
 
-// tell emits an event of the session (PROTOCOL.md 9).
-func (m *media) tell(ctx context.Context, kind string, body object) error {
-	return m.s.emit(ctx, m.topic(kind), body, m.place())
+// emit sends an event of the session (PROTOCOL.md 9).
+func (m *mediaSession) emit(ctx context.Context, kind string, body object) error {
+	return m.s.emit(ctx, m.topic(kind), body, m.publicRoom())
 }
 
-// place is the room in which others find the session: none for an echo.
-func (m *media) place() bridge.RoomID {
+// publicRoom returns the room in which other clients find the session, or "" for an echo session.
+func (m *mediaSession) publicRoom() bridge.RoomID {
 	if m.kind == echo {
 		return ""
 	}
 	return m.room
 }
 
-// ext is what the type event and get_info tell beside the type.
-func (m *media) ext() object {
+// typeExt returns the fields that the type event and get_info report in addition to the type.
+func (m *mediaSession) typeExt() object {
 	d := object{}
-	if m.kind == echo || m.seat == nil {
+	if m.kind == echo || m.membership == nil {
 		return d
 	}
-	d["conf_id"] = string(m.seat.room)
+	d["conf_id"] = string(m.membership.room)
 	if m.kind == listen {
-		d["publisher_id"] = m.of
+		d["publisher_id"] = m.publisherID
 	}
 	return d
 }
 
-// typed is the body of the type event.
-func (m *media) typed() object {
-	d := m.ext()
+// typeEventBody returns the body of the type event.
+func (m *mediaSession) typeEventBody() object {
+	d := m.typeExt()
 	d["type"] = m.kind
 	return d
 }
 
 // subscribe subscribes the client to the session's events, unless it has opted out.
-func (m *media) subscribe() {
+func (m *mediaSession) subscribe() {
 	if on, ok := m.options["subscribe"].(bool); ok && !on {
 		return
 	}
 	m.s.subs.add(subscription{
-		topic: topic{mediaClass, sessionClass, anything, m.id}, body: m.options.raw("events_body"), auto: true,
+		topic: topic{mediaClass, sessionClass, wildcard, m.id}, body: m.options.raw("events_body"), auto: true,
 	})
 }
 
-// end ends the session and tells so, once.
-func (m *media) end(ctx context.Context, code int) error {
+// end ends the session and emits "destroyed". Further calls do nothing.
+func (m *mediaSession) end(ctx context.Context, code int) error {
 	if m.ended {
 		return nil
 	}
 	m.close(ctx)
-	err := m.tell(ctx, "destroyed", reason(code))
-	m.s.subs.forget(topic{mediaClass, sessionClass, anything, m.id})
+	err := m.emit(ctx, "destroyed", reason(code))
+	m.s.subs.removeAuto(topic{mediaClass, sessionClass, wildcard, m.id})
 	return err
 }
 
-// discard gives up a session that nobody has been told of, with the conference that
-// was made for it.
-func (m *media) discard(ctx context.Context) {
+// discard closes a session that has not been announced, and the conference that was created for it.
+func (m *mediaSession) discard(ctx context.Context) {
 	if m.ended {
 		return
 	}
 	m.close(ctx)
 	if m.made {
-		m.try(m.s.visiting(ctx, m.room, func(x *bridge.Session) error {
+		m.logCleanupError(m.s.withHiddenJoin(ctx, m.room, func(x *bridge.Session) error {
 			return x.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
 		}))
 	}
 }
 
-// maxPast is how many ended sessions are remembered, so that a destroy that crosses the end is not
-// refused.
+// maxPast is the number of ended sessions that a connection remembers, so that a destroy that races with the end
+// is not refused.
 const maxPast = 256
 
-// close releases all that the session holds. Its member leaves the conference before the session's
-// own event (PROTOCOL.md 10.6).
-func (m *media) close(ctx context.Context) {
+// close releases the session's resources. Its member leaves the conference before the session's own event is sent
+// (PROTOCOL.md 10.6).
+func (m *mediaSession) close(ctx context.Context) {
 	m.ended = true
-	if m.s.media[m.id] == m { // or else its id was taken
+	if m.s.media[m.id] == m { // false if another session already had the ID
 		delete(m.s.media, m.id)
 		if len(m.s.past) >= maxPast {
 			clear(m.s.past)
 		}
 		m.s.past[m.id] = true
 	}
-	for _, stop := range []func(){m.clock, m.outage, m.ice} {
+	for _, stop := range []func(){m.cancelTimeout, m.outage, m.ice} {
 		if stop != nil {
 			stop()
 		}
 	}
 	if m.peer != nil {
 		if err := m.peer.Close(); err != nil {
-			m.s.log.Warn("closing media", "peer", m.peer.ID(), "err", err)
+			m.s.log.Warn("could not close peer connection", "peer", m.peer.ID(), "err", err)
 		}
 	}
-	if t := m.seat; t != nil {
+	if t := m.membership; t != nil {
 		if m.published {
-			m.try(t.session.Do(ctx, bridge.Unpublish{ID: m.pub}))
+			m.logCleanupError(t.session.Do(ctx, bridge.Unpublish{ID: m.pub}))
 		}
-		if len(t.all) > 1 || t.reads {
-			m.try(t.note(ctx, m, ""))
+		if len(t.sessions) > 1 || t.reads {
+			m.logCleanupError(t.setSessionAttr(ctx, m, ""))
 		}
-		t.drop(ctx, m)
+		t.removeSession(ctx, m)
 	}
 	m.s.leave(ctx, m.mailbox)
 	for _, w := range m.waiters {
@@ -195,26 +196,27 @@ func (m *media) close(ctx context.Context) {
 	m.waiters = nil
 }
 
-// try logs what the room has refused while a session is given up.
-func (m *media) try(err error) {
+// logCleanupError logs an error from the room during a session's cleanup, unless the room or the stream is already
+// gone.
+func (m *mediaSession) logCleanupError(err error) {
 	if code := bridge.CodeOf(err); err != nil && code != bridge.Closed && code != bridge.NotFound {
-		m.s.log.Warn("ending a session", "err", err)
+		m.s.log.Warn("media session cleanup failed", "err", err)
 	}
 }
 
-// abandon tells others that the connection of the session is gone.
-func (m *media) abandon(ctx context.Context) {
+// abandon notifies other connections that the session has ended because its connection has closed.
+func (m *mediaSession) abandon(ctx context.Context) {
 	raw, err := rawOf(reason(processStopped))
-	if err == nil && m.waits == nil {
-		err = m.s.publishEvent(ctx, busEvent{From: m.s.api, Topic: m.topic("destroyed"), Body: raw, Of: m.s.grant.User, Room: m.place()})
+	if err == nil && m.pendingCreate == nil {
+		err = m.s.publishEvent(ctx, busEvent{From: m.s.api, Topic: m.topic("destroyed"), Body: raw, Of: m.s.grant.User, Room: m.publicRoom()})
 	}
 	if err != nil {
-		m.s.log.Debug("end of a session", "err", err)
+		m.s.log.Debug("could not publish the destroyed event of a session", "err", err)
 	}
 }
 
-// changed handles a change of the peer connection's state (PROTOCOL.md 10.7).
-func (m *media) changed(ctx context.Context, state bridge.PeerState) error {
+// onPeerState handles a change of the peer connection's state (PROTOCOL.md 10.7).
+func (m *mediaSession) onPeerState(ctx context.Context, state bridge.PeerState) error {
 	if m.outage != nil {
 		m.outage()
 		m.outage = nil
@@ -228,23 +230,23 @@ func (m *media) changed(ctx context.Context, state bridge.PeerState) error {
 	return nil
 }
 
-// setTimeout ends the session after as many seconds as an option says, or usual. It replaces an earlier
-// timeout.
-func (m *media) setTimeout(option string, usual int) {
-	if m.clock != nil {
-		m.clock()
+// setTimeout ends the session after the number of seconds in an option, or after usual seconds if the option is
+// absent. It replaces an earlier timeout.
+func (m *mediaSession) setTimeout(option string, usual int) {
+	if m.cancelTimeout != nil {
+		m.cancelTimeout()
 	}
 	seconds := usual
 	if m.options.has(option) {
 		seconds = m.options.number(option)
 	}
-	m.clock = m.s.c.After(time.Duration(seconds)*time.Second, func(ctx context.Context) error {
+	m.cancelTimeout = m.s.c.After(time.Duration(seconds)*time.Second, func(ctx context.Context) error {
 		return m.end(ctx, sessionTimeout)
 	})
 }
 
-// described wakes the requests that wait for a description.
-func (m *media) described(ctx context.Context) {
+// wakeWaiters wakes the requests that wait for the offer or the answer.
+func (m *mediaSession) wakeWaiters(ctx context.Context) {
 	waiters := m.waiters
 	m.waiters = nil
 	for _, w := range waiters {
@@ -252,9 +254,9 @@ func (m *media) described(ctx context.Context) {
 	}
 }
 
-// expectCandidates ends the session if announced candidates do not come, provided that the client
-// has set the option (PROTOCOL.md 8.6).
-func (m *media) expectCandidates(d *description, option string) {
+// expectCandidates starts the timeout for announced trickle ICE candidates, if the client has set the given option
+// (PROTOCOL.md 8.6).
+func (m *mediaSession) expectCandidates(d *description, option string) {
 	if d == nil || !d.Trickle || !m.options.flag(option) || hasCandidates(d.SDP) {
 		return
 	}
@@ -265,20 +267,20 @@ func (m *media) expectCandidates(d *description, option string) {
 	m.ice = m.s.c.After(time.Duration(wait)*time.Millisecond, m.noMoreCandidates)
 }
 
-// noMoreCandidates ends the session if none have come and some were expected.
-func (m *media) noMoreCandidates(ctx context.Context) error {
+// noMoreCandidates ends the session if candidates were expected and none has arrived.
+func (m *mediaSession) noMoreCandidates(ctx context.Context) error {
 	if m.ice == nil {
 		return nil
 	}
 	m.ice()
 	m.ice = nil
-	if m.some {
+	if m.gotCandidate {
 		return nil
 	}
 	return m.end(ctx, noCandidates)
 }
 
-// mediaFault translates what went wrong with a connection of media.
+// mediaFault converts a peer connection error to a fault.
 func mediaFault(err error) error {
 	if f, ours := errors.AsType[*fault](err); ours {
 		return f

@@ -8,26 +8,24 @@ import (
 	"dragoman/bridge"
 )
 
-// Attributes of a message of the log.
+// Attributes of a chat message.
 const (
-	attrAPI     = Name + "/api" // the API session of its sender
-	attrMessage = Name + "/msg" // as it came; left out where it is just a text
+	attrAPI     = Name + "/api" // the sender's API session ID
+	attrMessage = Name + "/msg" // the original JSON; omitted for a plain text message
 )
 
-// misspelled is what the documentation calls the timestamp of a message (PROTOCOL.md
-// 6.5).
-const misspelled = "timestmap" //nolint:misspell // as it is there
+// misspelled is the name of a message's timestamp in the vendor's documentation (PROTOCOL.md 6.5).
+const misspelled = "timestmap" //nolint:misspell // the vendor's spelling
 
-// plainMessage is the form in which the browser client says something.
+// plainMessage is the form of the browser client's text messages.
 type plainMessage struct {
 	Type string `json:"type"`
 	Text string `json:"text"`
 }
 
-// sayOf turns a message into a room command. Other dialects see only the readable part of a
-// structured message.
-func (s *speaker) sayOf(msg json.RawMessage) (bridge.Say, error) {
-	say := bridge.Say{ID: bridge.NewMessageID(), Text: readable(msg), Attrs: map[string]string{attrAPI: s.api}}
+// sayOf converts a message to a room command. Other dialects see only the readable text of a structured message.
+func (s *connHandler) sayOf(msg json.RawMessage) (bridge.Say, error) {
+	say := bridge.Say{ID: bridge.NewMessageID(), Text: readableText(msg), Attrs: map[string]string{attrAPI: s.api}}
 	plain, err := encode(plainMessage{"text", say.Text})
 	if err != nil {
 		return say, err
@@ -48,9 +46,9 @@ func sameJSON(a, b []byte) bool {
 	return err == nil && err2 == nil && string(first) == string(second)
 }
 
-// readable returns the text of a message: a field with a known name (the browser client's is
-// textMessage), else its only text field, else the whole JSON.
-func readable(msg json.RawMessage) string {
+// readableText returns the text of a message: a field with a known name (the browser client uses textMessage),
+// otherwise its only text field, otherwise the whole JSON.
+func readableText(msg json.RawMessage) string {
 	var all map[string]any
 	if json.Unmarshal(msg, &all) != nil {
 		return string(msg)
@@ -66,7 +64,7 @@ func readable(msg json.RawMessage) string {
 		switch {
 		case !ok || s == "" || key == "type":
 		case only != "":
-			return string(msg) // which of them?
+			return string(msg) // several text fields: ambiguous
 		default:
 			only = s
 		}
@@ -74,9 +72,9 @@ func readable(msg json.RawMessage) string {
 	return cmp.Or(only, string(msg))
 }
 
-// entry renders a message of the log. Our fields override the sender's fields of the same name
+// logEntry encodes an entry of the message log. The server's fields override the sender's fields of the same name
 // (PROTOCOL.md 6.5).
-func entry(e bridge.Said) (json.RawMessage, error) {
+func logEntry(e bridge.Said) (json.RawMessage, error) {
 	all := map[string]json.RawMessage{}
 	text := []byte(e.Attrs[attrMessage])
 	if len(text) == 0 || json.Unmarshal(text, &all) != nil {
@@ -102,10 +100,9 @@ func entry(e bridge.Said) (json.RawMessage, error) {
 	return encode(all)
 }
 
-// logMessage handles msglog_send. The client speaks from its seat if it has one, or
-// else from a hidden one; the answer waits for the number that the room gives.
-func (s *speaker) logMessage(ctx context.Context, q *request) (any, error) {
-	room, err := s.confIn(q)
+// sendToLog handles msglog_send. The response waits until the room has numbered the message.
+func (s *connHandler) sendToLog(ctx context.Context, q *request) (any, error) {
+	room, err := s.requestedRoom(q)
 	if err != nil {
 		return nil, err
 	}
@@ -113,114 +110,114 @@ func (s *speaker) logMessage(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	x, err := s.chatSeat(ctx, room)
+	x, err := s.chatSession(ctx, room)
 	if err != nil {
 		return nil, err
 	}
 	id := say.ID // the timer must not keep the message alive
-	s.says[id] = q
+	s.pendingMessages[id] = q
 	s.c.After(answerTime, func(ctx context.Context) error { // the room may have ended meanwhile
-		unanswered := s.says[id]
+		unanswered := s.pendingMessages[id]
 		if unanswered == nil {
 			return nil
 		}
-		delete(s.says, id)
-		s.releaseChatSeat(ctx, x)
-		return unanswered.answer(ctx, nil, refuse(timeout))
+		delete(s.pendingMessages, id)
+		s.releaseChatSession(ctx, x)
+		return unanswered.respond(ctx, nil, refuse(timeout))
 	})
 	if err := x.Do(ctx, say); err != nil {
-		delete(s.says, say.ID)
-		s.releaseChatSeat(ctx, x)
-		return nil, translated(err, map[bridge.Code]int{bridge.BadRequest: invalidParameters})
+		delete(s.pendingMessages, say.ID)
+		s.releaseChatSession(ctx, x)
+		return nil, remapError(err, map[bridge.Code]int{bridge.BadRequest: invalidParameters})
 	}
 	if err := x.Do(ctx, bridge.Touch{}); err != nil {
-		s.log.Debug("touch", "err", err)
+		s.log.Debug("could not reset the room's idle timeout", "err", err)
 	}
 	q.after(func(ctx context.Context) error {
-		s.releaseChatSeat(ctx, x)
+		s.releaseChatSession(ctx, x)
 		return nil
 	})
 	return nil, errLater
 }
 
-// visitor is a hidden seat that was taken to say something.
-type visitor struct{ *speaker }
+// chatSender handles the events of a hidden participant that has joined only to send a message.
+type chatSender struct{ *connHandler }
 
-func (v visitor) event(ctx context.Context, e bridge.Event) error {
+func (v chatSender) onEvent(ctx context.Context, e bridge.Event) error {
 	if said, ok := e.(bridge.Said); ok {
-		return v.numbered(ctx, said)
+		return v.onMessageNumbered(ctx, said)
 	}
 	return nil
 }
 
-// lost implements seatHandler: what was not numbered by now never will be.
-func (v visitor) lost(context.Context, error) error { return nil }
+// onLost implements eventHandler. A message that has no number yet times out.
+func (v chatSender) onLost(context.Context, error) error { return nil }
 
-// chatSeat returns the seat from which the client posts to a room: a visible one if anybody is there
-// to see it, else that of its watch, else a new hidden one.
-func (s *speaker) chatSeat(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
-	t, err := s.reader(ctx, room)
+// chatSession returns the room session from which the client sends a message: a visible participant if the room is
+// not empty, otherwise the client's watch, otherwise a new hidden participant.
+func (s *connHandler) chatSession(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
+	t, err := s.joinAsReader(ctx, room)
 	switch w := s.watches[room]; {
 	case err != nil:
 		return nil, err
 	case t != nil:
-		t.busy()
+		t.extendReading()
 		return t.session, nil
 	case w != nil:
 		return w.session, nil
 	}
-	return s.visit(ctx, room, visitor{s})
+	return s.joinHidden(ctx, room, chatSender{s})
 }
 
-// releaseChatSeat gives up a seat that was taken to say something.
-func (s *speaker) releaseChatSeat(ctx context.Context, x *bridge.Session) {
-	if _, ok := s.handlers[x].(visitor); ok {
+// releaseChatSession leaves the room if x has joined only to send a message.
+func (s *connHandler) releaseChatSession(ctx context.Context, x *bridge.Session) {
+	if _, ok := s.handlers[x].(chatSender); ok {
 		s.leave(ctx, x)
 	}
 }
 
-// numbered answers the msglog_send of a message once the room has numbered it.
-func (s *speaker) numbered(ctx context.Context, e bridge.Said) error {
-	q := s.says[e.ID]
+// onMessageNumbered responds to the msglog_send of a message once the room has numbered it.
+func (s *connHandler) onMessageNumbered(ctx context.Context, e bridge.Said) error {
+	q := s.pendingMessages[e.ID]
 	if q == nil {
 		return nil
 	}
-	delete(s.says, e.ID)
-	return q.answer(ctx, object{"msg_id": e.Number}, nil)
+	delete(s.pendingMessages, e.ID)
+	return q.respond(ctx, object{"msg_id": e.Number}, nil)
 }
 
-// said sends msglog_new_msg. Private and group messages are not part of the log.
-func (w *watch) said(ctx context.Context, e bridge.Said) error {
-	if err := w.numbered(ctx, e); err != nil {
+// onSaid sends msglog_new_msg. Private and group messages are not part of the log.
+func (w *watch) onSaid(ctx context.Context, e bridge.Said) error {
+	if err := w.onMessageNumbered(ctx, e); err != nil {
 		return err
 	}
-	if e.Number == 0 || !w.hears() {
+	if e.Number == 0 || !w.mayRead() {
 		return nil
 	}
-	body, err := entry(e)
+	body, err := logEntry(e)
 	if err != nil {
 		return err
 	}
 	return w.deliver(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)}, body)
 }
 
-// messageLog handles msglog_get: what the room has kept.
-func (s *speaker) messageLog(ctx context.Context, q *request) (any, error) {
-	room, err := s.confIn(q)
+// messageLog handles msglog_get, which returns the room's stored messages.
+func (s *connHandler) messageLog(ctx context.Context, q *request) (any, error) {
+	room, err := s.requestedRoom(q)
 	if err != nil {
 		return nil, err
 	}
-	t, err := s.reader(ctx, room)
+	t, err := s.joinAsReader(ctx, room)
 	if err != nil {
 		return nil, err
 	}
 	if t != nil {
-		t.busy()
+		t.extendReading()
 	}
 	all := []json.RawMessage{}
-	err = s.visiting(ctx, room, func(x *bridge.Session) error {
+	err = s.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 		for _, e := range x.At.Chat {
-			one, err := entry(e)
+			one, err := logEntry(e)
 			if err != nil {
 				return err
 			}

@@ -1,15 +1,15 @@
-// Package nkmedia speaks the WebSocket interface of NetComposer's NkMEDIA, in the version with the
-// conference plugin. Client and server both send requests with class, subclass and cmd. Comments
-// cite the wire reference, PROTOCOL.md.
+// Package nkmedia implements the WebSocket interface of NetComposer's NkMEDIA, in the version with the conference
+// plugin. Client and server both send requests with class, subclass and cmd. Comments cite the wire reference,
+// PROTOCOL.md.
 //
-// Each connection runs in one goroutine (dialects.Serve), without locks. Connections reach each
-// other through hidden rooms (bus.go), on whichever node they are.
+// Each connection runs in one goroutine (dialects.Serve), without locks. Connections reach each other across nodes
+// through hidden rooms (bus.go).
 //
-//	speaker  one connection: envelope, login, commands, our requests to the client
-//	media    one media session, with its peer connection
-//	seat     one participant in a room, shared by the client's sessions there
-//	watch    a hidden seat that turns room events into conference events
-//	roster   the members of a conference, including those of other dialects
+//	connHandler   one connection: envelope, login, commands, requests to the client
+//	mediaSession  one media session, with its peer connection
+//	membership    one participant in a room, shared by the client's sessions there
+//	watch         a hidden participant that converts room events to conference events
+//	roster        the members of a conference, including those of other dialects
 package nkmedia
 
 import (
@@ -29,51 +29,55 @@ import (
 // Name is the name of the dialect.
 const Name = "nkmedia"
 
-// Config is the dialect's own section.
+// Config is the dialect's section of the configuration.
 type Config struct {
-	// File of those who may log in: lines of name:hash, with argon2id or bcrypt hashes. Without it and callback nobody can, but in development mode everybody.
+	// Path of the user file, with one name:hash line per user (argon2id or bcrypt). If neither user_file nor
+	// callback is set, all logins are refused, except in development mode, which accepts all.
 	UserFile string
-	// Where a program is asked by HTTP who may log in: http:// or https://.
+	// URL (http:// or https://) of a service that authenticates logins. An alternative to user_file.
 	Callback string
-	// What that program is shown as a bearer token.
+	// Bearer token sent with each request to the callback.
 	CallbackSecret bridge.Secret
-	// How long that program may take.
+	// Timeout of a request to the callback, at most 4s.
 	CallbackTimeout time.Duration
-	// Who controls media sessions and connections of others, and looks on unseen: applications, by the user that they log in as. "*": everybody, as with the vendor's server.
+	// User names of applications that may control other users' media sessions and connections, and observe
+	// conferences invisibly. "*" allows all users, as the vendor's server does.
 	Controllers []string
-	// How often clients are pinged.
+	// Interval between ping requests to a client, from 1s to 2m.
 	Ping time.Duration
-	// What one connection may have and do. An application may hold all of its people's sessions on one.
+	// Limits per connection. An application may hold the sessions of all its users on one connection.
 	Limits Limits
-	// What conferences that are made here are like.
+	// Settings of the conferences that this dialect creates.
 	Room Room
 }
 
-// Room is the settings of conferences that this dialect creates.
+// Room holds the settings of the conferences that this dialect creates.
 type Room struct {
-	// How long one is kept without anybody in it.
+	// How long an empty conference is kept.
 	Idle time.Duration
-	// Messages that its log keeps.
+	// Number of messages stored in a conference's message log, at most 1000.
 	KeepLog int
-	// Limit of each publisher's video where its creator sets none, in bit/s. 0: none.
+	// Maximum video bitrate per publisher, in bit/s, if the conference's creator sets none. 0 means no limit.
 	MaxBitrate int
 	// Admit guests of other dialects, who have no account. Always on in development mode.
 	Open bool
 }
 
-// Limits is what one connection may have and do.
+// Limits holds the limits per connection.
 type Limits struct {
-	// Media sessions at a time. A meeting of 17 in which all see all has 289.
+	// Maximum number of concurrent media sessions. A meeting of 17 in which each participant receives all others
+	// needs 289.
 	Sessions int
-	// Conferences that it makes in a minute.
+	// Maximum number of conferences created per minute.
 	Conferences int
-	// Subscriptions to events.
+	// Maximum number of event subscriptions.
 	Subscriptions int
-	// Conferences whose events it is told at a time.
+	// Maximum number of conferences from which the connection receives events at the same time.
 	Watches int
-	// Searches through all rooms in a minute, for streams of other dialects that it was never told of.
+	// Maximum number of searches through all rooms per minute. A search is needed when a client names a stream of
+	// another dialect that was never announced to it.
 	Searches int
-	// Total size of the ICE candidates that are queued for its sessions in waiting rooms, in bytes.
+	// Maximum total size of the ICE candidates queued for sessions in waiting rooms, in bytes.
 	CandidateBytes int
 }
 
@@ -86,21 +90,21 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate says which setting is wrong.
+// Validate returns an error that names the first invalid setting.
 func (c Config) Validate() error {
 	u, err := url.Parse(c.Callback)
 	switch {
 	case c.UserFile != "" && c.Callback != "":
-		return errors.New("user_file, callback: give one of them")
+		return errors.New("user_file, callback: set only one of them")
 	case c.Callback != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https"):
-		return errors.New("callback: it is no http:// or https:// address")
+		return errors.New("callback: must be an http:// or https:// URL")
 	case c.CallbackTimeout <= 0 || c.CallbackTimeout > 4*time.Second:
-		return errors.New("callback_timeout: more than 0 and at most 4s, because clients wait 5s")
+		return errors.New("callback_timeout: must be greater than 0 and at most 4s, because clients time out after 5s")
 	case c.Ping < time.Second || c.Ping > 2*time.Minute:
-		return errors.New("ping: from 1s to 2m, because who says nothing for 3m is gone")
+		return errors.New("ping: must be between 1s and 2m, because a connection that is idle for 3m is closed")
 	}
 	if l := c.Limits; min(l.Sessions, l.Conferences, l.Subscriptions, l.Watches, l.Searches, l.CandidateBytes) < 1 {
-		return errors.New("limits: each is 1 or more")
+		return errors.New("limits: every limit must be at least 1")
 	}
 	return c.Room.validate()
 }
@@ -108,9 +112,9 @@ func (c Config) Validate() error {
 func (r Room) validate() error {
 	switch {
 	case r.Idle <= 0 || r.MaxBitrate < 0 || r.KeepLog < 0:
-		return errors.New("room: nothing here may be negative, and idle not zero")
+		return errors.New("room: values must not be negative, and idle must be greater than zero")
 	case r.KeepLog > bridge.MaxKeepChat:
-		return fmt.Errorf("room.keep_log: at most %d", bridge.MaxKeepChat)
+		return fmt.Errorf("room.keep_log: must be at most %d", bridge.MaxKeepChat)
 	}
 	return nil
 }
@@ -124,35 +128,36 @@ func New() Dialect { return Dialect{} }
 // Name implements dialects.Dialect.
 func (Dialect) Name() string { return Name }
 
-// Subprotocols implements dialects.Dialect: there are none.
+// Subprotocols implements dialects.Dialect. The protocol has none.
 func (Dialect) Subprotocols() []string { return nil }
 
-// Paths implements dialects.PathDialect: the vendor's browser client asks for this one.
+// Paths implements dialects.PathDialect. It returns the path that the vendor's browser client uses.
 func (Dialect) Paths() []string { return []string{"/nkapi/ws"} }
 
 // server is the read-only state that all connections share.
 type server struct {
 	cfg      Config
 	env      dialects.Env
-	users    bridge.Gate // who may log in, of those whom env.Gate lets in; nil: all of them
+	users    bridge.Gate // authenticates logins that env.Gate has admitted; nil accepts them all
 	buses    buses
 	rooms    *dialects.Directory
 	commands map[string]command // by class/subclass/cmd
 }
 
-// idleTimeout is how long a connection may be silent (PROTOCOL.md 2).
+// idleTimeout is how long a client may send nothing before it is disconnected (PROTOCOL.md 2).
 const idleTimeout = 3 * time.Minute
 
-// limits of a connection. The browser client sends its log by the dozen.
+// limits returns the limits of a connection. The burst is large because the browser client sends dozens of log
+// lines together.
 func limits() dialects.Limits {
 	return dialects.Limits{
 		Read: 1<<20 + 64<<10, Rate: 50, Burst: 300,
-		Ping: 20 * time.Second, Pong: idleTimeout, Talks: true, // who answers our own pings need not answer those
-		First: -1, Join: -1, // the speaker sees to that
+		Ping: 20 * time.Second, Pong: idleTimeout, Talks: true, // any frame counts as a pong
+		First: -1, Join: -1, // connHandler.Open has its own login timeout
 	}
 }
 
-// Mount implements dialects.Dialect. Clients may ask for any path (PROTOCOL.md 2).
+// Mount implements dialects.Dialect. Clients may use any path (PROTOCOL.md 2).
 func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()
 	if err := env.Config(&cfg); err != nil {
@@ -163,23 +168,24 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	d := &server{cfg: cfg, env: env, buses: newBuses(env.IDs), rooms: dialects.NewDirectory(env.Host), commands: commands()}
 	var err error
-	if d.users, err = users(cfg, env); err != nil {
+	if d.users, err = loginGate(cfg, env); err != nil {
 		return err
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if !websocket.IsWebSocketUpgrade(r) {
 			w.Header().Set("Upgrade", "websocket")
-			http.Error(w, "this is for NkMEDIA clients: a WebSocket", http.StatusUpgradeRequired)
+			http.Error(w, "this endpoint accepts only WebSocket connections from NkMEDIA clients", http.StatusUpgradeRequired)
 			return
 		}
-		dialects.Serve(w, r, env, dialects.Options{Limits: limits()}, newSpeaker(d))
+		dialects.Serve(w, r, env, dialects.Options{Limits: limits()}, newConnHandler(d))
 	})
 	return nil
 }
 
-// users returns the gate for logins, or nil to accept whomever the server's gate accepts. Without
-// a setting it refuses everybody but is no error, so that the node still serves other dialects.
-func users(cfg Config, env dialects.Env) (bridge.Gate, error) {
+// loginGate returns the gate for logins, or nil if the server's gate alone decides. If no login method is
+// configured, it returns a gate that refuses all logins instead of an error, so that the node still serves other
+// dialects.
+func loginGate(cfg Config, env dialects.Env) (bridge.Gate, error) {
 	switch {
 	case cfg.UserFile != "":
 		return gate.NewUsers(cfg.UserFile, env.Log)
@@ -190,6 +196,6 @@ func users(cfg Config, env dialects.Env) (bridge.Gate, error) {
 	case env.Dev:
 		return nil, nil
 	}
-	env.Log.Warn("nobody can log in: set dialects.nkmedia.user_file or dialects.nkmedia.callback")
+	env.Log.Warn("all NkMEDIA logins will be refused: set dialects.nkmedia.user_file or dialects.nkmedia.callback")
 	return gate.DenyAll{}, nil
 }

@@ -19,7 +19,7 @@ import (
 	"dragoman/e2e/transcript/transcripttest"
 )
 
-// settings are the folders of transcripts, with what is different about the node.
+// settings maps each transcript folder to the node configuration that it needs.
 var settings = map[string]func(*world){
 	"testdata": func(*world) {},
 	"testdata/broken": func(w *world) {
@@ -55,7 +55,7 @@ var (
 		"7": "media/conf/created media/conf/destroyed media/conf/started_member media/conf/stopped_member media/conf/msglog_new_msg",
 		"9": "media/session/answer media/session/type media/session/info media/session/destroyed",
 	}
-	// codes are those that a bridge uses (PROTOCOL.md 12), with their texts.
+	// codes lists the error codes that Dragoman uses (PROTOCOL.md 12), with their texts.
 	codes = map[int]string{
 		100005: "Timeout", 100006: "Not implemented", 100010: "Registered process stopped", 100011: "User stop received",
 		100012: "API stop received", 100030: "Unauthorized", 100031: "Not authenticated", 100032: "Already authenticated",
@@ -66,17 +66,17 @@ var (
 		300015: "Missing SDP", 304001: "Conference not found", 304002: "Conference already exists", 304003: "Conference destroyed",
 		304005: "Invalid publisher", 304006: "Publisher stopped",
 	}
-	// elsewhere is what no transcript hears, and why.
+	// elsewhere lists the events and codes that no transcript expects, with the reason.
 	elsewhere = map[string]string{
-		"media/session/candidate":     "descriptions are complete",
-		"media/session/candidate_end": "descriptions are complete",
+		"media/session/candidate":     "the SDP has all candidates",
+		"media/session/candidate_end": "the SDP has all candidates",
 		"code 100002 Internal error":  "nothing is known to cause it",
 	}
 )
 
-// TestEveryRowHasATranscript lists what of PROTOCOL.md no transcript speaks.
+// TestEveryRowHasATranscript reports the rows of PROTOCOL.md that no transcript covers.
 func TestEveryRowHasATranscript(t *testing.T) {
-	sent, heard := dialecttest.Spoken(t, spoken, slices.Collect(maps.Keys(settings))...)
+	sent, heard := dialecttest.Spoken(t, messageName, slices.Collect(maps.Keys(settings))...)
 	for section, row := range requests {
 		for name := range strings.FieldsSeq(row) {
 			if sent[name] == 0 {
@@ -87,7 +87,7 @@ func TestEveryRowHasATranscript(t *testing.T) {
 	for section, row := range events {
 		for name := range strings.FieldsSeq(row) {
 			if heard[name] == 0 {
-				t.Errorf("no transcript hears %s (%s)", name, section)
+				t.Errorf("no transcript expects %s (%s)", name, section)
 			}
 		}
 	}
@@ -96,22 +96,22 @@ func TestEveryRowHasATranscript(t *testing.T) {
 			return strings.HasPrefix(k, fmt.Sprintf("code %d %s", code, text))
 		})
 		if !found {
-			t.Errorf("no transcript hears %d %q (12)", code, text)
+			t.Errorf("no transcript expects code %d %q (12)", code, text)
 		}
 	}
 	for name := range heard {
 		if code, ok := strings.CutPrefix(name, "code "); ok && !known(code) {
-			t.Errorf("a transcript hears %s, which is not in PROTOCOL.md", code)
+			t.Errorf("a transcript expects code %s, which is not in PROTOCOL.md", code)
 		}
 	}
 	for name := range elsewhere {
 		if heard[name] > 0 {
-			t.Errorf("%s is in a transcript, and said not to be", name)
+			t.Errorf("%s is listed in elsewhere, but a transcript expects it", name)
 		}
 	}
 	for _, name := range []string{"ack", "core/ping"} {
 		if heard[name] == 0 {
-			t.Errorf("no transcript hears %s", name)
+			t.Errorf("no transcript expects %s", name)
 		}
 	}
 }
@@ -132,9 +132,9 @@ func known(text string) bool {
 	return false
 }
 
-// spoken is the name of a frame: of a request, an event, or the code of an error or
-// an end.
-func spoken(f transcript.Spoken) string {
+// messageName returns the name under which a frame is counted: a request, an event, or the code of an error or of
+// a "destroyed" event.
+func messageName(f transcript.Spoken) string {
 	m, _ := f.Msg.(map[string]any)
 	data, _ := m["data"].(map[string]any)
 	switch {
@@ -146,7 +146,7 @@ func spoken(f transcript.Spoken) string {
 		return ""
 	case !f.Sent && m["cmd"] == "event":
 		if body, _ := data["body"].(map[string]any); data["type"] == "destroyed" {
-			// Both ends have a reason that only they are counted under.
+			// With its usual code, a "destroyed" event is counted under its own name.
 			usual := map[any]string{"session": "100011", "conf": "100005"}[data["subclass"]]
 			if code := fmt.Sprint(body["code"]); code != usual {
 				return fmt.Sprintf("code %v %v", code, body["reason"])
@@ -169,9 +169,9 @@ func spoken(f transcript.Spoken) string {
 func TestNames(t *testing.T) {
 	d := nkmedia.New()
 	if d.Name() != "nkmedia" || len(d.Subprotocols()) != 0 {
-		t.Errorf("the dialect is %q and speaks %q", d.Name(), d.Subprotocols())
+		t.Errorf("got name %q and subprotocols %q, want nkmedia and none", d.Name(), d.Subprotocols())
 	}
-	// The vendor's browser client cannot be told another path.
+	// The path of the vendor's browser client is not configurable.
 	r, err := dialects.NewRouter([]dialects.Route{{Dialect: d, Env: newWorld(t).Env}}, http.NotFoundHandler())
 	if err != nil {
 		t.Fatal(err)
@@ -179,30 +179,30 @@ func TestNames(t *testing.T) {
 	q, w := httptest.NewRequest(http.MethodGet, "/nkapi/ws", nil), httptest.NewRecorder()
 	q.Header.Set("Connection", "Upgrade")
 	q.Header.Set("Upgrade", "websocket")
-	if r.ServeHTTP(w, q); w.Code != http.StatusBadRequest { // a handshake that lacks its key
-		t.Errorf("on the shared listener its path is answered %d", w.Code)
+	if r.ServeHTTP(w, q); w.Code != http.StatusBadRequest { // the handshake lacks Sec-WebSocket-Key
+		t.Errorf("/nkapi/ws on the shared listener: status %d, want 400", w.Code)
 	}
 }
 
 func TestConfig(t *testing.T) {
 	for name, change := range map[string]func(*nkmedia.Config){
-		"two ways in":          func(c *nkmedia.Config) { c.UserFile, c.Callback = "x", "http://x/" },
-		"no such file":         func(c *nkmedia.Config) { c.UserFile = filepath.Join(t.TempDir(), "none") },
-		"no address":           func(c *nkmedia.Config) { c.Callback = "ftp://x" },
-		"no host":              func(c *nkmedia.Config) { c.Callback = "http:///x" },
-		"no time":              func(c *nkmedia.Config) { c.CallbackTimeout = 0 },
-		"too much time":        func(c *nkmedia.Config) { c.CallbackTimeout = 5 * time.Second },
-		"no pings":             func(c *nkmedia.Config) { c.Ping = 0 },
-		"rare pings":           func(c *nkmedia.Config) { c.Ping = time.Hour },
-		"rooms without an end": func(c *nkmedia.Config) { c.Room.Idle = 0 },
-		"a long log":           func(c *nkmedia.Config) { c.Room.KeepLog = 1001 },
-		"negative bitrate":     func(c *nkmedia.Config) { c.Room.MaxBitrate = -1 },
-		"no sessions":          func(c *nkmedia.Config) { c.Limits.Sessions = 0 },
+		"user file and callback": func(c *nkmedia.Config) { c.UserFile, c.Callback = "x", "http://x/" },
+		"no such file":           func(c *nkmedia.Config) { c.UserFile = filepath.Join(t.TempDir(), "none") },
+		"wrong URL scheme":       func(c *nkmedia.Config) { c.Callback = "ftp://x" },
+		"no host":                func(c *nkmedia.Config) { c.Callback = "http:///x" },
+		"zero callback timeout":  func(c *nkmedia.Config) { c.CallbackTimeout = 0 },
+		"long callback timeout":  func(c *nkmedia.Config) { c.CallbackTimeout = 5 * time.Second },
+		"no pings":               func(c *nkmedia.Config) { c.Ping = 0 },
+		"rare pings":             func(c *nkmedia.Config) { c.Ping = time.Hour },
+		"zero idle timeout":      func(c *nkmedia.Config) { c.Room.Idle = 0 },
+		"a long log":             func(c *nkmedia.Config) { c.Room.KeepLog = 1001 },
+		"negative bitrate":       func(c *nkmedia.Config) { c.Room.MaxBitrate = -1 },
+		"no sessions":            func(c *nkmedia.Config) { c.Limits.Sessions = 0 },
 	} {
 		w := newWorld(t)
 		w.configure(change)
 		if nkmedia.New().Mount(http.NewServeMux(), w.Env) == nil {
-			t.Errorf("%s is mounted", name)
+			t.Errorf("%s: Mount accepted the configuration", name)
 		}
 		if err := w.Rooms.Close(t.Context()); err != nil {
 			t.Fatal(err)
@@ -212,14 +212,14 @@ func TestConfig(t *testing.T) {
 		t.Error(err)
 	}
 	w := newWorld(t)
-	w.Env.Config = func(any) error { return fmt.Errorf("a setting that there is not") }
+	w.Env.Config = func(any) error { return fmt.Errorf("unknown setting") }
 	if nkmedia.New().Mount(http.NewServeMux(), w.Env) == nil {
-		t.Error("a section that cannot be read is taken")
+		t.Error("Mount ignored an error from Env.Config")
 	}
 }
 
-// TestPage: what is no WebSocket is told so.
-func TestPage(t *testing.T) {
+// TestPlainHTTPRequest checks that a request without a WebSocket upgrade gets status 426.
+func TestPlainHTTPRequest(t *testing.T) {
 	w := newWorld(t)
 	mux := http.NewServeMux()
 	if err := nkmedia.New().Mount(mux, w.Env); err != nil {
@@ -228,6 +228,6 @@ func TestPage(t *testing.T) {
 	rec := httptest.NewRecorder()
 	mux.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/nkapi/ws", nil))
 	if rec.Code != http.StatusUpgradeRequired || rec.Header().Get("Upgrade") != "websocket" {
-		t.Errorf("a page is answered %d", rec.Code)
+		t.Errorf("got status %d, want 426 with an Upgrade header", rec.Code)
 	}
 }

@@ -5,51 +5,50 @@ import (
 	"time"
 )
 
-// pendingRequests holds our requests that the client has not answered yet, by tid. One timer serves them
-// all.
+// pendingRequests holds the server's requests that the client has not responded to, by tid. They share one timer.
 type pendingRequests struct {
-	open   map[int]*awaited
-	last   int       // tid
-	spoke  time.Time // when the client's last frame was dealt with
-	answer time.Time // the same of its last answer
+	open   map[int]*pendingRequest
+	last   int       // the last tid used
+	spoke  time.Time // when the client's last frame was processed
+	answer time.Time // when the client's last response was processed
 	next   time.Time // when the timer fires
-	stop   func()    // cancels the timer; nil: none runs
+	stop   func()    // cancels the timer; nil if it is not running
 }
 
-// awaited is an answer that has to come.
-type awaited struct {
-	due   time.Time
-	looks int // extensions granted while the client kept sending
+// pendingRequest is the deadline of one request to the client.
+type pendingRequest struct {
+	due        time.Time
+	extensions int // extensions granted while the client kept sending
 }
 
-// Bounds of requests of ours.
+// Limits of requests to the client.
 const (
-	maxPending = 20_000                 // that may be unanswered: a crowd that comes at once is told in seconds
-	leeway     = 250 * time.Millisecond // within which a deadline is judged
-	maxLooks   = int(answerTime / leeway)
+	maxPending    = 20_000                 // high, because a mass join causes thousands of events within seconds
+	leeway        = 250 * time.Millisecond // granularity of deadline checks and extensions
+	maxExtensions = int(answerTime / leeway)
 )
 
-// sendRequest sends a request of ours, which has to be answered in time (PROTOCOL.md 3.3).
-func (s *speaker) sendRequest(cmd string, data any) error {
+// sendRequest sends a request to the client, which must respond in time (PROTOCOL.md 3.3).
+func (s *connHandler) sendRequest(cmd string, data any) error {
 	if len(s.pending.open) >= maxPending {
 		return hangup("too slow")
 	}
 	s.pending.last++
 	n := s.pending.last
-	s.expect(n, answerTime)
+	s.setDeadline(n, answerTime)
 	s.c.Asked()
 	return s.write(serverRequest{core, cmd, data, n})
 }
 
-// expect gives the client time to answer.
-func (s *speaker) expect(n int, d time.Duration) {
-	a := &awaited{due: time.Now().Add(d - time.Millisecond)} // before the next ping, which may be due then
+// setDeadline gives the client the time d to respond to request n.
+func (s *connHandler) setDeadline(n int, d time.Duration) {
+	a := &pendingRequest{due: time.Now().Add(d - time.Millisecond)} // expire before a ping that is due at the same time
 	s.pending.open[n] = a
 	s.armTimer(a.due)
 }
 
 // armTimer makes sure that the timer fires no later than due.
-func (s *speaker) armTimer(due time.Time) {
+func (s *connHandler) armTimer(due time.Time) {
 	d := &s.pending
 	if d.stop != nil {
 		if !due.Before(d.next) {
@@ -57,13 +56,13 @@ func (s *speaker) armTimer(due time.Time) {
 		}
 		d.stop()
 	}
-	d.next, d.stop = due, s.c.After(time.Until(due), s.overdue)
+	d.next, d.stop = due, s.c.After(time.Until(due), s.checkDeadlines)
 }
 
-// overdue closes the connection if an answer is late. An answer may be queued behind the client's
-// earlier frames, so the deadline is extended while we are behind ourselves or other answers
-// arrive. A client that keeps sending but answers nothing gets one more answerTime.
-func (s *speaker) overdue(context.Context) error {
+// checkDeadlines closes the connection if a response is late. A response may be queued behind the client's earlier
+// frames, so the deadline is extended while the server is behind or other responses arrive. A client that keeps
+// sending but responds to nothing gets one more answerTime.
+func (s *connHandler) checkDeadlines(context.Context) error {
 	s.pending.stop = nil
 	now := time.Now()
 	next := now.Add(time.Hour)
@@ -71,8 +70,8 @@ func (s *speaker) overdue(context.Context) error {
 		if !a.due.After(now) {
 			switch {
 			case now.Sub(a.due) >= leeway, now.Sub(s.pending.answer) < leeway:
-			case now.Sub(s.pending.spoke) < leeway && a.looks < maxLooks:
-				a.looks++
+			case now.Sub(s.pending.spoke) < leeway && a.extensions < maxExtensions:
+				a.extensions++
 			default:
 				return hangup("no answer")
 			}
@@ -88,17 +87,17 @@ func (s *speaker) overdue(context.Context) error {
 	return nil
 }
 
-// answered takes the client's answer to a request of ours, whatever it says.
-func (s *speaker) answered(n int) {
+// onResponse completes a request to the client. The result in the response is ignored.
+func (s *connHandler) onResponse(n int) {
 	if s.pending.open[n] != nil {
 		delete(s.pending.open, n)
 		s.pending.answer = time.Now()
 	}
 }
 
-// acked gives the client more time.
-func (s *speaker) acked(n int) {
+// onAck extends the deadline of a request that the client has acknowledged.
+func (s *connHandler) onAck(n int) {
 	if s.pending.open[n] != nil {
-		s.expect(n, ackedTime)
+		s.setDeadline(n, ackedTime)
 	}
 }

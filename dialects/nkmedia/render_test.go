@@ -8,27 +8,27 @@ import (
 )
 
 func TestEveryEvent(t *testing.T) {
-	// Data travels between connections, through the hidden room that they share.
-	rendered := slices.Concat(seatRenderers.Events(), watchRenderers.Events(), []string{"Data"})
+	// Data events carry the messages between connections on the buses.
+	rendered := slices.Concat(membershipRenderers.Events(), watchRenderers.Events(), []string{"Data"})
 	dialecttest.EveryEvent(t, rendered, map[string]string{
-		"Ending":        "no message; the end itself is Ended",
+		"Ending":        "no message; Ended reports the end itself",
 		"Recording":     "no message",
-		"Relocated":     "the seat is lost, and with it its sessions",
+		"Relocated":     "the membership is lost, and its sessions end",
 		"HandsLowered":  "no hands",
 		"Talking":       "no message",
 		"Quality":       "no message",
 		"Wanted":        "the server chooses",
-		"ChatCleared":   "the log that is asked for later is empty",
+		"ChatCleared":   "a later msglog_get returns an empty log",
 		"SeenBy":        "no message",
 		"TypingNow":     "no message",
 		"MuteAsked":     "no message",
 		"Invited":       "no message",
-		"PeerCandidate": "candidates are in the descriptions",
-		"PeerTrack":     "what is published is known from its description",
+		"PeerCandidate": "candidates are in the SDP",
+		"PeerTrack":     "the published tracks are known from the SDP",
 		"PeerChannel":   "data channels carry nothing",
 		"PeerMessage":   "data channels carry nothing",
-		"PeerHeard":     "the session makes Talking of it",
+		"PeerHeard":     "the session converts it to Talking",
 		"PeerStarved":   "no message",
-		"PeerSilence":   "the session makes PublicationChanged of it",
+		"PeerSilence":   "the session converts it to PublicationChanged",
 	})
 }

@@ -7,20 +7,20 @@ import (
 	"reflect"
 )
 
-// errLater is returned by a command that answers later.
-var errLater = errors.New("answered later")
+// errLater is returned by a command that responds asynchronously.
+var errLater = errors.New("the response is deferred")
 
-// request is one command in progress: this client's, or another client's about a session of this
+// request is a command in progress. It comes from this client, or from another client about a session of this
 // connection.
 type request struct {
-	s                    *speaker
+	s                    *connHandler
 	tid                  json.RawMessage
 	class, subclass, cmd string
-	named                string // the command as the client calls it
-	room                 bool   // the client calls conferences rooms
+	named                string // the command's name before aliases are resolved
+	room                 bool   // the client uses "room" instead of "conf"
 	v                    values
 
-	from  func(ctx context.Context, data any, f *fault) error // answers another connection; nil: it is the client's
+	from  func(ctx context.Context, data any, f *fault) error // responds to another connection; nil for this client's requests
 	then  []func(context.Context) error
 	done  bool
 	timer func() // cancels the next ack; may be nil
@@ -31,8 +31,8 @@ func (q *request) path() string { return q.class + "/" + q.subclass + "/" + q.cm
 // after queues f to run after a successful response.
 func (q *request) after(f func(context.Context) error) { q.then = append(q.then, f) }
 
-// answer answers the request, once, and does what follows.
-func (q *request) answer(ctx context.Context, data any, err error) error {
+// respond sends the response once and, on success, runs the functions queued by after.
+func (q *request) respond(ctx context.Context, data any, err error) error {
 	if q.done {
 		return nil
 	}
@@ -63,19 +63,19 @@ func (q *request) answer(ctx context.Context, data any, err error) error {
 	return nil
 }
 
-// run does a command for the request, and answers it unless that is done later.
-func (q *request) run(ctx context.Context, f onSpeaker) error {
+// run runs a command and sends its response, unless the command returns errLater.
+func (q *request) run(ctx context.Context, f commandFunc) error {
 	data, err := f(q.s, ctx, q)
 	if errors.Is(err, errLater) {
-		q.later()
+		q.scheduleAck()
 		return nil
 	}
-	return q.answer(ctx, data, err)
+	return q.respond(ctx, data, err)
 }
 
-// later acknowledges a request if its response takes long (PROTOCOL.md 3.3). A forwarded request
-// is acknowledged by the connection that it came from.
-func (q *request) later() {
+// scheduleAck acknowledges a request if its response takes long (PROTOCOL.md 3.3). A forwarded request is
+// acknowledged by the connection that it came from.
+func (q *request) scheduleAck() {
 	if q.done || q.from != nil || q.timer != nil {
 		return
 	}
@@ -91,8 +91,8 @@ func (q *request) later() {
 	arm()
 }
 
-// conf adds the id of a conference as the client calls it (PROTOCOL.md 14).
-func (q *request) conf(id string, data object) object {
+// addConfID adds conf_id to data, and also room_id if the client uses that name (PROTOCOL.md 14).
+func (q *request) addConfID(id string, data object) object {
 	data["conf_id"] = id
 	if q.room {
 		data["room_id"] = id
@@ -100,13 +100,13 @@ func (q *request) conf(id string, data object) object {
 	return data
 }
 
-// deliver tells the client of an event, once for each subscription that wants it.
-func (s *speaker) deliver(t topic, body any) error {
+// deliver sends an event to the client, once for each matching subscription.
+func (s *connHandler) deliver(t topic, body any) error {
 	raw, err := rawOf(body)
 	if err != nil {
 		return err
 	}
-	for _, d := range s.subs.copies(t, raw) {
+	for _, d := range s.subs.deliveries(t, raw) {
 		if err := s.sendRequest("event", d); err != nil {
 			return err
 		}
@@ -114,7 +114,7 @@ func (s *speaker) deliver(t topic, body any) error {
 	return nil
 }
 
-// rawOf encodes a body; nil for none.
+// rawOf encodes an event body. It returns nil for a zero body.
 func rawOf(body any) (json.RawMessage, error) {
 	if raw, ok := body.(json.RawMessage); ok {
 		return raw, nil
@@ -125,8 +125,8 @@ func rawOf(body any) (json.RawMessage, error) {
 	return encode(body)
 }
 
-// ping asks the client whether it is there, now and then (PROTOCOL.md 5.7).
-func (s *speaker) ping(context.Context) error {
+// ping sends a ping request and schedules the next (PROTOCOL.md 5.7).
+func (s *connHandler) ping(context.Context) error {
 	every := s.d.cfg.Ping
 	s.c.After(every, s.ping)
 	return s.sendRequest("ping", object{"time": int(every.Seconds())})

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Requests names all that clients can ask for, as class/subclass/cmd.
+// Requests lists all requests that clients can send, as class/subclass/cmd.
 func (Dialect) Requests() []string {
 	return append(slices.Sorted(maps.Keys(commands())), core+"/user/login")
 }

@@ -16,30 +16,28 @@ const (
 	listener  = "listener"
 )
 
-// attrSession is the prefix of the participant attributes that describe its sessions, one per
-// session id. The value is "p" and the publication's id, or "l" and the id of the session that it
-// listens to.
+// attrSession is the prefix of the attributes that describe a participant's sessions, one per session ID. The
+// value is "p" and the publication ID for a publisher, or "l" and the publisher's session ID for a listener.
 const attrSession = Name + "/session/"
 
-// member is a member of a conference as the protocol sees it: one per session (PROTOCOL.md 6.4,
-// 10.8).
+// member is a conference member as the protocol defines it: one per session (PROTOCOL.md 6.4, 10.8).
 type member struct {
 	id, role, user, peer string
-	pub                  bridge.PublicationID // of publishers
-	soon                 bool                 // a foreign participant that may be something else in a moment
-	nameless             bool                 // user is made up
-	tracks               kinds                // of foreign publishers
-	over                 bool                 // the client was told that it is over, and is told anew in a moment
-	reader               bool                 // it is there for the message log only
-	listed               bool                 // the client has found it in a list, and has not been told
+	pub                  bridge.PublicationID // set for publishers
+	provisional          bool                 // provisional: the participant may be about to publish, leave or send its name
+	nameless             bool                 // user is a placeholder
+	tracks               kinds                // set for publishers of other dialects
+	over                 bool                 // stopped_member was sent, and started_member follows shortly
+	reader               bool                 // only reads the message log
+	listed               bool                 // the client knows the member from get_info, not from started_member
 }
 
-// gainedTrack reports whether a foreign stream has gained audio or video. Its listeners must start again,
-// because sessions are never renegotiated.
+// gainedTrack reports whether a stream of another dialect has gained audio or video. Its listeners must start
+// again, because sessions are never renegotiated.
 func (m member) gainedTrack(was member) bool { return m.tracks.and(was.tracks) != m.tracks }
 
-// restarts reports whether a known member is being stopped and started again. late says that the pause
-// in between has passed.
+// restarts reports whether a known member is being stopped and started again. late is true once the pause in
+// between has passed.
 func (m member) restarts(was member, late bool) bool {
 	if was.over {
 		return !late
@@ -47,7 +45,7 @@ func (m member) restarts(was member, late bool) bool {
 	return m.gainedTrack(was)
 }
 
-// same reports whether there is nothing new to tell about a member.
+// same reports whether the client needs no event about a member that it knows as was.
 func (m member) same(was member) bool {
 	return !was.over && was.peer == m.peer && (m.nameless || !was.nameless)
 }
@@ -56,7 +54,7 @@ func (m member) same(was member) bool {
 type memberDoc struct {
 	Peer    string `json:"peer_id,omitempty"`
 	Role    string `json:"role"`
-	Session string `json:"session_id,omitempty"` // in events; in lists it is the key
+	Session string `json:"session_id,omitempty"` // only in events; lists use it as the key
 	User    string `json:"user_id"`
 }
 
@@ -69,55 +67,55 @@ func (m member) body() memberDoc {
 	return d
 }
 
-// person is a participant with its streams. Each watching client holds one per participant, so it
-// is kept small.
-type person struct {
+// rosterEntry is a participant with its streams. Each watching client holds one per participant, so it is kept
+// small.
+type rosterEntry struct {
 	id      bridge.ParticipantID
-	name    string // what it is called; empty: nobody knows
+	name    string // display name or user ID; empty if neither is known
 	dialect string
 	joined  time.Time
 	attrs   map[string]string
 	pubs    []stream
-	known   bool // false: hidden, only its streams are known
-	settled bool // the client has been told all that there is to tell (watch)
+	known   bool // false for a hidden participant, of which only the streams are known
+	settled bool // the client is up to date; see watch.dropIfSettled
 }
 
-// stream is what somebody publishes.
+// stream is a publication with its tracks.
 type stream struct {
 	id  bridge.PublicationID
 	has kinds
 }
 
-func (p *person) set(now bridge.Participant) {
+func (p *rosterEntry) set(now bridge.Participant) {
 	p.name, p.dialect, p.joined, p.attrs = cmp.Or(now.Name, string(now.User)), now.Dialect, now.Joined, now.Attrs
 }
 
-// namePending reports whether a nameless participant may still send its name. Clients of some dialects
-// do so after they have joined.
-func (p *person) namePending() bool {
+// namePending reports whether a participant without a name may still send one. Clients of some dialects do so
+// after they have joined.
+func (p *rosterEntry) namePending() bool {
 	return p.known && p.name == "" && time.Since(p.joined) < settleTime
 }
 
-// roster is who is in a room, by id. It is built of a snapshot and kept by events.
-type roster struct{ people []*person }
+// roster lists the participants of a room, sorted by ID. It is built from a snapshot and updated by events.
+type roster struct{ people []*rosterEntry }
 
 func newRoster(at bridge.Snapshot) *roster {
-	r := &roster{people: make([]*person, 0, len(at.Participants))}
+	r := &roster{people: make([]*rosterEntry, 0, len(at.Participants))}
 	for _, now := range at.Participants {
-		p := &person{id: now.ID, known: true}
+		p := &rosterEntry{id: now.ID, known: true}
 		p.set(now)
 		r.people = append(r.people, p)
 	}
-	slices.SortFunc(r.people, func(a, b *person) int { return compareIDs(a.id, b.id) })
+	slices.SortFunc(r.people, func(a, b *rosterEntry) int { return compareIDs(a.id, b.id) })
 	for _, pub := range at.Publications {
-		r.owner(pub.Owner).put(pub)
+		r.getOrAdd(pub.Owner).put(pub)
 	}
 	return r
 }
 
 // byJoinTime returns the participants in the order of joining.
-func (r *roster) byJoinTime() []*person {
-	return slices.SortedStableFunc(slices.Values(r.people), func(a, b *person) int { return a.joined.Compare(b.joined) })
+func (r *roster) byJoinTime() []*rosterEntry {
+	return slices.SortedStableFunc(slices.Values(r.people), func(a, b *rosterEntry) int { return a.joined.Compare(b.joined) })
 }
 
 func compareIDs(a, b bridge.ParticipantID) int {
@@ -126,26 +124,26 @@ func compareIDs(a, b bridge.ParticipantID) int {
 }
 
 func (r *roster) index(id bridge.ParticipantID) (int, bool) {
-	return slices.BinarySearchFunc(r.people, id, func(p *person, id bridge.ParticipantID) int { return compareIDs(p.id, id) })
+	return slices.BinarySearchFunc(r.people, id, func(p *rosterEntry, id bridge.ParticipantID) int { return compareIDs(p.id, id) })
 }
 
-// owner returns a participant, and adds it as hidden if it is not known.
-func (r *roster) owner(id bridge.ParticipantID) *person {
+// getOrAdd returns a participant, and adds it as hidden if it is not in the roster.
+func (r *roster) getOrAdd(id bridge.ParticipantID) *rosterEntry {
 	i, ok := r.index(id)
 	if !ok {
-		r.people = slices.Insert(r.people, i, &person{id: id})
+		r.people = slices.Insert(r.people, i, &rosterEntry{id: id})
 	}
 	return r.people[i]
 }
 
-func (r *roster) find(id bridge.ParticipantID) *person {
+func (r *roster) find(id bridge.ParticipantID) *rosterEntry {
 	if i, ok := r.index(id); ok {
 		return r.people[i]
 	}
 	return nil
 }
 
-// subject returns the participant whom a roster event is about.
+// subject returns the participant that a roster event is about.
 func subject(e bridge.Event) (id bridge.ParticipantID, ok bool) {
 	switch e := e.(type) {
 	case bridge.Joined:
@@ -165,12 +163,12 @@ func subject(e bridge.Event) (id bridge.ParticipantID, ok bool) {
 }
 
 // apply updates the roster and returns the participant whose members may have changed, or nil.
-func (r *roster) apply(e bridge.Event) *person {
+func (r *roster) apply(e bridge.Event) *rosterEntry {
 	id, ok := subject(e)
 	if !ok {
 		return nil
 	}
-	p := r.owner(id)
+	p := r.getOrAdd(id)
 	switch e := e.(type) {
 	case bridge.Joined:
 		p.set(e.P)
@@ -179,7 +177,7 @@ func (r *roster) apply(e bridge.Event) *person {
 		p.set(e.P)
 	case bridge.Left:
 		p.known, p.pubs, p.attrs = false, nil, nil
-		r.people = slices.DeleteFunc(r.people, func(o *person) bool { return o == p })
+		r.people = slices.DeleteFunc(r.people, func(o *rosterEntry) bool { return o == p })
 	case bridge.Published:
 		p.put(e.Pub)
 	case bridge.PublicationChanged:
@@ -190,7 +188,7 @@ func (r *roster) apply(e bridge.Event) *person {
 	return p
 }
 
-func (p *person) put(pub bridge.Publication) {
+func (p *rosterEntry) put(pub bridge.Publication) {
 	s := stream{pub.ID, kindsOf(pub)}
 	if i := slices.IndexFunc(p.pubs, func(o stream) bool { return o.id == s.id }); i >= 0 {
 		p.pubs[i] = s
@@ -199,32 +197,33 @@ func (p *person) put(pub bridge.Publication) {
 	p.pubs = append(p.pubs, s)
 }
 
-// members returns the members that stand for a participant. One of another dialect is a publisher
-// per stream, or a listener if it has none (PROTOCOL.md 10.8).
-func (p *person) members() (all []member) {
+// members returns the members that represent a participant. A participant of another dialect is one publisher per
+// stream, or a listener if it has no stream (PROTOCOL.md 10.8).
+func (p *rosterEntry) members() (all []member) {
 	if p.dialect == Name {
-		return p.own()
+		return p.sessionMembers()
 	}
 	for _, pub := range p.pubs {
 		if !pub.has.none() {
-			all = append(all, member{id: memberID(pub.id), role: publisher, user: p.user(), pub: pub.id, soon: p.namePending(), nameless: p.name == "", tracks: pub.has})
+			all = append(all, member{id: memberID(pub.id), role: publisher, user: p.user(), pub: pub.id, provisional: p.namePending(), nameless: p.name == "", tracks: pub.has})
 		}
 	}
 	if len(all) == 0 && p.known {
 		m := p.asListener()
-		m.soon = true
+		m.provisional = true
 		all = append(all, m)
 	}
 	return all
 }
 
-// asListener returns the member that stands for a participant of another dialect without a stream.
-func (p *person) asListener() member {
+// asListener returns the member that represents a participant of another dialect without a stream.
+func (p *rosterEntry) asListener() member {
 	return member{id: "session-" + p.id.String(), role: listener, user: p.user(), nameless: p.name == ""}
 }
 
-// withStandIn adds a listener while a participant's only member restarts, or it would seem gone.
-func (p *person) withStandIn(want, told []member, late bool) []member {
+// withStandIn adds a listener while a participant's only member restarts. Otherwise the participant would seem to
+// have left.
+func (p *rosterEntry) withStandIn(want, told []member, late bool) []member {
 	if len(want) != 1 || !p.known {
 		return want
 	}
@@ -234,8 +233,8 @@ func (p *person) withStandIn(want, told []member, late bool) []member {
 	return []member{p.asListener(), want[0]}
 }
 
-// own returns the sessions of a participant of this dialect, ordered by id.
-func (p *person) own() (all []member) {
+// sessionMembers returns the members of an NkMEDIA participant, sorted by session ID.
+func (p *rosterEntry) sessionMembers() (all []member) {
 	for key, what := range p.attrs {
 		id, ok := strings.CutPrefix(key, attrSession)
 		if !ok {
@@ -247,7 +246,7 @@ func (p *person) own() (all []member) {
 		} else {
 			i := slices.IndexFunc(p.pubs, func(pub stream) bool { return "p"+pub.id.String() == what })
 			if i < 0 {
-				continue // not yet, or not any more
+				continue // not published yet, or already unpublished
 			}
 			m.role, m.pub = publisher, p.pubs[i].id
 		}
@@ -255,24 +254,24 @@ func (p *person) own() (all []member) {
 	}
 	slices.SortFunc(all, func(a, b member) int { return strings.Compare(a.id, b.id) })
 	if len(all) == 0 && p.known && p.attrs[attrReads] != "" {
-		all = append(all, member{id: "session-" + p.id.String(), role: listener, user: p.user(), soon: true, reader: true})
+		all = append(all, member{id: "session-" + p.id.String(), role: listener, user: p.user(), provisional: true, reader: true})
 	}
 	return all
 }
 
-// user returns a participant's name, or makes one up.
-func (p *person) user() string {
+// user returns a participant's name, or a placeholder.
+func (p *rosterEntry) user() string {
 	if p.name != "" {
 		return p.name
 	}
 	return cmp.Or(p.dialect, "somebody") + "-" + p.id.String()[:8]
 }
 
-// memberID is the id of a stream as a session, unless its client has chosen one.
+// memberID returns the default session ID of a stream.
 func memberID(id bridge.PublicationID) string { return "session-" + id.String() }
 
-// member returns the member with an id, and its participant.
-func (r *roster) member(id string) (member, *person) {
+// member returns the member with the given ID, and its participant.
+func (r *roster) member(id string) (member, *rosterEntry) {
 	for _, p := range r.people {
 		for _, m := range p.members() {
 			if m.id == id {
@@ -283,8 +282,8 @@ func (r *roster) member(id string) (member, *person) {
 	return member{}, nil
 }
 
-// publishes returns the tracks of one of the participant's streams.
-func (p *person) publishes(id bridge.PublicationID) kinds {
+// tracksOf returns the tracks of one of the participant's streams.
+func (p *rosterEntry) tracksOf(id bridge.PublicationID) kinds {
 	for _, pub := range p.pubs {
 		if pub.id == id {
 			return pub.has

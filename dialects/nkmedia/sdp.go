@@ -7,21 +7,21 @@ import (
 	"dragoman/bridge"
 )
 
-// kinds says which of the two tracks something is about.
+// kinds is a set of tracks: audio, video or both.
 type kinds struct{ audio, video bool }
 
 func (k kinds) none() bool { return !k.audio && !k.video }
 
 func (k kinds) and(o kinds) kinds { return kinds{k.audio && o.audio, k.video && o.video} }
 
-// kindsOf returns what a publication has.
+// kindsOf returns the tracks that a publication has.
 func kindsOf(p bridge.Publication) kinds {
 	return kinds{p.Audio != bridge.Absent, p.Video != bridge.Absent}
 }
 
-// received returns the tracks that the author of an answer will receive. A publication is
-// announced from this, before its first packets arrive (PROTOCOL.md 10.3).
-func received(answer bridge.SDP) (k kinds) {
+// receivedKinds returns the tracks that the answerer will receive. A publication is announced with these tracks,
+// before its first packets arrive (PROTOCOL.md 10.3).
+func receivedKinds(answer bridge.SDP) (k kinds) {
 	kind, on := "", false
 	done := func() {
 		k.audio = k.audio || on && kind == "audio"
@@ -46,5 +46,5 @@ func received(answer bridge.SDP) (k kinds) {
 	return k
 }
 
-// hasCandidates reports whether a description has candidates.
+// hasCandidates reports whether an SDP contains ICE candidates.
 func hasCandidates(sdp string) bool { return strings.Contains(sdp, "a=candidate:") }

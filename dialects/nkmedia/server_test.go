@@ -25,14 +25,13 @@ import (
 	"dragoman/dialects/nkmedia"
 )
 
-// TestBadFrames: for each frame the exact reaction; and nobody else notices
-// anything.
+// TestBadFrames checks the reaction to each malformed frame, and that other clients are not affected.
 func TestBadFrames(t *testing.T) {
 	const closes = -1
 	deep := strings.Repeat("[", 9000) + strings.Repeat("]", 9000)
 	for name, c := range map[string]struct {
 		frame string
-		code  int // closes; 0: it is fine
+		code  int // an error code, closes, or 0 for success
 	}{
 		"nothing":                     {``, closes},
 		"blanks":                      {"  \n", closes},
@@ -72,18 +71,18 @@ func TestBadFrames(t *testing.T) {
 						t.Errorf("closed with %d", code)
 					}
 				} else if m := a.answer(9); c.code == 0 && m["result"] != "ok" || c.code > 0 && m["data"].(object)["code"] != float64(c.code) {
-					t.Errorf("answered %v", m)
+					t.Errorf("unexpected response %v", m)
 				}
-				like(t, bob.ask("media/conf/get_list", object{}), object{"result": "ok"})
+				like(t, bob.request("media/conf/get_list", object{}), object{"result": "ok"})
 				if len(bob.events) > 0 {
-					t.Errorf("bob was told %v", bob.events)
+					t.Errorf("bob received events: %v", bob.events)
 				}
 			})
 		})
 	}
 }
 
-// answer waits for the answer to a request that was sent raw.
+// answer waits for the response to a request that was sent as a raw frame.
 func (u *user) answer(tid float64) object {
 	u.t.Helper()
 	for {
@@ -97,12 +96,12 @@ func (u *user) answer(tid float64) object {
 	}
 }
 
-// TestSizes: a megabyte is taken, more closes.
+// TestSizes checks that a frame of 1 MiB is accepted, and that a larger one closes the connection.
 func TestSizes(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		a := w.login("ann")
 		log := object{"source": "web", "message": strings.Repeat("x", 1<<20-200)}
-		like(t, a.ask("core/session/log", log), object{"result": "ok"})
+		like(t, a.request("core/session/log", log), object{"result": "ok"})
 		log["more"] = strings.Repeat("x", 1<<17)
 		a.write(object{"class": "core", "subclass": "session", "cmd": "log", "data": log, "tid": 5})
 		if code := a.closed(time.Second); code != websocket.CloseMessageTooBig {
@@ -111,7 +110,7 @@ func TestSizes(t *testing.T) {
 	})
 }
 
-// TestLog: what clients log is dropped beyond a bound, and never costs an answer.
+// TestLog checks that client log lines beyond the limit are dropped, but still get a response.
 func TestLog(t *testing.T) {
 	var out bytes.Buffer
 	inBubble(t, func(w *world) {
@@ -119,23 +118,22 @@ func TestLog(t *testing.T) {
 	}, func(t *testing.T, w *world) {
 		a := w.login("ann")
 		for range 150 {
-			like(t, a.ask("core/session/log", object{"source": "web", "message": strings.Repeat("m", 2000)}), object{"result": "ok"})
+			like(t, a.request("core/session/log", object{"source": "web", "message": strings.Repeat("m", 2000)}), object{"result": "ok"})
 		}
 		synctest.Wait()
-		if n := strings.Count(out.String(), "the client says"); n != 100 {
-			t.Errorf("%d lines are logged", n)
+		if n := strings.Count(out.String(), "client log message"); n != 100 {
+			t.Errorf("%d lines were logged, want 100", n)
 		}
-		a.pass(time.Minute)
-		like(t, a.ask("core/session/log", object{"source": "web", "message": "again"}), object{"result": "ok"})
+		a.advance(time.Minute)
+		like(t, a.request("core/session/log", object{"source": "web", "message": "again"}), object{"result": "ok"})
 		synctest.Wait()
 		if !strings.Contains(out.String(), "again") || strings.Contains(out.String(), strings.Repeat("m", 501)) {
-			t.Error("after a minute nothing is logged, or it is logged at length")
+			t.Error("logging did not resume after a minute, or a line was not truncated")
 		}
 	})
 }
 
-// TestUserFile: those who are in the file may log in. Who guesses is reported to the
-// server's gate, which brakes.
+// TestUserFile checks that users in the file can log in, and that failed logins are reported to the server's gate.
 func TestUserFile(t *testing.T) {
 	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
 	if err != nil {
@@ -160,11 +158,11 @@ func TestUserFile(t *testing.T) {
 			{"ann", "secret", 0},
 		} {
 			if got := a.code("core/user/login", object{"user": c.user, "pass": c.pass}); got != c.code {
-				t.Errorf("%v: %d", c, got)
+				t.Errorf("login %v: got code %d", c, got)
 			}
 		}
 		if w.Gate.Failures() != 2 {
-			t.Errorf("%d failures are reported", w.Gate.Failures())
+			t.Errorf("%d failures were reported, want 2", w.Gate.Failures())
 		}
 		if strings.Contains(out.String(), "ecret") {
 			t.Errorf("a password is logged: %s", out.String())
@@ -172,30 +170,30 @@ func TestUserFile(t *testing.T) {
 	})
 }
 
-// TestNobodyLogsIn: outside of development mode, where nothing says who may log in,
-// nobody does. The operator is told which setting is missing.
-func TestNobodyLogsIn(t *testing.T) {
+// TestNoLoginMethod checks that, outside development mode, all logins are refused if no login method is
+// configured, and that a warning names the missing settings.
+func TestNoLoginMethod(t *testing.T) {
 	for dev, code := range map[bool]int{true: 0, false: 100030} {
 		var out bytes.Buffer
 		inBubble(t, func(w *world) {
 			w.Env.Dev, w.Env.Log = dev, slog.New(slog.NewTextHandler(&out, nil))
 		}, func(t *testing.T, w *world) {
 			if got := w.dial().code("core/user/login", object{"user": "ann", "pass": "s"}); got != code {
-				t.Errorf("in development mode (%v) a login is answered %d", dev, got)
+				t.Errorf("development mode %v: login returned code %d", dev, got)
 			}
 			if w.Gate.Failures() > 0 {
-				t.Error("who cannot log in is said to have guessed")
+				t.Error("the refusal was counted as a wrong password")
 			}
 		})
 		told := strings.Contains(out.String(), "level=WARN") &&
 			strings.Contains(out.String(), "dialects.nkmedia.user_file") && strings.Contains(out.String(), "dialects.nkmedia.callback")
 		if told == dev {
-			t.Errorf("in development mode (%v) the operator is told %q", dev, out.String())
+			t.Errorf("development mode %v: warning is missing or unexpected in %q", dev, out.String())
 		}
 	}
 }
 
-// TestCallback: a program is asked who may log in, and as what.
+// TestCallback checks that the callback decides on logins and roles.
 func TestCallback(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var q map[string]any
@@ -204,7 +202,7 @@ func TestCallback(t *testing.T) {
 			return
 		}
 		if m, _ := q["meta"].(object); m["token"] == "t" && q["password"] == "" && q["user"] == "cid" && q["dialect"] == "nkmedia" {
-			return // it knows its users by something else
+			return // authenticated by a token instead of a password
 		}
 		if q["password"] != "s" {
 			w.WriteHeader(http.StatusForbidden)
@@ -213,30 +211,30 @@ func TestCallback(t *testing.T) {
 		_, _ = io.WriteString(w, `{"role":"listener"}`)
 	}))
 	defer s.Close()
-	// Not in a bubble: a real server answers.
+	// No synctest bubble, because the callback is a real HTTP server.
 	w := newWorld(t)
 	w.configure(func(c *nkmedia.Config) { c.Callback, c.CallbackSecret = s.URL, "key" })
 	w.open()
 	a := w.dial()
 	if got := a.code("core/user/login", object{"user": "ann", "pass": "no"}); got != 100030 {
-		t.Errorf("a wrong password: %d", got)
+		t.Errorf("wrong password: code %d, want 100030", got)
 	}
 	if got := a.code("core/user/login", object{"user": "ann", "pass": "s"}); got != 0 {
-		t.Errorf("the right one: %d", got)
+		t.Errorf("correct password: code %d, want 0", got)
 	}
 	c := w.dial()
 	if got := c.code("core/user/login", object{"user": "cid", "meta": object{"token": "no"}}); got != 100030 {
-		t.Errorf("a wrong token: %d", got)
+		t.Errorf("wrong token: code %d, want 100030", got)
 	}
 	if got := c.code("core/user/login", object{"user": "cid", "meta": object{"token": "t"}, "dialect": "forged"}); got != 0 {
-		t.Errorf("no password, but what the program asks for: %d", got)
+		t.Errorf("token without a password: code %d, want 0", got)
 	}
 	c.ws.Close()
 	if err := w.Rooms.Create(t.Context(), bridge.Spec{ID: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if got := a.code("media/conf/destroy", object{"conf_id": "x"}); got != 100030 {
-		t.Errorf("one who may only listen ends a conference: %d", got)
+		t.Errorf("conf/destroy by a listener: code %d, want 100030", got)
 	}
 	a.ws.Close()
 	if err := w.Close(); err != nil {
@@ -244,8 +242,8 @@ func TestCallback(t *testing.T) {
 	}
 }
 
-// TestApplication: one connection may hold what a full meeting of 17 needs, and make more
-// conferences in a minute than people do.
+// TestApplication checks that the default limits let one connection create 200 conferences in a minute and hold
+// all sessions of a meeting of 17.
 func TestApplication(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		a := w.login("ann")
@@ -257,7 +255,7 @@ func TestApplication(t *testing.T) {
 		var publishers []any
 		for range 17 {
 			create := object{"type": "publish", "conf_id": "0", "offer": object{"sdp": wishOffer()}, "wait_reply": true}
-			publishers = append(publishers, a.ask("media/session/create", create)["data"].(object)["session_id"])
+			publishers = append(publishers, a.request("media/session/create", create)["data"].(object)["session_id"])
 		}
 		for i := range 16 * 17 {
 			if code := a.code("media/session/create", object{"type": "listen", "publisher_id": publishers[i%17]}); code != 0 {
@@ -267,25 +265,24 @@ func TestApplication(t *testing.T) {
 	})
 }
 
-// TestBusySubscriber: who is told much, and answers all of it, is not held up for that.
+// TestBusySubscriber checks that a client's responses to many events do not count against its rate limit.
 func TestBusySubscriber(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		g := w.Join(bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed"})
 		a := w.login("ann")
-		a.ask("core/event/subscribe", object{"class": "media", "subclass": "conf", "type": "msglog_new_msg", "obj_id": "x"})
+		a.request("core/event/subscribe", object{"class": "media", "subclass": "conf", "type": "msglog_new_msg", "obj_id": "x"})
 		for i := range 1000 {
 			g.Must(bridge.Say{ID: bridge.NewMessageID(), Text: fmt.Sprint(i)})
 			a.event("msglog_new_msg")
 			g.Events()
 		}
 		if n := w.Env.Counts.Throttled.Load(); n > 0 {
-			t.Errorf("%d answers had to wait", n)
+			t.Errorf("%d responses were throttled", n)
 		}
 	})
 }
 
-// TestNeverSilent: a client that says nothing of its own hears of the server more often
-// than reverse proxies ask for.
+// TestNeverSilent checks that the server sends frames to an idle client more often than reverse proxies require.
 func TestNeverSilent(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		a, last, longest := w.login("ann"), time.Now(), time.Duration(0)
@@ -305,7 +302,7 @@ func TestNeverSilent(t *testing.T) {
 	})
 }
 
-// makers notes who has had rooms made.
+// makers records the creator of each room.
 type makers struct {
 	bridge.Host
 	all []bridge.UserID
@@ -316,24 +313,25 @@ func (m *makers) Create(ctx context.Context, s bridge.Spec) error {
 	return m.Host.Create(ctx, s)
 }
 
-// TestMakers: conferences that nobody joins count against who has made them, but for
-// applications, which make those of many.
-func TestMakers(t *testing.T) {
+// TestRoomCreatorQuota checks that a conference counts against its creator's quota, unless the creator is a
+// controller.
+func TestRoomCreatorQuota(t *testing.T) {
 	var m *makers
 	inBubble(t, func(w *world) {
 		m = &makers{Host: w.Rooms}
 		w.Env.Host = m
 	}, func(_ *testing.T, w *world) {
 		for _, name := range []string{"ann", "ctl"} {
-			w.login(name).ask("media/conf/create", object{"class": "sfu", "conf_id": "of " + name})
+			w.login(name).request("media/conf/create", object{"class": "sfu", "conf_id": "of " + name})
 		}
 	})
 	if len(m.all) != 2 || m.all[0] == "" || m.all[1] != "" {
-		t.Errorf("the makers are %q", m.all)
+		t.Errorf("room creators = %q, want a user and then none", m.all)
 	}
 }
 
-// TestLimits: what is above a limit of the section is refused by its name, and counted.
+// TestLimits checks that a request beyond a configured limit is refused with the limit's name, counted and logged
+// once.
 func TestLimits(t *testing.T) {
 	var out bytes.Buffer
 	inBubble(t, func(w *world) {
@@ -344,14 +342,14 @@ func TestLimits(t *testing.T) {
 	}, func(t *testing.T, w *world) {
 		a := w.login("ann")
 		conference := object{"class": "sfu"}
-		like(t, a.ask("media/conf/create", object{"class": "sfu", "conf_id": "x"}), object{"result": "ok"})
+		like(t, a.request("media/conf/create", object{"class": "sfu", "conf_id": "x"}), object{"result": "ok"})
 		for _, c := range []struct {
 			limit string
 			most  int
 			path  string
 			data  object
 		}{
-			{"conferences", 2, "media/conf/create", conference}, // and that above
+			{"conferences", 2, "media/conf/create", conference}, // plus the one created above
 			{"sessions", 2, "media/session/create", object{"type": "publish", "conf_id": "x", "offer": object{"sdp": wishOffer()}}},
 			{"subscriptions", 1, "core/event/subscribe", object{"class": "game"}},
 			{"searches", 4, "media/session/get_info", nil},
@@ -364,7 +362,7 @@ func TestLimits(t *testing.T) {
 				} else if data == nil {
 					data, want = object{"session_id": "session-" + bridge.NewPublicationID().String()}, object{"result": "error"}
 				}
-				r := a.ask(c.path, data)
+				r := a.request(c.path, data)
 				if i < c.most {
 					like(t, r, want)
 					continue
@@ -374,18 +372,18 @@ func TestLimits(t *testing.T) {
 				})
 			}
 			if n := w.Env.Counts.Refused.Load() - before; n != 2 {
-				t.Errorf("%s: %d refusals are counted", c.limit, n)
+				t.Errorf("%s: counted %d refusals, want 2", c.limit, n)
 			}
 			if n := strings.Count(out.String(), "dialects.nkmedia.limits."+c.limit); n != 1 {
-				t.Errorf("%s: %d lines are logged", c.limit, n)
+				t.Errorf("%s: logged %d lines, want 1", c.limit, n)
 			}
 		}
-		a.pass(time.Minute)
-		like(t, a.ask("media/conf/create", conference), object{"result": "ok"})
+		a.advance(time.Minute)
+		like(t, a.request("media/conf/create", conference), object{"result": "ok"})
 	})
 }
 
-// limit is what the section says of one.
+// limit returns the configured value of a limit.
 func (w *world) limit(name string) int {
 	c := nkmedia.DefaultConfig()
 	if err := w.Env.Config(&c); err != nil {
@@ -395,7 +393,7 @@ func (w *world) limit(name string) int {
 	return map[string]int{"conferences": l.Conferences, "sessions": l.Sessions, "subscriptions": l.Subscriptions, "searches": l.Searches}[name]
 }
 
-// TestShutdown: clients of a node that goes come back elsewhere.
+// TestShutdown checks that a shutdown uses the close code that makes clients reconnect.
 func TestShutdown(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		a := w.login("ann")
@@ -408,8 +406,9 @@ func TestShutdown(t *testing.T) {
 	})
 }
 
-// TestComesBack: a client whose old connection is just going gets its id again.
-func TestComesBack(t *testing.T) {
+// TestReconnectWithSameID checks that a client gets its API session ID again while its old connection is still
+// closing.
+func TestReconnectWithSameID(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		old := w.dial()
 		login := object{"user": "ann", "pass": "s", "session_id": "device"}
@@ -427,14 +426,14 @@ func TestComesBack(t *testing.T) {
 	})
 }
 
-// TestSearches: a live publisher is found however many were asked for, by its session or,
-// if it is of another dialect, in all rooms.
+// TestSearches checks that many publishers in a row can be found: NkMEDIA sessions over the bus, and streams of
+// other dialects by searching all rooms.
 func TestSearches(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		ann, bob := w.login("ann"), w.login("bob")
 		for i := range 50 {
 			create := object{"type": "publish", "conf_id": fmt.Sprint("c", i), "create_conf": true, "offer": object{"sdp": wishOffer()}}
-			p := ann.ask("media/session/create", create)["data"].(object)["session_id"]
+			p := ann.request("media/session/create", create)["data"].(object)["session_id"]
 			if code := bob.code("media/session/create", object{"type": "listen", "publisher_id": p}); code != 0 {
 				t.Fatalf("publisher %d: %d", i, code)
 			}
@@ -446,33 +445,33 @@ func TestSearches(t *testing.T) {
 			}
 		}
 		if code := bob.code("media/session/create", object{"type": "listen", "publisher_id": "session-" + bridge.NewPublicationID().String()}); code != 304005 {
-			t.Errorf("somebody who is not there: %d", code)
+			t.Errorf("unknown publisher: code %d, want 304005", code)
 		}
 	})
 }
 
-// TestWhoHangs: a client that takes no answer is closed after five seconds, and those
-// it shares a conference with lose nothing.
-func TestWhoHangs(t *testing.T) {
+// TestUnresponsiveClient checks that a client that does not respond is disconnected after five seconds, and that
+// other clients in its conference lose no events.
+func TestUnresponsiveClient(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		bob := w.login("bob")
-		bob.ask("media/conf/create", object{"class": "sfu", "conf_id": "x"})
+		bob.request("media/conf/create", object{"class": "sfu", "conf_id": "x"})
 		a := w.login("ann")
 		a.silent = true
-		a.ask("core/event/subscribe", object{"class": "media", "subclass": "conf", "obj_id": "x"})
+		a.request("core/event/subscribe", object{"class": "media", "subclass": "conf", "obj_id": "x"})
 		if code := a.closed(6 * time.Second); code != websocket.CloseNormalClosure {
 			t.Errorf("closed with %d", code)
 		}
-		bob.pass(time.Second)
-		bob.ask("core/event/subscribe", object{"class": "media", "subclass": "conf", "obj_id": "x"})
+		bob.advance(time.Second)
+		bob.request("core/event/subscribe", object{"class": "media", "subclass": "conf", "obj_id": "x"})
 		for i := range 40 {
-			like(t, bob.ask("media/conf/msglog_send", object{"conf_id": "x", "msg": object{"n": i}}), object{"result": "ok"})
+			like(t, bob.request("media/conf/msglog_send", object{"conf_id": "x", "msg": object{"n": i}}), object{"result": "ok"})
 			like(t, bob.event("msglog_new_msg")["body"].(object), object{"n": i, "msg_id": i + 1})
 		}
 	})
 }
 
-// slowHost takes its time to let anybody in.
+// slowHost delays every join.
 type slowHost struct {
 	bridge.Host
 	takes atomic.Int64
@@ -483,19 +482,19 @@ func (h *slowHost) Join(ctx context.Context, r bridge.JoinRequest) (*bridge.Sess
 	return h.Host.Join(ctx, r)
 }
 
-// TestLateByUs: a client whose answer stands behind what takes us longer than it may
-// take has answered in time.
-func TestLateByUs(t *testing.T) {
-	for range 20 { // what is due and what is said are looked at in any order
+// TestResponseBehindSlowCommand checks that a response does not time out while it is queued behind a command that
+// the server is slow to process.
+func TestResponseBehindSlowCommand(t *testing.T) {
+	for range 20 { // the timer and the frame may be handled in either order
 		host := &slowHost{}
 		inBubble(t, func(w *world) { host.Host, w.Env.Host = w.Env.Host, host }, func(t *testing.T, w *world) {
 			w.Join(bridge.JoinRequest{Room: "x", Create: &bridge.Spec{}, Name: "Zed"})
 			a := w.dial()
 			a.silent = true
-			like(t, a.ask("core/user/login", object{"user": "ann", "pass": "s"}), object{"result": "ok"})
+			like(t, a.request("core/user/login", object{"user": "ann", "pass": "s"}), object{"result": "ok"})
 			host.takes.Store(int64(8 * time.Second))
 			a.write(object{"class": "media", "subclass": "conf", "cmd": "get_info", "data": object{"conf_id": "x"}, "tid": 77})
-			a.write(object{"result": "ok", "tid": 1}) // to our ping
+			a.write(object{"result": "ok", "tid": 1}) // the response to the server's ping
 			for m := (object{}); m["tid"] != 77.0; {
 				var err error
 				if m, err = a.read(time.Minute); err != nil {
@@ -504,18 +503,18 @@ func TestLateByUs(t *testing.T) {
 				}
 			}
 			time.Sleep(10 * time.Second) // in a synctest bubble
-			like(t, a.ask("media/conf/get_list", object{}), object{"result": "ok"})
+			like(t, a.request("media/conf/get_list", object{}), object{"result": "ok"})
 		})
 	}
 }
 
-// TestNeverAnswers: who goes on without answering us is given twice the time, because
-// answers might stand behind all that.
+// TestNeverAnswers checks that a client that keeps sending but never responds gets twice the time, because its
+// responses might be queued behind its requests.
 func TestNeverAnswers(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		a, begin := w.dial(), time.Now()
 		a.silent = true
-		like(t, a.ask("core/user/login", object{"user": "ann", "pass": "s"}), object{"result": "ok"})
+		like(t, a.request("core/user/login", object{"user": "ann", "pass": "s"}), object{"result": "ok"})
 		var asks sync.WaitGroup
 		asks.Go(func() {
 			for a.ws.WriteJSON(object{"class": "media", "subclass": "conf", "cmd": "get_list", "tid": 2}) == nil {
@@ -533,21 +532,20 @@ func TestNeverAnswers(t *testing.T) {
 	})
 }
 
-// TestNothingStays: when all clients have gone and conferences have ended, only the
-// rooms in which connections meet are left.
-func TestNothingStays(t *testing.T) {
+// TestNoLeaks checks that only the bus rooms remain after all clients have left and all conferences have ended.
+func TestNoLeaks(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		var all []*user
 		for i := range 5 {
 			u := w.login(fmt.Sprint("user", i))
-			u.ask("core/event/subscribe", object{"class": "media"})
+			u.request("core/event/subscribe", object{"class": "media"})
 			offer := wishOffer()
-			like(t, u.ask("media/session/create", object{"type": "publish", "conf_id": "x", "create_conf": true, "offer": object{"sdp": offer}}), object{"result": "ok"})
-			like(t, u.ask("media/session/create", object{"type": "echo", "offer": object{"sdp": offer}}), object{"result": "ok"})
+			like(t, u.request("media/session/create", object{"type": "publish", "conf_id": "x", "create_conf": true, "offer": object{"sdp": offer}}), object{"result": "ok"})
+			like(t, u.request("media/session/create", object{"type": "echo", "offer": object{"sdp": offer}}), object{"result": "ok"})
 			all = append(all, u)
 		}
 		if n := w.Rooms.Counts().Peers; n != 10 {
-			t.Errorf("there are %d connections of media", n)
+			t.Errorf("got %d peer connections, want 10", n)
 		}
 		for _, u := range all {
 			u.ws.Close()
@@ -555,7 +553,7 @@ func TestNothingStays(t *testing.T) {
 		time.Sleep(20 * time.Minute) // in a synctest bubble
 		synctest.Wait()
 		if s := w.Rooms.Counts(); s.Peers != 0 || s.Sessions != 0 || s.Participants != 0 || s.Rooms != 2 {
-			t.Errorf("there remain %+v", s)
+			t.Errorf("resources remain: %+v", s)
 		}
 		if n := w.Env.Counts.Open.Load(); n != 0 {
 			t.Errorf("%d connections are open", n)

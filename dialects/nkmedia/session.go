@@ -8,63 +8,63 @@ import (
 	"dragoman/bridge"
 )
 
-// sessionCommands are those of media/session (PROTOCOL.md 8).
+// sessionCommands returns the commands of media/session (PROTOCOL.md 8).
 func sessionCommands() map[string]command {
 	id := field{name: "session_id", must: true, max: maxID}
 	with := func(f ...field) []field { return append([]field{id}, f...) }
 	return map[string]command{
-		"media/session/create":     {createFields(), withPublisher((*speaker).createSession)},
-		"media/session/destroy":    {with(), orForeign((*media).destroy, (*speaker).destroyForeign)},
-		"media/session/set_answer": {with(field{name: "answer", must: true, kind: isObject, sub: descriptionFields()}), on((*media).setAnswer)},
-		"media/session/get_offer": {with(), on(func(m *media, _ context.Context, q *request) (any, error) {
-			return m.wait(q, "offer", func() *description { return m.offer })
+		"media/session/create":     {createFields(), withPublisher((*connHandler).createSession)},
+		"media/session/destroy":    {with(), orForeign((*mediaSession).destroy, (*connHandler).destroyForeign)},
+		"media/session/set_answer": {with(field{name: "answer", must: true, kind: isObject, sub: descriptionFields()}), onSession((*mediaSession).setAnswer)},
+		"media/session/get_offer": {with(), onSession(func(m *mediaSession, _ context.Context, q *request) (any, error) {
+			return m.awaitSDP(q, "offer", func() *description { return m.offer })
 		})},
-		"media/session/get_answer": {with(), on(func(m *media, _ context.Context, q *request) (any, error) {
-			return m.wait(q, "answer", func() *description { return m.answer })
+		"media/session/get_answer": {with(), onSession(func(m *mediaSession, _ context.Context, q *request) (any, error) {
+			return m.awaitSDP(q, "answer", func() *description { return m.answer })
 		})},
 		"media/session/set_candidate": {with(
 			field{name: "sdpMLineIndex", must: true, kind: isNumber}, field{name: "candidate", must: true, max: maxCandidate}, field{name: "sdpMid", max: maxID},
-		), on((*media).setCandidate)},
-		"media/session/set_candidate_end": {with(), on((*media).endCandidates)},
+		), onSession((*mediaSession).setCandidate)},
+		"media/session/set_candidate_end": {with(), onSession((*mediaSession).endCandidates)},
 		"media/session/update_media": {with(
 			field{name: "mute_audio", kind: isFlag}, field{name: "mute_video", kind: isFlag}, field{name: "mute_data", kind: isFlag},
 			field{name: "bitrate", kind: isNumber},
-		), orForeign((*media).update, (*speaker).updateForeign)},
+		), orForeign((*mediaSession).update, (*connHandler).updateForeign)},
 		"media/session/set_type": {with(
 			field{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo}, unimplementedTypes...)},
 			field{name: "publisher_id", also: "publisher", max: maxID},
-		), on((*media).setType)},
-		"media/session/get_info": {with(), orForeign((*media).info, (*speaker).foreignInfo)},
-		"media/session/get_list": {nil, (*speaker).listSessions},
+		), onSession((*mediaSession).setType)},
+		"media/session/get_info": {with(), orForeign((*mediaSession).info, (*connHandler).foreignInfo)},
+		"media/session/get_list": {nil, (*connHandler).listSessions},
 	}
 }
 
 type (
-	onMedia   func(*media, context.Context, *request) (any, error)
-	onSpeaker func(*speaker, context.Context, *request) (any, error)
+	sessionFunc func(*mediaSession, context.Context, *request) (any, error)
+	commandFunc func(*connHandler, context.Context, *request) (any, error)
 )
 
-// on runs f on the session that a request names, on whichever connection that is.
-func on(f onMedia) onSpeaker { return orElse(f, nil) }
+// onSession returns a command that runs f on the session that a request names, on the connection that owns it.
+func onSession(f sessionFunc) commandFunc { return orElse(f, nil) }
 
-func orElse(f onMedia, other onSpeaker) onSpeaker {
-	return func(s *speaker, ctx context.Context, q *request) (any, error) {
+func orElse(f sessionFunc, other commandFunc) commandFunc {
+	return func(s *connHandler, ctx context.Context, q *request) (any, error) {
 		m := s.media[q.v.text("session_id")]
 		switch {
 		case m != nil:
 			return f(m, ctx, q)
-		case q.from != nil: // it has just ended
+		case q.from != nil: // forwarded here, but the session has just ended
 			return nil, refuse(sessionNotFound)
 		}
 		return s.forward(ctx, q, other)
 	}
 }
 
-// orForeign is on, with a fallback for members that this client does not control: those of other
-// users and dialects.
-func orForeign(f onMedia, other onSpeaker) onSpeaker {
+// orForeign is like onSession, but calls other for members that this client does not control: those of other users
+// and other dialects.
+func orForeign(f sessionFunc, other commandFunc) commandFunc {
 	own := orElse(f, other)
-	return func(s *speaker, ctx context.Context, q *request) (any, error) {
+	return func(s *connHandler, ctx context.Context, q *request) (any, error) {
 		data, err := own(s, ctx, q)
 		if x, _ := faultOf(err); x != nil && x.Code == sessionNotFound && q.from == nil {
 			return other(s, ctx, q)
@@ -74,12 +74,12 @@ func orForeign(f onMedia, other onSpeaker) onSpeaker {
 }
 
 // destroy handles session/destroy.
-func (m *media) destroy(_ context.Context, q *request) (any, error) {
-	if m.waits != nil {
+func (m *mediaSession) destroy(_ context.Context, q *request) (any, error) {
+	if m.pendingCreate != nil {
 		q.after(func(ctx context.Context) error {
-			waits := m.waits
+			waits := m.pendingCreate
 			m.discard(ctx)
-			return waits.answer(ctx, nil, refuse(sessionNotFound))
+			return waits.respond(ctx, nil, refuse(sessionNotFound))
 		})
 		return nil, nil
 	}
@@ -87,9 +87,9 @@ func (m *media) destroy(_ context.Context, q *request) (any, error) {
 	return nil, nil
 }
 
-// destroyForeign ends another member's stream, if the room allows it. An unknown session is no
-// error (PROTOCOL.md 8.9, 10.8).
-func (s *speaker) destroyForeign(ctx context.Context, q *request) (any, error) {
+// destroyForeign ends another member's stream, if the room allows it. An unknown session is not an error
+// (PROTOCOL.md 8.9, 10.8).
+func (s *connHandler) destroyForeign(ctx context.Context, q *request) (any, error) {
 	if s.past[q.v.text("session_id")] {
 		return nil, nil
 	}
@@ -103,22 +103,22 @@ func (s *speaker) destroyForeign(ctx context.Context, q *request) (any, error) {
 	return nil, s.moderate(ctx, p, bridge.Unpublish{ID: p.pub})
 }
 
-// moderate does something to a member, from a seat in its room.
-func (s *speaker) moderate(ctx context.Context, p place, all ...bridge.Command) error {
-	t := s.seatIn(p.room)
+// moderate runs moderation commands on a publisher, from the client's membership in the publisher's room.
+func (s *connHandler) moderate(ctx context.Context, p memberLocation, all ...bridge.Command) error {
+	t := s.membershipIn(p.room)
 	if t == nil || p.role != publisher {
 		return refuse(unauthorized)
 	}
 	for _, c := range all {
 		if err := t.session.Do(ctx, c); err != nil {
-			return translated(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound})
+			return remapError(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound})
 		}
 	}
 	return nil
 }
 
 // setAnswer handles set_answer (PROTOCOL.md 8.5).
-func (m *media) setAnswer(ctx context.Context, q *request) (any, error) {
+func (m *mediaSession) setAnswer(ctx context.Context, q *request) (any, error) {
 	v := q.v.in("answer")
 	switch {
 	case m.answer != nil:
@@ -134,22 +134,22 @@ func (m *media) setAnswer(ctx context.Context, q *request) (any, error) {
 	bounded, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
 	if err := m.peer.Accept(bounded, bridge.SDP(answer.SDP)); err != nil {
-		m.s.log.Info("answer refused", "peer", m.peer.ID(), "err", err)
+		m.s.log.Info("SDP answer refused", "peer", m.peer.ID(), "err", err)
 		return nil, mediaFault(err)
 	}
 	m.answer = answer
 	m.setTimeout("ready_timeout", 86_400)
 	m.expectCandidates(answer, "no_answer_trickle_ice")
 	q.after(func(ctx context.Context) error {
-		m.described(ctx)
-		return m.tell(ctx, "answer", object{"answer": answer})
+		m.wakeWaiters(ctx)
+		return m.emit(ctx, "answer", object{"answer": answer})
 	})
 	return nil, nil
 }
 
-// wait answers with a description, as soon as there is one (PROTOCOL.md 8.5).
-func (m *media) wait(q *request, name string, get func() *description) (any, error) {
-	tell := func() any {
+// awaitSDP responds with the offer or the answer, as soon as it exists (PROTOCOL.md 8.5).
+func (m *mediaSession) awaitSDP(q *request, name string, get func() *description) (any, error) {
+	body := func() any {
 		d := get()
 		data := object{"sdp": d.SDP, "sdp_type": d.Type, "trickle_ice": d.Trickle, name: d}
 		if d.Backend != "" {
@@ -158,12 +158,12 @@ func (m *media) wait(q *request, name string, get func() *description) (any, err
 		return data
 	}
 	if get() != nil {
-		return tell(), nil
+		return body(), nil
 	}
 	w := new(waiter)
 	stop := m.s.c.After(answerTime, func(ctx context.Context) error {
 		m.waiters = slices.DeleteFunc(m.waiters, func(o *waiter) bool { return o == w })
-		return q.answer(ctx, nil, refuse(timeout))
+		return q.respond(ctx, nil, refuse(timeout))
 	})
 	w.wake = func(ctx context.Context, over error) {
 		switch {
@@ -171,13 +171,13 @@ func (m *media) wait(q *request, name string, get func() *description) (any, err
 			m.waiters = append(m.waiters, w)
 			return
 		case over == nil:
-			over = q.answer(ctx, tell(), nil)
+			over = q.respond(ctx, body(), nil)
 		default:
-			over = q.answer(ctx, nil, over)
+			over = q.respond(ctx, nil, over)
 		}
 		stop()
 		if over != nil {
-			m.s.log.Debug("late answer", "err", over) // the connection is about to end
+			m.s.log.Debug("could not send a deferred response", "err", over) // the connection is about to end
 		}
 	}
 	m.waiters = append(m.waiters, w)
@@ -189,28 +189,28 @@ type waiter struct {
 	wake func(ctx context.Context, over error) // over is not nil when the session has ended
 }
 
-// Bounds of candidates.
+// Limits of ICE candidates.
 const (
-	maxEarly     = 64      // that are kept for a connection that is not made yet
-	maxCandidate = 4 << 10 // bytes of one
+	maxEarly     = 64      // number buffered for a peer connection that does not exist yet
+	maxCandidate = 4 << 10 // bytes per candidate
 )
 
-// setCandidate handles set_candidate (PROTOCOL.md 8.6). An unusable candidate is no error: the
-// client could do nothing about it.
-func (m *media) setCandidate(ctx context.Context, q *request) (any, error) {
+// setCandidate handles set_candidate (PROTOCOL.md 8.6). An unusable candidate is not an error, because the client
+// could do nothing about it.
+func (m *mediaSession) setCandidate(ctx context.Context, q *request) (any, error) {
 	c := bridge.Candidate{Text: q.v.text("candidate"), Mid: q.v.text("sdpMid"), Index: q.v.number("sdpMLineIndex")}
 	if c.Text == "" {
 		return m.endCandidates(ctx, q)
 	}
 	if most := m.s.d.cfg.Limits.CandidateBytes; m.peer == nil && m.s.earlyCandidateBytes()+len(c.Text)+len(c.Mid) > most {
-		return nil, m.s.exceeded("candidate_bytes", most)
+		return nil, m.s.limitExceeded("candidate_bytes", most)
 	}
-	m.some = true
-	m.candidate(ctx, c)
+	m.gotCandidate = true
+	m.addCandidate(ctx, c)
 	return nil, nil
 }
 
-func (m *media) candidate(ctx context.Context, c bridge.Candidate) {
+func (m *mediaSession) addCandidate(ctx context.Context, c bridge.Candidate) {
 	if m.peer == nil {
 		if len(m.early) < maxEarly {
 			m.early = append(m.early, c)
@@ -221,19 +221,19 @@ func (m *media) candidate(ctx context.Context, c bridge.Candidate) {
 		return
 	}
 	if err := m.peer.AddCandidate(ctx, c); err != nil {
-		m.s.log.Debug("candidate left out", "peer", m.peer.ID(), "err", err)
+		m.s.log.Debug("could not add ICE candidate", "peer", m.peer.ID(), "err", err)
 	}
 }
 
 // endCandidates handles set_candidate_end.
-func (m *media) endCandidates(ctx context.Context, q *request) (any, error) {
-	m.candidate(ctx, bridge.Candidate{Index: -1})
+func (m *mediaSession) endCandidates(ctx context.Context, q *request) (any, error) {
+	m.addCandidate(ctx, bridge.Candidate{Index: -1})
 	q.after(m.noMoreCandidates)
 	return nil, nil
 }
 
 // info handles get_info (PROTOCOL.md 8.10).
-func (m *media) info(_ context.Context, q *request) (any, error) {
+func (m *mediaSession) info(_ context.Context, q *request) (any, error) {
 	d := object{}
 	for name, v := range m.options {
 		if name != "password" {
@@ -250,7 +250,7 @@ func (m *media) info(_ context.Context, q *request) (any, error) {
 	}) {
 		d[name] = v
 	}
-	if ext := m.ext(); len(ext) > 0 {
+	if ext := m.typeExt(); len(ext) > 0 {
 		d["type_ext"] = ext
 	}
 	delete(d, "offer")
@@ -261,15 +261,15 @@ func (m *media) info(_ context.Context, q *request) (any, error) {
 		d["answer"] = m.answer
 	}
 	if q.room && m.kind != echo {
-		q.conf(string(m.seat.room), d)
+		q.addConfID(string(m.membership.room), d)
 	}
 	return d, nil
 }
 
-// foreignInfo answers get_info with what anybody in the member's conference may know
-// (PROTOCOL.md 10.8).
-func (s *speaker) foreignInfo(ctx context.Context, q *request) (any, error) {
-	p, err := s.member(ctx, q)
+// foreignInfo handles get_info for another user's member. It returns only the data that all participants of the
+// conference can see (PROTOCOL.md 10.8).
+func (s *connHandler) foreignInfo(ctx context.Context, q *request) (any, error) {
+	p, err := s.requestedMember(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -282,9 +282,9 @@ func (s *speaker) foreignInfo(ctx context.Context, q *request) (any, error) {
 	}, nil
 }
 
-// listSessions handles get_list: the client's own, and those in conferences that
-// are listed.
-func (s *speaker) listSessions(ctx context.Context, _ *request) (any, error) {
+// listSessions handles get_list. It returns the client's own sessions and the NkMEDIA sessions in listed
+// conferences.
+func (s *connHandler) listSessions(ctx context.Context, _ *request) (any, error) {
 	ids := map[string]bool{}
 	for id := range s.media {
 		ids[id] = true
@@ -294,19 +294,19 @@ func (s *speaker) listSessions(ctx context.Context, _ *request) (any, error) {
 		return nil, err
 	}
 	for _, i := range infos {
-		err := s.visiting(ctx, i.ID, func(x *bridge.Session) error {
+		err := s.withHiddenJoin(ctx, i.ID, func(x *bridge.Session) error {
 			for _, p := range newRoster(x.At).people {
 				if p.dialect != Name {
 					continue
 				}
-				for _, m := range p.own() {
+				for _, m := range p.sessionMembers() {
 					ids[m.id] = true
 				}
 			}
 			return nil
 		})
 		if err != nil {
-			s.log.Debug("left out of a list", "room", string(i.ID), "err", err)
+			s.log.Debug("could not list the sessions of a room", "room", string(i.ID), "err", err)
 		}
 	}
 	all := make([]object, 0, len(ids))

@@ -13,11 +13,11 @@ var unimplementedTypes = []string{"mcu", "park", "bridge", "proxy", "play", "con
 
 const rtp = "rtp" // an sdp_type that is not implemented
 
-// maxSDP is how long a description may be, in bytes: it is kept for those who ask for it.
-// Those of browsers have less than 20 KiB.
+// maxSDP is the maximum size of an SDP, in bytes. The SDP is stored for get_offer, get_answer and get_info. A
+// browser's SDP is smaller than 20 KiB.
 const maxSDP = 64 << 10
 
-// descriptionFields are those of an offer or an answer (PROTOCOL.md 8.1).
+// descriptionFields returns the fields of an offer or an answer (PROTOCOL.md 8.1).
 func descriptionFields() []field {
 	return []field{
 		{name: "sdp", max: maxSDP},
@@ -26,7 +26,7 @@ func descriptionFields() []field {
 	}
 }
 
-// createFields are those of session/create (PROTOCOL.md 8.2).
+// createFields returns the fields of session/create (PROTOCOL.md 8.2).
 func createFields() []field {
 	flag := func(names ...string) (all []field) {
 		for _, n := range names {
@@ -53,11 +53,11 @@ func createFields() []field {
 }
 
 // createSession handles session/create (PROTOCOL.md 8.2, 8.3).
-func (s *speaker) createSession(ctx context.Context, q *request) (any, error) {
+func (s *connHandler) createSession(ctx context.Context, q *request) (any, error) {
 	if most := s.d.cfg.Limits.Sessions; len(s.media) >= most {
-		return nil, s.exceeded("sessions", most)
+		return nil, s.limitExceeded("sessions", most)
 	}
-	m, err := s.newMedia(q)
+	m, err := s.newMediaSession(q)
 	if err != nil {
 		return nil, err
 	}
@@ -65,41 +65,41 @@ func (s *speaker) createSession(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if m.made {
-		q.after(func(ctx context.Context) error { return s.announce(ctx, m.room, q.v, "conf_") })
+		q.after(func(ctx context.Context) error { return s.announceConf(ctx, m.room, q.v, "conf_") })
 	}
 	err = m.register(ctx)
 	if err == nil {
-		err = s.assignSeat(ctx, m.room, m)
+		err = s.assignMembership(ctx, m.room, m)
 	}
 	if err != nil {
 		m.discard(ctx)
-		return nil, translated(err, map[bridge.Code]int{bridge.NotFound: confNotFound})
+		return nil, remapError(err, map[bridge.Code]int{bridge.NotFound: confNotFound})
 	}
-	if m.seat.waiting {
-		m.waits, m.begin = q, func(ctx context.Context) error {
-			m.waits = nil
+	if m.membership.waiting {
+		m.pendingCreate, m.begin = q, func(ctx context.Context) error {
+			m.pendingCreate = nil
 			data, err := m.start(ctx, q)
-			return q.answer(ctx, data, err)
+			return q.respond(ctx, data, err)
 		}
 		return nil, errLater
 	}
 	return m.start(ctx, q)
 }
 
-// newMedia makes a session of what a client asks for.
-func (s *speaker) newMedia(q *request) (*media, error) {
+// newMediaSession validates a create request and returns its session.
+func (s *connHandler) newMediaSession(q *request) (*mediaSession, error) {
 	v := q.v
 	kind, offer := v.text("type"), v.in("offer")
-	m := &media{
+	m := &mediaSession{
 		s: s, kind: kind, options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), janus),
-		of: v.text("publisher_id"), mute: kinds{v.flag("mute_audio"), v.flag("mute_video")},
+		publisherID: v.text("publisher_id"), mute: kinds{v.flag("mute_audio"), v.flag("mute_video")},
 	}
 	switch {
 	case slices.Contains(unimplementedTypes, kind), v.text("backend") == "nkmedia_fs", v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
 		return nil, refuse(notImplemented)
 	case v.has("session_id") && m.id == "":
 		return nil, refuse(syntaxError, "session_id")
-	case kind == listen && m.of == "":
+	case kind == listen && m.publisherID == "":
 		return nil, refuse(missingField, "publisher_id")
 	case kind != listen && offer == nil:
 		return nil, refuse(invalidOperation)
@@ -120,36 +120,36 @@ func (s *speaker) newMedia(q *request) (*media, error) {
 	return m, nil
 }
 
-// descriptionOf reads a description that the client has sent.
+// descriptionOf returns the offer or the answer that the client has sent.
 func descriptionOf(v values) *description {
 	return &description{SDP: v.text("sdp"), Type: cmp.Or(v.text("sdp_type"), "webrtc"), Trickle: v.flag("trickle_ice")}
 }
 
-// description wraps an SDP of ours for the wire.
-func (m *media) description(sdp bridge.SDP) *description {
+// description wraps a local SDP for the wire.
+func (m *mediaSession) description(sdp bridge.SDP) *description {
 	return &description{SDP: string(sdp), Type: "webrtc", Backend: m.backend}
 }
 
-// roomFor finds the room of a session: that of the conference, which may have to be
-// made, or that of the publisher. An echo has one of its own.
-func (s *speaker) roomFor(ctx context.Context, m *media, q *request) (room bridge.RoomID, made bool, err error) {
+// roomFor returns the room of a session: the conference's room, which it creates if necessary, or the publisher's
+// room. An echo session gets its own room.
+func (s *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) (room bridge.RoomID, made bool, err error) {
 	if q.v.has("conf_id") {
-		if room, err = s.confIn(q); err != nil {
+		if room, err = s.requestedRoom(q); err != nil {
 			return "", false, err
 		}
 	}
 	switch m.kind {
 	case listen:
-		p, err := s.locate(ctx, m.of, room)
+		p, err := s.locate(ctx, m.publisherID, room)
 		if err == nil && p.role != publisher {
-			err = errNowhere()
+			err = errNoMember()
 		}
 		if err != nil {
-			return "", false, translated(err, map[bridge.Code]int{bridge.NotFound: invalidPublisher})
+			return "", false, remapError(err, map[bridge.Code]int{bridge.NotFound: invalidPublisher})
 		}
 		m.pub, m.tracks, m.heard = p.pub, p.has, p.has
 		if q.v.has("password") {
-			s.keepSecret(p.room, q.v.text("password"))
+			s.cachePassword(p.room, q.v.text("password"))
 		}
 		return p.room, false, nil
 	case echo:
@@ -163,15 +163,15 @@ func (s *speaker) roomFor(ctx context.Context, m *media, q *request) (room bridg
 		_, err := s.d.env.Host.Lookup(ctx, room)
 		return room, false, err
 	}
-	err = s.makeRoom(ctx, room, q.v, "conf_")
+	err = s.createRoom(ctx, room, q.v, "conf_")
 	if f, _ := faultOf(err); f != nil && f.Code == confExists {
 		return room, false, nil
 	}
 	return room, err == nil, err
 }
 
-// echoRoom makes the room of an echo, where nobody else comes.
-func (s *speaker) echoRoom(ctx context.Context, m *media) (bridge.RoomID, bool, error) {
+// echoRoom creates the private room of an echo session.
+func (s *connHandler) echoRoom(ctx context.Context, m *mediaSession) (bridge.RoomID, bool, error) {
 	h := s.d.buses.events
 	room := h.room + bridge.RoomID("*"+m.pub.String()[:8])
 	return room, false, s.d.env.Host.Create(ctx, bridge.Spec{ID: room, Unlisted: true, NeverJoined: negotiateTime, EmptyTimeout: 1})
@@ -179,21 +179,21 @@ func (s *speaker) echoRoom(ctx context.Context, m *media) (bridge.RoomID, bool, 
 
 // start negotiates the peer connection and returns the response. On failure the session is
 // discarded without an event.
-func (m *media) start(ctx context.Context, q *request) (any, error) {
+func (m *mediaSession) start(ctx context.Context, q *request) (any, error) {
 	open := map[string]func(context.Context) error{publish: m.publish, listen: m.listen, echo: m.echo}[m.kind]
 	if err := open(ctx); err != nil {
-		m.s.log.Info("no session", "type", m.kind, "err", err)
+		m.s.log.Info("could not start media session", "type", m.kind, "err", err)
 		m.discard(ctx)
 		return nil, mediaFault(err)
 	}
-	m.described(ctx)
+	m.wakeWaiters(ctx)
 	for _, c := range m.early {
-		m.candidate(ctx, c)
+		m.addCandidate(ctx, c)
 	}
 	m.early, m.earlyBytes = nil, 0
 	data := object{"session_id": m.id}
 	if m.kind != echo {
-		q.conf(string(m.seat.room), data)
+		q.addConfID(string(m.membership.room), data)
 	}
 	if m.answer != nil {
 		data["answer"] = m.answer
@@ -207,54 +207,54 @@ func (m *media) start(ctx context.Context, q *request) (any, error) {
 	return data, nil
 }
 
-// announce sends the session's first events. A client that set wait_reply has the description
-// already, and does not get it again (PROTOCOL.md 8.4).
-func (m *media) announce(ctx context.Context) error {
+// announce sends the session's first events. A client that set wait_reply already has the SDP, and does not get it
+// again (PROTOCOL.md 8.4).
+func (m *mediaSession) announce(ctx context.Context) error {
 	if !m.options.flag("wait_reply") {
 		m.subscribe()
 	}
 	if m.answer != nil {
-		if err := m.tell(ctx, "answer", object{"answer": m.answer}); err != nil {
+		if err := m.emit(ctx, "answer", object{"answer": m.answer}); err != nil {
 			return err
 		}
 	}
 	m.subscribe()
-	return m.tell(ctx, "type", m.typed())
+	return m.emit(ctx, "type", m.typeEventBody())
 }
 
-// publish takes what the client sends (PROTOCOL.md 10.3).
-func (m *media) publish(ctx context.Context) error {
+// publish starts a publishing session (PROTOCOL.md 10.3).
+func (m *mediaSession) publish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
-	t := m.seat
+	t := m.membership
 	o := bridge.PeerOptions{Codecs: t.conf.codecs(), MaxBitrate: m.options.number("bitrate")}
 	if err := m.connect(ctx, o); err != nil {
 		return err
 	}
-	if err := m.take(ctx); err != nil {
+	if err := m.answerOffer(ctx); err != nil {
 		return err
 	}
-	if !m.noted {
-		if err := t.note(ctx, m, m.publishes()); err != nil {
+	if !m.attrSet {
+		if err := t.setSessionAttr(ctx, m, m.publisherAttr()); err != nil {
 			return err
 		}
 	}
-	return m.declare(ctx)
+	return m.publishTracks(ctx)
 }
 
-// publishes returns the value of attrSession for a publishing session.
-func (m *media) publishes() string { return "p" + m.pub.String() }
+// publisherAttr returns the value of attrSession for a publishing session.
+func (m *mediaSession) publisherAttr() string { return "p" + m.pub.String() }
 
-func (m *media) connect(ctx context.Context, o bridge.PeerOptions) error {
-	peer, err := m.seat.session.Connect(ctx, o)
+func (m *mediaSession) connect(ctx context.Context, o bridge.PeerOptions) error {
+	peer, err := m.membership.session.Connect(ctx, o)
 	if err == nil {
 		m.peer = peer
 	}
 	return err
 }
 
-// take answers the client's offer to send.
-func (m *media) take(ctx context.Context) error {
+// answerOffer answers the offer of a client that sends media.
+func (m *mediaSession) answerOffer(ctx context.Context) error {
 	if err := m.peer.Receive(m.pub, bridge.Camera); err != nil {
 		return err
 	}
@@ -262,15 +262,15 @@ func (m *media) take(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.answer, m.tracks = m.description(answer), received(answer)
+	m.answer, m.tracks = m.description(answer), receivedKinds(answer)
 	if m.tracks.none() {
 		return refuse(invalidParameters)
 	}
 	return nil
 }
 
-// declare publishes the session's tracks in the room.
-func (m *media) declare(ctx context.Context) error {
+// publishTracks publishes the session's tracks in the room.
+func (m *mediaSession) publishTracks(ctx context.Context) error {
 	state := func(there, muted bool) bridge.TrackState {
 		switch {
 		case !there:
@@ -280,7 +280,7 @@ func (m *media) declare(ctx context.Context) error {
 		}
 		return bridge.Live
 	}
-	err := m.seat.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
+	err := m.membership.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
 		ID: m.pub, Source: bridge.Camera,
 		Audio: state(m.tracks.audio, m.mute.audio), Video: state(m.tracks.video, m.mute.video),
 	}})
@@ -288,35 +288,35 @@ func (m *media) declare(ctx context.Context) error {
 	return err
 }
 
-// echo sends the client what it sends.
-func (m *media) echo(ctx context.Context) error {
+// echo starts a session that sends the client's media back to it.
+func (m *mediaSession) echo(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
 	if err := m.connect(ctx, bridge.PeerOptions{MaxBitrate: m.options.number("bitrate")}); err != nil {
 		return err
 	}
 	m.tracks = kinds{true, true}
-	if err := m.declare(ctx); err != nil {
+	if err := m.publishTracks(ctx); err != nil {
 		return err
 	}
 	if err := m.peer.Send(m.pub, bridge.SendOptions{}); err != nil {
 		return err
 	}
-	if err := m.take(ctx); err != nil {
+	if err := m.answerOffer(ctx); err != nil {
 		return err
 	}
-	return m.declare(ctx)
+	return m.publishTracks(ctx)
 }
 
-// listen sends the client what somebody publishes. The client may make the offer
+// listen starts a session that sends a publisher's media to the client. Either side may create the offer
 // (PROTOCOL.md 8.2, 11).
-func (m *media) listen(ctx context.Context) error {
+func (m *mediaSession) listen(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
 	if err := m.connect(ctx, bridge.PeerOptions{}); err != nil {
 		return err
 	}
-	if err := m.send(m.pub, m.tracks); err != nil {
+	if err := m.sendStream(m.pub, m.tracks); err != nil {
 		return err
 	}
 	if m.offer != nil {
@@ -332,18 +332,18 @@ func (m *media) listen(ctx context.Context) error {
 		}
 		m.offer = m.description(offer)
 	}
-	return m.seat.note(ctx, m, "l"+m.of)
+	return m.membership.setSessionAttr(ctx, m, "l"+m.publisherID)
 }
 
-// send sends a publication on the connection, without the tracks that the client has muted.
-func (m *media) send(pub bridge.PublicationID, tracks kinds) error {
+// sendStream sends a publication on the peer connection, without the tracks that the client has muted.
+func (m *mediaSession) sendStream(pub bridge.PublicationID, tracks kinds) error {
 	err := m.peer.Send(pub, bridge.SendOptions{NoAudio: !tracks.audio, NoVideo: !tracks.video})
 	if err != nil {
-		return translated(err, map[bridge.Code]int{bridge.NotFound: invalidPublisher})
+		return remapError(err, map[bridge.Code]int{bridge.NotFound: invalidPublisher})
 	}
-	return m.prefer(pub)
+	return m.applyMute(pub)
 }
 
-func (m *media) prefer(pub bridge.PublicationID) error {
+func (m *mediaSession) applyMute(pub bridge.PublicationID) error {
 	return m.peer.Prefer(pub, bridge.LayerWish{NoMore: m.mute.video, Silent: m.mute.audio})
 }

@@ -8,25 +8,26 @@ import (
 	"dragoman/bridge"
 )
 
-// anything is the wildcard of subscriptions.
-const anything = "*"
+// wildcard is the wildcard of subscriptions.
+const wildcard = "*"
 
-// maxBody is how much a subscription may add to each event, in bytes: it is kept.
+// maxBody is the maximum size of the body that a subscription adds to each event, in bytes. The body is stored
+// with the subscription.
 const maxBody = 4 << 10
 
-// topic is what an event is about, or what a subscription wants (PROTOCOL.md 5.1).
+// topic identifies an event, or the events that a subscription matches (PROTOCOL.md 5.1).
 type topic struct{ Class, Subclass, Type, Obj string }
 
 // subscription is a connection's subscription to events.
 type subscription struct {
 	topic
-	body json.RawMessage // nil: none
-	auto bool            // nobody has asked for it
+	body json.RawMessage // may be nil
+	auto bool            // created by the server, not requested by the client
 }
 
-// of returns the subscription's topic for comparison with e. Conference ids are normalized,
-// because clients may write them with spaces around.
-func (s subscription) of(e topic) topic {
+// topicFor returns the subscription's topic for comparison with e. Conference IDs are normalized, because clients
+// may surround them with spaces.
+func (s subscription) topicFor(e topic) topic {
 	t := s.topic
 	if room, err := bridge.Normalize(t.Obj); err == nil && e.Class == mediaClass && e.Subclass == confClass {
 		t.Obj = string(room)
@@ -34,7 +35,7 @@ func (s subscription) of(e topic) topic {
 	return t
 }
 
-// subscriptions are those of one connection, oldest first.
+// subscriptions is the list of a connection's subscriptions, oldest first.
 type subscriptions []subscription
 
 // add adds a subscription, or replaces the one with the same topic, so that no event is delivered
@@ -49,8 +50,8 @@ func (l *subscriptions) add(s subscription) {
 	}
 }
 
-// wished returns how many the client has asked for.
-func (l *subscriptions) wished() (n int) {
+// countExplicit returns the number of subscriptions that the client has requested.
+func (l *subscriptions) countExplicit() (n int) {
 	for _, s := range *l {
 		if !s.auto {
 			n++
@@ -63,8 +64,8 @@ func (l *subscriptions) remove(t topic) {
 	*l = slices.DeleteFunc(*l, func(s subscription) bool { return s.topic == t })
 }
 
-// forget removes an automatic subscription.
-func (l *subscriptions) forget(t topic) {
+// removeAuto removes an automatic subscription.
+func (l *subscriptions) removeAuto(t topic) {
 	*l = slices.DeleteFunc(*l, func(s subscription) bool { return s.topic == t && s.auto })
 }
 
@@ -72,27 +73,27 @@ func (l *subscriptions) find(t topic) int {
 	return slices.IndexFunc(*l, func(s subscription) bool { return s.topic == t })
 }
 
-// level returns how a subscription matches an event: 0 by subclass and type, 1 by subclass, 2 by
-// class alone. A subscription with a type and no subclass matches nothing (PROTOCOL.md 5.3).
-func (t topic) level(e topic) (n int, ok bool) {
-	if t.Class != e.Class || t.Obj != e.Obj && t.Obj != anything {
+// matchLevel returns how a subscription matches an event: 0 by subclass and type, 1 by subclass, 2 by class alone.
+// A subscription with a type and no subclass matches nothing (PROTOCOL.md 5.3).
+func (t topic) matchLevel(e topic) (n int, ok bool) {
+	if t.Class != e.Class || t.Obj != e.Obj && t.Obj != wildcard {
 		return 0, false
 	}
 	same := t.Subclass == e.Subclass || t.Subclass == roomClass && e.Subclass == confClass && e.Class == mediaClass
 	switch {
 	case same && t.Type == e.Type:
 		return 0, true
-	case same && t.Type == anything:
+	case same && t.Type == wildcard:
 		return 1, true
-	case t.Subclass == anything && t.Type == anything:
+	case t.Subclass == wildcard && t.Type == wildcard:
 		return 2, true
 	}
 	return 0, false
 }
 
-// copies returns one delivery per matching subscription. Subscriptions of the same level and body
+// deliveries returns one delivery per matching subscription. Subscriptions with the same match level and body
 // count once.
-func (l subscriptions) copies(e topic, body json.RawMessage) (all []delivery) {
+func (l subscriptions) deliveries(e topic, body json.RawMessage) (all []delivery) {
 	type seen struct {
 		level    int
 		subclass string
@@ -101,13 +102,13 @@ func (l subscriptions) copies(e topic, body json.RawMessage) (all []delivery) {
 	}
 	told := map[seen]bool{}
 	for _, s := range l {
-		n, ok := s.of(e).level(e)
+		n, ok := s.topicFor(e).matchLevel(e)
 		if !ok {
 			continue
 		}
 		d := delivery{e.Class, e.Subclass, e.Type, e.Obj, merge(body, s.body)}
-		if s.Obj != anything {
-			d.Obj = s.Obj // as the client writes it
+		if s.Obj != wildcard {
+			d.Obj = s.Obj // in the client's spelling
 		}
 		if s.Subclass == roomClass {
 			d.Subclass = roomClass
@@ -122,7 +123,7 @@ func (l subscriptions) copies(e topic, body json.RawMessage) (all []delivery) {
 	return all
 }
 
-// merge adds a subscription's body to an event's. The event's keys win.
+// merge adds a subscription's body to an event's body. The event's keys take precedence.
 func merge(body, add json.RawMessage) json.RawMessage {
 	switch {
 	case isEmpty(add):
@@ -142,7 +143,7 @@ func merge(body, add json.RawMessage) json.RawMessage {
 	}
 	both, err := encode(more)
 	if err != nil {
-		return body // it was valid before
+		return body // unreachable: both bodies were valid JSON
 	}
 	return both
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestMatching is the table of PROTOCOL.md 5.3.
+// TestMatching checks the table in PROTOCOL.md 5.3.
 func TestMatching(t *testing.T) {
 	e := topic{"media", "conf", "created", "x"}
 	for _, c := range []struct {
@@ -29,8 +29,8 @@ func TestMatching(t *testing.T) {
 		{topic{"media", "room", "created", "x"}, 0, true},
 		{topic{"media", "room", "*", "*"}, 1, true},
 	} {
-		if level, ok := c.sub.level(e); ok != c.ok || level != c.level {
-			t.Errorf("%v: %d, %v", c.sub, level, ok)
+		if level, ok := c.sub.matchLevel(e); ok != c.ok || level != c.level {
+			t.Errorf("subscription %v: wrong result: level %d, match %v", c.sub, level, ok)
 		}
 	}
 }
@@ -49,14 +49,14 @@ func TestMerge(t *testing.T) {
 		{`null`, `{"b":2}`, `{"b":2}`},
 	} {
 		if got := string(merge(json.RawMessage(c.body), json.RawMessage(c.add))); got != c.want {
-			t.Errorf("%s with %s is %s, want %s", c.body, c.add, got, c.want)
+			t.Errorf("merge(%s, %s) = %s, want %s", c.body, c.add, got, c.want)
 		}
 	}
 }
 
-// TestCopies: whatever a client subscribes to, it gets at least one copy of an event
-// that a subscription matches, and never more than match.
-func TestCopies(t *testing.T) {
+// TestDeliveries checks that an event with a matching subscription is delivered at least once, and at most once
+// per match.
+func TestDeliveries(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	pick := func(all ...string) string { return all[r.IntN(len(all))] }
 	for range 2000 {
@@ -71,11 +71,11 @@ func TestCopies(t *testing.T) {
 		e := topic{"media", pick("conf", "session"), pick("created", "type"), pick("x", "y")}
 		match := 0
 		for _, s := range l {
-			if _, ok := s.level(e); ok {
+			if _, ok := s.matchLevel(e); ok {
 				match++
 			}
 		}
-		got := l.copies(e, nil)
+		got := l.deliveries(e, nil)
 		if len(got) > match || match > 0 && len(got) == 0 {
 			t.Fatalf("%v of %v: %d copies for %d subscriptions", e, l, len(got), match)
 		}
@@ -87,17 +87,18 @@ func TestCopies(t *testing.T) {
 	}
 }
 
-// TestWishesOutlive: what was asked for outlives what came by itself.
-func TestWishesOutlive(t *testing.T) {
+// TestExplicitSubscriptionSurvives checks that adding and removing an automatic subscription keeps an explicit one
+// with the same topic.
+func TestExplicitSubscriptionSurvives(t *testing.T) {
 	var l subscriptions
 	own := topic{Class: "0"}
 	l.add(subscription{topic: own})
 	l.add(subscription{topic: own, auto: true})
-	if n := l.wished(); n != 1 || len(l) != 1 {
-		t.Errorf("of one wish there are %d", n)
+	if n := l.countExplicit(); n != 1 || len(l) != 1 {
+		t.Errorf("got %d explicit subscriptions, want exactly one subscription", n)
 	}
-	l.forget(own)
+	l.removeAuto(own)
 	if l.find(own) < 0 {
-		t.Error("a subscription that was asked for is gone")
+		t.Error("removeAuto removed an explicit subscription")
 	}
 }

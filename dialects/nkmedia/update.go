@@ -8,8 +8,8 @@ import (
 	"dragoman/dialects"
 )
 
-// update handles update_media (PROTOCOL.md 8.7). Only what is given changes.
-func (m *media) update(ctx context.Context, q *request) (any, error) {
+// update handles update_media (PROTOCOL.md 8.7). Absent fields are not changed.
+func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 	was := m.mute
 	if q.v.has("mute_audio") {
 		m.mute.audio = q.v.flag("mute_audio")
@@ -24,7 +24,7 @@ func (m *media) update(ctx context.Context, q *request) (any, error) {
 		return nil, nil // in the waiting room: the new state applies on admission
 	}
 	if m.kind == listen {
-		return nil, m.prefer(m.pub)
+		return nil, m.applyMute(m.pub)
 	}
 	if err := m.setTracks(ctx, q, was); err != nil {
 		m.mute = was
@@ -36,8 +36,8 @@ func (m *media) update(ctx context.Context, q *request) (any, error) {
 	return nil, nil
 }
 
-// setTracks sends the room the mute states that a request names; was are those before it.
-func (m *media) setTracks(ctx context.Context, q *request, was kinds) error {
+// setTracks applies the mute states in a request to the room. was holds the previous states.
+func (m *mediaSession) setTracks(ctx context.Context, q *request, was kinds) error {
 	changes := m.mute != was || q.v.has("bitrate")
 	for track, k := range map[bridge.Track]struct{ told, muted, before bool }{
 		bridge.Audio: {m.tracks.audio && q.v.has("mute_audio"), m.mute.audio, was.audio},
@@ -46,8 +46,8 @@ func (m *media) setTracks(ctx context.Context, q *request, was kinds) error {
 		if !k.told {
 			continue
 		}
-		// Set the state even if the client repeats itself: a moderator may have changed it since.
-		err := m.seat.session.Do(ctx, bridge.SetTrack{ID: m.pub, Track: track, Muted: k.muted})
+		// Set the state even if the client has sent it before: a moderator may have changed it since.
+		err := m.membership.session.Do(ctx, bridge.SetTrack{ID: m.pub, Track: track, Muted: k.muted})
 		// Clients repeat one state when they change the other. A forced mute must not block that.
 		repeated := changes && k.muted == k.before && bridge.CodeOf(err) == bridge.Forbidden
 		if err != nil && !repeated {
@@ -59,8 +59,8 @@ func (m *media) setTracks(ctx context.Context, q *request, was kinds) error {
 
 // updateForeign mutes or unmutes another member, if the room allows it. A member who has muted
 // itself stays muted.
-func (s *speaker) updateForeign(ctx context.Context, q *request) (any, error) {
-	p, err := s.member(ctx, q)
+func (s *connHandler) updateForeign(ctx context.Context, q *request) (any, error) {
+	p, err := s.requestedMember(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -77,12 +77,12 @@ func (s *speaker) updateForeign(ctx context.Context, q *request) (any, error) {
 	return nil, s.moderate(ctx, p, all...)
 }
 
-// fitTime is how long we wait for the engine to report that a stream does not fit a connection.
+// fitTime is how long to wait for the engine to report that a stream needs a renegotiation.
 const fitTime = 20 * time.Millisecond
 
-// setType handles set_type: another publisher of the same conference, on the same
-// connection (PROTOCOL.md 8.8).
-func (m *media) setType(ctx context.Context, q *request) (any, error) {
+// setType handles set_type, which switches a listener to another publisher of the same conference, on the same
+// peer connection (PROTOCOL.md 8.8).
+func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
 	switch {
 	case q.v.text("type") != listen || m.kind != listen:
 		return nil, refuse(notImplemented)
@@ -91,7 +91,7 @@ func (m *media) setType(ctx context.Context, q *request) (any, error) {
 	case m.answer == nil || m.changing:
 		return nil, refuse(invalidOperation)
 	}
-	p, err := m.s.searchIn(ctx, []bridge.RoomID{m.seat.room}, q.v.text("publisher_id"))
+	p, err := m.s.searchIn(ctx, []bridge.RoomID{m.membership.room}, q.v.text("publisher_id"))
 	if dialects.IsServerFailure(err) {
 		return nil, err
 	}
@@ -102,53 +102,53 @@ func (m *media) setType(ctx context.Context, q *request) (any, error) {
 		return nil, refuse(incompatible)
 	}
 	if p.pub == m.pub {
-		q.after(func(ctx context.Context) error { return m.tell(ctx, "type", m.typed()) })
+		q.after(func(ctx context.Context) error { return m.emit(ctx, "type", m.typeEventBody()) })
 		return nil, nil
 	}
 	old := m.pub
-	if err := m.change(p.pub, m.tracks.and(p.has)); err != nil {
+	if err := m.switchStream(p.pub, m.tracks.and(p.has)); err != nil {
 		return nil, err
 	}
 	m.changing = true
-	m.s.c.After(fitTime, func(ctx context.Context) error { return m.switched(ctx, q, p, old) })
+	m.s.c.After(fitTime, func(ctx context.Context) error { return m.finishSwitch(ctx, q, p, old) })
 	return nil, errLater
 }
 
-// change sends another publication on the existing m-lines.
-func (m *media) change(to bridge.PublicationID, tracks kinds) error {
+// switchStream sends another publication on the existing m-lines.
+func (m *mediaSession) switchStream(to bridge.PublicationID, tracks kinds) error {
 	m.unfit = false
 	if err := m.peer.Drop(m.pub); err != nil {
 		return mediaFault(err)
 	}
-	if err := m.send(to, tracks); err != nil {
-		_ = m.send(m.pub, m.tracks) // the first error says more
+	if err := m.sendStream(to, tracks); err != nil {
+		_ = m.sendStream(m.pub, m.tracks) // the first error is more useful
 		return err
 	}
-	m.pub, m.heard = to, kinds{true, true} // on the lines that the client has wanted
+	m.pub, m.heard = to, kinds{true, true} // the m-lines are fixed, so a new track must not end the listener
 	return nil
 }
 
-// switched answers set_type after fitTime. If the new stream does not fit, the old one is
+// finishSwitch responds to set_type after fitTime. If the new stream needs a renegotiation, the old one is
 // restored.
-func (m *media) switched(ctx context.Context, q *request, p place, old bridge.PublicationID) error {
+func (m *mediaSession) finishSwitch(ctx context.Context, q *request, p memberLocation, old bridge.PublicationID) error {
 	m.changing = false
 	if m.ended {
-		return q.answer(ctx, nil, refuse(sessionNotFound))
+		return q.respond(ctx, nil, refuse(sessionNotFound))
 	}
 	if m.unfit {
-		if err := m.change(old, m.tracks); err != nil {
-			m.s.log.Info("the stream before is gone", "err", err)
-			if err := q.answer(ctx, nil, refuse(incompatible)); err != nil {
+		if err := m.switchStream(old, m.tracks); err != nil {
+			m.s.log.Info("could not restore the previous stream after a failed set_type", "err", err)
+			if err := q.respond(ctx, nil, refuse(incompatible)); err != nil {
 				return err
 			}
 			return m.end(ctx, publisherStopped)
 		}
-		return q.answer(ctx, nil, refuse(incompatible))
+		return q.respond(ctx, nil, refuse(incompatible))
 	}
-	m.of = p.id
-	if err := m.seat.note(ctx, m, "l"+m.of); err != nil {
-		return q.answer(ctx, nil, err)
+	m.publisherID = p.id
+	if err := m.membership.setSessionAttr(ctx, m, "l"+m.publisherID); err != nil {
+		return q.respond(ctx, nil, err)
 	}
-	q.after(func(ctx context.Context) error { return m.tell(ctx, "type", m.typed()) })
-	return q.answer(ctx, nil, nil)
+	q.after(func(ctx context.Context) error { return m.emit(ctx, "type", m.typeEventBody()) })
+	return q.respond(ctx, nil, nil)
 }

@@ -17,7 +17,7 @@ import (
 
 type object = map[string]any
 
-// inBubble runs a test of a node in virtual time.
+// inBubble runs a test with a node in a synctest bubble.
 func inBubble(t *testing.T, set func(*world), f func(t *testing.T, w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -33,14 +33,13 @@ func inBubble(t *testing.T, set func(*world), f func(t *testing.T, w *world)) {
 	})
 }
 
-// user is a client that does what a test says. It answers events and pings by
-// itself, unless it is silent.
+// user is a client that a test controls. It responds to events and pings automatically, unless silent is set.
 type user struct {
 	t      testing.TB
 	ws     *websocket.Conn
 	tid    int
 	silent bool
-	events []object // that were read while an answer was waited for
+	events []object // received while waiting for a response
 }
 
 func (w *world) dial() *user {
@@ -55,12 +54,12 @@ func (w *world) dial() *user {
 	return &user{t: w.T, ws: ws}
 }
 
-// login comes in.
+// login connects and logs in.
 func (w *world) login(name string) *user {
 	w.T.Helper()
 	u := w.dial()
-	if r := u.ask("core/user/login", object{"user": name, "pass": "s"}); r["result"] != "ok" {
-		w.T.Fatalf("%s logs in: %v", name, r)
+	if r := u.request("core/user/login", object{"user": name, "pass": "s"}); r["result"] != "ok" {
+		w.T.Fatalf("login of %s failed: %v", name, r)
 	}
 	return u
 }
@@ -72,7 +71,7 @@ func (u *user) write(v any) {
 	}
 }
 
-// read returns the next frame; nil: the connection is over.
+// read returns the next frame, and responds to it if it is a request.
 func (u *user) read(within time.Duration) (object, error) {
 	u.ws.SetReadDeadline(time.Now().Add(within))
 	_, data, err := u.ws.ReadMessage()
@@ -89,8 +88,8 @@ func (u *user) read(within time.Duration) (object, error) {
 	return m, nil
 }
 
-// ask sends a request and returns its answer.
-func (u *user) ask(path string, data any) object {
+// request sends a request and returns its response.
+func (u *user) request(path string, data any) object {
 	u.t.Helper()
 	u.tid++
 	part := strings.Split(path, "/")
@@ -98,7 +97,7 @@ func (u *user) ask(path string, data any) object {
 	for {
 		m, err := u.read(10 * time.Second)
 		if err != nil {
-			u.t.Fatalf("%s is not answered: %v", path, err)
+			u.t.Fatalf("no response to %s: %v", path, err)
 		}
 		switch {
 		case m["result"] != nil && m["tid"] == float64(u.tid):
@@ -109,10 +108,10 @@ func (u *user) ask(path string, data any) object {
 	}
 }
 
-// code asks and returns the code of the refusal, 0 for none.
+// code sends a request and returns the error code of its response, or 0.
 func (u *user) code(path string, data any) int {
 	u.t.Helper()
-	r := u.ask(path, data)
+	r := u.request(path, data)
 	if r["result"] == "ok" {
 		return 0
 	}
@@ -131,7 +130,7 @@ func (u *user) event(kind string) object {
 		}
 		m, err := u.read(10 * time.Second)
 		if err != nil {
-			u.t.Fatalf("there is no %s: %v", kind, err)
+			u.t.Fatalf("no %s event: %v", kind, err)
 		}
 		if m["cmd"] == "event" {
 			u.events = append(u.events, m["data"].(object))
@@ -139,7 +138,7 @@ func (u *user) event(kind string) object {
 	}
 }
 
-// closed waits until the server closes, and returns the code.
+// closed waits until the server closes the connection, and returns the close code.
 func (u *user) closed(within time.Duration) int {
 	u.t.Helper()
 	for {
@@ -147,12 +146,12 @@ func (u *user) closed(within time.Duration) int {
 			if e, ok := err.(*websocket.CloseError); ok { //nolint:errorlint // it is not wrapped
 				return e.Code
 			}
-			u.t.Fatalf("it is not closed: %v", err)
+			u.t.Fatalf("expected a close frame: %v", err)
 		}
 	}
 }
 
-// like compares the members of want.
+// like checks that got has all the fields of want.
 func like(t *testing.T, got, want object) {
 	t.Helper()
 	for k, v := range want {
@@ -162,16 +161,16 @@ func like(t *testing.T, got, want object) {
 	}
 }
 
-// wishOffer is an offer of somebody who has no media.
+// wishOffer returns a synthetic offer with audio and video.
 func wishOffer() string {
 	return transcript.Wish{Type: "offer", Audio: "sendrecv", Video: "sendrecv"}.Offer()
 }
 
-// pass lets time pass, and answers pings meanwhile.
-func (u *user) pass(d time.Duration) {
+// advance advances the clock by d, and responds to pings meanwhile.
+func (u *user) advance(d time.Duration) {
 	u.t.Helper()
 	for ; d > 0; d -= time.Second {
 		time.Sleep(time.Second) // in a synctest bubble
-		u.ask("media/conf/get_list", object{})
+		u.request("media/conf/get_list", object{})
 	}
 }

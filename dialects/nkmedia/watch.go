@@ -10,43 +10,44 @@ import (
 	"dragoman/dialects"
 )
 
-// Times of watches.
+// Intervals and delays of watches.
 const (
 	pollInterval = time.Second     // between polls for conferences that do not exist yet
-	settleTime   = 2 * time.Second // for a foreign participant to publish or get a name
-	partTime     = settleTime / 8  // for it to leave after its last stream has ended
+	settleTime   = 2 * time.Second // for a participant of another dialect to publish or send its name
+	partTime     = settleTime / 8  // for that participant to leave after its last stream has ended
 )
 
-// watch is a hidden seat that turns a room's events into conference events (PROTOCOL.md 7).
+// watch is a hidden participant that converts a room's events to conference events (PROTOCOL.md 7).
 type watch struct {
-	*speaker
-	session *bridge.Session
-	room    bridge.RoomID
-	roster  *roster
-	told    map[bridge.ParticipantID][]member // what the client knows of those who are not settled
-	soon    map[bridge.ParticipantID]func()   // who is looked at again in a moment
-	api     bool                              // a client of this dialect ends it
+	*connHandler
+	session   *bridge.Session
+	room      bridge.RoomID
+	roster    *roster
+	announced map[bridge.ParticipantID][]member // members as the client knows them, for participants that are not settled
+	soon      map[bridge.ParticipantID]func()   // cancels the scheduled sync of each participant
+	api       bool                              // an NkMEDIA client is destroying the room
 
-	refused bool // it was not let in to read, just now
+	refused bool // the room has recently refused the client as a reader
 }
 
-// wants reports whether any subscription asks for a conference; "*": for all.
-func (s *speaker) wants(room string) bool {
+// wants reports whether any subscription matches a conference. With "*", it reports whether one matches all
+// conferences.
+func (s *connHandler) wants(room string) bool {
 	return slices.ContainsFunc(s.subs, func(sub subscription) bool {
 		switch {
 		case sub.auto || sub.Class != mediaClass:
 			return false
-		case sub.Subclass != confClass && sub.Subclass != roomClass && sub.Subclass != anything:
+		case sub.Subclass != confClass && sub.Subclass != roomClass && sub.Subclass != wildcard:
 			return false
 		}
-		return sub.Obj == anything || sub.of(topic{Class: mediaClass, Subclass: confClass}).Obj == room
+		return sub.Obj == wildcard || sub.topicFor(topic{Class: mediaClass, Subclass: confClass}).Obj == room
 	})
 }
 
 // watchFor starts the watches that a new subscription needs. Existing members cause no events.
-func (s *speaker) watchFor(ctx context.Context, t topic) error {
+func (s *connHandler) watchFor(ctx context.Context, t topic) error {
 	switch {
-	case t.Obj == anything && s.wants(anything):
+	case t.Obj == wildcard && s.wants(wildcard):
 		if err := s.watchAll(ctx, false); err != nil {
 			return err
 		}
@@ -56,37 +57,37 @@ func (s *speaker) watchFor(ctx context.Context, t topic) error {
 			return nil
 		}
 		if most := s.d.cfg.Limits.Watches; s.watches[room] == nil && len(s.watches) >= most {
-			return s.exceeded("watches", most)
+			return s.limitExceeded("watches", most)
 		}
 		if s.watchRoom(ctx, room, false); s.watches[room] != nil {
-			s.watches[room].appear(ctx) // it may have been looked at before, among all
+			s.watches[room].syncReader(ctx) // a wildcard subscription may have started the watch earlier
 		}
 	}
-	s.keepLooking()
+	s.schedulePoll()
 	return nil
 }
 
 // unwatch stops the watches that no subscription needs.
-func (s *speaker) unwatch(ctx context.Context) {
+func (s *connHandler) unwatch(ctx context.Context) {
 	for room, w := range s.watches {
 		if !s.wants(string(room)) {
 			w.stop()
 			s.leave(ctx, w.session)
 		}
-		w.appear(ctx)
+		w.syncReader(ctx)
 	}
 }
 
-// keepLooking polls for wanted conferences that do not exist yet.
-func (s *speaker) keepLooking() {
-	if s.looking {
+// schedulePoll polls for subscribed conferences that do not exist yet.
+func (s *connHandler) schedulePoll() {
+	if s.polling {
 		return
 	}
-	s.looking = true
+	s.polling = true
 	s.c.After(pollInterval, func(ctx context.Context) error {
-		s.looking = false
-		wanted := s.missing()
-		if s.wants(anything) {
+		s.polling = false
+		wanted := s.unwatchedRooms()
+		if s.wants(wildcard) {
 			if err := s.ignoreRefusal(s.watchAll(ctx, true)); err != nil {
 				return err
 			}
@@ -94,17 +95,17 @@ func (s *speaker) keepLooking() {
 		for _, room := range wanted {
 			s.watchRoom(ctx, room, true)
 		}
-		if s.wants(anything) || len(s.missing()) > 0 {
-			s.keepLooking()
+		if s.wants(wildcard) || len(s.unwatchedRooms()) > 0 {
+			s.schedulePoll()
 		}
 		return nil
 	})
 }
 
-// missing returns the conferences that subscriptions name and that have no watch.
-func (s *speaker) missing() (all []bridge.RoomID) {
+// unwatchedRooms returns the conferences that subscriptions name and that have no watch.
+func (s *connHandler) unwatchedRooms() (all []bridge.RoomID) {
 	for _, sub := range s.subs {
-		if sub.Obj == anything {
+		if sub.Obj == wildcard {
 			continue
 		}
 		room, err := bridge.Normalize(sub.Obj)
@@ -116,7 +117,7 @@ func (s *speaker) missing() (all []bridge.RoomID) {
 }
 
 // watchAll watches all listed rooms.
-func (s *speaker) watchAll(ctx context.Context, news bool) error {
+func (s *connHandler) watchAll(ctx context.Context, news bool) error {
 	infos, err := s.d.rooms.List(ctx)
 	if err != nil {
 		return err
@@ -129,82 +130,83 @@ func (s *speaker) watchAll(ctx context.Context, news bool) error {
 	return nil
 }
 
-// watchRoom starts to watch a room, unless the room refuses. With news, the client gets events for the
-// room and its members.
-func (s *speaker) watchRoom(ctx context.Context, room bridge.RoomID, news bool) {
+// watchRoom starts to watch a room, unless the room refuses. If news is set, the client gets events for the room
+// and its members.
+func (s *connHandler) watchRoom(ctx context.Context, room bridge.RoomID, news bool) {
 	if s.watches[room] != nil {
 		return
 	}
 	if most := s.d.cfg.Limits.Watches; len(s.watches) >= most {
 		if !s.exceeds["watches"] {
-			_ = s.exceeded("watches", most) // nobody has asked just now
+			_ = s.limitExceeded("watches", most) // only counted and logged: no request is waiting
 		}
 		return
 	}
-	w := &watch{speaker: s, room: room, told: map[bridge.ParticipantID][]member{}, soon: map[bridge.ParticipantID]func(){}}
-	x, err := s.visit(ctx, room, w)
+	w := &watch{connHandler: s, room: room, announced: map[bridge.ParticipantID][]member{}, soon: map[bridge.ParticipantID]func(){}}
+	x, err := s.joinHidden(ctx, room, w)
 	if err != nil {
-		s.log.Debug("cannot look at a room", "room", string(room), "err", err)
+		s.log.Debug("could not watch room", "room", string(room), "err", err)
 		return
 	}
 	w.session, w.roster = x, newRoster(x.At)
 	w.api = slices.ContainsFunc(x.At.Docs, func(d bridge.Doc) bool { return d.Key == docEnd })
 	dropSnapshot(x)
 	s.watches[room] = w
-	if err := w.begin(ctx, news); err != nil {
-		s.log.Debug("cannot tell of a room", "room", string(room), "err", err) // the connection is about to end
+	if err := w.start(ctx, news); err != nil {
+		s.log.Debug("could not send the initial events of a room", "room", string(room), "err", err) // the connection is about to end
 	}
 }
 
-// begin sends events for the room and its members or, without news, marks them as known.
-func (w *watch) begin(ctx context.Context, news bool) error {
+// start sends events for the room and its members or, if news is false, marks them as known.
+func (w *watch) start(ctx context.Context, news bool) error {
 	if news {
-		if err := w.tell("created", confOf(w.session.At.Room).created()); err != nil {
+		if err := w.sendConfEvent("created", confOf(w.session.At.Room).created()); err != nil {
 			return err
 		}
 	}
 	for _, p := range w.roster.byJoinTime() {
 		if !news && !p.namePending() {
-			w.told[p.id] = w.others(p)
-			w.settle(p, w.told[p.id])
-		} else if err := w.review(ctx, p, false); err != nil {
+			w.announced[p.id] = w.visibleMembers(p)
+			w.dropIfSettled(p, w.announced[p.id])
+		} else if err := w.syncMembers(ctx, p, false); err != nil {
 			return err
 		}
 	}
-	w.appear(ctx)
+	w.syncReader(ctx)
 	return nil
 }
 
-// others returns the members that stand for a participant, without this client's own reader seat.
-func (s *speaker) others(p *person) []member {
+// visibleMembers returns the members that represent a participant. It omits this client's own reader.
+func (s *connHandler) visibleMembers(p *rosterEntry) []member {
 	all := p.members()
-	if len(all) == 1 && all[0].reader && slices.ContainsFunc(s.seats, func(t *seat) bool { return t.session.At.Self.ID == p.id }) {
+	if len(all) == 1 && all[0].reader && slices.ContainsFunc(s.memberships, func(t *membership) bool { return t.session.At.Self.ID == p.id }) {
 		return nil
 	}
 	return all
 }
 
-// settle drops the record of what the client knows of a participant if it equals the roster. That
-// saves most of the memory in a large room.
-func (w *watch) settle(p *person, now []member) {
-	told := w.told[p.id]
+// dropIfSettled drops the record of a participant's announced members if it equals the roster. That saves most of
+// the memory in a large room.
+func (w *watch) dropIfSettled(p *rosterEntry, now []member) {
+	told := w.announced[p.id]
 	if p.settled = len(told) > 0 && w.soon[p.id] == nil && slices.EqualFunc(told, now, func(a, b member) bool {
-		a.soon, b.soon = false, false
+		a.provisional, b.provisional = false, false
 		return a == b
 	}); p.settled {
-		delete(w.told, p.id)
+		delete(w.announced, p.id)
 	}
 }
 
-// recall restores the record that settle has dropped, before the roster changes.
-func (w *watch) recall(id bridge.ParticipantID) {
+// restoreAnnounced restores the record that dropIfSettled has dropped. It must be called before the roster
+// changes.
+func (w *watch) restoreAnnounced(id bridge.ParticipantID) {
 	if p := w.roster.find(id); p != nil && p.settled {
-		w.told[id], p.settled = w.others(p), false
+		w.announced[id], p.settled = w.visibleMembers(p), false
 	}
 }
 
-// created handles the message that a client has created a conference.
-func (s *speaker) created(ctx context.Context, data []byte) error {
+// onConfCreated handles the bus message that a client has created a conference.
+func (s *connHandler) onConfCreated(ctx context.Context, data []byte) error {
 	var m confNotice
 	if json.Unmarshal(data, &m) != nil || !s.wants(string(m.Room)) || s.watches[m.Room] != nil {
 		return nil
@@ -213,7 +215,7 @@ func (s *speaker) created(ctx context.Context, data []byte) error {
 	if s.watches[m.Room] != nil {
 		return nil
 	}
-	// It has ended already, or cannot be looked at.
+	// The conference has already ended, or cannot be watched.
 	if len(s.missed) >= s.d.cfg.Limits.Watches {
 		clear(s.missed)
 	}
@@ -221,8 +223,9 @@ func (s *speaker) created(ctx context.Context, data []byte) error {
 	return s.deliver(topic{mediaClass, confClass, "created", string(m.Room)}, m.Body)
 }
 
-// gone handles the message that a client has destroyed a conference which could not be watched.
-func (s *speaker) gone(data []byte) error {
+// onConfDestroyed handles the bus message that a client has destroyed a conference. It matters only for a
+// conference that could not be watched.
+func (s *connHandler) onConfDestroyed(data []byte) error {
 	var m confNotice
 	if json.Unmarshal(data, &m) != nil || !s.missed[m.Room] || s.watches[m.Room] != nil {
 		return nil
@@ -231,23 +234,23 @@ func (s *speaker) gone(data []byte) error {
 	return s.deliver(topic{mediaClass, confClass, "destroyed", string(m.Room)}, m.Body)
 }
 
-func (w *watch) tell(kind string, body any) error {
+func (w *watch) sendConfEvent(kind string, body any) error {
 	return w.deliver(topic{mediaClass, confClass, kind, string(w.room)}, body)
 }
 
-// watchRenderers has the events that a watch acts on.
+// watchRenderers holds the handlers of a watch's room events.
 var watchRenderers = dialects.NewRenderers(
-	dialects.On((*watch).said),
-	dialects.On(func(w *watch, _ context.Context, e bridge.Restarting) error { return w.restarting(e) }),
+	dialects.On((*watch).onSaid),
+	dialects.On(func(w *watch, _ context.Context, e bridge.Restarting) error { return w.onRestarting(e) }),
 	dialects.On(func(w *watch, _ context.Context, e bridge.DocChanged) error {
 		w.api = w.api || e.Doc.Key == docEnd
 		return nil
 	}),
 	dialects.On(func(w *watch, _ context.Context, e bridge.Ended) error {
 		w.stop()
-		return w.tell("destroyed", w.end(e.Reason))
+		return w.sendConfEvent("destroyed", w.destroyedBody(e.Reason))
 	}),
-	dialects.On(func(w *watch, ctx context.Context, e bridge.RoomChanged) error { return w.roomChanged(ctx, e.Room) }),
+	dialects.On(func(w *watch, ctx context.Context, e bridge.RoomChanged) error { return w.onRoomChanged(ctx, e.Room) }),
 	dialects.On(memberChanged[bridge.Joined]),
 	dialects.On(memberChanged[bridge.Changed]),
 	dialects.On(memberChanged[bridge.Left]),
@@ -256,42 +259,43 @@ var watchRenderers = dialects.NewRenderers(
 	dialects.On(memberChanged[bridge.Unpublished]),
 )
 
-// event implements seatHandler.
-func (w *watch) event(ctx context.Context, e bridge.Event) error {
+// onEvent implements eventHandler.
+func (w *watch) onEvent(ctx context.Context, e bridge.Event) error {
 	return watchRenderers.Render(ctx, w, e)
 }
 
-// memberChanged renders an event that changes the roster.
+// memberChanged handles an event that changes the roster.
 func memberChanged[E bridge.Event](w *watch, ctx context.Context, event E) error { //nolint:revive // w is first, as in a method
 	e := bridge.Event(event)
 	id, _ := subject(e)
-	w.recall(id)
+	w.restoreAnnounced(id)
 	p := w.roster.apply(e)
-	if err := w.review(ctx, p, false); err != nil {
+	if err := w.syncMembers(ctx, p, false); err != nil {
 		return err
 	}
-	if e, ok := e.(bridge.Left); ok && e.Reason == bridge.ByModerator && w.sentAway(ctx, e.P) {
+	if e, ok := e.(bridge.Left); ok && e.Reason == bridge.ByModerator && w.stopIfKicked(ctx, e.P) {
 		return nil
 	}
-	w.appear(ctx)
+	w.syncReader(ctx)
 	return nil
 }
 
-// roomChanged suspends an outsider's watch while the room is locked or has a waiting room.
-func (w *watch) roomChanged(ctx context.Context, room bridge.Info) error {
-	if !room.Locked && !room.WaitingRoom || w.inside(w.room) || w.controls {
+// onRoomChanged suspends the watch while the room is locked or has a waiting room, unless the client is in the
+// room or is a controller.
+func (w *watch) onRoomChanged(ctx context.Context, room bridge.Info) error {
+	if !room.Locked && !room.WaitingRoom || w.inRoom(w.room) || w.controls {
 		return nil
 	}
 	w.leave(ctx, w.session)
-	return w.lost(ctx, nil)
+	return w.onLost(ctx, nil)
 }
 
-// docEnd marks a room that a client of this dialect is about to destroy. It is a room document, so
-// that a watch that starts in between sees it, too.
+// docEnd marks a room that an NkMEDIA client is about to destroy. It is a room document, so that a watch that
+// starts in between also sees it.
 const docEnd = Name + "/end"
 
-// end is why the conference has ended (PROTOCOL.md 10.6).
-func (w *watch) end(why bridge.Reason) object {
+// destroyedBody returns the body of the conference's "destroyed" event (PROTOCOL.md 10.6).
+func (w *watch) destroyedBody(why bridge.Reason) object {
 	code := userStop
 	switch {
 	case w.api:
@@ -305,16 +309,16 @@ func (w *watch) end(why bridge.Reason) object {
 // reason returns the body of a destroyed event.
 func reason(code int) object { return object{"code": code, "reason": texts[code]} }
 
-// lost implements seatHandler. A room that has not ended is looked for again.
-func (w *watch) lost(context.Context, error) error {
+// onLost implements eventHandler. If the room is still subscribed to, polling for it resumes.
+func (w *watch) onLost(context.Context, error) error {
 	w.stop()
 	if w.wants(string(w.room)) {
-		w.keepLooking()
+		w.schedulePoll()
 	}
 	return nil
 }
 
-// stop forgets the room.
+// stop removes the watch and cancels its timers.
 func (w *watch) stop() {
 	if w.watches[w.room] == w {
 		delete(w.watches, w.room)
@@ -325,13 +329,13 @@ func (w *watch) stop() {
 	clear(w.soon)
 }
 
-// review sends the events for changes in a participant's members. New members start before old
-// ones stop, so that a participant who stays never seems gone. If it may be about to publish,
-// leave or get a name, the events wait a moment; late says that this has passed.
-func (w *watch) review(ctx context.Context, p *person, late bool) error {
-	told := w.told[p.id]
-	want := p.withStandIn(w.others(p), told, late)
-	kept, wait, err := w.begun(want, told, late)
+// syncMembers sends the events for changes in a participant's members. New members start before old ones stop, so
+// that a participant who stays never seems to have left. If the participant may be about to publish, leave or send
+// its name, the events are delayed; late is true once that delay has passed.
+func (w *watch) syncMembers(ctx context.Context, p *rosterEntry, late bool) error {
+	told := w.announced[p.id]
+	want := p.withStandIn(w.visibleMembers(p), told, late)
+	kept, wait, err := w.sendStarted(want, told, late)
 	if err != nil {
 		return err
 	}
@@ -341,70 +345,69 @@ func (w *watch) review(ctx context.Context, p *person, late bool) error {
 		}
 		if wait > 0 {
 			kept, wait = append(kept, m), partTime
-		} else if err := w.tell("stopped_member", m.body()); err != nil {
+		} else if err := w.sendConfEvent("stopped_member", m.body()); err != nil {
 			return err
 		}
 	}
-	w.told[p.id] = kept
+	w.announced[p.id] = kept
 	if len(kept) == 0 {
-		delete(w.told, p.id)
+		delete(w.announced, p.id)
 	}
-	w.later(p, wait)
-	w.settle(p, want)
+	w.scheduleSync(p, wait)
+	w.dropIfSettled(p, want)
 	return nil
 }
 
-// listed returns the members for a list that the client has asked for, without those who may still
-// get a name. It records them, so that the client gets stopped_member for each even without a
-// started_member.
-func (s *speaker) listed(room bridge.RoomID, r *roster) (all []member) {
+// listMembers returns the members for a get_info response, except those whose name is pending. It records them, so
+// that the client gets stopped_member for each even without a started_member.
+func (s *connHandler) listMembers(room bridge.RoomID, r *roster) (all []member) {
 	w := s.watches[room]
 	for _, p := range r.people {
 		if p.namePending() {
 			continue
 		}
 		if w != nil {
-			w.recall(p.id)
+			w.restoreAnnounced(p.id)
 		}
-		for _, m := range s.others(p) {
+		for _, m := range s.visibleMembers(p) {
 			all = append(all, m)
-			if w != nil && indexOf(w.told[p.id], m.id) < 0 {
+			if w != nil && indexOf(w.announced[p.id], m.id) < 0 {
 				m.listed = true
-				w.told[p.id] = append(w.told[p.id], m)
+				w.announced[p.id] = append(w.announced[p.id], m)
 			}
 		}
 		if w != nil {
 			if p := w.roster.find(p.id); p != nil {
-				w.settle(p, s.others(p))
+				w.dropIfSettled(p, s.visibleMembers(p))
 			}
 		}
 	}
 	return all
 }
 
-// begun sends started_member for new members. It returns the members that the client then knows,
-// and how long to wait before the next review, or 0 for none.
-func (w *watch) begun(want, told []member, late bool) (kept []member, wait time.Duration, err error) {
+// sendStarted sends started_member for new members. It returns the members that the client then knows, and the
+// delay until the next sync, or 0 for none.
+func (w *watch) sendStarted(want, told []member, late bool) (kept []member, wait time.Duration, err error) {
 	for _, m := range want {
 		i := indexOf(told, m.id)
 		known := i >= 0 && !told[i].listed
 		switch {
-		case !known && m.soon && !late:
+		case !known && m.provisional && !late:
 			wait = settleTime
 			if i >= 0 {
 				kept = append(kept, told[i])
 			}
-		case known && m.restarts(told[i], late): // when those who listen have been told that this is over
+		case known && m.restarts(told[i], late): // started again after its listeners have been notified of the end
 			if !told[i].over {
-				err = w.tell("stopped_member", told[i].body())
+				err = w.sendConfEvent("stopped_member", told[i].body())
 			}
-			m.over = true // a client that asks meanwhile learns of it all the same
+			m.over = true // a get_info in the meantime still lists the member
 			kept, wait = append(kept, m), max(wait, partTime)
 		case known && m.same(told[i]):
 			kept = append(kept, told[i])
-		default: // or it listens to another publisher now, or has got a name
+		default: // new, or it has switched publishers or sent its name
 			kept = append(kept, m)
-			err = w.tell("started_member", m.body())
+			err = w.sendConfEvent("started_member", m.body())
 		}
 		if err != nil {
 			return nil, 0, err
@@ -417,15 +420,15 @@ func indexOf(all []member, id string) int {
 	return slices.IndexFunc(all, func(m member) bool { return m.id == id })
 }
 
-// later schedules another review of a participant, unless one is pending. A wait of 0 cancels it.
-func (w *watch) later(p *person, wait time.Duration) {
+// scheduleSync schedules another syncMembers for a participant, unless one is pending. A wait of 0 cancels it.
+func (w *watch) scheduleSync(p *rosterEntry, wait time.Duration) {
 	cancel := w.soon[p.id]
 	switch {
 	case wait > 0 && cancel == nil:
 		w.soon[p.id] = w.c.After(wait, func(ctx context.Context) error {
 			delete(w.soon, p.id)
-			w.recall(p.id)
-			return w.review(ctx, p, true)
+			w.restoreAnnounced(p.id)
+			return w.syncMembers(ctx, p, true)
 		})
 	case wait == 0 && cancel != nil:
 		cancel()

@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// object is a JSON object that we make.
+// object is a JSON object that the server builds.
 type object = map[string]any
 
-// The sorts of frame (PROTOCOL.md 3).
+// frameKind is the type of a frame (PROTOCOL.md 3).
 type frameKind uint8
 
 const (
@@ -20,22 +20,21 @@ const (
 	isAck
 )
 
-// errFrame says that a frame fits nothing: the connection is closed (PROTOCOL.md
-// 3.4).
-var errFrame = errors.New("the frame is no request, no response and no ack")
+// errFrame reports a malformed frame, which closes the connection (PROTOCOL.md 3.4).
+var errFrame = errors.New("the frame is not a request, a response or an ack")
 
-// frame is what a client sends.
+// frame is a message from a client.
 type frame struct {
 	kind                 frameKind
 	class, subclass, cmd string
-	data                 json.RawMessage // nil: there is none
-	tid                  json.RawMessage // a number or a text, as it came
+	data                 json.RawMessage // nil if absent
+	tid                  json.RawMessage // a number or a string, as received
 }
 
 // decode reads a frame. Keys are case-sensitive, and unknown ones are ignored.
 func decode(data []byte) (f frame, err error) {
 	if !utf8.Valid(data) {
-		return f, errFrame // it would break those it is passed on to
+		return f, errFrame // forwarding it would break the recipients' connections
 	}
 	var all map[string]json.RawMessage
 	if json.Unmarshal(data, &all) != nil || all == nil {
@@ -67,15 +66,15 @@ func text(raw json.RawMessage, into *string) error {
 	return nil
 }
 
-// maxTID is how long the id of a request may be, in bytes: it is kept until the answer.
+// maxTID is the maximum length of a request ID, in bytes. The ID is stored until the response.
 const maxTID = 1 << 10
 
-// isTID reports whether a value can be the id of a request.
+// isTID reports whether a value is a valid request ID.
 func isTID(raw json.RawMessage) bool {
 	return len(raw) > 0 && len(raw) <= maxTID && (raw[0] == '"' || raw[0] == '-' || raw[0] >= '0' && raw[0] <= '9')
 }
 
-// number returns which of our requests a frame answers, 0 for none.
+// number returns the tid of the server request that a frame responds to, or 0.
 func (f frame) number() int {
 	n, err := strconv.Atoi(string(f.tid))
 	if err != nil {
@@ -84,7 +83,7 @@ func (f frame) number() int {
 	return n
 }
 
-// The frames that we send.
+// The frames that the server sends.
 type (
 	response struct {
 		Result string          `json:"result"`
@@ -110,7 +109,7 @@ type (
 	}
 )
 
-// encode writes JSON without escapes for HTML.
+// encode returns the JSON of v, without HTML escaping.
 func encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

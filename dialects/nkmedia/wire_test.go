@@ -33,9 +33,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// FuzzParse: whatever the data of a command is, its fields are of the types that
-// the command takes, or it is refused; and what was taken is taken again, as other
-// connections have to.
+// FuzzParse checks that parse either refuses the data or returns fields of the declared types. The result must
+// survive encoding and parsing again, because commands are forwarded to other connections that way.
 func FuzzParse(f *testing.F) {
 	all := commands()
 	names := make([]string, 0, len(all))
@@ -64,20 +63,20 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		typed(t, v, table)
+		checkTypes(t, v, table)
 		raw, err := encode(v)
 		if err != nil {
 			t.Fatal(err)
 		}
 		again, _, err := parse(raw, table, false)
 		if err != nil || fmt.Sprint(again) != fmt.Sprint(v) && !strings.Contains(string(raw), "\\u") {
-			t.Errorf("%s is %v, and again %v: %v", data, v, again, err)
+			t.Errorf("%s parses to %v, but to %v after a round trip: %v", data, v, again, err)
 		}
 	})
 }
 
-// typed checks that values are of the types of their fields.
-func typed(t *testing.T, v values, table []field) {
+// checkTypes checks that values have the types of their fields.
+func checkTypes(t *testing.T, v values, table []field) {
 	t.Helper()
 	for _, f := range table {
 		x, ok := v[f.name]
@@ -96,19 +95,19 @@ func typed(t *testing.T, v values, table []field) {
 			ok = f.kind == isFlag
 		case values:
 			ok = f.kind == isObject
-			typed(t, x, f.sub)
+			checkTypes(t, x, f.sub)
 		case json.RawMessage:
 			ok = f.kind == isAny || f.kind == isObject && f.sub == nil && x[0] == '{'
 		}
 		if !ok {
-			t.Errorf("%s is %T %v", f.name, x, x)
+			t.Errorf("field %s has the wrong type or value: %T %v", f.name, x, x)
 		}
 	}
 }
 
-// FuzzEntry: whatever a client writes into the log, what we add to it stands.
+// FuzzEntry checks that a client's message cannot override the fields that the server adds to a log entry.
 func FuzzEntry(f *testing.F) {
-	for _, s := range []string{`{}`, `{"type":"text","text":"hi"}`, `{"msg_id":9,"user_id":{},"timestmap":"x"}`, `{"text":1}`} { //nolint:misspell // as it is there
+	for _, s := range []string{`{}`, `{"type":"text","text":"hi"}`, `{"msg_id":9,"user_id":{},"timestmap":"x"}`, `{"text":1}`} { //nolint:misspell // the vendor's spelling
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, msg []byte) {
@@ -116,15 +115,15 @@ func FuzzEntry(f *testing.F) {
 		if !utf8.Valid(msg) || json.Unmarshal(msg, &was) != nil || was == nil {
 			return
 		}
-		s := &speaker{api: "api"}
+		s := &connHandler{api: "api"}
 		say, err := s.sayOf(msg)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if say.Text == "" {
-			t.Errorf("others can read nothing of %s", msg)
+			t.Errorf("message %s has no text for other dialects", msg)
 		}
-		raw, err := entry(bridge.Said{ID: say.ID, Name: "ann", Text: say.Text, Attrs: say.Attrs, Number: 7})
+		raw, err := logEntry(bridge.Said{ID: say.ID, Name: "ann", Text: say.Text, Attrs: say.Attrs, Number: 7})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -143,12 +142,12 @@ func FuzzEntry(f *testing.F) {
 	})
 }
 
-// FuzzSDP: no description makes the little that we read of it fail.
+// FuzzSDP checks that no SDP causes a panic or yields a track that it does not mention.
 func FuzzSDP(f *testing.F) {
 	f.Add("v=0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 111\r\na=recvonly\r\nm=video 0 x\r\n")
 	f.Add("m=\nm=audio\n")
 	f.Fuzz(func(t *testing.T, s string) {
-		k := received(bridge.SDP(s))
+		k := receivedKinds(bridge.SDP(s))
 		if k.audio && !strings.Contains(s, "audio") || k.video && !strings.Contains(s, "video") {
 			t.Errorf("%q receives %+v", s, k)
 		}
@@ -164,7 +163,7 @@ func TestReceived(t *testing.T) {
 		"m=audio 9 x 1\na=sendonly\nm=audio 9 x 1\nm=application 9 x y\n": {true, false},
 		"": {},
 	} {
-		if got := received(bridge.SDP(sdp)); got != want {
+		if got := receivedKinds(bridge.SDP(sdp)); got != want {
 			t.Errorf("%q receives %+v", sdp, got)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// world is a node that speaks NkMEDIA.
+// world is a node with the NkMEDIA dialect.
 type world struct{ *dialecttest.Stage }
 
 // admit refuses eve and the password "wrong". Rita may only listen.
@@ -32,7 +32,7 @@ func newWorld(t testing.TB) *world {
 	w.Env.Dev, w.Gate.Decide = true, admit
 	w.configure(nil)
 	w.Script.BeforeJoin = func(_ dialecttest.Act, req *bridge.JoinRequest) { req.Create.KeepChat = 10 }
-	w.Script.Reply = func(g *dialecttest.Guest, _ any) any { // session ids are made of these
+	w.Script.Reply = func(g *dialecttest.Guest, _ any) any { // session IDs are derived from these IDs
 		if g == nil {
 			return struct{}{}
 		}
@@ -46,7 +46,7 @@ func newWorld(t testing.TB) *world {
 	return w
 }
 
-// configure changes the dialect's section. The user ctl always controls the sessions of others.
+// configure changes the dialect's configuration. The user ctl is always a controller.
 func (w *world) configure(change func(*nkmedia.Config)) {
 	w.Env.Config = dialecttest.Section(change, func(c *nkmedia.Config) { c.Controllers = []string{"ctl"} })
 }
@@ -56,7 +56,7 @@ func (w *world) open() *world {
 	return w
 }
 
-// Answered implements transcript.Stage. It passes over events that repeat a client's own answer.
+// Answered implements transcript.Stage. It skips events that repeat a client's own answer.
 func (w *world) Answered(ctx context.Context, who, answer string) error {
 	if w.PeerOf(answer) == nil {
 		return nil
