@@ -52,7 +52,7 @@ func TestImportK3K(t *testing.T) {
 
 	run := func(exit int, file string) string { return want(t, exit, "import", "k3k", "--data-dir", dir, file) }
 	refused := run(exitFailed, export)
-	contains(t, refused, "has to log in here once", "5 of 5 items")
+	contains(t, refused, "must log in once", "5 of 5 items")
 	if strings.Contains(refused, code) {
 		t.Errorf("an invite code is printed: %s", refused)
 	}
@@ -67,7 +67,7 @@ func TestImportK3K(t *testing.T) {
 	ask(fresh, 401, "POST", room+"/start_invited", `{"invite_code":"`+code+`"}`)
 	ask(fresh, 404, "POST", room+"/start_invited", `{"invite_code":"`+revoked+`","password":"sesame"}`)
 
-	contains(t, run(exitFailed, write(t, "odd.json", `[1,{},{"type":"exception"},{"type":"single","invitees_truncated":true}]`)), "item 1", "no UUID", "single dates", "invitees_max")
+	contains(t, run(exitFailed, write(t, "odd.json", `[1,{},{"type":"exception"},{"type":"single","invitees_truncated":true}]`)), "item 1", "not a UUID", "single dates", "invitees_max")
 	contains(t, run(exitFailed, write(t, "error.json", `{"code":"unauthorized"}`)), "want JSON arrays")
 	contains(t, want(t, exitFailed, "import", "k3k", export), "set data_dir")
 }
