@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// A path that was narrow for a while and is wide again shows the best layer in seconds, and
-// keeps it, however often going up was a mistake before.
-func TestBackInSeconds(t *testing.T) {
+// When bandwidth returns after a long shortage, the best layer is back within seconds and stays, however many
+// upgrades failed before.
+func TestBestLayerReturnsInSeconds(t *testing.T) {
 	for name, p := range map[string]path{
 		"a usual queue":   {queue: 300 * ms},
 		"a deep queue":    {queue: 2 * s},

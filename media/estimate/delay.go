@@ -6,55 +6,53 @@ import (
 )
 
 const (
-	queueing = 50 * time.Millisecond  // more delay than this is a queue …
-	uneven   = 2                      // … and so many times the jitter: what it holds back comes in order, and late together
-	lasting  = 300 * time.Millisecond // one that does not go away for so long is congestion
-	window   = 10 * time.Second       // in which the shortest way is looked for
-	rigid    = 2 * time.Second        // a queue that neither grows nor shrinks for so long is none: the way has become longer
-	sudden   = 50 * time.Millisecond  // a queue grows by less from one packet to the next, unless it goes on growing
-	wobble   = 0.2                    // by how much it may vary, in parts
+	queueing         = 50 * time.Millisecond  // minimum extra delay that counts as a queue
+	jitterFactor     = 2                      // multiple of the jitter added to that; delayed packets arrive in order, in bursts
+	lasting          = 300 * time.Millisecond // a queue that persists this long is congestion
+	window           = 10 * time.Second       // window for the minimum one-way delay
+	routeChangeAfter = 2 * time.Second        // a delay that is constant for this long is a longer route, not a queue
+	sudden           = 50 * time.Millisecond  // a larger increase between two packets is a step, unless it keeps growing
+	wobble           = 0.2                    // relative variation that still counts as constant
 )
 
-// delays finds out whether packets queue on their way, and how fast they come
-// while they do.
+// delays detects queueing on the path and measures the delivery rate while it lasts.
 type delays struct {
 	known    bool
-	shortest [2]time.Duration // way of a packet, in the window before and in this one
+	shortest [2]time.Duration // minimum one-way delay in the previous and the current window
 	windowAt time.Duration
-	queued   time.Duration // of the newest packet
-	way      time.Duration // of the newest packet, by two clocks
-	jitter   time.Duration // how much that differs from packet to packet (RFC 3550, 6.4.1)
+	queued   time.Duration // queueing delay of the newest packet
+	oneWay   time.Duration // one-way delay of the newest packet, including the clock offset
+	jitter   time.Duration // variation of that delay between packets (RFC 3550, 6.4.1)
 
-	step  time.Duration // the delay, if it came all at once and has not doubled since; else 0
-	began time.Duration // when it came
+	step  time.Duration // size of a sudden delay increase that has not doubled since; else 0
+	began time.Duration // when the step occurred
 
-	busy  bool          // there is a queue …
-	from  time.Duration // … and since then, by the receiver's clock, it is counted …
-	bytes int           // … what arrives, and …
-	least time.Duration // … the least delay
-	since time.Duration // since when the least delays have been between …
+	busy  bool          // a queue is detected
+	from  time.Duration // start of the current measurement, on the receiver's clock
+	bytes int           // bytes delivered in the current measurement
+	least time.Duration // minimum queueing delay in the current measurement
+	since time.Duration // since when those minima have stayed between low and high
 	low   time.Duration
-	high  time.Duration // … these
+	high  time.Duration
 }
 
-// add takes a packet that left and arrived. If by now there is congestion, it returns
-// what the path carries, in bit/s, otherwise 0.
+// add records a delivered packet. During congestion it returns the delivery rate in bit/s, otherwise 0.
 func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
-	way := arrived - left // plus what the clocks differ by
+	way := arrived - left // includes the clock offset
 	switch {
 	case !d.known:
 		d.known, d.windowAt, d.shortest = true, now, [2]time.Duration{way, way}
 	case now-d.windowAt >= window:
 		d.windowAt, d.shortest = now, [2]time.Duration{d.shortest[1], way}
 	}
-	if d.way != 0 {
-		d.jitter += ((way - d.way).Abs() - d.jitter) / 16
+	if d.oneWay != 0 {
+		d.jitter += ((way - d.oneWay).Abs() - d.jitter) / 16
 	}
-	d.way = way
+	d.oneWay = way
 	d.shortest[1] = min(d.shortest[1], way)
 	before := d.queued
 	d.queued = way - min(d.shortest[0], d.shortest[1])
-	if d.queued < queueing+uneven*d.jitter {
+	if d.queued < queueing+jitterFactor*d.jitter {
 		d.busy, d.step = false, 0
 		return 0
 	}
@@ -65,7 +63,7 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 	}
 	if !d.busy {
 		d.busy, d.since, d.low, d.high = true, arrived, math.MaxInt64, 0
-		d.count(arrived)
+		d.startMeasurement(arrived)
 		return 0
 	}
 	d.bytes += size
@@ -79,20 +77,20 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 	if float64(d.high-d.low) > wobble*float64(d.high) {
 		d.since, d.low, d.high = arrived, d.least, d.least
 	}
-	d.count(arrived)
-	if arrived-d.since >= rigid {
-		// It is no queue: what is sent has been cut, and nothing has changed.
+	d.startMeasurement(arrived)
+	if arrived-d.since >= routeChangeAfter {
+		// Not a queue: the send rate was reduced and the delay did not change.
 		d.shortest = [2]time.Duration{way, way}
 		d.windowAt, d.busy = now, false
 		return 0
 	}
-	if d.step > 0 && arrived-d.began < 2*rigid {
+	if d.step > 0 && arrived-d.began < 2*routeChangeAfter {
 		return 0 // another route, or a client that was busy
 	}
 	return rate
 }
 
-// count begins to count what arrives.
-func (d *delays) count(arrived time.Duration) {
+// startMeasurement resets the delivery rate measurement.
+func (d *delays) startMeasurement(arrived time.Duration) {
 	d.from, d.bytes, d.least = arrived, 0, math.MaxInt64
 }

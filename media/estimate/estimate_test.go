@@ -17,7 +17,7 @@ const (
 	start = 100 * time.Hour
 )
 
-// rates is what an estimator is told, second by second.
+// rates is one second of input to an estimator.
 type rates struct {
 	sent int // bit/s
 	remb int // 0: no report
@@ -27,30 +27,30 @@ type rates struct {
 func TestBandwidthReports(t *testing.T) {
 	const k = 1000
 	for name, test := range map[string]struct {
-		told     []rates
+		input    []rates
 		low, top int // bounds of the estimate; 0, 0: none
 	}{
 		"nothing":                           {[]rates{{sent: 1000 * k}}, 0, 0},
 		"a limit":                           {[]rates{{sent: 1000 * k}, {1000 * k, 600 * k, 0}}, 600 * k, 600 * k},
 		"a limit that moves":                {[]rates{{sent: 1000 * k}, {1000 * k, 600 * k, 0}, {1000 * k, 700 * k, 0}}, 700 * k, 700 * k},
 		"far more than is sent":             {[]rates{{sent: 100 * k}, {100 * k, 600 * k, 0}}, 0, 0},
-		"grows past what little is sent":    {[]rates{{sent: 1000 * k}, {1000 * k, 200 * k, 0}, {150 * k, 225 * k, 0}, {150 * k, 225 * k, 0}, {150 * k, 225 * k, 0}}, 240 * k, 280 * k},
-		"rises behind what is sent":         {[]rates{{sent: 100 * k}, {100 * k, 300 * k, 0}, {1000 * k, 320 * k, 0}, {1000 * k, 340 * k, 0}}, 0, 0},
-		"falls behind what is sent":         {[]rates{{sent: 100 * k}, {100 * k, 300 * k, 0}, {1000 * k, 320 * k, 0}, {1000 * k, 310 * k, 0}}, 310 * k, 310 * k},
-		"stays behind what is sent":         {[]rates{{sent: 100 * k}, {100 * k, 300 * k, 0}, {1000 * k, 300 * k, 0}}, 300 * k, 300 * k},
+		"grows past a low send rate":        {[]rates{{sent: 1000 * k}, {1000 * k, 200 * k, 0}, {150 * k, 225 * k, 0}, {150 * k, 225 * k, 0}, {150 * k, 225 * k, 0}}, 240 * k, 280 * k},
+		"rises below the send rate":         {[]rates{{sent: 100 * k}, {100 * k, 300 * k, 0}, {1000 * k, 320 * k, 0}, {1000 * k, 340 * k, 0}}, 0, 0},
+		"falls below the send rate":         {[]rates{{sent: 100 * k}, {100 * k, 300 * k, 0}, {1000 * k, 320 * k, 0}, {1000 * k, 310 * k, 0}}, 310 * k, 310 * k},
+		"stays below the send rate":         {[]rates{{sent: 100 * k}, {100 * k, 300 * k, 0}, {1000 * k, 300 * k, 0}}, 300 * k, 300 * k},
 		"next to nothing":                   {[]rates{{sent: 1000 * k}, {1000 * k, 5, 0}}, floor, floor},
-		"a tenth lost is borne":             {[]rates{{sent: 1000 * k}, {1000 * k, 0, 25}}, 0, 0},
-		"a quarter lost is not":             {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}}, 870 * k, 880 * k},
+		"10% loss is tolerated":             {[]rates{{sent: 1000 * k}, {1000 * k, 0, 25}}, 0, 0},
+		"25% loss lowers the estimate":      {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}}, 870 * k, 880 * k},
 		"some loss holds":                   {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}, {1000 * k, 0, 12}, {1000 * k, 0, 12}}, 870 * k, 880 * k},
 		"no loss raises":                    {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}, {1000 * k, 0, 0}, {1000 * k, 0, 0}}, 1000 * k, 1030 * k},
 		"a report does not undo a loss":     {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}, {1000 * k, 1200 * k, 0}}, 930 * k, 960 * k},
 		"a lower report does count":         {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}, {1000 * k, 100 * k, 0}}, 100 * k, 100 * k},
-		"far above what is sent, forgotten": {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}, {40 * k, 0, 0}, {40 * k, 0, 0}}, 0, 0},
+		"discarded far above the send rate": {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}, {40 * k, 0, 0}, {40 * k, 0, 0}}, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := New()
 			now := start
-			for i, r := range test.told {
+			for i, r := range test.input {
 				for range 50 {
 					b.Sent(now, r.sent/8/50)
 					now += 20 * ms
@@ -69,8 +69,8 @@ func TestBandwidthReports(t *testing.T) {
 	}
 }
 
-// Two bad reports in a row are one congestion.
-func TestCutsWait(t *testing.T) {
+// Two loss reports in quick succession lower the estimate only once.
+func TestDecreasesAreRateLimited(t *testing.T) {
 	b := New()
 	for i := range 100 {
 		b.Sent(start+time.Duration(i)*20*ms, 2500)
@@ -79,11 +79,11 @@ func TestCutsWait(t *testing.T) {
 	once, _ := b.Estimate()
 	b.Loss(start+2*s+100*ms, 255)
 	if twice, _ := b.Estimate(); twice != once {
-		t.Errorf("cut to %d, and at once to %d", once, twice)
+		t.Errorf("the estimate fell to %d, and immediately again to %d", once, twice)
 	}
 }
 
-// Lists of equal symbols come as runs, and the receiver's clock wraps.
+// Feedback with run-length chunks and a wrapping reference time is parsed correctly.
 func TestTWCCRuns(t *testing.T) {
 	b, h := New(), &History{}
 	now := start
@@ -102,14 +102,14 @@ func TestTWCCRuns(t *testing.T) {
 			BaseSequenceNumber: first, PacketStatusCount: 20, ReferenceTime: reference & (1<<24 - 1),
 			PacketChunks: []rtcp.PacketStatusChunk{
 				&rtcp.RunLengthChunk{PacketStatusSymbol: rtcp.TypeTCCPacketReceivedSmallDelta, RunLength: 12},
-				&rtcp.RunLengthChunk{PacketStatusSymbol: rtcp.TypeTCCPacketNotReceived, RunLength: 500}, // more than there are
+				&rtcp.RunLengthChunk{PacketStatusSymbol: rtcp.TypeTCCPacketNotReceived, RunLength: 500}, // longer than the status count
 			},
 		}
 		for range 12 {
 			cc.RecvDeltas = append(cc.RecvDeltas, &rtcp.RecvDelta{Type: rtcp.TypeTCCPacketReceivedSmallDelta, Delta: 10_000})
 		}
 		b.TWCC(now, h, marshal(cc))
-		b.TWCC(now, h, marshal(cc)) // once more changes nothing
+		b.TWCC(now, h, marshal(cc)) // duplicate feedback changes nothing
 		reference += 3              // 192 ms, while 200 pass
 	}
 	got, ok := b.Estimate()
@@ -123,14 +123,14 @@ func TestTWCCRuns(t *testing.T) {
 	b.REMB(now, 100_000)
 	b.Loss(now, 255)
 	if again, _ := b.Estimate(); again != got || !b.Numbered(now) || b.Numbered(now+time.Minute) {
-		t.Errorf("what says less counts beside feedback on all packets: %d", again)
+		t.Errorf("REMB or loss reports overrode TWCC: the estimate is %d", again)
 	}
 }
 
 func TestHistory(t *testing.T) {
 	h := &History{}
 	if _, _, ok := h.take(0, start); ok {
-		t.Error("a packet that nobody sent")
+		t.Error("take returned a packet that was never sent")
 	}
 	for _, now := range []time.Duration{0, tickLength << tickBits, start, start*2 + 5*ms} {
 		seq := h.Next(now, 1100)
@@ -139,10 +139,10 @@ func TestHistory(t *testing.T) {
 			t.Errorf("sent at %s: %s, %d bytes, %v", now, at, size, ok)
 		}
 		if _, _, again := h.take(seq, now+3*s); again {
-			t.Error("the same packet twice")
+			t.Error("take returned the same packet twice")
 		}
 		if _, _, old := h.take(seq-historySize, now+3*s); old {
-			t.Error("a packet in the place of another")
+			t.Error("take returned an overwritten packet")
 		}
 	}
 	var wg sync.WaitGroup
@@ -172,7 +172,7 @@ func TestNextDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// compare reads feedback as Pion does.
+// compare checks that feedback is parsed as Pion parses it.
 func compare(t *testing.T, raw []byte) {
 	t.Helper()
 	var cc rtcp.TransportLayerCC
@@ -181,12 +181,12 @@ func compare(t *testing.T, raw []byte) {
 	}
 	var ours []time.Duration
 	var clock reference
-	if !read(raw, &clock, func(seq uint16, received bool, arrived time.Duration) {
+	if !parseFeedback(raw, &clock, func(seq uint16, received bool, arrived time.Duration) {
 		if received {
 			ours = append(ours, arrived)
 		}
 	}) {
-		return // Pion takes lists that say less than they are to say
+		return // Pion accepts truncated status lists
 	}
 	at := time.Duration(0)
 	for i, d := range cc.RecvDeltas {
@@ -215,12 +215,12 @@ func TestFeedbackDoesNotAllocate(t *testing.T) {
 	}
 	for n := range raw {
 		if b.TWCC(start+s, p.h, raw[:n]) && n < len(raw)-3 {
-			t.Errorf("%d of %d bytes are enough", n, len(raw))
+			t.Errorf("feedback truncated to %d of %d bytes was accepted", n, len(raw))
 		}
 	}
 }
 
-// Feedback is what a client says: it may say anything.
+// Feedback is untrusted input.
 func FuzzTWCC(f *testing.F) {
 	p := newPath(path{rate: 1e6, queue: s, loss: 0.3})
 	for range 20 {

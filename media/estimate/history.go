@@ -5,13 +5,12 @@ import (
 	"time"
 )
 
-// historySize is how many packets are remembered: a second of 10 Mbit/s. Feedback
-// comes many times a second.
+// historySize is the number of packets stored: one second at 10 Mbit/s. Feedback arrives many times a second.
 const historySize = 1024
 
-// What a slot has of a packet: its number and size in 16 bits each, and when it left
-// in 31 bits of ticks, so that one word holds all and several loops may number
-// packets at once without a lock. The lowest bit says that no feedback has come yet.
+// A slot packs a packet's sequence number and size (16 bits each) and its send time (31 bits of ticks) into one
+// word, so that several read loops can number packets without a lock. The lowest bit is set until feedback
+// arrives.
 const (
 	tickShift  = 14 // a tick is 2^14 ns
 	tickLength = time.Duration(1 << tickShift)
@@ -20,8 +19,7 @@ const (
 	openBit    = 1
 )
 
-// History numbers the packets of a transport and remembers when they left. The zero
-// value is ready.
+// History assigns transport-wide sequence numbers and stores the send times. The zero value is ready to use.
 type History struct {
 	last  atomic.Uint32
 	slots [historySize]atomic.Uint64
@@ -37,14 +35,14 @@ func (h *History) Next(now time.Duration, size int) uint16 {
 	return uint16(seq)
 }
 
-// take returns what is remembered of a packet, once.
+// take returns a packet's send time and size. It succeeds only once per packet.
 func (h *History) take(seq uint16, now time.Duration) (at time.Duration, size int, ok bool) {
 	slot := &h.slots[seq%historySize]
 	v := slot.Load()
 	if v&openBit == 0 || uint16(v>>48) != seq || !slot.CompareAndSwap(v, v&^openBit) {
 		return 0, 0, false
 	}
-	// The time is the last one that ends in these ticks.
+	// Unwrap to the latest time whose low bits match.
 	ago := (uint64(now>>tickShift) - v>>1) & tickMask
 	return now>>tickShift<<tickShift - time.Duration(ago)*tickLength, int(v >> 32 & 0xffff), true
 }

@@ -3,15 +3,14 @@ package estimate
 import "time"
 
 const (
-	sample     = 64          // packets that a loss rate is taken of, at least …
-	sampleTime = time.Second // … and of how long, unless there are very many
-	eased      = 0.6         // of what was too much: if that is lost as well, sending less does not help
-	blatant    = 0.2         // more loss than this needs no second sample
+	sample     = 64          // minimum number of packets in a loss sample
+	sampleTime = time.Second // minimum duration of a sample, unless it has very many packets
+	eased      = 0.6         // loss that persists at this fraction of the congested rate is not congestion
+	severeLoss = 0.2         // more loss than this needs no second sample
 )
 
-// losses finds out how much is lost of what is numbered. A sample that has lost more
-// than a tenth is congestion if the one before has, too: chance alone does that now
-// and then.
+// losses measures loss from TWCC feedback. A sample with over 10 % loss counts as congestion only if the previous
+// one did too, since a single sample can be chance.
 type losses struct {
 	counted, lost int
 	bytes         int
@@ -19,15 +18,15 @@ type losses struct {
 	past
 }
 
-// past is what earlier samples have shown.
+// past holds the results of earlier samples.
 type past struct {
-	part    float64 // lost of the last one
-	eased   bool    // the last one was of much less than cutFrom, and nothing queued
-	cutFrom float64 // the most that was sent, in bit/s, of those that were congestion
-	natural float64 // the part that is lost however little is sent, as by radio; at most lossy
+	part    float64 // fraction lost in the last sample
+	eased   bool    // the last sample was sent well below cutFrom, without queueing
+	cutFrom float64 // highest send rate of the congested samples, in bit/s
+	natural float64 // rate-independent loss, as on a radio link; at most lossy
 }
 
-// add takes what became of a packet.
+// add records whether a packet was received.
 func (l *losses) add(left time.Duration, size int, received bool) {
 	l.left.add(left, l.counted == 0)
 	l.counted++
@@ -37,9 +36,9 @@ func (l *losses) add(left time.Duration, size int, received bool) {
 	}
 }
 
-// judge returns, if there is congestion, what was sent in bit/s and the part that was
-// lost; otherwise sent is 0, and part is what was lost lately. calm says that nothing queues.
-func (l *losses) judge(calm bool) (sent, part float64) {
+// evaluate returns the send rate in bit/s and the fraction lost if there is congestion. Otherwise sent is 0 and
+// part is the recent loss. calm means that no queue is detected.
+func (l *losses) evaluate(calm bool) (sent, part float64) {
 	enough := l.counted >= sample && l.left.last-l.left.first >= sampleTime || l.counted >= 4*sample
 	if !enough {
 		return 0, l.part
@@ -55,7 +54,7 @@ func (l *losses) judge(calm bool) (sent, part float64) {
 	case l.eased && wasEased:
 		l.natural = max(l.natural, min(both, lossy))
 	}
-	if part > blatant+l.natural || min(part, before) > lossy+l.natural {
+	if part > severeLoss+l.natural || min(part, before) > lossy+l.natural {
 		l.cutFrom = max(l.cutFrom, sent)
 		return sent, part
 	}

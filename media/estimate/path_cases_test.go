@@ -5,16 +5,15 @@ import (
 	"time"
 )
 
-// Who looks at a picture of 150, 500 and 1500 kbit/s over a path of a kind settles on
-// the best layer that the path takes, soon, without going up and down, and without
-// filling the path's queue.
+// On each kind of path, a viewer of layers of 150, 500 and 1500 kbit/s quickly settles on the best layer that
+// fits, without flapping or filling the queue.
 func TestPaths(t *testing.T) {
 	for name, test := range map[string]struct {
 		path
 		best    int
-		changes int           // in the last minute, that are put up with
-		worst   time.Duration // delay of a packet in the last minute
-		losses  int           // packets in the last minute, padding included
+		changes int           // layer changes allowed in the last minute
+		worst   time.Duration // maximum packet delay in the last minute
+		losses  int           // maximum packets lost in the last minute, padding included
 	}{
 		"a wide path":            {path{rate: 5e6, queue: 200 * ms}, 2, 0, 200 * ms, 0},
 		"wide and far":           {path{rate: 5e6, queue: 200 * ms, delay: 150 * ms, jitter: 30 * ms}, 2, 0, 300 * ms, 0},
@@ -52,8 +51,7 @@ func TestPaths(t *testing.T) {
 	}
 }
 
-// A path that becomes narrow takes the picture along within some seconds, and when it
-// becomes wide again, the picture comes back within some seconds more.
+// The layer follows a drop in bandwidth within seconds, and so does the recovery.
 func TestPathChanges(t *testing.T) {
 	for name, queue := range map[string]time.Duration{"bufferbloat": 3 * s, "a usual queue": 300 * ms} {
 		t.Run(name, func(t *testing.T) {
@@ -77,7 +75,7 @@ func TestPathChanges(t *testing.T) {
 	}
 }
 
-// A way that becomes longer is no congestion.
+// A route change that adds delay is not congestion.
 func TestPathBecomesLonger(t *testing.T) {
 	v := newViewer(newPath(path{rate: 5e6, queue: 300 * ms}))
 	v.watch(20 * s)
@@ -86,22 +84,22 @@ func TestPathBecomesLonger(t *testing.T) {
 	v.watch(22 * s)
 	if v.changes > 0 {
 		bps, _ := v.b.Estimate()
-		t.Errorf("the layers were sent for %v; the guess is %d", v.at, bps)
+		t.Errorf("the layers were sent for %v; the estimate is %d", v.at, bps)
 	}
 }
 
-// A key frame is a queue, and no congestion.
+// The short queue that a key frame causes is not congestion.
 func TestKeyFramesAreNoCongestion(t *testing.T) {
 	v := newViewer(newPath(path{rate: 800_000, queue: s}))
 	v.layers = v.layers[:2]
 	v.video.Layers = v.layers
 	v.watch(3 * time.Minute)
 	if bps, known := v.b.Estimate(); known || v.keys < 40 || v.at[1] < 170*s {
-		t.Errorf("a guess of %d after %d key frames, layers %v", bps, v.keys, v.at)
+		t.Errorf("estimate %d after %d key frames, layers %v", bps, v.keys, v.at)
 	}
 }
 
-// A path counts as losing while it loses much, whether it is full or not, and not after that.
+// Losing is true during high loss, even without congestion, and false afterwards.
 func TestLosing(t *testing.T) {
 	v := newViewer(newPath(path{rate: 5e6, queue: 200 * ms}))
 	for _, v.path.loss = range []float64{0, 0.15, 0} {

@@ -9,26 +9,25 @@ import (
 	"dragoman/media/layer"
 )
 
-// path is a bottleneck with a queue, and a receiver that tells what arrived, in
-// virtual time.
+// path simulates a bottleneck with a queue and a receiver that sends feedback, in virtual time.
 type path struct {
 	rate   float64       // bit/s
-	queue  time.Duration // what fits in
-	delay  time.Duration // of the rest of the way
-	jitter time.Duration // at most, of the rest of the way; packets stay in order
-	loss   float64       // parts, at random
-	voices int           // beside the first one
-	beside float64       // parts of the rate that others take
+	queue  time.Duration // queue capacity
+	delay  time.Duration // propagation delay
+	jitter time.Duration // maximum extra delay; packets stay in order
+	loss   float64       // fraction lost at random
+	voices int           // audio streams in addition to the first
+	beside float64       // fraction of the rate used by cross traffic
 
 	h       *History
 	rnd     *rand.Rand
 	free    time.Duration // when the line is free again
-	last    time.Duration // arrival
+	last    time.Duration // arrival time of the last packet
 	pending []fate
 	dropped int
-	said    int           // packets of sound
-	unheard int           // that were lost
-	worst   time.Duration // delay of a packet that arrived
+	said    int           // audio packets sent
+	unheard int           // audio packets lost
+	worst   time.Duration // highest delay of a delivered packet
 }
 
 type fate struct {
@@ -72,7 +71,7 @@ func (p *path) send(now time.Duration, size int) {
 	p.pending = append(p.pending, f)
 }
 
-// speak sends a packet of sound, which is not numbered.
+// speak sends an audio packet, which has no transport-wide number.
 func (p *path) speak(now time.Duration) {
 	const size = 120
 	begin := max(now, p.free)
@@ -83,8 +82,7 @@ func (p *path) speak(now time.Duration) {
 	p.free = begin + time.Duration(size*8/p.rate*float64(s))
 }
 
-// feedback reports everything that was sent and has arrived or is lost; the
-// receiver's clock is another one.
+// feedback reports all packets that have arrived or are lost. The receiver's clock has an offset.
 func (p *path) feedback(now time.Duration) *rtcp.TransportLayerCC {
 	n := 0
 	for n < len(p.pending) && p.pending[n].arrives <= now {
@@ -129,7 +127,7 @@ func marshal(cc *rtcp.TransportLayerCC) []byte {
 	return raw
 }
 
-// viewer is a subscriber of one simulcast picture at the end of a path.
+// viewer is a subscriber of one simulcast track at the end of a path.
 type viewer struct {
 	path   *path
 	b      *Bandwidth
@@ -154,12 +152,12 @@ func newViewer(p *path) *viewer {
 	return v
 }
 
-// forget begins to count anew.
+// forget resets the counters.
 func (v *viewer) forget() {
 	v.at, v.changes, v.padding, v.path.dropped, v.path.worst = [3]time.Duration{}, 0, 0, 0, 0
 }
 
-// watch lets time pass.
+// watch runs the simulation for d.
 func (v *viewer) watch(d time.Duration) {
 	const step = 20 * ms
 	for end := v.now + d; v.now < end; v.now += step {

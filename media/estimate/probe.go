@@ -3,39 +3,38 @@ package estimate
 import "time"
 
 const (
-	probeLength = 160 * time.Millisecond
-	probeAnswer = time.Second     // feedback is waited for so long
-	probeFirst  = 2 * time.Second // after a cut or a probe that failed, until the next one
-	probeRarest = 4 * time.Second // … which doubles up to this while they fail: who has more again sees it in seconds
-	probeExcess = 1.2             // of what is asked about, because less is believed than arrives
-	probeStep   = 2               // of what is known: more would do harm if it is not there
-	probeShy    = 1.5             // the same after some that have failed: what is too much gets lost
-	probeFew    = 8               // packets, which prove nothing
-	probeLeast  = 130_000         // bit/s of padding, which make more packets than that
-	probeLosses = 0.2             // parts lost, at which it has failed
-	probeGood   = 0.9             // of the rate that was sent: if so much arrives, all may
-	probeShare  = 0.95            // of what arrives is believed
-	probeBurst  = 16 << 10        // bytes of padding at once
+	probeLength    = 160 * time.Millisecond
+	probeAnswer    = time.Second     // timeout for feedback on a probe
+	probeFirst     = 2 * time.Second // wait after a decrease or a failed probe
+	probeRarest    = 4 * time.Second // that wait doubles up to this limit, so recovery still takes only seconds
+	probeExcess    = 1.2             // probe above the requested rate, because the result is discounted
+	probeStep      = 2               // maximum multiple of the estimate; more would harm a path without spare capacity
+	probeRetryStep = 1.5             // replaces probeStep after failed probes, since the excess is lost
+	probeFew       = 8               // minimum number of delivered packets for a result
+	probeLeast     = 130_000         // minimum padding rate, in bit/s; yields more than probeFew packets
+	probeLosses    = 0.2             // fraction lost above which a probe fails
+	probeGood      = 0.9             // a probe succeeds if the delivery rate reaches this fraction of the send rate
+	probeShare     = 0.95            // fraction of the delivery rate used as the result
+	probeBurst     = 16 << 10        // maximum bytes of padding per tick
 )
 
-// probe is padding that is sent for a moment, to see whether more than the pictures
-// would get through.
+// probe is a short burst of padding that tests for bandwidth beyond the current video.
 type probe struct {
-	goal        float64 // bit/s, with pictures; 0: there is none
-	beside      float64 // bit/s that are sent anyway
+	goal        float64 // target rate in bit/s, including video; 0: no probe is running
+	beside      float64 // rate of the other traffic, in bit/s
 	from, until time.Duration
 	padded      int // bytes
 	due         time.Duration
-	gap         time.Duration // to the next one, should this one fail
+	gap         time.Duration // wait before the next probe if this one fails
 
-	// What became of the packets that left in that time.
+	// Feedback for the packets sent during the probe.
 	packets, lost int
 	bytes         int
 	left, arrived span
-	over          bool // one that left later has been reported
+	over          bool // feedback for a later packet has arrived
 }
 
-// span is from the first to the last.
+// span is a time interval.
 type span struct{ first, last time.Duration }
 
 func (s *span) add(at time.Duration, begin bool) {
@@ -45,12 +44,12 @@ func (s *span) add(at time.Duration, begin bool) {
 	s.first, s.last = min(s.first, at), max(s.last, at)
 }
 
-// rate returns what so many bytes in the span are, in bit/s.
+// rate returns the bitrate of bytes spread over the span, in bit/s.
 func (s *span) rate(bytes int) float64 {
 	return float64(bytes) * 8 / max(s.last-s.first, time.Millisecond).Seconds()
 }
 
-// begin sends a probe for a rate, unless it is too early for another.
+// begin starts a probe, unless one is running or it is too early.
 func (p *probe) begin(now time.Duration, goal, beside float64) {
 	if p.goal > 0 || now < p.due {
 		return
@@ -63,15 +62,15 @@ func (p *probe) padding(now time.Duration) int {
 	if p.goal == 0 || now >= p.until {
 		return 0
 	}
-	const tick = 20 * time.Millisecond // what is sent now lasts until the next call
+	const tick = 20 * time.Millisecond // send enough to last until the next call
 	total := int((p.goal - p.beside) / 8 * (now + tick - p.from).Seconds())
 	n := min(total-p.padded, probeBurst)
 	p.padded = total
 	return n
 }
 
-// take takes what became of a packet. It reports whether that was in a probe.
-func (p *probe) take(left, arrived time.Duration, size int, received bool) bool {
+// addResult records the feedback for a packet and reports whether it was sent during the probe.
+func (p *probe) addResult(left, arrived time.Duration, size int, received bool) bool {
 	switch {
 	case p.goal == 0 || left < p.from:
 		return false
@@ -93,9 +92,9 @@ func (p *probe) take(left, arrived time.Duration, size int, received bool) bool 
 	return true
 }
 
-// judge returns what the path carries, 0 for not known, and whether that is all that
-// it was asked for, if the probe is over. sound is as in Bandwidth.SetSound.
-func (p *probe) judge(now time.Duration, sound float64) (bps float64, good, over bool) {
+// evaluate returns the result once the probe is over: the measured bandwidth (0 if unknown), and whether the full
+// rate got through. sound is as in Bandwidth.SetSound.
+func (p *probe) evaluate(now time.Duration, sound float64) (bps float64, good, over bool) {
 	if p.goal == 0 || now < p.until || !p.over && now < p.until+probeAnswer {
 		return 0, false, false
 	}
@@ -107,7 +106,7 @@ func (p *probe) judge(now time.Duration, sound float64) (bps float64, good, over
 	default:
 		bps = backoff * got
 	}
-	if bps > 0 { // sound was slowed down as much as the probe
+	if bps > 0 { // audio was delayed as much as the probe
 		bps = max(0, bps-sound*(1-bps/sent))
 	}
 	p.goal = 0
@@ -115,14 +114,14 @@ func (p *probe) judge(now time.Duration, sound float64) (bps float64, good, over
 	if good {
 		p.gap = probeFirst
 	} else {
-		p.wait(now)
+		p.postpone(now)
 		p.gap = min(2*p.gap, probeRarest)
 	}
 	return bps, good, true
 }
 
-// wait makes the next probe wait.
-func (p *probe) wait(now time.Duration) {
+// postpone delays the next probe.
+func (p *probe) postpone(now time.Duration) {
 	p.gap = max(p.gap, probeFirst)
 	p.due = now + p.gap
 }

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// Transport-wide feedback (draft-holmer-rmcat-transport-wide-cc-extensions-01, 3.1) is
-// read here because it comes ten times a second from every client, and Pion's reader
-// allocates for each packet that it is about.
+// Transport-wide feedback (draft-holmer-rmcat-transport-wide-cc-extensions-01, 3.1) is parsed here because every
+// client sends it ten times a second, and Pion's parser allocates for each reported packet.
 
 const (
 	feedbackHeader = 20
@@ -25,9 +24,9 @@ func IsFeedback(b []byte) bool {
 	return len(b) >= feedbackHeader && b[0]&0x1f == format && b[1] == transport
 }
 
-// read calls f with what feedback says of each packet; arrived is by the receiver's
-// clock. It reports false if the feedback is malformed, from where it is.
-func read(b []byte, clock *reference, f func(seq uint16, received bool, arrived time.Duration)) bool {
+// parseFeedback calls f for each reported packet; arrived is on the receiver's clock. It stops and reports false
+// at the first malformed field.
+func parseFeedback(b []byte, clock *reference, f func(seq uint16, received bool, arrived time.Duration)) bool {
 	if !IsFeedback(b) {
 		return false
 	}
@@ -65,8 +64,7 @@ func read(b []byte, clock *reference, f func(seq uint16, received bool, arrived 
 	return true
 }
 
-// chunk is what became of some packets: a symbol that is repeated, or a list of
-// symbols of one bit or two.
+// chunk is a packet status chunk: a run of one symbol, or a vector of one- or two-bit symbols.
 type chunk uint16
 
 const (
@@ -103,7 +101,7 @@ type reference struct {
 
 func (r *reference) read(ticks uint32) time.Duration {
 	if r.begun {
-		r.total += int64(int32((ticks-r.last)<<8) >> 8) // the shortest way round
+		r.total += int64(int32((ticks-r.last)<<8) >> 8) // sign-extend the 24-bit difference
 	}
 	r.begun, r.last = true, ticks
 	return time.Duration(r.total) * referenceTick
