@@ -56,7 +56,7 @@ func BenchmarkRewriteDescriptor(b *testing.B) {
 	dst := make([]byte, maxDescriptor)
 	b.ReportAllocs()
 	for b.Loop() {
-		d := describe(payload)
+		d := parseDescriptor(payload)
 		d.rewrite(dst, payload, shift{1, 2, 3})
 	}
 }

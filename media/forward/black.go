@@ -10,7 +10,7 @@ import "encoding/binary"
 // probabilities are (7.3). So the first partition is zeros but for the quantizer
 // in its head: no probability changes, no segments, no filter, and every macroblock
 // predicted in sixteen 4×4 blocks by their DC, luma and chroma (the first branch of
-// each tree in 11.2). Such a block takes the mean of what is above and left of
+// each tree in 11.2). Such a block takes the mean of the pixels above and left of
 // it, which outside of the picture is 127 and 129 (12.3). The blocks at the upper
 // and left edge get one coefficient that makes them as dark as can be, and all the
 // others inherit that; chroma stays at its neutral start.
@@ -27,7 +27,7 @@ func Black(width, height int) []byte {
 		head.bit(half, true)
 	}
 	first := head.flush()
-	// What follows is zeros: some 300 bits of flags, and less than 5 bits for a
+	// The rest is zeros: some 300 bits of flags, and less than 5 bits for a
 	// macroblock.
 	first = append(first, make([]byte, 64+columns*rows)...)
 
@@ -41,14 +41,13 @@ func Black(width, height int) []byte {
 	return append(append(out, first...), darkEdges(columns, rows)...)
 }
 
-// Default probabilities (RFC 6386, 13.5) of what a block of luma without Y2
-// begins with, by how many of its neighbours above and left have coefficients: is
-// there one, is it not zero, not one, above four, and below eleven; then the
-// choice between five to six and seven to ten.
+// Default probabilities (RFC 6386, 13.5) for the first token of a luma block without Y2, indexed by the number of
+// neighbours above and left that have coefficients. The branches are: not end of block, not zero, not one, above
+// four, below eleven, and 5-6 versus 7-10.
 var (
 	lumaDC     = [3][6]byte{{202, 24, 213, 235, 220, 160}, {126, 38, 182, 232, 228, 174}, {61, 46, 138, 219, 240, 170}}
-	lumaAfter  = byte(39)  // is there more, after a large one
-	chromaNone = byte(253) // is there a coefficient in chroma, beside blocks without
+	lumaAfter  = byte(39)  // end-of-block probability after a large coefficient
+	chromaNone = byte(253) // end-of-block probability for chroma next to empty blocks
 	extraBits  = [2]byte{165, 145}
 )
 
@@ -106,7 +105,7 @@ func (e *boolEncoder) block(p [6]byte, dark bool) {
 // boolEncoder is the boolean entropy encoder of RFC 6386, 7.
 type boolEncoder struct {
 	out    []byte
-	bottom uint64 // of the interval; what is above bit 32 is a carry
+	bottom uint64 // of the interval; higher bits than 32 are a carry
 	span   uint32 // of the interval, 128 to 255
 	free   int    // bits until a byte is complete
 }
@@ -150,7 +149,7 @@ func (e *boolEncoder) emit() {
 	e.bottom &= 1<<24 - 1
 }
 
-// flush returns all that was written.
+// flush returns the encoded bytes.
 func (e *boolEncoder) flush() []byte {
 	for range 32 {
 		e.shift()

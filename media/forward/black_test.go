@@ -46,7 +46,7 @@ func TestBlackFitsIntoOnePacket(t *testing.T) {
 	if n := len(Black(160, 90)); n > 1100 {
 		t.Fatalf("%d bytes", n)
 	}
-	p := VP8.look(append([]byte{0x10}, Black(160, 90)...))
+	p := VP8.inspect(append([]byte{0x10}, Black(160, 90)...))
 	if !p.begins || p.width != 160 || p.height != 90 {
 		t.Fatalf("%+v", p)
 	}

@@ -2,7 +2,7 @@ package forward
 
 import "time"
 
-// blanker shows a placeholder while there is none to forward.
+// blanker sends a placeholder frame while there is no video to forward.
 type blanker struct {
 	frame []byte // VP8 key frame; nil: not wanted
 	at    int64  // when it was last shown
@@ -16,15 +16,14 @@ const blankGap = int64(time.Second)
 // that are forwarded to browsers have them.
 func blankHead(head *[maxDescriptor]byte, s shift) []byte {
 	head[0] = 0x80 | 0x10               // extended; begins a partition
-	head[1] = 0x80 | 0x40 | 0x20 | 0x10 // all four are there
+	head[1] = 0x80 | 0x40 | 0x20 | 0x10 // picture ID, TL0PICIDX, TID and key index are present
 	head[2], head[3] = 0x80|byte(s.pid>>8), byte(s.pid)
 	head[4] = s.tl0
 	head[5] = 0x20 | s.key&0x1f // Y: depends on the base layer only
 	return head[:]
 }
 
-// Blank shows the placeholder if nothing else is shown and it is time to. vp8
-// is the number of the format it is in.
+// Blank sends the placeholder if no video is being sent and blankGap has passed. vp8 is the format index of VP8.
 func (d *Down) Blank(now int64, vp8 int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

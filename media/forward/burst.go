@@ -2,43 +2,42 @@ package forward
 
 import "slices"
 
-// A Burst is packets of a connection that came together, in one read as a rule, and are not
-// forwarded yet. They are forwarded subscription by subscription, all of a layer's at once,
-// and not packet by packet: so the state of a subscription is looked at once for each read,
-// and what goes to one address lies together. Sound, and what comes out of order, does not
-// wait; and what came of one layer may be forwarded before what came earlier of another. The
-// zero value is an empty one; it is used by those who call Push, one at a time.
+// A Burst holds a connection's packets from one batched read that are not forwarded yet. They are forwarded per
+// subscription, not per packet, so that each subscription's state is loaded once per read and packets to one
+// address are adjacent. Audio and out-of-order packets are never held. Order is kept within a layer, but not
+// across layers.
+//
+// The zero value is empty. Only the goroutine that calls Push may use it.
 type Burst struct {
 	n      int
 	layers [burstLayers]*Layer
 }
 
 const (
-	// burstLayers is how many layers wait at once; packets of others are forwarded as they
-	// come.
+	// burstLayers is the maximum number of layers in a burst. Packets of further layers are forwarded immediately.
 	burstLayers = 8
-	// runMost is how many packets of a layer wait at once. Its ring is much longer.
-	runMost = 64
+	// maxRun is the maximum number of held packets per layer. It is much smaller than the ring.
+	maxRun = 64
 )
 
-// run is packets of a layer that follow each other and are not forwarded yet.
+// run is a range of consecutive packets of a layer that are not forwarded yet.
 type run struct {
 	from uint64
 	n    int
 }
 
-// Empty reports whether nothing waits.
+// Empty reports whether the burst holds no packets.
 func (b *Burst) Empty() bool { return b.n == 0 }
 
-// Forward forwards what waits. out takes the place of Arrival.Out.
+// Forward forwards the held packets. out replaces Arrival.Out.
 func (b *Burst) Forward(out any) {
 	for _, l := range b.layers[:b.n] {
-		l.release(out)
+		l.flushRun(out)
 	}
 	b.clear()
 }
 
-// Drop forgets what waits.
+// Drop discards the held packets.
 func (b *Burst) Drop() {
 	for _, l := range b.layers[:b.n] {
 		l.run = run{}
@@ -51,8 +50,8 @@ func (b *Burst) clear() {
 	b.n = 0
 }
 
-// list makes a layer be forwarded with the others. It reports false if there are too many.
-func (b *Burst) list(l *Layer) bool {
+// addLayer adds a layer to the burst. It reports false if the burst is full.
+func (b *Burst) addLayer(l *Layer) bool {
 	if slices.Contains(b.layers[:b.n], l) {
 		return true
 	}
@@ -64,16 +63,15 @@ func (b *Burst) list(l *Layer) bool {
 	return true
 }
 
-// hold lets the newest packet of a layer wait, after those that do, which it follows. It
-// reports false if it may not. What comes while the track is closed does not wait until it
-// may be open.
+// hold appends the layer's newest packet to its run, and reports false if the packet must not be held. Packets
+// that arrive at a closed gate are not held, because the gate might open meanwhile.
 func (l *Layer) hold(p *packet, b *Burst, out any) bool {
 	r := &l.run
-	if b == nil || l.Codec == Sound || p.seq != l.high || l.open() == nil || !b.list(l) {
+	if b == nil || l.Codec == Sound || p.seq != l.high || l.open() == nil || !b.addLayer(l) {
 		return false
 	}
-	if r.n == runMost {
-		l.release(out)
+	if r.n == maxRun {
+		l.flushRun(out)
 	}
 	if r.n == 0 {
 		r.from = p.seq
@@ -82,23 +80,22 @@ func (l *Layer) hold(p *packet, b *Burst, out any) bool {
 	return true
 }
 
-// release forwards what waits of a layer.
-func (l *Layer) release(out any) {
+// flushRun forwards the layer's held packets.
+func (l *Layer) flushRun(out any) {
 	r := &l.run
 	if r.n == 0 {
 		return
 	}
 	from, n := r.from, r.n
 	r.n = 0
-	l.fan(from, n, false, out)
+	l.fanOut(from, n, false, out)
 }
 
-// fan forwards n packets from a number on; late ones are such that others were forwarded
-// before that came after them.
+// fanOut forwards n packets, starting at from, to all subscriptions. late means that newer packets have already
+// been forwarded.
 //
-// It begins with another subscription each time: where the network does not take all, those
-// who come last get nothing.
-func (l *Layer) fan(from uint64, n int, late bool, out any) {
+// It starts with a different subscription each time, because the last ones lose packets when the socket is full.
+func (l *Layer) fanOut(from uint64, n int, late bool, out any) {
 	t := l.open()
 	if t == nil {
 		return

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// bursts is layers with two subscriptions to each of them, that have had packet 0.
+// bursts holds layers with two subscriptions each, all of which have received packet 0.
 type bursts struct {
 	t      *testing.T
 	layers []*Layer
@@ -20,7 +20,7 @@ type delivery struct {
 	n         uint32
 }
 
-// subscriber is a Writer that notes who is sent what.
+// subscriber is a Writer that records each delivery.
 type subscriber struct {
 	b         *bursts
 	layer, to int
@@ -40,7 +40,7 @@ func newBursts(t *testing.T, layers int) *bursts {
 		track.Feed(src, 1)
 		b.layers = append(b.layers, video(src, ""))
 		for to := range 2 {
-			subscribed(track, subscriber{b, i, to}, 1).lastTS = 0 // which the first packet gets
+			subscribed(track, subscriber{b, i, to}, 1).lastTS = 0 // the first packet gets this timestamp
 		}
 		b.push(i, 0, nil)
 	}
@@ -48,13 +48,13 @@ func newBursts(t *testing.T, layers int) *bursts {
 	return b
 }
 
-// push takes packet n of a layer.
+// push pushes packet n of a layer.
 func (b *bursts) push(layer, n int, burst *Burst) {
 	push(b.layers[layer], n, Arrival{At: ms, Burst: burst})
 }
 
-// expect checks what both subscriptions of a layer were sent since this was called last, in
-// how many turns of all subscriptions; 0: in any number.
+// expect checks the packets sent to both subscriptions of a layer since the last call. turns is the expected
+// number of runs of consecutive deliveries to one subscription; 0 accepts any.
 func (b *bursts) expect(layer, turns int, want ...uint32) {
 	b.t.Helper()
 	var got [2][]uint32
@@ -76,11 +76,11 @@ func (b *bursts) expect(layer, turns int, want ...uint32) {
 	b.sent = rest
 }
 
-// What one read brings is sent subscription by subscription, when all of it is there.
+// The packets of one read are sent together, subscription by subscription.
 func TestBurst(t *testing.T) {
 	b := newBursts(t, 2)
 	if !b.burst.Empty() {
-		t.Error("there is something at first")
+		t.Error("a new burst is not empty")
 	}
 	for n := range 3 {
 		b.push(0, n+1, &b.burst)
@@ -89,13 +89,13 @@ func TestBurst(t *testing.T) {
 	b.expect(0, 0)
 	b.expect(1, 0)
 	if b.burst.Empty() {
-		t.Error("nothing waits")
+		t.Error("the burst is empty after Push")
 	}
 	b.burst.Forward(nil)
 	b.expect(0, 4, 1, 2, 3)
 	b.expect(1, 2, 1, 2, 3)
 	if !b.burst.Empty() {
-		t.Error("something waits")
+		t.Error("the burst is not empty after Forward")
 	}
 	b.burst.Forward(nil)
 	b.expect(0, 0)
@@ -104,7 +104,7 @@ func TestBurst(t *testing.T) {
 	b.expect(0, 2, 4)
 }
 
-// Nothing overtakes what waits, and only the next packet may wait with it.
+// No packet overtakes held packets, and only the next in sequence is added to them.
 func TestBurstKeepsOrder(t *testing.T) {
 	b := newBursts(t, 1)
 	for _, n := range []int{1, 2, 4} {
@@ -128,15 +128,15 @@ func TestBurstKeepsOrder(t *testing.T) {
 	b.expect(0, 2, 9)
 }
 
-// It does not wait without end, and not for more layers than there is place for.
+// A burst holds a limited number of packets and layers.
 func TestBurstIsBounded(t *testing.T) {
 	b := newBursts(t, burstLayers+1)
-	for n := range runMost {
+	for n := range maxRun {
 		b.push(0, n+1, &b.burst)
 	}
 	b.expect(0, 0)
-	b.push(0, runMost+1, &b.burst)
-	if len(b.sent) != 2*runMost {
+	b.push(0, maxRun+1, &b.burst)
+	if len(b.sent) != 2*maxRun {
 		t.Errorf("%d are sent", len(b.sent))
 	}
 	b.burst.Drop()
@@ -146,15 +146,14 @@ func TestBurstIsBounded(t *testing.T) {
 			b.push(i, 1, &b.burst)
 		}
 	}
-	b.push(0, runMost+2, &b.burst)
-	b.expect(0, 2, runMost+2)
+	b.push(0, maxRun+2, &b.burst)
+	b.expect(0, 2, maxRun+2)
 	if len(b.sent) > 0 {
 		t.Errorf("%v did not wait", b.sent)
 	}
 }
 
-// What comes while the gate is closed is not shown when it has been opened, and nothing that
-// waited is while it is closed.
+// Packets that arrive at a closed gate are not sent after it opens, and held packets are not sent after it closes.
 func TestBurstBehindGate(t *testing.T) {
 	b := newBursts(t, 1)
 	track := b.layers[0].source.track.Load()
@@ -169,8 +168,8 @@ func TestBurstBehindGate(t *testing.T) {
 	b.expect(0, 0)
 }
 
-// Each packet of a burst has its own time, and if it is repeated, the same again: it is
-// encrypted with the same number.
+// Each packet of a burst keeps its own send time, also when retransmitted, because it is encrypted with the same
+// nonce.
 func TestBurstKeepsTimes(t *testing.T) {
 	track, src := NewTrack(), NewSource(newSink(), &Clock{})
 	track.Feed(src, 1)
@@ -197,8 +196,8 @@ func TestBurstKeepsTimes(t *testing.T) {
 	}
 }
 
-// Sound does not wait for pictures.
-func TestBurstOfSound(t *testing.T) {
+// Audio is never held in a burst.
+func TestBurstDoesNotHoldAudio(t *testing.T) {
 	track, src := NewTrack(), NewSource(newSink(), &Clock{})
 	track.Feed(src, 1)
 	l := src.Add(Spec{Codec: Sound, Format: 4, Rate: 48000, SSRC: 1})
@@ -216,9 +215,9 @@ func TestBurstOfSound(t *testing.T) {
 	}
 }
 
-// Who begins while packets wait gets each of them once, however slowly it begins.
-func TestBeginningWithinBurst(t *testing.T) {
-	for _, n := range []int{3, paceMost - 2, paceMost, paceMost + 2} {
+// A subscription that starts while packets are held gets each of them once, however slowly it catches up.
+func TestCatchUpDuringBurst(t *testing.T) {
+	for _, n := range []int{3, maxPace - 2, maxPace, maxPace + 2} {
 		track, l := longStart(n)
 		var burst Burst
 		hold := func(i int) { push(l, i, Arrival{At: int64(i + 1), Burst: &burst}) }

@@ -2,10 +2,10 @@ package forward
 
 import "encoding/binary"
 
-// Codec is how a payload is looked at.
+// Codec selects how a payload is parsed.
 type Codec uint8
 
-// The codecs. Sound is any audio codec: its payload is never looked at.
+// The codecs. Sound is any audio codec; audio payloads are not parsed.
 const (
 	Sound Codec = iota
 	VP8
@@ -14,20 +14,20 @@ const (
 	AV1
 )
 
-// picture is what a payload says of the picture it belongs to.
+// picture is the frame information parsed from a payload.
 type picture struct {
 	begins        bool   // first packet of a key frame
 	width, height uint16 // of a key frame; 0: not known
 	vp8           descriptor
 }
 
-// look reads what forwarding has to know of a payload.
-func (c Codec) look(b []byte) (p picture) {
+// inspect parses the fields of a payload that forwarding needs.
+func (c Codec) inspect(b []byte) (p picture) {
 	switch c {
 	case Sound:
 		p.begins = true
 	case VP8:
-		p.vp8 = describe(b)
+		p.vp8 = parseDescriptor(b)
 		if p.vp8.begins && len(b) >= int(p.vp8.size)+10 {
 			// RFC 6386, 9.1: a clear lowest bit is a key frame; size after the start code.
 			if b = b[p.vp8.size:]; b[0]&1 == 0 && b[3] == 0x9d && b[4] == 0x01 && b[5] == 0x2a {
@@ -102,13 +102,13 @@ type descriptor struct {
 	begins       bool  // first packet of a frame
 	pid          uint16
 	tl0, key     uint8
-	pidAt, tl0At uint8 // where they are; 0: not there
+	pidAt, tl0At uint8 // offsets in the payload; 0: absent
 	keyAt        uint8
 	wide         bool // pid has 15 bits in the packet, not 7
 	upper        bool // of a temporal layer above the base
 }
 
-func describe(b []byte) (d descriptor) {
+func parseDescriptor(b []byte) (d descriptor) {
 	const extended, start, partition = 0x80, 0x10, 0x07
 	if len(b) == 0 {
 		return d
@@ -144,7 +144,7 @@ func describe(b []byte) (d descriptor) {
 	return d
 }
 
-// readPID reads the picture id at a place, and returns where it ends.
+// readPID reads the picture ID at offset at, and returns the offset after it.
 func (d *descriptor) readPID(b []byte, at int) int {
 	d.pidAt, d.pid = uint8(at), uint16(b[at]&0x7f)
 	if d.wide = b[at]&0x80 != 0; d.wide {
@@ -158,14 +158,13 @@ func (d *descriptor) readPID(b []byte, at int) int {
 // maxDescriptor is the size of the longest descriptor, in bytes.
 const maxDescriptor = 6
 
-// shift is how far numbers of a payload descriptor are moved.
+// shift holds the offsets added to the counters of a payload descriptor.
 type shift struct {
 	pid      uint16
 	tl0, key uint8
 }
 
-// widen gives a picture id of 7 bits the upper ones that it must have, being
-// close to the one before it.
+// widen extends a 7-bit picture ID to the 15-bit value closest to the previous one.
 func (d *descriptor) widen(before uint16) {
 	const half = 64
 	step := (d.pid - before) & 0x7f
@@ -175,8 +174,8 @@ func (d *descriptor) widen(before uint16) {
 	d.pid = (before + step) & 0x7fff
 }
 
-// rewrite copies the descriptor of a payload to dst with its numbers moved.
-// Picture ids have 15 bits then: those of 7 bits would go round elsewhere.
+// rewrite copies a payload's descriptor to dst with s added to its counters. It always writes a 15-bit picture ID,
+// because a shifted 7-bit ID would wrap at the wrong point.
 func (d *descriptor) rewrite(dst, payload []byte, s shift) []byte {
 	dst = append(dst[:0], payload[:d.size]...)
 	if d.tl0At != 0 {

@@ -44,7 +44,7 @@ func TestKeyFrames(t *testing.T) {
 		{"AV1 frame", AV1, "10 30", false, 0, 0},
 	}
 	for _, tt := range tests {
-		p := tt.codec.look(unhex(t, tt.payload))
+		p := tt.codec.inspect(unhex(t, tt.payload))
 		if p.begins != tt.begins || int(p.width) != tt.w || int(p.height) != tt.h {
 			t.Errorf("%s: %+v", tt.name, p)
 		}
@@ -67,24 +67,24 @@ func TestRewriteDescriptor(t *testing.T) {
 	}
 	for _, tt := range tests {
 		in := unhex(t, tt.in)
-		d := describe(in)
+		d := parseDescriptor(in)
 		if got := d.rewrite(make([]byte, maxDescriptor), in, tt.shift); !bytes.Equal(got, unhex(t, tt.want)) {
 			t.Errorf("%s: %x, want %s", tt.name, got, tt.want)
 		}
 	}
 }
 
-// FuzzLook looks at anything. Descriptors are read as Pion reads them, and
-// rewriting by nothing changes nothing.
-func FuzzLook(f *testing.F) {
+// FuzzInspect parses arbitrary payloads. Descriptors must match Pion's, and rewriting with a zero shift must not
+// change them.
+func FuzzInspect(f *testing.F) {
 	for _, s := range []string{"90 f0 8101 05 20 100000 9d012a 8002 6841", "78 0002 6742 0002 68ce", "a8 01 00 00 49"} {
 		f.Add(unhex(f, s))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for c := Sound; c <= AV1; c++ {
-			c.look(b)
+			c.inspect(b)
 		}
-		d := describe(b)
+		d := parseDescriptor(b)
 		if d.size == 0 {
 			return
 		}
@@ -92,7 +92,7 @@ func FuzzLook(f *testing.F) {
 		if !d.narrow() && !bytes.Equal(got, b[:d.size]) {
 			t.Errorf("%s became %x", hex.EncodeToString(b), got)
 		}
-		if again := describe(append(bytes.Clone(got), 1)); again.pid != d.pid || again.tl0 != d.tl0 || again.key != d.key || again.narrow() {
+		if again := parseDescriptor(append(bytes.Clone(got), 1)); again.pid != d.pid || again.tl0 != d.tl0 || again.key != d.key || again.narrow() {
 			t.Errorf("%x became %x", b, got)
 		}
 		var p codecs.VP8Packet

@@ -2,7 +2,8 @@ package forward
 
 import "slices"
 
-// SetDemand notes the layer that the subscriber asks for; empty: the best. Aim says what it gets.
+// SetDemand records the layer that the subscriber requests; empty means the best. SetTarget sets the layer that is
+// sent.
 func (d *Down) SetDemand(rid string) {
 	if rid != d.demanded() {
 		d.demand.Store(new(rid))
@@ -16,7 +17,7 @@ func (d *Down) demanded() string {
 	return ""
 }
 
-// Demand returns the layers that those who watch the track ask for, each once.
+// Demand returns the distinct layers that the track's viewers request.
 func (t *Track) Demand() (rids []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

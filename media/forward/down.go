@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// NoFormat stands in Down.Formats for a format that was not negotiated.
+// NoFormat marks an entry of Formats that was not negotiated.
 const NoFormat = 0xff
 
-// MaxFormats is how many formats there are at most.
+// MaxFormats is the maximum number of formats.
 const MaxFormats = 32
 
-// Formats are the payload types of a subscription by the number of the format.
+// Formats maps format indexes to a subscription's payload types.
 type Formats [MaxFormats]uint8
 
-// A Down is one track sent to one subscription: one stream with numbers of its
-// own, whatever layers and sources it is made of.
+// A Down is one track sent to one subscriber. It is a single RTP stream with continuous sequence numbers and
+// timestamps across changes of layer and source.
 type Down struct {
 	waiting atomic.Bool // Tick has something to do
 	lossy   atomic.Bool // see SetLossy
@@ -25,62 +25,61 @@ type Down struct {
 	demand  atomic.Pointer[string]
 	soon    *Due
 
-	// Guards what follows, but for what never changes. It is contended only while feedback
-	// is answered. What each packet looks at comes first, so that it is in few lines of the
-	// cache: with hundreds of subscriptions, all of it is read anew for each packet.
-	mu       sync.Mutex
-	live     bool
-	sound    bool // never changes
-	begun    bool
-	open     bool   // a frame has begun and not ended
-	cut      bool   // the rest of a frame is dropped
-	baseOnly bool   // upper temporal layers are to be left out
-	tail     uint16 // packets that were numbered last and never came
-	cutTS    uint32
-	lastTS   uint32
-	last     shift  // numbers of the last payload descriptor
-	ssrc     uint32 // never changes
-	current  *Layer
-	wanted   *Layer
-	now      segment // of current
-	lastIn   uint64  // of current
-	caught   uint64  // last packet that catching up has sent
-	chase    uint64  // packet that catching up is at; 0: it is not going on
-	lastOut  uint64
-	lastAt   int64
-	held     int64  // since when a key frame of wanted waits for the end of a frame; 0: none does
-	credit   int    // how many packets may be repeated
-	writer   Writer // never changes
-	out      Packet
-	head     [maxDescriptor]byte
-	counts   DownStats
+	// Guards the mutable fields below. It is contended only while feedback is handled. The per-packet fields come
+	// first to occupy few cache lines: with hundreds of subscriptions, every packet reloads them.
+	mu          sync.Mutex
+	live        bool
+	sound       bool // never changes
+	begun       bool
+	open        bool   // a frame has begun and not ended
+	cut         bool   // the rest of a frame is dropped
+	baseOnly    bool   // upper temporal layers are to be left out
+	tail        uint16 // sequence numbers at the end of the segment whose packets never arrived
+	cutTS       uint32
+	lastTS      uint32
+	last        shift  // counters of the last payload descriptor sent
+	ssrc        uint32 // never changes
+	current     *Layer
+	wanted      *Layer
+	now         segment // the segment being sent from current
+	lastIn      uint64  // last incoming sequence number from current
+	caught      uint64  // last packet sent by catch-up
+	catchUpNext uint64  // next packet for catch-up; 0: not catching up
+	lastOut     uint64
+	lastAt      int64
+	held        int64  // since when a key frame of wanted has waited for the current frame to end; 0: none is waiting
+	credit      int    // remaining budget for retransmissions, in packets
+	writer      Writer // never changes
+	out         Packet
+	head        [maxDescriptor]byte
+	counts      DownStats
 
-	rate     int64 // never changes
-	exact    bool  // never changes
-	numbered bool  // no packet is repeated as it was
-	mismatch bool
-	paused   bool   // send none
-	target   string // rid of the best layer to send; empty: the best there is
-	formats  Formats
-	repairs  Formats   // payload types of retransmissions (RFC 4588)
-	before   []segment // oldest first; at most maxSegments
-	pace     pace
-	red      red
-	wishes   wishes
-	blank    blanker
-	still    still
+	rate       int64 // never changes
+	exact      bool  // never changes
+	numbered   bool  // packets have transport-wide numbers, so only RTX can retransmit them
+	mismatch   bool
+	paused     bool   // no layer is to be sent
+	target     string // rid of the best layer to send; empty: the best there is
+	formats    Formats
+	repairs    Formats   // payload types of retransmissions (RFC 4588)
+	before     []segment // oldest first; at most maxSegments
+	pace       pace
+	red        red
+	keyLimiter keyRequestLimiter
+	blank      blanker
+	still      still
 
-	over      uint64 // packets before this one are not repeated: what was paused begins anew
-	repair    uint32 // SSRC of retransmissions; 0: packets are repeated as they were
+	over      uint64 // packets before this one predate a pause and are not retransmitted
+	repair    uint32 // RTX SSRC; 0: retransmit on the media SSRC
 	repairSeq uint16
-	repeats   *[repeatsSize]repeat    // nil: nothing was ever asked for again
-	original  [2 + maxDescriptor]byte // head of a retransmission
+	repeats   *[repeatsSize]repeat    // nil until the first NACK
+	original  [2 + maxDescriptor]byte // buffer for the start of an RTX payload
 }
 
-// segment is a stretch of packets that are all renumbered in the same way.
+// segment is a range of packets that share the same rewriting offsets.
 type segment struct {
 	layer    *Layer
-	from, to uint64 // incoming sequence numbers; to is known of past ones
+	from, to uint64 // incoming sequence numbers; to is set when the segment is archived
 	delta    int64  // outgoing minus incoming
 	ts       uint32
 	pt       uint8
@@ -88,7 +87,7 @@ type segment struct {
 	shift    shift
 }
 
-// repeat is a packet that was sent again.
+// repeat records the retransmissions of one packet.
 type repeat struct {
 	out   uint64
 	at    int64
@@ -97,32 +96,31 @@ type repeat struct {
 
 const (
 	repeatsSize = 256
-	// repeatGap is the least time until a packet is repeated once more; it doubles with
-	// every time, because some clients ask on for what has come long ago.
+	// repeatGap is the minimum interval between retransmissions of a packet. It doubles each time, because some
+	// clients keep requesting packets that they have already received.
 	repeatGap  = int64(20 * time.Millisecond)
 	maxRepeats = 9
 	fewRepeats = 2
 
 	maxSegments = 64
 	maxCredit   = 256
-	// jump is a step between sequence numbers that means a new beginning.
+	// jump is the sequence number gap that indicates a restarted sender.
 	jump = 1 << 15
 )
 
-// DownConfig is what a Down is made from.
+// DownConfig configures a Down.
 type DownConfig struct {
 	SSRC   uint32
 	Rate   int // of the RTP clock, in Hz
 	Sound  bool
 	Repair uint32 // SSRC of retransmissions; 0: none
 	Writer Writer
-	Blank  []byte // frame to show while there is no picture; nil: none
-	Exact  bool   // sends the layer that it is aimed at, and never another one
+	Blank  []byte // placeholder frame sent while there is no video; nil: none
+	Exact  bool   // send only the target layer, without falling back to another
 	Due    *Due   // marked when Tick has something to do
 }
 
-// NewDown makes a subscription, which sends nothing until it is added to a
-// track and live.
+// NewDown creates a subscription. It sends nothing until it is added to a track and set live.
 func NewDown(cfg DownConfig) *Down {
 	d := &Down{
 		ssrc: cfg.SSRC, rate: int64(cfg.Rate), sound: cfg.Sound, exact: cfg.Exact, writer: cfg.Writer, soon: cfg.Due,
@@ -148,17 +146,15 @@ func (d *Down) SetFormats(f Formats) {
 	d.formats = f
 }
 
-// SetRepairs sets the payload types of retransmissions, by the format of what they
-// repeat. Without, packets are repeated as they were, unless they are numbered (see
-// Extensions.Number): then they are not repeated at all.
+// SetRepairs sets the RTX payload type of each format. Without RTX, packets are retransmitted unchanged, or not at
+// all if they have transport-wide numbers (see Extensions.Number).
 func (d *Down) SetRepairs(f Formats, numbered bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.repairs, d.numbered = f, numbered
 }
 
-// SetLive says whether the transport is up and the client receives.
-// Track.Update must follow.
+// SetLive sets whether the transport is connected and the client receives the track. Track.Update must follow.
 func (d *Down) SetLive(live bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -167,8 +163,8 @@ func (d *Down) SetLive(live bool) {
 	}
 }
 
-// SetTarget says which layer to send at best, by rid, empty for the best there is, or
-// to send none. It reports whether that is new; Track.Update must follow then.
+// SetTarget sets the highest layer to send (an empty rid means the best), or pauses the subscription. If it
+// reports a change, Track.Update must follow.
 func (d *Down) SetTarget(rid string, paused bool) (changed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -180,10 +176,10 @@ func (d *Down) SetTarget(rid string, paused bool) (changed bool) {
 	return changed
 }
 
-// Unwatched is the budget of a subscription that nobody looks at.
+// Unwatched is the budget of a subscription whose video is not displayed.
 const Unwatched = -1
 
-// SetBudget says how much of the track the client could take, in bit/s; 0: there is no limit.
+// SetBudget sets the bandwidth that the client has for this track, in bit/s; 0 means no limit.
 func (d *Down) SetBudget(bps int) { d.room.Store(int64(bps)) }
 
 // Mismatch reports whether the track has packets that the client has no format
@@ -213,15 +209,15 @@ func (d *Down) layers() (current, wanted *Layer) {
 	return d.current, d.wanted
 }
 
-// pause stops what is sent until a new beginning.
+// pause stops sending until a layer is chosen again.
 func (d *Down) pause() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.halt()
 }
 
-// leave stops what is sent of a source.
-func (d *Down) leave(s *Source) {
+// removeSource stops sending the layers of s.
+func (d *Down) removeSource(s *Source) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.current != nil && d.current.source == s {
@@ -232,8 +228,8 @@ func (d *Down) leave(s *Source) {
 	}
 }
 
-// abandon stops what is sent of a layer.
-func (d *Down) abandon(l *Layer) {
+// removeLayer stops sending l.
+func (d *Down) removeLayer(l *Layer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.current == l {
@@ -255,11 +251,11 @@ func (d *Down) stop() {
 		return
 	}
 	d.archive(d.lastIn)
-	d.current, d.chase, d.held, d.open = nil, 0, 0, false
+	d.current, d.catchUpNext, d.held, d.open = nil, 0, 0, false
 	d.now = segment{}
 }
 
-// archive keeps the segment for repairs and for what comes late.
+// archive stores the current segment for retransmissions and late packets.
 func (d *Down) archive(to uint64) {
 	if len(d.before) == maxSegments {
 		copy(d.before, d.before[1:])
@@ -270,8 +266,8 @@ func (d *Down) archive(to uint64) {
 	d.before = append(d.before, s)
 }
 
-// choose decides on a layer, and reports whether that is another one than is sent.
-func (d *Down) choose(layers []*Layer, now int64) bool {
+// chooseLayer sets the wanted layer, and reports whether it differs from the current one.
+func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.live {
@@ -285,9 +281,9 @@ func (d *Down) choose(layers []*Layer, now int64) bool {
 	}
 	d.mismatch = len(usable) == 0 && len(layers) > 0
 	if len(usable) == 0 {
-		return false // what was sent until now, of an older source, may go on
+		return false // keep sending the previous source, if any
 	}
-	l := d.pick(usable, now)
+	l := d.pickLayer(usable, now)
 	if l != d.wanted {
 		d.wanted, d.held = l, 0
 	}
@@ -298,8 +294,8 @@ func (d *Down) choose(layers []*Layer, now int64) bool {
 	return l != d.current
 }
 
-// start begins with the chosen layer if nothing is sent yet and the layer remembers enough. It
-// returns the layer if a key frame of it is needed.
+// start begins sending the wanted layer from its cached key frame, if no layer is being sent. It returns the layer
+// if a new key frame is needed.
 func (d *Down) start(now int64) *Layer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -310,9 +306,9 @@ func (d *Down) start(now int64) *Layer {
 	return l
 }
 
-// pick returns the target, or the nearest layer that is live, a lower one first. Without a
-// target it is the best.
-func (d *Down) pick(layers []*Layer, now int64) *Layer {
+// pickLayer returns the target layer, or the nearest active one, preferring lower layers. Without a target it
+// returns the best.
+func (d *Down) pickLayer(layers []*Layer, now int64) *Layer {
 	if d.paused {
 		return nil
 	}

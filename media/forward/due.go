@@ -2,17 +2,16 @@ package forward
 
 import "sync/atomic"
 
-// Due says that there is something to do for a connection at the next tick. Most have
-// nothing: to look at all that they send and receive, fifty times a second, costs more
-// than a few packets of sound do. Nil is nobody's.
+// Due flags a connection as having work at the next tick. Most have none, and scanning all their tracks fifty
+// times a second would cost more than forwarding a few audio packets. Mark on a nil Due does nothing.
 type Due struct{ is atomic.Bool }
 
-// Mark says so. Any goroutine may call it.
+// Mark sets the flag. It is safe for concurrent use.
 func (d *Due) Mark() {
-	if d != nil && !d.is.Load() { // to write would take the line from other processors
+	if d != nil && !d.is.Load() { // a needless write would invalidate the cache line on other cores
 		d.is.Store(true)
 	}
 }
 
-// Take reports whether it was said, and forgets it.
+// Take clears the flag and reports whether it was set.
 func (d *Due) Take() bool { return d.is.Load() && d.is.Swap(false) }

@@ -2,7 +2,7 @@ package forward
 
 import "testing"
 
-// TestDue: a layer is looked at again as long as it has something to ask for, and only then.
+// A layer marks its connection as due exactly while it has a NACK or key frame request pending.
 func TestDue(t *testing.T) {
 	var due Due
 	up := newSink()
@@ -34,14 +34,14 @@ func TestDue(t *testing.T) {
 	l.WantKey(1000 * ms)
 	l.Tick(1010*ms, nil)
 	due.Take()
-	l.WantKey(1100 * ms) // it comes too early, and is kept
-	is("a wish", true)
+	l.WantKey(1100 * ms) // too early, so it is deferred
+	is("a key frame request", true)
 	l.Tick(1200*ms, nil)
-	is("a wish that is kept", true)
+	is("a deferred request", true)
 	l.Push(rtp{seq: 5, ts: 9, payload: key}.header(t), Arrival{At: 1210 * ms})
 	l.Tick(1220*ms, nil)
-	is("a wish that was granted", false)
+	is("an answered request", false)
 	if up.keys["a"] != 1 {
-		t.Errorf("%d key frames were asked for, want 1", up.keys["a"])
+		t.Errorf("%d key frames were requested, want 1", up.keys["a"])
 	}
 }

@@ -70,7 +70,7 @@ func mergeKeyFrameRequests(t *testing.T, rid string, want int) {
 	if n := up.keys[rid]; n != want {
 		t.Errorf("%d key frame requests in 1.1 s, want %d", n, want)
 	}
-	// An answered wish is not asked again.
+	// An answered request is not repeated.
 	l.Push(rtp{seq: 2, ts: 9, payload: vp8Frame{begins: true, key: true, body: "x"}.payload()}.header(t), Arrival{At: now})
 	for ; now < 5000*ms; now += 20 * ms {
 		l.Tick(now, nil)
@@ -80,7 +80,7 @@ func mergeKeyFrameRequests(t *testing.T, rid string, want int) {
 	}
 }
 
-func TestMissingPacketsAreAskedFor(t *testing.T) {
+func TestMissingPacketsAreNACKed(t *testing.T) {
 	src := NewSource(newSink(), &Clock{})
 	l := video(src, "a")
 	in := func(seq uint16, now int64) {
@@ -90,10 +90,10 @@ func TestMissingPacketsAreAskedFor(t *testing.T) {
 	in(65534, now)
 	in(3, now) // 65535, 0, 1 and 2 are missing
 	if got := l.Tick(now+ms, nil); len(got) != 0 {
-		t.Errorf("asked for %v at once, though they may only be late", got)
+		t.Errorf("NACKed %v immediately, though they may only be reordered", got)
 	}
 	if got := l.Tick(now+6*ms, nil); !slices.Equal(got, []uint16{65535, 0, 1, 2}) {
-		t.Errorf("asked for %v", got)
+		t.Errorf("requested %v", got)
 	}
 	in(0, now+8*ms)
 	if got := l.Tick(now+20*ms, nil); len(got) != 0 {
@@ -114,7 +114,7 @@ func TestMissingPacketsAreAskedFor(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	if !l.wanted.Load() {
-		t.Error("what is lost for good needs a key frame")
+		t.Error("no key frame was requested after permanent loss")
 	}
 }
 
@@ -124,12 +124,12 @@ func TestManyMissingPacketsNeedAKeyFrame(t *testing.T) {
 	l.Push(rtp{seq: 1, payload: []byte{0, 1}}.header(t), Arrival{At: ms})
 	l.Push(rtp{seq: 1000, payload: []byte{0, 1}}.header(t), Arrival{At: 2 * ms})
 	if got := l.Tick(1000*ms, nil); len(got) != 0 || up.keys["a"] != 1 {
-		t.Errorf("asked for %d packets and %d key frames", len(got), up.keys["a"])
+		t.Errorf("requested %d packets and %d key frames", len(got), up.keys["a"])
 	}
 }
 
-// A sender that begins anew with the same SSRC is followed after a while.
-func TestSenderBeginsAnew(t *testing.T) {
+// A sender that restarts its sequence numbers on the same SSRC is forwarded again after a while.
+func TestSenderRestarts(t *testing.T) {
 	track, src := NewTrack(), NewSource(newSink(), &Clock{})
 	track.Feed(src, 0)
 	l := video(src, "")
@@ -176,21 +176,20 @@ func TestLateJoinerBeginsInTheCache(t *testing.T) {
 	}
 	in(40, false)
 	if len(out.packets) != 31 || up.keys[""] != 0 {
-		t.Errorf("%d packets, %d key frames asked for", len(out.packets), up.keys[""])
+		t.Errorf("%d packets, %d key frames requested", len(out.packets), up.keys[""])
 	}
-	// A key frame that is long ago is not begun with.
+	// A subscription does not start from an old key frame.
 	for seq := range uint16(80) {
 		in(41+seq, false)
 	}
 	var late record
 	subscribed(track, &late, now)
 	if len(late.packets) != 0 || up.keys[""] != 1 {
-		t.Errorf("%d packets, %d key frames asked for", len(late.packets), up.keys[""])
+		t.Errorf("%d packets, %d key frames requested", len(late.packets), up.keys[""])
 	}
 }
 
-// A writer without room loses video to the end of the frame, and sound only
-// packet by packet.
+// After a congested write, video is dropped to the end of the frame; audio loses only that packet.
 func TestCongestion(t *testing.T) {
 	for _, sound := range []bool{false, true} {
 		t.Run(fmt.Sprintf("sound %v", sound), func(t *testing.T) {
@@ -236,7 +235,7 @@ func TestCongestion(t *testing.T) {
 			if s := d.Stats(); !slices.Equal(seqs, want) || s.Congested != 1 || s.Cut != cut {
 				t.Errorf("packets %v, %+v", seqs, s)
 			}
-			// What was dropped can still be repaired.
+			// Dropped packets can still be retransmitted.
 			out.packets = nil
 			first := uint16(d.lastOut) - 3
 			if n := d.Repeat([]uint16{first + 1, first + 2}, 0, nil); n != 2 {
@@ -265,12 +264,12 @@ func TestRepairsAreBounded(t *testing.T) {
 		n += d.Repeat(seqs, 0, nil)
 	}
 	if n > maxCredit {
-		t.Errorf("%d packets for one who asks for everything again and again", n)
+		t.Errorf("%d retransmissions for a client that keeps NACKing everything", n)
 	}
 }
 
-// Who asks for the same packet on and on gets it ever more seldom.
-func TestRepeatsGetSeldom(t *testing.T) {
+// Retransmissions of one packet back off exponentially.
+func TestRetransmissionsBackOff(t *testing.T) {
 	track, src := NewTrack(), NewSource(newSink(), &Clock{})
 	track.Feed(src, 0)
 	l := video(src, "")
@@ -325,8 +324,7 @@ func TestFormatsDecideWhatIsForwarded(t *testing.T) {
 	}
 }
 
-// Sound and picture of one client keep their distance in sender reports, though
-// packets come with changing delays.
+// Sender reports keep one client's audio and video in sync, although the packet delay varies.
 func TestReportsKeepLipsSynchronous(t *testing.T) {
 	clock := &Clock{}
 	var downs [2]*Down
@@ -343,7 +341,7 @@ func TestReportsKeepLipsSynchronous(t *testing.T) {
 		downs[i].SetLive(true)
 		track.Add(downs[i], 0)
 	}
-	// The client's clock is years away from ours, and its timestamps start anywhere.
+	// The client's clock has a huge offset, and its timestamps start anywhere.
 	const theirs = int64(1e18)
 	stamp := func(i int, at int64) uint32 { return uint32(1e9) + ticks(at, int64(rates[i])) }
 	for n := range int64(100) {
@@ -370,7 +368,7 @@ func TestReportsKeepLipsSynchronous(t *testing.T) {
 		moment[i] = time.Duration(int64(in) * 1e9 / int64(rates[i]))
 	}
 	if off := moment[0] - moment[1]; off.Abs() > time.Millisecond {
-		t.Errorf("sound is %s off the picture", off)
+		t.Errorf("audio and video are %s out of sync", off)
 	}
 	if d := moment[0] - time.Duration(now-30*ms); d.Abs() > 5*time.Millisecond {
 		t.Errorf("reports are %s off", d)
@@ -380,7 +378,7 @@ func TestReportsKeepLipsSynchronous(t *testing.T) {
 func TestReceptionReport(t *testing.T) {
 	l := NewSource(newSink(), &Clock{}).Add(Spec{Codec: Sound, Rate: 48000, SSRC: 7})
 	if _, ok := l.Report(0); ok {
-		t.Error("a report of nothing")
+		t.Error("got a report before any packet")
 	}
 	for _, seq := range []uint16{65533, 65534, 1, 2} { // 65535 and 0 are lost
 		l.Push(rtp{seq: seq, ts: uint32(seq) * 960, payload: []byte{1}}.header(t), Arrival{At: int64(seq) * 20 * ms})
@@ -412,7 +410,7 @@ func TestBitrateIsMeasured(t *testing.T) {
 	}
 }
 
-// Simulcast layers are put in order by their sizes, however they are called.
+// Simulcast layers are ordered by resolution, regardless of their rids.
 func TestLayersAreOrderedBySize(t *testing.T) {
 	src := NewSource(newSink(), &Clock{})
 	for i, rid := range []string{"f", "q", "h"} {

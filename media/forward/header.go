@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// ErrMalformed is what Parse says of what is not an RTP packet.
+// ErrMalformed is returned by Parse for an invalid RTP packet.
 var ErrMalformed = errors.New("malformed RTP packet")
 
 const (
@@ -18,8 +18,7 @@ const (
 	extendedFlag = 0x10
 )
 
-// Header is what is read of an incoming packet. Payload and extensions point
-// into the packet.
+// Header is a parsed incoming packet. Payload and extensions point into the packet.
 type Header struct {
 	Marker  bool
 	PT      uint8
@@ -33,7 +32,7 @@ type Header struct {
 	twoByte    bool
 }
 
-// Parse reads an RTP packet (RFC 3550, 5.1). It keeps b.
+// Parse parses an RTP packet (RFC 3550, 5.1). It retains b.
 func (h *Header) Parse(b []byte) error {
 	if len(b) < headerSize || b[0]>>6 != 2 {
 		return ErrMalformed
@@ -105,8 +104,8 @@ func (h *Header) Extension(id uint8) []byte {
 	return nil
 }
 
-// UnwrapRTX turns a retransmission (RFC 4588, 4) into the packet that it
-// repeats. It reports false for one without a payload: a probe for bandwidth.
+// UnwrapRTX converts an RTX packet (RFC 4588, 4) to the original packet. It reports false for one without a
+// payload, which is a bandwidth probe.
 func (h *Header) UnwrapRTX(pt uint8, ssrc uint32) bool {
 	if len(h.Payload) < 2 {
 		return false
@@ -124,41 +123,39 @@ type Packet struct {
 	Seq      uint16
 	TS       uint32
 	SSRC     uint32
-	Time     uint32 // when it is sent: seconds modulo 64, 18 bits behind the point
+	Time     uint32 // abs-send-time: seconds modulo 64, with 18 fractional bits
 	Level    uint8  // of audio, as in RFC 6464
 	HasLevel bool
 	Padding  uint8
-	At       int64  // when it came in; of what is sent beside that: now
-	Number   uint16 // transport-wide sequence number: the Writer's own
+	At       int64  // arrival time; the current time for retransmissions, catch-up and padding
+	Number   uint16 // transport-wide sequence number, set by the Writer
 	Head     []byte // rewritten beginning of the payload
 	Body     []byte // shared with other subscriptions
-	Out      any    // Arrival.Out, or what Burst.Forward got; nil: it is sent at once
+	Out      any    // Arrival.Out or the argument of Burst.Forward; nil: send immediately
 }
 
-// A Writer encrypts packets and sends them to one subscription. Write may not
-// keep or change anything it is given, but for Packet.Number; it is called by one
-// goroutine at a time, and does not wait for the network.
+// A Writer encrypts packets and sends them to one subscriber. Write must not block on the network, or retain or
+// modify the packet, except for Packet.Number. One goroutine at a time calls it.
 type Writer interface {
-	// Write sends a packet. ErrCongested: there is no room for it now.
+	// Write sends a packet. It returns ErrCongested if the send buffer is full.
 	Write(p *Packet) error
 }
 
-// A Gatherer is a Writer that sends several packets at once for less than one by one.
+// A Gatherer is a Writer that can send packets in batches, which is cheaper.
 type Gatherer interface {
-	// Gather calls write with a Packet.Out, which may be nil, and sends what was written with it.
+	// Gather calls write with a value for Packet.Out, possibly nil, and then sends the packets written with it.
 	Gather(write func(out any))
 }
 
-// ErrCongested is what a Writer says when it had to drop a packet.
-var ErrCongested = errors.New("no room to send")
+// ErrCongested is returned by a Writer that had to drop a packet.
+var ErrCongested = errors.New("send buffer is full")
 
 // Extensions are the ids of header extensions on one m-line; 0: not negotiated.
 type Extensions struct {
 	Level uint8 // urn:ietf:params:rtp-hdrext:ssrc-audio-level (RFC 6464)
 	Time  uint8 // abs-send-time
-	// Number is of transport-wide sequence numbers
-	// (draft-holmer-rmcat-transport-wide-cc-extensions-01). Each packet has another one,
-	// so none is repeated as it was.
+	// Number is the ID for transport-wide sequence numbers (draft-holmer-rmcat-transport-wide-cc-extensions-01).
+	// Every transmission gets a new number, so packets cannot be retransmitted unchanged.
 	Number uint8
 }
 
@@ -212,7 +209,7 @@ const HeaderSize = headerSize + 4 + 12
 // Size is the length of the payload with padding, in bytes.
 func (p *Packet) Size() int { return len(p.Head) + len(p.Body) + int(p.Padding) }
 
-// AppendPayload appends what is encrypted.
+// AppendPayload appends the payload and padding, the part that SRTP encrypts.
 func (p *Packet) AppendPayload(b []byte) []byte {
 	b = append(append(b, p.Head...), p.Body...)
 	if p.Padding > 0 {
@@ -224,7 +221,7 @@ func (p *Packet) AppendPayload(b []byte) []byte {
 	return b
 }
 
-// SendTime is a time as abs-send-time has it.
+// SendTime converts a time to the abs-send-time format.
 func SendTime(now int64) uint32 {
 	const second = 1e9
 	whole, rest := uint64(now)/second, uint64(now)%second

@@ -78,7 +78,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// FuzzParse compares with Pion: what that takes we take, and see alike.
+// FuzzParse checks that a packet accepted by both parsers has the same fields as in Pion.
 func FuzzParse(f *testing.F) {
 	f.Add(unhex(f, "90e01234 00112233 deadbeef bede0002 10aa0022010203 00 01"))
 	f.Add(unhex(f, "90e01234 00112233 deadbeef 10000002 0100 1402 0102 0000 01"))
@@ -132,7 +132,7 @@ func TestUnwrapRTX(t *testing.T) {
 		t.Errorf("%+v", h)
 	}
 	if (&Header{Payload: []byte{1}}).UnwrapRTX(96, 1) {
-		t.Error("a probe is not a packet")
+		t.Error("UnwrapRTX accepted a padding-only probe")
 	}
 }
 

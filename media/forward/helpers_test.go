@@ -69,7 +69,7 @@ func (p rtp) header(t testing.TB) *Header {
 	return &h
 }
 
-// vp8 makes a payload with all numbers in its descriptor, or with none.
+// vp8Frame makes a payload with all numbers in its descriptor, or with none.
 type vp8Frame struct {
 	begins, key bool
 	pid         uint16
@@ -136,7 +136,7 @@ func show(t testing.TB, b []byte, seq uint16, ts uint32) string {
 	if h.Padding > 0 {
 		s += fmt.Sprintf(" padding %d", h.Padding)
 	}
-	d := describe(h.Payload)
+	d := parseDescriptor(h.Payload)
 	if d.pidAt > 0 {
 		s += fmt.Sprintf(" pid %d", d.pid)
 	}
@@ -146,7 +146,7 @@ func show(t testing.TB, b []byte, seq uint16, ts uint32) string {
 	if d.keyAt > 0 {
 		s += fmt.Sprintf(" idx %d", d.key)
 	}
-	if p := VP8.look(h.Payload); p.begins {
+	if p := VP8.inspect(h.Payload); p.begins {
 		s += " key"
 	}
 	if d.size > 0 {

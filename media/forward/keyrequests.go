@@ -2,36 +2,36 @@ package forward
 
 import "time"
 
-// wishes are a subscriber's for key frames. Browsers make one of each layer when they are
-// asked for one, and those are large: who loses much, and asks again and again, would have
-// everybody else's picture stutter. So where others watch, each wish makes the next wait longer.
-type wishes struct {
-	last int64  // when one was passed on; 0: none was
-	gap  int64  // from then until the next may be
-	owed bool   // one waits …
-	keys uint64 // … unless there have been more key frames than these by then
+// keyRequestLimiter rate-limits one subscriber's key frame requests. Browsers answer a request with a large key
+// frame on every layer, so one lossy subscriber could make the video stutter for all others. If the track has
+// other subscribers, each request therefore lengthens the wait for the next.
+type keyRequestLimiter struct {
+	last int64  // when a request was last forwarded; 0: never
+	gap  int64  // minimum time from last to the next request
+	owed bool   // a request is deferred
+	keys uint64 // key frames sent when it was deferred; a new key frame cancels it
 }
 
 const (
-	wishMost = int64(4 * time.Second)
-	wishCalm = int64(10 * time.Second) // without a wish for so long, all is forgotten
+	maxKeyRequestGap = int64(4 * time.Second)
+	keyBackoffReset  = int64(10 * time.Second) // the backoff resets after this long without a request
 )
 
-// pass reports whether a wish may be passed on now.
-func (w *wishes) pass(now int64) bool {
+// allow reports whether a request may be forwarded now.
+func (w *keyRequestLimiter) allow(now int64) bool {
 	switch passed := now - w.last; {
-	case w.last == 0 || passed > wishCalm:
+	case w.last == 0 || passed > keyBackoffReset:
 		w.gap = keyGap
 	case passed < w.gap:
 		return false
 	default:
-		w.gap = min(2*w.gap, wishMost)
+		w.gap = min(2*w.gap, maxKeyRequestGap)
 	}
 	w.last, w.owed = max(now, 1), false
 	return true
 }
 
-// WantKey passes on a subscriber's wish for a key frame.
+// WantKey forwards a subscriber's key frame request to the publisher.
 func (d *Down) WantKey(now int64) {
 	d.mu.Lock()
 	l := d.wanted
@@ -42,28 +42,28 @@ func (d *Down) WantKey(now int64) {
 	if l == nil {
 		return
 	}
-	// What wants the layer for others, another node's say, speaks for all of them.
-	if t := l.source.Track(); t != nil && !d.exact && t.Receivers() > 1 && !d.patient(now) {
+	// Relays and outlets (exact) request on behalf of many subscribers and are not limited.
+	if t := l.source.Track(); t != nil && !d.exact && t.Receivers() > 1 && !d.allowKeyRequest(now) {
 		return
 	}
 	l.WantKey(now)
 }
 
-// patient reports whether a wish may be passed on, and keeps it otherwise.
-func (d *Down) patient(now int64) bool {
+// allowKeyRequest reports whether a request may be forwarded now, and defers it otherwise.
+func (d *Down) allowKeyRequest(now int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.wishes.pass(now) {
+	if d.keyLimiter.allow(now) {
 		return true
 	}
-	d.wishes.owed, d.wishes.keys = true, d.counts.KeyFrames
-	d.wait()
+	d.keyLimiter.owed, d.keyLimiter.keys = true, d.counts.KeyFrames
+	d.scheduleTick()
 	return false
 }
 
-// remind passes on a wish that was kept, if it is due and still one. The lock is held.
-func (d *Down) remind(now int64) {
-	w := &d.wishes
+// sendDeferredKeyRequest forwards a deferred request if it is due and still needed. The lock is held.
+func (d *Down) sendDeferredKeyRequest(now int64) {
+	w := &d.keyLimiter
 	l := d.wanted
 	if l == nil {
 		l = d.current
@@ -72,10 +72,10 @@ func (d *Down) remind(now int64) {
 	case !w.owed:
 	case l == nil || d.counts.KeyFrames != w.keys:
 		w.owed = false
-	case w.pass(now):
+	case w.allow(now):
 		l.wanted.Store(true)
 		l.Due.Mark()
 	default:
-		d.wait()
+		d.scheduleTick()
 	}
 }

@@ -2,10 +2,10 @@ package forward
 
 import "testing"
 
-// Who loses much asks for key frames all the time. The others get a key frame of all layers
-// each time, which is large, so it is asked for ever more seldom on behalf of one. Whoever
-// else asks is heard at once, and who watches alone whenever that makes sense.
-func TestPoorViewerIsNobodyElsesTrouble(t *testing.T) {
+// A lossy viewer requests key frames constantly, and each request sends large key frames to all viewers, so its
+// requests back off. Another viewer's request is forwarded immediately, and a sole viewer has only the layer's
+// rate limit.
+func TestKeyFrameRequestsBackOffPerViewer(t *testing.T) {
 	for name, c := range map[string]struct{ viewers, least, most int }{
 		"alone": {1, 35, 41}, "beside others": {2, 6, 9},
 	} {
@@ -41,7 +41,7 @@ func TestPoorViewerIsNobodyElsesTrouble(t *testing.T) {
 				}
 			}
 			if n := asked() - before; n < c.least || n > c.most {
-				t.Errorf("%d key frames were asked for in 20 s", n)
+				t.Errorf("%d key frames were requested in 20 s", n)
 			}
 			if c.viewers == 1 {
 				return
@@ -49,7 +49,7 @@ func TestPoorViewerIsNobodyElsesTrouble(t *testing.T) {
 			now += 600 * ms
 			before = asked()
 			if all[1].WantKey(now); asked() != before+1 {
-				t.Error("somebody else's wish has to wait")
+				t.Error("another viewer's request was delayed")
 			}
 		})
 	}

@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-// Spec is what is known of a layer when it is made.
+// Spec holds the fixed properties of a layer.
 type Spec struct {
 	RID    string // RFC 8851; empty without simulcast
 	Codec  Codec
 	Format int // number of the negotiated format, see Down.Formats
 	Rate   int // of the RTP clock, in Hz
 	SSRC   uint32
-	Repair bool // the sender repeats what NACKs ask for
+	Repair bool // the sender retransmits on NACK
 	Due    *Due // marked when Tick has something to do
 }
 
-// Arrival is what a connection knows of a packet beside what is in it.
+// Arrival is the metadata of a received packet.
 type Arrival struct {
 	At       int64
 	Level    uint8 // RFC 6464, with the voice bit
 	HasLevel bool
-	// Out is handed to Writers with what is forwarded now, in Packet.Out: where they may
-	// collect what is to be sent when Push has returned. That may be packets of a Burst, too.
+	// Out is passed to Writers as Packet.Out, also for any held packets that this call forwards. Writers may queue
+	// packets in it, to be sent after Push returns.
 	Out any
-	// Burst lets the packet wait until all that came together can be forwarded together;
-	// nil: it is forwarded now.
+	// Burst holds the packet until the whole batch can be forwarded. If it is nil, the packet is forwarded
+	// immediately.
 	Burst *Burst
 }
 
@@ -35,25 +35,25 @@ type Arrival struct {
 type Layer struct {
 	Spec
 	source *Source
-	downs  atomic.Pointer[[]*Down] // replaced, never changed
+	downs  atomic.Pointer[[]*Down] // copy-on-write
 
 	asked  atomic.Int64 // when a key frame was last asked for; 0: never
-	wanted atomic.Bool  // somebody waits for a key frame
+	wanted atomic.Bool  // a subscriber is waiting for a key frame
 	lastAt atomic.Int64 // when the last packet came; 0: none yet
 	size   atomic.Uint64
 	rate   atomic.Int64 // bit/s, measured
-	run    run          // of those who push
-	red    redundancy   // the same
+	run    run          // used only by the goroutine that calls Push
+	red    redundancy   // likewise
 
-	// Guards what follows, against those who answer feedback.
+	// Guards the fields below against concurrent feedback handling.
 	mu       sync.Mutex
 	ring     ring
 	begun    bool
 	high     uint64
 	stale    int // packets in a row that are older than the ring
 	key      keyFrame
-	pid      uint16 // of the newest packet
-	numbered bool   // it has one
+	pid      uint16 // picture ID of the newest packet
+	numbered bool   // pid is valid
 	missing  missing
 	line     timeline
 	counts   reception
@@ -62,10 +62,10 @@ type Layer struct {
 		at, times    int64
 		bytes, upper uint64
 	}
-	upperRate atomic.Int64 // of rate, in temporal layers above the base
+	upperRate atomic.Int64 // the part of rate in temporal layers above the base
 }
 
-// keyFrame is where the last key frame begins.
+// keyFrame locates the start of the last key frame.
 type keyFrame struct {
 	known bool
 	seq   uint64
@@ -76,8 +76,8 @@ type keyFrame struct {
 const (
 	ringVideo = 512
 	ringSound = 32
-	// restart is how many packets in a row may be out of range before the sender is
-	// taken to have begun anew.
+	// restart is the number of consecutive out-of-range packets after which the sender is assumed to have
+	// restarted.
 	restart    = 20
 	measureGap = 500 * time.Millisecond
 	// keyGap is the shortest time between two key frame requests.
@@ -96,12 +96,11 @@ func newLayer(s *Source, spec Spec) *Layer {
 	return l
 }
 
-// Push takes a packet that was received, and forwards it, or lets it wait in a
-// Burst. Only the connection that the layer's source belongs to calls it, in one
-// goroutine. It reports false for one that is not new, or too long.
+// Push forwards a received packet, or holds it in a Burst. Only the source's connection calls it, from one
+// goroutine at a time. It reports false for a duplicate, stale or oversized packet.
 func (l *Layer) Push(h *Header, a Arrival) bool {
 	if l.run.n > 0 && (a.Burst == nil || h.Seq != uint16(l.run.from)+uint16(l.run.n)) {
-		l.release(a.Out) // what waits keeps its place before anything but the next one
+		l.flushRun(a.Out) // keep the order: held packets go first unless this one extends the run
 	}
 	p, fresh := l.accept(h, a)
 	if p == nil {
@@ -114,14 +113,14 @@ func (l *Layer) Push(h *Header, a Arrival) bool {
 		l.size.Store(uint64(p.picture.width)<<32 | uint64(p.picture.height))
 	}
 	if !l.hold(p, a.Burst, a.Out) {
-		l.release(a.Out)
-		l.fan(p.seq, 1, p.seq != l.high, a.Out)
+		l.flushRun(a.Out)
+		l.fanOut(p.seq, 1, p.seq != l.high, a.Out)
 	}
 	return true
 }
 
-// accept puts a packet into the ring. It returns nil if it is not to be
-// forwarded. The first packet ever is fresh.
+// accept stores a packet in the ring. It returns nil if the packet must not be forwarded. fresh is set for the
+// layer's first packet.
 func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -145,7 +144,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	}
 	fresh = l.lastAt.Swap(a.At) == 0
 	newest := !l.begun || seq > l.high
-	l.follow(seq, h, a, newest)
+	l.trackSequence(seq, h, a, newest)
 	p = l.ring.put(seq)
 	p.at, p.sent = a.At, SendTime(a.At)
 	p.ts, p.marker, p.pad = h.TS, h.Marker, h.Padding
@@ -153,7 +152,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	p.n = uint16(copy(p.buf[:], h.Payload))
 	p.picture = picture{}
 	if p.n > 0 {
-		p.picture = l.Codec.look(p.payload())
+		p.picture = l.Codec.inspect(p.payload())
 		l.widen(&p.picture.vp8, newest)
 	}
 	if p.picture.begins && l.Codec != Sound && (!l.key.known || p.ts != l.key.ts) {
@@ -164,7 +163,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	return p, fresh
 }
 
-// widen makes a picture id one of 15 bits.
+// widen extends a picture ID to 15 bits.
 func (l *Layer) widen(d *descriptor, newest bool) {
 	if d.pidAt == 0 {
 		return
@@ -180,14 +179,14 @@ func (l *Layer) widen(d *descriptor, newest bool) {
 // unwrap extends a sequence number.
 func (l *Layer) unwrap(seq uint16) uint64 {
 	if !l.begun {
-		// A new beginning is far behind all that was, so that nothing is mixed up.
+		// After a restart, skip well past all earlier numbers so that they cannot collide.
 		return (l.high>>16+2)<<16 | uint64(seq)
 	}
 	return l.high + uint64(int64(int16(seq-uint16(l.high))))
 }
 
-// follow notes gaps, and what comes late.
-func (l *Layer) follow(seq uint64, h *Header, a Arrival, newest bool) {
+// trackSequence records gaps and late packets.
+func (l *Layer) trackSequence(seq uint64, h *Header, a Arrival, newest bool) {
 	switch {
 	case !l.begun:
 		l.begun, l.missing.n = true, 0
@@ -212,28 +211,28 @@ func (l *Layer) follow(seq uint64, h *Header, a Arrival, newest bool) {
 	}
 	l.high = seq
 	l.line.packet(h.TS, a.At)
-	l.counts.arrive(a.At, h.TS, l.line.rate)
+	l.counts.updateJitter(a.At, h.TS, l.line.rate)
 }
 
-// WantKey asks for a key frame, at most twice a second whoever asks; a wish that
-// comes too early is kept.
+// WantKey requests a key frame. Requests from all subscribers are limited to two a second; an early one is
+// deferred.
 func (l *Layer) WantKey(now int64) {
 	if l.Codec == Sound {
 		return
 	}
 	l.wanted.Store(true)
-	l.askKey(now)
+	l.sendKeyRequest(now)
 	if l.wanted.Load() {
 		l.Due.Mark()
 	}
 }
 
-// askKey sends a wish that is due.
-func (l *Layer) askKey(now int64) {
+// sendKeyRequest sends a pending key frame request if the rate limit allows it.
+func (l *Layer) sendKeyRequest(now int64) {
 	last := l.asked.Load()
 	gap := keyGap
 	if l.RID != "" {
-		gap *= 2 // the answer is key frames of all layers, which take that long to leave a browser
+		gap *= 2 // a browser responds with key frames on all layers, which take this long to send
 	}
 	if !l.wanted.Load() || last != 0 && now-last < gap {
 		return
@@ -246,8 +245,7 @@ func (l *Layer) askKey(now int64) {
 	}
 }
 
-// Tick sends a wish for a key frame that is due, and appends to nack the
-// sequence numbers to ask the sender for.
+// Tick sends a pending key frame request, and appends the sequence numbers to be NACKed to nack.
 func (l *Layer) Tick(now int64, nack []uint16) []uint16 {
 	before := len(nack)
 	l.mu.Lock()
@@ -260,14 +258,14 @@ func (l *Layer) Tick(now int64, nack []uint16) []uint16 {
 	if lost > 0 && l.Codec != Sound {
 		l.wanted.Store(true)
 	}
-	l.askKey(now)
+	l.sendKeyRequest(now)
 	if more || l.wanted.Load() {
 		l.Due.Mark()
 	}
 	return nack
 }
 
-// SenderReport takes a sender report (RFC 3550, 6.4.1) that arrived now.
+// SenderReport records a sender report (RFC 3550, 6.4.1) that arrived now.
 func (l *Layer) SenderReport(ntp uint64, ts uint32, now int64) {
 	at := l.source.clock.observe(ntp, now)
 	l.mu.Lock()
@@ -276,11 +274,11 @@ func (l *Layer) SenderReport(ntp uint64, ts uint32, now int64) {
 	l.counts.lastReport, l.counts.reportAt = uint32(ntp>>16), now
 }
 
-// when returns the timestamp that the layer has at a time.
-func (l *Layer) when(now int64) uint32 {
+// timestampAt returns the layer's RTP timestamp at a local time.
+func (l *Layer) timestampAt(now int64) uint32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.line.when(now)
+	return l.line.timestampAt(now)
 }
 
 // Last returns when the last packet came, 0 if none ever did.
@@ -299,10 +297,10 @@ func (l *Layer) Size() (width, height int) {
 	return int(s >> 32), int(s & 0xffffffff)
 }
 
-// Bitrate returns what the layer has lately been sent with, in bit/s.
+// Bitrate returns the layer's recent bitrate, in bit/s.
 func (l *Layer) Bitrate() int { return int(l.rate.Load()) }
 
-// measure updates the bit rate; it is called every so often.
+// measure updates the bitrate. It is called periodically.
 func (l *Layer) measure(now int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -313,7 +311,7 @@ func (l *Layer) measure(now int64) {
 	}
 	if m.at != 0 {
 		if l.counts.bytes == m.bytes && l.Idle(now) > stalled {
-			m.times = 0 // it has to settle again
+			m.times = 0 // restart with a short averaging window
 		}
 		parts := int64(2)
 		if m.times++; l.RID != "" {
@@ -325,12 +323,12 @@ func (l *Layer) measure(now int64) {
 	m.at, m.bytes, m.upper = now, l.counts.bytes, l.counts.upper
 }
 
-// steady is over how many measurements the rate of a simulcast layer is averaged, once it has
-// settled. A key frame is a peak and then a dip in all layers: viewers who followed that would
-// change layers, and ask for the next key frame.
+// steady is the number of measurements over which a settled simulcast layer's bitrate is averaged. A key frame
+// causes a peak and then a dip in all layers; subscribers that followed it would switch layers and request yet
+// another key frame.
 const steady = 10
 
-// average moves a bit rate by one of some parts towards that of so many bytes in so many ns.
+// average updates a moving average, with weight 1/parts, from bytes received in passed nanoseconds.
 func average(bps *atomic.Int64, bytes uint64, passed, parts int64) {
 	rate := int64(float64(bytes) * 8e9 / float64(passed))
 	if last := bps.Load(); last != 0 {
@@ -339,9 +337,9 @@ func average(bps *atomic.Int64, bytes uint64, passed, parts int64) {
 	bps.Store(rate)
 }
 
-// recent returns where a subscription that is new can begin: at the last key
-// frame, if all since is still there and not too much.
-func (l *Layer) recent(now int64) (from, to uint64, ok bool) {
+// catchUpRange returns the packets since the last key frame, with which a new subscription can start. It fails if
+// they are incomplete, too many or too old.
+func (l *Layer) catchUpRange(now int64) (from, to uint64, ok bool) {
 	const (
 		atMost = 160
 		since  = int64(2 * time.Second)

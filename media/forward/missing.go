@@ -2,30 +2,28 @@ package forward
 
 import "time"
 
-// missing are the packets of a layer that have not come, to be asked for with
-// NACKs (RFC 4585, 6.2.1).
+// missing lists a layer's missing packets, to be requested by NACK (RFC 4585, 6.2.1).
 type missing struct {
 	list [maxMissing]gap // oldest first
 	n    int
 }
 
-// gap is one packet that has not come.
+// gap is one missing packet.
 type gap struct {
 	seq   uint64
 	since int64
-	asked int64 // last time
+	asked int64 // time of the last NACK
 	tries int
 }
 
 const (
 	maxMissing = 256
 	maxTries   = 10
-	reorder    = int64(5 * time.Millisecond)  // what comes that late was not lost
-	retry      = int64(40 * time.Millisecond) // and twice, three times … that for each try
+	reorder    = int64(5 * time.Millisecond)  // wait this long for a reordered packet before the first NACK
+	retry      = int64(40 * time.Millisecond) // wait before the next NACK, multiplied by the number of tries
 )
 
-// add notes a range of packets. It reports false if they are too many to be
-// repaired.
+// add records a range of missing packets. It reports false if there are too many to recover.
 func (m *missing) add(from, to uint64, now int64) bool {
 	if to-from > uint64(maxMissing-m.n) {
 		m.n = 0
@@ -38,8 +36,7 @@ func (m *missing) add(from, to uint64, now int64) bool {
 	return true
 }
 
-// remove forgets a packet that came after all, and reports whether it had been
-// asked for.
+// remove deletes a packet that has arrived, and reports whether it had been NACKed.
 func (m *missing) remove(seq uint64) (asked bool) {
 	for i := range m.list[:m.n] {
 		if m.list[i].seq == seq {
@@ -52,9 +49,8 @@ func (m *missing) remove(seq uint64) (asked bool) {
 	return false
 }
 
-// due appends the sequence numbers that should be asked for now, and forgets
-// those that were asked for often enough or that nobody waits for any more. It
-// reports how many it forgot.
+// due appends the sequence numbers to NACK now. It deletes packets that have reached maxTries or are older than
+// oldest, and returns their count.
 func (m *missing) due(now int64, oldest uint64, out []uint16) (_ []uint16, lost int) {
 	keep := 0
 	for i := range m.list[:m.n] {

@@ -2,9 +2,8 @@ package forward
 
 import "testing"
 
-// Packets that are numbered for the whole transport are repeated in a stream of their
-// own, padding too, or not at all.
-func TestNumberedIsNeverRepeatedAsItWas(t *testing.T) {
+// Packets with transport-wide numbers, including padding, are retransmitted by RTX or not at all.
+func TestTWCCPacketsAreRetransmittedOnlyByRTX(t *testing.T) {
 	for name, own := range map[string]bool{"with a stream for repairs": true, "without": false} {
 		t.Run(name, func(t *testing.T) {
 			track, src, r := NewTrack(), NewSource(&sink{}, &Clock{}), &sent{}
@@ -49,13 +48,13 @@ func TestNumberedIsNeverRepeatedAsItWas(t *testing.T) {
 			}
 			d.SetLive(false)
 			if d.Pad(11, 500) != 0 {
-				t.Error("padding for nobody")
+				t.Error("padding was sent to a subscription that is not live")
 			}
 		})
 	}
 }
 
-// sent is a Writer that keeps what it was given.
+// sent is a Writer that stores the packets.
 type sent struct{ all []Packet }
 
 // Write implements Writer.

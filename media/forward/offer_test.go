@@ -12,7 +12,7 @@ func frame(t *testing.T, l *Layer, seq uint16, key bool, now int64) {
 	l.Push(p.header(t), Arrival{At: now})
 }
 
-// What goes over a relay is one layer, and nothing instead of it.
+// An Exact subscription, as used by relays, never falls back to another layer.
 func TestExactSendsNoOtherLayer(t *testing.T) {
 	track, src := NewTrack(), NewSource(newSink(), &Clock{})
 	track.Feed(src, 0)
@@ -38,11 +38,11 @@ func TestExactSendsNoOtherLayer(t *testing.T) {
 	frame(t, high, 2, false, 5*ms)
 	frame(t, low, 3, true, 6*ms)
 	if _, ok := d.Current(); len(out.packets) != 1 || ok {
-		t.Errorf("%d packets of what is no more, or of another layer", len(out.packets))
+		t.Errorf("%d packets of a removed layer or of another layer", len(out.packets))
 	}
 }
 
-// Who had a layer that is taken away goes on with another one.
+// When its layer is removed, a subscription switches to another one.
 func TestRemovedLayerIsReplaced(t *testing.T) {
 	up := newSink()
 	track, src := NewTrack(), NewSource(up, &Clock{})
@@ -65,7 +65,7 @@ func TestRemovedLayerIsReplaced(t *testing.T) {
 	}
 }
 
-// A source that sends only what is wanted says what that could be.
+// Choices lists the offered layers of a source that sends only on demand.
 func TestChoices(t *testing.T) {
 	track, src := NewTrack(), NewSource(newSink(), &Clock{})
 	if all := track.Choices(nil, 0); all != nil {

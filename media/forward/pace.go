@@ -1,53 +1,50 @@
 package forward
 
-// What is sent beside what just comes in, the beginning of a new subscription and
-// repairs, is paced: so many packets at once, and so many more at every tick. The
-// beginning waits in the layer's ring, of which a subscription has a place; what the
-// ring does not have any more is left out. Repairs wait in a queue; what finds no place
-// there is asked for again.
+// The catch-up of a new subscription and retransmissions are paced: a limited number of packets is sent
+// immediately, and as many again at each tick. Catch-up reads from the layer's ring and skips packets that have
+// been evicted. Retransmissions wait in a queue; if it is full, the client has to NACK them again.
 
 const (
-	// paceMost is how many packets a subscription gets at once, and at each tick, if
-	// nothing is known of its client: 20 Mbit/s.
-	paceMost = 48
-	// paceLeast is the same for a client that takes hardly anything.
-	paceLeast = 3
-	// repairsMost is how many repairs wait.
-	repairsMost = 128
-	// pacedSize is the size of a packet, for what there is to calculate.
+	// maxPace is the packets per tick at most, and without a bandwidth estimate: 20 Mbit/s.
+	maxPace = 48
+	// minPace is the packets per tick for a client with very little bandwidth.
+	minPace = 3
+	// maxQueuedRepairs is the capacity of the retransmission queue.
+	maxQueuedRepairs = 128
+	// pacedSize is the packet size assumed for pacing, in bytes.
 	pacedSize = 1100
-	// paceExcess is how much faster than a client's estimate it is.
+	// paceExcess is the pacing rate as a multiple of the bandwidth estimate.
 	paceExcess = 2.5
 )
 
-// pace is what a subscription may send now.
+// pace is a subscription's pacing budget.
 type pace struct {
-	each  int      // packets; 0: paceMost
-	spent int      // of them, since the last tick
-	queue []uint16 // packets to be repeated; at most repairsMost
+	each  int      // packets per tick; 0: maxPace
+	spent int      // packets sent since the last tick
+	queue []uint16 // pending retransmissions; at most maxQueuedRepairs
 }
 
 func (p *pace) left() int {
 	each := p.each
 	if each == 0 {
-		each = paceMost
+		each = maxPace
 	}
 	return each - p.spent
 }
 
-// SetPace says what the client takes, in bit/s, and how long it is from one Tick to the
-// next, in ns; bps 0: that is not known.
+// SetPace sets the pacing rate from the client's bandwidth, in bit/s (0 if unknown), and the interval between
+// Ticks, in ns.
 func (d *Down) SetPace(bps int, tick int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.pace.each = 0
 	if bps > 0 {
 		n := paceExcess * float64(bps) * float64(tick) / 1e9 / (8 * pacedSize)
-		d.pace.each = min(max(int(n), paceLeast), paceMost)
+		d.pace.each = min(max(int(n), minPace), maxPace)
 	}
 }
 
-// Tick sends what waits. It costs next to nothing while nothing does.
+// Tick sends pending paced packets. It is nearly free when there are none.
 func (d *Down) Tick(now int64) {
 	if !d.waiting.Load() {
 		return
@@ -60,39 +57,38 @@ func (d *Down) Tick(now int64) {
 		return
 	}
 	d.out.At = now
-	d.remind(now)
+	d.sendDeferredKeyRequest(now)
 	d.sendStill(now)
-	d.advance()
+	d.continueCatchUp()
 	queue := d.pace.queue
 	done := 0
 	for ; done < len(queue) && d.pace.left() > 0; done++ {
-		d.mend(queue[done], now)
+		d.answerNACK(queue[done], now)
 	}
 	d.pace.queue = append(queue[:0], queue[done:]...)
 	if len(d.pace.queue) > 0 {
-		d.wait()
+		d.scheduleTick()
 	}
 }
 
-// wait has Tick go on.
-func (d *Down) wait() {
+// scheduleTick marks the subscription as having work at the next Tick.
+func (d *Down) scheduleTick() {
 	d.waiting.Store(true)
 	d.soon.Mark()
 }
 
-// spend takes a packet off what may be sent until the next tick.
-func (d *Down) spend() {
+// spendPace deducts one packet from this tick's budget.
+func (d *Down) spendPace() {
 	d.pace.spent++
-	d.wait()
+	d.scheduleTick()
 }
 
-// catchUp begins a new subscription with what the layer remembers, if that
-// begins with a key frame.
+// catchUp starts a subscription from the layer's cached key frame, and reports whether one was usable.
 func (d *Down) catchUp(l *Layer, now int64) bool {
 	if d.sound {
 		return false
 	}
-	from, _, ok := l.recent(now)
+	from, _, ok := l.catchUpRange(now)
 	if !ok {
 		return false
 	}
@@ -103,18 +99,18 @@ func (d *Down) catchUp(l *Layer, now int64) bool {
 		return false
 	}
 	d.out.At = now
-	d.enter(l, &p)
-	d.chase = from
-	d.advance()
+	d.startSegment(l, &p)
+	d.catchUpNext = from
+	d.continueCatchUp()
 	return true
 }
 
-// chased reports whether a packet is one that catching up gets to.
-func (d *Down) chased(seq uint64) bool { return d.chase != 0 && seq >= d.chase }
+// catchUpCovers reports whether the running catch-up will send a packet.
+func (d *Down) catchUpCovers(seq uint64) bool { return d.catchUpNext != 0 && seq >= d.catchUpNext }
 
-// advance goes on with catching up.
-func (d *Down) advance() {
-	if d.chase == 0 || d.current == nil {
+// continueCatchUp sends the next catch-up packets, in one batch if possible.
+func (d *Down) continueCatchUp() {
+	if d.catchUpNext == 0 || d.current == nil {
 		return
 	}
 	g, ok := d.writer.(Gatherer)
@@ -129,26 +125,26 @@ func (d *Down) advance() {
 	})
 }
 
-// replay sends what the ring has beyond the packet that catching up is at, as far as the pace allows.
+// replay sends packets from the ring, starting at the catch-up position, within the pacing budget.
 func (d *Down) replay(l *Layer) {
 	var p packet
 	room := l.ring.borrow()
 	defer l.ring.pool.Put(room)
 	high, oldest := l.bounds()
-	if d.chase < oldest {
-		d.counts.Outrun += oldest - d.chase
-		d.chase = oldest
+	if d.catchUpNext < oldest {
+		d.counts.Outrun += oldest - d.catchUpNext
+		d.catchUpNext = oldest
 	}
-	for ; d.chase <= high; d.chase++ {
+	for ; d.catchUpNext <= high; d.catchUpNext++ {
 		if d.pace.left() <= 0 {
-			d.caught = d.chase - 1
-			d.wait()
+			d.caught = d.catchUpNext - 1
+			d.scheduleTick()
 			return
 		}
-		if l.fetch(d.chase, &p, room) { // what is missing may come yet
-			d.spend()
-			d.pass(l, &p)
+		if l.fetch(d.catchUpNext, &p, room) { // a missing packet may still arrive
+			d.spendPace()
+			d.forwardPacket(l, &p)
 		}
 	}
-	d.caught, d.chase = high, 0
+	d.caught, d.catchUpNext = high, 0
 }

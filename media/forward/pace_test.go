@@ -26,7 +26,7 @@ func push(l *Layer, i int, a Arrival) {
 	}, a)
 }
 
-// follows checks that what was sent is n packets, one after the other.
+// follows checks that exactly n consecutive packets were sent.
 func follows(t *testing.T, r *sent, n int) {
 	t.Helper()
 	if len(r.all) != n {
@@ -39,7 +39,7 @@ func follows(t *testing.T, r *sent, n int) {
 	}
 }
 
-// gatherer notes how many packets it was given at once.
+// gatherer records the size of each batch.
 type gatherer struct {
 	t      *testing.T
 	counts []int
@@ -55,13 +55,13 @@ func (g *gatherer) Write(p *Packet) error {
 	if n, ok := p.Out.(*int); ok {
 		*n++
 	} else {
-		g.t.Errorf("packet %d is sent by itself", p.Seq)
+		g.t.Errorf("packet %d was sent outside a batch", p.Seq)
 	}
 	return nil
 }
 
-// What the pace allows of a beginning leaves at once.
-func TestBeginningIsGathered(t *testing.T) {
+// The catch-up packets of one tick are sent in one batch.
+func TestCatchUpIsBatched(t *testing.T) {
 	track, _ := longStart(100)
 	g := &gatherer{t: t}
 	d := NewDown(DownConfig{Rate: 90000, Writer: g})
@@ -71,17 +71,16 @@ func TestBeginningIsGathered(t *testing.T) {
 	for now := range int64(5) {
 		d.Tick(201 + now)
 	}
-	if want := []int{paceMost, paceMost, 100 - 2*paceMost}; !slices.Equal(g.counts, want) || d.out.Out != nil {
-		t.Errorf("packets at once: %v, not %v; what is next goes to %v", g.counts, want, d.out.Out)
+	if want := []int{maxPace, maxPace, 100 - 2*maxPace}; !slices.Equal(g.counts, want) || d.out.Out != nil {
+		t.Errorf("batch sizes %v, want %v; leftover Out is %v", g.counts, want, d.out.Out)
 	}
 }
 
-// A new subscription gets the beginning bit by bit, and what comes in meanwhile after
-// it.
-func TestBeginningIsPaced(t *testing.T) {
+// Catch-up is paced, and packets that arrive meanwhile are sent after it.
+func TestCatchUpIsPaced(t *testing.T) {
 	for name, tt := range map[string]struct {
 		bps, each int
-	}{"not known": {0, paceMost}, "wide": {100_000_000, paceMost}, "1 Mbit/s": {1_000_000, 5}, "hardly anything": {1000, paceLeast}} {
+	}{"not known": {0, maxPace}, "wide": {100_000_000, maxPace}, "1 Mbit/s": {1_000_000, 5}, "hardly anything": {1000, minPace}} {
 		t.Run(name, func(t *testing.T) {
 			track, l := longStart(100)
 			r := &sent{}
@@ -101,27 +100,27 @@ func TestBeginningIsPaced(t *testing.T) {
 					total++
 				}
 				if follows(t, r, min(tick*tt.each, total)); tick > 100 {
-					t.Fatal("it never ends")
+					t.Fatal("catch-up never ends")
 				}
 				if !due.Take() {
-					t.Fatal("nothing is due")
+					t.Fatal("the subscription is not marked as due")
 				}
 				d.Tick(200 + int64(tick))
 			}
 			follows(t, r, total)
-			more(l, total) // from here on everything comes at once
+			more(l, total) // from here on, packets are forwarded immediately
 			follows(t, r, total+1)
 			due.Take()
 			if d.Tick(1000); d.waiting.Load() || due.Take() {
-				t.Error("something waits")
+				t.Error("the subscription is still due after catch-up")
 			}
 			follows(t, r, total+1)
 		})
 	}
 }
 
-// Who is too slow for the beginning loses what the ring does not have any more.
-func TestBeginningIsOutrun(t *testing.T) {
+// A catch-up that is too slow skips the packets evicted from the ring.
+func TestCatchUpSkipsEvictedPackets(t *testing.T) {
 	track, l := longStart(20)
 	r := &sent{}
 	d := NewDown(DownConfig{SSRC: 0xf00d, Rate: 90000, Writer: r})
@@ -135,13 +134,12 @@ func TestBeginningIsOutrun(t *testing.T) {
 		more(l, 20+i)
 	}
 	d.Tick(1000)
-	if got := d.Stats(); len(r.all) != 2*paceLeast || got.Outrun != 20-paceLeast {
+	if got := d.Stats(); len(r.all) != 2*minPace || got.Outrun != 20-minPace {
 		t.Errorf("%d are sent: %+v", len(r.all), got)
 	}
 }
 
-// Repairs that are asked for all at once are sent bit by bit; what finds no place in the
-// queue is counted.
+// Retransmissions for a large NACK are paced, and those that overflow the queue are counted.
 func TestRepairsArePaced(t *testing.T) {
 	track, src := NewTrack(), NewSource(&sink{}, &Clock{})
 	track.Feed(src, 1)
@@ -160,11 +158,11 @@ func TestRepairsArePaced(t *testing.T) {
 	if n := d.Repeat(seqs, 300, nil); n != 5 || len(r.all) != 5 {
 		t.Fatalf("%d are sent at once", n)
 	}
-	d.Repeat(seqs[10:20], 300, nil) // they wait already
-	if got := d.Stats(); got.Unrepaired != uint64(250-5-repairsMost) {
+	d.Repeat(seqs[10:20], 300, nil) // already queued
+	if got := d.Stats(); got.Unrepaired != uint64(250-5-maxQueuedRepairs) {
 		t.Errorf("%+v", got)
 	}
-	for tick := range int64(2 + repairsMost/5) {
+	for tick := range int64(2 + maxQueuedRepairs/5) {
 		before := len(r.all)
 		if d.Tick(400 + tick); len(r.all)-before > 5 {
 			t.Fatalf("%d at once", len(r.all)-before)
@@ -174,13 +172,13 @@ func TestRepairsArePaced(t *testing.T) {
 	for _, p := range r.all {
 		got = append(got, p.Seq)
 	}
-	if want := seqs[:5+repairsMost]; !slices.Equal(got, want) || d.waiting.Load() {
+	if want := seqs[:5+maxQueuedRepairs]; !slices.Equal(got, want) || d.waiting.Load() {
 		t.Errorf("repaired %v, want %v", got, want)
 	}
 }
 
-// What was sent before a pause is not repeated: the picture begins anew with a key frame.
-func TestPausedPictureIsNotRepeated(t *testing.T) {
+// Packets from before a pause are not retransmitted, because the video restarts at a key frame.
+func TestPausedVideoIsNotRetransmitted(t *testing.T) {
 	s, track := NewSource(newSink(), &Clock{}), NewTrack()
 	track.Feed(s, 0)
 	l, w, now := video(s, ""), &record{}, 1000*ms
@@ -193,12 +191,12 @@ func TestPausedPictureIsNotRepeated(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d.Repeat([]uint16{h.Seq}, now, nil) != 1 {
-		t.Error("nothing is repeated")
+		t.Error("nothing was retransmitted before the pause")
 	}
 	d.SetTarget("", true)
 	track.Update(now)
 	if d.Repeat([]uint16{h.Seq, h.Seq - 1}, now+1000*ms, nil) != 0 {
-		t.Error("a picture that is paused is repeated")
+		t.Error("paused video was retransmitted")
 	}
 }
 

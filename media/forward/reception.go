@@ -1,12 +1,11 @@
 package forward
 
-// reception counts what came of a layer, as receiver reports need it (RFC 3550,
-// A.3 and A.8).
+// reception holds a layer's receive counters, including those for receiver reports (RFC 3550, A.3 and A.8).
 type reception struct {
 	first    uint64
 	packets  uint64
 	bytes    uint64
-	upper    uint64 // of bytes, in temporal layers above the base
+	upper    uint64 // the part of bytes in temporal layers above the base
 	jitter   int64  // ticks, times 16
 	transit  int64
 	received uint64 // since first
@@ -34,8 +33,8 @@ func (r *reception) add(p *packet, h *Header) {
 	}
 }
 
-// arrive updates the jitter.
-func (r *reception) arrive(at int64, ts uint32, rate int64) {
+// updateJitter updates the interarrival jitter.
+func (r *reception) updateJitter(at int64, ts uint32, rate int64) {
 	transit := int64(int32(ticks(at, rate) - ts))
 	if r.transit != 0 {
 		d := transit - r.transit
@@ -47,7 +46,7 @@ func (r *reception) arrive(at int64, ts uint32, rate int64) {
 	r.transit = transit
 }
 
-// Report is a reception report (RFC 3550, 6.4.1), and what a layer has counted.
+// Report is a reception report (RFC 3550, 6.4.1).
 type Report struct {
 	SSRC       uint32
 	Fraction   uint8 // lost since the last report, in 256ths
@@ -58,8 +57,7 @@ type Report struct {
 	Delay      uint32 // since the last sender report, in 65536ths of a second
 }
 
-// Report makes the next reception report. It reports false if nothing has come
-// since the last.
+// Report returns the next reception report, or false if no packet has arrived since the last one.
 func (l *Layer) Report(now int64) (Report, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,7 +82,7 @@ func (l *Layer) Report(now int64) (Report, bool) {
 	return r, true
 }
 
-// LayerStats is what a layer has counted.
+// LayerStats holds a layer's counters.
 type LayerStats struct {
 	RID                          string
 	SSRC                         uint32

@@ -2,44 +2,43 @@ package forward
 
 import "encoding/binary"
 
-// Redundant sound (RFC 2198): a packet has the ones before it as well, so that what is lost
-// comes with the next one, where a repetition would come too late. Those are before the
-// packet's own payload:
+// With RED (RFC 2198), an audio packet also carries the preceding packets, so a loss is recovered from the next
+// packet, sooner than by retransmission. This prefix precedes the primary payload:
 //
-//	F=1, payload type, timestamp offset (14 bits), length (10 bits)    for each of them
-//	F=0, payload type                                                  of the packet's own
-//	the payloads, oldest first
+//	F=1, payload type, timestamp offset (14 bits), length (10 bits) for each redundant block
+//	F=0, payload type of the primary block
+//	the redundant payloads, oldest first
 //
-// It is made once for all who get it, and only for those who are new or lose something, for a
-// while: it is three times as large.
+// The prefix is built once for all subscribers. RED triples the size, so it is sent only for a limited time, to
+// subscribers that are new or have loss.
 
 const (
-	redBlocks = 2       // packets that are sent again with the next ones: as many may be lost in a row
-	redMost   = 1000    // bytes of all payloads in a packet, so that the network takes it
-	redOffset = 1 << 14 // ticks that a block may be before its packet
+	redBlocks = 2       // redundant packets per packet; this many consecutive losses are recovered
+	redMost   = 1000    // maximum bytes of all payloads in a packet, to stay below the MTU
+	redOffset = 1 << 14 // limit of a block's timestamp offset, in ticks
 	redHead   = 4
-	// redFor is how long sound is redundant after a loss.
+	// redFor is how long RED stays on after a loss.
 	redFor = int64(30e9)
-	// redBegin is how long it is at the beginning, when nobody knows yet what gets through.
+	// redBegin is how long RED is on for a new subscription, whose loss rate is still unknown.
 	redBegin = int64(5e9)
 )
 
-// RedundantCost is how many times as much redundant sound takes.
+// RedundantCost is the factor by which RED increases the audio bitrate.
 const RedundantCost = 1 + redBlocks
 
-// redundancy is what a layer's newest packet has before its own payload.
+// redundancy caches the RED prefix of a layer's newest packet.
 type redundancy struct {
 	seq    uint64
 	blocks int
 	room   []byte
 }
 
-// redundant returns what goes before a packet's payload; nil: nothing of before is there.
-// Only the goroutine that pushes calls it, and each call changes what the last one returned.
-func (l *Layer) redundant(p *packet, pt uint8) []byte {
+// redPrefix returns the RED prefix of a packet, or nil if no earlier packet is available. Only the goroutine that
+// calls Push may call it. Each call overwrites the previous result.
+func (l *Layer) redPrefix(p *packet, pt uint8) []byte {
 	r := &l.red
 	if r.seq != p.seq {
-		l.fortify(p)
+		l.buildREDPrefix(p)
 	}
 	if r.blocks == 0 {
 		return nil
@@ -51,8 +50,8 @@ func (l *Layer) redundant(p *packet, pt uint8) []byte {
 	return r.room
 }
 
-// fortify makes the redundancy of a packet: of those right before it, as many as fit.
-func (l *Layer) fortify(p *packet) {
+// buildREDPrefix builds the prefix from as many directly preceding packets as fit.
+func (l *Layer) buildREDPrefix(p *packet) {
 	r := &l.red
 	r.seq, r.blocks, r.room = p.seq, 0, r.room[:0]
 	var with [redBlocks]*packet // newest first
@@ -73,55 +72,54 @@ func (l *Layer) fortify(p *packet) {
 	}
 }
 
-// red is redundant sound as a subscription gets it.
+// red is a subscription's RED state.
 type red struct {
-	pt          uint8 // payload type; NoFormat: the client does not take it
-	format      int   // of the sound in it
-	until       int64 // when it ends, unless something is lost again; 0: nothing was sent yet
-	dear        bool  // the client has no room for it
+	pt          uint8 // payload type; NoFormat if RED was not negotiated
+	format      int   // format of the audio inside RED
+	until       int64 // when RED stops unless there is more loss; 0: nothing was sent yet
+	noBandwidth bool  // the client lacks the bandwidth for RED
 	first, last uint64
 }
 
-// covers reports whether a packet may have been sent with redundancy. It is not repeated then:
-// it would have to be the same to the last bit.
+// covers reports whether a packet may have been sent as RED. Such a packet is not retransmitted, because it would
+// have to be bit-identical.
 func (r *red) covers(out uint64) bool { return r.last != 0 && out >= r.first && out <= r.last }
 
-// SetRedundant says under which payload type a client takes redundant sound (RFC 2198) of a
-// format; NoFormat: it does not.
+// SetRedundant sets the client's payload type for RED (RFC 2198) of a format; NoFormat disables RED.
 func (d *Down) SetRedundant(pt uint8, format int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.red.pt, d.red.format = pt, format
 }
 
-// NoteLoss says that the client has lost something.
+// NoteLoss records that the client reported loss, which turns RED on.
 func (d *Down) NoteLoss(now int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.red.until = now + redFor
 }
 
-// AllowRedundancy says whether the client has room for redundant sound, and returns how many times as much
-// the sound takes then.
+// AllowRedundancy sets whether the client has the bandwidth for RED, and returns the resulting factor on the audio
+// bitrate.
 func (d *Down) AllowRedundancy(room bool, now int64) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.red.dear = !room; room && d.red.pt != NoFormat && now < d.red.until {
+	if d.red.noBandwidth = !room; room && d.red.pt != NoFormat && now < d.red.until {
 		return RedundantCost
 	}
 	return 1
 }
 
-// enrich puts what was before into a packet of sound that is about to be sent.
-func (d *Down) enrich(l *Layer, p *packet, out uint64) {
+// addRED converts the outgoing audio packet to RED, if RED is on.
+func (d *Down) addRED(l *Layer, p *packet, out uint64) {
 	r := &d.red
 	if r.until == 0 {
 		r.until = p.at + redBegin
 	}
-	if p.at >= r.until || r.dear || r.pt == NoFormat || l.Format != r.format || p.n == 0 {
+	if p.at >= r.until || r.noBandwidth || r.pt == NoFormat || l.Format != r.format || p.n == 0 {
 		return
 	}
-	head := l.redundant(p, d.now.pt)
+	head := l.redPrefix(p, d.now.pt)
 	if head == nil {
 		return
 	}
@@ -133,11 +131,10 @@ func (d *Down) enrich(l *Layer, p *packet, out uint64) {
 	d.counts.Redundant++
 }
 
-// Restore takes what a packet of redundant sound brings of packets that have not come, and leaves
-// in the header what is the packet's own. It reports false if the packet is malformed. A nil
-// layer, of which nothing has come yet, lacks nothing.
+// Restore pushes the missing packets that a RED packet carries, and reduces h to the primary block. It reports
+// false if the packet is malformed. l may be nil before the first packet; nothing is restored then.
 func (l *Layer) Restore(h *Header, a Arrival) bool {
-	blocks, ok := h.redundancy()
+	blocks, ok := h.countREDBlocks()
 	if !ok {
 		return false
 	}
@@ -156,9 +153,8 @@ func (l *Layer) Restore(h *Header, a Arrival) bool {
 	return own != red
 }
 
-// redundancy returns how many packets a packet of redundant sound brings again; false: it is
-// malformed.
-func (h *Header) redundancy() (blocks int, ok bool) {
+// countREDBlocks returns the number of redundant blocks in a RED packet, or false if it is malformed.
+func (h *Header) countREDBlocks() (blocks int, ok bool) {
 	sum := 1
 	b := h.Payload
 	for ; len(b) >= redHead && b[0]&0x80 != 0; blocks++ {
@@ -168,7 +164,7 @@ func (h *Header) redundancy() (blocks int, ok bool) {
 	return blocks, len(b) > 0 && b[0]&0x80 == 0 && sum <= len(h.Payload)
 }
 
-// lacks reports whether a packet that is not older than the ring has not come.
+// lacks reports whether a packet within the ring's range is missing.
 func (l *Layer) lacks(seq uint16) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

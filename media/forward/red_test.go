@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// sound makes a layer of Opus, of format 0, and a subscription that takes it as 111, and with
-// redundancy as 63.
+// sound creates an Opus layer with format 0, and a subscription with payload type 111 for Opus and 63 for RED.
 func sound(w Writer) (*Layer, *Down) {
 	s, track := NewSource(newSink(), &Clock{}), NewTrack()
 	track.Feed(s, 0)
@@ -25,7 +24,7 @@ func sound(w Writer) (*Layer, *Down) {
 
 func word(i int) []byte { return fmt.Appendf(nil, "word %d", i) }
 
-// words returns what was written, which has to be in order.
+// words returns the written payloads, and checks that they are in order.
 func words(t *testing.T, w *record) (all []string) {
 	t.Helper()
 	var last Header
@@ -40,9 +39,8 @@ func words(t *testing.T, w *record) (all []string) {
 	return all
 }
 
-// Who loses sound gets what was before with each packet, and hears all of it though two in a
-// row are lost; whoever loses nothing pays nothing.
-func TestRedundantSound(t *testing.T) {
+// A subscriber with loss gets RED and recovers from two consecutive losses. One without loss gets plain audio.
+func TestRED(t *testing.T) {
 	w := &record{}
 	l, d := sound(w)
 	now := 1000 * ms
@@ -51,7 +49,7 @@ func TestRedundantSound(t *testing.T) {
 	}
 	var begin Header
 	if err := begin.Parse(w.packets[2]); err != nil || begin.PT != 63 {
-		t.Errorf("at the beginning sound is of type %d: %v", begin.PT, err)
+		t.Errorf("a new subscription gets payload type %d, want RED: %v", begin.PT, err)
 	}
 	w.packets = nil
 	now += redBegin
@@ -65,7 +63,7 @@ func TestRedundantSound(t *testing.T) {
 	if len(w.packets) != 60 {
 		t.Fatalf("%d packets", len(w.packets))
 	}
-	// Two of three are lost on the way to who takes it apart.
+	// Two of three packets are lost on the way to the RED decoder.
 	to := &record{}
 	far, plain := sound(to)
 	plain.SetRedundant(NoFormat, 0)
@@ -81,14 +79,14 @@ func TestRedundantSound(t *testing.T) {
 			continue
 		}
 		if h.PT == 63 && !far.Restore(&h, Arrival{At: now}) || h.PT != 111 {
-			t.Fatalf("packet %d cannot be taken apart", i)
+			t.Fatalf("packet %d is not valid RED", i)
 		}
 		far.Push(&h, Arrival{At: now})
 	}
 	if heard := words(t, to); len(heard) != 58 || heard[57] != "word 57" {
 		t.Errorf("heard %q", heard)
 	}
-	// A packet is repeated to the last bit or not at all: not, with what was before in it.
+	// Retransmissions must be bit-identical, so RED packets are not retransmitted.
 	before := len(w.packets)
 	var last Header
 	if err := last.Parse(w.packets[59]); err != nil {
@@ -106,7 +104,7 @@ func TestRedundantSound(t *testing.T) {
 	now += redFor + ms
 	l.Push(rtp{seq: 60, ts: 960 * 60, payload: word(60)}.header(t), Arrival{At: now})
 	if err := last.Parse(w.packets[len(w.packets)-1]); err != nil || last.PT != 111 {
-		t.Errorf("sound is redundant for ever: type %d, %v", last.PT, err)
+		t.Errorf("RED did not stop: payload type %d, %v", last.PT, err)
 	}
 }
 
@@ -148,12 +146,12 @@ func FuzzRedundancy(f *testing.F) {
 	})
 }
 
-// Sound that is lost on both ways, of a twentieth each and with 300 ms for a repetition, is heard
-// all the same: less than a two-hundredth is missing when it is to be played.
-func TestSoundFarAway(t *testing.T) {
+// With 5 % loss on both hops and retransmissions too slow to help (300 ms), less than 0.5 % of the audio is
+// missing at playout.
+func TestREDOnLongLossyPath(t *testing.T) {
 	const (
 		packets = 3000
-		playout = 60 * ms // after it was said
+		playout = 60 * ms // after capture
 		gap     = 20 * ms
 	)
 	rnd := rand.New(rand.NewPCG(3, 4))
@@ -169,7 +167,7 @@ func TestSoundFarAway(t *testing.T) {
 	for i := range packets {
 		now = 1000*ms + int64(i)*gap
 		h := rtp{seq: uint16(i), ts: uint32(960 * i), payload: word(i)}.header(t)
-		if i > 0 { // as browsers send it: with one before
+		if i > 0 { // with one redundant block, as browsers send it
 			h.PT, h.Payload = 63, slices.Concat([]byte{0x80 | 111, 960 >> 6, 960 << 2 & 0xff, byte(len(word(i - 1))), 111}, word(i-1), word(i))
 		} else {
 			h.PT = 111

@@ -65,7 +65,7 @@ func TestBaseOnly(t *testing.T) {
 		t.Errorf("sent %q", got)
 	}
 	if w.up.keys[""] != asked+1 || w.down.Stats().Thinned != 2 {
-		t.Errorf("%d key frames were asked for; %+v", w.up.keys[""]-asked, w.down.Stats())
+		t.Errorf("%d key frames were requested; %+v", w.up.keys[""]-asked, w.down.Stats())
 	}
 }
 
@@ -80,7 +80,7 @@ func TestBaseBitrate(t *testing.T) {
 	}
 }
 
-// starve lets time pass for a subscription whose stills have 100 bytes a second.
+// starve pauses the subscription for d, with stills at 100 bytes a second.
 func (w *watching) starve(d int64) {
 	w.down.SetTarget("", true)
 	w.track.Update(w.now)
@@ -104,7 +104,7 @@ func TestStills(t *testing.T) {
 			w := newWatching(t)
 			asked := w.up.keys[""]
 			if w.starve(stillGap + 2000*ms); w.up.keys[""] != asked+1 || len(w.sent()) > 0 {
-				t.Fatalf("%d key frames were asked for; sent %q", w.up.keys[""]-asked, w.sent())
+				t.Fatalf("%d key frames were requested; sent %q", w.up.keys[""]-asked, w.sent())
 			}
 			w.push(1, true, vp8Frame{begins: true, pid: 1})
 			w.push(2, false, vp8Frame{begins: true, key: true, pid: 2, body: "top"})
@@ -133,7 +133,7 @@ func TestLossyPathsGetRepairsTwice(t *testing.T) {
 	}
 }
 
-// Whose layer stalls gets its neighbour: the best one may be far too much.
+// A stalled layer is replaced by its neighbour, since the best layer may be far too large.
 func TestStalledLayerIsReplacedByTheNearest(t *testing.T) {
 	const now = 10_000 * ms
 	for target, want := range map[string]string{"q": "h", "h": "q", "f": "h"} {
@@ -144,7 +144,7 @@ func TestStalledLayerIsReplacedByTheNearest(t *testing.T) {
 				l.lastAt.Store(now)
 			}
 		}
-		if got := (&Down{target: target}).pick(layers, now).RID; got != want {
+		if got := (&Down{target: target}).pickLayer(layers, now).RID; got != want {
 			t.Errorf("%s in the place of %s, want %s", got, target, want)
 		}
 	}

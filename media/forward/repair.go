@@ -2,10 +2,9 @@ package forward
 
 import "slices"
 
-// Repeat answers a NACK with the packets that are still there. It reports how
-// many it wrote. Where retransmissions have not been negotiated, they are the same as
-// before to the last bit, with the time at which they were sent first, because they
-// are encrypted with the same numbers. out is as in Arrival.
+// Repeat responds to a NACK with the packets that are still in the ring, and returns how many it wrote. Without
+// RTX, a retransmission is bit-identical to the original, including its send time, because it is encrypted with
+// the same nonce. out is as in Arrival.
 func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -22,9 +21,9 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	for _, seq := range seqs {
 		switch {
 		case d.pace.left() > 0:
-			n += d.mend(seq, now)
+			n += d.answerNACK(seq, now)
 		case slices.Contains(d.pace.queue, seq):
-		case len(d.pace.queue) < repairsMost:
+		case len(d.pace.queue) < maxQueuedRepairs:
 			d.pace.queue = append(d.pace.queue, seq)
 		default:
 			d.counts.Unrepaired++
@@ -33,27 +32,26 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	return n
 }
 
-// SetLossy has each retransmission sent twice: one that is lost stops the picture until the client
-// asks again.
+// SetLossy makes each RTX packet be sent twice, because losing one freezes the video until the next NACK.
 func (d *Down) SetLossy(on bool) { d.lossy.Store(on) }
 
-// mend repeats a packet if that makes sense, and returns how many it wrote.
-func (d *Down) mend(seq uint16, now int64) int {
+// answerNACK retransmits one packet if the limits allow it, and returns 1 if it did.
+func (d *Down) answerNACK(seq uint16, now int64) int {
 	number := d.lastOut + uint64(int64(int16(seq-uint16(d.lastOut))))
-	s, in := d.sent(number)
-	if s == nil || number < d.over || d.red.covers(number) || d.credit <= 0 || !d.due(number, now) || !d.again(s, in, now) {
+	s, in := d.segmentOfOutgoing(number)
+	if s == nil || number < d.over || d.red.covers(number) || d.credit <= 0 || !d.mayRetransmit(number, now) || !d.resend(s, in, now) {
 		return 0
 	}
 	r := &d.repeats[number%repeatsSize]
 	r.at = now
 	r.tries++
-	d.spend()
+	d.spendPace()
 	d.counts.Repeated++
 	return 1
 }
 
-// due reports whether a packet should be sent again, being asked for.
-func (d *Down) due(out uint64, now int64) bool {
+// mayRetransmit reports whether the retry limits allow another retransmission of a packet.
+func (d *Down) mayRetransmit(out uint64, now int64) bool {
 	if d.repeats == nil {
 		d.repeats = new([repeatsSize]repeat)
 	}
@@ -65,13 +63,13 @@ func (d *Down) due(out uint64, now int64) bool {
 	case r.tries == 0:
 		return true
 	case r.tries >= fewRepeats && d.credit <= maxCredit/2:
-		return false // so that there is something left for what was not repeated yet
+		return false // reserve the remaining credit for first retransmissions
 	}
 	return r.tries < maxRepeats && now-r.at >= repeatGap<<(r.tries-1)
 }
 
-// again repeats a packet, if it is still there.
-func (d *Down) again(s *segment, in uint64, now int64) bool {
+// resend retransmits a packet if it is still in the ring.
+func (d *Down) resend(s *segment, in uint64, now int64) bool {
 	var p packet
 	room := s.layer.ring.borrow()
 	defer s.layer.ring.pool.Put(room)
@@ -81,9 +79,9 @@ func (d *Down) again(s *segment, in uint64, now int64) bool {
 	before := d.counts.Bytes
 	switch pt, ok := d.repairType(s); {
 	case ok && (p.n > 0 || d.numbered):
-		d.retransmit(s, &p, pt, now)
+		d.sendRTX(s, &p, pt, now)
 		if d.lossy.Load() {
-			d.retransmit(s, &p, pt, now)
+			d.sendRTX(s, &p, pt, now)
 			d.counts.Repeated++
 		}
 	case d.numbered:
@@ -104,8 +102,8 @@ func (d *Down) repairType(s *segment) (uint8, bool) {
 	return pt, d.repair != 0 && pt != NoFormat && d.formats[at] == s.pt
 }
 
-// retransmit sends a packet in the stream of retransmissions (RFC 4588, 4).
-func (d *Down) retransmit(s *segment, p *packet, pt uint8, now int64) {
+// sendRTX sends a packet on the RTX stream (RFC 4588, 4).
+func (d *Down) sendRTX(s *segment, p *packet, pt uint8, now int64) {
 	o := &d.out
 	seq := d.compose(s, p, SendTime(now))
 	o.Head = append(append(d.original[:0], byte(seq>>8), byte(seq)), o.Head...)
@@ -116,8 +114,7 @@ func (d *Down) retransmit(s *segment, p *packet, pt uint8, now int64) {
 	o.SSRC = d.ssrc
 }
 
-// padType returns the payload type for padding, also of a picture that is paused; NoFormat:
-// there is none.
+// padType returns the payload type for padding, even while video is paused, or NoFormat.
 func (d *Down) padType() uint8 {
 	if d.current != nil {
 		if pt, ok := d.repairType(&d.now); ok {
@@ -133,12 +130,11 @@ func (d *Down) padType() uint8 {
 	return NoFormat
 }
 
-// padSize is the padding of a packet that is nothing else, in bytes.
+// padSize is the padding in a padding-only packet, in bytes.
 const padSize = 240
 
-// Pad sends at least that many bytes of padding in the stream of retransmissions, for
-// the client to say what came of it, if there is such a stream and it is in use. It
-// reports how many it sent.
+// Pad sends at least the given bytes of padding on the RTX stream, as a bandwidth probe. It requires RTX and
+// transport-wide numbers, and returns the bytes sent.
 func (d *Down) Pad(now int64, bytes int) (sent int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,23 +1,23 @@
 package forward
 
-// DownStats is what a subscription has counted.
+// DownStats holds a subscription's counters.
 type DownStats struct {
 	Packets, Bytes uint64 // written; bytes of payload
 	KeyFrames      uint64
-	Repeated       uint64 // of Packets, for NACKs
-	RepeatedBytes  uint64 // of Bytes
-	Retransmitted  uint64 // of Repeated, in a stream of their own (RFC 4588)
-	Nacked         uint64 // that the client asked for
-	Redundant      uint64 // of sound, with what was before (RFC 2198)
-	Padding        uint64 // packets of nothing else; not in Packets
+	Repeated       uint64 // retransmissions, included in Packets
+	RepeatedBytes  uint64 // bytes of retransmissions, included in Bytes
+	Retransmitted  uint64 // the part of Repeated that was sent as RTX (RFC 4588)
+	Nacked         uint64 // packets that the client NACKed
+	Redundant      uint64 // audio packets sent as RED (RFC 2198)
+	Padding        uint64 // padding-only packets; not in Packets
 	Skipped        uint64 // padding that was left out
-	Thinned        uint64 // of temporal layers that were left out
+	Thinned        uint64 // packets of upper temporal layers that were left out
 	Blanks         uint64 // placeholders
-	Unrepaired     uint64 // asked for again while too many repairs waited
-	Outrun         uint64 // left out of the beginning: the ring did not have them any more
+	Unrepaired     uint64 // NACKed while the retransmission queue was full
+	Outrun         uint64 // evicted from the ring before catch-up reached them
 	Congested      uint64 // dropped by the writer
 	Cut            uint64 // dropped with the rest of a frame
-	Failed         uint64 // the writer gave up
+	Failed         uint64 // the writer returned another error
 }
 
 // Stats returns the subscription's counters.
@@ -27,8 +27,7 @@ func (d *Down) Stats() DownStats {
 	return d.counts
 }
 
-// Report returns what a sender report (RFC 3550, 6.4.1) says of this moment. It
-// reports false if nothing was ever sent.
+// Report returns the values for a sender report (RFC 3550, 6.4.1) at now, or false if nothing has been sent.
 func (d *Down) Report(now int64) (ts, packets, octets uint32, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -37,7 +36,7 @@ func (d *Down) Report(now int64) (ts, packets, octets uint32, ok bool) {
 	}
 	ts = d.lastTS + ticks(now-d.lastAt, d.rate)
 	if d.current != nil {
-		ts = d.current.when(now) + d.now.ts
+		ts = d.current.timestampAt(now) + d.now.ts
 	}
 	c := &d.counts
 	if d.repair == 0 {

@@ -5,61 +5,60 @@ import (
 	"time"
 )
 
-// push takes n packets of a layer that the subscription is listed with, from a number on.
-// It reports whether the subscription switched to that layer.
+// push handles n packets of a layer, starting at from. It reports whether the subscription switched to that layer.
 func (d *Down) push(l *Layer, from uint64, n int, late bool, out any) (switched bool) {
 	d.mu.Lock()
 	d.out.Out = out
 	for seq := from; seq < from+uint64(n); seq++ {
 		if !late && l == d.current && seq <= d.caught {
-			continue // catching up found it in the ring
+			continue // already sent by catch-up
 		}
 		p := l.ring.slot(seq)
 		d.out.At = p.at
-		switched = d.one(l, p) || switched
+		switched = d.pushOne(l, p) || switched
 	}
 	d.out.Out = nil
 	d.mu.Unlock()
 	return switched
 }
 
-// one takes one packet.
-func (d *Down) one(l *Layer, p *packet) (switched bool) {
+// pushOne handles one packet, and reports whether the subscription switched to l.
+func (d *Down) pushOne(l *Layer, p *packet) (switched bool) {
 	if l == d.current && p.seq > d.lastIn+jump {
-		d.stop() // the sender began anew
+		d.stop() // the sender restarted
 	}
 	switch {
 	case l == d.current:
-		switched = d.goOn(l, p)
+		switched = d.pushCurrent(l, p)
 	case l != d.wanted || !d.live:
 	case d.held != 0:
-		switched = p.at-d.held > holdLimit && d.swap(p.at)
+		switched = p.at-d.held > holdLimit && d.switchToHeld(p.at)
 	case !p.picture.begins:
 	case d.current != nil && d.open && !d.sound:
 		d.held = max(p.at, 1)
 	default:
-		d.enter(l, p)
-		d.pass(l, p)
+		d.startSegment(l, p)
+		d.forwardPacket(l, p)
 		switched = true
 	}
 	return switched
 }
 
-// goOn takes a packet of the current layer, and may begin with a key frame of the next.
-func (d *Down) goOn(l *Layer, p *packet) (switched bool) {
-	if d.chased(p.seq) {
+// pushCurrent forwards a packet of the current layer. At the end of a frame it switches to a held key frame of the
+// wanted layer.
+func (d *Down) pushCurrent(l *Layer, p *packet) (switched bool) {
+	if d.catchUpCovers(p.seq) {
 		return false
 	}
-	d.pass(l, p)
-	return d.held != 0 && !d.open && d.swap(p.at)
+	d.forwardPacket(l, p)
+	return d.held != 0 && !d.open && d.switchToHeld(p.at)
 }
 
-// holdLimit is how long a key frame waits for the end of a frame of the layer
-// before.
+// holdLimit is how long a key frame waits for the previous layer's frame to end.
 const holdLimit = int64(100 * time.Millisecond)
 
-// swap begins with a key frame that was held.
-func (d *Down) swap(now int64) bool {
+// switchToHeld switches to the wanted layer at its held key frame.
+func (d *Down) switchToHeld(now int64) bool {
 	l := d.wanted
 	d.held = 0
 	if d.catchUp(l, now) {
@@ -69,9 +68,9 @@ func (d *Down) swap(now int64) bool {
 	return false
 }
 
-// enter begins a segment with a packet that begins a key frame.
-func (d *Down) enter(l *Layer, p *packet) {
-	ts := d.align(l, p)
+// startSegment starts a segment at the first packet of a key frame.
+func (d *Down) startSegment(l *Layer, p *packet) {
+	ts := d.firstTimestamp(l, p)
 	if d.current != nil {
 		d.archive(d.lastIn)
 	}
@@ -81,23 +80,22 @@ func (d *Down) enter(l *Layer, p *packet) {
 	}
 	if d.begun {
 		v := &p.picture.vp8
-		next := d.last.pid + 1 + d.tail // what is missing at the end may be as many frames
+		next := d.last.pid + 1 + d.tail // each missing packet at the end may have been a frame
 		d.now.shift = shift{pid: next - v.pid, tl0: d.last.tl0 + 1 - v.tl0, key: d.last.key + 1 - v.key}
 	}
-	d.current, d.lastIn, d.caught, d.chase, d.held, d.tail = l, p.seq-1, 0, 0, 0, 0
+	d.current, d.lastIn, d.caught, d.catchUpNext, d.held, d.tail = l, p.seq-1, 0, 0, 0, 0
 }
 
-// align returns the timestamp that the first packet of a segment gets. Between
-// layers whose senders report, the same moment keeps the same timestamp;
-// otherwise the time that has passed counts.
-func (d *Down) align(l *Layer, p *packet) uint32 {
+// firstTimestamp returns the outgoing timestamp for a segment's first packet. Layers on the same sender clock map
+// the same instant to the same timestamp; otherwise the timestamp advances by the elapsed time.
+func (d *Down) firstTimestamp(l *Layer, p *packet) uint32 {
 	if !d.begun {
 		return d.lastTS
 	}
 	ts := d.lastTS + max(ticks(p.at-d.lastAt, d.rate), 1)
 	if was := d.current; was != nil && was.source.clock == l.source.clock {
 		moment := p.at
-		ts = was.when(moment) + d.now.ts - l.when(moment) + p.ts
+		ts = was.timestampAt(moment) + d.now.ts - l.timestampAt(moment) + p.ts
 	}
 	if int32(ts-d.lastTS) <= 0 {
 		ts = d.lastTS + 1
@@ -105,11 +103,11 @@ func (d *Down) align(l *Layer, p *packet) uint32 {
 	return ts
 }
 
-// pass forwards a packet of the current layer.
-func (d *Down) pass(l *Layer, p *packet) {
+// forwardPacket forwards a packet of the current layer.
+func (d *Down) forwardPacket(l *Layer, p *packet) {
 	s := &d.now
 	if p.seq < s.from {
-		if s = d.received(l, p.seq); s == nil {
+		if s = d.segmentOfIncoming(l, p.seq); s == nil {
 			return
 		}
 	}
@@ -120,7 +118,7 @@ func (d *Down) pass(l *Layer, p *packet) {
 		return
 	}
 	if !late {
-		if (d.baseOnly || d.now.baseOnly) && d.thin(p) {
+		if (d.baseOnly || d.now.baseOnly) && d.dropUpperLayer(p) {
 			return
 		}
 		d.lastIn = p.seq
@@ -128,12 +126,12 @@ func (d *Down) pass(l *Layer, p *packet) {
 	d.send(s, p, late)
 }
 
-// skip leaves out the newest packet, so that no gap is left. A late one fills a gap, and cannot
-// be left out.
+// skip omits the newest packet without leaving a sequence number gap. A late packet fills an existing gap and
+// cannot be skipped.
 func (d *Down) skip(seq uint64) {
 	if seq > d.now.from {
 		d.archive(seq - 1)
-		// What is missing before it keeps its numbers.
+		// Missing packets before it keep their sequence numbers.
 		d.lastOut = max(d.lastOut, uint64(int64(seq-1)+d.now.delta))
 		d.tail += uint16(min(seq-1-d.lastIn, 1<<10))
 	}
@@ -141,9 +139,8 @@ func (d *Down) skip(seq uint64) {
 	d.now.delta--
 }
 
-// received returns the segment that an incoming packet belongs to, if it is a
-// past one.
-func (d *Down) received(l *Layer, seq uint64) *segment {
+// segmentOfIncoming returns the archived segment of an incoming packet, or nil.
+func (d *Down) segmentOfIncoming(l *Layer, seq uint64) *segment {
 	for i := len(d.before) - 1; i >= 0; i-- {
 		if s := &d.before[i]; s.layer == l && seq >= s.from && seq <= s.to {
 			return s
@@ -152,8 +149,8 @@ func (d *Down) received(l *Layer, seq uint64) *segment {
 	return nil
 }
 
-// sent returns the segment that an outgoing packet was in.
-func (d *Down) sent(out uint64) (s *segment, in uint64) {
+// segmentOfOutgoing returns the segment and the incoming sequence number of an outgoing packet.
+func (d *Down) segmentOfOutgoing(out uint64) (s *segment, in uint64) {
 	if d.current != nil && out >= uint64(int64(d.now.from)+d.now.delta) {
 		in = uint64(int64(out) - d.now.delta)
 		if in > d.lastIn {
@@ -171,12 +168,11 @@ func (d *Down) sent(out uint64) (s *segment, in uint64) {
 	return nil, 0
 }
 
-// send writes a packet with the numbers of its segment. A late one, or one that
-// is repeated, does not count as the last.
+// send rewrites and writes a packet. A late or retransmitted packet does not count as the latest.
 func (d *Down) send(s *segment, p *packet, late bool) {
 	o := &d.out
 	out := d.compose(s, p, p.sent)
-	d.follow(s, p, out)
+	d.recordSent(s, p, out)
 	if !late {
 		d.lastAt, d.open, d.tail = p.at, !p.marker, 0
 		if d.credit < maxCredit {
@@ -190,14 +186,13 @@ func (d *Down) send(s *segment, p *packet, late bool) {
 			d.cut = false
 		}
 		if d.sound {
-			d.enrich(s.layer, p, out)
+			d.addRED(s.layer, p, out)
 		}
 	}
 	d.write(p.picture.begins && !d.sound)
 }
 
-// compose makes the packet in d.out, with the numbers of its segment. It returns
-// its number.
+// compose builds the rewritten packet in d.out and returns its extended sequence number.
 func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 	o := &d.out
 	out := uint64(int64(p.seq) + s.delta)
@@ -208,7 +203,7 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 	switch {
 	case p.n == 0:
 		o.Padding = max(p.pad, 1)
-	case s.baseOnly && v.upper: // it came late, and has a number
+	case s.baseOnly && v.upper: // a late packet of a dropped layer: fill its sequence number with padding
 		o.Marker, o.Body, o.Padding = false, nil, 1
 	case v.size > 0 && (s.shift != (shift{}) || v.narrow()):
 		o.Head = v.rewrite(d.head[:], o.Body, s.shift)
@@ -217,8 +212,8 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 	return out
 }
 
-// follow remembers the highest numbers that were ever sent.
-func (d *Down) follow(s *segment, p *packet, out uint64) {
+// recordSent stores the highest sequence number, timestamp and VP8 counters sent.
+func (d *Down) recordSent(s *segment, p *packet, out uint64) {
 	d.lastOut = max(d.lastOut, out)
 	newer := !d.begun || int32(d.out.TS-d.lastTS) > 0
 	if newer {

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // TestRewriteGolden plays the scripts in testdata/rewrite. A line that begins with
 // a word is a step:
@@ -25,7 +25,7 @@ var update = flag.Bool("update", false, "write the golden files anew")
 //	blank          time for a placeholder
 //	wait MS
 //
-// A line with ">" is what must have been written since.
+// A line with ">" is the expected output of the step before it.
 func TestRewriteGolden(t *testing.T) {
 	files, err := filepath.Glob("testdata/rewrite/*.txt")
 	if err != nil || len(files) == 0 {
@@ -51,7 +51,7 @@ func TestRewriteGolden(t *testing.T) {
 	}
 }
 
-// stage is what a script plays on.
+// stage is the state of a running script.
 type stage struct {
 	t      *testing.T
 	up     *sink
@@ -125,7 +125,7 @@ func (s *stage) step(f []string) {
 	case "wait":
 		s.now += int64(number(s.t, f[1])) * ms
 	default:
-		s.t.Fatalf("what is %q?", f[0])
+		s.t.Fatalf("unknown script step %q", f[0])
 	}
 }
 
@@ -206,9 +206,8 @@ func TestRewrittenPacketsDifferOnlyWhereTheyMust(t *testing.T) {
 	}
 }
 
-// A subscription is fed from thousands of packets over all wraps of numbers; the
-// receiver's view never has a gap or a step back.
-func TestNumbersGoRound(t *testing.T) {
+// Across layer switches and wraparounds of all counters, the receiver never sees a gap or a step back.
+func TestCountersWrapAround(t *testing.T) {
 	track, src := NewTrack(), NewSource(newSink(), &Clock{})
 	track.Feed(src, 0)
 	layers := []*Layer{video(src, "a"), video(src, "b")}
@@ -240,7 +239,7 @@ func TestNumbersGoRound(t *testing.T) {
 		if err := h.Parse(b); err != nil {
 			t.Fatal(err)
 		}
-		d := describe(h.Payload)
+		d := parseDescriptor(h.Payload)
 		if i > 0 {
 			if h.Seq != last.Seq+1 || int32(h.TS-last.TS) <= 0 || h.TS-last.TS > 9000 ||
 				d.pid != (lastD.pid+1)&0x7fff || d.tl0 != lastD.tl0+1 || d.key != (lastD.key+1)&0x1f {

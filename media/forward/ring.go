@@ -2,12 +2,12 @@ package forward
 
 import "sync"
 
-// packet is a received packet in a ring. It is as long as a line of the cache: with many
-// rings none is in the cache when its turn comes.
+// packet is a received packet in a ring. It fills exactly one cache line, because with many rings every access is
+// a cache miss.
 type packet struct {
 	seq     uint64 // extended: the low 16 bits are on the wire
 	at      int64  // when it arrived
-	buf     *slot  // always the same
+	buf     *slot  // allocated once per ring position
 	ts      uint32
 	n       uint16
 	held    bool
@@ -16,7 +16,7 @@ type packet struct {
 	level   uint8
 	heard   bool // level is known
 	picture picture
-	sent    uint32 // at, as abs-send-time has it
+	sent    uint32 // at, in abs-send-time format
 	_       [4]byte
 }
 
@@ -36,10 +36,10 @@ type ring struct {
 	pool  sync.Pool // of *slot, for packets that are copied
 }
 
-// slot is room for a payload.
+// slot is a payload buffer.
 type slot [slotSize]byte
 
-// borrow returns room for a copy, which goes back to the pool.
+// borrow returns a buffer for a copy. The caller returns it to the pool.
 func (r *ring) borrow() *slot {
 	if b, ok := r.pool.Get().(*slot); ok {
 		return b
@@ -51,10 +51,10 @@ func (r *ring) init(size int) {
 	r.slots, r.mask = make([]packet, size), uint64(size-1)
 }
 
-// slot returns the place of a sequence number, whoever is in it.
+// slot returns the ring entry for seq, which may hold another packet.
 func (r *ring) slot(seq uint64) *packet { return &r.slots[seq&r.mask] }
 
-// put gives a place to a sequence number.
+// put assigns the ring entry for seq and returns it.
 func (r *ring) put(seq uint64) *packet {
 	p := r.slot(seq)
 	if p.buf == nil {

@@ -11,11 +11,11 @@ import (
 type Upstream interface {
 	// RequestKey asks the sender of a layer for a key frame.
 	RequestKey(l *Layer)
-	// Began says that the first packet of a layer came.
+	// Began reports that a layer's first packet has arrived.
 	Began(s *Source, l *Layer)
 }
 
-// A Source is what comes in on one m-line.
+// A Source is the incoming media of one m-line.
 type Source struct {
 	up    Upstream
 	clock *Clock
@@ -26,8 +26,7 @@ type Source struct {
 	offered []Offer  // lowest first
 }
 
-// Offer is a layer that can be had, whether or not it comes in now: that of a source
-// which sends only the layers that are wanted.
+// Offer is a layer that is available on demand, from a source that sends only the requested layers.
 type Offer struct {
 	RID           string
 	Width, Height int // pixels; 0: not known
@@ -38,7 +37,7 @@ type Offer struct {
 // clock.
 func NewSource(up Upstream, c *Clock) *Source { return &Source{up: up, clock: c} }
 
-// Add makes a layer. It takes the place of the one that had the same rid.
+// Add creates a layer, replacing any layer with the same rid.
 func (s *Source) Add(spec Spec) *Layer {
 	l := newLayer(s, spec)
 	s.mu.Lock()
@@ -53,7 +52,7 @@ func (s *Source) Add(spec Spec) *Layer {
 	return l
 }
 
-// Remove takes a layer away that does not come in any more.
+// Remove removes a layer that has ended.
 func (s *Source) Remove(rid string, now int64) {
 	s.mu.Lock()
 	at := slices.IndexFunc(s.layers, func(o *Layer) bool { return o.RID == rid })
@@ -65,18 +64,18 @@ func (s *Source) Remove(rid string, now int64) {
 	s.layers = slices.Delete(slices.Clone(s.layers), at, at+1)
 	s.mu.Unlock()
 	if t := s.track.Load(); t != nil {
-		t.abandon(gone, now)
+		t.removeLayer(gone, now)
 	}
 }
 
-// Offer says which layers can be had, lowest first.
+// Offer sets the layers that are available on demand, lowest first.
 func (s *Source) Offer(all []Offer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.offered = all
 }
 
-// Offered returns what can be had, nil if nobody said so.
+// Offered returns the layers set by Offer, or nil.
 func (s *Source) Offered() []Offer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,8 +85,8 @@ func (s *Source) Offered() []Offer {
 // Upstream returns the connection that the source's packets come from.
 func (s *Source) Upstream() Upstream { return s.up }
 
-// Layers returns the layers that have begun, lowest first: by their sizes, or else by their
-// names. Which of them sent its first packet first is chance.
+// Layers returns the layers that have received packets, lowest first. They are ordered by resolution, or else by
+// rid, since the order of their first packets is arbitrary.
 func (s *Source) Layers() []*Layer {
 	s.mu.Lock()
 	all := slices.Clone(s.layers)
@@ -102,7 +101,7 @@ func (s *Source) Layers() []*Layer {
 	return all
 }
 
-// pixels ranks a layer by its picture; 0: no key frame of VP8 has told the size.
+// pixels ranks a layer by resolution. It is 0 until a VP8 key frame has arrived.
 func pixels(l *Layer) int {
 	width, height := l.Size()
 	return width * height
@@ -112,10 +111,10 @@ func pixels(l *Layer) int {
 // the usual sets: quarter, half, full; and low, medium, high, by initials or spelt out.
 var usualRIDs = []string{"q", "l", "low", "m", "mid", "medium", "h", "high", "f"}
 
-// rankOfRID ranks a layer by its name; 0: the name says nothing.
+// rankOfRID ranks a layer by its rid. It is 0 for an unknown rid.
 func rankOfRID(l *Layer) int { return slices.Index(usualRIDs, l.RID) + 1 }
 
-// Track returns what the source feeds, nil for nothing.
+// Track returns the track that the source feeds, or nil.
 func (s *Source) Track() *Track {
 	if t := s.track.Load(); t != nil && t.Source() == s {
 		return t
@@ -123,15 +122,13 @@ func (s *Source) Track() *Track {
 	return nil
 }
 
-// Wanted reports whether what the source sends could reach anybody: it feeds a
-// track, or could any moment, and the gate is open.
+// Wanted reports whether the source's packets can reach subscribers: it is Feeding and the gate is open.
 func (s *Source) Wanted() bool {
 	t := s.track.Load()
 	return t != nil && t.Open() && s.Feeding()
 }
 
-// Budget returns the most that anybody who watches could take of a source with one layer, in bit/s;
-// 0: there is no limit.
+// Budget returns the highest bandwidth that any viewer has for a single-layer source, in bit/s; 0 means no limit.
 func (s *Source) Budget() int {
 	t := s.Track()
 	if t == nil || len(s.Layers()) != 1 {
@@ -152,8 +149,7 @@ func (s *Source) Budget() int {
 	return most
 }
 
-// Feeding reports whether anybody could get what the source sends: it feeds a
-// track, or did until another source that has nothing yet took over.
+// Feeding reports whether the source feeds a track, or was replaced by a source that has no packets yet.
 func (s *Source) Feeding() bool {
 	t := s.track.Load()
 	if t == nil {
@@ -163,7 +159,7 @@ func (s *Source) Feeding() bool {
 	return now == s || now != nil && len(now.Layers()) == 0
 }
 
-// Forget makes nobody begin with what has come so far.
+// Forget invalidates the cached key frames, so that no subscription starts with packets received so far.
 func (s *Source) Forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

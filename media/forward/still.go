@@ -2,10 +2,10 @@ package forward
 
 import "time"
 
-// still is what a subscription gets that is paused for want of bandwidth: a key frame now and
-// then, so slowly that sound does not queue behind it.
+// still sends an occasional key frame to a subscription that is paused for lack of bandwidth, slowly enough that
+// audio does not queue behind it.
 type still struct {
-	rate    int64 // bit/s; 0: there are none
+	rate    int64 // bit/s; 0: stills are off
 	due     int64 // when the next packet may leave, or the next frame be taken
 	packets []packet
 	segment segment
@@ -18,8 +18,8 @@ const (
 	maxStill = 128
 )
 
-// Still shows stills of the lowest layer to a paused subscription, at a rate in bit/s; 0: none.
-// It is called some times a second.
+// Still sends stills of the lowest layer to a paused subscription, at bps bit/s; 0 turns them off. It is called
+// several times a second.
 func (t *Track) Still(d *Down, bps int, now int64) {
 	if !d.stillDue(bps, now) {
 		return
@@ -59,20 +59,20 @@ func (d *Down) takeStill(l *Layer, now int64) bool {
 	if frame == nil {
 		return false
 	}
-	d.enter(l, &frame[0])
+	d.startSegment(l, &frame[0])
 	d.still.packets, d.still.segment = frame, d.now
 	d.current, d.now = nil, segment{}
-	d.wait()
+	d.scheduleTick()
 	return true
 }
 
-// sendStill sends the next packet of a still, if it is due. Lost ones are not repeated.
+// sendStill sends the next packet of a still, if it is due. Stills are not retransmitted.
 func (d *Down) sendStill(now int64) {
 	s := &d.still
 	if len(s.packets) == 0 {
 		return
 	}
-	d.wait()
+	d.scheduleTick()
 	if now < s.due {
 		return
 	}
@@ -85,7 +85,7 @@ func (d *Down) sendStill(now int64) {
 	}
 }
 
-// copyKeyFrame returns the latest key frame, if it is whole and has come after a time.
+// copyKeyFrame returns a copy of the latest key frame, or nil if it is incomplete or arrived before after.
 func (l *Layer) copyKeyFrame(after int64) []packet {
 	l.mu.Lock()
 	key, n := l.key, 0

@@ -14,15 +14,15 @@ type storm struct {
 	rnd    *rand.Rand
 	now    int64
 	layers [2]*Layer
-	sent   [2]map[uint16]rtp // that the publisher can repeat
+	sent   [2]map[uint16]rtp // the publisher's retransmission buffer
 	seq    [2]uint16
 	pid    [2]uint16
-	keys   [2]bool // wanted
+	keys   [2]bool // a key frame was requested
 	late   []late
 
 	down    *Down
-	wire    map[uint64]string // what was sent to the subscriber, by extended number
-	arrived map[uint64]string // what it has
+	wire    map[uint64]string // packets sent to the subscriber, by extended sequence number
+	arrived map[uint64]string // packets that the subscriber received
 	high    uint64
 	first   uint64
 
@@ -35,7 +35,7 @@ type storm struct {
 // stormRepair is the SSRC of retransmissions.
 const stormRepair = 0xf00e
 
-// late is a packet that comes later than those behind it.
+// late is a reordered packet.
 type late struct {
 	at    int64
 	layer int
@@ -66,13 +66,13 @@ func (s *storm) Write(p *Packet) error {
 	} else if p.PT != 100 || p.SSRC != 0xf00d {
 		s.t.Fatalf("packet of %x, type %d", p.SSRC, p.PT)
 	}
-	lost := s.high != 0 && s.rnd.Float64() < 0.2 // nobody misses what was before the first
+	lost := s.high != 0 && s.rnd.Float64() < 0.2 // loss of the first packet could not be detected
 	if s.high == 0 {
 		s.high = 1<<32 | uint64(p.Seq)
 		s.first = s.high
 	}
 	seq := s.high + uint64(int64(int16(number-uint16(s.high))))
-	// It is encrypted with its number, so that it may never be another one.
+	// The sequence number is part of the nonce, so its packet must never change.
 	wire := string(p.AppendTo(nil, Extensions{Level: 1, Time: 2}))
 	if was, twice := s.wire[seq]; twice && (was != wire || s.numbered) && !again {
 		s.t.Fatalf("number %d was %x and is %x", seq, was, wire)
@@ -88,10 +88,10 @@ func (s *storm) Write(p *Packet) error {
 	}
 	s.high = max(s.high, seq)
 	what := "padding"
-	if d := describe(payload); d.size > 0 {
+	if d := parseDescriptor(payload); d.size > 0 {
 		what = fmt.Sprintf("%s pid %d marker %v", payload[d.size:], d.pid, p.Marker)
 		if d.begins {
-			what = fmt.Sprintf("begins key %v %s", VP8.look(payload).begins, what)
+			what = fmt.Sprintf("begins key %v %s", VP8.inspect(payload).begins, what)
 		}
 	}
 	if was, twice := s.arrived[seq]; twice && was != what {
@@ -134,7 +134,7 @@ func (s *storm) packet(i int, p rtp) {
 	}
 }
 
-// repair lets time pass for everybody who repairs.
+// repair delivers late packets and runs the NACKs of both hops.
 func (s *storm) repair() {
 	keep := s.late[:0]
 	for _, l := range s.late {
@@ -167,9 +167,8 @@ func (s *storm) repair() {
 	}
 }
 
-// Under loss, delay and padding on the way in, and loss on the way out, with
-// switches of layers, all that was numbered arrives in the end, and every
-// payload is where it belongs.
+// With loss, reordering and padding upstream, loss downstream, and layer switches, every sequence number
+// eventually arrives with the right payload.
 func TestStorm(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -218,7 +217,7 @@ func TestStorm(t *testing.T) {
 	}
 }
 
-// check looks at what arrived, in order.
+// check verifies the received packets in order.
 func (s *storm) check() {
 	frames, switches, missing := 0, 0, 0
 	layer, number, part, pid := -1, -1, 0, -1

@@ -4,8 +4,8 @@ package forward
 // a subscription with little bandwidth can do without the others. It then gets a half or a
 // quarter of the frames, numbered without gaps.
 
-// SetBaseOnly says whether to leave out all temporal layers but the base. They come back with a
-// key frame, which it asks for.
+// SetBaseOnly sets whether to drop all temporal layers above the base. They resume at a key frame, which it
+// requests.
 func (d *Down) SetBaseOnly(on bool, now int64) {
 	d.mu.Lock()
 	d.baseOnly = on
@@ -16,8 +16,8 @@ func (d *Down) SetBaseOnly(on bool, now int64) {
 	}
 }
 
-// thin takes the newest packet of the current layer, and reports whether it is left out.
-func (d *Down) thin(p *packet) bool {
+// dropUpperLayer reports whether the current layer's newest packet is dropped as part of an upper temporal layer.
+func (d *Down) dropUpperLayer(p *packet) bool {
 	v := &p.picture.vp8
 	switch {
 	case p.picture.begins && !d.baseOnly:
@@ -37,7 +37,7 @@ func (d *Down) thin(p *packet) bool {
 	return false
 }
 
-// BaseBitrate returns the part of Bitrate that the base layer takes; 0: there is no other.
+// BaseBitrate returns the temporal base layer's part of Bitrate, or 0 without temporal layers.
 func (l *Layer) BaseBitrate() int {
 	if upper := l.upperRate.Load(); upper > 0 {
 		return int(max(l.rate.Load()-upper, 1))

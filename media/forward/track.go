@@ -7,32 +7,30 @@ import (
 	"time"
 )
 
-// A Track is one track of a publication. It need not have a source, nor anybody
-// who receives it.
+// A Track is one track of a publication. It may have no source and no subscribers.
 type Track struct {
 	closed atomic.Bool // gate
 
 	mu     sync.Mutex
 	source *Source
 	downs  []*Down
-	listed []*Layer // layers that somebody was in the list of
+	listed []*Layer // layers that currently have a subscriber list
 }
 
 // NewTrack makes a track.
 func NewTrack() *Track { return &Track{} }
 
-// stalled is after how long without packets a simulcast layer is not chosen.
+// stalled is how long a simulcast layer may be idle before it is no longer chosen.
 const stalled = 1500 * time.Millisecond
 
-// Source returns what feeds the track, nil for nothing.
+// Source returns the track's source, or nil.
 func (t *Track) Source() *Source {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.source
 }
 
-// Feed makes s the track's source. Those who receive another one's packets go on
-// with them until s has a packet that they can begin with.
+// Feed makes s the track's source. Subscribers keep receiving the previous source until s has a key frame.
 func (t *Track) Feed(s *Source, now int64) {
 	if was := s.track.Swap(t); was != nil && was != t {
 		was.RemoveSource(s, now)
@@ -51,14 +49,13 @@ func (t *Track) RemoveSource(s *Source, now int64) {
 		t.source = nil
 	}
 	for _, d := range t.downs {
-		d.leave(s)
+		d.removeSource(s)
 	}
 	t.mu.Unlock()
 	t.Update(now)
 }
 
-// Gate opens or closes the track. What comes while it is closed is not
-// forwarded.
+// Gate opens or closes the track. Packets that arrive while it is closed are not forwarded.
 func (t *Track) Gate(open bool, now int64) {
 	if t.closed.Swap(!open) == !open {
 		return
@@ -70,12 +67,12 @@ func (t *Track) Gate(open bool, now int64) {
 	s := t.source
 	t.mu.Unlock()
 	if open && s != nil {
-		s.Forget() // what was behind the gate is not shown afterwards
+		s.Forget() // never send packets that arrived while the gate was closed
 	}
 	t.Update(now)
 }
 
-// Formats returns the numbers of the formats that come in, none if nothing does.
+// Formats returns the format indexes of the incoming layers.
 func (t *Track) Formats() (all []int) {
 	if s := t.Source(); s != nil {
 		for _, l := range s.Layers() {
@@ -103,8 +100,7 @@ type Choice struct {
 	Last    int64 // when its last packet came
 }
 
-// Choices appends what subscriptions can have, lowest first: what comes in, or where
-// the source says so, what it could send.
+// Choices appends the available layers, lowest first: those that the source offers, or else those being received.
 func (t *Track) Choices(all []Choice, now int64) []Choice {
 	s := t.Source()
 	if s == nil {
@@ -123,11 +119,11 @@ func (t *Track) Choices(all []Choice, now int64) []Choice {
 	return all
 }
 
-// abandon ends what is sent of a layer that is no more, and chooses anew.
-func (t *Track) abandon(l *Layer, now int64) {
+// removeLayer stops sending a layer that has ended, and chooses layers again.
+func (t *Track) removeLayer(l *Layer, now int64) {
 	t.mu.Lock()
 	for _, d := range t.downs {
-		d.abandon(l)
+		d.removeLayer(l)
 	}
 	t.mu.Unlock()
 	t.Update(now)
@@ -143,14 +139,14 @@ func (t *Track) Used() bool {
 	return t.source != nil || len(t.downs) > 0
 }
 
-// Receivers returns how many receive the track.
+// Receivers returns the number of subscriptions.
 func (t *Track) Receivers() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.downs)
 }
 
-// Add makes d receive the track, from when it is live.
+// Add subscribes d to the track. It receives packets once it is live.
 func (t *Track) Add(d *Down, now int64) {
 	t.mu.Lock()
 	t.downs = append(t.downs, d)
@@ -158,17 +154,16 @@ func (t *Track) Add(d *Down, now int64) {
 	t.Update(now)
 }
 
-// Remove ends it. The subscription may then be added to another track.
+// Remove unsubscribes d, which may then be added to another track.
 func (t *Track) Remove(d *Down) {
 	d.pause()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.downs = slices.DeleteFunc(t.downs, func(o *Down) bool { return o == d })
-	t.list()
+	t.rebuildLists()
 }
 
-// Update chooses anew what everybody gets. It is called when sources, wishes or
-// bit rates have changed.
+// Update chooses a layer for every subscription. It is called when sources, targets or bitrates change.
 func (t *Track) Update(now int64) {
 	var changing []*Down
 	var keys []*Layer
@@ -176,12 +171,12 @@ func (t *Track) Update(now int64) {
 	if t.source != nil && !t.closed.Load() {
 		layers := t.source.Layers()
 		for _, d := range t.downs {
-			if d.choose(layers, now) {
+			if d.chooseLayer(layers, now) {
 				changing = append(changing, d)
 			}
 		}
 	}
-	t.list() // before anybody catches up, or what arrives meanwhile reaches it neither way
+	t.rebuildLists() // must precede catch-up, or packets that arrive in between would be missed
 	for _, d := range changing {
 		if l := d.start(now); l != nil && !slices.Contains(keys, l) {
 			keys = append(keys, l)
@@ -193,16 +188,15 @@ func (t *Track) Update(now int64) {
 	}
 }
 
-// relist makes the layers' lists anew after subscriptions have switched.
+// relist rebuilds the layers' subscriber lists after a layer switch.
 func (t *Track) relist() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.list()
+	t.rebuildLists()
 }
 
-// list gives each layer the list of those who look at its packets. The lock is
-// held.
-func (t *Track) list() {
+// rebuildLists gives each layer the subscriptions that send it or wait for it. The lock is held.
+func (t *Track) rebuildLists() {
 	lists := map[*Layer][]*Down{}
 	for _, d := range t.downs {
 		current, wanted := d.layers()
@@ -225,8 +219,8 @@ func (t *Track) list() {
 	}
 }
 
-// Tick measures layers and chooses anew for tracks that have a choice. It is
-// called some times a second.
+// Tick measures the layers' bitrates and, with simulcast, chooses layers again. It is called several times a
+// second.
 func (t *Track) Tick(now int64) {
 	s := t.Source()
 	if s == nil {
