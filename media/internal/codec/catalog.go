@@ -9,7 +9,7 @@ import (
 	"dragoman/media/sdp"
 )
 
-// Set is some of Formats, a bit for each index.
+// Set is a subset of Formats, with one bit per index.
 type Set uint32
 
 func (s Set) has(i int) bool { return s&(1<<i) != 0 }
@@ -34,26 +34,25 @@ func SetOf(codecs []sdp.Codec) (s Set) {
 	return s
 }
 
-// Catalog says what the m-lines of one connection have of codecs and header extensions. As they are
-// bundled, a payload type or an id means the same in all of them and for ever (RFC 8843, 9.1),
-// whichever side has named it first.
+// Catalog tracks the payload types and header extension IDs of one connection. With BUNDLE, each has the same
+// meaning in all m-lines for the life of the connection (RFC 8843, 9.1), whichever side assigned it.
 type Catalog struct {
 	allowed  Set
-	declined Set  // that the client has left out of an answer, and so cannot decode
-	noRTX    bool // the client has no streams for retransmissions
+	declined Set  // formats that the client omitted from an answer, and so cannot decode
+	noRTX    bool // the client does not support RTX
 	noRED    bool
 
 	formats [len(Formats)]naming
 	red     number
 	taken   [128]bool         // payload types
-	ids     map[string]uint16 // of our header extensions, by URI
+	ids     map[string]uint16 // IDs of the supported header extensions, by URI
 	takenID [oneByteIDs + 1]bool
 }
 
-// oneByteIDs is how many extensions a header of one byte can tell apart (RFC 8285, 4.2).
+// oneByteIDs is the highest extension ID in the one-byte header form (RFC 8285, 4.2).
 const oneByteIDs = 14
 
-// naming is what a connection calls a format.
+// naming holds a format's payload types and parameters on one connection.
 type naming struct {
 	pt, rtx number
 	params  string
@@ -65,13 +64,13 @@ type number struct {
 	set bool
 }
 
-// NewCatalog returns the catalog of a connection that is limited to names; none: to nothing.
+// NewCatalog returns a catalog limited to the named codecs. An empty list allows all.
 func NewCatalog(names []string) *Catalog {
 	return &Catalog{allowed: Named(names), ids: map[string]uint16{}}
 }
 
-// Answer returns what we take of an offered m-line, under the client's numbers. No codecs: the
-// m-line is to be rejected. sends: the client is to send there.
+// Answer returns the supported codecs and extensions of an offered m-line, with the client's numbers. If it
+// returns no codecs, the m-line must be rejected. sends means that the client will send on it.
 func (c *Catalog) Answer(theirs sdp.Media, sends bool) ([]sdp.Codec, map[string]uint16) {
 	var all []sdp.Codec
 	for _, t := range theirs.Codecs {
@@ -102,8 +101,8 @@ func (c *Catalog) Answer(theirs sdp.Media, sends bool) ([]sdp.Codec, map[string]
 	return arrange(all, sends), ids
 }
 
-// Offer returns what we offer on an m-line that is limited to some formats; 0: to none. A format
-// for which no payload type is left is not offered. sends: the client is to send there.
+// Offer returns the codecs and extensions to offer on an m-line, limited to only unless that is 0. A format is
+// omitted if no payload type is free. sends means that the client will send on the m-line.
 func (c *Catalog) Offer(kind string, only Set, sends bool) ([]sdp.Codec, map[string]uint16) {
 	set := c.offered(kind, only)
 	var all, repairs []sdp.Codec
@@ -132,7 +131,7 @@ func (c *Catalog) Offer(kind string, only Set, sends bool) ([]sdp.Codec, map[str
 	return arrange(append(all, repairs...), sends), c.offerExtensions(kind)
 }
 
-// offered narrows the formats of a kind by each limit that leaves any.
+// offered returns the formats of a kind, applying each restriction only if it leaves at least one.
 func (c *Catalog) offered(kind string, only Set) (set Set) {
 	for i := range Formats {
 		if Formats[i].Kind.String() == kind {
@@ -147,11 +146,10 @@ func (c *Catalog) offered(kind string, only Set) (set Set) {
 	return set
 }
 
-// dynamic are the payload types that may be given to anything (RFC 5761, 4), as first and last.
+// dynamic lists the inclusive ranges of assignable payload types (RFC 5761, 4).
 var dynamic = [][2]uint8{{96, 127}, {35, 63}}
 
-// assign gives a payload type to what has none, the usual one if that is free. It reports false
-// if all are taken.
+// assign sets to, if unset, to a free payload type, preferring usual. It reports false if all are taken.
 func (c *Catalog) assign(to *number, usual uint8) bool {
 	take := func(pt uint8) {
 		if !to.set && !c.taken[pt] {
@@ -180,8 +178,8 @@ func (c *Catalog) offerExtensions(kind string) map[string]uint16 {
 	return ids
 }
 
-// Learn takes the numbers of an m-line of the client's. Where it gives one of ours another meaning,
-// as it may after it has declined that, what had the number gets a new one.
+// Learn adopts the payload types and extension IDs of a remote m-line. A client may reuse a number that it has
+// declined; the previous holder then gets a new one.
 func (c *Catalog) Learn(theirs sdp.Media) {
 	if theirs.Rejected {
 		return
@@ -213,7 +211,7 @@ func (c *Catalog) learnExtensions(theirs sdp.Media) {
 	}
 }
 
-// vacate takes the payload type of a codec away from whatever else has it.
+// vacate removes t's payload type from any other codec that holds it.
 func (c *Catalog) vacate(t sdp.Codec) {
 	pt := number{t.Type, true}
 	at, known := Index(t)
@@ -232,7 +230,7 @@ func (c *Catalog) vacate(t sdp.Codec) {
 	}
 }
 
-// learnRepairs takes how the client names retransmissions and redundant sound, or that it has none.
+// learnRepairs records the client's RTX and RED payload types, or their absence.
 func (c *Catalog) learnRepairs(theirs sdp.Media) {
 	if SetOf(theirs.Codecs).has(Opus) {
 		pt, has := RedundantType(theirs)
@@ -255,19 +253,18 @@ func (c *Catalog) learnRepairs(theirs sdp.Media) {
 	}
 }
 
-// Declined takes an answer to an m-line on which we have offered to send.
+// Declined records the formats that the client omitted from its answer to a sending m-line.
 func (c *Catalog) Declined(offer, answer sdp.Media) {
 	if !answer.Rejected {
 		c.declined = (c.declined | SetOf(offer.Codecs)) &^ SetOf(answer.Codecs)
 	}
 }
 
-// arrange puts the codecs that we like best first, since who gets a description sends the first one,
-// and asks for sound to be repeated.
+// arrange sorts codecs by preference, because the remote side sends the first one, and adds NACK for Opus.
 //
-// Where sound comes in, redundant sound is best: a repetition from far away is too late, and
-// Chromium has it only if it is before Opus. Browsers never offer to repeat sound; Chromium
-// does, and asks for it, if the other side's description says so. Others make nothing of it.
+// For incoming audio RED comes first: a retransmission over a long path is too late, and Chromium sends RED only
+// if it precedes Opus. Browsers never offer audio NACK, but Chromium uses it in both directions if the remote SDP
+// lists it. Other clients ignore it.
 func arrange(all []sdp.Codec, sends bool) []sdp.Codec {
 	rank := func(c sdp.Codec) int {
 		if i := slices.IndexFunc(Formats[:], func(f Format) bool { return strings.EqualFold(f.Name, c.Name) }); i >= 0 {

@@ -9,7 +9,7 @@ import (
 	"dragoman/media/sdp"
 )
 
-// media reads an m-line of so many codecs, each "payload type, encoding, parameters".
+// media parses an m-line with the given codecs, each as "TYPE ENCODING [PARAMS]".
 func media(t *testing.T, kind string, codecs []string, more ...string) sdp.Media {
 	t.Helper()
 	head, rest := "v=0\nm="+kind+" 9 UDP/TLS/RTP/SAVPF", "\n"
@@ -51,10 +51,10 @@ func TestAnswer(t *testing.T) {
 		sends         bool
 		want          string
 	}{
-		{"sound that comes in", "audio", sound, nil, true, "63 red 109/109, 109 opus, 0 PCMU"},
-		{"sound that goes out", "audio", sound, nil, false, "109 opus, 0 PCMU, 63 red 109/109"},
+		{"incoming audio", "audio", sound, nil, true, "63 red 109/109, 109 opus, 0 PCMU"},
+		{"outgoing audio", "audio", sound, nil, false, "109 opus, 0 PCMU, 63 red 109/109"},
 		{"no redundancy without Opus", "audio", sound, []string{"PCMU"}, true, "0 PCMU"},
-		{"pictures", "video", picture, nil, true, "120 VP8, 126 H264, 127 rtx apt=126, 124 rtx apt=120"},
+		{"video", "video", picture, nil, true, "120 VP8, 126 H264, 127 rtx apt=126, 124 rtx apt=120"},
 		{"limited", "video", picture, []string{"h264"}, true, "126 H264, 127 rtx apt=126"},
 		{"nothing in common", "video", picture[4:], nil, true, ""},
 		{"of another kind", "video", sound, nil, true, ""},
@@ -65,7 +65,7 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-// An answer has no feedback and no header extension that was not offered, but for NACK of sound.
+// An answer has no feedback type or header extension that was not offered, except audio NACK.
 func TestAnswerAddsNothing(t *testing.T) {
 	c := NewCatalog(nil)
 	codecs, ids := c.Answer(media(t, "video", []string{"100 VP8/90000"},
@@ -74,28 +74,28 @@ func TestAnswerAddsNothing(t *testing.T) {
 		t.Errorf("feedback %q, extensions %v", got, ids)
 	}
 	if codecs, _ = c.Answer(media(t, "audio", []string{"111 opus/48000/2"}), true); strings.Join(codecs[0].Feedback, ",") != "nack" {
-		t.Errorf("sound has %q", codecs[0].Feedback)
+		t.Errorf("audio feedback is %q", codecs[0].Feedback)
 	}
 }
 
-// An offer after the client's own keeps its numbers, and gives no number a second meaning.
+// A server offer after a client offer keeps the client's numbers, and assigns none twice.
 func TestOfferAfterTheClients(t *testing.T) {
 	c := NewCatalog([]string{"VP8", "VP9", "opus"})
 	c.Learn(media(t, "video", []string{"98 VP8/90000", "96 rtx/90000 apt=98", "111 H265/90000"},
 		"a=extmap:1 urn:3gpp:video-orientation", "a=extmap:7 "+URIMid))
 	codecs, ids := c.Offer("video", 0, false)
 	if got, want := list(codecs, ids), "98 VP8, 97 VP9, 100 VP9, 96 rtx apt=98, 99 rtx apt=97, 101 rtx apt=100"; got != want {
-		t.Errorf("pictures: %q, want %q", got, want)
+		t.Errorf("video: %q, want %q", got, want)
 	}
 	if want := map[string]uint16{URIMid: 7, URITime: 2, URITransport: 3, URIRID: 4, URIRepaired: 5}; !maps.Equal(ids, want) {
 		t.Errorf("extensions %v", ids)
 	}
 	if got, want := list(c.Offer("audio", 0, true)), "63 red 102/102, 102 opus"; got != want {
-		t.Errorf("sound: %q, want %q", got, want)
+		t.Errorf("audio: %q, want %q", got, want)
 	}
 }
 
-// What a client has declined is not offered again, unless there is nothing else to send.
+// A codec that the client has declined is offered again only if the track has no other.
 func TestOfferAfterAnAnswer(t *testing.T) {
 	c := NewCatalog(nil)
 	offered, _ := c.Offer("video", 0, false)
@@ -123,8 +123,8 @@ func TestOfferWithoutNumbersLeft(t *testing.T) {
 	}
 }
 
-// A client may give a number that it has declined another meaning.
-func TestNumbersThatTheClientTakes(t *testing.T) {
+// A client may reuse a payload type that it has declined.
+func TestClientReusesPayloadTypes(t *testing.T) {
 	c := NewCatalog([]string{"VP8", "H264"})
 	c.Offer("video", Named([]string{"VP8"}), false) // 96 and 97; the rid has the id 4
 	theirs := media(t, "video", []string{"96 VP8/90000", "120 rtx/90000 apt=96", "97 H264/90000"},

@@ -1,5 +1,5 @@
-// Package codec is the table of formats and header extensions that the engine negotiates, and
-// says which of them a description has, under which numbers.
+// Package codec lists the formats and header extensions that the engine negotiates, and maps them to the payload
+// types and IDs of an SDP.
 package codec
 
 import (
@@ -22,12 +22,12 @@ type Format struct {
 	Rate     int
 	channels int
 	Params   string
-	profile  string // of params: what has to be equal on both sides
-	PT, rtx  uint8  // in our offers; rtx 0: none
+	profile  string // the part of Params that must match on both sides
+	PT, rtx  uint8  // default payload types in local offers; rtx 0: none
 	Codec    forward.Codec
 }
 
-// Formats lists what the engine supports, in order of preference. Package forward knows a
+// Formats lists the supported formats, in order of preference. Package forward knows a
 // format by its index. Read-only.
 var Formats = [...]Format{
 	{Name: "opus", Kind: webrtc.RTPCodecTypeAudio, Rate: 48000, channels: 2, Params: "minptime=10;useinbandfec=1", PT: 111},
@@ -46,8 +46,7 @@ var Formats = [...]Format{
 // VP8 is the index of VP8 in Formats.
 var VP8 = slices.IndexFunc(Formats[:], func(f Format) bool { return f.Codec == forward.VP8 })
 
-// h264Order is which profiles a decoder of another also takes, the simplest
-// first.
+// h264Order lists H.264 profiles, simplest first. A decoder also accepts the profiles before its own.
 var h264Order = []string{"42e0", "4200", "4d00", "640c"}
 
 func h264(profile string, mode int, pt uint8) Format {
@@ -59,8 +58,7 @@ func h264(profile string, mode int, pt uint8) Format {
 	return f
 }
 
-// profileOf returns the part of format parameters that decides whether two sides
-// mean the same.
+// profileOf returns the part of the format parameters that must match on both sides.
 func (f *Format) profileOf(params string) string {
 	get := func(key, missing string) string {
 		for p := range strings.SplitSeq(params, ";") {
@@ -103,8 +101,7 @@ const (
 	redPT = 63
 )
 
-// RedundantType returns the payload type of redundant sound (RFC 2198) in an m-line, and whether
-// it has one for Opus.
+// RedundantType returns an m-line's RED payload type (RFC 2198), and whether it has RED for Opus.
 func RedundantType(m sdp.Media) (uint8, bool) {
 	sound, ok := m.Codec(Formats[Opus].Name)
 	red, there := m.Codec("red")
@@ -112,7 +109,7 @@ func RedundantType(m sdp.Media) (uint8, bool) {
 	return red.Type, ok && there && red.Rate == sound.Rate && pt == strconv.Itoa(int(sound.Type))
 }
 
-// videoFeedback is what RTCP feedback (RFC 4585) we take and give for video.
+// videoFeedback lists the RTCP feedback types (RFC 4585) supported for video.
 var videoFeedback = []string{"nack", "nack pli", "ccm fir", "goog-remb", "transport-cc"}
 
 // audioFeedback is the same for audio.
@@ -163,16 +160,15 @@ func RTXTypes(codecs []sdp.Codec, f forward.Formats) (out forward.Formats) {
 	return out
 }
 
-// RTXTarget returns the payload type that a codec retransmits (RFC 4588, 8.6),
-// false if it does no such thing.
+// RTXTarget returns the associated payload type of an RTX codec (RFC 4588, 8.6), or false for other codecs.
 func RTXTarget(c sdp.Codec) (uint8, bool) {
 	apt, is := strings.CutPrefix(c.Params, "apt=")
 	of, err := strconv.ParseUint(apt, 10, 7)
 	return uint8(of), is && err == nil && strings.EqualFold(c.Name, "rtx")
 }
 
-// PayloadTypes returns under which payload types a client takes our formats. A
-// decoder for an H.264 profile takes the simpler ones too.
+// PayloadTypes returns the client's payload type for each format. A decoder for an H.264 profile also accepts the
+// simpler profiles.
 func PayloadTypes(codecs []sdp.Codec) (out forward.Formats) {
 	for i := range out {
 		out[i] = forward.NoFormat
@@ -209,7 +205,7 @@ func ByName(kind webrtc.RTPCodecType, codec string) (int, error) {
 		return !exact || ok && Formats[at].profile == f.profile
 	})
 	if n < 0 {
-		return 0, bridge.Errorf(bridge.NotSupported, "no codec %q", codec)
+		return 0, bridge.Errorf(bridge.NotSupported, "unsupported codec %q", codec)
 	}
 	return n, nil
 }
@@ -225,11 +221,11 @@ func DefaultTypes() (all forward.Formats) {
 	return all
 }
 
-// CheckNames refuses codecs that the engine does not have.
+// CheckNames returns NotSupported if a name is not a supported codec.
 func CheckNames(names []string) error {
 	for _, n := range names {
 		if !slices.ContainsFunc(Formats[:], func(f Format) bool { return f.Allowed([]string{n}) }) {
-			return bridge.Errorf(bridge.NotSupported, "no codec %q", n)
+			return bridge.Errorf(bridge.NotSupported, "unsupported codec %q", n)
 		}
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 func TestNumber(t *testing.T) {
 	tests := []struct {
 		c    sdp.Codec
-		want string // of formats: name and profile; empty: none of ours
+		want string // name and profile of the format; empty: unsupported
 	}{
 		{sdp.Codec{Name: "OPUS", Rate: 48000, Channels: 2}, "opus "},
 		{sdp.Codec{Name: "VP8", Rate: 90000}, "VP8 "},
@@ -37,8 +37,7 @@ func TestNumber(t *testing.T) {
 	}
 }
 
-// Every format of ours is known again when it is described, and has payload
-// types of its own.
+// Index finds every supported format, and each has its own payload types.
 func TestFormats(t *testing.T) {
 	if len(Formats) > forward.MaxFormats {
 		t.Fatalf("%d formats", len(Formats))

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// agentInterval is how often the agent gets a request to answer itself. Whatever we take
-	// wrong of what ICE has agreed on is put right then.
+	// agentInterval is how often a request is passed to the ICE agent anyway. This corrects any stale view of the
+	// ICE state.
 	agentInterval = int64(10 * time.Second)
 	// maxAnswer is the longest answer, in bytes: an IPv6 address, a MAC, a checksum.
 	maxAnswer = 128
@@ -24,11 +24,11 @@ const (
 // second of audio.
 type consent struct {
 	ufrag string
-	user  []byte // how the USERNAME of a request begins
+	user  []byte // expected prefix of a request's USERNAME
 	key   stun.MessageIntegrity
 
-	chosen atomic.Bool  // there is a path that ICE has chosen with these
-	shown  atomic.Int64 // when the agent had a request last
+	chosen atomic.Bool  // ICE has selected a pair with these credentials
+	shown  atomic.Int64 // when a request was last passed to the agent
 }
 
 func newConsent(ufrag, pwd string) *consent {
@@ -49,8 +49,7 @@ func (l *Link) Settled(to netip.AddrPort) bool {
 	return c != nil && at.Addr() == to
 }
 
-// settled returns where ICE has chosen to send to by the port, and what it may be asked with
-// there; nil: it has not.
+// settled returns the consent state and the selected UDP target, or nil if ICE has not selected one.
 func (l *Link) settled() (*consent, *port.Target) {
 	c, at := l.consent.Load(), l.udp.Load()
 	if c == nil || at == nil || !c.chosen.Load() {
@@ -59,8 +58,8 @@ func (l *Link) settled() (*consent, *port.Target) {
 	return c, at
 }
 
-// Request implements port.Handler. It answers what comes from where our packets go to,
-// and nothing that would change that.
+// Request implements port.Handler. It answers only requests from the selected remote address; any other request
+// could change the selection and goes to the agent.
 func (l *Link) Request(b []byte, from netip.AddrPort, now int64, out *port.Batch) bool {
 	c, at := l.settled()
 	if c == nil || at.Addr() != from {
@@ -77,9 +76,8 @@ func (l *Link) Request(b []byte, from netip.AddrPort, now int64, out *port.Batch
 	return ok
 }
 
-// answer makes the answer to a request, in the room that there is for it. It refuses
-// requests that are not authentic, and those that have something in them which has to be
-// understood and is not.
+// answer builds the response to a request in room. It refuses requests that fail authentication or have an unknown
+// comprehension-required attribute.
 func (c *consent) answer(b []byte, from netip.AddrPort, room []byte) ([]byte, bool) {
 	m := stun.Message{Raw: b}
 	if m.Decode() != nil || m.Type != stun.BindingRequest {

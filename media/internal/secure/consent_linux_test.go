@@ -11,7 +11,7 @@ import (
 	"dragoman/media/port"
 )
 
-// On the wire: the agent gets a request now and then, and the loop answers the others.
+// Over a real socket, the agent gets an occasional request and the loop answers the rest.
 func TestAnswers(t *testing.T) {
 	var now atomic.Int64
 	p, err := port.Open(port.Config{Addr: "127.0.0.1:0", Now: now.Load})
@@ -51,7 +51,7 @@ func TestAnswers(t *testing.T) {
 		}
 		if agents {
 			n, _, err := agent.ReadFrom(b)
-			for n == 0 && err == nil { // that there was something
+			for n == 0 && err == nil { // skip empty keepalive packets
 				n, _, err = agent.ReadFrom(b)
 			}
 			if err != nil || !bytes.Equal(b[:n], request) {

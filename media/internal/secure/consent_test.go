@@ -14,7 +14,7 @@ import (
 
 var asker = netip.MustParseAddrPort("192.0.2.7:4321")
 
-// asks makes a request as a client does.
+// asks builds a binding request as a client would.
 func asks(tb testing.TB, user, pwd string, more ...stun.Setter) []byte {
 	tb.Helper()
 	all := append([]stun.Setter{stun.TransactionID, stun.BindingRequest, stun.NewUsername(user)}, more...)
@@ -25,7 +25,7 @@ func asks(tb testing.TB, user, pwd string, more ...stun.Setter) []byte {
 	return m.Raw
 }
 
-// attribute is one without a meaning.
+// attribute is a STUN attribute with dummy content.
 type attribute stun.AttrType
 
 func (a attribute) AddTo(m *stun.Message) error {
@@ -45,7 +45,7 @@ func TestConsent(t *testing.T) {
 			t.Fatalf("%d bytes, answered %v", len(raw), ok)
 		}
 		if !bytes.Equal(b, before) {
-			t.Error("the request is not as it was")
+			t.Error("the request was modified")
 		}
 		m := stun.Message{Raw: raw}
 		var mapped stun.XORMappedAddress
@@ -67,21 +67,21 @@ func TestConsent(t *testing.T) {
 		t.Fatal(err)
 	}
 	for what, b := range map[string][]byte{
-		"another password":    asks(t, "ours:theirs", "another"),
-		"no password":         unsigned.Raw,
-		"another name":        asks(t, "old:theirs", pwd),
-		"a longer name":       asks(t, "ours2:theirs", pwd),
-		"something needed":    asks(t, "ours:theirs", pwd, attribute(0x7777)),
-		"an answer":           asks(t, "ours:theirs", pwd, stun.BindingSuccess),
-		"a byte too few":      asks(t, "ours:theirs", pwd)[:60],
-		"nothing after a tag": {0, 1, 0, 4, 0x21, 0x12, 0xa4, 0x42, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 6, 0, 9},
+		"another password":           asks(t, "ours:theirs", "another"),
+		"no password":                unsigned.Raw,
+		"another name":               asks(t, "old:theirs", pwd),
+		"a longer name":              asks(t, "ours2:theirs", pwd),
+		"unknown required attribute": asks(t, "ours:theirs", pwd, attribute(0x7777)),
+		"an answer":                  asks(t, "ours:theirs", pwd, stun.BindingSuccess),
+		"a byte too few":             asks(t, "ours:theirs", pwd)[:60],
+		"nothing after a tag":        {0, 1, 0, 4, 0x21, 0x12, 0xa4, 0x42, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 6, 0, 9},
 	} {
 		before := slices.Clone(b)
 		if raw, ok := c.answer(b, asker, make([]byte, 0, maxAnswer)); ok {
 			t.Errorf("%s: answered with %x", what, raw)
 		}
 		if !bytes.Equal(b, before) {
-			t.Errorf("%s: the request is not as the agent is to have it", what)
+			t.Errorf("%s: the request was modified before reaching the agent", what)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestConsent(t *testing.T) {
 // linkOn is the link of a peer on a port.
 func linkOn(p *port.Port) *Link { return NewLink(Config{Port: p}) }
 
-// chooses makes ICE choose an address.
+// chooses simulates ICE selecting an address.
 func chooses(t *testing.T, l *Link, at netip.AddrPort) {
 	t.Helper()
 	c, err := ice.NewCandidateHost(&ice.CandidateHostConfig{Network: "udp", Address: at.Addr().String(), Port: int(at.Port())})
@@ -99,8 +99,7 @@ func chooses(t *testing.T, l *Link, at netip.AddrPort) {
 	l.SelectPair(c, c)
 }
 
-// Only what comes from where packets go to is answered, once ICE has chosen that, until
-// something else is described; and the agent has its turn.
+// An address is settled from when ICE selects it until the credentials change.
 func TestSettled(t *testing.T) {
 	l, other := linkOn(&port.Port{}), netip.MustParseAddrPort("192.0.2.8:1")
 	is := func(what string, to netip.AddrPort, want bool) {
@@ -125,8 +124,7 @@ func TestSettled(t *testing.T) {
 	is("no longer", asker, false)
 }
 
-// FuzzConsent: whoever does not know the password gets no answer, and the agent gets what
-// came, as it came.
+// FuzzConsent checks that a request without the password gets no answer and reaches the agent unmodified.
 func FuzzConsent(f *testing.F) {
 	f.Add(asks(f, "ours:theirs", "guess"))
 	f.Add(asks(f, "ours:theirs", "guess", attribute(stun.AttrICEControlling))[:50])

@@ -15,8 +15,8 @@ import (
 	"dragoman/media/srtp"
 )
 
-// Receiver takes what a Link has decrypted. Its methods are called with Config.Lock held
-// and must not keep the packet. Packets sent in response may be queued in out, if not nil.
+// Receiver handles the packets that a Link has decrypted. Its methods are called with Config.Lock held and must
+// not retain the packet. Packets sent in response may be queued in out, if not nil.
 type Receiver interface {
 	ReceiveRTP(b []byte, now int64, out *port.Batch)
 	ReceiveRTCP(b []byte, out *port.Batch)
@@ -24,7 +24,7 @@ type Receiver interface {
 	Rejected(err error)
 }
 
-// Config is what a Link needs of its owner.
+// Config configures a Link.
 type Config struct {
 	// Lock serializes incoming packets. The Receiver shares it, so that a packet takes
 	// one lock and not two.
@@ -53,18 +53,18 @@ type Link struct {
 	paths []*tcpPath
 }
 
-// maxEarly is how many packets wait for the keys: the other end may have them first, and begins
-// with a key frame.
+// maxEarly is the number of packets queued until the SRTP keys are ready. The other end may finish the handshake
+// first, and starts with a key frame.
 const maxEarly = 128
 
 // NewLink returns a link that carries nothing until it is started.
 func NewLink(cfg Config) *Link { return &Link{cfg: cfg} }
 
-// detour is where packets go that do not go by the port.
+// detour is the destination of packets that bypass the fast engine's UDP port.
 type detour struct {
 	path *tcpPath // nil: not by TCP
-	addr net.Addr // on the path
-	conn net.Conn // ICE's, on the portable engine
+	addr net.Addr // remote address on path
+	conn net.Conn // the ICE connection, on the portable engine
 }
 
 // Start makes the link encrypt and decrypt from now on.
@@ -106,7 +106,7 @@ func (l *Link) SelectConn(conn net.Conn) {
 	}
 }
 
-// Active reports whether the link has its keys. A nil link has not.
+// Active reports whether the link has its keys. It is false for a nil link.
 func (l *Link) Active() bool { return l != nil && l.send.Load() != nil }
 
 // SelectPair follows the candidates that ICE has selected.
@@ -125,11 +125,11 @@ func (l *Link) SelectPair(local, remote ice.Candidate) {
 	}
 	if path := l.path(local.Address(), to); path != nil {
 		l.detour.Store(&detour{path: path, addr: net.TCPAddrFromAddrPort(to)})
-		l.udp.Store(nil) // last: there is somewhere to go at any time
+		l.udp.Store(nil) // clear it last, so that there is always a destination
 	}
 }
 
-// AddrOf returns where a candidate is, or false if it has a name for an address.
+// AddrOf returns a candidate's address, or false if it has a host name.
 func AddrOf(c ice.Candidate) (netip.AddrPort, bool) {
 	ip, err := netip.ParseAddr(c.Address())
 	return netip.AddrPortFrom(ip.Unmap(), uint16(c.Port())), err == nil //nolint:gosec // a port
@@ -161,7 +161,7 @@ func (l *Link) Packet(b []byte, now int64, out *port.Batch) bool {
 	return true
 }
 
-// Take takes a packet that ICE has read, and reports whether it was media.
+// Take handles a packet that ICE has read, and reports whether it was RTP or RTCP.
 func (l *Link) Take(b []byte) bool { return l.Packet(b, l.cfg.Now(), nil) }
 
 // open decrypts a packet for the Receiver. Config.Lock is held.
@@ -198,10 +198,10 @@ func (l *Link) WriteRTCP(packets []rtcp.Packet) {
 	}
 }
 
-// hasRoute reports whether there is somewhere for packets to go.
+// hasRoute reports whether the link has a destination.
 func (l *Link) hasRoute() bool { return l.udp.Load() != nil || l.detour.Load() != nil }
 
-// write sends a packet that is encrypted, at once. There is somewhere for it to go.
+// write sends an encrypted packet immediately. The link must have a destination.
 func (l *Link) write(b []byte) error {
 	if to := l.udp.Load(); to != nil {
 		return l.cfg.Port.Send(b, to)
@@ -212,7 +212,7 @@ func (l *Link) write(b []byte) error {
 		return err
 	}
 	n, err := to.conn.Write(b)
-	if n == 0 && err == nil { // ICE does not pass on why a socket did not write
+	if n == 0 && err == nil { // ICE hides the socket's write error
 		return socket.ErrFull
 	}
 	return err

@@ -22,7 +22,7 @@ func (n *numbers) ReceiveRTP(b []byte, _ int64, _ *port.Batch) {
 func (*numbers) ReceiveRTCP([]byte, *port.Batch) {}
 func (n *numbers) Rejected(error)                { n.rejected++ }
 
-// The other end may finish the handshake first. What it sends until we have is kept, up to a bound.
+// The remote end may finish the handshake first. Its packets are queued, up to a limit, until the keys are ready.
 func TestMediaBeforeTheKeys(t *testing.T) {
 	keys := srtp.Keys{Key: bytes.Repeat([]byte{1}, 16), Salt: bytes.Repeat([]byte{2}, 12)}
 	theirs, err := srtp.NewSender(srtp.GCM128, keys)
@@ -35,7 +35,7 @@ func TestMediaBeforeTheKeys(t *testing.T) {
 	}
 	var n numbers
 	l := NewLink(Config{Lock: new(sync.Mutex), Receiver: &n, Now: func() int64 { return 1 }})
-	room := make([]byte, 0, 64) // read into again and again, as a loop does
+	room := make([]byte, 0, 64) // reused for every packet, as in a read loop
 	for seq := range uint16(maxEarly + 2) {
 		header := append(binary.BigEndian.AppendUint16(append(room, 0x80, 96), seq), 0, 0, 0, 0, 0, 0, 0, 7)
 		l.Take(theirs.Stream(7).Seal(header, []byte("sound")))

@@ -13,8 +13,7 @@ import (
 // TCPMux wraps the shared TCP listener for the link's ICE agent.
 func (l *Link) TCPMux(shared *ice.TCPMuxDefault) ice.TCPMux { return tcpMux{shared, l} }
 
-// tcpMux is the TCP listener as the ICE agent of one link has it: RTP and RTCP
-// are taken out of what comes in.
+// tcpMux is one link's view of the TCP listener. It diverts incoming RTP and RTCP to the link.
 type tcpMux struct {
 	*ice.TCPMuxDefault
 	l *Link
@@ -33,17 +32,17 @@ func (m tcpMux) GetConnByUfrag(ufrag string, v6 bool, local net.IP) (net.PacketC
 	return path, nil
 }
 
-// tcpPath is a TCP candidate of ours.
+// tcpPath is a local TCP candidate.
 type tcpPath struct {
 	net.PacketConn
 	l *Link
 
 	mu      sync.Mutex
-	remotes []netip.AddrPort // that we have heard of, newest last
-	touched int64            // of the agent's reader
+	remotes []netip.AddrPort // remote addresses seen, newest last
+	touched int64            // when the agent last got an empty keepalive packet; used only by its reader
 }
 
-// maxRemotes is how many connections of a client are told apart.
+// maxRemotes is the number of remote addresses stored per candidate.
 const maxRemotes = 16
 
 // ReadFrom implements net.PacketConn.
@@ -55,7 +54,7 @@ func (t *tcpPath) ReadFrom(b []byte) (int, net.Addr, error) {
 		}
 		t.addRemote(from)
 		if b[0] < 20 || b[0] >= 192 || b[0] >= 64 && b[0] < 128 {
-			return n, from, nil // STUN, or nothing that there is
+			return n, from, nil // STUN, or an unknown protocol
 		}
 		now := t.l.cfg.Now()
 		if !t.l.Packet(b[:n], now, nil) {
@@ -63,7 +62,7 @@ func (t *tcpPath) ReadFrom(b []byte) (int, net.Addr, error) {
 		}
 		if now-t.touched > int64(time.Second) {
 			t.touched = now
-			return 0, from, nil // ICE hears that the client is alive
+			return 0, from, nil // an empty packet shows ICE that the client is alive
 		}
 	}
 }

@@ -2,7 +2,7 @@ package secure
 
 import "errors"
 
-// windowSize is how far behind the newest packet one may be that is sent late.
+// windowSize is how many packets behind the newest a late packet may be sent.
 const windowSize = 512
 
 // sentWindow remembers which sequence numbers of a stream were sent. A packet sent again
@@ -14,11 +14,11 @@ type sentWindow struct {
 	sent  [windowSize / 64]uint64
 }
 
-var errTwice = errors.New("the packet was sent before")
+var errTwice = errors.New("a packet with this sequence number was already sent")
 
-// first reports whether a packet is sent for the first time. Of those before the very
-// first one nobody knows.
-func (o *sentWindow) first(seq uint16) bool {
+// markSent records seq and reports whether it is sent for the first time. Numbers before the stream's first packet
+// count as sent.
+func (o *sentWindow) markSent(seq uint16) bool {
 	if !o.begun {
 		o.begun, o.high = true, seq-1
 		for i := range o.sent {

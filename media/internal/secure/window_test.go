@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestOnce(t *testing.T) {
+func TestSentWindow(t *testing.T) {
 	var o sentWindow
 	for i, step := range []struct {
 		seq   uint16
@@ -32,14 +32,14 @@ func TestOnce(t *testing.T) {
 		{4600, true},
 		{4600, false},
 	} {
-		if got := o.first(step.seq); got != step.first {
+		if got := o.markSent(step.seq); got != step.first {
 			t.Fatalf("step %d: %d is sent for the first time: %v", i, step.seq, got)
 		}
 	}
 }
 
-// No packet is ever called the first twice, in whatever order they come.
-func TestOnceAtRandom(t *testing.T) {
+// No sequence number is accepted twice, in any order of arrival.
+func TestSentWindowRandomOrder(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	var o sentWindow
 	seen, high := map[int]bool{}, 1<<16
@@ -49,7 +49,7 @@ func TestOnceAtRandom(t *testing.T) {
 		if rnd.IntN(500) == 0 {
 			at = high + rnd.IntN(2000)
 		}
-		if o.first(uint16(at)) {
+		if o.markSent(uint16(at)) {
 			if seen[at] {
 				t.Fatalf("%d twice", at)
 			}
@@ -59,6 +59,6 @@ func TestOnceAtRandom(t *testing.T) {
 		high = max(high, at)
 	}
 	if accepted < 20_000 {
-		t.Errorf("only %d were taken", accepted)
+		t.Errorf("only %d packets were accepted", accepted)
 	}
 }

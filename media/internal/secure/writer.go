@@ -14,7 +14,7 @@ import (
 	"dragoman/media/srtp"
 )
 
-// Writer writes what goes out on an m-line to a link. It implements forward.Writer and
+// Writer sends the outgoing packets of one m-line through a link. It implements forward.Writer and
 // forward.Gatherer.
 type Writer struct {
 	link *Link
@@ -26,7 +26,7 @@ type Writer struct {
 	sent   *estimate.History // nil: packets are not numbered
 	flow   port.Flow
 	window sentWindow
-	repair *srtp.SendStream // of retransmissions
+	repair *srtp.SendStream // SRTP state of the RTX stream
 }
 
 // buffers holds *[]byte for packets that are sent outside a batch.
@@ -60,7 +60,7 @@ func (w *Writer) Write(p *forward.Packet) error {
 		return net.ErrClosed
 	}
 	if w.sent != nil {
-		if p.SSRC == w.ssrc && !w.window.first(p.Seq) {
+		if p.SSRC == w.ssrc && !w.window.markSent(p.Seq) {
 			return errTwice
 		}
 		p.Number = w.sent.Next(time.Duration(p.At), forward.HeaderSize+p.Size())
@@ -77,7 +77,7 @@ func (w *Writer) Gather(write func(out any)) {
 	w.link.cfg.Port.Together(func(out *port.Batch) { write(out) })
 }
 
-// seal encrypts straight into the room that is sent from.
+// seal encrypts a packet directly into the send buffer, and sends or queues it.
 func (w *Writer) seal(p *forward.Packet) error {
 	out, _ := p.Out.(*port.Batch)
 	to := w.link.udp.Load()

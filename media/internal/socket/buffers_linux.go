@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// setBuffers asks for larger buffers than the system allows to everybody, which
-// root may. What comes of it, or not, shows in the counters.
+// setBuffers requests large socket buffers, above the system limit if the process is privileged. Errors are
+// ignored; buffers that are too small show in the drop counters.
 func setBuffers(conn *net.UDPConn, size int) {
 	_ = conn.SetReadBuffer(size)
 	_ = conn.SetWriteBuffer(size)

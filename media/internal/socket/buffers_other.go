@@ -4,8 +4,7 @@ package socket
 
 import "net"
 
-// setBuffers asks for larger buffers. The system gives what it allows; less is no
-// error.
+// setBuffers requests large socket buffers. Getting smaller ones is not an error.
 func setBuffers(conn *net.UDPConn, size int) {
 	_ = conn.SetReadBuffer(size)
 	_ = conn.SetWriteBuffer(size)

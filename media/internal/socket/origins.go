@@ -10,34 +10,34 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// origins says from which address of this machine the portable engine's packets leave, where
-// its socket listens on all: from the one that the client has asked, because it takes nothing
-// else (RFC 8445, 7.2.5.2.1).
+// origins selects the source address of outgoing packets when the portable engine listens on all interfaces. It
+// must be the address that the client sent to, because the client accepts no other (RFC 8445, 7.2.5.2.1).
 type origins struct {
 	mu sync.RWMutex
 	of map[netip.AddrPort]*origin
 }
 
-// origin is what a client has asked, as control messages that say to send from there.
+// origin holds the control messages that set the source address for one client.
 type origin struct {
-	asked  []byte // last; answers leave from there
-	chosen []byte // first, or when it chose a path; everything else does
+	asked  []byte // destination of the last request; used for STUN responses
+	chosen []byte // destination of the first or the nominating request; used for all other packets
 }
 
-// maxOrigins is how many clients are remembered: more than a node has.
+// maxOrigins is the number of clients stored, more than a node can serve.
 const maxOrigins = 1 << 15
 
-// enablePacketInfo makes a socket say to which address a packet came; false: the system cannot.
+// enablePacketInfo makes a socket report each packet's destination address. It returns false if that is
+// unsupported.
 func enablePacketInfo(conn *net.UDPConn) bool {
 	v6 := ipv6.NewPacketConn(conn).SetControlMessage(ipv6.FlagDst, true)
 	v4 := ipv4.NewPacketConn(conn).SetControlMessage(ipv4.FlagDst, true)
 	return v4 == nil || v6 == nil
 }
 
-// originSize is room for what a socket says, in bytes.
+// originSize is the buffer size for received control messages, in bytes.
 const originSize = 128
 
-// record notes where a request has come in. Control is what the socket has said of it.
+// record stores the destination address of a binding request. control is the packet's control message.
 func (o *origins) record(b []byte, from netip.AddrPort, control []byte) {
 	const bindingRequest, useCandidate = 0x0001, 0x0025
 	if len(b) < 20 || binary.BigEndian.Uint16(b) != bindingRequest {
@@ -60,7 +60,7 @@ func (o *origins) record(b []byte, from netip.AddrPort, control []byte) {
 		next.chosen = was.chosen
 	}
 	if was == nil && len(o.of) >= maxOrigins {
-		for other := range o.of { // any: who is still there asks again in seconds
+		for other := range o.of { // evict any entry; an active client sends another request within seconds
 			delete(o.of, other)
 			break
 		}
@@ -68,7 +68,7 @@ func (o *origins) record(b []byte, from netip.AddrPort, control []byte) {
 	o.of[from] = next
 }
 
-// replyControl makes of what a socket says of a packet what it is told of the answer.
+// replyControl converts a received control message to one that replies from the same address.
 func replyControl(control []byte) []byte {
 	var four ipv4.ControlMessage
 	if four.Parse(control) == nil && four.Dst != nil {
@@ -84,9 +84,9 @@ func replyControl(control []byte) []byte {
 	return (&ipv6.ControlMessage{Src: six.Dst}).Marshal()
 }
 
-// controlFor returns what a socket is told of a packet; nil: the system chooses the address.
+// controlFor returns the control message for an outgoing packet, or nil to let the system choose the source.
 func (o *origins) controlFor(b []byte, to netip.AddrPort) []byte {
-	const answers = 1 // of STUN (RFC 8489, 5), in the first byte
+	const answers = 1 // first byte of a STUN response (RFC 8489, 5)
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	known := o.of[to]

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// The portable engine answers from the address that was asked, too, and media leaves from the one
-// that the client has chosen.
+// The portable engine also answers from the address that received the request, and sends media from the nominated
+// one.
 func TestPortableAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 	for _, listen := range []string{"0.0.0.0:0", ":0"} {
 		s, err := ListenUDP(listen, false)
@@ -24,7 +24,7 @@ func TestPortableAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		var client netip.AddrPort // as the socket calls it
+		var client netip.AddrPort // the client's address as the socket reports it
 		ask := func(at string, more ...stun.Setter) {
 			t.Helper()
 			to := netip.AddrPortFrom(netip.MustParseAddr(at), s.Reach.At.Port())

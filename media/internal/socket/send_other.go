@@ -7,7 +7,7 @@ import (
 	"net/netip"
 )
 
-// sender sends, and waits where the system has no other way.
+// sender sends with blocking writes, since this system has no non-blocking send.
 type sender struct{ conn *net.UDPConn }
 
 func newSender(conn *net.UDPConn) (sender, error) { return sender{conn}, nil }

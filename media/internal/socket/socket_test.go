@@ -11,8 +11,7 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// A client that does not read its TCP connection gets no more video, then no
-// more of anything, and never holds up who writes.
+// If a client does not read its TCP connection, video is dropped first, then all packets, and Write never blocks.
 func TestTCPWriteDoesNotWait(t *testing.T) {
 	l, err := ListenTCP("127.0.0.1:0")
 	if err != nil {
@@ -39,25 +38,25 @@ func TestTCPWriteDoesNotWait(t *testing.T) {
 				return n
 			}
 			if n += len(b); n > 64<<20 {
-				t.Fatal("there is no end of room")
+				t.Fatal("the send queue is unbounded")
 			}
 		}
 	}
 	fill(picture)
 	if n := fill(sound); n < (tcpQueue-videoQueue)/2 {
-		t.Errorf("%d bytes of sound behind the video", n)
+		t.Errorf("only %d bytes of audio fit after the video", n)
 	}
 	if l.full.Load() == 0 {
-		t.Error("nobody counts")
+		t.Error("dropped packets were not counted")
 	}
-	// It reads on, and all that was taken arrives.
+	// Once the client reads again, the queue drains.
 	go func() { _, _ = io.Copy(io.Discard, client) }()
 	for deadline := time.Now().Add(bridgetest.Timeout); ; {
 		if _, err := c.Write(picture); err == nil {
 			break
 		}
 		if time.Now().After(deadline) {
-			t.Fatal("no room again")
+			t.Fatal("the send queue did not drain")
 		}
 		<-time.After(time.Millisecond)
 	}
@@ -121,7 +120,7 @@ func TestUDPWrite(t *testing.T) {
 			t.Errorf("%v allocations per packet", n)
 		}
 		if _, err := a.WriteToAddrPort(packet, netip.MustParseAddrPort("0.0.0.0:0")); err == nil {
-			t.Error("written to nowhere")
+			t.Error("a write to 0.0.0.0:0 succeeded")
 		}
 	}
 }

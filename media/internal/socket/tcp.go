@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TCP accepts ICE-TCP connections: no more than a bound at once, and
-// with a queue each, so that a client that does not read holds up nobody.
+// TCP accepts a limited number of ICE-TCP connections. Each has its own send queue, so a client that does not read
+// blocks no other.
 type TCP struct {
 	net.Listener
 	open    atomic.Int64
@@ -70,7 +70,7 @@ type tcpConn struct {
 	once sync.Once
 
 	mu     sync.Mutex
-	ready  sync.Cond // something waits, or closed
+	ready  sync.Cond // signalled when data is queued or the connection closes
 	queue  []byte
 	closed bool
 }

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// smallPacket is the size, in bytes, below which a packet is waited for.
+	// smallPacket is the size, in bytes, below which a write waits for buffer space.
 	smallPacket = 400
-	// BufferSize is what the kernel is asked to buffer, in bytes.
+	// BufferSize is the requested socket buffer size, in bytes.
 	BufferSize = 4 << 20
 )
 
-// ErrFull says that a packet was dropped because the write would have blocked.
-var ErrFull = errors.New("no room in the socket")
+// ErrFull means that a packet was dropped because the write would have blocked.
+var ErrFull = errors.New("socket send buffer is full")
 
 // UDP is the UDP socket that all connections share. It implements
 // ice.AddrPortReaderWriter.
@@ -29,7 +29,7 @@ type UDP struct {
 	Reach   *port.Reach
 	origins *origins // nil: the socket has one address
 	sender  sender
-	full    atomic.Uint64 // packets that were given up
+	full    atomic.Uint64 // packets dropped at a full send buffer
 }
 
 // ListenUDP opens the socket. Here is as in port.Config.
@@ -100,7 +100,7 @@ func (s *UDP) WriteToAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	return n, err
 }
 
-var errElsewhere = errors.New("media is for this machine only")
+var errElsewhere = errors.New("cannot send to another host: media listens on a loopback address")
 
 // WriteTo implements net.PacketConn.
 func (s *UDP) WriteTo(b []byte, to net.Addr) (int, error) {
@@ -110,7 +110,7 @@ func (s *UDP) WriteTo(b []byte, to net.Addr) (int, error) {
 	return s.UDPConn.WriteTo(b, to)
 }
 
-// udpMux is Pion's, with the addresses that ours offers.
+// udpMux is Pion's UDP mux with the listen addresses taken from Reach.
 type udpMux struct {
 	*ice.UDPMuxDefault
 	reach *port.Reach

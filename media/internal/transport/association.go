@@ -17,19 +17,19 @@ import (
 	"github.com/pion/transport/v5/packetio"
 )
 
-// association is DTLS on a path of ICE's. Without data channels nothing is said over it between
-// the handshake and the goodbye, so it rests then: its state is kept, and Pion's connection with
-// its three goroutines and its buffers is made again when it is needed.
+// association is a DTLS association over an ICE connection. Without data channels it is idle between the handshake
+// and close_notify, so it is suspended: only its state is stored, and Pion's connection, with three goroutines and
+// buffers, is recreated on demand.
 type association struct {
 	path net.Conn
 	log  logging.LoggerFactory
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	wire   *wire
-	conn   *dtls.Conn  // nil: the handshake has not begun, or it rests
-	state  *dtls.State // nil: it has never rested
-	last   []byte      // our last flight, which the other end may ask for again; nil: it has the last word
-	needed bool        // it does not rest (again)
+	conn   *dtls.Conn  // nil before the handshake and while suspended
+	state  *dtls.State // nil if it was never suspended
+	last   []byte      // the last local flight, for retransmission; nil if the remote end sends the final flight
+	needed bool        // it must not be suspended (again)
 	ended  bool
 }
 
@@ -40,7 +40,8 @@ func newAssociation(path net.Conn, log logging.LoggerFactory) *association {
 // maxPacket is the longest packet that is read from a path, in bytes. Clients keep to less than 1500.
 const maxPacket = 2048
 
-// read reads the path until it is closed. media takes what is RTP or RTCP, and says so.
+// read reads packets until the ICE connection closes. media handles RTP and RTCP, and reports false for other
+// packets.
 func (a *association) read(media func([]byte) bool) {
 	for b := make([]byte, maxPacket); ; {
 		n, err := a.path.Read(b)
@@ -53,31 +54,31 @@ func (a *association) read(media func([]byte) bool) {
 			_ = a.wire.in.Close()
 			return
 		case n > 0 && !media(b[:n]) && b[0] >= 20 && b[0] < 64: // RFC 7983, 7
-			a.take(b[:n])
+			a.handleRecord(b[:n])
 		}
 	}
 }
 
-// take takes a packet of DTLS.
-func (a *association) take(b []byte) {
+// handleRecord handles a DTLS packet.
+func (a *association) handleRecord(b []byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if kind := protocol.ContentType(b[0]); kind != protocol.ContentTypeHandshake && kind != protocol.ContentTypeChangeCipherSpec {
-		if _, err := a.wake(); err != nil {
+		if _, err := a.resume(); err != nil {
 			return
 		}
 	} else if a.state != nil {
-		if a.last != nil { // the other end has not got it (RFC 6347, 4.2.4)
+		if a.last != nil { // the remote end missed the last flight (RFC 6347, 4.2.4)
 			_, _ = a.path.Write(a.last)
 		}
 		return
 	}
-	_, _ = a.wire.in.Write(b, nil) // what finds no room is lost, as on the way here
+	_, _ = a.wire.in.Write(b, nil) // a full buffer drops the packet, as the network might
 }
 
 // handshake runs the handshake of the connection that open makes.
 func (a *association) handshake(ctx context.Context, open func(net.PacketConn) (*dtls.Conn, error)) (*dtls.Conn, error) {
-	conn, err := open(a.wire) // nobody replaces it before rest
+	conn, err := open(a.wire) // a.wire does not change before suspend
 	if err != nil {
 		return nil, err
 	}
@@ -87,8 +88,8 @@ func (a *association) handshake(ctx context.Context, open func(net.PacketConn) (
 	return conn, conn.HandshakeContext(ctx)
 }
 
-// rest gives up Pion's connection after a handshake, unless it is needed.
-func (a *association) rest(server bool) {
+// suspend releases Pion's connection after the handshake, unless it is needed.
+func (a *association) suspend(server bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	last := a.wire.last.Load()
@@ -97,22 +98,22 @@ func (a *association) rest(server bool) {
 	}
 	a.wire.muted.Store(true)
 	_ = a.conn.Close()
-	state, _ := a.conn.ConnectionState() // only now: no number of a record is used twice
+	state, _ := a.conn.ConnectionState() // read after Close, so that no record sequence number is reused
 	if a.conn, a.state = nil, &state; server {
 		a.last = *last
 	}
 	a.wire = newWire(a.path)
 }
 
-// open returns the connection, which stays from now on; nil: the handshake has not begun.
+// open returns the connection and prevents further suspension. It returns nil before the handshake.
 func (a *association) open() (*dtls.Conn, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.wake()
+	return a.resume()
 }
 
-// wake is open with the lock held.
-func (a *association) wake() (*dtls.Conn, error) {
+// resume is open with the lock held.
+func (a *association) resume() (*dtls.Conn, error) {
 	a.needed = true
 	if a.conn != nil || a.state == nil {
 		return a.conn, nil
@@ -125,22 +126,22 @@ func (a *association) wake() (*dtls.Conn, error) {
 		return nil, err
 	}
 	a.conn = conn
-	return conn, conn.Handshake() // which says nothing, and starts its reader
+	return conn, conn.Handshake() // sends nothing; it only starts the reader
 }
 
 // otherEnd is the address that DTLS sees, whichever path ICE takes.
 var otherEnd net.Addr = &net.UDPAddr{}
 
-// wire is the path as one connection of Pion's has it. It implements net.PacketConn.
+// wire adapts the ICE connection for one Pion DTLS connection. It implements net.PacketConn.
 type wire struct {
 	net.Conn
 	in    *packetio.Buffer
-	muted atomic.Bool            // the connection has been given up: it neither writes nor closes
-	last  atomic.Pointer[[]byte] // the packet that has ended our part of the handshake
+	muted atomic.Bool            // the DTLS connection was released; its writes and Close do not reach ICE
+	last  atomic.Pointer[[]byte] // the final packet of the local handshake
 }
 
 func newWire(path net.Conn) *wire {
-	const window = 1 << 20 // bytes: SCTP's
+	const window = 1 << 20 // SCTP's receive window, in bytes
 	w := &wire{Conn: path, in: packetio.NewBuffer()}
 	w.in.SetLimitSize(window)
 	return w
@@ -152,8 +153,8 @@ func (w *wire) ReadFrom(b []byte) (int, net.Addr, error) {
 	return n, otherEnd, err
 }
 
-// WriteTo loses a packet while ICE has no path, as during a restart or when a TCP connection is
-// gone: DTLS and SCTP repeat.
+// WriteTo silently drops a packet while ICE has no usable pair, as during a restart or after a TCP connection is
+// lost. DTLS and SCTP retransmit.
 func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 	if w.muted.Load() {
 		return len(b), nil
@@ -168,7 +169,7 @@ func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 	return len(b), nil
 }
 
-// Close is called by DTLS after a goodbye of either end or a failed handshake, and closes the ICE agent.
+// Close closes the ICE agent. DTLS calls it after either end's close_notify or a failed handshake.
 func (w *wire) Close() error {
 	if _ = w.in.Close(); w.muted.Load() {
 		return nil
@@ -182,5 +183,5 @@ func (w *wire) SetReadDeadline(t time.Time) error { return w.in.SetReadDeadline(
 // SetDeadline implements net.PacketConn.
 func (w *wire) SetDeadline(t time.Time) error { return w.in.SetReadDeadline(t) }
 
-// SetWriteDeadline does nothing: writes do not wait, and the socket is everybody's.
+// SetWriteDeadline does nothing: writes do not block, and the socket is shared.
 func (*wire) SetWriteDeadline(time.Time) error { return nil }

@@ -25,7 +25,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// path is one end of a way that may lose the last flight of a handshake once.
+// path is one end of a pipe that can drop the final handshake flight once.
 type path struct {
 	net.Conn
 	lose   atomic.Bool
@@ -45,8 +45,8 @@ func (p *path) Close() error {
 	return p.Conn.Close()
 }
 
-// resting returns a DTLS client and a server after their handshake, both at rest. With lose, the
-// server has begun to rest before the client has its last flight.
+// resting returns a suspended DTLS client and server after their handshake. With lose, the server is suspended
+// before the client gets its final flight.
 func resting(t *testing.T, lose bool) (ends [2]*association, paths [2]*path) {
 	t.Helper()
 	identity, err := NewIdentity()
@@ -71,8 +71,8 @@ func resting(t *testing.T, lose bool) (ends [2]*association, paths [2]*path) {
 				t.Error(err)
 				return
 			}
-			if end.rest(i == 1); end.conn != nil {
-				t.Errorf("end %d does not rest", i)
+			if end.suspend(i == 1); end.conn != nil {
+				t.Errorf("end %d was not suspended", i)
 			}
 		})
 	}
@@ -80,14 +80,14 @@ func resting(t *testing.T, lose bool) (ends [2]*association, paths [2]*path) {
 	return ends, paths
 }
 
-func TestLastFlightIsRepeatedAtRest(t *testing.T) {
+func TestLastFlightIsRetransmittedWhileSuspended(t *testing.T) {
 	if _, paths := resting(t, true); paths[1].lose.Load() {
-		t.Error("nothing was lost")
+		t.Error("the final flight was not dropped")
 	}
 }
 
-// Data and a goodbye of either end wake the other one.
-func TestWaking(t *testing.T) {
+// Data or close_notify from either end resumes the other.
+func TestResume(t *testing.T) {
 	for speaker := range 2 {
 		ends, paths := resting(t, false)
 		from, err := ends[speaker].open()
@@ -103,7 +103,7 @@ func TestWaking(t *testing.T) {
 		}
 		must(t, from.Close())
 		if _, err := to.Read(b); !errors.Is(err, io.EOF) {
-			t.Errorf("after the goodbye of end %d: %v", speaker, err)
+			t.Errorf("after close_notify from end %d: %v", speaker, err)
 		}
 		<-paths[1-speaker].closed
 

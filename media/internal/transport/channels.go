@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// MaxMessage is the longest message that the other end is told to send, in bytes.
+	// MaxMessage is the maximum message size announced to the remote end, in bytes.
 	MaxMessage = 1<<16 - 1
 	// maxBuffered is how many bytes may wait for an end that does not read.
 	maxBuffered = 1 << 20
@@ -21,23 +21,23 @@ const (
 	maxChannels = 16
 	// sctpMTU keeps a packet with its DTLS record within 1228 bytes, and so within IPv6's 1280.
 	sctpMTU = 1191
-	// smallMessage is the room that a channel keeps for reading, in bytes.
+	// smallMessage is the size of a channel's permanent read buffer, in bytes.
 	smallMessage = 1024
 )
 
-// What Send says of a message that it has not taken.
+// Errors returned by Send.
 var (
 	ErrNotOpen  = errors.New("the data channel is not open")
 	ErrUnread   = errors.New("the client does not read its data channel")
 	ErrTooLarge = errors.New("the message exceeds the client's maximum message size")
 )
 
-// ChannelConfig says which data channels (RFC 8831) we open. Those that the other end opens are
-// taken in any case. The functions are called for one channel at a time, in order. While
-// OnMessage blocks, the channel is not read and SCTP flow control slows the other end down.
+// ChannelConfig lists the data channels (RFC 8831) to open. Channels that the remote end opens are always
+// accepted. The callbacks of each channel are called in order. While OnMessage blocks, the channel is not read and
+// SCTP flow control slows the remote end down.
 type ChannelConfig struct {
-	Reliable, Lossy []string // labels; lossy ones neither keep order nor repeat
-	MaxMessage      uint32   // bytes that the other end takes; 0: as many as we do
+	Reliable, Lossy []string // labels; lossy channels are unordered and never retransmit
+	MaxMessage      uint32   // the remote end's maximum message size, in bytes; 0: MaxMessage
 	EvenIDs         bool     // we are the DTLS client (RFC 8832, 6)
 	OnChange        func(label string, open bool)
 	OnMessage       func(label string, text bool, data []byte)
@@ -48,7 +48,7 @@ type Channels struct {
 	t   *Transport
 	cfg ChannelConfig
 
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex // guards the fields below
 	assoc *sctp.Association
 	list  []*datachannel.DataChannel
 }
@@ -60,7 +60,7 @@ func (t *Transport) OpenChannels(cfg ChannelConfig) *Channels {
 	t.channels = c
 	a := t.dtls
 	t.mu.Unlock()
-	_, _ = a.open() // so that it does not rest for a moment
+	_, _ = a.open() // prevent a pointless suspension after the handshake
 	t.spawn(func() {
 		if t.Wait(t.ctx) != nil {
 			return
@@ -78,7 +78,7 @@ func (c *Channels) run(conn *dtls.Conn) {
 	assoc, err := sctp.ClientWithOptions(
 		sctp.WithNetConn(conn), sctp.WithLoggerFactory(c.t.cfg.Log), sctp.WithMTU(sctpMTU), sctp.WithMaxMessageSize(c.maxMessage()))
 	if err != nil {
-		log.Warnf("no data channels: %v", err)
+		log.Warnf("SCTP association failed; data channels are unavailable: %v", err)
 		return
 	}
 	c.setAssociation(assoc)
@@ -94,7 +94,7 @@ func (c *Channels) run(conn *dtls.Conn) {
 		stream.SetDefaultPayloadType(sctp.PayloadTypeWebRTCBinary)
 		d, err := datachannel.Server(stream, &datachannel.Config{LoggerFactory: c.t.cfg.Log})
 		if err != nil || !c.add(d, true) {
-			log.Warnf("a data channel is refused, as none or as one of more than %d: %v", maxChannels, err)
+			log.Warnf("refused a data channel that is invalid or exceeds the limit of %d: %v", maxChannels, err)
 			_ = stream.Close()
 		}
 	}
@@ -144,8 +144,8 @@ func (c *Channels) add(d *datachannel.DataChannel, open bool) bool {
 	return !full
 }
 
-// read tells what happens on a channel until it ends. One of ours is open when the other end has
-// acknowledged it, which Pion tells from another goroutine; a message may overtake that.
+// read reports a channel's events until it closes. A locally opened channel is open once the remote end
+// acknowledges it. Pion reports that from another goroutine, so a message may arrive first.
 func (c *Channels) read(d *datachannel.DataChannel, open bool) {
 	var once sync.Once
 	opened := func() { once.Do(func() { c.cfg.OnChange(d.Label, true) }) }
@@ -202,7 +202,7 @@ func (c *Channels) find(label string) *datachannel.DataChannel {
 	return nil
 }
 
-// abort tells the other end that all channels have ended.
+// abort aborts the SCTP association, which closes all channels at the remote end.
 func (c *Channels) abort() {
 	c.mu.Lock()
 	assoc := c.assoc

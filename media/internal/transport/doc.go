@@ -1,4 +1,3 @@
-// Package transport is the way to one client or node: Pion's ICE finds a path, its DTLS makes the
-// keys for a secure.Link, and its SCTP carries data channels. The package knows neither session
-// descriptions nor what is in a packet of media.
+// Package transport is the connection to one client or node. Pion's ICE selects a candidate pair, DTLS derives the
+// keys for a secure.Link, and SCTP carries data channels. The package parses neither SDP nor RTP.
 package transport

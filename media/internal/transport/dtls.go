@@ -10,16 +10,16 @@ import (
 	"dragoman/media/srtp"
 )
 
-// dtlsRetry is after how long a flight of the handshake is first repeated.
+// dtlsRetry is the initial retransmission interval of the handshake.
 const dtlsRetry = 200 * time.Millisecond
 
-// handshake gives the link its keys.
+// handshake runs the DTLS handshake and installs the SRTP keys in the link.
 func (t *Transport) handshake(a *association, r Remote) error {
 	conn, err := a.handshake(t.ctx, func(over net.PacketConn) (*dtls.Conn, error) { return t.dial(over, r) })
 	if err != nil {
 		return fmt.Errorf("DTLS handshake: %w", err)
 	}
-	send, receive, err := keys(conn, r.DTLSClient)
+	send, receive, err := deriveSRTP(conn, r.DTLSClient)
 	if err != nil {
 		return err
 	}
@@ -27,17 +27,17 @@ func (t *Transport) handshake(a *association, r Remote) error {
 		receive.Allow(t.cfg.MaxSSRCs)
 	}
 	t.cfg.Link.Start(send, receive)
-	t.change(func() {})
+	t.updateState(func() {})
 	close(t.secured)
-	a.rest(!r.DTLSClient)
+	a.suspend(!r.DTLSClient)
 	return nil
 }
 
-// dial makes our end of DTLS.
+// dial creates the local DTLS client or server.
 func (t *Transport) dial(over net.PacketConn, r Remote) (*dtls.Conn, error) {
 	both := []dtls.Option{
 		dtls.WithCertificates(t.cfg.Identity.cert),
-		dtls.WithInsecureSkipVerify(true), dtls.WithVerifyPeerCertificate(r.Fingerprint.verify), // no authority signs
+		dtls.WithInsecureSkipVerify(true), dtls.WithVerifyPeerCertificate(r.Fingerprint.verify), // certificates are self-signed
 		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AEAD_AES_256_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80),
 		dtls.WithLoggerFactory(t.cfg.Log), dtls.WithFlightInterval(dtlsRetry),
 	}
@@ -48,7 +48,7 @@ func (t *Transport) dial(over net.PacketConn, r Remote) (*dtls.Conn, error) {
 		}
 		return dtls.ClientWithOptions(over, otherEnd, all...)
 	}
-	// ICE has verified the address, so no cookie has to.
+	// ICE has verified the address, so the cookie exchange is skipped.
 	all := []dtls.ServerOption{dtls.WithClientAuth(dtls.RequireAnyClientCert), dtls.WithInsecureSkipVerifyHello(true)}
 	for _, o := range both {
 		all = append(all, o)
@@ -56,8 +56,8 @@ func (t *Transport) dial(over net.PacketConn, r Remote) (*dtls.Conn, error) {
 	return dtls.ServerWithOptions(over, otherEnd, all...)
 }
 
-// keys makes the two directions of SRTP of a finished handshake (RFC 5764, 4.2).
-func keys(conn *dtls.Conn, client bool) (*srtp.Sender, *srtp.Receiver, error) {
+// deriveSRTP creates the SRTP sender and receiver from a finished handshake (RFC 5764, 4.2).
+func deriveSRTP(conn *dtls.Conn, client bool) (*srtp.Sender, *srtp.Receiver, error) {
 	state, done := conn.ConnectionState()
 	chosen, agreed := conn.SelectedSRTPProtectionProfile()
 	if !done || !agreed {

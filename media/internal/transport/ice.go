@@ -11,14 +11,14 @@ import (
 	"github.com/pion/ice/v4"
 )
 
-// Local is what the other end has to know to reach us.
+// Local holds the local ICE credentials and candidates.
 type Local struct {
 	Ufrag, Password string
 	Candidates      []string // RFC 8839, 5.1, without "candidate:"; the best first
 }
 
-// Local returns the same until the next Restart. It asks nobody: the candidates are those of
-// sockets that are open.
+// Local returns the local ICE parameters, which stay the same until Restart. It gathers only host candidates on
+// open sockets and contacts no server.
 func (t *Transport) Local() (Local, error) {
 	if t.local != nil {
 		return *t.local, nil
@@ -30,7 +30,7 @@ func (t *Transport) Local() (Local, error) {
 	}
 	all, err := t.gather()
 	if err != nil {
-		return l, fmt.Errorf("look for addresses: %w", err)
+		return l, fmt.Errorf("gather ICE candidates: %w", err)
 	}
 	slices.SortStableFunc(all, func(a, b ice.Candidate) int { return cmp.Compare(b.Priority(), a.Priority()) })
 	for _, c := range all {
@@ -62,20 +62,20 @@ func (t *Transport) gather() ([]ice.Candidate, error) {
 	}
 }
 
-// Restart makes new credentials and forgets all candidates (RFC 8445, 9). ICE goes on after
-// Local and Redirect.
+// Restart generates new credentials and discards all candidates (RFC 8445, 9). ICE resumes after Local and
+// Redirect.
 func (t *Transport) Restart() error {
 	t.local = nil
 	return t.agent.Restart("", "")
 }
 
-// Redirect takes the other end's credentials after a restart.
+// Redirect sets the remote credentials after a restart.
 func (t *Transport) Redirect(ufrag, password string) error {
 	return t.agent.SetRemoteCredentials(ufrag, password)
 }
 
-// AddCandidate takes a candidate of the other end's, with or without "candidate:". One that says
-// it belongs to other credentials than ufrag is late, and left out.
+// AddCandidate adds a remote candidate, with or without "candidate:". A candidate that names a different ufrag is
+// outdated and is ignored.
 func (t *Transport) AddCandidate(text, ufrag string) error {
 	c, err := ice.UnmarshalCandidate(strings.TrimPrefix(text, "candidate:"))
 	if err != nil {

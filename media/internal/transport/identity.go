@@ -4,7 +4,7 @@ import (
 	"crypto"
 	_ "crypto/sha1" //nolint:gosec // the fingerprints of old clients
 	"crypto/sha256"
-	_ "crypto/sha512" // as above, of careful ones
+	_ "crypto/sha512" // for SHA-384 and SHA-512 fingerprints
 	"crypto/subtle"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,7 +27,7 @@ type Identity struct {
 func NewIdentity() (*Identity, error) {
 	cert, err := selfsign.GenerateSelfSigned()
 	if err != nil {
-		return nil, fmt.Errorf("make a certificate: %w", err)
+		return nil, fmt.Errorf("generate a DTLS certificate: %w", err)
 	}
 	sum := sha256.Sum256(cert.Certificate[0])
 	return &Identity{cert: cert, Fingerprint: Fingerprint{Hash: "sha-256", Sum: sum[:]}}, nil
@@ -46,8 +46,8 @@ var hashes = map[string]crypto.Hash{
 	"sha-1": crypto.SHA1, "sha-224": crypto.SHA224, "sha-256": crypto.SHA256, "sha-384": crypto.SHA384, "sha-512": crypto.SHA512,
 }
 
-// ParseFingerprint reads "sha-256 AB:CD:…", with or without colons. What cannot be read fits no
-// certificate.
+// ParseFingerprint parses "sha-256 AB:CD:…", with or without colons. Invalid text yields a fingerprint that
+// matches no certificate.
 func ParseFingerprint(text string) Fingerprint {
 	hash, digits, _ := strings.Cut(text, " ")
 	sum, err := hex.DecodeString(strings.ReplaceAll(digits, ":", ""))
@@ -57,24 +57,24 @@ func ParseFingerprint(text string) Fingerprint {
 	return Fingerprint{Hash: hash, Sum: sum}
 }
 
-// String writes it as a session description has it.
+// String formats the fingerprint for SDP.
 func (f Fingerprint) String() string {
 	return f.Hash + " " + strings.ReplaceAll(fmt.Sprintf("% X", f.Sum), " ", ":")
 }
 
-// ErrStranger says that the other end has shown another certificate than was told.
-var ErrStranger = errors.New("the certificate does not have the fingerprint that was told")
+// ErrFingerprint means that the remote certificate does not match the signalled fingerprint.
+var ErrFingerprint = errors.New("the DTLS certificate does not match the signalled fingerprint")
 
 // verify checks the chain that the other end shows in a handshake.
 func (f Fingerprint) verify(chain [][]byte, _ [][]*x509.Certificate) error {
 	hash, known := hashes[f.Hash]
 	if !known || len(chain) == 0 {
-		return ErrStranger
+		return ErrFingerprint
 	}
 	h := hash.New()
 	h.Write(chain[0])
 	if subtle.ConstantTimeCompare(h.Sum(nil), f.Sum) != 1 {
-		return ErrStranger
+		return ErrFingerprint
 	}
 	return nil
 }

@@ -13,40 +13,39 @@ import (
 	"dragoman/media/internal/secure"
 )
 
-// State is how far a transport has come.
+// State is a transport's connection state.
 type State uint8
 
 // The states. Failed and Closed are final.
 const (
 	Connecting   State = iota
 	Connected          // the link carries media
-	Disconnected       // nothing was heard for a while
+	Disconnected       // no packet has arrived for a while
 	Failed
 	Closed // by the other end, or by Close
 )
 
-// Config is what a Transport needs of its owner. Its functions are called from the transport's
-// goroutines, and must not call Close.
+// Config configures a Transport. Its callbacks run in the transport's goroutines and must not call Close.
 type Config struct {
 	Link     *secure.Link
 	Identity *Identity
-	Agent    []ice.AgentOption // sockets and times of ICE
+	Agent    []ice.AgentOption // ICE sockets and timeouts
 	Log      logging.LoggerFactory
 	// MaxSSRCs is how many streams may come in; 0: package srtp's limit.
 	MaxSSRCs int
-	// OnState tells that State returns something else.
+	// OnState is called when State changes.
 	OnState func()
-	// OnPath tells which candidates ICE has chosen; may be nil.
+	// OnPath is called when ICE selects a candidate pair. It may be nil.
 	OnPath func(local, remote ice.Candidate)
 }
 
-// Remote is what has to be known of the other end, and who does what.
+// Remote holds the remote end's parameters and the local ICE and DTLS roles.
 type Remote struct {
 	Ufrag, Password string
 	Fingerprint     Fingerprint
-	Lite            bool // it only answers checks (RFC 8445, 2.5)
-	Controlling     bool // we choose the path
-	DTLSClient      bool // we begin the handshake
+	Lite            bool // the remote agent is ICE-lite (RFC 8445, 2.5)
+	Controlling     bool // the local agent is controlling
+	DTLSClient      bool // the local end is the DTLS client
 }
 
 // Transport is one ICE agent with one DTLS association. Local, Restart, Start, Redirect and
@@ -60,10 +59,10 @@ type Transport struct {
 	cancel  context.CancelFunc
 	routed  chan struct{} // closed when the link has somewhere to send to
 	secured chan struct{} // closed when the link has keys
-	stopped chan struct{} // closed when the agent is
+	stopped chan struct{} // closed when the ICE agent has closed
 	wg      sync.WaitGroup
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	closing  bool
 	state    State
 	ice      ice.ConnectionState
@@ -76,7 +75,7 @@ type Transport struct {
 func New(cfg Config) (*Transport, error) {
 	agent, err := ice.NewAgentWithOptions(append(cfg.Agent, ice.WithLoggerFactory(cfg.Log))...)
 	if err != nil {
-		return nil, fmt.Errorf("make an ICE agent: %w", err)
+		return nil, fmt.Errorf("create an ICE agent: %w", err)
 	}
 	t := &Transport{cfg: cfg, agent: agent, routed: make(chan struct{}), secured: make(chan struct{}), stopped: make(chan struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
@@ -86,7 +85,7 @@ func New(cfg Config) (*Transport, error) {
 			if s == ice.ConnectionStateClosed {
 				close(t.stopped)
 			}
-			t.change(func() { t.ice = s })
+			t.updateState(func() { t.ice = s })
 		}),
 		agent.OnSelectedCandidatePairChange(func(local, remote ice.Candidate) {
 			if cfg.OnPath != nil {
@@ -103,7 +102,7 @@ func New(cfg Config) (*Transport, error) {
 	return t, nil
 }
 
-// Start looks for a path and then shakes hands, without waiting for either. It is called once.
+// Start starts ICE and then the DTLS handshake, without waiting for either. It is called once.
 func (t *Transport) Start(r Remote) error {
 	if err := t.agent.SetRemoteICELite(r.Lite); err != nil {
 		return err
@@ -132,7 +131,7 @@ func (t *Transport) Start(r Remote) error {
 	return nil
 }
 
-// Wait returns when the link carries media, or why it never will.
+// Wait waits until the link can carry media, or returns the reason why it never will.
 func (t *Transport) Wait(ctx context.Context) error {
 	select {
 	case <-t.secured:
@@ -150,7 +149,7 @@ func (t *Transport) Wait(ctx context.Context) error {
 // Done is closed when the transport has failed or was closed.
 func (t *Transport) Done() <-chan struct{} { return t.ctx.Done() }
 
-// State returns what is true now.
+// State returns the current state.
 func (t *Transport) State() State {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -164,12 +163,12 @@ func (t *Transport) Err() error {
 	return t.err
 }
 
-var errNoPath = errors.New("no path answers")
+var errNoPath = errors.New("ICE failed: no candidate pair responds")
 
 // end fails the transport, unless err is nil.
 func (t *Transport) end(err error) {
 	if err != nil {
-		t.change(func() { t.fail(err) })
+		t.updateState(func() { t.fail(err) })
 	}
 }
 
@@ -180,9 +179,9 @@ func (t *Transport) fail(err error) {
 	}
 }
 
-// change runs f with the lock held, and tells what state follows from it. A restart of ICE
-// changes none: media goes the old way meanwhile.
-func (t *Transport) change(f func()) {
+// updateState runs f with the lock held, derives the new state and reports a change. An ICE restart does not
+// change the state, because media keeps using the old pair.
+func (t *Transport) updateState(f func()) {
 	t.mu.Lock()
 	was := t.state
 	f()
@@ -190,7 +189,7 @@ func (t *Transport) change(f func()) {
 	case t.state >= Failed:
 	case t.ice == ice.ConnectionStateFailed:
 		t.fail(errNoPath)
-	case !t.cfg.Link.Active(): // if a handshake has closed the agent, it is about to say why
+	case !t.cfg.Link.Active(): // if a failed handshake closed the agent, its error is about to be set
 	case t.ice == ice.ConnectionStateClosed:
 		t.state = Closed
 	case t.ice == ice.ConnectionStateDisconnected:
@@ -208,7 +207,7 @@ func (t *Transport) change(f func()) {
 	}
 }
 
-// spawn starts a goroutine that Close waits for, unless that has begun.
+// spawn starts a goroutine that Close waits for. It does nothing once Close has been called.
 func (t *Transport) spawn(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -217,7 +216,7 @@ func (t *Transport) spawn(f func()) {
 	}
 }
 
-// Close says goodbye, and returns when the transport's goroutines have ended. It is idempotent.
+// Close notifies the remote end and waits for the transport's goroutines to end. It is idempotent.
 func (t *Transport) Close() {
 	t.mu.Lock()
 	t.closing, t.state = true, max(t.state, Closed)
@@ -227,7 +226,7 @@ func (t *Transport) Close() {
 	if channels != nil {
 		channels.abort()
 	}
-	// An error is a goodbye that could not be said: the other end may be gone.
+	// Sending close_notify may fail because the remote end is gone; ignore that.
 	if a != nil {
 		if conn, _ := a.open(); conn != nil {
 			_ = conn.Close()
