@@ -1,21 +1,21 @@
 package layer
 
-// A publisher that sends one layer can be asked for less, where all who watch take less. So each
-// subscription says how much it could have of such a picture.
+// A single-layer publisher can be asked to lower its bitrate if all viewers have less bandwidth. Each subscription
+// therefore reports its budget for such a track.
 
-// filled is the part of its room that a picture uses when it is taken to want more.
+// filled is the fraction of its budget above which a track is assumed to want more.
 const filled = 0.6
 
-// Budget returns how much of a picture of one layer there is room for, in bit/s; 0: nobody knows a
-// limit, or there are several layers.
+// Budget returns the bandwidth available to a single-layer video track, in bit/s. It is 0 if no limit is known or
+// the track has several layers.
 func (s *Subscription) Budget() int { return int(s.room) }
 
-// shown reports whether it is a picture that somebody looks at.
+// shown reports whether the subscription is video that the subscriber displays.
 func (s *Subscription) shown() bool { return !s.Audio && !s.Wish.NoMore && len(s.Layers) > 0 }
 
-// share finds out how much room there is for pictures of one layer: an equal part for each, and
-// what others leave of theirs.
-func share(left float64, subs []*Subscription) {
+// assignBudgets sets the budgets of single-layer video tracks: an equal share each, plus the unused shares of the
+// others.
+func assignBudgets(left float64, subs []*Subscription) {
 	n := 0
 	for _, s := range subs {
 		s.room = 0
@@ -47,10 +47,10 @@ func share(left float64, subs []*Subscription) {
 	}
 }
 
-// more returns how much more than it has a picture of one layer could use, in bit/s: as much again,
-// which is to be found out; 0: it has room enough, or is smaller than any publisher is asked for.
-func (s *Subscription) more() float64 {
-	if s.room == 0 || s.cost(0) < filled*s.room || s.cost(0) <= trifle {
+// extraWanted returns the additional bit/s to probe for a single-layer track, which is its current bitrate. It is
+// 0 if the budget suffices or the bitrate is below any limit sent to publishers.
+func (s *Subscription) extraWanted() float64 {
+	if s.room == 0 || s.cost(0) < filled*s.room || s.cost(0) <= safeTrackBitrate {
 		return 0
 	}
 	return s.cost(0)

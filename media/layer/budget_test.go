@@ -7,8 +7,8 @@ import (
 	"dragoman/bridge"
 )
 
-// Pictures of one layer have room for equal parts of what is left, and for what others do not use.
-func TestRoom(t *testing.T) {
+// Single-layer video tracks get equal shares of the remaining bandwidth, plus the shares that others do not use.
+func TestBudget(t *testing.T) {
 	one := func(bps int) *Subscription { return &Subscription{Layers: []Layer{{Bitrate: bps, Last: start}}} }
 	sound := &Subscription{Audio: true, Layers: []Layer{{Bitrate: 30_000, Last: start}}}
 	hidden := one(2_000_000)
@@ -17,7 +17,7 @@ func TestRoom(t *testing.T) {
 		bps  int // 0: no estimate
 		subs []*Subscription
 		room []int
-		more int // that is wanted
+		more int // expected result of Wanted
 	}{
 		"nothing known":          {0, []*Subscription{one(2_000_000)}, []int{0}, 0},
 		"alone":                  {530_000, []*Subscription{one(2_000_000)}, []int{500_000}, 2_000_000 + 30_000 + 2_000_000},
@@ -33,7 +33,7 @@ func TestRoom(t *testing.T) {
 		a.Allocate(start, test.bps, test.bps > 0, subs)
 		for i, s := range test.subs {
 			if s.Budget() != test.room[i] {
-				t.Errorf("%s: there is room for %d, not %d", name, s.Budget(), test.room[i])
+				t.Errorf("%s: the budget is %d, want %d", name, s.Budget(), test.room[i])
 			}
 		}
 		if got := a.Wanted(subs); got != test.more {
@@ -42,8 +42,8 @@ func TestRoom(t *testing.T) {
 	}
 }
 
-// A picture that does not fit is paused after a while, but not one that takes next to nothing.
-func TestModestPictureIsNotPaused(t *testing.T) {
+// Video that does not fit is paused after the grace period, unless its bitrate is very low.
+func TestLowBitrateVideoIsNotPaused(t *testing.T) {
 	for bitrate, want := range map[int]bool{150_000: false, 400_000: true} {
 		a, s := New(Config{}), &Subscription{Spare: true}
 		for now := start; now < start+3*grace; now += grace / 4 {
@@ -56,8 +56,8 @@ func TestModestPictureIsNotPaused(t *testing.T) {
 	}
 }
 
-// What is modest is so for all pictures of a participant together, on one connection or several.
-func TestSmallPicturesAddUp(t *testing.T) {
+// The safe total bitrate applies to all of a participant's video, across connections.
+func TestLowBitratesAddUp(t *testing.T) {
 	for _, tt := range []struct{ pictures, siblings, starved int }{{3, 0, 2}, {1, 2, 1}} {
 		a, subs := New(Config{}), make([]*Subscription, tt.pictures)
 		for i := range subs {
@@ -77,27 +77,27 @@ func TestSmallPicturesAddUp(t *testing.T) {
 	}
 }
 
-// Temporal layers go before the picture does, and each step back up is asked about.
+// Temporal layers are dropped before the video is paused, and each recovery step is probed for.
 func TestBaseLayerBeforeAPause(t *testing.T) {
 	a, now := New(Config{}), start
 	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Base: 300_000, Last: start}}}}
 	for _, step := range []struct {
 		bps    int
-		diet   diet
+		diet   degradation
 		wanted int
 	}{{500_000, baseOnly, 1_040_000}, {200_000, starved, 400_000}, {330_000, starved, 400_000}, {750_000, baseOnly, 1_040_000}, {2_000_000, whole, 0}} {
 		for range 2 {
 			now += grace
 			a.Allocate(now, step.bps, true, subs)
 		}
-		if got := subs[0].diet; got != step.diet || a.Wanted(subs) != step.wanted || (subs[0].Target() == Paused) != (got == starved) {
-			t.Errorf("%+v: diet %d, target %d, %d wanted", step, got, subs[0].Target(), a.Wanted(subs))
+		if got := subs[0].degradation; got != step.diet || a.Wanted(subs) != step.wanted || (subs[0].Target() == Paused) != (got == starved) {
+			t.Errorf("%+v: degradation %d, target %d, %d wanted", step, got, subs[0].Target(), a.Wanted(subs))
 		}
 	}
 }
 
-// A picture that just fits comes back only if its publisher was asked to make it so.
-func TestDipIsNoReasonToComeBack(t *testing.T) {
+// Paused video that barely fits resumes only if its publisher was limited to that bitrate.
+func TestBitrateDipDoesNotResumeVideo(t *testing.T) {
 	for _, fixed := range []bool{false, true} {
 		a, s := New(Config{}), &Subscription{Spare: true, Fixed: fixed}
 		for i, bitrate := range []int{400_000, 400_000, 290_000} {
@@ -110,7 +110,7 @@ func TestDipIsNoReasonToComeBack(t *testing.T) {
 	}
 }
 
-// Encoders skip frames after a key frame: that is no reason to send a layer that does not fit.
+// Encoders skip frames after a key frame, so a short stall must not cause a switch to a layer that does not fit.
 func TestLowLayerMayStallForAWhile(t *testing.T) {
 	for stall, stays := range map[time.Duration]bool{2 * time.Second: true, 4 * time.Second: false} {
 		a, s := New(Config{}), &Subscription{Spare: true, Layers: three(start)}

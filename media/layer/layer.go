@@ -1,17 +1,14 @@
-// Package layer decides which simulcast layer each subscription of a peer gets.
-// It owns the choice; how much the peer can take is a matter of package estimate. It
-// owns no packets, no clock and no goroutine. Times are given by the caller, counted from
-// any fixed point by a clock that does not go back. Nothing is safe for concurrent
-// use: one goroutine, the engine's ticker, walks a peer's subscriptions and asks.
+// Package layer decides which simulcast layer each subscription of a peer gets, given the bandwidth from package
+// estimate. It holds no packets, reads no clock and starts no goroutine. The caller passes times from a monotonic
+// clock with any origin. Nothing in it is safe for concurrent use.
 //
-// Order of the choice: what the subscriber wishes is never exceeded; what does
-// not arrive is not chosen; everybody gets the lowest layer before anybody gets a
-// higher one; audio is paid for first and never turned off. Video is turned off for want
-// of bandwidth only where the caller finds out when there is room again; elsewhere a
-// picture with losses says more than none.
+// The rules, by priority: the subscriber's requested layer is never exceeded; a stalled layer is not chosen; every
+// subscription gets its lowest layer before any gets a higher one; audio is budgeted first and never paused. Video
+// is paused for lack of bandwidth only if the caller can probe for recovery; otherwise lossy video is better than
+// none.
 //
-// Going down is immediate, going up takes patience, and more patience each time
-// it was a mistake. So nothing flaps, and with constant input nothing changes.
+// Downgrades are immediate. Upgrades wait for a hold time, which grows after each failed upgrade. This prevents
+// flapping, and constant input gives constant output.
 package layer
 
 import (
@@ -31,7 +28,7 @@ const Paused = -1
 type Layer struct {
 	RID     string
 	Bitrate int           // bit/s, measured; 0: not known yet
-	Base    int           // of Bitrate, in its temporal base layer; 0: it has no other
+	Base    int           // the temporal base layer's part of Bitrate; 0: no temporal layers
 	Last    time.Duration // when its latest packet arrived; 0: none yet
 }
 
@@ -41,62 +38,59 @@ type Subscription struct {
 	Audio  bool
 	Layers []Layer // lowest first; of audio only the first counts. Read during Allocate, and not kept
 	Wish   bridge.LayerWish
-	// Spare lets a picture be paused of which not even the lowest layer fits, so that it does
-	// no harm to the sound.
+	// Spare allows pausing video whose lowest layer does not fit, to protect the audio.
 	Spare bool
-	// Fixed says that the publisher is not asked for less, so that a lower bitrate will not last.
+	// Fixed means that the publisher's bitrate is not being limited, so a drop in it will not last.
 	Fixed bool
-	// Losing says that packets get lost. Padding gets through all the same, but a higher layer
-	// seldom lasts, and each change costs all viewers a key frame.
+	// Losing means that the path loses packets. Probes still succeed, but an upgrade rarely lasts, and each switch
+	// costs all viewers a key frame.
 	Losing bool
-	// Siblings is how many other connections carry pictures to the same participant.
+	// Siblings is the number of other connections that carry video to the same participant.
 	Siblings int
 
 	target  int // index into Layers plus one; 0: Paused
 	rid     string
 	wished  bridge.LayerWish
-	since   time.Duration // when it got something after nothing
-	waits   bool          // there is room for more
-	waiting time.Duration // since when
-	raised  time.Duration // when it went up last
-	hold    time.Duration // how long there must be room for more
+	since   time.Duration // when it last started or resumed
+	waits   bool          // an upgrade fits and is waiting for the hold time
+	waiting time.Duration // when that wait started
+	raised  time.Duration // time of the last upgrade
+	hold    time.Duration // how long an upgrade must fit before it is made
 
-	short  bool          // the lowest layer does not fit …
-	scarce time.Duration // … since then
-	diet   diet          // so it gets less, until there is …
-	need   float64       // … so much more, in bit/s
-	failed float64       // the bitrate that did not fit
-	stills float64       // see StillRate
-	room   float64       // of a picture of one layer; 0: no limit is known
+	short       bool          // the lowest layer does not fit
+	scarce      time.Duration // when short was set
+	degradation degradation   // how far the lowest layer is reduced
+	need        float64       // additional bit/s needed to undo one step of degradation
+	failed      float64       // the bitrate that did not fit
+	stills      float64       // see StillRate
+	room        float64       // budget of a single-layer track; 0: no known limit
 
 	choice []int // live layers within the wish, lowest first
-	now    int   // position in choice of the target, or of what takes its place
-	plan   int   // position in choice of what it is to have
+	now    int   // position in choice of the target, or of its substitute
+	plan   int   // position in choice that this allocation aims for
 }
 
 // Target returns the index of the layer that the subscription gets, or Paused.
 // It changes only in Allocate.
 func (s *Subscription) Target() int { return s.target - 1 }
 
-// Config is how patient an Allocator is. The zero value of each field is its
-// default.
+// Config holds an Allocator's timing parameters. The zero value of each field selects its default.
 type Config struct {
-	// Dead is how far a layer's packets may be behind those of its publication's
-	// liveliest layer. Default 1 s. A picture that does not change at all, a shared
-	// screen, kills no layer.
+	// Dead is how far a layer's last packet may lag behind the most recent layer's before the layer counts as
+	// stalled. Default 1 s. Since this is relative, a static screen share stalls no layer.
 	Dead time.Duration
-	// Hold is how long there must be room for a higher layer until it is taken.
-	// Default 1 s. It doubles each time that the layer did not last, up to a minute.
+	// Hold is how long a higher layer must fit before switching to it. Default 1 s. It doubles after each upgrade
+	// that did not last, up to a minute.
 	Hold time.Duration
-	// Margin is how much room beyond a higher layer's bitrate there must be, in
-	// parts of that bitrate. Default 0.1.
+	// Margin is the spare bandwidth required for an upgrade, as a fraction of the higher layer's bitrate. Default
+	// 0.1.
 	Margin float64
 }
 
 const (
 	maxHold    = time.Minute
 	losingHold = 30 * time.Second // in place of a shorter Hold, see Subscription.Losing
-	lasting    = 10               // a layer that is kept for so many times Hold was no mistake
+	lasting    = 10               // an upgrade that lasts this multiple of Hold counts as successful
 )
 
 // An Allocator shares the bandwidth of one peer among its subscriptions.
@@ -116,22 +110,21 @@ func New(cfg Config) *Allocator {
 	return &Allocator{cfg: cfg}
 }
 
-// Allocate chooses a layer for each subscription, and reports whether a target
-// has changed. bps is what the peer can take in bit/s, as estimate.Bandwidth.Estimate
-// returns it: without an estimate everybody gets the best it wishes.
+// Allocate chooses a layer for each subscription, and reports whether a target has changed. bps and known are the
+// results of estimate.Bandwidth.Estimate. Without an estimate, every subscription gets its requested layer.
 func (a *Allocator) Allocate(now time.Duration, bps int, known bool, subs []*Subscription) bool {
 	left, used := float64(bps), 0.0
 	if !known {
 		left = math.Inf(1)
 	}
 	for _, s := range subs {
-		s.look(a.cfg.Dead)
+		s.findChoices(a.cfg.Dead)
 		if s.Audio {
 			left, used = left-s.cost(0), used+s.cost(0)
 		}
 	}
 	if known {
-		share(left, subs)
+		assignBudgets(left, subs)
 	}
 	for _, s := range subs {
 		if s.Audio {
@@ -140,36 +133,35 @@ func (a *Allocator) Allocate(now time.Duration, bps int, known bool, subs []*Sub
 		if !known {
 			s.room = 0
 		}
-		s.starve(now, left, used)
+		s.degrade(now, left, used)
 		left, used = left-s.cost(0), used+s.cost(0)
 	}
-	left = climb(subs, left, func(s *Subscription, to int) float64 { return 0 }, func(s *Subscription) int { return s.now })
-	left = climb(subs, left, func(s *Subscription, to int) float64 {
+	left = raisePlans(subs, left, func(s *Subscription, to int) float64 { return 0 }, func(s *Subscription) int { return s.now })
+	left = raisePlans(subs, left, func(s *Subscription, to int) float64 {
 		if known && s.Layers[s.choice[to]].Bitrate == 0 {
-			return math.Inf(1) // nobody knows what it costs
+			return math.Inf(1) // its bitrate is unknown
 		}
 		return a.cfg.Margin * s.cost(to)
 	}, func(s *Subscription) int { return len(s.choice) - 1 })
 	shareStills(left, subs)
 	changed := false
 	for _, s := range subs {
-		changed = s.settle(now, a.cfg) || changed
+		changed = s.updateTarget(now, a.cfg) || changed
 	}
 	return changed
 }
 
-// Wanted returns what the peer would have to take, in bit/s, so that one more
-// subscription could get a higher layer than it was allocated last, or more of its only one; 0 if
-// all have what they wish.
+// Wanted returns the total bandwidth, in bit/s, at which one more subscription could be upgraded or get a larger
+// budget. It is 0 if all have their requested layers.
 func (a *Allocator) Wanted(subs []*Subscription) int {
 	sum, least := 0.0, math.Inf(1)
 	for _, s := range subs {
 		sum += s.cost(s.plan)
-		if s.diet != whole {
+		if s.degradation != whole {
 			least = min(least, s.need)
 			continue
 		}
-		if more := s.more(); more > 0 {
+		if more := s.extraWanted(); more > 0 {
 			least = min(least, more)
 		}
 		if next := s.plan + 1; next < len(s.choice) && s.cost(next) > 0 {
@@ -182,9 +174,9 @@ func (a *Allocator) Wanted(subs []*Subscription) int {
 	return int(math.Round(sum + max(least, 0)))
 }
 
-// climb raises the plans step by step, the lowest first, up to what limit says
-// and as long as the rest suffices, the margin included. It returns the rest.
-func climb(subs []*Subscription, left float64, margin func(*Subscription, int) float64, limit func(*Subscription) int) float64 {
+// raisePlans upgrades the plans one layer at a time, lowest first, up to limit and while left covers the cost plus
+// margin. It returns the remaining bandwidth.
+func raisePlans(subs []*Subscription, left float64, margin func(*Subscription, int) float64, limit func(*Subscription) int) float64 {
 	for step := 1; ; step++ {
 		higher := false
 		for _, s := range subs {
@@ -210,7 +202,7 @@ func climb(subs []*Subscription, left float64, margin func(*Subscription, int) f
 // cost returns the bitrate of a position in choice.
 func (s *Subscription) cost(at int) float64 {
 	if at == 0 {
-		return s.lowest(s.diet)
+		return s.lowest(s.degradation)
 	}
 	if at >= len(s.choice) {
 		return 0
@@ -218,8 +210,8 @@ func (s *Subscription) cost(at int) float64 {
 	return float64(s.Layers[s.choice[at]].Bitrate)
 }
 
-// look finds out what there is to choose from.
-func (s *Subscription) look(dead time.Duration) {
+// findChoices lists the layers that the subscription can use.
+func (s *Subscription) findChoices(dead time.Duration) {
 	s.choice, s.now, s.plan = s.choice[:0], 0, 0
 	if len(s.Layers) == 0 || s.Wish.NoMore && !s.Audio {
 		return
@@ -248,8 +240,8 @@ func (s *Subscription) look(dead time.Duration) {
 	}
 }
 
-// settle moves the target towards the plan, and reports whether it moved.
-func (s *Subscription) settle(now time.Duration, cfg Config) bool {
+// updateTarget moves the target towards the plan, and reports whether it changed.
+func (s *Subscription) updateTarget(now time.Duration, cfg Config) bool {
 	old, oldRID := s.target, s.rid
 	if len(s.choice) == 0 {
 		s.target, s.waits = 0, false
@@ -261,7 +253,7 @@ func (s *Subscription) settle(now time.Duration, cfg Config) bool {
 	case !alive || s.Wish != s.wished || now-s.since < cfg.Hold:
 		s.now = s.plan
 	default:
-		s.move(now, cfg)
+		s.applyPlan(now, cfg)
 	}
 	if s.plan <= s.now {
 		s.waits = false
@@ -272,8 +264,8 @@ func (s *Subscription) settle(now time.Duration, cfg Config) bool {
 	return old != s.target || oldRID != s.rid
 }
 
-// move goes down at once, and up when there has been room for long enough.
-func (s *Subscription) move(now time.Duration, cfg Config) {
+// applyPlan downgrades immediately, and upgrades after the hold time.
+func (s *Subscription) applyPlan(now time.Duration, cfg Config) {
 	kept := now - s.raised
 	switch {
 	case s.plan < s.now:

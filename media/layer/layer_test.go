@@ -24,7 +24,7 @@ func three(now time.Duration) []Layer {
 
 // moment is one call of Allocate with one subscription.
 type moment struct {
-	after time.Duration // the one before
+	after time.Duration // time since the previous moment
 	bps   int           // 0: no estimate
 	wish  bridge.LayerWish
 	dead  string // rid of a layer that has stopped 2 s ago
@@ -35,33 +35,33 @@ type moment struct {
 func TestAllocateOne(t *testing.T) {
 	q, h := bridge.LayerWish{RID: "q"}, bridge.LayerWish{RID: "h"}
 	for name, moments := range map[string][]moment{
-		"no estimate":              {{want: 2}},
-		"a wish":                   {{wish: h, want: 1}, {after: s, wish: q, want: 0}, {after: 10 * s, wish: h, want: 1}},
-		"a wish for more at once":  {{wish: q, want: 0}, {after: 10 * s, want: 2}},
-		"a layer that is not":      {{wish: bridge.LayerWish{RID: "x"}, want: 0}},
-		"no more":                  {{want: 2}, {after: s, wish: bridge.LayerWish{NoMore: true}, want: Paused}, {after: s, want: 2}},
-		"little":                   {{bps: 200_000, want: 0}},
-		"less than the least":      {{bps: 1, want: 0}},
-		"enough for the middle":    {{bps: 600_000, want: 1}},
-		"enough but no margin":     {{bps: 510_000, want: 0}},
-		"kept without margin":      {{bps: 600_000, want: 1}, {after: 10 * s, bps: 510_000, want: 1}, {after: 10 * s, bps: 490_000, want: 0}},
-		"down at once":             {{want: 2}, {after: 10 * s, bps: 600_000, want: 1}, {after: ms, bps: 100_000, want: 0}},
-		"up with patience":         {{bps: 200_000, want: 0}, {after: 2 * s, bps: 5e6, want: 0}, {after: 900 * ms, bps: 5e6, want: 0}, {after: 100 * ms, bps: 5e6, want: 2}},
-		"room must last":           {{bps: 200_000, want: 0}, {after: 2 * s, bps: 5e6, want: 0}, {after: 500 * ms, bps: 2e5, want: 0}, {after: 500 * ms, bps: 5e6, want: 0}, {after: 900 * ms, bps: 5e6, want: 0}},
-		"the beginning is no time": {{bps: 200_000, want: 0}, {after: 500 * ms, bps: 5e6, want: 2}},
-		"long patience while packets get lost": {
+		"no estimate":                            {{want: 2}},
+		"a requested layer":                      {{wish: h, want: 1}, {after: s, wish: q, want: 0}, {after: 10 * s, wish: h, want: 1}},
+		"a request for more applies immediately": {{wish: q, want: 0}, {after: 10 * s, want: 2}},
+		"an unknown layer":                       {{wish: bridge.LayerWish{RID: "x"}, want: 0}},
+		"no more":                                {{want: 2}, {after: s, wish: bridge.LayerWish{NoMore: true}, want: Paused}, {after: s, want: 2}},
+		"little":                                 {{bps: 200_000, want: 0}},
+		"less than the least":                    {{bps: 1, want: 0}},
+		"enough for the middle":                  {{bps: 600_000, want: 1}},
+		"enough but no margin":                   {{bps: 510_000, want: 0}},
+		"kept without margin":                    {{bps: 600_000, want: 1}, {after: 10 * s, bps: 510_000, want: 1}, {after: 10 * s, bps: 490_000, want: 0}},
+		"down at once":                           {{want: 2}, {after: 10 * s, bps: 600_000, want: 1}, {after: ms, bps: 100_000, want: 0}},
+		"up after the hold time":                 {{bps: 200_000, want: 0}, {after: 2 * s, bps: 5e6, want: 0}, {after: 900 * ms, bps: 5e6, want: 0}, {after: 100 * ms, bps: 5e6, want: 2}},
+		"spare bandwidth must last":              {{bps: 200_000, want: 0}, {after: 2 * s, bps: 5e6, want: 0}, {after: 500 * ms, bps: 2e5, want: 0}, {after: 500 * ms, bps: 5e6, want: 0}, {after: 900 * ms, bps: 5e6, want: 0}},
+		"no hold time at the start":              {{bps: 200_000, want: 0}, {after: 500 * ms, bps: 5e6, want: 2}},
+		"long hold time during loss": {
 			{bps: 200_000, want: 0},
 			{after: 2 * s, bps: 5e6, lossy: true, want: 0},
 			{after: 29 * s, bps: 5e6, lossy: true, want: 0},
 			{after: s, bps: 5e6, lossy: true, want: 2},
 		},
-		"and no longer than that lasts": {
+		"the long hold time ends with the loss": {
 			{bps: 200_000, want: 0},
 			{after: 2 * s, bps: 5e6, lossy: true, want: 0},
 			{after: 5 * s, bps: 5e6, lossy: true, want: 0},
 			{after: ms, bps: 5e6, want: 2},
 		},
-		"more patience after a mistake": {
+		"longer hold time after a failed upgrade": {
 			{bps: 200_000, want: 0},
 			{after: 2 * s, bps: 5e6, want: 0},
 			{after: s, bps: 5e6, want: 2},
@@ -121,17 +121,17 @@ func TestAllocateMany(t *testing.T) {
 		subs []*Subscription
 		want []int
 	}{
-		"everybody gets the least first":   {400_000, []*Subscription{{}, {}}, []int{0, 0}},
-		"then one step each":               {1_200_000, []*Subscription{{}, {}}, []int{1, 1}},
-		"then the first":                   {700_000, []*Subscription{{}, {}}, []int{1, 0}},
-		"what one does not want, others":   {800_000, []*Subscription{{Wish: bridge.LayerWish{RID: "q"}}, {}}, []int{0, 1}},
-		"who is paused pays nothing":       {600_000, []*Subscription{{Wish: bridge.LayerWish{NoMore: true}}, {}}, []int{Paused, 1}},
-		"sound comes first":                {600_000, []*Subscription{{}, {Audio: true, Layers: []Layer{{Bitrate: 200_000, Last: start}}}}, []int{0, 0}},
-		"sound is never paused":            {1, []*Subscription{{Audio: true, Wish: bridge.LayerWish{NoMore: true}, Layers: []Layer{{Bitrate: 40_000, Last: start}}}}, []int{0}},
-		"a publication without layers yet": {1e6, []*Subscription{{Layers: []Layer{}}}, []int{Paused}},
-		"without simulcast":                {1, []*Subscription{{Layers: []Layer{{Bitrate: 2e6, Last: start}}, Wish: bridge.LayerWish{RID: "f"}}}, []int{0}},
-		"nothing has come yet":             {1e6, []*Subscription{{Layers: []Layer{{RID: "q"}, {RID: "f"}}}}, []int{0}},
-		"not measured yet":                 {5e6, []*Subscription{{Layers: []Layer{{RID: "q", Bitrate: 100_000, Last: start}, {RID: "f", Bitrate: 0, Last: start}}}}, []int{0}},
+		"all get the lowest layer first":      {400_000, []*Subscription{{}, {}}, []int{0, 0}},
+		"then one step each":                  {1_200_000, []*Subscription{{}, {}}, []int{1, 1}},
+		"then the first":                      {700_000, []*Subscription{{}, {}}, []int{1, 0}},
+		"unused bandwidth goes to others":     {800_000, []*Subscription{{Wish: bridge.LayerWish{RID: "q"}}, {}}, []int{0, 1}},
+		"a paused subscription costs nothing": {600_000, []*Subscription{{Wish: bridge.LayerWish{NoMore: true}}, {}}, []int{Paused, 1}},
+		"audio comes first":                   {600_000, []*Subscription{{}, {Audio: true, Layers: []Layer{{Bitrate: 200_000, Last: start}}}}, []int{0, 0}},
+		"audio is never paused":               {1, []*Subscription{{Audio: true, Wish: bridge.LayerWish{NoMore: true}, Layers: []Layer{{Bitrate: 40_000, Last: start}}}}, []int{0}},
+		"a publication without layers yet":    {1e6, []*Subscription{{Layers: []Layer{}}}, []int{Paused}},
+		"without simulcast":                   {1, []*Subscription{{Layers: []Layer{{Bitrate: 2e6, Last: start}}, Wish: bridge.LayerWish{RID: "f"}}}, []int{0}},
+		"nothing has come yet":                {1e6, []*Subscription{{Layers: []Layer{{RID: "q"}, {RID: "f"}}}}, []int{0}},
+		"not measured yet":                    {5e6, []*Subscription{{Layers: []Layer{{RID: "q", Bitrate: 100_000, Last: start}, {RID: "f", Bitrate: 0, Last: start}}}}, []int{0}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, s := range test.subs {
@@ -147,8 +147,8 @@ func TestAllocateMany(t *testing.T) {
 	}
 }
 
-// Who has a higher layer keeps it; who comes later gets what is left, but the
-// least in any case.
+// An existing subscription keeps its higher layer. A new one gets the remaining bandwidth, but at least the lowest
+// layer.
 func TestNewcomer(t *testing.T) {
 	a := New(Config{})
 	old := &Subscription{Layers: three(start)}
@@ -163,7 +163,7 @@ func TestNewcomer(t *testing.T) {
 	}
 }
 
-// The target follows its layer when others come before it.
+// The target follows its layer when lower layers are added.
 func TestLayersAreAdded(t *testing.T) {
 	a, sub := New(Config{}), &Subscription{Wish: bridge.LayerWish{RID: "h"}}
 	sub.Layers = three(start)[1:]
@@ -204,7 +204,7 @@ func newScene(random *rand.Rand) *scene {
 	return sc
 }
 
-// step lets time pass; with change, things change.
+// step advances the time. With change, it also varies requests, layers and bandwidth.
 func (sc *scene) step(random *rand.Rand, change bool) {
 	sc.now += 200 * ms
 	for _, sub := range sc.subs {
@@ -225,7 +225,7 @@ func (sc *scene) step(random *rand.Rand, change bool) {
 	}
 }
 
-// check says what is wrong with the targets.
+// check returns an error if the targets violate a rule.
 func (sc *scene) check(known bool) error {
 	sum, least := 0, 0
 	for i, sub := range sc.subs {
@@ -253,7 +253,7 @@ func (sc *scene) check(known bool) error {
 		least += sub.Layers[lowest].Bitrate
 	}
 	if known && sum > max(sc.bps, least) {
-		return fmt.Errorf("%d bit/s are sent, %d are there, and %d are the least", sum, sc.bps, least)
+		return fmt.Errorf("%d bit/s are allocated, %d are available, and the minimum is %d", sum, sc.bps, least)
 	}
 	return nil
 }
@@ -269,7 +269,7 @@ func TestProperties(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// From here on nothing changes: once patience is over, nothing may move.
+		// With constant input, no target may change after the longest hold time.
 		changes := 0
 		for i := range 1000 {
 			sc.step(random, false)
@@ -292,7 +292,7 @@ func TestProperties(t *testing.T) {
 	}
 }
 
-// settled checks that without an estimate everybody has the best it wishes.
+// settled checks that, without an estimate, every subscription has its requested layer.
 func settled(t *testing.T, sc *scene) {
 	t.Helper()
 	for i, sub := range sc.subs {
@@ -334,7 +334,7 @@ func TestWanted(t *testing.T) {
 		}
 	}
 	if got := New(Config{}).Wanted(nil); got != 0 {
-		t.Errorf("nobody wants %d", got)
+		t.Errorf("Wanted(nil) = %d, want 0", got)
 	}
 }
 

@@ -1,0 +1,105 @@
+package layer
+
+import "time"
+
+// degradation is how far a subscription's lowest layer is reduced.
+type degradation int
+
+const (
+	whole degradation = iota
+	baseOnly
+	starved
+)
+
+// Estimates are unreliable on a busy client, so video below these bitrates, which leave room for audio on nearly
+// any link, is never degraded. In bit/s.
+const (
+	safeTotalBitrate = 200_000 // all audio and video of a participant together
+	safeTrackBitrate = 60_000  // any single video track
+)
+
+const (
+	fitFactor      = 0.9                     // a layer fits while this fraction of its bitrate is available, since bitrates vary
+	recoveryFactor = 1.3                     // multiple required to recover: an attempt costs a key frame, and a failed one disrupts audio
+	reserve        = 100_000                 // minimum extra bit/s to recover, because even low-resolution key frames are large
+	grace          = 1200 * time.Millisecond // how long a layer may exceed the bandwidth, as it does during a key frame
+)
+
+// degrade sets the degradation that fits into left; used is the bitrate already given to audio and other video.
+// Degrading waits for the grace period; recovery is immediate.
+func (s *Subscription) degrade(now time.Duration, left, used float64) {
+	fits := func(d degradation) bool {
+		cost := s.lowest(d)
+		return cost <= safeTrackBitrate || cost+used <= safeTotalBitrate/float64(1+s.Siblings) || s.requiredBitrate(d) <= left
+	}
+	best := whole
+	for s.Spare && best < starved && !fits(best) {
+		best++
+	}
+	switch {
+	case best <= s.degradation:
+		s.short, s.degradation = false, best
+	case !s.short:
+		s.short, s.scarce = true, now
+	case now-s.scarce >= grace:
+		s.short, s.degradation, s.failed = false, best, s.lowest(best-1)
+	}
+	switch s.degradation {
+	case whole:
+	case baseOnly:
+		s.need, s.choice, s.now = s.requiredBitrate(whole)-s.lowest(baseOnly), s.choice[:1], 0
+	case starved:
+		s.need, s.choice, s.now = s.requiredBitrate(baseOnly), s.choice[:0], 0
+	}
+}
+
+// requiredBitrate returns the bandwidth needed to stay at level d, or to recover to it.
+func (s *Subscription) requiredBitrate(d degradation) float64 {
+	switch cost := s.lowest(d); {
+	case s.degradation <= d:
+		return fitFactor * cost
+	case cost < fitFactor*s.failed && !s.Fixed: // the publisher sends less
+		return cost
+	default:
+		return max(recoveryFactor*cost, cost+reserve)
+	}
+}
+
+// lowest returns the bitrate of the lowest layer, or of its temporal base.
+func (s *Subscription) lowest(d degradation) float64 {
+	if len(s.choice) == 0 {
+		return 0
+	}
+	l := s.Layers[s.choice[0]]
+	if d == baseOnly && l.Base > 0 {
+		return float64(l.Base)
+	}
+	return float64(l.Bitrate)
+}
+
+// BaseOnly reports whether only the temporal base of the lowest layer fits.
+func (s *Subscription) BaseOnly() bool { return s.degradation == baseOnly }
+
+// Starved reports whether the video is paused because not even the temporal base layer fits.
+func (s *Subscription) Starved() bool { return s.degradation == starved }
+
+// StillRate returns the bitrate for stills of paused video, in bit/s, or 0 if it is not Starved.
+func (s *Subscription) StillRate() int { return int(s.stills) }
+
+// minStills is the lowest rate of stills, in bit/s.
+const minStills = 8000
+
+// shareStills divides a third of the remaining bandwidth equally among the paused video tracks.
+func shareStills(left float64, subs []*Subscription) {
+	n := 0
+	for _, s := range subs {
+		if s.Starved() {
+			n++
+		}
+	}
+	for _, s := range subs {
+		if s.stills = 0; s.Starved() {
+			s.stills = max(left/float64(3*(n+s.Siblings)), minStills)
+		}
+	}
+}
