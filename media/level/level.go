@@ -1,22 +1,16 @@
-// Package level turns what arrives on an audio track into two facts: whether
-// somebody talks, and whether a client has muted its microphone without saying
-// so. It owns the thresholds and the times of both, and nothing else: no packets,
-// no clock, no goroutine. A Meter is fed with the level of each packet, its size
-// and its arrival time, and answers with what has changed. Times are counted from
-// any fixed point, by a clock that does not go back.
+// Package level detects two things on an audio track: speech, and a microphone that was muted without signalling.
+// It holds no packets, reads no clock and starts no goroutine. A Meter is given each packet's level, size and
+// arrival time, and returns the changes. Times come from a monotonic clock with any origin.
 //
-// Somebody talks after 150 ms above the threshold of -50 dBov, and has stopped after
-// 500 ms below. 300 and 800 ms are calmer but lose short answers; both can be had by
-// Config.
+// Talking starts after 150 ms above -50 dBov and stops after 500 ms below. 300 and 800 ms are steadier but miss
+// short answers; Config can set them.
 //
-// Muting has to be heard (dialects/ahoy/PROTOCOL.md 8.2): browsers go on sending when a track is
-// disabled, digital silence in the smallest packets that the codec has. An encoder
-// that is short of bandwidth does not get down to those, but its packets then have
-// one size as long as the silence lasts; in a pause between words they vary.
+// Muting must be detected from the media (dialects/ahoy/PROTOCOL.md 8.2). Browsers keep sending on a disabled
+// track: digital silence, in the codec's smallest packets. An encoder that is short of bandwidth sends larger
+// ones, but their size is constant during silence, whereas it varies in a pause between words.
 //
-// Without the level extension (RFC 6464) the sizes of packets have to do.
-// Variable bit rate makes speech larger than silence; a codec of constant rate
-// says nothing, and then nobody is said to talk.
+// Without the audio level extension (RFC 6464), only packet sizes are used. At a variable bitrate, speech is
+// larger than silence. With a constant-bitrate codec, talking is never reported.
 package level
 
 import "time"
@@ -28,7 +22,7 @@ const (
 	Unknown uint8 = 128
 )
 
-// Change is what a packet or a tick has changed; several bits may be set.
+// Change is a set of state changes caused by a packet or a tick.
 type Change uint8
 
 // The changes.
@@ -42,16 +36,14 @@ const (
 // Has reports whether all of want is in c.
 func (c Change) Has(want Change) bool { return c&want == want }
 
-// Config is what a Meter goes by. The zero value of each field is its default.
+// Config holds a Meter's thresholds. The zero value of each field selects its default.
 type Config struct {
 	// Threshold is the level, in -dBov, that a talking voice is louder than. Default
 	// 50.
 	Threshold uint8
-	// On is how long somebody must be louder to count as talking, pauses taken off.
-	// Default 150 ms.
+	// On is how long the level must exceed the threshold, minus pauses, to count as talking. Default 150 ms.
 	On time.Duration
-	// Off is how long somebody who talks must be quieter to have stopped. Default
-	// 500 ms.
+	// Off is how long the level must stay below the threshold for talking to stop. Default 500 ms.
 	Off time.Duration
 	// Mute is how long there must be nothing but digital silence, or no packets, for
 	// a client to count as muted. Default 1.5 s.
@@ -81,8 +73,7 @@ func (c Config) withDefaults() Config {
 }
 
 const (
-	// gap is the most that one packet counts for: what lies further back was a
-	// pause, whatever stands at its ends.
+	// gap is the longest time that one packet accounts for. Any time beyond it counts as a pause.
 	gap = 100 * time.Millisecond
 	// smoothing is the time constant of Level, and of the sizes.
 	smoothing = 200 * time.Millisecond
@@ -95,16 +86,16 @@ const (
 type Meter struct {
 	cfg     Config
 	started bool
-	last    time.Duration // of the latest packet, or of the first tick
-	loud    bool          // the latest packet
+	last    time.Duration // time of the latest packet, or of the first tick
+	loud    bool          // the latest packet was above the threshold
 	credit  time.Duration
-	heard   time.Duration // when it was loud last
+	heard   time.Duration // time of the last loud packet
 	silent  bool          // the latest packet was digital silence
 	size    int           // of the latest packet
-	quiet   time.Duration // since when
+	quiet   time.Duration // when the digital silence started
 	talking bool
 	muted   bool
-	gone    bool // muted because there was nothing
+	gone    bool // muted because no packets arrived
 	voiced  bool // the voice flag has been seen
 	smooth  float64
 	sizes   span
@@ -116,22 +107,19 @@ func New(cfg Config) *Meter {
 	return &Meter{cfg: cfg.withDefaults(), smooth: float64(Silence)}
 }
 
-// Talking reports whether somebody talks.
+// Talking reports whether speech is detected.
 func (m *Meter) Talking() bool { return m.talking }
 
 // Muted reports whether the client seems to be muted.
 func (m *Meter) Muted() bool { return m.muted }
 
-// Level returns the smoothed level in -dBov, for finding out who is loudest.
-// Silence when no levels are known.
+// Level returns the smoothed level in -dBov, for ranking speakers. It is Silence if no levels are known.
 func (m *Meter) Level() uint8 { return uint8(m.smooth + 0.5) }
 
-// Packet takes a packet: its level by RFC 6464 or Unknown, the voice flag that
-// comes with it, the size of its payload without padding, and when it arrived. A
-// sender that has once set the voice flag is taken at its word from then on: what
-// it does not call voice is noise, however loud.
+// Packet records a packet's arrival time, level (RFC 6464, or Unknown), voice flag and payload size without
+// padding. Once a sender has set the voice flag, its packets without the flag count as noise, however loud.
 func (m *Meter) Packet(now time.Duration, level uint8, voice bool, size int) Change {
-	elapsed := m.pass(now)
+	elapsed := m.advance(now)
 	known := level <= Silence
 	tiny := size <= m.cfg.Tiny
 	silent := tiny && !known || level == Silence && (tiny || size == m.size)
@@ -139,18 +127,17 @@ func (m *Meter) Packet(now time.Duration, level uint8, voice bool, size int) Cha
 	was := m.loud
 	if known {
 		m.voiced = m.voiced || voice
-		m.smooth += (float64(level) - m.smooth) * share(elapsed, smoothing)
+		m.smooth += (float64(level) - m.smooth) * smoothingWeight(elapsed, smoothing)
 		m.loud = level < m.cfg.Threshold && (voice || !m.voiced)
 	} else {
 		m.loud = m.sizes.loud(size, elapsed) && !silent
 	}
-	m.count(was, elapsed)
-	return m.unmute(known && level < Silence || !silent && (!known || m.gone)) | m.settle(silent)
+	m.updateCredit(was, elapsed)
+	return m.unmute(known && level < Silence || !silent && (!known || m.gone)) | m.updateState(silent)
 }
 
-// count adds to what speaks for talking while it is loud, and takes from it while
-// it is not.
-func (m *Meter) count(was bool, elapsed time.Duration) {
+// updateCredit accumulates time towards Config.On while the audio is loud, and deducts it otherwise.
+func (m *Meter) updateCredit(was bool, elapsed time.Duration) {
 	switch {
 	case !m.loud:
 		m.credit = max(m.credit-elapsed, 0)
@@ -161,11 +148,11 @@ func (m *Meter) count(was bool, elapsed time.Duration) {
 	m.heard = m.last
 }
 
-// Tick says what time it is, so that the end of a stream is noticed. Once every
-// few hundred milliseconds is enough.
+// Tick advances the time, so that the end of a stream is detected. Calling it every few hundred milliseconds is
+// enough.
 func (m *Meter) Tick(now time.Duration) Change {
 	if !m.started {
-		m.pass(now)
+		m.advance(now)
 		return 0
 	}
 	var c Change
@@ -180,9 +167,8 @@ func (m *Meter) Tick(now time.Duration) Change {
 	return c
 }
 
-// pass moves the time of the latest packet to now and returns how much of what
-// has passed counts.
-func (m *Meter) pass(now time.Duration) time.Duration {
+// advance sets the time of the latest packet to now, and returns the elapsed time, capped at gap.
+func (m *Meter) advance(now time.Duration) time.Duration {
 	if !m.started {
 		m.started, m.last, m.heard = true, now, now
 		return 0
@@ -203,8 +189,8 @@ func (m *Meter) unmute(audible bool) Change {
 	return Unmuted
 }
 
-// settle decides after a packet.
-func (m *Meter) settle(silent bool) Change {
+// updateState updates the talking and muted states after a packet.
+func (m *Meter) updateState(silent bool) Change {
 	var c Change
 	switch {
 	case !silent:
@@ -233,23 +219,23 @@ func (m *Meter) stop() Change {
 	return Stopped
 }
 
-// share is how much of the way to a new value a smoothed one goes in d.
-func share(d, constant time.Duration) float64 { return float64(d) / float64(d+constant) }
+// smoothingWeight returns the weight of a new value in an exponential average after d.
+func smoothingWeight(d, constant time.Duration) float64 { return float64(d) / float64(d+constant) }
 
 // span is the range of payload sizes that a track has.
 type span struct {
 	low, high, smooth float64
 }
 
-// loud takes a size and tells whether it is speech: in the upper half of a range
-// that is wide enough to mean something.
+// loud records a payload size and reports whether it indicates speech: the smoothed size is in the upper half of a
+// sufficiently wide range.
 func (s *span) loud(size int, elapsed time.Duration) bool {
 	x := float64(size)
 	if s.high == 0 {
 		s.low, s.high, s.smooth = x, x, x
 	}
-	s.smooth += (x - s.smooth) * share(elapsed, smoothing/4)
-	back := share(elapsed, forget)
+	s.smooth += (x - s.smooth) * smoothingWeight(elapsed, smoothing/4)
+	back := smoothingWeight(elapsed, forget)
 	s.low = min(x, s.low+(s.smooth-s.low)*back)
 	s.high = max(x, s.high+(s.smooth-s.high)*back)
 	return s.high >= 2*s.low && s.smooth > (s.low+s.high)/2

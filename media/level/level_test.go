@@ -9,7 +9,7 @@ import (
 
 const start = 1000 * time.Hour
 
-// stretch is a part of a trace: packets of one sort, or ticks of one sort.
+// stretch is a part of a trace, with uniform packets or only ticks.
 type stretch struct {
 	lasts time.Duration
 	every time.Duration // 0: 20 ms
@@ -25,7 +25,7 @@ const (
 	s  = time.Second
 )
 
-// play feeds a trace and returns what changed when.
+// play feeds a trace to m and returns the changes with their times.
 func play(m *Meter, trace []stretch) []string {
 	var got []string
 	at := time.Duration(0)
@@ -102,7 +102,7 @@ func TestMeter(t *testing.T) {
 // voice2 is a short sound.
 func voice2(lasts time.Duration) stretch { return stretch{lasts: lasts, level: 10, size: 90} }
 
-// What lies between two packets far apart counts for little, whatever they are.
+// A long gap between two packets counts for at most 100 ms.
 func TestGapsCountForLittle(t *testing.T) {
 	m := New(Config{})
 	for i := range 3 { // three shouts, half a second apart
@@ -149,7 +149,7 @@ func TestNoAllocation(t *testing.T) {
 	}
 }
 
-// Whatever comes, changes alternate, and nobody talks who is muted.
+// For any input, changes alternate, and a muted track is never talking.
 func FuzzMeter(f *testing.F) {
 	f.Add([]byte{20, 30, 80, 20, 30, 80, 255, 0, 0})
 	f.Add([]byte{20, 127, 3, 20, 255, 3, 200, 127, 3, 250, 250, 250})
@@ -171,7 +171,7 @@ func FuzzMeter(f *testing.F) {
 			talking = talking && !c.Has(Stopped) || c.Has(Started)
 			muted = muted && !c.Has(Unmuted) || c.Has(Muted)
 			if talking != m.Talking() || muted != m.Muted() || talking && muted {
-				t.Fatalf("told %v and %v, is %v and %v", talking, muted, m.Talking(), m.Muted())
+				t.Fatalf("changes imply talking %v and muted %v, but the state is %v and %v", talking, muted, m.Talking(), m.Muted())
 			}
 			if m.Level() > Silence {
 				t.Fatalf("level %d", m.Level())
