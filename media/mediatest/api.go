@@ -23,7 +23,7 @@ const (
 	iceFailedTimeout       = 2 * time.Minute
 )
 
-// fewCodecs returns those of Config.FewCodecs, as Pion has them by default.
+// fewCodecs returns the codecs for Config.FewCodecs, with Pion's default parameters.
 func fewCodecs() []webrtc.RTPCodecParameters {
 	type codec = webrtc.RTPCodecCapability
 	feedback := []webrtc.RTCPFeedback{{Type: "goog-remb"}, {Type: "ccm", Parameter: "fir"}}
@@ -45,8 +45,8 @@ func (c *Client) registerCodecs(m *webrtc.MediaEngine) (err error) {
 	return err
 }
 
-// feedbackGap is how often a connection tells what has come, and asks for what has not. At the
-// usual rate that is more work than sparse media are.
+// feedbackGap is the interval of TWCC feedback and NACKs. At the usual interval they would cost more than sparse
+// media does.
 func (cfg Config) feedbackGap() time.Duration {
 	const usual = 100 * time.Millisecond
 	if cfg.Sparse {
@@ -73,11 +73,10 @@ func (c *Client) api(came *arrivals) (*webrtc.API, error) {
 	if err := m.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: sdp.SDESMidURI}, webrtc.RTPCodecTypeAudio); err != nil {
 		return nil, err
 	}
-	// Not webrtc.RegisterDefaultInterceptors: its statistics nobody reads; and with the
-	// headers of simulcast, packets that are still on their way when their m-line is
-	// switched off make Pion read from a stream that it later reads from elsewhere, too.
+	// webrtc.RegisterDefaultInterceptors is avoided. Its statistics are unused, and with its simulcast header
+	// extensions, packets in flight when their m-line is deactivated make Pion read one stream from two places.
 	quiet := logging.NewDefaultLoggerFactory()
-	quiet.DefaultLogLevel = logging.LogLevelDisabled // what it would say is found out by waiting
+	quiet.DefaultLogLevel = logging.LogLevelDisabled // failures show up as timeouts in the Wait methods
 	if err := errors.Join(
 		webrtc.ConfigureNackWithOptions(m, r, []nack.GeneratorOption{nack.GeneratorInterval(cmp.Or(c.cfg.NACKGap, c.cfg.feedbackGap()))}),
 		webrtc.ConfigureRTCPReports(r),
@@ -112,7 +111,7 @@ func (c *Client) api(came *arrivals) (*webrtc.API, error) {
 	s.SetInterfaceFilter(func(name string) bool { return strings.HasPrefix(name, "lo") != c.cfg.NoLoopback })
 	s.SetPrflxAcceptanceMinWait(0)
 	s.SetHostAcceptanceMinWait(0)
-	// A check goes out every 200 ms. What is given up is not tried again.
+	// A check is sent every 200 ms, and Pion never retries a pair that it has given up.
 	s.SetICEMaxBindingRequests(uint16(iceFailedTimeout / (200 * time.Millisecond)))
 	s.SetICETimeouts(iceDisconnectedTimeout, iceFailedTimeout, 2*time.Second)
 	return webrtc.NewAPI(webrtc.WithMediaEngine(m), webrtc.WithInterceptorRegistry(r), webrtc.WithSettingEngine(s)), nil

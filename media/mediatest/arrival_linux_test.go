@@ -11,8 +11,7 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// TestArrivals: a packet has come when the kernel had it, however late it is read; and what
-// is no RTP has not come at all.
+// The arrival time is the kernel's receive time, however late the packet is read. Only RTP is recorded.
 func TestArrivals(t *testing.T) {
 	plain, err := stdnet.NewNet()
 	if err != nil {
@@ -24,7 +23,7 @@ func TestArrivals(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	// late sends packets and reads them a moment after sent.
+	// late sends packets and reads them after a short delay.
 	late := func(packets ...[]byte) (sent time.Time) {
 		for _, b := range packets {
 			if _, err := c.WriteTo(b, c.LocalAddr()); err != nil {
@@ -43,23 +42,23 @@ func TestArrivals(t *testing.T) {
 		return sent.Add(time.Millisecond)
 	}
 	packet := func(kind, seq byte) []byte { return []byte{0x80, kind, 0, seq, 0, 0, 0, 1, 0, 0, 0, 7} }
-	// The kernel begins to look at the time a moment after it was asked to.
+	// The kernel starts timestamping shortly after the option is set.
 	began := time.Now()
-	for sent := late(packet(96, 1)); a.of(7, 1).After(sent); sent = late(packet(96, 1)) {
+	for sent := late(packet(96, 1)); a.timeOf(7, 1).After(sent); sent = late(packet(96, 1)) {
 		if time.Since(began) > bridgetest.Timeout {
-			t.Fatal("packets come when they are read")
+			t.Fatal("arrival times are still read times")
 		}
 	}
 	sent := late(packet(96, 2), packet(200, 3), []byte{1, 2, 3})
-	if at := a.of(7, 2); at.After(sent) {
+	if at := a.timeOf(7, 2); at.After(sent) {
 		t.Errorf("the packet came at %v, and was sent at %v", at, sent)
 	}
-	for what, at := range map[string]time.Time{"RTCP": a.of(7, 3), "another stream's": a.of(8, 2), "another one": a.of(7, 4)} {
+	for what, at := range map[string]time.Time{"RTCP": a.timeOf(7, 3), "another stream's": a.timeOf(8, 2), "another one": a.timeOf(7, 4)} {
 		if at.Before(sent) {
 			t.Errorf("%s is known to have come at %v", what, at)
 		}
 	}
-	if (*arrivals)(nil).of(7, 2).Before(sent) {
-		t.Error("who does not look at arrivals knows of one")
+	if (*arrivals)(nil).timeOf(7, 2).Before(sent) {
+		t.Error("a nil arrivals returned a recorded time")
 	}
 }

@@ -13,29 +13,26 @@ import (
 	"github.com/pion/webrtc/v4"
 )
 
-// Config is what a synthetic client is like.
+// Config configures a synthetic client.
 type Config struct {
 	// Simulcast sends the camera in three layers, rids "q", "h" and "f".
 	Simulcast bool
 	// Bitrate of the camera's best layer, default 150 kbit/s.
 	Bitrate int
-	// Follow lets a camera of one layer send no more than the other side has allowed
-	// last by REMB, as browsers do: the sound goes first, the camera gets the rest.
+	// Follow limits a single-layer camera to the last REMB, minus the audio bitrate, as browsers do.
 	Follow bool
-	// FPS is the camera's frame rate, default 15: many sides share the processors of a test.
+	// FPS is the camera's frame rate. The default is only 15, because many clients share a test's processors.
 	FPS int
-	// Departures makes delays those of the network: from when the last packet of a frame was
-	// about to leave a client that has the same Departures, until the kernel had all of the
-	// frame (on Linux; elsewhere, until it was read). Those of sound are measured, too. Without,
-	// they begin when a frame is made, and end when it has been read.
+	// Departures limits the measured latency to the network and the server: from when a frame's last packet leaves
+	// a client with the same Departures until the kernel has received the whole frame (until it is read, except on
+	// Linux). Audio latency is then measured too. If it is nil, latency runs from creating a frame to reading it.
 	Departures *Departures
 	// Sparse sends a third of the audio packets, eight small frames a second unless FPS is set,
 	// and half of the feedback. It is for tests that are not about media quality.
 	Sparse bool
-	// NACKGap is how often a connection asks for what is missing; 0: with each feedback.
+	// NACKGap is the interval between NACKs; 0 uses the feedback interval.
 	NACKGap time.Duration
-	// FewCodecs knows only Opus and VP8. What a description costs Pion grows with the square
-	// of its codecs.
+	// FewCodecs supports only Opus and VP8. Pion's cost per SDP is quadratic in the number of codecs.
 	FewCodecs bool
 	// Level is the loudness of the microphone in -dBov, default 30.
 	Level uint8
@@ -46,9 +43,9 @@ type Config struct {
 	Trickle bool
 	// TCP connects by ICE-TCP only.
 	TCP bool
-	// Redundant takes redundant sound (RFC 2198).
+	// Redundant accepts RED audio (RFC 2198).
 	Redundant bool
-	// NoLoopback neither has loopback addresses nor talks to them, as Firefox.
+	// NoLoopback uses neither local nor remote loopback candidates, like Firefox.
 	NoLoopback bool
 	// Relay is a TURN server through which all connections go; zero: none.
 	Relay webrtc.ICEServer
@@ -80,14 +77,14 @@ type Client struct {
 	peers map[*Peer]bool
 }
 
-// layer is one encoding of a picture.
+// layer is one video encoding.
 type layer struct {
 	*track
 	index         uint8
 	width, height int
 	bitrate       atomic.Int64 // 0: paused
 	number        uint32
-	key           atomic.Bool // somebody wants a key frame
+	key           atomic.Bool // a key frame was requested
 	payloader     codecs.VP8Payloader
 }
 
@@ -101,8 +98,7 @@ const (
 // SoundGap is the time from one packet of a microphone to the next.
 const SoundGap = 20 * time.Millisecond
 
-// Sound is what packet n of a microphone carries, as a Receiver knows it; source is which
-// microphone that is.
+// Sound returns the payload of audio packet n from the microphone source, which a Receiver can verify.
 func Sound(source, n uint32) []byte {
 	payload := make([]byte, audioBytes)
 	payload[0] = 0x78 // Opus TOC: CELT, 20 ms, mono
@@ -114,7 +110,7 @@ func Sound(source, n uint32) []byte {
 // sparseFPS is the default frame rate with Config.Sparse.
 const sparseFPS = 8
 
-// SoundStep says that every so many packets of sound are sent.
+// SoundStep returns n if only every nth audio packet is sent.
 func (cfg Config) SoundStep() int {
 	if !cfg.Sparse {
 		return 1
@@ -122,7 +118,7 @@ func (cfg Config) SoundStep() int {
 	return 3 * sparseFPS / min(cfg.WithDefaults().FPS, sparseFPS)
 }
 
-// WithDefaults fills in what is not set.
+// WithDefaults returns cfg with defaults for its unset fields.
 func (cfg Config) WithDefaults() Config {
 	if cfg.FPS == 0 && cfg.Sparse {
 		cfg.FPS = sparseFPS
@@ -178,8 +174,7 @@ func (c *Client) layer(stream, rid string, index uint8, width, bitrate int) *lay
 // Source is the number that all frames of this client's camera and screen carry.
 func (c *Client) Source() uint32 { return c.source }
 
-// Silence mutes the microphone the way clients do that do not tell: level 127,
-// packets of three bytes.
+// Silence mutes the microphone without signalling it: packets have level 127 and three bytes.
 func (c *Client) Silence(on bool) { c.silent.Store(on) }
 
 // Dark stops the camera: no packets.
@@ -214,7 +209,7 @@ func (c *Client) Close() {
 	c.wg.Wait()
 }
 
-// record makes sound and pictures until the client is closed.
+// record generates audio and video until the client is closed.
 func (c *Client) record() {
 	begin := time.Now()
 	gap := time.Second / time.Duration(c.cfg.FPS)
@@ -229,8 +224,8 @@ func (c *Client) record() {
 		case <-next.C:
 		}
 		if c.cfg.Sparse {
-			// It queues behind what it has sent, and does not make up for lost time: a process
-			// with too much to do gets fewer packets, and not ever more to do.
+			// Yield, and do not catch up on lost time, so that an overloaded process gets fewer packets rather
+			// than a growing backlog.
 			runtime.Gosched()
 		}
 		passed := time.Since(begin)
@@ -239,12 +234,12 @@ func (c *Client) record() {
 			picture = max(picture, int(passed/gap))
 		}
 		for ; time.Duration(sound)*SoundGap <= passed; sound += step {
-			c.speak(uint32(sound))
+			c.sendAudio(uint32(sound))
 		}
 		for ; time.Duration(picture)*gap <= passed; picture++ {
 			for _, l := range append(c.camera[:len(c.camera):len(c.camera)], c.screen) {
 				if l == c.screen || !c.dark.Load() {
-					c.shoot(l, uint32(picture)*uint32(90000/c.cfg.FPS))
+					c.sendFrame(l, uint32(picture)*uint32(90000/c.cfg.FPS))
 				}
 			}
 		}
@@ -252,7 +247,7 @@ func (c *Client) record() {
 	}
 }
 
-func (c *Client) speak(n uint32) {
+func (c *Client) sendAudio(n uint32) {
 	if !c.mic.bound() {
 		return
 	}
@@ -260,10 +255,10 @@ func (c *Client) speak(n uint32) {
 	if c.silent.Load() {
 		level, payload = 127, payload[:3]
 	}
-	c.mic.write(n*960, level, func() { c.cfg.Departures.note(c.source, soundLayer, n) }, payload)
+	c.mic.write(n*960, level, func() { c.cfg.Departures.record(c.source, soundLayer, n) }, payload)
 }
 
-func (c *Client) shoot(l *layer, ts uint32) {
+func (c *Client) sendFrame(l *layer, ts uint32) {
 	rate := int(l.bitrate.Load())
 	if rate == 0 || !l.bound() {
 		return
@@ -281,17 +276,16 @@ func (c *Client) shoot(l *layer, ts uint32) {
 		size *= 3
 	}
 	frame := f.Append(nil, size)
-	last := func() { c.cfg.Departures.note(f.Source, f.Layer, f.Number) }
+	last := func() { c.cfg.Departures.record(f.Source, f.Layer, f.Number) }
 	if c.cfg.Codec == webrtc.MimeTypeH264 {
-		l.write(ts, 0, last, cut(frame, f.Key)...)
+		l.write(ts, 0, last, packetizeH264(frame, f.Key)...)
 		return
 	}
 	l.write(ts, 0, last, l.payloader.Payload(mtu, frame)...)
 }
 
-// cut makes of a frame packets that look like slices of H.264 (RFC 6184,
-// 5.6): IDR slices or others.
-func cut(frame []byte, key bool) (all [][]byte) {
+// packetizeH264 splits a frame into packets that look like H.264 IDR or non-IDR slices (RFC 6184, 5.6).
+func packetizeH264(frame []byte, key bool) (all [][]byte) {
 	const idr, other = 0x65, 0x41
 	head := byte(other)
 	if key {

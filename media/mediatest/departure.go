@@ -5,11 +5,9 @@ import (
 	"time"
 )
 
-// Departures knows when the last packet of a frame was about to leave, and each one of
-// sound. What a camera needs to send a frame, and what keeps it from the processor
-// meanwhile, is then not taken for a delay of the server's. Clients of one process share it;
-// it knows the last ones only, and of a camera that is sent on several connections the last
-// of those.
+// Departures stores the send times of recent audio packets and of each frame's last packet, so that the sender's
+// own processing and scheduling delays do not count as server latency. The clients of one process share it. For a
+// camera sent on several connections it stores the last send.
 type Departures struct {
 	mu   sync.Mutex
 	last [1 << 14]departure
@@ -21,32 +19,32 @@ type departure struct {
 	at             time.Time
 }
 
-// soundLayer stands for a microphone where there is the layer of a camera.
+// soundLayer is the layer index used for audio.
 const soundLayer = 0xff
 
-// place is where a departure is kept. Sources are random, so two of them seldom meet.
-func (d *Departures) place(source uint32, layer uint8, number uint32) *departure {
+// slot returns the entry for a departure. Sources are random, so collisions are rare.
+func (d *Departures) slot(source uint32, layer uint8, number uint32) *departure {
 	return &d.last[(number*4+uint32(layer)+source)%uint32(len(d.last))]
 }
 
-// note says that a frame, or a packet of sound, leaves now.
-func (d *Departures) note(source uint32, layer uint8, number uint32) {
+// record stores the current time as the send time of a frame or audio packet.
+func (d *Departures) record(source uint32, layer uint8, number uint32) {
 	if d == nil {
 		return
 	}
 	d.mu.Lock()
-	*d.place(source, layer, number) = departure{source, number, layer, time.Now()}
+	*d.slot(source, layer, number) = departure{source, number, layer, time.Now()}
 	d.mu.Unlock()
 }
 
-// of returns when that was; zero: it is not known.
-func (d *Departures) of(source uint32, layer uint8, number uint32) time.Time {
+// timeOf returns the recorded send time, or zero if it is unknown.
+func (d *Departures) timeOf(source uint32, layer uint8, number uint32) time.Time {
 	if d == nil {
 		return time.Time{}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	is := d.place(source, layer, number)
+	is := d.slot(source, layer, number)
 	if is.source != source || is.number != number || is.layer != layer {
 		return time.Time{}
 	}

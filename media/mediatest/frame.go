@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// A Frame is what a synthetic video frame says of itself. On the wire it is a
-// VP8 frame header (RFC 6386, 9.1), so that a forwarder finds key frames and
-// sizes in it, then the fields below, filler, and a checksum over all.
+// A Frame is the metadata of a synthetic video frame. On the wire it is a VP8 frame header (RFC 6386, 9.1), from
+// which a forwarder reads key frames and sizes, followed by the fields below, filler and a checksum.
 type Frame struct {
 	Key           bool
 	Width, Height int    // of key frames
@@ -26,7 +25,7 @@ const (
 	MinFrame = frameHeader + frameFields + crc32.Size
 )
 
-var errFrame = errors.New("not a synthetic frame, or a damaged one")
+var errFrame = errors.New("the frame is corrupt or not synthetic")
 
 // Append appends the frame to b, filled up to size bytes.
 func (f Frame) Append(b []byte, size int) []byte {

@@ -13,8 +13,7 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// TestFollow: a camera sends as much as the other side allows, if it is such a
-// client.
+// With Config.Follow, the camera's bitrate follows the REMB.
 func TestFollow(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
@@ -66,7 +65,7 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-// Two clients talk to each other without anything between, and give up together.
+// Two clients exchange media directly, without an engine.
 func TestClientsTalk(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()

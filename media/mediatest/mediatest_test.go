@@ -34,12 +34,12 @@ func TestFrame(t *testing.T) {
 			}
 			b[rand.N(len(b))] ^= 1
 			if _, err := ParseFrame(b); err == nil {
-				t.Error("damage is not seen")
+				t.Error("a corrupt frame was accepted")
 			}
 		}
 	}
 	if _, err := ParseFrame(make([]byte, MinFrame-1)); err == nil {
-		t.Error("too short")
+		t.Error("a truncated frame was accepted")
 	}
 }
 
@@ -66,7 +66,7 @@ func (s *script) frame(f Frame, size int) (all []*rtp.Packet) {
 
 func video() *Receiver { return NewReceiver("", "video", "VP8", 0) }
 
-// A receiver notices everything that can go wrong with packets.
+// A receiver counts every kind of packet error.
 func TestReceiverCounts(t *testing.T) {
 	tests := []struct {
 		name string
@@ -108,7 +108,7 @@ func TestReceiverCounts(t *testing.T) {
 				r.Push(p, now)
 			}
 			r.drain(now)
-			r.drain(now.Add(2 * patience))
+			r.drain(now.Add(2 * lossTimeout))
 			got := r.Stats()
 			want := tt.want
 			want.Kind, want.Codec, want.Level = "video", "VP8", 127
@@ -152,7 +152,7 @@ func TestReceiverHears(t *testing.T) {
 	if r.Stats().Loud != 2 || r.Stats().Silent != 2 || r.Stats().Level != 40 {
 		t.Errorf("%+v", r.Stats())
 	}
-	for i, size := range []int{80, 3} { // which say no level
+	for i, size := range []int{80, 3} { // packets without a level
 		r.Push(&rtp.Packet{Header: rtp.Header{Version: 2, SequenceNumber: uint16(4 + i), Timestamp: 4}, Payload: make([]byte, size)}, time.Unix(0, 0))
 	}
 	if r.Stats().Loud != 3 || r.Stats().Silent != 3 || r.Stats().Level != 127 {
@@ -249,7 +249,7 @@ func TestProxy(t *testing.T) {
 		t.Fatal(n, err)
 	}
 
-	// A burst through a narrow path takes its time, and not all of it fits.
+	// A burst through a rate limit is delayed and partly dropped.
 	const packets, size, rate = 50, 500, 200_000 // 20 ms each; the kernel keeps them all
 	p.Set(Loss{Rate: rate})
 	before, begin := p.Drops(), time.Now()
@@ -275,6 +275,6 @@ func TestProxy(t *testing.T) {
 		t.Errorf("%d packets in %s, and %s is the least", through, time.Since(begin), least)
 	}
 	if p.Drops() == before {
-		t.Error("everything has passed")
+		t.Error("the rate limit dropped nothing")
 	}
 }

@@ -2,9 +2,8 @@ package mediatest
 
 import "strings"
 
-// MungeSpreed does to a description what the Spreed web client does
-// (dialects/spreed/PROTOCOL.md 12.1): it deletes the first rtx rtpmap line and the first apt fmtp
-// line and leaves their payload type in the m= line.
+// MungeSpreed edits an SDP as the Spreed web client does (dialects/spreed/PROTOCOL.md 12.1): it deletes the first
+// rtx rtpmap line and the first apt fmtp line, and leaves their payload type in the m= line.
 func MungeSpreed(text string) string {
 	var out []string
 	var rtx, apt bool
@@ -22,8 +21,8 @@ func MungeSpreed(text string) string {
 	return strings.Join(out, "\r\n")
 }
 
-// MungeLayers leaves the SSRCs out of m-lines with layers, as Chromium does; then
-// only packets say where they belong.
+// MungeLayers removes the SSRCs from simulcast m-lines, as Chromium does, so that packets must be routed by mid
+// and rid.
 func MungeLayers(text string) string {
 	sections := strings.Split(text, "\r\nm=")
 	for i, s := range sections {
@@ -41,8 +40,7 @@ func MungeLayers(text string) string {
 	return strings.Join(sections, "\r\nm=")
 }
 
-// silentNACK leaves out that sound can be repeated, as Chromium does: it never says so, but
-// repeats sound and asks for it if the other side does.
+// silentNACK removes audio NACK from an SDP. Chromium never lists it either, but uses it if the remote SDP does.
 func silentNACK(text string) string {
 	sections := strings.Split(text, "\r\nm=")
 	for i, s := range sections {

@@ -11,7 +11,7 @@ import (
 
 // Offer makes an offer.
 func (p *Peer) Offer(ctx context.Context) (string, error) {
-	if !p.begin() {
+	if !p.lockIfOpen() {
 		return "", io.ErrClosedPipe
 	}
 	defer p.turn.Unlock()
@@ -24,7 +24,7 @@ func (p *Peer) Offer(ctx context.Context) (string, error) {
 
 // Restart makes an offer that restarts ICE.
 func (p *Peer) Restart(ctx context.Context) (string, error) {
-	if !p.begin() {
+	if !p.lockIfOpen() {
 		return "", io.ErrClosedPipe
 	}
 	defer p.turn.Unlock()
@@ -35,7 +35,7 @@ func (p *Peer) Restart(ctx context.Context) (string, error) {
 	return p.local(ctx, d)
 }
 
-// reachable leaves out the candidates of a description that the client does not talk to.
+// reachable removes the remote candidates that the client does not use.
 func (p *Peer) reachable(text string) string {
 	if !p.c.cfg.NoLoopback {
 		return text
@@ -49,15 +49,15 @@ func (p *Peer) reachable(text string) string {
 	return b.String()
 }
 
-// Answer takes an offer and answers it.
+// Answer applies an offer and returns the answer.
 func (p *Peer) Answer(ctx context.Context, offer string) (string, error) {
-	if !p.begin() {
+	if !p.lockIfOpen() {
 		return "", io.ErrClosedPipe
 	}
 	defer p.turn.Unlock()
 	err := p.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeOffer, SDP: p.reachable(offer)})
 	if err != nil {
-		return "", fmt.Errorf("take offer: %w", err)
+		return "", fmt.Errorf("set remote offer: %w", err)
 	}
 	d, err := p.pc.CreateAnswer(nil)
 	if err != nil {
@@ -66,20 +66,20 @@ func (p *Peer) Answer(ctx context.Context, offer string) (string, error) {
 	return p.local(ctx, d)
 }
 
-// Accept takes an answer.
+// Accept applies an answer.
 func (p *Peer) Accept(_ context.Context, answer string) error {
-	if !p.begin() {
+	if !p.lockIfOpen() {
 		return io.ErrClosedPipe
 	}
 	defer p.turn.Unlock()
 	err := p.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: p.reachable(answer)})
-	p.name()
+	p.setMids()
 	return err
 }
 
-// begin waits for its turn, unless the peer has been closed by then: Pion would make
-// another ICE agent for it, which nobody closes. The caller unlocks the turn.
-func (p *Peer) begin() bool {
+// lockIfOpen locks p.turn, unless the peer is closed: Pion would create another ICE agent, which would leak. The
+// caller unlocks.
+func (p *Peer) lockIfOpen() bool {
 	p.turn.Lock()
 	if p.closed {
 		p.turn.Unlock()
@@ -88,8 +88,8 @@ func (p *Peer) begin() bool {
 	return true
 }
 
-// name tells the layers of the camera which mid they have here.
-func (p *Peer) name() {
+// setMids gives the camera's layers their mid on this connection.
+func (p *Peer) setMids() {
 	for _, t := range p.pc.GetTransceivers() {
 		if s := t.Sender(); s != nil {
 			for _, e := range s.GetParameters().Encodings {
@@ -107,7 +107,7 @@ func (p *Peer) local(ctx context.Context, d webrtc.SessionDescription) (string, 
 	if err := p.pc.SetLocalDescription(d); err != nil {
 		return "", fmt.Errorf("set description: %w", err)
 	}
-	p.name()
+	p.setMids()
 	text := d.SDP
 	if !p.c.cfg.Trickle {
 		select {
@@ -127,8 +127,8 @@ func (p *Peer) local(ctx context.Context, d webrtc.SessionDescription) (string, 
 	return text, nil
 }
 
-// OnCandidate takes the candidates of a client that trickles: the text, empty at
-// the end, the mid and the index of the m-line.
+// OnCandidate sets the callback for trickled candidates. It gets the candidate (empty at the end), the mid and the
+// m-line index.
 func (p *Peer) OnCandidate(f func(text, mid string, index int)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -160,7 +160,7 @@ func (p *Peer) gathered(c *webrtc.ICECandidate) {
 // AddCandidate adds a candidate of the other side's. An empty text, the end of
 // candidates, is ignored.
 func (p *Peer) AddCandidate(text, mid string, index int) error {
-	if !p.begin() {
+	if !p.lockIfOpen() {
 		return io.ErrClosedPipe
 	}
 	defer p.turn.Unlock()
@@ -188,7 +188,7 @@ func (p *Peer) OpenChannel(label string) error {
 	return nil
 }
 
-// OnMessage takes the messages of all data channels.
+// OnMessage sets the callback for messages on all data channels.
 func (p *Peer) OnMessage(f func(label string, text bool, data []byte)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -24,9 +24,9 @@ type Peer struct {
 	wg sync.WaitGroup
 
 	turn   sync.Mutex // one negotiation at a time
-	closed bool       // none any more; under turn
+	closed bool       // guarded by turn
 
-	came *arrivals // nil: frames have come when they are read
+	came *arrivals // nil: the read time counts as the arrival time
 
 	mu        sync.Mutex
 	changed   chan struct{} // closed and replaced at every change
@@ -77,7 +77,7 @@ func (c *Client) Peer() (*Peer, error) {
 	return p, nil
 }
 
-// update changes what waiters look at.
+// update runs change with the lock held and wakes the waiters.
 func (p *Peer) update(change func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,8 +103,8 @@ func (p *Peer) wait(ctx context.Context, what string, met func() bool) error {
 	}
 }
 
-// Publish sends the microphone and the camera. They use what the other side has
-// offered to receive, or m-lines of their own in an offer.
+// Publish sends the microphone and the camera, on m-lines offered by the other side or on new ones in the next
+// offer.
 func (p *Peer) Publish(audio, video bool) error {
 	if audio {
 		if err := p.send(p.c.mic); err != nil {
@@ -137,7 +137,7 @@ func (p *Peer) send(t *track, more ...*layer) error {
 	return nil
 }
 
-// Unpublish stops what Publish and PublishScreen began.
+// Unpublish undoes Publish and PublishScreen.
 func (p *Peer) Unpublish() error {
 	for _, s := range p.pc.GetSenders() {
 		if s.Track() != nil {
@@ -169,7 +169,7 @@ func (p *Peer) feedback(s *webrtc.RTPSender, t *track) {
 		if err != nil {
 			return
 		}
-		p.obey(packets, t)
+		p.handleRTCP(packets, t)
 	}
 }
 
@@ -179,11 +179,11 @@ func (p *Peer) layerFeedback(s *webrtc.RTPSender, l *layer) {
 		if err != nil {
 			return
 		}
-		p.obey(packets, l.track)
+		p.handleRTCP(packets, l.track)
 	}
 }
 
-func (p *Peer) obey(packets []rtcp.Packet, t *track) {
+func (p *Peer) handleRTCP(packets []rtcp.Packet, t *track) {
 	for _, packet := range packets {
 		switch r := packet.(type) {
 		case *rtcp.PictureLossIndication, *rtcp.FullIntraRequest:
@@ -241,7 +241,7 @@ func (p *Peer) receive(t *webrtc.TrackRemote, r *webrtc.RTPReceiver) {
 			continue
 		}
 		in.unwrap(packet)
-		in.Push(packet, p.came.of(packet.SSRC, packet.SequenceNumber))
+		in.Push(packet, p.came.timeOf(packet.SSRC, packet.SequenceNumber))
 		p.update(func() {
 			p.stats[in.stats.Stream+"/"+in.stats.Kind] = in.stats
 			if all := p.delays[in.stats.Kind]; in.delay > 0 && len(all) < maxDelays {
@@ -249,7 +249,7 @@ func (p *Peer) receive(t *webrtc.TrackRemote, r *webrtc.RTPReceiver) {
 			}
 		})
 		in.delay = 0
-		// Like a decoder that cannot go on.
+		// Request a key frame, like a stalled decoder.
 		if now := time.Now(); in.Stuck() && now.Sub(asked) > keyGap {
 			asked = now
 			_ = p.pc.WriteRTCP([]rtcp.Packet{&rtcp.PictureLossIndication{MediaSSRC: uint32(t.SSRC())}})
@@ -279,18 +279,17 @@ func (p *Peer) Close() error {
 	p.turn.Lock()
 	p.closed = true
 	p.turn.Unlock()
-	_ = hangup.Close(p.pc) // it fails only to say goodbye
+	_ = hangup.Close(p.pc) // an error only means that the remote end was not notified
 	p.wg.Wait()
 	return nil
 }
 
-// Stuck is the function of Pion's in which a connection that is closed in the middle of
-// its handshake may leave a goroutine behind: the keys are there after it was closed,
-// and nobody takes its first packet any more. Tests that look for what is left ignore
-// it, because LiveKit's SDK closes its connections itself.
+// Stuck names the Pion function in which a goroutine may leak if a connection is closed during its handshake: the
+// keys arrive after the close, and the first packet is never accepted. Leak checks ignore it, because LiveKit's
+// SDK closes its connections itself.
 const Stuck = "github.com/pion/srtp/v3.(*SessionSRTP).decrypt"
 
-// Unstopped is the function of LiveKit's SDK that stays when a track is negotiated just as its
-// connection is closed: Pion then starts a sender that it has stopped already, and nothing ends the
-// reading of its RTCP. Tests ignore it where the SDK is their client and not a part of the server.
+// Unstopped names the LiveKit SDK function that leaks if a track is negotiated while its connection closes: Pion
+// starts a sender that it has already stopped, and its RTCP reader never ends. Leak checks ignore it where the SDK
+// is the test client and not part of the server.
 const Unstopped = "github.com/livekit/server-sdk-go/v2.(*LocalTrack).rtcpWorker"

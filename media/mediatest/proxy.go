@@ -10,26 +10,24 @@ import (
 	"time"
 )
 
-// Loss is what a Proxy does to packets. Parts are from 0 to 1.
+// Loss configures a Proxy's impairments. Fractions are from 0 to 1.
 type Loss struct {
-	Up, Down  float64 // lost, from the clients and to them
+	Up, Down  float64 // fraction lost from and to the clients
 	Reordered float64 // held back until some others have passed
 	Doubled   float64
 	Delay     time.Duration // of every packet
-	Jitter    time.Duration // by which that varies either way; packets stay in order
-	Rate      int           // what passes to each client, in bit/s; 0: everything
-	// Checks is how many of ICE's connectivity checks to each client are lost before one
-	// passes: a client that has no time yet.
+	Jitter    time.Duration // maximum deviation from Delay; packets stay in order
+	Rate      int           // bandwidth to each client, in bit/s; 0: unlimited
+	// Checks is the number of initial ICE connectivity checks to each client that are dropped, to simulate a busy
+	// client.
 	Checks int
 }
 
-// longest is how much time's worth of packets waits where there is a rate. More is
-// lost.
-const longest = 300 * time.Millisecond
+// maxQueueDelay is the longest queue at a rate limit. Further packets are dropped.
+const maxQueueDelay = 300 * time.Millisecond
 
-// A Proxy is a bad UDP path to an engine: clients that are told its address
-// reach the engine through it. STUN and DTLS pass unharmed, so that connections
-// come up.
+// A Proxy is an impaired UDP path to an engine, for clients that are given its address. STUN and DTLS pass
+// unimpaired, so that connections succeed.
 type Proxy struct {
 	front  *net.UDPConn
 	target netip.AddrPort
@@ -53,7 +51,7 @@ func NewProxy() (*Proxy, error) {
 	return p, nil
 }
 
-// Addr is what clients have to be told.
+// Addr returns the address to advertise to clients.
 func (p *Proxy) Addr() netip.AddrPort { return p.front.LocalAddr().(*net.UDPAddr).AddrPort() }
 
 // Start begins to forward to the engine's UDP address.
@@ -62,13 +60,13 @@ func (p *Proxy) Start(target net.Addr) {
 	p.wg.Go(p.serve)
 }
 
-// Set changes what happens to packets.
+// Set changes the impairments.
 func (p *Proxy) Set(l Loss) { p.loss.Store(&l) }
 
 // Drops returns how many packets were lost.
 func (p *Proxy) Drops() int { return int(p.drops.Load()) }
 
-// Move gives all clients other addresses, as a router does that has begun anew.
+// Move gives all clients new source ports, like a NAT router after a restart.
 func (p *Proxy) Move() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,7 +104,7 @@ func (p *Proxy) serve() {
 	}
 }
 
-// back returns the socket that stands for a client.
+// back returns the socket that connects to the engine on a client's behalf.
 func (p *Proxy) back(client netip.AddrPort) *net.UDPConn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -141,7 +139,7 @@ type path struct {
 	part func(*Loss) float64
 	rate func(*Loss) int
 	held []held
-	busy time.Time // until when all that passes slowly is through
+	busy time.Time // when the rate-limited queue will be empty
 
 	checks func(*Loss) int // how many checks are lost
 	asked  int             // checks so far
@@ -208,7 +206,7 @@ func (w *path) queue(size, rate int) (time.Duration, bool) {
 	if w.busy.Before(now) {
 		w.busy = now
 	}
-	if w.busy.Sub(now) > longest {
+	if w.busy.Sub(now) > maxQueueDelay {
 		return 0, false
 	}
 	w.busy = w.busy.Add(time.Duration(size) * 8 * time.Second / time.Duration(rate))

@@ -10,7 +10,7 @@ import (
 	"github.com/pion/rtp/codecs"
 )
 
-// Stats is what was received of one track.
+// Stats holds the receive counters of one track.
 type Stats struct {
 	Stream string // MediaStream id
 	Kind   string // "audio" or "video"
@@ -18,7 +18,7 @@ type Stats struct {
 
 	Packets    int
 	Bytes      int
-	Lost       int // given up
+	Lost       int // never arrived
 	Duplicates int
 	Late       int // came after a later one: reordered, or repaired
 	Backward   int // timestamps that went back
@@ -26,7 +26,7 @@ type Stats struct {
 	Frames      int // complete and undamaged
 	KeyFrames   int
 	Broken      int // damaged, or with a part missing
-	Undecodable int // whole, but the frame it builds on was not there
+	Undecodable int // complete, but its reference frame was missing
 	Foreign     int // not synthetic, such as placeholders and real encoders' frames
 	IDGaps      int // picture ids (RFC 7741) that do not follow each other
 	Switches    int // changes of camera or layer
@@ -35,19 +35,18 @@ type Stats struct {
 	FirstFrame  time.Time // when the first decodable frame was complete
 	MaxDelay    time.Duration
 
-	Wrong        int   // audio packets that are not what the microphone sent then
-	Redundant    int   // audio packets that brought earlier ones again (RFC 2198)
+	Wrong        int   // audio packets whose payload or timestamp differs from the one sent
+	Redundant    int   // RED audio packets (RFC 2198)
 	Loud, Silent int   // audio packets, by level
 	Level        uint8 // of the last audio packet, -dBov (RFC 6464); 127: silence or not known
 }
 
-// patience is how long a missing packet is waited for. It is longer than a
-// repair takes at any round-trip time that is tested.
-const patience = 4 * time.Second
+// lossTimeout is how long a missing packet is waited for. It exceeds the retransmission time at any tested
+// round-trip time.
+const lossTimeout = 4 * time.Second
 
-// A Receiver puts a track's packets in order and checks what they carry: whose they
-// are, that they are whole and unchanged, and what is missing. Peers have one for every
-// track; it is exported for clients of other libraries. It is used by one goroutine.
+// A Receiver reorders a track's packets and checks their origin, integrity and completeness. A Peer has one per
+// track; it is exported for clients built on other libraries. It is not safe for concurrent use.
 type Receiver struct {
 	stats Stats
 	level uint8 // header extension id of the audio level; 0: none
@@ -59,8 +58,8 @@ type Receiver struct {
 	started bool
 	next    uint64 // the lowest extended sequence number that is missing
 	high    uint64
-	gap     time.Time // since when packets are waited for …
-	gapTo   uint64    // … that are before this one
+	gap     time.Time // when the wait for missing packets started
+	gapTo   uint64    // the wait covers the packets before this one
 	held    map[uint64]*rtp.Packet
 
 	lastTS  uint32
@@ -72,13 +71,12 @@ type Receiver struct {
 	pid     int // of the frame before; -1: not known
 	needKey bool
 	lastPID int
-	delay   time.Duration // of a frame that has just been finished, or of sound
-	left    *Departures   // nil: frames leave when they are made, and of sound it is not known
+	delay   time.Duration // latency of the frame just completed, or of the last audio packet
+	left    *Departures   // nil: video latency starts at Frame.Sent, and audio latency is not measured
 }
 
-// NewReceiver returns one for a track of a stream. kind is "audio" or "video", codec
-// the name as in Stats; level is the number of the header extension of audio levels, 0:
-// not negotiated.
+// NewReceiver returns a Receiver for one track of a stream. kind is "audio" or "video", codec is as in Stats, and
+// level is the ID of the audio level extension, or 0.
 func NewReceiver(stream, kind, codec string, level uint8) *Receiver {
 	return &Receiver{
 		held: map[uint64]*rtp.Packet{}, lastPID: -1, needKey: true, level: level,
@@ -86,13 +84,13 @@ func NewReceiver(stream, kind, codec string, level uint8) *Receiver {
 	}
 }
 
-// Stats returns what was received so far.
+// Stats returns the counters so far.
 func (r *Receiver) Stats() Stats { return r.stats }
 
 // Stuck reports whether a decoder could not go on without a key frame.
 func (r *Receiver) Stuck() bool { return r.needKey && r.stats.Frames > 0 }
 
-// Push takes a packet as it arrives, and keeps it.
+// Push handles an arriving packet and retains it.
 func (r *Receiver) Push(p *rtp.Packet, now time.Time) {
 	r.stats.Packets++
 	r.stats.Bytes += len(p.Payload)
@@ -111,13 +109,12 @@ func (r *Receiver) Push(p *rtp.Packet, now time.Time) {
 	}
 	r.high = max(r.high, seq)
 	r.held[seq] = p
-	r.compare(p, now)
+	r.checkAudio(p, now)
 	r.drain(now)
 }
 
-// compare checks a packet of sound as it comes: what it carries, and that its timestamp
-// belongs to it.
-func (r *Receiver) compare(p *rtp.Packet, now time.Time) {
+// checkAudio verifies an audio packet's payload and timestamp.
+func (r *Receiver) checkAudio(p *rtp.Packet, now time.Time) {
 	if r.stats.Kind != "audio" || silent(p.Payload) {
 		return
 	}
@@ -134,7 +131,7 @@ func (r *Receiver) compare(p *rtp.Packet, now time.Time) {
 		r.stats.Wrong++
 		return
 	}
-	if left := r.left.of(source, soundLayer, n); !left.IsZero() {
+	if left := r.left.timeOf(source, soundLayer, n); !left.IsZero() {
 		r.delay = now.Sub(left)
 	}
 }
@@ -153,7 +150,7 @@ func (r *Receiver) drain(now time.Time) {
 		if r.next > r.gapTo {
 			r.gap, r.gapTo = now, r.high
 		}
-		if now.Sub(r.gap) < patience {
+		if now.Sub(r.gap) < lossTimeout {
 			return
 		}
 		r.stats.Lost++
@@ -179,13 +176,13 @@ func (r *Receiver) ordered(p *rtp.Packet, now time.Time) {
 	}
 }
 
-// silent reports whether a payload is Opus' silence. LiveKit servers make some, filled up to 80
-// bytes, until the first packet of a track comes, and when it is muted.
+// silent reports whether a payload is Opus silence. LiveKit servers generate it, padded to 80 bytes, before a
+// track's first packet and while it is muted.
 func silent(payload []byte) bool {
 	return len(payload) <= 3 || string(payload[:3]) == "\xf8\xff\xfe"
 }
 
-// audio judges sound by its level; packets that do not say one by what they carry.
+// audio classifies a packet as loud or silent by its level, or by its payload if it has no level.
 func (r *Receiver) audio(p *rtp.Packet) {
 	r.stats.Level = 127
 	if ext := p.GetExtension(r.level); r.level != 0 && len(ext) > 0 {
@@ -222,12 +219,12 @@ func (r *Receiver) video(p *rtp.Packet, now time.Time) {
 	r.frame = append(r.frame, payload...)
 	if p.Marker {
 		r.open = false
-		r.finish(now)
+		r.finishFrame(now)
 	}
 }
 
-// finish judges a frame.
-func (r *Receiver) finish(now time.Time) {
+// finishFrame checks and counts a complete frame.
+func (r *Receiver) finishFrame(now time.Time) {
 	if r.damaged {
 		r.stats.Broken++
 		return
@@ -241,14 +238,14 @@ func (r *Receiver) finish(now time.Time) {
 	}
 	r.lastPID = r.pid
 	if f, err := ParseFrame(r.frame); err == nil {
-		r.take(f, now)
+		r.countFrame(f, now)
 	} else {
-		r.foreign()
+		r.countForeign()
 	}
 }
 
-// take counts a frame of a synthetic camera.
-func (r *Receiver) take(f Frame, now time.Time) {
+// countFrame counts a frame from a synthetic camera.
+func (r *Receiver) countFrame(f Frame, now time.Time) {
 	last := r.stats.Last
 	same := f.Source == last.Source && f.Layer == last.Layer
 	if !f.Key && (r.needKey || !same || f.Number != last.Number+1) {
@@ -261,7 +258,7 @@ func (r *Receiver) take(f Frame, now time.Time) {
 	} else if !same {
 		r.stats.Switches++
 	}
-	left := r.left.of(f.Source, f.Layer, f.Number)
+	left := r.left.timeOf(f.Source, f.Layer, f.Number)
 	if left.IsZero() {
 		left = f.Sent
 	}
@@ -274,9 +271,9 @@ func (r *Receiver) take(f Frame, now time.Time) {
 	}
 }
 
-// foreign counts a frame that is not ours: a placeholder is a key frame with a
-// start code and cannot be checked.
-func (r *Receiver) foreign() {
+// countForeign counts a frame that is not synthetic. A placeholder is a key frame with a start code and cannot be
+// verified.
+func (r *Receiver) countForeign() {
 	if len(r.frame) > frameHeader && r.frame[0]&1 == 0 && bytes.Equal(r.frame[3:6], []byte{0x9d, 0x01, 0x2a}) {
 		r.stats.Foreign++
 		r.needKey = true

@@ -8,13 +8,13 @@ import (
 	"github.com/pion/webrtc/v4"
 )
 
-// redundant is redundant sound of Opus, as browsers have it.
+// redundant is the RED codec for Opus, as browsers offer it.
 var redundant = webrtc.RTPCodecParameters{ //nolint:gochecknoglobals // it never changes
 	RTPCodecCapability: webrtc.RTPCodecCapability{MimeType: "audio/red", ClockRate: 48000, Channels: 2, SDPFmtpLine: "111/111"},
 	PayloadType:        63,
 }
 
-// unwrap leaves of a packet of redundant sound (RFC 2198) what is its own.
+// unwrap reduces a RED packet (RFC 2198) to its primary payload.
 func (r *Receiver) unwrap(p *rtp.Packet) {
 	if r.stats.Kind != "audio" || p.PayloadType != uint8(redundant.PayloadType) {
 		return
@@ -32,9 +32,9 @@ func (r *Receiver) unwrap(p *rtp.Packet) {
 	r.stats.Redundant++
 }
 
-// WaitRedundant waits until n packets of redundant sound have come.
+// WaitRedundant waits until n RED packets have arrived.
 func (p *Peer) WaitRedundant(ctx context.Context, n int) error {
-	return p.wait(ctx, "redundant sound", func() bool {
+	return p.wait(ctx, "RED audio", func() bool {
 		return p.find("", "audio", func(s Stats) bool { return s.Redundant >= n })
 	})
 }

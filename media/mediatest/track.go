@@ -30,7 +30,7 @@ type binding struct {
 	seq             uint16
 	offset          uint32 // of timestamps
 	midValue        string
-	reported        bool // the other side has said that packets arrive
+	reported        bool // a receiver report for this SSRC has arrived
 }
 
 func newTrack(kind webrtc.RTPCodecType, mime, stream, name, rid string) *track {
@@ -83,8 +83,7 @@ func (t *track) Unbind(c webrtc.TrackLocalContext) error {
 	return nil
 }
 
-// name gives the mid to the connection that has it, for RTP that is told apart
-// by rid.
+// setMid sets the mid of the binding with the given SSRC, for simulcast packets.
 func (t *track) setMid(ssrc uint32, mid string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -95,7 +94,7 @@ func (t *track) setMid(ssrc uint32, mid string) {
 	}
 }
 
-// report takes what the other side says of a stream.
+// report records that a receiver report for ssrc has arrived.
 func (t *track) report(ssrc uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -104,7 +103,7 @@ func (t *track) report(ssrc uint32) {
 	}
 }
 
-// reports tells whether the other sides have said of all streams that they arrive.
+// reports returns whether every binding has had a receiver report.
 func (t *track) reports() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -145,7 +144,7 @@ func (t *track) write(ts uint32, level uint8, last func(), payloads ...[]byte) {
 			if i == len(payloads)-1 {
 				last()
 			}
-			_, _ = b.out.WriteRTP(&h, payload) // a connection that is not up, or no more
+			_, _ = b.out.WriteRTP(&h, payload) // fails if the connection is not up yet, or closed
 		}
 	}
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/pion/webrtc/v4"
 )
 
-// Stats returns what was received so far, by stream id, slash, "audio" or
-// "video".
+// Stats returns the receive counters, keyed by "STREAM/audio" and "STREAM/video".
 func (p *Peer) Stats() map[string]Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -20,8 +19,7 @@ func (p *Peer) Stats() map[string]Stats {
 // maxDelays is how many delays of a kind are kept.
 const maxDelays = 1 << 16
 
-// Delays returns how long frames ("video") have taken from the camera, or packets of sound
-// ("audio") from the microphone, see Config.Departures; and forgets them.
+// Delays returns and clears the measured latencies of "video" frames or "audio" packets. See Config.Departures.
 func (p *Peer) Delays(kind string) []time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -30,15 +28,14 @@ func (p *Peer) Delays(kind string) []time.Duration {
 	return all
 }
 
-// MaxBitrate is what the other side last allowed the camera, by REMB, in bit/s.
+// MaxBitrate returns the last REMB received, in bit/s.
 func (p *Peer) MaxBitrate() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return int(p.remb)
 }
 
-// find returns the stats of a stream, or of any if none is named. The lock is
-// held.
+// find reports whether met holds for a track of the stream, or of any stream if stream is empty. The lock is held.
 func (p *Peer) find(stream, kind string, met func(Stats) bool) bool {
 	for _, s := range p.stats {
 		if s.Kind == kind && (stream == "" || s.Stream == stream) && met(s) {
@@ -78,16 +75,15 @@ func (p *Peer) WaitForeign(ctx context.Context, stream string) error {
 	})
 }
 
-// WaitAudio waits until sound comes that is not silence.
+// WaitAudio waits for audio that is not silence.
 func (p *Peer) WaitAudio(ctx context.Context, stream string) error {
 	before := p.Stats()
-	return p.wait(ctx, "sound", func() bool {
+	return p.wait(ctx, "audio", func() bool {
 		return p.find(stream, "audio", func(s Stats) bool { return s.Loud >= before[s.Stream+"/audio"].Loud+5 })
 	})
 }
 
-// WaitSilence waits until no sound comes for the time d: silent packets, or
-// none.
+// WaitSilence waits until no packets, or only silent ones, have arrived for d.
 func (p *Peer) WaitSilence(ctx context.Context, stream string, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -123,9 +119,8 @@ func (p *Peer) WaitBitrate(ctx context.Context, limit int) error {
 	return p.wait(ctx, "REMB", func() bool { return p.remb > 0 && int(p.remb) <= limit })
 }
 
-// WaitReported waits until the other side has said of every layer of the camera
-// that it arrives. Like a browser, the client does not name them in its packets any
-// more then.
+// WaitReported waits for a receiver report on every camera layer. Like a browser, the client then stops sending
+// the mid and rid extensions.
 func (p *Peer) WaitReported(ctx context.Context) error {
 	return p.wait(ctx, "reports", func() bool {
 		for _, l := range p.c.camera {

@@ -14,12 +14,11 @@ import (
 	"github.com/pion/webrtc/v4"
 )
 
-// lookAgain is how long Pion may take to close until its readers are helped.
+// lookAgain is how long Close waits for Pion before unblocking its SRTP readers.
 const lookAgain = 100 * time.Millisecond
 
-// Close closes a connection, and returns when its goroutines have ended. Everything is closed
-// whatever the error: that is a goodbye which could not be said, to a client that is gone or on a
-// data channel that opened meanwhile.
+// Close closes a connection and waits for its goroutines to end. The connection is closed even on error; an error
+// only means that the remote end, or a data channel that had just opened, could not be notified.
 func Close(pc *webrtc.PeerConnection) error {
 	transport := pc.SCTP().Transport()
 	closed := make(chan error)
@@ -27,7 +26,7 @@ func Close(pc *webrtc.PeerConnection) error {
 	for {
 		select {
 		case err := <-closed:
-			release(transport) // of a handshake that ended after the transport was stopped
+			release(transport) // in case the handshake finished after the transport was stopped
 			return err
 		case <-time.After(lookAgain):
 			release(transport)
@@ -35,8 +34,8 @@ func Close(pc *webrtc.PeerConnection) error {
 	}
 }
 
-// release takes the streams that the readers of a transport hand over, until they have ended.
-// Pion closes that of RTP first.
+// release accepts the streams that a transport's SRTP readers are blocked on, until the readers end. Pion closes
+// the RTP session first.
 func release(t *webrtc.DTLSTransport) {
 	if s, ok := session(t, "srtpSession").(*srtp.SessionSRTP); ok {
 		drain(s.AcceptStream)
@@ -54,8 +53,8 @@ func drain[Stream any](accept func() (Stream, uint32, error)) {
 	}
 }
 
-// session reads a field that Pion has no method for; nil: there is no session, or no such field.
-// TestCloseInTheHandshake fails with a version that has another.
+// session reads an unexported field of Pion's transport, or returns nil if the session or the field is missing.
+// TestCloseInTheHandshake fails if a Pion version renames the field.
 func session(t *webrtc.DTLSTransport, field string) any {
 	v := reflect.ValueOf(t).Elem().FieldByName(field)
 	if !v.IsValid() || v.Type() != reflect.TypeFor[atomic.Value]() {

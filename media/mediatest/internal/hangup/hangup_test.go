@@ -25,7 +25,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// stalling is a log that holds up Pion between the handshake and the start of its receivers.
+// stalling is a logger that blocks Pion between the handshake and the start of its receivers.
 type stalling struct {
 	logging.LeveledLogger
 	stalled, goOn chan struct{}
