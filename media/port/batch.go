@@ -8,36 +8,36 @@ import (
 )
 
 const (
-	// roomBytes and batchPackets are how much a Batch holds until it sends. The room is small
-	// enough to be in a core's cache still when the kernel copies it, and large enough for a
-	// frame to fifty subscriptions: what goes to one target together is seldom torn apart.
+	// roomBytes and batchPackets are the capacity of a Batch. The buffer is small enough to still be in the core's
+	// cache when the kernel copies it, and large enough for one frame to fifty subscriptions, so that the packets
+	// to one target are rarely split across flushes.
 	roomBytes    = 512 << 10
 	batchPackets = 4096
-	// segmentsMost is how many packets are one message (Linux, UDP_MAX_SEGMENTS), and
-	// messageMost how many bytes.
-	segmentsMost = 64
-	messageMost  = 65000
+	// maxSegments is the maximum number of packets in one message (Linux, UDP_MAX_SEGMENTS), and maxMessageBytes
+	// its maximum size.
+	maxSegments     = 64
+	maxMessageBytes = 65000
 	// LoopsMost is how many loops a Port may have.
 	LoopsMost = 8
-	// patientBelow is the size of a packet, in bytes, below which it waits for room in
-	// the socket: sound, RTCP, STUN. There is little of it.
-	patientBelow = 400
+	// smallPacket is the size, in bytes, below which a packet waits for socket buffer space. This covers audio,
+	// RTCP and STUN, whose volume is low.
+	smallPacket = 400
 )
 
-// ErrFull is what Send says when it had to drop a packet.
+// ErrFull is returned by Send when it had to drop a packet.
 var ErrFull = errFull
 
 // Target is an address to send to.
 type Target struct {
-	to   netip.AddrPort             // never changes
-	from atomic.Pointer[netip.Addr] // address of this machine to send from; nil: the system chooses
-	last atomic.Int64               // when something came from there, to a second; 0: nothing yet
-	at   [LoopsMost + 1]place       // by batch, whose loop alone uses it; the last is the spare one's
+	to   netip.AddrPort               // never changes
+	from atomic.Pointer[netip.Addr]   // source address; nil: the system chooses
+	last atomic.Int64                 // when a packet last arrived from the address, to a second; 0: never
+	at   [LoopsMost + 1]batchPosition // indexed by batch, each used only by its own loop; the last is for the spare batch
 }
 
-// place is where a batch has a target's packets.
-type place struct {
-	turn uint32 // of the batch
+// batchPosition locates a target's packets in a batch.
+type batchPosition struct {
+	turn uint32 // the batch's turn for which dest is valid
 	dest int32
 }
 
@@ -52,13 +52,13 @@ func (t *Target) source() netip.Addr {
 	return netip.Addr{}
 }
 
-// Flow is told what became of the packets of a stream.
+// Flow records the dropped packets of one stream.
 type Flow struct{ dropped atomic.Uint64 }
 
 const happened = 1 << 32
 
-// Dropped returns the RTP timestamp of the last packet that found no room, if one
-// was dropped since it was asked for last.
+// Dropped returns the RTP timestamp of the last packet dropped at a full socket, if there was one since the
+// previous call.
 func (f *Flow) Dropped() (ts uint32, ok bool) {
 	v := f.dropped.Load()
 	if v == 0 {
@@ -74,34 +74,34 @@ func (f *Flow) drop(b []byte) {
 	}
 }
 
-// Batch is what a loop sends when it has handled all that came together. Only
-// that loop uses it, within Handler's methods and Job.Finish. Port.Together lends one to others.
+// Batch collects the packets that a loop sends after handling one batched read. Only that loop uses it, within
+// Handler's methods and Job.Finish. Port.Together lends one to other goroutines.
 type Batch struct {
 	p    *Port
 	dev  device
 	id   int
 	turn uint32
 
-	room    []byte // as much of it is in memory as was ever used at once
-	used    int    // bytes of it
+	room    []byte // packet buffer; only the part that has been used is resident
+	used    int    // bytes used in room
 	packets []packet
 	dests   []dest
 	jobs    []Job
 
-	// Made by plan.
+	// Built by buildMessages.
 	messages []message
 	pieces   [][]byte
 	flows    []*Flow
 }
 
-// A Job is what a Handler does when all that came together has been handled.
+// A Job is work that a Handler defers until all packets of a read have been handled.
 type Job interface{ Finish(out *Batch) }
 
-// Later has a job done when all that was read together has been handled. A Handler may ask
-// for one with each packet; a job may not.
+// Later runs j after all packets of the current read have been handled. A Handler may add one job per packet; a
+// job must not add any.
 func (b *Batch) Later(j Job) { b.jobs = append(b.jobs, j) }
 
-// finish does the jobs and sends what there is.
+// finish runs the jobs and flushes the batch.
 func (b *Batch) finish() {
 	for _, j := range b.jobs {
 		j.Finish(b)
@@ -124,8 +124,7 @@ type dest struct {
 	first, last int32
 }
 
-// message is what is sent as one: pieces of equal size but for the last, which
-// may be shorter.
+// message is one send with UDP segmentation: packets of equal size, except that the last may be shorter.
 type message struct {
 	to          *Target
 	first, last int // in pieces, last excluded
@@ -136,8 +135,7 @@ func (b *Batch) init(p *Port, d device, id int) {
 	b.room = make([]byte, roomBytes)
 }
 
-// Reserve returns room for a packet of at most n bytes, of length 0. It is the
-// caller's until Add, or until the next Reserve.
+// Reserve returns an empty buffer with capacity for n bytes. It is valid until Add or the next Reserve.
 func (b *Batch) Reserve(n int) []byte {
 	if n > len(b.room) {
 		return make([]byte, 0, n)
@@ -148,7 +146,7 @@ func (b *Batch) Reserve(n int) []byte {
 	return b.room[b.used : b.used : b.used+n]
 }
 
-// Add takes a packet that is in the room that was reserved. f may be nil.
+// Add queues a packet that was written to the reserved buffer. f may be nil.
 func (b *Batch) Add(p []byte, to *Target, f *Flow) {
 	if len(p) == 0 {
 		return
@@ -158,7 +156,7 @@ func (b *Batch) Add(p []byte, to *Target, f *Flow) {
 	b.packets = append(b.packets, packet{b: p, flow: f, next: -1})
 	at := &to.at[b.id]
 	if at.turn != b.turn {
-		*at = place{turn: b.turn, dest: int32(len(b.dests))}
+		*at = batchPosition{turn: b.turn, dest: int32(len(b.dests))}
 		b.dests = append(b.dests, dest{to: to, first: i, last: i})
 		return
 	}
@@ -167,12 +165,12 @@ func (b *Batch) Add(p []byte, to *Target, f *Flow) {
 	d.last = i
 }
 
-// Flush sends what there is.
+// Flush sends the queued packets.
 func (b *Batch) Flush() {
 	if len(b.packets) == 0 {
 		return
 	}
-	b.plan()
+	b.buildMessages()
 	b.transmit()
 	clear(b.packets)
 	clear(b.pieces)
@@ -185,8 +183,8 @@ func (b *Batch) Flush() {
 	}
 }
 
-// plan puts packets to the same target together, and makes messages of them.
-func (b *Batch) plan() {
+// buildMessages groups the packets by target into messages.
+func (b *Batch) buildMessages() {
 	b.messages, b.pieces, b.flows = b.messages[:0], b.pieces[:0], b.flows[:0]
 	together := b.dev.segments()
 	for _, d := range b.dests {
@@ -196,7 +194,7 @@ func (b *Batch) plan() {
 		for i := d.first; i >= 0; i = b.packets[i].next {
 			p := &b.packets[i]
 			n := len(p.b)
-			fits := open && together && n <= size && total+n <= messageMost && m.last-m.first < segmentsMost
+			fits := open && together && n <= size && total+n <= maxMessageBytes && m.last-m.first < maxSegments
 			if !fits {
 				if m.to != nil {
 					b.messages = append(b.messages, m)
@@ -213,13 +211,12 @@ func (b *Batch) plan() {
 	}
 }
 
-// transmit sends the messages. When there is no room any more, only small ones
-// are sent.
+// transmit sends the messages. Once the socket is full, only small packets are sent.
 func (b *Batch) transmit() {
 	full := false
 	for rest := b.messages; len(rest) > 0; {
 		if full {
-			b.single(rest[0], true)
+			b.sendSeparately(rest[0], true)
 			rest = rest[1:]
 			continue
 		}
@@ -233,7 +230,7 @@ func (b *Batch) transmit() {
 			full = true
 		case errors.Is(err, errSplit):
 			b.p.counts.splits.Add(1)
-			full = b.single(rest[0], false)
+			full = b.sendSeparately(rest[0], false)
 			rest = rest[1:]
 		default:
 			b.p.counts.failed.Add(uint64(rest[0].last - rest[0].first))
@@ -242,12 +239,12 @@ func (b *Batch) transmit() {
 	}
 }
 
-// single sends a message packet by packet. Where the socket is full only small
-// packets are sent, and wait. It reports whether the socket is full.
-func (b *Batch) single(m message, full bool) bool {
+// sendSeparately sends a message packet by packet. If the socket is full, it drops large packets and waits for
+// small ones. It reports whether the socket is full.
+func (b *Batch) sendSeparately(m message, full bool) bool {
 	for i := m.first; i < m.last; i++ {
 		piece := b.pieces[i]
-		small := len(piece) < patientBelow
+		small := len(piece) < smallPacket
 		err := errFull
 		if small || !full {
 			err = b.dev.write(piece, m.to, small)
@@ -265,10 +262,9 @@ func (b *Batch) single(m message, full bool) bool {
 	return full
 }
 
-// Send sends one packet at once, from any goroutine. A big one does not wait for
-// room, but is dropped.
+// Send sends one packet immediately, from any goroutine. If the socket is full, a large packet is dropped.
 func (p *Port) Send(b []byte, to *Target) error {
-	err := p.loops[0].dev.write(b, to, len(b) < patientBelow)
+	err := p.loops[0].dev.write(b, to, len(b) < smallPacket)
 	switch {
 	case err == nil:
 	case errors.Is(err, errFull):
@@ -279,8 +275,8 @@ func (p *Port) Send(b []byte, to *Target) error {
 	return err
 }
 
-// Together lends a batch to any goroutine, and sends what fill has put into it. A port has one to
-// lend, for which nobody waits: while it is out, fill gets nil and sends by itself.
+// Together calls fill with the port's spare batch and then sends it. Any goroutine may call it. If the batch is in
+// use, fill gets nil and must send directly.
 func (p *Port) Together(fill func(out *Batch)) {
 	if !p.lent.TryLock() {
 		fill(nil)
@@ -291,5 +287,5 @@ func (p *Port) Together(fill func(out *Batch)) {
 	p.spare.finish()
 }
 
-// Addr is where the target is.
+// Addr returns the target's address.
 func (t *Target) Addr() netip.AddrPort { return t.to }

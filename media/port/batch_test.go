@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// newBatch makes a batch that nobody else uses.
+// newBatch returns a batch whose loop is stopped.
 func newBatch(t testing.TB) (*Batch, *fake, *Port) {
 	t.Helper()
 	p, f := newPort(t, nil)
@@ -22,8 +22,7 @@ func add(b *Batch, n int, fill byte, to *Target, f *Flow) {
 	b.Add(append(room, bytes.Repeat([]byte{fill}, n)...), to, f)
 }
 
-// Packets to one target leave in their order, and those of the same size
-// together with one shorter one.
+// Packets to one target are sent in order. Packets of equal size, and one shorter one, share a message.
 func TestMessages(t *testing.T) {
 	for _, gso := range []bool{true, false} {
 		b, f, _ := newBatch(t)
@@ -52,7 +51,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// Who is no loop sends with one call, too, and never waits for somebody else who does.
+// Together sends with one system call from any goroutine, and never waits for the spare batch.
 func TestTogether(t *testing.T) {
 	p, f := newPort(t, nil)
 	to := NewTarget(at(1))
@@ -86,12 +85,12 @@ func TestLongMessages(t *testing.T) {
 		most[d.at.Port()] = max(most[d.at.Port()], d.of)
 		bytes = max(bytes, d.of*len(d.b))
 	}
-	if most[1] != segmentsMost || bytes > messageMost || most[2] != messageMost/1400 {
+	if most[1] != maxSegments || bytes > maxMessageBytes || most[2] != maxMessageBytes/1400 {
 		t.Error(most, bytes)
 	}
 }
 
-// What goes in comes out, whatever is wrong with the socket in between.
+// Every packet is sent, even if segmentation fails at random.
 func TestBatchKeepsPackets(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	b, f, p := newBatch(t)
@@ -119,7 +118,7 @@ func TestBatchKeepsPackets(t *testing.T) {
 	for _, d := range f.took() {
 		of := d.at.Port()
 		if len(want[of]) == 0 || !bytes.Equal(want[of][0], d.b) {
-			t.Fatal("another packet than was put in")
+			t.Fatal("a sent packet differs from the queued one")
 		}
 		want[of] = want[of][1:]
 	}
@@ -133,7 +132,7 @@ func TestBatchKeepsPackets(t *testing.T) {
 	}
 }
 
-// A full socket drops pictures, and tells whose, and sends sound.
+// A full socket drops video and records it in the Flow, but still sends audio.
 func TestFull(t *testing.T) {
 	b, f, p := newBatch(t)
 	f.deny = func(_ int, piece []byte) error {
@@ -167,7 +166,7 @@ func TestFull(t *testing.T) {
 		}
 	}
 	if sound != len(flows) || p.Stats().Full == 0 {
-		t.Errorf("%d packets of sound, %+v", sound, p.Stats())
+		t.Errorf("%d audio packets, %+v", sound, p.Stats())
 	}
 	f.deny = func(int, []byte) error { return errors.New("no route") }
 	add(b, 1000, 1, to, &flows[0])
@@ -180,8 +179,7 @@ func TestFull(t *testing.T) {
 	}
 }
 
-// A batch that is full is sent, and one packet that is too long for any is not
-// lost.
+// A full batch is flushed, and a packet larger than the whole buffer is still sent.
 func TestBatchOverflows(t *testing.T) {
 	b, f, _ := newBatch(t)
 	to := NewTarget(at(1))

@@ -13,55 +13,55 @@ import (
 const (
 	// queueSize is how many packets wait for an ICE agent.
 	queueSize = 64
-	// strangersMost is how many of them may be from addresses that are not the
-	// connection's.
-	strangersMost = queueSize / 2
-	// addressesMost is how many addresses a connection has at once.
-	addressesMost = 64
-	// touchGap is after how long without a packet an agent hears that some come which it
-	// does not get: it takes a client for gone after 5 s. askedGap is the same for requests,
-	// the next of which may be more than 2 s away.
+	// maxUnverified is how much of the queue may be filled by requests from addresses that the connection does not
+	// own.
+	maxUnverified = queueSize / 2
+	// maxAddresses is the maximum number of remote addresses per connection.
+	maxAddresses = 64
+	// touchGap is how long an agent may go without packets before it gets an empty one as a sign of life; it
+	// considers a client disconnected after 5 s. askedGap applies after a consent check, since the next one may be
+	// over 2 s away.
 	touchGap = int64(4500 * time.Millisecond)
 	askedGap = int64(2400 * time.Millisecond)
-	// consentGap is how often an agent may ask an address that is heard from whether it may
-	// still send. Pion would every 2 s; RFC 7675 (5.1) has 5 s.
+	// consentGap is the minimum interval between an agent's consent checks to an active address. Pion would send
+	// one every 2 s; RFC 7675 (5.1) specifies 5 s.
 	consentGap = int64(3500 * time.Millisecond)
-	// heardGap is how exactly it is known when something was heard.
+	// heardGap is the resolution of last-received times.
 	heardGap = int64(time.Second)
-	// silentAfter is for how long an address counts as heard from.
+	// silentAfter is how long an address counts as active after its last packet.
 	silentAfter = int64(5 * time.Second)
 )
 
-// conn is a connection as its ICE agent knows it by one name. The agent's
-// candidates have handles of it.
+// conn is an ICE agent's connection for one ufrag and address family. Each of the agent's candidates has a handle
+// to it.
 type conn struct {
-	p     *Port
-	name  name
-	h     Handler
-	heard atomic.Int64 // when a packet came that the agent did not get, to a second
-	told  atomic.Int64 // when the agent had a packet
-	asked atomic.Int64 // when it asked for consent
+	p         *Port
+	name      connKey
+	h         Handler
+	heard     atomic.Int64 // when a packet last bypassed the agent, to a second
+	delivered atomic.Int64 // when the agent last got a packet
+	asked     atomic.Int64 // when the agent last sent a consent check
 
 	mu        sync.Mutex
-	ready     sync.Cond // something in the queue, or closed
-	queue     []waiting
+	ready     sync.Cond // signalled when a packet is queued or the conn closes
+	queue     []queuedPacket
 	refs      int
 	closed    bool
-	addresses []*Target // oldest use first
+	addresses []*Target // least recently used first
 }
 
-// waiting is a packet in a queue.
-type waiting struct {
+// queuedPacket is a packet waiting for the agent.
+type queuedPacket struct {
 	buf  *buffer // nil: an empty packet
 	n    int
 	from netip.AddrPort
-	at   netip.Addr // of a request: the address of this machine that was asked; invalid: the only one
+	at   netip.Addr // for a request: its local destination address; invalid if the socket has only one
 }
 
 // buffer is as long as the longest packet that is read.
 type buffer [bufferSize]byte
 
-func newConn(p *Port, n name, h Handler) *conn {
+func newConn(p *Port, n connKey, h Handler) *conn {
 	c := &conn{p: p, name: n, h: h}
 	c.ready.L = &c.mu
 	return c
@@ -69,7 +69,7 @@ func newConn(p *Port, n name, h Handler) *conn {
 
 // deliver gives a packet from one of its addresses to the agent.
 func (c *conn) deliver(b []byte, from netip.AddrPort, now int64) {
-	c.told.Store(max(now, 1))
+	c.delivered.Store(max(now, 1))
 	c.put(b, from, netip.Addr{}, false)
 }
 
@@ -80,14 +80,14 @@ func (c *conn) put(b []byte, from netip.AddrPort, at netip.Addr, stranger bool) 
 	switch {
 	case c.closed:
 		return
-	case stranger && len(c.queue) >= strangersMost:
+	case stranger && len(c.queue) >= maxUnverified:
 		c.p.counts.strangers.Add(1)
 		return
 	case len(c.queue) >= queueSize:
 		c.p.counts.queueFull.Add(1)
 		return
 	}
-	w := waiting{n: len(b), from: from, at: at}
+	w := queuedPacket{n: len(b), from: from, at: at}
 	if len(b) > 0 {
 		w.buf = c.p.pool.Get().(*buffer) //nolint:forcetypeassert // the pool has nothing else
 		copy(w.buf[:], b)
@@ -96,7 +96,7 @@ func (c *conn) put(b []byte, from netip.AddrPort, at netip.Addr, stranger bool) 
 	c.ready.Signal()
 }
 
-// touch tells the agent that its peer is alive, if it has heard nothing for a while.
+// touch records activity, and gives the agent an empty packet if it has had none for gap.
 func (c *conn) touch(from netip.AddrPort, now, gap int64) {
 	if last := c.heard.Load(); last == 0 || now-last > heardGap {
 		c.heard.Store(max(now, 1))
@@ -104,14 +104,14 @@ func (c *conn) touch(from netip.AddrPort, now, gap int64) {
 			t.last.Store(max(now, 1))
 		}
 	}
-	if last := c.told.Load(); last == 0 || now-last > gap {
+	if last := c.delivered.Load(); last == 0 || now-last > gap {
 		c.deliver(nil, from, now)
 	}
 }
 
-// spare reports whether a request of the agent's need not be sent, because it asks an
-// address that is heard from for no more than consent, and has just done so.
-func (c *conn) spare(to netip.AddrPort) bool {
+// skipConsentCheck reports whether the agent's request can be dropped, because it is a consent check to an active
+// address that was checked recently.
+func (c *conn) skipConsentCheck(to netip.AddrPort) bool {
 	if c.h == nil || !c.h.Settled(to) {
 		return false
 	}
@@ -123,15 +123,15 @@ func (c *conn) spare(to netip.AddrPort) bool {
 	return true
 }
 
-func (c *conn) release(w waiting) {
+func (c *conn) release(w queuedPacket) {
 	if w.buf != nil {
 		c.p.pool.Put(w.buf)
 	}
 }
 
-// use notes that the agent sends to an address, and returns the target for that. What
-// it sends may be the answer to a request, the zero value for none.
-func (c *conn) use(to netip.AddrPort, answered asked) (*Target, error) {
+// useAddress records that the agent sends to an address, and returns its target. answered is the request being
+// answered, or the zero value.
+func (c *conn) useAddress(to netip.AddrPort, answered pendingRequest) (*Target, error) {
 	c.mu.Lock()
 	if c.closed {
 		c.mu.Unlock()
@@ -145,7 +145,7 @@ func (c *conn) use(to netip.AddrPort, answered asked) (*Target, error) {
 		c.addresses = append(c.addresses[:at], c.addresses[at+1:]...)
 	} else {
 		t = NewTarget(to)
-		if len(c.addresses) == addressesMost {
+		if len(c.addresses) == maxAddresses {
 			oldest = c.addresses[0]
 			c.addresses = append(c.addresses[:0], c.addresses[1:]...)
 		}
@@ -164,7 +164,7 @@ func (c *conn) use(to netip.AddrPort, answered asked) (*Target, error) {
 	return t, nil
 }
 
-// find returns where an address of the connection is; -1: it is none. The lock is held.
+// find returns the index of an address in c.addresses, or -1. The lock is held.
 func (c *conn) find(at netip.AddrPort) int {
 	for i, t := range c.addresses {
 		if t.to == at {
@@ -174,7 +174,7 @@ func (c *conn) find(at netip.AddrPort) int {
 	return -1
 }
 
-// target returns the target of an address; nil: it is none of the connection's.
+// target returns the target of one of the connection's addresses, or nil.
 func (c *conn) target(at netip.AddrPort) *Target {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -187,9 +187,8 @@ func (c *conn) target(at netip.AddrPort) *Target {
 // owns reports whether an address is one of the connection's.
 func (c *conn) owns(at netip.AddrPort) bool { return c.target(at) != nil }
 
-// homely reports whether a request came to the address that the connection sends from to
-// where it is from.
-func (c *conn) homely(from netip.AddrPort, at netip.Addr) bool {
+// matchesSource reports whether a request arrived on the local address from which the connection sends to from.
+func (c *conn) matchesSource(from netip.AddrPort, at netip.Addr) bool {
 	if !at.IsValid() {
 		return true
 	}
@@ -197,7 +196,7 @@ func (c *conn) homely(from netip.AddrPort, at netip.Addr) bool {
 	return t != nil && t.source() == at
 }
 
-// end closes the connection, whoever has handles of it.
+// end closes the connection, even if handles are still open.
 func (c *conn) end() {
 	c.mu.Lock()
 	if c.closed {
@@ -226,20 +225,19 @@ func (c *conn) handle() *handle {
 	return &handle{c: c}
 }
 
-// handle is a connection as one candidate has it. It implements net.PacketConn
-// and ice.AddrPortReaderWriter.
+// handle is one candidate's reference to a conn. It implements net.PacketConn and ice.AddrPortReaderWriter.
 type handle struct {
 	c      *conn
-	closed bool  // guarded by c.mu
-	asked  asked // the same: the last request that was read, which is answered before the next
+	closed bool           // guarded by c.mu
+	asked  pendingRequest // guarded by c.mu; the last request read, which the agent answers before reading the next
 }
 
-// asked is a request that an agent has to answer.
-type asked struct {
+// pendingRequest is a binding request that an agent has to answer.
+type pendingRequest struct {
 	id     [stunID]byte
-	at     netip.Addr // address of this machine that was asked; invalid: the only one
-	chosen bool       // the client has chosen to send there
-	proven bool       // it was answered: it is authentic
+	at     netip.Addr // local destination address; invalid if the socket has only one
+	chosen bool       // it has USE-CANDIDATE
+	proven bool       // the agent answered it, so it is authenticated
 }
 
 // ReadFromAddrPort implements ice.AddrPortReaderWriter.
@@ -251,7 +249,7 @@ func (h *handle) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 		c.ready.Wait()
 	}
 	if c.closed || h.closed {
-		c.ready.Signal() // what has woken us may be for another handle
+		c.ready.Signal() // the wakeup may have been for another handle
 		return 0, netip.AddrPort{}, io.EOF
 	}
 	w := c.queue[0]
@@ -264,7 +262,7 @@ func (h *handle) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 		return 0, w.from, nil
 	}
 	if w.at.IsValid() {
-		h.asked = asked{id: idOf(w.buf[:w.n]), at: w.at, chosen: attribute(w.buf[:w.n], useCandidate) != nil}
+		h.asked = pendingRequest{id: idOf(w.buf[:w.n]), at: w.at, chosen: attribute(w.buf[:w.n], useCandidate) != nil}
 	}
 	return copy(b, w.buf[:w.n]), w.from, nil
 }
@@ -281,14 +279,14 @@ func (h *handle) ReadFrom(b []byte) (int, net.Addr, error) {
 // WriteToAddrPort implements ice.AddrPortReaderWriter.
 func (h *handle) WriteToAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	to = netip.AddrPortFrom(to.Addr().Unmap(), to.Port())
-	if kindOf(b) == request && h.c.spare(to) {
+	if kindOf(b) == request && h.c.skipConsentCheck(to) {
 		return len(b), nil
 	}
 	if !h.c.p.reach.Admits(to.Addr()) {
 		return 0, errElsewhere
 	}
-	answered := h.answers(b)
-	t, err := h.c.use(to, answered)
+	answered := h.answeredRequest(b)
+	t, err := h.c.useAddress(to, answered)
 	if err != nil {
 		return 0, err
 	}
@@ -302,12 +300,12 @@ func (h *handle) WriteToAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	return len(b), nil
 }
 
-var errElsewhere = errors.New("media is for this machine only")
+var errElsewhere = errors.New("cannot send to another host: media listens on a loopback address")
 
-// answers returns what a packet of the agent's answers, the zero value for nothing.
-func (h *handle) answers(b []byte) asked {
-	if !proves(b) {
-		return asked{}
+// answeredRequest returns the request that an outgoing packet answers, or the zero value.
+func (h *handle) answeredRequest(b []byte) pendingRequest {
+	if !isBindingSuccess(b) {
+		return pendingRequest{}
 	}
 	h.c.mu.Lock()
 	defer h.c.mu.Unlock()
@@ -316,7 +314,7 @@ func (h *handle) answers(b []byte) asked {
 		a.proven = true
 		return a
 	}
-	return asked{proven: true}
+	return pendingRequest{proven: true}
 }
 
 // WriteTo implements net.PacketConn.
@@ -349,7 +347,7 @@ func (h *handle) Close() error {
 // LocalAddr implements net.PacketConn.
 func (h *handle) LocalAddr() net.Addr { return h.c.p.LocalAddr() }
 
-// SetDeadline implements net.PacketConn. Nothing waits but for Close.
+// SetDeadline implements net.PacketConn. It does nothing; only Close interrupts a read.
 func (h *handle) SetDeadline(time.Time) error { return nil }
 
 // SetReadDeadline does nothing.

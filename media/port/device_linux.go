@@ -17,13 +17,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// socket is a UDP socket that reads and writes many packets at once. It
-// implements device.
+// socket is a UDP socket with batched reads and writes. It implements device.
 //
-// Its loop waits in the system call that reads, not in Go's poller: that one is woken
-// for every packet that has left, too, and hands each one that came over to another
-// thread. It is written by RawConn.Control, because RawConn.Write has a lock: the loop would queue
-// behind every report and every handshake.
+// Its loop blocks in recvmmsg rather than in Go's poller, which also wakes for every sent packet and hands each
+// received one to another thread. Writes use RawConn.Control, because RawConn.Write takes a lock and the loop
+// would queue behind every RTCP report and handshake.
 type socket struct {
 	file    *os.File
 	raw     syscall.RawConn
@@ -35,21 +33,21 @@ type socket struct {
 	singles sync.Pool // of *single
 }
 
-// mmsghdr is what recvmmsg(2) and sendmmsg(2) take.
+// mmsghdr is the message header of recvmmsg(2) and sendmmsg(2).
 type mmsghdr struct {
 	hdr unix.Msghdr
 	n   uint32
 	_   [4]byte
 }
 
-// receiver is what a loop reads with.
+// receiver holds a loop's recvmmsg buffers.
 type receiver struct {
 	headers [inboxSize]mmsghdr
 	vectors [inboxSize]unix.Iovec
 	names   [inboxSize]unix.RawSockaddrInet6
 	at      *[inboxSize][sourceSize]byte // nil: the socket has one address
 	bound   *inbox
-	n       int // headers that the last call has used; at first all have to be made
+	n       int // headers that the last call used and that must be reset; initially all
 	within  time.Duration
 	err     error
 	run     func(fd uintptr) bool
@@ -61,8 +59,7 @@ func listen(network, addr string, n, buffer int) ([]device, *net.UDPAddr, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	// The first one is alone with its address, so that another process that has it is
-	// noticed. Only then may others join it.
+	// Bind the first socket without SO_REUSEPORT, to detect another process on the port. Only then share it.
 	first, err := net.ListenUDP(network, at)
 	if err != nil {
 		return nil, nil, err
@@ -70,11 +67,11 @@ func listen(network, addr string, n, buffer int) ([]device, *net.UDPAddr, error)
 	local, _ := first.LocalAddr().(*net.UDPAddr)
 	conns := []*net.UDPConn{first}
 	share := func(fd uintptr) error { return unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) }
-	if err := controlled(first, probe); err != nil {
+	if err := withFD(first, checkBatchedIO); err != nil {
 		return nil, nil, errors.Join(err, first.Close())
 	}
-	if controlled(first, share) != nil {
-		n = 1 // the port cannot be shared; one loop does
+	if withFD(first, share) != nil {
+		n = 1 // the port cannot be shared; use one loop
 	}
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
 		return errors.Join(c.Control(func(fd uintptr) { err = share(fd) }), err)
@@ -100,9 +97,8 @@ func listen(network, addr string, n, buffer int) ([]device, *net.UDPAddr, error)
 	return all, local, nil
 }
 
-// probe finds out whether the system has the calls at all: it may be an emulation
-// of Linux, or forbid them.
-func probe(fd uintptr) error {
+// checkBatchedIO tests for recvmmsg and sendmmsg, which an emulator may lack or a sandbox may forbid.
+func checkBatchedIO(fd uintptr) error {
 	for _, call := range []uintptr{unix.SYS_RECVMMSG, unix.SYS_SENDMMSG} {
 		if _, _, errno := unix.Syscall6(call, fd, 0, 0, unix.MSG_DONTWAIT, 0, 0); errno == unix.ENOSYS || errno == unix.EPERM {
 			return fmt.Errorf("%w: system call %d: %w", errors.ErrUnsupported, call, errno)
@@ -119,8 +115,8 @@ func closeAll(conns []*net.UDPConn) error {
 	return errors.Join(errs...)
 }
 
-// controlled does something with a socket.
-func controlled(c *net.UDPConn, f func(fd uintptr) error) error {
+// withFD calls f with the socket's file descriptor.
+func withFD(c *net.UDPConn, f func(fd uintptr) error) error {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return err
@@ -143,16 +139,16 @@ func newSocket(c *net.UDPConn, buffer int) (*socket, error) {
 	local, _ := c.LocalAddr().(*net.UDPAddr)
 	s.v6 = local.IP.To4() == nil
 	if local.IP.IsUnspecified() {
-		if err := tellAddresses(c, s.v6); err != nil {
+		if err := enablePacketInfo(c, s.v6); err != nil {
 			return nil, errors.Join(err, c.Close(), file.Close())
 		}
 		s.in.at = new([inboxSize][sourceSize]byte)
 	}
 	if buffer > 0 {
-		enlarge(c, buffer)
+		setBuffers(c, buffer)
 	}
 	// A socket that knows the option has UDP_SEGMENT.
-	s.gso.Store(controlled(c, func(fd uintptr) error {
+	s.gso.Store(withFD(c, func(fd uintptr) error {
 		_, err := unix.GetsockoptInt(int(fd), unix.SOL_UDP, unix.UDP_SEGMENT)
 		return err
 	}) == nil)
@@ -186,7 +182,7 @@ func newSocket(c *net.UDPConn, buffer int) (*socket, error) {
 // unpolled returns a descriptor of a connection's socket that blocks.
 func unpolled(c *net.UDPConn) (*os.File, error) {
 	fd := -1
-	err := controlled(c, func(old uintptr) (err error) {
+	err := withFD(c, func(old uintptr) (err error) {
 		fd, err = unix.FcntlInt(old, unix.F_DUPFD_CLOEXEC, 0)
 		return err
 	})
@@ -199,12 +195,12 @@ func unpolled(c *net.UDPConn) (*os.File, error) {
 	return os.NewFile(uintptr(fd), "media socket"), nil
 }
 
-// enlarge asks for larger buffers than the system allows to everybody, which
-// root may. What comes of it, or not, shows in the counters.
-func enlarge(c *net.UDPConn, size int) {
+// setBuffers requests large socket buffers, above the system limit if the process is privileged. Errors are
+// ignored; buffers that are too small show in the drop counters.
+func setBuffers(c *net.UDPConn, size int) {
 	_ = c.SetReadBuffer(size)
 	_ = c.SetWriteBuffer(size)
-	_ = controlled(c, func(fd uintptr) error {
+	_ = withFD(c, func(fd uintptr) error {
 		return errors.Join(unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, size),
 			unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, size))
 	})
@@ -212,7 +208,7 @@ func enlarge(c *net.UDPConn, size int) {
 
 func (s *socket) segments() bool { return s.gso.Load() }
 
-// close implements device. Only an end of the stream wakes who waits in the kernel.
+// close implements device. Only shutdown wakes a reader that is blocked in the kernel.
 func (s *socket) close() error {
 	if s.closed.Swap(true) {
 		return net.ErrClosed
@@ -248,7 +244,7 @@ func (s *socket) receive(in *inbox, within time.Duration) error {
 	in.n = 0
 	err := s.raw.Read(r.run)
 	if s.closed.Load() {
-		return net.ErrClosed // a file that was closed meanwhile has an error of its own for that
+		return net.ErrClosed // os.File would return a different error
 	}
 	if err != nil {
 		return err
@@ -263,7 +259,7 @@ func (s *socket) receive(in *inbox, within time.Duration) error {
 			in.size[i] = 0
 		}
 		if r.at != nil && kindOf(in.bufs[i][:in.size[i]]) == request {
-			in.at[i] = askedAt(r.at[i][:h.hdr.Controllen])
+			in.at[i] = destinationOf(r.at[i][:h.hdr.Controllen])
 		}
 	}
 	in.n = r.n
@@ -273,7 +269,7 @@ func (s *socket) receive(in *inbox, within time.Duration) error {
 func (s *socket) readSome(fd uintptr) bool {
 	r := &s.in
 	flags := uintptr(unix.MSG_WAITFORONE)
-	if r.within > 0 { // recvmmsg's own timeout is looked at only when a packet has come
+	if r.within > 0 { // recvmmsg checks its own timeout only after a packet arrives
 		timeout := unix.NsecToTimespec(int64(r.within))
 		_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, &timeout, nil)
 		flags = unix.MSG_DONTWAIT

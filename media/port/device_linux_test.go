@@ -106,19 +106,19 @@ func TestSockets(t *testing.T) {
 	}
 }
 
-// A port that is taken is an error, even where one may share it.
+// Opening a port that is in use fails, despite SO_REUSEPORT.
 func TestPortIsTaken(t *testing.T) {
 	p := open(t, Config{Addr: "127.0.0.1:0", Loops: 2})
 	if q, err := Open(Config{Addr: p.reach.At.String(), Loops: 2}); err == nil {
 		_ = q.Close()
-		t.Error("two ports of the same number")
+		t.Error("the same port was opened twice")
 	}
 	if _, err := Open(Config{Addr: "nonsense"}); err == nil {
-		t.Error("listens on nonsense")
+		t.Error("Open accepted an invalid address")
 	}
 }
 
-// What cannot be reached is an error, and does not hold up others.
+// An unreachable address is an error and does not block other messages.
 func TestUnreachable(t *testing.T) {
 	p := open(t, Config{Addr: "127.0.0.1:0"})
 	if err := p.Send([]byte("x"), NewTarget(netip.MustParseAddrPort("[2001:db8::1]:9"))); err == nil {
@@ -136,14 +136,14 @@ func TestUnreachable(t *testing.T) {
 	if n, err := s.send([]message{{bad, 1, 2}, {good, 2, 3}}, pieces); n != 0 || err == nil {
 		t.Error(n, err)
 	}
-	// Longer than any datagram: each of a message is, so that it must be split.
+	// A message that is too long for a datagram must be split.
 	long := make([]byte, 40_000)
 	if n, err := s.send([]message{{good, 0, 2}}, [][]byte{long, long}); n != 0 || !errors.Is(err, errSplit) {
 		t.Error(n, err)
 	}
 }
 
-// While one system call writes, or waits for room, others go on.
+// A blocked write does not block other writers.
 func TestWritersDoNotQueue(t *testing.T) {
 	p := open(t, Config{Addr: "127.0.0.1:0"})
 	c := client(t, "udp4")
@@ -202,7 +202,7 @@ func TestSocketAllocations(t *testing.T) {
 	}
 }
 
-// A socket that is closed while nobody reads says so to the next one who does.
+// Reading from a closed socket returns net.ErrClosed.
 func TestReadAfterTheEnd(t *testing.T) {
 	devs, _, err := listen("udp", "127.0.0.1:0", 1, 0)
 	if err != nil {
@@ -212,11 +212,11 @@ func TestReadAfterTheEnd(t *testing.T) {
 		t.Error(err)
 	}
 	if err := devs[0].receive(new(inbox), 0); !errors.Is(err, net.ErrClosed) {
-		t.Errorf("it says %v", err)
+		t.Errorf("got %v, want net.ErrClosed", err)
 	}
 }
 
-// A read with a time ends without packets, and one that finds some does not wait.
+// A read with a timeout returns empty if no packet arrives, and immediately if one is waiting.
 func TestReadWithin(t *testing.T) {
 	devs, at, err := listen("udp", "127.0.0.1:0", 1, 0)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"net"
 )
 
-// listen says that there is no port of this kind here.
+// listen returns ErrUnsupported: batched sockets exist only on Linux.
 func listen(string, string, int, int) ([]device, *net.UDPAddr, error) {
 	return nil, nil, errors.ErrUnsupported
 }

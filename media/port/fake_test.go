@@ -21,7 +21,7 @@ type fake struct {
 	sent  []datagram
 	calls int
 	gso   bool
-	// deny says what is wrong with a message.
+	// deny returns the error for a message, if any.
 	deny func(n int, b []byte) error
 }
 
@@ -92,7 +92,7 @@ func (f *fake) close() error {
 	return nil
 }
 
-// took returns what was sent, and forgets it.
+// took returns and clears the sent packets.
 func (f *fake) took() []datagram {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -121,7 +121,7 @@ func at(port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, 1}), port)
 }
 
-// chosen as a name makes a request one with which a client chooses a path.
+// chosen, as the sender's ufrag, adds USE-CANDIDATE to a request.
 const chosen = "chosen"
 
 // stunFor is a binding request.
@@ -144,22 +144,22 @@ func stunFor(user string) []byte {
 	return b
 }
 
-// success is the answer to one.
+// success returns a binding success response.
 func success() []byte {
 	b := stunFor("")
 	b[0] = 1
 	return b
 }
 
-// media is an RTP packet.
+// rtpOf returns an RTP packet.
 func rtpOf(text string) []byte { return append([]byte{0x80, 96}, text...) }
 
-// taker takes what comes.
+// taker is a Handler that records packets.
 type taker struct {
 	mu      sync.Mutex
 	got     []string
 	refuse  bool
-	pass    bool // DTLS
+	pass    bool // leave DTLS to the agent
 	settled netip.AddrPort
 	answer  func(b []byte, out *Batch)
 }

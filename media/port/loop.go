@@ -7,44 +7,41 @@ import (
 	"time"
 )
 
-// device is a socket as the system at hand offers it.
+// device is the platform-specific socket.
 type device interface {
-	// receive waits for packets and reads as many as there are and fit. It returns without any
-	// after a time, unless that is 0.
+	// receive waits for packets and reads as many as fit. If within is not 0, it returns empty after that time.
 	receive(in *inbox, within time.Duration) error
-	// send sends messages without waiting. It returns how many it sent, and what is
-	// wrong with the next one if it could not send all.
+	// send sends messages without blocking. It returns the number sent, and the error of the first unsent one.
 	send(messages []message, pieces [][]byte) (int, error)
-	// write sends one packet, and waits for room if it is to.
+	// write sends one packet. If wait is set, it blocks until there is buffer space.
 	write(b []byte, to *Target, wait bool) error
 	// segments reports whether a message may have several pieces.
 	segments() bool
 	close() error
 }
 
-// What a device says of a message that it did not send.
+// Errors that a device returns for an unsent message.
 var (
-	errFull  = errors.New("no room in the socket")
-	errSplit = errors.New("message must be sent piece by piece")
+	errFull  = errors.New("socket send buffer is full")
+	errSplit = errors.New("UDP segmentation failed; packets must be sent separately")
 )
 
 const (
 	// inboxSize is how many packets are read at once.
 	inboxSize = 32
-	// bufferSize is the longest packet that is read, in bytes. What is longer is no
-	// packet of a client's: they keep to less than 1500.
+	// bufferSize is the longest packet that is read, in bytes. Clients stay below 1500.
 	bufferSize = 2048
 )
 
-// inbox is what was read at once.
+// inbox holds the packets of one batched read.
 type inbox struct {
 	n    int
 	bufs [inboxSize]buffer
 	size [inboxSize]int // bytes; 0: the packet was too long
 	from [inboxSize]netip.AddrPort
-	at   [inboxSize]netip.Addr // of STUN: the address of this machine that it came to; invalid: the only one
+	at   [inboxSize]netip.Addr // for STUN: the local destination address; invalid if the socket has only one
 	to   [inboxSize]*conn
-	own  [inboxSize]bool // of a STUN request: it comes from an address of the connection
+	own  [inboxSize]bool // for a STUN request: the connection owns the source address
 }
 
 // loop reads one socket.
@@ -64,32 +61,32 @@ func newLoop(p *Port, id int, d device) *loop {
 // run reads until the socket is closed.
 func (l *loop) run() {
 	const most = 1000 // errors in a row
-	var turn turns
+	var turn yieldTimer
 	for bad := 0; bad < most; {
-		if err := l.dev.receive(&l.in, turn.wait()); err != nil {
+		if err := l.dev.receive(&l.in, turn.readTimeout()); err != nil {
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
 			bad++
-			l.p.cfg.Log.Debug("cannot read the media port", "err", err)
+			l.p.cfg.Log.Debug("could not read from the media UDP port", "err", err)
 			continue
 		}
 		bad = 0
-		l.sort()
+		l.findConns()
 		now := l.p.cfg.Now()
 		for i := range l.in.n {
 			l.handle(i, now)
 		}
 		l.batch.finish()
-		if turn.over(now, l.in.n) {
+		if turn.shouldYield(now, l.in.n) {
 			yield()
 		}
 	}
-	l.p.cfg.Log.Error("gave up reading the media port")
+	l.p.cfg.Log.Error("stopped reading the media UDP port after too many consecutive errors")
 }
 
-// sort finds out whose the packets are.
-func (l *loop) sort() {
+// findConns looks up the connection of each packet.
+func (l *loop) findConns() {
 	in := &l.in
 	var last netip.AddrPort
 	var owner *conn
@@ -98,9 +95,9 @@ func (l *loop) sort() {
 	for i := range in.n {
 		b, from := in.bufs[i][:in.size[i]], in.from[i]
 		if kindOf(b) == request {
-			// Whoever asks by name is heard, even from an address of somebody else: that
-			// may be where a client is now.
-			c := l.p.names[name{string(ufragOf(b)), from.Addr().Is6()}]
+			// Route requests by ufrag, even from an address that another connection owns: the client may have
+			// moved there.
+			c := l.p.names[connKey{string(ufragOf(b)), from.Addr().Is6()}]
 			in.to[i], in.own[i] = c, c != nil && l.p.owners[from] == c
 			continue
 		}
@@ -111,14 +108,14 @@ func (l *loop) sort() {
 	}
 }
 
-// barred reports whether a packet is a request from where none may come.
+// barred reports whether a packet is a request from a host that Reach does not admit.
 func (l *loop) barred(k kind, from netip.AddrPort) bool {
 	return k == request && !l.p.reach.Admits(from.Addr())
 }
 
-// answered reports whether a request needs no agent: its handler has answered it.
-func (l *loop) answered(i int, c *conn, b []byte, from netip.AddrPort, now int64) bool {
-	return l.in.own[i] && c.h != nil && c.homely(from, l.in.at[i]) && c.h.Request(b, from, now, &l.batch)
+// answerDirectly lets the handler answer a request, and reports whether it did.
+func (l *loop) answerDirectly(i int, c *conn, b []byte, from netip.AddrPort, now int64) bool {
+	return l.in.own[i] && c.h != nil && c.matchesSource(from, l.in.at[i]) && c.h.Request(b, from, now, &l.batch)
 }
 
 // handle gives a packet to its connection.
@@ -131,13 +128,13 @@ func (l *loop) handle(i int, now int64) {
 		l.p.counts.truncated.Add(1)
 	case c == nil || k == other || l.barred(k, from):
 		l.p.counts.unknown.Add(1)
-	case k == request && l.answered(i, c, b, from, now):
+	case k == request && l.answerDirectly(i, c, b, from, now):
 		c.touch(from, now, askedGap)
 	case k == request:
 		c.put(b, from, in.at[i], !c.owns(from))
 	case (k == media || k == dtls) && c.h != nil && c.h.Packet(b, now, &l.batch):
 		c.touch(from, now, touchGap)
-	case k == stun: // the answer to a request of the agent's, nearly always
+	case k == stun: // almost always the response to the agent's own request
 		c.deliver(b, from, now)
 	default:
 		c.put(b, from, netip.Addr{}, false)

@@ -12,37 +12,35 @@ import (
 	"github.com/pion/ice/v4"
 )
 
-// Config is how a Port is opened.
+// Config configures a Port.
 type Config struct {
 	// Addr is where to listen, "host:port", as for net.ListenUDP.
 	Addr string
 	// Loops is how many sockets share the port; 0: one.
 	Loops int
-	// Buffer is what the kernel is asked to buffer for each socket, in bytes.
+	// Buffer is the requested buffer size of each socket, in bytes.
 	Buffer int
-	// Loopback makes loopback addresses some to be offered where the socket listens
-	// on all.
+	// Loopback also offers loopback addresses when the socket listens on all interfaces.
 	Loopback bool
-	// Here lets a port on a loopback address be reached by another one of the machine,
-	// too, but from this machine only. See Reach.
+	// Here makes a port on a loopback address reachable through another local address too, but only from this
+	// host. See Reach.
 	Here bool
 	// Now is the clock that handlers are given, in nanoseconds.
 	Now func() int64
-	// Log takes what happens seldom.
+	// Log receives read errors.
 	Log *slog.Logger
 }
 
-// Handler takes the RTP and RTCP of a connection, and sees its STUN requests and its DTLS.
+// Handler receives a connection's RTP and RTCP, and may intercept its STUN requests and DTLS.
 type Handler interface {
-	// Packet takes a packet, which is not empty, and which it may change but not keep.
-	// It may add to out what is to be sent. It reports false if it has left the packet
-	// as it was and the ICE agent is to have it. Loops call it, usually always the same.
+	// Packet handles a non-empty packet, which it may modify but not retain. It may add outgoing packets to out.
+	// It reports false to pass the unmodified packet to the ICE agent. Any loop may call it, though it is usually
+	// the same one.
 	Packet(b []byte, now int64, out *Batch) bool
-	// Request takes a STUN request to the connection from an address that is its own, and
-	// adds the answer to out. It reports false if the ICE agent is to have the request.
+	// Request handles a STUN request from an address that the connection owns, and adds the response to out. It
+	// reports false to pass the request to the ICE agent.
 	Request(b []byte, from netip.AddrPort, now int64, out *Batch) bool
-	// Settled reports whether ICE has chosen to send to an address, so that the agent has
-	// to ask it only now and then whether it may.
+	// Settled reports whether ICE has selected the address, so that only occasional consent checks are needed.
 	Settled(to netip.AddrPort) bool
 }
 
@@ -60,34 +58,33 @@ type Port struct {
 
 	mu     sync.RWMutex
 	closed bool
-	names  map[name]*conn
+	names  map[connKey]*conn
 	owners map[netip.AddrPort]*conn
 }
 
-// name is what a STUN request calls a connection.
-type name struct {
+// connKey identifies the connection that a STUN request is for.
+type connKey struct {
 	ufrag string
 	v6    bool
 }
 
-// counts are counters of what was not as it should be.
+// counts holds the port's error counters.
 type counts struct {
 	unknown, strangers, queueFull, truncated, full, failed, splits atomic.Uint64
 }
 
-// Stats are what a Port has counted.
+// Stats holds a Port's error counters.
 type Stats struct {
-	Unknown   uint64 // packets from nobody we know
-	Strangers uint64 // STUN requests of strangers beyond what is queued
-	QueueFull uint64 // packets that an ICE agent was too slow for
-	Truncated uint64 // packets longer than any that we read
+	Unknown   uint64 // packets from unknown addresses
+	Strangers uint64 // STUN requests from unverified addresses, dropped at the queue limit
+	QueueFull uint64 // packets dropped because an ICE agent's queue was full
+	Truncated uint64 // packets longer than the read buffer
 	Full      uint64 // packets that the socket had no room for
 	Failed    uint64 // packets that could not be sent
 	Splits    uint64 // messages that had to be sent packet by packet
 }
 
-// Open opens a port and starts its loops. errors.ErrUnsupported: this system has
-// no such sockets.
+// Open opens a port and starts its loops. It returns errors.ErrUnsupported on systems without batched sockets.
 func Open(cfg Config) (*Port, error) {
 	devices, reach, err := Listen(cfg.Addr, cfg.Here, func(network, addr string) ([]device, *net.UDPAddr, error) {
 		return listen(network, addr, max(cfg.Loops, 1), cfg.Buffer)
@@ -103,7 +100,7 @@ func start(cfg Config, reach *Reach, devices []device) *Port {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	p := &Port{cfg: cfg, reach: reach, names: map[name]*conn{}, owners: map[netip.AddrPort]*conn{}}
+	p := &Port{cfg: cfg, reach: reach, names: map[connKey]*conn{}, owners: map[netip.AddrPort]*conn{}}
 	p.pool.New = func() any { return new(buffer) }
 	for i, d := range devices {
 		p.loops = append(p.loops, newLoop(p, i, d))
@@ -119,10 +116,10 @@ func start(cfg Config, reach *Reach, devices []device) *Port {
 // LocalAddr is where the port listens.
 func (p *Port) LocalAddr() net.Addr { return net.UDPAddrFromAddrPort(p.reach.At) }
 
-// Reach is by which addresses the port is reached.
+// Reach returns the addresses on which the port is reachable.
 func (p *Port) Reach() *Reach { return p.reach }
 
-// Segments reports whether the kernel splits what is sent.
+// Segments reports whether UDP segmentation offload is in use.
 func (p *Port) Segments() bool { return p.loops[0].dev.segments() }
 
 // Loops returns how many loops there are.
@@ -164,11 +161,10 @@ func (p *Port) Close() error {
 	return errors.Join(errs...)
 }
 
-// Mux returns the port as one connection's ICE agent uses it. h takes what is
-// not ICE's or DTLS's.
+// Mux returns the ice.UDPMux for one connection's agent. h receives the connection's RTP and RTCP.
 func (p *Port) Mux(h Handler) ice.UDPMux { return mux{p, h} }
 
-// mux is what one connection's ICE agent has of a Port.
+// mux is one ICE agent's view of a Port.
 type mux struct {
 	p *Port
 	h Handler
@@ -189,7 +185,7 @@ func (m mux) GetConn(ufrag string, addr net.Addr) (net.PacketConn, error) {
 		return nil, &net.AddrError{Err: "not a UDP address", Addr: addr.String()}
 	}
 	p := m.p
-	key := name{ufrag, at.IP.To4() == nil}
+	key := connKey{ufrag, at.IP.To4() == nil}
 	for {
 		c, err := p.conn(key, m.h)
 		if err != nil {
@@ -198,12 +194,12 @@ func (m mux) GetConn(ufrag string, addr net.Addr) (net.PacketConn, error) {
 		if h := c.handle(); h != nil {
 			return h, nil
 		}
-		p.remove(c, nil) // it is about to be
+		p.remove(c, nil) // c is closing; remove it and retry
 	}
 }
 
 // conn returns a connection, and makes it if need be.
-func (p *Port) conn(key name, h Handler) (*conn, error) {
+func (p *Port) conn(key connKey, h Handler) (*conn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -223,7 +219,7 @@ func (m mux) RemoveConnByUfrag(ufrag string) {
 	var ended []*conn
 	p.mu.RLock()
 	for _, v6 := range []bool{false, true} {
-		if c := p.names[name{ufrag, v6}]; c != nil {
+		if c := p.names[connKey{ufrag, v6}]; c != nil {
 			ended = append(ended, c)
 		}
 	}
@@ -233,8 +229,7 @@ func (m mux) RemoveConnByUfrag(ufrag string) {
 	}
 }
 
-// claim makes a connection the owner of an address. Only proof takes an address
-// away from another connection.
+// claim makes a connection the owner of an address. Only a proven claim takes an address from another connection.
 func (p *Port) claim(c *conn, at netip.AddrPort, proven bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -247,27 +242,25 @@ func (p *Port) claim(c *conn, at netip.AddrPort, proven bool) {
 	p.owners[at] = c
 }
 
-// Target makes a target for what a handler sends to an address. Where the connection has been
-// asked from there, it leaves from the address that was asked: clients take nothing else (RFC
-// 8445, 7.2.5.2.1).
+// Target returns the target for a handler's packets to an address. If a request came from that address, packets
+// are sent from the local address that received it, because clients accept no other (RFC 8445, 7.2.5.2.1).
 func (p *Port) Target(h Handler, to netip.AddrPort) *Target {
-	if t := p.known(h, to); t != nil {
+	if t := p.ownedTarget(h, to); t != nil {
 		return t
 	}
 	return NewTarget(to)
 }
 
-// Heard returns when a handler was given something from an address last, to a second; 0:
-// never.
+// Heard returns when a handler last received a packet from an address, to a second, or 0.
 func (p *Port) Heard(h Handler, from netip.AddrPort) int64 {
-	if t := p.known(h, from); t != nil {
+	if t := p.ownedTarget(h, from); t != nil {
 		return t.last.Load()
 	}
 	return 0
 }
 
-// known returns the target of an address that is a handler's, nil if it is not.
-func (p *Port) known(h Handler, at netip.AddrPort) *Target {
+// ownedTarget returns the target of an address that the handler's connection owns, or nil.
+func (p *Port) ownedTarget(h Handler, at netip.AddrPort) *Target {
 	p.mu.RLock()
 	c := p.owners[at]
 	p.mu.RUnlock()
@@ -286,7 +279,7 @@ func (p *Port) disclaim(c *conn, at netip.AddrPort) {
 	}
 }
 
-// remove forgets a connection.
+// remove unregisters a connection and its addresses.
 func (p *Port) remove(c *conn, addresses []*Target) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -48,8 +48,8 @@ func got(t *testing.T, what string, all []datagram, want ...string) {
 	}
 }
 
-// A client is known by its name until an answer proves its address; then RTP is
-// the handler's and the rest the agent's.
+// Requests are routed by ufrag. Once a response proves the address, RTP goes to the handler and other packets to
+// the agent.
 func TestSort(t *testing.T) {
 	bubble(t, func(t *testing.T, p *Port, dev *fake, a, b *agent, ha, hb *taker) {
 		dev.in <- []datagram{
@@ -85,13 +85,13 @@ func TestSort(t *testing.T) {
 		if x := hb.took(); len(x) != 1 || x[0] != string(rtpOf("2")) {
 			t.Errorf("handler b: %q", x)
 		}
-		got(t, "a", a.took(), "", "\x16\x07") // that there was something, and DTLS
+		got(t, "a", a.took(), "", "\x16\x07") // the empty keepalive packet, then DTLS
 		got(t, "b", b.took(), "", string(success()))
 	})
 }
 
-// While the handler takes everything, the agent hears before it would take the client for
-// gone that there is something, unless it has had something itself.
+// While the handler consumes all packets, the agent gets empty ones before its timeout, unless it receives other
+// packets.
 func TestTouch(t *testing.T) {
 	bubble(t, func(t *testing.T, _ *Port, dev *fake, a, _ *agent, ha, _ *taker) {
 		a.write(success(), at(1))
@@ -118,8 +118,8 @@ func TestTouch(t *testing.T) {
 	})
 }
 
-// Once ICE has chosen an address, requests from there are the handler's to answer, and the
-// agent hears of each; it asks only now and then, as long as somebody is heard from.
+// After ICE selects an address, the handler answers its requests and the agent gets keepalives. The agent's own
+// consent checks are thinned out while the address is active.
 func TestConsent(t *testing.T) {
 	bubble(t, func(t *testing.T, _ *Port, dev *fake, a, b *agent, ha, hb *taker) {
 		ask := func(from uint16) {
@@ -154,7 +154,7 @@ func TestConsent(t *testing.T) {
 		got(t, "a has heard", a.took())
 		got(t, "sent again", dev.took(), "answer")
 		ask(2)
-		got(t, "somebody else's", a.took(), string(stunFor("a:them")))
+		got(t, "another connection's address", a.took(), string(stunFor("a:them")))
 		ask(3)
 		got(t, "a stranger's", a.took(), string(stunFor("a:them")))
 
@@ -173,7 +173,7 @@ func TestConsent(t *testing.T) {
 	})
 }
 
-// Nobody takes somebody else's address by naming it; who proves it gets it.
+// Sending to another connection's address does not take it over; an authenticated request does.
 func TestAddressesAreProven(t *testing.T) {
 	bubble(t, func(t *testing.T, _ *Port, dev *fake, a, b *agent, ha, hb *taker) {
 		check := func(what string, want *taker) {
@@ -208,20 +208,20 @@ func TestAddressesAreProven(t *testing.T) {
 	})
 }
 
-// A connection has a bound of addresses; those that are used stay.
+// A connection has a limited number of addresses, and keeps the recently used ones.
 func TestManyAddresses(t *testing.T) {
 	bubble(t, func(t *testing.T, p *Port, _ *fake, a, _ *agent, _, _ *taker) {
-		for i := range uint16(10 * addressesMost) {
+		for i := range uint16(10 * maxAddresses) {
 			a.write(success(), at(1000+i))
 			a.write(success(), at(1))
 		}
-		if len(p.owners) != addressesMost || p.owners[at(1)] == nil {
+		if len(p.owners) != maxAddresses || p.owners[at(1)] == nil {
 			t.Errorf("%d addresses", len(p.owners))
 		}
 	})
 }
 
-// Strangers fill half of a queue, and clients the other half.
+// Requests from unverified addresses can fill only half of the queue.
 func TestFloodOfRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, dev := newPort(t, nil)
@@ -234,14 +234,14 @@ func TestFloodOfRequests(t *testing.T) {
 			dev.in <- []datagram{{b: stunFor("a:x"), at: at(1)}}
 		}
 		synctest.Wait()
-		if s := p.Stats(); len(a.c.queue) != queueSize || s.Strangers != 200-strangersMost || s.QueueFull != 200-queueSize/2 {
+		if s := p.Stats(); len(a.c.queue) != queueSize || s.Strangers != 200-maxUnverified || s.QueueFull != 200-queueSize/2 {
 			t.Errorf("%d waiting, %+v", len(a.c.queue), s)
 		}
 		a.Close()
 	})
 }
 
-// Packets from everywhere leave nothing behind, and nothing is allocated.
+// Packets from unknown addresses create no state and allocate nothing.
 func TestFlood(t *testing.T) {
 	p, dev := newPort(t, nil)
 	a := newAgent(t, p, "a", &taker{})
@@ -256,7 +256,7 @@ func TestFlood(t *testing.T) {
 			l.in.size[i] = copy(l.in.bufs[i][:], kinds[r.IntN(len(kinds))])
 			l.in.from[i] = at(uint16(r.Uint32()))
 		}
-		l.sort()
+		l.findConns()
 		for i := range inboxSize {
 			l.handle(i, 1)
 		}
@@ -341,7 +341,7 @@ func FuzzPacket(f *testing.F) {
 		l := p.loops[0]
 		l.in.n, l.in.from[0], l.in.size[0] = 1, at(1), copy(l.in.bufs[0][:], b)
 		b = bytes.Clone(l.in.bufs[0][:l.in.size[0]])
-		l.sort()
+		l.findConns()
 		l.handle(0, 1)
 		toHandler, toAgent := len(h.got) > 0, len(a.c.queue) > 0 && len(h.got) == 0
 		k := kindOf(b)

@@ -8,28 +8,27 @@ import (
 	"time"
 )
 
-// A Reach is by which addresses a UDP port is reached, and by whom.
+// A Reach describes the local addresses of a UDP port and the hosts that may use it.
 type Reach struct {
-	At       netip.AddrPort // where it listens; of an unspecified address: on all of the machine
-	Loopback bool           // loopback addresses are offered, too, where it listens on all
-	// Here lets in nobody but this machine, though the socket listens on all addresses. At is
-	// a loopback address then, and another address of the machine is offered beside it: some
-	// browsers do not talk to loopback addresses.
+	At       netip.AddrPort // listen address; unspecified: all interfaces
+	Loopback bool           // also offer loopback addresses when listening on all interfaces
+	// Here admits only this host, although the socket listens on all interfaces. At is then a loopback address,
+	// and one other local address is offered too, because some browsers do not use loopback candidates.
 	Here bool
 
-	known atomic.Pointer[machine]
+	known atomic.Pointer[hostAddrs]
 }
 
-// machine is what addresses this machine had at a time.
-type machine struct {
+// hostAddrs is a snapshot of the host's addresses.
+type hostAddrs struct {
 	at  time.Time
 	all []netip.Addr
 }
 
-// machineFresh is for how long a list of the machine's addresses is good.
-const machineFresh = time.Second
+// hostAddrsTTL is how long a hostAddrs snapshot is valid.
+const hostAddrsTTL = time.Second
 
-// addresses lists the addresses of this machine but those of one link only.
+// addresses returns the host's addresses, except link-local ones.
 func addresses() (all []netip.Addr) {
 	nets, err := net.InterfaceAddrs()
 	if err != nil {
@@ -43,7 +42,7 @@ func addresses() (all []netip.Addr) {
 	return all
 }
 
-// Offered lists what clients are told, unless the configuration says something else.
+// Offered returns the addresses offered to clients, before media.advertise is applied.
 func (r *Reach) Offered() (all []netip.AddrPort) {
 	at := r.At.Addr()
 	if !at.IsUnspecified() {
@@ -59,14 +58,14 @@ func (r *Reach) Offered() (all []netip.AddrPort) {
 		case a.IsLoopback() && !r.Loopback:
 		default:
 			if all = append(all, netip.AddrPortFrom(a, r.At.Port())); r.Here {
-				return all // one is enough: each of them leads here
+				return all // one is enough, since the client is on this host
 			}
 		}
 	}
 	return all
 }
 
-// Addrs is Offered as ice.UDPMux has it.
+// Addrs returns Offered in the form that ice.UDPMux needs.
 func (r *Reach) Addrs() (all []net.Addr) {
 	for _, at := range r.Offered() {
 		all = append(all, net.UDPAddrFromAddrPort(at))
@@ -82,19 +81,18 @@ func (r *Reach) Admits(host netip.Addr) bool {
 	return slices.Contains(r.addresses(), host)
 }
 
-// addresses returns those of the machine, and asks the kernel only now and then.
+// addresses returns the host's addresses, cached for hostAddrsTTL.
 func (r *Reach) addresses() []netip.Addr {
 	m := r.known.Load()
-	if m == nil || time.Since(m.at) > machineFresh {
-		m = &machine{at: time.Now(), all: addresses()}
+	if m == nil || time.Since(m.at) > hostAddrsTTL {
+		m = &hostAddrs{at: time.Now(), all: addresses()}
 		r.known.Store(m)
 	}
 	return m.all
 }
 
-// Listen opens a socket for an address, "host:port". Where that is a loopback address and
-// here is set, it is one for this machine on all addresses, if nobody else has the port on
-// one of them.
+// Listen opens a socket on addr, "host:port". If that is a loopback address and here is set, it first tries to
+// listen on all interfaces with Reach.Here, which fails if the port is taken on any of them.
 func Listen[S any](addr string, here bool, open func(network, addr string) (S, *net.UDPAddr, error)) (S, *Reach, error) {
 	if want, err := netip.ParseAddrPort(addr); err == nil && here && want.Addr().IsLoopback() {
 		network, all := "udp4", netip.IPv4Unspecified()

@@ -7,9 +7,8 @@ import (
 	"testing/synctest"
 )
 
-// A port for this machine only hears nobody else, and sends nothing to anybody else, though
-// its socket could.
-func TestNobodyFromElsewhere(t *testing.T) {
+// A port with Reach.Here exchanges no packets with other hosts, although its socket could.
+func TestHereRejectsOtherHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, dev := newPort(t, nil)
 		p.reach.Here = true
@@ -25,14 +24,14 @@ func TestNobodyFromElsewhere(t *testing.T) {
 			t.Errorf("heard %v", all)
 		}
 		if _, err := a.WriteToAddrPort(success(), elsewhere); !errors.Is(err, errElsewhere) {
-			t.Errorf("sent to somebody else: %v", err)
+			t.Errorf("sending to another host: got %v, want errElsewhere", err)
 		}
 		a.write(success(), here)
 		got(t, "sent", dev.took(), string(success()))
 	})
 }
 
-// What is offered beside a loopback address is one of the machine that leads here.
+// The address offered in addition to loopback is a local one that the port admits.
 func TestReach(t *testing.T) {
 	r := &Reach{At: netip.MustParseAddrPort("127.0.0.1:7"), Here: true}
 	for _, at := range r.Offered() {
@@ -41,6 +40,6 @@ func TestReach(t *testing.T) {
 		}
 	}
 	if r.Here = false; len(r.Offered()) != 1 || !r.Admits(netip.MustParseAddr("198.51.100.7")) {
-		t.Error("a port on one address is for whoever gets there")
+		t.Error("without Here, the port must offer one address and admit any host")
 	}
 }

@@ -7,8 +7,7 @@ import (
 	"dragoman/media/forward"
 )
 
-// sent writes what a subscription gets into a batch, as package media does, but not
-// encrypted.
+// sent writes a subscription's packets into a batch, as package media does, but unencrypted.
 type sent struct {
 	out  *Batch
 	to   *Target
@@ -24,18 +23,18 @@ func (w *sent) Write(p *forward.Packet) error {
 	return nil
 }
 
-// nobody has nothing to be asked.
-type nobody struct{}
+// nopUpstream is a forward.Upstream that does nothing.
+type nopUpstream struct{}
 
 // RequestKey implements forward.Upstream.
-func (nobody) RequestKey(*forward.Layer) {}
+func (nopUpstream) RequestKey(*forward.Layer) {}
 
 // Began implements forward.Upstream.
-func (nobody) Began(*forward.Source, *forward.Layer) {}
+func (nopUpstream) Began(*forward.Source, *forward.Layer) {}
 
-// room is a call: one who speaks and is seen, and those who hear and see.
+// room is one publisher of audio and video with its subscribers.
 type room struct {
-	layers [2]*forward.Layer // sound, picture
+	layers [2]*forward.Layer // audio, video
 	downs  [2][]*forward.Down
 	seq    [2]uint16
 	burst  forward.Burst
@@ -47,7 +46,7 @@ func newRoom(n int, out *Batch) *room {
 		{Codec: forward.Sound, Rate: 48000, SSRC: 1},
 		{Codec: forward.VP8, Rate: 90000, SSRC: 2},
 	} {
-		source, track := forward.NewSource(nobody{}, &forward.Clock{}), forward.NewTrack()
+		source, track := forward.NewSource(nopUpstream{}, &forward.Clock{}), forward.NewTrack()
 		r.layers[i] = source.Add(spec)
 		track.Feed(source, 1)
 		for k := range n {
@@ -63,7 +62,7 @@ func newRoom(n int, out *Batch) *room {
 	return r
 }
 
-// push forwards a packet, number part of what there is at a time.
+// push forwards packet number part of the frame at time.
 func (r *room) push(i int, time, part int, last bool, payload []byte) {
 	r.seq[i]++
 	binary.BigEndian.PutUint16(payload[len(payload)-4:], uint16(time))
@@ -72,8 +71,8 @@ func (r *room) push(i int, time, part int, last bool, payload []byte) {
 		forward.Arrival{At: int64(time+1) * 33e6, Burst: &r.burst})
 }
 
-// heard checks what somebody got: all of the sound, and of each picture the beginning.
-// It returns how many pictures are whole.
+// heard checks that a subscriber got all audio and a prefix of each frame. It returns the number of complete
+// frames.
 func heard(t *testing.T, got [][]byte, times, parts int) (whole int) {
 	t.Helper()
 	sound, frame, part := 0, -1, 0
@@ -97,23 +96,22 @@ func heard(t *testing.T, got [][]byte, times, parts int) (whole int) {
 		}
 	}
 	if sound != times {
-		t.Errorf("%d of %d packets of sound", sound, times)
+		t.Errorf("%d of %d audio packets", sound, times)
 	}
 	return whole
 }
 
 const (
-	members, times, parts = 150, 100, 8 // more than one batch holds of half a picture
+	members, times, parts = 150, 100, 8 // half a frame to all members exceeds one batch
 	partSize              = 1100
-	fits                  = members * parts * (partSize + 12) * 6 / 10 / 2 // of each half of a picture
+	fits                  = members * parts * (partSize + 12) * 6 / 10 / 2 // socket capacity per half frame, in bytes
 )
 
-// saturate plays a call for which there is room for six tenths of the pictures. It returns
-// what everybody got.
+// saturate simulates a call in which the socket takes 60 % of the video. It returns each member's packets.
 func saturate(r *room, b *Batch, f *fake) (got [members][][]byte) {
 	space := 0
 	f.deny = func(n int, b []byte) error {
-		if space -= n * len(b); space < 0 && len(b) >= patientBelow {
+		if space -= n * len(b); space < 0 && len(b) >= smallPacket {
 			return errFull
 		}
 		return nil
@@ -146,9 +144,8 @@ func saturate(r *room, b *Batch, f *fake) (got [members][][]byte) {
 	return got
 }
 
-// Where there is not room for all, pictures lose their end, or are not there at all, and
-// nobody's sound loses anything. Nobody is always the one who gets nothing, and what
-// became of the rest is counted.
+// At a full socket, frames are truncated or dropped, but no audio is lost. The drops are spread over all
+// subscribers, and all are counted.
 func TestSaturation(t *testing.T) {
 	for _, gso := range []bool{true, false} {
 		b, f, p := newBatch(t)
@@ -161,7 +158,7 @@ func TestSaturation(t *testing.T) {
 			pieces += len(got) - times
 		}
 		if least < times/6 || most > 5*times/6 {
-			t.Errorf("from %d to %d of %d pictures are whole", least, most, times)
+			t.Errorf("from %d to %d of %d frames are whole", least, most, times)
 		}
 		var cut, congested uint64
 		for k := range members {
@@ -175,6 +172,6 @@ func TestSaturation(t *testing.T) {
 		if all := uint64(members * times * parts); uint64(pieces)+full+congested+cut != all || full == 0 || congested == 0 || cut == 0 {
 			t.Errorf("%d packets sent, %d found no room, %d and %d were cut; %d came in", pieces, full, congested, cut, all)
 		}
-		t.Logf("GSO %v: %d to %d of %d pictures whole; %d packets found no room, %d were cut", gso, least, most, times, full, congested+cut)
+		t.Logf("GSO %v: %d to %d of %d frames whole; %d packets found no room, %d were cut", gso, least, most, times, full, congested+cut)
 	}
 }

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// messagesMost is how many messages one system call takes (UIO_MAXIOV).
-	messagesMost = 1024
+	// maxMessages is the maximum number of messages per system call (UIO_MAXIOV).
+	maxMessages = 1024
 	// segmentSize is the space of a control message with a 16-bit number.
 	segmentSize = 24
 	controlSize = segmentSize + sourceSize
 )
 
-// sender is what a batch is written with.
+// sender holds the sendmmsg buffers for a batch.
 type sender struct {
 	used     sync.Mutex
 	headers  []mmsghdr
@@ -32,9 +32,9 @@ type sender struct {
 
 func (o *sender) init() {
 	o.run = o.writeSome
-	o.headers = make([]mmsghdr, messagesMost)
-	o.names = make([]unix.RawSockaddrInet6, messagesMost)
-	o.controls = make([][controlSize]byte, messagesMost)
+	o.headers = make([]mmsghdr, maxMessages)
+	o.names = make([]unix.RawSockaddrInet6, maxMessages)
+	o.controls = make([][controlSize]byte, maxMessages)
 }
 
 // single is one packet that is written. It is kept in a pool with its closure, so
@@ -45,7 +45,7 @@ type single struct {
 	to6  unix.SockaddrInet6
 	to   unix.Sockaddr
 	from [sourceSize]byte
-	n    int // of from; 0: the system chooses
+	n    int // bytes used in from; 0: the system chooses the source address
 	wait bool
 	err  error
 	run  func(fd uintptr)
@@ -75,7 +75,7 @@ func (s *socket) send(messages []message, pieces [][]byte) (int, error) {
 	}
 	defer o.used.Unlock()
 	o.vectors = o.vectors[:0]
-	count := min(len(messages), messagesMost)
+	count := min(len(messages), maxMessages)
 	for _, m := range messages[:count] {
 		for _, p := range pieces[m.first:m.last] {
 			v := unix.Iovec{Base: &p[0]}
@@ -94,7 +94,7 @@ func (s *socket) send(messages []message, pieces [][]byte) (int, error) {
 		h.Iov = &o.vectors[at]
 		h.SetIovlen(m.last - m.first)
 		at += m.last - m.first
-		s.say(h, &o.controls[i], m, len(pieces[m.first]))
+		s.putControl(h, &o.controls[i], m, len(pieces[m.first]))
 	}
 	if count == 0 {
 		return 0, unix.EAFNOSUPPORT
@@ -103,11 +103,11 @@ func (s *socket) send(messages []message, pieces [][]byte) (int, error) {
 	if err := s.raw.Control(o.run); err != nil {
 		return 0, err
 	}
-	return o.n, s.verdict(messages[o.n:], o.err)
+	return o.n, s.classifyError(messages[o.n:], o.err)
 }
 
-// say writes how a message is to be sent: in pieces of how many bytes, and from where.
-func (s *socket) say(h *unix.Msghdr, c *[controlSize]byte, m message, piece int) {
+// putControl writes a message's control data: the segment size and the source address.
+func (s *socket) putControl(h *unix.Msghdr, c *[controlSize]byte, m message, piece int) {
 	n := 0
 	if m.last-m.first > 1 {
 		head := (*unix.Cmsghdr)(unsafe.Pointer(c))
@@ -128,7 +128,7 @@ func (s *socket) say(h *unix.Msghdr, c *[controlSize]byte, m message, piece int)
 
 func (o *sender) writeSome(fd uintptr) {
 	for {
-		n, errno := o.system(fd)
+		n, errno := o.sendMessages(fd)
 		switch errno {
 		case 0:
 			o.n, o.err = n, nil
@@ -141,9 +141,9 @@ func (o *sender) writeSome(fd uintptr) {
 	}
 }
 
-// system sends messages, and returns how many. One of one packet, as those of sound are,
-// is less work for the kernel if it is not wrapped.
-func (o *sender) system(fd uintptr) (int, unix.Errno) {
+// sendMessages sends the messages and returns the number sent. A lone single-packet message, typical of audio,
+// uses the cheaper sendto.
+func (o *sender) sendMessages(fd uintptr) (int, unix.Errno) {
 	if h := &o.headers[0].hdr; o.n == 1 && h.Iovlen == 1 && h.Control == nil {
 		v := h.Iov
 		_, _, errno := unix.Syscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(v.Base)), uintptr(v.Len), unix.MSG_DONTWAIT,
@@ -154,16 +154,16 @@ func (o *sender) system(fd uintptr) (int, unix.Errno) {
 	return int(n), errno
 }
 
-// verdict says what to do about a message that was not sent.
-func (s *socket) verdict(rest []message, err error) error {
+// classifyError maps the error of the first unsent message to errFull or errSplit where they apply.
+func (s *socket) classifyError(rest []message, err error) error {
 	switch {
 	case err == nil || len(rest) == 0:
 		return nil
 	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.ENOBUFS):
 		return errFull
 	case rest[0].last-rest[0].first > 1:
-		// EIO: the way out cannot compute checksums; it is the same for everything.
-		// EINVAL, EMSGSIZE: pieces are too long for this way.
+		// EIO means that the interface has no checksum offload, which affects all messages. EINVAL and EMSGSIZE
+		// mean that the segments are too long for this route.
 		if errors.Is(err, unix.EIO) {
 			s.gso.Store(false)
 		}

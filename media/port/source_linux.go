@@ -8,16 +8,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A socket that listens on all addresses is told to which one a packet came, and says from
-// which one it is to leave (ip(7), IP_PKTINFO; ipv6(7), IPV6_PKTINFO). Sockets of IPv6 that
-// take IPv4 as well have both in the form of IPv6.
+// A socket that listens on all interfaces uses control messages to learn each packet's destination address and to
+// set the source address (ip(7), IP_PKTINFO; ipv6(7), IPV6_PKTINFO). Dual-stack sockets use the IPv6 form for both
+// families.
 
 // sourceSize is the space of a control message with an address.
 const sourceSize = 40
 
-// tellAddresses makes the kernel say to which address a packet came.
-func tellAddresses(c *net.UDPConn, v6 bool) error {
-	return controlled(c, func(fd uintptr) error {
+// enablePacketInfo makes the kernel report each packet's destination address.
+func enablePacketInfo(c *net.UDPConn, v6 bool) error {
+	return withFD(c, func(fd uintptr) error {
 		if v6 {
 			return unix.SetsockoptInt(int(fd), unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, 1)
 		}
@@ -42,8 +42,8 @@ func putSource(c []byte, v6 bool, from netip.Addr) int {
 	return unix.CmsgSpace(unix.SizeofInet4Pktinfo)
 }
 
-// askedAt reads from a control message to which address a packet came; invalid: it does not say.
-func askedAt(c []byte) netip.Addr {
+// destinationOf returns the destination address in a control message, or the zero Addr.
+func destinationOf(c []byte) netip.Addr {
 	if len(c) < unix.CmsgLen(unix.SizeofInet4Pktinfo) {
 		return netip.Addr{}
 	}

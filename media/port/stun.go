@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 )
 
-// kind is what a packet is, by its first bytes (RFC 7983, 7).
+// kind is a packet's protocol, identified by its first bytes (RFC 7983, 7).
 type kind uint8
 
 const (
-	other   kind = iota // nothing that we know
+	other   kind = iota // unknown protocol
 	request             // STUN binding request
 	stun                // any other STUN
 	dtls
@@ -44,8 +44,8 @@ func kindOf(b []byte) kind {
 // IsRTCP reports whether a packet is RTCP and not RTP (RFC 5761, 4).
 func IsRTCP(b []byte) bool { return len(b) > 1 && b[1] >= 192 && b[1] < 224 }
 
-// ufragOf returns whom a STUN request is for: what is before the colon in the
-// USERNAME (RFC 8445, 7.2.2), nil if there is none.
+// ufragOf returns the recipient's ufrag in a STUN request, the part of USERNAME before the colon (RFC 8445,
+// 7.2.2), or nil.
 func ufragOf(b []byte) []byte {
 	ufrag, _, ok := bytes.Cut(attribute(b, username), []byte(":"))
 	if !ok {
@@ -86,6 +86,6 @@ const stunID = 12
 
 func idOf(b []byte) [stunID]byte { return [stunID]byte(b[stunHeader-stunID : stunHeader]) }
 
-// proves reports whether a packet of ours is the answer to a request that was
-// authenticated.
-func proves(b []byte) bool { return kindOf(b) == stun && b[0] == 1 && b[1] == 1 }
+// isBindingSuccess reports whether an outgoing packet is a binding success response, which shows that the request
+// was authenticated.
+func isBindingSuccess(b []byte) bool { return kindOf(b) == stun && b[0] == 1 && b[1] == 1 }

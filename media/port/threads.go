@@ -8,11 +8,10 @@ import (
 // threads guards changes of GOMAXPROCS: a process may have several ports.
 var threads sync.Mutex
 
-// allowThreads lets n more threads run Go code at once, or fewer if n is negative.
+// allowThreads changes GOMAXPROCS by n, which may be negative.
 //
-// Go counts a loop that waits in the kernel as a thread that runs. Without a place of its own it
-// would keep other goroutines waiting for up to 20 ms on an idle machine, and queue for a place
-// itself when a packet comes.
+// A loop that blocks in the kernel keeps its P. Without an extra P it would delay other goroutines by up to 20 ms
+// on an idle host, and would itself wait for a P when a packet arrives.
 func allowThreads(n int) {
 	threads.Lock()
 	defer threads.Unlock()

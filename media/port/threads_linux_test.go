@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Each loop brings a thread of its own, in whichever program, and takes it away again.
+// Each loop raises GOMAXPROCS by one until its port closes.
 func TestLoopsHaveThreads(t *testing.T) {
 	was := runtime.GOMAXPROCS(0)
 	ports := []*Port{open(t, Config{Addr: "127.0.0.1:0", Loops: 2}), open(t, Config{Addr: "127.0.0.1:0"})}

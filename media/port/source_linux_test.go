@@ -16,9 +16,9 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// A machine with several addresses answers from the one that was asked, and what follows
-// leaves from there, too, packet by packet and in batches. It needs root, or user namespaces,
-// and Debian's iproute2: the test has a network of its own.
+// A host with several addresses answers from the one that received the request, and sends later packets from it
+// too, singly and in batches. The test runs in its own network namespace, so it needs root or user namespaces, and
+// Debian's iproute2.
 func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 	if !ownNetwork(t, "10.1.0.1/24", "10.1.0.5/24", "fd01::1/64", "fd01::5/64") {
 		return
@@ -80,7 +80,7 @@ func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 				}
 				hears(t, c, x.second, n)
 			}
-			// Another address may be tried; what is sent moves only when the client chooses it.
+			// A check to another address does not change the source address; only a nomination does.
 			ask(x.first, "a:them")
 			if got := to.source().String(); got != x.second {
 				t.Errorf("packets leave from %s", got)
