@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// static are the payload types that need no a=rtpmap (RFC 3551, 6), with what
-// the line would say.
+// static maps the payload types that need no a=rtpmap (RFC 3551, 6) to their encodings.
 var static = map[string]map[uint8]string{
 	"audio": {
 		0: "PCMU/8000", 3: "GSM/8000", 4: "G723/8000", 5: "DVI4/8000", 6: "DVI4/16000", 7: "LPC/8000",
@@ -20,20 +19,19 @@ var static = map[string]map[uint8]string{
 	},
 }
 
-// nothing is what the payload types of a rejected m-line may be.
-var nothing = []string{"0"}
+// rejectedFormats is the placeholder format list of a rejected m-line.
+var rejectedFormats = []string{"0"}
 
-// codecs leaves in an m-line the payload types that are described, and of their
-// attributes those whose payload type is left. Clients that edit their own
-// description leave numbers without a meaning behind (dialects/spreed/PROTOCOL.md 12.1).
-func (l *lifting) codecs(s *section) {
-	if !s.rtp() || s.rejected() && slices.Equal(s.formats, nothing) {
+// pruneCodecs removes undefined payload types from an m-line, and attributes of payload types that are not in it.
+// Clients that munge their SDP leave such numbers behind (dialects/spreed/PROTOCOL.md 12.1).
+func (l *normalizer) pruneCodecs(s *section) {
+	if !s.rtp() || s.rejected() && slices.Equal(s.formats, rejectedFormats) {
 		return
 	}
 	left, known := rtpmaps(s)
 	for changed := true; changed; {
 		changed = false
-		for pt, base := range repairs(s, left) {
+		for pt, base := range rtxTargets(s, left) {
 			if _, ok := left[base]; !ok || base == pt {
 				delete(left, pt)
 				changed = true
@@ -51,22 +49,21 @@ func (l *lifting) codecs(s *section) {
 			formats = append(formats, f)
 		}
 	}
-	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool { return stray(a, left) })
+	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool { return isOrphan(a, left) })
 	for _, f := range formats {
 		if pt, _, _ := payload(f); !known[pt] {
 			s.add("rtpmap", f+" "+left[pt])
 		}
 	}
 	if len(formats) == 0 {
-		formats, s.port = slices.Clone(nothing), 0
+		formats, s.port = slices.Clone(rejectedFormats), 0
 		s.remove("bundle-only")
 	}
 	s.formats = formats
 }
 
-// rtpmaps returns what each payload type of the m-line is, and which of them
-// have an a=rtpmap of their own. Unreadable and repeated lines are taken out,
-// good ones are written in one way.
+// rtpmaps returns the encoding of each payload type of the m-line, and which have their own a=rtpmap. It removes
+// invalid and duplicate lines and normalizes the others.
 func rtpmaps(s *section) (what map[uint8]string, known map[uint8]bool) {
 	what, known = map[uint8]string{}, map[uint8]bool{}
 	listed := map[uint8]bool{}
@@ -83,7 +80,7 @@ func rtpmaps(s *section) (what map[uint8]string, known map[uint8]bool) {
 			return false
 		}
 		pt, text, ok := payload(a.value)
-		if !ok || !listed[pt] || known[pt] || !mapping(text) {
+		if !ok || !listed[pt] || known[pt] || !validEncoding(text) {
 			return true
 		}
 		what[pt], known[pt] = text, true
@@ -98,8 +95,8 @@ func rtpmaps(s *section) (what map[uint8]string, known map[uint8]bool) {
 	return what, known
 }
 
-// mapping reports whether text is "name/rate" or "name/rate/channels".
-func mapping(text string) bool {
+// validEncoding reports whether text is "name/rate" or "name/rate/channels".
+func validEncoding(text string) bool {
 	f := strings.Split(text, "/")
 	if len(f) < 2 || len(f) > 3 || f[0] == "" || strings.ContainsAny(text, " \t") {
 		return false
@@ -112,9 +109,9 @@ func mapping(text string) bool {
 	return true
 }
 
-// repairs returns which payload types of left repair which others (RFC 4588). A
-// retransmission type that does not say what it repairs, repairs itself.
-func repairs(s *section, left map[uint8]string) map[uint8]uint8 {
+// rtxTargets maps each RTX payload type in left to its associated type (RFC 4588). An RTX type without apt maps to
+// itself.
+func rtxTargets(s *section, left map[uint8]string) map[uint8]uint8 {
 	all := map[uint8]uint8{}
 	for pt, text := range left {
 		if name, _, _ := strings.Cut(text, "/"); strings.EqualFold(name, "rtx") {
@@ -141,7 +138,7 @@ func apt(params string) (uint8, bool) {
 		if strings.EqualFold(key, "apt") {
 			pt, _, ok := payload(value)
 			if !ok {
-				return 255, true // points nowhere
+				return 255, true // matches no payload type
 			}
 			return pt, true
 		}
@@ -149,8 +146,8 @@ func apt(params string) (uint8, bool) {
 	return 0, false
 }
 
-// stray reports whether a line describes a payload type that is not left.
-func stray(a attr, left map[uint8]string) bool {
+// isOrphan reports whether an attribute refers to a payload type that is not in left.
+func isOrphan(a attr, left map[uint8]string) bool {
 	switch a.key {
 	case "rtcp-fb":
 		if strings.HasPrefix(a.value, "* ") {

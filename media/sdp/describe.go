@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// Direction is who sends on an m-line, as the description's author sees it
-// (RFC 8866, 6.7).
+// Direction is an m-line's direction, from the view of the SDP's author (RFC 8866, 6.7).
 type Direction string
 
 // The directions.
@@ -29,7 +28,7 @@ type Codec struct {
 	Type     uint8  // the payload type
 	Name     string // as written: "opus", "VP8"
 	Rate     int    // Hz
-	Channels int    // 1 where not told
+	Channels int    // 1 if not specified
 	Params   string // of a=fmtp
 	Feedback []string
 }
@@ -41,13 +40,13 @@ type RID struct {
 	Initial bool // it is not announced as paused
 }
 
-// Media is one m-line by meaning.
+// Media is a parsed m-line with its attributes.
 type Media struct {
-	Kind        string // "audio", "video", "application" or what else was written
-	MID         string // may be empty in old texts
+	Kind        string // "audio", "video", "application" or any other media type
+	MID         string // may be empty in legacy SDP
 	Proto       string
 	Port        int
-	Rejected    bool // port 0 without a=bundle-only: there is nothing here
+	Rejected    bool // port 0 without a=bundle-only
 	Direction   Direction
 	Codecs      []Codec
 	RIDs        []RID    // in the order of a=simulcast where there is one
@@ -58,10 +57,10 @@ type Media struct {
 	Ufrag       string
 	Password    string            // of ICE
 	Fingerprint string            // the first one: "sha-256 AB:CD:…"
-	Bitrate     int               // bit/s by b=TIAS or b=AS; 0: not told
+	Bitrate     int               // bit/s, from b=TIAS or b=AS; 0: not specified
 	Extensions  map[string]uint16 // header extension ids by URI (RFC 8285)
 	SCTPPort    int               // of a data channel section
-	MaxMessage  int               // the same: the longest that its author takes, in bytes; 0: not told
+	MaxMessage  int               // of a data channel section: the author's maximum message size, in bytes; 0: not specified
 }
 
 // Codec returns the codec of that name, in any case.
@@ -74,11 +73,11 @@ func (m Media) Codec(name string) (Codec, bool) {
 	return Codec{}, false
 }
 
-// Summary is a description by meaning.
+// Summary is a parsed session description.
 type Summary struct {
 	Bundle []string // the mids of the first BUNDLE group
 	Lite   bool     // ICE-lite
-	Mixed  bool     // header extensions of one and of two bytes may take turns (RFC 8285, 6)
+	Mixed  bool     // one- and two-byte header extensions may be mixed (RFC 8285, 6)
 	Media  []Media
 }
 
@@ -113,8 +112,8 @@ func (s Summary) Of(kind string) []Media {
 	return all
 }
 
-// Describe reads a description by meaning: old or new, ours or a client's. It is
-// bridge.BadRequest when the text is none.
+// Describe parses any SDP, legacy or current, local or remote. It returns bridge.BadRequest if the text is not
+// SDP.
 func Describe(text string) (Summary, error) {
 	d, err := parse(unwrap(text))
 	if err != nil {
@@ -240,7 +239,7 @@ func (s *section) codecs() []Codec {
 		at[pt] = len(all)
 		c := Codec{Type: pt, Channels: 1}
 		if text, ok := static[s.kind][pt]; ok {
-			c.name(text)
+			c.setEncoding(text)
 		}
 		all = append(all, c)
 	}
@@ -258,7 +257,7 @@ func (s *section) codecs() []Codec {
 		}
 		switch a.key {
 		case "rtpmap":
-			all[i].name(rest)
+			all[i].setEncoding(rest)
 		case "fmtp":
 			all[i].Params = rest
 		case "rtcp-fb":
@@ -268,8 +267,8 @@ func (s *section) codecs() []Codec {
 	return all
 }
 
-// name reads "opus/48000/2".
-func (c *Codec) name(text string) {
+// setEncoding parses an encoding such as "opus/48000/2".
+func (c *Codec) setEncoding(text string) {
 	f := strings.Split(text, "/")
 	c.Name = f[0]
 	if len(f) > 1 {
@@ -286,7 +285,7 @@ const maxRIDs = 16
 func (s *section) rids() []RID {
 	var all []RID
 	for _, v := range s.all("rid") {
-		if f := strings.Fields(v); len(f) > 1 && name(f[0]) && len(all) < maxRIDs {
+		if f := strings.Fields(v); len(f) > 1 && validID(f[0]) && len(all) < maxRIDs {
 			all = append(all, RID{ID: f[0], Send: f[1] == "send", Initial: true})
 		}
 	}

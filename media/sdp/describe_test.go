@@ -53,7 +53,7 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-// Old texts are read without being lifted.
+// Describe parses legacy SDP without normalizing it.
 func TestDescribeOld(t *testing.T) {
 	offers := samples(t, "offers")
 	ios, err := Describe(offers["testdata/offers/ios-libwebrtc"])
@@ -111,7 +111,7 @@ func TestDescribeLimits(t *testing.T) {
 		t.Errorf("ports %d and %d", s.Media[0].SCTPPort, s.Media[1].SCTPPort)
 	}
 	if m := s.Media[2]; m.Extensions != nil || m.SSRCs != nil || m.RIDs != nil || m.Streams != nil {
-		t.Errorf("made something of nothing: %+v", m)
+		t.Errorf("invalid attributes were parsed: %+v", m)
 	}
 }
 
@@ -123,14 +123,14 @@ func TestDirection(t *testing.T) {
 	}
 }
 
-func TestLowerLeavesNonsense(t *testing.T) {
+func TestToClientFormKeepsInvalidText(t *testing.T) {
 	if got := (Normalized{}).ToClientForm("nonsense"); got != "nonsense" {
 		t.Error(got)
 	}
 }
 
-// What Pion does not answer at all gets what an m-line must have.
-func TestLowerOfForeignWithoutFormats(t *testing.T) {
+// An unsupported m-line without formats gets a placeholder format in the answer.
+func TestToClientFormOfUnsupportedLine(t *testing.T) {
 	l, err := Normalize("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n" + transport + "m=audio 9 RTP/SAVPF 0\r\nm=text 9 TCP/X\r\n")
 	if err != nil {
 		t.Fatal(err)

@@ -1,14 +1,11 @@
-// Package sdp reads the session descriptions of old and new browsers, and writes ours.
-// Lift turns what a client sent into a unified-plan description with mids, BUNDLE,
-// current profile names and codecs that are all described; Own is a description of
-// ours; Lower writes an answer in the client's own form; Describe reads any of them
-// by meaning. What to offer and to answer is not decided here.
+// Package sdp parses the SDP of legacy and current browsers, and writes the server's. Normalize converts a
+// client's SDP to Unified Plan with mids, BUNDLE, current profile names and fully defined codecs. Own writes a
+// local SDP. ToClientForm converts an answer back to the client's form. Describe parses any of them. The content
+// of offers and answers is decided elsewhere.
 //
-// The package is pure. It keeps no state, starts no goroutine, reads no clock and
-// knows no peer. Texts of clients are hostile input: everything is bounded by
-// MaxSize, MaxLines and MaxLine, and what cannot be used is bridge.BadRequest
-// with a message fit for users. Lift is idempotent: a lifted text lifts to
-// itself.
+// The package keeps no state, starts no goroutine and reads no clock. Client SDP is untrusted input: it is limited
+// by MaxSize, MaxLines and MaxLine, and unusable input returns bridge.BadRequest with a message fit for users.
+// Normalize is idempotent.
 //
-// What Lift repairs, and where it was seen, is in the table steps.
+// The steps table lists the fixes that Normalize applies, and the clients that need them.
 package sdp

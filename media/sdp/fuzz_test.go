@@ -12,20 +12,20 @@ import (
 	"dragoman/bridge"
 )
 
-// holds checks what must hold for any text, and returns what was lifted.
+// holds checks the invariants for any input, and returns the normalized SDP.
 func holds(t *testing.T, text string) (Normalized, bool) {
 	t.Helper()
 	if _, err := NormalizeAnswer(text, ourOffer); err != nil && bridge.CodeOf(err) != bridge.BadRequest {
-		t.Fatalf("an answer is not the client's fault: %v", err)
+		t.Fatalf("NormalizeAnswer: got %v, want BadRequest", err)
 	}
 	Candidate(text)
 	if _, err := Describe(text); err != nil && bridge.CodeOf(err) != bridge.BadRequest {
-		t.Fatalf("not the reader's fault: %v", err)
+		t.Fatalf("Describe: got %v, want BadRequest", err)
 	}
 	l, err := Normalize(text)
 	if err != nil {
 		if e, ok := errors.AsType[*bridge.Error](err); !ok || e.Code != bridge.BadRequest || e.Msg == "" {
-			t.Fatalf("an offer is not the client's fault: %v", err)
+			t.Fatalf("Normalize: got %v, want BadRequest with a message", err)
 		}
 		return l, false
 	}
@@ -34,7 +34,7 @@ func holds(t *testing.T, text string) (Normalized, bool) {
 	}
 	again, err := Normalize(l.Text)
 	if err != nil {
-		t.Fatalf("what was lifted cannot be lifted: %v\n%s", err, l.Text)
+		t.Fatalf("the normalized SDP cannot be normalized again: %v\n%s", err, l.Text)
 	}
 	if again.Text != l.Text {
 		t.Fatalf("not idempotent: %s", difference(l.Text, again.Text))
@@ -58,7 +58,7 @@ func holds(t *testing.T, text string) (Normalized, bool) {
 	return l, true
 }
 
-func FuzzLift(f *testing.F) {
+func FuzzNormalize(f *testing.F) {
 	for _, folder := range []string{"offers", "answers"} {
 		for _, text := range samples(f, folder) {
 			f.Add(text)
@@ -67,8 +67,8 @@ func FuzzLift(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) { holds(t, text) })
 }
 
-// Lines of all samples, mixed, are lifted to what Pion takes or refused.
-func TestLiftMixtures(t *testing.T) {
+// Random mixtures of the samples' lines are either rejected or normalized to SDP that Pion accepts.
+func TestNormalizeMixtures(t *testing.T) {
 	var texts, lines []string
 	for _, folder := range []string{"offers", "answers"} {
 		for _, text := range samples(t, folder) {
@@ -77,7 +77,7 @@ func TestLiftMixtures(t *testing.T) {
 			lines = append(lines, strings.Split(text, "\n")...)
 		}
 	}
-	slices.Sort(texts) // a map has no order, a failure should have
+	slices.Sort(texts) // make failures reproducible despite map order
 	slices.Sort(lines)
 	random := rand.New(rand.NewPCG(1, 2))
 	lifted := 0
@@ -92,7 +92,7 @@ func TestLiftMixtures(t *testing.T) {
 		}
 	}
 	if lifted < 1000 {
-		t.Errorf("only %d of 2000 could be lifted: the test has lost its meaning", lifted)
+		t.Errorf("only %d of 2000 inputs could be normalized, too few for a meaningful test", lifted)
 	}
 }
 
@@ -124,7 +124,7 @@ func mixture(random *rand.Rand, texts, lines []string) string {
 	return strings.Join(all, "\n")
 }
 
-// taken lets Pion have what was lifted.
+// taken checks that Pion accepts and answers the normalized SDP.
 func taken(t *testing.T, text string, l Normalized) {
 	t.Helper()
 	s, err := Describe(l.Text)

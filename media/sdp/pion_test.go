@@ -93,7 +93,7 @@ func pionAnswer(t *testing.T, offer string) string {
 	return answer.SDP
 }
 
-// masks hide what is random in a description of Pion's.
+// masks replace the random values in Pion's SDP.
 var masks = []struct {
 	random *regexp.Regexp
 	fixed  string
@@ -106,10 +106,10 @@ var masks = []struct {
 	{regexp.MustCompile(`a=ssrc-group:(\S+) \d+ \d+`), "a=ssrc-group:$1 1 2"},
 }
 
-func TestPionAnswersAndLower(t *testing.T) {
+func TestPionAnswersInClientForm(t *testing.T) {
 	for name, text := range samples(t, "offers") {
 		t.Run(name, func(t *testing.T) {
-			l := liftSample(t, name, text)
+			l := normalizeSample(t, name, text)
 			answer := pionAnswer(t, l.Text)
 			lowered := l.ToClientForm(answer)
 			matches(t, unwrap(text), lowered)
@@ -177,7 +177,7 @@ func matches(t *testing.T, offer, answer string) {
 // client does not see it.
 func TestPlanBStreams(t *testing.T) {
 	const name = "testdata/offers/chrome60-planb-two-streams"
-	l := liftSample(t, name, samples(t, "offers")[name])
+	l := normalizeSample(t, name, samples(t, "offers")[name])
 	s, err := Describe(l.Text)
 	if err != nil {
 		t.Fatal(err)
@@ -191,8 +191,7 @@ func TestPlanBStreams(t *testing.T) {
 	}
 }
 
-// Pion's own offer is modern: it lifts to itself, and its answer needs no
-// lowering.
+// Pion's own offer is already modern: normalizing it is stable, and ToClientForm leaves the answer unchanged.
 func TestModernStaysAsItIs(t *testing.T) {
 	pc := peer(t)
 	for _, kind := range []webrtc.RTPCodecType{webrtc.RTPCodecTypeAudio, webrtc.RTPCodecTypeVideo} {
@@ -224,7 +223,7 @@ func TestModernStaysAsItIs(t *testing.T) {
 	}
 }
 
-// The answers of testdata are taken by a Pion that has offered to receive.
+// Pion accepts the normalized testdata answers to its receive-only offer.
 func TestPionTakesAnswers(t *testing.T) {
 	for name, text := range samples(t, "answers") {
 		t.Run(name, func(t *testing.T) {
@@ -265,8 +264,7 @@ func TestPionTakesAnswers(t *testing.T) {
 	}
 }
 
-// currentDirection tells what was negotiated. Pion does not export it; its own
-// description does.
+// currentDirection infers the negotiated direction, which Pion does not export, from the receiver's track.
 func currentDirection(tr *webrtc.RTPTransceiver) webrtc.RTPTransceiverDirection {
 	if tr.Receiver() == nil || len(tr.Receiver().Tracks()) == 0 || tr.Receiver().Track().SSRC() == 0 {
 		return webrtc.RTPTransceiverDirectionInactive

@@ -6,28 +6,26 @@ import (
 	"strings"
 )
 
-// maxExtra is how many further streams of a plan B description get m-lines of
-// their own.
+// maxExtra is the maximum number of m-lines added for the extra tracks of a Plan B offer.
 const maxExtra = 8
 
 // source is one SSRC of an m-line.
 type source struct {
 	ssrc  string
-	track string   // its msid, or label in the oldest texts; empty where only a cname is told
+	track string   // its msid, or its label in the oldest SDP; empty if it has only a cname
 	with  []string // SSRCs of its retransmissions and its error correction
 }
 
-// tracks leaves one track in each m-line. In plan B an m-line has all tracks of
-// its kind, told apart by the msid of their SSRCs: the first stays, the others
-// get m-lines at the end, which the answer does not show. Simulcast by SSRC
-// groups, which never had a standard, loses all but its first stream.
-func (l *lifting) tracks(s *section) {
+// splitTracks leaves one track in each m-line. In Plan B an m-line carries all tracks of its kind, identified by
+// the msid of their SSRCs. The first track stays; the others get new m-lines at the end, which the answer omits.
+// Of a nonstandard simulcast SSRC group, only the first stream is kept.
+func (l *normalizer) splitTracks(s *section) {
 	if !s.rtp() {
 		return
 	}
 	sources := sourcesOf(s)
 	if len(sources) < 2 || slices.ContainsFunc(s.attrs, func(a attr) bool { return a.key == "rid" }) {
-		keep(s, sources)
+		keepSources(s, sources)
 		return
 	}
 	first := sources[0]
@@ -38,7 +36,7 @@ func (l *lifting) tracks(s *section) {
 			continue
 		}
 		taken[src.track] = true
-		extra := l.extra(s)
+		extra := l.newExtraLine(s)
 		if extra == nil {
 			l.drop(s, "track "+src.track)
 			continue
@@ -46,12 +44,11 @@ func (l *lifting) tracks(s *section) {
 		extra.attrs = append(extra.attrs, slices.DeleteFunc(slices.Clone(s.attrs), func(a attr) bool { return !src.has(a) })...)
 		l.media = append(l.media, extra)
 	}
-	keep(s, []source{first})
+	keepSources(s, []source{first})
 }
 
-// extra makes an m-line for a further track of s, nil when there are enough or
-// nothing is sent.
-func (l *lifting) extra(s *section) *section {
+// newExtraLine creates an m-line for another track of s. It returns nil at the limit, or if s does not send.
+func (l *normalizer) newExtraLine(s *section) *section {
 	if l.offer != nil || len(l.media) == MaxMedia || len(l.form.extra) == maxExtra || s.rejected() || !s.direction(body{}).Sends() {
 		return nil
 	}
@@ -106,8 +103,8 @@ func sourcesOf(s *section) []source {
 	return all
 }
 
-// groupsOf returns what each repairing SSRC of an m-line repairs, and which SSRCs
-// are further streams of a simulcast group (RFC 5576, 4.2).
+// groupsOf maps each RTX or FEC SSRC of an m-line to its media SSRC, and returns the secondary SSRCs of simulcast
+// groups (RFC 5576, 4.2).
 func groupsOf(s *section) (repair map[string]string, other map[string]bool) {
 	repair, other = map[string]string{}, map[string]bool{}
 	for _, v := range s.all("ssrc-group") {
@@ -138,8 +135,8 @@ func (src source) has(a attr) bool {
 	return false
 }
 
-// keep leaves in the m-line the SSRC lines of the sources.
-func keep(s *section, sources []source) {
+// keepSources removes the SSRC lines that do not belong to sources.
+func keepSources(s *section, sources []source) {
 	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool {
 		return strings.HasPrefix(a.key, "ssrc") && !slices.ContainsFunc(sources, func(src source) bool { return src.has(a) })
 	})

@@ -10,7 +10,7 @@ import (
 	"dragoman/bridge"
 )
 
-// Bounds of a description, before and after Lift.
+// Limits of an SDP, before and after Normalize.
 const (
 	MaxSize  = 256 << 10 // bytes of the text
 	MaxLines = 8192
@@ -28,14 +28,14 @@ func (a attr) String() string {
 	return a.key + ":" + a.value
 }
 
-// body is what a description has at session level and again in each section.
+// body holds the lines that occur both at session level and in each media section.
 type body struct {
 	conn  string   // c=
 	bands []string // b=
 	attrs []attr
 }
 
-// section is an m-line with what belongs to it.
+// section is an m-line with its attributes.
 type section struct {
 	kind    string
 	port    int
@@ -83,7 +83,7 @@ func (d *description) read(line string, n int) error {
 	case len(line) > MaxLine:
 		return bridge.Errorf(bridge.BadRequest, "line %d of the session description is longer than %d KiB", n, MaxLine>>10)
 	case len(line) < 2 || line[1] != '=' || !utf8.ValidString(line) || strings.ContainsFunc(line, control):
-		return bridge.Errorf(bridge.BadRequest, "line %d of the session description cannot be read", n)
+		return bridge.Errorf(bridge.BadRequest, "line %d of the session description is malformed", n)
 	}
 	value := strings.TrimLeft(line[2:], " \t")
 	at := &d.body
@@ -136,7 +136,7 @@ func (d *description) String() string {
 	var b strings.Builder
 	size := 0
 	for _, at := range d.bodies() {
-		size += 128 // the other lines, about
+		size += 128 // rough size of the non-attribute lines
 		for _, a := range at.attrs {
 			size += len("a=:\r\n") + len(a.key) + len(a.value)
 		}
@@ -217,8 +217,8 @@ func (b *body) remove(keys ...string) {
 	b.attrs = slices.DeleteFunc(b.attrs, func(a attr) bool { return slices.Contains(keys, a.key) })
 }
 
-// turn gives the m-line one direction.
-func (s *section) turn(d Direction) {
+// setDirection replaces the m-line's direction attributes with d.
+func (s *section) setDirection(d Direction) {
 	i := slices.IndexFunc(s.attrs, isDirection)
 	if i < 0 {
 		s.add(string(d), "")
@@ -233,8 +233,8 @@ func (s *section) mid() string {
 	return mid
 }
 
-// unwrap takes off what a transport put around a description: JavaScript's
-// escape (dialects/ahoy/PROTOCOL.md 7.1), and line ends that arrived as backslash sequences.
+// unwrap removes transport encodings from an SDP: JavaScript's escape (dialects/ahoy/PROTOCOL.md 7.1), and line
+// ends written as backslash sequences.
 func unwrap(raw string) string {
 	raw = strings.TrimLeft(raw, " \t\r\n\ufeff")
 	if len(raw) >= 4 && strings.EqualFold(raw[:4], "v%3d") {
@@ -252,7 +252,7 @@ func unwrap(raw string) string {
 func unescape(s string) string {
 	units := make([]uint16, 0, len(s))
 	for len(s) > 0 {
-		if u, n := unit(s); n > 0 {
+		if u, n := parseEscape(s); n > 0 {
 			units, s = append(units, u), s[n:]
 			continue
 		}
@@ -262,8 +262,8 @@ func unescape(s string) string {
 	return string(utf16.Decode(units))
 }
 
-// unit reads an escape sequence; n is 0 where there is none.
-func unit(s string) (u uint16, n int) {
+// parseEscape parses an escape sequence; n is 0 if there is none.
+func parseEscape(s string) (u uint16, n int) {
 	digits, n := "", 0
 	switch {
 	case len(s) >= 6 && s[0] == '%' && s[1] == 'u':
@@ -280,7 +280,6 @@ func unit(s string) (u uint16, n int) {
 	return uint16(v), n
 }
 
-// Plain reports whether text has no percent sign, so that clients which unescape
-// what they receive (dialects/ahoy/PROTOCOL.md 7.1) read it as it is. What the engine writes is
-// plain as long as the stream ids it is given are.
+// Plain reports whether text has no percent sign, so that clients that unescape incoming SDP
+// (dialects/ahoy/PROTOCOL.md 7.1) read it unchanged. The engine's SDP is plain if its stream IDs are.
 func Plain(text string) bool { return !strings.Contains(text, "%") }

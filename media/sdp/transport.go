@@ -9,10 +9,9 @@ import (
 	"dragoman/bridge"
 )
 
-// bundle puts everything that can be reached into one group. An m-line outside
-// of it has a transport of its own, which an engine that bundles cannot serve: it
-// is closed, rather than left to fail and take the call with it.
-func (l *lifting) bundle() error {
+// fixBundle leaves one BUNDLE group. An m-line outside it would need its own transport, which the engine does not
+// support, so it is rejected rather than left to fail the whole call.
+func (l *normalizer) fixBundle() error {
 	group := l.description.bundle()
 	live := []string{}
 	for _, m := range l.media {
@@ -39,21 +38,20 @@ func (l *lifting) bundle() error {
 		m.port = 0
 		m.remove("bundle-only")
 		if m.rtp() {
-			m.turn(Inactive)
+			m.setDirection(Inactive)
 		}
 	}
 	l.remove("group")
 	if len(group) > 0 {
 		l.attrs = slices.Insert(l.attrs, 0, attr{"group", "BUNDLE " + strings.Join(group, " ")})
 	}
-	l.disguise()
+	l.copyCodecsToRejected()
 	return nil
 }
 
-// disguise gives rejected m-lines the codecs of a live one of their kind. They
-// mean nothing there, and come back in the answer; clients on Pion take the payload types
-// of a kind from the first m-line they see.
-func (l *lifting) disguise() {
+// copyCodecsToRejected gives rejected m-lines the codecs of an active m-line of the same kind. They are echoed in
+// the answer, and Pion clients take a kind's payload types from the first m-line they see.
+func (l *normalizer) copyCodecsToRejected() {
 	for _, m := range l.media {
 		live := slices.IndexFunc(l.media, func(o *section) bool { return o.kind == m.kind && !o.rejected() })
 		if !m.rtp() || !m.rejected() || live < 0 {
@@ -70,9 +68,9 @@ func (l *lifting) disguise() {
 	}
 }
 
-// candidates leaves out what ICE could not use: broken lines, the component of
-// RTCP, which is multiplexed, and TCP from before RFC 6544.
-func (l *lifting) candidates(s *section) {
+// pruneCandidates removes candidates that ICE cannot use: malformed ones, the RTCP component (RTCP is
+// multiplexed), and TCP candidates from before RFC 6544.
+func (l *normalizer) pruneCandidates(s *section) {
 	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool { return a.key == "candidate" && !usable(a.value) })
 }
 
@@ -109,11 +107,11 @@ func Candidate(text string) (candidate string, ok bool) {
 	return "candidate:" + text, true
 }
 
-// transport makes sure that the first bundled m-line has the ICE credentials,
-// the candidates and the fingerprint, the strongest first.
-func (l *lifting) transport() error {
+// fixTransport ensures that the first bundled m-line has the ICE credentials, the candidates and the fingerprints,
+// strongest first.
+func (l *normalizer) fixTransport() error {
 	for _, m := range l.media {
-		fingerprints(m)
+		sortFingerprints(m)
 	}
 	group := l.description.bundle()
 	if len(group) == 0 {
@@ -126,7 +124,7 @@ func (l *lifting) transport() error {
 	}
 	head := bundled[0]
 	for _, keys := range [][]string{{"ice-ufrag", "ice-pwd"}, {"fingerprint"}, {"candidate"}} {
-		lend(head, bundled, keys)
+		copyToHead(head, bundled, keys)
 	}
 	ufrag, _ := head.get("ice-ufrag")
 	pwd, _ := head.get("ice-pwd")
@@ -139,9 +137,8 @@ func (l *lifting) transport() error {
 	return nil
 }
 
-// lend gives head the attributes of the first other m-line on the same
-// transport that has them.
-func lend(head *section, bundled []*section, keys []string) {
+// copyToHead copies attributes that head lacks from the first other m-line on the same transport that has them.
+func copyToHead(head *section, bundled []*section, keys []string) {
 	if _, ok := head.get(keys[0]); ok {
 		return
 	}
@@ -163,9 +160,8 @@ func lend(head *section, bundled []*section, keys []string) {
 // strength orders the hash functions of fingerprints (RFC 8122, 5).
 var strength = []string{"sha-512", "sha-384", "sha-256", "sha-224", "sha-1"}
 
-// fingerprints leaves the readable ones, the strongest first: that one
-// is checked.
-func fingerprints(s *section) {
+// sortFingerprints keeps the valid fingerprints, strongest first. Only the first is verified.
+func sortFingerprints(s *section) {
 	var all []string
 	for _, v := range s.all("fingerprint") {
 		f := strings.Fields(v)

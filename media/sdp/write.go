@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Own is a description of ours. All its m-lines that are not rejected share one transport.
+// Own is a local session description. All its m-lines that are not rejected share one transport.
 type Own struct {
 	Summary
 	ID, Version     uint64 // RFC 8866, 5.2
@@ -18,8 +18,8 @@ type Own struct {
 	Candidates      []string // without "candidate:"; nil: they are trickled
 }
 
-// String writes the description. Of a Media it takes what is not the transport's. Streams has the
-// one stream of what is sent, and SSRCs that of its packets and then that of its retransmissions.
+// String returns the SDP. The transport fields of each Media are ignored. For a sending m-line, Streams holds one
+// stream ID, and SSRCs holds the media SSRC followed by the RTX SSRC.
 func (o Own) String() string {
 	d := description{
 		origin: "- " + strconv.FormatUint(o.ID, 10) + " " + strconv.FormatUint(o.Version, 10) + " " + anywhere, name: "-",
@@ -50,7 +50,7 @@ func (o Own) section(m *Media) *section {
 		s.proto, s.formats = "UDP/DTLS/SCTP", []string{"webrtc-datachannel"}
 	}
 	if s.rtp() && len(m.Codecs) == 0 { // rejected, and yet it needs a format
-		s.formats, s.attrs = nothing, []attr{{"mid", m.MID}, {key: string(Inactive)}}
+		s.formats, s.attrs = rejectedFormats, []attr{{"mid", m.MID}, {key: string(Inactive)}}
 		return s
 	}
 	if !m.Rejected {
@@ -109,7 +109,7 @@ func (s *section) writeCodec(c Codec) {
 	}
 }
 
-// writeLayers asks for simulcast (RFC 8853). We never send it.
+// writeLayers requests simulcast (RFC 8853). The server never sends it.
 func (s *section) writeLayers(rids []RID) {
 	var all []string
 	for _, r := range rids {
@@ -124,7 +124,7 @@ func (s *section) writeLayers(rids []RID) {
 	}
 }
 
-// writeTrack names what is sent in every way that browsers have known (RFC 8830 and its drafts).
+// writeTrack identifies the outgoing track in every syntax that browsers have used (RFC 8830 and its drafts).
 func (s *section) writeTrack(stream string, ssrcs []uint32) {
 	track := stream + "-" + s.kind
 	var numbers []string

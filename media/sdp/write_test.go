@@ -21,7 +21,7 @@ func own() Own {
 	}
 }
 
-// The candidates stand in the first m-line of the bundle, which need not be the first of all.
+// The candidates are in the first bundled m-line, which need not be the first m-line.
 func TestWrite(t *testing.T) {
 	const want = `v=0
 o=- 7 2 IN IP4 0.0.0.0
@@ -87,11 +87,11 @@ func TestWriteTrickledAndTiny(t *testing.T) {
 	o := own()
 	o.Candidates, o.Media[1].Bitrate = nil, 10
 	if got := o.String(); strings.Contains(got, "candidate") || !strings.Contains(got, "b=AS:1\r\nb=TIAS:10\r\n") {
-		t.Errorf("candidates that are trickled, or a limit of nothing:\n%s", got)
+		t.Errorf("want no candidates and a limit of at least 1 kbit/s:\n%s", got)
 	}
 }
 
-// The transport is read wherever it stands.
+// Transport attributes are read from both session and media level.
 func TestDescribeTransport(t *testing.T) {
 	s, err := Describe(own().String())
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "write golden files instead of comparing")
 
-// ourOffer is what answers in testdata answer: audio and video that we want to
-// receive (dialects/ahoy/PROTOCOL.md 7.2).
+// ourOffer is the receive-only audio and video offer that the answers in testdata respond to
+// (dialects/ahoy/PROTOCOL.md 7.2).
 const ourOffer = "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\na=group:BUNDLE 0 1\r\n" +
 	"m=audio 9 UDP/TLS/RTP/SAVPF 111\r\nc=IN IP4 0.0.0.0\r\na=setup:actpass\r\na=mid:0\r\na=recvonly\r\na=rtpmap:111 opus/48000/2\r\n" +
 	"m=video 9 UDP/TLS/RTP/SAVPF 96\r\nc=IN IP4 0.0.0.0\r\na=setup:actpass\r\na=mid:1\r\na=recvonly\r\na=rtpmap:96 VP8/90000\r\n"
@@ -65,7 +65,7 @@ func difference(want, got string) string {
 	return "one is longer"
 }
 
-func liftSample(t *testing.T, name, text string) Normalized {
+func normalizeSample(t *testing.T, name, text string) Normalized {
 	t.Helper()
 	lift := Normalize
 	if strings.Contains(name, "answers") {
@@ -78,25 +78,25 @@ func liftSample(t *testing.T, name, text string) Normalized {
 	return l
 }
 
-func TestLiftGolden(t *testing.T) {
+func TestNormalizeGolden(t *testing.T) {
 	for _, folder := range []string{"offers", "answers"} {
 		for name, text := range samples(t, folder) {
 			t.Run(name, func(t *testing.T) {
-				l := liftSample(t, name, text)
+				l := normalizeSample(t, name, text)
 				golden(t, name+".lifted", l.Text)
 				golden(t, name+".dropped", strings.Join(append(l.Dropped, ""), "\n"))
 				if !Plain(l.Text) && !strings.Contains(name, "oddities") {
 					t.Error("has a percent sign")
 				}
-				if again := liftSample(t, name, l.Text); again.Text != l.Text {
-					t.Errorf("does not lift to itself: %s", difference(l.Text, again.Text))
+				if again := normalizeSample(t, name, l.Text); again.Text != l.Text {
+					t.Errorf("Normalize is not idempotent: %s", difference(l.Text, again.Text))
 				}
 			})
 		}
 	}
 }
 
-// The escaped answer says the same as the plain one, but for its title.
+// The escaped answer equals the plain one, except for the session name.
 func TestEscapedIsPlain(t *testing.T) {
 	answers := samples(t, "answers")
 	plain, err := NormalizeAnswer(answers["testdata/answers/chrome-plain"], ourOffer)
@@ -132,7 +132,7 @@ func TestUnescape(t *testing.T) {
 
 const transport = "a=ice-ufrag:u\r\na=ice-pwd:p\r\na=fingerprint:sha-256 AA:BB\r\n"
 
-func TestLiftRefuses(t *testing.T) {
+func TestNormalizeRefuses(t *testing.T) {
 	head := "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n"
 	audio := "m=audio 9 RTP/SAVPF 0\r\n"
 	for name, test := range map[string]struct{ text, says string }{
@@ -164,11 +164,11 @@ func TestLiftRefuses(t *testing.T) {
 	}
 }
 
-func TestLiftAnswerRefuses(t *testing.T) {
+func TestNormalizeAnswerRefuses(t *testing.T) {
 	head := "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n" + transport
 	line := func(kind string) string { return "m=" + kind + " 9 RTP/SAVPF 96\r\na=rtpmap:96 VP8/90000\r\n" }
 	for says, text := range map[string]string{
-		"more media":                         head + line("audio") + line("video") + line("audio"),
+		"more m-lines":                       head + line("audio") + line("video") + line("audio"),
 		"video where the offer has audio":    head + line("video") + line("audio"),
 		"the session description has no ICE": "v=0\r\n" + line("audio") + line("video"),
 	} {
@@ -177,7 +177,7 @@ func TestLiftAnswerRefuses(t *testing.T) {
 		}
 	}
 	if _, err := NormalizeAnswer(head+line("audio"), "nonsense"); bridge.CodeOf(err) != bridge.Internal {
-		t.Errorf("an offer that is none: %v", err)
+		t.Errorf("invalid local offer: got %v, want Internal", err)
 	}
 }
 
@@ -198,7 +198,7 @@ func TestAllRefused(t *testing.T) {
 	}
 }
 
-// What is first for Pion must have what others have: it reads nothing else.
+// The first bundled m-line gets the transport attributes, because only it is read.
 func TestTransportMovesToTheFirst(t *testing.T) {
 	text := "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\na=group:BUNDLE b a c\r\n" +
 		"m=audio 9 RTP/SAVPF 0\r\na=mid:a\r\na=ice-ufrag:u\r\na=ice-pwd:p\r\na=fingerprint:sha-1 AA\r\na=fingerprint:sha-256 BB\r\n" +
@@ -222,7 +222,7 @@ func TestTransportMovesToTheFirst(t *testing.T) {
 	}
 }
 
-// More streams than anybody needs do not make more m-lines than that.
+// The number of m-lines added for Plan B streams is limited.
 func TestPlanBIsBounded(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\na=group:BUNDLE video\r\n" + transport + "m=video 9 RTP/SAVPF 34\r\na=mid:video\r\n")
@@ -238,7 +238,7 @@ func TestPlanBIsBounded(t *testing.T) {
 		t.Errorf("%d m-lines", len(s.Media))
 	}
 	if len(l.Dropped) == 0 || len(l.Dropped) > 32 {
-		t.Errorf("%d entries say what was dropped", len(l.Dropped))
+		t.Errorf("Dropped has %d entries", len(l.Dropped))
 	}
 }
 
@@ -271,6 +271,6 @@ func TestCandidate(t *testing.T) {
 
 func TestPlain(t *testing.T) {
 	if Plain("a=msid:50% x") || !Plain(ourOffer) {
-		t.Error("a percent sign is all that matters")
+		t.Error("Plain must depend only on the presence of a percent sign")
 	}
 }

@@ -6,29 +6,28 @@ import (
 	"strings"
 )
 
-// form is how a client wrote its description, as far as the answer has to be
-// written in the same way.
+// form records the conventions of a client's offer that the answer has to follow.
 type form struct {
 	bundle bool // it has a BUNDLE group
-	media  []shape
+	media  []lineForm
 	extra  []string // mids of m-lines that the client did not write
 }
 
-// shape is how a client wrote one m-line.
-type shape struct {
-	kind, proto string
-	formats     []string
-	mid         string // empty: none
-	lifted      string // what the m-line is called after Lift
-	sctpmap     bool   // a data channel as it was before RFC 8841
-	foreign     bool   // nothing that can be answered
+// lineForm records how a client wrote one m-line.
+type lineForm struct {
+	kind, proto   string
+	formats       []string
+	mid           string // empty: none
+	normalizedMid string // the mid after Normalize
+	sctpmap       bool   // a data channel in the syntax from before RFC 8841
+	foreign       bool   // an unsupported protocol
 }
 
 func formOf(d *description) form {
 	f := form{bundle: d.bundle() != nil}
 	for _, m := range d.media {
 		_, port := m.get("sctp-port")
-		f.media = append(f.media, shape{
+		f.media = append(f.media, lineForm{
 			kind: m.kind, proto: m.proto, formats: slices.Clone(m.formats), mid: m.mid(),
 			sctpmap: strings.HasSuffix(m.proto, "DTLS/SCTP") && !port && !slices.Contains(m.formats, "webrtc-datachannel"),
 		})
@@ -36,21 +35,20 @@ func formOf(d *description) form {
 	return f
 }
 
-// ToClientForm writes an answer of ours in the form of the client's offer: its
-// protocols, its mids or none, data channels as it knows them, and no m-lines
-// that it did not write. Texts that cannot be read are returned as they are. The
-// result is never percent-escaped: clients that escape take both.
+// ToClientForm rewrites a local answer in the form of the client's offer: with its protocols, its mids or none,
+// its data channel syntax, and only the m-lines that it wrote. Unparsable text is returned unchanged. The result
+// is never percent-escaped; clients that escape accept both forms.
 func (l Normalized) ToClientForm(answer string) string {
 	d, err := parse(answer)
 	if err != nil {
 		return answer
 	}
-	d.media = d.media[:min(len(d.media), len(l.form.media))] // what Lift added stands at the end
+	d.media = d.media[:min(len(d.media), len(l.form.media))] // m-lines added by Normalize are at the end
 	names := map[string]string{}
 	for i, m := range d.media {
 		sh := l.form.media[i]
-		sh.lower(m)
-		names[sh.lifted] = sh.mid
+		sh.apply(m)
+		names[sh.normalizedMid] = sh.mid
 	}
 	d.attrs = slices.DeleteFunc(d.attrs, func(a attr) bool { return a.key == "group" && !l.form.bundle })
 	for i, a := range d.attrs {
@@ -76,8 +74,8 @@ func (f form) group(value string, names map[string]string) string {
 	return strings.Join(words, " ")
 }
 
-// lower writes one m-line in the client's form.
-func (sh shape) lower(m *section) {
+// apply rewrites one m-line in the client's form.
+func (sh lineForm) apply(m *section) {
 	if sh.foreign {
 		*m = section{kind: sh.kind, proto: sh.proto, formats: sh.formats, body: body{conn: anywhere}}
 		if len(m.formats) == 0 {
@@ -99,6 +97,6 @@ func (sh shape) lower(m *section) {
 		m.set("mid", sh.mid)
 	}
 	if m.rtp() && !slices.ContainsFunc(m.attrs, isDirection) {
-		m.add(string(Inactive), "") // without, it would be sendrecv
+		m.add(string(Inactive), "") // the default would be sendrecv
 	}
 }

@@ -13,62 +13,60 @@ import (
 
 // Normalized is a client's description in modern form.
 type Normalized struct {
-	// Text is in unified plan, CRLF, every m-line with a mid, a
-	// direction, described codecs, and DTLS-SRTP or SCTP over DTLS. The m-lines of
-	// the client keep their places.
+	// Text is in Unified Plan with CRLF line ends. Every m-line has a mid, a direction, defined codecs, and
+	// DTLS-SRTP or SCTP over DTLS. The client's m-lines keep their positions.
 	Text string
-	// Dropped says what could not be kept, one entry each, for the log.
+	// Dropped lists the parts that were removed, for the log.
 	Dropped []string
-	// Summary is Text by meaning.
+	// Summary is the parsed Text.
 	Summary Summary
 	form    form
 }
 
-// Normalize turns a client's offer into modern form. It is bridge.BadRequest when
-// that cannot be done. An offer whose m-lines are all rejected is lifted, too.
-func Normalize(raw string) (Normalized, error) { return lift(raw, nil) }
+// Normalize converts a client's offer to modern form, or returns bridge.BadRequest. It accepts an offer whose
+// m-lines are all rejected.
+func Normalize(raw string) (Normalized, error) { return normalize(raw, nil) }
 
-// NormalizeAnswer turns a client's answer to an offer of ours into modern form. The
-// offer, as it was sent, lends the answer what old clients leave out: mids, and
-// m-lines that they do not know. All m-lines may be rejected: see
-// Media.Rejected. An offer that cannot be read is bridge.Internal.
+// NormalizeAnswer converts a client's answer to modern form. Mids and m-lines that legacy clients omit are taken
+// from offer, the local offer as it was sent. All m-lines may be rejected; see Media.Rejected. It returns
+// bridge.Internal if offer cannot be parsed.
 func NormalizeAnswer(raw, offer string) (Normalized, error) {
 	ours, err := parse(offer)
 	if err != nil {
-		return Normalized{}, &bridge.Error{Code: bridge.Internal, Err: fmt.Errorf("the offer that was answered: %w", err)}
+		return Normalized{}, &bridge.Error{Code: bridge.Internal, Err: fmt.Errorf("parse the local offer: %w", err)}
 	}
-	return lift(raw, ours)
+	return normalize(raw, ours)
 }
 
-// lifting is one description on its way up.
-type lifting struct {
+// normalizer holds the state of one normalization.
+type normalizer struct {
 	*description
-	offer   *description // that this answers; nil: this is an offer
+	offer   *description // the offer being answered; nil when normalizing an offer
 	form    form
 	dropped []string
 }
 
-// steps are the repairs, in the order in which they rely on each other.
+// steps lists the fixes in dependency order.
 var steps = []struct {
-	session func(*lifting) error
-	media   func(*lifting, *section)
+	session func(*normalizer) error
+	media   func(*normalizer, *section)
 }{
-	{session: (*lifting).head},
-	{session: (*lifting).mids},    // before Firefox 38, and edited texts
-	{session: (*lifting).align},   // an answer against its offer
-	{media: (*lifting).foreign},   // m-lines of other protocols: old RTP data channels, fax
-	{session: (*lifting).inherit}, // from the session to m-lines that have none of their own (RFC 8839)
-	{media: (*lifting).codecs},    // payload types that nothing describes (dialects/spreed/PROTOCOL.md 12.1)
-	{media: (*lifting).profile},   // RTP/SAVPF, DTLS/SCTP 5000
-	{media: (*lifting).leftovers}, // SDES keys, google-ice
-	{media: (*lifting).extensions},
-	{media: (*lifting).tracks},   // plan B
-	{session: (*lifting).bundle}, // clients without BUNDLE get the first m-line only
-	{media: (*lifting).candidates},
-	{session: (*lifting).transport}, // the first bundled m-line has it
+	{session: (*normalizer).fixHeader},
+	{session: (*normalizer).assignMids},          // missing before Firefox 38 and in munged SDP
+	{session: (*normalizer).alignWithOffer},      // match an answer to its offer
+	{media: (*normalizer).rejectUnsupported},     // m-lines of other protocols: old RTP data channels, fax
+	{session: (*normalizer).inheritSessionAttrs}, // from the session to m-lines that have none of their own (RFC 8839)
+	{media: (*normalizer).pruneCodecs},           // undefined payload types (dialects/spreed/PROTOCOL.md 12.1)
+	{media: (*normalizer).updateProfile},         // RTP/SAVPF, DTLS/SCTP 5000
+	{media: (*normalizer).removeObsolete},        // SDES keys, google-ice
+	{media: (*normalizer).pruneExtensions},
+	{media: (*normalizer).splitTracks}, // plan B
+	{session: (*normalizer).fixBundle}, // clients without BUNDLE get the first m-line only
+	{media: (*normalizer).pruneCandidates},
+	{session: (*normalizer).fixTransport}, // move the transport attributes to the first bundled m-line
 }
 
-func lift(raw string, offer *description) (Normalized, error) {
+func normalize(raw string, offer *description) (Normalized, error) {
 	if len(raw) > MaxSize {
 		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
 	}
@@ -79,7 +77,7 @@ func lift(raw string, offer *description) (Normalized, error) {
 	if len(d.media) == 0 {
 		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description has no media")
 	}
-	l := &lifting{description: d, offer: offer, form: formOf(d)}
+	l := &normalizer{description: d, offer: offer, form: formOf(d)}
 	for _, step := range steps {
 		if step.session != nil {
 			if err := step.session(l); err != nil {
@@ -98,16 +96,16 @@ func lift(raw string, offer *description) (Normalized, error) {
 	return Normalized{Text: text, Dropped: l.dropped, Summary: l.summary(), form: l.form}, nil
 }
 
-// drop notes what is left out, up to a bound.
-func (l *lifting) drop(s *section, what string) {
+// drop records a removed part, up to a limit.
+func (l *normalizer) drop(s *section, what string) {
 	const most = 32
 	if len(l.dropped) < most {
 		l.dropped = append(l.dropped, fmt.Sprintf("%.60s of m-line %d (%.20s)", what, slices.Index(l.media, s), s.kind))
 	}
 }
 
-// head repairs the lines before the first m-line.
-func (l *lifting) head() error {
+// fixHeader fixes the o=, s=, b= and c= lines.
+func (l *normalizer) fixHeader() error {
 	if !origin(l.origin) {
 		l.origin = "- 0 0 IN IP4 127.0.0.1"
 	}
@@ -162,19 +160,19 @@ func band(text string) bool {
 	return err == nil && slices.Contains([]string{"CT", "AS", "TIAS", "RS", "RR"}, kind)
 }
 
-// align gives an answer the m-lines of its offer: what is missing at the end is
-// rejected, and mids that the offer does not have are not the client's to choose.
-func (l *lifting) align() error {
+// alignWithOffer gives an answer the m-lines and mids of its offer. M-lines missing at the end are added as
+// rejected.
+func (l *normalizer) alignWithOffer() error {
 	if l.offer == nil {
 		return nil
 	}
 	if len(l.media) > len(l.offer.media) {
-		return bridge.Errorf(bridge.BadRequest, "the answer has more media than the offer")
+		return bridge.Errorf(bridge.BadRequest, "the answer has more m-lines than the offer")
 	}
 	for i, ours := range l.offer.media {
 		if i == len(l.media) {
 			l.media = append(l.media, &section{kind: ours.kind, proto: ours.proto, formats: ours.formats, body: body{conn: anywhere}})
-			l.form.media = append(l.form.media, shape{})
+			l.form.media = append(l.form.media, lineForm{})
 		}
 		if l.media[i].kind != ours.kind {
 			return bridge.Errorf(bridge.BadRequest, "the answer has %.20s where the offer has %.20s", l.media[i].kind, ours.kind)
@@ -187,7 +185,7 @@ func (l *lifting) align() error {
 }
 
 // rename gives an m-line another mid, also in its group.
-func (l *lifting) rename(s *section, mid string) {
+func (l *normalizer) rename(s *section, mid string) {
 	old := s.mid()
 	s.set("mid", mid)
 	for i, a := range l.attrs {
@@ -201,12 +199,11 @@ func (l *lifting) rename(s *section, mid string) {
 	}
 }
 
-// inherit writes what stands at session level into the m-lines that do not have
-// their own.
-func (l *lifting) inherit() error {
+// inheritSessionAttrs copies session-level attributes to the m-lines that lack them.
+func (l *normalizer) inheritSessionAttrs() error {
 	setup := "actpass"
 	if l.offer != nil {
-		setup = "active" // what a client without the attribute is (RFC 4145, 4)
+		setup = "active" // the default for an answer (RFC 4145, 4)
 	}
 	for _, at := range l.bodies() {
 		if v, ok := at.get("setup"); ok && !slices.Contains([]string{"actpass", "active", "passive"}, v) {
@@ -222,7 +219,7 @@ func (l *lifting) inherit() error {
 	keys := [][]string{{"ice-ufrag", "ice-pwd"}, {"fingerprint"}, {"setup"}, {"extmap"}}
 	for _, m := range l.media {
 		if m.rtp() {
-			m.turn(m.direction(l.body))
+			m.setDirection(m.direction(l.body))
 		}
 		for _, group := range keys {
 			if _, ok := m.get(group[0]); ok {
@@ -245,9 +242,9 @@ func (l *lifting) inherit() error {
 	return nil
 }
 
-// foreign closes m-lines of protocols that are not ours, and keeps them:
-// were they missing, every m-line after them would have another place.
-func (l *lifting) foreign(s *section) {
+// rejectUnsupported rejects an m-line with an unsupported protocol. It stays in the SDP, so that later m-lines
+// keep their positions.
+func (l *normalizer) rejectUnsupported(s *section) {
 	data := s.kind == "application" && strings.HasSuffix(s.proto, "DTLS/SCTP")
 	if data || s.rtp() && strings.Contains("/"+s.proto+"/", "/RTP/") {
 		return
@@ -261,19 +258,18 @@ func (l *lifting) foreign(s *section) {
 	}
 }
 
-// name reports whether a text can be a mid or a rid: one word, and short enough for a header
-// extension (RFC 8285, 4.3).
-func name(s string) bool {
+// validID reports whether s is a valid mid or rid: one word, short enough for a header extension (RFC 8285, 4.3).
+func validID(s string) bool {
 	const longest = 255
 	return s != "" && len(s) <= longest && !strings.ContainsFunc(s, unicode.IsSpace)
 }
 
-// mids names every m-line, by what its group calls it where that can be told.
-func (l *lifting) mids() error {
+// assignMids gives every m-line a mid, taken from the BUNDLE group where possible.
+func (l *normalizer) assignMids() error {
 	taken := map[string]bool{}
 	for _, m := range l.media {
 		mid := m.mid()
-		if !name(mid) || taken[mid] {
+		if !validID(mid) || taken[mid] {
 			m.remove("mid")
 			continue
 		}
@@ -288,7 +284,7 @@ func (l *lifting) mids() error {
 		if i < len(group) {
 			names = append(names, group[i])
 		}
-		names = slices.DeleteFunc(names, func(n string) bool { return !name(n) || !slices.Contains(group, n) })
+		names = slices.DeleteFunc(names, func(n string) bool { return !validID(n) || !slices.Contains(group, n) })
 		for n := i; m.mid() == ""; n++ {
 			names = append(names, strconv.Itoa(n))
 			if at := slices.IndexFunc(names, func(n string) bool { return !taken[n] }); at >= 0 {
@@ -297,14 +293,14 @@ func (l *lifting) mids() error {
 			}
 		}
 		if i < len(l.form.media) {
-			l.form.media[i].lifted = m.mid()
+			l.form.media[i].normalizedMid = m.mid()
 		}
 	}
 	return nil
 }
 
-// profile writes the protocols as RFC 8834 and RFC 8841 do.
-func (l *lifting) profile(s *section) {
+// updateProfile rewrites the protocol names as in RFC 8834 and RFC 8841.
+func (l *normalizer) updateProfile(s *section) {
 	if s.rtp() {
 		s.proto = "UDP/TLS/RTP/SAVPF"
 		return
@@ -315,8 +311,8 @@ func (l *lifting) profile(s *section) {
 	s.set("sctp-port", strconv.Itoa(port))
 }
 
-// leftovers removes what DTLS-SRTP and RFC 8445 have replaced.
-func (l *lifting) leftovers(s *section) {
+// removeObsolete removes attributes that DTLS-SRTP and RFC 8445 have replaced.
+func (l *normalizer) removeObsolete(s *section) {
 	s.remove("crypto", "zrtp-hash")
 	for _, at := range []*body{&l.body, &s.body} {
 		if options, ok := at.get("ice-options"); ok {
@@ -328,8 +324,8 @@ func (l *lifting) leftovers(s *section) {
 	}
 }
 
-// extensions removes header extensions that cannot be read.
-func (l *lifting) extensions(s *section) {
+// pruneExtensions removes invalid a=extmap lines.
+func (l *normalizer) pruneExtensions(s *section) {
 	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool {
 		if a.key != "extmap" {
 			return false
