@@ -9,17 +9,16 @@ import (
 	"hash"
 )
 
-// coder encrypts and decrypts with session keys. It has room for all that an
-// interface could make escape, so that nothing is allocated per packet, and is
-// used by one goroutine at a time.
+// coder encrypts and decrypts with session keys. It embeds every buffer that would escape through an interface
+// call, so nothing is allocated per packet. It is not safe for concurrent use.
 type coder struct {
 	session
 	nonce [12]byte
-	extra [12]byte // what is authenticated of an RTCP packet; the roll-over counter
+	extra [12]byte // associated data of an RTCP packet, or the rollover counter
 	cm    *counter // AES-CM only
 }
 
-// counter is what AES-CM and HMAC-SHA1 need.
+// counter holds the state for AES-CM and HMAC-SHA1.
 type counter struct {
 	mac    hash.Hash
 	iv     [aes.BlockSize]byte
@@ -35,9 +34,8 @@ func newCoder(s session) coder {
 	return c
 }
 
-// number makes the nonce of a packet (RFC 7714, 8.1 and 9.1): both kinds of
-// indices have at most 48 bits.
-func (c *coder) number(ssrc uint32, index uint64) {
+// setNonce computes a packet's nonce (RFC 7714, 8.1 and 9.1). RTP and RTCP indexes have at most 48 bits.
+func (c *coder) setNonce(ssrc uint32, index uint64) {
 	n := &c.nonce
 	copy(n[:], c.salt[:])
 	binary.BigEndian.PutUint32(n[2:], binary.BigEndian.Uint32(n[2:])^ssrc)
@@ -75,12 +73,12 @@ func (c *coder) sum(b []byte, more uint32) []byte {
 	return m.mac.Sum(m.tag[:0])[:cmTag]
 }
 
-// sealRTP appends the encrypted payload and the tag to the header in b, which has
-// room for them. payload is where it goes, or does not overlap that.
+// sealRTP appends the encrypted payload and the tag to the header in b, which must have the capacity. payload must
+// be exactly at its destination or not overlap it.
 func (c *coder) sealRTP(b, payload []byte, ssrc uint32, index uint64) []byte {
 	n := len(b)
 	if c.aead != nil {
-		c.number(ssrc, index)
+		c.setNonce(ssrc, index)
 		return b[:n+len(c.aead.Seal(b[n:n], c.nonce[:], payload, b))]
 	}
 	b = b[:n+len(payload)]
@@ -92,7 +90,7 @@ func (c *coder) sealRTP(b, payload []byte, ssrc uint32, index uint64) []byte {
 // of b has been checked.
 func (c *coder) openRTP(b []byte, header int, ssrc uint32, index uint64) ([]byte, error) {
 	if c.aead != nil {
-		c.number(ssrc, index)
+		c.setNonce(ssrc, index)
 		out, err := c.aead.Open(b[header:header], c.nonce[:], b[header:], b[:header])
 		if err != nil {
 			return nil, ErrForged
@@ -116,7 +114,7 @@ const (
 // RFC 7714, 9.2).
 func (c *coder) sealRTCP(b []byte, ssrc, index uint32) []byte {
 	if c.aead != nil {
-		c.number(ssrc, uint64(index))
+		c.setNonce(ssrc, uint64(index))
 		copy(c.extra[:], b[:rtcpHeader])
 		binary.BigEndian.PutUint32(c.extra[rtcpHeader:], index|encrypted)
 		b = append(b, make([]byte, gcmTag)...)
@@ -144,7 +142,7 @@ func (c *coder) rtcpIndex(b []byte) (index uint32, ok bool) {
 // openRTCP decrypts in place. The length of b has been checked.
 func (c *coder) openRTCP(b []byte, ssrc, index uint32) ([]byte, error) {
 	if c.aead != nil {
-		c.number(ssrc, uint64(index))
+		c.setNonce(ssrc, uint64(index))
 		copy(c.extra[:], b[:rtcpHeader])
 		binary.BigEndian.PutUint32(c.extra[rtcpHeader:], index|encrypted)
 		b = b[:len(b)-indexSize]

@@ -1,11 +1,9 @@
-// Package srtp encrypts and decrypts RTP and RTCP (RFC 3711, RFC 7714) for a
-// forwarder that sends each packet many times: in place or straight into the
-// buffer that is sent, without allocations, with as little state per stream as the
-// roll-over counter needs. It knows the three profiles that browsers offer, and the
-// way from a DTLS handshake to keys (RFC 5764). Only the standard library is below it.
+// Package srtp encrypts and decrypts RTP and RTCP (RFC 3711, RFC 7714) for a forwarder that sends each packet many
+// times. It works in place or directly in the send buffer, without allocations and with minimal state per stream.
+// It implements the three profiles that browsers offer and DTLS-SRTP key derivation (RFC 5764), using only the
+// standard library.
 //
-// A Sender holds the keys of what goes out; each SSRC has a SendStream, which
-// one goroutine at a time may use, different ones at once. A Receiver holds those
-// of what comes in, and is used by one goroutine at a time. Neither allocates
-// anything for a packet that does not prove to be from the other side.
+// A Sender holds the outgoing keys, with one SendStream per SSRC. Different SendStreams may be used concurrently,
+// each by one goroutine at a time. A Receiver holds the incoming keys and is not safe for concurrent use. Nothing
+// is allocated for a packet that fails authentication.
 package srtp

@@ -9,8 +9,7 @@ import (
 	pion "github.com/pion/srtp/v3"
 )
 
-// Pion is the oracle: what it encrypts we decrypt, and what we encrypt is the
-// same to the last bit.
+// oracle returns Pion's SRTP context, the reference for bit-exact encryption and decryption.
 
 func oracle(t testing.TB, p Profile) *pion.Context {
 	t.Helper()
@@ -97,7 +96,7 @@ func FuzzRTCPAgainstPion(f *testing.F) {
 	})
 }
 
-// Whatever comes, nothing is opened that was not sealed, and both say the same.
+// Arbitrary input never authenticates.
 func FuzzOpen(f *testing.F) {
 	f.Add(uint8(0), []byte{0x80, 0x60, 0, 1, 0, 0, 0, 0, 0, 0, 0, 7})
 	f.Add(uint8(1), bytes.Repeat([]byte{0x9f}, 200))
@@ -114,7 +113,7 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-// The same stream of packets, mixed up, is taken and refused alike.
+// This package and Pion accept and reject the same packets of a reordered stream.
 func TestOrderAgainstPion(t *testing.T) {
 	for _, p := range profiles {
 		s, r := pair(t, p)
@@ -134,7 +133,7 @@ func TestOrderAgainstPion(t *testing.T) {
 			_, err := r.Open(roomy(sealed))
 			_, other := theirs.DecryptRTP(nil, sealed, nil)
 			if (err == nil) != (other == nil) {
-				t.Fatalf("%d: we say %v, Pion says %v", at, err, other)
+				t.Fatalf("%d: got %v, Pion returns %v", at, err, other)
 			}
 		}
 	}

@@ -27,9 +27,8 @@ const (
 	indexSize   = 4
 )
 
-// ErrProfile is said of profiles that are not implemented, and of keys that do
-// not fit.
-var ErrProfile = errors.New("unknown SRTP profile or bad key")
+// ErrProfile is returned for an unsupported profile or a key of the wrong size.
+var ErrProfile = errors.New("unsupported SRTP profile or invalid key")
 
 // keys returns the length of a master key and a master salt, in bytes.
 func (p Profile) keys() (key, salt int) {
@@ -122,7 +121,7 @@ func newSession(p Profile, k Keys, base byte) (s session, err error) {
 	return sessionOf(p, key, salt, auth)
 }
 
-// sessionOf takes session keys.
+// sessionOf creates a session from derived keys.
 func sessionOf(p Profile, key, salt, auth []byte) (s session, err error) {
 	block, err := aes.NewCipher(key)
 	if err != nil {

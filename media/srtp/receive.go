@@ -5,26 +5,26 @@ import (
 	"errors"
 )
 
-// What is wrong with packets.
+// Errors for rejected packets.
 var (
 	ErrMalformed = errors.New("malformed SRTP packet")
-	ErrForged    = errors.New("SRTP packet does not authenticate")
-	ErrReplayed  = errors.New("SRTP packet came before")
-	ErrStale     = errors.New("SRTP packet came too late")
+	ErrForged    = errors.New("SRTP authentication failed")
+	ErrReplayed  = errors.New("replayed SRTP packet")
+	ErrStale     = errors.New("SRTP packet is too old")
 	ErrTooMany   = errors.New("too many SSRCs")
-	ErrSpent     = errors.New("SRTP key is used up")
+	ErrSpent     = errors.New("SRTCP index is exhausted for this key")
 )
 
 const (
-	// Window is how many packets an RTP packet may come late.
+	// Window is the size of the RTP replay window, in packets.
 	Window = 1024
-	// rtcpWindow is the same of RTCP.
+	// rtcpWindow is the size of the RTCP replay window.
 	rtcpWindow = 64
-	// MaxStreams is how many SSRCs may come in, unless Receiver.Allow says more.
+	// MaxStreams is the default limit on incoming SSRCs; see Receiver.Allow.
 	MaxStreams = 256
 )
 
-// Receiver decrypts what comes in. One goroutine at a time uses it.
+// Receiver decrypts incoming packets. It is not safe for concurrent use.
 type Receiver struct {
 	profile Profile
 	rtp     coder
@@ -33,10 +33,10 @@ type Receiver struct {
 	streams  map[uint32]*receiveStream
 	controls map[uint32]*controlStream
 	last     *receiveStream
-	most     int // SSRCs
+	most     int // limit on incoming SSRCs
 }
 
-// receiveStream is what is remembered of an SSRC.
+// receiveStream is the replay protection state of an SSRC.
 type receiveStream struct {
 	ssrc uint32
 	high uint64 // roll-over counter and sequence number of the newest packet
@@ -48,7 +48,7 @@ type controlStream struct {
 	seen uint64 // bit n: high-n came
 }
 
-// NewReceiver takes the keys of the direction that the other side sends in.
+// NewReceiver returns a Receiver for the remote side's keys.
 func NewReceiver(p Profile, k Keys) (*Receiver, error) {
 	r := &Receiver{profile: p, most: MaxStreams, streams: map[uint32]*receiveStream{}, controls: map[uint32]*controlStream{}}
 	rtp, err := newSession(p, k, 0)
@@ -63,11 +63,10 @@ func NewReceiver(p Profile, k Keys) (*Receiver, error) {
 	return r, nil
 }
 
-// Allow says how many SSRCs may come in.
+// Allow sets the limit on incoming SSRCs.
 func (r *Receiver) Allow(streams int) { r.most = streams }
 
-// Forget makes room for another SSRC than one that is not taken any more. What comes
-// of it again is taken for new.
+// Forget deletes the state of an SSRC, which frees its place. Later packets with that SSRC start a new stream.
 func (r *Receiver) Forget(ssrc uint32) {
 	delete(r.streams, ssrc)
 	delete(r.controls, ssrc)
@@ -113,7 +112,7 @@ func (r *Receiver) Open(b []byte) ([]byte, error) {
 		return nil, ErrTooMany
 	}
 	if s != nil {
-		index = unroll(s.high, seq)
+		index = extendSeq(s.high, seq)
 		if err := s.check(index); err != nil {
 			return nil, err
 		}
@@ -131,7 +130,7 @@ func (r *Receiver) Open(b []byte) ([]byte, error) {
 	return out, nil
 }
 
-// check refuses what came before or comes too late.
+// check rejects a replayed or stale packet.
 func (s *receiveStream) check(index uint64) error {
 	switch {
 	case index > s.high:

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Sender encrypts what goes out. Its methods may be called by any goroutine.
+// Sender encrypts outgoing packets. It is safe for concurrent use.
 type Sender struct {
 	profile Profile
 	rtp     session
@@ -20,7 +20,7 @@ type Sender struct {
 	}
 }
 
-// NewSender takes the keys of the direction that we send in.
+// NewSender returns a Sender for the local side's keys.
 func NewSender(p Profile, k Keys) (*Sender, error) {
 	s := &Sender{profile: p, streams: map[uint32]*SendStream{}}
 	var err error
@@ -38,8 +38,8 @@ func NewSender(p Profile, k Keys) (*Sender, error) {
 // Overhead is by how much an RTP packet grows, in bytes.
 func (s *Sender) Overhead() int { return s.profile.Overhead() }
 
-// Stream returns the state of an SSRC. There is one of each until it is retired, because a
-// key and a number may never be used for two packets.
+// Stream returns the state of an SSRC. It returns the same state until Retire, because a key and index must never
+// encrypt two different packets.
 func (s *Sender) Stream(ssrc uint32) *SendStream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,8 +51,7 @@ func (s *Sender) Stream(ssrc uint32) *SendStream {
 	return t
 }
 
-// Retire forgets an SSRC that will never be sent with again under these keys. Whoever
-// calls it sees to that.
+// Retire deletes the state of an SSRC. The caller must never send on it again with these keys.
 func (s *Sender) Retire(ssrc uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,17 +67,16 @@ type SendStream struct {
 	coder coder
 }
 
-// Seal appends the encrypted payload and a tag to the header of an RTP packet,
-// with extensions, in b. b has room for both. The payload is already where it goes
-// or somewhere else altogether. The SSRC in the header is the stream's. A packet
-// that is repeated is the same as before, from the first bit to the last: with GCM,
-// two that differ give away what authenticates all of them. See Fence. It returns
-// nil for a packet that is behind a fence.
+// Seal appends the encrypted payload and a tag to the RTP header in b, which includes extensions and has the
+// stream's SSRC. b must have the capacity for both. payload must be exactly at its destination or not overlap it.
+//
+// A retransmitted packet must be bit-identical to the original: with GCM, two different packets under one nonce
+// reveal the authentication key. Seal returns nil for a packet from before the last Fence.
 func (t *SendStream) Seal(b, payload []byte) []byte {
 	seq := binary.BigEndian.Uint16(b[2:])
 	index := uint64(seq)
 	if t.begun {
-		index = unroll(t.high, seq)
+		index = extendSeq(t.high, seq)
 	}
 	if index < t.fence {
 		return nil
@@ -87,17 +85,15 @@ func (t *SendStream) Seal(b, payload []byte) []byte {
 	return t.coder.sealRTP(b, payload, t.ssrc, index)
 }
 
-// Fence says that packets will look different from now on, so that none that was
-// encrypted before may be repeated.
+// Fence prevents all earlier packets from being encrypted again. Call it when the header layout changes.
 func (t *SendStream) Fence() {
 	if t.begun {
 		t.fence = t.high + 1
 	}
 }
 
-// unroll returns which packet a sequence number means: the one closest to the
-// newest (RFC 3711, 3.3.1).
-func unroll(high uint64, seq uint16) uint64 {
+// extendSeq returns the packet index for seq that is closest to the newest (RFC 3711, 3.3.1).
+func extendSeq(high uint64, seq uint16) uint64 {
 	step := int64(int16(seq - uint16(high)))
 	if step < 0 && uint64(-step) > high {
 		return uint64(seq)

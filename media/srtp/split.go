@@ -1,16 +1,15 @@
 package srtp
 
-// Exporter is the label of what Split takes (RFC 5764, 4.2).
+// Exporter is the DTLS exporter label for SRTP keying material (RFC 5764, 4.2).
 const Exporter = "EXTRACTOR-dtls_srtp"
 
-// Exported is how much Split takes, in bytes; 0: the profile is not implemented.
+// Exported returns the length of the keying material for Split, in bytes, or 0 for an unsupported profile.
 func (p Profile) Exported() int {
 	key, salt := p.keys()
 	return 2 * (key + salt)
 }
 
-// Split makes the keys that the client and the server of a handshake send with of
-// what it has exported (RFC 5764, 4.2).
+// Split divides exported keying material into the client's and the server's sending keys (RFC 5764, 4.2).
 func (p Profile) Split(b []byte) (client, server Keys, err error) {
 	key, salt := p.keys()
 	if key == 0 || len(b) != p.Exported() {

@@ -55,8 +55,7 @@ func send(s *Sender, ssrc uint32, seq uint16, payload string) []byte {
 	return s.Stream(ssrc).Seal(header(ssrc, seq), []byte(payload))
 }
 
-// Packets go round the sequence numbers several times, in an order of their own,
-// some never arrive, and each is what it was.
+// Packets decrypt correctly across several rollovers, with reordering and loss.
 func TestRollOver(t *testing.T) {
 	each(t, func(t *testing.T, s *Sender, r *Receiver) {
 		rnd := rand.New(rand.NewPCG(1, 2))
@@ -64,7 +63,7 @@ func TestRollOver(t *testing.T) {
 		for i := range 200_000 {
 			seq := uint16(30_000 + i)
 			if i%50 != 0 && i > 1000 && i < 199_000 && (seq > 100 && seq < 65_400) {
-				continue // faster: only near the ends does it matter
+				continue // for speed, test densely only near the rollover
 			}
 			sealed := send(s, 7, seq, fmt.Sprint(i))
 			if rnd.IntN(4) == 0 {
@@ -106,7 +105,7 @@ func TestRepeatAcrossRollOver(t *testing.T) {
 	})
 }
 
-// Behind a fence nothing is encrypted a second time.
+// Packets from before a Fence are not encrypted again.
 func TestFence(t *testing.T) {
 	each(t, func(t *testing.T, s *Sender, r *Receiver) {
 		s.Stream(7).Fence()
@@ -163,17 +162,17 @@ func TestForged(t *testing.T) {
 				bad := bytes.Clone(good)
 				bad[i] ^= 1 << bit
 				if _, err := r.Open(bad); err == nil {
-					t.Fatalf("byte %d, bit %d: nobody noticed", i, bit)
+					t.Fatalf("byte %d, bit %d: the corrupt packet was accepted", i, bit)
 				}
 			}
 		}
 		for n := range good {
 			if _, err := r.Open(bytes.Clone(good[:n])); err == nil {
-				t.Fatalf("%d bytes: nobody noticed", n)
+				t.Fatalf("%d bytes: the corrupt packet was accepted", n)
 			}
 		}
 		if len(r.streams) != 0 {
-			t.Error("forged packets leave something behind")
+			t.Error("forged packets created stream state")
 		}
 		if got, err := r.Open(bytes.Clone(good)); err != nil || string(got[12:]) != "payload" {
 			t.Errorf("%q, %v", got, err)
@@ -181,7 +180,7 @@ func TestForged(t *testing.T) {
 	})
 }
 
-// There are no more streams than a bound, and those that are there go on.
+// The number of streams is limited, and existing streams keep working at the limit.
 func TestManyStreams(t *testing.T) {
 	each(t, func(t *testing.T, s *Sender, r *Receiver) {
 		for ssrc := range uint32(MaxStreams) {
@@ -238,15 +237,15 @@ func TestRTCP(t *testing.T) {
 			bad := bytes.Clone(good)
 			bad[i] ^= 1
 			if _, err := r.OpenRTCP(bad); err == nil {
-				t.Fatalf("byte %d: nobody noticed", i)
+				t.Fatalf("byte %d: the corrupt packet was accepted", i)
 			}
 			if _, err := r.OpenRTCP(bytes.Clone(good[:i])); err == nil {
-				t.Fatalf("%d bytes: nobody noticed", i)
+				t.Fatalf("%d bytes: the corrupt packet was accepted", i)
 			}
 		}
 		open(5+rtcpWindow, nil)
 		if len(r.controls) != 1 {
-			t.Error("forged packets leave something behind")
+			t.Error("forged packets created stream state")
 		}
 		s.rtcp.index = encrypted - 1
 		if _, err := s.SealRTCP(report(9)); !errors.Is(err, ErrSpent) {
@@ -258,7 +257,7 @@ func TestRTCP(t *testing.T) {
 	})
 }
 
-// Nothing is allocated per packet, and the payload is read where it lies.
+// Seal and Open do not allocate.
 func TestAllocations(t *testing.T) {
 	each(t, func(t *testing.T, s *Sender, r *Receiver) {
 		stream, payload := s.Stream(7), make([]byte, 1100)
@@ -295,7 +294,7 @@ func BenchmarkSeal(b *testing.B) {
 	}
 }
 
-// A relay has more streams than a client, and forgets those that are over.
+// Allow changes the stream limit, and Forget frees a stream's place.
 func TestStreamsAreForgotten(t *testing.T) {
 	each(t, func(t *testing.T, s *Sender, r *Receiver) {
 		r.Allow(1)
