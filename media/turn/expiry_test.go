@@ -9,8 +9,8 @@ import (
 	"github.com/pion/turn/v5"
 )
 
-// The time of a credential is when an allocation may be made with it. Whoever has one keeps
-// it, however long the meeting is; a name that we have not given out is never good.
+// A credential's expiry applies only to new allocations; an existing one lasts as long as the meeting. A user name
+// without an expiry time is always refused.
 func TestAnAllocationOutlivesItsCredential(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{cfg: Config{Secret: "one of the test's", Life: time.Minute}}
@@ -24,9 +24,9 @@ func TestAnAllocationOutlivesItsCredential(t *testing.T) {
 		later := []stun.Method{stun.MethodRefresh, stun.MethodCreatePermission, stun.MethodChannelBind}
 		check("in time", stun.MethodAllocate, true)
 		time.Sleep(13 * time.Hour) // synctest
-		check("when it is over", stun.MethodAllocate, false)
+		check("after expiry", stun.MethodAllocate, false)
 		for _, method := range later {
-			check("when it is over", method, true)
+			check("after expiry", method, true)
 		}
 		user = "ann"
 		for _, method := range append(later, stun.MethodAllocate) {

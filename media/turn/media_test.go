@@ -18,9 +18,8 @@ import (
 	"dragoman/media/turn"
 )
 
-// TestMediaByRelay: a client that may only use the relay sends and gets sound and
-// picture, by UDP and by TCP, also where the engine is told by another address than
-// its own.
+// A relay-only client sends and receives audio and video over UDP and TCP, also if the engine advertises a mapped
+// address.
 func TestMediaByRelay(t *testing.T) {
 	for name, c := range map[string]struct{ url, public string }{
 		"udp":         {"turn:%s?transport=udp", ""},

@@ -9,7 +9,7 @@ import (
 	"github.com/pion/turn/v5"
 )
 
-// generator makes the relay's end of an allocation: a socket on this machine.
+// generator creates the local relay socket of an allocation.
 type generator struct{ s *Server }
 
 var errOnlyUDP = errors.New("media is relayed over UDP only")
@@ -17,13 +17,13 @@ var errOnlyUDP = errors.New("media is relayed over UDP only")
 // Validate implements turn.RelayAddressGenerator.
 func (g generator) Validate() error {
 	if len(g.s.cfg.Media) == 0 {
-		return errors.New("there is no media to relay to")
+		return errors.New("no media address to relay to")
 	}
 	return nil
 }
 
-// AllocatePacketConn implements turn.RelayAddressGenerator. The socket is where the
-// media is, so that packets never leave the machine.
+// AllocatePacketConn implements turn.RelayAddressGenerator. The socket is bound to a local media address, so
+// relayed packets never leave the host.
 func (g generator) AllocatePacketConn(c turn.AllocateListenerConfig) (net.PacketConn, net.Addr, error) {
 	for _, local := range g.s.cfg.Media {
 		if (c.Network == "udp6") != local.Addr().Is6() {
@@ -33,9 +33,9 @@ func (g generator) AllocatePacketConn(c turn.AllocateListenerConfig) (net.Packet
 		if err != nil {
 			return nil, nil, err
 		}
-		return &relay{UDPConn: conn, s: g.s, told: map[netip.AddrPort]netip.AddrPort{}}, conn.LocalAddr(), nil
+		return &relay{UDPConn: conn, s: g.s, advertised: map[netip.AddrPort]netip.AddrPort{}}, conn.LocalAddr(), nil
 	}
-	return nil, nil, errors.New("no media has an address of that family")
+	return nil, nil, errors.New("no media address in the requested IP family")
 }
 
 // AllocateListener implements turn.RelayAddressGenerator.
@@ -46,35 +46,35 @@ func (generator) AllocateListener(turn.AllocateListenerConfig) (net.Listener, ne
 // AllocateConn implements turn.RelayAddressGenerator.
 func (generator) AllocateConn(turn.AllocateConnConfig) (net.Conn, error) { return nil, errOnlyUDP }
 
-// relay is a socket that reaches this node's media by the addresses that clients
-// are told of it, and nobody else.
+// relay is a socket that exchanges packets only with this node's media port, translating between advertised and
+// local addresses.
 type relay struct {
 	*net.UDPConn
 	s *Server
 
-	mu   sync.Mutex
-	told map[netip.AddrPort]netip.AddrPort // by local address: by which the client has written to it last
+	mu         sync.Mutex
+	advertised map[netip.AddrPort]netip.AddrPort // by local address: the advertised address that the client last wrote to
 }
 
-// WriteTo implements net.PacketConn. What is for others is dropped.
+// WriteTo implements net.PacketConn. Packets to any other destination than the media port are dropped.
 func (r *relay) WriteTo(b []byte, to net.Addr) (int, error) {
 	at, ok := to.(*net.UDPAddr)
 	if !ok {
-		return 0, net.InvalidAddrError("not an address of UDP")
+		return 0, net.InvalidAddrError("not a UDP address")
 	}
-	told := unmap(at.AddrPort())
-	local, ours := r.s.cfg.Media[told]
-	if !ours {
+	advertised := unmap(at.AddrPort())
+	local, ok := r.s.cfg.Media[advertised]
+	if !ok {
 		r.s.counts.strangers.Add(1)
 		return len(b), nil
 	}
 	r.mu.Lock()
-	r.told[local] = told // as many as there are media addresses
+	r.advertised[local] = advertised // bounded by the number of media addresses
 	r.mu.Unlock()
 	return r.WriteToUDPAddrPort(b, local)
 }
 
-// ReadFrom implements net.PacketConn. What comes from others is dropped.
+// ReadFrom implements net.PacketConn. Packets from any other source than the media port are dropped.
 func (r *relay) ReadFrom(b []byte) (int, net.Addr, error) {
 	for {
 		n, from, err := r.ReadFromUDPAddrPort(b)
@@ -82,10 +82,10 @@ func (r *relay) ReadFrom(b []byte) (int, net.Addr, error) {
 			return n, nil, err
 		}
 		r.mu.Lock()
-		told, ours := r.told[unmap(from)]
+		advertised, ok := r.advertised[unmap(from)]
 		r.mu.Unlock()
-		if ours {
-			return n, net.UDPAddrFromAddrPort(told), nil
+		if ok {
+			return n, net.UDPAddrFromAddrPort(advertised), nil
 		}
 		r.s.counts.strangers.Add(1)
 	}

@@ -1,11 +1,9 @@
-// Package turn is a TURN server (RFC 8656) for clients that get out by one port
-// only. It relays to this node's media and to nowhere else: what is addressed to
-// anybody else is dropped, whoever asks.
+// Package turn is a TURN server (RFC 8656) for clients behind firewalls that allow only one port. It relays only
+// to this node's media port and drops packets for any other destination.
 //
-// Credentials are good for a while and are not kept: the user name says until when
-// allocations may be made with it, and the password is its HMAC, as in the REST API
-// for TURN that browsers' clients use. The relay is on this machine, so that nobody
-// needs to reach its ports: only the two that clients connect to.
+// Credentials are time-limited and not stored, as in the TURN REST API: the user name contains the expiry time for
+// new allocations, and the password is its HMAC. The relay sockets are local, so only the listening ports need to
+// be reachable.
 package turn
 
 import (
@@ -32,21 +30,20 @@ import (
 	"dragoman/bridge"
 )
 
-// Config is what a server is made of. Zero fields are defaults.
+// Config configures a Server. Zero fields select defaults.
 type Config struct {
-	UDP string      // address to listen on; empty: not by UDP
-	TLS string      // address to listen on with TLS over TCP; empty: not by TLS
-	TCP string      // the same without TLS; empty: not by TCP
+	UDP string      // listen address for UDP; empty: disabled
+	TLS string      // listen address for TLS; empty: disabled
+	TCP string      // listen address for plain TCP; empty: disabled
 	Key *tls.Config // for TLS
 
-	// Media are the addresses that clients are told for media, and the local address
-	// of each.
+	// Media maps each advertised media address to its local address.
 	Media map[netip.AddrPort]netip.AddrPort
 
-	Secret      bridge.Secret // of the credentials; empty: a random one
-	Life        time.Duration // of credentials; default 12 h
-	Allocations int           // at the same time; default 4096
-	PerUser     int           // of one credential; default 16
+	Secret      bridge.Secret // HMAC key for credentials; empty: random
+	Life        time.Duration // lifetime of credentials; default 12 h
+	Allocations int           // limit on concurrent allocations; default 4096
+	PerUser     int           // limit on allocations per credential; default 16
 	Log         *slog.Logger  // nil: none
 }
 
@@ -65,15 +62,15 @@ type Server struct {
 
 type counts struct{ allocations, refused, strangers atomic.Int64 }
 
-// Stats is what a server has counted.
+// Stats holds a server's counters.
 type Stats struct {
-	Open        int64 // allocations that there are
-	Allocations int64 // that were made
-	Refused     int64 // credentials that did not hold, and allocations above the limits
-	Strangers   int64 // packets to or from others than this node's media
+	Open        int64 // current allocations
+	Allocations int64 // allocations created in total
+	Refused     int64 // requests refused for a malformed or expired user name, or at an allocation limit
+	Strangers   int64 // packets dropped because they were not to or from this node's media port
 }
 
-// Start opens the listeners. Close ends what it starts.
+// Start opens the listeners and starts the server. Close stops it.
 func Start(cfg Config) (*Server, error) {
 	cfg.Secret = cmp.Or(cfg.Secret, bridge.Secret(rand.Text()))
 	cfg.Life = cmp.Or(cfg.Life, 12*time.Hour)
@@ -84,7 +81,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, users: quota{of: map[string]int{}}}
 	c := turn.ServerConfig{
-		Realm: realm, AuthHandler: s.auth, QuotaHandler: s.mayAllocate, LoggerFactory: quiet(),
+		Realm: realm, AuthHandler: s.auth, QuotaHandler: s.mayAllocate, LoggerFactory: silentLogger(),
 		EventHandler: turn.EventHandler{
 			OnAllocationCreated: func(_, _ net.Addr, _, user, _ string, _ net.Addr, _ int) {
 				s.counts.allocations.Add(1)
@@ -109,8 +106,8 @@ func Start(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// quiet keeps what strangers send out of the log.
-func quiet() logging.LoggerFactory {
+// silentLogger disables Pion's log, which unauthenticated clients could otherwise fill.
+func silentLogger() logging.LoggerFactory {
 	f := logging.NewDefaultLoggerFactory()
 	f.DefaultLogLevel = logging.LogLevelDisabled
 	return f
@@ -135,7 +132,7 @@ func (s *Server) listen(c *turn.ServerConfig) error {
 			continue
 		}
 		if l.to == &s.tls && l.key == nil {
-			return errors.New("TLS needs a certificate")
+			return errors.New("the TLS listener requires a certificate")
 		}
 		listener, err := net.Listen("tcp", l.at)
 		if err != nil {
@@ -150,10 +147,10 @@ func (s *Server) listen(c *turn.ServerConfig) error {
 	return nil
 }
 
-// Addrs returns the addresses that were taken; nil: none.
+// Addrs returns the bound addresses; nil for a disabled listener.
 func (s *Server) Addrs() (udp, tcp, tls net.Addr) { return s.udp, s.tcp, s.tls }
 
-// Stats returns what was counted.
+// Stats returns the server's counters.
 func (s *Server) Stats() Stats {
 	return Stats{
 		Open: int64(s.users.all()), Allocations: s.counts.allocations.Load(),
@@ -164,7 +161,7 @@ func (s *Server) Stats() Stats {
 // Close closes the listeners and ends all allocations.
 func (s *Server) Close() error { return s.server.Close() }
 
-// Credentials are for one client, and good for the time that is returned.
+// Credentials returns new credentials for one client, and their lifetime.
 func (s *Server) Credentials(now time.Time) (user string, password bridge.Secret, life time.Duration) {
 	user = strconv.FormatInt(now.Add(s.cfg.Life).Unix(), 10) + ":" + rand.Text()[:8]
 	return user, bridge.Secret(s.password(user)), s.cfg.Life
@@ -176,8 +173,8 @@ func (s *Server) password(user string) string {
 	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// auth returns the key of a user name. That it is not over yet matters when an allocation
-// is made; as long as there is one, it is refreshed and used with the same name (RFC 8656).
+// auth returns the key for a user name. Expiry is checked only on Allocate, because an existing allocation must be
+// refreshed and used with the same name (RFC 8656).
 func (s *Server) auth(r *turn.RequestAttributes) (id string, key []byte, ok bool) {
 	until, _, _ := strings.Cut(r.Username, ":")
 	at, err := strconv.ParseInt(until, 10, 64)
@@ -188,12 +185,11 @@ func (s *Server) auth(r *turn.RequestAttributes) (id string, key []byte, ok bool
 	return r.Username, turn.GenerateAuthKey(r.Username, realm, s.password(r.Username)), true
 }
 
-// permit lets clients talk to hosts that have media of this node. The port is
-// checked for every packet.
+// permit grants permissions only for this node's media addresses. The port is checked per packet.
 func (s *Server) permit(_ net.Addr, peer net.IP) bool {
 	addr, _ := netip.AddrFromSlice(peer)
-	for told := range s.cfg.Media {
-		if told.Addr() == addr.Unmap() {
+	for advertised := range s.cfg.Media {
+		if advertised.Addr() == addr.Unmap() {
 			return true
 		}
 	}

@@ -46,7 +46,7 @@ func start(t *testing.T, cfg turn.Config) *turn.Server {
 	return s
 }
 
-// certificate makes one for 127.0.0.1.
+// certificate returns a TLS configuration for 127.0.0.1.
 func certificate(t *testing.T) *tls.Config {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -60,7 +60,7 @@ func certificate(t *testing.T) *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
 }
 
-// exchange publishes by the engine and gets it back.
+// exchange publishes through the engine and subscribes to the same publication.
 func exchange(ctx context.Context, t *testing.T, e *media.Engine, devices *mediatest.Client) {
 	t.Helper()
 	pub := bridge.NewPublicationID()
@@ -115,15 +115,14 @@ func packets(t *testing.T) *net.UDPConn {
 	return c
 }
 
-// TestNobodyElse: what is addressed to others than this node's media goes nowhere,
-// whatever the port, and what others send is not passed on.
-func TestNobodyElse(t *testing.T) {
+// Packets to or from any address other than this node's media port are dropped.
+func TestRelaysOnlyToMedia(t *testing.T) {
 	ours, other := packets(t), packets(t)
 	defer ours.Close()
 	defer other.Close()
 	at := ours.LocalAddr().(*net.UDPAddr).AddrPort()
-	told := netip.AddrPortFrom(at.Addr(), 7)
-	s := start(t, turn.Config{TLS: any, Key: certificate(t), Media: map[netip.AddrPort]netip.AddrPort{told: at}})
+	advertised := netip.AddrPortFrom(at.Addr(), 7)
+	s := start(t, turn.Config{TLS: any, Key: certificate(t), Media: map[netip.AddrPort]netip.AddrPort{advertised: at}})
 	_, _, by := s.Addrs()
 	conn, err := tls.Dial("tcp", by.String(), &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // made above
 	must(t, err)
@@ -135,7 +134,7 @@ func TestNobodyElse(t *testing.T) {
 
 	_, err = relay.WriteTo([]byte("to a stranger"), other.LocalAddr())
 	must(t, err)
-	_, err = relay.WriteTo([]byte("to media"), net.UDPAddrFromAddrPort(told))
+	_, err = relay.WriteTo([]byte("to media"), net.UDPAddrFromAddrPort(advertised))
 	must(t, err)
 	b := make([]byte, 100)
 	must(t, ours.SetReadDeadline(time.Now().Add(bridgetest.Timeout)))
@@ -151,7 +150,7 @@ func TestNobodyElse(t *testing.T) {
 	must(t, relay.SetReadDeadline(time.Now().Add(bridgetest.Timeout)))
 	n, source, err := relay.ReadFrom(b)
 	must(t, err)
-	if string(b[:n]) != "from media" || source.String() != told.String() {
+	if string(b[:n]) != "from media" || source.String() != advertised.String() {
 		t.Errorf("the client got %q from %s", b[:n], source)
 	}
 	if got := s.Stats(); got.Strangers != 2 || got.Open != 1 {
@@ -162,8 +161,7 @@ func TestNobodyElse(t *testing.T) {
 	}
 }
 
-// TestCredentials: they are good for their time and for so many allocations, and
-// nothing else is.
+// Credentials are valid only until they expire, and for a limited number of allocations.
 func TestCredentials(t *testing.T) {
 	m := netip.MustParseAddrPort("127.0.0.1:7")
 	s := start(t, turn.Config{UDP: any, Secret: "one of the test's", PerUser: 1, Media: map[netip.AddrPort]netip.AddrPort{m: m}})
@@ -178,12 +176,12 @@ func TestCredentials(t *testing.T) {
 		password bridge.Secret
 		good     bool
 	}{
-		"good":                    {at, user, password, true},
-		"of a node of one secret": {same, user, password, true},
-		"over":                    {at, old, oldPassword, false},
-		"longer than given":       {at, "9" + user, password, false},
-		"a wrong password":        {at, user, "x", false},
-		"no time":                 {at, "ann", password, false},
+		"good":                              {at, user, password, true},
+		"another node with the same secret": {same, user, password, true},
+		"over":                              {at, old, oldPassword, false},
+		"longer than given":                 {at, "9" + user, password, false},
+		"a wrong password":                  {at, user, "x", false},
+		"no time":                           {at, "ann", password, false},
 	} {
 		conn := packets(t)
 		relay, err := client(t, conn, c.at, c.user, c.password).Allocate()
@@ -214,14 +212,14 @@ func TestStartFails(t *testing.T) {
 		"no certificate":       {UDP: any, TLS: any, Media: here},
 	} {
 		if s, err := turn.Start(c); err == nil {
-			t.Errorf("%s: it starts", name)
+			t.Errorf("%s: Start succeeded", name)
 			must(t, s.Close())
 		}
 	}
 }
 
-// TestCredentialsTellTheirTime: clients renew them by it.
-func TestCredentialsTellTheirTime(t *testing.T) {
+// Credentials reports the lifetime, which clients use to renew them.
+func TestCredentialsLifetime(t *testing.T) {
 	m := netip.MustParseAddrPort("127.0.0.1:7")
 	s := start(t, turn.Config{UDP: any, Life: time.Minute, Media: map[netip.AddrPort]netip.AddrPort{m: m}})
 	synctest.Test(t, func(t *testing.T) {
