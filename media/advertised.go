@@ -32,7 +32,7 @@ func parseAddress(text string) (a address, err error) {
 	public, local, mapped := strings.Cut(text, "/")
 	if mapped {
 		if a.local, err = netip.ParseAddr(local); err != nil {
-			return a, errors.New("the local address is none")
+			return a, errors.New("invalid local IP address after the slash")
 		}
 	}
 	if a.public, err = netip.ParseAddr(public); err == nil {
@@ -40,14 +40,14 @@ func parseAddress(text string) (a address, err error) {
 	}
 	ap, err := netip.ParseAddrPort(public)
 	if err != nil || ap.Port() == 0 {
-		return a, errors.New("want address, address:port, and either with /local")
+		return a, errors.New("expected IP or IP:PORT, optionally followed by /LOCAL_IP")
 	}
 	a.public, a.port = ap.Addr(), ap.Port()
 	return a, nil
 }
 
-// advertised turns a candidate (RFC 8839, 5.1) of the machine's into those that
-// clients are told. Component 2 is left out: there is no RTCP of its own.
+// advertised maps a local candidate (RFC 8839, 5.1) to the candidates sent to clients. Component 2 is omitted
+// because RTCP is multiplexed.
 func advertised(candidate string, list []address) []string {
 	f := strings.Fields(candidate)
 	if len(f) < 8 || f[1] != "1" {

@@ -9,7 +9,7 @@ import (
 	"dragoman/media/internal/codec"
 )
 
-// Availability returns what this node's clients, or its inlets, have of a publication.
+// Availability returns the tracks and layers of a publication that this node's clients or inlets supply.
 func (e *Engine) Availability(id bridge.PublicationID) (o Availability) {
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		track := e.pubs.track(id, t)
@@ -40,7 +40,7 @@ func (e *Engine) Availability(id bridge.PublicationID) (o Availability) {
 	return o
 }
 
-// add adds what a source has.
+// add adds the codec and layers of a source.
 func (o *Availability) add(t bridge.Track, s *forward.Source, now int64) {
 	layers := s.Layers()
 	if len(layers) > 0 {
@@ -63,5 +63,5 @@ func (o *Availability) add(t bridge.Track, s *forward.Source, now int64) {
 	}
 }
 
-// relayStalled is after how long without packets a simulcast layer is not offered.
+// relayStalled is how long a simulcast layer may be idle before it is no longer offered.
 const relayStalled = 1500 * time.Millisecond

@@ -10,8 +10,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// A client that has been offered something, and has no time for three seconds to answer the
-// checks of its address, is connected when it has.
+// A client that ignores connectivity checks for three seconds after an offer still connects afterwards.
 func TestBusyClient(t *testing.T) { forBothEngines(t, testBusyClient) }
 
 func testBusyClient(t *testing.T, engine func(*media.Config)) {

@@ -14,7 +14,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// A subscriber that loses much gets a lower layer.
+// A subscriber with high packet loss gets a lower layer.
 func TestCongestionLowersTheLayer(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
@@ -31,12 +31,11 @@ func TestCongestionLowersTheLayer(t *testing.T) {
 	}
 	must(t, waitSent(ctx, e, c, id.String(), "q"))
 	if e.Stats().Peers != 2 {
-		t.Error("a peer is gone")
+		t.Error("a peer connection was closed")
 	}
 }
 
-// waitSent waits until one of some layers is sent, whether or not what is lost lets its frames be
-// seen.
+// waitSent waits until one of the layers is sent, even if loss makes its frames undecodable.
 func waitSent(ctx context.Context, e *media.Engine, c *mediatest.Peer, stream string, rids ...string) error {
 	for {
 		for _, p := range e.PeerStats() {
@@ -52,14 +51,13 @@ func waitSent(ctx context.Context, e *media.Engine, c *mediatest.Peer, stream st
 	}
 }
 
-// watched is a viewer of a camera with three layers at the end of a path that is made
-// worse.
+// watched is a viewer of a three-layer camera behind an impaired network path.
 type watched struct {
 	e      *media.Engine
 	proxy  *mediatest.Proxy
 	viewer *mediatest.Peer
 	stream string
-	answer string // the viewer's
+	answer string // the viewer's SDP answer
 }
 
 func watch(ctx context.Context, t *testing.T, cfg mediatest.Config) watched {
@@ -80,16 +78,16 @@ func watch(ctx context.Context, t *testing.T, cfg mediatest.Config) watched {
 	return w
 }
 
-// rate sets what passes to the viewer, in bit/s.
+// rate limits the bandwidth to the viewer, in bit/s.
 func (w *watched) rate(bps int) { w.proxy.Set(mediatest.Loss{Rate: bps, Delay: 10 * time.Millisecond}) }
 
-// Where packets are numbered, a viewer gets what its path takes, and more soon after
-// it takes more: padding finds out.
+// With TWCC, a viewer gets the layer that fits its bandwidth, and probing restores a higher layer soon after the
+// bandwidth returns.
 func TestLayerFollowsThePath(t *testing.T) {
 	ctx := testContext(t)
 	w := watch(ctx, t, mediatest.Config{NoCandidates: true})
 	if !strings.Contains(w.answer, "transport-wide-cc") {
-		t.Fatalf("packets are not numbered: %s", w.answer)
+		t.Fatalf("TWCC was not negotiated: %s", w.answer)
 	}
 	w.rate(900_000)
 	must(t, waitSent(ctx, w.e, w.viewer, w.stream, "q", "h"))
@@ -99,12 +97,12 @@ func TestLayerFollowsThePath(t *testing.T) {
 	must(t, waitSent(ctx, w.e, w.viewer, w.stream, "f"))
 	t.Logf("the best layer is back after %s", time.Since(begin))
 	if s := w.e.Stats(); s.Padding == 0 {
-		t.Errorf("nobody asked whether there is more: %+v", s)
+		t.Errorf("no probe padding was sent: %+v", s)
 	}
 }
 
-// Clients that cannot say what became of each packet are asked about none.
-func TestNobodyIsNumberedInVain(t *testing.T) {
+// Clients without RTX or without transport-wide feedback get no probes.
+func TestNoProbesWithoutTWCC(t *testing.T) {
 	ctx := testContext(t)
 	for name, munge := range map[string]func(string) string{
 		"no retransmissions": withoutRTX,
@@ -115,15 +113,14 @@ func TestNobodyIsNumberedInVain(t *testing.T) {
 			w.proxy.Set(mediatest.Loss{Down: 0.3})
 			must(t, waitSent(ctx, w.e, w.viewer, w.stream, "q"))
 			if s := w.e.Stats(); s.Padding != 0 {
-				t.Errorf("%d packets of padding", s.Padding)
+				t.Errorf("%d padding packets were sent, want 0", s.Padding)
 			}
 		})
 	}
 }
 
-// Who publishes one layer is asked for no more than the one who watches takes, so that it gets
-// through; and for more when there is room again.
-func TestPublisherIsAskedForWhatFits(t *testing.T) {
+// A single-layer publisher's REMB follows its only viewer's bandwidth, down and up again.
+func TestPublisherREMBFollowsViewer(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{Bitrate: 1_500_000, FPS: 5, Follow: true}, bridge.PeerOptions{})
@@ -133,17 +130,17 @@ func TestPublisherIsAskedForWhatFits(t *testing.T) {
 	must(t, p.peer.WaitBitrate(ctx, 600_000))
 	must(t, c.WaitPackets(ctx, "", "video", 100))
 	proxy.Set(mediatest.Loss{})
-	until(ctx, t, "more to be asked for", func() bool { return p.peer.MaxBitrate() >= 1_500_000 })
+	until(ctx, t, "a higher REMB", func() bool { return p.peer.MaxBitrate() >= 1_500_000 })
 }
 
-// A viewer for whom a picture is paused is told so, gets stills, and the picture again when
-// there is room.
+// A viewer whose video is paused for lack of bandwidth is notified, gets stills, and gets the video back when
+// bandwidth returns.
 func TestStarvedViewer(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{Bitrate: 600_000}, bridge.PeerOptions{})
 	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{NoCandidates: true}, bridge.PeerOptions{})
-	told := func(paused bool) {
+	awaitPaused := func(paused bool) {
 		t.Helper()
 		s.await(ctx, "pause, or its end", func(e bridge.Event) bool {
 			got, ok := e.(bridge.PeerStarved)
@@ -152,7 +149,7 @@ func TestStarvedViewer(t *testing.T) {
 	}
 	must(t, c.WaitVideo(ctx, "", 5))
 	proxy.Set(mediatest.Loss{Rate: 300_000, Delay: 10 * time.Millisecond})
-	told(true)
+	awaitPaused(true)
 	sent := func() (keys uint64) {
 		for _, peer := range e.PeerStats() {
 			for _, out := range peer.Sends {
@@ -164,6 +161,6 @@ func TestStarvedViewer(t *testing.T) {
 	before := sent()
 	until(ctx, t, "a still", func() bool { return sent() > before })
 	proxy.Set(mediatest.Loss{})
-	told(false)
+	awaitPaused(false)
 	must(t, c.WaitVideo(ctx, "", 20))
 }

@@ -31,8 +31,8 @@ func testDataChannels(t *testing.T, engine func(*media.Config)) {
 		open bool // the client opens it
 	}{
 		{"the client opens", bridge.PeerOptions{}, true},
-		{"we open", bridge.PeerOptions{Channels: []string{"default"}}, false},
-		{"we open one that may lose", bridge.PeerOptions{Lossy: []string{"default"}}, false},
+		{"the server opens", bridge.PeerOptions{Channels: []string{"default"}}, false},
+		{"the server opens a lossy one", bridge.PeerOptions{Lossy: []string{"default"}}, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -59,7 +59,7 @@ func testDataChannels(t *testing.T, engine func(*media.Config)) {
 				lossy := len(tt.o.Lossy) > 0
 				deliver(t, lossy, func() error { return s.Message(m.label, m.text, []byte(m.data)) }, func() {
 					r := <-got
-					for lossy && r != m { // the one before, again
+					for lossy && r != m { // a duplicate of the previous message
 						r = <-got
 					}
 					if r != m {
@@ -77,8 +77,8 @@ func testDataChannels(t *testing.T, engine func(*media.Config)) {
 	}
 }
 
-// deliver sends a message and waits for it. On a lossy channel it is sent until then: SCTP gives
-// up a packet there as soon as a later one has overtaken it.
+// deliver sends a message and waits for it. On a lossy channel it resends until then, because SCTP abandons a
+// packet there once a later one has overtaken it.
 func deliver(t *testing.T, lossy bool, send func() error, wait func()) {
 	t.Helper()
 	must(t, send())
@@ -90,7 +90,7 @@ func deliver(t *testing.T, lossy bool, send func() error, wait func()) {
 		for tick := time.Tick(time.Second); lossy; {
 			select {
 			case <-tick:
-				_ = send() // wait says if nothing arrives
+				_ = send() // wait fails the test if nothing arrives
 			case <-ctx.Done():
 				return
 			}
@@ -105,7 +105,7 @@ type mediatestMessage struct {
 	data  string
 }
 
-// What a client sends may not be endless, and what it does not read neither.
+// Large messages are received, and the send buffer for a client that does not read is bounded.
 func TestDataChannelBounds(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))

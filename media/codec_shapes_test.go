@@ -12,8 +12,8 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// What a publisher has is what is offered to a subscriber; one that cannot take
-// it hears, and that it does not see is told.
+// A subscriber is offered the publisher's codec. One that does not support it still gets audio, and the missing
+// video is reported.
 func TestCodecsOfBothSides(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	h264 := mediatest.Config{Codec: webrtc.MimeTypeH264}
@@ -52,12 +52,11 @@ func TestCodecsOfBothSides(t *testing.T) {
 	}
 }
 
-// PeerNegotiate is told where it helps, and not for what only the client can
-// change.
-func TestNegotiateIsToldWhereItHelps(t *testing.T) {
+// PeerNegotiate is emitted only when a server offer would help.
+func TestPeerNegotiateOnlyWhenUseful(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	told := func(s *side) (n int) {
-		for _, e := range s.told() {
+	countNegotiate := func(s *side) (n int) {
+		for _, e := range s.recorded() {
 			if _, ok := e.(bridge.PeerNegotiate); ok {
 				n++
 			}
@@ -70,16 +69,16 @@ func TestNegotiateIsToldWhereItHelps(t *testing.T) {
 	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
 	clientOffers(ctx, t, s, c)
 	must(t, s.Receive(bridge.NewPublicationID(), bridge.Camera))
-	if n := told(s); n != 0 {
-		t.Errorf("told %d times", n)
+	if n := countNegotiate(s); n != 0 {
+		t.Errorf("PeerNegotiate was emitted %d times", n)
 	}
-	// We have offered, and could offer more.
+	// The server made the offer, and could add m-lines.
 	s, c = newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
 	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{NoVideo: true}))
 	serverOffers(ctx, t, s, c)
 	must(t, s.Receive(bridge.NewPublicationID(), bridge.Camera))
 	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
-	if n := told(s); n != 2 {
-		t.Errorf("told %d times", n)
+	if n := countNegotiate(s); n != 2 {
+		t.Errorf("PeerNegotiate was emitted %d times", n)
 	}
 }

@@ -13,58 +13,61 @@ import (
 	"dragoman/bridge"
 )
 
-// Config is how an engine reaches its clients.
+// Config configures the media engine's sockets and the addresses that clients use.
 type Config struct {
-	// UDP is the address that all connections share, "host:port". No host: all
-	// addresses of the machine. Port 0: any.
+	// UDP is the address, IP:PORT, on which all peer connections share one UDP port. Without an IP address it
+	// listens on all interfaces. Port 0 picks a free port.
 	UDP string `mapstructure:"udp"`
-	// TCP is the address for ICE-TCP (RFC 6544), like UDP. Empty: none.
+	// TCP is the address for ICE-TCP (RFC 6544), in the same form as udp. Empty disables ICE-TCP.
 	TCP string `mapstructure:"tcp"`
-	// Advertise are the addresses that clients are told, instead of the machine's own:
-	// "public", or "public:port" where the port is mapped too, or either with
-	// "/local" for one of several local addresses. They hold for UDP and TCP.
+	// Advertise lists the addresses sent to clients in place of the host's own, as needed behind NAT. An entry is
+	// PUBLIC_IP, or PUBLIC_IP:PORT if the port is mapped too; append /LOCAL_IP to map only one local address. The
+	// entries apply to UDP and TCP.
 	Advertise []string `mapstructure:"advertise"`
-	// ICELite lets clients do the connectivity checks (RFC 8445, 2.5). Only for
-	// servers that all clients reach directly.
+	// ICELite leaves the connectivity checks to the clients (RFC 8445, 2.5). Use it only if all clients can reach
+	// the server directly.
 	ICELite bool `mapstructure:"ice_lite"`
-	// MaxBitrate limits the video of each peer that sets no limit itself, in bit/s.
+	// MaxBitrate is the video bitrate limit, in bit/s, for peer connections that set no limit of their own.
 	MaxBitrate int `mapstructure:"max_bitrate"`
-	// Loopback offers loopback addresses too. An engine that listens on one does so
-	// in any case.
+	// Loopback also offers loopback addresses as ICE candidates. They are always offered if udp is a loopback
+	// address.
 	Loopback bool `mapstructure:"loopback"`
-	// Engine is how packets are read and written: "auto", as fast as the system can, or
-	// "portable".
+	// Engine selects the packet I/O: "auto" uses batched system calls where available (Linux); "portable" uses one
+	// call per packet.
 	Engine string `mapstructure:"engine"`
 	TURN   TURN   `mapstructure:"turn"`
 
-	// Log takes the engine's log; nil: nobody does.
+	// Log is the engine's logger; nil discards the log.
 	Log *slog.Logger `mapstructure:"-"`
 }
 
-// TURN is a relay (RFC 8656) for clients that reach neither UDP nor TCP of media. It
-// is on this machine, and relays to this node's media only.
+// TURN configures the built-in TURN server (RFC 8656), for clients that can reach neither the UDP nor the TCP
+// media port. It relays only to this node's media port.
 type TURN struct {
-	// UDP is the address to listen on for UDP. Empty: none.
+	// UDP is the listen address for TURN over UDP. Empty disables it.
 	UDP string `mapstructure:"udp"`
-	// TCP is the address to listen on for TCP. Empty: none.
+	// TCP is the listen address for TURN over TCP. Empty disables it.
 	TCP string `mapstructure:"tcp"`
-	// TLS is the address to listen on for TLS over TCP. Empty: none.
+	// TLS is the listen address for TURN over TLS. Empty disables it.
 	TLS string `mapstructure:"tls"`
-	// CertFile is the certificate for TLS with its chain, PEM, as behind a reverse proxy that has the one for pages. It is read again when it changes. Empty: that of tls.
+	// CertFile is the PEM certificate chain for TURN over TLS, needed if a reverse proxy terminates HTTPS. It is
+	// reloaded when the file changes. Empty uses the certificate of the tls section.
 	CertFile string `mapstructure:"cert_file"`
-	// KeyFile is the private key of the certificate, PEM.
+	// KeyFile is the PEM private key for cert_file.
 	KeyFile string `mapstructure:"key_file"`
-	// Host is the name or address that clients are told. Empty: the host of http.public_url, or the first of media.advertise, or the address of the listener.
+	// Host is the TURN server's host name or IP address as sent to clients. Empty uses the host of
+	// http.public_url, else the first entry of media.advertise, else the listen address.
 	Host string `mapstructure:"host"`
-	// Secret is what credentials are made of; other nodes with the same take them, too. Empty: one that is made at each start.
+	// Secret is the key from which TURN credentials are derived. Nodes with the same secret accept each other's
+	// credentials. Empty generates a random secret at each start.
 	Secret bridge.Secret `mapstructure:"secret"`
-	// Life is how long credentials are good.
+	// Life is how long TURN credentials are valid.
 	Life time.Duration `mapstructure:"life"`
-	// Allocations are how many clients may be relayed at the same time.
+	// Allocations is the maximum number of concurrent TURN allocations.
 	Allocations int `mapstructure:"allocations"`
 }
 
-// On reports whether there is a relay.
+// On reports whether the TURN server is enabled.
 func (t TURN) On() bool { return t.UDP != "" || t.TCP != "" || t.TLS != "" }
 
 // Default returns the configuration of a development machine.
@@ -75,10 +78,10 @@ func Default() Config {
 	}
 }
 
-// lowestBitrate is less than what any video needs, in bit/s.
+// lowestBitrate is the lowest valid MaxBitrate, in bit/s.
 const lowestBitrate = 30_000
 
-// Validate reports everything that is wrong with the configuration.
+// Validate returns all errors in the configuration.
 func (c Config) Validate() error {
 	var errs []error
 	for key, addr := range map[string]string{
@@ -95,20 +98,20 @@ func (c Config) Validate() error {
 			_, err = strconv.ParseUint(port, 10, 16)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %q is not an address and port", key, addr))
+			errs = append(errs, fmt.Errorf("%s: %q is not an address and port; expected IP:PORT or :PORT", key, addr))
 		}
 	}
 	if _, err := parseAdvertise(c.Advertise); err != nil {
 		errs = append(errs, err)
 	}
 	if c.TURN.Life < 0 || c.TURN.Allocations < 0 {
-		errs = append(errs, errors.New("turn: neither life nor allocations is negative"))
+		errs = append(errs, errors.New("turn: life and allocations must not be negative"))
 	}
 	if c.MaxBitrate != 0 && c.MaxBitrate < lowestBitrate {
-		errs = append(errs, fmt.Errorf("max_bitrate: %d bit/s is less than any video needs", c.MaxBitrate))
+		errs = append(errs, fmt.Errorf("max_bitrate: %d bit/s is too low for video; the minimum is 30000", c.MaxBitrate))
 	}
 	if !slices.Contains([]string{"", "auto", "portable"}, c.Engine) {
-		errs = append(errs, fmt.Errorf("engine: %q is neither auto nor portable", c.Engine))
+		errs = append(errs, fmt.Errorf("engine: invalid value %q; expected auto or portable", c.Engine))
 	}
 	return errors.Join(errs...)
 }

@@ -36,7 +36,7 @@ func TestValidate(t *testing.T) {
 			t.Errorf("%s: %v", want, err)
 		}
 		if _, err := New(c); err == nil {
-			t.Errorf("%s: an engine with this", want)
+			t.Errorf("%s: New accepted the invalid configuration", want)
 		}
 	}
 }

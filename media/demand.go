@@ -6,16 +6,15 @@ import (
 	"dragoman/bridge"
 )
 
-// Demand is what this node's clients want of a publication that none of them feeds.
+// Demand lists the tracks and layers that local subscribers want of a publication that no local client publishes.
 type Demand struct {
 	Room   bridge.RoomID
 	Sound  bool
 	Video  bool
-	Layers []string // rids of the layers, of those that can be had
+	Layers []string // rids of the wanted layers, among those available
 }
 
-// Demands returns what this node's clients, and its outlets, want of publications that
-// none of its clients feeds.
+// Demands returns the demand of this node's clients and outlets for publications that no local client publishes.
 func (e *Engine) Demands() map[bridge.PublicationID]Demand {
 	all := map[bridge.PublicationID]Demand{}
 	for _, f := range *e.snapshot.Load() {
@@ -35,7 +34,7 @@ func (e *Engine) Demands() map[bridge.PublicationID]Demand {
 // lives as long as the engine, so call this once per listener.
 func (e *Engine) DemandChanged() <-chan struct{} { return e.demand.subscribe() }
 
-// addDemands adds what the client wants.
+// addDemands adds the client's subscriptions to remote publications.
 func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
 	defer p.events.flush()
 	p.mu.Lock()
@@ -54,13 +53,13 @@ func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
 	}
 }
 
-// sendsRemote reports whether the client gets here what another node's client feeds. The
-// peer's lock is held.
+// sendsRemote reports whether the line carries a publication that no local client publishes. The peer's lock is
+// held.
 func (l *line) sendsRemote() bool {
 	return l.send != nil && l.send.pub != nil && l.out != nil && l.out.up && l.out.track != nil && !l.send.pub.fromClient()
 }
 
-// add adds what is wanted on a line. It reports whether anything is.
+// add adds the demand of one line. It reports whether any track is wanted.
 func (w *Demand) add(l *line) bool {
 	wish, sub := l.send.wish, &l.out.sub
 	if l.kind == audio {
@@ -77,7 +76,7 @@ func (w *Demand) add(l *line) bool {
 	return true
 }
 
-// addDemand adds what the outlet wants.
+// addDemand returns w with the outlet's track and layer added.
 func (o *Outlet) addDemand(w Demand) Demand {
 	if o.cfg.Room != "" {
 		w.Room = o.cfg.Room

@@ -31,7 +31,7 @@ func samples(t testing.TB) map[string]string {
 	return all
 }
 
-// lite makes an engine that only answers checks, and so asks none of the samples' addresses.
+// lite makes the engine ICE-lite, so that it sends no checks to the samples' addresses.
 func lite(c *media.Config) { c.ICELite = true }
 
 func described(t testing.TB, text bridge.SDP) sdp.Summary {
@@ -41,8 +41,8 @@ func described(t testing.TB, text bridge.SDP) sdp.Summary {
 	return s
 }
 
-// fits holds an answer to RFC 3264, 6: the offer's m-lines, with some of its codecs and extensions
-// under its numbers, and nothing that goes a way which was not offered.
+// fits checks an answer against RFC 3264, 6: it has the offer's m-lines, a subset of its codecs with the same
+// payload types, and only directions that were offered.
 func fits(t testing.TB, offer, answer sdp.Summary) {
 	t.Helper()
 	if len(answer.Media) != len(offer.Media) {
@@ -67,7 +67,7 @@ func fits(t testing.TB, offer, answer sdp.Summary) {
 	}
 }
 
-// meanings adds what the payload types of a description mean to what they have meant so far.
+// meanings adds an SDP's payload types to so, and fails if one has changed its codec.
 func meanings(t testing.TB, so map[uint8]string, s sdp.Summary) {
 	t.Helper()
 	for _, m := range s.Media {
@@ -85,7 +85,7 @@ func meanings(t testing.TB, so map[uint8]string, s sdp.Summary) {
 	}
 }
 
-// Each browser's offer is answered, and an offer of ours after it keeps what both have said.
+// Each browser's offer is answered, and a later server offer keeps the negotiated m-lines and payload types.
 func TestOffersOfAllBrowsers(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t, lite)
 	for name, text := range samples(t) {
@@ -115,7 +115,7 @@ func TestOffersOfAllBrowsers(t *testing.T) {
 	}
 }
 
-// An m-line cannot change its kind, and trying costs the connection nothing.
+// An offer that changes an m-line's kind is rejected without harming the connection.
 func TestLineKeepsItsKind(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{FewCodecs: true}, bridge.PeerOptions{})
@@ -124,15 +124,16 @@ func TestLineKeepsItsKind(t *testing.T) {
 	must(t, c.Subscribe(1, 1))
 	offer, _ := clientOffers(ctx, t, s, c)
 	if _, err := s.Answer(ctx, bridge.SDP(strings.Replace(offer, "m=audio", "m=video", 1))); bridge.CodeOf(err) != bridge.BadRequest {
-		t.Errorf("sound becomes a picture: %v", err)
+		t.Errorf("changing an m-line from audio to video: got %v, want BadRequest", err)
 	}
 	serverOffers(ctx, t, s, c)
 	must(t, c.WaitVideo(ctx, "", 5))
 	must(t, c.WaitAudio(ctx, ""))
 }
 
-// A client that holds a line is sent nothing there; one that stops it gets the track on a new one.
-func TestLinesThatAClientTurnsAndStops(t *testing.T) {
+// Nothing is sent on an m-line that the client puts on hold. If the client stops the m-line, the track moves to a
+// new one.
+func TestClientChangesAndStopsLines(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t, lite)
 	s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{})
 	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
@@ -160,7 +161,7 @@ func TestLinesThatAClientTurnsAndStops(t *testing.T) {
 	}
 }
 
-// Whatever a client offers and then answers, it is refused as its own fault or taken.
+// Any offer or answer is either accepted or rejected with a client error.
 func FuzzNegotiation(f *testing.F) {
 	for _, text := range samples(f) {
 		f.Add(text, text)
@@ -177,7 +178,7 @@ func FuzzNegotiation(f *testing.F) {
 		must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
 		theirs := func(err error) {
 			if code := bridge.CodeOf(err); err != nil && code != bridge.BadRequest && code != bridge.TooMany {
-				t.Fatalf("not the client's fault: %v", err)
+				t.Fatalf("got %v, want BadRequest or TooMany", err)
 			}
 		}
 		text, err := s.Answer(t.Context(), bridge.SDP(offer))

@@ -12,8 +12,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/hugepages"
 	"dragoman/media/layer"
-	"dragoman/media/pages"
 )
 
 // Engine is the SFU of one node. It implements bridge.Media.
@@ -22,16 +22,16 @@ type Engine struct {
 	quit chan struct{}
 	wg   sync.WaitGroup
 
-	// Lists for the ticker. They are replaced with mu held, and never changed.
+	// Copy-on-write lists for the ticker. They are replaced with mu held.
 	snapshot atomic.Pointer[[]*flow]
 	outlets  atomic.Pointer[[]*Outlet]
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	closed bool
 	peers  map[*peer]bool
 	relays map[*Relay]bool
 	inlets map[*Inlet]bool
-	past   Stats // of peers, inlets and outlets that are closed
+	past   Stats // counters of closed peers, inlets and outlets
 }
 
 // New opens the sockets and starts an engine.
@@ -59,9 +59,9 @@ func New(cfg Config) (*Engine, error) {
 		return nil, err
 	}
 	udp, _ := e.Addrs()
-	e.log.Info("media engine started", append(e.describe(), "udp", udp.String(), "tcp", cfg.TCP)...)
+	e.log.Info("media engine started", append(e.logAttrs(), "udp", udp.String(), "tcp", cfg.TCP)...)
 	e.wg.Go(e.tick)
-	e.wg.Go(func() { pages.Keep(e.quit) })
+	e.wg.Go(func() { hugepages.Maintain(e.quit) })
 	return e, nil
 }
 
@@ -83,7 +83,7 @@ func (e *Engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Pee
 	return p, nil
 }
 
-// updateSnapshot makes the ticker's list of flows anew. The lock is held.
+// updateSnapshot rebuilds the ticker's list of flows. The lock is held.
 func (e *Engine) updateSnapshot() {
 	list := make([]*flow, 0, len(e.peers)+len(e.relays)+len(e.inlets))
 	for p := range e.peers {
@@ -120,7 +120,7 @@ func (e *Engine) removePeer(p *peer) {
 	}
 }
 
-// NewRelay opens one end of a relay. It returns when the addresses to offer are known.
+// NewRelay opens the local end of a relay. It returns after gathering the local candidates.
 func (e *Engine) NewRelay(ctx context.Context, cfg RelayConfig) (*Relay, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -143,10 +143,11 @@ func (e *Engine) removeRelay(r *Relay) {
 	e.updateSnapshot()
 }
 
-// NewInlet opens the way into a publication. key is asked for a key frame of a layer, at
-// most twice a second for each; it does not wait, and does not call back. Exists: a client
-// of this node, a relay or another inlet feeds the publication; a client or a relay that
-// comes later takes it over with its first packet.
+// NewInlet opens an inlet that feeds a publication. key is called to request a key frame of a layer, at most twice
+// a second per layer; it must not block or call the inlet.
+//
+// NewInlet returns Exists if a local client, a relay or another inlet feeds the publication. A client or relay
+// that starts later takes the publication over with its first packet.
 func (e *Engine) NewInlet(id bridge.PublicationID, key func(rid string)) (*Inlet, error) {
 	in, err := newInlet(&e.shared, id, key, e.removeInlet)
 	if err != nil {
@@ -168,7 +169,7 @@ func (e *Engine) removeInlet(in *Inlet) {
 	e.past.add(in.flow.counts())
 }
 
-// NewOutlet begins to hand out a layer, whether or not there is any of it yet.
+// NewOutlet subscribes an outlet to a layer, which need not exist yet.
 func (e *Engine) NewOutlet(cfg OutletConfig) (*Outlet, error) {
 	o, err := newOutlet(&e.shared, cfg, e.removeOutlet)
 	if err != nil {
@@ -191,7 +192,7 @@ func (e *Engine) removeOutlet(o *Outlet) {
 	defer e.mu.Unlock()
 	all := slices.DeleteFunc(slices.Clone(*e.outlets.Load()), func(x *Outlet) bool { return x == o })
 	e.outlets.Store(&all)
-	e.past.send(o.down.Stats())
+	e.past.addSent(o.down.Stats())
 }
 
 // Gate implements bridge.Media.
@@ -245,10 +246,10 @@ func (e *Engine) Close() error {
 	return err
 }
 
-// closers is how many peers are closed at a time.
+// closers is the number of peers that are closed concurrently.
 const closers = 16
 
-// tick walks everything that is due, until the engine is closed.
+// tick runs the periodic work of all flows, outlets and tracks until the engine is closed.
 func (e *Engine) tick() {
 	t := time.NewTicker(tick)
 	defer t.Stop()

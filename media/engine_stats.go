@@ -6,8 +6,7 @@ import (
 	"dragoman/bridge"
 )
 
-// Sockets returns the counters of the engine's sockets. Without the fast engine only
-// those of TCP count.
+// Sockets returns the counters of the engine's sockets. The portable engine fills in only the TCP counters.
 func (e *Engine) Sockets() (s Sockets) {
 	if e.port != nil {
 		s = socketsOf(e.port.Stats())
@@ -36,14 +35,14 @@ func (e *Engine) Stats() Stats {
 		s.add(f.counts())
 	}
 	for _, o := range outlets {
-		s.send(o.down.Stats())
+		s.addSent(o.down.Stats())
 	}
 	for _, pub := range e.pubs.all() {
 		s.Publications++
 		s.Subscriptions += max(pub.tracks[bridge.Audio].Receivers(), pub.tracks[bridge.Video].Receivers())
 	}
 	if e.port != nil {
-		s.Dropped.port(e.port.Stats())
+		s.Dropped.addPortDrops(e.port.Stats())
 	} else {
 		s.Dropped.Socket = e.udp.Dropped()
 	}
@@ -53,7 +52,7 @@ func (e *Engine) Stats() Stats {
 	return s
 }
 
-// PeerStats returns what there is to know of every peer.
+// PeerStats returns the statistics of every peer.
 func (e *Engine) PeerStats() []PeerStats {
 	var all []PeerStats
 	for _, f := range *e.snapshot.Load() {

@@ -17,8 +17,8 @@ import (
 	"dragoman/media/srtp"
 )
 
-// fanOut forwards pictures of one layer to n subscribers in a loop of a real
-// port, encrypted, over loopback to a socket that nobody reads.
+// fanOut forwards one video layer to n subscribers in the loop of a real port, encrypted, over loopback to a
+// socket that is never read.
 type fanOut struct {
 	port  *port.Port
 	layer *forward.Layer
@@ -55,7 +55,7 @@ func (f *fanOut) push(out *port.Batch) {
 	f.layer.Push(&forward.Header{Marker: true, PT: 96, Seq: f.seq, TS: uint32(f.seq) * 3000, Payload: f.body}, forward.Arrival{At: f.now, Out: out, Burst: &f.burst})
 }
 
-// flush sends what was pushed, as after a read.
+// flush sends the pushed packets, as after a read.
 func (f *fanOut) flush(out *port.Batch) {
 	f.burst.Forward(out)
 	out.Flush()
@@ -126,8 +126,7 @@ func (f *fanOut) run(tb testing.TB, job func(out *port.Batch)) {
 	<-f.done
 }
 
-// From the packet that comes in to the system call that sends it to fifty,
-// nothing is allocated.
+// Forwarding a packet to fifty subscribers allocates nothing, up to and including the system call.
 func TestFanOutAllocatesNothing(t *testing.T) {
 	f := newFanOut(t, 50)
 	allocations := 0.0

@@ -20,15 +20,15 @@ func (p *publication) fromClient() bool {
 	return fromClient(p.tracks[bridge.Audio].Source()) || fromClient(p.tracks[bridge.Video].Source())
 }
 
-// Availability is what a node has of a publication.
+// Availability describes the tracks and layers of a publication that a node can supply.
 type Availability struct {
-	FromClient bool      // a client of the node feeds it
-	Talking    bool      // and is heard talking
+	FromClient bool      // a client of the node publishes it
+	Talking    bool      // that client is talking
 	FromInlet  bool      // an Inlet feeds it
-	Open       [2]bool   // gates, by bridge.Track
-	Codecs     [2]string // "opus", "VP8", … (RFC 4855), by bridge.Track; empty: nothing has come
+	Open       [2]bool   // whether the gate is open, by bridge.Track
+	Codecs     [2]string // "opus", "VP8", … (RFC 4855), by bridge.Track; empty before the first packet
 	Params     [2]string // format parameters of the codecs (RFC 4566, 6)
-	Sound      bool      // sound has come
+	Sound      bool      // audio has been received
 	Layers     []forward.Offer
 }
 
@@ -36,11 +36,11 @@ type Availability struct {
 type feed struct {
 	pub  *publication
 	ins  [2]*receiver // by bridge.Track
-	open [2]bool      // its gates there
+	open [2]bool      // whether the gate is open at the origin, by bridge.Track
 }
 
-// newFeed prepares a flow to feed a publication. Exists: occupied reports that another
-// source has priority.
+// newFeed prepares a flow to feed a publication. It returns Exists if occupied reports that another source has
+// priority.
 func newFeed(f *flow, pubs *registry, id bridge.PublicationID, occupied func(*publication) bool) (*feed, error) {
 	pub, err := pubs.acquire(id, bridge.ParticipantID{})
 	if err != nil {
@@ -48,23 +48,23 @@ func newFeed(f *flow, pubs *registry, id bridge.PublicationID, occupied func(*pu
 	}
 	if occupied(pub) {
 		pubs.release(pub)
-		return nil, bridge.Errorf(bridge.Exists, "the stream is fed already")
+		return nil, bridge.Errorf(bridge.Exists, "the stream already has a source")
 	}
 	return &feed{pub: pub, ins: [2]*receiver{newReceiver(f, audio), newReceiver(f, video)}}, nil
 }
 
-// setAvailability takes what there is of the publication.
+// setAvailability stores the gate states and the layers that the origin offers.
 func (t *feed) setAvailability(o Availability) {
 	for i, in := range t.ins {
 		if t.open[i] && !o.Open[i] {
-			in.source.Forget() // nobody begins with what came before a mute
+			in.source.Forget() // new subscribers must not start with packets from before the mute
 		}
 	}
 	t.open = o.Open
 	t.ins[bridge.Video].source.Offer(o.Layers)
 }
 
-// route makes the route of a layer, which has an SSRC to itself.
+// route creates the route of a layer with its own SSRC.
 func (t *feed) route(track bridge.Track, rid string, ssrc uint32) *route {
 	r := &route{in: t.ins[track], rid: rid, declared: []uint32{ssrc}, pli: true}
 	for i := range codec.Formats {
@@ -75,7 +75,7 @@ func (t *feed) route(track bridge.Track, rid string, ssrc uint32) *route {
 	return r
 }
 
-// receivedLayer is a layer that comes in.
+// receivedLayer is an incoming layer of a Relay or an Inlet.
 type receivedLayer struct {
 	of    bridge.PublicationID
 	track bridge.Track
@@ -83,17 +83,17 @@ type receivedLayer struct {
 	in    *receiver
 }
 
-// RelayStream is a layer that goes over a relay.
+// RelayStream holds the statistics of one relayed layer.
 type RelayStream struct {
 	Publication bridge.PublicationID
 	Track       bridge.Track
 	RID         string
 	SSRC        uint32
-	In          forward.LayerStats // of what comes in
-	Out         forward.DownStats  // of what goes out
+	In          forward.LayerStats // set for an incoming layer
+	Out         forward.DownStats  // set for an outgoing layer
 }
 
-// stats returns what there is to see of a layer that comes in with an SSRC.
+// stats returns the statistics of the incoming layer with the given SSRC.
 func (t receivedLayer) stats(ssrc uint32) RelayStream {
 	s := RelayStream{Publication: t.of, Track: t.track, RID: t.rid, SSRC: ssrc}
 	for _, l := range *t.in.layers.Load() {

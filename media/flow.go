@@ -13,8 +13,7 @@ import (
 	"dragoman/media/internal/secure"
 )
 
-// flowOwner is all that a flow knows of the peer, Relay or Inlet that it belongs to.
-// Forwarding a packet calls none of it.
+// flowOwner is the peer, Relay or Inlet that a flow belongs to. Its methods are not on the forwarding path.
 type flowOwner interface {
 	// sendRTCP sends a compound packet, or drops it.
 	sendRTCP(packets []rtcp.Packet)
@@ -30,7 +29,7 @@ type flowOwner interface {
 type flowConfig struct {
 	timebase
 	owner  flowOwner
-	ssrc   uint32 // of our RTCP
+	ssrc   uint32 // sender SSRC of outgoing RTCP
 	events *mailbox
 	demand *broadcast // signalled when subscriptions change
 
@@ -41,32 +40,32 @@ type flowConfig struct {
 	placeholder []byte // the key frame sent while there is no video; nil: none
 }
 
-// flow is the packets of one transport: it routes incoming RTP to tracks, owns the outgoing
-// streams, and reads and writes their RTCP. It knows nothing of ICE, DTLS or the engine.
-// It implements secure.Receiver and port.Job.
+// flow handles the packets of one transport: it routes incoming RTP to tracks, owns the outgoing streams, and
+// reads and writes their RTCP. It is independent of ICE, DTLS and the engine. It implements secure.Receiver and
+// port.Job.
 type flow struct {
 	// The fields that every packet needs come first, to share a cache line.
-	arriving           sync.Mutex // one packet comes in at a time; contended only while keys are made
+	recvMu             sync.Mutex // serializes incoming packets; contended only while SRTP keys are installed
 	routes             atomic.Pointer[routes]
 	packetsIn, bytesIn atomic.Uint64
-	lastSink           *sink         // saves the lookup in sinks; guarded by arriving
-	burst              forward.Burst // received and not yet forwarded; guarded by arriving
+	lastSink           *sink         // saves the lookup in sinks; guarded by recvMu
+	burst              forward.Burst // received and not yet forwarded; guarded by recvMu
 	arrivals           arrivals
-	sinks              map[uint32]*sink // by SSRC; guarded by arriving
+	sinks              map[uint32]*sink // by SSRC; guarded by recvMu
 
 	flowConfig
-	link       *secure.Link // nil: there is no network
+	link       *secure.Link // nil for an Inlet, which has no transport
 	clock      forward.Clock
 	ins        atomic.Pointer[[]*receiver]
 	outs       atomic.Pointer[[]*sender]
 	connected  atomic.Bool
-	maxBitrate atomic.Int64 // of each incoming video, in bit/s, as REMB announces it
+	maxBitrate atomic.Int64 // limit for each incoming video track, in bit/s, announced by REMB
 
 	due                 forward.Due
 	reportSoon          atomic.Bool // send a receiver report at the next tick
 	malformed, unrouted atomic.Uint64
-	forged, replayed    atomic.Uint64 // SRTP
-	stale               atomic.Uint64 // SRTP, too
+	forged, replayed    atomic.Uint64 // packets rejected by SRTP
+	stale               atomic.Uint64 // packets that were too old for SRTP
 	roundTrip           atomic.Int64  // ns, from the latest reception report
 
 	capacity capacity
@@ -74,16 +73,16 @@ type flow struct {
 	// Used only by the ticker.
 	nacks    []uint16
 	ticks    uint64
-	recorder *twcc.Recorder // nil: nothing has come with a transport-wide number
-	recorded []arrival      // room for the next arrivals
+	recorder *twcc.Recorder // nil until a packet with a transport-wide sequence number arrives
+	recorded []arrival      // spare buffer, swapped with arrivals.list
 }
 
-// arrivals are the packets with transport-wide numbers since the last feedback. They are only
-// listed when they come: the recorder's state would be cold each time.
+// arrivals lists the packets with transport-wide sequence numbers since the last feedback. They are passed to the
+// recorder in batches, because its state would be a cache miss for each packet.
 type arrivals struct {
 	sync.Mutex
 	list  []arrival
-	video bool // among them
+	video bool // the list includes video packets
 }
 
 type arrival struct {
@@ -92,15 +91,15 @@ type arrival struct {
 	seq  uint16
 }
 
-// capacity is how much a client can take.
+// capacity holds the bandwidth estimation state for a client's downlink.
 type capacity struct {
 	sync.Mutex
 	estimator *estimate.Bandwidth
-	sent      *estimate.History // nil: no packet is numbered
-	worst     uint8             // fraction lost, of the reports since the last look
+	sent      *estimate.History // nil if outgoing packets have no transport-wide sequence numbers
+	worst     uint8             // highest fraction lost reported since the last estimateLoss
 
-	// Of the ticker.
-	sentTo uint64 // bytes that the estimator knows of
+	// Used by the ticker.
+	sentTo uint64 // bytes already reported to the estimator
 	before struct{ packets, repeated uint64 }
 }
 
@@ -129,16 +128,17 @@ func (f *flow) writeRTCP(packets ...rtcp.Packet) {
 // event is being delivered.
 func (f *flow) close() {
 	if f.link != nil {
-		f.arriving.Lock()
+		f.recvMu.Lock()
 		f.link.Close()
 		f.burst.Drop()
 		f.sinks, f.lastSink = nil, nil
-		f.arriving.Unlock()
+		f.recvMu.Unlock()
 	}
 	f.events.close()
 }
 
-// history returns what numbers packets; with begin, there is one from now on.
+// history returns the History that assigns transport-wide sequence numbers, or nil. If begin is set, it creates a
+// missing one.
 func (f *flow) history(begin bool) *estimate.History {
 	f.capacity.Lock()
 	defer f.capacity.Unlock()

@@ -20,18 +20,18 @@ type receiver struct {
 	flow      *flow
 	kind      webrtc.RTPCodecType
 	source    *forward.Source
-	route     atomic.Pointer[route] // nil: the client does not send here now
+	route     atomic.Pointer[route] // nil while the client does not send on this m-line
 	layers    atomic.Pointer[[]*stream]
-	announced atomic.Bool // PeerTrack, of the present claim
+	announced atomic.Bool // PeerTrack was emitted for the current claim
 	fir       atomic.Uint32
 
-	mu     sync.Mutex // guards what follows; taken last
+	mu     sync.Mutex // guards the fields below; taken last
 	pub    bridge.PublicationID
 	meter  *level.Meter
-	silent bool // has been told
+	silent bool // silence has been reported
 }
 
-// stream is a layer with the SSRC that it comes from.
+// stream is an incoming layer with its RTX SSRC.
 type stream struct {
 	*forward.Layer
 	repair uint32 // SSRC of its retransmissions; 0: none seen
@@ -69,7 +69,7 @@ func (in *receiver) detach(pub *publication, now int64) {
 	pub.tracks[trackOf(in.kind)].RemoveSource(in.source, now)
 }
 
-// stopMeter forgets the publication and its audio levels. The caller flushes the events.
+// stopMeter clears the publication and its audio level meter. The caller flushes the events.
 func (in *receiver) stopMeter() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -86,7 +86,7 @@ func (in *receiver) announceEnd(pub bridge.PublicationID) {
 	}
 }
 
-// claimed returns whose packets these are, zero for nobody's.
+// claimed returns the publication that the receiver feeds, or the zero ID.
 func (in *receiver) claimed() bridge.PublicationID {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -111,8 +111,7 @@ func (in *receiver) announce() {
 	})
 }
 
-// describe returns the layers, lowest first, as far as they are known; none
-// without simulcast.
+// describe returns the known simulcast layers, lowest first, or nil without simulcast.
 func (in *receiver) describe() (all []bridge.Layer) {
 	r := in.route.Load()
 	if r == nil || !r.simulcast {
@@ -153,9 +152,8 @@ func (in *receiver) sendKeyRequest(l *forward.Layer) {
 	})
 }
 
-// layer returns the layer that packets of an SSRC belong to, and makes it if
-// need be. nil: they are not wanted now. It is called by the goroutine that
-// decrypts.
+// layer returns the layer that an SSRC belongs to, creating it if needed. It returns nil if another SSRC still
+// occupies the layer. Only the decrypting goroutine calls it.
 func (in *receiver) layer(r *route, rid string, ssrc uint32, format int, now int64) *stream {
 	list := *in.layers.Load()
 	i := slices.IndexFunc(list, func(s *stream) bool { return s.RID == rid })
@@ -186,14 +184,14 @@ func (in *receiver) layer(r *route, rid string, ssrc uint32, format int, now int
 	return s
 }
 
-// drop forgets a layer that does not come any more. The flow's arriving is held.
+// drop removes a layer that has ended. The flow's recvMu is held.
 func (in *receiver) drop(rid string, now int64) {
 	list := slices.DeleteFunc(slices.Clone(*in.layers.Load()), func(s *stream) bool { return s.RID == rid })
 	in.layers.Store(&list)
 	in.source.Remove(rid, now)
 }
 
-// talking reports whether somebody is heard talking.
+// talking reports whether the audio level indicates speech.
 func (in *receiver) talking() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -211,7 +209,7 @@ func (in *receiver) repaired(rid string, ssrc uint32) *stream {
 	return nil
 }
 
-// meterPacket follows the level of an audio packet.
+// meterPacket passes the level of an audio packet to the meter.
 func (in *receiver) meterPacket(now int64, l uint8, known bool, size int) {
 	in.mu.Lock()
 	if in.meter == nil {
@@ -226,7 +224,7 @@ func (in *receiver) meterPacket(now int64, l uint8, known bool, size int) {
 	in.reportLevelAndUnlock(c)
 }
 
-// meterTick notices the end of sound, and that another peer has taken over.
+// meterTick detects that audio has stopped, or that another peer has taken over the publication.
 func (in *receiver) meterTick(now int64) {
 	if pub := in.claimed(); !pub.IsZero() && !in.source.Feeding() {
 		in.stopMeter()
@@ -242,7 +240,7 @@ func (in *receiver) meterTick(now int64) {
 	in.reportLevelAndUnlock(in.meter.Tick(time.Duration(now)))
 }
 
-// reportLevelAndUnlock tells what a meter has found out. It unlocks.
+// reportLevelAndUnlock releases in.mu and emits the events for a meter change.
 func (in *receiver) reportLevelAndUnlock(c level.Change) {
 	pub := in.pub
 	if c == 0 {

@@ -7,8 +7,7 @@ import (
 	"dragoman/media/sdp"
 )
 
-// routes says where incoming packets belong. It is made at the end of each
-// negotiation and never changed.
+// routes maps incoming packets to m-lines. It is built at the end of each negotiation and is immutable.
 type routes struct {
 	mids  map[string]*route
 	lines map[*receiver]*route
@@ -22,34 +21,34 @@ type routes struct {
 type route struct {
 	in        *receiver
 	payloads  [128]payload
-	level     uint8  // header extension id
-	rid       string // the only layer of a relay's
-	simulcast bool   // layers are told apart by rid
+	level     uint8  // ID of the audio level header extension
+	rid       string // the route's single layer; set for relays and inlets
+	simulcast bool   // layers are identified by rid
 	rids      []string
-	declared  []uint32                 // SSRCs in the description
-	nack      [len(codec.Formats)]bool // the client repeats what is lost of a format
+	declared  []uint32                 // SSRCs declared in the SDP
+	nack      [len(codec.Formats)]bool // by format: the client retransmits on NACK
 	pli       bool
 	fir, remb bool
 }
 
-// payload is what a payload type means.
+// payload describes a negotiated payload type.
 type payload struct {
 	ok     bool
 	format int
-	red    bool  // with what was before (RFC 2198)
-	rtx    bool  // a retransmission (RFC 4588) …
-	apt    uint8 // … of this payload type
+	red    bool  // RED (RFC 2198)
+	rtx    bool  // RTX (RFC 4588)
+	apt    uint8 // for RTX: the associated payload type
 }
 
-// negotiatedLine is an m-line as both sides have described it.
+// negotiatedLine is an m-line with its local and remote SDP.
 type negotiatedLine struct {
-	mid          string
-	in           *receiver // nil: the client does not send on it
-	ours, theirs sdp.Media
-	answer       sdp.Media // whichever of the two answers: what both support
+	mid           string
+	in            *receiver // nil: the client does not send on it
+	local, remote sdp.Media
+	answer        sdp.Media // the side that answered; lists the features that both support
 }
 
-// makeRoutes makes the routes of lines that the client sends on.
+// makeRoutes builds the routes of the m-lines on which the client sends.
 func makeRoutes(lines []negotiatedLine, simulcast bool) *routes {
 	r := &routes{mids: map[string]*route{}, lines: map[*receiver]*route{}, ssrcs: map[uint32]*route{}}
 	var shared [128]bool
@@ -60,18 +59,18 @@ func makeRoutes(lines []negotiatedLine, simulcast bool) *routes {
 		if a.in == nil {
 			continue
 		}
-		in := &route{in: a.in, level: id(codec.URILevel), declared: a.theirs.SSRCs}
+		in := &route{in: a.in, level: id(codec.URILevel), declared: a.remote.SSRCs}
 		if simulcast {
-			for _, rid := range a.theirs.RIDs {
+			for _, rid := range a.remote.RIDs {
 				if rid.Send {
 					in.rids = append(in.rids, rid.ID)
 				}
 			}
 			in.simulcast = len(in.rids) > 0
 		}
-		in.learn(a.ours.Codecs, a.answer.Codecs)
+		in.addCodecs(a.local.Codecs, a.answer.Codecs)
 		r.mids[a.mid], r.lines[a.in] = in, in
-		for _, ssrc := range a.theirs.SSRCs {
+		for _, ssrc := range a.remote.SSRCs {
 			r.ssrcs[ssrc] = in
 		}
 		for pt, p := range in.payloads {
@@ -89,8 +88,7 @@ func makeRoutes(lines []negotiatedLine, simulcast bool) *routes {
 	return r
 }
 
-// extensionID returns the id of a header extension, 0 for none or one that no
-// one-byte header can have.
+// extensionID returns the ID of a header extension, or 0 if it is missing or above 255.
 func extensionID(m sdp.Media, uri string) uint8 {
 	if id := m.Extensions[uri]; id <= 255 {
 		return uint8(id)
@@ -98,9 +96,8 @@ func extensionID(m sdp.Media, uri string) uint8 {
 	return 0
 }
 
-// learn notes payload types as we have described them, and the feedback that was
-// agreed on.
-func (r *route) learn(ours, answer []sdp.Codec) {
+// addCodecs stores the payload types of the local SDP and the negotiated RTCP feedback.
+func (r *route) addCodecs(ours, answer []sdp.Codec) {
 	if pt, ok := codec.RedundantType(sdp.Media{Codecs: ours}); ok {
 		r.payloads[pt&0x7f] = payload{ok: true, format: codec.Opus, red: true}
 	}
@@ -110,7 +107,7 @@ func (r *route) learn(ours, answer []sdp.Codec) {
 			continue
 		}
 		r.payloads[c.Type&0x7f] = payload{ok: true, format: n}
-		if codec.Formats[n].Kind == audio { // see enableAudioNACK: nobody answers to that
+		if codec.Formats[n].Kind == audio { // clients never list audio NACK in their SDP; see package codec
 			r.nack[n] = slices.Contains(c.Feedback, "nack")
 		}
 	}

@@ -10,12 +10,12 @@ import (
 	"dragoman/media/estimate"
 )
 
-// maxArrivals is how many packets wait for feedback, a tenth of a second of some 500 Mbit/s. The
-// sender takes further ones for lost.
+// maxArrivals limits the packets awaiting transport-wide feedback: 100 ms at about 500 Mbit/s. The sender treats
+// further packets as lost.
 const maxArrivals = 8192
 
-// arrived notes a packet for transport-wide feedback.
-func (f *flow) arrived(ssrc uint32, seq uint16, sound bool, now int64) {
+// recordArrival records a packet for transport-wide feedback.
+func (f *flow) recordArrival(ssrc uint32, seq uint16, sound bool, now int64) {
 	a := &f.arrivals
 	a.Lock()
 	defer a.Unlock()
@@ -25,8 +25,8 @@ func (f *flow) arrived(ssrc uint32, seq uint16, sound bool, now int64) {
 	a.video = a.video || !sound
 }
 
-// handleForSSRC acts on what a packet says of one SSRC. via is forward.Arrival.Out of what
-// is repeated.
+// handleForSSRC handles the part of an RTCP packet that concerns one SSRC. via is the forward.Arrival.Out for
+// retransmissions.
 func (f *flow) handleForSSRC(ssrc uint32, packet rtcp.Packet, via any) {
 	now := f.now()
 	switch r := packet.(type) {
@@ -38,7 +38,7 @@ func (f *flow) handleForSSRC(ssrc uint32, packet rtcp.Packet, via any) {
 	case *rtcp.ReceiverReport:
 		f.handleReports(ssrc, r.Reports)
 	case *rtcp.ReceiverEstimatedMaximumBitrate:
-		if len(r.SSRCs) > 0 && r.SSRCs[0] == ssrc { // it comes once for each
+		if len(r.SSRCs) > 0 && r.SSRCs[0] == ssrc { // called once per SSRC; count the REMB only once
 			f.capacity.Lock()
 			f.capacity.estimator.REMB(time.Duration(now), int(min(r.Bitrate, 1e9)))
 			f.capacity.Unlock()
@@ -50,7 +50,7 @@ func (f *flow) handleForSSRC(ssrc uint32, packet rtcp.Packet, via any) {
 	}
 }
 
-// handleFeedback does what the receiver of a stream asks for.
+// handleFeedback handles a subscriber's PLI, FIR or NACK.
 func (o *sender) handleFeedback(packet rtcp.Packet, now int64, via any) {
 	switch r := packet.(type) {
 	case *rtcp.PictureLossIndication:
@@ -68,7 +68,7 @@ func (o *sender) handleFeedback(packet rtcp.Packet, now int64, via any) {
 	}
 }
 
-// expandNACK lists the packets that a NACK asks for, up to a bound.
+// expandNACK returns the sequence numbers in a NACK, at most 256.
 func expandNACK(pairs []rtcp.NackPair) []uint16 {
 	const most = 256
 	var all []uint16
@@ -86,7 +86,7 @@ func expandNACK(pairs []rtcp.NackPair) []uint16 {
 	return all
 }
 
-// handleReports takes what reports say of a stream of ours.
+// handleReports handles the reception reports for an outgoing stream.
 func (f *flow) handleReports(ssrc uint32, reports []rtcp.ReceptionReport) {
 	for _, r := range reports {
 		if rtt, ok := roundTrip(r, f.begin.Add(time.Duration(f.now()))); ok {
@@ -125,7 +125,7 @@ func (f *flow) out(ssrc uint32) *sender {
 	return nil
 }
 
-// readRTCP takes a compound packet. What is repeated is sent via forward.Arrival.Out.
+// readRTCP handles a compound packet. via is the forward.Arrival.Out for retransmissions.
 func (f *flow) readRTCP(b []byte, via any) {
 	const header = 4
 	for len(b) >= header {
@@ -145,7 +145,7 @@ func (f *flow) readRTCP(b []byte, via any) {
 	}
 }
 
-// handleTWCC takes transport-wide feedback.
+// handleTWCC passes transport-wide feedback to the bandwidth estimator.
 func (f *flow) handleTWCC(b []byte) {
 	f.capacity.Lock()
 	defer f.capacity.Unlock()
@@ -154,7 +154,7 @@ func (f *flow) handleTWCC(b []byte) {
 	}
 }
 
-// handleRTCP takes one packet of a compound one.
+// handleRTCP handles one packet of a compound packet.
 func (f *flow) handleRTCP(b []byte, via any) {
 	packets, err := rtcp.Unmarshal(b)
 	if err != nil {

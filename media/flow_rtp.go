@@ -10,18 +10,18 @@ import (
 	"dragoman/media/srtp"
 )
 
-// sink takes the RTP of one SSRC.
+// sink receives the RTP of one SSRC.
 type sink struct {
 	flow *flow
 	ssrc uint32
 
-	// Of the goroutine that decrypts. What routes say that each packet needs is copied:
-	// they are large, and of each connection.
+	// Used only by the decrypting goroutine. The per-packet values are copied from the routes, which are large and
+	// would cause cache misses.
 	transport uint8 // header extension ids
 	level     uint8
 	sound     bool
-	pt        uint8 // of the last packet
-	known     bool  // what that means
+	pt        uint8 // payload type of the last packet
+	known     bool  // payload is valid for pt
 	payload   payload
 	routes    *routes
 	in        *receiver
@@ -30,9 +30,9 @@ type sink struct {
 	rid       string
 }
 
-// take takes a packet of size bytes. The flow's arriving is held. What is to be
-// sent may wait in out, if there is one.
-func (s *sink) take(h *forward.Header, size int, now int64, out *port.Batch) {
+// receivePacket handles a packet of size bytes. The flow's recvMu is held. Forwarded packets may be queued in out,
+// if it is not nil.
+func (s *sink) receivePacket(h *forward.Header, size int, now int64, out *port.Batch) {
 	r := s.flow.routes.Load()
 	if r == nil {
 		return
@@ -40,7 +40,7 @@ func (s *sink) take(h *forward.Header, size int, now int64, out *port.Batch) {
 	routed := s.routes == r || s.resolve(r, h)
 	if s.transport != 0 {
 		if x := h.Extension(s.transport); len(x) == 2 {
-			s.flow.arrived(s.ssrc, binary.BigEndian.Uint16(x), s.sound, now)
+			s.flow.recordArrival(s.ssrc, binary.BigEndian.Uint16(x), s.sound, now)
 		}
 	}
 	if !routed {
@@ -60,10 +60,10 @@ func (s *sink) take(h *forward.Header, size int, now int64, out *port.Batch) {
 	}
 }
 
-// Finish implements port.Job: it forwards what one read has brought.
+// Finish implements port.Job: it forwards the packets of one batched read.
 func (f *flow) Finish(out *port.Batch) {
-	f.arriving.Lock()
-	defer f.arriving.Unlock()
+	f.recvMu.Lock()
+	defer f.recvMu.Unlock()
 	f.burst.Forward(out)
 }
 
@@ -103,7 +103,7 @@ func (s *sink) deliver(h *forward.Header, a forward.Arrival, size int) {
 	s.flow.bytesIn.Add(uint64(size))
 }
 
-// layer is where the packets go; nil: none has come yet.
+// layer returns the sink's layer, or nil before the first packet.
 func (s *sink) layer() *forward.Layer {
 	if s.stream == nil {
 		return nil
@@ -111,7 +111,7 @@ func (s *sink) layer() *forward.Layer {
 	return s.stream.Layer
 }
 
-// readAudioLevel notes how loud a packet of sound says that it is.
+// readAudioLevel copies the audio level extension of a packet to a.
 func (s *sink) readAudioLevel(h *forward.Header, a *forward.Arrival) {
 	if s.level != 0 && s.sound {
 		if x := h.Extension(s.level); len(x) > 0 {
@@ -120,10 +120,9 @@ func (s *sink) readAudioLevel(h *forward.Header, a *forward.Arrival) {
 	}
 }
 
-// resolve finds out where the packets of the SSRC belong: by the SSRC if the
-// client has declared it, by the mid in the packet, by where they belonged before,
-// or by a payload type that only one m-line has (RFC 8843, 9.2). Browsers send the
-// mid only until we have reported that their packets arrive.
+// resolve finds the route of the SSRC. It tries, in order, the declared SSRCs, the mid in the packet, the previous
+// route, and a payload type that is unique to one m-line (RFC 8843, 9.2). Browsers send the mid only until they
+// get a receiver report.
 func (s *sink) resolve(r *routes, h *forward.Header) bool {
 	s.transport = r.transport
 	route := r.ssrcs[s.ssrc]
@@ -145,7 +144,7 @@ func (s *sink) resolve(r *routes, h *forward.Header) bool {
 	rid := route.rid
 	if route.simulcast {
 		if rid = ridOf(r, route, h); rid == "" && same {
-			rid = s.rid // said once, in the packets of an earlier negotiation
+			rid = s.rid // the rid was sent only in earlier packets, before a renegotiation
 		}
 		if rid == "" {
 			return false
@@ -159,7 +158,7 @@ func (s *sink) resolve(r *routes, h *forward.Header) bool {
 	return true
 }
 
-// payloadOf returns what a payload type means.
+// payloadOf looks up a payload type and caches the result.
 func (s *sink) payloadOf(pt uint8) payload {
 	if !s.known || s.pt != pt {
 		s.pt, s.payload, s.known = pt, s.route.payloads[pt], true
@@ -167,13 +166,13 @@ func (s *sink) payloadOf(pt uint8) payload {
 	return s.payload
 }
 
-// setRoute makes what comes go by a route from now on.
+// setRoute sets the route for subsequent packets.
 func (s *sink) setRoute(r *route, rid string) {
 	s.route, s.rid = r, rid
 	s.in, s.level, s.sound, s.known = r.in, r.level, r.in.kind == audio, false
 }
 
-// ridOf returns the layer that a packet says it belongs to, or repairs.
+// ridOf returns the rid of a packet, or the repaired rid of an RTX packet.
 func ridOf(r *routes, in *route, h *forward.Header) string {
 	id := r.rid
 	if in.payloads[h.PT].rtx {
@@ -214,7 +213,7 @@ func (f *flow) ReceiveRTP(b []byte, now int64, out *port.Batch) {
 		}
 		f.lastSink = s
 	}
-	s.take(&h, len(b), now, out)
+	s.receivePacket(&h, len(b), now, out)
 }
 
 // ReceiveRTCP implements secure.Receiver.
@@ -226,15 +225,15 @@ func (f *flow) ReceiveRTCP(b []byte, out *port.Batch) {
 	f.readRTCP(b, out)
 }
 
-// openLink gives the flow a link of its own. p is nil on the portable engine.
+// openLink creates the flow's link. p is nil on the portable engine.
 func (f *flow) openLink(p *port.Port) {
-	f.link = secure.NewLink(secure.Config{Lock: &f.arriving, Receiver: f, Port: p, Now: f.now})
+	f.link = secure.NewLink(secure.Config{Lock: &f.recvMu, Receiver: f, Port: p, Now: f.now})
 }
 
-// forget frees the state of an SSRC that came in by the link and has ended.
-func (f *flow) forget(ssrc uint32) {
-	f.arriving.Lock()
-	defer f.arriving.Unlock()
+// removeSSRC frees the state of an incoming SSRC that has ended.
+func (f *flow) removeSSRC(ssrc uint32) {
+	f.recvMu.Lock()
+	defer f.recvMu.Unlock()
 	f.link.ForgetIncoming(ssrc)
 	delete(f.sinks, ssrc)
 	if f.lastSink != nil && f.lastSink.ssrc == ssrc {

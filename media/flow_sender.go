@@ -21,12 +21,12 @@ type sender struct {
 	down    *forward.Down
 	repair  uint32 // SSRC of retransmissions; 0: none
 	writer  secure.Writer
-	track   *forward.Track // nil: carries nothing
-	up      bool           // live has been told the down
-	named   bool           // its tracks have streams of their own
-	spent   bool           // such a track has ended: the next needs another sender
-	missed  bool           // a mismatch has been told
-	starved bool           // a pause for want of bandwidth has been told
+	track   *forward.Track // nil while not subscribed
+	up      bool           // last value passed to down.SetLive
+	named   bool           // each track sent here has its own MediaStream ID
+	spent   bool           // such a track has ended; the next one needs a new sender
+	missed  bool           // a codec mismatch has been reported
+	starved bool           // a pause for lack of bandwidth has been reported
 	sub     layer.Subscription
 }
 
@@ -34,14 +34,13 @@ func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
 	return &sender{flow: f, kind: kind, stream: stream}
 }
 
-// pausedBy reports whether a wish is for nothing of this track.
+// pausedBy reports whether w turns this track off.
 func (o *sender) pausedBy(w bridge.LayerWish) bool {
 	return o.kind == video && w.NoMore || o.kind == audio && w.Silent
 }
 
-// begin makes the stream with its SSRCs, for packets and for
-// retransmissions, of which there may be none.
-func (o *sender) begin(ssrc, repair uint32) {
+// initStream creates the outgoing stream. repair is the RTX SSRC, or 0 for none.
+func (o *sender) initStream(ssrc, repair uint32) {
 	cfg := forward.DownConfig{SSRC: ssrc, Rate: 48000, Sound: o.kind == audio, Writer: &o.writer, Exact: !o.flow.client, Due: &o.flow.due}
 	if o.kind == video {
 		cfg.Rate, cfg.Repair, o.repair = 90000, repair, repair
@@ -51,7 +50,7 @@ func (o *sender) begin(ssrc, repair uint32) {
 	o.down = forward.NewDown(cfg)
 }
 
-// canCarry reports whether what a publication has can be sent here.
+// canCarry reports whether a codec of the publication was negotiated for this sender.
 func (o *sender) canCarry(pub *publication) bool {
 	if pub == nil {
 		return true
@@ -77,7 +76,7 @@ func (o *sender) detach() {
 	}
 }
 
-// setLive says whether packets get to the client.
+// setLive sets whether the client is connected and receives this track.
 func (o *sender) setLive(up bool, now int64) {
 	if o.down == nil || o.up == up {
 		return
@@ -91,12 +90,12 @@ func (o *sender) setLive(up bool, now int64) {
 	o.down.Blank(now, codec.VP8)
 }
 
-// setNegotiated takes what was negotiated.
+// setNegotiated applies the negotiated codecs and header extensions.
 func (o *sender) setNegotiated(a negotiatedLine, now int64) {
-	f := codec.PayloadTypes(a.theirs.Codecs)
+	f := codec.PayloadTypes(a.remote.Codecs)
 	var rtx []sdp.Codec
-	if o.repair != 0 { // without an SSRC for them there are no retransmissions
-		rtx = a.theirs.Codecs
+	if o.repair != 0 { // RTX needs its own SSRC
+		rtx = a.remote.Codecs
 	}
 	repairs := codec.RTXTypes(rtx, f)
 	ids := forward.Extensions{
@@ -107,7 +106,7 @@ func (o *sender) setNegotiated(a negotiatedLine, now int64) {
 		ids.Number = extensionID(a.answer, codec.URITransport)
 	}
 	o.down.SetFormats(f)
-	if red, ok := codec.RedundantType(a.theirs); ok && o.kind == audio && o.flow.client {
+	if red, ok := codec.RedundantType(a.remote); ok && o.kind == audio && o.flow.client {
 		if _, agreed := a.answer.Codec("red"); agreed {
 			o.down.SetRedundant(red, codec.Opus)
 		}
@@ -135,7 +134,7 @@ func allHaveRTX(f, repairs forward.Formats) bool {
 	return true
 }
 
-// applyAllocation sends what was allocated.
+// applyAllocation applies the layer that the allocator chose.
 func (o *sender) applyAllocation(now int64) {
 	rid, paused := "", o.pausedBy(o.sub.Wish) || o.kind == video && o.sub.Starved()
 	if at := o.sub.Target(); at >= 0 {

@@ -15,7 +15,7 @@ import (
 	"dragoman/media/srtp"
 )
 
-// testFlow owns a flow that receives one VP8 track, and records what it asks of its owner.
+// testFlow owns a flow that receives one VP8 track, and records the flow's calls to its owner.
 type testFlow struct {
 	flow
 	rtcp                  []rtcp.Packet
@@ -35,7 +35,7 @@ func newTestFlow(feedback ...string) (*testFlow, *receiver) {
 	f.init(flowConfig{owner: f, events: newMailbox(func(bridge.Event) {})})
 	in := newReceiver(&f.flow, video)
 	m := sdp.Media{SSRCs: []uint32{testSSRC}, Codecs: []sdp.Codec{{Type: 96, Name: "VP8", Rate: 90000, Feedback: feedback}}}
-	r := makeRoutes([]negotiatedLine{{mid: "0", in: in, ours: m, theirs: m, answer: m}}, false)
+	r := makeRoutes([]negotiatedLine{{mid: "0", in: in, local: m, remote: m, answer: m}}, false)
 	f.routes.Store(r)
 	in.route.Store(r.mids["0"])
 	f.setTracks([]*receiver{in}, nil)
@@ -45,7 +45,7 @@ func newTestFlow(feedback ...string) (*testFlow, *receiver) {
 	return f, in
 }
 
-// receive hands in a key frame of one packet.
+// receive passes a single-packet key frame to the flow.
 func (f *testFlow) receive(pt uint8, seq uint16) {
 	b, _ := rtp.Packet{
 		Header:  rtp.Header{Version: 2, Marker: true, PayloadType: pt, SequenceNumber: seq, Timestamp: 3000 * uint32(seq), SSRC: testSSRC},
@@ -129,33 +129,32 @@ func TestFlowOnlyChecksTimeoutUntilConnected(t *testing.T) {
 	}
 }
 
-// Pion and the ticker read the name of a sender at any time, so a track of another name needs
-// another sender.
+// The ticker reads a sender's stream ID at any time, so a track with another stream ID needs a new sender.
 func TestSenderIsNotRenamed(t *testing.T) {
 	p := &peer{}
 	l := &line{kind: audio, out: newSender(&p.flow, audio, "first")}
-	p.attach(l, &send{o: bridge.SendOptions{Streams: [2]string{bridge.Audio: "second"}}})
+	p.attach(l, &sendClaim{o: bridge.SendOptions{Streams: [2]string{bridge.Audio: "second"}}})
 	if l.out.stream != "first" || !l.out.spent {
 		t.Errorf("the sender is %q, to be replaced: %t", l.out.stream, l.out.spent)
 	}
 }
 
-func TestFeedbackOfSoundAloneIsRarer(t *testing.T) {
+func TestAudioOnlyFeedbackIsRarer(t *testing.T) {
 	for sound, want := range map[bool]int{false: 10, true: 1} {
 		f, _ := newTestFlow()
 		for seq := range uint16(everySecond) {
-			f.arrived(testSSRC, seq, sound, f.at)
+			f.recordArrival(testSSRC, seq, sound, f.at)
 			f.advance(1)
 		}
-		told := 0
+		reported := 0
 		for _, p := range f.rtcp {
 			if feedback, ok := p.(*rtcp.TransportLayerCC); ok {
 				want--
-				told += int(feedback.PacketStatusCount)
+				reported += int(feedback.PacketStatusCount)
 			}
 		}
-		if want != 0 || told != everySecond {
-			t.Errorf("sound alone: %t: %d reports too few, %d packets told", sound, want, told)
+		if want != 0 || reported != everySecond {
+			t.Errorf("audio only: %t: %d reports too few, %d packets reported", sound, want, reported)
 		}
 	}
 }

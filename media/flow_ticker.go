@@ -50,7 +50,7 @@ func (f *flow) tick(now int64) {
 	}
 }
 
-// sendNACKs asks for packets that are missing, and for key frames that are due.
+// sendNACKs sends NACKs for missing packets, and pending key frame requests.
 func (f *flow) sendNACKs(now int64) {
 	for _, in := range *f.ins.Load() {
 		for _, s := range *in.layers.Load() {
@@ -64,8 +64,8 @@ func (f *flow) sendNACKs(now int64) {
 	}
 }
 
-// sendTWCC says when packets arrived. Sound alone waits until it is due: feedback ten times a
-// second would be a sixth of all packets of a room of two voices.
+// sendTWCC sends transport-wide feedback. If only audio has arrived, it waits for soundDue: feedback every 100 ms
+// would be a sixth of all packets in a room with two speakers.
 func (f *flow) sendTWCC(soundDue bool) {
 	a := &f.arrivals
 	a.Lock()
@@ -87,7 +87,7 @@ func (f *flow) sendTWCC(soundDue bool) {
 	}
 }
 
-// receiverReport says what came, and how much may come.
+// receiverReport sends a receiver report and, if negotiated, a REMB.
 func (f *flow) receiverReport(now int64) {
 	const most = 31 // reports in a packet (RFC 3550, 6.4.2)
 	var reports []rtcp.ReceptionReport
@@ -124,12 +124,12 @@ func (f *flow) receiverReport(now int64) {
 }
 
 const (
-	// unwantedBitrate is what a client may send that nobody wants, in bit/s.
+	// unwantedBitrate is the REMB for a client whose tracks are unused, in bit/s.
 	unwantedBitrate = 50_000
 	audioBitrate    = 64_000
-	// minVideoBitrate is what a client is always asked for if somebody watches, in bit/s.
+	// minVideoBitrate is the lowest REMB for video that has a subscriber, in bit/s.
 	minVideoBitrate = 100_000
-	// headroom is the part of what viewers could take that a publisher is asked for: frames differ.
+	// headroom is the fraction of the subscribers' bandwidth granted to a publisher, since frame sizes vary.
 	headroom = 0.85
 )
 
@@ -149,7 +149,7 @@ func (in *receiver) allowedBitrate() int {
 	return most
 }
 
-// senderReports says how timestamps and time belong together.
+// senderReports sends a sender report for each outgoing stream.
 func (f *flow) senderReports(now int64) {
 	ntp := ntpTime(f.begin.Add(time.Duration(now)))
 	for _, o := range *f.outs.Load() {
@@ -174,7 +174,7 @@ func roundTrip(r rtcp.ReceptionReport, arrived time.Time) (time.Duration, bool) 
 	return max(rtt, time.Microsecond), r.LastSenderReport != 0 && rtt.Abs() < time.Minute // rounding can make it negative
 }
 
-// probe sends the padding that shows whether a client can take more.
+// probe sends the padding of a running bandwidth probe.
 func (f *flow) probe(now int64) {
 	f.capacity.Lock()
 	n := f.capacity.estimator.Padding(time.Duration(now))
@@ -192,8 +192,8 @@ func (f *flow) probe(now int64) {
 	}
 }
 
-// estimateLoss gives the estimator the higher of the reported loss and the share of packets
-// that were repeated. Repeats on the same SSRC hide loss from receiver reports.
+// estimateLoss gives the estimator the higher of the reported loss and the share of retransmitted packets.
+// Retransmissions on the media SSRC hide loss from receiver reports.
 func (f *flow) estimateLoss(now int64) {
 	var packets, repeated uint64
 	for _, o := range *f.outs.Load() {
@@ -209,7 +209,7 @@ func (f *flow) estimateLoss(now int64) {
 	defer f.capacity.Unlock()
 	worst := f.capacity.worst
 	f.capacity.worst = 0
-	const few = 20 // packets that tell nothing
+	const few = 20 // smaller samples are not significant
 	if sent < few {
 		return
 	}

@@ -14,23 +14,23 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Whoever has ICE's password but another certificate than the description names gets no media.
+// A client with the ICE password but a certificate that does not match its SDP fingerprint does not connect.
 func TestAnotherCertificate(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	fingerprint := regexp.MustCompile(`a=fingerprint:.*\r`)
-	for _, told := range []string{"sha-256 " + strings.Repeat("AB:", 31) + "AB", "sha-256 nonsense"} {
+	for _, signalled := range []string{"sha-256 " + strings.Repeat("AB:", 31) + "AB", "sha-256 nonsense"} {
 		for _, setup := range []string{"active", "passive"} {
 			munge := func(text string) string {
 				text = strings.ReplaceAll(text, "a=setup:actpass", "a=setup:"+setup)
-				return fingerprint.ReplaceAllString(text, "a=fingerprint:"+told+"\r")
+				return fingerprint.ReplaceAllString(text, "a=fingerprint:"+signalled+"\r")
 			}
 			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{Munge: munge, FewCodecs: true}))
 			must(t, c.Subscribe(1, 0))
 			clientOffers(ctx, t, s, c)
 			s.awaitState(ctx, bridge.PeerFailed)
-			for _, event := range s.told() {
+			for _, event := range s.recorded() {
 				if c, ok := event.(bridge.PeerChanged); ok && c.State == bridge.PeerConnected {
-					t.Errorf("connected to %s as %s", told, setup)
+					t.Errorf("connected to %s as %s", signalled, setup)
 				}
 			}
 		}
@@ -62,13 +62,13 @@ func TestPasswordsAreNotLogged(t *testing.T) {
 	defer log.Unlock()
 	for _, text := range []string{offer, answer} {
 		if m := described(t, bridge.SDP(text)).Media[0]; strings.Contains(log.String(), m.Password) || !strings.Contains(log.String(), "Started agent") {
-			t.Errorf("a password is logged, or ICE is not:\n%s", log.String())
+			t.Errorf("the log contains an ICE password, or lacks the ICE agent's lines:\n%s", log.String())
 		}
 	}
 }
 
-// A client that starts SCTP although it has no m-line for that loses none of its media by it.
-func TestDataThatNobodyReads(t *testing.T) {
+// A client that starts SCTP without an application m-line does not lose its media.
+func TestUnnegotiatedSCTP(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	id := bridge.NewPublicationID()
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{FewCodecs: true}))
@@ -81,5 +81,5 @@ func TestDataThatNobodyReads(t *testing.T) {
 	must(t, err)
 	must(t, c.Accept(ctx, strings.Replace(string(answer), "m=application 0", "m=application 9", 1)))
 	_, viewer := subscribe(ctx, t, e, id, mediatest.Config{FewCodecs: true}, bridge.PeerOptions{})
-	must(t, viewer.WaitVideo(ctx, "", 60)) // four seconds, in which SCTP asks three times
+	must(t, viewer.WaitVideo(ctx, "", 60)) // four seconds, in which SCTP sends three INITs
 }

@@ -55,7 +55,7 @@ func forBothEngines(t *testing.T, test func(t *testing.T, engine func(*media.Con
 	}
 }
 
-// testContext lets the test run beside others, and ends it in time.
+// testContext marks the test as parallel and returns a context with a timeout.
 func testContext(t *testing.T) context.Context {
 	t.Helper()
 	t.Parallel()
@@ -99,7 +99,7 @@ func newClient(t *testing.T, cfg mediatest.Config) *mediatest.Client {
 	return c
 }
 
-// side is the engine's side of a peer, with the events that it told.
+// side is the engine's side of a peer connection, with the events it has emitted.
 type side struct {
 	bridge.Peer
 	t testing.TB
@@ -144,8 +144,8 @@ func (s *side) Close() {
 	s.closed = true
 }
 
-// told returns the events so far.
-func (s *side) told() []bridge.Event {
+// recorded returns the events so far.
+func (s *side) recorded() []bridge.Event {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.events)
@@ -168,7 +168,7 @@ func (s *side) await(ctx context.Context, what string, fits func(bridge.Event) b
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			s.t.Fatalf("no %s; events: %+v", what, s.told())
+			s.t.Fatalf("no %s; events: %+v", what, s.recorded())
 		}
 	}
 }
@@ -225,7 +225,7 @@ func newPeer(t testing.TB, c *mediatest.Client) *mediatest.Peer {
 	return p
 }
 
-// published is a client that publishes its camera in the way of Ahoy.
+// published is a client that publishes its camera on a server offer, as Ahoy clients do.
 type published struct {
 	*side
 	client *mediatest.Client
@@ -248,7 +248,7 @@ func publish(ctx context.Context, t *testing.T, e *media.Engine, cfg mediatest.C
 	return p
 }
 
-// subscribe makes a client that receives a publication in the way of Ahoy.
+// subscribe creates a client that receives a publication on a server offer, as Ahoy clients do.
 func subscribe(ctx context.Context, t *testing.T, e *media.Engine, id bridge.PublicationID, cfg mediatest.Config, o bridge.PeerOptions) (*side, *mediatest.Peer) {
 	t.Helper()
 	s, c := newSide(t, e, bridge.NewParticipantID(), o), newPeer(t, newClient(t, cfg))

@@ -13,21 +13,21 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Some browsers do not talk to loopback addresses. A server for this machine only can be had
-// at another address of it as well, where it has one.
-func TestThisMachineByAnotherAddress(t *testing.T) {
-	forBothEngines(t, testThisMachineByAnotherAddress)
+// Some browsers do not use loopback candidates, so a server on a loopback address is also reachable through
+// another local address, if the host has one.
+func TestLoopbackOffersAnotherLocalAddress(t *testing.T) {
+	forBothEngines(t, testLoopbackOffersAnotherLocalAddress)
 }
 
-func testThisMachineByAnotherAddress(t *testing.T, engine func(*media.Config)) {
+func testLoopbackOffersAnotherLocalAddress(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
 	e := newEngine(t, engine)
 	other := false
-	for told := range e.AdvertisedAddrs() {
-		other = other || !told.Addr().IsLoopback()
+	for addr := range e.AdvertisedAddrs() {
+		other = other || !addr.Addr().IsLoopback()
 	}
 	if want := another(t).IsValid(); other != want {
-		t.Fatalf("told %v; the machine has another address: %v", e.AdvertisedAddrs(), want)
+		t.Fatalf("advertised %v; the host has another address: %v", e.AdvertisedAddrs(), want)
 	}
 	p := publish(ctx, t, e, mediatest.Config{NoLoopback: other}, bridge.PeerOptions{})
 	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{NoLoopback: other}, bridge.PeerOptions{})
@@ -35,7 +35,7 @@ func testThisMachineByAnotherAddress(t *testing.T, engine func(*media.Config)) {
 	must(t, c.WaitVideo(ctx, "", 10))
 }
 
-// another is an address of this machine that is not a loopback one; invalid: it has none.
+// another returns a non-loopback address of this host, or the zero Addr.
 func another(t *testing.T) netip.Addr {
 	t.Helper()
 	all, err := net.InterfaceAddrs()
@@ -48,14 +48,14 @@ func another(t *testing.T) netip.Addr {
 	return netip.Addr{}
 }
 
-// Who says what clients are told has nothing else told.
-func TestOnlyWhatIsAdvertised(t *testing.T) { forBothEngines(t, testOnlyWhatIsAdvertised) }
+// With Advertise set, no other address is offered.
+func TestOnlyAdvertisedAddresses(t *testing.T) { forBothEngines(t, testOnlyAdvertisedAddresses) }
 
-func testOnlyWhatIsAdvertised(t *testing.T, engine func(*media.Config)) {
+func testOnlyAdvertisedAddresses(t *testing.T, engine func(*media.Config)) {
 	e := newEngine(t, engine, func(c *media.Config) { c.Advertise = []string{"127.0.0.1"} })
-	for told := range e.AdvertisedAddrs() {
-		if !strings.HasPrefix(told.String(), "127.0.0.1:") {
-			t.Errorf("clients are told %s", told)
+	for addr := range e.AdvertisedAddrs() {
+		if !strings.HasPrefix(addr.String(), "127.0.0.1:") {
+			t.Errorf("unexpected advertised address %s", addr)
 		}
 	}
 }

@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// Media stands on bridge and Pion, and on nothing else of ours. Package forward
-// does not even know Pion, so that something faster can be put below it.
+// Package media depends on no project package except bridge. Package forward does not even import Pion, so that it
+// can run on a faster transport.
 func TestImports(t *testing.T) {
 	allowed := []string{"dragoman/bridge", "dragoman/media", "github.com/pion/", "golang.org/x/"}
 	pure := []string{"dragoman/bridge"}
 	rules := map[string][]string{
-		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "pages": {"golang.org/x/sys/"},
+		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "hugepages": {"golang.org/x/sys/"},
 		"internal/codec":            {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
 		"mediatest/internal/hangup": {"github.com/pion/"},
 		"internal/transport":        {"dragoman/media/internal/secure", "dragoman/media/srtp", "github.com/pion/"},

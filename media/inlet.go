@@ -13,10 +13,9 @@ import (
 	"dragoman/media/internal/codec"
 )
 
-// Inlet feeds a publication with RTP that comes from neither a client nor another node:
-// a program hands it in. What is lost is not asked for, because whoever receives it for
-// the program does that. All methods may be called from any goroutine, but not by what
-// NewInlet was given.
+// Inlet feeds a publication with RTP from in-process code, such as another SFU's client library. It sends no
+// NACKs; the caller handles packet loss. Its methods are safe for concurrent use, but the callback passed to
+// NewInlet must not call them.
 type Inlet struct {
 	flow flow
 
@@ -25,22 +24,22 @@ type Inlet struct {
 	done    chan struct{} // closed after Close
 	key     func(rid string)
 	feed    *feed
-	shut    atomic.Uint64 // packets behind a closed gate
+	shut    atomic.Uint64 // packets dropped at a closed gate
 
-	mu      sync.Mutex // guards what follows; taken before the flow's arriving
+	mu      sync.Mutex // guards the fields below; taken before the flow's recvMu
 	closed  bool
-	next    uint32 // SSRC that was given last
+	next    uint32 // last assigned SSRC
 	streams map[uint32]*InletStream
 }
 
-// InletStream is one layer that is handed in.
+// InletStream is one layer of an Inlet.
 type InletStream struct {
 	in    *Inlet
 	track bridge.Track
 	rid   string
-	pt    uint8 // of its format
+	pt    uint8 // payload type of its format
 
-	// Guarded by the flow's arriving.
+	// Guarded by the flow's recvMu.
 	sink   sink
 	closed bool
 }
@@ -73,28 +72,27 @@ func (*Inlet) sendRTCP([]rtcp.Packet) {}
 func (*Inlet) checkTimeout(int64)     {}
 func (*Inlet) allocateLayers(int64)   {}
 
-// SetAvailability says what can be had, lowest layer first, and which gates are open: what comes to
-// a closed one goes nowhere. Before the first call both are closed.
+// SetAvailability sets the available layers, lowest first, and the gate states. Packets written to a closed gate
+// are dropped. Both gates start closed.
 func (in *Inlet) SetAvailability(o Availability) {
 	in.mu.Lock()
 	if in.closed {
 		in.mu.Unlock()
 		return
 	}
-	in.flow.arriving.Lock()
+	in.flow.recvMu.Lock()
 	for i, was := range in.feed.open {
 		if was && !o.Open[i] {
 			in.clear(bridge.Track(i)) //nolint:gosec // one of two
 		}
 	}
 	in.feed.setAvailability(o)
-	in.flow.arriving.Unlock()
+	in.flow.recvMu.Unlock()
 	in.mu.Unlock()
 	in.e.demand.signal()
 }
 
-// clear ends all layers of a track, which begin anew with their next packet. Both locks
-// are held.
+// clear removes all layers of a track; each restarts with its next packet. Both locks are held.
 func (in *Inlet) clear(track bridge.Track) {
 	for _, s := range in.streams {
 		if s.track == track {
@@ -109,18 +107,17 @@ func (in *Inlet) clear(track bridge.Track) {
 
 // open reports whether a gate is open.
 func (in *Inlet) open(track bridge.Track) bool {
-	in.flow.arriving.Lock()
-	defer in.flow.arriving.Unlock()
+	in.flow.recvMu.Lock()
+	defer in.flow.recvMu.Unlock()
 	return in.feed.open[track]
 }
 
-// AddStream makes place for a layer, of a codec by its name, "VP8", with its format parameters
-// behind a semicolon if they matter: "H264;packetization-mode=1;profile-level-id=42e01f".
-// It takes the place of the stream that had the layer. NotSupported: the engine does not
-// have the codec.
+// AddStream adds a layer, replacing any stream with the same track and rid. format is a codec name such as "VP8",
+// optionally with format parameters: "H264;packetization-mode=1;profile-level-id=42e01f". It returns NotSupported
+// for an unknown codec.
 func (in *Inlet) AddStream(track bridge.Track, rid, format string) (*InletStream, error) {
 	if track > bridge.Video {
-		return nil, bridge.Errorf(bridge.BadRequest, "there is no such track")
+		return nil, bridge.Errorf(bridge.BadRequest, "invalid track; expected audio or video")
 	}
 	n, err := codec.ByName(kindOf(track), format)
 	if err != nil {
@@ -148,10 +145,9 @@ func (in *Inlet) AddStream(track bridge.Track, rid, format string) (*InletStream
 
 func errInlet() error { return bridge.Errorf(bridge.Closed, "the inlet is closed") }
 
-// Write takes one packet as it came, of which nothing is kept: early or late, twice, or
-// with gaps before it. Its payload type and SSRC, and header extensions, do not matter;
-// level is that of sound (RFC 6464). Exists: a client or a relay has taken the publication
-// over.
+// Write forwards one RTP packet and does not retain it. Packets may be reordered, duplicated or missing. The
+// payload type, SSRC and header extensions are ignored; level is the audio level (RFC 6464). It returns Exists if
+// a client or a relay has taken over the publication.
 func (s *InletStream) Write(rtp []byte, level uint8, hasLevel bool) error {
 	f := &s.in.flow
 	var h forward.Header
@@ -159,13 +155,13 @@ func (s *InletStream) Write(rtp []byte, level uint8, hasLevel bool) error {
 		f.malformed.Add(1)
 		return err
 	}
-	f.arriving.Lock()
-	defer f.arriving.Unlock()
+	f.recvMu.Lock()
+	defer f.recvMu.Unlock()
 	switch {
 	case s.closed:
 		return errInlet()
 	case !s.in.feed.ins[s.track].source.Feeding():
-		return bridge.Errorf(bridge.Exists, "somebody else feeds the stream")
+		return bridge.Errorf(bridge.Exists, "another source has taken over the stream")
 	case !s.in.feed.open[s.track]:
 		s.in.shut.Add(1)
 		return nil
@@ -175,23 +171,22 @@ func (s *InletStream) Write(rtp []byte, level uint8, hasLevel bool) error {
 	return nil
 }
 
-// SenderReport takes what a sender report (RFC 3550, 6.4.1) says, so that sound and picture
-// stay together. All streams of an inlet share the clock that ntp is of.
+// SenderReport passes on the times of a sender report (RFC 3550, 6.4.1) for lip sync. All streams of an inlet must
+// use the same NTP clock.
 func (s *InletStream) SenderReport(ntp uint64, rtp uint32) {
 	f := &s.in.flow
-	f.arriving.Lock()
-	defer f.arriving.Unlock()
+	f.recvMu.Lock()
+	defer f.recvMu.Unlock()
 	if l := s.sink.stream; l != nil && !s.closed {
 		l.SenderReport(ntp, rtp, s.in.e.now())
 	}
 }
 
-// end stops the stream; what it fed stays. It returns when no packet is being handled any
-// more.
+// end stops the stream but keeps its layer. When it returns, no packet is being handled.
 func (s *InletStream) end() {
 	f := &s.in.flow
-	f.arriving.Lock()
-	defer f.arriving.Unlock()
+	f.recvMu.Lock()
+	defer f.recvMu.Unlock()
 	s.closed, s.sink.stream = true, nil
 }
 
@@ -205,8 +200,8 @@ func (s *InletStream) Close() {
 	}
 	delete(in.streams, s.sink.ssrc)
 	s.end()
-	in.flow.arriving.Lock()
-	defer in.flow.arriving.Unlock()
+	in.flow.recvMu.Lock()
+	defer in.flow.recvMu.Unlock()
 	in.feed.ins[s.track].drop(s.rid, in.e.now())
 }
 
@@ -236,17 +231,17 @@ func (in *Inlet) Close() {
 	close(in.done)
 }
 
-// InletStats is what an operator sees of an inlet. Bytes are with headers.
+// InletStats holds the counters of an inlet. Byte counts include headers.
 type InletStats struct {
 	PacketsIn, BytesIn uint64
-	Shut               uint64 // packets that came to a closed gate
+	Shut               uint64 // packets dropped at a closed gate
 	Malformed          uint64 // not RTP
-	Feeds              bool   // nobody has taken the publication over
-	Talking            bool   // as its level says
+	Feeds              bool   // the inlet is still the publication's source
+	Talking            bool   // according to the audio level
 	Takes              []RelayStream
 }
 
-// Stats returns what was counted.
+// Stats returns the inlet's counters.
 func (in *Inlet) Stats() InletStats {
 	in.mu.Lock()
 	defer in.mu.Unlock()

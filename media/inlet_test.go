@@ -67,7 +67,7 @@ func newHops(tb testing.TB) (sound, picture *hop) {
 	return sound, picture
 }
 
-// What sender reports say of an inlet's streams belongs together behind it.
+// An inlet's sender reports keep its audio and video in sync at the outlets.
 func TestInletReports(t *testing.T) {
 	sound, picture := newHops(t)
 	const ntp = 5000 << 32
@@ -80,17 +80,17 @@ func TestInletReports(t *testing.T) {
 		return float64(int32(ts-h.at.Timestamp))/rate - 1 // seconds since the report
 	}
 	if a, v := after(sound, 48000), after(picture, 90000); math.Abs(a-v) > 0.02 {
-		t.Errorf("sound is %.3f s, and the picture %.3f s after the report", a, v)
+		t.Errorf("audio is %.3f s and video %.3f s after the report", a, v)
 	}
 }
 
-func TestHopAllocates(t *testing.T) {
+func TestHopDoesNotAllocate(t *testing.T) {
 	sound, picture := newHops(t)
-	for range 2000 { // until the ring has all its room
+	for range 2000 { // until the ring is fully allocated
 		sound.push(t, 960)
 		picture.push(t, 3000)
 	}
-	for what, h := range map[string]*hop{"sound": sound, "a picture": picture} {
+	for what, h := range map[string]*hop{"audio": sound, "video": picture} {
 		before := h.out.Stats().Packets
 		if n := testing.AllocsPerRun(500, func() { h.push(t, 960) }); n > 0 {
 			t.Errorf("%v allocations per packet of %s", n, what)
@@ -101,7 +101,7 @@ func TestHopAllocates(t *testing.T) {
 	}
 }
 
-// BenchmarkHop is a packet's way into the engine by an inlet, and out again by an outlet.
+// BenchmarkHop measures a packet's path from an inlet to an outlet.
 func BenchmarkHop(b *testing.B) {
 	for i, what := range []string{"sound", "picture"} {
 		b.Run(what, func(b *testing.B) {

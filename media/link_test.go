@@ -14,7 +14,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Whatever the client is like, media goes past Pion if it can, both ways.
+// Media flows in both directions with every SRTP profile, DTLS role and transport.
 func TestPaths(t *testing.T) { forBothEngines(t, testPaths) }
 
 func testPaths(t *testing.T, engine func(*media.Config)) {
@@ -55,7 +55,7 @@ func testPaths(t *testing.T, engine func(*media.Config)) {
 					t.Errorf("a peer's packets take %q, not %q", p.Path, x.path)
 				}
 			}
-			// A client that is slow is asked twice for a packet, and repeats it twice.
+			// A slow client gets two NACKs for a packet, and retransmits it twice.
 			if s := e.Stats(); s.Dropped.Forged+s.Dropped.Malformed > 0 || s.Dropped.Replayed > s.NACKsOut {
 				t.Errorf("%+v", s)
 			}
@@ -63,10 +63,10 @@ func testPaths(t *testing.T, engine func(*media.Config)) {
 	}
 }
 
-// Strangers who talk to the port are not heard, and cost nobody a frame.
-func TestStrangers(t *testing.T) { forBothEngines(t, testStrangers) }
+// Packets from unknown addresses are dropped without affecting any stream.
+func TestUnknownSenders(t *testing.T) { forBothEngines(t, testUnknownSenders) }
 
-func testStrangers(t *testing.T, engine func(*media.Config)) {
+func testUnknownSenders(t *testing.T, engine func(*media.Config)) {
 	var cfg media.Config
 	engine(&cfg)
 	ctx, e := testContext(t), newEngine(t, engine)

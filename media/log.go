@@ -9,9 +9,8 @@ import (
 	"github.com/pion/logging"
 )
 
-// pionLog takes Pion's logs. What Pion calls an error is often only a connection
-// that ended, so everything is debug here. It implements logging.LoggerFactory
-// and logging.LeveledLogger.
+// pionLog passes Pion's logs to slog, all at debug level: Pion's errors are often just a closed connection. It
+// implements logging.LoggerFactory and logging.LeveledLogger.
 type pionLog struct {
 	log   *slog.Logger
 	scope string // added when a line is written: Pion makes a dozen loggers for each connection
@@ -22,11 +21,11 @@ func (l pionLog) NewLogger(scope string) logging.LeveledLogger {
 	return pionLog{l.log, scope}
 }
 
-func (l pionLog) say(format string, args ...any) {
+func (l pionLog) write(format string, args ...any) {
 	if !l.log.Enabled(context.Background(), slog.LevelDebug) {
 		return
 	}
-	if before, _, secret := strings.Cut(format, ", remotePwd"); secret { // ICE says so when it starts
+	if before, _, secret := strings.Cut(format, ", remotePwd"); secret { // the ICE agent logs the password when it starts
 		format, args = before, args[:min(len(args), strings.Count(before, "%"))]
 	}
 	if len(args) > 0 {
@@ -35,32 +34,32 @@ func (l pionLog) say(format string, args ...any) {
 	l.log.Debug(format, "pion", l.scope)
 }
 
-// Trace says nothing: there is a line for each packet.
+// Trace discards the message, because Pion traces every packet.
 func (l pionLog) Trace(string) {}
 
-// Tracef says nothing.
+// Tracef discards the message.
 func (l pionLog) Tracef(string, ...any) {}
 
-// Debug logs for debugging.
-func (l pionLog) Debug(s string) { l.say(s) }
+// Debug logs at debug level.
+func (l pionLog) Debug(s string) { l.write(s) }
 
-// Debugf logs for debugging.
-func (l pionLog) Debugf(s string, a ...any) { l.say(s, a...) }
+// Debugf logs at debug level.
+func (l pionLog) Debugf(s string, a ...any) { l.write(s, a...) }
 
-// Info logs for debugging.
-func (l pionLog) Info(s string) { l.say(s) }
+// Info logs at debug level.
+func (l pionLog) Info(s string) { l.write(s) }
 
-// Infof logs for debugging.
-func (l pionLog) Infof(s string, a ...any) { l.say(s, a...) }
+// Infof logs at debug level.
+func (l pionLog) Infof(s string, a ...any) { l.write(s, a...) }
 
-// Warn logs for debugging.
-func (l pionLog) Warn(s string) { l.say(s) }
+// Warn logs at debug level.
+func (l pionLog) Warn(s string) { l.write(s) }
 
-// Warnf logs for debugging.
-func (l pionLog) Warnf(s string, a ...any) { l.say(s, a...) }
+// Warnf logs at debug level.
+func (l pionLog) Warnf(s string, a ...any) { l.write(s, a...) }
 
-// Error logs for debugging.
-func (l pionLog) Error(s string) { l.say(s) }
+// Error logs at debug level.
+func (l pionLog) Error(s string) { l.write(s) }
 
-// Errorf logs for debugging.
-func (l pionLog) Errorf(s string, a ...any) { l.say(s, a...) }
+// Errorf logs at debug level.
+func (l pionLog) Errorf(s string, a ...any) { l.write(s, a...) }

@@ -6,16 +6,16 @@ import (
 	"dragoman/bridge"
 )
 
-// mailbox delivers events to a session in order, with no lock held. Nobody waits: while one
-// goroutine is delivering, others only add to its queue.
+// mailbox delivers events to a session in order, with no lock held. Callers never wait for each other: while one
+// goroutine is delivering, the others only append to the queue.
 type mailbox struct {
 	notify func(bridge.Event)
 
-	mu      sync.Mutex
-	idle    sync.Cond // nobody is telling
-	queue   []bridge.Event
-	telling bool
-	closed  bool
+	mu         sync.Mutex
+	idle       sync.Cond // signalled when delivery ends
+	queue      []bridge.Event
+	delivering bool
+	closed     bool
 }
 
 func newMailbox(notify func(bridge.Event)) *mailbox {
@@ -24,8 +24,7 @@ func newMailbox(notify func(bridge.Event)) *mailbox {
 	return b
 }
 
-// enqueue puts an event into the mailbox. Somebody must flush it afterwards, when
-// no lock is held any more.
+// enqueue queues an event. The caller must call flush after releasing its locks.
 func (b *mailbox) enqueue(e bridge.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -34,20 +33,20 @@ func (b *mailbox) enqueue(e bridge.Event) {
 	}
 }
 
-// post tells an event.
+// post queues an event and flushes the queue.
 func (b *mailbox) post(e bridge.Event) {
 	b.enqueue(e)
 	b.flush()
 }
 
-// flush tells what is in the mailbox.
+// flush delivers the queued events.
 func (b *mailbox) flush() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.telling {
+	if b.delivering {
 		return
 	}
-	b.telling = true
+	b.delivering = true
 	for len(b.queue) > 0 {
 		next := b.queue[0]
 		b.queue = b.queue[1:]
@@ -55,17 +54,16 @@ func (b *mailbox) flush() {
 		b.notify(next)
 		b.mu.Lock()
 	}
-	b.telling = false
+	b.delivering = false
 	b.idle.Broadcast()
 }
 
-// close drops what is not told yet, and returns when nothing is being told any
-// more.
+// close discards the queued events and waits for a running delivery to end.
 func (b *mailbox) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed, b.queue = true, nil
-	for b.telling {
+	for b.delivering {
 		b.idle.Wait()
 	}
 }

@@ -7,17 +7,16 @@ import (
 	"dragoman/bridge"
 )
 
-// Events of many goroutines are told one at a time, each goroutine's in their
-// order, and none after close.
+// Events from many goroutines are delivered one at a time, in each goroutine's order, and never after close.
 func TestMailbox(t *testing.T) {
 	var got []bridge.PeerMessage
-	var closed, telling bool
+	var closed, delivering bool
 	var mu sync.Mutex
 	b := newMailbox(func(e bridge.Event) {
 		mu.Lock()
 		defer mu.Unlock()
-		if telling || closed {
-			t.Error("told twice at once, or after close")
+		if delivering || closed {
+			t.Error("an event was delivered concurrently or after close")
 		}
 		got = append(got, e.(bridge.PeerMessage))
 	})
@@ -48,8 +47,8 @@ func TestMailbox(t *testing.T) {
 	b.flush()
 }
 
-// What is told may lead to more that is to be told.
-func TestMailboxTellsFromWithin(t *testing.T) {
+// The callback may post further events.
+func TestMailboxIsReentrant(t *testing.T) {
 	var b *mailbox
 	n := 0
 	b = newMailbox(func(bridge.Event) {

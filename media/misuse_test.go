@@ -57,11 +57,11 @@ func TestMisuse(t *testing.T) {
 			_, err := s.Answer(ctx, bridge.SDP(clients(ctx, t)))
 			return err
 		}},
-		{"an answer that is none", bridge.BadRequest, func(ctx context.Context, t *testing.T, s *side) error {
+		{"a malformed answer", bridge.BadRequest, func(ctx context.Context, t *testing.T, s *side) error {
 			offered(ctx, t, s)
 			return s.Accept(ctx, "v=0\r\nwhat?")
 		}},
-		{"an offer that is none", bridge.BadRequest, func(ctx context.Context, t *testing.T, s *side) error {
+		{"an empty offer", bridge.BadRequest, func(ctx context.Context, t *testing.T, s *side) error {
 			_, err := s.Answer(ctx, "")
 			return err
 		}},
@@ -73,10 +73,10 @@ func TestMisuse(t *testing.T) {
 			_, err := s.Answer(ctx, bridge.SDP(strings.ReplaceAll(clients(ctx, t), "a=fingerprint", "a=thumbprint")))
 			return err
 		}},
-		{"a candidate that is none", bridge.BadRequest, func(ctx context.Context, t *testing.T, s *side) error {
+		{"a malformed candidate", bridge.BadRequest, func(ctx context.Context, t *testing.T, s *side) error {
 			return s.AddCandidate(ctx, bridge.Candidate{Text: "candidate:here"})
 		}},
-		{"candidates without end", bridge.TooMany, func(ctx context.Context, t *testing.T, s *side) error {
+		{"too many candidates", bridge.TooMany, func(ctx context.Context, t *testing.T, s *side) error {
 			for range 1000 {
 				err := s.AddCandidate(ctx, bridge.Candidate{Text: "candidate:1 1 udp 2130706431 127.0.0.1 9 typ host"})
 				if err != nil {
@@ -85,10 +85,10 @@ func TestMisuse(t *testing.T) {
 			}
 			return nil
 		}},
-		{"dropping what is not there", bridge.NotFound, func(_ context.Context, _ *testing.T, s *side) error {
+		{"dropping an unknown stream", bridge.NotFound, func(_ context.Context, _ *testing.T, s *side) error {
 			return s.Drop(id)
 		}},
-		{"preferring what is not there", bridge.NotFound, func(_ context.Context, _ *testing.T, s *side) error {
+		{"preferring an unknown stream", bridge.NotFound, func(_ context.Context, _ *testing.T, s *side) error {
 			return s.Prefer(id, bridge.LayerWish{})
 		}},
 		{"receiving nothing", bridge.BadRequest, func(_ context.Context, _ *testing.T, s *side) error {
@@ -100,7 +100,7 @@ func TestMisuse(t *testing.T) {
 		{"a stream id with a percent sign", bridge.BadRequest, func(_ context.Context, _ *testing.T, s *side) error {
 			return s.Send(id, bridge.SendOptions{Stream: "100%"})
 		}},
-		{"streams without end", bridge.TooMany, func(_ context.Context, _ *testing.T, s *side) error {
+		{"too many streams", bridge.TooMany, func(_ context.Context, _ *testing.T, s *side) error {
 			for range 1000 {
 				if err := s.Send(bridge.NewPublicationID(), bridge.SendOptions{}); err != nil {
 					return err
@@ -139,7 +139,7 @@ func TestMisuse(t *testing.T) {
 	}
 }
 
-// A bad offer costs a live peer nothing.
+// An invalid offer does not harm a connected peer.
 func TestBadReofferDoesNoHarm(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
@@ -205,7 +205,7 @@ func TestCloseAgainstOffer(t *testing.T) {
 	}
 }
 
-func TestNobodyComes(t *testing.T) {
+func TestConnectTimeout(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Timeout: 300 * time.Millisecond})
 	must(t, s.Receive(bridge.NewPublicationID(), bridge.Camera))
@@ -237,7 +237,7 @@ func testEngineCloses(t *testing.T, engine func(*media.Config)) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := e.NewPeer(ctx, bridge.PeerConfig{}); err == nil {
-		t.Error("a peer for somebody who does not wait any more")
+		t.Error("NewPeer succeeded with a cancelled context")
 	}
 }
 

@@ -10,12 +10,11 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Clients whose addresses change see and are seen again, whoever has offered, and without a
-// negotiation.
+// Media resumes without renegotiation after the clients' addresses change, whichever side offered.
 func TestClientsMove(t *testing.T) { forBothEngines(t, testClientsMove) }
 
 func testClientsMove(t *testing.T, engine func(*media.Config)) {
-	for name, client := range map[string]bool{"the client has offered": true, "we have": false} {
+	for name, client := range map[string]bool{"the client has offered": true, "the server has offered": false} {
 		t.Run(name, func(t *testing.T) {
 			ctx := testContext(t)
 			e, proxy := lossyEngine(t, engine)
@@ -32,7 +31,7 @@ func testClientsMove(t *testing.T, engine func(*media.Config)) {
 			must(t, c.WaitVideo(ctx, "", 10))
 			proxy.Move()
 			must(t, c.WaitVideo(ctx, "", 30))
-			// Who comes now needs a key frame, which the publisher has to be asked for.
+			// A late joiner needs a key frame, so RTCP must reach the publisher too.
 			_, later := subscribe(ctx, t, e, p.id, cfg, bridge.PeerOptions{})
 			must(t, later.WaitVideo(ctx, "", 10))
 		})

@@ -12,37 +12,35 @@ import (
 	"dragoman/media/internal/codec"
 )
 
-// OutletConfig is what an outlet is made from.
+// OutletConfig configures an Outlet.
 type OutletConfig struct {
 	Publication bridge.PublicationID
 	Track       bridge.Track
 	RID         string        // the layer; empty without simulcast
 	Room        bridge.RoomID // of the publication, for Demands
-	// Write takes each packet, as Outlet says. It does not wait for the network, calls
-	// nothing of the outlet but RequestKeyFrame, and keeps nothing: the header is its own to change until it
-	// returns, the payload is shared. What level says is of sound (RFC 6464). An error is
-	// counted.
+	// Write receives each packet. It must not block on the network, call any Outlet method except RequestKeyFrame,
+	// or retain its arguments. It may modify the header, but the payload is shared. level is the audio level (RFC
+	// 6464). Errors are only counted.
 	Write func(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error
 }
 
-// Outlet hands one layer of a publication to a function, from a key frame on, with
-// numbers of its own that have gaps only where packets are missing. It is a wish for the
-// layer, where no client of this node feeds the publication. The function gets packets in
-// the goroutines in which they arrive. All methods may be called from any goroutine.
+// Outlet passes one layer of a publication to a function, starting at a key frame. Sequence numbers are rewritten
+// and have gaps only for lost packets. If no local client publishes the layer, the outlet counts as demand for it.
+// The function runs in the goroutine that received the packet. All methods are safe for concurrent use.
 type Outlet struct {
 	e       *shared
 	cfg     OutletConfig
 	pub     *publication
 	down    *forward.Down
 	key     atomic.Bool // a key frame is wanted
-	paused  atomic.Bool // Pause
+	paused  atomic.Bool // set by Pause
 	end     func()
 	onClose func(*Outlet)
 }
 
 func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, error) {
 	if cfg.Write == nil || cfg.Publication.IsZero() || cfg.Track > bridge.Video {
-		return nil, bridge.Errorf(bridge.BadRequest, "an outlet needs a publication, one of its tracks, and a function")
+		return nil, bridge.Errorf(bridge.BadRequest, "an outlet requires a publication, a valid track and a Write function")
 	}
 	pub, err := e.pubs.acquire(cfg.Publication, bridge.ParticipantID{})
 	if err != nil {
@@ -65,13 +63,12 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 	return o, nil
 }
 
-// RequestKeyFrame asks whoever sends the layer for a key frame, at the engine's next tick, and at
-// most twice a second for all who ask; a wish that comes too early is kept. It takes no
-// lock, and may be called from anywhere.
+// RequestKeyFrame requests a key frame from the publisher at the engine's next tick. Requests from all subscribers
+// are limited to two a second; an early one is deferred. It takes no lock and may be called from any goroutine.
 func (o *Outlet) RequestKeyFrame() { o.key.Store(true) }
 
-// Pause stops what is handed out, or lets it begin again with a key frame: numbers go on
-// as if nothing had been missed. While it is paused, it wishes for nothing.
+// Pause stops the output, or resumes it at a key frame with contiguous sequence numbers. A paused outlet creates
+// no demand.
 func (o *Outlet) Pause(on bool) {
 	if o.paused.Swap(on) == on {
 		return
@@ -81,7 +78,7 @@ func (o *Outlet) Pause(on bool) {
 	o.e.demand.signal()
 }
 
-// tick does what is due.
+// tick sends paced packets and a pending key frame request.
 func (o *Outlet) tick(now int64) {
 	o.down.Tick(now)
 	if o.key.Load() && o.key.Swap(false) {
@@ -89,15 +86,14 @@ func (o *Outlet) tick(now int64) {
 	}
 }
 
-// Stats returns what was counted.
+// Stats returns the outlet's counters.
 func (o *Outlet) Stats() forward.DownStats { return o.down.Stats() }
 
-// Close ends the outlet: the function is not called any more once it has returned. It is
-// idempotent.
+// Close ends the outlet. Write is not called after Close returns. It is idempotent.
 func (o *Outlet) Close() { o.end() }
 
 func (o *Outlet) close() {
-	o.down.SetLive(false) // and nothing brings it back
+	o.down.SetLive(false) // final: nothing sets it live again
 	o.pub.tracks[o.cfg.Track].Remove(o.down)
 	o.e.pubs.release(o.pub)
 	o.onClose(o)
@@ -117,7 +113,7 @@ func (w *outletWriter) Write(p *forward.Packet) error {
 	w.h = rtp.Header{
 		Version: 2, Marker: p.Marker, PayloadType: p.PT, SequenceNumber: p.Seq, Timestamp: p.TS, SSRC: p.SSRC,
 		Padding: p.Padding > 0, PaddingSize: p.Padding,
-		Extensions: w.h.Extensions[:0], // room that who puts any in need not make
+		Extensions: w.h.Extensions[:0], // reuse the capacity, in case the callback adds extensions
 	}
 	payload := p.Body
 	if len(p.Head) > 0 {

@@ -18,7 +18,7 @@ import (
 	"dragoman/media/sdp"
 )
 
-// peer is our end of a client's PeerConnection. It implements bridge.Peer.
+// peer is the server's end of a client's PeerConnection. It implements bridge.Peer.
 type peer struct {
 	flow flow
 
@@ -33,94 +33,93 @@ type peer struct {
 
 	roaming roaming
 
-	// Held by one method that negotiates or claims, so that they follow each other.
-	// Taken before mu.
-	turn       sync.Mutex
-	candidates candidates
-	session    session
-	codecs     *codec.Catalog
-	channels   *transport.Channels // nil: none were agreed on
+	// Serializes the methods that negotiate or change claims. Taken before mu.
+	negotiationMu sync.Mutex
+	candidates    candidates
+	session       session
+	codecs        *codec.Catalog
+	channels      *transport.Channels // nil if no data channels were negotiated
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	closed    bool
 	state     bridge.PeerState
-	deadline  int64  // when the transport must be up; 0: no hurry
-	begun     int64  // when both sides could begin to find a way
-	stuck     bool   // they take long
-	agreed    bool   // a negotiation has been completed …
-	weOffered bool   // … and we had offered
-	mixed     bool   // the client takes header extensions of both sizes
-	slots     []slot // the m-lines of the last description, in its order
+	deadline  int64  // when the transport must be connected; 0: no deadline
+	begun     int64  // when connectivity checks could start
+	stuck     bool   // connecting takes longer than unreachedAfter
+	agreed    bool   // a negotiation has been completed
+	weOffered bool   // the server made the last offer
+	mixed     bool   // the client accepts mixed one- and two-byte header extensions
+	slots     []slot // the m-lines of the last SDP, in order
 	lines     []*line
-	receives  []*receive
-	sends     []*send
+	receives  []*receiveClaim
+	sends     []*sendClaim
 	viewer    *viewer // nil: no video is sent
-	replaced  int     // senders; see maxReplaced
+	replaced  int     // number of replaced senders; see maxReplaced
 }
 
-// session is what the descriptions of a peer have in common.
+// session is the SDP state that persists across negotiations.
 type session struct {
-	id, version     uint64 // of ours
-	offer           *offer // waits for its answer; nil: none does
-	ufrag, password string // the client's; empty: it has not described a transport
-	dtlsClient      bool   // we are, because the client insists
+	id, version     uint64 // for the o= line of the local SDP
+	offer           *offer // the local offer awaiting an answer, or nil
+	ufrag, password string // the client's ICE credentials; empty until its SDP has a transport
+	dtlsClient      bool   // the server is the DTLS client, because the remote SDP requires it
 }
 
-// offer is one of ours, as it was sent and by meaning.
+// offer is a local offer, as sent and as parsed.
 type offer struct {
 	text  string
 	lines sdp.Summary
 }
 
-// slot is the place of an m-line.
+// slot is the position of an m-line in the SDP.
 type slot struct {
 	mid  string
-	line *line // nil: neither sound nor picture
-	data bool  // it carries data channels; if neither this nor a line, it is rejected
+	line *line // nil unless the m-line is audio or video
+	data bool  // it carries data channels; a slot with neither data nor a line is rejected
 }
 
-// line is an m-line of sound or picture.
+// line is an audio or video m-line.
 type line struct {
 	kind webrtc.RTPCodecType
 	mid  string // empty until it was offered
 
-	formats  codec.Set // that an offer may have; 0: any
-	layers   []sdp.RID // that the client has offered to send
+	formats  codec.Set // formats allowed in an offer; 0: any
+	layers   []sdp.RID // simulcast layers that the client has offered to send
 	rejected bool      // by either side, in the last negotiation
 
-	in       *receiver // nil: nothing has come in here
-	receive  *receive  // who claims what comes in; nil: nobody
-	theirs   bool      // the client has offered to send
-	incoming bool      // negotiated
+	in          *receiver     // nil if the line has never received
+	receive     *receiveClaim // the claim on the incoming track, or nil
+	clientSends bool          // the client has offered to send
+	incoming    bool          // receiving is negotiated
 
-	out      *sender // nil: nothing was ever sent here
-	send     *send   // whose publication is sent; nil: nobody's
-	outgoing bool    // negotiated
+	out      *sender    // nil if the line has never sent
+	send     *sendClaim // the publication being sent, or nil
+	outgoing bool       // sending is negotiated
 }
 
-// need is a track that a claim asks for.
-type need struct {
+// lineRequest is a claim's request for an m-line to carry one track.
+type lineRequest struct {
 	kind webrtc.RTPCodecType
 	mid  string // the line must be this one; empty: any of the kind
 	line *line  // nil: none yet
-	fed  bool   // of what is received: the publication has it
+	fed  bool   // for incoming tracks: the line is attached to the publication
 }
 
-// receive is a claim on what the client sends.
-type receive struct {
+// receiveClaim assigns the client's incoming tracks to a publication.
+type receiveClaim struct {
 	id    bridge.PublicationID
 	src   bridge.Source
 	pub   *publication
-	needs []*need
+	needs []*lineRequest
 }
 
-// send is a publication that the client is to get.
-type send struct {
+// sendClaim is a publication to be sent to the client.
+type sendClaim struct {
 	id    bridge.PublicationID
 	o     bridge.SendOptions
 	pub   *publication // nil: not known yet
 	wish  bridge.LayerWish
-	needs []*need
+	needs []*lineRequest
 }
 
 const defaultTimeout = 30 * time.Second
@@ -135,16 +134,16 @@ func (p *peer) timeout() time.Duration {
 	return defaultTimeout
 }
 
-// do runs a method of the port, one at a time, unless the peer is closed, and
-// then, with no lock held any more, what is to follow.
-func (p *peer) do(f func() error, then ...func()) error {
+// runSerialized runs f under negotiationMu, unless the peer is closed. It then calls the functions in then with no
+// lock held.
+func (p *peer) runSerialized(f func() error, then ...func()) error {
 	defer func() {
 		for _, g := range then {
 			g()
 		}
 	}()
-	p.turn.Lock()
-	defer p.turn.Unlock()
+	p.negotiationMu.Lock()
+	defer p.negotiationMu.Unlock()
 	if p.isClosed() {
 		return errClosed()
 	}
@@ -157,7 +156,7 @@ func (p *peer) isClosed() bool {
 	return p.closed
 }
 
-// states is what a transport's states are to a dialect.
+// states maps transport states to the states that dialects see.
 var states = map[transport.State]bridge.PeerState{
 	transport.Connected:    bridge.PeerConnected,
 	transport.Disconnected: bridge.PeerDisconnected,
@@ -165,8 +164,8 @@ var states = map[transport.State]bridge.PeerState{
 	transport.Closed:       bridge.PeerClosed,
 }
 
-// onStateChange tells what has become of the connection. Several goroutines call it, so it looks
-// at what is true now.
+// onStateChange reports a change of the connection state. Several goroutines call it, so it reads the current
+// state itself.
 func (p *peer) onStateChange() {
 	p.mu.Lock()
 	s, ok := states[p.transport.State()]
@@ -179,7 +178,7 @@ func (p *peer) onStateChange() {
 	p.update()
 }
 
-// setState posts a state. The lock is held, so that states are told in order.
+// setState queues a state event. The lock is held, which keeps the events in order.
 func (p *peer) setState(s bridge.PeerState) {
 	p.state = s
 	up := s == bridge.PeerConnected
@@ -187,9 +186,9 @@ func (p *peer) setState(s bridge.PeerState) {
 		p.deadline, p.stuck = 0, false
 	}
 	p.flow.connected.Store(up || s == bridge.PeerDisconnected)
-	p.log.Info("peer changed", "state", stateNames[s])
+	p.log.Info("peer connection state changed", "state", stateNames[s])
 	if err := p.transport.Err(); err != nil {
-		p.log.Info("the transport has failed", "error", err)
+		p.log.Info("peer connection failed", "error", err)
 	}
 	p.events.enqueue(bridge.PeerChanged{Peer: p.cfg.ID, State: s})
 }
@@ -199,8 +198,7 @@ var stateNames = [...]string{
 	bridge.PeerFailed: "failed", bridge.PeerClosed: "closed",
 }
 
-// update puts the transport's state into what is sent, and tells what was left
-// in the mailbox.
+// update starts or stops the senders to match the transport state, and flushes the events.
 func (p *peer) update() {
 	up := p.flow.connected.Load()
 	now := p.e.now()
@@ -220,22 +218,22 @@ func (p *peer) sendRTCP(packets []rtcp.Packet) { p.flow.link.WriteRTCP(packets) 
 // requestKeyFrame implements flowOwner.
 func (*peer) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyRequest(l) }
 
-// candidates are those of the client. They are guarded by the peer's turn.
+// candidates tracks the client's ICE candidates. It is guarded by the peer's negotiationMu.
 type candidates struct {
-	early []string // that came before the description
-	taken []uint64 // hashes of those that ICE has had since it was last started
+	early []string // received before the remote SDP
+	taken []uint64 // hashes of those passed to ICE since its last restart
 }
 
 // roaming follows a client whose address changes during a connection, after a NAT rebinding
 // or a change of network. ICE alone would keep the dead path until it times out half a
 // minute later.
 type roaming struct {
-	chosen atomic.Pointer[udpPath] // nil: ICE is still looking, or has chosen TCP
-	remote ice.Candidate           // of chosen, as far as it is known; of the agent's goroutine
-	ufrag  string                  // ours, which a restart of ICE changes; guarded by the peer's turn
+	chosen atomic.Pointer[udpPath] // nil while ICE has selected no pair, or a TCP pair
+	remote ice.Candidate           // remote candidate of chosen, if known; used only by the agent's goroutine
+	ufrag  string                  // local ufrag, changed by an ICE restart; guarded by the peer's negotiationMu
 }
 
-// udpPath is where the client is, and since when that is known.
+// udpPath is the client's UDP address and the time when it was selected.
 type udpPath struct {
 	at    netip.AddrPort
 	since int64

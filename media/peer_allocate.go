@@ -9,12 +9,11 @@ import (
 	"dragoman/media/layer"
 )
 
-// allocate shares what the client can take among what is sent to it. The lock is
-// held.
+// allocate divides the client's estimated bandwidth among its subscriptions. The lock is held.
 func (p *peer) allocate(now int64) {
-	subs, outs := make([]*layer.Subscription, 0, 4), make([]*sender, 0, 4) // as a rule on the stack
+	subs, outs := make([]*layer.Subscription, 0, 4), make([]*sender, 0, 4) // usually stack-allocated
 	var sent uint64
-	var choices []forward.Choice // of one line after another
+	var choices []forward.Choice // scratch buffer, reused for each line
 	spare := p.flow.history(false) != nil
 	for _, l := range p.lines {
 		o := l.out
@@ -22,7 +21,7 @@ func (p *peer) allocate(now int64) {
 			continue
 		}
 		c := o.down.Stats()
-		sent += c.Bytes - c.RepeatedBytes // what layers cost, not what repairs do
+		sent += c.Bytes - c.RepeatedBytes // excluding retransmissions
 		if l.send == nil || o.track == nil {
 			continue
 		}
@@ -39,7 +38,7 @@ func (p *peer) allocate(now int64) {
 		f.capacity.estimator.Sent(time.Duration(now), int(sent-f.capacity.sentTo))
 	}
 	f.capacity.sentTo = sent
-	f.capacity.estimator.SetSound(totalAudioBitrate(subs) * 3 / 2) // its packets are small: a third is headers
+	f.capacity.estimator.SetSound(totalAudioBitrate(subs) * 3 / 2) // audio packets are small: a third is headers
 	rate, known := f.capacity.estimator.Estimate()
 	numbered, lossy := f.capacity.estimator.Numbered(time.Duration(now)), f.capacity.estimator.Lossy()
 	for _, s := range subs {
@@ -47,7 +46,7 @@ func (p *peer) allocate(now int64) {
 	}
 	f.capacity.Unlock()
 	allowRedundancy(now, rate, totalAudioBitrate(subs), outs)
-	aside := 0 // what the estimator leaves out
+	aside := 0 // bitrate that the estimate does not cover
 	if numbered {
 		aside = totalAudioBitrate(subs)
 	}
@@ -66,7 +65,7 @@ func (p *peer) allocate(now int64) {
 	}
 }
 
-// updateLayers tells the subscription what its track has. choices is room to work in.
+// updateLayers copies the track's layers to the subscription. choices is a scratch buffer.
 func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Choice {
 	if o.sub.Starved() || o.sub.BaseOnly() {
 		source := o.track.Source()
@@ -80,8 +79,8 @@ func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Cho
 	return choices
 }
 
-// countSiblings tells subscriptions of the participant's other connections with video. The lock
-// is held.
+// countSiblings sets Siblings to the number of the participant's other connections that carry video. The lock is
+// held.
 func (p *peer) countSiblings(subs []*layer.Subscription) {
 	if !slices.ContainsFunc(subs, func(s *layer.Subscription) bool { return !s.Audio }) {
 		if p.viewer != nil {
@@ -98,11 +97,11 @@ func (p *peer) countSiblings(subs []*layer.Subscription) {
 	}
 }
 
-// probeTurn is how long a probe keeps the participant's other connections from probing: until
-// the queue that it has made is gone.
+// probeTurn is how long a probe blocks the participant's other connections from probing, so that the queue it
+// caused can drain.
 const probeTurn = int64(350 * time.Millisecond)
 
-// probeFor finds out whether the client takes a rate, in bit/s. The lock is held.
+// probeFor starts a bandwidth probe for bps, in bit/s. The lock is held.
 func (p *peer) probeFor(bps int, now int64) {
 	if p.viewer == nil || now < p.viewer.nextProbe.Load() {
 		return
@@ -116,16 +115,15 @@ func (p *peer) probeFor(bps int, now int64) {
 	}
 }
 
-// reportStarved reports when a picture is paused for want of bandwidth, and when that ends. The
-// lock is held.
-func (p *peer) reportStarved(o *sender, s *send) {
+// reportStarved reports when video is paused for lack of bandwidth, and when it resumes. The lock is held.
+func (p *peer) reportStarved(o *sender, s *sendClaim) {
 	if o.starved != o.sub.Starved() {
 		o.starved = !o.starved
 		p.events.enqueue(bridge.PeerStarved{Peer: p.cfg.ID, Pub: s.id, Paused: o.starved})
 	}
 }
 
-// totalAudioBitrate is the bit rate of all sound.
+// totalAudioBitrate returns the summed bitrate of the audio subscriptions.
 func totalAudioBitrate(subs []*layer.Subscription) (sum int) {
 	for _, s := range subs {
 		if s.Audio && len(s.Layers) > 0 {
@@ -159,13 +157,13 @@ func (p *peer) allocateLayers(now int64) {
 }
 
 // reportMismatch reports, once, that the client has no codec for a track. The lock is held.
-func (p *peer) reportMismatch(o *sender, s *send) {
+func (p *peer) reportMismatch(o *sender, s *sendClaim) {
 	mismatch := o.down.Mismatch()
 	if mismatch == o.missed {
 		return
 	}
 	if o.missed = mismatch; mismatch {
-		p.log.Warn("a track is not forwarded: the client has no codec for it", "publication", s.id, "kind", o.kind)
+		p.log.Warn("track not forwarded: the client does not support its codec", "publication", s.id, "kind", o.kind)
 		p.events.enqueue(bridge.PeerTrack{Peer: p.cfg.ID, Pub: s.id, Track: trackOf(o.kind)})
 	}
 }

@@ -19,9 +19,9 @@ const (
 func (p *peer) AddCandidate(_ context.Context, c bridge.Candidate) error {
 	text, ok := sdp.Candidate(c.Text)
 	if !ok {
-		return bridge.Errorf(bridge.BadRequest, "the candidate cannot be used")
+		return bridge.Errorf(bridge.BadRequest, "invalid or unsupported ICE candidate")
 	}
-	return p.do(func() error {
+	return p.runSerialized(func() error {
 		k := &p.candidates
 		switch {
 		case text == "" || p.e.cfg.ICELite:
@@ -33,14 +33,14 @@ func (p *peer) AddCandidate(_ context.Context, c bridge.Candidate) error {
 			return nil
 		}
 		if err := p.addCandidate(text); err != nil {
-			return &bridge.Error{Code: bridge.BadRequest, Msg: "the candidate cannot be used", Err: err}
+			return &bridge.Error{Code: bridge.BadRequest, Msg: "invalid or unsupported ICE candidate", Err: err}
 		}
 		return nil
 	})
 }
 
-// addCandidates adds the candidates of a description, and those that came before it. Bad ones are
-// left out: nobody waits for an answer. The turn is held.
+// addCandidates adds the candidates of an SDP and those received before it. Invalid ones are skipped silently.
+// negotiationMu is held.
 func (p *peer) addCandidates(described []string) {
 	k := &p.candidates
 	for _, text := range slices.Concat(described, k.early) {
@@ -53,7 +53,7 @@ func (p *peer) addCandidates(described []string) {
 
 var candidateSeed = maphash.MakeSeed()
 
-// addCandidate gives ICE a candidate, once: each description repeats them. The turn is held.
+// addCandidate passes a candidate to ICE unless it is a duplicate; every SDP repeats them. negotiationMu is held.
 func (p *peer) addCandidate(text string) error {
 	k, sum := &p.candidates, maphash.String(candidateSeed, text)
 	if slices.Contains(k.taken, sum) {
@@ -66,7 +66,7 @@ func (p *peer) addCandidate(text string) error {
 	return err
 }
 
-// restartICE has ICE begin anew, without any candidate. The turn is held.
+// restartICE restarts ICE and discards all remote candidates. negotiationMu is held.
 func (p *peer) restartICE() error {
 	p.candidates.taken = nil
 	return p.transport.Restart()

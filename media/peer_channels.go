@@ -8,8 +8,8 @@ import (
 	"dragoman/media/sdp"
 )
 
-// openChannels opens what the dialect wants, once both sides have an m-line for it. The channels
-// come up with the transport. The turn is held.
+// openChannels opens the configured data channels once both sides have an application m-line. They become usable
+// when the transport connects. negotiationMu is held.
 func (p *peer) openChannels(mine, theirs sdp.Summary) {
 	ours := mine.Of("application")
 	if p.channels != nil || len(ours) == 0 {
@@ -36,14 +36,14 @@ func (p *peer) openChannels(mine, theirs sdp.Summary) {
 
 // Message implements bridge.Peer.
 func (p *peer) Message(label string, text bool, data []byte) error {
-	return p.do(func() error {
+	return p.runSerialized(func() error {
 		switch err := p.channels.Send(label, text, data); {
 		case errors.Is(err, transport.ErrNotOpen), errors.Is(err, transport.ErrUnread):
 			return bridge.Errorf(bridge.Unavailable, "%s", err)
 		case errors.Is(err, transport.ErrTooLarge):
 			return bridge.Errorf(bridge.BadRequest, "%s", err)
 		case err != nil:
-			return &bridge.Error{Code: bridge.Unavailable, Msg: "the data channel does not take the message", Err: err}
+			return &bridge.Error{Code: bridge.Unavailable, Msg: "could not send the data channel message", Err: err}
 		}
 		return nil
 	})

@@ -14,9 +14,8 @@ import (
 	"dragoman/media/sdp"
 )
 
-// plan gives every need a line, sound first, and makes the lines that are
-// missing.
-func (p *peer) plan() error {
+// assignLines assigns an m-line to every lineRequest, audio first, and creates missing lines.
+func (p *peer) assignLines() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, kind := range []webrtc.RTPCodecType{audio, video} {
@@ -42,7 +41,7 @@ func (p *peer) plan() error {
 	return nil
 }
 
-func (p *peer) planReceive(r *receive, n *need) {
+func (p *peer) planReceive(r *receiveClaim, n *lineRequest) {
 	l := p.unclaimed(n, func(*line) bool { return true })
 	if l == nil {
 		l = &line{kind: n.kind}
@@ -51,9 +50,9 @@ func (p *peer) planReceive(r *receive, n *need) {
 	n.line, l.receive = l, r
 }
 
-func (p *peer) planSend(s *send, n *need) {
+func (p *peer) planSend(s *sendClaim, n *lineRequest) {
 	i := slices.IndexFunc(p.lines, func(l *line) bool {
-		return l.kind == n.kind && l.takes(s)
+		return l.kind == n.kind && l.canTake(s)
 	})
 	if i < 0 {
 		i = len(p.lines)
@@ -63,7 +62,7 @@ func (p *peer) planSend(s *send, n *need) {
 	p.attach(p.lines[i], s)
 }
 
-// addSlots gives a place in the description to what is used and has none. The lock is held.
+// addSlots appends a slot for each line that is in use and has none. The lock is held.
 func (p *peer) addSlots() {
 	for i, l := range p.lines {
 		if l.send == nil && l.receive == nil || slices.ContainsFunc(p.slots, func(s slot) bool { return s.line == l }) {
@@ -80,8 +79,7 @@ func (p *peer) addSlots() {
 	}
 }
 
-// freeMid returns a mid that no m-line has had: a mark and a number, from some number on.
-// The lock is held.
+// freeMid returns an unused mid, consisting of mark and a number of at least n. The lock is held.
 func (p *peer) freeMid(mark string, n int) string {
 	for ; ; n++ {
 		mid := mark + strconv.Itoa(n)
@@ -113,7 +111,7 @@ func (p *peer) addSenders() error {
 		own := l.send.o.Streams[trackOf(l.kind)]
 		out := newSender(&p.flow, l.kind, cmp.Or(own, l.send.o.Stream, l.send.id.String()))
 		out.named = own != ""
-		out.begin(max(rand.Uint32(), 1), max(rand.Uint32(), 1))
+		out.initStream(max(rand.Uint32(), 1), max(rand.Uint32(), 1))
 		if l.out != nil {
 			if p.replaced++; p.replaced > maxReplaced {
 				return bridge.Errorf(bridge.TooMany, "m-lines were reused %d times: the client needs a new connection", maxReplaced)
@@ -127,7 +125,7 @@ func (p *peer) addSenders() error {
 	return nil
 }
 
-// restrict limits a new line that only sends to the codec of what it sends, if that is known.
+// restrict limits a new send-only line to the codec of its publication, if that is known.
 func (l *line) restrict() {
 	if l.receive != nil || l.send.pub == nil {
 		return
@@ -140,19 +138,19 @@ func (l *line) restrict() {
 // maxLines is how many m-lines a client may have named in all its offers together.
 const maxLines = 4096
 
-// matchOffer finds the lines of an offer, and gives needs those that suit.
+// matchOffer maps the m-lines of a remote offer to lines, and assigns suitable ones to pending requests.
 func (p *peer) matchOffer(theirs sdp.Summary) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.checkOffer(theirs); err != nil {
 		return err
 	}
-	p.abandon(theirs)
+	p.freeStoppedLines(theirs)
 	var lines []*line
 	p.slots = nil
 	data := false
 	for _, m := range theirs.Media {
-		at := slot{mid: strings.Clone(m.MID)} // or else it would keep the whole text
+		at := slot{mid: strings.Clone(m.MID)} // a substring would retain the whole SDP
 		if kind := webrtc.NewRTPCodecType(m.Kind); m.Kind == kind.String() && kind != 0 {
 			if at.line = p.lineOf(at.mid); at.line == nil {
 				at.line = &line{kind: kind, mid: at.mid}
@@ -173,9 +171,9 @@ func (p *peer) matchOffer(theirs sdp.Summary) error {
 	return p.addSenders()
 }
 
-// abandon frees what is sent on lines that an offer has stopped or left out, so that it can have
-// another. The lock is held.
-func (p *peer) abandon(theirs sdp.Summary) {
+// freeStoppedLines detaches publications from lines that an offer rejects or omits, so that they can use other
+// lines. The lock is held.
+func (p *peer) freeStoppedLines(theirs sdp.Summary) {
 	for _, l := range p.lines {
 		if m, there := theirs.ByMID(l.mid); there && !m.Rejected {
 			continue
@@ -193,7 +191,7 @@ func (p *peer) abandon(theirs sdp.Summary) {
 	}
 }
 
-// checkOffer refuses an offer before anything of it is taken. The lock is held.
+// checkOffer validates an offer before any state is changed. The lock is held.
 func (p *peer) checkOffer(theirs sdp.Summary) error {
 	n := len(p.lines)
 	for _, m := range theirs.Media {
@@ -210,22 +208,22 @@ func (p *peer) checkOffer(theirs sdp.Summary) error {
 	return nil
 }
 
-// matchLine takes what a client offers on a line. The lock is held.
+// matchLine applies one m-line of a remote offer. The lock is held.
 func (p *peer) matchLine(l *line, m sdp.Media) {
 	ours, _ := p.codecs.Answer(m, false)
 	l.formats, l.rejected = codec.SetOf(ours), m.Rejected || len(ours) == 0
-	l.theirs, l.layers = m.Direction.Sends() && !m.Rejected, nil
+	l.clientSends, l.layers = m.Direction.Sends() && !m.Rejected, nil
 	if p.cfg.Simulcast {
 		l.layers = layersOf(m)
 	}
 	if m.Direction.Receives() && !l.rejected && l.send == nil {
-		if s := p.waiting(l); s != nil {
+		if s := p.assignPendingSend(l); s != nil {
 			p.attach(l, s)
 		}
 	}
 }
 
-// matchAnswer notes what a client has taken of an offer, for the next one.
+// matchAnswer records which m-lines and codecs the client accepted, for the next offer.
 func (p *peer) matchAnswer(ours, theirs sdp.Summary) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -246,12 +244,12 @@ func (p *peer) matchAnswer(ours, theirs sdp.Summary) {
 	}
 }
 
-// waiting returns a publication that is to be sent and could be on a line; its
-// need has the line from then on. The lock is held.
-func (p *peer) waiting(l *line) *send {
+// assignPendingSend assigns l to a publication that is waiting for a line and returns its claim, or nil. The lock
+// is held.
+func (p *peer) assignPendingSend(l *line) *sendClaim {
 	for _, s := range p.sends {
 		for _, n := range s.needs {
-			if n.line == nil && n.kind == l.kind && l.takes(s) {
+			if n.line == nil && n.kind == l.kind && l.canTake(s) {
 				n.line = l
 				return s
 			}
@@ -260,18 +258,18 @@ func (p *peer) waiting(l *line) *send {
 	return nil
 }
 
-// agree finds out what is to flow on a line.
-func (l *line) agree(f *flow, mine, theirs sdp.Summary, weAnswer bool) negotiatedLine {
+// negotiate determines the directions in which media flows on a line.
+func (l *line) negotiate(f *flow, mine, theirs sdp.Summary, weAnswer bool) negotiatedLine {
 	a := negotiatedLine{mid: l.mid}
-	a.ours, _ = mine.ByMID(l.mid)
-	a.theirs, _ = theirs.ByMID(l.mid)
-	a.answer = a.theirs
+	a.local, _ = mine.ByMID(l.mid)
+	a.remote, _ = theirs.ByMID(l.mid)
+	a.answer = a.remote
 	if weAnswer {
-		a.answer = a.ours
+		a.answer = a.local
 	}
-	both := a.ours.MID != "" && a.theirs.MID != "" && !a.ours.Rejected && !a.theirs.Rejected
-	l.incoming = both && a.ours.Direction.Receives() && a.theirs.Direction.Sends()
-	l.outgoing = both && a.ours.Direction.Sends() && a.theirs.Direction.Receives()
+	both := a.local.MID != "" && a.remote.MID != "" && !a.local.Rejected && !a.remote.Rejected
+	l.incoming = both && a.local.Direction.Receives() && a.remote.Direction.Sends()
+	l.outgoing = both && a.local.Direction.Sends() && a.remote.Direction.Receives()
 	if l.incoming && l.in == nil {
 		l.in = newReceiver(f, l.kind)
 	}
@@ -281,7 +279,7 @@ func (l *line) agree(f *flow, mine, theirs sdp.Summary, weAnswer bool) negotiate
 	return a
 }
 
-// tracksOf returns what comes in and goes out on lines.
+// tracksOf returns the receivers and senders of lines.
 func tracksOf(lines []*line) (ins []*receiver, outs []*sender) {
 	for _, l := range lines {
 		if l.in != nil {

@@ -9,21 +9,22 @@ import (
 	"dragoman/media/sdp"
 )
 
-// Offer implements bridge.Peer. Like Answer it waits for nothing but the engine's own sockets.
-func (p *peer) Offer(context.Context) (bridge.SDP, error) { return p.propose(false) }
+// Offer implements bridge.Peer. Like Answer, it waits only for local candidates to be gathered.
+func (p *peer) Offer(context.Context) (bridge.SDP, error) { return p.createOffer(false) }
 
-// Restart implements bridge.Restarter. What comes until the answer is there still
-// takes the old way.
-func (p *peer) Restart(context.Context) (bridge.SDP, error) { return p.propose(true) }
+// Restart implements bridge.Restarter. Until the answer arrives, media keeps using the old candidate pair.
+func (p *peer) Restart(context.Context) (bridge.SDP, error) { return p.createOffer(true) }
 
-func errOffering() error { return bridge.Errorf(bridge.BadRequest, "an offer waits for its answer") }
+func errOffering() error {
+	return bridge.Errorf(bridge.BadRequest, "the previous offer has not been answered yet")
+}
 
-func (p *peer) propose(restart bool) (out bridge.SDP, err error) {
-	err = p.do(func() error {
+func (p *peer) createOffer(restart bool) (out bridge.SDP, err error) {
+	err = p.runSerialized(func() error {
 		if p.session.offer != nil {
 			return errOffering()
 		}
-		if err := p.plan(); err != nil {
+		if err := p.assignLines(); err != nil {
 			return err
 		}
 		if restart {
@@ -32,7 +33,7 @@ func (p *peer) propose(restart bool) (out bridge.SDP, err error) {
 			}
 		}
 		lines := p.offerLines()
-		text, err := p.describe(lines, "actpass")
+		text, err := p.writeSDP(lines, "actpass")
 		if err != nil {
 			return err
 		}
@@ -51,7 +52,7 @@ func wrap(what string, err error) error {
 
 // Answer implements bridge.Peer.
 func (p *peer) Answer(_ context.Context, offer bridge.SDP) (out bridge.SDP, err error) {
-	err = p.do(func() error {
+	err = p.runSerialized(func() error {
 		if p.session.offer != nil {
 			return errOffering()
 		}
@@ -61,25 +62,25 @@ func (p *peer) Answer(_ context.Context, offer bridge.SDP) (out bridge.SDP, err 
 		}
 		theirs := lifted.Summary
 		if len(theirs.Bundle) == 0 && p.session.ufrag == "" {
-			return bridge.Errorf(bridge.BadRequest, "the session description has no media that can be used")
+			return bridge.Errorf(bridge.BadRequest, "the session description has no usable media")
 		}
 		if err := p.matchOffer(theirs); err != nil {
 			return err
 		}
-		if err := p.take(lifted, true); err != nil {
+		if err := p.applyRemoteSDP(lifted, true); err != nil {
 			return err
 		}
-		// The DTLS server chooses the SRTP profile, and browsers would choose the dear one.
+		// The DTLS server chooses the SRTP profile, and browsers would choose the more expensive one.
 		setup := "passive"
 		if p.session.dtlsClient {
 			setup = "active"
 		}
 		lines := p.answerLines(theirs)
-		text, err := p.describe(lines, setup)
+		text, err := p.writeSDP(lines, setup)
 		if err != nil {
 			return err
 		}
-		p.agree(lines, theirs, true)
+		p.completeNegotiation(lines, theirs, true)
 		out = bridge.SDP(lifted.ToClientForm(text))
 		return nil
 	}, p.events.flush)
@@ -88,30 +89,30 @@ func (p *peer) Answer(_ context.Context, offer bridge.SDP) (out bridge.SDP, err 
 
 // Accept implements bridge.Peer.
 func (p *peer) Accept(_ context.Context, answer bridge.SDP) error {
-	err := p.do(func() error {
+	err := p.runSerialized(func() error {
 		ours := p.session.offer
 		if ours == nil {
-			return bridge.Errorf(bridge.BadRequest, "there is no offer to be answered")
+			return bridge.Errorf(bridge.BadRequest, "unexpected answer: no offer is pending")
 		}
 		lifted, err := sdp.NormalizeAnswer(string(answer), ours.text)
 		if err != nil {
 			return err
 		}
-		if err := p.take(lifted, false); err != nil {
+		if err := p.applyRemoteSDP(lifted, false); err != nil {
 			return err
 		}
 		p.session.offer = nil
 		p.matchAnswer(ours.lines, lifted.Summary)
-		p.agree(ours.lines, lifted.Summary, false)
+		p.completeNegotiation(ours.lines, lifted.Summary, false)
 		return nil
 	}, p.events.flush)
 	return wrap("accept", err)
 }
 
-// take takes the numbers and the transport of a description of the client's.
-func (p *peer) take(d sdp.Normalized, offer bool) error {
+// applyRemoteSDP applies the payload types, extension IDs and transport parameters of the client's SDP.
+func (p *peer) applyRemoteSDP(d sdp.Normalized, offer bool) error {
 	for _, what := range d.Dropped {
-		p.log.Debug("left out of a description", "what", what)
+		p.log.Debug("ignored an unsupported part of the remote SDP", "what", what)
 	}
 	for _, m := range d.Summary.Media {
 		p.codecs.Learn(m)
@@ -129,7 +130,7 @@ func (p *peer) setMaxBitrate(bps int) {
 
 // Limit implements bridge.Peer.
 func (p *peer) Limit(bps int) error {
-	return p.do(func() error {
+	return p.runSerialized(func() error {
 		p.setMaxBitrate(bps)
 		p.flow.reportSoon.Store(true)
 		p.flow.due.Mark()
@@ -137,8 +138,8 @@ func (p *peer) Limit(bps int) error {
 	})
 }
 
-// agree takes what both sides have said.
-func (p *peer) agree(mine, theirs sdp.Summary, weAnswer bool) {
+// completeNegotiation applies a completed offer/answer exchange.
+func (p *peer) completeNegotiation(mine, theirs sdp.Summary, weAnswer bool) {
 	p.openChannels(mine, theirs)
 	p.mu.Lock()
 	now := p.e.now()
@@ -148,7 +149,7 @@ func (p *peer) agree(mine, theirs sdp.Summary, weAnswer bool) {
 	up := p.flow.connected.Load()
 	var all []negotiatedLine
 	for _, l := range p.lines {
-		all = append(all, l.agree(&p.flow, mine, theirs, weAnswer))
+		all = append(all, l.negotiate(&p.flow, mine, theirs, weAnswer))
 	}
 	r := makeRoutes(all, p.cfg.Simulcast)
 	p.flow.routes.Store(r)
@@ -156,17 +157,17 @@ func (p *peer) agree(mine, theirs sdp.Summary, weAnswer bool) {
 	for i, l := range p.lines {
 		l.apply(all[i], r, up, now)
 	}
-	p.claim()
+	p.bindReceives()
 	p.weOffered, p.mixed = !weAnswer, theirs.Mixed
 	p.mu.Unlock()
 }
 
-// apply starts and stops what was agreed on for a line. The lock is held.
+// apply starts and stops a line's receiver and sender as negotiated. The lock is held.
 func (l *line) apply(a negotiatedLine, r *routes, up bool, now int64) {
 	if l.in != nil {
 		l.in.route.Store(r.mids[l.mid])
 		if !l.incoming && l.receive != nil {
-			l.receive.lost(l)
+			l.receive.markDetached(l)
 			l.in.detach(l.receive.pub, now)
 		}
 	}

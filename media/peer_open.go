@@ -39,9 +39,9 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	}
 	p.transport, err = transport.New(transport.Config{
 		Link: p.flow.link, Identity: p.identity, Log: pionLog{log: p.log}, OnState: p.onStateChange,
-		OnPath: func(local, remote ice.Candidate) { p.roaming.chose(local, remote, e.now()) },
+		OnPath: func(local, remote ice.Candidate) { p.roaming.setSelectedPair(local, remote, e.now()) },
 		Agent: append(agent,
-			ice.WithICELite(e.cfg.ICELite), ice.WithBindingRequestHandler(p.moved),
+			ice.WithICELite(e.cfg.ICELite), ice.WithBindingRequestHandler(p.shouldSwitchPair),
 			ice.WithDisconnectedTimeout(disconnectAfter), ice.WithFailedTimeout(max(p.timeout()-disconnectAfter, disconnectAfter)),
 			ice.WithKeepaliveInterval(keepalive), ice.WithMaxBindingRequests(checksWithin(p.timeout()))),
 	})
@@ -61,9 +61,9 @@ func (p *peer) Close() error {
 	}
 	p.closed = true
 	p.mu.Unlock()
-	p.turn.Lock()
+	p.negotiationMu.Lock()
 	p.release()
-	p.turn.Unlock()
+	p.negotiationMu.Unlock()
 	p.transport.Close()
 	p.flow.close()
 	p.onClose(p)
@@ -71,7 +71,7 @@ func (p *peer) Close() error {
 	return nil
 }
 
-// release gives up all claims.
+// release drops all receive and send claims.
 func (p *peer) release() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

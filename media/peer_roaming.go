@@ -14,12 +14,12 @@ import (
 // second.
 const movedAfter = 3500 * time.Millisecond
 
-// nominatedAfter is the same where only the port is new, as after a restart of a router, and the
-// client says that it uses that path.
+// nominatedAfter replaces movedAfter if only the port has changed, as after a router restart, and the client
+// nominates the new pair.
 const nominatedAfter = 1100 * time.Millisecond
 
-// chose takes what ICE has chosen.
-func (m *roaming) chose(local, remote ice.Candidate, now int64) {
+// setSelectedPair records the candidate pair that ICE has selected.
+func (m *roaming) setSelectedPair(local, remote ice.Candidate, now int64) {
 	if at, ok := secure.AddrOf(remote); ok && local.NetworkType().IsUDP() {
 		m.chosen.Store(&udpPath{at, now})
 		return
@@ -27,10 +27,9 @@ func (m *roaming) chose(local, remote ice.Candidate, now int64) {
 	m.chosen.Store(nil)
 }
 
-// described takes the ICE name of a description of ours, and reports whether it is new. After a
-// restart it is ICE that chooses: a path that is taken without a nomination leaves the client
-// checking until it gives up.
-func (m *roaming) described(ufrag string) bool {
+// setLocalUfrag records the ufrag of a local SDP and reports whether it changed. After a restart, roaming waits
+// for ICE to select a pair: switching without a nomination would leave the client checking until it gives up.
+func (m *roaming) setLocalUfrag(ufrag string) bool {
 	if ufrag == m.ufrag {
 		return false
 	}
@@ -39,8 +38,8 @@ func (m *roaming) described(ufrag string) bool {
 	return true
 }
 
-// moved reports whether ICE is to go over to the path that an authentic request has come by.
-func (p *peer) moved(request *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
+// shouldSwitchPair reports whether ICE should switch to the pair on which an authenticated request arrived.
+func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
 	m, was := &p.roaming, p.roaming.chosen.Load()
 	at, ok := secure.AddrOf(remote)
 	if was == nil || !ok || !remote.NetworkType().IsUDP() {
@@ -57,13 +56,13 @@ func (p *peer) moved(request *stun.Message, _, remote ice.Candidate, _ *ice.Cand
 	if p.silence(*was) < after {
 		return false
 	}
-	p.log.Info("the client has moved", "from", was.at.String())
+	p.log.Info("client address changed", "from", was.at.String())
 	m.remote = remote
-	m.chosen.Store(&udpPath{at, p.e.now()}) // Pion says so later, and the next request may be here before
+	m.chosen.Store(&udpPath{at, p.e.now()}) // Pion reports the change later, possibly after the next request
 	return true
 }
 
-// silence returns for how long nothing has come from where the client was.
+// silence returns the time since the last packet from the client's previous address.
 func (p *peer) silence(was udpPath) time.Duration {
 	var last time.Duration
 	switch m := &p.roaming; {

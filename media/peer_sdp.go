@@ -10,12 +10,11 @@ import (
 	"dragoman/media/sdp"
 )
 
-// simulcastRIDs are the layers that our offers ask for, lowest first: clients
-// that split their picture in n layers halve it from each to the one before it
-// (W3C WebRTC, 5.2, scaleResolutionDownBy).
+// simulcastRIDs are the layers requested in local offers, lowest first: by default, clients halve the resolution
+// from each layer to the one before it (W3C WebRTC, 5.2, scaleResolutionDownBy).
 var simulcastRIDs = []sdp.RID{{ID: "q", Initial: true}, {ID: "h", Initial: true}, {ID: "f", Initial: true}}
 
-// offerLines describes all m-lines by what is claimed.
+// offerLines builds the m-lines of an offer from the current claims.
 func (p *peer) offerLines() sdp.Summary {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -32,11 +31,11 @@ func (p *peer) offerLines() sdp.Summary {
 	return s
 }
 
-// offerLine describes one m-line of sound or picture. The lock is held.
+// offerLine builds one audio or video m-line. The lock is held.
 func (p *peer) offerLine(l *line) sdp.Media {
-	// Clients on Pion never take a line again that was inactive in two offers.
+	// Pion clients never reuse a line that was inactive in two offers.
 	free := l.send == nil && l.out != nil && l.out.named
-	recv := l.receive != nil || l.theirs || free
+	recv := l.receive != nil || l.clientSends || free
 	m := sdp.Media{Kind: l.kind.String(), MID: l.mid}
 	m.Codecs, m.Extensions = p.codecs.Offer(m.Kind, l.formats, recv)
 	if p.cfg.Simulcast && recv && l.kind == video {
@@ -45,11 +44,11 @@ func (p *peer) offerLine(l *line) sdp.Media {
 		}
 	}
 	m.Rejected = len(m.Codecs) == 0 || l.rejected && l.send == nil && l.receive == nil
-	p.direct(&m, l, recv, true)
+	p.setDirection(&m, l, recv, true)
 	return m
 }
 
-// answerLines describes the m-lines of an offer: with all that the client has offered to send.
+// answerLines builds the m-lines of an answer. It accepts every track that the client offers to send.
 func (p *peer) answerLines(theirs sdp.Summary) sdp.Summary {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -58,8 +57,8 @@ func (p *peer) answerLines(theirs sdp.Summary) sdp.Summary {
 		m := dataLine(at)
 		if l := at.line; l != nil {
 			m = sdp.Media{Kind: l.kind.String(), MID: l.mid, Rejected: l.rejected, RIDs: l.layers}
-			m.Codecs, m.Extensions = p.codecs.Answer(theirs.Media[i], l.theirs)
-			p.direct(&m, l, l.theirs, theirs.Media[i].Direction.Receives())
+			m.Codecs, m.Extensions = p.codecs.Answer(theirs.Media[i], l.clientSends)
+			p.setDirection(&m, l, l.clientSends, theirs.Media[i].Direction.Receives())
 		}
 		s.Media = append(s.Media, m)
 	}
@@ -75,8 +74,9 @@ func dataLine(at slot) sdp.Media {
 	return sdp.Media{Kind: "application", MID: at.mid, Rejected: !at.data, Direction: sdp.SendRecv, MaxMessage: transport.MaxMessage}
 }
 
-// direct says in an m-line what goes which way, of those that are open. The lock is held.
-func (p *peer) direct(m *sdp.Media, l *line, recv, send bool) {
+// setDirection sets the direction, SSRCs and bitrate limit of an m-line. recv and send are the permitted
+// directions. The lock is held.
+func (p *peer) setDirection(m *sdp.Media, l *line, recv, send bool) {
 	recv, send = recv && !m.Rejected, send && l.send != nil && !m.Rejected
 	m.Direction = direction(recv, send)
 	if recv && l.kind == video {
@@ -88,8 +88,8 @@ func (p *peer) direct(m *sdp.Media, l *line, recv, send bool) {
 			m.SSRCs = append(m.SSRCs, l.out.repair)
 		}
 	}
-	// We number packets for the whole transport only of pictures that are repeated in a stream of
-	// their own. An idle line keeps the option: Chromium does not offer again what an answer has left out.
+	// Only outgoing video with RTX gets transport-wide sequence numbers. An idle line keeps the extension, because
+	// Chromium does not offer again a feature that an answer has omitted.
 	if numbers := l.kind == video && len(m.SSRCs) != 1; !recv && !numbers {
 		maps.DeleteFunc(m.Extensions, func(uri string, _ uint16) bool { return uri == codec.URITransport })
 		for i := range m.Codecs {

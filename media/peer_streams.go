@@ -9,23 +9,23 @@ import (
 	"dragoman/bridge"
 )
 
-// maxNeeds is how many m-lines a peer has at most.
+// maxNeeds is the maximum number of m-lines that a peer's claims can request.
 const maxNeeds = 256
 
 // Receive implements bridge.Peer.
 func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...string) error {
-	return p.do(func() error {
+	return p.runSerialized(func() error {
 		if id.IsZero() {
-			return bridge.Errorf(bridge.BadRequest, "nothing to receive")
+			return bridge.Errorf(bridge.BadRequest, "cannot receive: the publication ID is empty")
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if i := slices.IndexFunc(p.receives, func(r *receive) bool { return r.id == id }); i >= 0 {
+		if i := slices.IndexFunc(p.receives, func(r *receiveClaim) bool { return r.id == id }); i >= 0 {
 			if len(mids) == 0 {
 				for _, n := range p.receives[i].needs {
-					n.fed = false // it takes over what it may have lost
+					n.fed = false // reattach, in case another peer has taken over
 				}
-				p.claim()
+				p.bindReceives()
 				return nil
 			}
 			p.dropReceive(p.receives[i], p.e.now())
@@ -37,10 +37,10 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 		if err != nil {
 			return err
 		}
-		r := &receive{id: id, src: src, pub: pub, needs: needs(mids)}
+		r := &receiveClaim{id: id, src: src, pub: pub, needs: lineRequests(mids)}
 		p.receives = append(p.receives, r)
-		p.claim()
-		// What a client offers to send is its own business.
+		p.bindReceives()
+		// If the client makes the offers, it decides when to renegotiate.
 		if p.agreed && p.weOffered && slices.ContainsFunc(r.needs, unmet) {
 			p.events.enqueue(bridge.PeerNegotiate{Peer: p.cfg.ID})
 		}
@@ -48,27 +48,27 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 	}, p.events.flush)
 }
 
-// needs turns what Receive is given into needs.
-func needs(mids []string) (all []*need) {
+// lineRequests converts the mids passed to Receive.
+func lineRequests(mids []string) (all []*lineRequest) {
 	if len(mids) == 0 {
 		mids = []string{"audio", "video"}
 	}
 	for _, mid := range mids {
 		switch mid {
 		case "audio":
-			all = append(all, &need{kind: audio})
+			all = append(all, &lineRequest{kind: audio})
 		case "video":
-			all = append(all, &need{kind: video})
+			all = append(all, &lineRequest{kind: video})
 		default:
-			all = append(all, &need{mid: mid})
+			all = append(all, &lineRequest{mid: mid})
 		}
 	}
 	return all
 }
 
-func unmet(n *need) bool { return n.line == nil }
+func unmet(n *lineRequest) bool { return n.line == nil }
 
-// checkLimit refuses claims without end. The lock is held.
+// checkLimit returns TooMany if the peer has no room for another claim. The lock is held.
 func (p *peer) checkLimit() error {
 	if len(p.receives)+len(p.sends) >= maxNeeds/2 {
 		return bridge.Errorf(bridge.TooMany, "too many streams on one peer")
@@ -76,8 +76,8 @@ func (p *peer) checkLimit() error {
 	return nil
 }
 
-// claim gives claims the lines on which the client sends. The lock is held.
-func (p *peer) claim() {
+// bindReceives assigns the lines on which the client sends to the receive claims. The lock is held.
+func (p *peer) bindReceives() {
 	now := p.e.now()
 	for _, r := range p.receives {
 		for _, n := range r.needs {
@@ -88,18 +88,17 @@ func (p *peer) claim() {
 				n.line.receive = r
 			}
 			if n.line != nil && n.line.incoming && !n.fed {
-				n.fed = true // and not again, because another peer may take over
+				n.fed = true // attach only once, because another peer may take over
 				n.line.in.attach(r.pub, now)
 			}
 		}
 	}
 }
 
-// unclaimed returns a line that a need can have. The lock is held.
-func (p *peer) unclaimed(n *need, fits func(*line) bool) *line {
+// unclaimed returns a free line that satisfies n, or nil. The lock is held.
+func (p *peer) unclaimed(n *lineRequest, fits func(*line) bool) *line {
 	for _, l := range p.lines {
-		// A mid may be "audio" or "video" in old descriptions; it is then the first of
-		// its kind as well.
+		// Legacy SDP uses "audio" and "video" as mids; such a line is also the first of its kind.
 		named := n.mid != "" && l.mid == n.mid || n.mid == "" && l.kind == n.kind
 		if named && l.receive == nil && fits(l) {
 			return l
@@ -112,20 +111,20 @@ func (p *peer) unclaimed(n *need, fits func(*line) bool) *line {
 func (p *peer) Send(id bridge.PublicationID, o bridge.SendOptions) error {
 	for _, id := range []string{o.Stream, o.Streams[bridge.Audio], o.Streams[bridge.Video]} {
 		if !validStreamID(id) {
-			return bridge.Errorf(bridge.BadRequest, "a stream id cannot be %q", id)
+			return bridge.Errorf(bridge.BadRequest, "invalid stream ID %q", id)
 		}
 	}
-	return p.do(func() error {
+	return p.runSerialized(func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if i := slices.IndexFunc(p.sends, func(s *send) bool { return s.id == id }); i >= 0 {
+		if i := slices.IndexFunc(p.sends, func(s *sendClaim) bool { return s.id == id }); i >= 0 {
 			p.setSendOptions(p.sends[i], o)
 			return nil
 		}
 		if err := p.checkLimit(); err != nil {
 			return err
 		}
-		s := &send{id: id}
+		s := &sendClaim{id: id}
 		if !id.IsZero() {
 			pub, err := p.e.pubs.acquire(id, bridge.ParticipantID{})
 			if err != nil {
@@ -139,24 +138,23 @@ func (p *peer) Send(id bridge.PublicationID, o bridge.SendOptions) error {
 	}, p.events.flush)
 }
 
-// setSendOptions makes the tracks of a publication that are sent those that o asks for. The lock is
-// held.
-func (p *peer) setSendOptions(s *send, o bridge.SendOptions) {
+// setSendOptions adds or removes a publication's outgoing tracks to match o. The lock is held.
+func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) {
 	s.o = o
 	for _, t := range []struct {
 		kind webrtc.RTPCodecType
 		no   bool
 	}{{audio, o.NoAudio}, {video, o.NoVideo}} {
-		i := slices.IndexFunc(s.needs, func(n *need) bool { return n.kind == t.kind })
+		i := slices.IndexFunc(s.needs, func(n *lineRequest) bool { return n.kind == t.kind })
 		switch {
 		case i < 0 && !t.no:
-			s.needs = append(s.needs, &need{kind: t.kind})
+			s.needs = append(s.needs, &lineRequest{kind: t.kind})
 		case i >= 0 && t.no:
 			s.free(s.needs[i])
 			s.needs = slices.Delete(s.needs, i, i+1)
 		}
 	}
-	p.takeFreed(s)
+	p.reuseIdleLines(s)
 	if p.agreed && slices.ContainsFunc(s.needs, unmet) {
 		p.events.enqueue(bridge.PeerNegotiate{Peer: p.cfg.ID})
 	}
@@ -170,12 +168,11 @@ func validStreamID(s string) bool {
 	})
 }
 
-// takeFreed puts a publication on lines that are negotiated and carry nothing.
-// The lock is held.
-func (p *peer) takeFreed(s *send) {
+// reuseIdleLines puts a publication on negotiated lines that are idle. The lock is held.
+func (p *peer) reuseIdleLines(s *sendClaim) {
 	for _, n := range s.needs {
 		for _, l := range p.lines {
-			if n.line == nil && l.kind == n.kind && l.outgoing && l.out != nil && l.takes(s) {
+			if n.line == nil && l.kind == n.kind && l.outgoing && l.out != nil && l.canTake(s) {
 				n.line = l
 				p.attach(l, s)
 				break
@@ -184,9 +181,9 @@ func (p *peer) takeFreed(s *send) {
 	}
 }
 
-// takes reports whether a line can be given to a publication. One whose tracks have
-// streams of their own waits until the client knows that what was there has ended.
-func (l *line) takes(s *send) bool {
+// canTake reports whether a line can be assigned to a publication. A publication with per-track stream IDs must
+// wait until a negotiation has ended the line's previous track.
+func (l *line) canTake(s *sendClaim) bool {
 	switch {
 	case l.send != nil:
 		return false
@@ -197,17 +194,18 @@ func (l *line) takes(s *send) bool {
 }
 
 // attach makes a line carry a publication, as soon as it can send. The lock is held.
-func (p *peer) attach(l *line, s *send) {
+func (p *peer) attach(l *line, s *sendClaim) {
 	l.send = s
 	if l.out == nil {
 		return
 	}
 	if own := s.o.Streams[trackOf(l.kind)]; own != "" && own != l.out.stream {
-		l.out.spent = true // the next description has a sender of that name
+		l.out.spent = true // the next negotiation creates a sender with the new stream ID
 		return
 	}
 	if s.pub != nil {
-		// The wish may be older than the line, and the next allocation is too late for a pause.
+		// Apply the layer preference now: it may predate the line, and a pause cannot wait for the next
+		// allocation.
 		l.out.down.SetTarget(s.wish.RID, l.out.pausedBy(s.wish))
 		l.out.attach(s.pub.tracks[trackOf(l.kind)], p.e.now())
 	}
@@ -215,7 +213,7 @@ func (p *peer) attach(l *line, s *send) {
 
 // Drop implements bridge.Peer.
 func (p *peer) Drop(id bridge.PublicationID) error {
-	return p.do(func() error {
+	return p.runSerialized(func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		now := p.e.now()
@@ -239,8 +237,8 @@ func (p *peer) Drop(id bridge.PublicationID) error {
 	}, p.events.flush)
 }
 
-// lost says that nothing comes on a line any more.
-func (r *receive) lost(l *line) {
+// markDetached records that the client no longer sends on l.
+func (r *receiveClaim) markDetached(l *line) {
 	for _, n := range r.needs {
 		if n.line == l {
 			n.fed = false
@@ -249,11 +247,11 @@ func (r *receive) lost(l *line) {
 }
 
 // dropReceive ends a claim. The lock is held.
-func (p *peer) dropReceive(r *receive, now int64) {
-	p.receives = slices.DeleteFunc(p.receives, func(o *receive) bool { return o == r })
+func (p *peer) dropReceive(r *receiveClaim, now int64) {
+	p.receives = slices.DeleteFunc(p.receives, func(o *receiveClaim) bool { return o == r })
 	for _, n := range r.needs {
 		if l := n.line; l != nil && l.receive == r {
-			l.receive, l.theirs = nil, false
+			l.receive, l.clientSends = nil, false
 			if l.in != nil {
 				l.in.detach(r.pub, now)
 			}
@@ -263,8 +261,8 @@ func (p *peer) dropReceive(r *receive, now int64) {
 }
 
 // dropSend frees the lines of a publication. The lock is held.
-func (p *peer) dropSend(s *send, _ int64) {
-	p.sends = slices.DeleteFunc(p.sends, func(o *send) bool { return o == s })
+func (p *peer) dropSend(s *sendClaim, _ int64) {
+	p.sends = slices.DeleteFunc(p.sends, func(o *sendClaim) bool { return o == s })
 	for _, n := range s.needs {
 		s.free(n)
 	}
@@ -274,7 +272,7 @@ func (p *peer) dropSend(s *send, _ int64) {
 }
 
 // free frees the line of a track.
-func (s *send) free(n *need) {
+func (s *sendClaim) free(n *lineRequest) {
 	if l := n.line; l != nil && l.send == s {
 		l.send = nil
 		if l.out != nil {
@@ -286,10 +284,10 @@ func (s *send) free(n *need) {
 
 // Prefer implements bridge.Peer.
 func (p *peer) Prefer(id bridge.PublicationID, w bridge.LayerWish) error {
-	return p.do(func() error {
+	return p.runSerialized(func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		i := slices.IndexFunc(p.sends, func(s *send) bool { return s.id == id })
+		i := slices.IndexFunc(p.sends, func(s *sendClaim) bool { return s.id == id })
 		if i < 0 {
 			return bridge.Errorf(bridge.NotFound, "the stream is not sent on this peer")
 		}

@@ -38,15 +38,14 @@ func TestOfferText(t *testing.T) {
 	text := string(offer)
 	t.Log(text)
 	if strings.Contains(text, "%") {
-		t.Error("a percent sign")
+		t.Error("the offer contains a percent sign")
 	}
 	if a, v := strings.Index(text, "m=audio"), strings.Index(text, "m=video"); a < 0 || v < a {
 		t.Error("audio is not before video")
 	}
 }
 
-// TestMark: an offer's m-lines have names of the dialect's, which the answer repeats, and
-// by which the client knows what it gets.
+// PeerOptions.Mark prefixes the mids of an offer, and the answer repeats them.
 func TestMark(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
@@ -64,12 +63,11 @@ func TestMark(t *testing.T) {
 	must(t, c.WaitAudio(ctx, p.id.String()))
 }
 
-// TestClaimedAnew: what is taken off a peer and put on again with more, while an offer waits
-// for its answer, is sent.
-func TestClaimedAnew(t *testing.T) {
+// A publication that is dropped and added again with more tracks while an offer is pending is still sent.
+func TestSendAgainDuringOffer(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	for name, o := range map[string]bridge.SendOptions{"sound first": {NoVideo: true}, "picture first": {NoAudio: true}} {
+	for name, o := range map[string]bridge.SendOptions{"audio first": {NoVideo: true}, "video first": {NoAudio: true}} {
 		t.Run(name, func(t *testing.T) {
 			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
 			must(t, s.Send(p.id, o))

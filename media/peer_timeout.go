@@ -8,29 +8,28 @@ import (
 )
 
 const (
-	// unreachedAfter is how long a client may take to find a way to us until something is
-	// taken to be wrong. Those that can do in a second or two.
+	// unreachedAfter is how long a client may take to connect before a problem is logged. Connecting normally
+	// takes one or two seconds.
 	unreachedAfter = int64(8 * time.Second)
-	// unreachedGap is the least time between two warnings: what is wrong with one client
-	// because of our configuration is so with all.
+	// unreachedGap is the minimum interval between warnings, since a configuration error affects every client.
 	unreachedGap = int64(time.Hour)
 )
 
-// warnUnreached notices that a client has not found a way to us. The lock is held.
+// warnUnreached logs that a client has not connected in time. The lock is held.
 func (p *peer) warnUnreached(now int64) {
 	if p.stuck || p.deadline == 0 || now < min(p.deadline, p.begun+unreachedAfter) {
 		return
 	}
 	p.stuck = true
-	p.log.Info("a client has not found a way to media yet")
+	p.log.Info("ICE has not connected yet")
 	e := p.e
 	last := e.warnedUnreached.Load()
 	if last != 0 && now-last < unreachedGap || !e.warnedUnreached.CompareAndSwap(last, max(now, 1)) {
 		return
 	}
-	e.log.Warn("a client was told addresses for media and gets through to none of them",
+	e.log.Warn("ICE failed: a client cannot reach any advertised media address",
 		"peer", p.cfg.ID, "addresses", strings.Join(e.offered(), ", "),
-		"change", "media.advertise to an address of this server that clients reach, or let the ports of media.udp and media.tcp through")
+		"change", "set media.advertise to an address that clients can reach, or open the ports of media.udp and media.tcp in the firewall")
 }
 
 // checkTimeout fails a peer whose transport is not up in time.

@@ -10,7 +10,7 @@ import (
 	"dragoman/media/sdp"
 )
 
-// connect gives the transport what a description of the client's says of it. The turn is held.
+// connect starts or updates the transport from the client's SDP. negotiationMu is held.
 func (p *peer) connect(theirs sdp.Summary, offer bool) error {
 	head, _ := theirs.ByMID(theirs.Bundle[0])
 	s := &p.session
@@ -18,7 +18,7 @@ func (p *peer) connect(theirs sdp.Summary, offer bool) error {
 	switch {
 	case s.ufrag == "":
 		s.dtlsClient = slices.ContainsFunc(theirs.Media, func(m sdp.Media) bool { return m.Setup == "passive" })
-		// Who offers controls, unless only one side can (RFC 8445, 6.1.1).
+		// The offerer is controlling, unless exactly one side is ICE-lite (RFC 8445, 6.1.1).
 		controlling := !offer
 		if theirs.Lite != p.e.cfg.ICELite {
 			controlling = theirs.Lite
@@ -43,37 +43,37 @@ func (p *peer) connect(theirs sdp.Summary, offer bool) error {
 	return nil
 }
 
-// describe returns the text of m-lines with our end of the transport. The turn is held.
-func (p *peer) describe(lines sdp.Summary, setup string) (string, error) {
+// writeSDP returns the local SDP for the m-lines, with the transport parameters added. negotiationMu is held.
+func (p *peer) writeSDP(lines sdp.Summary, setup string) (string, error) {
 	local, err := p.transport.Local()
 	if err != nil {
 		return "", err
 	}
 	p.flow.link.SetCredentials(local.Ufrag, local.Password)
-	told := []string{}
+	sent := []string{}
 	for _, c := range local.Candidates {
 		for _, t := range advertised(c, p.e.advertise) {
-			if !slices.Contains(told, t) {
-				told = append(told, t)
+			if !slices.Contains(sent, t) {
+				sent = append(sent, t)
 			}
 		}
 	}
-	if fresh := p.roaming.described(local.Ufrag); p.cfg.Trickle {
+	if fresh := p.roaming.setLocalUfrag(local.Ufrag); p.cfg.Trickle {
 		if fresh {
-			p.trickle(told, lines)
+			p.trickle(sent, lines)
 		}
-		told = nil
+		sent = nil
 	}
 	p.session.version++
 	lines.Lite = p.e.cfg.ICELite
 	return sdp.Own{
 		Summary: lines, ID: p.session.id, Version: p.session.version, Setup: setup,
-		Ufrag: local.Ufrag, Password: local.Password, Fingerprint: p.identity.Fingerprint.String(), Candidates: told,
+		Ufrag: local.Ufrag, Password: local.Password, Fingerprint: p.identity.Fingerprint.String(), Candidates: sent,
 	}.String(), nil
 }
 
-// trickle tells our candidates one by one, and then that there are no more. All belong to the
-// first m-line of the bundle.
+// trickle emits an event for each local candidate, then one for end-of-candidates. All belong to the first m-line
+// of the bundle.
 func (p *peer) trickle(candidates []string, lines sdp.Summary) {
 	mid := "0"
 	if len(lines.Bundle) > 0 {

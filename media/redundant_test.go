@@ -11,9 +11,9 @@ import (
 	"dragoman/media/sdp"
 )
 
-// Redundant sound (RFC 2198) is described before Opus where a client sends, so that browsers send
-// it, behind it elsewhere, and left out for clients that do not know it.
-func TestRedundantSoundIsNegotiated(t *testing.T) {
+// RED (RFC 2198) precedes Opus on m-lines where the client sends, so that browsers use it. It follows Opus
+// elsewhere, and is omitted for clients that do not support it.
+func TestREDIsNegotiated(t *testing.T) {
 	ctx, e := limited(t), newEngine(t)
 	known := oldOffer("111 opus/48000/2", "96 VP8/90000")
 	known = strings.Replace(known, "SAVPF 111\r\n", "SAVPF 111 63\r\n", 1)
@@ -26,7 +26,7 @@ func TestRedundantSoundIsNegotiated(t *testing.T) {
 		d, err := sdp.Describe(string(answer))
 		must(t, err)
 		if _, got := d.Media[0].Codec("red"); got != want {
-			t.Errorf("redundant sound: %v, want %v:\n%s", got, want, answer)
+			t.Errorf("RED negotiated: %v, want %v:\n%s", got, want, answer)
 		}
 	}
 	for _, sends := range []bool{true, false} {
@@ -45,9 +45,8 @@ func TestRedundantSoundIsNegotiated(t *testing.T) {
 	}
 }
 
-// Who knows it hears everybody over a network that loses a tenth, and gets packets with what
-// was before in them.
-func TestRedundantSoundWhereSomeIsLost(t *testing.T) {
+// A client that supports RED gets intact RED audio over a path with 10 % loss.
+func TestREDUnderLoss(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
 	cfg := mediatest.Config{NoCandidates: true, Redundant: true}
@@ -58,6 +57,6 @@ func TestRedundantSoundWhereSomeIsLost(t *testing.T) {
 	must(t, c.WaitRedundant(ctx, 50))
 	proxy.Set(mediatest.Loss{})
 	if a := c.Stats()[p.id.String()+"/audio"]; a.Wrong+a.Backward > 0 {
-		t.Errorf("sound: %+v", a)
+		t.Errorf("audio: %+v", a)
 	}
 }

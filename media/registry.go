@@ -9,8 +9,7 @@ import (
 	"dragoman/media/forward"
 )
 
-// registry is the publications of this node: those that a peer feeds, and those
-// that a peer waits for.
+// registry holds this node's publications, including those that have subscribers but no source yet.
 type registry struct {
 	mu   sync.Mutex
 	pubs map[bridge.PublicationID]*publication
@@ -22,12 +21,12 @@ type publication struct {
 	tracks [2]*forward.Track // by bridge.Track
 
 	// Guarded by the registry's mu.
-	owner bridge.ParticipantID // zero: nobody feeds it yet
+	owner bridge.ParticipantID // zero until a client publishes it
 	users int
 }
 
-// acquire returns a publication, which is there until it was released as often.
-// A feeder says who it is: only the first feeder's owner may feed it.
+// acquire returns a publication and increments its reference count. A publisher passes its ID as feeder; only the
+// first publisher may feed the publication.
 func (r *registry) acquire(id bridge.PublicationID, feeder bridge.ParticipantID) (*publication, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -41,7 +40,7 @@ func (r *registry) acquire(id bridge.PublicationID, feeder bridge.ParticipantID)
 	}
 	if !feeder.IsZero() {
 		if !p.owner.IsZero() && p.owner != feeder {
-			return nil, bridge.Errorf(bridge.Forbidden, "the stream is somebody else's")
+			return nil, bridge.Errorf(bridge.Forbidden, "the stream belongs to another participant")
 		}
 		p.owner = feeder
 	}
@@ -57,7 +56,7 @@ func (r *registry) release(p *publication) {
 	}
 }
 
-// track returns a track of a publication, nil if nobody uses it.
+// track returns a track of a publication, or nil if the publication is not in use.
 func (r *registry) track(id bridge.PublicationID, t bridge.Track) *forward.Track {
 	r.mu.Lock()
 	defer r.mu.Unlock()

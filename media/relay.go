@@ -13,11 +13,10 @@ import (
 	"dragoman/media/internal/transport"
 )
 
-// Relay is the way of media to another node's engine: one ICE agent and one DTLS
-// association for any number of tracks in both directions, without descriptions.
-// What comes in feeds publications, what goes out are subscriptions of them, in the
-// same loops and with the same repair as those of clients. Layers come and go by
-// SSRC, which the taking end chooses, and never twice.
+// Relay is a media connection to another node's engine: one ICE agent and one DTLS association, without SDP, for
+// any number of tracks in both directions. Incoming layers feed publications; outgoing layers are subscriptions.
+// Both use the same read loops and retransmission as client tracks. Layers are identified by SSRCs, which the
+// receiving end chooses and never reuses.
 type Relay struct {
 	flow flow
 
@@ -25,32 +24,32 @@ type Relay struct {
 	cfg       RelayConfig
 	log       *slog.Logger
 	onClose   func(*Relay)
-	ours      RelayParams
+	local     RelayParams
 	transport *transport.Transport
 	closeDone chan struct{} // closed after Close
 
-	mu        sync.Mutex // guards what follows; taken before package forward's
+	mu        sync.Mutex // guards the fields below; taken before package forward's
 	closed    bool
-	next      uint32 // SSRC that was taken last
-	newest    uint32 // SSRC that was served last
+	next      uint32 // last SSRC assigned by Receive
+	newest    uint32 // last SSRC accepted by Send
 	feeds     map[bridge.PublicationID]*feed
 	receiving map[uint32]*receivedLayer
 	sending   map[uint32]*sentLayer
-	past      RelayCounts // of what is not served any more
+	past      RelayCounts // counters of layers that are no longer sent
 }
 
-// RelayConfig is what a relay has to know.
+// RelayConfig configures a Relay.
 type RelayConfig struct {
 	// Peer names the other node in logs.
 	Peer string
-	// Controlling makes this end decide in ICE, and begin DTLS. The other one does not.
+	// Controlling makes this end the controlling ICE agent and the DTLS client. Exactly one end sets it.
 	Controlling bool
-	// Networks are those whose addresses of this machine are offered; none: all.
+	// Networks restricts the local candidates to these prefixes; empty allows all.
 	Networks []netip.Prefix
 }
 
-// RelayParams is what two ends have to know of each other. The password and the
-// fingerprint are proof of who is there: they go over a way that is safe.
+// RelayParams holds the parameters that the two ends exchange. The password and the fingerprint authenticate the
+// node, so they must be sent over a secure channel.
 type RelayParams struct {
 	Ufrag       string
 	Password    bridge.Secret
@@ -58,36 +57,35 @@ type RelayParams struct {
 	Fingerprint string   // SHA-256 of the certificate, in hexadecimal
 }
 
-// maxRelayed is how many SSRCs may come in over one relay: some hundred rooms with
-// all that is in them.
+// maxRelayed is the maximum number of incoming SSRCs on one relay, enough for several hundred rooms.
 const maxRelayed = 16384
 
-// Params is what the other end is told.
-func (r *Relay) Params() RelayParams { return r.ours }
+// Params returns the parameters to send to the other end.
+func (r *Relay) Params() RelayParams { return r.local }
 
 // Done is closed when the relay is lost, or closed.
 func (r *Relay) Done() <-chan struct{} { return r.transport.Done() }
 
-// The times of a relay's transport: nothing heard for
-// relayFrozen, and then for relayLost more, and it is given up.
+// ICE timeouts of a relay. It is disconnected after relayFrozen without packets, and fails after a further
+// relayLost.
 const (
 	relayFrozen    = 1500 * time.Millisecond
 	relayLost      = 2 * time.Second
 	relayKeepalive = 500 * time.Millisecond
 )
 
-// sentLayer is a layer that goes out.
+// sentLayer is an outgoing layer.
 type sentLayer struct {
 	*sender
 	of  *publication
 	rid string
 }
 
-// RelayCounts is what a relay has counted. Bytes in are with headers, out of payload.
+// RelayCounts holds a relay's traffic counters. BytesIn includes headers; BytesOut counts only payload.
 type RelayCounts struct {
 	PacketsIn, BytesIn   uint64
 	PacketsOut, BytesOut uint64
-	Repeated             uint64 // of PacketsOut
+	Repeated             uint64 // retransmissions, included in PacketsOut
 }
 
 // sendRTCP implements flowOwner. A relay is connected only after its link has started.

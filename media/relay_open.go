@@ -32,7 +32,7 @@ func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) 
 	}
 	r.transport, err = transport.New(transport.Config{
 		Link: r.flow.link, Identity: identity, Log: pionLog{log: r.log}, MaxSSRCs: maxRelayed,
-		OnState: func() { r.log.Debug("relay changed", "state", stateNames[states[r.transport.State()]]) },
+		OnState: func() { r.log.Debug("relay state changed", "state", stateNames[states[r.transport.State()]]) },
 		Agent:   append(append(agent, ice.WithIPFilter(r.allowsIP)), relayTimeouts()...),
 	})
 	if err != nil {
@@ -45,7 +45,7 @@ func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) 
 	return r, nil
 }
 
-// allowsIP reports whether an address of this machine is one for relays.
+// allowsIP reports whether a local address may be used for relays.
 func (r *Relay) allowsIP(ip net.IP) bool {
 	addr, ok := netip.AddrFromSlice(ip)
 	return ok && (len(r.cfg.Networks) == 0 || slices.ContainsFunc(r.cfg.Networks, func(n netip.Prefix) bool {
@@ -53,31 +53,31 @@ func (r *Relay) allowsIP(ip net.IP) bool {
 	}))
 }
 
-// gather finds out what to tell the other end.
+// gather collects the local RelayParams.
 func (r *Relay) gather(identity *transport.Identity) error {
 	local, err := r.transport.Local()
 	if err != nil {
 		return err
 	}
 	if len(local.Candidates) == 0 {
-		return bridge.Errorf(bridge.Unavailable, "there is no address for relays")
+		return bridge.Errorf(bridge.Unavailable, "cannot open a relay: no local address is in the allowed networks")
 	}
-	r.ours = RelayParams{Ufrag: local.Ufrag, Password: bridge.Secret(local.Password), Fingerprint: hex.EncodeToString(identity.Fingerprint.Sum)}
+	r.local = RelayParams{Ufrag: local.Ufrag, Password: bridge.Secret(local.Password), Fingerprint: hex.EncodeToString(identity.Fingerprint.Sum)}
 	for _, text := range local.Candidates {
-		for _, told := range append([]string{text}, advertised(text, r.e.advertise)...) {
-			if !slices.Contains(r.ours.Candidates, told) {
-				r.ours.Candidates = append(r.ours.Candidates, told)
+		for _, candidate := range append([]string{text}, advertised(text, r.e.advertise)...) {
+			if !slices.Contains(r.local.Candidates, candidate) {
+				r.local.Candidates = append(r.local.Candidates, candidate)
 			}
 		}
 	}
 	return nil
 }
 
-// Connect joins the two ends. It returns when packets may go both ways.
+// Connect connects to the other end. It returns when media can flow in both directions.
 func (r *Relay) Connect(ctx context.Context, theirs RelayParams) error {
 	for _, text := range theirs.Candidates {
 		if err := r.transport.AddCandidate(text, theirs.Ufrag); err != nil {
-			return bridge.Errorf(bridge.BadRequest, "%q is no candidate", text)
+			return bridge.Errorf(bridge.BadRequest, "invalid ICE candidate %q", text)
 		}
 	}
 	err := r.transport.Start(transport.Remote{
@@ -87,18 +87,18 @@ func (r *Relay) Connect(ctx context.Context, theirs RelayParams) error {
 	if err == nil {
 		err = r.transport.Wait(ctx)
 	}
-	if errors.Is(err, transport.ErrStranger) {
-		return bridge.Errorf(bridge.Unauthenticated, "the certificate is not that of the other node")
+	if errors.Is(err, transport.ErrFingerprint) {
+		return bridge.Errorf(bridge.Unauthenticated, "the other node's certificate does not match its fingerprint")
 	}
 	if err != nil {
-		return fmt.Errorf("reach the other node: %w", err)
+		return fmt.Errorf("connect the relay: %w", err)
 	}
 	r.flow.connected.Store(true)
 	r.log.Info("relay connected")
 	return nil
 }
 
-// Close ends the relay and all that goes over it. It is idempotent.
+// Close closes the relay and all its tracks. It is idempotent.
 func (r *Relay) Close() error {
 	r.mu.Lock()
 	if r.closed {
@@ -117,7 +117,7 @@ func (r *Relay) Close() error {
 	return nil
 }
 
-// release gives up all tracks.
+// release removes all incoming and outgoing tracks.
 func (r *Relay) release() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

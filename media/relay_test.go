@@ -15,8 +15,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// relayed joins two engines. With change, what the second is told of the first, and
-// the other way round, is edited.
+// relayed connects two engines by a relay. change, if not nil, edits the exchanged parameters.
 func relayed(ctx context.Context, t *testing.T, a, b *media.Engine, change func(a, b *media.RelayParams)) (at, bt *media.Relay) {
 	t.Helper()
 	at, err := a.NewRelay(ctx, media.RelayConfig{Peer: "b", Controlling: true})
@@ -36,7 +35,7 @@ func relayed(ctx context.Context, t *testing.T, a, b *media.Engine, change func(
 	return at, bt
 }
 
-// pull makes b take a layer from a.
+// pull relays a layer from a to b.
 func pull(t *testing.T, a *media.Engine, at, bt *media.Relay, id bridge.PublicationID, track bridge.Track, rid string) uint32 {
 	t.Helper()
 	must(t, bt.Watch(id))
@@ -47,20 +46,20 @@ func pull(t *testing.T, a *media.Engine, at, bt *media.Relay, id bridge.Publicat
 	return ssrc
 }
 
-// until waits until something holds that nothing tells.
+// until polls until a condition holds.
 func until(ctx context.Context, t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for tick := time.NewTicker(10 * time.Millisecond); !holds(); {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			t.Fatal("waited in vain for:", what)
+			t.Fatal("timed out waiting for:", what)
 		}
 	}
 }
 
-// A camera of one engine is seen and heard at another one, each packet crosses once
-// for three who look, and somebody who comes late begins with what is there.
+// A camera is relayed to another engine. Each packet crosses once for three subscribers, and a late joiner starts
+// from the cache.
 func TestRelay(t *testing.T) { forBothEngines(t, testRelay) }
 
 func testRelay(t *testing.T, engine func(*media.Config)) {
@@ -71,12 +70,12 @@ func testRelay(t *testing.T, engine func(*media.Config)) {
 	at, bt := relayed(ctx, t, a, b, nil)
 	_, first := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
 	must(t, first.WaitConnected(ctx))
-	until(ctx, t, "a wish", func() bool { w := b.Demands()[p.id]; return w.Sound && w.Video && w.Room == "room" })
+	until(ctx, t, "demand", func() bool { w := b.Demands()[p.id]; return w.Sound && w.Video && w.Room == "room" })
 	if o := a.Availability(p.id); !o.FromClient || !o.Sound || len(o.Layers) != 1 || !o.Open[bridge.Video] {
 		t.Fatalf("offered: %+v", o)
 	}
 	if o := b.Availability(p.id); o.FromClient {
-		t.Fatalf("offered by who has it not: %+v", o)
+		t.Fatalf("an engine without the publisher reports it as available: %+v", o)
 	}
 	pull(t, a, at, bt, p.id, bridge.Audio, "")
 	ssrc := pull(t, a, at, bt, p.id, bridge.Video, "")
@@ -111,7 +110,7 @@ func testRelay(t *testing.T, engine func(*media.Config)) {
 	if video > camera*5/4 || len(in.Takes) != 2 || len(out.Serves) != 2 {
 		t.Errorf("%d packets crossed, %d were sent: %+v", video, camera, in)
 	}
-	// The last one has gone.
+	// The last subscriber leaves.
 	at.StopSending(ssrc)
 	bt.StopReceiving(ssrc)
 	bt.Unwatch(p.id)
@@ -123,8 +122,8 @@ func testRelay(t *testing.T, engine func(*media.Config)) {
 	}
 }
 
-// Layers come by themselves: a switch to one that is not there yet goes on with the
-// other until it is, and one that is dropped is missed by nobody.
+// Layers are relayed separately. A switch keeps the old layer until the new one arrives, and stopping the old one
+// causes no gap.
 func TestRelayedLayers(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
@@ -137,11 +136,11 @@ func TestRelayedLayers(t *testing.T) {
 	wished := func(rid string) func() bool {
 		return func() bool { return slices.Equal(b.Demands()[p.id].Layers, []string{rid}) }
 	}
-	until(ctx, t, "a wish for q", wished("q"))
+	until(ctx, t, "demand for q", wished("q"))
 	low := pull(t, a, at, bt, p.id, bridge.Video, "q")
 	must(t, c.WaitVideo(ctx, "", 15))
 	must(t, s.Prefer(p.id, bridge.LayerWish{RID: "f"}))
-	until(ctx, t, "a wish for f", wished("f"))
+	until(ctx, t, "demand for f", wished("f"))
 	must(t, c.WaitVideo(ctx, "", 15))
 	if last := c.Stats()[p.id.String()+"/video"].Last; last.Layer != 0 {
 		t.Fatalf("layer %d", last.Layer)
@@ -161,9 +160,8 @@ func TestRelayedLayers(t *testing.T) {
 	}
 }
 
-// Five in a hundred packets are lost, and next to none is missed, though the machine may be
-// too busy to repair in time. What is behind a closed gate
-// does not cross.
+// With 5 % loss on the relay, almost every packet is recovered; a busy host may miss a few. Packets behind a
+// closed gate are not relayed.
 func TestRelayRepairsAndGates(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
@@ -205,8 +203,7 @@ func TestRelayRepairsAndGates(t *testing.T) {
 	must(t, late.WaitVideo(ctx, "", 15))
 }
 
-// Nobody gets what is another's: a wrong certificate, an SSRC that was used, what is
-// not of this node.
+// A relay rejects a wrong certificate, a reused SSRC, and publications that are not local.
 func TestRelayRefusals(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{Sparse: true}, bridge.PeerOptions{})
@@ -217,13 +214,13 @@ func TestRelayRefusals(t *testing.T) {
 		err  error
 		want bridge.Code
 	}{
-		"an SSRC again":              {at.Send(p.id, bridge.Video, "", ssrc), bridge.BadRequest},
-		"an SSRC that is too high":   {at.Send(p.id, bridge.Video, "", 1<<31), bridge.BadRequest},
-		"a track that there is not":  {at.Send(p.id, 2, "", ssrc+1), bridge.BadRequest},
-		"what is relayed itself":     {bt.Send(p.id, bridge.Video, "", 1), bridge.NotFound},
-		"what nobody has":            {at.Send(bridge.NewPublicationID(), bridge.Video, "", ssrc+1), bridge.NotFound},
-		"to watch what is of here":   {at.Watch(p.id), bridge.Exists},
-		"to take what is not viewed": {func() error { _, err := bt.Receive(bridge.NewPublicationID(), 0, ""); return err }(), bridge.NotFound},
+		"an SSRC again":                 {at.Send(p.id, bridge.Video, "", ssrc), bridge.BadRequest},
+		"an SSRC that is too high":      {at.Send(p.id, bridge.Video, "", 1<<31), bridge.BadRequest},
+		"an invalid track":              {at.Send(p.id, 2, "", ssrc+1), bridge.BadRequest},
+		"sending a relayed publication": {bt.Send(p.id, bridge.Video, "", 1), bridge.NotFound},
+		"an unknown publication":        {at.Send(bridge.NewPublicationID(), bridge.Video, "", ssrc+1), bridge.NotFound},
+		"watching a local publication":  {at.Watch(p.id), bridge.Exists},
+		"receiving without Watch":       {func() error { _, err := bt.Receive(bridge.NewPublicationID(), 0, ""); return err }(), bridge.NotFound},
 	} {
 		if code := bridge.CodeOf(got.err); code != got.want {
 			t.Errorf("%s: %v", what, got.err)
@@ -243,17 +240,17 @@ func TestRelayRefusals(t *testing.T) {
 	failed := make(chan error, 1)
 	go func() { failed <- evil.Connect(short, bp) }()
 	if err := good.Connect(short, ap); err == nil || good.Stats().Up {
-		t.Error("a certificate that nobody knows was taken")
+		t.Error("a certificate with the wrong fingerprint was accepted")
 	}
 	if err := <-failed; err == nil && evil.Stats().Up {
-		// What it believes does not count: nobody listens.
+		// The rejected end may consider itself connected, but its packets must be ignored.
 		if s := good.Stats(); s.PacketsIn != 0 {
-			t.Errorf("packets of nobody: %+v", s)
+			t.Errorf("packets from the rejected end were accepted: %+v", s)
 		}
 	}
 }
 
-// A relay whose other end is gone without a word freezes and then is over.
+// When the other end closes, the relay ends, the demand remains, and a new relay restores the video.
 func TestRelayIsLost(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
@@ -267,14 +264,14 @@ func TestRelayIsLost(t *testing.T) {
 	select {
 	case <-bt.Done():
 	case <-ctx.Done():
-		t.Fatal("nothing is noticed")
+		t.Fatal("the relay did not notice that the other end closed")
 	}
 	must(t, bt.Close())
 	if w := b.Demands()[p.id]; !w.Video {
-		t.Errorf("nobody wants it any more: %+v", w)
+		t.Errorf("the demand ended with the relay: %+v", w)
 	}
 	if _, err := bt.Receive(p.id, bridge.Video, ""); bridge.CodeOf(err) != bridge.Closed {
-		t.Error("taken from a relay that is closed:", err)
+		t.Error("Receive on a closed relay:", err)
 	}
 	at, bt = relayed(ctx, t, a, b, nil)
 	pull(t, a, at, bt, p.id, bridge.Video, "")

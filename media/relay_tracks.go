@@ -10,12 +10,11 @@ import (
 	"dragoman/media/internal/transport"
 )
 
-// relayLevel is the header extension id of the audio level (RFC 6464) on relays.
-// There are no others.
+// relayLevel is the ID of the audio level extension (RFC 6464), the only header extension on relays.
 const relayLevel = 1
 
-// Watch makes the relay feed a publication, of which nothing comes in yet. Exists: a
-// client of this node feeds it.
+// Watch makes the relay the source of a publication, without any layers yet. It returns Exists if a local client
+// publishes it.
 func (r *Relay) Watch(id bridge.PublicationID) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -37,7 +36,7 @@ func (r *Relay) Watch(id bridge.PublicationID) error {
 	return nil
 }
 
-// SetAvailability says what the other node has of a publication that is watched.
+// SetAvailability sets the layers and gate states that the other node reports for a watched publication.
 func (r *Relay) SetAvailability(id bridge.PublicationID, o Availability) {
 	r.mu.Lock()
 	t := r.feeds[id]
@@ -62,7 +61,7 @@ func (r *Relay) Receive(id bridge.PublicationID, track bridge.Track, rid string)
 	case len(r.receiving) >= maxRelayed/2:
 		return 0, bridge.Errorf(bridge.TooMany, "too many streams from one node")
 	case r.next == 1<<31-1:
-		return 0, bridge.Errorf(bridge.TooMany, "the relay is used up")
+		return 0, bridge.Errorf(bridge.TooMany, "the relay has run out of SSRCs")
 	}
 	r.next++
 	r.receiving[r.next] = &receivedLayer{of: id, track: track, rid: rid, in: t.ins[track]}
@@ -84,13 +83,13 @@ func (r *Relay) stopReceiving(ssrc uint32) {
 	}
 	delete(r.receiving, ssrc)
 	r.reroute()
-	r.flow.forget(ssrc) // no packet of it is being handled any more
-	r.flow.arriving.Lock()
-	defer r.flow.arriving.Unlock()
+	r.flow.removeSSRC(ssrc) // after this, no packet of the SSRC is being handled
+	r.flow.recvMu.Lock()
+	defer r.flow.recvMu.Unlock()
 	t.in.drop(t.rid, r.e.now())
 }
 
-// Unwatch ends what Watch began.
+// Unwatch undoes Watch.
 func (r *Relay) Unwatch(id bridge.PublicationID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,7 +114,7 @@ func (r *Relay) unwatch(id bridge.PublicationID) {
 	r.updateTracks()
 }
 
-// reroute says where what comes in belongs. The lock is held.
+// reroute rebuilds the routes of the incoming SSRCs. The lock is held.
 func (r *Relay) reroute() {
 	all := &routes{ssrcs: make(map[uint32]*route, len(r.receiving))}
 	before := r.flow.routes.Load()
@@ -147,8 +146,8 @@ func (r *Relay) updateTracks() {
 	r.flow.setTracks(ins, outs)
 }
 
-// Send sends a layer of a publication that a client of this node feeds, under an SSRC
-// that is higher than any before it. NotFound: none feeds it.
+// Send starts sending a layer of a publication. ssrc must be higher than all previous ones. It returns NotFound if
+// no local client publishes the publication.
 func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ssrc uint32) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -156,7 +155,7 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 	case r.closed || !r.flow.link.Active():
 		return errClosed()
 	case track > bridge.Video || ssrc <= r.newest || ssrc >= 1<<31:
-		return bridge.Errorf(bridge.BadRequest, "the stream cannot be asked for like that")
+		return bridge.Errorf(bridge.BadRequest, "cannot relay the stream: invalid track or SSRC")
 	case len(r.sending) >= maxRelayed/2:
 		return bridge.Errorf(bridge.TooMany, "too many streams to one node")
 	}
@@ -167,10 +166,10 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 	}
 	if !pub.fromClient() {
 		r.e.pubs.release(pub)
-		return bridge.Errorf(bridge.NotFound, "no client of this node has the stream")
+		return bridge.Errorf(bridge.NotFound, "no client of this node publishes the stream")
 	}
 	o := newSender(&r.flow, kindOf(track), id.String())
-	o.begin(ssrc, 0)
+	o.initStream(ssrc, 0)
 	o.writer.SetExtensions(forward.Extensions{Level: relayLevel}, nil)
 	o.down.SetFormats(codec.DefaultTypes())
 	o.down.SetTarget(rid, false)
@@ -204,17 +203,17 @@ func (r *Relay) stopSending(ssrc uint32) {
 	r.past.Repeated += c.Repeated
 }
 
-// RelayStats is what an operator sees of a relay.
+// RelayStats holds the state and counters of a relay.
 type RelayStats struct {
 	RelayCounts
 	Up, Frozen bool
-	Lost       uint64 // packets that never came, of what comes in now
-	Dropped    Drops  // packets that went nowhere
+	Lost       uint64 // packets lost on the current incoming layers
+	Dropped    Drops  // packets that were not forwarded
 	Takes      []RelayStream
 	Serves     []RelayStream
 }
 
-// Stats returns what was counted.
+// Stats returns the relay's state and counters.
 func (r *Relay) Stats() RelayStats {
 	r.mu.Lock()
 	defer r.mu.Unlock()

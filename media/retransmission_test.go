@@ -11,25 +11,25 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Every packet of sound and every frame arrives, once and as it was, though packets are
-// lost and reordered on both ways. Retransmission has a real-time deadline: the engine caches two
-// thirds of a second of audio, and retransmissions on both hops need most of that.
+// Every audio packet and frame arrives once and unchanged, despite loss and reordering on both hops.
+// Retransmission has a real-time deadline: the engine caches two thirds of a second of audio, and retransmissions
+// on both hops need most of that.
 func TestRepairOverLossyNetwork(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		munge func(string) string
 		delay time.Duration
 	}{
-		{name: "retransmissions of their own"},
-		{"far away, without retransmissions of their own", withoutRTX, 40 * time.Millisecond},
+		{name: "RTX"},
+		{"far away, without RTX", withoutRTX, 40 * time.Millisecond},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx := testContext(t)
 			e, proxy := lossyEngine(t)
 			cfg := mediatest.Config{NoCandidates: true, Bitrate: 600_000, Munge: tt.munge}
 			if tt.delay > 0 {
-				// Sound that was repaired on its way up is kept for another third of a second. Ten
-				// requests a second would be three tries, all of which are lost now and then.
+				// Audio that was recovered upstream stays cached for only another third of a second. Ten NACKs a
+				// second would give three tries, and occasionally all three are lost.
 				cfg.NACKGap = mediatest.SoundGap
 			}
 			p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
@@ -41,18 +41,18 @@ func TestRepairOverLossyNetwork(t *testing.T) {
 			must(t, c.WaitVideo(ctx, "", 150))
 			proxy.Set(mediatest.Loss{})
 			must(t, c.WaitVideo(ctx, "", 30))
-			must(t, c.WaitAudio(ctx, "")) // heard in order, so that all before has come
+			must(t, c.WaitAudio(ctx, "")) // audio is counted in order, so all earlier packets have arrived
 			v := c.Stats()[p.id.String()+"/video"]
 			clean(t, "video", v)
 			own := strings.Contains(answer, " rtx/")
-			// Frames are counted one after the other. Pion asks on for what has come in a
-			// stream of its own; otherwise nothing comes twice.
+			// Frames are counted in order. Pion keeps NACKing packets that it got by RTX; without RTX there must
+			// be no duplicates.
 			if v.Lost+v.Foreign+v.Backward > 0 || v.Frames < 190 || !own && v.Duplicates > 0 {
-				t.Errorf("picture: %+v", v)
+				t.Errorf("video: %+v", v)
 			}
 			a := c.Stats()[p.id.String()+"/audio"]
 			if a.Lost+a.Duplicates+a.Wrong+a.Backward > 0 || a.Packets < 200 || a.Late == 0 {
-				t.Errorf("sound: %+v", a)
+				t.Errorf("audio: %+v", a)
 			}
 			if proxy.Drops() < 50 || v.Late == 0 {
 				t.Errorf("%d packets dropped, %d late: the network was not bad", proxy.Drops(), v.Late)
@@ -61,8 +61,8 @@ func TestRepairOverLossyNetwork(t *testing.T) {
 			if s.NACKsIn == 0 || s.NACKsOut == 0 || s.Repeated == 0 {
 				t.Errorf("nothing was repaired: %+v", s)
 			}
-			if own && (s.Retransmitted == 0 || s.Retransmitted >= s.Repeated) || !own && s.Retransmitted != 0 { // sound has none
-				t.Errorf("%d of %d repairs have a stream of their own", s.Retransmitted, s.Repeated)
+			if own && (s.Retransmitted == 0 || s.Retransmitted >= s.Repeated) || !own && s.Retransmitted != 0 { // audio has no RTX
+				t.Errorf("%d of %d retransmissions used RTX", s.Retransmitted, s.Repeated)
 			}
 		})
 	}

@@ -23,9 +23,9 @@ const oldAddress, otherAddress = "192.0.2.1", "192.0.2.2"
 // roamingPeer is a peer whose ICE has chosen a path some time ago.
 func roamingPeer(ago time.Duration) *peer {
 	p := &peer{e: &shared{timebase: timebase{time.Now().Add(-time.Hour)}}, log: slog.New(slog.DiscardHandler)}
-	p.roaming.described("first")
+	p.roaming.setLocalUfrag("first")
 	was, _ := ice.NewCandidateHost(&ice.CandidateHostConfig{Network: "udp", Address: oldAddress, Port: 1000})
-	p.roaming.chose(was, was, p.e.now()-int64(ago))
+	p.roaming.setSelectedPair(was, was, p.e.now()-int64(ago))
 	p.roaming.remote = silentFor{time: time.Hour}
 	return p
 }
@@ -39,7 +39,7 @@ func candidateAt(t *testing.T, address string) ice.Candidate {
 	return c
 }
 
-// A client is followed early only to another port, and only if it nominates that.
+// The shorter timeout applies only to a nominated pair on the same IP address.
 func TestWhenAClientIsFollowed(t *testing.T) {
 	for _, tt := range []struct {
 		address   string
@@ -54,7 +54,7 @@ func TestWhenAClientIsFollowed(t *testing.T) {
 			for silence, want := range map[time.Duration]bool{tt.after - 1: false, tt.after: true} {
 				p := roamingPeer(time.Minute)
 				p.roaming.remote = silentFor{time: silence}
-				if got := p.moved(request, nil, candidateAt(t, tt.address), nil); got != want {
+				if got := p.shouldSwitchPair(request, nil, candidateAt(t, tt.address), nil); got != want {
 					t.Errorf("%+v: followed after %s: %t", tt, silence, got)
 				}
 			}
@@ -62,19 +62,21 @@ func TestWhenAClientIsFollowed(t *testing.T) {
 	}
 }
 
-// Clients check all their paths while ICE chooses and just after. None of that is a move.
+// Clients check all their pairs during and just after ICE's selection. Those checks must not cause a switch.
 func TestChecksAreNoMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		followed := func(p *peer, address string) bool { return p.moved(stun.New(), nil, candidateAt(t, address), nil) }
+		followed := func(p *peer, address string) bool {
+			return p.shouldSwitchPair(stun.New(), nil, candidateAt(t, address), nil)
+		}
 		if followed(roamingPeer(0), otherAddress) {
 			t.Error("a path that has just been chosen is left")
 		}
 		p := roamingPeer(time.Minute)
-		if p.roaming.described("second"); followed(p, otherAddress) {
+		if p.roaming.setLocalUfrag("second"); followed(p, otherAddress) {
 			t.Error("a path is chosen in the middle of a restart")
 		}
 		p = roamingPeer(time.Minute)
-		if p.roaming.described("first"); !followed(p, otherAddress) || followed(p, oldAddress) {
+		if p.roaming.setLocalUfrag("first"); !followed(p, otherAddress) || followed(p, oldAddress) {
 			t.Error("a client that has moved is not followed exactly once")
 		}
 	})

@@ -14,9 +14,9 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// leg is a Spreed client's connection to another member: both directions on each
-// m-line, offered by the client.
-func leg(t *testing.T, e *media.Engine, c *mediatest.Client, owner bridge.ParticipantID, o bridge.PeerOptions) (*side, *mediatest.Peer) {
+// newSpreedConn creates a Spreed-style connection to another member: the client offers, and each m-line is
+// bidirectional.
+func newSpreedConn(t *testing.T, e *media.Engine, c *mediatest.Client, owner bridge.ParticipantID, o bridge.PeerOptions) (*side, *mediatest.Peer) {
 	t.Helper()
 	s, p := newSide(t, e, owner, o), newPeer(t, c)
 	must(t, p.Publish(true, true))
@@ -35,7 +35,7 @@ func TestClientOffersBothWays(t *testing.T) {
 	for i := range 2 {
 		clients[i] = newClient(t, cfg)
 		var s *side
-		s, peers[i] = leg(t, e, clients[i], bridge.NewParticipantID(), o)
+		s, peers[i] = newSpreedConn(t, e, clients[i], bridge.NewParticipantID(), o)
 		must(t, peers[i].OpenChannel("default"))
 		must(t, s.Receive(ids[i], bridge.Camera))
 		must(t, s.Send(ids[1-i], bridge.SendOptions{Stream: "member"}))
@@ -88,7 +88,7 @@ func TestTrickle(t *testing.T) {
 		return ok && c.Candidate.Text == ""
 	})
 	n := 0
-	for _, e := range s.told() {
+	for _, e := range s.recorded() {
 		if c, ok := e.(bridge.PeerCandidate); ok && c.Candidate.Text != "" {
 			must(t, p.AddCandidate(c.Candidate.Text, c.Candidate.Mid, 0))
 			n++
@@ -160,7 +160,7 @@ func TestSendBeforeReceive(t *testing.T) {
 	must(t, p.Publish(true, true))
 	clientOffers(ctx, t, up, p)
 	up.awaitState(ctx, bridge.PeerConnected)
-	// Nobody has claimed what the client sends until now.
+	// The client's tracks were unclaimed until now.
 	must(t, up.Receive(id, bridge.Camera))
 	must(t, c.WaitVideo(ctx, id.String(), 30))
 	must(t, c.WaitAudio(ctx, id.String()))
@@ -195,7 +195,7 @@ func TestRenegotiation(t *testing.T) {
 	clientOffers(ctx, t, s, c)
 	s.awaitTrack(ctx, id, bridge.Video, false)
 
-	// What was dropped is not in the next offer.
+	// A dropped publication is not in the next offer.
 	must(t, s.Drop(a.id))
 	offer, _ := serverOffers(ctx, t, s, c)
 	if strings.Contains(offer, a.id.String()) || !strings.Contains(offer, b.id.String()) {
@@ -204,8 +204,7 @@ func TestRenegotiation(t *testing.T) {
 	must(t, c.WaitVideo(ctx, b.id.String(), 10))
 }
 
-// A screen comes on the connection of a camera of several layers, whose packets say
-// no more what they are.
+// A screen share is added to a connection whose simulcast packets no longer carry mid and rid.
 func TestScreenBesideLayers(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	client, owner := newClient(t, mediatest.Config{Simulcast: true, Munge: mediatest.MungeLayers}), bridge.NewParticipantID()
@@ -254,16 +253,16 @@ func testICERestart(t *testing.T, engine func(*media.Config)) {
 	must(t, c.WaitVideo(ctx, "", 30))
 }
 
-// The engine may, too, when the client says that nothing comes any more.
-func TestICERestartByUs(t *testing.T) { forBothEngines(t, testICERestartByUs) }
+// The server may restart ICE too, when the client reports that media has stopped.
+func TestICERestartByServer(t *testing.T) { forBothEngines(t, testICERestartByServer) }
 
-func testICERestartByUs(t *testing.T, engine func(*media.Config)) {
+func testICERestartByServer(t *testing.T, engine func(*media.Config)) {
 	ctx, e := testContext(t), newEngine(t, engine)
 	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
 	must(t, s.Send(a.id, bridge.SendOptions{}))
 	first, _ := serverOffers(ctx, t, s, c)
-	for begin := time.Now(); time.Since(begin) < 4*time.Second; { // old enough to be taken for one that has moved
+	for begin := time.Now(); time.Since(begin) < 4*time.Second; { // wait until the pair is old enough for roaming to apply
 		must(t, c.WaitVideo(ctx, a.id.String(), 10))
 	}
 	r, ok := s.Peer.(bridge.Restarter)
@@ -282,7 +281,7 @@ func testICERestartByUs(t *testing.T, engine func(*media.Config)) {
 		t.Errorf("no fresh credentials, or no candidates:\n%s", offer)
 	}
 	must(t, c.WaitVideo(ctx, a.id.String(), 30))
-	must(t, c.WaitConnected(ctx)) // only a path that we have nominated ends its checks
+	must(t, c.WaitConnected(ctx)) // the client's checks end only after the server nominates a pair
 }
 
 func ufrag(text string) string {
@@ -305,14 +304,13 @@ func testClientCloses(t *testing.T, engine func(*media.Config)) {
 	p.awaitState(ctx, bridge.PeerClosed)
 }
 
-// Old candidates of a peer that has lost its publication to another change
-// nothing.
+// A peer whose publication was taken over does not get it back by renegotiating.
 func TestOldFeederStaysOut(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	owner, id := bridge.NewParticipantID(), bridge.NewPublicationID()
 	one, two := newClient(t, mediatest.Config{}), newClient(t, mediatest.Config{})
-	first, p1 := leg(t, e, one, owner, bridge.PeerOptions{})
-	second, p2 := leg(t, e, two, owner, bridge.PeerOptions{})
+	first, p1 := newSpreedConn(t, e, one, owner, bridge.PeerOptions{})
+	second, p2 := newSpreedConn(t, e, two, owner, bridge.PeerOptions{})
 	must(t, first.Receive(id, bridge.Camera))
 	clientOffers(ctx, t, first, p1)
 	_, c := subscribe(ctx, t, e, id, mediatest.Config{}, bridge.PeerOptions{})
@@ -361,7 +359,7 @@ func testAdvertisedAddresses(t *testing.T, engine func(*media.Config)) {
 	}
 }
 
-// Who is the DTLS server chooses the cipher. We want to, but do not insist.
+// The server prefers the DTLS server role, which chooses the cipher, but accepts either.
 func TestDTLSRoles(t *testing.T) {
 	for _, tt := range []struct{ offered, answered string }{{"actpass", "passive"}, {"passive", "active"}, {"active", "passive"}} {
 		t.Run(tt.offered, func(t *testing.T) {
@@ -371,7 +369,7 @@ func TestDTLSRoles(t *testing.T) {
 			s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{})
 			must(t, c.Publish(true, true))
 			must(t, c.OpenChannel("default"))
-			for range 2 { // and so it stays
+			for range 2 { // the role persists across renegotiation
 				_, answer := clientOffers(ctx, t, s, c)
 				if n := strings.Count(answer, "a=setup:"+tt.answered); n != 3 {
 					t.Errorf("answer:\n%s", answer)

@@ -20,8 +20,7 @@ import (
 	"dragoman/media/port"
 )
 
-// shared is the part of an Engine that its peers, relays, inlets and outlets use. It knows
-// none of them.
+// shared is the part of an Engine that its peers, relays, inlets and outlets use. It holds no references to them.
 type shared struct {
 	timebase
 	cfg       Config
@@ -29,11 +28,11 @@ type shared struct {
 	advertise []address
 	blank     []byte // a black VP8 key frame
 
-	reach  *port.Reach // by which addresses clients get here
-	port   *port.Port  // nil: the portable engine
-	udp    *socket.UDP // of the portable engine
+	reach  *port.Reach // the local addresses that clients can use
+	port   *port.Port  // nil on the portable engine
+	udp    *socket.UDP // portable engine only
 	tcp    *socket.TCP // nil: none
-	udpMux ice.UDPMux  // of the portable engine
+	udpMux ice.UDPMux  // portable engine only
 	tcpMux *ice.TCPMuxDefault
 
 	pubs            registry
@@ -42,13 +41,13 @@ type shared struct {
 	demand          broadcast    // signalled when subscriptions change
 	warnedUnreached atomic.Int64 // when a client without media was last logged; 0: never
 
-	cacheMu sync.Mutex // guards what follows
+	cacheMu sync.Mutex // guards the fields below
 	cert    *transport.Identity
-	net     *stdnet.Net // interfaces of the machine …
-	netAt   int64       // … as they were at that time
+	net     *stdnet.Net // cached network interfaces
+	netAt   int64       // when net was read
 }
 
-// initServerFlow prepares the flow of a relay or an inlet, whose events nobody reads.
+// initServerFlow prepares the flow of a relay or an inlet, whose events are discarded.
 func (e *shared) initServerFlow(f *flow, owner flowOwner) {
 	f.init(flowConfig{
 		timebase: e.timebase, owner: owner, demand: &e.demand, events: newMailbox(func(bridge.Event) {}),
@@ -57,7 +56,7 @@ func (e *shared) initServerFlow(f *flow, owner flowOwner) {
 	f.routes.Store(&routes{ssrcs: map[uint32]*route{}})
 }
 
-// identity returns the certificate that all peers share, and makes a new one in time.
+// identity returns the certificate that all peers share, and renews it before it expires.
 func (e *shared) identity() (*transport.Identity, error) {
 	const margin = 7 * 24 * time.Hour // longer than any peer lives
 	e.cacheMu.Lock()
@@ -72,7 +71,8 @@ func (e *shared) identity() (*transport.Identity, error) {
 	return e.cert, nil
 }
 
-// agentOptions puts an ICE agent on the engine's UDP port, and on its TCP port if that is wanted.
+// agentOptions returns the options that put an ICE agent on the engine's UDP port, and on its TCP port if tcp is
+// set.
 func (e *shared) agentOptions(link *secure.Link, tcp bool) ([]ice.AgentOption, error) {
 	network, err := e.network()
 	if err != nil {
@@ -98,8 +98,8 @@ func (e *shared) agentOptions(link *secure.Link, tcp bool) ([]ice.AgentOption, e
 	return append(all, ice.WithNetworkTypes(networks)), nil
 }
 
-// network returns the machine's interfaces, which all peers share, because they
-// are much to ask the kernel for and to keep.
+// network returns the host's interfaces. All peers share a cached list, because reading and storing it is
+// expensive.
 func (e *shared) network() (*stdnet.Net, error) {
 	const fresh = int64(10 * time.Second)
 	e.cacheMu.Lock()
@@ -114,9 +114,8 @@ func (e *shared) network() (*stdnet.Net, error) {
 	return e.net, nil
 }
 
-// checksWithin is how often ICE asks a client in vain before it gives up a way to it: for as
-// long as the connection may take. Pion's own limit is over after 1.4 seconds, in which a busy
-// client may not have got round to its first answer, and what is given up is not tried again.
+// checksWithin returns the number of unanswered connectivity checks that fit into timeout. Pion's default gives up
+// a candidate pair after 1.4 s, before a busy client may have answered, and never retries it.
 func checksWithin(timeout time.Duration) uint16 {
 	const gap = 200 * time.Millisecond // from one check to the next, Pion's default
 	return uint16(min(timeout/gap+1, math.MaxUint16))

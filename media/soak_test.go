@@ -13,7 +13,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// footprint is what is left when everything that ends has ended.
+// footprint is the memory and the goroutines in use.
 type footprint struct{ memory, goroutines int }
 
 // settled returns the footprint once it does not shrink any more.
@@ -33,8 +33,8 @@ func settled(e *media.Engine) footprint {
 	return least
 }
 
-// keptForRepairs is the memory of the last packets of cameras. It grows with time until there are
-// 512 of each, and so by more in a round that takes longer.
+// keptForRepairs returns the memory of the video rings. A ring grows until it holds 512 packets, so it grows more
+// in a slower round.
 func keptForRepairs(e *media.Engine) (bytes int) {
 	for _, p := range e.PeerStats() {
 		for _, in := range p.Receives {
@@ -46,20 +46,19 @@ func keptForRepairs(e *media.Engine) (bytes int) {
 	return bytes
 }
 
-// Who joins and leaves leaves nothing behind: what the engine and its clients hold does
-// not depend on how many there have been. It is not run beside other tests, because it
-// looks at the memory of the process. The long version is a scenario of the bench.
+// Memory and goroutines do not grow with the number of past joins. The test is not parallel, because it measures
+// the whole process. The bench has a longer version.
 func TestJoinsAndLeavesLeaveNothing(t *testing.T) {
 	const (
 		before = 60 // until pools and maps have grown
 		joins  = 200
 		rounds = 3
-		beside = 20   // at once, because ICE takes its time
-		each   = 1500 // bytes: less than anything that a connection could leave
+		beside = 20   // concurrent joins, because ICE is slow
+		each   = 1500 // bytes per join: less than any leaked connection state
 	)
 	e, watcher := newEngine(t), newClient(t, mediatest.Config{FPS: 1, Bitrate: 8000})
 	ctx := t.Context()
-	camera, id := newClient(t, mediatest.Config{FPS: 1, Bitrate: 8000}), bridge.NewPublicationID() // so that what repairs are kept for is small
+	camera, id := newClient(t, mediatest.Config{FPS: 1, Bitrate: 8000}), bridge.NewPublicationID() // a low rate keeps the ring small
 	up, p := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, camera)
 	must(t, up.Receive(id, bridge.Camera))
 	must(t, p.Publish(true, true))
@@ -67,7 +66,7 @@ func TestJoinsAndLeavesLeaveNothing(t *testing.T) {
 	must(t, err)
 	answer, err := up.Answer(ctx, bridge.SDP(offer))
 	must(t, err)
-	// Without repairs, for which the camera would keep a thousand packets of each kind.
+	// Disable NACK, for which the client would buffer a thousand packets per track.
 	repairs := regexp.MustCompile(`a=rtcp-fb:\d+ nack\r\n`)
 	must(t, p.Accept(ctx, repairs.ReplaceAllString(string(answer), "")))
 	visit := func() error {

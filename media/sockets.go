@@ -38,10 +38,10 @@ func (e *shared) listen() (err error) {
 	return nil
 }
 
-// listenUDP opens the UDP port as fast as the system can, or as the configuration
-// says.
+// listenUDP opens the UDP port with the fast engine, unless that is unsupported or the portable engine is
+// configured.
 func (e *shared) listenUDP(logger logging.LeveledLogger) (err error) {
-	here := len(e.advertise) == 0 // whoever says what to offer gets just that
+	here := len(e.advertise) == 0 // with Advertise set, offer only those addresses
 	if e.cfg.Engine != "portable" {
 		e.port, err = port.Open(port.Config{
 			Addr: e.cfg.UDP, Loops: loops(), Buffer: socket.BufferSize, Loopback: e.cfg.Loopback, Here: here, Now: e.now, Log: e.log,
@@ -62,17 +62,17 @@ func (e *shared) listenUDP(logger logging.LeveledLogger) (err error) {
 	return nil
 }
 
-// describe says, for the log, which engine it is and why.
-func (e *shared) describe() []any {
+// logAttrs returns log attributes that name the engine in use and the reason.
+func (e *shared) logAttrs() []any {
 	switch {
 	case e.port != nil && e.port.Segments():
-		return []any{"engine", "fast", "sockets", e.port.Loops(), "why", "the kernel sends many packets with one call and splits large ones"}
+		return []any{"engine", "fast", "sockets", e.port.Loops(), "why", "the kernel supports batched I/O and UDP segmentation offload"}
 	case e.port != nil:
-		return []any{"engine", "fast", "sockets", e.port.Loops(), "why", "the kernel sends many packets with one call, but splits none"}
+		return []any{"engine", "fast", "sockets", e.port.Loops(), "why", "the kernel supports batched I/O, but not UDP segmentation offload"}
 	case e.cfg.Engine == "portable":
-		return []any{"engine", "portable", "why", "it is configured"}
+		return []any{"engine", "portable", "why", "selected by media.engine"}
 	}
-	return []any{"engine", "portable", "why", "this system has no calls for many packets"}
+	return []any{"engine", "portable", "why", "this system does not support batched UDP I/O"}
 }
 
 func (e *shared) closeUDP() error {
@@ -82,8 +82,7 @@ func (e *shared) closeUDP() error {
 	return e.udpMux.Close()
 }
 
-// Addrs returns the UDP and the TCP address that were taken; tcp is nil if there
-// is none.
+// Addrs returns the bound UDP and TCP addresses; tcp is nil if ICE-TCP is disabled.
 func (e *shared) Addrs() (udp, tcp net.Addr) {
 	if e.tcp != nil {
 		tcp = e.tcp.Addr()
@@ -91,13 +90,12 @@ func (e *shared) Addrs() (udp, tcp net.Addr) {
 	return net.UDPAddrFromAddrPort(e.reach.At), tcp
 }
 
-// AdvertisedAddrs returns the UDP addresses that clients are told for media, and the local
-// address that stands behind each.
+// AdvertisedAddrs maps each UDP address advertised to clients to its local address.
 func (e *shared) AdvertisedAddrs() map[netip.AddrPort]netip.AddrPort {
-	told := map[netip.AddrPort]netip.AddrPort{}
+	addrs := map[netip.AddrPort]netip.AddrPort{}
 	for _, local := range e.reach.Offered() {
 		if len(e.advertise) == 0 {
-			told[local] = local
+			addrs[local] = local
 		}
 		for _, a := range e.advertise {
 			if a.local.IsValid() && a.local != local.Addr() || a.public.Is4() != local.Addr().Is4() {
@@ -107,15 +105,15 @@ func (e *shared) AdvertisedAddrs() map[netip.AddrPort]netip.AddrPort {
 			if a.port != 0 {
 				public = netip.AddrPortFrom(a.public, a.port)
 			}
-			if _, taken := told[public]; !taken {
-				told[public] = local
+			if _, taken := addrs[public]; !taken {
+				addrs[public] = local
 			}
 		}
 	}
-	return told
+	return addrs
 }
 
-// offered lists the addresses that clients are told, as text.
+// offered returns the advertised addresses as text.
 func (e *shared) offered() (all []string) {
 	for at := range e.AdvertisedAddrs() {
 		all = append(all, "udp "+at.String())

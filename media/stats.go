@@ -8,20 +8,19 @@ import (
 	"dragoman/media/port"
 )
 
-// Stats is what an engine has counted since it started, of its clients, inlets and
-// outlets. Counters of what has been closed are in it.
+// Stats holds an engine's counters since it started, for clients, inlets and outlets, including closed ones.
 type Stats struct {
-	Peers, Publications, Subscriptions int // now
+	Peers, Publications, Subscriptions int // current numbers
 
 	PacketsIn, BytesIn   uint64
 	PacketsOut, BytesOut uint64 // bytes of payload
-	Repeated             uint64 // packets that subscribers got a second time
-	Retransmitted        uint64 // of Repeated, in streams of their own
-	Padding              uint64 // packets that show whether subscribers can take more; not in PacketsOut
-	Unrepaired           uint64 // of NACKsIn, while too many repairs waited
-	NACKsIn, NACKsOut    uint64 // packets asked for, by subscribers and by us
-	Lost                 uint64 // packets of publishers that never came
-	Repaired             uint64 // packets of publishers that came when we had asked for them
+	Repeated             uint64 // packets retransmitted to subscribers
+	Retransmitted        uint64 // the part of Repeated that was sent as RTX
+	Padding              uint64 // bandwidth probe packets; not in PacketsOut
+	Unrepaired           uint64 // the part of NACKsIn ignored because the retransmission queue was full
+	NACKsIn, NACKsOut    uint64 // packets requested by subscribers, and from publishers
+	Lost                 uint64 // packets from publishers that never arrived
+	Repaired             uint64 // packets from publishers that arrived after a NACK
 	KeyFrameRequests     uint64 // to publishers
 	Placeholders         uint64
 
@@ -31,19 +30,19 @@ type Stats struct {
 // Drops are packets that were not forwarded, by reason.
 type Drops struct {
 	Malformed uint64 // not RTP or RTCP
-	Forged    uint64 // not from the client, or damaged; counted by the fast engine
-	Replayed  uint64 // the same packet again; counted by the fast engine
-	Unknown   uint64 // from addresses that no connection has; counted by the fast engine
-	Unrouted  uint64 // of no m-line or codec that was negotiated
+	Forged    uint64 // failed SRTP authentication
+	Replayed  uint64 // rejected by SRTP replay protection
+	Unknown   uint64 // from addresses that belong to no connection; counted by the fast engine only
+	Unrouted  uint64 // matching no negotiated m-line or codec
 	Duplicate uint64
-	Stale     uint64 // too late, or more than can wait for the keys of a new connection
+	Stale     uint64 // too late, or beyond the queue that waits for a new connection's SRTP keys
 	Oversized uint64
-	Padding   uint64 // left out: nothing but padding
-	Thinned   uint64 // left out: upper temporal layers, for subscribers with little bandwidth
-	Congested uint64 // no room in a socket, and the rest of that frame
-	Outrun    uint64 // left out of the beginning of a subscription: it took too long
+	Padding   uint64 // padding-only packets
+	Thinned   uint64 // upper temporal layers, omitted for subscribers with little bandwidth
+	Congested uint64 // dropped at a full socket, with the rest of the frame
+	Outrun    uint64 // evicted from the ring before a new subscription had caught up
 	Socket    uint64 // packets that a socket had no room for
-	Failed    uint64 // writes to a connection that is no more
+	Failed    uint64 // writes to a closed connection
 }
 
 func (s *Stats) add(o Stats) {
@@ -75,10 +74,10 @@ func (s *Stats) add(o Stats) {
 	s.Dropped.Failed += o.Dropped.Failed
 }
 
-// port takes what the fast engine's port has dropped; the rest is among Sockets.
-func (d *Drops) port(c port.Stats) { d.Socket, d.Unknown = c.Full, c.Unknown }
+// addPortDrops copies the drop counters of the fast engine's port. Its other counters are in Sockets.
+func (d *Drops) addPortDrops(c port.Stats) { d.Socket, d.Unknown = c.Full, c.Unknown }
 
-// counts adds up what the flow has counted.
+// counts returns the sum of the flow's counters.
 func (f *flow) counts() (s Stats) {
 	s.PacketsIn, s.BytesIn = f.packetsIn.Load(), f.bytesIn.Load()
 	s.Dropped.Malformed, s.Dropped.Unrouted = f.malformed.Load(), f.unrouted.Load()
@@ -96,13 +95,13 @@ func (f *flow) counts() (s Stats) {
 		}
 	}
 	for _, o := range *f.outs.Load() {
-		s.send(o.down.Stats())
+		s.addSent(o.down.Stats())
 	}
 	return s
 }
 
-// send adds what a subscription has counted.
-func (s *Stats) send(c forward.DownStats) {
+// addSent adds a subscription's counters.
+func (s *Stats) addSent(c forward.DownStats) {
 	s.PacketsOut += c.Packets
 	s.BytesOut += c.Bytes
 	s.Repeated += c.Repeated
@@ -118,43 +117,43 @@ func (s *Stats) send(c forward.DownStats) {
 	s.Dropped.Failed += c.Failed
 }
 
-// PeerStats is what the operator sees of a peer.
+// PeerStats holds the state and counters of a peer.
 type PeerStats struct {
 	ID        bridge.PeerID
 	Room      bridge.RoomID
 	Owner     bridge.ParticipantID
 	State     bridge.PeerState
-	Unreached bool   // the client has not found a way to us for some seconds, or never did
-	Path      string // of what we send, "udp" or "tcp"; empty: not connected
-	Estimate  int    // what the client can take, in bit/s; 0: not known
+	Unreached bool   // ICE has been unable to connect for several seconds, or never connected
+	Path      string // transport of outgoing media, "udp" or "tcp"; empty: not connected
+	Estimate  int    // the client's estimated bandwidth, in bit/s; 0: unknown
 	Receives  []StreamStats
 	Sends     []StreamStats
 	PacketsIn uint64
 	BytesIn   uint64
-	RoundTrip time.Duration // 0: not known, as for a peer that is sent nothing
+	RoundTrip time.Duration // 0: unknown, as for a peer that only publishes
 }
 
-// StreamStats is what the operator sees of a track on a peer.
+// StreamStats holds the counters of one track on a peer.
 type StreamStats struct {
 	Publication bridge.PublicationID // zero: unclaimed, or freed
 	Track       bridge.Track
-	Layers      []forward.LayerStats // of what comes in
+	Layers      []forward.LayerStats // set for an incoming track
 	Layer       string               // rid that is sent
-	Sent        forward.DownStats    // of what goes out
+	Sent        forward.DownStats    // set for an outgoing track
 }
 
-// Sockets is what the engine's sockets have counted of what was not as it should be.
+// Sockets holds the error counters and the TCP connection count of the engine's sockets.
 type Sockets struct {
-	Strangers  uint64 // STUN requests of strangers beyond what is queued
-	Overrun    uint64 // packets that an ICE agent was too slow for
-	Truncated  uint64 // packets longer than any that is read
+	Strangers  uint64 // STUN requests from unverified addresses, dropped at the queue limit
+	Overrun    uint64 // packets dropped because an ICE agent's queue was full
+	Truncated  uint64 // packets longer than the read buffer
 	Unsent     uint64 // packets that the system refused to send
 	Splits     uint64 // messages that had to be sent packet by packet
-	TCP        int64  // connections over TCP that are open
-	TCPRefused uint64 // and those above the limit
+	TCP        int64  // open TCP connections
+	TCPRefused uint64 // TCP connections refused at the limit
 }
 
-// socketsOf is what the fast engine's port has counted, but for what is among Drops.
+// socketsOf converts the counters of the fast engine's port, except those reported in Drops.
 func socketsOf(c port.Stats) Sockets {
 	return Sockets{Strangers: c.Strangers, Overrun: c.QueueFull, Truncated: c.Truncated, Unsent: c.Failed, Splits: c.Splits}
 }

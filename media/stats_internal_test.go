@@ -7,7 +7,7 @@ import (
 	"dragoman/media/port"
 )
 
-// All that the port counts can be exported.
+// Every port counter appears in Drops or Sockets.
 func TestNoCounterIsLost(t *testing.T) {
 	var c port.Stats
 	v := reflect.ValueOf(&c).Elem()
@@ -15,7 +15,7 @@ func TestNoCounterIsLost(t *testing.T) {
 		v.Field(i).SetUint(1 << i)
 	}
 	var d Drops
-	d.port(c)
+	d.addPortDrops(c)
 	s := socketsOf(c)
 	if got, want := sum(reflect.ValueOf(d))+sum(reflect.ValueOf(s)), uint64(1)<<v.NumField()-1; got != want {
 		t.Errorf("of %+v there is %+v and %+v", c, d, s)

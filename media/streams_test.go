@@ -11,9 +11,9 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Tracks with streams of their own come and go one by one, and a client is told of each: an
-// m-line is used again only after it has been free in an offer, however many there were.
-func TestStreamsOfTheirOwn(t *testing.T) {
+// Tracks with their own stream IDs are added and removed individually. An m-line is reused only after an offer has
+// shown it as idle, even after several such offers.
+func TestPerTrackStreamIDs(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
@@ -49,8 +49,8 @@ func TestStreamsOfTheirOwn(t *testing.T) {
 	must(t, c.WaitAudio(ctx, "three|sound"))
 }
 
-// A subscription that is paused before it has an m-line sends nothing, not even until the next
-// allocation: such packets would reach the client ahead of their description.
+// A subscription that is paused before it has an m-line sends nothing, not even until the next allocation: such
+// packets would reach the client ahead of their SDP.
 func TestPausedFromTheStart(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	heard := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})

@@ -18,7 +18,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// pipe hands what an outlet of one engine gives to a stream of another one's inlet.
+// pipe writes the packets of one engine's outlet to another engine's inlet.
 type pipe struct {
 	t  *testing.T
 	to *media.InletStream
@@ -32,7 +32,7 @@ type pipe struct {
 
 // write is media.OutletConfig.Write.
 func (p *pipe) write(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error {
-	h.PayloadType, h.SSRC = 77, 4711 // of no meaning to who takes it
+	h.PayloadType, h.SSRC = 77, 4711 // the inlet must ignore these
 	b, err := (&rtp.Packet{Header: *h, Payload: payload}).Marshal()
 	if err != nil {
 		return err
@@ -55,15 +55,14 @@ func (p *pipe) seen() (packets, jumps int) {
 	return p.packets, p.jumps
 }
 
-// onePath has an engine offer one address: packets that go over to another one may overtake those
-// before them.
+// onePath makes an engine offer one address, since a switch of address could reorder packets.
 func onePath(c *media.Config) { c.Advertise = []string{"127.0.0.1"} }
 
-// gaps is how many jumps there may be in what an engine got from its clients: a packet that was
-// lost on loopback leaves one, and makes two when it is repeated.
+// gaps returns the allowed number of sequence number jumps in an engine's incoming streams: a packet lost on
+// loopback causes one, and its retransmission two more.
 func gaps(e *media.Engine) int { return 3 * int(e.Stats().NACKsOut) }
 
-// through lays a pipe for a layer.
+// through creates a pipe for a layer.
 func through(t *testing.T, a *media.Engine, in *media.Inlet, id bridge.PublicationID, track bridge.Track, rid string) (*media.Outlet, *pipe) {
 	t.Helper()
 	to, err := in.AddStream(track, rid, a.Availability(id).Codecs[track])
@@ -85,15 +84,14 @@ func newInlet(t *testing.T, e *media.Engine, id bridge.PublicationID, key func(s
 	return in
 }
 
-// offered waits for what a client has published.
+// offered waits until a client's audio and video layers are available.
 func offered(ctx context.Context, t *testing.T, e *media.Engine, id bridge.PublicationID, layers int) media.Availability {
 	t.Helper()
 	until(ctx, t, "an offer", func() bool { o := e.Availability(id); return o.Sound && len(o.Layers) == layers })
 	return e.Availability(id)
 }
 
-// A camera of one engine is seen and heard at another one to which a program carries it,
-// in both directions at once.
+// Outlets and inlets carry cameras between two engines, in both directions.
 func TestThrough(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t, onePath), newEngine(t, onePath)
 	for _, way := range [][2]*media.Engine{{a, b}, {b, a}} {
@@ -107,7 +105,7 @@ func TestThrough(t *testing.T) {
 		_, c := subscribe(ctx, t, to, p.id, mediatest.Config{}, bridge.PeerOptions{})
 		must(t, c.WaitConnected(ctx))
 		<-wished
-		until(ctx, t, "a wish", func() bool { w := to.Demands()[p.id]; return w.Sound && w.Video })
+		until(ctx, t, "demand", func() bool { w := to.Demands()[p.id]; return w.Sound && w.Video })
 		in := newInlet(t, to, p.id, nil)
 		in.SetAvailability(o)
 		if o := to.Availability(p.id); o.FromClient || !o.FromInlet {
@@ -120,7 +118,7 @@ func TestThrough(t *testing.T) {
 		v, s := c.Stats()[p.id.String()+"/video"], c.Stats()[p.id.String()+"/audio"]
 		clean(t, "video", v)
 		if s.Silent > 0 || s.Wrong > 0 {
-			t.Errorf("sound: %+v", s)
+			t.Errorf("audio: %+v", s)
 		}
 		for _, x := range []*pipe{sound, picture} {
 			if n, jumps := x.seen(); n == 0 || jumps > gaps(from) {
@@ -131,7 +129,7 @@ func TestThrough(t *testing.T) {
 			t.Errorf("inlet: %+v", s)
 		}
 		if w := to.Demands()[p.id]; !w.Video {
-			t.Errorf("what an inlet feeds is not wished any more: %+v", w)
+			t.Errorf("the demand ended when an inlet started feeding: %+v", w)
 		}
 		if n, _ := picture.seen(); to.Stats().PacketsIn < uint64(n) || from.Stats().PacketsOut < uint64(n) {
 			t.Errorf("not counted: %+v, %+v", from.Stats(), to.Stats())
@@ -139,8 +137,8 @@ func TestThrough(t *testing.T) {
 	}
 }
 
-// Layers are streams of their own: who looks switches to one when it is there, at a key
-// frame that was asked for, and misses none that goes.
+// Layers are separate inlet streams. A viewer switches to a new one at a requested key frame, and closing the old
+// one causes no gap.
 func TestThroughLayers(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
@@ -156,7 +154,7 @@ func TestThroughLayers(t *testing.T) {
 	var before *media.Outlet
 	for i, rid := range []string{"q", "f", "h"} {
 		must(t, s.Prefer(p.id, bridge.LayerWish{RID: rid}))
-		until(ctx, t, "a wish for "+rid, func() bool { return slices.Equal(b.Demands()[p.id].Layers, []string{rid}) })
+		until(ctx, t, "demand for "+rid, func() bool { return slices.Equal(b.Demands()[p.id].Layers, []string{rid}) })
 		out, _ := through(t, a, in, p.id, bridge.Video, rid)
 		outs.Store(rid, out)
 		want := map[string]int{"q": 0, "h": 1, "f": 2}[rid]
@@ -180,7 +178,7 @@ func TestThroughLayers(t *testing.T) {
 	}
 }
 
-// Behind a closed gate nothing goes on, and afterwards it begins with a key frame.
+// A closed gate forwards nothing, and video resumes at a key frame when it opens.
 func TestThroughGates(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
@@ -222,8 +220,7 @@ func TestThroughGates(t *testing.T) {
 	clean(t, "video", c.Stats()[p.id.String()+"/video"])
 }
 
-// A client's stream and a relay's come first, before and afterwards, and what is closed
-// says so.
+// Clients and relays take priority over an inlet, whichever starts first. Closed inlets and streams return Closed.
 func TestInletYields(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
@@ -254,7 +251,7 @@ func TestInletYields(t *testing.T) {
 	until(ctx, t, "the relay", func() bool { return !in.Stats().Feeds })
 	exists("to write beside a relay", s.Write(packet, 0, false))
 	if in.Stats().Feeds {
-		t.Error("it feeds still")
+		t.Error("the inlet still feeds the publication")
 	}
 	bt.Unwatch(p.id)
 	for _, codec := range []string{"opus", "VP7", "H264;packetization-mode=1;profile-level-id=640032"} {
@@ -277,11 +274,11 @@ func TestInletYields(t *testing.T) {
 		}
 	}
 	if s.Write([]byte{1, 2}, 0, false) == nil || in.Stats().Malformed != 1 {
-		t.Error("what is not RTP was taken")
+		t.Error("a packet that is not RTP was accepted")
 	}
 }
 
-// An engine that is closed takes its inlets and outlets with it, and they survive that.
+// Closing an engine closes its inlets and outlets, which remain safe to call.
 func TestThroughClosedEngine(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
@@ -322,8 +319,8 @@ func TestThroughClosedEngine(t *testing.T) {
 	}
 }
 
-// An outlet wishes for what no client of its node feeds, and gets it from an inlet there.
-func TestOutletWishes(t *testing.T) {
+// An outlet creates demand for a remote publication, and receives it from an inlet.
+func TestOutletDemand(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, mediatest.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
 	o := offered(ctx, t, a, p.id, 3)
@@ -343,13 +340,13 @@ func TestOutletWishes(t *testing.T) {
 	select {
 	case <-wished:
 	case <-time.After(bridgetest.Timeout):
-		t.Fatal("nobody was told")
+		t.Fatal("DemandChanged was not signalled")
 	}
 	if w := b.Demands()[p.id]; !w.Sound || !w.Video || !slices.Equal(w.Layers, []string{"h"}) || w.Room != "far" {
-		t.Errorf("wishes: %+v", w)
+		t.Errorf("demand: %+v", w)
 	}
 	if len(a.Demands()) > 0 {
-		t.Errorf("wishes for its own: %+v", a.Demands())
+		t.Errorf("demand for a local publication: %+v", a.Demands())
 	}
 	in := newInlet(t, b, p.id, nil)
 	in.SetAvailability(o)
@@ -360,10 +357,10 @@ func TestOutletWishes(t *testing.T) {
 	until(ctx, t, "packets", func() bool { return packets.Load() > 30 })
 }
 
-// What is paused comes again with a key frame, with numbers that go on.
+// A paused outlet resumes at a key frame, with contiguous sequence numbers.
 func TestOutletPauses(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t, onePath), newEngine(t, onePath)
-	// Each frame fits one packet: a pause begins at once, and would cut a longer one in two.
+	// Each frame fits one packet, because a pause takes effect immediately and would cut a longer frame.
 	p := publish(ctx, t, a, mediatest.Config{FPS: 15, Bitrate: 36_000}, bridge.PeerOptions{})
 	o := offered(ctx, t, a, p.id, 1)
 	in := newInlet(t, b, p.id, nil)

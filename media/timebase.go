@@ -2,23 +2,22 @@ package media
 
 import "time"
 
-// timebase is the engine's clock. All times of type int64 in this package are its.
+// timebase is the engine's clock. All int64 times in this package are on this clock.
 type timebase struct{ begin time.Time }
 
 // now returns the nanoseconds since the engine started.
 func (t *timebase) now() int64 { return int64(time.Since(t.begin)) }
 
-// The engine's ticker, and how many ticks there are between what is done less
-// often.
+// The engine's tick interval, and the periods of less frequent tasks, in ticks.
 const (
 	tick            = 20 * time.Millisecond
 	everyFifth      = 5   // 100 ms: transport-wide feedback
-	everyTenth      = 10  // 200 ms: layers, silence, placeholders, and what nothing is due of
+	everyTenth      = 10  // 200 ms: layers, silence, placeholders, and flows that are not marked as due
 	everySecond     = 50  // receiver reports and bitrates
 	everyTwoSeconds = 100 // sender reports
 )
 
-// ntpTime returns a time as NTP has it (RFC 5905, 6).
+// ntpTime converts t to an NTP timestamp (RFC 5905, 6).
 func ntpTime(t time.Time) uint64 {
 	const since1900 = 2208988800
 	return uint64(t.Unix()+since1900)<<32 | uint64(t.Nanosecond())<<32/uint64(time.Second)

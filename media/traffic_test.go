@@ -25,8 +25,8 @@ func TestTakeover(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	owner, id := bridge.NewParticipantID(), bridge.NewPublicationID()
 	client := newClient(t, mediatest.Config{})
-	first, p1 := leg(t, e, client, owner, bridge.PeerOptions{})
-	second, p2 := leg(t, e, client, owner, bridge.PeerOptions{})
+	first, p1 := newSpreedConn(t, e, client, owner, bridge.PeerOptions{})
+	second, p2 := newSpreedConn(t, e, client, owner, bridge.PeerOptions{})
 	must(t, first.Receive(id, bridge.Camera))
 	clientOffers(ctx, t, first, p1)
 	clientOffers(ctx, t, second, p2)
@@ -47,18 +47,18 @@ func TestTakeover(t *testing.T) {
 
 	stranger := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{})
 	if code := bridge.CodeOf(stranger.Receive(id, bridge.Camera)); code != bridge.Forbidden {
-		t.Errorf("somebody else's Receive: %v", code)
+		t.Errorf("Receive by another participant: got %v, want Forbidden", code)
 	}
 }
 
-// A publication moves to a client that is somebody else's camera, as far as the
-// subscriber can see: numbers go on, and the switch is at a key frame.
+// A freed m-line carries another publication without renegotiation: sequence numbers continue, and the switch is
+// at a key frame.
 func TestFreedLinesAreTaken(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	b := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
-	must(t, s.Send(bridge.PublicationID{}, bridge.SendOptions{Stream: "seat"}))
+	must(t, s.Send(bridge.PublicationID{}, bridge.SendOptions{Stream: "member"}))
 	serverOffers(ctx, t, s, c)
 	s.awaitState(ctx, bridge.PeerConnected)
 	for _, p := range []published{a, b, a} {
@@ -66,12 +66,12 @@ func TestFreedLinesAreTaken(t *testing.T) {
 			_ = s.Drop(id)
 		}
 		must(t, s.Send(p.id, bridge.SendOptions{}))
-		must(t, waitSource(ctx, c, "seat", p.client.Source()))
-		must(t, c.WaitVideo(ctx, "seat", 15))
-		must(t, c.WaitAudio(ctx, "seat"))
+		must(t, waitSource(ctx, c, "member", p.client.Source()))
+		must(t, c.WaitVideo(ctx, "member", 15))
+		must(t, c.WaitAudio(ctx, "member"))
 	}
-	clean(t, "video", c.Stats()["seat/video"])
-	for _, e := range s.told() {
+	clean(t, "video", c.Stats()["member/video"])
+	for _, e := range s.recorded() {
 		if _, ok := e.(bridge.PeerNegotiate); ok {
 			t.Error("PeerNegotiate, though all m-lines were there")
 		}
@@ -136,7 +136,7 @@ func TestMuteIsDetected(t *testing.T) {
 	p.await(ctx, "sound", func(e bridge.Event) bool { s, ok := e.(bridge.PeerSilence); return ok && !s.Silent })
 }
 
-// A tile that gets no picture at once stays without one (dialects/spreed/PROTOCOL.md 12.1).
+// A Spreed tile that gets no video immediately never shows any (dialects/spreed/PROTOCOL.md 12.1).
 func TestPlaceholder(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	id := bridge.NewPublicationID()
@@ -169,28 +169,27 @@ func TestPlaceholder(t *testing.T) {
 func TestUnwantedUploadIsSmall(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	client, owner := newClient(t, mediatest.Config{}), bridge.NewParticipantID()
-	s, p := leg(t, e, client, owner, bridge.PeerOptions{MaxBitrate: 800_000})
+	s, p := newSpreedConn(t, e, client, owner, bridge.PeerOptions{MaxBitrate: 800_000})
 	clientOffers(ctx, t, s, p)
-	must(t, p.WaitBitrate(ctx, 60_000)) // nobody has claimed it
+	must(t, p.WaitBitrate(ctx, 60_000)) // the tracks are unclaimed
 	id := bridge.NewPublicationID()
 	must(t, s.Receive(id, bridge.Camera))
-	until(ctx, t, "more to be asked for", func() bool { return p.MaxBitrate() >= 800_000 })
+	until(ctx, t, "a higher REMB", func() bool { return p.MaxBitrate() >= 800_000 })
 	if n := p.MaxBitrate(); n > 1_000_000 {
 		t.Errorf("may send %d", n)
 	}
 	e.Gate(id, bridge.Video, false)
-	must(t, p.WaitBitrate(ctx, 80_000)) // nobody gets the picture; the sound remains
+	must(t, p.WaitBitrate(ctx, 80_000)) // video is gated; only audio remains
 }
 
-// TestLimit: what a client may send can be changed while it sends, without a
-// negotiation.
+// Limit changes a publishing client's bitrate without renegotiation.
 func TestLimit(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	for _, most := range []int{200_000, 100_000} {
 		must(t, p.Limit(most))
-		must(t, p.peer.WaitBitrate(ctx, most+64_000)) // and the sound
+		must(t, p.peer.WaitBitrate(ctx, most+64_000)) // plus audio
 	}
 	must(t, p.Limit(0))
 	until(ctx, t, "no limit", func() bool { return p.peer.MaxBitrate() >= 2_500_000 })
@@ -200,9 +199,8 @@ func TestLimit(t *testing.T) {
 	}
 }
 
-// TestSilentWish: one subscriber gets no sound any more, the others do; and it comes
-// back without a negotiation.
-func TestSilentWish(t *testing.T) {
+// LayerWish.Silent stops audio for one subscriber only, and audio resumes without renegotiation.
+func TestSubscriberTurnsAudioOff(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
 	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
@@ -241,8 +239,7 @@ func lossyEngine(t *testing.T, change ...func(*media.Config)) (*media.Engine, *m
 	return e, proxy
 }
 
-// withoutRTX edits descriptions so that nothing is retransmitted in streams of
-// their own.
+// withoutRTX removes all RTX codecs from an SDP.
 func withoutRTX(text string) string {
 	for {
 		less := mediatest.MungeSpreed(text)
@@ -283,7 +280,7 @@ func TestSimulcast(t *testing.T) {
 	stopped := time.Now() // earlier frames may be on their way still
 	must(t, c.WaitPackets(ctx, stream, "audio", 15))
 	if last := c.Stats()[stream+"/video"].Last; last.Sent.After(stopped) {
-		t.Errorf("a frame is sent %s after none are wished", last.Sent.Sub(stopped))
+		t.Errorf("a frame was sent %s after video was turned off", last.Sent.Sub(stopped))
 	}
 	must(t, s.Prefer(p.id, bridge.LayerWish{NoMore: true, Silent: true}))
 	must(t, c.WaitSilence(ctx, stream, 200*time.Millisecond))

@@ -8,21 +8,18 @@ import (
 	"dragoman/media/port"
 )
 
-// processors is how many threads may run Go code at once before a port allows more: one for
-// each processor, or what a container or GOMAXPROCS says.
+// processors is the initial GOMAXPROCS, before a port raises it.
 var processors = runtime.GOMAXPROCS(0)
 
-// loops is how many sockets a fast engine has.
+// loops returns the number of sockets of the fast engine.
 func loops() int { return min(processors, port.LoopsMost) }
 
-// gcPercent is how much the heap of a process with an engine grows between two
-// collections. Packets allocate nothing, so that collections are seldom even so; half of
-// Go's own 100 is what lies about less of the memory that negotiations have used.
+// gcPercent is the default GOGC for a process with an engine. Forwarding does not allocate, so collections are
+// rare even at half of Go's default, and less garbage from negotiations stays in memory.
 const gcPercent = 50
 
-// Tune makes the garbage collector suit an engine. main calls it. gogc is how much the heap
-// grows between two collections, in percent; 0: as GOGC says, and where nobody has set
-// that, as suits an engine.
+// Tune configures the garbage collector for an engine; main calls it. gogc is the heap growth between collections,
+// in percent. If it is 0, the GOGC variable applies, or gcPercent if that is unset.
 func Tune(gogc int) {
 	if gogc == 0 && os.Getenv("GOGC") == "" {
 		gogc = gcPercent

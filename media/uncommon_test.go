@@ -12,7 +12,7 @@ import (
 	"dragoman/media/sdp"
 )
 
-// oldOffer is what a browser offers that has these codecs: "96 H264/90000".
+// oldOffer returns a browser offer with one audio and one video codec, each like "96 H264/90000".
 func oldOffer(sound, picture string) string {
 	line := func(mid int, kind, codec string) string {
 		pt, _, _ := strings.Cut(codec, " ")
@@ -53,14 +53,14 @@ func TestLineWithoutCommonCodec(t *testing.T) {
 				t.Errorf("it goes one way only:\n%s", answer)
 			}
 			if !strings.Contains(string(answer), "a=candidate:") {
-				t.Errorf("there is no way to get here:\n%s", answer)
+				t.Errorf("the answer has no candidates:\n%s", answer)
 			}
 		})
 	}
 }
 
-// Two people of whom one has no picture that the others can take hear each other.
-func TestHeardWithoutCommonPicture(t *testing.T) {
+// Two participants without a common video codec still hear each other.
+func TestAudioWithoutCommonVideoCodec(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	o := bridge.PeerOptions{Codecs: []string{"opus", "VP8"}}
 	ids := [2]bridge.PublicationID{bridge.NewPublicationID(), bridge.NewPublicationID()}

@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge"
 )
 
-// A client that finds no way to media is told of once, with what it was offered and the key
-// to change; and the operator sees it.
+// Clients that cannot connect cause one warning, with the advertised addresses and the key to change, and show as
+// Unreached.
 func TestClientWithoutMediaIsLogged(t *testing.T) {
 	var text bytes.Buffer
 	cfg := Default()
@@ -37,11 +37,11 @@ func TestClientWithoutMediaIsLogged(t *testing.T) {
 		for _, p := range peers {
 			p.checkTimeout(now)
 			if s := p.stats(); s.Unreached != (now > unreachedAfter) {
-				t.Errorf("after %d ns it is said to be without media: %v", now, s.Unreached)
+				t.Errorf("after %d ns, Unreached is %v", now, s.Unreached)
 			}
 		}
 	}
-	if err := e.Close(); err != nil { // nobody writes any more
+	if err := e.Close(); err != nil { // stop all writes to the log
 		t.Fatal(err)
 	}
 	if n := strings.Count(text.String(), "level=WARN"); n != 1 ||

@@ -7,14 +7,14 @@ import (
 	"dragoman/bridge"
 )
 
-// viewer is what those connections of a participant share that carry video to it. They go over
-// one network, while each has feedback, and so an estimate, of its own.
+// viewer is the state shared by a participant's connections that carry video to it. They use the same network
+// link, but each has its own feedback and bandwidth estimate.
 type viewer struct {
 	peers     atomic.Int64
-	nextProbe atomic.Int64 // when one of them may probe: probes at the same time would add up
+	nextProbe atomic.Int64 // earliest time of the next probe; concurrent probes would add up
 }
 
-// viewers are those of an engine. The zero value is ready.
+// viewers holds an engine's viewers by participant. The zero value is ready to use.
 type viewers struct {
 	mu  sync.Mutex
 	all map[bridge.ParticipantID]*viewer

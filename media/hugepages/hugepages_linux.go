@@ -1,4 +1,4 @@
-package pages
+package hugepages
 
 import (
 	"bytes"
@@ -11,10 +11,10 @@ import (
 
 // heap returns the blocks of the heap.
 func heap() ([]uintptr, error) {
-	// The kernel's word is for everybody, although it would obey (admin-guide/mm/transhuge).
+	// Respect the system-wide "never", although MADV_COLLAPSE ignores it (admin-guide/mm/transhuge).
 	mode, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
 	if err != nil || bytes.Contains(mode, []byte("[never]")) {
-		return nil, errNever
+		return nil, errUnsupported
 	}
 	maps, err := os.ReadFile("/proc/self/maps")
 	if err != nil {
@@ -23,9 +23,8 @@ func heap() ([]uintptr, error) {
 	return blocksOf(string(maps), uintptr(unsafe.Pointer(unsafe.SliceData(maps)))), nil
 }
 
-// enlarge makes a large page of a block of which enough is in memory, and reports whether
-// it is one.
-func enlarge(at uintptr, dense int) (bool, error) {
+// collapse turns a block into a huge page if at least dense pages are resident, and reports whether it is one.
+func collapse(at uintptr, dense int) (bool, error) {
 	var pages [full]byte
 	if _, _, errno := unix.Syscall(unix.SYS_MINCORE, at, blockSize, uintptr(unsafe.Pointer(&pages[0]))); errno != 0 {
 		return false, errno
@@ -37,10 +36,10 @@ func enlarge(at uintptr, dense int) (bool, error) {
 	if n < dense {
 		return false, nil
 	}
-	// Advice for ever (MADV_HUGEPAGE) would have the kernel fill what Go gives back.
+	// MADV_HUGEPAGE is permanent, and would make the kernel refill memory that Go has returned.
 	_, _, errno := unix.Syscall(unix.SYS_MADVISE, at, blockSize, unix.MADV_COLLAPSE)
 	if errors.Is(errno, unix.EINVAL) { // before Linux 6.1
-		return false, errNever
+		return false, errUnsupported
 	}
 	return errno == 0, nil // it may be busy, or there may be no large page just now
 }

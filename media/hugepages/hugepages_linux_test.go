@@ -1,4 +1,4 @@
-package pages
+package hugepages
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// large returns how much of this process is in large pages, in bytes.
+// large returns the bytes of this process that are in huge pages.
 func large(t *testing.T) int {
 	t.Helper()
 	all, err := os.ReadFile("/proc/self/smaps_rollup")
@@ -26,8 +26,7 @@ func large(t *testing.T) int {
 	return 0
 }
 
-// Where the system allows it, what is in memory comes to be in large pages, and is what
-// it was.
+// If the system allows it, resident memory is collapsed into huge pages and its content is unchanged.
 func TestRun(t *testing.T) {
 	const size = 32 * blockSize
 	data := bytes.Repeat([]byte("0123456789abcdef"), size/16)
@@ -35,7 +34,7 @@ func TestRun(t *testing.T) {
 	total := 0
 	for range 8 {
 		n, err := p.run()
-		if errors.Is(err, errNever) {
+		if errors.Is(err, errUnsupported) {
 			if n != 0 {
 				t.Errorf("%d blocks", n)
 			}
@@ -46,7 +45,7 @@ func TestRun(t *testing.T) {
 		}
 		total += n
 	}
-	if got := large(t); total == 0 || got < blockSize { // more where memory is not in pieces
+	if got := large(t); total == 0 || got < blockSize { // more if memory is not fragmented
 		t.Errorf("%d blocks, %d bytes are in large pages, of %d", total, got, size)
 	}
 	if !bytes.Equal(data, bytes.Repeat([]byte("0123456789abcdef"), size/16)) {

@@ -1,4 +1,4 @@
-package pages
+package hugepages
 
 import (
 	"math"
@@ -46,7 +46,7 @@ nonsense
 	}
 }
 
-// Where memory has a limit, a large page may take no more than what it stands for.
+// With a memory limit, only fully resident blocks are collapsed.
 func TestDense(t *testing.T) {
 	was := debug.SetMemoryLimit(math.MaxInt64)
 	t.Cleanup(func() { debug.SetMemoryLimit(was) })
@@ -59,13 +59,13 @@ func TestDense(t *testing.T) {
 	}
 }
 
-// It ends when it is told to.
-func TestKeep(t *testing.T) {
+// Maintain returns when quit is closed.
+func TestMaintain(t *testing.T) {
 	synctest.Test(t, func(*testing.T) {
 		quit, done := make(chan struct{}), make(chan struct{})
 		go func() {
 			defer close(done)
-			Keep(quit)
+			Maintain(quit)
 		}()
 		time.Sleep(3 * every) // synctest
 		close(quit)
