@@ -1,10 +1,9 @@
-// Package client is a scripted signalling client of the asn dialect, in JSON or in
-// BER. It behaves as generated clients do: it counts invokeIDs, gives up a call after
-// five seconds, keeps its party alive, and receives whatever others publish: camera
-// and microphone in one subscription, a screen in another.
+// Package client is a scripted signalling client for the asn dialect, in JSON or in BER. It behaves like the
+// vendor's generated clients: it numbers its invokes, abandons a call after five seconds, sends keepalives, and
+// subscribes to all media that other parties publish: camera and microphone in one subscription, a screen share in
+// another.
 //
-// It knows no media: it is handed the client's side of each leg through
-// Config.Peers.
+// The package does not handle media. Config.Peers supplies the client's peer connections.
 package client
 
 import (
@@ -26,13 +25,13 @@ import (
 // ErrClosed is returned once the connection has ended.
 var ErrClosed = clientloop.ErrClosed
 
-// callTime is how long a client waits for an answer (PROTOCOL.md 2.3).
-const callTime = 5 * time.Second
+// callTimeout is how long a client waits for a response (PROTOCOL.md 2.3).
+const callTimeout = 5 * time.Second
 
-// Refusal is the error or the reject that a call was answered with.
+// Refusal is the error or the reject with which the server responded to a call.
 type Refusal struct {
-	Number  int64 // of an error; 0: it is a reject
-	Problem int64 // of a reject
+	Number  int64 // the error number; 0 for a reject
+	Problem int64 // the problem code of a reject
 	Text    string
 }
 
@@ -44,53 +43,52 @@ func (r *Refusal) Error() string {
 	return fmt.Sprintf("error %d: %s", r.Number, r.Text)
 }
 
-// Media is what is published, or received.
+// Media is a set of media types that are published or received.
 type Media struct{ Audio, Video, Screen bool }
 
-// Use is what a leg is for.
+// Use describes the purpose of a peer connection.
 type Use struct {
 	Publish bool
-	Party   string // whose media it brings, unless Publish
-	Screen  bool   // it brings the screen; otherwise camera and microphone
+	Party   string // the publisher's party ID, unless Publish is set
+	Screen  bool   // carries the screen share instead of camera and microphone
 }
 
-// A Negotiator is the client's side of one leg.
+// A Negotiator is the client's side of one peer connection.
 type Negotiator interface {
-	// Offer is called for the publishing leg, which is to send m. The sections name the media type of
-	// each m-line; nil leaves that to the rule of PROTOCOL.md 11.2.
+	// Offer is called on the publishing peer connection, which is to send m. The sections give the media type of
+	// each m-line; if they are nil, the rule of PROTOCOL.md 11.2 applies.
 	Offer(ctx context.Context, m Media) (offer string, sections []rose.MediaSection, err error)
 	Accept(ctx context.Context, answer string) error
 	// Answer is called for subscriptions.
 	Answer(ctx context.Context, offer string) (answer string, err error)
 	AddCandidate(text, mid string, index int) error
-	// OnCandidate sets the function that gets the local candidates; an empty text ends them. It is
-	// called first. A Negotiator that does not trickle need never call the function.
+	// OnCandidate sets the callback for local ICE candidates; an empty text signals the end of candidates. It is
+	// called before the other methods. A Negotiator without trickle ICE need not use the callback.
 	OnCandidate(func(text, mid string, index int))
 	Close()
 }
 
-// Config is what a client needs.
+// Config configures a client.
 type Config struct {
-	URL      string            // ws:// or wss://, of the conference instance
+	URL      string            // ws:// or wss:// URL of the conference instance
 	Dialer   *websocket.Dialer // nil: websocket.DefaultDialer
 	Encoding rose.Encoding
-	// Peers makes the client's side of a leg; nil: the client has no media, and joins
-	// as a member.
+	// Peers creates the client's side of a peer connection. If it is nil, the client has no media and does not
+	// join as a publisher.
 	Peers func(ctx context.Context, u Use) (Negotiator, error)
 }
 
-// Ticket is what a client joins with.
+// Ticket holds the parameters of a join.
 type Ticket struct {
 	Conference   string
 	Name         string
-	Token        bridge.Secret // empty: a guest
-	Session      bridge.Secret // comes back as the party of it
+	Token        bridge.Secret // empty for a guest
+	Session      bridge.Secret // session token of the party to take over, if any
 	Capabilities []int64       // nil: audio, video and screen
 	Properties   []rose.StringPair
 }
 
-// Token gets a token from the instance at an http:// or https:// address, for a user
-// account.
+// Token requests a token for a user account from the instance at the http:// or https:// URL base.
 func Token(ctx context.Context, h *http.Client, base, user, password, conference string) (bridge.Secret, error) {
 	a := rose.RequestAuthTokenArgument{}
 	if conference != "" {
@@ -134,7 +132,7 @@ func Post(ctx context.Context, h *http.Client, base, user, password, operation s
 	return fmt.Errorf("%s: %s", operation, resp.Status)
 }
 
-// Dial connects, and joins nothing yet.
+// Dial connects without joining a conference.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	ws, err := clientloop.Dial(ctx, cfg.Dialer, cfg.URL, nil)
 	if err != nil {
@@ -175,7 +173,7 @@ func (c *Client) join(ctx context.Context, t Ticket) error {
 	return c.Call(ctx, rose.OpJoinConference, a, new(rose.JoinConferenceResult))
 }
 
-// Self returns the own party; nil: it has not joined.
+// Self returns the client's own party, or nil if it has not joined.
 func (c *Client) Self(ctx context.Context) (p *rose.ConferenceParty, err error) {
 	err = c.loop.Read(ctx, func() {
 		if x := c.parties[c.self]; x != nil {
@@ -190,7 +188,7 @@ func (c *Client) Session(ctx context.Context) (s bridge.Secret, err error) {
 	return s, c.loop.Read(ctx, func() { s = c.session })
 }
 
-// Parties returns the others.
+// Parties returns the other parties.
 func (c *Client) Parties(ctx context.Context) (all []rose.ConferenceParty, err error) {
 	err = c.loop.Read(ctx, func() {
 		for id, p := range c.parties {
@@ -202,7 +200,7 @@ func (c *Client) Parties(ctx context.Context) (all []rose.ConferenceParty, err e
 	return all, err
 }
 
-// Configure changes a leg: the own one, or with a party id that of another.
+// Configure changes the publishing settings of a party. An empty party ID means the client's own.
 func (c *Client) Configure(ctx context.Context, party string, settings ...rose.MediaSetting) error {
 	a := &rose.ConfigurePublishingArgument{Media: settings}
 	if party != "" {
@@ -215,12 +213,12 @@ func (c *Client) Configure(ctx context.Context, party string, settings ...rose.M
 	return c.Call(ctx, rose.OpConfigurePublishing, a, new(rose.ConfigurePublishingResult))
 }
 
-// Mute mutes a media or unmutes it, one's own or another's.
+// Mute mutes or unmutes a media type of a party. An empty party ID means the client's own.
 func (c *Client) Mute(ctx context.Context, party string, m rose.ConferenceMediaType, on bool) error {
 	return c.Configure(ctx, party, rose.MediaSetting{MediaType: m, Muted: &on})
 }
 
-// Remove throws somebody out.
+// Remove kicks a party.
 func (c *Client) Remove(ctx context.Context, party, reason string) error {
 	s, err := c.Session(ctx)
 	if err != nil {
@@ -244,22 +242,22 @@ func (c *Client) Leave(ctx context.Context) error {
 	return err
 }
 
-// Kill gives the connection up without a word, and returns when nothing of the
-// client runs any more. Its party stays for a while.
+// Kill drops the connection without a close handshake, and returns when all of the client's goroutines have ended.
+// The party stays in the room until its keepalive deadline.
 func (c *Client) Kill() { c.loop.Stop() }
 
-// Event is something that the client was told, or that has happened to it.
+// Event is a server event or one of the client's own events.
 type Event struct {
 	N        int    // counts from 1
-	Name     string // of the operation, or Negotiated or Disconnected
+	Name     string // the operation's name, or Joined, Negotiated or Disconnected
 	Argument rose.Value
 	JSON     json.RawMessage
-	Use      Use // of Negotiated
+	Use      Use // set for Negotiated
 }
 
-// Events that are the client's own.
+// Names of the client's own events.
 const (
-	Joined       = "joined"       // with the result of the join
+	Joined       = "joined"       // Argument is the result of the join
 	Negotiated   = "negotiated"   // a subscription was offered and answered
-	Disconnected = "disconnected" // the last one
+	Disconnected = "disconnected" // always the last event
 )

@@ -21,7 +21,7 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// world is a node in memory.
+// world is an in-memory test node.
 type world struct{ *dialecttest.World }
 
 func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
@@ -46,7 +46,7 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 	})
 }
 
-func (w *world) config(e rose.Encoding, d *devices) client.Config {
+func (w *world) config(e rose.Encoding, d *fakePeers) client.Config {
 	c := client.Config{
 		URL: "ws://dragoman.test/ws", Encoding: e,
 		Dialer: dialecttest.Dialer(w.Local),
@@ -67,36 +67,36 @@ func (w *world) token(user string) bridge.Secret {
 	return token
 }
 
-// devices makes legs that have no media, and remembers them.
-type devices struct {
-	mu   sync.Mutex
-	legs []*side
-}
-
-type side struct {
-	use   client.Use
-	tell  func(text, mid string, index int)
+// fakePeers creates peer connections without media, and records them.
+type fakePeers struct {
 	mu    sync.Mutex
-	heard []string // what was done with it
+	peers []*fakePeer
 }
 
-func (d *devices) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
-	s := &side{use: u}
+type fakePeer struct {
+	use         client.Use
+	onCandidate func(text, mid string, index int)
+	mu          sync.Mutex
+	calls       []string // the calls made on it
+}
+
+func (d *fakePeers) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
+	s := &fakePeer{use: u}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.legs = append(d.legs, s)
+	d.peers = append(d.peers, s)
 	return s, nil
 }
 
-// of returns what was done with the legs for a use, in alphabetical order:
-// candidates come when they come.
-func (d *devices) of(u client.Use) (all []string) {
+// callsFor returns the calls made on the peer connections for a use. They are sorted, because candidates arrive in
+// no fixed order.
+func (d *fakePeers) callsFor(u client.Use) (all []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, s := range d.legs {
+	for _, s := range d.peers {
 		if s.use == u {
 			s.mu.Lock()
-			all = append(all, s.heard...)
+			all = append(all, s.calls...)
 			s.mu.Unlock()
 		}
 	}
@@ -104,16 +104,16 @@ func (d *devices) of(u client.Use) (all []string) {
 	return all
 }
 
-func (s *side) note(what string) {
+func (s *fakePeer) record(what string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.heard = append(s.heard, what)
+	s.calls = append(s.calls, what)
 }
 
-func (s *side) OnCandidate(f func(text, mid string, index int)) { s.tell = f }
+func (s *fakePeer) OnCandidate(f func(text, mid string, index int)) { s.onCandidate = f }
 
-func (s *side) Offer(_ context.Context, m client.Media) (string, []rose.MediaSection, error) {
-	s.note("offer")
+func (s *fakePeer) Offer(_ context.Context, m client.Media) (string, []rose.MediaSection, error) {
+	s.record("offer")
 	w := transcript.Wish{Type: "offer", Audio: "inactive", Video: "inactive", Stream: "s"}
 	sections := []rose.MediaSection{{SDPMid: "0", MediaType: rose.MediaAudio}, {SDPMid: "1", MediaType: rose.MediaVideo}}
 	if m.Audio {
@@ -125,25 +125,25 @@ func (s *side) Offer(_ context.Context, m client.Media) (string, []rose.MediaSec
 	if m.Screen {
 		sections[1].MediaType = rose.MediaScreen
 	}
-	s.tell("candidate:1 1 udp 1 192.0.2.1 5 typ host", "0", 0)
-	s.tell("", "", 0)
+	s.onCandidate("candidate:1 1 udp 1 192.0.2.1 5 typ host", "0", 0)
+	s.onCandidate("", "", 0)
 	return w.Offer(), sections, nil
 }
 
-func (s *side) Accept(context.Context, string) error { s.note("accept"); return nil }
+func (s *fakePeer) Accept(context.Context, string) error { s.record("accept"); return nil }
 
-func (s *side) Answer(_ context.Context, offer string) (string, error) {
+func (s *fakePeer) Answer(_ context.Context, offer string) (string, error) {
 	kinds := strings.Count(offer, "a=sendonly")
-	s.note("answer " + strings.Repeat("+", kinds))
+	s.record("answer " + strings.Repeat("+", kinds))
 	return transcript.Wish{Type: "answer"}.Answer(offer)
 }
 
-func (s *side) AddCandidate(text, _ string, _ int) error { s.note("candidate"); return nil }
+func (s *fakePeer) AddCandidate(text, _ string, _ int) error { s.record("candidate"); return nil }
 
-// Close waits, as a real leg does, until the candidate that it has just found is told.
-func (s *side) Close() {
-	s.tell("candidate:2 1 udp 1 192.0.2.2 5 typ host", "0", 0)
-	s.note("close")
+// Close delivers one more candidate and waits for the callback, as a real peer connection can.
+func (s *fakePeer) Close() {
+	s.onCandidate("candidate:2 1 udp 1 192.0.2.2 5 typ host", "0", 0)
+	s.record("close")
 }
 
 func is(name string, match func(rose.Value) bool) func(client.Event) bool {
@@ -169,11 +169,10 @@ func wait(t *testing.T, c *client.Client, match func(client.Event) bool) client.
 	return e
 }
 
-// TestMeeting: two clients of two encodings meet; what one publishes the other
-// receives by itself.
+// TestMeeting checks that clients with different encodings meet and subscribe to each other's media automatically.
 func TestMeeting(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		var da, db devices
+		var da, db fakePeers
 		a, err := client.Join(t.Context(), w.config(rose.JSON, &da), client.Ticket{Conference: "c", Name: "Ann", Token: w.token("ann")})
 		must(t, err)
 		b, err := client.Join(t.Context(), w.config(rose.BER, &db), client.Ticket{Conference: "c", Name: "Bob", Properties: []rose.StringPair{{Key: "k", Value: "v"}}})
@@ -191,11 +190,11 @@ func TestMeeting(t *testing.T) {
 		must(t, b.Publish(t.Context(), client.Media{Audio: true, Video: true}))
 		wait(t, a, is("asnSDPOffer", func(v rose.Value) bool { return len(v.(*rose.SDPOfferArgument).Sections) == 2 }))
 		synctest.Wait()
-		if got := da.of(client.Use{Party: bob.PartyID}); !slices.Equal(got, []string{"answer +", "answer ++", "candidate"}) {
-			t.Errorf("the subscription: %v", got)
+		if got := da.callsFor(client.Use{Party: bob.PartyID}); !slices.Equal(got, []string{"answer +", "answer ++", "candidate"}) {
+			t.Errorf("wrong calls on the subscription: %v", got)
 		}
-		if got := db.of(client.Use{Publish: true}); !slices.Equal(got, []string{"accept", "accept", "candidate", "offer", "offer"}) {
-			t.Errorf("the publishing leg: %v", got)
+		if got := db.callsFor(client.Use{Publish: true}); !slices.Equal(got, []string{"accept", "accept", "candidate", "offer", "offer"}) {
+			t.Errorf("wrong calls on the publishing peer connection: %v", got)
 		}
 		if m, err := b.Published(t.Context()); err != nil || m != (client.Media{Audio: true, Video: true}) {
 			t.Errorf("published %+v, %v", m, err)
@@ -208,7 +207,7 @@ func TestMeeting(t *testing.T) {
 		must(t, b.Mute(t.Context(), "", rose.MediaAudio, false))
 		err = b.Remove(t.Context(), ann.PartyID, "")
 		if r, ok := errors.AsType[*client.Refusal](err); !ok || r.Number != 403 {
-			t.Errorf("a user removes the moderator: %v", err)
+			t.Errorf("a user removing the moderator: got %v, want error 403", err)
 		}
 		all, err := a.Parties(t.Context())
 		if err != nil || len(all) != 1 || all[0].PartyID != bob.PartyID {
@@ -218,8 +217,8 @@ func TestMeeting(t *testing.T) {
 		wait(t, b, is("asnPartyRemoved", func(v rose.Value) bool { return *v.(*rose.PartyRemovedArgument).Reason == "enough" }))
 		wait(t, a, is("asnPartyRemoved", nil))
 		synctest.Wait()
-		if got := da.of(client.Use{Party: bob.PartyID}); !slices.Contains(got, "close") {
-			t.Errorf("the subscription to one who is gone: %v", got)
+		if got := da.callsFor(client.Use{Party: bob.PartyID}); !slices.Contains(got, "close") {
+			t.Errorf("the subscription to a removed party was not closed: %v", got)
 		}
 		must(t, a.Leave(t.Context()))
 		wait(t, a, is(client.Disconnected, nil))
@@ -227,10 +226,10 @@ func TestMeeting(t *testing.T) {
 	})
 }
 
-// TestScreen: a screen comes in a subscription of its own, and goes.
+// TestScreen checks that a screen share gets its own subscription, which is closed when the share ends.
 func TestScreen(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		var da, db devices
+		var da, db fakePeers
 		token := w.token("ann")
 		a, err := client.Join(t.Context(), w.config(rose.BER, &da), client.Ticket{Conference: "c", Name: "Ann", Token: token})
 		must(t, err)
@@ -241,22 +240,23 @@ func TestScreen(t *testing.T) {
 		must(t, err)
 		wait(t, b, is(client.Negotiated, nil))
 		use := client.Use{Party: ann.PartyID, Screen: true}
-		if got := db.of(use); len(got) == 0 || got[0] != "answer +" {
-			t.Errorf("the screen: %v", got)
+		if got := db.callsFor(use); len(got) == 0 || got[0] != "answer +" {
+			t.Errorf("wrong calls on the screen subscription: %v", got)
 		}
 		must(t, a.Configure(t.Context(), "", rose.MediaSetting{MediaType: rose.MediaScreen, Enabled: new(false)}))
 		wait(t, b, is("asnPartyChanged", func(v rose.Value) bool { return len(v.(*rose.PartyChangedArgument).Party.Media) == 0 }))
 		synctest.Wait()
-		if got := db.of(use); !slices.Contains(got, "close") {
-			t.Errorf("the screen that is gone: %v", got)
+		if got := db.callsFor(use); !slices.Contains(got, "close") {
+			t.Errorf("the subscription to an ended screen share was not closed: %v", got)
 		}
 		a.Kill()
 		b.Kill()
 	})
 }
 
-// TestAlive: a client keeps its party alive by itself, and finds it again.
-func TestAlive(t *testing.T) {
+// TestKeepAlive checks that a client sends keepalives automatically, and can take over its party after
+// reconnecting.
+func TestKeepAlive(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		a, err := client.Join(t.Context(), w.config(rose.JSON, nil), client.Ticket{Conference: "c", Name: "Ann", Token: w.token("ann"), Capabilities: []int64{9}})
 		must(t, err)
@@ -267,22 +267,22 @@ func TestAlive(t *testing.T) {
 		must(t, err)
 		a.Kill()
 		if _, err := a.Self(t.Context()); err != nil {
-			t.Errorf("after the end: %v", err)
+			t.Errorf("Self after Kill: %v", err)
 		}
 		if err := a.Mute(t.Context(), "", rose.MediaAudio, true); !errors.Is(err, client.ErrClosed) {
-			t.Errorf("after the end: %v", err)
+			t.Errorf("Mute after Kill: got %v, want ErrClosed", err)
 		}
 		b, err := client.Join(t.Context(), w.config(rose.BER, nil), client.Ticket{Conference: "c", Name: "Ann", Session: session})
 		must(t, err)
 		again, err := b.Self(t.Context())
 		must(t, err)
 		if self.PartyID != again.PartyID || again.Role != rose.RoleModerator {
-			t.Errorf("%+v came back as %+v", self, again)
+			t.Errorf("party before the takeover %+v, after it %+v", self, again)
 		}
 		b.Kill()
 		_, err = client.Join(t.Context(), w.config(rose.JSON, nil), client.Ticket{Conference: "nowhere", Name: "Ann"})
 		if r, ok := errors.AsType[*client.Refusal](err); !ok || r.Number != 404 || !strings.Contains(r.Error(), "404") {
-			t.Errorf("joined nowhere: %v", err)
+			t.Errorf("join of an unknown conference: got %v, want error 404", err)
 		}
 	})
 }

@@ -18,34 +18,34 @@ type Client struct {
 	loop *clientloop.Loop
 	log  *clientloop.Log[Event]
 
-	// The loop alone uses what follows.
-	next    int64 // invokeID
-	open    map[int64]*pending
-	self    string // party id
-	session bridge.Secret
-	publish string // publish id
-	parties map[string]*rose.ConferenceParty
-	legs    map[string]*leg // by publish id or subscription id
-	subs    map[sub]*leg    // nil: it is being asked for
-	sent    Media           // what is published
-	early   map[string][]rose.Value
+	// Only the loop goroutine accesses the following fields.
+	next      int64 // the last invokeID used
+	open      map[int64]*pending
+	self      string // party id
+	session   bridge.Secret
+	publish   string // publish id
+	parties   map[string]*rose.ConferenceParty
+	peerConns map[string]*peerConn          // by publish id or subscription id
+	subs      map[subscriptionKey]*peerConn // a nil value while the subscribe call is pending
+	sent      Media                         // the published media
+	early     map[string][]rose.Value
 }
 
-// pending is a call that was not answered yet.
+// pending is a call that awaits its response.
 type pending struct {
 	op     rose.Operation
 	result rose.Value
 	done   chan error // capacity 1
 }
 
-// sub is what one subscription is for.
-type sub struct {
+// subscriptionKey identifies a subscription by publisher and source.
+type subscriptionKey struct {
 	party  string
 	screen bool
 }
 
-// leg is one connection for media.
-type leg struct {
+// peerConn is one peer connection.
+type peerConn struct {
 	Negotiator
 	id  string
 	use Use
@@ -54,10 +54,10 @@ type leg struct {
 func start(cfg Config, ws *websocket.Conn) *Client {
 	c := &Client{
 		cfg: cfg, open: map[int64]*pending{}, parties: map[string]*rose.ConferenceParty{},
-		legs: map[string]*leg{}, subs: map[sub]*leg{}, early: map[string][]rose.Value{},
+		peerConns: map[string]*peerConn{}, subs: map[subscriptionKey]*peerConn{}, early: map[string][]rose.Value{},
 	}
 	c.loop = clientloop.New(context.Background(), clientloop.Config{
-		Frame: c.take, Ended: c.ended, Cleanup: c.closePeers, Tick: c.keepAlive, Interval: 10 * time.Second,
+		Frame: c.handleMessage, Ended: c.onEnded, Cleanup: c.closePeers, Tick: c.keepAlive, Interval: 10 * time.Second,
 	})
 	c.log = clientloop.NewLog[Event](c.loop, maxLog)
 	c.loop.Start(ws)
@@ -70,15 +70,15 @@ func (c *Client) keepAlive() {
 	}
 }
 
-func (c *Client) ended(int) {
+func (c *Client) onEnded(int) {
 	for _, p := range c.open {
 		p.done <- ErrClosed
 	}
-	c.note(Event{Name: Disconnected})
+	c.logEvent(Event{Name: Disconnected})
 }
 
 func (c *Client) closePeers() {
-	for _, l := range c.legs {
+	for _, l := range c.peerConns {
 		l.Close()
 	}
 }
@@ -107,10 +107,10 @@ func (c *Client) send(id int64, argument rose.Value) {
 	c.write(op.Call(rose.EventID, argument))
 }
 
-// Call carries out an operation. The error is a *Refusal where the server has said
-// no.
+// Call invokes an operation and waits for its result. The error is a *Refusal if the server responds with an error
+// or a reject.
 func (c *Client) Call(ctx context.Context, id int64, argument, result rose.Value) error {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var p *pending
 	if err := c.loop.Do(ctx, func() { p = c.invoke(id, argument, result) }); err != nil {
@@ -124,11 +124,11 @@ func (c *Client) Call(ctx context.Context, id int64, argument, result rose.Value
 	}
 }
 
-// maxLog is how many events are kept; older ones are forgotten.
+// maxLog is the number of events that the log keeps; older ones are dropped.
 const maxLog = 4096
 
-// note numbers an event and logs it.
-func (c *Client) note(e Event) {
+// logEvent numbers an event and adds it to the log.
+func (c *Client) logEvent(e Event) {
 	e.N = c.log.Count() + 1
 	if e.Argument != nil {
 		e.JSON = rose.JSON.Marshal(e.Argument)

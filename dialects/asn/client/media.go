@@ -6,28 +6,28 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// take takes a message of the server's.
-func (c *Client) take(data []byte) {
+// handleMessage handles a message from the server.
+func (c *Client) handleMessage(data []byte) {
 	m, err := c.cfg.Encoding.Decode(data)
 	if err != nil {
-		return // a generated client throws it away, too
+		return // generated clients also discard it
 	}
 	switch {
 	case m.Invoke != nil:
-		c.event(m.Invoke)
+		c.handleEvent(m.Invoke)
 	case m.Result != nil:
-		c.settle(m.Result.InvokeID, func(p *pending) error {
+		c.completeCall(m.Result.InvokeID, func(p *pending) error {
 			if m.Result.Result == nil {
-				return &Refusal{Text: "there is no result"}
+				return &Refusal{Text: "the response has no result"}
 			}
 			err := m.Result.Result.Result.Into(p.result)
 			if err == nil {
-				c.learn(p.result)
+				c.applyResult(p.result)
 			}
 			return err
 		})
 	case m.Error != nil:
-		c.settle(m.Error.InvokedID, func(*pending) error {
+		c.completeCall(m.Error.InvokedID, func(*pending) error {
 			var e rose.RequestError
 			if err := m.Error.Error.Into(&e); err != nil {
 				return err
@@ -35,7 +35,7 @@ func (c *Client) take(data []byte) {
 			return &Refusal{Number: e.ErrorDetail, Text: e.ErrorString}
 		})
 	case m.Reject.InvokedID.InvokedID != nil:
-		c.settle(*m.Reject.InvokedID.InvokedID, func(*pending) error {
+		c.completeCall(*m.Reject.InvokedID.InvokedID, func(*pending) error {
 			r := &Refusal{}
 			if p := m.Reject.Reject; p != nil && p.InvokeProblem != nil {
 				r.Problem = *p.InvokeProblem
@@ -48,16 +48,16 @@ func (c *Client) take(data []byte) {
 	}
 }
 
-// settle ends a call.
-func (c *Client) settle(id int64, how func(*pending) error) {
+// completeCall completes a pending call with the error that how returns.
+func (c *Client) completeCall(id int64, how func(*pending) error) {
 	if p := c.open[id]; p != nil {
 		delete(c.open, id)
 		p.done <- how(p)
 	}
 }
 
-// learn does what follows from a result.
-func (c *Client) learn(v rose.Value) {
+// applyResult updates the client's state from the result of a call.
+func (c *Client) applyResult(v rose.Value) {
 	switch r := v.(type) {
 	case *rose.JoinConferenceResult:
 		c.self, c.session = r.PartyID, r.SessionToken
@@ -65,16 +65,16 @@ func (c *Client) learn(v rose.Value) {
 			c.publish = *r.PublishID
 		}
 		for i := range r.Parties {
-			c.know(&r.Parties[i])
+			c.updateParty(&r.Parties[i])
 		}
-		c.note(Event{Name: Joined, Argument: r})
+		c.logEvent(Event{Name: Joined, Argument: r})
 	case *rose.LeaveConferenceResult:
 		c.session = ""
 	}
 }
 
-// event does what follows from an event.
-func (c *Client) event(m *rose.Invoke) {
+// handleEvent updates the client's state from a server event.
+func (c *Client) handleEvent(m *rose.Invoke) {
 	if m.OperationID == nil {
 		return
 	}
@@ -88,25 +88,25 @@ func (c *Client) event(m *rose.Invoke) {
 	}
 	switch a := v.(type) {
 	case *rose.PartyAddedArgument:
-		c.know(&a.Party)
+		c.updateParty(&a.Party)
 	case *rose.PartyChangedArgument:
-		c.know(&a.Party)
+		c.updateParty(&a.Party)
 	case *rose.PartyRemovedArgument:
 		delete(c.parties, a.PartyID)
-		c.drop(sub{a.PartyID, false})
-		c.drop(sub{a.PartyID, true})
+		c.drop(subscriptionKey{a.PartyID, false})
+		c.drop(subscriptionKey{a.PartyID, true})
 	case *rose.SDPOfferArgument:
-		c.offered(a)
+		c.onOffer(a)
 	case *rose.SDPAnswerArgument:
-		c.forLeg(a.SubscriptionID, a)
+		c.deliver(a.SubscriptionID, a)
 	case *rose.TrickleIceArgument:
-		c.forLeg(a.SubscriptionID, a)
+		c.deliver(a.SubscriptionID, a)
 	}
-	c.note(Event{Name: op.Name, Argument: v})
+	c.logEvent(Event{Name: op.Name, Argument: v})
 }
 
-// media returns what a party publishes.
-func media(p *rose.ConferenceParty) (m Media) {
+// publishedMedia returns the media that a party publishes.
+func publishedMedia(p *rose.ConferenceParty) (m Media) {
 	for _, x := range p.Media {
 		m.Audio = m.Audio || x.MediaType == rose.MediaAudio
 		m.Video = m.Video || x.MediaType == rose.MediaVideo
@@ -115,20 +115,20 @@ func media(p *rose.ConferenceParty) (m Media) {
 	return m
 }
 
-// know notes a party anew, and subscribes to what is new.
-func (c *Client) know(p *rose.ConferenceParty) {
+// updateParty stores a party and subscribes to its new media.
+func (c *Client) updateParty(p *rose.ConferenceParty) {
 	c.parties[p.PartyID] = p
 	if p.PartyID == c.self || c.cfg.Peers == nil {
 		return
 	}
-	m := media(p)
-	c.want(sub{p.PartyID, false}, m.Audio || m.Video)
-	c.want(sub{p.PartyID, true}, m.Screen)
+	m := publishedMedia(p)
+	c.syncSubscription(subscriptionKey{p.PartyID, false}, m.Audio || m.Video)
+	c.syncSubscription(subscriptionKey{p.PartyID, true}, m.Screen)
 }
 
-// want subscribes, if it is not done yet, or forgets a subscription that the server
-// has closed.
-func (c *Client) want(s sub, on bool) {
+// syncSubscription creates or extends a subscription if on is true. Otherwise it drops the subscription, which the
+// server has closed.
+func (c *Client) syncSubscription(s subscriptionKey, on bool) {
 	l, known := c.subs[s]
 	switch {
 	case on && !known:
@@ -141,22 +141,23 @@ func (c *Client) want(s sub, on bool) {
 	}
 }
 
-// drop forgets a subscription.
-func (c *Client) drop(s sub) {
+// drop closes and removes a subscription.
+func (c *Client) drop(s subscriptionKey) {
 	if l := c.subs[s]; l != nil {
 		c.close(l)
-		delete(c.legs, l.id)
+		delete(c.peerConns, l.id)
 	}
 	delete(c.subs, s)
 }
 
-// close closes a leg in a task: Close may wait for a candidate callback, which needs the loop.
-func (c *Client) close(l *leg) {
+// close closes a peer connection in another goroutine, because Close may wait for a candidate callback, which
+// needs the loop.
+func (c *Client) close(l *peerConn) {
 	c.loop.Go(func(context.Context) { l.Close() })
 }
 
-// settings are what is asked for of a party.
-func (c *Client) settings(s sub) (all []rose.MediaSetting) {
+// settings returns the media settings to request for a subscription.
+func (c *Client) settings(s subscriptionKey) (all []rose.MediaSetting) {
 	p := c.parties[s.party]
 	if p == nil {
 		return nil
@@ -169,38 +170,37 @@ func (c *Client) settings(s sub) (all []rose.MediaSetting) {
 	return all
 }
 
-// subscribe subscribes to a party. An offer that arrives before the subscription's id is known is
-// kept until then.
-func (c *Client) subscribe(ctx context.Context, s sub) {
+// subscribe subscribes to a party. An offer that arrives before the subscription ID is known is buffered.
+func (c *Client) subscribe(ctx context.Context, s subscriptionKey) {
 	a := &rose.SubscribeMediaArgument{PartyID: s.party}
 	if c.loop.Do(ctx, func() { a.SessionToken, a.Media = c.session, c.settings(s) }) != nil {
 		return
 	}
 	var r rose.SubscribeMediaResult
 	err := c.Call(ctx, rose.OpSubscribeMedia, a, &r)
-	var l *leg
+	var l *peerConn
 	if err == nil {
-		l, err = c.leg(ctx, r.SubscriptionID, Use{Party: s.party, Screen: s.screen})
+		l, err = c.newPeerConn(ctx, r.SubscriptionID, Use{Party: s.party, Screen: s.screen})
 	}
 	_ = c.loop.Do(ctx, func() {
 		if err != nil {
-			delete(c.subs, s) // it is asked for again when something changes
+			delete(c.subs, s) // retried on the party's next change
 			return
 		}
 		if _, wanted := c.subs[s]; !wanted {
-			c.close(l) // the party is gone
+			c.close(l) // the party has left
 			return
 		}
 		c.subs[s] = l
-		c.enter(l)
-		if !s.screen && len(c.settings(s)) > len(a.Media) { // more has come meanwhile
+		c.register(l)
+		if !s.screen && len(c.settings(s)) > len(a.Media) { // the party has added media in the meantime
 			c.loop.Go(func(ctx context.Context) { c.extend(ctx, s, l) })
 		}
 	})
 }
 
-// extend adds the media that a party has started to publish since.
-func (c *Client) extend(ctx context.Context, s sub, l *leg) {
+// extend adds newly published media to a subscription.
+func (c *Client) extend(ctx context.Context, s subscriptionKey, l *peerConn) {
 	a := &rose.ConfigureMediaArgument{SubscriptionID: l.id}
 	if c.loop.Do(ctx, func() { a.SessionToken, a.Media = c.session, c.settings(s) }) != nil || len(a.Media) == 0 {
 		return
@@ -208,24 +208,24 @@ func (c *Client) extend(ctx context.Context, s sub, l *leg) {
 	for i := range a.Media {
 		a.Media[i].Enabled = new(true)
 	}
-	_ = c.Call(ctx, rose.OpConfigureMedia, a, new(rose.ConfigureMediaResult)) // what is there goes on
+	_ = c.Call(ctx, rose.OpConfigureMedia, a, new(rose.ConfigureMediaResult)) // on failure the existing media continue
 }
 
-// leg makes the client's side of a leg.
-func (c *Client) leg(ctx context.Context, id string, u Use) (*leg, error) {
+// newPeerConn creates the client's side of a peer connection.
+func (c *Client) newPeerConn(ctx context.Context, id string, u Use) (*peerConn, error) {
 	n, err := c.cfg.Peers(ctx, u)
 	if err != nil {
 		return nil, err
 	}
-	l := &leg{n, id, u}
+	l := &peerConn{n, id, u}
 	n.OnCandidate(func(text, mid string, index int) {
-		_ = c.loop.Do(c.loop.Context(), func() { c.candidate(l, text, mid, index) })
+		_ = c.loop.Do(c.loop.Context(), func() { c.sendCandidate(l, text, mid, index) })
 	})
 	return l, nil
 }
 
-// candidate sends a candidate of one's own. It is called in the loop.
-func (c *Client) candidate(l *leg, text, mid string, index int) {
+// sendCandidate sends a local ICE candidate. It is called in the loop.
+func (c *Client) sendCandidate(l *peerConn, text, mid string, index int) {
 	if text == "" {
 		c.send(rose.OpGatheringIceCompleted, &rose.GatheringIceCompletedArgument{SubscriptionID: l.id, SessionToken: &c.session})
 		return
@@ -236,23 +236,23 @@ func (c *Client) candidate(l *leg, text, mid string, index int) {
 	})
 }
 
-// enter makes a leg known, with what has come for it already.
-func (c *Client) enter(l *leg) {
-	c.legs[l.id] = l
+// register registers a peer connection and delivers the messages that were buffered for it.
+func (c *Client) register(l *peerConn) {
+	c.peerConns[l.id] = l
 	early := c.early[l.id]
 	delete(c.early, l.id)
 	for _, v := range early {
 		if o, ok := v.(*rose.SDPOfferArgument); ok {
-			c.offered(o)
+			c.onOffer(o)
 		} else {
-			c.forLeg(l.id, v)
+			c.deliver(l.id, v)
 		}
 	}
 }
 
-// offered answers an offer for a subscription.
-func (c *Client) offered(a *rose.SDPOfferArgument) {
-	l := c.legs[a.SubscriptionID]
+// onOffer answers an offer for a subscription.
+func (c *Client) onOffer(a *rose.SDPOfferArgument) {
+	l := c.peerConns[a.SubscriptionID]
 	if l == nil {
 		c.early[a.SubscriptionID] = append(c.early[a.SubscriptionID], a)
 		return
@@ -260,18 +260,18 @@ func (c *Client) offered(a *rose.SDPOfferArgument) {
 	c.loop.Go(func(ctx context.Context) {
 		answer, err := l.Answer(ctx, a.SDP)
 		if err != nil {
-			answer = "" // refuses it
+			answer = "" // an empty answer refuses the offer
 		}
 		_ = c.loop.Do(ctx, func() {
 			c.send(rose.OpSDPAnswer, &rose.SDPAnswerArgument{SubscriptionID: l.id, SDP: answer, SessionToken: &c.session})
-			c.note(Event{Name: Negotiated, Use: l.use})
+			c.logEvent(Event{Name: Negotiated, Use: l.use})
 		})
 	})
 }
 
-// forLeg gives a leg an answer or a candidate.
-func (c *Client) forLeg(id string, v rose.Value) {
-	l := c.legs[id]
+// deliver passes a remote candidate to its peer connection. Answers and candidates for an unknown ID are buffered.
+func (c *Client) deliver(id string, v rose.Value) {
+	l := c.peerConns[id]
 	if l == nil {
 		if len(c.early[id]) < 64 {
 			c.early[id] = append(c.early[id], v)
@@ -279,7 +279,7 @@ func (c *Client) forLeg(id string, v rose.Value) {
 		return
 	}
 	if x, ok := v.(*rose.TrickleIceArgument); ok {
-		_ = l.AddCandidate(x.ICECandidate.Candidate, x.ICECandidate.SDPMid, int(x.ICECandidate.SDPMLineIndex)) // others will do
+		_ = l.AddCandidate(x.ICECandidate.Candidate, x.ICECandidate.SDPMid, int(x.ICECandidate.SDPMLineIndex)) // other candidates may work
 	}
 }
 
@@ -287,18 +287,18 @@ func (c *Client) forLeg(id string, v rose.Value) {
 // sending.
 func (c *Client) Publish(ctx context.Context, m Media) error {
 	var id string
-	var l *leg
-	var told int
-	if err := c.loop.Do(ctx, func() { id, l, told = c.publish, c.legs[c.publish], c.log.Count() }); err != nil {
+	var l *peerConn
+	var logged int
+	if err := c.loop.Do(ctx, func() { id, l, logged = c.publish, c.peerConns[c.publish], c.log.Count() }); err != nil {
 		return err
 	}
 	if l == nil {
-		made, err := c.leg(ctx, id, Use{Publish: true})
+		made, err := c.newPeerConn(ctx, id, Use{Publish: true})
 		if err != nil {
 			return err
 		}
 		l = made
-		if err := c.loop.Do(ctx, func() { c.enter(l) }); err != nil {
+		if err := c.loop.Do(ctx, func() { c.register(l) }); err != nil {
 			return err
 		}
 	}
@@ -315,19 +315,19 @@ func (c *Client) Publish(ctx context.Context, m Media) error {
 	}
 	e, err := c.Wait(ctx, func(e Event) bool {
 		a, ok := e.Argument.(*rose.SDPAnswerArgument)
-		return ok && e.N > told && a.SubscriptionID == id
+		return ok && e.N > logged && a.SubscriptionID == id
 	})
 	if err != nil {
 		return err
 	}
 	answer, _ := e.Argument.(*rose.SDPAnswerArgument)
 	if answer.SDP == "" {
-		return &Refusal{Text: "the offer is refused"}
+		return &Refusal{Text: "the server refused the offer"}
 	}
 	return l.Accept(ctx, answer.SDP)
 }
 
-// Published returns what is sent.
+// Published returns the media that the client publishes.
 func (c *Client) Published(ctx context.Context) (m Media, err error) {
 	return m, c.loop.Read(ctx, func() { m = c.sent })
 }
