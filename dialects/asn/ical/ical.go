@@ -16,24 +16,23 @@ const (
 	Cancel  = "CANCEL"
 )
 
-// Person is an organizer or an attendee. Chair says that the person leads the
-// meeting.
+// Person is an organizer or an attendee. Chair is true for an attendee who leads the meeting.
 type Person struct {
 	Name, Mail string
 	Chair      bool
 }
 
-// Event is what a calendar object tells. All texts may hold anything.
+// Event is the content of a calendar object. Its strings may contain any characters; String escapes them.
 type Event struct {
 	Method               string
 	UID                  string // the same for the life of a meeting
-	Sequence             int    // counts up with every change
+	Sequence             int    // incremented on every change
 	Stamp, Starts, Ends  time.Time
 	Summary, Description string
 	URL                  string   // also the location
-	Organizer            Person   // without an address: nobody is named
-	Attendees            []Person // each has an address
-	Uninvited            bool     // of Cancel: these attendees are taken off, and the event takes place
+	Organizer            Person   // omitted if it has no address
+	Attendees            []Person // each must have an address
+	Uninvited            bool     // with Cancel: only these attendees are removed, and the event takes place
 }
 
 // String returns the calendar object.
@@ -53,21 +52,21 @@ func (e Event) String() string {
 	w.line("SUMMARY:" + escape(e.Summary))
 	w.line("DESCRIPTION:" + escape(e.Description))
 	if e.URL != "" {
-		w.line("URL:" + plain(e.URL))
+		w.line("URL:" + stripControls(e.URL))
 		w.line("LOCATION:" + escape(e.URL))
 	}
 	if e.Organizer.Mail != "" {
-		w.line("ORGANIZER" + name(e.Organizer) + ":mailto:" + plain(e.Organizer.Mail))
+		w.line("ORGANIZER" + name(e.Organizer) + ":mailto:" + stripControls(e.Organizer.Mail))
 	}
 	for _, p := range e.Attendees {
 		role := "REQ-PARTICIPANT"
 		if p.Chair {
 			role = "CHAIR"
 		}
-		w.line("ATTENDEE" + name(p) + ";ROLE=" + role + ";PARTSTAT=NEEDS-ACTION;RSVP=TRUE:mailto:" + plain(p.Mail))
+		w.line("ATTENDEE" + name(p) + ";ROLE=" + role + ";PARTSTAT=NEEDS-ACTION;RSVP=TRUE:mailto:" + stripControls(p.Mail))
 	}
 	switch {
-	case e.Uninvited: // RFC 5546, 3.2.5: with a status it would be the whole event
+	case e.Uninvited: // RFC 5546, 3.2.5: a STATUS would cancel the whole event
 	case e.Method == Cancel:
 		w.line("STATUS:CANCELLED")
 	default:
@@ -90,7 +89,7 @@ func name(p Person) string {
 // writer folds lines (RFC 5545, 3.1).
 type writer struct{ b strings.Builder }
 
-// maxLine is how long a line may be, in octets, without its end.
+// maxLine is the maximum line length in octets, without the CRLF.
 const maxLine = 75
 
 func (w *writer) line(s string) {
@@ -102,13 +101,12 @@ func (w *writer) line(s string) {
 		}
 		w.b.WriteString(s[:at] + "\r\n ")
 		s = s[at:]
-		room = maxLine - 1 // the blank counts
+		room = maxLine - 1 // the leading space counts
 	}
 	w.b.WriteString(s + "\r\n")
 }
 
-// escape makes a TEXT (RFC 5545, 3.3.11). Control characters but line ends are
-// dropped.
+// escape encodes a TEXT value (RFC 5545, 3.3.11). It drops control characters other than line breaks and tabs.
 func escape(s string) string {
 	s = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.ToValidUTF8(s, ""))
 	var b strings.Builder
@@ -129,15 +127,15 @@ func escape(s string) string {
 // parameter returns a parameter value, quoted if needed (RFC 5545, 3.2). The format cannot escape
 // quotes.
 func parameter(s string) string {
-	s = plain(strings.ReplaceAll(s, `"`, ""))
+	s = stripControls(strings.ReplaceAll(s, `"`, ""))
 	if strings.ContainsAny(s, ":;,") {
 		return `"` + s + `"`
 	}
 	return s
 }
 
-// plain drops control characters.
-func plain(s string) string {
+// stripControls removes control characters.
+func stripControls(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return -1

@@ -24,7 +24,7 @@ func event() ical.Event {
 	}
 }
 
-// TestEvent reads with the library of somebody else what is written here.
+// TestEvent parses the output with an independent library.
 func TestEvent(t *testing.T) {
 	e := event()
 	cal, err := reader.ParseCalendar(strings.NewReader(e.String()))
@@ -61,13 +61,13 @@ func TestEvent(t *testing.T) {
 	}
 	e.Method = ical.Cancel
 	if s := e.String(); !strings.Contains(s, "METHOD:CANCEL\r\n") || !strings.Contains(s, "STATUS:CANCELLED\r\n") {
-		t.Errorf("a cancellation is\n%s", s)
+		t.Errorf("wrong cancellation:\n%s", s)
 	}
 }
 
-// TestTakenOff: who is taken off a meeting is named, and the meeting is not cancelled
-// (RFC 5546, 3.2.5). Nobody is the organizer where no address is known.
-func TestTakenOff(t *testing.T) {
+// TestUninvitedAttendee checks that removing an attendee names that attendee and does not cancel the meeting (RFC
+// 5546, 3.2.5), and that an organizer without an address is omitted.
+func TestUninvitedAttendee(t *testing.T) {
 	e := event()
 	e.Method, e.Uninvited, e.Attendees, e.Organizer = ical.Cancel, true, e.Attendees[:1], ical.Person{Name: "Alice"}
 	s := e.String()
@@ -76,8 +76,7 @@ func TestTakenOff(t *testing.T) {
 	}
 }
 
-// TestLines: lines end in CRLF and are not longer than 75 octets, and no character is
-// torn apart.
+// TestLines checks that lines end in CRLF, have at most 75 octets, and are not folded inside a character.
 func TestLines(t *testing.T) {
 	text := event().String()
 	for line := range strings.SplitSeq(strings.TrimSuffix(text, "\r\n"), "\r\n") {
@@ -87,7 +86,7 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// TestInjection: nothing that people write becomes a line of its own.
+// TestInjection checks that user input cannot start a new line.
 func TestInjection(t *testing.T) {
 	e := event()
 	evil := "x\r\nATTENDEE:mailto:evil@example.org\x00\u0085\nEND:VEVENT"
@@ -113,7 +112,7 @@ func FuzzEvent(f *testing.F) {
 			}
 		}
 		if got := strings.Count(e.String(), "\r\nEND:VEVENT"); got != 1 {
-			t.Fatalf("%d events", got)
+			t.Fatalf("got %d events, want 1", got)
 		}
 	})
 }
