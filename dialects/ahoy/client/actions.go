@@ -14,13 +14,13 @@ var errNoMedia = errors.New("the client has no media")
 
 const statusFailed = 500
 
-// Joined returns what the client was told when it joined.
+// Joined returns the state from the join response.
 func (c *Client) Joined(ctx context.Context) (j Joined, err error) {
 	err = c.loop.Read(ctx, func() { j = c.joined })
 	return j, err
 }
 
-// Members returns everybody else, by name.
+// Members returns the other members, sorted by name.
 func (c *Client) Members(ctx context.Context) (all []Member, err error) {
 	err = c.loop.Read(ctx, func() {
 		all = slices.SortedFunc(maps.Values(c.members), func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
@@ -28,8 +28,8 @@ func (c *Client) Members(ctx context.Context) (all []Member, err error) {
 	return all, err
 }
 
-// Member returns the member of that name, and waits until there is one that
-// matches; nil matches all.
+// Member returns a member with the name for which match returns true, and waits until there is one. A nil match
+// accepts any member.
 func (c *Client) Member(ctx context.Context, name string, match func(Member) bool) (Member, error) {
 	is := func(m Member) bool { return m.Name == name && (match == nil || match(m)) }
 	for n := 0; ; {
@@ -48,8 +48,8 @@ func (c *Client) Member(ctx context.Context, name string, match func(Member) boo
 	}
 }
 
-// Publish shares microphone and camera, and returns when the server's offer was
-// answered. With both false it stops.
+// Publish shares the microphone and the camera, and returns when the server's offer has been answered. If both
+// arguments are false, it stops sharing.
 func (c *Client) Publish(ctx context.Context, audio, video bool) error {
 	return c.share(ctx, Use{Audio: audio, Video: video}, map[string]any{"maxVideoBitrate": 500})
 }
@@ -83,10 +83,9 @@ func (c *Client) share(ctx context.Context, u Use, m map[string]any) error {
 	return err
 }
 
-// ShareScreen joins the conference a second time, as the browser extension does:
-// by the display name of the conference, under the own name with ScreenSuffix, and
-// publishes video. The returned client is that second member; leaving with it
-// ends the share.
+// ShareScreen joins the conference a second time and publishes video, as the browser extension does. It joins by
+// the conference's display name and appends ScreenSuffix to the client's name. The returned client is that second
+// member; leaving with it ends the share.
 func (c *Client) ShareScreen(ctx context.Context) (*Client, error) {
 	j, err := c.Joined(ctx)
 	if err != nil {
@@ -100,7 +99,7 @@ func (c *Client) ShareScreen(ctx context.Context) (*Client, error) {
 	cfg.Blind = true
 	screen, err := Join(ctx, cfg, Ticket{Room: room, Name: screenName(c.ticket.Name), Password: c.ticket.Password})
 	if err != nil {
-		return nil, fmt.Errorf("join for the screen: %w", err)
+		return nil, fmt.Errorf("cannot join for screen sharing: %w", err)
 	}
 	if err := screen.share(ctx, Use{Video: true, Screen: true}, map[string]any{}); err != nil {
 		screen.Close()
@@ -118,13 +117,13 @@ func (c *Client) Say(ctx context.Context, text string) error {
 	return c.SayRaw(ctx, string(b))
 }
 
-// SayRaw sends a chat message as it is.
+// SayRaw sends a chat message without wrapping it.
 func (c *Client) SayRaw(ctx context.Context, text string) error {
 	_, err := c.request(ctx, "CHAT_MESSAGE_request", map[string]any{"message": map[string]string{"text": text}})
 	return err
 }
 
-// Kick throws a member out.
+// Kick removes a member from the conference.
 func (c *Client) Kick(ctx context.Context, memberID string) error {
 	_, err := c.request(ctx, "CONFERENCE_KICK_request", map[string]any{"memberID": memberID})
 	return err
@@ -136,20 +135,20 @@ func (c *Client) Lock(ctx context.Context, on bool) error {
 	return err
 }
 
-// Describe changes the description.
+// Describe changes the conference's description.
 func (c *Client) Describe(ctx context.Context, text string) error {
 	_, err := c.request(ctx, "CONFERENCE_DESCRIPTION_request", map[string]any{"description": text})
 	return err
 }
 
-// Destroy ends the conference for everybody.
+// Destroy ends the conference for all members.
 func (c *Client) Destroy(ctx context.Context) error {
 	_, err := c.request(ctx, "CONFERENCE_DESTROY_request", map[string]any{})
 	return err
 }
 
-// Leave leaves the conference and closes the connection, the way this kind of
-// client does: by just closing, or by saying so first.
+// Leave leaves the conference and closes the connection. It sends a leave request first only if
+// Quirks.LeaveRequest is set.
 func (c *Client) Leave(ctx context.Context) error {
 	if c.cfg.Quirks.LeaveRequest {
 		if err := c.loop.Do(ctx, func() {
@@ -162,14 +161,11 @@ func (c *Client) Leave(ctx context.Context) error {
 	return nil
 }
 
-// Close closes the connection and everything that belongs to it, and returns when
-// that is done.
+// Close closes the WebSocket and all peer connections, and waits until they have ended.
 func (c *Client) Close() { c.loop.Close() }
 
-// Kill drops the connection without a word, as a crash does, and returns when
-// everything that belongs to it has ended.
+// Kill drops the connection without a close handshake, like a crash, and waits until the client has stopped.
 func (c *Client) Kill() { c.loop.Stop() }
 
-// Done is closed once the connection is over and everything that belongs to it
-// has ended.
+// Done returns a channel that is closed when the connection has ended and the client has stopped.
 func (c *Client) Done() <-chan struct{} { return c.loop.Done() }

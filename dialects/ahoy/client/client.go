@@ -1,11 +1,9 @@
-// Package client is a scripted signalling client of the Ahoy dialect. It behaves
-// as the real clients do (PROTOCOL.md 2, 4 and 7): it creates a conference on one
-// socket and joins on another, asks for the media of every member that becomes
-// available, answers each offer with a new connection, and shares a screen by
-// joining a second time under the name "<name> (screen)".
+// Package client is a scripted signalling client for the Ahoy dialect. It behaves like the real clients
+// (PROTOCOL.md 2, 4 and 7): it creates a conference on one WebSocket and joins on another, requests each member's
+// media when it becomes available, answers each offer with a new peer connection, and shares a screen by joining a
+// second time under the name "<name> (screen)".
 //
-// It knows no media: it is handed the client's side of each connection through
-// Config.Peers.
+// The package does not handle media. Config.Peers supplies the client's peer connections.
 package client
 
 import (
@@ -21,7 +19,7 @@ import (
 	"dragoman/dialects/internal/clientloop"
 )
 
-// Subprotocol is what every client asks for in the upgrade (PROTOCOL.md 2).
+// Subprotocol is the WebSocket subprotocol that every client requests (PROTOCOL.md 2).
 const Subprotocol = "conference-protocol"
 
 // ScreenSuffix ends the name of a member that shares a screen (PROTOCOL.md 9).
@@ -30,83 +28,81 @@ const ScreenSuffix = " (screen)"
 // ErrClosed is returned once the connection has ended.
 var ErrClosed = clientloop.ErrClosed
 
-// A Negotiator is the client's side of one connection. A client answers one
-// offer with it and closes it; there is no renegotiation (PROTOCOL.md 7).
+// A Negotiator is the client's side of one peer connection. The client answers one offer with it and later closes
+// it; there is no renegotiation (PROTOCOL.md 7).
 type Negotiator interface {
 	Answer(ctx context.Context, offer string) (answer string, err error)
 	Close()
 }
 
-// Use says what a connection is for.
+// Use describes the purpose of a peer connection.
 type Use struct {
 	Publish      bool   // the client sends; otherwise it receives
-	Screen       bool   // what it sends is a screen
-	Member       Member // whose media it is; for Publish: oneself
-	Audio, Video bool   // what was asked for
+	Screen       bool   // the client sends a screen share
+	Member       Member // the publisher; with Publish, the client itself
+	Audio, Video bool   // the requested kinds
 }
 
-// Config is what a client needs.
+// Config configures a client.
 type Config struct {
 	URL    string            // ws:// or wss://, any path
 	Dialer *websocket.Dialer // nil: websocket.DefaultDialer
 	Header http.Header       // of the upgrade request; may be nil
-	// Peers makes the client's side of a connection for an offer that came. It may
-	// be called from several goroutines. nil: the client has no media, asks for none
-	// and refuses offers.
+	// Peers creates the client's side of a peer connection for an incoming offer. It may be called from several
+	// goroutines. If it is nil, the client requests no media and refuses offers.
 	Peers func(ctx context.Context, u Use) (Negotiator, error)
 	// Blind keeps the client from subscribing to others.
 	Blind  bool
 	Quirks Quirks
 }
 
-// Quirks are habits of certain clients (PROTOCOL.md 3, 7.1 and 9).
+// Quirks are deviations of particular clients (PROTOCOL.md 3, 7.1 and 9).
 type Quirks struct {
 	EscapeSDP     bool // answers go through JavaScript's escape
 	NumberFlags   bool // flags are 1 and 0
 	NoStatus      bool // responses have neither status nor reason
-	NullPasswords bool // passwords that are not given are null, otherwise absent
-	EmptyStrings  bool // passwords that are not given are ""
+	NullPasswords bool // unset passwords are null instead of absent
+	EmptyStrings  bool // unset passwords are ""
 	MemberIDs     bool // the transactionID of a MEDIA_request is the memberID
-	LeakPeers     bool // connections that were replaced are left to the server
-	LeaveRequest  bool // Leave says so before it closes
+	LeakPeers     bool // replaced peer connections are not closed by the client
+	LeaveRequest  bool // Leave sends a leave request before it closes
 }
 
-// AhoyJS returns the habits of the plain JavaScript client.
+// AhoyJS returns the quirks of the plain JavaScript client.
 func AhoyJS() Quirks {
 	return Quirks{EscapeSDP: true, NumberFlags: true, NoStatus: true, NullPasswords: true, MemberIDs: true, LeakPeers: true}
 }
 
-// AhoyKit returns the habits of the iOS client.
+// AhoyKit returns the quirks of the iOS client.
 func AhoyKit() Quirks { return Quirks{NoStatus: true, EmptyStrings: true, LeaveRequest: true} }
 
-// Conference is what a client asks for when it creates one. The zero value of
-// each field is not sent.
+// Conference holds the parameters of a create request. Fields with the zero value are not sent.
 type Conference struct {
 	ID, Name, Description                         string
 	Password, ListenerPassword, ModeratorPassword string
 	MaxMember, MaxVideoBitrate, TimeLimit         int // members, kbit/s, seconds
 }
 
-// Ticket is what a client joins with.
+// Ticket holds the parameters of a join.
 type Ticket struct {
 	Room     string // the conferenceID
 	Name     string
 	Password string
-	Create   bool // create the conference first, on a socket of its own; it may exist
+	Create   bool // first create the conference, if necessary, on a separate WebSocket
 }
 
 // Refusal is a response whose status is not 200.
 type Refusal struct {
-	Type   string // of the response
+	Type   string // the response's messageType
 	Status int
 	Reason string
-	URL    string // where to go, for 302
+	URL    string // the redirect target of a 302
 }
 
 // Error implements error.
 func (r *Refusal) Error() string { return fmt.Sprintf("%s: %d %s", r.Type, r.Status, r.Reason) }
 
-// Member is somebody in the conference, as this client knows it.
+// Member is a member of the conference as this client knows it.
 type Member struct {
 	ID                               string
 	Name                             string
@@ -116,7 +112,7 @@ type Member struct {
 	IP                               string
 }
 
-// Joined is what a client is told when it joins.
+// Joined is the content of the join response.
 type Joined struct {
 	Self                            Member
 	SpeakerID                       string
@@ -128,8 +124,8 @@ type Joined struct {
 	Raw                             json.RawMessage // the whole response
 }
 
-// Create makes a conference, on a socket of its own that is closed afterwards. It
-// returns the conferenceID. A conference that exists is a Refusal with 486.
+// Create creates a conference on a separate WebSocket, closes that, and returns the conferenceID. If the
+// conference exists, the error is a Refusal with status 486.
 func Create(ctx context.Context, cfg Config, room Conference) (id string, err error) {
 	c, err := open(ctx, cfg)
 	if err != nil {
@@ -177,8 +173,8 @@ func (q Quirks) flag(on bool) any {
 	return 0
 }
 
-// Join connects, joins a conference and, unless Config.Blind is set, subscribes to everybody in
-// it. With Ticket.Create it first creates the conference, unless that exists.
+// Join connects, joins a conference and, unless Config.Blind is set, subscribes to all members. With Ticket.Create
+// it first creates the conference, unless that exists.
 func Join(ctx context.Context, cfg Config, t Ticket) (*Client, error) {
 	if t.Create {
 		_, err := Create(ctx, cfg, Conference{ID: t.Room, Name: t.Room})
@@ -202,7 +198,7 @@ func Join(ctx context.Context, cfg Config, t Ticket) (*Client, error) {
 
 const (
 	statusOK   = 200
-	statusFull = 486 // and "exists", for create
+	statusFull = 486 // for a create request: the conference exists
 )
 
 func open(ctx context.Context, cfg Config) (*Client, error) {
@@ -213,5 +209,5 @@ func open(ctx context.Context, cfg Config) (*Client, error) {
 	return start(cfg, ws), nil
 }
 
-// screenName is the name under which name's screen joins.
+// screenName returns the member name for a client's screen share.
 func screenName(name string) string { return strings.TrimSpace(name + ScreenSuffix) }

@@ -20,7 +20,7 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// world is a node in memory, and what its clients have sent.
+// world is an in-memory test node that records the messages of its clients.
 type world struct {
 	*dialecttest.World
 
@@ -36,7 +36,7 @@ func (w *world) Frame(_ dialects.ConnID, dir dialects.Direction, data []byte) {
 	}
 	var m map[string]any
 	if err := json.Unmarshal(data, &m); err != nil {
-		w.T.Errorf("a client sends %q", data)
+		w.T.Errorf("a client sent invalid JSON: %q", data)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -57,7 +57,7 @@ func (w *world) last(kind string) map[string]any {
 	return nil
 }
 
-// negotiator is the client's side of a connection, without media.
+// negotiator is the client's side of a peer connection, without media.
 type negotiator struct {
 	w      *world
 	use    client.Use
@@ -73,7 +73,7 @@ func (n *negotiator) Answer(_ context.Context, offer string) (string, error) {
 	}
 	answer, err := transcript.Wish{Type: "answer"}.Answer(offer)
 	if err == nil && n.use.Publish {
-		n.w.fire(n)
+		n.w.connectSoon(n)
 	}
 	return answer, err
 }
@@ -84,15 +84,15 @@ func (n *negotiator) Close() {
 	n.closed = true
 }
 
-// fire makes the server hear the media, soon.
-func (w *world) fire(n *negotiator) {
+// connectSoon makes the server's peer connection report that it is connected, after 100 ms.
+func (w *world) connectSoon(n *negotiator) {
 	if p := w.PeerOf(n.offer); p != nil {
 		time.AfterFunc(100*time.Millisecond, func() { p.Fire(bridge.PeerChanged{State: bridge.PeerConnected}) })
 	}
 }
 
-// of returns the connections for a member, oldest first.
-func (w *world) of(name string, publish bool) (all []*negotiator) {
+// peersOf returns the peer connections for a member, oldest first.
+func (w *world) peersOf(name string, publish bool) (all []*negotiator) {
 	synctest.Wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -152,15 +152,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// soon is a context that ends before a test that hangs does.
-func soon(t *testing.T) context.Context {
+// testContext returns a context whose timeout ends a test that hangs.
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// TestMeeting plays a meeting in each style of client: two come, share, see each
-// other, chat, share a screen, are locked in, kicked, and leave.
+// TestMeeting runs a meeting with each client's quirks: two members join, publish, subscribe, chat, share a
+// screen, lock the conference, kick and leave.
 func TestMeeting(t *testing.T) {
 	for name, q := range map[string]client.Quirks{"web": {}, "ahoy-js": client.AhoyJS(), "AhoyKit": client.AhoyKit()} {
 		t.Run(name, func(t *testing.T) {
@@ -170,7 +170,7 @@ func TestMeeting(t *testing.T) {
 }
 
 func meeting(t *testing.T, w *world, q client.Quirks) {
-	ctx := soon(t)
+	ctx := testContext(t)
 	a := w.join(q, client.Ticket{Room: "r", Name: "A", Create: true})
 	must(t, a.Publish(ctx, true, true))
 	b := w.join(q, client.Ticket{Room: "r", Name: "B", Create: true})
@@ -182,7 +182,7 @@ func meeting(t *testing.T, w *world, q client.Quirks) {
 	seen, err := b.Wait(ctx, func(e client.Event) bool { return e.Type == client.Answered && !e.Use.Publish })
 	must(t, err)
 	if seen.Use.Member.Name != "A" || !seen.Use.Audio || !seen.Use.Video {
-		t.Errorf("B gets %+v", seen.Use)
+		t.Errorf("wrong subscription of B: %+v", seen.Use)
 	}
 	must(t, b.Publish(ctx, true, true))
 	member, err := a.Member(ctx, "B", func(m client.Member) bool { return m.VideoAvailable })
@@ -194,7 +194,7 @@ func meeting(t *testing.T, w *world, q client.Quirks) {
 	said, err := b.Wait(ctx, client.OfType("CHAT_MESSAGE_indication"))
 	must(t, err)
 	if said.Text != "hello" || said.Member.Name != "A" {
-		t.Errorf("B reads %+v", said)
+		t.Errorf("wrong chat message at B: %+v", said)
 	}
 	screen, err := a.ShareScreen(ctx)
 	must(t, err)
@@ -211,34 +211,34 @@ func meeting(t *testing.T, w *world, q client.Quirks) {
 	must(t, err)
 	_, err = client.Join(ctx, w.config(q), client.Ticket{Room: "r", Name: "C"})
 	if r, ok := errors.AsType[*client.Refusal](err); !ok || r.Status != 470 || r.Reason != "locked" {
-		t.Errorf("a join of a locked conference: %v", err)
+		t.Errorf("join of a locked conference: got %v, want 470", err)
 	}
 	must(t, a.Describe(ctx, "about"))
 	about, err := b.Wait(ctx, client.OfType("CONFERENCE_DESCRIPTION_indication"))
 	must(t, err)
 	if about.Text != "about" {
-		t.Errorf("B reads the description %q", about.Text)
+		t.Errorf("wrong description at B: %q", about.Text)
 	}
 	must(t, a.Kick(ctx, member.ID))
 	over, err := b.Wait(ctx, client.OfType(client.Disconnected))
 	must(t, err)
 	if over.Code != 1000 {
-		t.Errorf("B is closed with %d", over.Code)
+		t.Errorf("B was closed with code %d, want 1000", over.Code)
 	}
 	<-b.Done()
 	if err := b.Say(ctx, "x"); !errors.Is(err, client.ErrClosed) {
-		t.Errorf("chat of one who is gone: %v", err)
+		t.Errorf("Say after the kick: got %v, want ErrClosed", err)
 	}
-	for _, n := range append(w.of("A", false), w.of("B", true)...) {
+	for _, n := range append(w.peersOf("A", false), w.peersOf("B", true)...) {
 		if !n.closed && !q.LeakPeers {
-			t.Errorf("a connection of B outlives it: %+v", n.use)
+			t.Errorf("a peer connection of B is still open: %+v", n.use)
 		}
 	}
 	must(t, a.Leave(ctx))
 	<-a.Done()
 }
 
-// TestQuirks: what the styles put on the wire.
+// TestQuirks checks the messages that each set of quirks produces.
 func TestQuirks(t *testing.T) {
 	for name, c := range map[string]struct {
 		q              client.Quirks
@@ -256,31 +256,31 @@ func TestQuirks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, w *world) {
-				ctx := soon(t)
+				ctx := testContext(t)
 				a := w.join(c.q, client.Ticket{Room: "r", Name: "A", Create: true})
 				join := w.last("CONFERENCE_JOIN_request")
 				if p, ok := join["password"]; ok != c.hasPassword || p != c.password {
-					t.Errorf("joins with %v", join)
+					t.Errorf("wrong join request: %v", join)
 				}
 				must(t, a.Publish(ctx, true, true))
 				if m := w.last("MEDIA_SHARE_request"); m["audio"] != c.flag {
-					t.Errorf("shares with %v", m)
+					t.Errorf("wrong share request: %v", m)
 				}
 				answer := w.last("MEDIA_RECEIVE_response")
 				sdp, _ := answer["sdp"].(string)
 				if strings.HasPrefix(sdp, "v%3D") != c.escaped || answer["status"] != c.status {
-					t.Errorf("answers with %v", answer)
+					t.Errorf("wrong response to the offer: %v", answer)
 				}
 				if !strings.HasPrefix(percent.Unescape(sdp), "v=0") {
-					t.Errorf("the answer is %q", sdp)
+					t.Errorf("wrong SDP answer: %q", sdp)
 				}
 				b := w.join(c.q, client.Ticket{Room: "r", Name: "B"})
 				_, err := b.Wait(ctx, client.OfType(client.Answered))
 				must(t, err)
 				m := w.last("MEDIA_request")
 				asked := m["members"].([]any)[0].(map[string]any)
-				if id := w.of("A", false)[0].use.Member.ID; asked["memberID"] != id || asked["audio"] != c.flag {
-					t.Errorf("asks with %v", m)
+				if id := w.peersOf("A", false)[0].use.Member.ID; asked["memberID"] != id || asked["audio"] != c.flag {
+					t.Errorf("wrong media request: %v", m)
 				}
 				w.mu.Lock()
 				w.sent = nil
@@ -288,18 +288,18 @@ func TestQuirks(t *testing.T) {
 				must(t, b.Leave(ctx))
 				synctest.Wait()
 				if said := len(w.sent) > 0; said != c.saysThatLeaves {
-					t.Errorf("says that it leaves: %v", said)
+					t.Errorf("leave request sent: %v, want the opposite", said)
 				}
 			})
 		})
 	}
 }
 
-// TestNoMedia: a client without media refuses offers, one that cannot answer says
-// so, and Blind ones ask for nothing.
+// TestNoMedia checks that a client without media refuses offers, that a failed answer is reported, and that Blind
+// clients request no media.
 func TestNoMedia(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		ctx := soon(t)
+		ctx := testContext(t)
 		a := w.join(client.Quirks{}, client.Ticket{Room: "r", Name: "A", Create: true})
 		must(t, a.Publish(ctx, true, true))
 		cfg := w.config(client.Quirks{})
@@ -309,10 +309,10 @@ func TestNoMedia(t *testing.T) {
 		_, err = b.Wait(ctx, client.OfType("MEDIA_indication"))
 		must(t, err)
 		if err := b.Publish(ctx, true, false); err == nil {
-			t.Error("a client without media publishes")
+			t.Error("Publish succeeded without media")
 		}
 		if m := w.last("MEDIA_RECEIVE_response"); m["status"] != 500.0 {
-			t.Errorf("it answers %v", m)
+			t.Errorf("got response %v, want status 500", m)
 		}
 		n := w.join(client.Quirks{}, client.Ticket{Room: "r", Name: "No camera"})
 		if err := n.Publish(ctx, true, false); err == nil || !strings.Contains(err.Error(), "no camera") {
@@ -329,7 +329,7 @@ func TestNoMedia(t *testing.T) {
 		must(t, err)
 		for _, e := range log {
 			if e.Type == "SDP_request" || e.Type == "MEDIA_response" {
-				t.Errorf("a blind client has %s", e.Type)
+				t.Errorf("a Blind client received %s", e.Type)
 			}
 		}
 		b.Kill()
@@ -339,7 +339,7 @@ func TestNoMedia(t *testing.T) {
 		}); err != nil {
 			t.Error(err)
 		}
-		// Waiting for what never comes ends with the connection, and with the context.
+		// Wait returns when the connection or the context ends.
 		if _, err := b.Wait(ctx, client.OfType("never")); !errors.Is(err, client.ErrClosed) {
 			t.Errorf("wait on a dead connection: %v", err)
 		}
@@ -349,15 +349,15 @@ func TestNoMedia(t *testing.T) {
 			t.Errorf("wait with a deadline: %v", err)
 		}
 		if _, err := a.Member(short, "nobody", nil); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a member that never comes: %v", err)
+			t.Errorf("waiting for an unknown member: got %v, want DeadlineExceeded", err)
 		}
 	})
 }
 
-// TestCreate: what the creator says is in the conference.
+// TestCreate checks that the parameters of a create request take effect.
 func TestCreate(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		ctx := soon(t)
+		ctx := testContext(t)
 		cfg := w.config(client.Quirks{})
 		id, err := client.Create(ctx, cfg, client.Conference{Name: "Name", Description: "About", Password: "s", ModeratorPassword: "m", ListenerPassword: "l", MaxMember: 2, TimeLimit: 60, MaxVideoBitrate: 250})
 		must(t, err)
@@ -374,7 +374,7 @@ func TestCreate(t *testing.T) {
 			t.Errorf("join with a wrong password: %v", err)
 		}
 		if err := a.Destroy(ctx); err == nil || !strings.Contains(err.Error(), "403") {
-			t.Errorf("destroy by one who may not: %v", err)
+			t.Errorf("Destroy by a non-moderator: got %v, want 403", err)
 		}
 		m := w.join(client.Quirks{}, client.Ticket{Room: id, Name: "M", Password: "m"})
 		must(t, m.Destroy(ctx))
@@ -382,12 +382,12 @@ func TestCreate(t *testing.T) {
 		must(t, err)
 		_, err = client.Join(ctx, client.Config{URL: "http://[::1]:0"}, client.Ticket{})
 		if err == nil {
-			t.Error("joined nowhere")
+			t.Error("Join succeeded with an invalid URL")
 		}
 	})
 }
 
-// TestLogIsBounded: the log keeps the newest events.
+// TestLogIsBounded checks that the log keeps only the newest events.
 func TestLogIsBounded(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -401,7 +401,7 @@ func TestLogIsBounded(t *testing.T) {
 		log, err := a.Log(ctx)
 		must(t, err)
 		if n := len(log); n > 4096 || log[n-1].N < 5000 {
-			t.Errorf("%d events are kept, the last is number %d", n, log[n-1].N)
+			t.Errorf("the log has %d events, and the last is number %d", n, log[n-1].N)
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"dragoman/dialects/ahoy/percent"
 )
 
-// handlers is what the client does about indications and requests of the server.
+// handlers has the handler of each server message that changes the client's state.
 var handlers = map[string]func(*Client, frame){
 	"CONFERENCE_JOIN_response":    (*Client).onJoined,
 	"CONFERENCE_JOIN_indication":  (*Client).onJoin,
@@ -20,11 +20,11 @@ var handlers = map[string]func(*Client, frame){
 	"SDP_request":                 (*Client).onOffer,
 }
 
-// take handles one frame.
-func (c *Client) take(data []byte) {
+// handleFrame handles one frame from the server.
+func (c *Client) handleFrame(data []byte) {
 	var f frame
 	if err := json.Unmarshal(data, &f); err != nil {
-		c.note(Event{Type: Failed, Text: "not a message: " + err.Error(), Raw: data})
+		c.logEvent(Event{Type: Failed, Text: "invalid message: " + err.Error(), Raw: data})
 		return
 	}
 	if h := handlers[f.MessageType]; h != nil && (f.Status == 0 || f.Status == statusOK) {
@@ -33,14 +33,14 @@ func (c *Client) take(data []byte) {
 		}
 		h(c, f)
 	}
-	c.note(Event{Type: f.MessageType, Member: c.subject(f), Text: text(f), Raw: data})
+	c.logEvent(Event{Type: f.MessageType, Member: c.subject(f), Text: text(f), Raw: data})
 	if ch := c.pending[f.TransactionID]; ch != nil && strings.HasSuffix(f.MessageType, "_response") {
 		delete(c.pending, f.TransactionID)
 		ch <- reply{frame: f, raw: data}
 	}
 }
 
-// subject returns whom a message is about, as far as this client knows.
+// subject returns the member that a message concerns, with its known state.
 func (c *Client) subject(f frame) Member {
 	d := f.Member
 	if f.From.MemberID != "" {
@@ -90,10 +90,10 @@ func (c *Client) onJoined(f frame) {
 		c.members[m.ID] = m
 		c.joined.Members = append(c.joined.Members, m)
 		if m.AudioAvailable || m.VideoAvailable {
-			wishes = append(wishes, c.wish(m))
+			wishes = append(wishes, c.mediaEntry(m))
 		}
 	}
-	c.ask(f.MemberID, wishes)
+	c.requestMedia(f.MemberID, wishes)
 }
 
 func (c *Client) onJoin(f frame) { c.members[f.Member.MemberID] = f.Member.member() }
@@ -103,7 +103,7 @@ func (c *Client) onLeave(f frame) {
 	delete(c.members, f.Member.MemberID)
 }
 
-// onMedia subscribes anew, whatever has changed: so do all real clients.
+// onMedia subscribes again after any change, as all real clients do.
 func (c *Client) onMedia(f frame) {
 	m, ok := c.members[f.Member.MemberID]
 	if !ok {
@@ -114,7 +114,7 @@ func (c *Client) onMedia(f frame) {
 	if !m.AudioAvailable && !m.VideoAvailable {
 		c.drop(m.ID)
 	}
-	c.ask(m.ID, []any{c.wish(m)})
+	c.requestMedia(m.ID, []any{c.mediaEntry(m)})
 }
 
 func (c *Client) onEvent(f frame) {
@@ -135,13 +135,13 @@ func (c *Client) onEvent(f frame) {
 	c.members[m.ID] = m
 }
 
-func (c *Client) wish(m Member) map[string]any {
+func (c *Client) mediaEntry(m Member) map[string]any {
 	q := c.cfg.Quirks
 	return map[string]any{"memberID": m.ID, "audio": q.flag(m.AudioAvailable), "video": q.flag(m.VideoAvailable)}
 }
 
-// ask asks for the media of members. Its response is for the log only.
-func (c *Client) ask(id string, wishes []any) {
+// requestMedia sends a MEDIA_request. Its response is only logged.
+func (c *Client) requestMedia(id string, wishes []any) {
 	if c.cfg.Blind || c.cfg.Peers == nil || len(wishes) == 0 {
 		return
 	}
@@ -151,7 +151,7 @@ func (c *Client) ask(id string, wishes []any) {
 	c.write(map[string]any{"messageType": "MEDIA_request", "transactionID": id, "members": wishes})
 }
 
-// drop closes what is received of a member.
+// drop closes the subscription to a member.
 func (c *Client) drop(id string) {
 	if l := c.receivers[id]; l != nil && l.peer != nil {
 		l.peer.Close()
@@ -159,19 +159,19 @@ func (c *Client) drop(id string) {
 	delete(c.receivers, id)
 }
 
-// onReceive: the server wants to receive.
+// onReceive handles the server's offer to receive the client's media.
 func (c *Client) onReceive(f frame) {
 	l := c.publisher
 	if l == nil {
-		l = new(link)
+		l = new(peerSlot)
 		c.publisher = l
 	}
 	u := c.wanted
 	u.Publish, u.Member = true, c.joined.Self
-	c.negotiate(l, offered{f: f, use: u, kind: "MEDIA_RECEIVE_response"})
+	c.negotiate(l, pendingOffer{f: f, use: u, kind: "MEDIA_RECEIVE_response"})
 }
 
-// onOffer: the server wants to send.
+// onOffer handles the server's offer to send a member's media.
 func (c *Client) onOffer(f frame) {
 	m, ok := c.members[f.Member.MemberID]
 	if !ok {
@@ -179,37 +179,37 @@ func (c *Client) onOffer(f frame) {
 	}
 	l := c.receivers[m.ID]
 	if l == nil {
-		l = new(link)
+		l = new(peerSlot)
 		c.receivers[m.ID] = l
 	}
 	u := Use{Member: m, Audio: strings.Contains(f.SDP, "m=audio"), Video: strings.Contains(f.SDP, "m=video")}
-	c.negotiate(l, offered{f: f, use: u, kind: "SDP_response"})
+	c.negotiate(l, pendingOffer{f: f, use: u, kind: "SDP_response"})
 }
 
-// offered is an offer that is to be answered.
-type offered struct {
-	f    frame
-	use  Use
-	kind string // of the response
-	turn int
+// pendingOffer is an offer that awaits its answer.
+type pendingOffer struct {
+	f          frame
+	use        Use
+	kind       string // the messageType of the response
+	generation int
 }
 
-// answered is the outcome.
-type answered struct {
-	offered
-	link *link
-	peer Negotiator // nil: there is none
+// answerResult is the result of answering an offer.
+type answerResult struct {
+	pendingOffer
+	link *peerSlot
+	peer Negotiator // nil if none was created
 	sdp  string
 	err  error
 }
 
-// negotiate makes an answer, beside the loop.
-func (c *Client) negotiate(l *link, o offered) {
-	l.turn++
-	o.turn = l.turn
-	offer := percent.Unescape(o.f.SDP) // all clients of the field do, so a server must not send a "%"
+// negotiate creates an answer in another goroutine.
+func (c *Client) negotiate(l *peerSlot, o pendingOffer) {
+	l.generation++
+	o.generation = l.generation
+	offer := percent.Unescape(o.f.SDP) // all real clients unescape, so a server must not send a "%"
 	c.loop.Go(func(ctx context.Context) {
-		a := answered{offered: o, link: l, err: errNoMedia}
+		a := answerResult{pendingOffer: o, link: l, err: errNoMedia}
 		if c.cfg.Peers != nil {
 			a.peer, a.err = c.cfg.Peers(ctx, o.use)
 		}
@@ -222,8 +222,8 @@ func (c *Client) negotiate(l *link, o offered) {
 	})
 }
 
-// answer sends an answer and replaces the connection that was there.
-func (c *Client) answer(a answered) {
+// answer sends an answer and replaces the previous peer connection.
+func (c *Client) answer(a answerResult) {
 	m := map[string]any{"messageType": a.kind, "transactionID": a.f.TransactionID}
 	if a.err != nil {
 		if a.peer != nil {
@@ -231,7 +231,7 @@ func (c *Client) answer(a answered) {
 		}
 		m["status"], m["reason"] = statusFailed, "no answer"
 		c.write(m)
-		c.note(Event{Type: Failed, Text: a.err.Error(), Member: a.use.Member, Use: a.use})
+		c.logEvent(Event{Type: Failed, Text: a.err.Error(), Member: a.use.Member, Use: a.use})
 		return
 	}
 	if c.stale(a) {
@@ -250,13 +250,13 @@ func (c *Client) answer(a answered) {
 		m["status"], m["reason"] = statusOK, "OK"
 	}
 	c.write(m)
-	c.note(Event{Type: Answered, Member: a.use.Member, Use: a.use})
+	c.logEvent(Event{Type: Answered, Member: a.use.Member, Use: a.use})
 }
 
-func (c *Client) stale(a answered) bool {
+func (c *Client) stale(a answerResult) bool {
 	current := c.publisher
 	if !a.use.Publish {
 		current = c.receivers[a.use.Member.ID]
 	}
-	return current != a.link || a.turn != a.link.turn
+	return current != a.link || a.generation != a.link.generation
 }

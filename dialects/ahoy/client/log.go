@@ -5,29 +5,29 @@ import (
 	"encoding/json"
 )
 
-// What the log has beside the messages of the server.
+// Types of the client's own events, which the log has in addition to server messages.
 const (
-	Answered     = "answered"     // an offer was answered; Use says which
-	Failed       = "failed"       // an answer could not be made; Text says why
-	Disconnected = "disconnected" // the connection is over; Code is of the close frame, 0: there was none
+	Answered     = "answered"     // an offer was answered; Use describes it
+	Failed       = "failed"       // an answer could not be created; Text has the error
+	Disconnected = "disconnected" // the connection has ended; Code is the close code, or 0 without a close frame
 )
 
-// Event is something that happened to the client.
+// Event is a server message or one of the client's own events.
 type Event struct {
 	N      int    // counts from 1
 	Type   string // messageType, or one of the above
-	Member Member // whom it is about; for chat: who said it
+	Member Member // the member concerned; for chat, the sender
 	Text   string // chat text without its wrapping, description, or the event of MEDIA_event
-	Code   int    // of Disconnected
-	Use    Use    // of Answered and Failed
+	Code   int    // set for Disconnected
+	Use    Use    // set for Answered and Failed
 	Raw    json.RawMessage
 }
 
-// maxLog is how many events are kept; older ones are forgotten.
+// maxLog is the number of events that the log keeps; older ones are dropped.
 const maxLog = 4096
 
-// note numbers an event and logs it.
-func (c *Client) note(e Event) {
+// logEvent numbers an event and adds it to the log.
+func (c *Client) logEvent(e Event) {
 	e.N = c.log.Count() + 1
 	c.log.Add(e)
 }

@@ -18,31 +18,30 @@ type Client struct {
 	loop *clientloop.Loop
 	log  *clientloop.Log[Event]
 
-	// The loop alone uses what follows; the fields of the ticket are set before
-	// the join.
+	// Only the loop goroutine accesses the following fields. ticket is set before the join.
 	ticket    Ticket
 	joined    Joined
 	members   map[string]Member
 	pending   map[string]chan reply
-	publisher *link
-	receivers map[string]*link // by memberID
-	wanted    Use              // what was shared last
+	publisher *peerSlot
+	receivers map[string]*peerSlot // by memberID
+	wanted    Use                  // the most recent share request
 }
 
-// link is a connection and how often it was replaced.
-type link struct {
-	peer Negotiator
-	turn int
+// peerSlot holds the current peer connection of a stream and counts the offers for it.
+type peerSlot struct {
+	peer       Negotiator
+	generation int
 }
 
-// reply is what a request gets.
+// reply is the response to a request.
 type reply struct {
 	frame
 	raw json.RawMessage
 	err error
 }
 
-// frame is any message of the server.
+// frame has the fields of all server messages.
 type frame struct {
 	MessageType    string          `json:"messageType"`
 	TransactionID  string          `json:"transactionID"`
@@ -104,18 +103,18 @@ func (m Member) with(audio, video trackDoc) Member {
 }
 
 func start(cfg Config, ws *websocket.Conn) *Client {
-	c := &Client{cfg: cfg, members: map[string]Member{}, pending: map[string]chan reply{}, receivers: map[string]*link{}}
-	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.take, Ended: c.ended, Cleanup: c.closePeers})
+	c := &Client{cfg: cfg, members: map[string]Member{}, pending: map[string]chan reply{}, receivers: map[string]*peerSlot{}}
+	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.handleFrame, Ended: c.onEnded, Cleanup: c.closePeers})
 	c.log = clientloop.NewLog[Event](c.loop, maxLog)
 	c.loop.Start(ws)
 	return c
 }
 
-func (c *Client) ended(closeCode int) {
+func (c *Client) onEnded(closeCode int) {
 	for _, ch := range c.pending {
 		ch <- reply{err: ErrClosed}
 	}
-	c.note(Event{Type: Disconnected, Code: closeCode})
+	c.logEvent(Event{Type: Disconnected, Code: closeCode})
 }
 
 func (c *Client) closePeers() {
@@ -153,7 +152,7 @@ func (c *Client) request(ctx context.Context, kind string, m map[string]any) (fr
 func (c *Client) write(m map[string]any) {
 	data, err := json.Marshal(m)
 	if err != nil {
-		c.note(Event{Type: Failed, Text: err.Error()})
+		c.logEvent(Event{Type: Failed, Text: err.Error()})
 		return
 	}
 	c.loop.Write(websocket.TextMessage, data)
