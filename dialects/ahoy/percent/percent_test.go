@@ -30,9 +30,9 @@ func TestEscape(t *testing.T) {
 	}
 }
 
-func TestUnescapeTakesWhatIsNoEscape(t *testing.T) {
+func TestUnescapeKeepsInvalidEscapes(t *testing.T) {
 	for in, want := range map[string]string{
-		"a+b":          "a+b", // a form decoder would make a blank of it
+		"a+b":          "a+b", // a form decoder would return a space
 		"100%":         "100%",
 		"%":            "%",
 		"%4":           "%4",
@@ -47,8 +47,8 @@ func TestUnescapeTakesWhatIsNoEscape(t *testing.T) {
 		"%uD83D%uDE00": "😀",
 		"x%%41":        "x%A",
 		"%`0":          "%`0",
-		"%\x10\x11":    "%\x10\x11", // digits but for one bit
-		"%+1%_1%-1":    "%+1%_1%-1", // what number parsers may take
+		"%\x10\x11":    "%\x10\x11", // differ from digits in one bit
+		"%+1%_1%-1":    "%+1%_1%-1", // accepted by some number parsers
 	} {
 		if got := percent.Unescape(in); got != want {
 			t.Errorf("Unescape(%q) = %q, want %q", in, got, want)
@@ -65,7 +65,7 @@ func FuzzUnescape(f *testing.F) {
 		}
 		if utf8.ValidString(s) {
 			if got := percent.Unescape(percent.Escape(s)); got != s {
-				t.Errorf("%q came back as %q", s, got)
+				t.Errorf("round trip of %q gave %q", s, got)
 			}
 		}
 	})
