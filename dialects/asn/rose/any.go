@@ -13,7 +13,7 @@ type Any struct {
 	packet *ber.Packet
 }
 
-// Present reports whether there is anything.
+// Present reports whether a holds a value.
 func (a Any) Present() bool { return a.Value != nil || a.text != nil || a.packet != nil }
 
 // Into decodes into v. An absent value counts as one without fields (PROTOCOL.md 2.5). The error
@@ -29,20 +29,20 @@ func (a Any) Into(v Value) error {
 	return readJSON(text, v)
 }
 
-// Mistyped says which member of a message is missing, or is of another type.
+// Mistyped is the error for a member of a message that is missing or has the wrong type.
 type Mistyped struct {
-	Member string // with the members around it: "attendees.contact.u8sDisplayName"
+	Member string // the full path, such as "attendees.contact.u8sDisplayName"
 }
 
 // Error implements error.
 func (m *Mistyped) Error() string {
 	if m.Member == "" {
-		return "the message is no SEQUENCE"
+		return "the message is not a SEQUENCE"
 	}
 	return m.Member + " is missing or of the wrong type"
 }
 
-func within(outer, name string) string {
+func joinPath(outer, name string) string {
 	if outer == "" {
 		return name
 	}

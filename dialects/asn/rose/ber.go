@@ -8,12 +8,12 @@ import (
 	ber "github.com/go-asn1-ber/asn1-ber"
 )
 
-// maxDepth is how deeply packets may be nested: twice as deep as any message is.
-// The library copies what is in a packet once for each level.
+// maxDepth is the maximum nesting of packets, twice the depth of any valid message. The BER library copies a
+// packet's content once for each level.
 const maxDepth = 20
 
-// measure returns the length of the packet at the beginning of data, and false if
-// it breaks off, is nested too deeply, or has no definite length.
+// measure returns the length of the packet at the start of data. It returns false if the packet is truncated, is
+// nested too deeply, or has an indefinite length.
 func measure(data []byte, depth int) (n int, ok bool) {
 	head, length, ok := header(data)
 	if !ok || depth == 0 || length > len(data)-head {
@@ -31,8 +31,7 @@ func measure(data []byte, depth int) (n int, ok bool) {
 	return head + length, true
 }
 
-// header reads identifier and length of a packet. No tag here takes more than one
-// octet.
+// header parses the identifier and the length of a packet. The modules use no multi-octet tags.
 func header(data []byte) (head, length int, ok bool) {
 	if len(data) < 2 || data[0]&0x1f == 0x1f {
 		return 0, 0, false
@@ -64,7 +63,7 @@ func Length(data []byte) (int, error) {
 	return head + length, nil
 }
 
-// identifier splits an octet of ids.
+// identifier splits an identifier octet into class, type and tag.
 func identifier(id byte) (ber.Class, ber.Type, ber.Tag) {
 	return ber.Class(id & 0xc0), ber.Type(id & 0x20), ber.Tag(id & 0x1f)
 }
@@ -103,7 +102,7 @@ func (w berWriter) put(f field, content string) {
 	w.add(f, ber.NewString(class, kind, tag, content, ""))
 }
 
-// add writes a packet, in another one where the tag is explicit.
+// add writes a packet, wrapped in another one if the tag is explicit.
 func (w berWriter) add(f field, p *ber.Packet) {
 	if f.inner != 0 {
 		class, kind, tag := identifier(f.ids[0])
@@ -169,8 +168,8 @@ func (w berWriter) list(f field, l items) {
 	w.add(f, p)
 }
 
-// realContent is the content of a REAL in base 2, with a mantissa of seven octets
-// (X.690, 8.5.7). The library writes decimals, which the runtimes do not expect.
+// realContent encodes the content of a REAL in base 2, with a mantissa of seven octets (X.690, 8.5.7). The BER
+// library writes the decimal form, which the vendor's runtimes do not expect.
 func realContent(x float64) string {
 	if x == 0 {
 		return ""
@@ -189,8 +188,8 @@ func realContent(x float64) string {
 	return string(out)
 }
 
-// realValue reads the content of a REAL. The library takes the mantissa of base 2
-// for a number with a sign, so only other forms are left to it.
+// realValue decodes the content of a REAL. The BER library wrongly reads a binary mantissa as signed, so it is
+// used only for the other forms.
 func realValue(content []byte) (float64, bool) {
 	if len(content) == 0 || content[0]&0x80 == 0 {
 		x, err := ber.ParseReal(content)
@@ -247,14 +246,14 @@ func readChoice(p *ber.Packet, v Value) error {
 type berReader struct {
 	rest []*ber.Packet
 	path string
-	bad  *string // the first member that is wrong; shared
+	bad  *string // the first invalid member; shared with nested readers
 }
 
 func (r *berReader) reads() bool { return true }
 
 func (r *berReader) has(f field) bool { return len(r.rest) > 0 && f.begins(octet(r.rest[0])) }
 
-// begins reports whether a field can begin with an octet.
+// begins reports whether a field can start with the identifier octet.
 func (f field) begins(id byte) bool {
 	if f.ids == "" {
 		return true
@@ -269,7 +268,7 @@ func (f field) begins(id byte) bool {
 
 func (r *berReader) fail(f field) {
 	if *r.bad == "" {
-		*r.bad = within(r.path, f.name)
+		*r.bad = joinPath(r.path, f.name)
 	}
 }
 
@@ -292,7 +291,7 @@ func (r *berReader) take(f field) *ber.Packet {
 	return p.Children[0]
 }
 
-// content returns what is in a primitive element.
+// content returns the content of a primitive element.
 func (r *berReader) content(f field) ([]byte, bool) {
 	p := r.take(f)
 	if p == nil {
@@ -351,7 +350,7 @@ func (r *berReader) any(f field, v *Any) { v.packet = r.take(f) }
 
 func (r *berReader) sequence(f field, v Value) {
 	if p := r.take(f); p != nil {
-		v.walk(&berReader{rest: p.Children, path: within(r.path, f.name), bad: r.bad})
+		v.walk(&berReader{rest: p.Children, path: joinPath(r.path, f.name), bad: r.bad})
 	}
 }
 

@@ -5,20 +5,20 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of what an argument may hold (PROTOCOL.md 5.2).
+// Size limits of an argument's members (PROTOCOL.md 5.2).
 const (
 	MaxName  = 256       // characters of a display name
 	MaxText  = 4096      // characters of other texts
 	MaxSDP   = 256 << 10 // bytes
 	MaxImage = 1 << 20   // bytes
 	MaxList  = 1000      // elements
-	MaxToken = 32 << 10  // bytes; those of identity providers are long
+	MaxToken = 32 << 10  // bytes; tokens of identity providers are long
 )
 
 // Unfit is the error for a member whose value is out of bounds.
 type Unfit struct {
 	Member string
-	Large  bool // it is too long; otherwise it is no value of its enumeration
+	Large  bool // true if too long; false for an unknown enumeration value
 }
 
 // Error implements error.
@@ -26,7 +26,7 @@ func (u *Unfit) Error() string {
 	if u.Large {
 		return u.Member + " is too long"
 	}
-	return u.Member + " has a value that is not known"
+	return u.Member + " has an unknown value"
 }
 
 // Check returns an *Unfit for the first member that is out of bounds.
@@ -39,10 +39,10 @@ func Check(v Value) error {
 	return nil
 }
 
-// checker walks a value and changes nothing.
+// checker is a walker that checks bounds. It does not modify the value.
 type checker struct {
 	path string
-	bad  **Unfit // shared
+	bad  **Unfit // the first violation; shared with nested checkers
 }
 
 func (c *checker) reads() bool    { return false }
@@ -50,7 +50,7 @@ func (c *checker) has(field) bool { return false }
 
 func (c *checker) fail(f field, large bool) {
 	if *c.bad == nil {
-		*c.bad = &Unfit{within(c.path, f.name), large}
+		*c.bad = &Unfit{joinPath(c.path, f.name), large}
 	}
 }
 
@@ -90,7 +90,7 @@ func (c *checker) null(field, *struct{})    {}
 func (c *checker) any(field, *Any)          {}
 
 func (c *checker) sequence(f field, v Value) {
-	v.walk(&checker{path: within(c.path, f.name), bad: c.bad})
+	v.walk(&checker{path: joinPath(c.path, f.name), bad: c.bad})
 }
 
 func (c *checker) choice(f field, v Value) { c.sequence(f, v) }

@@ -1,7 +1,7 @@
 package rose
 
-// Elements returns an upper bound on the number of values in a message, without decoding it. A
-// decoded value takes up to a hundred times the memory of an empty one on the wire.
+// Elements returns an upper bound on the number of values in a message, without decoding it. An empty value takes
+// up to 100 times more memory when decoded than on the wire.
 func (e Encoding) Elements(data []byte) int {
 	if e == BER {
 		return countPackets(data)

@@ -9,7 +9,7 @@ import (
 	ber "github.com/go-asn1-ber/asn1-ber"
 )
 
-// Encoding is how messages are written.
+// Encoding is a wire format of messages.
 type Encoding uint8
 
 // The encodings.
@@ -26,8 +26,8 @@ func (e Encoding) String() string {
 	return "JSON"
 }
 
-// Detect tells the encoding of a message by its first octet, JSON's white space
-// left out; false: it is of neither (PROTOCOL.md 3.4).
+// Detect determines the encoding of a message from its first octet, ignoring JSON white space. It returns false if
+// the message is neither JSON nor BER (PROTOCOL.md 3.4).
 func Detect(data []byte) (Encoding, bool) {
 	data = bytes.TrimLeft(data, " \t\r\n")
 	switch {
@@ -41,9 +41,9 @@ func Detect(data []byte) (Encoding, bool) {
 	return JSON, false
 }
 
-// ErrUnread says that something is no message at all: not of the encoding, or
-// without one of the four members.
-var ErrUnread = errors.New("the text is no message")
+// ErrUnread is returned for data that is not a message: it is invalid in the encoding, or does not have exactly
+// one of invoke, result, error and reject.
+var ErrUnread = errors.New("the data is not a ROSE message")
 
 // Decode reads a message, which may be wrapped in an array (PROTOCOL.md 3.2). The error is
 // ErrUnread or a *Mistyped. With the latter, the readable part of the message is returned, at
@@ -52,7 +52,7 @@ func (e Encoding) Decode(data []byte) (*Message, error) {
 	m := new(Message)
 	var err error
 	if e == BER {
-		p := packet(data)
+		p := parsePacket(data)
 		if p == nil {
 			return nil, ErrUnread
 		}
@@ -76,10 +76,10 @@ func (e Encoding) Decode(data []byte) (*Message, error) {
 	return m, err
 }
 
-// unwrap returns an object, or the first element of an array.
+// unwrap returns a JSON object, or the first element of a JSON array.
 func unwrap(data []byte) (json.RawMessage, bool) {
 	if !utf8.Valid(data) {
-		return nil, false // it would break those it is passed on to
+		return nil, false // relaying it would break other clients' connections
 	}
 	data = bytes.TrimSpace(data)
 	if len(data) > 0 && data[0] == '[' {
@@ -102,7 +102,7 @@ func (e Encoding) Encode(m *Message) []byte {
 	return e.Marshal(m)
 }
 
-// Marshal writes a value by itself, as it is the body of an HTTP answer.
+// Marshal encodes a value without an envelope, as in the body of an HTTP response.
 func (e Encoding) Marshal(v Value) []byte {
 	if e == BER {
 		return writeBER(v).Bytes()
@@ -112,10 +112,10 @@ func (e Encoding) Marshal(v Value) []byte {
 	return w.b
 }
 
-// Unmarshal reads a value by itself. The error is ErrUnread or a *Mistyped.
+// Unmarshal decodes a value without an envelope. The error is ErrUnread or a *Mistyped.
 func (e Encoding) Unmarshal(data []byte, v Value) error {
 	if e == BER {
-		p := packet(data)
+		p := parsePacket(data)
 		if p == nil {
 			return ErrUnread
 		}
@@ -142,8 +142,8 @@ func (e Encoding) Enveloped(data []byte) bool {
 	return heads.Invoke != nil || heads.Result != nil || heads.Error != nil || heads.Reject != nil
 }
 
-// packet parses what is one packet and not nested too deeply; nil: it is not.
-func packet(data []byte) *ber.Packet {
+// parsePacket parses data as exactly one packet. It returns nil if the data is invalid or nested too deeply.
+func parsePacket(data []byte) *ber.Packet {
 	if n, ok := measure(data, maxDepth); !ok || n != len(data) {
 		return nil
 	}

@@ -9,9 +9,9 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// fuzz: what is read can be written, and is the same when it is read again, in
-// either encoding.
-func fuzz(t *testing.T, e rose.Encoding, data []byte) {
+// checkRoundTrip checks that a decoded message can be encoded and decoded again with the same content, in both
+// encodings.
+func checkRoundTrip(t *testing.T, e rose.Encoding, data []byte) {
 	m, err := e.Decode(data)
 	if err != nil {
 		return
@@ -19,7 +19,7 @@ func fuzz(t *testing.T, e rose.Encoding, data []byte) {
 	if m.Invoke == nil {
 		again, err := e.Decode(e.Encode(m))
 		if err != nil || !bytes.Equal(e.Encode(again), e.Encode(m)) {
-			t.Fatalf("%x is read again as %+v, %v", data, again, err)
+			t.Fatalf("round trip of %x gave %+v, %v", data, again, err)
 		}
 		return
 	}
@@ -35,7 +35,7 @@ func fuzz(t *testing.T, e rose.Encoding, data []byte) {
 	for _, other := range []rose.Encoding{rose.JSON, rose.BER} {
 		first, second := op.Argument(), op.Argument()
 		if err := other.Unmarshal(other.Marshal(v), first); err != nil {
-			t.Fatalf("%v: what was written cannot be read: %v\n%x", other, err, other.Marshal(v))
+			t.Fatalf("%v: cannot decode the encoded value: %v\n%x", other, err, other.Marshal(v))
 		}
 		if err := other.Unmarshal(other.Marshal(first), second); err != nil || !reflect.DeepEqual(first, second) {
 			t.Fatalf("%v: %+v became %+v, %v", other, first, second, err)
@@ -62,7 +62,7 @@ func FuzzDecodeJSON(f *testing.F) {
 		f.Add([]byte(v.JSON))
 	}
 	f.Add([]byte(`[{"invoke":{"invokeID":123456789,"operationID":0,"operationName":"asnListScheduledMeetings","argument":{"stFrom":47485.5}}}]`))
-	f.Fuzz(func(t *testing.T, data []byte) { fuzz(t, rose.JSON, data) })
+	f.Fuzz(func(t *testing.T, data []byte) { checkRoundTrip(t, rose.JSON, data) })
 }
 
 func FuzzDecodeBER(f *testing.F) {
@@ -73,5 +73,5 @@ func FuzzDecodeBER(f *testing.F) {
 		}
 		f.Add(data)
 	}
-	f.Fuzz(func(t *testing.T, data []byte) { fuzz(t, rose.BER, data) })
+	f.Fuzz(func(t *testing.T, data []byte) { checkRoundTrip(t, rose.BER, data) })
 }

@@ -13,13 +13,13 @@ import (
 // module, "_type" first.
 type jsonWriter struct {
 	b     []byte
-	first bool // nothing is in the object or array yet
+	first bool // the current object or array is still empty
 }
 
 func (w *jsonWriter) reads() bool    { return false }
 func (w *jsonWriter) has(field) bool { return false }
 
-// comma writes what stands between members or items.
+// comma writes the separator before every member or item but the first.
 func (w *jsonWriter) comma() {
 	if !w.first {
 		w.b = append(w.b, ',')
@@ -110,7 +110,7 @@ func (w *jsonWriter) list(f field, l items) {
 	w.first = false
 }
 
-// itemWriter writes the items of an array: they have no names.
+// itemWriter writes the items of an array, without member names.
 type itemWriter struct{ *jsonWriter }
 
 func (w itemWriter) text(_ field, v *string)      { w.jsonWriter.text(field{}, v) }
@@ -127,11 +127,11 @@ func (w itemWriter) enumerated(_ field, v *int64, _ func() bool) {
 	w.jsonWriter.number(field{}, v)
 }
 
-// appendText appends a text with the escapes that JSON demands, and no others.
+// appendText appends a JSON string with only the escapes that JSON requires.
 func appendText(b []byte, s string) []byte {
 	const hex = "0123456789abcdef"
 	b = append(b, '"')
-	for _, r := range s { // what is not UTF-8 becomes U+FFFD
+	for _, r := range s { // invalid UTF-8 becomes U+FFFD
 		switch {
 		case r == '"' || r == '\\':
 			b = append(b, '\\', byte(r))
@@ -168,14 +168,14 @@ func readJSON(text json.RawMessage, v Value) error {
 type jsonReader struct {
 	members map[string]json.RawMessage
 	path    string
-	bad     *string // the first member that is wrong, "." for the object itself; shared
+	bad     *string // the first invalid member, or "." for the object itself; shared with nested readers
 	item    json.RawMessage
-	isItem  bool // reads an item of an array, whatever its name
+	isItem  bool // the reader returns item for any field name
 }
 
 func (r *jsonReader) reads() bool { return true }
 
-// get returns a member; nil: it is not there, or null.
+// get returns a member, or nil if it is absent or null.
 func (r *jsonReader) get(f field) json.RawMessage {
 	text := r.item
 	if !r.isItem {
@@ -191,11 +191,11 @@ func (r *jsonReader) has(f field) bool { return r.get(f) != nil }
 
 func (r *jsonReader) fail(f field) {
 	if *r.bad == "" {
-		*r.bad = within(r.path, f.name)
+		*r.bad = joinPath(r.path, f.name)
 	}
 }
 
-// fill reads a member that must be there.
+// fill decodes a mandatory member.
 func (r *jsonReader) fill(f field, into any) {
 	if text := r.get(f); text == nil || json.Unmarshal(text, into) != nil {
 		r.fail(f)
@@ -206,7 +206,7 @@ func (r *jsonReader) object(text json.RawMessage, v Value) {
 	inner := &jsonReader{path: r.path, bad: r.bad}
 	if json.Unmarshal(text, &inner.members) != nil || inner.members == nil {
 		if *r.bad == "" {
-			*r.bad = within(r.path, "")
+			*r.bad = joinPath(r.path, "")
 			if r.path == "" {
 				*r.bad = "."
 			}
@@ -289,7 +289,7 @@ func (r *jsonReader) sequence(f field, v Value) {
 		r.fail(f)
 		return
 	}
-	(&jsonReader{path: within(r.path, f.name), bad: r.bad}).object(text, v)
+	(&jsonReader{path: joinPath(r.path, f.name), bad: r.bad}).object(text, v)
 }
 
 func (r *jsonReader) choice(f field, v Value) { r.sequence(f, v) }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// FromQuery reads the members of basic types of an argument from a query (PROTOCOL.md
-// 4.2). The error is a *Mistyped.
+// FromQuery decodes an argument from a URL query. Only members of basic types are supported (PROTOCOL.md 4.2). The
+// error is a *Mistyped.
 func FromQuery(q url.Values, v Value) error {
 	r := &queryReader{q: q}
 	v.walk(r)
@@ -17,7 +17,7 @@ func FromQuery(q url.Values, v Value) error {
 	return nil
 }
 
-// queryReader reads one level: what is not of a basic type is never there.
+// queryReader reads the top-level members of basic types, and fails on all others.
 type queryReader struct {
 	q   url.Values
 	bad string
@@ -32,7 +32,7 @@ func (r *queryReader) fail(f field) {
 	}
 }
 
-// get returns a member that must be there.
+// get returns a mandatory member.
 func (r *queryReader) get(f field) (string, bool) {
 	if !r.has(f) {
 		r.fail(f)

@@ -1,8 +1,8 @@
-// Package rose has the messages of the asn dialect: the ROSE envelope, and the operations and
-// types of the conference interface, in JSON and in BER (X.690).
+// Package rose implements the messages of the asn dialect: the ROSE envelope, and the operations and types of the
+// conference interface, in JSON and in BER (X.690).
 //
-// The program gen generates the types from the ASN.1 modules in ../schema. Each type passes its
-// fields, in order, to a walker, which writes or reads JSON or BER, or checks bounds.
+// The program gen generates the types from the ASN.1 modules in ../schema. Each type passes its fields, in order,
+// to a walker, which writes or reads JSON or BER, or checks bounds.
 package rose
 
 //go:generate go run ./gen
@@ -12,16 +12,15 @@ import (
 	"time"
 )
 
-// EventID is the invokeID of what is never answered (PROTOCOL.md 2.2).
+// EventID is the invokeID of events, which get no response (PROTOCOL.md 2.2).
 const EventID = 99999
 
-// Problems of an invoke that a Reject tells (PROTOCOL.md 2.1). The code 0 is never
-// sent: clients take it for none.
+// Problem codes of a Reject (PROTOCOL.md 2.1). The code 0 is never sent, because clients treat it as absent.
 const (
 	UnrecognisedOperation    = 1
 	MistypedArgument         = 2
 	ResourceLimitation       = 3
-	UnexpectedChildOperation = 7 // what clients are told of what is no message
+	UnexpectedChildOperation = 7 // sent for data that is not a message
 	AuthenticationFailed     = 10
 )
 
@@ -29,14 +28,14 @@ const (
 type Operation struct {
 	ID       int64
 	Name     string
-	Argument func() Value // a new, empty argument
-	Result   func() Value // a new, empty result; nil: it is an event
+	Argument func() Value // returns a new, empty argument
+	Result   func() Value // returns a new, empty result; nil for an event
 }
 
-// Event reports whether the operation is never answered.
+// Event reports whether the operation is an event, which gets no response.
 func (o Operation) Event() bool { return o.Result == nil }
 
-// Operations returns all of them, by number.
+// Operations returns all operations, ordered by number.
 func Operations() []Operation { return slices.Clone(operations) }
 
 // Lookup finds the operation of an invoke: by its number, or else by its name
@@ -55,25 +54,25 @@ func Lookup(id int64, name string) (Operation, bool) {
 	return Operation{}, false
 }
 
-// Call makes the invoke of an operation.
+// Call returns the invoke of an operation.
 func (o Operation) Call(invokeID int64, argument Value) *Message {
 	return &Message{Invoke: &Invoke{
 		InvokeID: invokeID, OperationID: new(o.ID), OperationName: new(o.Name), Argument: Any{Value: argument},
 	}}
 }
 
-// Answer makes the result of an invoke.
+// Answer returns the result message for an invoke.
 func Answer(invokeID int64, result Value) *Message {
 	return &Message{Result: &Result{InvokeID: invokeID, Result: &ResultSeq{Result: Any{Value: result}}}}
 }
 
-// Fail makes the error of an invoke. What is put into error_value is of no
-// consequence to clients, but has to be there (PROTOCOL.md 2.1).
+// Fail returns the error message for an invoke. Clients ignore the value of error_value, but require the field
+// (PROTOCOL.md 2.1).
 func Fail(invokeID int64, e *RequestError) *Message {
 	return &Message{Error: &Error{InvokedID: invokeID, ErrorValue: e.ErrorDetail, Error: Any{Value: e}}}
 }
 
-// Refuse makes the reject of an invoke.
+// Refuse returns the reject message for an invoke.
 func Refuse(invokeID int64, problem int64, details string) *Message {
 	r := &Reject{InvokedID: RejectChoice{InvokedID: &invokeID}, Reject: &RejectProblem{InvokeProblem: &problem}}
 	if details != "" {
@@ -82,17 +81,17 @@ func Refuse(invokeID int64, problem int64, details string) *Message {
 	return &Message{Reject: r}
 }
 
-// A Value is one of the types of this package that have a name.
+// A Value is a generated SEQUENCE or CHOICE type of this package.
 type Value interface {
 	typeName() string
 	walk(w walker)
 }
 
-// TypeName returns the ASN.1 name of a value's type, as "_type" has it.
+// TypeName returns the ASN.1 name of a value's type, as it appears in "_type".
 func TypeName(v Value) string { return v.typeName() }
 
-// walker does something with the fields of a value, one after another. Which
-// pointers it reads and which it writes is its own business.
+// walker visits the fields of a value in order. A decoder writes through the pointers; an encoder or a checker
+// only reads them.
 type walker interface {
 	text(f field, v *string)
 	octets(f field, v *[]byte)
@@ -106,24 +105,24 @@ type walker interface {
 	choice(f field, v Value)
 	list(f field, items items)
 
-	// reads reports whether the walker fills the value; then has says whether an
-	// optional field is there.
+	// reads reports whether the walker is a decoder. For a decoder, has reports whether an optional field is
+	// present.
 	reads() bool
 	has(f field) bool
 }
 
-// field is what a walker has to know of a field.
+// field describes a field to a walker.
 type field struct {
 	name  string // in JSON
-	ids   string // the octets that it may begin with in BER; empty: any
-	inner byte   // the octet of what is in it, where its tag is explicit
+	ids   string // the possible BER identifier octets; empty for ANY
+	inner byte   // the identifier of the inner value, if the tag is explicit
 }
 
-// items is a list of any type.
+// items gives a walker access to a list of any type.
 type items struct {
 	n    int
-	at   func(w walker, i int) // walks an item that there is
-	grow func(w walker)        // appends one and walks it
+	at   func(w walker, i int) // walks an existing item
+	grow func(w walker)        // appends an item and walks it
 }
 
 func enum[E interface {
@@ -132,12 +131,12 @@ func enum[E interface {
 }](w walker, f field, v *E) {
 	n := int64(*v)
 	w.enumerated(f, &n, func() bool { return E(n).Known() })
-	if E(n) != *v { // what is written may be shared
+	if E(n) != *v { // encoding must not write to the value, which may be shared
 		*v = E(n)
 	}
 }
 
-// list walks through a list, which is never nil after reading.
+// list walks a list. A decoded list is never nil.
 func list[T any](w walker, f field, v *[]T, ids string, walk func(w walker, f field, v *T)) {
 	item := field{name: f.name, ids: ids}
 	if w.reads() {
@@ -153,7 +152,7 @@ func list[T any](w walker, f field, v *[]T, ids string, walk func(w walker, f fi
 	})
 }
 
-// optional walks a field that may be left out: then it is nil.
+// optional walks an optional field, which is nil if absent.
 func optional[T any](w walker, f field, v **T, walk func(w walker, f field, v *T)) {
 	if w.reads() {
 		*v = nil
@@ -166,7 +165,7 @@ func optional[T any](w walker, f field, v **T, walk func(w walker, f field, v *T
 	}
 }
 
-// some is optional for a list. One that is there but empty is not nil.
+// some walks an optional list. A present but empty list is not nil.
 func some[T any](w walker, f field, v *[]T, walk func(w walker, f field, v *[]T)) {
 	if w.reads() {
 		*v = nil
@@ -180,7 +179,7 @@ func some[T any](w walker, f field, v *[]T, walk func(w walker, f field, v *[]T)
 	}
 }
 
-// maybe is optional for what can be anything.
+// maybe walks an optional field of type ANY.
 func maybe(w walker, f field, v *Any) {
 	there := v.Present()
 	if w.reads() {

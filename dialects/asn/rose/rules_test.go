@@ -13,10 +13,10 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// join is the shortest argument of a join.
+// join is the minimal argument of a join.
 const join = `"u8sConferenceID":"c-1","contact":{"u8sDisplayName":"Bob"},"bPublisher":false,"capabilities":{"eClientCapabilities":[],"customCapabilities":[]}`
 
-// TestRead: what clients write in their own ways is read (PROTOCOL.md 2.4, 3.1, 3.2).
+// TestRead checks that the JSON variants of different clients are accepted (PROTOCOL.md 2.4, 3.1, 3.2).
 func TestRead(t *testing.T) {
 	for name, c := range map[string]struct {
 		text string
@@ -26,13 +26,13 @@ func TestRead(t *testing.T) {
 		"members in any order, and unknown ones": {`{"x":[{"y":1}],"u8sSessionToken":"s","_type":7}`, new(rose.LeaveConferenceArgument), &rose.LeaveConferenceArgument{SessionToken: "s"}},
 		"null is absent":                         {`{"u8sConferenceID":null}`, new(rose.RequestAuthTokenArgument), &rose.RequestAuthTokenArgument{}},
 		"a list that is null is absent":          {`{"u8sSessionToken":"s","media":null}`, new(rose.ConfigurePublishingArgument), &rose.ConfigurePublishingArgument{SessionToken: "s"}},
-		"an empty list is there":                 {`{"u8sSessionToken":"s","media":[]}`, new(rose.ConfigurePublishingArgument), &rose.ConfigurePublishingArgument{SessionToken: "s", Media: []rose.MediaSetting{}}},
+		"an empty list is present":               {`{"u8sSessionToken":"s","media":[]}`, new(rose.ConfigurePublishingArgument), &rose.ConfigurePublishingArgument{SessionToken: "s", Media: []rose.MediaSetting{}}},
 		"base64 without padding":                 {`{"u8sContentType":"image/png","binImageData":"iVBORw"}`, new(rose.ConferenceImage), &rose.ConferenceImage{ContentType: "image/png", ImageData: []byte("\x89PNG")}},
 		"base64 with padding":                    {`{"u8sContentType":"image/png","binImageData":"iVBORw=="}`, new(rose.ConferenceImage), &rose.ConferenceImage{ContentType: "image/png", ImageData: []byte("\x89PNG")}},
 		"a time with an offset":                  {`{"stFrom":"2030-01-02T05:04:05+02:00"}`, new(rose.ListScheduledMeetingsArgument), &rose.ListScheduledMeetingsArgument{From: new(moment)}},
 		"a time in days":                         {`{"stFrom":47485.127835648149}`, new(rose.ListScheduledMeetingsArgument), &rose.ListScheduledMeetingsArgument{From: new(moment)}},
 		"a number written like a fraction":       {`{"eMediaType":2.0,"bMuted":true}`, new(rose.PublishedMedia), &rose.PublishedMedia{MediaType: rose.MediaVideo, Muted: true}},
-		"an enumeration that nobody knows":       {`{"eMediaType":9,"bMuted":true}`, new(rose.PublishedMedia), &rose.PublishedMedia{MediaType: 9, Muted: true}},
+		"an unknown enumeration value":           {`{"eMediaType":9,"bMuted":true}`, new(rose.PublishedMedia), &rose.PublishedMedia{MediaType: 9, Muted: true}},
 	} {
 		if err := rose.JSON.Unmarshal([]byte(c.text), c.into); err != nil || !reflect.DeepEqual(c.into, c.want) {
 			t.Errorf("%s: %+v, %v", name, c.into, err)
@@ -42,7 +42,7 @@ func TestRead(t *testing.T) {
 
 var moment = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// TestMistyped: the member that is wrong is named (PROTOCOL.md 2.5).
+// TestMistyped checks that the error names the invalid member (PROTOCOL.md 2.5).
 func TestMistyped(t *testing.T) {
 	for text, member := range map[string]string{
 		`{}`: "u8sConferenceID",
@@ -73,7 +73,7 @@ func TestMistyped(t *testing.T) {
 	}
 }
 
-// TestUnread: what is no message at all (PROTOCOL.md 2.5).
+// TestUnread checks that data that is not a message gives ErrUnread (PROTOCOL.md 2.5).
 func TestUnread(t *testing.T) {
 	for _, text := range []string{
 		"", "null", "[]", "[1]", "7", `"invoke"`, "{}", `{"invoke":null}`, `{"invoke":{"invokeID":1},"result":{"invokeID":1}}`,
@@ -98,8 +98,8 @@ func TestUnread(t *testing.T) {
 	}
 }
 
-// TestPartOfAMessage: what of an envelope can be read is, so that it can be refused
-// by its invokeID.
+// TestPartOfAMessage checks that the readable part of an invalid envelope is returned, so that the reject can name
+// its invokeID.
 func TestPartOfAMessage(t *testing.T) {
 	for text, member := range map[string]string{
 		`{"invoke":{"operationName":7,"invokeID":5}}`:                              "invoke.operationName",
@@ -118,8 +118,8 @@ func TestPartOfAMessage(t *testing.T) {
 	}
 }
 
-// TestExtensions: unknown elements at the end of a SEQUENCE are skipped, and an
-// argument that is not there is an empty one, if it can be.
+// TestExtensions checks that unknown elements at the end of a SEQUENCE are skipped, and that an absent argument
+// counts as empty if it has no mandatory members.
 func TestExtensions(t *testing.T) {
 	data, _ := hex.DecodeString("a10e02010102020dae30050c01738900")
 	m, err := rose.BER.Decode(data)
@@ -138,11 +138,11 @@ func TestExtensions(t *testing.T) {
 		t.Error(err)
 	}
 	if err := m.Invoke.Argument.Into(new(rose.LeaveConferenceArgument)); err == nil {
-		t.Error("a member that must be there is not")
+		t.Error("a missing mandatory member was accepted")
 	}
 }
 
-// TestTimesInBER: whole seconds survive, in whatever form a REAL comes.
+// TestTimesInBER checks that whole seconds survive a round trip, and that every form of REAL is decoded.
 func TestTimesInBER(t *testing.T) {
 	for at := moment; at.Before(moment.Add(25 * time.Hour)); at = at.Add(617 * time.Second) {
 		v := rose.ListScheduledMeetingsArgument{From: &at}
@@ -156,13 +156,13 @@ func TestTimesInBER(t *testing.T) {
 		"zero":               {"", "1899-12-30T00:00:00Z"},
 		"base 16":            {"a0ff10", "1899-12-31T00:00:00Z"},
 		"scaled":             {"840001", "1900-01-01T00:00:00Z"},
-		"an exponent of two": {"81000001", "1899-12-31T00:00:00Z"},
+		"two-octet exponent": {"81000001", "1899-12-31T00:00:00Z"},
 		"a long exponent":    {"83010001", "1899-12-31T00:00:00Z"},
 		"negative":           {"c00001", ""},
 		"infinite":           {"40", ""},
-		"a base of none":     {"b00001", ""},
+		"reserved base":      {"b00001", ""},
 		"no mantissa":        {"8000", ""},
-		"far away":           {"81000101010101010101ff", ""},
+		"out of range":       {"81000101010101010101ff", ""},
 	} {
 		raw, err := hex.DecodeString(c.real)
 		if err != nil {
@@ -181,7 +181,7 @@ func TestTimesInBER(t *testing.T) {
 	}
 }
 
-// TestCheck holds bounds (PROTOCOL.md 5.2).
+// TestCheck tests the size limits (PROTOCOL.md 5.2).
 func TestCheck(t *testing.T) {
 	long := strings.Repeat("ü", rose.MaxText)
 	many := make([]rose.StringPair, rose.MaxList+1)
@@ -195,12 +195,12 @@ func TestCheck(t *testing.T) {
 		"a list":             {&rose.ConferenceContact{CustomFields: many}, "customFields is too long"},
 		"an image":           {&rose.ConferenceImage{ImageData: make([]byte, rose.MaxImage+1)}, "binImageData is too long"},
 		"an SDP":             {&rose.SDPOfferArgument{SDP: strings.Repeat("x", rose.MaxSDP+1)}, "u8sSDP is too long"},
-		"a longer SDP":       {&rose.SDPOfferArgument{SDP: strings.Repeat("x", rose.MaxSDP)}, ""},
-		"a value":            {&rose.SubscribeMediaArgument{Media: []rose.MediaSetting{{MediaType: 4}}}, "media.eMediaType has a value that is not known"},
-		"a value, inside":    {&rose.MediaSetting{MediaType: 1, Quality: new(rose.ConferenceQuality(9))}, "eQuality has a value that is not known"},
+		"the longest SDP":    {&rose.SDPOfferArgument{SDP: strings.Repeat("x", rose.MaxSDP)}, ""},
+		"a value":            {&rose.SubscribeMediaArgument{Media: []rose.MediaSetting{{MediaType: 4}}}, "media.eMediaType has an unknown value"},
+		"a value, inside":    {&rose.MediaSetting{MediaType: 1, Quality: new(rose.ConferenceQuality(9))}, "eQuality has an unknown value"},
 		"any capability":     {&rose.ConferenceCapabilities{ClientCapabilities: []int64{4711}}, ""},
 		"a token":            {&rose.RequestAuthTokenResult{Token: "x"}, ""},
-		"a far too long one": {&rose.UpdateMeetingArgument{Token: new(secret(rose.MaxToken + 1))}, "u8sToken is too long"},
+		"an oversized token": {&rose.UpdateMeetingArgument{Token: new(secret(rose.MaxToken + 1))}, "u8sToken is too long"},
 	} {
 		err := rose.Check(c.v)
 		if got := text(err); got != c.want {
@@ -218,7 +218,7 @@ func text(err error) string {
 	return err.Error()
 }
 
-// TestFromQuery reads what a GET can say.
+// TestFromQuery tests arguments in the query of a GET request.
 func TestFromQuery(t *testing.T) {
 	var a rose.ConfigurePublishingArgument
 	err := rose.FromQuery(url.Values{"u8sSessionToken": {"s"}, "bPublisher": {"true"}, "x": {"y"}}, &a)
@@ -253,7 +253,7 @@ func TestFromQuery(t *testing.T) {
 	}
 }
 
-// TestMessages: what is made is what PROTOCOL.md 2.1 shows.
+// TestMessages checks that the constructed messages match PROTOCOL.md 2.1.
 func TestMessages(t *testing.T) {
 	op, _ := rose.Lookup(rose.OpJoinConference, "")
 	for want, m := range map[string]*rose.Message{
@@ -268,7 +268,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// TestEnveloped tells whole messages from bare arguments.
+// TestEnveloped checks that full messages are distinguished from bare arguments.
 func TestEnveloped(t *testing.T) {
 	for text, want := range map[string]bool{
 		`{"u8sSessionToken":"s"}`: false, `{}`: false, `[{"invoke":{}}]`: true, `{"reject":{}}`: true, `what`: true, `{"Invoke":1}`: true,
@@ -278,11 +278,11 @@ func TestEnveloped(t *testing.T) {
 		}
 	}
 	if rose.BER.Enveloped([]byte{0x30, 0}) || !rose.BER.Enveloped([]byte{0xa1, 0}) {
-		t.Error("BER: wrong")
+		t.Error("Enveloped misclassifies BER data")
 	}
 }
 
-// TestLength finds the end of a message in a stream (PROTOCOL.md 4.4).
+// TestLength checks that Length finds the end of a message in a stream (PROTOCOL.md 4.4).
 func TestLength(t *testing.T) {
 	for in, want := range map[string]int{"": 0, "a1": 0, "a103": 5, "a181": 0, "a18180": 131, "a18201": 0, "a182014402": 328} {
 		data, _ := hex.DecodeString(in)

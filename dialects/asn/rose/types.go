@@ -27,9 +27,9 @@ func (v *Message) walk(w walker) {
 // Invoke is ROSEInvoke.
 // A call, or with the invokeID 99999 an event.
 type Invoke struct {
-	// name of the sender; nothing follows from it
+	// name of the sender; not used for authorization
 	SessionID *string
-	// chosen by the caller, comes back in the answer
+	// chosen by the caller and returned in the response
 	InvokeID       int64
 	LinkedID       *int64
 	OperationName  *string
@@ -203,9 +203,9 @@ func (v *StringPair) walk(w walker) {
 // RequestError is AsnRequestError.
 // The one error type of every operation.
 type RequestError struct {
-	// what went wrong, as a number
+	// the error number
 	ErrorDetail int64
-	// what went wrong, for a person
+	// a human-readable error message
 	ErrorString string
 }
 
@@ -248,38 +248,38 @@ func (v *OptionalParamChoice) walk(w walker) {
 
 // ConferenceError is AsnConferenceErrorEnum.
 // Values of AsnRequestError.iErrorDetail for all operations of this module.
-// 400..599 on purpose: over HTTP the value is the status code of the answer.
+// The values are in 400..599 because over HTTP they are the response status.
 type ConferenceError int64
 
 // Values of AsnConferenceErrorEnum.
 const (
 	// a member has a value that is not allowed, or members contradict each other
 	InvalidArgument ConferenceError = 400
-	// the token or the session token is unknown, expired or made for another conference
+	// the token or the session token is unknown, expired or issued for another conference
 	TokenInvalid ConferenceError = 401
-	// the caller is known but has no right to do this
+	// the caller is known but lacks the permission
 	Forbidden ConferenceError = 403
 	// no conference (preallocated or live) with this id
 	ConferenceNotFound ConferenceError = 404
-	// the call does not fit the present state
+	// the call conflicts with the current state
 	Conflict ConferenceError = 409
-	// the conference was cancelled or is over
+	// the conference was cancelled or has ended
 	ConferenceEnded ConferenceError = 410
-	// an image or a text is larger than the server takes
+	// an image or a text exceeds the size limit
 	TooLarge ConferenceError = 413
 	// the party has not announced the capability for this media
 	MediaNotSupported ConferenceError = 415
-	// too many calls, or too many of something
+	// a rate limit or a quota is reached
 	TooMany ConferenceError = 429
 	// no party with this id in the room
 	PartyNotFound ConferenceError = 460
 	// no subscription with this id
 	SubscriptionNotFound ConferenceError = 461
-	// the party does not publish the media that was asked for
+	// the party does not publish the requested media
 	NotPublishing ConferenceError = 462
 	// no image with this id
 	ImageNotFound ConferenceError = 463
-	// notification was asked for, but a mail address is missing or malformed
+	// notification was requested, but a mail address is missing or malformed
 	MailAddressMissing ConferenceError = 464
 	// the display name is missing or empty
 	DisplayNameMissing ConferenceError = 465
@@ -368,7 +368,7 @@ func (e ConferenceRole) Known() bool {
 }
 
 // ConferenceQuality is AsnConferenceQualityEnum.
-// Which layer of a publisher's video a subscriber wants.
+// The simulcast layer of a publisher's video that a subscriber requests.
 type ConferenceQuality int64
 
 // Values of AsnConferenceQualityEnum.
@@ -397,9 +397,9 @@ const (
 	ReasonLeft PartyRemovedReason = 0
 	// a moderator called asnRemoveParty
 	ReasonRemoved PartyRemovedReason = 1
-	// the keepalive did not come in time
+	// the keepalive timed out
 	ReasonTimeout PartyRemovedReason = 2
-	// the connection went away and did not come back in time
+	// the connection was lost and the client did not reconnect in time
 	ReasonConnectionLost PartyRemovedReason = 3
 	// the conference was cancelled or ended
 	ReasonConferenceEnded PartyRemovedReason = 4
@@ -419,7 +419,7 @@ type MeetingState int64
 
 // Values of AsnMeetingStateEnum.
 const (
-	// preallocated, nobody has attended yet or everybody has left again
+	// preallocated, and the room has no parties
 	MeetingScheduled MeetingState = 0
 	// at least one party is in the room
 	MeetingRunning MeetingState = 1
@@ -443,7 +443,7 @@ type ImageResult int64
 
 // Values of AsnImageResultEnum.
 const (
-	// there is no image behind the id: show a default one
+	// the id has no image: show a default one
 	ImageDefault ImageResult = 0
 	// the hash that the caller knows is the current one: no data attached
 	ImageHashNotChanged ImageResult = 1
@@ -462,7 +462,7 @@ func (e ImageResult) Known() bool {
 
 // ConferenceContact is AsnConferenceContact.
 // Contact details. Only the display name is mandatory (and must not be empty).
-// A mail address is needed for everyone who is to be notified.
+// A contact needs a mail address in order to be notified.
 type ConferenceContact struct {
 	DisplayName   string
 	FirstName     *string
@@ -494,11 +494,11 @@ func (v *ConferenceContact) walk(w walker) {
 }
 
 // ConferenceCapabilities is AsnConferenceCapabilities.
-// What a client can handle.
+// The capabilities of a client.
 type ConferenceCapabilities struct {
-	// values of AsnConferenceCapabilityEnum; numbers that are not known are kept and passed on
+	// values of AsnConferenceCapabilityEnum; unknown numbers are passed on
 	ClientCapabilities []int64
-	// capabilities of the clients' own making, passed on unchanged
+	// client-defined capabilities, passed on unchanged
 	CustomCapabilities []StringPair
 }
 
@@ -510,7 +510,7 @@ func (v *ConferenceCapabilities) walk(w walker) {
 }
 
 // ConferenceImage is AsnConferenceImage.
-// A picture that a client hands over.
+// An image that a client uploads.
 type ConferenceImage struct {
 	// e.g. image/jpeg
 	ContentType string
@@ -528,7 +528,7 @@ func (v *ConferenceImage) walk(w walker) {
 // One stream that a party publishes.
 type PublishedMedia struct {
 	MediaType ConferenceMediaType
-	// the stream exists but carries nothing
+	// the stream exists but is not forwarded
 	Muted bool
 }
 
@@ -540,16 +540,16 @@ func (v *PublishedMedia) walk(w walker) {
 }
 
 // MediaSetting is AsnMediaSetting.
-// What is to be changed about one stream. Members that are absent stay as they are.
+// Changes to the settings of one stream. Absent members are unchanged.
 type MediaSetting struct {
 	MediaType ConferenceMediaType
-	// publishing: have the stream at all; subscription: receive it at all
+	// publishing: whether the stream is published; subscription: whether it is received
 	Enabled *bool
-	// publishing: mute for everybody; subscription: pause for this subscriber
+	// publishing: mute for all subscribers; subscription: pause for this subscriber
 	Muted *bool
 	// subscription only
 	Quality *ConferenceQuality
-	// upper bound in bit/s, 0 takes the bound away
+	// upper bound in bit/s; 0 removes the bound
 	MaxBitrate *int64
 }
 
@@ -566,7 +566,7 @@ func (v *MediaSetting) walk(w walker) {
 // ConferenceParty is AsnConferenceParty.
 // One member of a conference.
 type ConferenceParty struct {
-	// given out by the backend, unique within the room
+	// assigned by the server, unique within the room
 	PartyID string
 	Contact ConferenceContact
 	Role    ConferenceRole
@@ -578,7 +578,7 @@ type ConferenceParty struct {
 	Joined       time.Time
 	// to be used with asnGetImage
 	ImageID *string
-	// further properties, e.g. name "dialect" for the protocol that the party speaks
+	// further properties, e.g. name "dialect" for the party's protocol
 	Properties []StringPair
 }
 
@@ -618,7 +618,7 @@ func (v *ConferenceRoom) walk(w walker) {
 }
 
 // ConferenceIceServer is AsnConferenceIceServer.
-// STUN and TURN servers, in the form that browsers take.
+// STUN and TURN servers, in the form of RTCIceServer.
 type ConferenceIceServer struct {
 	Username   *string
 	Credential *bridge.Secret
@@ -634,7 +634,7 @@ func (v *ConferenceIceServer) walk(w walker) {
 }
 
 // MediaSection is AsnMediaSection.
-// Which media an m-section of an SDP carries.
+// The media type of an m-section of an SDP.
 type MediaSection struct {
 	SDPMid    string
 	MediaType ConferenceMediaType
@@ -648,7 +648,7 @@ func (v *MediaSection) walk(w walker) {
 }
 
 // ConferenceIceCandidate is AsnConferenceIceCandidate.
-// An ICE candidate, in the form that browsers take.
+// An ICE candidate, in the form of RTCIceCandidateInit.
 type ConferenceIceCandidate struct {
 	Candidate        string
 	SDPMid           string
@@ -666,7 +666,7 @@ func (v *ConferenceIceCandidate) walk(w walker) {
 }
 
 // MeetingAttendee is AsnMeetingAttendee.
-// Somebody who is asked to a meeting.
+// A person who is invited to a meeting.
 type MeetingAttendee struct {
 	Contact ConferenceContact
 	Role    ConferenceRole
@@ -689,7 +689,7 @@ type Meeting struct {
 	End          time.Time
 	Organizer    ConferenceContact
 	Attendees    []MeetingAttendee
-	// counts up with every update
+	// incremented on every update
 	Sequence int64
 	// parties in the room, 0 where the room does not exist
 	PartyCount int64
@@ -733,7 +733,7 @@ func (v *RequestAuthTokenArgument) walk(w walker) {
 type RequestAuthTokenResult struct {
 	Token   bridge.Secret
 	ValidTo time.Time
-	// where to connect with the token
+	// the URL to connect to with the token
 	TargetURL string
 }
 
@@ -746,18 +746,18 @@ func (v *RequestAuthTokenResult) walk(w walker) {
 }
 
 // JoinConferenceArgument is AsnJoinConferenceArgument.
-// Join a conference. The room comes into being with its first party.
+// Join a conference. The first party creates the room.
 type JoinConferenceArgument struct {
 	ConferenceID string
 	Contact      ConferenceContact
 	// true: publisher, false: just a member
 	Publisher    bool
 	Capabilities ConferenceCapabilities
-	// makes the party a moderator where the token says so
+	// makes the party a moderator if the token grants that role
 	Token *bridge.Secret
-	// comes back as the party that this session token was given to
+	// reconnects as the party of this session token
 	SessionToken *bridge.Secret
-	// first settings of the publishing leg
+	// initial settings of the uplink
 	Media      []MediaSetting
 	Image      *ConferenceImage
 	Properties []StringPair
@@ -788,11 +788,11 @@ type JoinConferenceResult struct {
 	PartyID      string
 	Role         ConferenceRole
 	Room         ConferenceRoom
-	// everybody in the room, the caller included
+	// all parties in the room, including the caller
 	Parties []ConferenceParty
-	// msec; asnConferenceKeepAlive has to come within this time
+	// msec; the client must send asnConferenceKeepAlive within this time
 	KeepAliveTimeout int64
-	// the id of the publishing leg for 3560..3563, where bPublisher was true
+	// the id of the uplink for 3560..3563, if bPublisher was true
 	PublishID  *string
 	ICEServers []ConferenceIceServer
 }
@@ -864,21 +864,21 @@ func (v *ConferenceKeepAliveResult) walk(w walker) {
 }
 
 // ConfigurePublishingArgument is AsnConfigurePublishingArgument.
-// Configure a leg: one's own always, any other as a moderator.
+// Configure a party's publishing. Only moderators may configure other parties.
 type ConfigurePublishingArgument struct {
 	SessionToken bridge.Secret
-	// whose leg; absent: the caller's own
+	// the party to configure; if absent, the caller
 	PartyID *string
 	// become a publisher (true) or just a member (false)
 	Publisher *bool
 	Media     []MediaSetting
-	// own leg only: replaces the contact details
+	// own party only: replaces the contact details
 	Contact *ConferenceContact
-	// own leg only: replaces the capabilities
+	// own party only: replaces the capabilities
 	Capabilities *ConferenceCapabilities
-	// own leg only: replaces the properties
+	// own party only: replaces the properties
 	Properties []StringPair
-	// own leg only: replaces the picture
+	// own party only: replaces the image
 	Image *ConferenceImage
 }
 
@@ -906,7 +906,7 @@ func (v *ConfigurePublishingArgument) walk(w walker) {
 type ConfigurePublishingResult struct {
 	// the party after the change
 	Party ConferenceParty
-	// own leg only, where the party is a publisher
+	// own party only, if it is a publisher
 	PublishID *string
 }
 
@@ -922,7 +922,7 @@ type SubscribeMediaArgument struct {
 	SessionToken bridge.Secret
 	// the publisher
 	PartyID string
-	// what to receive of the publisher; an empty list is not allowed
+	// the media to receive; an empty list is not allowed
 	Media []MediaSetting
 }
 
@@ -1099,7 +1099,7 @@ type ScheduleMeetingArgument struct {
 	// instead of an authenticated connection
 	Token *bridge.Secret
 	Text  *string
-	// the organizer where the caller's account does not say it
+	// supplies the organizer's details that the caller's account lacks
 	Organizer *ConferenceContact
 	Image     *ConferenceImage
 }
@@ -1121,7 +1121,7 @@ func (v *ScheduleMeetingArgument) walk(w walker) {
 // ScheduleMeetingResult is AsnScheduleMeetingResult.
 type ScheduleMeetingResult struct {
 	Meeting Meeting
-	// mail addresses to which the invitation could not be handed over
+	// mail addresses to which the invitation could not be sent
 	NotNotified []string
 }
 
@@ -1135,7 +1135,7 @@ func (v *ScheduleMeetingResult) walk(w walker) {
 }
 
 // UpdateMeetingArgument is AsnUpdateMeetingArgument.
-// Members that are absent stay as they are.
+// Absent members are unchanged.
 type UpdateMeetingArgument struct {
 	ConferenceID string
 	Notify       bool
@@ -1244,7 +1244,7 @@ type SDPOfferArgument struct {
 	SubscriptionID string
 	SDP            string
 	SessionToken   *bridge.Secret
-	// which m-section carries what
+	// the media type of each m-section
 	Sections []MediaSection
 }
 
@@ -1338,7 +1338,7 @@ func (v *PartyRemovedArgument) walk(w walker) {
 // PartyTalkingArgument is AsnPartyTalkingArgument.
 type PartyTalkingArgument struct {
 	RoomID string
-	// everybody who talks at present, loudest first; empty: silence
+	// the parties that are talking, most recent talker first; empty: silence
 	PartyIDs []string
 }
 
@@ -1354,7 +1354,7 @@ type PartyChangedArgument struct {
 	RoomID string
 	// the whole party after the change
 	Party ConferenceParty
-	// who made the change, where it was not the party itself
+	// the party that made the change, unless it was the changed party itself
 	ByPartyID *string
 }
 

@@ -37,7 +37,7 @@ func vectors(t testing.TB) []vector {
 
 func (v vector) String() string { return v.OperationName + " " + v.Kind + " " + v.Form }
 
-// payload returns a new value for what the message carries, and that.
+// payload returns the message's encoded payload and an empty value to decode it into.
 func (v vector) payload(t testing.TB, m *rose.Message) (rose.Any, rose.Value) {
 	op, ok := rose.Lookup(v.OperationID, v.OperationName)
 	switch {
@@ -53,8 +53,8 @@ func (v vector) payload(t testing.TB, m *rose.Message) (rose.Any, rose.Value) {
 	return m.Result.Result.Result, op.Result()
 }
 
-// put replaces what the message carries.
-func put(m *rose.Message, v rose.Value) {
+// setPayload replaces the payload of a message.
+func setPayload(m *rose.Message, v rose.Value) {
 	switch {
 	case m.Invoke != nil:
 		m.Invoke.Argument = rose.Any{Value: v}
@@ -65,12 +65,12 @@ func put(m *rose.Message, v rose.Value) {
 	}
 }
 
-// TestVectors: every message is read from both encodings with the same content, and
-// written in both as it was.
+// TestVectors checks that every vector decodes to the same content from both encodings, and encodes to the
+// original data in both.
 func TestVectors(t *testing.T) {
 	all := vectors(t)
 	if len(all) != 55 {
-		t.Fatalf("%d vectors", len(all))
+		t.Fatalf("got %d vectors, want 55", len(all))
 	}
 	for _, v := range all {
 		t.Run(v.String(), func(t *testing.T) {
@@ -82,7 +82,7 @@ func TestVectors(t *testing.T) {
 			var payloads []rose.Value
 			for from, data := range texts {
 				if e, ok := rose.Detect(data); e != from || !ok {
-					t.Errorf("%v is taken for %v", from, e)
+					t.Errorf("%v was detected as %v", from, e)
 				}
 				m, err := from.Decode(data)
 				if err != nil {
@@ -94,15 +94,15 @@ func TestVectors(t *testing.T) {
 						t.Fatalf("%v: %v", from, err)
 					}
 					if got := rose.TypeName(value); got != v.Type {
-						t.Errorf("a %s, want %s", got, v.Type)
+						t.Errorf("got type %s, want %s", got, v.Type)
 					}
 					payloads = append(payloads, value)
-					put(m, value)
+					setPayload(m, value)
 				}
 				if got := hex.EncodeToString(rose.BER.Encode(m)); got != v.BER {
 					t.Errorf("%v becomes BER\n%s, want\n%s", from, got, v.BER)
 				}
-				if got, want := object(t, rose.JSON.Encode(m)), object(t, v.JSON); !reflect.DeepEqual(got, want) {
+				if got, want := normalizedJSON(t, rose.JSON.Encode(m)), normalizedJSON(t, v.JSON); !reflect.DeepEqual(got, want) {
 					t.Errorf("%v becomes JSON\n%v, want\n%v", from, got, want)
 				}
 			}
@@ -113,8 +113,8 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// object reads JSON with base64 made comparable: the vectors have no padding.
-func object(t testing.TB, data []byte) any {
+// normalizedJSON parses JSON and removes base64 padding, which the vectors omit.
+func normalizedJSON(t testing.TB, data []byte) any {
 	t.Helper()
 	var v any
 	if err := json.Unmarshal(data, &v); err != nil {
@@ -141,7 +141,7 @@ func object(t testing.TB, data []byte) any {
 	return unpad(v)
 }
 
-// TestOperations: the table is the module's.
+// TestOperations checks the table of operations against the vectors, and tests Lookup.
 func TestOperations(t *testing.T) {
 	var methods, events int
 	seen := map[string]bool{}
@@ -159,7 +159,7 @@ func TestOperations(t *testing.T) {
 		}
 	}
 	if methods != 15 || events != 8 {
-		t.Errorf("%d methods and %d events", methods, events)
+		t.Errorf("got %d methods and %d events, want 15 and 8", methods, events)
 	}
 	for _, c := range []struct {
 		id   int64
@@ -174,7 +174,7 @@ func TestOperations(t *testing.T) {
 		{0, "", ""},
 	} {
 		if o, ok := rose.Lookup(c.id, c.name); o.Name != c.want || ok != (c.want != "") {
-			t.Errorf("%d %q is %q", c.id, c.name, o.Name)
+			t.Errorf("Lookup(%d, %q) = %q", c.id, c.name, o.Name)
 		}
 	}
 }

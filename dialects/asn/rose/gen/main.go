@@ -1,6 +1,5 @@
-// The program gen makes Go types of the ASN.1 modules in ../schema: a struct for
-// every SEQUENCE and CHOICE, with a walk that the codecs of package rose run
-// through, and the table of operations.
+// Gen generates Go code from the ASN.1 modules in ../schema: a struct for every SEQUENCE and CHOICE, with a walk
+// method that the codecs of package rose use, and the table of operations.
 package main
 
 import (
@@ -24,7 +23,7 @@ func main() {
 	}
 }
 
-// generate reads the modules of a folder and returns the Go file.
+// generate reads the modules in dir and returns the Go source.
 func generate(dir string) ([]byte, error) {
 	var texts []string
 	for _, name := range []string{"rose.asn1", "common.asn1", "conference.asn1"} {
@@ -53,7 +52,7 @@ func generate(dir string) ([]byte, error) {
 	return format.Source(w.b.Bytes())
 }
 
-// writer writes Go.
+// writer writes Go source.
 type writer struct {
 	m *module
 	b bytes.Buffer
@@ -74,7 +73,7 @@ func (w *writer) define(t *typ) error {
 	case "SEQUENCE", "CHOICE":
 		return w.structure(t)
 	}
-	return nil // lists and other names of basic types are written out where they are used
+	return nil // lists and aliases of basic types are expanded where they are used
 }
 
 func (w *writer) enum(t *typ) error {
@@ -126,10 +125,10 @@ func (w *writer) structure(t *typ) error {
 	return nil
 }
 
-// goMember is a field in Go, and how it is walked.
+// goMember is a field's Go type and the code that walks it.
 type goMember struct{ goType, walk string }
 
-// resolve follows other names of types.
+// resolve follows type aliases.
 func (w *writer) resolve(name string) (*typ, error) {
 	for range 10 {
 		t := w.m.byName[name]
@@ -145,7 +144,7 @@ func (w *writer) resolve(name string) (*typ, error) {
 	return nil, fmt.Errorf("%s refers to itself", name)
 }
 
-// basic are the basic types: in Go, the method of a walker, and the universal tag.
+// basic maps each basic ASN.1 type to its Go type, its walker method and its universal tag.
 var basic = map[string]struct {
 	goType, method string
 	tag            byte
@@ -155,11 +154,11 @@ var basic = map[string]struct {
 	"ANY": {"Any", "any", 0},
 }
 
-// shape is a type as it is used.
+// shape describes how a type is represented where it is used.
 type shape struct {
 	goType string
-	ids    []byte // first octets; none: any
-	nested bool   // a context tag in its place is a constructed one
+	ids    []byte // possible identifier octets; empty for ANY
+	nested bool   // an implicit context tag for the type is constructed
 	walk   func(field, at string) string
 }
 
@@ -209,8 +208,8 @@ func (w *writer) shape(name string) (shape, error) {
 	return shape{}, fmt.Errorf("%s: unknown type %s", name, t.kind)
 }
 
-// ids are the first octets of a field, and of what is in it where its tag is
-// explicit.
+// ids returns the possible identifier octets of a field and, for an explicit tag, the identifier of the inner
+// value.
 func (w *writer) ids(f member) (ids []byte, inner byte, err error) {
 	s, err := w.shape(f.of)
 	if err != nil {

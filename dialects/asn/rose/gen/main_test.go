@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestCurrent: what is checked in is what the modules say.
-func TestCurrent(t *testing.T) {
+// TestGeneratedCodeIsCurrent checks that types.go matches the ASN.1 modules.
+func TestGeneratedCodeIsCurrent(t *testing.T) {
 	want, err := generate("../../schema")
 	if err != nil {
 		t.Fatal(err)
@@ -18,20 +18,20 @@ func TestCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Error("types.go is not what the modules say: run go generate ./dialects/asn/rose")
+		t.Error("types.go is out of date: run go generate ./dialects/asn/rose")
 	}
 }
 
 func TestParseRefuses(t *testing.T) {
 	head := "M DEFINITIONS IMPLICIT TAGS ::= BEGIN "
 	for name, c := range map[string]struct{ text, want string }{
-		"nothing":             {"", "BEGIN"},
-		"no end":              {head, "END"},
-		"a type twice":        {head + "A ::= NULL A ::= NULL END", "twice"},
-		"a list of nobody":    {head + "A ::= SEQUENCE OF SEQUENCE { } END", "without a name"},
-		"an odd tag":          {head + "A ::= SEQUENCE { a [x] NULL } END", "invalid syntax"},
-		"a value of nothing":  {head + "A ::= ENUMERATED { a } END", `want "("`},
-		"an argument of none": {head + "o OPERATION ::= 1 END", "ARGUMENT"},
+		"nothing":                       {"", "BEGIN"},
+		"no end":                        {head, "END"},
+		"a type twice":                  {head + "A ::= NULL A ::= NULL END", "twice"},
+		"list of an anonymous type":     {head + "A ::= SEQUENCE OF SEQUENCE { } END", "without a name"},
+		"non-numeric tag":               {head + "A ::= SEQUENCE { a [x] NULL } END", "invalid syntax"},
+		"enum without a value":          {head + "A ::= ENUMERATED { a } END", `want "("`},
+		"operation without an argument": {head + "o OPERATION ::= 1 END", "ARGUMENT"},
 	} {
 		if _, err := parse(c.text); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
@@ -52,6 +52,6 @@ func TestNames(t *testing.T) {
 		t.Errorf("got %s, %v", got, err)
 	}
 	if _, err := goValue("X", "eWHATEVER"); err == nil {
-		t.Error("a value of unknown words has a name")
+		t.Error("goValue accepted a name with unknown words")
 	}
 }

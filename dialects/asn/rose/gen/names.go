@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// goType is the Go name of a type: without the prefix of its module.
+// goType returns the Go name of a type, without the prefix of its module.
 func goType(name string) string {
 	for _, prefix := range []string{"Asn", "ROSE"} {
 		if rest, ok := strings.CutPrefix(name, prefix); ok && rest != "" && rest != "tring" {
@@ -18,16 +18,16 @@ func goType(name string) string {
 	return strings.TrimSuffix(name, "Enum")
 }
 
-// hungarian is the prefix of a field's type.
+// hungarian matches the Hungarian type prefix of a field name.
 var hungarian = regexp.MustCompile(`^(u8s|bin|seq|st|i|b|e)([A-Z])`)
 
-// spelled are names that rules do not get right.
+// spelled has the Go names of fields for which the rules give a wrong result.
 var spelled = map[string]string{
 	"sdpMid": "SDPMid", "sdpMLineIndex": "SDPMLineIndex", "iceServers": "ICEServers", "iceCandidate": "ICECandidate", "urls": "URLs",
 	"linked-ID": "LinkedID", "error-value": "ErrorValue", "authdata": "AuthData", "invokednull": "InvokedNull", "u8sEMail": "Mail", "eReason": "ReasonCode",
 }
 
-// goField is the Go name of a field: without the prefix of its type.
+// goField returns the Go name of a field, without its Hungarian prefix.
 func goField(name string) string {
 	if s, ok := spelled[name]; ok {
 		return s
@@ -39,8 +39,7 @@ func goField(name string) string {
 // jsonName is the name of a field in JSON (PROTOCOL.md 3.1).
 func jsonName(name string) string { return strings.ReplaceAll(name, "-", "_") }
 
-// words are those that the values of enumerations are made of: they are written in
-// capitals, without a gap.
+// words is the dictionary for splitting enumeration values, which are written in capitals without separators.
 const words = `INVALID ARGUMENT TOKEN FORBIDDEN CONFERENCE NOT FOUND CONFLICT ENDED TOO LARGE MEDIA SUPPORTED MANY
 	PARTY SUBSCRIPTION PUBLISHING IMAGE MAIL ADDRESS MISSING DISPLAY NAME INTERNAL ERROR NEEDS CONNECTION UNAVAILABLE
 	AUDIO VIDEO SCREEN ROLE USER MODERATOR QUALITY AUTO LOW MEDIUM HIGH REASON LEFT REMOVED TIMEOUT LOST
@@ -59,7 +58,7 @@ func goValue(enum, name string) (string, error) {
 	slices.SortFunc(known, func(a, b string) int { return len(b) - len(a) })
 	split, ok := splitWords(rest, known)
 	if !ok {
-		return "", fmt.Errorf("%s is not made of words that are known", name)
+		return "", fmt.Errorf("cannot split %s into known words; add them to words in names.go", name)
 	}
 	return split, nil
 }
@@ -78,8 +77,8 @@ func splitWords(s string, known []string) (string, bool) {
 	return "", false
 }
 
-// sessionToken is the field that says whose party an argument is about.
+// sessionToken is the field that identifies the party of an argument.
 const sessionToken = "u8sSessionToken"
 
-// secrets are fields whose text is never shown.
+// secrets are the fields that get the type bridge.Secret, so that they are never logged.
 var secrets = []string{"u8sToken", "u8sSessionToken", "credential", "authdata"}

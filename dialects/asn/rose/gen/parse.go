@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// A typ is a type of the modules, or a part of one that has no name.
+// A typ is a named or anonymous type of the modules.
 type typ struct {
 	name   string
 	doc    []string
-	kind   string // SEQUENCE, CHOICE, LIST, ENUMERATED, or a basic type; REF: see of
-	of     string // of a list, or what is referred to
+	kind   string // SEQUENCE, CHOICE, LIST, ENUMERATED, REF (an alias) or a basic type
+	of     string // the element type of a LIST, or the target of a REF
 	fields []member
 }
 
@@ -21,7 +21,7 @@ type typ struct {
 type member struct {
 	name     string
 	doc      []string
-	tag      int // -1: none of its own
+	tag      int // -1 if it has no context tag
 	explicit bool
 	of       string // name of its type
 	optional bool
@@ -34,25 +34,25 @@ type operation struct {
 	id                     int64
 }
 
-// module is what is read of all files.
+// module holds the definitions of all files.
 type module struct {
 	types      []*typ
 	byName     map[string]*typ
 	operations []operation
 }
 
-// tokens of ASN.1, as far as it is used here; comments are kept for documentation.
+// tokens matches the subset of ASN.1 tokens that the modules use. Comments are kept for documentation.
 var tokens = regexp.MustCompile(`--[^\n]*|::=|\.\.\.|[{}\[\](),]|[A-Za-z0-9_-]+|\S`)
 
 // parser reads one file.
 type parser struct {
 	m        *module
 	all      []string
-	explicit bool // what tags are where nothing is said
+	explicit bool // tags are explicit by default
 	doc      []string
 }
 
-// parse reads modules, in the order of their dependence.
+// parse reads modules, which must be in dependency order.
 func parse(texts ...string) (*module, error) {
 	m := &module{byName: map[string]*typ{}}
 	for _, text := range texts {
@@ -64,7 +64,7 @@ func parse(texts ...string) (*module, error) {
 	return m, nil
 }
 
-// peek returns the next token, and notes the comments before it.
+// peek returns the next token, and collects the comments before it.
 func (p *parser) peek() string {
 	for len(p.all) > 0 && strings.HasPrefix(p.all[0], "--") {
 		p.doc = append(p.doc, strings.TrimSpace(strings.TrimPrefix(p.all[0], "--")))
@@ -84,8 +84,8 @@ func (p *parser) next() string {
 	return t
 }
 
-// comments returns the comments since the last call. Only the lines after a ruler
-// (====) are of what follows.
+// comments returns the comments since the last call. Lines up to a ruler (====) are dropped, because they do not
+// describe the next definition.
 func (p *parser) comments() []string {
 	doc := p.doc
 	p.doc = nil
@@ -106,7 +106,7 @@ func (p *parser) expect(want ...string) error {
 	return nil
 }
 
-// take takes the next token if it is that one.
+// take consumes the next token if it equals want.
 func (p *parser) take(want string) bool {
 	if p.peek() != want {
 		return false
@@ -115,12 +115,12 @@ func (p *parser) take(want string) bool {
 	return true
 }
 
-// file reads a module: head, imports, definitions.
+// file reads a module: its header, imports and definitions.
 func (p *parser) file() error {
 	for t := p.next(); t != "BEGIN"; t = p.next() {
 		switch t {
 		case "":
-			return fmt.Errorf("there is no BEGIN")
+			return fmt.Errorf("missing BEGIN")
 		case "EXPLICIT":
 			p.explicit = true
 		}
@@ -133,7 +133,7 @@ func (p *parser) file() error {
 	for !p.take("END") {
 		name := p.next()
 		if name == "" {
-			return fmt.Errorf("there is no END")
+			return fmt.Errorf("missing END")
 		}
 		if err := p.definition(name, p.comments()); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -181,7 +181,7 @@ func (p *parser) body(t *typ) error {
 	return nil
 }
 
-// reference reads the name of a type. One without a name is given one.
+// reference reads a type name. Anonymous constructed types are not supported.
 func (p *parser) reference() (string, error) {
 	switch t := p.peek(); t {
 	case "OCTET":
@@ -232,7 +232,7 @@ func (p *parser) member(t *typ, f *member) (err error) {
 			f.explicit = false
 		}
 	}
-	if p.peek() == "CHOICE" { // of a type that nothing here uses
+	if p.peek() == "CHOICE" { // an inline CHOICE occurs only in a type that this interface does not use
 		inner := &typ{name: t.name + "Choice"}
 		p.m.types = append(p.m.types, inner)
 		p.m.byName[inner.name] = inner
@@ -251,7 +251,7 @@ func (p *parser) operation(name string) error {
 	if err := p.expect("ARGUMENT"); err != nil {
 		return err
 	}
-	p.next() // its name
+	p.next() // the argument's name
 	o.argument = p.next()
 	if p.take("RESULT") {
 		p.next()
