@@ -1,17 +1,17 @@
-// Package asn speaks the conference interface of the UCServer family, version 6.4: ROSE over
-// WebSocket, HTTP and plain TCP, in JSON and in BER (package rose). Comments cite the wire
-// reference, PROTOCOL.md. "Party" is the protocol's word for a participant.
+// Package asn implements the conference interface of the UCServer family, version 6.4: ROSE over WebSocket, HTTP
+// and plain TCP, in JSON and in BER (package rose). Comments cite the wire reference, PROTOCOL.md. "Party" is the
+// protocol's word for a participant.
 //
-// Each connection runs in one goroutine, without locks.
+// Each connection runs in one goroutine, without locks. The main types are:
 //
-//	server    settings and routes
-//	caller    one call: who makes it (identity.go), and its operation (operations.go)
-//	speaker   one connection: its encoding and its parties
-//	seat      one party: its view of the room (members.go) and its events (render.go)
-//	bus       how a party is reached from another connection or over HTTP
-//	uplink    the peer connection on which a party publishes
-//	downlink  the peer connection of one subscription
-//	draft     a scheduled meeting on its way to the store (meetings.go, invite.go)
+//	server       configuration and routes
+//	caller       one call: its account (identity.go) and its operation (operations.go)
+//	connHandler  one connection: its encoding and its parties
+//	membership   one party: its view of the room (members.go) and its events (render.go)
+//	bus          delivers calls to a party from another connection or from HTTP
+//	uplink       the peer connection on which a party publishes
+//	downlink     the peer connection of one subscription
+//	draft        a scheduled meeting before it is stored (meetings.go, invite.go)
 package asn
 
 import (
@@ -31,51 +31,58 @@ import (
 // Name is the name of the dialect.
 const Name = "asn"
 
-// Config is the dialect's own section.
+// Config is the dialects.asn section of the configuration.
 type Config struct {
-	// File of those who may log in with a password: lines of name:hash, with argon2id or bcrypt hashes, and behind a blank perhaps who that is: Jane Doe <jane@example.org>. Without it and callback nobody can, but in development mode everybody.
+	// User file for password logins. Each line is name:hash (argon2id or bcrypt), optionally followed by a space
+	// and Jane Doe <jane@example.org>. Without user_file or callback, password logins are refused, except in
+	// development mode, which accepts all of them.
 	UserFile string
-	// Where a program is asked by HTTP who may log in with a password: http:// or https://. It may answer {"user": "…", "name": "…", "mail": "…"}.
+	// http:// or https:// URL of a service that verifies password logins. It may respond with {"user": "…",
+	// "name": "…", "mail": "…"}.
 	Callback string
-	// What that program is shown as a bearer token.
+	// Bearer token that is sent to the callback service.
 	CallbackSecret bridge.Secret
-	// How long that program may take.
+	// Timeout of a request to the callback service.
 	CallbackTimeout time.Duration
-	// Conferences that nobody has scheduled come into being when somebody with a token joins. Otherwise such a join is refused.
+	// Create an unscheduled conference when a user with a token joins it. If false, such a join is refused.
 	Adhoc bool
-	// How long a party stays without a sign of life.
+	// Time without a keepalive or another successful call after which a party is removed.
 	KeepAlive time.Duration
-	// How long a token is good that a client has asked for.
+	// Lifetime of the tokens that clients request.
 	TokenLife time.Duration
 	// How long after a login its tokens can be renewed; at least token_life applies. Users of user_file have no such limit, because the file is checked each time.
 	LoginLife time.Duration
-	// The WebSocket that clients are sent to with a token. Empty: the one by which they reach this dialect, http.public_url included.
+	// WebSocket URL that is returned to clients with a token. Empty: derived from http.public_url or from the
+	// client's request.
 	TargetURL string
-	// What the link to a meeting begins with; its id follows. Empty: the lobby, below http.public_url if that is set.
+	// Prefix of meeting links; the meeting ID is appended. Empty: link to the lobby page, under http.public_url if
+	// that is set.
 	JoinURL string
-	// What stands behind the @ in the ids of calendar entries. It must not change, or updates find no entry.
+	// Domain part (after the @) of the UIDs of calendar entries. Do not change it later, or updates will not match
+	// existing entries.
 	Domain string
-	// The ids under which clients look for their server, besides "local".
+	// Server IDs (ucsid) that clients may use to locate this server, in addition to "local".
 	ServerIDs []string `yaml:"server_ids"`
-	// What clients are told that asks for a password.
+	// Realm of HTTP Basic authentication.
 	Realm string
-	// Pages of other hosts that may log in and call by HTTP: their origins, like https://intranet.example.org. "*": all.
+	// Origins that may log in and send HTTP calls from a browser (CORS), such as https://intranet.example.org. "*"
+	// allows all origins.
 	Origins []string
-	// Address and port for clients that come by plain TCP. Empty: none; port 0: any.
+	// Listen address (host:port) for plain TCP clients. Empty disables plain TCP; port 0 selects a free port.
 	RawListen string
-	// What conferences are like that are made here.
+	// Settings of the conferences that this dialect creates.
 	Room Room
-	// How much one client may send and store.
+	// Limits on the data that one client may send and store.
 	Limits Limits
 }
 
-// Room is the settings of conferences that this dialect creates.
+// Room holds the settings of conferences that this dialect creates.
 type Room struct {
-	// Parties at the same time. 0: no limit.
+	// Maximum number of parties in a conference. 0: no limit.
 	MaxMember int
-	// Limit of each party's video, in kbit/s. 0: no limit of its own.
+	// Maximum video bitrate of each party, in kbit/s. 0: no room-specific limit.
 	MaxVideoBitrate int
-	// How long a room outlives its last party.
+	// How long a room stays open after its last party has left.
 	EmptyTimeout time.Duration
 }
 
@@ -91,11 +98,11 @@ func DefaultConfig() Config {
 // noDomain is the default domain, reserved never to exist (RFC 2606).
 const noDomain = "dragoman.invalid"
 
-// Validate says which setting is wrong.
+// Validate returns an error that names the first invalid setting.
 func (c Config) Validate() error {
 	switch {
 	case c.KeepAlive < time.Second:
-		return errors.New("keep_alive: at least a second")
+		return errors.New("keep_alive: must be at least 1s")
 	case c.TokenLife <= 0:
 		return errors.New("token_life: must be positive")
 	case c.LoginLife <= 0:
@@ -103,19 +110,19 @@ func (c Config) Validate() error {
 	case c.Domain == "":
 		return errors.New("domain: must not be empty")
 	case c.Room.MaxMember < 0 || c.Room.MaxVideoBitrate < 0 || c.Room.EmptyTimeout <= 0:
-		return errors.New("room: nothing here may be negative, and empty_timeout not zero")
+		return errors.New("room: max_member and max_video_bitrate must not be negative, and empty_timeout must be positive")
 	}
 	if err := c.validateLogin(); err != nil {
 		return err
 	}
-	if !isURL(c.TargetURL, "ws", "wss") {
-		return errors.New("target_url: not a URL with ws or wss and a host")
+	if !isEmptyOrURL(c.TargetURL, "ws", "wss") {
+		return errors.New("target_url: must be a ws:// or wss:// URL with a host")
 	}
-	if !isURL(c.JoinURL, "http", "https") {
-		return errors.New("join_url: not a URL with http or https and a host")
+	if !isEmptyOrURL(c.JoinURL, "http", "https") {
+		return errors.New("join_url: must be an http:// or https:// URL with a host")
 	}
 	if _, _, err := net.SplitHostPort(c.RawListen); c.RawListen != "" && err != nil {
-		return errors.New("raw_listen: not host:port")
+		return errors.New("raw_listen: must be host:port")
 	}
 	return c.Limits.validate()
 }
@@ -123,34 +130,33 @@ func (c Config) Validate() error {
 func (c Config) validateLogin() error {
 	switch {
 	case c.UserFile != "" && c.Callback != "":
-		return errors.New("user_file: give it or callback, not both")
+		return errors.New("user_file: cannot be combined with callback; set only one of them")
 	case c.Callback != "" && c.CallbackTimeout <= 0:
 		return errors.New("callback_timeout: must be positive")
-	case !isURL(c.Callback, "http", "https"):
-		return errors.New("callback: not a URL with http or https and a host")
+	case !isEmptyOrURL(c.Callback, "http", "https"):
+		return errors.New("callback: must be an http:// or https:// URL with a host")
 	}
 	return nil
 }
 
-// Advice returns warnings about settings that are only fit for a trial, by configuration key.
-// issuer says that an identity provider is configured. frame is the operator's frame limit in
-// bytes, or 0.
+// Advice returns warnings, by configuration key, about settings that are unsuitable for production. issuer is true
+// if an identity provider is configured. frame is the configured frame limit in bytes, or 0.
 func (c Config) Advice(issuer bool, frame int64) map[string]string {
 	all := map[string]string{}
 	if c.UserFile == "" && c.Callback == "" && !issuer {
-		all["user_file"] = "nobody can log in, so nobody schedules meetings or makes conferences: set user_file or callback there, or oidc.issuer"
+		all["user_file"] = "no login method is configured, so users cannot schedule meetings or create conferences: set dialects.asn.user_file, dialects.asn.callback or oidc.issuer"
 	}
 	if c.Domain == noDomain {
-		all["domain"] = "the ids of calendar entries say " + noDomain + ": set domain to a name of your own, and never change it"
+		all["domain"] = "calendar entries use the placeholder domain " + noDomain + ": set dialects.asn.domain to your own domain, and do not change it later"
 	}
 	if frame > 0 && frame < maxMessage {
-		all["limits.frame"] = "pictures of 1 MiB do not fit: set it to 2MiB or more, or leave it out"
+		all["limits.frame"] = "the frame limit is too small for images of 1 MiB: set limits.frame to 2MiB or more, or leave it unset"
 	}
 	return all
 }
 
-// isURL reports whether a text is empty, or a URL of one of the schemes.
-func isURL(s string, schemes ...string) bool {
+// isEmptyOrURL reports whether s is empty, or a URL with a host and one of the schemes.
+func isEmptyOrURL(s string, schemes ...string) bool {
 	u, err := url.Parse(s)
 	return s == "" || err == nil && slices.Contains(schemes, u.Scheme) && u.Host != ""
 }
@@ -166,7 +172,7 @@ func New() *Dialect { return &Dialect{} }
 // Name implements dialects.Dialect.
 func (*Dialect) Name() string { return Name }
 
-// Subprotocols implements dialects.Dialect: there are none.
+// Subprotocols implements dialects.Dialect. The protocol has no WebSocket subprotocols.
 func (*Dialect) Subprotocols() []string { return nil }
 
 // Mount implements dialects.Dialect.
@@ -179,9 +185,9 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		return err
 	}
 	if env.Store == nil {
-		return errors.New("it needs a store for its meetings")
+		return errors.New("a store is required for scheduled meetings")
 	}
-	passwords, err := passwords(cfg, env)
+	passwords, err := newPasswordGate(cfg, env)
 	if err != nil {
 		return err
 	}
@@ -193,17 +199,17 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 			issuer = url != ""
 		}
 		for key, text := range cfg.Advice(issuer, env.Limits.Read) {
-			env.Log.Warn(text, "key", key) // the dialect is in every line of the log
+			env.Log.Warn(text, "key", key) // the logger already has the dialect attribute
 		}
 	}
 	d.server.mount(mux)
 	return nil
 }
 
-// passwords returns the gate for password logins, or nil to accept whomever the server's gate
-// accepts. Without a setting it refuses everybody, or anybody could claim to be a meeting's
-// organizer.
-func passwords(cfg Config, env dialects.Env) (bridge.Gate, error) {
+// newPasswordGate returns the gate for password logins, or nil to accept every login that env.Gate accepts.
+// Outside development mode it refuses all logins unless a method is configured; otherwise any client could claim
+// to be a meeting's organizer.
+func newPasswordGate(cfg Config, env dialects.Env) (bridge.Gate, error) {
 	switch {
 	case cfg.UserFile != "":
 		return gate.NewUsers(cfg.UserFile, env.Log)
@@ -219,7 +225,7 @@ func passwords(cfg Config, env dialects.Env) (bridge.Gate, error) {
 
 // Raw implements dialects.RawDialect (PROTOCOL.md 4.4).
 func (d *Dialect) Raw() (address string, serve func(ctx context.Context, c net.Conn)) {
-	return d.server.cfg.RawListen, d.server.raw
+	return d.server.cfg.RawListen, d.server.serveTCP
 }
 
 // server is the state that all connections and requests share. Only its cache changes.
@@ -229,22 +235,22 @@ type server struct {
 	bus   bus
 	cache partyCache
 
-	passwords bridge.Gate // who logs in, of those whom env.Gate lets in; nil: all of them
+	passwords bridge.Gate // second check of password logins, after env.Gate; nil: no second check
 }
 
 // mount adds the routes (PROTOCOL.md 4).
 func (d *server) mount(mux dialects.Mux) {
 	for pattern, h := range map[string]http.HandlerFunc{
-		"/ws":                        d.instance,
-		"/ws/{$}":                    d.instance,
-		"/ws/client/websocket":       d.proxied,
-		"/ws/client/websocket/{$}":   d.proxied,
+		"/ws":                        d.serveInstanceWS,
+		"/ws/{$}":                    d.serveInstanceWS,
+		"/ws/client/websocket":       d.serveProxyWS,
+		"/ws/client/websocket/{$}":   d.serveProxyWS,
 		"/ws/client/createsession":   d.createSession,
 		"/ws/client/{operation}":     d.clientCall,
 		"/ws/direct/{operation}":     d.directCall,
-		"/ws/client/ucserverversion": d.version,
-		"/controller/client/ucws":    d.locate,
-		"/rest/{operation}":          d.rest,
+		"/ws/client/ucserverversion": d.serveVersion,
+		"/controller/client/ucws":    d.serveLocate,
+		"/rest/{operation}":          d.serveREST,
 	} {
 		mux.HandleFunc(pattern, d.withCORS(h))
 	}
@@ -267,15 +273,15 @@ func (d *server) withCORS(h http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// maxMessage is the largest message that clients may send, in bytes: an image of
-// 1 MiB in base64, and what is around it.
+// maxMessage is the largest message that clients may send, in bytes. It fits an image of 1 MiB in base64 and the
+// rest of the message.
 const maxMessage = 2 << 20
 
-// limits of a connection. It need not join, because it may only schedule meetings. Pings go out
-// every 10 s, and three may be lost (PROTOCOL.md 4.1).
-func limits() dialects.Limits {
+// connLimits returns the limits of a connection. There is no join deadline, because a client may connect only to
+// schedule meetings. Pings are sent every 10 s, and three may be lost (PROTOCOL.md 4.1).
+func connLimits() dialects.Limits {
 	return dialects.Limits{
-		Read: maxMessage, Rate: 50, Burst: 400, // a browser sends some twenty candidates for each leg
+		Read: maxMessage, Rate: 50, Burst: 400, // a browser sends about 20 candidates per peer connection
 		Ping: 10 * time.Second, Pong: 35 * time.Second,
 		First: time.Minute, Join: -1,
 	}

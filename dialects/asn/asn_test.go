@@ -22,19 +22,19 @@ import (
 	"dragoman/e2e/transcript/transcripttest"
 )
 
-// setting is a folder of transcripts and what is different about the node there.
-type setting struct {
+// transcriptSetup configures the node for one directory of transcripts.
+type transcriptSetup struct {
 	set  func(*world)
-	text bool // only JSON can say what is in it
+	text bool // the transcripts cannot be expressed in BER
 }
 
-var settings = map[string]setting{
+var settings = map[string]transcriptSetup{
 	"testdata":      {set: func(*world) {}},
 	"testdata/json": {set: func(*world) {}, text: true},
 	"testdata/nomedia": {set: func(w *world) {
-		w.Engine.Refuse = bridge.Errorf(bridge.Unavailable, "there is no capacity")
+		w.Engine.Refuse = bridge.Errorf(bridge.Unavailable, "no capacity")
 	}},
-	"testdata/broken": {set: func(w *world) { w.Env.Store = broken{w.db} }},
+	"testdata/broken": {set: func(w *world) { w.Env.Store = brokenStore{w.db} }},
 	"testdata/ice": {set: func(w *world) {
 		w.Env.ICE = func() []dialects.ICEServer {
 			return []dialects.ICEServer{
@@ -51,7 +51,7 @@ var settings = map[string]setting{
 	}},
 }
 
-// TestTranscripts plays everything in both encodings.
+// TestTranscripts plays all transcripts in both encodings.
 func TestTranscripts(t *testing.T) {
 	for dir, s := range settings {
 		transcripttest.Dir(t, dir, func(t *testing.T) transcript.World {
@@ -66,16 +66,16 @@ func TestTranscripts(t *testing.T) {
 			transcripttest.Dir(t, dir, func(t *testing.T) transcript.World {
 				w := newWorld(t)
 				s.set(w)
-				return &binary{w.open(), map[string]rose.Operation{}}
+				return &berWorld{w.open(), map[string]rose.Operation{}}
 			})
 		})
 	}
 }
 
-// broken is a store whose meetings cannot be read.
-type broken struct{ persist.Store }
+// brokenStore is a store whose meetings cannot be read.
+type brokenStore struct{ persist.Store }
 
-func (broken) Meetings() persist.Meetings { return brokenMeetings{} }
+func (brokenStore) Meetings() persist.Meetings { return brokenMeetings{} }
 
 type brokenMeetings struct{ persist.Meetings }
 
@@ -87,19 +87,18 @@ func (brokenMeetings) List(context.Context, persist.Query) (persist.Page, error)
 	return persist.Page{}, errors.New("the disk is full")
 }
 
-// TestEveryRowHasATranscript lists what of PROTOCOL.md no transcript speaks, in
-// both encodings: every operation and its result, every event in the directions that
-// it has, every error number, every problem of a reject.
+// TestEveryRowHasATranscript checks that the transcripts which run in both encodings cover PROTOCOL.md: every
+// operation and its result, every event in each of its directions, every error number and every reject problem.
 func TestEveryRowHasATranscript(t *testing.T) {
 	dirs := slices.DeleteFunc(slices.Collect(maps.Keys(settings)), func(dir string) bool { return settings[dir].text })
-	sent, heard := dialecttest.Spoken(t, spoken, dirs...)
+	sent, heard := dialecttest.Spoken(t, frameName, dirs...)
 	for _, o := range rose.Operations() {
-		client, server := true, true // who sends it
+		client, server := true, true // which side sends the operation
 		switch {
 		case !o.Event():
 			server = false
 			if heard["result "+o.Name] == 0 {
-				t.Errorf("no transcript hears a result of %s", o.Name)
+				t.Errorf("no transcript expects a result of %s", o.Name)
 			}
 		case o.ID >= rose.OpPartyAdded:
 			client = false
@@ -108,28 +107,28 @@ func TestEveryRowHasATranscript(t *testing.T) {
 			t.Errorf("no transcript sends %s", o.Name)
 		}
 		if server && heard[o.Name] == 0 {
-			t.Errorf("no transcript hears %s", o.Name)
+			t.Errorf("no transcript expects %s", o.Name)
 		}
 	}
 	for n := range rose.ConferenceError(600) {
 		if n == rose.NeedsConnection {
-			continue // over HTTP, where there is no frame: see TestNeedsConnection
+			continue // occurs only over HTTP, without a frame: see TestNeedsConnection
 		}
 		if n.Known() && heard[fmt.Sprintf("error %d", n)] == 0 {
-			t.Errorf("no transcript hears the error %d", n)
+			t.Errorf("no transcript expects error %d", n)
 		}
 	}
 	for _, n := range []int{
 		rose.UnrecognisedOperation, rose.MistypedArgument, rose.UnexpectedChildOperation, rose.AuthenticationFailed,
 	} {
 		if heard[fmt.Sprintf("reject %d", n)] == 0 {
-			t.Errorf("no transcript hears a reject with the problem %d", n)
+			t.Errorf("no transcript expects a reject with problem %d", n)
 		}
 	}
 }
 
-// spoken names a frame.
-func spoken(f transcript.Spoken) string {
+// frameName returns the name under which a frame is counted.
+func frameName(f transcript.Spoken) string {
 	data, err := json.Marshal(f.Msg)
 	if err != nil || f.Msg == nil {
 		return ""
@@ -175,7 +174,7 @@ func spoken(f transcript.Spoken) string {
 	return ""
 }
 
-// TestConfig: wrong settings are named.
+// TestConfig checks that a validation error names the invalid setting.
 func TestConfig(t *testing.T) {
 	if err := asn.DefaultConfig().Validate(); err != nil {
 		t.Error(err)
@@ -192,16 +191,16 @@ func TestConfig(t *testing.T) {
 		c := asn.DefaultConfig()
 		change(&c)
 		if err := c.Validate(); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("%s: %v", want, err)
+			t.Errorf("invalid %s: Validate returned %v", want, err)
 		}
 		d := asn.New()
 		err := d.Mount(http.NewServeMux(), dialects.Env{Config: func(into any) error { change(into.(*asn.Config)); return nil }})
 		if err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("%s: mounted: %v", want, err)
+			t.Errorf("invalid %s: Mount returned %v", want, err)
 		}
 	}
 	err := asn.New().Mount(http.NewServeMux(), dialects.Env{Config: func(any) error { return nil }})
 	if err == nil || !strings.Contains(err.Error(), "store") {
-		t.Errorf("without a store: %v", err)
+		t.Errorf("Mount without a store returned %v", err)
 	}
 }

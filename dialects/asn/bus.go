@@ -12,12 +12,11 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// bus is a hidden room through which a party is reached from any connection or node. Each party
-// has a hidden seat there, its box, under its own participant id, so no registry is needed. That
-// is how a call with a session token works over HTTP, and how a reconnecting client finds its
-// party.
+// bus is a hidden room through which a party is reached from any connection or node. Each party has a hidden
+// participant there, its inbox, with the party's own participant ID, so no registry is needed. The bus carries
+// HTTP calls that have a session token, and lets a reconnecting client find its party.
 //
-// Clients cannot enter it: its name and its password are derived from the cluster's key.
+// Clients cannot join the bus, because its name and password are derived from the cluster key.
 type bus struct {
 	host bridge.Host
 	id   bridge.RoomID
@@ -31,45 +30,45 @@ func newBus(env dialects.Env) bus {
 		host: env.Host,
 		id:   bridge.RoomID("asn*" + secret("name")),
 		spec: bridge.Spec{
-			Keep: true, Unlisted: true, // hidden participants do not count: it is always empty
+			Keep: true, Unlisted: true, // hidden participants do not count, so the room is always empty
 			Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: s, bridge.Speaker: s, bridge.Listener: s},
 		},
 	}
 }
 
-// seat is the request for a seat; the zero id is a random one.
-func (h bus) seat(id bridge.ParticipantID) bridge.JoinRequest {
+// joinRequest returns the request to join the bus. The zero id selects a random one.
+func (h bus) joinRequest(id bridge.ParticipantID) bridge.JoinRequest {
 	return bridge.JoinRequest{Room: h.id, Create: &h.spec, ID: id, Kind: bridge.Service, AtMost: bridge.Speaker, Dialect: Name}
 }
 
 // Topics of messages on the bus, and between asn parties in a room.
 const (
-	topicCall     = Name + "/call"     // an operation of the receiver's party
-	topicTakeover = Name + "/takeover" // give me your party: I am the same client
-	topicAnswer   = Name + "/answer"   // to one of these
-	topicProbe    = Name + "/probe"    // are you still there? Nobody answers
+	topicCall     = Name + "/call"     // an operation for the receiver's party to execute
+	topicTakeover = Name + "/takeover" // a reconnected client requests its party
+	topicAnswer   = Name + "/answer"   // the reply to a call or a takeover
+	topicProbe    = Name + "/probe"    // checks that the receiver still exists; has no reply
 
-	topicSettings = Name + "/settings" // in a room: a moderator changes what a party sends
+	topicSettings = Name + "/settings" // in a room: a moderator changes a party's media settings
 )
 
-// call is a request to a box: an operation or, for a takeover, the room that the party must be in.
-type call struct {
+// busCall is a request to an inbox: an operation or, for a takeover, the room that the party must be in.
+type busCall struct {
 	Op       int64         `json:",omitempty"`
 	Argument []byte        `json:",omitempty"` // in JSON
 	Room     bridge.RoomID `json:",omitempty"`
 }
 
-// reply is what comes back: a result, or an error.
-type reply struct {
+// busReply is the result or the error of a busCall.
+type busReply struct {
 	Result []byte               `json:",omitempty"` // in JSON
 	Number rose.ConferenceError `json:",omitempty"`
 	Text   string               `json:",omitempty"`
-	Token  string               `json:",omitempty"` // takes the seat
+	Token  string               `json:",omitempty"` // resumes the party's session after a takeover
 }
 
-// piece is a part of a call or a reply: messages of the room are bounded.
-type piece struct {
-	N     string // the same for all parts
+// fragment is a part of a call or a reply. Room messages have a size limit.
+type fragment struct {
+	N     string // message ID, the same in all fragments
 	Part  int
 	Parts int
 	Data  []byte
@@ -77,22 +76,22 @@ type piece struct {
 
 // Limits of messages on the bus.
 const (
-	pieceSize = 128 << 10
-	maxPieces = 3 * maxMessage / 2 / pieceSize // JSON in base64
-	maxCalls  = 16                             // that a box collects at a time
-	probeTime = 100 * time.Millisecond         // between checks that the party still exists
-	callTime  = 4 * time.Second                // so that every call is answered within 5 (PROTOCOL.md 2.3)
+	fragmentSize  = 128 << 10
+	maxFragments  = 3 * maxMessage / 2 / fragmentSize // JSON in base64
+	maxCalls      = 16                                // incomplete messages that an inbox buffers
+	probeInterval = 100 * time.Millisecond            // between checks that the party still exists
+	callTimeout   = 4 * time.Second                   // so that every call gets a response within 5 s (PROTOCOL.md 2.3)
 )
 
-// send sends a message in pieces.
-func send(ctx context.Context, s *bridge.Session, to bridge.ParticipantID, topic, n string, v any) error {
+// sendFragments sends v as JSON, split into fragments with the message ID n.
+func sendFragments(ctx context.Context, s *bridge.Session, to bridge.ParticipantID, topic, n string, v any) error {
 	data := marshal(v)
-	parts := max(1, (len(data)+pieceSize-1)/pieceSize)
-	if parts > maxPieces {
+	parts := max(1, (len(data)+fragmentSize-1)/fragmentSize)
+	if parts > maxFragments {
 		return fail(rose.TooLarge, "the message is too large")
 	}
 	for i := range parts {
-		p := piece{n, i, parts, data[i*pieceSize : min(len(data), (i+1)*pieceSize)]}
+		p := fragment{n, i, parts, data[i*fragmentSize : min(len(data), (i+1)*fragmentSize)]}
 		if err := s.Do(ctx, bridge.Send{To: to, Topic: topic, Data: marshal(p)}); err != nil {
 			return err
 		}
@@ -100,18 +99,18 @@ func send(ctx context.Context, s *bridge.Session, to bridge.ParticipantID, topic
 	return nil
 }
 
-// pieces reassembles messages.
-type pieces map[string][]byte
+// reassembler joins fragments into messages.
+type reassembler map[string][]byte
 
-// add takes a piece, and returns a message that is complete by now; nil: none.
-func (m pieces) add(e bridge.Data) (n string, message []byte) {
-	var p piece
-	if json.Unmarshal(e.Data, &p) != nil || p.Part >= p.Parts || p.Parts > maxPieces {
+// add buffers a fragment. It returns the message and its ID once the message is complete, or nil.
+func (m reassembler) add(e bridge.Data) (n string, message []byte) {
+	var p fragment
+	if json.Unmarshal(e.Data, &p) != nil || p.Part >= p.Parts || p.Parts > maxFragments {
 		return "", nil
 	}
 	key := e.From.String() + p.N
 	if _, known := m[key]; !known && len(m) >= maxCalls {
-		clear(m) // of those who have gone in the middle of it
+		clear(m) // drop incomplete messages, whose senders have probably left
 	}
 	m[key] = append(m[key], p.Data...)
 	if p.Part < p.Parts-1 {
@@ -122,32 +121,32 @@ func (m pieces) add(e bridge.Data) (n string, message []byte) {
 	return p.N, message
 }
 
-// ask sends a call to a party's box and waits for the reply. It returns errNoParty if there is no
-// such party.
-func (h bus) ask(ctx context.Context, to bridge.ParticipantID, topic string, c call) (r reply, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+// request sends a call to a party's inbox and waits for the reply. It returns errNoParty if there is no such
+// party.
+func (h bus) request(ctx context.Context, to bridge.ParticipantID, topic string, c busCall) (r busReply, err error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	s, err := h.host.Join(ctx, h.seat(bridge.ParticipantID{}))
+	s, err := h.host.Join(ctx, h.joinRequest(bridge.ParticipantID{}))
 	if err != nil {
 		return r, err
 	}
-	defer func() { _ = s.Leave(ctx, bridge.ByWish) }() // it leaves nothing behind
-	if err := send(ctx, s, to, topic, rand.Text(), c); err != nil {
+	defer func() { _ = s.Leave(ctx, bridge.ByWish) }() // the temporary participant has no state to clean up
+	if err := sendFragments(ctx, s, to, topic, rand.Text(), c); err != nil {
 		if bridge.CodeOf(err) == bridge.NotFound {
 			err = errNoParty()
 		}
 		return r, err
 	}
-	got, gone := pieces{}, false
-	probe := time.NewTicker(probeTime)
+	got, gone := reassembler{}, false
+	probe := time.NewTicker(probeInterval)
 	defer probe.Stop()
 	for {
 		select {
 		case <-s.Ready():
-		case <-probe.C: // it may have left with our call unread
+		case <-probe.C: // the party may have left without reading the call
 			gone = bridge.CodeOf(s.Do(ctx, bridge.Send{To: to, Topic: topicProbe})) == bridge.NotFound
 		case <-ctx.Done():
-			return r, bridge.Errorf(bridge.Unavailable, "the party does not answer")
+			return r, bridge.Errorf(bridge.Unavailable, "the call to the party timed out")
 		}
 		events, lost := s.Drain(ctx)
 		for _, e := range events {
@@ -170,12 +169,12 @@ func (h bus) ask(ctx context.Context, to bridge.ParticipantID, topic string, c c
 
 // errNoParty is the error for an invalid or expired session token.
 func errNoParty() error {
-	return fail(rose.TokenInvalid, "the session token is not good, or not any more")
+	return fail(rose.TokenInvalid, "the session token is invalid or has expired")
 }
 
-// forward carries out an operation of a party that is elsewhere.
+// forward executes an operation for a party that is on another connection or node.
 func (h bus) forward(ctx context.Context, id bridge.ParticipantID, op rose.Operation, argument rose.Value) (rose.Value, error) {
-	r, err := h.ask(ctx, id, topicCall, call{Op: op.ID, Argument: rose.JSON.Marshal(argument)})
+	r, err := h.request(ctx, id, topicCall, busCall{Op: op.ID, Argument: rose.JSON.Marshal(argument)})
 	if err != nil || op.Event() {
 		return nil, err
 	}

@@ -14,13 +14,13 @@ import (
 // conference is a scheduled meeting, a stored room, a running room, or several of these.
 type conference struct {
 	id      bridge.RoomID
-	meeting *persist.Entry      // nil: nobody has scheduled it
-	stored  *persist.StoredRoom // nil: no room is stored
-	live    *bridge.Info        // nil: nobody is there
+	meeting *persist.Entry      // nil if not scheduled
+	stored  *persist.StoredRoom // nil if no room is stored
+	live    *bridge.Info        // nil if the room is not running
 }
 
-// find looks a conference up. It is no error when there is none.
-func (d *server) find(ctx context.Context, id bridge.RoomID) (c conference, err error) {
+// findConference looks up a conference. A missing conference is not an error.
+func (d *server) findConference(ctx context.Context, id bridge.RoomID) (c conference, err error) {
 	c.id = id
 	x, err := d.env.Store.Meetings().OfRoom(ctx, id, persist.AccountID{})
 	if err == nil {
@@ -45,14 +45,14 @@ func (d *server) find(ctx context.Context, id bridge.RoomID) (c conference, err 
 	return c, nil
 }
 
-// over reports whether a conference was cancelled, or its end has passed and nobody
-// is there (PROTOCOL.md 8.3).
-func (c conference) over(now time.Time) bool {
-	return c.meeting != nil && (c.meeting.Cancelled || c.live == nil && passed(c.meeting.Meeting, now))
+// hasEnded reports whether the meeting was cancelled, or its end time has passed and its room is not running
+// (PROTOCOL.md 8.3).
+func (c conference) hasEnded(now time.Time) bool {
+	return c.meeting != nil && (c.meeting.Cancelled || c.live == nil && endHasPassed(c.meeting.Meeting, now))
 }
 
-// passed reports whether the end of a meeting has passed.
-func passed(m persist.Meeting, now time.Time) bool {
+// endHasPassed reports whether the end time of a meeting has passed.
+func endHasPassed(m persist.Meeting, now time.Time) bool {
 	switch {
 	case m.Timeless:
 		return false
@@ -62,31 +62,31 @@ func passed(m persist.Meeting, now time.Time) bool {
 	return !m.Ends.At.After(now)
 }
 
-// admission is the terms on which a caller joins a conference.
+// admission describes how a caller joins a conference.
 type admission struct {
 	room      bridge.RoomID
-	create    *bridge.Spec // what to make it of, if nobody is there
+	create    *bridge.Spec // creates the room if it is not running
 	moderator bool
-	secret    bridge.Secret // that moderators need
+	secret    bridge.Secret // the room's moderator password
 }
 
 // admit decides whether and how a caller may join. claims is nil without a token (PROTOCOL.md 3501).
 func (d *server) admit(ctx context.Context, id bridge.RoomID, claims *Claims) (w admission, err error) {
-	c, err := d.find(ctx, id)
+	c, err := d.findConference(ctx, id)
 	if err != nil {
 		return w, err
 	}
 	w = admission{room: id, secret: d.moderatorSecret(id)}
 	switch {
-	case c.over(time.Now()):
-		return w, fail(rose.ConferenceEnded, "the conference was cancelled, or is over")
+	case c.hasEnded(time.Now()):
+		return w, fail(rose.ConferenceEnded, "the conference was cancelled or has ended")
 	case c.stored != nil:
 		spec := d.withDefaults(c.stored.Spec)
 		w.create = &spec
 		if s := spec.Secrets[bridge.Moderator]; s != "" {
 			w.secret = s
 		}
-	case c.live == nil && (claims == nil || !d.cfg.Adhoc || c.boundToken(claims)):
+	case c.live == nil && (claims == nil || !d.cfg.Adhoc || c.isBoundToken(claims)):
 		return w, fail(rose.ConferenceNotFound, "there is no such conference")
 	case c.live == nil:
 		spec := d.withDefaults(bridge.Spec{})
@@ -99,8 +99,8 @@ func (d *server) admit(ctx context.Context, id bridge.RoomID, claims *Claims) (w
 	return w, nil
 }
 
-// boundToken reports whether a token is bound to a conference. Such a token creates no new one.
-func (conference) boundToken(claims *Claims) bool { return claims.Conference != "" }
+// isBoundToken reports whether a token is bound to a conference. Such a token cannot create a conference.
+func (conference) isBoundToken(claims *Claims) bool { return claims.Conference != "" }
 
 // withDefaults fills the unset fields of a spec from Config.Room.
 func (d *server) withDefaults(s bridge.Spec) bridge.Spec {
@@ -116,18 +116,18 @@ func (d *server) withDefaults(s bridge.Spec) bridge.Spec {
 	return s
 }
 
-// moderatorSecret derives the moderators' secret of a room. No client learns it. Because the room
-// has one, everybody else is a plain user, in any dialect.
+// moderatorSecret derives the moderator password of a room. It is never sent to a client. Because the room has
+// this password, participants who join without it are plain users, in every dialect.
 func (d *server) moderatorSecret(id bridge.RoomID) bridge.Secret {
 	return bridge.Secret(hex.EncodeToString(d.env.IDs.Key("asn-room\x00" + string(id))[:16]))
 }
 
-// organizes reports whether a meeting is somebody's own.
+// organizes reports whether the account is the meeting's creator or organizer.
 func organizes(m persist.Meeting, a account) bool {
 	return !m.Creator.IsZero() && m.Creator == a.id() || sameMail(m.Organizer.Mail, a.Mail)
 }
 
-// moderates reports whether somebody is organizer or moderator attendee.
+// moderates reports whether the account is the organizer or an attendee with the moderator role.
 func (c conference) moderates(a account) bool {
 	return c.meeting != nil && moderates(c.meeting.Meeting, a)
 }
@@ -148,7 +148,7 @@ func sameMail(a, b string) bool { return a != "" && strings.EqualFold(a, b) }
 
 // requestToken handles asnRequestAuthToken.
 func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgument) (outcome, error) {
-	claims, err := c.user(ctx, nil)
+	claims, err := c.requireUser(ctx, nil)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -156,7 +156,7 @@ func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgum
 		return outcome{}, err
 	}
 	if a.ConferenceID != nil {
-		if claims.Conference, err = c.bound(ctx, *a.ConferenceID, claims.account()); err != nil {
+		if claims.Conference, err = c.checkTokenConference(ctx, *a.ConferenceID, claims.account()); err != nil {
 			return outcome{}, err
 		}
 	}
@@ -170,22 +170,22 @@ func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgum
 	}}, nil
 }
 
-// bound checks the conference that a token is to be bound to.
-func (c *caller) bound(ctx context.Context, text string, who account) (bridge.RoomID, error) {
+// checkTokenConference checks that the account may bind a token to the conference, and returns the room ID.
+func (c *caller) checkTokenConference(ctx context.Context, text string, who account) (bridge.RoomID, error) {
 	id, err := bridge.Normalize(text)
 	if err != nil {
 		return "", err
 	}
-	x, err := c.d.find(ctx, id)
+	x, err := c.d.findConference(ctx, id)
 	switch {
 	case err != nil:
 		return "", err
 	case x.meeting == nil && x.live == nil && x.stored == nil:
 		return "", fail(rose.ConferenceNotFound, "there is no such conference")
-	case x.over(time.Now()):
-		return "", fail(rose.ConferenceEnded, "the conference was cancelled, or is over")
+	case x.hasEnded(time.Now()):
+		return "", fail(rose.ConferenceEnded, "the conference was cancelled or has ended")
 	case !x.moderates(who):
-		return "", fail(rose.Forbidden, "only the organizer and moderators get a token for this conference")
+		return "", fail(rose.Forbidden, "only the organizer and moderators may request a token for this conference")
 	}
 	return id, nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // configurePublishing handles asnConfigurePublishing.
-func (t *seat) configurePublishing(ctx context.Context, a *rose.ConfigurePublishingArgument) (*rose.ConfigurePublishingResult, error) {
+func (t *membership) configurePublishing(ctx context.Context, a *rose.ConfigurePublishingArgument) (*rose.ConfigurePublishingResult, error) {
 	if err := t.sync(ctx); err != nil {
 		return nil, err
 	}
@@ -22,7 +22,7 @@ func (t *seat) configurePublishing(ctx context.Context, a *rose.ConfigurePublish
 	case a.PartyID == nil || *a.PartyID == t.id.String():
 		err = t.configureSelf(ctx, a)
 	case !t.me.moderates():
-		return nil, fail(rose.Forbidden, "only moderators configure others")
+		return nil, fail(rose.Forbidden, "only moderators may configure other parties")
 	default:
 		if m, err = t.partyByID(*a.PartyID); err == nil {
 			err = t.configureOther(ctx, m, a)
@@ -34,25 +34,25 @@ func (t *seat) configurePublishing(ctx context.Context, a *rose.ConfigurePublish
 	if err != nil {
 		return nil, err
 	}
-	r := &rose.ConfigurePublishingResult{Party: t.d.cache.describe(m)}
+	r := &rose.ConfigurePublishingResult{Party: t.d.cache.wireForm(m)}
 	if m == t.me {
 		r.PublishID = t.up.publishID()
 	}
 	return r, nil
 }
 
-// checkPublishing validates the media settings of a publishing leg.
+// checkPublishing validates the media settings of an uplink.
 func checkPublishing(all []rose.MediaSetting) error {
 	for _, s := range all {
 		if s.Quality != nil || s.MaxBitrate != nil {
-			return fail(rose.InvalidArgument, "quality and bitrate are for subscriptions")
+			return fail(rose.InvalidArgument, "quality and bitrate apply only to subscriptions")
 		}
 	}
 	return checkSettings(all)
 }
 
-// configureSelf changes the party's own publishing leg and description.
-func (t *seat) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArgument) error {
+// configureSelf changes the party's own details and uplink.
+func (t *membership) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArgument) error {
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (t *seat) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArg
 	}
 	next := t.self
 	if a.Contact != nil {
-		next.Contact = tidy(*a.Contact)
+		next.Contact = sanitizeContact(*a.Contact)
 	}
 	if a.Capabilities != nil {
 		next.Capabilities = withoutDuplicates(*a.Capabilities)
@@ -69,31 +69,31 @@ func (t *seat) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArg
 	if a.Properties != nil {
 		next.Properties = clientProperties(a.Properties)
 	}
-	if err := t.maySet(next, a.Media); err != nil {
+	if err := t.checkOwnSettings(next, a.Media); err != nil {
 		return err
 	}
 	if a.Image != nil {
-		id, err := t.d.keepImage(ctx, *a.Image, time.Now().Add(pictureLife))
+		id, err := t.d.storeImage(ctx, *a.Image, time.Now().Add(imageLife))
 		if err != nil {
 			return err
 		}
 		next.ImageID = &id
 	}
-	if err := t.describe(ctx, next); err != nil {
+	if err := t.updateDetails(ctx, next); err != nil {
 		if a.Image != nil {
-			t.d.dropImage(ctx, *next.ImageID)
+			t.d.deleteImage(ctx, *next.ImageID)
 		}
 		return err
 	}
 	if err := t.setPublisher(ctx, a.Publisher); err != nil {
 		return err
 	}
-	return t.set(ctx, a.Media)
+	return t.applySettings(ctx, a.Media)
 }
 
-// maySet checks settings of the party's own leg. It cannot undo what a moderator of another
-// dialect has imposed.
-func (t *seat) maySet(next rose.ConferenceParty, all []rose.MediaSetting) error {
+// checkOwnSettings validates settings for the party's own uplink. They cannot undo a restriction by a moderator of
+// another dialect.
+func (t *membership) checkOwnSettings(next rose.ConferenceParty, all []rose.MediaSetting) error {
 	capable := t.self.Capabilities
 	t.self.Capabilities = next.Capabilities
 	defer func() { t.self.Capabilities = capable }()
@@ -102,42 +102,42 @@ func (t *seat) maySet(next rose.ConferenceParty, all []rose.MediaSetting) error 
 		if on && !t.capable(s.MediaType) {
 			return fail(rose.MediaNotSupported, "the capability for this media was not announced")
 		}
-		if on && !(t.me.who().Can | t.restorable).Has(permission(s.MediaType)) {
+		if on && !(t.me.info().Can | t.restorable).Has(permission(s.MediaType)) {
 			return fail(rose.Forbidden, "you are not allowed to publish this media")
 		}
-		if p, ok := t.me.stream(s.MediaType); ok && s.Muted != nil && !*s.Muted && state(p, s.MediaType) == bridge.ForceMuted {
+		if p, ok := t.me.stream(s.MediaType); ok && s.Muted != nil && !*s.Muted && mediaState(p, s.MediaType) == bridge.ForceMuted {
 			return fail(rose.Forbidden, "a moderator has muted you")
 		}
 	}
 	return nil
 }
 
-// describe changes the party's contact, capabilities and properties.
-func (t *seat) describe(ctx context.Context, next rose.ConferenceParty) error {
+// updateDetails changes the party's contact, capabilities and properties.
+func (t *membership) updateDetails(ctx context.Context, next rose.ConferenceParty) error {
 	text := string(rose.JSON.Marshal(&next))
 	if len(text) > bridge.MaxAttrs {
 		return fail(rose.TooLarge, "contact, capabilities and properties are too large")
 	}
 	old := t.self
-	if name := cut(next.Contact.DisplayName, bridge.MaxName); name != t.me.who().Name && name != cut(old.Contact.DisplayName, bridge.MaxName) {
+	if name := truncate(next.Contact.DisplayName, bridge.MaxName); name != t.me.info().Name && name != truncate(old.Contact.DisplayName, bridge.MaxName) {
 		if err := t.session.Do(ctx, bridge.Rename{Name: name}); err != nil {
 			return err
 		}
 	}
-	if text != t.me.who().Party {
+	if text != t.me.info().Party {
 		if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrParty: text}}); err != nil {
 			return err
 		}
 	}
 	t.self = next
 	if old.ImageID != nil && next.ImageID != nil && *old.ImageID != *next.ImageID {
-		t.d.dropImage(ctx, *old.ImageID)
+		t.d.deleteImage(ctx, *old.ImageID)
 	}
-	return t.up.publish(ctx) // a capability that was dropped takes its stream along
+	return t.up.publish(ctx) // unpublishes media whose capability was removed
 }
 
-// setPublisher makes the party a publisher, or just a member.
-func (t *seat) setPublisher(ctx context.Context, on *bool) error {
+// setPublisher makes the party a publisher or a receive-only member. A nil on changes nothing.
+func (t *membership) setPublisher(ctx context.Context, on *bool) error {
 	switch {
 	case on == nil:
 		return nil
@@ -145,14 +145,14 @@ func (t *seat) setPublisher(ctx context.Context, on *bool) error {
 		if err := t.up.close(ctx); err != nil {
 			return err
 		}
-		if t.me.who().Can&publishing == 0 {
+		if t.me.info().Can&publishing == 0 {
 			return nil
 		}
-		t.restorable |= t.me.who().Can & publishing
-		return t.d.command(ctx, t.room.ID, bridge.Permit{Target: t.id, Remove: publishing})
+		t.restorable |= t.me.info().Can & publishing
+		return t.d.runCommand(ctx, t.room.ID, bridge.Permit{Target: t.id, Remove: publishing})
 	}
-	if t.me.who().Can&publishing == 0 {
-		if err := t.restore(ctx, publishing); err != nil {
+	if t.me.info().Can&publishing == 0 {
+		if err := t.restorePermissions(ctx, publishing); err != nil {
 			return err
 		}
 	}
@@ -165,23 +165,23 @@ func (t *seat) setPublisher(ctx context.Context, on *bool) error {
 	return nil
 }
 
-// restore restores permissions that an asn moderator has taken, or that the party has given up.
-func (t *seat) restore(ctx context.Context, want bridge.Permissions) error {
-	missing := want &^ t.me.who().Can & t.restorable
-	if want&^t.me.who().Can&^t.restorable == want {
+// restorePermissions restores permissions that an asn moderator has removed, or that the party has given up.
+func (t *membership) restorePermissions(ctx context.Context, want bridge.Permissions) error {
+	missing := want &^ t.me.info().Can & t.restorable
+	if want&^t.me.info().Can&^t.restorable == want {
 		return fail(rose.Forbidden, "you are not allowed to publish")
 	}
 	if missing == 0 {
 		return nil
 	}
-	if err := t.d.command(ctx, t.room.ID, bridge.Permit{Target: t.id, Add: missing}); err != nil {
+	if err := t.d.runCommand(ctx, t.room.ID, bridge.Permit{Target: t.id, Add: missing}); err != nil {
 		return err
 	}
 	return t.sync(ctx)
 }
 
-// set changes the settings of one's own leg.
-func (t *seat) set(ctx context.Context, all []rose.MediaSetting) error {
+// applySettings changes the media settings of the party's own uplink.
+func (t *membership) applySettings(ctx context.Context, all []rose.MediaSetting) error {
 	for _, s := range all {
 		w := t.wants[s.MediaType]
 		if s.Muted != nil {
@@ -189,8 +189,8 @@ func (t *seat) set(ctx context.Context, all []rose.MediaSetting) error {
 		}
 		if s.Enabled != nil {
 			w.off, w.revoked = !*s.Enabled, false
-			if need := permission(s.MediaType); *s.Enabled && !t.me.who().Can.Has(need) && t.restorable.Has(need) {
-				if err := t.restore(ctx, need); err != nil {
+			if need := permission(s.MediaType); *s.Enabled && !t.me.info().Can.Has(need) && t.restorable.Has(need) {
+				if err := t.restorePermissions(ctx, need); err != nil {
 					return err
 				}
 			}
@@ -200,34 +200,34 @@ func (t *seat) set(ctx context.Context, all []rose.MediaSetting) error {
 	return t.up.publish(ctx)
 }
 
-// permitted handles a change of the party's permission to publish. The room has already ended what
-// is no longer allowed.
-func (t *seat) permitted(ctx context.Context) error {
+// onPermissionsChanged handles a change of the party's permissions to publish. The room has already unpublished
+// the streams that are no longer allowed.
+func (t *membership) onPermissionsChanged(ctx context.Context) error {
 	for m, w := range t.wants {
-		if !t.me.who().Can.Has(permission(m)) {
-			w.revoked = false // it comes back with the permission
+		if !t.me.info().Can.Has(permission(m)) {
+			w.revoked = false // the stream resumes when the permission is restored
 			t.wants[m] = w
 		}
 	}
-	if t.me.who().Can&publishing == 0 {
+	if t.me.info().Can&publishing == 0 {
 		return t.up.close(ctx)
 	}
 	return t.up.publish(ctx)
 }
 
-// moderatorNote tells all asn parties that a moderator is about to change one of them. It lets them
-// attribute the changes, and carries the settings that the room model lacks. The moderator ends
-// with a second note, with Done set. The target repeats that one when it has done its part; until
-// then its changes are attributed to the moderator.
-type moderatorNote struct {
+// moderatorChange notifies all asn parties that a moderator is about to change the target. It lets them attribute
+// the changes, and carries the settings that the room model lacks. The moderator finishes with a second message
+// that has Done set. The target echoes that message after it has applied the settings; until then its changes are
+// attributed to the moderator.
+type moderatorChange struct {
 	Target bridge.ParticipantID
 	Done   bool                              `json:",omitempty"`
-	Muted  map[rose.ConferenceMediaType]bool `json:",omitempty"` // to be set by the party itself
-	Lifts  bridge.Permissions                `json:",omitempty"` // what it may take back by itself
+	Muted  map[rose.ConferenceMediaType]bool `json:",omitempty"` // mute states that the target applies itself
+	Lifts  bridge.Permissions                `json:",omitempty"` // permissions that the target may restore itself
 }
 
-// obey does what a moderator wants of this party.
-func (t *seat) obey(ctx context.Context, n moderatorNote) error {
+// applyModeratorChange applies the settings that a moderator requests for this party.
+func (t *membership) applyModeratorChange(ctx context.Context, n moderatorChange) error {
 	t.restorable |= n.Lifts
 	for m, muted := range n.Muted {
 		w := t.wants[m]
@@ -236,44 +236,44 @@ func (t *seat) obey(ctx context.Context, n moderatorNote) error {
 	}
 	err := t.up.publish(ctx)
 	if err != nil {
-		t.s.c.Log.Info("settings of a moderator", "err", err)
+		t.s.c.Log.Info("could not apply a moderator's media settings", "err", err)
 	}
 	return nil
 }
 
-// configureOther is a moderator's change of another leg.
-func (t *seat) configureOther(ctx context.Context, m *member, a *rose.ConfigurePublishingArgument) error {
+// configureOther applies a moderator's settings to another party.
+func (t *membership) configureOther(ctx context.Context, m *member, a *rose.ConfigurePublishingArgument) error {
 	if a.Contact != nil || a.Capabilities != nil || a.Properties != nil || a.Image != nil {
-		return fail(rose.InvalidArgument, "contact, capabilities, properties and image are everybody's own")
+		return fail(rose.InvalidArgument, "a moderator cannot change another party's contact, capabilities, properties or image")
 	}
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return err
 	}
-	add, remove, err := grants(m, a)
+	add, remove, err := permissionChanges(m, a)
 	if err != nil {
 		return err
 	}
-	n := moderatorNote{Target: m.who().ID, Muted: map[rose.ConferenceMediaType]bool{}, Lifts: remove}
+	n := moderatorChange{Target: m.info().ID, Muted: map[rose.ConferenceMediaType]bool{}, Lifts: remove}
 	for _, s := range a.Media {
 		if s.Muted != nil {
 			n.Muted[s.MediaType] = *s.Muted
 		}
 	}
-	if m.who().Dialect == Name {
-		if err := t.announce(ctx, n); err != nil {
+	if m.info().Dialect == Name {
+		if err := t.sendModeratorChange(ctx, n); err != nil {
 			return err
 		}
-		defer func() { _ = t.announce(ctx, moderatorNote{Target: n.Target, Done: true}) }() // who is out of the room changes nobody
+		defer func() { _ = t.sendModeratorChange(ctx, moderatorChange{Target: n.Target, Done: true}) }() // fails only if the moderator has left the room
 	}
-	if err := t.permit(ctx, m, add, remove); err != nil {
+	if err := t.changePermissions(ctx, m, add, remove); err != nil {
 		return err
 	}
 	return t.muteOther(ctx, m, n.Muted)
 }
 
-// grants are the permissions that settings give and take. Moderators cannot make a
-// client send: they can only allow it.
-func grants(m *member, a *rose.ConfigurePublishingArgument) (add, remove bridge.Permissions, err error) {
+// permissionChanges returns the permissions that the settings add and remove. A moderator can allow a client to
+// send, but cannot force it to.
+func permissionChanges(m *member, a *rose.ConfigurePublishingArgument) (add, remove bridge.Permissions, err error) {
 	if a.Publisher != nil && *a.Publisher {
 		add = publishing
 	} else if a.Publisher != nil {
@@ -285,55 +285,55 @@ func grants(m *member, a *rose.ConfigurePublishingArgument) (add, remove bridge.
 		case !*s.Enabled:
 			remove |= permission(s.MediaType)
 		default:
-			if said, own := m.who().said(); own && !has(said.Capabilities, s.MediaType) {
+			if details, own := m.info().clientDetails(); own && !hasCapability(details.Capabilities, s.MediaType) {
 				return 0, 0, fail(rose.MediaNotSupported, "the party has not announced the capability for this media")
 			}
 			add |= permission(s.MediaType)
 		}
 	}
-	return add &^ remove &^ m.who().Can, remove & m.who().Can, nil
+	return add &^ remove &^ m.info().Can, remove & m.info().Can, nil
 }
 
-func has(c rose.ConferenceCapabilities, m rose.ConferenceMediaType) bool {
+func hasCapability(c rose.ConferenceCapabilities, m rose.ConferenceMediaType) bool {
 	return slices.Contains(c.ClientCapabilities, int64(m))
 }
 
-// announce sends a moderatorNote. For parties of other dialects the room's events name the
-// moderator.
-func (t *seat) announce(ctx context.Context, n moderatorNote) error {
+// sendModeratorChange broadcasts a moderatorChange. It is not needed for parties of other dialects, because the
+// room's events name the moderator.
+func (t *membership) sendModeratorChange(ctx context.Context, n moderatorChange) error {
 	if !n.Done {
 		t.changedBy[n.Target] = t.id
 	}
 	return t.session.Do(ctx, bridge.Send{Topic: topicSettings, Data: marshal(n)})
 }
 
-// permit changes what somebody may publish. A moderator that publishes nothing
-// itself cannot give what it does not have, so the bridge does it.
-func (t *seat) permit(ctx context.Context, m *member, add, remove bridge.Permissions) error {
+// changePermissions changes a party's permissions to publish. A moderator cannot grant a permission that it lacks,
+// so in that case a hidden moderator runs the command.
+func (t *membership) changePermissions(ctx context.Context, m *member, add, remove bridge.Permissions) error {
 	if add == 0 && remove == 0 {
 		return nil
 	}
-	c := bridge.Permit{Target: m.who().ID, Add: add, Remove: remove}
-	if t.me.who().Can.Has(add) {
+	c := bridge.Permit{Target: m.info().ID, Add: add, Remove: remove}
+	if t.me.info().Can.Has(add) {
 		return t.session.Do(ctx, c)
 	}
-	return t.d.command(ctx, t.room.ID, c)
+	return t.d.runCommand(ctx, t.room.ID, c)
 }
 
-// muteOther mutes and unmutes another party. Only asn parties expect to be unmuted by others;
-// their own seat does it, on the moderatorNote.
-func (t *seat) muteOther(ctx context.Context, m *member, all map[rose.ConferenceMediaType]bool) error {
+// muteOther mutes and unmutes another party. Only asn parties can be unmuted by others; the target's own
+// membership does that when it receives the moderatorChange.
+func (t *membership) muteOther(ctx context.Context, m *member, all map[rose.ConferenceMediaType]bool) error {
 	for media, muted := range all {
 		if err := t.muteStream(ctx, m, media, muted); err != nil {
 			return err
 		}
 	}
-	if m.who().Dialect != Name {
+	if m.info().Dialect != Name {
 		return nil
 	}
-	return t.await(ctx, func() bool {
+	return t.awaitCondition(ctx, func() bool {
 		for media, muted := range all {
-			if p, there := m.stream(media); there && !muted && state(p, media) != bridge.Live {
+			if p, there := m.stream(media); there && !muted && mediaState(p, media) != bridge.Live {
 				return false
 			}
 		}
@@ -341,22 +341,22 @@ func (t *seat) muteOther(ctx context.Context, m *member, all map[rose.Conference
 	})
 }
 
-// muteStream silences a stream, or releases it. An asn party's stream is released again at once,
-// so that its owner can unmute (PROTOCOL.md 3504). Those of other dialects stay silenced: some
-// would be unmuted by their next sound.
-func (t *seat) muteStream(ctx context.Context, m *member, media rose.ConferenceMediaType, muted bool) error {
+// muteStream force-mutes a stream, or lifts the forced mute. For an asn party the forced mute is lifted
+// immediately, so that the party can unmute (PROTOCOL.md 3504). Participants of other dialects stay force-muted,
+// because in some dialects the next audio would unmute them.
+func (t *membership) muteStream(ctx context.Context, m *member, media rose.ConferenceMediaType, muted bool) error {
 	p, there := m.stream(media)
 	if !there {
 		return nil
 	}
 	for _, track := range tracksOf(media) {
-		c := bridge.Mute{Targets: []bridge.ParticipantID{m.who().ID}, Source: p.Source, Track: track}
+		c := bridge.Mute{Targets: []bridge.ParticipantID{m.info().ID}, Source: p.Source, Track: track}
 		if muted {
 			c.Force = true
 			if err := t.session.Do(ctx, c); err != nil {
 				return err
 			}
-			if m.who().Dialect != Name {
+			if m.info().Dialect != Name {
 				continue
 			}
 		}
@@ -368,23 +368,23 @@ func (t *seat) muteStream(ctx context.Context, m *member, media rose.ConferenceM
 	return nil
 }
 
-// tracksOf are the tracks that a media can have: a screen has its sound.
+// tracksOf returns the tracks that a media type can have. A screen share can include audio.
 func tracksOf(media rose.ConferenceMediaType) []bridge.Track {
 	if media != rose.MediaScreen {
-		return []bridge.Track{placeOf(media).track}
+		return []bridge.Track{trackSlotOf(media).track}
 	}
 	return []bridge.Track{bridge.Audio, bridge.Video}
 }
 
-// obeyTime is how long another party's server may take to do what a moderator wants.
-const obeyTime = 500 * time.Millisecond
+// moderatorChangeTimeout is how long a moderator's call waits for the target to apply the change.
+const moderatorChangeTimeout = 500 * time.Millisecond
 
-// await handles events until a condition holds, or obeyTime has passed.
-func (t *seat) await(ctx context.Context, met func() bool) error {
-	timer := time.NewTimer(obeyTime)
+// awaitCondition handles events until met returns true or moderatorChangeTimeout has passed.
+func (t *membership) awaitCondition(ctx context.Context, met func() bool) error {
+	timer := time.NewTimer(moderatorChangeTimeout)
 	defer timer.Stop()
 	wake := t.s.c.Wake()
-	defer func() { // what else was told is still to be read
+	defer func() { // the wake-ups consumed here may also have been for other sessions
 		select {
 		case wake <- struct{}{}:
 		default:

@@ -13,29 +13,29 @@ import (
 	"dragoman/dialects/crowdtest"
 )
 
-// BenchmarkCrowd is a large conference.
-func BenchmarkCrowd(b *testing.B) { crowdtest.Run(b, clients) }
+// BenchmarkCrowd measures a large conference.
+func BenchmarkCrowd(b *testing.B) { crowdtest.Run(b, crowdClients) }
 
-// TestBurst: who comes, shares, mutes and goes at once throws nobody out.
-func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
+// TestBurst checks that a burst of joins, publications, mutes and leaves disconnects no client.
+func TestBurst(t *testing.T) { crowdtest.Burst(t, crowdClients) }
 
-// TestGrowth: a large room does not cost everybody a copy of everybody.
-func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
+// TestGrowth checks that clients in a large room do not each hold a full copy of every participant.
+func TestGrowth(t *testing.T) { crowdtest.Growth(t, crowdClients) }
 
-// clients opens a node for many clients.
-func clients(b testing.TB) crowdtest.Clients {
+// crowdClients starts a node for many clients.
+func crowdClients(b testing.TB) crowdtest.Clients {
 	w := newWorld(b)
 	w.Env.Tap = nil
 	w.configure(func(c *asn.Config) { c.KeepAlive = time.Hour })
 	w.open()
-	b.Cleanup(func() { shut(b, w) })
+	b.Cleanup(func() { closeWorld(b, w) })
 	token := w.token("alice")
 	var first bridge.Secret // the session token of the first client
 	join, _ := rose.Lookup(rose.OpJoinConference, "")
 	configure, _ := rose.Lookup(rose.OpConfigurePublishing, "")
 	return crowdtest.Clients{
 		Join: func(i int) (*websocket.Conn, error) {
-			a := joining(fmt.Sprint("Guest ", i))
+			a := joinArgument(fmt.Sprint("Guest ", i))
 			a.Publisher, a.Token = false, &token
 			ws := w.dial()
 			if err := ws.WriteMessage(websocket.TextMessage, rose.JSON.Encode(join.Call(1, a))); err != nil {

@@ -11,58 +11,58 @@ import (
 
 // downlink is a subscription: one peer connection that carries the media of one publisher.
 //
-// An m-line keeps the media type that it was negotiated for. If that is no longer wanted, the line
+// An m-line keeps the media type that it was negotiated for. If the client drops that media type, the m-line
 // becomes inactive and is not reused.
 type downlink struct {
-	t      *seat
-	id     string
-	of     bridge.ParticipantID
-	peer   bridge.Peer
-	wishes map[rose.ConferenceMediaType]*wish
-	sent   map[bridge.Source]sending
-	mids   map[string]rose.ConferenceMediaType
+	t         *membership
+	id        string
+	publisher bridge.ParticipantID
+	peer      bridge.Peer
+	requested map[rose.ConferenceMediaType]*receiveSettings
+	sent      map[bridge.Source]sentTracks
+	mids      map[string]rose.ConferenceMediaType
 
-	offering bool // an offer is not answered yet
-	dirty    bool // there is more to be offered
+	offering bool // an offer awaits its answer
+	dirty    bool // another offer is needed
 	last     *rose.SDPOfferArgument
 }
 
-// wish is the client's settings for one subscribed media type.
-type wish struct {
+// receiveSettings holds the client's settings for one subscribed media type.
+type receiveSettings struct {
 	paused  bool
 	quality rose.ConferenceQuality
 	bitrate int64
 }
 
-// sending is what was asked of the engine for one source.
-type sending struct {
+// sentTracks records the tracks of one source that the engine sends.
+type sentTracks struct {
 	pub          bridge.PublicationID
 	audio, video bool
 }
 
-// active reports whether a media is wanted and published.
+// active reports whether a media type is both subscribed and published.
 func (d *downlink) active(m rose.ConferenceMediaType) bool {
-	who := d.t.members[d.of]
-	if who == nil || d.wishes[m] == nil {
+	who := d.t.members[d.publisher]
+	if who == nil || d.requested[m] == nil {
 		return false
 	}
 	_, ok := who.stream(m)
 	return ok
 }
 
-// arrange makes the engine send the active media.
-func (d *downlink) arrange(m *member) error {
+// syncTracks makes the engine send the active media.
+func (d *downlink) syncTracks(m *member) error {
 	for _, src := range []bridge.Source{bridge.Camera, bridge.Screen} {
-		if err := d.arrangeSource(m, src); err != nil {
+		if err := d.syncSource(m, src); err != nil {
 			return err
 		}
 	}
-	d.prefer(m)
+	d.applyPreferences(m)
 	return nil
 }
 
-func (d *downlink) arrangeSource(m *member, src bridge.Source) error {
-	want, have := d.wanted(m, src), d.sent[src]
+func (d *downlink) syncSource(m *member, src bridge.Source) error {
+	want, have := d.activeTracks(m, src), d.sent[src]
 	if want.pub.IsZero() || want.pub == have.pub && have.covers(want) {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (d *downlink) arrangeSource(m *member, src bridge.Source) error {
 			return err
 		}
 	}
-	o := bridge.SendOptions{NoAudio: !want.audio, NoVideo: !want.video, Stream: mediaStream(d.of, src)}
+	o := bridge.SendOptions{NoAudio: !want.audio, NoVideo: !want.video, Stream: mediaStream(d.publisher, src)}
 	if err := d.peer.Send(want.pub, o); err != nil {
 		delete(d.sent, src)
 		return err
@@ -81,10 +81,10 @@ func (d *downlink) arrangeSource(m *member, src bridge.Source) error {
 	return nil
 }
 
-// wanted returns the active tracks of a source. A screen includes its audio.
-func (d *downlink) wanted(m *member, src bridge.Source) (want sending) {
-	for _, media := range medias() {
-		at := placeOf(media)
+// activeTracks returns the active tracks of a source. A screen share includes its audio.
+func (d *downlink) activeTracks(m *member, src bridge.Source) (want sentTracks) {
+	for _, media := range mediaTypes() {
+		at := trackSlotOf(media)
 		if at.source != src || !d.active(media) {
 			continue
 		}
@@ -96,33 +96,33 @@ func (d *downlink) wanted(m *member, src bridge.Source) (want sending) {
 	return want
 }
 
-func (s sending) covers(o sending) bool { return (s.audio || !o.audio) && (s.video || !o.video) }
+func (s sentTracks) covers(o sentTracks) bool { return (s.audio || !o.audio) && (s.video || !o.video) }
 
-// prefer tells the engine what is paused, and which layer to send.
-func (d *downlink) prefer(m *member) {
+// applyPreferences passes the paused tracks and the selected simulcast layer to the engine.
+func (d *downlink) applyPreferences(m *member) {
 	for src, s := range d.sent {
-		sound, picture := rose.MediaAudio, rose.MediaVideo
+		audio, video := rose.MediaAudio, rose.MediaVideo
 		if src == bridge.Screen {
-			sound, picture = rose.MediaScreen, rose.MediaScreen
+			audio, video = rose.MediaScreen, rose.MediaScreen
 		}
-		p, _ := m.stream(picture)
-		w := bridge.LayerWish{NoMore: d.stopped(picture), Silent: d.stopped(sound)}
-		if x := d.wishes[picture]; x != nil {
-			w.RID = layer(p, *x)
+		p, _ := m.stream(video)
+		w := bridge.LayerWish{NoMore: d.stopped(video), Silent: d.stopped(audio)}
+		if x := d.requested[video]; x != nil {
+			w.RID = selectLayer(p, *x)
 		}
 		if err := d.peer.Prefer(s.pub, w); err != nil {
-			d.t.s.c.Log.Debug("prefer", "peer", d.peer.ID(), "err", err)
+			d.t.s.c.Log.Debug("could not set the layer preference of a subscription", "peer", d.peer.ID(), "err", err)
 		}
 	}
 }
 
-// stopped reports whether nothing of a media is to be sent.
+// stopped reports whether a media type is inactive or paused.
 func (d *downlink) stopped(m rose.ConferenceMediaType) bool {
-	return !d.active(m) || d.wishes[m].paused
+	return !d.active(m) || d.requested[m].paused
 }
 
-// layer is the rid of the best layer that is wanted; empty: the best there is.
-func layer(p bridge.Publication, w wish) string {
+// selectLayer returns the RID of the highest simulcast layer that the settings allow, or "" for the top layer.
+func selectLayer(p bridge.Publication, w receiveSettings) string {
 	n := len(p.Layers)
 	if n < 2 {
 		return ""
@@ -134,7 +134,7 @@ func layer(p bridge.Publication, w wish) string {
 	case rose.QualityMedium:
 		best = (n - 1) / 2
 	}
-	// A browser's best layer costs at most 1.5 Mbit/s, and each lower one a quarter of the one above.
+	// A browser's top layer uses at most 1.5 Mbit/s, and each lower layer a quarter of the one above.
 	for cost := int64(1_500_000); best > 0 && w.bitrate > 0 && cost>>(2*(n-1-best)) > w.bitrate; best-- {
 		continue
 	}
@@ -144,11 +144,11 @@ func layer(p bridge.Publication, w wish) string {
 	return p.Layers[best].RID
 }
 
-// offer is sendOffer where no call waits for the result.
+// offer calls sendOffer when no call is waiting for the result.
 func (d *downlink) offer(ctx context.Context) error {
 	err := d.sendOffer(ctx)
 	if _, failed := errors.AsType[*failure](err); failed {
-		return nil // logged; the connection and its other subscriptions go on
+		return nil // already logged; the connection and its other subscriptions continue
 	}
 	return err
 }
@@ -156,34 +156,34 @@ func (d *downlink) offer(ctx context.Context) error {
 // sendOffer sends a new offer, or marks one as due while another awaits its answer. If the engine
 // cannot create it, the subscription ends and the error is a *failure.
 func (d *downlink) sendOffer(ctx context.Context) error {
-	if d.offering || d.t.s.gone || d.t.downs[d.id] != d {
+	if d.offering || d.t.s.disconnected || d.t.downs[d.id] != d {
 		d.dirty = true
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	d.dirty = false
 	sdp, err := d.peer.Offer(ctx)
 	if err != nil {
-		d.t.s.c.Log.Warn("no offer for a subscription", "peer", d.peer.ID(), "err", err)
+		d.t.s.c.Log.Warn("could not create the offer for a subscription", "peer", d.peer.ID(), "err", err)
 		d.close()
 		return &failure{rose.Unavailable, "the offer could not be created; the subscription has ended", err}
 	}
-	d.learn(sections(sdp))
+	d.recordMids(parseSections(sdp))
 	d.offering = true
 	d.last = &rose.SDPOfferArgument{
-		SubscriptionID: d.id, SDP: string(rewriteOffer(sdp, d.of.String(), d.mids, d.active)), Sections: []rose.MediaSection{},
+		SubscriptionID: d.id, SDP: string(rewriteOffer(sdp, d.publisher.String(), d.mids, d.active)), Sections: []rose.MediaSection{},
 	}
-	for _, s := range sections(sdp) {
+	for _, s := range parseSections(sdp) {
 		if m, ok := d.mids[s.mid]; ok && !s.rejected && d.active(m) {
 			d.last.Sections = append(d.last.Sections, rose.MediaSection{SDPMid: s.mid, MediaType: m})
 		}
 	}
-	return d.t.s.tell(rose.OpSDPOffer, d.last)
+	return d.t.s.sendEvent(rose.OpSDPOffer, d.last)
 }
 
-// learn finds out what the new m-lines of an offer are for.
-func (d *downlink) learn(all []section) {
+// recordMids records the media type of each new m-line of an offer.
+func (d *downlink) recordMids(all []section) {
 	for _, s := range all {
 		if _, known := d.mids[s.mid]; known {
 			continue
@@ -199,19 +199,19 @@ func (d *downlink) learn(all []section) {
 	}
 }
 
-// answered handles asnSDPAnswer.
-func (t *seat) answered(ctx context.Context, a *rose.SDPAnswerArgument) error {
+// onAnswer handles asnSDPAnswer.
+func (t *membership) onAnswer(ctx context.Context, a *rose.SDPAnswerArgument) error {
 	d := t.downs[a.SubscriptionID]
 	if d == nil || !d.offering || rose.Check(a) != nil {
 		return errIgnored
 	}
 	if a.SDP == "" {
-		d.close() // the client refuses it
+		d.close() // an empty answer refuses the offer
 		return nil
 	}
 	if err := d.peer.Accept(ctx, bridge.SDP(a.SDP)); err != nil {
-		t.s.c.Log.Info("no use of an answer", "peer", d.peer.ID(), "err", err)
-		return nil // it may send another
+		t.s.c.Log.Info("could not apply the SDP answer of a subscription", "peer", d.peer.ID(), "err", err)
+		return nil // the client may send another answer
 	}
 	d.offering = false
 	if d.dirty {
@@ -220,10 +220,10 @@ func (t *seat) answered(ctx context.Context, a *rose.SDPAnswerArgument) error {
 	return nil
 }
 
-// again sends a reconnected client the offer that it may have missed.
-func (d *downlink) again(ctx context.Context) error {
+// resendOffer sends a reconnected client the offer that it may have missed.
+func (d *downlink) resendOffer(ctx context.Context) error {
 	if d.offering {
-		return d.t.s.tell(rose.OpSDPOffer, d.last)
+		return d.t.s.sendEvent(rose.OpSDPOffer, d.last)
 	}
 	if d.dirty {
 		return d.offer(ctx)
@@ -231,22 +231,22 @@ func (d *downlink) again(ctx context.Context) error {
 	return nil
 }
 
-// review makes the subscriptions to somebody fit what is published now.
-func (t *seat) review(ctx context.Context, m *member) error {
+// syncSubscriptions updates the subscriptions to m to match its current publications.
+func (t *membership) syncSubscriptions(ctx context.Context, m *member) error {
 	for _, d := range t.downs {
-		if d.of != m.who().ID {
+		if d.publisher != m.info().ID {
 			continue
 		}
-		if err := d.review(ctx, m); err != nil {
+		if err := d.sync(ctx, m); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d *downlink) review(ctx context.Context, m *member) error {
+func (d *downlink) sync(ctx context.Context, m *member) error {
 	any := false
-	for _, media := range medias() {
+	for _, media := range mediaTypes() {
 		any = any || d.active(media)
 	}
 	if !any {
@@ -261,8 +261,8 @@ func (d *downlink) review(ctx context.Context, m *member) error {
 	}
 	was := d.sent[bridge.Camera]
 	screen := d.sent[bridge.Screen]
-	if err := d.arrange(m); err != nil {
-		d.t.s.c.Log.Info("a subscription ends", "err", err)
+	if err := d.syncTracks(m); err != nil {
+		d.t.s.c.Log.Info("could not update a subscription; closing it", "err", err)
 		d.close()
 		return nil
 	}
@@ -273,33 +273,33 @@ func (d *downlink) review(ctx context.Context, m *member) error {
 	if !changed || d.last == nil {
 		return nil
 	}
-	return d.t.s.soon(func() error { return d.offer(ctx) })
+	return d.t.s.afterResponse(func() error { return d.offer(ctx) })
 }
 
-// legID implements leg.
-func (d *downlink) legID() string { return d.id }
+// signalingID implements peerConn.
+func (d *downlink) signalingID() string { return d.id }
 
-// changed implements leg. A failed subscription ends; the client may subscribe again.
-func (d *downlink) changed(_ context.Context, state bridge.PeerState) error {
+// onStateChange implements peerConn. A failed subscription ends; the client may subscribe again.
+func (d *downlink) onStateChange(_ context.Context, state bridge.PeerState) error {
 	if state == bridge.PeerFailed || state == bridge.PeerClosed {
 		d.close()
 	}
 	return nil
 }
 
-// negotiate implements leg.
+// negotiate implements peerConn.
 func (d *downlink) negotiate(ctx context.Context) error {
 	if d.last == nil || d.offering {
-		return nil // an offer is on its way, with all that has been asked for until now
+		return nil // a pending offer already includes all changes so far
 	}
-	return d.t.s.soon(func() error { return d.offer(ctx) })
+	return d.t.s.afterResponse(func() error { return d.offer(ctx) })
 }
 
-// close ends the subscription. Its id is unknown from then on.
+// close ends the subscription. Its ID becomes invalid.
 func (d *downlink) close() {
 	if d.t.downs[d.id] != d {
 		return
 	}
 	delete(d.t.downs, d.id)
-	d.t.disconnect(d.peer)
+	d.t.closePeer(d.peer)
 }

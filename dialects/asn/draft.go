@@ -13,35 +13,35 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// Attributes of meetings.
-const attrPeople = Name + "/people" // contacts that have more than name and address
+// attrPeople is a meeting attribute.
+const attrPeople = Name + "/people" // contacts that have more fields than name and address
 
-// draft is a meeting that is to be stored.
+// draft is a meeting before it is validated and stored.
 type draft struct {
 	subject, text string
 	starts, ends  time.Time
 	organizer     rose.ConferenceContact
 	attendees     []rose.MeetingAttendee
-	invited       bool // the attendees are new
+	invited       bool // the attendee list was replaced
 	notify        bool
 }
 
-// invite replaces the attendees.
-func (d *draft) invite(all []rose.MeetingAttendee) {
+// setAttendees replaces the attendees.
+func (d *draft) setAttendees(all []rose.MeetingAttendee) {
 	d.attendees, d.invited = make([]rose.MeetingAttendee, 0, len(all)), true
 	for _, a := range all {
-		a.Contact = tidy(a.Contact)
+		a.Contact = sanitizeContact(a.Contact)
 		d.attendees = append(d.attendees, a)
 	}
 }
 
-// check makes the checks of PROTOCOL.md 8.1. fresh says that the times are new.
+// check validates the draft (PROTOCOL.md 8.1). fresh is true if the request sets the start or end time.
 func (d draft) check(now time.Time, fresh bool) error {
 	switch {
 	case strings.TrimSpace(d.subject) == "":
 		return fail(rose.InvalidArgument, "the subject is empty")
 	case !d.ends.After(d.starts):
-		return fail(rose.InvalidArgument, "the meeting does not end after it begins")
+		return fail(rose.InvalidArgument, "the meeting must end after it starts")
 	case fresh && !d.ends.After(now):
 		return fail(rose.InvalidArgument, "the meeting is in the past")
 	case strings.TrimSpace(d.organizer.DisplayName) == "":
@@ -53,18 +53,18 @@ func (d draft) check(now time.Time, fresh bool) error {
 		switch {
 		case strings.TrimSpace(a.Contact.DisplayName) == "":
 			return fail(rose.DisplayNameMissing, "an attendee has no display name")
-		case d.notify && !wellFormed(address):
-			return fail(rose.MailAddressMissing, "an attendee has no proper mail address")
+		case d.notify && !isMailAddress(address):
+			return fail(rose.MailAddressMissing, "an attendee has no valid mail address")
 		case address != "" && seen[address]:
-			return fail(rose.InvalidArgument, "a mail address is there twice")
+			return fail(rose.InvalidArgument, "two attendees have the same mail address")
 		}
 		seen[address] = true
 	}
 	return nil
 }
 
-// wellFormed reports whether a text is a mail address that can be written to.
-func wellFormed(s string) bool {
+// isMailAddress reports whether s is a valid mail address without a display name.
+func isMailAddress(s string) bool {
 	if len(s) > 254 || strings.ContainsFunc(s, func(r rune) bool { return unicode.IsControl(r) || unicode.IsSpace(r) }) {
 		return false
 	}
@@ -72,13 +72,12 @@ func wellFormed(s string) bool {
 	return err == nil && a.Address == s
 }
 
-// into writes the draft into a meeting. Attendees who are in known keep their accounts and their
-// replies.
-func (d draft) into(m *persist.Meeting, known []persist.Attendee) error {
+// applyTo writes the draft into a meeting. Attendees listed in known keep their accounts and their replies.
+func (d draft) applyTo(m *persist.Meeting, known []persist.Attendee) error {
 	m.Title, m.About = d.subject, d.text
 	m.Starts.At, m.Ends.At = d.starts, d.ends
 	m.Organizer = persist.Contact{Name: d.organizer.DisplayName, Mail: deref(d.organizer.Mail)}
-	m.Room.Spec.Title, m.Room.Spec.About = cut(d.subject, bridge.MaxTitle), cut(d.text, bridge.MaxAbout)
+	m.Room.Spec.Title, m.Room.Spec.About = truncate(d.subject, bridge.MaxTitle), truncate(d.text, bridge.MaxAbout)
 	people := map[string]json.RawMessage{}
 	note := func(c rose.ConferenceContact) {
 		if text := rose.JSON.Marshal(&c); string(text) != string(rose.JSON.Marshal(plainContact(persist.Contact{Name: c.DisplayName, Mail: deref(c.Mail)}))) {
@@ -108,16 +107,16 @@ func (d draft) into(m *persist.Meeting, known []persist.Attendee) error {
 	return nil
 }
 
-// attendeeOf is an attendee as it is stored.
+// attendeeOf converts an attendee to its stored form.
 func attendeeOf(a rose.MeetingAttendee, known []persist.Attendee) persist.Attendee {
 	x := persist.Attendee{Contact: persist.Contact{Name: a.Contact.DisplayName, Mail: deref(a.Contact.Mail)}}
 	i := slices.IndexFunc(known, func(k persist.Attendee) bool {
-		return sameMail(k.Mail, x.Mail) || k.Mail == "" && x.Mail == "" && shown(k.Name) == x.Name
+		return sameMail(k.Mail, x.Mail) || k.Mail == "" && x.Mail == "" && nameOrGuest(k.Name) == x.Name
 	})
 	if i >= 0 {
 		x.Account, x.Role, x.Answer = known[i].Account, known[i].Role, known[i].Answer
 		if !x.Account.IsZero() {
-			x.Contact = persist.Contact{} // it is the account's own
+			x.Contact = persist.Contact{} // the account provides the name and address
 		}
 	}
 	if a.Role == rose.RoleModerator {
@@ -131,15 +130,15 @@ func attendeeOf(a rose.MeetingAttendee, known []persist.Attendee) persist.Attend
 func personKey(name, mail string) string { return strings.ToLower(mail) + " " + name }
 
 func plainContact(c persist.Contact) *rose.ConferenceContact {
-	out := &rose.ConferenceContact{DisplayName: shown(c.Name)}
+	out := &rose.ConferenceContact{DisplayName: nameOrGuest(c.Name)}
 	if c.Mail != "" {
 		out.Mail = &c.Mail
 	}
 	return out
 }
 
-// contact returns a person of a meeting, with the details that an asn client has given, if any.
-func contact(m persist.Meeting, c persist.Contact) rose.ConferenceContact {
+// fullContact returns a contact of a meeting with the extra fields that an asn client has stored, if any.
+func fullContact(m persist.Meeting, c persist.Contact) rose.ConferenceContact {
 	var people map[string]json.RawMessage
 	var out rose.ConferenceContact
 	if json.Unmarshal([]byte(m.Attrs[attrPeople]), &people) == nil {
@@ -150,11 +149,11 @@ func contact(m persist.Meeting, c persist.Contact) rose.ConferenceContact {
 	return *plainContact(c)
 }
 
-// draftOf is the reverse of into.
+// draftOf is the inverse of applyTo.
 func draftOf(m persist.Meeting) draft {
-	d := draft{subject: m.Title, text: m.About, starts: m.Starts.At, ends: m.Ends.At, organizer: contact(m, m.Organizer)}
+	d := draft{subject: m.Title, text: m.About, starts: m.Starts.At, ends: m.Ends.At, organizer: fullContact(m, m.Organizer)}
 	for _, a := range m.Attendees {
-		x := rose.MeetingAttendee{Contact: contact(m, a.Contact)}
+		x := rose.MeetingAttendee{Contact: fullContact(m, a.Contact)}
 		if a.Role == bridge.Moderator {
 			x.Role = rose.RoleModerator
 		}
@@ -163,14 +162,14 @@ func draftOf(m persist.Meeting) draft {
 	return d
 }
 
-// change applies the fields that an update has.
-func (d *draft) change(a *rose.UpdateMeetingArgument) {
+// applyUpdate applies the fields that are present in an update.
+func (d *draft) applyUpdate(a *rose.UpdateMeetingArgument) {
 	d.notify = a.Notify
 	if a.Subject != nil {
-		d.subject = oneLine(*a.Subject)
+		d.subject = sanitizeLine(*a.Subject)
 	}
 	if a.Text != nil {
-		d.text = manyLines(*a.Text)
+		d.text = sanitizeText(*a.Text)
 	}
 	if a.Start != nil {
 		d.starts = *a.Start
@@ -179,6 +178,6 @@ func (d *draft) change(a *rose.UpdateMeetingArgument) {
 		d.ends = *a.End
 	}
 	if a.Attendees != nil {
-		d.invite(a.Attendees)
+		d.setAttendees(a.Attendees)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// numbers gives each code the error number that clients are told (PROTOCOL.md 5.1).
-var numbers = map[bridge.Code]rose.ConferenceError{
+// errorNumbers maps each bridge error code to the protocol's error number (PROTOCOL.md 5.1).
+var errorNumbers = map[bridge.Code]rose.ConferenceError{
 	bridge.BadRequest:      rose.InvalidArgument,
 	bridge.Unauthenticated: rose.TokenInvalid,
 	bridge.WrongSecret:     rose.TokenInvalid,
@@ -24,15 +24,15 @@ var numbers = map[bridge.Code]rose.ConferenceError{
 	bridge.Lagged:          rose.Unavailable,
 	bridge.Moved:           rose.Unavailable,
 	bridge.Unavailable:     rose.Unavailable,
-	bridge.Closed:          rose.TokenInvalid, // the party is not in the room any more
+	bridge.Closed:          rose.TokenInvalid, // the party is no longer in the room
 	bridge.Internal:        rose.InternalError,
 }
 
-// failure is an error in the words of the dialect.
+// failure is an error with a protocol error number.
 type failure struct {
 	number rose.ConferenceError
-	text   string // for a person
-	err    error  // for the log
+	text   string // sent to the client
+	err    error  // only logged
 }
 
 // Error implements error.
@@ -50,7 +50,7 @@ func fail(n rose.ConferenceError, format string, args ...any) error {
 	return &failure{number: n, text: fmt.Sprintf(format, args...)}
 }
 
-// failureOf translates any error.
+// failureOf converts any error to a failure.
 func failureOf(err error) *failure {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f
@@ -62,14 +62,14 @@ func failureOf(err error) *failure {
 		}
 		return &failure{n, u.Error(), nil}
 	}
-	n, ok := numbers[bridge.CodeOf(err)]
+	n, ok := errorNumbers[bridge.CodeOf(err)]
 	if !ok {
 		n = rose.InternalError
 	}
 	return &failure{n, bridge.MessageOf(err), err}
 }
 
-// onWire is what clients are told.
+// onWire returns the error as it is sent to the client.
 func (f *failure) onWire() *rose.RequestError {
 	return &rose.RequestError{ErrorDetail: int64(f.number), ErrorString: f.text}
 }

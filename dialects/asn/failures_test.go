@@ -14,7 +14,7 @@ import (
 )
 
 // answerTo sends an offer on the publishing peer connection and returns the SDP of the answer.
-func (m *member) answerTo(offer string) string {
+func (m *testClient) answerTo(offer string) string {
 	m.t.Helper()
 	op, _ := rose.Lookup(rose.OpSDPOffer, "")
 	call := op.Call(rose.EventID, &rose.SDPOfferArgument{SubscriptionID: *m.me.PublishID, SDP: offer})
@@ -34,7 +34,7 @@ func (m *member) answerTo(offer string) string {
 func TestOfferThatCannotBePublishedIsRefused(t *testing.T) {
 	const offer = "v=0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 111\r\na=mid:0\r\na=sendonly\r\n"
 	inBubble(t, func(w *world) { w.FailCommands(dialecttest.Unreachable[bridge.Publish]) }, func(t *testing.T, w *world) {
-		ann := w.member("Ann", new(w.token("alice")))
+		ann := w.joinClient("Ann", new(w.token("alice")))
 		defer ann.ws.Close()
 		for name, sdp := range map[string]string{"unreachable room": offer, "long offer": offer + strings.Repeat("x", rose.MaxSDP)} {
 			if answer := ann.answerTo(sdp); answer != "" {
@@ -46,7 +46,7 @@ func TestOfferThatCannotBePublishedIsRefused(t *testing.T) {
 
 func TestSubscriptionWithoutOfferIsRefused(t *testing.T) {
 	inBubble(t, func(w *world) { w.Engine.RefuseOffers = dialecttest.ErrUnreachable() }, func(t *testing.T, w *world) {
-		ann := w.member("Ann", new(w.token("alice")))
+		ann := w.joinClient("Ann", new(w.token("alice")))
 		defer ann.ws.Close()
 		z := w.Join(bridge.JoinRequest{Room: "c-1", Name: "z", AtMost: bridge.Speaker})
 		z.Share(bridge.Camera, bridge.Live, bridge.Live)
@@ -55,13 +55,13 @@ func TestSubscriptionWithoutOfferIsRefused(t *testing.T) {
 		subscribe := &rose.SubscribeMediaArgument{
 			SessionToken: ann.me.SessionToken, PartyID: z.At.Self.ID.String(), Media: []rose.MediaSetting{{MediaType: rose.MediaAudio}},
 		}
-		if n := ask(t, ws, rose.OpSubscribeMedia, subscribe); n != rose.Unavailable {
+		if n := callForError(t, ws, rose.OpSubscribeMedia, subscribe); n != rose.Unavailable {
 			t.Errorf("got error %d, want %d", n, rose.Unavailable)
 		}
 	})
 }
 
-// TestManyEmptyElementsAreRefused sends messages whose decoded form is far larger than they are.
+// TestManyEmptyElementsAreRefused sends messages that are far larger in memory than on the wire.
 func TestManyEmptyElementsAreRefused(t *testing.T) {
 	const elements, maxAllocated = 500_000, 32 << 20
 	nulls := bytes.Repeat([]byte{0x05, 0x00}, elements)

@@ -19,9 +19,9 @@ import (
 // account is an authenticated user. The zero value is a guest.
 type account struct {
 	User  bridge.UserID `json:"user"`
-	Login string        `json:"login,omitempty"` // what was typed to log in
-	Name  string        `json:"name,omitempty"`  // empty: nobody knows more than that
-	Mail  string        `json:"mail,omitempty"`  // believed: meetings know their people by it
+	Login string        `json:"login,omitempty"` // the user name as entered at login
+	Name  string        `json:"name,omitempty"`  // display name; empty if only Login is known
+	Mail  string        `json:"mail,omitempty"`  // trusted; identifies organizers and attendees of meetings
 
 	AuthTime int64 `json:"auth_time_ms,omitempty"` // Unix milliseconds of the login
 	Expires  int64 `json:"exp,omitempty"`          // Unix seconds at which the presented token expires; 0: no token
@@ -29,7 +29,7 @@ type account struct {
 
 func (a account) known() bool { return a.User != "" }
 
-// id is the account in the store.
+// id returns the account's ID in the store.
 func (a account) id() persist.AccountID { return persist.AccountOf(a.User) }
 
 func (c Claims) account() account {
@@ -40,9 +40,9 @@ func (a account) claims() Claims {
 	return Claims{User: a.User, Login: a.Login, Name: a.Name, Mail: a.Mail, AuthTime: a.AuthTime, Expires: a.Expires}
 }
 
-// byPassword returns the account of a password login. If no mail address is known, a login name
-// that is one counts.
-func byPassword(g bridge.Grant, login string, at time.Time) account {
+// passwordAccount returns the account of a password login. If no verified mail address is known and the login name
+// is a mail address, the login name is used.
+func passwordAccount(g bridge.Grant, login string, at time.Time) account {
 	a := account{User: g.User, Login: login, AuthTime: at.UnixMilli()}
 	if g.Name != login {
 		a.Name = g.Name
@@ -50,15 +50,15 @@ func byPassword(g bridge.Grant, login string, at time.Time) account {
 	if g.Profile != nil && g.Profile.MailVerified {
 		a.Mail = g.Profile.Mail
 	}
-	if a.Mail == "" && wellFormed(login) {
+	if a.Mail == "" && isMailAddress(login) {
 		a.Mail = login
 	}
 	return a
 }
 
-// byIssuer returns the account of a user of the identity provider. Only a verified mail address
-// counts, because it gives access to meetings.
-func byIssuer(g bridge.Grant, at time.Time) account {
+// issuerAccount returns the account of a user of the identity provider. Only a verified mail address is used,
+// because the address gives access to meetings.
+func issuerAccount(g bridge.Grant, at time.Time) account {
 	a := account{User: g.User, Name: g.Name, AuthTime: at.UnixMilli()}
 	if g.Profile != nil && g.Profile.MailVerified {
 		a.Mail = g.Profile.Mail
@@ -73,7 +73,7 @@ func (d *server) logIn(ctx context.Context, r *http.Request, user string, passwo
 		c.Remote = dialects.Remote(r)
 	}
 	if user == "" {
-		return account{}, bridge.Errorf(bridge.Unauthenticated, "there is no user name")
+		return account{}, bridge.Errorf(bridge.Unauthenticated, "the user name is missing")
 	}
 	at := time.Now() // before the check, so that a concurrent revocation covers this login
 	g, err := d.env.Gate.Admit(ctx, c)
@@ -84,16 +84,16 @@ func (d *server) logIn(ctx context.Context, r *http.Request, user string, passwo
 		}
 	}
 	if err == nil && g.User == "" {
-		err = bridge.Errorf(bridge.Unauthenticated, "nobody vouches for this user")
+		err = bridge.Errorf(bridge.Unauthenticated, "the user could not be verified")
 	}
 	if err != nil {
 		return account{}, err
 	}
-	return byPassword(g, user, at), nil
+	return passwordAccount(g, user, at), nil
 }
 
-// byToken checks a token of ours or of the identity provider.
-func (d *server) byToken(ctx context.Context, token bridge.Secret) (account, error) {
+// authenticateToken verifies a token issued by this server or by the identity provider.
+func (d *server) authenticateToken(ctx context.Context, token bridge.Secret) (account, error) {
 	c, err := readToken(d.env.IDs, token)
 	if err == nil {
 		return d.verifyAccount(ctx, c.account())
@@ -106,12 +106,12 @@ func (d *server) byToken(ctx context.Context, token bridge.Secret) (account, err
 	if err != nil {
 		return account{}, err
 	}
-	return byIssuer(g, at), nil
+	return issuerAccount(g, at), nil
 }
 
-// byHeader authenticates the Authorization header. Without one the caller is a guest
-// (PROTOCOL.md 4.5).
-func (d *server) byHeader(r *http.Request) (account, error) {
+// authenticateHeader verifies the Authorization header. Without the header the caller is a guest (PROTOCOL.md
+// 4.5).
+func (d *server) authenticateHeader(r *http.Request) (account, error) {
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	switch strings.ToLower(scheme) {
 	case "":
@@ -119,19 +119,19 @@ func (d *server) byHeader(r *http.Request) (account, error) {
 	case "basic":
 		user, password, ok := r.BasicAuth()
 		if !ok {
-			return account{}, bridge.Errorf(bridge.Unauthenticated, "the Authorization header cannot be read")
+			return account{}, bridge.Errorf(bridge.Unauthenticated, "the Authorization header is malformed")
 		}
 		return d.logIn(r.Context(), r, user, bridge.Secret(password))
 	case "bearer", "jwt":
-		return d.byToken(r.Context(), bridge.Secret(strings.TrimSpace(rest)))
+		return d.authenticateToken(r.Context(), bridge.Secret(strings.TrimSpace(rest)))
 	}
-	return account{}, bridge.Errorf(bridge.Unauthenticated, "the Authorization header is of an unknown scheme")
+	return account{}, bridge.Errorf(bridge.Unauthenticated, "the Authorization header has an unsupported scheme")
 }
 
-// byInvoke authenticates the credentials in an invoke (PROTOCOL.md 4.5). In JSON they are
-// base64-encoded twice; once is accepted, too.
-func (d *server) byInvoke(ctx context.Context, r *http.Request, auth *rose.AuthRequest) (account, error) {
-	unknown := bridge.Errorf(bridge.Unauthenticated, "the authentication cannot be read")
+// authenticateInvoke verifies the credentials in an invoke (PROTOCOL.md 4.5). In JSON they are base64-encoded
+// twice; a single encoding is also accepted.
+func (d *server) authenticateInvoke(ctx context.Context, r *http.Request, auth *rose.AuthRequest) (account, error) {
+	unknown := bridge.Errorf(bridge.Unauthenticated, "the authentication data is malformed")
 	if !strings.EqualFold(auth.Auth.Method, "Basic") {
 		return account{}, unknown
 	}
@@ -149,14 +149,14 @@ func (d *server) byInvoke(ctx context.Context, r *http.Request, auth *rose.AuthR
 // caller is the account and the transport of one call.
 type caller struct {
 	d       *server
-	account account       // nobody: a guest
-	request *http.Request // nil: over plain TCP
-	speaker *speaker      // nil: over HTTP
+	account account       // the zero value for a guest
+	request *http.Request // nil over plain TCP
+	handler *connHandler  // nil over HTTP
 }
 
-// user returns the account of a call: that of the token in its argument, or of the
-// connection. Unauthenticated: there is none.
-func (c *caller) user(ctx context.Context, token *bridge.Secret) (Claims, error) {
+// requireUser returns the claims of the token in the call's argument or, without a token, of the connection's
+// account. It returns Unauthenticated for a guest.
+func (c *caller) requireUser(ctx context.Context, token *bridge.Secret) (Claims, error) {
 	if token != nil {
 		claims, err := readToken(c.d.env.IDs, *token)
 		if err != nil {
@@ -165,7 +165,7 @@ func (c *caller) user(ctx context.Context, token *bridge.Secret) (Claims, error)
 		return c.d.verifyClaims(ctx, claims)
 	}
 	if !c.account.known() {
-		return Claims{}, bridge.Errorf(bridge.Unauthenticated, "a user account is needed")
+		return Claims{}, bridge.Errorf(bridge.Unauthenticated, "this operation requires a login")
 	}
 	return c.d.verifyClaims(ctx, c.account.claims())
 }

@@ -13,12 +13,12 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// mailTime is how long an answer waits for the mail server (PROTOCOL.md 8.2).
-const mailTime = 3 * time.Second
+// mailTimeout is how long a response waits for the mail server (PROTOCOL.md 8.2).
+const mailTimeout = 3 * time.Second
 
-// notified returns an outcome that sends the mails, if wanted, and adds the failed addresses to
-// missed. Slow deliveries go on after the answer.
-func (c *caller) notified(value rose.Value, missed *[]string, wanted bool, mails []persist.Mail) outcome {
+// outcomeWithMail returns an outcome that sends the mails if wanted is true, and appends the failed addresses to
+// missed. Slow deliveries continue after the response.
+func (c *caller) outcomeWithMail(value rose.Value, missed *[]string, wanted bool, mails []persist.Mail) outcome {
 	out := outcome{value: value}
 	if !wanted || len(mails) == 0 {
 		return out
@@ -29,8 +29,8 @@ func (c *caller) notified(value rose.Value, missed *[]string, wanted bool, mails
 		}
 		return out
 	}
-	out.rest = func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, mailTime)
+	out.finish = func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, mailTimeout)
 		defer cancel()
 		for i, err := range c.d.env.Mail.Post(ctx, mails) {
 			if err != nil {
@@ -41,38 +41,38 @@ func (c *caller) notified(value rose.Value, missed *[]string, wanted bool, mails
 	return out
 }
 
-// notice is what people are told of a meeting.
+// notice describes an invitation, update or cancellation mail.
 type notice struct {
-	method    string // of the calendar object
-	word      string // before the subject
-	reason    string
-	uninvited bool // only they are taken off it
+	method        string // iCalendar METHOD
+	subjectPrefix string // prefix of the subject
+	reason        string
+	uninvited     bool // only the recipients are removed; the meeting takes place
 }
 
-// invitations returns the mails about a new or changed meeting. Those in before who are no longer
-// attendees get a cancellation.
+// invitations returns the mails about a new or changed meeting. Attendees in before that are no longer invited get
+// a cancellation.
 func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []persist.Mail {
-	n := notice{method: ical.Request, word: "Invitation"}
+	n := notice{method: ical.Request, subjectPrefix: "Invitation"}
 	if m.Sequence > 0 {
-		n.word = "Updated invitation"
+		n.subjectPrefix = "Updated invitation"
 	}
 	stays := map[string]bool{}
 	for _, a := range m.Attendees {
 		stays[strings.ToLower(a.Mail)] = true
 	}
 	off := slices.DeleteFunc(slices.Clone(before), func(a persist.Attendee) bool { return stays[strings.ToLower(a.Mail)] })
-	return append(c.letters(m, m.Attendees, n), c.letters(m, off, notice{method: ical.Cancel, word: "Cancelled", uninvited: true})...)
+	return append(c.buildMails(m, m.Attendees, n), c.buildMails(m, off, notice{method: ical.Cancel, subjectPrefix: "Cancelled", uninvited: true})...)
 }
 
-// cancellations are the mails that take a meeting back.
+// cancellations returns the mails that cancel a meeting.
 func (c *caller) cancellations(m persist.Meeting, reason string) []persist.Mail {
-	return c.letters(m, m.Attendees, notice{method: ical.Cancel, word: "Cancelled", reason: reason})
+	return c.buildMails(m, m.Attendees, notice{method: ical.Cancel, subjectPrefix: "Cancelled", reason: reason})
 }
 
-// letters returns the same mail for each recipient with an address. It holds no token: its reader
-// joins as a guest.
-func (c *caller) letters(m persist.Meeting, to []persist.Attendee, n notice) []persist.Mail {
-	to = slices.DeleteFunc(slices.Clone(to), func(a persist.Attendee) bool { return !wellFormed(a.Mail) })
+// buildMails returns the same mail for each recipient that has an address. The mail contains no token, so the
+// recipient joins as a guest.
+func (c *caller) buildMails(m persist.Meeting, to []persist.Attendee, n notice) []persist.Mail {
+	to = slices.DeleteFunc(slices.Clone(to), func(a persist.Attendee) bool { return !isMailAddress(a.Mail) })
 	if len(to) == 0 {
 		return nil
 	}
@@ -81,9 +81,9 @@ func (c *caller) letters(m persist.Meeting, to []persist.Attendee, n notice) []p
 		listed = to
 	}
 	one := persist.Mail{
-		Subject: n.word + ": " + m.Title, Text: c.text(m, n), Calendar: c.event(m, listed, n).String(), Method: n.method, Sender: m.UpdatedBy,
+		Subject: n.subjectPrefix + ": " + m.Title, Text: c.mailBody(m, n), Calendar: c.calendarEvent(m, listed, n).String(), Method: n.method, Sender: m.UpdatedBy,
 	}
-	if wellFormed(m.Organizer.Mail) {
+	if isMailAddress(m.Organizer.Mail) {
 		one.ReplyTo = m.Organizer
 	}
 	mails := make([]persist.Mail, 0, len(to))
@@ -94,16 +94,16 @@ func (c *caller) letters(m persist.Meeting, to []persist.Attendee, n notice) []p
 	return mails
 }
 
-// text returns the body of the mail.
-func (c *caller) text(m persist.Meeting, n notice) string {
+// mailBody returns the plain text of the mail.
+func (c *caller) mailBody(m persist.Meeting, n notice) string {
 	var text strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
 	const format = "Monday, 2 January 2006, 15:04 MST"
-	say("%s: %s", n.word, m.Title)
+	say("%s: %s", n.subjectPrefix, m.Title)
 	say("")
-	say("From %s", m.Starts.At.UTC().Format(format))
-	say("to   %s", m.Ends.At.UTC().Format(format))
-	say("by   %s", named(m.Organizer))
+	say("Start:     %s", m.Starts.At.UTC().Format(format))
+	say("End:       %s", m.Ends.At.UTC().Format(format))
+	say("Organizer: %s", formatContact(m.Organizer))
 	if n.reason != "" {
 		say("\n%s", n.reason)
 	}
@@ -111,13 +111,13 @@ func (c *caller) text(m persist.Meeting, n notice) string {
 		say("\n%s", m.About)
 	}
 	if link := c.joinURL(m.Room.Spec.ID); link != "" && n.method == ical.Request {
-		say("\nTo attend: %s", link)
+		say("\nJoin the meeting: %s", link)
 	}
 	return text.String()
 }
 
-// event returns the calendar attachment.
-func (c *caller) event(m persist.Meeting, listed []persist.Attendee, n notice) ical.Event {
+// calendarEvent returns the calendar attachment.
+func (c *caller) calendarEvent(m persist.Meeting, listed []persist.Attendee, n notice) ical.Event {
 	link := c.joinURL(m.Room.Spec.ID)
 	e := ical.Event{
 		Method: n.method, UID: string(m.Room.Spec.ID) + "@" + c.d.cfg.Domain, Sequence: m.Sequence,
@@ -127,18 +127,18 @@ func (c *caller) event(m persist.Meeting, listed []persist.Attendee, n notice) i
 	if link != "" {
 		e.Description = strings.TrimSpace(m.About + "\n\n" + link)
 	}
-	if from, ok := c.d.env.Mail.(persist.Addressed); ok && !wellFormed(e.Organizer.Mail) {
+	if from, ok := c.d.env.Mail.(persist.Addressed); ok && !isMailAddress(e.Organizer.Mail) {
 		e.Organizer.Mail = from.Address().Mail // calendars refuse an invitation without an organizer
 	}
 	for _, a := range listed {
-		if wellFormed(a.Mail) {
+		if isMailAddress(a.Mail) {
 			e.Attendees = append(e.Attendees, ical.Person{Name: a.Name, Mail: a.Mail, Chair: a.Role == bridge.Moderator})
 		}
 	}
 	return e
 }
 
-func named(c persist.Contact) string {
+func formatContact(c persist.Contact) string {
 	if c.Mail == "" {
 		return c.Name
 	}

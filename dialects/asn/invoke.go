@@ -6,25 +6,25 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// keepAliveID is the event of another module that clients of the web proxy send
-// every few seconds (PROTOCOL.md 4.2). Nothing is done with it.
+// keepAliveID is the event of another ASN.1 module that web proxy clients send every few seconds (PROTOCOL.md
+// 4.2). The server ignores it.
 const (
 	keepAliveID   = 1706
 	keepAliveName = "asnTransportKeepAlive"
 )
 
-// invoke is an invoke that was read.
+// invoke is a parsed ROSE invoke.
 type invoke struct {
 	op       rose.Operation
 	argument rose.Value
-	event    bool          // nothing is answered, whatever happens
-	ignored  bool          // nothing is to be done
-	problem  *rose.Message // the reject or error that answers it
+	event    bool          // gets no response, not even an error
+	ignored  bool          // is not executed
+	problem  *rose.Message // the reject or error to respond with
 }
 
-// read finds the operation of an invoke and reads its argument; broken is what was
-// wrong with the envelope (PROTOCOL.md 2.4, 2.5).
-func read(m *rose.Invoke, broken error) invoke {
+// parseInvoke looks up the operation of an invoke and decodes its argument. broken is the error from decoding the
+// envelope, if any (PROTOCOL.md 2.4, 2.5).
+func parseInvoke(m *rose.Invoke, broken error) invoke {
 	in := invoke{event: m.InvokeID == rose.EventID}
 	id, name := deref(m.OperationID), deref(m.OperationName)
 	if m.InvokeID < 0 || m.InvokeID > 1<<53-1 {
@@ -46,20 +46,20 @@ func read(m *rose.Invoke, broken error) invoke {
 	}
 	in.op, in.argument = op, op.Argument()
 	in.event = in.event || op.Event()
-	in.check(m.InvokeID, m.Argument.Into(in.argument))
+	in.rejectOnError(m.InvokeID, m.Argument.Into(in.argument))
 	return in
 }
 
-// check notes what is wrong with an argument.
-func (in *invoke) check(id int64, err error) {
+// rejectOnError sets in.problem if decoding the argument has failed with err.
+func (in *invoke) rejectOnError(id int64, err error) {
 	if m, ok := errors.AsType[*rose.Mistyped](err); ok {
 		in.problem = rose.Refuse(id, rose.MistypedArgument, m.Error())
 	} else if err != nil {
-		in.problem = rose.Refuse(id, rose.MistypedArgument, "the argument cannot be read")
+		in.problem = rose.Refuse(id, rose.MistypedArgument, "the argument cannot be decoded")
 	}
 }
 
-// deref returns what p points to, or the zero value.
+// deref returns *p, or the zero value if p is nil.
 func deref[T any](p *T) (v T) {
 	if p != nil {
 		v = *p

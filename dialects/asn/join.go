@@ -12,49 +12,49 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// shows is what clients can show their users.
+// shows lists the participant states that asn clients can display.
 const shows = bridge.ShowsMute | bridge.ShowsTalking | bridge.ShowsHands
 
-// maxSeats is how many parties one connection may have. People have one; a gateway that
-// has many conferences has a connection for each.
-const maxSeats = 32
+// maxMemberships is the maximum number of parties on one connection. A user's client has one party; a gateway to
+// many conferences should open one connection per conference.
+const maxMemberships = 32
 
 // join handles asnJoinConference.
 func (c *caller) join(ctx context.Context, a *rose.JoinConferenceArgument) (outcome, error) {
-	a.Contact = tidy(a.Contact)
-	room, claims, err := c.mayJoin(ctx, a)
+	a.Contact = sanitizeContact(a.Contact)
+	room, claims, err := c.checkJoin(ctx, a)
 	if err != nil {
 		return outcome{}, err
 	}
 	if a.SessionToken != nil {
-		t, err := c.comeBack(ctx, room, a)
+		t, err := c.rejoin(ctx, room, a)
 		if err != nil {
 			return outcome{}, err
 		}
-		return outcome{value: t.welcome(ctx)}, nil
+		return outcome{value: t.joinResult(ctx)}, nil
 	}
 	w, err := c.d.admit(ctx, room, claims)
 	if err != nil {
 		return outcome{}, err
 	}
 	switch {
-	case slices.ContainsFunc(c.speaker.seats, func(t *seat) bool { return t.room.ID == room }):
-		return outcome{}, fail(rose.Conflict, "this connection has a party in this conference already")
-	case len(c.speaker.seats) >= maxSeats:
-		return outcome{}, fail(rose.TooMany, "this connection has %d parties already, and may have no more", maxSeats)
+	case slices.ContainsFunc(c.handler.memberships, func(t *membership) bool { return t.room.ID == room }):
+		return outcome{}, fail(rose.Conflict, "this connection already has a party in this conference")
+	case len(c.handler.memberships) >= maxMemberships:
+		return outcome{}, fail(rose.TooMany, "this connection has reached the limit of %d parties", maxMemberships)
 	}
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return outcome{}, err
 	}
-	t, err := c.sit(ctx, a, claims, w)
+	t, err := c.createMembership(ctx, a, claims, w)
 	if err != nil {
 		return outcome{}, err
 	}
-	return outcome{value: t.welcome(ctx)}, nil
+	return outcome{value: t.joinResult(ctx)}, nil
 }
 
-// mayJoin makes the first checks: they need no conference.
-func (c *caller) mayJoin(ctx context.Context, a *rose.JoinConferenceArgument) (room bridge.RoomID, claims *Claims, err error) {
+// checkJoin runs the checks that do not need to look up the conference.
+func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) (room bridge.RoomID, claims *Claims, err error) {
 	room, err = bridge.Normalize(a.ConferenceID)
 	if err != nil {
 		return "", nil, err
@@ -62,7 +62,7 @@ func (c *caller) mayJoin(ctx context.Context, a *rose.JoinConferenceArgument) (r
 	if strings.TrimSpace(a.Contact.DisplayName) == "" {
 		return "", nil, fail(rose.DisplayNameMissing, "the display name is empty")
 	}
-	if _, err := c.d.env.Gate.Admit(ctx, bridge.Credentials{Dialect: Name, Remote: c.speaker.c.Remote, Room: room}); err != nil {
+	if _, err := c.d.env.Gate.Admit(ctx, bridge.Credentials{Dialect: Name, Remote: c.handler.c.Remote, Room: room}); err != nil {
 		return "", nil, err
 	}
 	if a.Token == nil {
@@ -76,28 +76,28 @@ func (c *caller) mayJoin(ctx context.Context, a *rose.JoinConferenceArgument) (r
 		err = fail(rose.TokenInvalid, "the token is for another conference")
 	}
 	if err != nil {
-		c.failed()
+		c.reportInvalidToken()
 		return "", nil, err
 	}
 	got, err = c.d.verifyClaims(ctx, got)
 	return room, &got, err
 }
 
-// sit takes a seat.
-func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims *Claims, w admission) (_ *seat, err error) {
-	s := c.speaker
+// createMembership joins the room as a new party.
+func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArgument, claims *Claims, w admission) (_ *membership, err error) {
+	s := c.handler
 	self := rose.ConferenceParty{
 		Contact: a.Contact, Capabilities: withoutDuplicates(a.Capabilities), Properties: clientProperties(a.Properties), Media: []rose.PublishedMedia{},
 	}
 	if a.Image != nil {
-		id, bad := c.d.keepImage(ctx, *a.Image, time.Now().Add(pictureLife))
+		id, bad := c.d.storeImage(ctx, *a.Image, time.Now().Add(imageLife))
 		if bad != nil {
 			return nil, bad
 		}
 		self.ImageID = &id
 		defer func() {
 			if err != nil {
-				c.d.dropImage(ctx, id) // nobody would ask for it
+				c.d.deleteImage(ctx, id) // no party references the image
 			}
 		}()
 	}
@@ -106,7 +106,7 @@ func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims
 		return nil, fail(rose.TooLarge, "contact, capabilities and properties are too large")
 	}
 	req := bridge.JoinRequest{
-		Room: w.room, Create: w.create, Name: cut(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
+		Room: w.room, Create: w.create, Name: truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
 		Shows: shows, Attrs: map[string]string{attrParty: text}, AtMost: bridge.Speaker,
 	}
 	if w.moderator {
@@ -122,11 +122,11 @@ func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims
 	if !a.Publisher {
 		req.Without = publishing
 	}
-	session, err := c.enter(ctx, req)
+	session, err := c.joinRoom(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	t, err := c.d.newSeat(ctx, s, session)
+	t, err := c.d.newMembership(ctx, s, session)
 	if err != nil {
 		_ = s.c.Leave(ctx, session, bridge.ByLoss)
 		return nil, err
@@ -134,38 +134,38 @@ func (c *caller) sit(ctx context.Context, a *rose.JoinConferenceArgument, claims
 	t.self = self
 	t.watchLogin(c.d.loginOf(who))
 	if !a.Publisher {
-		t.restorable = t.me.usual() // it may become a publisher, if its role is one that publishes
+		t.restorable = t.me.defaultPermissions() // the party may become a publisher later, if its role allows it
 	}
-	return t, t.begin(ctx, a)
+	return t, t.startPublishing(ctx, a)
 }
 
-// enter joins the room, and refuses if the party would have to wait: the protocol has no waiting
-// room, and a call must be answered at once.
-func (c *caller) enter(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	session, err := c.speaker.c.Join(ctx, req)
+// joinRoom joins the room. It fails if the party is placed in the waiting room, because the protocol has no
+// waiting room and a call needs an immediate response.
+func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	session, err := c.handler.c.Join(ctx, req)
 	if bridge.CodeOf(err) == bridge.WrongSecret && req.Secret != "" {
-		req.Secret = "" // a room that another dialect has made has other secrets
-		session, err = c.speaker.c.Join(ctx, req)
+		req.Secret = "" // a room created by another dialect has different passwords
+		session, err = c.handler.c.Join(ctx, req)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if session.At.Waiting {
-		if err := c.speaker.c.Leave(ctx, session, bridge.ByWish); err != nil {
+		if err := c.handler.c.Leave(ctx, session, bridge.ByWish); err != nil {
 			return nil, err
 		}
-		return nil, fail(rose.Forbidden, "the conference has a waiting room, and nobody can be let in from here")
+		return nil, fail(rose.Forbidden, "cannot join: the conference has a waiting room, which this client does not support")
 	}
 	return session, nil
 }
 
-// begin applies the join's media settings and opens the publishing leg. If that fails, the party
-// leaves again.
-func (t *seat) begin(ctx context.Context, a *rose.JoinConferenceArgument) error {
+// startPublishing applies the join's media settings and opens the uplink. If that fails, the party leaves the
+// room.
+func (t *membership) startPublishing(ctx context.Context, a *rose.JoinConferenceArgument) error {
 	for _, s := range a.Media {
-		t.wants[s.MediaType] = setting{off: s.Enabled != nil && !*s.Enabled, muted: s.Muted != nil && *s.Muted}
+		t.wants[s.MediaType] = sendSettings{off: s.Enabled != nil && !*s.Enabled, muted: s.Muted != nil && *s.Muted}
 	}
-	if !a.Publisher || t.me.who().Can&publishing == 0 {
+	if !a.Publisher || t.me.info().Can&publishing == 0 {
 		return nil
 	}
 	if err := t.newUplink(ctx); err != nil {
@@ -176,58 +176,58 @@ func (t *seat) begin(ctx context.Context, a *rose.JoinConferenceArgument) error 
 	return nil
 }
 
-// comeBack moves the party of a session token to this connection (PROTOCOL.md 3501).
-func (c *caller) comeBack(ctx context.Context, room bridge.RoomID, a *rose.JoinConferenceArgument) (*seat, error) {
+// rejoin moves the party of a session token to this connection (PROTOCOL.md 3501).
+func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinConferenceArgument) (*membership, error) {
 	id, ok := c.d.partyOf(*a.SessionToken)
 	if !ok {
-		c.failed()
+		c.reportInvalidToken()
 		return nil, errNoParty()
 	}
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return nil, err
 	}
-	ctx, cancel := detached(ctx) // half moved, the party would be lost with this connection
+	ctx, cancel := detachedContext(ctx) // an interrupted takeover would lose the party
 	defer cancel()
-	t, err := c.seat(a.SessionToken)
+	t, err := c.findMembership(a.SessionToken)
 	switch {
 	case err != nil:
 		return nil, err
 	case t == nil:
-		if t, err = c.speaker.takeOver(ctx, id, room); err != nil {
+		if t, err = c.handler.takeOver(ctx, id, room); err != nil {
 			return nil, err
 		}
 	case t.room.ID != room:
-		return nil, fail(rose.TokenInvalid, "the session token is of another conference")
+		return nil, fail(rose.TokenInvalid, "the session token belongs to another conference")
 	}
-	t.touch()
-	if t.remade {
-		t.remade = false
+	t.extendDeadline()
+	if t.rebuilt {
+		t.rebuilt = false
 		begin := *a
-		begin.Publisher = true // as far as it may be
-		if err := t.begin(ctx, &begin); err != nil {
+		begin.Publisher = true // startPublishing still checks the permissions
+		if err := t.startPublishing(ctx, &begin); err != nil {
 			return nil, err
 		}
 	}
 	next := t.self
 	next.Contact, next.Capabilities, next.Properties = a.Contact, withoutDuplicates(a.Capabilities), clientProperties(a.Properties)
-	if err := t.describe(ctx, next); err != nil {
+	if err := t.updateDetails(ctx, next); err != nil {
 		return nil, err
 	}
 	if err := t.sync(ctx); err != nil {
 		return nil, err
 	}
 	for _, d := range t.downs {
-		if err := c.speaker.soon(func() error { return d.again(context.WithoutCancel(ctx)) }); err != nil {
+		if err := c.handler.afterResponse(func() error { return d.resendOffer(context.WithoutCancel(ctx)) }); err != nil {
 			return nil, err
 		}
 	}
 	return t, nil
 }
 
-// welcome is the answer to a join.
-func (t *seat) welcome(context.Context) *rose.JoinConferenceResult {
+// joinResult returns the result of asnJoinConference.
+func (t *membership) joinResult(context.Context) *rose.JoinConferenceResult {
 	r := &rose.JoinConferenceResult{
-		SessionToken: t.token, PartyID: t.id.String(), Role: t.d.cache.describe(t.me).Role,
+		SessionToken: t.token, PartyID: t.id.String(), Role: t.d.cache.wireForm(t.me).Role,
 		Room:    rose.ConferenceRoom{RoomID: string(t.room.ID), Created: t.room.Created},
 		Parties: t.parties(), KeepAliveTimeout: t.d.cfg.KeepAlive.Milliseconds(), PublishID: t.up.publishID(),
 	}
@@ -249,62 +249,61 @@ func (t *seat) welcome(context.Context) *rose.JoinConferenceResult {
 	return r
 }
 
-// parties are all that are here, in the order of joining.
-func (t *seat) parties() []rose.ConferenceParty {
+// parties returns all parties of the room in the order of joining.
+func (t *membership) parties() []rose.ConferenceParty {
 	all := make([]rose.ConferenceParty, 0, len(t.order))
 	for _, m := range t.order {
-		all = append(all, t.d.cache.describe(m))
+		all = append(all, t.d.cache.wireForm(m))
 	}
 	return all
 }
 
-// partyList handles asnGetPartyList. It contains exactly what the events so far add
-// up to.
-func (t *seat) partyList(context.Context, *rose.GetPartyListArgument) (*rose.GetPartyListResult, error) {
-	if err := t.tellChanges(); err != nil {
+// partyList handles asnGetPartyList. The list is consistent with the events sent so far.
+func (t *membership) partyList(context.Context, *rose.GetPartyListArgument) (*rose.GetPartyListResult, error) {
+	if err := t.flushChanges(); err != nil {
 		return nil, err
 	}
 	return &rose.GetPartyListResult{Parties: t.parties()}, nil
 }
 
 // keepAlive handles asnConferenceKeepAlive (PROTOCOL.md 10).
-func (t *seat) keepAlive(context.Context, *rose.ConferenceKeepAliveArgument) (*rose.ConferenceKeepAliveResult, error) {
+func (t *membership) keepAlive(context.Context, *rose.ConferenceKeepAliveArgument) (*rose.ConferenceKeepAliveResult, error) {
 	return &rose.ConferenceKeepAliveResult{KeepAliveTimeout: t.d.cfg.KeepAlive.Milliseconds()}, nil
 }
 
 // leaveConference handles asnLeaveConference.
-func (t *seat) leaveConference(ctx context.Context, _ *rose.LeaveConferenceArgument) (*rose.LeaveConferenceResult, error) {
+func (t *membership) leaveConference(ctx context.Context, _ *rose.LeaveConferenceArgument) (*rose.LeaveConferenceResult, error) {
 	err := t.session.Leave(ctx, bridge.ByWish)
 	t.end(ctx)
 	return new(rose.LeaveConferenceResult), err
 }
 
 // removeParty handles asnRemoveParty.
-func (t *seat) removeParty(ctx context.Context, a *rose.RemovePartyArgument) (*rose.RemovePartyResult, error) {
+func (t *membership) removeParty(ctx context.Context, a *rose.RemovePartyArgument) (*rose.RemovePartyResult, error) {
 	if err := t.sync(ctx); err != nil {
 		return nil, err
 	}
 	if !t.me.moderates() {
-		return nil, fail(rose.Forbidden, "only moderators remove others")
+		return nil, fail(rose.Forbidden, "only moderators may remove other parties")
 	}
 	m, err := t.partyByID(a.PartyID)
 	switch {
 	case err != nil:
 		return nil, err
 	case m == t.me:
-		return nil, fail(rose.InvalidArgument, "who wants to go leaves the conference")
+		return nil, fail(rose.InvalidArgument, "a party cannot remove itself; use asnLeaveConference")
 	}
 	if err := rose.Check(a); err != nil {
 		return nil, err
 	}
-	err = t.session.Do(ctx, bridge.Kick{Target: m.who().ID, Reason: cut(deref(a.Reason), bridge.MaxName)})
+	err = t.session.Do(ctx, bridge.Kick{Target: m.info().ID, Reason: truncate(deref(a.Reason), bridge.MaxName)})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = fail(rose.PartyNotFound, "there is no such party in the room")
 	}
 	return new(rose.RemovePartyResult), err
 }
 
-// withoutDuplicates leaves out numbers that occur twice (PROTOCOL.md 9).
+// withoutDuplicates removes repeated capability numbers (PROTOCOL.md 9).
 func withoutDuplicates(c rose.ConferenceCapabilities) rose.ConferenceCapabilities {
 	numbers := make([]int64, 0, len(c.ClientCapabilities))
 	for _, n := range c.ClientCapabilities {
@@ -316,16 +315,16 @@ func withoutDuplicates(c rose.ConferenceCapabilities) rose.ConferenceCapabilitie
 	return c
 }
 
-// clientProperties leaves out properties that the bridge sets.
+// clientProperties returns the properties without those that the bridge sets.
 func clientProperties(all []rose.StringPair) []rose.StringPair {
 	return slices.DeleteFunc(slices.Clone(all), func(p rose.StringPair) bool {
 		return p.Key == propertyDialect || p.Key == propertyAvatar || p.Key == propertyHand
 	})
 }
 
-// cut truncates s to at most limit bytes at a character boundary. A truncated result is a copy,
-// so that it does not keep s alive.
-func cut(s string, limit int) string {
+// truncate shortens s to at most limit bytes at a character boundary. A truncated result is a copy, so that it
+// does not keep s alive.
+func truncate(s string, limit int) string {
 	if len(s) <= limit {
 		return s
 	}
@@ -335,5 +334,5 @@ func cut(s string, limit int) string {
 	return strings.Clone(s[:limit])
 }
 
-// trimAttribute takes the a= off a candidate.
+// trimAttribute removes the "a=" prefix of a candidate.
 func trimAttribute(s string) string { return strings.TrimPrefix(s, "a=") }

@@ -10,19 +10,20 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// Limits bounds the memory and the storage that one client can take.
+// Limits bounds the memory and the storage that one client can use.
 type Limits struct {
-	// Values in one message, at all levels. A meeting with 1000 attendees has up to 20000.
+	// Maximum number of values in one message, at all nesting levels. A meeting with 1000 attendees has up to
+	// 20000.
 	Elements int
-	// Upcoming meetings that one user has scheduled.
+	// Maximum number of upcoming meetings that one user may schedule.
 	Meetings int
-	// Size of a list of meetings in JSON, in bytes.
+	// Maximum size of a meeting list in JSON, in bytes.
 	ListSize int
 }
 
 func (l Limits) validate() error {
 	if min(l.Elements, l.Meetings, l.ListSize) < 1 {
-		return errors.New("limits: must be above zero")
+		return errors.New("limits: elements, meetings and list_size must be positive")
 	}
 	return nil
 }

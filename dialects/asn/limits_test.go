@@ -12,7 +12,7 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// expectRefusal fails the test unless Alice's call is refused with the name of a limit.
+// expectRefusal fails the test unless Alice's call is refused with an error that names the limit key.
 func (w *world) expectRefusal(t *testing.T, op string, argument rose.Value, key string) {
 	t.Helper()
 	before := w.Env.Counts.Refused.Load()
@@ -23,10 +23,10 @@ func (w *world) expectRefusal(t *testing.T, op string, argument rose.Value, key 
 }
 
 func TestMeetingLimit(t *testing.T) {
-	images := &drawer{kept: map[bridge.Secret]bool{}}
+	images := &imageCountingTickets{kept: map[bridge.Secret]bool{}}
 	inBubble(t, func(w *world) {
 		images.Tickets = w.db.Tickets()
-		w.Env.Store = cabinet{w.db, images}
+		w.Env.Store = imageCountingStore{w.db, images}
 		w.configure(func(c *asn.Config) { c.Limits.Meetings = 1 })
 	}, func(t *testing.T, w *world) {
 		meeting := meetingWith()
@@ -37,7 +37,7 @@ func TestMeetingLimit(t *testing.T) {
 		w.call(t, "bob", "asnScheduleMeeting", meetingWith(), new(rose.ScheduleMeetingResult))
 
 		w.call(t, "alice", "asnCancelMeeting", &rose.CancelMeetingArgument{ConferenceID: first.Meeting.ConferenceID}, new(rose.CancelMeetingResult))
-		if n := images.pictures(); n != 0 {
+		if n := images.imageCount(); n != 0 {
 			t.Errorf("%d images are stored after the cancellation", n)
 		}
 		w.call(t, "alice", "asnScheduleMeeting", meeting, new(rose.ScheduleMeetingResult))

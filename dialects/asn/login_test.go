@@ -17,24 +17,24 @@ import (
 	"dragoman/dialects/asn"
 )
 
-// counting is a gate that believes everybody, and counts who has failed.
-type counting struct {
+// countingGate accepts all credentials and counts the reported failures.
+type countingGate struct {
 	opengate.AllowAll
 	failures int
 }
 
-func (c *counting) Failed(bridge.Credentials) { c.failures++ }
+func (c *countingGate) Failed(bridge.Credentials) { c.failures++ }
 
-// shut closes a world that is in no bubble.
-func shut(t testing.TB, w *world) {
+// closeWorld closes a world that runs outside a synctest bubble.
+func closeWorld(t testing.TB, w *world) {
 	t.Helper()
 	if err := errors.Join(w.Local.Close(), w.Rooms.Close(context.Background()), w.db.Close()); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestPasswords: outside of development mode, only those log in of whom the section
-// says how. Otherwise anybody could call himself the organizer of a meeting.
+// TestPasswords checks that password logins need a configured method outside development mode. Otherwise any
+// client could claim to be the organizer of a meeting.
 func TestPasswords(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "users")
 	if err := os.WriteFile(file, []byte("alice:"+string(opengate.Hash("of the file"))+"\n"), 0o600); err != nil {
@@ -47,14 +47,14 @@ func TestPasswords(t *testing.T) {
 		status   int
 		failures int
 	}{
-		"development":             {true, nil, "pass", http.StatusOK, 0},
-		"nothing is said":         {false, nil, "pass", http.StatusUnauthorized, 0},
-		"a file":                  {false, func(c *asn.Config) { c.UserFile = file }, "of the file", http.StatusOK, 0},
-		"a file, but not of that": {false, func(c *asn.Config) { c.UserFile = file }, "pass", http.StatusUnauthorized, 1},
+		"development":               {true, nil, "pass", http.StatusOK, 0},
+		"not configured":            {false, nil, "pass", http.StatusUnauthorized, 0},
+		"user file":                 {false, func(c *asn.Config) { c.UserFile = file }, "of the file", http.StatusOK, 0},
+		"user file, wrong password": {false, func(c *asn.Config) { c.UserFile = file }, "pass", http.StatusUnauthorized, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			front := &counting{}
+			front := &countingGate{}
 			w.Env.Gate = front
 			w.Env.Dev = c.dev
 			w.Env.Config = func(v any) error {
@@ -64,17 +64,17 @@ func TestPasswords(t *testing.T) {
 				return nil
 			}
 			w.open()
-			defer shut(t, w)
+			defer closeWorld(t, w)
 			r := bytes.NewBufferString(`{"_type":"AsnRequestAuthTokenArgument"}`)
 			status, _, body := w.post("/rest/asnRequestAuthToken", http.Header{"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte("alice:"+c.password))}}, r.Bytes())
 			if status != c.status || front.failures != c.failures {
-				t.Errorf("%d with %d failures, want %d with %d: %s", status, front.failures, c.status, c.failures, body)
+				t.Errorf("got status %d with %d failures, want %d with %d: %s", status, front.failures, c.status, c.failures, body)
 			}
 		})
 	}
 }
 
-// TestAdvice: the operator is told by key what is good for a trial only.
+// TestAdvice checks that settings unsuitable for production are logged with their keys.
 func TestAdvice(t *testing.T) {
 	const all = "user_file domain limits.frame"
 	for _, c := range []struct {
@@ -87,19 +87,19 @@ func TestAdvice(t *testing.T) {
 		w.Env.Log = slog.New(slog.NewTextHandler(&out, nil))
 		w.open()
 		if n := strings.Count(out.String(), "level=WARN"); n != len(strings.Fields(c.want)) {
-			t.Errorf("%d warnings: %s", n, &out)
+			t.Errorf("unexpected number of warnings (%d): %s", n, &out)
 		}
 		for _, key := range strings.Fields(c.want) {
 			if !strings.Contains(out.String(), "key="+key) {
-				t.Errorf("nothing about %s: %s", key, &out)
+				t.Errorf("no warning about %s: %s", key, &out)
 			}
 		}
-		shut(t, w)
+		closeWorld(t, w)
 	}
 	c := asn.DefaultConfig()
 	c.Domain, c.UserFile = "example.org", "users"
 	if got := c.Advice(false, 0); len(got) > 0 {
-		t.Errorf("with everything set: %v", got)
+		t.Errorf("warnings for a complete configuration: %v", got)
 	}
 	for _, bad := range []func(*asn.Config){
 		func(c *asn.Config) { c.UserFile, c.Callback = "x", "http://x/" },
@@ -108,7 +108,7 @@ func TestAdvice(t *testing.T) {
 	} {
 		c := asn.DefaultConfig()
 		if bad(&c); c.Validate() == nil {
-			t.Errorf("%+v is right", c)
+			t.Errorf("Validate accepted %+v", c)
 		}
 	}
 }

@@ -22,8 +22,8 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// newOffice starts a mail server on a real socket, and a mailer that uses it.
-func newOffice(t *testing.T, db *store.DB) (<-chan smtptest.Mail, *notify.Mailer) {
+// startMailer starts an SMTP server on a real socket, and a mailer that uses it.
+func startMailer(t *testing.T, db *store.DB) (<-chan smtptest.Mail, *notify.Mailer) {
 	t.Helper()
 	cfg := notify.DefaultConfig()
 	addr, got := smtptest.Start(t)
@@ -36,14 +36,14 @@ func newOffice(t *testing.T, db *store.DB) (<-chan smtptest.Mail, *notify.Mailer
 	return got, m
 }
 
-// invitation is what a mail program makes of a mail.
+// invitation is a parsed invitation mail.
 type invitation struct {
 	to, subject, text, method string
 	event                     *reader.VEvent
 }
 
-// open reads a mail.
-func open(t *testing.T, l smtptest.Mail) invitation {
+// parseInvitation parses a mail and its calendar attachment.
+func parseInvitation(t *testing.T, l smtptest.Mail) invitation {
 	t.Helper()
 	msg, err := mail.ReadMessage(strings.NewReader(l.Data))
 	if err != nil {
@@ -109,11 +109,11 @@ func (w *world) call(t *testing.T, user, op string, argument, into rose.Value) {
 	}
 }
 
-// TestInvitations: a meeting with two attendees yields two mails that calendars
-// understand; another node finds it, changes it and takes it back (PROTOCOL.md 14.3).
+// TestInvitations checks that a meeting with two attendees produces two valid calendar mails, and that another
+// node can list, update and cancel the meeting (PROTOCOL.md 14.3).
 func TestInvitations(t *testing.T) {
 	w := newWorld(t)
-	mails, mailer := newOffice(t, w.db)
+	mails, mailer := startMailer(t, w.db)
 	w.Env.Mail = mailer
 	w.open()
 	start := time.Now().Add(24 * time.Hour).Truncate(time.Second).UTC()
@@ -130,7 +130,7 @@ func TestInvitations(t *testing.T) {
 	expect := func(want map[string]string, subject, status string) {
 		t.Helper()
 		for range len(want) {
-			i := open(t, <-mails)
+			i := parseInvitation(t, <-mails)
 			if got := i.method + " " + i.property(reader.ComponentPropertySequence); got != want[i.to] {
 				t.Errorf("%s: %s, want %s", i.to, got, want[i.to])
 			}
@@ -139,7 +139,7 @@ func TestInvitations(t *testing.T) {
 				t.Errorf("%s: %+v\n%s", i.to, i, i.event.Serialize(&reader.SerializationConfiguration{}))
 			}
 			if i.property(reader.ComponentPropertyDtStart) != start.Format("20060102T150405Z") || !strings.Contains(i.text, start.Format("2 January 2006, 15:04 MST")) {
-				t.Errorf("%s: it begins otherwise: %s", i.to, i.text)
+				t.Errorf("%s: wrong start time: %s", i.to, i.text)
 			}
 			delete(want, i.to)
 		}
@@ -149,7 +149,7 @@ func TestInvitations(t *testing.T) {
 	}
 	expect(want, "Größe; planning", "CONFIRMED")
 
-	// The node dies without a word; another one has the same database.
+	// Simulate a crash: continue on another node with the same database.
 	other := newWorld(t)
 	if err := other.db.Close(); err != nil {
 		t.Fatal(err)
@@ -163,14 +163,14 @@ func TestInvitations(t *testing.T) {
 	}
 	stored, err := other.db.Rooms().Get(t.Context(), bridge.RoomID(made.Meeting.ConferenceID))
 	if err != nil || stored.Spec.Title != "Größe; planning" {
-		t.Errorf("%+v, %v", stored, err) // this is how other dialects find it
+		t.Errorf("%+v, %v", stored, err) // other dialects find the meeting through this room
 	}
 	var updated rose.UpdateMeetingResult
 	other.call(t, "mia", "asnUpdateMeeting", &rose.UpdateMeetingArgument{
 		ConferenceID: made.Meeting.ConferenceID, Notify: true, Subject: new("Moved"),
 		Attendees: []rose.MeetingAttendee{attendee("Mia", "mia@example.org", rose.RoleModerator)},
 	}, &updated)
-	got := []invitation{open(t, <-mails), open(t, <-mails)}
+	got := []invitation{parseInvitation(t, <-mails), parseInvitation(t, <-mails)}
 	slices.SortFunc(got, func(a, b invitation) int { return strings.Compare(a.to, b.to) })
 	for n, want := range []string{"mia@example.org REQUEST 1 CONFIRMED", "tom@example.org CANCEL 1 "} {
 		i := got[n]
@@ -179,7 +179,7 @@ func TestInvitations(t *testing.T) {
 		}
 	}
 	other.call(t, "alice", "asnCancelMeeting", &rose.CancelMeetingArgument{ConferenceID: made.Meeting.ConferenceID, Notify: true, Reason: new("No cake.")}, new(rose.CancelMeetingResult))
-	i := open(t, <-mails)
+	i := parseInvitation(t, <-mails)
 	if i.method != "CANCEL" || i.property(reader.ComponentPropertySequence) != "2" || !strings.Contains(i.text, "No cake.") {
 		t.Errorf("%+v", i)
 	}

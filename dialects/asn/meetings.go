@@ -11,8 +11,8 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// meeting is a meeting as clients are told it (PROTOCOL.md 8.1, 8.3).
-func (c *caller) meeting(ctx context.Context, m persist.Meeting) (*rose.Meeting, error) {
+// wireMeeting converts a meeting to its wire form (PROTOCOL.md 8.1, 8.3).
+func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting) (*rose.Meeting, error) {
 	var err error
 	if m.Attendees, err = c.d.withContacts(ctx, m.Attendees); err != nil {
 		return nil, err
@@ -44,21 +44,21 @@ func (c *caller) meeting(ctx context.Context, m persist.Meeting) (*rose.Meeting,
 		out.State = rose.MeetingCancelled
 	case info.Members > 0:
 		out.State = rose.MeetingRunning
-	case passed(m, time.Now()):
+	case endHasPassed(m, time.Now()):
 		out.State = rose.MeetingEnded
 	}
 	return out, nil
 }
 
-// imageKept is how long the picture of a meeting is kept after its end.
-const imageKept = 30 * 24 * time.Hour
+// meetingImageRetention is how long a meeting's image is stored after the meeting ends.
+const meetingImageRetention = 30 * 24 * time.Hour
 
-// picture keeps the picture of a meeting, which may be nil.
-func (d *server) picture(ctx context.Context, i *rose.ConferenceImage, ends time.Time, m *persist.Meeting) error {
+// storeMeetingImage stores the image, if it is not nil, and references it in m.
+func (d *server) storeMeetingImage(ctx context.Context, i *rose.ConferenceImage, ends time.Time, m *persist.Meeting) error {
 	if i == nil {
 		return nil
 	}
-	id, err := d.keepImage(ctx, *i, ends.Add(imageKept))
+	id, err := d.storeImage(ctx, *i, ends.Add(meetingImageRetention))
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (d *server) picture(ctx context.Context, i *rose.ConferenceImage, ends time
 
 // schedule handles asnScheduleMeeting.
 func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) (outcome, error) {
-	claims, err := c.user(ctx, a.Token)
+	claims, err := c.requireUser(ctx, a.Token)
 	if err == nil {
 		err = rose.Check(a)
 	}
@@ -77,14 +77,14 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	}
 	now := time.Now()
 	d := draft{
-		subject: oneLine(a.Subject), text: manyLines(deref(a.Text)), starts: a.Start, ends: a.End, organizer: organizer(claims, a.Organizer), notify: a.Notify,
+		subject: sanitizeLine(a.Subject), text: sanitizeText(deref(a.Text)), starts: a.Start, ends: a.End, organizer: organizer(claims, a.Organizer), notify: a.Notify,
 	}
-	d.invite(a.Attendees)
+	d.setAttendees(a.Attendees)
 	if err := d.check(now, true); err != nil {
 		return outcome{}, err
 	}
 	meeting := persist.NewMeetingID()
-	id := bridge.RoomID(meeting.String()) // a UUID: that is how k3k names rooms
+	id := bridge.RoomID(meeting.String()) // a UUID, like the room IDs of the k3k dialect
 	who := claims.account().id()
 	m := persist.Meeting{
 		ID: meeting, Creator: who, Created: now, UpdatedBy: who,
@@ -92,18 +92,18 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 			ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: c.d.moderatorSecret(id)},
 		})},
 	}
-	if err := d.into(&m, nil); err != nil {
+	if err := d.applyTo(&m, nil); err != nil {
 		return outcome{}, err
 	}
 	if err := c.d.storeMeeting(ctx, claims, &m, a.Image); err != nil {
 		return outcome{}, err
 	}
-	told, err := c.meeting(ctx, m)
+	wire, err := c.wireMeeting(ctx, m)
 	if err != nil {
 		return outcome{}, err
 	}
-	r := &rose.ScheduleMeetingResult{Meeting: *told}
-	return c.notified(r, &r.NotNotified, a.Notify, c.invitations(m, nil)), nil
+	r := &rose.ScheduleMeetingResult{Meeting: *wire}
+	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.invitations(m, nil)), nil
 }
 
 // storeMeeting stores a new meeting with its image, which may be nil.
@@ -111,7 +111,7 @@ func (d *server) storeMeeting(ctx context.Context, claims Claims, m *persist.Mee
 	if err := d.checkMeetingLimit(ctx, m.Creator); err != nil {
 		return err
 	}
-	if err := d.picture(ctx, image, m.Ends.At, m); err != nil {
+	if err := d.storeMeetingImage(ctx, image, m.Ends.At, m); err != nil {
 		return err
 	}
 	err := d.ensureAccount(ctx, claims)
@@ -119,15 +119,15 @@ func (d *server) storeMeeting(ctx context.Context, claims Claims, m *persist.Mee
 		err = d.env.Store.Meetings().Create(ctx, *m)
 	}
 	if err != nil && image != nil {
-		d.dropImage(ctx, m.Room.Spec.Attrs[attrImage])
+		d.deleteImage(ctx, m.Room.Spec.Attrs[attrImage])
 	}
 	return err
 }
 
-// organizer returns the organizer that invitations name. The account's name and address override
-// the client's (PROTOCOL.md 8.1).
+// organizer returns the organizer for invitations. The account's name and address override those that the client
+// gives (PROTOCOL.md 8.1).
 func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceContact {
-	o := tidy(deref(given))
+	o := sanitizeContact(deref(given))
 	o.DisplayName = cmp.Or(claims.Name, o.DisplayName, claims.Login)
 	if claims.Mail != "" {
 		o.Mail = &claims.Mail
@@ -135,8 +135,8 @@ func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceCont
 	return o
 }
 
-// withContacts adds name and address to attendees that have only an account, as those invited by
-// other dialects do.
+// withContacts adds the name and address to attendees that have only an account. Other dialects invite attendees
+// that way.
 func (d *server) withContacts(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
 	all = slices.Clone(all)
 	for i, a := range all {
@@ -170,9 +170,9 @@ func (d *server) ensureAccount(ctx context.Context, c Claims) error {
 	return err
 }
 
-// editable finds a meeting that the caller may change (PROTOCOL.md 8.1).
-func (c *caller) editable(ctx context.Context, token *bridge.Secret, id string) (Claims, conference, error) {
-	claims, err := c.user(ctx, token)
+// findEditableMeeting finds a meeting and checks that the caller may change it (PROTOCOL.md 8.1).
+func (c *caller) findEditableMeeting(ctx context.Context, token *bridge.Secret, id string) (Claims, conference, error) {
+	claims, err := c.requireUser(ctx, token)
 	if err != nil {
 		return claims, conference{}, err
 	}
@@ -180,15 +180,15 @@ func (c *caller) editable(ctx context.Context, token *bridge.Secret, id string) 
 	if err != nil {
 		return claims, conference{}, fail(rose.ConferenceNotFound, "there is no such meeting")
 	}
-	x, err := c.d.find(ctx, room)
+	x, err := c.d.findConference(ctx, room)
 	switch {
 	case err != nil:
 	case x.meeting == nil:
 		err = fail(rose.ConferenceNotFound, "there is no such meeting")
 	case !x.moderates(claims.account()):
-		err = fail(rose.Forbidden, "only the organizer and moderators may do this")
-	case x.over(time.Now()):
-		err = fail(rose.ConferenceEnded, "the meeting was cancelled, or is over")
+		err = fail(rose.Forbidden, "only the organizer and moderators may change or cancel this meeting")
+	case x.hasEnded(time.Now()):
+		err = fail(rose.ConferenceEnded, "the meeting was cancelled or has ended")
 	default:
 		x.meeting.Attendees, err = c.d.withContacts(ctx, x.meeting.Attendees)
 	}
@@ -197,7 +197,7 @@ func (c *caller) editable(ctx context.Context, token *bridge.Secret, id string) 
 
 // update handles asnUpdateMeeting.
 func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (outcome, error) {
-	claims, x, err := c.editable(ctx, a.Token, a.ConferenceID)
+	claims, x, err := c.findEditableMeeting(ctx, a.Token, a.ConferenceID)
 	if err == nil {
 		err = rose.Check(a)
 	}
@@ -205,12 +205,12 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		return outcome{}, err
 	}
 	d := draftOf(x.meeting.Meeting)
-	d.change(a)
+	d.applyUpdate(a)
 	if err := d.check(time.Now(), a.Start != nil || a.End != nil); err != nil {
 		return outcome{}, err
 	}
-	picture := persist.Meeting{}
-	if err := c.d.picture(ctx, a.Image, d.ends, &picture); err != nil {
+	withImage := persist.Meeting{}
+	if err := c.d.storeMeetingImage(ctx, a.Image, d.ends, &withImage); err != nil {
 		return outcome{}, err
 	}
 	before := x.meeting.Attendees
@@ -219,16 +219,16 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 			return fail(rose.ConferenceEnded, "the meeting was cancelled")
 		}
 		d := draftOf(*m)
-		d.change(a)
+		d.applyUpdate(a)
 		m.Sequence++
 		m.UpdatedBy, m.Updated = claims.account().id(), time.Now()
-		if picture.Room.Spec.Attrs != nil {
-			m.Room.Spec.Attrs = picture.Room.Spec.Attrs
+		if withImage.Room.Spec.Attrs != nil {
+			m.Room.Spec.Attrs = withImage.Room.Spec.Attrs
 		}
-		return d.into(m, before)
+		return d.applyTo(m, before)
 	})
-	if unused := unusedImage(x.meeting.Room.Spec, picture.Room.Spec, err); unused != "" {
-		c.d.dropImage(ctx, unused)
+	if unused := unusedImage(x.meeting.Room.Spec, withImage.Room.Spec, err); unused != "" {
+		c.d.deleteImage(ctx, unused)
 	}
 	if err == nil {
 		m.Attendees, err = c.d.withContacts(ctx, m.Attendees)
@@ -237,29 +237,29 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		return outcome{}, err
 	}
 	if x.live != nil && a.Subject != nil {
-		if err := c.d.retitle(ctx, m.Room.Spec); err != nil {
+		if err := c.d.updateRoomTitle(ctx, m.Room.Spec); err != nil {
 			return outcome{}, err
 		}
 	}
-	told, err := c.meeting(ctx, m)
+	wire, err := c.wireMeeting(ctx, m)
 	if err != nil {
 		return outcome{}, err
 	}
-	r := &rose.UpdateMeetingResult{Meeting: *told}
-	return c.notified(r, &r.NotNotified, a.Notify, c.invitations(m, before)), nil
+	r := &rose.UpdateMeetingResult{Meeting: *wire}
+	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.invitations(m, before)), nil
 }
 
-// retitle gives a room that is running the title of its meeting.
-func (d *server) retitle(ctx context.Context, s bridge.Spec) error {
-	err := d.command(ctx, s.ID, bridge.Describe{Title: &s.Title})
+// updateRoomTitle sets the title of the meeting's room, if the room is running.
+func (d *server) updateRoomTitle(ctx context.Context, s bridge.Spec) error {
+	err := d.runCommand(ctx, s.ID, bridge.Describe{Title: &s.Title})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil
 	}
 	return err
 }
 
-// unusedImage returns the picture to delete after an update: the old one, the new one if the
-// update failed, or none.
+// unusedImage returns the ID of the image to delete after an update: the old one, the new one if the update
+// failed, or "" if the update had no image.
 func unusedImage(old, changed bridge.Spec, err error) string {
 	switch {
 	case changed.Attrs[attrImage] == "":
@@ -272,7 +272,7 @@ func unusedImage(old, changed bridge.Spec, err error) string {
 
 // cancel handles asnCancelMeeting.
 func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (outcome, error) {
-	claims, x, err := c.editable(ctx, a.Token, a.ConferenceID)
+	claims, x, err := c.findEditableMeeting(ctx, a.Token, a.ConferenceID)
 	if err == nil {
 		err = rose.Check(a)
 	}
@@ -292,9 +292,9 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 		return outcome{}, err
 	}
 	if id := m.Room.Spec.Attrs[attrImage]; id != "" {
-		c.d.dropImage(ctx, id) // only participants can fetch it
+		c.d.deleteImage(ctx, id) // only participants can fetch it
 	}
-	err = c.d.command(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd})
+	err = c.d.runCommand(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd})
 	if code := bridge.CodeOf(err); err != nil && code != bridge.NotFound && code != bridge.Closed {
 		return outcome{}, err
 	}
@@ -302,19 +302,19 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 	if m.Attendees, err = c.d.withContacts(ctx, m.Attendees); err != nil {
 		return outcome{}, err
 	}
-	return c.notified(r, &r.NotNotified, a.Notify, c.cancellations(m, manyLines(deref(a.Reason)))), nil
+	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.cancellations(m, sanitizeText(deref(a.Reason)))), nil
 }
 
-// listPage is how many meetings are loaded at a time. One can take as much memory as a message.
+// listPage is the number of meetings loaded per query. One meeting can use as much memory as a message.
 const listPage = 25
 
-// maxListed is the longest list of meetings. Beyond it the client is told to ask for a shorter
-// period.
+// maxListed is the maximum length of a meeting list. For a longer list the client gets an error and must request a
+// shorter period.
 const maxListed = 10_000
 
 // list handles asnListScheduledMeetings.
 func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument) (outcome, error) {
-	claims, err := c.user(ctx, a.Token)
+	claims, err := c.requireUser(ctx, a.Token)
 	if err == nil {
 		err = rose.Check(a)
 	}
@@ -335,7 +335,7 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 			return outcome{}, err
 		}
 		for _, e := range page.Entries {
-			m, err := c.meeting(ctx, e.Meeting)
+			m, err := c.wireMeeting(ctx, e.Meeting)
 			if err != nil {
 				return outcome{}, err
 			}
@@ -348,7 +348,7 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 			break
 		}
 		if len(r.Meetings) >= maxListed {
-			return outcome{}, fail(rose.TooMany, "there are more than %d meetings: ask for those of a shorter time, with stFrom and stTo", maxListed)
+			return outcome{}, fail(rose.TooMany, "the list exceeds %d meetings: request a shorter period with stFrom and stTo", maxListed)
 		}
 	}
 	slices.SortFunc(r.Meetings, func(a, b rose.Meeting) int {

@@ -13,98 +13,98 @@ import (
 
 // Attributes of participants.
 const (
-	attrParty  = Name + "/party" // what an asn client says of itself: an AsnConferenceParty in JSON
-	attrAvatar = "avatar"        // the address of a picture, of other dialects
-	attrImage  = Name + "/image" // of a room: the id of its picture
+	attrParty  = Name + "/party" // an asn client's own details: an AsnConferenceParty in JSON
+	attrAvatar = "avatar"        // image URL, set by other dialects
+	attrImage  = Name + "/image" // room attribute: the ID of the room's image
 )
 
-// publishing is the permissions of a publisher. A party with none of them is a member.
+// publishing is the set of permissions of a publisher. A party with none of them is a receive-only member.
 const publishing = bridge.PublishAudio | bridge.PublishVideo | bridge.PublishScreen
 
-// permission returns what a media needs.
+// permission returns the permission needed to publish a media type.
 func permission(m rose.ConferenceMediaType) bridge.Permissions {
 	return map[rose.ConferenceMediaType]bridge.Permissions{
 		rose.MediaAudio: bridge.PublishAudio, rose.MediaVideo: bridge.PublishVideo, rose.MediaScreen: bridge.PublishScreen,
 	}[m]
 }
 
-// medias returns the three media types, in numeric order.
-func medias() [3]rose.ConferenceMediaType {
+// mediaTypes returns the three media types, in numeric order.
+func mediaTypes() [3]rose.ConferenceMediaType {
 	return [...]rose.ConferenceMediaType{rose.MediaAudio, rose.MediaVideo, rose.MediaScreen}
 }
 
-// place is where a media is in the room model. A screen's sound is its second
-// track.
-type place struct {
+// trackSlot is the source and track of a media type in the room model. A screen share's audio is a second track of
+// the same source.
+type trackSlot struct {
 	source bridge.Source
 	track  bridge.Track
 }
 
-func placeOf(m rose.ConferenceMediaType) place {
-	return map[rose.ConferenceMediaType]place{
+func trackSlotOf(m rose.ConferenceMediaType) trackSlot {
+	return map[rose.ConferenceMediaType]trackSlot{
 		rose.MediaAudio: {bridge.Camera, bridge.Audio}, rose.MediaVideo: {bridge.Camera, bridge.Video},
 		rose.MediaScreen: {bridge.Screen, bridge.Video},
 	}[m]
 }
 
-// member is a party as one client sees it. A room of a thousand has a million of them, so their
-// common data is interned.
+// member is a party as one client sees it. A room of 1000 parties has a million members, so their common data is
+// interned.
 type member struct {
-	is   unique.Handle[person]
-	pubs []bridge.Publication     // oldest first
-	told unique.Handle[partyView] // what the client was told; the zero one: nothing
-	by   bridge.ParticipantID     // who has caused the pending change
+	interned unique.Handle[partyInfo]
+	pubs     []bridge.Publication     // oldest first
+	lastSent unique.Handle[partyView] // the view last sent to the client; zero if none
+	by       bridge.ParticipantID     // the participant that caused the pending change
 }
 
-// person is the fields of a participant that this dialect uses.
-type person struct {
+// partyInfo holds the fields of a participant that this dialect uses.
+type partyInfo struct {
 	ID      bridge.ParticipantID
 	Name    string
 	Dialect string
 	Role    bridge.Role
 	Can     bridge.Permissions
-	Joined  int64 // nanoseconds since 1970
+	Joined  int64 // Unix nanoseconds
 	Phone   bool
-	Raised  bool   // a hand
-	Avatar  string // of other dialects
-	Party   string // what an asn client says of itself: attrParty
+	Raised  bool   // the hand is raised
+	Avatar  string // set by other dialects
+	Party   string // the value of attrParty
 }
 
-// partyView is all of a party that clients see.
+// partyView is the state of a party that is visible to clients.
 type partyView struct {
-	person
-	media [3]bridge.TrackState // by medias
+	partyInfo
+	media [3]bridge.TrackState // in the order of mediaTypes
 }
 
 func newMember(p bridge.Participant) *member {
 	m := new(member)
-	m.take(p)
+	m.update(p)
 	return m
 }
 
-// take notes what has become of the participant.
-func (m *member) take(p bridge.Participant) {
-	m.is = unique.Make(person{
+// update stores the participant's current state.
+func (m *member) update(p bridge.Participant) {
+	m.interned = unique.Make(partyInfo{
 		ID: p.ID, Name: p.Name, Dialect: p.Dialect, Role: p.Role, Can: p.Can, Joined: p.Joined.UnixNano(), Phone: p.Kind == bridge.Phone,
 		Raised: !p.Hand.IsZero(), Avatar: p.Attrs[attrAvatar], Party: p.Attrs[attrParty],
 	})
 }
 
-func (m *member) who() person { return m.is.Value() }
+func (m *member) info() partyInfo { return m.interned.Value() }
 
-// view is the party as it is to be told now.
+// view returns the party's current client-visible state.
 func (m *member) view() unique.Handle[partyView] {
-	v := partyView{person: m.who()}
+	v := partyView{partyInfo: m.info()}
 	if v.Can &= publishing; v.Can != 0 {
-		v.Can = publishing // a publisher, of whatever
+		v.Can = publishing // clients see only whether the party is a publisher
 	}
 	if v.Role != bridge.Moderator {
-		v.Role = bridge.NoRole // a user
+		v.Role = bridge.NoRole // clients see all other roles as "user"
 	}
-	for i, media := range medias() {
+	for i, media := range mediaTypes() {
 		switch s, ok := m.stream(media); {
 		case !ok:
-		case state(s, media) == bridge.Live:
+		case mediaState(s, media) == bridge.Live:
 			v.media[i] = bridge.Live
 		default:
 			v.media[i] = bridge.Muted
@@ -113,16 +113,16 @@ func (m *member) view() unique.Handle[partyView] {
 	return unique.Make(v)
 }
 
-// differ reports whether two views differ on the wire.
-func differ(a, b partyView) bool {
+// differOnWire reports whether two views have different wire forms.
+func differOnWire(a, b partyView) bool {
 	x, y := a, b
 	x.Name, x.Party, y.Name, y.Party = "", "", "", ""
-	// A name is in two places, which do not change at the same moment.
+	// The name is stored in both Name and Party, which are updated by separate commands.
 	return x != y || !bytes.Equal(rose.JSON.Marshal(a.party()), rose.JSON.Marshal(b.party()))
 }
 
-// put notes a stream, new or changed.
-func (m *member) put(p bridge.Publication) {
+// putPublication adds or replaces a publication.
+func (m *member) putPublication(p bridge.Publication) {
 	if i := slices.IndexFunc(m.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }); i >= 0 {
 		m.pubs[i] = p
 		return
@@ -130,14 +130,14 @@ func (m *member) put(p bridge.Publication) {
 	m.pubs = append(m.pubs, p)
 }
 
-// drop forgets a stream.
-func (m *member) drop(id bridge.PublicationID) {
+// removePublication removes a publication.
+func (m *member) removePublication(id bridge.PublicationID) {
 	m.pubs = slices.DeleteFunc(m.pubs, func(o bridge.Publication) bool { return o.ID == id })
 }
 
-// stream returns the stream that has a media: of several, the oldest.
+// stream returns the oldest publication that carries the media type.
 func (m *member) stream(media rose.ConferenceMediaType) (p bridge.Publication, ok bool) {
-	at := placeOf(media)
+	at := trackSlotOf(media)
 	for _, p := range m.pubs {
 		if p.Source == at.source && (p.State(at.track) != bridge.Absent || media == rose.MediaScreen && p.Audio != bridge.Absent) {
 			return p, true
@@ -146,51 +146,55 @@ func (m *member) stream(media rose.ConferenceMediaType) (p bridge.Publication, o
 	return p, false
 }
 
-// state is that of a media of a stream. A screen without a picture is its sound.
-func state(p bridge.Publication, media rose.ConferenceMediaType) bridge.TrackState {
+// mediaState returns the state of a media type in a publication. For a screen share without video it is the state
+// of the audio.
+func mediaState(p bridge.Publication, media rose.ConferenceMediaType) bridge.TrackState {
 	if media == rose.MediaScreen && p.Video == bridge.Absent {
 		return p.Audio
 	}
-	return p.State(placeOf(media).track)
+	return p.State(trackSlotOf(media).track)
 }
 
-// usual is what a party of this role may publish where nothing else was said.
-func (m *member) usual() bridge.Permissions { return m.who().Role.Permissions() & publishing }
+// defaultPermissions returns the publishing permissions of the party's role.
+func (m *member) defaultPermissions() bridge.Permissions {
+	return m.info().Role.Permissions() & publishing
+}
 
-// audible reports whether the party's voice is sent.
+// audible reports whether the party publishes unmuted audio.
 func (m *member) audible() bool {
 	p, there := m.stream(rose.MediaAudio)
-	return there && state(p, rose.MediaAudio) == bridge.Live
+	return there && mediaState(p, rose.MediaAudio) == bridge.Live
 }
 
 // moderates reports whether the party is a moderator.
-func (m *member) moderates() bool { return m.who().Role == bridge.Moderator }
+func (m *member) moderates() bool { return m.info().Role == bridge.Moderator }
 
-// said returns what an asn client says of itself; false: it is of another dialect.
-func (p person) said() (said rose.ConferenceParty, own bool) {
+// clientDetails returns the details that an asn client has set for itself. own is false for a participant of
+// another dialect.
+func (p partyInfo) clientDetails() (details rose.ConferenceParty, own bool) {
 	if p.Dialect != Name || p.Party == "" {
-		return said, false
+		return details, false
 	}
-	_ = rose.JSON.Unmarshal([]byte(p.Party), &said) // it was written by another server of ours
-	return said, true
+	_ = rose.JSON.Unmarshal([]byte(p.Party), &details) // written by this dialect, so it is valid
+	return details, true
 }
 
-// shows reports whether an image is the party's.
-func (p person) shows(image string) bool {
+// hasImage reports whether the ID is that of the party's image.
+func (p partyInfo) hasImage(image string) bool {
 	if image == "" || !strings.Contains(p.Party, image) {
 		return false
 	}
-	said, _ := p.said()
-	return said.ImageID != nil && *said.ImageID == image
+	details, _ := p.clientDetails()
+	return details.ImageID != nil && *details.ImageID == image
 }
 
 // party returns the wire form (PROTOCOL.md 14). partyCache caches it.
 func (v partyView) party() *rose.ConferenceParty {
-	p, own := v.said()
+	p, own := v.clientDetails()
 	if !own {
 		p.Capabilities = v.capabilities()
 	}
-	if name := shown(v.Name); !own || cut(p.Contact.DisplayName, bridge.MaxName) != v.Name {
+	if name := nameOrGuest(v.Name); !own || truncate(p.Contact.DisplayName, bridge.MaxName) != v.Name {
 		p.Contact.DisplayName = name // renamed in the room
 	}
 	p.PartyID, p.Joined = v.ID.String(), time.Unix(0, v.Joined).UTC()
@@ -200,7 +204,7 @@ func (v partyView) party() *rose.ConferenceParty {
 	}
 	p.Publisher = v.Can != 0
 	p.Media = []rose.PublishedMedia{}
-	for i, media := range medias() {
+	for i, media := range mediaTypes() {
 		if s := v.media[i]; s != bridge.Absent {
 			p.Media = append(p.Media, rose.PublishedMedia{MediaType: media, Muted: s != bridge.Live})
 		}
@@ -212,12 +216,12 @@ func (v partyView) party() *rose.ConferenceParty {
 // Properties that the bridge sets.
 const (
 	propertyDialect = "dialect"
-	propertyAvatar  = "avatar" // the address of a picture that another dialect shows
+	propertyAvatar  = "avatar" // image URL of a participant of another dialect
 	propertyHand    = "hand"   // "raised"
 )
 
 // properties returns the state of the room model for which the protocol has no field.
-func (p person) properties() (all []rose.StringPair) {
+func (p partyInfo) properties() (all []rose.StringPair) {
 	if p.Avatar != "" {
 		all = append(all, rose.StringPair{Key: propertyAvatar, Value: p.Avatar})
 	}
@@ -227,9 +231,9 @@ func (p person) properties() (all []rose.StringPair) {
 	return all
 }
 
-// capabilities returns those of a party of another dialect. A phone has audio only
-// (PROTOCOL.md 9).
-func (p person) capabilities() rose.ConferenceCapabilities {
+// capabilities returns the capabilities of a participant of another dialect. A phone has audio only (PROTOCOL.md
+// 9).
+func (p partyInfo) capabilities() rose.ConferenceCapabilities {
 	numbers := []int64{int64(rose.CapabilityAudio), int64(rose.CapabilityVideo), int64(rose.CapabilityScreenShare)}
 	if p.Phone {
 		numbers = numbers[:1]
@@ -237,8 +241,8 @@ func (p person) capabilities() rose.ConferenceCapabilities {
 	return rose.ConferenceCapabilities{ClientCapabilities: numbers, CustomCapabilities: []rose.StringPair{}}
 }
 
-// shown is a display name that is never empty.
-func shown(name string) string {
+// nameOrGuest returns name, or "Guest" if name is empty.
+func nameOrGuest(name string) string {
 	if name == "" {
 		return "Guest"
 	}

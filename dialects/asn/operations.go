@@ -7,77 +7,77 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// outcome is the result of an operation. If rest is set, it completes the value in another
-// goroutine, and may take until its context ends.
+// outcome is the result of an operation. If finish is set, it completes the value. It may block until its context
+// ends, so a connection runs it in another goroutine.
 type outcome struct {
-	value rose.Value
-	rest  func(ctx context.Context)
+	value  rose.Value
+	finish func(ctx context.Context)
 }
 
-// method carries out an operation, for whoever may call it.
+// method handles an operation that needs no party.
 type method func(ctx context.Context, c *caller, argument rose.Value) (outcome, error)
 
-// action carries out an operation of a party.
-type action func(t *seat, ctx context.Context, argument rose.Value) (rose.Value, error)
+// action handles an operation of a party.
+type action func(t *membership, ctx context.Context, argument rose.Value) (rose.Value, error)
 
 // methods are the operations that need no party (PROTOCOL.md 5).
 var methods = map[int64]method{
-	rose.OpRequestAuthToken:      anybody((*caller).requestToken),
-	rose.OpJoinConference:        anybody((*caller).join),
-	rose.OpScheduleMeeting:       anybody((*caller).schedule),
-	rose.OpUpdateMeeting:         anybody((*caller).update),
-	rose.OpCancelMeeting:         anybody((*caller).cancel),
-	rose.OpListScheduledMeetings: anybody((*caller).list),
+	rose.OpRequestAuthToken:      asMethod((*caller).requestToken),
+	rose.OpJoinConference:        asMethod((*caller).join),
+	rose.OpScheduleMeeting:       asMethod((*caller).schedule),
+	rose.OpUpdateMeeting:         asMethod((*caller).update),
+	rose.OpCancelMeeting:         asMethod((*caller).cancel),
+	rose.OpListScheduledMeetings: asMethod((*caller).list),
 }
 
-// actions are those of a party, and the events that a client may send.
+// actions are the operations of a party, and the events that a client may send.
 var actions = map[int64]action{
-	rose.OpLeaveConference:       party((*seat).leaveConference),
-	rose.OpConferenceKeepAlive:   party((*seat).keepAlive),
-	rose.OpConfigurePublishing:   party((*seat).configurePublishing),
-	rose.OpSubscribeMedia:        party((*seat).subscribe),
-	rose.OpUnsubscribeMedia:      party((*seat).unsubscribe),
-	rose.OpConfigureMedia:        party((*seat).configureMedia),
-	rose.OpRemoveParty:           party((*seat).removeParty),
-	rose.OpGetPartyList:          party((*seat).partyList),
-	rose.OpGetImage:              party((*seat).getImage),
-	rose.OpSDPOffer:              event((*seat).offered),
-	rose.OpSDPAnswer:             event((*seat).answered),
-	rose.OpTrickleIce:            event((*seat).trickled),
-	rose.OpGatheringIceCompleted: event((*seat).gathered),
+	rose.OpLeaveConference:       asAction((*membership).leaveConference),
+	rose.OpConferenceKeepAlive:   asAction((*membership).keepAlive),
+	rose.OpConfigurePublishing:   asAction((*membership).configurePublishing),
+	rose.OpSubscribeMedia:        asAction((*membership).subscribe),
+	rose.OpUnsubscribeMedia:      asAction((*membership).unsubscribe),
+	rose.OpConfigureMedia:        asAction((*membership).configureMedia),
+	rose.OpRemoveParty:           asAction((*membership).removeParty),
+	rose.OpGetPartyList:          asAction((*membership).partyList),
+	rose.OpGetImage:              asAction((*membership).getImage),
+	rose.OpSDPOffer:              asEventAction((*membership).onOffer),
+	rose.OpSDPAnswer:             asEventAction((*membership).onAnswer),
+	rose.OpTrickleIce:            asEventAction((*membership).onTrickleIce),
+	rose.OpGatheringIceCompleted: asEventAction((*membership).onGatheringCompleted),
 }
 
-func anybody[A rose.Value](f func(*caller, context.Context, A) (outcome, error)) method {
+func asMethod[A rose.Value](f func(*caller, context.Context, A) (outcome, error)) method {
 	return func(ctx context.Context, c *caller, argument rose.Value) (outcome, error) {
 		a, ok := argument.(A)
 		if !ok {
-			return outcome{}, bridge.Errorf(bridge.Internal, "an argument of another operation")
+			return outcome{}, bridge.Errorf(bridge.Internal, "the argument type does not match the operation")
 		}
 		return f(c, ctx, a)
 	}
 }
 
-func party[A, R rose.Value](f func(*seat, context.Context, A) (R, error)) action {
-	return func(t *seat, ctx context.Context, argument rose.Value) (rose.Value, error) {
+func asAction[A, R rose.Value](f func(*membership, context.Context, A) (R, error)) action {
+	return func(t *membership, ctx context.Context, argument rose.Value) (rose.Value, error) {
 		a, ok := argument.(A)
 		if !ok {
-			return nil, bridge.Errorf(bridge.Internal, "an argument of another operation")
+			return nil, bridge.Errorf(bridge.Internal, "the argument type does not match the operation")
 		}
 		return f(t, ctx, a)
 	}
 }
 
-func event[A rose.Value](f func(*seat, context.Context, A) error) action {
-	return func(t *seat, ctx context.Context, argument rose.Value) (rose.Value, error) {
+func asEventAction[A rose.Value](f func(*membership, context.Context, A) error) action {
+	return func(t *membership, ctx context.Context, argument rose.Value) (rose.Value, error) {
 		a, ok := argument.(A)
 		if !ok {
-			return nil, bridge.Errorf(bridge.Internal, "an argument of another operation")
+			return nil, bridge.Errorf(bridge.Internal, "the argument type does not match the operation")
 		}
 		return nil, f(t, ctx, a)
 	}
 }
 
-// sessionOf returns the session token of an argument; nil: it has none.
+// sessionOf returns the session token of an argument, or nil if it has none.
 func sessionOf(argument rose.Value) *bridge.Secret {
 	switch a := argument.(type) {
 	case interface{ Session() bridge.Secret }:
@@ -94,50 +94,50 @@ func sessionOf(argument rose.Value) *bridge.Secret {
 	return nil
 }
 
-// perform carries out an operation whose argument has been read.
+// perform executes an operation whose argument has been decoded.
 func (c *caller) perform(ctx context.Context, op rose.Operation, argument rose.Value) (outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if do := methods[op.ID]; do != nil {
-		if op.ID == rose.OpJoinConference && c.speaker == nil {
-			return outcome{}, fail(rose.NeedsConnection, "a conference is joined over a connection that carries events")
+		if op.ID == rose.OpJoinConference && c.handler == nil {
+			return outcome{}, fail(rose.NeedsConnection, "joining a conference requires a WebSocket or TCP connection")
 		}
 		return do(ctx, c, argument)
 	}
 	do := actions[op.ID]
 	if do == nil {
-		return outcome{}, nil // an event of the server's
+		return outcome{}, nil // an event that only the server sends
 	}
 	token := sessionOf(argument)
-	t, err := c.seat(token)
+	t, err := c.findMembership(token)
 	if err != nil {
 		return outcome{}, err
 	}
 	if t == nil {
 		id, ok := c.d.partyOf(*token)
 		if !ok {
-			c.failed()
+			c.reportInvalidToken()
 			return outcome{}, errNoParty()
 		}
 		v, err := c.d.bus.forward(ctx, id, op, argument)
 		return outcome{value: v}, err
 	}
-	v, err := t.act(ctx, op, do, argument)
+	v, err := t.runAction(ctx, op, do, argument)
 	return outcome{value: v}, err
 }
 
-// seat returns the party of a session token, or without one the only party of the
-// connection (PROTOCOL.md 11.1); nil: it is elsewhere.
-func (c *caller) seat(token *bridge.Secret) (*seat, error) {
+// findMembership returns the party of a session token or, without a token, the only party of the connection
+// (PROTOCOL.md 11.1). It returns nil if the party is not on this connection.
+func (c *caller) findMembership(token *bridge.Secret) (*membership, error) {
 	switch {
-	case token == nil && (c.speaker == nil || len(c.speaker.seats) != 1):
+	case token == nil && (c.handler == nil || len(c.handler.memberships) != 1):
 		return nil, errNoParty()
 	case token == nil:
-		return c.speaker.seats[0], nil
-	case c.speaker == nil:
+		return c.handler.memberships[0], nil
+	case c.handler == nil:
 		return nil, nil
 	}
-	for _, t := range c.speaker.seats {
+	for _, t := range c.handler.memberships {
 		if t.token == *token {
 			return t, nil
 		}
@@ -145,11 +145,11 @@ func (c *caller) seat(token *bridge.Secret) (*seat, error) {
 	return nil, nil
 }
 
-// failed reports an invalid token to the gate, which slows down guessing.
-func (c *caller) failed() {
+// reportInvalidToken reports an invalid token to the gate, which rate-limits failed attempts.
+func (c *caller) reportInvalidToken() {
 	who := bridge.Credentials{Dialect: Name}
-	if c.speaker != nil {
-		who.Remote = c.speaker.c.Remote
+	if c.handler != nil {
+		who.Remote = c.handler.c.Remote
 	} else if c.request != nil {
 		who.Remote = remoteOf(c.request)
 	}

@@ -8,59 +8,59 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// partyCache holds parties in their wire form. Each change goes to everybody in the room and each
-// newcomer gets all parties, so a party is converted once and not once per client.
+// partyCache holds parties in their wire form. Every change is sent to all parties and every joiner receives all
+// parties, so the cache converts a party once instead of once per client.
 type partyCache struct {
-	parties [4096]atomic.Pointer[described]
-	changes [1024]atomic.Pointer[change]
+	parties [4096]atomic.Pointer[cachedParty]
+	changes [1024]atomic.Pointer[cachedChange]
 }
 
-// change records whether a party's transition is visible to clients.
-type change struct {
+// cachedChange records whether a transition between two views is visible to clients.
+type cachedChange struct {
 	from, to unique.Handle[partyView]
 	seen     bool
 }
 
-// described is a party in its wire form. It is shared, and never modified.
-type described struct {
+// cachedParty is a party in its wire form. It is shared and never modified.
+type cachedParty struct {
 	of unique.Handle[partyView]
 	as rose.ConferenceParty
 }
 
-// number chooses the party's slot in the cache.
-func (m *member) number() int {
-	id := m.who().ID.Array()
+// cacheIndex selects the party's slot in the cache.
+func (m *member) cacheIndex() int {
+	id := m.info().ID.Array()
 	return int(binary.BigEndian.Uint16(id[:]))
 }
 
-// changed reports whether the party looks different from what the client was last told.
+// changed reports whether the party's wire form differs from the one last sent to the client.
 func (s *partyCache) changed(m *member) bool {
 	now := m.view()
-	if now == m.told || m.told == (unique.Handle[partyView]{}) {
-		return now != m.told
+	if now == m.lastSent || m.lastSent == (unique.Handle[partyView]{}) {
+		return now != m.lastSent
 	}
-	place := &s.changes[m.number()%len(s.changes)]
-	c := place.Load()
-	if c == nil || c.from != m.told || c.to != now {
-		c = &change{m.told, now, differ(m.told.Value(), now.Value())}
-		place.Store(c)
+	slot := &s.changes[m.cacheIndex()%len(s.changes)]
+	c := slot.Load()
+	if c == nil || c.from != m.lastSent || c.to != now {
+		c = &cachedChange{m.lastSent, now, differOnWire(m.lastSent.Value(), now.Value())}
+		slot.Store(c)
 	}
 	return c.seen
 }
 
-// mostKept is the largest self-description that is cached, in bytes.
-const mostKept = 2 << 10
+// maxCachedDetails is the largest attrParty value, in bytes, for which a party is cached.
+const maxCachedDetails = 2 << 10
 
-// describe returns the party as clients are told it (PROTOCOL.md 14).
-func (s *partyCache) describe(m *member) rose.ConferenceParty {
+// wireForm returns the party as it is sent to clients (PROTOCOL.md 14).
+func (s *partyCache) wireForm(m *member) rose.ConferenceParty {
 	is := m.view()
-	place := &s.parties[m.number()%len(s.parties)]
-	if d := place.Load(); d != nil && d.of == is {
+	slot := &s.parties[m.cacheIndex()%len(s.parties)]
+	if d := slot.Load(); d != nil && d.of == is {
 		return d.as
 	}
-	d := &described{is, *is.Value().party()}
-	if len(m.who().Party) <= mostKept {
-		place.Store(d)
+	d := &cachedParty{is, *is.Value().party()}
+	if len(m.info().Party) <= maxCachedDetails {
+		slot.Store(d)
 	}
 	return d.as
 }

@@ -24,13 +24,13 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// realSide is a leg with real media.
-type realSide struct {
+// realPeer is a client's peer connection with real media.
+type realPeer struct {
 	*mediatest.Peer
 	up bool
 }
 
-func (s *realSide) Offer(ctx context.Context, m client.Media) (string, []rose.MediaSection, error) {
+func (s *realPeer) Offer(ctx context.Context, m client.Media) (string, []rose.MediaSection, error) {
 	if !s.up && (m.Audio || m.Video) {
 		if err := s.Publish(m.Audio, m.Video); err != nil {
 			return "", nil, err
@@ -46,9 +46,9 @@ func (s *realSide) Offer(ctx context.Context, m client.Media) (string, []rose.Me
 	return offer, nil, err
 }
 
-func (s *realSide) Close() { _ = s.Peer.Close() }
+func (s *realPeer) Close() { _ = s.Peer.Close() }
 
-// TestRealMedia: a camera, a screen and a pause with the real engine behind.
+// TestRealMedia tests a camera, a screen share and a pause with the real media engine.
 func TestRealMedia(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
@@ -77,13 +77,13 @@ func TestRealMedia(t *testing.T) {
 
 	devices := mediatest.NewClient(mediatest.Config{Trickle: true})
 	t.Cleanup(devices.Close)
-	legs := make(chan *realSide, 10)
+	legs := make(chan *realPeer, 10)
 	cfg := client.Config{URL: "ws" + strings.TrimPrefix(s.URL, "http") + "/ws", Peers: func(_ context.Context, u client.Use) (client.Negotiator, error) {
 		p, err := devices.Peer()
 		if err != nil {
 			return nil, err
 		}
-		n := &realSide{Peer: p}
+		n := &realPeer{Peer: p}
 		if !u.Publish {
 			legs <- n
 		}

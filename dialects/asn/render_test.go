@@ -23,11 +23,11 @@ func TestEveryEvent(t *testing.T) {
 		"ChatCleared":  "no chat",
 		"SeenBy":       "no chat",
 		"TypingNow":    "no chat",
-		"PeerTrack":    "what is published is known from its description",
+		"PeerTrack":    "published tracks are read from the SDP",
 		"PeerChannel":  "no data channels",
 		"PeerMessage":  "no data channels",
-		"PeerHeard":    "the session makes Talking of it",
+		"PeerHeard":    "the session converts it to Talking",
 		"PeerStarved":  "no message",
-		"PeerSilence":  "the session makes PublicationChanged of it",
+		"PeerSilence":  "the session converts it to PublicationChanged",
 	})
 }

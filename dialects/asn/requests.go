@@ -7,8 +7,7 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// Requests names all that clients can ask for: operations, and the routes of HTTP by
-// their patterns.
+// Requests returns the names of all operations and the patterns of all HTTP routes that clients can use.
 func (*Dialect) Requests() []string {
 	var all dialects.Patterns
 	new(server).mount(&all)

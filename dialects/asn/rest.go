@@ -12,15 +12,15 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// exchange is a call over HTTP.
-type exchange struct {
-	encoding rose.Encoding
-	whole    bool          // the body was a message, and so is the answer
-	answer   *rose.Message // nil: it was an event
+// httpCall is a call over HTTP.
+type httpCall struct {
+	encoding  rose.Encoding
+	enveloped bool          // the body was a full ROSE message, so the response is one too
+	response  *rose.Message // nil for an event
 }
 
-// exchange reads a call and carries it out. false: the request itself was refused.
-func (d *server) exchange(w http.ResponseWriter, r *http.Request, a account) (x exchange, ok bool) {
+// executeHTTP reads a call and executes it. It returns false if it has already responded with an HTTP error.
+func (d *server) executeHTTP(w http.ResponseWriter, r *http.Request, a account) (x httpCall, ok bool) {
 	if r.Method != http.MethodPost && r.Method != http.MethodGet {
 		w.Header().Set("Allow", "GET, POST, OPTIONS")
 		w.WriteHeader(http.StatusMethodNotAllowed)
@@ -40,38 +40,38 @@ func (d *server) exchange(w http.ResponseWriter, r *http.Request, a account) (x 
 	if len(body) > 0 && body[0] == 0x30 { // a bare argument in BER
 		x.encoding = rose.BER
 	}
-	if x.answer = d.refuseOversized(x.encoding, body); x.answer != nil {
+	if x.response = d.refuseOversized(x.encoding, body); x.response != nil {
 		return x, true
 	}
 	c := &caller{d: d, account: a, request: r}
 	if len(body) > 0 && x.encoding.Enveloped(body) {
-		x.whole = true
-		x.answer = c.message(r.Context(), x.encoding, body)
+		x.enveloped = true
+		x.response = c.executeMessage(r.Context(), x.encoding, body)
 	} else {
-		x.answer = c.bare(r.Context(), x.encoding, r, body)
+		x.response = c.executeBare(r.Context(), x.encoding, r, body)
 	}
 	return x, true
 }
 
-// message carries out what a whole message asks for.
-func (c *caller) message(ctx context.Context, e rose.Encoding, body []byte) *rose.Message {
+// executeMessage executes the invoke in a full ROSE message.
+func (c *caller) executeMessage(ctx context.Context, e rose.Encoding, body []byte) *rose.Message {
 	m, err := e.Decode(body)
 	if m == nil || m.Invoke == nil {
 		return rose.Refuse(0, rose.UnexpectedChildOperation, rose.ErrUnread.Error())
 	}
-	in := read(m.Invoke, err)
+	in := parseInvoke(m.Invoke, err)
 	if auth := m.Invoke.Authentication; auth != nil && in.problem == nil {
-		a, err := c.d.byInvoke(ctx, c.request, auth)
+		a, err := c.d.authenticateInvoke(ctx, c.request, auth)
 		if err != nil {
 			in.problem = rose.Refuse(m.Invoke.InvokeID, rose.AuthenticationFailed, bridge.MessageOf(err))
 		}
 		c.account = a
 	}
-	return c.answer(ctx, m.Invoke.InvokeID, in)
+	return c.executeInvoke(ctx, m.Invoke.InvokeID, in)
 }
 
-// bare carries out the operation that the path names.
-func (c *caller) bare(ctx context.Context, e rose.Encoding, r *http.Request, body []byte) *rose.Message {
+// executeBare executes the operation that the URL path names. The body is the bare argument.
+func (c *caller) executeBare(ctx context.Context, e rose.Encoding, r *http.Request, body []byte) *rose.Message {
 	op, ok := rose.Lookup(0, r.PathValue("operation"))
 	if r.PathValue("operation") == keepAliveName {
 		return nil
@@ -82,17 +82,17 @@ func (c *caller) bare(ctx context.Context, e rose.Encoding, r *http.Request, bod
 	in := invoke{op: op, argument: op.Argument(), event: op.Event()}
 	switch {
 	case len(body) > 0:
-		in.check(0, e.Unmarshal(body, in.argument))
+		in.rejectOnError(0, e.Unmarshal(body, in.argument))
 	case r.Method == http.MethodGet:
-		in.check(0, rose.FromQuery(r.URL.Query(), in.argument))
+		in.rejectOnError(0, rose.FromQuery(r.URL.Query(), in.argument))
 	default:
-		in.check(0, rose.JSON.Unmarshal([]byte("{}"), in.argument))
+		in.rejectOnError(0, rose.JSON.Unmarshal([]byte("{}"), in.argument))
 	}
-	return c.answer(ctx, 0, in)
+	return c.executeInvoke(ctx, 0, in)
 }
 
-// answer carries an invoke out. nil: it is an event.
-func (c *caller) answer(ctx context.Context, id int64, in invoke) *rose.Message {
+// executeInvoke executes an invoke and returns the response, or nil for an event.
+func (c *caller) executeInvoke(ctx context.Context, id int64, in invoke) *rose.Message {
 	switch {
 	case in.event && (in.problem != nil || in.ignored):
 		return nil
@@ -100,8 +100,8 @@ func (c *caller) answer(ctx context.Context, id int64, in invoke) *rose.Message 
 		return in.problem
 	}
 	out, err := c.perform(ctx, in.op, in.argument)
-	if err == nil && out.rest != nil {
-		out.rest(ctx)
+	if err == nil && out.finish != nil {
+		out.finish(ctx)
 	}
 	switch {
 	case in.event:
@@ -110,25 +110,25 @@ func (c *caller) answer(ctx context.Context, id int64, in invoke) *rose.Message 
 		if n := c.d.env.Counts; n != nil {
 			n.Refused.Add(1)
 		}
-		c.d.env.Log.Debug("refused", "operation", in.op.Name, "err", err)
+		c.d.env.Log.Debug("operation refused", "operation", in.op.Name, "err", err)
 		return rose.Fail(id, failureOf(err).onWire())
 	}
 	return rose.Answer(id, out.value)
 }
 
-// rest is /rest/<operation> (PROTOCOL.md 4.3).
-func (d *server) rest(w http.ResponseWriter, r *http.Request) {
-	a, err := d.byHeader(r)
+// serveREST handles /rest/<operation> (PROTOCOL.md 4.3).
+func (d *server) serveREST(w http.ResponseWriter, r *http.Request) {
+	a, err := d.authenticateHeader(r)
 	if err != nil {
 		d.unauthorized(w)
 		return
 	}
-	x, ok := d.exchange(w, r, a)
-	switch m := x.answer; {
+	x, ok := d.executeHTTP(w, r, a)
+	switch m := x.response; {
 	case !ok:
 	case m == nil:
 		w.WriteHeader(http.StatusNoContent)
-	case x.whole:
+	case x.enveloped:
 		x.write(w, statusOf(m), m)
 	case m.Result != nil:
 		x.write(w, http.StatusOK, m.Result.Result.Result.Value)
@@ -139,7 +139,7 @@ func (d *server) rest(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// statusOf is the HTTP status of an answer.
+// statusOf returns the HTTP status of a response.
 func statusOf(m *rose.Message) int {
 	switch {
 	case m.Result != nil:
@@ -150,8 +150,8 @@ func statusOf(m *rose.Message) int {
 	return http.StatusInternalServerError
 }
 
-// write writes a message, or a value by itself.
-func (x exchange) write(w http.ResponseWriter, status int, v rose.Value) {
+// write writes a full ROSE message or a bare value.
+func (x httpCall) write(w http.ResponseWriter, status int, v rose.Value) {
 	kind, data := "application/json", []byte(nil)
 	if x.encoding == rose.BER {
 		kind = "application/octet-stream"

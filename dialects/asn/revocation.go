@@ -51,7 +51,7 @@ func (d *server) verifyAccount(ctx context.Context, a account) (account, error) 
 	}
 	if name, ofFile := l.FileUser(); ofFile {
 		if g, listed := l.File.Lookup(name); listed {
-			return byPassword(g, name, l.Issued), nil
+			return passwordAccount(g, name, l.Issued), nil
 		}
 	}
 	return a, nil
@@ -77,7 +77,7 @@ func (d *server) tokenLife(a account) time.Duration {
 }
 
 // watchLogin closes the connection when its login is revoked or has expired.
-func (s *speaker) watchLogin() {
+func (s *connHandler) watchLogin() {
 	s.c.WatchLogin(s.d.loginOf(s.account), func(context.Context) error {
 		return &dialects.Hangup{Code: websocket.ClosePolicyViolation, Reason: dialects.RevokedReason}
 	})
@@ -88,8 +88,8 @@ func (s *speaker) watchLogin() {
 
 // closeExpired closes the connection so that the client logs in again. It waits until the
 // connection has no parties, because expiry must not interrupt a meeting.
-func (s *speaker) closeExpired(context.Context) error {
-	if len(s.seats) > 0 {
+func (s *connHandler) closeExpired(context.Context) error {
+	if len(s.memberships) > 0 {
 		s.c.After(s.d.cfg.KeepAlive, s.closeExpired)
 		return nil
 	}
@@ -98,20 +98,20 @@ func (s *speaker) closeExpired(context.Context) error {
 
 // watchLogin removes the party when the login is revoked. The login can differ from the
 // connection's, and the party can outlive the connection.
-func (t *seat) watchLogin(l gate.Login) {
+func (t *membership) watchLogin(l gate.Login) {
 	t.unwatchLogin()
 	t.login, t.stopWatch = l, t.s.c.WatchLogin(l, t.removeRevoked)
 }
 
-func (t *seat) unwatchLogin() {
+func (t *membership) unwatchLogin() {
 	if t.stopWatch != nil {
 		t.stopWatch()
 		t.stopWatch = nil
 	}
 }
 
-func (t *seat) removeRevoked(ctx context.Context) error {
-	err := t.tellSelf(rose.ReasonRemoved, bridge.ParticipantID{}, dialects.RevokedReason)
+func (t *membership) removeRevoked(ctx context.Context) error {
+	err := t.sendSelfRemoved(rose.ReasonRemoved, bridge.ParticipantID{}, dialects.RevokedReason)
 	if err := t.s.c.Leave(ctx, t.session, bridge.ByWish); err != nil {
 		t.s.c.Log.Warn("leaving the room failed", "err", err)
 	}

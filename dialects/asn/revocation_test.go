@@ -60,11 +60,11 @@ func closeCode(ws *websocket.Conn, wait time.Duration) int {
 // joinWith joins with a token on a connection that has no login of its own.
 func (w *world) joinWith(t *testing.T, room string, token bridge.Secret) (*websocket.Conn, bridge.Secret) {
 	t.Helper()
-	a := joining("Alice")
+	a := joinArgument("Alice")
 	a.ConferenceID, a.Token, a.Publisher = room, &token, false
-	ws := w.askToJoin(w.dial(), 1, a)
+	ws := w.sendJoin(w.dial(), 1, a)
 	var r rose.JoinConferenceResult
-	result(t, ws, 1, &r)
+	readResult(t, ws, 1, &r)
 	return ws, r.SessionToken
 }
 
@@ -139,7 +139,7 @@ func TestLostAccess(t *testing.T) {
 	}
 }
 
-// checkRefused presents a token and a web proxy session wherever they are accepted.
+// checkRefused checks that a token and a web proxy session are refused on every route that takes them.
 func (w *world) checkRefused(t *testing.T, token bridge.Secret, session string) {
 	t.Helper()
 	if w.renew(token) != "" {
@@ -151,9 +151,9 @@ func (w *world) checkRefused(t *testing.T, token bridge.Secret, session string) 
 	if status, _, _ := w.post("/ws/client/asnListScheduledMeetings", http.Header{"X-Ucsessionid": {session}}, []byte("{}")); status != http.StatusUnauthorized {
 		t.Errorf("web proxy session: status %d", status)
 	}
-	a := joining("Alice")
+	a := joinArgument("Alice")
 	a.Token, a.Publisher = &token, false
-	ws := w.askToJoin(w.dial(), 1, a)
+	ws := w.sendJoin(w.dial(), 1, a)
 	defer ws.Close()
 	_, data, _ := ws.ReadMessage()
 	if m, err := rose.JSON.Decode(data); err != nil || m.Error == nil {

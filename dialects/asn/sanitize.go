@@ -7,11 +7,11 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// Users' text ends up on screens, in mails and in terminals, so control characters are replaced by
+// Text from users is displayed on screens, in mails and in terminals, so control characters are replaced by
 // spaces.
 
-// oneLine is for names and subjects.
-func oneLine(s string) string {
+// sanitizeLine replaces control characters and line separators in a name or a subject.
+func sanitizeLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {
 			return ' '
@@ -20,8 +20,8 @@ func oneLine(s string) string {
 	}, s)
 }
 
-// manyLines keeps line breaks and tabs.
-func manyLines(s string) string {
+// sanitizeText replaces control characters other than line breaks and tabs.
+func sanitizeText(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\r' && r != '\t' {
 			return ' '
@@ -30,14 +30,14 @@ func manyLines(s string) string {
 	}, s)
 }
 
-// tidy is oneLine for all that a contact says.
-func tidy(c rose.ConferenceContact) rose.ConferenceContact {
-	c.DisplayName = oneLine(c.DisplayName)
+// sanitizeContact applies sanitizeLine to the text fields of a contact.
+func sanitizeContact(c rose.ConferenceContact) rose.ConferenceContact {
+	c.DisplayName = sanitizeLine(c.DisplayName)
 	for _, text := range []**string{
 		&c.FirstName, &c.LastName, &c.Company, &c.Department, &c.Mail, &c.SIPAddress, &c.PhoneBusiness, &c.PhoneMobile,
 	} {
 		if *text != nil {
-			*text = new(oneLine(**text))
+			*text = new(sanitizeLine(**text))
 		}
 	}
 	return c

@@ -8,7 +8,7 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// section is one m-line of a description with the lines below it.
+// section is one media section of an SDP: an m-line and the lines below it.
 type section struct {
 	kind, mid string
 	rejected  bool
@@ -16,18 +16,18 @@ type section struct {
 	lines     []string
 }
 
-// sends reports whether the maker of the description sends on it.
+// sends reports whether the author of the SDP sends on the section.
 func (s section) sends() bool {
 	return !s.rejected && (s.direction == "sendrecv" || s.direction == "sendonly")
 }
 
-// gets reports whether the maker of the description receives on it.
-func (s section) gets() bool {
+// receives reports whether the author of the SDP receives on the section.
+func (s section) receives() bool {
 	return !s.rejected && (s.direction == "sendrecv" || s.direction == "recvonly")
 }
 
-// sections splits a description (RFC 8866). The lines of the session are left out.
-func sections(sdp bridge.SDP) (all []section) {
+// parseSections returns the media sections of an SDP (RFC 8866), without the session-level lines.
+func parseSections(sdp bridge.SDP) (all []section) {
 	direction := "sendrecv"
 	for line := range strings.Lines(string(sdp)) {
 		line = strings.TrimRight(line, "\r\n")
@@ -49,7 +49,7 @@ func sections(sdp bridge.SDP) (all []section) {
 		last := &all[len(all)-1]
 		last.lines = append(last.lines, line)
 		if mid, ok := strings.CutPrefix(a, "mid:"); ok && isAttribute {
-			last.mid = strings.Clone(mid) // it outlives the SDP
+			last.mid = strings.Clone(mid) // do not keep the whole SDP alive
 		} else if isAttribute && isDirection(a) {
 			last.direction = a
 		}
@@ -61,8 +61,7 @@ func isDirection(a string) bool {
 	return a == "sendrecv" || a == "sendonly" || a == "recvonly" || a == "inactive"
 }
 
-// simulcast returns the rids that a section sends, lowest layer first: clients name
-// the best one first.
+// simulcast returns the layers that a section sends, lowest first. Clients list the highest first.
 func (s section) simulcast() (layers []bridge.Layer) {
 	if !slices.ContainsFunc(s.lines, func(l string) bool { return strings.HasPrefix(l, "a=simulcast:") }) {
 		return nil
@@ -78,14 +77,14 @@ func (s section) simulcast() (layers []bridge.Layer) {
 	return layers
 }
 
-// carried returns the media type of each mid of a client's offer: from said, or else by the rule
-// of PROTOCOL.md 11.2. Sections that send nothing, or do not fit their type, are left out.
-func carried(all []section, said []rose.MediaSection) map[string]rose.ConferenceMediaType {
+// mediaTypesByMid returns the media type of each mid of a client's offer: from declared or, if declared is nil, by the
+// rule of PROTOCOL.md 11.2. It omits sections that do not send or whose kind does not match the type.
+func mediaTypesByMid(all []section, declared []rose.MediaSection) map[string]rose.ConferenceMediaType {
 	out := map[string]rose.ConferenceMediaType{}
-	if said != nil {
-		for _, m := range said {
+	if declared != nil {
+		for _, m := range declared {
 			i := slices.IndexFunc(all, func(s section) bool { return s.mid == m.SDPMid })
-			if i >= 0 && all[i].sends() && fits(all[i].kind, m.MediaType) {
+			if i >= 0 && all[i].sends() && kindMatches(all[i].kind, m.MediaType) {
 				out[m.SDPMid] = m.MediaType
 			}
 		}
@@ -103,9 +102,9 @@ func carried(all []section, said []rose.MediaSection) map[string]rose.Conference
 	return out
 }
 
-// fits reports whether a media can be on an m-line of a kind: a screen has a
-// picture, and perhaps sound.
-func fits(kind string, m rose.ConferenceMediaType) bool {
+// kindMatches reports whether an m-line of the given kind can carry a media type. A screen share has video and
+// optional audio.
+func kindMatches(kind string, m rose.ConferenceMediaType) bool {
 	switch m {
 	case rose.MediaAudio:
 		return kind == "audio"
@@ -117,8 +116,8 @@ func fits(kind string, m rose.ConferenceMediaType) bool {
 	return false
 }
 
-// mediaStream names the MediaStream of a source towards the engine, so that new
-// m-lines of an offer can be told apart. Clients do not see it.
+// mediaStream returns the MediaStream ID that the engine uses for a source. The ID identifies the source of new
+// m-lines in an offer. Clients do not see it.
 func mediaStream(who bridge.ParticipantID, src bridge.Source) string {
 	if src == bridge.Screen {
 		return who.String() + screenSuffix
@@ -139,12 +138,12 @@ func (s section) streamOf() string {
 	return ""
 }
 
-// rewriteOffer rewrites an offer as clients expect it (PROTOCOL.md 11.2): unwanted media are inactive,
-// and tracks are named after party and media type. media has the type of each mid.
+// rewriteOffer rewrites an offer as clients expect it (PROTOCOL.md 11.2): unsubscribed media are inactive, and
+// tracks are named after the party and the media type. media has the type of each mid.
 func rewriteOffer(sdp bridge.SDP, party string, media map[string]rose.ConferenceMediaType, active func(rose.ConferenceMediaType) bool) bridge.SDP {
 	parts := strings.Split(string(sdp), "\r\nm=")
 	for i, part := range parts[1:] {
-		s := sections(bridge.SDP("m=" + part))[0]
+		s := parseSections(bridge.SDP("m=" + part))[0]
 		m, known := media[s.mid]
 		if !known {
 			continue

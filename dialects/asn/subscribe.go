@@ -9,27 +9,26 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// maxDowns is how many subscriptions a party may have.
-const maxDowns = 200
+// maxSubscriptions is the maximum number of subscriptions of one party.
+const maxSubscriptions = 200
 
-// checkSettings makes the checks that apply to any list of media settings (PROTOCOL.md 3504, 3505,
-// 3507).
+// checkSettings runs the checks that apply to every list of media settings (PROTOCOL.md 3504, 3505, 3507).
 func checkSettings(all []rose.MediaSetting) error {
 	seen := map[rose.ConferenceMediaType]bool{}
 	for _, m := range all {
 		if seen[m.MediaType] {
-			return fail(rose.InvalidArgument, "a media is given twice")
+			return fail(rose.InvalidArgument, "a media type is listed twice")
 		}
 		seen[m.MediaType] = true
 		if m.MaxBitrate != nil && *m.MaxBitrate < 0 {
-			return fail(rose.InvalidArgument, "a bitrate is not negative")
+			return fail(rose.InvalidArgument, "the bitrate must not be negative")
 		}
 	}
 	return nil
 }
 
 // subscribe handles asnSubscribeMedia.
-func (t *seat) subscribe(ctx context.Context, a *rose.SubscribeMediaArgument) (*rose.SubscribeMediaResult, error) {
+func (t *membership) subscribe(ctx context.Context, a *rose.SubscribeMediaArgument) (*rose.SubscribeMediaResult, error) {
 	if err := t.sync(ctx); err != nil {
 		return nil, err
 	}
@@ -37,22 +36,22 @@ func (t *seat) subscribe(ctx context.Context, a *rose.SubscribeMediaArgument) (*
 	if err != nil {
 		return nil, err
 	}
-	if err := t.maySubscribe(m, a); err != nil {
+	if err := t.checkSubscribe(m, a); err != nil {
 		return nil, err
 	}
 	d := &downlink{
-		t: t, id: bridge.NewPeerID().String(), of: m.who().ID, wishes: map[rose.ConferenceMediaType]*wish{},
-		sent: map[bridge.Source]sending{}, mids: map[string]rose.ConferenceMediaType{},
+		t: t, id: bridge.NewPeerID().String(), publisher: m.info().ID, requested: map[rose.ConferenceMediaType]*receiveSettings{},
+		sent: map[bridge.Source]sentTracks{}, mids: map[string]rose.ConferenceMediaType{},
 	}
 	for _, s := range a.Media {
-		d.wishes[s.MediaType] = new(wish)
-		d.wishes[s.MediaType].set(s)
+		d.requested[s.MediaType] = new(receiveSettings)
+		d.requested[s.MediaType].set(s)
 	}
-	if d.peer, err = t.connect(ctx, d, bridge.PeerOptions{}); err != nil {
+	if d.peer, err = t.openPeer(ctx, d, bridge.PeerOptions{}); err != nil {
 		return nil, err
 	}
 	t.downs[d.id] = d
-	if err := d.arrange(m); err != nil {
+	if err := d.syncTracks(m); err != nil {
 		d.close()
 		return nil, err
 	}
@@ -60,28 +59,28 @@ func (t *seat) subscribe(ctx context.Context, a *rose.SubscribeMediaArgument) (*
 	return &rose.SubscribeMediaResult{SubscriptionID: d.id}, err
 }
 
-// partyByID returns the party of an id; 460: there is none.
-func (t *seat) partyByID(text string) (*member, error) {
+// partyByID returns the party with the ID, or PartyNotFound (460).
+func (t *membership) partyByID(text string) (*member, error) {
 	var id bridge.ParticipantID
 	if id.UnmarshalText([]byte(text)) == nil && text == id.String() {
-		if m := t.find(id); m != nil {
+		if m := t.findMember(id); m != nil {
 			return m, nil
 		}
 	}
 	return nil, fail(rose.PartyNotFound, "there is no such party in the room")
 }
 
-func (t *seat) maySubscribe(m *member, a *rose.SubscribeMediaArgument) error {
+func (t *membership) checkSubscribe(m *member, a *rose.SubscribeMediaArgument) error {
 	if err := errors.Join(rose.Check(a), checkSettings(a.Media)); err != nil {
 		return err
 	}
 	switch {
 	case m == t.me:
-		return fail(rose.InvalidArgument, "nobody subscribes to oneself")
+		return fail(rose.InvalidArgument, "a party cannot subscribe to itself")
 	case len(a.Media) == 0:
 		return fail(rose.InvalidArgument, "the list of media is empty")
 	case slices.ContainsFunc(a.Media, func(s rose.MediaSetting) bool { return s.Enabled != nil && !*s.Enabled }):
-		return fail(rose.InvalidArgument, "a subscription to nothing")
+		return fail(rose.InvalidArgument, "a new subscription cannot contain disabled media")
 	}
 	for _, s := range a.Media {
 		if !t.capable(s.MediaType) {
@@ -95,18 +94,18 @@ func (t *seat) maySubscribe(m *member, a *rose.SubscribeMediaArgument) error {
 	}
 	for _, d := range t.downs {
 		for _, s := range a.Media {
-			if d.of == m.who().ID && d.wishes[s.MediaType] != nil {
-				return fail(rose.Conflict, "there is a subscription to this media already")
+			if d.publisher == m.info().ID && d.requested[s.MediaType] != nil {
+				return fail(rose.Conflict, "a subscription to this media already exists")
 			}
 		}
 	}
-	if len(t.downs) >= maxDowns {
-		return fail(rose.TooMany, "there are too many subscriptions")
+	if len(t.downs) >= maxSubscriptions {
+		return fail(rose.TooMany, "the party has too many subscriptions")
 	}
 	return nil
 }
 
-func (w *wish) set(s rose.MediaSetting) {
+func (w *receiveSettings) set(s rose.MediaSetting) {
 	if s.Muted != nil {
 		w.paused = *s.Muted
 	}
@@ -119,7 +118,7 @@ func (w *wish) set(s rose.MediaSetting) {
 }
 
 // unsubscribe handles asnUnsubscribeMedia.
-func (t *seat) unsubscribe(_ context.Context, a *rose.UnsubscribeMediaArgument) (*rose.UnsubscribeMediaResult, error) {
+func (t *membership) unsubscribe(_ context.Context, a *rose.UnsubscribeMediaArgument) (*rose.UnsubscribeMediaResult, error) {
 	d := t.downs[a.SubscriptionID]
 	if d == nil {
 		return nil, errNoSubscription()
@@ -133,7 +132,7 @@ func errNoSubscription() error {
 }
 
 // configureMedia handles asnConfigureMedia.
-func (t *seat) configureMedia(ctx context.Context, a *rose.ConfigureMediaArgument) (*rose.ConfigureMediaResult, error) {
+func (t *membership) configureMedia(ctx context.Context, a *rose.ConfigureMediaArgument) (*rose.ConfigureMediaResult, error) {
 	if err := t.sync(ctx); err != nil {
 		return nil, err
 	}
@@ -147,74 +146,74 @@ func (t *seat) configureMedia(ctx context.Context, a *rose.ConfigureMediaArgumen
 	if len(a.Media) == 0 {
 		return nil, fail(rose.InvalidArgument, "the list of media is empty")
 	}
-	m := t.members[d.of]
-	if err := d.mayConfigure(m, a.Media); err != nil {
+	m := t.members[d.publisher]
+	if err := d.checkConfigure(m, a.Media); err != nil {
 		return nil, err
 	}
-	anew := d.configure(a.Media)
-	if err := d.arrange(m); err != nil {
+	renegotiate := d.configure(a.Media)
+	if err := d.syncTracks(m); err != nil {
 		return nil, err
 	}
 	var err error
-	if anew {
+	if renegotiate {
 		err = d.sendOffer(context.WithoutCancel(ctx))
 	}
-	return d.settings(), err
+	return d.settingsResult(), err
 }
 
 // configure applies settings, and reports whether a media type was added or removed.
-func (d *downlink) configure(all []rose.MediaSetting) (anew bool) {
+func (d *downlink) configure(all []rose.MediaSetting) (renegotiate bool) {
 	for _, s := range all {
-		w := d.wishes[s.MediaType]
+		w := d.requested[s.MediaType]
 		switch off := s.Enabled != nil && !*s.Enabled; {
 		case off && w != nil:
-			delete(d.wishes, s.MediaType)
-			anew = true
+			delete(d.requested, s.MediaType)
+			renegotiate = true
 		case !off && w == nil:
-			w = new(wish)
-			d.wishes[s.MediaType] = w
-			anew = true
+			w = new(receiveSettings)
+			d.requested[s.MediaType] = w
+			renegotiate = true
 		}
 		if w != nil {
 			w.set(s)
 		}
 	}
-	return anew
+	return renegotiate
 }
 
-// mayConfigure checks settings against what there is: a media that the subscription
-// lacks can only be added.
-func (d *downlink) mayConfigure(m *member, all []rose.MediaSetting) error {
+// checkConfigure validates settings against the subscription. A media type that the subscription lacks must be
+// enabled in order to be configured.
+func (d *downlink) checkConfigure(m *member, all []rose.MediaSetting) error {
 	for _, s := range all {
-		if d.wishes[s.MediaType] != nil {
+		if d.requested[s.MediaType] != nil {
 			continue
 		}
 		on := s.Enabled != nil && *s.Enabled
 		_, published := m.stream(s.MediaType)
 		switch {
 		case s.Enabled != nil && !on:
-			continue // it is not there
+			continue // disabling an absent media type has no effect
 		case on && !d.t.capable(s.MediaType):
 			return fail(rose.MediaNotSupported, "the capability for this media was not announced")
 		case !published:
 			return fail(rose.NotPublishing, "the party does not publish this media")
 		case !on:
-			return fail(rose.InvalidArgument, "the subscription does not have this media")
+			return fail(rose.InvalidArgument, "the subscription does not include this media")
 		}
 		for _, o := range d.t.downs {
-			if o != d && o.of == d.of && o.wishes[s.MediaType] != nil {
-				return fail(rose.Conflict, "there is a subscription to this media already")
+			if o != d && o.publisher == d.publisher && o.requested[s.MediaType] != nil {
+				return fail(rose.Conflict, "a subscription to this media already exists")
 			}
 		}
 	}
 	return nil
 }
 
-// settings are all streams of the subscription, with every member filled.
-func (d *downlink) settings() *rose.ConfigureMediaResult {
+// settingsResult returns the settings of all media of the subscription, with every field set.
+func (d *downlink) settingsResult() *rose.ConfigureMediaResult {
 	r := &rose.ConfigureMediaResult{Media: []rose.MediaSetting{}}
-	for _, m := range medias() {
-		if w := d.wishes[m]; w != nil {
+	for _, m := range mediaTypes() {
+		if w := d.requested[m]; w != nil {
 			r.Media = append(r.Media, rose.MediaSetting{
 				MediaType: m, Enabled: new(true), Muted: new(w.paused), Quality: new(w.quality), MaxBitrate: new(w.bitrate),
 			})

@@ -16,10 +16,10 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// raw serves one connection of plain TCP (PROTOCOL.md 4.4).
-func (d *server) raw(ctx context.Context, c net.Conn) {
-	s := &speaker{d: d}
-	dialects.ServeRaw(ctx, c, d.env, dialects.Options{Limits: limits()}, framer{}, s)
+// serveTCP serves one plain TCP connection (PROTOCOL.md 4.4).
+func (d *server) serveTCP(ctx context.Context, c net.Conn) {
+	s := &connHandler{d: d}
+	dialects.ServeRaw(ctx, c, d.env, dialects.Options{Limits: connLimits()}, framer{}, s)
 	s.linger(ctx)
 }
 
@@ -30,7 +30,7 @@ type framer struct{}
 // Framer returns the framing of plain TCP, which is the same in both directions.
 func Framer() dialects.Framer { return framer{} }
 
-// How many digits a header has: seven are written, up to nine are read.
+// The length in a header has seven digits when written, and up to nine when read.
 const (
 	headDigits = 7
 	maxDigits  = 9
@@ -47,10 +47,10 @@ func (framer) Next(r *bufio.Reader, limit int64) (dialects.Frame, error) {
 		}
 		switch {
 		case head[0] >= 0xa1 && head[0] <= 0xa4:
-			data, err := readPacket(r, limit)
+			data, err := readBER(r, limit)
 			return dialects.Frame{Binary: true, Data: data}, err
 		case head[0] == 'J':
-			if data, err := readText(r, limit); data != nil || err != nil {
+			if data, err := readJSON(r, limit); data != nil || err != nil {
 				return dialects.Frame{Data: data}, err
 			}
 		default:
@@ -69,8 +69,8 @@ func (framer) Pack(f dialects.Frame) []byte {
 	return append(fmt.Appendf(nil, "J%0*d", headDigits, len(f.Data)), f.Data...)
 }
 
-// readPacket reads a packet of BER.
-func readPacket(r *bufio.Reader, limit int64) ([]byte, error) {
+// readBER reads one BER packet.
+func readBER(r *bufio.Reader, limit int64) ([]byte, error) {
 	for n := 2; ; n++ {
 		head, err := r.Peek(n)
 		if err != nil {
@@ -98,9 +98,9 @@ func readFull(r io.Reader, n int64) ([]byte, error) {
 	return data, err
 }
 
-// readText reads a JSON message, or skips a false header and returns nil. One client counts UTF-16
-// units instead of bytes, so the length may be too small.
-func readText(r *bufio.Reader, limit int64) ([]byte, error) {
+// readJSON reads a JSON message, or skips an invalid header and returns nil. One client counts UTF-16 units
+// instead of bytes, so the length may be too small.
+func readJSON(r *bufio.Reader, limit int64) ([]byte, error) {
 	if _, err := r.Discard(1); err != nil {
 		return nil, err
 	}
@@ -129,11 +129,11 @@ func readText(r *bufio.Reader, limit int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return complete(r, data, limit)
+	return readUTF16Remainder(r, data, limit)
 }
 
-// complete reads the rest of a JSON message whose header has counted UTF-16 units.
-func complete(r *bufio.Reader, data []byte, limit int64) ([]byte, error) {
+// readUTF16Remainder reads the rest of a JSON message whose header counts UTF-16 units.
+func readUTF16Remainder(r *bufio.Reader, data []byte, limit int64) ([]byte, error) {
 	units, most := len(data), min(limit, int64(3*len(data)))
 	if json.Valid(data) || ascii(data) {
 		return data, nil

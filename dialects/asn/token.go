@@ -21,7 +21,7 @@ type Claims struct {
 	Login      string        `json:"preferred_username,omitempty"`
 	Name       string        `json:"name,omitempty"`
 	Mail       string        `json:"email,omitempty"`
-	Conference bridge.RoomID `json:"conference,omitempty"`   // empty: of those that the user organizes or moderates
+	Conference bridge.RoomID `json:"conference,omitempty"`   // empty: valid for all conferences that the user organizes or moderates
 	AuthTime   int64         `json:"auth_time_ms,omitempty"` // Unix milliseconds of the login; renewal keeps it. 0: same as Issued
 	Issuer     string        `json:"iss"`
 	Issued     int64         `json:"iat"` // seconds
@@ -31,17 +31,16 @@ type Claims struct {
 // errExpired marks a token that is authentic but has expired.
 var errExpired = errors.New("expired")
 
-// issuer is in every token, so that nothing else signed with the key passes for one.
+// issuer is the iss claim of every token, so that other data signed with the key is not accepted as a token.
 const issuer = "dragoman/asn"
 
-// tokenKey is what tokens are signed with. All nodes of a cluster have the same.
+// tokenKey returns the signing key of tokens. It is the same on all nodes of a cluster.
 func tokenKey(ids dialects.IDs) []byte { return ids.Key("asn-token") }
 
-// MakeToken returns a JWT (RFC 7519) signed with HMAC-SHA256 that expires after life. Its bearer
-// may do what the user may. Without Mail, a Login that is a mail address is used, as for password
-// logins.
+// MakeToken returns a JWT (RFC 7519) signed with HMAC-SHA256 that expires after life. Its bearer has the user's
+// rights. If Mail is empty and Login is a mail address, Login is used, as for password logins.
 func MakeToken(ids dialects.IDs, c Claims, life time.Duration) (bridge.Secret, error) {
-	if c.Mail == "" && wellFormed(c.Login) {
+	if c.Mail == "" && isMailAddress(c.Login) {
 		c.Mail = c.Login
 	}
 	s, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: tokenKey(ids)}, (&jose.SignerOptions{}).WithType("JWT"))
@@ -55,9 +54,10 @@ func MakeToken(ids dialects.IDs, c Claims, life time.Duration) (bridge.Secret, e
 	return bridge.Secret(text), err
 }
 
-// readToken returns what a token says; Unauthenticated for one that is not good.
+// readToken verifies a token and returns its claims. It returns Unauthenticated if the token is invalid or has
+// expired.
 func readToken(ids dialects.IDs, token bridge.Secret) (c Claims, err error) {
-	bad := bridge.Errorf(bridge.Unauthenticated, "the token is not good")
+	bad := bridge.Errorf(bridge.Unauthenticated, "the token is invalid")
 	t, err := jwt.ParseSigned(string(token), []jose.SignatureAlgorithm{jose.HS256})
 	if err != nil {
 		return c, bad
@@ -75,17 +75,17 @@ func readToken(ids dialects.IDs, token bridge.Secret) (c Claims, err error) {
 	return c, nil
 }
 
-// sessionScope is where the ids in session tokens are valid.
+// sessionScope separates session tokens from other encrypted IDs.
 const sessionScope = "asn-session"
 
-// sessionToken seals a party's id into the token that authorizes its calls. Only the bus knows
-// whether the party still exists.
+// sessionToken encrypts a party's ID into the token that authorizes its calls. The token does not show whether the
+// party still exists; that takes a call over the bus.
 func (d *server) sessionToken(id bridge.ParticipantID) bridge.Secret {
 	sealed := d.env.IDs.Seal(id.Array(), sessionScope)
 	return bridge.Secret(base64.RawURLEncoding.EncodeToString(sealed[:]))
 }
 
-// partyOf is the reverse; false: it is no session token of ours.
+// partyOf is the inverse of sessionToken. It returns false if the token was not issued with this cluster's key.
 func (d *server) partyOf(token bridge.Secret) (id bridge.ParticipantID, ok bool) {
 	sealed, err := base64.RawURLEncoding.DecodeString(string(token))
 	if err != nil {

@@ -9,32 +9,32 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// uplink is the publishing leg of a party: one connection for all that it sends.
+// uplink is the peer connection on which a party publishes all its media.
 type uplink struct {
-	t       *seat
-	id      string      // the publish id
-	peer    bridge.Peer // nil: closed, until the next offer
+	t       *membership
+	id      string      // the publish ID
+	peer    bridge.Peer // nil after a failure, until the next offer
 	streams map[bridge.Source]*stream
 }
 
-// stream is what a leg sends of one source.
+// stream is the state of one source on an uplink.
 type stream struct {
 	pub       bridge.PublicationID
-	mids      []string // claimed
-	audio     bool     // negotiated
+	mids      []string // the m-lines assigned to the source
+	audio     bool     // audio was negotiated
 	video     bool
 	layers    []bridge.Layer
-	announced bool // the room knows of it
+	announced bool // published in the room
 }
 
-// setting is what the client, or a moderator, wants of one media.
-type setting struct {
+// sendSettings holds the settings of one published media type, set by the client or by a moderator.
+type sendSettings struct {
 	off     bool // not enabled
 	muted   bool
-	revoked bool // a moderator has ended the stream; until the party enables it again
+	revoked bool // a moderator has ended the stream; cleared when the party enables it again
 }
 
-func (t *seat) newUplink(ctx context.Context) error {
+func (t *membership) newUplink(ctx context.Context) error {
 	u := &uplink{t: t, id: bridge.NewPeerID().String(), streams: map[bridge.Source]*stream{}}
 	for _, src := range []bridge.Source{bridge.Camera, bridge.Screen} {
 		u.streams[src] = &stream{pub: bridge.NewPublicationID()}
@@ -46,18 +46,18 @@ func (t *seat) newUplink(ctx context.Context) error {
 	return nil
 }
 
-// Limits of what a client sends on its leg, in bit/s: a camera and a screen.
+// uplinkBitrate is the bitrate limit of an uplink in bit/s, enough for a camera and a screen share.
 const uplinkBitrate = 8_000_000
 
 func (u *uplink) open(ctx context.Context) (err error) {
-	u.peer, err = u.t.connect(ctx, u, bridge.PeerOptions{Simulcast: true, MaxBitrate: uplinkBitrate})
+	u.peer, err = u.t.openPeer(ctx, u, bridge.PeerOptions{Simulcast: true, MaxBitrate: uplinkBitrate})
 	return err
 }
 
-// legID implements leg.
-func (u *uplink) legID() string { return u.id }
+// signalingID implements peerConn.
+func (u *uplink) signalingID() string { return u.id }
 
-// publishID is the id as a result has it.
+// publishID returns the ID for a result, or nil if u is nil.
 func (u *uplink) publishID() *string {
 	if u == nil {
 		return nil
@@ -65,9 +65,9 @@ func (u *uplink) publishID() *string {
 	return &u.id
 }
 
-// offered handles asnSDPOffer: the client publishes. An empty answer refuses the offer
-// (PROTOCOL.md 11.2).
-func (t *seat) offered(ctx context.Context, a *rose.SDPOfferArgument) error {
+// onOffer handles asnSDPOffer, with which the client publishes. An empty answer refuses the offer (PROTOCOL.md
+// 11.2).
+func (t *membership) onOffer(ctx context.Context, a *rose.SDPOfferArgument) error {
 	u := t.up
 	if u == nil || a.SubscriptionID != u.id {
 		return errIgnored
@@ -75,9 +75,9 @@ func (t *seat) offered(ctx context.Context, a *rose.SDPOfferArgument) error {
 	answer, err := u.acceptOffer(ctx, a)
 	if err != nil {
 		t.s.c.Refused()
-		t.s.c.Log.Info("offer refused", "err", err)
+		t.s.c.Log.Info("publisher's offer refused", "err", err)
 	}
-	return t.s.tell(rose.OpSDPAnswer, &rose.SDPAnswerArgument{SubscriptionID: u.id, SDP: string(answer)})
+	return t.s.sendEvent(rose.OpSDPAnswer, &rose.SDPAnswerArgument{SubscriptionID: u.id, SDP: string(answer)})
 }
 
 // acceptOffer negotiates an offer and publishes its tracks. If the room does not accept them, the
@@ -86,32 +86,32 @@ func (u *uplink) acceptOffer(ctx context.Context, a *rose.SDPOfferArgument) (bri
 	if err := rose.Check(a); err != nil {
 		return "", err
 	}
-	answer, err := u.negotiated(ctx, bridge.SDP(a.SDP), a.Sections)
+	answer, err := u.answerOffer(ctx, bridge.SDP(a.SDP), a.Sections)
 	if err != nil {
 		return "", err
 	}
 	if err := u.publish(ctx); err != nil {
-		return "", errors.Join(err, u.changed(ctx, bridge.PeerClosed))
+		return "", errors.Join(err, u.onStateChange(ctx, bridge.PeerClosed))
 	}
 	return answer, nil
 }
 
-// errNothing says that nothing in an offer can be published.
-var errNothing = errors.New("nothing in it can be published")
+// errNothingToPublish is returned for an offer without a permitted media section.
+var errNothingToPublish = errors.New("the offer has no media that the party may publish")
 
-// negotiated answers an offer. When that fails, the leg is as it was.
-func (u *uplink) negotiated(ctx context.Context, offer bridge.SDP, said []rose.MediaSection) (bridge.SDP, error) {
-	all := sections(offer)
-	media := carried(all, said)
+// answerOffer creates the answer to an offer. On failure the uplink is unchanged.
+func (u *uplink) answerOffer(ctx context.Context, offer bridge.SDP, declared []rose.MediaSection) (bridge.SDP, error) {
+	all := parseSections(offer)
+	media := mediaTypesByMid(all, declared)
 	claims := map[bridge.Source][]string{}
 	for _, s := range all {
-		if m, ok := media[s.mid]; ok && u.t.capable(m) && u.t.me.who().Can.Has(permission(m)) {
-			src := placeOf(m).source
+		if m, ok := media[s.mid]; ok && u.t.capable(m) && u.t.me.info().Can.Has(permission(m)) {
+			src := trackSlotOf(m).source
 			claims[src] = append(claims[src], s.mid)
 		}
 	}
 	if len(claims) == 0 {
-		return "", errNothing
+		return "", errNothingToPublish
 	}
 	if u.peer == nil {
 		if err := u.open(ctx); err != nil {
@@ -122,23 +122,23 @@ func (u *uplink) negotiated(ctx context.Context, offer bridge.SDP, said []rose.M
 	for src, s := range u.streams {
 		before[src] = s.mids
 	}
-	err := u.claim(claims)
+	err := u.assignMids(claims)
 	var answer bridge.SDP
 	if err == nil {
 		answer, err = u.peer.Answer(ctx, offer)
 	}
 	if err != nil {
-		if undone := u.claim(before); undone != nil {
-			u.t.s.c.Log.Warn("claims", "err", undone)
+		if undone := u.assignMids(before); undone != nil {
+			u.t.s.c.Log.Warn("could not restore the m-line assignment after a failed offer", "err", undone)
 		}
 		return "", err
 	}
-	u.learn(all, sections(answer))
+	u.recordTracks(all, parseSections(answer))
 	return answer, nil
 }
 
-// claim tells the engine which m-lines carry which source.
-func (u *uplink) claim(mids map[bridge.Source][]string) error {
+// assignMids configures in the engine which m-lines carry which source.
+func (u *uplink) assignMids(mids map[bridge.Source][]string) error {
 	for src, s := range u.streams {
 		if slices.Equal(s.mids, mids[src]) {
 			continue
@@ -155,13 +155,13 @@ func (u *uplink) claim(mids map[bridge.Source][]string) error {
 	return nil
 }
 
-// learn records the negotiated tracks. They are published from this, because others subscribe
+// recordTracks records the negotiated tracks. Publications are based on the SDP, because other parties subscribe
 // before the first packets arrive.
-func (u *uplink) learn(offer, answer []section) {
+func (u *uplink) recordTracks(offer, answer []section) {
 	for _, s := range u.streams {
 		s.audio, s.video, s.layers = false, false, nil
 		for i, a := range answer {
-			if !slices.Contains(s.mids, a.mid) || !a.gets() {
+			if !slices.Contains(s.mids, a.mid) || !a.receives() {
 				continue
 			}
 			s.audio = s.audio || a.kind == "audio"
@@ -173,7 +173,7 @@ func (u *uplink) learn(offer, answer []section) {
 	}
 }
 
-// publish tells the room what is sent, as far as it is enabled and permitted.
+// publish updates the party's publications to the negotiated tracks that are enabled and permitted.
 func (u *uplink) publish(ctx context.Context) error {
 	if u == nil {
 		return nil
@@ -194,10 +194,10 @@ func (u *uplink) publishStream(ctx context.Context, src bridge.Source) error {
 		audio, video = rose.MediaScreen, rose.MediaScreen
 	}
 	if s.audio {
-		p.Audio = t.wanted(audio)
+		p.Audio = t.wantedState(audio)
 	}
 	if s.video {
-		p.Video = t.wanted(video)
+		p.Video = t.wantedState(video)
 	}
 	switch {
 	case p.Audio != bridge.Absent || p.Video != bridge.Absent:
@@ -207,18 +207,18 @@ func (u *uplink) publishStream(ctx context.Context, src bridge.Source) error {
 		s.announced = false
 		err := t.session.Do(ctx, bridge.Unpublish{ID: s.pub})
 		if bridge.CodeOf(err) == bridge.NotFound {
-			return nil // it was taken away meanwhile
+			return nil // already unpublished by the room
 		}
 		return err
 	}
 	return nil
 }
 
-// wanted is the state that a media is to have in the room.
-func (t *seat) wanted(m rose.ConferenceMediaType) bridge.TrackState {
+// wantedState returns the state that a media type should have in the room.
+func (t *membership) wantedState(m rose.ConferenceMediaType) bridge.TrackState {
 	w := t.wants[m]
 	switch {
-	case w.off || w.revoked || !t.capable(m) || !t.me.who().Can.Has(permission(m)):
+	case w.off || w.revoked || !t.capable(m) || !t.me.info().Can.Has(permission(m)):
 		return bridge.Absent
 	case w.muted:
 		return bridge.Muted
@@ -226,28 +226,28 @@ func (t *seat) wanted(m rose.ConferenceMediaType) bridge.TrackState {
 	return bridge.Live
 }
 
-// capable reports whether the party has announced what a media needs (PROTOCOL.md 9).
-func (t *seat) capable(m rose.ConferenceMediaType) bool {
+// capable reports whether the party has announced the capability for a media type (PROTOCOL.md 9).
+func (t *membership) capable(m rose.ConferenceMediaType) bool {
 	return slices.Contains(t.self.Capabilities.ClientCapabilities, int64(m))
 }
 
-// told records the room's view of one of the party's streams, which a moderator may have muted.
-func (u *uplink) told(p bridge.Publication) {
+// onPublicationChanged records the room's state of one of the party's streams, which a moderator may have muted.
+func (u *uplink) onPublicationChanged(p bridge.Publication) {
 	if u == nil || p.ID != u.streams[p.Source].pub {
 		return
 	}
-	for _, m := range medias() {
-		if placeOf(m).source == p.Source && state(p, m) != bridge.Absent {
+	for _, m := range mediaTypes() {
+		if trackSlotOf(m).source == p.Source && mediaState(p, m) != bridge.Absent {
 			w := u.t.wants[m]
-			w.muted = state(p, m) != bridge.Live
+			w.muted = mediaState(p, m) != bridge.Live
 			u.t.wants[m] = w
 		}
 	}
 }
 
-// revoked records that the room has ended one of the party's streams. If a lost permission was the
-// cause, permitted follows.
-func (u *uplink) revoked(id bridge.PublicationID) {
+// onUnpublished records that the room has ended one of the party's streams. If the cause was a lost permission,
+// onPermissionsChanged runs next.
+func (u *uplink) onUnpublished(id bridge.PublicationID) {
 	if u == nil {
 		return
 	}
@@ -256,8 +256,8 @@ func (u *uplink) revoked(id bridge.PublicationID) {
 			continue
 		}
 		s.announced = false
-		for _, m := range medias() {
-			if placeOf(m).source == src {
+		for _, m := range mediaTypes() {
+			if trackSlotOf(m).source == src {
 				w := u.t.wants[m]
 				w.revoked = true
 				u.t.wants[m] = w
@@ -266,13 +266,13 @@ func (u *uplink) revoked(id bridge.PublicationID) {
 	}
 }
 
-// changed implements leg. A connection that has failed takes its streams with it; the
-// client may offer anew.
-func (u *uplink) changed(ctx context.Context, state bridge.PeerState) error {
+// onStateChange implements peerConn. When the peer connection fails, its streams are unpublished; the client may
+// send a new offer.
+func (u *uplink) onStateChange(ctx context.Context, state bridge.PeerState) error {
 	if state != bridge.PeerFailed && state != bridge.PeerClosed {
 		return nil
 	}
-	u.t.disconnect(u.peer)
+	u.t.closePeer(u.peer)
 	u.peer = nil
 	for _, s := range u.streams {
 		s.mids, s.audio, s.video, s.layers = nil, false, false, nil
@@ -280,16 +280,16 @@ func (u *uplink) changed(ctx context.Context, state bridge.PeerState) error {
 	return u.publish(ctx)
 }
 
-// negotiate implements leg: the client offers.
+// negotiate implements peerConn. It does nothing, because the client sends the offers.
 func (*uplink) negotiate(context.Context) error { return nil }
 
-// close ends the leg, and all that is sent on it.
+// close closes the uplink and unpublishes its streams.
 func (u *uplink) close(ctx context.Context) error {
 	if u == nil {
 		return nil
 	}
 	u.t.up = nil
-	u.t.disconnect(u.peer)
+	u.t.closePeer(u.peer)
 	for _, s := range u.streams {
 		if !s.announced {
 			continue
@@ -303,23 +303,23 @@ func (u *uplink) close(ctx context.Context) error {
 	return nil
 }
 
-// candidate tells a candidate of ours, or that there are no more (PROTOCOL.md 11.2).
-func (t *seat) candidate(_ context.Context, e bridge.PeerCandidate) error {
-	l := t.legs[e.Peer]
+// onCandidate sends a local ICE candidate, or the end of candidates (PROTOCOL.md 11.2).
+func (t *membership) onCandidate(_ context.Context, e bridge.PeerCandidate) error {
+	l := t.peerConns[e.Peer]
 	if l == nil {
 		return nil
 	}
-	id, c := l.legID(), e.Candidate
+	id, c := l.signalingID(), e.Candidate
 	if c.Text == "" {
-		return t.s.tell(rose.OpGatheringIceCompleted, &rose.GatheringIceCompletedArgument{SubscriptionID: id})
+		return t.s.sendEvent(rose.OpGatheringIceCompleted, &rose.GatheringIceCompletedArgument{SubscriptionID: id})
 	}
-	return t.s.tell(rose.OpTrickleIce, &rose.TrickleIceArgument{SubscriptionID: id, ICECandidate: rose.ConferenceIceCandidate{
+	return t.s.sendEvent(rose.OpTrickleIce, &rose.TrickleIceArgument{SubscriptionID: id, ICECandidate: rose.ConferenceIceCandidate{
 		Candidate: trimAttribute(c.Text), SDPMid: c.Mid, SDPMLineIndex: int64(max(0, c.Index)),
 	}})
 }
 
-// trickled handles asnTrickleIce. The engine keeps what comes too early.
-func (t *seat) trickled(ctx context.Context, a *rose.TrickleIceArgument) error {
+// onTrickleIce handles asnTrickleIce. The engine buffers candidates that arrive before the SDP.
+func (t *membership) onTrickleIce(ctx context.Context, a *rose.TrickleIceArgument) error {
 	if rose.Check(a) != nil {
 		return errIgnored
 	}
@@ -327,12 +327,12 @@ func (t *seat) trickled(ctx context.Context, a *rose.TrickleIceArgument) error {
 	return t.addCandidate(ctx, a.SubscriptionID, bridge.Candidate{Text: c.Candidate, Mid: c.SDPMid, Index: int(c.SDPMLineIndex)})
 }
 
-// gathered handles asnGatheringIceCompleted.
-func (t *seat) gathered(ctx context.Context, a *rose.GatheringIceCompletedArgument) error {
+// onGatheringCompleted handles asnGatheringIceCompleted.
+func (t *membership) onGatheringCompleted(ctx context.Context, a *rose.GatheringIceCompletedArgument) error {
 	return t.addCandidate(ctx, a.SubscriptionID, bridge.Candidate{Index: -1})
 }
 
-func (t *seat) addCandidate(ctx context.Context, id string, c bridge.Candidate) error {
+func (t *membership) addCandidate(ctx context.Context, id string, c bridge.Candidate) error {
 	var peer bridge.Peer
 	if t.up != nil && id == t.up.id {
 		peer = t.up.peer
@@ -343,7 +343,7 @@ func (t *seat) addCandidate(ctx context.Context, id string, c bridge.Candidate) 
 		return errIgnored
 	}
 	if err := peer.AddCandidate(ctx, c); err != nil {
-		t.s.c.Log.Debug("candidate left out", "peer", peer.ID(), "err", err)
+		t.s.c.Log.Debug("ignoring a remote ICE candidate", "peer", peer.ID(), "err", err)
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"dragoman/dialects"
 )
 
-// joinURL is the link that a person opens to attend; empty: nothing is known of one.
+// joinURL returns the link that a user opens to join, or "" if no URL is known.
 func (c *caller) joinURL(id bridge.RoomID) string {
 	base := c.d.cfg.JoinURL
 	if base == "" {
@@ -21,7 +21,7 @@ func (c *caller) joinURL(id bridge.RoomID) string {
 	return base + strings.ReplaceAll(url.QueryEscape(string(id)), "+", "%20")
 }
 
-// targetURL is where clients connect with a token.
+// targetURL returns the WebSocket URL to which clients connect with a token.
 func (c *caller) targetURL() string {
 	if c.d.cfg.TargetURL != "" {
 		return c.d.cfg.TargetURL
@@ -34,5 +34,5 @@ func (c *caller) targetURL() string {
 	return root.JoinPath("ws").String()
 }
 
-// remoteOf is the address that a request comes from.
+// remoteOf returns the client address of a request.
 var remoteOf = dialects.Remote

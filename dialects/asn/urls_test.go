@@ -9,20 +9,20 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// TestWays: links and addresses lead to where the dialect is, whatever host a request has
-// named; also those in mails.
-func TestWays(t *testing.T) {
+// TestPublicURLs checks that the URLs in results and in mails point to the dialect's public endpoint, regardless
+// of the request's Host header.
+func TestPublicURLs(t *testing.T) {
 	public := &url.URL{Scheme: "https", Host: "meet.example.org"}
 	for name, c := range map[string]struct {
 		o                    dialects.PublicEndpoints
 		target, join, server string
 	}{
-		"nothing is known": {dialects.PublicEndpoints{}, "ws://dragoman.test/ws", "http://dragoman.test/?dialect=asn&room=", "http://dragoman.test"},
+		"no public URL": {dialects.PublicEndpoints{}, "ws://dragoman.test/ws", "http://dragoman.test/?dialect=asn&room=", "http://dragoman.test"},
 		"behind a proxy": {
 			dialects.PublicEndpoints{Public: public, Prefix: "/asn/"},
 			"wss://meet.example.org/asn/ws", "https://meet.example.org/?dialect=asn&room=", "https://meet.example.org/asn",
 		},
-		"a host name of its own": {
+		"dedicated host name": {
 			dialects.PublicEndpoints{Public: public, Prefix: "/asn/", Hosts: []string{"dragoman.test"}},
 			"wss://dragoman.test/ws", "https://meet.example.org/?dialect=asn&room=", "https://dragoman.test",
 		},
@@ -38,16 +38,16 @@ func TestWays(t *testing.T) {
 		w.call(t, "alice", "asnScheduleMeeting", m, &made)
 		link := c.join + made.Meeting.ConferenceID
 		if token.TargetURL != c.target || *made.Meeting.JoinURL != link {
-			t.Errorf("%s: %s, %s", name, token.TargetURL, *made.Meeting.JoinURL)
+			t.Errorf("%s: got target URL %s, join URL %s", name, token.TargetURL, *made.Meeting.JoinURL)
 		}
 		for _, mail := range w.mail.take() {
 			if !strings.Contains(mail.Text, link) || !strings.Contains(strings.ReplaceAll(mail.Calendar, "\r\n ", ""), "URL:"+link) {
-				t.Errorf("%s: the mail says %s\n%s", name, mail.Text, mail.Calendar)
+				t.Errorf("%s: the mail lacks the link: %s\n%s", name, mail.Text, mail.Calendar)
 			}
 		}
 		if _, _, body := w.post("/controller/client/ucws?ucsid=local", nil, nil); !strings.Contains(string(body), `"`+c.server+`"`) {
-			t.Errorf("%s: the server is at %s", name, body)
+			t.Errorf("%s: wrong redirect: %s", name, body)
 		}
-		shut(t, w)
+		closeWorld(t, w)
 	}
 }

@@ -15,9 +15,9 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// What the web proxy says of itself (PROTOCOL.md 4.2).
+// The protocol version and the server ID that the web proxy reports (PROTOCOL.md 4.2).
 const (
-	protocolVersion = 61 // of version 6
+	protocolVersion = 61 // UCServer version 6
 	localServer     = "local"
 )
 
@@ -27,51 +27,51 @@ const (
 	sessionRenew = 20 * time.Second
 )
 
-// instance is the WebSocket of the conference instance (PROTOCOL.md 4.1).
-func (d *server) instance(w http.ResponseWriter, r *http.Request) {
-	a, err := d.byHeader(r)
+// serveInstanceWS serves the WebSocket of the conference instance (PROTOCOL.md 4.1).
+func (d *server) serveInstanceWS(w http.ResponseWriter, r *http.Request) {
+	a, err := d.authenticateHeader(r)
 	if err != nil {
 		d.unauthorized(w)
 		return
 	}
-	d.serve(w, r, &speaker{account: a})
+	d.serve(w, r, &connHandler{account: a})
 }
 
-// unauthorized asks for credentials.
+// unauthorized responds with 401 and a Basic challenge.
 func (d *server) unauthorized(w http.ResponseWriter) {
 	w.Header().Set("WWW-Authenticate", `Basic realm="`+d.cfg.Realm+`"`)
 	w.WriteHeader(http.StatusUnauthorized)
 }
 
-// locate redirects clients that look for their server to this node.
-func (d *server) locate(w http.ResponseWriter, r *http.Request) {
-	if !d.serves(r.URL.Query().Get("ucsid")) {
+// serveLocate responds to a client's server lookup with the URL of this node.
+func (d *server) serveLocate(w http.ResponseWriter, r *http.Request) {
+	if !d.isServerID(r.URL.Query().Get("ucsid")) {
 		w.WriteHeader(http.StatusNotFound)
 		return
 	}
 	at := ""
 	if root := d.env.Outside.Root(r); root != nil {
-		at = strings.TrimSuffix(root.String(), "/") // clients put a path behind it
+		at = strings.TrimSuffix(root.String(), "/") // clients append a path
 	}
-	answer(w, http.StatusOK, map[string]any{"redirect": at})
+	writeJSON(w, http.StatusOK, map[string]any{"redirect": at})
 }
 
-// serves reports whether an id names a server of ours.
-func (d *server) serves(id string) bool {
+// isServerID reports whether id is one of this server's IDs.
+func (d *server) isServerID(id string) bool {
 	return id == localServer || slices.Contains(d.cfg.ServerIDs, id)
 }
 
-func (d *server) version(w http.ResponseWriter, _ *http.Request) {
-	answer(w, http.StatusOK, map[string]any{"ucserverprotocolversion": protocolVersion})
+func (d *server) serveVersion(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, map[string]any{"ucserverprotocolversion": protocolVersion})
 }
 
-func answer(w http.ResponseWriter, status int, v any) {
+func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	w.Write(marshal(v))
 }
 
-// logonErrors are the numbers of AsnLogonError.
+// logonErrors maps error codes to the numbers of AsnLogonError.
 var logonErrors = map[bridge.Code]int{bridge.Unauthenticated: 101, bridge.Forbidden: 129, bridge.TooMany: 131}
 
 // logonExpired is the number for an expired token.
@@ -83,29 +83,29 @@ func (d *server) createSession(w http.ResponseWriter, r *http.Request) {
 	if id == "" {
 		id = r.URL.Query().Get("ucsid")
 	}
-	if id != "" && !d.serves(id) {
-		answer(w, http.StatusBadGateway, map[string]any{"error": map[string]any{
+	if id != "" && !d.isServerID(id) {
+		writeJSON(w, http.StatusBadGateway, map[string]any{"error": map[string]any{
 			"details": "unknown server", "_type": "WsError", "iErrorDetail": 119, "u8sErrorString": "there is no such server",
 		}})
 		return
 	}
 	a, inURL, err := d.credentials(r)
 	if err == nil && !a.known() {
-		err = bridge.Errorf(bridge.Unauthenticated, "there are no credentials")
+		err = bridge.Errorf(bridge.Unauthenticated, "credentials are missing")
 	}
 	if err != nil {
-		d.noSession(w, r, inURL, err)
+		d.refuseLogin(w, r, inURL, err)
 		return
 	}
 	raw := make([]byte, 16)
 	rand.Read(raw) // never fails since Go 1.24
 	session := bridge.Secret(hex.EncodeToString(raw))
-	if err := d.keepSession(r.Context(), session, a); err != nil {
-		d.env.Log.Warn("session", "err", err)
+	if err := d.storeSession(r.Context(), session, a); err != nil {
+		d.env.Log.Warn("could not store a web proxy session", "err", err)
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	answer(w, http.StatusOK, map[string]any{"sessionid": string(session)})
+	writeJSON(w, http.StatusOK, map[string]any{"sessionid": string(session)})
 }
 
 // credentials authenticates the first credentials that a request has. inURL is false for the
@@ -114,22 +114,22 @@ func (d *server) credentials(r *http.Request) (a account, inURL bool, err error)
 	q := r.URL.Query()
 	switch token := r.Header.Get("x-uctoken"); {
 	case q.Has("token"):
-		a, err = d.byToken(r.Context(), bridge.Secret(q.Get("token")))
+		a, err = d.authenticateToken(r.Context(), bridge.Secret(q.Get("token")))
 		return a, true, err
 	case token != "":
-		a, err = d.byToken(r.Context(), bridge.Secret(token))
+		a, err = d.authenticateToken(r.Context(), bridge.Secret(token))
 		return a, true, err
 	case q.Has("user"):
 		a, err = d.logIn(r.Context(), r, q.Get("user"), bridge.Secret(q.Get("pass")))
 		return a, true, err
 	}
-	a, err = d.byHeader(r)
+	a, err = d.authenticateHeader(r)
 	return a, false, err
 }
 
-// noSession refuses a login. Clients can ask for 400 instead of 401, at which a browser would show
-// its own dialog.
-func (d *server) noSession(w http.ResponseWriter, r *http.Request, inURL bool, err error) {
+// refuseLogin responds to a failed login. Clients can request 400 instead of 401, because a browser shows its own
+// dialog for 401.
+func (d *server) refuseLogin(w http.ResponseWriter, r *http.Request, inURL bool, err error) {
 	if !inURL && r.Header.Get("X-no401") == "" && !r.URL.Query().Has("no401") {
 		d.unauthorized(w)
 		return
@@ -141,7 +141,7 @@ func (d *server) noSession(w http.ResponseWriter, r *http.Request, inURL bool, e
 	if errors.Is(err, errExpired) {
 		number = logonExpired
 	}
-	answer(w, http.StatusBadRequest, map[string]any{
+	writeJSON(w, http.StatusBadRequest, map[string]any{
 		"error": map[string]any{
 			"_type": "AsnLogonError", "iErrorDetail": number, "sAuthCredetials": "", "u8sErrorString": bridge.MessageOf(err), "u8sFailedUser": "",
 		},
@@ -149,18 +149,19 @@ func (d *server) noSession(w http.ResponseWriter, r *http.Request, inURL bool, e
 	})
 }
 
-// sessionTicket is what a session is kept under.
+// sessionTicket returns the key under which a session is stored.
 func sessionTicket(session bridge.Secret) bridge.Secret { return "asn-session/" + session }
 
-func (d *server) keepSession(ctx context.Context, session bridge.Secret, a account) error {
+func (d *server) storeSession(ctx context.Context, session bridge.Secret, a account) error {
 	return d.env.Store.Tickets().Put(ctx, sessionTicket(session), marshal(a), time.Now().Add(sessionLife))
 }
 
-// bySession returns whose session it is; Unauthenticated: there is none of that id.
-func (d *server) bySession(ctx context.Context, session bridge.Secret) (a account, err error) {
+// authenticateSession returns the account of a web proxy session, or Unauthenticated if the session does not
+// exist.
+func (d *server) authenticateSession(ctx context.Context, session bridge.Secret) (a account, err error) {
 	data, err := d.env.Store.Tickets().Get(ctx, sessionTicket(session))
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return a, bridge.Errorf(bridge.Unauthenticated, "the session is not known, or not any more")
+		return a, bridge.Errorf(bridge.Unauthenticated, "the session is unknown or has expired")
 	}
 	if err == nil {
 		err = json.Unmarshal(data, &a)
@@ -171,29 +172,29 @@ func (d *server) bySession(ctx context.Context, session bridge.Secret) (a accoun
 	return d.verifyAccount(ctx, a)
 }
 
-// proxied is the WebSocket of the web proxy.
-func (d *server) proxied(w http.ResponseWriter, r *http.Request) {
+// serveProxyWS serves the WebSocket of the web proxy.
+func (d *server) serveProxyWS(w http.ResponseWriter, r *http.Request) {
 	session := bridge.Secret(r.URL.Query().Get("x-ucsessionid"))
-	a, err := d.bySession(r.Context(), session)
+	a, err := d.authenticateSession(r.Context(), session)
 	if err != nil {
 		w.WriteHeader(http.StatusUnauthorized)
 		return
 	}
-	d.serve(w, r, &speaker{account: a, session: session, wrapped: true})
+	d.serve(w, r, &connHandler{account: a, session: session, wrapped: true})
 }
 
-// renew keeps the session for as long as the WebSocket is open.
-func (s *speaker) renew(ctx context.Context) error {
-	if err := s.d.keepSession(ctx, s.session, s.account); err != nil {
-		s.c.Log.Warn("session", "err", err)
+// renewSession periodically extends the web proxy session while the WebSocket is open.
+func (s *connHandler) renewSession(ctx context.Context) error {
+	if err := s.d.storeSession(ctx, s.session, s.account); err != nil {
+		s.c.Log.Warn("could not store a web proxy session", "err", err)
 	}
-	s.c.After(sessionRenew, s.renew)
+	s.c.After(sessionRenew, s.renewSession)
 	return nil
 }
 
-// clientCall is a call of a session without a WebSocket.
+// clientCall handles an HTTP call that belongs to a web proxy session.
 func (d *server) clientCall(w http.ResponseWriter, r *http.Request) {
-	a, err := d.bySession(r.Context(), bridge.Secret(r.Header.Get("X-ucsessionid")))
+	a, err := d.authenticateSession(r.Context(), bridge.Secret(r.Header.Get("X-ucsessionid")))
 	if err != nil {
 		d.unauthorized(w)
 		return
@@ -201,7 +202,7 @@ func (d *server) clientCall(w http.ResponseWriter, r *http.Request) {
 	d.proxyCall(w, r, a)
 }
 
-// directCall is a call without a session.
+// directCall handles an HTTP call that carries its own credentials.
 func (d *server) directCall(w http.ResponseWriter, r *http.Request) {
 	a, _, err := d.credentials(r)
 	if err != nil || !a.known() {
@@ -211,24 +212,24 @@ func (d *server) directCall(w http.ResponseWriter, r *http.Request) {
 	d.proxyCall(w, r, a)
 }
 
-// proxyCall carries a call out and answers as the web proxy does: with the bare
-// result, or 400 and the members of the message.
+// proxyCall executes a call and responds as the web proxy does: with the bare result, or with 400 and the fields
+// of the error or reject.
 func (d *server) proxyCall(w http.ResponseWriter, r *http.Request, a account) {
-	x, ok := d.exchange(w, r, a)
+	x, ok := d.executeHTTP(w, r, a)
 	if !ok {
 		return
 	}
-	switch m := x.answer; {
+	switch m := x.response; {
 	case m == nil:
 		w.WriteHeader(http.StatusNoContent)
 	case m.Result != nil:
 		x.write(w, http.StatusOK, m.Result.Result.Result.Value)
 	case m.Error != nil:
-		answer(w, http.StatusBadRequest, map[string]any{
+		writeJSON(w, http.StatusBadRequest, map[string]any{
 			"error": json.RawMessage(rose.JSON.Marshal(m.Error.Error.Value)), "error_value": m.Error.ErrorValue, "invokedID": m.Error.InvokedID, "sessionID": "",
 		})
 	default:
-		answer(w, http.StatusBadRequest, map[string]any{
+		writeJSON(w, http.StatusBadRequest, map[string]any{
 			"reject": json.RawMessage(rose.JSON.Marshal(m.Reject.Reject)), "details": deref(m.Reject.Details),
 		})
 	}

@@ -40,7 +40,7 @@ func inBubble(t *testing.T, change func(*world), f func(t *testing.T, w *world))
 	})
 }
 
-// post sends a request over HTTP.
+// post sends an HTTP POST request.
 func (w *world) post(path string, header http.Header, body []byte) (int, http.Header, []byte) {
 	w.T.Helper()
 	h := dialecttest.HTTPClient(w.Local)
@@ -67,26 +67,26 @@ func basic(user string) http.Header {
 	return http.Header{"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(user+":pass"))}}
 }
 
-func joining(name string) *rose.JoinConferenceArgument {
+func joinArgument(name string) *rose.JoinConferenceArgument {
 	return &rose.JoinConferenceArgument{
 		ConferenceID: "c-1", Contact: rose.ConferenceContact{DisplayName: name}, Publisher: true,
 		Capabilities: rose.ConferenceCapabilities{ClientCapabilities: []int64{1, 2, 3}, CustomCapabilities: []rose.StringPair{}},
 	}
 }
 
-// TestNeedsConnection: the errors and results of HTTP in BER, as whole messages and
-// by themselves (PROTOCOL.md 4.3).
+// TestNeedsConnection checks results and errors over HTTP in both encodings, as full messages and as bare values
+// (PROTOCOL.md 4.3).
 func TestNeedsConnection(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		for _, e := range []rose.Encoding{rose.JSON, rose.BER} {
 			kind := map[rose.Encoding]string{rose.JSON: "application/json", rose.BER: "application/octet-stream"}[e]
-			status, h, body := w.post("/rest/asnJoinConference", nil, e.Marshal(joining("X")))
+			status, h, body := w.post("/rest/asnJoinConference", nil, e.Marshal(joinArgument("X")))
 			var got rose.RequestError
 			if err := e.Unmarshal(body, &got); err != nil || status != 501 || got.ErrorDetail != 501 || h.Get("Content-Type") != kind {
 				t.Errorf("%v: %d %v %+v, %v", e, status, h, got, err)
 			}
 			op, _ := rose.Lookup(rose.OpJoinConference, "")
-			status, _, body = w.post("/rest/whatever", nil, e.Encode(op.Call(77, joining("X"))))
+			status, _, body = w.post("/rest/whatever", nil, e.Encode(op.Call(77, joinArgument("X"))))
 			m, err := e.Decode(body)
 			if err != nil || status != 501 || m.Error == nil || m.Error.InvokedID != 77 || m.Error.ErrorValue != 501 {
 				t.Errorf("%v: %d %+v, %v", e, status, m, err)
@@ -103,7 +103,7 @@ func TestNeedsConnection(t *testing.T) {
 			}
 		}
 		if status, _, _ := w.post("/rest/asnListScheduledMeetings", basic("alice"), make([]byte, 3<<20)); status != http.StatusRequestEntityTooLarge {
-			t.Errorf("a body that is too large: %d", status)
+			t.Errorf("oversized body: got status %d, want 413", status)
 		}
 	})
 }
@@ -132,8 +132,8 @@ func (w *world) dial() *websocket.Conn {
 	return ws
 }
 
-// result reads messages until the result of a call comes.
-func result(t *testing.T, ws *websocket.Conn, id int64, into rose.Value) {
+// readResult reads messages until the result of a call arrives.
+func readResult(t *testing.T, ws *websocket.Conn, id int64, into rose.Value) {
 	t.Helper()
 	for {
 		_, data, err := ws.ReadMessage()
@@ -156,19 +156,19 @@ func result(t *testing.T, ws *websocket.Conn, id int64, into rose.Value) {
 	}
 }
 
-// TestLargeOverHTTP: a picture of 1 MiB goes to a party that is on another connection
-// and comes back (bus.go).
+// TestLargeOverHTTP sends an image of 1 MiB over the bus to a party on another connection, and fetches it again
+// (bus.go).
 func TestLargeOverHTTP(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		ws := w.dial()
-		a := joining("Ann")
+		a := joinArgument("Ann")
 		a.Token = new(w.token("alice"))
 		op, _ := rose.Lookup(rose.OpJoinConference, "")
 		if err := ws.WriteMessage(websocket.TextMessage, rose.JSON.Encode(op.Call(1, a))); err != nil {
 			t.Fatal(err)
 		}
 		var joined rose.JoinConferenceResult
-		result(t, ws, 1, &joined)
+		readResult(t, ws, 1, &joined)
 		picture := make([]byte, rose.MaxImage)
 		rand.Read(picture)
 		copy(picture, "\x89PNG")
@@ -187,13 +187,13 @@ func TestLargeOverHTTP(t *testing.T) {
 		set.Image.ImageData = append(picture, 0)
 		status, _, body = w.post("/rest/asnConfigurePublishing", nil, rose.JSON.Marshal(set))
 		if status != 413 {
-			t.Errorf("a byte more: %d %.200s", status, body)
+			t.Errorf("image one byte over the limit: got %d %.200s, want 413", status, body)
 		}
 		ws.Close()
 	})
 }
 
-// TestRawTCP: JSON with its header, and BER, over plain TCP (PROTOCOL.md 4.4).
+// TestRawTCP tests JSON with its length header, and BER, over plain TCP (PROTOCOL.md 4.4).
 func TestRawTCP(t *testing.T) {
 	change := func(w *world) { w.configure(func(c *asn.Config) { c.RawListen = "127.0.0.1:0" }) }
 	inBubble(t, change, func(t *testing.T, w *world) {
@@ -221,16 +221,16 @@ func TestRawTCP(t *testing.T) {
 			answer = answer[:n]
 			if e == rose.JSON {
 				if string(answer[:8]) != fmt.Sprintf("J%07d", n-8) {
-					t.Errorf("the header is %q of %d bytes", answer[:8], n)
+					t.Errorf("wrong header %q for a message of %d bytes", answer[:8], n)
 				}
 				answer = answer[8:]
 			}
 			if m, err := e.Decode(answer); err != nil || m.Result == nil || m.Result.InvokeID != 5 {
 				t.Errorf("%v: %+v, %v", e, m, err)
 			}
-			// A party over plain TCP lives as long as it is kept alive.
+			// A party over plain TCP is removed after its keepalive deadline.
 			join, _ := rose.Lookup(rose.OpJoinConference, "")
-			a := joining("Ann")
+			a := joinArgument("Ann")
 			a.Token = new(w.token("alice"))
 			data = e.Encode(join.Call(6, a))
 			if e == rose.JSON {
@@ -247,14 +247,13 @@ func TestRawTCP(t *testing.T) {
 			<-time.NewTimer(40 * time.Second).C
 			<-done
 			if _, err := w.Rooms.Lookup(ctx, "c-1"); bridge.CodeOf(err) != bridge.NotFound {
-				t.Errorf("the party of a client that is gone: %v", err)
+				t.Errorf("room lookup after the client disconnected: got %v, want NotFound", err)
 			}
 		}
 	})
 }
 
-// TestNoSecretInTheLog: tokens and passwords are nowhere in the log, whatever goes
-// wrong.
+// TestNoSecretInTheLog checks that failed calls do not log tokens or passwords.
 func TestNoSecretInTheLog(t *testing.T) {
 	var log bytes.Buffer
 	inBubble(t, func(w *world) {
@@ -262,12 +261,12 @@ func TestNoSecretInTheLog(t *testing.T) {
 	}, func(t *testing.T, w *world) {
 		token := w.token("alice")
 		ws := w.dial()
-		a := joining("Ann")
+		a := joinArgument("Ann")
 		a.Token = &token
 		op, _ := rose.Lookup(rose.OpJoinConference, "")
 		_ = ws.WriteMessage(websocket.TextMessage, rose.JSON.Encode(op.Call(1, a)))
 		var joined rose.JoinConferenceResult
-		result(t, ws, 1, &joined)
+		readResult(t, ws, 1, &joined)
 		_ = ws.WriteMessage(websocket.TextMessage, rose.JSON.Encode(op.Call(2, a))) // a conflict
 		_, _, _ = ws.ReadMessage()
 		w.post("/rest/asnRemoveParty", nil, rose.JSON.Marshal(&rose.RemovePartyArgument{SessionToken: joined.SessionToken, PartyID: "x"}))
@@ -275,7 +274,7 @@ func TestNoSecretInTheLog(t *testing.T) {
 		w.post("/ws/client/createsession?user=alice&pass=hunter2", nil, nil)
 		ws.Close()
 		if w.Gate.Failures() != 1 {
-			t.Errorf("the gate was told of %d forged tokens", w.Gate.Failures())
+			t.Errorf("got %d reports of invalid tokens, want 1", w.Gate.Failures())
 		}
 		synctest.Wait()
 		for _, secret := range []string{string(token), string(joined.SessionToken), "hunter2", "pass"} {
@@ -284,12 +283,12 @@ func TestNoSecretInTheLog(t *testing.T) {
 			}
 		}
 		if !strings.Contains(log.String(), "refused") {
-			t.Errorf("the log says nothing:\n%s", log.String())
+			t.Errorf("no refusal was logged:\n%s", log.String())
 		}
 	})
 }
 
-// TestTokens: what a token says holds, for as long as it is good.
+// TestTokens checks that only a correctly signed, unexpired token with a user is accepted.
 func TestTokens(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		good, err := asn.MakeToken(w.Env.IDs, asn.Claims{User: "test:alice", Mail: "alice@example.org"}, time.Minute)
@@ -301,7 +300,7 @@ func TestTokens(t *testing.T) {
 			return status
 		}
 		if s := list(good); s != 200 {
-			t.Errorf("a good token: %d", s)
+			t.Errorf("valid token: got status %d, want 200", s)
 		}
 		parts := strings.Split(string(good), ".")
 		none := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none","typ":"JWT"}`))
@@ -310,8 +309,8 @@ func TestTokens(t *testing.T) {
 			t.Fatal(err)
 		}
 		for name, bad := range map[string]string{
-			"of another key": parts[0] + "." + parts[1] + "." + base64.RawURLEncoding.EncodeToString(make([]byte, 32)),
-			"unsigned":       none + "." + parts[1] + ".", "no token": "x", "empty": "", "of nobody": string(nobody),
+			"wrong signature": parts[0] + "." + parts[1] + "." + base64.RawURLEncoding.EncodeToString(make([]byte, 32)),
+			"unsigned":        none + "." + parts[1] + ".", "no token": "x", "empty": "", "no user": string(nobody),
 		} {
 			if s := list(bridge.Secret(bad)); s != 401 {
 				t.Errorf("%s: %d", name, s)
@@ -319,7 +318,7 @@ func TestTokens(t *testing.T) {
 		}
 		<-time.NewTimer(time.Minute).C
 		if s := list(good); s != 401 {
-			t.Errorf("an expired token: %d", s)
+			t.Errorf("expired token: got status %d, want 401", s)
 		}
 	})
 }

@@ -23,7 +23,7 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// world is a node that speaks asn, with a real store. GET /-/mail returns what it has mailed.
+// world is a test node with the asn dialect and a real store. GET /-/mail returns the mails that it has sent.
 type world struct {
 	*dialecttest.Stage
 	db   *store.DB
@@ -31,7 +31,7 @@ type world struct {
 	d    *asn.Dialect
 }
 
-// admit lets in guests, and any user whose password is "pass".
+// admit accepts guests, and any user whose password is "pass".
 func admit(c bridge.Credentials) (bridge.Grant, error) {
 	switch {
 	case c.User == "":
@@ -47,7 +47,7 @@ func admit(c bridge.Credentials) (bridge.Grant, error) {
 	}, nil
 }
 
-// issuer believes the token "oidc", and no other.
+// issuer is an identity provider that accepts only the token "oidc".
 type issuer struct{}
 
 func (issuer) Issuer() (name, url string) { return "test", "https://login.example.org" }
@@ -63,8 +63,8 @@ func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.
 	return i.ByIDToken(ctx, token)
 }
 
-// mailbox takes mail. It does not exist for those of nowhere.example, and takes for
-// ever for those of slow.example.
+// mailbox records mail. Delivery to nowhere.example fails, and delivery to slow.example blocks until the context
+// ends.
 type mailbox struct {
 	mu  sync.Mutex
 	got []persist.Mail
@@ -87,7 +87,7 @@ func (b *mailbox) Post(ctx context.Context, mails []persist.Mail) []error {
 	return errs
 }
 
-// take returns what came since it was last asked.
+// take returns and clears the recorded mails.
 func (b *mailbox) take() []persist.Mail {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -96,11 +96,11 @@ func (b *mailbox) take() []persist.Mail {
 	return got
 }
 
-// wellMade checks a message of ours: it follows the ASN.1 module, and every object names its type.
-func wellMade(data []byte) error {
+// checkServerMessage checks that a server message follows the ASN.1 module and that every JSON object has a _type.
+func checkServerMessage(data []byte) error {
 	e, ok := rose.Detect(data)
 	if !ok {
-		return errors.New("of no encoding")
+		return errors.New("unknown encoding")
 	}
 	m, err := e.Decode(data)
 	if err != nil {
@@ -111,7 +111,7 @@ func wellMade(data []byte) error {
 		if data[0] == '[' {
 			text = data[1 : len(data)-1]
 		}
-		if err := typed(text); err != nil {
+		if err := checkTyped(text); err != nil {
 			return err
 		}
 	}
@@ -120,7 +120,7 @@ func wellMade(data []byte) error {
 	}
 	op, ok := rose.Lookup(*m.Invoke.OperationID, "")
 	if !ok || op.Name != *m.Invoke.OperationName || m.Invoke.InvokeID != rose.EventID || !op.Event() {
-		return fmt.Errorf("the event %d %q", *m.Invoke.OperationID, *m.Invoke.OperationName)
+		return fmt.Errorf("invalid event %d %q", *m.Invoke.OperationID, *m.Invoke.OperationName)
 	}
 	v := op.Argument()
 	if err := m.Invoke.Argument.Into(v); err != nil {
@@ -130,13 +130,13 @@ func wellMade(data []byte) error {
 		return err
 	}
 	if e == rose.JSON && !bytes.Contains(data, bytes.TrimPrefix(rose.JSON.Marshal(v), []byte("{"))) {
-		return errors.New("the argument has something else in it")
+		return errors.New("the argument has unexpected fields")
 	}
 	return nil
 }
 
-// typed reports an object without a type.
-func typed(text json.RawMessage) error {
+// checkTyped returns an error if a JSON object has no _type.
+func checkTyped(text json.RawMessage) error {
 	var object map[string]json.RawMessage
 	var list []json.RawMessage
 	switch {
@@ -151,7 +151,7 @@ func typed(text json.RawMessage) error {
 		return nil
 	}
 	for _, v := range list {
-		if err := typed(v); err != nil {
+		if err := checkTyped(v); err != nil {
 			return err
 		}
 	}
@@ -159,7 +159,7 @@ func typed(text json.RawMessage) error {
 }
 
 func newWorld(t testing.TB) *world {
-	w := &world{Stage: dialecttest.NewStage(dialecttest.New(t, dialecttest.Options{Check: wellMade})), mail: &mailbox{}, d: asn.New()}
+	w := &world{Stage: dialecttest.NewStage(dialecttest.New(t, dialecttest.Options{Check: checkServerMessage})), mail: &mailbox{}, d: asn.New()}
 	var err error
 	w.db, err = store.Open(t.Context(), store.Config{
 		URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: dialecttest.Key,
@@ -168,11 +168,11 @@ func newWorld(t testing.TB) *world {
 		t.Fatal(err)
 	}
 	w.Env.Dev, w.Env.Store, w.Env.Login, w.Env.Mail = true, w.db, issuer{}, w.mail
-	w.Gate.Decide, w.Script.BeforeJoin, w.Probes["wish"] = admit, w.beforeJoin, wishes
+	w.Gate.Decide, w.Script.BeforeJoin, w.Probes["wish"] = admit, w.beforeJoin, layerPreferences
 	return w
 }
 
-// beforeJoin lets a guest open a stored room, or make the kind of room that the act names.
+// beforeJoin lets a scripted participant open a stored room, or create the kind of room that the act names.
 func (w *world) beforeJoin(a dialecttest.Act, req *bridge.JoinRequest) {
 	if r, err := w.db.Rooms().Get(context.Background(), req.Room); err == nil {
 		req.Create, req.Secret = &r.Spec, r.Spec.Secrets[req.AtMost]
@@ -191,12 +191,12 @@ func (w *world) beforeJoin(a dialecttest.Act, req *bridge.JoinRequest) {
 
 func (w *world) open() *world {
 	mux := w.Mount(w.d)
-	mux.HandleFunc("GET /-/mail", w.posted)
+	mux.HandleFunc("GET /-/mail", w.serveMails)
 	w.Local = transcript.Handler(mux)
 	return w
 }
 
-// Close stops the node and waits for all that it has started.
+// Close stops the node and waits for its goroutines.
 func (w *world) Close() error {
 	err := w.World.Close()
 	synctest.Wait()
@@ -205,9 +205,9 @@ func (w *world) Close() error {
 
 func (w *world) configure(change func(*asn.Config)) { w.Env.Config = dialecttest.Section(change) }
 
-// posted answers with the mails since it was last asked: to whom, the method of the
-// calendar object, its sequence and how many attendees it has, and the subject.
-func (w *world) posted(rw http.ResponseWriter, _ *http.Request) {
+// serveMails responds with the mails sent since the last request. Each has the recipient, the calendar method, the
+// sequence, the number of attendees and the subject.
+func (w *world) serveMails(rw http.ResponseWriter, _ *http.Request) {
 	all := [][]any{}
 	for _, m := range w.mail.take() {
 		n := -1
@@ -223,8 +223,8 @@ func (w *world) posted(rw http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// wishes says what is preferred of each stream that a peer sends.
-func wishes(p *bridgetest.Peer) string {
+// layerPreferences describes the layer preference of each stream that a peer connection sends.
+func layerPreferences(p *bridgetest.Peer) string {
 	var all []string
 	for _, pub := range p.Sends() {
 		w, _ := p.Wish(pub)
@@ -243,19 +243,19 @@ func wishes(p *bridgetest.Peer) string {
 	return strings.Join(all, ",")
 }
 
-// binary is a world whose clients speak BER.
-type binary struct {
+// berWorld is a world whose clients use BER.
+type berWorld struct {
 	*world
-	calls map[string]rose.Operation // by who and invokeID
+	calls map[string]rose.Operation // by client name and invokeID
 }
 
 var (
-	_ transcript.Coder = (*binary)(nil)
-	_ transcript.Stage = (*binary)(nil)
+	_ transcript.Coder = (*berWorld)(nil)
+	_ transcript.Stage = (*berWorld)(nil)
 )
 
 // Encode implements transcript.Coder.
-func (b *binary) Encode(who string, msg any) ([]byte, error) {
+func (b *berWorld) Encode(who string, msg any) ([]byte, error) {
 	text, err := json.Marshal(msg)
 	if err != nil {
 		return nil, err
@@ -286,7 +286,7 @@ func (b *binary) Encode(who string, msg any) ([]byte, error) {
 }
 
 // Decode implements transcript.Coder.
-func (b *binary) Decode(who string, data []byte) (any, error) {
+func (b *berWorld) Decode(who string, data []byte) (any, error) {
 	m, err := rose.BER.Decode(data)
 	if err != nil {
 		return nil, err

@@ -18,13 +18,13 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// claimant is an identity provider whose user says to be Alice.
-type claimant struct {
+// impostorIssuer is an identity provider whose user claims Alice's mail address.
+type impostorIssuer struct {
 	issuer
 	verified bool
 }
 
-func (c claimant) ByIDToken(context.Context, bridge.Secret) (bridge.Grant, error) {
+func (c impostorIssuer) ByIDToken(context.Context, bridge.Secret) (bridge.Grant, error) {
 	return bridge.Grant{User: "test:mallory", Name: "Mallory", Profile: &bridge.Profile{Mail: "alice@example.org", MailVerified: c.verified}}, nil
 }
 
@@ -33,15 +33,15 @@ func meetingWith(attendees ...rose.MeetingAttendee) *rose.ScheduleMeetingArgumen
 	return &rose.ScheduleMeetingArgument{Subject: "Plans", Start: start, End: start.Add(time.Hour), Attendees: attendees}
 }
 
-// TestUnverifiedAddress: an address that the identity provider has not verified opens
-// nobody's meetings.
+// TestUnverifiedAddress checks that a mail address that the identity provider has not verified gives no access to
+// meetings.
 func TestUnverifiedAddress(t *testing.T) {
 	for _, c := range []struct {
 		verified       bool
 		listed, status int
 	}{{false, 0, http.StatusForbidden}, {true, 1, http.StatusOK}} {
 		w := newWorld(t)
-		w.Env.Login = claimant{verified: c.verified}
+		w.Env.Login = impostorIssuer{verified: c.verified}
 		w.open()
 		var made rose.ScheduleMeetingResult
 		w.call(t, "alice", "asnScheduleMeeting", meetingWith(), &made)
@@ -53,15 +53,15 @@ func TestUnverifiedAddress(t *testing.T) {
 		}
 		status, _, _ := w.post("/rest/asnCancelMeeting", bearer, rose.JSON.Marshal(&rose.CancelMeetingArgument{ConferenceID: made.Meeting.ConferenceID}))
 		if status != c.status {
-			t.Errorf("verified %t: cancelling is %d, want %d", c.verified, status, c.status)
+			t.Errorf("verified %t: cancel returned status %d, want %d", c.verified, status, c.status)
 		}
-		shut(t, w)
+		closeWorld(t, w)
 	}
 }
 
-// TestWhoLogsIn: a user file says whose login that is, so that invitations to an address
-// find it; the name that a client gives its organizer is kept where nobody knows better.
-func TestWhoLogsIn(t *testing.T) {
+// TestUserFileIdentity checks that the name and address in the user file identify a user as organizer and as
+// attendee. The client's values are used only where the file has none.
+func TestUserFileIdentity(t *testing.T) {
 	hash := string(opengate.Hash("pass"))
 	file := filepath.Join(t.TempDir(), "users")
 	lines := "jmueller:" + hash + " Jörg Müller <jmueller@example.org>\nplain:" + hash + "\neve@example.org:" + hash + "\n"
@@ -69,10 +69,10 @@ func TestWhoLogsIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := newWorld(t)
-	w.Env.Gate, w.Env.Dev = &counting{}, false
+	w.Env.Gate, w.Env.Dev = &countingGate{}, false
 	w.Env.Config = func(v any) error { v.(*asn.Config).UserFile = file; return nil }
 	w.open()
-	defer shut(t, w)
+	defer closeWorld(t, w)
 	given := rose.ConferenceContact{DisplayName: "Given Name", Mail: new("given@example.org")}
 	for user, want := range map[string]string{
 		"jmueller":        "Jörg Müller jmueller@example.org",
@@ -84,21 +84,21 @@ func TestWhoLogsIn(t *testing.T) {
 		var made rose.ScheduleMeetingResult
 		w.call(t, user, "asnScheduleMeeting", a, &made)
 		if o := made.Meeting.Organizer; o.DisplayName+" "+*o.Mail != want {
-			t.Errorf("%s organizes as %s %s, want %s", user, o.DisplayName, *o.Mail, want)
+			t.Errorf("user %s: organizer is %s %s, want %s", user, o.DisplayName, *o.Mail, want)
 		}
 	}
 	var list rose.ListScheduledMeetingsResult
 	w.call(t, "jmueller", "asnListScheduledMeetings", new(rose.ListScheduledMeetingsArgument), &list)
 	if len(list.Meetings) != 3 {
-		t.Errorf("the invited one finds %d meetings", len(list.Meetings))
+		t.Errorf("the attendee lists %d meetings, want 3", len(list.Meetings))
 	}
 	w.call(t, "jmueller", "asnCancelMeeting", &rose.CancelMeetingArgument{ConferenceID: list.Meetings[0].ConferenceID}, new(rose.CancelMeetingResult))
 }
 
-// TestTokenOfAnAddress: who is known by an address needs it to be said once only.
-func TestTokenOfAnAddress(t *testing.T) {
+// TestTokenLoginIsAddress checks that a token whose login is a mail address needs no separate mail claim.
+func TestTokenLoginIsAddress(t *testing.T) {
 	w := newWorld(t).open()
-	defer shut(t, w)
+	defer closeWorld(t, w)
 	var made rose.ScheduleMeetingResult
 	w.call(t, "alice", "asnScheduleMeeting", meetingWith(attendee("Ann", "ann@example.org", rose.RoleModerator)), &made)
 	token, err := asn.MakeToken(w.Env.IDs, asn.Claims{User: "token:ann@example.org", Login: "ann@example.org"}, time.Minute)
@@ -111,15 +111,15 @@ func TestTokenOfAnAddress(t *testing.T) {
 	}
 }
 
-// TestStoredSettings: the room of a meeting is like the dialect's others, whoever opens
-// it.
+// TestStoredSettings checks that a meeting's stored room has the dialect's room settings, so that they apply
+// whichever dialect opens the room.
 func TestStoredSettings(t *testing.T) {
 	w := newWorld(t)
 	w.configure(func(c *asn.Config) {
 		c.Room = asn.Room{MaxMember: 7, MaxVideoBitrate: 500, EmptyTimeout: 3 * time.Second}
 	})
 	w.open()
-	defer shut(t, w)
+	defer closeWorld(t, w)
 	var made rose.ScheduleMeetingResult
 	w.call(t, "alice", "asnScheduleMeeting", meetingWith(), &made)
 	r, err := w.db.Rooms().Get(t.Context(), bridge.RoomID(made.Meeting.ConferenceID))
@@ -128,10 +128,10 @@ func TestStoredSettings(t *testing.T) {
 	}
 }
 
-// TestManyMeetings: a list is whole, however long it is.
+// TestManyMeetings checks that a list that spans many pages is complete.
 func TestManyMeetings(t *testing.T) {
 	w := newWorld(t).open()
-	defer shut(t, w)
+	defer closeWorld(t, w)
 	const many = 1010
 	for i := range many {
 		id := persist.NewMeetingID()
@@ -146,15 +146,15 @@ func TestManyMeetings(t *testing.T) {
 	var list rose.ListScheduledMeetingsResult
 	w.call(t, "alice", "asnListScheduledMeetings", new(rose.ListScheduledMeetingsArgument), &list)
 	if len(list.Meetings) != many {
-		t.Errorf("%d of %d meetings", len(list.Meetings), many)
+		t.Errorf("listed %d of %d meetings", len(list.Meetings), many)
 	}
 }
 
-// TestKnownByAccount: whom another dialect has invited by account has a name and an
-// address here, and keeps its account and its answer when the meeting is changed.
-func TestKnownByAccount(t *testing.T) {
+// TestAttendeeInvitedByAccount checks that an attendee whom another dialect invited by account has a name and an
+// address, and keeps the account and the reply when the meeting is updated.
+func TestAttendeeInvitedByAccount(t *testing.T) {
 	w := newWorld(t).open()
-	defer shut(t, w)
+	defer closeWorld(t, w)
 	kim, err := w.db.Accounts().LogIn(t.Context(), persist.Account{User: "k3k:kim", Name: "Kim", Profile: bridge.Profile{Mail: "kim@example.org", MailVerified: true}})
 	if err != nil {
 		t.Fatal(err)
@@ -191,10 +191,10 @@ func TestKnownByAccount(t *testing.T) {
 	}
 }
 
-// TestInvitationsOfMany: what all attendees are told is made once.
-func TestInvitationsOfMany(t *testing.T) { inBubble(t, nil, invitationsOfMany) }
+// TestInvitationsShareCalendar checks that the calendar object is built once for all attendees.
+func TestInvitationsShareCalendar(t *testing.T) { inBubble(t, nil, testInvitationsShareCalendar) }
 
-func invitationsOfMany(t *testing.T, w *world) {
+func testInvitationsShareCalendar(t *testing.T, w *world) {
 	var all []rose.MeetingAttendee
 	for i := range 500 {
 		all = append(all, attendee(fmt.Sprint("Person ", i), fmt.Sprintf("p%d@example.org", i), rose.RoleUser))
@@ -208,6 +208,6 @@ func invitationsOfMany(t *testing.T, w *world) {
 		texts[unsafe.StringData(m.Calendar)] = true
 	}
 	if len(mails) != 500 || len(texts) != 1 {
-		t.Errorf("%d mails with %d calendar objects", len(mails), len(texts))
+		t.Errorf("got %d mails with %d calendar objects, want 500 and 1", len(mails), len(texts))
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// member joins over a WebSocket that reads in the background.
-type member struct {
+// testClient is a joined party whose WebSocket is read in the background.
+type testClient struct {
 	t   testing.TB
 	ws  *websocket.Conn
 	me  rose.JoinConferenceResult
@@ -21,9 +21,9 @@ type member struct {
 	n   int64
 }
 
-func (w *world) member(name string, token *bridge.Secret) *member {
+func (w *world) joinClient(name string, token *bridge.Secret) *testClient {
 	w.T.Helper()
-	m := &member{t: w.T, ws: w.dial(), got: make(chan *rose.Message, 1000)}
+	m := &testClient{t: w.T, ws: w.dial(), got: make(chan *rose.Message, 1000)}
 	go func() {
 		defer close(m.got)
 		for {
@@ -36,14 +36,14 @@ func (w *world) member(name string, token *bridge.Secret) *member {
 			}
 		}
 	}()
-	a := joining(name)
+	a := joinArgument(name)
 	a.Token = token
 	m.call(rose.OpJoinConference, a, &m.me)
 	return m
 }
 
-// call calls an operation and waits for its result; what else comes is left out.
-func (m *member) call(op int64, argument, into rose.Value) {
+// call invokes an operation and waits for its result. It discards other messages.
+func (m *testClient) call(op int64, argument, into rose.Value) {
 	m.t.Helper()
 	o, _ := rose.Lookup(op, "")
 	m.n++
@@ -64,8 +64,8 @@ func (m *member) call(op int64, argument, into rose.Value) {
 	m.t.Fatalf("%s: the connection is closed", o.Name)
 }
 
-// told returns the events of an operation that have come.
-func (m *member) told(op int64) (n int) {
+// countEvents consumes the received messages and counts the events of one operation.
+func (m *testClient) countEvents(op int64) (n int) {
 	synctest.Wait()
 	for {
 		select {
@@ -82,16 +82,15 @@ func (m *member) told(op int64) (n int) {
 	}
 }
 
-func (m *member) keep() {
+func (m *testClient) keepAlive() {
 	m.call(rose.OpConferenceKeepAlive, &rose.ConferenceKeepAliveArgument{SessionToken: m.me.SessionToken}, new(rose.ConferenceKeepAliveResult))
 }
 
-// TestPictureStays: the picture of a party that stays for days is kept, and forgotten
-// with the party.
-func TestPictureStays(t *testing.T) {
+// TestImageLivesAsLongAsParty checks that a party's image is renewed for days, and deleted when the party leaves.
+func TestImageLivesAsLongAsParty(t *testing.T) {
 	inBubble(t, func(w *world) { w.configure(func(c *asn.Config) { c.KeepAlive = 20 * time.Hour }) }, func(t *testing.T, w *world) {
 		token := w.token("alice")
-		m := w.member("Ann", &token)
+		m := w.joinClient("Ann", &token)
 		picture := &rose.ConferenceImage{ContentType: "image/gif", ImageData: []byte("GIF89a picture")}
 		var told rose.ConfigurePublishingResult
 		m.call(rose.OpConfigurePublishing, &rose.ConfigurePublishingArgument{SessionToken: m.me.SessionToken, Image: picture}, &told)
@@ -106,18 +105,17 @@ func TestPictureStays(t *testing.T) {
 		}
 		m.call(rose.OpLeaveConference, &rose.LeaveConferenceArgument{SessionToken: m.me.SessionToken}, new(rose.LeaveConferenceResult))
 		if _, err := w.db.Tickets().Get(t.Context(), bridge.Secret("asn-image/"+*told.Party.ImageID+"/0")); bridge.CodeOf(err) != bridge.NotFound {
-			t.Errorf("the picture of one who has left: %v", err)
+			t.Errorf("image after the party left: got %v, want NotFound", err)
 		}
 		m.ws.Close()
 	})
 }
 
-// TestNegotiate: when the engine wants a subscription to be negotiated anew, it is,
-// once.
+// TestNegotiate checks that a renegotiation request of the engine results in exactly one offer.
 func TestNegotiate(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		token := w.token("alice")
-		a := w.member("Ann", &token)
+		a := w.joinClient("Ann", &token)
 		g, err := w.TryJoin(bridge.JoinRequest{Room: "c-1", Name: "z", AtMost: bridge.Speaker})
 		if err != nil {
 			t.Fatal(err)
@@ -128,12 +126,12 @@ func TestNegotiate(t *testing.T) {
 			SessionToken: a.me.SessionToken, PartyID: g.At.Self.ID.String(), Media: []rose.MediaSetting{{MediaType: rose.MediaAudio}},
 		}, &sub)
 		peers := w.Engine.Sending(camera)
-		if len(peers) != 1 || a.told(rose.OpSDPOffer) != 1 {
-			t.Fatalf("%d peers", len(peers))
+		if len(peers) != 1 || a.countEvents(rose.OpSDPOffer) != 1 {
+			t.Fatalf("got %d peer connections, want 1 with one offer", len(peers))
 		}
 		peers[0].Fire(bridge.PeerNegotiate{})
-		if n := a.told(rose.OpSDPOffer); n != 0 {
-			t.Errorf("%d offers while one is not answered", n)
+		if n := a.countEvents(rose.OpSDPOffer); n != 0 {
+			t.Errorf("got %d offers while an offer is pending, want 0", n)
 		}
 		o, _ := rose.Lookup(rose.OpSDPAnswer, "")
 		answer := &rose.SDPAnswerArgument{SubscriptionID: sub.SubscriptionID, SDP: "v=0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 111\r\na=mid:0\r\na=recvonly\r\n"}
@@ -142,26 +140,26 @@ func TestNegotiate(t *testing.T) {
 		}
 		synctest.Wait()
 		peers[0].Fire(bridge.PeerNegotiate{})
-		if n := a.told(rose.OpSDPOffer); n != 1 {
-			t.Errorf("%d offers", n)
+		if n := a.countEvents(rose.OpSDPOffer); n != 1 {
+			t.Errorf("got %d offers, want 1", n)
 		}
-		if n := a.told(rose.OpPartyTalking); n != 0 {
-			t.Errorf("%d times told who talks", n)
+		if n := a.countEvents(rose.OpPartyTalking); n != 0 {
+			t.Errorf("got %d asnPartyTalking events, want 0", n)
 		}
 		a.ws.Close()
 	})
 }
 
-// TestNodeGoes: a node that goes down takes its parties with it at once, also those
-// whose client is away.
-func TestNodeGoes(t *testing.T) {
+// TestShutdownRemovesParties checks that a node that shuts down removes its parties immediately, including those
+// whose client is disconnected.
+func TestShutdownRemovesParties(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		token := w.token("alice")
-		a, b := w.member("Ann", &token), w.member("Bob", nil)
+		a, b := w.joinClient("Ann", &token), w.joinClient("Bob", nil)
 		a.ws.Close()
-		b.keep()
-		if n := b.told(rose.OpPartyRemoved); n != 0 {
-			t.Errorf("told %d times that somebody is gone", n)
+		b.keepAlive()
+		if n := b.countEvents(rose.OpPartyRemoved); n != 0 {
+			t.Errorf("got %d asnPartyRemoved events, want 0", n)
 		}
 		if err := w.Rooms.Close(t.Context()); err != nil {
 			t.Error(err)

@@ -15,32 +15,32 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// cabinet is a store that tells which pictures are in it.
-type cabinet struct {
+// imageCountingStore is a store that counts the images it holds.
+type imageCountingStore struct {
 	persist.Store
-	drawer *drawer
+	tickets *imageCountingTickets
 }
 
-func (c cabinet) Tickets() persist.Tickets { return c.drawer }
+func (c imageCountingStore) Tickets() persist.Tickets { return c.tickets }
 
-type drawer struct {
+type imageCountingTickets struct {
 	persist.Tickets
 
 	mu   sync.Mutex
 	kept map[bridge.Secret]bool
 }
 
-func (d *drawer) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
-	d.note(ticket, true)
+func (d *imageCountingTickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+	d.record(ticket, true)
 	return d.Tickets.Put(ctx, ticket, value, expires)
 }
 
-func (d *drawer) Take(ctx context.Context, ticket bridge.Secret) ([]byte, error) {
-	d.note(ticket, false)
+func (d *imageCountingTickets) Take(ctx context.Context, ticket bridge.Secret) ([]byte, error) {
+	d.record(ticket, false)
 	return d.Tickets.Take(ctx, ticket)
 }
 
-func (d *drawer) note(ticket bridge.Secret, kept bool) {
+func (d *imageCountingTickets) record(ticket bridge.Secret, kept bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if delete(d.kept, ticket); kept && strings.HasPrefix(string(ticket), "asn-image/") && strings.HasSuffix(string(ticket), "/0") {
@@ -48,14 +48,14 @@ func (d *drawer) note(ticket bridge.Secret, kept bool) {
 	}
 }
 
-func (d *drawer) pictures() int {
+func (d *imageCountingTickets) imageCount() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.kept)
 }
 
-// ask calls an operation and returns the number of the error, 0 for none.
-func ask(t *testing.T, ws *websocket.Conn, op int64, argument rose.Value) rose.ConferenceError {
+// callForError invokes an operation and returns the error number, or 0 on success.
+func callForError(t *testing.T, ws *websocket.Conn, op int64, argument rose.Value) rose.ConferenceError {
 	t.Helper()
 	o, _ := rose.Lookup(op, "")
 	if err := ws.WriteMessage(websocket.TextMessage, rose.JSON.Encode(o.Call(1, argument))); err != nil {
@@ -78,13 +78,13 @@ func ask(t *testing.T, ws *websocket.Conn, op int64, argument rose.Value) rose.C
 	}
 }
 
-// TestPicturesAreNotLeft: a picture is kept for as long as somebody can ask for it.
-func TestPicturesAreNotLeft(t *testing.T) {
+// TestUnusedImagesAreDeleted checks that an image is stored only while a party or a meeting references it.
+func TestUnusedImagesAreDeleted(t *testing.T) {
 	w := newWorld(t)
-	d := &drawer{Tickets: w.db.Tickets(), kept: map[bridge.Secret]bool{}}
-	w.Env.Store = cabinet{w.db, d}
+	d := &imageCountingTickets{Tickets: w.db.Tickets(), kept: map[bridge.Secret]bool{}}
+	w.Env.Store = imageCountingStore{w.db, d}
 	w.open()
-	defer shut(t, w)
+	defer closeWorld(t, w)
 	g, err := w.TryJoin(bridge.JoinRequest{Room: "c-1", Name: "z", Create: &bridge.Spec{Max: 1}})
 	if err != nil {
 		t.Fatal(err)
@@ -92,39 +92,39 @@ func TestPicturesAreNotLeft(t *testing.T) {
 	picture := &rose.ConferenceImage{ContentType: "image/gif", ImageData: []byte("GIF89a picture")}
 	ws := w.dial()
 	defer ws.Close()
-	a := joining("Ann")
+	a := joinArgument("Ann")
 	a.Image = picture
-	if n := ask(t, ws, rose.OpJoinConference, a); n != rose.TooMany || d.pictures() != 0 {
-		t.Errorf("a join into a full room: %d, and %d pictures", n, d.pictures())
+	if n := callForError(t, ws, rose.OpJoinConference, a); n != rose.TooMany || d.imageCount() != 0 {
+		t.Errorf("join into a full room: error %d, %d stored images; want TooMany and 0", n, d.imageCount())
 	}
 	var made rose.ScheduleMeetingResult
 	m := meetingWith()
 	m.Image = picture
 	w.call(t, "alice", "asnScheduleMeeting", m, &made)
 	w.call(t, "alice", "asnUpdateMeeting", &rose.UpdateMeetingArgument{ConferenceID: made.Meeting.ConferenceID, Image: picture}, new(rose.UpdateMeetingResult))
-	if n := d.pictures(); n != 1 {
-		t.Errorf("%d pictures of one meeting", n)
+	if n := d.imageCount(); n != 1 {
+		t.Errorf("got %d stored images for one meeting, want 1", n)
 	}
 	if err := g.Leave(t.Context(), bridge.ByWish); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestPartiesOfAConnection: one connection takes no more than a few rooms.
-func TestPartiesOfAConnection(t *testing.T) {
+// TestPartyLimitPerConnection checks the limit of 32 parties on one connection.
+func TestPartyLimitPerConnection(t *testing.T) {
 	w := newWorld(t).open()
-	defer shut(t, w)
+	defer closeWorld(t, w)
 	token := w.token("alice")
 	ws := w.dial()
 	defer ws.Close()
 	for i := range 33 {
-		a := joining("Ann")
+		a := joinArgument("Ann")
 		a.ConferenceID, a.Token = fmt.Sprint("room ", i), &token
 		want := rose.ConferenceError(0)
 		if i == 32 {
 			want = rose.TooMany
 		}
-		if n := ask(t, ws, rose.OpJoinConference, a); n != want {
+		if n := callForError(t, ws, rose.OpJoinConference, a); n != want {
 			t.Fatalf("party %d: %d, want %d", i+1, n, want)
 		}
 	}
