@@ -1,15 +1,15 @@
-// Package ahoy speaks the AhoyConference Server WebSocket API 1.0: JSON requests, responses and
-// indications over one WebSocket per client. The server makes all offers, and each offer opens a
-// new peer connection. Comments cite the wire reference, PROTOCOL.md.
+// Package ahoy implements the AhoyConference Server WebSocket API 1.0: JSON requests, responses and indications
+// over one WebSocket per client. The server creates all SDP offers, and each offer opens a new peer connection.
+// Comments cite the wire reference, PROTOCOL.md.
 //
-// Each connection runs in one goroutine (dialects.Serve), without locks.
+// Each connection runs in one goroutine (dialects.Serve), without locks. The main types are:
 //
-//	speaker    one connection: envelope, requests, joining
-//	seat       one membership: its view of the room (members.go), events (render.go)
-//	           and requests (moderation.go, chat.go)
-//	publisher  the media that the client sends (publish.go)
-//	receiver   the media that the client gets from one member (subscribe.go)
-//	exchange   sends our requests to the client one at a time
+//	connHandler   one connection: envelope, requests, joining
+//	membership    one joined client: its view of the room (members.go), events (render.go)
+//	              and requests (moderation.go, chat.go)
+//	publisher     the media that the client sends (publish.go)
+//	receiver      the media that the client receives from one member (subscribe.go)
+//	requestQueue  sends the server's requests to the client one at a time
 package ahoy
 
 import (
@@ -28,53 +28,56 @@ import (
 // Name is the name of the dialect.
 const Name = "ahoy"
 
-// subprotocol is what clients ask for; browsers and AhoyKit accept no other
-// answer (PROTOCOL.md 2).
+// subprotocol is the WebSocket subprotocol that clients request. Browsers and AhoyKit accept no other in the
+// response (PROTOCOL.md 2).
 const subprotocol = "conference-protocol"
 
-// Config is the dialect's own section.
+// Config is the dialects.ahoy section of the configuration.
 type Config struct {
-	// Members are not told the addresses of each other, as the vendor's server tells them.
+	// Hide members' IP addresses from other members. The vendor's server discloses them.
 	MaskIP bool
-	// Mute and unmute are told by MEDIA_indication, too, for clients written from the vendor's document alone. It costs the others a short dropout.
+	// Also send MEDIA_indication on mute and unmute, for clients that implement only the vendor's document. Each
+	// one causes a short media dropout for the other members.
 	IndicateMute bool
-	// What Ahoy cannot show (a raised hand, a recording) is told as a chat line.
+	// Report events that the protocol cannot express, such as a raised hand or a recording, as chat messages.
 	Notes bool
-	// Clients may create conferences. Otherwise they join what there is.
+	// Allow clients to create conferences. If false, they can only join existing ones.
 	Create bool
-	// Where joins are sent with status 302 instead of being seated here. Clients of the document, and screen sharing, do not know it.
+	// Rules that redirect a join to another server with status 302. The screen sharing extension and clients that
+	// implement only the vendor's document do not follow redirects.
 	Redirects []Redirect
-	// What conferences are like whose creator does not say.
+	// Default settings of conferences that clients create.
 	Room Room
 }
 
-// Redirect sends clients elsewhere. One of Room and Node is given.
+// Redirect sends clients to another server. Exactly one of Room and Node must be set.
 type Redirect struct {
-	// The conferenceID that is elsewhere.
+	// Redirect joins of this conferenceID.
 	Room string
-	// The node on which a conference is when it is not here.
+	// Redirect joins of conferences that are hosted on this cluster node.
 	Node string
-	// Where it is: ws:// or wss://.
+	// Target of the redirect: a ws:// or wss:// URL.
 	URL string
 }
 
-// Room is the default settings of conferences that clients create.
+// Room holds the default settings of conferences that clients create.
 type Room struct {
-	// Members at the same time. 0: no limit.
+	// Maximum number of members in a conference. 0: no limit.
 	MaxMember int
-	// How long it lasts, from the first join. 0: no limit.
+	// Maximum duration of a conference, counted from the first join. 0: no limit.
 	TimeLimit time.Duration
-	// Limit of each member's video, in kbit/s. 0: no limit.
+	// Maximum video bitrate of each member, in kbit/s. 0: no limit.
 	MaxVideoBitrate int
-	// Those who join wait until a moderator of another dialect lets them in.
+	// Place joiners in a waiting room until a moderator who uses another dialect admits them.
 	WaitingRoom bool
-	// How long it waits for its first member.
+	// How long a new conference stays open if no member joins.
 	NeverJoined time.Duration
-	// How long it outlives its last member.
+	// How long a conference stays open after its last member has left.
 	EmptyTimeout time.Duration
-	// Chat messages that are kept for those of other dialects who join later.
+	// Number of chat messages stored for late joiners who use other dialects.
 	KeepChat int
-	// It is left out of lists. Then it cannot be joined by its name, which screen sharing does.
+	// Hide conferences from room lists. An unlisted conference can be joined only by its ID, not by its name,
+	// which screen sharing normally uses.
 	Unlisted bool
 }
 
@@ -85,28 +88,28 @@ func DefaultConfig() Config {
 	}}
 }
 
-// Validate says which setting is wrong.
+// Validate returns an error that names the first invalid setting.
 func (c Config) Validate() error {
 	for i, r := range c.Redirects {
 		u, err := url.Parse(r.URL)
 		switch {
 		case (r.Room == "") == (r.Node == ""):
-			return fmt.Errorf("redirects[%d]: give room or node, one of them", i)
+			return fmt.Errorf("redirects[%d]: set exactly one of room and node", i)
 		case err != nil || u.Host == "" || u.Scheme != "ws" && u.Scheme != "wss":
-			return fmt.Errorf("redirects[%d].url: %q is no ws:// or wss:// address", i, r.URL)
+			return fmt.Errorf("redirects[%d].url: %q is not a ws:// or wss:// URL", i, r.URL)
 		}
 	}
 	r := c.Room
 	if r.MaxMember < 0 || r.MaxVideoBitrate < 0 || r.KeepChat < 0 || r.TimeLimit < 0 || r.NeverJoined < 0 || r.EmptyTimeout < 0 {
-		return errors.New("room: nothing here may be negative")
+		return errors.New("room: values must not be negative")
 	}
 	if r.KeepChat > bridge.MaxKeepChat {
-		return fmt.Errorf("room.keep_chat: at most %d", bridge.MaxKeepChat)
+		return fmt.Errorf("room.keep_chat: must be at most %d", bridge.MaxKeepChat)
 	}
 	return nil
 }
 
-// redirect returns where a join of a room on a node is sent; "": nowhere.
+// redirect returns the redirect URL for a room or a node, or "" if there is none.
 func (c Config) redirect(room bridge.RoomID, node bridge.NodeID) string {
 	for _, r := range c.Redirects {
 		if room != "" && r.Room == string(room) || node != "" && r.Node == string(node) {
@@ -128,16 +131,17 @@ func (Dialect) Name() string { return Name }
 // Subprotocols implements dialects.Dialect.
 func (Dialect) Subprotocols() []string { return []string{subprotocol} }
 
-// joinTimeout is how long a socket may stay open without a conference. The screen extension forgets
-// to close some (PROTOCOL.md 4.2).
+// joinTimeout is how long a WebSocket may stay open without joining a conference. The screen sharing extension
+// leaves some connections open (PROTOCOL.md 4.2).
 const joinTimeout = 3 * time.Minute
 
-// limits of a connection. The web client connects while its user still types.
-func limits() dialects.Limits {
+// connLimits returns the limits of a connection. The timeouts are long because the web client connects while its
+// user is still filling in the form.
+func connLimits() dialects.Limits {
 	return dialects.Limits{First: joinTimeout, Join: joinTimeout}
 }
 
-// Mount implements dialects.Dialect. Clients may ask for any path (PROTOCOL.md 2).
+// Mount implements dialects.Dialect. Clients may connect on any path (PROTOCOL.md 2).
 func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()
 	if err := env.Config(&cfg); err != nil {
@@ -147,14 +151,14 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		return err
 	}
 	names := dialects.NewDirectory(env.Host)
-	o := dialects.Options{Subprotocols: []string{subprotocol}, Limits: limits()}
+	o := dialects.Options{Subprotocols: []string{subprotocol}, Limits: connLimits()}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if !websocket.IsWebSocketUpgrade(r) {
 			w.Header().Set("Upgrade", "websocket")
-			http.Error(w, "this is for Ahoy clients: a WebSocket with the subprotocol "+subprotocol, http.StatusUpgradeRequired)
+			http.Error(w, "this endpoint is for Ahoy clients and requires a WebSocket with the subprotocol "+subprotocol, http.StatusUpgradeRequired)
 			return
 		}
-		dialects.Serve(w, r, env, o, &speaker{cfg: cfg, names: names})
+		dialects.Serve(w, r, env, o, &connHandler{cfg: cfg, names: names})
 	})
 	return nil
 }

@@ -11,22 +11,21 @@ import (
 	"dragoman/e2e/transcript/transcripttest"
 )
 
-// dirs are where transcripts are. Those of the second need an engine that does
-// what the script says, not what a real one finds out.
-func dirs() []string { return []string{"testdata", "testdata/engine"} }
+// transcriptDirs returns the directories of transcripts. Those in testdata/engine need a scripted media engine and
+// do not work with the real one.
+func transcriptDirs() []string { return []string{"testdata", "testdata/engine"} }
 
 func TestTranscripts(t *testing.T) {
 	for name, rooms := range clustertest.Topologies() {
 		t.Run(name, func(t *testing.T) {
-			for _, dir := range dirs() {
+			for _, dir := range transcriptDirs() {
 				transcripttest.Dir(t, dir, func(t *testing.T) transcript.World { return newWorldOn(t, rooms).open() })
 			}
 		})
 	}
 }
 
-// fromClients and fromServer are all message types of PROTOCOL.md, with the
-// section that has them.
+// fromClients and fromServer list all message types of PROTOCOL.md, with their sections.
 var (
 	fromClients = map[string]string{
 		"CONFERENCE_CREATE_request":      "4.1",
@@ -88,11 +87,11 @@ var (
 	}
 )
 
-// TestEveryTypeHasATranscript fails for a type of PROTOCOL.md that no
-// transcript sends, or hears. Of responses every status counts by itself (302,
-// 500 and what configuration makes of them are in config_test.go).
+// TestEveryTypeHasATranscript checks that some transcript sends or expects each message type of PROTOCOL.md. Each
+// response status counts separately; 302, 500 and the statuses that depend on the configuration are tested in
+// config_test.go.
 func TestEveryTypeHasATranscript(t *testing.T) {
-	sent, heard := dialecttest.Spoken(t, typeOf, dirs()...)
+	sent, heard := dialecttest.Spoken(t, typeOf, transcriptDirs()...)
 	for kind, section := range fromClients {
 		if sent[kind] == 0 {
 			t.Errorf("no transcript sends %s (%s)", kind, section)
@@ -100,7 +99,7 @@ func TestEveryTypeHasATranscript(t *testing.T) {
 	}
 	for kind, section := range fromServer {
 		if heard[kind] == 0 {
-			t.Errorf("no transcript hears %s (%s)", kind, section)
+			t.Errorf("no transcript expects %s (%s)", kind, section)
 		}
 	}
 }
@@ -130,6 +129,6 @@ func typeOf(f transcript.Spoken) string {
 func TestNames(t *testing.T) {
 	d := ahoy.New()
 	if d.Name() != "ahoy" || len(d.Subprotocols()) != 1 || d.Subprotocols()[0] != "conference-protocol" {
-		t.Errorf("the dialect is %q and speaks %q", d.Name(), d.Subprotocols())
+		t.Errorf("got name %q and subprotocols %q", d.Name(), d.Subprotocols())
 	}
 }

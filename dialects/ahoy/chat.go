@@ -7,45 +7,45 @@ import (
 	"dragoman/bridge"
 )
 
-// Between Ahoy members the whole message object travels beside the plain text, so that it arrives
-// byte for byte (PROTOCOL.md 4.8, 10.5).
+// Between Ahoy members the original message object is sent along with the plain text, so that it arrives byte for
+// byte (PROTOCOL.md 4.8, 10.5).
 const (
-	chatAttr  = "ahoy/message" // of a Said
-	chatTopic = "ahoy/message" // of a Data, for what only Ahoy members understand
+	chatAttr  = "ahoy/message" // attribute of a bridge.Said
+	chatTopic = "ahoy/message" // topic of a bridge.Data, for messages that only Ahoy clients understand
 )
 
 // chat handles CHAT_MESSAGE_request (PROTOCOL.md 4.8).
-func (t *seat) chat(ctx context.Context, m message) (answer, error) {
-	q, err := read[chat](m)
+func (t *membership) chat(ctx context.Context, m message) (result, error) {
+	q, err := decodeBody[chatBody](m)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	var body chatText
 	if err := json.Unmarshal(q.Message, &body); err != nil || body.Text == nil {
-		return answer{}, &bridge.Error{Code: bridge.BadRequest, Msg: "message.text is missing", Err: err}
+		return result{}, &bridge.Error{Code: bridge.BadRequest, Msg: "message.text is missing", Err: err}
 	}
-	text, forAll := unwrap(*body.Text)
+	text, forAll := unwrapChat(*body.Text)
 	if !forAll {
-		return answer{}, t.session.Do(ctx, bridge.Send{Topic: chatTopic, Data: q.Message})
+		return result{}, t.session.Do(ctx, bridge.Send{Topic: chatTopic, Data: q.Message})
 	}
 	say := bridge.Say{ID: bridge.NewMessageID(), Text: text}
-	if !asWrapped(q.Message, *body.Text, text) {
+	if !isPlainChat(q.Message, *body.Text, text) {
 		say.Attrs = map[string]string{chatAttr: string(q.Message)}
 	}
-	return answer{}, t.session.Do(ctx, say)
+	return result{}, t.session.Do(ctx, say)
 }
 
-// asWrapped reports whether a message is just what wrap makes of its text, as
-// those of the web client are. Then it need not be carried beside the text.
-func asWrapped(message json.RawMessage, text, plain string) bool {
+// isPlainChat reports whether a message equals the result of wrapChat for its text, as is true for the web
+// client's messages. Such a message need not be sent along with the text.
+func isPlainChat(message json.RawMessage, text, plain string) bool {
 	var all map[string]json.RawMessage
-	chat, err := chatOf(plain)
+	chat, err := webChatText(plain)
 	return err == nil && json.Unmarshal(message, &all) == nil && len(all) == 1 && chat == text
 }
 
-// unwrap returns the plain text of a chat text, and false when there is nothing
-// in it for other dialects: camera control, or no text at all (PROTOCOL.md 10.5).
-func unwrap(s string) (text string, forAll bool) {
+// unwrapChat extracts the plain text from a message's text field. It returns false if the message is meaningless
+// to other dialects: camera control, or empty text (PROTOCOL.md 10.5).
+func unwrapChat(s string) (text string, forAll bool) {
 	var object struct {
 		Chat    *string         `json:"chat"`
 		Control json.RawMessage `json:"control"`
@@ -64,67 +64,66 @@ func unwrap(s string) (text string, forAll bool) {
 	return s, s != ""
 }
 
-// wrap makes the message object of a plain text. The web client drops what is
-// not JSON.
-func wrap(s string) (json.RawMessage, error) {
-	chat, err := chatOf(s)
+// wrapChat builds the message object for a plain text. The web client drops a text field that is not JSON.
+func wrapChat(s string) (json.RawMessage, error) {
+	chat, err := webChatText(s)
 	if err != nil {
 		return nil, err
 	}
 	return encode(map[string]string{"text": chat})
 }
 
-// chatOf is what the web client makes of what its user types.
-func chatOf(s string) (string, error) {
+// webChatText encodes a plain text as the web client does.
+func webChatText(s string) (string, error) {
 	b, err := encode(map[string]string{"chat": s})
 	return string(b), err
 }
 
-// said renders a chat message to the room. Private and group messages are dropped: they would look
-// public.
-func (t *seat) said(_ context.Context, e bridge.Said) error {
-	if e.From == t.me.who().ID || !e.To.IsZero() || e.Group != "" {
+// onSaid renders a chat message that was sent to the whole room. Private and group messages are dropped, because
+// they would look public.
+func (t *membership) onSaid(_ context.Context, e bridge.Said) error {
+	if e.From == t.me.info().ID || !e.To.IsZero() || e.Group != "" {
 		return nil
 	}
 	from := memberRef{Name: e.Name, MemberID: t.memberID(e.From)}
-	if m := t.people[e.From]; m != nil {
+	if m := t.participants[e.From]; m != nil {
 		from = m.ref()
-		if err := t.introduce(m); err != nil {
+		if err := t.announceDelayed(m); err != nil {
 			return err
 		}
 	}
 	if raw := json.RawMessage(e.Attrs[chatAttr]); raw != nil && json.Valid(raw) {
-		return t.s.say("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: raw})
+		return t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: raw})
 	}
-	return t.line(from, e.Text)
+	return t.sendChat(from, e.Text)
 }
 
-// line sends a plain text as a chat message.
-func (t *seat) line(from memberRef, text string) error {
-	message, err := wrap(text)
+// sendChat sends a plain text as a chat message.
+func (t *membership) sendChat(from memberRef, text string) error {
+	message, err := wrapChat(text)
 	if err != nil {
 		return err
 	}
-	return t.s.say("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: message})
+	return t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: message})
 }
 
-// data renders what only Ahoy members understand.
-func (t *seat) data(_ context.Context, e bridge.Data) error {
-	m := t.people[e.From]
+// onData renders a chat message that only Ahoy clients understand.
+func (t *membership) onData(_ context.Context, e bridge.Data) error {
+	m := t.participants[e.From]
 	if e.Topic != chatTopic || m == nil || m == t.me || !json.Valid(e.Data) {
 		return nil
 	}
-	return t.s.say("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: e.Data})
+	return t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: e.Data})
 }
 
-// note sends a chat line for something that the protocol cannot express. It comes from the member
-// that it is about, because some clients drop messages of unknown members.
-func (t *seat) note(about *member, text string) error {
+// sendNote sends a chat message about an event that the protocol cannot express. The sender is the member
+// concerned, because some clients drop messages of unknown members.
+func (t *membership) sendNote(about *member, text string) error {
 	if !t.s.cfg.Notes {
 		return nil
 	}
-	if err := t.introduce(about); err != nil {
+	if err := t.announceDelayed(about); err != nil {
 		return err
 	}
-	return t.line(about.ref(), "["+text+"]")
+	return t.sendChat(about.ref(), "["+text+"]")
 }

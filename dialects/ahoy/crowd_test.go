@@ -12,19 +12,19 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// BenchmarkCrowd is a large conference.
+// BenchmarkCrowd measures a large conference.
 func BenchmarkCrowd(b *testing.B) {
-	crowdtest.Run(b, clients)
+	crowdtest.Run(b, crowdClients)
 }
 
-// TestBurst: who comes, shares, mutes and goes at once throws nobody out.
-func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
+// TestBurst checks that a burst of joins, publications, mutes and leaves disconnects no client.
+func TestBurst(t *testing.T) { crowdtest.Burst(t, crowdClients) }
 
-// TestGrowth: a large room does not cost everybody a copy of everybody.
-func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
+// TestGrowth checks that clients in a large room do not each hold a full copy of every participant.
+func TestGrowth(t *testing.T) { crowdtest.Growth(t, crowdClients) }
 
-// clients opens a node for many clients.
-func clients(b testing.TB) crowdtest.Clients {
+// crowdClients starts a node for many clients.
+func crowdClients(b testing.TB) crowdtest.Clients {
 	w := newWorld(b)
 	if err := w.Rooms.Create(b.Context(), bridge.Spec{ID: "x", Secrets: map[bridge.Role]bridge.Secret{}}); err != nil {
 		b.Fatal(err)
@@ -35,7 +35,7 @@ func clients(b testing.TB) crowdtest.Clients {
 		Join: func(i int) (*websocket.Conn, error) {
 			ws, _, err := d.Dial("ws://ahoy.test/", nil)
 			if err == nil {
-				err = ask(ws, `{"messageType":"CONFERENCE_JOIN_request","transactionID":"1","conferenceID":"x","name":"Guest %d"}`, i)
+				err = writef(ws, `{"messageType":"CONFERENCE_JOIN_request","transactionID":"1","conferenceID":"x","name":"Guest %d"}`, i)
 			}
 			if err == nil {
 				_, _, err = ws.ReadMessage()
@@ -52,6 +52,6 @@ func clients(b testing.TB) crowdtest.Clients {
 	}
 }
 
-func ask(ws *websocket.Conn, format string, args ...any) error {
+func writef(ws *websocket.Conn, format string, args ...any) error {
 	return ws.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, format, args...))
 }

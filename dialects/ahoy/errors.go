@@ -10,8 +10,8 @@ type outcome struct {
 	reason string
 }
 
-// outcomes gives each code its status and reason (PROTOCOL.md 3 and 4.2). What the
-// protocol has no status for gets the one that clients handle alike.
+// outcomes maps each error code to a status and a reason (PROTOCOL.md 3 and 4.2). A code without a status in the
+// protocol gets the status that clients handle most suitably.
 var outcomes = map[bridge.Code]outcome{
 	bridge.BadRequest:      {400, "bad request"},
 	bridge.Unauthenticated: {403, "forbidden"},
@@ -31,7 +31,7 @@ var outcomes = map[bridge.Code]outcome{
 	bridge.Internal:        {500, "internal server error"},
 }
 
-// outcomeOf translates an error.
+// outcomeOf returns the status and the reason for an error.
 func outcomeOf(err error) outcome {
 	if o, ok := outcomes[bridge.CodeOf(err)]; ok {
 		return o

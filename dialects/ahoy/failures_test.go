@@ -9,10 +9,10 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// hearNote fails the test unless the next message is a chat line that contains text.
-func (u *user) hearNote(text string) {
+// expectNote fails the test unless the next message is a chat message that contains text.
+func (u *testClient) expectNote(text string) {
 	u.t.Helper()
-	if m := u.hear("CHAT_MESSAGE_indication", nil); !strings.Contains(fmt.Sprint(m["message"]), text) {
+	if m := u.expect("CHAT_MESSAGE_indication", nil); !strings.Contains(fmt.Sprint(m["message"]), text) {
 		u.t.Errorf("got %v, want a note with %q", m, text)
 	}
 }
@@ -20,9 +20,9 @@ func (u *user) hearNote(text string) {
 func TestFailedPublicationIsNoted(t *testing.T) {
 	inWorld(t, func(w *world) { w.FailCommands(dialecttest.Unreachable[bridge.Publish]) }, func(_ *testing.T, w *world) {
 		w.Join(bridge.JoinRequest{Room: "r", Name: "z", Create: &bridge.Spec{}})
-		ann := w.member("r", "Ann")
+		ann := w.joinClient("r", "Ann")
 		ann.share(true, true)
-		ann.hearNote("Your media could not be shared: the room cannot be reached")
+		ann.expectNote("Your media could not be shared: the room cannot be reached")
 	})
 }
 
@@ -30,12 +30,12 @@ func TestFailedSubscriptionIsNoted(t *testing.T) {
 	inWorld(t, func(w *world) { w.Engine.Refuse = dialecttest.ErrUnreachable() }, func(t *testing.T, w *world) {
 		w.Join(bridge.JoinRequest{Room: "r", Name: "z", Create: &bridge.Spec{}}).Share(bridge.Camera, bridge.Live, bridge.Live)
 		ann := w.dial()
-		members := ann.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "Ann"})["members"].([]any)
+		members := ann.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "Ann"})["members"].([]any)
 		wish := object{"memberID": members[0].(object)["memberID"], "audio": true}
 		if s := ann.status("MEDIA_request", object{"members": []any{wish, wish}}); s != 200 {
 			t.Fatalf("status %d", s)
 		}
-		ann.hearNote("The media of z could not be received")
-		ann.silent()
+		ann.expectNote("The media of z could not be received")
+		ann.expectNothing()
 	})
 }

@@ -8,9 +8,8 @@ import (
 	"dragoman/bridge"
 )
 
-// FuzzFrame sends what it likes to a member's connection, and sees that all that
-// comes back is of the protocol (the tap of the node checks that), that the
-// connection lives or is closed properly, and that the others still talk.
+// FuzzFrame sends an arbitrary frame on a member's connection. It checks that all server messages match the schema
+// (in the node's tap), and that the connection either still works or is closed.
 func FuzzFrame(f *testing.F) {
 	for _, s := range []string{
 		`{"messageType":"MEDIA_SHARE_request","audio":1,"video":true,"maxVideoBitrate":"5"}`,
@@ -27,10 +26,10 @@ func FuzzFrame(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		inBubble(t, nil, func(t *testing.T, w *world) {
-			w.room(bridge.Spec{})
+			w.createRoom(bridge.Spec{})
 			g := w.Join(bridge.JoinRequest{Room: "r", Name: "G"})
 			g.Share(bridge.Camera, bridge.Live, bridge.Live)
-			a := w.member("r", "A")
+			a := w.joinClient("r", "A")
 			if err := a.ws.WriteMessage(websocket.TextMessage, frame); err != nil {
 				t.Fatal(err)
 			}
@@ -41,11 +40,11 @@ func FuzzFrame(f *testing.F) {
 			select {
 			case _, open := <-a.frames:
 				if open {
-					t.Error("it does not stop")
+					t.Error("the server keeps sending messages")
 				}
 			default:
 				if s := a.status("CONFERENCE_LEAVE_request", nil); s != 200 {
-					t.Errorf("it leaves with %d", s)
+					t.Errorf("leave: got status %d, want 200", s)
 				}
 			}
 		})

@@ -13,58 +13,58 @@ import (
 	"dragoman/dialects"
 )
 
-// exists says that a conference cannot be created because it is there.
-type exists struct {
+// existsError reports that a conference cannot be created because it already exists.
+type existsError struct {
 	room bridge.RoomID
 	err  error
 }
 
-func (e *exists) Error() string { return e.err.Error() }
-func (e *exists) Unwrap() error { return e.err }
+func (e *existsError) Error() string { return e.err.Error() }
+func (e *existsError) Unwrap() error { return e.err }
 
-// redirected says that a conference is elsewhere.
-type redirected struct{ url string }
+// redirectError reports that a conference is on another server.
+type redirectError struct{ url string }
 
-func (e *redirected) Error() string { return "redirected to " + e.url }
+func (e *redirectError) Error() string { return "redirected to " + e.url }
 
-// create handles CONFERENCE_CREATE_request (PROTOCOL.md 4.1). It joins nothing.
-func (s *speaker) create(ctx context.Context, m message) (answer, error) {
-	q, err := read[create](m)
+// create handles CONFERENCE_CREATE_request (PROTOCOL.md 4.1). The client does not join the conference.
+func (s *connHandler) create(ctx context.Context, m message) (result, error) {
+	q, err := decodeBody[createBody](m)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	if !s.cfg.Create {
-		return answer{}, bridge.Errorf(bridge.Forbidden, "conferences cannot be created here")
+		return result{}, bridge.Errorf(bridge.Forbidden, "creating conferences is disabled (dialects.ahoy.create)")
 	}
 	name := q.ConferenceID
 	if strings.TrimSpace(name) == "" {
-		name = strings.ToLower(rand.Text()) // 128 bits; goes into links
+		name = strings.ToLower(rand.Text()) // 128 bits; the ID appears in links
 	}
 	id, err := bridge.Normalize(name)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	grant, err := s.c.Env.Gate.Admit(ctx, s.credentials(id))
 	if err != nil {
-		return answer{}, fmt.Errorf("create %q: %w", id, err)
+		return result{}, fmt.Errorf("create %q: %w", id, err)
 	}
 	spec := s.cfg.spec(id, q)
 	spec.Maker = bridge.Maker{User: grant.User, Remote: s.c.Remote}
 	if err := s.c.Env.Host.Create(ctx, spec); err != nil {
 		if bridge.CodeOf(err) == bridge.Exists {
-			err = &exists{room: id, err: err}
+			err = &existsError{room: id, err: err}
 		}
-		return answer{}, err
+		return result{}, err
 	}
 	r := &createResponse{ConferenceID: string(id), ConferenceName: q.ConferenceName, Description: q.Description}
 	if r.ConferenceName == "" {
 		r.ConferenceName = string(id)
 	}
-	return answer{body: r}, nil
+	return result{body: r}, nil
 }
 
-// spec is the room that a client asks for.
-func (c Config) spec(id bridge.RoomID, q create) bridge.Spec {
+// spec returns the room settings for a create request, with defaults from the configuration.
+func (c Config) spec(id bridge.RoomID, q createBody) bridge.Spec {
 	s := bridge.Spec{
 		ID: id, Title: q.ConferenceName, About: q.Description, Secrets: map[bridge.Role]bridge.Secret{},
 		Max: c.Room.MaxMember, Limit: c.Room.TimeLimit, MaxBitrate: c.Room.MaxVideoBitrate * bitsPerKilobit,
@@ -90,64 +90,64 @@ func (c Config) spec(id bridge.RoomID, q create) bridge.Spec {
 	return s
 }
 
-func (s *speaker) credentials(room bridge.RoomID) bridge.Credentials {
+func (s *connHandler) credentials(room bridge.RoomID) bridge.Credentials {
 	return bridge.Credentials{Dialect: Name, Remote: s.c.Remote, Room: room}
 }
 
 // join handles CONFERENCE_JOIN_request (PROTOCOL.md 4.2).
-func (s *speaker) join(ctx context.Context, m message) (answer, error) {
-	q, err := read[join](m)
+func (s *connHandler) join(ctx context.Context, m message) (result, error) {
+	q, err := decodeBody[joinBody](m)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
-	if err := s.part(ctx, bridge.ByWish); err != nil {
-		return answer{}, err
+	if err := s.leaveRoom(ctx, bridge.ByWish); err != nil {
+		return result{}, err
 	}
 	if strings.TrimSpace(q.ConferenceID) == "" {
 		if !isNull(q.Invitation) || !isNull(q.Session) || !isNull(q.UUID) {
-			return answer{}, bridge.Errorf(bridge.Forbidden, "the invitation is not ours")
+			return result{}, bridge.Errorf(bridge.Forbidden, "joining by invitation is not supported")
 		}
-		return answer{}, bridge.Errorf(bridge.NotFound, "there is no such conference")
+		return result{}, bridge.Errorf(bridge.NotFound, "there is no such conference")
 	}
-	asked, _ := bridge.Normalize(q.ConferenceID) // what is no id may be a name
+	asked, _ := bridge.Normalize(q.ConferenceID) // an invalid ID may still be a conference name
 	grant, err := s.c.Env.Gate.Admit(ctx, s.credentials(asked))
 	if err != nil {
-		return answer{}, fmt.Errorf("join %q: %w", asked, err)
+		return result{}, fmt.Errorf("join %q: %w", asked, err)
 	}
-	id, err := s.find(ctx, asked, q.ConferenceID)
+	id, err := s.findRoom(ctx, asked, q.ConferenceID)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
-	session, err := s.enter(ctx, id, q, grant)
+	session, err := s.joinRoom(ctx, id, q, grant)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	s.stopJoinTimer()
 	if session.At.Waiting {
 		s.wait = &waitingJoin{session: session, request: m}
-		return answer{later: true}, nil
+		return result{later: true}, nil
 	}
-	s.sit(session, session.At)
-	return answer{body: s.seat.joined(), then: s.seat.welcome}, nil
+	s.startMembership(session, session.At)
+	return result{body: s.membership.buildJoinResponse(), then: s.membership.sendJoinNotes}, nil
 }
 
-// sit begins a membership.
-func (s *speaker) sit(session *bridge.Session, at bridge.Snapshot) {
+// startMembership creates the membership for an admitted session.
+func (s *connHandler) startMembership(session *bridge.Session, at bridge.Snapshot) {
 	s.c.Log = s.log.With("room", at.Room.ID, "participant", at.Self.ID)
 	s.c.Log.Info("joined")
-	s.seat = newSeat(s, session, at)
+	s.membership = newMembership(s, session, at)
 }
 
-// find returns the room of a conferenceID, or the only one that is shown under
-// that name: the web client gives the screen extension the name (PROTOCOL.md 4.2).
-func (s *speaker) find(ctx context.Context, id bridge.RoomID, name string) (bridge.RoomID, error) {
+// findRoom returns the room with the conferenceID, or else the only listed room with that name. The web client
+// passes the name to the screen sharing extension (PROTOCOL.md 4.2).
+func (s *connHandler) findRoom(ctx context.Context, id bridge.RoomID, name string) (bridge.RoomID, error) {
 	if id != "" {
 		if url := s.cfg.redirect(id, ""); url != "" {
-			return "", &redirected{url}
+			return "", &redirectError{url}
 		}
 		_, err := s.c.Env.Host.Lookup(ctx, id)
 		if bridge.CodeOf(err) != bridge.NotFound {
-			return id, s.elsewhere(err)
+			return id, s.redirectIfMoved(err)
 		}
 	}
 	rooms, err := s.names.Find(ctx, func(r bridge.Info) bool {
@@ -162,19 +162,19 @@ func (s *speaker) find(ctx context.Context, id bridge.RoomID, name string) (brid
 	return rooms[0].ID, nil
 }
 
-// elsewhere turns Moved into a redirect, where one is configured.
-func (s *speaker) elsewhere(err error) error {
+// redirectIfMoved converts a Moved error to a redirect, if one is configured for the node.
+func (s *connHandler) redirectIfMoved(err error) error {
 	if err == nil || bridge.CodeOf(err) != bridge.Moved {
 		return err
 	}
 	if url := s.cfg.redirect("", nodeOf(err)); url != "" {
-		return &redirected{url}
+		return &redirectError{url}
 	}
 	return err
 }
 
-// enter takes a seat in the room.
-func (s *speaker) enter(ctx context.Context, id bridge.RoomID, q join, grant bridge.Grant) (*bridge.Session, error) {
+// joinRoom joins the room and reports a wrong password to the gate.
+func (s *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody, grant bridge.Grant) (*bridge.Session, error) {
 	req := bridge.JoinRequest{
 		Room: id, User: grant.User, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
 		Shows:  bridge.ShowsMute | bridge.ShowsTalking,
@@ -190,27 +190,27 @@ func (s *speaker) enter(ctx context.Context, id bridge.RoomID, q join, grant bri
 	if bridge.CodeOf(err) == bridge.WrongSecret {
 		s.c.Env.Gate.Failed(s.credentials(id))
 	}
-	return session, s.elsewhere(err)
+	return session, s.redirectIfMoved(err)
 }
 
 // leave handles CONFERENCE_LEAVE_request (PROTOCOL.md 4.6). The connection may join again.
-func (s *speaker) leave(ctx context.Context, _ message) (answer, error) {
-	return answer{}, s.part(ctx, bridge.ByWish)
+func (s *connHandler) leave(ctx context.Context, _ message) (result, error) {
+	return result{}, s.leaveRoom(ctx, bridge.ByWish)
 }
 
-// part ends the membership, or the wait for one.
-func (s *speaker) part(ctx context.Context, why bridge.Reason) error {
+// leaveRoom ends the membership, or leaves the waiting room.
+func (s *connHandler) leaveRoom(ctx context.Context, why bridge.Reason) error {
 	var session *bridge.Session
 	switch {
 	case s.wait != nil:
 		session = s.wait.session
-		if err := s.refuse(outcomes[bridge.RoomLocked]); err != nil {
+		if err := s.refuseWaiting(outcomes[bridge.RoomLocked]); err != nil {
 			return err
 		}
-	case s.seat != nil:
-		session = s.seat.session
-		s.seat.closePeers()
-		s.seat = nil
+	case s.membership != nil:
+		session = s.membership.session
+		s.membership.closePeers()
+		s.membership = nil
 		s.c.Log.Info("left")
 		s.c.Log = s.log
 		s.startJoinTimer()
@@ -221,12 +221,12 @@ func (s *speaker) part(ctx context.Context, why bridge.Reason) error {
 }
 
 // startJoinTimer closes the connection unless it joins within joinTimeout.
-func (s *speaker) startJoinTimer() {
+func (s *connHandler) startJoinTimer() {
 	s.cancelJoinTimer = s.c.After(joinTimeout, func(context.Context) error { return dialects.ErrTimeout })
 }
 
 // stopJoinTimer cancels startJoinTimer.
-func (s *speaker) stopJoinTimer() {
+func (s *connHandler) stopJoinTimer() {
 	if s.cancelJoinTimer != nil {
 		s.cancelJoinTimer()
 		s.cancelJoinTimer = nil
@@ -239,44 +239,44 @@ type waitingJoin struct {
 	request message
 }
 
-// waiting handles an event while the client is in the waiting room.
-func (s *speaker) waiting(ctx context.Context, e bridge.Event) error {
+// onWaitingEvent handles an event while the client is in the waiting room.
+func (s *connHandler) onWaitingEvent(ctx context.Context, e bridge.Event) error {
 	switch e := e.(type) {
 	case bridge.Admitted:
 		session := s.wait.session
 		err := session.Do(ctx, bridge.Enter{})
 		if err == nil || bridge.CodeOf(err) == bridge.Forbidden {
-			return nil // Entered comes; or the moderator thought better of it
+			return nil // Entered follows, unless the moderator has withdrawn the admission
 		}
-		if err := s.refuse(outcomeOf(err)); err != nil {
+		if err := s.refuseWaiting(outcomeOf(err)); err != nil {
 			return err
 		}
 		return s.c.Leave(ctx, session, bridge.ByWish)
 	case bridge.Entered:
 		w := s.wait
 		s.wait = nil
-		s.sit(w.session, e.At)
-		if err := s.reply(w.request, s.seat.joined(), outcome{statusOK, "OK"}); err != nil {
+		s.startMembership(w.session, e.At)
+		if err := s.reply(w.request, s.membership.buildJoinResponse(), outcome{statusOK, "OK"}); err != nil {
 			return err
 		}
-		return s.seat.welcome(ctx)
+		return s.membership.sendJoinNotes(ctx)
 	case bridge.Kicked:
-		return s.refuse(outcomes[bridge.RoomLocked])
+		return s.refuseWaiting(outcomes[bridge.RoomLocked])
 	case bridge.Ended:
-		return s.refuse(outcomes[bridge.NotFound])
+		return s.refuseWaiting(outcomes[bridge.NotFound])
 	}
 	return nil
 }
 
-// refuse answers a join that has waited.
-func (s *speaker) refuse(o outcome) error {
+// refuseWaiting responds with an error to the join that is in the waiting room.
+func (s *connHandler) refuseWaiting(o outcome) error {
 	w := s.wait
 	s.wait = nil
 	s.startJoinTimer()
 	return s.reply(w.request, nil, o)
 }
 
-// nodeOf returns where a room that has Moved is.
+// nodeOf returns the node that a Moved error names.
 func nodeOf(err error) bridge.NodeID {
 	if e, ok := errors.AsType[*bridge.Error](err); ok {
 		return e.Node
@@ -284,8 +284,8 @@ func nodeOf(err error) bridge.NodeID {
 	return ""
 }
 
-// secondsLeft is remainingSeconds (PROTOCOL.md 4.2). A part of a second counts as a whole
-// one: the web client leaves by itself at zero.
+// secondsLeft returns remainingSeconds (PROTOCOL.md 4.2). It rounds up, because the web client leaves when its
+// countdown reaches zero.
 func secondsLeft(r bridge.Info, now time.Time) int64 {
 	left, limited := r.Remaining(now)
 	if !limited {

@@ -11,34 +11,32 @@ import (
 	"dragoman/bridge"
 )
 
-// screenSuffix ends the name of a member that is a screen (PROTOCOL.md 9, 10.4).
+// screenSuffix ends the name of a member that represents a screen share (PROTOCOL.md 9, 10.4).
 const screenSuffix = " (screen)"
 
-// mergeTime is how long changes of media are collected, so that a stop and a start, or a stop and a
-// leave, become one message (PROTOCOL.md 5.4).
-const mergeTime = 30 * time.Millisecond
+// mergeWindow is how long media changes are collected, so that a stop and a start, or a stop and a leave, become
+// one message (PROTOCOL.md 5.4).
+const mergeWindow = 30 * time.Millisecond
 
-// nameTime is how long a nameless member of another dialect is held back. A Spreed client sends its
-// name about a second after joining (dialects/spreed/PROTOCOL.md 8), and Ahoy has no message for a
+// nameTimeout is how long the announcement of a nameless member of another dialect is delayed. A Spreed client
+// sends its name about a second after joining (dialects/spreed/PROTOCOL.md 8), and Ahoy has no message for a
 // rename.
-const nameTime = 1500 * time.Millisecond
+const nameTimeout = 1500 * time.Millisecond
 
-// member is a member as Ahoy clients see it: a participant with its first stream, or a further
-// stream of one. A conference of a thousand has a million of them, so their common data is
-// interned.
+// member is a member as one Ahoy client sees it: a participant with its first stream, or an extra stream of a
+// participant. A conference of 1000 clients has a million members, so their common data is interned.
 type member struct {
-	is      unique.Handle[person]
-	owner   *member // of a further stream; nil for a participant
-	talking bool
-	stream  stream     // zero: shares nothing
-	told    mediaState // what the client was told last
-	pending func()     // cancels the pending MEDIA_indication; may be nil
-	unnamed func()     // cancels the wait for its name; nil: it has been announced
+	interned         unique.Handle[memberInfo]
+	owner            *member // the participant of an extra stream; nil for a participant
+	talking          bool
+	stream           stream     // zero if the member shares nothing
+	lastSent         mediaState // the state last sent to the client
+	cancelIndication func()     // cancels the pending MEDIA_indication; may be nil
+	cancelNameWait   func()     // cancels the wait for a name; nil once the member is announced
 }
 
-// person is the fields of a participant that this dialect uses. A further stream has only a
-// MemberID.
-type person struct {
+// memberInfo holds the fields of a participant that this dialect uses. An extra stream has only a MemberID.
+type memberInfo struct {
 	MemberID string
 	ID       bridge.ParticipantID
 	Name     string
@@ -47,33 +45,33 @@ type person struct {
 	Role     bridge.Role
 	Can      bridge.Permissions
 	Remote   netip.Addr
-	Raised   bool // a hand
+	Raised   bool // the hand is raised
 }
 
-// take notes what has become of a participant.
-func (m *member) take(t *seat, p bridge.Participant) {
-	m.is = unique.Make(person{
+// update stores the participant's current state.
+func (m *member) update(t *membership, p bridge.Participant) {
+	m.interned = unique.Make(memberInfo{
 		MemberID: t.memberID(p.ID), ID: p.ID, Name: p.Name, Dialect: p.Dialect, Kind: p.Kind, Role: p.Role, Can: p.Can,
 		Remote: p.Remote, Raised: !p.Hand.IsZero(),
 	})
 }
 
-func (m *member) id() string { return m.is.Value().MemberID }
+func (m *member) id() string { return m.interned.Value().MemberID }
 
-// who is the participant.
-func (m *member) who() person {
+// info returns the participant's fields; for an extra stream, those of its owner.
+func (m *member) info() memberInfo {
 	if m.owner != nil {
-		return m.owner.who()
+		return m.owner.info()
 	}
-	return m.is.Value()
+	return m.interned.Value()
 }
 
-// extra reports whether this is a further stream of somebody.
-func (m *member) extra() bool { return m.owner != nil }
+// isExtra reports whether the member is an extra stream of a participant.
+func (m *member) isExtra() bool { return m.owner != nil }
 
-func (m *member) moderates() bool { return !m.extra() && m.who().Role == bridge.Moderator }
+func (m *member) moderates() bool { return !m.isExtra() && m.info().Role == bridge.Moderator }
 
-// stream is what a member shares.
+// stream is a member's publication.
 type stream struct {
 	id           bridge.PublicationID
 	audio, video bridge.TrackState
@@ -81,7 +79,7 @@ type stream struct {
 
 func streamOf(p bridge.Publication) stream { return stream{p.ID, p.Audio, p.Video} }
 
-// mediaState is what an Ahoy client may know of a stream.
+// mediaState is the state of a stream that is visible to Ahoy clients.
 type mediaState struct {
 	pub                    bridge.PublicationID
 	audio, video           bool // available
@@ -95,7 +93,7 @@ func (s stream) media() mediaState {
 	}
 }
 
-// sameTracks reports whether a client that receives m need not ask again for b.
+// sameTracks reports whether m and b have the same tracks, so that a client need not subscribe again.
 func (m mediaState) sameTracks(b mediaState) bool {
 	return m.pub == b.pub && m.audio == b.audio && m.video == b.video || !m.any() && !b.any()
 }
@@ -103,28 +101,28 @@ func (m mediaState) sameTracks(b mediaState) bool {
 func (m mediaState) any() bool { return m.audio || m.video }
 
 func (m *member) name() string {
-	if m.extra() {
-		return m.who().Name + screenSuffix
+	if m.isExtra() {
+		return m.info().Name + screenSuffix
 	}
-	return m.who().Name
+	return m.info().Name
 }
 
 func (m *member) ref() memberRef { return memberRef{Name: m.name(), MemberID: m.id()} }
 
-// tracks returns the audio and video objects for a state of the media.
+// tracks returns the audio and video objects for a media state.
 func (m *member) tracks(s mediaState) (audioDoc, videoDoc) {
 	return audioDoc{Available: s.audio, Muted: s.audioMuted, Speaking: m.talking},
 		videoDoc{Available: s.video, Muted: s.videoMuted}
 }
 
-// maySpeak is the "speaker" of the protocol.
+// maySpeak returns the protocol's "speaker" property.
 func maySpeak(p bridge.Permissions) bool {
 	return p&(bridge.PublishAudio|bridge.PublishVideo) != 0
 }
 
-// doc is the member object (PROTOCOL.md 6) with a state of its media.
-func (t *seat) doc(m *member, s mediaState) memberDoc {
-	who := m.who()
+// memberObject returns the member object (PROTOCOL.md 6) with the given media state.
+func (t *membership) memberObject(m *member, s mediaState) memberDoc {
+	who := m.info()
 	d := memberDoc{
 		Name: m.name(), MemberID: m.id(), Moderator: m.moderates(), Speaker: maySpeak(who.Can), WebRTC: who.Kind != bridge.Phone,
 	}
@@ -135,115 +133,114 @@ func (t *seat) doc(m *member, s mediaState) memberDoc {
 	return d
 }
 
-// none is the state of media before anything is shared.
-func none() mediaState { return stream{}.media() }
+// noMedia returns the media state of a member that shares nothing.
+func noMedia() mediaState { return stream{}.media() }
 
-// Scopes of sealed ids.
+// Scopes of encrypted IDs.
 const (
 	memberScope = "ahoy"
 	screenScope = "ahoy-screen"
 )
 
-func (t *seat) memberID(id bridge.ParticipantID) string {
+func (t *membership) memberID(id bridge.ParticipantID) string {
 	sealed := t.s.c.Env.IDs.Seal(id.Array(), memberScope, string(t.room.ID))
 	return hex.EncodeToString(sealed[:])
 }
 
-func (t *seat) screenID(id bridge.PublicationID) string {
+func (t *membership) screenID(id bridge.PublicationID) string {
 	sealed := t.s.c.Env.IDs.Seal(id.Array(), screenScope, string(t.room.ID))
 	return hex.EncodeToString(sealed[:])
 }
 
-// find returns the member of a memberID, oneself included; nil: nobody.
-func (t *seat) find(id string) *member {
+// findMember returns the member with the memberID, which may be the client itself, or nil.
+func (t *membership) findMember(id string) *member {
 	sealed, err := hex.DecodeString(id)
 	if err != nil || hex.EncodeToString(sealed) != id {
 		return nil
 	}
 	if raw, ok := t.s.c.Env.IDs.Open(sealed, memberScope, string(t.room.ID)); ok {
 		who, _ := bridge.ParticipantIDFrom(raw[:])
-		return t.people[who]
+		return t.participants[who]
 	}
 	for _, m := range t.streams {
-		if m.extra() && m.id() == id {
+		if m.isExtra() && m.id() == id {
 			return m
 		}
 	}
 	return nil
 }
 
-// addMember notes a participant. Its streams come after it.
-func (t *seat) addMember(p bridge.Participant) *member {
-	m := &member{talking: p.Talking, told: none()}
-	m.take(t, p)
-	t.people[p.ID] = m
+// addMember adds a participant. Its streams are added afterwards.
+func (t *membership) addMember(p bridge.Participant) *member {
+	m := &member{talking: p.Talking, lastSent: noMedia()}
+	m.update(t, p)
+	t.participants[p.ID] = m
 	return m
 }
 
-// addStream attaches a first camera to its owner, and makes any other stream a member of its own
-// (PROTOCOL.md 10.4). It returns nil if the owner is hidden.
-func (t *seat) addStream(p bridge.Publication) (m *member) {
-	m = t.people[p.Owner]
+// addStream attaches a first camera to its owner, and creates an extra member for any other stream (PROTOCOL.md
+// 10.4). It returns nil if the owner is hidden.
+func (t *membership) addStream(p bridge.Publication) (m *member) {
+	m = t.participants[p.Owner]
 	switch {
 	case m == nil:
 		return nil
-	// A screen that an Ahoy client shares has a member of its own by itself.
-	case m.stream.id.IsZero() && (p.Source == bridge.Camera || m.who().Dialect == Name):
+	// An Ahoy client shares a screen as a separate participant, so it needs no extra member.
+	case m.stream.id.IsZero() && (p.Source == bridge.Camera || m.info().Dialect == Name):
 	default:
-		m = &member{is: unique.Make(person{MemberID: t.screenID(p.ID)}), owner: m, told: none()}
+		m = &member{interned: unique.Make(memberInfo{MemberID: t.screenID(p.ID)}), owner: m, lastSent: noMedia()}
 	}
 	m.stream = streamOf(p)
 	t.streams[p.ID] = m
 	return m
 }
 
-// load notes everybody of a snapshot and returns them, participants first, in the
-// order in which they came.
-func (t *seat) load(at bridge.Snapshot) (all []*member) {
+// loadSnapshot adds the members of a snapshot and returns them: participants first, in the order of joining, then
+// extra streams.
+func (t *membership) loadSnapshot(at bridge.Snapshot) (all []*member) {
 	for _, p := range at.Participants {
 		if !p.Kind.Hidden() {
 			all = append(all, t.addMember(p))
 		}
 	}
 	for _, p := range at.Publications {
-		if m := t.addStream(p); m != nil && m.extra() {
+		if m := t.addStream(p); m != nil && m.isExtra() {
 			all = append(all, m)
 		}
 	}
 	return all
 }
 
-// touch schedules the announcement of a member's changed media.
-func (t *seat) touch(m *member) {
-	if m == t.me || m.pending != nil || m.unnamed != nil {
+// scheduleIndication schedules the announcement of a member's changed media.
+func (t *membership) scheduleIndication(m *member) {
+	if m == t.me || m.cancelIndication != nil || m.cancelNameWait != nil {
 		return
 	}
-	m.pending = t.s.c.After(mergeTime, func(context.Context) error {
-		m.pending = nil
+	m.cancelIndication = t.s.c.After(mergeWindow, func(context.Context) error {
+		m.cancelIndication = nil
 		now := m.stream.media()
-		if now.sameTracks(m.told) {
-			return t.toldMute(m, now)
+		if now.sameTracks(m.lastSent) {
+			return t.indicateMute(m, now)
 		}
-		m.told = now
-		return t.indicate(m)
+		m.lastSent = now
+		return t.sendMediaIndication(m)
 	})
 }
 
-// toldMute announces a change of mute state alone, if Config.IndicateMute is on.
-func (t *seat) toldMute(m *member, now mediaState) error {
-	before := m.told
-	m.told = now
+// indicateMute announces a change of only the mute state, if Config.IndicateMute is on.
+func (t *membership) indicateMute(m *member, now mediaState) error {
+	before := m.lastSent
+	m.lastSent = now
 	if t.s.cfg.IndicateMute && now.any() && before != now {
-		return t.indicate(m)
+		return t.sendMediaIndication(m)
 	}
 	return nil
 }
 
-func (t *seat) indicate(m *member) error {
-	audio, video := m.tracks(m.told)
-	return t.s.say("MEDIA_indication", &mediaIndication{Member: m.ref(), Audio: audio, Video: video})
+func (t *membership) sendMediaIndication(m *member) error {
+	audio, video := m.tracks(m.lastSent)
+	return t.s.send("MEDIA_indication", &mediaIndication{Member: m.ref(), Audio: audio, Video: video})
 }
 
-// isScreen reports whether a name is the kind under which the screen extension joins
-// (PROTOCOL.md 10.2).
+// isScreen reports whether a name is one under which the screen sharing extension joins (PROTOCOL.md 10.2).
 func isScreen(name string) bool { return strings.HasSuffix(name, screenSuffix) }

@@ -9,57 +9,57 @@ import (
 
 // kick handles CONFERENCE_KICK_request (PROTOCOL.md 4.7). Kicking a screen only ends that stream
 // (PROTOCOL.md 10.4).
-func (t *seat) kick(ctx context.Context, m message) (answer, error) {
-	q, err := read[kick](m)
+func (t *membership) kick(ctx context.Context, m message) (result, error) {
+	q, err := decodeBody[kickBody](m)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
-	target := t.find(q.MemberID)
+	target := t.findMember(q.MemberID)
 	switch {
 	case q.MemberID == "":
-		return answer{}, bridge.Errorf(bridge.BadRequest, "memberID is missing")
-	case !t.me.who().Can.Has(bridge.Kicking):
-		return answer{}, bridge.Errorf(bridge.Forbidden, "only moderators may do that")
+		return result{}, bridge.Errorf(bridge.BadRequest, "memberID is missing")
+	case !t.me.info().Can.Has(bridge.Kicking):
+		return result{}, bridge.Errorf(bridge.Forbidden, "only moderators may kick members")
 	case target == nil:
-		return answer{}, bridge.Errorf(bridge.NotFound, "there is no such member")
-	case target.extra():
-		return answer{}, t.session.Do(ctx, bridge.Unpublish{ID: target.stream.id})
+		return result{}, bridge.Errorf(bridge.NotFound, "there is no such member")
+	case target.isExtra():
+		return result{}, t.session.Do(ctx, bridge.Unpublish{ID: target.stream.id})
 	}
-	return answer{}, t.session.Do(ctx, bridge.Kick{Target: target.who().ID})
+	return result{}, t.session.Do(ctx, bridge.Kick{Target: target.info().ID})
 }
 
 // lock handles CONFERENCE_LOCK_request (PROTOCOL.md 4.10).
-func (t *seat) lock(ctx context.Context, m message) (answer, error) {
-	q, err := read[lock](m)
+func (t *membership) lock(ctx context.Context, m message) (result, error) {
+	q, err := decodeBody[lockBody](m)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	on := bool(q.Lock)
 	if err := t.session.Do(ctx, bridge.Lock{On: on}); err != nil || on != t.room.Locked {
-		return answer{}, err
+		return result{}, err
 	}
-	// Nothing changes, so the room is silent; but the web client's button follows
-	// the indication only.
-	return answer{then: func(context.Context) error { return t.locked(on) }}, nil
+	// The room sends no event because nothing has changed, but the web client updates its button only on the
+	// indication.
+	return result{then: func(context.Context) error { return t.sendLocked(on) }}, nil
 }
 
 // describe handles CONFERENCE_DESCRIPTION_request (PROTOCOL.md 4.9).
-func (t *seat) describe(ctx context.Context, m message) (answer, error) {
-	q, err := read[describe](m)
+func (t *membership) describe(ctx context.Context, m message) (result, error) {
+	q, err := decodeBody[describeBody](m)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	about := ""
 	if err := json.Unmarshal(q.Description, &about); err != nil {
-		return answer{}, &bridge.Error{Code: bridge.BadRequest, Msg: "description is missing", Err: err}
+		return result{}, &bridge.Error{Code: bridge.BadRequest, Msg: "description is missing", Err: err}
 	}
 	if err := t.session.Do(ctx, bridge.Describe{About: &about}); err != nil || about != t.room.About {
-		return answer{}, err
+		return result{}, err
 	}
-	return answer{then: func(context.Context) error { return t.description(about) }}, nil
+	return result{then: func(context.Context) error { return t.sendDescription(about) }}, nil
 }
 
 // destroy handles CONFERENCE_DESTROY_request (PROTOCOL.md 4.11).
-func (t *seat) destroy(ctx context.Context, _ message) (answer, error) {
-	return answer{}, t.session.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
+func (t *membership) destroy(ctx context.Context, _ message) (result, error) {
+	return result{}, t.session.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
 }

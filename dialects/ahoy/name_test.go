@@ -6,7 +6,7 @@ import (
 	"dragoman/bridge"
 )
 
-// The name that members are told is one by which the room can be joined.
+// TestConferenceName checks that the room can be joined by the name that members see.
 func TestConferenceName(t *testing.T) {
 	for want, room := range map[string]bridge.Info{
 		"id-1":     {ID: "id-1"},
@@ -14,7 +14,7 @@ func TestConferenceName(t *testing.T) {
 		"id-3":     {ID: "id-3", Title: "Of some of us", Unlisted: true},
 	} {
 		if got := conferenceName(room); got != want {
-			t.Errorf("%+v is called %q, want %q", room, got, want)
+			t.Errorf("conferenceName(%+v) = %q, want %q", room, got, want)
 		}
 	}
 }

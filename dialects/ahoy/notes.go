@@ -8,25 +8,25 @@ import (
 	"dragoman/dialects"
 )
 
-// What follows has no message in the protocol and is told as a chat line
-// ("noted" in README.md).
+// The events in this file have no message in the protocol and are sent as chat messages, called notes (see
+// docs/dialects/ahoy.md).
 
-// changed updates a participant. Only changes of hand and name are announced.
-func (t *seat) changed(_ context.Context, e bridge.Changed) error {
-	m := t.people[e.P.ID]
+// onChanged updates a participant. Only changes of the name and of the raised hand are announced.
+func (t *membership) onChanged(_ context.Context, e bridge.Changed) error {
+	m := t.participants[e.P.ID]
 	if m == nil {
 		return nil
 	}
-	before := m.who()
-	m.take(t, e.P) // but for whether it talks: Talking tells that
+	before := m.info()
+	m.update(t, e.P) // the talking state is updated by Talking events instead
 	if m == t.me {
 		return nil
 	}
-	if m.unnamed != nil && e.P.Name != "" {
-		return t.introduce(m)
+	if m.cancelNameWait != nil && e.P.Name != "" {
+		return t.announceDelayed(m)
 	}
 	if e.Changes&bridge.NameChanged != 0 && before.Name != e.P.Name {
-		if err := t.note(m, nameOrSomebody(before.Name)+" is now called "+nameOrSomebody(e.P.Name)); err != nil {
+		if err := t.sendNote(m, nameForNote(before.Name)+" is now known as "+nameForNote(e.P.Name)); err != nil {
 			return err
 		}
 	}
@@ -35,89 +35,89 @@ func (t *seat) changed(_ context.Context, e bridge.Changed) error {
 		return nil
 	}
 	if up {
-		return t.note(m, nameOrSomebody(e.P.Name)+" raises a hand")
+		return t.sendNote(m, nameForNote(e.P.Name)+" raised their hand")
 	}
-	return t.note(m, nameOrSomebody(e.P.Name)+" lowers the hand")
+	return t.sendNote(m, nameForNote(e.P.Name)+" lowered their hand")
 }
 
-// nameOrSomebody is a name for a sentence.
-func nameOrSomebody(name string) string {
+// nameForNote returns name, or a placeholder if name is empty.
+func nameForNote(name string) string {
 	if name == "" {
-		return "Somebody"
+		return "A participant"
 	}
 	return name
 }
 
-// person returns who did something, for a note; oneself when that is not known.
-func (t *seat) person(id bridge.ParticipantID) (*member, string) {
-	if m := t.people[id]; m != nil {
-		return m, nameOrSomebody(m.who().Name)
+// noteSender returns the member and the name of the participant that caused a note. For an unknown participant it
+// returns the client's own member and a placeholder name.
+func (t *membership) noteSender(id bridge.ParticipantID) (*member, string) {
+	if m := t.participants[id]; m != nil {
+		return m, nameForNote(m.info().Name)
 	}
-	return t.me, nameOrSomebody("")
+	return t.me, nameForNote("")
 }
 
-func (t *seat) recording(_ context.Context, e bridge.Recording) error {
-	m, name := t.person(e.By)
+func (t *membership) onRecording(_ context.Context, e bridge.Recording) error {
+	m, name := t.noteSender(e.By)
 	if e.On {
-		return t.note(m, name+" records this conference")
+		return t.sendNote(m, name+" started recording this conference")
 	}
-	return t.note(m, "The recording has ended")
+	return t.sendNote(m, "The recording has ended")
 }
 
-// knocked notes who is waiting. A client that is itself sent to the waiting room is disconnected,
-// and waits when it joins again.
-func (t *seat) knocked(_ context.Context, e bridge.Knocked) error {
-	if e.P.ID == t.me.who().ID {
-		return t.over(0)
+// onKnocked sends a note about a participant in the waiting room. A client that is itself moved to the waiting
+// room is disconnected, and waits when it joins again.
+func (t *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
+	if e.P.ID == t.me.info().ID {
+		return t.sendKickAndClose(0)
 	}
 	if e.Gone {
 		return nil
 	}
-	return t.note(t.me, nameOrSomebody(e.P.Name)+" waits to be let in")
+	return t.sendNote(t.me, nameForNote(e.P.Name)+" is waiting to be admitted")
 }
 
-func (t *seat) muteAsked(_ context.Context, e bridge.MuteAsked) error {
-	m, name := t.person(e.By)
+func (t *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+	m, name := t.noteSender(e.By)
 	what := "microphone"
 	if e.Track == bridge.Video {
 		what = "camera"
 	}
-	return t.note(m, name+" asks you to switch off your "+what)
+	return t.sendNote(m, name+" asks you to turn off your "+what)
 }
 
-func (t *seat) invited(_ context.Context, e bridge.Invited) error {
-	m, name := t.person(e.By)
-	return t.note(m, name+" asks you to join "+string(e.Room))
+func (t *membership) onInvited(_ context.Context, e bridge.Invited) error {
+	m, name := t.noteSender(e.By)
+	return t.sendNote(m, name+" asks you to join "+string(e.Room))
 }
 
-// restarting announces a restart from a member that joins for this one message, because some
+// onRestarting announces a restart. The sender is a fake member that joins for this one message, because some
 // clients drop messages of unknown members.
-func (t *seat) restarting(_ context.Context, e bridge.Restarting) error {
+func (t *membership) onRestarting(_ context.Context, e bridge.Restarting) error {
 	if !t.s.cfg.Notes {
 		return nil
 	}
-	message, err := wrap(dialects.RestartNotice(e))
+	message, err := wrapChat(dialects.RestartNotice(e))
 	if err != nil {
 		return err
 	}
-	m := &member{told: none()}
-	m.take(t, dialects.RestartAnnouncer(dialects.ServerName))
-	if err := t.welcomeMember(m); err != nil {
+	m := &member{lastSent: noMedia()}
+	m.update(t, dialects.RestartAnnouncer(dialects.ServerName))
+	if err := t.sendJoin(m); err != nil {
 		return err
 	}
-	if err := t.s.say("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: message, Notice: true}); err != nil {
+	if err := t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: message, Notice: true}); err != nil {
 		return err
 	}
-	return t.farewell(m)
+	return t.sendLeave(m)
 }
 
-// failureNoteGap is the shortest time between two notes about failures. One request can fail for
-// every member of a conference.
+// failureNoteGap is the minimum time between two notes about failures. One request can fail for every member of a
+// conference.
 const failureNoteGap = time.Second
 
-// noteFailure reports that the work behind a confirmed request has failed. The protocol has no
-// message for that.
-func (t *seat) noteFailure(what string, cause error) error {
+// noteFailure sends a note that a request has failed after its 200 response. The protocol has no message for that.
+func (t *membership) noteFailure(what string, cause error) error {
 	if !dialects.IsServerFailure(cause) {
 		return nil
 	}
@@ -126,5 +126,5 @@ func (t *seat) noteFailure(what string, cause error) error {
 		return nil
 	}
 	t.lastFailure = time.Now()
-	return t.note(t.me, what+": "+bridge.MessageOf(cause))
+	return t.sendNote(t.me, what+": "+bridge.MessageOf(cause))
 }

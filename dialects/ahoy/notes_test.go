@@ -10,99 +10,98 @@ import (
 	"dragoman/dialects/ahoy"
 )
 
-// chatOf returns the text that the web client shows of a chat indication.
-func chatOf(t *testing.T, m object) string {
+// displayedText returns the text that the web client shows for a chat indication.
+func displayedText(t *testing.T, m object) string {
 	t.Helper()
 	var body struct{ Chat string }
 	text, _ := m["message"].(object)["text"].(string)
 	if err := json.Unmarshal([]byte(text), &body); err != nil {
-		t.Errorf("the web client drops %q: %v", text, err)
+		t.Errorf("the web client would drop %q: %v", text, err)
 	}
 	return body.Chat
 }
 
-// TestNotes: what the protocol has no message for is told as a chat line, from
-// the member that it is about.
+// TestNotes checks that events without a protocol message are sent as chat messages from the member concerned.
 func TestNotes(t *testing.T) {
 	for _, notes := range []bool{true, false} {
 		inBubble(t, func(c *ahoy.Config) { c.Notes = notes }, func(t *testing.T, w *world) {
-			w.room(bridge.Spec{})
+			w.createRoom(bridge.Spec{})
 			g := w.Join(bridge.JoinRequest{Room: "r", Name: "Bob"})
 			a := w.dial()
-			r := a.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "A"})
+			r := a.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "A"})
 			bob := r["members"].([]any)[0].(object)["memberID"]
-			told := func(want string) {
+			expectNote := func(want string) {
 				t.Helper()
 				if !notes {
-					a.silent()
+					a.expectNothing()
 					return
 				}
-				m := a.hear("CHAT_MESSAGE_indication", object{"from": object{"memberID": bob}})
-				if got := chatOf(t, m); got != want {
-					t.Errorf("told %q, want %q", got, want)
+				m := a.expect("CHAT_MESSAGE_indication", object{"from": object{"memberID": bob}})
+				if got := displayedText(t, m); got != want {
+					t.Errorf("got note %q, want %q", got, want)
 				}
 			}
 			g.Must(bridge.RaiseHand{Up: true})
-			told("[Bob raises a hand]")
+			expectNote("[Bob raised their hand]")
 			g.Must(bridge.RaiseHand{})
-			told("[Bob lowers the hand]")
+			expectNote("[Bob lowered their hand]")
 			g.Must(bridge.Rename{Name: "Robert"})
-			told("[Bob is now called Robert]")
+			expectNote("[Bob is now known as Robert]")
 			g.Must(bridge.Record{On: true})
-			told("[Robert records this conference]")
-			b := w.member("r", "B")
-			a.hear("CONFERENCE_JOIN_indication", nil)
+			expectNote("[Robert started recording this conference]")
+			b := w.joinClient("r", "B")
+			a.expect("CONFERENCE_JOIN_indication", nil)
 			if notes {
-				if got := chatOf(t, b.hear("CHAT_MESSAGE_indication", nil)); got != "[This conference is being recorded]" {
-					t.Errorf("who comes later is told %q", got)
+				if got := displayedText(t, b.expect("CHAT_MESSAGE_indication", nil)); got != "[This conference is being recorded]" {
+					t.Errorf("a late joiner got note %q", got)
 				}
 			}
-			b.silent()
+			b.expectNothing()
 			g.Must(bridge.Record{})
-			told("[The recording has ended]")
+			expectNote("[The recording has ended]")
 			me := participant(t, g, "A")
 			g.Must(bridge.Mute{Targets: []bridge.ParticipantID{me}, Track: bridge.Audio})
-			told("[Robert asks you to switch off your microphone]")
+			expectNote("[Robert asks you to turn off your microphone]")
 			g.Must(bridge.Mute{Targets: []bridge.ParticipantID{me}, Track: bridge.Video})
-			told("[Robert asks you to switch off your camera]")
+			expectNote("[Robert asks you to turn off your camera]")
 			g.Must(bridge.MoveTo{Target: me, Room: "other"})
-			told("[Robert asks you to join other]")
+			expectNote("[Robert asks you to join other]")
 			g.Must(bridge.Rename{Name: ""})
-			told("[Robert is now called Somebody]")
+			expectNote("[Robert is now known as A participant]")
 			g.Must(bridge.SetAttrs{Attrs: map[string]string{"status": "x"}})
 			g.Must(bridge.Typing{On: true})
-			a.silent() // neither can be shown at all
+			a.expectNothing() // attributes and typing produce no note
 		})
 	}
 }
 
-// TestNoteOfKnocking: moderators hear that somebody waits; they cannot admit.
-func TestNoteOfKnocking(t *testing.T) {
+// TestWaitingRoomNote checks that moderators get a note about a participant in the waiting room. Ahoy moderators
+// cannot admit participants.
+func TestWaitingRoomNote(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.room(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
+		w.createRoom(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		a := w.dial()
-		r := a.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "Mo", "password": "m"})
+		r := a.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "Mo", "password": "m"})
 		g := w.Join(bridge.JoinRequest{Room: "r", Name: "Bob"})
-		m := a.hear("CHAT_MESSAGE_indication", object{"from": object{"memberID": r["memberID"]}})
-		if got := chatOf(t, m); got != "[Bob waits to be let in]" {
-			t.Errorf("told %q", got)
+		m := a.expect("CHAT_MESSAGE_indication", object{"from": object{"memberID": r["memberID"]}})
+		if got := displayedText(t, m); got != "[Bob is waiting to be admitted]" {
+			t.Errorf("got note %q", got)
 		}
 		if err := g.Leave(t.Context(), bridge.ByWish); err != nil {
 			t.Error(err)
 		}
-		a.silent()
+		a.expectNothing()
 	})
 }
 
-// TestChatWithOthers: text goes to other dialects unwrapped and comes from them
-// wrapped; control stays among Ahoy members; what was said to some is shown to
-// nobody else (PROTOCOL.md 10.5).
+// TestChatWithOthers checks that text is unwrapped for other dialects and wrapped for Ahoy clients, that control
+// messages stay among Ahoy members, and that private messages are not delivered (PROTOCOL.md 10.5).
 func TestChatWithOthers(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.room(bridge.Spec{KeepChat: 10})
+		w.createRoom(bridge.Spec{KeepChat: 10})
 		g := w.Join(bridge.JoinRequest{Room: "r", Name: "G", Shows: bridge.ShowsPrivateChat})
-		a, b := w.member("r", "A"), w.member("r", "B")
-		a.hear("CONFERENCE_JOIN_indication", nil)
+		a, b := w.joinClient("r", "A"), w.joinClient("r", "B")
+		a.expect("CONFERENCE_JOIN_indication", nil)
 		for _, c := range []struct{ sent, others string }{
 			{`{"chat":"hi"}`, "hi"},
 			{`{"chat":"a","control":{}}`, "a"},
@@ -130,9 +129,9 @@ func TestChatWithOthers(t *testing.T) {
 				if s := a.status("CHAT_MESSAGE_request", object{"message": message}); s != 200 {
 					t.Errorf("chat %.100q: %d", c.sent, s)
 				}
-				got := b.hear("CHAT_MESSAGE_indication", object{"from": object{"name": "A", "memberID": a.id}, "message": message})
+				got := b.expect("CHAT_MESSAGE_indication", object{"from": object{"name": "A", "memberID": a.id}, "message": message})
 				if len(got["message"].(object)) != len(message) {
-					t.Errorf("the message is %v, want %v", got["message"], message)
+					t.Errorf("got message %v, want %v", got["message"], message)
 				}
 				delete(message, "more")
 			}
@@ -143,53 +142,52 @@ func TestChatWithOthers(t *testing.T) {
 				}
 			}
 			if got != c.others {
-				t.Errorf("others read %.100q of %.100q, want %.100q", got, c.sent, c.others)
+				t.Errorf("other dialects got %.100q for %.100q, want %.100q", got, c.sent, c.others)
 			}
 		}
 		g.Must(bridge.Say{ID: bridge.NewMessageID(), Text: `quote " and <tag> & 😀`})
-		if got := chatOf(t, a.hear("CHAT_MESSAGE_indication", object{"from": object{"name": "G"}})); got != `quote " and <tag> & 😀` {
-			t.Errorf("shown %q", got)
+		if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"from": object{"name": "G"}})); got != `quote " and <tag> & 😀` {
+			t.Errorf("got chat text %q", got)
 		}
-		b.hear("CHAT_MESSAGE_indication", nil)
+		b.expect("CHAT_MESSAGE_indication", nil)
 		if err := g.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), To: participant(t, g, "A"), Text: "private"}); bridge.CodeOf(err) != bridge.NotSupported {
 			t.Errorf("a private message to an Ahoy member: %v, want NotSupported", err)
 		}
 		g.Must(bridge.Send{Topic: "spreed/offer", Data: []byte(`{"text":"x"}`)})
 		g.Must(bridge.Send{Topic: "ahoy/message", Data: []byte(`not JSON`)})
-		a.silent()
-		b.silent()
-		w.member("r", "C").silent() // no history
-		b.hear("CONFERENCE_JOIN_indication", nil)
+		a.expectNothing()
+		b.expectNothing()
+		w.joinClient("r", "C").expectNothing() // no history
+		b.expect("CONFERENCE_JOIN_indication", nil)
 		g.Must(bridge.AllowChat{})
 		if s := b.status("CHAT_MESSAGE_request", object{"message": object{"text": "x"}}); s == 200 {
-			t.Error("chat although it is switched off")
+			t.Error("a chat message was accepted although chat is disabled")
 		}
 	})
 }
 
-// TestNoteOfRestart: the server says that it restarts, as a member for as long as it
-// speaks; with notes off it does not.
-func TestNoteOfRestart(t *testing.T) {
+// TestRestartNote checks that a temporary member announces a restart, unless notes are off.
+func TestRestartNote(t *testing.T) {
 	for _, notes := range []bool{true, false} {
 		inBubble(t, func(c *ahoy.Config) { c.Notes = notes }, func(t *testing.T, w *world) {
-			w.room(bridge.Spec{})
-			a := w.member("r", "A")
+			w.createRoom(bridge.Spec{})
+			a := w.joinClient("r", "A")
 			for at, want := range map[time.Time]string{
 				time.Now().Add(time.Minute): "The server restarts in a minute. You can come back right after that.",
 				{}:                          "The server stays after all.",
 			} {
 				w.Rooms.Warn(at)
 				if !notes {
-					a.silent()
+					a.expectNothing()
 					continue
 				}
-				server := a.hear("CONFERENCE_JOIN_indication", object{"member": object{"name": "Server"}})["member"].(object)
+				server := a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": "Server"}})["member"].(object)
 				who := object{"name": "Server", "memberID": server["memberID"]}
-				if got := chatOf(t, a.hear("CHAT_MESSAGE_indication", object{"from": who, "notice": true})); got != want {
-					t.Errorf("told %q, want %q", got, want)
+				if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"from": who, "notice": true})); got != want {
+					t.Errorf("got note %q, want %q", got, want)
 				}
-				a.hear("CONFERENCE_LEAVE_indication", object{"member": who})
-				a.silent()
+				a.expect("CONFERENCE_LEAVE_indication", object{"member": who})
+				a.expectNothing()
 			}
 		})
 	}

@@ -10,79 +10,78 @@ import (
 	"dragoman/bridge"
 )
 
-// How long things may take.
+// Timeouts of the media setup.
 const (
-	offerTime   = 10 * time.Second // making an offer, or taking an answer
-	answerTime  = 10 * time.Second // the answer to SDP_request (PROTOCOL.md 7.3)
-	shareTime   = 30 * time.Second // the answer to MEDIA_RECEIVE_request: users are asked for their camera
-	connectTime = 30 * time.Second // until the transport is up (PROTOCOL.md 7.5)
-	mediaTime   = time.Second      // from the first track, or the transport, to the other track
+	engineTimeout  = 10 * time.Second // for the engine to create an offer or apply an answer
+	answerTimeout  = 10 * time.Second // for the response to SDP_request (PROTOCOL.md 7.3)
+	shareTimeout   = 30 * time.Second // for the response to MEDIA_RECEIVE_request, which waits for the camera prompt
+	connectTimeout = 30 * time.Second // for the transport to connect (PROTOCOL.md 7.5)
+	trackTimeout   = time.Second      // from the first track or the connected transport to the remaining track
 )
 
-// shareFailed begins the note about a stream that could not be published.
+// shareFailed is the start of the note about a stream that could not be published.
 const shareFailed = "Your media could not be shared"
 
-// publisher is what the client sends: one stream over one connection, or two
-// while one replaces the other. There is at most one unanswered
-// MEDIA_RECEIVE_request (PROTOCOL.md 7.2).
+// publisher manages the stream that the client sends. It has one peer connection, or two while one replaces the
+// other. At most one MEDIA_RECEIVE_request is unanswered (PROTOCOL.md 7.2).
 type publisher struct {
-	t        *seat
-	exchange exchange
-	pub      bridge.PublicationID // zero: nothing was shared yet
-	source   bridge.Source
-	wish     share
-	offered  *leg // not answered yet
-	current  *leg // answered
-	live     bool // the room knows the stream
-	retried  bool // the connection has failed, and this is the second try
+	t       *membership
+	queue   requestQueue
+	pub     bridge.PublicationID // zero if nothing is shared
+	source  bridge.Source
+	request shareBody
+	offered *peerConn // its offer is unanswered
+	current *peerConn // its offer was answered
+	live    bool      // the stream is published in the room
+	retried bool      // the peer connection has failed once, and this is the retry
 }
 
-// leg is a connection for the stream.
-type leg struct {
+// peerConn is a peer connection on which the client publishes.
+type peerConn struct {
 	peer       bridge.Peer
-	kinds      kinds // asked for; once answered, what really comes
-	heard      kinds // of which the first packet came
+	kinds      kinds // the requested kinds; after the answer, the negotiated ones
+	received   kinds // the kinds whose first packet has arrived
 	layers     []bridge.Layer
-	told       bool   // the room was told
+	published  bool   // its tracks were published in the room
 	cancelWait func() // cancels the wait for the second track; may be nil
 }
 
 // share handles MEDIA_SHARE_request (PROTOCOL.md 4.4).
-func (t *seat) share(ctx context.Context, m message) (answer, error) {
-	q, err := read[share](m)
+func (t *membership) share(ctx context.Context, m message) (result, error) {
+	q, err := decodeBody[shareBody](m)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	g := &t.publisher
 	want := kinds{bool(q.Audio), bool(q.Video)}
 	if want.none() {
-		if !maySpeak(t.me.who().Can) {
-			return answer{}, bridge.Errorf(bridge.Forbidden, "listeners share nothing")
+		if !maySpeak(t.me.info().Can) {
+			return result{}, bridge.Errorf(bridge.Forbidden, "listeners may not share media")
 		}
-		return answer{then: g.stop}, nil
+		return result{then: g.stop}, nil
 	}
 	src := bridge.Camera
-	if isScreen(t.me.who().Name) && !want.audio {
+	if isScreen(t.me.info().Name) && !want.audio {
 		src = bridge.Screen
 	}
-	if !maySend(t.me.who().Can, src, want) {
-		return answer{}, bridge.Errorf(bridge.Forbidden, "you may not share that")
+	if !maySend(t.me.info().Can, src, want) {
+		return result{}, bridge.Errorf(bridge.Forbidden, "you are not allowed to share this media")
 	}
 	if src != g.source {
-		g.retire(ctx) // a stream does not change its source
+		g.endStream(ctx) // a publication cannot change its source
 	}
-	g.wish, g.source, g.retried = q, src, false
-	if g.exchange.id != "" {
-		return answer{}, g.exchange.whenFree(ctx, g.again)
+	g.request, g.source, g.retried = q, src, false
+	if g.queue.id != "" {
+		return result{}, g.queue.whenFree(ctx, g.openAndOffer)
 	}
 	l, offer, err := g.open(ctx)
 	if err != nil {
-		return answer{}, &bridge.Error{Code: bridge.Internal, Err: err}
+		return result{}, &bridge.Error{Code: bridge.Internal, Err: err}
 	}
-	return answer{then: func(context.Context) error { return g.ask(l, offer) }}, nil
+	return result{then: func(context.Context) error { return g.sendOffer(l, offer) }}, nil
 }
 
-// maySend reports whether all that is to be sent is permitted.
+// maySend reports whether the permissions allow all kinds of the source.
 func maySend(can bridge.Permissions, src bridge.Source, k kinds) bool {
 	var need bridge.Permissions
 	switch {
@@ -98,9 +97,9 @@ func maySend(can bridge.Permissions, src bridge.Source, k kinds) bool {
 	return can.Has(need)
 }
 
-// bitrate is the effective limit of the video, in bit/s (PROTOCOL.md 4.4).
+// bitrate returns the effective video limit in bit/s (PROTOCOL.md 4.4).
 func (g *publisher) bitrate() int {
-	kbit := int(g.wish.MaxVideoBitrate)
+	kbit := int(g.request.MaxVideoBitrate)
 	if kbit == 0 {
 		kbit = defaultVideoKbit
 	}
@@ -111,18 +110,18 @@ func (g *publisher) bitrate() int {
 	return bits
 }
 
-// open makes a connection and its offer. Every dialect can take Opus and VP8,
-// and old clients do little else (PROTOCOL.md 7.4).
-func (g *publisher) open(ctx context.Context) (*leg, bridge.SDP, error) {
-	ctx, cancel := context.WithTimeout(ctx, offerTime)
+// open creates a peer connection and its offer. It offers Opus and VP8, because every dialect can receive them and
+// old clients support little else (PROTOCOL.md 7.4).
+func (g *publisher) open(ctx context.Context) (*peerConn, bridge.SDP, error) {
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
-	l := &leg{kinds: kinds{bool(g.wish.Audio), bool(g.wish.Video)}}
+	l := &peerConn{kinds: kinds{bool(g.request.Audio), bool(g.request.Video)}}
 	if g.pub.IsZero() {
 		g.pub = bridge.NewPublicationID()
 	}
 	var err error
-	l.peer, err = g.t.connect(ctx, g, bridge.PeerOptions{
-		Codecs: []string{"opus", "VP8"}, MaxBitrate: g.bitrate(), DetectMute: l.kinds.audio, Timeout: connectTime,
+	l.peer, err = g.t.openPeer(ctx, g, bridge.PeerOptions{
+		Codecs: []string{"opus", "VP8"}, MaxBitrate: g.bitrate(), DetectMute: l.kinds.audio, Timeout: connectTimeout,
 	})
 	if err != nil {
 		return nil, "", err
@@ -133,83 +132,82 @@ func (g *publisher) open(ctx context.Context) (*leg, bridge.SDP, error) {
 			return l, offer, nil
 		}
 	}
-	g.t.disconnect(l.peer)
+	g.t.closePeer(l.peer)
 	return nil, "", err
 }
 
-// ask sends a MEDIA_RECEIVE_request.
-func (g *publisher) ask(l *leg, offer bridge.SDP) error {
+// sendOffer sends a MEDIA_RECEIVE_request.
+func (g *publisher) sendOffer(l *peerConn, offer bridge.SDP) error {
 	var raw [32]byte
 	rand.Read(raw[:])
 	id := hex.EncodeToString(raw[:])
 	g.offered = l
-	g.exchange.sent(id, shareTime, func(ctx context.Context) error {
-		g.failed(ctx, g.offered, "no answer to an offer")
+	g.queue.markSent(id, shareTimeout, func(ctx context.Context) error {
+		g.abandon(ctx, g.offered, "publishing failed: timed out waiting for the SDP answer")
 		return nil
 	})
 	q := &receiveMedia{SDP: string(offer)}
-	q.TransactionID = text(id)
-	return g.t.s.say("MEDIA_RECEIVE_request", q)
+	q.TransactionID = jsonString(id)
+	return g.t.s.send("MEDIA_RECEIVE_request", q)
 }
 
-// again opens and offers a connection for the client's latest share request.
-func (g *publisher) again(ctx context.Context) error {
+// openAndOffer opens a peer connection for the client's latest share request and sends its offer.
+func (g *publisher) openAndOffer(ctx context.Context) error {
 	l, offer, err := g.open(ctx)
 	if err != nil {
-		g.t.s.c.Log.Warn("no connection for a stream", "err", err)
+		g.t.s.c.Log.Warn("could not create a peer connection for publishing", "err", err)
 		if g.current == nil {
 			g.unpublish(ctx)
 		}
 		return g.t.noteFailure(shareFailed, err)
 	}
-	return g.ask(l, offer)
+	return g.sendOffer(l, offer)
 }
 
-// received handles MEDIA_RECEIVE_response (PROTOCOL.md 7.2, 7.6). An answer that nobody has
-// asked for is ignored.
-func (t *seat) received(ctx context.Context, m message) error {
+// onReceiveResponse handles MEDIA_RECEIVE_response (PROTOCOL.md 7.2, 7.6). An unsolicited response is ignored.
+func (t *membership) onReceiveResponse(ctx context.Context, m message) error {
 	g := &t.publisher
-	if !g.exchange.take(m.transaction()) {
+	if !g.queue.markAnswered(m.transaction()) {
 		return nil
 	}
 	if l := g.offered; l != nil {
 		g.offered = nil
-		g.answered(ctx, l, m)
+		g.applyAnswer(ctx, l, m)
 	}
-	return g.exchange.proceed(ctx)
+	return g.queue.sendNext(ctx)
 }
 
-// answered takes the answer for a connection.
-func (g *publisher) answered(ctx context.Context, l *leg, m message) {
-	if g.exchange.waiting() {
-		g.close(l) // another is about to replace it
+// applyAnswer applies the client's answer to a peer connection.
+func (g *publisher) applyAnswer(ctx context.Context, l *peerConn, m message) {
+	if g.queue.hasQueued() {
+		g.close(l) // a queued request is about to replace it
 		return
 	}
-	a, err := read[sdpAnswer](m)
+	a, err := decodeBody[sdpAnswer](m)
 	if err != nil || !a.ok() {
-		g.failed(ctx, l, "the client does not answer an offer")
+		g.abandon(ctx, l, "publishing failed: the client refused the offer")
 		return
 	}
 	sdp := plainSDP(a.SDP)
-	l.kinds = l.kinds.and(sends(sdp))
+	l.kinds = l.kinds.and(sentKinds(sdp))
 	if l.kinds.none() && strings.Contains(string(sdp), "\nm=") {
 		g.close(l)
-		g.retire(ctx) // nothing is shared, whatever was asked
+		g.endStream(ctx) // the answer sends none of the requested kinds
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, offerTime)
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
 	if err := l.peer.Accept(ctx, sdp); err != nil {
-		g.t.s.c.Log.Info("answer refused", "peer", l.peer.ID(), "err", err)
-		g.failed(ctx, l, "the answer does not fit")
+		g.t.s.c.Log.Info("could not apply a publisher's SDP answer", "peer", l.peer.ID(), "err", err)
+		g.abandon(ctx, l, "publishing failed: invalid SDP answer")
 		return
 	}
 	g.close(g.current)
 	g.current = l
 }
 
-// failed gives up a connection. If it was to replace another, that one goes on.
-func (g *publisher) failed(ctx context.Context, l *leg, why string) {
+// abandon logs why and closes a peer connection. If it was meant to replace another one, that one continues.
+func (g *publisher) abandon(ctx context.Context, l *peerConn, why string) {
 	if l == nil {
 		return
 	}
@@ -226,9 +224,9 @@ func (g *publisher) failed(ctx context.Context, l *leg, why string) {
 	}
 }
 
-// legOf returns the connection of that id.
-func (g *publisher) legOf(id bridge.PeerID) *leg {
-	for _, l := range []*leg{g.current, g.offered} {
+// findPeerConn returns the peer connection with the ID, or nil.
+func (g *publisher) findPeerConn(id bridge.PeerID) *peerConn {
+	for _, l := range []*peerConn{g.current, g.offered} {
 		if l != nil && l.peer.ID() == id {
 			return l
 		}
@@ -236,66 +234,66 @@ func (g *publisher) legOf(id bridge.PeerID) *leg {
 	return nil
 }
 
-// changed implements peerOwner. A connection that has failed is tried once more, and
-// then the stream ends (PROTOCOL.md 10.2).
-func (g *publisher) changed(ctx context.Context, id bridge.PeerID, s bridge.PeerState) error {
-	l := g.legOf(id)
+// onStateChange implements peerOwner. A failed peer connection is retried once; after a second failure the stream
+// ends (PROTOCOL.md 10.2).
+func (g *publisher) onStateChange(ctx context.Context, id bridge.PeerID, s bridge.PeerState) error {
+	l := g.findPeerConn(id)
 	if l == nil {
 		return nil
 	}
 	switch s {
 	case bridge.PeerConnected:
-		g.wait(l)
+		g.schedulePublish(l)
 	case bridge.PeerFailed:
 		if l != g.current || g.retried {
-			g.failed(ctx, l, "the connection of a stream has failed")
+			g.abandon(ctx, l, "publishing failed: the peer connection failed")
 			return nil
 		}
 		g.retried = true
 		g.close(l)
 		g.current = nil
-		return g.exchange.whenFree(ctx, g.again)
+		return g.queue.whenFree(ctx, g.openAndOffer)
 	case bridge.PeerClosed:
-		g.failed(ctx, l, "the connection of a stream was closed")
+		g.abandon(ctx, l, "publishing stopped: the peer connection was closed")
 	}
 	return nil
 }
 
-// track implements peerOwner. The stream is published when all its tracks have packets, or mediaTime
-// after the first (PROTOCOL.md 7.6).
-func (g *publisher) track(ctx context.Context, e bridge.PeerTrack) error {
-	l := g.legOf(e.Peer)
+// onTrack implements peerOwner. The stream is published when all its tracks have packets, or trackTimeout after
+// the first (PROTOCOL.md 7.6).
+func (g *publisher) onTrack(ctx context.Context, e bridge.PeerTrack) error {
+	l := g.findPeerConn(e.Peer)
 	if l == nil || !e.Live {
 		return nil
 	}
 	if e.Track == bridge.Video {
-		l.heard.video, l.layers = true, e.Layers
+		l.received.video, l.layers = true, e.Layers
 	} else {
-		l.heard.audio = true
+		l.received.audio = true
 	}
-	if l.kinds.and(l.heard) == l.kinds {
+	if l.kinds.and(l.received) == l.kinds {
 		return g.publish(ctx, l)
 	}
-	g.wait(l)
+	g.schedulePublish(l)
 	return nil
 }
 
-// wait tells the room of the stream when mediaTime has passed, at the latest.
-func (g *publisher) wait(l *leg) {
-	if l.told || l.cancelWait != nil {
+// schedulePublish publishes the stream after trackTimeout at the latest.
+func (g *publisher) schedulePublish(l *peerConn) {
+	if l.published || l.cancelWait != nil {
 		return
 	}
-	l.cancelWait = g.t.s.c.After(mediaTime, func(ctx context.Context) error {
+	l.cancelWait = g.t.s.c.After(trackTimeout, func(ctx context.Context) error {
 		return g.publish(ctx, l)
 	})
 }
 
-// publish tells the room of the stream. Told again, it replaces the state.
-func (g *publisher) publish(ctx context.Context, l *leg) error {
-	if l != g.current || l.told {
+// publish publishes the stream in the room. Publishing the same ID again replaces its state.
+func (g *publisher) publish(ctx context.Context, l *peerConn) error {
+	if l != g.current || l.published {
 		return nil
 	}
-	l.told, g.retried = true, false
+	l.published, g.retried = true, false
 	p := bridge.Publication{ID: g.pub, Source: g.source, Layers: l.layers}
 	if l.kinds.audio {
 		p.Audio = bridge.Live
@@ -304,65 +302,64 @@ func (g *publisher) publish(ctx context.Context, l *leg) error {
 		p.Video = bridge.Live
 	}
 	if err := g.t.session.Do(ctx, bridge.Publish{Publication: p}); err != nil {
-		g.failed(ctx, l, "the room does not take a stream: "+err.Error())
+		g.abandon(ctx, l, "publishing failed: the room refused the stream: "+err.Error())
 		return g.t.noteFailure(shareFailed, err)
 	}
 	g.live = true
 	return nil
 }
 
-// stop ends the stream, as the client wishes. An offer that is not answered yet
-// keeps its place until it is, or has timed out.
+// stop ends the stream at the client's request. An unanswered offer blocks the request queue until it is answered
+// or times out.
 func (g *publisher) stop(ctx context.Context) error {
-	g.retire(ctx)
+	g.endStream(ctx)
 	return nil
 }
 
-// retire closes the connections and ends the stream.
-func (g *publisher) retire(ctx context.Context) {
-	g.forget()
+// endStream closes the peer connections and unpublishes the stream.
+func (g *publisher) endStream(ctx context.Context) {
+	g.closePeers()
 	g.unpublish(ctx)
 }
 
-// forget closes the connections.
-func (g *publisher) forget() {
-	g.exchange.drop()
+// closePeers closes the peer connections and drops the queued request.
+func (g *publisher) closePeers() {
+	g.queue.dropQueued()
 	g.close(g.offered)
 	g.close(g.current)
 	g.offered, g.current = nil, nil
 }
 
-// unpublish ends the stream in the room. The next one gets a new id.
+// unpublish ends the stream in the room. The next stream gets a new ID.
 func (g *publisher) unpublish(ctx context.Context) {
 	if g.live {
 		err := g.t.session.Do(ctx, bridge.Unpublish{ID: g.pub})
 		if code := bridge.CodeOf(err); err != nil && code != bridge.NotFound && code != bridge.Closed {
-			g.t.s.c.Log.Warn("unpublish", "err", err)
+			g.t.s.c.Log.Warn("could not unpublish a stream", "err", err)
 		}
 	}
 	g.live, g.pub = false, bridge.PublicationID{}
 }
 
-// revoked is called when a moderator has ended the stream.
-func (g *publisher) revoked() {
-	g.forget()
+// onUnpublished is called when a moderator has ended the stream.
+func (g *publisher) onUnpublished() {
+	g.closePeers()
 	g.live, g.pub = false, bridge.PublicationID{}
 }
 
-// close closes a connection; nil is none.
-func (g *publisher) close(l *leg) {
+// close closes a peer connection. l may be nil.
+func (g *publisher) close(l *peerConn) {
 	if l == nil {
 		return
 	}
 	if l.cancelWait != nil {
 		l.cancelWait()
 	}
-	g.t.disconnect(l.peer)
+	g.t.closePeer(l.peer)
 }
 
-// end closes everything when the membership ends. The room unpublishes by
-// itself.
+// end closes the peer connections when the membership ends. The room unpublishes the stream itself.
 func (g *publisher) end() {
-	g.exchange.end()
-	g.forget()
+	g.queue.end()
+	g.closePeers()
 }

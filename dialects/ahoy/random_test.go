@@ -14,10 +14,10 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// viewer is a client that believes what it is told, and notices what may not be
-// told (PROTOCOL.md 8.3, 8.4).
+// viewer is a client that builds its member list from indications, and reports indications that the protocol
+// forbids (PROTOCOL.md 8.3, 8.4).
 type viewer struct {
-	*user
+	*testClient
 	name    string
 	members map[string]object // by memberID
 	about   string
@@ -25,12 +25,12 @@ type viewer struct {
 
 func (v *viewer) join() {
 	v.t.Helper()
-	r := v.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": v.name})
+	r := v.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": v.name})
 	v.id, _ = r["memberID"].(string)
 	v.members = membersOf(r)
 	v.about, _ = r["description"].(string)
 	if v.members[v.id] != nil {
-		v.t.Errorf("%s is among its members", v.name)
+		v.t.Errorf("%s is listed in its own join response", v.name)
 	}
 }
 
@@ -43,14 +43,14 @@ func membersOf(r object) map[string]object {
 	return all
 }
 
-// catchUp takes in all that was told.
+// catchUp processes all received messages.
 func (v *viewer) catchUp() {
 	for len(v.frames) > 0 {
-		v.take(<-v.frames)
+		v.apply(<-v.frames)
 	}
 }
 
-func (v *viewer) take(m object) {
+func (v *viewer) apply(m object) {
 	kind, _ := m["messageType"].(string)
 	who, _ := m["member"].(object)
 	if kind == "CHAT_MESSAGE_indication" {
@@ -61,33 +61,33 @@ func (v *viewer) take(m object) {
 	switch kind {
 	case "CONFERENCE_JOIN_indication":
 		if known != nil || id == v.id {
-			v.t.Errorf("%s: %s joins twice, or is itself", v.name, who["name"])
+			v.t.Errorf("%s: duplicate or own join indication for %s", v.name, who["name"])
 		}
 		if who["audio"].(object)["available"] == true || who["video"].(object)["available"] == true {
-			v.t.Errorf("%s: %s joins with media", v.name, who["name"])
+			v.t.Errorf("%s: the join indication for %s has media", v.name, who["name"])
 		}
 		v.members[id] = who
 	case "CONFERENCE_LEAVE_indication":
 		if known == nil {
-			v.t.Errorf("%s: %s leaves and was not there", v.name, who["name"])
+			v.t.Errorf("%s: leave indication for unknown member %s", v.name, who["name"])
 		}
 		delete(v.members, id)
 	case "MEDIA_indication":
 		if known == nil || id == v.id {
-			v.t.Errorf("%s: media of %s, who is itself or unknown", v.name, who["name"])
+			v.t.Errorf("%s: media indication for unknown or own member %s", v.name, who["name"])
 			return
 		}
 		known["audio"], known["video"] = m["audio"], m["video"]
 	case "MEDIA_event":
 		if known == nil && id != v.id {
-			v.t.Errorf("%s: %s of %s, who is unknown", v.name, m["event"], who["name"])
+			v.t.Errorf("%s: event %s for unknown member %s", v.name, m["event"], who["name"])
 		}
 		if known != nil {
 			known["audio"] = afterEvent(known["audio"].(object), m["event"].(string))
 		}
 	case "SDP_request", "CHAT_MESSAGE_indication":
 		if known == nil {
-			v.t.Errorf("%s: %s about %s, who is unknown", v.name, kind, who["name"])
+			v.t.Errorf("%s: %s for unknown member %s", v.name, kind, who["name"])
 		}
 	case "CONFERENCE_DESCRIPTION_indication":
 		v.about = m["description"].(string)
@@ -96,7 +96,7 @@ func (v *viewer) take(m object) {
 		return
 	default:
 		if m["status"] == nil {
-			v.t.Errorf("%s: %v", v.name, m)
+			v.t.Errorf("%s: unexpected message %v", v.name, m)
 		}
 	}
 	if kind == "SDP_request" {
@@ -119,9 +119,8 @@ func afterEvent(audio object, event string) object {
 	return audio
 }
 
-// TestRandomMeeting: members of Ahoy and of another dialect do what they like. No
-// client is told what may not be told, and in the end what each believes is what
-// one who joins now is told.
+// TestRandomMeeting lets members of Ahoy and of another dialect act at random. No client may receive a forbidden
+// indication, and at the end each client's view must match that of a new joiner.
 func TestRandomMeeting(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -131,22 +130,22 @@ func TestRandomMeeting(t *testing.T) {
 }
 
 func randomMeeting(t *testing.T, w *world, r *rand.Rand) {
-	w.room(bridge.Spec{})
+	w.createRoom(bridge.Spec{})
 	var viewers []*viewer
 	for _, name := range []string{"A", "B", "C"} {
-		v := &viewer{user: w.dial(), name: name}
+		v := &viewer{testClient: w.dial(), name: name}
 		v.join()
 		viewers = append(viewers, v)
 	}
 	var guests []*actor
 	for range 200 {
 		if r.IntN(4) == 0 || len(guests) == 0 {
-			guests = guestMoves(w, r, guests)
+			guests = joinOrLeave(w, r, guests)
 		} else if r.IntN(2) == 0 {
 			g := guests[r.IntN(len(guests))]
-			g.move(r)
+			g.randomAction(r)
 		} else {
-			viewers[r.IntN(len(viewers))].move(r)
+			viewers[r.IntN(len(viewers))].randomAction(r)
 		}
 		if r.IntN(3) == 0 {
 			wait(time.Duration(r.IntN(100)) * time.Millisecond)
@@ -163,8 +162,8 @@ func randomMeeting(t *testing.T, w *world, r *rand.Rand) {
 	for _, v := range viewers {
 		v.catchUp()
 	}
-	late := &viewer{user: w.dial(), name: "late"}
-	like := late.ask("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "late"})
+	late := &viewer{testClient: w.dial(), name: "late"}
+	like := late.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "late"})
 	truth := membersOf(like)
 	for _, v := range viewers {
 		wait(time.Second)
@@ -173,16 +172,15 @@ func randomMeeting(t *testing.T, w *world, r *rand.Rand) {
 		delete(want, v.id)
 		delete(v.members, like["memberID"].(string))
 		if got := describeMembers(v.members); !slices.Equal(got, describeMembers(want)) {
-			t.Errorf("%s believes\n%s\nand it is\n%s", v.name, got, describeMembers(want))
+			t.Errorf("%s has the members\n%s\nwant\n%s", v.name, got, describeMembers(want))
 		}
 		if v.about != like["description"] {
-			t.Errorf("%s believes that it is about %q", v.name, v.about)
+			t.Errorf("%s has the outdated description %q", v.name, v.about)
 		}
 	}
 }
 
-// describeMembers says of members what clients are told: new names and the mute of
-// video are not.
+// describeMembers formats the member state that indications keep up to date, which excludes names and video mute.
 func describeMembers(all map[string]object) (lines []string) {
 	for id, m := range all {
 		lines = append(lines, fmt.Sprintf("%.8s %v %v", id, m["audio"], m["video"].(object)["available"]))
@@ -191,8 +189,8 @@ func describeMembers(all map[string]object) (lines []string) {
 	return lines
 }
 
-// move does something as a client does.
-func (v *viewer) move(r *rand.Rand) {
+// randomAction performs a random action of an Ahoy client.
+func (v *viewer) randomAction(r *rand.Rand) {
 	request := func(kind string, m object) {
 		m["messageType"], m["transactionID"] = kind, "x"
 		v.send(m)
@@ -226,14 +224,14 @@ func (v *viewer) move(r *rand.Rand) {
 	}
 }
 
-// actor is a guest with streams.
+// actor is a participant of another dialect, with its streams.
 type actor struct {
 	*dialecttest.Guest
 	pubs []bridge.PublicationID
 }
 
-// guestMoves lets somebody come or go.
-func guestMoves(w *world, r *rand.Rand, guests []*actor) []*actor {
+// joinOrLeave makes a random participant of another dialect join or leave.
+func joinOrLeave(w *world, r *rand.Rand, guests []*actor) []*actor {
 	if len(guests) > 0 && (len(guests) > 4 || r.IntN(2) == 0) {
 		i := r.IntN(len(guests))
 		if err := guests[i].Leave(w.T.Context(), bridge.ByWish); err != nil {
@@ -244,8 +242,8 @@ func guestMoves(w *world, r *rand.Rand, guests []*actor) []*actor {
 	return append(guests, &actor{Guest: w.Join(bridge.JoinRequest{Room: "r", Name: fmt.Sprint("guest", r.IntN(100))})})
 }
 
-// move does something as a member of another dialect does.
-func (a *actor) move(r *rand.Rand) {
+// randomAction performs a random action of a participant of another dialect.
+func (a *actor) randomAction(r *rand.Rand) {
 	state := func() bridge.TrackState { return bridge.TrackState(r.IntN(int(bridge.Muted) + 1)) }
 	switch r.IntN(7) {
 	case 0, 1:
@@ -259,7 +257,7 @@ func (a *actor) move(r *rand.Rand) {
 		}
 	case 3:
 		if len(a.pubs) > 0 {
-			// Refused where the track is absent: as well.
+			// The command fails if the track is absent, which is acceptable.
 			_ = a.Do(context.Background(), bridge.SetTrack{ID: a.pubs[0], Track: bridge.Track(r.IntN(2)), Muted: r.IntN(2) == 0})
 		}
 	case 4:

@@ -9,123 +9,125 @@ import (
 	"dragoman/dialects"
 )
 
-// renderers has the events that a seat acts on. README.md lists the others.
+// renderers lists the events that a membership handles. docs/dialects/ahoy.md lists the others.
 var renderers = dialects.NewRenderers(
-	dialects.On((*seat).roomChanged),
-	dialects.On((*seat).recording),
-	dialects.On((*seat).ended),
-	dialects.On((*seat).relocated),
-	dialects.On((*seat).joinedBy),
-	dialects.On((*seat).left),
-	dialects.On((*seat).knocked),
-	dialects.On((*seat).changed),
-	dialects.On((*seat).published),
-	dialects.On((*seat).republished),
-	dialects.On((*seat).unpublished),
-	dialects.On((*seat).talking),
-	dialects.On((*seat).said),
-	dialects.On((*seat).data),
-	dialects.On((*seat).kicked),
-	dialects.On((*seat).muteAsked),
-	dialects.On((*seat).invited),
-	dialects.On((*seat).restarting),
-	dialects.On((*seat).peerChanged),
-	dialects.On((*seat).peerTrack),
+	dialects.On((*membership).onRoomChanged),
+	dialects.On((*membership).onRecording),
+	dialects.On((*membership).onEnded),
+	dialects.On((*membership).onRelocated),
+	dialects.On((*membership).onJoined),
+	dialects.On((*membership).onLeft),
+	dialects.On((*membership).onKnocked),
+	dialects.On((*membership).onChanged),
+	dialects.On((*membership).onPublished),
+	dialects.On((*membership).onPublicationChanged),
+	dialects.On((*membership).onUnpublished),
+	dialects.On((*membership).onTalking),
+	dialects.On((*membership).onSaid),
+	dialects.On((*membership).onData),
+	dialects.On((*membership).onKicked),
+	dialects.On((*membership).onMuteAsked),
+	dialects.On((*membership).onInvited),
+	dialects.On((*membership).onRestarting),
+	dialects.On((*membership).onPeerChanged),
+	dialects.On((*membership).onPeerTrack),
 )
 
-// event renders a room event for the client.
-func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
+// handleEvent renders a room event for the client.
+func (t *membership) handleEvent(ctx context.Context, e bridge.Event) error {
+	return renderers.Render(ctx, t, e)
+}
 
-func (t *seat) roomChanged(_ context.Context, e bridge.RoomChanged) error {
+func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
 	before := t.room
 	t.room = e.Room
 	if before.Locked != e.Room.Locked {
-		if err := t.locked(e.Room.Locked); err != nil {
+		if err := t.sendLocked(e.Room.Locked); err != nil {
 			return err
 		}
 	}
 	if before.About != e.Room.About {
-		return t.description(e.Room.About)
+		return t.sendDescription(e.Room.About)
 	}
 	return nil
 }
 
-func (t *seat) locked(on bool) error {
-	return t.s.say("CONFERENCE_LOCK_indication", &lockIndication{Locked: on})
+func (t *membership) sendLocked(on bool) error {
+	return t.s.send("CONFERENCE_LOCK_indication", &lockIndication{Locked: on})
 }
 
-func (t *seat) description(text string) error {
-	return t.s.say("CONFERENCE_DESCRIPTION_indication", &describeIndication{Description: text})
+func (t *membership) sendDescription(text string) error {
+	return t.s.send("CONFERENCE_DESCRIPTION_indication", &describeIndication{Description: text})
 }
 
-// kicked ends the connection (PROTOCOL.md 5.3).
-func (t *seat) kicked(context.Context, bridge.Kicked) error { return t.over(0) }
+// onKicked sends a kick indication and closes the connection (PROTOCOL.md 5.3).
+func (t *membership) onKicked(context.Context, bridge.Kicked) error { return t.sendKickAndClose(0) }
 
-// ended ends the conference for the client. On a shutdown it only closes the connection, and the
+// onEnded ends the conference for the client. On a shutdown or a move it only closes the connection, and the
 // client reconnects.
-func (t *seat) ended(_ context.Context, e bridge.Ended) error {
+func (t *membership) onEnded(_ context.Context, e bridge.Ended) error {
 	switch e.Reason {
 	case bridge.ByShutdown, bridge.ByMove:
 		return &dialects.Hangup{Code: websocket.CloseGoingAway, Reason: "going away"}
 	case bridge.ByTimeLimit:
-		return t.over(1)
+		return t.sendKickAndClose(1)
 	}
-	return t.over(0)
+	return t.sendKickAndClose(0)
 }
 
-func (t *seat) over(timeout int) error {
-	if err := t.s.say("CONFERENCE_KICK_indication", &kickIndication{Timeout: timeout}); err != nil {
+func (t *membership) sendKickAndClose(timeout int) error {
+	if err := t.s.send("CONFERENCE_KICK_indication", &kickIndication{Timeout: timeout}); err != nil {
 		return err
 	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "the conference is over"}
 }
 
-func (t *seat) relocated(context.Context, bridge.Relocated) error {
+func (t *membership) onRelocated(context.Context, bridge.Relocated) error {
 	return &dialects.Hangup{Code: websocket.CloseServiceRestart, Reason: "join again"}
 }
 
-// joinedBy announces a new member, always without media (PROTOCOL.md 5.1).
-func (t *seat) joinedBy(_ context.Context, e bridge.Joined) error {
+// onJoined announces a new member, always without media (PROTOCOL.md 5.1).
+func (t *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	if e.P.Kind.Hidden() {
 		return nil
 	}
 	m := t.addMember(e.P)
 	if e.P.Name == "" && e.P.Dialect != Name {
-		m.unnamed = t.s.c.After(nameTime, func(context.Context) error { return t.introduce(m) })
+		m.cancelNameWait = t.s.c.After(nameTimeout, func(context.Context) error { return t.announceDelayed(m) })
 		return nil
 	}
-	return t.welcomeMember(m)
+	return t.sendJoin(m)
 }
 
-// introduce announces a member that was held back for its name, and then its media.
-func (t *seat) introduce(m *member) error {
-	if m.unnamed == nil {
+// announceDelayed announces a member whose announcement was waiting for its name, and then its media.
+func (t *membership) announceDelayed(m *member) error {
+	if m.cancelNameWait == nil {
 		return nil
 	}
-	m.unnamed()
-	m.unnamed = nil
-	t.touch(m)
-	return t.welcomeMember(m)
+	m.cancelNameWait()
+	m.cancelNameWait = nil
+	t.scheduleIndication(m)
+	return t.sendJoin(m)
 }
 
-func (t *seat) welcomeMember(m *member) error {
-	return t.s.say("CONFERENCE_JOIN_indication", &joinIndication{Member: t.doc(m, none())})
+func (t *membership) sendJoin(m *member) error {
+	return t.s.send("CONFERENCE_JOIN_indication", &joinIndication{Member: t.memberObject(m, noMedia())})
 }
 
-func (t *seat) left(_ context.Context, e bridge.Left) error {
-	m := t.people[e.P.ID]
+func (t *membership) onLeft(_ context.Context, e bridge.Left) error {
+	m := t.participants[e.P.ID]
 	if m == nil || m == t.me {
 		return nil
 	}
-	delete(t.people, e.P.ID)
+	delete(t.participants, e.P.ID)
 	delete(t.streams, m.stream.id)
-	return t.farewell(m)
+	return t.sendLeave(m)
 }
 
-// farewell announces that a member has left, and cancels all further messages about it.
-func (t *seat) farewell(m *member) error {
-	unknown := m.unnamed != nil
-	m.forget()
+// sendLeave announces that a member has left, and cancels all further messages about it.
+func (t *membership) sendLeave(m *member) error {
+	unknown := m.cancelNameWait != nil
+	m.cancelPending()
 	id := m.id()
 	if r := t.receivers[id]; r != nil {
 		r.end()
@@ -135,29 +137,29 @@ func (t *seat) farewell(m *member) error {
 		return nil
 	}
 	moderator := m.moderates()
-	return t.s.say("CONFERENCE_LEAVE_indication", &leaveIndication{Member: leaverRef{m.ref(), moderator}})
+	return t.s.send("CONFERENCE_LEAVE_indication", &leaveIndication{Member: leaverRef{m.ref(), moderator}})
 }
 
-func (t *seat) published(ctx context.Context, e bridge.Published) error {
+func (t *membership) onPublished(ctx context.Context, e bridge.Published) error {
 	if t.streams[e.Pub.ID] != nil {
-		return t.republished(ctx, bridge.PublicationChanged{Pub: e.Pub})
+		return t.onPublicationChanged(ctx, bridge.PublicationChanged{Pub: e.Pub})
 	}
 	m := t.addStream(e.Pub)
 	if m == nil {
 		return nil
 	}
-	if m.extra() {
-		if err := t.welcomeMember(m); err != nil {
+	if m.isExtra() {
+		if err := t.sendJoin(m); err != nil {
 			return err
 		}
 	}
-	t.touch(m)
+	t.scheduleIndication(m)
 	return nil
 }
 
-// republished announces a changed stream. Mute events go to everybody, its owner included; changed
-// tracks only to the others (PROTOCOL.md 8.3, 8.4).
-func (t *seat) republished(_ context.Context, e bridge.PublicationChanged) error {
+// onPublicationChanged announces a changed stream. Mute events are sent to all members, including the owner;
+// changed tracks only to the others (PROTOCOL.md 8.3, 8.4).
+func (t *membership) onPublicationChanged(_ context.Context, e bridge.PublicationChanged) error {
 	m := t.streams[e.Pub.ID]
 	if m == nil {
 		return nil
@@ -168,17 +170,17 @@ func (t *seat) republished(_ context.Context, e bridge.PublicationChanged) error
 	if before == after {
 		return nil
 	}
-	t.touch(m)
+	t.scheduleIndication(m)
 	if before.audio && after.audio && before.audioMuted != after.audioMuted {
 		if after.audioMuted {
-			return t.mediaEvent(m, "audio_muted")
+			return t.sendMediaEvent(m, "audio_muted")
 		}
-		return t.mediaEvent(m, "audio_unmuted")
+		return t.sendMediaEvent(m, "audio_unmuted")
 	}
 	return nil
 }
 
-func (t *seat) unpublished(_ context.Context, e bridge.Unpublished) error {
+func (t *membership) onUnpublished(_ context.Context, e bridge.Unpublished) error {
 	m := t.streams[e.Pub.ID]
 	if m == nil {
 		return nil
@@ -187,55 +189,55 @@ func (t *seat) unpublished(_ context.Context, e bridge.Unpublished) error {
 	m.stream = stream{}
 	if m == t.me {
 		if t.publisher.pub == e.Pub.ID {
-			t.publisher.revoked()
+			t.publisher.onUnpublished()
 		}
 		return nil
 	}
-	if m.extra() {
-		return t.farewell(m)
+	if m.isExtra() {
+		return t.sendLeave(m)
 	}
 	if r := t.receivers[m.id()]; r != nil {
-		r.exchange.drop()
+		r.queue.dropQueued()
 		r.close()
 	}
-	t.touch(m)
+	t.scheduleIndication(m)
 	return nil
 }
 
-func (t *seat) talking(_ context.Context, e bridge.Talking) error {
-	m := t.people[e.ID]
+func (t *membership) onTalking(_ context.Context, e bridge.Talking) error {
+	m := t.participants[e.ID]
 	if m == nil {
 		return nil
 	}
 	m.talking = e.On
 	if !e.On {
-		return t.mediaEvent(m, "stop_speaking")
+		return t.sendMediaEvent(m, "stop_speaking")
 	}
 	t.room.Speaker = e.ID
-	if m != t.me && !m.told.audio {
-		return nil // the message that there is sound says it, too
+	if m != t.me && !m.lastSent.audio {
+		return nil // the MEDIA_indication that announces the audio includes the speaking state
 	}
-	return t.mediaEvent(m, "start_speaking")
+	return t.sendMediaEvent(m, "start_speaking")
 }
 
-// mediaEvent sends a MEDIA_event (PROTOCOL.md 5.8).
-func (t *seat) mediaEvent(m *member, what string) error {
-	if m.unnamed != nil {
-		return nil // its introduction will have the current state
+// sendMediaEvent sends a MEDIA_event (PROTOCOL.md 5.8).
+func (t *membership) sendMediaEvent(m *member, what string) error {
+	if m.cancelNameWait != nil {
+		return nil // the delayed announcement will have the current state
 	}
-	return t.s.say("MEDIA_event", &mediaEvent{Member: m.ref(), Event: what})
+	return t.s.send("MEDIA_event", &mediaEvent{Member: m.ref(), Event: what})
 }
 
-func (t *seat) peerChanged(ctx context.Context, e bridge.PeerChanged) error {
+func (t *membership) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error {
 	if p := t.peers[e.Peer]; p != nil {
-		return p.changed(ctx, e.Peer, e.State)
+		return p.onStateChange(ctx, e.Peer, e.State)
 	}
 	return nil
 }
 
-func (t *seat) peerTrack(ctx context.Context, e bridge.PeerTrack) error {
+func (t *membership) onPeerTrack(ctx context.Context, e bridge.PeerTrack) error {
 	if p := t.peers[e.Peer]; p != nil {
-		return p.track(ctx, e)
+		return p.onTrack(ctx, e)
 	}
 	return nil
 }

@@ -8,22 +8,22 @@ import (
 
 func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, renderers.Events(), map[string]string{
-		"Ending":        "remainingSeconds is told at the join; the end itself is Ended",
-		"Admitted":      "answered in the waiting room (join.go)",
-		"Entered":       "answered in the waiting room (join.go)",
-		"HandsLowered":  "Changed follows for each",
+		"Ending":        "remainingSeconds is sent in the join response; the end itself is Ended",
+		"Admitted":      "handled in the waiting room (join.go)",
+		"Entered":       "handled in the waiting room (join.go)",
+		"HandsLowered":  "a Changed follows for each participant",
 		"Quality":       "no message",
 		"Wanted":        "no message to pause a layer",
 		"ChatCleared":   "no message",
 		"SeenBy":        "no message",
 		"TypingNow":     "no message",
 		"DocChanged":    "no message",
-		"PeerCandidate": "candidates are in the descriptions",
+		"PeerCandidate": "candidates are in the SDP",
 		"PeerNegotiate": "there is no renegotiation",
 		"PeerChannel":   "no data channels",
 		"PeerMessage":   "no data channels",
-		"PeerHeard":     "the session makes Talking of it",
+		"PeerHeard":     "the session converts it to Talking",
 		"PeerStarved":   "no message",
-		"PeerSilence":   "the session makes PublicationChanged of it",
+		"PeerSilence":   "the session converts it to PublicationChanged",
 	})
 }

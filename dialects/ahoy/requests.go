@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Requests names all that clients can send, by messageType.
+// Requests returns the messageType of every message that clients can send.
 func (Dialect) Requests() []string {
-	return append(slices.Sorted(maps.Keys(requests)), slices.Sorted(maps.Keys(answers))...)
+	return append(slices.Sorted(maps.Keys(requests)), slices.Sorted(maps.Keys(responseHandlers))...)
 }

@@ -7,8 +7,8 @@ import (
 	"dragoman/dialects/ahoy/percent"
 )
 
-// plainSDP returns the description that a client sent, plain or escaped as
-// JavaScript's escape does (PROTOCOL.md 7.1).
+// plainSDP returns the SDP that a client sent, either plain or escaped with JavaScript's escape function
+// (PROTOCOL.md 7.1).
 func plainSDP(s string) bridge.SDP {
 	const escaped = "v%3D"
 	if len(s) >= len(escaped) && strings.EqualFold(s[:len(escaped)], escaped) {
@@ -17,7 +17,7 @@ func plainSDP(s string) bridge.SDP {
 	return bridge.SDP(s)
 }
 
-// kinds is what a description is about, or what is asked for.
+// kinds is a set of media kinds.
 type kinds struct{ audio, video bool }
 
 func (k kinds) none() bool { return !k.audio && !k.video }
@@ -35,12 +35,12 @@ func (k kinds) names() (all []string) {
 	return all
 }
 
-// sends returns what the maker of a description is going to send: per m-line,
-// port 0, inactive and recvonly mean that it sends nothing there (PROTOCOL.md 7.6).
-func sends(s bridge.SDP) (k kinds) {
-	session, on := true, true // of the whole session; of the m-line
-	media := false            // the session's own lines are over
-	var kind *bool            // that the m-line is of; nil: of none, or rejected
+// sentKinds returns the kinds that the author of an SDP sends. An m-line with port 0, a=inactive or a=recvonly
+// sends nothing (PROTOCOL.md 7.6).
+func sentKinds(s bridge.SDP) (k kinds) {
+	session, on := true, true // whether the session-level and the current m-line's directions send
+	media := false            // past the session-level lines
+	var kind *bool            // the field for the current m-line; nil for other kinds or port 0
 	done := func() {
 		if kind != nil && on {
 			*kind = true
@@ -50,7 +50,7 @@ func sends(s bridge.SDP) (k kinds) {
 		line = strings.TrimRight(line, "\r\n")
 		if m, ok := strings.CutPrefix(line, "m="); ok {
 			done()
-			kind, on, media = k.of(m), session, true
+			kind, on, media = k.fieldFor(m), session, true
 			if f := strings.Fields(m); len(f) < 2 || f[1] == "0" {
 				kind = nil
 			}
@@ -69,11 +69,11 @@ func sends(s bridge.SDP) (k kinds) {
 	return k
 }
 
-// directions says which a= lines mean that their maker sends.
+// directions maps each direction attribute to whether its author sends.
 var directions = map[string]bool{"a=sendrecv": true, "a=sendonly": true, "a=recvonly": false, "a=inactive": false}
 
-// of returns the field for the kind that an m-line begins with; nil: of no kind.
-func (k *kinds) of(line string) *bool {
+// fieldFor returns the field for the kind that an m-line starts with, or nil for other kinds.
+func (k *kinds) fieldFor(line string) *bool {
 	switch {
 	case strings.HasPrefix(line, "audio "):
 		return &k.audio

@@ -6,36 +6,36 @@ import (
 	"dragoman/bridge"
 )
 
-// receiver is what the client gets of one member: one connection, or two while one
-// replaces the other. There is at most one unanswered SDP_request, because all of
-// them have the same transactionID (PROTOCOL.md 7.3).
+// receiver manages the client's subscription to one member. It has one peer connection, or two while one replaces
+// the other. At most one SDP_request is unanswered, because all of them have the same transactionID (PROTOCOL.md
+// 7.3).
 type receiver struct {
-	t        *seat
-	id       string // memberID
-	exchange exchange
-	current  *reception // answered; nil: nothing is received
-	offered  *reception // not answered yet; nil: none is, or nobody wants it any more
-	hinted   bool       // the client was told once that it misses a track
+	t       *membership
+	id      string // memberID
+	queue   requestQueue
+	current *receiverConn // its offer was answered; nil if nothing is received
+	offered *receiverConn // its offer is unanswered; nil if there is none or the client has unsubscribed
+	hinted  bool          // the extra MEDIA_indication of onOfferTimeout was sent
 }
 
-// reception is a connection on which a member's media go to the client.
-type reception struct {
+// receiverConn is a peer connection that carries a member's media to the client.
+type receiverConn struct {
 	peer  bridge.Peer
 	kinds kinds
 }
 
 // media handles MEDIA_request (PROTOCOL.md 4.5). The response comes before the offers.
-func (t *seat) media(_ context.Context, m message) (answer, error) {
-	q, err := read[media](m)
+func (t *membership) media(_ context.Context, m message) (result, error) {
+	q, err := decodeBody[mediaBody](m)
 	if err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	if q.Members == nil {
-		return answer{}, bridge.Errorf(bridge.BadRequest, "members are missing")
+		return result{}, bridge.Errorf(bridge.BadRequest, "members is missing")
 	}
-	return answer{then: func(ctx context.Context) error {
+	return result{then: func(ctx context.Context) error {
 		for _, w := range *q.Members {
-			if err := t.get(ctx, w); err != nil {
+			if err := t.subscribe(ctx, w); err != nil {
 				return err
 			}
 		}
@@ -43,10 +43,9 @@ func (t *seat) media(_ context.Context, m message) (answer, error) {
 	}}, nil
 }
 
-// get does what one entry of a MEDIA_request asks. Unknown members and oneself
-// are passed over.
-func (t *seat) get(ctx context.Context, w wish) error {
-	m := t.find(w.MemberID)
+// subscribe applies one entry of a MEDIA_request. Unknown members and the client's own member are ignored.
+func (t *membership) subscribe(ctx context.Context, w mediaEntry) error {
+	m := t.findMember(w.MemberID)
 	if m == nil || m == t.me {
 		return nil
 	}
@@ -55,66 +54,66 @@ func (t *seat) get(ctx context.Context, w wish) error {
 	switch {
 	case want.none():
 		if r != nil {
-			r.exchange.drop()
+			r.queue.dropQueued()
 			r.close()
 		}
 		return nil
-	case want.and(m.has()).none():
-		return nil // the client asks again when there is something
+	case want.and(m.sharedKinds()).none():
+		return nil // the client requests again when the member shares media
 	case r == nil:
-		r = &receiver{t: t, id: w.MemberID, exchange: exchange{c: t.s.c}}
+		r = &receiver{t: t, id: w.MemberID, queue: requestQueue{c: t.s.c}}
 		t.receivers[w.MemberID] = r
 	}
-	return r.exchange.whenFree(ctx, func(ctx context.Context) error { return r.ask(ctx, m, want) })
+	return r.queue.whenFree(ctx, func(ctx context.Context) error { return r.sendOffer(ctx, m, want) })
 }
 
-// has returns what the member shares.
-func (m *member) has() kinds {
+// sharedKinds returns the kinds that the member shares.
+func (m *member) sharedKinds() kinds {
 	return kinds{m.stream.audio != bridge.Absent, m.stream.video != bridge.Absent}
 }
 
-// ask offers the wanted tracks that the member has on a new connection. The previous one goes on
-// until the client answers.
-func (r *receiver) ask(ctx context.Context, m *member, want kinds) error {
-	want = want.and(m.has())
+// sendOffer offers the requested tracks that the member shares on a new peer connection. The previous one
+// continues until the client answers.
+func (r *receiver) sendOffer(ctx context.Context, m *member, want kinds) error {
+	want = want.and(m.sharedKinds())
 	if want.none() {
 		r.close()
 		return nil
 	}
 	offer, err := r.open(ctx, m, want)
 	if err != nil {
-		r.t.s.c.Log.Debug("no connection for a member's media", "member", m.who().ID, "err", err)
+		r.t.s.c.Log.Debug("could not create a peer connection for a subscription", "member", m.info().ID, "err", err)
 		r.close()
-		return r.t.noteFailure("The media of "+nameOrSomebody(m.name())+" could not be received", err)
+		return r.t.noteFailure("The media of "+nameForNote(m.name())+" could not be received", err)
 	}
-	r.exchange.sent(r.id, answerTime, func(context.Context) error { return r.unanswered(m) })
+	r.queue.markSent(r.id, answerTimeout, func(context.Context) error { return r.onOfferTimeout(m) })
 	q := &sendMedia{Member: m.ref(), SDP: string(offer)}
-	q.TransactionID = text(r.id)
-	return r.t.s.say("SDP_request", q)
+	q.TransactionID = jsonString(r.id)
+	return r.t.s.send("SDP_request", q)
 }
 
-// unanswered gives up an offer. After two quick requests, one client takes the first offer as the
-// reply to both and ignores the second. If it then has fewer tracks than exist, one
-// MEDIA_indication makes it ask again.
-func (r *receiver) unanswered(m *member) error {
+// onOfferTimeout abandons an unanswered offer. After two quick requests, one client takes the first offer as the
+// reply to both and ignores the second. If that client then lacks a track, one MEDIA_indication makes it request
+// the media again.
+func (r *receiver) onOfferTimeout(m *member) error {
 	missed := r.offered
 	r.drop(&r.offered)
 	if missed == nil || r.current == nil || r.hinted || missed.kinds.and(r.current.kinds) == missed.kinds {
 		return nil
 	}
 	r.hinted = true
-	return r.t.indicate(m)
+	return r.t.sendMediaIndication(m)
 }
 
 func (r *receiver) open(ctx context.Context, m *member, want kinds) (bridge.SDP, error) {
-	ctx, cancel := context.WithTimeout(ctx, offerTime)
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
-	// No message says that a camera is off: the picture would stand still.
-	peer, err := r.t.connect(ctx, r, bridge.PeerOptions{Timeout: connectTime, Placeholder: true})
+	// No message announces that a camera is off, so the video would freeze without a placeholder.
+	peer, err := r.t.openPeer(ctx, r, bridge.PeerOptions{Timeout: connectTimeout, Placeholder: true})
 	if err != nil {
 		return "", err
 	}
-	r.offered = &reception{peer, want}
+	r.offered = &receiverConn{peer, want}
 	o := bridge.SendOptions{NoAudio: !want.audio, NoVideo: !want.video, Stream: r.id}
 	if err := peer.Send(m.stream.id, o); err != nil {
 		return "", err
@@ -122,26 +121,25 @@ func (r *receiver) open(ctx context.Context, m *member, want kinds) (bridge.SDP,
 	return peer.Offer(ctx)
 }
 
-// described handles SDP_response (PROTOCOL.md 7.3). An answer that nobody has asked for is
-// ignored.
-func (t *seat) described(ctx context.Context, m message) error {
+// onSDPResponse handles SDP_response (PROTOCOL.md 7.3). An unsolicited response is ignored.
+func (t *membership) onSDPResponse(ctx context.Context, m message) error {
 	id := m.transaction()
 	r := t.receivers[id]
-	if r == nil || !r.exchange.take(id) {
+	if r == nil || !r.queue.markAnswered(id) {
 		return nil
 	}
-	if r.offered != nil { // else unsubscribed in the meantime
-		r.answered(ctx, m)
+	if r.offered != nil { // nil if the client has unsubscribed in the meantime
+		r.applyAnswer(ctx, m)
 	}
-	return r.exchange.proceed(ctx)
+	return r.queue.sendNext(ctx)
 }
 
-// answered takes the answer for a connection, even if another is about to replace
-// it: the client may never answer for that.
-func (r *receiver) answered(ctx context.Context, m message) {
-	a, err := read[sdpAnswer](m)
+// applyAnswer applies the client's answer, even if a queued request is about to replace the peer connection,
+// because the client may never answer that request.
+func (r *receiver) applyAnswer(ctx context.Context, m message) {
+	a, err := decodeBody[sdpAnswer](m)
 	if err == nil && a.ok() {
-		ctx, cancel := context.WithTimeout(ctx, offerTime)
+		ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 		defer cancel()
 		if err = r.offered.peer.Accept(ctx, plainSDP(a.SDP)); err == nil {
 			r.drop(&r.current)
@@ -149,17 +147,17 @@ func (r *receiver) answered(ctx context.Context, m message) {
 			return
 		}
 	}
-	r.t.s.c.Log.Info("no use of an answer", "peer", r.offered.peer.ID(), "err", err)
+	r.t.s.c.Log.Info("subscription failed: the client's SDP answer is a refusal or invalid", "peer", r.offered.peer.ID(), "err", err)
 	r.drop(&r.offered)
 }
 
-// changed implements peerOwner. What has failed is not tried again: the client asks
-// when it wants to.
-func (r *receiver) changed(_ context.Context, id bridge.PeerID, s bridge.PeerState) error {
+// onStateChange implements peerOwner. A failed peer connection is not retried; the client can request the media
+// again.
+func (r *receiver) onStateChange(_ context.Context, id bridge.PeerID, s bridge.PeerState) error {
 	if s != bridge.PeerFailed && s != bridge.PeerClosed {
 		return nil
 	}
-	for _, c := range []**reception{&r.current, &r.offered} {
+	for _, c := range []**receiverConn{&r.current, &r.offered} {
 		if *c != nil && (*c).peer.ID() == id {
 			r.drop(c)
 		}
@@ -167,25 +165,25 @@ func (r *receiver) changed(_ context.Context, id bridge.PeerID, s bridge.PeerSta
 	return nil
 }
 
-// track implements peerOwner.
-func (*receiver) track(context.Context, bridge.PeerTrack) error { return nil }
+// onTrack implements peerOwner.
+func (*receiver) onTrack(context.Context, bridge.PeerTrack) error { return nil }
 
-// drop closes a connection and forgets it; nil is none.
-func (r *receiver) drop(c **reception) {
+// drop closes the peer connection *c, if any, and sets *c to nil.
+func (r *receiver) drop(c **receiverConn) {
 	if *c != nil {
-		r.t.disconnect((*c).peer)
+		r.t.closePeer((*c).peer)
 		*c = nil
 	}
 }
 
-// close closes the connections.
+// close closes both peer connections.
 func (r *receiver) close() {
 	r.drop(&r.current)
 	r.drop(&r.offered)
 }
 
-// end forgets everything, for a member who left.
+// end discards the pending requests and closes the peer connections.
 func (r *receiver) end() {
-	r.exchange.end()
+	r.queue.end()
 	r.close()
 }

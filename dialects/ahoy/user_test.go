@@ -16,22 +16,22 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// object is a message.
+// object is a JSON message.
 type object = map[string]any
 
-// user is an Ahoy client that a test drives step by step.
-type user struct {
-	t      testing.TB
-	w      *world
-	id     string // memberID
-	ws     *websocket.Conn
-	frames chan object
-	over   error // why frames is closed
-	calls  int
+// testClient is an Ahoy client that a test drives step by step.
+type testClient struct {
+	t       testing.TB
+	w       *world
+	id      string // memberID
+	ws      *websocket.Conn
+	frames  chan object
+	readErr error // the read error that closed frames
+	calls   int
 }
 
-// dial connects.
-func (w *world) dial() *user {
+// dial connects a new client.
+func (w *world) dial() *testClient {
 	w.T.Helper()
 	d := dialecttest.Dialer(w)
 	d.Subprotocols = []string{"conference-protocol"}
@@ -39,13 +39,13 @@ func (w *world) dial() *user {
 	if err != nil {
 		w.T.Fatal(err)
 	}
-	u := &user{t: w.T, w: w, ws: ws, frames: make(chan object, 1000)}
+	u := &testClient{t: w.T, w: w, ws: ws, frames: make(chan object, 1000)}
 	go func() {
 		defer close(u.frames)
 		for {
 			_, data, err := ws.ReadMessage()
 			if err != nil {
-				u.over = err
+				u.readErr = err
 				return
 			}
 			var m object
@@ -59,26 +59,26 @@ func (w *world) dial() *user {
 	return u
 }
 
-// member connects, joins, and fails unless the status is 200.
-func (w *world) member(room, name string) *user {
+// joinClient connects and joins. It fails the test if the join is refused.
+func (w *world) joinClient(room, name string) *testClient {
 	w.T.Helper()
 	u := w.dial()
-	r := u.ask("CONFERENCE_JOIN_request", object{"conferenceID": room, "name": name})
+	r := u.request("CONFERENCE_JOIN_request", object{"conferenceID": room, "name": name})
 	u.id, _ = r["memberID"].(string)
 	if u.id == "" {
-		w.T.Fatalf("%s does not get in: %v", name, r)
+		w.T.Fatalf("%s could not join: %v", name, r)
 	}
 	return u
 }
 
 // close closes the connection.
-func (u *user) close() {
+func (u *testClient) close() {
 	u.ws.Close()
 	synctest.Wait()
 }
 
 // send sends a message.
-func (u *user) send(m any) {
+func (u *testClient) send(m any) {
 	u.t.Helper()
 	data, err := json.Marshal(m)
 	if err != nil {
@@ -87,15 +87,15 @@ func (u *user) send(m any) {
 	u.raw(string(data))
 }
 
-func (u *user) raw(text string) {
+func (u *testClient) raw(text string) {
 	u.t.Helper()
 	if err := u.ws.WriteMessage(websocket.TextMessage, []byte(text)); err != nil {
 		u.t.Errorf("send: %v", err)
 	}
 }
 
-// ask sends a request and returns the next frame, which must be its response.
-func (u *user) ask(kind string, m object) object {
+// request sends a request and returns the next frame, which must be its response.
+func (u *testClient) request(kind string, m object) object {
 	u.t.Helper()
 	u.calls++
 	id := fmt.Sprint("call-", u.calls)
@@ -106,50 +106,50 @@ func (u *user) ask(kind string, m object) object {
 	u.send(all)
 	r := u.next()
 	if r["transactionID"] != id {
-		u.t.Errorf("the answer to %s is %v", kind, r)
+		u.t.Errorf("wrong response to %s: %v", kind, r)
 	}
 	return r
 }
 
-// status is ask for the status alone.
-func (u *user) status(kind string, m object) int {
+// status sends a request and returns the status of its response.
+func (u *testClient) status(kind string, m object) int {
 	u.t.Helper()
-	s, _ := u.ask(kind, m)["status"].(float64)
+	s, _ := u.request(kind, m)["status"].(float64)
 	return int(s)
 }
 
 // next returns the next frame.
-func (u *user) next() object {
+func (u *testClient) next() object {
 	u.t.Helper()
 	late := time.NewTimer(10 * time.Second)
 	defer late.Stop()
 	select {
 	case m, ok := <-u.frames:
 		if !ok {
-			u.t.Fatalf("the connection is closed: %v", u.over)
+			u.t.Fatalf("the connection is closed: %v", u.readErr)
 		}
-		synctest.Wait() // until the server has done all that goes with it
+		synctest.Wait() // let the server finish the related work
 		return m
 	case <-late.C:
-		u.t.Fatal("nothing comes")
+		u.t.Fatal("timed out waiting for a message")
 	}
 	return nil
 }
 
-// hear checks that the next frame has what want has, and returns it.
-func (u *user) hear(kind string, want object) object {
+// expect checks that the next frame has the message type and the fields of want, and returns it.
+func (u *testClient) expect(kind string, want object) object {
 	u.t.Helper()
 	m := u.next()
 	all := object{"messageType": kind}
 	for k, v := range want {
 		all[k] = v
 	}
-	like(u.t, m, all)
+	checkSubset(u.t, m, all)
 	return m
 }
 
-// like fails unless got has all that want has.
-func like(t testing.TB, got, want object) {
+// checkSubset fails the test unless got contains all fields of want.
+func checkSubset(t testing.TB, got, want object) {
 	t.Helper()
 	b, err := json.Marshal(want)
 	if err != nil {
@@ -159,28 +159,28 @@ func like(t testing.TB, got, want object) {
 	if err := json.Unmarshal(b, &plain); err != nil {
 		t.Fatal(err)
 	}
-	if !has(got, plain) {
+	if !containsFields(got, plain) {
 		g, _ := json.Marshal(got)
 		t.Errorf("got  %s\nwant %s", g, b)
 	}
 }
 
-func has(got, want any) bool {
+func containsFields(got, want any) bool {
 	w, ok := want.(map[string]any)
 	if !ok {
 		return reflect.DeepEqual(got, want)
 	}
 	g, ok := got.(map[string]any)
 	for k, v := range w {
-		if ok = ok && has(g[k], v); !ok {
+		if ok = ok && containsFields(g[k], v); !ok {
 			return false
 		}
 	}
 	return ok
 }
 
-// silent checks that nothing comes for a second.
-func (u *user) silent() {
+// expectNothing checks that no message arrives for a second.
+func (u *testClient) expectNothing() {
 	u.t.Helper()
 	wait(second)
 	select {
@@ -188,14 +188,14 @@ func (u *user) silent() {
 		if ok {
 			u.t.Errorf("want nothing, got %v", m)
 		} else {
-			u.t.Errorf("want nothing, the connection is closed: %v", u.over)
+			u.t.Errorf("want nothing, the connection is closed: %v", u.readErr)
 		}
 	default:
 	}
 }
 
-// closed checks that the server closes with a code.
-func (u *user) closed(code int) {
+// expectClose checks that the server closes the connection with the code.
+func (u *testClient) expectClose(code int) {
 	u.t.Helper()
 	late := time.NewTimer(time.Minute)
 	defer late.Stop()
@@ -209,9 +209,9 @@ func (u *user) closed(code int) {
 		u.t.Error("want the connection closed, it is open")
 		return
 	}
-	e, ok := errors.AsType[*websocket.CloseError](u.over)
+	e, ok := errors.AsType[*websocket.CloseError](u.readErr)
 	if !ok || e.Code != code {
-		u.t.Errorf("closed with %v, want %d", u.over, code)
+		u.t.Errorf("closed with %v, want %d", u.readErr, code)
 	}
 }
 
@@ -222,13 +222,13 @@ func wait(d time.Duration) {
 	synctest.Wait()
 }
 
-// share publishes until the engine has media, and returns the peer.
-func (u *user) share(audio, video bool) *bridgetest.Peer {
+// share publishes a stream and returns its peer connection.
+func (u *testClient) share(audio, video bool) *bridgetest.Peer {
 	u.t.Helper()
 	if s := u.status("MEDIA_SHARE_request", object{"audio": audio, "video": video}); s != 200 {
 		u.t.Fatalf("share: %d", s)
 	}
-	p := u.offered()
+	p := u.answerShareOffer()
 	if err := u.w.publish(u.id, "camera"); err != nil {
 		u.t.Fatal(err)
 	}
@@ -236,16 +236,16 @@ func (u *user) share(audio, video bool) *bridgetest.Peer {
 	return p
 }
 
-// offered answers a MEDIA_RECEIVE_request.
-func (u *user) offered() *bridgetest.Peer {
+// answerShareOffer answers a MEDIA_RECEIVE_request.
+func (u *testClient) answerShareOffer() *bridgetest.Peer {
 	u.t.Helper()
-	q := u.hear("MEDIA_RECEIVE_request", nil)
+	q := u.expect("MEDIA_RECEIVE_request", nil)
 	u.answer("MEDIA_RECEIVE_response", q)
 	return u.w.last[u.id][true]
 }
 
 // answer answers an offer.
-func (u *user) answer(kind string, q object) {
+func (u *testClient) answer(kind string, q object) {
 	u.t.Helper()
 	sdp, err := u.w.Describe(context.Background(), u.id, answerWish(), q["sdp"].(string))
 	if err != nil {
@@ -255,14 +255,14 @@ func (u *user) answer(kind string, q object) {
 	synctest.Wait()
 }
 
-// get asks for a member's media and takes it.
-func (u *user) get(id string, audio, video bool) *bridgetest.Peer {
+// subscribe requests a member's media and answers the offer.
+func (u *testClient) subscribe(id string, audio, video bool) *bridgetest.Peer {
 	u.t.Helper()
 	wish := object{"memberID": id, "audio": audio, "video": video}
 	if s := u.status("MEDIA_request", object{"members": []any{wish}}); s != 200 {
-		u.t.Fatalf("get: %d", s)
+		u.t.Fatalf("media request: got status %d, want 200", s)
 	}
-	q := u.hear("SDP_request", object{"transactionID": id, "member": object{"memberID": id}})
+	q := u.expect("SDP_request", object{"transactionID": id, "member": object{"memberID": id}})
 	u.answer("SDP_response", q)
 	return u.w.last[u.id][false]
 }

@@ -6,93 +6,92 @@ import (
 	"dragoman/bridge"
 )
 
-// TestWaitingRoom: the response to a join waits until a moderator has decided
-// (PROTOCOL.md 4.2).
+// TestWaitingRoom checks that the response to a join is delayed until a moderator has decided (PROTOCOL.md 4.2).
 func TestWaitingRoom(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.room(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
+		w.createRoom(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		mod := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Secret: "m"})
-		knock := func(u *user, id string) bridge.ParticipantID {
+		knock := func(u *testClient, id string) bridge.ParticipantID {
 			t.Helper()
 			u.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "r", "name": "A", "transactionID": id})
-			u.silent()
+			u.expectNothing()
 			for _, e := range mod.Events() {
 				if k, ok := e.(bridge.Knocked); ok && !k.Gone {
 					return k.P.ID
 				}
 			}
-			t.Fatal("nobody knocks")
+			t.Fatal("the moderator got no Knocked event")
 			return bridge.ParticipantID{}
 		}
 		a := w.dial()
 		id := knock(a, "in")
 		for kind, want := range map[string]int{"MEDIA_request": 403, "CHAT_MESSAGE_request": 403, "CONFERENCE_LOCK_request": 403, "MEDIA_SHARE_request": 403} {
 			if s := a.status(kind, object{"members": []any{}, "message": object{"text": "x"}}); s != want {
-				t.Errorf("%s of one who waits: %d, want %d", kind, s, want)
+				t.Errorf("%s from the waiting room: got %d, want %d", kind, s, want)
 			}
 		}
 		mod.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "inside only"})
-		a.silent()
+		a.expectNothing()
 		mod.Must(bridge.Admit{Target: id, OK: true})
-		a.hear("CONFERENCE_JOIN_response", object{"transactionID": "in", "status": 200, "speaker": true, "moderator": false})
+		a.expect("CONFERENCE_JOIN_response", object{"transactionID": "in", "status": 200, "speaker": true, "moderator": false})
 		if s := a.status("CHAT_MESSAGE_request", object{"message": object{"text": "x"}}); s != 200 {
-			t.Errorf("chat of one who was let in: %d", s)
+			t.Errorf("chat after the admission: got %d, want 200", s)
 		}
 
 		b := w.dial()
 		id = knock(b, "out")
 		mod.Must(bridge.Admit{Target: id})
-		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "out", "status": 470, "reason": "locked"})
-		b.silent() // the connection stays, and may knock again
+		b.expect("CONFERENCE_JOIN_response", object{"transactionID": "out", "status": 470, "reason": "locked"})
+		b.expectNothing() // the connection stays open and may join again
 		id = knock(b, "again")
 		mod.Must(bridge.Kick{Target: id})
-		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "again", "status": 470})
+		b.expect("CONFERENCE_JOIN_response", object{"transactionID": "again", "status": 470})
 
-		// Leaving, and joining anew, end the waiting.
+		// A leave or a new join ends the wait.
 		knock(b, "leaves")
 		b.send(object{"messageType": "CONFERENCE_LEAVE_request", "transactionID": "l"})
-		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "leaves", "status": 470})
-		b.hear("CONFERENCE_LEAVE_response", object{"transactionID": "l", "status": 200})
+		b.expect("CONFERENCE_JOIN_response", object{"transactionID": "leaves", "status": 470})
+		b.expect("CONFERENCE_LEAVE_response", object{"transactionID": "l", "status": 200})
 		knock(b, "first")
 		b.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "nowhere", "transactionID": "second"})
-		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "first", "status": 470})
-		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "second", "status": 404})
+		b.expect("CONFERENCE_JOIN_response", object{"transactionID": "first", "status": 470})
+		b.expect("CONFERENCE_JOIN_response", object{"transactionID": "second", "status": 404})
 
-		// A room that is full by the time of the admission.
+		// The room is full at the time of the admission.
 		mod.Events()
 		id = knock(b, "late")
 		mod.Must(bridge.SetMax{Max: 2})
 		mod.Must(bridge.Admit{Target: id, OK: true})
-		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "late", "status": 486, "reason": "conference full"})
+		b.expect("CONFERENCE_JOIN_response", object{"transactionID": "late", "status": 486, "reason": "conference full"})
 		mod.Must(bridge.SetMax{})
 
-		// One who is inside is put back.
+		// An admitted member is moved back to the waiting room.
 		mod.Events()
 		mod.Must(bridge.SendToWaiting{Target: participant(t, mod, "A")})
-		a.hear("CONFERENCE_KICK_indication", object{"timeout": 0})
-		a.closed(1000)
+		a.expect("CONFERENCE_KICK_indication", object{"timeout": 0})
+		a.expectClose(1000)
 
 		// The room ends.
 		knock(b, "end")
 		mod.Must(bridge.CloseRoom{})
-		b.hear("CONFERENCE_JOIN_response", object{"transactionID": "end", "status": 404})
-		b.silent()
+		b.expect("CONFERENCE_JOIN_response", object{"transactionID": "end", "status": 404})
+		b.expectNothing()
 	})
 }
 
-// TestWaitingGoes: one who waits and goes is gone.
-func TestWaitingGoes(t *testing.T) {
+// TestWaitingClientDisconnects checks that a client that disconnects is removed from the waiting room.
+func TestWaitingClientDisconnects(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.room(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
+		w.createRoom(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		mod := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Secret: "m"})
 		a := w.dial()
 		a.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "r", "name": "A"})
-		a.silent()
+		a.expectNothing()
 		a.close()
 		wait(second)
 		events := mod.Events()
 		if k, ok := events[len(events)-1].(bridge.Knocked); !ok || !k.Gone {
-			t.Errorf("the moderator was told %+v last", events[len(events)-1])
+			t.Errorf("the moderator's last event is %+v, want Knocked with Gone", events[len(events)-1])
 		}
 	})
 }

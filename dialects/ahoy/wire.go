@@ -12,51 +12,50 @@ import (
 	"dragoman/bridge"
 )
 
-// The types of what clients send (PROTOCOL.md 4 and 7). What the server sends is
-// beside its struct below.
+// The types of client messages (PROTOCOL.md 4 and 7). The types of server messages are noted at their structs
+// below.
 const (
-	createRequest     = "CONFERENCE_CREATE_request"
-	joinRequest       = "CONFERENCE_JOIN_request"
-	leaveRequest      = "CONFERENCE_LEAVE_request"
-	kickRequest       = "CONFERENCE_KICK_request"
-	lockRequest       = "CONFERENCE_LOCK_request"
-	describeRequest   = "CONFERENCE_DESCRIPTION_request"
-	destroyRequest    = "CONFERENCE_DESTROY_request"
-	shareRequest      = "MEDIA_SHARE_request"
-	mediaRequest      = "MEDIA_request"
-	chatRequest       = "CHAT_MESSAGE_request"
-	receiveResponse   = "MEDIA_RECEIVE_response"
-	descriptionAnswer = "SDP_response"
-	requestSuffix     = "_request"
-	responseSuffix    = "_response"
-	statusOK          = 200
-	unlimited         = -1 // remainingSeconds without a time limit
-	largest           = count(1_000_000_000)
-	defaultVideoKbit  = 500 // PROTOCOL.md 4.4
-	bitsPerKilobit    = 1000
+	createRequest    = "CONFERENCE_CREATE_request"
+	joinRequest      = "CONFERENCE_JOIN_request"
+	leaveRequest     = "CONFERENCE_LEAVE_request"
+	kickRequest      = "CONFERENCE_KICK_request"
+	lockRequest      = "CONFERENCE_LOCK_request"
+	describeRequest  = "CONFERENCE_DESCRIPTION_request"
+	destroyRequest   = "CONFERENCE_DESTROY_request"
+	shareRequest     = "MEDIA_SHARE_request"
+	mediaRequest     = "MEDIA_request"
+	chatRequest      = "CHAT_MESSAGE_request"
+	receiveResponse  = "MEDIA_RECEIVE_response"
+	sdpResponse      = "SDP_response"
+	requestSuffix    = "_request"
+	responseSuffix   = "_response"
+	statusOK         = 200
+	unlimited        = -1 // remainingSeconds without a time limit
+	maxCount         = count(1_000_000_000)
+	defaultVideoKbit = 500 // PROTOCOL.md 4.4
+	bitsPerKilobit   = 1000
 )
 
 var errNoMessage = errors.New("the frame has no messageType")
 
-// message is a frame of which the envelope was understood.
+// message is a frame whose envelope has been decoded.
 type message struct {
 	kind string          // messageType
-	id   json.RawMessage // transactionID as it came; nil: there was none
+	id   json.RawMessage // the raw transactionID; nil if absent
 	data []byte          // the whole object
 }
 
-// decode reads the envelope of a frame. An error means that the frame is none of
-// this dialect and gets no answer.
+// decode reads the envelope of a frame. An error means that the frame is not an Ahoy message and gets no response.
 func decode(data []byte) (message, error) {
 	if !utf8.Valid(data) {
-		return message{}, errors.New("the frame is not UTF-8") // it would break those it is passed on to
+		return message{}, errors.New("the frame is not UTF-8") // relaying it would break other clients' connections
 	}
 	var head struct {
 		MessageType   *string         `json:"messageType"`
 		TransactionID json.RawMessage `json:"transactionID"`
 	}
 	if err := json.Unmarshal(data, &head); err != nil {
-		return message{}, fmt.Errorf("envelope: %w", err)
+		return message{}, fmt.Errorf("cannot decode the envelope: %w", err)
 	}
 	if head.MessageType == nil {
 		return message{}, errNoMessage
@@ -68,8 +67,7 @@ func decode(data []byte) (message, error) {
 	return m, nil
 }
 
-// transaction returns the transactionID as text; ids of other types than string
-// have their JSON text.
+// transaction returns the transactionID as a string. For other JSON types it returns the JSON text.
 func (m message) transaction() string {
 	var s string
 	if json.Unmarshal(m.id, &s) == nil {
@@ -78,8 +76,8 @@ func (m message) transaction() string {
 	return string(m.id)
 }
 
-// read decodes the message's own properties into one of the structs below.
-func read[T any](m message) (T, error) {
+// decodeBody decodes the message's type-specific properties into one of the structs below.
+func decodeBody[T any](m message) (T, error) {
 	var v T
 	if err := json.Unmarshal(m.data, &v); err != nil {
 		return v, &bridge.Error{Code: bridge.BadRequest, Err: fmt.Errorf("%s: %w", m.kind, err)}
@@ -87,8 +85,7 @@ func read[T any](m message) (T, error) {
 	return v, nil
 }
 
-// encode writes a message. Text is not escaped for HTML: old clients look at raw
-// strings.
+// encode marshals a message. Text is not HTML-escaped, because old clients inspect the raw strings.
 func encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -104,7 +101,7 @@ func isNull(raw json.RawMessage) bool { return len(raw) == 0 || string(raw) == "
 // flag is a boolean as clients write it: true, false, 1, 0, null (PROTOCOL.md 3).
 type flag bool
 
-// UnmarshalJSON takes every form of a flag.
+// UnmarshalJSON accepts every form of a flag.
 func (f *flag) UnmarshalJSON(b []byte) error {
 	switch string(b) {
 	case "true":
@@ -112,7 +109,7 @@ func (f *flag) UnmarshalJSON(b []byte) error {
 	case "false", "null":
 		*f = false
 	default:
-		n, err := number(string(b))
+		n, err := parseNumber(string(b))
 		if err != nil {
 			return err
 		}
@@ -121,11 +118,11 @@ func (f *flag) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// count is a number as clients write it: a number or a decimal string. 0 stands
-// for null, nothing, and everything negative: no limit. Fractions are cut off.
+// count is a number as clients write it: a JSON number or a decimal string. Null, the empty string and negative
+// values become 0, which means no limit. Fractions are truncated.
 type count int64
 
-// UnmarshalJSON takes every form of a count.
+// UnmarshalJSON accepts every form of a count.
 func (c *count) UnmarshalJSON(b []byte) error {
 	text := string(b)
 	if len(b) > 0 && b[0] == '"' {
@@ -137,16 +134,16 @@ func (c *count) UnmarshalJSON(b []byte) error {
 		*c = 0
 		return nil
 	}
-	n, err := number(text)
+	n, err := parseNumber(text)
 	if err != nil {
 		return err
 	}
-	*c = count(min(max(n, 0), float64(largest)))
+	*c = count(min(max(n, 0), float64(maxCount)))
 	return nil
 }
 
-// number reads a decimal number. One that is too large for a float64 is infinite.
-func number(s string) (float64, error) {
+// parseNumber parses a decimal number. A number too large for a float64 becomes infinity.
+func parseNumber(s string) (float64, error) {
 	n, err := strconv.ParseFloat(s, 64)
 	if strings.Trim(s, "0123456789+-.eE") != "" || err != nil && !errors.Is(err, strconv.ErrRange) {
 		return 0, errors.New("not a number")
@@ -154,9 +151,9 @@ func number(s string) (float64, error) {
 	return n, nil
 }
 
-// What clients ask. Strings are "" when null or absent.
+// Bodies of client messages. Strings are "" when null or absent.
 type (
-	create struct {
+	createBody struct {
 		ConferenceID      string `json:"conferenceID"`
 		ConferenceName    string `json:"conferenceName"`
 		Description       string `json:"description"`
@@ -167,7 +164,7 @@ type (
 		MaxVideoBitrate   count  `json:"maxVideoBitrate"` // kbit/s
 		TimeLimit         count  `json:"timeLimit"`       // seconds
 	}
-	join struct {
+	joinBody struct {
 		ConferenceID string          `json:"conferenceID"`
 		Name         string          `json:"name"`
 		Password     string          `json:"password"`
@@ -175,29 +172,29 @@ type (
 		Session      json.RawMessage `json:"session"`
 		UUID         json.RawMessage `json:"uuid"`
 	}
-	kick struct {
+	kickBody struct {
 		MemberID string `json:"memberID"`
 	}
-	lock struct {
+	lockBody struct {
 		Lock flag `json:"lock"`
 	}
-	describe struct {
+	describeBody struct {
 		Description json.RawMessage `json:"description"`
 	}
-	share struct {
+	shareBody struct {
 		Audio           flag  `json:"audio"`
 		Video           flag  `json:"video"`
 		MaxVideoBitrate count `json:"maxVideoBitrate"` // kbit/s
 	}
-	media struct {
-		Members *[]wish `json:"members"`
+	mediaBody struct {
+		Members *[]mediaEntry `json:"members"`
 	}
-	wish struct {
+	mediaEntry struct {
 		MemberID string `json:"memberID"`
 		Audio    flag   `json:"audio"`
 		Video    flag   `json:"video"`
 	}
-	chat struct {
+	chatBody struct {
 		Message json.RawMessage `json:"message"`
 	}
 	chatText struct {
@@ -210,11 +207,10 @@ type (
 	}
 )
 
-// ok reports whether the client agreed.
+// ok reports whether the client accepted the offer.
 func (a sdpAnswer) ok() bool { return (a.Status == nil || *a.Status == statusOK) && a.SDP != "" }
 
-// envelope begins every message of the server. Only responses have a status and
-// a reason.
+// envelope is the common part of every server message. Only responses have a status and a reason.
 type envelope struct {
 	MessageType   string          `json:"messageType"`
 	Status        int             `json:"status,omitempty"`
@@ -227,7 +223,7 @@ func (e *envelope) head() *envelope { return e }
 // response is a struct that embeds envelope.
 type response interface{ head() *envelope }
 
-// Responses. The others have nothing but the envelope.
+// Responses with a body. All other responses have only the envelope.
 type (
 	createResponse struct {
 		envelope
@@ -260,7 +256,7 @@ type (
 	}
 )
 
-// iceServer is a W3C RTCIceServer with the property of older browsers beside it.
+// iceServer is a W3C RTCIceServer that also has the url property for older browsers.
 type iceServer struct {
 	URLs       string `json:"urls"`
 	URL        string `json:"url"`
@@ -268,7 +264,7 @@ type iceServer struct {
 	Credential string `json:"credential,omitempty"`
 }
 
-// Parts of members.
+// Member objects and their parts.
 type (
 	memberDoc struct {
 		Name      string   `json:"name"`
@@ -336,7 +332,7 @@ type (
 		envelope
 		From    memberRef       `json:"from"`
 		Message json.RawMessage `json:"message"`
-		// Notice marks a message of the server itself. The lobby shows it at once.
+		// Notice marks a message from the server itself. The lobby shows it immediately.
 		Notice bool `json:"notice,omitempty"`
 	}
 	receiveMedia struct { // MEDIA_RECEIVE_request

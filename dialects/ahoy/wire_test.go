@@ -22,14 +22,14 @@ func TestFlag(t *testing.T) {
 	for _, in := range []string{`"true"`, `"1"`, `{}`, `[]`, `""`} {
 		var f flag
 		if json.Unmarshal([]byte(in), &f) == nil {
-			t.Errorf("%s is a flag", in)
+			t.Errorf("%s was accepted as a flag", in)
 		}
 	}
 }
 
 func TestCount(t *testing.T) {
 	for in, want := range map[string]count{
-		`5`: 5, `"5"`: 5, `5.9`: 5, `0`: 0, `-3`: 0, `"-3"`: 0, `null`: 0, `""`: 0, `1e300`: largest, `1e400`: largest, `"999999999999"`: largest,
+		`5`: 5, `"5"`: 5, `5.9`: 5, `0`: 0, `-3`: 0, `"-3"`: 0, `null`: 0, `""`: 0, `1e300`: maxCount, `1e400`: maxCount, `"999999999999"`: maxCount,
 	} {
 		got := count(77)
 		if err := json.Unmarshal([]byte(in), &got); err != nil || got != want {
@@ -39,7 +39,7 @@ func TestCount(t *testing.T) {
 	for _, in := range []string{`true`, `"many"`, `{}`, `[1]`, `"nan"`, `"0x10"`, `"1_0"`, `"inf"`} {
 		var c count
 		if json.Unmarshal([]byte(in), &c) == nil {
-			t.Errorf("%s is the count %d", in, c)
+			t.Errorf("%s was accepted as the count %d", in, c)
 		}
 	}
 }
@@ -53,18 +53,18 @@ func TestTransaction(t *testing.T) {
 	}
 }
 
-// TestSpec: what is not given is the operator's, what is given is the creator's.
+// TestSpec checks that a create request's settings are used, and that defaults fill the rest.
 func TestSpec(t *testing.T) {
-	s := DefaultConfig().spec("r", create{Password: "s", ModeratorPassword: "m"})
+	s := DefaultConfig().spec("r", createBody{Password: "s", ModeratorPassword: "m"})
 	if len(s.Secrets) != 2 || s.Secrets[bridge.Speaker] != "s" || s.Secrets[bridge.Moderator] != "m" {
-		t.Errorf("the secrets are %d", len(s.Secrets))
+		t.Errorf("wrong passwords (%d entries)", len(s.Secrets))
 	}
 	if s.NeverJoined != 10*time.Minute || s.EmptyTimeout != 2*time.Minute || s.Max != 0 || s.Limit != 0 || s.MaxBitrate != 0 || s.Default != bridge.NoRole {
-		t.Errorf("the defaults are %+v", s)
+		t.Errorf("wrong defaults: %+v", s)
 	}
 }
 
-func TestSends(t *testing.T) {
+func TestSentKinds(t *testing.T) {
 	const head = "v=0\r\no=- 1 2 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n"
 	for name, c := range map[string]struct {
 		sdp  string
@@ -77,14 +77,14 @@ func TestSends(t *testing.T) {
 		"inactive":                          {head + "m=audio 9 RTP 0\r\na=inactive\r\nm=video 9 RTP 1\r\na=sendonly\r\n", kinds{video: true}},
 		"recvonly":                          {head + "m=audio 9 RTP 0\r\na=sendonly\r\nm=video 9 RTP 1\r\na=recvonly\r\n", kinds{audio: true}},
 		"port 0":                            {head + "m=audio 0 RTP 0\r\na=sendonly\r\nm=video 9 RTP 1\r\na=sendonly\r\n", kinds{video: true}},
-		"of the session":                    {head + "a=recvonly\r\nm=audio 9 RTP 0\r\nm=video 9 RTP 1\r\na=sendonly\r\n", kinds{video: true}},
+		"session-level direction":           {head + "a=recvonly\r\nm=audio 9 RTP 0\r\nm=video 9 RTP 1\r\na=sendonly\r\n", kinds{video: true}},
 		"line feeds alone":                  {strings.ReplaceAll(head+"m=audio 9 RTP 0\r\na=sendonly\r\n", "\r\n", "\n"), kinds{audio: true}},
 		"other media":                       {head + "m=application 9 UDP/DTLS/SCTP x\r\na=sendrecv\r\n", kinds{}},
 		"two of a kind":                     {head + "m=video 0 RTP 0\r\nm=video 9 RTP 0\r\na=sendonly\r\n", kinds{video: true}},
 		"a broken m-line":                   {head + "m=audio \r\na=sendonly\r\n", kinds{}},
 		"a direction after a rejected line": {head + "m=audio 0 RTP 0\r\na=inactive\r\nm=video 9 RTP 1\r\n", kinds{video: true}},
 	} {
-		if got := sends(bridge.SDP(c.sdp)); got != c.want {
+		if got := sentKinds(bridge.SDP(c.sdp)); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}
@@ -112,24 +112,24 @@ func FuzzDecode(f *testing.F) {
 		}
 		m.transaction()
 		if out, err := encode(&envelope{MessageType: m.kind, Status: 200, TransactionID: m.id}); err != nil || !json.Valid(out) {
-			t.Errorf("its response would be %q, %v", out, err)
+			t.Errorf("invalid response %q, %v", out, err)
 		}
-		for _, err := range []error{as[create](m), as[join](m), as[kick](m), as[lock](m), as[describe](m), as[share](m), as[media](m), as[chat](m), as[sdpAnswer](m)} {
+		for _, err := range []error{decodeError[createBody](m), decodeError[joinBody](m), decodeError[kickBody](m), decodeError[lockBody](m), decodeError[describeBody](m), decodeError[shareBody](m), decodeError[mediaBody](m), decodeError[chatBody](m), decodeError[sdpAnswer](m)} {
 			if err != nil && bridge.CodeOf(err) != bridge.BadRequest {
-				t.Errorf("bad input is %v", err)
+				t.Errorf("bad input: got %v, want BadRequest", err)
 			}
 		}
-		if q, err := read[share](m); err == nil && (q.MaxVideoBitrate < 0 || q.MaxVideoBitrate > largest) {
-			t.Errorf("a rate of %d", q.MaxVideoBitrate)
+		if q, err := decodeBody[shareBody](m); err == nil && (q.MaxVideoBitrate < 0 || q.MaxVideoBitrate > maxCount) {
+			t.Errorf("bitrate %d is out of range", q.MaxVideoBitrate)
 		}
-		if q, err := read[sdpAnswer](m); err == nil {
-			sends(plainSDP(q.SDP))
+		if q, err := decodeBody[sdpAnswer](m); err == nil {
+			sentKinds(plainSDP(q.SDP))
 		}
 	})
 }
 
-func as[T any](m message) error {
-	_, err := read[T](m)
+func decodeError[T any](m message) error {
+	_, err := decodeBody[T](m)
 	return err
 }
 
@@ -139,10 +139,10 @@ func FuzzSDP(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		plain := plainSDP(s)
 		if strings.HasPrefix(s, "v=") && string(plain) != s {
-			t.Errorf("a plain description was changed: %q", plain)
+			t.Errorf("a plain SDP was changed: %q", plain)
 		}
-		if k := sends(plain); k.audio && !strings.Contains(string(plain), "m=audio ") || k.video && !strings.Contains(string(plain), "m=video ") {
-			t.Errorf("%+v is in none of %q", k, plain)
+		if k := sentKinds(plain); k.audio && !strings.Contains(string(plain), "m=audio ") || k.video && !strings.Contains(string(plain), "m=video ") {
+			t.Errorf("got kinds %+v without a matching m-line in %q", k, plain)
 		}
 	})
 }
@@ -152,20 +152,20 @@ func FuzzUnwrap(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		text, forAll := unwrap(s)
+		text, forAll := unwrapChat(s)
 		if forAll == (text == "") {
-			t.Errorf("%q is %q, for all: %v", s, text, forAll)
+			t.Errorf("unwrapChat(%q) = %q, %v", s, text, forAll)
 		}
-		raw, err := wrap(text)
+		raw, err := wrapChat(text)
 		if err != nil || !json.Valid(raw) {
-			t.Errorf("wrapped it is %s, %v", raw, err)
+			t.Errorf("invalid wrapped message %s, %v", raw, err)
 		}
 		var m chatText
 		if err := json.Unmarshal(raw, &m); err != nil {
 			t.Fatal(err)
 		}
-		if again, _ := unwrap(*m.Text); again != strings.ToValidUTF8(text, "\uFFFD") && utf8.ValidString(text) {
-			t.Errorf("%q comes back as %q", text, again)
+		if again, _ := unwrapChat(*m.Text); again != strings.ToValidUTF8(text, "\uFFFD") && utf8.ValidString(text) {
+			t.Errorf("round trip of %q gave %q", text, again)
 		}
 	})
 }

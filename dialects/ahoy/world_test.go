@@ -17,11 +17,11 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// world is a node that speaks Ahoy. It is a transcript.Stage of its own, because the server
-// makes all offers and most transcripts are played with real media, too.
+// world is a test node with the Ahoy dialect. It implements transcript.Stage itself, because the server creates
+// all offers and most transcripts also run with real media.
 type world struct {
 	*dialecttest.World
-	last map[string]map[bool]*bridgetest.Peer // by client, and whether it publishes: the peer that it answered last
+	last map[string]map[bool]*bridgetest.Peer // the peer connection last answered, by client and by whether it publishes
 }
 
 var _ transcript.Stage = (*world)(nil)
@@ -37,11 +37,11 @@ func (w *world) open() *world {
 	return w
 }
 
-// Describe implements transcript.Stage. It remembers which peer who has answered.
+// Describe implements transcript.Stage. It records which peer connection the client has answered.
 func (w *world) Describe(_ context.Context, who string, wish transcript.Wish, offer string) (string, error) {
 	p := w.PeerOf(offer)
 	if p == nil {
-		return "", fmt.Errorf("%s answers an offer of no peer", who)
+		return "", fmt.Errorf("%s answers an offer that belongs to no peer connection", who)
 	}
 	if w.last[who] == nil {
 		w.last[who] = map[bool]*bridgetest.Peer{}
@@ -50,13 +50,13 @@ func (w *world) Describe(_ context.Context, who string, wish transcript.Wish, of
 	return wish.Answer(offer)
 }
 
-// Answered implements transcript.Stage. No server answers here: it offers.
+// Answered implements transcript.Stage. It always fails, because an Ahoy server sends only offers.
 func (w *world) Answered(_ context.Context, who, _ string) error {
-	return fmt.Errorf("%s has heard an answer", who)
+	return fmt.Errorf("%s received an SDP answer from the server", who)
 }
 
-// Media implements transcript.Stage. "publish" says what happens to what who
-// sends; "sees" and "hears", that who receives it, and "silent", that it does not.
+// Media implements transcript.Stage. "publish" simulates an engine event for the client's stream. "sees" and
+// "hears" check that the client receives another client's media, and "silent" checks that it does not.
 func (w *world) Media(_ context.Context, s transcript.Step) error {
 	synctest.Wait()
 	if s.Publish != "" {
@@ -67,21 +67,21 @@ func (w *world) Media(_ context.Context, s transcript.Step) error {
 		if from == nil {
 			return fmt.Errorf("%s sends nothing", other)
 		}
-		audio, video := w.gets(s.Who, from.Receives()[0])
+		audio, video := w.receivedKinds(s.Who, from.Receives()[0])
 		switch {
 		case slices.Contains(s.Sees, other) && !video:
 			return fmt.Errorf("%s does not see %s", s.Who, other)
 		case slices.Contains(s.Hears, other) && !audio:
 			return fmt.Errorf("%s does not hear %s", s.Who, other)
 		case slices.Contains(s.Silent, other) && (audio || video):
-			return fmt.Errorf("%s gets %s", s.Who, other)
+			return fmt.Errorf("%s still receives media of %s", s.Who, other)
 		}
 	}
 	return nil
 }
 
-// gets reports what who receives of a publication.
-func (w *world) gets(who string, pub bridge.PublicationID) (audio, video bool) {
+// receivedKinds reports which tracks of a publication a client receives.
+func (w *world) receivedKinds(who string, pub bridge.PublicationID) (audio, video bool) {
 	to := w.last[who][false]
 	for _, p := range w.Engine.Sending(pub) {
 		if to != nil && p.Config.Owner == to.Config.Owner && p.Remote() != "" {
@@ -92,7 +92,7 @@ func (w *world) gets(who string, pub bridge.PublicationID) (audio, video bool) {
 	return false, false
 }
 
-// publish makes the engine find out something about what who sends.
+// publish makes the engine report an event about a client's stream.
 func (w *world) publish(who, what string) error {
 	p := w.last[who][true]
 	if p == nil {
@@ -110,14 +110,13 @@ func (w *world) publish(who, what string) error {
 	return err
 }
 
-// inBubble runs a test of a node in virtual time. configure changes the dialect's
-// section; nil does not.
+// inBubble runs a test with a node in virtual time. configure changes the dialect's configuration and may be nil.
 func inBubble(t *testing.T, configure func(*ahoy.Config), f func(t *testing.T, w *world)) {
 	t.Helper()
 	inWorld(t, func(w *world) { w.Env.Config = dialecttest.Section(configure) }, f)
 }
 
-// inWorld runs a test of a node, changed before it opens, in virtual time.
+// inWorld runs a test with a node in virtual time. change modifies the node before it starts.
 func inWorld(t *testing.T, change func(w *world), f func(t *testing.T, w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

@@ -1,0 +1,234 @@
+package ahoy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// connHandler is the state of one connection. A connection is in at most one conference.
+type connHandler struct {
+	cfg             Config
+	names           *dialects.Directory
+	c               *dialects.Conn
+	log             *slog.Logger // the connection's logger, without room and participant
+	membership      *membership  // nil unless the client has joined
+	wait            *waitingJoin // nil unless the client is in the waiting room
+	cancelJoinTimer func()       // cancels the join timer; may be nil
+
+	malformed minuteCounter
+}
+
+// A handler executes a request. The response is written before any message that the request causes (PROTOCOL.md
+// 8.4).
+type handler func(*connHandler, context.Context, message) (result, error)
+
+// result is the outcome of a successful request.
+type result struct {
+	body  response // nil for a response with only the envelope
+	then  func(context.Context) error
+	later bool // the response is sent later
+}
+
+// requests has the handler of each client request (PROTOCOL.md 4).
+var requests = map[string]handler{
+	createRequest:   (*connHandler).create,
+	joinRequest:     (*connHandler).join,
+	leaveRequest:    (*connHandler).leave,
+	kickRequest:     requireMembership((*membership).kick),
+	lockRequest:     requireMembership((*membership).lock),
+	describeRequest: requireMembership((*membership).describe),
+	destroyRequest:  requireMembership((*membership).destroy),
+	shareRequest:    requireMembership((*membership).share),
+	mediaRequest:    requireMembership((*membership).media),
+	chatRequest:     requireMembership((*membership).chat),
+}
+
+// responseHandlers has the handler of each client response (PROTOCOL.md 7).
+var responseHandlers = map[string]func(*membership, context.Context, message) error{
+	receiveResponse: (*membership).onReceiveResponse,
+	sdpResponse:     (*membership).onSDPResponse,
+}
+
+// forbiddenReasons overrides the reason of status 403 for some requests (PROTOCOL.md 4.9).
+var forbiddenReasons = map[string]string{describeRequest: "Forbidden"}
+
+// requireMembership wraps f in a handler that refuses clients that have not joined.
+func requireMembership(f func(*membership, context.Context, message) (result, error)) handler {
+	return func(s *connHandler, ctx context.Context, m message) (result, error) {
+		if s.membership == nil {
+			return result{}, bridge.Errorf(bridge.Forbidden, "the client has not joined a conference")
+		}
+		return f(s.membership, ctx, m)
+	}
+}
+
+// Open implements dialects.ConnHandler.
+func (s *connHandler) Open(_ context.Context, c *dialects.Conn) error {
+	s.c, s.log = c, c.Log
+	return nil
+}
+
+// Frame implements dialects.ConnHandler.
+func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+	m, err := decode(f.Data)
+	if err != nil {
+		return s.onMalformedFrame(err)
+	}
+	if do := requests[m.kind]; do != nil {
+		return s.handleRequest(ctx, m, do)
+	}
+	if do := responseHandlers[m.kind]; do != nil {
+		if s.membership == nil {
+			return nil
+		}
+		return do(s.membership, ctx, m)
+	}
+	if strings.HasSuffix(m.kind, requestSuffix) {
+		c.Refused()
+		return s.reply(m, nil, outcomes[bridge.NotSupported])
+	}
+	return nil
+}
+
+// handleRequest runs a handler and writes its response.
+func (s *connHandler) handleRequest(ctx context.Context, m message, do handler) error {
+	a, err := do(s, ctx, m)
+	if err != nil {
+		o := outcomeOf(err)
+		if text := forbiddenReasons[m.kind]; text != "" && bridge.CodeOf(err) == bridge.Forbidden {
+			o.reason = text
+		}
+		s.c.Log.Debug("request refused", "request", m.kind, "code", o.status, "err", err)
+		s.c.Refused()
+		return s.reply(m, s.errorBody(err, &o), o)
+	}
+	if !a.later {
+		if err := s.reply(m, a.body, outcome{statusOK, "OK"}); err != nil {
+			return err
+		}
+	}
+	if a.then != nil {
+		return a.then(ctx)
+	}
+	return nil
+}
+
+// errorBody returns the body of an error response, or nil if it has only the envelope. For a redirect it also
+// changes o.
+func (s *connHandler) errorBody(err error, o *outcome) response {
+	if e, ok := errors.AsType[*existsError](err); ok {
+		return &existsResponse{ConferenceID: string(e.room)}
+	}
+	if e, ok := errors.AsType[*redirectError](err); ok {
+		*o = outcome{302, "moved"}
+		return &movedResponse{URL: e.url}
+	}
+	return nil
+}
+
+// reply writes a response.
+func (s *connHandler) reply(m message, body response, o outcome) error {
+	if body == nil {
+		body = new(envelope)
+	}
+	*body.head() = envelope{
+		MessageType:   strings.TrimSuffix(m.kind, requestSuffix) + responseSuffix,
+		Status:        o.status,
+		Reason:        o.reason,
+		TransactionID: m.id,
+	}
+	return s.write(body)
+}
+
+// send writes an indication or a server request.
+func (s *connHandler) send(kind string, body response) error {
+	body.head().MessageType = kind
+	return s.write(body)
+}
+
+func (s *connHandler) write(v any) error {
+	data, err := encode(v)
+	if err != nil {
+		return err
+	}
+	return s.c.Write(data)
+}
+
+// Event implements dialects.ConnHandler.
+func (s *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
+	switch {
+	case s.wait != nil && s.wait.session == x:
+		return s.onWaitingEvent(ctx, e)
+	case s.membership != nil && s.membership.session == x:
+		return s.membership.handleEvent(ctx, e)
+	}
+	return nil // the event belongs to an earlier membership
+}
+
+// Lost implements dialects.ConnHandler.
+func (s *connHandler) Lost(_ context.Context, _ *dialects.Conn, x *bridge.Session, err error) error {
+	if s.wait != nil && s.wait.session == x {
+		return s.refuseWaiting(outcomeOf(err))
+	}
+	if s.membership != nil && s.membership.session == x {
+		return err
+	}
+	return nil
+}
+
+// Close implements dialects.ConnHandler.
+func (s *connHandler) Close(context.Context, *dialects.Conn, error) {
+	if s.membership != nil {
+		s.membership.closePeers()
+	}
+}
+
+// The rate limit for malformed frames.
+const (
+	minute      = time.Minute
+	floodFrames = 100 // malformed frames per minute that close the connection (PROTOCOL.md 3)
+)
+
+// minuteCounter counts events in a window of one minute.
+type minuteCounter struct {
+	since time.Time
+	n     int
+}
+
+// increment counts one event and returns the total for the current window.
+func (t *minuteCounter) increment() int {
+	now := time.Now()
+	if now.Sub(t.since) > minute {
+		*t = minuteCounter{since: now}
+	}
+	t.n++
+	return t.n
+}
+
+// onMalformedFrame counts a malformed frame, and closes the connection after too many.
+func (s *connHandler) onMalformedFrame(err error) error {
+	s.c.Log.Debug("ignoring a malformed frame", "err", err)
+	s.c.Refused()
+	if s.malformed.increment() < floodFrames {
+		return nil
+	}
+	return &dialects.Hangup{Code: websocket.ClosePolicyViolation, Reason: "too many malformed frames"}
+}
+
+// jsonString encodes a string as JSON.
+func jsonString(s string) json.RawMessage {
+	b, err := encode(s)
+	if err != nil {
+		return json.RawMessage(`""`)
+	}
+	return b
+}
