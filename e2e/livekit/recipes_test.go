@@ -119,7 +119,7 @@ func TestModeration(t *testing.T) {
 
 	s.do("mute Anna", func(ctx context.Context) error { return lara.Driver.(driver.Muter).MuteOther(ctx, "Anna", true) })
 	s.saw(luc, driver.Sight{What: driver.Muted, Who: "Anna"})
-	s.saw(anna, driver.Sight{What: driver.Said, Who: "Anna", Text: "[Somebody asks you to switch off your microphone]"})
+	s.saw(anna, driver.Sight{What: driver.Said, Who: "Anna", Text: "[A participant asks you to turn off your microphone]"})
 	s.do("silence of Anna", func(ctx context.Context) error { return luc.Deaf(ctx, "Anna") })
 
 	s.act(n, "mute", map[string]any{"participants": []string{s.id(n, "Lara")}, "track": "audio", "force": true})
