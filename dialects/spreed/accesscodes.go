@@ -11,17 +11,17 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// Access codes (PROTOCOL.md 1.2). The original server checks them on its page only; here no room
-// can be joined without one. The page posts the code and gets a cookie, which the WebSocket
-// handshake carries. Clients that know nothing of codes give it as the PIN.
+// Access codes (PROTOCOL.md 1.2). The original server checks them only on its page; here no room can be joined
+// without one. The page posts the code and receives a cookie, which the WebSocket handshake carries. Clients
+// without support for codes send the code as the PIN.
 
-// codeCookie is the cookie of those who have shown an access code.
+// codeCookie names the cookie that is set after a client has presented a valid access code.
 const codeCookie = "spreed-code"
 
-// maxCode is the longest code that is looked at, in bytes.
+// maxCode is the maximum length of an access code, in bytes.
 const maxCode = 100
 
-// codeKnown reports whether there is such an access code. Case does not matter.
+// codeKnown reports whether code is a configured access code, ignoring case.
 func (s *server) codeKnown(code string) bool {
 	known := 0
 	for _, c := range s.cfg.Codes {
@@ -30,53 +30,53 @@ func (s *server) codeKnown(code string) bool {
 	return code != "" && len(code) <= maxCode && known == 1
 }
 
-// proveCode checks an access code through the gate, which slows down guessing.
-func (s *server) proveCode(r *http.Request, code string) error {
+// verifyCode checks an access code through the gate, which rate-limits failed attempts.
+func (s *server) verifyCode(r *http.Request, code string) error {
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(strings.ToLower(code))}
 	return bridge.VerifySecret(r.Context(), s.env.Gate, who, s.codeKnown(code))
 }
 
-// codeProof returns the cookie value for a code. It is valid while the code is configured.
-func (s *server) codeProof(code string) string {
+// codeCookieValue returns the cookie value for a code. It is valid while the code is configured.
+func (s *server) codeCookieValue(code string) string {
 	return s.ids.mac("spreed-code", []byte(strings.ToLower(code)))
 }
 
-func (s *server) keepCode(w http.ResponseWriter, r *http.Request, code string) {
+func (s *server) setCodeCookie(w http.ResponseWriter, r *http.Request, code string) {
 	root := s.root(r)
 	http.SetCookie(w, &http.Cookie{
-		Name: codeCookie, Value: s.codeProof(code), Path: root.Path, HttpOnly: true, Secure: root.Scheme == "https", SameSite: http.SameSiteLaxMode,
+		Name: codeCookie, Value: s.codeCookieValue(code), Path: root.Path, HttpOnly: true, Secure: root.Scheme == "https", SameSite: http.SameSiteLaxMode,
 	})
 }
 
-// codeShown reports whether a request has the cookie of a code.
-func (s *server) codeShown(r *http.Request) bool {
+// hasCodeCookie reports whether a request has a valid access code cookie.
+func (s *server) hasCodeCookie(r *http.Request) bool {
 	shown := 0
 	for _, cookie := range r.CookiesNamed(codeCookie) {
 		for _, c := range s.cfg.Codes {
-			shown |= subtle.ConstantTimeCompare([]byte(s.codeProof(c)), []byte(cookie.Value))
+			shown |= subtle.ConstantTimeCompare([]byte(s.codeCookieValue(c)), []byte(cookie.Value))
 		}
 	}
 	return shown == 1
 }
 
-// guard returns the password of rooms without a PIN: the first access code, if any. So clients of
-// other dialects need a code, too. Spreed clients have shown theirs and are not asked again.
-func (s *server) guard() bridge.Secret {
+// defaultSecret returns the password of rooms without a PIN: the first access code, if any. This makes clients of
+// other dialects need a code, too. Spreed clients have already presented one and are not asked again.
+func (s *server) defaultSecret() bridge.Secret {
 	if len(s.cfg.Codes) == 0 {
 		return ""
 	}
 	return bridge.Secret(s.cfg.Codes[0])
 }
 
-// guarded reports whether the access code is a room's only password.
-func (s *speaker) guarded(ctx context.Context, t ticket, info bridge.Info) bool {
-	return s.guard() != "" && needsSecret(info) && s.try(ctx, t.room, s.guard()) == nil
+// usesDefaultSecret reports whether the access code is a room's only password.
+func (s *connHandler) usesDefaultSecret(ctx context.Context, t joinAttempt, info bridge.Info) bool {
+	return s.defaultSecret() != "" && needsSecret(info) && s.trySecret(ctx, t.room, s.defaultSecret()) == nil
 }
 
-// needsCode reports whether the client has yet to show an access code.
-func (s *speaker) needsCode() bool { return len(s.cfg.Codes) > 0 && !s.coded }
+// needsCode reports whether the client still has to present an access code.
+func (s *connHandler) needsCode() bool { return len(s.cfg.Codes) > 0 && !s.hasCode }
 
-// allowedWithoutCode reports whether a document type is allowed before an access code was shown.
+// allowedWithoutCode reports whether a client may send a document type before it has presented an access code.
 func allowedWithoutCode(kind string) bool {
 	switch kind {
 	case wire.TypeSelf, wire.TypeHello, wire.TypeAlive, wire.TypeStatus, wire.TypeAuthentication, wire.TypeLeave:
@@ -85,20 +85,20 @@ func allowedWithoutCode(kind string) bool {
 	return false
 }
 
-// checkCode treats the PIN as the access code if the client has shown none, and then removes it
-// from the ticket.
-func (s *speaker) checkCode(t *ticket) *wire.Error {
+// checkCode treats the PIN as the access code if the client has not presented one yet, and then removes the PIN
+// from t.
+func (s *connHandler) checkCode(t *joinAttempt) *wire.Error {
 	if !s.needsCode() {
 		return nil
 	}
-	e := refused(codeNeedsCredentials, "this server asks for an access code: give it as the PIN")
-	if !t.gave || t.secret == "" {
+	e := newError(codeNeedsCredentials, "this server requires an access code; enter it as the PIN")
+	if !t.hasCredentials || t.secret == "" {
 		return &e
 	}
-	if err := s.proveCode(s.c.Request, string(t.secret)); err != nil {
-		e = refusedHello(err, true)
+	if err := s.verifyCode(s.c.Request, string(t.secret)); err != nil {
+		e = toHelloError(err, true)
 		return &e
 	}
-	s.coded, t.gave, t.secret = true, false, bridge.Secret("")
+	s.hasCode, t.hasCredentials, t.secret = true, false, bridge.Secret("")
 	return nil
 }

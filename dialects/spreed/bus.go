@@ -9,11 +9,11 @@ import (
 	"dragoman/dialects"
 )
 
-// bus is a hidden room through which Spreed sessions reach each other, across rooms and nodes.
-// Each connection has a hidden seat there under the participant id in its public Id, so no
-// registry is needed. Hidden participants cause no events.
+// bus is a hidden room through which Spreed sessions reach each other, across rooms and nodes. Each connection
+// joins it as a hidden participant, with the participant id that is encoded in its public Id, so no registry is
+// needed. Hidden participants cause no events.
 //
-// Clients cannot enter it: its name and its password are derived from the cluster's key.
+// Clients cannot join the bus: its name and password are derived from the cluster key.
 type bus struct {
 	host bridge.Host
 	id   bridge.RoomID
@@ -27,52 +27,51 @@ func newBus(env dialects.Env) bus {
 		host: env.Host,
 		id:   bridge.RoomID("spreed*" + f.mac("spreed-house", []byte("name"))),
 		spec: bridge.Spec{
-			Keep: true, Unlisted: true, // hidden participants do not count: it is always empty
+			Keep: true, Unlisted: true, // hidden participants are not counted, so the room always looks empty
 			Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: secret, bridge.Speaker: secret, bridge.Listener: secret},
 		},
 	}
 }
 
-// seat is the request for a seat; the zero id is a random one.
-func (h bus) seat(id bridge.ParticipantID) bridge.JoinRequest {
+// joinRequest returns the request to join the bus as id. The zero id selects a random one.
+func (h bus) joinRequest(id bridge.ParticipantID) bridge.JoinRequest {
 	return bridge.JoinRequest{
 		Room: h.id, Create: &h.spec, ID: id,
 		Kind: bridge.Service, AtMost: bridge.Speaker, Dialect: Name,
 	}
 }
 
-// Topics of messages between speakers. The first group goes over the bus. The second goes through
-// the room that both are in, to stay in order with its events.
+// Topics of messages between connection handlers. The first group is sent over the bus. The second is sent through
+// the room that both sessions are in, so that it stays in order with the room's events.
 const (
-	topicDocument = "spreed/document" // a document for the client of the receiver, From the sender
-	topicTakeover = "spreed/takeover" // give me your seat: I am the same client
-	topicNonce    = "spreed/nonce"    // does this Sid belong to you, and take this nonce
-	topicLookup   = "spreed/lookup"   // who are you
-	topicContact  = "spreed/contact"  // a chat with a contact request
+	topicDocument = "spreed/document" // a document to forward to the receiver's client
+	topicTakeover = "spreed/takeover" // the client has reconnected; hand over the session state
+	topicNonce    = "spreed/nonce"    // verify this Sid and issue an authentication nonce
+	topicLookup   = "spreed/lookup"   // request for the session's user list entry
+	topicContact  = "spreed/contact"  // a chat document with a contact request
 	topicSent     = "spreed/sent"     // the contact request was delivered
-	topicPicture  = "spreed/picture"  // your picture
-	topicAnswer   = "spreed/answer"   // to one of these questions
+	topicPicture  = "spreed/picture"  // request for the session's avatar image
+	topicAnswer   = "spreed/answer"   // response to a busRequest
 
-	topicJoined  = "spreed/joined"  // the sender said Hello again
-	topicRoom    = "spreed/room"    // the sender changed the room; sealed
-	topicShout   = "spreed/shout"   // a document for everybody's client
-	topicCall    = "spreed/call"    // the sender's client calls the receiver's
-	topicAccept  = "spreed/accept"  // the receiver's client has taken the call
-	topicBye     = "spreed/bye"     // the call is over
-	topicChannel = "spreed/channel" // a document for the data channel
+	topicJoined    = "spreed/joined"  // the sender said Hello again
+	topicRoom      = "spreed/room"    // the sender changed the room; the payload is encrypted
+	topicBroadcast = "spreed/shout"   // a document for all clients in the room
+	topicCall      = "spreed/call"    // the sender's client calls the receiver's
+	topicAccept    = "spreed/accept"  // the sender's client has accepted the call
+	topicBye       = "spreed/bye"     // the sender's client has hung up
+	topicChannel   = "spreed/channel" // a document for the data channel
 )
 
-// question is what is asked of a session. Which fields mean something depends on
-// the topic.
-type question struct {
-	N         uint64 `json:",omitempty"` // echoed in the answer
+// busRequest is a request to another session. The topic determines which fields are used.
+type busRequest struct {
+	N         uint64 `json:",omitempty"` // request number, echoed in the response
 	Sid       string `json:",omitempty"`
 	User      string `json:",omitempty"`
-	Subscribe bool   `json:",omitempty"` // wants to be told when the session ends
+	Subscribe bool   `json:",omitempty"` // notify the sender when the session ends
 }
 
-// answer is what a session answers.
-type answer struct {
+// busResponse is a session's response to a busRequest.
+type busResponse struct {
 	N     uint64                 `json:",omitempty"`
 	OK    bool                   `json:",omitempty"`
 	Token bridge.ResumeToken     `json:",omitempty"`
@@ -82,24 +81,24 @@ type answer struct {
 	Nonce string                 `json:",omitempty"`
 	User  json.RawMessage        `json:",omitempty"`
 
-	// Pictures come in parts.
+	// An avatar image is split across several responses.
 	MIME  string    `json:",omitempty"`
 	Tag   string    `json:",omitempty"`
 	Made  time.Time `json:",omitzero"`
 	Part  []byte    `json:",omitempty"`
-	Parts int       `json:",omitempty"` // how many there are
+	Parts int       `json:",omitempty"` // total number of parts
 }
 
-// ask sends a question to a session and waits for all parts of the answer. It returns NotFound if
-// there is no such session.
-func (h bus) ask(ctx context.Context, to bridge.ParticipantID, topic string, q question) ([]answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+// roundTrip sends a request to a session and waits for all parts of the response. It returns NotFound if the
+// session does not exist.
+func (h bus) roundTrip(ctx context.Context, to bridge.ParticipantID, topic string, q busRequest) ([]busResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, busTimeout)
 	defer cancel()
-	s, err := h.host.Join(ctx, h.seat(bridge.ParticipantID{}))
+	s, err := h.host.Join(ctx, h.joinRequest(bridge.ParticipantID{}))
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = s.Leave(ctx, bridge.ByWish) }() // it leaves nothing behind
+	defer func() { _ = s.Leave(ctx, bridge.ByWish) }() // a failed Leave needs no cleanup
 	data, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
@@ -107,12 +106,12 @@ func (h bus) ask(ctx context.Context, to bridge.ParticipantID, topic string, q q
 	if err := s.Do(ctx, bridge.Send{To: to, Topic: topic, Data: data}); err != nil {
 		return nil, err
 	}
-	var all []answer
+	var all []busResponse
 	for {
 		select {
 		case <-s.Ready():
 		case <-ctx.Done():
-			return nil, bridge.Errorf(bridge.Unavailable, "the session does not answer")
+			return nil, bridge.Errorf(bridge.Unavailable, "timed out waiting for the session to respond")
 		}
 		events, err := s.Drain(ctx)
 		for _, e := range events {
@@ -120,7 +119,7 @@ func (h bus) ask(ctx context.Context, to bridge.ParticipantID, topic string, q q
 			if !ok || d.Topic != topicAnswer || d.From != to {
 				continue
 			}
-			var a answer
+			var a busResponse
 			if err := json.Unmarshal(d.Data, &a); err != nil {
 				return nil, err
 			}

@@ -14,15 +14,14 @@ import (
 // Attributes of a chat message that let other Spreed clients get it unchanged.
 const (
 	attrChat    = "spreed/chat"    // the message without its text, as JSON
-	attrChannel = "spreed/channel" // the whole document, which came over a data channel
+	attrChannel = "spreed/channel" // the whole document, if it arrived on a data channel
 )
 
-// maxMids is how many messages to one member are remembered, until it says that
-// it has read them.
+// maxMids is the maximum number of message ids stored per member while they await a read receipt.
 const maxMids = 64
 
 // onChat handles Chat from the socket, in the order of PROTOCOL.md 5.13.
-func (s *speaker) onChat(ctx context.Context, r wire.Request) error {
+func (s *connHandler) onChat(ctx context.Context, r wire.Request) error {
 	if r.Chat == nil || r.Chat.Chat == nil {
 		return nil
 	}
@@ -33,7 +32,7 @@ func (s *speaker) onChat(ctx context.Context, r wire.Request) error {
 		}
 	}
 	m := *c.Chat
-	m.Time = stamp(time.Now())
+	m.Time = formatTime(time.Now())
 	c.Chat = &m
 	if c.To == "" {
 		s.counts.broadcastChats.Add(1)
@@ -44,7 +43,7 @@ func (s *speaker) onChat(ctx context.Context, r wire.Request) error {
 }
 
 // chatToOne sends a private chat document, and confirms it if it was delivered.
-func (s *speaker) chatToOne(ctx context.Context, c wire.Chat) error {
+func (s *connHandler) chatToOne(ctx context.Context, c wire.Chat) error {
 	to, ok := s.route(c.To)
 	switch contact := c.Chat.Status != nil && c.Chat.Status.ContactRequest != nil; {
 	case contact && ok && !to.to.virtual:
@@ -52,18 +51,18 @@ func (s *speaker) chatToOne(ctx context.Context, c wire.Chat) error {
 	case contact:
 		return nil
 	case !ok:
-		return bridge.Errorf(bridge.NotFound, "there is no such session")
+		return bridge.Errorf(bridge.NotFound, "the recipient's session does not exist")
 	case to.x != nil:
-		return s.at.sendPrivate(ctx, to.x, c, nil)
+		return s.meeting.sendPrivate(ctx, to.x, c, nil)
 	}
 	if err := s.deliver(ctx, to.to.id, c); err != nil {
 		return err
 	}
-	return s.sent(c.To, c.Chat.Mid)
+	return s.confirmSent(c.To, c.Chat.Mid)
 }
 
-// sent confirms a private message.
-func (s *speaker) sent(to, mid string) error {
+// confirmSent sends the client the "sent" state of a private message.
+func (s *connHandler) confirmSent(to, mid string) error {
 	if mid == "" {
 		return nil
 	}
@@ -73,27 +72,27 @@ func (s *speaker) sent(to, mid string) error {
 }
 
 // chatToRoom sends a chat document to the room. There is no confirmation.
-func (s *speaker) chatToRoom(ctx context.Context, c wire.Chat) error {
-	if s.at == nil {
-		return bridge.Errorf(bridge.Closed, "you are in no room")
+func (s *connHandler) chatToRoom(ctx context.Context, c wire.Chat) error {
+	if s.meeting == nil {
+		return bridge.Errorf(bridge.Closed, "you are not in a room")
 	}
-	text := plain(*c.Chat)
+	text := plainText(*c.Chat)
 	if text == "" {
 		data, err := json.Marshal(c)
 		if err != nil {
 			return err
 		}
-		return s.at.session.Do(ctx, bridge.Send{Topic: topicShout, Data: data})
+		return s.meeting.session.Do(ctx, bridge.Send{Topic: topicBroadcast, Data: data})
 	}
-	say, err := sayOf(*c.Chat, text)
+	say, err := newSay(*c.Chat, text)
 	if err != nil {
 		return err
 	}
-	return s.at.session.Do(ctx, say)
+	return s.meeting.session.Do(ctx, say)
 }
 
-// sayOf is a message as the room takes it.
-func sayOf(m wire.Message, text string) (bridge.Say, error) {
+// newSay converts a chat message to the room's Say command.
+func newSay(m wire.Message, text string) (bridge.Say, error) {
 	if m.Message == text {
 		m.Message = ""
 	}
@@ -102,9 +101,9 @@ func sayOf(m wire.Message, text string) (bridge.Say, error) {
 	return bridge.Say{ID: bridge.NewMessageID(), Text: text, Attrs: map[string]string{attrChat: string(extra)}}, err
 }
 
-// plain returns a message as text for other dialects: a file becomes its name and size, a place
-// its coordinates (PROTOCOL.md 14.11). It is empty if there is nothing to read.
-func plain(m wire.Message) string {
+// plainText returns a message as text for other dialects: a file becomes its name and size, a location its
+// coordinates (PROTOCOL.md 14.11). It returns "" if the message has no readable content.
+func plainText(m wire.Message) string {
 	if m.Status == nil {
 		return m.Message
 	}
@@ -113,7 +112,7 @@ func plain(m wire.Message) string {
 		lines = append(lines, fmt.Sprintf("[file] %s (%d bytes)", f.Name, f.Size))
 	}
 	if g := m.Status.Geolocation; g != nil && g.Latitude != nil && g.Longitude != nil {
-		lines = append(lines, fmt.Sprintf("[place] %.6f, %.6f", *g.Latitude, *g.Longitude))
+		lines = append(lines, fmt.Sprintf("[location] %.6f, %.6f", *g.Latitude, *g.Longitude))
 	}
 	if len(lines) == 0 {
 		return m.Message
@@ -121,26 +120,26 @@ func plain(m wire.Message) string {
 	return strings.Join(lines, "\n")
 }
 
-// whisper handles a private document to a member. raw is the document as it came
-// over a data channel, nil for one from the socket.
-func (m *meeting) whisper(ctx context.Context, x *member, c wire.Chat, raw []byte) error {
+// handlePrivateChat sends a private chat document to a member and reports a failure to the client. raw is the
+// document as received on a data channel, or nil if it arrived on the WebSocket.
+func (m *meeting) handlePrivateChat(ctx context.Context, x *member, c wire.Chat, raw []byte) error {
 	return m.s.reportChat("", c, m.sendPrivate(ctx, x, c, raw))
 }
 
-// sendPrivate is whisper, but returns a failure instead of reporting it.
+// sendPrivate is like handlePrivateChat, but returns a failure instead of reporting it.
 func (m *meeting) sendPrivate(ctx context.Context, x *member, c wire.Chat, raw []byte) error {
 	if err := m.s.checkFields(c.Chat.Mid); err != nil {
 		return err
 	}
-	text := plain(*c.Chat)
+	text := plainText(*c.Chat)
 	var err error
 	switch {
-	case !x.virtual() && x.Away: // it may be connected again and not yet here
+	case !x.virtual() && x.Away: // the member may have reconnected but not yet rejoined
 		err = m.s.deliver(ctx, x.ID, c)
 	case text != "":
-		return m.tell(ctx, x, c, text, raw)
+		return m.sendPrivateText(ctx, x, c, text, raw)
 	case x.virtual():
-		err = m.signal(ctx, x, c.Chat.Status)
+		err = m.forwardChatStatus(ctx, x, c.Chat.Status)
 	case raw != nil:
 		return m.calls.forward(ctx, x, raw)
 	default:
@@ -149,12 +148,12 @@ func (m *meeting) sendPrivate(ctx context.Context, x *member, c wire.Chat, raw [
 	if err != nil || raw != nil {
 		return err
 	}
-	return m.s.sent(c.To, c.Chat.Mid)
+	return m.s.confirmSent(c.To, c.Chat.Mid)
 }
 
-// tell sends a private message through the room, and reports it as sent or delivered.
-func (m *meeting) tell(ctx context.Context, x *member, c wire.Chat, text string, raw []byte) error {
-	say, err := sayOf(*c.Chat, text)
+// sendPrivateText sends a private message through the room, and reports it as sent or delivered.
+func (m *meeting) sendPrivateText(ctx context.Context, x *member, c wire.Chat, text string, raw []byte) error {
+	say, err := newSay(*c.Chat, text)
 	if err != nil {
 		return err
 	}
@@ -164,7 +163,7 @@ func (m *meeting) tell(ctx context.Context, x *member, c wire.Chat, text string,
 	}
 	if err := m.session.Do(ctx, say); err != nil {
 		if x.virtual() && !x.Shows.Has(bridge.ShowsPrivateChat) && m.room.Chat {
-			return m.aside(x, "cannot read private messages")
+			return m.sendPrivateNote(x, "cannot read private messages")
 		}
 		return err
 	}
@@ -173,20 +172,20 @@ func (m *meeting) tell(ctx context.Context, x *member, c wire.Chat, text string,
 		return nil
 	}
 	if raw == nil {
-		if err := m.s.sent(x.id, mid); err != nil {
+		if err := m.s.confirmSent(x.id, mid); err != nil {
 			return err
 		}
 	}
 	if !x.virtual() {
-		return nil // its client says what becomes of it
+		return nil // the recipient's client sends its own receipts
 	}
 	mids := append(m.mids[x.ID], mid)
 	m.mids[x.ID] = mids[max(0, len(mids)-maxMids):]
-	return m.state(x, &wire.ChatStatus{State: wire.StateDelivered, Mid: mid})
+	return m.sendChatStatus(x, &wire.ChatStatus{State: wire.StateDelivered, Mid: mid})
 }
 
-// signal passes typing and read receipts on to a member of another dialect.
-func (m *meeting) signal(ctx context.Context, x *member, st *wire.ChatStatus) error {
+// forwardChatStatus forwards typing indicators and read receipts to a member of another dialect.
+func (m *meeting) forwardChatStatus(ctx context.Context, x *member, st *wire.ChatStatus) error {
 	switch {
 	case st == nil:
 		return nil
@@ -198,15 +197,15 @@ func (m *meeting) signal(ctx context.Context, x *member, st *wire.ChatStatus) er
 	return nil // other dialects have no delivery receipts
 }
 
-// state sends the client a chat status from a member.
-func (m *meeting) state(x *member, st *wire.ChatStatus) error {
+// sendChatStatus sends the client a chat status from a member.
+func (m *meeting) sendChatStatus(x *member, st *wire.ChatStatus) error {
 	return m.unicast(x, wire.Chat{To: m.s.id, Type: wire.TypeChat, Chat: &wire.Message{
-		Time: stamp(time.Now()), NoEcho: true, Status: st,
+		Time: formatTime(time.Now()), NoEcho: true, Status: st,
 	}})
 }
 
-// aside sends the client a private note from a member.
-func (m *meeting) aside(x *member, text string) error {
+// sendPrivateNote sends the client a private note from a member, if Config.Notes is set.
+func (m *meeting) sendPrivateNote(x *member, text string) error {
 	if !m.s.cfg.Notes {
 		return nil
 	}
@@ -216,14 +215,14 @@ func (m *meeting) aside(x *member, text string) error {
 // noteTo returns a note as a private chat document for a session.
 func noteTo(id, text string) wire.Chat {
 	return wire.Chat{To: id, Type: wire.TypeChat, Chat: &wire.Message{
-		Message: "* " + text, Time: stamp(time.Now()), NoEcho: true,
+		Message: "* " + text, Time: formatTime(time.Now()), NoEcho: true,
 	}}
 }
 
-// said tells a chat message (PROTOCOL.md 14.11).
-func (m *meeting) said(e bridge.Said) error {
+// onSaid forwards a chat message to the client (PROTOCOL.md 14.11).
+func (m *meeting) onSaid(e bridge.Said) error {
 	if e.From == m.self.ID || e.Group != "" {
-		return nil // the client has been echoed; groups are not for it
+		return nil // own messages were already echoed; Spreed has no group chat
 	}
 	var msg wire.Message
 	extra, spreed := e.Attrs[attrChat]
@@ -236,21 +235,21 @@ func (m *meeting) said(e bridge.Said) error {
 	if msg.Message == "" {
 		msg.Message = e.Text
 	}
-	msg.Time = stamp(e.At)
-	x := m.shown(e.From)
+	msg.Time = formatTime(e.At)
+	x := m.visibleMember(e.From)
 	if x == nil {
-		// It has left; what it said was kept.
+		// The message is from the chat history, and its sender has left.
 		p := bridge.Participant{ID: e.From, Name: e.Name}
 		if spreed {
 			p.Dialect = Name
 		}
 		x = &member{id: m.s.ids.of(p)}
-		x.take(p)
+		x.update(p)
 	}
 	if e.To.IsZero() {
 		return m.broadcast(x, wire.Chat{Type: wire.TypeChat, Chat: &msg})
 	}
-	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.pass(x, []byte(raw)) {
+	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.trySend(x, []byte(raw)) {
 		return nil
 	}
 	if !spreed {
@@ -259,8 +258,8 @@ func (m *meeting) said(e bridge.Said) error {
 	return m.unicast(x, wire.Chat{To: m.s.id, Type: wire.TypeChat, Chat: &msg})
 }
 
-// typing reports that a member is typing to the client. The protocol has no typing to the room.
-func (m *meeting) typing(e bridge.TypingNow) error {
+// onTyping reports that a member is typing to the client. The protocol has no typing indicator for room chat.
+func (m *meeting) onTyping(e bridge.TypingNow) error {
 	x := m.members[e.From]
 	if x == nil || e.To != m.self.ID {
 		return nil
@@ -269,16 +268,16 @@ func (m *meeting) typing(e bridge.TypingNow) error {
 	if e.On {
 		state = wire.TypingStart
 	}
-	return m.state(x, &wire.ChatStatus{Typing: state})
+	return m.sendChatStatus(x, &wire.ChatStatus{Typing: state})
 }
 
-// seen tells that somebody has read what the client said to it.
-func (m *meeting) seen(e bridge.SeenBy) error {
+// onSeen reports that a member has read the client's private messages.
+func (m *meeting) onSeen(e bridge.SeenBy) error {
 	x := m.members[e.By]
 	if x == nil || e.Scope != m.self.ID.String() || len(m.mids[x.ID]) == 0 {
 		return nil
 	}
 	mids := m.mids[x.ID]
 	delete(m.mids, x.ID)
-	return m.state(x, &wire.ChatStatus{SeenMids: mids})
+	return m.sendChatStatus(x, &wire.ChatStatus{SeenMids: mids})
 }

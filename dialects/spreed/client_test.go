@@ -17,7 +17,7 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// dialer reaches a world.
+// dialer returns a WebSocket dialer that connects to w.
 func dialer(w *world) *websocket.Dialer {
 	return dialecttest.Dialer(w)
 }
@@ -77,7 +77,7 @@ func dial(t *testing.T, w *world, cfg client.Config) *client.Client {
 	return c
 }
 
-// join connects a client and brings it into a room.
+// join connects a client and joins a room.
 func join(t *testing.T, w *world, room, pin string, cfg client.Config) *client.Client {
 	t.Helper()
 	c := dial(t, w, cfg)
@@ -87,8 +87,7 @@ func join(t *testing.T, w *world, room, pin string, cfg client.Config) *client.C
 	return c
 }
 
-// saw waits until a client has seen something. Names are those of now: what was
-// seen before somebody said its name counts, too.
+// saw waits until a client has logged a matching entry.
 func saw(t *testing.T, c *client.Client, kind, name, text string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -99,8 +98,8 @@ func saw(t *testing.T, c *client.Client, kind, name, text string) {
 	}
 }
 
-// called waits until a client was in calls with so many others.
-func called(t *testing.T, c *client.Client, n int) {
+// waitForCalls waits until a client has connected calls with n other participants.
+func waitForCalls(t *testing.T, c *client.Client, n int) {
 	t.Helper()
 	calls := map[string]bool{}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -112,12 +111,12 @@ func called(t *testing.T, c *client.Client, n int) {
 		return len(calls) == n
 	})
 	if err != nil {
-		t.Fatalf("in calls with %v: %v", calls, err)
+		t.Fatalf("connected calls with %v only: %v", calls, err)
 	}
 }
 
-// TestClientsMeet has scripted clients, which behave as real ones do, meet each
-// other and somebody of another dialect.
+// TestClientsMeet connects scripted clients, which behave like real ones, with each other and with a participant
+// of another dialect.
 func TestClientsMeet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t).open()
@@ -127,7 +126,7 @@ func TestClientsMeet(t *testing.T) {
 			}
 			synctest.Wait()
 			if peers := w.Rooms.Counts().Peers; peers != 0 {
-				t.Errorf("%d peers are left", peers)
+				t.Errorf("%d peer connections are still open", peers)
 			}
 		}()
 		if _, err := w.enter(t.Context(), dialecttest.Act{Who: "amy", Room: "team", Name: "Amy"}); err != nil {
@@ -139,7 +138,7 @@ func TestClientsMeet(t *testing.T) {
 			all[n] = join(t, w, "team", "", client.Config{Name: n})
 		}
 		for _, n := range names {
-			called(t, all[n], 3)
+			waitForCalls(t, all[n], 3)
 		}
 		synctest.Wait()
 		for _, n := range names {
@@ -152,7 +151,7 @@ func TestClientsMeet(t *testing.T) {
 			taken := 0
 			for _, p := range w.Engine.Of(id) {
 				if len(p.Sends()) != 1 {
-					t.Errorf("%s gets %d streams on one call", n, len(p.Sends()))
+					t.Errorf("%s receives %d streams on one call, want 1", n, len(p.Sends()))
 				}
 				for _, pub := range p.Receives() {
 					if w.published(pub) {
@@ -161,7 +160,7 @@ func TestClientsMeet(t *testing.T) {
 				}
 			}
 			if taken != 1 {
-				t.Errorf("what %s sends is taken on %d calls", n, taken)
+				t.Errorf("the media of %s is published from %d calls, want 1", n, taken)
 				for _, p := range w.Engine.Of(id) {
 					t.Logf("%v receives %v sends %v", p.ID(), p.Receives(), p.Sends())
 				}
@@ -183,17 +182,17 @@ func TestClientsMeet(t *testing.T) {
 		}
 		saw(t, all["Cleo"], "room", "Eve", "77")
 		late := join(t, w, "team", "77", client.Config{Name: "Late"})
-		called(t, late, 4)
+		waitForCalls(t, late, 4)
 		synctest.Wait()
 		if _, err := client.Dial(t.Context(), client.Config{URL: "ws://dragoman.test/none", Dialer: dialer(w)}); err == nil {
-			t.Error("there is a socket where there should be none")
+			t.Error("dialling an unknown path succeeded")
 		}
 		stranger := dial(t, w, client.Config{Name: "Stranger"})
 		if err := stranger.Join(t.Context(), "team", ""); !refusedWith(err, "authorization_required") {
-			t.Errorf("without the PIN: %v", err)
+			t.Errorf("join without the PIN: got %v, want authorization_required", err)
 		}
 		if err := all["Dan"].Reconnect(t.Context()); err != nil {
-			t.Errorf("Dan, who was told the PIN, comes back: %v", err)
+			t.Errorf("reconnect with the PIN from the Room document failed: %v", err)
 		}
 		if calls, err := all["Dan"].Calls(t.Context()); err != nil || len(calls) != 4 {
 			t.Errorf("Dan is in calls with %v, %v", calls, err)

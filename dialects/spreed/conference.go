@@ -8,42 +8,42 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// maxConference is how many members a client may name (PROTOCOL.md 5.14).
+// maxConference is the maximum number of members in a client's Conference document (PROTOCOL.md 5.14).
 const maxConference = 100
 
 // onConference forwards a client's Conference document. It is ignored in rooms of type Conference.
-func (s *speaker) onConference(ctx context.Context, r wire.Request) error {
+func (s *connHandler) onConference(ctx context.Context, r wire.Request) error {
 	if r.Conference == nil || len(r.Conference.Conference) > maxConference {
 		return nil
 	}
-	if s.at != nil {
-		if s.at.key.automatic() {
+	if s.meeting != nil {
+		if s.meeting.key.automatic() {
 			return nil
 		}
-		s.at.calls.conference = r.Conference.ID
+		s.meeting.calls.conference = r.Conference.ID
 	}
 	for _, id := range r.Conference.Conference {
 		to, ok := s.ids.parse(id)
 		if !ok || to.virtual || to.id == s.me {
 			continue
 		}
-		if err := s.pass(ctx, to.id, r.Conference); err != nil {
+		if err := s.forward(ctx, to.id, r.Conference); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// announce sends the Conference document of a room of type Conference. The client then calls every
-// member whose Id sorts above its own and with whom it has no call (PROTOCOL.md 5.14).
-func (k *calls) announce(ctx context.Context) error {
+// sendConference sends the Conference document of a room of type Conference. The client then calls every member
+// whose Id sorts above its own and with whom it has no call (PROTOCOL.md 5.14).
+func (k *calls) sendConference(ctx context.Context) error {
 	m := k.m
 	if !m.key.automatic() || len(m.order) == 0 {
-		return k.gather(ctx)
+		return k.extendCall(ctx)
 	}
 	cid := m.key.String()
 	err := m.s.write(wire.Envelope{
-		Data: wire.Conference{ID: cid, Type: wire.TypeConference, Conference: k.everybody(nil)}, To: cid,
+		Data: wire.Conference{ID: cid, Type: wire.TypeConference, Conference: k.sessionIDs(nil)}, To: cid,
 	})
 	if err != nil {
 		return err
@@ -52,15 +52,15 @@ func (k *calls) announce(ctx context.Context) error {
 	return nil
 }
 
-// crowd is the number of other members from which a Conference document names only the newcomer.
-// Full lists to everybody at each join would grow with the cube of the room's size. The newcomer
-// still gets the full list.
-const crowd = 40
+// largeRoom is the number of other members from which a Conference document names only the newcomer. Sending every
+// client the full list at each join would make traffic grow with the cube of the room's size. The newcomer still
+// receives the full list.
+const largeRoom = 40
 
-// greet sends the Conference document for a newcomer.
-func (k *calls) greet(ctx context.Context, x *member) error {
-	if !k.m.key.automatic() || len(k.m.order) < crowd {
-		return k.announce(ctx)
+// announceNewcomer sends the Conference document that follows a member's join.
+func (k *calls) announceNewcomer(ctx context.Context, x *member) error {
+	if !k.m.key.automatic() || len(k.m.order) < largeRoom {
+		return k.sendConference(ctx)
 	}
 	cid := k.m.key.String()
 	err := k.m.s.write(wire.Envelope{
@@ -73,8 +73,8 @@ func (k *calls) greet(ctx context.Context, x *member) error {
 	return nil
 }
 
-// everybody lists the client and the members that match; nil: all.
-func (k *calls) everybody(match func(*member) bool) []string {
+// sessionIDs returns the Ids of the client and of the matching members. A nil match selects all members.
+func (k *calls) sessionIDs(match func(*member) bool) []string {
 	ids := []string{k.m.s.id}
 	for _, x := range k.m.order {
 		if match == nil || match(x) {
@@ -84,34 +84,33 @@ func (k *calls) everybody(match func(*member) bool) []string {
 	return ids
 }
 
-// watchIdle rings a client that ignores conferences while it is in no call, as the
-// iOS client does (PROTOCOL.md 14.14).
+// watchIdle calls the client if it has not started any call after idleTime. The iOS client ignores Conference
+// documents while it is not in a call (PROTOCOL.md 14.14).
 func (k *calls) watchIdle() {
 	k.idle()
-	if k.rung || len(k.legs) > 0 {
+	if k.rung || len(k.conns) > 0 {
 		return
 	}
 	k.idle = k.m.s.after(idleTime, func(ctx context.Context) error {
 		i := slices.IndexFunc(k.m.order, (*member).virtual)
-		if k.rung || len(k.legs) > 0 || i < 0 {
+		if k.rung || len(k.conns) > 0 || i < 0 {
 			return nil
 		}
 		k.rung = true
-		return k.offer(ctx, k.m.order[i], k.m.key.String())
+		return k.sendOffer(ctx, k.m.order[i], k.m.key.String())
 	})
 }
 
-// gather extends a client's call with one participant to the whole meeting, in rooms where people
-// call by hand (PROTOCOL.md 14.7). The Conference document is From a member that the client has a
-// call with.
-func (k *calls) gather(ctx context.Context) error {
+// extendCall extends a client's call with one participant to the whole meeting, in rooms with manual calls
+// (PROTOCOL.md 14.7). The Conference document is From a member that the client has a call with.
+func (k *calls) extendCall(ctx context.Context) error {
 	m := k.m
 	if m.key.automatic() || k.s().cfg.Peers == peersRelay {
 		return nil
 	}
-	var from *leg
+	var from *peerConn
 	for _, l := range k.order {
-		if l.state == legUp && l.who.virtual() {
+		if l.state == stateNegotiated && l.remote.virtual() {
 			from = l
 			break
 		}
@@ -120,9 +119,9 @@ func (k *calls) gather(ctx context.Context) error {
 		return nil
 	}
 	missing := false
-	ids := k.everybody(func(x *member) bool {
-		in := k.meets(x)
-		missing = missing || in && k.legs[x.ID] == nil
+	ids := k.sessionIDs(func(x *member) bool {
+		in := k.inMeeting(x)
+		missing = missing || in && k.conns[x.ID] == nil
 		return in
 	})
 	if !missing {
@@ -132,12 +131,12 @@ func (k *calls) gather(ctx context.Context) error {
 		k.conference = m.key.String()
 	}
 	doc := wire.Conference{ID: k.conference, Type: wire.TypeConference, Conference: ids}
-	return m.s.write(wire.Envelope{Data: doc, From: from.who.id, To: m.s.id, A: m.proof(from.who)})
+	return m.s.write(wire.Envelope{Data: doc, From: from.remote.id, To: m.s.id, A: m.attestationOf(from.remote)})
 }
 
-// meets reports whether a member takes part in the meeting. A Spreed session does so only while it
-// sends media.
-func (k *calls) meets(x *member) bool {
+// inMeeting reports whether a member takes part in the meeting. A Spreed session does so only while it sends
+// media.
+func (k *calls) inMeeting(x *member) bool {
 	if x.virtual() {
 		return true
 	}
@@ -145,7 +144,7 @@ func (k *calls) meets(x *member) bool {
 	return ok && (p.Audio != bridge.Absent || p.Video != bridge.Absent)
 }
 
-// common reports whether a conference is the room's own, whose calls need no consent.
-func (k *calls) common(conference string) bool {
+// isRoomConference reports whether conference is the room's own, whose calls need no consent.
+func (k *calls) isRoomConference(conference string) bool {
 	return conference != "" && conference == k.m.key.String()
 }

@@ -9,81 +9,91 @@ import (
 	"dragoman/bridge"
 )
 
-// Config is the dialect's own section.
+// Config is the dialects.spreed section of the configuration.
 type Config struct {
-	// Title of the page.
+	// Title of the web page.
 	Title string
-	// Version told to clients. It must be that of the web client's page, or users are asked to reload it.
+	// Server version reported to clients. It must match the version in the web client's page, or users are asked
+	// to reload.
 	Version string
-	// Type of rooms: Conference (everybody is called at once) or Room (people call each other).
+	// Default room type: Conference (all participants are connected automatically) or Room (participants call each
+	// other manually).
 	Type string
-	// Types of rooms by name. The first that matches holds.
+	// Room types by room name. The first match applies.
 	Types []RoomType
-	// The room that clients mean who name none. Empty: there is none.
+	// Room that a client joins if it gives no room name. Empty: no default room.
 	DefaultRoom string
-	// A room whose members are listed in every other. Empty: none.
+	// Room whose participants appear in the user list of every other room. Empty: no global room.
 	GlobalRoom string
-	// Clients may create rooms. Otherwise they join what there is.
+	// Allow clients to create rooms. If false, they can join only existing rooms.
 	Create bool
-	// How media goes between Spreed clients: terminate (through the SFU) or relay (from peer to peer).
+	// Media route between Spreed clients: terminate (through the SFU) or relay (peer to peer; the server relays
+	// only signalling).
 	Peers string
-	// How long a lost client keeps its seat while its calls go on.
+	// How long a client that lost its WebSocket stays in the room while its calls are still connected.
 	Grace time.Duration
-	// What Spreed cannot show (a raised hand, a recording, a mute by a moderator) is told as a chat line.
+	// Report events that Spreed clients cannot display (a raised hand, a recording, a force-mute) as chat
+	// messages.
 	Notes bool
-	// Modules of the web client that are switched on. Contacts need users.
+	// Web client modules to enable. The contacts module requires users.enabled.
 	Modules []string
-	// Plugin of the web client.
+	// URL of a plugin script for the web client.
 	Plugin string
-	// Directory of the original web client, with html and static in it. Empty: a plain page.
+	// Directory of the original web client, containing html and static. Empty: serve a placeholder page.
 	Assets string
-	// What the page of the original web client may load, as a Content-Security-Policy header. Empty: what the client needs of this server, YouTube if that module is on, and only pages of this server may show it in a frame. none: no such header.
+	// Content-Security-Policy header for the original web client's page. Empty: allow the resources that the
+	// client needs from this server, allow YouTube if that module is enabled, and allow framing only by this
+	// server's pages. none: omit the header.
 	ContentSecurityPolicy string
-	// Access codes of which clients have to show one before they come into a room: on the page, or in the place of a PIN. Empty: none is needed.
+	// Access codes. A client must present one before it joins a room, either on the web page or as the room's PIN.
+	// Empty: no code is required.
 	Codes []string
-	// Statistics are told to anybody at api/v1/stats.
+	// Serve statistics at api/v1/stats, without authentication.
 	Stats bool
-	// Who may say who they are.
+	// User authentication.
 	Users Users
-	// How much the server stores for one connection.
+	// Memory limits per connection.
 	Limits Limits
 }
 
 // Limits bounds the memory of one connection.
 type Limits struct {
-	// Length of an id, a token, a room name, a user agent or an ICE candidate, in bytes.
+	// Maximum length of an id, a token, a room name, a user agent or an ICE candidate, in bytes.
 	FieldSize int
-	// Total size of the offers and ICE candidates of calls that are still ringing, in bytes.
+	// Maximum total size of the offers and ICE candidates of calls that are still ringing, in bytes.
 	PendingSize int
 }
 
-// RoomType says of which type rooms are.
+// RoomType assigns a type to rooms by name.
 type RoomType struct {
-	// A regular expression that the name of the room matches.
+	// Regular expression to match against the room name.
 	Match string
 	// Conference or Room.
 	Type string
 }
 
-// Users is how clients prove who they are.
+// Users configures user authentication.
 type Users struct {
-	// Clients can prove who they are.
+	// Allow clients to authenticate as users.
 	Enabled bool
-	// How: sharedsecret, httpheader (set by a proxy in front) or certificate.
+	// Authentication method: sharedsecret, httpheader (a header set by a reverse proxy) or certificate (a TLS
+	// client certificate).
 	Mode string
-	// The secret that a page shares with this server, for sharedsecret.
+	// Secret that the embedding web application shares with this server, for mode sharedsecret.
 	Secret bridge.Secret
-	// The header with the user, for httpheader. Only that of a trusted proxy is believed: see http.trusted_proxies.
+	// Header that contains the user id, for mode httpheader. It is accepted only from a trusted proxy: see
+	// http.trusted_proxies.
 	Header string
 	// How long after authenticating a user can resume a session, at most 30 days. Afterwards the client must authenticate again.
 	LoginLife time.Duration
-	// Anybody may register.
+	// Allow any client to register a new user.
 	AllowRegistration bool
-	// What follows the @ of users who register.
+	// Suffix after the @ in the ids of registered users.
 	Realm string
-	// Only users may create rooms.
+	// Allow only authenticated users to create rooms.
 	AuthorizeRoomCreation bool
-	// Only users may join rooms. In rooms that Spreed clients open that holds for other dialects, too.
+	// Allow only authenticated users to join rooms. In rooms created by Spreed clients, this also applies to other
+	// dialects.
 	AuthorizeRoomJoin bool
 }
 
@@ -117,9 +127,9 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate says which setting is wrong, and reads the file with the secret.
+// Validate returns an error that names the first invalid setting.
 func (c *Config) Validate() error {
-	if _, err := newNaming(*c); err != nil {
+	if _, err := newRoomNamer(*c); err != nil {
 		return err
 	}
 	for key, room := range map[string]string{"default_room": c.DefaultRoom, "global_room": c.GlobalRoom} {
@@ -129,29 +139,29 @@ func (c *Config) Validate() error {
 	}
 	switch {
 	case c.Type == "":
-		return errors.New("type: is missing")
+		return errors.New("type: must not be empty; use Conference or Room")
 	case c.Peers != peersTerminate && c.Peers != peersRelay:
-		return fmt.Errorf("peers: %q is neither %s nor %s", c.Peers, peersTerminate, peersRelay)
+		return fmt.Errorf("peers: invalid value %q; use %s or %s", c.Peers, peersTerminate, peersRelay)
 	case c.Limits.FieldSize < 1 || c.Limits.PendingSize < 1:
-		return errors.New("limits: must be above zero")
+		return errors.New("limits: field_size and pending_size must be positive")
 	case c.Grace < 0:
-		return errors.New("grace: may not be negative")
+		return errors.New("grace: must not be negative")
 	}
 	return c.Users.validate()
 }
 
 func (u *Users) validate() error {
 	if !slices.Contains([]string{modeSecret, modeHeader, modeCertificate}, u.Mode) {
-		return fmt.Errorf("users.mode: there is no mode %q", u.Mode)
+		return fmt.Errorf("users.mode: unknown mode %q; use sharedsecret, httpheader or certificate", u.Mode)
 	}
 	if u.LoginLife <= 0 || u.LoginLife > resumeLife {
 		return errors.New("users.login_life: must be positive and at most 720h")
 	}
 	if u.Enabled && u.Mode == modeSecret && u.Secret == "" {
-		return errors.New("users.secret: is needed for the mode sharedsecret")
+		return errors.New("users.secret: required when users.mode is sharedsecret")
 	}
 	return nil
 }
 
-// has reports whether a module is switched on.
-func (c *Config) has(module string) bool { return slices.Contains(c.Modules, module) }
+// hasModule reports whether a web client module is enabled.
+func (c *Config) hasModule(module string) bool { return slices.Contains(c.Modules, module) }

@@ -9,13 +9,13 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// contactNote is a chat with a contact request on its way to its receiver.
+// contactNote is the bus message that carries a chat document with a contact request.
 type contactNote struct {
 	Chat wire.Chat
-	User string // of the sender
+	User string // the sender's user id
 }
 
-// request is the request in the note; nil: there is none.
+// request returns the contact request in the note, or nil.
 func (n contactNote) request() *wire.ContactRequest {
 	if n.Chat.Chat == nil || n.Chat.Chat.Status == nil {
 		return nil
@@ -23,20 +23,20 @@ func (n contactNote) request() *wire.ContactRequest {
 	return n.Chat.Chat.Status.ContactRequest
 }
 
-// sentNote says that a contact request was delivered.
+// sentNote confirms that a contact request was delivered.
 type sentNote struct{ To, Mid string }
 
-// sendContact handles a chat with a contact request (PROTOCOL.md 5.13). The
-// receiver's speaker knows its own user, so it does the other half.
-func (s *speaker) sendContact(ctx context.Context, to bridge.ParticipantID, c wire.Chat) error {
+// sendContact does the sender's part of a contact request (PROTOCOL.md 5.13). Only the receiver's handler knows
+// the receiver's user id, so onContactRequest does the rest.
+func (s *connHandler) sendContact(ctx context.Context, to bridge.ParticipantID, c wire.Chat) error {
 	r := c.Chat.Status.ContactRequest
-	if s.user == "" || !s.cfg.has(moduleContacts) {
+	if s.user == "" || !s.cfg.hasModule(moduleContacts) {
 		return nil
 	}
 	if r.Success {
 		p, ok := s.tokens.openPair(r.Token)
 		if !ok || p.Asked != s.user {
-			return nil // only who was asked can accept
+			return nil // only the addressee of a request can accept it
 		}
 	}
 	data, err := json.Marshal(contactNote{Chat: c, User: s.user})
@@ -46,17 +46,17 @@ func (s *speaker) sendContact(ctx context.Context, to bridge.ParticipantID, c wi
 	return s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicContact, Data: data})
 }
 
-// contactAsked does the receiver's half: it adds the token to a request, checks that an acceptance
-// answers this user's request, and removes the token from a refusal.
-func (s *speaker) contactAsked(ctx context.Context, d bridge.Data) error {
-	n := read[contactNote](d)
+// onContactRequest does the receiver's part of a contact request: it adds the token to a request, checks that an
+// acceptance answers this user's request, and removes the token from a refusal.
+func (s *connHandler) onContactRequest(ctx context.Context, d bridge.Data) error {
+	n := decodePayload[contactNote](d)
 	r := n.request()
 	switch {
 	case r == nil:
 		return nil
 	case s.user == "" || s.user == n.User:
 		return nil
-	case s.at.blocks(d.From, s.ids.digests(bridge.Participant{User: bridge.UserID(userPrefix + n.User)})...):
+	case s.meeting.blocks(d.From, s.ids.digests(bridge.Participant{User: bridge.UserID(userPrefix + n.User)})...):
 		return nil
 	case r.Success:
 		if p, ok := s.tokens.openPair(r.Token); !ok || p.Asker != s.user || p.Asked != n.User {
@@ -65,7 +65,7 @@ func (s *speaker) contactAsked(ctx context.Context, d bridge.Data) error {
 	case r.Token != "":
 		r.Token = ""
 	default:
-		r.Token = s.tokens.sealPair(pair{Asker: n.User, Asked: s.user})
+		r.Token = s.tokens.sealPair(contactPair{Asker: n.User, Asked: s.user})
 	}
 	r.Userid = n.User
 	if mid := n.Chat.Chat.Mid; mid != "" {
@@ -80,28 +80,27 @@ func (s *speaker) contactAsked(ctx context.Context, d bridge.Data) error {
 	return s.unicast(address{id: d.From}, s.ids.session(d.From), n.Chat)
 }
 
-func (s *speaker) contactSent(_ context.Context, d bridge.Data) error {
-	n := read[sentNote](d)
-	return s.sent(n.To, n.Mid)
+func (s *connHandler) onContactSent(_ context.Context, d bridge.Data) error {
+	n := decodePayload[sentNote](d)
+	return s.confirmSent(n.To, n.Mid)
 }
 
-// findContact finds the sessions of a contact, and asks to be told when they end
-// (PROTOCOL.md 5.6, 5.10).
-func (s *speaker) findContact(ctx context.Context, iid string, q wire.Lookup) error {
-	if !s.cfg.has(moduleContacts) || !s.cfg.Users.Enabled {
-		return s.reply(iid, refused(codeNoContacts, "contacts are switched off"))
+// findContact looks up the sessions of a contact and subscribes to their end (PROTOCOL.md 5.6, 5.10).
+func (s *connHandler) findContact(ctx context.Context, iid string, q wire.Lookup) error {
+	if !s.cfg.hasModule(moduleContacts) || !s.cfg.Users.Enabled {
+		return s.reply(iid, newError(codeNoContacts, "contacts are disabled"))
 	}
 	p, ok := s.tokens.openPair(q.Token)
 	if !ok {
-		return s.reply(iid, refused(codeBadRequest, "the token does not hold"))
+		return s.reply(iid, newError(codeBadRequest, "the contact token is invalid"))
 	}
 	user, ok := p.other(s.user)
 	if !ok {
-		return s.reply(iid, refused(codeBadRequest, "the token is somebody else's"))
+		return s.reply(iid, newError(codeBadRequest, "the contact token belongs to another user"))
 	}
 	g := &contactLookup{s: s, iid: iid, q: q, user: user}
 	for n := range maxIndexed {
-		err := s.query(ctx, s.ids.seatOf(user, n), topicLookup, question{User: user, Subscribe: true}, g.take, g.late)
+		err := s.sendRequest(ctx, s.ids.indexID(user, n), topicLookup, busRequest{User: user, Subscribe: true}, g.onResponse, g.onTimeout)
 		switch {
 		case err == nil:
 			g.waits++
@@ -109,12 +108,12 @@ func (s *speaker) findContact(ctx context.Context, iid string, q wire.Lookup) er
 			return s.sendError(iid, err) // the contact would appear to be offline
 		}
 	}
-	return g.done()
+	return g.replyIfComplete()
 }
 
-// contactLookup collects the answers of a user's sessions.
+// contactLookup collects the responses of a user's sessions.
 type contactLookup struct {
-	s     *speaker
+	s     *connHandler
 	iid   string
 	q     wire.Lookup
 	user  string
@@ -122,22 +121,22 @@ type contactLookup struct {
 	users []wire.User
 }
 
-func (g *contactLookup) take(_ context.Context, a answer) error {
+func (g *contactLookup) onResponse(_ context.Context, a busResponse) error {
 	var u wire.User
 	if json.Unmarshal(a.User, &u) == nil {
 		g.users = append(g.users, u)
 	}
 	g.waits--
-	return g.done()
+	return g.replyIfComplete()
 }
 
-func (g *contactLookup) late(context.Context) error {
+func (g *contactLookup) onTimeout(context.Context) error {
 	g.waits--
-	return g.done()
+	return g.replyIfComplete()
 }
 
-// done replies once all answers are in. For a user who is offline it makes up a session.
-func (g *contactLookup) done() error {
+// replyIfComplete replies once all responses have arrived. For an offline user it returns a placeholder session.
+func (g *contactLookup) replyIfComplete() error {
 	if g.waits > 0 {
 		return nil
 	}
@@ -145,5 +144,5 @@ func (g *contactLookup) done() error {
 		id := g.s.ids.session(bridge.NewParticipantID())
 		g.users = []wire.User{{ID: id, Userid: g.user, Prio: wire.Prio}}
 	}
-	return g.s.found(g.iid, g.q, g.users...)
+	return g.s.replySessions(g.iid, g.q, g.users...)
 }

@@ -11,18 +11,18 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// BenchmarkCrowd is a large room.
+// BenchmarkCrowd measures a room with many clients.
 func BenchmarkCrowd(b *testing.B) {
 	crowdtest.Run(b, clients)
 }
 
-// TestBurst: who comes, shares, mutes and goes at once throws nobody out.
+// TestBurst checks that no client is disconnected when many join, share, mute and leave concurrently.
 func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
 
-// TestGrowth: a large room does not cost everybody a copy of everybody.
+// TestGrowth checks that clients in a large room do not each store a full copy of every participant.
 func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 
-// clients opens a node for many clients.
+// clients starts a node for many clients.
 func clients(b testing.TB) crowdtest.Clients {
 	w := newWorld(b)
 	w.OpenForCrowd(spreed.New())

@@ -10,11 +10,11 @@ import (
 // noPolicy is the setting that turns the Content-Security-Policy off.
 const noPolicy = "none"
 
-// moduleYouTube is that which shows videos.
+// moduleYouTube names the web client's YouTube module.
 const moduleYouTube = "youtube"
 
-// secure sets the security headers of a page. An empty policy sets no Content-Security-Policy.
-func secure(w http.ResponseWriter, policy string) {
+// setSecurityHeaders sets the security headers of a page. An empty policy omits Content-Security-Policy.
+func setSecurityHeaders(w http.ResponseWriter, policy string) {
 	h := w.Header()
 	if policy != "" {
 		h.Set("Content-Security-Policy", policy)

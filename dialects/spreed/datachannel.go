@@ -8,55 +8,55 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// changed handles a change of a leg's transport state.
-func (k *calls) changed(ctx context.Context, e bridge.PeerChanged) error {
-	l := k.of(e.Peer)
+// onPeerChanged handles a change of a peer connection's transport state.
+func (k *calls) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error {
+	l := k.byPeerID(e.Peer)
 	if l == nil {
 		return nil
 	}
 	switch e.State {
 	case bridge.PeerConnected:
 		l.connected = true
-		delete(k.tried, l.who.ID)
-		k.up.chooseLeg(ctx)
+		delete(k.tried, l.remote.ID)
+		k.up.chooseSource(ctx)
 	case bridge.PeerDisconnected:
-		l.connected = false // it may come back; meanwhile another leg has the upload
-		k.up.chooseLeg(ctx)
+		l.connected = false // it may recover; meanwhile the upload moves to another connection
+		k.up.chooseSource(ctx)
 	case bridge.PeerFailed, bridge.PeerClosed:
-		return k.failed(ctx, l, "failed")
+		return k.handleFailure(ctx, l, "failed")
 	}
 	return nil
 }
 
-func (k *calls) track(ctx context.Context, e bridge.PeerTrack) error {
-	l := k.of(e.Peer)
+func (k *calls) onPeerTrack(ctx context.Context, e bridge.PeerTrack) error {
+	l := k.byPeerID(e.Peer)
 	if l == nil {
 		return nil
 	}
-	return k.up.heard(ctx, l, e)
+	return k.up.onTrack(ctx, l, e)
 }
 
-// channel handles a data channel that has opened or closed.
-func (k *calls) channel(ctx context.Context, e bridge.PeerChannel) error {
-	l := k.of(e.Peer)
+// onPeerChannel handles a data channel that has opened or closed.
+func (k *calls) onPeerChannel(ctx context.Context, e bridge.PeerChannel) error {
+	l := k.byPeerID(e.Peer)
 	if l == nil || e.Label != wire.Channel {
 		return nil
 	}
 	l.open = e.Open
 	if e.Open {
 		l.queue.Open(l.peer, wire.Channel, true)
-		k.m.screens.tell(ctx, l) // also to those who come late (PROTOCOL.md 14.12)
-		if l.who.virtual() && l.who.Talking {
-			k.talk(ctx, l, true)
+		k.m.screens.announceAll(ctx, l) // late joiners need the announcement, too (PROTOCOL.md 14.12)
+		if l.remote.virtual() && l.remote.Talking {
+			k.sendTalking(ctx, l, true)
 		}
 	}
 	return nil
 }
 
-// message takes a document from the data channel of a leg (PROTOCOL.md 10). What is
-// only for Spreed clients is copied to the other side as it is.
-func (k *calls) message(ctx context.Context, e bridge.PeerMessage) error {
-	l := k.of(e.Peer)
+// onPeerMessage handles a document from a call's data channel (PROTOCOL.md 10). Documents that only Spreed clients
+// understand are forwarded unchanged.
+func (k *calls) onPeerMessage(ctx context.Context, e bridge.PeerMessage) error {
+	l := k.byPeerID(e.Peer)
 	if l == nil || e.Label != wire.Channel || !e.Text {
 		return nil
 	}
@@ -71,22 +71,22 @@ func (k *calls) message(ctx context.Context, e bridge.PeerMessage) error {
 			return nil
 		}
 		k.s().counts.unicastChats.Add(1)
-		return k.m.whisper(ctx, l.who, wire.Chat{To: l.who.id, Type: wire.TypeChat, Chat: d.Chat}, e.Data)
+		return k.m.handlePrivateChat(ctx, l.remote, wire.Chat{To: l.remote.id, Type: wire.TypeChat, Chat: d.Chat}, e.Data)
 	case wire.TypeScreenshare:
 		if !k.m.self.Can.Has(bridge.PublishScreen) {
 			return nil
 		}
 		if d.Screenshare != nil && d.Screenshare.ID != "" {
-			k.m.screens.shared(ctx, d.Screenshare.ID)
+			k.m.screens.onShareStarted(ctx, d.Screenshare.ID)
 		}
 	case wire.TypeTalking, wire.TypePresentation, wire.TypeYouTubeVideo:
 	default:
 		return nil
 	}
-	if l.who.virtual() {
+	if l.remote.virtual() {
 		return nil
 	}
-	return k.forward(ctx, l.who, e.Data)
+	return k.forward(ctx, l.remote, e.Data)
 }
 
 // forward sends a document to the data channel of another Spreed client. The protocol has no error
@@ -96,8 +96,8 @@ func (k *calls) forward(ctx context.Context, x *member, doc []byte) error {
 	return k.flow.Do(ctx, bridge.Send{To: id, Topic: topicChannel, Data: doc, Paced: true}, func(err error) error {
 		k.s().c.Log.Info("data channel document not delivered", "participant", id, "err", err)
 		k.s().c.Refused()
-		if l := k.legs[id]; l != nil && bridge.CodeOf(err) == bridge.Unavailable {
-			return k.failed(context.WithoutCancel(ctx), l, "failed")
+		if l := k.conns[id]; l != nil && bridge.CodeOf(err) == bridge.Unavailable {
+			return k.handleFailure(context.WithoutCancel(ctx), l, "failed")
 		}
 		return nil
 	})
@@ -105,32 +105,32 @@ func (k *calls) forward(ctx context.Context, x *member, doc []byte) error {
 
 // enqueue sends a member's document on the data channel of the call with it, if there is one.
 func (k *calls) enqueue(ctx context.Context, x *member, doc []byte) {
-	if l := k.legs[x.ID]; l != nil {
+	if l := k.conns[x.ID]; l != nil {
 		l.queue.Send(ctx, doc)
 	}
 }
 
-// pass writes a member's document on the data channel of the call with it. It reports false if
-// the channel cannot take the document now; the caller then uses the WebSocket.
-func (k *calls) pass(x *member, doc []byte) bool {
-	l := k.legs[x.ID]
+// trySend writes a member's document on the data channel of the call with that member. It returns false if the
+// channel cannot accept the document now; the caller then uses the WebSocket.
+func (k *calls) trySend(x *member, doc []byte) bool {
+	l := k.conns[x.ID]
 	return l != nil && l.open && l.queue.Empty() && l.peer.Message(wire.Channel, true, doc) == nil
 }
 
-// talking sends Talking for a member of another dialect. Spreed clients send their own.
-func (k *calls) talking(ctx context.Context, e bridge.Talking) error {
+// onTalking sends Talking for a member of another dialect. Spreed clients send their own.
+func (k *calls) onTalking(ctx context.Context, e bridge.Talking) error {
 	x := k.m.members[e.ID]
 	if x == nil {
 		return nil
 	}
 	x.Talking = e.On
-	if l := k.legs[e.ID]; l != nil && l.open && x.virtual() {
-		k.talk(ctx, l, e.On)
+	if l := k.conns[e.ID]; l != nil && l.open && x.virtual() {
+		k.sendTalking(ctx, l, e.On)
 	}
 	return nil
 }
 
-func (k *calls) talk(ctx context.Context, l *leg, on bool) {
+func (k *calls) sendTalking(ctx context.Context, l *peerConn, on bool) {
 	doc, err := json.Marshal(wire.Talking{Type: wire.TypeTalking, Talking: on})
 	if err == nil {
 		l.queue.Send(ctx, doc)

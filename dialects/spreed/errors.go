@@ -46,30 +46,30 @@ func codes() map[bridge.Code]string {
 	}
 }
 
-// refused is an error in words of the protocol.
-func refused(code, message string) wire.Error {
+// newError returns an Error document.
+func newError(code, message string) wire.Error {
 	return wire.Error{Type: wire.TypeError, Code: code, Message: message}
 }
 
-// refusal says an error of the bridge in words of the protocol.
-func refusal(err error) wire.Error {
+// toWireError converts a bridge error to an Error document.
+func toWireError(err error) wire.Error {
 	code, ok := codes()[bridge.CodeOf(err)]
 	if !ok {
 		code = codeUnknown
 	}
-	return refused(code, bridge.MessageOf(err))
+	return newError(code, bridge.MessageOf(err))
 }
 
-// refusedHello translates an error of a join. gave says that the client has sent credentials.
-func refusedHello(err error, gave bool) wire.Error {
-	e := refusal(err)
+// toHelloError converts a join error to an Error document. gave is true if the client sent credentials.
+func toHelloError(err error, gave bool) wire.Error {
+	e := toWireError(err)
 	switch bridge.CodeOf(err) {
-	case bridge.RoomLocked, bridge.TooMany: // the latter is for those who guess
+	case bridge.RoomLocked, bridge.TooMany: // TooMany comes from the login rate limit
 		if gave {
-			e.Code = codeBadCredentials // ask again
+			e.Code = codeBadCredentials // makes the client prompt again
 		}
 	case bridge.NotFound:
-		e.Code = codeUnknown // rooms cannot be made here, and the protocol has no word for it
+		e.Code = codeUnknown // room creation is disabled; the protocol has no code for that
 	}
 	return e
 }

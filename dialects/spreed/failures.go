@@ -10,7 +10,7 @@ import (
 
 // reportFailure sends an Error for a document that has no reply in the protocol, if the server
 // could not act on it. It returns only an error of the socket.
-func (s *speaker) reportFailure(err error) error {
+func (s *connHandler) reportFailure(err error) error {
 	if !dialects.IsServerFailure(err) {
 		return s.ignoreRefusal(err)
 	}
@@ -18,16 +18,16 @@ func (s *speaker) reportFailure(err error) error {
 }
 
 // sendError counts and logs a failure, and sends it as an Error.
-func (s *speaker) sendError(iid string, err error) error {
+func (s *connHandler) sendError(iid string, err error) error {
 	s.c.Refused()
 	s.c.Log.Debug("request failed", "code", bridge.CodeOf(err), "err", err)
-	return s.reply(iid, refusal(err))
+	return s.reply(iid, toWireError(err))
 }
 
 // reportChat reports the result of sending a chat document. Clients do not display an Error, so a
 // chat line follows if the document has text. It returns only an error of the socket.
-func (s *speaker) reportChat(iid string, c wire.Chat, cause error) error {
-	hasText := plain(*c.Chat) != ""
+func (s *connHandler) reportChat(iid string, c wire.Chat, cause error) error {
+	hasText := plainText(*c.Chat) != ""
 	switch {
 	case cause == nil || errors.Is(cause, dialects.ErrGone):
 		return cause
@@ -39,10 +39,10 @@ func (s *speaker) reportChat(iid string, c wire.Chat, cause error) error {
 	}
 	notice := dialects.UndeliveredNotice(cause)
 	switch to, ok := s.route(c.To); {
-	case c.To == "" && s.at != nil:
-		return s.at.sendNotice(notice)
+	case c.To == "" && s.meeting != nil:
+		return s.meeting.sendNotice(notice)
 	case to.x != nil:
-		return s.at.aside(to.x, notice)
+		return s.meeting.sendPrivateNote(to.x, notice)
 	case ok:
 		// The line is from the client itself: one from the recipient would carry its attestation.
 		return s.unicast(address{id: s.me}, s.id, noteTo(c.To, notice))

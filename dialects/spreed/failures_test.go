@@ -9,7 +9,7 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// received is a step in which Cleo receives a document with these members, among others.
+// received returns a step in which Cleo receives a document with at least these JSON members.
 func received(members string) string {
 	return `{"who":"cleo","dir":"<","msg":{"Data":{` + members + `,"$rest":true},"$rest":true}}`
 }
@@ -22,7 +22,7 @@ func receivedChat(text string) string {
 	return received(`"Type":"Chat","Chat":{"Message":"` + text + `","$rest":true}`)
 }
 
-// sends is a step in which Cleo sends a document.
+// sends returns a step in which Cleo sends a document.
 func sends(kind, body string) string {
 	return `{"who":"cleo","dir":">","msg":{"Type":"` + kind + `","` + kind + `":` + body + `}}`
 }
@@ -106,7 +106,7 @@ func TestLongIdentifiersAreRefused(t *testing.T) {
 	}
 }
 
-// TestPendingOffersAreBounded calls many members who never accept.
+// TestPendingOffersAreBounded calls many members that never accept.
 func TestPendingOffersAreBounded(t *testing.T) {
 	const callees = 5
 	hello := sends("Hello", `{"Name":"team","Type":"Room"}`)

@@ -8,38 +8,37 @@ import (
 	"dragoman/dialects"
 )
 
-// linger keeps the seats of a client that was lost while its calls go on, until
-// it comes back, its calls end, or the grace time is over (PROTOCOL.md 14.6). It
-// runs in the goroutine that has served the connection.
-func (s *speaker) linger(ctx context.Context) {
-	if s.at == nil {
+// linger keeps a disconnected client in its room and on the bus until it reconnects, its calls end, or the grace
+// period expires (PROTOCOL.md 14.6). It runs in the goroutine that served the connection.
+func (s *connHandler) linger(ctx context.Context) {
+	if s.meeting == nil {
 		return
 	}
-	for s.at != nil && s.at.calls.alive() && ctx.Err() == nil {
+	for s.meeting != nil && s.meeting.calls.anyConnected() && ctx.Err() == nil {
 		select {
 		case <-s.c.Wake():
-			if err := s.stay(ctx); err != nil {
-				s.end(err)
+			if err := s.drainEvents(ctx); err != nil {
+				s.endSession(err)
 				return
 			}
 		case <-s.c.Revoked():
-			s.end(s.c.EndRevoked(ctx))
+			s.endSession(s.c.EndRevoked(ctx))
 			return
 		case <-ctx.Done():
 		}
 	}
-	s.end(ctx.Err())
+	s.endSession(ctx.Err())
 }
 
-// stay handles the events of the lingering seats.
-func (s *speaker) stay(ctx context.Context) error {
-	for _, x := range []*bridge.Session{s.mailbox, s.at.session} {
+// drainEvents handles the pending bus and room events while the handler lingers.
+func (s *connHandler) drainEvents(ctx context.Context) error {
+	for _, x := range []*bridge.Session{s.mailbox, s.meeting.session} {
 		events, lost := x.Drain(ctx)
 		for _, e := range events {
 			if err := s.Event(ctx, s.c, x, e); err != nil {
 				return err
 			}
-			if s.at == nil {
+			if s.meeting == nil {
 				return errHandedOver
 			}
 		}
@@ -50,22 +49,22 @@ func (s *speaker) stay(ctx context.Context) error {
 	return nil
 }
 
-var errHandedOver = errors.New("the seat was handed over")
+var errHandedOver = errors.New("the session was handed over to a new connection")
 
-// end gives up what is left.
-func (s *speaker) end(why error) {
+// endSession leaves the room and the bus.
+func (s *connHandler) endSession(why error) {
 	ctx, cancel := context.WithTimeout(context.Background(), negotiationTime)
 	defer cancel()
 	reason := bridge.ByLoss
 	if errors.Is(why, context.Canceled) || errors.Is(why, dialects.ErrShutdown) {
 		reason = bridge.ByShutdown
 	}
-	if s.at != nil {
-		_ = s.at.session.Leave(ctx, reason) // nobody is left to be told
-		s.at = nil
+	if s.meeting != nil {
+		_ = s.meeting.session.Leave(ctx, reason) // there is no client to report an error to
+		s.meeting = nil
 	}
 	if !s.leaving {
-		s.farewell(ctx)
+		s.notifyWatchers(ctx)
 	}
 	_ = s.mailbox.Leave(ctx, reason)
 }

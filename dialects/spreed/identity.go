@@ -32,13 +32,13 @@ func (f idCodec) of(p bridge.Participant) string {
 	return virtual + base64.RawURLEncoding.EncodeToString(sealed[:])
 }
 
-// An address is whom a client means by an Id.
+// address is the participant that a client-visible Id refers to.
 type address struct {
 	id      bridge.ParticipantID
 	virtual bool
 }
 
-// parse returns whom an Id means, and false for an Id that is none of ours.
+// parse decodes an Id. It returns false if this cluster did not issue the Id.
 func (f idCodec) parse(id string) (a address, ok bool) {
 	scope := Name
 	if rest, is := strings.CutPrefix(id, virtual); is {
@@ -61,13 +61,13 @@ func (f idCodec) secret(id bridge.ParticipantID) string {
 	return f.mac("spreed-sid", id.Bytes())[:32]
 }
 
-// picture returns the name of a session's picture. pictured is its inverse.
-func (f idCodec) picture(id bridge.ParticipantID) string {
+// pictureID returns the public id of a session's avatar image. parsePictureID is its inverse.
+func (f idCodec) pictureID(id bridge.ParticipantID) string {
 	sealed := f.ids.Seal(id.Array(), "spreed-picture")
 	return base64.RawURLEncoding.EncodeToString(sealed[:])
 }
 
-func (f idCodec) pictured(name string) (id bridge.ParticipantID, ok bool) {
+func (f idCodec) parsePictureID(name string) (id bridge.ParticipantID, ok bool) {
 	sealed, err := base64.RawURLEncoding.Strict().DecodeString(name)
 	if err != nil {
 		return id, false
@@ -79,8 +79,8 @@ func (f idCodec) pictured(name string) (id bridge.ParticipantID, ok bool) {
 	return bridge.ParticipantIDFrom(raw[:])
 }
 
-// user returns the Suserid that vouches for a Userid.
-func (f idCodec) user(id string) string {
+// suserid returns the Suserid, a MAC of the Userid.
+func (f idCodec) suserid(id string) string {
 	if id == "" {
 		return ""
 	}
@@ -89,12 +89,12 @@ func (f idCodec) user(id string) string {
 	return base64.StdEncoding.EncodeToString(h.Sum(nil))
 }
 
-// seatOf returns the nth of the seats at which the sessions of a user are found.
-func (f idCodec) seatOf(user string, n int) bridge.ParticipantID {
+// indexID returns the nth of the bus participant ids under which a user's sessions are looked up.
+func (f idCodec) indexID(user string, n int) bridge.ParticipantID {
 	h := hmac.New(sha256.New, f.ids.Key("spreed-user-seat"))
 	h.Write([]byte{byte(n)})
 	h.Write([]byte(user))
-	id, _ := bridge.ParticipantIDFrom(h.Sum(nil)[:16]) // 16 bytes always make one
+	id, _ := bridge.ParticipantIDFrom(h.Sum(nil)[:16]) // cannot fail for 16 bytes
 	return id
 }
 

@@ -23,18 +23,18 @@ func TestEveryCode(t *testing.T) {
 	for _, c := range bridge.Codes() {
 		word, ok := codes()[c]
 		if !ok || !known[word] {
-			t.Errorf("%v is said as %q, which is no code of the protocol", c, word)
+			t.Errorf("%v maps to %q, which is not a protocol error code", c, word)
 		}
-		e := refusal(bridge.Errorf(c, ""))
+		e := toWireError(bridge.Errorf(c, ""))
 		if e.Type != wire.TypeError || e.Code != word || e.Message == "" {
 			t.Errorf("%v: %+v", c, e)
 		}
 	}
 	if n := len(codes()); n != len(bridge.Codes()) {
-		t.Errorf("the table has %d codes, there are %d", n, len(bridge.Codes()))
+		t.Errorf("the table has %d codes, want %d", n, len(bridge.Codes()))
 	}
-	if e := refusal(bridge.Errorf(0, "odd")); e.Code != codeUnknown {
-		t.Errorf("a code that there is not is said as %q", e.Code)
+	if e := toWireError(bridge.Errorf(0, "odd")); e.Code != codeUnknown {
+		t.Errorf("an unknown code maps to %q, want unknown", e.Code)
 	}
 	for _, c := range []struct {
 		err  error
@@ -46,18 +46,18 @@ func TestEveryCode(t *testing.T) {
 		{bridge.Errorf(bridge.NotFound, ""), false, codeUnknown},
 		{bridge.Errorf(bridge.WrongSecret, ""), true, codeBadCredentials},
 	} {
-		if got := refusedHello(c.err, c.gave).Code; got != c.want {
+		if got := toHelloError(c.err, c.gave).Code; got != c.want {
 			t.Errorf("%v, gave %t: %q, want %q", c.err, c.gave, got, c.want)
 		}
 	}
 }
 
-func TestForms(t *testing.T) {
+func TestIDCodec(t *testing.T) {
 	f := idCodec{testIDs()}
 	id := bridge.NewParticipantID()
 	own, theirs := f.session(id), f.of(bridge.Participant{ID: id, Dialect: "ahoy"})
 	if own != f.of(bridge.Participant{ID: id, Dialect: Name}) {
-		t.Error("a session has two Ids")
+		t.Error("session and of return different Ids for one session")
 	}
 	if a, ok := f.parse(own); !ok || a.id != id || a.virtual {
 		t.Errorf("parse %q: %v %t", own, a, ok)
@@ -66,34 +66,34 @@ func TestForms(t *testing.T) {
 		t.Errorf("parse %q: %v %t", theirs, a, ok)
 	}
 	if own >= theirs {
-		t.Error("a session must call one whom the bridge speaks for: its Id sorts below")
+		t.Error("a session's Id must sort below a virtual participant's, so that the client makes the call")
 	}
 	if strings.Trim(own, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-") != "" {
-		t.Errorf("%q is not for URLs", own)
+		t.Errorf("Id %q is not URL-safe", own)
 	}
 	for _, bad := range []string{"", "~", own[:42], own + "A", "~" + own, theirs[1:], strings.ToLower(own), own[:10] + "=" + own[11:]} {
 		if _, ok := f.parse(bad); ok {
-			t.Errorf("%q is somebody", bad)
+			t.Errorf("invalid Id %q was accepted", bad)
 		}
 	}
 	other := idCodec{dialects.NewIDs([]byte("the key of another cluster, too"))}
 	if _, ok := other.parse(own); ok {
-		t.Error("an Id holds with another key")
+		t.Error("an Id was accepted with another cluster's key")
 	}
-	if got, ok := f.pictured(f.picture(id)); !ok || got != id {
-		t.Error("a picture has lost its owner")
+	if got, ok := f.parsePictureID(f.pictureID(id)); !ok || got != id {
+		t.Error("a picture id does not decode to its owner")
 	}
-	if _, ok := f.pictured(own); ok {
-		t.Error("an Id is the name of a picture")
+	if _, ok := f.parsePictureID(own); ok {
+		t.Error("a session Id was accepted as a picture id")
 	}
 	if s := f.secret(id); len(s) != 32 || s == f.secret(bridge.NewParticipantID()) {
 		t.Errorf("secret %q", s)
 	}
-	if f.user("") != "" || f.user("bob") == "" {
-		t.Error("Suserid is empty for nobody, and for nobody else")
+	if f.suserid("") != "" || f.suserid("bob") == "" {
+		t.Error("Suserid must be empty exactly when Userid is empty")
 	}
-	if f.seatOf("bob", 0) == f.seatOf("bob", 1) || f.seatOf("bob", 0) == f.seatOf("eve", 0) {
-		t.Error("two seats are one")
+	if f.indexID("bob", 0) == f.indexID("bob", 1) || f.indexID("bob", 0) == f.indexID("eve", 0) {
+		t.Error("different users or positions have the same index id")
 	}
 }
 
@@ -101,10 +101,10 @@ func TestTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newTokens(testIDs())
 		now := time.Now()
-		who := claim{id: bridge.NewParticipantID(), user: "bob", issued: time.Unix(now.Unix(), 0)}
+		who := resumeClaims{id: bridge.NewParticipantID(), user: "bob", issued: time.Unix(now.Unix(), 0)}
 		token := k.sealClaim(who, now)
 		if token == k.sealClaim(who, now) {
-			t.Error("each Self has a token of its own")
+			t.Error("two resume tokens for the same claims are identical")
 		}
 		for after, ok := range map[time.Duration]bool{0: true, resumeLife: true, resumeLife + 2*time.Second: false} {
 			if got, fine := k.openClaim(token, now.Add(after)); fine != ok || ok && got != who {
@@ -118,26 +118,26 @@ func TestTokens(t *testing.T) {
 				t.Errorf("attestation after %s: %v %t", after, got, fine)
 			}
 		}
-		contact := k.sealPair(pair{"bob", "eve"})
-		if p, ok := k.openPair(contact); !ok || p != (pair{"bob", "eve"}) {
+		contact := k.sealPair(contactPair{"bob", "eve"})
+		if p, ok := k.openPair(contact); !ok || p != (contactPair{"bob", "eve"}) {
 			t.Errorf("contact: %v %t", p, ok)
 		}
 		for _, wrong := range []string{"", "x", token[:len(token)-2], proof, contact, "AAAA" + token[4:], token + "A"} {
 			if _, ok := k.openClaim(wrong, now); ok {
-				t.Errorf("claim %q holds", wrong)
+				t.Errorf("invalid resume token %q was accepted", wrong)
 			}
 		}
 		if _, ok := k.openPair(token); ok {
-			t.Error("a resume token is a contact token")
+			t.Error("a resume token was accepted as a contact token")
 		}
 		for i := range proof {
 			broken := proof[:i] + flip(proof[i]) + proof[i+1:]
 			if got, ok := k.openAttestation(broken, now); ok && got != virtual {
-				t.Errorf("attestation with another letter at %d: %v", i, got)
+				t.Errorf("attestation modified at byte %d decodes to %v", i, got)
 			}
 		}
 		for user, want := range map[string]string{"bob": "eve", "eve": "bob", "mallory": ""} {
-			if got, ok := (pair{"bob", "eve"}).other(user); got != want || ok != (want != "") {
+			if got, ok := (contactPair{"bob", "eve"}).other(user); got != want || ok != (want != "") {
 				t.Errorf("contact of %s: %q", user, got)
 			}
 		}
@@ -166,18 +166,18 @@ func TestNonce(t *testing.T) {
 		{n.value + "x", "bob", 0, false},
 		{"", "bob", 0, false},
 	} {
-		if got := n.opens(c.value, c.user, now.Add(c.after)); got != c.want {
+		if got := n.matches(c.value, c.user, now.Add(c.after)); got != c.want {
 			t.Errorf("%+v: %t", c, got)
 		}
 	}
-	if (nonce{}).opens("", "", time.Time{}) {
-		t.Error("no nonce at all opens")
+	if (nonce{}).matches("", "", time.Time{}) {
+		t.Error("the zero nonce was accepted")
 	}
 }
 
 func TestCombo(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
-	c, mac := combo("secret", "bob:the:builder", now.Add(time.Hour))
+	c, mac := newCombo("secret", "bob:the:builder", now.Add(time.Hour))
 	if user, ok := openCombo("secret", c, mac, now); !ok || user != "bob:the:builder" {
 		t.Errorf("%q %t", user, ok)
 	}
@@ -191,7 +191,7 @@ func TestCombo(t *testing.T) {
 		"no colon":       opens("secret", "1800000000", comboMAC("secret", "1800000000"), now),
 	} {
 		if ok {
-			t.Errorf("%s: it holds", name)
+			t.Errorf("%s: invalid useridcombo was accepted", name)
 		}
 	}
 }
@@ -204,7 +204,7 @@ func opens(secret, combo, mac string, now time.Time) bool {
 func TestNaming(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.Types = []RoomType{{Match: "^hand", Type: typeRoom}, {Match: "^$", Type: "Lobby"}}
-	n, err := newNaming(cfg)
+	n, err := newRoomNamer(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -218,17 +218,17 @@ func TestNaming(t *testing.T) {
 		{"", "Conference", "Conference:", "Conference:lobby"},
 	} {
 		key := n.key(c.name, c.kind)
-		room, err := n.room(key)
+		room, err := n.roomID(key)
 		if err != nil || key.String() != c.key || string(room) != c.room {
 			t.Errorf("%q of type %q: %s is %q, %v", c.name, c.kind, key, room, err)
 		}
 	}
 	if n.disabled(n.key("", "")) {
-		t.Error("there is a default room")
+		t.Error("the default room is disabled although it is configured")
 	}
-	n.nameless = ""
+	n.defaultRoom = ""
 	if !n.disabled(n.key("", "")) || n.disabled(n.key("", "Other")) || n.disabled(n.key("x", "")) {
-		t.Error("only the default room is disabled")
+		t.Error("without default_room, only the default room must be disabled")
 	}
 }
 
@@ -284,13 +284,13 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-func TestCut(t *testing.T) {
+func TestTruncate(t *testing.T) {
 	for _, c := range []struct {
 		text string
 		most int
 		want string
 	}{{"abc", 3, "abc"}, {"abc", 2, "ab"}, {"aä", 2, "a"}, {"ä", 1, ""}, {"", 0, ""}} {
-		if got := cut(c.text, c.most); got != c.want {
+		if got := truncate(c.text, c.most); got != c.want {
 			t.Errorf("cut %q to %d: %q", c.text, c.most, got)
 		}
 	}
@@ -329,39 +329,39 @@ func FuzzTokens(f *testing.F) {
 	k, g := newTokens(testIDs()), idCodec{testIDs()}
 	now := time.Unix(1_700_000_000, 0)
 	id := bridge.NewParticipantID()
-	f.Add(k.sealClaim(claim{id: id, user: "bob"}, now))
+	f.Add(k.sealClaim(resumeClaims{id: id, user: "bob"}, now))
 	f.Add(k.attestation(address{id: id}, now))
-	f.Add(k.sealPair(pair{"bob", "eve"}))
+	f.Add(k.sealPair(contactPair{"bob", "eve"}))
 	f.Add(g.session(id))
 	f.Add(g.of(bridge.Participant{ID: id}))
-	f.Add(g.picture(id))
+	f.Add(g.pictureID(id))
 	f.Fuzz(func(t *testing.T, text string) {
 		if c, ok := k.openClaim(text, now); ok && k.sealClaim(c, now) == "" {
-			t.Error("a claim that cannot be made")
+			t.Error("valid claims cannot be encoded again")
 		}
 		if a, ok := k.openAttestation(text, now); ok {
 			if b, ok := k.openAttestation(k.attestation(a, now), now); !ok || a != b {
-				t.Errorf("an attestation of %v is one of %v", a, b)
+				t.Errorf("the attestation of %v decodes to %v", a, b)
 			}
 		}
 		if p, ok := k.openPair(text); ok && (p.Asker == "" || p.Asked == "") {
-			t.Error("a contact with nobody")
+			t.Error("a contact token with an empty user was accepted")
 		}
 		if a, ok := g.parse(text); ok && g.session(a.id) != text && !a.virtual {
-			t.Errorf("%q is another form of %v", text, a)
+			t.Errorf("non-canonical Id %q decodes to %v", text, a)
 		}
-		g.pictured(text)
+		g.parsePictureID(text)
 	})
 }
 
 func FuzzCombo(f *testing.F) {
-	c, mac := combo("secret", "bob", time.Unix(1_800_000_000, 0))
+	c, mac := newCombo("secret", "bob", time.Unix(1_800_000_000, 0))
 	f.Add(c, mac)
 	f.Add("1:", "")
 	f.Fuzz(func(t *testing.T, c, mac string) {
 		user, ok := openCombo("secret", c, mac, time.Unix(1_700_000_000, 0))
 		if ok && !strings.HasSuffix(c, ":"+user) {
-			t.Errorf("%q vouches for %q", c, user)
+			t.Errorf("useridcombo %q authenticates another user, %q", c, user)
 		}
 	})
 }
@@ -376,7 +376,7 @@ func FuzzPicture(f *testing.F) {
 		if err != nil || r.Status == nil {
 			return
 		}
-		out, p, found := extract(r.Status.Status, func(p picture) string { return "img:" + p.tag })
+		out, p, found := extractPicture(r.Status.Status, func(p picture) string { return "img:" + p.tag })
 		if found && (len(p.data) == 0 || strings.Contains(string(out), `"data:`+p.mime)) {
 			t.Errorf("%s became %s", status, out)
 		}

@@ -7,20 +7,20 @@ import (
 	"dragoman/bridge"
 )
 
-// Documents reach a session in whatever room it is (PROTOCOL.md 3.3), and a kicked client still
-// knows the Ids of the members. It must not reach them until the room admits it again, not even
-// under a new Id. So documents from outside a room carry a digest of their sender.
+// Documents reach a session in any room (PROTOCOL.md 3.3), and a kicked client still knows the members' Ids. It
+// must not reach them until the room admits it again, not even under a new Id. Documents from outside a room
+// therefore carry a digest of their sender.
 
 // kickedMember is a participant who was kicked while the client was in the room.
 type kickedMember struct {
 	id     bridge.ParticipantID
-	traces []string // digests
+	traces []string // the result of idCodec.digests
 }
 
-// maxBlocked is how many of the latest kicks are remembered.
+// maxBlocked is the number of most recent kicks that are stored.
 const maxBlocked = 100
 
-// digests returns the digests by which a participant is recognized. Its documents carry the first.
+// digests returns the digests that identify a participant. Its documents carry the first one.
 func (f idCodec) digests(p bridge.Participant) (all []string) {
 	for _, t := range p.BanKeys() {
 		all = append(all, f.mac("spreed-trace", []byte(t))[:22])
@@ -28,17 +28,17 @@ func (f idCodec) digests(p bridge.Participant) (all []string) {
 	return all
 }
 
-// block remembers somebody who was sent away.
+// block records a kicked participant.
 func (m *meeting) block(p bridge.Participant) {
 	traces := m.s.ids.digests(p)
-	if user := p.Attrs[attrUser]; user != "" { // the gate may have given it another id
+	if user := p.Attrs[attrUser]; user != "" { // the gate may have assigned a different user id
 		traces = append(traces, m.s.ids.digests(bridge.Participant{User: bridge.UserID(userPrefix + user)})...)
 	}
 	m.blocked = append(m.blocked, kickedMember{p.ID, traces})
 	m.blocked = m.blocked[max(0, len(m.blocked)-maxBlocked):]
 }
 
-// unblock forgets that somebody was sent away: the room has let it in again.
+// unblock deletes the record of a kicked participant that the room has admitted again.
 func (m *meeting) unblock(p bridge.Participant) {
 	if len(m.blocked) == 0 {
 		return
@@ -51,16 +51,16 @@ func (e kickedMember) is(id bridge.ParticipantID, traces ...string) bool {
 	return e.id == id || slices.ContainsFunc(traces, func(t string) bool { return slices.Contains(e.traces, t) })
 }
 
-// blocks reports whether somebody outside of the client's room was sent away from it.
+// blocks reports whether a sender outside the client's room was kicked from that room.
 func (m *meeting) blocks(from bridge.ParticipantID, traces ...string) bool {
 	return m != nil && m.members[from] == nil && slices.ContainsFunc(m.blocked, func(e kickedMember) bool { return e.is(from, traces...) })
 }
 
-// The field that sign puts first in a document for the bus.
+// signHead and signTail enclose the field that addSenderDigest inserts at the start of a bus document.
 var signHead, signTail = []byte(`{"~by":"`), []byte(`",`)
 
-// sign adds the sender's digest to a document.
-func (s *speaker) sign(doc []byte) []byte {
+// addSenderDigest adds the sender's digest to a document.
+func (s *connHandler) addSenderDigest(doc []byte) []byte {
 	traces := s.ids.digests(bridge.Participant{User: s.userID(), Remote: s.c.Remote})
 	if len(traces) == 0 || len(doc) <= len("{}") {
 		return doc
@@ -68,8 +68,8 @@ func (s *speaker) sign(doc []byte) []byte {
 	return slices.Concat(signHead, []byte(traces[0]), signTail, doc[1:])
 }
 
-// signed splits what sign has joined.
-func signed(data []byte) (by string, doc []byte) {
+// cutSenderDigest is the inverse of addSenderDigest.
+func cutSenderDigest(data []byte) (by string, doc []byte) {
 	rest, ok := bytes.CutPrefix(data, signHead)
 	name, rest, found := bytes.Cut(rest, signTail)
 	if !ok || !found {

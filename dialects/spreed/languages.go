@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// maxLanguages is how many languages of a browser are looked at.
+// maxLanguages is the maximum number of languages read from an Accept-Language header.
 const maxLanguages = 20
 
-// languages reads an Accept-Language (RFC 9110, 12.5.4): in lower case, as the client
-// names its translations, the best first.
-func languages(accepted string) []string {
+// parseLanguages parses an Accept-Language header (RFC 9110, 12.5.4). It returns the most preferred language
+// first, in lower case to match the names of the client's translations.
+func parseLanguages(accepted string) []string {
 	type language struct {
 		name    string
 		quality float64

@@ -8,7 +8,7 @@ import (
 )
 
 // checkFields returns an error if one of the fields exceeds Limits.FieldSize.
-func (s *speaker) checkFields(fields ...string) error {
+func (s *connHandler) checkFields(fields ...string) error {
 	for _, f := range fields {
 		if limit := s.cfg.Limits.FieldSize; len(f) > limit {
 			return bridge.Errorf(bridge.BadRequest, "a field is longer than %d bytes (dialects.spreed.limits.field_size)", limit)
@@ -38,7 +38,7 @@ func retainedFields(r wire.Request) []string {
 	}
 	if r.Candidate != nil {
 		var c wire.ICE
-		_ = json.Unmarshal(r.Candidate.Candidate, &c) // an unreadable candidate is not stored
+		_ = json.Unmarshal(r.Candidate.Candidate, &c) // an invalid candidate is not stored
 		all = append(all, c.Candidate, c.SDPMid)
 	}
 	return all
@@ -46,7 +46,7 @@ func retainedFields(r wire.Request) []string {
 
 func descriptionFields(o wire.Object) []string {
 	var d wire.Description
-	_ = json.Unmarshal(o, &d) // an unreadable description is not stored
+	_ = json.Unmarshal(o, &d) // an invalid offer or answer is not stored
 	return []string{d.Conference, d.Token, string(d.ID), origin(d.SDP)}
 }
 

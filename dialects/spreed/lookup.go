@@ -12,54 +12,54 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// busHandler handles a message from another speaker.
-type busHandler func(s *speaker, ctx context.Context, d bridge.Data) error
+// busHandler handles a message from another connHandler.
+type busHandler func(s *connHandler, ctx context.Context, d bridge.Data) error
 
 // busHandlers returns the handler of each topic of the bus.
 func busHandlers() map[string]busHandler {
 	return map[string]busHandler{
-		topicDocument: (*speaker).document,
-		topicTakeover: (*speaker).handOver,
-		topicNonce:    (*speaker).takeNonce,
-		topicLookup:   (*speaker).introduce,
-		topicContact:  (*speaker).contactAsked,
-		topicSent:     (*speaker).contactSent,
-		topicPicture:  (*speaker).showPicture,
-		topicAnswer:   (*speaker).answered,
+		topicDocument: (*connHandler).onDocument,
+		topicTakeover: (*connHandler).onTakeover,
+		topicNonce:    (*connHandler).onNonceRequest,
+		topicLookup:   (*connHandler).onLookup,
+		topicContact:  (*connHandler).onContactRequest,
+		topicSent:     (*connHandler).onContactSent,
+		topicPicture:  (*connHandler).onPictureRequest,
+		topicAnswer:   (*connHandler).onResponse,
 	}
 }
 
 // onBusMessage dispatches a message from the bus.
-func (s *speaker) onBusMessage(ctx context.Context, d bridge.Data) error {
+func (s *connHandler) onBusMessage(ctx context.Context, d bridge.Data) error {
 	if h := s.busHandlers[d.Topic]; h != nil && !s.leaving {
 		return h(s, ctx, d)
 	}
 	return nil
 }
 
-// document is a document of another session for this client (PROTOCOL.md 3.2).
-func (s *speaker) document(_ context.Context, d bridge.Data) error {
-	by, doc := signed(d.Data)
-	if s.at.blocks(d.From, by) || s.at.intrudes(d.From, doc) {
+// onDocument forwards a document from another session to this client (PROTOCOL.md 3.2).
+func (s *connHandler) onDocument(_ context.Context, d bridge.Data) error {
+	by, doc := cutSenderDigest(d.Data)
+	if s.meeting.blocks(d.From, by) || s.meeting.spoofsConference(d.From, doc) {
 		return nil
 	}
 	return s.unicast(address{id: d.From}, s.ids.session(d.From), json.RawMessage(doc))
 }
 
-// unicast writes a document of somebody.
-func (s *speaker) unicast(from address, id string, doc any) error {
-	return s.write(wire.Envelope{Data: doc, From: id, To: s.id, A: s.vouch(from)})
+// unicast sends the client a document From another session.
+func (s *connHandler) unicast(from address, id string, doc any) error {
+	return s.write(wire.Envelope{Data: doc, From: id, To: s.id, A: s.attestationFor(from)})
 }
 
-// vouch returns a session's attestation. It is the same within each attestRotate, so it needs no
-// cache.
-func (s *speaker) vouch(a address) string {
+// attestationFor returns a session's attestation. The value is constant within each attestRotate period, so it
+// needs no cache.
+func (s *connHandler) attestationFor(a address) string {
 	return s.tokens.attestation(a, time.Now().Truncate(attestRotate))
 }
 
-// pass is deliver for documents without a confirmation. One for a session that does not exist is
-// dropped (PROTOCOL.md 3.3); other failures are reported.
-func (s *speaker) pass(ctx context.Context, to bridge.ParticipantID, doc any) error {
+// forward is like deliver, for documents without a confirmation. A document for a session that does not exist is
+// dropped (PROTOCOL.md 3.3); other failures are reported to the client.
+func (s *connHandler) forward(ctx context.Context, to bridge.ParticipantID, doc any) error {
 	err := s.deliver(ctx, to, doc)
 	if errors.Is(err, dialects.ErrGone) {
 		return err
@@ -68,7 +68,7 @@ func (s *speaker) pass(ctx context.Context, to bridge.ParticipantID, doc any) er
 }
 
 // deliver sends a document to the client of a session, in any room and on any node.
-func (s *speaker) deliver(ctx context.Context, to bridge.ParticipantID, doc any) error {
+func (s *connHandler) deliver(ctx context.Context, to bridge.ParticipantID, doc any) error {
 	data, err := json.Marshal(doc)
 	if err != nil {
 		return err
@@ -76,15 +76,15 @@ func (s *speaker) deliver(ctx context.Context, to bridge.ParticipantID, doc any)
 	if to == s.me {
 		return s.unicast(address{id: s.me}, s.id, json.RawMessage(data))
 	}
-	if at := s.at; at != nil && at.members[to] != nil && !at.members[to].Away {
-		// In the room that both are in, it keeps its place among the room's events.
+	if at := s.meeting; at != nil && at.members[to] != nil && !at.members[to].Away {
+		// Send through the common room, so that the document stays in order with the room's events.
 		return at.session.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: data})
 	}
-	return s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: s.sign(data)})
+	return s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: s.addSenderDigest(data)})
 }
 
-// respond answers a question of another speaker, or of an HTTP handler.
-func (s *speaker) respond(ctx context.Context, d bridge.Data, a answer) error {
+// respond answers a busRequest from another connHandler or from an HTTP handler.
+func (s *connHandler) respond(ctx context.Context, d bridge.Data, a busResponse) error {
 	data, err := json.Marshal(a)
 	if err != nil {
 		return err
@@ -92,13 +92,14 @@ func (s *speaker) respond(ctx context.Context, d bridge.Data, a answer) error {
 	return s.ignoreRefusal(s.mailbox.Do(ctx, bridge.Send{To: d.From, Topic: topicAnswer, Data: data}))
 }
 
-func read[T any](d bridge.Data) (v T) {
-	_ = json.Unmarshal(d.Data, &v) // only speakers of ours write this
+func decodePayload[T any](d bridge.Data) (v T) {
+	_ = json.Unmarshal(d.Data, &v) // only this package writes these messages
 	return v
 }
 
-// query asks a session something without waiting. NotFound: there is none.
-func (s *speaker) query(ctx context.Context, to bridge.ParticipantID, topic string, q question, took func(context.Context, answer) error, late func(context.Context) error) error {
+// sendRequest sends a busRequest without waiting. It later calls took with the response, or late after busTimeout.
+// It returns NotFound if the session does not exist.
+func (s *connHandler) sendRequest(ctx context.Context, to bridge.ParticipantID, topic string, q busRequest, took func(context.Context, busResponse) error, late func(context.Context) error) error {
 	s.lastN++
 	n := s.lastN
 	q.N = n
@@ -109,69 +110,68 @@ func (s *speaker) query(ctx context.Context, to bridge.ParticipantID, topic stri
 	if err := s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topic, Data: data}); err != nil {
 		return err
 	}
-	s.asked[n] = &asked{took: took, expire: s.after(askTime, func(ctx context.Context) error {
-		delete(s.asked, n)
+	s.pending[n] = &pendingRequest{onResponse: took, expire: s.after(busTimeout, func(ctx context.Context) error {
+		delete(s.pending, n)
 		return late(ctx)
 	})}
 	return nil
 }
 
-func (s *speaker) answered(ctx context.Context, d bridge.Data) error {
-	a := read[answer](d)
-	x := s.asked[a.N]
+func (s *connHandler) onResponse(ctx context.Context, d bridge.Data) error {
+	a := decodePayload[busResponse](d)
+	x := s.pending[a.N]
 	if x == nil {
 		return nil
 	}
 	x.expire()
-	delete(s.asked, a.N)
-	return x.took(ctx, a)
+	delete(s.pending, a.N)
+	return x.onResponse(ctx, a)
 }
 
-// introduce tells another session who this is.
-func (s *speaker) introduce(ctx context.Context, d bridge.Data) error {
-	q := read[question](d)
+// onLookup responds with this session's user list entry.
+func (s *connHandler) onLookup(ctx context.Context, d bridge.Data) error {
+	q := decodePayload[busRequest](d)
 	if q.User != "" && q.User != s.user {
 		return nil
 	}
 	if q.Subscribe {
 		s.addWatcher(d.From)
 	}
-	user, err := json.Marshal(s.entry())
+	user, err := json.Marshal(s.userEntry())
 	if err != nil {
 		return err
 	}
-	return s.respond(ctx, d, answer{N: q.N, OK: true, User: user})
+	return s.respond(ctx, d, busResponse{N: q.N, OK: true, User: user})
 }
 
-// entry is this session in the list of a Sessions reply.
-func (s *speaker) entry() wire.User {
+// userEntry returns this session as an entry of a user list.
+func (s *connHandler) userEntry() wire.User {
 	return wire.User{ID: s.id, Userid: s.user, Ua: s.ua, Rev: s.rev, Prio: wire.Prio, Status: s.status}
 }
 
-// takeNonce issues an authentication nonce, if the asker knows the session's Sid.
-func (s *speaker) takeNonce(ctx context.Context, d bridge.Data) error {
-	q := read[question](d)
+// onNonceRequest issues an authentication nonce if the request has the session's Sid.
+func (s *connHandler) onNonceRequest(ctx context.Context, d bridge.Data) error {
+	q := decodePayload[busRequest](d)
 	sid := s.ids.secret(s.me)
 	if subtle.ConstantTimeCompare([]byte(q.Sid), []byte(sid)) != 1 || s.user != "" {
-		return s.respond(ctx, d, answer{N: q.N})
+		return s.respond(ctx, d, busResponse{N: q.N})
 	}
 	s.nonce = newNonce(q.User, time.Now())
-	return s.respond(ctx, d, answer{N: q.N, OK: true, Nonce: s.nonce.value})
+	return s.respond(ctx, d, busResponse{N: q.N, OK: true, Nonce: s.nonce.value})
 }
 
-// handOver gives all that this session has to its client's new connection, and
-// ends (PROTOCOL.md 4.1).
-func (s *speaker) handOver(ctx context.Context, d bridge.Data) error {
-	a := answer{OK: true, Rev: s.rev, Fans: s.watchers}
+// onTakeover hands the session state over to the client's new connection, and closes this one (PROTOCOL.md 4.1).
+func (s *connHandler) onTakeover(ctx context.Context, d bridge.Data) error {
+	a := busResponse{OK: true, Rev: s.rev, Fans: s.watchers}
 	switch {
-	case s.at != nil:
-		at := s.at
-		s.at = nil
+	case s.meeting != nil:
+		at := s.meeting
+		s.meeting = nil
 		a.Room, a.Token = at.key, at.detach(ctx)
-	case s.back != nil:
-		a.Room, a.Token = s.back.key, s.back.token
-		s.back.expire()
-		s.back = nil
+	case s.resumable != nil:
+		a.Room, a.Token = s.resumable.key, s.resumable.token
+		s.resumable.expire()
+		s.resumable = nil
 	}
 	s.leaving = true
 	if err := s.respond(ctx, d, a); err != nil {
@@ -180,21 +180,21 @@ func (s *speaker) handOver(ctx context.Context, d bridge.Data) error {
 	return &dialects.Hangup{}
 }
 
-// maxIndexed is how many sessions of one user are found.
+// maxIndexed is the maximum number of sessions per user that a lookup finds.
 const maxIndexed = 8
 
-// enlist takes one of the seats on the bus at which this user's sessions are looked up.
-func (s *speaker) enlist(ctx context.Context) {
-	if s.user == "" || s.index != nil || s.gone {
+// joinUserIndex joins the bus under the user's first free index id, so that contact lookups find this session.
+func (s *connHandler) joinUserIndex(ctx context.Context) {
+	if s.user == "" || s.index != nil || s.closed {
 		return
 	}
 	for n := range maxIndexed {
-		id := s.ids.seatOf(s.user, n)
+		id := s.ids.indexID(s.user, n)
 		probe := bridge.Send{To: id, Topic: topicLookup + "?"}
 		if bridge.CodeOf(s.mailbox.Do(ctx, probe)) != bridge.NotFound {
-			continue // somebody sits there
+			continue // another session has this id
 		}
-		x, err := s.c.Join(ctx, s.bus.seat(id))
+		x, err := s.c.Join(ctx, s.bus.joinRequest(id))
 		if err == nil {
 			s.index = x
 		}
@@ -203,9 +203,9 @@ func (s *speaker) enlist(ctx context.Context) {
 }
 
 // onSessions handles Sessions (PROTOCOL.md 5.10).
-func (s *speaker) onSessions(ctx context.Context, r wire.Request) error {
+func (s *connHandler) onSessions(ctx context.Context, r wire.Request) error {
 	if r.Sessions == nil || r.Sessions.Sessions == nil {
-		return s.reply(r.Iid, refused(codeBadRequest, "no token was given"))
+		return s.reply(r.Iid, newError(codeBadRequest, "the request has no token"))
 	}
 	q := *r.Sessions.Sessions
 	switch q.Type {
@@ -214,40 +214,42 @@ func (s *speaker) onSessions(ctx context.Context, r wire.Request) error {
 	case wire.LookupContact:
 		return s.findContact(ctx, r.Iid, q)
 	}
-	return s.reply(r.Iid, refused(codeBadRequest, "there is no such type of token"))
+	return s.reply(r.Iid, newError(codeBadRequest, "unknown token type"))
 }
 
-func (s *speaker) found(iid string, q wire.Lookup, users ...wire.User) error {
+func (s *connHandler) replySessions(iid string, q wire.Lookup, users ...wire.User) error {
 	return s.reply(iid, wire.Sessions{Type: wire.TypeSessions, Sessions: q, Users: users})
 }
 
-func (s *speaker) findSession(ctx context.Context, iid string, q wire.Lookup) error {
+func (s *connHandler) findSession(ctx context.Context, iid string, q wire.Lookup) error {
 	who, ok := s.tokens.openAttestation(q.Token, time.Now())
 	if !ok {
-		return s.reply(iid, refused(codeBadAttestation, "the attestation does not hold"))
+		return s.reply(iid, newError(codeBadAttestation, "the attestation is invalid or has expired"))
 	}
-	none := func(context.Context) error { return s.reply(iid, refused(codeNoSession, "there is no such session")) }
-	if s.at != nil {
-		if x := s.at.members[who.id]; x != nil && x.virtual() == who.virtual {
-			u := s.at.user(x)
+	none := func(context.Context) error {
+		return s.reply(iid, newError(codeNoSession, "the session does not exist"))
+	}
+	if s.meeting != nil {
+		if x := s.meeting.members[who.id]; x != nil && x.virtual() == who.virtual {
+			u := s.meeting.user(x)
 			u.Type = ""
-			return s.found(iid, q, u)
+			return s.replySessions(iid, q, u)
 		}
 	}
 	switch {
 	case who.virtual:
-		return none(ctx) // those of other rooms are nobody's business
+		return none(ctx) // participants of other dialects are visible only in their own room
 	case who.id == s.me:
-		return s.found(iid, q, s.entry())
+		return s.replySessions(iid, q, s.userEntry())
 	}
-	took := func(_ context.Context, a answer) error {
+	took := func(_ context.Context, a busResponse) error {
 		var u wire.User
 		if err := json.Unmarshal(a.User, &u); err != nil {
 			return err
 		}
-		return s.found(iid, q, u)
+		return s.replySessions(iid, q, u)
 	}
-	if err := s.query(ctx, who.id, topicLookup, question{}, took, none); dialects.IsServerFailure(err) {
+	if err := s.sendRequest(ctx, who.id, topicLookup, busRequest{}, took, none); dialects.IsServerFailure(err) {
 		return s.sendError(iid, err)
 	} else if err != nil {
 		return none(ctx)

@@ -10,13 +10,13 @@ import (
 	"dragoman/bridge"
 )
 
-// member is another participant as this client sees it. Each client holds one per participant, so
-// it is kept small and shares what it can.
+// member is another participant as this client sees it. Each client holds one per participant, so the struct is
+// small and shares data where possible.
 type member struct {
 	ID       bridge.ParticipantID
 	Name     string
 	Dialect  string
-	Attrs    map[string]string // not to be changed: shared
+	Attrs    map[string]string // shared; do not modify
 	Can      bridge.Permissions
 	Shows    bridge.Features
 	Talking  bool
@@ -24,23 +24,23 @@ type member struct {
 	raised   bool
 	joined   int64 // Unix time in nanoseconds
 	person   unique.Handle[person]
-	id       string // as clients see it
+	id       string // the Id that clients see
 	rev      uint64
 	camera   cameraState
-	screenOf *member // the owner, if this participant is only a screen
+	screenOf *member // the owner, if this participant is only a screen share
 }
 
-// person identifies two participants as the same human.
+// person is equal for two participants that belong to the same user and address.
 type person struct{ user, remote string }
 
-// cameraState is the camera that a call with a member shows.
+// cameraState is the camera publication that is sent on the call with a member.
 type cameraState struct {
-	id           bridge.PublicationID // zero: there is none
+	id           bridge.PublicationID // zero if the member has no camera
 	audio, video bridge.TrackState
 }
 
-// take updates a member from the room's view of it.
-func (x *member) take(p bridge.Participant) {
+// update copies the participant's current state into the member.
+func (x *member) update(p bridge.Participant) {
 	x.ID, x.Name, x.Dialect, x.Attrs = p.ID, p.Name, p.Dialect, p.Attrs
 	x.Can, x.Shows, x.Talking, x.Away, x.raised = p.Can, p.Shows, p.Talking, p.Away, !p.Hand.IsZero()
 	x.joined, x.person = p.Joined.UnixNano(), personOf(p)
@@ -50,14 +50,13 @@ func personOf(p bridge.Participant) unique.Handle[person] {
 	return unique.Make(person{string(p.User), p.Remote.String()})
 }
 
-// virtual reports whether the member is of another dialect, so that the bridge plays its part.
+// virtual reports whether the member uses another dialect. The server then acts as its Spreed client.
 func (x *member) virtual() bool { return x.Dialect != Name }
 
 func (x *member) address() address { return address{id: x.ID, virtual: x.virtual()} }
 
-// revOf returns the Rev of a member (PROTOCOL.md 5.7). A Spreed session counts its own. For others
-// it is the seconds since they joined, which never decreases, even after a reconnect to another
-// node.
+// revOf returns the Rev of a member (PROTOCOL.md 5.7). A Spreed session counts its own. For other members it is
+// the number of seconds since they joined, which never decreases, even after a reconnect to another node.
 func revOf(x *member, last uint64) uint64 {
 	if !x.virtual() {
 		rev, err := strconv.ParseUint(x.Attrs[attrRev], 10, 64)
@@ -70,10 +69,10 @@ func revOf(x *member, last uint64) uint64 {
 	return max(last+1, 1+uint64(max(0, since)/time.Second))
 }
 
-// add notes a participant, who may have been here before.
-func (m *meeting) add(p bridge.Participant) *member {
+// addMember adds a participant, or replaces its existing entry.
+func (m *meeting) addMember(p bridge.Participant) *member {
 	x := &member{id: unique.Make(m.s.ids.of(p)).Value()}
-	x.take(p)
+	x.update(p)
 	x.rev = revOf(x, 0)
 	if old := m.members[p.ID]; old != nil {
 		x.camera = old.camera
@@ -86,8 +85,8 @@ func (m *meeting) add(p bridge.Participant) *member {
 	return x
 }
 
-// put records a stream. Of several cameras, the one with the lowest id is shown.
-func (m *meeting) put(p bridge.Publication) {
+// storeStream stores a publication. If a member has several cameras, the one with the lowest id is shown.
+func (m *meeting) storeStream(p bridge.Publication) {
 	x := m.members[p.Owner]
 	if x == nil || p.Source != bridge.Camera {
 		m.streams[p.ID] = p
@@ -104,8 +103,8 @@ func (m *meeting) put(p bridge.Publication) {
 	x.camera = cameraState{p.ID, p.Audio, p.Video}
 }
 
-// drop forgets a stream.
-func (m *meeting) drop(p bridge.Publication) {
+// deleteStream deletes a publication, and selects the member's next camera if there is one.
+func (m *meeting) deleteStream(p bridge.Publication) {
 	delete(m.streams, p.ID)
 	x := m.members[p.Owner]
 	if x == nil || x.camera.id != p.ID {
@@ -121,11 +120,11 @@ func (m *meeting) drop(p bridge.Publication) {
 	if len(next) > 0 {
 		o := slices.MinFunc(next, func(a, b bridge.Publication) int { return strings.Compare(a.ID.String(), b.ID.String()) })
 		delete(m.streams, o.ID)
-		m.put(o)
+		m.storeStream(o)
 	}
 }
 
-// camera returns the stream of a member that a call with it shows.
+// camera returns the publication that is sent on the call with a member.
 func (m *meeting) camera(id bridge.ParticipantID) (found bridge.Publication, ok bool) {
 	x := m.members[id]
 	if x == nil || x.camera.id.IsZero() {

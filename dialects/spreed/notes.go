@@ -9,14 +9,13 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// remark sends a chat line from x for something that the protocol cannot express, if Config.Notes
-// is on.
-func (m *meeting) remark(x *member, format string, args ...any) error {
+// sendNote sends a chat line from x about an event that the protocol cannot express, if Config.Notes is set.
+func (m *meeting) sendNote(x *member, format string, args ...any) error {
 	if !m.s.cfg.Notes {
 		return nil
 	}
 	doc := wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{
-		Message: "* " + fmt.Sprintf(format, args...), Time: stamp(time.Now()), NoEcho: true,
+		Message: "* " + fmt.Sprintf(format, args...), Time: formatTime(time.Now()), NoEcho: true,
 	}}
 	if x == nil {
 		return m.s.reply("", doc)
@@ -24,29 +23,29 @@ func (m *meeting) remark(x *member, format string, args ...any) error {
 	return m.broadcast(x, doc)
 }
 
-func (m *meeting) muteAsked(e bridge.MuteAsked) error {
+func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
 	if e.Track == bridge.Video {
-		return m.remark(m.members[e.By], "asks you to switch off your camera")
+		return m.sendNote(m.members[e.By], "asks you to turn off your camera")
 	}
-	return m.remark(m.members[e.By], "asks you to mute your microphone")
+	return m.sendNote(m.members[e.By], "asks you to mute your microphone")
 }
 
-func (m *meeting) recording(e bridge.Recording) error {
+func (m *meeting) onRecording(e bridge.Recording) error {
 	if e.On {
-		return m.remark(m.members[e.By], "records this meeting")
+		return m.sendNote(m.members[e.By], "is recording this meeting")
 	}
-	return m.remark(m.members[e.By], "does not record any more")
+	return m.sendNote(m.members[e.By], "stopped recording")
 }
 
-func (m *meeting) ending(e bridge.Ending) error {
+func (m *meeting) onEnding(e bridge.Ending) error {
 	if !e.At.IsZero() {
-		return m.remark(nil, "the meeting ends at %s", stamp(e.At))
+		return m.sendNote(nil, "the meeting ends at %s", formatTime(e.At))
 	}
 	return nil
 }
 
-// restarting announces a restart.
-func (m *meeting) restarting(e bridge.Restarting) error {
+// onRestarting announces a server restart.
+func (m *meeting) onRestarting(e bridge.Restarting) error {
 	if !m.s.cfg.Notes {
 		return nil
 	}
@@ -58,10 +57,10 @@ func (m *meeting) restarting(e bridge.Restarting) error {
 func (m *meeting) sendNotice(text string) error {
 	p := dialects.RestartAnnouncer(dialects.ServerName)
 	x := &member{id: m.s.ids.of(p)}
-	x.take(p)
+	x.update(p)
 	for _, doc := range []any{
-		wire.Joined{Type: wire.TypeJoined, ID: x.id, Ua: ua(x), Prio: wire.Prio, Status: status(x)},
-		wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{Message: text, Time: stamp(time.Now()), NoEcho: true}},
+		wire.Joined{Type: wire.TypeJoined, ID: x.id, Ua: ua(x), Prio: wire.Prio, Status: statusOf(x)},
+		wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{Message: text, Time: formatTime(time.Now()), NoEcho: true}},
 		wire.Left{Type: wire.TypeLeft, ID: x.id, Status: wire.Soft},
 	} {
 		if err := m.broadcast(x, doc); err != nil {
@@ -71,34 +70,34 @@ func (m *meeting) sendNotice(text string) error {
 	return nil
 }
 
-// kicked and ended only give the reason. The calls are ended when the session is lost.
-func (m *meeting) kicked(e bridge.Kicked) error {
-	return m.remark(m.members[e.By], "removed you from the room")
+// onKicked and onEnded only report the reason. The calls are ended when the room session is lost.
+func (m *meeting) onKicked(e bridge.Kicked) error {
+	return m.sendNote(m.members[e.By], "removed you from the room")
 }
 
-func (m *meeting) ended(e bridge.Ended) error {
+func (m *meeting) onEnded(e bridge.Ended) error {
 	switch e.Reason {
 	case bridge.ByTimeLimit:
-		return m.remark(nil, "the time of the meeting is up")
+		return m.sendNote(nil, "the meeting has reached its time limit")
 	case bridge.ByShutdown:
-		return m.remark(nil, "the server is restarted; you come back by yourself when it is there")
+		return m.sendNote(nil, "the server is restarting; you will be reconnected automatically")
 	}
-	return m.remark(nil, "the meeting has ended")
+	return m.sendNote(nil, "the meeting has ended")
 }
 
-// noteSilenced tells a client that a moderator has switched it off.
-func (m *meeting) noteSilenced(old bridge.Publication, e bridge.PublicationChanged) error {
+// noteForceMute notifies the client that a moderator has force-muted one of its tracks, or lifted the mute.
+func (m *meeting) noteForceMute(old bridge.Publication, e bridge.PublicationChanged) error {
 	for track, what := range [...]string{bridge.Audio: "microphone", bridge.Video: "camera"} {
 		was, is := old.State(bridge.Track(track)), e.Pub.State(bridge.Track(track))
 		switch {
 		case is == bridge.ForceMuted && was != bridge.ForceMuted:
-			return m.remark(m.members[e.By], "switched off your %s", what)
+			return m.sendNote(m.members[e.By], "turned off your %s", what)
 		case is != bridge.ForceMuted && was == bridge.ForceMuted:
-			return m.remark(m.members[e.By], "lets you use your %s again", what)
+			return m.sendNote(m.members[e.By], "allowed you to use your %s again", what)
 		}
 	}
 	return nil
 }
 
-// stamp writes a time as chats have it (PROTOCOL.md 5.13).
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+// formatTime formats a time for a chat message (PROTOCOL.md 5.13).
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -11,7 +11,7 @@ import (
 	"dragoman/dialects"
 )
 
-// settings is what the web client is told of the server (PROTOCOL.md 1.1).
+// settings is the server configuration that the web client receives (PROTOCOL.md 1.1).
 type settings struct {
 	Title                  string
 	S, B                   string
@@ -30,11 +30,11 @@ type settings struct {
 	Modules                []string
 }
 
-// assetPath is where the page finds its assets. A version in it would only have to
-// be dropped again.
+// assetPath is the path of the page's assets. It has no ver= segment, which the asset handler would only strip
+// again.
 const assetPath = "static"
 
-// settings are those of the configuration; the rest depends on who asks.
+// settings returns the settings that do not depend on the request.
 func (c *Config) settings() settings {
 	u := c.Users
 	out := settings{
@@ -55,9 +55,9 @@ func (s *server) settings(r *http.Request) settings {
 	return c
 }
 
-// frame is the data of the page templates, under the names that the client's scripts expect.
-// ExtraDHead and ExtraDBody are empty: operators edit the templates instead.
-type frame struct {
+// pageData is the input of the page templates, with the field names that the client's scripts expect. ExtraDHead
+// and ExtraDBody are empty: operators edit the templates instead.
+type pageData struct {
 	App                    string
 	Cfg                    settings
 	Host                   string
@@ -70,11 +70,11 @@ type frame struct {
 	ExtraDHead, ExtraDBody template.HTML `json:"-"`
 }
 
-func (s *server) frame(r *http.Request) frame {
+func (s *server) newPageData(r *http.Request) pageData {
 	root := s.root(r)
-	return frame{
+	return pageData{
 		App: "main", Cfg: s.settings(r), Host: root.Host, Ssl: root.Scheme == "https", Scheme: root.Scheme,
-		Languages: languages(r.Header.Get("Accept-Language")), Room: strings.TrimPrefix(r.URL.Path, "/"), S: assetPath,
+		Languages: parseLanguages(r.Header.Get("Accept-Language")), Room: strings.TrimPrefix(r.URL.Path, "/"), S: assetPath,
 	}
 }
 
@@ -93,18 +93,18 @@ func (s *server) root(r *http.Request) *url.URL {
 	return root
 }
 
-// room serves the page of a room: any path that is nothing else (PROTOCOL.md 1).
-func (s *server) room(w http.ResponseWriter, r *http.Request) {
+// serveRoomPage serves a room's page, at any path that matches no other route (PROTOCOL.md 1).
+func (s *server) serveRoomPage(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.WriteHeader(http.StatusMethodNotAllowed)
 		return
 	}
-	secure(w, s.policy(s.root(r)))
-	s.render(w, s.pages.page, s.frame(r))
+	setSecurityHeaders(w, s.policy(s.root(r)))
+	s.render(w, s.pages.page, s.newPageData(r))
 }
 
-// asset serves static/…. A ver= segment only makes the file cacheable for a year.
-func (s *server) asset(w http.ResponseWriter, r *http.Request) {
+// serveAsset serves static/…. A ver= segment only makes the file cacheable for a year.
+func (s *server) serveAsset(w http.ResponseWriter, r *http.Request) {
 	rest := r.PathValue("path")
 	if version, tail, ok := strings.Cut(rest, "/"); ok && strings.HasPrefix(version, "ver=") {
 		rest = tail
@@ -114,13 +114,13 @@ func (s *server) asset(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	secure(w, "") // the page's policy holds
+	setSecurityHeaders(w, "") // the page's Content-Security-Policy applies
 	q := r.Clone(r.Context())
 	q.URL.Path, q.URL.RawPath = path.Join("/", rest), ""
 	s.pages.static.ServeHTTP(w, q)
 }
 
-// scheme returns how the page is reached: http or https.
+// scheme returns the scheme that the client used: http or https.
 func scheme(r *http.Request) string {
 	switch p := r.Header.Get("X-Forwarded-Proto"); {
 	case p == "http" || p == "https":
@@ -131,16 +131,16 @@ func scheme(r *http.Request) string {
 	return "http"
 }
 
-// wellKnown tells the iOS client where the server is.
-func (s *server) wellKnown(w http.ResponseWriter, r *http.Request) {
-	s.json(w, http.StatusOK, map[string]string{"spreed-webrtc_endpoint": strings.TrimSuffix(s.root(r).String(), "/")})
+// serveWellKnown returns the server's URL, which the iOS client looks up.
+func (s *server) serveWellKnown(w http.ResponseWriter, r *http.Request) {
+	s.writeJSON(w, http.StatusOK, map[string]string{"spreed-webrtc_endpoint": strings.TrimSuffix(s.root(r).String(), "/")})
 }
 
-// json writes a document of the REST API: indented (PROTOCOL.md 1).
-func (s *server) json(w http.ResponseWriter, status int, v any) {
+// writeJSON writes an indented REST API response (PROTOCOL.md 1).
+func (s *server) writeJSON(w http.ResponseWriter, status int, v any) {
 	data, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		s.env.Log.Error("encode", "err", err)
+		s.env.Log.Error("could not encode REST API response", "err", err)
 		w.WriteHeader(http.StatusInternalServerError)
 		return
 	}
@@ -148,5 +148,5 @@ func (s *server) json(w http.ResponseWriter, status int, v any) {
 		w.Header().Set("Content-Type", "application/json")
 	}
 	w.WriteHeader(status)
-	_, _ = w.Write(append(data, '\n')) // the client may be gone
+	_, _ = w.Write(append(data, '\n')) // the client may have disconnected
 }

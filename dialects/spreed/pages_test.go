@@ -16,8 +16,8 @@ import (
 	"dragoman/dialects/spreed"
 )
 
-// checkout writes a web client whose templates use all that those of the original do.
-func checkout(t *testing.T) string {
+// writeWebClient writes a web client whose templates use every field that the original's templates use.
+func writeWebClient(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	write(t, dir, "static/js/main.js", "the script")
@@ -34,10 +34,9 @@ func checkout(t *testing.T) string {
 	return dir
 }
 
-// TestClientPages serves the pages of the original client whole, with what a browser is
-// to be told of them.
+// TestClientPages checks that the original client's pages are served completely, with their security headers.
 func TestClientPages(t *testing.T) {
-	dir := checkout(t)
+	dir := writeWebClient(t)
 	h := mount(t, func(c *spreed.Config) { c.Assets = dir })
 	r := get(h, "/team")
 	page := body(t, r)
@@ -63,7 +62,7 @@ func TestClientPages(t *testing.T) {
 			t.Errorf("%s: %s %s", name, r.Status, text)
 		}
 		if got := r.Header.Get("Content-Security-Policy"); !strings.Contains(got, policy) || !strings.Contains(got, "sandbox allow-scripts") {
-			t.Errorf("%s may %q, want %q", name, got, policy)
+			t.Errorf("%s: Content-Security-Policy is %q, want %q", name, got, policy)
 		}
 	}
 	for path, want := range map[string]int{
@@ -76,9 +75,9 @@ func TestClientPages(t *testing.T) {
 	}
 }
 
-// TestPolicy: an operator chooses what the page may load, and in whose frame it is.
+// TestPolicy checks that the operator can configure the Content-Security-Policy.
 func TestPolicy(t *testing.T) {
-	dir := checkout(t)
+	dir := writeWebClient(t)
 	for set, want := range map[string]string{"none": "", "default-src 'self'; frame-ancestors https://cloud.example": "default-src 'self'; frame-ancestors https://cloud.example"} {
 		h := mount(t, func(c *spreed.Config) { c.Assets, c.ContentSecurityPolicy = dir, set })
 		if got := get(h, "/").Header.Get("Content-Security-Policy"); got != want {
@@ -90,16 +89,16 @@ func TestPolicy(t *testing.T) {
 		return strings.Contains(get(h, "/").Header.Get("Content-Security-Policy"), "youtube")
 	}
 	if !videos("youtube") || videos("presentation") {
-		t.Error("the policy does not go by the modules")
+		t.Error("the policy must allow YouTube exactly when that module is enabled")
 	}
 	if got := get(mount(t, nil), "/").Header.Get("Content-Security-Policy"); !strings.HasPrefix(got, "default-src 'none'") {
-		t.Errorf("a page that loads nothing may %q", got)
+		t.Errorf("the placeholder page has policy %q, want default-src 'none'", got)
 	}
 }
 
-// TestLanguages tells the client what its browser wants, as the client names it.
+// TestLanguages checks that the page lists the browser's languages under the names that the client uses.
 func TestLanguages(t *testing.T) {
-	dir := checkout(t)
+	dir := writeWebClient(t)
 	h := mount(t, func(c *spreed.Config) { c.Assets = dir })
 	for accepted, want := range map[string][]string{
 		"": {"en"}, "de": {"de"}, "en-US,en;q=0.8, zh-CN;q=0.9,*;q=0.5,fr;q=0": {"en-us", "zh-cn", "en"}, "da;q=x, en-gb ; q=0.8": {"da", "en-gb"}, ";;,": {"en"},
@@ -117,15 +116,15 @@ func TestLanguages(t *testing.T) {
 	}
 }
 
-// TestTemplatesThatFail: they are found before anybody is shown a page, and if not then,
-// nobody is shown half of one.
+// TestTemplatesThatFail checks that broken templates fail at startup, and that a later failure does not send a
+// partial page.
 func TestTemplatesThatFail(t *testing.T) {
 	for name, text := range map[string]string{
 		"main.html":                    `<%define "mainPage"%><p>half a page<%.Nothing%><%end%>`,
 		"sandboxes/a_sandbox.html":     `<p>half a page<%.Nothing%>`,
 		"sandboxes/sub/b_sandbox.html": `<%template "missing"%>`,
 	} {
-		dir := checkout(t)
+		dir := writeWebClient(t)
 		write(t, dir, "html/"+name, text)
 		w := newWorld(t)
 		w.cfg = func(c *spreed.Config) { c.Assets = dir }
@@ -134,7 +133,7 @@ func TestTemplatesThatFail(t *testing.T) {
 		}
 		_ = w.Rooms.Close(context.Background())
 	}
-	dir := checkout(t)
+	dir := writeWebClient(t)
 	write(t, dir, "html/main.html", `<%define "mainPage"%><p>half a page<%if eq .Room "bad"%><%.Nothing%><%end%><%end%>`)
 	var log bytes.Buffer
 	w := newWorld(t)
@@ -151,12 +150,12 @@ func TestTemplatesThatFail(t *testing.T) {
 	}
 }
 
-// TestPageAddresses: the page tells the client where its socket is, also behind a proxy
-// that says nothing of TLS.
+// TestPageAddresses checks that the page contains the right WebSocket address, even behind a proxy that sets no
+// X-Forwarded-Proto.
 func TestPageAddresses(t *testing.T) {
 	w := newWorld(t)
 	defer w.Rooms.Close(context.Background())
-	dir := checkout(t)
+	dir := writeWebClient(t)
 	w.cfg = func(c *spreed.Config) { c.Assets = dir }
 	w.Env.Outside = dialects.PublicEndpoints{
 		Public: &url.URL{Scheme: "https", Host: "dragoman.example"}, Prefix: "/spreed/", Hosts: []string{"meet.old.example"},

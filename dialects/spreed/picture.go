@@ -16,24 +16,22 @@ import (
 	"dragoman/bridge"
 )
 
-// picture is the buddy picture of a session (PROTOCOL.md 1.4). It lives in the
-// speaker of its session and dies with it; whoever wants to see it asks there.
+// picture is a session's avatar image (PROTOCOL.md 1.4). Only the session's connHandler stores it; HTTP handlers
+// request it over the bus.
 type picture struct {
 	mime string
 	data []byte
-	tag  string // changes with the data
+	tag  string // hash of data
 	made time.Time
 }
 
-// partSize is how much of a picture fits into one message between speakers, where
-// base64 makes it longer by a third.
+// partSize is the number of image bytes per bus message. It allows for base64, which adds a third.
 const partSize = bridge.MaxText/2 - 4<<10
 
-// imagePrefix begins the values by which clients know a stored picture.
+// imagePrefix marks a buddyPicture value as the name of a stored picture.
 const imagePrefix = "img:"
 
-// extension is what the name of a stored picture ends with; types that are not
-// here have none.
+// extension returns the suffix of a stored picture's name, or "" for other MIME types.
 func extension(mime string) string {
 	switch mime {
 	case "image/png":
@@ -48,9 +46,9 @@ func extension(mime string) string {
 	return ""
 }
 
-// extract replaces a data URL in a status's buddyPicture with the picture's name, and returns the
-// picture. The rest of the status is unchanged; null becomes nil.
-func extract(status json.RawMessage, name func(picture) string) (_ json.RawMessage, p picture, found bool) {
+// extractPicture replaces a data URL in a status's buddyPicture with the picture's name, and returns the picture.
+// The rest of the status is unchanged; null becomes nil.
+func extractPicture(status json.RawMessage, name func(picture) string) (_ json.RawMessage, p picture, found bool) {
 	if bytes.Equal(status, []byte("null")) {
 		return nil, p, false
 	}
@@ -88,7 +86,7 @@ func decodePicture(url string) (p picture, ok bool) {
 	}
 	media, _, err := mime.ParseMediaType(kind)
 	if err != nil || !strings.HasPrefix(media, "image/") || media == "image/svg+xml" {
-		return p, false // SVG could run scripts in our origin
+		return p, false // SVG could run scripts in this server's origin
 	}
 	data, err := base64.StdEncoding.DecodeString(body)
 	if err != nil || len(data) == 0 {
@@ -98,33 +96,33 @@ func decodePicture(url string) (p picture, ok bool) {
 	return picture{mime: media, data: data, tag: base64.RawURLEncoding.EncodeToString(sum[:12]), made: time.Now()}, true
 }
 
-// imageName is how others are told of the picture.
-func (s *speaker) imageName(p picture) string {
-	return imagePrefix + s.ids.picture(s.me) + "/" + p.tag + extension(p.mime)
+// imageName returns the buddyPicture value that other clients receive.
+func (s *connHandler) imageName(p picture) string {
+	return imagePrefix + s.ids.pictureID(s.me) + "/" + p.tag + extension(p.mime)
 }
 
-// avatar is the picture for other dialects: a URL.
-func (s *speaker) avatar(buddy string) string {
+// avatarURL converts a buddyPicture value to a URL for other dialects.
+func (s *connHandler) avatarURL(buddy string) string {
 	if name, ok := strings.CutPrefix(buddy, imagePrefix); ok {
 		return s.root(s.c.Request).String() + "static/img/buddy/s46/" + name
 	}
 	if strings.HasPrefix(buddy, "https://") || strings.HasPrefix(buddy, "http://") {
-		return cut(buddy, 1<<10)
+		return truncate(buddy, 1<<10)
 	}
 	return ""
 }
 
-// showPicture sends the picture in parts.
-func (s *speaker) showPicture(ctx context.Context, d bridge.Data) error {
+// onPictureRequest responds with the picture, split into parts.
+func (s *connHandler) onPictureRequest(ctx context.Context, d bridge.Data) error {
 	data := s.image.data
 	if len(data) == 0 {
-		return s.respond(ctx, d, answer{})
+		return s.respond(ctx, d, busResponse{})
 	}
 	parts := (len(data) + partSize - 1) / partSize
 	for len(data) > 0 {
 		part := data[:min(partSize, len(data))]
 		data = data[len(part):]
-		a := answer{OK: true, MIME: s.image.mime, Tag: s.image.tag, Made: s.image.made, Part: part, Parts: parts}
+		a := busResponse{OK: true, MIME: s.image.mime, Tag: s.image.tag, Made: s.image.made, Part: part, Parts: parts}
 		if err := s.respond(ctx, d, a); err != nil {
 			return err
 		}
@@ -132,18 +130,17 @@ func (s *speaker) showPicture(ctx context.Context, d bridge.Data) error {
 	return nil
 }
 
-// cacheTime is how long a picture may be kept (PROTOCOL.md 1.4).
+// cacheTime is how long browsers may cache a picture (PROTOCOL.md 1.4).
 const cacheTime = 24 * time.Hour
 
-// buddy serves static/img/buddy/{flags}/{imageid}/{rest}. Only the image id is
-// looked at.
-func (s *server) buddy(w http.ResponseWriter, r *http.Request) {
-	id, ok := s.ids.pictured(r.PathValue("image"))
+// servePicture serves static/img/buddy/{flags}/{imageid}/{rest}. It ignores flags and rest.
+func (s *server) servePicture(w http.ResponseWriter, r *http.Request) {
+	id, ok := s.ids.parsePictureID(r.PathValue("image"))
 	if !ok {
 		http.NotFound(w, r)
 		return
 	}
-	parts, err := s.bus.ask(r.Context(), id, topicPicture, question{})
+	parts, err := s.bus.roundTrip(r.Context(), id, topicPicture, busRequest{})
 	if err != nil || !parts[0].OK {
 		http.NotFound(w, r)
 		return

@@ -9,20 +9,19 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// onRoom changes the room's PIN (PROTOCOL.md 5.4). Any member may, unless the room has a
-// moderators' secret.
-func (s *speaker) onRoom(ctx context.Context, r wire.Request) error {
+// onRoom changes the room's PIN (PROTOCOL.md 5.4). Any member may do so, unless the room has a moderator secret.
+func (s *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 	switch {
 	case r.Room == nil:
-		return s.reply(r.Iid, refused(codeBadRequest, "there is no Room"))
-	case s.at == nil || s.names.key(r.Room.Name, r.Room.Type) != s.at.key:
-		return s.reply(r.Iid, refused(codeNotInRoom, "you are not in that room"))
+		return s.reply(r.Iid, newError(codeBadRequest, "the request has no Room body"))
+	case s.meeting == nil || s.names.key(r.Room.Name, r.Room.Type) != s.meeting.key:
+		return s.reply(r.Iid, newError(codeNotInRoom, "you are not in that room"))
 	}
-	m := s.at
+	m := s.meeting
 	doc := wire.Room{Type: m.key.Kind, Name: m.key.Name, Credentials: r.Room.Credentials}
 	if doc.Credentials != nil {
 		if err := m.setPIN(ctx, bridge.Secret(doc.Credentials.PIN)); err != nil {
-			return s.reply(r.Iid, refusal(err))
+			return s.reply(r.Iid, toWireError(err))
 		}
 	}
 	if err := s.reply(r.Iid, doc); err != nil {
@@ -31,24 +30,24 @@ func (s *speaker) onRoom(ctx context.Context, r wire.Request) error {
 	if err := m.shareRoom(ctx, doc); err != nil {
 		return err
 	}
-	return m.calls.announce(ctx)
+	return m.calls.sendConference(ctx)
 }
 
 // setPIN changes the PIN. That replaces all secrets of the room, so the client must know the
 // moderators' secret, if there is one.
 func (m *meeting) setPIN(ctx context.Context, given bridge.Secret) error {
-	secrets := pin(cmp.Or(given, m.s.guard()))
+	secrets := pinSecrets(cmp.Or(given, m.s.defaultSecret()))
 	if m.room.Secured[bridge.Moderator] {
-		if m.master == "" {
-			return bridge.Errorf(bridge.Forbidden, "only who came with the moderators' password may do that")
+		if m.moderatorSecret == "" {
+			return bridge.Errorf(bridge.Forbidden, "changing the PIN requires joining with the moderator password")
 		}
-		secrets[bridge.Moderator] = m.master
+		secrets[bridge.Moderator] = m.moderatorSecret
 	}
 	return m.session.Do(ctx, bridge.SetSecrets{Secrets: secrets})
 }
 
-// shareRoom tells the other Spreed members the room with its PIN, as the original
-// server does. Between speakers it is sealed: events hold no secrets.
+// shareRoom sends the Room document, including the PIN, to the other Spreed members, as the original server does.
+// It is encrypted between handlers, because events must not contain secrets.
 func (m *meeting) shareRoom(ctx context.Context, doc wire.Room) error {
 	plain, err := json.Marshal(doc)
 	if err != nil {
@@ -58,7 +57,7 @@ func (m *meeting) shareRoom(ctx context.Context, doc wire.Room) error {
 	return m.s.reportFailure(m.session.Do(ctx, bridge.Send{Topic: topicRoom, Data: []byte(sealed)}))
 }
 
-func (m *meeting) roomTold(ctx context.Context, x *member, sealed []byte) error {
+func (m *meeting) onRoomDocument(ctx context.Context, x *member, sealed []byte) error {
 	plain, ok := open(m.s.tokens.notes, string(sealed))
 	if !ok {
 		return nil
@@ -66,12 +65,12 @@ func (m *meeting) roomTold(ctx context.Context, x *member, sealed []byte) error 
 	if err := m.broadcast(x, json.RawMessage(plain)); err != nil {
 		return err
 	}
-	return m.calls.announce(ctx)
+	return m.calls.sendConference(ctx)
 }
 
-// roomChanged reports that another dialect has removed the PIN. A new PIN cannot be reported,
-// because events hold no secrets.
-func (m *meeting) roomChanged(e bridge.RoomChanged) error {
+// onRoomChanged reports that a participant of another dialect has removed the PIN. A new PIN cannot be reported,
+// because events contain no secrets.
+func (m *meeting) onRoomChanged(e bridge.RoomChanged) error {
 	was := m.room
 	m.room = e.Room
 	by := m.members[e.By]

@@ -8,18 +8,18 @@ import (
 
 func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, renderers.Events(), map[string]string{
-		"Admitted":      "answered in the waiting room (hello.go)",
-		"Entered":       "answered in the waiting room (hello.go)",
-		"Knocked":       "no message",
-		"Quality":       "no message",
-		"Wanted":        "no message",
-		"ChatCleared":   "no message",
-		"DocChanged":    "no message",
-		"Invited":       "no message",
-		"HandsLowered":  "Changed follows for each",
-		"PeerCandidate": "candidates are in the descriptions",
-		"PeerHeard":     "the session makes Talking of it",
-		"PeerStarved":   "no message",
-		"PeerSilence":   "the session makes PublicationChanged of it",
+		"Admitted":      "handled in the waiting room (hello.go)",
+		"Entered":       "handled in the waiting room (hello.go)",
+		"Knocked":       "the protocol has no equivalent",
+		"Quality":       "the protocol has no equivalent",
+		"Wanted":        "the protocol has no equivalent",
+		"ChatCleared":   "the protocol has no equivalent",
+		"DocChanged":    "the protocol has no equivalent",
+		"Invited":       "the protocol has no equivalent",
+		"HandsLowered":  "a Changed event follows for each participant",
+		"PeerCandidate": "candidates are included in the SDP",
+		"PeerHeard":     "the session converts it to Talking",
+		"PeerStarved":   "the protocol has no equivalent",
+		"PeerSilence":   "the session converts it to PublicationChanged",
 	})
 }

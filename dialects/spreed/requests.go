@@ -8,14 +8,13 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// Requests names all that clients can ask for, with everything switched on: documents
-// of the socket by their type, those of data channels after "channel/", and routes of
-// HTTP by their patterns.
+// Requests lists every request that clients can send when all features are enabled: WebSocket documents by type,
+// data channel documents by type with the prefix "channel/", and HTTP routes by pattern.
 func (Dialect) Requests() []string {
 	var all dialects.Patterns
 	everything := Config{Stats: true, Users: Users{Enabled: true, Mode: modeSecret, AllowRegistration: true}}
-	(&server{cfg: everything}).routes(&all)
-	all = append(all, slices.Sorted(maps.Keys(requests()))...)
+	(&server{cfg: everything}).registerRoutes(&all)
+	all = append(all, slices.Sorted(maps.Keys(requestHandlers()))...)
 	for _, kind := range []string{wire.TypeChat, wire.TypeScreenshare, wire.TypeTalking, wire.TypePresentation, wire.TypeYouTubeVideo} {
 		all = append(all, "channel/"+kind)
 	}

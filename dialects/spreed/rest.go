@@ -17,10 +17,10 @@ import (
 	"dragoman/dialects"
 )
 
-// maxBody bounds what the REST API reads of a request.
+// maxBody is the maximum size of a REST API request body, in bytes.
 const maxBody = 64 << 10
 
-// methods serves a path of the REST API: another method is 405 with nothing.
+// methods dispatches a REST API path by HTTP method. Other methods get 405 with an empty body.
 type methods map[string]http.HandlerFunc
 
 func (m methods) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -32,84 +32,83 @@ func (m methods) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h(w, r)
 }
 
-// routes are the paths of PROTOCOL.md 1. What is switched off falls through to the
-// page of a room, for GET.
-func (s *server) routes(mux dialects.Mux) {
+// registerRoutes registers the paths of PROTOCOL.md 1. A GET for a disabled route falls through to the room page.
+func (s *server) registerRoutes(mux dialects.Mux) {
 	get := func(h http.HandlerFunc) http.Handler { return methods{http.MethodGet: h, http.MethodHead: h} }
-	mux.Handle("/ws", methods{http.MethodGet: s.channeling})
-	mux.Handle("/api/v1/config", get(s.config))
-	mux.Handle("/api/v1/rooms", methods{http.MethodPost: s.newRoom})
-	mux.Handle("/api/v1/tokens", methods{http.MethodPost: s.checkCode})
+	mux.Handle("/ws", methods{http.MethodGet: s.serveWebSocket})
+	mux.Handle("/api/v1/config", get(s.serveConfig))
+	mux.Handle("/api/v1/rooms", methods{http.MethodPost: s.serveNewRoom})
+	mux.Handle("/api/v1/tokens", methods{http.MethodPost: s.serveTokens})
 	if u := s.cfg.Users; u.Enabled {
 		mux.Handle("/api/v1/sessions/{id}/{$}", methods{http.MethodPatch: s.patchSession})
 		if u.AllowRegistration && u.Mode == modeSecret {
-			mux.Handle("/api/v1/users", methods{http.MethodPost: s.register})
+			mux.Handle("/api/v1/users", methods{http.MethodPost: s.registerUser})
 		}
 	}
 	if s.cfg.Stats {
-		mux.Handle("/api/v1/stats", get(s.stats))
+		mux.Handle("/api/v1/stats", get(s.serveStats))
 	}
-	mux.Handle("/static/img/buddy/{flags}/{image}/{rest...}", get(s.buddy))
-	mux.Handle("/static/{path...}", get(s.asset))
-	mux.Handle("/sandbox/{scheme}/{host}/{page}", get(s.sandbox))
-	mux.Handle("/.well-known/spreed-configuration", get(s.wellKnown))
+	mux.Handle("/static/img/buddy/{flags}/{image}/{rest...}", get(s.servePicture))
+	mux.Handle("/static/{path...}", get(s.serveAsset))
+	mux.Handle("/sandbox/{scheme}/{host}/{page}", get(s.serveSandbox))
+	mux.Handle("/.well-known/spreed-configuration", get(s.serveWellKnown))
 	mux.Handle("/robots.txt", get(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, _ = io.WriteString(w, "User-agent: *\nDisallow: /\n") // the client may be gone
+		_, _ = io.WriteString(w, "User-agent: *\nDisallow: /\n") // the client may have disconnected
 	}))
-	mux.Handle("/favicon.ico", get(s.favicon))
-	mux.HandleFunc("/", s.room)
+	mux.Handle("/favicon.ico", get(s.serveFavicon))
+	mux.HandleFunc("/", s.serveRoomPage)
 }
 
-func (s *server) favicon(w http.ResponseWriter, r *http.Request) {
+func (s *server) serveFavicon(w http.ResponseWriter, r *http.Request) {
 	if s.pages.static == nil {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
 	r.SetPathValue("path", s.pages.icon)
-	s.asset(w, r)
+	s.serveAsset(w, r)
 }
 
-func (s *server) config(w http.ResponseWriter, r *http.Request) {
+func (s *server) serveConfig(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	s.json(w, http.StatusOK, s.settings(r))
+	s.writeJSON(w, http.StatusOK, s.settings(r))
 }
 
-// newRoom makes up the name of a room. Nothing is created.
-func (s *server) newRoom(w http.ResponseWriter, _ *http.Request) {
+// serveNewRoom returns a random room name. It does not create the room.
+func (s *server) serveNewRoom(w http.ResponseWriter, _ *http.Request) {
 	const size = 11
 	name := rand.Text()[:size]
-	s.json(w, http.StatusOK, map[string]string{"name": name, "url": "/" + name})
+	s.writeJSON(w, http.StatusOK, map[string]string{"name": name, "url": "/" + name})
 }
 
-// apiError is how the REST API refuses (PROTOCOL.md 1).
+// apiError is the body of a REST API error response (PROTOCOL.md 1).
 type apiError struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
 	Success bool   `json:"success"`
 }
 
-func (s *server) refuse(w http.ResponseWriter, status int, code, message string) {
-	s.json(w, status, apiError{Code: code, Message: message})
+func (s *server) writeError(w http.ResponseWriter, status int, code, message string) {
+	s.writeJSON(w, status, apiError{Code: code, Message: message})
 }
 
-// checkCode tells whether an access code is known.
-func (s *server) checkCode(w http.ResponseWriter, r *http.Request) {
+// serveTokens verifies an access code and sets the access code cookie.
+func (s *server) serveTokens(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	code := strings.ToLower(r.FormValue("a"))
 	if len(code) > maxCode {
-		s.refuse(w, http.StatusRequestEntityTooLarge, "auth_too_large", "the code is too long")
+		s.writeError(w, http.StatusRequestEntityTooLarge, "auth_too_large", "the access code is too long")
 		return
 	}
-	if err := s.proveCode(r, code); err != nil {
-		s.refuse(w, http.StatusForbidden, "invalid_token", bridge.MessageOf(err))
+	if err := s.verifyCode(r, code); err != nil {
+		s.writeError(w, http.StatusForbidden, "invalid_token", bridge.MessageOf(err))
 		return
 	}
-	s.keepCode(w, r, code)
-	s.json(w, http.StatusOK, map[string]any{"token": code, "success": true})
+	s.setCodeCookie(w, r, code)
+	s.writeJSON(w, http.StatusOK, map[string]any{"token": code, "success": true})
 }
 
-// sessionProof is what a page shows of a session and its user.
+// sessionProof is the request body that identifies a session and authenticates its user.
 type sessionProof struct {
 	ID     string `json:"id"`
 	Sid    string `json:"sid"`
@@ -127,30 +126,30 @@ type nonceReply struct {
 	Success   bool   `json:"success"`
 }
 
-// patchSession gives a nonce to a session whose user proves itself (PROTOCOL.md 1.2).
+// patchSession verifies the user's credential and issues a nonce for the session (PROTOCOL.md 1.2).
 func (s *server) patchSession(w http.ResponseWriter, r *http.Request) {
 	var p sessionProof
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody)).Decode(&p)
 	user, ok := s.userOf(r, p)
 	var nonce string
 	if err == nil && ok && r.PathValue("id") == p.ID {
-		nonce, err = s.askNonce(r.Context(), p.ID, p.Sid, user)
+		nonce, err = s.requestNonce(r.Context(), p.ID, p.Sid, user)
 	}
-	if nonce != "" { // checked last, so that a revocation covers either the proof or the nonce
+	if nonce != "" { // checked last, so that a revocation covers either the credential or the nonce
 		err = s.verifyProof(r.Context(), user, p)
 	}
 	if err != nil || nonce == "" {
-		s.refuse(w, http.StatusForbidden, "session_patch_failed", "the session cannot be authenticated")
+		s.writeError(w, http.StatusForbidden, "session_patch_failed", "the session cannot be authenticated")
 		return
 	}
-	s.json(w, http.StatusOK, nonceReply{Nonce: nonce, Userid: user, Success: true})
+	s.writeJSON(w, http.StatusOK, nonceReply{Nonce: nonce, Userid: user, Success: true})
 }
 
-// userOf returns whom a request proves to be.
+// userOf returns the user that a request authenticates as.
 func (s *server) userOf(r *http.Request, p sessionProof) (user string, ok bool) {
 	switch u := s.cfg.Users; u.Mode {
 	case modeHeader:
-		if !dialects.IsDirect(r) { // or else everybody could be anybody
+		if !dialects.IsDirect(r) { // only a trusted proxy may set the header
 			user = r.Header.Get(u.Header)
 		}
 	case modeCertificate:
@@ -163,44 +162,44 @@ func (s *server) userOf(r *http.Request, p sessionProof) (user string, ok bool) 
 	return user, user != ""
 }
 
-// askNonce asks the live session for a nonce. Empty: it has another Sid, or is a
-// user's already.
-func (s *server) askNonce(ctx context.Context, id, sid, user string) (string, error) {
+// requestNonce requests a nonce from the live session. It returns "" if the Sid is wrong or the session is already
+// authenticated.
+func (s *server) requestNonce(ctx context.Context, id, sid, user string) (string, error) {
 	to, ok := s.ids.parse(id)
 	if !ok || to.virtual {
-		return "", bridge.Errorf(bridge.NotFound, "there is no such session")
+		return "", bridge.Errorf(bridge.NotFound, "the session does not exist")
 	}
-	answers, err := s.bus.ask(ctx, to.id, topicNonce, question{Sid: sid, User: user})
+	answers, err := s.bus.roundTrip(ctx, to.id, topicNonce, busRequest{Sid: sid, User: user})
 	if err != nil {
 		return "", err
 	}
 	return answers[0].Nonce, nil
 }
 
-// comboLife is how long a registered user is vouched for.
+// comboLife is how long the useridcombo of a registered user is valid.
 const comboLife = 365 * 24 * time.Hour
 
-// register makes a user for a session (PROTOCOL.md 1.2). Nothing is stored: whoever
-// shows the useridcombo with its secret is that user.
-func (s *server) register(w http.ResponseWriter, r *http.Request) {
+// registerUser creates a user for a session (PROTOCOL.md 1.2). Nothing is stored: the useridcombo and its secret
+// are a bearer credential for that user.
+func (s *server) registerUser(w http.ResponseWriter, r *http.Request) {
 	p, code := readProof(w, r)
 	if code != "" {
-		s.refuse(w, http.StatusBadRequest, code, "the request cannot be read")
+		s.writeError(w, http.StatusBadRequest, code, "invalid request body")
 		return
 	}
 	user := fmt.Sprintf("%s@%s", bridge.NewMessageID(), s.cfg.Users.Realm)
-	nonce, err := s.askNonce(r.Context(), p.ID, p.Sid, user)
+	nonce, err := s.requestNonce(r.Context(), p.ID, p.Sid, user)
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound || err == nil && nonce == "":
-		s.refuse(w, http.StatusForbidden, "users_invalid_session", "the session is not known")
+		s.writeError(w, http.StatusForbidden, "users_invalid_session", "unknown session")
 		return
 	case err != nil:
-		s.refuse(w, http.StatusBadRequest, "users_request_failed", bridge.MessageOf(err))
+		s.writeError(w, http.StatusBadRequest, "users_request_failed", bridge.MessageOf(err))
 		return
 	}
 	expires := time.Now().Add(comboLife)
-	useridcombo, mac := combo(string(s.cfg.Users.Secret), user, expires)
-	s.json(w, http.StatusOK, nonceReply{
+	useridcombo, mac := newCombo(string(s.cfg.Users.Secret), user, expires)
+	s.writeJSON(w, http.StatusOK, nonceReply{
 		Nonce: nonce, Userid: user, Combo: useridcombo, Secret: mac, Timestamp: expires.Unix(), Success: true,
 	})
 }
@@ -224,11 +223,11 @@ func readProof(w http.ResponseWriter, r *http.Request) (p sessionProof, code str
 	return p, ""
 }
 
-// stats tells how much there is to do (PROTOCOL.md 1.2).
-func (s *server) stats(w http.ResponseWriter, r *http.Request) {
+// serveStats serves the load statistics (PROTOCOL.md 1.2).
+func (s *server) serveStats(w http.ResponseWriter, r *http.Request) {
 	rooms, err := s.rooms.List(r.Context())
 	if err != nil {
-		s.env.Log.Debug("list", "err", err)
+		s.env.Log.Debug("could not list rooms for api/v1/stats", "err", err)
 	}
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
@@ -246,7 +245,7 @@ func (s *server) stats(w http.ResponseWriter, r *http.Request) {
 		hub["takenover"], hub["resumed"], hub["abandoned"] = n.takenOver.Load(), n.resumed.Load(), n.abandoned.Load()
 	}
 	w.Header().Set("Access-Control-Allow-Origin", "*")
-	s.json(w, http.StatusOK, map[string]any{
+	s.writeJSON(w, http.StatusOK, map[string]any{
 		"runtime": map[string]any{
 			"alloc": memory.Alloc, "sys": memory.Sys, "numgc": memory.NumGC, "goroutines": runtime.NumGoroutine(),
 		},

@@ -19,34 +19,34 @@ func (s *server) verifyLogin(ctx context.Context, user string, issued time.Time)
 
 // resumeClaim reads the request's resume token. A user's token counts as unknown when its login
 // is no longer valid: the client then gets a new session and authenticates again.
-func (s *speaker) resumeClaim(ctx context.Context) (who claim, known bool, err error) {
+func (s *connHandler) resumeClaim(ctx context.Context) (who resumeClaims, known bool, err error) {
 	who, known = s.tokens.openClaim(s.c.Request.URL.Query().Get("t"), time.Now())
 	if !known || who.user == "" {
 		return who, known, nil
 	}
 	if !s.cfg.Users.Enabled || time.Since(who.issued) > s.cfg.Users.LoginLife {
 		s.c.Log.Info("resumption refused: users are disabled, or the login is older than dialects.spreed.users.login_life")
-		return claim{}, false, nil
+		return resumeClaims{}, false, nil
 	}
 	err = s.verifyLogin(ctx, who.user, who.issued)
 	if bridge.CodeOf(err) == bridge.Unauthenticated {
-		return claim{}, false, nil
+		return resumeClaims{}, false, nil
 	}
 	return who, err == nil, err
 }
 
 // resumeToken returns a new resume token. A user's token is dated to the login, so that resuming
 // does not extend the login.
-func (s *speaker) resumeToken() string {
+func (s *connHandler) resumeToken() string {
 	issued := time.Now()
 	if s.user != "" {
 		issued = s.loggedIn
 	}
-	return s.tokens.sealClaim(claim{id: s.me, user: s.user}, issued)
+	return s.tokens.sealClaim(resumeClaims{id: s.me, user: s.user}, issued)
 }
 
 // watchLogin closes the connection when the user's login is revoked.
-func (s *speaker) watchLogin() {
+func (s *connHandler) watchLogin() {
 	s.c.WatchLogin(gate.Login{User: s.userID(), Issued: s.loggedIn}, func(context.Context) error {
 		return &dialects.Hangup{Reason: dialects.RevokedReason}
 	})
@@ -61,8 +61,8 @@ func (s *server) verifyProof(ctx context.Context, user string, p sessionProof) e
 	return s.verifyLogin(ctx, user, s.comboIssued(user, p.Combo))
 }
 
-// comboIssued returns when register issued a useridcombo. It is zero for one that a page has
-// signed, which has only an expiry time.
+// comboIssued returns when registerUser issued a useridcombo. It returns zero for one signed by an embedding web
+// application, which has only an expiry time.
 func (s *server) comboIssued(user, useridcombo string) time.Time {
 	id, inRealm := strings.CutSuffix(user, "@"+s.cfg.Users.Realm)
 	until, _, _ := strings.Cut(useridcombo, ":")

@@ -62,7 +62,7 @@ func (c *userConn) readSelf() {
 	}
 }
 
-// request sends a user's proof for this session to the REST API.
+// request sends a user's credential for this session to the REST API.
 func (c *userConn) request(method, path string, p userProof) (out userProof) {
 	c.w.T.Helper()
 	body := fmt.Sprintf(`{"id":%q,"sid":%q,"useridcombo":%q,"secret":%q}`, c.self.ID, c.self.Sid, p.Useridcombo, p.Secret)
@@ -91,7 +91,7 @@ func (c *userConn) authenticate(p userProof) *userConn {
 	return c
 }
 
-// signedByPage returns the proof that a page with the shared secret gives to a user.
+// signedByPage returns the credential that a web application with the shared secret issues to a user.
 func signedByPage(user string) userProof {
 	combo := fmt.Sprintf("%d:%s", time.Now().Add(time.Hour).Unix(), user)
 	mac := hmac.New(sha256.New, []byte("shared"))

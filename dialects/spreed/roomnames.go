@@ -7,21 +7,20 @@ import (
 	"dragoman/bridge"
 )
 
-// A roomKey names a room as clients do: same name and another type is another
-// room (PROTOCOL.md 7).
+// roomKey identifies a room as clients do: the same name with another type is a different room (PROTOCOL.md 7).
 type roomKey struct{ Kind, Name string }
 
-// String is how clients write it, as the id of its conference.
+// String returns the id of the room's conference, as clients write it.
 func (k roomKey) String() string { return k.Kind + ":" + k.Name }
 
-// automatic reports whether everybody is called at once.
+// automatic reports whether all participants of the room are connected automatically.
 func (k roomKey) automatic() bool { return k.Kind == typeConference }
 
-// naming says which room clients mean.
-type naming struct {
-	patterns []pattern
-	kind     string // of rooms that match none
-	nameless string // the default room
+// roomNamer maps the room names and types of clients to room ids.
+type roomNamer struct {
+	patterns    []pattern
+	kind        string // type of rooms that match no pattern
+	defaultRoom string // name of the default room
 }
 
 type pattern struct {
@@ -29,23 +28,23 @@ type pattern struct {
 	kind  string
 }
 
-func newNaming(c Config) (naming, error) {
-	n := naming{kind: c.Type, nameless: c.DefaultRoom}
+func newRoomNamer(c Config) (roomNamer, error) {
+	n := roomNamer{kind: c.Type, defaultRoom: c.DefaultRoom}
 	for i, t := range c.Types {
 		match, err := regexp.Compile(t.Match)
 		if err != nil {
 			return n, fmt.Errorf("types[%d].match: %w", i, err)
 		}
 		if t.Type == "" {
-			return n, fmt.Errorf("types[%d].type: is missing", i)
+			return n, fmt.Errorf("types[%d].type: must not be empty; use Conference or Room", i)
 		}
 		n.patterns = append(n.patterns, pattern{match, t.Type})
 	}
 	return n, nil
 }
 
-// usual returns the type that rooms of a name have.
-func (n naming) usual(name string) string {
+// defaultType returns the configured type for a room name.
+func (n roomNamer) defaultType(name string) string {
 	for _, p := range n.patterns {
 		if p.match.MatchString(name) {
 			return p.kind
@@ -54,28 +53,27 @@ func (n naming) usual(name string) string {
 	return n.kind
 }
 
-// key returns which room is meant by a name and a type, which may be empty.
-func (n naming) key(name, kind string) roomKey {
+// key returns the roomKey for a name and a type. An empty type selects the default type.
+func (n roomNamer) key(name, kind string) roomKey {
 	if kind == "" {
-		kind = n.usual(name)
+		kind = n.defaultType(name)
 	}
 	return roomKey{Kind: kind, Name: name}
 }
 
-// room returns the common room of a key. A type other than the usual one of the
-// name goes into the id of the room.
-func (n naming) room(k roomKey) (bridge.RoomID, error) {
+// roomID returns the bridge's room id for a key. A type other than the name's default type becomes part of the id.
+func (n roomNamer) roomID(k roomKey) (bridge.RoomID, error) {
 	name := k.Name
 	if name == "" {
-		name = n.nameless
+		name = n.defaultRoom
 	}
-	if k.Kind != n.usual(k.Name) {
+	if k.Kind != n.defaultType(k.Name) {
 		name = k.Kind + ":" + name
 	}
 	return bridge.Normalize(name)
 }
 
 // disabled reports whether a key names the default room although none is configured.
-func (n naming) disabled(k roomKey) bool {
-	return n.nameless == "" && k.Name == "" && k.Kind == n.usual("")
+func (n roomNamer) disabled(k roomKey) bool {
+	return n.defaultRoom == "" && k.Name == "" && k.Kind == n.defaultType("")
 }

@@ -17,13 +17,13 @@ func originOf(scheme, host string) (origin string, ok bool) {
 // header.
 var hosts = regexp.MustCompile(`^([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]+)?$`)
 
-// sandbox serves sandbox/{scheme}/{host}/{name}.html: pages in which the client shows
-// presentations and videos, apart from itself (PROTOCOL.md 1).
-func (s *server) sandbox(w http.ResponseWriter, r *http.Request) {
+// serveSandbox serves sandbox/{scheme}/{host}/{name}.html, the isolated frames in which the client displays
+// presentations and videos (PROTOCOL.md 1).
+func (s *server) serveSandbox(w http.ResponseWriter, r *http.Request) {
 	origin, ok := originOf(r.PathValue("scheme"), r.PathValue("host"))
 	name, isPage := strings.CutSuffix(r.PathValue("page"), ".html")
 	if !ok {
-		http.Error(w, "the path names no page that could show this", http.StatusBadRequest)
+		http.Error(w, "invalid parent origin in the sandbox path", http.StatusBadRequest)
 		return
 	}
 	if s.pages.all == nil || !isPage {
@@ -35,8 +35,8 @@ func (s *server) sandbox(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	secure(w, sandboxPolicy(name, origin))
-	f := s.frame(r)
+	setSecurityHeaders(w, sandboxPolicy(name, origin))
+	f := s.newPageData(r)
 	f.Origin, f.Csp = origin, true
 	s.render(w, t, f)
 }

@@ -10,84 +10,84 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// screens are a client's token connections in one room (PROTOCOL.md 11, 14.12): the screens that
-// it views, and its own, which is fetched once for all other dialects. Between Spreed clients,
-// screens go from peer to peer.
+// screens holds a client's token connections in one room (PROTOCOL.md 11, 14.12): the screens that it views, and
+// its own, which the server fetches once for all other dialects. Between Spreed clients, screens are sent peer to
+// peer.
 type screens struct {
 	m     *meeting
-	views []*view
-	own   *pull // nil: the client shares no screen
-	last  int   // of the ids of our own offers
+	views []*screenView
+	own   *screenPull // nil if the client shares no screen
+	last  int         // the _id of the server's latest offer
 }
 
-// view is one connection over which the client gets a screen.
-type view struct {
+// screenView is a peer connection on which the client receives a screen.
+type screenView struct {
 	who    *member
 	id     string // the client's _id, as JSON
 	token  string
 	stream bridge.PublicationID
 	peer   bridge.Peer
-	over   bool // says good-bye
+	over   bool // the bye message was sent; the connection closes soon
 }
 
-// pull is the connection over which we receive the client's screen.
-type pull struct {
-	via    *member // in whose name
+// screenPull is the peer connection on which the server receives the client's screen.
+type screenPull struct {
+	via    *member // the member on whose behalf the server offers
 	token  string
-	id     string // our _id, as JSON
+	id     string // the server's _id, as JSON
 	stream bridge.PublicationID
 	peer   bridge.Peer
-	live   bool // it is published
+	live   bool // the stream is published
 }
 
-// maxViews is how many screens a client can look at.
+// maxViews is the maximum number of screens that a client can view concurrently.
 const maxViews = 32
 
-// firstID is far above the ids that clients count from, because theirs and ours share one
+// firstID is the start of the server's _id values. It is far above the clients' values, because both share one
 // namespace.
 const firstID = 1_000_000
 
 func newScreens(m *meeting) screens { return screens{m: m, last: firstID} }
 
-// token returns the token by which a screen is requested. It is derived, and needs no state.
-func (m *meeting) token(x *member, p bridge.Publication) string {
+// screenToken returns the token with which the client requests a screen. It is derived from the ids, so it need
+// not be stored.
+func (m *meeting) screenToken(x *member, p bridge.Publication) string {
 	return "screenshare_" + x.id + "_" + p.ID.String()
 }
 
-// announce tells a new screen to the client, on the leg with its owner. What a
-// Spreed client shares it announces itself.
+// announce announces a new screen to the client, on the connection with the screen's owner. Spreed clients
+// announce their own screens.
 func (v *screens) announce(ctx context.Context, p bridge.Publication) {
-	x := v.m.shown(p.Owner)
+	x := v.m.visibleMember(p.Owner)
 	if x == nil || !x.virtual() {
 		return
 	}
-	if l := v.m.calls.legs[x.ID]; l != nil && l.open {
-		v.say(ctx, l, p)
+	if l := v.m.calls.conns[x.ID]; l != nil && l.open {
+		v.sendAnnouncement(ctx, l, p)
 	}
 }
 
-// tell announces screens on a leg whose channel has just opened: the member's to the client, and
-// the client's to the member.
-func (v *screens) tell(ctx context.Context, l *leg) {
-	if !l.who.virtual() {
-		if l.late != nil {
-			l.queue.Send(ctx, l.late)
-			l.late = nil
+// announceAll announces screens on a connection whose data channel has just opened: the member's to the client,
+// and the client's to the member.
+func (v *screens) announceAll(ctx context.Context, l *peerConn) {
+	if !l.remote.virtual() {
+		if l.pendingAnnouncement != nil {
+			l.queue.Send(ctx, l.pendingAnnouncement)
+			l.pendingAnnouncement = nil
 		}
-		v.repeat(ctx, l.who)
+		v.announceOwn(ctx, l.remote)
 		return
 	}
 	for _, p := range v.m.streams {
-		if p.Source == bridge.Screen && v.m.shown(p.Owner) == l.who {
-			v.say(ctx, l, p)
+		if p.Source == bridge.Screen && v.m.visibleMember(p.Owner) == l.remote {
+			v.sendAnnouncement(ctx, l, p)
 		}
 	}
 }
 
-// repeat announces the client's screen to another Spreed client. The client does
-// so itself when the call connects, but to a channel that is not open yet then, and
-// it does not try again (PROTOCOL.md 11.1).
-func (v *screens) repeat(ctx context.Context, x *member) {
+// announceOwn announces the client's screen to another Spreed client. The client does so itself when the call
+// connects, but the data channel is not open yet at that time, and the client does not retry (PROTOCOL.md 11.1).
+func (v *screens) announceOwn(ctx context.Context, x *member) {
 	if v.own == nil {
 		return
 	}
@@ -99,42 +99,41 @@ func (v *screens) repeat(ctx context.Context, x *member) {
 	}
 }
 
-// copied takes a document of another Spreed client for the leg with it. A screen is
-// announced once, as soon as the channel is open: clients that are told twice show it
-// twice.
-func (v *screens) copied(ctx context.Context, x *member, doc []byte) {
+// forwardDocument sends another Spreed client's document on the data channel of the call with it. A screen is
+// announced only once, as soon as the channel is open: a client displays a screen once per announcement.
+func (v *screens) forwardDocument(ctx context.Context, x *member, doc []byte) {
 	d, err := wire.DecodeChannel(doc)
 	if err != nil || d.Type != wire.TypeScreenshare || d.Screenshare == nil {
 		v.m.calls.enqueue(ctx, x, doc)
 		return
 	}
-	l := v.m.calls.legs[x.ID]
+	l := v.m.calls.conns[x.ID]
 	if l == nil || l.screen == d.Screenshare.ID || v.m.s.checkFields(string(doc)) != nil {
 		return
 	}
-	l.screen, l.late = d.Screenshare.ID, nil
+	l.screen, l.pendingAnnouncement = d.Screenshare.ID, nil
 	if l.open {
 		l.queue.Send(ctx, doc)
 	} else {
-		l.late = doc
+		l.pendingAnnouncement = doc
 	}
 }
 
-func (v *screens) say(ctx context.Context, l *leg, p bridge.Publication) {
+func (v *screens) sendAnnouncement(ctx context.Context, l *peerConn, p bridge.Publication) {
 	doc, err := json.Marshal(wire.ChannelDocument{
-		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: v.m.token(l.who, p)},
+		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: v.m.screenToken(l.remote, p)},
 	})
 	if err == nil {
 		l.queue.Send(ctx, doc)
 	}
 }
 
-// offered answers the client's offer for the screen of a member of another dialect. An unknown
-// token is ignored, as the web client does.
-func (v *screens) offered(ctx context.Context, x *member, d wire.Description) error {
+// handleOffer answers the client's offer for the screen of a member of another dialect. An unknown token is
+// ignored, as the web client does.
+func (v *screens) handleOffer(ctx context.Context, x *member, d wire.Description) error {
 	var stream bridge.PublicationID
 	for _, p := range v.m.streams {
-		if p.Source == bridge.Screen && v.m.shown(p.Owner) == x && v.m.token(x, p) == d.Token {
+		if p.Source == bridge.Screen && v.m.visibleMember(p.Owner) == x && v.m.screenToken(x, p) == d.Token {
 			stream = p.ID
 		}
 	}
@@ -148,7 +147,7 @@ func (v *screens) offered(ctx context.Context, x *member, d wire.Description) er
 	if err != nil {
 		return v.m.s.reportFailure(err)
 	}
-	w := &view{who: x, id: string(d.ID), token: d.Token, stream: stream, peer: peer}
+	w := &screenView{who: x, id: string(d.ID), token: d.Token, stream: stream, peer: peer}
 	v.views = append(v.views, w)
 	err = peer.Send(stream, bridge.SendOptions{NoAudio: true, Stream: x.id + "-screen"})
 	var sdp bridge.SDP
@@ -159,12 +158,12 @@ func (v *screens) offered(ctx context.Context, x *member, d wire.Description) er
 		v.remove(w)
 		return v.m.s.reportFailure(err)
 	}
-	return v.m.unicast(x, wire.Answer{To: v.m.s.id, Type: wire.TypeAnswer, Answer: object(wire.Description{
+	return v.m.unicast(x, wire.Answer{To: v.m.s.id, Type: wire.TypeAnswer, Answer: toObject(wire.Description{
 		Type: "answer", SDP: string(sdp), Token: d.Token, ID: d.ID,
 	})})
 }
 
-func (v *screens) find(x *member, id json.RawMessage) *view {
+func (v *screens) find(x *member, id json.RawMessage) *screenView {
 	for _, w := range v.views {
 		if w.who.ID == x.ID && w.id == string(id) {
 			return w
@@ -173,17 +172,17 @@ func (v *screens) find(x *member, id json.RawMessage) *view {
 	return nil
 }
 
-func (v *screens) remove(w *view) {
+func (v *screens) remove(w *screenView) {
 	if w == nil {
 		return
 	}
-	v.views = slices.DeleteFunc(v.views, func(o *view) bool { return o == w })
+	v.views = slices.DeleteFunc(v.views, func(o *screenView) bool { return o == w })
 	_ = v.m.s.ignoreRefusal(w.peer.Close())
 }
 
-// dismiss ends a view: the client is told on its channel, and the connection stays
-// until that has had time to arrive.
-func (v *screens) dismiss(w *view) {
+// closeView sends a bye message on the view's data channel, and closes the connection after the message has had
+// time to arrive.
+func (v *screens) closeView(w *screenView) {
 	if w.over {
 		return
 	}
@@ -193,27 +192,27 @@ func (v *screens) dismiss(w *view) {
 		v.remove(w)
 		return
 	}
-	v.m.s.after(farewellTime, func(context.Context) error {
+	v.m.s.after(closeDelay, func(context.Context) error {
 		v.remove(w)
 		return nil
 	})
 }
 
-// unpublished ends the views of a screen that is not shared any more.
-func (v *screens) unpublished(_ context.Context, p bridge.Publication) {
+// onUnpublished closes the views of a screen that is no longer shared.
+func (v *screens) onUnpublished(_ context.Context, p bridge.Publication) {
 	for _, w := range slices.Clone(v.views) {
 		if w.stream == p.ID {
-			v.dismiss(w)
+			v.closeView(w)
 		}
 	}
 }
 
-// gone ends the connections with a member who leaves. The client's own screen is fetched again in
-// another member's name, with the same token.
-func (v *screens) gone(ctx context.Context, x *member) {
+// onMemberLeft closes the connections with a member that leaves. The client's own screen is fetched again on
+// behalf of another member, with the same token.
+func (v *screens) onMemberLeft(ctx context.Context, x *member) {
 	for _, w := range slices.Clone(v.views) {
 		if w.who == x {
-			v.dismiss(w)
+			v.closeView(w)
 		}
 	}
 	if p := v.own; p != nil && p.via != nil && p.via.ID == x.ID {
@@ -239,10 +238,10 @@ func (v *screens) attach(ctx context.Context) {
 	}
 }
 
-// shared handles the client's announcement of its screen, which comes on every leg.
-func (v *screens) shared(ctx context.Context, token string) {
+// onShareStarted handles the client's announcement of its screen, which arrives on every call.
+func (v *screens) onShareStarted(ctx context.Context, token string) {
 	if err := v.m.s.checkFields(token); err != nil {
-		_ = v.m.s.reportFailure(err) // the reader notices a lost socket
+		_ = v.m.s.reportFailure(err) // the read loop detects a closed socket
 		return
 	}
 	if v.own != nil && v.own.token == token {
@@ -251,21 +250,21 @@ func (v *screens) shared(ctx context.Context, token string) {
 		}
 		return
 	}
-	v.stopped(ctx)
-	v.own = &pull{token: token, stream: bridge.NewPublicationID()}
+	v.onShareStopped(ctx)
+	v.own = &screenPull{token: token, stream: bridge.NewPublicationID()}
 	v.startPull(ctx, v.own)
 }
 
-// joined fetches the client's screen once a member of another dialect is there.
-func (v *screens) joined(ctx context.Context) {
+// onMemberJoined fetches the client's screen once a member of another dialect is present.
+func (v *screens) onMemberJoined(ctx context.Context) {
 	if v.own != nil && v.own.peer == nil {
 		v.startPull(ctx, v.own)
 	}
 }
 
-// startPull asks the client for its screen in the name of a member of another dialect. Without one, the
-// bridge does not need it.
-func (v *screens) startPull(ctx context.Context, p *pull) {
+// startPull requests the client's screen on behalf of a member of another dialect. Without such a member, the
+// server does not need the screen.
+func (v *screens) startPull(ctx context.Context, p *screenPull) {
 	i := slices.IndexFunc(v.m.order, (*member).virtual)
 	if i < 0 || !v.m.self.Can.Has(bridge.PublishScreen) {
 		return
@@ -289,21 +288,21 @@ func (v *screens) startPull(ctx context.Context, p *pull) {
 		v.stopPull(p)
 		return
 	}
-	err = v.m.unicast(p.via, wire.Offer{To: v.m.s.id, Type: wire.TypeOffer, Offer: object(wire.Description{
+	err = v.m.unicast(p.via, wire.Offer{To: v.m.s.id, Type: wire.TypeOffer, Offer: toObject(wire.Description{
 		Type: "offer", SDP: string(sdp), Token: p.token, ID: json.RawMessage(p.id),
 	})})
-	_ = v.m.s.ignoreRefusal(err) // a socket that is lost is noticed by its reader
+	_ = v.m.s.ignoreRefusal(err) // the read loop detects a closed socket
 }
 
-func (v *screens) stopPull(p *pull) {
+func (v *screens) stopPull(p *screenPull) {
 	if p.peer != nil {
 		_ = v.m.s.ignoreRefusal(p.peer.Close())
 	}
 	p.peer, p.via, p.id = nil, nil, ""
 }
 
-// answered takes the client's answer to our offer for its screen.
-func (v *screens) answered(ctx context.Context, x *member, d wire.Description) error {
+// handleAnswer applies the client's answer to the server's offer for its screen.
+func (v *screens) handleAnswer(ctx context.Context, x *member, d wire.Description) error {
 	p := v.own
 	if p == nil || p.peer == nil || p.via.ID != x.ID || p.id != string(d.ID) {
 		return nil
@@ -323,8 +322,8 @@ func (v *screens) answered(ctx context.Context, x *member, d wire.Description) e
 	}}))
 }
 
-// stopped: the client shares its screen no more.
-func (v *screens) stopped(ctx context.Context) {
+// onShareStopped closes and unpublishes the client's screen.
+func (v *screens) onShareStopped(ctx context.Context) {
 	p := v.own
 	if p == nil {
 		return
@@ -336,8 +335,8 @@ func (v *screens) stopped(ctx context.Context) {
 	}
 }
 
-// candidate adds a candidate of a token connection.
-func (v *screens) candidate(ctx context.Context, x *member, c wire.ICE) {
+// addCandidate adds an ICE candidate to a token connection.
+func (v *screens) addCandidate(ctx context.Context, x *member, c wire.ICE) {
 	var peer bridge.Peer
 	if w := v.find(x, c.ID); w != nil {
 		peer = w.peer
@@ -347,13 +346,13 @@ func (v *screens) candidate(ctx context.Context, x *member, c wire.ICE) {
 	if peer == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, candidateTime)
+	ctx, cancel := context.WithTimeout(ctx, candidateTimeout)
 	defer cancel()
 	_ = v.m.s.ignoreRefusal(peer.AddCandidate(ctx, candidateOf(c)))
 }
 
-// of returns what a peer belongs to.
-func (v *screens) of(id bridge.PeerID) (w *view, own *pull) {
+// byPeerID returns the screenView or screenPull that owns a peer. Both are nil for other peers.
+func (v *screens) byPeerID(id bridge.PeerID) (w *screenView, own *screenPull) {
 	for _, w := range v.views {
 		if w.peer.ID() == id {
 			return w, nil
@@ -365,39 +364,39 @@ func (v *screens) of(id bridge.PeerID) (w *view, own *pull) {
 	return nil, nil
 }
 
-// The events of peers. Each reports whether the peer is one of a screen.
+// The following handlers of peer events report whether the peer belongs to a screen.
 
-func (v *screens) changed(ctx context.Context, e bridge.PeerChanged) bool {
-	w, own := v.of(e.Peer)
+func (v *screens) onPeerChanged(ctx context.Context, e bridge.PeerChanged) bool {
+	w, own := v.byPeerID(e.Peer)
 	over := e.State == bridge.PeerFailed || e.State == bridge.PeerClosed
 	switch {
 	case over && w != nil:
 		v.remove(w)
 	case over && own != nil:
-		v.stopped(ctx)
+		v.onShareStopped(ctx)
 	}
 	return w != nil || own != nil
 }
 
-func (v *screens) track(_ context.Context, e bridge.PeerTrack) bool {
-	w, own := v.of(e.Peer)
+func (v *screens) onPeerTrack(_ context.Context, e bridge.PeerTrack) bool {
+	w, own := v.byPeerID(e.Peer)
 	return w != nil || own != nil
 }
 
-func (v *screens) channel(ctx context.Context, e bridge.PeerChannel) bool {
-	w, own := v.of(e.Peer)
+func (v *screens) onPeerChannel(ctx context.Context, e bridge.PeerChannel) bool {
+	w, own := v.byPeerID(e.Peer)
 	shut := e.Label == wire.Channel && !e.Open
 	switch {
 	case shut && w != nil:
 		v.remove(w)
 	case shut && own != nil:
-		v.stopped(ctx)
+		v.onShareStopped(ctx)
 	}
 	return w != nil || own != nil
 }
 
-func (v *screens) message(ctx context.Context, e bridge.PeerMessage) bool {
-	w, own := v.of(e.Peer)
+func (v *screens) onPeerMessage(ctx context.Context, e bridge.PeerMessage) bool {
+	w, own := v.byPeerID(e.Peer)
 	if w == nil && own == nil {
 		return false
 	}
@@ -407,7 +406,7 @@ func (v *screens) message(ctx context.Context, e bridge.PeerMessage) bool {
 	case bye && w != nil:
 		v.remove(w)
 	case bye:
-		v.stopped(ctx)
+		v.onShareStopped(ctx)
 	}
 	return true
 }

@@ -8,10 +8,10 @@ import (
 	"dragoman/bridge"
 )
 
-// Clients of some dialects share a screen as a second participant, "Ann (screen)". A Spreed client
-// sees that as Ann's screen, and not as another person with a black picture.
+// Clients of some dialects share a screen as a second participant, "Ann (screen)". A Spreed client sees that
+// participant as Ann's screen, and not as another participant with black video.
 
-// screenSuffix ends the name of a participant who is somebody's screen.
+// screenSuffix ends the name of a participant that is another participant's screen share.
 const screenSuffix = " (screen)"
 
 // orphanTime is how long a screen may outlive its owner before it is shown as a participant.
@@ -31,8 +31,8 @@ func (m *meeting) ownerOf(x *member) *member {
 	return nil
 }
 
-// shown returns the member as which the client sees a participant, or nil.
-func (m *meeting) shown(id bridge.ParticipantID) *member {
+// visibleMember returns the member that represents a participant to the client (the owner, for a screen), or nil.
+func (m *meeting) visibleMember(id bridge.ParticipantID) *member {
 	x := m.members[id]
 	if x != nil && x.screenOf != nil {
 		return x.screenOf
@@ -40,24 +40,25 @@ func (m *meeting) shown(id bridge.ParticipantID) *member {
 	return x
 }
 
-// reveal shows a participant that has turned out to be more than a screen.
-func (m *meeting) reveal(ctx context.Context, x *member) error {
+// showAsParticipant announces a member that was hidden as a screen share.
+func (m *meeting) showAsParticipant(ctx context.Context, x *member) error {
 	x.screenOf = nil
 	m.order = append(m.order, x)
-	return m.joined(ctx, x)
+	return m.announceMember(ctx, x)
 }
 
-// orphans shows the screens of somebody who has left, unless they go, too.
-func (m *meeting) orphans(x *member) {
+// showOrphanedScreens announces the screens of a departed member as participants, unless they also leave within
+// orphanTime.
+func (m *meeting) showOrphanedScreens(x *member) {
 	for _, o := range m.members {
 		if o.screenOf != x {
 			continue
 		}
 		m.s.after(orphanTime, func(ctx context.Context) error {
-			if m.s.at != m || m.members[o.ID] != o || o.screenOf != x {
+			if m.s.meeting != m || m.members[o.ID] != o || o.screenOf != x {
 				return nil
 			}
-			return m.reveal(ctx, o)
+			return m.showAsParticipant(ctx, o)
 		})
 	}
 }

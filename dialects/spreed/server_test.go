@@ -23,7 +23,7 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// play plays steps that are written in the test, in a world of its own.
+// play runs inline transcript steps in a new world.
 func play(t *testing.T, change func(*world), lines ...string) *world {
 	t.Helper()
 	var w *world
@@ -76,7 +76,7 @@ func TestGate(t *testing.T) {
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"create","room":"team","secret":"right"},"expect":{"status":200}}`,
 		dialCleo, selfCleo, helloCleo, refused("invalid_credentials"))
 	if w.Gate.Failures() != 1 {
-		t.Errorf("the gate was told of %d wrong PINs, want 1", w.Gate.Failures())
+		t.Errorf("%d wrong PINs were reported to the gate, want 1", w.Gate.Failures())
 	}
 	play(t, func(w *world) { w.Gate.Grant = bridge.Grant{Role: bridge.Listener, User: "gate:x"} },
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"enter","who":"amy","room":"team","name":"Amy"},"expect":{"status":200}}`,
@@ -85,8 +85,7 @@ func TestGate(t *testing.T) {
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"streams","room":"team"},"expect":{"status":200,"body":{"ok":true,"got":[]}}}`)
 }
 
-// TestShutdown shows that nothing is left of a node that ends, also of clients that
-// it keeps a seat for.
+// TestShutdown checks that a shutdown leaks nothing, even while a disconnected client is in its grace period.
 func TestShutdown(t *testing.T) {
 	play(t, nil,
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"enter","who":"amy","room":"team","name":"Amy"},"expect":{"status":200,"body":{"ok":true,"got":{"$cap":"amy"}}}}`,
@@ -98,8 +97,8 @@ func TestShutdown(t *testing.T) {
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"legs","who":"${cleo}"},"expect":{"status":200,"body":{"ok":true,"got":[{"$any":true}]}}}`)
 }
 
-// TestStuckReader shows that a client that reads nothing is given up, and that the
-// others see it leave once.
+// TestStuckReader checks that a client that stops reading is disconnected, and that other participants see it
+// leave once.
 func TestStuckReader(t *testing.T) {
 	lines := []string{
 		dialCleo, selfCleo, strings.ReplaceAll(helloCleo, `,"Credentials":{"PIN":"7"}`, ""), `{"who":"cleo","do":"ignore"}`,
@@ -115,9 +114,8 @@ func TestStuckReader(t *testing.T) {
 	play(t, nil, lines...)
 }
 
-// TestHouse shows that the room in which sessions find each other is no room for
-// clients.
-func TestHouse(t *testing.T) {
+// TestBusIsUnlisted checks that the bus does not appear in the room list.
+func TestBusIsUnlisted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t).open()
 		s, err := transcript.Read(strings.NewReader(`{"transcript":1,"dialect":"spreed","title":"x","needs":[]}` + "\n" + dialCleo + "\n" + selfCleo))
@@ -129,10 +127,10 @@ func TestHouse(t *testing.T) {
 		}
 		rooms, err := w.Rooms.List(t.Context())
 		if err != nil || len(rooms) != 0 {
-			t.Errorf("listed: %v, %v", rooms, err)
+			t.Errorf("List = %v, %v; want no rooms", rooms, err)
 		}
 		if n := w.Rooms.Counts().Rooms; n != 1 {
-			t.Errorf("%d rooms run, want the bus", n)
+			t.Errorf("%d rooms are open, want 1 (the bus)", n)
 		}
 		if err := w.Close(); err != nil {
 			t.Error(err)
@@ -178,8 +176,7 @@ func write(t *testing.T, dir, name, text string) {
 	}
 }
 
-// TestPages serves a web client from a directory, with its own templates and
-// without (PROTOCOL.md 1.3).
+// TestPages serves a web client from a directory, with and without its own templates (PROTOCOL.md 1.3).
 func TestPages(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "static/js/main.js", "the script")
@@ -215,12 +212,12 @@ func TestPages(t *testing.T) {
 	write(t, dir, "html/head.html", `<%define "head"%><script id="globalcontext" type="application/json"><%$%></script><%end%>`)
 	page = body(t, get(mount(t, func(c *spreed.Config) { c.Assets = dir }), "/team"))
 	if !strings.Contains(page, "<ui></ui> main static</html>") {
-		t.Errorf("the client's own template: %s", page)
+		t.Errorf("the client's own template was not used: %s", page)
 	}
 	checkContext(t, page)
 }
 
-// checkContext reads what the page tells the scripts.
+// checkContext checks the JSON context that the page passes to its scripts.
 func checkContext(t *testing.T, page string) {
 	t.Helper()
 	_, rest, _ := strings.Cut(page, `<script id="globalcontext" type="application/json">`)
@@ -262,8 +259,8 @@ func TestBadPages(t *testing.T) {
 	}
 }
 
-// TestBase serves the dialect below a prefix.
-func TestBase(t *testing.T) {
+// TestPathPrefix serves the dialect below a prefix.
+func TestPathPrefix(t *testing.T) {
 	w := newWorld(t)
 	defer w.Rooms.Close(context.Background())
 	router, err := dialects.NewRouter([]dialects.Route{{Dialect: spreed.New(), Env: w.Env}}, http.NotFoundHandler())
@@ -279,7 +276,7 @@ func TestBase(t *testing.T) {
 	}
 }
 
-// TestUserModes takes the user from a header of a proxy, or from a certificate.
+// TestUserModes authenticates users by a proxy's header and by a client certificate.
 func TestUserModes(t *testing.T) {
 	chain := [][]*x509.Certificate{{{Subject: pkix.Name{CommonName: "bob"}}}}
 	for _, c := range []struct {
@@ -317,8 +314,8 @@ func TestUserModes(t *testing.T) {
 	}
 }
 
-// TestGuessedCodes: access codes are not found by trying one after another, and who knows
-// one is not held up for that.
+// TestGuessedCodes checks that failed access codes are rate-limited, and that a client that has already presented
+// a valid code is not throttled.
 func TestGuessedCodes(t *testing.T) {
 	w := newWorld(t)
 	defer w.Rooms.Close(context.Background())
@@ -336,7 +333,7 @@ func TestGuessedCodes(t *testing.T) {
 		rw := httptest.NewRecorder()
 		mux.ServeHTTP(rw, r)
 		if rw.Code != c.want {
-			t.Errorf("%d: %q is answered %d, want %d", i, c.code, rw.Code, c.want)
+			t.Errorf("attempt %d: code %q got status %d, want %d", i, c.code, rw.Code, c.want)
 		}
 	}
 }

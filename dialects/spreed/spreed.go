@@ -1,15 +1,15 @@
-// Package spreed speaks the Spreed WebRTC channeling protocol: JSON documents over one WebSocket
-// per client, and a REST API. Its clients call each other peer to peer; the bridge plays every
-// other peer. Comments cite the wire reference, PROTOCOL.md.
+// Package spreed implements the Spreed WebRTC channeling protocol: JSON documents over one WebSocket per client,
+// and a REST API. Spreed clients call each other peer to peer; the server acts as every remote peer. Comments cite
+// the wire reference, PROTOCOL.md.
 //
-// Each connection runs in one goroutine (dialects.Serve), without locks.
+// Each connection runs in one goroutine (dialects.Serve), without locks. The main types are:
 //
-//	server   the routes, and the state that all connections share
-//	bus      the hidden room through which sessions reach each other
-//	speaker  one connection: envelope, requests, identity, status
-//	meeting  one room as one client sees it
-//	calls    one peer connection (leg) per other participant
-//	screens  the peer connections that are made with a token
+//	server       the routes, and the state that all connections share
+//	bus          the hidden room through which sessions reach each other
+//	connHandler  one connection: envelope, requests, identity, status
+//	meeting      one client's view of a room
+//	calls        one peer connection (peerConn) per other participant
+//	screens      the peer connections that are requested with a token
 package spreed
 
 import (
@@ -32,16 +32,16 @@ func New() Dialect { return Dialect{} }
 // Name implements dialects.Dialect.
 func (Dialect) Name() string { return Name }
 
-// Subprotocols implements dialects.Dialect: there is none (PROTOCOL.md 2).
+// Subprotocols implements dialects.Dialect. Spreed uses no WebSocket subprotocol (PROTOCOL.md 2).
 func (Dialect) Subprotocols() []string { return nil }
 
-// HasPages implements dialects.PageDialect: each room has one (PROTOCOL.md 1).
+// HasPages implements dialects.PageDialect. Each room has a web page (PROTOCOL.md 1).
 func (Dialect) HasPages() {}
 
-// server is what all connections share. Nothing in it changes but the counts.
+// server is the state that all connections share. It is immutable except for counts.
 type server struct {
 	cfg    Config
-	names  naming
+	names  roomNamer
 	env    dialects.Env
 	ids    idCodec
 	tokens tokens
@@ -49,15 +49,15 @@ type server struct {
 	rooms  *dialects.Directory
 	pages  pages
 
-	requests    map[string]handle
+	requests    map[string]requestHandler
 	busHandlers map[string]busHandler
 	counts      counts
 }
 
-// counts are what stats tell (PROTOCOL.md 1.2).
+// counts holds the counters of api/v1/stats (PROTOCOL.md 1.2).
 type counts struct {
-	sessions, users               atomic.Int64 // now
-	joins                         atomic.Int64 // ever
+	sessions, users               atomic.Int64 // current
+	joins                         atomic.Int64 // cumulative
 	broadcastChats, unicastChats  atomic.Int64
 	resumed, takenOver, abandoned atomic.Int64
 }
@@ -71,7 +71,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
-	names, err := newNaming(cfg)
+	names, err := newRoomNamer(cfg)
 	if err != nil {
 		return err
 	}
@@ -82,16 +82,16 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	s := &server{
 		cfg: cfg, names: names, env: env, pages: pages,
 		ids: idCodec{env.IDs}, tokens: newTokens(env.IDs), bus: newBus(env), rooms: dialects.NewDirectory(env.Host),
-		requests: requests(), busHandlers: busHandlers(),
+		requests: requestHandlers(), busHandlers: busHandlers(),
 	}
-	s.routes(mux)
+	s.registerRoutes(mux)
 	return nil
 }
 
-// limits follow PROTOCOL.md 2. A client may stay silent while it answers pings. The burst is
-// larger than the original server's, because a joining browser sends some twenty messages per
-// participant. An answer delayed behind those comes too late: clients treat a stream without
-// packets in its first second as having no video, for good (PROTOCOL.md 12.1).
+// limits returns the connection limits of PROTOCOL.md 2. A client may stay silent while it answers pings. The
+// burst is larger than the original server's, because a joining browser sends about twenty messages per
+// participant. An answer that is throttled behind those arrives too late: clients permanently treat a stream
+// without packets in its first second as having no video (PROTOCOL.md 12.1).
 func limits() dialects.Limits {
 	return dialects.Limits{
 		Read: 1 << 20, Rate: 20, Burst: joinBurst,
@@ -100,18 +100,18 @@ func limits() dialects.Limits {
 	}
 }
 
-// joinBurst is how many messages a client may send at once: for a room of twenty.
+// joinBurst is the burst size of the message rate limit, enough to join a room of twenty.
 const joinBurst = 400
 
-// channeling serves the WebSocket. When the client is lost and its calls are not,
-// the speaker stays a while, in this goroutine.
-func (s *server) channeling(w http.ResponseWriter, r *http.Request) {
-	x := &speaker{server: s}
+// serveWebSocket serves one WebSocket connection. If it closes while calls are still connected, the handler
+// lingers in this goroutine.
+func (s *server) serveWebSocket(w http.ResponseWriter, r *http.Request) {
+	x := &connHandler{server: s}
 	s.counts.sessions.Add(1)
 	defer s.counts.sessions.Add(-1)
 	dialects.Serve(w, r, s.env, dialects.Options{Limits: limits(), Silent: true}, x)
 	x.linger(r.Context())
 }
 
-// shows is what clients can show their users.
+// shows is the set of features that Spreed clients can display.
 const shows = bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat

@@ -11,44 +11,44 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// Attributes by which the speakers of others know a session of this dialect.
+// Participant attributes that describe a Spreed session to the other sessions' handlers.
 const (
-	attrStatus = "spreed/status" // JSON, as others are shown it
-	attrRev    = "spreed/rev"
-	attrTold   = "spreed/told" // the Rev of the last status that others were told; a Hello raises Rev only
-	attrUa     = "spreed/ua"
-	attrUser   = "spreed/user"
+	attrStatus       = "spreed/status" // the status as other clients receive it, as JSON
+	attrRev          = "spreed/rev"
+	attrBroadcastRev = "spreed/told" // Rev of the last Status broadcast; a Hello increments only attrRev
+	attrUa           = "spreed/ua"
+	attrUser         = "spreed/user"
 )
 
-// Attributes that all dialects may show.
+// Participant attributes that all dialects may display.
 const (
 	attrAvatar  = "avatar" // a URL
-	attrMessage = "status" // a text
+	attrMessage = "status" // the status message
 )
 
-// maxStatus bounds what a status may take of a participant's attributes.
+// maxStatus is the maximum size of a status in bytes. It leaves room for the participant's other attributes.
 const maxStatus = bridge.MaxAttrs - 8<<10
 
-// known are the parts of a status that mean something elsewhere (PROTOCOL.md 5.7).
-type known struct {
+// statusFields are the fields of a status that other dialects use (PROTOCOL.md 5.7).
+type statusFields struct {
 	DisplayName  string `json:"displayName"`
 	BuddyPicture string `json:"buddyPicture"`
 	Message      string `json:"message"`
 }
 
-func knownOf(status json.RawMessage) (k known) {
-	_ = json.Unmarshal(status, &k) // a status may be anything
+func parseStatus(status json.RawMessage) (k statusFields) {
+	_ = json.Unmarshal(status, &k) // a status may be any JSON value
 	return k
 }
 
 // onStatus replaces the status (PROTOCOL.md 5.7). One that is too large to be stored is refused;
 // the original server has no such bound.
-func (s *speaker) onStatus(ctx context.Context, r wire.Request) error {
+func (s *connHandler) onStatus(ctx context.Context, r wire.Request) error {
 	if r.Status == nil {
 		return nil
 	}
-	status, image, found := extract(r.Status.Status, func(i picture) string { return s.imageName(i) })
-	if status = named(status); len(status) > maxStatus {
+	status, image, found := extractPicture(r.Status.Status, func(i picture) string { return s.imageName(i) })
+	if status = sanitizeName(status); len(status) > maxStatus {
 		return s.sendError(r.Iid, bridge.Errorf(bridge.BadRequest, "the status is longer than %d bytes", maxStatus))
 	}
 	if found {
@@ -56,26 +56,28 @@ func (s *speaker) onStatus(ctx context.Context, r wire.Request) error {
 	}
 	s.status = status
 	s.rev++
-	s.toldRev = s.rev
+	s.broadcastRev = s.rev
 	return s.shareStatus(ctx)
 }
 
-// attrs is the session as its room knows it.
-func (s *speaker) attrs() map[string]string {
-	k := knownOf(s.status)
+// attrs returns the session's participant attributes.
+func (s *connHandler) attrs() map[string]string {
+	k := parseStatus(s.status)
 	return map[string]string{
 		attrStatus: string(s.status), attrRev: strconv.FormatUint(s.rev, 10),
-		attrTold: strconv.FormatUint(s.toldRev, 10),
-		attrUa:   cut(bridge.SingleLine(s.ua), bridge.MaxName), attrUser: cut(s.user, bridge.MaxName),
-		attrMessage: cut(k.Message, 1<<10), attrAvatar: s.avatar(k.BuddyPicture),
+		attrBroadcastRev: strconv.FormatUint(s.broadcastRev, 10),
+		attrUa:           truncate(bridge.SingleLine(s.ua), bridge.MaxName), attrUser: truncate(s.user, bridge.MaxName),
+		attrMessage: truncate(k.Message, 1<<10), attrAvatar: s.avatarURL(k.BuddyPicture),
 	}
 }
 
-// name is what the client calls itself.
-func (s *speaker) name() string { return cut(knownOf(s.status).DisplayName, bridge.MaxName) }
+// name returns the client's display name.
+func (s *connHandler) name() string {
+	return truncate(parseStatus(s.status).DisplayName, bridge.MaxName)
+}
 
-// named returns the status with control characters removed from its displayName.
-func named(status json.RawMessage) json.RawMessage {
+// sanitizeName returns the status with control characters removed from its displayName.
+func sanitizeName(status json.RawMessage) json.RawMessage {
 	var fields map[string]json.RawMessage
 	var name string
 	if json.Unmarshal(status, &fields) != nil || json.Unmarshal(fields["displayName"], &name) != nil || bridge.SingleLine(name) == name {
@@ -83,7 +85,7 @@ func named(status json.RawMessage) json.RawMessage {
 	}
 	value, err := json.Marshal(bridge.SingleLine(name))
 	if err != nil {
-		return status // texts always encode
+		return status // encoding a string cannot fail
 	}
 	fields["displayName"] = value
 	changed, err := json.Marshal(fields)
@@ -94,19 +96,19 @@ func named(status json.RawMessage) json.RawMessage {
 }
 
 // shareStatus sends the session's name and attributes to the room.
-func (s *speaker) shareStatus(ctx context.Context) error {
-	if s.at == nil {
+func (s *connHandler) shareStatus(ctx context.Context) error {
+	if s.meeting == nil {
 		return nil
 	}
-	if err := s.at.session.Do(ctx, bridge.Rename{Name: s.name()}); err != nil {
+	if err := s.meeting.session.Do(ctx, bridge.Rename{Name: s.name()}); err != nil {
 		return s.reportFailure(err)
 	}
-	return s.reportFailure(s.at.session.Do(ctx, bridge.SetAttrs{Attrs: s.attrs()}))
+	return s.reportFailure(s.meeting.session.Do(ctx, bridge.SetAttrs{Attrs: s.attrs()}))
 }
 
-// cut truncates s to at most limit bytes at a character boundary. A truncated result is a copy,
-// so that it does not keep s alive.
-func cut(s string, limit int) string {
+// truncate shortens s to at most limit bytes at a character boundary. A truncated result is a copy, so that it
+// does not keep s alive.
+func truncate(s string, limit int) string {
 	if len(s) <= limit {
 		return s
 	}

@@ -11,17 +11,17 @@ import (
 	"path"
 )
 
-// pages are the pages and the assets of the original web client (PROTOCOL.md 1.3), or
-// without them a page that says what this is.
+// pages holds the templates and assets of the original web client (PROTOCOL.md 1.3), or a placeholder page if the
+// client is not installed.
 type pages struct {
 	page   *template.Template
-	all    *template.Template // nil: there are no others
-	static http.Handler       // nil: there are no assets
-	icon   string             // among them
+	all    *template.Template // nil if the client has no templates
+	static http.Handler       // nil if there are no assets
+	icon   string             // path of the favicon in static
 }
 
-// iconIn is where a client has its icon: that differs between versions.
-func iconIn(static fs.FS) string {
+// findIcon returns the path of the favicon, which differs between client versions.
+func findIcon(static fs.FS) string {
 	const old = "img/favicon.ico"
 	if _, err := fs.Stat(static, old); err != nil {
 		return path.Base(old)
@@ -29,16 +29,15 @@ func iconIn(static fs.FS) string {
 	return old
 }
 
-// plainPage is shown where no web client is installed.
+// plainPage is served if no web client is installed.
 const plainPage = `<!doctype html>
 <html><head><meta charset="utf-8"><title>{{.Cfg.Title}}</title></head>
 <body><h1>{{.Cfg.Title}}</h1>
-<p>This is a conferencing bridge. It speaks the Spreed WebRTC channeling protocol at {{.Cfg.B}}ws;
+<p>This is a conferencing bridge. It serves the Spreed WebRTC channeling protocol at {{.Cfg.B}}ws;
 the web client is not installed here.</p></body></html>
 `
 
-// clientPage is what the original web client needs of its page, for a directory
-// without templates.
+// clientPage is the minimal page for the original web client. It is used if the assets directory has no templates.
 const clientPage = `<!doctype html>
 <html class="no-js wf-loading"><head><meta charset="utf-8"><title>{{.Cfg.Title}}</title>
 <base href="{{.Cfg.B}}">
@@ -51,7 +50,7 @@ const clientPage = `<!doctype html>
 </body></html>
 `
 
-// What the client's own templates are called.
+// Names of the web client's own templates.
 const (
 	mainTemplate   = "mainPage"
 	sandboxEnding  = "_sandbox.html"
@@ -67,12 +66,12 @@ func openPages(cfg Config) (pages, error) {
 	if _, err := fs.Stat(dir, assetPath); err != nil {
 		return pages{}, fmt.Errorf("assets: %w", err)
 	}
-	static, err := fs.Sub(dir, assetPath) // nothing beside it is anybody's business
+	static, err := fs.Sub(dir, assetPath) // files outside static must not be served
 	if err != nil {
 		return pages{}, fmt.Errorf("assets: %w", err)
 	}
-	p := pages{static: http.FileServerFS(static), icon: iconIn(static)}
-	found, err := templatesIn(dir)
+	p := pages{static: http.FileServerFS(static), icon: findIcon(static)}
+	found, err := listTemplates(dir)
 	if err != nil {
 		return p, fmt.Errorf("assets: %w", err)
 	}
@@ -87,11 +86,11 @@ func openPages(cfg Config) (pages, error) {
 	if p.page = p.all.Lookup(mainTemplate); p.page == nil {
 		return p, fmt.Errorf("assets: the templates in %s define no %s", templateFolder, mainTemplate)
 	}
-	return p, p.try(cfg)
+	return p, p.testRender(cfg)
 }
 
-// templatesIn lists the templates, also those in folders.
-func templatesIn(dir fs.FS) (found []string, err error) {
+// listTemplates lists the template files, including those in subdirectories.
+func listTemplates(dir fs.FS) (found []string, err error) {
 	if _, err := fs.Stat(dir, templateFolder); err != nil {
 		return nil, nil // a client without templates
 	}
@@ -104,12 +103,12 @@ func templatesIn(dir fs.FS) (found []string, err error) {
 	return found, err
 }
 
-// try renders each page once, so that a broken template fails at startup.
-func (p pages) try(cfg Config) error {
-	f := frame{App: "main", Cfg: cfg.settings(), S: assetPath, Languages: []string{"en"}}
+// testRender renders each page once, so that a broken template fails at startup.
+func (p pages) testRender(cfg Config) error {
+	f := pageData{App: "main", Cfg: cfg.settings(), S: assetPath, Languages: []string{"en"}}
 	for _, t := range p.all.Templates() {
 		if t != p.page && path.Ext(t.Name()) != ".html" {
-			continue // a part of others
+			continue // a partial template
 		}
 		if err := t.Execute(io.Discard, f); err != nil {
 			return fmt.Errorf("assets: %w", err)
@@ -118,15 +117,15 @@ func (p pages) try(cfg Config) error {
 	return nil
 }
 
-// render writes a page, all of it or none.
-func (s *server) render(w http.ResponseWriter, t *template.Template, f frame) {
+// render writes a page. It buffers the output, so that a template error does not send a partial page.
+func (s *server) render(w http.ResponseWriter, t *template.Template, f pageData) {
 	var page bytes.Buffer
 	if err := t.Execute(&page, f); err != nil {
-		s.env.Log.Error("a page of the web client cannot be made", "err", err)
-		http.Error(w, "this page cannot be shown: its template is wrong", http.StatusInternalServerError)
+		s.env.Log.Error("could not render the Spreed web client's page; check the templates in dialects.spreed.assets", "err", err)
+		http.Error(w, "cannot display this page: template error", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-cache")
-	_, _ = page.WriteTo(w) // the client may be gone
+	_, _ = page.WriteTo(w) // the client may have disconnected
 }

@@ -57,25 +57,25 @@ func open(a cipher.AEAD, token string) (plain []byte, ok bool) {
 	return plain, err == nil
 }
 
-// A claim is what a resume token says: who the client is (PROTOCOL.md 4.1).
-type claim struct {
+// resumeClaims is the content of a resume token: the client's identity (PROTOCOL.md 4.1).
+type resumeClaims struct {
 	id     bridge.ParticipantID
 	user   string
 	issued time.Time // set by openClaim
 }
 
-// A resume token holds the time it was made, the id, and the user.
+// claimHead is the size of the issue time and participant id that precede the user in a resume token.
 const claimHead = 8 + 16
 
-func (t tokens) sealClaim(c claim, now time.Time) string {
+func (t tokens) sealClaim(c resumeClaims, now time.Time) string {
 	plain := binary.BigEndian.AppendUint64(nil, uint64(now.Unix()))
 	plain = append(plain, c.id.Bytes()...)
 	return seal(t.resume, append(plain, c.user...))
 }
 
-func (t tokens) openClaim(token string, now time.Time) (c claim, ok bool) {
+func (t tokens) openClaim(token string, now time.Time) (c resumeClaims, ok bool) {
 	plain, ok := open(t.resume, token)
-	if !ok || len(plain) < claimHead || stale(plain, now, resumeLife) {
+	if !ok || len(plain) < claimHead || expired(plain, now, resumeLife) {
 		return c, false
 	}
 	c.id, ok = bridge.ParticipantIDFrom(plain[8:claimHead])
@@ -83,16 +83,16 @@ func (t tokens) openClaim(token string, now time.Time) (c claim, ok bool) {
 	return c, ok
 }
 
-// stale reports whether a time at the beginning of data is too long ago.
-func stale(data []byte, now time.Time, life time.Duration) bool {
+// expired reports whether the Unix time at the start of data is older than life.
+func expired(data []byte, now time.Time, life time.Duration) bool {
 	made := time.Unix(int64(binary.BigEndian.Uint64(data)), 0)
 	return now.Sub(made) > life
 }
 
-// attestSize is time, kind, id, and half a MAC.
+// attestSize is the size of an attestation: time, kind, participant id and truncated MAC.
 const attestSize = 8 + 1 + 16 + 16
 
-// attestation proves to others that a session exists (PROTOCOL.md 4).
+// attestation returns a token that proves to other clients that a session exists (PROTOCOL.md 4).
 func (t tokens) attestation(a address, now time.Time) string {
 	data := binary.BigEndian.AppendUint64(nil, uint64(now.Unix()))
 	kind := byte(0)
@@ -109,7 +109,7 @@ func (t tokens) openAttestation(token string, now time.Time) (a address, ok bool
 		return a, false
 	}
 	said, mac := data[:attestSize-16], data[attestSize-16:]
-	if !hmac.Equal(mac, t.attested(said)) || stale(said, now, attestLife) {
+	if !hmac.Equal(mac, t.attested(said)) || expired(said, now, attestLife) {
 		return a, false
 	}
 	a.virtual = said[8] == 1
@@ -123,24 +123,24 @@ func (t tokens) attested(data []byte) []byte {
 	return h.Sum(nil)[:16]
 }
 
-// A pair is what a contact token says: who asked whom (PROTOCOL.md 5.13).
-type pair struct{ Asker, Asked string }
+// contactPair is the content of a contact token: the requesting and the requested user (PROTOCOL.md 5.13).
+type contactPair struct{ Asker, Asked string }
 
-func (t tokens) sealPair(p pair) string {
+func (t tokens) sealPair(p contactPair) string {
 	plain, err := json.Marshal(p)
 	if err != nil {
-		return "" // two texts always encode
+		return "" // encoding strings cannot fail
 	}
 	return seal(t.contact, plain)
 }
 
-func (t tokens) openPair(token string) (p pair, ok bool) {
+func (t tokens) openPair(token string) (p contactPair, ok bool) {
 	plain, ok := open(t.contact, token)
 	return p, ok && json.Unmarshal(plain, &p) == nil && p.Asker != "" && p.Asked != ""
 }
 
 // other returns the other user of the pair, and false if user is not in it.
-func (p pair) other(user string) (string, bool) {
+func (p contactPair) other(user string) (string, bool) {
 	switch user {
 	case p.Asker:
 		return p.Asked, true
@@ -150,7 +150,7 @@ func (p pair) other(user string) (string, bool) {
 	return "", false
 }
 
-// A nonce lets a session become a user's, once (PROTOCOL.md 5.9).
+// nonce is a single-use value with which a session authenticates as a user (PROTOCOL.md 5.9).
 type nonce struct {
 	value, user string
 	made        time.Time
@@ -160,14 +160,14 @@ func newNonce(user string, now time.Time) nonce {
 	return nonce{value: rand.Text(), user: user, made: now}
 }
 
-// opens reports whether what a client shows is this nonce, and for this user.
-func (n nonce) opens(value, user string, now time.Time) bool {
+// matches reports whether value and user match this nonce, and the nonce has not expired.
+func (n nonce) matches(value, user string, now time.Time) bool {
 	same := subtle.ConstantTimeCompare([]byte(n.value), []byte(value)) == 1
 	return n.value != "" && same && n.user == user && now.Sub(n.made) <= nonceLife
 }
 
-// combo makes the useridcombo of a user and its secret (PROTOCOL.md 1.2).
-func combo(secret, user string, expires time.Time) (useridcombo, mac string) {
+// newCombo returns a user's useridcombo and its MAC, which the protocol calls the secret (PROTOCOL.md 1.2).
+func newCombo(secret, user string, expires time.Time) (useridcombo, mac string) {
 	useridcombo = strconv.FormatInt(expires.Unix(), 10) + ":" + user
 	return useridcombo, comboMAC(secret, useridcombo)
 }
@@ -178,7 +178,7 @@ func comboMAC(secret, useridcombo string) string {
 	return base64.StdEncoding.EncodeToString(h.Sum(nil))
 }
 
-// openCombo returns the user of a useridcombo that the secret vouches for.
+// openCombo verifies the MAC and expiry time of a useridcombo, and returns its user.
 func openCombo(secret, useridcombo, mac string, now time.Time) (user string, ok bool) {
 	if secret == "" || !hmac.Equal([]byte(mac), []byte(comboMAC(secret, useridcombo))) {
 		return "", false

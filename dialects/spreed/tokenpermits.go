@@ -15,12 +15,12 @@ import (
 // only their signalling can be refused (PROTOCOL.md 11).
 type permits struct{ known []string }
 
-// maxPermits is how many tokens are remembered for candidates, the latest.
+// maxPermits is the number of most recent tokens that are stored for checking candidates.
 const maxPermits = 64
 
-// description reports whether a description for a token connection may pass. self and x are the
+// allowSDP reports whether an offer or answer for a token connection may be forwarded. self and x are the
 // permissions of the client and the recipient.
-func (p *permits) description(self, x bridge.Permissions, d wire.Description) bool {
+func (p *permits) allowSDP(self, x bridge.Permissions, d wire.Description) bool {
 	sends, gets := mediaDirections(d.SDP)
 	if sends && !self.Has(bridge.PublishScreen) || gets && !x.Has(bridge.PublishScreen) {
 		return false
@@ -32,18 +32,19 @@ func (p *permits) description(self, x bridge.Permissions, d wire.Description) bo
 	return true
 }
 
-// candidate reports the same for a candidate, which does not say what it is for.
-func (p *permits) candidate(self, x bridge.Permissions, c wire.ICE) bool {
+// allowCandidate is like allowSDP, for an ICE candidate. A candidate does not show whether its connection has
+// media, so its token is checked.
+func (p *permits) allowCandidate(self, x bridge.Permissions, c wire.ICE) bool {
 	return self.Has(bridge.PublishScreen) && x.Has(bridge.PublishScreen) || slices.Contains(p.known, c.Token)
 }
 
-// mediaDirections reports whether the author of a description can send or receive media with it. An
-// unreadable description can do both.
+// mediaDirections reports whether the author of an SDP can send or receive media with it. An invalid SDP counts as
+// both.
 func mediaDirections(sdp string) (sends, gets bool) {
 	if !strings.HasPrefix(sdp, "v=0") {
 		return true, true
 	}
-	usual, ways := "sendrecv", []string{} // of the description, of each section with media
+	usual, ways := "sendrecv", []string{} // the session-level direction, and that of each media section
 	media := false
 	for line := range strings.Lines(sdp) {
 		kind, value, _ := strings.Cut(strings.TrimSpace(line), "=")
@@ -67,38 +68,38 @@ func mediaDirections(sdp string) (sends, gets bool) {
 // through the bridge, where it can be stopped.
 func mayTalk(can bridge.Permissions) bool { return can.Has(bridge.PublishAudio | bridge.PublishVideo) }
 
-// restricted restarts the calls with other Spreed clients after a change of permissions. Ending a
-// call is the only way to stop media that goes from client to client.
-func (m *meeting) restricted(ctx context.Context, was, is bridge.Permissions, others ...*member) error {
+// restartRestrictedCalls restarts the calls with other Spreed clients after a change of permissions. Ending a call
+// is the only way to stop peer-to-peer media.
+func (m *meeting) restartRestrictedCalls(ctx context.Context, was, is bridge.Permissions, others ...*member) error {
 	hidden, relayed := was.Has(bridge.PublishScreen) && !is.Has(bridge.PublishScreen), m.s.cfg.Peers == peersRelay
 	anew := false
 	for _, x := range others {
-		l := m.calls.legs[x.ID]
+		l := m.calls.conns[x.ID]
 		switch {
 		case x.virtual() || !m.key.automatic():
 		case relayed && (hidden || mayTalk(was) != mayTalk(is)):
 			if l != nil {
 				m.calls.remove(ctx, l)
 			}
-			if err := m.calls.bye(x, ""); err != nil {
+			if err := m.calls.sendBye(x, ""); err != nil {
 				return err
 			}
 			anew = true
 		case hidden && l != nil && l.screen != "":
-			if err := m.calls.renew(ctx, l); err != nil {
+			if err := m.calls.replaceCall(ctx, l); err != nil {
 				return err
 			}
 		}
 	}
 	if anew {
-		return m.calls.announce(ctx)
+		return m.calls.sendConference(ctx)
 	}
 	return nil
 }
 
-// intrudes reports whether a document from outside the room claims to belong to its conference.
-// Clients would accept such a call without asking.
-func (m *meeting) intrudes(from bridge.ParticipantID, doc []byte) bool {
+// spoofsConference reports whether a document from outside the room claims to belong to the room's conference.
+// Clients would accept such a call without asking the user.
+func (m *meeting) spoofsConference(from bridge.ParticipantID, doc []byte) bool {
 	if m == nil || m.members[from] != nil {
 		return false
 	}
@@ -106,7 +107,7 @@ func (m *meeting) intrudes(from bridge.ParticipantID, doc []byte) bool {
 		ID    string `json:"Id"`
 		Offer wire.Description
 	}
-	_ = json.Unmarshal(doc, &d) // most documents have neither
+	_ = json.Unmarshal(doc, &d) // most documents have neither field
 	for _, conference := range []string{d.ID, d.Offer.Conference} {
 		if conference != "" && (conference == m.key.String() || conference == m.calls.conference) {
 			return true

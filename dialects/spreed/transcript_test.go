@@ -14,8 +14,7 @@ import (
 	"dragoman/e2e/transcript/transcripttest"
 )
 
-// TestTranscripts plays every transcript. What a file needs of the configuration
-// is said by the beginning of its name.
+// TestTranscripts plays every transcript. The prefix of a file's name selects its configuration.
 func TestTranscripts(t *testing.T) {
 	for name, rooms := range clustertest.Topologies() {
 		t.Run(name, func(t *testing.T) { playAll(t, rooms) })
@@ -38,7 +37,7 @@ func playAll(t *testing.T, rooms dialecttest.Topology) {
 	})
 }
 
-// settings are what transcripts need, by the beginning of their names.
+// settings maps transcript name prefixes to the configuration that those transcripts need.
 func settings() map[string]func(*spreed.Config) {
 	return map[string]func(*spreed.Config){
 		"byhand-":  func(c *spreed.Config) { c.Types = []spreed.RoomType{{Match: "^hand", Type: "Room"}} },
@@ -59,7 +58,7 @@ func users(c *spreed.Config) {
 	c.Users.Enabled, c.Users.AllowRegistration, c.Users.Secret = true, true, "the shared secret"
 }
 
-// TestEveryMessage fails for what the protocol has and no transcript speaks.
+// TestEveryMessage checks that every protocol message occurs in a transcript.
 func TestEveryMessage(t *testing.T) {
 	spoken := map[string]int{}
 	note := func(format string, args ...any) { spoken[fmt.Sprintf(format, args...)]++ }
@@ -87,12 +86,12 @@ func TestEveryMessage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if missing := transcript.Missing(spoken, everything()...); len(missing) > 0 {
-		t.Errorf("no transcript speaks:\n  %s", strings.Join(missing, "\n  "))
+	if missing := transcript.Missing(spoken, allMessages()...); len(missing) > 0 {
+		t.Errorf("messages not covered by any transcript:\n  %s", strings.Join(missing, "\n  "))
 	}
 }
 
-// noteInside notes what is told apart below the type of a document.
+// noteInside records the variant of a document, such as the reason of a Bye.
 func noteInside(note func(string, ...any), way string, doc map[string]any) {
 	switch member[string](doc, "Type") {
 	case "Bye":
@@ -117,8 +116,7 @@ func noteInside(note func(string, ...any), way string, doc map[string]any) {
 	}
 }
 
-// noteRequest notes what is asked of the REST API, and what the acts say that goes
-// over data channels.
+// noteRequest records a REST API request, or the data channel documents of a scripted action.
 func noteRequest(note func(string, ...any), s *transcript.Step) {
 	path := s.Path
 	for _, prefix := range []string{"/api/v1/sessions/", "/static/img/buddy/"} {
@@ -143,8 +141,8 @@ func noteRequest(note func(string, ...any), s *transcript.Step) {
 	}
 }
 
-// member returns a member of an object, the object itself for no name, and the
-// zero value for what is not there or is something else.
+// member returns the named member of a JSON object, or v itself if name is empty. It returns the zero value if the
+// member is missing or has another type.
 func member[T any](v any, name string) T {
 	if m, ok := v.(map[string]any); ok && name != "" {
 		v = m[name]
@@ -153,8 +151,8 @@ func member[T any](v any, name string) T {
 	return x
 }
 
-// everything is the protocol.
-func everything() (all []string) {
+// allMessages lists the messages of the protocol.
+func allMessages() (all []string) {
 	add := func(prefix string, what string) {
 		for _, w := range strings.Fields(what) {
 			all = append(all, prefix+" "+w)

@@ -6,24 +6,24 @@ import (
 	"dragoman/bridge"
 )
 
-// upload is the client's camera and microphone. The client sends them on every leg; we take them
-// from one, and switch when that ends (PROTOCOL.md 14.9).
+// upload is the client's camera and microphone. The client sends them on every peer connection. The server
+// publishes them from one, the source, and switches to another when the source closes (PROTOCOL.md 14.9).
 //
-// Legs cannot be renegotiated, so spares must be set up to receive from the start. They receive
-// into an unannounced publication until their turn comes. Further legs are answered sendonly to
-// save the client's uplink. Legs that we offer always receive: the client adds its tracks before
-// it reads the offer, and would renegotiate at once if they had no m-line.
+// Connections cannot be renegotiated, so spares must be set up to receive from the start. A spare receives into an
+// unannounced publication until it becomes the source. Further connections are answered sendonly to save the
+// client's uplink bandwidth. Connections that the server offers always receive: the client adds its tracks before
+// it reads the offer, and would renegotiate immediately if they had no m-line.
 type upload struct {
-	m   *meeting
-	id  bridge.PublicationID
-	on  *leg // nil: nothing is taken
-	now bridge.Publication
-	off [2]bool // per bridge.Track: nothing comes
-	// cancels the wait for the second track; may be nil
+	m      *meeting
+	id     bridge.PublicationID
+	source *peerConn // nil if no connection is the source
+	now    bridge.Publication
+	off    [2]bool // no packets arrive, indexed by bridge.Track
+	// late cancels the wait for the second track. It may be nil.
 	late func()
 }
 
-// spares is how many legs are kept ready to take over the upload.
+// spares is the number of connections that are kept ready to become the source.
 const spares = 2
 
 func newUpload(m *meeting) upload {
@@ -34,63 +34,62 @@ func (u *upload) allowed() bool {
 	return u.m.self.Can&(bridge.PublishAudio|bridge.PublishVideo) != 0
 }
 
-// prepare decides before a leg is negotiated what the client is to send on it.
-func (u *upload) prepare(ctx context.Context, l *leg) {
+// prepare decides, before l is negotiated, whether the client sends media on it.
+func (u *upload) prepare(ctx context.Context, l *peerConn) {
 	switch {
 	case !u.allowed():
 		return
-	case u.on == nil:
-		u.take(ctx, l)
+	case u.source == nil:
+		u.setSource(ctx, l)
 		return
 	}
 	others := 0
 	for _, o := range u.m.calls.order {
-		if o.takes && o != u.on {
+		if o.receiving && o != u.source {
 			others++
 		}
 	}
-	if others >= spares && u.m.key.automatic() && l.state != legOffered {
-		return // another can be called anew when it comes to that
+	if others >= spares && u.m.key.automatic() && l.state != stateOffered {
+		return // if more spares are needed later, a call can be replaced
 	}
-	u.hold(l)
+	u.makeSpare(l)
 }
 
-// hold makes a leg a spare.
-func (u *upload) hold(l *leg) {
+// makeSpare makes l receive into an unannounced publication.
+func (u *upload) makeSpare(l *peerConn) {
 	id := bridge.NewPublicationID()
 	if err := l.peer.Receive(id, bridge.Camera); err != nil {
 		_ = u.m.s.ignoreRefusal(err)
 		return
 	}
-	l.spare, l.takes = id, true
+	l.spare, l.receiving = id, true
 }
 
-// chooseLeg chooses the leg to take the upload from. It prefers a connected one, then the current one,
-// then the oldest.
-func (u *upload) chooseLeg(ctx context.Context) {
+// chooseSource selects the source connection. It prefers a connected one, then the current one, then the oldest.
+func (u *upload) chooseSource(ctx context.Context) {
 	if !u.allowed() {
-		u.on = nil
+		u.source = nil
 		return
 	}
-	var best *leg
+	var best *peerConn
 	for _, l := range u.m.calls.order {
-		better := best == nil || l.connected && !best.connected || l == u.on && l.connected == best.connected
-		if l.takes && better {
+		better := best == nil || l.connected && !best.connected || l == u.source && l.connected == best.connected
+		if l.receiving && better {
 			best = l
 		}
 	}
 	switch {
-	case best != nil && best != u.on:
-		u.take(ctx, best)
+	case best != nil && best != u.source:
+		u.setSource(ctx, best)
 	case best == nil:
-		u.on = nil
-		u.silence(ctx)
-		u.revive()
+		u.source = nil
+		u.markTracksOff(ctx)
+		u.redialForSource()
 	}
 }
 
-// take takes the upload on a leg from now on.
-func (u *upload) take(ctx context.Context, l *leg) {
+// setSource makes l the source of the upload.
+func (u *upload) setSource(ctx context.Context, l *peerConn) {
 	if !l.spare.IsZero() {
 		_ = u.m.s.ignoreRefusal(l.peer.Drop(l.spare))
 		l.spare = bridge.PublicationID{}
@@ -99,37 +98,37 @@ func (u *upload) take(ctx context.Context, l *leg) {
 		_ = u.m.s.ignoreRefusal(err)
 		return
 	}
-	old := u.on
-	u.on, l.takes = l, true
-	if old != nil && old != l && old.takes { // it may come back
+	old := u.source
+	u.source, l.receiving = l, true
+	if old != nil && old != l && old.receiving { // the old source may recover
 		_ = u.m.s.ignoreRefusal(old.peer.Drop(u.id))
-		u.hold(old)
+		u.makeSpare(old)
 	}
 	off := [2]bool{u.off[0] && !l.live[0], u.off[1] && !l.live[1]}
 	if off != u.off {
 		u.off = off
-		_ = u.m.s.reportFailure(u.tell(ctx))
+		_ = u.m.s.reportFailure(u.publishState(ctx))
 	}
 }
 
-// revive redials a leg when the client sends on none.
-func (u *upload) revive() {
+// redialForSource replaces a call if the client sends media on none of its connections.
+func (u *upload) redialForSource() {
 	k := &u.m.calls
-	k.s().after(redialFirst, func(ctx context.Context) error {
-		if u.on != nil || k.s().at != u.m || !u.allowed() {
+	k.s().after(firstRedialDelay, func(ctx context.Context) error {
+		if u.source != nil || k.s().meeting != u.m || !u.allowed() {
 			return nil
 		}
 		for _, l := range k.order {
-			if l.state == legUp {
-				return k.renew(ctx, l)
+			if l.state == stateNegotiated {
+				return k.replaceCall(ctx, l)
 			}
 		}
 		return nil
 	})
 }
 
-// tell makes known what the client publishes.
-func (u *upload) tell(ctx context.Context) error {
+// publishState publishes the upload's current track states in the room.
+func (u *upload) publishState(ctx context.Context) error {
 	u.stopWaiting()
 	return u.m.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
 		ID: u.id, Source: bridge.Camera, Audio: u.track(bridge.Audio), Video: u.track(bridge.Video),
@@ -142,18 +141,18 @@ func (u *upload) track(t bridge.Track) bridge.TrackState {
 	case u.off[t] || !u.m.self.Can.Has(may[t]):
 		return bridge.Absent
 	case was == bridge.Muted || was == bridge.ForceMuted:
-		return bridge.Muted // the room knows better
+		return bridge.Muted // keep the mute that the room has recorded
 	}
 	return bridge.Live
 }
 
-// heard handles a track of the client that starts or stops on a leg.
-func (u *upload) heard(ctx context.Context, l *leg, e bridge.PeerTrack) error {
+// onTrack handles a track of the client that starts or stops on a peer connection.
+func (u *upload) onTrack(ctx context.Context, l *peerConn, e bridge.PeerTrack) error {
 	if e.Track > bridge.Video || e.Pub != u.id && e.Pub != l.spare {
 		return nil
 	}
 	l.live[e.Track] = e.Live
-	if l != u.on || u.off[e.Track] != e.Live {
+	if l != u.source || u.off[e.Track] != e.Live {
 		return nil
 	}
 	first := u.off[bridge.Audio] && u.off[bridge.Video]
@@ -162,21 +161,21 @@ func (u *upload) heard(ctx context.Context, l *leg, e bridge.PeerTrack) error {
 		u.wait()
 		return nil
 	}
-	return u.m.s.reportFailure(u.tell(ctx))
+	return u.m.s.reportFailure(u.publishState(ctx))
 }
 
-// wait delays publishing the first track until the second may have come. Clients of some dialects
-// reconnect at each change.
+// wait delays publishing the first track until the second has had time to start. Clients of some
+// dialects reconnect at each change.
 func (u *upload) wait() {
-	u.late = u.m.s.after(otherTime, func(ctx context.Context) error {
-		if u.m.s.at != u.m {
+	u.late = u.m.s.after(secondTrackTimeout, func(ctx context.Context) error {
+		if u.m.s.meeting != u.m {
 			return nil
 		}
-		return u.m.s.reportFailure(u.tell(ctx))
+		return u.m.s.reportFailure(u.publishState(ctx))
 	})
 }
 
-// stopWaiting ends waiting.
+// stopWaiting cancels the timer that wait has set.
 func (u *upload) stopWaiting() {
 	if u.late != nil {
 		u.late()
@@ -186,19 +185,19 @@ func (u *upload) stopWaiting() {
 
 // attach resumes after a reconnect.
 func (u *upload) attach(ctx context.Context) {
-	if u.late != nil { // the timer has gone with the last connection
+	if u.late != nil { // the timer ended with the previous connection
 		u.late = nil
-		_ = u.m.s.reportFailure(u.tell(ctx))
+		_ = u.m.s.reportFailure(u.publishState(ctx))
 	}
 }
 
-// silence says that nothing comes any more: the client has hung up everywhere.
-func (u *upload) silence(ctx context.Context) {
-	if u.off[bridge.Audio] && u.off[bridge.Video] || u.m.s.at != u.m {
+// markTracksOff publishes both tracks as absent after the client has ended all its calls.
+func (u *upload) markTracksOff(ctx context.Context) {
+	if u.off[bridge.Audio] && u.off[bridge.Video] || u.m.s.meeting != u.m {
 		return
 	}
 	u.off = [2]bool{true, true}
-	_ = u.m.s.reportFailure(u.tell(ctx))
+	_ = u.m.s.reportFailure(u.publishState(ctx))
 }
 
 // changed records the room's view of the publication.
@@ -208,8 +207,8 @@ func (u *upload) changed(p bridge.Publication) {
 	}
 }
 
-// unpublished: a moderator has ended the stream. It is told again with the next
-// track.
+// unpublished resets the upload after a moderator has unpublished it. It is published again when
+// the next track starts.
 func (u *upload) unpublished(p bridge.Publication) {
 	if p.ID == u.id {
 		u.stopWaiting()

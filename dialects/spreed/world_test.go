@@ -19,11 +19,11 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// world is a node that speaks Spreed. A client has a peer for each other participant, so
-// transcripts drive the engine by acts that name both ends, and not by media steps.
+// world is a test node with the Spreed dialect. A client has one peer per other participant, so transcripts drive
+// the engine with actions that name both ends, and not with media steps.
 type world struct {
 	*dialecttest.World
-	cfg  func(*spreed.Config) // changes the dialect's section; may be nil
+	cfg  func(*spreed.Config) // modifies the dialect's configuration; may be nil
 	stop context.CancelFunc
 }
 
@@ -43,7 +43,7 @@ func newWorldOn(t testing.TB, rooms dialecttest.Topology) *world {
 		},
 		"create": w.create, "enter": w.enter, "id": w.identify, "heard": w.heard, "secrets": w.GuestVerb(setPIN),
 		"publish": w.publish, "unpublish": w.unpublish, "streams": w.streams,
-		"peer": w.fire, "sent": w.sent, "legs": w.legs, "shows": w.shows,
+		"peer": w.fire, "sent": w.sent, "legs": w.listPeers, "shows": w.shows,
 	})
 	return w
 }
@@ -53,7 +53,7 @@ func (w *world) open() *world {
 	ctx, stop := context.WithCancel(context.Background())
 	w.stop = stop
 	w.Local = transcript.Handler(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		// As in a server that shuts down: requests end when it does.
+		// Cancel requests when the world stops, as a real server does at shutdown.
 		inner, done := context.WithCancel(r.Context())
 		defer context.AfterFunc(ctx, done)()
 		defer done()
@@ -62,13 +62,13 @@ func (w *world) open() *world {
 	return w
 }
 
-// Close stops the node and waits for all that it has started.
+// Close stops the node and waits for its goroutines.
 func (w *world) Close() error {
 	w.stop()
 	return w.World.Close()
 }
 
-// participant returns whom a text names: a guest, or the Id of a session.
+// participant resolves a guest's name or a session Id to a participant id.
 func (w *world) participant(name string) (id bridge.ParticipantID, err error) {
 	if a := w.Guests[name]; a != nil {
 		return a.At.Self.ID, nil
@@ -83,7 +83,7 @@ func (w *world) participant(name string) (id bridge.ParticipantID, err error) {
 			return id, nil
 		}
 	}
-	return id, fmt.Errorf("there is no %q", name)
+	return id, fmt.Errorf("unknown guest or session %q", name)
 }
 
 func setPIN(ctx context.Context, g *dialecttest.Guest, s dialecttest.Act) error {
@@ -114,7 +114,7 @@ func (w *world) create(ctx context.Context, s dialecttest.Act) (any, error) {
 	return nil, w.Rooms.Create(ctx, spec)
 }
 
-// enter seats a guest, and answers with the Id under which Spreed clients see it.
+// enter joins a guest to a room, and returns the Id under which Spreed clients see it.
 func (w *world) enter(ctx context.Context, s dialecttest.Act) (any, error) {
 	req := bridge.JoinRequest{
 		Room: s.Room, Name: s.Name, Dialect: s.Dialect, Shows: ^bridge.Features(0),
@@ -143,20 +143,20 @@ func (w *world) identify(_ context.Context, s dialecttest.Act) (any, error) {
 	return "~" + base64.RawURLEncoding.EncodeToString(sealed[:]), nil
 }
 
-// heard answers with what a guest has been told since the last time, in words.
+// heard returns, as text, the events that a guest has received since the last call.
 func (w *world) heard(ctx context.Context, s dialecttest.Act) (any, error) {
 	a := w.Guests[s.Who]
 	events, _ := a.Drain(ctx)
 	words := []string{}
 	for _, e := range events {
-		if t := w.tell(a, e); t != "" {
+		if t := w.describeEvent(a, e); t != "" {
 			words = append(words, t)
 		}
 	}
 	return words, nil
 }
 
-func (w *world) tell(a *dialecttest.Guest, e bridge.Event) string {
+func (w *world) describeEvent(a *dialecttest.Guest, e bridge.Event) string {
 	switch e := e.(type) {
 	case bridge.Joined:
 		return "joined " + e.P.Name
@@ -197,7 +197,7 @@ func source(s string) bridge.Source {
 func (w *world) publish(ctx context.Context, s dialecttest.Act) (any, error) {
 	a := w.Guests[s.Who]
 	id := bridge.NewPublicationID()
-	// Later ones sort after it.
+	// The prefix makes later publications sort after earlier ones.
 	if err := id.UnmarshalText(fmt.Appendf(nil, "%08d%s", len(a.Streams), id.String()[8:])); err != nil {
 		return nil, err
 	}
@@ -211,9 +211,8 @@ func (w *world) unpublish(ctx context.Context, s dialecttest.Act) (any, error) {
 	return nil, a.Do(ctx, bridge.Unpublish{ID: a.Streams[s.Source+s.Text]})
 }
 
-// peer returns the peer of a session, the latest one that sends the stream of
-// somebody; "screen of X" is that over which the screen of X is seen, "own screen"
-// that over which the session's own is got.
+// peer returns the session's latest peer that sends the stream of the participant with. "screen of X" selects the
+// peer that sends X's screen, and "own screen" the one that receives the session's screen.
 func (w *world) peer(of, with string) (*bridgetest.Peer, error) {
 	id, err := w.participant(of)
 	if err != nil {
@@ -237,7 +236,7 @@ func (w *world) peer(of, with string) (*bridgetest.Peer, error) {
 	return nil, fmt.Errorf("%s has no peer for %s", of, with)
 }
 
-// fire makes the engine tell something of a peer.
+// fire makes the fake engine emit an event for a peer.
 func (w *world) fire(_ context.Context, s dialecttest.Act) (any, error) {
 	p, err := w.peer(s.Who, s.To)
 	if err != nil {
@@ -270,7 +269,7 @@ func (w *world) fire(_ context.Context, s dialecttest.Act) (any, error) {
 	case "track":
 		receives := p.Receives()
 		if len(receives) == 0 {
-			return nil, errors.New("nothing is received there")
+			return nil, errors.New("the peer receives no publication")
 		}
 		p.Fire(bridge.PeerTrack{Pub: receives[0], Track: dialecttest.Tracks[s.Track], Live: s.On})
 	default:
@@ -279,7 +278,7 @@ func (w *world) fire(_ context.Context, s dialecttest.Act) (any, error) {
 	return nil, nil
 }
 
-// sent answers with what was sent on the data channel of a peer, as documents.
+// sent returns the documents that were sent on a peer's data channel.
 func (w *world) sent(_ context.Context, s dialecttest.Act) (any, error) {
 	p, err := w.peer(s.Who, s.To)
 	if err != nil {
@@ -292,23 +291,23 @@ func (w *world) sent(_ context.Context, s dialecttest.Act) (any, error) {
 	return docs, nil
 }
 
-// leg is what the world tells of a peer.
-type leg struct {
-	Stream   string // what is sent
-	Known    bool   // whether that is somebody's publication
-	Receives bool   // whether the client sends on it
-	Takes    bool   // whether what it sends is published
+// peerInfo describes a peer to a transcript.
+type peerInfo struct {
+	Stream   string // id of the stream sent to the client
+	Known    bool   // that stream is a publication, not a placeholder
+	Receives bool   // the client sends media on this peer
+	Takes    bool   // the client's media is published from this peer
 }
 
-// legs answers with the open peers of a session.
-func (w *world) legs(_ context.Context, s dialecttest.Act) (any, error) {
+// listPeers returns the open peers of a session.
+func (w *world) listPeers(_ context.Context, s dialecttest.Act) (any, error) {
 	id, err := w.participant(s.Who)
 	if err != nil {
 		return nil, err
 	}
-	legs := []leg{}
+	legs := []peerInfo{}
 	for _, p := range w.Engine.Of(id) {
-		l := leg{Receives: len(p.Receives()) > 0}
+		l := peerInfo{Receives: len(p.Receives()) > 0}
 		for _, pub := range p.Sends() {
 			l.Stream, l.Known = p.Options(pub).Stream, !pub.IsZero()
 		}
@@ -320,7 +319,7 @@ func (w *world) legs(_ context.Context, s dialecttest.Act) (any, error) {
 	return legs, nil
 }
 
-// shows answers whether somebody is sent, as the stream of somebody else, what is published.
+// shows reports whether a peer sends a stream that is currently published.
 func (w *world) shows(_ context.Context, s dialecttest.Act) (any, error) {
 	p, err := w.peer(s.Who, s.To)
 	if err != nil {
@@ -329,7 +328,7 @@ func (w *world) shows(_ context.Context, s dialecttest.Act) (any, error) {
 	return slices.ContainsFunc(p.Sends(), w.published), nil
 }
 
-// published reports whether any guest knows a publication.
+// published reports whether a publication exists in any guest's room.
 func (w *world) published(pub bridge.PublicationID) bool {
 	for _, a := range w.Guests {
 		x, err := w.Rooms.Join(context.Background(), bridge.JoinRequest{Room: a.At.Room.ID, Kind: bridge.Service, AtMost: bridge.Listener})
@@ -345,7 +344,7 @@ func (w *world) published(pub bridge.PublicationID) bool {
 	return false
 }
 
-// streams answers with what is published in the room of a guest, in words.
+// streams returns a room's publications as text.
 func (w *world) streams(ctx context.Context, s dialecttest.Act) (any, error) {
 	x, err := w.Rooms.Join(ctx, bridge.JoinRequest{Room: s.Room, Kind: bridge.Service, AtMost: bridge.Listener})
 	if err != nil {

@@ -15,12 +15,11 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// ErrNobody is returned for a name that nobody in the room has.
-var ErrNobody = errors.New("nobody in the room has that name")
+// ErrNobody is returned if no participant in the room has the given name.
+var ErrNobody = errors.New("no participant in the room has that name")
 
-// Join goes into a room, and leaves the one before. A pin is given only if it is
-// not empty; when the room then turns out to have none, the client tries again
-// without, as the web client does. What the server refuses is a *Refused.
+// Join joins a room and leaves the previous one. An empty pin is not sent. If the room turns out to have no PIN,
+// the client retries without one, as the web client does. An Error from the server is returned as a *Refused.
 func (c *Client) Join(ctx context.Context, name, pin string) error {
 	hello := &wire.Hello{Version: "0.29.7", Ua: c.cfg.Ua, Name: name}
 	if pin != "" {
@@ -35,20 +34,20 @@ func (c *Client) Join(ctx context.Context, name, pin string) error {
 	}
 	var w wire.Welcome
 	if err := json.Unmarshal(doc, &w); err != nil {
-		return fmt.Errorf("welcome: %w", err)
+		return fmt.Errorf("decode Welcome: %w", err)
 	}
 	return c.loop.Do(ctx, func() { c.sendStatus() })
 }
 
-// welcomed is the room of a Welcome. It runs in the loop, so that a Conference
-// document right behind finds it.
-func (c *Client) welcomed(doc []byte) {
+// onWelcome stores the room of a Welcome. It runs in the loop, so that the room is set before a Conference
+// document that follows immediately.
+func (c *Client) onWelcome(doc []byte) {
 	var w wire.Welcome
 	if json.Unmarshal(doc, &w) != nil {
 		return
 	}
 	if c.room == nil || c.room.kind != w.Room.Type || c.room.name != w.Room.Name {
-		// The Byes of the old room leave after the Hello of the new one (PROTOCOL.md 12.1).
+		// The Byes for the old room are sent after the Hello for the new one (PROTOCOL.md 12.1).
 		c.hangUpAll("")
 		c.room = &room{kind: w.Room.Type, name: w.Room.Name}
 	}
@@ -56,7 +55,7 @@ func (c *Client) welcomed(doc []byte) {
 	for _, u := range w.Users {
 		c.room.users[u.ID] = u
 	}
-	c.note(Entry{Kind: "welcome", Text: w.Room.Type + ":" + w.Room.Name, Doc: doc})
+	c.record(Entry{Kind: "welcome", Text: w.Room.Type + ":" + w.Room.Name, Doc: doc})
 }
 
 func (c *Client) sendStatus() {
@@ -73,12 +72,12 @@ func (c *Client) sendStatus() {
 	}
 }
 
-// Rename changes what others see.
+// Rename changes the client's display name.
 func (c *Client) Rename(ctx context.Context, name string) error {
 	return c.loop.Do(ctx, func() { c.cfg.Name = name; c.sendStatus() })
 }
 
-// SetPicture sets the picture: a data URL, another URL, or nothing.
+// SetPicture sets the avatar to a data URL or another URL. An empty string removes it.
 func (c *Client) SetPicture(ctx context.Context, picture string) error {
 	return c.loop.Do(ctx, func() { c.picture = picture; c.sendStatus() })
 }
@@ -92,50 +91,50 @@ func (c *Client) Leave(ctx context.Context) error {
 	})
 }
 
-// Unload closes the page: a Bye to every peer, then the socket goes.
+// Unload simulates closing the page: it sends a Bye to every peer and closes the socket.
 func (c *Client) Unload(ctx context.Context) error {
 	err := c.loop.Do(ctx, func() { c.hangUpAll("unload") })
 	c.Close()
 	return err
 }
 
-// Say says something to the room.
+// Say sends a chat message to the room.
 func (c *Client) Say(ctx context.Context, text string) error {
-	return c.loop.Do(ctx, func() { c.chat("", text, c.newMid()) })
+	return c.loop.Do(ctx, func() { c.sendChat("", text, c.newMid()) })
 }
 
-// Whisper says something to one: on the data channel, if there is a call with
-// it, else over the socket. It returns the Mid of the message.
+// Whisper sends a private chat message: on the data channel if there is a call with the recipient, otherwise on
+// the WebSocket. It returns the message's Mid.
 func (c *Client) Whisper(ctx context.Context, name, text string) (mid string, err error) {
-	err = c.to(ctx, name, func(id string) error {
+	err = c.withParticipant(ctx, name, func(id string) error {
 		mid = c.newMid()
-		c.chat(id, text, mid)
+		c.sendChat(id, text, mid)
 		return nil
 	})
 	return mid, err
 }
 
-// Type says that the user types a message to somebody, or stops.
+// Type sends a typing indicator to the named participant.
 func (c *Client) Type(ctx context.Context, name string, on bool) error {
 	state := wire.TypingStop
 	if on {
 		state = wire.TypingStart
 	}
-	return c.to(ctx, name, func(id string) error {
-		c.message(id, &wire.Message{NoEcho: true, Status: &wire.ChatStatus{Typing: state}})
+	return c.withParticipant(ctx, name, func(id string) error {
+		c.sendMessage(id, &wire.Message{NoEcho: true, Status: &wire.ChatStatus{Typing: state}})
 		return nil
 	})
 }
 
-// Read says that messages have been read.
+// Read sends read receipts to the named participant.
 func (c *Client) Read(ctx context.Context, name string, mids ...string) error {
-	return c.to(ctx, name, func(id string) error {
-		c.message(id, &wire.Message{NoEcho: true, Status: &wire.ChatStatus{SeenMids: mids}})
+	return c.withParticipant(ctx, name, func(id string) error {
+		c.sendMessage(id, &wire.Message{NoEcho: true, Status: &wire.ChatStatus{SeenMids: mids}})
 		return nil
 	})
 }
 
-// Lock sets the PIN of the room; empty: it is open.
+// Lock sets the room's PIN. An empty pin removes it.
 func (c *Client) Lock(ctx context.Context, pin string) error {
 	var at wire.Room
 	if err := c.loop.Do(ctx, func() {
@@ -150,7 +149,7 @@ func (c *Client) Lock(ctx context.Context, pin string) error {
 	return err
 }
 
-// Users asks who is in the room.
+// Users requests the list of sessions in the room.
 func (c *Client) Users(ctx context.Context) ([]wire.User, error) {
 	doc, err := c.request(ctx, wire.Request{Type: wire.TypeUsers})
 	if err != nil {
@@ -173,14 +172,14 @@ func (c *Client) Find(ctx context.Context, kind, token string) ([]wire.User, err
 	return s.Users, err
 }
 
-// Self returns what the server last told the client of itself.
+// Self returns the latest Self document from the server.
 func (c *Client) Self(ctx context.Context) (self wire.Self, err error) {
 	err = c.loop.Do(ctx, func() { self = c.self })
 	return self, err
 }
 
-// Reconnect drops the socket as a lost network does, connects with the resume
-// token and goes into the same room again. Calls go on meanwhile.
+// Reconnect drops the socket as a network failure would, connects with the resume token, and rejoins the same
+// room. Calls continue meanwhile.
 func (c *Client) Reconnect(ctx context.Context) error {
 	var token string
 	var at *room
@@ -208,13 +207,13 @@ func (c *Client) Reconnect(ctx context.Context) error {
 	return c.Join(ctx, at.name, at.pin)
 }
 
-// SendRaw sends a text frame as it is: for tests of what no client should send.
+// SendRaw sends a text frame unchanged, for tests with invalid input.
 func (c *Client) SendRaw(ctx context.Context, text []byte) error {
 	return c.loop.Do(ctx, func() { _ = c.loop.TryWrite(websocket.TextMessage, text) })
 }
 
-// to finds somebody in the room by name and calls f in the loop.
-func (c *Client) to(ctx context.Context, name string, f func(id string) error) error {
+// withParticipant looks up a participant by name and calls f with its Id in the loop.
+func (c *Client) withParticipant(ctx context.Context, name string, f func(id string) error) error {
 	var failed error
 	err := c.loop.Do(ctx, func() {
 		id, ok := c.find(name)
@@ -253,7 +252,7 @@ func nameIn(status json.RawMessage) string {
 	var s struct {
 		DisplayName string `json:"displayName"`
 	}
-	_ = json.Unmarshal(status, &s) // a status may be anything
+	_ = json.Unmarshal(status, &s) // a status may be any JSON value
 	return s.DisplayName
 }
 

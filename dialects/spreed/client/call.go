@@ -13,13 +13,13 @@ import (
 // call is a call with one session.
 type call struct {
 	remote    string
-	peer      Peer // nil while it rings at us
+	peer      Peer // nil while an incoming call rings
 	offer     string
-	dialing   bool // we wait for the answer
-	manual    bool // dialled by hand: has a timer
+	dialing   bool // waiting for the answer
+	manual    bool // dialled manually; has a timeout
 	connected bool
-	lost      bool // the transport is not up any more
-	open      bool // the data channel is
+	lost      bool // the transport has disconnected
+	open      bool // the data channel is open
 	queued    []wire.ICE
 	timer     func()
 }
@@ -29,35 +29,35 @@ func (x *call) close() {
 		x.timer()
 	}
 	if x.peer != nil {
-		_ = x.peer.Close() // it is given up
+		_ = x.peer.Close() // the peer is discarded anyway
 	}
 }
 
-// Call calls somebody.
+// Call calls the named participant.
 func (c *Client) Call(ctx context.Context, name string) error {
-	return c.to(ctx, name, func(id string) error { return c.offer(id, "") })
+	return c.withParticipant(ctx, name, func(id string) error { return c.startCall(id, "") })
 }
 
-// Hangup ends the call with somebody.
+// Hangup ends the call with the named participant.
 func (c *Client) Hangup(ctx context.Context, name, reason string) error {
-	return c.to(ctx, name, func(id string) error { c.hangUp(id, reason); return nil })
+	return c.withParticipant(ctx, name, func(id string) error { c.hangUp(id, reason); return nil })
 }
 
-// Take takes a call that rings.
+// Take accepts a ringing call.
 func (c *Client) Take(ctx context.Context, name string) error {
-	return c.to(ctx, name, func(id string) error {
+	return c.withParticipant(ctx, name, func(id string) error {
 		x := c.calls[id]
 		if x == nil || x.peer != nil {
-			return fmt.Errorf("%s does not call", name)
+			return fmt.Errorf("no incoming call from %s", name)
 		}
 		c.answer(x)
 		return nil
 	})
 }
 
-// Cut makes the transport of a call look lost, as a network change does.
+// Cut simulates the loss of a call's transport, as after a network change.
 func (c *Client) Cut(ctx context.Context, name string) error {
-	return c.to(ctx, name, func(id string) error {
+	return c.withParticipant(ctx, name, func(id string) error {
 		if x := c.calls[id]; x != nil {
 			x.peerEvent(c, PeerEvent{What: PeerDisconnected})
 		}
@@ -65,14 +65,14 @@ func (c *Client) Cut(ctx context.Context, name string) error {
 	})
 }
 
-// Calls returns the session ids with which there are calls.
+// Calls returns the Ids of the sessions that the client has calls with.
 func (c *Client) Calls(ctx context.Context) (ids []string, err error) {
 	err = c.loop.Do(ctx, func() { ids = slices.Sorted(maps.Keys(c.calls)) })
 	return ids, err
 }
 
-// offer calls a session: by hand, or for a conference.
-func (c *Client) offer(id, conference string) error {
+// startCall calls a session. conference is empty for a manual call.
+func (c *Client) startCall(id, conference string) error {
 	if c.cfg.Peers == nil {
 		return nil
 	}
@@ -112,22 +112,22 @@ func (c *Client) onOffer(r wire.Received) {
 		c.onTokenOffer(r.From, d)
 		return
 	}
-	c.note(Entry{Kind: "offer", From: r.From, Text: d.Conference, Doc: r.Data})
+	c.record(Entry{Kind: "offer", From: r.From, Text: d.Conference, Doc: r.Data})
 	live := c.calls[r.From]
 	switch {
 	case c.cfg.Peers == nil:
-		c.bye(r.From, "usermedia")
+		c.sendBye(r.From, "usermedia")
 	case live != nil && live.connected && !live.lost:
 		c.hangUp(r.From, "unsupported") // renegotiation is off
 	case c.busy(live, d.Conference):
-		c.bye(r.From, "busy")
+		c.sendBye(r.From, "busy")
 	default:
-		c.ring(r.From, d)
+		c.handleIncomingCall(r.From, d)
 	}
 }
 
-// busy reports whether an offer is refused because of other calls. One of another
-// conference always is (PROTOCOL.md 12.1).
+// busy reports whether an offer must be refused because of other calls. An offer for another conference always is
+// (PROTOCOL.md 12.1).
 func (c *Client) busy(live *call, conference string) bool {
 	if conference == "" {
 		return len(c.calls) > 0 && (live == nil || !live.lost)
@@ -138,8 +138,8 @@ func (c *Client) busy(live *call, conference string) bool {
 	return !c.cfg.Idle || len(c.calls) > 0
 }
 
-// ring takes a call, at once or when the user does.
-func (c *Client) ring(from string, d wire.Description) {
+// handleIncomingCall answers a call immediately, or lets it ring until Take is called.
+func (c *Client) handleIncomingCall(from string, d wire.Description) {
 	if old := c.calls[from]; old != nil {
 		old.close()
 	}
@@ -153,7 +153,7 @@ func (c *Client) ring(from string, d wire.Description) {
 		c.answer(x)
 		return
 	}
-	c.note(Entry{Kind: "ringing", From: from})
+	c.record(Entry{Kind: "ringing", From: from})
 	x.timer = c.loop.After(pickupTime, func() {
 		if c.calls[from] == x && x.peer == nil {
 			c.hangUp(from, "pickuptimeout")
@@ -192,7 +192,7 @@ func (c *Client) onAnswer(r wire.Received) {
 		c.onTokenAnswer(r.From, d)
 		return
 	}
-	c.note(Entry{Kind: "answer", From: r.From, Doc: r.Data})
+	c.record(Entry{Kind: "answer", From: r.From, Doc: r.Data})
 	x := c.calls[r.From]
 	if x == nil || !x.dialing {
 		return
@@ -231,13 +231,12 @@ func (c *Client) onBye(r wire.Received) {
 		return
 	}
 	_ = json.Unmarshal(b.Bye, &why)
-	c.note(Entry{Kind: "bye", From: r.From, Text: why.Reason, Doc: r.Data})
-	c.drop(r.From)
+	c.record(Entry{Kind: "bye", From: r.From, Text: why.Reason, Doc: r.Data})
+	c.dropCall(r.From)
 }
 
-// drop ends a call on this side. With fewer than two calls left, the conference is forgotten
-// (PROTOCOL.md 12.1).
-func (c *Client) drop(id string) {
+// dropCall ends a call locally. With fewer than two calls left, the conference id is discarded (PROTOCOL.md 12.1).
+func (c *Client) dropCall(id string) {
 	x := c.calls[id]
 	if x == nil {
 		return
@@ -253,8 +252,8 @@ func (c *Client) drop(id string) {
 }
 
 func (c *Client) hangUp(id, reason string) {
-	c.bye(id, reason)
-	c.drop(id)
+	c.sendBye(id, reason)
+	c.dropCall(id)
 }
 
 func (c *Client) hangUpAll(reason string) {
@@ -263,7 +262,7 @@ func (c *Client) hangUpAll(reason string) {
 	}
 }
 
-func (c *Client) bye(id, reason string) {
+func (c *Client) sendBye(id, reason string) {
 	c.send(wire.Request{Type: wire.TypeBye, Bye: &wire.Bye{
 		To: id, Type: wire.TypeBye, Bye: object(wire.Reason{Reason: reason}),
 	}})
@@ -276,7 +275,7 @@ func (c *Client) sendOffer(to string, d wire.Description) {
 func object(v any) wire.Object {
 	data, err := json.Marshal(v)
 	if err != nil {
-		return nil // structs of texts always encode
+		return nil // encoding structs of strings cannot fail
 	}
 	return data
 }

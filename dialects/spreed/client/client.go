@@ -1,10 +1,8 @@
-// Package client is a scripted Spreed client: signalling as the original web
-// client does it (PROTOCOL.md 12.1), without media. It is handed its
-// peer connections, so it knows no WebRTC library; tests, scenarios and the load
-// generator drive it.
+// Package client is a scripted Spreed client for tests, scenarios and the load generator. It signals like the
+// original web client (PROTOCOL.md 12.1). The caller supplies the peer connections, so the package depends on no
+// WebRTC library.
 //
-// One goroutine owns all state. The methods of Client post into it and may be
-// called from any goroutine.
+// One goroutine owns all state. The methods of Client post to it and may be called from any goroutine.
 package client
 
 import (
@@ -20,28 +18,28 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// Config is what a client needs to connect.
+// Config configures a Client.
 type Config struct {
-	URL    string            // of the socket: ws://host/spreed/ws
-	Dialer *websocket.Dialer // nil: a plain one
-	Header http.Header       // of the handshake; may be nil
-	Name   string            // shown to others; empty: none
-	Ua     string            // empty: "Chrome 156"
-	Peers  Peers             // makes peer connections; nil: none, offers are answered with Bye "usermedia"
-	Pickup bool              // takes calls at once instead of ringing
-	Idle   bool              // ignores Conference documents while in no call, as the iOS client does
+	URL    string            // WebSocket URL, such as ws://host/spreed/ws
+	Dialer *websocket.Dialer // nil selects a default dialer
+	Header http.Header       // handshake headers; may be nil
+	Name   string            // display name; may be empty
+	Ua     string            // user agent; the default is "Chrome 156"
+	Peers  Peers             // creates peer connections; if nil, offers are answered with Bye "usermedia"
+	Pickup bool              // accept calls immediately instead of ringing
+	Idle   bool              // ignore Conference documents while not in a call, as the iOS client does
 }
 
-// Bounds of a client.
+// Timeouts and limits of a client.
 const (
 	connectTimeout = 5 * time.Second
 	requestTimeout = 10 * time.Second
-	silence        = 5 * time.Second          // nothing heard for so long: ask whether the server lives
-	deadline       = 11500 * time.Millisecond // nothing heard for so long: it does not
-	pickupTime     = 30 * time.Second         // an incoming call rings
-	dialTime       = 35 * time.Second         // an outgoing call rings
+	silence        = 5 * time.Second          // idle time after which the client sends Alive
+	deadline       = 11500 * time.Millisecond // idle time after which the client drops the connection
+	pickupTime     = 30 * time.Second         // how long an incoming call rings
+	dialTime       = 35 * time.Second         // how long an outgoing call rings
 	maxFrame       = 4 << 20                  // bytes
-	peerBacklog    = 4096                     // events of peers that were not yet taken; more are dropped, and logged
+	peerBacklog    = 4096                     // queued peer events; further ones are dropped and logged
 )
 
 // ErrClosed is returned when the client was closed, or lost its connection.
@@ -59,7 +57,7 @@ type Client struct {
 	loop *clientloop.Loop
 	log  *clientloop.Log[Entry]
 
-	// What follows belongs to the loop.
+	// Only the loop accesses the following fields.
 	lastIid  int
 	replies  map[string]chan<- reply
 	heard    time.Time
@@ -69,11 +67,11 @@ type Client struct {
 	picture  string
 	calls    map[string]*call
 	lastCall int
-	views    map[tokenKey]*tokenPeer // screens of others
-	shares   map[tokenKey]*tokenPeer // who looks at ours
-	screen   string                  // the token of our screen; empty: not shared
+	views    map[tokenKey]*tokenPeer // screens that the client views
+	shares   map[tokenKey]*tokenPeer // viewers of the client's screen
+	screen   string                  // token of the client's screen; empty if it is not shared
 	screens  int
-	lastID   int // of token connections
+	lastID   int // next _id of a token connection
 }
 
 // room is the room that the client is in.
@@ -88,8 +86,7 @@ type reply struct {
 	err error
 }
 
-// Dial connects and waits until the server has told who the client is. The
-// client lives until Close, or until ctx ends.
+// Dial connects and waits for the server's Self document. The client runs until Close is called or ctx is done.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if cfg.Dialer == nil {
 		cfg.Dialer = &websocket.Dialer{HandshakeTimeout: connectTimeout}
@@ -106,10 +103,10 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		return nil, err
 	}
 	c.loop = clientloop.New(ctx, clientloop.Config{
-		Frame: func(data []byte) { c.heard = time.Now(); c.frame(data) },
+		Frame: func(data []byte) { c.heard = time.Now(); c.onFrame(data) },
 		Tick:  c.heartbeat, Interval: time.Second,
-		Backlog: peerBacklog, Overflow: func() { c.note(Entry{Kind: "dropped"}) },
-		Lost:    func(err error) { c.note(Entry{Kind: "closed", Text: err.Error()}) }, // calls go on until Reconnect
+		Backlog: peerBacklog, Overflow: func() { c.record(Entry{Kind: "dropped"}) },
+		Lost:    func(err error) { c.record(Entry{Kind: "closed", Text: err.Error()}) }, // calls continue until Reconnect
 		Cleanup: c.closePeers,
 	})
 	c.log = clientloop.NewLog[Entry](c.loop, keptEntries)
@@ -159,7 +156,7 @@ func (c *Client) closePeers() {
 	c.closeTokens(c.shares)
 }
 
-// heartbeat asks a silent server whether it lives, and gives up on a dead one.
+// heartbeat sends Alive to an idle server, and drops the connection if the server does not respond.
 func (c *Client) heartbeat() {
 	quiet := time.Since(c.heard)
 	switch {
@@ -171,11 +168,10 @@ func (c *Client) heartbeat() {
 	}
 }
 
-// Close ends the client: peers are closed, the socket is dropped. It waits until
-// all of it is gone.
+// Close closes the peers and the socket, and waits until the client has stopped.
 func (c *Client) Close() { c.loop.Stop() }
 
-// request sends a request and waits for what answers it.
+// request sends a request and waits for the reply.
 func (c *Client) request(ctx context.Context, r wire.Request) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -197,11 +193,11 @@ func (c *Client) request(ctx context.Context, r wire.Request) ([]byte, error) {
 		return nil, ErrClosed
 	case <-ctx.Done():
 		_ = c.loop.Do(context.WithoutCancel(ctx), func() { delete(c.replies, iid) })
-		return nil, fmt.Errorf("%s: no answer: %w", r.Type, ctx.Err())
+		return nil, fmt.Errorf("no reply to %s: %w", r.Type, ctx.Err())
 	}
 }
 
-// send writes a request. That the socket is gone is found out by its reader.
+// send writes a request. It ignores write errors, because the read loop detects a closed socket.
 func (c *Client) send(r wire.Request) {
 	data, err := wire.Encode(r)
 	if err == nil {

@@ -10,25 +10,25 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// onConference follows "Processing a Conference document" of 12.1.
+// onConference implements "Processing a Conference document" in PROTOCOL.md 12.1.
 func (c *Client) onConference(r wire.Received) {
 	var d wire.Conference
 	if c.room == nil || json.Unmarshal(r.Data, &d) != nil {
 		return
 	}
-	c.note(Entry{Kind: "conference", From: r.From, Text: d.ID, Doc: r.Data})
-	if c.cfg.Idle && len(c.calls) == 0 || !c.adopt(r.From, d) {
+	c.record(Entry{Kind: "conference", From: r.From, Text: d.ID, Doc: r.Data})
+	if c.cfg.Idle && len(c.calls) == 0 || !c.adoptConference(r.From, d) {
 		return
 	}
 	for _, id := range d.Conference {
 		if x := c.calls[id]; id > c.self.ID && (x == nil || x.lost) {
-			_ = c.offer(id, c.room.conference) // what fails is called again with the next document
+			_ = c.startCall(id, c.room.conference) // a failed call is retried at the next Conference document
 		}
 	}
 }
 
-// adopt decides whether the document concerns us, and remembers its conference.
-func (c *Client) adopt(from string, d wire.Conference) bool {
+// adoptConference reports whether the document applies to this client, and if so stores its conference id.
+func (c *Client) adoptConference(from string, d wire.Conference) bool {
 	automatic := c.room.kind == wire.TypeConference
 	switch len(c.calls) {
 	case 0:
@@ -55,7 +55,7 @@ func (c *Client) adopt(from string, d wire.Conference) bool {
 	return true
 }
 
-// peerEvent takes what happens to the peer of a call.
+// peerEvent handles an event of a call's peer.
 func (x *call) peerEvent(c *Client, e PeerEvent) {
 	if c.calls[x.remote] != x {
 		return
@@ -65,11 +65,11 @@ func (x *call) peerEvent(c *Client, e PeerEvent) {
 		c.sendCandidate(x.remote, e.Candidate)
 	case PeerConnected:
 		x.connected, x.lost = true, false
-		c.note(Entry{Kind: "call", From: x.remote})
+		c.record(Entry{Kind: "call", From: x.remote})
 		c.announceConference()
 	case PeerDisconnected, PeerFailed:
 		x.lost = true
-		c.note(Entry{Kind: "lost", From: x.remote})
+		c.record(Entry{Kind: "lost", From: x.remote})
 		if e.What == PeerFailed {
 			c.hangUp(x.remote, "failed")
 		}
@@ -81,12 +81,11 @@ func (x *call) peerEvent(c *Client, e PeerEvent) {
 	case PeerShut:
 		x.open = false
 	case PeerMessage:
-		c.channel(x, e.Data)
+		c.onChannelMessage(x, e.Data)
 	}
 }
 
-// announceConference tells the others of a conference that came about by
-// calls by hand.
+// announceConference sends a Conference document once manual calls have connected three or more clients.
 func (c *Client) announceConference() {
 	if c.room == nil || c.room.kind == wire.TypeConference {
 		return
@@ -116,24 +115,24 @@ func (c *Client) sendCandidate(to string, ice wire.ICE) {
 	}})
 }
 
-// channel takes a document from the data channel of a call.
-func (c *Client) channel(x *call, data []byte) {
+// onChannelMessage handles a document from a call's data channel.
+func (c *Client) onChannelMessage(x *call, data []byte) {
 	d, err := wire.DecodeChannel(data)
 	if err != nil {
 		return
 	}
 	switch d.Type {
 	case wire.TypeTalking:
-		c.note(Entry{Kind: "talking", From: x.remote, Text: fmt.Sprint(d.Talking), Doc: data})
+		c.record(Entry{Kind: "talking", From: x.remote, Text: fmt.Sprint(d.Talking), Doc: data})
 	case wire.TypeChat:
 		if d.Chat != nil {
 			c.chatFrom(x.remote, c.self.ID, *d.Chat, data)
 		}
 	case wire.TypeScreenshare:
 		if d.Screenshare != nil {
-			c.view(x.remote, d.Screenshare.ID)
+			c.viewScreen(x.remote, d.Screenshare.ID)
 		}
 	default:
-		c.note(Entry{Kind: "channel", From: x.remote, Text: d.Type, Doc: data})
+		c.record(Entry{Kind: "channel", From: x.remote, Text: d.Type, Doc: data})
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// handle is what the client does with a type of document.
-type handle func(c *Client, r wire.Received)
+// documentHandler handles one type of document.
+type documentHandler func(c *Client, r wire.Received)
 
-func handlers() map[string]handle {
-	return map[string]handle{
+func handlers() map[string]documentHandler {
+	return map[string]documentHandler{
 		wire.TypeSelf:       (*Client).onSelf,
-		wire.TypeWelcome:    func(c *Client, r wire.Received) { c.welcomed(r.Data) },
+		wire.TypeWelcome:    func(c *Client, r wire.Received) { c.onWelcome(r.Data) },
 		wire.TypeError:      (*Client).onError,
 		wire.TypeUsers:      func(*Client, wire.Received) {},
 		wire.TypeSessions:   func(*Client, wire.Received) {},
@@ -31,8 +31,8 @@ func handlers() map[string]handle {
 	}
 }
 
-// frame handles a document. One with an Iid also goes to the request that waits for it.
-func (c *Client) frame(data []byte) {
+// onFrame handles a document. A document with an Iid is also passed to the request that waits for it.
+func (c *Client) onFrame(data []byte) {
 	var r wire.Received
 	if json.Unmarshal(data, &r) != nil {
 		return
@@ -72,7 +72,7 @@ func (c *Client) onSelf(r wire.Received) {
 	if json.Unmarshal(r.Data, &c.self) != nil {
 		return
 	}
-	c.note(Entry{Kind: "self", Text: c.self.ID, Doc: r.Data})
+	c.record(Entry{Kind: "self", Text: c.self.ID, Doc: r.Data})
 	if c.selfSeen != nil {
 		close(c.selfSeen)
 		c.selfSeen = nil
@@ -82,7 +82,7 @@ func (c *Client) onSelf(r wire.Received) {
 func (c *Client) onError(r wire.Received) {
 	var e wire.Error
 	_ = json.Unmarshal(r.Data, &e)
-	c.note(Entry{Kind: "error", Text: e.Code, Doc: r.Data})
+	c.record(Entry{Kind: "error", Text: e.Code, Doc: r.Data})
 }
 
 func (c *Client) onRoom(r wire.Received) {
@@ -94,7 +94,7 @@ func (c *Client) onRoom(r wire.Received) {
 	if at.Credentials != nil {
 		c.room.pin = at.Credentials.PIN
 	}
-	c.note(Entry{Kind: "room", From: r.From, Text: c.room.pin, Doc: r.Data})
+	c.record(Entry{Kind: "room", From: r.From, Text: c.room.pin, Doc: r.Data})
 }
 
 func (c *Client) onJoined(r wire.Received) {
@@ -103,7 +103,7 @@ func (c *Client) onJoined(r wire.Received) {
 		return
 	}
 	c.room.users[j.ID] = wire.User{Type: wire.Online, ID: j.ID, Userid: j.Userid, Ua: j.Ua, Prio: j.Prio, Status: j.Status}
-	c.note(Entry{Kind: "joined", From: j.ID, Text: j.Ua, Doc: r.Data})
+	c.record(Entry{Kind: "joined", From: j.ID, Text: j.Ua, Doc: r.Data})
 }
 
 func (c *Client) onLeft(r wire.Received) {
@@ -111,7 +111,7 @@ func (c *Client) onLeft(r wire.Received) {
 	if json.Unmarshal(r.Data, &l) != nil {
 		return
 	}
-	c.note(Entry{Kind: "left", From: l.ID, Text: l.Status, Doc: r.Data})
+	c.record(Entry{Kind: "left", From: l.ID, Text: l.Status, Doc: r.Data})
 	if c.room != nil {
 		delete(c.room.users, l.ID)
 	}
@@ -124,11 +124,11 @@ func (c *Client) onStatus(r wire.Received) {
 	}
 	u, known := c.room.users[s.ID]
 	if known && s.Rev < u.Rev {
-		return // an older one, as the iOS client takes it
+		return // outdated; the iOS client ignores it, too
 	}
 	u.ID, u.Userid, u.Rev, u.Prio, u.Status = s.ID, s.Userid, s.Rev, s.Prio, s.Status
 	c.room.users[s.ID] = u
-	c.note(Entry{Kind: "status", From: s.ID, Text: nameIn(s.Status), Doc: r.Data})
+	c.record(Entry{Kind: "status", From: s.ID, Text: nameIn(s.Status), Doc: r.Data})
 }
 
 func (c *Client) onChat(r wire.Received) {
@@ -138,14 +138,14 @@ func (c *Client) onChat(r wire.Received) {
 	}
 }
 
-// chatFrom takes a chat document, wherever it came from. A private one is
-// addressed to us; it is confirmed when it wants to be.
+// chatFrom handles a chat document from the WebSocket or a data channel. It sends a delivery receipt for a private
+// message that has a Mid.
 func (c *Client) chatFrom(from, to string, m wire.Message, doc []byte) {
 	if m.Status != nil {
 		c.chatState(from, *m.Status, doc)
 	}
 	if m.Mid != "" && m.Status != nil && m.Status.State == wire.StateSent {
-		c.note(Entry{Kind: "sent", Text: m.Mid, Doc: doc})
+		c.record(Entry{Kind: "sent", Text: m.Mid, Doc: doc})
 		return
 	}
 	if m.Message == "" {
@@ -155,34 +155,34 @@ func (c *Client) chatFrom(from, to string, m wire.Message, doc []byte) {
 	if to == c.self.ID && to != "" {
 		kind = "whisper"
 	} else if to != "" {
-		return // "invalid room"
+		return // the web client rejects this as "invalid room"
 	}
-	c.note(Entry{Kind: kind, From: from, Text: m.Message, Doc: doc})
+	c.record(Entry{Kind: kind, From: from, Text: m.Message, Doc: doc})
 	if kind == "whisper" && m.Mid != "" && from != c.self.ID {
-		c.message(from, &wire.Message{NoEcho: true, Status: &wire.ChatStatus{State: wire.StateDelivered, Mid: m.Mid}})
+		c.sendMessage(from, &wire.Message{NoEcho: true, Status: &wire.ChatStatus{State: wire.StateDelivered, Mid: m.Mid}})
 	}
 }
 
 func (c *Client) chatState(from string, s wire.ChatStatus, doc []byte) {
 	if s.Typing != "" {
-		c.note(Entry{Kind: "typing", From: from, Text: s.Typing, Doc: doc})
+		c.record(Entry{Kind: "typing", From: from, Text: s.Typing, Doc: doc})
 	}
 	if s.State == wire.StateDelivered {
-		c.note(Entry{Kind: "delivered", From: from, Text: s.Mid, Doc: doc})
+		c.record(Entry{Kind: "delivered", From: from, Text: s.Mid, Doc: doc})
 	}
 	for _, mid := range s.SeenMids {
-		c.note(Entry{Kind: "seen", From: from, Text: mid, Doc: doc})
+		c.record(Entry{Kind: "seen", From: from, Text: mid, Doc: doc})
 	}
 }
 
-// chat sends a message.
-func (c *Client) chat(to, text, mid string) {
-	c.message(to, &wire.Message{Message: text, Mid: mid, NoEcho: true})
+// sendChat sends a text message.
+func (c *Client) sendChat(to, text, mid string) {
+	c.sendMessage(to, &wire.Message{Message: text, Mid: mid, NoEcho: true})
 }
 
-// message sends a private message over the data channel of the call with its
-// receiver, if there is one, and everything else over the socket.
-func (c *Client) message(to string, m *wire.Message) {
+// sendMessage sends a private message on the data channel of the call with its recipient, if there is one. All
+// other messages use the WebSocket.
+func (c *Client) sendMessage(to string, m *wire.Message) {
 	if x := c.calls[to]; to != "" && x != nil && x.open {
 		data, err := json.Marshal(wire.ChannelDocument{Type: wire.TypeChat, To: to, Chat: m})
 		if err == nil && x.peer.Message(data) == nil {

@@ -7,27 +7,27 @@ import (
 	"strings"
 )
 
-// Entry is something that happened to the client. The kinds:
+// Entry is an event in the client's log. The kinds are:
 //
-//	self closed                       the connection
-//	welcome room error                the room
-//	joined left status                somebody; Text of left is soft or hard
-//	chat whisper typing               talk; Text is what was said
-//	sent delivered seen               how a message of ours fares; Text is its Mid
-//	conference                        Text is its id
-//	offer answer bye                  calls; Text of bye is the reason
-//	ringing call lost                 somebody calls; a call is connected; its transport failed
-//	talking                           Text is true or false
-//	screen screen-gone                a screen of somebody
-//	viewer viewer-gone                somebody looks at ours
-//	channel                           any other document of a data channel
-//	dropped                           events of peers that came too fast
+//	self closed            the connection opened or closed
+//	welcome room error     a reply or update about the room
+//	joined left status     a participant changed; Text of left is soft or hard
+//	chat whisper typing    a chat message or typing indicator; Text is its content
+//	sent delivered seen    a receipt for one of the client's messages; Text is its Mid
+//	conference             a Conference document; Text is its id
+//	offer answer bye       call signalling; Text of bye is the reason
+//	ringing call lost      a call is ringing, has connected, or has lost its transport
+//	talking                Text is true or false
+//	screen screen-gone     another participant's screen share started or stopped
+//	viewer viewer-gone     a participant started or stopped viewing the client's screen
+//	channel                any other data channel document
+//	dropped                peer events were dropped because the queue was full
 type Entry struct {
 	Kind string
-	From string // session id; empty: the server
-	Name string // what From calls itself, as far as it is known
+	From string // session Id; empty for the server
+	Name string // display name of From, if known
 	Text string
-	Doc  json.RawMessage // the document, where there is one
+	Doc  json.RawMessage // the received document, if any
 }
 
 // String returns the entry on one line.
@@ -35,11 +35,11 @@ func (e Entry) String() string {
 	return strings.TrimSpace(fmt.Sprintf("%s %s %q", e.Kind, e.Name, e.Text))
 }
 
-// keptEntries is how many entries are kept; older ones are forgotten.
+// keptEntries is the capacity of the log. Older entries are evicted.
 const keptEntries = 10_000
 
-// note logs an entry.
-func (c *Client) note(e Entry) {
+// record adds an entry to the log.
+func (c *Client) record(e Entry) {
 	if e.Name == "" && e.From != "" {
 		e.Name = c.nameOf(e.From)
 	}
@@ -54,8 +54,8 @@ func (c *Client) Log(ctx context.Context) ([]Entry, error) {
 	return c.log.Events(ctx)
 }
 
-// Wait waits until something has happened for which wanted holds, or returns at
-// once when it has happened already. wanted must not call the client.
+// Wait returns the first entry for which wanted is true, and waits for one if necessary. wanted must not call the
+// client's methods.
 func (c *Client) Wait(ctx context.Context, wanted func(Entry) bool) (Entry, error) {
 	if c.loop.Context().Err() != nil {
 		return Entry{}, ErrClosed
@@ -63,8 +63,7 @@ func (c *Client) Wait(ctx context.Context, wanted func(Entry) bool) (Entry, erro
 	return c.log.Wait(ctx, wanted)
 }
 
-// Saw waits for an entry of a kind that comes from somebody of that name and has
-// that text. Empty name and text match any.
+// Saw waits for an entry with the given kind, sender name and text. An empty name or text matches any.
 func (c *Client) Saw(ctx context.Context, kind, name, text string) (Entry, error) {
 	e, err := c.Wait(ctx, func(e Entry) bool {
 		return e.Kind == kind && (name == "" || e.Name == name) && (text == "" || e.Text == text)

@@ -10,64 +10,62 @@ import (
 // Peer is the client's end of one peer connection. Its methods are called from
 // one goroutine.
 type Peer interface {
-	// Offer makes an offer. Candidates may be in it, or come as PeerCandidate.
+	// Offer creates an offer. Candidates may be included in it, or follow as PeerCandidate events.
 	Offer(ctx context.Context) (sdp string, err error)
-	// Answer takes an offer and answers it.
+	// Answer applies a remote offer and returns the answer.
 	Answer(ctx context.Context, offer string) (sdp string, err error)
-	// Accept takes the answer to the last Offer.
+	// Accept applies the answer to the last Offer.
 	Accept(ctx context.Context, answer string) error
-	// AddCandidate adds a candidate of the other side. It may come before the
-	// description that it belongs to.
+	// AddCandidate adds a remote ICE candidate. It may be called before the remote SDP is applied.
 	AddCandidate(ctx context.Context, c wire.ICE) error
 	// Message sends a text on the data channel named wire.Channel.
 	Message(text []byte) error
-	// Close ends it.
+	// Close closes the peer connection.
 	Close() error
 }
 
-// Kind is what a peer connection is for.
+// Kind is the purpose of a peer connection.
 type Kind uint8
 
 // The kinds of peer connection.
 const (
 	Call  Kind = iota // camera and microphone, both ways
 	View              // receives a screen: video recvonly, no audio
-	Share             // sends our screen: video sendonly, no audio
+	Share             // sends the client's screen: video sendonly, no audio
 )
 
-// PeerConfig is what a peer connection has to know.
+// PeerConfig configures a peer connection.
 type PeerConfig struct {
 	Kind   Kind
-	Remote string // session id of the other side
-	Name   string // what it calls itself, as far as it is known
-	Offers bool   // we offer, and so open the data channel
-	// Notify takes what happens to the peer. It may be called from any goroutine
-	// and does not block.
+	Remote string // the remote session's Id
+	Name   string // the remote session's display name, if known
+	Offers bool   // the client makes the offer, and therefore opens the data channel
+	// Notify receives the peer's events. It may be called from any goroutine and does not block.
 	Notify func(PeerEvent)
 }
 
-// PeerEvent is something that happened to a peer.
+// PeerEvent is an event of a peer connection.
 type PeerEvent struct {
 	What      What
-	Data      []byte   // of PeerMessage
-	Candidate wire.ICE // of PeerCandidate
+	Data      []byte   // set for PeerMessage
+	Candidate wire.ICE // set for PeerCandidate
 }
 
-// What is what happened to a peer.
+// What is the type of a PeerEvent.
 type What uint8
 
-// What can happen to a peer.
+// The types of PeerEvent.
 const (
-	PeerCandidate    What = iota // a candidate of ours
+	PeerCandidate    What = iota // a local ICE candidate was gathered
 	PeerConnected                // the transport is up
-	PeerDisconnected             // it may come back
-	PeerFailed                   // it will not
+	PeerDisconnected             // the transport is down but may recover
+	PeerFailed                   // the transport has failed permanently
 	PeerOpen                     // the data channel is open
-	PeerMessage                  // a text came on it
+	PeerMessage                  // a text message arrived on the data channel
 	PeerShut                     // the data channel is closed
 )
 
-// Peers makes a peer connection.
+// Peers creates a peer connection.
 type Peers func(ctx context.Context, cfg PeerConfig) (Peer, error)
 
 // receiver is a call or a token connection.
@@ -77,7 +75,7 @@ type receiver interface {
 
 func (c *Client) newPeer(r receiver, kind Kind, remote string, offers bool) (Peer, error) {
 	if c.cfg.Peers == nil {
-		return nil, errors.New("the client has no media")
+		return nil, errors.New("cannot create a peer connection: Config.Peers is nil")
 	}
 	return c.cfg.Peers(c.loop.Context(), PeerConfig{
 		Kind: kind, Remote: remote, Name: c.nameOf(remote), Offers: offers,

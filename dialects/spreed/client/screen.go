@@ -14,7 +14,7 @@ import (
 // from 0.
 type tokenKey struct{ remote, token, id string }
 
-// tokenPeer is a peer connection made with a token.
+// tokenPeer is a peer connection that was requested with a token.
 type tokenPeer struct {
 	key   tokenKey
 	kind  Kind
@@ -23,14 +23,14 @@ type tokenPeer struct {
 	peer  Peer
 }
 
-// ShareScreen starts or stops sharing the screen. It is announced on the data
-// channel of every call, also of later ones.
+// ShareScreen starts or stops sharing the screen. The screen is announced on the data channel of every call,
+// including later ones.
 func (c *Client) ShareScreen(ctx context.Context, on bool) error {
 	var failed error
 	err := c.loop.Do(ctx, func() {
 		switch {
 		case on && c.room == nil:
-			failed = errors.New("a screen is shared in a room")
+			failed = errors.New("cannot share the screen: the client is not in a room")
 		case on && c.screen == "":
 			c.screens++
 			c.screen = fmt.Sprintf("screenshare_%s_%d", c.self.ID, c.screens)
@@ -46,9 +46,9 @@ func (c *Client) ShareScreen(ctx context.Context, on bool) error {
 	return errors.Join(err, failed)
 }
 
-// SendChannel sends a document on the data channel of the call with somebody.
+// SendChannel sends a document on the data channel of the call with the named participant.
 func (c *Client) SendChannel(ctx context.Context, name string, doc []byte) error {
-	return c.to(ctx, name, func(id string) error {
+	return c.withParticipant(ctx, name, func(id string) error {
 		x := c.calls[id]
 		if x == nil || !x.open {
 			return fmt.Errorf("no open data channel with %s", name)
@@ -64,8 +64,8 @@ func (c *Client) announceScreen(x *call) {
 	}
 }
 
-// view asks for a screen that somebody has announced.
-func (c *Client) view(from, token string) {
+// viewScreen requests a screen that another participant has announced.
+func (c *Client) viewScreen(from, token string) {
 	id := json.RawMessage(strconv.Itoa(c.lastID))
 	c.lastID++
 	t := &tokenPeer{key: tokenKey{from, token, string(id)}, kind: View, token: token, id: id}
@@ -81,10 +81,10 @@ func (c *Client) view(from, token string) {
 		return
 	}
 	c.sendOffer(from, wire.Description{Type: "offer", SDP: sdp, Token: token, ID: id})
-	c.note(Entry{Kind: "screen", From: from, Text: token})
+	c.record(Entry{Kind: "screen", From: from, Text: token})
 }
 
-// onTokenOffer answers who knows the token of our screen; others are ignored.
+// onTokenOffer answers an offer that has the token of the client's screen, and ignores other offers.
 func (c *Client) onTokenOffer(from string, d wire.Description) {
 	if c.screen == "" || d.Token != c.screen {
 		return
@@ -96,7 +96,7 @@ func (c *Client) onTokenOffer(from string, d wire.Description) {
 	}
 	t.peer = peer
 	if old := c.shares[t.key]; old != nil {
-		_ = old.peer.Close() // it is given up
+		_ = old.peer.Close() // the peer is discarded anyway
 	}
 	c.shares[t.key] = t
 	sdp, err := peer.Answer(c.loop.Context(), d.SDP)
@@ -108,7 +108,7 @@ func (c *Client) onTokenOffer(from string, d wire.Description) {
 		To: from, Type: wire.TypeAnswer,
 		Answer: object(wire.Description{Type: "answer", SDP: sdp, Token: d.Token, ID: d.ID}),
 	}})
-	c.note(Entry{Kind: "viewer", From: from, Text: d.Token})
+	c.record(Entry{Kind: "viewer", From: from, Text: d.Token})
 }
 
 func (c *Client) onTokenAnswer(from string, d wire.Description) {
@@ -128,7 +128,7 @@ func (c *Client) tokenPeer(key tokenKey) *tokenPeer {
 	return c.shares[key]
 }
 
-// peerEvent takes what happens to the peer of a token connection.
+// peerEvent handles an event of a token connection's peer.
 func (t *tokenPeer) peerEvent(c *Client, e PeerEvent) {
 	if c.tokenPeer(t.key) != t {
 		return
@@ -151,25 +151,25 @@ func (c *Client) endToken(t *tokenPeer) {
 	if t.kind == Share {
 		kind = "viewer-gone"
 	}
-	c.note(Entry{Kind: kind, From: t.key.remote, Text: t.token})
-	_ = t.peer.Close() // it is given up
+	c.record(Entry{Kind: kind, From: t.key.remote, Text: t.token})
+	_ = t.peer.Close() // the peer is discarded anyway
 	delete(c.views, t.key)
 	delete(c.shares, t.key)
 }
 
-// endShares stops sharing: whoever looks is told on its own channel.
+// endShares stops sharing the screen and sends each viewer a bye message on its data channel.
 func (c *Client) endShares() {
 	bye, err := json.Marshal(wire.Control{Mode: wire.ModeBye})
 	for _, t := range c.shares {
 		if err == nil {
-			_ = t.peer.Message(bye) // closing it says the same
+			_ = t.peer.Message(bye) // if this fails, the close has the same effect
 		}
 		c.endToken(t)
 	}
 	c.screen = ""
 }
 
-// endScreens ends all that hangs on calls.
+// endScreens closes all screen connections, in both directions.
 func (c *Client) endScreens() {
 	c.endShares()
 	for _, t := range c.views {
@@ -179,6 +179,6 @@ func (c *Client) endScreens() {
 
 func (c *Client) closeTokens(m map[tokenKey]*tokenPeer) {
 	for _, t := range m {
-		_ = t.peer.Close() // it is given up
+		_ = t.peer.Close() // the peer is discarded anyway
 	}
 }

@@ -9,8 +9,8 @@ import (
 // Channel is the label of the data channel on every peer connection (PROTOCOL.md 10).
 const Channel = "default"
 
-// ChannelDocument is a document of the data channel of a call. It is not wrapped
-// and not enveloped; further keys are allowed.
+// ChannelDocument is a document on a call's data channel. It has no wrapper and no envelope, and may have further
+// keys.
 type ChannelDocument struct {
 	Type         string
 	To           string       `json:",omitempty"`
@@ -21,18 +21,18 @@ type ChannelDocument struct {
 	YouTubeVideo Object       `json:",omitempty"`
 }
 
-// Screenshare carries the token by which a screen is got (PROTOCOL.md 11.1).
+// Screenshare carries the token with which a screen is requested (PROTOCOL.md 11.1).
 type Screenshare struct {
 	ID string `json:"id"`
 }
 
-// Talking tells that somebody talks or stops to.
+// Talking reports that the sender has started or stopped talking.
 type Talking struct {
 	Type    string
 	Talking bool
 }
 
-var errIgnored = errors.New("a frame to be ignored")
+var errIgnored = errors.New("ignored data channel frame: it starts with 0x02")
 
 // DecodeChannel reads a text frame of the data channel of a call.
 func DecodeChannel(data []byte) (ChannelDocument, error) {
@@ -55,8 +55,8 @@ type Control struct {
 
 // The modes of a Control.
 const (
-	ModeBye     = "bye" // it is over
-	ModeRequest = "r"   // asks for a chunk of a file
+	ModeBye     = "bye" // closes the connection
+	ModeRequest = "r"   // requests a file chunk
 )
 
 // DecodeControl reads a text frame of the data channel of a token connection.

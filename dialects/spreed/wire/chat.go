@@ -1,26 +1,26 @@
 package wire
 
-// Chat is a chat message or the state of one (PROTOCOL.md 5.13). To is empty for the room.
+// Chat is a chat message or a message's state (PROTOCOL.md 5.13). To is empty for room chat.
 type Chat struct {
 	To   string
 	Type string
 	Chat *Message
 }
 
-// Message is what Chat carries. A server strips what is not listed here.
+// Message is the payload of Chat. A server strips unknown fields.
 type Message struct {
 	Message string
 	Time    string
 	NoEcho  bool   `json:",omitempty"`
-	Mid     string `json:",omitempty"` // wants to be told how the message fares
+	Mid     string `json:",omitempty"` // message id; requests delivery and read receipts
 	Status  *ChatStatus
 }
 
-// ChatStatus is the state of a message, or something to look at beside it.
+// ChatStatus is the state of a message, or an attachment to it.
 type ChatStatus struct {
 	Typing         string          `json:",omitempty"` // TypingStart or TypingStop
 	State          string          `json:",omitempty"` // StateSent or StateDelivered
-	Mid            string          `json:",omitempty"` // the message whose State it is
+	Mid            string          `json:",omitempty"` // the message that State refers to
 	SeenMids       []string        `json:",omitempty"`
 	FileInfo       *FileInfo       `json:",omitempty"`
 	Geolocation    *Geolocation    `json:",omitempty"`
@@ -45,7 +45,7 @@ type FileInfo struct {
 	Type   string `json:"type"`
 }
 
-// Geolocation is a place; degrees and metres.
+// Geolocation is a position, in degrees and metres.
 type Geolocation struct {
 	Accuracy         *float64 `json:"accuracy,omitempty"`
 	Latitude         *float64 `json:"latitude,omitempty"`
@@ -54,7 +54,7 @@ type Geolocation struct {
 	AltitudeAccuracy *float64 `json:"altitudeAccuracy,omitempty"`
 }
 
-// ContactRequest asks somebody to be a contact, or answers.
+// ContactRequest is a request to become a contact, or the response to one.
 type ContactRequest struct {
 	ID      string `json:"Id"`
 	Success bool
@@ -62,7 +62,7 @@ type ContactRequest struct {
 	Token   string `json:",omitempty"`
 }
 
-// AutoCall asks to be called back; servers pass it through.
+// AutoCall requests a call back. Servers forward it unchanged.
 type AutoCall struct {
 	ID   string `json:"Id"`
 	Type string

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// keys are those of what goes from client to client.
+// keys are the JSON keys of the payloads that are forwarded from client to client.
 var keys = []string{"type", "sdp", "_conference", "_token", "_id", "sdpMLineIndex", "sdpMid", "candidate"}
 
-// exact decodes with case-sensitive keys, as the receiving client does. encoding/json would let
-// "_TOKEN" override "_token".
-func exact(data []byte, into any) error {
+// unmarshalExact decodes with case-sensitive keys, as the receiving client does. encoding/json would let "_TOKEN"
+// override "_token".
+func unmarshalExact(data []byte, into any) error {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(data, &fields); err != nil {
 		return err
@@ -31,11 +31,11 @@ func exact(data []byte, into any) error {
 // UnmarshalJSON implements json.Unmarshaler.
 func (d *Description) UnmarshalJSON(data []byte) error {
 	type plain Description
-	return exact(data, (*plain)(d))
+	return unmarshalExact(data, (*plain)(d))
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (c *ICE) UnmarshalJSON(data []byte) error {
 	type plain ICE
-	return exact(data, (*plain)(c))
+	return unmarshalExact(data, (*plain)(c))
 }

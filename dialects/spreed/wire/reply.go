@@ -2,7 +2,7 @@ package wire
 
 import "encoding/json"
 
-// Envelope is what a server sends (PROTOCOL.md 3.2). All keys are omitted when empty.
+// Envelope wraps every document that a server sends (PROTOCOL.md 3.2). Empty keys are omitted.
 type Envelope struct {
 	Data any    `json:",omitempty"`
 	From string `json:",omitempty"`
@@ -11,8 +11,8 @@ type Envelope struct {
 	A    string `json:",omitempty"` // attestation of From
 }
 
-// Encode writes a document as servers do: compact, with <, >, & and U+2028/9
-// escaped, and a line end (PROTOCOL.md 2).
+// Encode encodes a document as the original server does: compact, with <, >, & and U+2028/9 escaped, and a
+// trailing newline (PROTOCOL.md 2).
 func Encode(v any) ([]byte, error) {
 	data, err := json.Marshal(v)
 	return append(data, '\n'), err
@@ -24,7 +24,7 @@ const APIVersion = 1.4
 // Prio is the priority that every session has.
 const Prio = 100
 
-// Self tells a client who it is (PROTOCOL.md 5.1).
+// Self gives a client its identity, resume token and ICE servers (PROTOCOL.md 5.1).
 type Self struct {
 	Type       string
 	ID         string `json:"Id"`
@@ -38,22 +38,22 @@ type Self struct {
 	Stun       []string
 }
 
-// Turn is always there, if only empty: the web client reads it unguarded.
+// Turn holds TURN credentials. It is sent even when empty, because the web client reads it without a null check.
 type Turn struct {
 	Username string   `json:"username"`
 	Password string   `json:"password"`
-	TTL      int      `json:"ttl"` // seconds; 0: for ever
+	TTL      int      `json:"ttl"` // seconds; 0 means no expiry
 	URLs     []string `json:"urls"`
 }
 
-// Welcome lets a client into a room (PROTOCOL.md 5.2).
+// Welcome confirms that a client has joined a room (PROTOCOL.md 5.2).
 type Welcome struct {
 	Type  string
 	Room  Room
 	Users []User
 }
 
-// Users lists who is in the room (PROTOCOL.md 5.5).
+// Users lists the sessions in the room (PROTOCOL.md 5.5).
 type Users struct {
 	Type  string
 	Users []User
@@ -74,7 +74,7 @@ type User struct {
 // Online is the Type of a User who is in the room.
 const Online = "Online"
 
-// Joined tells that a session came into the room (PROTOCOL.md 5.6).
+// Joined reports that a session has joined the room (PROTOCOL.md 5.6).
 type Joined struct {
 	Type   string
 	ID     string          `json:"Id"`
@@ -84,7 +84,7 @@ type Joined struct {
 	Status json.RawMessage `json:",omitempty"`
 }
 
-// Left tells that a session left the room (PROTOCOL.md 5.6).
+// Left reports that a session has left the room (PROTOCOL.md 5.6).
 type Left struct {
 	Type   string
 	ID     string `json:"Id"`
@@ -97,7 +97,7 @@ const (
 	Hard = "hard" // disconnected
 )
 
-// Status tells the status of a session anew (PROTOCOL.md 5.7).
+// Status reports a session's new status (PROTOCOL.md 5.7).
 type Status struct {
 	Type   string
 	ID     string `json:"Id"`
@@ -130,7 +130,7 @@ type Received struct {
 	A    string
 }
 
-// TypeOf returns the Type of a document, and "" for what has none.
+// TypeOf returns the Type of a document, or "" if it has none.
 func TypeOf(doc []byte) string {
 	var head struct{ Type string }
 	if json.Unmarshal(doc, &head) != nil {

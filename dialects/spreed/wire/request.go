@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// The types of documents. Those of the second group only servers send, those of
-// the third only travel on data channels (PROTOCOL.md 10).
+// The document types. Only servers send those of the second group. Those of the third group occur only on data
+// channels (PROTOCOL.md 10).
 const (
 	TypeSelf           = "Self"
 	TypeHello          = "Hello"
@@ -37,8 +37,8 @@ const (
 	TypeYouTubeVideo = "YouTubeVideo"
 )
 
-// Request is what a client sends (PROTOCOL.md 3.1). The document sits under the key that
-// Type names. Bodies of Self, Users and Leave mean nothing and may be any JSON.
+// Request is a message from a client (PROTOCOL.md 3.1). The document is under the key that Type names. The bodies
+// of Self, Users and Leave are ignored and may be any JSON.
 type Request struct {
 	Type           string
 	Hello          *Hello          `json:",omitempty"`
@@ -58,29 +58,29 @@ type Request struct {
 
 var errText = errors.New("the frame is not UTF-8")
 
-// DecodeRequest reads what a client sent. Like the original server's decoder it
-// matches keys in any case, ignores unknown ones, and takes nothing of a message
-// in which any known field has another JSON type than it should (PROTOCOL.md 9).
+// DecodeRequest decodes a client's message. Like the original server's decoder, it matches keys
+// case-insensitively, ignores unknown keys, and rejects the whole message if a known field has the wrong JSON type
+// (PROTOCOL.md 9).
 func DecodeRequest(data []byte) (Request, error) {
 	var r Request
 	if !utf8.Valid(data) {
-		return r, errText // it would break those it is passed on to
+		return r, errText // forwarding invalid UTF-8 would close the recipients' WebSockets
 	}
 	err := json.Unmarshal(data, &r)
 	return r, err
 }
 
-// Hello asks to come into a room (PROTOCOL.md 5.2).
+// Hello is a request to join a room (PROTOCOL.md 5.2).
 type Hello struct {
 	Version     string `json:",omitempty"`
 	Ua          string `json:",omitempty"`
-	ID          string `json:"Id,omitempty"` // what old clients call Name
+	ID          string `json:"Id,omitempty"` // old clients send this instead of Name
 	Name        string
 	Type        string
 	Credentials *Credentials `json:",omitempty"`
 }
 
-// RoomName returns the name of the room that is asked for.
+// RoomName returns the name of the requested room.
 func (h Hello) RoomName() string {
 	if h.Name == "" {
 		return h.ID
@@ -88,21 +88,20 @@ func (h Hello) RoomName() string {
 	return h.Name
 }
 
-// Credentials open a room.
+// Credentials holds a room's PIN.
 type Credentials struct {
 	PIN string
 }
 
-// Room is a room with its type, as Welcome, Room requests and their replies have
-// it (PROTOCOL.md 5.4). Its Type is the type of the room, not of the document.
+// Room describes a room in Welcome, in Room requests and in their replies (PROTOCOL.md 5.4). Its Type is the
+// room's type, not the document's.
 type Room struct {
 	Type        string
 	Name        string
 	Credentials *Credentials
 }
 
-// Object is a JSON object that is passed on as it is. JSON null and absence are
-// an empty Object.
+// Object is a JSON object that is forwarded unchanged. JSON null and a missing value decode to an empty Object.
 type Object []byte
 
 var errNoObject = errors.New("not a JSON object")
@@ -149,24 +148,24 @@ type Candidate struct {
 	Candidate json.RawMessage
 }
 
-// Bye ends a call (PROTOCOL.md 5.12). What it carries is always an object: the web client
-// reads its Reason unguarded.
+// Bye ends a call (PROTOCOL.md 5.12). Its payload is always an object, because the web client reads Reason without
+// a null check.
 type Bye struct {
 	To   string
 	Type string
 	Bye  Object
 }
 
-// Description is what Offer and Answer carry. Further keys are allowed.
+// Description is the payload of Offer and Answer. It may have further keys.
 type Description struct {
 	Type       string          `json:"type"`
 	SDP        string          `json:"sdp"`
 	Conference string          `json:"_conference,omitempty"`
 	Token      string          `json:"_token,omitempty"`
-	ID         json.RawMessage `json:"_id,omitempty"` // number or string, echoed as it came; 0 is one
+	ID         json.RawMessage `json:"_id,omitempty"` // number or string, echoed unchanged; 0 is a valid id
 }
 
-// ICE is what Candidate carries.
+// ICE is the payload of Candidate.
 type ICE struct {
 	Type          string          `json:"type"`
 	SDPMLineIndex *int            `json:"sdpMLineIndex,omitempty"`
@@ -176,7 +175,7 @@ type ICE struct {
 	ID            json.RawMessage `json:"_id,omitempty"`
 }
 
-// Reason is what Bye carries.
+// Reason is the payload of Bye.
 type Reason struct {
 	Reason string `json:",omitempty"`
 }
@@ -187,14 +186,13 @@ type Authentication struct {
 	Authentication *Proof
 }
 
-// Proof is what Authentication carries.
+// Proof is the payload of Authentication.
 type Proof struct {
 	Userid string
 	Nonce  string
 }
 
-// StatusUpdate replaces the status of a session (PROTOCOL.md 5.7). What it carries is any
-// JSON.
+// StatusUpdate replaces the status of a session (PROTOCOL.md 5.7). The status may be any JSON value.
 type StatusUpdate struct {
 	Type   string
 	Status json.RawMessage
@@ -207,13 +205,13 @@ type Conference struct {
 	Conference []string
 }
 
-// Alive is a sign of life with a time in milliseconds (PROTOCOL.md 5.8).
+// Alive is a heartbeat with a timestamp in milliseconds (PROTOCOL.md 5.8).
 type Alive struct {
 	Type  string
 	Alive uint64
 }
 
-// UnmarshalJSON also takes the bare number of the published protocol.
+// UnmarshalJSON also accepts the bare number that the published protocol specifies.
 func (a *Alive) UnmarshalJSON(data []byte) error {
 	if data[0] != '{' {
 		return json.Unmarshal(data, &a.Alive)

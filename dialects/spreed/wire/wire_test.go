@@ -107,7 +107,7 @@ func TestDecodeControl(t *testing.T) {
 		}
 	}
 	if _, err := DecodeControl([]byte(`{"m":5}`)); err == nil {
-		t.Error("a number is a mode")
+		t.Error("a numeric mode was accepted")
 	}
 }
 
@@ -137,7 +137,7 @@ func FuzzDecodeRequest(f *testing.F) {
 		}
 		out, err := Encode(r)
 		if err != nil {
-			t.Fatalf("%q was understood and cannot be said: %v", data, err)
+			t.Fatalf("%q was decoded but cannot be encoded: %v", data, err)
 		}
 		if _, err := DecodeRequest(out); err != nil {
 			t.Fatalf("%q became %q: %v", data, out, err)
@@ -155,7 +155,7 @@ func FuzzDecodeChannel(f *testing.F) {
 			return
 		}
 		if _, err := json.Marshal(d); err != nil {
-			t.Fatalf("%q was understood and cannot be said: %v", data, err)
+			t.Fatalf("%q was decoded but cannot be encoded: %v", data, err)
 		}
 	})
 }
