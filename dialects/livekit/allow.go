@@ -11,12 +11,12 @@ import (
 	"dragoman/bridge"
 )
 
-// attrOnly is the attribute that holds a client's subscription permissions. It decides what LiveKit
-// clients are offered, also on nodes of the previous release. bridge.Audience enforces the same
-// rule for all dialects.
+// attrOnly is the attribute that holds a client's subscription permissions. It decides which tracks LiveKit
+// clients are offered, also on nodes of the previous release. bridge.Audience enforces the same rule for all
+// dialects.
 const attrOnly = "livekit/only"
 
-// subscribers is the participants that a client allows to receive its tracks.
+// subscribers lists the participants that a client allows to receive its tracks.
 type subscribers struct {
 	all     []bridge.ParticipantID
 	byTrack map[string][]bridge.ParticipantID // by the sid of an announced track
@@ -33,10 +33,10 @@ func (s *subscribers) audience(pub bridge.PublicationID) *bridge.Audience {
 	}
 }
 
-// resolveSubscriber returns the participant that a permission names. An identity may join later.
-func (t *seat) resolveSubscriber(p *livekit.TrackPermission) (id bridge.ParticipantID, ok bool) {
+// resolveSubscriber returns the participant that a permission names. An identity need not have joined yet.
+func (t *membership) resolveSubscriber(p *livekit.TrackPermission) (id bridge.ParticipantID, ok bool) {
 	identity := p.GetParticipantIdentity()
-	if text, isForeign := strings.CutPrefix(identity, foreign); isForeign {
+	if text, isForeign := strings.CutPrefix(identity, foreignPrefix); isForeign {
 		err := id.UnmarshalText([]byte(text))
 		return id, err == nil
 	}
@@ -44,15 +44,15 @@ func (t *seat) resolveSubscriber(p *livekit.TrackPermission) (id bridge.Particip
 		return participantID(t.room.ID, identity), true
 	}
 	for id, m := range t.members {
-		if m.who().sid == p.GetParticipantSid() {
+		if m.view().sid == p.GetParticipantSid() {
 			return id, true
 		}
 	}
 	return id, false
 }
 
-// readSubscribers resolves subscription permissions. Entries above bridge.MaxAudience allow nothing.
-func (t *seat) readSubscribers(q *livekit.SubscriptionPermission) *subscribers {
+// readSubscribers resolves subscription permissions. Entries beyond the first bridge.MaxAudience are ignored.
+func (t *membership) readSubscribers(q *livekit.SubscriptionPermission) *subscribers {
 	if q.GetAllParticipants() {
 		return nil
 	}
@@ -77,18 +77,18 @@ func (t *seat) readSubscribers(q *livekit.SubscriptionPermission) *subscribers {
 	return s
 }
 
-// allow sets which participants may receive the client's tracks (PROTOCOL.md 10). A track whose
+// onSubscriptionPermission sets which participants may receive the client's tracks (PROTOCOL.md 10). A track whose
 // audience the room does not accept is unpublished.
-func (t *seat) allow(ctx context.Context, q *livekit.SubscriptionPermission) error {
+func (t *membership) onSubscriptionPermission(ctx context.Context, q *livekit.SubscriptionPermission) error {
 	before := t.subscribers
 	if t.subscribers = t.readSubscribers(q); before == nil && t.subscribers == nil {
 		return nil
 	}
 	for _, x := range slices.Clone(t.up.tracks) {
-		if !x.of.live {
+		if !x.pub.live {
 			continue
 		}
-		if err := t.up.publish(ctx, x.of); err != nil {
+		if err := t.up.publish(ctx, x.pub); err != nil {
 			return err
 		}
 	}
@@ -101,23 +101,23 @@ func (t *seat) allow(ctx context.Context, q *livekit.SubscriptionPermission) err
 		only = string(text)
 	}
 	err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: only}})
-	if bridge.CodeOf(err) == bridge.BadRequest { // too large for an attribute: the audience decides alone
+	if bridge.CodeOf(err) == bridge.BadRequest { // too large for an attribute; the audience alone enforces it
 		err = t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: ""}})
 	}
 	if err != nil { // the client sends its permissions again after reconnecting
 		t.s.c.Log.Info("cannot change subscription permissions", "err", err)
-		return t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	return nil
 }
 
-// allowed reports whether the owner of a publication lets this client have a track of it.
-func (t *seat) allowed(pub bridge.Publication, track bridge.Track) bool {
-	owner := t.members[pub.Owner].who()
+// mayReceive reports whether a publication's owner allows this client to receive one of its tracks.
+func (t *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool {
+	owner := t.members[pub.Owner].view()
 	if allows := pub.Allows(t.self.ID, track); !allows || owner.only == "" {
 		return allows
 	}
-	q, me := &livekit.SubscriptionPermission{}, t.me.who()
+	q, me := &livekit.SubscriptionPermission{}, t.me.view()
 	if protojson.Unmarshal([]byte(owner.only), q) != nil {
 		return false
 	}
@@ -127,8 +127,9 @@ func (t *seat) allowed(pub bridge.Publication, track bridge.Track) bool {
 	})
 }
 
-// allowance tells the client what it may get of a member, after that has changed.
-func (t *seat) allowance(ctx context.Context, m *member) error {
+// sendSubscriptionPermissions notifies the client which of a member's tracks it may receive, after the member has
+// changed that.
+func (t *membership) sendSubscriptionPermissions(ctx context.Context, m *member) error {
 	for _, pub := range m.pubs {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 			if pub.State(track) == bridge.Absent {
@@ -136,14 +137,14 @@ func (t *seat) allowance(ctx context.Context, m *member) error {
 			}
 			err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionPermissionUpdate{
 				SubscriptionPermissionUpdate: &livekit.SubscriptionPermissionUpdate{
-					ParticipantSid: m.who().sid, TrackSid: trackSID(pub.ID, track), Allowed: t.allowed(pub, track),
+					ParticipantSid: m.view().sid, TrackSid: trackSID(pub.ID, track), Allowed: t.mayReceive(pub, track),
 				},
 			}})
 			if err != nil {
 				return err
 			}
 		}
-		if err := t.down.review(ctx, pub); err != nil {
+		if err := t.down.reconcile(ctx, pub); err != nil {
 			return err
 		}
 	}

@@ -21,9 +21,9 @@ import (
 
 const payloadSize = 15_000
 
-// stream sends count packets as the engine would: each as soon as the session can take it. It
-// returns the number of packets that were read so far.
-func (p *person) stream(count int, packet func(i int) *livekit.DataPacket) *atomic.Int64 {
+// stream sends count packets as the engine would, each as soon as the session accepts it. It returns a counter of
+// the packets read so far.
+func (p *testClient) stream(count int, packet func(i int) *livekit.DataPacket) *atomic.Int64 {
 	peer, read := p.peer(), new(atomic.Int64)
 	done := p.w.T.Context().Done()
 	go func() {
@@ -39,7 +39,7 @@ func (p *person) stream(count int, packet func(i int) *livekit.DataPacket) *atom
 			read.Add(1)
 		}
 	}()
-	calm()
+	settle()
 	return read
 }
 
@@ -48,7 +48,7 @@ func numbered(i int) *livekit.DataPacket {
 }
 
 // wantNumbered checks that the client got exactly the first count numbered packets, in order.
-func (p *person) wantNumbered(count int) {
+func (p *testClient) wantNumbered(count int) {
 	p.w.T.Helper()
 	n := 0
 	for _, packet := range p.packets() {
@@ -64,17 +64,17 @@ func (p *person) wantNumbered(count int) {
 	}
 }
 
-// readAt lets the client read bytes per second for a number of seconds.
-func (p *person) readAt(bytes, seconds int) {
+// readAt lets the client read the given number of bytes per second, for a number of seconds.
+func (p *testClient) readAt(bytes, seconds int) {
 	peer := p.peer()
 	for range 10 * seconds {
 		peer.Grant(bytes / 10)
-		calm()
+		settle()
 	}
 }
 
-func (p *person) lastError() string {
-	r := heard(p, (*livekit.SignalResponse).GetRequestResponse)
+func (p *testClient) lastError() string {
+	r := lastReceived(p, (*livekit.SignalResponse).GetRequestResponse)
 	return r.GetReason().String() + " " + r.GetMessage()
 }
 
@@ -87,14 +87,14 @@ func TestSlowReceiverPausesSender(t *testing.T) {
 		if n := read.Load() * payloadSize; n > 3<<20 {
 			t.Errorf("%d bytes were read from the sender although the receiver is congested", n)
 		}
-		carl.sends("_reliable", header("1", "hello", false))
-		if got := ann.reads(); !slices.Equal(got, []string{"carl: hello"}) {
-			t.Errorf("chat waits for the transfer: %q", got)
+		carl.sendPacket("_reliable", header("1", "hello", false))
+		if got := ann.chatLines(); !slices.Equal(got, []string{"carl: hello"}) {
+			t.Errorf("chat was blocked by the data transfer: got %q", got)
 		}
 		ben.readAt(500_000, 50)
 		ben.wantNumbered(count)
 		carl.wantNumbered(count)
-		if got := ann.over() + ben.over(); got != "" {
+		if got := ann.leaveStatus() + ben.leaveStatus(); got != "" {
 			t.Errorf("disconnected: %s", got)
 		}
 	})
@@ -107,7 +107,7 @@ func TestChatBurstToSlowReceiver(t *testing.T) {
 		ben.peer().Grant(0)
 		ann.stream(count, func(i int) *livekit.DataPacket { return header(fmt.Sprint(i), strings.Repeat("x", 60_000), false) })
 		ben.readAt(2_000_000, 20)
-		if got := len(ben.reads()); got != count {
+		if got := len(ben.chatLines()); got != count {
 			t.Errorf("got %d messages, want %d", got, count)
 		}
 	})
@@ -121,13 +121,13 @@ func TestStalledReceiverIsDisconnected(t *testing.T) {
 				ben.peer().Grant(0)
 				ann.stream(400, numbered)
 				ben.readAt(rate, 9)
-				if got := ben.over(); got != "" {
+				if got := ben.leaveStatus(); got != "" {
 					t.Fatalf("disconnected before limits.data_stall: %s", got)
 				}
 				time.Sleep(2 * time.Second) // virtual time
 				synctest.Wait()
-				if ben.over() != "CONNECTION_TIMEOUT RECONNECT" || !strings.Contains(ben.lastError(), "limits.data_stall") {
-					t.Errorf("leave = %q, error = %q", ben.over(), ben.lastError())
+				if ben.leaveStatus() != "CONNECTION_TIMEOUT RECONNECT" || !strings.Contains(ben.lastError(), "limits.data_stall") {
+					t.Errorf("leave = %q, error = %q", ben.leaveStatus(), ben.lastError())
 				}
 				if n := w.Env.Counts.DataStalled.Load(); n != 1 {
 					t.Errorf("DataStalled = %d, want 1", n)
@@ -144,11 +144,11 @@ func TestReceiverOverflowIsDisconnected(t *testing.T) {
 		mo, ben := w.guest("Mo"), w.join("ben")
 		ben.peer().Grant(0)
 		for range 70 {
-			mo.does(bridge.Say{ID: bridge.NewMessageID(), Text: strings.Repeat("x", 250_000)})
+			mo.do(bridge.Say{ID: bridge.NewMessageID(), Text: strings.Repeat("x", 250_000)})
 			mo.Events()
 		}
-		if ben.over() == "" || !strings.Contains(ben.lastError(), "limits.data_buffer") {
-			t.Errorf("leave = %q, error = %q", ben.over(), ben.lastError())
+		if ben.leaveStatus() == "" || !strings.Contains(ben.lastError(), "limits.data_buffer") {
+			t.Errorf("leave = %q, error = %q", ben.leaveStatus(), ben.lastError())
 		}
 	})
 }
@@ -158,17 +158,17 @@ func TestDataSurvivesResume(t *testing.T) {
 		t.Run(who, func(t *testing.T) {
 			inBubble(t, func(w *world) {
 				const count = 1400
-				people := map[string]*person{"ann": w.join("ann"), "ben": w.join("ben")}
+				people := map[string]*testClient{"ann": w.join("ann"), "ben": w.join("ben")}
 				ann, ben, carl := people["ann"], people["ben"], w.join("carl")
 				people[who].ws.Close()
-				calm()
-				carl.sends("_reliable", header("1", "hello", false))
+				settle()
+				carl.sendPacket("_reliable", header("1", "hello", false))
 				ann.stream(count, numbered)
 				w.connect(who, "/rtc?reconnect=1", token(t, who))
 				time.Sleep(time.Second) // virtual time
-				calm()
+				settle()
 				ben.wantNumbered(count)
-				if got := people[who].reads(); !slices.Equal(got, []string{"carl: hello"}) {
+				if got := people[who].chatLines(); !slices.Equal(got, []string{"carl: hello"}) {
 					t.Errorf("chat after resuming: %q", got)
 				}
 			})
@@ -206,9 +206,9 @@ func TestRefusedChatIsReported(t *testing.T) {
 			inBubble(t, func(w *world) {
 				ann, ben := w.join("ann"), w.join("ben")
 				for _, p := range c.packets {
-					ann.sends("_reliable", p)
+					ann.sendPacket("_reliable", p)
 				}
-				if got := ann.reads(); len(got) != 1 || !strings.HasPrefix(got[0], "~server alone: ") || !strings.Contains(got[0], c.want) {
+				if got := ann.chatLines(); len(got) != 1 || !strings.HasPrefix(got[0], "~server alone: ") || !strings.Contains(got[0], c.want) {
 					t.Errorf("notices = %q, want one with %q", got, c.want)
 				}
 				if !strings.Contains(ann.lastError(), c.want) {
@@ -225,11 +225,11 @@ func TestRefusedChatIsReported(t *testing.T) {
 func TestRefusedPacketIsReported(t *testing.T) {
 	inBubble(t, func(w *world) {
 		ann, silent := w.join("ann"), w.join("silent", func(g *auth.VideoGrant) { g.SetCanPublishData(false) })
-		silent.sends("_reliable", user("never"))
+		silent.sendPacket("_reliable", user("never"))
 		if got := silent.lastError(); !strings.HasPrefix(got, "NOT_ALLOWED data packet not delivered") {
 			t.Errorf("without permission: %q", got)
 		}
-		ann.sends("_reliable", user(strings.Repeat("x", 300<<10)))
+		ann.sendPacket("_reliable", user(strings.Repeat("x", 300<<10)))
 		if got := ann.lastError(); !strings.HasPrefix(got, "LIMIT_EXCEEDED data packet not delivered") {
 			t.Errorf("too large: %q", got)
 		}
@@ -269,13 +269,13 @@ func TestUnreachableOwnerIsReported(t *testing.T) {
 			}
 		}()
 		ann := w.join("ann")
-		ann.sends("_reliable", header("1", "hello", false))
-		if got := ann.reads(); len(got) != 1 || !strings.Contains(got[0], "did not answer") || ann.over() != "" {
-			t.Errorf("chat: notices = %q, leave = %q", got, ann.over())
+		ann.sendPacket("_reliable", header("1", "hello", false))
+		if got := ann.chatLines(); len(got) != 1 || !strings.Contains(got[0], "did not answer") || ann.leaveStatus() != "" {
+			t.Errorf("chat: notices = %q, leave = %q", got, ann.leaveStatus())
 		}
-		ann.sends("_reliable", user("data"))
-		if !strings.Contains(ann.lastError(), "data packet not delivered") || ann.over() != "STATE_MISMATCH RECONNECT" {
-			t.Errorf("packet: error = %q, leave = %q", ann.lastError(), ann.over())
+		ann.sendPacket("_reliable", user("data"))
+		if !strings.Contains(ann.lastError(), "data packet not delivered") || ann.leaveStatus() != "STATE_MISMATCH RECONNECT" {
+			t.Errorf("packet: error = %q, leave = %q", ann.lastError(), ann.leaveStatus())
 		}
 	})
 }

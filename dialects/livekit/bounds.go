@@ -14,9 +14,8 @@ import (
 	"dragoman/bridge"
 )
 
-// decodeRequest decodes a client's message and drops its unknown fields. It counts the elements
-// first, because two bytes on the wire can decode to a struct of hundreds. TooMany: there are more
-// than limit.
+// decodeRequest decodes a client's message and drops its unknown fields. It counts the elements first, because two
+// bytes on the wire can decode to a struct of hundreds of bytes. It returns TooMany if there are more than limit.
 func decodeRequest(data []byte, isJSON bool, limit int, m proto.Message) error {
 	switch {
 	case isJSON && countJSONElements(data) <= limit:
@@ -65,18 +64,18 @@ func countJSONElements(data []byte) (count int) {
 	return count
 }
 
-// checkTrackSize bounds what is stored of an announced track.
+// checkTrackSize limits the memory that an announced track retains.
 func checkTrackSize(q *livekit.AddTrackRequest, limit int) error {
 	switch {
 	case len(q.GetLayers()) > bridge.MaxLayers:
-		return bridge.Errorf(bridge.TooMany, "a track has at most %d layers", bridge.MaxLayers)
+		return bridge.Errorf(bridge.TooMany, "a track may have at most %d layers", bridge.MaxLayers)
 	case proto.Size(q) > limit:
 		return bridge.Errorf(bridge.TooMany, "the add_track request is longer than %d bytes (dialects.livekit.max_track_info_bytes)", limit)
 	}
 	return nil
 }
 
-// knownFeatures returns each defined feature of a list once.
+// knownFeatures returns the list without duplicates and undefined values.
 func knownFeatures(list []livekit.AudioTrackFeature) (known []livekit.AudioTrackFeature) {
 	for _, f := range list {
 		if _, defined := livekit.AudioTrackFeature_name[int32(f)]; defined && !slices.Contains(known, f) {
@@ -87,22 +86,24 @@ func knownFeatures(list []livekit.AudioTrackFeature) (known []livekit.AudioTrack
 }
 
 // dropJoinData releases the parts of the join request that only the join needs.
-func (v *visit) dropJoinData() {
+func (v *connectParams) dropJoinData() {
 	v.Metadata, v.Attributes, v.sid = "", nil, ""
-	v.first = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: v.first.GetClientInfo().GetSdk()}}
+	v.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: v.initialRequest.GetClientInfo().GetSdk()}}
 }
 
 // isTrackSID reports whether s has the form of this server's track ids.
-func isTrackSID(s string) bool { return len(s) == len(ofTrack)+16 && strings.HasPrefix(s, ofTrack) }
-
-func errTrackSID() error {
-	return bridge.Errorf(bridge.NotFound, "a track id is not one of this server's")
+func isTrackSID(s string) bool {
+	return len(s) == len(trackPrefix)+16 && strings.HasPrefix(s, trackPrefix)
 }
 
-// storePreference stores value for each track. Above maxWishes entries it evicts those of tracks
-// that are not in the room, so the map never exceeds the larger of that limit and the room. The
-// error reports preferences that were not stored; the others apply.
-func storePreference[V any](t *seat, byTrack map[string]V, sids []string, value V) (err error) {
+func errTrackSID() error {
+	return bridge.Errorf(bridge.NotFound, "unknown track id")
+}
+
+// storePreference stores value for each track. Above maxPreferences entries it evicts those of tracks that are not
+// in the room, so the map never exceeds the larger of that limit and the room's track count. The error reports
+// preferences that were not stored; the others apply.
+func storePreference[V any](t *membership, byTrack map[string]V, sids []string, value V) (err error) {
 	for _, sid := range sids {
 		if isTrackSID(sid) {
 			byTrack[sid] = value
@@ -110,7 +111,7 @@ func storePreference[V any](t *seat, byTrack map[string]V, sids []string, value 
 			err = errTrackSID()
 		}
 	}
-	if len(byTrack) <= maxWishes {
+	if len(byTrack) <= maxPreferences {
 		return err
 	}
 	present := map[string]bool{}
@@ -121,7 +122,7 @@ func storePreference[V any](t *seat, byTrack map[string]V, sids []string, value 
 	}
 	maps.DeleteFunc(byTrack, func(sid string, _ V) bool { return !present[sid] })
 	if slices.ContainsFunc(sids, func(sid string) bool { return !present[sid] }) {
-		return bridge.Errorf(bridge.TooMany, "more than %d tracks have preferences; those of unpublished tracks were dropped", maxWishes)
+		return bridge.Errorf(bridge.TooMany, "more than %d tracks have preferences; those of unpublished tracks were dropped", maxPreferences)
 	}
 	return err
 }

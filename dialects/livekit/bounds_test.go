@@ -51,8 +51,8 @@ func TestLargeRequestsAreNotKept(t *testing.T) {
 				ann := w.join("ann")
 				before := liveHeap()
 				for n := range 16 {
-					ann.does(request(n))
-					ann.forget()
+					ann.do(request(n))
+					ann.clearReceived()
 				}
 				if grown := liveHeap() - before; grown > 4<<20 {
 					t.Errorf("the heap grew by %d bytes", grown)
@@ -62,14 +62,14 @@ func TestLargeRequestsAreNotKept(t *testing.T) {
 	}
 }
 
-// sendFrame sends a request that say does not know, and returns the request_response to it.
-func (p *person) sendFrame(kind int, data []byte) *livekit.RequestResponse {
-	p.forget()
+// sendFrame sends a raw frame, for requests that send does not support, and returns the request_response to it.
+func (p *testClient) sendFrame(kind int, data []byte) *livekit.RequestResponse {
+	p.clearReceived()
 	if err := p.ws.WriteMessage(kind, data); err != nil {
 		p.w.T.Fatal(err)
 	}
-	calm()
-	return heard(p, (*livekit.SignalResponse).GetRequestResponse)
+	settle()
+	return lastReceived(p, (*livekit.SignalResponse).GetRequestResponse)
 }
 
 func TestRequestsAreRefusedWithAReason(t *testing.T) {
@@ -120,17 +120,17 @@ func TestRequestsAreRefusedWithAReason(t *testing.T) {
 func TestUnsubscribeAfterManyPreferences(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo := w.guest("Mo")
-		camera := mo.publishes(bridge.Camera)
+		camera := mo.publish(bridge.Camera)
 		ann := w.join("ann")
 		var absent, present []string
 		for n := range 10_000 {
 			absent = append(absent, fakeTrackSID(n))
 		}
-		for _, track := range ann.sees("Mo").GetTracks() {
+		for _, track := range ann.participantNamed("Mo").GetTracks() {
 			present = append(present, track.GetSid())
 		}
 		for _, sids := range [][]string{absent, present} {
-			ann.does(&livekit.SignalRequest_Subscription{Subscription: &livekit.UpdateSubscription{TrackSids: sids}})
+			ann.do(&livekit.SignalRequest_Subscription{Subscription: &livekit.UpdateSubscription{TrackSids: sids}})
 		}
 		if len(w.Engine.Sending(camera)) != 0 {
 			t.Error("the unsubscription was ignored")

@@ -18,75 +18,74 @@ import (
 	"dragoman/bridge"
 )
 
-// The topics of chat: of text streams, and of the copies that components-js sends for old
-// clients (PROTOCOL.md 13.3).
+// The chat topics: one for text streams, and one for the copies that components-js sends for old clients
+// (PROTOCOL.md 13.3).
 const (
 	chatTopic    = "lk.chat"
 	oldChatTopic = "lk-chat-topic"
 )
 
-// Attributes of a message in the room: what a stream has beside its text.
+// Chat message attributes that preserve a text stream's id and attributes.
 const (
-	saidID    = "livekit/id"
-	saidExtra = "livekit/attributes"
+	attrStreamID    = "livekit/id"
+	attrStreamAttrs = "livekit/attributes"
 )
 
-// attrPrivate is the attribute of a stream by which a client can see that it alone was told.
+// attrPrivate is the stream attribute that marks a message as private to its recipient.
 const attrPrivate = "bridge.private"
 
 const (
-	maxStreams = 1024   // unfinished texts of one client; the Go SDK sends a burst's headers first
-	maxChunk   = 15_000 // bytes of a text in one packet
-	maxKey     = 128    // bytes of the id of a stream
+	maxStreams = 1024   // unfinished streams per client; the Go SDK sends a burst's headers first
+	maxChunk   = 15_000 // bytes of text per packet
+	maxKey     = 128    // bytes of a stream id
 	idSize     = 16     // bytes of a participant ID
 )
 
-// message is a text that comes in parts.
-type message struct {
+// chatStream is a chat message that arrives in chunks.
+type chatStream struct {
 	id, extra string
 	text      []byte
-	packed    bool
+	deflated  bool
 	to        []bridge.ParticipantID // the zero ID is the whole room
 	refused   bool                   // the rest of the stream is discarded
 }
 
 // size is the memory that an unfinished message retains, in bytes.
-func (m *message) size() int { return len(m.text) + len(m.extra) + idSize*len(m.to) }
+func (m *chatStream) size() int { return len(m.text) + len(m.extra) + idSize*len(m.to) }
 
 func errTextTooLong() error {
 	return bridge.Errorf(bridge.BadRequest, "the message with its attributes is longer than %d bytes", bridge.MaxText)
 }
 
-// hears takes what of a packet is chat, which the room tells to all dialects, this one
-// included. It reports whether it was. Texts that are changed later are not: other dialects
-// know no such thing.
-func (d *data) hears(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) (chat bool, err error) {
+// handleChat reports whether a packet is chat, and if so sends it to the room, which delivers it to all dialects
+// including this one. Edits and deletions do not count as chat, because other dialects have no equivalent.
+func (d *dataChannels) handleChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) (chat bool, err error) {
 	switch v := p.GetValue().(type) {
 	case *livekit.DataPacket_ChatMessage:
 		if c := v.ChatMessage; !c.GetDeleted() && c.EditTimestamp == nil {
-			return true, d.say(ctx, &message{id: c.GetId(), text: []byte(c.GetMessage()), to: to})
+			return true, d.sendToRoom(ctx, &chatStream{id: c.GetId(), text: []byte(c.GetMessage()), to: to})
 		}
 	case *livekit.DataPacket_User:
 		if v.User.GetTopic() == oldChatTopic {
-			return true, d.sayLegacy(ctx, v.User.GetPayload(), to)
+			return true, d.handleLegacyChat(ctx, v.User.GetPayload(), to)
 		}
 	case *livekit.DataPacket_StreamHeader:
 		h := v.StreamHeader
 		if h.GetTopic() == chatTopic && h.GetTextHeader() != nil && h.GetTextHeader().GetOperationType() == livekit.DataStream_CREATE {
-			return true, d.begin(ctx, h, to)
+			return true, d.beginStream(ctx, h, to)
 		}
 	case *livekit.DataPacket_StreamChunk:
-		return d.more(ctx, v.StreamChunk)
+		return d.appendChunk(ctx, v.StreamChunk)
 	case *livekit.DataPacket_StreamTrailer:
-		if m := d.take(v.StreamTrailer.GetStreamId()); m != nil {
-			return true, d.say(ctx, m)
+		if m := d.removeStream(v.StreamTrailer.GetStreamId()); m != nil {
+			return true, d.sendToRoom(ctx, m)
 		}
 	}
 	return false, nil
 }
 
-// sayLegacy handles the JSON form of a chat message (PROTOCOL.md 13.3).
-func (d *data) sayLegacy(ctx context.Context, payload []byte, to []bridge.ParticipantID) error {
+// handleLegacyChat handles the JSON form of a chat message (PROTOCOL.md 13.3).
+func (d *dataChannels) handleLegacyChat(ctx context.Context, payload []byte, to []bridge.ParticipantID) error {
 	var old struct {
 		ID, Message  string
 		IgnoreLegacy bool
@@ -97,45 +96,45 @@ func (d *data) sayLegacy(ctx context.Context, payload []byte, to []bridge.Partic
 	if old.IgnoreLegacy {
 		return nil
 	}
-	return d.say(ctx, &message{id: old.ID, text: []byte(old.Message), to: to})
+	return d.sendToRoom(ctx, &chatStream{id: old.ID, text: []byte(old.Message), to: to})
 }
 
-// begin notes a text. Short ones are all in the header (PROTOCOL.md 13.2).
-func (d *data) begin(ctx context.Context, h *livekit.DataStream_Header, to []bridge.ParticipantID) error {
-	d.take(h.GetStreamId())
+// beginStream handles a stream header. A short message is inlined in the header (PROTOCOL.md 13.2).
+func (d *dataChannels) beginStream(ctx context.Context, h *livekit.DataStream_Header, to []bridge.ParticipantID) error {
+	d.removeStream(h.GetStreamId())
 	if len(h.GetStreamId()) > maxKey {
 		return d.chatFailed(ctx, bridge.Errorf(bridge.BadRequest, "the stream ID is longer than %d bytes", maxKey))
 	}
-	m := &message{id: h.GetStreamId(), to: to, packed: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}
+	m := &chatStream{id: h.GetStreamId(), to: to, deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}
 	if len(h.GetAttributes()) > 0 {
-		text, _ := json.Marshal(h.GetAttributes()) // texts always encode
+		text, _ := json.Marshal(h.GetAttributes()) // encoding strings cannot fail
 		m.extra = string(text)
 	}
 	if h.InlineContent != nil {
 		m.text = h.GetInlineContent()
-		return d.say(ctx, m)
+		return d.sendToRoom(ctx, m)
 	}
-	// Evicting the oldest stream keeps abandoned ones from blocking the client's chat for good.
-	if len(d.writing) >= maxStreams {
-		oldest := d.take(d.writing[0].id)
+	// Evicting the oldest stream keeps abandoned ones from blocking the client's chat permanently.
+	if len(d.streams) >= maxStreams {
+		oldest := d.removeStream(d.streams[0].id)
 		if err := d.discard(ctx, oldest, bridge.Errorf(bridge.TooMany, "more than %d messages are unfinished", maxStreams)); err != nil {
 			return err
 		}
 	}
-	d.writing = append(d.writing, m)
+	d.streams = append(d.streams, m)
 	if h.GetTotalLength() > bridge.MaxText {
 		return d.discard(ctx, m, errTextTooLong())
 	}
 	return d.checkSize(ctx, m)
 }
 
-// more adds a chunk to its text, and reports whether there is such a text.
-func (d *data) more(ctx context.Context, c *livekit.DataStream_Chunk) (bool, error) {
-	i := slices.IndexFunc(d.writing, func(m *message) bool { return m.id == c.GetStreamId() })
+// appendChunk adds a chunk to its chat stream, and reports whether that stream exists.
+func (d *dataChannels) appendChunk(ctx context.Context, c *livekit.DataStream_Chunk) (bool, error) {
+	i := slices.IndexFunc(d.streams, func(m *chatStream) bool { return m.id == c.GetStreamId() })
 	if i < 0 {
 		return false, nil
 	}
-	m := d.writing[i]
+	m := d.streams[i]
 	if m.refused {
 		return true, nil
 	}
@@ -143,10 +142,11 @@ func (d *data) more(ctx context.Context, c *livekit.DataStream_Chunk) (bool, err
 	return true, d.checkSize(ctx, m)
 }
 
-// checkSize discards an unfinished message that is too large, by itself or with the others.
-func (d *data) checkSize(ctx context.Context, m *message) error {
+// checkSize discards an unfinished message that is too large, alone or together with the client's other unfinished
+// messages.
+func (d *dataChannels) checkSize(ctx context.Context, m *chatStream) error {
 	total, limit := 0, d.t.s.c.Limits().DataBuffer/2
-	for _, o := range d.writing {
+	for _, o := range d.streams {
 		total += o.size()
 	}
 	switch {
@@ -159,29 +159,29 @@ func (d *data) checkSize(ctx context.Context, m *message) error {
 }
 
 // discard frees an unfinished message and reports why, once.
-func (d *data) discard(ctx context.Context, m *message, why error) error {
+func (d *dataChannels) discard(ctx context.Context, m *chatStream, why error) error {
 	if m.refused {
 		return nil
 	}
-	*m = message{id: m.id, refused: true}
+	*m = chatStream{id: m.id, refused: true}
 	return d.chatFailed(ctx, why)
 }
 
-// take returns a text that the client is in the middle of, and forgets it; nil: there is none.
-func (d *data) take(id string) *message {
-	i := slices.IndexFunc(d.writing, func(m *message) bool { return m.id == id })
+// removeStream removes and returns an unfinished chat stream, or nil.
+func (d *dataChannels) removeStream(id string) *chatStream {
+	i := slices.IndexFunc(d.streams, func(m *chatStream) bool { return m.id == id })
 	if i < 0 {
 		return nil
 	}
-	m := d.writing[i]
-	d.writing = slices.Delete(d.writing, i, i+1)
+	m := d.streams[i]
+	d.streams = slices.Delete(d.streams, i, i+1)
 	return m
 }
 
-// unpack inflates a text, which must not become too long.
-func (m *message) unpack() (string, error) {
+// decode returns the message's text, decompressed if necessary. It fails if the text is empty or too long.
+func (m *chatStream) decode() (string, error) {
 	text := m.text
-	if m.packed {
+	if m.deflated {
 		var err error
 		if text, err = io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(m.text)), bridge.MaxText+1)); err != nil {
 			return "", bridge.Errorf(bridge.BadRequest, "the message cannot be decompressed")
@@ -196,12 +196,12 @@ func (m *message) unpack() (string, error) {
 	return string(text), nil
 }
 
-// say sends a text to the room, once for each destination.
-func (d *data) say(ctx context.Context, m *message) error {
+// sendToRoom sends a chat message to the room, once for each destination.
+func (d *dataChannels) sendToRoom(ctx context.Context, m *chatStream) error {
 	if m.refused {
 		return nil
 	}
-	text, err := m.unpack()
+	text, err := m.decode()
 	if err == nil && len(m.to) == 0 {
 		err = bridge.Errorf(bridge.NotFound, "the recipient is not in the room")
 	}
@@ -209,9 +209,9 @@ func (d *data) say(ctx context.Context, m *message) error {
 		return d.chatFailed(ctx, err)
 	}
 	// The room stores the ID, and a substring would retain the client's whole string.
-	attrs := map[string]string{saidID: strings.Clone(cut(m.id[:min(len(m.id), 2*maxKey)], maxKey))}
+	attrs := map[string]string{attrStreamID: strings.Clone(truncate(m.id[:min(len(m.id), 2*maxKey)], maxKey))}
 	if m.extra != "" {
-		attrs[saidExtra] = m.extra
+		attrs[attrStreamAttrs] = m.extra
 	}
 	// The failure may be reported after this connection's context has ended.
 	failed := func(err error) error { return d.chatFailed(context.WithoutCancel(ctx), err) }
@@ -224,48 +224,50 @@ func (d *data) say(ctx context.Context, m *message) error {
 	return nil
 }
 
-// saidBy tells what somebody says, as a text stream. Senders show their own words themselves.
-func (t *seat) saidBy(ctx context.Context, e bridge.Said) error {
+// onSaid forwards a chat message as a text stream. It is not echoed to the sender, whose client displays it by
+// itself.
+func (t *membership) onSaid(ctx context.Context, e bridge.Said) error {
 	if e.From == t.self.ID || e.Group != "" {
 		return nil
 	}
 	if m := t.members[e.From]; m != nil {
 		// The message is queued even if the WebSocket fails, because the client may resume.
-		return errors.Join(t.introduce(ctx, m), t.data.tell(ctx, e))
+		return errors.Join(t.announceDelayed(ctx, m), t.data.sendChat(ctx, e))
 	}
-	if t.federates() {
-		return nil // see sees
+	if t.isFederation() {
+		return nil // the sender is not visible to a federated server; see isVisible
 	}
-	return t.data.tell(ctx, e)
+	return t.data.sendChat(ctx, e)
 }
 
-// remember tells what was said before the client came. A federation would say it all again.
-func (d *data) remember(ctx context.Context, chat []bridge.Said) {
-	if d.t.federates() {
+// sendHistory sends the chat history to a client that has joined. A federated server gets none, because it would
+// repost every message.
+func (d *dataChannels) sendHistory(ctx context.Context, chat []bridge.Said) {
+	if d.t.isFederation() {
 		return
 	}
 	for _, e := range chat {
-		if err := d.tell(ctx, e); err != nil {
+		if err := d.sendChat(ctx, e); err != nil {
 			d.t.s.c.Log.Warn("stored chat message not delivered", "err", err)
 		}
 	}
 }
 
-// tell sends the client a participant's chat message.
-func (d *data) tell(ctx context.Context, e bridge.Said) error {
-	who := person{identity: foreign + e.From.String()}
+// sendChat sends the client a participant's chat message.
+func (d *dataChannels) sendChat(ctx context.Context, e bridge.Said) error {
+	who := participantView{identity: foreignPrefix + e.From.String()}
 	if m := d.t.members[e.From]; m != nil {
-		who = m.who()
+		who = m.view()
 	}
 	return d.sendText(ctx, who, e)
 }
 
 // sendText writes a text stream in the form that all clients support (PROTOCOL.md 13.2). The
 // trailer has no attributes, because they crash the Go SDK.
-func (d *data) sendText(ctx context.Context, who person, e bridge.Said) error {
-	id, size, attributes := cmp.Or(e.Attrs[saidID], e.ID.String()), uint64(len(e.Text)), map[string]string{}
-	if extra := e.Attrs[saidExtra]; extra != "" {
-		_ = json.Unmarshal([]byte(extra), &attributes) // a seat of ours has written it
+func (d *dataChannels) sendText(ctx context.Context, who participantView, e bridge.Said) error {
+	id, size, attributes := cmp.Or(e.Attrs[attrStreamID], e.ID.String()), uint64(len(e.Text)), map[string]string{}
+	if extra := e.Attrs[attrStreamAttrs]; extra != "" {
+		_ = json.Unmarshal([]byte(extra), &attributes) // this package wrote the value
 	}
 	if !e.To.IsZero() {
 		attributes[attrPrivate] = "true"
@@ -274,9 +276,9 @@ func (d *data) sendText(ctx context.Context, who person, e bridge.Said) error {
 		StreamId: id, Timestamp: e.At.UnixMilli(), Topic: chatTopic, MimeType: "text/plain", TotalLength: &size, Attributes: attributes,
 		ContentHeader: &livekit.DataStream_Header_TextHeader{TextHeader: &livekit.DataStream_TextHeader{}},
 	}}}}
-	for i, part := range parts(e.Text) {
+	for i, part := range splitChunks(e.Text) {
 		packets = append(packets, &livekit.DataPacket{Value: &livekit.DataPacket_StreamChunk{
-			StreamChunk: &livekit.DataStream_Chunk{StreamId: id, ChunkIndex: uint64(i), Content: []byte(part)}, //nolint:gosec // not below 0
+			StreamChunk: &livekit.DataStream_Chunk{StreamId: id, ChunkIndex: uint64(i), Content: []byte(part)}, //nolint:gosec // not negative
 		}})
 	}
 	packets = append(packets, &livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: &livekit.DataStream_Trailer{StreamId: id}}})
@@ -291,8 +293,8 @@ func (d *data) sendText(ctx context.Context, who person, e bridge.Said) error {
 	return nil
 }
 
-// parts cuts a text into what fits into a packet, between characters.
-func parts(text string) (all []string) {
+// splitChunks splits a text at character boundaries into chunks that fit into a packet.
+func splitChunks(text string) (all []string) {
 	for len(text) > maxChunk {
 		n := maxChunk
 		for !utf8.RuneStart(text[n]) {

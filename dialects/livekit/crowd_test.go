@@ -15,19 +15,19 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// BenchmarkCrowd is a large room.
+// BenchmarkCrowd measures a room with many clients.
 func BenchmarkCrowd(b *testing.B) { crowdtest.Run(b, clients) }
 
-// TestBurst: who comes, shares, mutes and goes at once throws nobody out.
+// TestBurst checks that no client is disconnected when many join, share, mute and leave concurrently.
 func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
 
-// TestGrowth: a large room does not cost everybody a copy of everybody.
+// TestGrowth checks that clients in a large room do not each store a full copy of every participant.
 func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 
-// clients opens a node for many clients. Those who ask in JSON are answered in JSON.
+// clients starts a node for many clients. They send JSON, so the server responds in JSON.
 func clients(b testing.TB) crowdtest.Clients {
 	w := dialecttest.New(b, dialecttest.Options{})
-	w.Env.Dev, w.Env.Store, w.Env.Config = true, &shelf{all: map[bridge.Secret][]byte{}}, dialecttest.Section[dialect.Config]()
+	w.Env.Dev, w.Env.Store, w.Env.Config = true, &ticketStore{all: map[bridge.Secret][]byte{}}, dialecttest.Section[dialect.Config]()
 	w.Env.Limits = dialects.Limits{Rate: 1e6, Burst: 1e6}
 	w.OpenForCrowd(dialect.New())
 	grant := &auth.VideoGrant{RoomJoin: true, Room: "r"}

@@ -12,32 +12,32 @@ import (
 	"dragoman/dialects"
 )
 
-// What seats of this dialect tell each other, by the room. Topics that begin like that reach
-// those of them only, and hidden seats.
+// Topics of the room messages between this dialect's handlers. Topics with this prefix reach only LiveKit
+// participants and hidden participants.
 const (
-	topicPacket = Name + "/packet" // a DataPacket that must not get lost
-	topicLossy  = Name + "/lossy"  // one that may
-	topicYield  = Name + "/yield"  // give up your connection: its client has come back
-	topicBe     = Name + "/be"     // an UpdateParticipantRequest: be like that
-	topicTake   = Name + "/take"   // an UpdateSubscriptionsRequest: take these tracks
-	lossyWindow = 200 * time.Millisecond
+	topicPacket              = Name + "/packet" // a reliable DataPacket
+	topicLossy               = Name + "/lossy"  // a lossy DataPacket
+	topicYield               = Name + "/yield"  // close the connection, because its client has reconnected
+	topicUpdateParticipant   = Name + "/be"     // an UpdateParticipantRequest to apply
+	topicUpdateSubscriptions = Name + "/take"   // an UpdateSubscriptionsRequest to apply
+	lossyWindow              = 200 * time.Millisecond
 )
 
-// data is what goes over the client's data channels (PROTOCOL.md 13).
-type data struct {
-	t       *seat
-	writing []*message // that the client is in the middle of
-	open    bool       // the reliable channel has opened
+// dataChannels is the state of the client's data channels (PROTOCOL.md 13).
+type dataChannels struct {
+	t       *membership
+	streams []*chatStream // the client's unfinished chat streams
+	open    bool          // the reliable channel has opened
 	flow    dialects.DataFlow
-	queue   *dialects.DataQueue // of the reliable channel
-	since   time.Time           // begin of the time in which lossy packets are counted
+	queue   *dialects.DataQueue // outgoing messages of the reliable channel
+	since   time.Time           // start of the current rate limit window for lossy packets
 	lossy   int
 }
 
-// attach binds the data channels to the seat's current connection.
-func (d *data) attach() {
+// attach binds the data channels to the membership's current connection.
+func (d *dataChannels) attach() {
 	if d.queue == nil {
-		d.queue = d.flow.NewQueue(d.stalled)
+		d.queue = d.flow.NewQueue(d.onStalled)
 	}
 	d.t.session.RetainMessages(isReliable)
 	d.flow.Attach(d.t.s.c, d.t.session)
@@ -56,7 +56,7 @@ func isReliable(e bridge.Event) bool {
 	return false
 }
 
-func (t *seat) peerChannel(_ context.Context, e bridge.PeerChannel) error {
+func (t *membership) onPeerChannel(_ context.Context, e bridge.PeerChannel) error {
 	if t.down.peer == nil || e.Peer != t.down.peer.ID() || e.Label != reliable || !e.Open {
 		return nil
 	}
@@ -65,9 +65,9 @@ func (t *seat) peerChannel(_ context.Context, e bridge.PeerChannel) error {
 	return nil
 }
 
-// peerMessage takes a packet of the client's. It is passed on as it is, but for who has sent
-// it (PROTOCOL.md 13.1).
-func (t *seat) peerMessage(ctx context.Context, e bridge.PeerMessage) error {
+// onPeerMessage handles a data packet from the client. The packet is forwarded unchanged, except for its sender
+// fields (PROTOCOL.md 13.1).
+func (t *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) error {
 	p := &livekit.DataPacket{}
 	if err := t.decodePacket(e.Data, p); err != nil {
 		if e.Label == lossy {
@@ -76,30 +76,30 @@ func (t *seat) peerMessage(ctx context.Context, e bridge.PeerMessage) error {
 		}
 		return t.data.packetFailed(err)
 	}
-	if e.Label == lossy && !t.data.mayLose(time.Now()) || t.repeated(p) {
+	if e.Label == lossy && !t.data.allowLossy(time.Now()) || t.isDuplicate(p) {
 		return nil
 	}
 	to, all := t.destinations(p)
 	if all {
 		to = []bridge.ParticipantID{{}}
 	}
-	if chat, err := t.data.hears(ctx, p, to); chat {
+	if chat, err := t.data.handleChat(ctx, p, to); chat {
 		return err
 	}
 	switch p.GetValue().(type) {
 	case *livekit.DataPacket_Speaker, *livekit.DataPacket_Metrics:
 		return nil
 	case *livekit.DataPacket_Transcription:
-		if t.me.who().kind != livekit.ParticipantInfo_AGENT {
+		if t.me.view().kind != livekit.ParticipantInfo_AGENT {
 			return nil
 		}
 	}
-	t.sign(p)
+	t.setSender(p)
 	return t.data.forward(ctx, p, e.Label, to)
 }
 
 // decodePacket checks the size first, because a decoded packet can be many times larger.
-func (t *seat) decodePacket(raw []byte, p *livekit.DataPacket) error {
+func (t *membership) decodePacket(raw []byte, p *livekit.DataPacket) error {
 	switch {
 	case t.waiting:
 		return bridge.Errorf(bridge.Forbidden, "you are in the waiting room")
@@ -112,7 +112,7 @@ func (t *seat) decodePacket(raw []byte, p *livekit.DataPacket) error {
 }
 
 // forward sends a packet to each destination. The zero ID is the whole room.
-func (d *data) forward(ctx context.Context, p *livekit.DataPacket, label string, to []bridge.ParticipantID) error {
+func (d *dataChannels) forward(ctx context.Context, p *livekit.DataPacket, label string, to []bridge.ParticipantID) error {
 	raw, err := proto.Marshal(p)
 	if err != nil {
 		return err
@@ -130,60 +130,59 @@ func (d *data) forward(ctx context.Context, p *livekit.DataPacket, label string,
 	return nil
 }
 
-// repeated reports whether a packet has come before: clients send again what may have got lost
-// with a connection.
-func (t *seat) repeated(p *livekit.DataPacket) bool {
+// isDuplicate reports whether a packet was already received, and records its sequence number. After a resume,
+// clients resend packets that may have been lost.
+func (t *membership) isDuplicate(p *livekit.DataPacket) bool {
 	n := p.GetSequence()
 	if n == 0 {
 		return false
 	}
-	if n <= t.heard {
+	if n <= t.lastSequence {
 		return true
 	}
-	t.heard = n
+	t.lastSequence = n
 	return false
 }
 
-// sign says who has sent a packet, whatever it says itself. Packets of hidden ones have no
-// sender. They are numbered for us only.
-func (t *seat) sign(p *livekit.DataPacket) {
-	who := t.me.who()
+// setSender overwrites a packet's sender fields. Packets of hidden participants have no sender. The sequence
+// number is cleared, because it applies only between the client and this server.
+func (t *membership) setSender(p *livekit.DataPacket) {
+	who := t.me.view()
 	if t.self.Kind.Hidden() {
-		who = person{}
+		who = participantView{}
 	}
 	p.ParticipantIdentity, p.ParticipantSid, p.Sequence = who.identity, who.sid, 0
 	if u := p.GetUser(); u != nil {
-		u.ParticipantIdentity, u.ParticipantSid = who.identity, who.sid //nolint:staticcheck // old clients read it there
+		u.ParticipantIdentity, u.ParticipantSid = who.identity, who.sid //nolint:staticcheck // old clients read these fields
 	}
 }
 
-// destinations are those whom a packet is for. Who is not here is left out without a word.
-func (t *seat) destinations(p *livekit.DataPacket) (to []bridge.ParticipantID, all bool) {
-	names := slices.Concat(p.GetDestinationIdentities(), p.GetUser().GetDestinationIdentities()) //nolint:staticcheck // old clients write it there
-	sids := p.GetUser().GetDestinationSids()                                                     //nolint:staticcheck // the same
+// destinations returns the recipients of a packet. Unknown recipients are silently omitted.
+func (t *membership) destinations(p *livekit.DataPacket) (to []bridge.ParticipantID, all bool) {
+	names := slices.Concat(p.GetDestinationIdentities(), p.GetUser().GetDestinationIdentities()) //nolint:staticcheck // old clients set this field
+	sids := p.GetUser().GetDestinationSids()                                                     //nolint:staticcheck // old clients set this field
 	if len(names)+len(sids) == 0 {
 		return nil, true
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		if m := t.find(name); m != nil && m != t.me && !slices.Contains(to, m.who().id) {
-			to = append(to, m.who().id)
+		if m := t.byIdentity(name); m != nil && m != t.me && !slices.Contains(to, m.view().id) {
+			to = append(to, m.view().id)
 		}
 	}
 	if len(sids) == 0 {
 		return to, false
 	}
 	for id, m := range t.members {
-		if m != t.me && slices.Contains(sids, m.who().sid) && !slices.Contains(to, id) {
+		if m != t.me && slices.Contains(sids, m.view().sid) && !slices.Contains(to, id) {
 			to = append(to, id)
 		}
 	}
 	return to, false
 }
 
-// mayLose counts packets that may get lost, and reports whether there were not too many:
-// others would have to read them all (dialects.livekit.lossy).
-func (d *data) mayLose(now time.Time) bool {
+// allowLossy applies the rate limit for lossy packets (dialects.livekit.lossy), which protects the recipients.
+func (d *dataChannels) allowLossy(now time.Time) bool {
 	if now.Sub(d.since) >= lossyWindow {
 		d.since, d.lossy = now, 0
 	}
@@ -195,24 +194,24 @@ func (d *data) mayLose(now time.Time) bool {
 	return true
 }
 
-func (d *data) sendLossy(raw []byte) {
+func (d *dataChannels) sendLossy(raw []byte) {
 	if d.open && d.t.down.peer != nil {
 		_ = d.t.down.peer.Message(lossy, false, raw) // a full channel drops the packet
 	}
 }
 
-// told takes what other seats of this dialect say, and hidden ones.
-func (t *seat) told(ctx context.Context, e bridge.Data) error {
+// onData handles a room message from another LiveKit handler or from a hidden participant.
+func (t *membership) onData(ctx context.Context, e bridge.Data) error {
 	visible := t.members[e.From] != nil
 	switch {
 	case e.Topic == topicPacket:
 		t.data.queue.Send(ctx, e.Data)
 	case e.Topic == topicLossy:
 		t.data.sendLossy(e.Data)
-	case visible: // the rest is for programs of our own to say
+	case visible: // only the server's own hidden participants may send the topics below
 	case e.Topic == topicYield:
 		return t.yield()
-	case e.Topic == topicBe:
+	case e.Topic == topicUpdateParticipant:
 		q := &livekit.UpdateParticipantRequest{}
 		if proto.Unmarshal(e.Data, q) != nil {
 			return nil
@@ -220,23 +219,23 @@ func (t *seat) told(ctx context.Context, e bridge.Data) error {
 		if p := q.GetPermission(); p != nil {
 			t.storeGrants(ctx, p)
 		}
-		err := t.redescribe(ctx, &livekit.UpdateParticipantMetadata{Name: q.GetName(), Metadata: q.GetMetadata(), Attributes: q.GetAttributes()})
+		err := t.applyMetadata(ctx, &livekit.UpdateParticipantMetadata{Name: q.GetName(), Metadata: q.GetMetadata(), Attributes: q.GetAttributes()})
 		if err != nil {
-			t.s.c.Log.Info("cannot be described like that", "err", err)
+			t.s.c.Log.Info("could not apply RoomService UpdateParticipant", "err", err)
 		}
-	case e.Topic == topicTake:
+	case e.Topic == topicUpdateSubscriptions:
 		q := &livekit.UpdateSubscriptionsRequest{}
 		if proto.Unmarshal(e.Data, q) != nil {
 			return nil
 		}
-		return t.subscribe(ctx, &livekit.UpdateSubscription{TrackSids: q.GetTrackSids(), Subscribe: q.GetSubscribe(), ParticipantTracks: q.GetParticipantTracks()})
+		return t.onSubscription(ctx, &livekit.UpdateSubscription{TrackSids: q.GetTrackSids(), Subscribe: q.GetSubscribe(), ParticipantTracks: q.GetParticipantTracks()})
 	}
 	return nil
 }
 
-// peerChanged follows the connections. One that has failed is the client's to mend: it comes
-// back, or else its seat is given up.
-func (t *seat) peerChanged(_ context.Context, e bridge.PeerChanged) error {
+// onPeerChanged handles a failure of the primary peer connection. The client is asked to reconnect, or to
+// disconnect if its data channel never opened.
+func (t *membership) onPeerChanged(_ context.Context, e bridge.PeerChanged) error {
 	if e.State != bridge.PeerFailed {
 		return nil
 	}
@@ -245,12 +244,12 @@ func (t *seat) peerChanged(_ context.Context, e bridge.PeerChanged) error {
 		return nil
 	}
 	if t.data.open {
-		return t.s.dismiss(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
+		return t.s.disconnect(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
 	}
-	return t.s.dismiss(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
+	return t.s.disconnect(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
 }
 
-func (t *seat) peerNegotiate(context.Context, bridge.PeerNegotiate) error {
-	t.down.soon()
+func (t *membership) onPeerNegotiate(context.Context, bridge.PeerNegotiate) error {
+	t.down.scheduleNegotiation()
 	return nil
 }

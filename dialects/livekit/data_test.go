@@ -19,25 +19,25 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// peer is the connection on which the server tells a client something.
-func (p *person) peer() *bridgetest.Peer {
+// peer returns the peer connection on which the server sends to the client.
+func (p *testClient) peer() *bridgetest.Peer {
 	p.w.T.Helper()
 	for _, peer := range p.w.Engine.Peers() {
 		if len(peer.Config.Lossy) == 1 && peer.Config.Owner.String() == p.id() && !peer.Closed() {
 			return peer
 		}
 	}
-	p.w.T.Fatalf("%s has no connection", p.name)
+	p.w.T.Fatalf("%s has no peer connection", p.name)
 	return nil
 }
 
-// id is the client's in the room.
-func (p *person) id() string {
+// id returns the client's participant id.
+func (p *testClient) id() string {
 	s, err := p.w.Rooms.Join(context.Background(), bridge.JoinRequest{Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator})
 	if err != nil {
 		p.w.T.Fatal(err)
 	}
-	defer func() { _ = s.Leave(context.Background(), bridge.ByWish) }() // nobody notices
+	defer func() { _ = s.Leave(context.Background(), bridge.ByWish) }() // a hidden participant causes no events
 	for _, x := range s.At.Participants {
 		if x.Attrs["livekit.identity"] == p.name {
 			return x.ID.String()
@@ -46,31 +46,31 @@ func (p *person) id() string {
 	return ""
 }
 
-// sends sends a packet.
-func (p *person) sends(label string, packet *livekit.DataPacket) {
+// sendPacket sends a data packet.
+func (p *testClient) sendPacket(label string, packet *livekit.DataPacket) {
 	p.w.T.Helper()
 	raw, err := proto.Marshal(packet)
 	if err != nil {
 		p.w.T.Fatal(err)
 	}
 	p.peer().Fire(bridge.PeerMessage{Label: label, Data: raw})
-	calm()
+	settle()
 }
 
-// packets are all that the client was sent.
-func (p *person) packets() (all []*livekit.DataPacket) {
+// packets returns all data packets that the client has received.
+func (p *testClient) packets() (all []*livekit.DataPacket) {
 	for _, m := range p.peer().Messages() {
 		packet := &livekit.DataPacket{}
 		if err := proto.Unmarshal(m.Data, packet); err != nil || m.Text {
-			p.w.T.Errorf("%s is sent %q: %v", p.name, m.Data, err)
+			p.w.T.Errorf("%s received an invalid packet %q: %v", p.name, m.Data, err)
 		}
 		all = append(all, packet)
 	}
 	return all
 }
 
-// reads are the texts that the client was sent, each with who says it.
-func (p *person) reads() (all []string) {
+// chatLines returns the chat messages that the client has received, each with its sender.
+func (p *testClient) chatLines() (all []string) {
 	text, from := "", ""
 	for _, packet := range p.packets() {
 		switch v := packet.GetValue().(type) {
@@ -107,7 +107,7 @@ func header(id, text string, compress bool, to ...string) *livekit.DataPacket {
 			_, err = z.Write([]byte(text))
 		}
 		if err != nil || z.Close() != nil {
-			panic("flate") //nolint:forbidigo // a buffer takes everything
+			panic("flate") //nolint:forbidigo // writing to a buffer cannot fail
 		}
 		h.InlineContent, h.Compression = b.Bytes(), livekit.DataStream_DEFLATE_RAW
 	}
@@ -122,12 +122,12 @@ func trailer(id string) *livekit.DataPacket {
 	return &livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: &livekit.DataStream_Trailer{StreamId: id}}}
 }
 
-// TestChat: all forms in which clients write are read, once each, and all are written in the
-// one that every client knows (PROTOCOL.md 13).
+// TestChat checks that each form of chat message is accepted exactly once, and forwarded in the form that all
+// clients support (PROTOCOL.md 13).
 func TestChat(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo := w.guest("Mo")
-		mo.does(bridge.Say{ID: bridge.NewMessageID(), Text: "from before"})
+		mo.do(bridge.Say{ID: bridge.NewMessageID(), Text: "from before"})
 		ann, ben := w.join("ann"), w.join("ben")
 		const reliable = "_reliable"
 		old := func(ignore bool) *livekit.DataPacket {
@@ -142,16 +142,16 @@ func TestChat(t *testing.T) {
 			{Value: &livekit.DataPacket_ChatMessage{ChatMessage: &livekit.ChatMessage{Id: "4", Message: "as before"}}},
 			old(true), old(false), header("6", "for you", false, "ben", "nobody"),
 		} {
-			ann.sends(reliable, p)
+			ann.sendPacket(reliable, p)
 		}
-		mo.does(bridge.Say{ID: bridge.NewMessageID(), Text: strings.Repeat("ü", 10_000)})
-		identity := ben.sees("Mo").GetIdentity()
+		mo.do(bridge.Say{ID: bridge.NewMessageID(), Text: strings.Repeat("ü", 10_000)})
+		identity := ben.participantNamed("Mo").GetIdentity()
 		want := []string{identity + ": from before", "ann: in parts", "ann: at once", "ann: packed", "ann: as before", "ann: as data", "ann alone: for you", identity + ": " + strings.Repeat("ü", 10_000)}
-		if got := ben.reads(); fmt.Sprint(got) != fmt.Sprint(want) {
-			t.Errorf("ben reads %.400q", got)
+		if got := ben.chatLines(); fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("ben received %.400q", got)
 		}
-		if got := ann.reads(); len(got) != 2 {
-			t.Errorf("she reads her own words: %.200q", got)
+		if got := ann.chatLines(); len(got) != 2 {
+			t.Errorf("the sender received an echo of its messages: %.200q", got)
 		}
 		said := 0
 		_, _ = last[bridge.Said](mo)
@@ -161,30 +161,30 @@ func TestChat(t *testing.T) {
 			}
 		}
 		if said != 5 {
-			t.Errorf("others are told %d messages of hers, want 5", said)
+			t.Errorf("the other dialect received %d messages from ann, want 5", said)
 		}
 	})
 }
 
-// TestData: packets go to whom they are for, with who has sent them (PROTOCOL.md 13.1).
+// TestData checks that packets reach their destinations with the true sender (PROTOCOL.md 13.1).
 func TestData(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo := w.guest("Mo")
 		ann, ben, carl := w.join("ann"), w.join("ben"), w.join("carl")
 		silent := w.join("silent", func(g *auth.VideoGrant) { g.SetCanPublishData(false) })
-		ann.sends("_reliable", user("to all"))
-		ann.sends("_lossy", user("to ben", "ben", "nobody"))
+		ann.sendPacket("_reliable", user("to all"))
+		ann.sendPacket("_lossy", user("to ben", "ben", "nobody"))
 		again := user("once")
 		again.Sequence = 9
-		ann.sends("_reliable", again)
-		ann.sends("_reliable", again)
-		silent.sends("_reliable", user("never"))
-		for p, want := range map[*person][]string{ann: nil, ben: {"to all", "to ben", "once"}, carl: {"to all", "once"}} {
+		ann.sendPacket("_reliable", again)
+		ann.sendPacket("_reliable", again)
+		silent.sendPacket("_reliable", user("never"))
+		for p, want := range map[*testClient][]string{ann: nil, ben: {"to all", "to ben", "once"}, carl: {"to all", "once"}} {
 			var got []string
 			for _, packet := range p.packets() {
 				got = append(got, string(packet.GetUser().GetPayload()))
 				if packet.GetParticipantIdentity() != "ann" || packet.GetSequence() != 0 || !strings.HasPrefix(packet.GetParticipantSid(), "PA_") {
-					t.Errorf("%s is told %v", p.name, packet)
+					t.Errorf("%s received a packet with a wrong sender or sequence: %v", p.name, packet)
 				}
 			}
 			if fmt.Sprint(got) != fmt.Sprint(want) {
@@ -192,7 +192,7 @@ func TestData(t *testing.T) {
 			}
 		}
 		if e, told := last[bridge.Data](mo); told {
-			t.Errorf("other dialects are told %+v", e)
+			t.Errorf("another dialect received a data packet: %+v", e)
 		}
 		before := w.Env.Counts.Refused.Load()
 		for range 5 {
@@ -202,94 +202,93 @@ func TestData(t *testing.T) {
 			}
 			ann.peer().Fire(bridge.PeerMessage{Label: "_lossy", Data: raw})
 		}
-		calm()
+		settle()
 		if n := w.Env.Counts.Refused.Load() - before; n != 3 {
-			t.Errorf("%d of 5 packets at once were too many, want 3", n)
+			t.Errorf("%d of 5 lossy packets were rate-limited, want 3", n)
 		}
 	}, func(c *dialect.Config) { c.Lossy = 10 })
 }
 
-// TestMetadata: who changes what it says of itself is told of it before it is answered
-// (PROTOCOL.md 11).
+// TestMetadata checks update_metadata: its effect on other participants and its permission (PROTOCOL.md 11).
 func TestMetadata(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo := w.guest("Mo")
 		ann, mute := w.join("ann"), w.join("mute", func(g *auth.VideoGrant) { g.SetCanUpdateOwnMetadata(false) })
-		change := func(p *person, attributes map[string]string) *livekit.RequestResponse {
-			p.does(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{
+		change := func(p *testClient, attributes map[string]string) *livekit.RequestResponse {
+			p.do(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{
 				Name: "Ann Lee", Metadata: "about", Attributes: attributes, RequestId: 3,
 			}})
-			return heard(p, (*livekit.SignalResponse).GetRequestResponse)
+			return lastReceived(p, (*livekit.SignalResponse).GetRequestResponse)
 		}
 		if r := change(ann, map[string]string{"color": "red", "handRaised": "true", "groups": "/staff"}); r.GetRequestId() != 3 || r.GetReason() != livekit.RequestResponse_OK {
-			t.Errorf("the answer is %v", r)
+			t.Errorf("update_metadata response = %v, want OK", r)
 		}
-		who := mute.sees("Ann Lee")
+		who := mute.participantNamed("Ann Lee")
 		if who.GetMetadata() != "about" || who.GetAttributes()["color"] != "red" || who.GetAttributes()["bridge.hand"] == "" || who.GetIdentity() != "ann" {
-			t.Errorf("the others are told %v", who)
+			t.Errorf("another client sees %v", who)
 		}
 		if e, _ := last[bridge.Changed](mo); e.P.Name != "Ann Lee" || e.P.Hand.IsZero() || e.P.Attrs[bridge.AttrGroups] != "" {
-			t.Errorf("other dialects are told %+v", e.P)
+			t.Errorf("another dialect sees %+v", e.P)
 		}
-		if change(ann, map[string]string{"color": "", "handRaised": ""}); len(mute.sees("Ann Lee").GetAttributes()) != 1 {
-			t.Errorf("taken back: %v", mute.sees("Ann Lee").GetAttributes())
+		if change(ann, map[string]string{"color": "", "handRaised": ""}); len(mute.participantNamed("Ann Lee").GetAttributes()) != 1 {
+			t.Errorf("attributes after deletion: %v", mute.participantNamed("Ann Lee").GetAttributes())
 		}
 		if r := change(mute, nil); r.GetReason() != livekit.RequestResponse_NOT_ALLOWED {
-			t.Errorf("without the right to it: %v", r)
+			t.Errorf("update without canUpdateOwnMetadata: %v, want NOT_ALLOWED", r)
 		}
 	})
 }
 
-// TestRoomService: LiveKit's own client of it manages a room with people of two dialects
+// TestRoomService manages a room with participants of two dialects through LiveKit's own RoomService client
 // (PROTOCOL.md 16).
 func TestRoomService(t *testing.T) {
 	inBubble(t, func(w *world) {
 		ctx, api := context.Background(), livekit.NewRoomServiceProtobufClient("http://dragoman.test", signer{w})
 		room, err := api.CreateRoom(ctx, &livekit.CreateRoomRequest{Name: "r", Metadata: "about", MaxParticipants: 9})
 		if err != nil || room.GetMetadata() != "about" || room.GetMaxParticipants() != 9 {
-			t.Fatalf("made: %v, %v", room, err)
+			t.Fatalf("CreateRoom: %v, %v", room, err)
 		}
 		mo := w.guest("Mo")
-		mo.publishes(bridge.Camera)
+		mo.publish(bridge.Camera)
 		ann := w.join("ann")
-		ann.does(addTrack("mic", livekit.TrackSource_MICROPHONE))
-		ann.does(offer("audio 0 mic"))
+		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
+		ann.do(offer("audio 0 mic"))
 		list, err := api.ListRooms(ctx, &livekit.ListRoomsRequest{})
 		if err != nil || len(list.GetRooms()) != 1 || list.GetRooms()[0].GetNumParticipants() != 2 {
-			t.Errorf("listed: %v, %v", list, err)
+			t.Errorf("ListRooms: %v, %v", list, err)
 		}
 		people, err := api.ListParticipants(ctx, &livekit.ListParticipantsRequest{Room: "r"})
 		if err != nil || len(people.GetParticipants()) != 2 || len(people.GetParticipants()[0].GetTracks()) != 2 {
-			t.Fatalf("people: %v, %v", people, err)
+			t.Fatalf("ListParticipants: %v, %v", people, err)
 		}
 		her := &livekit.RoomParticipantIdentity{Room: "r", Identity: "ann"}
 		mic := people.GetParticipants()[1].GetTracks()[0].GetSid()
 		m, err := api.MutePublishedTrack(ctx, &livekit.MuteRoomTrackRequest{Room: "r", Identity: "ann", TrackSid: mic, Muted: true})
-		if calm(); err != nil || !m.GetTrack().GetMuted() || heard(ann, (*livekit.SignalResponse).GetMute).GetSid() != mic {
-			t.Errorf("muted: %v, %v", m, err)
+		if settle(); err != nil || !m.GetTrack().GetMuted() || lastReceived(ann, (*livekit.SignalResponse).GetMute).GetSid() != mic {
+			t.Errorf("MutePublishedTrack: %v, %v", m, err)
 		}
 		_, err = api.UpdateParticipant(ctx, &livekit.UpdateParticipantRequest{Room: "r", Identity: "ann", Name: "Ann Lee", Permission: &livekit.ParticipantPermission{CanSubscribe: true}})
-		if calm(); err != nil || ann.sees("Ann Lee") == nil || ann.sees("Ann Lee").GetPermission().GetCanPublish() {
-			t.Errorf("changed: %v, %v", ann.sees("Ann Lee"), err)
+		if settle(); err != nil || ann.participantNamed("Ann Lee") == nil || ann.participantNamed("Ann Lee").GetPermission().GetCanPublish() {
+			t.Errorf("UpdateParticipant: %v, %v", ann.participantNamed("Ann Lee"), err)
 		}
 		_, err = api.SendData(ctx, &livekit.SendDataRequest{Room: "r", Data: []byte("news"), DestinationIdentities: []string{"ann"}})
-		if calm(); err != nil || string(ann.packets()[0].GetUser().GetPayload()) != "news" || ann.packets()[0].GetParticipantIdentity() != "" {
-			t.Errorf("sent: %v, %v", ann.packets(), err)
+		if settle(); err != nil || string(ann.packets()[0].GetUser().GetPayload()) != "news" || ann.packets()[0].GetParticipantIdentity() != "" {
+			t.Errorf("SendData: %v, %v", ann.packets(), err)
 		}
 		if room, err := api.UpdateRoomMetadata(ctx, &livekit.UpdateRoomMetadataRequest{Room: "r", Metadata: "else"}); err != nil || room.GetMetadata() != "else" {
-			t.Errorf("described: %v, %v", room, err)
+			t.Errorf("UpdateRoomMetadata: %v, %v", room, err)
 		}
 		if _, err = api.RemoveParticipant(ctx, her); err != nil {
 			t.Error(err)
 		}
-		if calm(); ann.over() != "PARTICIPANT_REMOVED DISCONNECT" {
-			t.Errorf("removed: %s", ann.over())
+		if settle(); ann.leaveStatus() != "PARTICIPANT_REMOVED DISCONNECT" {
+			t.Errorf("leave after RemoveParticipant: %s", ann.leaveStatus())
 		}
 		if _, err = api.DeleteRoom(ctx, &livekit.DeleteRoomRequest{Room: "r"}); err != nil {
 			t.Error(err)
 		}
 		if _, ended := last[bridge.Ended](mo); !ended {
-			t.Error("the room goes on")
+			t.Error("DeleteRoom did not end the room")
 		}
 		for name, c := range map[string]struct {
 			call func() error
@@ -309,10 +308,10 @@ func TestRoomService(t *testing.T) {
 	})
 }
 
-// signer is an HTTP client whose token manages the room r.
+// signer is an HTTP client whose token may manage the room r.
 type signer struct{ w *world }
 
-// Do implements the client of the calls.
+// Do implements livekit.HTTPClient.
 func (s signer) Do(r *http.Request) (*http.Response, error) {
 	grant := &auth.VideoGrant{RoomCreate: true, RoomList: true, RoomAdmin: true, Room: "r"}
 	token, err := auth.NewAccessToken("devkey", "secret").SetVideoGrant(grant).ToJWT()

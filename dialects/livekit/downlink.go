@@ -11,76 +11,77 @@ import (
 	"dragoman/bridge"
 )
 
-// downlink is what the client gets (PROTOCOL.md 10): what it wants is compared with what is
-// sent, whenever one of both has changed.
+// downlink manages the tracks that are sent to the client (PROTOCOL.md 10). It reconciles the wanted tracks with
+// the sent ones whenever either set changes.
 type downlink struct {
-	t       *seat
-	peer    bridge.Peer                             // of a single connection: the uplink's; nil: there is none yet
-	wishes  map[string]bool                         // what the client has said of tracks
-	looks   map[string]*livekit.UpdateTrackSettings // and how it wants them
-	sent    map[bridge.PublicationID][2]bool        // by bridge.Track
-	names   map[string]place                        // the same, by the ids of the tracks
-	fresh   map[string]bool                         // tracks of which nothing is sent yet
-	has     map[string]string                       // ids of tracks in the last description, by m-line
-	unsure  map[string]bool                         // those of them that the client may not have applied yet; see agreed
-	free    [2]int                                  // m-lines of the last offer that carry nothing, by kind
-	tries   int                                     // to get more of them
-	asked   uint32                                  // id of the last offer
-	expire  func()                                  // takes back that it was not answered in time; nil: none waits
-	pending func()                                  // takes back the next negotiation; nil: none is due
+	t           *membership
+	peer        bridge.Peer                             // the uplink's peer with a single connection; nil until it is created
+	subscribed  map[string]bool                         // the client's explicit subscriptions, by track sid
+	settings    map[string]*livekit.UpdateTrackSettings // the client's track settings, by track sid
+	sent        map[bridge.PublicationID][2]bool        // tracks being sent, indexed by bridge.Track
+	bySID       map[string]trackRef                     // the same tracks, by sid
+	fresh       map[string]bool                         // tracks that are paused until their negotiation completes
+	negotiated  map[string]string                       // track sids in the server's last SDP, by mid
+	unconfirmed map[string]bool                         // negotiated tracks that the client may not have applied yet; see onAnswerSent
+	free        [2]int                                  // unused m-lines in the client's last offer, indexed by bridge.Track
+	tries       int                                     // media_sections_requirement messages sent since the last change
+	offerID     uint32                                  // id of the server's last offer
+	expire      func()                                  // cancels the answer timeout; nil if no offer is outstanding
+	pending     func()                                  // cancels the scheduled negotiation; nil if there is none
 }
 
-// place is a track of a publication.
-type place struct {
+// trackRef identifies one track of a publication.
+type trackRef struct {
 	pub   bridge.Publication
 	track bridge.Track
 }
 
 func (d *downlink) init() {
-	d.wishes, d.looks = map[string]bool{}, map[string]*livekit.UpdateTrackSettings{}
-	d.sent, d.names, d.fresh = map[bridge.PublicationID][2]bool{}, map[string]place{}, map[string]bool{}
-	d.asked = rand.Uint32N(1 << 20)
+	d.subscribed, d.settings = map[string]bool{}, map[string]*livekit.UpdateTrackSettings{}
+	d.sent, d.bySID, d.fresh = map[bridge.PublicationID][2]bool{}, map[string]trackRef{}, map[string]bool{}
+	d.offerID = rand.Uint32N(1 << 20)
 }
 
-// Times of negotiations (PROTOCOL.md 17).
+// Negotiation timeouts (PROTOCOL.md 17).
 const (
-	negotiateTime = 10 * time.Second      // for us to make a description
+	negotiateTime = 10 * time.Second      // for the engine to create an offer or answer
 	answerTime    = 15 * time.Second      // for the client to answer
-	gatherTime    = 20 * time.Millisecond // in which changes are gathered for one offer
+	gatherTime    = 20 * time.Millisecond // changes within this time share one offer
 
-	// beginTime is how long after a negotiation a track begins. Clients that are made of Pion
-	// would miss one for many seconds whose packets overtake what was agreed on.
+	// beginTime is the delay between a track's negotiation and its first packet. Pion-based clients miss a track
+	// for many seconds if its packets arrive before they have applied the SDP.
 	beginTime = 200 * time.Millisecond
 )
 
-// Data channels (PROTOCOL.md 8).
+// Labels of the data channels (PROTOCOL.md 8).
 const (
 	reliable = "_reliable"
 	lossy    = "_lossy"
 )
 
-// maxWishes is how many tracks a client may have wishes about, those that are gone included.
-const maxWishes = 10_000
+// maxPreferences is the maximum number of tracks for which a client's subscriptions or settings are stored,
+// including unpublished tracks.
+const maxPreferences = 10_000
 
-// wants reports whether the client is to get a track.
+// wants reports whether a track should be sent to the client.
 func (d *downlink) wants(pub bridge.Publication, t bridge.Track) bool {
-	if pub.State(t) == bridge.Absent || d.t.waiting || !d.t.self.Can.Has(bridge.Subscribing) || !d.t.allowed(pub, t) {
+	if pub.State(t) == bridge.Absent || d.t.waiting || !d.t.self.Can.Has(bridge.Subscribing) || !d.t.mayReceive(pub, t) {
 		return false
 	}
-	if wish, said := d.wishes[trackSID(pub.ID, t)]; said {
+	if wish, said := d.subscribed[trackSID(pub.ID, t)]; said {
 		return wish
 	}
-	return d.t.s.auto
+	return d.t.s.autoSubscribe
 }
 
-// reviewAll looks at everything that the others send.
-func (d *downlink) reviewAll(ctx context.Context) error {
+// reconcileAll reconciles the publications of all other members.
+func (d *downlink) reconcileAll(ctx context.Context) error {
 	for _, m := range d.t.members {
-		if m == d.t.me || m.held() {
+		if m == d.t.me || m.unannounced() {
 			continue
 		}
 		for _, pub := range m.pubs {
-			if err := d.review(ctx, pub); err != nil {
+			if err := d.reconcile(ctx, pub); err != nil {
 				return err
 			}
 		}
@@ -88,36 +89,36 @@ func (d *downlink) reviewAll(ctx context.Context) error {
 	return nil
 }
 
-// forget ends what is not there any more, after the client was away.
-func (d *downlink) forget() {
-	for _, at := range d.names {
+// dropEnded stops sending the publications that ended while the client was disconnected.
+func (d *downlink) dropEnded() {
+	for _, at := range d.bySID {
 		m := d.t.members[at.pub.Owner]
 		if m == nil || !slices.ContainsFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == at.pub.ID }) {
-			_ = d.peer.Drop(at.pub.ID) // it has ended
-			d.note(at.pub, [2]bool{})
+			_ = d.peer.Drop(at.pub.ID) // the publication has ended
+			d.recordSent(at.pub, [2]bool{})
 		}
 	}
 }
 
-// review makes what is sent of a publication what the client wants of it.
-func (d *downlink) review(ctx context.Context, pub bridge.Publication) error {
+// reconcile starts or stops sending a publication's tracks to match the client's subscriptions.
+func (d *downlink) reconcile(ctx context.Context, pub bridge.Publication) error {
 	want := [2]bool{d.wants(pub, bridge.Audio), d.wants(pub, bridge.Video)}
 	if want == d.sent[pub.ID] {
-		d.chooseAgain(pub)
+		d.reselectLayer(pub)
 		return nil
 	}
-	if d.peer == nil && d.t.s.single { // there the client has to offer first
+	if d.peer == nil && d.t.s.single { // with a single connection, the client must offer first
 		return nil
 	}
 	if err := d.connect(ctx); err != nil {
 		return err
 	}
 	if want == [2]bool{} {
-		d.note(pub, want)
-		_ = d.peer.Drop(pub.ID) // it may have ended
+		d.recordSent(pub, want)
+		_ = d.peer.Drop(pub.ID) // the publication may have ended
 		return nil
 	}
-	sid := d.t.members[pub.Owner].who().sid
+	sid := d.t.members[pub.Owner].view().sid
 	err := d.peer.Send(pub.ID, bridge.SendOptions{
 		NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video],
 		Streams: [2]string{sid + "|" + trackSID(pub.ID, bridge.Audio), sid + "|" + trackSID(pub.ID, bridge.Video)},
@@ -130,28 +131,28 @@ func (d *downlink) review(ctx context.Context, pub bridge.Publication) error {
 			d.fresh[trackSID(pub.ID, bridge.Track(t))] = true
 		}
 	}
-	d.note(pub, want)
-	return d.choose(pub)
+	d.recordSent(pub, want)
+	return d.selectLayer(pub)
 }
 
-// note notes what is sent of a publication, and has the client told.
-func (d *downlink) note(pub bridge.Publication, now [2]bool) {
+// recordSent records which tracks of a publication are sent, and schedules a negotiation.
+func (d *downlink) recordSent(pub bridge.Publication, now [2]bool) {
 	d.sent[pub.ID] = now
 	if now == [2]bool{} {
 		delete(d.sent, pub.ID)
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		delete(d.names, trackSID(pub.ID, t))
+		delete(d.bySID, trackSID(pub.ID, t))
 		if now[t] {
-			d.names[trackSID(pub.ID, t)] = place{pub, t}
+			d.bySID[trackSID(pub.ID, t)] = trackRef{pub, t}
 		} else {
 			delete(d.fresh, trackSID(pub.ID, t))
 		}
 	}
-	d.soon()
+	d.scheduleNegotiation()
 }
 
-// connect makes the connection on which we offer.
+// connect creates the subscriber peer connection, on which the server offers.
 func (d *downlink) connect(ctx context.Context) error {
 	if d.peer != nil {
 		return nil
@@ -163,8 +164,8 @@ func (d *downlink) connect(ctx context.Context) error {
 	return err
 }
 
-// soon negotiates once some more may have changed.
-func (d *downlink) soon() {
+// scheduleNegotiation negotiates after gatherTime, so that several changes share one offer.
+func (d *downlink) scheduleNegotiation() {
 	d.tries = 0
 	if d.pending == nil {
 		d.pending = d.t.s.c.After(gatherTime, func(ctx context.Context) error {
@@ -174,24 +175,25 @@ func (d *downlink) soon() {
 	}
 }
 
-// negotiate offers, or has the client offer where only that does (PROTOCOL.md 5.1).
+// negotiate sends an offer or, with a single connection, asks the client for one (PROTOCOL.md 5.1).
 func (d *downlink) negotiate(ctx context.Context) error {
 	if d.expire != nil {
-		return nil // the answer goes on with it
+		return nil // onAnswer negotiates again
 	}
-	missing, same := d.behind()
+	missing, same := d.diffNegotiated()
 	switch {
 	case same:
-		d.begin()
+		d.startNegotiated()
 		return nil
 	case !d.t.s.single:
-		return d.offer(ctx)
+		return d.sendOffer(ctx)
 	}
-	return d.require(missing)
+	return d.requestOffer(missing)
 }
 
-// offer sends an offer. One at a time: answers do not say which they are for.
-func (d *downlink) offer(ctx context.Context) error {
+// sendOffer creates and sends an offer. Only one may be outstanding, because some clients omit the offer's id from
+// their answer.
+func (d *downlink) sendOffer(ctx context.Context) error {
 	if err := d.connect(ctx); err != nil {
 		return err
 	}
@@ -200,47 +202,47 @@ func (d *downlink) offer(ctx context.Context) error {
 	sdp, err := d.peer.Offer(ctx)
 	switch {
 	case err == nil:
-		return d.send(sdp)
-	case ctx.Err() != nil: // the client may come back to its seat
+		return d.writeOffer(sdp)
+	case ctx.Err() != nil: // the connection was lost; the client may still resume
 		return err
 	}
-	// A client that leaves closes its connection, which may overtake its goodbye.
-	d.t.s.c.Log.Info("no offer can be made", "err", err)
-	return d.t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	// A leaving client closes its peer connection, possibly before its leave request arrives.
+	d.t.s.c.Log.Info("could not create an offer; asking the client to reconnect", "err", err)
+	return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 }
 
-func (d *downlink) send(sdp bridge.SDP) error {
-	d.asked++
-	d.has = carried(sdp)
+func (d *downlink) writeOffer(sdp bridge.SDP) error {
+	d.offerID++
+	d.negotiated = tracksByMid(sdp)
 	d.expire = d.t.s.c.After(answerTime, func(context.Context) error {
-		return d.t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	})
 	return d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Offer{Offer: &livekit.SessionDescription{
-		Type: "offer", Sdp: string(sdp), Id: d.asked, MidToTrackId: d.has,
+		Type: "offer", Sdp: string(sdp), Id: d.offerID, MidToTrackId: d.negotiated,
 	}}})
 }
 
-// answered takes the answer to an offer of ours.
-func (t *seat) answered(ctx context.Context, q *livekit.SessionDescription) error {
+// onAnswer applies the client's answer to the server's offer.
+func (t *membership) onAnswer(ctx context.Context, q *livekit.SessionDescription) error {
 	d := &t.down
-	if d.expire == nil || q.GetId() != 0 && q.GetId() != d.asked {
+	if d.expire == nil || q.GetId() != 0 && q.GetId() != d.offerID {
 		return nil
 	}
 	d.expire()
 	d.expire = nil
 	if err := d.peer.Accept(ctx, bridge.SDP(q.GetSdp())); err != nil {
-		t.s.c.Log.Info("an answer does not fit", "err", err)
-		return t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		t.s.c.Log.Info("could not apply the client's answer; asking the client to reconnect", "err", err)
+		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
-	d.begin()
+	d.startNegotiated()
 	return d.negotiate(ctx)
 }
 
-// begin has those tracks sent in a moment that were agreed on.
-func (d *downlink) begin() {
+// startNegotiated starts sending the newly negotiated tracks after beginTime.
+func (d *downlink) startNegotiated() {
 	var ready []string
-	for _, sid := range d.has {
-		if d.fresh[sid] && !d.unsure[sid] {
+	for _, sid := range d.negotiated {
+		if d.fresh[sid] && !d.unconfirmed[sid] {
 			ready = append(ready, sid)
 		}
 	}
@@ -250,9 +252,9 @@ func (d *downlink) begin() {
 	d.t.s.c.After(beginTime, func(context.Context) error {
 		for _, sid := range ready {
 			delete(d.fresh, sid)
-			if at, sent := d.names[sid]; sent {
-				if err := d.choose(at.pub); err != nil {
-					d.t.s.c.Log.Debug("a stream does not begin", "publication", at.pub.ID, "err", err) // it has just ended
+			if at, sent := d.bySID[sid]; sent {
+				if err := d.selectLayer(at.pub); err != nil {
+					d.t.s.c.Log.Debug("could not start sending a track", "publication", at.pub.ID, "err", err) // the publication has just ended
 				}
 			}
 		}
@@ -260,15 +262,15 @@ func (d *downlink) begin() {
 	})
 }
 
-// behind compares what was agreed on last with what is sent by now: how many tracks are
-// missing, by kind, and whether nothing is different.
-func (d *downlink) behind() (missing [2]int, same bool) {
+// diffNegotiated compares the last negotiated tracks with those being sent. It returns the number of missing
+// tracks by kind, and whether both sets are equal.
+func (d *downlink) diffNegotiated() (missing [2]int, same bool) {
 	has := map[string]bool{}
-	for _, sid := range d.has {
+	for _, sid := range d.negotiated {
 		has[sid] = true
 	}
-	same = len(has) == len(d.names)
-	for sid, at := range d.names {
+	same = len(has) == len(d.bySID)
+	for sid, at := range d.bySID {
 		if !has[sid] {
 			missing[at.track]++
 			same = false
@@ -277,44 +279,44 @@ func (d *downlink) behind() (missing [2]int, same bool) {
 	return missing, same
 }
 
-// maxTries is how often a client is asked to offer m-lines that it does not offer.
+// maxTries is the maximum number of times that a client is asked to offer missing m-lines.
 const maxTries = 5
 
-// require has the client offer, with as many m-lines more as are missing.
-func (d *downlink) require(missing [2]int) error {
+// requestOffer asks the client for an offer with enough additional m-lines for the missing tracks.
+func (d *downlink) requestOffer(missing [2]int) error {
 	if d.peer == nil || d.tries >= maxTries {
 		return nil
 	}
 	d.tries++
 	return d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_MediaSectionsRequirement{
 		MediaSectionsRequirement: &livekit.MediaSectionsRequirement{
-			NumAudios: uint32(max(0, missing[0]-d.free[0])), NumVideos: uint32(max(0, missing[1]-d.free[1])), //nolint:gosec // not below 0
+			NumAudios: uint32(max(0, missing[0]-d.free[0])), NumVideos: uint32(max(0, missing[1]-d.free[1])), //nolint:gosec // not negative
 		},
 	}})
 }
 
-// agreed takes in what we have answered to an offer of the client's. Firefox may never show a
-// track whose packets overtake the answer, and the Go SDK only after many seconds. They are asked
-// for one more offer first, which proves that they have applied the answer.
-func (d *downlink) agreed(offer, answer bridge.SDP) error {
-	before := d.has
-	confirm := fromFirefox(offer) || d.t.s.first.GetClientInfo().GetSdk() == livekit.ClientInfo_GO
-	d.has, d.free, d.unsure = carried(answer), free(offer, answer), map[string]bool{}
-	for mid, sid := range d.has {
+// onAnswerSent records the server's answer to a client's offer. If a track's packets arrive before the answer is
+// applied, Firefox may never show the track, and the Go SDK only after many seconds. Those clients are first asked
+// for one more offer, which proves that they have applied the answer.
+func (d *downlink) onAnswerSent(offer, answer bridge.SDP) error {
+	before := d.negotiated
+	confirm := fromFirefox(offer) || d.t.s.initialRequest.GetClientInfo().GetSdk() == livekit.ClientInfo_GO
+	d.negotiated, d.free, d.unconfirmed = tracksByMid(answer), freeSections(offer, answer), map[string]bool{}
+	for mid, sid := range d.negotiated {
 		if before[mid] != sid && confirm {
-			d.unsure[sid], d.tries = true, 0
+			d.unconfirmed[sid], d.tries = true, 0
 		}
 	}
-	d.begin()
-	if missing, same := d.behind(); len(d.unsure) > 0 || !same && d.pending == nil {
-		return d.require(missing)
+	d.startNegotiated()
+	if missing, same := d.diffNegotiated(); len(d.unconfirmed) > 0 || !same && d.pending == nil {
+		return d.requestOffer(missing)
 	}
 	return nil
 }
 
-// restart looks for a new way to a client that has come back.
-func (d *downlink) restart(ctx context.Context) error {
-	d.pending, d.expire = nil, nil // of the connection that was lost
+// restartICE sends an ICE restart offer to a client that has resumed its session.
+func (d *downlink) restartICE(ctx context.Context) error {
+	d.pending, d.expire = nil, nil // these timers belonged to the lost connection
 	r, ok := d.peer.(bridge.Restarter)
 	if !ok || d.t.s.single {
 		return nil
@@ -322,19 +324,19 @@ func (d *downlink) restart(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
 	sdp, err := r.Restart(ctx)
-	if err != nil { // an offer was never answered
-		d.t.s.c.Log.Info("a connection cannot begin anew", "err", err)
-		return d.t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	if err != nil { // an earlier offer was never answered
+		d.t.s.c.Log.Info("ICE restart failed; asking the client to reconnect", "err", err)
+		return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
-	return d.send(sdp)
+	return d.writeOffer(sdp)
 }
 
-// trickle takes a candidate of the client's, which may come before its description.
-func (t *seat) trickle(ctx context.Context, q *livekit.TrickleRequest) error {
+// onTrickle adds a client's ICE candidate, which may arrive before its SDP.
+func (t *membership) onTrickle(ctx context.Context, q *livekit.TrickleRequest) error {
 	if err := t.answerJoinOffer(ctx); err != nil {
 		return err
 	}
-	c, err := candidate(q.GetCandidateInit())
+	c, err := parseCandidate(q.GetCandidateInit())
 	if err == nil && q.GetTarget() == livekit.SignalTarget_SUBSCRIBER && t.down.peer != nil {
 		err = t.down.peer.AddCandidate(ctx, c)
 	} else if err == nil {
@@ -346,20 +348,20 @@ func (t *seat) trickle(ctx context.Context, q *livekit.TrickleRequest) error {
 		return nil
 	}
 	return t.refuse(&livekit.RequestResponse{
-		Reason: livekit.RequestResponse_UNCLASSIFIED_ERROR, Message: "the candidate cannot be used",
+		Reason: livekit.RequestResponse_UNCLASSIFIED_ERROR, Message: "invalid ICE candidate",
 		Request: &livekit.RequestResponse_Trickle{Trickle: q},
 	})
 }
 
-// subscribe takes what the client wants, and does not (PROTOCOL.md 10). A wish outlives its
-// track.
-func (t *seat) subscribe(ctx context.Context, q *livekit.UpdateSubscription) error {
+// onSubscription subscribes to or unsubscribes from tracks (PROTOCOL.md 10). The choice is stored even while the
+// track is not published.
+func (t *membership) onSubscription(ctx context.Context, q *livekit.UpdateSubscription) error {
 	all := slices.Clone(q.GetTrackSids())
 	for _, p := range q.GetParticipantTracks() {
 		all = append(all, p.GetTrackSids()...)
 	}
-	if err := t.reportFailure(storePreference(t, t.down.wishes, all, q.GetSubscribe())); err != nil {
+	if err := t.reportFailure(storePreference(t, t.down.subscribed, all, q.GetSubscribe())); err != nil {
 		return err
 	}
-	return t.down.reviewAll(ctx)
+	return t.down.reconcileAll(ctx)
 }

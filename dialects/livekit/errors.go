@@ -10,8 +10,8 @@ import (
 	"dragoman/bridge"
 )
 
-// statuses are those of a refused connection (PROTOCOL.md 2.1). Clients give up at 401 and 403,
-// and show the text; at 404 without the words of noRoom they try the older protocol.
+// statuses maps error codes to the HTTP status of a refused connection (PROTOCOL.md 2.1). At 401 and 403, clients
+// give up and show the text. At a 404 whose text lacks noRoom, they fall back to v0.
 var statuses = map[bridge.Code]int{
 	bridge.BadRequest:      http.StatusBadRequest,
 	bridge.Unauthenticated: http.StatusUnauthorized,
@@ -31,11 +31,11 @@ var statuses = map[bridge.Code]int{
 	bridge.Internal:        http.StatusInternalServerError,
 }
 
-// noRoom is what clients look for in the text of a 404.
+// noRoom is the text that clients look for in a 404 response. It must not change.
 const noRoom = "requested room does not exist"
 
-// refuse answers a request that is not let in.
-func refuse(w http.ResponseWriter, err error) {
+// writeRefusal writes the HTTP response for a refused connection.
+func writeRefusal(w http.ResponseWriter, err error) {
 	status, ok := statuses[bridge.CodeOf(err)]
 	if !ok {
 		status = http.StatusInternalServerError
@@ -47,7 +47,7 @@ func refuse(w http.ResponseWriter, err error) {
 	http.Error(w, text, status)
 }
 
-// reasonOf is what a refused request is answered with (RequestResponse).
+// reasonOf maps an error to the reason of a RequestResponse.
 func reasonOf(err error) livekit.RequestResponse_Reason {
 	switch bridge.CodeOf(err) {
 	case 0:
@@ -64,7 +64,7 @@ func reasonOf(err error) livekit.RequestResponse_Reason {
 	return livekit.RequestResponse_UNCLASSIFIED_ERROR
 }
 
-// twirpCodes are those of RoomService.
+// twirpCodes maps error codes to those of RoomService.
 var twirpCodes = map[bridge.Code]twirp.ErrorCode{
 	bridge.BadRequest:      twirp.InvalidArgument,
 	bridge.Unauthenticated: twirp.Unauthenticated,
@@ -80,7 +80,7 @@ var twirpCodes = map[bridge.Code]twirp.ErrorCode{
 	bridge.Closed:          twirp.NotFound,
 }
 
-// twirpError is an error as RoomService answers it; nil for nil.
+// twirpError converts an error to a RoomService error. It returns nil for nil.
 func twirpError(err error) error {
 	if err == nil {
 		return nil

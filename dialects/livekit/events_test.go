@@ -8,18 +8,18 @@ import (
 
 func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, renderers.Events(), map[string]string{
-		"Ending":        "no message",
-		"Restarting":    "no message; clients reconnect by themselves",
-		"Invited":       "a token is for one room",
-		"TypingNow":     "no message",
-		"SeenBy":        "no message",
-		"ChatCleared":   "no message",
-		"DocChanged":    "no message",
-		"HandsLowered":  "Changed follows for each",
-		"Wanted":        "dynacast asks the engine, which knows all subscribers",
-		"PeerCandidate": "candidates are in the descriptions",
+		"Ending":        "the protocol has no equivalent",
+		"Restarting":    "the protocol has no equivalent; clients reconnect by themselves",
+		"Invited":       "a token is valid for one room only",
+		"TypingNow":     "the protocol has no equivalent",
+		"SeenBy":        "the protocol has no equivalent",
+		"ChatCleared":   "the protocol has no equivalent",
+		"DocChanged":    "the protocol has no equivalent",
+		"HandsLowered":  "a Changed event follows for each participant",
+		"Wanted":        "dynacast polls the engine, which knows all subscribers",
+		"PeerCandidate": "candidates are included in the SDP",
 		"PeerTrack":     "a track is published by its m-line",
-		"PeerHeard":     "the session turns it into Talking",
-		"PeerSilence":   "clients say when they mute",
+		"PeerHeard":     "the session converts it to Talking",
+		"PeerSilence":   "clients signal their mute state",
 	})
 }

@@ -41,7 +41,7 @@ func (l failingLink) Do(ctx context.Context, c bridge.Command) error {
 	return l.Link.Do(ctx, c)
 }
 
-// withFailingCommands is inBubble for a node whose commands fail with the error that fail returns.
+// withFailingCommands is like inBubble, for a node whose commands fail with the error that fail returns.
 func withFailingCommands(t *testing.T, fail func(bridge.Command) error, f func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -67,18 +67,18 @@ func TestFailedUnmuteIsReported(t *testing.T) {
 		ann := w.join("ann")
 		mic := addTrack("mic", livekit.TrackSource_MICROPHONE)
 		mic.AddTrack.Muted = true
-		ann.does(mic)
-		ann.does(offer("audio 0 mic"))
-		sid := heard(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
-		ann.does(&livekit.SignalRequest_Mute{Mute: &livekit.MuteTrackRequest{Sid: sid}})
-		r := heard(ann, (*livekit.SignalResponse).GetRequestResponse)
-		if r.GetReason() == livekit.RequestResponse_OK || !heard(ann, (*livekit.SignalResponse).GetMute).GetMuted() {
-			t.Errorf("the client believes that it is unmuted: %v", r)
+		ann.do(mic)
+		ann.do(offer("audio 0 mic"))
+		sid := lastReceived(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
+		ann.do(&livekit.SignalRequest_Mute{Mute: &livekit.MuteTrackRequest{Sid: sid}})
+		r := lastReceived(ann, (*livekit.SignalResponse).GetRequestResponse)
+		if r.GetReason() == livekit.RequestResponse_OK || !lastReceived(ann, (*livekit.SignalResponse).GetMute).GetMuted() {
+			t.Errorf("the client was not muted again after a failed unmute: %v", r)
 		}
 	})
 }
 
-// A room's owner of an older version does not know Amend.
+// A room owner that runs an older version does not support Amend.
 func TestUpdateParticipantWithAnOlderOwner(t *testing.T) {
 	var refused atomic.Bool
 	withFailingCommands(t, func(c bridge.Command) error {
@@ -91,7 +91,7 @@ func TestUpdateParticipantWithAnOlderOwner(t *testing.T) {
 		ann := w.join("ann")
 		grant := &auth.VideoGrant{CanPublishSources: []string{"screen_share"}}
 		_, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Name: "Ann Lee", Permission: grant.ToPermission()})
-		if got := ann.refreshedSources(); err != nil || !refused.Load() || ann.sees("Ann Lee") == nil || len(got) != 1 {
+		if got := ann.refreshedSources(); err != nil || !refused.Load() || ann.participantNamed("Ann Lee") == nil || len(got) != 1 {
 			t.Errorf("sources %v, error %v", got, err)
 		}
 		_, err = w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Metadata: strings.Repeat("m", 100_000)})
@@ -102,9 +102,9 @@ func TestUpdateParticipantWithAnOlderOwner(t *testing.T) {
 func TestRefusedUpdateMetadataChangesNothing(t *testing.T) {
 	inBubble(t, func(w *world) {
 		ann := w.join("ann")
-		ann.does(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{Name: "Ann Lee", Metadata: strings.Repeat("m", 100_000)}})
-		if r := heard(ann, (*livekit.SignalResponse).GetRequestResponse); r.GetReason() != livekit.RequestResponse_LIMIT_EXCEEDED || ann.sees("Ann Lee") != nil {
-			t.Errorf("%s, and renamed: %t", r.GetReason(), ann.sees("Ann Lee") != nil)
+		ann.do(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{Name: "Ann Lee", Metadata: strings.Repeat("m", 100_000)}})
+		if r := lastReceived(ann, (*livekit.SignalResponse).GetRequestResponse); r.GetReason() != livekit.RequestResponse_LIMIT_EXCEEDED || ann.participantNamed("Ann Lee") != nil {
+			t.Errorf("%s, and renamed: %t", r.GetReason(), ann.participantNamed("Ann Lee") != nil)
 		}
 	})
 }
@@ -113,8 +113,8 @@ func TestFailedSubscriptionIsReported(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo, ann := w.guest("Mo"), w.join("ann")
 		ann.peer().Close()
-		mo.publishes(bridge.Camera)
-		if heard(ann, (*livekit.SignalResponse).GetSubscriptionResponse).GetTrackSid() == "" {
+		mo.publish(bridge.Camera)
+		if lastReceived(ann, (*livekit.SignalResponse).GetSubscriptionResponse).GetTrackSid() == "" {
 			t.Error("no subscription_response")
 		}
 	})

@@ -31,15 +31,15 @@ const (
 	grantAgentSession
 )
 
-// The permissions that canPublishData stands for, those of canPublish, and all that a
-// ParticipantPermission decides.
+// The permissions that canPublishData grants, those that canPublish grants, and all that a ParticipantPermission
+// controls.
 const (
-	talking    = bridge.SendingData | bridge.Chatting | bridge.ChattingPrivately
-	publishing = bridge.PublishAudio | bridge.PublishVideo | bridge.PublishScreen
-	grantable  = publishing | talking | bridge.Subscribing
+	dataPermissions    = bridge.SendingData | bridge.Chatting | bridge.ChattingPrivately
+	publishPermissions = bridge.PublishAudio | bridge.PublishVideo | bridge.PublishScreen
+	grantable          = publishPermissions | dataPermissions | bridge.Subscribing
 )
 
-// sourceNeeds has the room permissions that each source needs.
+// sourceNeeds lists the room permissions that each source requires.
 var sourceNeeds = [...]bridge.Permissions{
 	livekit.TrackSource_UNKNOWN:            bridge.PublishAudio | bridge.PublishVideo,
 	livekit.TrackSource_CAMERA:             bridge.PublishVideo,
@@ -84,15 +84,15 @@ func splitPermission(p *livekit.ParticipantPermission) (can bridge.Permissions, 
 	switch {
 	case !p.GetCanPublish():
 	case len(p.GetCanPublishSources()) == 0:
-		can = publishing
+		can = publishPermissions
 	default:
-		can = g.needs()
+		can = g.requiredPermissions()
 	}
 	if p.GetCanSubscribe() {
 		can |= bridge.Subscribing
 	}
 	if p.GetCanPublishData() {
-		can |= talking
+		can |= dataPermissions
 	}
 	for flag, field := range flagsOf(p) {
 		if *field {
@@ -104,7 +104,7 @@ func splitPermission(p *livekit.ParticipantPermission) (can bridge.Permissions, 
 
 func grantsOf(p bridge.Participant) (g grants, ok bool) {
 	text, ok := p.Attrs[attrGrants]
-	if !ok || !native(p) {
+	if !ok || !isNative(p) {
 		return 0, false
 	}
 	n, err := strconv.ParseUint(text, 10, 16)
@@ -113,8 +113,8 @@ func grantsOf(p bridge.Participant) (g grants, ok bool) {
 
 func (g grants) encode() string { return strconv.Itoa(int(g)) }
 
-// needs returns the room permissions of the listed sources.
-func (g grants) needs() (can bridge.Permissions) {
+// requiredPermissions returns the room permissions of the listed sources.
+func (g grants) requiredPermissions() (can bridge.Permissions) {
 	for s, needs := range sourceNeeds {
 		if g&(1<<s) != 0 {
 			can |= needs
@@ -129,11 +129,11 @@ func (g grants) allows(s livekit.TrackSource) bool {
 	if g&listedSources == 0 || validSource(s) && g&(1<<s) != 0 {
 		return true
 	}
-	return validSource(s) && s != livekit.TrackSource_UNKNOWN && !g.needs().Has(sourceNeeds[s])
+	return validSource(s) && s != livekit.TrackSource_UNKNOWN && !g.requiredPermissions().Has(sourceNeeds[s])
 }
 
-// permission is the reverse of splitPermission.
-func (p person) permission() *livekit.ParticipantPermission {
+// permission is the inverse of splitPermission.
+func (p participantView) permission() *livekit.ParticipantPermission {
 	out := &livekit.ParticipantPermission{
 		CanSubscribe: p.can.Has(bridge.Subscribing), CanPublishData: p.can.Has(bridge.SendingData), Hidden: p.hidden,
 	}
@@ -141,7 +141,7 @@ func (p person) permission() *livekit.ParticipantPermission {
 		*field = p.grants&flag != 0
 	}
 	unlisted := p.grants&listedSources == 0
-	if unlisted && p.can.Has(publishing) {
+	if unlisted && p.can.Has(publishPermissions) {
 		out.CanPublish = true
 		return out
 	}
@@ -156,19 +156,19 @@ func (p person) permission() *livekit.ParticipantPermission {
 
 // mayPublish reports whether the client may publish a track with the source that it declares.
 // Subscribers see the source that follows from src and kind, so that one must be allowed too.
-func (t *seat) mayPublish(declared livekit.TrackSource, src bridge.Source, kind bridge.Track) bool {
-	who := t.me.who()
-	return !t.waiting && who.can.Has(needs(src, kind)) && who.grants.allows(declared) &&
+func (t *membership) mayPublish(declared livekit.TrackSource, src bridge.Source, kind bridge.Track) bool {
+	who := t.me.view()
+	return !t.waiting && who.can.Has(trackPermission(src, kind)) && who.grants.allows(declared) &&
 		(declared == livekit.TrackSource_UNKNOWN || who.grants.allows(sourceOf(src, kind)))
 }
 
 // revokeForbidden ends the tracks that the client may no longer publish.
 func (u *uplink) revokeForbidden(ctx context.Context) error {
-	var affected []*stream
+	var affected []*publication
 	err := u.revoke(func(x *track) bool {
-		forbidden := !u.t.mayPublish(x.info.GetSource(), x.of.src, x.is)
-		if forbidden && !slices.Contains(affected, x.of) {
-			affected = append(affected, x.of)
+		forbidden := !u.t.mayPublish(x.info.GetSource(), x.pub.src, x.kind)
+		if forbidden && !slices.Contains(affected, x.pub) {
+			affected = append(affected, x.pub)
 		}
 		return forbidden
 	})

@@ -11,54 +11,55 @@ import (
 	"dragoman/bridge"
 )
 
-// What clients look at in an id: what it is of (PROTOCOL.md 18.1).
+// The id prefixes by which clients recognize the type of an id (PROTOCOL.md 18.1).
 const (
-	ofRoom        = "RM_"
-	ofParticipant = "PA_"
-	ofTrack       = "TR_"
+	roomPrefix        = "RM_"
+	participantPrefix = "PA_"
+	trackPrefix       = "TR_"
 )
 
-// sid makes an id of LiveKit's form from what all nodes know: nobody keeps a table.
-func sid(of string, parts ...string) string {
+// deriveSID derives a LiveKit-style id from values that all nodes know, so no table is needed.
+func deriveSID(of string, parts ...string) string {
 	h := sha256.New()
 	for _, p := range parts {
-		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(p)))) //nolint:gosec // a part is a name or an id
+		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(p)))) //nolint:gosec // a part is a short name or id
 		h.Write([]byte(p))
 	}
 	return of + base32.StdEncoding.EncodeToString(h.Sum(nil)[:10])
 }
 
 func roomSID(r bridge.Info) string {
-	return sid(ofRoom, string(r.ID), r.Created.UTC().Format(time.RFC3339Nano))
+	return deriveSID(roomPrefix, string(r.ID), r.Created.UTC().Format(time.RFC3339Nano))
 }
 
-// participantSID is new whenever a client takes its seat anew: others count its messages by it.
+// participantSID returns an id that changes with each full join, because other clients track packet sequence
+// numbers per sid.
 func participantSID(p bridge.Participant) string {
-	return sid(ofParticipant, p.ID.String(), p.Attrs[attrSession])
+	return deriveSID(participantPrefix, p.ID.String(), p.Attrs[attrSession])
 }
 
 func trackSID(pub bridge.PublicationID, t bridge.Track) string {
-	return sid(ofTrack, pub.String(), [...]string{"audio", "video"}[t])
+	return deriveSID(trackPrefix, pub.String(), [...]string{"audio", "video"}[t])
 }
 
-// space is the namespace (RFC 9562, 5.5) of ids that are made of identities. It must never
-// change: nodes agree by it.
-var space = uuid.NewSHA1(uuid.NameSpaceURL, []byte("https://dragoman.invalid/dialects/livekit"))
+// uuidNamespace is the namespace (RFC 9562, 5.5) of ids derived from identities. It must never change, because all
+// nodes must derive the same ids.
+var uuidNamespace = uuid.NewSHA1(uuid.NameSpaceURL, []byte("https://dragoman.invalid/dialects/livekit"))
 
-// participantID is the id under which an identity is seated in a room, so that whoever comes
-// under it again takes its own place (PROTOCOL.md 14).
+// participantID returns the participant id of an identity in a room. A second join with the same identity
+// therefore replaces the first (PROTOCOL.md 14).
 func participantID(room bridge.RoomID, identity string) bridge.ParticipantID {
-	u := uuid.NewSHA1(space, []byte(string(room)+"\x00"+identity))
-	id, _ := bridge.ParticipantIDFrom(u[:]) // it has 16 bytes
+	u := uuid.NewSHA1(uuidNamespace, []byte(string(room)+"\x00"+identity))
+	id, _ := bridge.ParticipantIDFrom(u[:]) // cannot fail for 16 bytes
 	return id
 }
 
-// messageID is the id of what somebody says in a stream of theirs to one, or to all.
+// messageID derives a chat message's id from its sender, stream id and recipient.
 func messageID(from bridge.ParticipantID, stream string, to bridge.ParticipantID) (id bridge.MessageID) {
-	u := uuid.NewSHA1(space, []byte(from.String()+to.String()+stream))
-	_ = id.UnmarshalBinary(u[:]) // it has 16 bytes
+	u := uuid.NewSHA1(uuidNamespace, []byte(from.String()+to.String()+stream))
+	_ = id.UnmarshalBinary(u[:]) // cannot fail for 16 bytes
 	return id
 }
 
-// foreign begins the identities of those who have come by other dialects. No token may.
-const foreign = "~"
+// foreignPrefix starts the identities of participants of other dialects. Tokens with this prefix are refused.
+const foreignPrefix = "~"

@@ -7,7 +7,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 )
 
-// joinOfferDelay is the longest time for which the offer in a join request stays unanswered.
+// joinOfferDelay is the maximum time for which the offer in a join request stays unanswered.
 const joinOfferDelay = 2 * time.Second
 
 // handleJoinOffer answers the offer that came with the join request.
@@ -15,9 +15,9 @@ const joinOfferDelay = 2 * time.Second
 // The Go SDK starts reading responses before it applies that offer locally, and discards an answer
 // that arrives in between. Its answer is therefore delayed until its first ICE candidate, which it
 // gathers only after applying the offer.
-func (t *seat) handleJoinOffer(ctx context.Context, offer *livekit.SessionDescription) error {
-	if t.s.first.GetClientInfo().GetSdk() != livekit.ClientInfo_GO {
-		return t.offered(ctx, offer)
+func (t *membership) handleJoinOffer(ctx context.Context, offer *livekit.SessionDescription) error {
+	if t.s.initialRequest.GetClientInfo().GetSdk() != livekit.ClientInfo_GO {
+		return t.onOffer(ctx, offer)
 	}
 	t.joinOffer = offer
 	t.s.c.After(joinOfferDelay, t.answerJoinOffer)
@@ -25,9 +25,9 @@ func (t *seat) handleJoinOffer(ctx context.Context, offer *livekit.SessionDescri
 }
 
 // answerJoinOffer answers a delayed offer, if there is one.
-func (t *seat) answerJoinOffer(ctx context.Context) error {
+func (t *membership) answerJoinOffer(ctx context.Context) error {
 	if t.joinOffer == nil {
 		return nil
 	}
-	return t.offered(ctx, t.joinOffer)
+	return t.onOffer(ctx, t.joinOffer)
 }

@@ -23,20 +23,20 @@ func TestGoSDKAnswerIsDelayed(t *testing.T) {
 	}
 	path := "/rtc/v1?join_request=" + url.QueryEscape(base64.URLEncoding.EncodeToString(raw))
 	inBubble(t, func(w *world) {
-		answered := func(p *person) bool { return heard(p, (*livekit.SignalResponse).GetAnswer) != nil }
+		answered := func(p *testClient) bool { return lastReceived(p, (*livekit.SignalResponse).GetAnswer) != nil }
 		ann, ben := w.connect("ann", path, token(t, "ann")), w.connect("ben", path, token(t, "ben"))
 		if answered(ann) {
 			t.Error("the offer was answered before the first candidate")
 		}
-		ann.does(&livekit.SignalRequest_Trickle{Trickle: &livekit.TrickleRequest{
+		ann.do(&livekit.SignalRequest_Trickle{Trickle: &livekit.TrickleRequest{
 			CandidateInit: `{"candidate":"candidate:1 1 udp 1 192.0.2.1 9 typ host","sdpMid":"0"}`,
 		}})
 		if !answered(ann) {
 			t.Error("the offer was not answered after the first candidate")
 		}
-		ann.forget()
+		ann.clearReceived()
 		time.Sleep(2 * time.Second) // virtual time
-		calm()
+		settle()
 		if answered(ann) || !answered(ben) {
 			t.Errorf("answered twice: %t; answered without a candidate: %t", answered(ann), answered(ben))
 		}

@@ -10,13 +10,13 @@ import (
 	"dragoman/bridge"
 )
 
-// layers are those of a picture, lowest first; none without simulcast. Sizes are those that
-// were announced.
+// layers returns a video track's simulcast layers, lowest first, with their announced sizes. It returns nil
+// without simulcast.
 func (x *track) layers() (all []bridge.Layer) {
 	if len(x.rids) < 2 {
 		return nil
 	}
-	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce them there
+	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce layers in this field
 	for i, rid := range x.rids {
 		l := bridge.Layer{RID: rid}
 		if len(sizes) == len(x.rids) {
@@ -27,15 +27,15 @@ func (x *track) layers() (all []bridge.Layer) {
 	return all
 }
 
-// prefer takes how much of pictures the client wants.
-func (t *seat) prefer(_ context.Context, q *livekit.UpdateTrackSettings) error {
+// onTrackSettings stores the client's preferred quality for tracks, and applies it.
+func (t *membership) onTrackSettings(_ context.Context, q *livekit.UpdateTrackSettings) error {
 	look := &livekit.UpdateTrackSettings{Disabled: q.GetDisabled(), Quality: q.GetQuality(), Width: q.GetWidth(), Height: q.GetHeight()}
-	if err := t.reportFailure(storePreference(t, t.down.looks, q.GetTrackSids(), look)); err != nil {
+	if err := t.reportFailure(storePreference(t, t.down.settings, q.GetTrackSids(), look)); err != nil {
 		return err
 	}
 	for _, sid := range q.GetTrackSids() {
-		if at, sent := t.down.names[sid]; sent {
-			if err := t.down.choose(at.pub); err != nil {
+		if at, sent := t.down.bySID[sid]; sent {
+			if err := t.down.selectLayer(at.pub); err != nil {
 				return err
 			}
 		}
@@ -43,38 +43,38 @@ func (t *seat) prefer(_ context.Context, q *livekit.UpdateTrackSettings) error {
 	return nil
 }
 
-// choose has the engine send the layer that the client wants.
-func (d *downlink) choose(pub bridge.Publication) error {
+// selectLayer makes the engine send the layer that the client wants, or pause the track.
+func (d *downlink) selectLayer(pub bridge.Publication) error {
 	if d.sent[pub.ID] == [2]bool{} {
 		return nil
 	}
 	video, audio := trackSID(pub.ID, bridge.Video), trackSID(pub.ID, bridge.Audio)
-	look := d.looks[video]
-	w := bridge.LayerWish{NoMore: look.GetDisabled() || d.fresh[video], Silent: d.looks[audio].GetDisabled() || d.fresh[audio]}
+	look := d.settings[video]
+	w := bridge.LayerWish{NoMore: look.GetDisabled() || d.fresh[video], Silent: d.settings[audio].GetDisabled() || d.fresh[audio]}
 	if look != nil && len(pub.Layers) > 0 {
 		w.RID = layerFor(look, pub.Layers)
 	}
 	return d.peer.Prefer(pub.ID, w)
 }
 
-// chooseAgain is for a picture that is sent and has got other layers.
-func (d *downlink) chooseAgain(pub bridge.Publication) {
+// reselectLayer selects the layer again if the layers of a sent video track have changed.
+func (d *downlink) reselectLayer(pub bridge.Publication) {
 	video := trackSID(pub.ID, bridge.Video)
-	if at, sent := d.names[video]; !sent || slices.Equal(at.pub.Layers, pub.Layers) {
+	if at, sent := d.bySID[video]; !sent || slices.Equal(at.pub.Layers, pub.Layers) {
 		return
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if d.sent[pub.ID][t] {
-			d.names[trackSID(pub.ID, t)] = place{pub, t}
+			d.bySID[trackSID(pub.ID, t)] = trackRef{pub, t}
 		}
 	}
-	if err := d.choose(pub); err != nil {
-		d.t.s.c.Log.Debug("no layer can be chosen", "publication", pub.ID, "err", err) // it has just ended
+	if err := d.selectLayer(pub); err != nil {
+		d.t.s.c.Log.Debug("could not select a simulcast layer", "publication", pub.ID, "err", err) // the publication has just ended
 	}
 }
 
-// layerFor returns the lowest layer that is high enough, or else the best; where sizes are not
-// known, or not asked for, it goes by quality (PROTOCOL.md 10).
+// layerFor returns the lowest layer with at least 90 % of the requested height, or else the highest. If sizes are
+// unknown or not requested, it selects by quality (PROTOCOL.md 10).
 func layerFor(q *livekit.UpdateTrackSettings, layers []bridge.Layer) string {
 	best := layers[len(layers)-1]
 	if q.GetWidth() == 0 || best.Height == 0 {

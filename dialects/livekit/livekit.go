@@ -1,18 +1,17 @@
-// Package livekit speaks LiveKit's client protocol, number 17: protobuf over one WebSocket
-// per client, with one PeerConnection or two. LiveKit's current clients join with it, and
-// programs that were written around a LiveKit server manage rooms by RoomService.
+// Package livekit implements version 17 of LiveKit's client protocol: protobuf over one WebSocket per client, with
+// one or two peer connections. Current LiveKit SDKs can join, and applications written for a LiveKit server can
+// manage rooms through RoomService.
 //
-// One goroutine per connection runs everything of the signalling (dialects.Serve), so there is
-// no lock.
+// All signalling of a connection runs in one goroutine (dialects.Serve), without locks. The main types are:
 //
-//	server    settings and routes; who may come in (door.go, token.go)
-//	speaker   one connection: frames, the table of requests, joining, coming back (resume.go)
-//	seat      one membership: who is here (view.go), what is told of it (render.go)
-//	uplink    what the client sends
-//	downlink  what it gets
-//	chat      text streams, and what else goes over data channels (data.go)
-//	service   RoomService
-//	notifier  webhooks (webhook.go, roomwatch.go)
+//	server        configuration, routes and admission (connect.go, token.go)
+//	connHandler   one connection: frames, request dispatch, join and resume (resume.go)
+//	membership    one participant's view of the room (view.go) and the events sent to it (render.go)
+//	uplink        the tracks that the client publishes
+//	downlink      the tracks that the client subscribes to
+//	dataChannels  chat and other data packets (chat.go, data.go)
+//	service       RoomService
+//	notifier      webhooks (webhook.go, roomwatch.go)
 package livekit
 
 import (
@@ -31,59 +30,62 @@ import (
 // Name is the name of the dialect.
 const Name = "livekit"
 
-// Config is the dialect's own section.
+// Config is the dialects.livekit section of the configuration.
 type Config struct {
-	// The API keys with which programs sign the tokens of clients, and ask RoomService. In development mode without any there is devkey, whose secret is the word secret.
+	// API keys with which applications sign client tokens and call RoomService. If the list is empty in
+	// development mode, the key devkey with the secret "secret" is accepted.
 	Keys []Key
-	// Who joins a room that there is not opens it. Otherwise rooms are made by RoomService, by other dialects and in the configuration.
+	// Create a room when a client joins one that does not exist. If false, rooms must be created by RoomService,
+	// by other dialects or in the configuration.
 	Create bool
 	// Names of rooms that token holders may share with clients that have no credential; * matches any text. In other rooms that a token or RoomService creates, clients of other dialects need an invitation code. In development mode all rooms are open.
 	OpenRooms []string
-	// Packets that may get lost which one client may send within a second, to all or to some. Those above are dropped.
+	// Maximum number of lossy data packets that one client may send per second. Further packets are dropped.
 	Lossy int
 	// Maximum number of fields and list entries in one signalling request. A larger request is refused before it is decoded.
 	MaxRequestElements int
 	// Maximum size in bytes of the request that announces a track, with its name and layers.
 	MaxTrackInfoBytes int
-	// How long after an application has issued a token it is refreshed. A client stays connected beyond that, but needs a new token to reconnect. It never shortens the token's own lifetime.
+	// How long the server keeps refreshing a token, counted from when the application issued it. A client stays
+	// connected beyond that, but needs a new token to reconnect. This never shortens the token's own lifetime.
 	LoginLife time.Duration
-	// Programs that get LiveKit's webhooks: about all rooms, and people of all dialects.
+	// Receivers of LiveKit-format webhooks. Events cover all rooms and participants of all dialects.
 	Webhooks []Webhook
 }
 
 // Key is an API key.
 type Key struct {
-	// What the key is called: tokens say it as their issuer.
+	// Name of the API key. Tokens carry it as their issuer (iss).
 	Key string
-	// What tokens are signed with.
+	// Secret that signs the tokens.
 	Secret bridge.Secret
 }
 
-// DefaultConfig is what holds where the section says nothing.
+// DefaultConfig returns the default settings.
 func DefaultConfig() Config {
 	return Config{Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour}
 }
 
-// Validate says which setting is wrong.
+// Validate returns an error that names the first invalid setting.
 func (c Config) Validate() error {
 	known := map[string]bool{}
 	for i, k := range c.Keys {
 		switch {
 		case k.Key == "" || k.Secret == "":
-			return fmt.Errorf("keys[%d]: give key and secret, or secret_file", i)
+			return fmt.Errorf("keys[%d]: key and secret (or secret_file) are required", i)
 		case known[k.Key]:
-			return fmt.Errorf("keys[%d].key: %q is there twice", i, k.Key)
+			return fmt.Errorf("keys[%d].key: duplicate key %q", i, k.Key)
 		}
 		known[k.Key] = true
 	}
 	if c.MaxRequestElements <= 0 || c.MaxTrackInfoBytes <= 0 {
-		return errors.New("max_request_elements and max_track_info_bytes must be above zero")
+		return errors.New("max_request_elements and max_track_info_bytes must be positive")
 	}
 	if c.LoginLife <= 0 {
 		return errors.New("login_life: must be positive")
 	}
 	if c.Lossy <= 0 {
-		return errors.New("lossy: must be above zero")
+		return errors.New("lossy: must be positive")
 	}
 	return nil
 }
@@ -97,14 +99,14 @@ func New() *Dialect { return &Dialect{} }
 // Name implements dialects.Dialect.
 func (*Dialect) Name() string { return Name }
 
-// Subprotocols implements dialects.Dialect: clients ask for none.
+// Subprotocols implements dialects.Dialect. LiveKit uses no WebSocket subprotocol.
 func (*Dialect) Subprotocols() []string { return nil }
 
-// server is what all connections and requests have.
+// server is the state that all connections and requests share.
 type server struct {
 	cfg       Config
 	env       dialects.Env
-	openRooms *regexp.Regexp // nil: none
+	openRooms *regexp.Regexp // nil if no room is open
 }
 
 // Mount implements dialects.Dialect.
@@ -120,10 +122,10 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		cfg.Keys = []Key{{"devkey", "secret"}}
 	}
 	if len(cfg.Keys) == 0 {
-		env.Log.Info("nobody can join: there is no API key", "set", "dialects.livekit.keys")
+		env.Log.Info("LiveKit clients cannot join: no API key is configured", "set", "dialects.livekit.keys")
 	}
 	for i, w := range cfg.Webhooks {
-		key, err := w.signer(cfg.Keys)
+		key, err := w.signingKey(cfg.Keys)
 		if err != nil {
 			return fmt.Errorf("webhooks[%d].%w", i, err)
 		}
@@ -133,31 +135,31 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err != nil {
 		return fmt.Errorf("open_rooms: %w", err)
 	}
-	(&server{cfg: cfg, env: env, openRooms: openRooms}).mount(mux)
+	(&server{cfg: cfg, env: env, openRooms: openRooms}).registerRoutes(mux)
 	return nil
 }
 
-// mount adds the routes (PROTOCOL.md 2).
-func (d *server) mount(mux dialects.Mux) {
-	mux.Handle("/rtc", open(d.connect(false)))
-	mux.Handle("/rtc/v1", open(d.connect(true)))
-	mux.Handle("/rtc/validate", open(d.validate(false)))
-	mux.Handle("/rtc/v1/validate", open(d.validate(true)))
-	mux.Handle("/{$}", open(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // who does not wait for it does not get it
-	mux.Handle(livekit.RoomServicePathPrefix, open(d.service().ServeHTTP))
+// registerRoutes registers the routes of PROTOCOL.md 2.
+func (d *server) registerRoutes(mux dialects.Mux) {
+	mux.Handle("/rtc", withCORS(d.connectHandler(false)))
+	mux.Handle("/rtc/v1", withCORS(d.connectHandler(true)))
+	mux.Handle("/rtc/validate", withCORS(d.validateHandler(false)))
+	mux.Handle("/rtc/v1/validate", withCORS(d.validateHandler(true)))
+	mux.Handle("/{$}", withCORS(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // the client may have disconnected
+	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler().ServeHTTP))
 }
 
-// Limits of a connection. A client says for each picture on its page how large it is, three
-// times at once (PROTOCOL.md 18.5).
+// limits returns the connection limits. The burst is large because a client sends three track_setting requests for
+// each video on its page in quick succession (PROTOCOL.md 18.5).
 func limits() dialects.Limits {
 	return dialects.Limits{
 		Read: 1 << 20, Rate: 100, Burst: 1000, Ping: 10 * time.Second, Pong: 45 * time.Second,
-		First: -1, // Go's SDK may have nothing to say
+		First: -1, // the Go SDK may send nothing after it connects
 	}
 }
 
-// open lets pages of all origins ask, and read what they are refused with (PROTOCOL.md 2).
-func open(h http.HandlerFunc) http.Handler {
+// withCORS allows requests from any origin, and lets pages read error responses (PROTOCOL.md 2).
+func withCORS(h http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()
 		head.Set("Access-Control-Allow-Origin", "*")

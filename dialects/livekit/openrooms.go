@@ -24,9 +24,9 @@ func (d *server) isOpen(room bridge.RoomID) bool {
 	return d.env.Dev || d.openRooms != nil && d.openRooms.MatchString(string(room))
 }
 
-// protect adds the access rules of a room that a token or RoomService creates. As on a LiveKit
+// withAccessRules adds the access rules of a room that a token or RoomService creates. As on a LiveKit
 // server, only the roomAdmin grant makes a moderator.
-func (d *server) protect(s bridge.Spec) bridge.Spec {
+func (d *server) withAccessRules(s bridge.Spec) bridge.Spec {
 	s.Invited = !d.isOpen(s.ID)
 	if !d.env.Dev {
 		s.Default = bridge.Speaker

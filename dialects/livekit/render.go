@@ -11,183 +11,186 @@ import (
 	"dragoman/dialects"
 )
 
-// renderers has the events that a seat acts on. README.md lists the others.
+// renderers maps room events to their handlers. TestEveryEvent lists the events that are ignored.
 var renderers = dialects.NewRenderers(
-	dialects.On((*seat).roomChanged),
-	dialects.On((*seat).recording),
-	dialects.On((*seat).ended),
-	dialects.On((*seat).relocated),
-	dialects.On((*seat).kicked),
-	dialects.On((*seat).joined),
-	dialects.On((*seat).left),
-	dialects.On((*seat).knocked),
-	dialects.On((*seat).admitted),
-	dialects.On((*seat).entered),
-	dialects.On((*seat).changed),
-	dialects.On((*seat).published),
-	dialects.On((*seat).republished),
-	dialects.On((*seat).unpublished),
-	dialects.On((*seat).talks),
-	dialects.On((*seat).rated),
-	dialects.On((*seat).muteAsked),
-	dialects.On((*seat).saidBy),
-	dialects.On((*seat).told),
-	dialects.On((*seat).peerChanged),
-	dialects.On((*seat).peerNegotiate),
-	dialects.On((*seat).peerStarved),
-	dialects.On((*seat).peerChannel),
-	dialects.On((*seat).peerMessage),
+	dialects.On((*membership).onRoomChanged),
+	dialects.On((*membership).onRecording),
+	dialects.On((*membership).onEnded),
+	dialects.On((*membership).onRelocated),
+	dialects.On((*membership).onKicked),
+	dialects.On((*membership).onJoined),
+	dialects.On((*membership).onLeft),
+	dialects.On((*membership).onKnocked),
+	dialects.On((*membership).onAdmitted),
+	dialects.On((*membership).onEntered),
+	dialects.On((*membership).onChanged),
+	dialects.On((*membership).onPublished),
+	dialects.On((*membership).onPublicationChanged),
+	dialects.On((*membership).onUnpublished),
+	dialects.On((*membership).onTalking),
+	dialects.On((*membership).onQuality),
+	dialects.On((*membership).onMuteAsked),
+	dialects.On((*membership).onSaid),
+	dialects.On((*membership).onData),
+	dialects.On((*membership).onPeerChanged),
+	dialects.On((*membership).onPeerNegotiate),
+	dialects.On((*membership).onPeerStarved),
+	dialects.On((*membership).onPeerChannel),
+	dialects.On((*membership).onPeerMessage),
 )
 
-// event renders a room event for the client.
-func (t *seat) event(ctx context.Context, e bridge.Event) error { return renderers.Render(ctx, t, e) }
+// onEvent translates a room event for the client.
+func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
+	return renderers.Render(ctx, t, e)
+}
 
-func (t *seat) roomChanged(_ context.Context, e bridge.RoomChanged) error {
+func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
 	before := t.room
 	t.room = e.Room
 	if before.About == e.Room.About && before.Max == e.Room.Max {
 		return nil
 	}
-	return t.tellRoom()
+	return t.sendRoomUpdate()
 }
 
-func (t *seat) recording(_ context.Context, e bridge.Recording) error {
+func (t *membership) onRecording(_ context.Context, e bridge.Recording) error {
 	t.room.Recording = e.On
-	return t.tellRoom()
+	return t.sendRoomUpdate()
 }
 
-// ended: the room is gone, or its node is; then the client comes anew.
-func (t *seat) ended(_ context.Context, e bridge.Ended) error {
+// onEnded disconnects the client when the room ends. If only the room's node is going away, the client is asked to
+// reconnect.
+func (t *membership) onEnded(_ context.Context, e bridge.Ended) error {
 	switch e.Reason {
 	case bridge.ByShutdown, bridge.ByMove:
-		return t.s.dismiss(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_RECONNECT)
+		return t.s.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_RECONNECT)
 	case bridge.Unused:
-		return t.s.dismiss(livekit.DisconnectReason_ROOM_CLOSED, livekit.LeaveRequest_DISCONNECT)
+		return t.s.disconnect(livekit.DisconnectReason_ROOM_CLOSED, livekit.LeaveRequest_DISCONNECT)
 	}
-	return t.s.dismiss(livekit.DisconnectReason_ROOM_DELETED, livekit.LeaveRequest_DISCONNECT)
+	return t.s.disconnect(livekit.DisconnectReason_ROOM_DELETED, livekit.LeaveRequest_DISCONNECT)
 }
 
-// relocated: the newcomer wins. Told to come back, both would throw each other out for ever
-// (PROTOCOL.md 19).
-func (t *seat) relocated(_ context.Context, e bridge.Relocated) error {
+// onRelocated disconnects a client whose session has moved. After a duplicate identity the old client must not
+// reconnect, or the two would replace each other forever (PROTOCOL.md 19).
+func (t *membership) onRelocated(_ context.Context, e bridge.Relocated) error {
 	if e.Node != "" {
-		return t.s.dismiss(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_RECONNECT)
+		return t.s.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_RECONNECT)
 	}
-	return t.s.dismiss(livekit.DisconnectReason_DUPLICATE_IDENTITY, livekit.LeaveRequest_DISCONNECT)
+	return t.s.disconnect(livekit.DisconnectReason_DUPLICATE_IDENTITY, livekit.LeaveRequest_DISCONNECT)
 }
 
-func (t *seat) kicked(context.Context, bridge.Kicked) error {
-	return t.s.dismiss(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
+func (t *membership) onKicked(context.Context, bridge.Kicked) error {
+	return t.s.disconnect(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
 }
 
-// nameTime is how long somebody may take to say a name: in some dialects people do so after
-// they have come in.
+// nameTime is how long the announcement of a nameless participant is delayed. In some dialects, clients set their
+// name after they have joined.
 const nameTime = 1500 * time.Millisecond
 
-func (t *seat) joined(_ context.Context, e bridge.Joined) error {
-	if !t.sees(e.P) {
+func (t *membership) onJoined(_ context.Context, e bridge.Joined) error {
+	if !t.isVisible(e.P) {
 		return nil
 	}
 	m := &member{}
-	m.take(e.P)
+	m.update(e.P)
 	t.members[e.P.ID] = m
 	if e.P.Name == "" && e.P.Dialect != Name {
-		m.naming = t.s.c.After(nameTime, func(ctx context.Context) error { return t.introduce(ctx, m) })
+		m.cancelDelay = t.s.c.After(nameTime, func(ctx context.Context) error { return t.announceDelayed(ctx, m) })
 		return nil
 	}
-	return t.update(t.info(m))
+	return t.sendUpdate(t.nextInfo(m))
 }
 
-// introduce tells of a member who was kept back, and takes what it sends.
-func (t *seat) introduce(ctx context.Context, m *member) error {
-	if m.naming == nil {
+// announceDelayed announces a member whose announcement was delayed, and subscribes to its tracks.
+func (t *membership) announceDelayed(ctx context.Context, m *member) error {
+	if m.cancelDelay == nil {
 		return nil
 	}
-	m.naming()
-	m.naming = nil
-	if err := t.update(t.info(m)); err != nil {
+	m.cancelDelay()
+	m.cancelDelay = nil
+	if err := t.sendUpdate(t.nextInfo(m)); err != nil {
 		return err
 	}
-	return t.down.reviewAll(ctx)
+	return t.down.reconcileAll(ctx)
 }
 
-func (t *seat) left(_ context.Context, e bridge.Left) error {
+func (t *membership) onLeft(_ context.Context, e bridge.Left) error {
 	m := t.members[e.P.ID]
 	if m == nil || m == t.me {
 		return nil
 	}
 	delete(t.members, e.P.ID)
-	if m.held() {
-		m.naming()
+	if m.unannounced() {
+		m.cancelDelay()
 		return nil
 	}
-	if err := t.tellTalking(m, false); err != nil { // or else clients keep it among the speakers
+	if err := t.sendTalking(m, false); err != nil { // otherwise clients keep it in their list of active speakers
 		return err
 	}
-	return t.update(t.gone(m, e.Reason))
+	return t.sendUpdate(t.disconnectedInfo(m, e.Reason))
 }
 
-// knocked: who is put back into the waiting room has to come anew, without anybody.
-func (t *seat) knocked(_ context.Context, e bridge.Knocked) error {
+// onKnocked makes a client that was sent back to the waiting room reconnect, so that it sees an empty room.
+func (t *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 	if e.P.ID != t.self.ID || t.waiting {
 		return nil
 	}
-	return t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 }
 
-func (t *seat) admitted(ctx context.Context, _ bridge.Admitted) error {
+func (t *membership) onAdmitted(ctx context.Context, _ bridge.Admitted) error {
 	err := t.session.Do(ctx, bridge.Enter{})
 	if err == nil || bridge.CodeOf(err) == bridge.Forbidden {
-		return nil // Entered comes; or the moderator thought better of it
+		return nil // Entered follows, unless the moderator has withdrawn the admission
 	}
-	return t.s.dismiss(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
+	return t.s.disconnect(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
 }
 
-// entered tells one who has waited who is here.
-func (t *seat) entered(ctx context.Context, e bridge.Entered) error {
+// onEntered sends the room's state to a client that was admitted from the waiting room.
+func (t *membership) onEntered(ctx context.Context, e bridge.Entered) error {
 	t.waiting = false
-	t.look(e.At)
-	t.data.remember(ctx, e.At.Chat)
+	t.loadSnapshot(e.At)
+	t.data.sendHistory(ctx, e.At.Chat)
 	var all []*livekit.ParticipantInfo
 	for _, m := range t.members {
-		all = append(all, t.info(m))
+		all = append(all, t.nextInfo(m))
 	}
-	if err := t.update(all...); err != nil {
+	if err := t.sendUpdate(all...); err != nil {
 		return err
 	}
-	if err := t.tellTalkers(e.At); err != nil {
+	if err := t.sendActiveSpeakers(e.At); err != nil {
 		return err
 	}
-	if err := t.tellRoom(); err != nil {
+	if err := t.sendRoomUpdate(); err != nil {
 		return err
 	}
-	return t.down.reviewAll(ctx)
+	return t.down.reconcileAll(ctx)
 }
 
-func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
+func (t *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 	m := t.members[e.P.ID]
 	if m == nil {
 		return nil
 	}
-	before := m.is
-	m.take(e.P)
-	if m.held() {
+	before := m.handle
+	m.update(e.P)
+	if m.unannounced() {
 		if e.P.Name == "" {
 			return nil
 		}
-		return t.introduce(ctx, m)
+		return t.announceDelayed(ctx, m)
 	}
-	if m.is == before {
-		return nil // away, and such
+	if m.handle == before {
+		return nil // nothing that clients see has changed (Away, for example)
 	}
-	if err := t.update(t.info(m)); err != nil {
+	if err := t.sendUpdate(t.nextInfo(m)); err != nil {
 		return err
 	}
 	if m != t.me {
-		if m.who().only == before.Value().only {
+		if m.view().only == before.Value().only {
 			return nil
 		}
-		return t.allowance(ctx, m)
+		return t.sendSubscriptionPermissions(ctx, m)
 	}
 	could := t.self.Can
 	t.self = e.P
@@ -195,24 +198,25 @@ func (t *seat) changed(ctx context.Context, e bridge.Changed) error {
 		return err
 	}
 	if could != e.P.Can {
-		if err := t.down.reviewAll(ctx); err != nil {
+		if err := t.down.reconcileAll(ctx); err != nil {
 			return err
 		}
 	}
-	return t.refresh(ctx)
+	return t.refreshToken(ctx)
 }
 
-func (t *seat) published(ctx context.Context, e bridge.Published) error {
-	return t.shown(ctx, e.Pub, false)
+func (t *membership) onPublished(ctx context.Context, e bridge.Published) error {
+	return t.updatePublication(ctx, e.Pub, false)
 }
 
-func (t *seat) republished(ctx context.Context, e bridge.PublicationChanged) error {
-	return t.shown(ctx, e.Pub, e.By != t.self.ID)
+func (t *membership) onPublicationChanged(ctx context.Context, e bridge.PublicationChanged) error {
+	return t.updatePublication(ctx, e.Pub, e.By != t.self.ID)
 }
 
-// shown tells what somebody sends. The client must know of a track before it comes
-// (PROTOCOL.md 7). others says that somebody else has changed it than its owner.
-func (t *seat) shown(ctx context.Context, pub bridge.Publication, others bool) error {
+// updatePublication sends a participant update for a publication, and then subscribes: the client must know a
+// track before its SDP arrives (PROTOCOL.md 7). others is true if a participant other than the owner made the
+// change.
+func (t *membership) updatePublication(ctx context.Context, pub bridge.Publication, others bool) error {
 	m := t.members[pub.Owner]
 	if m == nil {
 		return nil
@@ -223,20 +227,20 @@ func (t *seat) shown(ctx context.Context, pub bridge.Publication, others bool) e
 		m.pubs = append(m.pubs, pub)
 	}
 	if m == t.me {
-		if err := t.up.settle(pub, others); err != nil {
+		if err := t.up.syncMute(pub, others); err != nil {
 			return err
 		}
 	}
-	if m.held() {
-		return nil // it is told with its name
+	if m.unannounced() {
+		return nil // announceDelayed sends the tracks later
 	}
-	if err := t.update(t.info(m)); err != nil || m == t.me {
+	if err := t.sendUpdate(t.nextInfo(m)); err != nil || m == t.me {
 		return err
 	}
-	return t.down.review(ctx, pub)
+	return t.down.reconcile(ctx, pub)
 }
 
-func (t *seat) unpublished(ctx context.Context, e bridge.Unpublished) error {
+func (t *membership) onUnpublished(ctx context.Context, e bridge.Unpublished) error {
 	m := t.members[e.Pub.Owner]
 	if m == nil {
 		return nil
@@ -244,71 +248,71 @@ func (t *seat) unpublished(ctx context.Context, e bridge.Unpublished) error {
 	m.pubs = slices.DeleteFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == e.Pub.ID })
 	e.Pub.Audio, e.Pub.Video = bridge.Absent, bridge.Absent
 	if m == t.me {
-		if err := t.up.over(e.Pub.ID); err != nil {
+		if err := t.up.onUnpublished(e.Pub.ID); err != nil {
 			return err
 		}
 	}
-	if m.held() {
+	if m.unannounced() {
 		return nil
 	}
-	if err := t.update(t.info(m)); err != nil || m == t.me {
+	if err := t.sendUpdate(t.nextInfo(m)); err != nil || m == t.me {
 		return err
 	}
-	return t.down.review(ctx, e.Pub)
+	return t.down.reconcile(ctx, e.Pub)
 }
 
-// talks tells who speaks. How loud is not known here.
-func (t *seat) talks(_ context.Context, e bridge.Talking) error {
+// onTalking reports a change of the active speakers. The audio level is not known here.
+func (t *membership) onTalking(_ context.Context, e bridge.Talking) error {
 	m := t.members[e.ID]
-	if m == nil || m.held() {
+	if m == nil || m.unannounced() {
 		return nil
 	}
-	return t.tellTalking(m, e.On)
+	return t.sendTalking(m, e.On)
 }
 
-// tellTalking tells whether a member speaks, unless the client knows.
-func (t *seat) tellTalking(m *member, on bool) error {
+// sendTalking reports whether a member is speaking, if that has changed.
+func (t *membership) sendTalking(m *member, on bool) error {
 	if m.talks == on {
 		return nil
 	}
-	return t.tellSpeakers(m.speaks(on))
+	return t.sendSpeakersChanged(m.speakerInfo(on))
 }
 
-// tellTalkers tells a client that has come, or come back, who speaks. It repeats what was told of
-// the others, which may have been lost with a connection.
-func (t *seat) tellTalkers(at bridge.Snapshot) error {
+// sendActiveSpeakers sends the active speakers after a join or resume. It also repeats the state of earlier
+// speakers, because those updates may have been lost with the old connection.
+func (t *membership) sendActiveSpeakers(at bridge.Snapshot) error {
 	var all []*livekit.SpeakerInfo
 	for _, p := range append([]bridge.Participant{at.Self}, at.Participants...) {
 		if m := t.members[p.ID]; m != nil && (p.Talking || m.talked) {
-			all = append(all, m.speaks(p.Talking))
+			all = append(all, m.speakerInfo(p.Talking))
 		}
 	}
 	if len(all) == 0 {
 		return nil
 	}
-	return t.tellSpeakers(all...)
+	return t.sendSpeakersChanged(all...)
 }
 
-// speaks returns what tells a client whether the member speaks, and takes it for told.
-func (m *member) speaks(on bool) *livekit.SpeakerInfo {
+// speakerInfo returns the member's SpeakerInfo, and records it as sent.
+func (m *member) speakerInfo(on bool) *livekit.SpeakerInfo {
 	m.talks, m.talked = on, true
-	s := &livekit.SpeakerInfo{Sid: m.who().sid, Active: on}
+	s := &livekit.SpeakerInfo{Sid: m.view().sid, Active: on}
 	if on {
 		s.Level = 0.5
 	}
 	return s
 }
 
-func (t *seat) tellSpeakers(all ...*livekit.SpeakerInfo) error {
+func (t *membership) sendSpeakersChanged(all ...*livekit.SpeakerInfo) error {
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SpeakersChanged{
 		SpeakersChanged: &livekit.SpeakersChanged{Speakers: all},
 	}})
 }
 
-// muteAsked has the client mute itself: it obeys.
-func (t *seat) muteAsked(_ context.Context, e bridge.MuteAsked) error {
+// onMuteAsked sends mute messages for the matching tracks. LiveKit clients obey them without asking the user.
+func (t *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 	for _, one := range t.up.tracks {
-		if one.is == e.Track && one.of.src == bridge.Camera && !one.info.Muted {
+		if one.kind == e.Track && one.pub.src == bridge.Camera && !one.info.Muted {
 			if err := t.muteClient(one.info.Sid); err != nil {
 				return err
 			}
@@ -317,6 +321,6 @@ func (t *seat) muteAsked(_ context.Context, e bridge.MuteAsked) error {
 	return nil
 }
 
-func (t *seat) muteClient(sid string) error {
+func (t *membership) muteClient(sid string) error {
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Mute{Mute: &livekit.MuteTrackRequest{Sid: sid, Muted: true}}})
 }

@@ -9,11 +9,11 @@ import (
 	"dragoman/dialects"
 )
 
-// Requests names all that clients can ask: by the path, by the name in SignalRequest, by the
-// name in DataPacket after "data", and the calls of RoomService.
+// Requests lists every request that clients can send: HTTP paths, SignalRequest fields, DataPacket fields with the
+// prefix "data", and RoomService methods.
 func (*Dialect) Requests() []string {
 	var routes dialects.Patterns
-	(&server{}).mount(&routes)
+	(&server{}).registerRoutes(&routes)
 	all := []string(routes)
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
 		all = append(all, string(name))

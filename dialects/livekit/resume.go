@@ -12,80 +12,79 @@ import (
 	"dragoman/dialects"
 )
 
-// How long a seat is kept for a client that has lost its connection, and how long somebody
-// who comes back waits until the old connection has given it up (PROTOCOL.md 14).
+// keepTime is how long a disconnected client can resume its session. yieldTime is how long a resuming client waits
+// for the old connection to release the session, polling every yieldPoll (PROTOCOL.md 14).
 const (
 	keepTime  = 20 * time.Second
 	yieldTime = 3 * time.Second
-	yieldLook = 50 * time.Millisecond
+	yieldPoll = 50 * time.Millisecond
 )
 
-// kept is what stands in the store for a seat that waits for its client.
-type kept struct {
+// storedSession is the store's record of a session that can be resumed.
+type storedSession struct {
 	SID   string
 	Token string
 }
 
-// ticket is the name under which it stands there. Whoever has a token for the identity may
-// have the seat.
-func ticket(room bridge.RoomID, identity string) bridge.Secret {
+// sessionKey returns the store key of a storedSession. Any valid token for the identity may resume the session.
+func sessionKey(room bridge.RoomID, identity string) bridge.Secret {
 	return bridge.Secret("livekit " + participantID(room, identity).String())
 }
 
-// keep gives the seat up for the client's next connection, on whichever node that is.
-func (s *speaker) keep(ctx context.Context) {
-	t := s.seat
+// storeForResume detaches the session and stores it for the client's next connection, on any node.
+func (s *connHandler) storeForResume(ctx context.Context) {
+	t := s.membership
 	s.c.Release(t.session)
 	t.session.Memo = t
 	token := t.session.Detach(ctx, keepTime)
 	if token == "" || s.d.env.Store == nil {
-		return // it has left, or does when the time is over
+		return // the participant has left, or leaves after keepTime
 	}
-	value, err := json.Marshal(kept{participantSID(t.self), string(token)})
+	value, err := json.Marshal(storedSession{participantSID(t.self), string(token)})
 	if err == nil {
-		err = s.d.env.Store.Tickets().Put(ctx, ticket(t.room.ID, s.Identity), value, time.Now().Add(keepTime))
+		err = s.d.env.Store.Tickets().Put(ctx, sessionKey(t.room.ID, s.Identity), value, time.Now().Add(keepTime))
 	}
 	if err != nil {
-		s.c.Log.Warn("a seat cannot be kept", "err", err)
+		s.c.Log.Warn("could not store the session for resumption; the client will have to rejoin", "err", err)
 	}
 }
 
-// comeBack gives the client its seat again. Where that is gone, or its connections are,
-// it comes anew: an error before the upgrade would send it away for good (PROTOCOL.md 14).
-func (s *speaker) comeBack(ctx context.Context) error {
-	session, err := s.d.reclaim(ctx, s.room, s.Identity, s.sid)
+// resumeSession resumes the client's session. If the session or its peer connections are gone, the client is asked
+// for a full reconnect; an HTTP error before the upgrade would make it give up (PROTOCOL.md 14).
+func (s *connHandler) resumeSession(ctx context.Context) error {
+	session, err := s.d.reclaimSession(ctx, s.room, s.Identity, s.sid)
 	if err != nil {
-		s.c.Log.Debug("no seat to come back to", "err", err)
-		return s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		s.c.Log.Debug("could not resume the session; asking the client to reconnect", "err", err)
+		return s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	session.WakeBy(s.c.Wake())
 	s.c.Attach(session)
-	t, ok := session.Memo.(*seat)
-	if !ok { // it was on another node
-		return s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	t, ok := session.Memo.(*membership)
+	if !ok { // the peer connections were on another node
+		return s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	session.Memo, t.renewal = nil, nil
-	s.seat, t.s, t.session = t, s, session
+	s.membership, t.s, t.session = t, s, session
 	t.data.attach()
 	return t.resume(ctx)
 }
 
-// reclaim takes a seat that was kept. Its old connection may not know yet that it is lost,
-// and is told so.
-func (d *server) reclaim(ctx context.Context, room bridge.RoomID, identity, sid string) (*bridge.Session, error) {
+// reclaimSession takes over a stored session. If the old connection has not yet noticed that it is lost, it is
+// asked to release the session.
+func (d *server) reclaimSession(ctx context.Context, room bridge.RoomID, identity, sid string) (*bridge.Session, error) {
 	if d.env.Store == nil {
-		return nil, bridge.Errorf(bridge.NotFound, "seats are not kept")
+		return nil, bridge.Errorf(bridge.NotFound, "cannot resume: no store is configured")
 	}
 	ctx, cancel := context.WithTimeout(ctx, yieldTime)
 	defer cancel()
-	look := time.NewTicker(yieldLook)
+	look := time.NewTicker(yieldPoll)
 	defer look.Stop()
 	for asked := false; ; asked = true {
-		data, err := d.env.Store.Tickets().Take(ctx, ticket(room, identity))
+		data, err := d.env.Store.Tickets().Take(ctx, sessionKey(room, identity))
 		if err == nil {
-			var k kept
+			var k storedSession
 			if err := json.Unmarshal(data, &k); err != nil || sid != "" && k.SID != sid {
-				return nil, bridge.Errorf(bridge.NotFound, "another session is kept")
+				return nil, bridge.Errorf(bridge.NotFound, "cannot resume: the stored session has a different sid")
 			}
 			return d.env.Host.Resume(ctx, bridge.ResumeToken(k.Token))
 		}
@@ -93,7 +92,7 @@ func (d *server) reclaim(ctx context.Context, room bridge.RoomID, identity, sid 
 			return nil, err
 		}
 		if !asked {
-			err = d.command(ctx, room, bridge.Send{To: participantID(room, identity), Topic: topicYield})
+			err = d.runCommand(ctx, room, bridge.Send{To: participantID(room, identity), Topic: topicYield})
 			if err != nil {
 				return nil, err
 			}
@@ -106,26 +105,26 @@ func (d *server) reclaim(ctx context.Context, room bridge.RoomID, identity, sid 
 	}
 }
 
-// yield gives up the connection for a newer one of the same client.
-func (t *seat) yield() error {
-	return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "you have come back elsewhere"}
+// yield closes the connection in favour of a newer one of the same client.
+func (t *membership) yield() error {
+	return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "replaced by a newer connection"}
 }
 
-// resume tells the client what has changed, and looks for new ways to it (PROTOCOL.md 14).
-func (t *seat) resume(ctx context.Context) error {
+// resume sends the client the room's current state and restarts ICE (PROTOCOL.md 14).
+func (t *membership) resume(ctx context.Context) error {
 	before, at := t.members, t.session.At
-	t.look(at)
-	t.down.forget()
+	t.loadSnapshot(at)
+	t.down.dropEnded()
 	err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
-		IceServers: t.iceServers(), ServerInfo: serverInfo(), LastMessageSeq: t.heard,
+		IceServers: t.iceServers(), ServerInfo: serverInfo(), LastMessageSeq: t.lastSequence,
 	}}})
 	if err != nil {
 		return err
 	}
-	if err := t.retell(before, at); err != nil {
+	if err := t.resendParticipants(before, at); err != nil {
 		return err
 	}
-	if err := t.tellRoom(); err != nil {
+	if err := t.sendRoomUpdate(); err != nil {
 		return err
 	}
 	if err := t.up.revokeForbidden(ctx); err != nil {
@@ -135,50 +134,51 @@ func (t *seat) resume(ctx context.Context) error {
 	t.up.watchDemand()
 	t.watchQuality(bridge.Usage{}, 0)
 	for _, x := range t.up.tracks {
-		x.told.layers = 0                               // the last update may have been lost
-		if err := t.up.release(ctx, x.of); err != nil { // the old connection's timers are gone
+		x.demand.layers = 0                                     // the last update may have been lost
+		if err := t.up.publishDelayed(ctx, x.pub); err != nil { // the old connection's timers are gone
 			return err
 		}
 	}
-	if err := t.refresh(ctx); err != nil {
+	if err := t.refreshToken(ctx); err != nil {
 		return err
 	}
-	if err := t.down.restart(ctx); err != nil {
+	if err := t.down.restartICE(ctx); err != nil {
 		return err
 	}
-	return t.down.reviewAll(ctx)
+	return t.down.reconcileAll(ctx)
 }
 
-// retell tells a client who is here and who speaks; before is whom it knows.
-func (t *seat) retell(before map[bridge.ParticipantID]*member, at bridge.Snapshot) error {
+// resendParticipants sends all participants and active speakers after a resume. before holds the members that the
+// client knew; those that have left are sent as disconnected.
+func (t *membership) resendParticipants(before map[bridge.ParticipantID]*member, at bridge.Snapshot) error {
 	var all []*livekit.ParticipantInfo
 	for id, m := range before {
-		if t.members[id] != nil || m.held() {
+		if t.members[id] != nil || m.unannounced() {
 			continue
 		}
-		if err := t.tellTalking(m, false); err != nil {
+		if err := t.sendTalking(m, false); err != nil {
 			return err
 		}
-		all = append(all, t.gone(m, bridge.ByWish))
+		all = append(all, t.disconnectedInfo(m, bridge.ByWish))
 	}
-	all = append(all, t.info(t.me))
+	all = append(all, t.nextInfo(t.me))
 	for _, m := range t.members {
 		if m != t.me {
-			all = append(all, t.info(m))
+			all = append(all, t.nextInfo(m))
 		}
 	}
-	if err := t.update(all...); err != nil {
+	if err := t.sendUpdate(all...); err != nil {
 		return err
 	}
-	return t.tellTalkers(at)
+	return t.sendActiveSpeakers(at)
 }
 
-// sync takes what the client has after it came back. Tracks that we do not know are published
-// anew only by one who comes anew.
-func (t *seat) sync(ctx context.Context, q *livekit.SyncState) error {
+// onSyncState checks the client's state after a resume. If the client has tracks that the server does not know, it
+// must reconnect in full to publish them again.
+func (t *membership) onSyncState(ctx context.Context, q *livekit.SyncState) error {
 	for _, p := range q.GetPublishTracks() {
 		if t.up.bySID(p.GetTrack().GetSid()) == nil {
-			return t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+			return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 		}
 	}
 	return nil

@@ -23,8 +23,8 @@ func issueTime(c *jwt.RegisteredClaims) time.Time {
 	return time.Time{}
 }
 
-// login returns the login that the token stands for. A token without an identity has no user.
-func (p pass) login() gate.Login {
+// login returns the login that the token represents. A token without an identity has no user.
+func (p accessToken) login() gate.Login {
 	if p.Identity == "" {
 		return gate.Login{}
 	}
@@ -32,7 +32,7 @@ func (p pass) login() gate.Login {
 }
 
 // verifyLogin refuses a revoked token, and sets how long a valid one may be refreshed.
-func (d *server) verifyLogin(ctx context.Context, p pass) (pass, error) {
+func (d *server) verifyLogin(ctx context.Context, p accessToken) (accessToken, error) {
 	l, err := d.env.VerifyLogin(ctx, p.login())
 	p.issued, p.refreshUntil = l.Issued, l.Issued.Add(d.cfg.LoginLife)
 	return p, err
@@ -40,7 +40,7 @@ func (d *server) verifyLogin(ctx context.Context, p pass) (pass, error) {
 
 // signRefreshed signs the successor of a token. It keeps the original "iat", so that a refresh
 // neither escapes a revocation nor extends Config.LoginLife.
-func (p pass) signRefreshed(grants *auth.ClaimGrants) (string, error) {
+func (p accessToken) signRefreshed(grants *auth.ClaimGrants) (string, error) {
 	now := time.Now()
 	expires := now.Add(2 * refreshTime)
 	if !p.expires.IsZero() && expires.After(p.refreshUntil) {
@@ -59,9 +59,9 @@ func (p pass) signRefreshed(grants *auth.ClaimGrants) (string, error) {
 	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(p.key.Secret))
 }
 
-// watchLogin disconnects the client for good when its token is revoked.
-func (s *speaker) watchLogin() {
+// watchLogin disconnects the client permanently when its token is revoked.
+func (s *connHandler) watchLogin() {
 	s.c.WatchLogin(s.login(), func(context.Context) error {
-		return s.dismiss(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
+		return s.disconnect(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
 	})
 }

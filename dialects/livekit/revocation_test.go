@@ -18,8 +18,8 @@ func (w *world) acceptsToken(token string) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-func (p *person) refreshedToken() string {
-	return heard(p, func(m *livekit.SignalResponse) *livekit.SignalResponse_RefreshToken {
+func (p *testClient) refreshedToken() string {
+	return lastReceived(p, func(m *livekit.SignalResponse) *livekit.SignalResponse_RefreshToken {
 		r, _ := m.Message.(*livekit.SignalResponse_RefreshToken)
 		return r
 	}).RefreshToken
@@ -37,17 +37,17 @@ func TestRevokedIdentity(t *testing.T) {
 		if _, err := w.Env.Revocations.Revoke(t.Context(), "livekit:ann", 0); err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(time.Second) // the next sweep is still to come
-		ann.does(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{Name: "Annie"}})
+		<-time.After(time.Second) // the next revocation sweep has not run yet
+		ann.do(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{Name: "Annie"}})
 		w.AwaitSweeps()
-		leave := heard(ann, (*livekit.SignalResponse).GetLeave)
+		leave := lastReceived(ann, (*livekit.SignalResponse).GetLeave)
 		if leave.GetReason() != livekit.DisconnectReason_PARTICIPANT_REMOVED || leave.GetAction() != livekit.LeaveRequest_DISCONNECT {
 			t.Errorf("leave request: %v", leave)
 		}
 		if o, r := w.acceptsToken(original), w.acceptsToken(ann.refreshedToken()); o || r {
 			t.Errorf("accepted after the revocation: original %t, refreshed %t", o, r)
 		}
-		if heard(bob, (*livekit.SignalResponse).GetLeave) != nil || !w.acceptsToken(bob.refreshedToken()) {
+		if lastReceived(bob, (*livekit.SignalResponse).GetLeave) != nil || !w.acceptsToken(bob.refreshedToken()) {
 			t.Error("another identity lost access")
 		}
 		if !w.acceptsToken(token(t, "ann")) {

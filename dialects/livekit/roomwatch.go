@@ -13,25 +13,25 @@ import (
 
 // roomWatch turns the events of one room into webhook events (PROTOCOL.md 16).
 type roomWatch struct {
-	session *bridge.Session
-	send    func(*livekit.WebhookEvent)
-	room    bridge.Info
-	people  map[bridge.ParticipantID]person
-	pubs    map[bridge.PublicationID]bridge.Publication
+	session      *bridge.Session
+	send         func(*livekit.WebhookEvent)
+	room         bridge.Info
+	participants map[bridge.ParticipantID]participantView
+	pubs         map[bridge.PublicationID]bridge.Publication
 }
 
 func watchRoom(s *bridge.Session, send func(*livekit.WebhookEvent)) *roomWatch {
-	w := &roomWatch{send: send, room: s.At.Room, people: map[bridge.ParticipantID]person{}, pubs: map[bridge.PublicationID]bridge.Publication{}}
+	w := &roomWatch{send: send, room: s.At.Room, participants: map[bridge.ParticipantID]participantView{}, pubs: map[bridge.PublicationID]bridge.Publication{}}
 	w.emit("room_started", nil, nil)
 	w.sync(s)
 	return w
 }
 
-// emit sends an event. The ids of those about rooms and participants depend only on their
-// subject, so a node that takes the room over repeats them under the same ids. A track may come
-// back under its sid, so those events get random ids.
+// emit sends a webhook event. The ids of room and participant events depend only on their subject, so a node that
+// takes the room over repeats them with the same ids. A track may be republished under the same sid, so track
+// events get random ids.
 func (w *roomWatch) emit(kind string, p *livekit.ParticipantInfo, t *livekit.TrackInfo) {
-	w.room.Members = len(w.people)
+	w.room.Members = len(w.participants)
 	room := roomInfo(w.room)
 	unique := fmt.Sprint(p.GetJoinedAtMs())
 	if t != nil {
@@ -39,90 +39,91 @@ func (w *roomWatch) emit(kind string, p *livekit.ParticipantInfo, t *livekit.Tra
 	}
 	w.send(&livekit.WebhookEvent{
 		Event: kind, Room: room, Participant: p, Track: t, CreatedAt: time.Now().Unix(),
-		Id: sid("EV_", kind, room.Sid, p.GetSid(), unique),
+		Id: deriveSID("EV_", kind, room.Sid, p.GetSid(), unique),
 	})
 }
 
-// sync takes a new seat, and reports how its snapshot differs from what receivers know.
+// sync switches to a new session, and reports how its snapshot differs from the state already reported.
 func (w *roomWatch) sync(s *bridge.Session) {
 	at := s.At
 	w.session, w.room, s.At = s, at.Room, bridge.Snapshot{}
 	w.prune(at, livekit.DisconnectReason_UNKNOWN_REASON)
 	for _, p := range at.Participants {
-		w.present(p)
+		w.updateParticipant(p)
 	}
 	for _, p := range at.Publications {
-		w.tracks(p)
+		w.updateTracks(p)
 	}
 }
 
-// prune reports the end of all that a snapshot does not have.
+// prune reports the end of all publications and participants that are missing from a snapshot.
 func (w *roomWatch) prune(at bridge.Snapshot, why livekit.DisconnectReason) {
 	for id, pub := range w.pubs {
 		if !slices.ContainsFunc(at.Publications, func(p bridge.Publication) bool { return p.ID == id }) {
-			w.unpublished(pub)
+			w.onUnpublished(pub)
 		}
 	}
-	for id := range w.people {
+	for id := range w.participants {
 		if !slices.ContainsFunc(at.Participants, func(p bridge.Participant) bool { return p.ID == id }) {
-			w.left(id, why)
+			w.onLeft(id, why)
 		}
 	}
 }
 
-func (w *roomWatch) event(e bridge.Event) {
+func (w *roomWatch) onEvent(e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.RoomChanged:
 		w.room = e.Room
 	case bridge.Joined:
-		w.present(e.P)
+		w.updateParticipant(e.P)
 	case bridge.Changed:
-		if _, inside := w.people[e.P.ID]; inside {
-			w.present(e.P)
+		if _, inside := w.participants[e.P.ID]; inside {
+			w.updateParticipant(e.P)
 		}
 	case bridge.Left:
-		w.left(e.P.ID, disconnectReason(e.Reason))
+		w.onLeft(e.P.ID, disconnectReason(e.Reason))
 	case bridge.Published:
-		w.tracks(e.Pub)
+		w.updateTracks(e.Pub)
 	case bridge.PublicationChanged:
-		w.tracks(e.Pub)
+		w.updateTracks(e.Pub)
 	case bridge.Unpublished:
-		w.unpublished(e.Pub)
+		w.onUnpublished(e.Pub)
 	case bridge.Ended:
-		if e.Reason != bridge.ByMove { // then it goes on at another node
+		if e.Reason != bridge.ByMove { // a moved room continues on another node
 			w.prune(bridge.Snapshot{}, livekit.DisconnectReason_ROOM_DELETED)
 			w.emit("room_finished", nil, nil)
 		}
 	}
 }
 
-// present notes a participant. A new sid is a new connection of the same identity.
-func (w *roomWatch) present(p bridge.Participant) {
-	who := personOf(p)
-	isNew := w.people[p.ID].sid != who.sid
+// updateParticipant stores a participant and reports its join. A new sid means a new connection of the same
+// identity.
+func (w *roomWatch) updateParticipant(p bridge.Participant) {
+	who := viewOf(p)
+	isNew := w.participants[p.ID].sid != who.sid
 	if isNew {
-		w.left(p.ID, livekit.DisconnectReason_DUPLICATE_IDENTITY)
+		w.onLeft(p.ID, livekit.DisconnectReason_DUPLICATE_IDENTITY)
 	}
-	w.people[p.ID] = who
+	w.participants[p.ID] = who
 	if isNew {
 		w.emit("participant_joined", who.info(nil), nil)
 	}
 }
 
-func (w *roomWatch) left(id bridge.ParticipantID, why livekit.DisconnectReason) {
-	who, inside := w.people[id]
+func (w *roomWatch) onLeft(id bridge.ParticipantID, why livekit.DisconnectReason) {
+	who, inside := w.participants[id]
 	if !inside {
 		return
 	}
-	delete(w.people, id)
+	delete(w.participants, id)
 	i := who.info(nil)
 	i.State, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, why
 	w.emit("participant_left", i, nil)
 }
 
-// tracks reports those that a publication has gained or lost.
-func (w *roomWatch) tracks(pub bridge.Publication) {
-	who, inside := w.people[pub.Owner]
+// updateTracks reports the tracks that a publication has gained or lost.
+func (w *roomWatch) updateTracks(pub bridge.Publication) {
+	who, inside := w.participants[pub.Owner]
 	if !inside {
 		return
 	}
@@ -138,8 +139,8 @@ func (w *roomWatch) tracks(pub bridge.Publication) {
 	}
 }
 
-func (w *roomWatch) unpublished(pub bridge.Publication) {
+func (w *roomWatch) onUnpublished(pub bridge.Publication) {
 	pub.Audio, pub.Video = bridge.Absent, bridge.Absent
-	w.tracks(pub)
+	w.updateTracks(pub)
 	delete(w.pubs, pub.ID)
 }

@@ -8,24 +8,24 @@ import (
 	"dragoman/bridge"
 )
 
-// line is an m-line, as far as it matters which track is on it.
-type line struct {
+// mediaSection holds the parts of an SDP media section that identify its track.
+type mediaSection struct {
 	kind, mid     string
-	sends, gets   bool // the author of the description does
+	sends, gets   bool // direction, from the viewpoint of the SDP's author
 	stream, track string
-	rids          []string // of simulcast, lowest first
+	rids          []string // simulcast layers, lowest first
 }
 
-// lines reads the m-lines of sound and picture in a description.
-func lines(s bridge.SDP) (all []line) {
+// mediaSections parses the audio and video sections of an SDP.
+func mediaSections(s bridge.SDP) (all []mediaSection) {
 	for _, section := range strings.Split(string(s), "\nm=")[1:] {
 		kind, rest, _ := strings.Cut(section, " ")
 		if kind != "audio" && kind != "video" {
 			continue
 		}
-		l := line{kind: kind, sends: true, gets: true}
+		l := mediaSection{kind: kind, sends: true, gets: true}
 		for text := range strings.Lines(rest) {
-			l.read(strings.TrimRight(text, "\r\n"))
+			l.parseAttribute(strings.TrimRight(text, "\r\n"))
 		}
 		if port, _, _ := strings.Cut(rest, " "); port == "0" && !strings.Contains(rest, "a=bundle-only") {
 			l.sends, l.gets = false, false
@@ -35,8 +35,8 @@ func lines(s bridge.SDP) (all []line) {
 	return all
 }
 
-// read takes in one attribute.
-func (l *line) read(text string) {
+// parseAttribute applies one SDP attribute line.
+func (l *mediaSection) parseAttribute(text string) {
 	key, value, _ := strings.Cut(strings.TrimPrefix(text, "a="), ":")
 	switch key {
 	case "mid":
@@ -49,11 +49,11 @@ func (l *line) read(text string) {
 		_, list, _ := strings.Cut(value, "send ")
 		list, _, _ = strings.Cut(list, " ")
 		for rid := range strings.SplitSeq(list, ";") {
-			if rid, _, _ = strings.Cut(strings.TrimPrefix(rid, "~"), ","); rid != "" && len(l.rids) <= bridge.MaxLayers { // one too many, which the room refuses
+			if rid, _, _ = strings.Cut(strings.TrimPrefix(rid, "~"), ","); rid != "" && len(l.rids) <= bridge.MaxLayers { // keep one more than the limit, so that the room refuses the track
 				l.rids = append(l.rids, copyID(strings.TrimPrefix(rid, "~")))
 			}
 		}
-		// Browsers offer the lowest first, the Rust core the best.
+		// Browsers list the lowest layer first, the Rust SDK core the highest.
 		slices.SortStableFunc(l.rids, func(a, b string) int { return slices.Index(ridsByQuality, a) - slices.Index(ridsByQuality, b) })
 	}
 }
@@ -66,14 +66,14 @@ func copyID(s string) string { return strings.Clone(s[:min(len(s), maxID)]) }
 
 func fromFirefox(s bridge.SDP) bool { return strings.Contains(string(s), "\no=mozilla") }
 
-// kinds are what descriptions call tracks.
+// kinds maps bridge.Track to the SDP media type.
 var kinds = [...]string{bridge.Audio: "audio", bridge.Video: "video"}
 
-// carried says which track of ours is on which m-line of a description of ours: some clients
-// know it from nothing else (PROTOCOL.md 8).
-func carried(s bridge.SDP) map[string]string {
+// tracksByMid maps each mid in a server SDP to the sid of its track. Some clients have no other way to identify a
+// track (PROTOCOL.md 8).
+func tracksByMid(s bridge.SDP) map[string]string {
 	all := map[string]string{}
-	for _, l := range lines(s) {
+	for _, l := range mediaSections(s) {
 		if _, track, ok := strings.Cut(l.stream, "|"); ok && l.sends {
 			all[l.mid] = track
 		}
@@ -81,11 +81,10 @@ func carried(s bridge.SDP) map[string]string {
 	return all
 }
 
-// free counts the m-lines of an offer on which a client would get something, and does not, by
-// kind.
-func free(offer, answer bridge.SDP) (n [2]int) {
-	taken := carried(answer)
-	for _, l := range lines(offer) {
+// freeSections counts, by kind, the recvonly m-lines of an offer that the answer does not use.
+func freeSections(offer, answer bridge.SDP) (n [2]int) {
+	taken := tracksByMid(answer)
+	for _, l := range mediaSections(offer) {
 		if _, is := taken[l.mid]; !is && l.gets && !l.sends {
 			n[slices.Index(kinds[:], l.kind)]++
 		}
@@ -93,8 +92,8 @@ func free(offer, answer bridge.SDP) (n [2]int) {
 	return n
 }
 
-// candidate reads one as browsers write it (W3C WebRTC, RTCIceCandidateInit).
-func candidate(text string) (bridge.Candidate, error) {
+// parseCandidate parses an ICE candidate in JSON form (W3C WebRTC, RTCIceCandidateInit).
+func parseCandidate(text string) (bridge.Candidate, error) {
 	q := struct {
 		Candidate, SDPMid string
 		SDPMLineIndex     *int

@@ -13,21 +13,21 @@ import (
 	"dragoman/bridge"
 )
 
-// service is RoomService (PROTOCOL.md 16): what programs ask that manage rooms. They act as
-// somebody hidden who moderates.
+// service implements RoomService, the API with which applications manage rooms (PROTOCOL.md 16). It acts in a room
+// as a hidden moderator.
 type service struct{ d *server }
 
-// maxCall is how long the body of a call may be, in bytes.
+// maxCall is the maximum size of a request body, in bytes.
 const maxCall = 1 << 20
 
-type passKey struct{}
+type tokenKey struct{}
 
-// service returns the handler of RoomService. A call without any RoomService grant is refused
-// before its body is decoded.
-func (d *server) service() http.Handler {
+// serviceHandler returns the RoomService handler. A call without any RoomService grant is refused before its body
+// is decoded.
+func (d *server) serviceHandler() http.Handler {
 	calls := livekit.NewRoomServiceServer(service{d})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		p, err := d.pass(r.Context(), r)
+		p, err := d.authenticate(r.Context(), r)
 		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList {
 			err = bridge.Errorf(bridge.Unauthenticated, "permissions denied")
 		}
@@ -36,26 +36,26 @@ func (d *server) service() http.Handler {
 			return
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxCall)
-		calls.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), passKey{}, p)))
+		calls.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), tokenKey{}, p)))
 	})
 }
 
-// may answers whether the token of a call has a grant: for one room, if it is about one.
-func may(ctx context.Context, grant func(pass) bool) error {
-	if p, ok := ctx.Value(passKey{}).(pass); ok && p.ClaimGrants != nil && grant(p) {
+// requireGrant returns an error unless the call's token satisfies grant.
+func requireGrant(ctx context.Context, grant func(accessToken) bool) error {
+	if p, ok := ctx.Value(tokenKey{}).(accessToken); ok && p.ClaimGrants != nil && grant(p) {
 		return nil
 	}
 	return twirpError(bridge.Errorf(bridge.Unauthenticated, "permissions denied"))
 }
 
-func creates(p pass) bool { return p.Video.RoomCreate }
+func canCreate(p accessToken) bool { return p.Video.RoomCreate }
 
-func manages(room string) func(pass) bool {
-	return func(p pass) bool { return p.Video.RoomAdmin && p.Video.Room == room }
+func isAdminOf(room string) func(accessToken) bool {
+	return func(p accessToken) bool { return p.Video.RoomAdmin && p.Video.Room == room }
 }
 
-// visit calls f with somebody hidden who moderates a room.
-func (d *server) visitRoom(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
+// asModerator joins a room as a hidden moderator, calls f, and leaves.
+func (d *server) asModerator(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
 	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
 	if err != nil {
 		return err
@@ -67,9 +67,9 @@ func (d *server) visitRoom(ctx context.Context, room bridge.RoomID, f func(*brid
 	return err
 }
 
-// command does something in a room.
-func (d *server) command(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
-	return d.visitRoom(ctx, room, func(s *bridge.Session) error { return s.Do(ctx, c) })
+// runCommand runs one command in a room as a hidden moderator.
+func (d *server) runCommand(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
+	return d.asModerator(ctx, room, func(s *bridge.Session) error { return s.Do(ctx, c) })
 }
 
 // refuseFields fails if a request sets one of the named fields, which this server cannot honour.
@@ -83,9 +83,9 @@ func refuseFields(q proto.Message, names ...protoreflect.Name) error {
 	return nil
 }
 
-// CreateRoom implements livekit.RoomService. One that is there stays as it is.
+// CreateRoom implements livekit.RoomService. An existing room is returned unchanged.
 func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (*livekit.Room, error) {
-	if err := may(ctx, creates); err != nil {
+	if err := requireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
 	if err := refuseFields(q, "egress", "agents", "room_preset", "replay_enabled"); err != nil {
@@ -95,7 +95,7 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	if err != nil {
 		return nil, twirpError(err)
 	}
-	err = s.d.env.Host.Create(ctx, s.d.protect(roomSpec(id, &livekit.RoomConfiguration{
+	err = s.d.env.Host.Create(ctx, s.d.withAccessRules(roomSpec(id, &livekit.RoomConfiguration{
 		EmptyTimeout: q.GetEmptyTimeout(), DepartureTimeout: q.GetDepartureTimeout(), MaxParticipants: q.GetMaxParticipants(), Metadata: q.GetMetadata(),
 	})))
 	if err != nil && bridge.CodeOf(err) != bridge.Exists {
@@ -115,9 +115,9 @@ func (s service) room(ctx context.Context, id bridge.RoomID) (*livekit.Room, err
 	return roomInfo(info), nil
 }
 
-// ListRooms implements livekit.RoomService. Rooms that are not listed are found by name.
+// ListRooms implements livekit.RoomService. Unlisted rooms are returned only if requested by name.
 func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*livekit.ListRoomsResponse, error) {
-	if err := may(ctx, func(p pass) bool { return p.Video.RoomList }); err != nil {
+	if err := requireGrant(ctx, func(p accessToken) bool { return p.Video.RoomList }); err != nil {
 		return nil, err
 	}
 	out := &livekit.ListRoomsResponse{}
@@ -146,39 +146,39 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 
 // DeleteRoom implements livekit.RoomService.
 func (s service) DeleteRoom(ctx context.Context, q *livekit.DeleteRoomRequest) (*livekit.DeleteRoomResponse, error) {
-	if err := may(ctx, creates); err != nil {
+	if err := requireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
-	return &livekit.DeleteRoomResponse{}, twirpError(s.d.command(ctx, bridge.RoomID(q.GetRoom()), bridge.CloseRoom{Reason: bridge.ByEnd}))
+	return &livekit.DeleteRoomResponse{}, twirpError(s.d.runCommand(ctx, bridge.RoomID(q.GetRoom()), bridge.CloseRoom{Reason: bridge.ByEnd}))
 }
 
-// everyone returns a room's participants, the hidden ones last.
-func everyone(at bridge.Snapshot) []bridge.Participant {
+// allParticipants returns a room's participants, the hidden ones last.
+func allParticipants(at bridge.Snapshot) []bridge.Participant {
 	return slices.Concat(at.Participants, at.Hidden)
 }
 
-// people returns who is in a room, by identity.
-func people(at bridge.Snapshot) (all []*livekit.ParticipantInfo, ids map[string]bridge.ParticipantID) {
+// participantInfos returns a room's participants, and their ids by identity.
+func participantInfos(at bridge.Snapshot) (all []*livekit.ParticipantInfo, ids map[string]bridge.ParticipantID) {
 	pubs := map[bridge.ParticipantID][]bridge.Publication{}
 	for _, p := range at.Publications {
 		pubs[p.Owner] = append(pubs[p.Owner], p)
 	}
 	ids = map[string]bridge.ParticipantID{}
-	for _, p := range everyone(at) {
-		i := personOf(p).info(pubs[p.ID])
+	for _, p := range allParticipants(at) {
+		i := viewOf(p).info(pubs[p.ID])
 		all, ids[i.Identity] = append(all, i), p.ID
 	}
 	return all, ids
 }
 
-// ListParticipants implements livekit.RoomService. In a room that there is not, nobody is.
+// ListParticipants implements livekit.RoomService. It returns an empty list for an unknown room.
 func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipantsRequest) (*livekit.ListParticipantsResponse, error) {
-	if err := may(ctx, manages(q.GetRoom())); err != nil {
+	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	out := &livekit.ListParticipantsResponse{}
-	err := s.d.visitRoom(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
-		out.Participants, _ = people(x.At)
+	err := s.d.asModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+		out.Participants, _ = participantInfos(x.At)
 		return nil
 	})
 	if bridge.CodeOf(err) == bridge.NotFound {
@@ -187,24 +187,24 @@ func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipan
 	return out, twirpError(err)
 }
 
-// with calls f with a hidden moderator and the participant that a call is about.
-func (s service) with(ctx context.Context, room, identity string, f func(*bridge.Session, bridge.Participant, *livekit.ParticipantInfo) error) error {
-	if err := may(ctx, manages(room)); err != nil {
+// withParticipant calls f with a hidden moderator session and the participant that has the identity.
+func (s service) withParticipant(ctx context.Context, room, identity string, f func(*bridge.Session, bridge.Participant, *livekit.ParticipantInfo) error) error {
+	if err := requireGrant(ctx, isAdminOf(room)); err != nil {
 		return err
 	}
-	return twirpError(s.d.visitRoom(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
-		all, _ := people(x.At)
+	return twirpError(s.d.asModerator(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
+		all, _ := participantInfos(x.At)
 		i := slices.IndexFunc(all, func(info *livekit.ParticipantInfo) bool { return info.GetIdentity() == identity })
 		if i < 0 {
 			return bridge.Errorf(bridge.NotFound, "participant does not exist")
 		}
-		return f(x, everyone(x.At)[i], all[i])
+		return f(x, allParticipants(x.At)[i], all[i])
 	}))
 }
 
 // GetParticipant implements livekit.RoomService.
 func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (out *livekit.ParticipantInfo, err error) {
-	err = s.with(ctx, q.GetRoom(), q.GetIdentity(), func(_ *bridge.Session, _ bridge.Participant, i *livekit.ParticipantInfo) error {
+	err = s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(_ *bridge.Session, _ bridge.Participant, i *livekit.ParticipantInfo) error {
 		out = i
 		return nil
 	})
@@ -213,17 +213,17 @@ func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantI
 
 // RemoveParticipant implements livekit.RoomService.
 func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (*livekit.RemoveParticipantResponse, error) {
-	if err := may(ctx, manages(q.GetRoom())); err != nil {
+	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	if err := refuseFields(q, "revoke_token_ts"); err != nil {
 		return nil, err
 	}
 	room := bridge.RoomID(q.GetRoom())
-	return &livekit.RemoveParticipantResponse{}, twirpError(s.d.visitRoom(ctx, room, func(x *bridge.Session) error {
-		_, ids := people(x.At)
+	return &livekit.RemoveParticipantResponse{}, twirpError(s.d.asModerator(ctx, room, func(x *bridge.Session) error {
+		_, ids := participantInfos(x.At)
 		id, listed := ids[q.GetIdentity()]
-		if !listed { // in the waiting room, or hidden in a room whose owner is of an older version
+		if !listed { // in the waiting room, or hidden in a room whose owner runs an older version
 			id = participantID(room, q.GetIdentity())
 		}
 		return x.Do(ctx, bridge.Kick{Target: id})
@@ -232,9 +232,9 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 
 // UpdateSubscriptions implements livekit.RoomService.
 func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubscriptionsRequest) (*livekit.UpdateSubscriptionsResponse, error) {
-	return &livekit.UpdateSubscriptionsResponse{}, s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
-		if !native(p) {
-			return bridge.Errorf(bridge.NotSupported, "people of other dialects choose themselves what they get")
+	return &livekit.UpdateSubscriptionsResponse{}, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+		if !isNative(p) {
+			return bridge.Errorf(bridge.NotSupported, "cannot change the subscriptions of participants of other dialects")
 		}
 		sids := slices.Clone(q.GetTrackSids())
 		for _, tracks := range q.GetParticipantTracks() {
@@ -243,16 +243,16 @@ func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubsc
 		switch {
 		case slices.ContainsFunc(sids, func(sid string) bool { return !isTrackSID(sid) }):
 			return errTrackSID()
-		case len(sids) > maxWishes:
-			return bridge.Errorf(bridge.BadRequest, "a call may name at most %d tracks", maxWishes)
+		case len(sids) > maxPreferences:
+			return bridge.Errorf(bridge.BadRequest, "a call may name at most %d tracks", maxPreferences)
 		}
-		return sendToSession(ctx, x, p, topicTake, &livekit.UpdateSubscriptionsRequest{TrackSids: sids, Subscribe: q.GetSubscribe()})
+		return sendToSession(ctx, x, p, topicUpdateSubscriptions, &livekit.UpdateSubscriptionsRequest{TrackSids: sids, Subscribe: q.GetSubscribe()})
 	})
 }
 
-// SendData implements livekit.RoomService. What it sends has no sender.
+// SendData implements livekit.RoomService. The packet has no sender.
 func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*livekit.SendDataResponse, error) {
-	if err := may(ctx, manages(q.GetRoom())); err != nil {
+	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	if n := len(q.GetNonce()); n != 0 && n != 16 {
@@ -269,19 +269,19 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 	if q.GetKind() == livekit.DataPacket_LOSSY {
 		topic = topicLossy
 	}
-	return &livekit.SendDataResponse{}, twirpError(s.d.visitRoom(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
-		all, ids := people(x.At)
+	return &livekit.SendDataResponse{}, twirpError(s.d.asModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+		all, ids := participantInfos(x.At)
 		to := []bridge.ParticipantID{{}}
-		if len(q.GetDestinationIdentities())+len(q.GetDestinationSids()) > 0 { //nolint:staticcheck // old programs say it like that
+		if len(q.GetDestinationIdentities())+len(q.GetDestinationSids()) > 0 { //nolint:staticcheck // old applications set this field
 			to = nil
 		}
 		for _, i := range all {
-			if slices.Contains(q.GetDestinationIdentities(), i.Identity) || slices.Contains(q.GetDestinationSids(), i.Sid) { //nolint:staticcheck // the same
+			if slices.Contains(q.GetDestinationIdentities(), i.Identity) || slices.Contains(q.GetDestinationSids(), i.Sid) { //nolint:staticcheck // old applications set this field
 				to = append(to, ids[i.Identity])
 			}
 		}
 		for _, one := range to {
-			if err := x.Do(ctx, bridge.Send{To: one, Topic: topic, Data: raw}); err != nil && bridge.CodeOf(err) != bridge.NotFound { // one that has just left
+			if err := x.Do(ctx, bridge.Send{To: one, Topic: topic, Data: raw}); err != nil && bridge.CodeOf(err) != bridge.NotFound { // NotFound: the recipient has just left
 				return err
 			}
 		}
@@ -289,36 +289,36 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 	}))
 }
 
-// UpdateRoomMetadata implements livekit.RoomService: it is the description of the room.
+// UpdateRoomMetadata implements livekit.RoomService. The metadata is stored as the room's description.
 func (s service) UpdateRoomMetadata(ctx context.Context, q *livekit.UpdateRoomMetadataRequest) (*livekit.Room, error) {
-	if err := may(ctx, manages(q.GetRoom())); err != nil {
+	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	about := q.GetMetadata()
-	if err := s.d.command(ctx, bridge.RoomID(q.GetRoom()), bridge.Describe{About: &about}); err != nil {
+	if err := s.d.runCommand(ctx, bridge.RoomID(q.GetRoom()), bridge.Describe{About: &about}); err != nil {
 		return nil, twirpError(err)
 	}
 	return s.room(ctx, bridge.RoomID(q.GetRoom()))
 }
 
-// errNot is the answer to what a room here cannot do.
-func errNot() error {
-	return twirpError(bridge.Errorf(bridge.NotSupported, "this server does not do that"))
+// errUnsupported returns the error for RoomService methods that are not implemented.
+func errUnsupported() error {
+	return twirpError(bridge.Errorf(bridge.NotSupported, "this server does not support this RoomService method"))
 }
 
 // ForwardParticipant implements livekit.RoomService.
 func (service) ForwardParticipant(context.Context, *livekit.ForwardParticipantRequest) (*livekit.ForwardParticipantResponse, error) {
-	return nil, errNot()
+	return nil, errUnsupported()
 }
 
 // MoveParticipant implements livekit.RoomService.
 func (service) MoveParticipant(context.Context, *livekit.MoveParticipantRequest) (*livekit.MoveParticipantResponse, error) {
-	return nil, errNot()
+	return nil, errUnsupported()
 }
 
 // PerformRpc implements livekit.RoomService.
-func (service) PerformRpc(context.Context, *livekit.PerformRpcRequest) (*livekit.PerformRpcResponse, error) { //nolint:revive // it is called so
-	return nil, errNot()
+func (service) PerformRpc(context.Context, *livekit.PerformRpcRequest) (*livekit.PerformRpcResponse, error) { //nolint:revive // the name is fixed by the interface
+	return nil, errUnsupported()
 }
 
 var _ livekit.RoomService = service{}

@@ -26,7 +26,7 @@ func (w *world) roomService() livekit.RoomService {
 
 // updateParticipant calls UpdateParticipant in the room r and waits for its effects.
 func (w *world) updateParticipant(q *livekit.UpdateParticipantRequest) (*livekit.ParticipantInfo, error) {
-	defer calm()
+	defer settle()
 	q.Room = "r"
 	return w.roomService().UpdateParticipant(w.T.Context(), q)
 }
@@ -54,15 +54,15 @@ func TestRoomServiceManagesHiddenParticipants(t *testing.T) {
 				if info, err := api.GetParticipant(ctx, id); err != nil || !info.GetPermission().GetHidden() {
 					t.Errorf("GetParticipant: %v, %v", info, err)
 				}
-				if _, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "bot", Name: "Notes"}); err != nil || bot.sees("Notes") == nil {
+				if _, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "bot", Name: "Notes"}); err != nil || bot.participantNamed("Notes") == nil {
 					t.Errorf("UpdateParticipant had no effect: %v", err)
 				}
-				if ann.sees("BOT") != nil || ann.sees("Notes") != nil {
+				if ann.participantNamed("BOT") != nil || ann.participantNamed("Notes") != nil {
 					t.Error("a client sees the hidden participant")
 				}
 				_, err = api.RemoveParticipant(ctx, id)
-				if calm(); err != nil || bot.over() != "PARTICIPANT_REMOVED DISCONNECT" {
-					t.Errorf("RemoveParticipant: %q, %v", bot.over(), err)
+				if settle(); err != nil || bot.leaveStatus() != "PARTICIPANT_REMOVED DISCONNECT" {
+					t.Errorf("RemoveParticipant: %q, %v", bot.leaveStatus(), err)
 				}
 				_, err = api.RemoveParticipant(ctx, id)
 				wantTwirpError(t, "second RemoveParticipant", err, twirp.NotFound, "participant")
@@ -77,7 +77,7 @@ func TestUpdateParticipantRefusals(t *testing.T) {
 		mo := w.guest("Mo")
 		ann := w.join("ann")
 		w.join("bot", hiddenGrant)
-		other := ann.sees("Mo").GetIdentity()
+		other := ann.participantNamed("Mo").GetIdentity()
 		none := &livekit.ParticipantPermission{}
 		screen := &livekit.ParticipantPermission{CanPublish: true, CanPublishSources: []livekit.TrackSource{livekit.TrackSource_SCREEN_SHARE}}
 		for name, c := range map[string]struct {
@@ -105,16 +105,16 @@ func TestUpdateParticipantRefusals(t *testing.T) {
 func TestUpdateParticipantWhileReconnecting(t *testing.T) {
 	inBubble(t, func(w *world) {
 		ann := w.join("ann")
-		sid := ann.sees("ANN").GetSid()
+		sid := ann.participantNamed("ANN").GetSid()
 		ann.ws.Close()
-		calm()
+		settle()
 		if _, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Metadata: "new", Permission: &livekit.ParticipantPermission{}}); err != nil {
 			t.Error(err)
 		}
 		_, err := w.roomService().UpdateSubscriptions(w.T.Context(), &livekit.UpdateSubscriptionsRequest{Room: "r", Identity: "ann"})
 		wantTwirpError(t, "UpdateSubscriptions", err, twirp.Unavailable, "reconnecting")
 		ann = w.connect("ann", "/rtc?reconnect=1&sid="+sid, token(t, "ann"))
-		if info := ann.sees("ANN"); info.GetMetadata() != "new" || info.GetPermission().GetCanUpdateMetadata() {
+		if info := ann.participantNamed("ANN"); info.GetMetadata() != "new" || info.GetPermission().GetCanUpdateMetadata() {
 			t.Errorf("after the reconnect: %v", info)
 		}
 	})
@@ -123,11 +123,11 @@ func TestUpdateParticipantWhileReconnecting(t *testing.T) {
 func TestRemoteUnmuteIsRefused(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo, ann := w.guest("Mo"), w.join("ann")
-		ann.does(addTrack("mic", livekit.TrackSource_MICROPHONE))
-		ann.does(offer("audio 0 mic"))
+		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
+		ann.do(offer("audio 0 mic"))
 		mute := func(on bool) error {
-			defer calm()
-			sid := heard(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
+			defer settle()
+			sid := lastReceived(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
 			_, err := w.roomService().MutePublishedTrack(w.T.Context(), &livekit.MuteRoomTrackRequest{Room: "r", Identity: "ann", TrackSid: sid, Muted: on})
 			return err
 		}
@@ -137,7 +137,7 @@ func TestRemoteUnmuteIsRefused(t *testing.T) {
 		wantTwirpError(t, "unmute", mute(false), twirp.FailedPrecondition, "unmute")
 
 		joined, _ := last[bridge.Joined](mo)
-		mo.does(bridge.Mute{Targets: []bridge.ParticipantID{joined.P.ID}, Track: bridge.Audio, Force: true})
+		mo.do(bridge.Mute{Targets: []bridge.ParticipantID{joined.P.ID}, Track: bridge.Audio, Force: true})
 		err := mute(true)
 		if e, _ := last[bridge.PublicationChanged](mo); err != nil || e.Pub.Audio != bridge.ForceMuted {
 			t.Errorf("muting lifted a moderator's force-mute: %v, %v", e.Pub, err)
@@ -170,10 +170,10 @@ func TestRoomServiceRefusesUnsupportedFields(t *testing.T) {
 }
 
 // refreshedSources returns canPublishSources of the last token that the client received.
-func (p *person) refreshedSources() []string {
+func (p *testClient) refreshedSources() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, m := range slices.Backward(p.told) {
+	for _, m := range slices.Backward(p.received) {
 		if v, err := auth.ParseAPIToken(m.GetRefreshToken()); err == nil {
 			_, claims, err := v.Verify("secret")
 			if err != nil {
@@ -189,11 +189,11 @@ func (p *person) refreshedSources() []string {
 }
 
 // publishableSources announces a track of each source and returns those that are accepted.
-func (p *person) publishableSources() (accepted []string) {
+func (p *testClient) publishableSources() (accepted []string) {
 	for source := livekit.TrackSource_UNKNOWN; source <= livekit.TrackSource_SCREEN_SHARE_AUDIO; source++ {
 		name := strings.ToLower(source.String())
-		p.does(addTrack(name, source))
-		if heard(p, (*livekit.SignalResponse).GetTrackPublished).GetCid() == name {
+		p.do(addTrack(name, source))
+		if lastReceived(p, (*livekit.SignalResponse).GetTrackPublished).GetCid() == name {
 			accepted = append(accepted, name)
 		}
 	}
@@ -211,7 +211,7 @@ func TestSourceGrantsAreExact(t *testing.T) {
 			if _, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: byUpdate.name, Permission: grant.ToPermission()}); err != nil {
 				t.Error(err)
 			}
-			for _, p := range []*person{byToken, byUpdate} {
+			for _, p := range []*testClient{byToken, byUpdate} {
 				if got := p.refreshedSources(); !slices.Equal(got, sources) {
 					t.Errorf("%s: the refreshed token grants %v, want %v", p.name, got, sources)
 				}
@@ -227,7 +227,7 @@ func TestSourceGrantsAreExact(t *testing.T) {
 		ann := w.join("ann", func(g *auth.VideoGrant) { g.CanPublishSources = []string{"screen_share"} })
 		mislabelled := addTrack("a", livekit.TrackSource_SCREEN_SHARE)
 		mislabelled.AddTrack.Type = livekit.TrackType_AUDIO
-		if ann.does(mislabelled); heard(ann, (*livekit.SignalResponse).GetTrackPublished) != nil {
+		if ann.do(mislabelled); lastReceived(ann, (*livekit.SignalResponse).GetTrackPublished) != nil {
 			t.Error("screen_share allows an audio track")
 		}
 	})
@@ -236,13 +236,13 @@ func TestSourceGrantsAreExact(t *testing.T) {
 func TestWithdrawnSourceEndsItsTrack(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo, ann := w.guest("Mo"), w.join("ann")
-		ann.does(addTrack("v", livekit.TrackSource_SCREEN_SHARE))
-		ann.does(addTrack("a", livekit.TrackSource_SCREEN_SHARE_AUDIO))
-		ann.does(offer("video 0 v", "audio 1 a"))
-		audio := heard(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
+		ann.do(addTrack("v", livekit.TrackSource_SCREEN_SHARE))
+		ann.do(addTrack("a", livekit.TrackSource_SCREEN_SHARE_AUDIO))
+		ann.do(offer("video 0 v", "audio 1 a"))
+		audio := lastReceived(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
 		grant := &auth.VideoGrant{CanPublishSources: []string{"screen_share"}}
 		_, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Permission: grant.ToPermission()})
-		if err != nil || heard(ann, (*livekit.SignalResponse).GetTrackUnpublished).GetTrackSid() != audio {
+		if err != nil || lastReceived(ann, (*livekit.SignalResponse).GetTrackUnpublished).GetTrackSid() != audio {
 			t.Errorf("the publisher is not notified: %v", err)
 		}
 		if e, _ := last[bridge.PublicationChanged](mo); e.Pub.Audio != bridge.Absent || e.Pub.Video != bridge.Live {

@@ -15,7 +15,7 @@ import (
 
 // UpdateParticipant implements livekit.RoomService. It applies the whole request or none of it.
 func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdateParticipantRequest) (out *livekit.ParticipantInfo, err error) {
-	err = s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+	err = s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
 		c, err := amendment(p, q)
 		if err != nil {
 			return err
@@ -32,7 +32,7 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 		} else if c.Hand != nil && after.Hand.IsZero() {
 			after.Hand = time.Now()
 		}
-		out = personOf(after).info(slices.DeleteFunc(slices.Clone(x.At.Publications), func(pub bridge.Publication) bool { return pub.Owner != p.ID }))
+		out = viewOf(after).info(slices.DeleteFunc(slices.Clone(x.At.Publications), func(pub bridge.Publication) bool { return pub.Owner != p.ID }))
 		return nil
 	})
 	return out, err
@@ -40,15 +40,15 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 
 // amendment translates a request into a room command, or refuses it.
 func amendment(p bridge.Participant, q *livekit.UpdateParticipantRequest) (bridge.Amend, error) {
-	c := bridge.Amend{Target: p.ID, Name: strings.TrimSpace(q.GetName()), Attrs: own(q.GetAttributes())}
-	if !native(p) && (q.GetName() != "" || q.GetMetadata() != "" || len(q.GetAttributes()) > 0) {
+	c := bridge.Amend{Target: p.ID, Name: strings.TrimSpace(q.GetName()), Attrs: toRoomAttrs(q.GetAttributes())}
+	if !isNative(p) && (q.GetName() != "" || q.GetMetadata() != "" || len(q.GetAttributes()) > 0) {
 		return c, bridge.Errorf(bridge.NotSupported, "cannot change the name, metadata or attributes of participants of other dialects")
 	}
 	if q.GetMetadata() != "" {
 		c.Attrs[attrMetadata] = q.GetMetadata()
 	}
 	if slices.ContainsFunc(handKeys, func(key string) bool { _, set := q.GetAttributes()[key]; return set }) {
-		c.Hand = new(len(keysOf(q.GetAttributes())) > 0)
+		c.Hand = new(len(raisedHandKeys(q.GetAttributes())) > 0)
 	}
 	if q.GetPermission() == nil {
 		return c, nil
@@ -58,7 +58,7 @@ func amendment(p bridge.Participant, q *livekit.UpdateParticipantRequest) (bridg
 	}
 	can, g := splitPermission(q.GetPermission())
 	c.Add, c.Remove = can, grantable&^can
-	if native(p) {
+	if isNative(p) {
 		c.Attrs[attrGrants] = g.encode()
 	}
 	return c, nil
@@ -76,9 +76,9 @@ func checkPermission(p bridge.Participant, want *livekit.ParticipantPermission) 
 	case slices.ContainsFunc(want.GetCanPublishSources(), func(s livekit.TrackSource) bool { return !validSource(s) }):
 		return bridge.Errorf(bridge.BadRequest, "permission.can_publish_sources has an invalid source")
 	case want.GetHidden() != p.Kind.Hidden():
-		return twirp.FailedPrecondition.Errorf("cannot change permission.hidden of a connected participant: send %t, or let it rejoin with a new token", p.Kind.Hidden())
+		return twirp.FailedPrecondition.Errorf("cannot change permission.hidden of a connected participant: send %t, or make the participant rejoin with a new token", p.Kind.Hidden())
 	case (g^current)&grantRecorder != 0 && (known || p.Kind != bridge.Recorder):
-		return twirp.FailedPrecondition.Error("cannot change permission.recorder of a connected participant: let it rejoin with a new token")
+		return twirp.FailedPrecondition.Error("cannot change permission.recorder of a connected participant: make the participant rejoin with a new token")
 	case wider && !known:
 		return bridge.Errorf(bridge.NotSupported,
 			"cannot enforce these sources for participants of other dialects or on older nodes: list screen_share and screen_share_audio together, and omit unknown")
@@ -86,11 +86,11 @@ func checkPermission(p bridge.Participant, want *livekit.ParticipantPermission) 
 	return nil
 }
 
-// applyAmendment runs c. If the room's owner or the participant's node is of an older version,
-// it sends the request to the participant's session, which applies it asynchronously.
+// applyAmendment runs c. If the room's owner or the participant's node runs an older version, it sends the request
+// to the participant's session, which applies it asynchronously.
 func applyAmendment(ctx context.Context, x *bridge.Session, p bridge.Participant, c bridge.Amend, q *livekit.UpdateParticipantRequest) error {
 	permit := bridge.Permit{Target: p.ID, Add: c.Add, Remove: c.Remove}
-	if !native(p) {
+	if !isNative(p) {
 		return x.Do(ctx, permit)
 	}
 	if _, known := grantsOf(p); known {
@@ -98,7 +98,7 @@ func applyAmendment(ctx context.Context, x *bridge.Session, p bridge.Participant
 			return err
 		}
 	}
-	if err := sendToSession(ctx, x, p, topicBe, q); err != nil {
+	if err := sendToSession(ctx, x, p, topicUpdateParticipant, q); err != nil {
 		return err
 	}
 	return x.Do(ctx, permit)
@@ -117,21 +117,21 @@ func sendToSession(ctx context.Context, x *bridge.Session, p bridge.Participant,
 	return x.Do(ctx, bridge.Send{To: p.ID, Topic: topic, Data: raw})
 }
 
-// storeGrants applies a permission that arrived by topicBe.
-func (t *seat) storeGrants(ctx context.Context, p *livekit.ParticipantPermission) {
+// storeGrants applies a permission that arrived as topicUpdateParticipant.
+func (t *membership) storeGrants(ctx context.Context, p *livekit.ParticipantPermission) {
 	_, g := splitPermission(p)
-	g = g&^grantRecorder | t.me.who().grants&grantRecorder
+	g = g&^grantRecorder | t.me.view().grants&grantRecorder
 	if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrGrants: g.encode()}}); err != nil {
 		t.s.c.Log.Warn("could not store the participant's grants", "err", err)
 	}
 }
 
-// MutePublishedTrack implements livekit.RoomService. LiveKit's clients may unmute themselves
-// afterwards. Those of other dialects stay force-muted until that is lifted, because not all of
-// them can signal that they unmute.
+// MutePublishedTrack implements livekit.RoomService. LiveKit clients may unmute themselves afterwards.
+// Participants of other dialects stay force-muted until a call lifts the mute, because not all of their clients
+// can signal an unmute.
 func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrackRequest) (*livekit.MuteRoomTrackResponse, error) {
 	out := &livekit.MuteRoomTrackResponse{}
-	return out, s.with(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+	return out, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
 		for _, pub := range x.At.Publications {
 			for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 				if pub.Owner != p.ID || pub.State(track) == bridge.Absent || trackSID(pub.ID, track) != q.GetTrackSid() {
@@ -155,12 +155,12 @@ func setMuted(ctx context.Context, x *bridge.Session, p bridge.Participant, pub 
 	switch state := pub.State(track); {
 	case muted && state == bridge.ForceMuted, !muted && state == bridge.Live:
 		return nil
-	case !muted && state == bridge.ForceMuted && !native(p):
+	case !muted && state == bridge.ForceMuted && !isNative(p):
 		return x.Do(ctx, lift)
 	case !muted:
 		return twirp.FailedPrecondition.Error("remote unmute is not supported: only the participant can unmute its track")
 	}
-	if err := x.Do(ctx, force); err != nil || !native(p) {
+	if err := x.Do(ctx, force); err != nil || !isNative(p) {
 		return err
 	}
 	return x.Do(ctx, lift)

@@ -17,31 +17,31 @@ import (
 	"dragoman/dialects"
 )
 
-// pass is a token that holds.
-type pass struct {
+// accessToken is a verified LiveKit access token.
+type accessToken struct {
 	*auth.ClaimGrants
 	key     Key
 	expires time.Time
 
-	issued       time.Time // of the application's token, which a refresh keeps
+	issued       time.Time // issue time of the application's token; a refresh keeps it
 	refreshUntil time.Time // see Config.LoginLife
 }
 
-// pass reads the token of a request, which is in the header or, from browsers, in the query
-// (PROTOCOL.md 3). Who guesses is braked; who comes too late is not.
-func (d *server) pass(ctx context.Context, r *http.Request) (pass, error) {
+// authenticate verifies the request's token, which is in the Authorization header or, from browsers, in the query
+// (PROTOCOL.md 3). A bad signature counts towards the login rate limit; an expired token does not.
+func (d *server) authenticate(ctx context.Context, r *http.Request) (accessToken, error) {
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !ok {
 		token = r.FormValue("access_token")
 	}
-	p, err := d.open(token)
+	p, err := d.verifyToken(token)
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(token)}
 	// The signature is verified before the times, so neither of these is a failed login.
 	late, early := errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenNotValidYet)
 	switch e := bridge.VerifySecret(ctx, d.env.Gate, who, err == nil || late || early); bridge.CodeOf(e) {
 	case 0:
 	case bridge.Unauthenticated:
-		return p, bridge.Errorf(bridge.Unauthenticated, "there is no token")
+		return p, bridge.Errorf(bridge.Unauthenticated, "the request has no token")
 	case bridge.WrongSecret:
 		return p, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the token is not signed with a key of this server", Err: err}
 	default:
@@ -56,8 +56,8 @@ func (d *server) pass(ctx context.Context, r *http.Request) (pass, error) {
 	return d.verifyLogin(ctx, p)
 }
 
-// open verifies a token.
-func (d *server) open(token string) (p pass, err error) {
+// verifyToken checks a token's signature and validity period.
+func (d *server) verifyToken(token string) (p accessToken, err error) {
 	t, err := auth.ParseAPIToken(token)
 	if err != nil {
 		return p, err
@@ -70,7 +70,7 @@ func (d *server) open(token string) (p pass, err error) {
 	if err != nil {
 		return p, err
 	}
-	p = pass{ClaimGrants: claims, key: d.cfg.Keys[i], issued: issueTime(registered)}
+	p = accessToken{ClaimGrants: claims, key: d.cfg.Keys[i], issued: issueTime(registered)}
 	if registered.ExpiresAt != nil {
 		p.expires = registered.ExpiresAt.Time
 	}
@@ -80,23 +80,22 @@ func (d *server) open(token string) (p pass, err error) {
 	return p, nil
 }
 
-// refreshTime is how often a client gets a new token, and half of how long that is good
-// (PROTOCOL.md 3).
+// refreshTime is the interval between token refreshes, and half the lifetime of a refreshed token (PROTOCOL.md 3).
 const refreshTime = 5 * time.Minute
 
-// renew signs a token with which a client comes back as what it is now.
-func (p pass) renew(m *member, grant *auth.VideoGrant, federates bool) (string, error) {
-	who := m.who()
+// renew signs a token with the participant's current name, metadata, attributes and grants.
+func (p accessToken) renew(m *member, grant *auth.VideoGrant, federates bool) (string, error) {
+	who := m.view()
 	attributes := who.attributes()
 	if !federates {
-		delete(attributes, attrCluster) // a client must not get its own claim signed
+		delete(attributes, attrCluster) // the client may have set this attribute itself; it must not be signed
 	}
 	return p.signRefreshed(auth.NewAccessToken(p.key.Key, string(p.key.Secret)).SetIdentity(p.Identity).SetName(who.name).SetMetadata(who.metadata).
 		SetAttributes(attributes).SetKind(p.GetParticipantKind()).SetVideoGrant(grant).GetGrants())
 }
 
-// role is what the grants of a token make of somebody (PROTOCOL.md 18.1).
-func role(g *auth.VideoGrant) bridge.Role {
+// roleOf maps a token's grants to a room role (PROTOCOL.md 18.1).
+func roleOf(g *auth.VideoGrant) bridge.Role {
 	switch {
 	case g.RoomAdmin:
 		return bridge.Moderator
@@ -106,8 +105,7 @@ func role(g *auth.VideoGrant) bridge.Role {
 	return bridge.Listener
 }
 
-// kinds are what LiveKit calls sorts of participants, as the attribute has them that the
-// federation with LiveKit servers sets, too.
+// kindOf returns a participant's LiveKit kind from attrKind, which the LiveKit federation also sets.
 func kindOf(p bridge.Participant) livekit.ParticipantInfo_Kind {
 	return livekit.ParticipantInfo_Kind(livekit.ParticipantInfo_Kind_value[strings.ToUpper(cmp.Or(p.Attrs[attrKind], "standard"))])
 }

@@ -11,11 +11,11 @@ import (
 )
 
 // serverIdentity is the sender of chat notices. No token can have this identity.
-const serverIdentity = foreign + "server"
+const serverIdentity = foreignPrefix + "server"
 
 // report sends the client an error about its data. The protocol has no reply to a data packet,
 // so the response has no request ID.
-func (d *data) report(what string, err error) error {
+func (d *dataChannels) report(what string, err error) error {
 	d.t.s.c.Log.Info(what, "err", err)
 	return d.t.refuse(&livekit.RequestResponse{Reason: reasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
 }
@@ -23,36 +23,35 @@ func (d *data) report(what string, err error) error {
 // packetFailed reports a reliable packet that the room did not accept. If the room is
 // unreachable, later packets would leave a gap in a stream. The client then has to reconnect,
 // which is the only failure that SDKs pass on to the application.
-func (d *data) packetFailed(err error) error {
+func (d *dataChannels) packetFailed(err error) error {
 	code := bridge.CodeOf(err)
 	if code == bridge.NotFound || code == bridge.Closed {
-		return nil // the destination has left (PROTOCOL.md 13.1), or the sender is about to get a leave
+		return nil // the destination has left (PROTOCOL.md 13.1), or the sender is about to be disconnected
 	}
 	if err := d.report("data packet not delivered", err); err != nil || code != bridge.Unavailable {
 		return err
 	}
-	return d.t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 }
 
-// chatFailed reports a chat message that was not delivered. The sender's UI already shows the
-// message, so the user also gets a notice in the chat. A federation gets none, because it would
-// forward the notice as a message.
-func (d *data) chatFailed(ctx context.Context, err error) error {
-	if !d.t.federates() {
+// chatFailed reports a chat message that was not delivered. The sender's UI already shows the message, so the user
+// also gets a notice in the chat. A federated server gets none, because it would forward the notice as a message.
+func (d *dataChannels) chatFailed(ctx context.Context, err error) error {
+	if !d.t.isFederation() {
 		notice := bridge.Said{ID: bridge.NewMessageID(), To: d.t.self.ID, Text: dialects.UndeliveredNotice(err), At: time.Now()}
-		if err := d.sendText(ctx, person{identity: serverIdentity}, notice); err != nil {
+		if err := d.sendText(ctx, participantView{identity: serverIdentity}, notice); err != nil {
 			return err
 		}
 	}
 	return d.report("chat message not delivered", err)
 }
 
-// stalled disconnects a client that does not read its reliable channel.
-func (d *data) stalled(_ context.Context, err error) error {
-	d.t.s.over = true // messages are lost, so the session must not be resumed even if a write fails
+// onStalled disconnects a client that does not read its reliable channel.
+func (d *dataChannels) onStalled(_ context.Context, err error) error {
+	d.t.s.ended = true // messages are lost, so the session must not be resumed even if a write fails
 	response := &livekit.RequestResponse{Reason: livekit.RequestResponse_LIMIT_EXCEEDED, Message: bridge.MessageOf(err)}
 	if err := d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: response}}); err != nil {
 		return err
 	}
-	return d.t.s.dismiss(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
+	return d.t.s.disconnect(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
 }

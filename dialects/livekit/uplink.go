@@ -12,59 +12,59 @@ import (
 	"dragoman/bridge"
 )
 
-// uplink is what the client sends (PROTOCOL.md 9). It announces tracks and offers m-lines; either
-// may come first.
+// uplink manages the tracks that the client publishes (PROTOCOL.md 9). The client announces each track with
+// add_track and offers an m-line for it, in either order.
 type uplink struct {
-	t      *seat
-	peer   bridge.Peer // nil: nothing was offered yet
-	tracks []*track    // in the order in which they were announced
-	loose  []line      // m-lines that send, and no track is known for
+	t         *membership
+	peer      bridge.Peer    // nil until the first offer or candidate
+	tracks    []*track       // in order of announcement
+	unmatched []mediaSection // sending m-lines that match no announced track yet
 
-	watching bool // a look at the demand is due
+	watching bool // a demand check is scheduled
 	firefox  bool
 }
 
-// track is one that the client has announced.
+// track is a track that the client has announced.
 type track struct {
-	cid  string // what the client calls it
-	info *livekit.TrackInfo
-	is   bridge.Track
-	of   *stream
-	mid  string // of its m-line; empty: not offered yet
-	rids []string
-	told demand
+	cid    string // the client's id for the track
+	info   *livekit.TrackInfo
+	kind   bridge.Track
+	pub    *publication
+	mid    string // empty until the track is offered
+	rids   []string
+	demand demand
 }
 
-// stream is a publication: what one may send of one source, sound and picture.
-type stream struct {
+// publication groups the audio and video track of one source.
+type publication struct {
 	id    bridge.PublicationID
 	src   bridge.Source
-	live  bool // the room knows it
-	held  bool // it is not told of it yet: the other track is about to come
-	late  bool // that has taken too long
-	ended int  // times that we have ended it and have not been told so yet
+	live  bool // published in the room
+	held  bool // waiting for the other announced track before publishing
+	late  bool // that wait has timed out
+	ended int  // number of own Unpublish commands whose event has not arrived yet
 }
 
-// pairTime is how long a publication waits for a track that is announced. Clients of some
-// dialects have to begin anew when one comes later.
+// pairTime is how long a publication waits for its second announced track. Clients of some dialects must reconnect
+// if a track is added later.
 const pairTime = time.Second
 
-// connectTime is how long a client may take until its transport is up (PROTOCOL.md 17).
+// connectTime is how long a client may take to establish its transport (PROTOCOL.md 17).
 const connectTime = time.Minute
 
 func (u *uplink) bySID(sid string) *track {
-	return u.where(func(x *track) bool { return x.info.Sid == sid })
+	return u.findTrack(func(x *track) bool { return x.info.Sid == sid })
 }
 
-func (u *uplink) where(is func(*track) bool) *track {
+func (u *uplink) findTrack(is func(*track) bool) *track {
 	if i := slices.IndexFunc(u.tracks, is); i >= 0 {
 		return u.tracks[i]
 	}
 	return nil
 }
 
-// infos are the client's own tracks as it is told of them.
-func (u *uplink) infos() (all []*livekit.TrackInfo) {
+// trackInfos returns copies of the TrackInfo of the client's offered tracks.
+func (u *uplink) trackInfos() (all []*livekit.TrackInfo) {
 	for _, x := range u.tracks {
 		if x.mid != "" {
 			all = append(all, proto.CloneOf(x.info))
@@ -73,8 +73,8 @@ func (u *uplink) infos() (all []*livekit.TrackInfo) {
 	return all
 }
 
-// addTrack announces a track. It is answered before anything comes of it.
-func (t *seat) addTrack(ctx context.Context, q *livekit.AddTrackRequest) error {
+// onAddTrack handles the announcement of a track. The response is sent before the track is published.
+func (t *membership) onAddTrack(ctx context.Context, q *livekit.AddTrackRequest) error {
 	x, err := t.up.announce(q)
 	if err != nil {
 		echo := &livekit.AddTrackRequest{Cid: q.GetCid(), Type: q.GetType(), Source: q.GetSource()} // clients match by cid
@@ -91,10 +91,10 @@ func (t *seat) addTrack(ctx context.Context, q *livekit.AddTrackRequest) error {
 	if err != nil {
 		return err
 	}
-	return t.up.match(ctx)
+	return t.up.matchTracks(ctx)
 }
 
-// announce notes a track, if the client may have it; nil: it has that one already.
+// announce validates and stores a track. It returns nil if the cid is already in use.
 func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
 	if err := checkTrackSize(q, u.t.s.d.cfg.MaxTrackInfoBytes); err != nil {
 		return nil, err
@@ -108,19 +108,19 @@ func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
 	}
 	switch {
 	case q.GetType() == livekit.TrackType_DATA || q.GetSid() != "":
-		return nil, bridge.Errorf(bridge.NotSupported, "neither data tracks nor backup codecs are taken here")
+		return nil, bridge.Errorf(bridge.NotSupported, "data tracks and backup codecs are not supported")
 	case q.GetEncryption() != livekit.Encryption_NONE:
-		return nil, bridge.Errorf(bridge.NotSupported, "end-to-end encryption is not possible here: not all dialects know it")
+		return nil, bridge.Errorf(bridge.NotSupported, "end-to-end encryption is not supported, because other dialects cannot decrypt it")
 	case !u.t.mayPublish(q.GetSource(), src, is):
-		return nil, bridge.Errorf(bridge.Forbidden, "you are not allowed to publish that")
+		return nil, bridge.Errorf(bridge.Forbidden, "you do not have permission to publish this track source")
 	case len(u.tracks) >= 2*bridge.MaxPublications:
-		return nil, bridge.Errorf(bridge.TooMany, "nobody may publish more than %d tracks", 2*bridge.MaxPublications)
-	case u.where(func(x *track) bool { return x.cid == q.GetCid() }) != nil:
+		return nil, bridge.Errorf(bridge.TooMany, "a participant may publish at most %d tracks", 2*bridge.MaxPublications)
+	case u.findTrack(func(x *track) bool { return x.cid == q.GetCid() }) != nil:
 		return nil, nil
 	}
-	x := &track{cid: q.GetCid(), is: is, of: u.place(src, is)}
+	x := &track{cid: q.GetCid(), kind: is, pub: u.publicationFor(src, is)}
 	x.info = &livekit.TrackInfo{
-		Sid: trackSID(x.of.id, is), Type: q.GetType(), Name: q.GetName(), Muted: q.GetMuted(), Width: q.GetWidth(), Height: q.GetHeight(),
+		Sid: trackSID(x.pub.id, is), Type: q.GetType(), Name: q.GetName(), Muted: q.GetMuted(), Width: q.GetWidth(), Height: q.GetHeight(),
 		Source: q.GetSource(), Layers: q.GetLayers(), Simulcast: len(q.GetLayers()) > 1, DisableRed: q.GetDisableRed(),
 		Stream: cmp.Or(q.GetStream(), [...]string{"camera", "screen"}[src]), AudioFeatures: knownFeatures(q.GetAudioFeatures()), MimeType: "audio/opus",
 	}
@@ -133,8 +133,8 @@ func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
 	return x, nil
 }
 
-// needs is what has to be permitted for a track.
-func needs(src bridge.Source, is bridge.Track) bridge.Permissions {
+// trackPermission returns the permission that is required to publish a track.
+func trackPermission(src bridge.Source, is bridge.Track) bridge.Permissions {
 	switch {
 	case src == bridge.Screen:
 		return bridge.PublishScreen
@@ -144,38 +144,37 @@ func needs(src bridge.Source, is bridge.Track) bridge.Permissions {
 	return bridge.PublishAudio
 }
 
-// place returns the publication that a track belongs to: the first of its source that has
-// none of its kind, or a new one.
-func (u *uplink) place(src bridge.Source, is bridge.Track) *stream {
+// publicationFor returns the publication for a new track: the first one with the same source that lacks a track of
+// this kind, or a new one.
+func (u *uplink) publicationFor(src bridge.Source, is bridge.Track) *publication {
 	for _, x := range u.tracks {
-		of := x.of
-		if of.src == src && u.where(func(o *track) bool { return o.of == of && o.is == is }) == nil {
+		of := x.pub
+		if of.src == src && u.findTrack(func(o *track) bool { return o.pub == of && o.kind == is }) == nil {
 			return of
 		}
 	}
-	return &stream{id: bridge.NewPublicationID(), src: src}
+	return &publication{id: bridge.NewPublicationID(), src: src}
 }
 
-// offered answers an offer of the client's (PROTOCOL.md 5). What it cannot agree on with us, it
-// tries anew.
-func (t *seat) offered(ctx context.Context, q *livekit.SessionDescription) error {
+// onOffer answers the client's offer (PROTOCOL.md 5). If the negotiation fails, the client is asked to reconnect.
+func (t *membership) onOffer(ctx context.Context, q *livekit.SessionDescription) error {
 	t.joinOffer = nil
 	answer, err := t.up.answer(ctx, bridge.SDP(q.GetSdp()))
 	if err != nil {
-		t.s.c.Log.Info("an offer cannot be answered", "err", err)
-		return t.s.dismiss(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		t.s.c.Log.Info("could not answer the client's offer; asking the client to reconnect", "err", err)
+		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	err = t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Answer{Answer: &livekit.SessionDescription{
-		Type: "answer", Sdp: string(answer), Id: q.GetId(), MidToTrackId: carried(answer),
+		Type: "answer", Sdp: string(answer), Id: q.GetId(), MidToTrackId: tracksByMid(answer),
 	}}})
 	if err != nil {
 		return err
 	}
-	if err := t.up.see(ctx, lines(bridge.SDP(q.GetSdp()))); err != nil {
+	if err := t.up.applyOffer(ctx, mediaSections(bridge.SDP(q.GetSdp()))); err != nil {
 		return err
 	}
 	if t.s.single {
-		return t.down.agreed(bridge.SDP(q.GetSdp()), answer)
+		return t.down.onAnswerSent(bridge.SDP(q.GetSdp()), answer)
 	}
 	return nil
 }
@@ -190,7 +189,7 @@ func (u *uplink) answer(ctx context.Context, offer bridge.SDP) (bridge.SDP, erro
 	return u.peer.Answer(ctx, offer)
 }
 
-// connect makes the connection on which the client offers.
+// connect creates the peer connection on which the client offers.
 func (u *uplink) connect(ctx context.Context) error {
 	if u.peer != nil {
 		return nil
@@ -205,26 +204,26 @@ func (u *uplink) connect(ctx context.Context) error {
 	}
 	if u.peer = peer; u.t.s.single {
 		u.t.down.peer = peer
-		return u.t.down.reviewAll(ctx)
+		return u.t.down.reconcileAll(ctx)
 	}
 	return nil
 }
 
-// see takes in which m-lines send by now. One that does no longer has ended its track: there
-// is no other word for it (PROTOCOL.md 9).
-func (u *uplink) see(ctx context.Context, offered []line) error {
-	u.loose = slices.DeleteFunc(offered, func(l line) bool { return !l.sends || l.track == "" })
+// applyOffer updates the tracks from an offer's m-lines. An m-line that no longer sends ends its track; the
+// protocol has no unpublish request (PROTOCOL.md 9).
+func (u *uplink) applyOffer(ctx context.Context, offered []mediaSection) error {
+	u.unmatched = slices.DeleteFunc(offered, func(l mediaSection) bool { return !l.sends || l.track == "" })
 	var ended []*track
 	for _, x := range u.tracks {
-		i := slices.IndexFunc(u.loose, func(l line) bool { return l.mid == x.mid && (l.track == x.cid || !u.knows(l.track)) })
+		i := slices.IndexFunc(u.unmatched, func(l mediaSection) bool { return l.mid == x.mid && (l.track == x.cid || !u.hasCID(l.track)) })
 		switch {
 		case x.mid == "":
 		case i >= 0:
-			rids := u.loose[i].rids
-			u.loose = slices.Delete(u.loose, i, i+1)
-			if len(rids) > len(x.rids) { // the Go SDK may offer while it still adds layers
-				x.rids, x.told.layers = rids, 0
-				if err := u.publish(ctx, x.of); err != nil {
+			rids := u.unmatched[i].rids
+			u.unmatched = slices.Delete(u.unmatched, i, i+1)
+			if len(rids) > len(x.rids) { // the Go SDK may offer while it is still adding layers
+				x.rids, x.demand.layers = rids, 0
+				if err := u.publish(ctx, x.pub); err != nil {
 					return err
 				}
 			}
@@ -234,33 +233,33 @@ func (u *uplink) see(ctx context.Context, offered []line) error {
 	}
 	for _, x := range ended {
 		u.tracks = slices.DeleteFunc(u.tracks, func(o *track) bool { return o == x })
-		if err := u.publish(ctx, x.of); err != nil {
+		if err := u.publish(ctx, x.pub); err != nil {
 			return err
 		}
 	}
-	return u.match(ctx)
+	return u.matchTracks(ctx)
 }
 
-// knows reports whether the client has announced a track under that name.
-func (u *uplink) knows(cid string) bool {
-	return u.where(func(x *track) bool { return x.cid == cid }) != nil
+// hasCID reports whether the client has announced a track with that cid.
+func (u *uplink) hasCID(cid string) bool {
+	return u.findTrack(func(x *track) bool { return x.cid == cid }) != nil
 }
 
-// match finds the m-lines of tracks: by name, or in Firefox, which may change that, the first
-// of their kind.
-func (u *uplink) match(ctx context.Context) error {
+// matchTracks assigns m-lines to the announced tracks by cid. Firefox may change a track's id, so a remaining
+// track takes the first unmatched m-line of its kind.
+func (u *uplink) matchTracks(ctx context.Context) error {
 	for _, exact := range []bool{true, false} {
 		for _, x := range u.tracks {
-			i := slices.IndexFunc(u.loose, func(l line) bool {
-				return l.kind == kinds[x.is] && (l.track == x.cid || !exact && !u.knows(l.track))
+			i := slices.IndexFunc(u.unmatched, func(l mediaSection) bool {
+				return l.kind == kinds[x.kind] && (l.track == x.cid || !exact && !u.hasCID(l.track))
 			})
 			if x.mid != "" || i < 0 {
 				continue
 			}
-			x.mid, x.rids = u.loose[i].mid, u.loose[i].rids
+			x.mid, x.rids = u.unmatched[i].mid, u.unmatched[i].rids
 			x.info.Mid = x.mid
-			u.loose = slices.Delete(u.loose, i, i+1)
-			if err := u.claim(ctx, x.of); err != nil {
+			u.unmatched = slices.Delete(u.unmatched, i, i+1)
+			if err := u.receiveAndPublish(ctx, x.pub); err != nil {
 				return err
 			}
 		}
@@ -268,33 +267,33 @@ func (u *uplink) match(ctx context.Context) error {
 	return nil
 }
 
-// claim makes what comes on the m-lines of a publication's tracks its own.
-func (u *uplink) claim(ctx context.Context, of *stream) error {
+// receiveAndPublish routes the m-lines of a publication's tracks into the publication, and publishes it.
+func (u *uplink) receiveAndPublish(ctx context.Context, of *publication) error {
 	var mids []string
 	for _, x := range u.tracks {
-		if x.of == of && x.mid != "" {
+		if x.pub == of && x.mid != "" {
 			mids = append(mids, x.mid)
 		}
 	}
 	if err := u.peer.Receive(of.id, of.src, mids...); err != nil {
-		u.t.s.c.Log.Info("a stream is not taken", "err", err)
-		return u.revoke(func(x *track) bool { return x.of == of && x.mid != "" })
+		u.t.s.c.Log.Info("could not receive the client's track; unpublishing it", "err", err)
+		return u.revoke(func(x *track) bool { return x.pub == of && x.mid != "" })
 	}
 	return u.publish(ctx, of)
 }
 
-// now is a publication as it is now.
-func (u *uplink) now(of *stream) bridge.Publication {
+// currentState returns a publication's current state in the room model's form.
+func (u *uplink) currentState(of *publication) bridge.Publication {
 	p := bridge.Publication{ID: of.id, Source: of.src, Audience: u.t.subscribers.audience(of.id)}
 	for _, x := range u.tracks {
-		if x.of != of || x.mid == "" {
+		if x.pub != of || x.mid == "" {
 			continue
 		}
 		state := bridge.Live
 		if x.info.Muted {
 			state = bridge.Muted
 		}
-		if x.is == bridge.Audio {
+		if x.kind == bridge.Audio {
 			p.Audio = state
 		} else {
 			p.Video, p.Layers = state, x.layers()
@@ -303,15 +302,15 @@ func (u *uplink) now(of *stream) bridge.Publication {
 	return p
 }
 
-// publish tells the room of a publication as it is now; without tracks it ends.
-func (u *uplink) publish(ctx context.Context, of *stream) error {
-	p := u.now(of)
+// publish sends a publication's current state to the room. A publication without tracks is unpublished.
+func (u *uplink) publish(ctx context.Context, of *publication) error {
+	p := u.currentState(of)
 	sends := p.Audio != bridge.Absent || p.Video != bridge.Absent
 	var err error
 	switch {
 	case !sends && !of.live:
-	case !of.live && !of.late && u.where(func(x *track) bool { return x.of == of && x.mid == "" }) != nil:
-		u.hold(of)
+	case !of.live && !of.late && u.findTrack(func(x *track) bool { return x.pub == of && x.mid == "" }) != nil:
+		u.delayPublish(of)
 	case sends:
 		err = u.t.session.Do(ctx, bridge.Publish{Publication: p})
 		of.live = of.live || err == nil
@@ -319,26 +318,26 @@ func (u *uplink) publish(ctx context.Context, of *stream) error {
 		of.live = false
 		of.ended++
 		err = u.t.session.Do(ctx, bridge.Unpublish{ID: of.id})
-		_ = u.peer.Drop(of.id) // nothing comes there any more
+		_ = u.peer.Drop(of.id) // no more media arrives for it
 	}
 	if err == nil || bridge.CodeOf(err) == bridge.NotFound || bridge.CodeOf(err) == bridge.Closed {
 		return nil
 	}
-	u.t.s.c.Log.Info("the room does not take a stream", "err", err)
-	return u.revoke(func(x *track) bool { return x.of == of && x.mid != "" })
+	u.t.s.c.Log.Info("the room refused the client's publication; unpublishing its tracks", "err", err)
+	return u.revoke(func(x *track) bool { return x.pub == of && x.mid != "" })
 }
 
-// hold tells the room of a publication in a moment, if nothing else does.
-func (u *uplink) hold(of *stream) {
+// delayPublish publishes after pairTime, unless the second track arrives first.
+func (u *uplink) delayPublish(of *publication) {
 	if of.held {
 		return
 	}
 	of.held = true
-	u.t.s.c.After(pairTime, func(ctx context.Context) error { return u.release(ctx, of) })
+	u.t.s.c.After(pairTime, func(ctx context.Context) error { return u.publishDelayed(ctx, of) })
 }
 
-// release tells the room of a publication that was held.
-func (u *uplink) release(ctx context.Context, of *stream) error {
+// publishDelayed publishes a delayed publication, if it is not yet live.
+func (u *uplink) publishDelayed(ctx context.Context, of *publication) error {
 	if of.live {
 		return nil
 	}
@@ -346,12 +345,12 @@ func (u *uplink) release(ctx context.Context, of *stream) error {
 	return u.publish(ctx, of)
 }
 
-// settle has the client mute what somebody else has muted, or a moderator silenced.
-func (u *uplink) settle(pub bridge.Publication, others bool) error {
+// syncMute makes the client mute the tracks that another participant has muted or force-muted.
+func (u *uplink) syncMute(pub bridge.Publication, others bool) error {
 	for _, x := range u.tracks {
-		state := pub.State(x.is)
+		state := pub.State(x.kind)
 		muted := state == bridge.ForceMuted || others && state == bridge.Muted
-		if x.of.id != pub.ID || x.info.Muted || !muted {
+		if x.pub.id != pub.ID || x.info.Muted || !muted {
 			continue
 		}
 		x.info.Muted = true
@@ -362,7 +361,7 @@ func (u *uplink) settle(pub bridge.Publication, others bool) error {
 	return nil
 }
 
-// revoke takes tracks away from the client, which would send on.
+// revoke removes the matching tracks and sends track_unpublished, without which the client would keep sending.
 func (u *uplink) revoke(is func(*track) bool) error {
 	for _, x := range slices.Clone(u.tracks) {
 		if !is(x) {
@@ -379,28 +378,28 @@ func (u *uplink) revoke(is func(*track) bool) error {
 	return nil
 }
 
-// over takes in that a publication has ended, if that was not the client's wish.
-func (u *uplink) over(id bridge.PublicationID) error {
+// onUnpublished revokes the tracks of an ended publication, unless the client ended it itself.
+func (u *uplink) onUnpublished(id bridge.PublicationID) error {
 	return u.revoke(func(x *track) bool {
-		if x.of.id == id && x.of.ended > 0 {
-			x.of.ended--
+		if x.pub.id == id && x.pub.ended > 0 {
+			x.pub.ended--
 			return false
 		}
-		return x.of.id == id && x.mid != ""
+		return x.pub.id == id && x.mid != ""
 	})
 }
 
-// mute mutes and unmutes a track. One that a moderator has silenced stays so.
-func (t *seat) mute(ctx context.Context, q *livekit.MuteTrackRequest) error {
+// onMute mutes or unmutes a track. A force-muted track stays muted.
+func (t *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) error {
 	x := t.up.bySID(q.GetSid())
 	if x == nil {
 		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_Mute{Mute: q}})
 	}
 	x.info.Muted = q.GetMuted()
-	if !x.of.live {
+	if !x.pub.live {
 		return nil
 	}
-	err := t.session.Do(ctx, bridge.SetTrack{ID: x.of.id, Track: x.is, Muted: q.GetMuted()})
+	err := t.session.Do(ctx, bridge.SetTrack{ID: x.pub.id, Track: x.kind, Muted: q.GetMuted()})
 	if code := bridge.CodeOf(err); err == nil || code == bridge.NotFound || code == bridge.Closed {
 		return nil // done, or the track has just ended
 	}
@@ -412,7 +411,7 @@ func (t *seat) mute(ctx context.Context, q *livekit.MuteTrackRequest) error {
 	return t.muteClient(x.info.Sid)
 }
 
-func (t *seat) audioTrack(_ context.Context, q *livekit.UpdateLocalAudioTrack) error {
+func (t *membership) onUpdateAudioTrack(_ context.Context, q *livekit.UpdateLocalAudioTrack) error {
 	x := t.up.bySID(q.GetTrackSid())
 	if x == nil {
 		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateAudioTrack{UpdateAudioTrack: q}})
@@ -421,7 +420,7 @@ func (t *seat) audioTrack(_ context.Context, q *livekit.UpdateLocalAudioTrack) e
 	return nil
 }
 
-func (t *seat) videoTrack(_ context.Context, q *livekit.UpdateLocalVideoTrack) error {
+func (t *membership) onUpdateVideoTrack(_ context.Context, q *livekit.UpdateLocalVideoTrack) error {
 	x := t.up.bySID(q.GetTrackSid())
 	if x == nil {
 		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateVideoTrack{UpdateVideoTrack: q}})

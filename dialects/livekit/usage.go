@@ -10,10 +10,10 @@ import (
 	"dragoman/bridge"
 )
 
-// Times of dynacast and connection quality (PROTOCOL.md 17).
+// Intervals of dynacast and connection quality (PROTOCOL.md 17).
 const (
-	demandTime  = 250 * time.Millisecond // between looks at who subscribes to a client's tracks
-	lingerTime  = 5 * time.Second        // that a layer stays on after it was last asked for
+	demandTime  = 250 * time.Millisecond // between checks of the subscribers to a client's tracks
+	lingerTime  = 5 * time.Second        // how long a layer stays enabled after it was last requested
 	qualityTime = 5 * time.Second
 )
 
@@ -24,14 +24,14 @@ func usageOf(p bridge.Peer) bridge.Usage {
 	return bridge.Usage{}
 }
 
-// demand is what a publisher was told about the use of one track.
+// demand is the subscriber state of one track, as last sent to its publisher.
 type demand struct {
 	subscribed bool
-	layers     int       // how many it is to send, from the lowest; 0: it was not told
-	needed     time.Time // when all of these were last asked for
+	layers     int       // number of enabled layers, from the lowest; 0 if no update was sent
+	needed     time.Time // when all of those layers were last requested
 }
 
-// watchDemand tells the client what is wanted of its tracks, for as long as it has any.
+// watchDemand periodically reports the demand for the client's tracks, for as long as it has any.
 func (u *uplink) watchDemand() {
 	if u.watching || len(u.tracks) == 0 {
 		return
@@ -42,8 +42,8 @@ func (u *uplink) watchDemand() {
 		u.watchDemand()
 		all := usageOf(u.peer).Demand
 		for _, x := range u.tracks {
-			if d, known := all[x.of.id]; known && x.mid != "" {
-				if err := u.tellDemand(x, d[x.is]); err != nil {
+			if d, known := all[x.pub.id]; known && x.mid != "" {
+				if err := u.sendDemand(x, d[x.kind]); err != nil {
 					return err
 				}
 			}
@@ -52,11 +52,11 @@ func (u *uplink) watchDemand() {
 	})
 }
 
-// tellDemand announces the first subscriber, for which agents wait before they speak, and
-// switches layers on and off (PROTOCOL.md 10).
-func (u *uplink) tellDemand(x *track, d bridge.Demand) error {
-	if d.Subscribed && !x.told.subscribed {
-		x.told.subscribed = true
+// sendDemand announces a track's first subscriber, which agents wait for before they speak, and enables or
+// disables simulcast layers (PROTOCOL.md 10).
+func (u *uplink) sendDemand(x *track, d bridge.Demand) error {
+	if d.Subscribed && !x.demand.subscribed {
+		x.demand.subscribed = true
 		err := u.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackSubscribed{
 			TrackSubscribed: &livekit.TrackSubscribed{TrackSid: x.info.Sid},
 		}})
@@ -64,26 +64,26 @@ func (u *uplink) tellDemand(x *track, d bridge.Demand) error {
 			return err
 		}
 	}
-	if len(x.rids) < 2 || u.firefox { // which does not always resume a layer that it has stopped
+	if len(x.rids) < 2 || u.firefox { // Firefox does not always resume a layer that it has stopped
 		return nil
 	}
 	n := layersFor(d.RIDs, x.rids)
-	if x.told.layers == 0 {
-		n = len(x.rids) // the engine learns sizes and bit rates only from layers that flow
+	if x.demand.layers == 0 {
+		n = len(x.rids) // the engine learns sizes and bitrates only from layers that it receives
 	}
-	if n < x.told.layers && time.Since(x.told.needed) < lingerTime {
+	if n < x.demand.layers && time.Since(x.demand.needed) < lingerTime {
 		return nil
 	}
-	x.told.needed = time.Now()
-	if n == x.told.layers {
+	x.demand.needed = time.Now()
+	if n == x.demand.layers {
 		return nil
 	}
-	x.told.layers = n
+	x.demand.layers = n
 	return u.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscribedQualityUpdate{SubscribedQualityUpdate: x.qualityUpdate(n)}})
 }
 
-// layersFor returns how many layers satisfy everybody. The lowest always flows, so that a new
-// subscriber, or another node, has something to begin with.
+// layersFor returns the number of layers that satisfies all subscribers. The lowest layer is always enabled, so
+// that a new subscriber or another node can start immediately.
 func layersFor(asked, rids []string) int {
 	n := 1
 	for _, rid := range asked {
@@ -96,10 +96,10 @@ func layersFor(asked, rids []string) int {
 	return n
 }
 
-// ridsByQuality are what all of LiveKit's clients call their layers (PROTOCOL.md 8).
+// ridsByQuality lists the rids that all LiveKit clients use, lowest first (PROTOCOL.md 8).
 var ridsByQuality = []string{"q", "h", "f"}
 
-// qualityUpdate switches off all but the n lowest layers.
+// qualityUpdate returns the message that disables all but the n lowest layers.
 func (x *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
 	var all []*livekit.SubscribedQuality
 	for q, rid := range ridsByQuality {
@@ -110,9 +110,9 @@ func (x *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
 	}
 }
 
-// watchQuality reports the loss on the client's connections to the room whenever its score
-// changes. before is what was counted at the last look.
-func (t *seat) watchQuality(before bridge.Usage, score int) {
+// watchQuality periodically scores the packet loss on the client's connections, and reports changes to the room.
+// before holds the counters of the previous check.
+func (t *membership) watchQuality(before bridge.Usage, score int) {
 	t.s.c.After(qualityTime, func(ctx context.Context) error {
 		now := usageOf(t.up.peer)
 		if !t.s.single {
@@ -130,7 +130,7 @@ func (t *seat) watchQuality(before bridge.Usage, score int) {
 	})
 }
 
-// scoreOf rates a share of lost packets.
+// scoreOf maps a packet loss ratio to a quality score from 1 to 5.
 func scoreOf(loss float64) int {
 	switch {
 	case loss < 0.03:
@@ -141,14 +141,14 @@ func scoreOf(loss float64) int {
 	return 1
 }
 
-// rated tells the quality of somebody's connection. It is never LOST, at which browsers
-// reconnect in full (PROTOCOL.md 12).
-func (t *seat) rated(_ context.Context, e bridge.Quality) error {
+// onQuality sends a participant's connection quality. It never sends LOST, which makes browsers reconnect in full
+// (PROTOCOL.md 12).
+func (t *membership) onQuality(_ context.Context, e bridge.Quality) error {
 	m := t.members[e.ID]
-	if m == nil || m.held() {
+	if m == nil || m.unannounced() {
 		return nil
 	}
-	i := &livekit.ConnectionQualityInfo{ParticipantSid: m.who().sid, Quality: livekit.ConnectionQuality_POOR, Score: float32(e.Score)}
+	i := &livekit.ConnectionQualityInfo{ParticipantSid: m.view().sid, Quality: livekit.ConnectionQuality_POOR, Score: float32(e.Score)}
 	switch {
 	case e.Score >= 5:
 		i.Quality = livekit.ConnectionQuality_EXCELLENT
@@ -160,14 +160,14 @@ func (t *seat) rated(_ context.Context, e bridge.Quality) error {
 	}})
 }
 
-// peerStarved tells the client that a picture is paused for want of bandwidth, or goes on.
-func (t *seat) peerStarved(_ context.Context, e bridge.PeerStarved) error {
+// onPeerStarved notifies the client that a video track was paused for lack of bandwidth, or has resumed.
+func (t *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) error {
 	state := &livekit.StreamStateInfo{TrackSid: trackSID(e.Pub, bridge.Video)}
-	owner := t.members[t.down.names[state.TrackSid].pub.Owner]
+	owner := t.members[t.down.bySID[state.TrackSid].pub.Owner]
 	if owner == nil {
-		return nil // it has ended
+		return nil // the publication has ended
 	}
-	if state.ParticipantSid = owner.who().sid; e.Paused {
+	if state.ParticipantSid = owner.view().sid; e.Paused {
 		state.State = livekit.StreamState_PAUSED
 	}
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_StreamStateUpdate{

@@ -15,67 +15,67 @@ import (
 	"dragoman/bridge"
 )
 
-// The attributes that seats of this dialect have in the room. Those of the first two names
-// are also those of people whom a federation seats.
+// Participant attributes of this dialect. The LiveKit federation also sets the first two on the participants that
+// it imports.
 const (
 	attrIdentity = "livekit.identity"
 	attrKind     = "livekit.kind"
-	attrVia      = "livekit.via" // the cluster whose federation has signed the token; ours does not export such a seat
+	attrVia      = "livekit.via" // the cluster whose federation signed the token; such a participant is not exported again
 	attrSession  = "livekit/session"
 	attrMetadata = "livekit/metadata"
-	attrOwn      = "livekit/own/" // before the names of the attributes that clients know
+	attrOwn      = "livekit/own/" // prefix of the attributes that LiveKit clients see
 )
 
-// attrCluster is the attribute by which the tokens of a federation name its cluster.
+// attrCluster is the token attribute in which a federation names its cluster.
 const attrCluster = "bridge.cluster"
 
-// attrHand is the attribute by which clients are told of a raised hand, in milliseconds
-// since 1970, and may raise one.
+// attrHand is the attribute that shows a raised hand to clients, as Unix time in milliseconds. Clients may also
+// set it.
 const attrHand = "bridge.hand"
 
-// handKeys are the attributes by which clients of different makers say that a hand is raised.
+// handKeys are the attributes with which various LiveKit applications signal a raised hand.
 var handKeys = []string{attrHand, "hand", "handRaised", "hand_raised", "raisedHand", "raised_hand"}
 
-// person is what a client may know of a participant. It is the same for all who look, so a
-// room has it once.
-type person struct {
+// participantView is the part of a participant that clients may see. It is the same for all clients, so it is
+// interned and stored once.
+type participantView struct {
 	id                            bridge.ParticipantID
 	sid, identity, name, metadata string
-	own                           string // attributes, in JSON
-	only                          string // who may get what it sends; see allow.go
+	own                           string // client-visible attributes, as JSON
+	only                          string // subscription permissions; see allow.go
 	kind                          livekit.ParticipantInfo_Kind
 	can                           bridge.Permissions
 	grants                        grants
 	hidden                        bool
-	joined                        int64 // milliseconds since 1970
+	joined                        int64 // Unix time in milliseconds
 }
 
-// member is somebody who is here, as one client is told.
+// member is a participant as reported to one client.
 type member struct {
-	is      unique.Handle[person]
-	pubs    []bridge.Publication // oldest first
-	version uint32               // of what the client was told last
-	talks   bool                 // as the client was told last
-	talked  bool                 // it was told of that at all
-	naming  func()               // takes back that it is told without a name; nil: it was told
+	handle      unique.Handle[participantView]
+	pubs        []bridge.Publication // oldest first
+	version     uint32               // version of the last update sent
+	talks       bool                 // last speaking state sent
+	talked      bool                 // a speaking state has been sent
+	cancelDelay func()               // cancels the delayed announcement of a nameless member; nil once announced
 }
 
-func (m *member) who() person { return m.is.Value() }
+func (m *member) view() participantView { return m.handle.Value() }
 
-// held reports whether the client is not told of the member yet.
-func (m *member) held() bool { return m.naming != nil }
+// unannounced reports whether the member's announcement to the client is still delayed.
+func (m *member) unannounced() bool { return m.cancelDelay != nil }
 
-func (m *member) take(p bridge.Participant) { m.is = unique.Make(personOf(p)) }
+func (m *member) update(p bridge.Participant) { m.handle = unique.Make(viewOf(p)) }
 
-// personOf reads a participant.
-func personOf(p bridge.Participant) person {
-	who := person{
-		id: p.ID, sid: participantSID(p), identity: foreign + p.ID.String(), name: p.Name, metadata: p.Attrs[attrMetadata],
+// viewOf returns the client-visible part of a participant.
+func viewOf(p bridge.Participant) participantView {
+	who := participantView{
+		id: p.ID, sid: participantSID(p), identity: foreignPrefix + p.ID.String(), name: p.Name, metadata: p.Attrs[attrMetadata],
 		only: p.Attrs[attrOnly], kind: kindOf(p), can: p.Can, joined: p.Joined.UnixMilli(),
 	}
 	who.grants, _ = grantsOf(p)
 	who.hidden = p.Kind.Hidden()
-	if native(p) {
+	if isNative(p) {
 		who.identity = cmp.Or(p.Attrs[attrIdentity], who.identity)
 	}
 	own := map[string]string{}
@@ -88,44 +88,44 @@ func personOf(p bridge.Participant) person {
 		own[attrHand] = strconv.FormatInt(p.Hand.UnixMilli(), 10)
 	}
 	if len(own) > 0 {
-		text, _ := json.Marshal(own) // texts always encode
+		text, _ := json.Marshal(own) // encoding strings cannot fail
 		who.own = string(text)
 	}
 	return who
 }
 
-// attributes are those that clients know.
-func (p person) attributes() (all map[string]string) {
+// attributes returns the client-visible attributes.
+func (p participantView) attributes() (all map[string]string) {
 	if p.own != "" {
-		_ = json.Unmarshal([]byte(p.own), &all) // we have written it
+		_ = json.Unmarshal([]byte(p.own), &all) // viewOf wrote the value
 	}
 	return all
 }
 
-// native reports whether somebody is a client of this dialect. People whom a federation seats
-// have its name, too.
-func native(p bridge.Participant) bool { return p.Dialect == Name && p.Kind != bridge.Federated }
+// isNative reports whether a participant is a client of this dialect. Participants imported by the LiveKit
+// federation have the same dialect name, but are not.
+func isNative(p bridge.Participant) bool { return p.Dialect == Name && p.Kind != bridge.Federated }
 
-// federates reports whether the client is another Dragoman.
-func (t *seat) federates() bool { return t.self.Attrs[attrVia] != "" }
+// isFederation reports whether the client is another Dragoman server.
+func (t *membership) isFederation() bool { return t.self.Attrs[attrVia] != "" }
 
-// sees reports whether the client is told of somebody. Another Dragoman does not get those whom
-// this one has imported: two that name each other would import them back and forth for ever.
-func (t *seat) sees(p bridge.Participant) bool {
-	return !p.Kind.Hidden() && (p.Kind != bridge.Federated || !t.federates())
+// isVisible reports whether a participant is shown to the client. Another Dragoman server is not shown imported
+// participants, because two servers that federate with each other would import them back and forth forever.
+func (t *membership) isVisible(p bridge.Participant) bool {
+	return !p.Kind.Hidden() && (p.Kind != bridge.Federated || !t.isFederation())
 }
 
-// look takes in the room as it is.
-func (t *seat) look(at bridge.Snapshot) {
+// loadSnapshot replaces the membership's state with a room snapshot.
+func (t *membership) loadSnapshot(at bridge.Snapshot) {
 	versions := t.members
 	t.room, t.self, t.members = at.Room, at.Self, map[bridge.ParticipantID]*member{}
 	t.me = &member{pubs: t.session.Published()}
-	t.me.take(at.Self)
+	t.me.update(at.Self)
 	t.members[at.Self.ID] = t.me
 	for _, p := range at.Participants {
-		if t.sees(p) {
+		if t.isVisible(p) {
 			m := &member{}
-			m.take(p)
+			m.update(p)
 			t.members[p.ID] = m
 		}
 	}
@@ -139,29 +139,29 @@ func (t *seat) look(at bridge.Snapshot) {
 			m.version, m.talks, m.talked = was.version, was.talks, was.talked
 		}
 	}
-	t.session.At = bridge.Snapshot{} // it is as large as the room, and there are as many
+	t.session.At = bridge.Snapshot{} // each member would otherwise retain a copy of the whole room
 }
 
-// find returns who is here under an identity, oneself included; nil: nobody.
-func (t *seat) find(identity string) *member {
-	if m := t.members[participantID(t.room.ID, identity)]; m != nil && m.who().identity == identity {
+// byIdentity returns the member with an identity, which may be the client itself, or nil.
+func (t *membership) byIdentity(identity string) *member {
+	if m := t.members[participantID(t.room.ID, identity)]; m != nil && m.view().identity == identity {
 		return m
 	}
 	var id bridge.ParticipantID
-	if text, ok := strings.CutPrefix(identity, foreign); ok && id.UnmarshalText([]byte(text)) == nil {
+	if text, ok := strings.CutPrefix(identity, foreignPrefix); ok && id.UnmarshalText([]byte(text)) == nil {
 		return t.members[id]
 	}
 	return nil
 }
 
-// info is a member as the client is told of it now. Later states have higher versions: clients
-// ignore others (PROTOCOL.md 11).
-func (t *seat) info(m *member) *livekit.ParticipantInfo {
+// nextInfo returns a member's current ParticipantInfo with an incremented version. Clients ignore updates with a
+// lower version (PROTOCOL.md 11).
+func (t *membership) nextInfo(m *member) *livekit.ParticipantInfo {
 	m.version++
-	i := m.who().info(m.pubs)
+	i := m.view().info(m.pubs)
 	i.Version = m.version
 	if m == t.me {
-		i.Tracks = t.up.infos()
+		i.Tracks = t.up.trackInfos()
 		if t.waiting {
 			i.Permission = &livekit.ParticipantPermission{}
 		}
@@ -169,8 +169,8 @@ func (t *seat) info(m *member) *livekit.ParticipantInfo {
 	return i
 }
 
-// info is a participant with what it sends.
-func (p person) info(pubs []bridge.Publication) *livekit.ParticipantInfo {
+// info returns the participant's ParticipantInfo, with the tracks of pubs.
+func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInfo {
 	i := &livekit.ParticipantInfo{
 		Sid: p.sid, Identity: p.identity, Name: p.name, State: livekit.ParticipantInfo_ACTIVE, Metadata: p.metadata,
 		JoinedAt: p.joined / 1000, JoinedAtMs: p.joined, Permission: p.permission(), Kind: p.kind, Attributes: p.attributes(),
@@ -186,9 +186,9 @@ func (p person) info(pubs []bridge.Publication) *livekit.ParticipantInfo {
 	return i
 }
 
-// gone is a member who has left.
-func (t *seat) gone(m *member, why bridge.Reason) *livekit.ParticipantInfo {
-	i := t.info(m)
+// disconnectedInfo returns the ParticipantInfo of a member that has left.
+func (t *membership) disconnectedInfo(m *member, why bridge.Reason) *livekit.ParticipantInfo {
+	i := t.nextInfo(m)
 	i.State, i.Tracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, disconnectReason(why)
 	return i
 }
@@ -205,7 +205,7 @@ func disconnectReason(why bridge.Reason) livekit.DisconnectReason {
 	return livekit.DisconnectReason_CLIENT_INITIATED
 }
 
-// sourceOf is what LiveKit calls a track of a publication.
+// sourceOf returns the LiveKit source of a publication's track.
 func sourceOf(src bridge.Source, t bridge.Track) livekit.TrackSource {
 	return map[bridge.Source][2]livekit.TrackSource{
 		bridge.Camera: {livekit.TrackSource_MICROPHONE, livekit.TrackSource_CAMERA},
@@ -213,7 +213,7 @@ func sourceOf(src bridge.Source, t bridge.Track) livekit.TrackSource {
 	}[src][t]
 }
 
-// trackInfo is a track of anybody's, as far as the room knows it.
+// trackInfo returns the TrackInfo of any participant's track, with the fields that the room knows.
 func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 	state := pub.State(t)
 	i := &livekit.TrackInfo{
@@ -225,29 +225,30 @@ func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 	}
 	i.Type, i.MimeType, i.Simulcast = livekit.TrackType_VIDEO, "video/VP8", len(pub.Layers) > 1 //nolint:staticcheck // old clients read it
 	for n, l := range pub.Layers {
-		i.Width, i.Height = uint32(l.Width), uint32(l.Height) //nolint:gosec // the room knows none below 0
-		i.Layers = append(i.Layers, &livekit.VideoLayer{      //nolint:staticcheck // the same
-			Quality: quality(n, len(pub.Layers)), Width: i.Width, Height: i.Height, Rid: l.RID, SpatialLayer: int32(n), //nolint:gosec // there are a few
+		i.Width, i.Height = uint32(l.Width), uint32(l.Height) //nolint:gosec // the room rejects negative sizes
+		i.Layers = append(i.Layers, &livekit.VideoLayer{      //nolint:staticcheck // old clients read it
+			Quality: layerQuality(n, len(pub.Layers)), Width: i.Width, Height: i.Height, Rid: l.RID, SpatialLayer: int32(n), //nolint:gosec // at most bridge.MaxLayers
 		})
 	}
-	i.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: i.MimeType, Layers: i.Layers}} //nolint:staticcheck // the same
+	i.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: i.MimeType, Layers: i.Layers}} //nolint:staticcheck // old clients read it
 	return i
 }
 
-// quality is that of a layer, 0 for the lowest: the best one is high (PROTOCOL.md 9).
-func quality(n, of int) livekit.VideoQuality {
+// layerQuality returns the quality of layer n, counted from the lowest. The top layer is always HIGH (PROTOCOL.md
+// 9).
+func layerQuality(n, of int) livekit.VideoQuality {
 	return livekit.VideoQuality(max(0, int(livekit.VideoQuality_HIGH)-(of-1-n))) //nolint:gosec // 0 to 2
 }
 
-// roomInfo is a room as clients and programs are told of it.
+// roomInfo converts a room's state to a livekit.Room.
 func roomInfo(r bridge.Info) *livekit.Room {
 	return &livekit.Room{
 		Sid: roomSID(r), Name: string(r.ID), Metadata: r.About, CreationTime: r.Created.Unix(), CreationTimeMs: r.Created.UnixMilli(),
-		NumParticipants: uint32(r.Members), MaxParticipants: uint32(r.Max), ActiveRecording: r.Recording, //nolint:gosec // not below 0
+		NumParticipants: uint32(r.Members), MaxParticipants: uint32(r.Max), ActiveRecording: r.Recording, //nolint:gosec // not negative
 	}
 }
 
-// roomSpec is the room that is made for somebody who joins, or by RoomService.
+// roomSpec returns the specification of a room that a join or RoomService creates.
 func roomSpec(id bridge.RoomID, c *livekit.RoomConfiguration) bridge.Spec {
 	return bridge.Spec{
 		ID: id, About: c.GetMetadata(), Max: int(c.GetMaxParticipants()),
@@ -255,8 +256,8 @@ func roomSpec(id bridge.RoomID, c *livekit.RoomConfiguration) bridge.Spec {
 	}
 }
 
-// keysOf are the attributes by which a client says that its hand is raised.
-func keysOf(attributes map[string]string) (raised []string) {
+// raisedHandKeys returns the attributes that signal a raised hand.
+func raisedHandKeys(attributes map[string]string) (raised []string) {
 	for _, key := range handKeys {
 		if v := strings.ToLower(attributes[key]); !slices.Contains([]string{"", "0", "false", "no", "off", "null", "down"}, v) {
 			raised = append(raised, key)
@@ -265,11 +266,11 @@ func keysOf(attributes map[string]string) (raised []string) {
 	return raised
 }
 
-// own are attributes that a client has given, under the names that they have in the room.
-func own(attributes map[string]string) map[string]string {
+// toRoomAttrs returns a client's attributes under the names that they have in the room.
+func toRoomAttrs(attributes map[string]string) map[string]string {
 	all := map[string]string{}
 	for key, value := range maps.All(attributes) {
-		if key != attrHand { // the hand itself says so
+		if key != attrHand { // derived from the room's raised-hand state
 			all[attrOwn+key] = value
 		}
 	}

@@ -21,36 +21,37 @@ import (
 
 // Webhook is a receiver of LiveKit's webhooks (PROTOCOL.md 16).
 type Webhook struct {
-	// Where events are posted: http:// or https://.
+	// URL to which events are posted: http:// or https://.
 	URL string
-	// The name of the API key that signs them. Empty: the first of keys.
+	// Name of the API key that signs the events. Empty: the first entry of keys.
 	Key string
-	// How many events may wait for the receiver; further ones are lost and counted. 0: 10 000.
+	// Maximum number of events queued for the receiver. Further events are dropped and counted. 0: 10 000.
 	Queue int
 }
 
-// maxQueue bounds Webhook.Queue, whose memory is taken at the start.
+// maxQueue bounds Webhook.Queue, because the queue is allocated at startup.
 const maxQueue = 1_000_000
 
-// signer returns the key that signs for a receiver. Errors begin with the setting.
-func (w Webhook) signer(keys []Key) (Key, error) {
+// signingKey validates a receiver's settings and returns its key. An error starts with the name of the invalid
+// setting.
+func (w Webhook) signingKey(keys []Key) (Key, error) {
 	if u, err := url.Parse(w.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return Key{}, errors.New("url: is not like https://app.example.org/webhook")
+		return Key{}, errors.New("url: must be an http or https URL, such as https://app.example.org/webhook")
 	}
 	if w.Queue < 0 || w.Queue > maxQueue {
-		return Key{}, fmt.Errorf("queue: is not between 0 and %d", maxQueue)
+		return Key{}, fmt.Errorf("queue: must be between 0 and %d", maxQueue)
 	}
 	i := slices.IndexFunc(keys, func(k Key) bool { return w.Key == "" || k.Key == w.Key })
 	if i < 0 {
-		return Key{}, errors.New("key: must name one of keys")
+		return Key{}, errors.New("key: must name an entry of dialects.livekit.keys")
 	}
 	return keys[i], nil
 }
 
-// signatureTime is how long a signature is valid. Each try is signed anew.
+// signatureTime is how long a signature is valid. Each delivery attempt is signed again.
 const signatureTime = 5 * time.Minute
 
-// sign puts a token that holds the hash of the body into the header, without "Bearer".
+// sign sets the Authorization header to a token that contains the body's hash. LiveKit omits the "Bearer" prefix.
 func (k Key) sign(h http.Header, body []byte) error {
 	sum := sha256.Sum256(body)
 	token, err := auth.NewAccessToken(k.Key, string(k.Secret)).SetValidFor(signatureTime).SetSha256(base64.StdEncoding.EncodeToString(sum[:])).ToJWT()
@@ -62,10 +63,11 @@ func (k Key) sign(h http.Header, body []byte) error {
 // Webhooks implements dialects.Notifier.
 func (d *Dialect) Webhooks() []dialects.Webhook { return d.webhooks }
 
-// scanTime is how often Notify looks for new rooms. A visit that is over by then is not reported.
+// scanTime is how often Notify looks for new rooms. A participant that joins and leaves a new room before the next
+// scan is not reported.
 const scanTime = 100 * time.Millisecond
 
-// Notify implements dialects.Notifier. It has a hidden seat in each room.
+// Notify implements dialects.Notifier. It joins each room as a hidden participant.
 func (*Dialect) Notify(ctx context.Context, rooms dialects.NodeRooms, post func(room, kind string, body []byte)) {
 	n := &notifier{rooms: rooms, post: post, wake: make(chan struct{}, 1), watched: map[bridge.RoomID]*roomWatch{}}
 	scan := time.NewTicker(scanTime)
@@ -78,7 +80,7 @@ func (*Dialect) Notify(ctx context.Context, rooms dialects.NodeRooms, post func(
 			n.drain(ctx)
 		case <-ctx.Done():
 			for _, w := range n.watched {
-				_ = w.session.Leave(ctx, bridge.ByShutdown) // the room ends, too
+				_ = w.session.Leave(ctx, bridge.ByShutdown) // the room is shutting down, too
 			}
 			return
 		}
@@ -102,7 +104,7 @@ func (n *notifier) scan(ctx context.Context) {
 		if n.watched[id] != nil {
 			continue
 		}
-		if s, err := n.join(ctx, id); err == nil { // or it has just ended
+		if s, err := n.join(ctx, id); err == nil { // fails if the room has just ended
 			n.watched[id] = watchRoom(s, n.send)
 		}
 	}
@@ -112,14 +114,14 @@ func (n *notifier) drain(ctx context.Context) {
 	for id, w := range n.watched {
 		events, lost := w.session.Drain(ctx)
 		for _, e := range events {
-			w.event(e)
+			w.onEvent(e)
 		}
-		if bridge.CodeOf(lost) == bridge.Lagged { // events are missing: a new snapshot shows which
+		if bridge.CodeOf(lost) == bridge.Lagged { // events were dropped; reconcile with a new snapshot
 			if s, err := n.join(ctx, id); err == nil {
 				w.sync(s)
 				continue
 			}
-			w.event(bridge.Ended{Reason: bridge.ByEnd})
+			w.onEvent(bridge.Ended{Reason: bridge.ByEnd})
 		}
 		if lost != nil {
 			delete(n.watched, id)
@@ -128,7 +130,7 @@ func (n *notifier) drain(ctx context.Context) {
 }
 
 func (n *notifier) send(e *livekit.WebhookEvent) {
-	if body, err := protojson.Marshal(e); err == nil { // only invalid UTF-8 fails, which rooms refuse
+	if body, err := protojson.Marshal(e); err == nil { // fails only for invalid UTF-8, which rooms reject
 		n.post(e.Room.Name, e.Event, body)
 	}
 }

@@ -21,8 +21,8 @@ type oneRoom struct{ bridge.Host }
 
 func (oneRoom) Rooms() []bridge.RoomID { return []bridge.RoomID{"r"} }
 
-// notified starts the webhooks, whose sender waits until the test reads an event. expect reads all.
-func (w *world) notified() (expect func(want ...string), stop func()) {
+// startWebhooks starts the notifier, which blocks until the test reads an event. expect reads all pending events.
+func (w *world) startWebhooks() (expect func(want ...string), stop func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	bodies, ids := make(chan []byte), map[string]bool{}
 	go dialect.New().Notify(ctx, oneRoom{w.Rooms}, func(_, _ string, body []byte) {
@@ -35,7 +35,7 @@ func (w *world) notified() (expect func(want ...string), stop func()) {
 		w.T.Helper()
 		var got []string
 		for {
-			calm()
+			settle()
 			select {
 			case body := <-bodies:
 				e := &livekit.WebhookEvent{}
@@ -61,40 +61,40 @@ func (w *world) notified() (expect func(want ...string), stop func()) {
 	}, stop
 }
 
-// TestWebhooks: the life of a room, with people of this dialect and of another.
+// TestWebhooks checks the events during a room's lifetime, with participants of two dialects.
 func TestWebhooks(t *testing.T) {
 	inBubble(t, func(w *world) {
-		expect, stop := w.notified()
+		expect, stop := w.startWebhooks()
 		defer stop()
 		mo := w.guest("Mo")
-		camera := mo.publishes(bridge.Camera)
+		camera := mo.publish(bridge.Camera)
 		expect("room_started", "participant_joined Mo", "track_published Mo MICROPHONE", "track_published Mo CAMERA")
-		mo.does(bridge.Publish{Publication: bridge.Publication{ID: camera, Audio: bridge.Muted}})
+		mo.do(bridge.Publish{Publication: bridge.Publication{ID: camera, Audio: bridge.Muted}})
 		expect("track_unpublished Mo CAMERA")
-		mo.does(bridge.Publish{Publication: bridge.Publication{ID: camera, Video: bridge.Live}})
+		mo.do(bridge.Publish{Publication: bridge.Publication{ID: camera, Video: bridge.Live}})
 		expect("track_unpublished Mo MICROPHONE", "track_published Mo CAMERA")
 		w.join("ann")
 		expect("participant_joined ANN")
 		ann := w.join("ann")
 		expect("participant_left ANN DUPLICATE_IDENTITY", "participant_joined ANN")
-		ann.does(&livekit.SignalRequest_Leave{Leave: &livekit.LeaveRequest{}})
+		ann.do(&livekit.SignalRequest_Leave{Leave: &livekit.LeaveRequest{}})
 		expect("participant_left ANN CLIENT_INITIATED")
-		mo.does(bridge.CloseRoom{Reason: bridge.ByEnd})
+		mo.do(bridge.CloseRoom{Reason: bridge.ByEnd})
 		expect("track_unpublished Mo CAMERA", "participant_left Mo ROOM_DELETED", "room_finished")
 	})
 }
 
-// TestWebhooksCatchUp: after the hidden seat has fallen behind, what changed is reported once.
+// TestWebhooksCatchUp checks that each change is reported once after the notifier has fallen behind.
 func TestWebhooksCatchUp(t *testing.T) {
 	inBubble(t, func(w *world) {
-		expect, stop := w.notified()
+		expect, stop := w.startWebhooks()
 		defer stop()
 		mo := w.guest("Mo")
-		calm()
+		settle()
 		for range 2 * bridge.DefaultOutbox {
 			_ = mo.Do(context.Background(), bridge.Send{Topic: "livekit/packet"})
 		}
-		time.Sleep(time.Minute) // of synctest: it takes no time
+		time.Sleep(time.Minute) // virtual time
 		w.guest("Pia")
 		_ = mo.Leave(context.Background(), bridge.ByWish)
 		expect("room_started", "participant_joined Mo", "participant_left Mo", "participant_joined Pia")

@@ -25,47 +25,47 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// world is a node in memory, with media that a test scripts.
+// world is an in-memory node with a scripted media engine.
 type world struct{ *dialecttest.World }
 
-// shelf is a store that has tickets only.
-type shelf struct {
+// ticketStore is a store that implements only tickets.
+type ticketStore struct {
 	persist.Store
 	mu  sync.Mutex
 	all map[bridge.Secret][]byte
 }
 
-func (s *shelf) Tickets() persist.Tickets { return s }
+func (s *ticketStore) Tickets() persist.Tickets { return s }
 
-func (s *shelf) Put(_ context.Context, ticket bridge.Secret, value []byte, _ time.Time) error {
+func (s *ticketStore) Put(_ context.Context, ticket bridge.Secret, value []byte, _ time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all[ticket] = value
 	return nil
 }
 
-func (s *shelf) Get(context.Context, bridge.Secret) ([]byte, error) {
-	return nil, errors.New("nobody asks")
+func (s *ticketStore) Get(context.Context, bridge.Secret) ([]byte, error) {
+	return nil, errors.New("Get is not implemented")
 }
 
-func (s *shelf) Take(_ context.Context, ticket bridge.Secret) ([]byte, error) {
+func (s *ticketStore) Take(_ context.Context, ticket bridge.Secret) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	value, ok := s.all[ticket]
 	delete(s.all, ticket)
 	if !ok {
-		return nil, bridge.Errorf(bridge.NotFound, "there is no such ticket")
+		return nil, bridge.Errorf(bridge.NotFound, "ticket not found")
 	}
 	return value, nil
 }
 
-// inBubble runs a test of a node in virtual time.
+// inBubble runs a test against a node in virtual time.
 func inBubble(t *testing.T, f func(w *world), configure ...func(*dialect.Config)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{dialecttest.New(t, dialecttest.Options{})}
 		w.Engine.Connects = true
-		w.Env.Dev, w.Env.Store, w.Env.Config = true, &shelf{all: map[bridge.Secret][]byte{}}, dialecttest.Section(configure...)
+		w.Env.Dev, w.Env.Store, w.Env.Config = true, &ticketStore{all: map[bridge.Secret][]byte{}}, dialecttest.Section(configure...)
 		w.Open(dialect.New())
 		defer func() {
 			if err := w.Close(); err != nil {
@@ -76,14 +76,14 @@ func inBubble(t *testing.T, f func(w *world), configure ...func(*dialect.Config)
 	})
 }
 
-// calm lets everything happen that follows from what was done.
-func calm() {
+// settle waits until all pending work and short timers have run.
+func settle() {
 	synctest.Wait()
-	time.Sleep(100 * time.Millisecond) // of synctest: it takes no time
+	time.Sleep(100 * time.Millisecond) // virtual time
 	synctest.Wait()
 }
 
-// token is one of the development mode, for somebody who may do everything that people do.
+// token returns a development mode token with the usual participant grants.
 func token(t testing.TB, identity string, change ...func(*auth.VideoGrant)) string {
 	t.Helper()
 	g := &auth.VideoGrant{RoomJoin: true, Room: "r"}
@@ -98,32 +98,32 @@ func token(t testing.TB, identity string, change ...func(*auth.VideoGrant)) stri
 	return text
 }
 
-// person is a client that speaks the protocol and does nothing by itself but answer offers.
-type person struct {
-	w    *world
-	ws   *websocket.Conn
-	name string
-	mu   sync.Mutex
-	told []*livekit.SignalResponse
-	end  error
+// testClient is a minimal LiveKit client. It only answers offers by itself.
+type testClient struct {
+	w        *world
+	ws       *websocket.Conn
+	name     string
+	mu       sync.Mutex
+	received []*livekit.SignalResponse
+	end      error
 }
 
-// join connects, by the older protocol unless the path says otherwise.
-func (w *world) join(identity string, change ...func(*auth.VideoGrant)) *person {
+// join connects a client with the v0 protocol.
+func (w *world) join(identity string, change ...func(*auth.VideoGrant)) *testClient {
 	w.T.Helper()
 	return w.connect(identity, "/rtc?protocol=17", token(w.T, identity, change...))
 }
 
-func (w *world) connect(identity, path, token string) *person {
+func (w *world) connect(identity, path, token string) *testClient {
 	w.T.Helper()
 	ws, resp, err := dialecttest.Dialer(w.Local).Dial("ws://dragoman.test"+path, http.Header{"Authorization": {"Bearer " + token}})
 	if resp != nil {
 		resp.Body.Close()
 	}
 	if err != nil {
-		w.T.Fatalf("%s joins: %v", identity, err)
+		w.T.Fatalf("%s could not join: %v", identity, err)
 	}
-	p := &person{w: w, ws: ws, name: identity}
+	p := &testClient{w: w, ws: ws, name: identity}
 	go func() {
 		for {
 			_, data, err := ws.ReadMessage()
@@ -133,7 +133,7 @@ func (w *world) connect(identity, path, token string) *person {
 			}
 			p.mu.Lock()
 			if p.end = err; err == nil {
-				p.told = append(p.told, m)
+				p.received = append(p.received, m)
 			}
 			p.mu.Unlock()
 			if err != nil {
@@ -144,17 +144,17 @@ func (w *world) connect(identity, path, token string) *person {
 				if err != nil {
 					w.T.Error(err)
 				}
-				p.say(&livekit.SignalRequest_Answer{Answer: &livekit.SessionDescription{Type: "answer", Sdp: answer}})
+				p.send(&livekit.SignalRequest_Answer{Answer: &livekit.SessionDescription{Type: "answer", Sdp: answer}})
 			}
 		}
 	}()
 	w.T.Cleanup(func() { ws.Close() })
-	calm()
+	settle()
 	return p
 }
 
-// say sends a request, which is one of its parts.
-func (p *person) say(part any) {
+// send sends a SignalRequest with part as its payload.
+func (p *testClient) send(part any) {
 	q := &livekit.SignalRequest{}
 	switch m := part.(type) {
 	case *livekit.SignalRequest_Answer:
@@ -182,7 +182,7 @@ func (p *person) say(part any) {
 	case *livekit.SignalRequest_Trickle:
 		q.Message = m
 	default:
-		p.w.T.Errorf("nobody says %T", part)
+		p.w.T.Errorf("unsupported request type %T", part)
 	}
 	data, err := proto.Marshal(q)
 	if err != nil {
@@ -190,20 +190,20 @@ func (p *person) say(part any) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_ = p.ws.WriteMessage(websocket.BinaryMessage, data) // who was thrown out is not heard
+	_ = p.ws.WriteMessage(websocket.BinaryMessage, data) // fails if the client was disconnected
 }
 
-// does is say, and what follows from it.
-func (p *person) does(part any) {
-	p.say(part)
-	calm()
+// do sends a request and waits for its effects.
+func (p *testClient) do(part any) {
+	p.send(part)
+	settle()
 }
 
-// heard returns what get finds in the last message that has such a thing; nil: none has.
-func heard[M any](p *person, get func(*livekit.SignalResponse) *M) *M {
+// lastReceived returns the result of get for the last received message for which it is not nil, or nil.
+func lastReceived[M any](p *testClient, get func(*livekit.SignalResponse) *M) *M {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, m := range slices.Backward(p.told) {
+	for _, m := range slices.Backward(p.received) {
 		if found := get(m); found != nil {
 			return found
 		}
@@ -211,18 +211,18 @@ func heard[M any](p *person, get func(*livekit.SignalResponse) *M) *M {
 	return nil
 }
 
-// forget forgets what the client was told.
-func (p *person) forget() {
+// clearReceived discards the messages received so far.
+func (p *testClient) clearReceived() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.told = nil
+	p.received = nil
 }
 
-// sees returns somebody as the client was told last, by name.
-func (p *person) sees(name string) *livekit.ParticipantInfo {
+// participantNamed returns the last ParticipantInfo that the client received for a name.
+func (p *testClient) participantNamed(name string) *livekit.ParticipantInfo {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, m := range slices.Backward(p.told) {
+	for _, m := range slices.Backward(p.received) {
 		for _, i := range slices.Concat(m.GetUpdate().GetParticipants(), m.GetJoin().GetOtherParticipants(), []*livekit.ParticipantInfo{m.GetJoin().GetParticipant()}) {
 			if i.GetName() == name {
 				return i
@@ -232,9 +232,9 @@ func (p *person) sees(name string) *livekit.ParticipantInfo {
 	return nil
 }
 
-// over is why the client has to go, and what it is to do then.
-func (p *person) over() string {
-	l := heard(p, (*livekit.SignalResponse).GetLeave)
+// leaveStatus returns the reason and action of the leave message that the client received, or "".
+func (p *testClient) leaveStatus() string {
+	l := lastReceived(p, (*livekit.SignalResponse).GetLeave)
 	if l == nil {
 		return ""
 	}
@@ -246,8 +246,8 @@ func (p *person) over() string {
 	return l.Reason.String() + " " + l.Action.String()
 }
 
-// offer is an offer with m-lines, each "kind mid track" or "kind mid -" for one on which
-// nothing is sent; rids follow.
+// offer returns an offer with one m-line per argument: "kind mid track", optionally followed by rids, or "kind mid
+// -" for a recvonly m-line.
 func offer(lines ...string) *livekit.SignalRequest_Offer {
 	text := "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n"
 	for _, l := range lines {
@@ -275,7 +275,7 @@ func addTrack(cid string, src livekit.TrackSource, layers ...*livekit.VideoLayer
 	return &livekit.SignalRequest_AddTrack{AddTrack: &livekit.AddTrackRequest{Cid: cid, Name: cid, Type: kind, Source: src, Layers: layers}}
 }
 
-// guest is somebody in the room itself, of another dialect.
+// guest is a participant of another dialect that joins the room directly.
 type guest struct{ *dialecttest.Guest }
 
 func (w *world) guest(name string, change ...func(*bridge.JoinRequest)) *guest {
@@ -287,18 +287,18 @@ func (w *world) guest(name string, change ...func(*bridge.JoinRequest)) *guest {
 	return &guest{w.Join(req)}
 }
 
-func (g *guest) does(c bridge.Command) {
+func (g *guest) do(c bridge.Command) {
 	g.Must(c)
-	calm()
+	settle()
 }
 
-func (g *guest) publishes(src bridge.Source, layers ...bridge.Layer) bridge.PublicationID {
+func (g *guest) publish(src bridge.Source, layers ...bridge.Layer) bridge.PublicationID {
 	id := bridge.NewPublicationID()
-	g.does(bridge.Publish{Publication: bridge.Publication{ID: id, Source: src, Audio: bridge.Live, Video: bridge.Live, Layers: layers}})
+	g.do(bridge.Publish{Publication: bridge.Publication{ID: id, Source: src, Audio: bridge.Live, Video: bridge.Live, Layers: layers}})
 	return id
 }
 
-// last returns the last event of a type that the guest was told; false: there is none.
+// last returns the last event of type E that the guest has received, if any.
 func last[E bridge.Event](g *guest) (found E, ok bool) {
 	g.Events()
 	for _, e := range g.Seen {
@@ -309,7 +309,7 @@ func last[E bridge.Event](g *guest) (found E, ok bool) {
 	return found, ok
 }
 
-// get asks over HTTP.
+// get sends an HTTP request.
 func (w *world) get(method, path string, header http.Header) *http.Response {
 	w.T.Helper()
 	u, err := url.Parse("http://dragoman.test" + path)

@@ -1,0 +1,261 @@
+package livekit
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/proto"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// Size limits of a connect request, in bytes (PROTOCOL.md 17).
+const (
+	maxIdentity = 256
+	maxJoin     = 1 << 20 // after decompression
+)
+
+// connectParams holds the parameters of a client's connect request (PROTOCOL.md 4).
+type connectParams struct {
+	accessToken
+	room           bridge.RoomID
+	single         bool // one peer connection for both directions
+	autoSubscribe  bool // auto_subscribe
+	resuming       bool // the client resumes the session named by sid
+	sid            string
+	via            string               // see attrVia
+	initialRequest *livekit.JoinRequest // the v1 join request, with the tracks to publish immediately
+}
+
+// parseConnect authenticates and parses a connect request. v1 is true for the /rtc/v1 paths.
+func (d *server) parseConnect(r *http.Request, v1 bool) (v connectParams, err error) {
+	if v.accessToken, err = d.authenticate(r.Context(), r); err != nil {
+		return v, err
+	}
+	switch {
+	case !v.Video.RoomJoin:
+		return v, bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks roomJoin")
+	case v.Identity == "" || len(v.Identity) > maxIdentity || !utf8.ValidString(v.Identity):
+		return v, bridge.Errorf(bridge.BadRequest, "the token's identity is empty, invalid UTF-8, or longer than %d bytes", maxIdentity)
+	case strings.HasPrefix(v.Identity, foreignPrefix):
+		return v, bridge.Errorf(bridge.BadRequest, "identities that start with %s are reserved for other dialects", foreignPrefix)
+	case r.FormValue("publish") != "": // it would replace the identity's main connection
+		return v, bridge.Errorf(bridge.BadRequest, "publish-only connections (the publish parameter) are not supported")
+	}
+	if v.room, err = bridge.Normalize(v.Video.Room); err != nil {
+		return v, err
+	}
+	v.via = v.Attributes[attrCluster] // read from the token, before the client's attributes are merged
+	if text := r.FormValue("join_request"); text != "" {
+		err = v.readJoin(text, d.cfg.MaxRequestElements)
+		return v, err
+	}
+	if v1 {
+		return v, bridge.Errorf(bridge.BadRequest, "the join_request parameter is required")
+	}
+	err = v.readQuery(r)
+	return v, err
+}
+
+// readQuery reads the query parameters of a v0 client, which uses two peer connections (PROTOCOL.md 4).
+func (v *connectParams) readQuery(r *http.Request) error {
+	yes := func(key, usual string) bool {
+		value := cmp.Or(r.FormValue(key), usual)
+		return value == "1" || value == "true"
+	}
+	v.autoSubscribe, v.resuming, v.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
+	if text := r.FormValue("attributes"); text != "" {
+		var attributes map[string]string
+		raw, err := base64.URLEncoding.DecodeString(text)
+		if err != nil || json.Unmarshal(raw, &attributes) != nil {
+			return bridge.Errorf(bridge.BadRequest, "cannot decode attributes")
+		}
+		return v.mergeMetadata("", attributes)
+	}
+	return nil
+}
+
+// readJoin reads the join_request of a v1 client, which uses one peer connection (PROTOCOL.md 4, 5.1).
+func (v *connectParams) readJoin(text string, maxElements int) error {
+	bad := bridge.Errorf(bridge.BadRequest, "cannot decode join_request")
+	raw, err := base64.URLEncoding.DecodeString(text)
+	wrapped, q := &livekit.WrappedJoinRequest{}, &livekit.JoinRequest{}
+	if err != nil || proto.Unmarshal(raw, wrapped) != nil {
+		return bad
+	}
+	data := wrapped.JoinRequest
+	if wrapped.Compression == livekit.WrappedJoinRequest_GZIP {
+		z, err := gzip.NewReader(bytes.NewReader(data))
+		if err != nil {
+			return bad
+		}
+		if data, err = io.ReadAll(io.LimitReader(z, maxJoin+1)); err != nil || len(data) > maxJoin {
+			return bad
+		}
+	}
+	if err := decodeRequest(data, false, maxElements, q); bridge.CodeOf(err) == bridge.TooMany {
+		return bridge.Errorf(bridge.BadRequest, "%s", bridge.MessageOf(err))
+	} else if err != nil {
+		return bad
+	}
+	v.single, v.initialRequest = true, q
+	v.autoSubscribe, v.resuming, v.sid = q.ConnectionSettings.GetAutoSubscribe(), q.Reconnect, q.ParticipantSid
+	return v.mergeMetadata(q.Metadata, q.ParticipantAttributes)
+}
+
+// mergeMetadata merges the request's metadata and attributes into those of the token.
+func (v *connectParams) mergeMetadata(metadata string, attributes map[string]string) error {
+	if metadata == "" && len(attributes) == 0 {
+		return nil
+	}
+	if !v.Video.GetCanUpdateOwnMetadata() {
+		return bridge.Errorf(bridge.Forbidden, "cannot set metadata or attributes: the token lacks canUpdateOwnMetadata")
+	}
+	v.Metadata = cmp.Or(metadata, v.Metadata)
+	if v.Attributes == nil {
+		v.Attributes = map[string]string{}
+	}
+	for key, value := range attributes {
+		if value != "" {
+			v.Attributes[key] = value
+		}
+	}
+	return nil
+}
+
+// shows is the set of features that LiveKit clients can display.
+const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsRecording
+
+// joinRequest returns the room join for a token. A valid token bypasses the room's passwords (PROTOCOL.md 18.1).
+func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinRequest {
+	req := bridge.JoinRequest{
+		Room: v.room, ID: participantID(v.room, v.Identity), User: bridge.UserID("livekit:" + v.Identity), Name: truncate(v.Name, bridge.MaxName),
+		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Authorized: true, Invited: true, Private: !d.isOpen(v.room), AtMost: roleOf(v.Video),
+		Attrs: map[string]string{attrIdentity: v.Identity, attrSession: rand.Text(), attrKind: cmp.Or(v.Kind, "standard")},
+	}
+	can, exact := splitPermission(tokenPermission(v.Video))
+	req.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
+	if v.via != "" {
+		req.Attrs[attrVia] = v.via
+	}
+	if v.Metadata != "" {
+		req.Attrs[attrMetadata] = v.Metadata
+	}
+	for key, value := range v.Attributes {
+		if value != "" {
+			req.Attrs[attrOwn+key] = value
+		}
+	}
+	switch {
+	case v.Video.Recorder || v.GetParticipantKind() == livekit.ParticipantInfo_EGRESS:
+		req.Kind = bridge.Recorder
+	case v.Video.Hidden:
+		req.Kind = bridge.Service
+	case v.GetParticipantKind() == livekit.ParticipantInfo_SIP:
+		req.Kind = bridge.Phone
+	}
+	if d.cfg.Create {
+		spec := d.withAccessRules(roomSpec(v.room, v.GetRoomConfiguration()))
+		req.Create = &spec
+	}
+	return req
+}
+
+// truncate replaces invalid UTF-8 in s, and shortens it to at most most bytes at a character boundary.
+func truncate(s string, most int) string {
+	s = strings.ToValidUTF8(s, "?")
+	for len(s) > most {
+		_, n := utf8.DecodeLastRuneInString(s)
+		s = s[:len(s)-n]
+	}
+	return s
+}
+
+// connectHandler serves the signalling WebSocket. Admission is decided before the upgrade, because clients
+// recognize a refusal only by its HTTP status (PROTOCOL.md 2.1).
+func (d *server) connectHandler(v1 bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !websocket.IsWebSocketUpgrade(r) {
+			w.WriteHeader(http.StatusNotFound)
+			return
+		}
+		s := &connHandler{d: d}
+		before := func() bool {
+			var err error
+			if s.connectParams, err = d.parseConnect(r, v1); err == nil && !s.resuming {
+				s.session, err = d.env.Host.Join(r.Context(), d.joinRequest(s.connectParams, r))
+			}
+			if err != nil {
+				d.env.Log.Debug("connection refused", "err", bridge.MessageOf(err))
+				writeRefusal(w, err)
+			}
+			return err == nil
+		}
+		dialects.Serve(w, r, d.env, dialects.Options{Limits: limits(), Before: before}, s)
+		if s.c == nil && s.session != nil { // the upgrade failed
+			_ = s.session.Leave(r.Context(), bridge.ByLoss)
+		}
+	}
+}
+
+// validateHandler runs the checks of connectHandler without joining. Browsers can read the reason for a refusal
+// only here (PROTOCOL.md 2.1).
+func (d *server) validateHandler(v1 bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		v, err := d.parseConnect(r, v1)
+		if err == nil && !v.resuming {
+			err = d.checkJoin(r.Context(), d.joinRequest(v, r))
+		}
+		if err != nil {
+			writeRefusal(w, err)
+			return
+		}
+		_, _ = w.Write([]byte("success")) // the client may have disconnected
+	}
+}
+
+// checkJoin reports whether a join would succeed. It joins as a hidden participant, which is checked like any
+// other but causes no events.
+func (d *server) checkJoin(ctx context.Context, req bridge.JoinRequest) error {
+	info, err := d.env.Host.Lookup(ctx, req.Room)
+	opens := bridge.CodeOf(err) == bridge.NotFound && req.Create != nil
+	switch {
+	case opens:
+		req.AtMost = bridge.NoRole // a draining node would still admit a hidden moderator
+	case err != nil:
+		return err
+	case req.Private && info.Public:
+		return bridge.ErrPublic()
+	case !req.Kind.Hidden() && info.Max > 0 && info.Members >= info.Max && !info.WaitingRoom:
+		return bridge.Errorf(bridge.RoomFull, "the room is full (at most %d participants)", info.Max)
+	case info.WaitingRoom:
+		return nil // the waiting room would refuse a hidden participant
+	}
+	req.Create, req.ID, req.Kind = nil, bridge.ParticipantID{}, bridge.Service
+	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
+	defer cancel()
+	x, err := d.env.Host.Join(ctx, req)
+	switch {
+	case err == nil:
+		err = x.Leave(ctx, bridge.ByWish)
+	case opens && bridge.CodeOf(err) == bridge.NotFound:
+		err = nil
+	}
+	return err
+}
+
+// validateTimeout bounds checkJoin. Browsers wait 3 s for the validate response.
+const validateTimeout = 2500 * time.Millisecond

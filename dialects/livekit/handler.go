@@ -1,0 +1,184 @@
+package livekit
+
+import (
+	"context"
+	"time"
+
+	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// connHandler serves one signalling connection, which belongs to one membership.
+type connHandler struct {
+	connectParams
+	d          *server
+	session    *bridge.Session // joined before the upgrade; nil if the client resumes
+	c          *dialects.Conn
+	membership *membership
+	useJSON    bool // the client's last frame was JSON
+	ended      bool // the session has ended and must not be stored for a resume
+}
+
+// requestHandler handles one type of SignalRequest.
+type requestHandler func(t *membership, ctx context.Context, q *livekit.SignalRequest) error
+
+// requests maps the SignalRequest field names to their handlers (PROTOCOL.md 6).
+var requests = map[protoreflect.Name]requestHandler{
+	"offer":                   handlerFor((*livekit.SignalRequest).GetOffer, (*membership).onOffer),
+	"answer":                  handlerFor((*livekit.SignalRequest).GetAnswer, (*membership).onAnswer),
+	"trickle":                 handlerFor((*livekit.SignalRequest).GetTrickle, (*membership).onTrickle),
+	"add_track":               handlerFor((*livekit.SignalRequest).GetAddTrack, (*membership).onAddTrack),
+	"mute":                    handlerFor((*livekit.SignalRequest).GetMute, (*membership).onMute),
+	"subscription":            handlerFor((*livekit.SignalRequest).GetSubscription, (*membership).onSubscription),
+	"track_setting":           handlerFor((*livekit.SignalRequest).GetTrackSetting, (*membership).onTrackSettings),
+	"leave":                   handlerFor((*livekit.SignalRequest).GetLeave, (*membership).onLeave),
+	"subscription_permission": handlerFor((*livekit.SignalRequest).GetSubscriptionPermission, (*membership).onSubscriptionPermission),
+	"sync_state":              handlerFor((*livekit.SignalRequest).GetSyncState, (*membership).onSyncState),
+	"update_metadata":         handlerFor((*livekit.SignalRequest).GetUpdateMetadata, (*membership).onUpdateMetadata),
+	"ping":                    handlerFor((*livekit.SignalRequest).GetPing, (*membership).onPing),
+	"ping_req":                handlerFor((*livekit.SignalRequest).GetPingReq, (*membership).onPingReq),
+	"update_audio_track":      handlerFor((*livekit.SignalRequest).GetUpdateAudioTrack, (*membership).onUpdateAudioTrack),
+	"update_video_track":      handlerFor((*livekit.SignalRequest).GetUpdateVideoTrack, (*membership).onUpdateVideoTrack),
+	"publish_data_track_request": handlerFor((*livekit.SignalRequest).GetPublishDataTrackRequest, func(t *membership, _ context.Context, q *livekit.PublishDataTrackRequest) error {
+		return t.refuse(&livekit.RequestResponse{
+			Reason: livekit.RequestResponse_UNSUPPORTED_TYPE, Message: "data tracks are not supported",
+			Request: &livekit.RequestResponse_PublishDataTrack{PublishDataTrack: q},
+		})
+	}),
+}
+
+// handlerFor adapts a method that takes one field of a SignalRequest to a requestHandler.
+func handlerFor[M any](get func(*livekit.SignalRequest) M, do func(*membership, context.Context, M) error) requestHandler {
+	return func(t *membership, ctx context.Context, q *livekit.SignalRequest) error { return do(t, ctx, get(q)) }
+}
+
+// requestOneof describes the oneof that holds a SignalRequest's payload.
+var requestOneof = (&livekit.SignalRequest{}).ProtoReflect().Descriptor().Oneofs().ByName("message")
+
+// Open implements dialects.ConnHandler.
+func (s *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
+	s.c = c
+	defer s.dropJoinData()
+	s.watchLogin()
+	if s.resuming {
+		return s.resumeSession(ctx)
+	}
+	s.session.WakeBy(c.Wake())
+	c.Attach(s.session)
+	s.membership = newMembership(s)
+	return s.membership.sendJoin(ctx)
+}
+
+// Frame implements dialects.ConnHandler. A text frame is JSON, and switches the responses to JSON (PROTOCOL.md 4).
+func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+	q := &livekit.SignalRequest{}
+	s.useJSON = !f.Binary
+	err := decodeRequest(f.Data, s.useJSON, s.d.cfg.MaxRequestElements, q)
+	if bridge.CodeOf(err) == bridge.TooMany {
+		return s.membership.reportFailure(err)
+	}
+	if err != nil {
+		c.Refused()
+		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "invalid SignalRequest"} // the client resumes
+	}
+	what := q.ProtoReflect().WhichOneof(requestOneof)
+	if what == nil || what.Name() == "update_layers" { // obsolete: LiveKit's server ignores it too
+		return nil
+	}
+	if requests[what.Name()] == nil {
+		return s.membership.refuseUnsupported(q, what)
+	}
+	return requests[what.Name()](s.membership, ctx, q)
+}
+
+// Event implements dialects.ConnHandler.
+func (s *connHandler) Event(ctx context.Context, _ *dialects.Conn, _ *bridge.Session, e bridge.Event) error {
+	return s.membership.onEvent(ctx, e)
+}
+
+// Lost implements dialects.ConnHandler. The client, which may just have been too slow, is asked to reconnect.
+func (s *connHandler) Lost(context.Context, *dialects.Conn, *bridge.Session, error) error {
+	return s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+}
+
+// Close implements dialects.ConnHandler. A closed connection is not a leave, whatever its close code, so the
+// session is stored for a resume (PROTOCOL.md 14).
+func (s *connHandler) Close(ctx context.Context, _ *dialects.Conn, err error) {
+	if s.membership != nil && !s.ended && err != dialects.ErrShutdown { //nolint:errorlint // this error is never wrapped
+		s.storeForResume(ctx)
+	}
+}
+
+// send writes a message.
+func (s *connHandler) send(m *livekit.SignalResponse) error {
+	if s.useJSON {
+		data, err := protojson.Marshal(m)
+		if err != nil {
+			return err
+		}
+		return s.c.Write(data)
+	}
+	data, err := proto.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return s.c.WriteFrame(dialects.Frame{Binary: true, Data: data})
+}
+
+// disconnect sends a leave message with a reason and the client's next action, and closes the connection
+// (PROTOCOL.md 14).
+func (s *connHandler) disconnect(why livekit.DisconnectReason, then livekit.LeaveRequest_Action) error {
+	s.ended = true
+	err := s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Leave{Leave: &livekit.LeaveRequest{
+		Reason: why, Action: then, CanReconnect: then != livekit.LeaveRequest_DISCONNECT,
+	}}})
+	if err != nil {
+		return err
+	}
+	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
+}
+
+func (t *membership) onLeave(context.Context, *livekit.LeaveRequest) error {
+	return t.s.disconnect(livekit.DisconnectReason_CLIENT_INITIATED, livekit.LeaveRequest_DISCONNECT)
+}
+
+func (t *membership) onPing(context.Context, int64) error {
+	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Pong{Pong: time.Now().UnixMilli()}})
+}
+
+func (t *membership) onPingReq(_ context.Context, q *livekit.Ping) error {
+	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_PongResp{PongResp: &livekit.Pong{
+		LastPingTimestamp: q.GetTimestamp(), Timestamp: time.Now().UnixMilli(),
+	}}})
+}
+
+// refuse counts a refused request and sends the response.
+func (t *membership) refuse(r *livekit.RequestResponse) error {
+	t.s.c.Refused()
+	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: r}})
+}
+
+// reportFailure sends err, if there is one, for a request that has no response of its own.
+func (t *membership) reportFailure(err error) error {
+	if err == nil {
+		return nil
+	}
+	return t.refuse(&livekit.RequestResponse{Reason: reasonOf(err), Message: bridge.MessageOf(err)})
+}
+
+// refuseUnsupported responds to a request that the protocol defines and this server lacks.
+func (t *membership) refuseUnsupported(q *livekit.SignalRequest, what protoreflect.FieldDescriptor) error {
+	r := &livekit.RequestResponse{Reason: livekit.RequestResponse_UNSUPPORTED_TYPE, Message: string(what.Name()) + " is not supported"}
+	if what.Message() != nil {
+		if request, ok := q.ProtoReflect().Get(what).Message().Interface().(interface{ GetRequestId() uint32 }); ok {
+			r.RequestId = request.GetRequestId()
+		}
+	}
+	return t.refuse(r)
+}
