@@ -29,7 +29,7 @@ func asService() bridge.JoinRequest {
 func mustJoin(t *testing.T, l *bridge.Local, req bridge.JoinRequest) *bridge.Session {
 	t.Helper()
 	s, err := l.Join(t.Context(), req)
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	return s
 }
 
@@ -42,7 +42,7 @@ func joinError(t *testing.T, l *bridge.Local, req bridge.JoinRequest) error {
 func forceMuted(t *testing.T, s *bridge.Session, src bridge.Source) bool {
 	t.Helper()
 	pub := bridge.Publication{ID: bridge.NewPublicationID(), Source: src, Audio: bridge.Live}
-	code(t, s.Do(t.Context(), bridge.Publish{Publication: pub}), 0)
+	expectCode(t, s.Do(t.Context(), bridge.Publish{Publication: pub}), 0)
 	return bridge.CodeOf(s.Do(t.Context(), bridge.SetTrack{ID: pub.ID, Track: bridge.Audio})) == bridge.Forbidden
 }
 
@@ -70,7 +70,7 @@ func TestForcedMuteFollowsTheParticipant(t *testing.T) {
 			muted := mustJoin(t, r.Local, c.muted)
 			r.Service().Does(forceMute(muted))
 			if !c.stays {
-				code(t, muted.Leave(t.Context(), bridge.ByWish), 0)
+				expectCode(t, muted.Leave(t.Context(), bridge.ByWish), 0)
 			}
 			equal(t, "force-muted", forceMuted(t, mustJoin(t, r.Local, c.next), bridge.Camera), c.want)
 		})
@@ -87,7 +87,7 @@ func TestForcedMuteEnds(t *testing.T) {
 				r := bridgetest.NewRoom(t, bridge.Spec{Keep: true})
 				ann, host := mustJoin(t, r.Local, userAt("ann", "192.0.2.1")), r.Service()
 				host.Does(forceMute(ann))
-				code(t, ann.Leave(t.Context(), bridge.ByWish), 0)
+				expectCode(t, ann.Leave(t.Context(), bridge.ByWish), 0)
 				end(host)
 				equal(t, "force-muted", forceMuted(t, mustJoin(t, r.Local, userAt("ann", "192.0.2.1")), bridge.Camera), false)
 			})
@@ -123,12 +123,12 @@ func TestAudience(t *testing.T) {
 	}
 	restrict(&bridge.Audience{Audio: []bridge.ParticipantID{id(c.bob)}})
 	expectWish("only audio is allowed", c.downF, bridge.LayerWish{NoMore: true})
-	code(t, c.down.Prefer(c.cam, bridge.LayerWish{RID: "h"}), 0)
+	expectCode(t, c.down.Prefer(c.cam, bridge.LayerWish{RID: "h"}), 0)
 	expectWish("the dialect asks for video", c.downF, bridge.LayerWish{RID: "h", NoMore: true})
 
 	late, err := c.Enter("Late", bridge.Moderator).Connect(t.Context(), bridge.PeerOptions{})
-	code(t, err, 0)
-	code(t, late.Send(c.cam, bridge.SendOptions{}), 0)
+	expectCode(t, err, 0)
+	expectCode(t, late.Send(c.cam, bridge.SendOptions{}), 0)
 	expectWish("a late joiner", c.Media.Peer(late.ID()), bridge.LayerWish{NoMore: true, Silent: true})
 
 	restrict(nil)
@@ -181,7 +181,7 @@ func (m *memoryCheckpoints) afterCrash() *memoryCheckpoints {
 func startRoom(t *testing.T, store *memoryCheckpoints, keep bool) *bridge.Local {
 	t.Helper()
 	l := newLocal(t, bridge.LocalConfig{Checkpoints: store})
-	code(t, l.Create(t.Context(), bridge.Spec{ID: "room", Keep: keep}), 0)
+	expectCode(t, l.Create(t.Context(), bridge.Spec{ID: "room", Keep: keep}), 0)
 	return l
 }
 
@@ -191,7 +191,7 @@ func moderate(t *testing.T, l *bridge.Local) (host, ann *bridge.Session) {
 	host, ann = mustJoin(t, l, asService()), mustJoin(t, l, guestAt("Ann", "192.0.2.1"))
 	eve := mustJoin(t, l, userAt("eve", "192.0.2.9"))
 	for _, c := range []bridge.Command{bridge.Kick{Target: eve.At.Self.ID, Ban: true}, forceMute(ann), bridge.Lock{On: true}} {
-		code(t, host.Do(t.Context(), c), 0)
+		expectCode(t, host.Do(t.Context(), c), 0)
 	}
 	return host, ann
 }
@@ -201,8 +201,8 @@ func TestModerationSurvivesTheNode(t *testing.T) {
 		"crash":                      func(*testing.T, *bridge.Local, *bridge.Session) {},
 		"crash after a long meeting": func(*testing.T, *bridge.Local, *bridge.Session) { after(3 * time.Hour) },
 		"shutdown": func(t *testing.T, l *bridge.Local, ann *bridge.Session) {
-			code(t, ann.Leave(t.Context(), bridge.ByShutdown), 0)
-			code(t, l.Close(t.Context()), 0)
+			expectCode(t, ann.Leave(t.Context(), bridge.ByShutdown), 0)
+			expectCode(t, l.Close(t.Context()), 0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -213,12 +213,12 @@ func TestModerationSurvivesTheNode(t *testing.T) {
 				stop(t, l, ann)
 
 				l = startRoom(t, store.afterCrash(), false)
-				code(t, joinError(t, l, userAt("eve", "192.0.2.8")), bridge.Banned)
-				code(t, joinError(t, l, guestAt("Ben", "192.0.2.1")), bridge.RoomLocked)
+				expectCode(t, joinError(t, l, userAt("eve", "192.0.2.8")), bridge.Banned)
+				expectCode(t, joinError(t, l, guestAt("Ben", "192.0.2.1")), bridge.RoomLocked)
 				ann = mustJoin(t, l, guestAt("Ann", "192.0.2.1"))
 				equal(t, "force-muted", forceMuted(t, ann, bridge.Camera), true)
-				code(t, joinError(t, l, guestAt("Ann", "192.0.2.1")), bridge.RoomLocked)
-				code(t, ann.Leave(t.Context(), bridge.ByWish), 0)
+				expectCode(t, joinError(t, l, guestAt("Ann", "192.0.2.1")), bridge.RoomLocked)
+				expectCode(t, ann.Leave(t.Context(), bridge.ByWish), 0)
 				mustJoin(t, l, guestAt("Ben", "192.0.2.2"))
 			})
 		})
@@ -237,9 +237,9 @@ func TestKeptRoomRetainsOnlyBans(t *testing.T) {
 				after(time.Hour)
 				equal(t, "force-muted", forceMuted(t, mustJoin(t, l, guestAt("Ann", "192.0.2.1")), bridge.Camera), false)
 				mustJoin(t, l, guestAt("Ben", "192.0.2.2"))
-				code(t, joinError(t, l, userAt("eve", "192.0.2.9")), bridge.Banned)
+				expectCode(t, joinError(t, l, userAt("eve", "192.0.2.9")), bridge.Banned)
 
-				code(t, mustJoin(t, l, asService()).Do(t.Context(), bridge.LiftBans{}), 0)
+				expectCode(t, mustJoin(t, l, asService()).Do(t.Context(), bridge.LiftBans{}), 0)
 				mustJoin(t, startRoom(t, store.afterCrash(), true), userAt("eve", "192.0.2.9"))
 			})
 		})
@@ -250,8 +250,8 @@ func TestCheckpointEndsWithTheRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startRoom(t, &memoryCheckpoints{}, false)
 		host, _ := moderate(t, l)
-		code(t, host.Do(t.Context(), bridge.CloseRoom{}), 0)
-		code(t, l.Create(t.Context(), bridge.Spec{ID: "room"}), 0)
+		expectCode(t, host.Do(t.Context(), bridge.CloseRoom{}), 0)
+		expectCode(t, l.Create(t.Context(), bridge.Spec{ID: "room"}), 0)
 		mustJoin(t, l, userAt("eve", "192.0.2.9"))
 	})
 }
@@ -262,13 +262,13 @@ func TestCheckpointIsRetried(t *testing.T) {
 		l := startRoom(t, store, false)
 		store.fail(bridge.Errorf(bridge.Unavailable, "the database is down"))
 		moderate(t, l)
-		code(t, l.Create(t.Context(), bridge.Spec{ID: "other"}), bridge.Unavailable)
+		expectCode(t, l.Create(t.Context(), bridge.Spec{ID: "other"}), bridge.Unavailable)
 		probe := asService()
 		probe.Room, probe.Create = "liveness probe", &bridge.Spec{}
 		mustJoin(t, l, probe)
 		equal(t, "failures are counted", l.Stats().Unsaved > 0, true)
 		store.fail(nil)
 		after(time.Minute)
-		code(t, joinError(t, startRoom(t, store.afterCrash(), false), userAt("eve", "192.0.2.9")), bridge.Banned)
+		expectCode(t, joinError(t, startRoom(t, store.afterCrash(), false), userAt("eve", "192.0.2.9")), bridge.Banned)
 	})
 }

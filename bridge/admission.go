@@ -6,60 +6,61 @@ import (
 	"net/netip"
 )
 
-// MaxBans is how many people one room can ban. The oldest of more are forgotten
-// only with the room.
+// MaxBans is the maximum number of participants that one room can ban. Further bans are refused.
 const MaxBans = 1000
 
-// door is what somebody at the door of a room has to pass, copied out of the
-// loop so that slow checks are made elsewhere.
-type door struct {
-	secrets map[Role]Secret
-	usual   Role   // for those without a secret
-	invited bool   // only who is invited comes in
-	users   bool   // only who has an account does
-	version uint64 // to notice that it has changed in the meantime
+// admissionRules holds a room's conditions for joining. It is copied out of the room loop so that slow checks run
+// in the joining client's goroutine.
+type admissionRules struct {
+	secrets     map[Role]Secret
+	defaultRole Role   // role of clients that give no secret
+	invited     bool   // an invitation is required
+	users       bool   // an account is required
+	version     uint64 // detects a change of the secrets during the check
 }
 
-// pass is what the door made of a request.
-type pass struct {
-	role    Role
-	key     bool // gave the moderators' secret: not held up by a lock
-	named   bool // is a moderator because the gate says so
-	trusted bool // a program of our own
+// admission is the result of checking a join request against the admissionRules.
+type admission struct {
+	role            Role
+	moderatorSecret bool // gave the moderator secret, which bypasses the lock
+	namedModerator  bool // the gate granted the moderator role
+	trusted         bool // an internal service
 }
 
-// proven reports whether somebody is a program of our own, or a moderator by more than
-// that the room has no secret for them.
-func (p pass) proven() bool { return p.trusted || p.role == Moderator && (p.key || p.named) }
+// isVerified reports whether the client is an internal service, or a moderator by secret or by grant. A client
+// that is a moderator only because the room has no moderator secret is not verified.
+func (p admission) isVerified() bool {
+	return p.trusted || p.role == Moderator && (p.moderatorSecret || p.namedModerator)
+}
 
-// equalSecrets is the usual way to check a secret: in constant time, whatever the
-// lengths.
+// equalSecrets is the default secret check. It takes constant time, regardless of the lengths.
 func equalSecrets(stored, given Secret) bool {
 	a, b := sha256.Sum256([]byte(stored)), sha256.Sum256([]byte(given))
 	return subtle.ConstantTimeCompare(a[:], b[:]) == 1
 }
 
-// roleBySecret is the rule of dialects/ahoy/PROTOCOL.md 4.3, for all dialects. With M, S and L for
-// the secrets of moderators, speakers and listeners: who gives one of them has
-// that role, compared in this order; a wrong one is refused if there is any to
-// give. Who gives none is a listener where S is set and L is not, and refused
-// where both are; where S is not set, it is what the room says is usual, or else
-// a speaker. A speaker is a moderator where M is not set, unless the room says that
-// less is usual: then it has its moderators.
-func roleBySecret(d door, given Secret, check func(stored, given Secret) bool) (pass, error) {
+// roleBySecret implements dialects/ahoy/PROTOCOL.md 4.3 for all dialects. Let M, S and L be the moderator, speaker
+// and listener secrets.
+//
+// A client that gives one of them gets that role; they are compared in this order. A wrong secret is refused if
+// the room has any secret. A client that gives none is a listener if only S of S and L is set, and is refused if
+// both are. If S is not set, the client gets the room's default role, or else is a speaker.
+//
+// If M is not set, speakers become moderators, unless the default role is lower than moderator.
+func roleBySecret(d admissionRules, given Secret, check func(stored, given Secret) bool) (admission, error) {
 	moderators, speakers, listeners := d.secrets[Moderator], d.secrets[Speaker], d.secrets[Listener]
 	speaker := Speaker
-	if moderators == "" && (d.usual == NoRole || d.usual == Moderator) {
+	if moderators == "" && (d.defaultRole == NoRole || d.defaultRole == Moderator) {
 		speaker = Moderator
 	}
 	if given != "" {
 		ways := [...]struct {
 			secret Secret
-			pass   pass
+			pass   admission
 		}{
-			{moderators, pass{role: Moderator, key: true}},
-			{speakers, pass{role: speaker}},
-			{listeners, pass{role: Listener}},
+			{moderators, admission{role: Moderator, moderatorSecret: true}},
+			{speakers, admission{role: speaker}},
+			{listeners, admission{role: Listener}},
 		}
 		secured := false
 		for _, w := range ways {
@@ -69,65 +70,64 @@ func roleBySecret(d door, given Secret, check func(stored, given Secret) bool) (
 			secured = secured || w.secret != ""
 		}
 		if secured {
-			return pass{}, Errorf(WrongSecret, "the password is wrong")
+			return admission{}, Errorf(WrongSecret, "the password is wrong")
 		}
 	}
 	switch {
-	case speakers == "" && d.usual != NoRole:
-		return pass{role: d.usual}, nil
+	case speakers == "" && d.defaultRole != NoRole:
+		return admission{role: d.defaultRole}, nil
 	case speakers == "":
-		return pass{role: speaker}, nil
+		return admission{role: speaker}, nil
 	case listeners == "":
-		return pass{role: Listener}, nil
+		return admission{role: Listener}, nil
 	}
-	return pass{}, Errorf(Unauthenticated, "the room needs a password")
+	return admission{}, Errorf(Unauthenticated, "the room needs a password")
 }
 
-// trusted reports whether a program of our own wants in: a hidden participant to
-// whom a role is granted (no dialect gives that kind to a client). It has that
-// role, whatever the room's secrets are; neither a ban nor a lock holds it up.
-func (req JoinRequest) trusted() bool {
+// isTrustedService reports whether the request comes from an internal service: a hidden participant with a granted
+// role. No dialect grants that to a client. The service gets its role regardless of the room's secrets, bans and
+// lock.
+func (req JoinRequest) isTrustedService() bool {
 	return req.Kind.Hidden() && req.AtMost != NoRole && req.Of.IsZero() && !req.Authorized
 }
 
-// granted reports whether somebody else has given a role to who asks.
-func (req JoinRequest) granted() bool {
+// hasGrantedRole reports whether a federated server or the operator has granted the client a role.
+func (req JoinRequest) hasGrantedRole() bool {
 	return (req.Kind == Federated || req.Authorized) && req.AtMost != NoRole
 }
 
-// passOf judges a request. Somebody of a federated server, to whom a role is granted, is
-// let in by that server (no dialect gives that kind to a client), as is one for whom the
-// operator vouches: secrets are for those who come by themselves, but bans, locks and the
-// waiting room hold.
-func passOf(d door, req JoinRequest, check func(stored, given Secret) bool) (pass, error) {
-	if req.trusted() || req.Again {
-		return pass{role: req.AtMost, trusted: true}, nil
+// checkAdmission checks a join request against the room's rules. Two kinds of participant need no secret: those
+// with a role granted by a federated server (no dialect gives that kind to a client), and those authorized by the
+// operator. Bans, the lock and the waiting room still apply to them.
+func checkAdmission(d admissionRules, req JoinRequest, check func(stored, given Secret) bool) (admission, error) {
+	if req.isTrustedService() || req.Again {
+		return admission{role: req.AtMost, trusted: true}, nil
 	}
-	if req.granted() {
-		return pass{role: req.AtMost, named: req.AtMost == Moderator}, nil
+	if req.hasGrantedRole() {
+		return admission{role: req.AtMost, namedModerator: req.AtMost == Moderator}, nil
 	}
 	named := req.AtMost == Moderator && d.secrets[Moderator] == ""
 	if named {
-		d.usual = Moderator
+		d.defaultRole = Moderator
 	}
 	p, err := roleBySecret(d, req.Secret, check)
 	switch {
 	case err != nil:
-		return pass{}, err
-	case d.invited && !req.Invited && !p.key:
-		return pass{}, uninvited(req.Secret)
-	case d.users && req.User == "" && !p.key:
-		return pass{}, Errorf(Unauthenticated, "the room requires an account: log in, or enter the moderator password")
+		return admission{}, err
+	case d.invited && !req.Invited && !p.moderatorSecret:
+		return admission{}, errUninvited(req.Secret)
+	case d.users && req.User == "" && !p.moderatorSecret:
+		return admission{}, Errorf(Unauthenticated, "the room requires an account: log in, or enter the moderator password")
 	case req.AtMost != NoRole:
 		p.role = min(p.role, req.AtMost)
 	}
-	p.named = named
+	p.namedModerator = named
 	return p, nil
 }
 
-// uninvited is the answer to one who was not invited, so that dialects ask for what
-// is missing where they ask for passwords.
-func uninvited(given Secret) error {
+// errUninvited returns the error for a client without a valid invitation. It uses the codes of password errors, so
+// that dialects prompt for the invitation code as they do for a password.
+func errUninvited(given Secret) error {
 	if given == "" {
 		return Errorf(Unauthenticated, "the room requires an invitation: enter the invitation code as the password")
 	}
@@ -140,8 +140,8 @@ type banKey struct {
 	from netip.Prefix
 }
 
-// banKeyOf returns the user, or for a guest the address (of IPv6 the /64, which
-// is one household), and false if there is neither.
+// banKeyOf returns the key of a user, or of a guest's address (for IPv6 the /64, which is one household). It
+// returns false if there is neither.
 func banKeyOf(user UserID, remote netip.Addr) (banKey, bool) {
 	if user != "" {
 		return banKey{user: user}, true
@@ -149,9 +149,9 @@ func banKeyOf(user UserID, remote netip.Addr) (banKey, bool) {
 	return guestKey(remote)
 }
 
-// keysOf returns all by which somebody is known again: a user, also as a guest from
-// the same address.
-func keysOf(p Participant) (keys []banKey) {
+// allBanKeys returns all keys that identify a participant. They include the address, so that a user is also
+// recognized when it returns as a guest.
+func allBanKeys(p Participant) (keys []banKey) {
 	if p.User != "" {
 		keys = append(keys, banKey{user: p.User})
 	}
@@ -164,7 +164,7 @@ func keysOf(p Participant) (keys []banKey) {
 // BanKeys returns the keys under which a ban is recorded: the user, then the address (the
 // /64 of IPv6). A client that joins is looked up by the first.
 func (p Participant) BanKeys() (all []string) {
-	for _, key := range keysOf(p) {
+	for _, key := range allBanKeys(p) {
 		if key.user != "" {
 			all = append(all, "user "+string(key.user))
 		} else {

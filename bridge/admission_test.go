@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// The rule of dialects/ahoy/PROTOCOL.md 4.3, row by row. A small letter is a configured secret, a dash
-// none; M, S and L in this order.
+// TestRoleBySecret checks the table of dialects/ahoy/PROTOCOL.md 4.3. The three characters stand for the
+// moderator, speaker and listener secrets: a letter is a configured secret, a dash is none.
 func TestRoleBySecret(t *testing.T) {
 	const (
 		wrong = NoRole     // WrongSecret
@@ -17,22 +17,22 @@ func TestRoleBySecret(t *testing.T) {
 		given   Secret
 		want    Role
 	}{
-		// Nothing is configured.
+		// No secrets.
 		{"---", "", Moderator},
 		{"---", "x", Moderator},
-		// The moderators' only.
+		// Only a moderator secret.
 		{"m--", "", Speaker},
 		{"m--", "m", Moderator},
 		{"m--", "x", wrong},
-		// The speakers' only.
+		// Only a speaker secret.
 		{"-s-", "", Listener},
 		{"-s-", "s", Moderator},
 		{"-s-", "x", wrong},
-		// The listeners' only.
+		// Only a listener secret.
 		{"--l", "", Moderator},
 		{"--l", "l", Listener},
 		{"--l", "x", wrong},
-		// Two of them.
+		// Two secrets.
 		{"ms-", "", Listener},
 		{"ms-", "m", Moderator},
 		{"ms-", "s", Speaker},
@@ -43,19 +43,19 @@ func TestRoleBySecret(t *testing.T) {
 		{"-sl", "", none},
 		{"-sl", "s", Moderator},
 		{"-sl", "l", Listener},
-		// All.
+		// All three secrets.
 		{"msl", "", none},
 		{"msl", "m", Moderator},
 		{"msl", "s", Speaker},
 		{"msl", "l", Listener},
 		{"msl", "M", wrong},
 		{"msl", "ms", wrong},
-		// The same secret for several roles: the highest.
+		// A secret shared by several roles gives the highest one.
 		{"aaa", "a", Moderator},
 		{"-aa", "a", Moderator},
 	}
 	for _, r := range rows {
-		d := door{secrets: map[Role]Secret{}}
+		d := admissionRules{secrets: map[Role]Secret{}}
 		for i, role := range []Role{Moderator, Speaker, Listener} {
 			if s := r.secrets[i : i+1]; s != "-" {
 				d.secrets[role] = Secret(s)
@@ -69,14 +69,14 @@ func TestRoleBySecret(t *testing.T) {
 			case err != nil || p.role != r.want:
 				t.Errorf("role %d, %v; want %d", p.role, err, r.want)
 			}
-			if key := r.given != "" && r.given == d.secrets[Moderator]; p.key != key {
-				t.Errorf("key %v, want %v", p.key, key)
+			if key := r.given != "" && r.given == d.secrets[Moderator]; p.moderatorSecret != key {
+				t.Errorf("key %v, want %v", p.moderatorSecret, key)
 			}
 		})
 	}
 }
 
-func TestUsualRole(t *testing.T) {
+func TestDefaultRole(t *testing.T) {
 	rows := []struct {
 		secrets map[Role]Secret
 		given   Secret
@@ -87,40 +87,40 @@ func TestUsualRole(t *testing.T) {
 		{map[Role]Secret{Moderator: "m"}, "", Listener},
 		{map[Role]Secret{Moderator: "m"}, "m", Moderator},
 		{map[Role]Secret{Listener: "l"}, "", Listener},
-		{map[Role]Secret{Speaker: "s"}, "s", Speaker}, // the room has its moderators
+		{map[Role]Secret{Speaker: "s"}, "s", Speaker}, // the default role prevents the promotion to moderator
 	}
 	for _, r := range rows {
-		p, err := roleBySecret(door{secrets: r.secrets, usual: Listener}, r.given, equalSecrets)
+		p, err := roleBySecret(admissionRules{secrets: r.secrets, defaultRole: Listener}, r.given, equalSecrets)
 		if err != nil || p.role != r.want {
 			t.Errorf("%v given %q: role %d, %v; want %d", r.secrets, string(r.given), p.role, err, r.want)
 		}
 	}
-	// Where speakers need a secret, what is usual opens nothing.
-	p, err := roleBySecret(door{secrets: map[Role]Secret{Speaker: "s"}, usual: Moderator}, "", equalSecrets)
+	// If speakers need a secret, the default role does not bypass it.
+	p, err := roleBySecret(admissionRules{secrets: map[Role]Secret{Speaker: "s"}, defaultRole: Moderator}, "", equalSecrets)
 	if err != nil || p.role != Listener {
 		t.Errorf("role %d, %v", p.role, err)
 	}
 }
 
-func TestGrantsAtTheDoor(t *testing.T) {
-	secured := door{secrets: map[Role]Secret{Moderator: "m", Speaker: "s", Listener: "l"}}
+func TestAdmissionWithGrants(t *testing.T) {
+	secured := admissionRules{secrets: map[Role]Secret{Moderator: "m", Speaker: "s", Listener: "l"}}
 	rows := []struct {
 		name string
-		door door
+		door admissionRules
 		req  JoinRequest
-		want pass
+		want admission
 		code Code
 	}{
-		{"at most", door{}, JoinRequest{AtMost: Listener}, pass{role: Listener}, 0},
-		{"at most is no more", secured, JoinRequest{Secret: "l", AtMost: Moderator}, pass{role: Listener}, 0},
-		{"a key and at most", secured, JoinRequest{Secret: "m", AtMost: Speaker}, pass{role: Speaker, key: true}, 0},
-		{"our own program", secured, JoinRequest{Kind: Service, AtMost: Moderator}, pass{role: Moderator, trusted: true}, 0},
-		{"our own recorder", secured, JoinRequest{Kind: Recorder, AtMost: Listener}, pass{role: Listener, trusted: true}, 0},
-		{"a program of nobody's", secured, JoinRequest{Kind: Service}, pass{}, Unauthenticated},
-		{"a wrong secret", secured, JoinRequest{Secret: "x", AtMost: Moderator}, pass{}, WrongSecret},
+		{"AtMost lowers the role", admissionRules{}, JoinRequest{AtMost: Listener}, admission{role: Listener}, 0},
+		{"AtMost does not raise the role", secured, JoinRequest{Secret: "l", AtMost: Moderator}, admission{role: Listener}, 0},
+		{"moderator secret with AtMost", secured, JoinRequest{Secret: "m", AtMost: Speaker}, admission{role: Speaker, moderatorSecret: true}, 0},
+		{"internal service", secured, JoinRequest{Kind: Service, AtMost: Moderator}, admission{role: Moderator, trusted: true}, 0},
+		{"internal recorder", secured, JoinRequest{Kind: Recorder, AtMost: Listener}, admission{role: Listener, trusted: true}, 0},
+		{"service without a grant", secured, JoinRequest{Kind: Service}, admission{}, Unauthenticated},
+		{"a wrong secret", secured, JoinRequest{Secret: "x", AtMost: Moderator}, admission{}, WrongSecret},
 	}
 	for _, r := range rows {
-		p, err := passOf(r.door, r.req, equalSecrets)
+		p, err := checkAdmission(r.door, r.req, equalSecrets)
 		if p != r.want || CodeOf(err) != r.code {
 			t.Errorf("%s: %+v, %v; want %+v, %v", r.name, p, err, r.want, r.code)
 		}

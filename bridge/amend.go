@@ -1,8 +1,7 @@
 package bridge
 
-// Amend is a command that changes another participant's name, attributes, hand and permissions.
-// It applies all of them or none. Needs Managing. NotSupported may mean that the room's owner is
-// a node of an older version.
+// Amend is a command that changes another participant's name, attributes, hand and permissions. It applies all of
+// them or none. It requires Managing. NotSupported may mean that the room's owner is a node of an older version.
 type Amend struct {
 	Target      ParticipantID
 	Name        string            // empty: unchanged
@@ -29,10 +28,10 @@ func (c Amend) Preview(p Participant) (Participant, error) {
 }
 
 func (c Amend) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.find(c.Target)
+	t, err := r.findMember(c.Target)
 	if err != nil {
 		return err
 	}
@@ -53,10 +52,10 @@ func (c Amend) apply(r *room, m *member) error {
 		return err
 	}
 	if what := ParticipantChanges(before, after) & (NameChanged | AttrsChanged); what != 0 {
-		r.changed(t, what, m.by())
+		r.announceChange(t, what, m.actorID())
 	}
 	if c.Hand != nil && raises == t.Hand.IsZero() {
-		r.setHand(t, raises, m.by())
+		r.setHand(t, raises, m.actorID())
 	}
 	return nil
 }

@@ -11,13 +11,13 @@ func TestAmendAppliesAllOrNothing(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	up := true
 	amend := bridge.Amend{Target: id(c.lis), Name: "Lisa", Attrs: map[string]string{"a": "b"}, Hand: &up, Remove: bridge.Chatting}
-	code(t, c.ann.Try(amend), bridge.Forbidden)
+	expectCode(t, c.ann.Try(amend), bridge.Forbidden)
 	tooLarge, tooMuch := amend, amend
 	tooLarge.Attrs = map[string]string{"a": strings.Repeat("b", bridge.MaxAttrs)}
 	tooMuch.Add = bridge.Kicking
-	code(t, c.mo.Try(tooLarge), bridge.BadRequest)
-	code(t, c.mo.Try(tooMuch), bridge.Forbidden)
-	equal(t, "events of refused commands", told(c.bob), "")
+	expectCode(t, c.mo.Try(tooLarge), bridge.BadRequest)
+	expectCode(t, c.mo.Try(tooMuch), bridge.Forbidden)
+	equal(t, "events of refused commands", eventTypes(c.bob), "")
 
 	c.mo.Does(amend)
 	var what bridge.ChangeMask

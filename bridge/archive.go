@@ -7,19 +7,18 @@ import (
 	"time"
 )
 
-// How long an archive waits, and is waited for.
+// Timeouts of the chat archive.
 const (
-	archiveWait       = time.Second      // of who said something, for it to be kept
-	archiveTimeout    = 15 * time.Second // of one try to keep it
+	archiveWait       = time.Second      // how long a sender waits for its message to be stored
+	archiveTimeout    = 15 * time.Second // for one write attempt
 	archiveBackoff    = 500 * time.Millisecond
 	maxArchiveBackoff = 10 * time.Second
-	archiveDrainTime  = 2 * time.Second // to keep what is left when the room is over
+	archiveDrainTime  = 2 * time.Second // for the remaining writes after the room has ended
 )
 
-// archive keeps the chat of one room for the next process (LocalConfig.History). The
-// room puts in what was said and never waits; a goroutine of the archive writes it, in
-// that order, again and again while the database is away. Of more than there is place
-// for, the oldest is given up.
+// archive persists the chat of one room (LocalConfig.History). The room enqueues changes and never blocks. A
+// goroutine writes them in order and retries while the database is unavailable. When the queue is full, the oldest
+// change is dropped.
 type archive struct {
 	history History
 	log     *slog.Logger
@@ -27,36 +26,36 @@ type archive struct {
 	wake    chan struct{} // capacity 1
 
 	mu     sync.Mutex
-	queue  []*entry // the first one is being written
+	queue  []*archiveEntry // the first entry is being written
 	bytes  int
-	behind bool      // the database is slow: nobody waits for it
-	until  time.Time // when what is left is given up; zero: the room goes on
+	behind bool      // the database is slow, so senders do not wait for it
+	until  time.Time // deadline for the remaining writes; zero while the room runs
 }
 
-// entry is one change of the history.
-type entry struct {
+// archiveEntry is one queued change of the history.
+type archiveEntry struct {
 	change func(context.Context, History) error
 	size   int
-	done   chan struct{} // closed when it is kept, or given up
+	done   chan struct{} // closed when the change is stored or dropped
 }
 
-// put queues a change and returns a function that waits until it is stored. It returns nil
-// while the database is too slow to wait for.
-func (a *archive) put(size int, change func(context.Context, History) error) func(context.Context) {
-	e := &entry{change: change, size: size, done: make(chan struct{})}
+// enqueue queues a change and returns a function that waits until it is stored. It returns nil while the database
+// is too slow to wait for.
+func (a *archive) enqueue(size int, change func(context.Context, History) error) func(context.Context) {
+	e := &archiveEntry{change: change, size: size, done: make(chan struct{})}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.queue = append(a.queue, e)
 	a.bytes += size
 	for len(a.queue) > 2 && (len(a.queue) > MaxKeepChat || a.bytes > maxChatBytes) {
-		a.lose(a.queue[1])
+		a.drop(a.queue[1])
 		a.queue = append(a.queue[:1:1], a.queue[2:]...)
 	}
 	a.signal()
 	if a.behind {
 		return nil
 	}
-	return func(ctx context.Context) { a.await(ctx, e) }
+	return func(ctx context.Context) { a.awaitStored(ctx, e) }
 }
 
 func (a *archive) signal() {
@@ -66,8 +65,8 @@ func (a *archive) signal() {
 	}
 }
 
-// await waits until a change is kept, but not for long.
-func (a *archive) await(ctx context.Context, e *entry) {
+// awaitStored waits until a change is stored, for at most archiveWait.
+func (a *archive) awaitStored(ctx context.Context, e *archiveEntry) {
 	t := time.NewTimer(archiveWait)
 	defer t.Stop()
 	select {
@@ -83,26 +82,26 @@ func (a *archive) await(ctx context.Context, e *entry) {
 	}
 }
 
-// lose gives up a change. The mutex is held.
-func (a *archive) lose(e *entry) {
+// drop discards a change. The caller holds the mutex.
+func (a *archive) drop(e *archiveEntry) {
 	a.bytes -= e.size
 	a.count.unkept.Add(1)
 	close(e.done)
 }
 
-// end says that nothing more comes.
-func (a *archive) end() {
+// stop signals that no further changes will be queued.
+func (a *archive) stop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.until = time.Now().Add(archiveDrainTime)
 	a.signal()
 }
 
-// run writes what is put in, until the end.
+// run writes the queued changes until the archive is stopped and empty.
 func (a *archive) run() {
 	for {
 		a.mu.Lock()
-		var next *entry
+		var next *archiveEntry
 		if len(a.queue) > 0 {
 			next = a.queue[0]
 		}
@@ -119,11 +118,11 @@ func (a *archive) run() {
 	}
 }
 
-// write keeps the first change, or gives it up.
-func (a *archive) write(e *entry) {
-	err := a.try(e)
-	for pause := archiveBackoff; CodeOf(err) == Unavailable && a.pause(pause); pause = min(2*pause, maxArchiveBackoff) {
-		err = a.try(e)
+// write stores the first queued change, or drops it if that fails permanently.
+func (a *archive) write(e *archiveEntry) {
+	err := a.tryWrite(e)
+	for pause := archiveBackoff; CodeOf(err) == Unavailable && a.waitToRetry(pause); pause = min(2*pause, maxArchiveBackoff) {
+		err = a.tryWrite(e)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -131,21 +130,21 @@ func (a *archive) write(e *entry) {
 	a.behind = a.behind && len(a.queue) > 0
 	if err != nil {
 		a.log.Warn("cannot store chat history change; dropping it", "err", err)
-		a.lose(e)
+		a.drop(e)
 		return
 	}
 	a.bytes -= e.size
 	close(e.done)
 }
 
-func (a *archive) try(e *entry) error {
+func (a *archive) tryWrite(e *archiveEntry) error {
 	ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
 	defer cancel()
 	return e.change(ctx, a.history)
 }
 
-// pause waits before the next try. It reports whether there is to be one.
-func (a *archive) pause(d time.Duration) bool {
+// waitToRetry waits before the next attempt. It returns false if the deadline has passed.
+func (a *archive) waitToRetry(d time.Duration) bool {
 	a.mu.Lock()
 	until := a.until
 	a.mu.Unlock()
@@ -159,7 +158,7 @@ func (a *archive) pause(d time.Duration) bool {
 	defer t.Stop()
 	select {
 	case <-t.C:
-	case <-a.wake: // the end, or one more change; both can do with a try
+	case <-a.wake: // the archive was stopped or has a new change; retry now in both cases
 	}
 	return true
 }

@@ -38,7 +38,7 @@ func (d deniedTracks) restrict(w LayerWish) LayerWish {
 
 // applyAudience pauses or resumes the tracks of a publication on all peers that send it. A denied
 // track stays negotiated, so it resumes in every dialect without a new offer.
-func (h *heldSeat) applyAudience(pub Publication) {
+func (h *sessionState) applyAudience(pub Publication) {
 	denied := deniedTracks{!pub.Allows(h.self, Audio), !pub.Allows(h.self, Video)}
 	h.mu.Lock()
 	if h.denied[pub.ID] == denied {
@@ -49,7 +49,7 @@ func (h *heldSeat) applyAudience(pub Publication) {
 	if denied == (deniedTracks{}) {
 		delete(h.denied, pub.ID)
 	}
-	wishes := map[*leg]LayerWish{}
+	wishes := map[*peerConn]LayerWish{}
 	for _, l := range h.peers {
 		if _, sends := l.sends[pub.ID]; sends {
 			wishes[l] = denied.restrict(l.wishes[pub.ID])
@@ -62,38 +62,38 @@ func (h *heldSeat) applyAudience(pub Publication) {
 }
 
 // applyAudiences applies the audiences of all publications in a snapshot.
-func (h *heldSeat) applyAudiences(at Snapshot) {
+func (h *sessionState) applyAudiences(at Snapshot) {
 	for _, pub := range at.Publications {
 		h.applyAudience(pub)
 	}
 }
 
-// forgetAudience evicts the entry of a publication that has ended. A peer that still sends it stays
-// paused, because the publisher's last packets may be in flight.
-func (h *heldSeat) forgetAudience(pub PublicationID) {
+// forgetAudience evicts the entry of a publication that has ended. A peer that still sends it stays paused,
+// because the publisher's last packets may be in flight.
+func (h *sessionState) forgetAudience(pub PublicationID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.denied, pub)
 }
 
 // Prefer passes a wish to the engine, restricted to the tracks that this participant may receive.
-func (l *leg) Prefer(pub PublicationID, w LayerWish) error {
-	l.hold.mu.Lock()
+func (l *peerConn) Prefer(pub PublicationID, w LayerWish) error {
+	l.state.mu.Lock()
 	if _, sends := l.sends[pub]; sends {
 		l.wishes[pub] = w
 	}
-	w = l.hold.denied[pub].restrict(w)
-	l.hold.mu.Unlock()
+	w = l.state.denied[pub].restrict(w)
+	l.state.mu.Unlock()
 	return l.Peer.Prefer(pub, w)
 }
 
 // pauseDenied pauses the denied tracks of a publication before the peer starts to send it. The
 // engine accepts a wish only for a known publication, so that is first added without tracks.
-func (l *leg) pauseDenied(pub PublicationID) error {
-	l.hold.mu.Lock()
-	denied := l.hold.denied[pub]
+func (l *peerConn) pauseDenied(pub PublicationID) error {
+	l.state.mu.Lock()
+	denied := l.state.denied[pub]
 	_, sends := l.sends[pub]
-	l.hold.mu.Unlock()
+	l.state.mu.Unlock()
 	if sends || denied == (deniedTracks{}) {
 		return nil
 	}

@@ -6,55 +6,52 @@ import (
 	"time"
 )
 
-// Credentials is what a client shows to come in. Dialects extract it; a Gate
-// judges it.
+// Credentials holds the data that a client presents to log in. Dialects extract it, and a Gate verifies it.
 type Credentials struct {
 	Dialect string
 	Remote  netip.Addr // the client's real address, trusted proxies applied
-	Room    RoomID     // empty: the server as such
+	Room    RoomID     // empty for a login to the server rather than a room
 	User    string
 	Secret  Secret // a user's password, a ticket, a JWT, a nonce
-	// Fields is what else a client has sent to log in, as a JSON object, for a program that
-	// judges it; may be nil.
+	// Fields is a JSON object with the client's other login fields, for an external authenticator. It may be nil.
 	Fields []byte
 }
 
-// Grant is what a Gate vouches for.
+// Grant is the identity and the rights that a Gate has verified.
 type Grant struct {
 	User    UserID
-	Name    string // as the voucher knows it; empty: what the client says
-	Role    Role   // at most this; NoRole: whatever the room gives
+	Name    string // name according to the authenticator; empty: use the client's own
+	Role    Role   // highest role allowed; NoRole: the room decides
 	Add     Permissions
 	Issued  time.Time // of the token; zero: unknown
 	Expires time.Time // zero: never
-	Profile *Profile  // what the voucher knows of the user; may be nil. Not to be changed: shared
-	// Complete says that an access token has all the claims that a log-in needs, and may
-	// stand for one.
+	Profile *Profile  // user data from the authenticator; may be nil. Shared, do not modify
+	// Complete reports that an access token has all the claims required for a login, so it can be used in place of
+	// one.
 	Complete bool
 }
 
-// A Gate judges who comes in, before any room is asked, and brakes those who
-// guess.
+// A Gate authenticates clients before they join a room, and rate-limits failed logins.
 type Gate interface {
-	// Admit answers TooMany while the client is braked, and Unauthenticated for
-	// credentials that do not hold.
+	// Admit verifies credentials. It returns TooMany while the client is rate-limited, and Unauthenticated if the
+	// credentials are invalid.
 	Admit(ctx context.Context, c Credentials) (Grant, error)
-	// Failed tells the gate that the room refused a secret, so that it can brake.
+	// Failed reports that a room refused a secret, which counts towards the rate limit.
 	Failed(c Credentials)
 }
 
-// A LoginLimiter holds up those who guess at the passwords of rooms, and nobody else: see
-// LocalConfig.LoginLimiter. Dialects tell the Gate of those that failed.
+// A LoginLimiter rate-limits clients that guess room passwords, without affecting other clients; see
+// LocalConfig.LoginLimiter. Dialects report failed attempts to the Gate.
 type LoginLimiter interface {
-	// Try answers TooMany to one who has guessed too often to give this Secret now.
+	// Try returns TooMany if the client has failed too often to try this Secret now.
 	Try(c Credentials) error
-	// Opened notes that the Secret was right.
+	// Opened records that the Secret was correct.
 	Opened(c Credentials)
 }
 
-// VerifySecret has a client show a secret that its dialect judges, not a room: holds says whether
-// it is right. The gate is told, and holds up those who guess. Unauthenticated: there is none;
-// WrongSecret; TooMany: it was not looked at.
+// VerifySecret applies the gate's login rate limit to a secret that a dialect checks itself; holds reports whether
+// the secret is correct. It returns Unauthenticated if no secret was given, WrongSecret if it is incorrect, and
+// TooMany, regardless of the secret, while the client is rate-limited.
 func VerifySecret(ctx context.Context, g Gate, c Credentials, holds bool) error {
 	if _, err := g.Admit(ctx, c); err != nil {
 		return err
@@ -71,28 +68,26 @@ func VerifySecret(ctx context.Context, g Gate, c Credentials, holds bool) error 
 	return nil
 }
 
-// An Identity is an identity provider that vouches for users by tokens (OpenID
-// Connect Core 1.0). Its errors are Unauthenticated for a token that does not
-// hold, BadRequest for one that holds but lacks claims that are required, and
-// Unavailable while the provider cannot be asked.
+// An Identity is an identity provider that authenticates users by tokens (OpenID Connect Core 1.0). Its methods
+// return Unauthenticated for an invalid token, BadRequest for a valid token that lacks required claims, and
+// Unavailable while the provider is unreachable.
 type Identity interface {
-	// Issuer is where clients log in, as they are told: a name for people, and the
-	// issuer's URL. The URL is empty where anybody is believed.
+	// Issuer returns the display name and the URL of the issuer at which clients log in. The URL is empty if
+	// tokens are accepted without verification.
 	Issuer() (name, url string)
-	// ByIDToken judges an ID token, with which a client logs in. The Grant has a
-	// Profile.
+	// ByIDToken verifies an ID token, with which a client logs in. The Grant has a Profile.
 	ByIDToken(ctx context.Context, token Secret) (Grant, error)
-	// ByAccessToken judges an access token, which comes with every request. Only
-	// User and Expires of the Grant are set for certain; see Grant.Complete.
+	// ByAccessToken verifies an access token, which accompanies every request. Only User and Expires of the Grant
+	// are always set; see Grant.Complete.
 	ByAccessToken(ctx context.Context, token Secret) (Grant, error)
 }
 
-// Profile is what an identity provider knows of a user. Everything may be empty.
+// Profile holds an identity provider's data about a user. Any field may be empty.
 type Profile struct {
-	Mail                  string // compared without regard to case
+	Mail                  string // compared case-insensitively
 	MailVerified          bool
 	First, Last, Nickname string
 	Phone                 string
 	Tenant, Tariff        string
-	Groups                []string // not to be changed: shared
+	Groups                []string // shared, do not modify
 }

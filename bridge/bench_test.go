@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge"
 )
 
-// fill seats n people who read nothing.
-func fill(tb testing.TB, n int, cfg bridge.LocalConfig) (*bridge.Local, []*bridge.Session) {
+// fillRoom joins n participants that do not read their events.
+func fillRoom(tb testing.TB, n int, cfg bridge.LocalConfig) (*bridge.Local, []*bridge.Session) {
 	tb.Helper()
 	l := bridge.NewLocal(cfg)
 	tb.Cleanup(func() {
@@ -34,9 +34,8 @@ func fill(tb testing.TB, n int, cfg bridge.LocalConfig) (*bridge.Local, []*bridg
 	return l, sessions
 }
 
-// BenchmarkBroadcast is one command that everybody is told of, from its post to its
-// answer: the round trip to the loop and the work in it. Target: 10 µs in the loop
-// for 100 members.
+// BenchmarkBroadcast measures one command that causes a broadcast: the round trip to the room loop and the work in
+// it. Target: 10 µs in the loop for 100 members.
 func BenchmarkBroadcast(b *testing.B) {
 	for _, n := range []int{10, 100, 1000} {
 		for name, command := range map[string]func(i int) bridge.Command{
@@ -44,7 +43,7 @@ func BenchmarkBroadcast(b *testing.B) {
 			"message": func(int) bridge.Command { return bridge.Say{ID: bridge.NewMessageID(), Text: "x"} },
 		} {
 			b.Run(fmt.Sprintf("%s/%d", name, n), func(b *testing.B) {
-				_, sessions := fill(b, n, bridge.LocalConfig{Outbox: 2 * n})
+				_, sessions := fillRoom(b, n, bridge.LocalConfig{Outbox: 2 * n})
 				b.ReportAllocs()
 				b.ResetTimer()
 				for i := range b.N {
@@ -64,9 +63,9 @@ func BenchmarkBroadcast(b *testing.B) {
 	}
 }
 
-// BenchmarkDo is a command that nobody is told of: the round trip alone.
+// BenchmarkDo measures a command that causes no event, which is the round trip alone.
 func BenchmarkDo(b *testing.B) {
-	_, sessions := fill(b, 1, bridge.LocalConfig{})
+	_, sessions := fillRoom(b, 1, bridge.LocalConfig{})
 	b.ReportAllocs()
 	for range b.N {
 		if err := sessions[0].Do(context.Background(), bridge.Enter{}); err != nil {
@@ -75,12 +74,11 @@ func BenchmarkDo(b *testing.B) {
 	}
 }
 
-// BenchmarkJoin1000 is 1 000 joins of one room, one after another, each told to all
-// who are there. Target: 1 s.
+// BenchmarkJoin1000 measures 1 000 sequential joins to one room, each broadcast to all members. Target: 1 s.
 func BenchmarkJoin1000(b *testing.B) {
 	for range b.N {
 		began := time.Now()
-		l, _ := fill(b, 1000, bridge.LocalConfig{Outbox: 1000})
+		l, _ := fillRoom(b, 1000, bridge.LocalConfig{Outbox: 1000})
 		b.ReportMetric(time.Since(began).Seconds(), "s/1000joins")
 		if err := l.Close(context.Background()); err != nil {
 			b.Fatal(err)

@@ -27,15 +27,15 @@ func (c Say) apply(r *room, m *member) error {
 		return err
 	case to != nil && !to.Shows.Has(ShowsPrivateChat):
 		return Errorf(NotSupported, "this participant cannot read private messages")
-	case c.Group != "" && !m.in(c.Group):
+	case c.Group != "" && !m.inGroup(c.Group):
 		return Errorf(Forbidden, "you do not belong to this group")
 	case m.lastSaid == c.ID || r.alreadySaid(c.ID):
-		return nil // a repetition
+		return nil // duplicate of a message already delivered
 	}
 	return c.deliver(r, m, to)
 }
 
-// deliver sends a valid message to one member, or with a nil to, to its group or the room.
+// deliver sends a valid message to one member or, if to is nil, to its group or the whole room.
 func (c Say) deliver(r *room, m, to *member) error {
 	said := Said{
 		ID: c.ID, From: m.ID, Name: m.Name, To: c.To, Group: c.Group,
@@ -46,27 +46,27 @@ func (c Say) deliver(r *room, m, to *member) error {
 		if to != nil {
 			return o == to || o == m
 		}
-		return public || o.in(c.Group)
+		return public || o.inGroup(c.Group)
 	}
 	if c.Paced {
-		if err := r.pace(m, said.size(), public, receives); err != nil {
+		if err := r.chargePaced(m, said.size(), public, receives); err != nil {
 			return err
 		}
 	}
 	m.lastSaid = c.ID
 	if public {
-		r.said++
-		said.Number = r.said
-		r.keep(said)
+		r.chatCount++
+		said.Number = r.chatCount
+		r.storeMessage(said)
 		most := r.spec.KeepChat
-		r.archive(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.id, said, most) })
+		r.updateHistory(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.id, said, most) })
 	}
-	r.tellSome(said, receives)
+	r.broadcastIf(said, receives)
 	return nil
 }
 
-// alreadySaid reports whether a message was said in the room that this one was: its node
-// may say it again, as the answer was lost with the room.
+// alreadySaid reports whether a message was delivered before the room was reopened. The sender's node may resend
+// it, because the response was lost with the previous owner.
 func (r *room) alreadySaid(id MessageID) bool {
 	is := func(s Said) bool { return s.ID == id }
 	return r.reopened && (slices.ContainsFunc(r.recent, is) || slices.ContainsFunc(r.chat, is))
@@ -88,9 +88,9 @@ func (c Say) check() error {
 	return checkAttrs(c.Attrs, MaxText-len(c.Text))
 }
 
-// mayChat answers why a member may not chat.
+// mayChat returns an error if a member may not chat.
 func (r *room) mayChat(m *member, needs Permissions) error {
-	if err := m.may(needs); err != nil {
+	if err := m.checkPermission(needs); err != nil {
 		return err
 	}
 	if r.spec.NoChat {
@@ -99,16 +99,16 @@ func (r *room) mayChat(m *member, needs Permissions) error {
 	return nil
 }
 
-// recipient returns the one that something is for, nil for everybody.
+// recipient returns the member with the given id, or nil for the zero id, which addresses the whole room.
 func (r *room) recipient(id ParticipantID) (*member, error) {
 	if id.IsZero() {
 		return nil, nil
 	}
-	return r.find(id)
+	return r.findMember(id)
 }
 
-// keep keeps a message for those who join later.
-func (r *room) keep(s Said) {
+// storeMessage stores a message for late joiners.
+func (r *room) storeMessage(s Said) {
 	r.recent = AppendRecent(r.recent, s)
 	if r.spec.KeepChat == 0 {
 		return
@@ -121,20 +121,20 @@ func (r *room) keep(s Said) {
 	}
 }
 
-// archive changes the history, where the room keeps one. Who gave the command waits for
-// it, but not for a database that is slow or away.
-func (r *room) archive(size int, change func(context.Context, History) error) {
-	if r.past != nil {
-		r.rest = r.past.put(size, change)
+// updateHistory queues a change of the persistent history, if the room has one. The command's caller waits for the
+// write, unless the database is slow or unavailable.
+func (r *room) updateHistory(size int, change func(context.Context, History) error) {
+	if r.chatArchive != nil {
+		r.followUp = r.chatArchive.enqueue(size, change)
 	}
 }
 
-// remember takes over the chat that a room of an earlier process has kept.
-func (r *room) remember(past []Said) {
+// loadChat restores the chat that an earlier process stored for this room.
+func (r *room) loadChat(past []Said) {
 	slices.SortStableFunc(past, func(a, b Said) int { return cmp.Compare(a.Number, b.Number) })
 	for _, s := range past {
-		r.keep(s)
-		r.said = max(r.said, s.Number)
+		r.storeMessage(s)
+		r.chatCount = max(r.chatCount, s.Number)
 	}
 }
 
@@ -154,15 +154,15 @@ func (c Typing) apply(r *room, m *member) error {
 	switch {
 	case m.Kind.Hidden():
 	case to != nil:
-		r.tellOne(to, e)
+		r.sendTo(to, e)
 	default:
-		r.tellOthers(m, e)
+		r.broadcastExcept(m, e)
 	}
 	return nil
 }
 
 func (c Seen) apply(r *room, m *member) error {
-	if err := m.may(0); err != nil {
+	if err := m.checkPermission(0); err != nil {
 		return err
 	}
 	if len(c.Scope) > maxScope {
@@ -173,15 +173,15 @@ func (c Seen) apply(r *room, m *member) error {
 	switch {
 	case m.Kind.Hidden():
 	case c.Scope == "":
-		r.tellOthers(m, e)
-	case m.in(c.Scope):
-		r.tellSome(e, func(o *member) bool { return o != m && o.in(c.Scope) })
+		r.broadcastExcept(m, e)
+	case m.inGroup(c.Scope):
+		r.broadcastIf(e, func(o *member) bool { return o != m && o.inGroup(c.Scope) })
 	case id.UnmarshalText([]byte(c.Scope)) == nil:
-		to, err := r.find(id)
+		to, err := r.findMember(id)
 		if err != nil {
 			return err
 		}
-		r.tellOne(to, e)
+		r.sendTo(to, e)
 	default:
 		return Errorf(NotFound, "there is no such group or participant")
 	}
@@ -189,17 +189,17 @@ func (c Seen) apply(r *room, m *member) error {
 }
 
 func (c ClearChat) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
 	r.chat, r.chatBytes, r.recent = nil, 0, nil
-	r.archive(0, func(ctx context.Context, h History) error { return h.Clear(ctx, r.id) })
-	r.tell(ChatCleared{By: m.by()})
+	r.updateHistory(0, func(ctx context.Context, h History) error { return h.Clear(ctx, r.id) })
+	r.broadcast(ChatCleared{By: m.actorID()})
 	return nil
 }
 
 func (c Send) apply(r *room, m *member) error {
-	if err := m.may(SendingData); err != nil {
+	if err := m.checkPermission(SendingData); err != nil {
 		return err
 	}
 	switch {
@@ -215,10 +215,10 @@ func (c Send) apply(r *room, m *member) error {
 	return c.deliver(r, m, to)
 }
 
-// deliver sends a valid message to one member, or with a nil to, to the others.
+// deliver sends a valid message to one member or, if to is nil, to all other members.
 func (c Send) deliver(r *room, m, to *member) error {
 	of, _, _ := strings.Cut(c.Topic, "/")
-	own := of == m.Dialect // what only its own dialect understands
+	own := of == m.Dialect // only the sender's dialect understands the topic
 	receives := func(o *member) bool {
 		if to != nil {
 			return o == to
@@ -226,21 +226,21 @@ func (c Send) deliver(r *room, m, to *member) error {
 		return o != m && (!own || o.Dialect == m.Dialect || o.Kind.Hidden())
 	}
 	if c.Paced {
-		if err := r.pace(m, len(c.Data), false, receives); err != nil {
+		if err := r.chargePaced(m, len(c.Data), false, receives); err != nil {
 			return err
 		}
 	}
 	e := Data{From: m.ID, To: c.To, Topic: c.Topic, Data: slices.Clone(c.Data)}
 	if to != nil {
-		r.tellOne(to, e)
+		r.sendTo(to, e)
 	} else {
-		r.tellSome(e, receives)
+		r.broadcastIf(e, receives)
 	}
 	return nil
 }
 
 func (c PutDoc) apply(r *room, m *member) error {
-	if err := m.may(0); err != nil {
+	if err := m.checkPermission(0); err != nil {
 		return err
 	}
 	old, exists := r.docs[c.Key]
@@ -260,7 +260,7 @@ func (c PutDoc) apply(r *room, m *member) error {
 		r.docBytes -= n.size()
 		delete(r.docs, c.Key)
 	}
-	r.tell(DocChanged{Doc: n, By: m.by()})
+	r.broadcast(DocChanged{Doc: n, By: m.actorID()})
 	return nil
 }
 
@@ -282,5 +282,5 @@ func (r *room) checkDoc(c PutDoc, old Doc) error {
 	return nil
 }
 
-// size is what a document counts for, in bytes; nothing for one that is none.
+// size returns the bytes that a document counts towards MaxDocs; 0 for the zero Doc.
 func (d Doc) size() int { return len(d.Key) + len(d.Value) }

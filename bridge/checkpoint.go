@@ -24,9 +24,9 @@ type Checkpoint struct {
 	Spec        Spec
 	Saved       time.Time
 	Locked      bool
-	Rejoining   []Visitor // participants who may pass the lock
+	Rejoining   []Visitor // participants that may bypass the lock
 	Banned      []Ban
-	Sent        []Ban // as in Estate
+	Sent        []Ban // as in ReplicatedSettings
 	ForcedMutes []ForcedMute
 }
 
@@ -57,13 +57,13 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
-	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sent), ForcedMutes: r.listMutes()}
+	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sentToWaiting), ForcedMutes: r.listMutes()}
 	if !r.locked {
 		return c
 	}
 	c.Rejoining = slices.Clone(r.rejoining)
 	for _, m := range r.order {
-		if m.counts() {
+		if m.isInside() {
 			c.Rejoining = append(c.Rejoining, visitorOf(m.Participant))
 		}
 	}
@@ -84,7 +84,7 @@ func (r *room) restore(c *Checkpoint) {
 		r.locked = c.Locked && len(c.Rejoining) == 0
 		return
 	}
-	r.locked, r.sent = c.Locked, setOfKeys(c.Sent)
+	r.locked, r.sentToWaiting = c.Locked, setOfKeys(c.Sent)
 	r.allowRejoin(c.Rejoining...)
 	r.loadMutes(c.ForcedMutes)
 	r.emptySince = time.Now().Add(rejoinTime)
@@ -122,7 +122,7 @@ type checkpointer struct {
 
 	mu      sync.Mutex
 	latest  Checkpoint
-	written chan struct{} // closed when latest is in the store; nil: it is
+	written chan struct{} // closed when latest is stored; nil if it already is
 }
 
 func (l *Local) newCheckpointer(r *room) *checkpointer {
@@ -239,8 +239,8 @@ func (r *room) saveCheckpoint() func(context.Context) {
 	return r.checkpoints.put(r.checkpoint())
 }
 
-// closeCheckpoints deletes the checkpoint of a room that has ended for good, and stops the writer.
-// A room with Spec.Keep retains its bans until its definition is deleted.
+// closeCheckpoints deletes the checkpoint of a room that has ended permanently, and stops the writer. A room with
+// Spec.Keep retains its bans until its definition is deleted.
 func (r *room) closeCheckpoints() {
 	if r.checkpoints == nil {
 		return

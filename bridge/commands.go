@@ -2,70 +2,66 @@ package bridge
 
 import "time"
 
-// Command is one of the structs below: what a participant wants of its room. The
-// set is closed. A command carries the ids of what it makes, so its only answer
-// is an error, and it may be repeated after a lost reply.
+// Command is a participant's request to its room: one of the structs below. The set is closed. A command carries
+// the ids of the objects it creates, so its only result is an error, and it can be retried after a lost reply.
 type Command interface {
-	// apply runs in the room's loop. It checks everything before it changes
-	// anything.
+	// apply runs in the room loop. It validates the whole command before it changes any state.
 	apply(r *room, m *member) error
 }
 
-// About oneself.
+// Commands that concern the sender.
 type (
-	// Enter goes in from the waiting room, once admitted. The others are told
-	// Joined, oneself Entered.
+	// Enter moves an admitted participant from the waiting room into the room. The sender receives Entered, the
+	// others Joined.
 	Enter struct{}
-	// Rename changes the own name.
+	// Rename changes the sender's name.
 	Rename struct{ Name string }
 	// SetAttrs sets attributes; an empty value removes one.
 	SetAttrs struct{ Attrs map[string]string }
-	// RaiseHand raises or lowers the own hand. Needs RaisingHand, and a room where
-	// hands are allowed.
+	// RaiseHand raises or lowers the sender's hand. It requires RaisingHand and a room that allows hands.
 	RaiseHand struct{ Up bool }
-	// ReportTalking is sent by the session when the engine hears its client.
+	// ReportTalking is sent by the session when the media engine detects that its client starts or stops talking.
 	ReportTalking struct{ On bool }
-	// ReportQuality is sent by the session: 0 lost, 5 perfect.
+	// ReportQuality reports the quality of the client's connection, from 0 (lost) to 5 (perfect).
 	ReportQuality struct{ Score int }
 	// ReportCongestion reports that the client reads messages more slowly than they arrive. For
 	// CongestionLease, paced messages to it are refused.
 	ReportCongestion struct{ On bool }
 )
 
-// Streams.
+// Commands that concern publications.
 type (
-	// Publish makes a stream of one's own known. Needs PublishAudio and
-	// PublishVideo for the tracks that a Camera has, PublishScreen for a Screen.
-	// Owner is filled in by the room. Published again, it replaces the state. Exists:
-	// the id is somebody else's, or of another source. TooMany: MaxPublications.
+	// Publish announces a stream of the sender, or replaces its state if it is already published. The room sets
+	// Owner. A Camera requires PublishAudio and PublishVideo for the tracks it has; a Screen requires
+	// PublishScreen. It returns Exists if the id belongs to another participant or source, and TooMany above
+	// MaxPublications.
 	Publish struct{ Publication Publication }
-	// SetTrack mutes or unmutes a track of one's own. A Silenced track stays so.
+	// SetTrack mutes or unmutes one of the sender's tracks. A ForceMuted track stays force-muted.
 	SetTrack struct {
 		ID    PublicationID
 		Track Track
 		Muted bool
 	}
-	// Unpublish ends a stream: one's own, or with MutingOthers anybody's.
+	// Unpublish ends one of the sender's streams or, with MutingOthers, any stream.
 	Unpublish struct{ ID PublicationID }
-	// Subscribe says that this session is about to receive a stream. Needs
-	// Subscribing.
+	// Subscribe announces that this session is about to receive a stream. It requires Subscribing.
 	Subscribe struct{ ID PublicationID }
-	// Unsubscribe says that it does no longer.
+	// Unsubscribe announces that this session no longer receives a stream.
 	Unsubscribe struct{ ID PublicationID }
-	// Want is the highest layer anybody at this edge looks at; empty: none.
+	// Want sets the highest simulcast layer of a stream that this session's receivers need. An empty Layer means
+	// none.
 	Want struct {
 		ID    PublicationID
 		Layer string
 	}
 )
 
-// Others.
+// Commands that concern other participants.
 type (
-	// Mute asks participants to mute a track of their camera stream, or with Force
-	// silences it, so that the server drops its packets. Off lifts a silence; the
-	// track is then Muted and its owner may unmute. Needs MutingOthers. No targets:
-	// everybody but oneself and other moderators. With Source it is the screen, which
-	// can only be forced and lifted: nobody has a way to ask.
+	// Mute asks participants to mute a track of their camera stream. With Force, the server drops the track's
+	// packets. Off lifts a forced mute; the track is then Muted and its owner may unmute it. Without Targets, it
+	// applies to all participants except the sender and moderators. A Screen source requires Force or Off, because
+	// no dialect can ask a client to mute it. It requires MutingOthers.
 	Mute struct {
 		Targets []ParticipantID
 		Source  Source
@@ -73,46 +69,46 @@ type (
 		Force   bool
 		Off     bool
 	}
-	// SetRole gives another role. Needs Managing.
+	// SetRole changes a participant's role. It requires Managing.
 	SetRole struct {
 		Target ParticipantID
 		Role   Role
 	}
-	// Permit adds and removes permissions. Needs Managing.
+	// Permit adds and removes permissions. It requires Managing.
 	Permit struct {
 		Target      ParticipantID
 		Add, Remove Permissions
 	}
-	// LowerHands lowers hands; no targets: all. Needs MutingOthers.
+	// LowerHands lowers the hands of the targets, or all hands without Targets. It requires MutingOthers.
 	LowerHands struct{ Targets []ParticipantID }
-	// Kick throws somebody out, or refuses one who waits. Needs Kicking. A banned
-	// one does not come back while the room lives.
+	// Kick removes a participant from the room or the waiting room. A banned participant cannot rejoin while the
+	// room exists. It requires Kicking.
 	Kick struct {
 		Target ParticipantID
 		Ban    bool
 		Reason string
 	}
-	// LiftBans lifts all bans of the room. Needs Kicking.
+	// LiftBans lifts all bans of the room. It requires Kicking.
 	LiftBans struct{}
-	// Admit lets somebody in from the waiting room, or refuses. Needs Admitting.
+	// Admit admits or rejects a participant in the waiting room. It requires Admitting.
 	Admit struct {
 		Target ParticipantID
 		OK     bool
 	}
-	// SendToWaiting puts somebody back into the waiting room; it is told Knocked of
-	// itself. Needs Admitting.
+	// SendToWaiting moves a participant back to the waiting room; that participant receives Knocked with its own
+	// id. It requires Admitting.
 	SendToWaiting struct{ Target ParticipantID }
-	// MoveTo invites somebody to another room. Needs Managing.
+	// MoveTo invites a participant to another room. It requires Managing.
 	MoveTo struct {
 		Target ParticipantID
 		Room   RoomID
 	}
 )
 
-// Talk.
+// Chat and data commands.
 type (
-	// Say is a chat message to everybody, to one, or to a group. Needs Chatting or
-	// ChattingPrivately, and a room where chat is allowed.
+	// Say sends a chat message to the room, one participant or a group. It requires Chatting or ChattingPrivately,
+	// and a room that allows chat.
 	Say struct {
 		ID    MessageID
 		To    ParticipantID
@@ -121,31 +117,31 @@ type (
 		Attrs map[string]string
 		Paced bool // the sender accepts backpressure; see IsCongested
 	}
-	// Typing says that one types, to one or to everybody. Needs Chatting.
+	// Typing sends a typing indicator to one participant or the room. It requires Chatting, or ChattingPrivately
+	// with To.
 	Typing struct {
 		To ParticipantID
 		On bool
 	}
-	// Seen says how far one has read: Scope is "" for the room, a group's name, or
-	// a participant's id.
+	// Seen is a read receipt. Scope is "" for the room, a group name or a participant id.
 	Seen struct {
 		Scope string
 		At    time.Time
 	}
-	// ClearChat forgets the kept messages. Needs Managing.
+	// ClearChat deletes the stored messages. It requires Managing.
 	ClearChat struct{}
-	// Send passes an opaque message to one or to everybody else; if the topic begins
-	// with the sender's own dialect, to those who speak it. Needs SendingData. Hidden
-	// participants hear everything, and are reached by To.
+	// Send passes an opaque message to one participant or to all others. If the topic starts with the sender's
+	// dialect, a broadcast reaches only clients of that dialect. Hidden participants receive all broadcasts and
+	// can be addressed with To. It requires SendingData.
 	Send struct {
 		To    ParticipantID
 		Topic string
 		Data  []byte
 		Paced bool // the sender accepts backpressure; see IsCongested
 	}
-	// PutDoc stores a shared document. IfVersion is the version that it replaces; 0:
-	// there must be none. AnyVersion: whatever there is. No value removes it. Needs
-	// SendingData, or to be its owner. Exists: it has another version.
+	// PutDoc stores a shared document, or deletes it if Value is empty. IfVersion is the version to replace: 0 if
+	// the document must not exist, or AnyVersion. It returns Exists if the version differs. The sender must have
+	// SendingData or own the document.
 	PutDoc struct {
 		Key       string
 		Value     []byte
@@ -153,34 +149,33 @@ type (
 	}
 )
 
-// AnyVersion lets PutDoc replace a document whatever its version is.
+// AnyVersion lets PutDoc replace a document regardless of its version.
 const AnyVersion = ^uint64(0)
 
-// The room. All but Touch need Managing.
+// Commands that concern the room. All except Touch require Managing.
 type (
-	// Lock lets nobody in any more, but for those who give the moderators' secret.
+	// Lock refuses new participants, except those that give the moderator secret.
 	Lock struct{ On bool }
-	// SetSecrets replaces all secrets. None: the room is open.
+	// SetSecrets replaces all secrets. Without any, the room is open.
 	SetSecrets struct{ Secrets map[Role]Secret }
-	// Describe changes title and description; nil leaves one as it is.
+	// Describe changes the title and the description. A nil field stays unchanged.
 	Describe struct{ Title, About *string }
-	// SetEnd moves the end; zero: no end.
+	// SetEnd sets the room's end time; zero means none.
 	SetEnd struct{ At time.Time }
-	// SetWaitingRoom switches the waiting room. Switched off, all who wait are
-	// admitted.
+	// SetWaitingRoom enables or disables the waiting room. Disabling it admits all waiting participants.
 	SetWaitingRoom struct{ On bool }
-	// AllowHands switches raising hands; switched off, all are lowered.
+	// AllowHands enables or disables raising hands. Disabling it lowers all hands.
 	AllowHands struct{ On bool }
-	// AllowChat switches chat.
+	// AllowChat enables or disables chat.
 	AllowChat struct{ On bool }
-	// SetMax changes the maximum of participants; 0: no limit. Nobody is thrown out.
+	// SetMax changes the maximum number of participants; 0 means DefaultMax. No participant is removed.
 	SetMax struct{ Max int }
-	// Touch begins anew the time for which an empty room is kept. Needs nothing: it is
-	// for hidden participants, who do not keep a room by being there.
+	// Touch restarts the timeout of an empty room. It requires no permission. It is meant for hidden participants,
+	// whose presence does not keep a room open.
 	Touch struct{}
-	// Record says that somebody records, or stops.
+	// Record announces that a recording starts or stops.
 	Record struct{ On bool }
-	// CloseRoom ends the room for everybody. Of a room that is kept when empty
-	// (Spec.Keep) only a program of our own does; others end the meeting in it.
+	// CloseRoom ends the room for all participants. Only an internal service can end a room with Spec.Keep; other
+	// senders only end its current meeting.
 	CloseRoom struct{ Reason Reason }
 )

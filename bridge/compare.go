@@ -31,7 +31,7 @@ func SamePublication(a, b Publication) bool {
 		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience)
 }
 
-// SameSettings reports whether two states of a room agree in all that RoomChanged announces.
+// SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
 	return a.Title == b.Title && a.About == b.About && maps.Equal(a.Secured, b.Secured) && a.Locked == b.Locked &&
 		a.Max == b.Max && a.WaitingRoom == b.WaitingRoom && a.Hands == b.Hands && a.Chat == b.Chat &&

@@ -8,7 +8,7 @@ import "time"
 const CongestionLease = 3 * time.Second
 
 const (
-	// pacedBytes is the size of unread messages at which an outbox or a trunk is congested.
+	// pacedBytes is the size of unread messages at which an Outbox or a NodeQueue is congested.
 	pacedBytes = 1 << 20
 	// While a receiver is congested, each sender may still send it senderAllowance bytes, and all
 	// senders together totalAllowance. Chat and RPC therefore do not wait for a file transfer.
@@ -38,12 +38,12 @@ func (c ReportCongestion) apply(_ *room, m *member) error {
 	return nil
 }
 
-// pace admits a message of size bytes for all members that match, or for none. Only receivers of
-// the sender's dialect apply backpressure; the link to another node always does.
+// chargePaced admits a message of size bytes for all members that match, or for none. Only receivers of the
+// sender's dialect apply backpressure; the link to another node always does.
 //
-// A broken link discards events until its node reconnects. The node then recovers public chat
-// from the room's state, so such a message is recoverable and need not wait.
-func (r *room) pace(from *member, size int, recoverable bool, match func(*member) bool) error {
+// A broken link discards events until its node reconnects. The node then recovers public chat from the room's
+// state, so such a message is recoverable and need not wait.
+func (r *room) chargePaced(from *member, size int, recoverable bool, match func(*member) bool) error {
 	size += messageOverhead
 	now := time.Now()
 	var congested []*congestion
@@ -51,7 +51,7 @@ func (r *room) pace(from *member, size int, recoverable bool, match func(*member
 		if m == from || m.waiting || !match(m) {
 			continue
 		}
-		if m.out.trunk != nil && m.out.trunk.congested(recoverable) {
+		if m.out.nodeQueue != nil && m.out.nodeQueue.congested(recoverable) {
 			return Errorf(TooMany, "the link to a receiver's node is congested")
 		}
 		switch c := &m.congestion; {

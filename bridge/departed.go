@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Bounds of what a room remembers of those who have left.
+// Limits of a room's list of departed participants.
 const (
 	maxGone      = 250
-	maxGoneAttrs = 1 << 10 // bytes of the attributes of each
+	maxGoneAttrs = 1 << 10 // attribute bytes per participant
 )
 
-// AddDeparted appends a participant to the list of those who have left. Existing elements
-// are not changed, because snapshots share them.
+// AddDeparted appends a participant to the list of departed participants. Existing elements are not changed,
+// because snapshots share them.
 func AddDeparted(gone []Departed, p Participant, at time.Time) []Departed {
 	if checkAttrs(p.Attrs, maxGoneAttrs) != nil {
 		p.Attrs = nil
@@ -22,7 +22,7 @@ func AddDeparted(gone []Departed, p Participant, at time.Time) []Departed {
 	return gone[max(0, len(gone)-maxGone):]
 }
 
-// RemoveDeparted returns the list without a participant who has come back.
+// RemoveDeparted returns the list without a participant that has rejoined.
 func RemoveDeparted(gone []Departed, id ParticipantID) []Departed {
 	back := func(d Departed) bool { return d.P.ID == id }
 	if !slices.ContainsFunc(gone, back) {

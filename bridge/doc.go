@@ -1,18 +1,15 @@
-// Package bridge is the room model: participants, publications, commands and
-// events, and the ports through which dialects, media and the cluster meet.
+// Package bridge is the room model: participants, publications, commands and events, and the interfaces that
+// connect dialects, media and the cluster.
 //
-// It owns the state of rooms. A room is one goroutine with one bounded mailbox;
-// it applies commands in order and pushes events into the outboxes of its
-// seats, and it never waits for anything: no I/O, no lock but an outbox's, no
-// channel that can be full. What is slow happens in the goroutine of the client
-// that asked, before or after the command.
+// It owns the state of rooms. A room is one goroutine with one bounded mailbox. It applies commands in order and
+// pushes events into its members' outboxes. It never blocks: it does no I/O, takes no lock except an outbox's, and
+// sends on no channel that can be full. Slow work runs in the requesting client's goroutine, before or after the
+// command.
 //
-// The package imports nothing but the standard library. Signalling protocols
-// (package dialects), the SFU (package media) and the cluster (package cluster)
-// import it, never the reverse.
+// The package imports only the standard library. Signalling protocols (package dialects), the SFU (package media)
+// and the cluster (package cluster) import it, never the reverse.
 //
-// Order that others may rely on: events of a room reach every session in one
-// order; a session sees nothing older than its snapshot; and because a session
-// is drained by the goroutine that posts its commands, the answer to a command
-// is written before any event that the command caused.
+// It guarantees this order: all sessions receive a room's events in the same order, and a session receives no
+// event older than its snapshot. The goroutine that sends a session's commands also drains it, so the response to
+// a command is written before any event that the command caused.
 package bridge

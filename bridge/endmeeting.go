@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// endMeeting closes the room. A room with Spec.Keep is reset instead, unless its fixed end
-// has come.
+// endMeeting closes the room. A room with Spec.Keep is reset instead, unless its fixed end time has been reached.
 func (r *room) endMeeting(why Reason) {
 	now := time.Now()
 	if ends := r.spec.Ends; !r.spec.Keep || !ends.IsZero() && !now.Before(ends) {
@@ -17,7 +16,7 @@ func (r *room) endMeeting(why Reason) {
 	r.resetMeeting(why, now)
 }
 
-// resetMeeting removes everybody but our own services. Settings, chat and bans stay.
+// resetMeeting removes all members except internal services. Settings, chat and bans remain.
 func (r *room) resetMeeting(why Reason, now time.Time) {
 	var gone []*member
 	r.order = slices.DeleteFunc(slices.Clone(r.order), func(m *member) bool {
@@ -27,27 +26,27 @@ func (r *room) resetMeeting(why Reason, now time.Time) {
 		return !m.isService()
 	})
 	for _, m := range gone {
-		r.tellOne(m, Ended{Reason: why})
+		r.sendTo(m, Ended{Reason: why})
 		m.out.End(Errorf(Closed, "the meeting has ended"))
 	}
 	for _, m := range gone {
-		r.forget(m)
+		r.releaseMember(m)
 		delete(r.members, m.ID)
 		r.count.participants.Add(-1)
-		r.tellGone(m, m.waiting, why)
+		r.announceDeparture(m, m.waiting, why)
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.docs)) {
 		d := r.docs[key]
 		r.docBytes -= d.size()
 		delete(r.docs, key)
-		r.tell(DocChanged{Doc: Doc{Key: key, Version: d.Version + 1, Owner: d.Owner}})
+		r.broadcast(DocChanged{Doc: Doc{Key: key, Version: d.Version + 1, Owner: d.Owner}})
 	}
-	clear(r.sent)
+	clear(r.sentToWaiting)
 	r.expireRejoining()
-	r.absentMutes, r.gone, r.joined = nil, nil, time.Time{}
-	r.endAt(r.spec.Ends, now)
+	r.absentMutes, r.gone, r.firstJoin = nil, nil, time.Time{}
+	r.setEnd(r.spec.Ends, now)
 	r.log.Info("meeting ended", "reason", why.String())
 }
 
-// isService reports whether a member is a program of our own: see JoinRequest.trusted.
-func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole && m.of.IsZero() }
+// isService reports whether a member is an internal service; see JoinRequest.isTrustedService.
+func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole && m.parent.IsZero() }

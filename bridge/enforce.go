@@ -5,15 +5,14 @@ import (
 	"slices"
 )
 
-// enforce makes the peers do what follows from an event. It reports whether the
-// dialect is told the event.
-func (h *heldSeat) enforce(e Event) bool {
+// enforce applies an event to the session's peers. It reports whether the event is passed on to the dialect.
+func (h *sessionState) enforce(e Event) bool {
 	switch e := e.(type) {
 	case PeerHeard:
-		h.updateFeed(e.Pub, func(f *feed) { f.heard = e.Talking })
+		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.heard = e.Talking })
 		return false
 	case PeerSilence:
-		h.updateFeed(e.Pub, func(f *feed) { f.silent = e.Silent })
+		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.silent = e.Silent })
 		return false
 	case PeerTrack:
 		h.trackStarted(e)
@@ -32,30 +31,30 @@ func (h *heldSeat) enforce(e Event) bool {
 		h.enforceSelf(e)
 	}
 	id, ok := peerOf(e)
-	return !ok || h.knows(id)
+	return !ok || h.hasPeerID(id)
 }
 
-// trackStarted takes in the first packet on a peer. One that takes a publication over
-// listens anew and tells only what is different; what was heard on the peer before
-// it, if that was closed, has no end.
-func (h *heldSeat) trackStarted(e PeerTrack) {
-	if e.Live && e.Track == Audio && h.knows(e.Peer) {
-		h.updateFeed(e.Pub, func(f *feed) { f.silent, f.heard = false, false })
+// trackStarted handles the first packet of a track. A peer that takes over a publication restarts audio detection
+// and reports only changes. A closed previous peer never reports the end of silence or speech, so both are reset
+// here.
+func (h *sessionState) trackStarted(e PeerTrack) {
+	if e.Live && e.Track == Audio && h.hasPeerID(e.Peer) {
+		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.silent, f.heard = false, false })
 	}
 }
 
-// enforceSelf takes in what happens to this participant.
-func (h *heldSeat) enforceSelf(e Event) {
+// enforceSelf applies the events that concern this participant.
+func (h *sessionState) enforceSelf(e Event) {
 	switch e := e.(type) {
 	case Changed:
 		if e.P.ID == h.self {
-			h.permit(e.P.Can)
+			h.applyPermissions(e.P.Can)
 		}
 	case Entered:
 		h.mu.Lock()
 		h.waiting = false
 		h.mu.Unlock()
-		h.permit(e.At.Self.Can)
+		h.applyPermissions(e.At.Self.Can)
 		h.applyAudiences(e.At)
 	case Knocked:
 		if e.P.ID == h.self {
@@ -64,9 +63,8 @@ func (h *heldSeat) enforceSelf(e Event) {
 	}
 }
 
-// enterWaitingRoom does what follows from being put into the waiting room: nothing comes or
-// goes any more.
-func (h *heldSeat) enterWaitingRoom() {
+// enterWaitingRoom stops all media of a participant that was moved to the waiting room.
+func (h *sessionState) enterWaitingRoom() {
 	h.mu.Lock()
 	h.waiting, h.talking = true, false
 	clear(h.denied)
@@ -74,13 +72,13 @@ func (h *heldSeat) enterWaitingRoom() {
 	h.closePeers()
 }
 
-// permit does what follows from other permissions.
-func (h *heldSeat) permit(can Permissions) {
+// applyPermissions updates subscriptions and track gates after a change of permissions.
+func (h *sessionState) applyPermissions(can Permissions) {
 	h.mu.Lock()
 	lost := h.can &^ can
 	h.can = can
-	feeds := make([]*feed, 0, len(h.feeds))
-	for _, f := range h.feeds {
+	feeds := make([]*ownPublication, 0, len(h.ownPubs))
+	for _, f := range h.ownPubs {
 		feeds = append(feeds, f)
 	}
 	type sending struct {
@@ -103,59 +101,58 @@ func (h *heldSeat) permit(can Permissions) {
 		_ = s.peer.Drop(s.pub)
 	}
 	for _, f := range feeds {
-		h.gate(f)
+		h.updateGates(f)
 	}
 }
 
-// setPublication takes in the state of an own publication.
-func (h *heldSeat) setPublication(pub Publication) {
+// setPublication records the state of one of this session's publications.
+func (h *sessionState) setPublication(pub Publication) {
 	if pub.Owner != h.self {
 		return
 	}
 	h.mu.Lock()
-	f := h.feeds[pub.ID]
+	f := h.ownPubs[pub.ID]
 	if f == nil {
-		f = &feed{resendGate: true} // media may know the stream, as it was when it ended
-		h.feeds[pub.ID] = f
+		f = &ownPublication{resendGate: true} // the engine may still have the gate state from an earlier Unpublish
+		h.ownPubs[pub.ID] = f
 	}
 	switch lifted := f.published && f.pub.Audio == ForceMuted && pub.Audio == Muted; {
 	case pub.Audio != Muted:
 		f.autoMuted = false
-	case lifted && f.leg != nil && f.leg.detect:
-		// Its client has no way to say that it unmutes: it is as the engine hears it.
+	case lifted && f.peer != nil && f.peer.detect:
+		// This client cannot signal an unmute, so the track follows the engine's silence detection.
 		f.autoMuted = true
 	}
 	f.pub, f.published = pub, true
 	h.mu.Unlock()
-	h.gate(f)
+	h.updateGates(f)
 }
 
-// endPublication takes in that an own publication has ended.
-func (h *heldSeat) endPublication(pub Publication) {
+// endPublication records that one of this session's publications has ended.
+func (h *sessionState) endPublication(pub Publication) {
 	if pub.Owner != h.self {
 		return
 	}
 	h.mu.Lock()
-	f := h.feeds[pub.ID]
+	f := h.ownPubs[pub.ID]
 	if f != nil {
 		f.published, f.autoMuted, f.pub = false, false, pub
 		f.pub.Audio, f.pub.Video = Muted, Muted
-		if f.leg == nil {
-			delete(h.feeds, pub.ID)
+		if f.peer == nil {
+			delete(h.ownPubs, pub.ID)
 		}
 	}
 	h.mu.Unlock()
 	if f != nil {
-		h.gate(f)
+		h.updateGates(f)
 	}
 }
 
-// gate opens and closes the tracks of an own publication. A track is open if it
-// has been published and may be, and nobody has muted it; a mute that the engine
-// has heard itself does not close it, so that it hears the end of it. What the
-// room was never told of is closed: nobody can want it, and the engine asks its
-// client to send little.
-func (h *heldSeat) gate(f *feed) {
+// updateGates opens and closes the tracks of one of this session's publications. A track is open if it is
+// published, permitted and not muted. A mute that the engine detected leaves the track open, so that the engine
+// can detect the unmute. A track that was never published in the room is closed: it can have no subscriber, and
+// the engine asks the client to send at a low bitrate.
+func (h *sessionState) updateGates(f *ownPublication) {
 	h.mu.Lock()
 	var changed []Track
 	for _, t := range tracks() {
@@ -177,25 +174,25 @@ func (h *heldSeat) gate(f *feed) {
 	}
 }
 
-// updateFeed takes in what the engine hears in an own publication.
-func (h *heldSeat) updateFeed(pub PublicationID, note func(*feed)) {
+// updateOwnPub calls note, with the mutex held, on one of this session's publications if it exists.
+func (h *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublication)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if f := h.feeds[pub]; f != nil {
+	if f := h.ownPubs[pub]; f != nil {
 		note(f)
 	}
 }
 
-// reportHeard tells the room what the engine has heard: that somebody talks, and that
-// somebody muted without saying so. It only ends a mute that it made itself.
-func (h *heldSeat) reportHeard(ctx context.Context) {
+// reportHeard sends the engine's audio detection to the room: talking, and mutes that the client did not signal.
+// It unmutes only tracks that it muted itself.
+func (h *sessionState) reportHeard(ctx context.Context) {
 	for _, c := range h.pendingReports() {
 		if h.link.Do(ctx, c) != nil {
-			continue // said again after the next event
+			continue // retried after the next event
 		}
 		switch c := c.(type) {
 		case SetTrack:
-			h.updateFeed(c.ID, func(f *feed) { f.autoMuted = c.Muted })
+			h.updateOwnPub(c.ID, func(f *ownPublication) { f.autoMuted = c.Muted })
 		case ReportTalking:
 			h.mu.Lock()
 			h.talking = c.On
@@ -204,15 +201,15 @@ func (h *heldSeat) reportHeard(ctx context.Context) {
 	}
 }
 
-// pendingReports returns what has to be said so that the room knows what was heard.
-func (h *heldSeat) pendingReports() (say []Command) {
+// pendingReports returns the commands that bring the room up to date with the engine's audio detection.
+func (h *sessionState) pendingReports() (say []Command) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.waiting || h.over {
 		return nil
 	}
 	talking := false
-	for id, f := range h.feeds {
+	for id, f := range h.ownPubs {
 		if !f.published {
 			continue
 		}
@@ -231,8 +228,8 @@ func (h *heldSeat) pendingReports() (say []Command) {
 	return slices.Clip(say)
 }
 
-// drain takes the unread events, enforces them, and returns those to be told.
-func (h *heldSeat) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
+// drain takes the unread events, enforces them, and returns those meant for the dialect.
+func (h *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
 	events, err := h.out.take(keep)
 	events = slices.DeleteFunc(events, func(e Event) bool { return !h.enforce(e) })
 	if err == nil {
@@ -240,7 +237,7 @@ func (h *heldSeat) drain(ctx context.Context, keep func(Event) bool) ([]Event, e
 		return events, nil
 	}
 	if CodeOf(err) == Lagged {
-		// The room does not know yet if it was a peer that had too much to tell.
+		// If a peer's events caused the overflow, the room has not noticed it yet.
 		_ = h.link.Leave(ctx, TooSlow)
 	}
 	h.finish()

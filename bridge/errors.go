@@ -5,28 +5,28 @@ import (
 	"fmt"
 )
 
-// Code is what went wrong, in words that every dialect can translate. Each
-// dialect has one table from codes to its own errors.
+// Code classifies an error independently of any dialect. Each dialect has one table that maps codes to its own
+// errors.
 type Code uint8
 
 // The codes. The errors.go of each dialect has a row for each.
 const (
 	BadRequest      Code = iota + 1 // malformed, or out of order
-	Unauthenticated                 // nobody vouches for the client
-	WrongSecret                     // a password or PIN that opens nothing
-	Forbidden                       // the role is too low
+	Unauthenticated                 // credentials are missing or invalid
+	WrongSecret                     // the password or PIN is incorrect
+	Forbidden                       // a permission is missing
 	NotFound                        // no such room, participant, publication
 	Exists                          // the name is taken
 	RoomLocked                      // a moderator has locked the room
 	RoomFull                        // the room has its maximum of participants
-	Banned                          // thrown out for good
-	NotSupported                    // not in this room, or not in this dialect
-	TooMany                         // too often, too fast
-	Lagged                          // the client reads slower than the room talks
+	Banned                          // the client is banned from the room
+	NotSupported                    // not available in this room or dialect
+	TooMany                         // a rate limit or a count limit is exceeded
+	Lagged                          // the client reads events too slowly
 	Moved                           // the room is on another node
-	Unavailable                     // draining, or cut off
+	Unavailable                     // the node is draining or unreachable
 	Closed                          // the room has ended
-	Internal                        // our fault
+	Internal                        // a server error
 )
 
 var codeNames = [...]string{
@@ -36,7 +36,7 @@ var codeNames = [...]string{
 	Lagged: "lagged", Moved: "moved", Unavailable: "unavailable", Closed: "closed", Internal: "internal",
 }
 
-// String returns the code in words, for logs.
+// String returns the code's name, for logs.
 func (c Code) String() string {
 	if int(c) < len(codeNames) && codeNames[c] != "" {
 		return codeNames[c]
@@ -56,8 +56,8 @@ func Codes() []Code {
 // Error is an error with a code.
 type Error struct {
 	Code Code
-	Msg  string // fit to be shown to users
-	Node NodeID // where to go, for Moved
+	Msg  string // safe to show to users
+	Node NodeID // the room's node, for Moved
 	Err  error  // for the log only
 }
 
@@ -77,7 +77,7 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Errorf makes an error with a code and a message that may be shown to users.
+// Errorf returns an error with a code and a message that may be shown to users.
 func Errorf(c Code, format string, args ...any) *Error {
 	return &Error{Code: c, Msg: fmt.Sprintf(format, args...)}
 }
@@ -94,7 +94,7 @@ func CodeOf(err error) Code {
 	return Internal
 }
 
-// MessageOf returns what a user may be told of err.
+// MessageOf returns the part of err that may be shown to users.
 func MessageOf(err error) string {
 	if e, ok := errors.AsType[*Error](err); ok && e.Msg != "" {
 		return e.Msg

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Event is one of the structs below. It is what a session is told. The set is
-// closed; an event is a value and is never changed after it was pushed.
+// Event is a notification to a session: one of the structs below. The set is closed. An event is a value and is
+// never modified after it was pushed.
 type Event interface {
-	// key names the state that the event tells. An unread event goes when a newer
-	// one of the same key comes. Empty: never merged.
+	// key identifies the state that the event reports. A newer event replaces an unread one with the same key.
+	// Events with an empty key are never merged.
 	key() string
 }
 
-// Reason is why somebody left, or a room ended.
+// Reason is why a participant left or a room ended.
 type Reason uint8
 
 // The reasons.
@@ -21,11 +21,11 @@ const (
 	ByWish      Reason = iota // left, or hung up
 	ByLoss                    // the connection was lost
 	ByModerator               // kicked
-	ByTimeLimit               // the room's time is up
+	ByTimeLimit               // the room reached its time limit
 	ByEnd                     // the room was closed
 	TooSlow                   // did not read its events
-	ByShutdown                // the node goes
-	ByMove                    // went to another room or node
+	ByShutdown                // the node is shutting down
+	ByMove                    // moved to another room or node
 	Refused                   // not admitted from the waiting room
 	Unused                    // the room was empty for too long
 )
@@ -35,7 +35,7 @@ var reasonNames = [...]string{
 	ByEnd: "by its end", TooSlow: "too slow", ByShutdown: "by shutdown", ByMove: "by a move", Refused: "refused", Unused: "unused",
 }
 
-// String returns the reason in words, for logs.
+// String returns the reason's name, for logs.
 func (r Reason) String() string {
 	if int(r) < len(reasonNames) {
 		return reasonNames[r]
@@ -43,7 +43,7 @@ func (r Reason) String() string {
 	return fmt.Sprintf("reason %d", uint8(r))
 }
 
-// ChangeMask says which parts of a participant changed.
+// ChangeMask identifies the parts of a participant that changed.
 type ChangeMask uint16
 
 // The parts of a participant.
@@ -56,142 +56,139 @@ const (
 )
 
 type (
-	// RoomChanged tells settings of the room: lock, secrets (only whether), title,
-	// limits, switches. What is different, a dialect finds out by comparing.
+	// RoomChanged reports the room's settings: lock, which secrets are set, title, limits and switches. A dialect
+	// compares them with the previous ones to find the change.
 	RoomChanged struct {
 		Room Info
 		By   ParticipantID
 	}
-	// Ending says that the room's end is known, moved or near.
+	// Ending reports that the room's end time was set, was changed or is near.
 	Ending struct{ At time.Time }
-	// Restarting tells a session that its node is about to go: at that time the session ends
-	// as by ByShutdown, and the client may come back. Zero: the node stays after all. It is
-	// the node that says so, not the room, which may go on elsewhere.
+	// Restarting warns a session that its node will shut down. At that time the session ends with ByShutdown, and
+	// the client may reconnect. A zero time cancels the warning. The node sends it, not the room, which may
+	// continue on another node.
 	Restarting struct{ At time.Time }
-	// Recording says that somebody records.
+	// Recording reports that a recording started or stopped.
 	Recording struct {
 		On bool
 		By ParticipantID
 	}
-	// Ended says that the room is gone. It is the last event of a session.
+	// Ended reports that the room has ended. It is the last event of a session.
 	Ended struct{ Reason Reason }
-	// Relocated says that the room, or this seat, is on another node now. It is the
-	// last event of a session.
+	// Relocated reports that the room, or this participant, has moved to another node. It is the last event of a
+	// session.
 	Relocated struct {
 		Node NodeID
 		URL  string
 	}
 
-	// Joined tells a new participant.
+	// Joined announces a new participant.
 	Joined struct{ P Participant }
-	// Left tells that a participant is gone. It comes once, after the Unpublished
-	// of all that it published.
+	// Left reports that a participant has left. It is sent once, after Unpublished for each of its streams.
 	Left struct {
 		P      Participant
 		Reason Reason
-		By     ParticipantID // who threw it out, for ByModerator
-		Text   string        // and what was said about it
+		By     ParticipantID // the moderator, for ByModerator
+		Text   string        // the moderator's reason
 	}
-	// Knocked tells those who may admit that somebody waits, or waits no more; also
-	// that one who waits is different now. Told of oneself it says that one has been
-	// put into the waiting room: of the room nothing more is told until Entered.
+	// Knocked notifies participants with Admitting that a participant has entered or left the waiting room, or has
+	// changed while waiting. A session that receives Knocked for itself was moved to the waiting room, and
+	// receives no room events until Entered.
 	Knocked struct {
 		P    Participant
 		Gone bool
 	}
-	// Admitted tells one who waits that it may Enter. A refusal is Kicked.
+	// Admitted notifies a waiting participant that it may Enter. A rejected one receives Kicked.
 	Admitted struct{}
-	// Entered gives one who was admitted the room as it is now.
+	// Entered gives an admitted participant a current snapshot of the room.
 	Entered struct{ At Snapshot }
-	// Changed tells a participant anew; What says what is different.
+	// Changed carries a participant's new state; Changes identifies the parts that differ.
 	Changed struct {
 		P       Participant
 		Changes ChangeMask
 		By      ParticipantID
 	}
-	// HandsLowered tells that a moderator lowered hands; a Changed for each follows.
+	// HandsLowered reports that a moderator lowered hands. A Changed follows for each hand.
 	HandsLowered struct{ By ParticipantID }
 
-	// Published tells a new stream. Owners are told of their own, too.
+	// Published announces a new stream, also to its owner.
 	Published struct{ Pub Publication }
-	// PublicationChanged tells mute states and layers of a stream anew.
+	// PublicationChanged carries a stream's new mute states and layers.
 	PublicationChanged struct {
 		Pub Publication
 		By  ParticipantID
 	}
-	// Unpublished tells that a stream is gone.
+	// Unpublished reports that a stream has ended.
 	Unpublished struct{ Pub Publication }
-	// Talking tells that somebody starts or stops to talk. The talker is told, too.
+	// Talking reports that a participant started or stopped talking, also to that participant.
 	Talking struct {
 		ID ParticipantID
 		On bool
 	}
-	// Quality tells how good somebody's connection is: 0 lost, 5 perfect.
+	// Quality reports a participant's connection quality, from 0 (lost) to 5 (perfect).
 	Quality struct {
 		ID    ParticipantID
 		Score int
 	}
-	// Wanted tells a publisher's session the highest layer that anybody looks at.
+	// Wanted notifies a publisher's session of the highest layer that any subscriber requests.
 	Wanted struct {
 		ID    PublicationID
-		Layer string // rid; empty: nobody looks
+		Layer string // RID; empty if no layer is requested
 	}
 
-	// Said is a chat message. Its sender is told, too, so that dialects that echo
-	// can.
+	// Said is a chat message. The sender receives it too, for dialects that echo messages.
 	Said struct {
 		ID    MessageID
 		From  ParticipantID
-		Name  string        // of the sender, for messages that outlive it
-		To    ParticipantID // zero: everybody, or Group
-		Group string        // empty: everybody, or To
+		Name  string        // the sender's name, which is still needed after the sender has left
+		To    ParticipantID // zero: the whole room, or Group
+		Group string        // empty: the whole room, or To
 		Text  string
-		Attrs map[string]string // what a dialect adds; not to be changed: shared
+		Attrs map[string]string // dialect-specific; shared, do not modify
 		At    time.Time
-		// Number counts the room's messages to everybody from 1; 0: it was not to
-		// everybody.
+		// Number counts the room's public messages from 1. It is 0 for private and group messages.
 		Number uint64
 	}
-	// ChatCleared tells that the kept messages are gone.
+	// ChatCleared reports that the stored messages were deleted.
 	ChatCleared struct{ By ParticipantID }
-	// SeenBy tells how far somebody has read.
+	// SeenBy is a participant's read receipt.
 	SeenBy struct {
 		By    ParticipantID
 		Scope string // as in Seen
 		At    time.Time
 	}
-	// TypingNow tells that somebody types.
+	// TypingNow is a participant's typing indicator.
 	TypingNow struct {
 		From ParticipantID
-		To   ParticipantID // zero: to everybody
+		To   ParticipantID // zero: the whole room
 		On   bool
 	}
 	// Data is an opaque message for participants of one dialect or feature.
 	Data struct {
 		From  ParticipantID
-		To    ParticipantID // zero: everybody
+		To    ParticipantID // zero: the whole room
 		Topic string        // "<dialect or feature>/<name>"
-		Data  []byte        // not to be changed: shared
+		Data  []byte        // shared, do not modify
 	}
-	// DocChanged tells a shared document anew. No value: it was removed.
+	// DocChanged carries the new version of a shared document. An empty value means that it was deleted.
 	DocChanged struct {
 		Doc Doc
 		By  ParticipantID
 	}
 
-	// Kicked tells somebody that it was thrown out, or not let in. It is the last
-	// event of a session.
+	// Kicked notifies a participant that it was kicked, or rejected in the waiting room. It is the last event of a
+	// session.
 	Kicked struct {
 		By     ParticipantID
 		Banned bool
 		Reason string
 	}
-	// MuteAsked asks somebody to mute itself.
+	// MuteAsked asks a participant to mute a track.
 	MuteAsked struct {
 		By    ParticipantID
 		Track Track
 	}
-	// Invited asks somebody to go to another room.
+	// Invited asks a participant to move to another room.
 	Invited struct {
 		By   ParticipantID
 		Room RoomID
@@ -200,20 +197,19 @@ type (
 
 // Events of the session's own peers. They come from the media engine.
 type (
-	// PeerCandidate is a candidate of ours, for peers that trickle.
+	// PeerCandidate is a local ICE candidate, for peers that use trickle ICE.
 	PeerCandidate struct {
 		Peer      PeerID
 		Candidate Candidate
 	}
-	// PeerChanged tells the state of a peer.
+	// PeerChanged reports the state of a peer.
 	PeerChanged struct {
 		Peer  PeerID
 		State PeerState
 	}
-	// PeerNegotiate says that a peer should be negotiated anew.
+	// PeerNegotiate reports that a peer needs renegotiation.
 	PeerNegotiate struct{ Peer PeerID }
-	// PeerTrack says that the first packet of a track arrived (Live), or that its
-	// packets have an end.
+	// PeerTrack reports that the first packet of a track arrived (Live), or that the track has ended.
 	PeerTrack struct {
 		Peer   PeerID
 		Pub    PublicationID
@@ -221,14 +217,14 @@ type (
 		Live   bool
 		Layers []Layer // of a simulcast video track, lowest first
 	}
-	// PeerStarved says that a picture is paused because the client's network has no room for
-	// it, or that it goes on.
+	// PeerStarved reports that a video track was paused because the client lacks the bandwidth for it, or that it
+	// was resumed.
 	PeerStarved struct {
 		Peer   PeerID
 		Pub    PublicationID
 		Paused bool
 	}
-	// PeerChannel says that a data channel opened or closed.
+	// PeerChannel reports that a data channel opened or closed.
 	PeerChannel struct {
 		Peer  PeerID
 		Label string
@@ -241,16 +237,14 @@ type (
 		Text  bool
 		Data  []byte
 	}
-	// PeerHeard is what the engine heard in a publication's audio: somebody starts
-	// or stops to talk. The session turns it into ReportTalking; dialects do not
-	// see it.
+	// PeerHeard reports that the engine detected the start or end of speech in a publication's audio. The session
+	// converts it to ReportTalking; dialects do not receive it.
 	PeerHeard struct {
 		Pub     PublicationID
 		Talking bool
 	}
-	// PeerSilence is what the engine found out about a client that mutes without
-	// saying so (PeerOptions.DetectMute). The session turns it into SetTrack;
-	// dialects do not see it.
+	// PeerSilence reports that the engine detected a mute or unmute that the client did not signal
+	// (PeerOptions.DetectMute). The session converts it to SetTrack; dialects do not receive it.
 	PeerSilence struct {
 		Pub    PublicationID
 		Silent bool

@@ -5,13 +5,12 @@ import (
 	"fmt"
 )
 
-// Fresh returns the room as the session would see it if it joined now, with its own
-// publications left out.
+// Fresh returns the snapshot that the session would get if it joined now. It omits the session's own publications.
 func (s *Session) Fresh(ctx context.Context) (at Snapshot, err error) {
-	st := s.Link.(seat)
+	st := s.Link.(localLink)
 	err = st.room.do(ctx, request{call: func(r *room) error {
 		if r.members[st.m.ID] != st.m {
-			return errNoSeat()
+			return errNoMember()
 		}
 		at = r.snapshot(st.m)
 		return nil
@@ -19,7 +18,7 @@ func (s *Session) Fresh(ctx context.Context) (at Snapshot, err error) {
 	return at, err
 }
 
-// Leftovers says what a room remembers of people and streams.
+// Leftovers describes the member and stream state that remains in a room.
 func (l *Local) Leftovers(ctx context.Context, id RoomID) (left string, err error) {
 	r, err := l.find(id)
 	if err != nil {
@@ -28,7 +27,7 @@ func (l *Local) Leftovers(ctx context.Context, id RoomID) (left string, err erro
 	err = r.do(ctx, request{call: func(r *room) error {
 		for what, n := range map[string]int{
 			"members": len(r.members), "order": len(r.order), "publications": len(r.pubs), "their order": len(r.pubOrder),
-			"away": len(r.clock.away), "inside": r.inside, "waiting": r.waiting,
+			"away": len(r.deadlines.away), "inside": r.inside, "waiting": r.waiting,
 		} {
 			if n != 0 {
 				left += fmt.Sprint(n, " ", what, " ")
@@ -42,14 +41,14 @@ func (l *Local) Leftovers(ctx context.Context, id RoomID) (left string, err erro
 	return left, err
 }
 
-// Holds counts the sessions and tokens that a Local remembers.
+// Holds counts the sessions and resume tokens that a Local holds.
 func (l *Local) Holds() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.holds) + len(l.away)
+	return len(l.sessions) + len(l.away)
 }
 
-// Stall keeps a room from doing anything until release is called.
+// Stall blocks a room's loop until release is called.
 func (l *Local) Stall(ctx context.Context, id RoomID) (release func()) {
 	in, out := make(chan struct{}), make(chan struct{})
 	go l.call(ctx, id, func(*room) error {

@@ -54,12 +54,12 @@ type absentMute struct {
 	tracks forcedMutes
 }
 
-// rememberMutes keeps the forced mutes of a member who leaves. Above MaxBans, the oldest are evicted.
+// rememberMutes stores the forced mutes of a leaving member. Above MaxBans, the oldest are evicted.
 func (r *room) rememberMutes(m *member) {
-	if m.silenced == (forcedMutes{}) {
+	if m.forceMuted == (forcedMutes{}) {
 		return
 	}
-	r.absentMutes = append(r.absentMutes, absentMute{visitorOf(m.Participant), m.silenced})
+	r.absentMutes = append(r.absentMutes, absentMute{visitorOf(m.Participant), m.forceMuted})
 	r.absentMutes = r.absentMutes[max(0, len(r.absentMutes)-MaxBans):]
 	r.markDirty()
 }
@@ -83,7 +83,7 @@ func (r *room) takeMutesOf(id ParticipantID) forcedMutes {
 }
 
 // restoreMutes force-mutes a joining member who was muted before (DECISIONS.md 5).
-func (r *room) restoreMutes(m *member, p pass) {
+func (r *room) restoreMutes(m *member, p admission) {
 	if p.trusted || m.Kind.Hidden() && m.User == "" {
 		return
 	}
@@ -92,16 +92,16 @@ func (r *room) restoreMutes(m *member, p pass) {
 	}
 	joiner := visitorOf(m.Participant)
 	same := func(v Visitor) bool { return v.sameAccount(joiner) || v.sameNamedGuest(joiner) }
-	m.silenced = r.takeMutes(same)
+	m.forceMuted = r.takeMutes(same)
 	for _, o := range r.order {
-		if o.silenced != (forcedMutes{}) && same(visitorOf(o.Participant)) {
-			m.silenced.add(o.silenced)
+		if o.forceMuted != (forcedMutes{}) && same(visitorOf(o.Participant)) {
+			m.forceMuted.add(o.forceMuted)
 		}
 	}
-	if m.silenced == (forcedMutes{}) && !p.proven() {
-		m.silenced = r.takeMutesByAddress(joiner)
+	if m.forceMuted == (forcedMutes{}) && !p.isVerified() {
+		m.forceMuted = r.takeMutesByAddress(joiner)
 	}
-	if m.silenced != (forcedMutes{}) {
+	if m.forceMuted != (forcedMutes{}) {
 		r.markDirty()
 	}
 }
@@ -144,8 +144,8 @@ func (r *room) listMutes() (all []ForcedMute) {
 		add(a.Visitor, a.tracks)
 	}
 	for _, m := range r.order {
-		if m.silenced != (forcedMutes{}) {
-			add(visitorOf(m.Participant), m.silenced)
+		if m.forceMuted != (forcedMutes{}) {
+			add(visitorOf(m.Participant), m.forceMuted)
 		}
 	}
 	return all

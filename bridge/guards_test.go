@@ -11,36 +11,36 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// In a room without a secret for moderators everybody is one, but nobody has shown it:
-// then all wait, but for those whom the gate names as moderators.
-func TestWhoIsNoProvenModeratorWaits(t *testing.T) {
+// In a room without a moderator secret, all participants are moderators but none is verified. All of them wait,
+// except those to which the gate grants the moderator role.
+func TestUnverifiedModeratorWaits(t *testing.T) {
 	for name, secrets := range map[string]map[bridge.Role]bridge.Secret{
-		"no secret":        nil,
-		"for speakers":     {bridge.Speaker: "s"},
-		"for moderators":   {bridge.Moderator: "m"},
-		"for all but them": {bridge.Speaker: "s", bridge.Listener: "l"},
+		"no secret":                  nil,
+		"for speakers":               {bridge.Speaker: "s"},
+		"for moderators":             {bridge.Moderator: "m"},
+		"for speakers and listeners": {bridge.Speaker: "s", bridge.Listener: "l"},
 	} {
 		r := bridgetest.NewRoom(t, bridge.Spec{WaitingRoom: true, Secrets: secrets})
 		equal(t, name+": a guest waits", r.Join(bridge.JoinRequest{Name: "Eve", Secret: secrets[bridge.Speaker]}).At.Waiting, true)
 		named := r.Join(bridge.JoinRequest{Name: "Mo", User: "mo", AtMost: bridge.Moderator, Secret: secrets[bridge.Speaker]})
-		equal(t, name+": one whom the gate names waits", named.At.Waiting, secrets[bridge.Moderator] != "")
+		equal(t, name+": a granted moderator waits", named.At.Waiting, secrets[bridge.Moderator] != "")
 		if m := secrets[bridge.Moderator]; m != "" {
-			equal(t, name+": who has the secret waits", r.Join(bridge.JoinRequest{Secret: m}).At.Waiting, false)
+			equal(t, name+": a moderator with the secret waits", r.Join(bridge.JoinRequest{Secret: m}).At.Waiting, false)
 		}
 	}
 }
 
-// A room that says what is usual has its moderators, with a secret or by name.
-func TestUsualIsNoModerator(t *testing.T) {
+// In a room with a default role, only the moderator secret or a grant makes a moderator.
+func TestDefaultRolePreventsImplicitModerators(t *testing.T) {
 	r := bridgetest.NewRoom(t, bridge.Spec{Default: bridge.Speaker, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}})
 	equal(t, "a guest", r.Join(bridge.JoinRequest{Secret: "s"}).At.Self.Role, bridge.Speaker)
 	equal(t, "named", r.Join(bridge.JoinRequest{Secret: "s", User: "mo", AtMost: bridge.Moderator}).At.Self.Role, bridge.Moderator)
 	equal(t, "named, without the secret", r.Join(bridge.JoinRequest{User: "mo", AtMost: bridge.Moderator}).At.Self.Role, bridge.Listener)
 }
 
-// Who was put into the waiting room waits again when it comes back, whether the
-// waiting room is on or not, until somebody lets it in.
-func TestSentOutAndBackAtOnce(t *testing.T) {
+// A participant that was moved to the waiting room waits again after rejoining, until it is admitted. That also
+// applies if the waiting room is disabled.
+func TestRejoinDoesNotBypassWaitingRoom(t *testing.T) {
 	for _, who := range []bridge.JoinRequest{
 		{Name: "Eve", User: "eve"},
 		{Name: "Eve", Remote: netip.MustParseAddr("192.0.2.7")},
@@ -60,8 +60,8 @@ func TestSentOutAndBackAtOnce(t *testing.T) {
 	}
 }
 
-// A hidden seat of a client may no more than the client, and goes with it.
-func TestHiddenSeatsOfClients(t *testing.T) {
+// A client's hidden membership has at most the client's permissions and ends with the client's own.
+func TestHiddenMembershipsOfClients(t *testing.T) {
 	const user, from = "eve", "192.0.2.7"
 	for name, end := range map[string]func(c *scene, eve *bridgetest.Member){
 		"leaves":  func(_ *scene, eve *bridgetest.Member) { eve.Leaves() },
@@ -74,22 +74,21 @@ func TestHiddenSeatsOfClients(t *testing.T) {
 		seat := c.Join(bridge.JoinRequest{Kind: bridge.Service, User: user, Of: id(eve), AtMost: bridge.Moderator})
 		equal(t, name+": may chat", seat.At.Self.Can.Has(bridge.Chatting), false)
 		c.mo.Does(bridge.Permit{Target: id(eve), Remove: bridge.RaisingHand})
-		code(t, seat.Try(bridge.RaiseHand{Up: true}), bridge.Forbidden)
+		expectCode(t, seat.Try(bridge.RaiseHand{Up: true}), bridge.Forbidden)
 		end(c, eve)
-		code(t, seat.Lost(), bridge.Closed)
+		expectCode(t, seat.Lost(), bridge.Closed)
 	}
 	c := newScene(t, bridge.Spec{})
 	_, err := c.Local.Join(ctx(t), bridge.JoinRequest{Room: c.ID, Kind: bridge.Service, Of: bridge.NewParticipantID()})
-	code(t, err, bridge.NotFound)
-	// One that says nothing of its client goes when that is thrown out.
+	expectCode(t, err, bridge.NotFound)
+	// A hidden membership without Of ends when its user is kicked.
 	eve, seat := c.Join(bridge.JoinRequest{User: user}), c.Join(bridge.JoinRequest{Kind: bridge.Service, User: user})
 	c.mo.Does(bridge.Kick{Target: id(eve)})
-	code(t, seat.Lost(), bridge.Closed)
+	expectCode(t, seat.Lost(), bridge.Closed)
 }
 
-// Who would have to wait does not look in from a hidden seat either; a program of our own
-// does.
-func TestNobodyLooksInWhoWaits(t *testing.T) {
+// A client that would have to wait cannot observe the room as a hidden participant. An internal service can.
+func TestWaitingClientCannotJoinHidden(t *testing.T) {
 	eve := bridge.JoinRequest{Name: "Eve", User: "eve"}
 	c := newScene(t, bridge.Spec{})
 	look := eve
@@ -99,17 +98,17 @@ func TestNobodyLooksInWhoWaits(t *testing.T) {
 	c.mo.Does(bridge.SendToWaiting{Target: id(in)})
 	in.Leaves()
 	_, err := c.Local.Join(ctx(t), look)
-	code(t, err, bridge.Forbidden)
+	expectCode(t, err, bridge.Forbidden)
 	c.mo.Does(bridge.SetWaitingRoom{On: true})
 	look.User = "adam"
 	_, err = c.Local.Join(ctx(t), look)
-	code(t, err, bridge.Forbidden)
+	expectCode(t, err, bridge.Forbidden)
 	look.AtMost = bridge.Listener
 	c.Join(look)
 }
 
-// What was taken from all, moderators too, does not keep them from giving roles.
-func TestPromoteWithoutWhatAllLack(t *testing.T) {
+// A permission that was removed from all participants, including moderators, does not prevent promotions.
+func TestPromoteWithPermissionRemovedFromAll(t *testing.T) {
 	c := newScene(t, bridge.Spec{Default: bridge.Listener})
 	boss, lis := c.Service(), c.Join(bridge.JoinRequest{Name: "Lis"})
 	for _, m := range []*bridgetest.Member{c.mo, c.ann, c.bob, lis} {
@@ -121,21 +120,20 @@ func TestPromoteWithoutWhatAllLack(t *testing.T) {
 	equal(t, "may share", got.P.Can.Has(bridge.PublishScreen), false)
 }
 
-// A room for users asks everybody for an account, whatever the dialect.
-func TestForUsers(t *testing.T) {
+// A room with Spec.Users requires an account in every dialect.
+func TestRoomRequiresAccount(t *testing.T) {
 	r := bridgetest.NewRoom(t, bridge.Spec{Users: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 	for _, kind := range []bridge.Kind{bridge.Guest, bridge.Service} {
 		_, err := r.Local.Join(ctx(t), bridge.JoinRequest{Room: r.ID, Name: "Eve", Kind: kind})
-		code(t, err, bridge.Unauthenticated)
+		expectCode(t, err, bridge.Unauthenticated)
 	}
 	r.Join(bridge.JoinRequest{Name: "Ann", User: "ann"})
 	r.Join(bridge.JoinRequest{Name: "Mo", Secret: "m"})
 	r.Join(bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Listener})
 }
 
-// A room that only those come into who are invited asks everybody, whatever the
-// dialect.
-func TestInvited(t *testing.T) {
+// A room with Spec.Invited requires an invitation in every dialect.
+func TestRoomRequiresInvitation(t *testing.T) {
 	good, old, back, other := persist.NewInviteCode(), persist.NewInviteCode(), persist.NewInviteCode(), persist.NewInviteCode()
 	all := map[persist.InviteCode]persist.Invite{
 		good:  {Room: "r", Active: true, Expires: time.Now().Add(time.Hour)},
@@ -155,7 +153,7 @@ func TestInvited(t *testing.T) {
 		if secured {
 			secrets[bridge.Speaker], secrets[bridge.Listener] = "p", "p"
 		}
-		code(t, l.Create(ctx(t), bridge.Spec{ID: id, Invited: true, Secrets: secrets}), 0)
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: id, Invited: true, Secrets: secrets}), 0)
 		with := func(code persist.InviteCode) bridge.Secret {
 			if secured {
 				return bridge.Secret(code.String() + " p")
@@ -173,8 +171,8 @@ func TestInvited(t *testing.T) {
 			"one that was withdrawn": {bridge.JoinRequest{Secret: with(back)}, bridge.WrongSecret},
 			"one of another room":    {bridge.JoinRequest{Secret: with(other)}, bridge.WrongSecret},
 			"the moderators' secret": {bridge.JoinRequest{Secret: "m"}, 0},
-			"a hidden look":          {bridge.JoinRequest{Kind: bridge.Service}, bridge.Unauthenticated},
-			"a program of our own":   {bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator}, 0},
+			"a hidden client":        {bridge.JoinRequest{Kind: bridge.Service}, bridge.Unauthenticated},
+			"an internal service":    {bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator}, 0},
 		} {
 			r.req.Room = id
 			s, err := l.Join(ctx(t), r.req)
@@ -182,12 +180,12 @@ func TestInvited(t *testing.T) {
 				t.Errorf("secured %v, %s: %v, want %v", secured, name, err, r.want)
 			}
 			if err == nil {
-				code(t, s.Leave(ctx(t), bridge.ByWish), 0)
+				expectCode(t, s.Leave(ctx(t), bridge.ByWish), 0)
 			}
 		}
 		boss, err := l.Join(ctx(t), bridge.JoinRequest{Room: id, Kind: bridge.Service, AtMost: bridge.Moderator})
-		code(t, err, 0)
-		code(t, boss.Do(ctx(t), bridge.CloseRoom{}), 0)
+		expectCode(t, err, 0)
+		expectCode(t, boss.Do(ctx(t), bridge.CloseRoom{}), 0)
 		for {
 			if _, err := l.Lookup(ctx(t), id); err != nil {
 				break

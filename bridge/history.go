@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// History is the chat of rooms that keep it, stored or not.
+// History stores the chat of rooms, in memory or in a database.
 type History interface {
-	// Append keeps a message, and of all of the room's the last most, at most
-	// MaxKeepChat. The same message again changes nothing.
+	// Append stores a message and retains only the room's latest most messages, at most MaxKeepChat. Appending the
+	// same message again has no effect.
 	Append(ctx context.Context, room RoomID, said Said, most int) error
 	// Last returns the last messages of a room, oldest first; at most MaxKeepChat.
 	Last(ctx context.Context, room RoomID, most int) ([]Said, error)
 	Clear(ctx context.Context, room RoomID) error
 }
 
-// size is about what a message takes, in bytes.
+// size returns the approximate size of a message in bytes.
 func (s Said) size() int {
 	n := len(s.Text) + len(s.Name)
 	for k, v := range s.Attrs {
@@ -24,7 +24,7 @@ func (s Said) size() int {
 	return n
 }
 
-// Bounds of what is remembered of a conversation for the other half of a room.
+// Limits of the list of recent messages; see AppendRecent.
 const (
 	maxRecent      = 100
 	maxRecentBytes = 64 << 10

@@ -79,17 +79,16 @@ func NewUUID() (u UUID) {
 	return u
 }
 
-// ParticipantID names one seat in one room, for as long as the seat is kept.
+// ParticipantID identifies one membership in one room, for as long as that membership lasts.
 type ParticipantID struct{ uuid }
 
-// PublicationID names one stream of one participant. Its maker is the client's
-// own node.
+// PublicationID identifies one stream of one participant. The client's own node generates it.
 type PublicationID struct{ uuid }
 
-// PeerID names one PeerConnection of one session.
+// PeerID identifies one peer connection of one session.
 type PeerID struct{ uuid }
 
-// MessageID names one chat message.
+// MessageID identifies one chat message.
 type MessageID struct{ uuid }
 
 // NewParticipantID returns a random id.
@@ -104,26 +103,24 @@ func NewPeerID() PeerID { return PeerID{NewUUID()} }
 // NewMessageID returns a random id.
 func NewMessageID() MessageID { return MessageID{NewUUID()} }
 
-// ParticipantIDFrom makes an id of 16 bytes that came over some wire.
+// ParticipantIDFrom converts 16 bytes received from the network to an id.
 func ParticipantIDFrom(b []byte) (id ParticipantID, ok bool) {
 	return id, copy(id.uuid[:], b) == len(b) && len(b) == len(id.uuid)
 }
 
-// PublicationIDFrom makes an id of 16 bytes that came over some wire.
+// PublicationIDFrom converts 16 bytes received from the network to an id.
 func PublicationIDFrom(b []byte) (id PublicationID, ok bool) {
 	return id, copy(id.uuid[:], b) == len(b) && len(b) == len(id.uuid)
 }
 
-// RoomID is what people call a room. Only Normalize makes one from a client's
-// text.
+// RoomID is the name of a room. Use Normalize to convert a client's input to a RoomID.
 type RoomID string
 
 // MaxRoomID is the length of the longest room id, in bytes.
 const MaxRoomID = 128
 
-// Normalize turns what a client calls a room into its id: blanks at both ends
-// go, case stays. Control characters, text that is not UTF-8, nothing at all and
-// more than MaxRoomID bytes are BadRequest.
+// Normalize converts a room name from a client to a RoomID. It trims white space and preserves case. It returns
+// BadRequest if the name is empty, is longer than MaxRoomID bytes, is not UTF-8 or contains control characters.
 func Normalize(name string) (RoomID, error) {
 	size := len(name)
 	name = strings.TrimSpace(name)
@@ -141,18 +138,18 @@ func Normalize(name string) (RoomID, error) {
 	return RoomID(name), nil
 }
 
-// Internal reports whether the room is one in which the connections of a dialect find each
-// other: "<dialect>*<something secret>". Such a name never leaves this server.
+// Internal reports whether a dialect uses the room to connect its own connections with each other. Such a name has
+// the form "<dialect>*<secret>" and never leaves this server.
 func (id RoomID) Internal() bool { return strings.Contains(string(id), "*") }
 
-// UserID is the same person over many joins, prefixed by who vouches for it
-// ("oidc:…", "spreed:…"). Empty for a guest.
+// UserID identifies a user across joins. Its prefix names the authenticator ("oidc:…", "spreed:…"). It is empty
+// for a guest.
 type UserID string
 
-// NodeID names a node of the cluster.
+// NodeID identifies a node of the cluster.
 type NodeID string
 
-// Secret is a password, a PIN or its hash. It does not print, encode or log.
+// Secret is a password, a PIN or its hash. It is redacted when printed, encoded or logged.
 type Secret string
 
 // String hides the secret.
@@ -172,8 +169,8 @@ func (s Secret) MarshalText() ([]byte, error) {
 	return []byte(redacted), nil
 }
 
-// ResumeToken lets a client that lost its connection take its seat again. Who
-// holds it is that client, so it is guarded like a password.
+// ResumeToken lets a client resume its session after a lost connection. It is a bearer credential, so it is
+// protected like a password.
 type ResumeToken string
 
 // String hides the token.

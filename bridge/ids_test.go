@@ -16,7 +16,7 @@ func TestIDs(t *testing.T) {
 		t.Errorf("%s and %s", a, b)
 	}
 	if s := a.String(); len(s) != 36 || s[14] != '4' || !strings.Contains("89ab", s[19:20]) {
-		t.Errorf("%s is no UUID of version 4", s)
+		t.Errorf("%s is not a version 4 UUID", s)
 	}
 	for _, text := range []string{a.String(), strings.ToUpper(a.String())} {
 		var back ParticipantID
@@ -42,10 +42,10 @@ func TestIDs(t *testing.T) {
 	}
 	for _, n := range []int{0, 15, 17} {
 		if _, ok := ParticipantIDFrom(make([]byte, n)); ok {
-			t.Errorf("%d bytes are an id", n)
+			t.Errorf("%d bytes were accepted as an id", n)
 		}
 		if _, ok := PublicationIDFrom(make([]byte, n)); ok {
-			t.Errorf("%d bytes are an id", n)
+			t.Errorf("%d bytes were accepted as an id", n)
 		}
 	}
 	if NewPeerID().IsZero() || NewMessageID().IsZero() {
@@ -66,7 +66,7 @@ func TestNormalize(t *testing.T) {
 	}
 }
 
-func TestSecretsDoNotShow(t *testing.T) {
+func TestSecretsAreRedacted(t *testing.T) {
 	s, token := Secret("hunter2"), ResumeToken("hunter2")
 	var log bytes.Buffer
 	slog.New(slog.NewJSONHandler(&log, nil)).Info("x", "secret", s, "token", token)
@@ -75,7 +75,7 @@ func TestSecretsDoNotShow(t *testing.T) {
 	spec := Spec{Secrets: map[Role]Secret{Speaker: s}}
 	all := log.String() + string(encoded) + fmt.Sprintf("%v %+v %#v %s %q %v %#v %+v %+v", s, s, s, s, s, token, token, request, spec)
 	if strings.Contains(all, "hunter") || !strings.Contains(all, "redacted") {
-		t.Errorf("a secret shows in %s", all)
+		t.Errorf("a secret is not redacted in %s", all)
 	}
 	if empty, err := Secret("").MarshalText(); err != nil || len(empty) != 0 {
 		t.Errorf("no secret is encoded as %q, %v", empty, err)
@@ -103,7 +103,7 @@ func TestErrors(t *testing.T) {
 		}
 	}
 	if CodeOf(wrapped) != Forbidden || CodeOf(cause) != Internal || CodeOf(nil) != 0 || !errors.Is(wrapped, cause) {
-		t.Error("codes are lost by wrapping")
+		t.Error("wrapping changed the error code or the cause")
 	}
 	seen := map[string]bool{}
 	for _, c := range Codes() {
@@ -117,13 +117,13 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-func TestRolesGrow(t *testing.T) {
+func TestRolesIncludeLowerRoles(t *testing.T) {
 	if NoRole.Permissions() != 0 {
-		t.Error("no role permits something")
+		t.Error("NoRole has permissions")
 	}
 	for r := Listener; r <= Moderator; r++ {
 		if r.Permissions() == (r-1).Permissions() || !r.Permissions().Has((r - 1).Permissions()) {
-			t.Errorf("role %d does not have what %d has", r, r-1)
+			t.Errorf("role %d lacks permissions of role %d", r, r-1)
 		}
 	}
 	for k, hidden := range map[Kind]bool{Person: false, Guest: false, Phone: false, Federated: false, Recorder: true, Service: true} {
@@ -144,7 +144,7 @@ func TestBinaryIDs(t *testing.T) {
 	}
 	for _, n := range []int{0, 15, 17} {
 		if have.UnmarshalBinary(make([]byte, n)) == nil {
-			t.Errorf("%d bytes are an id", n)
+			t.Errorf("%d bytes were accepted as an id", n)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (o *Outbox) awaitIntake(done <-chan struct{}) {
 // PauseIntake stops or resumes reading the data channels of the session's peers. Messages that
 // were already read are still delivered.
 func (s *Session) PauseIntake(paused bool) {
-	o := s.hold.out
+	o := s.state.out
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.intake.paused = paused
@@ -59,7 +59,7 @@ func (s *Session) PauseIntake(paused bool) {
 // and Resume. By default they are discarded. Other goroutines call match, so it must depend only
 // on its argument.
 func (s *Session) RetainMessages(match func(Event) bool) {
-	o := s.hold.out
+	o := s.state.out
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.intake.retain = match
@@ -68,7 +68,7 @@ func (s *Session) RetainMessages(match func(Event) bool) {
 // Requeue takes back drained events that were not handled because the connection ended. Those
 // that RetainMessages selects go to the front of the queue.
 func (s *Session) Requeue(events []Event) {
-	o := s.hold.out
+	o := s.state.out
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	events = slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return !o.retains(e) })

@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// JoinRequest is what a client brings when it joins.
+// JoinRequest holds the parameters with which a client joins a room.
 type JoinRequest struct {
 	Room   RoomID
-	Create *Spec // make the room of this, if there is none; Room names it
-	// ID is zero for a random one. One who is seated in the room under it already is
-	// replaced: its session reads Relocated and its streams end; the others are not
-	// told that it left. It is believed: never take it from a client without proof.
+	Create *Spec // if the room does not exist, create it from this spec, with Room as its id
+	// ID is the participant's id; zero generates a random one. An existing member with this id is replaced: its
+	// session receives Relocated and its streams end, but the others receive no Left. The id is trusted, so never
+	// take it from a client without a credential.
 	ID ParticipantID
-	// New answers Exists instead of replacing one who is seated under ID already.
+	// New makes the join fail with Exists instead of replacing a member with the same ID.
 	New bool
-	// Again takes the seat under ID as it is, for a client that has proved to another
-	// node of the cluster that it is its own (see Local.Release): neither a secret nor a
-	// lock holds it up, its streams end, and the others are told that it is not Away any
-	// more. NotFound: nobody is inside under ID.
+	// Again resumes the existing membership with this ID, for a client that another node of the cluster has
+	// authenticated as its owner (see Local.Release). Secrets and the lock do not apply. The member's streams end,
+	// and the others are notified that it is no longer Away. The join fails with NotFound if no such participant
+	// is inside.
 	Again   bool
 	User    UserID
 	Name    string
@@ -28,58 +28,54 @@ type JoinRequest struct {
 	Shows   Features
 	Remote  netip.Addr
 	Attrs   map[string]string
-	Secret  Secret      // the room's, as the client gave it; empty: none
-	AtMost  Role        // what the gate grants; NoRole: whatever the room gives
-	Add     Permissions // what the gate grants above the role
-	Without Permissions // what of all that is not permitted at first; it can be permitted later
-	// Since is when the client took the seat; zero: now. Nodes of a cluster say so, to
-	// tell which of them has the client: see Claim.
+	Secret  Secret      // the room secret that the client gave; may be empty
+	AtMost  Role        // highest role that the gate allows; NoRole: the room decides
+	Add     Permissions // permissions that the gate grants in addition to the role
+	Without Permissions // permissions withheld initially; they can be granted later
+	// Since is when the client joined; zero means now. Cluster nodes set it to determine which of them has the
+	// client's latest connection; see Claim.
 	Since time.Time
-	// Wake is signalled whenever there is something to Drain; nil: a channel of the
-	// session's own. A dialect that holds several sessions gives the same to all.
-	// Its capacity is 1.
+	// Wake is signalled whenever there are events to Drain. Its capacity is 1. If it is nil, the session creates
+	// its own channel. A dialect that holds several sessions passes the same channel to all of them.
 	Wake chan struct{}
-	// Invited says that the dialect has seen an invitation to the room (Spec.Invited),
-	// or found the client among those who are invited by name. It is believed.
+	// Invited asserts that the dialect has verified an invitation to the room (Spec.Invited), or found the client
+	// on the list of invitees. The room trusts it.
 	Invited bool
-	// Of makes a hidden seat one of the client that is inside under that id: it is
-	// permitted no more, and ends when that one leaves, waits or is thrown out.
-	// NotFound: nobody is inside under it.
+	// Of makes a hidden participant a second membership of the participant with this id. It has at most that
+	// participant's permissions, and ends when that participant leaves, is kicked or is moved to the waiting room.
+	// The join fails with NotFound if no such participant is inside.
 	Of ParticipantID
-	// Authorized says that the dialect has seen a proof of the operator's that the client may
-	// come in, as what AtMost says: neither a secret nor an invitation nor an account is
-	// asked for then. Bans, locks, the waiting room and the maximum hold, and it can be given
-	// another role later. It is believed.
+	// Authorized asserts that the dialect has verified a credential from the operator that admits the client with
+	// the role AtMost. The room trusts it and requires no secret, invitation or account. Bans, the lock, the
+	// waiting room and the maximum still apply, and the role can be changed later.
 	Authorized bool
 	// Private refuses the join with Forbidden if the room is public (Spec.Public).
 	Private bool
 }
 
-// A Admitter seats clients: a room of this process, or one of another node.
+// An Admitter adds members to rooms, either in this process or on another node.
 type Admitter interface {
 	AddMember(ctx context.Context, req JoinRequest, out *Outbox) (Link, Snapshot, error)
 }
 
-// A Link is a seat in a room, wherever the room runs.
+// A Link is a member's handle to its room, which may be local or remote.
 type Link interface {
-	// Do posts a command and waits until it was applied.
+	// Do sends a command and waits until it is applied.
 	Do(ctx context.Context, c Command) error
-	// Leave gives up the seat. The others are told Left. It is idempotent.
+	// Leave removes the member from the room; the others receive Left. It is idempotent.
 	Leave(ctx context.Context, r Reason) error
-	// Away says whether the client's connection is lost, and for how long the seat
-	// is kept without it.
+	// Away reports whether the client's connection is lost, and how long the room keeps the member without it.
 	Away(ctx context.Context, away bool, grace time.Duration) error
 }
 
-// A Resumer is a Link whose seat a client can take again after Away.
+// A Resumer is a Link that a client can resume after Away.
 type Resumer interface {
-	// Retake ends Away and returns the room as it is now. At that moment it calls
-	// Restart on the outbox, which then takes all events that are newer. NotFound:
-	// the seat is gone.
+	// Retake ends Away and returns a current snapshot. At the same moment it calls Restart on the outbox, which
+	// then receives all newer events. It returns NotFound if the member was removed.
 	Retake(ctx context.Context, out *Outbox) (Snapshot, error)
 }
 
-// checkRequest tells whether a participant may be like that.
+// checkRequest validates the fields of a join request.
 func checkRequest(req JoinRequest) error {
 	if id, err := Normalize(string(req.Room)); err != nil {
 		return err
@@ -100,6 +96,5 @@ func checkRequest(req JoinRequest) error {
 	return checkAttrs(req.Attrs, MaxAttrs)
 }
 
-// Check tells what is wrong with a request by itself, whatever the room is like:
-// BadRequest.
+// Check validates the request independently of any room. It returns BadRequest for an invalid one.
 func (req JoinRequest) Check() error { return checkRequest(req) }

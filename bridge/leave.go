@@ -5,28 +5,28 @@ import (
 	"time"
 )
 
-// remove takes a member's seat. Its session ends with err; the others are told.
+// remove removes a member, ends its session with err and notifies the others.
 func (r *room) remove(m *member, why Reason, err error) {
-	if m.counts() && (why == ByShutdown || why == ByLoss && (m.expected || m.cutOff())) {
+	if m.isInside() && (why == ByShutdown || why == ByLoss && (m.expected || m.nodeLost())) {
 		r.allowRejoin(visitorOf(m.Participant))
 	}
 	r.rememberMutes(m)
-	r.unsaved = r.unsaved || r.locked // the checkpoint lists who is inside
+	r.unsaved = r.unsaved || r.locked // the checkpoint lists the participants inside
 	m.out.End(err)
-	m.Talking = false // Left says so, too
-	r.forget(m)
+	m.Talking = false // Left carries this state too
+	r.releaseMember(m)
 	delete(r.members, m.ID)
 	r.order = slices.DeleteFunc(r.order, func(o *member) bool { return o == m })
 	r.count.participants.Add(-1)
-	r.tellGone(m, m.waiting, why)
-	r.removeHidden(func(o *member) bool { return o.of == m.ID })
+	r.announceDeparture(m, m.waiting, why)
+	r.removeHidden(func(o *member) bool { return o.parent == m.ID })
 }
 
-// removeHidden takes the seats of hidden ones that are clients' and match.
+// removeHidden removes the matching hidden members that belong to clients. Internal services stay.
 func (r *room) removeHidden(match func(*member) bool) {
 	var gone []*member
 	for _, o := range r.order {
-		if o.Kind.Hidden() && (o.maxRole == NoRole || !o.of.IsZero()) && match(o) {
+		if o.Kind.Hidden() && (o.maxRole == NoRole || !o.parent.IsZero()) && match(o) {
 			gone = append(gone, o)
 		}
 	}
@@ -35,28 +35,28 @@ func (r *room) removeHidden(match func(*member) bool) {
 	}
 }
 
-// forget ends what a member does in the room.
-func (r *room) forget(m *member) {
+// releaseMember ends a member's publications, subscriptions, grace period and recording.
+func (r *room) releaseMember(m *member) {
 	r.unpublishAll(m)
 	for _, p := range r.pubOrder {
-		r.unwatch(p, m)
+		r.removeSubscriber(p, m)
 	}
-	delete(r.clock.away, m)
+	delete(r.deadlines.away, m)
 	if r.recorder == m {
-		r.record(nil, m)
+		r.setRecorder(nil, m)
 	}
 }
 
-// tellGone tells that a member, who is out of members or waits by now, is not
-// inside any more, or that one who waited is gone.
-func (r *room) tellGone(m *member, waited bool, why Reason) {
+// announceDeparture updates the counts and notifies the others after a member has left the room or the waiting
+// room. The member is already removed from r.members, or is now waiting.
+func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 	switch {
 	case m.Kind.Hidden():
 		return
 	case waited:
 		r.waiting--
 		if !m.admitted {
-			r.knocked(m, true)
+			r.announceWaiting(m, true)
 		}
 	default:
 		r.inside--
@@ -64,27 +64,27 @@ func (r *room) tellGone(m *member, waited bool, why Reason) {
 			r.speaker = ParticipantID{}
 		}
 		r.gone = AddDeparted(r.gone, m.Participant, time.Now())
-		r.tellOthers(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
+		r.broadcastExcept(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
 	}
-	r.emptied(time.Now())
+	r.checkEmpty(time.Now())
 }
 
-// setAway notes that a member's connection is lost or back.
+// setAway records that a member's connection is lost or restored.
 func (r *room) setAway(m *member, away bool, grace time.Duration) {
-	delete(r.clock.away, m)
+	delete(r.deadlines.away, m)
 	if away {
-		r.keepFor(m, grace)
+		r.startGrace(m, grace)
 	}
 	if m.Away != away {
 		m.Away = away
-		r.changed(m, PresenceChanged, ParticipantID{})
+		r.announceChange(m, PresenceChanged, ParticipantID{})
 	}
 }
 
-// cutOff reports whether nobody reads what a member is told: its node is lost, or is still
-// to say that it has it.
-func (m *member) cutOff() bool {
-	t := m.out.trunk
+// nodeLost reports whether a member's events have no reader, because its node is lost or has not claimed the
+// member yet.
+func (m *member) nodeLost() bool {
+	t := m.out.nodeQueue
 	if t == nil {
 		return false
 	}
@@ -99,13 +99,13 @@ func (m *member) samePerson(o *member) bool {
 	return m.Dialect == o.Dialect && m.User == o.User && (m.User != "" || m.Name == o.Name && m.Remote == o.Remote && m.Remote.IsValid())
 }
 
-// dropStaleSeat removes the seat that a new member had on a lost node. A client can rejoin
-// before that seat expires, and would then be in the room twice.
-func (r *room) dropStaleSeat(m *member) {
+// dropStaleMember removes the membership that a new member had on a lost node. A client can rejoin before that
+// membership expires, and would then be in the room twice.
+func (r *room) dropStaleMember(m *member) {
 	if m.Kind.Hidden() {
 		return
 	}
-	i := slices.IndexFunc(r.order, func(o *member) bool { return o != m && m.samePerson(o) && o.cutOff() })
+	i := slices.IndexFunc(r.order, func(o *member) bool { return o != m && m.samePerson(o) && o.nodeLost() })
 	if i >= 0 {
 		r.remove(r.order[i], ByLoss, Errorf(Closed, "you have reconnected on another connection"))
 	}

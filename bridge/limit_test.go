@@ -6,8 +6,7 @@ import (
 	"dragoman/bridge"
 )
 
-// TestPeerLimit: a client's video can be limited anew, but not beyond what the room
-// allows.
+// A client's video bitrate limit can be changed, but not raised above the room's limit.
 func TestPeerLimit(t *testing.T) {
 	for _, c := range []struct{ room, first, then, before, after int }{
 		{0, 0, 100_000, 0, 100_000},
@@ -18,9 +17,9 @@ func TestPeerLimit(t *testing.T) {
 	} {
 		s := connect(t, bridge.Spec{MaxBitrate: c.room}, bridge.PeerOptions{MaxBitrate: c.first})
 		equal(t, "before", s.upF.MaxBitrate(), c.before)
-		code(t, s.up.Limit(c.then), 0)
+		expectCode(t, s.up.Limit(c.then), 0)
 		equal(t, "after", s.upF.MaxBitrate(), c.after)
-		code(t, s.up.Close(), 0)
-		code(t, s.up.Limit(1), bridge.Closed)
+		expectCode(t, s.up.Close(), 0)
+		expectCode(t, s.up.Limit(1), bridge.Closed)
 	}
 }

@@ -14,48 +14,47 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// One client does not use up the rooms of all: those that it has had made, and that
-// nobody is in, count against its user and its address.
-func TestUnusedRoomsCountAgainstTheirMaker(t *testing.T) {
+// One client cannot exhaust the room limit: the empty rooms that it created count against its user and its
+// address.
+func TestUnusedRoomsCountAgainstTheirCreator(t *testing.T) {
 	l := newLocal(t, bridge.LocalConfig{Unused: 3})
 	n := 0
 	makes := func(who bridge.Maker, want bridge.Code) {
 		t.Helper()
 		n++
-		code(t, l.Create(ctx(t), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(n)), Maker: who}), want)
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(n)), Maker: who}), want)
 	}
 	at := func(a string) netip.Addr { return netip.MustParseAddr(a) }
 	for range 3 {
 		makes(bridge.Maker{Remote: at("192.0.2.1")}, 0)
 		makes(bridge.Maker{User: "eve"}, 0)
-		makes(bridge.Maker{}, 0) // of the operator
+		makes(bridge.Maker{}, 0) // created by the operator
 	}
 	makes(bridge.Maker{Remote: at("192.0.2.1")}, bridge.TooMany)
 	makes(bridge.Maker{User: "eve", Remote: at("192.0.2.9")}, bridge.TooMany)
 	makes(bridge.Maker{User: "ann", Remote: at("192.0.2.2")}, 0)
 	makes(bridge.Maker{}, 0)
 	ann, err := l.Join(ctx(t), bridge.JoinRequest{Room: "1"})
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	makes(bridge.Maker{Remote: at("192.0.2.1")}, 0)
-	code(t, ann.Leave(ctx(t), bridge.ByWish), 0)
+	expectCode(t, ann.Leave(ctx(t), bridge.ByWish), 0)
 	makes(bridge.Maker{Remote: at("192.0.2.1")}, bridge.TooMany)
 	_, err = l.Join(ctx(t), bridge.JoinRequest{Room: "by a join", Create: &bridge.Spec{}, Remote: at("192.0.2.1")})
-	code(t, err, bridge.TooMany)
+	expectCode(t, err, bridge.TooMany)
 }
 
-// The refusal names how many a room takes.
-func TestFullRoomSaysHowManyItTakes(t *testing.T) {
+// The RoomFull error states the room's maximum.
+func TestRoomFullErrorStatesMaximum(t *testing.T) {
 	r := bridgetest.NewRoom(t, bridge.Spec{Max: 1})
 	r.Enter("Ann", bridge.Speaker)
 	_, err := r.Local.Join(ctx(t), bridge.JoinRequest{Room: r.ID})
-	code(t, err, bridge.RoomFull)
+	expectCode(t, err, bridge.RoomFull)
 	if !strings.Contains(bridge.MessageOf(err), "maximum is 1") {
-		t.Errorf("told %q", bridge.MessageOf(err))
+		t.Errorf("message = %q, want the maximum in it", bridge.MessageOf(err))
 	}
 }
 
-// The end of a meeting is not the end of a room that is kept: its password, its chat and
-// its bans hold for the next one.
+// A room with Spec.Keep survives the end of a meeting. Its password, chat and bans apply to the next meeting.
 func TestKeptRoomOutlivesItsMeetings(t *testing.T) {
 	for name, end := range map[string]struct {
 		do     func(mo *bridgetest.Member)
@@ -76,11 +75,11 @@ func TestKeptRoomOutlivesItsMeetings(t *testing.T) {
 					mo.Does(bridge.Lock{On: true}, bridge.PutDoc{Key: "poll", Value: []byte("x")})
 					end.do(mo)
 					equal(t, "reason", bridgetest.ExpectEvent[bridge.Ended](mo, nil).Reason, end.reason)
-					code(t, mo.Lost(), bridge.Closed)
-					equal(t, "told the program", bridgetest.ExpectEvent[bridge.Left](program, nil).P.ID, id(mo))
+					expectCode(t, mo.Lost(), bridge.Closed)
+					equal(t, "Left event of the service", bridgetest.ExpectEvent[bridge.Left](program, nil).P.ID, id(mo))
 					program.Leaves()
 				}
-				code(t, r.Create(ctx(t), bridge.Spec{ID: r.ID}), bridge.Exists)
+				expectCode(t, r.Create(ctx(t), bridge.Spec{ID: r.ID}), bridge.Exists)
 				eve := r.Join(bridge.JoinRequest{Name: "Eve"})
 				equal(t, "role", eve.At.Self.Role, bridge.Speaker)
 				equal(t, "chat", len(eve.At.Chat), 2)
@@ -89,43 +88,42 @@ func TestKeptRoomOutlivesItsMeetings(t *testing.T) {
 				boss := r.Service()
 				boss.Does(bridge.CloseRoom{})
 				synctest.Wait()
-				equal(t, "outlives its operator's word", exists(r), false)
+				equal(t, "exists after a service closed it", exists(r), false)
 			})
 		})
 	}
 }
 
-// stuck is a history whose database does not answer while it is held.
-type stuck struct {
-	past
+// blockingHistory is a history whose Append blocks until held is closed.
+type blockingHistory struct {
+	memoryHistory
 	mu   sync.Mutex
 	held chan struct{}
 }
 
-func (s *stuck) Append(ctx context.Context, room bridge.RoomID, said bridge.Said, most int) error {
+func (s *blockingHistory) Append(ctx context.Context, room bridge.RoomID, said bridge.Said, most int) error {
 	s.mu.Lock()
 	held := s.held
 	s.mu.Unlock()
 	select {
 	case <-held:
-		return s.past.Append(ctx, room, said, most)
+		return s.memoryHistory.Append(ctx, room, said, most)
 	case <-ctx.Done():
 		return bridge.Errorf(bridge.Unavailable, "the database does not answer")
 	}
 }
 
-// A database that hangs holds up nobody who talks, and what was said meanwhile is kept,
-// in its order, when it is back.
+// A hanging database does not block chat. The messages sent in the meantime are stored in order when it recovers.
 func TestHangingDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &stuck{past: past{kept: map[bridge.RoomID][]bridge.Said{}}, held: make(chan struct{})}
+		h := &blockingHistory{memoryHistory: memoryHistory{kept: map[bridge.RoomID][]bridge.Said{}}, held: make(chan struct{})}
 		l := newLocal(t, bridge.LocalConfig{History: h})
-		code(t, l.Create(ctx(t), bridge.Spec{ID: "r", Keep: true, KeepChat: 100}), 0)
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "r", Keep: true, KeepChat: 100}), 0)
 		ann, err := l.Join(ctx(t), bridge.JoinRequest{Room: "r", Name: "Ann"})
-		code(t, err, 0)
+		expectCode(t, err, 0)
 		begin, want := time.Now(), ""
 		for i := range 20 {
-			code(t, ann.Do(ctx(t), bridge.Say{ID: bridge.NewMessageID(), Text: fmt.Sprint(i)}), 0)
+			expectCode(t, ann.Do(ctx(t), bridge.Say{ID: bridge.NewMessageID(), Text: fmt.Sprint(i)}), 0)
 			want += fmt.Sprint(i)
 		}
 		if d := time.Since(begin); d > time.Second {
@@ -141,8 +139,8 @@ func TestHangingDatabase(t *testing.T) {
 		equal(t, "kept", got, want)
 		equal(t, "unkept", l.Stats().Unkept, 0)
 		begin = time.Now()
-		code(t, ann.Do(ctx(t), bridge.Say{ID: bridge.NewMessageID(), Text: "x"}), 0)
-		equal(t, "kept at once", len(h.kept["r"]), 21)
+		expectCode(t, ann.Do(ctx(t), bridge.Say{ID: bridge.NewMessageID(), Text: "x"}), 0)
+		equal(t, "stored immediately", len(h.kept["r"]), 21)
 		equal(t, "time", time.Since(begin), 0)
 	})
 }

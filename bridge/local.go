@@ -9,34 +9,33 @@ import (
 	"sync"
 )
 
-// LocalConfig is what a Local is made of. Zero fields are defaults.
+// LocalConfig configures a Local. Zero fields select the defaults.
 type LocalConfig struct {
-	// Media makes the peers of sessions. Without it there are none.
+	// Media creates the peers of sessions. If it is nil, sessions cannot create peers.
 	Media Media
-	// Check compares a room's secret, or its hash, with one that was given. It may
-	// be slow: it runs in the goroutine of the client that joins. Default: both are
-	// plain text, compared in constant time.
+	// Check compares a room's secret, or its hash, with the secret that a client gave. It may be slow, because it
+	// runs in the joining client's goroutine. The default compares plain text in constant time.
 	Check func(stored, given Secret) bool
-	// Defaults fills the fields that the Spec of a new room leaves zero. Switches
-	// that it switches on are on in every room.
+	// Defaults fills the zero fields of a new room's Spec. A boolean that is true here is true in every room.
 	Defaults Spec
-	// History keeps the chat of rooms that are kept when empty (Spec.Keep) and have
-	// KeepChat: it is there again in the next process. nil: it goes with this one.
+	// History persists the chat of rooms with Spec.Keep and Spec.KeepChat across restarts. If it is nil, a restart
+	// loses the chat.
 	History History
-	// Checkpoints keeps the passwords, bans, locks and forced mutes of running rooms. nil: a
-	// restart loses them.
+	// Checkpoints stores the passwords, bans, locks and forced mutes of running rooms. If it is nil, a restart
+	// loses them.
 	Checkpoints Checkpoints
-	// Invite reports whether a code, which a client gave as its password, is a valid
-	// invitation to a room with Spec.Invited. nil: no code is.
+	// Invite reports whether a code, which a client gave as its password, is a valid invitation to a room with
+	// Spec.Invited. If it is nil, no code is valid.
 	Invite func(ctx context.Context, room RoomID, code UUID) (bool, error)
-	// LoginLimiter is asked before a client gives a room a secret. nil: everybody may guess.
+	// LoginLimiter is consulted before a room checks a client's secret. If it is nil, attempts are not
+	// rate-limited.
 	LoginLimiter LoginLimiter
 	Log          *slog.Logger // default: none
-	Outbox       int          // events that a session may leave unread; default DefaultOutbox
-	Mailbox      int          // requests that a room may leave unserved; default 256
-	Peers        int          // peers of one session; default 256
-	Rooms        int          // rooms at once; default 10 000
-	Unused       int          // of them, those in which nobody is that one user, or one address, has had made; default 1000
+	Outbox       int          // unread events per session; default DefaultOutbox
+	Mailbox      int          // queued requests per room; default 256
+	Peers        int          // peers per session; default 256
+	Rooms        int          // concurrent rooms; default 10 000
+	Unused       int          // empty rooms created by one user or one address; default 1000
 }
 
 const (
@@ -44,23 +43,23 @@ const (
 	defaultUnused = 1000
 )
 
-// Local is the rooms of this process and the sessions of its clients. It is a Host
-// of those rooms, and a Place for whoever speaks for clients of other nodes.
+// Local holds the rooms of this process and the sessions of its clients. It is the Host of those rooms, and an
+// Admitter for the cluster code that represents clients of other nodes.
 type Local struct {
 	cfg   LocalConfig
 	count counters
-	ctx   context.Context // ends when the Local closes
+	ctx   context.Context // cancelled when the Local closes
 	stop  context.CancelFunc
-	tasks sync.WaitGroup // the loops of rooms and the caretakers
+	tasks sync.WaitGroup // room loops and the goroutines of detached sessions
 
-	mu     sync.Mutex // held for a look or a change only
-	closed bool
-	rooms  map[RoomID]*room
-	holds  map[*heldSeat]struct{}
-	away   map[ResumeToken]*heldSeat
+	mu       sync.Mutex // held only for short lookups and updates
+	closed   bool
+	rooms    map[RoomID]*room
+	sessions map[*sessionState]struct{}
+	away     map[ResumeToken]*sessionState
 }
 
-// NewLocal makes a Local. Close ends what it starts.
+// NewLocal creates a Local. Call Close to stop its goroutines.
 func NewLocal(cfg LocalConfig) *Local {
 	if cfg.Check == nil {
 		cfg.Check = equalSecrets
@@ -76,18 +75,18 @@ func NewLocal(cfg LocalConfig) *Local {
 	ctx, stop := context.WithCancel(context.Background())
 	return &Local{
 		cfg: cfg, ctx: ctx, stop: stop,
-		rooms: map[RoomID]*room{},
-		holds: map[*heldSeat]struct{}{},
-		away:  map[ResumeToken]*heldSeat{},
+		rooms:    map[RoomID]*room{},
+		sessions: map[*sessionState]struct{}{},
+		away:     map[ResumeToken]*sessionState{},
 	}
 }
 
-// Close ends all rooms with ByShutdown, closes all peers and waits until every
-// goroutine of the Local is gone, or ctx has ended.
+// Close ends all rooms with ByShutdown, closes all peers, and waits until all goroutines of the Local have
+// returned or ctx is done.
 func (l *Local) Close(ctx context.Context) error {
 	l.mu.Lock()
 	l.closed = true
-	holds := slices.Collect(maps.Keys(l.holds))
+	holds := slices.Collect(maps.Keys(l.sessions))
 	l.mu.Unlock()
 	l.stop()
 	for _, h := range holds {
@@ -106,18 +105,17 @@ func (l *Local) Close(ctx context.Context) error {
 	}
 }
 
-// Stats returns what was counted.
+// Stats returns the current counters.
 func (l *Local) Stats() Stats { return l.count.stats() }
 
-// Limit changes how many rooms there may be, and how many of them unused (LocalConfig). 0 is
-// the default.
+// Limit changes LocalConfig.Rooms and LocalConfig.Unused. 0 selects the default.
 func (l *Local) Limit(rooms, unused int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cfg.Rooms, l.cfg.Unused = cmp.Or(rooms, defaultRooms), cmp.Or(unused, defaultUnused)
 }
 
-// Create makes a room. Exists: there is one of that id.
+// Create creates a room. It returns Exists if the id is in use.
 func (l *Local) Create(ctx context.Context, s Spec) error {
 	s, err := prepareSpec(s, l.cfg.Defaults)
 	if err != nil {
@@ -132,16 +130,16 @@ func (l *Local) Create(ctx context.Context, s Spec) error {
 	if l.rooms[s.ID] != nil {
 		return Errorf(Exists, "the room already exists")
 	}
-	_, err = l.open(s, restore)
+	_, err = l.openRoom(s, restore)
 	return err
 }
 
-// remembers reports whether the chat of a room outlives the process.
-func (l *Local) remembers(s Spec) bool { return l.cfg.History != nil && s.Keep && s.KeepChat > 0 }
+// storesChat reports whether the chat of a room persists across restarts.
+func (l *Local) storesChat(s Spec) bool { return l.cfg.History != nil && s.Keep && s.KeepChat > 0 }
 
-// lastSaid returns what was said in a room before this process.
-func (l *Local) lastSaid(ctx context.Context, s Spec) ([]Said, error) {
-	if !l.remembers(s) {
+// loadHistory returns the chat messages that earlier processes stored for a room.
+func (l *Local) loadHistory(ctx context.Context, s Spec) ([]Said, error) {
+	if !l.storesChat(s) {
 		return nil, nil
 	}
 	return l.cfg.History.Last(ctx, s.ID, s.KeepChat)
@@ -149,19 +147,19 @@ func (l *Local) lastSaid(ctx context.Context, s Spec) ([]Said, error) {
 
 // loadRoom reads the stored chat and checkpoint of a room, and returns a function that applies them.
 func (l *Local) loadRoom(ctx context.Context, s Spec) (func(*room), error) {
-	past, err := l.lastSaid(ctx, s)
+	past, err := l.loadHistory(ctx, s)
 	if err != nil {
 		return nil, err
 	}
 	saved, err := l.loadCheckpoint(ctx, s.ID)
 	return func(r *room) {
-		r.remember(past)
+		r.loadChat(past)
 		r.restore(saved)
 	}, err
 }
 
-// open makes a room, lets before fill it, and runs it. The mutex is held.
-func (l *Local) open(s Spec, before func(*room)) (*room, error) {
+// openRoom creates a room, calls before to initialize it, and starts its loop. The caller holds the mutex.
+func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	if l.closed {
 		return nil, errShutdown()
 	}
@@ -172,7 +170,7 @@ func (l *Local) open(s Spec, before func(*room)) (*room, error) {
 		return nil, err
 	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
-	if l.remembers(s) {
+	if l.storesChat(s) {
 		l.startArchive(r)
 	}
 	r.checkpoints = l.newCheckpointer(r)
@@ -182,8 +180,8 @@ func (l *Local) open(s Spec, before func(*room)) (*room, error) {
 	r.log.Info("room opened")
 	l.tasks.Go(func() {
 		r.loop(l.ctx.Done())
-		if r.past != nil {
-			r.past.end()
+		if r.chatArchive != nil {
+			r.chatArchive.stop()
 		}
 		r.closeCheckpoints()
 		r.log.Info("room ended", "reason", r.why.String())
@@ -202,13 +200,13 @@ func (l *Local) checkUnusedLimit(who Maker) error {
 	user, from := 0, 0
 	address, known := guestKey(who.Remote)
 	for _, r := range l.rooms {
-		if !r.idle.Load() || r.made == (Maker{}) {
+		if !r.idle.Load() || r.creator == (Maker{}) {
 			continue
 		}
-		if who.User != "" && r.made.User == who.User {
+		if who.User != "" && r.creator.User == who.User {
 			user++
 		}
-		if key, ok := guestKey(r.made.Remote); known && ok && key == address {
+		if key, ok := guestKey(r.creator.Remote); known && ok && key == address {
 			from++
 		}
 	}
@@ -234,12 +232,12 @@ func (l *Local) find(id RoomID) (*room, error) {
 
 func errNoRoom() error { return Errorf(NotFound, "there is no such room") }
 
-// Lookup tells what may be known of a room. NotFound: there is none.
+// Lookup returns the public state of a room, or NotFound.
 func (l *Local) Lookup(ctx context.Context, id RoomID) (Info, error) {
-	return askIn(ctx, l, id, func(r *room) (Info, error) { return r.info(), nil })
+	return callRoomByID(ctx, l, id, func(r *room) (Info, error) { return r.info(), nil })
 }
 
-// List tells of all rooms that are not unlisted, by id.
+// List returns all rooms except unlisted ones, sorted by id.
 func (l *Local) List(ctx context.Context) ([]Info, error) {
 	l.mu.Lock()
 	ids := slices.Sorted(maps.Keys(l.rooms))
@@ -247,7 +245,7 @@ func (l *Local) List(ctx context.Context) ([]Info, error) {
 	list := make([]Info, 0, len(ids))
 	for _, id := range ids {
 		switch i, err := l.Lookup(ctx, id); {
-		case CodeOf(err) == NotFound: // it has ended in the meantime
+		case CodeOf(err) == NotFound: // the room has ended in the meantime
 		case err != nil:
 			return nil, err
 		case !i.Unlisted:
@@ -257,27 +255,27 @@ func (l *Local) List(ctx context.Context) ([]Info, error) {
 	return list, nil
 }
 
-// startArchive gives a room its archive. Whoever runs the room ends it.
+// startArchive starts a room's chat archive. The goroutine that runs the room stops it.
 func (l *Local) startArchive(r *room) {
 	a := &archive{history: l.cfg.History, log: r.log, count: &l.count, wake: make(chan struct{}, 1)}
-	r.past = a
+	r.chatArchive = a
 	l.tasks.Go(a.run)
 }
 
-// call runs a function in the loop of a room. A room that has ended is NotFound.
+// call runs a function in the loop of a room. It returns NotFound if the room has ended.
 func (l *Local) call(ctx context.Context, id RoomID, f func(*room) error) error {
-	_, err := askIn(ctx, l, id, func(r *room) (struct{}, error) { return struct{}{}, f(r) })
+	_, err := callRoomByID(ctx, l, id, func(r *room) (struct{}, error) { return struct{}{}, f(r) })
 	return err
 }
 
-// askIn is ask for a room that there may not be: NotFound.
-func askIn[T any](ctx context.Context, l *Local, id RoomID, f func(*room) (T, error)) (T, error) {
+// callRoomByID is like callRoom, but looks the room up first. It returns NotFound if the room does not exist.
+func callRoomByID[T any](ctx context.Context, l *Local, id RoomID, f func(*room) (T, error)) (T, error) {
 	r, err := l.find(id)
 	if err != nil {
 		var nothing T
 		return nothing, err
 	}
-	said, err := ask(ctx, r, f)
+	said, err := callRoom(ctx, r, f)
 	if CodeOf(err) == Closed {
 		err = errNoRoom()
 	}

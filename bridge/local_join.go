@@ -6,27 +6,27 @@ import (
 	"strings"
 )
 
-// Join takes a seat in a room of this process.
+// Join joins a room of this process.
 func (l *Local) Join(ctx context.Context, req JoinRequest) (*Session, error) {
 	return l.JoinAt(ctx, l, req)
 }
 
-// JoinAt takes a seat at some place for a client of this process. It is for Hosts
-// that know more places than this one; the session is the Local's.
+// JoinAt joins a client of this process to a room through the given Admitter. It is for Hosts that also reach
+// remote rooms. The session belongs to the Local.
 func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Session, error) {
 	out := newOutbox(l.cfg.Outbox, req.Wake, &l.count)
-	link, at, err := l.take(ctx, p, req, out)
+	link, at, err := l.addWithLimiter(ctx, p, req, out)
 	if err != nil {
 		l.count.refused.Add(1)
 		return nil, err
 	}
-	h := newHeldSeat(l, link, req.Room, at, out)
-	s := &Session{Link: link, At: at, hold: h}
+	h := newSessionState(l, link, req.Room, at, out)
+	s := &Session{Link: link, At: at, state: h}
 	h.holder = s
 	l.mu.Lock()
 	closed := l.closed
 	if !closed {
-		l.holds[h] = struct{}{}
+		l.sessions[h] = struct{}{}
 		l.count.sessions.Add(1)
 	}
 	l.mu.Unlock()
@@ -37,10 +37,10 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	return s, nil
 }
 
-// take takes the seat, unless a client has to wait before it gives another secret. One
-// whose dialect knows it for invited does not guess.
-func (l *Local) take(ctx context.Context, p Admitter, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
-	if l.cfg.LoginLimiter == nil || req.Secret == "" || req.Invited || req.trusted() {
+// addWithLimiter adds the member unless the login rate limit refuses its secret. A client whose invitation the
+// dialect has verified is exempt.
+func (l *Local) addWithLimiter(ctx context.Context, p Admitter, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
+	if l.cfg.LoginLimiter == nil || req.Secret == "" || req.Invited || req.isTrustedService() {
 		return p.AddMember(ctx, req, out)
 	}
 	c := Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret}
@@ -54,62 +54,62 @@ func (l *Local) take(ctx context.Context, p Admitter, req JoinRequest, out *Outb
 	return link, at, err
 }
 
-// AddMember takes a seat in a room of this process. The outbox is told everything that
-// is newer than the snapshot.
+// AddMember adds a member to a room of this process. The outbox receives every event that is newer than the
+// snapshot.
 func (l *Local) AddMember(ctx context.Context, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
 	if err := checkRequest(req); err != nil {
 		return nil, Snapshot{}, err
 	}
 	for {
-		s, at, err := l.seat(ctx, req, out)
+		s, at, err := l.tryAddMember(ctx, req, out)
 		switch {
 		case err == nil:
 			return s, at, nil
-		case CodeOf(err) == Closed || errors.Is(err, errDoorChanged):
-			// The room has just ended, or its door has just changed: ask anew.
+		case CodeOf(err) == Closed || errors.Is(err, errSecretsChanged):
+			// The room has just ended, or its secrets have just changed: retry.
 		default:
 			return nil, Snapshot{}, err
 		}
 	}
 }
 
-func (l *Local) seat(ctx context.Context, req JoinRequest, out *Outbox) (seat, Snapshot, error) {
-	r, err := l.room(ctx, req)
+func (l *Local) tryAddMember(ctx context.Context, req JoinRequest, out *Outbox) (localLink, Snapshot, error) {
+	r, err := l.findOrCreateRoom(ctx, req)
 	if err != nil {
-		return seat{}, Snapshot{}, err
+		return localLink{}, Snapshot{}, err
 	}
-	d, err := r.knock(ctx, req)
+	d, err := r.loadAdmissionRules(ctx, req)
 	if err != nil {
-		return seat{}, Snapshot{}, err
+		return localLink{}, Snapshot{}, err
 	}
 	if d.invited {
-		if req, err = l.invited(ctx, req); err != nil {
-			return seat{}, Snapshot{}, err
+		if req, err = l.checkInvitation(ctx, req); err != nil {
+			return localLink{}, Snapshot{}, err
 		}
 	}
-	p, err := passOf(d, req, l.cfg.Check)
+	p, err := checkAdmission(d, req, l.cfg.Check)
 	if err != nil {
-		return seat{}, Snapshot{}, err
+		return localLink{}, Snapshot{}, err
 	}
 	return r.join(ctx, req, d, p, out)
 }
 
-// room finds the room of a request, or makes it.
-func (l *Local) room(ctx context.Context, req JoinRequest) (*room, error) {
+// findOrCreateRoom returns the requested room, and creates it if the request allows that.
+func (l *Local) findOrCreateRoom(ctx context.Context, req JoinRequest) (*room, error) {
 	r, err := l.find(req.Room)
 	if err == nil || req.Create == nil {
 		return r, err
 	}
 	s := *req.Create
 	s.ID = req.Room
-	if !req.trusted() {
+	if !req.isTrustedService() {
 		s.Maker.User, s.Maker.Remote = req.User, req.Remote
 	}
 	if s, err = prepareSpec(s, l.cfg.Defaults); err != nil {
 		return nil, err
 	}
 	restore := func(*room) {}
-	if !req.trusted() { // the liveness probe opens a room, and must not depend on the store
+	if !req.isTrustedService() { // the liveness probe opens a room, and must not depend on the store
 		if restore, err = l.loadRoom(ctx, s); err != nil {
 			return nil, err
 		}
@@ -117,14 +117,14 @@ func (l *Local) room(ctx context.Context, req JoinRequest) (*room, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if r := l.rooms[req.Room]; r != nil {
-		return r, nil // made by another one meanwhile
+		return r, nil // created concurrently by another client
 	}
-	return l.open(s, restore)
+	return l.openRoom(s, restore)
 }
 
-// invited looks whether somebody shows an invitation: its code in the place of the
-// password, and behind it, after a blank, the password if the room has one.
-func (l *Local) invited(ctx context.Context, req JoinRequest) (JoinRequest, error) {
+// checkInvitation checks whether the request's secret is an invitation code. If the room also has a password, it
+// follows the code after a space.
+func (l *Local) checkInvitation(ctx context.Context, req JoinRequest) (JoinRequest, error) {
 	var code UUID
 	first, password, _ := strings.Cut(string(req.Secret), " ")
 	if req.Invited || l.cfg.Invite == nil || code.UnmarshalText([]byte(first)) != nil {

@@ -28,9 +28,9 @@ func newLocal(t *testing.T, cfg bridge.LocalConfig) *bridge.Local {
 	return l
 }
 
-// TestGiveUp: who gives up while a room is busy gets nothing, however the room
-// answers later. (What both would touch is for the race detector to find.)
-func TestGiveUp(t *testing.T) {
+// A caller whose context ends while the room is busy gets no result, even if the room responds later. The race
+// detector checks that they share no memory.
+func TestCancelWhileRoomIsBusy(t *testing.T) {
 	l := newLocal(t, bridge.LocalConfig{})
 	if err := l.Create(ctx(t), bridge.Spec{ID: "r"}); err != nil {
 		t.Fatal(err)
@@ -46,7 +46,7 @@ func TestGiveUp(t *testing.T) {
 		},
 	} {
 		short, cancel := context.WithTimeout(ctx(t), time.Millisecond)
-		context.AfterFunc(short, l.Stall(ctx(t), "r")) // it goes on at the same moment
+		context.AfterFunc(short, l.Stall(ctx(t), "r")) // the room continues at the same moment
 		if err := ask(short); err != nil && bridge.CodeOf(err) != bridge.Unavailable {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -75,22 +75,22 @@ func TestCreate(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	code(t, l.Create(ctx(t), bridge.Spec{ID: " a "}), 0)
-	code(t, l.Create(ctx(t), bridge.Spec{ID: "a"}), bridge.Exists)
+	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: " a "}), 0)
+	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "a"}), bridge.Exists)
 	i, err := l.Lookup(ctx(t), "a")
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	if i.Max != 7 || i.Title != "usual" || !i.Secured[bridge.Moderator] || i.Hands || !i.Chat || i.Attrs["a"] != "b" {
 		t.Errorf("the room is %+v", i)
 	}
-	code(t, l.Create(ctx(t), bridge.Spec{ID: "b", Unlisted: true}), 0)
-	code(t, l.Create(ctx(t), bridge.Spec{ID: "c"}), bridge.Unavailable)
+	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "b", Unlisted: true}), 0)
+	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "c"}), bridge.Unavailable)
 	list, err := l.List(ctx(t))
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	if len(list) != 1 || list[0].ID != "a" {
 		t.Errorf("listed %+v", list)
 	}
 	_, err = l.Lookup(ctx(t), "c")
-	code(t, err, bridge.NotFound)
+	expectCode(t, err, bridge.NotFound)
 	equal(t, "rooms", l.Stats().Rooms, 2)
 }
 
@@ -98,20 +98,20 @@ func TestJoinCreates(t *testing.T) {
 	l := newLocal(t, bridge.LocalConfig{})
 	join := func(req bridge.JoinRequest) (*bridge.Session, error) { return l.Join(ctx(t), req) }
 	_, err := join(bridge.JoinRequest{Room: "a"})
-	code(t, err, bridge.NotFound)
+	expectCode(t, err, bridge.NotFound)
 	_, err = join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{Max: -1}})
-	code(t, err, bridge.BadRequest)
+	expectCode(t, err, bridge.BadRequest)
 	s, err := join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{ID: "ignored", Title: "A"}})
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	equal(t, "title", s.At.Room.Title, "A")
 	equal(t, "id", s.At.Room.ID, "a")
 	s, err = join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{Title: "B"}})
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	equal(t, "title", s.At.Room.Title, "A")
 	equal(t, "others", len(s.At.Participants), 1)
 }
 
-func TestBadRequestsAtTheDoor(t *testing.T) {
+func TestInvalidJoinRequests(t *testing.T) {
 	l := newLocal(t, bridge.LocalConfig{})
 	for name, req := range map[string]bridge.JoinRequest{
 		"no room":           {},
@@ -131,8 +131,7 @@ func TestBadRequestsAtTheDoor(t *testing.T) {
 	equal(t, "rooms", l.Stats().Rooms, 0)
 }
 
-// NotFound, Banned, WrongSecret or Unauthenticated, RoomLocked, RoomFull: in this
-// order.
+// The precedence of join errors is NotFound, Banned, WrongSecret or Unauthenticated, RoomLocked, RoomFull.
 func TestOrderOfRefusals(t *testing.T) {
 	r := bridgetest.NewRoom(t, bridge.Spec{Max: 2, Secrets: map[bridge.Role]bridge.Secret{
 		bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l",
@@ -142,9 +141,9 @@ func TestOrderOfRefusals(t *testing.T) {
 	join := func(user bridge.UserID, secret bridge.Secret, want bridge.Code) {
 		t.Helper()
 		s, err := r.Local.Join(ctx(t), bridge.JoinRequest{Room: r.ID, User: user, Secret: secret})
-		code(t, err, want)
+		expectCode(t, err, want)
 		if err == nil {
-			code(t, s.Leave(ctx(t), bridge.ByWish), 0)
+			expectCode(t, s.Leave(ctx(t), bridge.ByWish), 0)
 		}
 	}
 	join("", "s", bridge.RoomFull)
@@ -164,81 +163,81 @@ func TestOrderOfRefusals(t *testing.T) {
 	join("", "x", 0)
 }
 
-func TestHiddenOnes(t *testing.T) {
+func TestHiddenParticipants(t *testing.T) {
 	c := newScene(t, bridge.Spec{Max: 4, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l"}})
 	c.mo.Does(bridge.Lock{On: true})
-	c.quiet()
-	program := c.Service() // whatever the secrets, the lock and the maximum
+	c.drainAll()
+	program := c.Service() // bypasses the secrets, the lock and the maximum
 	equal(t, "others", len(program.At.Participants), 4)
-	equal(t, "ann", told(c.ann), "")
+	equal(t, "ann", eventTypes(c.ann), "")
 	info, _ := c.Lookup(ctx(t), c.ID)
 	equal(t, "members", info.Members, 4)
 	program.Does(bridge.Lock{}, bridge.Rename{Name: "x"}, bridge.Typing{}, bridge.Seen{}, bridge.ReportTalking{On: true}, bridge.ReportQuality{Score: 1})
 	e := bridgetest.ExpectEvent[bridge.RoomChanged](c.ann, nil)
 	equal(t, "hidden ones are not named", e.By.IsZero(), true)
-	equal(t, "ann", told(c.ann), "")
-	equal(t, "program", told(program), "RoomChanged Changed")
+	equal(t, "ann", eventTypes(c.ann), "")
+	equal(t, "program", eventTypes(program), "RoomChanged Changed")
 	c.ann.View.Hidden = func(who bridge.ParticipantID) bool { return who == id(program) }
 	program.Says("hello")
-	equal(t, "ann", told(c.ann), "Said")
+	equal(t, "ann", eventTypes(c.ann), "Said")
 	program.Leaves()
-	equal(t, "ann", told(c.ann), "")
+	equal(t, "ann", eventTypes(c.ann), "")
 	_, err := c.Local.Join(ctx(t), bridge.JoinRequest{Room: c.ID, Kind: bridge.Service})
-	code(t, err, bridge.Unauthenticated)
+	expectCode(t, err, bridge.Unauthenticated)
 }
 
 func TestReplace(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	c.ann.Does(bridge.RaiseHand{Up: true}, bridge.ReportTalking{On: true})
-	c.quiet()
+	c.drainAll()
 	again := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", Dialect: "test", Shows: ^bridge.Features(0), AtMost: bridge.Speaker})
 	equal(t, "id", id(again), id(c.ann))
-	equal(t, "old", told(c.ann), "Relocated")
-	code(t, c.ann.Lost(), bridge.Closed)
-	code(t, c.ann.Try(bridge.Rename{Name: "x"}), bridge.Closed)
-	c.ann.Leaves() // does no harm to the new one
-	equal(t, "bob", told(c.bob), "Unpublished Talking Changed")
+	equal(t, "old", eventTypes(c.ann), "Relocated")
+	expectCode(t, c.ann.Lost(), bridge.Closed)
+	expectCode(t, c.ann.Try(bridge.Rename{Name: "x"}), bridge.Closed)
+	c.ann.Leaves() // does not affect the new session
+	equal(t, "bob", eventTypes(c.bob), "Unpublished Talking Changed")
 	equal(t, "members", len(again.At.Participants), 3)
 	again.Says("here again")
 	info, _ := c.Lookup(ctx(t), c.ID)
 	equal(t, "members", info.Members, 4)
 	c.mo.Does(bridge.Lock{On: true}, bridge.SetMax{Max: 1})
-	c.quiet()
+	c.drainAll()
 	third := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", Dialect: "test", Shows: ^bridge.Features(0), AtMost: bridge.Speaker})
-	equal(t, "bob", told(c.bob), "")
+	equal(t, "bob", eventTypes(c.bob), "")
 	c.mo.Does(bridge.SetWaitingRoom{On: true}, bridge.Lock{}, bridge.SetMax{})
-	c.quiet()
+	c.drainAll()
 	fourth := c.Join(bridge.JoinRequest{ID: id(c.ann), AtMost: bridge.Speaker})
 	equal(t, "waits", fourth.At.Waiting, true)
-	equal(t, "third", strings.HasSuffix(told(third), "Relocated"), true)
-	equal(t, "bob", told(c.bob), "Left")
-	equal(t, "mo", told(c.mo), "Left Knocked")
+	equal(t, "third", strings.HasSuffix(eventTypes(third), "Relocated"), true)
+	equal(t, "bob", eventTypes(c.bob), "Left")
+	equal(t, "mo", eventTypes(c.mo), "Left Knocked")
 }
 
-// TestNew: an id can be taken by whoever is first, and nobody replaces it.
-func TestNew(t *testing.T) {
+// With JoinRequest.New, the first client gets an id and later ones cannot replace it.
+func TestJoinNewDoesNotReplace(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
-	c.quiet()
+	c.drainAll()
 	again := bridge.JoinRequest{Room: c.ID, ID: id(c.ann), New: true, Kind: bridge.Service, AtMost: bridge.Speaker}
 	_, err := c.Local.Join(ctx(t), again)
-	code(t, err, bridge.Exists)
-	equal(t, "ann", told(c.ann), "")
+	expectCode(t, err, bridge.Exists)
+	equal(t, "ann", eventTypes(c.ann), "")
 	c.ann.Leaves()
 	x := c.Join(again)
 	equal(t, "id", id(x), id(c.ann))
 	_, err = c.Local.Join(ctx(t), again)
-	code(t, err, bridge.Exists)
+	expectCode(t, err, bridge.Exists)
 	x.Leaves()
 	c.Join(again).Leaves()
 }
 
-// A silence stays with a participant who comes again by the same id.
-func TestReplacedStaysSilenced(t *testing.T) {
+// A forced mute persists when a participant rejoins with the same id.
+func TestReplacedMemberStaysForceMuted(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	c.mo.Does(bridge.Mute{Targets: []bridge.ParticipantID{id(c.ann)}, Force: true})
 	again := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", AtMost: bridge.Speaker})
 	again.Shares(bridge.Camera)
-	equal(t, "sound", bridgetest.ExpectEvent[bridge.Published](again, nil).Pub.Audio, bridge.ForceMuted)
+	equal(t, "audio", bridgetest.ExpectEvent[bridge.Published](again, nil).Pub.Audio, bridge.ForceMuted)
 }
 
 // Secrets that change while one is being checked are checked again.
@@ -250,7 +249,7 @@ func TestSecretsChangeWhileOneIsChecked(t *testing.T) {
 		l = newLocal(t, bridge.LocalConfig{Check: func(stored, given bridge.Secret) bool {
 			if checks.Add(1) == 1 {
 				err := mo.Do(t.Context(), bridge.SetSecrets{Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "new"}})
-				code(t, err, 0)
+				expectCode(t, err, 0)
 			}
 			return string(stored) == string(given)
 		}})
@@ -258,15 +257,14 @@ func TestSecretsChangeWhileOneIsChecked(t *testing.T) {
 			Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator,
 			Create: &bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "old"}},
 		})
-		code(t, err, 0)
+		expectCode(t, err, 0)
 		_, err = l.Join(ctx(t), bridge.JoinRequest{Room: "r", Secret: "old"})
-		code(t, err, bridge.WrongSecret)
+		expectCode(t, err, bridge.WrongSecret)
 		equal(t, "checks", checks.Load(), 2)
 	})
 }
 
-// A join that meets a room in its last moment gets the next room of that name, or
-// hears that there is none; never an error that says neither.
+// A join that races with the end of a room gets the next room of that name or NotFound, never another error.
 func TestJoinMeetsAnEndingRoom(t *testing.T) {
 	l := newLocal(t, bridge.LocalConfig{Mailbox: 1})
 	var all sync.WaitGroup
@@ -283,7 +281,7 @@ func TestJoinMeetsAnEndingRoom(t *testing.T) {
 				}
 				_, err = l.Join(context.Background(), bridge.JoinRequest{Room: "r"})
 				if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-					t.Errorf("join without making: %v", err)
+					t.Errorf("join without Create: %v", err)
 				}
 			}
 		})
@@ -297,67 +295,67 @@ func TestCloseEndsEverything(t *testing.T) {
 		l := bridge.NewLocal(bridge.LocalConfig{Media: media})
 		join := func() *bridge.Session {
 			s, err := l.Join(ctx(t), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{}})
-			code(t, err, 0)
+			expectCode(t, err, 0)
 			return s
 		}
 		a, b := join(), join()
 		_, err := a.Connect(ctx(t), bridge.PeerOptions{})
-		code(t, err, 0)
+		expectCode(t, err, 0)
 		token := b.Detach(ctx(t), time.Hour)
 		_, _ = a.Drain(ctx(t))
-		code(t, l.Close(ctx(t)), 0)
+		expectCode(t, l.Close(ctx(t)), 0)
 		events, err := a.Drain(ctx(t))
-		code(t, err, bridge.Closed)
+		expectCode(t, err, bridge.Closed)
 		if len(events) != 1 || events[0] != (bridge.Ended{Reason: bridge.ByShutdown}) {
-			t.Errorf("told %+v", events)
+			t.Errorf("events = %+v, want one Ended with ByShutdown", events)
 		}
 		equal(t, "peer is closed", media.Peers()[0].Closed(), true)
 		_, err = l.Resume(ctx(t), token)
-		code(t, err, bridge.NotFound)
-		code(t, l.Create(ctx(t), bridge.Spec{ID: "x"}), bridge.Unavailable)
+		expectCode(t, err, bridge.NotFound)
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "x"}), bridge.Unavailable)
 		_, err = l.Join(ctx(t), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{}})
-		code(t, err, bridge.Unavailable)
-		_, err = l.JoinAt(ctx(t), elsewhere{}, bridge.JoinRequest{Room: "r"})
-		code(t, err, bridge.Unavailable)
-		code(t, l.Close(ctx(t)), 0)
+		expectCode(t, err, bridge.Unavailable)
+		_, err = l.JoinAt(ctx(t), remoteAdmitter{}, bridge.JoinRequest{Room: "r"})
+		expectCode(t, err, bridge.Unavailable)
+		expectCode(t, l.Close(ctx(t)), 0)
 		equal(t, "holds", l.Holds(), 0)
 		s := l.Stats()
 		equal(t, "left", s.Rooms+s.Participants+s.Sessions+s.Detached+s.Peers, 0)
 	})
 }
 
-// elsewhere is a place whose seats are on no node of ours.
-type elsewhere struct{}
+// remoteAdmitter is an Admitter whose rooms are not in this process.
+type remoteAdmitter struct{}
 
-func (elsewhere) AddMember(context.Context, bridge.JoinRequest, *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
-	return farLink{}, bridge.Snapshot{Self: bridge.Participant{ID: bridge.NewParticipantID()}}, nil
+func (remoteAdmitter) AddMember(context.Context, bridge.JoinRequest, *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
+	return remoteLink{}, bridge.Snapshot{Self: bridge.Participant{ID: bridge.NewParticipantID()}}, nil
 }
 
-// farLink is a link that cannot be retaken.
-type farLink struct{}
+// remoteLink is a Link that cannot be resumed.
+type remoteLink struct{}
 
-func (farLink) Do(context.Context, bridge.Command) error        { return nil }
-func (farLink) Leave(context.Context, bridge.Reason) error      { return nil }
-func (farLink) Away(context.Context, bool, time.Duration) error { return nil }
+func (remoteLink) Do(context.Context, bridge.Command) error        { return nil }
+func (remoteLink) Leave(context.Context, bridge.Reason) error      { return nil }
+func (remoteLink) Away(context.Context, bool, time.Duration) error { return nil }
 
-func TestCloseGivesUp(t *testing.T) {
+func TestCloseHonorsContext(t *testing.T) {
 	block := make(chan struct{})
 	l := bridge.NewLocal(bridge.LocalConfig{Media: stuckMedia{&bridgetest.Media{}, block}})
 	s, err := l.Join(ctx(t), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{}})
-	code(t, err, 0)
-	code(t, s.Do(ctx(t), camera(bridge.NewPublicationID(), bridge.Muted, bridge.Live)), 0)
+	expectCode(t, err, 0)
+	expectCode(t, s.Do(ctx(t), camera(bridge.NewPublicationID(), bridge.Muted, bridge.Live)), 0)
 	s.Detach(ctx(t), time.Minute)
-	block <- struct{}{} // the caretaker hangs in media
+	block <- struct{}{} // the detached session's goroutine now blocks in Media.Gate
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	err = l.Close(ended)
-	code(t, err, bridge.Unavailable)
-	equal(t, "says why", errors.Is(err, context.Canceled), true)
+	expectCode(t, err, bridge.Unavailable)
+	equal(t, "wraps the cause", errors.Is(err, context.Canceled), true)
 	close(block)
-	code(t, l.Close(context.Background()), 0)
+	expectCode(t, l.Close(context.Background()), 0)
 }
 
-// stuckMedia is a media whose gates take a signal from block, and are stuck until it is closed.
+// stuckMedia is a Media whose Gate receives one signal from block and then blocks until it is closed.
 type stuckMedia struct {
 	*bridgetest.Media
 	block chan struct{}
@@ -373,24 +371,24 @@ func TestInterrupted(t *testing.T) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	err := c.ann.Do(ended, bridge.Rename{Name: "x"})
-	code(t, err, bridge.Unavailable)
-	equal(t, "says why", errors.Is(err, context.Canceled), true)
+	expectCode(t, err, bridge.Unavailable)
+	equal(t, "wraps the cause", errors.Is(err, context.Canceled), true)
 	_, err = c.List(ended)
-	code(t, err, bridge.Unavailable)
+	expectCode(t, err, bridge.Unavailable)
 	_, err = c.Local.Join(ended, bridge.JoinRequest{Room: c.ID})
-	code(t, err, bridge.Unavailable)
-	// A seat is given up all the same.
-	code(t, c.ann.Leave(ended, bridge.ByLoss), 0)
-	equal(t, "bob", told(c.bob), "Unpublished Left")
+	expectCode(t, err, bridge.Unavailable)
+	// Leave works despite the cancelled context.
+	expectCode(t, c.ann.Leave(ended, bridge.ByLoss), 0)
+	equal(t, "bob", eventTypes(c.bob), "Unpublished Left")
 }
 
-func TestSlowReaderLosesItsSeat(t *testing.T) { synctest.Test(t, slowReaders) }
+func TestSlowReaderIsRemoved(t *testing.T) { synctest.Test(t, slowReaders) }
 
 func slowReaders(t *testing.T) {
 	l := newLocal(t, bridge.LocalConfig{Outbox: 8})
 	join := func(name string) *bridge.Session {
 		s, err := l.Join(ctx(t), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{}, Name: name})
-		code(t, err, 0)
+		expectCode(t, err, 0)
 		return s
 	}
 	slow, slower, quick := join("slow"), join("slower"), join("quick")
@@ -398,20 +396,20 @@ func slowReaders(t *testing.T) {
 		if i == 10 {
 			after(bridge.LagTimeout)
 		}
-		code(t, quick.Do(ctx(t), bridge.Say{ID: bridge.NewMessageID(), Text: fmt.Sprint(i)}), 0)
+		expectCode(t, quick.Do(ctx(t), bridge.Say{ID: bridge.NewMessageID(), Text: fmt.Sprint(i)}), 0)
 		if _, err := quick.Drain(ctx(t)); err != nil {
-			t.Fatalf("the quick one is lost: %v", err)
+			t.Fatalf("the fast reader was dropped: %v", err)
 		}
 	}
 	for i, s := range []*bridge.Session{slow, slower} {
 		events, err := s.Drain(ctx(t))
-		code(t, err, bridge.Lagged)
+		expectCode(t, err, bridge.Lagged)
 		equal(t, "last events", len(events), 12-i)
-		code(t, s.Do(ctx(t), bridge.Rename{Name: "x"}), bridge.Closed)
-		code(t, s.Leave(ctx(t), bridge.ByLoss), 0)
+		expectCode(t, s.Do(ctx(t), bridge.Rename{Name: "x"}), bridge.Closed)
+		expectCode(t, s.Leave(ctx(t), bridge.ByLoss), 0)
 	}
 	info, err := l.Lookup(ctx(t), "r")
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	equal(t, "members", info.Members, 1)
 	equal(t, "lagged", l.Stats().Lagged, 2)
 }

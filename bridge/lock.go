@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// rejoinTime is how long a locked room stays locked for, and open to, the participants whose node
-// was stopped or lost.
+// rejoinTime is how long participants whose node was stopped or lost may rejoin a locked room. The room stays
+// locked for that time even if it is empty.
 const rejoinTime = 10 * time.Minute
 
 // allowRejoin lets participants who were disconnected by the server pass the lock once.
@@ -15,7 +15,7 @@ func (r *room) allowRejoin(visitors ...Visitor) {
 		return
 	}
 	r.rejoining = append(r.rejoining, visitors...)
-	r.clock.rejoin = time.Now().Add(rejoinTime)
+	r.deadlines.rejoin = time.Now().Add(rejoinTime)
 	r.markDirty()
 }
 
@@ -33,7 +33,7 @@ func (r *room) findRejoining(p Participant) int {
 
 // noteRejoined updates the participants who may pass the lock after a member has joined.
 func (r *room) noteRejoined(m *member) {
-	r.unsaved = r.unsaved || r.locked && m.counts()
+	r.unsaved = r.unsaved || r.locked && m.isInside()
 	if i := r.findRejoining(m.Participant); i >= 0 && !m.Kind.Hidden() {
 		r.rejoining = slices.Delete(r.rejoining, i, i+1)
 		r.markDirty()
@@ -45,14 +45,14 @@ func (r *room) unlockIfEmpty() {
 	if r.inside == 0 && r.locked && len(r.rejoining) == 0 {
 		r.locked = false
 		r.markDirty()
-		r.tell(RoomChanged{Room: r.info()})
+		r.broadcast(RoomChanged{Room: r.info()})
 	}
 }
 
 // expireRejoining stops waiting for disconnected participants.
 func (r *room) expireRejoining() {
 	waited := len(r.rejoining) > 0
-	r.rejoining, r.clock.rejoin = nil, time.Time{}
+	r.rejoining, r.deadlines.rejoin = nil, time.Time{}
 	if waited {
 		r.markDirty()
 		r.unlockIfEmpty()

@@ -7,48 +7,47 @@ import (
 
 func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 	r := &room{
-		id:       s.ID,
-		spec:     s,
-		made:     s.Maker,
-		log:      log.With("room", string(s.ID)),
-		count:    count,
-		requests: make(chan request, mailbox),
-		quit:     make(chan struct{}),
-		members:  map[ParticipantID]*member{},
-		pubs:     map[PublicationID]*publication{},
-		docs:     map[string]Doc{},
-		banned:   map[banKey]struct{}{},
-		sent:     map[banKey]struct{}{},
-		created:  time.Now(),
+		id:            s.ID,
+		spec:          s,
+		creator:       s.Maker,
+		log:           log.With("room", string(s.ID)),
+		count:         count,
+		requests:      make(chan request, mailbox),
+		quit:          make(chan struct{}),
+		members:       map[ParticipantID]*member{},
+		pubs:          map[PublicationID]*publication{},
+		docs:          map[string]Doc{},
+		banned:        map[banKey]struct{}{},
+		sentToWaiting: map[banKey]struct{}{},
+		created:       time.Now(),
 	}
 	if !s.Keep {
-		r.clock.empty = r.created.Add(s.NeverJoined)
+		r.deadlines.empty = r.created.Add(s.NeverJoined)
 	}
-	r.endAt(s.Ends, r.created)
+	r.setEnd(s.Ends, r.created)
 	r.idle.Store(true)
 	return r
 }
 
-// loop is the life of the room. Whoever runs it sees to it that the room is found
-// by nobody and then closes quit.
+// loop runs the room until it ends. The caller then unregisters the room and closes quit.
 func (r *room) loop(stop <-chan struct{}) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for !r.over {
 		r.saveCheckpoint()
-		if next := r.due(); next != r.clock.armed {
-			r.clock.armed = next
+		if next := r.nextDeadline(); next != r.deadlines.armed {
+			r.deadlines.armed = next
 			timer.Reset(time.Until(next))
 		}
 		select {
 		case l := <-r.requests:
 			a := r.serve(l)
-			r.noteIdle() // who gets the answer may make the next room at once
+			r.noteIdle() // before responding, because the caller may create its next room immediately
 			l.done <- a
 		case <-timer.C:
-			r.clock.armed = time.Time{}
+			r.deadlines.armed = time.Time{}
 			r.expire(time.Now())
-			r.flush()
+			r.replicateSettings()
 		case <-stop:
 			r.end(ByShutdown)
 		}
@@ -60,29 +59,29 @@ func (r *room) loop(stop <-chan struct{}) {
 
 func (r *room) noteIdle() { r.idle.Store(r.inside+r.waiting == 0) }
 
-// serve does what a request asks for.
-func (r *room) serve(l request) answer {
-	defer r.flush()
+// serve executes one request.
+func (r *room) serve(l request) response {
+	defer r.replicateSettings()
 	if l.call != nil {
-		return answer{err: l.call(r)}
+		return response{err: l.call(r)}
 	}
 	r.count.commands.Add(1)
 	if r.members[l.from.ID] != l.from {
-		return answer{err: Errorf(Closed, "you are not in the room any more")}
+		return response{err: Errorf(Closed, "you are not in the room any more")}
 	}
-	r.rest = nil
+	r.followUp = nil
 	err := l.cmd.apply(r, l.from)
 	if err != nil {
 		r.count.refused.Add(1)
 	}
-	rest, saved := r.rest, r.saveCheckpoint()
+	rest, saved := r.followUp, r.saveCheckpoint()
 	if rest == nil {
 		rest = saved
 	}
-	return answer{err, rest}
+	return response{err, rest}
 }
 
-// finish tells everybody that the room is over.
+// finish notifies all members that the room has ended.
 func (r *room) finish() {
 	r.count.participants.Add(-int64(len(r.members)))
 	if r.handedOver {
@@ -95,8 +94,7 @@ func (r *room) finish() {
 	}
 }
 
-// dropSlow removes those whose outbox has overflowed. That tells the others, so
-// that more may overflow.
+// dropSlow removes the members whose outbox has overflowed. The resulting events may overflow further outboxes.
 func (r *room) dropSlow() {
 	for len(r.slow) > 0 {
 		m := r.slow[0]
@@ -108,24 +106,24 @@ func (r *room) dropSlow() {
 	r.slow = nil
 }
 
-// expire does what is due.
+// expire handles the deadlines that have passed.
 func (r *room) expire(now time.Time) {
 	past := func(t time.Time) bool { return !t.IsZero() && !now.Before(t) }
-	for _, m := range append([]*member(nil), r.order...) { // in a fixed order
-		if t, ok := r.clock.away[m]; ok && past(t) {
+	for _, m := range append([]*member(nil), r.order...) { // in a deterministic order
+		if t, ok := r.deadlines.away[m]; ok && past(t) {
 			r.remove(m, ByLoss, Errorf(Closed, "the connection was lost for too long"))
 		}
 	}
-	if past(r.clock.rejoin) {
+	if past(r.deadlines.rejoin) {
 		r.expireRejoining()
 	}
 	switch {
-	case past(r.clock.ends):
+	case past(r.deadlines.ends):
 		r.endMeeting(ByTimeLimit)
-	case past(r.clock.empty):
+	case past(r.deadlines.empty):
 		r.end(Unused)
-	case past(r.clock.warn):
-		r.warnNext(now)
-		r.tell(Ending{At: r.clock.ends})
+	case past(r.deadlines.warn):
+		r.scheduleWarning(now)
+		r.broadcast(Ending{At: r.deadlines.ends})
 	}
 }

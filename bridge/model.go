@@ -8,19 +8,19 @@ import (
 // Role is a named set of permissions. The zero Role has none.
 type Role uint8
 
-// The roles, each with everything the one before it has.
+// The roles. Each has all permissions of the previous one.
 const (
 	NoRole    Role = iota
-	Listener       // sees and hears, chats, raises a hand
-	Speaker        // and publishes
-	Moderator      // and mutes, kicks, admits, manages
+	Listener       // subscribes, chats and raises a hand
+	Speaker        // also publishes
+	Moderator      // also mutes, kicks, admits and manages
 )
 
-// Permissions is what a participant may do. It is what commands check; the role
-// is only where it starts.
+// Permissions is the set of actions that a participant may perform. Commands check permissions; the role only
+// determines the initial set.
 type Permissions uint32
 
-// What there is to be permitted.
+// The permissions.
 const (
 	PublishAudio Permissions = 1 << iota
 	PublishVideo
@@ -36,7 +36,7 @@ const (
 	Managing
 )
 
-// Permissions returns what the role starts with.
+// Permissions returns the role's initial permissions.
 func (r Role) Permissions() Permissions {
 	const (
 		listener = Subscribing | Chatting | ChattingPrivately | SendingData | RaisingHand
@@ -56,28 +56,27 @@ func (r Role) Permissions() Permissions {
 // Has reports whether all of want is permitted.
 func (p Permissions) Has(want Permissions) bool { return p&want == want }
 
-// Kind is what sort of participant this is.
+// Kind is the type of a participant.
 type Kind uint8
 
 // The kinds of participant.
 const (
 	Person    Kind = iota
-	Guest          // a person nobody vouches for
+	Guest          // an unauthenticated person
 	Phone          // audio only, from a telephone
 	Federated      // a person on another server
-	Recorder       // hidden: takes streams, gives none
-	Service        // hidden: a program that acts on the room
+	Recorder       // hidden; subscribes but does not publish
+	Service        // hidden; a program that acts on the room
 )
 
-// Hidden reports whether participants of this kind are told to nobody and count
-// for nothing.
+// Hidden reports whether participants of this kind are invisible to others and excluded from participant counts.
 func (k Kind) Hidden() bool { return k == Recorder || k == Service }
 
-// Features is what a client can show its user, declared by its dialect. What a
-// client cannot show is dropped or shaped at its edge, never in the room.
+// Features is the set of room features that a client can display, as declared by its dialect. The dialect drops or
+// converts events that its client cannot display; the room never does.
 type Features uint32
 
-// What a client may be able to show.
+// The features that a client may support.
 const (
 	ShowsMute Features = 1 << iota
 	ShowsHands
@@ -91,25 +90,25 @@ const (
 // Has reports whether all of want can be shown.
 func (f Features) Has(want Features) bool { return f&want == want }
 
-// Participant is somebody in a room.
+// Participant is a person or a program in a room.
 type Participant struct {
 	ID      ParticipantID
-	User    UserID // the same person over many joins; empty for a guest
+	User    UserID // stable across joins; empty for a guest
 	Name    string // at most MaxName bytes; may be empty
 	Kind    Kind
 	Role    Role
-	Can     Permissions // what is really checked
+	Can     Permissions // the effective permissions
 	Dialect string
 	Shows   Features
 	Hand    time.Time // when it was raised; zero: down
 	Talking bool
-	Away    bool // the connection is lost, the seat is kept for a while
+	Away    bool // disconnected, but kept in the room for a grace period
 	Joined  time.Time
-	Remote  netip.Addr        // where the client connects from; may be invalid. Dialects decide who sees it
-	Attrs   map[string]string // avatar, status, device …; at most MaxAttrs bytes. Not to be changed: shared
+	Remote  netip.Addr        // the client's address; may be invalid. Dialects decide whom to show it to
+	Attrs   map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
 }
 
-// Bounds of what a participant may say of itself.
+// Size limits of data from participants.
 const (
 	MaxName  = 256       // bytes of a name
 	MaxAttrs = 64 << 10  // bytes of all attributes, keys and values together
@@ -117,17 +116,17 @@ const (
 	MaxDocs  = 1 << 20   // bytes of all shared documents of a room
 )
 
-// DefaultMax is how many participants a room takes that has no maximum of its own. The
-// largest meetings that people have brought had 2 000.
+// DefaultMax is the participant limit of a room that sets none. The largest meetings that users have reported had
+// 2 000 participants.
 const DefaultMax = 5000
 
-// Source is what a publication shows.
+// Source is the origin of a publication's media.
 type Source uint8
 
 // The sources.
 const (
-	Camera Source = iota // with its microphone
-	Screen               // with its sound
+	Camera Source = iota // with microphone audio
+	Screen               // with screen audio
 )
 
 // Track is one of the two tracks of a publication.
@@ -139,13 +138,13 @@ const (
 	Video
 )
 
-// TrackState is what a track is doing.
+// TrackState is the state of a track.
 type TrackState uint8
 
 // The states of a track.
 const (
-	Absent     TrackState = iota // there is none
-	Live                         // it is forwarded
+	Absent     TrackState = iota // the publication has no such track
+	Live                         // forwarded to subscribers
 	Muted                        // by its owner
 	ForceMuted                   // by a moderator: the server drops its packets
 )
@@ -156,14 +155,14 @@ type Layer struct {
 	Width, Height int    // 0: not known
 }
 
-// Publication is a stream: the camera with its microphone, or the screen with
-// its sound. Its tracks are muted one by one and appear and vanish together.
+// Publication is a stream: a camera with its microphone, or a screen with its audio. Its tracks are muted
+// individually, but are published and unpublished together.
 type Publication struct {
 	ID           PublicationID
 	Owner        ParticipantID
 	Source       Source
 	Audio, Video TrackState
-	Layers       []Layer   // lowest first; none without simulcast. Not to be changed: shared
+	Layers       []Layer   // lowest first; none without simulcast. Shared, do not modify
 	Audience     *Audience // nil: every participant with Subscribing
 }
 
@@ -175,47 +174,46 @@ func (p Publication) State(t Track) TrackState {
 	return p.Audio
 }
 
-// Spec is what a room is made from. The zero value of each field is its usual
-// setting.
+// Spec holds the settings from which a room is created. The zero value of each field selects its default.
 type Spec struct {
 	ID           RoomID
 	Title        string          // shown instead of the id; empty: the id
 	About        string          // a description
-	Secrets      map[Role]Secret // who gives one has its role, see roleBySecret; may be hashes, see LocalConfig.Check
-	Default      Role            // of those who give no secret where speakers need none; NoRole: Speaker, or Moderator if that needs none either; less than Moderator: the room has its moderators, and nobody is one for want of a secret
+	Secrets      map[Role]Secret // password for each role, see roleBySecret; may be hashes, see LocalConfig.Check
+	Default      Role            // role of clients without a secret, if speakers need none. NoRole: Speaker, or Moderator if there is no moderator secret. Below Moderator: a missing moderator secret makes no client a moderator
 	Max          int             // participants; 0: DefaultMax
 	Ends         time.Time       // fixed end; zero: none
-	Limit        time.Duration   // from the first join ever; 0: none
+	Limit        time.Duration   // duration from the first join; 0: none
 	WaitingRoom  bool
-	NoHands      bool          // raising a hand is switched off
-	NoChat       bool          // chat is switched off
+	NoHands      bool          // raising hands is disabled
+	NoChat       bool          // chat is disabled
 	MaxBitrate   int           // bit/s of each publisher's video; 0: no limit
 	NeverJoined  time.Duration // how long an unused room waits for its first participant; 0: DefaultNeverJoined
 	EmptyTimeout time.Duration // how long a room outlives its last participant; 0: DefaultEmptyTimeout
-	Keep         bool          // an empty room is never removed, and outlives the end of a meeting
-	KeepChat     int           // chat messages kept for those who join later; at most MaxKeepChat
-	Unlisted     bool          // List leaves it out
-	Home         string        // a LiveKit room to peer with; empty: none
+	Keep         bool          // the room persists when it is empty and after a meeting ends
+	KeepChat     int           // chat messages stored for late joiners; at most MaxKeepChat
+	Unlisted     bool          // omitted by List
+	Home         string        // LiveKit room to federate with; empty: none
 	Attrs        map[string]string
-	Invited      bool  // only who is invited comes in, or gives the moderators' secret: see JoinRequest.Invited
-	Maker        Maker // who has it made; zero: a program of our own. See LocalConfig.Unused
-	Users        bool  // only who has an account (JoinRequest.User) comes in, or gives the moderators' secret
+	Invited      bool  // joining requires an invitation or the moderator secret; see JoinRequest.Invited
+	Maker        Maker // the client that created the room; zero: an internal service. See LocalConfig.Unused
+	Users        bool  // joining requires an account (JoinRequest.User) or the moderator secret
 }
 
-// Maker is a client that has a room made, by its user and by its address.
+// Maker identifies the client that creates a room, by user and address.
 type Maker struct {
 	User   UserID
 	Remote netip.Addr
 	Client bool // a client chose the room's name and passwords, not the operator
 }
 
-// Info is what may be known of a room from outside. It holds no secret.
+// Info is the public state of a room. It contains no secrets.
 type Info struct {
 	ID           RoomID
 	Title, About string
-	Secured      map[Role]bool // for which roles there is a secret. Not to be changed: shared
+	Secured      map[Role]bool // the roles that have a secret. Shared, do not modify
 	Locked       bool
-	Members      int // without hidden ones and those who wait
+	Members      int // excluding hidden and waiting participants
 	Max          int
 	Ends         time.Time // zero: no end known (yet)
 	WaitingRoom  bool
@@ -223,10 +221,10 @@ type Info struct {
 	MaxBitrate   int
 	Recording    bool
 	Created      time.Time
-	Speaker      ParticipantID // who talks, or talked last; it may have changed without an event that says so
+	Speaker      ParticipantID // the current or last speaker; may change without an event
 	Unlisted     bool
-	Attrs        map[string]string // not to be changed: shared
-	Home         string            // the LiveKit room that its maker peers it with; empty: none
+	Attrs        map[string]string // shared, do not modify
+	Home         string            // see Spec.Home
 	Invited      bool              // see Spec.Invited
 	Users        bool              // see Spec.Users
 	Public       bool              // see Spec.Public
@@ -241,32 +239,32 @@ func (i Info) Remaining(now time.Time) (time.Duration, bool) {
 	return max(0, i.Ends.Sub(now)), true
 }
 
-// Snapshot is a room as one session saw it when it joined. Every event that the
-// session reads afterwards is newer.
+// Snapshot is the state of a room at the moment a session joined. Every event that the session reads afterwards is
+// newer.
 type Snapshot struct {
 	Version      uint64
 	Room         Info
 	Self         Participant
-	Waiting      bool          // in the waiting room: nothing below is told yet
-	Knocking     []Participant // who waits; told to those who may admit
-	Participants []Participant // the others, hidden ones left out; oldest first
-	Publications []Publication // of the others and of hidden federated ones; oldest first
-	Chat         []Said        // the last few, if the room keeps them
+	Waiting      bool          // in the waiting room; the fields below are empty
+	Knocking     []Participant // the waiting participants; only for sessions with Admitting
+	Participants []Participant // the other visible participants, oldest first
+	Publications []Publication // of all other participants, including hidden ones; oldest first
+	Chat         []Said        // the latest messages, if the room stores them
 	Docs         []Doc
-	Gone         []Departed    // who was in this meeting and has left, the last few. Not to be changed: shared
+	Gone         []Departed    // the participants that left this meeting most recently. Shared, do not modify
 	Hidden       []Participant // hidden clients, oldest first; only for this server's moderating services, and no event updates it
 }
 
-// Doc is a shared document of a room (a poll, a timer): the room stores and
-// orders versions, only dialects know what they mean.
+// Doc is a shared document of a room, such as a poll or a timer. The room stores it and orders its versions; only
+// dialects interpret it.
 type Doc struct {
 	Key     string // "<dialect or feature>/<name>"
-	Value   []byte // not to be changed: shared
+	Value   []byte // shared, do not modify
 	Version uint64 // counts from 1
 	Owner   ParticipantID
 }
 
-// Departed is somebody who has left a room.
+// Departed is a participant that has left a room.
 type Departed struct {
 	P  Participant
 	At time.Time

@@ -6,7 +6,7 @@ import (
 )
 
 func (c Mute) apply(r *room, m *member) error {
-	if err := m.may(MutingOthers); err != nil {
+	if err := m.checkPermission(MutingOthers); err != nil {
 		return err
 	}
 	switch {
@@ -26,25 +26,24 @@ func (c Mute) apply(r *room, m *member) error {
 	}
 	for _, t := range targets {
 		if c.Force || c.Off {
-			r.silence(t, c.Source, c.Track, !c.Off, m.by())
+			r.forceMute(t, c.Source, c.Track, !c.Off, m.actorID())
 		} else {
-			r.tellOne(t, MuteAsked{By: m.by(), Track: c.Track})
+			r.sendTo(t, MuteAsked{By: m.actorID(), Track: c.Track})
 		}
 	}
 	return nil
 }
 
-// silence makes a track of a participant's camera or screen silent, or lets its
-// owner unmute it again. It holds for whatever stream of that source the
-// participant publishes, so that publishing anew is no way around it.
-func (r *room) silence(t *member, src Source, track Track, on bool, by ParticipantID) {
-	t.silenced[src][track] = on
+// forceMute sets or lifts the forced mute of a track of a participant's camera or screen. It applies to every
+// stream of that source, so republishing does not bypass it.
+func (r *room) forceMute(t *member, src Source, track Track, on bool, by ParticipantID) {
+	t.forceMuted[src][track] = on
 	r.markDirty()
 	for _, p := range r.pubOrder {
 		if p.owner != t {
 			continue
 		}
-		switch state, muted := p.State(track), t.silenced.covers(p.Source, track); {
+		switch state, muted := p.State(track), t.forceMuted.covers(p.Source, track); {
 		case muted && state != Absent:
 			r.setTrack(p, track, ForceMuted, by)
 		case !muted && state == ForceMuted:
@@ -54,10 +53,10 @@ func (r *room) silence(t *member, src Source, track Track, on bool, by Participa
 }
 
 func (c SetRole) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.find(c.Target)
+	t, err := r.findMember(c.Target)
 	if err != nil {
 		return err
 	}
@@ -69,16 +68,16 @@ func (c SetRole) apply(r *room, m *member) error {
 	case c.Role > m.Role && !m.Can.Has(c.Role.Permissions()&^t.Can):
 		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
 	}
-	// What was taken from everybody, moderators included, comes back with no role.
-	r.setPermissions(t, c.Role, c.Role.Permissions()&(m.Can|t.Can)|t.extra, m.by())
+	// A new role does not restore a permission that both the sender and the target have lost.
+	r.setPermissions(t, c.Role, c.Role.Permissions()&(m.Can|t.Can)|t.extra, m.actorID())
 	return nil
 }
 
 func (c Permit) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.find(c.Target)
+	t, err := r.findMember(c.Target)
 	if err != nil {
 		return err
 	}
@@ -89,12 +88,12 @@ func (c Permit) apply(r *room, m *member) error {
 	case !m.Can.Has(added):
 		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
 	}
-	r.setPermissions(t, t.Role, can, m.by())
+	r.setPermissions(t, t.Role, can, m.actorID())
 	return nil
 }
 
-// setPermissions gives a participant other permissions and ends what is not permitted
-// any more.
+// setPermissions changes a participant's role and permissions, and ends the activities that are no longer
+// permitted.
 func (r *room) setPermissions(t *member, role Role, can Permissions, by ParticipantID) {
 	if role == t.Role && can == t.Can {
 		return
@@ -106,21 +105,21 @@ func (r *room) setPermissions(t *member, role Role, can Permissions, by Particip
 		t.Hand = time.Time{}
 		what |= HandChanged
 	}
-	r.changed(t, what, by)
-	r.admitting(t, had)
+	r.announceChange(t, what, by)
+	r.syncWaitingList(t, had)
 	for _, o := range r.order {
-		if o.of == t.ID {
+		if o.parent == t.ID {
 			r.setPermissions(o, o.Role, o.Can&can, ParticipantID{})
 		}
 	}
 }
 
-// revokeStreams takes away the tracks that a participant may not publish any more, and
-// the streams that it may not receive.
+// revokeStreams removes the tracks that a participant may no longer publish and the subscriptions that it may no
+// longer have.
 func (r *room) revokeStreams(t *member, by ParticipantID) {
 	for _, p := range append([]*publication(nil), r.pubOrder...) {
 		if !t.Can.Has(Subscribing) {
-			r.unwatch(p, t)
+			r.removeSubscriber(p, t)
 		}
 		if p.owner != t {
 			continue
@@ -137,25 +136,25 @@ func (r *room) revokeStreams(t *member, by ParticipantID) {
 			r.unpublish(p)
 		default:
 			p.Publication = cut
-			r.tell(PublicationChanged{Pub: cut, By: by})
+			r.broadcast(PublicationChanged{Pub: cut, By: by})
 			r.stopTalkingIfMuted(t)
 		}
 	}
 }
 
 func (c LowerHands) apply(r *room, m *member) error {
-	if err := m.may(MutingOthers); err != nil {
+	if err := m.checkPermission(MutingOthers); err != nil {
 		return err
 	}
 	targets, err := r.findAll(c.Targets, func(*member) bool { return true })
 	if err != nil {
 		return err
 	}
-	r.lowerHands(targets, m.by())
+	r.lowerHands(targets, m.actorID())
 	return nil
 }
 
-// lowerHands lowers the hands of those who have one up.
+// lowerHands lowers the raised hands among the targets.
 func (r *room) lowerHands(targets []*member, by ParticipantID) {
 	told := false
 	for _, t := range targets {
@@ -163,7 +162,7 @@ func (r *room) lowerHands(targets []*member, by ParticipantID) {
 			continue
 		}
 		if !told {
-			r.tell(HandsLowered{By: by})
+			r.broadcast(HandsLowered{By: by})
 			told = true
 		}
 		r.setHand(t, false, by)
@@ -171,7 +170,7 @@ func (r *room) lowerHands(targets []*member, by ParticipantID) {
 }
 
 func (c Kick) apply(r *room, m *member) error {
-	if err := m.may(Kicking); err != nil {
+	if err := m.checkPermission(Kicking); err != nil {
 		return err
 	}
 	t := r.members[c.Target]
@@ -182,14 +181,14 @@ func (c Kick) apply(r *room, m *member) error {
 		return Errorf(BadRequest, "the reason is longer than %d bytes", MaxName)
 	}
 	if c.Ban {
-		if err := r.ban(t); err != nil {
+		if err := r.banMember(t); err != nil {
 			return err
 		}
 	}
-	t.kick = Kicked{By: m.byTo(t), Banned: c.Ban, Reason: c.Reason}
-	r.tellOne(t, t.kick)
+	t.kick = Kicked{By: m.actorIDFor(t), Banned: c.Ban, Reason: c.Reason}
+	r.sendTo(t, t.kick)
 	r.remove(t, ByModerator, Errorf(Closed, "you have been removed from the room"))
-	if key, ok := banKeyOf(t.User, t.Remote); ok { // nor does it watch from a hidden seat
+	if key, ok := banKeyOf(t.User, t.Remote); ok { // also remove the client's hidden memberships
 		r.removeHidden(func(o *member) bool {
 			same, known := banKeyOf(o.User, o.Remote)
 			return known && same == key
@@ -198,9 +197,9 @@ func (c Kick) apply(r *room, m *member) error {
 	return nil
 }
 
-// ban keeps somebody out for good.
-func (r *room) ban(t *member) error {
-	keys := keysOf(t.Participant)
+// banMember prevents a participant from rejoining.
+func (r *room) banMember(t *member) error {
+	keys := allBanKeys(t.Participant)
 	if len(keys) == 0 {
 		return nil
 	}
@@ -217,7 +216,7 @@ func (r *room) ban(t *member) error {
 }
 
 func (LiftBans) apply(r *room, m *member) error {
-	if err := m.may(Kicking); err != nil {
+	if err := m.checkPermission(Kicking); err != nil {
 		return err
 	}
 	clear(r.banned)
@@ -227,10 +226,10 @@ func (LiftBans) apply(r *room, m *member) error {
 }
 
 func (c MoveTo) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.find(c.Target)
+	t, err := r.findMember(c.Target)
 	if err != nil {
 		return err
 	}
@@ -238,6 +237,6 @@ func (c MoveTo) apply(r *room, m *member) error {
 	if err != nil {
 		return err
 	}
-	r.tellOne(t, Invited{By: m.by(), Room: id})
+	r.sendTo(t, Invited{By: m.actorID(), Room: id})
 	return nil
 }

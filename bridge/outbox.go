@@ -6,54 +6,50 @@ import (
 	"time"
 )
 
-// DefaultOutbox is how many events a session may leave unread for longer than
-// LagTimeout.
+// DefaultOutbox is the default number of events that a session may leave unread for longer than LagTimeout.
 const DefaultOutbox = 256
 
-// LagTimeout is how long a session may have more unread than its outbox is made for: a
-// crowd that comes or goes at once is no slow reader.
+// LagTimeout is how long a session may have more unread events than its outbox size. It keeps a burst of joins or
+// leaves from being mistaken for a slow reader.
 const LagTimeout = 10 * time.Second
 
-// What may be unread whatever the time: so many times the size, and about so many
-// bytes of messages.
+// Hard limits that apply even within LagTimeout: a multiple of the outbox size, and an approximate number of
+// message bytes.
 const (
 	burst         = 64
 	maxBurstBytes = 16 << 20
 )
 
-// Outbox holds the unread events of one session. A room, or a link to one, and
-// the session's peers push; the session drains. It never blocks: an event that
-// tells a state takes the place of the unread one that told it before, and a
-// reader that still has too much unread, and has read nothing for a while, has lost
-// its seat (Lagged).
+// Outbox holds the unread events of one session. The room (or a link to it) and the session's peers push events,
+// and the session drains them. Pushing never blocks. An event that reports a state replaces the unread event for
+// the same state. If too many events remain unread for too long, the outbox ends with Lagged and the member is
+// removed.
 //
-// What is merged is where the newer event is, not where the older one was: in
-// front of what came between, it might name somebody who had not joined, or be
-// undone by an event that tells the same among other things.
+// A merged event takes the position of the newer event. In the older one's position, it could refer to a
+// participant that has not joined yet, or be overwritten by an event in between that carries the same state.
 type Outbox struct {
-	size  int
-	count *counters
-	trunk *NodeQueue // where events go instead, for the seat of this number; or nil
-	seat  uint32
+	size      int
+	count     *counters
+	nodeQueue *NodeQueue // if not nil, events go to this queue instead, addressed to slot
+	slot      uint32
 
 	mu     sync.Mutex
 	wake   chan struct{}
 	woken  bool           // signalled since the last take
-	events []Event        // nil where one was merged into a newer one
-	unread int            // that are not nil
-	bytes  int            // of messages in them
-	full   time.Time      // since when there are more than size; zero: there are not
-	at     map[string]int // where in events the event of a key is
-	old    []Event        // what Restart took away
-	end    error          // why nothing is taken any more
-	pushed uint64         // not counted yet, as counting takes longer than pushing
+	events []Event        // nil entries were merged into a newer event
+	unread int            // number of non-nil events
+	bytes  int            // total size of the messages in events
+	full   time.Time      // when unread first exceeded size; zero if it has not
+	at     map[string]int // index in events by event key
+	old    []Event        // events removed by Restart
+	end    error          // why the outbox has ended; nil while it is open
+	pushed uint64         // added to count in batches, because an atomic add costs more than a push
 	merges uint64
 	intake intake
 }
 
-// NewOutbox makes an outbox for size events, DefaultOutbox if 0. It
-// signals wake, which has a capacity of 1, whenever there is something to drain;
-// nil: a channel of its own.
+// NewOutbox creates an outbox for size events, or DefaultOutbox if size is 0. It signals wake, which has a
+// capacity of 1, whenever there are events to drain. If wake is nil, it creates its own channel.
 func NewOutbox(size int, wake chan struct{}) *Outbox {
 	return newOutbox(size, wake, new(counters))
 }
@@ -68,25 +64,24 @@ func newOutbox(size int, wake chan struct{}, count *counters) *Outbox {
 	return &Outbox{size: size, count: count, wake: wake, at: map[string]int{}}
 }
 
-// Push adds an event and never blocks. It reports whether the seat still stands:
-// false means that the reader lags, or that the outbox has ended.
+// Push adds an event and never blocks. It returns false if the reader lags or the outbox has ended.
 func (o *Outbox) Push(e Event) bool { return o.push(e, e.key(), 0) }
 
-// push is Push for a caller that pushes one event to many and asks for its key
-// only once. A trunk carries the room's version with it; 0: the room does not tell it.
+// push is Push for a caller that sends one event to many outboxes and computes its key once. A NodeQueue carries
+// the room's version with the event; it is 0 for events that are not from the room.
 func (o *Outbox) push(e Event, key string, version uint64) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.end != nil {
 		return false
 	}
-	if o.trunk != nil {
-		o.trunk.push([]uint32{o.seat}, e, key, version)
+	if o.nodeQueue != nil {
+		o.nodeQueue.push([]uint32{o.slot}, e, key, version)
 		return true
 	}
 	if i, ok := o.at[key]; ok {
 		o.merges++
-		e = merged(o.events[i], e)
+		e = mergeEvents(o.events[i], e)
 		if i == len(o.events)-1 {
 			o.events[i] = e
 			return true
@@ -107,7 +102,7 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 	return true
 }
 
-// lags reports whether a reader with too much unread is given up.
+// lags reports whether a reader with too many unread events must be dropped.
 func (o *Outbox) lags() bool {
 	now := time.Now()
 	if o.full.IsZero() {
@@ -123,14 +118,14 @@ func (o *Outbox) add(e Event, key string) {
 	}
 	o.events = append(o.events, e)
 	o.unread++
-	o.bytes += weight(e)
+	o.bytes += eventSize(e)
 	if m, ok := e.(PeerMessage); ok {
 		o.intake.messages++
 		o.intake.bytes += len(m.Data)
 	}
 }
 
-// compact closes the gaps that merging has left.
+// compact removes the nil entries that merging has left.
 func (o *Outbox) compact() {
 	events := o.reset()
 	for _, e := range events {
@@ -140,7 +135,7 @@ func (o *Outbox) compact() {
 	}
 }
 
-// reset empties the outbox and returns what was in it.
+// reset empties the outbox and returns its previous entries.
 func (o *Outbox) reset() []Event {
 	events := o.events
 	o.events, o.unread, o.bytes, o.full = nil, 0, 0, time.Time{}
@@ -156,8 +151,8 @@ func (o *Outbox) End(err error) {
 	defer o.mu.Unlock()
 	if o.end == nil {
 		o.finish(err)
-		if o.trunk != nil {
-			o.trunk.add(NodeMessage{Over: err, To: []uint32{o.seat}})
+		if o.nodeQueue != nil {
+			o.nodeQueue.add(NodeMessage{Over: err, To: []uint32{o.slot}})
 		}
 	}
 }
@@ -169,7 +164,7 @@ func (o *Outbox) Over() bool {
 	return o.end != nil
 }
 
-// Ready is signalled when there is something to drain.
+// Ready is signalled when there are events to drain.
 func (o *Outbox) Ready() <-chan struct{} {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -179,23 +174,22 @@ func (o *Outbox) Ready() <-chan struct{} {
 // Drain returns the unread events, and the error that the outbox ended with.
 func (o *Outbox) Drain() ([]Event, error) { return o.take(nil) }
 
-// Restart takes away the unread events of the room, because a new snapshot tells
-// all that they told; those of the session's peers stay. It is for whoever
-// implements Retaker, and called at the very moment of the snapshot. The error is
-// the one that the outbox ended with.
+// Restart removes the unread room events, because a new snapshot supersedes them. Events of the session's peers
+// remain. Implementations of Resumer call it atomically with taking the snapshot. It returns the error with which
+// the outbox ended, if any.
 func (o *Outbox) Restart() error {
 	old, err := o.take(isPeerEvent)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.trunk != nil && err == nil {
-		o.trunk.add(NodeMessage{Restart: true, To: []uint32{o.seat}})
+	if o.nodeQueue != nil && err == nil {
+		o.nodeQueue.add(NodeMessage{Restart: true, To: []uint32{o.slot}})
 	}
 	o.old = append(o.old, old...)
 	return err
 }
 
-// outdated returns what Restart took away.
-func (o *Outbox) outdated() []Event {
+// takeDiscarded returns the events that Restart removed.
+func (o *Outbox) takeDiscarded() []Event {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	old := o.old
@@ -203,8 +197,8 @@ func (o *Outbox) outdated() []Event {
 	return old
 }
 
-// take returns the unread events but those that keep, if it is not nil, wants to
-// stay. With keep, retained messages stay too.
+// take removes and returns the unread events. If keep is not nil, the events that it selects and retained messages
+// stay queued.
 func (o *Outbox) take(keep func(Event) bool) ([]Event, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -226,9 +220,8 @@ func (o *Outbox) take(keep func(Event) bool) ([]Event, error) {
 	return taken, o.end
 }
 
-// rewake signals another channel from now on, at once if there is something to
-// drain.
-func (o *Outbox) rewake(wake chan struct{}) {
+// setWakeChannel replaces the wake channel, and signals the new one immediately if there is anything to drain.
+func (o *Outbox) setWakeChannel(wake chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.wake, o.woken = wake, false
@@ -250,11 +243,11 @@ func (o *Outbox) signal() {
 	o.woken = true
 	select {
 	case o.wake <- struct{}{}:
-	default: // a signal is waiting already
+	default: // a signal is already pending
 	}
 }
 
-// peerOf returns the peer that an event is of.
+// peerOf returns the id of the peer that an event belongs to.
 func peerOf(e Event) (id PeerID, ok bool) {
 	switch e := e.(type) {
 	case PeerCandidate:
@@ -285,15 +278,15 @@ func isPeerEvent(e Event) bool {
 	return ok
 }
 
-// Branch returns an outbox for a seat whose events go into the trunk. It is given to
-// a Place, and never drained.
-func (t *NodeQueue) Branch(seat uint32) *Outbox {
+// Branch returns an outbox that forwards a member's events into the queue, addressed to the given slot number. The
+// outbox is passed to an Admitter and is never drained.
+func (t *NodeQueue) Branch(slot uint32) *Outbox {
 	o := NewOutbox(1, nil)
-	o.trunk, o.seat = t, seat
+	o.nodeQueue, o.slot = t, slot
 	return o
 }
 
-// discardOutbox is an outbox that nobody reads.
+// discardOutbox returns an outbox that discards all events.
 func discardOutbox() *Outbox {
 	t := NewNodeQueue(1)
 	t.Lose(Errorf(Closed, "the node queue has no reader"))

@@ -39,15 +39,15 @@ func TestOutboxMerges(t *testing.T) {
 	o.Push(Talking{ID: b.ID})
 	o.Push(Talking{ID: a.ID})
 	expect(t, o, 0, ChatCleared{}, Changed{P: renamed, Changes: HandChanged | NameChanged, By: b.ID}, Talking{ID: b.ID}, Talking{ID: a.ID})
-	o.Push(Talking{ID: b.ID, On: true}) // drained before: not merged any more
+	o.Push(Talking{ID: b.ID, On: true}) // not merged, because the earlier event was drained
 	expect(t, o, 0, Talking{ID: b.ID, On: true})
 	if n := o.count.merged.Load(); n != 2 {
 		t.Errorf("merged %d", n)
 	}
 }
 
-// A state is not told before that which it is the state of.
-func TestOutboxKeepsWhoIsThereInOrder(t *testing.T) {
+// A merged Changed event is never delivered before the Joined of its participant.
+func TestOutboxKeepsMembershipOrder(t *testing.T) {
 	o := NewOutbox(0, nil)
 	p := Participant{ID: NewParticipantID()}
 	o.Push(Changed{P: p})
@@ -57,7 +57,7 @@ func TestOutboxKeepsWhoIsThereInOrder(t *testing.T) {
 	expect(t, o, 0, Left{P: p}, Joined{P: p}, Changed{P: p})
 }
 
-// However often states change, what is unread takes no more room than it may.
+// Frequent state changes do not grow the outbox beyond its bound.
 func TestOutboxStaysSmall(t *testing.T) {
 	o := NewOutbox(4, nil)
 	a, b := NewParticipantID(), NewParticipantID()
@@ -67,20 +67,19 @@ func TestOutboxStaysSmall(t *testing.T) {
 		o.Push(Talking{ID: b, On: i%2 == 0})
 	}
 	if n := len(o.events); n > 8 {
-		t.Errorf("%d places are taken", n)
+		t.Errorf("the outbox uses %d entries, want at most 8", n)
 	}
 	expect(t, o, 0, ChatCleared{}, Talking{ID: a}, Talking{ID: b})
 }
 
-// A crowd is no slow reader, however much it has to be told at once; who reads nothing
-// of it for a while is.
+// A burst of events does not count as a slow reader, but reading nothing for LagTimeout does.
 func TestOutboxTakesBursts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := NewOutbox(0, nil)
 		crowd := func() {
 			for range 2 * DefaultOutbox {
 				if !o.Push(Left{}) {
-					t.Fatal("a burst is taken for a slow reader")
+					t.Fatal("a burst was treated as a slow reader")
 				}
 			}
 		}
@@ -94,7 +93,7 @@ func TestOutboxTakesBursts(t *testing.T) {
 		crowd()
 		<-time.After(LagTimeout)
 		if o.Push(Left{}) {
-			t.Error("who does not read is not given up")
+			t.Error("a reader that does not drain was not dropped")
 		}
 	})
 	o := NewOutbox(2, nil)
@@ -125,10 +124,10 @@ func TestOutboxOverflows(t *testing.T) { synctest.Test(t, overflows) }
 func overflows(t *testing.T) {
 	o := NewOutbox(2, nil)
 	if !o.Push(ChatCleared{}) || !o.Push(Ending{}) {
-		t.Fatal("full at once")
+		t.Fatal("the outbox refused an event before it was full")
 	}
 	if !o.Push(Ending{}) {
-		t.Fatal("what merges needs no place")
+		t.Fatal("the full outbox refused an event that can be merged")
 	}
 	if !ready(o) {
 		t.Error("not signalled")
@@ -137,7 +136,7 @@ func overflows(t *testing.T) {
 	<-time.After(LagTimeout)
 	for _, e := range []Event{ChatCleared{}, ChatCleared{}, Ending{}} {
 		if o.Push(e) {
-			t.Errorf("%T is taken though it is full", e)
+			t.Errorf("the full outbox accepted %T", e)
 		}
 	}
 	if !ready(o) {
@@ -158,7 +157,7 @@ func TestOutboxSignalsOnce(t *testing.T) {
 	b.Push(ChatCleared{})
 	b.Push(ChatCleared{})
 	if !ready(a) || ready(b) {
-		t.Error("one signal is for both")
+		t.Error("want exactly one signal on the shared channel")
 	}
 	expect(t, a, 0, ChatCleared{})
 	expect(t, b, 0, ChatCleared{}, ChatCleared{})
@@ -167,17 +166,17 @@ func TestOutboxSignalsOnce(t *testing.T) {
 		t.Error("not signalled again")
 	}
 	own := make(chan struct{}, 1)
-	b.rewake(own)
+	b.setWakeChannel(own)
 	if !ready(b) || ready(a) {
 		t.Error("the new channel is not signalled")
 	}
 	expect(t, b, 0, ChatCleared{})
-	b.rewake(own)
+	b.setWakeChannel(own)
 	if ready(b) {
-		t.Error("signalled for nothing")
+		t.Error("the empty outbox was signalled")
 	}
 	b.End(Errorf(Closed, "x"))
-	b.rewake(shared)
+	b.setWakeChannel(shared)
 	if !ready(b) {
 		t.Error("the end is not signalled")
 	}
@@ -196,10 +195,10 @@ func TestOutboxRestarts(t *testing.T) {
 	if err := o.Restart(); err != nil {
 		t.Fatal(err)
 	}
-	if old := o.outdated(); !reflect.DeepEqual(old, []Event{ChatCleared{}, Ending{}}) {
+	if old := o.takeDiscarded(); !reflect.DeepEqual(old, []Event{ChatCleared{}, Ending{}}) {
 		t.Errorf("outdated %+v", old)
 	}
-	if old := o.outdated(); len(old) != 0 {
+	if old := o.takeDiscarded(); len(old) != 0 {
 		t.Errorf("outdated twice: %+v", old)
 	}
 	o.Push(PeerChanged{Peer: id, State: PeerFailed}) // still merged
@@ -211,9 +210,8 @@ func TestOutboxRestarts(t *testing.T) {
 	}
 }
 
-// Every event has a key or none, and events of the same key are of one type: else
-// one would replace another.
-func TestKeys(t *testing.T) {
+// Events of different types never share a key. Otherwise one would replace the other.
+func TestEventKeys(t *testing.T) {
 	of := map[string]Event{}
 	for _, e := range allEvents() {
 		k := e.key()
@@ -224,10 +222,10 @@ func TestKeys(t *testing.T) {
 	}
 	a, b := NewParticipantID(), NewParticipantID()
 	if (TypingNow{From: a, To: b}).key() == (TypingNow{From: b, To: a}).key() {
-		t.Error("who types to whom is not told apart")
+		t.Error("TypingNow has the same key for both directions")
 	}
 	if (SeenBy{By: a, Scope: "x"}).key() == (SeenBy{By: a, Scope: "y"}).key() {
-		t.Error("scopes are not told apart")
+		t.Error("SeenBy has the same key for different scopes")
 	}
 }
 

@@ -11,25 +11,25 @@ func TestOwnersAndPermissions(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	out := bridge.NewParticipantID()
 	owners, can, err := c.OwnersAndPermissions(ctx(t), c.ID, []bridge.PublicationID{bridge.NewPublicationID(), c.cam}, []bridge.ParticipantID{id(c.lis), out})
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	if want := []bridge.ParticipantID{{}, id(c.ann)}; !reflect.DeepEqual(owners, want) {
 		t.Errorf("owners are %v, want %v", owners, want)
 	}
 	if !can[0].Has(bridge.Subscribing) || can[1] != 0 {
 		t.Errorf("permissions are %v", can)
 	}
-	code(t, c.mo.Do(ctx(t), bridge.SendToWaiting{Target: id(c.lis)}), 0)
+	expectCode(t, c.mo.Do(ctx(t), bridge.SendToWaiting{Target: id(c.lis)}), 0)
 	_, can, err = c.OwnersAndPermissions(ctx(t), c.ID, nil, []bridge.ParticipantID{id(c.lis)})
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	if can[0] != 0 {
-		t.Errorf("who waits may %v", can[0])
+		t.Errorf("a waiting participant has permissions %v, want none", can[0])
 	}
 	_, _, err = c.OwnersAndPermissions(ctx(t), "nowhere", nil, nil)
-	code(t, err, bridge.NotFound)
+	expectCode(t, err, bridge.NotFound)
 }
 
-// TestSittings: who has a client here is known, and no more once it has left.
-func TestSittings(t *testing.T) {
+// Seats lists a participant with a local client until it leaves.
+func TestSeatsListsLocalClients(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	there := func(who bridge.ParticipantID) (all []bridge.SeatInfo) {
 		for _, s := range c.Seats() {
@@ -42,29 +42,28 @@ func TestSittings(t *testing.T) {
 	lis := c.lis.At.Self
 	want := []bridge.SeatInfo{{Room: c.ID, Participant: lis.ID, Kind: lis.Kind, Dialect: lis.Dialect}}
 	if is := there(lis.ID); !reflect.DeepEqual(is, want) {
-		t.Errorf("seats are %v, want %v", is, want)
+		t.Errorf("Seats = %v, want %v", is, want)
 	}
-	code(t, c.lis.Leave(ctx(t), bridge.ByWish), 0)
+	expectCode(t, c.lis.Leave(ctx(t), bridge.ByWish), 0)
 	if is := there(lis.ID); len(is) > 0 {
-		t.Errorf("who has left still sits at %v", is)
+		t.Errorf("Seats still lists a participant that has left: %v", is)
 	}
 }
 
-// TestFederatedDoor: people of a federated server need no secret and have the role that is
-// granted, but a lock holds them up.
-func TestFederatedDoor(t *testing.T) {
+// Participants of a federated server need no secret and get the granted role, but the lock applies to them.
+func TestFederatedAdmission(t *testing.T) {
 	c := newScene(t, bridge.Spec{Home: "there/room", Secrets: map[bridge.Role]bridge.Secret{
 		bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l",
 	}})
 	req := bridge.JoinRequest{Room: c.ID, Kind: bridge.Federated, AtMost: bridge.Speaker}
 	s, err := c.Local.Join(ctx(t), req)
-	code(t, err, 0)
+	expectCode(t, err, 0)
 	if s.At.Self.Role != bridge.Speaker || s.At.Room.Home != "there/room" {
 		t.Errorf("the role is %v, the home %q", s.At.Self.Role, s.At.Room.Home)
 	}
 	_, err = c.Local.Join(ctx(t), bridge.JoinRequest{Room: c.ID, Kind: bridge.Federated})
-	code(t, err, bridge.Unauthenticated)
-	code(t, c.mo.Do(ctx(t), bridge.Lock{On: true}), 0)
+	expectCode(t, err, bridge.Unauthenticated)
+	expectCode(t, c.mo.Do(ctx(t), bridge.Lock{On: true}), 0)
 	_, err = c.Local.Join(ctx(t), req)
-	code(t, err, bridge.RoomLocked)
+	expectCode(t, err, bridge.RoomLocked)
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// SDP is a session description (RFC 8866) as it goes over a dialect's wire.
+// SDP is a session description (RFC 8866) in the form that a dialect exchanges with its client.
 type SDP string
 
 // Candidate is one ICE candidate (RFC 8839).
@@ -15,36 +15,35 @@ type Candidate struct {
 	Index int    // of the m-line; -1: not known
 }
 
-// PeerState is how a peer's transport does.
+// PeerState is the state of a peer's transport.
 type PeerState uint8
 
 // The states of a peer.
 const (
 	PeerNew          PeerState = iota
 	PeerConnected              // DTLS is up
-	PeerDisconnected           // nothing heard for some seconds; may come back
-	PeerFailed                 // will not come back, or never came up in time
+	PeerDisconnected           // no packets for some seconds; may recover
+	PeerFailed                 // will not recover, or did not connect in time
 	PeerClosed
 )
 
-// Media makes peers on this node. Package media implements it.
+// Media creates peers on this node. Package media implements it.
 type Media interface {
-	// NewPeer makes a PeerConnection. It is closed by its Close, or when ctx ends
-	// before NewPeer has returned.
+	// NewPeer creates a peer connection. The peer is closed by its Close method, or if ctx is done before NewPeer
+	// returns.
 	NewPeer(ctx context.Context, cfg PeerConfig) (Peer, error)
-	// Gate opens or closes a track for everybody who receives it. A closed track's
-	// packets are still heard (levels, silence), but not forwarded. Unknown
-	// publications are ignored.
+	// Gate starts or stops forwarding a track to all its subscribers. The engine still analyzes the audio level
+	// and silence of a closed track. Unknown publications are ignored.
 	Gate(pub PublicationID, t Track, open bool)
 }
 
-// PeerConfig is what the engine has to know of a peer.
+// PeerConfig holds the parameters with which the engine creates a peer.
 type PeerConfig struct {
 	ID    PeerID
 	Room  RoomID
 	Owner ParticipantID
-	// Notify takes the peer's events: Peer…. It is called from the engine's
-	// goroutines and never blocks.
+	// Notify receives the peer's events (the Peer… types). It is called from the engine's goroutines and never
+	// blocks.
 	Notify func(Event)
 	// AwaitIntake blocks until the session can take another PeerMessage, or done is closed. The
 	// engine calls it before each one, without holding a lock. It may be nil.
@@ -52,44 +51,39 @@ type PeerConfig struct {
 	PeerOptions
 }
 
-// PeerOptions is what a dialect may choose of a peer. The zero value suits a
-// current browser.
+// PeerOptions holds the peer settings that a dialect may choose. The zero value suits a current browser.
 type PeerOptions struct {
-	// Channels are the labels of reliable, ordered data channels (RFC 8831) to open.
-	// Channels that the client opens are taken in any case.
+	// Channels are the labels of reliable, ordered data channels (RFC 8831) to open. Channels that the client
+	// opens are always accepted.
 	Channels []string
-	// Lossy are the labels of further ones to open, which neither keep messages in order nor
-	// repeat what was lost.
+	// Lossy are the labels of unordered data channels without retransmission to open.
 	Lossy []string
-	// Codecs, when given, are all that is negotiated: "opus", "VP8", "H264", "VP9",
-	// "AV1". Default: everything the engine has.
+	// Codecs restricts the negotiated codecs: "opus", "VP8", "H264", "VP9", "AV1". By default, all of the engine's
+	// codecs are negotiated.
 	Codecs []string
-	// MaxBitrate limits the video that the client sends, in bit/s: by b= lines
-	// (RFC 8866, 5.8) in what we send and by REMB. 0: the engine's own limit.
+	// MaxBitrate limits the video that the client sends, in bit/s, through b= lines (RFC 8866, 5.8) in the local
+	// SDP and through REMB. 0 selects the engine's own limit.
 	MaxBitrate int
-	// Placeholder sends a black key frame now and then on a video track that we send
-	// until its publication has video, for clients that give up on a picture that
-	// does not come at once (dialects/spreed/PROTOCOL.md 12.1).
+	// Placeholder periodically sends a black key frame on an outgoing video track until its publication has video.
+	// Some clients give up on a track whose video does not start immediately (dialects/spreed/PROTOCOL.md 12.1).
 	Placeholder bool
-	// DetectMute watches received audio for clients that mute without saying so
-	// (dialects/ahoy/PROTOCOL.md 8.2); found out, it is set in the room as if the client had said it.
+	// DetectMute analyzes the received audio of clients that mute without signalling it (dialects/ahoy/PROTOCOL.md
+	// 8.2). A detected mute is set in the room as if the client had signalled it.
 	DetectMute bool
-	// Trickle sends candidates of ours one by one as PeerCandidate. Without it they
-	// are all in the description, and there are no such events.
+	// Trickle sends local ICE candidates individually as PeerCandidate events. Without it, the SDP contains all
+	// candidates and no such events occur.
 	Trickle bool
 	// Simulcast accepts several layers of video where the client offers them, and
 	// offers to receive them by rid (RFC 8853).
 	Simulcast bool
-	// Mark is what the mids of our offers begin with (RFC 9143), up to eight characters of a
-	// token. As an answer repeats the mids of its offer, a dialect whose answers do not
-	// say what they belong to sees from them whether one is late. Empty: mids are as short
-	// as can be.
+	// Mark is a prefix for the mids in local offers (RFC 9143), of up to eight token characters. An answer repeats
+	// the mids of its offer, so a dialect whose answers do not identify their offer can recognize a late answer.
+	// If it is empty, mids are as short as possible.
 	Mark string
-	// Waits lets the peer be made while the client waits to be let in, for clients that give
-	// up without a connection. It carries nothing until then.
+	// Waits allows creating the peer while the client is in the waiting room, for clients that give up without a
+	// connection. The peer carries no media until the client is admitted.
 	Waits bool
-	// Timeout is how long the client may take until the transport is up, default 30
-	// s. Then the peer fails.
+	// Timeout is how long the transport may take to connect before the peer fails. The default is 30 s.
 	Timeout time.Duration
 }
 
@@ -101,71 +95,69 @@ type SendOptions struct {
 	// Stream is the MediaStream id that both tracks get. Default: the text of the
 	// publication's id. Token characters only (RFC 8830).
 	Stream string
-	// Streams, by Track, are ids for each track alone, for clients that know a track by its
-	// stream. An m-line is theirs only after the client has been told that what it carried
-	// before has ended. Empty: Stream holds.
+	// Streams holds a separate MediaStream id for each Track, for clients that identify a track by its stream.
+	// Such a track reuses an m-line only after the client has been notified that the previous track on it has
+	// ended. If an id is empty, Stream applies.
 	Streams [2]string
 }
 
-// LayerWish is what a client would like to get of a stream.
+// LayerWish selects the tracks and the simulcast layer of a stream that a client wants to receive.
 type LayerWish struct {
-	RID    string // the best simulcast layer it wants; empty: the best there is
-	NoMore bool   // no video at all, until it wishes again
-	Silent bool   // no sound at all, until it wishes again
+	RID    string // highest simulcast layer wanted; empty: the highest available
+	NoMore bool   // pause video until the next wish
+	Silent bool   // pause audio until the next wish
 }
 
-// A Peer is one PeerConnection. What it carries, and who offers, is up to the
-// dialect. Its methods may be called from one goroutine at a time, but for Close.
+// A Peer is one peer connection. The dialect decides which streams it carries and which side offers. Its methods,
+// except Close, must not be called concurrently.
 type Peer interface {
 	// ID is the id that the peer's events carry.
 	ID() PeerID
-	// Receive says that what the client sends on this peer is pub: on the m-lines
-	// named by mids, or the first of each kind that nobody has claimed. Instead of a
-	// mid, "audio" and "video" name the first m-line of that kind that nobody has
-	// claimed; an offer then asks for just these (and without mids for both). It may come
-	// before or after the negotiation. Only one peer feeds a publication: a later
-	// Receive of the same publication, of the same owner, takes it over without a
-	// gap in what subscribers get.
+	// Receive assigns the media that the client sends on this peer to the publication pub. It uses the m-lines
+	// named by mids or, without mids, the first unassigned m-line of each kind. In place of a mid, "audio" and
+	// "video" select the first unassigned m-line of that kind. An offer then requests only those kinds, or both
+	// without mids.
+	//
+	// Receive may be called before or after the negotiation. Only one peer feeds a publication: a later Receive of
+	// the same publication by the same owner takes it over without a gap for subscribers.
 	Receive(pub PublicationID, src Source, mids ...string) error
-	// Send forwards a publication to the client from the next negotiation on. The
-	// publication need not have media, or even exist on this node, yet. The zero id
-	// stands for one that is not known yet: its m-lines are negotiated and carry
-	// nothing, or the Placeholder. On a negotiated peer Send takes the m-lines that
-	// Drop has freed at once, without another negotiation (dialects/spreed/PROTOCOL.md 14.5); where
-	// that does not do, PeerNegotiate is told. Sent again, it ends the tracks that o
-	// leaves out, and begins those that it has besides.
+	// Send forwards a publication to the client, starting with the next negotiation. The publication need not have
+	// media yet, or even exist on this node. The zero id stands for a publication that is not known yet: its
+	// m-lines are negotiated and carry nothing, or the Placeholder.
+	//
+	// On a negotiated peer, Send immediately reuses m-lines that Drop has freed, without renegotiation
+	// (dialects/spreed/PROTOCOL.md 14.5). If they are not sufficient, the peer emits PeerNegotiate. Calling Send
+	// again for the same publication stops the tracks that o omits and starts those that it adds.
 	Send(pub PublicationID, o SendOptions) error
-	// Drop ends what Receive or Send began.
+	// Drop stops receiving or sending a publication.
 	Drop(pub PublicationID) error
-	// Prefer chooses what is sent of a publication, without another negotiation.
+	// Prefer selects the tracks and the layer that are sent of a publication, without renegotiation.
 	Prefer(pub PublicationID, w LayerWish) error
-	// Limit changes MaxBitrate of the options, in bit/s; 0: the engine's own limit. The
-	// client is told by REMB at once, and by b= lines in the next negotiation. The
-	// room's limit holds in any case.
+	// Limit changes PeerOptions.MaxBitrate, in bit/s; 0 selects the engine's own limit. The client is notified
+	// immediately by REMB, and by b= lines in the next negotiation. The room's limit always applies.
 	Limit(bps int) error
 
-	// Offer makes an offer with everything that Receive, Send and Channels ask for.
-	// The next call must be Accept.
+	// Offer creates an offer with all media and data channels requested by Receive, Send and Channels. The next
+	// call must be Accept.
 	Offer(ctx context.Context) (SDP, error)
-	// Answer takes the client's offer and answers it. Sent publications take the
-	// first free m-line of their kind on which the client receives.
+	// Answer applies the client's offer and returns the answer. Each sent track uses the first free m-line of its
+	// kind on which the client receives.
 	Answer(ctx context.Context, offer SDP) (SDP, error)
-	// Accept takes the client's answer.
+	// Accept applies the client's answer.
 	Accept(ctx context.Context, answer SDP) error
-	// AddCandidate adds a candidate of the client's; one that comes before the
-	// description it belongs to is kept, up to a bound.
+	// AddCandidate adds a remote ICE candidate. A limited number of candidates that arrive before their SDP are
+	// buffered.
 	AddCandidate(ctx context.Context, c Candidate) error
-	// Message sends on a data channel. Unavailable: the channel is not open, or the
-	// client has not read earlier messages; a retry may succeed. BadRequest: the message exceeds
-	// the client's maximum message size.
+	// Message sends on a data channel. It returns Unavailable if the channel is not open or the client has not
+	// read earlier messages; a retry may succeed. It returns BadRequest if the message exceeds the client's
+	// maximum message size.
 	Message(label string, text bool, data []byte) error
-	// Close ends the peer. It is idempotent, and no event comes after it returned.
+	// Close closes the peer. It is idempotent, and no event is emitted after it returns.
 	Close() error
 }
 
-// A Restarter is a Peer that can look for a new way to its client without giving
-// up what it has agreed on with it: a restart of ICE (RFC 8839, 4.4.3.1.1). The
-// next call must be Accept, as after an Offer.
+// A Restarter is a Peer that supports an ICE restart (RFC 8839, 4.4.3.1.1), which finds a new candidate pair and
+// keeps the negotiated media. After Restart, as after Offer, the next call must be Accept.
 type Restarter interface {
 	Restart(ctx context.Context) (SDP, error)
 }

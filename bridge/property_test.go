@@ -9,12 +9,12 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// TestRandomCommands has people do whatever comes to their minds and demands that
-// these invariants hold: what a session was told, replayed
-// over its snapshot, is what a fresh snapshot says; no event names what the session
-// does not know; private messages and the room behind the waiting room are seen by
-// nobody else; nobody may more than was granted; and after all have left, nothing
-// remains.
+// TestRandomCommands sends random commands and checks these invariants:
+//   - A session's events, replayed over its snapshot, equal a fresh snapshot.
+//   - No event refers to an object that the session does not know.
+//   - Private messages reach only their recipients, and waiting participants see nothing of the room.
+//   - No participant has more permissions than were granted.
+//   - No state remains after all participants have left.
 func TestRandomCommands(t *testing.T) {
 	const steps = 500
 	for seed := range bridgetest.Seeds(60) {
@@ -27,7 +27,7 @@ func TestRandomCommands(t *testing.T) {
 				})
 				left, err := local.Leftovers(ctx(t), "r")
 				if err != nil || left != "" {
-					t.Errorf("there is left: %s, %v", left, err)
+					t.Errorf("state remains in the empty room: %s, %v", left, err)
 				}
 				equal(t, "sessions are left", local.Holds(), 0)
 			})

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// quotaTime is for how long a Quota counts, and maxCounted how many users and addresses.
+// quotaTime is the counting window of a Quota. maxCounted limits the users and addresses that it tracks.
 const (
 	quotaTime  = time.Minute
 	maxCounted = 100_000
 )
 
-// Quota bounds how often one user, or one address, may have a server do something within a
-// minute that costs others, whatever the number of connections. It may be used by many.
+// Quota limits how often one user or one address may perform an expensive operation per minute, across all its
+// connections. It is safe for concurrent use.
 type Quota struct {
 	what string
 	most int
@@ -22,13 +22,13 @@ type Quota struct {
 	count map[banKey]int
 }
 
-// NewQuota allows most times a minute. What names the thing, and the key of the
-// configuration that changes the limit: it is told to who has used it up.
+// NewQuota allows most operations per minute. The what argument appears in the error for clients; it names the
+// operation and the configuration key that changes the limit.
 func NewQuota(most int, what string) *Quota {
 	return &Quota{what: what, most: most, count: map[banKey]int{}}
 }
 
-// Take counts one more. TooMany: there have been enough.
+// Take counts one operation. It returns TooMany if the quota is exhausted.
 func (q *Quota) Take(who Maker) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -36,7 +36,7 @@ func (q *Quota) Take(who Maker) error {
 		q.since = now
 		clear(q.count)
 	}
-	keys := keysOf(Participant{User: who.User, Remote: who.Remote})
+	keys := allBanKeys(Participant{User: who.User, Remote: who.Remote})
 	for _, k := range keys {
 		if q.count[k] >= q.most {
 			return Errorf(TooMany, "rate limit exceeded: more than %d per minute: %s", q.most, q.what)

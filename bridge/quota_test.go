@@ -10,8 +10,8 @@ import (
 	"dragoman/bridge"
 )
 
-// One client does not get more by more connections, or by another address, and does not
-// use up what others may.
+// A client cannot raise its quota with more connections or another address, and does not consume the quota of
+// others.
 func TestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := bridge.NewQuota(2, "tickets (limits.tickets)")
@@ -32,12 +32,12 @@ func TestQuota(t *testing.T) {
 			{at("", "192.0.2.4"), 0},
 		} {
 			err := q.Take(c.who)
-			code(t, err, c.want)
+			expectCode(t, err, c.want)
 			if c.want != 0 && !strings.Contains(bridge.MessageOf(err), "limits.tickets") {
-				t.Errorf("told %q", bridge.MessageOf(err))
+				t.Errorf("message = %q, want the configuration key in it", bridge.MessageOf(err))
 			}
 		}
 		time.Sleep(time.Minute) // synctest
-		code(t, q.Take(at("ann", "192.0.2.1")), 0)
+		expectCode(t, q.Take(at("ann", "192.0.2.1")), 0)
 	})
 }

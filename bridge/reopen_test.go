@@ -10,7 +10,7 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// claimsOf are what a node would claim for the members of a state.
+// claimsOf returns the claims that a node would make for the members of a state.
 func claimsOf(s bridge.State) (claims []bridge.Claim) {
 	for i, m := range s.Members {
 		c := bridge.Claim{Seat: uint32(i + 1), Member: m, Since: time.Now()}
@@ -24,8 +24,8 @@ func claimsOf(s bridge.State) (claims []bridge.Claim) {
 	return claims
 }
 
-// TestRebirth: a room that is surrendered and opened on another node is the same.
-func TestRebirth(t *testing.T) {
+// A room that is handed over and reopened on another node has the same state.
+func TestHandOverAndReopen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newScene(t, bridge.Spec{ID: "r", KeepChat: 3, Limit: time.Hour, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		bad := c.Enter("Bad", bridge.Speaker)
@@ -38,7 +38,7 @@ func TestRebirth(t *testing.T) {
 			bridge.Lock{On: true},
 			bridge.Record{On: true},
 		} {
-			code(t, c.mo.Try(cmd), 0)
+			expectCode(t, c.mo.Try(cmd), 0)
 		}
 		before, err := c.HandOver(ctx(t), "r")
 		if err != nil {
@@ -47,11 +47,11 @@ func TestRebirth(t *testing.T) {
 		for _, m := range []*bridgetest.Member{c.mo, c.ann} {
 			for _, e := range m.Unread() {
 				if _, ended := e.(bridge.Ended); ended {
-					t.Error("somebody was told of an end")
+					t.Error("a member received Ended during the handover")
 				}
 			}
 		}
-		code(t, c.ann.Try(bridge.RaiseHand{Up: true}), bridge.Closed)
+		expectCode(t, c.ann.Try(bridge.RaiseHand{Up: true}), bridge.Closed)
 		time.Sleep(time.Second) // in a synctest bubble
 
 		other := bridge.NewLocal(bridge.LocalConfig{})
@@ -59,12 +59,12 @@ func TestRebirth(t *testing.T) {
 		if err := other.Reopen(before); err != nil {
 			t.Fatal(err)
 		}
-		code(t, other.Reopen(before), bridge.Exists)
-		trunk := bridge.NewNodeQueue(0)
+		expectCode(t, other.Reopen(before), bridge.Exists)
+		queue := bridge.NewNodeQueue(0)
 		claims := claimsOf(before)
 		claims[0].Recording = true
 		claims[2].Subscriptions = []bridge.Subscription{{ID: c.cam, Layer: "q"}}
-		after, links, err := other.ClaimMembers(ctx(t), "r", trunk, claims)
+		after, links, err := other.ClaimMembers(ctx(t), "r", queue, claims)
 		if err != nil || slices.Contains(links, nil) {
 			t.Fatalf("links %v, %v", links, err)
 		}
@@ -86,63 +86,63 @@ func TestRebirth(t *testing.T) {
 		if after.Version <= before.Version {
 			t.Errorf("version %d after %d", after.Version, before.Version)
 		}
-		if words := carried(must(trunk.Take())); !slices.Equal(words, []string{"Wanted[2]"}) {
+		if words := describeMessages(must(queue.Take())); !slices.Equal(words, []string{"Wanted[2]"}) {
 			t.Errorf("carries %q", words)
 		}
-		// What was said there is not said again.
-		code(t, links[0].Do(ctx(t), bridge.Say{ID: before.Chat[0].ID, Text: "one"}), 0)
-		equal(t, "carries", len(carried(must(trunk.Take()))), 0)
-		// Bob, who had no stream, stays silenced.
+		// A message from before the handover is not delivered again.
+		expectCode(t, links[0].Do(ctx(t), bridge.Say{ID: before.Chat[0].ID, Text: "one"}), 0)
+		equal(t, "carries", len(describeMessages(must(queue.Take()))), 0)
+		// Bob, who had no stream, stays force-muted.
 		p := bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}
-		code(t, links[2].Do(ctx(t), bridge.Publish{Publication: p}), 0)
-		for _, parcel := range must(trunk.Take()) {
-			if e, ok := parcel.Event.(bridge.Published); ok && e.Pub.Audio != bridge.ForceMuted {
+		expectCode(t, links[2].Do(ctx(t), bridge.Publish{Publication: p}), 0)
+		for _, message := range must(queue.Take()) {
+			if e, ok := message.Event.(bridge.Published); ok && e.Pub.Audio != bridge.ForceMuted {
 				t.Errorf("published %+v", e.Pub)
 			}
 		}
 		_, err = other.Join(ctx(t), bridge.JoinRequest{Room: "r", Secret: "s"})
-		code(t, err, bridge.RoomLocked)
-		// Nobody reads the trunk any more: the seats are kept for a while.
-		code(t, other.AbandonNodeQueue(ctx(t), "r", trunk, time.Minute), 0)
+		expectCode(t, err, bridge.RoomLocked)
+		// The node queue is abandoned: its members are kept for the grace period.
+		expectCode(t, other.AbandonNodeQueue(ctx(t), "r", queue, time.Minute), 0)
 		now, _, err := other.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), nil)
-		code(t, err, 0)
+		expectCode(t, err, 0)
 		equal(t, "away", now.Members[1].Participant.Away, true)
 		// The same claims again change nothing; older ones are refused.
 		again := bridge.NewNodeQueue(0)
 		_, _, err = other.ClaimMembers(ctx(t), "r", again, claims)
-		code(t, err, 0)
-		equal(t, "carries", len(carried(must(again.Take()))), 1)
+		expectCode(t, err, 0)
+		equal(t, "carries", len(describeMessages(must(again.Take()))), 1)
 		claims[1].Since = claims[1].Since.Add(-time.Second)
 		_, links, err = other.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), claims[1:2])
-		code(t, err, 0)
+		expectCode(t, err, 0)
 		if links[0] != nil {
-			t.Error("an old claim was taken")
+			t.Error("an outdated claim was accepted")
 		}
 	})
 }
 
-func must(parcels []bridge.NodeMessage, _ error) []bridge.NodeMessage { return parcels }
+func must(messages []bridge.NodeMessage, _ error) []bridge.NodeMessage { return messages }
 
-// TestAbsorb: what two rooms kept becomes one, in the order of time.
-func TestAbsorb(t *testing.T) {
+// The chat and documents of two instances of a room are merged, the chat in time order.
+func TestMergeRoomInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := bridgetest.NewRoom(t, bridge.Spec{ID: "r", KeepChat: 9}), bridgetest.NewRoom(t, bridge.Spec{ID: "r", KeepChat: 9})
 		ann, bob := a.Enter("Ann", bridge.Moderator), b.Enter("Bob", bridge.Moderator)
 		say := func(m *bridgetest.Member, text string) {
 			time.Sleep(time.Second) // in a synctest bubble
-			code(t, m.Try(bridge.Say{ID: bridge.NewMessageID(), Text: text}), 0)
+			expectCode(t, m.Try(bridge.Say{ID: bridge.NewMessageID(), Text: text}), 0)
 		}
 		say(ann, "1")
 		say(bob, "2")
 		say(ann, "3")
-		code(t, bob.Try(bridge.PutDoc{Key: "k", Value: []byte("new")}), 0)
+		expectCode(t, bob.Try(bridge.PutDoc{Key: "k", Value: []byte("new")}), 0)
 		s, err := b.HandOver(ctx(t), "r")
 		if err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
 			_, _, err := a.ClaimLocalMembers(ctx(t), "r", nil, nil, &s, nil)
-			code(t, err, 0)
+			expectCode(t, err, 0)
 		}
 		now, _, err := a.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), nil)
 		if err != nil {
@@ -155,7 +155,7 @@ func TestAbsorb(t *testing.T) {
 		equal(t, "chat", text, "123")
 		equal(t, "docs", len(now.Docs), 1)
 		_, err = a.HandOver(ctx(t), "x")
-		code(t, err, bridge.NotFound)
+		expectCode(t, err, bridge.NotFound)
 		equal(t, "rooms", len(a.Rooms()), 1)
 	})
 }

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// detach hands a session's seat to a caretaker.
-func (h *heldSeat) detach(ctx context.Context, s *Session, grace time.Duration) ResumeToken {
+// detach releases the state from its session and starts runDetached.
+func (h *sessionState) detach(ctx context.Context, s *Session, grace time.Duration) ResumeToken {
 	if !h.heldBy(s) {
 		return ""
 	}
-	away := &absence{token: newResumeToken(), stop: make(chan struct{}), done: make(chan struct{})}
+	away := &detachment{token: newResumeToken(), stop: make(chan struct{}), done: make(chan struct{})}
 	h.mu.Lock()
 	h.holder, h.memo, h.away = nil, s.Memo, away
 	h.mu.Unlock()
@@ -19,7 +19,7 @@ func (h *heldSeat) detach(ctx context.Context, s *Session, grace time.Duration) 
 		return ""
 	}
 	wake := make(chan struct{}, 1)
-	h.out.rewake(wake)
+	h.out.setWakeChannel(wake)
 	if !h.local.watchDetached(h, away, wake) {
 		_ = h.leave(ctx, ByLoss)
 		return ""
@@ -27,14 +27,13 @@ func (h *heldSeat) detach(ctx context.Context, s *Session, grace time.Duration) 
 	return away.token
 }
 
-// watch is the caretaker: it enforces for a client that is away. It ends with the
-// seat, or when the client comes back.
-func (h *heldSeat) watch(ctx context.Context, away *absence, wake <-chan struct{}) {
+// runDetached enforces events while the client is away. It returns when the membership ends or the client resumes.
+func (h *sessionState) runDetached(ctx context.Context, away *detachment, wake <-chan struct{}) {
 	defer close(away.done)
 	for {
 		select {
 		case <-wake:
-			if _, err := h.drain(ctx, worthKeeping); err != nil {
+			if _, err := h.drain(ctx, keepWhileDetached); err != nil {
 				return
 			}
 		case <-away.stop:
@@ -46,60 +45,59 @@ func (h *heldSeat) watch(ctx context.Context, away *absence, wake <-chan struct{
 	}
 }
 
-// worthKeeping reports whether an event is kept for a client that is away: how its
-// peers are is in no snapshot. What came over their data channels nobody will
-// answer.
-func worthKeeping(e Event) bool {
+// keepWhileDetached reports whether an event stays queued for a client that is away. Peer states do, because no
+// snapshot contains them. Data channel messages do not, because no handler would respond to them.
+func keepWhileDetached(e Event) bool {
 	_, ok := peerOf(e)
 	_, message := e.(PeerMessage)
 	return ok && !message
 }
 
-// resume gives the seat to a new session.
-func (h *heldSeat) resume(ctx context.Context, away *absence) (*Session, error) {
+// resume attaches the state to a new session.
+func (h *sessionState) resume(ctx context.Context, away *detachment) (*Session, error) {
 	close(away.stop)
 	<-away.done
 	retaker, ok := h.link.(Resumer)
 	if !ok {
 		_ = h.leave(ctx, ByLoss)
-		return nil, errNoSeat()
+		return nil, errNoMember()
 	}
 	at, err := retaker.Retake(ctx, h.out)
-	for _, e := range h.out.outdated() {
+	for _, e := range h.out.takeDiscarded() {
 		h.enforce(e)
 	}
 	if err != nil {
 		_ = h.leave(ctx, ByLoss)
 		if CodeOf(err) == Closed || CodeOf(err) == Lagged {
-			return nil, errNoSeat()
+			return nil, errNoMember()
 		}
 		return nil, err
 	}
-	s := &Session{Link: h.link, At: at, hold: h}
-	h.out.rewake(make(chan struct{}, 1))
+	s := &Session{Link: h.link, At: at, state: h}
+	h.out.setWakeChannel(make(chan struct{}, 1))
 	h.mu.Lock()
 	over := h.over
 	h.holder, h.away, s.Memo, h.memo = s, nil, h.memo, nil
 	h.waiting = at.Waiting
 	h.mu.Unlock()
 	if over {
-		return nil, errNoSeat()
+		return nil, errNoMember()
 	}
-	h.permit(at.Self.Can)
+	h.applyPermissions(at.Self.Can)
 	h.applyAudiences(at)
 	return s, nil
 }
 
-// Release gives up a session that was left by Detach, for a client that takes its seat
-// again on another node: see JoinRequest.Again. Its peers are closed; the seat stays as
-// it is until it is taken, or its grace time has passed. NotFound: it is gone.
+// Release frees a detached session whose client resumes on another node; see JoinRequest.Again. It closes the
+// peers. The member stays in the room until it is resumed or its grace period ends. Release returns NotFound if
+// the session no longer exists.
 func (l *Local) Release(token ResumeToken) (RoomID, ParticipantID, error) {
 	l.mu.Lock()
 	h := l.away[token]
 	delete(l.away, token)
 	l.mu.Unlock()
 	if h == nil {
-		return "", ParticipantID{}, errNoSeat()
+		return "", ParticipantID{}, errNoMember()
 	}
 	l.count.detached.Add(-1)
 	h.mu.Lock()
@@ -111,14 +109,14 @@ func (l *Local) Release(token ResumeToken) (RoomID, ParticipantID, error) {
 	return h.room, h.self, nil
 }
 
-// Resume takes a seat again that was left by Detach. NotFound: it is gone.
+// Resume resumes a detached session. It returns NotFound if the session no longer exists.
 func (l *Local) Resume(ctx context.Context, token ResumeToken) (*Session, error) {
 	l.mu.Lock()
 	h := l.away[token]
 	delete(l.away, token)
 	l.mu.Unlock()
 	if h == nil {
-		return nil, errNoSeat()
+		return nil, errNoMember()
 	}
 	l.count.detached.Add(-1)
 	h.mu.Lock()
@@ -127,24 +125,23 @@ func (l *Local) Resume(ctx context.Context, token ResumeToken) (*Session, error)
 	return h.resume(ctx, away)
 }
 
-// watchDetached has a caretaker watch a held seat.
-func (l *Local) watchDetached(h *heldSeat, away *absence, wake chan struct{}) bool {
+// watchDetached registers a detached session and starts its runDetached goroutine.
+func (l *Local) watchDetached(h *sessionState, away *detachment, wake chan struct{}) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, held := l.holds[h]; l.closed || !held {
+	if _, held := l.sessions[h]; l.closed || !held {
 		return false
 	}
 	l.away[away.token] = h
 	l.count.detached.Add(1)
-	l.tasks.Go(func() { h.watch(l.ctx, away, wake) })
+	l.tasks.Go(func() { h.runDetached(l.ctx, away, wake) })
 	return true
 }
 
-// Detach keeps the seat and its peers for the grace time without the client. What
-// it holds is enforced meanwhile, and the others are told that it is Away. The
-// token takes the seat again, once; the session cannot be used any more. The
-// token is empty when there is no seat to keep, or no time to keep it for: then
-// the session has left.
+// Detach keeps the membership and its peers for the grace period while the client is disconnected. Room events are
+// still enforced on the peers, and the others see the participant as Away. The session cannot be used afterwards;
+// the returned token resumes it once. If the membership has ended or grace is not positive, the session leaves and
+// the token is empty.
 func (s *Session) Detach(ctx context.Context, grace time.Duration) ResumeToken {
-	return s.hold.detach(ctx, s, grace)
+	return s.state.detach(ctx, s, grace)
 }

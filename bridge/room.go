@@ -13,51 +13,51 @@ import (
 // idle.
 type room struct {
 	id    RoomID
-	spec  Spec // settings as they are now; Secrets and Attrs are never changed in place
+	spec  Spec // current settings; Secrets and Attrs are never modified in place
 	log   *slog.Logger
 	count *counters
 
-	requests chan request  // bounded: who posts too much waits
-	quit     chan struct{} // closed when the room is over and nobody finds it any more
-	idle     atomic.Bool   // nobody is in it, or waits
+	requests chan request  // bounded; senders block when it is full
+	quit     chan struct{} // closed when the room has ended and is unregistered
+	idle     atomic.Bool   // no participant is inside or waiting
 
-	version   uint64 // of what was told
-	door      uint64 // counts changes of secrets
-	members   map[ParticipantID]*member
-	order     []*member // the same, oldest first
-	pubs      map[PublicationID]*publication
-	pubOrder  []*publication
-	docs      map[string]Doc
-	docBytes  int
-	chat      []Said // kept messages, oldest first
-	said      uint64 // messages to everybody, ever
-	chatBytes int
-	recent    []Said     // see AppendRecent
-	gone      []Departed // changed only by what makes another one of it
-	banned    map[banKey]struct{}
-	bans      int                 // people who were banned; each may be known by several keys
-	sent      map[banKey]struct{} // who was put into the waiting room, and waits there whenever it comes
-	inside    int                 // members that count: neither hidden nor waiting
-	waiting   int                 // members that wait
+	version        uint64 // incremented for each event
+	secretsVersion uint64 // counts changes of secrets
+	members        map[ParticipantID]*member
+	order          []*member // the members, oldest first
+	pubs           map[PublicationID]*publication
+	pubOrder       []*publication
+	docs           map[string]Doc
+	docBytes       int
+	chat           []Said // stored messages, oldest first
+	chatCount      uint64 // number of public messages since the room was created
+	chatBytes      int
+	recent         []Said     // see AppendRecent
+	gone           []Departed // shared with snapshots; existing elements are never modified
+	banned         map[banKey]struct{}
+	bans           int                 // number of banned participants; each may have several keys
+	sentToWaiting  map[banKey]struct{} // participants moved to the waiting room; they wait again when they rejoin
+	inside         int                 // members that are neither hidden nor waiting
+	waiting        int                 // members in the waiting room
 
-	made      Maker // never changes
+	creator   Maker // never changes
 	created   time.Time
-	joined    time.Time // the first join ever
-	youngest  time.Time // the last one
+	firstJoin time.Time // time of the first join
+	lastJoin  time.Time // time of the latest join
 	locked    bool
-	recorder  *member // who records; may have been removed by the time it is asked
+	recorder  *member // the recording member; may already have been removed
 	recording bool
 	speaker   ParticipantID
 
-	clock clock
-	over  bool   // ended by a command or a timer
-	why   Reason // of the end
-	slow  []*member
+	deadlines deadlines
+	over      bool   // ended by a command or a timer
+	why       Reason // why the room ended
+	slow      []*member
 
-	past       *archive              // where the chat is kept for the next process; nil: nowhere
-	rest       func(context.Context) // what who gave the command has to do after it; nil: nothing
-	dirty      bool                  // the estate has changed
-	handedOver bool                  // goes on elsewhere: nobody is told of the end
+	chatArchive *archive              // persists the chat; may be nil
+	followUp    func(context.Context) // slow work that the command's caller runs after the loop has responded; may be nil
+	dirty       bool                  // the ReplicatedSettings have changed
+	handedOver  bool                  // the room continues on another node, so members receive no Ended
 
 	reopened    bool          // taken over from another node
 	absentMutes []absentMute  // oldest first
@@ -67,48 +67,46 @@ type room struct {
 	unsaved     bool          // the checkpoint has changed
 }
 
-// member is a seat in a room.
+// member is the room's state for one participant.
 type member struct {
 	Participant
-	out      *Outbox
-	maxRole  Role        // what the gate granted at most; NoRole: no limit
-	extra    Permissions // what the gate granted above any role
-	waiting  bool        // in the waiting room
-	admitted bool        // may Enter
-	silenced forcedMutes
-	lastSaid MessageID
-	since    time.Time // when its client took the seat
-	expected bool      // its node is on the way with it
-	pubs     int
-	of       ParticipantID // whose hidden seat it is; zero: nobody's
-	score    int           // of the connection; -1: not known
-	kick     Kicked        // what it was told when it was thrown out
+	out        *Outbox
+	maxRole    Role        // highest role that the gate allows; NoRole: no limit
+	extra      Permissions // permissions that the gate granted in addition to any role
+	waiting    bool        // in the waiting room
+	admitted   bool        // may Enter
+	forceMuted forcedMutes
+	lastSaid   MessageID
+	since      time.Time // when the client's current connection joined
+	expected   bool      // reserved, but not yet claimed by its node
+	pubs       int
+	parent     ParticipantID // the participant that this hidden member belongs to; may be zero
+	score      int           // connection quality; -1: unknown
+	kick       Kicked        // the event that it received when it was kicked
 
 	congestion congestion
 }
 
-// publication is a stream and who receives it.
+// publication is a stream with its subscribers.
 type publication struct {
 	Publication
-	owner    *member
-	watchers map[*member]string // the layer that each wants; empty: none, or not said
-	wanted   string             // the highest of them, as told to the owner
+	owner       *member
+	subscribers map[*member]string // the layer that each subscriber wants; empty: none or unspecified
+	wanted      string             // the highest wanted layer, as last sent to the owner
 }
 
-// request is one thing for the loop to do: a member's command, or code of this
-// package.
+// request is one unit of work for the room loop: a member's command or a function.
 type request struct {
 	from *member
 	cmd  Command
 	call func(*room) error
-	done chan answer // capacity 1: answering never blocks
+	done chan response // capacity 1, so responding never blocks
 }
 
-// answer is how a request was served. What is slow is left to the goroutine that
-// waits for it.
-type answer struct {
-	err  error
-	rest func(context.Context) // may be nil
+// response is the result of a request. Slow follow-up work runs in the goroutine that waits for it.
+type response struct {
+	err      error
+	followUp func(context.Context) // may be nil
 }
 
 // end makes the loop stop after the current request.
@@ -118,38 +116,37 @@ func (r *room) end(why Reason) {
 	}
 }
 
-// do posts a request and waits until it was served. A room that is over answers
-// Closed.
+// do sends a request to the loop and waits for the response. It returns Closed if the room has ended.
 func (r *room) do(ctx context.Context, l request) error {
 	if err := ctx.Err(); err != nil {
-		return interrupted(err)
+		return errInterrupted(err)
 	}
-	l.done = make(chan answer, 1)
+	l.done = make(chan response, 1)
 	select {
 	case r.requests <- l:
 	case <-r.quit:
 		return errRoomOver()
 	case <-ctx.Done():
-		return interrupted(ctx.Err())
+		return errInterrupted(ctx.Err())
 	}
 	select {
 	case a := <-l.done:
 		return a.finish(ctx)
 	case <-r.quit:
 		select {
-		case a := <-l.done: // it was served last
+		case a := <-l.done: // the request was served just before the room ended
 			return a.finish(ctx)
 		default:
 			return errRoomOver()
 		}
 	case <-ctx.Done():
-		return interrupted(ctx.Err())
+		return errInterrupted(ctx.Err())
 	}
 }
 
-// ask runs f in the loop of a room and returns what it says. Who gives up before it
-// has run gets nothing: it may run yet.
-func ask[T any](ctx context.Context, r *room, f func(*room) (T, error)) (T, error) {
+// callRoom runs f in the room loop and returns its result. If ctx is done first, it returns the zero value and an
+// error, and f may still run later.
+func callRoom[T any](ctx context.Context, r *room, f func(*room) (T, error)) (T, error) {
 	var said, nothing T
 	err := r.do(ctx, request{call: func(r *room) (err error) {
 		said, err = f(r)
@@ -161,91 +158,91 @@ func ask[T any](ctx context.Context, r *room, f func(*room) (T, error)) (T, erro
 	return said, nil
 }
 
-// finish does the rest, even if ctx has ended: the room has done its part.
-func (a answer) finish(ctx context.Context) error {
-	if a.rest != nil {
-		a.rest(context.WithoutCancel(ctx))
+// finish runs the follow-up work even if ctx is done, because the room has already applied the command.
+func (a response) finish(ctx context.Context) error {
+	if a.followUp != nil {
+		a.followUp(context.WithoutCancel(ctx))
 	}
 	return a.err
 }
 
 func errRoomOver() error { return Errorf(Closed, "the room has ended") }
 
-// interrupted is the answer to one who did not wait for an answer.
-func interrupted(cause error) error {
+// errInterrupted returns the error for a caller whose context ended before the room responded.
+func errInterrupted(cause error) error {
 	return &Error{Code: Unavailable, Msg: "the room did not answer in time", Err: cause}
 }
 
-// tell pushes an event to everybody who is in: not to those who wait.
-func (r *room) tell(e Event) { r.tellSome(e, nil) }
+// broadcast sends an event to all members except waiting ones.
+func (r *room) broadcast(e Event) { r.broadcastIf(e, nil) }
 
-// tellOthers pushes an event to everybody who is in, but for one.
-func (r *room) tellOthers(not *member, e Event) {
-	r.tellSome(e, func(m *member) bool { return m != not })
+// broadcastExcept is like broadcast, but skips one member.
+func (r *room) broadcastExcept(not *member, e Event) {
+	r.broadcastIf(e, func(m *member) bool { return m != not })
 }
 
-// tellSome pushes an event to those who are in and match; nil: to all of them.
-func (r *room) tellSome(e Event, match func(*member) bool) {
+// broadcastIf sends an event to the members that match and are not waiting. A nil match selects all of them.
+func (r *room) broadcastIf(e Event, match func(*member) bool) {
 	r.version++
 	key := e.key()
-	// A node gets the event for all its seats or for none, whenever its link breaks.
+	// One message per node: if its link breaks, either all of its members get the event or none does.
 	remote := map[*NodeQueue][]uint32{}
 	for _, m := range r.order {
-		switch t := m.out.trunk; {
+		switch t := m.out.nodeQueue; {
 		case m.waiting || match != nil && !match(m):
 		case t != nil && !m.out.Over():
-			remote[t] = append(remote[t], m.out.seat)
+			remote[t] = append(remote[t], m.out.slot)
 		case !m.out.push(e, key, r.version):
 			r.slow = append(r.slow, m)
 		}
 	}
-	for t, seats := range remote {
-		t.push(seats, e, key, r.version)
+	for t, slots := range remote {
+		t.push(slots, e, key, r.version)
 	}
 }
 
-// tellOne pushes an event to one member, waiting or not.
-func (r *room) tellOne(m *member, e Event) {
+// sendTo sends an event to one member, even if it is waiting.
+func (r *room) sendTo(m *member, e Event) {
 	r.version++
 	if !m.out.push(e, e.key(), r.version) {
 		r.slow = append(r.slow, m)
 	}
 }
 
-// changed tells what is different about a participant to those who know it.
-func (r *room) changed(m *member, what ChangeMask, by ParticipantID) {
+// announceChange sends a participant's new state to the members that can see the participant.
+func (r *room) announceChange(m *member, what ChangeMask, by ParticipantID) {
 	e := Changed{P: m.Participant, Changes: what, By: by}
 	switch {
 	case m.waiting:
-		r.tellOne(m, e)
+		r.sendTo(m, e)
 		if !m.admitted {
-			r.knocked(m, false)
+			r.announceWaiting(m, false)
 		}
 	case m.Kind.Hidden():
-		r.tellOne(m, e)
+		r.sendTo(m, e)
 	default:
-		r.tell(e)
+		r.broadcast(e)
 	}
 }
 
-// by is how a member is named as the cause of something: hidden ones are not.
-func (m *member) by() ParticipantID {
+// actorID returns the id for an event's By field. It is zero for a hidden member.
+func (m *member) actorID() ParticipantID {
 	if m.Kind.Hidden() {
 		return ParticipantID{}
 	}
 	return m.ID
 }
 
-// byTo is the same towards one member: who waits knows nobody.
-func (m *member) byTo(t *member) ParticipantID {
+// actorIDFor is actorID for an event sent to t. It is zero if t is waiting, because t knows no participants.
+func (m *member) actorIDFor(t *member) ParticipantID {
 	if t.waiting {
 		return ParticipantID{}
 	}
-	return m.by()
+	return m.actorID()
 }
 
-// find returns somebody who is in.
-func (r *room) find(id ParticipantID) (*member, error) {
+// findMember returns a member that is not waiting, or NotFound.
+func (r *room) findMember(id ParticipantID) (*member, error) {
 	m := r.members[id]
 	if m == nil || m.waiting {
 		return nil, Errorf(NotFound, "there is no such participant")
@@ -253,7 +250,7 @@ func (r *room) find(id ParticipantID) (*member, error) {
 	return m, nil
 }
 
-// findAll returns everybody named, or for no names all who match.
+// findAll returns the members with the given ids or, without ids, all visible members that match.
 func (r *room) findAll(ids []ParticipantID, match func(*member) bool) ([]*member, error) {
 	if len(ids) == 0 {
 		var all []*member
@@ -266,7 +263,7 @@ func (r *room) findAll(ids []ParticipantID, match func(*member) bool) ([]*member
 	}
 	all := make([]*member, 0, len(ids))
 	for _, id := range ids {
-		m, err := r.find(id)
+		m, err := r.findMember(id)
 		if err != nil {
 			return nil, err
 		}
@@ -277,8 +274,8 @@ func (r *room) findAll(ids []ParticipantID, match func(*member) bool) ([]*member
 	return all, nil
 }
 
-// may answers Forbidden to one who waits or lacks a permission.
-func (m *member) may(want Permissions) error {
+// checkPermission returns Forbidden if the member is waiting or lacks a permission.
+func (m *member) checkPermission(want Permissions) error {
 	if m.waiting {
 		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
 	}
@@ -288,23 +285,24 @@ func (m *member) may(want Permissions) error {
 	return nil
 }
 
-// clock is what a room waits for. A zero time is not waited for.
-type clock struct {
+// deadlines holds a room's timers. A zero time is inactive.
+type deadlines struct {
 	ends   time.Time // the end of the room, if it has one
-	warn   time.Time // when to say that the end is near
-	empty  time.Time // the end of an empty room
+	warn   time.Time // when to send the next Ending warning
+	empty  time.Time // when the empty room ends
 	away   map[*member]time.Time
 	rejoin time.Time // the end of the wait for room.rejoining
-	armed  time.Time // what the loop's timer is set to
+	armed  time.Time // the time that the loop's timer is set to
 }
 
-// markDirty notes that the estate has changed. Nodes are told when the request is done.
+// markDirty records that the ReplicatedSettings have changed. They are sent to the nodes after the current
+// request.
 func (r *room) markDirty() { r.dirty, r.unsaved = true, true }
 
-// info is the room as it may be known from outside.
+// info returns the public state of the room.
 func (r *room) info() Info {
 	i := r.spec.Info()
-	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.clock.ends
+	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.deadlines.ends
 	i.Recording, i.Created, i.Speaker = r.recording, r.created, r.speaker
 	return i
 }
@@ -312,16 +310,16 @@ func (r *room) info() Info {
 // isHiddenClient reports whether a member is a hidden client, as opposed to a service of this
 // server or a visible participant's second membership. A service has a role limit and no user.
 func (m *member) isHiddenClient() bool {
-	return m.Kind.Hidden() && m.of.IsZero() && (m.maxRole == NoRole || m.User != "")
+	return m.Kind.Hidden() && m.parent.IsZero() && (m.maxRole == NoRole || m.User != "")
 }
 
 // seesHidden reports whether a member is a moderating service of this server. No client sees
 // hidden participants, whatever its role.
 func (m *member) seesHidden() bool {
-	return m.Kind.Hidden() && m.of.IsZero() && !m.isHiddenClient() && m.Can.Has(Kicking)
+	return m.Kind.Hidden() && m.parent.IsZero() && !m.isHiddenClient() && m.Can.Has(Kicking)
 }
 
-// snapshot is the room as m may see it.
+// snapshot returns the room state that m may see.
 func (r *room) snapshot(m *member) Snapshot {
 	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting}
 	if m.waiting {
@@ -351,15 +349,15 @@ func (r *room) snapshot(m *member) Snapshot {
 	return s
 }
 
-// knocked tells those who may admit that somebody waits, or waits no more.
-func (r *room) knocked(m *member, gone bool) {
-	r.tellSome(Knocked{P: m.Participant, Gone: gone}, func(o *member) bool { return o.Can.Has(Admitting) })
+// announceWaiting notifies the members with Admitting that m has entered or left the waiting room.
+func (r *room) announceWaiting(m *member, gone bool) {
+	r.broadcastIf(Knocked{P: m.Participant, Gone: gone}, func(o *member) bool { return o.Can.Has(Admitting) })
 }
 
-// record notes who records, nil for nobody, and tells so.
-func (r *room) record(recorder, by *member) {
+// setRecorder sets the recording member, or nil for none, and broadcasts Recording.
+func (r *room) setRecorder(recorder, by *member) {
 	r.recorder, r.recording = recorder, recorder != nil
-	r.tell(Recording{On: r.recording, By: by.by()})
+	r.broadcast(Recording{On: r.recording, By: by.actorID()})
 }
 
-func errNoSeat() error { return Errorf(NotFound, "the participant is no longer in the room") }
+func errNoMember() error { return Errorf(NotFound, "the participant is no longer in the room") }

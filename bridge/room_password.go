@@ -30,8 +30,8 @@ func CheckRoomPassword(secrets map[Role]Secret, password Secret, defaultRole Rol
 	return nil
 }
 
-// PasswordGap describes who joins without a password although the room has one. It returns ""
-// if the room has no password, or if everyone needs one.
+// PasswordGap describes which clients can join without a password although the room has one. It returns "" if the
+// room has no password, or if everyone needs one.
 func PasswordGap(secured map[Role]bool) string {
 	switch {
 	case secured[Speaker] && secured[Listener]:

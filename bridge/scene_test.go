@@ -25,24 +25,24 @@ func newScene(t *testing.T, s bridge.Spec) *scene {
 	c.bob = c.Enter("Bob", bridge.Speaker)
 	c.lis = c.Enter("Lis", bridge.Listener)
 	c.cam = c.ann.Shares(bridge.Camera)
-	c.quiet()
+	c.drainAll()
 	return c
 }
 
-// quiet forgets what everybody was told so far.
-func (c *scene) quiet() {
+// drainAll discards the events that the members have received so far.
+func (c *scene) drainAll() {
 	for _, m := range []*bridgetest.Member{c.mo, c.ann, c.bob, c.lis} {
 		m.Unread()
 	}
 }
 
-// who returns a member of the scene by name.
-func (c *scene) who(name string) *bridgetest.Member {
+// memberNamed returns a member of the scene by name.
+func (c *scene) memberNamed(name string) *bridgetest.Member {
 	return map[string]*bridgetest.Member{"mo": c.mo, "ann": c.ann, "bob": c.bob, "lis": c.lis}[name]
 }
 
-// told returns the kinds of what a member was told since it was last asked.
-func told(m *bridgetest.Member) string {
+// eventTypes returns the type names of the events that a member received since the last call.
+func eventTypes(m *bridgetest.Member) string {
 	var kinds []string
 	for _, e := range m.Unread() {
 		kinds = append(kinds, strings.TrimPrefix(fmt.Sprintf("%T", e), "bridge."))
@@ -52,10 +52,10 @@ func told(m *bridgetest.Member) string {
 
 func id(m *bridgetest.Member) bridge.ParticipantID { return m.At.Self.ID }
 
-func code(t *testing.T, err error, want bridge.Code) {
+func expectCode(t *testing.T, err error, want bridge.Code) {
 	t.Helper()
 	if got := bridge.CodeOf(err); got != want {
-		t.Fatalf("answered %v (%v), want %v", got, err, want)
+		t.Fatalf("error code = %v (%v), want %v", got, err, want)
 	}
 	if err != nil && bridge.MessageOf(err) == "" {
 		t.Fatalf("%v has no message for users", err)
@@ -71,39 +71,39 @@ func equal[T comparable](t *testing.T, what string, have, want T) {
 
 func ctx(t *testing.T) context.Context { return t.Context() }
 
-// row is one command in a scene: who posts it after which others, how it is
-// answered, and which kinds of events the four are told.
-type row struct {
+// commandCase is one command in a scene: its setup, its sender, the expected error code, and the event types that
+// the four members receive.
+type commandCase struct {
 	name   string
 	spec   bridge.Spec
 	before func(*scene)
 	by     string
 	cmd    func(*scene) bridge.Command
 	want   bridge.Code
-	// What everybody is told, unless there is an exception.
-	told   string
+	// The event types that each member receives, unless except overrides them.
+	events string
 	except map[string]string
 	after  func(*testing.T, *scene)
 }
 
-func run(t *testing.T, rows []row) {
+func runCommandCases(t *testing.T, rows []commandCase) {
 	for _, r := range rows {
 		t.Run(r.name, func(t *testing.T) {
 			c := newScene(t, r.spec)
 			if r.before != nil {
 				r.before(c)
-				c.quiet()
+				c.drainAll()
 			}
-			code(t, c.who(r.by).Try(r.cmd(c)), r.want)
+			expectCode(t, c.memberNamed(r.by).Try(r.cmd(c)), r.want)
 			if r.after != nil {
 				r.after(t, c)
 			}
 			for _, name := range []string{"mo", "ann", "bob", "lis"} {
 				want, ok := r.except[name]
 				if !ok {
-					want = r.told
+					want = r.events
 				}
-				equal(t, name+" was told", told(c.who(name)), want)
+				equal(t, name+"'s events", eventTypes(c.memberNamed(name)), want)
 			}
 		})
 	}

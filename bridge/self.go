@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// AttrGroups is the attribute that lists the chat groups of a participant, one in
-// a line. Only its dialect sets it, when it joins: SetAttrs refuses it.
+// AttrGroups is the attribute that lists a participant's chat groups, one per line. Only the dialect sets it, at
+// the join; SetAttrs refuses it.
 const AttrGroups = "groups"
 
 func (c Rename) apply(r *room, m *member) error {
@@ -16,7 +16,7 @@ func (c Rename) apply(r *room, m *member) error {
 	}
 	if name := SingleLine(c.Name); m.Name != name {
 		m.Name = name
-		r.changed(m, NameChanged, m.by())
+		r.announceChange(m, NameChanged, m.actorID())
 	}
 	return nil
 }
@@ -46,13 +46,13 @@ func (c SetAttrs) apply(r *room, m *member) error {
 	}
 	if !maps.Equal(attrs, m.Attrs) {
 		m.Attrs = attrs
-		r.changed(m, AttrsChanged, m.by())
+		r.announceChange(m, AttrsChanged, m.actorID())
 	}
 	return nil
 }
 
-// in reports whether a member belongs to a chat group.
-func (m *member) in(group string) bool {
+// inGroup reports whether a member belongs to a chat group.
+func (m *member) inGroup(group string) bool {
 	for name := range strings.SplitSeq(m.Attrs[AttrGroups], "\n") {
 		if name == group && group != "" {
 			return true
@@ -63,7 +63,7 @@ func (m *member) in(group string) bool {
 
 func (c RaiseHand) apply(r *room, m *member) error {
 	if c.Up {
-		if err := m.may(RaisingHand); err != nil {
+		if err := m.checkPermission(RaisingHand); err != nil {
 			return err
 		}
 		if r.spec.NoHands {
@@ -71,22 +71,22 @@ func (c RaiseHand) apply(r *room, m *member) error {
 		}
 	}
 	if c.Up == m.Hand.IsZero() {
-		r.setHand(m, c.Up, m.by())
+		r.setHand(m, c.Up, m.actorID())
 	}
 	return nil
 }
 
-// setHand raises or lowers a hand and tells so.
+// setHand raises or lowers a hand and announces the change.
 func (r *room) setHand(m *member, up bool, by ParticipantID) {
 	m.Hand = time.Time{}
 	if up {
 		m.Hand = time.Now()
 	}
-	r.changed(m, HandChanged, by)
+	r.announceChange(m, HandChanged, by)
 }
 
 func (c ReportTalking) apply(r *room, m *member) error {
-	if err := m.may(0); err != nil {
+	if err := m.checkPermission(0); err != nil {
 		return err
 	}
 	on := c.On && r.audible(m)
@@ -101,7 +101,7 @@ func (r *room) setTalking(m *member, on bool) {
 	if on {
 		r.speaker = m.ID
 	}
-	r.tell(Talking{ID: m.ID, On: on})
+	r.broadcast(Talking{ID: m.ID, On: on})
 }
 
 // audible reports whether others can hear a member speak.
@@ -115,7 +115,7 @@ func (r *room) audible(m *member) bool {
 }
 
 func (c ReportQuality) apply(r *room, m *member) error {
-	if err := m.may(0); err != nil {
+	if err := m.checkPermission(0); err != nil {
 		return err
 	}
 	if c.Score < 0 || c.Score > 5 {
@@ -123,7 +123,7 @@ func (c ReportQuality) apply(r *room, m *member) error {
 	}
 	if m.score != c.Score && !m.Kind.Hidden() {
 		m.score = c.Score
-		r.tell(Quality{ID: m.ID, Score: c.Score})
+		r.broadcast(Quality{ID: m.ID, Score: c.Score})
 	}
 	return nil
 }

@@ -2,89 +2,86 @@ package bridge
 
 import "context"
 
-// Host is how a dialect reaches rooms, wherever they run.
+// Host gives a dialect access to rooms, whether they are local or remote.
 type Host interface {
-	// Create makes a room. Exists: there is one of that id.
+	// Create creates a room. It returns Exists if the id is in use.
 	Create(ctx context.Context, s Spec) error
-	// Lookup tells what may be known of a room. NotFound: there is none.
+	// Lookup returns the public state of a room, or NotFound.
 	Lookup(ctx context.Context, id RoomID) (Info, error)
-	// List tells of all rooms that are not unlisted, by id.
+	// List returns all rooms except unlisted ones, sorted by id.
 	List(ctx context.Context) ([]Info, error)
-	// Join takes a seat. NotFound, Banned, WrongSecret, Unauthenticated (a secret is
-	// needed and none was given), RoomLocked, RoomFull, in this order.
+	// Join joins a room. Its errors, in order of precedence, are NotFound, Banned, WrongSecret, Unauthenticated (a
+	// required secret is missing), RoomLocked and RoomFull.
 	Join(ctx context.Context, req JoinRequest) (*Session, error)
-	// Resume takes a seat again that was left by Detach. NotFound: it is gone.
+	// Resume resumes a detached session. It returns NotFound if the session no longer exists.
 	Resume(ctx context.Context, token ResumeToken) (*Session, error)
 }
 
-// Session is what a dialect holds for one joined client. It belongs to the
-// goroutine that serves the client.
+// Session is a dialect's handle for one joined client. It belongs to the goroutine that serves the client.
 //
-// It enforces what it reads: by the time that Drain returns an event, the peers
-// have been told what follows from it. Commands go straight to the room by the
-// Link.
+// A session enforces the events that it reads: when Drain returns an event, its effects have been applied to the
+// peers. Commands go directly to the room through the Link.
 type Session struct {
 	Link
 	At Snapshot
-	// Memo is for the dialect to keep what it will want to know again after Detach
-	// and Resume. Nobody else looks at it.
+	// Memo holds dialect state that survives Detach and Resume. This package does not interpret it.
 	Memo any
 
-	hold *heldSeat
+	state *sessionState
 }
 
-// Ready is signalled when there is something to Drain.
-func (s *Session) Ready() <-chan struct{} { return s.hold.out.Ready() }
+// Ready is signalled when there are events to Drain.
+func (s *Session) Ready() <-chan struct{} { return s.state.out.Ready() }
 
-// WakeBy makes the session signal another channel than its own, for a dialect that
-// resumes one of several sessions. Its capacity is 1.
+// WakeBy makes the session signal the given channel, which has a capacity of 1, instead of its own. It is for a
+// dialect that resumes one of several sessions.
 func (s *Session) WakeBy(wake chan struct{}) {
-	if s.hold.heldBy(s) {
-		s.hold.out.rewake(wake)
+	if s.state.heldBy(s) {
+		s.state.out.setWakeChannel(wake)
 	}
 }
 
-// Drain returns the unread events. The error is not nil when the seat is lost; it
-// comes with the last events: Lagged for a client that was too slow, else Closed.
+// Drain returns the unread events. When the membership has ended, it returns the last events together with an
+// error: Lagged if the client was too slow, otherwise Closed.
 func (s *Session) Drain(ctx context.Context) ([]Event, error) {
-	if !s.hold.heldBy(s) {
+	if !s.state.heldBy(s) {
 		return nil, errDetached()
 	}
-	return s.hold.drain(ctx, nil)
+	return s.state.drain(ctx, nil)
 }
 
-// Leave gives up the seat and closes the peers. It is idempotent, does nothing
-// after Detach, and is done even if ctx has ended.
+// Leave leaves the room and closes the peers, even if ctx is done. It is idempotent and does nothing after Detach.
 func (s *Session) Leave(ctx context.Context, why Reason) error {
-	if !s.hold.heldBy(s) {
+	if !s.state.heldBy(s) {
 		return nil
 	}
-	return s.hold.leave(ctx, why)
+	return s.state.leave(ctx, why)
 }
 
-// Connect makes a peer that acts for this session: it may receive only what this
-// participant may publish, and send only what it may subscribe to. The session
-// closes it when the seat is lost, or its client has to wait; no event of a closed
-// peer is returned by Drain. Forbidden: the client waits; see PeerOptions.Waits. TooMany: the session has
-// as many peers as it may.
+// Connect creates a peer for this session. The peer receives only the streams that the participant may publish,
+// and sends only those that it may subscribe to. The session closes the peer when the membership ends or the
+// client is moved to the waiting room. Drain returns no events of a closed peer.
+//
+// Connect returns Forbidden while the client is waiting (see PeerOptions.Waits), and TooMany if the session has
+// reached its peer limit.
 func (s *Session) Connect(ctx context.Context, o PeerOptions) (Peer, error) {
-	if !s.hold.heldBy(s) {
+	if !s.state.heldBy(s) {
 		return nil, errDetached()
 	}
-	return s.hold.connect(ctx, o)
+	return s.state.connect(ctx, o)
 }
 
 // Peers returns the open peers of the session, oldest first. After Resume they are
 // those of the session that was detached.
-func (s *Session) Peers() []Peer { return s.hold.peersNow() }
+func (s *Session) Peers() []Peer { return s.state.openPeers() }
 
-// Carries returns which publications a peer of the session receives and sends. It
-// is how a dialect finds its legs after Resume.
+// Carries returns the publications that a peer of the session receives and sends. A dialect uses it to identify
+// its peer connections after Resume.
 func (s *Session) Carries(id PeerID) (receives, sends []PublicationID) {
-	return s.hold.carries(id)
+	return s.state.carries(id)
 }
 
-// Published returns the session's own publications as they were told last.
-func (s *Session) Published() []Publication { return s.hold.published() }
+// Published returns the session's own publications, in the state of the last drained event.
+func (s *Session) Published() []Publication { return s.state.published() }
 
 func errDetached() error { return Errorf(Closed, "the session is detached") }

@@ -6,25 +6,25 @@ import (
 )
 
 func (c Lock) apply(r *room, m *member) error {
-	return r.setting(m, func() { r.rejoining = nil }, &r.locked, c.On)
+	return r.setSwitch(m, func() { r.rejoining = nil }, &r.locked, c.On)
 }
 
 func (c AllowChat) apply(r *room, m *member) error {
-	return r.setting(m, nil, &r.spec.NoChat, !c.On)
+	return r.setSwitch(m, nil, &r.spec.NoChat, !c.On)
 }
 
 func (c AllowHands) apply(r *room, m *member) error {
-	return r.setting(m, func() {
+	return r.setSwitch(m, func() {
 		if !c.On {
-			r.lowerHands(r.order, m.by())
+			r.lowerHands(r.order, m.actorID())
 		}
 	}, &r.spec.NoHands, !c.On)
 }
 
-// setting changes a switch and tells so; then, if anything was changed, does what
-// follows from it.
-func (r *room) setting(m *member, then func(), what *bool, on bool) error {
-	if err := m.may(Managing); err != nil {
+// setSwitch sets a boolean room setting. If the value changes, it broadcasts RoomChanged and calls then, which may
+// be nil.
+func (r *room) setSwitch(m *member, then func(), what *bool, on bool) error {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
 	if *what == on {
@@ -32,7 +32,7 @@ func (r *room) setting(m *member, then func(), what *bool, on bool) error {
 	}
 	*what = on
 	r.markDirty()
-	r.tell(RoomChanged{Room: r.info(), By: m.by()})
+	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	if then != nil {
 		then()
 	}
@@ -40,7 +40,7 @@ func (r *room) setting(m *member, then func(), what *bool, on bool) error {
 }
 
 func (c SetSecrets) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
 	secrets, err := checkSecrets(c.Secrets)
@@ -48,14 +48,14 @@ func (c SetSecrets) apply(r *room, m *member) error {
 		return err
 	}
 	r.spec.Secrets = secrets
-	r.door++
+	r.secretsVersion++
 	r.markDirty()
-	r.tell(RoomChanged{Room: r.info(), By: m.by()})
+	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	return nil
 }
 
 func (c Describe) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
 	title, about := r.spec.Title, r.spec.About
@@ -71,28 +71,28 @@ func (c Describe) apply(r *room, m *member) error {
 	if title != r.spec.Title || about != r.spec.About {
 		r.spec.Title, r.spec.About = title, about
 		r.markDirty()
-		r.tell(RoomChanged{Room: r.info(), By: m.by()})
+		r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	}
 	return nil
 }
 
 func (c SetEnd) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
 	now := time.Now()
 	if !c.At.IsZero() && !c.At.After(now) {
 		return Errorf(BadRequest, "the end time is in the past")
 	}
-	if !c.At.Equal(r.clock.ends) {
-		r.endAt(c.At, now)
-		r.tell(Ending(c))
+	if !c.At.Equal(r.deadlines.ends) {
+		r.setEnd(c.At, now)
+		r.broadcast(Ending(c))
 	}
 	return nil
 }
 
 func (c SetMax) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
 	if c.Max < 0 {
@@ -101,26 +101,26 @@ func (c SetMax) apply(r *room, m *member) error {
 	if c.Max != r.spec.Max {
 		r.spec.Max = c.Max
 		r.markDirty()
-		r.tell(RoomChanged{Room: r.info(), By: m.by()})
+		r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	}
 	return nil
 }
 
 func (c Record) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
 	switch {
 	case c.On && !r.recording:
-		r.record(m, m)
+		r.setRecorder(m, m)
 	case !c.On && r.recording:
-		r.record(nil, m)
+		r.setRecorder(nil, m)
 	}
 	return nil
 }
 
 func (c CloseRoom) apply(r *room, m *member) error {
-	if err := m.may(Managing); err != nil {
+	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
 	why := c.Reason
@@ -133,7 +133,7 @@ func (c CloseRoom) apply(r *room, m *member) error {
 		r.endMeeting(why)
 	}
 	if r.over {
-		r.rest = func(context.Context) { <-r.quit } // the name is free when the command returns
+		r.followUp = func(context.Context) { <-r.quit } // the name is free when the command returns
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// prepareSpec checks what a room is to be made from, and fills in what it leaves open.
+// prepareSpec fills a Spec with defaults and validates it.
 func prepareSpec(s, usual Spec) (Spec, error) {
 	id, err := Normalize(string(s.ID))
 	if err != nil {
@@ -37,7 +37,7 @@ func prepareSpec(s, usual Spec) (Spec, error) {
 	return s, checkSpec(s)
 }
 
-// Info is what may be known of a room before it is made.
+// Info returns the public state of a room that has not been created yet.
 func (s Spec) Info() Info {
 	secured := make(map[Role]bool, len(s.Secrets))
 	for role, secret := range s.Secrets {
@@ -76,7 +76,7 @@ func checkSpec(s Spec) error {
 	return checkTexts(s.Title, s.About)
 }
 
-// The usual times of rooms.
+// Default timeouts of rooms.
 const (
 	// DefaultNeverJoined is how long an unused room waits for its first participant
 	// (dialects/ahoy/PROTOCOL.md 8.5).

@@ -8,20 +8,19 @@ import (
 	"time"
 )
 
-// ReplicatedSettings is a room's settings, times, bans and forced mutes: all that another node needs to
-// reopen it, apart from members, chat and documents. It holds the room's secrets. As an
-// Event it goes to nodes through a Trunk, never to sessions. The type's name is part of the
-// protocol between nodes.
+// ReplicatedSettings is a room's settings, times, bans and forced mutes: all that another node needs to reopen it,
+// apart from members, chat and documents. It contains the room's secrets. As an Event it is sent to nodes through
+// a NodeQueue, never to sessions.
 type ReplicatedSettings struct {
-	Spec        Spec // as the settings are now
+	Spec        Spec // the current settings
 	Created     time.Time
-	Joined      time.Time // the first join ever
-	Ends        time.Time // the end, if there is one
+	Joined      time.Time // time of the first join
+	Ends        time.Time // the end time; may be zero
 	Locked      bool
 	Banned      []Ban
 	ForcedMutes []ForcedMute
-	Sent        []Ban     // who was put into the waiting room, and waits whenever it comes
-	Rejoining   []Visitor // disconnected by the server; they may pass the lock
+	Sent        []Ban     // participants moved to the waiting room; they wait again when they rejoin
+	Rejoining   []Visitor // disconnected by the server; they may bypass the lock
 }
 
 func (ReplicatedSettings) key() string { return "estate" }
@@ -32,7 +31,7 @@ type Ban struct {
 	From netip.Prefix
 }
 
-// ForcedMute records which tracks of one source a moderator has muted by force.
+// ForcedMute records which tracks of one source a moderator has force-muted.
 type ForcedMute struct {
 	ID           ParticipantID
 	Source       Source
@@ -40,19 +39,19 @@ type ForcedMute struct {
 	Of           Visitor
 }
 
-// Member is a participant with all that its room knows of it.
+// Member is a participant together with the room's internal state for it.
 type Member struct {
 	Participant Participant
 	Most        Role        // see JoinRequest.AtMost
 	Extra       Permissions // see JoinRequest.Add
 	Waiting     bool
-	Admitted    bool          // waits, and may Enter
+	Admitted    bool          // is waiting and may Enter
 	Of          ParticipantID // see JoinRequest.Of
-	Records     bool          // the room is being recorded by this one
+	Records     bool          // this member is recording the room
 }
 
-// State is a room with everything that is in it: what a node that speaks for
-// several seats has to know. Waiting and hidden members are among the others.
+// State is the complete state of a room, as needed by a node that represents several members. It includes waiting
+// and hidden members.
 type State struct {
 	Version      uint64
 	Settings     ReplicatedSettings
@@ -61,39 +60,39 @@ type State struct {
 	Publications []Publication
 	Chat         []Said
 	Docs         []Doc
-	Recent       []Said // what all were told last, whatever is kept: see AppendRecent
+	Recent       []Said // the latest public messages, regardless of Spec.KeepChat; see AppendRecent
 	Gone         []Departed
 }
 
-// Claim is a seat that a node claims for its client, in a room that may not know of
-// it: because it was opened anew, or gave the client up.
+// Claim is a membership that a node claims for its client. The room may not know the member, because it was
+// reopened or has already removed the member.
 type Claim struct {
-	Seat          uint32 // of the trunk
+	Seat          uint32 // the member's slot number in the NodeQueue
 	Member        Member
-	Since         time.Time // when the client took the seat: of two claims of one participant the later counts
+	Since         time.Time // when the client joined; of two claims for one participant, the later wins
 	Publications  []Publication
 	Subscriptions []Subscription
-	Recording     bool // it is the one who records
+	Recording     bool // this member is recording the room
 	LastSaid      MessageID
 }
 
-// Subscription is a stream that a seat receives, and the layer that it wants.
+// Subscription is a stream that a member receives, and the layer that it wants.
 type Subscription struct {
 	ID    PublicationID
 	Layer string
 }
 
-// estate returns the room's. It runs in the loop.
-func (r *room) estate() ReplicatedSettings {
+// replicatedSettings returns the room's ReplicatedSettings. It runs in the loop.
+func (r *room) replicatedSettings() ReplicatedSettings {
 	e := ReplicatedSettings{
-		Spec: r.spec, Created: r.created, Joined: r.joined, Ends: r.clock.ends, Locked: r.locked,
+		Spec: r.spec, Created: r.created, Joined: r.firstJoin, Ends: r.deadlines.ends, Locked: r.locked,
 	}
-	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.sent)
+	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.sentToWaiting)
 	e.ForcedMutes, e.Rejoining = r.listMutes(), slices.Clone(r.rejoining)
 	return e
 }
 
-// listKeys lists by what people are known again, in a fixed order.
+// listKeys converts a set of ban keys to a sorted list.
 func listKeys(keys map[banKey]struct{}) []Ban {
 	var all []Ban
 	for k := range keys {
@@ -105,7 +104,7 @@ func listKeys(keys map[banKey]struct{}) []Ban {
 	return all
 }
 
-// setOfKeys is the same the other way round.
+// setOfKeys is the inverse of listKeys.
 func setOfKeys(all []Ban) map[banKey]struct{} {
 	keys := make(map[banKey]struct{}, len(all))
 	for _, b := range all {
@@ -114,12 +113,12 @@ func setOfKeys(all []Ban) map[banKey]struct{} {
 	return keys
 }
 
-// state returns everything. It runs in the loop.
+// state returns the complete room state. It runs in the loop.
 func (r *room) state() State {
-	s := State{Version: r.version, Settings: r.estate(), Room: r.info(), Chat: slices.Clone(r.chat), Recent: slices.Clone(r.recent), Gone: slices.Clip(r.gone)}
+	s := State{Version: r.version, Settings: r.replicatedSettings(), Room: r.info(), Chat: slices.Clone(r.chat), Recent: slices.Clone(r.recent), Gone: slices.Clip(r.gone)}
 	for _, m := range r.order {
 		s.Members = append(s.Members, Member{
-			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.of, Records: r.recorder == m,
+			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent, Records: r.recorder == m,
 		})
 	}
 	for _, p := range r.pubOrder {
@@ -131,7 +130,7 @@ func (r *room) state() State {
 	return s
 }
 
-// SnapshotFor is the room as a member sees it, and false if it is not in it.
+// SnapshotFor returns the room as a member sees it, or false if there is no such member.
 func (s State) SnapshotFor(id ParticipantID) (Snapshot, bool) {
 	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Participant.ID == id })
 	if i < 0 {
@@ -157,8 +156,8 @@ func (s State) SnapshotFor(id ParticipantID) (Snapshot, bool) {
 	return at, true
 }
 
-// flush tells nodes the estate if it has changed.
-func (r *room) flush() {
+// replicateSettings sends the ReplicatedSettings to all nodes with members, if they have changed.
+func (r *room) replicateSettings() {
 	if !r.dirty {
 		return
 	}
@@ -166,14 +165,14 @@ func (r *room) flush() {
 	told := map[*NodeQueue]bool{}
 	var e ReplicatedSettings
 	for _, m := range r.order {
-		t := m.out.trunk
+		t := m.out.nodeQueue
 		if t == nil || told[t] {
 			continue
 		}
 		if len(told) == 0 {
-			e = r.estate()
+			e = r.replicatedSettings()
 		}
 		told[t] = true
-		t.tell(e)
+		t.pushToNode(e)
 	}
 }

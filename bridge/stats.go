@@ -2,23 +2,23 @@ package bridge
 
 import "sync/atomic"
 
-// Stats is what a Local has counted. The first ones go up and down.
+// Stats holds the metrics of a Local. The int64 fields are gauges, the others counters.
 type Stats struct {
-	Rooms        int64 // that exist
-	Participants int64 // seats taken, hidden and waiting ones, too
-	Sessions     int64 // held by clients, or kept for them
-	Detached     int64 // kept for clients that are away
-	Peers        int64 // connections of sessions
+	Rooms        int64 // open rooms
+	Participants int64 // members, including hidden and waiting ones
+	Sessions     int64 // including detached ones
+	Detached     int64 // sessions whose client is away
+	Peers        int64 // peer connections
 	Commands     uint64
-	Refused      uint64 // commands and joins answered with an error
-	Events       uint64 // put into outboxes; counted when they are read
-	Merged       uint64 // of which an older unread one went
+	Refused      uint64 // commands and joins that returned an error
+	Events       uint64 // events pushed into outboxes; counted when they are drained
+	Merged       uint64 // events that replaced an older unread one
 	Lagged       uint64 // readers that were too slow
-	Unkept       uint64 // changes of the chat that the history has not taken
+	Unkept       uint64 // chat changes that could not be stored
 	Unsaved      uint64 // failed writes of checkpoints
 }
 
-// counters is where rooms, outboxes and sessions count.
+// counters holds the metrics that rooms, outboxes and sessions update.
 type counters struct {
 	rooms, participants, sessions, detached, peers atomic.Int64
 

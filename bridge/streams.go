@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// Bounds of publications.
+// Limits of publications.
 const (
-	MaxPublications = 16 // of one participant
-	MaxLayers       = 8  // of one publication
+	MaxPublications = 16 // per participant
+	MaxLayers       = 8  // per publication
 	maxRID          = 64 // bytes
 )
 
-// permissionFor returns what must be permitted to have a track of a source.
+// permissionFor returns the permission required to publish a track of a source.
 func permissionFor(src Source, t Track) Permissions {
 	switch {
 	case src == Screen:
@@ -36,7 +36,7 @@ func tracks() [2]Track { return [...]Track{Audio, Video} }
 
 func (c Publish) apply(r *room, m *member) error {
 	p := c.Publication
-	if err := m.may(0); err != nil {
+	if err := m.checkPermission(0); err != nil {
 		return err
 	}
 	if err := checkPublication(p); err != nil {
@@ -54,25 +54,25 @@ func (c Publish) apply(r *room, m *member) error {
 	case old == nil && m.pubs >= MaxPublications:
 		return Errorf(TooMany, "a participant may publish at most %d streams", MaxPublications)
 	}
-	m.adopt(&p)
+	m.adoptPublication(&p)
 	switch {
 	case old == nil:
 		r.publish(m, p)
 	case !SamePublication(old.Publication, p):
 		old.Publication = p
-		r.tell(PublicationChanged{Pub: p, By: m.by()})
+		r.broadcast(PublicationChanged{Pub: p, By: m.actorID()})
 		r.stopTalkingIfMuted(m)
 		r.updateWantedLayer(old)
 	}
 	return nil
 }
 
-// adopt makes a stream its owner's: what a moderator has silenced stays so.
-func (m *member) adopt(p *Publication) {
+// adoptPublication sets the member as a stream's owner and applies the member's forced mutes to it.
+func (m *member) adoptPublication(p *Publication) {
 	p.Owner = m.ID
 	p.Layers = slices.Clone(p.Layers)
 	for _, t := range tracks() {
-		if p.State(t) != Absent && m.silenced.covers(p.Source, t) {
+		if p.State(t) != Absent && m.forceMuted.covers(p.Source, t) {
 			p.set(t, ForceMuted)
 		}
 	}
@@ -80,14 +80,14 @@ func (m *member) adopt(p *Publication) {
 
 // publish adds a stream.
 func (r *room) publish(m *member, p Publication) {
-	n := &publication{Publication: p, owner: m, watchers: map[*member]string{}}
+	n := &publication{Publication: p, owner: m, subscribers: map[*member]string{}}
 	r.pubs[p.ID] = n
 	r.pubOrder = append(r.pubOrder, n)
 	m.pubs++
-	r.tell(Published{Pub: p})
+	r.broadcast(Published{Pub: p})
 }
 
-// checkPublication tells whether a stream may be like that.
+// checkPublication validates the fields of a stream.
 func checkPublication(p Publication) error {
 	switch {
 	case p.ID.IsZero():
@@ -112,7 +112,7 @@ func checkPublication(p Publication) error {
 	return nil
 }
 
-// mayPublish answers what of a stream a member may not have.
+// mayPublish returns Forbidden if the member lacks a permission that the stream requires.
 func (m *member) mayPublish(p Publication) error {
 	can := m.Can
 	switch {
@@ -140,7 +140,7 @@ func validRID(s string) bool {
 
 func (c SetTrack) apply(r *room, m *member) error {
 	p := r.pubs[c.ID]
-	if err := m.may(0); err != nil {
+	if err := m.checkPermission(0); err != nil {
 		return err
 	}
 	switch {
@@ -151,7 +151,7 @@ func (c SetTrack) apply(r *room, m *member) error {
 	case c.Track > Video || p.State(c.Track) == Absent:
 		return Errorf(BadRequest, "the stream has no such track")
 	case p.State(c.Track) == ForceMuted && c.Muted:
-		return nil // as quiet as can be
+		return nil // already muted
 	case p.State(c.Track) == ForceMuted:
 		return Errorf(Forbidden, "a moderator has muted you")
 	}
@@ -159,21 +159,21 @@ func (c SetTrack) apply(r *room, m *member) error {
 	if c.Muted {
 		state = Muted
 	}
-	r.setTrack(p, c.Track, state, m.by())
+	r.setTrack(p, c.Track, state, m.actorID())
 	return nil
 }
 
-// setTrack changes the state of a track and tells so.
+// setTrack changes the state of a track and broadcasts the change.
 func (r *room) setTrack(p *publication, t Track, s TrackState, by ParticipantID) {
 	if p.State(t) == s {
 		return
 	}
 	p.set(t, s)
-	r.tell(PublicationChanged{Pub: p.Publication, By: by})
+	r.broadcast(PublicationChanged{Pub: p.Publication, By: by})
 	r.stopTalkingIfMuted(p.owner)
 }
 
-// stopTalkingIfMuted ends the talking of one who cannot be heard any more.
+// stopTalkingIfMuted clears the talking state of a member that is no longer audible.
 func (r *room) stopTalkingIfMuted(m *member) {
 	if m.Talking && !r.audible(m) {
 		r.setTalking(m, false)
@@ -181,7 +181,7 @@ func (r *room) stopTalkingIfMuted(m *member) {
 }
 
 func (c Unpublish) apply(r *room, m *member) error {
-	if err := m.may(0); err != nil {
+	if err := m.checkPermission(0); err != nil {
 		return err
 	}
 	p := r.pubs[c.ID]
@@ -200,7 +200,7 @@ func (r *room) unpublish(p *publication) {
 	delete(r.pubs, p.ID)
 	r.pubOrder = slices.DeleteFunc(r.pubOrder, func(o *publication) bool { return o == p })
 	p.owner.pubs--
-	r.tell(Unpublished{Pub: p.Publication})
+	r.broadcast(Unpublished{Pub: p.Publication})
 	r.stopTalkingIfMuted(p.owner)
 }
 
@@ -216,39 +216,39 @@ func (r *room) unpublishAll(m *member) {
 }
 
 func (c Subscribe) apply(r *room, m *member) error {
-	p, err := r.watched(m, c.ID)
+	p, err := r.findSubscribable(m, c.ID)
 	if err != nil {
 		return err
 	}
-	if _, ok := p.watchers[m]; !ok {
-		p.watchers[m] = ""
+	if _, ok := p.subscribers[m]; !ok {
+		p.subscribers[m] = ""
 	}
 	return nil
 }
 
 func (c Unsubscribe) apply(r *room, m *member) error {
 	if p := r.pubs[c.ID]; p != nil {
-		r.unwatch(p, m)
+		r.removeSubscriber(p, m)
 	}
 	return nil
 }
 
 func (c Want) apply(r *room, m *member) error {
-	p, err := r.watched(m, c.ID)
+	p, err := r.findSubscribable(m, c.ID)
 	if err != nil {
 		return err
 	}
 	if c.Layer != "" && !validRID(c.Layer) {
 		return Errorf(BadRequest, "invalid layer RID")
 	}
-	p.watchers[m] = c.Layer
+	p.subscribers[m] = c.Layer
 	r.updateWantedLayer(p)
 	return nil
 }
 
-// watched returns a stream that a member may receive.
-func (r *room) watched(m *member, id PublicationID) (*publication, error) {
-	if err := m.may(Subscribing); err != nil {
+// findSubscribable returns a stream if the member may subscribe to it.
+func (r *room) findSubscribable(m *member, id PublicationID) (*publication, error) {
+	if err := m.checkPermission(Subscribing); err != nil {
 		return nil, err
 	}
 	p := r.pubs[id]
@@ -258,17 +258,16 @@ func (r *room) watched(m *member, id PublicationID) (*publication, error) {
 	return p, nil
 }
 
-// unwatch notes that a member does not receive a stream any more.
-func (r *room) unwatch(p *publication, m *member) {
-	if _, ok := p.watchers[m]; ok {
-		delete(p.watchers, m)
+// removeSubscriber records that a member no longer receives a stream.
+func (r *room) removeSubscriber(p *publication, m *member) {
+	if _, ok := p.subscribers[m]; ok {
+		delete(p.subscribers, m)
 		r.updateWantedLayer(p)
 	}
 }
 
-// updateWantedLayer tells the owner of a stream the highest layer that anybody wants, when it
-// has changed. A layer that the publication does not name ranks above all it
-// does: rather too good a picture than too bad a one.
+// updateWantedLayer notifies a stream's owner when the highest layer that any subscriber wants has changed. An
+// unknown layer ranks above all known ones, to err on the side of higher quality.
 func (r *room) updateWantedLayer(p *publication) {
 	height := func(rid string) int {
 		if rid == "" {
@@ -280,13 +279,13 @@ func (r *room) updateWantedLayer(p *publication) {
 		return len(p.Layers)
 	}
 	best := ""
-	for _, rid := range p.watchers {
+	for _, rid := range p.subscribers {
 		if h := height(rid); h > height(best) || h == height(best) && rid > best {
 			best = rid
 		}
 	}
 	if best != p.wanted {
 		p.wanted = best
-		r.tellOne(p.owner, Wanted{ID: p.ID, Layer: best})
+		r.sendTo(p.owner, Wanted{ID: p.ID, Layer: best})
 	}
 }

@@ -23,9 +23,9 @@ func screen(audio, video bridge.TrackState) bridge.Publish {
 
 func TestPublish(t *testing.T) {
 	fresh := bridge.NewPublicationID
-	run(t, []row{
+	runCommandCases(t, []commandCase{
 		{
-			name: "a camera", by: "bob", told: "Published",
+			name: "a camera", by: "bob", events: "Published",
 			cmd: func(c *scene) bridge.Command { return camera(fresh(), bridge.Live, bridge.Muted, "q", "h", "f") },
 			after: func(t *testing.T, c *scene) {
 				p := bridgetest.ExpectEvent[bridge.Published](c.lis, nil).Pub
@@ -35,7 +35,7 @@ func TestPublish(t *testing.T) {
 			except: map[string]string{"lis": ""},
 		},
 		{
-			name: "a screen", by: "ann", told: "Published",
+			name: "a screen", by: "ann", events: "Published",
 			cmd: func(*scene) bridge.Command { return screen(bridge.Absent, bridge.Live) },
 		},
 		{
@@ -43,10 +43,10 @@ func TestPublish(t *testing.T) {
 			cmd: func(c *scene) bridge.Command { return camera(c.cam, bridge.Live, bridge.Live) },
 		},
 		{
-			name: "another state", by: "ann", told: "PublicationChanged",
+			name: "another state", by: "ann", events: "PublicationChanged",
 			cmd: func(c *scene) bridge.Command { return camera(c.cam, bridge.Live, bridge.Absent) },
 		},
-		{name: "somebody else's id", by: "bob", want: bridge.Exists, cmd: func(c *scene) bridge.Command {
+		{name: "another participant's id", by: "bob", want: bridge.Exists, cmd: func(c *scene) bridge.Command {
 			return camera(c.cam, bridge.Live, bridge.Live)
 		}},
 		{name: "a camera turns into a screen", by: "ann", want: bridge.Exists, cmd: func(c *scene) bridge.Command {
@@ -60,7 +60,7 @@ func TestPublish(t *testing.T) {
 		{name: "no such source", by: "ann", want: bridge.BadRequest, cmd: func(*scene) bridge.Command {
 			return bridge.Publish{Publication: bridge.Publication{ID: fresh(), Source: 7}}
 		}},
-		{name: "silenced by oneself", by: "ann", want: bridge.BadRequest, cmd: func(*scene) bridge.Command {
+		{name: "published as ForceMuted", by: "ann", want: bridge.BadRequest, cmd: func(*scene) bridge.Command {
 			return camera(fresh(), bridge.ForceMuted, bridge.Live)
 		}},
 		{name: "too many layers", by: "ann", want: bridge.BadRequest, cmd: func(*scene) bridge.Command {
@@ -78,7 +78,7 @@ func TestPublish(t *testing.T) {
 		{name: "a listener's camera", by: "lis", want: bridge.Forbidden, cmd: func(*scene) bridge.Command {
 			return camera(fresh(), bridge.Absent, bridge.Muted)
 		}},
-		{name: "a listener's nothing", by: "lis", want: bridge.Forbidden, cmd: func(*scene) bridge.Command {
+		{name: "a listener's stream without tracks", by: "lis", want: bridge.Forbidden, cmd: func(*scene) bridge.Command {
 			return camera(fresh(), bridge.Absent, bridge.Absent)
 		}},
 		{name: "a listener's screen", by: "lis", want: bridge.Forbidden, cmd: func(*scene) bridge.Command {
@@ -94,11 +94,11 @@ func TestPublish(t *testing.T) {
 			cmd: func(*scene) bridge.Command { return screen(bridge.Absent, bridge.Live) },
 		},
 		{
-			name: "unpublish", by: "ann", told: "Unpublished",
+			name: "unpublish", by: "ann", events: "Unpublished",
 			cmd: func(c *scene) bridge.Command { return bridge.Unpublish{ID: c.cam} },
 		},
 		{
-			name: "unpublish by a moderator", by: "mo", told: "Unpublished",
+			name: "unpublish by a moderator", by: "mo", events: "Unpublished",
 			cmd: func(c *scene) bridge.Command { return bridge.Unpublish{ID: c.cam} },
 		},
 		{name: "unpublish by another", by: "bob", want: bridge.Forbidden, cmd: func(c *scene) bridge.Command {
@@ -119,18 +119,18 @@ func TestTracks(t *testing.T) {
 	}
 	state := func(want bridge.TrackState) func(*testing.T, *scene) {
 		return func(t *testing.T, c *scene) {
-			c.bob.Lost() // reads
-			equal(t, "sound", c.bob.View.Publication(c.cam).Audio, want)
+			c.bob.Lost() // drains the events
+			equal(t, "audio", c.bob.View.Publication(c.cam).Audio, want)
 		}
 	}
-	run(t, []row{
-		{name: "mute", by: "ann", told: "PublicationChanged", cmd: set(bridge.Audio, true), after: state(bridge.Muted)},
+	runCommandCases(t, []commandCase{
+		{name: "mute", by: "ann", events: "PublicationChanged", cmd: set(bridge.Audio, true), after: state(bridge.Muted)},
 		{name: "live already", by: "ann", cmd: set(bridge.Audio, false), after: state(bridge.Live)},
 		{
-			name: "unmute", by: "ann", told: "PublicationChanged", cmd: set(bridge.Audio, false), after: state(bridge.Live),
+			name: "unmute", by: "ann", events: "PublicationChanged", cmd: set(bridge.Audio, false), after: state(bridge.Live),
 			before: func(c *scene) { c.ann.Does(bridge.SetTrack{ID: c.cam, Muted: true}) },
 		},
-		{name: "video", by: "ann", told: "PublicationChanged", cmd: set(bridge.Video, true), after: state(bridge.Live)},
+		{name: "video", by: "ann", events: "PublicationChanged", cmd: set(bridge.Video, true), after: state(bridge.Live)},
 		{name: "of another", by: "mo", want: bridge.Forbidden, cmd: set(bridge.Audio, true)},
 		{name: "no such track", by: "ann", want: bridge.BadRequest, cmd: set(7, true)},
 		{
@@ -140,14 +140,14 @@ func TestTracks(t *testing.T) {
 		{name: "no such stream", by: "ann", want: bridge.NotFound, cmd: func(*scene) bridge.Command {
 			return bridge.SetTrack{ID: bridge.NewPublicationID()}
 		}},
-		{name: "silenced", by: "ann", want: bridge.Forbidden, before: silence, cmd: set(bridge.Audio, false), after: state(bridge.ForceMuted)},
-		{name: "muted while silenced", by: "ann", before: silence, cmd: set(bridge.Audio, true), after: state(bridge.ForceMuted)},
+		{name: "force-muted", by: "ann", want: bridge.Forbidden, before: silence, cmd: set(bridge.Audio, false), after: state(bridge.ForceMuted)},
+		{name: "muted while force-muted", by: "ann", before: silence, cmd: set(bridge.Audio, true), after: state(bridge.ForceMuted)},
 		{
-			name: "published anew while silenced", by: "ann", before: silence, after: state(bridge.ForceMuted),
+			name: "republished while force-muted", by: "ann", before: silence, after: state(bridge.ForceMuted),
 			cmd: func(c *scene) bridge.Command { return camera(c.cam, bridge.Live, bridge.Live) },
 		},
 		{
-			name: "another stream while silenced", by: "ann", told: "Published",
+			name: "another stream while force-muted", by: "ann", events: "Published",
 			before: func(c *scene) {
 				silence(c)
 				c.ann.Does(bridge.Unpublish{ID: c.cam})
@@ -161,7 +161,7 @@ func TestTracks(t *testing.T) {
 func TestWanted(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	c.ann.Does(camera(c.cam, bridge.Live, bridge.Live, "q", "h", "f"))
-	c.quiet()
+	c.drainAll()
 	wanted := func(want string) {
 		t.Helper()
 		events := c.ann.Unread()
@@ -170,7 +170,7 @@ func TestWanted(t *testing.T) {
 			return
 		}
 		if len(events) != 1 || events[0] != (bridge.Wanted{ID: c.cam, Layer: want}) {
-			t.Fatalf("told %+v, want Wanted %q", events, want)
+			t.Fatalf("events = %+v, want Wanted %q", events, want)
 		}
 	}
 	want := func(m *bridgetest.Member, layer string) bridge.Want { return bridge.Want{ID: c.cam, Layer: layer} }
@@ -191,16 +191,16 @@ func TestWanted(t *testing.T) {
 	c.bob.Does(bridge.Unsubscribe{ID: c.cam}, bridge.Unsubscribe{ID: c.cam})
 	c.mo.Does(want(c.mo, ""))
 	wanted("")
-	code(t, c.mo.Try(want(c.mo, "a b")), bridge.BadRequest)
-	code(t, c.mo.Try(bridge.Want{ID: bridge.NewPublicationID()}), bridge.NotFound)
-	code(t, c.mo.Try(bridge.Subscribe{ID: bridge.NewPublicationID()}), bridge.NotFound)
-	code(t, c.mo.Try(bridge.Unsubscribe{ID: bridge.NewPublicationID()}), 0)
+	expectCode(t, c.mo.Try(want(c.mo, "a b")), bridge.BadRequest)
+	expectCode(t, c.mo.Try(bridge.Want{ID: bridge.NewPublicationID()}), bridge.NotFound)
+	expectCode(t, c.mo.Try(bridge.Subscribe{ID: bridge.NewPublicationID()}), bridge.NotFound)
+	expectCode(t, c.mo.Try(bridge.Unsubscribe{ID: bridge.NewPublicationID()}), 0)
 	c.mo.Does(bridge.Permit{Target: id(c.bob), Remove: bridge.Subscribing})
-	code(t, c.bob.Try(bridge.Subscribe{ID: c.cam}), bridge.Forbidden)
-	code(t, c.bob.Try(want(c.bob, "q")), bridge.Forbidden)
+	expectCode(t, c.bob.Try(bridge.Subscribe{ID: c.cam}), bridge.Forbidden)
+	expectCode(t, c.bob.Try(want(c.bob, "q")), bridge.Forbidden)
 }
 
-func TestWantedGoesWithItsReceiver(t *testing.T) {
+func TestWantedLayerEndsWithItsSubscriber(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	layer := func(want string) {
 		t.Helper()

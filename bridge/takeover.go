@@ -7,19 +7,19 @@ import (
 	"time"
 )
 
-// Rooms returns the ids of all rooms, in no order.
+// Rooms returns the ids of all rooms, in no particular order.
 func (l *Local) Rooms() []RoomID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Collect(maps.Keys(l.rooms))
 }
 
-// Reopen opens a room that another node had. Its people are brought by ClaimSeats: their
-// places are kept for them for a while. Exists: there is one of that id.
+// Reopen opens a room from the state that it had on another node. Its members are reserved for a short time, until
+// their nodes call ClaimMembers. It returns Exists if the id is in use.
 func (l *Local) Reopen(s State) error {
 	spec := s.Settings.Spec
 	if spec.Ends.Before(time.Now()) {
-		spec.Ends = time.Time{} // the estate knows the end
+		spec.Ends = time.Time{} // restoreState takes the end time from s.Settings
 	}
 	spec, err := prepareSpec(spec, Spec{})
 	if err != nil {
@@ -30,8 +30,8 @@ func (l *Local) Reopen(s State) error {
 	if l.rooms[spec.ID] != nil {
 		return Errorf(Exists, "the room already exists")
 	}
-	_, err = l.open(spec, func(r *room) {
-		r.inherit(s)
+	_, err = l.openRoom(spec, func(r *room) {
+		r.restoreState(s)
 		if r.checkpoints != nil {
 			r.checkpoints.stored = true // by the previous node, possibly
 		}
@@ -39,50 +39,49 @@ func (l *Local) Reopen(s State) error {
 	return err
 }
 
-// HandOver ends a room that goes on elsewhere and returns it. Nobody is told
-// anything: whoever asks for it sees to the seats. NotFound: there is no such room.
+// HandOver ends a room that will continue on another node, and returns its state. The members are not notified;
+// the caller is responsible for moving them. It returns NotFound if there is no such room.
 func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 	r, err := l.find(id)
 	if err != nil {
 		return State{}, err
 	}
-	// Who gave up now would lose the room.
-	s, err := askIn(context.WithoutCancel(ctx), l, id, func(r *room) (State, error) {
+	// Cancelling at this point would lose the room's state.
+	s, err := callRoomByID(context.WithoutCancel(ctx), l, id, func(r *room) (State, error) {
 		s := r.state()
 		r.handedOver = true
 		r.end(ByMove)
 		return s, nil
 	})
 	if err == nil {
-		<-r.quit // until nobody finds it any more
+		<-r.quit // wait until the room is unregistered
 	}
 	return s, err
 }
 
-// AbandonNodeQueue says that nobody reads a trunk any more: its seats are kept for the grace
-// time without their clients. Seats that were taken through another trunk since stay
-// as they are. NotFound: there is no such room.
+// AbandonNodeQueue reports that a NodeQueue no longer has a reader. Its members are marked as away and kept for
+// the grace period. Members that were claimed through another queue since are unaffected. It returns NotFound if
+// there is no such room.
 func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, t *NodeQueue, grace time.Duration) error {
 	t.Lose(Errorf(Closed, "the node queue was abandoned"))
 	return l.call(ctx, id, func(r *room) error {
 		for _, m := range slices.Clone(r.order) {
-			if m.out.trunk == t {
+			if m.out.nodeQueue == t {
 				r.setAway(m, true, grace)
 			}
 		}
-		for _, m := range slices.Clone(r.order) { // some have come back already, by another node
-			if !m.cutOff() {
-				r.dropStaleSeat(m)
+		for _, m := range slices.Clone(r.order) { // some clients have already rejoined through another node
+			if !m.nodeLost() {
+				r.dropStaleMember(m)
 			}
 		}
 		return nil
 	})
 }
 
-// ClaimMembers gives a node the seats of its clients, through a trunk, and the room as it is
-// at that moment: all that the trunk carries then is newer. For each claim there is
-// a Link, nil for one whose participant is on another node now. NotFound: there is
-// no such room.
+// ClaimMembers attaches the members of a node's clients to a NodeQueue and returns the room's current state. All
+// events in the queue are newer than that state. It returns one Link per claim, which is nil if the participant
+// has moved to another node. It returns NotFound if there is no such room.
 func (l *Local) ClaimMembers(ctx context.Context, id RoomID, t *NodeQueue, claims []Claim) (State, []Link, error) {
 	outs := make([]*Outbox, len(claims))
 	for i, c := range claims {
@@ -91,13 +90,14 @@ func (l *Local) ClaimMembers(ctx context.Context, id RoomID, t *NodeQueue, claim
 	return l.ClaimLocalMembers(ctx, id, claims, outs, nil, nil)
 }
 
-// ClaimLocalMembers is ClaimSeats for seats whose outboxes, one for each claim, are not of a trunk:
-// those of clients of this process. If was is not nil, the room takes in what another
-// room of the same id kept, or what another node knows of the room that was: messages
-// and documents; without claims also places for its people, whose nodes are on the way.
-// Before the seats are told anything, before, if it is not nil, is
-// called with the room as it is, so that it can tell them what is different from what
-// they know. It must not wait, nor call the Local.
+// ClaimLocalMembers is ClaimMembers for clients of this process, with one ordinary outbox per claim.
+//
+// If was is not nil, it is the state of another instance of the room, or another node's copy of that state. The
+// room merges its messages and documents. Without claims, the room also reserves its members until their nodes
+// claim them.
+//
+// If before is not nil, it is called with the current state before any event reaches the outboxes, so that it can
+// send the clients the differences from their last known state. It must not block or call the Local.
 func (l *Local) ClaimLocalMembers(
 	ctx context.Context, id RoomID, claims []Claim, outs []*Outbox, was *State, before func(State, []Link),
 ) (State, []Link, error) {
@@ -105,22 +105,22 @@ func (l *Local) ClaimLocalMembers(
 		state State
 		links []Link
 	}
-	g, err := askIn(ctx, l, id, func(r *room) (grant, error) {
+	g, err := callRoomByID(ctx, l, id, func(r *room) (grant, error) {
 		links := make([]Link, len(claims))
 		taken := make([]*member, len(claims))
 		for i, c := range claims {
-			if m, ok := r.claim(c, discardOutbox()); ok { // what comes of the claims themselves is in the state
-				taken[i], links[i] = m, seat{r, m}
+			if m, ok := r.claimMember(c, discardOutbox()); ok { // the returned state includes the effects of the claims
+				taken[i], links[i] = m, localLink{r, m}
 			}
 		}
 		for i, m := range taken {
 			if m != nil {
-				r.rewatch(m, claims[i].Subscriptions)
+				r.resubscribe(m, claims[i].Subscriptions)
 			}
 		}
 		if was != nil {
 			if len(claims) == 0 {
-				r.expect(*was)
+				r.reserveMembers(*was)
 			}
 			r.mergeChatAndDocs(*was) // after their authors, whose names clients look up
 			r.sortStreams(was.Publications)
@@ -132,7 +132,7 @@ func (l *Local) ClaimLocalMembers(
 		for i, m := range taken {
 			if m != nil && r.members[m.ID] == m && m.since.Equal(claims[i].Since) {
 				m.out = outs[i]
-				r.remind(m)
+				r.resendState(m)
 			}
 		}
 		return grant{s, links}, nil
@@ -140,9 +140,9 @@ func (l *Local) ClaimLocalMembers(
 	return g.state, g.links, err
 }
 
-// OwnersAndPermissions returns the owner of each publication (zero if unknown) and the
-// permissions of each participant (none if waiting or absent). Relays between nodes
-// authorize with it. NotFound: there is no such room.
+// OwnersAndPermissions returns the owner of each publication (zero if unknown) and the permissions of each
+// participant (none if waiting or absent). Relays between nodes use it for authorization. It returns NotFound if
+// there is no such room.
 func (l *Local) OwnersAndPermissions(
 	ctx context.Context, id RoomID, pubs []PublicationID, people []ParticipantID,
 ) (owners []ParticipantID, can []Permissions, err error) {

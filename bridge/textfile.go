@@ -12,10 +12,10 @@ import (
 	"unicode/utf8"
 )
 
-// ErrNotText says that a file is neither UTF-8 nor, with a mark, UTF-16.
+// ErrNotText reports that a file is neither UTF-8 nor UTF-16 with a byte-order mark.
 var ErrNotText = errors.New("the file is not valid UTF-8: save it as UTF-8")
 
-// ReadTextFile reads a file that people write: see DecodeText.
+// ReadTextFile reads a manually edited text file; see DecodeText.
 func ReadTextFile(name string) (string, error) {
 	data, err := os.ReadFile(name)
 	if err != nil {
@@ -31,8 +31,8 @@ func ReadTextFile(name string) (string, error) {
 // MaxSecretFile is the largest secret that a file may hold, in bytes.
 const MaxSecretFile = 4096
 
-// ReadSecretFile reads a file that holds one secret. What is blank around it is no part
-// of it. Random bytes, which are no text, are taken as they are, but for ends of lines.
+// ReadSecretFile reads a file that holds one secret, and trims the surrounding white space. Binary content is used
+// unchanged, except that trailing line endings are removed.
 func ReadSecretFile(name string) (Secret, error) {
 	text, err := ReadTextFile(name)
 	switch {
@@ -49,8 +49,8 @@ func ReadSecretFile(name string) (Secret, error) {
 	return Secret(text), nil
 }
 
-// DecodeText decodes what editors save as text: UTF-8 with or without a byte-order mark, and
-// UTF-16 with one. With ErrNotText it returns the bytes as they are.
+// DecodeText decodes the encodings that text editors save: UTF-8 with or without a byte-order mark, and UTF-16
+// with one. With ErrNotText it returns the bytes unchanged.
 func DecodeText(data []byte) (string, error) {
 	var order binary.ByteOrder
 	switch {
@@ -74,8 +74,8 @@ func DecodeText(data []byte) (string, error) {
 	return string(data), nil
 }
 
-// TrimBlank removes what cannot be seen from both ends of a text: spaces, no-break and
-// zero-width ones, too, ends of lines, and stray byte-order marks.
+// TrimBlank removes invisible characters from both ends of a text: spaces, including no-break and zero-width ones,
+// line endings and stray byte-order marks.
 func TrimBlank(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' || r == '\ufeff' })
 }

@@ -9,7 +9,7 @@ import (
 	"dragoman/bridge"
 )
 
-// The same text, as editors and shells of different systems save it.
+// ReadSecretFile returns the same secret for the encodings that common editors and shells produce.
 func TestReadSecretFile(t *testing.T) {
 	const want = "schlüssel eins"
 	for name, data := range map[string]string{
@@ -20,8 +20,8 @@ func TestReadSecretFile(t *testing.T) {
 		"trailing blanks":      want + " \t \n\n",
 		"a no-break space":     "\u00a0" + want + "\u00a0\n",
 		"a zero-width space":   want + "\u200b",
-		"UTF-16 little endian": "\xff\xfe" + wide(want+"\r\n", 0),
-		"UTF-16 big endian":    "\xfe\xff" + wide(want+"\n", 1),
+		"UTF-16 little endian": "\xff\xfe" + toUTF16(want+"\r\n", 0),
+		"UTF-16 big endian":    "\xfe\xff" + toUTF16(want+"\n", 1),
 	} {
 		file := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(file, []byte(data), 0o600); err != nil {
@@ -39,7 +39,7 @@ func TestReadSecretFile(t *testing.T) {
 		t.Errorf("random bytes: %q, %v", string(got), err)
 	}
 	for name, data := range map[string]string{
-		"Latin-1": "schl\xfcssel", "UTF-16 without a mark": wide("key", 0), "half a UTF-16": "\xff\xfea",
+		"Latin-1": "schl\xfcssel", "UTF-16 without a mark": toUTF16("key", 0), "half a UTF-16": "\xff\xfea",
 	} {
 		if got, err := bridge.DecodeText([]byte(data)); !errors.Is(err, bridge.ErrNotText) || got != data {
 			t.Errorf("%s: %q, %v", name, got, err)
@@ -47,8 +47,8 @@ func TestReadSecretFile(t *testing.T) {
 	}
 }
 
-// wide writes text of Latin letters as UTF-16; low is the place of the low byte.
-func wide(s string, low int) string {
+// toUTF16 encodes Latin-1 text as UTF-16; low is the index of the low byte.
+func toUTF16(s string, low int) string {
 	out := make([]byte, 0, 2*len(s))
 	for _, r := range s {
 		unit := [2]byte{}

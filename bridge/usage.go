@@ -1,6 +1,6 @@
 package bridge
 
-// A UsageReporter is a Peer that can say how its client's media are used and how much gets lost.
+// A UsageReporter is a Peer that reports the demand for its client's tracks and its packet loss.
 type UsageReporter interface {
 	Usage() Usage
 }
@@ -9,21 +9,21 @@ type UsageReporter interface {
 type Usage struct {
 	// Demand has the tracks that the client sends, by publication and Track.
 	Demand map[PublicationID][2]Demand
-	// Packets counts both directions since the peer began; Lost those that did not arrive at
-	// the first try. Either may fall when a stream is replaced.
+	// Packets counts the packets in both directions since the peer was created. Lost counts those whose first
+	// transmission did not arrive. Either may decrease when a stream is replaced.
 	Packets, Lost uint64
 }
 
-// Demand is what subscribers ask for of one track, whatever their bandwidth allows.
+// Demand is the subscribers' request for one track, regardless of their bandwidth.
 type Demand struct {
 	Subscribed bool
-	// RIDs are the simulcast layers asked for, each once; the empty one means the best. Another
-	// node or server always asks for the best, as it chooses among the layers that flow.
+	// RIDs are the requested simulcast layers, without duplicates; the empty RID means the highest. Another node
+	// or server always requests the highest, because it selects among the active layers itself.
 	RIDs []string
 }
 
-// Usage is the engine's, or empty if it reports none.
-func (l *leg) Usage() Usage {
+// Usage returns the engine's usage report, or the zero value if the engine has none.
+func (l *peerConn) Usage() Usage {
 	if r, ok := l.Peer.(UsageReporter); ok {
 		return r.Usage()
 	}

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// checkName tells whether a participant may be called that.
+// checkName validates a participant's name.
 func checkName(name string) error {
 	if len(name) > MaxName {
 		return Errorf(BadRequest, "the name is longer than %d bytes", MaxName)
@@ -17,7 +17,7 @@ func checkName(name string) error {
 	return nil
 }
 
-// checkAttrs bounds attributes.
+// checkAttrs validates attributes and limits their total size to most bytes.
 func checkAttrs(attrs map[string]string, most int) error {
 	size := 0
 	for k, v := range attrs {
@@ -32,14 +32,14 @@ func checkAttrs(attrs map[string]string, most int) error {
 	return nil
 }
 
-// SingleLine makes a name, or a title, what it looks like: one line, without anything that a
-// terminal or a page would obey instead of showing it. Rooms do so by themselves.
+// SingleLine converts a name or a title to one line, and removes the control characters that a terminal or a web
+// page would interpret. Rooms apply it automatically.
 func SingleLine(name string) string {
 	line := strings.Map(func(c rune) rune {
 		switch {
 		case c == '\t' || c == '\n' || c == '\r' || c == '\u0085' || c == '\u2028' || c == '\u2029':
 			return ' '
-		case unicode.IsControl(c), c >= '\u202a' && c <= '\u202e', c >= '\u2066' && c <= '\u2069': // those turn the direction
+		case unicode.IsControl(c), c >= '\u202a' && c <= '\u202e', c >= '\u2066' && c <= '\u2069': // bidirectional text controls
 			return -1
 		}
 		return c
@@ -50,14 +50,14 @@ func SingleLine(name string) string {
 	return line
 }
 
-// Bounds of what a room is called.
+// Size limits of a room's texts.
 const (
 	MaxTitle  = 1024     // bytes
 	MaxAbout  = 64 << 10 // bytes
 	maxSecret = 1024     // bytes
 )
 
-// checkSecrets returns a copy without empty ones.
+// checkSecrets validates secrets and returns a copy without the empty ones.
 func checkSecrets(secrets map[Role]Secret) (map[Role]Secret, error) {
 	set := make(map[Role]Secret, len(secrets))
 	for role, s := range secrets {
@@ -83,10 +83,10 @@ func checkTexts(title, about string) error {
 	return nil
 }
 
-// Bounds of talk.
+// Limits of chat and documents.
 const (
-	MaxKeepChat  = 1000    // messages that a room keeps
-	maxChatBytes = 4 << 20 // bytes of them
-	maxScope     = 256     // bytes of a topic, a group, a key of a document
-	maxDocs      = 1024    // documents of a room
+	MaxKeepChat  = 1000    // messages that a room stores
+	maxChatBytes = 4 << 20 // total bytes of the stored messages
+	maxScope     = 256     // bytes of a topic, a group name or a document key
+	maxDocs      = 1024    // documents per room
 )

@@ -5,58 +5,55 @@ import (
 	"sync"
 )
 
-// DefaultTrunk is how many events a trunk may leave unread.
-const DefaultTrunk = 4096
+// DefaultNodeQueueSize is the default number of unread events that a NodeQueue holds.
+const DefaultNodeQueueSize = 4096
 
-// maxTrunkBytes is about how many bytes of messages they may hold.
-const maxTrunkBytes = 16 << 20
+// maxNodeQueueBytes is the approximate limit of message bytes in a NodeQueue.
+const maxNodeQueueBytes = 16 << 20
 
-// NodeQueue carries what a room tells several seats to whoever speaks for them all, as
-// another node does for its clients: an event that many are told is in it once,
-// with all the seats that it is for. Like an Outbox it never blocks; one that nobody
-// reads fast enough is lost as a whole, and its seats stay: whoever reads it gets
-// them back with Local.ClaimSeats and another trunk.
+// NodeQueue carries a room's events to another node, for all of that node's members. Each member has a slot
+// number. An event for several members is queued once, with all their slots. Like an Outbox, it never blocks. If
+// it is read too slowly, the whole queue is lost but its members stay in the room; the reader recovers them with
+// Local.ClaimMembers and a new queue.
 type NodeQueue struct {
 	size int
 	wake chan struct{} // capacity 1
 
 	mu     sync.Mutex
 	queue  []NodeMessage
-	unread int // events in it
+	unread int // number of events in queue
 	bytes  int
-	at     map[string]int // where in queue the last event of a key is
-	lost   error          // why nothing is taken any more
+	at     map[string]int // index in queue of the last event for each key
+	lost   error          // why the queue was lost; nil while it works
 	begun  bool
 }
 
-// NodeMessage is one thing that a Trunk carries: one of Event, Over, Restart and Note.
+// NodeMessage is one entry of a NodeQueue. Exactly one of Event, Over, Restart and Note is set.
 type NodeMessage struct {
-	Version uint64   // of the room, at an Event
-	Event   Event    // what is told
-	To      []uint32 // the seats that it is for; none: the node itself
-	Over    error    // the seat To[0] is lost
-	Restart bool     // the seat To[0] is told anew from here on: see Outbox.Restart
-	Note    any      // what Put was given
+	Version uint64 // the room's version, with an Event
+	Event   Event
+	To      []uint32 // the recipients' slots; empty: the node itself
+	Over    error    // the membership in slot To[0] has ended
+	Restart bool     // the events for slot To[0] restart here; see Outbox.Restart
+	Note    any      // the argument of Put
 }
 
-// NewNodeQueue makes a trunk for at most size events, DefaultTrunk if 0.
+// NewNodeQueue creates a queue for at most size events, or DefaultNodeQueueSize if size is 0.
 func NewNodeQueue(size int) *NodeQueue {
 	if size <= 0 {
-		size = DefaultTrunk
+		size = DefaultNodeQueueSize
 	}
 	return &NodeQueue{size: size, wake: make(chan struct{}, 1), at: map[string]int{}}
 }
 
-// Ready is signalled when there is something to take.
+// Ready is signalled when there are messages to take.
 func (t *NodeQueue) Ready() <-chan struct{} { return t.wake }
 
-// Put adds something of its owner's, in its place between what the room tells:
-// behind everything that followed from a command, if it is put after the command was
-// answered.
+// Put adds a note from the queue's owner, in order with the room's events. A note added after a command has
+// returned follows all events that the command caused.
 func (t *NodeQueue) Put(note any) { t.add(NodeMessage{Note: note}) }
 
-// Take returns all that is unread. The error is Lagged when the trunk was lost
-// because it was not read fast enough, and what Lose was given.
+// Take returns all unread messages. The error is Lagged if the queue was read too slowly, or the argument of Lose.
 func (t *NodeQueue) Take() ([]NodeMessage, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -67,7 +64,7 @@ func (t *NodeQueue) Take() ([]NodeMessage, error) {
 	return queue, t.lost
 }
 
-// Lose makes the trunk throw away whatever comes. Its seats stay.
+// Lose makes the queue discard all current and future messages. Its members stay in the room.
 func (t *NodeQueue) Lose(why error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -90,23 +87,23 @@ func (t *NodeQueue) reset() {
 func (t *NodeQueue) signal() {
 	select {
 	case t.wake <- struct{}{}:
-	default: // a signal is waiting already
+	default: // a signal is already pending
 	}
 }
 
-// add appends something that is no event for many.
+// add appends a message that is not an event.
 func (t *NodeQueue) add(p NodeMessage) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost == nil {
-		clear(t.at) // nothing moves from in front of it to behind it
+		clear(t.at) // events are never merged across this message
 		t.queue = append(t.queue, p)
 		t.signal()
 	}
 }
 
-// begins reports whether this is the first time that it is asked.
-func (t *NodeQueue) begins() bool {
+// markStarted returns true on the first call only.
+func (t *NodeQueue) markStarted() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	begun := t.begun
@@ -114,8 +111,8 @@ func (t *NodeQueue) begins() bool {
 	return !begun
 }
 
-// tell adds an event for the node itself.
-func (t *NodeQueue) tell(e Event) {
+// pushToNode adds an event for the node itself.
+func (t *NodeQueue) pushToNode(e Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost == nil {
@@ -124,27 +121,27 @@ func (t *NodeQueue) tell(e Event) {
 	}
 }
 
-// push adds an event for seats. It always stands: a trunk that is lost keeps its seats.
+// push adds an event for the given slots. It cannot fail, because the members of a lost queue stay in the room.
 func (t *NodeQueue) push(to []uint32, e Event, key string, version uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost != nil {
 		return
 	}
-	if t.unread >= t.size || t.bytes > maxTrunkBytes {
+	if t.unread >= t.size || t.bytes > maxNodeQueueBytes {
 		t.lose(Errorf(Lagged, "the link to another node is too slow for this room"))
 		return
 	}
 	t.unread++
-	t.bytes += weight(e)
+	t.bytes += eventSize(e)
 	t.enqueue(NodeMessage{Version: version, Event: e, To: to}, key)
 }
 
-// enqueue appends an event, and merges what it makes old: one of the same key for the same seats.
+// enqueue appends an event, and merges an older one with the same key and slots into it.
 func (t *NodeQueue) enqueue(p NodeMessage, key string) {
 	if was, ok := t.at[key]; ok && slices.Equal(t.queue[was].To, p.To) {
-		p.Event = merged(t.queue[was].Event, p.Event)
-		t.bytes -= weight(t.queue[was].Event)
+		p.Event = mergeEvents(t.queue[was].Event, p.Event)
+		t.bytes -= eventSize(t.queue[was].Event)
 		t.queue[was] = NodeMessage{}
 		t.unread--
 	}
@@ -158,7 +155,7 @@ func (t *NodeQueue) enqueue(p NodeMessage, key string) {
 	t.signal()
 }
 
-// compact closes the gaps that merging has left.
+// compact removes the empty entries that merging has left.
 func (t *NodeQueue) compact() {
 	at, n := make(map[string]int, len(t.at)), 0
 	for i, p := range t.queue {
@@ -175,8 +172,8 @@ func (t *NodeQueue) compact() {
 	t.queue, t.at = t.queue[:n], at
 }
 
-// weight is about what an event takes, in bytes, beyond what all take.
-func weight(e Event) int {
+// eventSize returns the approximate payload size of an event in bytes, without the fixed overhead.
+func eventSize(e Event) int {
 	switch e := e.(type) {
 	case Said:
 		return e.size()
@@ -190,8 +187,8 @@ func weight(e Event) int {
 	return 0
 }
 
-// merged returns what replaces an unread event of the same key.
-func merged(old, e Event) Event {
+// mergeEvents returns the event that replaces an unread event with the same key.
+func mergeEvents(old, e Event) Event {
 	if c, ok := e.(Changed); ok {
 		if what := c.Changes | old.(Changed).Changes; what != c.Changes {
 			c.Changes = what

@@ -6,9 +6,9 @@ import (
 	"dragoman/bridge"
 )
 
-// TestVouched: a signed invitation opens what secrets, invitations and accounts close, and
-// nothing else; the role that it gives is one to begin with.
-func TestVouched(t *testing.T) {
+// JoinRequest.Authorized bypasses secrets, invitations and accounts, but not the maximum or the lock. The granted
+// role can be changed later.
+func TestAuthorizedJoin(t *testing.T) {
 	rooms := bridge.NewLocal(bridge.LocalConfig{})
 	defer func() {
 		if err := rooms.Close(t.Context()); err != nil {

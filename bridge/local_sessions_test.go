@@ -7,8 +7,8 @@ import (
 	"dragoman/bridge"
 )
 
-// TestDismiss: who is sent away hears what the end of the room would tell; the room
-// goes on, and the others are told that it left.
+// A dismissed session receives the same event as at the end of the room. The room continues, and the others
+// receive Left.
 func TestDismiss(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	l := c.Local
@@ -18,22 +18,22 @@ func TestDismiss(t *testing.T) {
 	ann := list[i]
 	equal(t, "room", ann.Room, c.ID)
 	equal(t, "kind", ann.Kind, c.ann.At.Self.Kind)
-	code(t, ann.Dismiss(ctx(t)), 0)
-	code(t, ann.Dismiss(ctx(t)), 0)
+	expectCode(t, ann.Dismiss(ctx(t)), 0)
+	expectCode(t, ann.Dismiss(ctx(t)), 0)
 	lost := c.ann.Lost()
 	if e, ok := c.ann.Unread()[0].(bridge.Ended); !ok || e.Reason != bridge.ByShutdown {
-		t.Errorf("told %+v first", e)
+		t.Errorf("first event = %+v, want Ended with ByShutdown", e)
 	}
-	code(t, lost, bridge.Closed)
+	expectCode(t, lost, bridge.Closed)
 	equal(t, "sessions", len(l.Sessions()), 3)
-	c.bob.Lost() // reads
+	c.bob.Lost() // drains the events
 	left := 0
 	for _, e := range c.bob.Unread() {
 		if e, ok := e.(bridge.Left); ok && e.P.ID == id(c.ann) && e.Reason == bridge.ByShutdown {
 			left++
 		}
 	}
-	equal(t, "told of it", left, 1)
+	equal(t, "Left events", left, 1)
 	c.bob.Does(bridge.RaiseHand{Up: true})
-	code(t, ann.Dismiss(ctx(t)), 0)
+	expectCode(t, ann.Dismiss(ctx(t)), 0)
 }

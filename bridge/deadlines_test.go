@@ -10,7 +10,7 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// exists asks whether the room of a test is still there.
+// exists reports whether the test's room still exists.
 func exists(r *bridgetest.Room) bool {
 	_, err := r.Lookup(context.Background(), r.ID)
 	return err == nil
@@ -24,7 +24,7 @@ func after(d time.Duration) {
 func TestUnusedRoomEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bridgetest.NewRoom(t, bridge.Spec{})
-		r.Service().Leaves() // counts for nothing
+		r.Service().Leaves() // a hidden participant does not count as a join
 		after(bridge.DefaultNeverJoined - time.Second)
 		equal(t, "exists", exists(r), true)
 		after(2 * time.Second)
@@ -51,8 +51,8 @@ func TestEmptyRoomEnds(t *testing.T) {
 	})
 }
 
-// Touch begins an empty room's last time anew, before its first join and after
-// its last leave; it does not keep a room for ever.
+// Touch restarts the timeout of an empty room, both before the first join and after the last leave. It does not
+// keep the room open forever.
 func TestTouch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bridgetest.NewRoom(t, bridge.Spec{NeverJoined: 5 * time.Minute, EmptyTimeout: time.Minute})
@@ -60,7 +60,7 @@ func TestTouch(t *testing.T) {
 		after(4 * time.Minute)
 		watcher.Does(bridge.Touch{})
 		after(5*time.Minute - time.Second)
-		equal(t, "untouched by a join", exists(r), true)
+		equal(t, "exists before the first join", exists(r), true)
 		ann := r.Enter("Ann", bridge.Speaker)
 		ann.Does(bridge.Touch{})
 		after(time.Hour)
@@ -92,7 +92,7 @@ func TestKeptRoomDoesNotEnd(t *testing.T) {
 	})
 }
 
-func TestWhoWaitsKeepsTheRoom(t *testing.T) {
+func TestWaitingParticipantKeepsRoomOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bridgetest.NewRoom(t, bridge.Spec{WaitingRoom: true})
 		wes := r.Enter("Wes", bridge.Speaker)
@@ -110,23 +110,22 @@ func TestLockLiftsWhenTheRoomIsEmpty(t *testing.T) {
 	mo.Does(bridge.Lock{On: true})
 	watcher.Unread()
 	mo.Leaves()
-	equal(t, "watcher", told(watcher), "Left RoomChanged")
+	equal(t, "watcher", eventTypes(watcher), "Left RoomChanged")
 	equal(t, "locked", r.Enter("Ann", bridge.Speaker).At.Room.Locked, false)
 }
 
-// A program may lock a room before anybody is in it.
+// A service may lock a room before any participant has joined.
 func TestLockOfAnEmptyRoomHolds(t *testing.T) {
 	r := bridgetest.NewRoom(t, bridge.Spec{})
 	s := r.Service()
 	s.Does(bridge.Lock{On: true})
 	s.Leaves()
 	_, err := r.Local.Join(ctx(t), bridge.JoinRequest{Room: r.ID})
-	code(t, err, bridge.RoomLocked)
+	expectCode(t, err, bridge.RoomLocked)
 }
 
-// The time limit counts from the first join ever, whatever happens then (dialects/ahoy/PROTOCOL.md
-// 8.1).
-func TestLimit(t *testing.T) {
+// The time limit counts from the first join, even if the room is empty in between (dialects/ahoy/PROTOCOL.md 8.1).
+func TestTimeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bridgetest.NewRoom(t, bridge.Spec{Limit: time.Hour})
 		watcher := r.Service()
@@ -134,7 +133,7 @@ func TestLimit(t *testing.T) {
 		began := time.Now()
 		ann := r.Enter("Ann", bridge.Speaker)
 		equal(t, "end", ann.At.Room.Ends, began.Add(time.Hour))
-		equal(t, "end told", bridgetest.ExpectEvent[bridge.Ending](watcher, nil).At, began.Add(time.Hour))
+		equal(t, "announced end", bridgetest.ExpectEvent[bridge.Ending](watcher, nil).At, began.Add(time.Hour))
 		left, ok := ann.At.Room.Remaining(began)
 		equal(t, "remaining", left, time.Hour)
 		equal(t, "has an end", ok, true)
@@ -143,14 +142,14 @@ func TestLimit(t *testing.T) {
 		ann = r.Enter("Ann", bridge.Speaker)
 		for _, before := range []time.Duration{5 * time.Minute, time.Minute} {
 			after(time.Until(ann.At.Room.Ends) - before - time.Second)
-			equal(t, "early", told(ann), "")
+			equal(t, "early", eventTypes(ann), "")
 			bridgetest.ExpectEvent[bridge.Ending](ann, nil)
 			equal(t, "warned", time.Until(ann.At.Room.Ends), before)
 		}
 		after(time.Minute - time.Second)
 		equal(t, "reason", bridgetest.ExpectEvent[bridge.Ended](ann, nil).Reason, bridge.ByTimeLimit)
 		equal(t, "time", time.Since(began), time.Hour)
-		code(t, ann.Lost(), bridge.Closed)
+		expectCode(t, ann.Lost(), bridge.Closed)
 		equal(t, "exists", exists(r), false)
 	})
 }
@@ -161,17 +160,17 @@ func TestFixedEnd(t *testing.T) {
 		ann := r.Enter("Ann", bridge.Moderator)
 		after(30 * time.Second)
 		ann.Does(bridge.SetEnd{At: time.Now().Add(time.Minute)}, bridge.SetEnd{})
-		equal(t, "ann", told(ann), "Ending")
+		equal(t, "ann", eventTypes(ann), "Ending")
 		after(2 * time.Hour)
 		equal(t, "exists", exists(r), true)
 		ann.Does(bridge.SetEnd{At: time.Now().Add(30 * time.Second)})
 		after(time.Minute)
-		equal(t, "ann", told(ann), "Ending Ended")
+		equal(t, "ann", eventTypes(ann), "Ending Ended")
 		if _, ok := ann.At.Room.Remaining(time.Now()); !ok {
-			t.Error("no end was known")
+			t.Error("Remaining reports no end for a room with an end time")
 		}
 		if _, ok := (bridge.Info{}).Remaining(time.Now()); ok {
-			t.Error("an end was known")
+			t.Error("Remaining reports an end for a room without one")
 		}
 	})
 }
@@ -180,15 +179,15 @@ func TestDefaultTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := bridge.NewLocal(bridge.LocalConfig{Defaults: bridge.Spec{NeverJoined: time.Minute, EmptyTimeout: time.Second}})
 		defer l.Close(context.Background())
-		code(t, l.Create(ctx(t), bridge.Spec{ID: "a"}), 0)
-		code(t, l.Create(ctx(t), bridge.Spec{ID: "b", NeverJoined: time.Hour}), 0)
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "a"}), 0)
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "b", NeverJoined: time.Hour}), 0)
 		s, err := l.Join(ctx(t), bridge.JoinRequest{Room: "c", Create: &bridge.Spec{}})
-		code(t, err, 0)
+		expectCode(t, err, 0)
 		after(2 * time.Minute)
 		rooms := func(want string) {
 			t.Helper()
 			list, err := l.List(ctx(t))
-			code(t, err, 0)
+			expectCode(t, err, 0)
 			have := ""
 			for _, i := range list {
 				have += string(i.ID)
@@ -196,7 +195,7 @@ func TestDefaultTimes(t *testing.T) {
 			equal(t, "rooms", have, want)
 		}
 		rooms("bc")
-		code(t, s.Leave(ctx(t), bridge.ByWish), 0)
+		expectCode(t, s.Leave(ctx(t), bridge.ByWish), 0)
 		after(2 * time.Second)
 		rooms("b")
 	})

@@ -1,0 +1,103 @@
+package bridge
+
+import "time"
+
+// endWarnings returns how long before its end a room sends Ending, longest first.
+func endWarnings() [2]time.Duration { return [...]time.Duration{5 * time.Minute, time.Minute} }
+
+// nextDeadline returns the room's earliest deadline. Without one, it returns a time up to an hour away.
+func (r *room) nextDeadline() time.Time {
+	next := time.Time{}
+	sooner := func(t time.Time) {
+		if !t.IsZero() && (next.IsZero() || t.Before(next)) {
+			next = t
+		}
+	}
+	sooner(r.deadlines.ends)
+	sooner(r.deadlines.warn)
+	sooner(r.deadlines.empty)
+	sooner(r.deadlines.rejoin)
+	for _, t := range r.deadlines.away {
+		sooner(t)
+	}
+	if next.IsZero() && r.deadlines.armed.After(time.Now()) {
+		return r.deadlines.armed
+	}
+	if next.IsZero() {
+		return time.Now().Add(time.Hour)
+	}
+	return next
+}
+
+// noteJoin cancels the empty-room timeout and records the first join, from which the time limit counts. The first
+// participant is not a member yet and gets the end time from its snapshot.
+func (r *room) noteJoin(now time.Time) {
+	r.deadlines.empty = time.Time{}
+	if !r.firstJoin.IsZero() {
+		return
+	}
+	r.firstJoin = now
+	r.markDirty()
+	if r.spec.Limit <= 0 {
+		return
+	}
+	if end := now.Add(r.spec.Limit); r.deadlines.ends.IsZero() || end.Before(r.deadlines.ends) {
+		r.setEnd(end, now)
+		r.broadcast(Ending{At: end})
+	}
+}
+
+// setEnd sets the room's end time; zero means none.
+func (r *room) setEnd(t, now time.Time) {
+	r.deadlines.ends = t
+	r.markDirty()
+	r.scheduleWarning(now)
+}
+
+func (r *room) scheduleWarning(now time.Time) {
+	r.deadlines.warn = time.Time{}
+	if r.deadlines.ends.IsZero() {
+		return
+	}
+	for _, before := range endWarnings() {
+		if t := r.deadlines.ends.Add(-before); t.After(now) {
+			r.deadlines.warn = t
+			return
+		}
+	}
+}
+
+// checkEmpty runs after a member has left. It unlocks the room if no participant is inside, because none could
+// unlock it later. If no participant is waiting either, it starts the empty-room timeout.
+func (r *room) checkEmpty(now time.Time) {
+	r.unlockIfEmpty()
+	if r.inside == 0 && r.waiting == 0 {
+		r.emptySince = now
+	}
+	if r.inside == 0 && r.waiting == 0 && !r.spec.Keep {
+		r.deadlines.empty = now.Add(r.spec.EmptyTimeout)
+	}
+}
+
+func (c Touch) apply(r *room, m *member) error {
+	if err := m.checkPermission(0); err != nil {
+		return err
+	}
+	if r.deadlines.empty.IsZero() {
+		return nil
+	}
+	grace := r.spec.EmptyTimeout
+	if r.firstJoin.IsZero() {
+		grace = r.spec.NeverJoined
+	}
+	r.deadlines.empty = time.Now().Add(grace)
+	return nil
+}
+
+// startGrace keeps a disconnected member in the room for the grace period.
+func (r *room) startGrace(m *member, grace time.Duration) {
+	if r.deadlines.away == nil {
+		r.deadlines.away = map[*member]time.Time{}
+	}
+	r.deadlines.away[m] = time.Now().Add(grace)
+}

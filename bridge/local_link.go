@@ -1,0 +1,301 @@
+package bridge
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+)
+
+// localLink is the Link to a room of this process.
+type localLink struct {
+	room *room
+	m    *member
+}
+
+// Do sends a command and waits until it is applied.
+func (s localLink) Do(ctx context.Context, c Command) error {
+	if c == nil {
+		return Errorf(BadRequest, "there is no command")
+	}
+	return s.room.do(ctx, request{from: s.m, cmd: c})
+}
+
+// Leave removes the member, even if ctx is done. Otherwise the member would stay in the room forever, and the room
+// loop never blocks for long.
+func (s localLink) Leave(ctx context.Context, why Reason) error {
+	return s.post(ctx, func(r *room) error {
+		r.remove(s.m, why, Errorf(Closed, "you have left the room"))
+		return nil
+	})
+}
+
+// Away reports whether the client's connection is lost. If so, the room removes the member after the grace period.
+func (s localLink) Away(ctx context.Context, away bool, grace time.Duration) error {
+	return s.post(ctx, func(r *room) error {
+		r.setAway(s.m, away, grace)
+		return nil
+	})
+}
+
+// Retake resumes the membership for a client that has reconnected.
+func (s localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
+	return callRoom(ctx, s.room, func(r *room) (at Snapshot, err error) {
+		if r.members[s.m.ID] != s.m {
+			return at, Errorf(NotFound, "the participant is no longer in the room")
+		}
+		if s.m.out != out {
+			s.m.out.End(Errorf(Closed, "you have reconnected on another connection"))
+			s.m.out = out
+		}
+		r.setAway(s.m, false, 0)
+		if err := out.Restart(); err != nil {
+			return at, err
+		}
+		at = r.snapshot(s.m)
+		r.resendState(s.m)
+		return at, nil
+	})
+}
+
+// resendState sends a member the state that snapshots do not contain.
+func (r *room) resendState(m *member) {
+	if m.admitted {
+		r.sendTo(m, Admitted{})
+	}
+	for _, p := range r.pubOrder {
+		if p.owner == m && p.wanted != "" {
+			r.sendTo(m, Wanted{ID: p.ID, Layer: p.wanted})
+		}
+	}
+}
+
+// post runs f in the room loop. It does nothing if the member was removed or the room has ended.
+func (s localLink) post(ctx context.Context, f func(*room) error) error {
+	err := s.room.do(context.WithoutCancel(ctx), request{call: func(r *room) error {
+		if r.members[s.m.ID] != s.m {
+			return nil
+		}
+		return f(r)
+	}})
+	if CodeOf(err) == Closed {
+		return nil
+	}
+	return err
+}
+
+// loadAdmissionRules returns the rules that a join request must satisfy, or Banned.
+func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissionRules, error) {
+	return callRoom(ctx, r, func(r *room) (admissionRules, error) {
+		if req.Private && r.spec.Public() {
+			return admissionRules{}, ErrPublic()
+		}
+		if key, ok := banKeyOf(req.User, req.Remote); ok && !req.isTrustedService() {
+			if _, banned := r.banned[key]; banned {
+				return admissionRules{}, Errorf(Banned, "you have been banned from this room")
+			}
+		}
+		return admissionRules{secrets: r.spec.Secrets, defaultRole: r.spec.Default, invited: r.spec.Invited, users: r.spec.Users, version: r.secretsVersion}, nil
+	})
+}
+
+// ErrPublic returns the error for a JoinRequest.Private in a public room.
+func ErrPublic() error {
+	return Errorf(Forbidden, "cannot join: a client without a credential has created a room of this name; "+
+		"use another name, or ask the operator to open or define the room")
+}
+
+// errSecretsChanged reports that the room's secrets were replaced while a request was checked.
+var errSecretsChanged = Errorf(Unavailable, "the room is busy")
+
+// join adds a client that has passed the admission check.
+func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, p admission, out *Outbox) (localLink, Snapshot, error) {
+	m := newMember(req, p, out)
+	at, err := callRoom(ctx, r, func(r *room) (Snapshot, error) {
+		if d.version != r.secretsVersion {
+			return Snapshot{}, errSecretsChanged
+		}
+		if err := r.addOrResume(m, p, req); err != nil {
+			return Snapshot{}, err
+		}
+		m.out = discardOutbox() // the snapshot includes the effects of the next call
+		r.dropStaleMember(m)
+		if m.out = out; m.out.nodeQueue != nil && m.out.nodeQueue.markStarted() {
+			r.markDirty() // the member's node does not have the room's settings yet
+		}
+		return r.snapshot(m), nil
+	})
+	if err != nil && ctx.Err() != nil {
+		// The request may have been served after all.
+		_ = localLink{r, m}.Leave(ctx, ByLoss)
+	}
+	return localLink{r, m}, at, err
+}
+
+func newMember(req JoinRequest, p admission, out *Outbox) *member {
+	now := time.Now()
+	m := &member{
+		Participant: Participant{
+			ID:      req.ID,
+			User:    req.User,
+			Name:    SingleLine(req.Name),
+			Kind:    req.Kind,
+			Role:    p.role,
+			Can:     (p.role.Permissions() | req.Add) &^ req.Without,
+			Dialect: req.Dialect,
+			Shows:   req.Shows,
+			Joined:  now,
+			Remote:  req.Remote,
+			Attrs:   maps.Clone(req.Attrs),
+		},
+		out:     out,
+		maxRole: req.AtMost,
+		extra:   req.Add,
+		score:   -1,
+		since:   req.Since,
+		parent:  req.Of,
+	}
+	if m.since.IsZero() {
+		m.since = now
+	}
+	if req.Authorized {
+		m.maxRole = NoRole // AtMost is only the initial role
+	}
+	if m.ID.IsZero() {
+		m.ID = NewParticipantID()
+	}
+	return m
+}
+
+// addMember adds a new member to the room or the waiting room. It runs in the loop.
+func (r *room) addMember(m *member, p admission, fresh bool) error {
+	old := r.members[m.ID]
+	waits := (r.spec.WaitingRoom || r.mustWait(m)) && !p.isVerified()
+	if waits && m.Kind.Hidden() && m.parent.IsZero() {
+		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
+	}
+	m.waiting = waits && !m.Kind.Hidden()
+	if err := r.checkJoin(m, old, p, fresh); err != nil {
+		return err
+	}
+	r.restoreMutes(m, p)
+	r.noteRejoined(m)
+	if old != nil && r.replaceMember(old, m) {
+		return nil
+	}
+	if !m.Kind.Hidden() {
+		r.emptySince = time.Time{}
+	}
+	m.Joined = r.uniqueJoinTime(m.Joined)
+	if m.isInside() {
+		r.noteJoin(m.Joined)
+	}
+	r.members[m.ID] = m
+	r.order = append(r.order, m)
+	r.count.participants.Add(1)
+	switch {
+	case m.waiting:
+		r.waiting++
+		r.deadlines.empty = time.Time{}
+		r.announceWaiting(m, false)
+	case m.isInside():
+		r.inside++
+		r.gone = RemoveDeparted(r.gone, m.ID)
+		r.broadcastExcept(m, Joined{P: m.Participant})
+	}
+	return nil
+}
+
+// addOrResume adds a new member or, with req.Again, resumes the member with the same id for a client that has
+// moved from another node.
+func (r *room) addOrResume(m *member, p admission, req JoinRequest) error {
+	if !req.Again {
+		return r.addMember(m, p, req.New)
+	}
+	old := r.members[m.ID]
+	if old == nil || !old.isInside() {
+		return errNoMember()
+	}
+	out, since := m.out, m.since
+	*m = *old
+	m.out, m.since, m.pubs, m.score, m.expected = out, since, 0, -1, false
+	m.Away, m.Talking = false, false
+	m.Attrs = maps.Clone(old.Attrs)
+	r.replaceMember(old, m)
+	return nil
+}
+
+// uniqueJoinTime makes join times strictly increasing, so that a room reopened on another node can restore the
+// join order.
+func (r *room) uniqueJoinTime(at time.Time) time.Time {
+	if !at.After(r.lastJoin) {
+		at = r.lastJoin.Add(1)
+	}
+	r.lastJoin = at
+	return at
+}
+
+// checkJoin returns an error if a new member may not join. If fresh is set, the member must not replace an
+// existing one. A member that replaces old bypasses the lock and does not count twice towards the maximum.
+func (r *room) checkJoin(m, old *member, p admission, fresh bool) error {
+	if fresh && old != nil {
+		return Errorf(Exists, "a participant with that id is already in the room")
+	}
+	if r.locked && !p.moderatorSecret && !p.trusted && old == nil && r.findRejoining(m.Participant) < 0 {
+		return Errorf(RoomLocked, "the room is locked")
+	}
+	if (old == nil || !old.isInside()) && m.isInside() && r.full() {
+		return r.errFull()
+	}
+	if m.parent.IsZero() {
+		return nil
+	}
+	of := r.members[m.parent]
+	if of == nil || !of.isInside() {
+		return errNoMember()
+	}
+	m.Can &= of.Can
+	return nil
+}
+
+// isInside reports whether a member is neither hidden nor waiting.
+func (m *member) isInside() bool { return !m.waiting && !m.Kind.Hidden() }
+
+// full reports whether the room has reached its maximum number of participants.
+func (r *room) full() bool { return r.inside >= cmp.Or(r.spec.Max, DefaultMax) }
+
+func (r *room) errFull() error {
+	return Errorf(RoomFull, "the room is full: the maximum is %d", cmp.Or(r.spec.Max, DefaultMax))
+}
+
+// replaceMember replaces old with m, which has the same id: the client has reconnected before the loss of its old
+// connection was detected. If both are inside, the others receive Changed instead of Left and Joined, and the
+// result is true. Otherwise old leaves, and the caller must add m.
+func (r *room) replaceMember(old, m *member) bool {
+	r.sendTo(old, Relocated{})
+	over := Errorf(Closed, "you have joined this room on another connection")
+	if !m.isInside() || !old.isInside() {
+		r.remove(old, ByMove, over)
+		m.forceMuted.add(r.takeMutesOf(m.ID))
+		return false
+	}
+	old.out.End(over)
+	r.releaseMember(old)
+	m.Joined = old.Joined
+	m.forceMuted.add(old.forceMuted)
+	r.members[m.ID] = m
+	r.order[slices.Index(r.order, old)] = m
+	if what := ParticipantChanges(old.Participant, m.Participant); what != 0 {
+		r.broadcastExcept(m, Changed{P: m.Participant, Changes: what})
+	}
+	return true
+}
+
+// mustWait reports whether a participant was moved to the waiting room and has not been admitted since. Leaving
+// and rejoining does not bypass that.
+func (r *room) mustWait(m *member) bool {
+	key, ok := banKeyOf(m.User, m.Remote)
+	_, sent := r.sentToWaiting[key]
+	return ok && sent
+}

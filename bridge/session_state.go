@@ -1,0 +1,249 @@
+package bridge
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// commandTimeout is how long a session waits for the room when its caller passes no context. A local room responds
+// immediately, a remote one within seconds.
+const commandTimeout = 10 * time.Second
+
+// sessionState is the part of a session that survives Detach and Resume: the link, the unread events and the
+// peers.
+//
+// The session's goroutine uses it, or runDetached while the client is away. The mutex guards against other
+// goroutines, which close peers or the Local. It is never held during a call to the link or the media engine.
+type sessionState struct {
+	local      *Local
+	link       Link
+	room       RoomID
+	self       ParticipantID
+	kind       Kind
+	dialect    string
+	maxBitrate int // the room's video limit in bit/s; 0: no limit
+	out        *Outbox
+
+	mu      sync.Mutex
+	holder  *Session // the session that may use it; nil while the client is away
+	memo    any
+	away    *detachment
+	over    bool
+	waiting bool
+	can     Permissions
+	talking bool // as last reported to the room
+	peers   []*peerConn
+	opening map[PeerID]struct{} // peers that are being created
+	ownPubs map[PublicationID]*ownPublication
+	subs    map[PublicationID]int          // number of peers that send each publication
+	denied  map[PublicationID]deniedTracks // only publications with a denied track
+}
+
+func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
+	h := &sessionState{
+		local: l, link: link, room: room, self: at.Self.ID, kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
+		maxBitrate: at.Room.MaxBitrate, waiting: at.Waiting, can: at.Self.Can,
+		opening: map[PeerID]struct{}{},
+		ownPubs: map[PublicationID]*ownPublication{},
+		subs:    map[PublicationID]int{},
+		denied:  map[PublicationID]deniedTracks{},
+	}
+	h.applyAudiences(at)
+	return h
+}
+
+// heldBy reports whether s is the current holder of the state.
+func (h *sessionState) heldBy(s *Session) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.holder == s
+}
+
+func (h *sessionState) leave(ctx context.Context, why Reason) error {
+	h.finish()
+	return h.link.Leave(ctx, why)
+}
+
+// finish closes the peers and unregisters the session. It is idempotent.
+func (h *sessionState) finish() {
+	h.mu.Lock()
+	over := h.over
+	h.over = true
+	h.mu.Unlock()
+	h.closePeers()
+	if !over {
+		h.local.removeSession(h)
+	}
+}
+
+// do sends a command on the session's behalf, with commandTimeout.
+func (h *sessionState) do(c Command) error {
+	ctx, cancel := context.WithTimeout(h.local.ctx, commandTimeout)
+	defer cancel()
+	return h.link.Do(ctx, c)
+}
+
+// clampBitrate restricts a video bitrate, in bit/s, to the room's limit.
+func (h *sessionState) clampBitrate(bps int) int {
+	if h.maxBitrate > 0 && (bps <= 0 || bps > h.maxBitrate) {
+		return h.maxBitrate
+	}
+	return bps
+}
+
+// reservePeer reserves capacity for a new peer. If waits is set, the participant may be in the waiting room.
+func (h *sessionState) reservePeer(id PeerID, waits bool) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case h.local.cfg.Media == nil:
+		return Errorf(NotSupported, "media is not available on this server")
+	case h.over:
+		return Errorf(Closed, "you are not in the room any more")
+	case h.waiting && !waits:
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
+	case len(h.peers)+len(h.opening) >= h.local.cfg.Peers:
+		return Errorf(TooMany, "the session has too many peer connections")
+	}
+	h.opening[id] = struct{}{}
+	return nil
+}
+
+// commitPeer completes a reservation, or cancels it if l is nil. It returns false if the session has ended in the
+// meantime.
+func (h *sessionState) commitPeer(id PeerID, l *peerConn) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, wanted := h.opening[id]
+	delete(h.opening, id)
+	if l == nil || !wanted {
+		return false
+	}
+	h.peers = append(h.peers, l)
+	h.local.count.peers.Add(1)
+	return true
+}
+
+// hasPeerID reports whether the session has an open or opening peer with this id.
+func (h *sessionState) hasPeerID(id PeerID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, opening := h.opening[id]
+	return opening || slices.ContainsFunc(h.peers, func(l *peerConn) bool { return l.ID() == id })
+}
+
+// closePeers closes all peers. Peers that are being created are closed as soon as they exist.
+func (h *sessionState) closePeers() {
+	h.mu.Lock()
+	peers := h.peers
+	h.peers = nil
+	clear(h.opening)
+	clear(h.subs)
+	for id, f := range h.ownPubs {
+		if f.peer = nil; !f.published {
+			delete(h.ownPubs, id)
+		}
+	}
+	h.mu.Unlock()
+	for _, l := range peers {
+		h.local.count.peers.Add(-1)
+		_ = l.Peer.Close()
+	}
+}
+
+func (h *sessionState) openPeers() []Peer {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	peers := make([]Peer, len(h.peers))
+	for i, l := range h.peers {
+		peers[i] = l
+	}
+	return peers
+}
+
+func (h *sessionState) carries(id PeerID) (receives, sends []PublicationID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, l := range h.peers {
+		if l.ID() == id {
+			return sortedIDs(l.receives), sortedIDs(l.sends)
+		}
+	}
+	return nil, nil
+}
+
+func sortedIDs(set map[PublicationID]struct{}) []PublicationID {
+	ids := make([]PublicationID, 0, len(set))
+	for id := range set {
+		ids = append(ids, id)
+	}
+	slices.SortFunc(ids, func(a, b PublicationID) int { return cmp.Compare(a.String(), b.String()) })
+	return ids
+}
+
+func (h *sessionState) published() []Publication {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var pubs []Publication
+	for _, f := range h.ownPubs {
+		if f.published {
+			pubs = append(pubs, f.pub)
+		}
+	}
+	slices.SortFunc(pubs, func(a, b Publication) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
+	return pubs
+}
+
+// removeSession unregisters a session that has ended.
+func (l *Local) removeSession(h *sessionState) {
+	h.mu.Lock()
+	away := h.away
+	h.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, held := l.sessions[h]; !held {
+		return
+	}
+	delete(l.sessions, h)
+	l.count.sessions.Add(-1)
+	if away == nil {
+		return
+	}
+	if _, waits := l.away[away.token]; waits {
+		delete(l.away, away.token)
+		l.count.detached.Add(-1)
+	}
+}
+
+// detachment is one period during which a client is away.
+type detachment struct {
+	token ResumeToken
+	stop  chan struct{} // closed when the client resumes
+	done  chan struct{} // closed when runDetached has returned
+}
+
+// ownPublication is a publication of this session's client.
+type ownPublication struct {
+	pub        Publication // state from the last event; before that, only the arguments of Receive
+	published  bool
+	peer       *peerConn // the peer that receives it; nil: none
+	silent     bool      // the engine detects that the client has muted
+	heard      bool      // the engine detects speech
+	autoMuted  bool      // the session muted the audio because of that detection
+	gateClosed [2]bool
+	resendGate bool // call Media.Gate even if the state is unchanged
+}
+
+// peerConn wraps a Peer of the media engine and enforces the session's permissions on it. The mutex of
+// sessionState guards its fields.
+type peerConn struct {
+	Peer
+	state    *sessionState
+	detect   bool // the client mutes without signalling it
+	receives map[PublicationID]struct{}
+	sends    map[PublicationID]struct{}
+	wishes   map[PublicationID]LayerWish // as requested by the dialect
+}
