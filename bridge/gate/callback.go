@@ -14,42 +14,41 @@ import (
 	"dragoman/bridge"
 )
 
-// CallbackConfig says whom a Callback asks.
+// CallbackConfig configures the HTTP endpoint that a Callback queries.
 type CallbackConfig struct {
 	URL     string        // http:// or https://
-	Secret  bridge.Secret // sent as "Authorization: Bearer …"; empty: nothing is
-	Timeout time.Duration // of an answer; default 4 s
-	Most    int           // questions at a time; default 64. More are Unavailable
-	Client  *http.Client  // default: one that follows no redirects
+	Secret  bridge.Secret // sent as "Authorization: Bearer …"; empty: no such header
+	Timeout time.Duration // per request; default 4 s
+	Most    int           // concurrent requests; default 64. Further logins fail with Unavailable
+	Client  *http.Client  // default: a client that follows no redirects
 }
 
-// maxReply is how long an answer may be, in bytes.
+// maxReply is the maximum size of a response body, in bytes.
 const maxReply = 64 << 10
 
-// Callback asks a program of the operator's by HTTP who may come in. It posts
+// Callback delegates authentication to the operator's HTTP endpoint. It posts
 //
 //	{"dialect":"…","user":"…","password":"…","room":"…","remote":"192.0.2.1"}
 //
-// with what else the client has sent to log in, under its own names, and is answered 200
-// with
+// together with the client's other login fields under their own names. To accept the login, the endpoint responds
+// with 204, or with 200 and
 //
 //	{"user":"…","name":"…","mail":"…","role":"listener"}
 //
-// all of which may be missing, or 204. user is who that is, by an id that does not
-// change; name is shown to others; mail is the address by which meetings know their
-// people; role is the most that the user becomes in a room (listener, speaker, moderator;
-// none: whatever the room gives). 401 and 403 refuse, 429 refuses for now; anything else
-// is Unavailable.
+// All fields are optional. user is a stable user id, name is the display name, and mail is the address that
+// identifies the user in meeting invitations. role is the user's highest role in a room (listener, speaker or
+// moderator); without it, the room decides. 401 and 403 refuse the login, 429 refuses it temporarily, and any
+// other status results in Unavailable.
 type Callback struct {
 	cfg  CallbackConfig
 	busy chan struct{}
 }
 
-// NewCallback makes a Callback.
+// NewCallback creates a Callback.
 func NewCallback(cfg CallbackConfig) (*Callback, error) {
 	u, err := url.Parse(cfg.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, bridge.Errorf(bridge.BadRequest, "the callback is no http:// or https:// address")
+		return nil, bridge.Errorf(bridge.BadRequest, "the callback URL must start with http:// or https://")
 	}
 	cfg.Timeout, cfg.Most = cmp.Or(cfg.Timeout, 4*time.Second), cmp.Or(cfg.Most, 64)
 	if cfg.Client == nil {
@@ -58,8 +57,8 @@ func NewCallback(cfg CallbackConfig) (*Callback, error) {
 	return &Callback{cfg: cfg, busy: make(chan struct{}, cfg.Most)}, nil
 }
 
-// asked is what is posted.
-type asked struct {
+// callbackRequest is the request body.
+type callbackRequest struct {
 	Dialect  string `json:"dialect"`
 	User     string `json:"user"`
 	Password string `json:"password"`
@@ -67,8 +66,8 @@ type asked struct {
 	Remote   string `json:"remote,omitempty"`
 }
 
-// vouched is what is answered.
-type vouched struct {
+// callbackResponse is the response body.
+type callbackResponse struct {
 	User string `json:"user"`
 	Name string `json:"name"`
 	Mail string `json:"mail"`
@@ -81,13 +80,13 @@ func (g *Callback) Admit(ctx context.Context, c bridge.Credentials) (bridge.Gran
 	case g.busy <- struct{}{}:
 		defer func() { <-g.busy }()
 	default:
-		return bridge.Grant{}, bridge.Errorf(bridge.Unavailable, "too many are asked for at a time")
+		return bridge.Grant{}, bridge.Errorf(bridge.Unavailable, "cannot verify the login: too many concurrent authentication requests")
 	}
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.Timeout)
 	defer cancel()
 	res, err := g.post(ctx, c)
 	if err != nil {
-		return bridge.Grant{}, unclear(err)
+		return bridge.Grant{}, callbackUnavailable(err)
 	}
 	defer res.Body.Close()
 	switch res.StatusCode {
@@ -98,15 +97,15 @@ func (g *Callback) Admit(ctx context.Context, c bridge.Credentials) (bridge.Gran
 	case http.StatusTooManyRequests:
 		return bridge.Grant{}, bridge.Errorf(bridge.TooMany, "there were too many attempts: try again later")
 	}
-	return bridge.Grant{}, unclear(fmt.Errorf("the callback answers %s", res.Status))
+	return bridge.Grant{}, callbackUnavailable(fmt.Errorf("the authentication callback responded with status %s", res.Status))
 }
 
-func unclear(err error) error {
-	return &bridge.Error{Code: bridge.Unavailable, Msg: "nobody can be asked who you are", Err: err}
+func callbackUnavailable(err error) error {
+	return &bridge.Error{Code: bridge.Unavailable, Msg: "cannot verify the login: the authentication service is unavailable", Err: err}
 }
 
 func (g *Callback) post(ctx context.Context, c bridge.Credentials) (*http.Response, error) {
-	q := asked{Dialect: c.Dialect, User: c.User, Password: string(c.Secret), Room: string(c.Room)}
+	q := callbackRequest{Dialect: c.Dialect, User: c.User, Password: string(c.Secret), Room: string(c.Room)}
 	if c.Remote.IsValid() {
 		q.Remote = c.Remote.String()
 	}
@@ -125,15 +124,14 @@ func (g *Callback) post(ctx context.Context, c bridge.Credentials) (*http.Respon
 	return g.cfg.Client.Do(req)
 }
 
-// withFields encodes a question with further fields, which never take the place of its
-// own.
-func withFields(q asked, more []byte) ([]byte, error) {
+// withFields encodes a request with additional fields, which never override the standard ones.
+func withFields(q callbackRequest, more []byte) ([]byte, error) {
 	own, err := json.Marshal(q)
 	var all map[string]json.RawMessage
 	if err != nil || len(more) == 0 || json.Unmarshal(more, &all) != nil || all == nil {
 		return own, err
 	}
-	for _, name := range []string{"room", "remote"} { // which may be left out
+	for _, name := range []string{"room", "remote"} { // may be omitted from own, but a client must not set them
 		delete(all, name)
 	}
 	if err := json.Unmarshal(own, &all); err != nil {
@@ -142,29 +140,29 @@ func withFields(q asked, more []byte) ([]byte, error) {
 	return json.Marshal(all)
 }
 
-// grantOf reads an answer that lets somebody in.
+// grantOf parses a response that accepts a login.
 func grantOf(res *http.Response, c bridge.Credentials) (bridge.Grant, error) {
-	var v vouched
+	var v callbackResponse
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxReply+1))
 	if err == nil && len(body) > maxReply {
-		err = fmt.Errorf("the callback answers more than %d bytes", maxReply)
+		err = fmt.Errorf("the authentication callback's response is larger than %d bytes", maxReply)
 	}
 	if err == nil && len(bytes.TrimSpace(body)) > 0 {
 		err = json.Unmarshal(body, &v)
 	}
 	if err != nil {
-		return bridge.Grant{}, unclear(err)
+		return bridge.Grant{}, callbackUnavailable(err)
 	}
 	role, ok := map[string]bridge.Role{
 		"": bridge.NoRole, "listener": bridge.Listener, "speaker": bridge.Speaker, "moderator": bridge.Moderator,
 	}[v.Role]
 	if !ok {
-		return bridge.Grant{}, unclear(fmt.Errorf("the callback knows a role %q, which is none", v.Role))
+		return bridge.Grant{}, callbackUnavailable(fmt.Errorf("the authentication callback returned the unknown role %q", v.Role))
 	}
 	return bridge.Grant{
-		User: bridge.UserID("callback:" + cmp.Or(v.User, c.User)), Name: short(cmp.Or(v.Name, c.User)), Role: role, Profile: profileOf(v.Mail),
+		User: bridge.UserID("callback:" + cmp.Or(v.User, c.User)), Name: truncateName(cmp.Or(v.Name, c.User)), Role: role, Profile: profileOf(v.Mail),
 	}, nil
 }
 
-// Failed implements bridge.Gate. Brakes are elsewhere.
+// Failed implements bridge.Gate. It does nothing; see LoginLimiter.
 func (*Callback) Failed(bridge.Credentials) {}

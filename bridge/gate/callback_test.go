@@ -63,12 +63,12 @@ func TestCallback(t *testing.T) {
 		}
 	}
 	if auth != "Bearer key" || posted["user"] != "ann" || posted["password"] != "s" || posted["remote"] != "192.0.2.1" || posted["dialect"] != "nkmedia" {
-		t.Errorf("it is asked %v with %q", posted, auth)
+		t.Errorf("request = %v with Authorization %q", posted, auth)
 	}
 	g.Failed(c)
 	s.Close()
 	if _, err := g.Admit(context.Background(), c); bridge.CodeOf(err) != bridge.Unavailable || strings.Contains(bridge.MessageOf(err), "127.0.0.1") {
-		t.Errorf("nobody there: %v", err)
+		t.Errorf("unreachable endpoint: %v", err)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestCallbackIsBounded(t *testing.T) {
 	}()
 	<-in
 	if _, err := g.Admit(context.Background(), bridge.Credentials{User: "bob"}); bridge.CodeOf(err) != bridge.Unavailable {
-		t.Errorf("a second question: %v", err)
+		t.Errorf("second concurrent request: %v", err)
 	}
 	out <- true
 	if err := <-done; err != nil {
@@ -106,7 +106,7 @@ func TestCallbackIsBounded(t *testing.T) {
 	close(out) // the request may have timed out before it reached the server
 	for _, bad := range []string{"", "ftp://x/", "http://", ":"} {
 		if _, err := gate.NewCallback(gate.CallbackConfig{URL: bad}); err == nil {
-			t.Errorf("%q is taken for an address", bad)
+			t.Errorf("%q was accepted as a URL", bad)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // The issuer may be down when the server starts.
-func TestDownAtFirst(t *testing.T) {
+func TestIssuerDownAtStartup(t *testing.T) {
 	inScene(t, func(s *scene) {
 		good := s.login(oidctest.Mustang).ID
 		if err := s.i.Stop(); err != nil {
@@ -24,27 +24,27 @@ func TestDownAtFirst(t *testing.T) {
 		}
 		for range 10 * 60 { // ten minutes
 			g, err := s.id(good)
-			s.is("down", g, err, bridge.Unavailable, "cannot be asked")
+			s.expectResult("down", g, err, bridge.Unavailable, "provider is unavailable")
 			time.Sleep(time.Second) // synctest
 		}
-		// After 0, 1, 3, 7, 15, 31 and 63 s, and then every minute.
+		// Discovery is attempted after 0, 1, 3, 7, 15, 31 and 63 s, and then every minute.
 		if n := s.o.Stats().Discoveries; n != 15 {
-			s.Errorf("asked %d times", n)
+			s.Errorf("%d discovery requests", n)
 		}
-		if n := strings.Count(s.log.String(), "cannot be discovered"); n != 15 {
-			s.Errorf("the log is told %d times", n)
+		if n := strings.Count(s.log.String(), "discovery failed"); n != 15 {
+			s.Errorf("the failure was logged %d times, want 15", n)
 		}
 		if err := s.i.Resume(); err != nil {
 			s.Fatal(err)
 		}
 		time.Sleep(time.Minute) // synctest
 		g, err := s.id(good)
-		s.is("up", g, err, 0, "")
+		s.expectResult("up", g, err, 0, "")
 	})
 }
 
-// When it goes down later, the keys that are known stay good, and nobody waits.
-func TestDownLater(t *testing.T) {
+// If the issuer goes down later, the cached keys stay valid and requests are delayed by at most one timeout.
+func TestIssuerDownLater(t *testing.T) {
 	for what, down := range map[string]func(*scene) error{
 		"down":    func(s *scene) error { return s.i.Stop() },
 		"hanging": func(s *scene) error { s.i.Instead(oidctest.Discovery, hang); return nil },
@@ -52,7 +52,7 @@ func TestDownLater(t *testing.T) {
 		inScene(t, func(s *scene) {
 			good := s.login(oidctest.Mustang).ID
 			g, err := s.id(good)
-			s.is("at first", g, err, 0, "")
+			s.expectResult("at first", g, err, 0, "")
 			if err := down(s); err != nil {
 				s.Fatal(err)
 			}
@@ -61,7 +61,7 @@ func TestDownLater(t *testing.T) {
 				time.Sleep(time.Minute) // synctest
 				start := time.Now()
 				g, err := s.id(good)
-				s.is(what, g, err, 0, "")
+				s.expectResult(what, g, err, 0, "")
 				waited = max(waited, time.Since(start))
 			}
 			if n := s.o.Stats(); n.Discoveries < 10 || n.KeyFetches != 1 || waited > 5*time.Second {
@@ -75,13 +75,13 @@ func TestDownLater(t *testing.T) {
 				s.Fatal(err)
 			}
 			g, err = s.id(s.login(oidctest.Mustang).ID)
-			s.is("up again", g, err, 0, "")
+			s.expectResult("up again", g, err, 0, "")
 		})
 	}
 }
 
-// Who comes while somebody asks again does not wait.
-func TestOneAsksAgain(t *testing.T) {
+// A request does not wait while another one refreshes the discovery document.
+func TestDiscoveryRefreshDoesNotBlockOthers(t *testing.T) {
 	inScene(t, func(s *scene) {
 		good := bridge.Secret(s.login(oidctest.Mustang).ID)
 		if _, err := s.id(string(good)); err != nil {
@@ -92,29 +92,28 @@ func TestOneAsksAgain(t *testing.T) {
 		var asks sync.WaitGroup
 		asks.Go(func() {
 			g, err := s.o.ByIDToken(s.Context(), good)
-			s.is("who asks", g, err, 0, "")
+			s.expectResult("the refreshing request", g, err, 0, "")
 		})
 		synctest.Wait()
 		s.within(0, func() {
 			g, err := s.id(string(good))
-			s.is("who comes then", g, err, 0, "")
+			s.expectResult("a concurrent request", g, err, 0, "")
 		})
 		asks.Wait()
 		if n := s.o.Stats().Discoveries; n != 2 {
-			s.Errorf("asked %d times", n)
+			s.Errorf("%d discovery requests", n)
 		}
 	})
 }
 
-// What the issuer says of itself is good for an hour; keys are kept if they have
-// not moved.
-func TestDiscoveryAgain(t *testing.T) {
+// The discovery document is cached for an hour. The keys stay cached unless jwks_uri changes.
+func TestDiscoveryRefresh(t *testing.T) {
 	inScene(t, func(s *scene) {
 		good := s.login(oidctest.Mustang).ID
 		asked := func(discoveries, keys uint64) {
 			s.Helper()
 			g, err := s.id(good)
-			s.is("a good one", g, err, 0, "")
+			s.expectResult("a good one", g, err, 0, "")
 			if n := s.o.Stats(); n.Discoveries != discoveries || n.KeyFetches != keys {
 				s.Errorf("counted %+v", n)
 			}
@@ -124,8 +123,8 @@ func TestDiscoveryAgain(t *testing.T) {
 		asked(1, 1)
 		time.Sleep(2 * time.Second) // synctest
 		asked(2, 1)
-		// The keys move.
-		s.i.Instead(oidctest.Discovery, says(http.StatusOK, `{"issuer":"`+s.i.URL()+`","jwks_uri":"`+s.i.URL()+`/elsewhere"}`))
+		// jwks_uri changes.
+		s.i.Instead(oidctest.Discovery, respondWith(http.StatusOK, `{"issuer":"`+s.i.URL()+`","jwks_uri":"`+s.i.URL()+`/elsewhere"}`))
 		s.i.Instead("/elsewhere", func(w http.ResponseWriter, r *http.Request) {
 			moved := r.Clone(r.Context())
 			moved.URL.Path = oidctest.Keys
@@ -134,25 +133,25 @@ func TestDiscoveryAgain(t *testing.T) {
 		time.Sleep(time.Hour) // synctest
 		asked(3, 2)
 		if s.i.Asked("/elsewhere") != 1 {
-			s.Error("nobody asks elsewhere")
+			s.Error("the new jwks_uri was not requested exactly once")
 		}
 	})
 }
 
-// Discovery documents that are of no use.
+// Invalid discovery documents result in Unavailable.
 func TestBadDiscovery(t *testing.T) {
 	const issuer = `"issuer":"https://login.example.org"`
 	for what, c := range map[string]struct {
 		h   http.HandlerFunc
 		why string
 	}{
-		"an error":         {says(http.StatusNotFound, strings.Repeat("x", 9999)), "404"},
-		"a page":           {says(http.StatusOK, "<html>"+strings.Repeat("x", 9999)), "failed to decode"},
-		"a long answer":    {says(http.StatusOK, `{`+strings.Repeat(" ", 2<<20)+issuer+`,"jwks_uri":"https://login.example.org/keys"}`), "too large"},
-		"another issuer":   {says(http.StatusOK, `{"issuer":"https://login.example.com"}`), "login.example.com"},
-		"no keys":          {says(http.StatusOK, `{`+issuer+`}`), "jwks_uri"},
-		"no introspection": {says(http.StatusOK, `{`+issuer+`,"jwks_uri":"https://login.example.org/keys"}`), "introspection_endpoint"},
-		"a wrong type":     {says(http.StatusOK, `{`+issuer+`,"introspection_endpoint":5}`), "introspection_endpoint"},
+		"an error":         {respondWith(http.StatusNotFound, strings.Repeat("x", 9999)), "404"},
+		"a page":           {respondWith(http.StatusOK, "<html>"+strings.Repeat("x", 9999)), "failed to decode"},
+		"a long answer":    {respondWith(http.StatusOK, `{`+strings.Repeat(" ", 2<<20)+issuer+`,"jwks_uri":"https://login.example.org/keys"}`), "too large"},
+		"another issuer":   {respondWith(http.StatusOK, `{"issuer":"https://login.example.com"}`), "login.example.com"},
+		"no keys":          {respondWith(http.StatusOK, `{`+issuer+`}`), "jwks_uri"},
+		"no introspection": {respondWith(http.StatusOK, `{`+issuer+`,"jwks_uri":"https://login.example.org/keys"}`), "introspection_endpoint"},
+		"a wrong type":     {respondWith(http.StatusOK, `{`+issuer+`,"introspection_endpoint":5}`), "introspection_endpoint"},
 		"no answer":        {hang, "deadline exceeded"},
 	} {
 		inScene(t, func(s *scene) {
@@ -160,20 +159,20 @@ func TestBadDiscovery(t *testing.T) {
 			s.i.Instead(oidctest.Discovery, c.h)
 			s.within(5*time.Second, func() {
 				g, err := s.id(good)
-				s.is(what, g, err, bridge.Unavailable, c.why)
+				s.expectResult(what, g, err, bridge.Unavailable, c.why)
 			})
 			s.i.Instead(oidctest.Discovery, nil)
 			g, err := s.id(good)
-			s.is(what+", a moment ago", g, err, bridge.Unavailable, c.why)
+			s.expectResult(what+", a moment ago", g, err, bridge.Unavailable, c.why)
 			time.Sleep(time.Second) // synctest
 			g, err = s.id(good)
-			s.is("no more", g, err, 0, "")
-		}, asking)
+			s.expectResult("no more", g, err, 0, "")
+		}, withIntrospection)
 	}
 }
 
-// Many who come at once are served by one question.
-func TestManyAskOnce(t *testing.T) {
+// Concurrent requests share one discovery request.
+func TestConcurrentRequestsShareDiscovery(t *testing.T) {
 	inScene(t, func(s *scene) {
 		good := bridge.Secret(s.login(oidctest.Mustang).ID)
 		release := make(chan struct{})
@@ -182,20 +181,20 @@ func TestManyAskOnce(t *testing.T) {
 			s.i.Instead(oidctest.Discovery, nil)
 			s.i.ServeHTTP(w, r)
 		})
-		ctx := s.short(time.Second)
+		ctx := s.contextWithTimeout(time.Second)
 		var all sync.WaitGroup
 		var left atomic.Int32
 		for n := range 100 {
-			synctest.Wait() // the first one asks
+			synctest.Wait() // let the first goroutine start the discovery
 			all.Go(func() {
 				if n%10 == 5 {
 					g, err := s.o.ByIDToken(ctx, good)
-					s.is("one without patience", g, err, bridge.Unavailable, "")
+					s.expectResult("a request with a short deadline", g, err, bridge.Unavailable, "")
 					left.Add(1)
 					return
 				}
 				g, err := s.o.ByIDToken(s.Context(), good)
-				s.is("one of many", g, err, 0, "")
+				s.expectResult("one of many", g, err, 0, "")
 			})
 		}
 		synctest.Wait()
@@ -211,8 +210,8 @@ func TestManyAskOnce(t *testing.T) {
 	})
 }
 
-// The answer is everybody's, even if the one who has asked leaves.
-func TestWhoAsksLeaves(t *testing.T) {
+// The discovery request continues for the other clients if the client that started it cancels.
+func TestDiscoverySurvivesCancellation(t *testing.T) {
 	inScene(t, func(s *scene) {
 		good := bridge.Secret(s.login(oidctest.Mustang).ID)
 		answer := make(chan struct{})
@@ -224,27 +223,27 @@ func TestWhoAsksLeaves(t *testing.T) {
 			case <-r.Context().Done():
 			}
 		})
-		ctx := s.short(time.Second)
+		ctx := s.contextWithTimeout(time.Second)
 		var all sync.WaitGroup
 		all.Go(func() {
-			// The answer may be there or not: the client is gone.
+			// The result does not matter, because the client is gone.
 			_, _ = s.o.ByIDToken(ctx, good)
 		})
 		synctest.Wait()
 		all.Go(func() {
 			g, err := s.o.ByIDToken(s.Context(), good)
-			s.is("who waits", g, err, 0, "")
+			s.expectResult("the waiting request", g, err, 0, "")
 		})
 		time.Sleep(2 * time.Second) // synctest
 		close(answer)
 		all.Wait()
 		if n := s.o.Stats().Discoveries; n != 1 {
-			s.Errorf("asked %d times", n)
+			s.Errorf("%d discovery requests", n)
 		}
 	})
 }
 
-// All of it over a network, with many clients and an issuer that restarts.
+// TestOIDCOverNetwork uses a real network connection, many clients and an issuer that restarts.
 func TestOIDCOverNetwork(t *testing.T) {
 	i, err := oidctest.Start()
 	if err != nil {
@@ -252,7 +251,7 @@ func TestOIDCOverNetwork(t *testing.T) {
 	}
 	defer i.Stop()
 	cfg := config(i.URL())
-	asking(&cfg)
+	withIntrospection(&cfg)
 	cfg.Transport = &http.Transport{}
 	o, err := gate.NewOIDC(cfg)
 	if err != nil {

@@ -1,8 +1,8 @@
-// Package gate is who may come in: implementations of bridge.Gate, a brake against
-// those who guess, and the check of secrets that are stored as hashes.
+// Package gate authenticates clients. It provides implementations of bridge.Gate, a login rate limiter, and the
+// verification of hashed secrets.
 //
-// A gate works in the goroutine of the client that knocks, before any room is
-// asked. It may be slow; it owns no goroutine. Revocations invalidates logins afterwards.
+// A gate runs in the connecting client's goroutine, before the client joins a room. It may be slow, and it owns no
+// goroutine. Revocations invalidates logins afterwards.
 package gate
 
 import (
@@ -11,11 +11,11 @@ import (
 	"dragoman/bridge"
 )
 
-// AllowAll lets everybody in and believes what they say: for development, where only
-// this machine can connect. Who names no user is a guest.
+// AllowAll admits every client under the user name that it gives, without verification. It is for development,
+// where only localhost can connect. A client without a user name is a guest.
 type AllowAll struct{}
 
-// Admit grants whatever the room gives, to a user of the name that was given.
+// Admit returns a Grant for the given user name, without a role limit.
 func (AllowAll) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
 	if err := ctx.Err(); err != nil {
 		return bridge.Grant{}, &bridge.Error{Code: bridge.Unavailable, Msg: "the server did not answer in time", Err: err}
@@ -26,5 +26,5 @@ func (AllowAll) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, 
 	return bridge.Grant{User: bridge.UserID("open:" + c.User), Name: c.User}, nil
 }
 
-// Failed does nothing: nobody is refused here for failing. See Brake.
+// Failed does nothing; see LoginLimiter.
 func (AllowAll) Failed(bridge.Credentials) {}

@@ -17,7 +17,7 @@ import (
 	"dragoman/bridge/gate"
 )
 
-func TestOpen(t *testing.T) {
+func TestAllowAll(t *testing.T) {
 	var g bridge.Gate = gate.AllowAll{}
 	grant, err := g.Admit(t.Context(), bridge.Credentials{User: "ann"})
 	if err != nil || grant != (bridge.Grant{User: "open:ann", Name: "ann"}) {
@@ -33,8 +33,8 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// TestNobody: no login is believed, which is nobody's failure.
-func TestNobody(t *testing.T) {
+// DenyAll refuses every login with Forbidden, which does not count as a failed attempt.
+func TestDenyAll(t *testing.T) {
 	var g bridge.Gate = gate.DenyAll{}
 	grant, err := g.Admit(t.Context(), bridge.Credentials{User: "ann", Secret: "x"})
 	if bridge.CodeOf(err) != bridge.Forbidden || grant != (bridge.Grant{}) {
@@ -43,10 +43,10 @@ func TestNobody(t *testing.T) {
 	g.Failed(bridge.Credentials{})
 }
 
-// strict admits who knows the word, and counts who failed.
-type strict struct{ failed *atomic.Int32 }
+// passwordGate admits clients with the secret "word", and counts the failures.
+type passwordGate struct{ failed *atomic.Int32 }
 
-func (s strict) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (s passwordGate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
 	switch c.Secret {
 	case "word":
 		return bridge.Grant{Name: c.User}, nil
@@ -56,15 +56,15 @@ func (s strict) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, er
 	return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "no")
 }
 
-func (s strict) Failed(bridge.Credentials) { s.failed.Add(1) }
+func (s passwordGate) Failed(bridge.Credentials) { s.failed.Add(1) }
 
-// knock is who knocks at a brake, where from and what comes of it.
-type knock struct {
+// limiterClient makes login attempts at a LoginLimiter and checks the results.
+type limiterClient struct {
 	t *testing.T
 	b *gate.LoginLimiter
 }
 
-func (k knock) answers(want bridge.Code, from, room, secret string) {
+func (k limiterClient) expectCode(want bridge.Code, from, room, secret string) {
 	k.t.Helper()
 	c := bridge.Credentials{Room: bridge.RoomID(room), Secret: bridge.Secret(secret)}
 	if from != "" {
@@ -75,35 +75,35 @@ func (k knock) answers(want bridge.Code, from, room, secret string) {
 	}
 }
 
-func newKnock(t *testing.T, cfg gate.LoginLimiterConfig) (k knock, failed *atomic.Int32) {
+func newLimiterClient(t *testing.T, cfg gate.LoginLimiterConfig) (k limiterClient, failed *atomic.Int32) {
 	failed = new(atomic.Int32)
-	return knock{t, gate.NewLoginLimiter(strict{failed}, cfg)}, failed
+	return limiterClient{t, gate.NewLoginLimiter(passwordGate{failed}, cfg)}, failed
 }
 
-func TestBrakeByAddress(t *testing.T) {
+func TestLimiterByAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, failed := newKnock(t, gate.LoginLimiterConfig{Failures: 3})
+		k, failed := newLimiterClient(t, gate.LoginLimiterConfig{Failures: 3})
 		for range 2 {
-			k.answers(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
+			k.expectCode(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
 		}
 		time.Sleep(time.Minute) // synctest: the window has passed
 		for range 2 {
-			k.answers(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
+			k.expectCode(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
 		}
-		k.answers(0, "192.0.2.1", "r", "word")
-		k.answers(bridge.Internal, "192.0.2.1", "r", "broken") // is no guess
-		k.answers(bridge.Unauthenticated, "::ffff:192.0.2.1", "", "guess")
-		k.answers(bridge.TooMany, "192.0.2.1", "r", "word")
-		k.answers(0, "192.0.2.2", "r", "word")
+		k.expectCode(0, "192.0.2.1", "r", "word")
+		k.expectCode(bridge.Internal, "192.0.2.1", "r", "broken") // does not count as a failure
+		k.expectCode(bridge.Unauthenticated, "::ffff:192.0.2.1", "", "guess")
+		k.expectCode(bridge.TooMany, "192.0.2.1", "r", "word")
+		k.expectCode(0, "192.0.2.2", "r", "word")
 		time.Sleep(100 * time.Second) // synctest: a third of the pause
-		k.answers(0, "192.0.2.1", "other", "word")
-		k.answers(bridge.TooMany, "192.0.2.1", "other", "words")
+		k.expectCode(0, "192.0.2.1", "other", "word")
+		k.expectCode(bridge.TooMany, "192.0.2.1", "other", "words")
 		time.Sleep(200 * time.Second) // synctest
 		for range 2 {
-			k.answers(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
+			k.expectCode(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
 		}
 		if failed.Load() != 7 {
-			t.Errorf("the gate behind was told of %d failures", failed.Load())
+			t.Errorf("the wrapped gate saw %d failures, want 7", failed.Load())
 		}
 		if s := k.b.Stats(); s != (gate.LoginLimiterStats{Known: 2, Failures: 7, Refused: 2}) {
 			t.Errorf("%+v", s)
@@ -111,9 +111,9 @@ func TestBrakeByAddress(t *testing.T) {
 	})
 }
 
-// An office is not locked out by one who guesses: who gives what was right before, and
-// who gives nothing, comes in; others have a try now and then.
-func TestBrakeLetsThoseInWhoKnow(t *testing.T) {
+// One user's guessing does not lock out an office. Secrets that were correct before, and requests without a
+// secret, pass. Other secrets get occasional attempts.
+func TestLimiterAdmitsKnownSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{})
 		c := bridge.Credentials{Remote: netip.MustParseAddr("192.0.2.1"), Room: "r", Secret: "right"}
@@ -141,57 +141,56 @@ func TestBrakeLetsThoseInWhoKnow(t *testing.T) {
 	})
 }
 
-func TestBrakeTakesANetworkForOne(t *testing.T) {
-	k, _ := newKnock(t, gate.LoginLimiterConfig{Failures: 2})
-	k.answers(bridge.Unauthenticated, "2001:db8::1", "", "guess")
-	k.answers(bridge.Unauthenticated, "2001:db8::2", "", "guess")
-	k.answers(bridge.TooMany, "2001:db8::3%eth0", "", "word")
-	k.answers(0, "2001:db8:0:1::1", "", "word")
-	k.answers(bridge.Unauthenticated, "", "", "guess")
-	k.answers(bridge.Unauthenticated, "", "", "guess")
-	k.answers(bridge.TooMany, "", "", "word")
+func TestLimiterGroupsIPv6Prefix(t *testing.T) {
+	k, _ := newLimiterClient(t, gate.LoginLimiterConfig{Failures: 2})
+	k.expectCode(bridge.Unauthenticated, "2001:db8::1", "", "guess")
+	k.expectCode(bridge.Unauthenticated, "2001:db8::2", "", "guess")
+	k.expectCode(bridge.TooMany, "2001:db8::3%eth0", "", "word")
+	k.expectCode(0, "2001:db8:0:1::1", "", "word")
+	k.expectCode(bridge.Unauthenticated, "", "", "guess")
+	k.expectCode(bridge.Unauthenticated, "", "", "guess")
+	k.expectCode(bridge.TooMany, "", "", "word")
 }
 
-// A room that many addresses guess at is braked for those who have failed, not for
-// those who know.
-func TestBrakeByRoom(t *testing.T) {
+// When many addresses guess at one room, only the addresses that have failed are limited.
+func TestLimiterByRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, _ := newKnock(t, gate.LoginLimiterConfig{Failures: 3, RoomFailures: 20})
+		k, _ := newLimiterClient(t, gate.LoginLimiterConfig{Failures: 3, RoomFailures: 20})
 		from := func(i int) string { return fmt.Sprintf("198.51.100.%d", i) }
 		for i := range 20 {
-			k.answers(bridge.Unauthenticated, from(i), "r", "guess")
+			k.expectCode(bridge.Unauthenticated, from(i), "r", "guess")
 		}
 		for i := range 20 {
-			k.answers(bridge.TooMany, from(i), "r", "word")
-			k.answers(0, from(i), "other", "word")
+			k.expectCode(bridge.TooMany, from(i), "r", "word")
+			k.expectCode(0, from(i), "other", "word")
 		}
-		k.answers(0, "192.0.2.1", "r", "word")
-		k.answers(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
-		k.answers(bridge.TooMany, "192.0.2.1", "r", "guess")
+		k.expectCode(0, "192.0.2.1", "r", "word")
+		k.expectCode(bridge.Unauthenticated, "192.0.2.1", "r", "guess")
+		k.expectCode(bridge.TooMany, "192.0.2.1", "r", "guess")
 		time.Sleep(6 * time.Minute) // synctest
-		k.answers(0, from(1), "r", "word")
+		k.expectCode(0, from(1), "r", "word")
 	})
 }
 
-func TestBrakeForgetsTheOldest(t *testing.T) {
-	k, _ := newKnock(t, gate.LoginLimiterConfig{Failures: 1, Size: 3})
+func TestLimiterEvictsOldest(t *testing.T) {
+	k, _ := newLimiterClient(t, gate.LoginLimiterConfig{Failures: 1, Size: 3})
 	for i := range 5 {
-		k.answers(bridge.Unauthenticated, fmt.Sprintf("192.0.2.%d", i), "", "guess")
+		k.expectCode(bridge.Unauthenticated, fmt.Sprintf("192.0.2.%d", i), "", "guess")
 	}
 	for i := range 5 {
 		want := bridge.Code(0)
 		if i > 1 {
 			want = bridge.TooMany
 		}
-		k.answers(want, fmt.Sprintf("192.0.2.%d", i), "", "word")
+		k.expectCode(want, fmt.Sprintf("192.0.2.%d", i), "", "word")
 	}
 	if s := k.b.Stats(); s.Known != 3 || s.Forgotten != 2 {
 		t.Errorf("%+v", s)
 	}
 }
 
-func TestBrakeIsForMany(t *testing.T) {
-	k, _ := newKnock(t, gate.LoginLimiterConfig{Size: 10})
+func TestLimiterIsConcurrencySafe(t *testing.T) {
+	k, _ := newLimiterClient(t, gate.LoginLimiterConfig{Size: 10})
 	var all sync.WaitGroup
 	for i := range 4 {
 		all.Go(func() {
@@ -278,7 +277,7 @@ func FuzzCheck(f *testing.F) {
 	f.Add("$2a$04$aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", "x")
 	f.Fuzz(func(t *testing.T, stored, given string) {
 		if err := gate.Valid(bridge.Secret(stored)); err != nil && gate.Check(bridge.Secret(stored), bridge.Secret(given)) {
-			t.Errorf("%q opens to %q", stored, given)
+			t.Errorf("the invalid hash %q matches %q", stored, given)
 		}
 	})
 }

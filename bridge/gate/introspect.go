@@ -16,47 +16,47 @@ import (
 	"dragoman/bridge"
 )
 
-// Bounds of questions about access tokens.
+// Limits of token introspection.
 const (
-	questions   = 16               // at a time; others wait
-	rememberYes = 30 * time.Second // so long a token that was taken back may still be good
-	rememberNo  = 5 * time.Second
-	maxAnswers  = 10_000 // that are remembered
+	maxIntrospections = 16               // concurrent requests; further ones wait
+	validCacheTime    = 30 * time.Second // a revoked token may stay valid for this long
+	invalidCacheTime  = 5 * time.Second
+	maxCacheEntries   = 10_000 // entries in the cache
 )
 
-// answers remembers what an issuer has said about access tokens, for a short time.
-type answers struct {
+// introspectionCache briefly caches the issuer's responses about access tokens.
+type introspectionCache struct {
 	mu sync.Mutex
-	of map[[sha256.Size]byte]answer
+	of map[[sha256.Size]byte]introspectionResult
 }
 
-// answer is what was said of one.
-type answer struct {
+// introspectionResult is the cached result for one token.
+type introspectionResult struct {
 	grant bridge.Grant
 	err   error
 	until time.Time
 }
 
-func (a *answers) get(token [sha256.Size]byte, now time.Time) (answer, bool) {
+func (a *introspectionCache) get(token [sha256.Size]byte, now time.Time) (introspectionResult, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	one, ok := a.of[token]
 	return one, ok && now.Before(one.until)
 }
 
-// put remembers an answer. When there is no place, the old ones go, or else all: an
-// issuer that is asked again is better than memory without bounds.
-func (a *answers) put(token [sha256.Size]byte, one answer, now time.Time) {
+// put caches a result. If the cache is full, it evicts the expired entries, or else all of them: repeating a
+// request is better than unbounded memory use.
+func (a *introspectionCache) put(token [sha256.Size]byte, one introspectionResult, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.of == nil || len(a.of) >= maxAnswers {
-		kept := make(map[[sha256.Size]byte]answer)
+	if a.of == nil || len(a.of) >= maxCacheEntries {
+		kept := make(map[[sha256.Size]byte]introspectionResult)
 		for k, v := range a.of {
 			if now.Before(v.until) {
 				kept[k] = v
 			}
 		}
-		if len(kept) >= maxAnswers {
+		if len(kept) >= maxCacheEntries {
 			clear(kept)
 		}
 		a.of = kept
@@ -64,14 +64,14 @@ func (a *answers) put(token [sha256.Size]byte, one answer, now time.Time) {
 	a.of[token] = one
 }
 
-// introspect asks the issuer about an access token. One that is a JWT has to be
-// signed by the issuer before that, so that forged ones cost it nothing.
+// introspect verifies an access token by introspection. A JWT's signature is checked first, so that forged tokens
+// cause no requests to the issuer.
 func (o *OIDC) introspect(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	if token == "" || len(token) > maxToken {
-		return bridge.Grant{}, o.refuse(errors.New("it is too short or too long"))
+		return bridge.Grant{}, o.refuse(errors.New("the token is empty or too long"))
 	}
 	hash := sha256.Sum256([]byte(token))
-	if a, ok := o.answers.get(hash, time.Now()); ok {
+	if a, ok := o.cache.get(hash, time.Now()); ok {
 		o.stats.remembered.Add(1)
 		return a.grant, a.err
 	}
@@ -81,55 +81,55 @@ func (o *OIDC) introspect(ctx context.Context, token bridge.Secret) (bridge.Gran
 			return bridge.Grant{}, err
 		}
 		if c.isID() {
-			return bridge.Grant{}, o.refuse(errors.New("it is an ID token"))
+			return bridge.Grant{}, o.refuse(errors.New("expected an access token, got an ID token"))
 		}
 	}
-	g, err := o.ask(ctx, token)
+	g, err := o.checkIntrospection(ctx, token)
 	now := time.Now()
 	switch bridge.CodeOf(err) {
 	case 0:
-		until := now.Add(rememberYes)
+		until := now.Add(validCacheTime)
 		if end := g.Expires.Add(-o.cfg.Skew); !g.Expires.IsZero() && end.Before(until) {
 			until = end
 		}
-		o.answers.put(hash, answer{grant: g, until: until}, now)
+		o.cache.put(hash, introspectionResult{grant: g, until: until}, now)
 	case bridge.Unauthenticated:
-		o.answers.put(hash, answer{err: err, until: now.Add(rememberNo)}, now)
+		o.cache.put(hash, introspectionResult{err: err, until: now.Add(invalidCacheTime)}, now)
 	}
 	return g, err
 }
 
-// ask asks (RFC 7662).
-func (o *OIDC) ask(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+// checkIntrospection sends an introspection request (RFC 7662) and validates the response.
+func (o *OIDC) checkIntrospection(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	d, err := o.provider(ctx)
 	if err != nil {
 		return bridge.Grant{}, err
 	}
 	select {
-	case o.asking <- struct{}{}:
-		defer func() { <-o.asking }()
+	case o.introspectSlots <- struct{}{}:
+		defer func() { <-o.introspectSlots }()
 	case <-ctx.Done():
 		return bridge.Grant{}, unavailable(ctx.Err())
 	}
 	o.stats.introspections.Add(1)
-	c, active, err := o.question(ctx, d.introspect, token)
+	c, active, err := o.postIntrospection(ctx, d.introspect, token)
 	switch {
 	case err != nil:
-		return bridge.Grant{}, o.away(ctx, err)
+		return bridge.Grant{}, o.reportUnavailable(ctx, err)
 	case !active:
-		return bridge.Grant{}, o.refuse(errors.New("the issuer says that it is not active"))
+		return bridge.Grant{}, o.refuse(errors.New("the issuer reports that the token is not active"))
 	case c.Issuer != "" && c.Issuer != o.cfg.Issuer:
-		return bridge.Grant{}, o.refuse(fmt.Errorf("it is of %q", c.Issuer))
+		return bridge.Grant{}, o.refuse(fmt.Errorf("the token is from another issuer, %q", c.Issuer))
 	case c.Expires > 0 && time.Now().After(c.expires):
-		return bridge.Grant{}, o.refuse(errors.New("it has expired"))
+		return bridge.Grant{}, o.refuse(errors.New("the token has expired"))
 	case len(c.Audience) == 0 && c.Client == "" && c.Party == "":
-		// The issuer names nobody: that it answered us is all there is.
-		return o.access(c)
+		// The response names no audience. The issuer's confirmation to this server must suffice.
+		return o.accessGrant(c)
 	}
-	return o.bearer(c)
+	return o.checkAccessClaims(c)
 }
 
-func (o *OIDC) question(ctx context.Context, endpoint string, token bridge.Secret) (c *claims, active bool, err error) {
+func (o *OIDC) postIntrospection(ctx context.Context, endpoint string, token bridge.Secret) (c *claims, active bool, err error) {
 	form := url.Values{"token": {string(token)}, "token_type_hint": {"access_token"}}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(form.Encode()))
 	if err != nil {
@@ -144,7 +144,7 @@ func (o *OIDC) question(ctx context.Context, endpoint string, token bridge.Secre
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, false, fmt.Errorf("introspection: the issuer answers %s", resp.Status)
+		return nil, false, fmt.Errorf("introspection: the issuer responded with status %s", resp.Status)
 	}
 	data, err := io.ReadAll(resp.Body)
 	if err != nil {

@@ -11,18 +11,16 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// keySet verifies signatures with the keys of an issuer. A token with an unknown
-// key makes it ask for the keys again, as they are changed now and then; but tokens
-// with invented keys do not make it ask all the time.
+// keySet verifies signatures with an issuer's keys. A token with an unknown key triggers a refetch, because
+// issuers rotate keys. Refetches are rate-limited, so that tokens with invented key ids cannot flood the issuer.
 type keySet struct {
 	url      string
 	remote   *oidc.RemoteKeySet
 	stats    *oidcCounts
-	answered atomic.Bool // when the issuer was asked last
+	answered atomic.Bool // the issuer responded to the last request
 }
 
-// How often the keys may be asked for: so many times at once, and then after each
-// pause.
+// The rate limit of key fetches: a burst of keyBurst, then one per keyPause.
 const (
 	keyBurst = 5
 	keyPause = 10 * time.Second
@@ -34,14 +32,14 @@ func newKeySet(url string, c *http.Client, s *oidcCounts) *keySet {
 	return &keySet{url: url, stats: s, remote: oidc.NewRemoteKeySet(oidc.ClientContext(context.Background(), &sparing), url)}
 }
 
-// throttle lets only so many requests through.
+// throttle is an http.RoundTripper that rate-limits requests.
 type throttle struct {
 	inner http.RoundTripper
 	limit *rate.Limiter
 	stats *oidcCounts
 }
 
-var errThrottled = errors.New("the keys were asked for a moment ago")
+var errThrottled = errors.New("fetching the issuer's keys is rate-limited")
 
 // RoundTrip implements http.RoundTripper.
 func (t *throttle) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -52,33 +50,32 @@ func (t *throttle) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.inner.RoundTrip(r)
 }
 
-// attempt is a key set for one token, and remembers why it could not tell.
-type attempt struct {
+// verifyAttempt wraps the key set for one token, and records why the keys could not be fetched.
+type verifyAttempt struct {
 	*keySet
-	away error
+	fetchErr error
 }
 
 // VerifySignature implements oidc.KeySet.
-func (a *attempt) VerifySignature(ctx context.Context, token string) ([]byte, error) {
+func (a *verifyAttempt) VerifySignature(ctx context.Context, token string) ([]byte, error) {
 	payload, err := a.remote.VerifySignature(ctx, token)
 	if errors.Is(err, errThrottled) {
-		// The key set looks at what it has before it looks whether somebody asks. When
-		// many come at once, the keys may have arrived between the two.
+		// The library checks its cache before it checks for a fetch in progress. With concurrent requests, the
+		// keys may have arrived between the two checks.
 		payload, err = a.remote.VerifySignature(ctx, token)
 	}
 	switch {
 	case err == nil:
 	case errors.Is(err, errThrottled):
 		a.stats.throttled.Add(1)
-		// Asked a moment ago, the issuer knew no such key: then the token does not
-		// hold. But if it did not answer, nobody knows.
+		// If the issuer recently responded without this key, the token is invalid. If it did not respond, the
+		// result is unknown.
 		if !a.answered.Load() {
-			a.away = err
+			a.fetchErr = err
 		}
 	case errors.Unwrap(err) != nil:
-		// The key set wraps what kept it from asking; a signature that does not hold
-		// it does not wrap.
-		a.away = err
+		// The library wraps fetch errors, but not signature errors.
+		a.fetchErr = err
 		a.answered.Store(false)
 	default:
 		a.answered.Store(true)
@@ -86,14 +83,14 @@ func (a *attempt) VerifySignature(ctx context.Context, token string) ([]byte, er
 	return payload, err
 }
 
-// maxAnswer is how much an issuer may answer, in bytes.
+// maxAnswer is the maximum size of an issuer's response body, in bytes.
 const maxAnswer = 1 << 20
 
-// bounded cuts off answers that are too long.
-type bounded struct{ http.RoundTripper }
+// limitedTransport limits the size of response bodies.
+type limitedTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
-func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+func (b limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := b.RoundTripper.RoundTrip(r)
 	if err == nil {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)

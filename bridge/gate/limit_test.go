@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 )
 
-// No more hashes are computed at a time than there are CPUs, and all get their turn.
-func TestHashesWaitForTheirTurn(t *testing.T) {
+// At most one hash per CPU is computed concurrently, and every waiting call eventually runs.
+func TestConcurrentHashesAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, held := make(limit, 2), make(chan struct{})
+		l, held := make(semaphore, 2), make(chan struct{})
 		var running, done atomic.Int32
 		var all sync.WaitGroup
 		for range 5 {
@@ -38,7 +38,7 @@ func TestHashesWaitForTheirTurn(t *testing.T) {
 			t.Errorf("%d are done", d)
 		}
 	})
-	if cap(cpus) < 1 {
-		t.Error("nobody may run")
+	if cap(hashSlots) < 1 {
+		t.Error("the hash semaphore has no capacity")
 	}
 }

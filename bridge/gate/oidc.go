@@ -20,78 +20,77 @@ import (
 	"dragoman/bridge"
 )
 
-// OIDCConfig says whose tokens are believed. Zero fields are defaults.
+// OIDCConfig configures which tokens are accepted. Zero fields select the defaults.
 type OIDCConfig struct {
-	Issuer    string   // URL; what it says of itself is found by discovery
-	Name      string   // in the ids of users, so it never changes; default: the host of Issuer
-	ClientIDs []string // the clients whose users come in: the audience of ID tokens. At least one
-	Audience  []string // of access tokens, this server's own names at the issuer; none: those that the clients were given
-	Required  []string // claims without which an ID token is of no use; nil: email, given_name, family_name
-	TrustMail bool     // addresses count as verified, whether the issuer says so or not
+	Issuer    string   // URL; the endpoints are found by discovery
+	Name      string   // part of user ids, so it must never change; default: the host of Issuer
+	ClientIDs []string // accepted audiences of ID tokens; at least one
+	Audience  []string // accepted audiences of access tokens; empty: tokens issued to ClientIDs
+	Required  []string // claims that an ID token must have; nil: email, given_name, family_name
+	TrustMail bool     // treat email addresses as verified, regardless of email_verified
 
-	// With a client of its own the server asks the issuer about each access token
-	// (RFC 7662); without, access tokens have to be JWTs.
+	// With these client credentials, the server introspects each access token (RFC 7662). Without them, access
+	// tokens must be JWTs.
 	IntrospectID     string
 	IntrospectSecret bridge.Secret
 
-	Skew      time.Duration     // how far the clocks may be apart; default 1 min
-	Timeout   time.Duration     // of each question to the issuer; default 5 s
-	Transport http.RoundTripper // asks the issuer; nil: http.DefaultTransport
+	Skew      time.Duration     // allowed clock skew; default 1 min
+	Timeout   time.Duration     // per request to the issuer; default 5 s
+	Transport http.RoundTripper // for requests to the issuer; nil: http.DefaultTransport
 	Log       *slog.Logger      // nil: none
 }
 
-// OIDC believes the tokens of one issuer. It implements bridge.Identity. The issuer
-// is asked when it is needed first, so that it may be down before that; while it is
-// down, it is asked again after a pause that grows.
+// OIDC verifies the tokens of one issuer. It implements bridge.Identity. Discovery runs on first use, so the
+// issuer may be down at startup. Failed discovery is retried with exponential backoff.
 type OIDC struct {
 	cfg    OIDCConfig
 	client *http.Client
 
-	turn  chan struct{} // held by the one that asks for the discovery document
-	mu    sync.Mutex
-	found *discovered // nil: not yet
-	pause time.Duration
-	next  time.Time // when the issuer may be asked again
-	last  error     // why it could not be asked
+	discoveryLock chan struct{} // held by the goroutine that runs discovery
+	mu            sync.Mutex
+	found         *discovered // nil before the first successful discovery
+	pause         time.Duration
+	next          time.Time // earliest time of the next discovery attempt
+	last          error     // error of the last discovery attempt
 
-	answers answers
-	asking  chan struct{} // so many questions at a time
+	cache           introspectionCache
+	introspectSlots chan struct{} // semaphore for introspection requests
 
-	complaints rate.Sometimes
-	stats      oidcCounts
+	warnings rate.Sometimes
+	stats    oidcCounts
 }
 
 var _ bridge.Identity = (*OIDC)(nil)
 
-// discovered is what an issuer says of itself.
+// discovered holds the result of discovery.
 type discovered struct {
 	keys       *keySet
 	introspect string // URL; empty: none
 	until      time.Time
 }
 
-// Pauses between questions for the discovery document, and how long one is good.
+// The backoff of discovery attempts, and how long a discovery document is cached.
 const (
-	firstPause = time.Second
-	lastPause  = time.Minute
-	goodFor    = time.Hour
+	firstPause         = time.Second
+	lastPause          = time.Minute
+	discoveryCacheTime = time.Hour
 )
 
-// NewOIDC checks a configuration. Nobody is asked yet.
+// NewOIDC validates a configuration and creates an OIDC. It does not contact the issuer.
 func NewOIDC(cfg OIDCConfig) (*OIDC, error) {
 	u, err := url.Parse(cfg.Issuer)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return nil, bridge.Errorf(bridge.BadRequest, "issuer: it is not like https://login.example.org") // there may be a password in it
+		return nil, bridge.Errorf(bridge.BadRequest, "issuer: must be a URL like https://login.example.org") // omits the URL, which may contain a password
 	}
 	if len(cfg.ClientIDs) == 0 {
-		return nil, bridge.Errorf(bridge.BadRequest, "client_ids: without one, nobody's tokens are for this server")
+		return nil, bridge.Errorf(bridge.BadRequest, "client_ids: at least one client id is required")
 	}
 	if (cfg.IntrospectID == "") != (cfg.IntrospectSecret == "") {
 		return nil, bridge.Errorf(bridge.BadRequest, "introspection: needs both a client id and its secret")
 	}
 	for _, name := range cfg.Required {
 		if !slices.Contains(Claims(), name) {
-			return nil, bridge.Errorf(bridge.BadRequest, "required: nothing is known of a claim %q", name)
+			return nil, bridge.Errorf(bridge.BadRequest, "required: unknown claim %q", name)
 		}
 	}
 	cfg.Name = cmp.Or(cfg.Name, u.Hostname())
@@ -107,30 +106,30 @@ func NewOIDC(cfg OIDCConfig) (*OIDC, error) {
 		cfg.Transport = http.DefaultTransport
 	}
 	return &OIDC{
-		cfg:    cfg,
-		client: &http.Client{Timeout: cfg.Timeout, Transport: bounded{cfg.Transport}},
-		turn:   make(chan struct{}, 1), asking: make(chan struct{}, questions),
-		complaints: rate.Sometimes{Interval: complainEvery},
+		cfg:           cfg,
+		client:        &http.Client{Timeout: cfg.Timeout, Transport: limitedTransport{cfg.Transport}},
+		discoveryLock: make(chan struct{}, 1), introspectSlots: make(chan struct{}, maxIntrospections),
+		warnings: rate.Sometimes{Interval: warnInterval},
 	}, nil
 }
 
 // Issuer implements bridge.Identity.
 func (o *OIDC) Issuer() (name, url string) { return o.cfg.Name, o.cfg.Issuer }
 
-// oidcCounts is what an OIDC counts.
+// oidcCounts holds the counters behind OIDCStats.
 type oidcCounts struct{ discoveries, keys, throttled, introspections, remembered, refused atomic.Uint64 }
 
-// OIDCStats is what an OIDC has counted.
+// OIDCStats holds the metrics of an OIDC.
 type OIDCStats struct {
-	Discoveries    uint64 // questions for the discovery document
-	KeyFetches     uint64 // questions for the key set
-	Throttled      uint64 // tokens for whose key the issuer was not asked, because it just was
-	Introspections uint64 // questions about an access token
-	Remembered     uint64 // access tokens about which the issuer was asked a moment ago
-	Refused        uint64 // tokens that did not hold
+	Discoveries    uint64 // requests for the discovery document
+	KeyFetches     uint64 // requests for the key set
+	Throttled      uint64 // tokens whose key fetch was rate-limited
+	Introspections uint64 // introspection requests
+	Remembered     uint64 // introspection cache hits
+	Refused        uint64 // invalid tokens
 }
 
-// Stats returns what was counted.
+// Stats returns the current counters.
 func (o *OIDC) Stats() OIDCStats {
 	s := &o.stats
 	return OIDCStats{
@@ -138,29 +137,29 @@ func (o *OIDC) Stats() OIDCStats {
 	}
 }
 
-// provider returns what the issuer says of itself, and asks it if need be.
+// provider returns the discovery result, and runs discovery if necessary.
 func (o *OIDC) provider(ctx context.Context) (*discovered, error) {
-	old, ok, err := o.known()
+	old, ok, err := o.cachedDiscovery()
 	if ok {
 		return old, err
 	}
 	select {
-	case o.turn <- struct{}{}:
+	case o.discoveryLock <- struct{}{}:
 	default:
 		if old != nil {
-			return old, nil // somebody else asks, and what it said last will do
+			return old, nil // another goroutine is refreshing it; use the cached result
 		}
 		select {
-		case o.turn <- struct{}{}:
+		case o.discoveryLock <- struct{}{}:
 		case <-ctx.Done():
 			return nil, unavailable(ctx.Err())
 		}
 	}
-	defer func() { <-o.turn }()
-	if d, ok, err := o.known(); ok {
-		return d, err // somebody else has asked meanwhile
+	defer func() { <-o.discoveryLock }()
+	if d, ok, err := o.cachedDiscovery(); ok {
+		return d, err // another goroutine has finished discovery in the meantime
 	}
-	// Others wait for the answer, too: it does not end with this client's patience.
+	// Other clients wait for this result, so it must not be cancelled with this client's context.
 	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.cfg.Timeout)
 	defer cancel()
 	d, err := o.discover(asking)
@@ -169,25 +168,25 @@ func (o *OIDC) provider(ctx context.Context) (*discovered, error) {
 	if err != nil {
 		o.pause = min(max(firstPause, 2*o.pause), lastPause)
 		o.next, o.last = time.Now().Add(o.pause), unavailable(err)
-		o.cfg.Log.Warn("the identity provider cannot be discovered", "issuer", o.cfg.Issuer, "err", clip(err), "again", o.pause)
+		o.cfg.Log.Warn("OIDC discovery failed", "issuer", o.cfg.Issuer, "err", truncateError(err), "again", o.pause)
 		if o.found == nil {
 			return nil, o.last
 		}
-		return o.found, nil // what it said last is better than nothing
+		return o.found, nil // a stale result is better than none
 	}
 	o.pause, o.next, o.last, o.found = 0, time.Time{}, nil, d
 	return d, nil
 }
 
-// Reach asks the issuer what it says of itself, if that is not known: a check
-// before the first client comes.
+// Reach runs discovery unless its result is cached. It lets a caller check the issuer before the first client
+// connects.
 func (o *OIDC) Reach(ctx context.Context) error {
 	_, err := o.provider(ctx)
 	return err
 }
 
-// known returns what is known without asking, and whether that will do.
-func (o *OIDC) known() (d *discovered, ok bool, err error) {
+// cachedDiscovery returns the cached discovery result or error, and whether it can be used without a new request.
+func (o *OIDC) cachedDiscovery() (d *discovered, ok bool, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
@@ -201,7 +200,7 @@ func (o *OIDC) known() (d *discovered, ok bool, err error) {
 	return nil, false, nil
 }
 
-// discover asks the issuer (OpenID Connect Discovery 1.0).
+// discover fetches the discovery document (OpenID Connect Discovery 1.0).
 func (o *OIDC) discover(ctx context.Context) (*discovered, error) {
 	o.stats.discoveries.Add(1)
 	p, err := oidc.NewProvider(oidc.ClientContext(ctx, o.client), o.cfg.Issuer)
@@ -216,73 +215,72 @@ func (o *OIDC) discover(ctx context.Context) (*discovered, error) {
 		return nil, err
 	}
 	if more.Keys == "" {
-		return nil, errors.New("there is no jwks_uri")
+		return nil, errors.New("the discovery document has no jwks_uri")
 	}
 	if o.cfg.IntrospectID != "" && more.Introspect == "" {
-		return nil, errors.New("there is no introspection_endpoint")
+		return nil, errors.New("the discovery document has no introspection_endpoint")
 	}
-	d := &discovered{introspect: more.Introspect, until: time.Now().Add(goodFor)}
+	d := &discovered{introspect: more.Introspect, until: time.Now().Add(discoveryCacheTime)}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.found != nil && o.found.keys.url == more.Keys {
-		d.keys = o.found.keys // with the keys that it has
+		d.keys = o.found.keys // retains the cached keys
 	} else {
 		d.keys = newKeySet(more.Keys, o.client, &o.stats)
 	}
 	return d, nil
 }
 
-// unavailable is the error while the issuer cannot be asked.
+// unavailable returns the error for an unreachable issuer.
 func unavailable(err error) error {
-	return &bridge.Error{Code: bridge.Unavailable, Msg: "the identity provider cannot be asked: try again later", Err: clip(err)}
+	return &bridge.Error{Code: bridge.Unavailable, Msg: "the identity provider is unavailable: try again later", Err: truncateError(err)}
 }
 
-// complainEvery is how often the log is told of what clients only hear is
-// unavailable.
-const complainEvery = time.Minute
+// warnInterval is the minimum time between log warnings about failures that clients see only as Unavailable.
+const warnInterval = time.Minute
 
-// away is unavailable, for the log, too, unless it is the client that left.
-func (o *OIDC) away(client context.Context, err error) error {
+// reportUnavailable is like unavailable, but also logs the cause unless the client has cancelled.
+func (o *OIDC) reportUnavailable(client context.Context, err error) error {
 	if client.Err() == nil {
-		o.complaints.Do(func() {
-			o.cfg.Log.Warn("the identity provider does not answer as it should", "issuer", o.cfg.Issuer, "err", clip(err))
+		o.warnings.Do(func() {
+			o.cfg.Log.Warn("request to the identity provider failed", "issuer", o.cfg.Issuer, "err", truncateError(err))
 		})
 	}
 	return unavailable(err)
 }
 
-// maxCause is how much of an error the log gets, in bytes.
+// maxCause is the maximum length of a logged cause, in bytes.
 const maxCause = 500
 
-// clip cuts off what the issuer or a client has made too long: some errors have the
-// whole of an answer, or of a header, in them.
-func clip(err error) error {
+// truncateError shortens an error to maxCause bytes. Some errors contain a whole response or header, whose length
+// the issuer or a client controls.
+func truncateError(err error) error {
 	if text := err.Error(); len(text) > maxCause {
 		return errors.New(strings.ToValidUTF8(text[:maxCause], "") + " …")
 	}
 	return err
 }
 
-// algorithms are those whose keys are public ones, so that nobody can sign with
-// what everybody may read (RFC 8725 3.1).
+// algorithms returns the accepted signature algorithms. All are asymmetric, so that a published key cannot be used
+// for signing (RFC 8725 3.1).
 func algorithms() []string {
 	return []string{
 		oidc.RS256, oidc.RS384, oidc.RS512, oidc.ES256, oidc.ES384, oidc.ES512, oidc.PS256, oidc.PS384, oidc.PS512, oidc.EdDSA,
 	}
 }
 
-// verify returns the claims of a JWT that the issuer has signed for now, whoever
-// it is meant for.
+// verify checks the signature, the issuer and the validity period of a JWT, and returns its claims. It does not
+// check the audience.
 func (o *OIDC) verify(client context.Context, token bridge.Secret) (*claims, error) {
 	if len(token) > maxToken {
-		return nil, o.refuse(errors.New("it is too long"))
+		return nil, o.refuse(errors.New("the token is too long"))
 	}
 	kind, is := kindOf(token)
 	switch {
 	case !is:
-		return nil, o.refuse(errors.New("it is not a JWT"))
+		return nil, o.refuse(errors.New("the token is not a JWT"))
 	case strings.HasSuffix(kind, "+jwt") && kind != accessKind:
-		return nil, o.refuse(fmt.Errorf("it is of type %q", kind)) // a logout token, say (RFC 8725 3.11)
+		return nil, o.refuse(fmt.Errorf("the token is of type %q", kind)) // for example a logout token (RFC 8725 3.11)
 	}
 	d, err := o.provider(client)
 	if err != nil {
@@ -290,21 +288,21 @@ func (o *OIDC) verify(client context.Context, token bridge.Secret) (*claims, err
 	}
 	ctx, cancel := context.WithTimeout(client, o.cfg.Timeout)
 	defer cancel()
-	keys := &attempt{keySet: d.keys}
+	keys := &verifyAttempt{keySet: d.keys}
 	v := oidc.NewVerifier(o.cfg.Issuer, keys, &oidc.Config{
 		SkipClientIDCheck: true, SupportedSigningAlgs: algorithms(),
 		SkipExpiryCheck: true, // see checkTimes
 	})
 	t, err := v.Verify(ctx, string(token))
 	switch {
-	case keys.away != nil:
-		return nil, o.away(client, keys.away)
+	case keys.fetchErr != nil:
+		return nil, o.reportUnavailable(client, keys.fetchErr)
 	case err != nil:
 		return nil, o.refuse(err)
 	}
-	c := &claims{kind: kind, expires: t.Expiry.Add(o.cfg.Skew)} // so that all who ask whether it holds agree
+	c := &claims{kind: kind, expires: t.Expiry.Add(o.cfg.Skew)} // includes the skew, so that all expiry checks agree
 	if err := t.Claims(c); err != nil {
-		return nil, &bridge.Error{Code: bridge.BadRequest, Msg: "the claims of the token are not of the right types", Err: clip(err)}
+		return nil, &bridge.Error{Code: bridge.BadRequest, Msg: "the token's claims have invalid types", Err: truncateError(err)}
 	}
 	if err := checkTimes(t, o.cfg.Skew); err != nil {
 		return nil, o.refuse(err)
@@ -312,37 +310,36 @@ func (o *OIDC) verify(client context.Context, token bridge.Secret) (*claims, err
 	return c, nil
 }
 
-// refuse is the error for a token that does not hold. Its cause is for the log: it
-// names claims, not the token.
+// refuse returns the error for an invalid token. The cause is for the log; it names claims, never the token.
 func (o *OIDC) refuse(err error) error {
 	o.stats.refused.Add(1)
-	msg := "the token does not hold"
+	msg := "the token is invalid"
 	if _, expired := errors.AsType[*oidc.TokenExpiredError](err); expired {
 		msg = "the token has expired"
 	}
 	if errors.Is(err, errNotValidYet) {
 		msg = "the token is not valid yet: check the clocks of its issuer and this server"
 	}
-	return &bridge.Error{Code: bridge.Unauthenticated, Msg: msg, Err: clip(err)}
+	return &bridge.Error{Code: bridge.Unauthenticated, Msg: msg, Err: truncateError(err)}
 }
 
-// user is the id of a user of this issuer.
-func (o *OIDC) user(subject string) (bridge.UserID, error) {
+// userID returns the UserID for a subject of this issuer.
+func (o *OIDC) userID(subject string) (bridge.UserID, error) {
 	if subject == "" || len(subject) > maxSubject || strings.ContainsFunc(subject, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-		return "", o.refuse(errors.New("it has no proper subject"))
+		return "", o.refuse(errors.New("the token has no valid subject"))
 	}
 	return bridge.UserID("oidc:" + o.cfg.Name + "/" + subject), nil
 }
 
-// named adds to an error, for the log, as whom the token's owner wanted to come in.
-func named(err error, token bridge.Secret) error {
+// withUserName adds the token's unverified user name to an error's cause, for the log.
+func withUserName(err error, token bridge.Secret) error {
 	e, ok := errors.AsType[*bridge.Error](err)
-	c := unverified(string(token))
+	c := parseUnverified(string(token))
 	if !ok || c == nil || e.Code != bridge.Unauthenticated && e.Code != bridge.BadRequest {
 		return err
 	}
 	own := *e
-	own.Err = fmt.Errorf("user %q", brief(cmp.Or(c.Username, c.Mail, c.Subject)))
+	own.Err = fmt.Errorf("user %q", shortenID(cmp.Or(c.Username, c.Mail, c.Subject)))
 	if e.Err != nil {
 		own.Err = fmt.Errorf("%w: %w", own.Err, e.Err)
 	}
@@ -352,7 +349,7 @@ func named(err error, token bridge.Secret) error {
 // ByIDToken implements bridge.Identity (OpenID Connect Core 1.0, 3.1.3.7).
 func (o *OIDC) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	g, err := o.byID(ctx, token)
-	return g, named(err, token)
+	return g, withUserName(err, token)
 }
 
 func (o *OIDC) byID(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
@@ -363,33 +360,33 @@ func (o *OIDC) byID(ctx context.Context, token bridge.Secret) (bridge.Grant, err
 	ours := func(id string) bool { return slices.Contains(o.cfg.ClientIDs, id) }
 	switch {
 	case !slices.ContainsFunc(c.Audience, ours):
-		return bridge.Grant{}, o.refuse(fmt.Errorf("it is for %q", c.Audience))
+		return bridge.Grant{}, o.refuse(fmt.Errorf("unexpected token audience %q", c.Audience))
 	case c.Party != "" && !ours(c.Party):
-		return bridge.Grant{}, o.refuse(fmt.Errorf("it was given to %q", c.Party))
+		return bridge.Grant{}, o.refuse(fmt.Errorf("the token was issued to another client, %q", c.Party))
 	case c.isAccess():
-		return bridge.Grant{}, o.refuse(errors.New("it is an access token"))
+		return bridge.Grant{}, o.refuse(errors.New("expected an ID token, got an access token"))
 	}
-	user, err := o.user(c.Subject)
+	user, err := o.userID(c.Subject)
 	if err != nil {
 		return bridge.Grant{}, err
 	}
 	if c.Issued == 0 {
 		return bridge.Grant{}, bridge.Errorf(bridge.BadRequest, "the token has no iat")
 	}
-	if name := o.lacks(c); name != "" {
+	if name := o.missingClaim(c); name != "" {
 		return bridge.Grant{}, bridge.Errorf(bridge.BadRequest, "the token has no %s", name)
 	}
 	return o.grant(c, user), nil
 }
 
-// grant is what the claims vouch for.
+// grant converts verified claims to a Grant.
 func (o *OIDC) grant(c *claims, user bridge.UserID) bridge.Grant {
-	c.Verified = c.Verified || truth(o.cfg.TrustMail)
+	c.Verified = c.Verified || looseBool(o.cfg.TrustMail)
 	return c.grant(user)
 }
 
-// lacks returns a claim that is required and not there; empty: none.
-func (o *OIDC) lacks(c *claims) string {
+// missingClaim returns the name of a required claim that is absent, or "".
+func (o *OIDC) missingClaim(c *claims) string {
 	for _, name := range o.cfg.Required {
 		if !c.has(name) {
 			return name
@@ -401,7 +398,7 @@ func (o *OIDC) lacks(c *claims) string {
 // ByAccessToken implements bridge.Identity.
 func (o *OIDC) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	g, err := o.byAccess(ctx, token)
-	return g, named(err, token)
+	return g, withUserName(err, token)
 }
 
 func (o *OIDC) byAccess(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
@@ -412,32 +409,32 @@ func (o *OIDC) byAccess(ctx context.Context, token bridge.Secret) (bridge.Grant,
 	if err != nil {
 		return bridge.Grant{}, err
 	}
-	return o.bearer(c)
+	return o.checkAccessClaims(c)
 }
 
-// bearer judges the claims of an access token.
-func (o *OIDC) bearer(c *claims) (bridge.Grant, error) {
+// checkAccessClaims validates the audience and the type of an access token.
+func (o *OIDC) checkAccessClaims(c *claims) (bridge.Grant, error) {
 	wanted, to := o.cfg.Audience, c.Audience
 	if len(wanted) == 0 {
-		// Many issuers name the client that was given the token instead of an audience.
+		// Many issuers name the client that received the token instead of an audience.
 		wanted, to = o.cfg.ClientIDs, append(slices.Clone(c.Audience), c.Party, c.Client)
 	}
 	switch {
 	case !slices.ContainsFunc(to, func(a string) bool { return slices.Contains(wanted, a) }):
-		return bridge.Grant{}, o.refuse(fmt.Errorf("it is for %q", to))
+		return bridge.Grant{}, o.refuse(fmt.Errorf("unexpected token audience %q", to))
 	case c.isID():
-		return bridge.Grant{}, o.refuse(errors.New("it is an ID token"))
+		return bridge.Grant{}, o.refuse(errors.New("expected an access token, got an ID token"))
 	}
-	return o.access(c)
+	return o.accessGrant(c)
 }
 
-// access is what an access token vouches for.
-func (o *OIDC) access(c *claims) (bridge.Grant, error) {
-	user, err := o.user(c.Subject)
+// accessGrant returns the Grant of a valid access token.
+func (o *OIDC) accessGrant(c *claims) (bridge.Grant, error) {
+	user, err := o.userID(c.Subject)
 	if err != nil {
 		return bridge.Grant{}, err
 	}
 	g := o.grant(c, user)
-	g.Complete = o.lacks(c) == ""
+	g.Complete = o.missingClaim(c) == ""
 	return g, nil
 }

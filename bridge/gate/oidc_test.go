@@ -72,18 +72,18 @@ func TestIDToken(t *testing.T) {
 			s.Fatal(err)
 		}
 		g, err := s.id(code.ID)
-		s.is("a page's", g, err, 0, "")
+		s.expectResult("a page's", g, err, 0, "")
 		if code, err = s.i.Client(oidctest.Frontend).Refresh(s.Context(), code); err != nil {
 			s.Fatal(err)
 		}
 		g, err = s.id(code.ID)
-		s.is("a refreshed one", g, err, 0, "")
+		s.expectResult("a refreshed one", g, err, 0, "")
 		g, err = s.access(code.Access)
-		s.is("a refreshed access token", g, err, 0, "")
+		s.expectResult("a refreshed access token", g, err, 0, "")
 	})
 }
 
-// TestIDTokenClaims: tokens that the issuer signs, and that do not do, or just do.
+// TestIDTokenClaims checks correctly signed tokens with invalid or borderline claims.
 func TestIDTokenClaims(t *testing.T) {
 	inScene(t, func(s *scene) {
 		good := s.login(oidctest.Mustang).ID
@@ -106,35 +106,35 @@ func TestIDTokenClaims(t *testing.T) {
 			"odd groups":             {nil, m{"x_grp": m{"a": 1}, "groups": 5}, 0, ""},
 			"one group":              {nil, m{"x_grp": "staff"}, 0, ""},
 			"a type of its own":      {nil, m{"typ": "ID"}, 0, ""},
-			"no audience":            {nil, m{"aud": nil}, bridge.Unauthenticated, "it is for []"},
-			"an empty audience":      {nil, m{"aud": ""}, bridge.Unauthenticated, `it is for []`},
-			"another audience":       {nil, m{"aud": "x"}, bridge.Unauthenticated, `it is for ["x"]`},
-			"given to another":       {nil, m{"azp": "x"}, bridge.Unauthenticated, `it was given to "x"`},
+			"no audience":            {nil, m{"aud": nil}, bridge.Unauthenticated, "unexpected token audience []"},
+			"an empty audience":      {nil, m{"aud": ""}, bridge.Unauthenticated, `unexpected token audience []`},
+			"another audience":       {nil, m{"aud": "x"}, bridge.Unauthenticated, `unexpected token audience ["x"]`},
+			"given to another":       {nil, m{"azp": "x"}, bridge.Unauthenticated, `issued to another client, "x"`},
 			"expired":                {nil, m{"exp": at(-70 * time.Second)}, bridge.Unauthenticated, "the token has expired"},
 			"no expiry":              {nil, m{"exp": nil}, bridge.Unauthenticated, "the token has expired"},
 			"issued in the future":   {nil, m{"iat": at(70 * time.Second)}, bridge.Unauthenticated, "issued in the future"},
 			"good in an hour":        {nil, m{"nbf": at(time.Hour)}, bridge.Unauthenticated, "before the nbf"},
 			"another issuer":         {nil, m{"iss": "https://login.example.com"}, bridge.Unauthenticated, "a different provider"},
 			"no issuer":              {nil, m{"iss": nil}, bridge.Unauthenticated, "a different provider"},
-			"no subject":             {nil, m{"sub": nil}, bridge.Unauthenticated, "no proper subject"},
-			"a long subject":         {nil, m{"sub": strings.Repeat("x", 256)}, bridge.Unauthenticated, "no proper subject"},
-			"a subject of two lines": {nil, m{"sub": "a\nb"}, bridge.Unauthenticated, "no proper subject"},
-			"an access token":        {m{"typ": "at+jwt"}, nil, bridge.Unauthenticated, "it is an access token"},
-			"an access token, too":   {m{"typ": "application/AT+jwt"}, nil, bridge.Unauthenticated, "it is an access token"},
-			"Keycloak's":             {nil, m{"typ": "Bearer"}, bridge.Unauthenticated, "it is an access token"},
+			"no subject":             {nil, m{"sub": nil}, bridge.Unauthenticated, "no valid subject"},
+			"a long subject":         {nil, m{"sub": strings.Repeat("x", 256)}, bridge.Unauthenticated, "no valid subject"},
+			"a subject of two lines": {nil, m{"sub": "a\nb"}, bridge.Unauthenticated, "no valid subject"},
+			"an access token":        {m{"typ": "at+jwt"}, nil, bridge.Unauthenticated, "got an access token"},
+			"an access token, too":   {m{"typ": "application/AT+jwt"}, nil, bridge.Unauthenticated, "got an access token"},
+			"Keycloak's":             {nil, m{"typ": "Bearer"}, bridge.Unauthenticated, "got an access token"},
 			"a logout token":         {m{"typ": "logout+jwt"}, nil, bridge.Unauthenticated, `of type "logout+jwt"`},
 			"a type without end":     {m{"typ": strings.Repeat("x", 9999) + "+jwt"}, nil, bridge.Unauthenticated, "of type"},
-			"an audience as long":    {nil, m{"aud": strings.Repeat("x", 9999)}, bridge.Unauthenticated, "it is for"},
+			"an audience as long":    {nil, m{"aud": strings.Repeat("x", 9999)}, bridge.Unauthenticated, "unexpected token audience"},
 			"no iat":                 {nil, m{"iat": nil}, bridge.BadRequest, "no iat"},
 			"no email":               {nil, m{"email": nil}, bridge.BadRequest, "no email"},
 			"an empty email":         {nil, m{"email": ""}, bridge.BadRequest, "no email"},
 			"no given_name":          {nil, m{"given_name": nil}, bridge.BadRequest, "no given_name"},
 			"no family_name":         {nil, m{"family_name": nil}, bridge.BadRequest, "no family_name"},
-			"an email in numbers":    {nil, m{"email": 5}, bridge.BadRequest, "not of the right types"},
+			"an email in numbers":    {nil, m{"email": 5}, bridge.BadRequest, "invalid types"},
 			"from a claim elsewhere": {nil, m{"_claim_names": m{"email": "x"}}, bridge.Unauthenticated, "source does not exist"},
 		} {
 			g, err := s.id(s.resign(good, c.head, c.claims))
-			s.is(what, g, err, c.want, c.why)
+			s.expectResult(what, g, err, c.want, c.why)
 		}
 		if n := s.o.Stats(); n.Refused < 20 || n.Discoveries != 1 {
 			s.Errorf("counted %+v", n)
@@ -142,7 +142,7 @@ func TestIDTokenClaims(t *testing.T) {
 	})
 }
 
-// What the display name is made of, and what a profile has.
+// TestProfile checks how the display name and the profile are derived from the claims.
 func TestProfile(t *testing.T) {
 	inScene(t, func(s *scene) {
 		good := s.login(oidctest.Mustang).ID
@@ -170,7 +170,7 @@ func TestProfile(t *testing.T) {
 	}, func(c *gate.OIDCConfig) { c.Required = []string{} })
 }
 
-// An operator who trusts the issuer believes its addresses, whatever it says of them.
+// With TrustMail, an address counts as verified regardless of email_verified.
 func TestTrustMail(t *testing.T) {
 	inScene(t, func(s *scene) {
 		token := s.resign(s.login(oidctest.Mustang).ID, nil, map[string]any{"email_verified": nil})
@@ -180,25 +180,25 @@ func TestTrustMail(t *testing.T) {
 	}, func(c *gate.OIDCConfig) { c.TrustMail = true })
 }
 
-// Every claim that may be required is missed when it is not there.
+// Each claim that can be required is reported when it is missing.
 func TestRequired(t *testing.T) {
 	claims := map[string]any{"tenant_id": "t", "groups": []string{}}
 	for _, name := range gate.Claims() {
 		inScene(t, func(s *scene) {
 			good := s.resign(s.login(oidctest.Mustang).ID, nil, claims)
 			g, err := s.id(good)
-			s.is(name, g, err, 0, "")
+			s.expectResult(name, g, err, 0, "")
 			gone := map[string]any{name: nil}
-			if name == "groups" || name == "x_grp" { // one is as good as the other
+			if name == "groups" || name == "x_grp" { // either claim satisfies the requirement
 				gone = map[string]any{"groups": nil, "x_grp": nil}
 			}
 			g, err = s.id(s.resign(good, nil, gone))
-			s.is("without "+name, g, err, bridge.BadRequest, "no "+name)
+			s.expectResult("without "+name, g, err, bridge.BadRequest, "no "+name)
 		}, func(c *gate.OIDCConfig) { c.Required = []string{name} })
 	}
 }
 
-// TestForgeries: tokens that the issuer has not signed.
+// TestForgeries checks tokens that the issuer has not signed.
 func TestForgeries(t *testing.T) {
 	inScene(t, func(s *scene) {
 		good := s.login(oidctest.Mustang).ID
@@ -225,7 +225,7 @@ func TestForgeries(t *testing.T) {
 			return b64(data)
 		}
 		parts := strings.Split(good, ".")
-		mac := hmac.New(sha256.New, []byte("what everybody may read"))
+		mac := hmac.New(sha256.New, []byte("a public key"))
 		symmetric := coded(map[string]any{"alg": "HS256", "kid": head["kid"]}) + "." + parts[1]
 		mac.Write([]byte(symmetric))
 		more := maps.Clone(claims)
@@ -239,9 +239,9 @@ func TestForgeries(t *testing.T) {
 			"changed claims":           {parts[0] + "." + coded(more) + "." + parts[2], "failed to verify"},
 			"half of it":               {good[:len(good)/2], "not a JWT"},
 			"nothing":                  {"", "not a JWT"},
-			"no JWT":                   {"secret-word-of-somebody", "not a JWT"},
-			"not even Base64":          {"?.secret-word-of-somebody.x", "not a JWT"},
-			"without an algorithm":     {"e30.secret-word-of-somebody.x", "not a JWT"},
+			"no JWT":                   {"secret-word-of-a-user", "not a JWT"},
+			"not even Base64":          {"?.secret-word-of-a-user.x", "not a JWT"},
+			"without an algorithm":     {"e30.secret-word-of-a-user.x", "not a JWT"},
 			"encrypted":                {good + ".secret-word.x", "not a JWT"},
 			"in another way to write":  {`{"protected":"` + parts[0] + `","payload":"` + parts[1] + `","signature":"` + parts[2] + `"}`, "not a JWT"},
 			"an algorithm without end": {coded(map[string]any{"alg": strings.Repeat("x", 9999)}) + "." + parts[1] + "." + parts[2], "unexpected signature algorithm"},
@@ -249,11 +249,11 @@ func TestForgeries(t *testing.T) {
 		} {
 			for kind, ask := range map[string]func(string) (bridge.Grant, error){"ID": s.id, "access": s.access} {
 				g, err := ask(c.token)
-				s.is(what+" as "+kind+" token", g, err, bridge.Unauthenticated, c.why)
+				s.expectResult(what+" as "+kind+" token", g, err, bridge.Unauthenticated, c.why)
 			}
 		}
 		g, err := s.id(good)
-		s.is("the good one", g, err, 0, "")
+		s.expectResult("the good one", g, err, 0, "")
 	})
 }
 
@@ -266,22 +266,22 @@ func TestAccessToken(t *testing.T) {
 				want = bridge.Unauthenticated
 			}
 			g, err := s.access(got.Access)
-			s.is(client+"'s access token", g, err, want, "it is for")
+			s.expectResult(client+"'s access token", g, err, want, "unexpected token audience")
 			g, err = s.id(got.ID)
-			s.is(client+"'s ID token", g, err, want, "it is for")
+			s.expectResult(client+"'s ID token", g, err, want, "unexpected token audience")
 		}
 		got := s.login(oidctest.Mustang)
 		if g, err := s.access(got.Access); err != nil || !g.Expires.Equal(time.Now().Add(24*time.Hour+skew)) {
 			s.Errorf("granted %+v, %v", g, err)
 		}
 		g, err := s.access(got.ID)
-		s.is("an ID token as access token", g, err, bridge.Unauthenticated, "it is an ID token")
+		s.expectResult("an ID token as access token", g, err, bridge.Unauthenticated, "got an ID token")
 		g, err = s.access(s.resign(got.ID, nil, map[string]any{"at_hash": nil, "nonce": "n"}))
-		s.is("an ID token with a nonce", g, err, bridge.Unauthenticated, "it is an ID token")
+		s.expectResult("an ID token with a nonce", g, err, bridge.Unauthenticated, "got an ID token")
 		g, err = s.access(s.resign(got.ID, nil, map[string]any{"at_hash": nil, "typ": "ID"}))
-		s.is("an ID token that says so", g, err, bridge.Unauthenticated, "it is an ID token")
+		s.expectResult("an ID token that says so", g, err, bridge.Unauthenticated, "got an ID token")
 		g, err = s.id(got.Access)
-		s.is("an access token as ID token", g, err, bridge.BadRequest, "the token has no email")
+		s.expectResult("an access token as ID token", g, err, bridge.BadRequest, "the token has no email")
 		type m = map[string]any
 		for what, c := range map[string]struct {
 			head, claims m
@@ -291,35 +291,35 @@ func TestAccessToken(t *testing.T) {
 			"a typed one":      {m{"typ": "at+jwt"}, m{"nonce": "n"}, 0, ""},
 			"its party":        {nil, m{"aud": "account", "client_id": nil, "azp": oidctest.Frontend}, 0, ""},
 			"its client":       {nil, m{"aud": nil}, 0, ""},
-			"nobody's":         {nil, m{"aud": nil, "client_id": nil}, bridge.Unauthenticated, "it is for"},
-			"of no subject":    {nil, m{"sub": ""}, bridge.Unauthenticated, "no proper subject"},
+			"no audience":      {nil, m{"aud": nil, "client_id": nil}, bridge.Unauthenticated, "unexpected token audience"},
+			"of no subject":    {nil, m{"sub": ""}, bridge.Unauthenticated, "no valid subject"},
 			"expired":          {nil, m{"exp": 1}, bridge.Unauthenticated, "expired"},
 			"a logout token":   {m{"typ": "logout+jwt"}, nil, bridge.Unauthenticated, "of type"},
 			"names in numbers": {nil, m{"name": 5}, bridge.BadRequest, "types"},
 		} {
 			g, err := s.access(s.resign(got.Access, c.head, c.claims))
-			s.is(what, g, err, c.want, c.why)
+			s.expectResult(what, g, err, c.want, c.why)
 		}
 	})
 }
 
-// With an audience of its own the server takes no tokens that are for the clients.
+// With Audience set, access tokens for the clients' audience are refused.
 func TestAudience(t *testing.T) {
 	inScene(t, func(s *scene) {
 		got := s.login(oidctest.Mustang)
 		g, err := s.access(got.Access)
-		s.is("one for the client", g, err, bridge.Unauthenticated, "it is for")
+		s.expectResult("one for the client", g, err, bridge.Unauthenticated, "unexpected token audience")
 		s.i.Set(oidctest.Settings{Audience: []string{"api"}})
 		for _, client := range []string{oidctest.Mustang, oidctest.Stranger} {
 			g, err = s.access(s.login(client).Access)
-			s.is("one for the server", g, err, 0, "")
+			s.expectResult("one for the server", g, err, 0, "")
 		}
 		g, err = s.id(s.login(oidctest.Mustang).ID)
-		s.is("an ID token", g, err, 0, "")
+		s.expectResult("an ID token", g, err, 0, "")
 	}, func(c *gate.OIDCConfig) { c.Audience = []string{"api"} })
 }
 
-// A clock that is wrong by a little does no harm.
+// A small clock skew is tolerated.
 func TestSkew(t *testing.T) {
 	for ahead, want := range map[time.Duration]bridge.Code{
 		50 * time.Second: 0, 70 * time.Second: bridge.Unauthenticated,
@@ -329,9 +329,9 @@ func TestSkew(t *testing.T) {
 			s.i.Set(oidctest.Settings{Ahead: ahead})
 			got := s.login(oidctest.Mustang)
 			g, err := s.id(got.ID)
-			s.is("ahead by "+ahead.String(), g, err, want, "")
+			s.expectResult("ahead by "+ahead.String(), g, err, want, "")
 			g, err = s.access(got.Access)
-			s.is("ahead by "+ahead.String(), g, err, want, "")
+			s.expectResult("ahead by "+ahead.String(), g, err, want, "")
 		})
 	}
 }

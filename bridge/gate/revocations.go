@@ -95,8 +95,8 @@ func NewRevocations(tickets func() TicketStore, log *slog.Logger) *Revocations {
 	return &Revocations{tickets: tickets, log: log, watches: map[*loginWatch]struct{}{}}
 }
 
-// Revoke invalidates every login of the user up to now, and returns that time. Credentials
-// without an issue time cannot be told from new ones: all are refused for the duration undated.
+// Revoke invalidates every login of the user up to now, and returns that time. Credentials without an issue time
+// cannot be distinguished from new ones, so all of them are refused for the duration undated.
 func (r *Revocations) Revoke(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error) {
 	rec, err := r.load(ctx, user)
 	if err != nil {

@@ -56,7 +56,7 @@ func (r *Revocations) remove(w *loginWatch) {
 func (r *Revocations) Run(ctx context.Context) {
 	ticker := time.NewTicker(SweepInterval)
 	defer ticker.Stop()
-	warnings := rate.Sometimes{Interval: complainEvery}
+	warnings := rate.Sometimes{Interval: warnInterval}
 	for {
 		select {
 		case <-ctx.Done():

@@ -15,27 +15,27 @@ import (
 	"dragoman/bridge/gate/oidctest"
 )
 
-// scene is an issuer and who believes it, in a bubble of time.
+// scene is an issuer and an OIDC that trusts it, in a synctest bubble.
 type scene struct {
 	*testing.T
 	i       *oidctest.Issuer
 	o       *gate.OIDC
 	log     bytes.Buffer
-	secrets []string // what must not be in the log, nor in an error
+	secrets []string // must not appear in the log or in an error
 	errs    []string
 }
 
-// config is the usual one: two clients, and no client of our own.
+// config returns the default configuration: two client ids and no introspection.
 func config(issuer string) gate.OIDCConfig {
 	return gate.OIDCConfig{Issuer: issuer, Name: "test", ClientIDs: []string{oidctest.Mustang, oidctest.Frontend}}
 }
 
-// asking makes a configuration one with a client of our own.
-func asking(c *gate.OIDCConfig) {
+// withIntrospection adds the server's introspection credentials to a configuration.
+func withIntrospection(c *gate.OIDCConfig) {
 	c.IntrospectID, c.IntrospectSecret = oidctest.Server, oidctest.ServerSecret
 }
 
-// inScene plays a test. Tokens are good for a day, so that time may pass.
+// inScene runs a test in a scene. Tokens are valid for a day, so that the test can advance time.
 func inScene(t *testing.T, test func(s *scene), changes ...func(*gate.OIDCConfig)) {
 	synctest.Test(t, func(t *testing.T) {
 		i, err := oidctest.New("https://login.example.org", "ES256")
@@ -86,7 +86,7 @@ func (s *scene) nothingLeaks() {
 	}
 }
 
-// login gets tokens of a user.
+// login returns Ann's tokens for a client.
 func (s *scene) login(client string) oidctest.Tokens {
 	s.Helper()
 	got, err := s.i.Client(client).Password(s.Context(), "ann", "ann's word")
@@ -97,7 +97,7 @@ func (s *scene) login(client string) oidctest.Tokens {
 }
 
 func (s *scene) note(token string, g bridge.Grant, err error) (bridge.Grant, error) {
-	synctest.Wait() // a question that is answered is over
+	synctest.Wait() // let the goroutines of finished requests end
 	s.secrets = append(s.secrets, token)
 	if err != nil {
 		s.errs = append(s.errs, err.Error())
@@ -115,7 +115,7 @@ func (s *scene) access(token string) (bridge.Grant, error) {
 	return s.note(token, g, err)
 }
 
-// resign changes the head and the claims of a token. What is nil goes.
+// resign changes the header and the claims of a token and signs it again. A nil value deletes the field.
 func (s *scene) resign(jwt string, head, claims map[string]any) string {
 	s.Helper()
 	again, err := s.i.Resign(jwt, func(h, c map[string]any) {
@@ -133,24 +133,24 @@ func (s *scene) resign(jwt string, head, claims map[string]any) string {
 	return again
 }
 
-// is checks an outcome; why is a part of the error for the log.
-func (s *scene) is(what string, g bridge.Grant, err error, want bridge.Code, why string) {
+// expectResult checks a verification result; why is a substring of the expected error.
+func (s *scene) expectResult(what string, g bridge.Grant, err error, want bridge.Code, why string) {
 	s.Helper()
 	switch {
 	case bridge.CodeOf(err) != want:
 		s.Errorf("%s: %v, want %v", what, err, want)
 	case err != nil && !strings.Contains(err.Error(), why):
-		s.Errorf("%s: %v, which does not say %q", what, err, why)
+		s.Errorf("%s: error %v does not contain %q", what, err, why)
 	case err == nil && g.User != "oidc:test/6f1c-ann":
-		s.Errorf("%s: it is %q", what, g.User)
+		s.Errorf("%s: unexpected user %q", what, g.User)
 	}
 }
 
-// hang answers never.
+// hang is a handler that never responds.
 func hang(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
-// says answers a text.
-func says(status int, text string) http.HandlerFunc {
+// respondWith returns a handler with a fixed response.
+func respondWith(status int, text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
@@ -158,19 +158,19 @@ func says(status int, text string) http.HandlerFunc {
 	}
 }
 
-// within runs f and fails if it takes longer.
+// within runs f and fails the test if it takes longer than limit.
 func (s *scene) within(limit time.Duration, f func()) {
 	s.Helper()
 	start := time.Now()
 	f()
 	if took := time.Since(start); took > limit {
-		s.Errorf("it took %v, not %v at most", took, limit)
+		s.Errorf("took %v, want at most %v", took, limit)
 	}
 }
 
-// short is a client without patience.
-func (s *scene) short(patience time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(s.Context(), patience)
+// contextWithTimeout returns the context of a client that gives up after the timeout.
+func (s *scene) contextWithTimeout(timeout time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(s.Context(), timeout)
 	s.Cleanup(cancel)
 	return ctx
 }

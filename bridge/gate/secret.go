@@ -15,21 +15,20 @@ import (
 	"dragoman/bridge"
 )
 
-// limit lets only so many functions run at a time.
-type limit chan struct{}
+// semaphore limits how many functions run concurrently.
+type semaphore chan struct{}
 
-func (l limit) run(f func()) {
+func (l semaphore) run(f func()) {
 	l <- struct{}{}
 	defer func() { <-l }()
 	f()
 }
 
-// cpus is for hashes: more at a time than there are CPUs would only take memory and
-// slow down everything else. It is the process's, as the CPUs are.
-var cpus = make(limit, runtime.NumCPU())
+// hashSlots limits concurrent hash computations to the number of CPUs. More would only use memory and slow down
+// everything else. It is global because the CPUs are shared by the whole process.
+var hashSlots = make(semaphore, runtime.NumCPU())
 
-// Bounds of what a stored hash may cost. A room's password is set by people, and
-// may look like a hash.
+// Cost limits of a stored hash. Users set room passwords, and one may look like an expensive hash.
 const (
 	maxMemory = 256 << 10 // KiB
 	maxTime   = 10
@@ -49,12 +48,12 @@ func Check(stored, given bridge.Secret) (same bool) {
 		if err != nil {
 			return false
 		}
-		cpus.run(func() { same = subtle.ConstantTimeCompare(a.sum, a.hash(given)) == 1 })
+		hashSlots.run(func() { same = subtle.ConstantTimeCompare(a.sum, a.hash(given)) == 1 })
 	case isBcrypt(s):
 		if checkBcrypt(s) != nil {
 			return false
 		}
-		cpus.run(func() { same = bcrypt.CompareHashAndPassword([]byte(s), []byte(given)) == nil })
+		hashSlots.run(func() { same = bcrypt.CompareHashAndPassword([]byte(s), []byte(given)) == nil })
 	default:
 		a, b := sha256.Sum256([]byte(stored)), sha256.Sum256([]byte(given))
 		same = subtle.ConstantTimeCompare(a[:], b[:]) == 1
@@ -62,8 +61,8 @@ func Check(stored, given bridge.Secret) (same bool) {
 	return same
 }
 
-// Valid tells what is wrong with a stored secret that looks like a hash, for those
-// who check a configuration. It does not tell the secret.
+// Valid returns an error if a stored secret looks like a hash but is malformed or too expensive. It is for
+// configuration checks. The error does not contain the secret.
 func Valid(stored bridge.Secret) error {
 	switch s := string(stored); {
 	case strings.HasPrefix(s, argonPrefix):
@@ -75,19 +74,19 @@ func Valid(stored bridge.Secret) error {
 	return nil
 }
 
-// Hash makes a secret fit to be stored: argon2id with the parameters that OWASP
-// recommends for servers (19 MiB, 2 passes, 1 lane).
+// Hash hashes a secret for storage, with argon2id and the parameters that OWASP recommends for servers (19 MiB, 2
+// passes, 1 lane).
 func Hash(secret bridge.Secret) bridge.Secret {
 	a := argon{memory: 19 << 10, time: 2, lanes: 1, salt: make([]byte, 16), sum: make([]byte, 32)}
 	rand.Read(a.salt) // never fails since Go 1.24
-	cpus.run(func() { a.sum = a.hash(secret) })
+	hashSlots.run(func() { a.sum = a.hash(secret) })
 	return bridge.Secret(fmt.Sprintf("%sv=%d$%s$%s$%s", argonPrefix, argon2.Version,
 		a.parameters(), phc().EncodeToString(a.salt), phc().EncodeToString(a.sum)))
 }
 
 const argonPrefix = "$argon2id$"
 
-// argon is an argon2id hash and how it was made.
+// argon is an argon2id hash with its parameters.
 type argon struct {
 	memory, time uint32 // KiB, passes
 	lanes        uint8
@@ -98,36 +97,36 @@ func (a argon) hash(given bridge.Secret) []byte {
 	return argon2.IDKey([]byte(given), a.salt, a.time, a.memory, a.lanes, uint32(len(a.sum)))
 }
 
-// affordable reports whether the hash may be computed for everybody who asks.
+// affordable reports whether the hash is cheap enough to compute for every login attempt.
 func (a argon) affordable() bool {
 	return a.memory >= 8 && a.memory <= maxMemory && a.time >= 1 && a.time <= maxTime && a.lanes >= 1 && a.lanes <= maxLanes
 }
 
 func (a argon) parameters() string { return fmt.Sprintf("m=%d,t=%d,p=%d", a.memory, a.time, a.lanes) }
 
-// phc is the base64 of PHC strings: no padding.
+// phc returns the base64 encoding of PHC strings, which has no padding.
 func phc() *base64.Encoding { return base64.RawStdEncoding.Strict() }
 
-// parseArgon reads what follows the prefix.
+// parseArgon parses an argon2id hash in PHC form.
 func parseArgon(s string) (a argon, err error) {
 	parts := strings.Split(strings.TrimPrefix(s, argonPrefix), "$")
 	if len(parts) != 4 {
-		return a, bridge.Errorf(bridge.BadRequest, "an argon2id hash has a version, parameters, a salt and a sum")
+		return a, bridge.Errorf(bridge.BadRequest, "malformed argon2id hash: expected a version, parameters, a salt and a hash value")
 	}
 	if parts[0] != fmt.Sprintf("v=%d", argon2.Version) {
-		return a, bridge.Errorf(bridge.BadRequest, "the argon2id hash is not of version %d", argon2.Version)
+		return a, bridge.Errorf(bridge.BadRequest, "the argon2id hash must have version %d", argon2.Version)
 	}
 	if _, err := fmt.Sscanf(parts[1], "m=%d,t=%d,p=%d", &a.memory, &a.time, &a.lanes); err != nil || parts[1] != a.parameters() {
-		return a, bridge.Errorf(bridge.BadRequest, "the parameters of the argon2id hash are not m=…,t=…,p=…")
+		return a, bridge.Errorf(bridge.BadRequest, "the parameters of the argon2id hash must have the form m=…,t=…,p=…")
 	}
 	if !a.affordable() {
-		return a, bridge.Errorf(bridge.BadRequest, "the argon2id hash does not cost from m=8,t=1,p=1 to m=%d,t=%d,p=%d", maxMemory, maxTime, maxLanes)
+		return a, bridge.Errorf(bridge.BadRequest, "the cost of the argon2id hash must be between m=8,t=1,p=1 and m=%d,t=%d,p=%d", maxMemory, maxTime, maxLanes)
 	}
 	if a.salt, err = phc().DecodeString(parts[2]); err != nil || len(a.salt) < 8 {
-		return a, bridge.Errorf(bridge.BadRequest, "the salt of the argon2id hash is not proper base64")
+		return a, bridge.Errorf(bridge.BadRequest, "the salt of the argon2id hash must be at least 8 bytes in base64")
 	}
 	if a.sum, err = phc().DecodeString(parts[3]); err != nil || len(a.sum) < 16 || len(a.sum) > 64 {
-		return a, bridge.Errorf(bridge.BadRequest, "the sum of the argon2id hash is not proper base64")
+		return a, bridge.Errorf(bridge.BadRequest, "the value of the argon2id hash must be 16 to 64 bytes in base64")
 	}
 	return a, nil
 }

@@ -12,54 +12,54 @@ import (
 	"dragoman/bridge"
 )
 
-// The answers that are remembered are bounded: the old ones go first, or else all.
-func TestAnswersAreBounded(t *testing.T) {
-	var a answers
+// The introspection cache is bounded. It evicts the expired entries first, or else all.
+func TestIntrospectionCacheIsBounded(t *testing.T) {
+	var a introspectionCache
 	now := time.Now()
 	key := func(n int) (k [sha256.Size]byte) {
 		binary.BigEndian.PutUint64(k[:], uint64(n))
 		return k
 	}
-	for n := range maxAnswers {
+	for n := range maxCacheEntries {
 		until := now.Add(time.Minute)
-		if n >= maxAnswers/2 {
+		if n >= maxCacheEntries/2 {
 			until = now.Add(time.Second)
 		}
-		a.put(key(n), answer{until: until}, now)
+		a.put(key(n), introspectionResult{until: until}, now)
 	}
 	later := now.Add(2 * time.Second)
-	a.put(key(maxAnswers), answer{until: later.Add(time.Minute)}, later)
-	if len(a.of) != maxAnswers/2+1 {
+	a.put(key(maxCacheEntries), introspectionResult{until: later.Add(time.Minute)}, later)
+	if len(a.of) != maxCacheEntries/2+1 {
 		t.Errorf("%d answers are left", len(a.of))
 	}
 	if _, ok := a.get(key(1), later); !ok {
-		t.Error("one that is good is forgotten")
+		t.Error("a valid entry was evicted")
 	}
-	if _, ok := a.get(key(maxAnswers-1), later); ok {
-		t.Error("an old one is remembered")
+	if _, ok := a.get(key(maxCacheEntries-1), later); ok {
+		t.Error("an expired entry is still cached")
 	}
-	for n := range maxAnswers {
-		a.put(key(maxAnswers+n), answer{until: later.Add(time.Minute)}, later)
-		if len(a.of) > maxAnswers {
+	for n := range maxCacheEntries {
+		a.put(key(maxCacheEntries+n), introspectionResult{until: later.Add(time.Minute)}, later)
+		if len(a.of) > maxCacheEntries {
 			t.Fatalf("there are %d", len(a.of))
 		}
 	}
-	if _, ok := a.get(key(2*maxAnswers-1), later); !ok {
-		t.Error("the newest is forgotten")
+	if _, ok := a.get(key(2*maxCacheEntries-1), later); !ok {
+		t.Error("the newest entry was evicted")
 	}
-	if _, ok := a.get(key(2*maxAnswers-1), later.Add(time.Minute)); ok {
-		t.Error("an old one is remembered")
+	if _, ok := a.get(key(2*maxCacheEntries-1), later.Add(time.Minute)); ok {
+		t.Error("an expired entry is still cached")
 	}
 }
 
 func TestHas(t *testing.T) {
 	if (&claims{}).has("shoe_size") {
-		t.Error("it has a claim that nothing is known of")
+		t.Error("has reports an unknown claim as present")
 	}
 }
 
-// FuzzKindOf: what looks like a JWT has three parts, of which the first says how it
-// is signed; and nothing that is claimed breaks the claims' decoder.
+// FuzzKindOf checks that a token recognized as a JWT has three parts and a header, and that no input breaks the
+// claims decoder.
 func FuzzKindOf(f *testing.F) {
 	for _, head := range []string{
 		`{"alg":"RS256","typ":"JWT"}`, `{"alg":"ES256","typ":"application/AT+JWT","kid":"x"}`, `{"alg":"none"}`,
@@ -81,7 +81,7 @@ func FuzzKindOf(f *testing.F) {
 		}
 		switch {
 		case !is && kind != "":
-			// A head without an algorithm has a type all the same.
+			// A header without an algorithm may still have a type.
 			if err != nil {
 				t.Errorf("%q is %q: %v", token, kind, err)
 			}

@@ -15,42 +15,41 @@ import (
 	"dragoman/bridge"
 )
 
-// Bounds of a file of users.
+// Limits of a user file.
 const (
 	maxUserFile = 16 << 20 // bytes
 	maxUserName = bridge.MaxName
 )
 
-// Users lets in those who are in a file with a hash of their password. A line is
-// "name:hash", with an argon2id or a bcrypt hash as Check takes it; plain text is
-// refused. Behind a blank there may be who that is, as in a mail:
+// Users authenticates the users listed in a file. Each line is "name:hash", with an argon2id or bcrypt hash as
+// accepted by Check; plain text is refused. A display name and an email address may follow after a space:
 //
 //	jmueller:$argon2id$… Jörg Müller <jmueller@example.org>
 //
-// Blank lines and those that begin with "#" say nothing. The file is read again when it
-// has changed; one that cannot be used then leaves everything as it was, and is logged.
+// Blank lines and lines that start with "#" are ignored. The file is reloaded when it changes. If it is invalid
+// then, the error is logged and the previous users stay in effect.
 type Users struct {
 	path string
 	log  *slog.Logger
 
 	mu    sync.Mutex
-	known map[string]person
-	stamp stamp
+	known map[string]userEntry
+	stamp fileStamp
 }
 
-// person is what the file says of a user.
-type person struct {
+// userEntry is one user of the file.
+type userEntry struct {
 	hash       bridge.Secret
 	name, mail string // may be empty
 }
 
-// stamp tells whether a file has changed.
-type stamp struct {
+// fileStamp detects changes of a file.
+type fileStamp struct {
 	at   time.Time
 	size int64
 }
 
-// NewUsers reads the file. The error names the line that is wrong, and no secret.
+// NewUsers reads the file. An error names the invalid line and contains no secret.
 func NewUsers(path string, log *slog.Logger) (*Users, error) {
 	u := &Users{path: path, log: log}
 	s, err := u.stat()
@@ -62,27 +61,27 @@ func NewUsers(path string, log *slog.Logger) (*Users, error) {
 	return u, err
 }
 
-func (u *Users) stat() (stamp, error) {
+func (u *Users) stat() (fileStamp, error) {
 	i, err := os.Stat(u.path)
 	if err != nil {
-		return stamp{}, fmt.Errorf("the file of users: %w", err)
+		return fileStamp{}, fmt.Errorf("cannot read the user file: %w", err)
 	}
 	if i.Size() > maxUserFile {
-		return stamp{}, fmt.Errorf("the file of users: more than %d bytes", maxUserFile)
+		return fileStamp{}, fmt.Errorf("cannot read the user file: it is larger than %d bytes", maxUserFile)
 	}
-	return stamp{i.ModTime(), i.Size()}, nil
+	return fileStamp{i.ModTime(), i.Size()}, nil
 }
 
-func readUsers(path string) (map[string]person, error) {
+func readUsers(path string) (map[string]userEntry, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("the file of users: %w", err)
+		return nil, fmt.Errorf("cannot read the user file: %w", err)
 	}
 	text, err := bridge.DecodeText(data)
 	if err != nil {
-		return nil, fmt.Errorf("the file of users: %s: %w", path, err)
+		return nil, fmt.Errorf("cannot read the user file: %s: %w", path, err)
 	}
-	all := map[string]person{}
+	all := map[string]userEntry{}
 	lines := bufio.NewScanner(strings.NewReader(text))
 	for n := 1; lines.Scan(); n++ {
 		line := bridge.TrimBlank(strings.ReplaceAll(lines.Text(), "\u00a0", " "))
@@ -94,18 +93,18 @@ func readUsers(path string) (map[string]person, error) {
 			return nil, fmt.Errorf("%s:%d: %w", path, n, err)
 		}
 		if _, twice := all[name]; twice {
-			return nil, fmt.Errorf("%s:%d: %q is there twice", path, n, name)
+			return nil, fmt.Errorf("%s:%d: duplicate user %q", path, n, name)
 		}
 		all[name] = who
 	}
 	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("the file of users: %w", err)
+		return nil, fmt.Errorf("cannot read the user file: %w", err)
 	}
 	return all, nil
 }
 
-// parseUser reads one line. Names may have colons, so the hash is what looks like one.
-func parseUser(line string) (name string, who person, err error) {
+// parseUser parses one line. Names may contain colons, so the separator is the first colon that a hash follows.
+func parseUser(line string) (name string, who userEntry, err error) {
 	at := strings.LastIndexByte(line, ':')
 	for i := range line {
 		if rest := strings.TrimSpace(line[i+1:]); line[i] == ':' && isHash(rest) {
@@ -114,7 +113,7 @@ func parseUser(line string) (name string, who person, err error) {
 		}
 	}
 	if at <= 0 || at > maxUserName {
-		return "", who, bridge.Errorf(bridge.BadRequest, "a line is name:hash, and a name has at most %d bytes", maxUserName)
+		return "", who, bridge.Errorf(bridge.BadRequest, "invalid line: expected name:hash, with a name of at most %d bytes", maxUserName)
 	}
 	hash, more, _ := strings.Cut(strings.TrimSpace(line[at+1:]), " ")
 	if !isHash(hash) {
@@ -124,21 +123,21 @@ func parseUser(line string) (name string, who person, err error) {
 	if more = strings.TrimSpace(more); more != "" {
 		a, err := mail.ParseAddress(more)
 		if err != nil {
-			return "", who, bridge.Errorf(bridge.BadRequest, "behind the hash is not who that is: Jane Doe <jane@example.org>")
+			return "", who, bridge.Errorf(bridge.BadRequest, "invalid name or address after the password hash; expected Jane Doe <jane@example.org>")
 		}
-		who.name, who.mail = short(a.Name), a.Address
+		who.name, who.mail = truncateName(a.Name), a.Address
 	}
 	return strings.TrimSpace(line[:at]), who, Valid(who.hash)
 }
 
-// isHash reports whether a text begins like the hash of a password.
+// isHash reports whether a text starts like a password hash.
 func isHash(s string) bool { return strings.HasPrefix(s, argonPrefix) || isBcrypt(s) }
 
 // Admit implements bridge.Gate.
 func (u *Users) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
 	who, known := u.find(c.User)
 	if !known {
-		who.hash = nobody // takes as long, so that names cannot be guessed
+		who.hash = dummyHash // takes the same time, so that timing does not reveal user names
 	}
 	if !Check(who.hash, c.Secret) || !known {
 		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the user or the password is wrong")
@@ -159,11 +158,11 @@ func (u *Users) Lookup(name string) (bridge.Grant, bool) {
 	return who.grant(name), true
 }
 
-func (p person) grant(name string) bridge.Grant {
+func (p userEntry) grant(name string) bridge.Grant {
 	return bridge.Grant{User: bridge.UserID(fileUserPrefix + name), Name: cmp.Or(p.name, name), Profile: profileOf(p.mail)}
 }
 
-// profileOf is what an operator says of a user; nil: nothing.
+// profileOf returns the profile for an email address that the operator supplied, or nil for none.
 func profileOf(mail string) *bridge.Profile {
 	if mail == "" {
 		return nil
@@ -171,26 +170,26 @@ func profileOf(mail string) *bridge.Profile {
 	return &bridge.Profile{Mail: mail, MailVerified: true}
 }
 
-// nobody is the hash of a random text that was not kept.
-const nobody bridge.Secret = "$argon2id$v=19$m=19456,t=2,p=1$AAECAwQFBgcICQoLDA0ODw$5E8Uik1uCFdJmjIJFJwwVfeXPy3o4B7AJOTFJxC1qLY"
+// dummyHash is the hash of a random password that was discarded.
+const dummyHash bridge.Secret = "$argon2id$v=19$m=19456,t=2,p=1$AAECAwQFBgcICQoLDA0ODw$5E8Uik1uCFdJmjIJFJwwVfeXPy3o4B7AJOTFJxC1qLY"
 
-// Failed implements bridge.Gate. Brakes are elsewhere.
+// Failed implements bridge.Gate. It does nothing; see LoginLimiter.
 func (*Users) Failed(bridge.Credentials) {}
 
-// find returns what the file says of a user now.
-func (u *Users) find(name string) (person, bool) {
+// find returns a user's entry, after reloading the file if it has changed.
+func (u *Users) find(name string) (userEntry, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if now, err := u.stat(); now != u.stamp { // zero after an error, which is logged once
 		u.stamp = now
 		if err == nil {
-			var all map[string]person
+			var all map[string]userEntry
 			if all, err = readUsers(u.path); err == nil {
 				u.known = all
 			}
 		}
 		if err != nil {
-			u.log.Warn("the users are as they were", "err", err)
+			u.log.Warn("user file reload failed; keeping the previous users", "err", err)
 		}
 	}
 	who, ok := u.known[name]

@@ -36,7 +36,7 @@ func bcrypted(t *testing.T, secret string) string {
 
 func TestUsers(t *testing.T) {
 	var log bytes.Buffer
-	path := userFile(t, "# who may come in", "", "ann@x.org:"+string(gate.Hash("s3cret")), "  sip:bob@y.org:"+bcrypted(t, "b")+"  ")
+	path := userFile(t, "# a comment", "", "ann@x.org:"+string(gate.Hash("s3cret")), "  sip:bob@y.org:"+bcrypted(t, "b")+"  ")
 	u, err := gate.NewUsers(path, slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestUsers(t *testing.T) {
 		t.Error("a changed file is not read again")
 	}
 	change("eve:s3cret", 2*time.Hour)
-	if admit("eve", "e") != nil || !strings.Contains(log.String(), "as they were") {
+	if admit("eve", "e") != nil || !strings.Contains(log.String(), "reload failed") {
 		t.Errorf("a broken file is used, or not logged: %s", log.String())
 	}
 	if strings.Contains(log.String(), "s3cret") {
@@ -90,13 +90,13 @@ func TestUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	if admit("eve", "e") != nil {
-		t.Error("without the file nobody comes in any more")
+		t.Error("logins fail after the file was removed")
 	}
 	u.Failed(bridge.Credentials{})
 }
 
-// TestWhoUsersAre: behind the hash stands who that is.
-func TestWhoUsersAre(t *testing.T) {
+// A display name and an email address may follow the hash.
+func TestUserFileNamesAndAddresses(t *testing.T) {
 	hash := bcrypted(t, "x")
 	u, err := gate.NewUsers(userFile(t, "j:m:"+hash+"  Jörg Müller <jm@example.org>", "k: "+hash+" k@example.org", `l:`+hash+` "Lee: Dr." <l@example.org>`), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -110,17 +110,17 @@ func TestWhoUsersAre(t *testing.T) {
 	}
 }
 
-func TestUserFilesThatAreWrong(t *testing.T) {
+func TestInvalidUserFiles(t *testing.T) {
 	hash := bcrypted(t, "x")
 	for name, lines := range map[string][]string{
-		"plain text":    {"ann:secret"},
-		"no colon":      {"ann"},
-		"no name":       {":" + hash},
-		"a long name":   {strings.Repeat("n", 300) + ":" + hash},
-		"nobody":        {"ann:" + hash + " somebody"},
-		"twice":         {"ann:" + hash, "ann:" + hash},
-		"broken bcrypt": {"ann:$2a$10$short"},
-		"costly argon":  {"ann:$argon2id$v=19$m=99999999,t=3,p=4$AAECAwQFBgc$AAECAwQFBgcICQoLDA0ODw"},
+		"plain text":      {"ann:secret"},
+		"no colon":        {"ann"},
+		"no name":         {":" + hash},
+		"a long name":     {strings.Repeat("n", 300) + ":" + hash},
+		"invalid address": {"ann:" + hash + " not-an-address"},
+		"twice":           {"ann:" + hash, "ann:" + hash},
+		"broken bcrypt":   {"ann:$2a$10$short"},
+		"costly argon":    {"ann:$argon2id$v=19$m=99999999,t=3,p=4$AAECAwQFBgc$AAECAwQFBgcICQoLDA0ODw"},
 	} {
 		_, err := gate.NewUsers(userFile(t, lines...), slog.New(slog.DiscardHandler))
 		if err == nil || strings.Contains(err.Error(), "secret") || !strings.Contains(err.Error(), "users:") {
@@ -128,6 +128,6 @@ func TestUserFilesThatAreWrong(t *testing.T) {
 		}
 	}
 	if _, err := gate.NewUsers(filepath.Join(t.TempDir(), "none"), slog.New(slog.DiscardHandler)); err == nil {
-		t.Error("a file that is not there is read")
+		t.Error("NewUsers accepted a missing file")
 	}
 }

@@ -10,10 +10,10 @@ import (
 
 // The clients that every Issuer has.
 const (
-	Mustang  = "mustang"  // asks with passwords, and with refresh tokens
-	Frontend = "Frontend" // a page: code with PKCE and refresh tokens; it goes on at /auth/callback of any port of 127.0.0.1
-	Stranger = "stranger" // one that has nothing to do with us. It may do what both may
-	Server   = "dragoman" // asks about tokens, with ServerSecret
+	Mustang  = "mustang"  // uses the password grant and refresh tokens
+	Frontend = "Frontend" // a web page: authorization code with PKCE, and refresh tokens; redirects to /auth/callback on any port of 127.0.0.1
+	Stranger = "stranger" // a client that the server does not trust; may use all those grants
+	Server   = "dragoman" // introspects tokens, with ServerSecret
 )
 
 // ServerSecret is the secret of the client Server.
@@ -31,9 +31,9 @@ type client struct {
 
 var _ op.HasRedirectGlobs = client{}
 
-// client returns one of the clients.
+// client returns the client with the given id.
 func (i *Issuer) client(id string) (client, error) {
-	c := client{id: id, settings: i.settle()}
+	c := client{id: id, settings: i.currentSettings()}
 	switch id {
 	case Mustang:
 		c.grants = []oidc.GrantType{passwordGrant, oidc.GrantTypeRefreshToken}
@@ -85,8 +85,8 @@ func (c client) AccessTokenType() op.AccessTokenType {
 	return op.AccessTokenTypeJWT
 }
 
-// ClockSkew makes the issuer's clock go wrong: the library issues tokens that much
-// earlier, and lets them expire that much later.
+// ClockSkew simulates a wrong issuer clock. The library moves the issue time back and the expiry forward by this
+// amount.
 func (c client) ClockSkew() time.Duration { return -c.settings.Ahead }
 
 func (c client) IDTokenLifetime() time.Duration { return c.settings.IDTokens + 2*c.settings.Ahead }

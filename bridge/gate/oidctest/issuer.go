@@ -1,12 +1,9 @@
-// Package oidctest runs an issuer of OpenID Connect for tests: a real one, made of
-// a library for such servers, with discovery, keys that change, the authorization
-// code flow with PKCE and a page to log in, the password grant, refresh tokens,
-// introspection and an end of sessions. What its tokens say, and how long they are
-// good, is the test's to choose.
+// Package oidctest runs a real OpenID Connect issuer for tests, built on a provider library. It supports
+// discovery, key rotation, the authorization code flow with PKCE and a login page, the password grant, refresh
+// tokens, introspection and logout. Tests choose the claims and the lifetimes of its tokens.
 //
-// Start listens on a port of loopback. New does not: the Issuer itself is an
-// http.Handler, and the http.RoundTripper of those who ask it, so that it works in
-// a testing/synctest bubble.
+// Start listens on a loopback port. New does not: the Issuer is both an http.Handler and an http.RoundTripper for
+// its clients, so that it works in a testing/synctest bubble.
 package oidctest
 
 import (
@@ -33,16 +30,16 @@ const (
 	loggedOut     = "/logged-out"
 )
 
-// Settings are how an issuer makes tokens. The zero value is the default.
+// Settings control how an issuer creates tokens. The zero value selects the defaults.
 type Settings struct {
-	IDTokens     time.Duration // how long they are good; default 5 min
-	AccessTokens time.Duration // how long they are good; default 5 min
-	Opaque       bool          // access tokens say nothing; otherwise they are JWTs
-	Audience     []string      // of tokens, besides the client that asks; none: that client
+	IDTokens     time.Duration // lifetime; default 5 min
+	AccessTokens time.Duration // lifetime; default 5 min
+	Opaque       bool          // access tokens are opaque instead of JWTs
+	Audience     []string      // token audiences in addition to the requesting client
 	Ahead        time.Duration // how far the issuer's clock is ahead
 }
 
-// Issuer is an issuer. It is safe for many goroutines, but for Stop and Resume.
+// Issuer is an OpenID Connect issuer. It is safe for concurrent use, except for Stop and Resume.
 type Issuer struct {
 	url      string
 	provider *op.Provider
@@ -54,10 +51,10 @@ type Issuer struct {
 	users    map[string]User // by name
 	keys     []key           // the last one signs
 	logins   map[string]*authRequest
-	codes    map[string]string // ids of logins
+	codes    map[string]string // login ids by authorization code
 	tokens   map[string]token  // by id: access tokens
 	refresh  map[string]grant  // by the token itself
-	asked    map[string]int    // by path
+	asked    map[string]int    // request counts by path
 	instead  map[string]http.HandlerFunc
 	down     bool
 
@@ -65,9 +62,8 @@ type Issuer struct {
 	gone   chan struct{} // closed when the server has ended
 }
 
-// New makes an issuer that is at a URL as soon as somebody serves it there. It has
-// the user Ann, and a key for RS256 or ES256, of which the latter is made in no
-// time.
+// New creates an issuer for a URL, without serving it. It has the user Ann and one key for alg, which is RS256 or
+// ES256. ES256 keys are much faster to generate.
 func New(url, alg string) (*Issuer, error) {
 	i := &Issuer{
 		url: url, users: map[string]User{}, logins: map[string]*authRequest{}, codes: map[string]string{},
@@ -98,8 +94,7 @@ func New(url, alg string) (*Issuer, error) {
 	return i, nil
 }
 
-// Start makes an issuer that listens on a free port of 127.0.0.1. It has a key for
-// RS256.
+// Start creates an issuer with an RS256 key that listens on a free port of 127.0.0.1.
 func Start() (*Issuer, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -118,15 +113,15 @@ func (i *Issuer) serve(l net.Listener) {
 	i.server, i.gone = &http.Server{Addr: l.Addr().String(), Handler: i, ReadHeaderTimeout: time.Minute}, make(chan struct{})
 	go func() {
 		defer close(i.gone)
-		_ = i.server.Serve(l) // it ends when it is closed
+		_ = i.server.Serve(l) // returns when the server is closed
 	}()
 }
 
-// URL is the issuer's name, and where clients find it.
+// URL returns the issuer identifier, which is also its base URL.
 func (i *Issuer) URL() string { return i.url }
 
-// Stop makes the issuer unreachable, and cuts who is connected. It keeps its port's
-// number for Resume, its keys, its users and its tokens.
+// Stop makes the issuer unreachable and closes its connections. It retains its port number, keys, users and tokens
+// for Resume.
 func (i *Issuer) Stop() error {
 	i.with(func() { i.down = true })
 	if !i.listens {
@@ -150,14 +145,13 @@ func (i *Issuer) Resume() error {
 	return nil
 }
 
-// Set changes how tokens are made from now on.
+// Set changes the settings for future tokens.
 func (i *Issuer) Set(s Settings) { i.with(func() { i.settings = s }) }
 
-// Instead answers requests for a path in the place of the issuer: for errors that
-// it does not make. Nil ends that.
+// Instead replaces the handler of a path, to simulate errors. A nil handler restores the original.
 func (i *Issuer) Instead(path string, h http.HandlerFunc) { i.with(func() { i.instead[path] = h }) }
 
-// Asked is how often a path was asked for.
+// Asked returns the number of requests for a path.
 func (i *Issuer) Asked(path string) (n int) {
 	i.with(func() { n = i.asked[path] })
 	return n
@@ -183,7 +177,7 @@ func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	i.handler.ServeHTTP(w, r)
 }
 
-// errDown is what RoundTrip answers between Stop and Resume.
+// errDown is the error of RoundTrip between Stop and Resume.
 var errDown = errors.New("the issuer is down")
 
 // RoundTrip implements http.RoundTripper without a network.
@@ -199,7 +193,7 @@ func (i *Issuer) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	asked := r.Clone(r.Context())
 	if asked.Body == nil {
-		asked.Body = http.NoBody // as a server has it
+		asked.Body = http.NoBody // server requests always have a body
 	}
 	i.ServeHTTP(w, asked)
 	if err := context.Cause(r.Context()); err != nil {
@@ -210,8 +204,8 @@ func (i *Issuer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// settle returns the settings without zeros.
-func (i *Issuer) settle() (s Settings) {
+// currentSettings returns the settings with defaults applied.
+func (i *Issuer) currentSettings() (s Settings) {
 	i.with(func() { s = i.settings })
 	if s.IDTokens == 0 {
 		s.IDTokens = 5 * time.Minute

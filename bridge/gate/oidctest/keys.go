@@ -14,7 +14,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// key is a key that signs, or did. It implements op.SigningKey.
+// key is a current or former signing key. It implements op.SigningKey.
 type key struct {
 	id      string
 	alg     jose.SignatureAlgorithm
@@ -25,7 +25,7 @@ func (k key) ID() string                                  { return k.id }
 func (k key) SignatureAlgorithm() jose.SignatureAlgorithm { return k.alg }
 func (k key) Key() any                                    { return k.private }
 
-// public is what everybody may know of a key. It implements op.Key.
+// public is the public part of a key. It implements op.Key.
 type public struct{ of key }
 
 func (p public) ID() string                         { return p.of.id }
@@ -33,8 +33,7 @@ func (p public) Algorithm() jose.SignatureAlgorithm { return p.of.alg }
 func (p public) Use() string                        { return "sig" }
 func (p public) Key() any                           { return p.of.private.Public() }
 
-// Rotate makes a new key, for RS256 or ES256, and signs with it from now on. The
-// old ones stay in the key set, until Forget.
+// Rotate generates a new RS256 or ES256 signing key. The old keys stay in the key set until Forget.
 func (i *Issuer) Rotate(alg string) (err error) {
 	k := key{id: rand.Text(), alg: jose.SignatureAlgorithm(alg)}
 	switch k.alg {
@@ -43,7 +42,7 @@ func (i *Issuer) Rotate(alg string) (err error) {
 	case jose.ES256:
 		k.private, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	default:
-		err = fmt.Errorf("there are no keys for %q here", alg)
+		err = fmt.Errorf("unsupported key algorithm %q", alg)
 	}
 	if err != nil {
 		return err
@@ -52,7 +51,7 @@ func (i *Issuer) Rotate(alg string) (err error) {
 	return nil
 }
 
-// Forget removes all keys but the one that signs from the key set.
+// Forget removes all keys except the current signing key from the key set.
 func (i *Issuer) Forget() { i.with(func() { i.keys = i.keys[len(i.keys)-1:] }) }
 
 func (i *Issuer) signing() (k key) {
@@ -60,8 +59,7 @@ func (i *Issuer) signing() (k key) {
 	return k
 }
 
-// Sign signs claims of a test's own. What head says beats what a key of the issuer
-// would say of itself; alg cannot be changed.
+// Sign signs arbitrary claims. The fields in head override the default header fields, except alg.
 func (i *Issuer) Sign(head, claims map[string]any) (string, error) {
 	k := i.signing()
 	o := new(jose.SignerOptions).WithHeader("kid", k.id)
@@ -85,8 +83,8 @@ func (i *Issuer) Sign(head, claims map[string]any) (string, error) {
 	return signed.CompactSerialize()
 }
 
-// Resign changes a JWT and signs it again with the key that signs now: for tokens
-// that an issuer makes by mistake, or for somebody else.
+// Resign modifies a JWT and signs it with the current key. It simulates tokens that an issuer creates incorrectly
+// or for another audience.
 func (i *Issuer) Resign(jwt string, change func(head, claims map[string]any)) (string, error) {
 	head, claims, err := Open(jwt)
 	if err != nil {
@@ -97,7 +95,7 @@ func (i *Issuer) Resign(jwt string, change func(head, claims map[string]any)) (s
 	return i.Sign(head, claims)
 }
 
-// Open reads a JWT without looking at its signature.
+// Open parses a JWT without verifying its signature.
 func Open(jwt string) (head, claims map[string]any, err error) {
 	parts := strings.Split(jwt, ".")
 	if len(parts) != 3 {

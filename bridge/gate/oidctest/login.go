@@ -13,17 +13,16 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// Client logs in at an issuer as people's programs do, by HTTP alone: it finds all
-// else by the issuer's discovery document.
+// Client logs in at an issuer as real applications do, only through HTTP. It finds the endpoints by discovery.
 type Client struct {
 	ID       string
-	Redirect string // where the page goes on, for Code
+	Redirect string // redirect URI for Code
 
 	http   *http.Client
 	issuer string
 }
 
-// Tokens are what a login gives.
+// Tokens are the result of a login.
 type Tokens struct{ ID, Access, Refresh string }
 
 // Client returns a client of an issuer.
@@ -43,15 +42,15 @@ func NewClient(issuer, id string) *Client {
 	}
 }
 
-// places are what a client needs of the discovery document.
-type places struct {
+// endpoints is the part of the discovery document that a client needs.
+type endpoints struct {
 	Authorization string `json:"authorization_endpoint"`
 	Token         string `json:"token_endpoint"`
 	Revocation    string `json:"revocation_endpoint"`
 	EndSession    string `json:"end_session_endpoint"`
 }
 
-func (c *Client) discover(ctx context.Context) (p places, err error) {
+func (c *Client) discover(ctx context.Context) (p endpoints, err error) {
 	resp, err := c.do(ctx, http.MethodGet, c.issuer+Discovery, nil)
 	if err != nil {
 		return p, err
@@ -60,7 +59,7 @@ func (c *Client) discover(ctx context.Context) (p places, err error) {
 	return p, json.NewDecoder(resp.Body).Decode(&p)
 }
 
-// do asks, and fails for answers that are errors.
+// do sends a request, and returns an error for a status of 400 or above.
 func (c *Client) do(ctx context.Context, method, to string, form url.Values) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, to, strings.NewReader(form.Encode()))
 	if err != nil {
@@ -80,7 +79,7 @@ func (c *Client) do(ctx context.Context, method, to string, form url.Values) (*h
 	return resp, nil
 }
 
-// follow asks and returns where the answer leads to.
+// follow sends a request and returns the response's redirect location.
 func (c *Client) follow(ctx context.Context, method, to string, form url.Values) (*url.URL, error) {
 	resp, err := c.do(ctx, method, to, form)
 	if err != nil {
@@ -125,8 +124,8 @@ func (c *Client) Refresh(ctx context.Context, old Tokens) (Tokens, error) {
 	return tokensOf(o.TokenSource(ctx, &oauth2.Token{RefreshToken: old.Refresh}).Token())
 }
 
-// Code logs in as a page does with the issuer's own page, where somebody types a
-// name and a password (RFC 6749 4.1, RFC 7636).
+// Code logs in with the authorization code flow and PKCE, by submitting the issuer's login form (RFC 6749 4.1, RFC
+// 7636).
 func (c *Client) Code(ctx context.Context, user, password string) (Tokens, error) {
 	o, ctx, err := c.oauth(ctx)
 	if err != nil {
@@ -146,13 +145,12 @@ func (c *Client) Code(ctx context.Context, user, password string) (Tokens, error
 	}
 	q := back.Query()
 	if !strings.HasPrefix(back.String(), c.Redirect+"?") || q.Get("state") != state {
-		return Tokens{}, fmt.Errorf("the issuer leads to %s", back)
+		return Tokens{}, fmt.Errorf("unexpected redirect to %s", back)
 	}
 	return tokensOf(o.Exchange(ctx, q.Get("code"), oauth2.VerifierOption(verifier)))
 }
 
-// Logout ends the session, and returns where that leads to (OpenID Connect
-// RP-Initiated Logout 1.0).
+// Logout ends the session and returns the redirect location (OpenID Connect RP-Initiated Logout 1.0).
 func (c *Client) Logout(ctx context.Context, t Tokens, then string) (string, error) {
 	p, err := c.discover(ctx)
 	if err != nil {
@@ -166,7 +164,7 @@ func (c *Client) Logout(ctx context.Context, t Tokens, then string) (string, err
 	return at.String(), nil
 }
 
-// Revoke takes back an access token (RFC 7009).
+// Revoke revokes an access token (RFC 7009).
 func (c *Client) Revoke(ctx context.Context, t Tokens) error {
 	p, err := c.discover(ctx)
 	if err != nil {

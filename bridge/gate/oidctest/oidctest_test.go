@@ -12,8 +12,8 @@ import (
 	"dragoman/bridge/gate/oidctest"
 )
 
-// issuers are the two ways to have one.
-func issuers(t *testing.T, test func(*testing.T, *oidctest.Issuer)) {
+// forEachIssuer runs a test with an in-memory issuer and with one on the network.
+func forEachIssuer(t *testing.T, test func(*testing.T, *oidctest.Issuer)) {
 	for name, start := range map[string]func() (*oidctest.Issuer, error){
 		"memory":  func() (*oidctest.Issuer, error) { return oidctest.New("https://login.example.org", "ES256") },
 		"network": oidctest.Start,
@@ -41,7 +41,7 @@ func claimsOf(t *testing.T, jwt string) map[string]any {
 }
 
 func TestLogins(t *testing.T) {
-	issuers(t, func(t *testing.T, i *oidctest.Issuer) {
+	forEachIssuer(t, func(t *testing.T, i *oidctest.Issuer) {
 		for id, login := range map[string]func(*oidctest.Client, string) (oidctest.Tokens, error){
 			oidctest.Mustang: func(c *oidctest.Client, word string) (oidctest.Tokens, error) {
 				return c.Password(t.Context(), "ann", word)
@@ -75,11 +75,11 @@ func TestLogins(t *testing.T) {
 				t.Errorf("%s: refreshed as %+v, %v", id, again, err)
 			}
 			if _, err := c.Refresh(t.Context(), got); err == nil {
-				t.Errorf("%s: a refresh token is good twice", id)
+				t.Errorf("%s: a refresh token was accepted twice", id)
 			}
 		}
 		if got, err := i.Client(oidctest.Frontend).Password(t.Context(), "ann", "ann's word"); err == nil {
-			t.Errorf("a page asks with a password: %v", got)
+			t.Errorf("the Frontend client was allowed the password grant: %v", got)
 		}
 		if got, err := i.Client("nobody").Password(t.Context(), "ann", "ann's word"); err == nil {
 			t.Errorf("a client that does not exist logs in: %v", got)
@@ -90,13 +90,13 @@ func TestLogins(t *testing.T) {
 		elsewhere := i.Client(oidctest.Frontend)
 		elsewhere.Redirect = "http://127.0.0.1:9/elsewhere"
 		if got, err := elsewhere.Code(t.Context(), "ann", "ann's word"); err == nil {
-			t.Errorf("a page goes on elsewhere: %v", got)
+			t.Errorf("an unregistered redirect URI was accepted: %v", got)
 		}
 	})
 }
 
-// ask asks about a token, as a server does.
-func ask(t *testing.T, i *oidctest.Issuer, token, secret string) (status int, answer map[string]any) {
+// introspect sends an introspection request as the Server client.
+func introspect(t *testing.T, i *oidctest.Issuer, token, secret string) (status int, answer map[string]any) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, i.URL()+oidctest.Introspection,
 		strings.NewReader(url.Values{"token": {token}}.Encode()))
@@ -110,12 +110,12 @@ func ask(t *testing.T, i *oidctest.Issuer, token, secret string) (status int, an
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	_ = json.NewDecoder(resp.Body).Decode(&answer) // refusals are no JSON
+	_ = json.NewDecoder(resp.Body).Decode(&answer) // error responses are not JSON
 	return resp.StatusCode, answer
 }
 
 func TestIntrospection(t *testing.T) {
-	issuers(t, func(t *testing.T, i *oidctest.Issuer) {
+	forEachIssuer(t, func(t *testing.T, i *oidctest.Issuer) {
 		for _, opaque := range []bool{false, true} {
 			i.Set(oidctest.Settings{Opaque: opaque, Audience: []string{"dragoman"}})
 			c := i.Client(oidctest.Mustang)
@@ -126,16 +126,16 @@ func TestIntrospection(t *testing.T) {
 			if strings.Count(got.Access, ".") == 2 == opaque {
 				t.Errorf("opaque %v: %s", opaque, got.Access)
 			}
-			if status, _ := ask(t, i, got.Access, "wrong"); status != http.StatusUnauthorized {
-				t.Errorf("somebody with a wrong secret is answered %d", status)
+			if status, _ := introspect(t, i, got.Access, "wrong"); status != http.StatusUnauthorized {
+				t.Errorf("introspection with a wrong secret returned status %d", status)
 			}
-			if _, a := ask(t, i, got.Access, oidctest.ServerSecret); a["active"] != true || a["client_id"] != "mustang" || a["sub"] != "6f1c-ann" {
+			if _, a := introspect(t, i, got.Access, oidctest.ServerSecret); a["active"] != true || a["client_id"] != "mustang" || a["sub"] != "6f1c-ann" {
 				t.Errorf("the answer is %v", a)
 			}
 			if err := c.Revoke(t.Context(), got); err != nil {
 				t.Fatal(err)
 			}
-			if _, a := ask(t, i, got.Access, oidctest.ServerSecret); a["active"] != false {
+			if _, a := introspect(t, i, got.Access, oidctest.ServerSecret); a["active"] != false {
 				t.Errorf("revoked, and the answer is %v", a)
 			}
 		}
@@ -143,7 +143,7 @@ func TestIntrospection(t *testing.T) {
 }
 
 func TestLogout(t *testing.T) {
-	issuers(t, func(t *testing.T, i *oidctest.Issuer) {
+	forEachIssuer(t, func(t *testing.T, i *oidctest.Issuer) {
 		c := i.Client(oidctest.Frontend)
 		got, err := c.Code(t.Context(), "ann", "ann's word")
 		if err != nil {
@@ -152,20 +152,20 @@ func TestLogout(t *testing.T) {
 		if at, err := c.Logout(t.Context(), got, "http://127.0.0.1:9/"); err != nil || at != "http://127.0.0.1:9/" {
 			t.Errorf("it leads to %q, %v", at, err)
 		}
-		if _, a := ask(t, i, got.Access, oidctest.ServerSecret); a["active"] != false {
+		if _, a := introspect(t, i, got.Access, oidctest.ServerSecret); a["active"] != false {
 			t.Errorf("logged out, and the answer is %v", a)
 		}
 		if _, err := c.Refresh(t.Context(), got); err == nil {
 			t.Error("logged out, and refreshed")
 		}
 		if _, err := c.Logout(t.Context(), got, "https://elsewhere.example.org/"); err == nil {
-			t.Error("it leads elsewhere")
+			t.Error("logout accepted an unregistered redirect URI")
 		}
 	})
 }
 
 func TestStop(t *testing.T) {
-	issuers(t, func(t *testing.T, i *oidctest.Issuer) {
+	forEachIssuer(t, func(t *testing.T, i *oidctest.Issuer) {
 		c := i.Client(oidctest.Mustang)
 		got, err := c.Password(t.Context(), "ann", "ann's word")
 		if err != nil {
@@ -175,13 +175,13 @@ func TestStop(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := c.Refresh(t.Context(), got); err == nil {
-			t.Error("it is stopped, and answers")
+			t.Error("the stopped issuer responded")
 		}
 		if err := i.Resume(); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.Refresh(t.Context(), got); err != nil {
-			t.Errorf("it has forgotten: %v", err)
+			t.Errorf("the refresh token was lost across Stop and Resume: %v", err)
 		}
 	})
 }
@@ -211,11 +211,11 @@ func TestSettings(t *testing.T) {
 			}
 		}
 		time.Sleep(2*time.Hour - time.Second) // synctest
-		if _, a := ask(t, i, got.Access, oidctest.ServerSecret); a["active"] != true {
+		if _, a := introspect(t, i, got.Access, oidctest.ServerSecret); a["active"] != true {
 			t.Errorf("it answers %v", a)
 		}
 		time.Sleep(2 * time.Second) // synctest
-		if _, a := ask(t, i, got.Access, oidctest.ServerSecret); a["active"] != false {
+		if _, a := introspect(t, i, got.Access, oidctest.ServerSecret); a["active"] != false {
 			t.Errorf("expired, and it answers %v", a)
 		}
 	})
@@ -279,9 +279,9 @@ func TestKeys(t *testing.T) {
 		t.Errorf("asked for keys %d times", i.Asked(oidctest.Keys))
 	}
 	if i.Rotate("HS256") == nil {
-		t.Error("it makes keys that are no secret")
+		t.Error("Rotate accepted a symmetric algorithm")
 	}
 	if _, err := oidctest.New("https://login.example.org", "none"); err == nil {
-		t.Error("it signs with no key")
+		t.Error("New accepted the algorithm none")
 	}
 }

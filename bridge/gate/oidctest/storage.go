@@ -13,15 +13,14 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
-// storage is what the library keeps, in the memory of an Issuer.
+// storage implements the library's op.Storage in the memory of an Issuer.
 type storage struct{ *Issuer }
 
 var _ op.Storage = storage{}
 
-var errUnknown = errors.New("there is no such thing")
+var errUnknown = errors.New("not found")
 
-// grant is what somebody was allowed, and what refresh tokens are good for. It
-// implements op.RefreshTokenRequest.
+// grant is an authorization, which a refresh token renews. It implements op.RefreshTokenRequest.
 type grant struct {
 	client, subject  string
 	scopes, audience []string
@@ -68,9 +67,9 @@ type token struct {
 
 func (s storage) CreateAuthRequest(_ context.Context, of *oidc.AuthRequest, _ string) (op.AuthRequest, error) {
 	a := &authRequest{id: rand.Text(), of: *of}
-	a.grant = grant{client: of.ClientID, scopes: of.Scopes, audience: s.settle().Audience}
+	a.grant = grant{client: of.ClientID, scopes: of.Scopes, audience: s.currentSettings().Audience}
 	if !slices.Contains(a.scopes, oidc.ScopeOfflineAccess) {
-		a.scopes = append(a.scopes, oidc.ScopeOfflineAccess) // many issuers give refresh tokens unasked
+		a.scopes = append(a.scopes, oidc.ScopeOfflineAccess) // many issuers return refresh tokens without that scope
 	}
 	s.with(func() { s.logins[a.id] = a })
 	return a, nil
@@ -94,7 +93,7 @@ func (s storage) AuthRequestByCode(ctx context.Context, code string) (op.AuthReq
 	var id string
 	s.with(func() {
 		id = s.codes[code]
-		delete(s.codes, code) // good once
+		delete(s.codes, code) // a code is valid once
 	})
 	return s.AuthRequestByID(ctx, id)
 }
@@ -110,7 +109,7 @@ func (s storage) DeleteAuthRequest(_ context.Context, id string) error {
 }
 
 func (s storage) CreateAccessToken(_ context.Context, r op.TokenRequest) (id string, expires time.Time, err error) {
-	set := s.settle()
+	set := s.currentSettings()
 	t := token{grant: grant{subject: r.GetSubject(), scopes: r.GetScopes(), audience: r.GetAudience()}}
 	if from, ok := r.(op.IDTokenRequest); ok {
 		t.client, t.at = from.GetClientID(), from.GetAuthTime()
@@ -143,7 +142,7 @@ func (s storage) TokenRequestByRefreshToken(_ context.Context, refresh string) (
 	return &g, nil
 }
 
-// TerminateSession takes back all that a user has given to a client.
+// TerminateSession revokes all tokens of a user for a client.
 func (s storage) TerminateSession(_ context.Context, user, client string) error {
 	s.with(func() {
 		maps.DeleteFunc(s.tokens, func(_ string, t token) bool { return t.subject == user && t.client == client })
@@ -209,18 +208,18 @@ func (s storage) SetUserinfoFromScopes(_ context.Context, into *oidc.UserInfo, s
 	return nil
 }
 
-// current returns an access token that is still good.
-func (s storage) current(id, subject string) (t token, err error) {
+// validToken returns an access token that has not expired or been revoked.
+func (s storage) validToken(id, subject string) (t token, err error) {
 	var ok bool
 	s.with(func() { t, ok = s.tokens[id] })
-	if !ok || t.subject != subject || time.Now().Add(s.settle().Ahead).After(t.expires) {
+	if !ok || t.subject != subject || time.Now().Add(s.currentSettings().Ahead).After(t.expires) {
 		return token{}, errUnknown
 	}
 	return t, nil
 }
 
 func (s storage) SetUserinfoFromToken(ctx context.Context, into *oidc.UserInfo, id, subject, _ string) error {
-	t, err := s.current(id, subject)
+	t, err := s.validToken(id, subject)
 	if err != nil {
 		return err
 	}
@@ -228,7 +227,7 @@ func (s storage) SetUserinfoFromToken(ctx context.Context, into *oidc.UserInfo, 
 }
 
 func (s storage) SetIntrospectionFromToken(ctx context.Context, into *oidc.IntrospectionResponse, id, subject, _ string) error {
-	t, err := s.current(id, subject)
+	t, err := s.validToken(id, subject)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
-// User is somebody who can log in. Empty fields are claims that are left out.
+// User is an account at the issuer. Empty fields are omitted from the claims.
 type User struct {
 	Name, Password string
 	Subject        string
@@ -45,12 +45,12 @@ func (i *Issuer) find(match func(User) bool) (found User, ok bool) {
 	return found, ok
 }
 
-// knows returns the user of a name and a password.
-func (i *Issuer) knows(name, password string) (User, bool) {
+// authenticate returns the user with this name and password.
+func (i *Issuer) authenticate(name, password string) (User, bool) {
 	return i.find(func(u User) bool { return u.Name == name && u.Password == password })
 }
 
-// info writes what the scopes allow to say of a user.
+// info writes the user's claims that the scopes allow.
 func (u User) info(into *oidc.UserInfo, scopes []string) {
 	into.Subject = u.Subject
 	if slices.Contains(scopes, oidc.ScopeEmail) {
@@ -68,7 +68,7 @@ func (u User) info(into *oidc.UserInfo, scopes []string) {
 	}
 }
 
-// page is where people log in.
+// page is the login form.
 var page = template.Must(template.New("").Parse(`<!doctype html><title>Log in</title><form method="post">
 <input name="username" autofocus><input name="password" type="password"><button>Log in</button></form>`))
 
@@ -79,9 +79,9 @@ func (i *Issuer) askPassword(w http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// checkPassword goes on with a login whose id is in the query.
+// checkPassword continues the login whose id is in the query.
 func (i *Issuer) checkPassword(w http.ResponseWriter, r *http.Request) {
-	u, ok := i.knows(r.PostFormValue("username"), r.PostFormValue("password"))
+	u, ok := i.authenticate(r.PostFormValue("username"), r.PostFormValue("password"))
 	if !ok {
 		http.Error(w, "The name or the password is wrong.", http.StatusForbidden)
 		return
@@ -95,15 +95,15 @@ func (i *Issuer) checkPassword(w http.ResponseWriter, r *http.Request) {
 		}
 	})
 	if !known {
-		http.Error(w, "Nobody has asked for this login.", http.StatusNotFound)
+		http.Error(w, "Unknown login request.", http.StatusNotFound)
 		return
 	}
 	back := op.AuthCallbackURL(i.provider)(op.ContextWithIssuer(r.Context(), i.url), id)
 	http.Redirect(w, r, back, http.StatusFound)
 }
 
-// token is the token endpoint. The library does not have the password grant (RFC
-// 6749 4.3), so that is here; its tokens are the library's.
+// token is the token endpoint. It adds the password grant (RFC 6749 4.3), which the library lacks, and lets the
+// library create the tokens.
 func (i *Issuer) token(w http.ResponseWriter, r *http.Request) {
 	if r.FormValue("grant_type") != "password" {
 		i.provider.ServeHTTP(w, r)
@@ -123,15 +123,15 @@ func (i *Issuer) password(r *http.Request) (*oidc.AccessTokenResponse, error) {
 		return nil, oidc.ErrInvalidClient().WithParent(err)
 	}
 	if !slices.Contains(c.GrantTypes(), passwordGrant) {
-		return nil, oidc.ErrUnauthorizedClient().WithDescription("this client may not ask with passwords")
+		return nil, oidc.ErrUnauthorizedClient().WithDescription("this client may not use the password grant")
 	}
-	u, ok := i.knows(r.FormValue("username"), r.FormValue("password"))
+	u, ok := i.authenticate(r.FormValue("username"), r.FormValue("password"))
 	if !ok {
 		return nil, oidc.ErrInvalidGrant().WithDescription("the name or the password is wrong")
 	}
 	g := &grant{
 		client: c.GetID(), subject: u.Subject, scopes: strings.Fields(r.FormValue("scope")),
-		audience: i.settle().Audience, at: time.Now(),
+		audience: i.currentSettings().Audience, at: time.Now(),
 	}
 	return op.CreateTokenResponse(op.ContextWithIssuer(r.Context(), i.url), g, c, i.provider, true, "", "")
 }

@@ -11,7 +11,7 @@ import (
 	"dragoman/bridge/gate/oidctest"
 )
 
-func TestAnyone(t *testing.T) {
+func TestDevIdentity(t *testing.T) {
 	i, err := oidctest.New("https://login.example.org", "ES256")
 	if err != nil {
 		t.Fatal(err)
@@ -63,10 +63,10 @@ func TestAnyone(t *testing.T) {
 	if _, err := who.ByIDToken(ended, "bob"); bridge.CodeOf(err) != bridge.Unavailable {
 		t.Errorf("%v", err)
 	}
-	// Two long names that begin alike are two users.
+	// Two long names with the same prefix are different users.
 	one, err1 := who.ByIDToken(t.Context(), bridge.Secret(long+"1"))
 	two, err2 := who.ByIDToken(t.Context(), bridge.Secret(long+"2"))
 	if err1 != nil || err2 != nil || one.User == two.User {
-		t.Errorf("they are %q, %v and %q, %v", one.User, err1, two.User, err2)
+		t.Errorf("users = %q, %v and %q, %v; want two different ones", one.User, err1, two.User, err2)
 	}
 }

@@ -12,10 +12,9 @@ import (
 	"dragoman/bridge"
 )
 
-// DevIdentity believes every token: for development, where only this machine can
-// connect. The user is named after the token's claims if it is a JWT, whoever
-// signed it, and otherwise after its text. What clients need of a profile is made
-// up where the token leaves it out. It implements bridge.Identity.
+// DevIdentity accepts every token without verification. It is for development, where only localhost can connect.
+// If the token is a JWT, the user is taken from its claims, otherwise from its text. Profile fields that clients
+// need and the token lacks are generated. It implements bridge.Identity.
 type DevIdentity struct{}
 
 var _ bridge.Identity = DevIdentity{}
@@ -23,7 +22,7 @@ var _ bridge.Identity = DevIdentity{}
 // Issuer implements bridge.Identity.
 func (DevIdentity) Issuer() (name, url string) { return "development", "" }
 
-// ByIDToken implements bridge.Identity. An empty token is Unauthenticated.
+// ByIDToken implements bridge.Identity. It returns Unauthenticated for an empty token.
 func (DevIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	if err := ctx.Err(); err != nil {
 		return bridge.Grant{}, unavailable(err)
@@ -32,16 +31,16 @@ func (DevIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.G
 	if text == "" || len(text) > maxToken {
 		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the token is empty, or too long")
 	}
-	c := unverified(text)
+	c := parseUnverified(text)
 	if c == nil {
 		c = &claims{Subject: text}
 	}
-	name := short(cmp.Or(c.Nickname, c.Name, strings.TrimSpace(c.Given+" "+c.Family), c.Username, c.Mail, c.Subject))
+	name := truncateName(cmp.Or(c.Nickname, c.Name, strings.TrimSpace(c.Given+" "+c.Family), c.Username, c.Mail, c.Subject))
 	first, last, _ := strings.Cut(name, " ")
 	c.Nickname = name
 	c.Given, c.Family = cmp.Or(c.Given, first), cmp.Or(c.Family, last, "Developer")
-	c.Mail, c.Verified = cmp.Or(c.Mail, address(c.Subject)), true
-	return c.grant(bridge.UserID("open:" + brief(c.Subject))), nil
+	c.Mail, c.Verified = cmp.Or(c.Mail, fakeAddress(c.Subject)), true
+	return c.grant(bridge.UserID("open:" + shortenID(c.Subject))), nil
 }
 
 // ByAccessToken implements bridge.Identity.
@@ -51,8 +50,9 @@ func (a DevIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (br
 	return g, err
 }
 
-// unverified reads the claims of a JWT; nil: it is none, or says nobody's name.
-func unverified(token string) *claims {
+// parseUnverified returns the claims of a JWT without checking its signature. It returns nil if the token is not a
+// JWT or names no user.
+func parseUnverified(token string) *claims {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
 		return nil
@@ -68,8 +68,8 @@ func unverified(token string) *claims {
 	return &c
 }
 
-// brief keeps ids short enough to be read: what is longer ends in a hash.
-func brief(s string) string {
+// shortenID removes control characters from an id. If it is longer than 100 bytes, its end is replaced by a hash.
+func shortenID(s string) string {
 	s = strings.ToValidUTF8(strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return -1
@@ -84,14 +84,14 @@ func brief(s string) string {
 	return strings.ToValidUTF8(s[:80], "") + fmt.Sprintf("-%016x", h.Sum64())
 }
 
-// address makes up a mail address that clients take for one.
-func address(subject string) string {
+// fakeAddress generates an email address that clients accept as valid.
+func fakeAddress(subject string) string {
 	local := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
 			return r
 		}
 		return '.'
-	}, strings.ToLower(brief(subject)))
+	}, strings.ToLower(shortenID(subject)))
 	if local = strings.Trim(local, "."); len(local) > 60 {
 		local = local[:60]
 	}

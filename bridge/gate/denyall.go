@@ -6,8 +6,8 @@ import (
 	"dragoman/bridge"
 )
 
-// DenyAll believes no token and no password: there are guests only. It implements
-// bridge.Identity and bridge.Gate.
+// DenyAll refuses every token and password, so that only guests can join. It implements bridge.Identity and
+// bridge.Gate.
 type DenyAll struct{}
 
 var (
@@ -20,7 +20,7 @@ func (DenyAll) Issuer() (name, url string) { return "none", "" }
 
 // ByIDToken implements bridge.Identity.
 func (DenyAll) ByIDToken(context.Context, bridge.Secret) (bridge.Grant, error) {
-	return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "nobody can log in here, there are guests only")
+	return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "logins are disabled on this server; join as a guest")
 }
 
 // ByAccessToken implements bridge.Identity.
@@ -28,10 +28,10 @@ func (n DenyAll) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge
 	return n.ByIDToken(ctx, token)
 }
 
-// Admit implements bridge.Gate. It is Forbidden, and not Unauthenticated: who tries
-// guesses nothing, and is not to be held up elsewhere for it.
+// Admit implements bridge.Gate. It returns Forbidden rather than Unauthenticated, so that the attempt does not
+// count towards the login rate limit.
 func (DenyAll) Admit(context.Context, bridge.Credentials) (bridge.Grant, error) {
-	return bridge.Grant{}, bridge.Errorf(bridge.Forbidden, "nobody can log in here")
+	return bridge.Grant{}, bridge.Errorf(bridge.Forbidden, "logins are disabled on this server")
 }
 
 // Failed implements bridge.Gate.
