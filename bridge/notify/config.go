@@ -1,9 +1,8 @@
-// Package notify tells people outside what happens: it sends mail. It implements
-// persist.Mailer on SMTP (RFC 5321). Mail waits in a store (persist.Mails), so that it
-// outlives the process, and is tried for days.
+// Package notify sends email and webhooks. It implements persist.Mailer with SMTP (RFC 5321). Mail is queued in a
+// store (persist.Mails), so that it survives restarts and can be retried for days.
 //
-// A Mailer owns a dispatcher and a few senders; Close ends them. What waits then is
-// sent by the next process, or by another node.
+// A Mailer runs a dispatcher and a few sender goroutines until Close. The next process or another node sends the
+// mail that is still queued then.
 package notify
 
 import (
@@ -20,40 +19,40 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// How the connection to the mail server is protected.
+// Transport security modes of the SMTP connection.
 const (
-	StartTLS = "starttls" // the connection is upgraded, or not used
-	TLS      = "tls"      // from the beginning (RFC 8314)
-	Plain    = "plain"    // not at all: for a server on this machine
+	StartTLS = "starttls" // require an upgrade with STARTTLS
+	TLS      = "tls"      // implicit TLS (RFC 8314)
+	Plain    = "plain"    // no encryption; for a server on this host
 )
 
-// Config says where mail goes.
+// Config configures outgoing mail.
 type Config struct {
-	// Host and port of the mail server. Empty: there is none, and no mail.
+	// Host and port of the SMTP server. If empty, no mail is sent.
 	Server string
-	// How the connection is protected. starttls: the connection is upgraded, or not used; tls: from the beginning; plain: not at all, for a server on this machine. One of: starttls, tls, plain.
+	// Encryption of the SMTP connection. starttls: require STARTTLS; tls: implicit TLS; plain: none, for a server on this host. One of: starttls, tls, plain.
 	Security string
-	// Who we are to the mail server. Empty: it does not ask.
+	// User name for SMTP authentication. If empty, no authentication is used.
 	User string
-	// The password of user.
+	// Password for SMTP authentication.
 	Password bridge.Secret
-	// The address that mails come from, with or without a name.
+	// Sender address of all mail, with an optional display name.
 	From string
-	// The name that we greet the server with. Empty: the name of this machine.
+	// Host name to send in the EHLO command. If empty, this host's name is used.
 	Hello string
-	// How long the server may take for each of its answers. For the one to a whole mail it has twice as long.
+	// Timeout for each reply of the SMTP server. The reply to the message data gets twice as long.
 	Timeout time.Duration
-	// Mails that may wait. Further ones are refused.
+	// Maximum number of queued mails. Further mails are refused.
 	Queue int
-	// Connections to the server at the same time.
+	// Maximum number of concurrent SMTP connections.
 	Senders int
-	// When a mail that the server did not take is tried again; the last pause is repeated until give_up. None: it is given up at once.
+	// Delays between delivery attempts; the last one repeats until give_up. If empty, a mail is dropped after its first failure.
 	Retries []time.Duration
-	// How long a mail is tried in all. 0: until the last of retries.
+	// Total time for which delivery of a mail is retried. 0: stop after the last delay in retries.
 	GiveUp time.Duration
 }
 
-// DefaultConfig is what holds where nothing is said.
+// DefaultConfig returns the default settings.
 func DefaultConfig() Config {
 	return Config{
 		Security: StartTLS, Timeout: 5 * time.Minute, Queue: 5000, Senders: 2,
@@ -62,7 +61,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate says which setting is wrong.
+// Validate returns an error that names the first invalid setting.
 func (c Config) Validate() error {
 	if c.Server == "" {
 		return nil
@@ -74,10 +73,10 @@ func (c Config) Validate() error {
 	switch c.Security {
 	case StartTLS, TLS, Plain:
 	default:
-		return fmt.Errorf("security: %q is neither starttls nor tls nor plain", c.Security)
+		return fmt.Errorf("security: must be starttls, tls or plain, not %q", c.Security)
 	}
 	if _, err := mail.ParseAddress(c.From); err != nil {
-		return errors.New("from: not an address")
+		return errors.New("from: must be a valid email address")
 	}
 	if c.Timeout <= 0 || c.Queue <= 0 || c.Senders <= 0 {
 		return errors.New("timeout, queue and senders: must be positive")
@@ -93,7 +92,7 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Sender is whom mails come from; nobody, if From is no address.
+// Sender returns From as a Contact, or the zero value if it is not a valid address.
 func (c Config) Sender() persist.Contact {
 	a, err := mail.ParseAddress(c.From)
 	if err != nil {
@@ -102,9 +101,9 @@ func (c Config) Sender() persist.Contact {
 	return persist.Contact{Name: a.Name, Mail: a.Address}
 }
 
-// pause returns how long a mail waits that has failed so many times and is so old;
-// false: it is given up.
-func (c Config) pause(tries int, age time.Duration) (time.Duration, bool) {
+// retryDelay returns the delay before the next attempt for a mail of this age that has failed tries times. It
+// returns false if the mail is to be dropped.
+func (c Config) retryDelay(tries int, age time.Duration) (time.Duration, bool) {
 	switch {
 	case len(c.Retries) == 0:
 		return 0, false
@@ -114,21 +113,21 @@ func (c Config) pause(tries int, age time.Duration) (time.Duration, bool) {
 	return c.Retries[len(c.Retries)-1], age < c.GiveUp
 }
 
-// Options is what a Mailer needs besides.
+// Options holds a Mailer's optional dependencies.
 type Options struct {
 	Log *slog.Logger // nil: none
-	// Dial connects to the server; nil: over TCP.
+	// Dial connects to the server. If it is nil, TCP is used.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Attempted is called after each attempt to send a mail; attempts count from 1. May be nil.
 	Attempted func(id string, attempt int, began time.Time, err error)
 }
 
-// Stats is what a Mailer has done. All fields but Waiting only rise.
+// Stats holds the metrics of a Mailer. Waiting is a gauge; the other fields are counters.
 type Stats struct {
-	Waiting  int64 // mails: queued, being sent, or to be tried again
+	Waiting  int64 // mails that are queued, being sent or awaiting a retry
 	Sent     int64
 	Retried  int64 // attempts after the first
-	GivenUp  int64 // the server refused them, or did not take them in time
-	Refused  int64 // not queued: too many waited, or no address
-	Forsaken int64 // were the Mailer's when it was closed, and wait for the next one
+	GivenUp  int64 // permanently rejected by the server, or out of retries
+	Refused  int64 // not queued, because the queue was full or the address invalid
+	Forsaken int64 // still leased when the Mailer was closed; left for the next one
 }

@@ -6,9 +6,9 @@ import (
 	"net/http"
 )
 
-// Endpoint adds a receiver whose events have another protocol's form, with the same retries and
-// counters as the others. queue is as in Webhook; sign sets the headers of each try. post does
-// not wait; room and kind are for the log. Endpoint must be called before Close.
+// Endpoint adds a receiver for events in another protocol's format, with the same retries and counters as other
+// webhooks. queue is as in Webhook, and sign sets the headers of each attempt. The returned post does not block;
+// its room and kind are for the log. Endpoint must be called before Close.
 func (w *Webhooks) Endpoint(url string, queue int, sign func(h http.Header, body []byte) error) (post func(room, kind string, body []byte)) {
 	h := hook{Webhook: Webhook{URL: url}, queue: make(chan Event, cmp.Or(queue, hookQueue)), sign: sign}
 	w.tasks.Go(func() { w.post(h) })
@@ -16,7 +16,7 @@ func (w *Webhooks) Endpoint(url string, queue int, sign func(h http.Header, body
 		select {
 		case h.queue <- Event{Room: room, Type: kind, body: body}:
 		default:
-			w.lose()
+			w.countLost()
 		}
 	}
 }

@@ -9,16 +9,16 @@ import (
 	"github.com/wneessen/go-mail/smtp"
 )
 
-// way is a mechanism to log in with a password.
-type way struct {
-	name   string
-	hidden bool // good on a connection that is not protected, too
-	with   func(user, password, host string, s *tls.ConnectionState) smtp.Auth
+// authMechanism is an SMTP password authentication mechanism.
+type authMechanism struct {
+	name           string
+	safeWithoutTLS bool // does not expose the password, so it may be used without TLS
+	with           func(user, password, host string, s *tls.ConnectionState) smtp.Auth
 }
 
-// ways are those that there are, the best first.
-func ways() []way {
-	return []way{
+// authMechanisms returns the supported mechanisms, strongest first.
+func authMechanisms() []authMechanism {
+	return []authMechanism{
 		{"SCRAM-SHA-256-PLUS", false, func(u, p, _ string, s *tls.ConnectionState) smtp.Auth { return smtp.ScramSHA256PlusAuth(u, p, s) }},
 		{"SCRAM-SHA-256", true, func(u, p, _ string, _ *tls.ConnectionState) smtp.Auth { return smtp.ScramSHA256Auth(u, p) }},
 		{"SCRAM-SHA-1-PLUS", false, func(u, p, _ string, s *tls.ConnectionState) smtp.Auth { return smtp.ScramSHA1PlusAuth(u, p, s) }},
@@ -32,14 +32,14 @@ func ways() []way {
 	}
 }
 
-// logIn says who we are, in the best way that the server knows.
-func (c *conversation) logIn(host string) error {
+// logIn authenticates with the strongest mechanism that the server offers.
+func (c *smtpSession) logIn(host string) error {
 	_, known := c.Extension("AUTH")
 	state, err := c.GetTLSConnectionState()
-	for _, w := range ways() {
-		if slices.Contains(strings.Fields(known), w.name) && (w.hidden || err == nil) {
+	for _, w := range authMechanisms() {
+		if slices.Contains(strings.Fields(known), w.name) && (w.safeWithoutTLS || err == nil) {
 			return c.Auth(w.with(c.m.cfg.User, string(c.m.cfg.Password), host, state))
 		}
 	}
-	return errors.New("the server knows no way to log in that keeps the password secret")
+	return errors.New("cannot authenticate: the SMTP server offers no supported mechanism that protects the password on this connection")
 }

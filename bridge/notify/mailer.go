@@ -13,29 +13,29 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// Mailer sends mail. Its methods may be called from any goroutine.
+// Mailer sends mail. It is safe for concurrent use.
 type Mailer struct {
 	cfg    Config
 	from   *mail.Address
 	o      Options
 	log    *slog.Logger
 	mails  persist.Mails
-	holder string // who we are to the store
+	holder string // this Mailer's lease id in the store
 
-	in    chan []persist.QueuedMail // new ones
-	work  chan []persist.QueuedMail // for the senders
-	again chan time.Duration        // until a letter is due that has failed
-	ctx   context.Context           // nothing new is begun after it
-	stop  context.CancelFunc
-	cut   context.Context // of conversations: it ends a little later
-	end   context.CancelFunc
-	tasks sync.WaitGroup
-	close sync.Once
+	in            chan []persist.QueuedMail // newly queued mails
+	work          chan []persist.QueuedMail // batches for the senders
+	again         chan time.Duration        // the delay until a failed mail's retry
+	ctx           context.Context           // when it is done, no new work starts
+	stop          context.CancelFunc
+	sessionCtx    context.Context // aborts SMTP sessions; cancelled shortly after ctx
+	abortSessions context.CancelFunc
+	tasks         sync.WaitGroup
+	close         sync.Once
 
-	mu   sync.Mutex
-	told map[string]chan error // by letter: who waits to hear how it went. Capacity 1
+	mu      sync.Mutex
+	waiters map[string]chan error // by mail id: the caller that waits for the result. Capacity 1
 
-	counting sync.Mutex // what waits changes in the store and here together
+	counting sync.Mutex // keeps waiting consistent with the store
 	waiting  int64
 
 	held, sent, retried, givenUp, refused, forsaken atomic.Int64
@@ -43,19 +43,19 @@ type Mailer struct {
 
 var _ persist.Mailer = (*Mailer)(nil)
 
-// Times of a Mailer.
+// Timeouts of a Mailer.
 const (
-	holdTime = time.Minute      // a node that says nothing for so long has lost its letters
-	lookTime = 5 * time.Minute  // at most, between looks into the store: other nodes may leave something
-	failTime = 10 * time.Second // until the next one when the store has not answered
-	partTime = time.Second      // that a conversation has to end when the Mailer does
+	leaseTime         = time.Minute      // a node loses its mails if it does not renew its lease for this long
+	pollInterval      = 5 * time.Minute  // maximum time between polls of the store, where other nodes may leave mail
+	pollRetryInterval = 10 * time.Second // time until the next poll after a store error
+	closeGrace        = time.Second      // time that an SMTP session gets to finish during Close
 )
 
-// batch is how many letters one connection carries.
+// batch is the maximum number of mails per connection.
 const batch = 50
 
-// New makes a Mailer for what waits in mails, which Close ends. The configuration
-// has to be valid and to name a server.
+// New starts a Mailer for the queue in mails. Call Close to stop it. The configuration must be valid and name a
+// server.
 func New(cfg Config, mails persist.Mails, o Options) *Mailer {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -63,37 +63,36 @@ func New(cfg Config, mails persist.Mails, o Options) *Mailer {
 	m := &Mailer{
 		cfg: cfg, o: o, log: o.Log, mails: mails, holder: rand.Text(),
 		in: make(chan []persist.QueuedMail), work: make(chan []persist.QueuedMail),
-		again: make(chan time.Duration), told: map[string]chan error{},
+		again: make(chan time.Duration), waiters: map[string]chan error{},
 	}
 	from := cfg.Sender()
 	m.from = &mail.Address{Name: from.Name, Address: from.Mail}
 	m.ctx, m.stop = context.WithCancel(context.Background())
-	m.cut, m.end = context.WithCancel(context.Background())
+	m.sessionCtx, m.abortSessions = context.WithCancel(context.Background())
 	m.tasks.Go(m.dispatch)
 	for range cfg.Senders {
-		m.tasks.Go(m.sender)
+		m.tasks.Go(m.runSender)
 	}
 	return m
 }
 
-// Close ends all sending and waits until nothing of the Mailer runs any more. A
-// server that says nothing does not hold it up.
+// Close stops sending and waits for the Mailer's goroutines. An unresponsive server does not block it.
 func (m *Mailer) Close() {
 	m.close.Do(func() {
 		m.stop()
-		defer time.AfterFunc(partTime, m.end).Stop()
+		defer time.AfterFunc(closeGrace, m.abortSessions).Stop()
 		m.tasks.Wait()
-		m.end()
-		ctx, cancel := context.WithTimeout(context.Background(), partTime)
+		m.abortSessions()
+		ctx, cancel := context.WithTimeout(context.Background(), closeGrace)
 		defer cancel()
 		if err := m.mails.Hold(ctx, m.holder, 0); err != nil {
-			m.log.Warn("mail that waits is free in a minute only", "err", err)
+			m.log.Warn("could not release the mail queue lease; it expires in one minute", "err", err)
 		}
 		m.forsaken.Add(m.held.Load())
 	})
 }
 
-// Stats returns what was counted.
+// Stats returns the current metrics.
 func (m *Mailer) Stats() Stats {
 	m.counting.Lock()
 	waiting := m.waiting
@@ -110,21 +109,21 @@ func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 	results := make([]chan error, len(mails)) // nil: the mail was not queued
 	var letters []persist.QueuedMail
 	for i, one := range mails {
-		if _, errs[i] = envelope(one.To.Mail); errs[i] != nil {
+		if _, errs[i] = parseRecipient(one.To.Mail); errs[i] != nil {
 			m.refused.Add(1)
 			continue
 		}
-		one.To.Name = oneLine(one.To.Name) // not every database keeps control characters
+		one.To.Name = oneLine(one.To.Name) // not every database can store control characters
 		results[i] = make(chan error, 1)
 		letters = append(letters, persist.QueuedMail{ID: rand.Text(), Mail: one, Written: time.Now()})
-		m.listen(letters[len(letters)-1].ID, results[i])
+		m.setWaiter(letters[len(letters)-1].ID, results[i])
 	}
 	if len(letters) == 0 {
 		return errs
 	}
 	defer func() {
 		for _, l := range letters {
-			m.listen(l.ID, nil)
+			m.setWaiter(l.ID, nil)
 		}
 	}()
 	err := m.queue(ctx, letters)
@@ -134,64 +133,63 @@ func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 		case err != nil:
 			errs[i] = err
 		default:
-			errs[i] = outcome(ctx, result)
+			errs[i] = awaitResult(ctx, result)
 		}
 	}
 	return errs
 }
 
-// outcome waits for how a letter went; nil, too, for one that still waits.
-func outcome(ctx context.Context, result <-chan error) error {
+// awaitResult waits for a mail's delivery result. It returns nil if ctx is done while the mail is still queued.
+func awaitResult(ctx context.Context, result <-chan error) error {
 	select {
 	case err := <-result:
 		return err
 	case <-ctx.Done():
 	}
 	select {
-	case err := <-result: // known by now
+	case err := <-result: // arrived at the same time
 		return err
 	default:
 		return nil
 	}
 }
 
-// listen notes who waits for the outcome of a letter; nil: nobody.
-func (m *Mailer) listen(id string, result chan error) {
+// setWaiter registers the channel for a mail's delivery result, or removes it if result is nil.
+func (m *Mailer) setWaiter(id string, result chan error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if result == nil {
-		delete(m.told, id)
+		delete(m.waiters, id)
 	} else {
-		m.told[id] = result
+		m.waiters[id] = result
 	}
 }
 
-// tell says how a letter went, if somebody waits for that.
-func (m *Mailer) tell(id string, err error) {
+// sendResult passes a mail's delivery result to its waiter, if there is one.
+func (m *Mailer) sendResult(id string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if result := m.told[id]; result != nil {
+	if result := m.waiters[id]; result != nil {
 		result <- err
-		delete(m.told, id)
+		delete(m.waiters, id)
 	}
 }
 
-// queue keeps letters and gives them to the dispatcher. What that does not take any
-// more, another process does.
+// queue stores mails and passes them to the dispatcher. If the dispatcher has stopped, another process sends them.
 func (m *Mailer) queue(ctx context.Context, letters []persist.QueuedMail) error {
 	if m.ctx.Err() != nil {
 		m.refused.Add(int64(len(letters)))
 		return bridge.Errorf(bridge.Unavailable, "the server is shutting down")
 	}
 	m.counting.Lock()
-	err := m.mails.Put(ctx, m.holder, holdTime, letters, m.cfg.Queue)
+	err := m.mails.Put(ctx, m.holder, leaseTime, letters, m.cfg.Queue)
 	if err == nil {
 		m.waiting += int64(len(letters))
 	}
 	m.counting.Unlock()
 	if err != nil {
 		m.refused.Add(int64(len(letters)))
-		m.log.Warn("mail is not taken", "mails", len(letters), "err", err)
+		m.log.Warn("cannot queue mail", "mails", len(letters), "err", err)
 		return err
 	}
 	m.held.Add(int64(len(letters)))
@@ -202,13 +200,12 @@ func (m *Mailer) queue(ctx context.Context, letters []persist.QueuedMail) error 
 	return nil
 }
 
-// dispatch hands letters to the senders: new ones, and when there are none of them,
-// those in the store that are due.
+// dispatch passes mails to the senders: new mails first, then those in the store that are due.
 func (m *Mailer) dispatch() {
 	var ready []persist.QueuedMail
 	due := newAlarm()
 	defer due.Stop()
-	hold := time.NewTicker(holdTime / 3)
+	hold := time.NewTicker(leaseTime / 3)
 	defer hold.Stop()
 	for {
 		look, work := due.C, m.work
@@ -221,18 +218,18 @@ func (m *Mailer) dispatch() {
 		select {
 		case letters := <-m.in:
 			ready = append(ready, letters...)
-			due.within(holdTime) // if we lose them
+			due.setIfEarlier(leaseTime) // in case the lease on them is lost
 		case work <- first:
 			ready = ready[len(first):]
 		case pause := <-m.again:
-			due.within(pause)
+			due.setIfEarlier(pause)
 		case <-look:
 			var next time.Duration
-			ready, next = m.look()
+			ready, next = m.pollStore()
 			due.set(next)
 		case <-hold.C:
 			if m.held.Load() > 0 {
-				m.warn(m.mails.Hold(m.ctx, m.holder, holdTime))
+				m.warn(m.mails.Hold(m.ctx, m.holder, leaseTime))
 			}
 		case <-m.ctx.Done():
 			return
@@ -240,41 +237,41 @@ func (m *Mailer) dispatch() {
 	}
 }
 
-// look takes what is due, and says when to look again.
-func (m *Mailer) look() (letters []persist.QueuedMail, next time.Duration) {
+// pollStore leases the mails that are due, and returns the time until the next poll.
+func (m *Mailer) pollStore() (letters []persist.QueuedMail, next time.Duration) {
 	m.counting.Lock()
-	letters, all, err := m.mails.Take(m.ctx, m.holder, holdTime, batch*m.cfg.Senders)
+	letters, all, err := m.mails.Take(m.ctx, m.holder, leaseTime, batch*m.cfg.Senders)
 	if err == nil {
 		m.waiting = int64(all.Letters)
 	}
 	m.counting.Unlock()
 	if err != nil {
 		m.warn(err)
-		return nil, failTime
+		return nil, pollRetryInterval
 	}
 	m.held.Add(int64(len(letters)))
 	switch {
 	case len(letters) > 0:
 		return letters, 0
 	case all.Letters > 0:
-		return nil, min(all.Next, lookTime)
+		return nil, min(all.Next, pollInterval)
 	}
-	return nil, lookTime
+	return nil, pollInterval
 }
 
 func (m *Mailer) warn(err error) {
 	if err != nil && m.ctx.Err() == nil {
-		m.log.Warn("the store does not answer about mail", "err", err)
+		m.log.Warn("cannot access the mail queue in the database", "err", err)
 	}
 }
 
-// sender sends what the dispatcher gives it.
-func (m *Mailer) sender() {
+// runSender sends the batches from the dispatcher.
+func (m *Mailer) runSender() {
 	for {
 		select {
 		case letters := <-m.work:
 			for len(letters) > 0 && m.ctx.Err() == nil {
-				letters = letters[m.converse(letters):]
+				letters = letters[m.sendBatch(letters):]
 			}
 		case <-m.ctx.Done():
 			return
@@ -282,10 +279,10 @@ func (m *Mailer) sender() {
 	}
 }
 
-// settle notes how a letter went, before the next one is sent.
-func (m *Mailer) settle(l persist.QueuedMail, began time.Time, err error) {
-	if err != nil && m.cut.Err() != nil {
-		return // we have hung up ourselves
+// recordResult records the result of a delivery attempt, before the next mail is sent.
+func (m *Mailer) recordResult(l persist.QueuedMail, began time.Time, err error) {
+	if err != nil && m.sessionCtx.Err() != nil {
+		return // Close aborted the connection
 	}
 	if l.Tries > 0 {
 		m.retried.Add(1)
@@ -294,14 +291,14 @@ func (m *Mailer) settle(l persist.QueuedMail, began time.Time, err error) {
 	if m.o.Attempted != nil {
 		m.o.Attempted(l.ID, tries, began, err)
 	}
-	pause, again := m.cfg.pause(tries, l.Age)
+	pause, again := m.cfg.retryDelay(tries, l.Age)
 	defer m.held.Add(-1)
 	switch {
 	case err == nil:
 		m.sent.Add(1)
-	case !isFinal(err) && again:
-		m.log.Info("a mail is tried again", "tries", tries, "in", pause, "err", err)
-		m.note(func(ctx context.Context) error { return m.mails.Later(ctx, l.ID, pause) })
+	case !isPermanent(err) && again:
+		m.log.Info("mail delivery failed; will retry", "tries", tries, "in", pause, "err", err)
+		m.updateStore(func(ctx context.Context) error { return m.mails.Later(ctx, l.ID, pause) })
 		select {
 		case m.again <- pause:
 		case <-m.ctx.Done():
@@ -309,10 +306,10 @@ func (m *Mailer) settle(l persist.QueuedMail, began time.Time, err error) {
 		return
 	default:
 		m.givenUp.Add(1)
-		m.log.Warn("a mail was given up", "tries", tries, "err", err)
-		err = &bridge.Error{Code: bridge.Unavailable, Msg: "the mail server does not take it", Err: err}
+		m.log.Warn("mail delivery failed permanently; dropping the mail", "tries", tries, "err", err)
+		err = &bridge.Error{Code: bridge.Unavailable, Msg: "the mail server did not accept the mail", Err: err}
 	}
-	m.note(func(ctx context.Context) error {
+	m.updateStore(func(ctx context.Context) error {
 		m.counting.Lock()
 		defer m.counting.Unlock()
 		err := m.mails.Drop(ctx, l.ID)
@@ -321,24 +318,24 @@ func (m *Mailer) settle(l persist.QueuedMail, began time.Time, err error) {
 		}
 		return err
 	})
-	m.tell(l.ID, err)
+	m.sendResult(l.ID, err)
 }
 
-// noteTime is between tries to tell the store something.
-const noteTime = 5 * time.Second
+// storeRetryInterval is the time between attempts to update the store.
+const storeRetryInterval = 5 * time.Second
 
-// note tells the store what became of a letter. Until it knows, the sender waits:
-// otherwise it would send the same again.
-func (m *Mailer) note(tell func(context.Context) error) {
+// updateStore records a mail's result in the store, and retries until that succeeds. The sender waits, because the
+// mail would otherwise be sent again.
+func (m *Mailer) updateStore(update func(context.Context) error) {
 	for {
-		err := tell(m.cut)
-		if err == nil || m.cut.Err() != nil {
+		err := update(m.sessionCtx)
+		if err == nil || m.sessionCtx.Err() != nil {
 			return
 		}
 		m.warn(err)
 		select {
-		case <-time.After(noteTime):
-		case <-m.cut.Done():
+		case <-time.After(storeRetryInterval):
+		case <-m.sessionCtx.Done():
 		}
 	}
 }

@@ -26,8 +26,8 @@ import (
 	"dragoman/bridge/store"
 )
 
-// office is a mail server, over connections in memory and so in virtual time.
-type office struct {
+// testServer is an SMTP server on in-memory connections, so that it works in virtual time.
+type testServer struct {
 	t      *testing.T
 	server *smtp.Server
 	conns  chan net.Conn
@@ -36,19 +36,19 @@ type office struct {
 
 	mu     sync.Mutex
 	got    []received
-	broken func(to string) error // what the server says to a recipient
-	down   bool                  // it cannot be reached
+	broken func(to string) error // the server's reply to RCPT
+	down   bool                  // connections are refused
 	dials  int
-	user   string // who logged in
+	user   string // the authenticated user
 }
 
 type received struct {
 	from, to, data string
 }
 
-func newOffice(t *testing.T) *office {
-	o := &office{t: t, conns: make(chan net.Conn), closed: make(chan struct{}), done: make(chan struct{})}
-	o.server = smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return &counter{o: o}, nil }))
+func newTestServer(t *testing.T) *testServer {
+	o := &testServer{t: t, conns: make(chan net.Conn), closed: make(chan struct{}), done: make(chan struct{})}
+	o.server = smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return &testSession{o: o}, nil }))
 	o.server.AllowInsecureAuth = true
 	o.server.ErrorLog = discard{}
 	go func() {
@@ -65,8 +65,8 @@ type discard struct{}
 func (discard) Printf(string, ...any) {}
 func (discard) Println(...any)        {}
 
-// Accept, Close and Addr make the office a net.Listener.
-func (o *office) Accept() (net.Conn, error) {
+// Accept, Close and Addr implement net.Listener.
+func (o *testServer) Accept() (net.Conn, error) {
 	select {
 	case c := <-o.conns:
 		return c, nil
@@ -75,10 +75,10 @@ func (o *office) Accept() (net.Conn, error) {
 	}
 }
 
-func (o *office) Close() error   { close(o.closed); return nil }
-func (o *office) Addr() net.Addr { return &net.TCPAddr{} }
+func (o *testServer) Close() error   { close(o.closed); return nil }
+func (o *testServer) Addr() net.Addr { return &net.TCPAddr{} }
 
-func (o *office) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+func (o *testServer) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	o.mu.Lock()
 	o.dials++
 	down := o.down
@@ -95,27 +95,27 @@ func (o *office) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	}
 }
 
-func (o *office) set(f func()) {
+func (o *testServer) set(f func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f()
 }
 
-func (o *office) mails() []received {
+func (o *testServer) mails() []received {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Clone(o.got)
 }
 
-// counter is one conversation.
-type counter struct {
-	o        *office
+// testSession is one SMTP session.
+type testSession struct {
+	o        *testServer
 	from, to string
 }
 
-func (c *counter) AuthMechanisms() []string { return []string{sasl.Plain} }
+func (c *testSession) AuthMechanisms() []string { return []string{sasl.Plain} }
 
-func (c *counter) Auth(string) (sasl.Server, error) {
+func (c *testSession) Auth(string) (sasl.Server, error) {
 	return sasl.NewPlainServer(func(_, user, password string) error {
 		if password != "pass" {
 			return errors.New("wrong password")
@@ -125,9 +125,9 @@ func (c *counter) Auth(string) (sasl.Server, error) {
 	}), nil
 }
 
-func (c *counter) Mail(from string, _ *smtp.MailOptions) error { c.from = from; return nil }
+func (c *testSession) Mail(from string, _ *smtp.MailOptions) error { c.from = from; return nil }
 
-func (c *counter) Rcpt(to string, _ *smtp.RcptOptions) error {
+func (c *testSession) Rcpt(to string, _ *smtp.RcptOptions) error {
 	c.to = to
 	c.o.mu.Lock()
 	defer c.o.mu.Unlock()
@@ -137,14 +137,14 @@ func (c *counter) Rcpt(to string, _ *smtp.RcptOptions) error {
 	return nil
 }
 
-func (c *counter) Data(r io.Reader) error {
+func (c *testSession) Data(r io.Reader) error {
 	data, err := io.ReadAll(r)
 	c.o.set(func() { c.o.got = append(c.o.got, received{c.from, c.to, string(data)}) })
 	return err
 }
 
-func (c *counter) Reset()        {}
-func (c *counter) Logout() error { return nil }
+func (c *testSession) Reset()        {}
+func (c *testSession) Logout() error { return nil }
 
 func config() notify.Config {
 	c := notify.DefaultConfig()
@@ -161,10 +161,10 @@ func openStore(t *testing.T) *store.DB {
 	return db
 }
 
-// inBubble runs a test with an office and a mailer, in virtual time.
-func inBubble(t *testing.T, change func(*notify.Config), f func(t *testing.T, o *office, m *notify.Mailer)) {
+// inBubble runs a test with a testServer and a Mailer in virtual time.
+func inBubble(t *testing.T, change func(*notify.Config), f func(t *testing.T, o *testServer, m *notify.Mailer)) {
 	synctest.Test(t, func(t *testing.T) {
-		o, cfg := newOffice(t), config()
+		o, cfg := newTestServer(t), config()
 		if change != nil {
 			change(&cfg)
 		}
@@ -194,9 +194,9 @@ func to(address string) persist.Mail {
 	}
 }
 
-// TestMail reads what arrives as a mail program does.
+// TestMail parses the delivered mail as a mail client does.
 func TestMail(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, o *office, m *notify.Mailer) {
+	inBubble(t, nil, func(t *testing.T, o *testServer, m *notify.Mailer) {
 		if errs := m.Post(t.Context(), []persist.Mail{to("zoe@example.org")}); errs[0] != nil {
 			t.Fatal(errs)
 		}
@@ -227,7 +227,7 @@ func TestMail(t *testing.T) {
 		}
 		var parts []string
 		for r := multipart.NewReader(msg.Body, params["boundary"]); ; {
-			p, err := r.NextPart() // it undoes quoted-printable
+			p, err := r.NextPart() // decodes quoted-printable
 			if errors.Is(err, io.EOF) {
 				break
 			}
@@ -248,10 +248,9 @@ func TestMail(t *testing.T) {
 	})
 }
 
-// TestNoHeaderOfTheirOwn: what people call themselves and their meetings stays
-// where it belongs.
-func TestNoHeaderOfTheirOwn(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, o *office, m *notify.Mailer) {
+// Names, addresses and subjects cannot inject mail headers.
+func TestNoHeaderInjection(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, o *testServer, m *notify.Mailer) {
 		mails := []persist.Mail{to("a@example.org"), to("b@example.org\r\nBcc: x@example.org"), to("not an address"), to("")}
 		mails[0].Subject = "x\r\nBcc: evil@example.org\r\n\r\nbody"
 		mails[0].To.Name = "A\nBcc: evil@example.org"
@@ -273,10 +272,9 @@ func TestNoHeaderOfTheirOwn(t *testing.T) {
 	})
 }
 
-// TestRetries: what the server does not take now it takes later, within days; the
-// caller waits for neither longer than it wants.
+// A temporarily failing mail is retried for days. Post returns when its context is done.
 func TestRetries(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, o *office, m *notify.Mailer) {
+	inBubble(t, nil, func(t *testing.T, o *testServer, m *notify.Mailer) {
 		o.set(func() { o.down = true })
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
@@ -285,26 +283,26 @@ func TestRetries(t *testing.T) {
 		if errs[0] != nil || errs[1] != nil || time.Since(start) != 3*time.Second {
 			t.Errorf("%v after %s", errs, time.Since(start))
 		}
-		pass(time.Minute)
+		advance(time.Minute)
 		if s := m.Stats(); s.Waiting != 2 || s.Retried < 2 || s.Sent != 0 {
 			t.Errorf("%+v", s)
 		}
-		pass(4 * 24 * time.Hour)
+		advance(4 * 24 * time.Hour)
 		o.set(func() { o.down = false })
-		pass(3 * time.Hour)
+		advance(3 * time.Hour)
 		if s := m.Stats(); s.Sent != 2 || s.Waiting != 0 || s.GivenUp != 0 || len(o.mails()) != 2 {
 			t.Errorf("%+v, %d mails", s, len(o.mails()))
 		}
 	})
 }
 
-// TestGivenUp: a refusal for good is told at once, and one for now in the end.
-func TestGivenUp(t *testing.T) {
+// A permanent rejection is reported immediately. A temporary one drops the mail after the last retry.
+func TestUndeliverableMailIsDropped(t *testing.T) {
 	for _, c := range []struct {
 		giveUp, after time.Duration
 		retried       int64
 	}{{0, 24 * time.Hour, 5}, {5 * 24 * time.Hour, 6 * 24 * time.Hour, 60}} {
-		inBubble(t, func(cfg *notify.Config) { cfg.GiveUp = c.giveUp }, func(t *testing.T, o *office, m *notify.Mailer) {
+		inBubble(t, func(cfg *notify.Config) { cfg.GiveUp = c.giveUp }, func(t *testing.T, o *testServer, m *notify.Mailer) {
 			o.set(func() {
 				o.broken = func(to string) error {
 					switch to {
@@ -322,7 +320,7 @@ func TestGivenUp(t *testing.T) {
 			if bridge.CodeOf(errs[0]) != bridge.Unavailable || errs[1] != nil || errs[2] != nil {
 				t.Errorf("%v", errs)
 			}
-			pass(c.after)
+			advance(c.after)
 			if s := m.Stats(); s.Sent != 1 || s.GivenUp != 2 || s.Waiting != 0 || s.Retried < c.retried || s.Retried > c.retried+5 {
 				t.Errorf("%+v", s)
 			}
@@ -330,15 +328,15 @@ func TestGivenUp(t *testing.T) {
 	}
 }
 
-// pass lets time pass, and everything that follows from it happen.
-func pass(d time.Duration) {
+// advance advances virtual time and waits for the resulting work.
+func advance(d time.Duration) {
 	<-time.NewTimer(d).C
 	synctest.Wait()
 }
 
-// TestBound: no more mails wait than may.
-func TestBound(t *testing.T) {
-	inBubble(t, func(c *notify.Config) { c.Queue, c.Retries = 2, []time.Duration{time.Hour} }, func(t *testing.T, o *office, m *notify.Mailer) {
+// The number of queued mails is limited.
+func TestQueueLimit(t *testing.T) {
+	inBubble(t, func(c *notify.Config) { c.Queue, c.Retries = 2, []time.Duration{time.Hour} }, func(t *testing.T, o *testServer, m *notify.Mailer) {
 		o.set(func() { o.down = true })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -358,9 +356,9 @@ func TestBound(t *testing.T) {
 	})
 }
 
-// TestOneConnection: many mails do not need as many connections.
+// Several mails share a connection.
 func TestOneConnection(t *testing.T) {
-	inBubble(t, func(c *notify.Config) { c.Senders = 1 }, func(t *testing.T, o *office, m *notify.Mailer) {
+	inBubble(t, func(c *notify.Config) { c.Senders = 1 }, func(t *testing.T, o *testServer, m *notify.Mailer) {
 		var mails []persist.Mail
 		for range 20 {
 			mails = append(mails, to("a@example.org"))
@@ -376,10 +374,10 @@ func TestOneConnection(t *testing.T) {
 	})
 }
 
-// TestLogin: who we are is said where the server asks, and nobody else is told.
+// The password is not sent over an unencrypted connection.
 func TestLogin(t *testing.T) {
-	inBubble(t, func(c *notify.Config) { c.User, c.Password = "bridge", "pass" }, func(t *testing.T, o *office, m *notify.Mailer) {
-		// Without TLS nothing that shows the password is said.
+	inBubble(t, func(c *notify.Config) { c.User, c.Password = "bridge", "pass" }, func(t *testing.T, o *testServer, m *notify.Mailer) {
+		// The server offers only PLAIN, which requires TLS.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		m.Post(ctx, []persist.Mail{to("a@example.org")})
@@ -389,9 +387,9 @@ func TestLogin(t *testing.T) {
 	})
 }
 
-// TestNoTLS: where the connection is to be protected, it is, or there is no mail.
+// With starttls, no mail is sent to a server that lacks STARTTLS.
 func TestNoTLS(t *testing.T) {
-	inBubble(t, func(c *notify.Config) { c.Security, c.Retries = notify.StartTLS, nil }, func(t *testing.T, o *office, m *notify.Mailer) {
+	inBubble(t, func(c *notify.Config) { c.Security, c.Retries = notify.StartTLS, nil }, func(t *testing.T, o *testServer, m *notify.Mailer) {
 		errs := m.Post(t.Context(), []persist.Mail{to("a@example.org")})
 		if bridge.CodeOf(errs[0]) != bridge.Unavailable || len(o.mails()) != 0 {
 			t.Errorf("%v, %d mails", errs, len(o.mails()))

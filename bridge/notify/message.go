@@ -11,23 +11,23 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// envelope reads the address of a receiver. BadRequest: it is none.
-func envelope(address string) (*mail.Address, error) {
+// parseRecipient parses a recipient's address. It returns BadRequest if it is invalid.
+func parseRecipient(address string) (*mail.Address, error) {
 	a, err := mail.ParseAddress("<" + address + ">")
 	if err != nil || a.Address != address || a.Name != "" || strings.ContainsFunc(address, unicode.IsControl) {
-		return nil, &bridge.Error{Code: bridge.BadRequest, Msg: "the mail address cannot be used", Err: err}
+		return nil, &bridge.Error{Code: bridge.BadRequest, Msg: "the email address is invalid", Err: err}
 	}
 	return a, nil
 }
 
-// message makes a mail: a text and, where there is one, a calendar object, of which
-// the reader's program shows what it can (RFC 6047). All tries of a letter make the
-// same Message-ID. wide says that addresses may have other than ASCII.
-func (m *Mailer) message(l persist.QueuedMail, to *mail.Address, wide bool) *gomail.Msg {
+// buildMessage builds a mail with a text part and an optional calendar part, of which the mail client shows the
+// one it supports (RFC 6047). All attempts for a mail use the same Message-ID. If wide is set, addresses may
+// contain non-ASCII characters.
+func (m *Mailer) buildMessage(l persist.QueuedMail, to *mail.Address, wide bool) *gomail.Msg {
 	msg := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
 	msg.FromMailAddress(m.from)
 	msg.ToMailAddress(&mail.Address{Name: oneLine(l.To.Name), Address: to.Address})
-	if reply, err := envelope(l.ReplyTo.Mail); err == nil && (wide || isASCII(reply.Address)) {
+	if reply, err := parseRecipient(l.ReplyTo.Mail); err == nil && (wide || isASCII(reply.Address)) {
 		msg.ReplyToMailAddress(&mail.Address{Name: oneLine(l.ReplyTo.Name), Address: reply.Address})
 	}
 	msg.Subject(oneLine(l.Subject))
@@ -41,7 +41,7 @@ func (m *Mailer) message(l persist.QueuedMail, to *mail.Address, wide bool) *gom
 	return msg
 }
 
-// oneLine makes a text that cannot become a header of its own.
+// oneLine replaces line breaks and control characters, which prevents header injection.
 func oneLine(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// reachTime is how long the mail server may take for each answer to one who only looks.
+// reachTime is the timeout for each server reply during Reach.
 const reachTime = 10 * time.Second
 
-// Reach greets the mail server, protects the connection and logs in, and sends nothing.
+// Reach checks the mail settings: it connects, negotiates TLS and authenticates, but sends no mail.
 func Reach(ctx context.Context, cfg Config) error {
 	cfg.Timeout = min(cfg.Timeout, reachTime)
-	m := &Mailer{cfg: cfg, cut: ctx}
+	m := &Mailer{cfg: cfg, sessionCtx: ctx}
 	c, err := m.connect()
 	if err == nil {
-		c.bye()
+		c.quit()
 	}
 	return err
 }

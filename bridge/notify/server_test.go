@@ -17,22 +17,22 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// odd is a mail server with habits, over connections in memory.
-type odd struct {
-	slow    time.Duration // before each answer
-	hangsUp bool          // after it has taken a mail
-	silent  bool          // it says nothing at all
-	refuses bool          // "451 later" instead of taking the first mail
-	wide    bool          // it has SMTPUTF8
+// quirkyServer is an SMTP server with configurable faults, on in-memory connections.
+type quirkyServer struct {
+	slow    time.Duration // delay before each reply
+	hangsUp bool          // closes the connection after accepting a mail
+	silent  bool          // never replies
+	refuses bool          // replies "451 later" to the first mail
+	wide    bool          // supports SMTPUTF8
 
 	mu    sync.Mutex
-	said  []string // commands
+	said  []string // the received commands
 	mails []string
 	ends  []net.Conn
 	tasks sync.WaitGroup
 }
 
-func (o *odd) dial(context.Context, string, string) (net.Conn, error) {
+func (o *quirkyServer) dial(context.Context, string, string) (net.Conn, error) {
 	ours, theirs := net.Pipe()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -43,7 +43,7 @@ func (o *odd) dial(context.Context, string, string) (net.Conn, error) {
 	return ours, nil
 }
 
-func (o *odd) serve(c net.Conn) {
+func (o *quirkyServer) serve(c net.Conn) {
 	defer c.Close()
 	answer := func(text string) error {
 		<-time.NewTimer(o.slow).C
@@ -77,7 +77,7 @@ func (o *odd) serve(c net.Conn) {
 	}
 }
 
-func (o *odd) take(lines *bufio.Scanner, answer func(string) error) error {
+func (o *quirkyServer) take(lines *bufio.Scanner, answer func(string) error) error {
 	var data strings.Builder
 	for lines.Scan() && lines.Text() != "." {
 		data.WriteString(lines.Text() + "\r\n")
@@ -98,14 +98,14 @@ func (o *odd) take(lines *bufio.Scanner, answer func(string) error) error {
 	return nil
 }
 
-func (o *odd) got() (mails, said []string) {
+func (o *quirkyServer) got() (mails, said []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Clone(o.mails), slices.Clone(o.said)
 }
 
-// with runs a test with a mailer and an odd server, in virtual time.
-func (o *odd) with(t *testing.T, f func(t *testing.T, m *notify.Mailer)) {
+// with runs a test with a Mailer and this server in virtual time.
+func (o *quirkyServer) with(t *testing.T, f func(t *testing.T, m *notify.Mailer)) {
 	synctest.Test(t, func(t *testing.T) {
 		db := openStore(t)
 		m := notify.New(config(), db.Mails(), notify.Options{Dial: o.dial})
@@ -121,10 +121,9 @@ func (o *odd) with(t *testing.T, f func(t *testing.T, m *notify.Mailer)) {
 	})
 }
 
-// TestOneMailEach: neither a slow server nor one that hangs up, once it has taken a
-// mail, is given it again.
-func TestOneMailEach(t *testing.T) {
-	for name, o := range map[string]*odd{"slow": {slow: 35 * time.Second}, "hangs up": {hangsUp: true}} {
+// An accepted mail is not sent again, even if the server is slow or closes the connection.
+func TestAcceptedMailIsNotResent(t *testing.T) {
+	for name, o := range map[string]*quirkyServer{"slow": {slow: 35 * time.Second}, "hangs up": {hangsUp: true}} {
 		t.Run(name, func(t *testing.T) {
 			o.with(t, func(t *testing.T, m *notify.Mailer) {
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
@@ -134,7 +133,7 @@ func TestOneMailEach(t *testing.T) {
 						t.Error(err)
 					}
 				}
-				pass(24 * time.Hour)
+				advance(24 * time.Hour)
 				mails, _ := o.got()
 				var to []string
 				for _, text := range mails {
@@ -160,9 +159,9 @@ func TestOneMailEach(t *testing.T) {
 	}
 }
 
-// TestOneMessageID: a mail program knows a mail that comes twice.
-func TestOneMessageID(t *testing.T) {
-	o := &odd{refuses: true}
+// A retried mail has the same Message-ID, so that mail clients can detect duplicates.
+func TestRetryKeepsMessageID(t *testing.T) {
+	o := &quirkyServer{refuses: true}
 	o.with(t, func(t *testing.T, m *notify.Mailer) {
 		m.Post(t.Context(), []persist.Mail{to("a@example.org")})
 		mails, _ := o.got()
@@ -180,10 +179,9 @@ func TestOneMessageID(t *testing.T) {
 	})
 }
 
-// TestSilentServer: a server that says nothing holds up neither a mail for ever nor
-// the end of the node.
+// An unresponsive server blocks neither Post nor Close.
 func TestSilentServer(t *testing.T) {
-	o := &odd{silent: true}
+	o := &quirkyServer{silent: true}
 	o.with(t, func(t *testing.T, m *notify.Mailer) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
@@ -191,7 +189,7 @@ func TestSilentServer(t *testing.T) {
 		start := time.Now()
 		m.Close()
 		if d := time.Since(start); d > 2*time.Second {
-			t.Errorf("the end takes %s", d)
+			t.Errorf("Close took %s", d)
 		}
 		if s := m.Stats(); s != (notify.Stats{Waiting: 1, Forsaken: 1}) {
 			t.Errorf("%+v", s)
@@ -199,25 +197,25 @@ func TestSilentServer(t *testing.T) {
 	})
 }
 
-// TestNextProcess: what waits when a process ends, or dies, is sent by the next one.
+// The next process sends the mail that was queued when a process stopped or crashed.
 func TestNextProcess(t *testing.T) {
 	for name, dies := range map[string]bool{"ends": false, "dies": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				db, silent, good := openStore(t), &odd{silent: true}, &odd{}
+				db, silent, good := openStore(t), &quirkyServer{silent: true}, &quirkyServer{}
 				first := notify.New(config(), db.Mails(), notify.Options{Dial: silent.dial})
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 				defer cancel()
 				first.Post(ctx, []persist.Mail{to("a@example.org"), to("b@example.org")})
 				if dies {
-					// Nothing is let go by it: the letters are as they were put.
+					// A crashed process does not release its lease.
 					if err := db.Mails().Put(t.Context(), "dead", time.Minute, []persist.QueuedMail{{ID: "x", Mail: to("c@example.org"), Written: time.Now()}}, 10); err != nil {
 						t.Fatal(err)
 					}
 				}
 				first.Close()
 				second := notify.New(config(), db.Mails(), notify.Options{Dial: good.dial})
-				pass(2 * time.Minute)
+				advance(2 * time.Minute)
 				want := int64(2)
 				if dies {
 					want = 3
@@ -238,10 +236,10 @@ func TestNextProcess(t *testing.T) {
 	}
 }
 
-// TestNames: whatever people and rooms are called, they get their mail.
+// Names with special characters are encoded correctly in mail headers.
 func TestNames(t *testing.T) {
 	names := []string{`Room 12 (65" screen)`, `"Smith, Bob"`, `=HYPERLINK("http://x.example","a")`, `back\slash`, `<b@x.example>, c`, "Zoë \"Z\" Ünal", "a\x00b\x1b[2J"}
-	o := &odd{}
+	o := &quirkyServer{}
 	o.with(t, func(t *testing.T, m *notify.Mailer) {
 		for _, name := range names {
 			one := to("a@example.org")
@@ -272,10 +270,10 @@ func TestNames(t *testing.T) {
 	})
 }
 
-// TestWideAddresses: other than ASCII goes out only where the server takes it.
-func TestWideAddresses(t *testing.T) {
+// Non-ASCII addresses are used only if the server supports SMTPUTF8.
+func TestNonASCIIAddresses(t *testing.T) {
 	for _, wide := range []bool{false, true} {
-		o := &odd{wide: wide}
+		o := &quirkyServer{wide: wide}
 		o.with(t, func(t *testing.T, m *notify.Mailer) {
 			plain := to("a@example.org")
 			plain.ReplyTo.Mail = "zoë@example.org"
@@ -290,7 +288,7 @@ func TestWideAddresses(t *testing.T) {
 				}
 			}
 			if last := mails[len(mails)-1]; strings.Contains(last, "zoë") {
-				t.Errorf("a header that not every server takes:\n%s", last)
+				t.Errorf("a header contains a non-ASCII address:\n%s", last)
 			}
 		})
 	}

@@ -14,57 +14,54 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// refusal is why a mail is never taken.
-type refusal struct{ error }
+// permanentError is a delivery error that must not be retried.
+type permanentError struct{ error }
 
 // Unwrap returns the cause.
-func (r *refusal) Unwrap() error { return r.error }
+func (r *permanentError) Unwrap() error { return r.error }
 
-// isFinal reports whether the server has said that it will never take a mail.
-func isFinal(err error) bool {
-	_, ok := errors.AsType[*refusal](err)
+// isPermanent reports whether a mail was rejected permanently.
+func isPermanent(err error) bool {
+	_, ok := errors.AsType[*permanentError](err)
 	return ok
 }
 
-// errEnded says that the server has had enough of a connection: it was not asked
-// about the mail.
-var errEnded = errors.New("the server has ended the connection")
+// errEnded reports that the server closed the connection before the mail was offered to it.
+var errEnded = errors.New("the SMTP server closed the connection")
 
-// line is a connection on which the server has some time for each of its answers
-// (RFC 5321, 4.5.3.2), however many there are.
-type line struct {
+// timeoutConn is a connection with a separate timeout for each server reply (RFC 5321, 4.5.3.2).
+type timeoutConn struct {
 	net.Conn
-	patience time.Duration
+	timeout time.Duration
 }
 
-// Write gives the server its time anew.
-func (l *line) Write(p []byte) (int, error) {
-	l.begin()
+// Write restarts the timeout.
+func (l *timeoutConn) Write(p []byte) (int, error) {
+	l.resetDeadline()
 	return l.Conn.Write(p)
 }
 
-func (l *line) begin() { _ = l.SetDeadline(time.Now().Add(l.patience)) } // its next use says what is wrong
+func (l *timeoutConn) resetDeadline() { _ = l.SetDeadline(time.Now().Add(l.timeout)) } // the next read or write reports the error
 
-// conversation is a connection to the mail server.
-type conversation struct {
+// smtpSession is a connection to the mail server.
+type smtpSession struct {
 	*smtp.Client
 	m    *Mailer
-	line *line
+	conn *timeoutConn
 	stop func() bool
 }
 
-// converse hands letters over on one connection. It returns how many of them are
-// done with; the others need another one.
-func (m *Mailer) converse(letters []persist.QueuedMail) int {
+// sendBatch sends mails on one connection. It returns how many it has handled; the rest need a new connection.
+func (m *Mailer) sendBatch(letters []persist.QueuedMail) int {
 	began := time.Now()
 	c, err := m.connect()
 	if err != nil {
 		for _, l := range letters {
-			m.settle(l, began, err)
+			m.recordResult(l, began, err)
 		}
 		return len(letters)
 	}
-	defer c.bye()
+	defer c.quit()
 	for i, l := range letters {
 		if m.ctx.Err() != nil {
 			break
@@ -73,7 +70,7 @@ func (m *Mailer) converse(letters []persist.QueuedMail) int {
 		if i > 0 && errors.Is(err, errEnded) {
 			return i
 		}
-		m.settle(l, began, err) // nothing that comes later takes back that it was accepted
+		m.recordResult(l, began, err) // record it now, so that a later error cannot undo an acceptance
 		began = time.Now()
 		if err != nil && (isBroken(err) || c.Reset() != nil) {
 			return i + 1
@@ -82,8 +79,8 @@ func (m *Mailer) converse(letters []persist.QueuedMail) int {
 	return len(letters)
 }
 
-// connect greets the server, protects the connection and logs in.
-func (m *Mailer) connect() (*conversation, error) {
+// connect opens a connection, negotiates TLS and authenticates.
+func (m *Mailer) connect() (*smtpSession, error) {
 	host, _, err := net.SplitHostPort(m.cfg.Server)
 	if err != nil {
 		return nil, err
@@ -92,14 +89,14 @@ func (m *Mailer) connect() (*conversation, error) {
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
-	ctx, cancel := context.WithTimeout(m.cut, m.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(m.sessionCtx, m.cfg.Timeout)
 	defer cancel()
 	conn, err := dial(ctx, "tcp", m.cfg.Server)
 	if err != nil {
 		return nil, err
 	}
-	c := &conversation{m: m, line: &line{conn, m.cfg.Timeout}}
-	c.stop = context.AfterFunc(m.cut, func() { conn.Close() })
+	c := &smtpSession{m: m, conn: &timeoutConn{conn, m.cfg.Timeout}}
+	c.stop = context.AfterFunc(m.sessionCtx, func() { conn.Close() })
 	if err := c.open(host); err != nil {
 		c.stop()
 		conn.Close()
@@ -108,12 +105,12 @@ func (m *Mailer) connect() (*conversation, error) {
 	return c, nil
 }
 
-func (c *conversation) open(host string) (err error) {
+func (c *smtpSession) open(host string) (err error) {
 	cfg := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
-	c.line.begin()
-	var conn net.Conn = c.line
+	c.conn.resetDeadline()
+	var conn net.Conn = c.conn
 	if c.m.cfg.Security == TLS {
-		conn = tls.Client(c.line, cfg)
+		conn = tls.Client(c.conn, cfg)
 	}
 	if c.Client, err = smtp.NewClient(conn, host); err != nil {
 		return err
@@ -129,7 +126,7 @@ func (c *conversation) open(host string) (err error) {
 	}
 	if c.m.cfg.Security == StartTLS {
 		if ok, _ := c.Extension("STARTTLS"); !ok {
-			return errors.New("the server has no STARTTLS: mail.security says that it is needed")
+			return errors.New("the SMTP server does not offer STARTTLS, which mail.security requires")
 		}
 		if err := c.StartTLS(cfg); err != nil {
 			return err
@@ -141,67 +138,67 @@ func (c *conversation) open(host string) (err error) {
 	return c.logIn(host)
 }
 
-// bye ends the conversation. Everything was said by now, so no answer matters.
-func (c *conversation) bye() {
-	c.line.patience = byeTime
+// quit ends the session. All mails have been handled by now, so the reply is ignored.
+func (c *smtpSession) quit() {
+	c.conn.timeout = quitTimeout
 	_ = c.Quit()
 	c.stop()
-	c.line.Close()
+	c.conn.Close()
 }
 
-// byeTime is how long the server may take to say goodbye.
-const byeTime = 5 * time.Second
+// quitTimeout is how long the server may take to reply to QUIT.
+const quitTimeout = 5 * time.Second
 
-// deliver hands one letter over.
-func (c *conversation) deliver(l persist.QueuedMail) error {
-	to, err := envelope(l.To.Mail)
+// deliver sends one mail.
+func (c *smtpSession) deliver(l persist.QueuedMail) error {
+	to, err := parseRecipient(l.To.Mail)
 	if err != nil {
-		return &refusal{err}
+		return &permanentError{err}
 	}
 	from := c.m.from.Address
 	can, _ := c.Extension("SMTPUTF8")
 	wide := !isASCII(to.Address) || !isASCII(from)
 	if wide && !can {
-		return &refusal{errors.New("the server has no SMTPUTF8, and takes only addresses in ASCII")}
+		return &permanentError{errors.New("cannot use a non-ASCII address: the SMTP server does not support SMTPUTF8")}
 	}
 	c.SkipSMTPUTF8(!wide)
 	if err := c.Mail("<" + from + ">"); err != nil {
 		if isBroken(err) {
 			return errors.Join(errEnded, err)
 		}
-		return judged(err)
+		return classifyReply(err)
 	}
 	if err := c.Rcpt("<" + to.Address + ">"); err != nil {
-		return judged(err)
+		return classifyReply(err)
 	}
 	w, err := c.Data()
 	if err != nil {
-		return judged(err)
+		return classifyReply(err)
 	}
-	if _, err := c.m.message(l, to, wide).WriteTo(w); err != nil {
+	if _, err := c.m.buildMessage(l, to, wide).WriteTo(w); err != nil {
 		return err
 	}
-	c.line.patience = 2 * c.m.cfg.Timeout
-	defer func() { c.line.patience = c.m.cfg.Timeout }()
-	return judged(w.Close())
+	c.conn.timeout = 2 * c.m.cfg.Timeout
+	defer func() { c.conn.timeout = c.m.cfg.Timeout }()
+	return classifyReply(w.Close())
 }
 
-// codeClosing is the answer of a server that closes the connection (RFC 5321, 3.8).
+// codeClosing is the reply code of a server that closes the connection (RFC 5321, 3.8).
 const codeClosing = 421
 
-// isBroken reports whether nothing more can be said on a connection.
+// isBroken reports whether an error leaves the connection unusable.
 func isBroken(err error) bool {
-	if _, ours := errors.AsType[*refusal](err); ours {
+	if _, ours := errors.AsType[*permanentError](err); ours {
 		return false
 	}
 	e, answered := errors.AsType[*textproto.Error](err)
 	return !answered || e.Code == codeClosing
 }
 
-// judged makes a refusal of an answer that is one for good.
-func judged(err error) error {
+// classifyReply wraps a 5xx reply in a permanentError.
+func classifyReply(err error) error {
 	if e, ok := errors.AsType[*textproto.Error](err); ok && e.Code >= 500 {
-		return &refusal{err}
+		return &permanentError{err}
 	}
 	return err
 }

@@ -23,28 +23,28 @@ import (
 	"dragoman/bridge"
 )
 
-// Webhook is a program that is told by HTTP what happens in rooms.
+// Webhook configures an HTTP endpoint that receives room events.
 type Webhook struct {
-	// Where events are posted: http:// or https://.
+	// URL to which events are posted: http:// or https://.
 	URL string
-	// What signs them, by which the program knows that they come from here; at least 16 characters.
+	// Key for signing events, with which the receiver verifies their origin; at least 16 characters.
 	Secret bridge.Secret
-	// Which rooms it is told of: names, or beginnings (team-*). Empty: all but unlisted ones.
+	// Rooms whose events are posted: names or prefixes (team-*). If empty, all rooms except unlisted ones.
 	Rooms []string
-	// How many events may wait for it; further ones are lost, and counted. 0: 10000.
+	// Maximum number of queued events; further events are dropped and counted. 0 means 10000.
 	Queue int
 }
 
-// Check says what is wrong with a webhook; errors begin with the key.
+// Check validates a webhook. An error starts with the name of the invalid key.
 func (w Webhook) Check() error {
 	u, err := url.Parse(w.URL)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		return errors.New("url: is not like https://hooks.example.org/dragoman") // the value may hold a secret
+		return errors.New("url: must be a URL like https://hooks.example.org/dragoman") // omits the URL, which may contain a secret
 	case len(w.Secret) < 16:
-		return errors.New("secret: has fewer than 16 characters")
+		return errors.New("secret: must have at least 16 characters")
 	case w.Queue < 0 || w.Queue > maxHookQueue:
-		return fmt.Errorf("queue: is not between 0 and %d", maxHookQueue)
+		return fmt.Errorf("queue: must be between 0 and %d", maxHookQueue)
 	}
 	return nil
 }
@@ -57,27 +57,26 @@ func (w Webhook) wants(room string) bool {
 }
 
 const (
-	hookQueue    = 10_000           // the default of Webhook.Queue: a thousand people who join and publish at once fit
-	maxHookQueue = 1_000_000        // its memory is taken at the start
-	hookTime     = 10 * time.Second // for one answer
+	hookQueue    = 10_000           // the default of Webhook.Queue; enough for 1000 participants that join and publish at the same time
+	maxHookQueue = 1_000_000        // the queue is allocated at startup
+	hookTime     = 10 * time.Second // timeout of one request
 )
 
-// hookPauses are those between tries; then an event is given up.
+// hookPauses are the delays between attempts. After the last one, the event is dropped.
 var hookPauses = []time.Duration{time.Second, 5 * time.Second, 30 * time.Second, 2 * time.Minute, 10 * time.Minute}
 
 // Event is the body of a webhook.
 type Event struct {
 	Room   string    `json:"room"`
-	Number uint64    `json:"number"` // counts from 1 for each room, so that a gap shows
+	Number uint64    `json:"number"` // counts from 1 for each room, so that receivers can detect gaps
 	Type   string    `json:"type"`
 	At     time.Time `json:"at"`
 	Data   any       `json:"data"`
 
-	body []byte // posted instead, to an Endpoint
+	body []byte // for an Endpoint: the body to post instead
 }
 
-// Webhooks posts what happens in rooms, to each program in order. Close ends it; what waits
-// then is lost.
+// Webhooks posts room events to each receiver in order. Events that are still queued at Close are lost.
 type Webhooks struct {
 	// Trace, if set before the first event, is called before each request and may add headers.
 	// Attempts count from 1.
@@ -103,11 +102,11 @@ type hook struct {
 	sign  func(http.Header, []byte) error // of an Endpoint; nil: Standard Webhooks
 }
 
-// WebhookStats is what was counted: events that a program has taken, that were given up, and
-// for which there was no place.
+// WebhookStats counts the events that were delivered (Sent), dropped after failed attempts (Failed), and dropped
+// because the queue was full (Lost).
 type WebhookStats struct{ Sent, Failed, Lost uint64 }
 
-// NewWebhooks begins to post.
+// NewWebhooks starts one delivery goroutine per webhook.
 func NewWebhooks(all []Webhook, log *slog.Logger) *Webhooks {
 	return newWebhooks(all, log, hookPauses)
 }
@@ -126,20 +125,20 @@ func newWebhooks(all []Webhook, log *slog.Logger, pauses []time.Duration) *Webho
 	return w
 }
 
-// Close ends it.
+// Close stops delivery and waits for the goroutines.
 func (w *Webhooks) Close() {
 	w.stop()
 	w.tasks.Wait()
 	w.client.CloseIdleConnections()
 }
 
-// Stats returns what was counted.
+// Stats returns the current counters.
 func (w *Webhooks) Stats() WebhookStats {
 	return WebhookStats{w.sent.Load(), w.failed.Load(), w.lost.Load()}
 }
 
-// Send posts an event of a room to whoever wants it, and does not wait. With the last one the
-// room's numbers are forgotten.
+// Send queues a room's event for the matching webhooks and does not block. If last is set, the room's event
+// numbering is reset afterwards.
 func (w *Webhooks) Send(room, kind string, data any, last bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -155,15 +154,15 @@ func (w *Webhooks) Send(room, kind string, data any, last bool) {
 		select {
 		case h.queue <- e:
 		default:
-			w.lose()
+			w.countLost()
 		}
 	}
 }
 
-// lose counts an event that finds its queue full, and logs one in a thousand.
-func (w *Webhooks) lose() {
+// countLost counts an event that was dropped because its queue is full, and logs every thousandth.
+func (w *Webhooks) countLost() {
 	if n := w.lost.Add(1); n%1000 == 1 {
-		w.log.Warn("webhook events are lost: make their receiver answer faster, or raise webhooks[].queue", "lost", n)
+		w.log.Warn("webhook queue is full; dropping events: speed up the receiver or raise webhooks[].queue", "lost", n)
 	}
 }
 
@@ -178,17 +177,17 @@ func (w *Webhooks) post(h hook) {
 	}
 }
 
-// deliver posts an event until it is taken, refused for good, or too old.
+// deliver posts an event until it is accepted, is rejected permanently or runs out of retries.
 func (w *Webhooks) deliver(h hook, e Event) {
 	body, err := e.encode()
 	if err != nil {
 		w.failed.Add(1)
 		return
 	}
-	id := "msg_" + rand.Text() // the same for all tries: by it a program knows an event that comes twice
+	id := "msg_" + rand.Text() // the same for all attempts, so that receivers can detect duplicates
 	for try := 0; ; try++ {
 		var final bool
-		if final, err = w.try(h, e, try+1, id, body); err == nil {
+		if final, err = w.postOnce(h, e, try+1, id, body); err == nil {
 			w.sent.Add(1)
 			return
 		}
@@ -201,11 +200,11 @@ func (w *Webhooks) deliver(h hook, e Event) {
 		}
 	}
 	w.failed.Add(1)
-	w.log.Warn("a webhook was not taken", "room", e.Room, "type", e.Type, "err", err)
+	w.log.Warn("webhook delivery failed; dropping the event", "room", e.Room, "type", e.Type, "err", err)
 }
 
-// try posts once, signed as Standard Webhooks has it. final: it is of no use to do so again.
-func (w *Webhooks) try(h hook, e Event, attempt int, id string, body []byte) (final bool, err error) {
+// postOnce makes one attempt, signed according to Standard Webhooks. If final is true, a retry is pointless.
+func (w *Webhooks) postOnce(h hook, e Event, attempt int, id string, body []byte) (final bool, err error) {
 	r, err := http.NewRequestWithContext(w.ctx, http.MethodPost, h.URL, bytes.NewReader(body))
 	if err != nil {
 		return true, err
@@ -226,7 +225,7 @@ func (w *Webhooks) try(h hook, e Event, attempt int, id string, body []byte) (fi
 	answer, err := w.client.Do(r)
 	if err != nil {
 		if e, ok := errors.AsType[*url.Error](err); ok {
-			err = e.Err // without the URL, which may hold a secret
+			err = e.Err // without the URL, which may contain a secret
 		}
 		return false, err
 	}
@@ -244,8 +243,8 @@ type StatusError int
 // Error implements error.
 func (e StatusError) Error() string { return "status " + strconv.Itoa(int(e)) }
 
-// Sign returns the signature of an event, as who is told it makes it, too. A secret that begins
-// with whsec_ is base64.
+// Sign returns the signature of an event, which receivers compute in the same way. A secret that starts with
+// whsec_ is base64-encoded.
 func Sign(secret bridge.Secret, id, at string, body []byte) string {
 	key := []byte(secret)
 	if text, is := strings.CutPrefix(string(secret), "whsec_"); is {

@@ -13,7 +13,7 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// TestSign: the example of the specification of Standard Webhooks.
+// TestSign checks the example from the Standard Webhooks specification.
 func TestSign(t *testing.T) {
 	const want = "g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="
 	if got := Sign("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "msg_p5jXN8AQM9LWM0D4loKWxJek", "1614265330", []byte(`{"test": 2432232314}`)); got != want {
@@ -21,8 +21,8 @@ func TestSign(t *testing.T) {
 	}
 }
 
-// TestWebhooks: events come in order, signed and numbered by room, again if they were not taken,
-// and not again if they are refused.
+// Events arrive in order, signed and numbered per room. They are retried after a temporary error, but not after a
+// permanent one.
 func TestWebhooks(t *testing.T) {
 	const secret bridge.Secret = "a secret of enough characters"
 	got := make(chan Event, 10)
@@ -32,7 +32,7 @@ func TestWebhooks(t *testing.T) {
 		body, _ := io.ReadAll(r.Body)
 		id := r.Header.Get("Webhook-Id")
 		if r.Header.Get("Webhook-Signature") != "v1,"+Sign(secret, id, r.Header.Get("Webhook-Timestamp"), body) {
-			t.Error("the signature does not hold")
+			t.Error("the signature is invalid")
 		}
 		ids[id]++
 		var e Event
@@ -64,6 +64,6 @@ func TestWebhooks(t *testing.T) {
 		}
 	}
 	if len(ids) != 3 {
-		t.Errorf("%d events have ids of their own, want 3", len(ids))
+		t.Errorf("%d distinct webhook ids, want 3", len(ids))
 	}
 }

@@ -1,5 +1,4 @@
-// Package smtptest starts a real mail server for tests: one that takes every mail, and
-// hands it over.
+// Package smtptest starts a real SMTP server for tests. It accepts every mail and passes it to the test.
 package smtptest
 
 import (
@@ -11,16 +10,16 @@ import (
 	"github.com/emersion/go-smtp"
 )
 
-// Mail is a mail as it came: to the last of its receivers, with its header.
+// Mail is a received mail: its last recipient, and its data including the header.
 type Mail struct{ To, Data string }
 
-// mailsMost is how many mails wait to be taken; then the server waits.
-const mailsMost = 10
+// maxUnread is the number of mails that are buffered before the server blocks.
+const maxUnread = 10
 
-// Start starts a server on a free port of loopback, which ends with the test.
+// Start starts a server on a free loopback port. It stops when the test ends.
 func Start(t testing.TB) (addr string, got <-chan Mail) {
 	t.Helper()
-	o := office{make(chan Mail, mailsMost)}
+	o := backend{make(chan Mail, maxUnread)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -36,13 +35,13 @@ func Start(t testing.TB) (addr string, got <-chan Mail) {
 	return l.Addr().String(), o.got
 }
 
-type office struct{ got chan Mail }
+type backend struct{ got chan Mail }
 
-func (o office) NewSession(*smtp.Conn) (smtp.Session, error) { return &session{office: o}, nil }
+func (o backend) NewSession(*smtp.Conn) (smtp.Session, error) { return &session{backend: o}, nil }
 
 // session is one connection.
 type session struct {
-	office
+	backend
 	to string
 }
 
