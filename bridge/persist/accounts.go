@@ -11,12 +11,12 @@ import (
 // uuid lets the id types embed bridge.UUID without an exported field.
 type uuid = bridge.UUID
 
-// AccountID names an account. It is made from the UserID, so that nodes agree on
-// it without asking each other.
+// AccountID identifies an account. It is derived from the UserID, so that all nodes agree on it without
+// coordination.
 type AccountID struct{ uuid }
 
-// AccountOf returns the id of a user's account: a UUID of version 8 (RFC 9562).
-// The one of nobody is zero.
+// AccountOf returns the id of a user's account, a version 8 UUID (RFC 9562). It returns the zero id for an empty
+// UserID.
 func AccountOf(user bridge.UserID) (id AccountID) {
 	if user == "" {
 		return id
@@ -28,35 +28,34 @@ func AccountOf(user bridge.UserID) (id AccountID) {
 	return id
 }
 
-// Account is somebody who has logged in at least once.
+// Account is a user who has logged in at least once.
 type Account struct {
 	ID             AccountID // AccountOf(User)
 	User           bridge.UserID
-	bridge.Profile           // what the voucher said last
-	Name           string    // shown to others. It is the person's own: logging in again leaves it
-	Until          time.Time // when the last proof of identity expires; zero: never
+	bridge.Profile           // from the latest login
+	Name           string    // display name, chosen by the user; later logins do not change it
+	Until          time.Time // when the latest credential expires; zero: never
 	Created        time.Time
-	Attrs          map[string]string // what a dialect keeps of the person (title, language, theme); at most MaxAttrs bytes
+	Attrs          map[string]string // dialect-specific data (title, language, theme); at most MaxAttrs bytes
 }
 
-// Contact is how somebody without an account is known.
+// Contact identifies a person without an account.
 type Contact struct {
 	Name string
-	Mail string // compared without regard to case
+	Mail string // compared case-insensitively
 }
 
-// Accounts are the people who have logged in.
+// Accounts stores the users who have logged in.
 type Accounts interface {
-	// LogIn makes the account of a.User, or renews Profile and Until of the one that
-	// there is. The account as it is stored then is returned.
+	// LogIn creates the account of a.User, or updates Profile and Until of the existing one. It returns the stored
+	// account.
 	LogIn(ctx context.Context, a Account) (Account, error)
 	Get(ctx context.Context, id AccountID) (Account, error)
-	// ByMail returns the account whose address that is, as somebody vouches for (see
-	// Profile.MailVerified), the oldest if there are several.
+	// ByMail returns the oldest account that has this address as a verified one (see Profile.MailVerified).
 	ByMail(ctx context.Context, mail string) (Account, error)
 	// Change changes Name, Attrs, Until and Profile.
 	Change(ctx context.Context, id AccountID, change func(*Account) error) (Account, error)
-	// Find returns accounts whose names or address hold text, in any case, by name;
-	// at most limit, and 100.
+	// Find returns the accounts whose names or address contain text, ignoring case, sorted by name. It returns at
+	// most limit accounts, and never more than 100.
 	Find(ctx context.Context, text string, limit int) ([]Account, error)
 }

@@ -5,60 +5,57 @@ import (
 	"time"
 )
 
-// Mail is a message to one person. Its texts may hold anything: a Mailer sees to it
-// that none of them becomes a header of its own.
+// Mail is an email to one recipient. Its fields may contain any text; the Mailer prevents header injection.
 type Mail struct {
 	To       Contact
-	ReplyTo  Contact // without an address: nobody in particular
+	ReplyTo  Contact // ignored if it has no address
 	Subject  string
 	Text     string
 	Calendar string    // an iCalendar object (RFC 5545); empty: none
-	Method   string    // of that (RFC 5546): "REQUEST", "CANCEL"
-	Sender   AccountID // who has caused it, and may have only a part of what waits; zero: the server
+	Method   string    // the calendar's method (RFC 5546): "REQUEST", "CANCEL"
+	Sender   AccountID // the account that caused the mail, for its share of the queue; zero: the server
 }
 
-// A Mailer hands mail over to a mail server.
+// A Mailer delivers mail to an SMTP server.
 type Mailer interface {
-	// Post takes mails and returns when all have been handed over or given up, or ctx
-	// has ended; those that wait then are tried on. It returns an error for each
-	// mail: nil for one that was handed over or waits. BadRequest: the address is
-	// none. TooMany: too much mail waits already. Unavailable: the server does not
-	// take the mail.
+	// Post queues mails and returns when all are delivered or dropped, or when ctx is done. Mails that are still
+	// queued are retried in the background. It returns one error per mail: nil if the mail was delivered or is
+	// queued, BadRequest for an invalid address, TooMany if the queue is full, and Unavailable if the server did
+	// not accept it.
 	Post(ctx context.Context, mails []Mail) []error
 }
 
-// An Addressed Mailer tells from whom its mail comes: where people answer to whom nobody
-// else can be named.
+// An Addressed Mailer reports its sender address, which is the fallback address for replies.
 type Addressed interface{ Address() Contact }
 
-// A QueuedMail is a mail that waits to be handed over.
+// A QueuedMail is a mail that awaits delivery.
 type QueuedMail struct {
-	ID string // random. A mail program knows by it what it gets twice
+	ID string // random; mail clients use it to detect duplicates
 	Mail
 	Written time.Time
-	Age     time.Duration // since then, by the clock of the store
-	Tries   int           // that have failed
+	Age     time.Duration // time since Written, by the store's clock
+	Tries   int           // failed attempts
 }
 
-// Backlog is what waits, those included that are given to somebody.
+// Backlog describes the whole queue, including leased mails.
 type Backlog struct {
 	Letters int
-	Next    time.Duration // until the first one may be due that was not given. Without letters it says nothing
+	Next    time.Duration // time until the next mail may be due; meaningless if Letters is 0
 }
 
-// Mails is where mail waits, for all nodes of a database. A letter is held by the
-// node that sends it, for as long as that says so; then by whoever takes it. Times
-// are counted by the store, since the clocks of nodes may be apart.
+// Mails is the mail queue that all nodes of a database share. The node that sends a mail holds a lease on it and
+// renews it. After the lease expires, any node may take the mail. The store measures all times, because the clocks
+// of nodes may differ.
 type Mails interface {
-	// Put keeps letters, which the holder is about to send. TooMany, and none is kept:
-	// more than most would wait, or more than a quarter of that of one Sender.
+	// Put queues mails and leases them to holder. It returns TooMany and queues none if the queue would exceed
+	// most mails, or if one Sender would exceed a quarter of that.
 	Put(ctx context.Context, holder string, hold time.Duration, letters []QueuedMail, most int) error
-	// Take gives the holder letters that are due and that nobody holds.
+	// Take leases mails to holder that are due and not leased.
 	Take(ctx context.Context, holder string, hold time.Duration, limit int) (due []QueuedMail, all Backlog, err error)
-	// Hold keeps what the holder has for some time from now; 0: lets it go.
+	// Hold renews the holder's leases for the given time from now; 0 releases them.
 	Hold(ctx context.Context, holder string, hold time.Duration) error
-	// Later notes that a letter was tried, and is due again after a pause.
+	// Later records a failed attempt and schedules the mail's retry after pause.
 	Later(ctx context.Context, id string, pause time.Duration) error
-	// Drop forgets a letter.
+	// Drop deletes a mail from the queue.
 	Drop(ctx context.Context, id string) error
 }

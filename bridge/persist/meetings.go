@@ -7,13 +7,13 @@ import (
 	"dragoman/bridge"
 )
 
-// MeetingID names a meeting.
+// MeetingID identifies a meeting.
 type MeetingID struct{ uuid }
 
 // NewMeetingID returns a random id.
 func NewMeetingID() MeetingID { return MeetingID{bridge.NewUUID()} }
 
-// Answer is what somebody said to an invitation to a meeting.
+// Answer is an attendee's response to a meeting invitation.
 type Answer uint8
 
 // The answers.
@@ -24,104 +24,100 @@ const (
 	Declined
 )
 
-// Attendee is somebody who is invited to a meeting by name.
+// Attendee is a person who is invited to a meeting by name.
 type Attendee struct {
-	Account AccountID   // zero: known by mail only
-	Contact             // empty for one who is known by account
-	Role    bridge.Role // in the meeting; NoRole: whatever the room gives
+	Account AccountID   // zero: identified only by email address
+	Contact             // empty if the attendee is identified by account
+	Role    bridge.Role // in the meeting; NoRole: the room decides
 	Answer  Answer
 }
 
-// Moment is a time as a person in some place wrote it.
+// Moment is a time with the time zone in which the user entered it.
 type Moment struct {
 	At   time.Time // zero: none
 	Zone string    // IANA name; may be empty
 }
 
-// Bounds of meetings.
+// Limits of meetings.
 const (
 	MaxAttendees  = 1000
-	MaxRecurrence = 16 // rules of one meeting
+	MaxRecurrence = 16 // rules per meeting
 )
 
-// Meeting is something in calendars: an event of k3k, a scheduled meeting of asn.
-// Each has a room; whether that is running is not stored.
+// Meeting is a calendar entry: a k3k event or an asn scheduled meeting. Each has a room. Whether the room is
+// running is not stored.
 type Meeting struct {
 	ID         MeetingID
-	Room       StoredRoom // stored with it, and gone with its last meeting
+	Room       StoredRoom // stored with the meeting, and deleted with the room's last meeting
 	Title      string
 	About      string
-	Organizer  Contact // as the invitations say; may be empty
+	Organizer  Contact // as shown in invitations; may be empty
 	Timeless   bool    // at no particular time: Starts, Ends and Recurrence are empty
 	AllDay     bool
 	Starts     Moment
 	Ends       Moment
-	Recurrence []string  // rules of RFC 5545 3.8.5; none: it takes place once
-	LastEnds   time.Time // of a recurring one: when its last occurrence ends; zero: for ever
-	Series     MeetingID // of one that takes the place of an occurrence of a recurring one: which; zero otherwise
-	Occurrence time.Time // and when that would have begun
-	Adhoc      bool      // made on the spot, to be joined at once
-	Cancelled  bool      // still known, but in nobody's list
-	Sequence   int       // revision as invitations count it (RFC 5545 3.8.7.4); whoever changes the meeting counts
+	Recurrence []string  // rules of RFC 5545 3.8.5; empty for a single occurrence
+	LastEnds   time.Time // end of a recurring meeting's last occurrence; zero: it recurs forever
+	Series     MeetingID // for an exception: the recurring meeting whose occurrence it replaces; otherwise zero
+	Occurrence time.Time // for an exception: the original start of that occurrence
+	Adhoc      bool      // created to be joined immediately
+	Cancelled  bool      // still stored, but omitted from all lists
+	Sequence   int       // revision number for invitations (RFC 5545 3.8.7.4); the caller of Change increments it
 	Creator    AccountID
 	Created    time.Time
 	UpdatedBy  AccountID
 	Updated    time.Time
 	Attendees  []Attendee        // at most MaxAttendees, in the order they were invited; see Query.Attendees
-	Invited    int               // how many attendees there are, when not all are told
-	Attrs      map[string]string // what a dialect adds; at most MaxAttrs bytes
+	Invited    int               // total number of attendees, even if Attendees is truncated
+	Attrs      map[string]string // dialect-specific data; at most MaxAttrs bytes
 }
 
-// Entry is a meeting as one account has it in its calendar.
+// Entry is a meeting as it appears in one account's calendar.
 type Entry struct {
 	Meeting
-	Involved bool   // made it or is invited to it
-	Answer   Answer // what the account said; Accepted for the creator
+	Involved bool   // the account created the meeting or is invited
+	Answer   Answer // the account's response; Accepted for the creator
 	Favorite bool
 }
 
-// Query says which meetings are asked for: those that Viewer made or is invited
-// to, without cancelled ones, in the order of start, creation and id. What is at
-// no particular time comes first.
+// Query selects among the meetings that Viewer created or is invited to, excluding cancelled ones. Results are
+// sorted by start, creation time and id. Timeless meetings come first.
 type Query struct {
 	Viewer    AccountID
-	Mail      string    // also those to which this address is invited; empty: none
-	From, To  time.Time // those that end after From and start before To; zero: no bound. With a bound, timeless ones are left out
-	Adhoc     *bool     // only such, or only others; nil: both
+	Mail      string    // also include meetings to which this address is invited; may be empty
+	From, To  time.Time // meetings that end after From and start before To; zero: no bound. A bound excludes timeless meetings
+	Adhoc     *bool     // filter by Meeting.Adhoc; nil: both
 	Timeless  *bool
-	Favorites bool     // only those
-	Answers   []Answer // only those the viewer answered like this; none: all
-	Attendees int      // at most so many of each meeting's attendees are told
-	After     string   // Page.Next of the page before
+	Favorites bool     // only the viewer's favorites
+	Answers   []Answer // only meetings with one of these responses by the viewer; empty: all
+	Attendees int      // maximum number of attendees returned per meeting
+	After     string   // Page.Next of the previous page
 	Limit     int      // meetings per page; 0: 30, at most 100
 }
 
-// Page is a part of an answer.
+// Page is one page of a query's result.
 type Page struct {
 	Entries []Entry
-	Next    string // for Query.After; empty: this was the last. To be passed on, not understood
+	Next    string // opaque cursor for Query.After; empty on the last page
 }
 
-// Meetings are what is in calendars.
+// Meetings stores the calendars.
 type Meetings interface {
 	// Create stores a meeting, and its room if that is not stored yet.
 	Create(ctx context.Context, m Meeting) error
-	// Get returns a meeting with all attendees, as viewer has it; viewer may be zero.
+	// Get returns a meeting with all attendees, from the perspective of viewer, which may be zero.
 	Get(ctx context.Context, id MeetingID, viewer AccountID) (Entry, error)
-	// OfRoom returns the meeting of a room: of several, the one that is no exception
-	// of a series, and was made first.
+	// OfRoom returns a room's oldest meeting that is not an exception of a series.
 	OfRoom(ctx context.Context, room bridge.RoomID, viewer AccountID) (Entry, error)
-	// Exceptions returns the meetings that take the place of occurrences of a series,
-	// cancelled ones included, in the order of Occurrence.
+	// Exceptions returns the meetings that replace occurrences of a series, including cancelled ones, sorted by
+	// Occurrence.
 	Exceptions(ctx context.Context, series MeetingID) ([]Meeting, error)
 	List(ctx context.Context, q Query) (Page, error)
-	// Change changes a meeting with its attendees and its room, but neither who made
-	// it nor the ids.
+	// Change changes a meeting, its attendees and its room, but not the creator or the ids.
 	Change(ctx context.Context, id MeetingID, change func(*Meeting) error) (Meeting, error)
-	// Delete removes a meeting and its exceptions, and its room with all invites and
-	// history if no other meeting has it.
+	// Delete deletes a meeting and its exceptions. If no other meeting uses the room, it also deletes the room
+	// with its invites and history.
 	Delete(ctx context.Context, id MeetingID) error
-	// Favor marks a meeting for an account, or takes the mark away, and tells whether
-	// that changed anything.
+	// Favor sets or clears an account's favorite mark on a meeting, and reports whether it changed.
 	Favor(ctx context.Context, who AccountID, id MeetingID, on bool) (changed bool, err error)
 }

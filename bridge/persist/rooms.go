@@ -7,20 +7,20 @@ import (
 	"dragoman/bridge"
 )
 
-// StoredRoom is what a room is made from, whenever somebody comes.
+// StoredRoom is a room definition, from which the room is opened when a client joins.
 type StoredRoom struct {
-	Spec    bridge.Spec // with its secrets as they were given, so that their owner can be shown them
+	Spec    bridge.Spec // with the secrets as they were entered, so that they can be shown to their owner
 	Creator AccountID   // zero: the operator
 	Created time.Time
 	Updated time.Time
 }
 
-// Rooms are the definitions of rooms.
+// Rooms stores room definitions.
 type Rooms interface {
 	Create(ctx context.Context, r StoredRoom) error
 	Get(ctx context.Context, id bridge.RoomID) (StoredRoom, error)
-	// List returns rooms that an account made, oldest first, and how many there are
-	// in all; at most limit, and 100.
+	// List returns the rooms that an account created, oldest first, and their total number. It returns at most
+	// limit rooms, and never more than 100.
 	List(ctx context.Context, creator AccountID, offset, limit int) (rooms []StoredRoom, all int, err error)
 	// Change changes a room's Spec, but not its id.
 	Change(ctx context.Context, id bridge.RoomID, change func(*StoredRoom) error) (StoredRoom, error)

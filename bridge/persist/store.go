@@ -7,23 +7,19 @@ import (
 	"dragoman/bridge"
 )
 
-// Store is what outlives a process. Running rooms are not in it: their owner node
-// has them.
+// Store holds the data that survives a restart. The state of running rooms is held by their owner nodes instead.
 //
-// What a method of it has acknowledged is there after a crash. Methods may be
-// called from any goroutine; they may wait for a disk or a network and are not
-// for the loop of a room. Their errors have a code: NotFound, Exists, BadRequest
-// for what is out of bounds, Unavailable when ctx ended or the database is away,
-// Internal. Times are kept in microseconds and come back in UTC.
+// An acknowledged write survives a crash. Methods are safe for concurrent use. They may block on disk or network
+// I/O, so a room loop must not call them. Their errors have one of these codes: NotFound, Exists, BadRequest for
+// values out of bounds, Unavailable if ctx is done or the database is unreachable, and Internal. Times are stored
+// in microseconds and returned in UTC.
 //
-// Changes are functions: they are given what is stored and change it. Of two that
-// change the same at the same time, the second is given what the first left. A
-// function is called while others wait, and again when the database asks for that:
-// it has no other effects, does not wait and does not use the store. An error that
-// it returns is returned as it is, and nothing is stored.
+// Change methods take a function that modifies the stored value. Concurrent changes of the same value are
+// serialized, so the second sees the result of the first. The function runs while a lock is held, and again if the
+// transaction is retried. It must therefore have no side effects, not block, and not use the store. If it returns
+// an error, that error is returned unchanged and nothing is stored.
 //
-// A zero Created is set to now, a zero Updated to Created; whoever changes
-// something sets Updated.
+// A zero Created is set to the current time, and a zero Updated to Created. The caller of Change sets Updated.
 type Store interface {
 	Accounts() Accounts
 	Meetings() Meetings
@@ -32,20 +28,18 @@ type Store interface {
 	History() bridge.History
 	Checkpoints() bridge.Checkpoints
 	Tickets() Tickets
-	// Ready tells whether the database answers.
+	// Ready returns an error if the database does not respond.
 	Ready(ctx context.Context) error
 }
 
-// Tickets are secrets that are good for a short time, on every node. They are
-// stored as hashes, and what they stand for is sealed.
+// Tickets stores values under short-lived secrets that are valid on every node. The secrets are stored as hashes,
+// and the values are encrypted.
 type Tickets interface {
-	// Put stores what a ticket stands for, at most 64 KiB, until it expires. A ticket
-	// that is there gets the new value and expiry.
+	// Put stores a ticket's value, of at most 64 KiB, until it expires. It replaces the value and the expiry of an
+	// existing ticket.
 	Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error
-	// Get returns what a ticket stands for; NotFound for one that is unknown, taken or
-	// expired.
+	// Get returns a ticket's value. It returns NotFound if the ticket is unknown, taken or expired.
 	Get(ctx context.Context, ticket bridge.Secret) ([]byte, error)
-	// Take is Get for the only one who gets it: of several at the same time one
-	// succeeds, and afterwards nobody.
+	// Take atomically returns and deletes a ticket's value. Of several concurrent calls, only one succeeds.
 	Take(ctx context.Context, ticket bridge.Secret) ([]byte, error)
 }
