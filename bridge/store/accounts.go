@@ -13,8 +13,8 @@ import (
 // accounts implements persist.Accounts.
 type accounts struct{ *DB }
 
-// profile is bridge.Profile as it is stored. The two have the same fields: a new
-// one there is a new one here, with a name that stays.
+// profile is the stored form of bridge.Profile. The two must have the same fields, and the JSON names must not
+// change.
 type profile struct {
 	Mail         string   `json:"mail,omitempty"`
 	MailVerified bool     `json:"mail_verified,omitempty"`
@@ -31,17 +31,17 @@ const accountColumns = `id, subject, name, profile, attrs, expires, created`
 
 func scanAccount(r row) (a persist.Account, err error) {
 	var p profile
-	err = r.Scan(ident{&a.ID}, &a.User, &a.Name, document{&p}, document{&a.Attrs}, moment{&a.Until}, moment{&a.Created})
+	err = r.Scan(idScanner{&a.ID}, &a.User, &a.Name, jsonScanner{&p}, jsonScanner{&a.Attrs}, timeScanner{&a.Until}, timeScanner{&a.Created})
 	a.Profile = bridge.Profile(p)
 	return a, err
 }
 
-// accountRow is what of an account can change, as it is stored.
+// accountRow returns the column values of an account's mutable fields.
 func accountRow(a persist.Account) (args []any, err error) {
-	if err := plain(a.Name, a.Mail); err != nil {
+	if err := checkText(a.Name, a.Mail); err != nil {
 		return nil, err
 	}
-	if err := small(a.Attrs); err != nil {
+	if err := checkAttrs(a.Attrs); err != nil {
 		return nil, err
 	}
 	p, err := encode(profile(a.Profile))
@@ -50,13 +50,13 @@ func accountRow(a persist.Account) (args []any, err error) {
 	}
 	attrs, err := encode(a.Attrs)
 	search := strings.ToLower(strings.Join([]string{a.Name, a.First, a.Last, a.Mail}, "\n"))
-	return []any{a.Name, mailKey(a.Mail), search, p, attrs, micro(a.Until)}, err
+	return []any{a.Name, mailKey(a.Mail), search, p, attrs, toMicros(a.Until)}, err
 }
 
 // LogIn implements persist.Accounts.
 func (s accounts) LogIn(ctx context.Context, a persist.Account) (persist.Account, error) {
-	if a.User == "" || plain(string(a.User)) != nil {
-		return a, bridge.Errorf(bridge.BadRequest, "an account is somebody's")
+	if a.User == "" || checkText(string(a.User)) != nil {
+		return a, bridge.Errorf(bridge.BadRequest, "the account's user id is empty or invalid")
 	}
 	a.ID = persist.AccountOf(a.User)
 	if a.Created.IsZero() {
@@ -64,11 +64,11 @@ func (s accounts) LogIn(ctx context.Context, a persist.Account) (persist.Account
 	}
 	args, err := accountRow(a)
 	if err != nil {
-		return a, s.failure("account", err)
+		return a, s.wrapError("account", err)
 	}
-	args = append(args, text(a.ID), string(a.User), micro(a.Created))
-	err = s.writing(ctx, "account", func(ctx context.Context, tx *sql.Tx) error {
-		n, err := touched(ctx, tx, `INSERT INTO accounts (name, mail, search, profile, attrs, expires, id, subject, created)
+	args = append(args, idText(a.ID), string(a.User), toMicros(a.Created))
+	err = s.writeTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) error {
+		n, err := execCount(ctx, tx, `INSERT INTO accounts (name, mail, search, profile, attrs, expires, id, subject, created)
 			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING`, args...)
 		if err != nil {
 			return err
@@ -86,26 +86,26 @@ func (s accounts) LogIn(ctx context.Context, a persist.Account) (persist.Account
 
 // Get implements persist.Accounts.
 func (s accounts) Get(ctx context.Context, id persist.AccountID) (a persist.Account, err error) {
-	err = s.reading(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
-		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`, text(id)))
+	err = s.readTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
+		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`, idText(id)))
 		return err
 	})
 	return a, err
 }
 
-// vouched is what the profile of an account has, as it is stored, whose address somebody
-// vouches for. In a text of the profile its quotes would be escaped.
-const vouched = `%"mail_verified":true%`
+// verifiedMailPattern is a LIKE pattern that matches a stored profile with a verified address. It cannot match
+// inside a string value, where the quotes would be escaped.
+const verifiedMailPattern = `%"mail_verified":true%`
 
 // ByMail implements persist.Accounts.
 func (s accounts) ByMail(ctx context.Context, mail string) (a persist.Account, err error) {
 	key := mailKey(mail)
-	if key == "" || plain(key) != nil {
+	if key == "" || checkText(key) != nil {
 		return a, bridge.Errorf(bridge.NotFound, "there is no such account")
 	}
-	err = s.reading(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
 		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts
-			WHERE mail = $1 AND profile LIKE $2 ORDER BY created, id LIMIT 1`, key, vouched))
+			WHERE mail = $1 AND profile LIKE $2 ORDER BY created, id LIMIT 1`, key, verifiedMailPattern))
 		return err
 	})
 	return a, err
@@ -113,7 +113,7 @@ func (s accounts) ByMail(ctx context.Context, mail string) (a persist.Account, e
 
 // Change implements persist.Accounts.
 func (s accounts) Change(ctx context.Context, id persist.AccountID, change func(*persist.Account) error) (a persist.Account, err error) {
-	err = s.writing(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.writeTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
 		a, err = changeAccount(ctx, tx, s.forUpdate, id, change)
 		return err
 	})
@@ -121,13 +121,13 @@ func (s accounts) Change(ctx context.Context, id persist.AccountID, change func(
 }
 
 func changeAccount(ctx context.Context, tx *sql.Tx, forUpdate string, id persist.AccountID, change func(*persist.Account) error) (persist.Account, error) {
-	a, err := scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`+forUpdate, text(id)))
+	a, err := scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`+forUpdate, idText(id)))
 	if err != nil {
 		return a, err
 	}
 	was := a
 	if err := change(&a); err != nil {
-		return was, changed{err}
+		return was, callerError{err}
 	}
 	a.ID, a.User, a.Created = was.ID, was.User, was.Created
 	args, err := accountRow(a)
@@ -135,20 +135,20 @@ func changeAccount(ctx context.Context, tx *sql.Tx, forUpdate string, id persist
 		return was, err
 	}
 	_, err = tx.ExecContext(ctx, `UPDATE accounts SET name = $1, mail = $2, search = $3, profile = $4, attrs = $5, expires = $6
-		WHERE id = $7`, append(args, text(id))...)
+		WHERE id = $7`, append(args, idText(id))...)
 	return a, err
 }
 
 // Find implements persist.Accounts.
 func (s accounts) Find(ctx context.Context, part string, limit int) (found []persist.Account, err error) {
 	part = strings.ToLower(strings.TrimSpace(part))
-	if err := plain(part); err != nil {
+	if err := checkText(part); err != nil {
 		return nil, err
 	}
 	like := `%` + strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`).Replace(part) + `%`
-	err = s.reading(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
 		found, err = collect(ctx, tx, scanAccount, `SELECT `+accountColumns+` FROM accounts
-			WHERE search LIKE $1 ESCAPE '\' ORDER BY search, id LIMIT $2`, like, most(limit, maxPage, maxPage))
+			WHERE search LIKE $1 ESCAPE '\' ORDER BY search, id LIMIT $2`, like, clampLimit(limit, maxPage, maxPage))
 		return err
 	})
 	return found, err

@@ -11,8 +11,7 @@ import (
 	"dragoman/bridge/store"
 )
 
-// many is how many meetings there are in the benchmark, all of one person, which
-// is the worst case.
+// many is the number of meetings in the benchmark. All belong to one user, which is the worst case.
 const many = 10_000
 
 func crowd(b *testing.B, db *store.DB) (ids []persist.MeetingID) {
@@ -28,8 +27,7 @@ func crowd(b *testing.B, db *store.DB) (ids []persist.MeetingID) {
 	return ids
 }
 
-// BenchmarkMany lists and looks up among ten thousand meetings, and reports the
-// median.
+// BenchmarkMany measures lists and lookups among ten thousand meetings, and reports the median.
 func BenchmarkMany(b *testing.B) {
 	for _, e := range engines {
 		b.Run(e.name, func(b *testing.B) {

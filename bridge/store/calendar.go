@@ -13,16 +13,16 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// writeAttendees stores the attendees of a meeting that has none.
+// writeAttendees stores the attendees of a meeting that has none stored.
 func writeAttendees(ctx context.Context, tx *sql.Tx, m *persist.Meeting) error {
 	rows := make([][]any, 0, len(m.Attendees))
 	for i, a := range m.Attendees {
-		rows = append(rows, []any{text(m.ID), i, text(a.Account), a.Name, a.Mail, int64(a.Role), int64(a.Answer)})
+		rows = append(rows, []any{idText(m.ID), i, idText(a.Account), a.Name, a.Mail, int64(a.Role), int64(a.Answer)})
 	}
 	return insert(ctx, tx, `INSERT INTO attendees (meeting, position, account, name, mail, role, answer) VALUES `, rows)
 }
 
-// readAttendees adds their attendees to meetings, of each at most some.
+// readAttendees loads up to most attendees into each meeting.
 func readAttendees(ctx context.Context, tx *sql.Tx, most int, to ...*persist.Meeting) error {
 	if len(to) == 0 || most <= 0 {
 		return nil
@@ -31,35 +31,35 @@ func readAttendees(ctx context.Context, tx *sql.Tx, most int, to ...*persist.Mee
 	args := []any{most}
 	for _, m := range to {
 		by[m.ID] = m
-		args = append(args, text(m.ID))
+		args = append(args, idText(m.ID))
 	}
 	_, err := collect(ctx, tx, func(r row) (none struct{}, err error) {
 		var id persist.MeetingID
 		var a persist.Attendee
-		if err := r.Scan(ident{&id}, ident{&a.Account}, &a.Name, &a.Mail, &a.Role, &a.Answer); err != nil {
+		if err := r.Scan(idScanner{&id}, idScanner{&a.Account}, &a.Name, &a.Mail, &a.Role, &a.Answer); err != nil {
 			return none, err
 		}
 		by[id].Attendees = append(by[id].Attendees, a)
 		return none, nil
 	}, `SELECT meeting, account, name, mail, role, answer FROM attendees
-		WHERE position < $1 AND meeting IN (`+places(2, len(to))+`) ORDER BY meeting, position`, args...)
+		WHERE position < $1 AND meeting IN (`+placeholders(2, len(to))+`) ORDER BY meeting, position`, args...)
 	return err
 }
 
-// forever is the end of what never ends.
+// forever is the stored end time of a meeting that recurs without end.
 const forever = math.MaxInt64
 
-// writeCalendar makes the rows of the calendar for a meeting that has none. A
-// person who is known by account and by mail has two.
+// writeCalendar creates the calendar rows of a meeting that has none. A person with both an account and an email
+// address gets two rows.
 func writeCalendar(ctx context.Context, tx *sql.Tx, m *persist.Meeting) error {
 	if m.Cancelled {
 		return nil
 	}
-	ends := micro(m.Ends.At)
+	ends := toMicros(m.Ends.At)
 	if len(m.Recurrence) > 0 {
 		ends = forever
 		if !m.LastEnds.IsZero() {
-			ends = micro(m.LastEnds)
+			ends = toMicros(m.LastEnds)
 		}
 	}
 	var rows [][]any
@@ -67,19 +67,19 @@ func writeCalendar(ctx context.Context, tx *sql.Tx, m *persist.Meeting) error {
 	add := func(owner string, answer persist.Answer) {
 		if !seen[owner] {
 			seen[owner] = true
-			rows = append(rows, []any{owner, micro(m.Starts.At), micro(m.Created), text(m.ID), ends, m.Adhoc, m.Timeless, int64(answer)})
+			rows = append(rows, []any{owner, toMicros(m.Starts.At), toMicros(m.Created), idText(m.ID), ends, m.Adhoc, m.Timeless, int64(answer)})
 		}
 	}
-	add(text(m.Creator), persist.Accepted)
+	add(idText(m.Creator), persist.Accepted)
 	add(mailOwner(m.Organizer.Mail), persist.Accepted)
 	for _, a := range m.Attendees {
-		add(text(a.Account), a.Answer)
+		add(idText(a.Account), a.Answer)
 		add(mailOwner(a.Mail), a.Answer)
 	}
 	return insert(ctx, tx, `INSERT INTO calendar (owner, starts, created, meeting, ends, adhoc, timeless, answer) VALUES `, rows)
 }
 
-// mailOwner is whose calendar it is that is known by mail.
+// mailOwner returns the calendar owner key for an email address.
 func mailOwner(mail string) string {
 	if key := mailKey(mail); key != "" {
 		return "mailto:" + key
@@ -87,7 +87,7 @@ func mailOwner(mail string) string {
 	return ""
 }
 
-// insert stores rows, a hundred at a time.
+// insert inserts rows in batches of a hundred.
 func insert(ctx context.Context, tx *sql.Tx, into string, rows [][]any) error {
 	for len(rows) > 0 {
 		now := rows[:min(100, len(rows))]
@@ -95,7 +95,7 @@ func insert(ctx context.Context, tx *sql.Tx, into string, rows [][]any) error {
 		var groups []string
 		var args []any
 		for _, r := range now {
-			groups = append(groups, "("+places(len(args)+1, len(r))+")")
+			groups = append(groups, "("+placeholders(len(args)+1, len(r))+")")
 			args = append(args, r...)
 		}
 		if _, err := tx.ExecContext(ctx, into+strings.Join(groups, ", "), args...); err != nil {
@@ -105,8 +105,8 @@ func insert(ctx context.Context, tx *sql.Tx, into string, rows [][]any) error {
 	return nil
 }
 
-// places are n placeholders from a number on: $2, $3, $4.
-func places(from, n int) string {
+// placeholders returns n placeholders that start at from, like "$2, $3, $4".
+func placeholders(from, n int) string {
 	var b strings.Builder
 	for i := range n {
 		if i > 0 {
@@ -117,17 +117,17 @@ func places(from, n int) string {
 	return b.String()
 }
 
-// usualPage is how many meetings are listed when nothing is said.
-const usualPage = 30
+// defaultPageSize is the number of meetings per page if the query sets no limit.
+const defaultPageSize = 30
 
 // List implements persist.Meetings.
 func (s meetings) List(ctx context.Context, q persist.Query) (page persist.Page, err error) {
-	limit := most(q.Limit, usualPage, maxPage)
-	query, args, err := listQuery(q, limit+1) // one more shows that there is more
+	limit := clampLimit(q.Limit, defaultPageSize, maxPage)
+	query, args, err := listQuery(q, limit+1) // the extra row reveals whether another page exists
 	if err != nil {
 		return page, err
 	}
-	err = s.reading(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
 		page = persist.Page{}
 		page.Entries, err = collect(ctx, tx, func(r row) (e persist.Entry, err error) {
 			e.Involved = true
@@ -139,7 +139,7 @@ func (s meetings) List(ctx context.Context, q persist.Query) (page persist.Page,
 		}
 		if len(page.Entries) > limit {
 			page.Entries = page.Entries[:limit]
-			page.Next = after(page.Entries[limit-1].Meeting).String()
+			page.Next = cursorAfter(page.Entries[limit-1].Meeting).String()
 		}
 		at := make([]*persist.Meeting, len(page.Entries))
 		for i := range page.Entries {
@@ -150,22 +150,22 @@ func (s meetings) List(ctx context.Context, q persist.Query) (page persist.Page,
 	return page, err
 }
 
-// listQuery finds a page in the index of the calendar, for each of the viewer's
-// names on its own so that it is a walk along the index, and then what is on it.
+// listQuery builds the query for one page. It scans the calendar index separately for the viewer's account and
+// address, so that each part is an index range scan, and then joins the meetings.
 func listQuery(q persist.Query, limit int) (string, []any, error) {
 	a := &arguments{}
-	owners := []string{text(q.Viewer)}
+	owners := []string{idText(q.Viewer)}
 	if o := mailOwner(q.Mail); o != "" {
 		owners = append(owners, o)
 	}
-	if err := plain(q.Mail); err != nil {
+	if err := checkText(q.Mail); err != nil {
 		return "", nil, err
 	}
-	from, err := parsePosition(q.After)
+	from, err := parseCursor(q.After)
 	if err != nil {
 		return "", nil, err
 	}
-	filter := filters(q, a)
+	filter := buildFilters(q, a)
 	if q.After != "" {
 		filter += fmt.Sprintf(` AND (starts, created, meeting) > (%s, %s, %s)`, a.add(from.starts), a.add(from.created), a.add(from.id))
 	}
@@ -173,7 +173,7 @@ func listQuery(q persist.Query, limit int) (string, []any, error) {
 	var parts []string
 	for i, o := range owners {
 		where := `owner = ` + a.add(o) + filter
-		if i > 0 { // what the account has, it has with its own answer
+		if i > 0 { // if the account has the meeting too, its row and response take precedence
 			where += ` AND NOT EXISTS (SELECT 1 FROM calendar AS own WHERE own.meeting = calendar.meeting AND own.owner = ` + a.add(owners[0]) + `)`
 		}
 		parts = append(parts, fmt.Sprintf(`SELECT * FROM (SELECT %s FROM calendar WHERE %s ORDER BY %s LIMIT %s) AS part%d`, key, where, key, a.add(limit), i))
@@ -190,18 +190,18 @@ func listQuery(q persist.Query, limit int) (string, []any, error) {
 		ORDER BY page.starts, page.created, page.meeting`, a.all, nil
 }
 
-// filters is what follows the owner in WHERE.
-func filters(q persist.Query, a *arguments) string {
+// buildFilters returns the WHERE conditions that follow the owner.
+func buildFilters(q persist.Query, a *arguments) string {
 	var b strings.Builder
 	and := func(format string, value any) { fmt.Fprintf(&b, ` AND `+format, a.add(value)) }
 	if !q.From.IsZero() || !q.To.IsZero() {
 		and(`timeless = %s`, false)
 	}
 	if !q.From.IsZero() {
-		and(`ends > %s`, micro(q.From))
+		and(`ends > %s`, toMicros(q.From))
 	}
 	if !q.To.IsZero() {
-		and(`starts < %s`, micro(q.To))
+		and(`starts < %s`, toMicros(q.To))
 	}
 	if q.Adhoc != nil {
 		and(`adhoc = %s`, *q.Adhoc)
@@ -210,7 +210,7 @@ func filters(q persist.Query, a *arguments) string {
 		and(`timeless = %s`, *q.Timeless)
 	}
 	if q.Favorites {
-		and(`meeting IN (SELECT meeting FROM favorites WHERE account = %s)`, text(q.Viewer))
+		and(`meeting IN (SELECT meeting FROM favorites WHERE account = %s)`, idText(q.Viewer))
 	}
 	if len(q.Answers) > 0 {
 		b.WriteString(` AND answer IN (`)
@@ -222,7 +222,7 @@ func filters(q persist.Query, a *arguments) string {
 	return b.String()
 }
 
-// arguments numbers what a statement is given.
+// arguments collects the parameters of a statement and numbers their placeholders.
 type arguments struct{ all []any }
 
 // add returns the placeholder of a value.
@@ -231,22 +231,22 @@ func (a *arguments) add(v any) string {
 	return fmt.Sprintf("$%d", len(a.all))
 }
 
-// position is where a page ends.
-type position struct {
+// cursor is the position at which a page ends.
+type cursor struct {
 	starts, created int64
 	id              string
 }
 
-func after(m persist.Meeting) position {
-	return position{micro(m.Starts.At), micro(m.Created), text(m.ID)}
+func cursorAfter(m persist.Meeting) cursor {
+	return cursor{toMicros(m.Starts.At), toMicros(m.Created), idText(m.ID)}
 }
 
-// String returns the position as clients carry it.
-func (p position) String() string {
+// String encodes the cursor for clients.
+func (p cursor) String() string {
 	return base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, "%d %d %s", p.starts, p.created, p.id))
 }
 
-func parsePosition(s string) (p position, err error) {
+func parseCursor(s string) (p cursor, err error) {
 	if s == "" {
 		return p, nil
 	}
@@ -256,7 +256,7 @@ func parsePosition(s string) (p position, err error) {
 	}
 	var id persist.MeetingID
 	if err = cmp.Or(err, id.UnmarshalText([]byte(p.id))); err != nil || p.String() != s || len(s) > 200 {
-		return p, bridge.Errorf(bridge.BadRequest, "the list does not go on from there: begin again")
+		return p, bridge.Errorf(bridge.BadRequest, "invalid page cursor: request the first page again")
 	}
 	return p, nil
 }

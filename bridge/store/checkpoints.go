@@ -20,10 +20,10 @@ func (db *DB) Checkpoints() bridge.Checkpoints { return checkpoints{db} }
 // checkpointHash is the primary key of a room's checkpoint. Its prefix keeps the row out of the reach of
 // persist.Tickets, which looks up keys that clients choose.
 func (db *DB) checkpointHash(room bridge.RoomID) string {
-	return "room " + db.seal.hash(bridge.Secret(room))
+	return "room " + db.crypt.hash(bridge.Secret(room))
 }
 
-// checkpoint is bridge.Checkpoint as it is stored. The JSON names must not change.
+// checkpoint is the stored form of bridge.Checkpoint. The JSON names must not change.
 type checkpoint struct {
 	Spec      spec                   `json:"spec"`
 	Secrets   map[bridge.Role]string `json:"secrets,omitempty"`
@@ -102,16 +102,16 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error
 func (s checkpoints) Save(ctx context.Context, c bridge.Checkpoint, expires time.Time) error {
 	data, err := encodeCheckpoint(c)
 	if err != nil {
-		return s.failure("checkpoint", err)
+		return s.wrapError("checkpoint", err)
 	}
-	return s.writing(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
+	return s.writeTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
 		return s.putTicket(ctx, tx, s.checkpointHash(c.Spec.ID), data, expires)
 	})
 }
 
 // Load implements bridge.Checkpoints.
 func (s checkpoints) Load(ctx context.Context, room bridge.RoomID) (c bridge.Checkpoint, err error) {
-	err = s.reading(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
+	err = s.readTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
 		data, err := s.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, s.checkpointHash(room))
 		if err == nil {
 			c, err = decodeCheckpoint(room, data)
@@ -123,7 +123,7 @@ func (s checkpoints) Load(ctx context.Context, room bridge.RoomID) (c bridge.Che
 
 // Delete implements bridge.Checkpoints.
 func (s checkpoints) Delete(ctx context.Context, room bridge.RoomID) error {
-	return s.writing(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error { return s.deleteCheckpoint(ctx, tx, room) })
+	return s.writeTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error { return s.deleteCheckpoint(ctx, tx, room) })
 }
 
 func (db *DB) deleteCheckpoint(ctx context.Context, tx *sql.Tx, room bridge.RoomID) error {

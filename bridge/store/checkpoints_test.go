@@ -12,7 +12,7 @@ import (
 )
 
 func TestCheckpoints(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ctx, from := t.Context(), netip.MustParsePrefix("192.0.2.1/32")
 		ann := bridge.Visitor{ID: bridge.NewParticipantID(), User: "test:ann", From: from, Name: "Ann", Dialect: "ahoy"}
 		want := bridge.Checkpoint{

@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// clock is the time by which is judged what nodes share and what ends: that of the
-// database where there are several, as their clocks may be apart. What ends at a time of
-// this node is stored as so long from then.
-func (db *DB) clock(ctx context.Context, tx *sql.Tx) (now int64, err error) {
-	if db.read != db.write { // a file is this process's own
-		return micro(time.Now()), nil
+// nowMicros returns the time used for expiries and leases. With PostgreSQL it is the database's clock, because the
+// clocks of nodes may differ. Callers store a local deadline as a duration from this time.
+func (db *DB) nowMicros(ctx context.Context, tx *sql.Tx) (now int64, err error) {
+	if db.read != db.write { // a SQLite file has only one node
+		return toMicros(time.Now()), nil
 	}
 	err = tx.QueryRowContext(ctx, `SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000000 AS BIGINT)`).Scan(&now)
 	return now, err

@@ -11,12 +11,12 @@ import (
 	"dragoman/bridge/store"
 )
 
-// A node whose clock is wrong takes no tickets from others, and its own are good for as long
-// as they are meant to be. In a bubble it is the year 2000, or later after a sleep.
+// A node with a wrong clock does not expire other nodes' tickets, and its own tickets last as long as intended. In
+// a synctest bubble the year is 2000, or later after a sleep.
 func TestTicketsOfAWrongClock(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		if strings.HasPrefix(url, "sqlite:") {
-			return // a file has one node
+			return // a SQLite file has only one node
 		}
 		right := open(t, url)
 		for name, wait := range map[string]time.Duration{"slow": 0, "fast": 60 * 365 * 24 * time.Hour} {

@@ -17,11 +17,10 @@ import (
 	"dragoman/bridge/store"
 )
 
-// childURL is set for a process that writes until it is killed.
+// childURL is the environment variable that makes the test binary write until it is killed.
 const childURL = "DRAGOMAN_TEST_CRASH_URL"
 
-// crashChild writes from three goroutines, and says what was acknowledged: a line
-// after each.
+// crashChild writes from three goroutines, and prints one line for each acknowledged write.
 func crashChild(url string) {
 	ctx := context.Background()
 	db, err := store.Open(ctx, store.Config{URL: url, Key: key})
@@ -68,7 +67,7 @@ func crashChild(url string) {
 	all.Wait()
 }
 
-// meeting is one with everything that takes more than one table.
+// meeting returns a meeting whose data spans several tables.
 func meeting(title string) persist.Meeting {
 	id := persist.NewMeetingID()
 	return persist.Meeting{
@@ -78,10 +77,10 @@ func meeting(title string) persist.Meeting {
 	}
 }
 
-// TestCrash kills a process that writes, again and again at another moment, and
-// demands of the same database all that was acknowledged.
+// TestCrash repeatedly kills a writing process at a random moment, and checks that the database contains every
+// acknowledged write.
 func TestCrash(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		var acknowledged []string
 		for range 6 {
 			acknowledged = append(acknowledged, killWriter(t, url)...)
@@ -90,9 +89,9 @@ func TestCrash(t *testing.T) {
 			seen := map[string]int{}
 			for _, line := range acknowledged {
 				seen[strings.Fields(line)[0]]++
-				demand(t, db, line)
+				expectStored(t, db, line)
 			}
-			demandWhole(t, db)
+			expectNoPartialWrites(t, db)
 			ok(t, db.Close())
 			if t.Failed() {
 				return
@@ -101,7 +100,7 @@ func TestCrash(t *testing.T) {
 		}
 		if strings.HasPrefix(url, "sqlite:") {
 			var verdict string
-			ok(t, raw(t, url).QueryRowContext(t.Context(), `PRAGMA integrity_check`).Scan(&verdict))
+			ok(t, openRaw(t, url).QueryRowContext(t.Context(), `PRAGMA integrity_check`).Scan(&verdict))
 			if verdict != "ok" {
 				t.Errorf("integrity: %s", verdict)
 			}
@@ -109,8 +108,7 @@ func TestCrash(t *testing.T) {
 	})
 }
 
-// killWriter starts a writer, kills it some time after a random number of
-// acknowledgements, and returns all that came.
+// killWriter starts a writer, kills it shortly after a random number of acknowledgements, and returns all of them.
 func killWriter(t *testing.T, url string) (lines []string) {
 	t.Helper()
 	child := osexec.Command(os.Args[0])
@@ -121,7 +119,7 @@ func killWriter(t *testing.T, url string) (lines []string) {
 	in := bufio.NewScanner(out)
 	for in.Scan() {
 		if strings.HasPrefix(in.Text(), "error") {
-			t.Errorf("the writer says: %s", in.Text())
+			t.Errorf("the writer failed: %s", in.Text())
 		}
 		lines = append(lines, in.Text())
 		meetings = meetings || strings.HasPrefix(in.Text(), "meeting")
@@ -135,15 +133,15 @@ func killWriter(t *testing.T, url string) (lines []string) {
 	if err := child.Wait(); err == nil || !strings.Contains(err.Error(), "killed") {
 		t.Fatalf("the writer ended: %v, %q", err, lines)
 	}
-	// Its last line may be cut off: then it is no acknowledgement.
+	// The last line may be truncated, and is then not an acknowledgement.
 	if n := len(lines) - 1; len(strings.Fields(lines[n])) < 3 {
 		lines = lines[:n]
 	}
 	return lines
 }
 
-// demand looks for what a line acknowledges.
-func demand(t *testing.T, db persist.Store, line string) {
+// expectStored checks that the write which a line acknowledges is in the database.
+func expectStored(t *testing.T, db persist.Store, line string) {
 	t.Helper()
 	f := strings.Fields(line)
 	var err error
@@ -169,7 +167,7 @@ func demand(t *testing.T, db persist.Store, line string) {
 	case "said":
 		var said []bridge.Said
 		said, err = db.History().Last(t.Context(), "chat", bridge.MaxKeepChat)
-		found := len(said) == bridge.MaxKeepChat // older ones are gone by right
+		found := len(said) == bridge.MaxKeepChat // older messages were evicted legitimately
 		for _, s := range said {
 			found = found || s.ID.String() == f[1]
 		}
@@ -184,15 +182,14 @@ func demand(t *testing.T, db persist.Store, line string) {
 	}
 }
 
-// demandWhole demands that what was under way at the end is there with all its
-// parts or not at all.
-func demandWhole(t *testing.T, db persist.Store) {
+// expectNoPartialWrites checks that interrupted writes are stored either completely or not at all.
+func expectNoPartialWrites(t *testing.T, db persist.Store) {
 	t.Helper()
 	creator := persist.Query{Viewer: persist.AccountOf("test:crash"), Attendees: 10, Limit: 100}
 	invited := persist.Query{Mail: "b@example.org", Attendees: 10, Limit: 100}
-	a, b := everything(t, db, creator), everything(t, db, invited)
+	a, b := listAll(t, db, creator), listAll(t, db, invited)
 	if len(a) != len(b) || len(a) == 0 {
-		t.Errorf("%d meetings for who made them, %d for those who are invited", len(a), len(b))
+		t.Errorf("the creator has %d meetings, the invitee %d; want the same, above 0", len(a), len(b))
 	}
 	for _, e := range a {
 		if len(e.Attendees) != 2 || e.Invited != 2 {
@@ -201,8 +198,8 @@ func demandWhole(t *testing.T, db persist.Store) {
 	}
 }
 
-// everything reads all pages of a list.
-func everything(t testing.TB, db persist.Store, q persist.Query) (all []persist.Entry) {
+// listAll reads all pages of a list.
+func listAll(t testing.TB, db persist.Store, q persist.Query) (all []persist.Entry) {
 	t.Helper()
 	for {
 		page := must(db.Meetings().List(t.Context(), q))(t)

@@ -21,25 +21,25 @@ import (
 	"dragoman/bridge"
 )
 
-// engine is all in which the two databases differ.
+// engine holds the differences between SQLite and PostgreSQL.
 type engine struct {
-	name        string
-	read, write *sql.DB         // the same one for PostgreSQL
-	snapshot    *sql.TxOptions  // of a transaction that only reads
-	forUpdate   string          // what a SELECT ends with that locks its rows
-	alone       string          // a statement that keeps other migrations out until the transaction ends
-	state       func(error) int // one of the states below
+	name          string
+	read, write   *sql.DB         // the same pool for PostgreSQL
+	snapshot      *sql.TxOptions  // options of a read-only transaction
+	forUpdate     string          // suffix of a SELECT that locks its rows
+	migrationLock string          // a statement that excludes other migrations until the transaction ends
+	state         func(error) int // maps an error to one of the classes below
 }
 
-// What a database may say.
+// Classes of database errors.
 const (
-	other    = iota
-	taken    // a key is there already
-	missing  // a reference leads nowhere
-	collided // with another transaction: try again
-	away     // it cannot be reached, or is too busy
-	full     // its disk is
-	readOnly // it takes nothing: a standby, or a disk that is mounted so
+	stateOther       = iota
+	stateDuplicate   // unique constraint violation
+	stateForeignKey  // foreign key violation
+	stateConflict    // serialization failure or deadlock; retry
+	stateUnavailable // unreachable or too busy
+	stateDiskFull    // the disk is full
+	stateReadOnly    // a standby, or a read-only file system
 )
 
 // open opens the database of a URL.
@@ -51,27 +51,26 @@ func open(text string) (engine, error) {
 	case "postgres", "postgresql":
 		return openPostgres(text)
 	}
-	return engine{}, errors.New("the URL begins neither with sqlite: nor with postgres://")
+	return engine{}, errors.New("the database URL must start with sqlite: or postgres://")
 }
 
 const (
-	readers     = 4  // connections that read a SQLite file at the same time
+	readers     = 4  // concurrent read connections to a SQLite file
 	connections = 16 // to PostgreSQL
 	idle        = 5 * time.Minute
 )
 
-// openSQLite has one connection that writes, so that writers wait in line for it
-// instead of polling for the file's lock, and a few that read what was committed
-// last, whatever is being written (write-ahead log). synchronous=FULL: a commit
-// returns when the disk has it.
+// openSQLite opens one write connection, so that writers queue for it instead of polling the file lock. A few read
+// connections see the last commit while a write is in progress (write-ahead log). With synchronous=FULL, a commit
+// returns only when it is on disk.
 func openSQLite(path string) (engine, error) {
 	if path == "" || strings.HasPrefix(path, "//") {
-		return engine{}, errors.New("a SQLite database is a file: sqlite:/var/lib/dragoman/dragoman.db")
+		return engine{}, errors.New("a SQLite URL must name a file, like sqlite:/var/lib/dragoman/dragoman.db")
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return engine{}, fmt.Errorf("sqlite: %w", err)
 	}
-	// Made here, because SQLite would let others read it.
+	// Create the file here, because SQLite would make it world-readable.
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return engine{}, fmt.Errorf("sqlite: %w", err)
@@ -86,7 +85,7 @@ func openSQLite(path string) (engine, error) {
 		}
 		return "file:" + (&url.URL{Path: path}).EscapedPath() + "?" + q.Encode()
 	}
-	e := engine{name: "sqlite", state: sqliteState, alone: `SELECT 1`}
+	e := engine{name: "sqlite", state: sqliteState, migrationLock: `SELECT 1`}
 	if e.write, err = sql.Open("sqlite", dsn()); err != nil {
 		return e, err
 	}
@@ -99,14 +98,14 @@ func openSQLite(path string) (engine, error) {
 	return e, nil
 }
 
-// begun makes sure that a file has its write-ahead log. Of several processes that open a new one
-// at once, all but one are refused without waiting, whatever busy_timeout says.
-func begun(ctx context.Context, write *sql.DB) error {
+// awaitFirstConnection connects, and retries while the database is busy. When several processes open a new SQLite
+// file concurrently, all but one fail to create the write-ahead log, regardless of busy_timeout.
+func awaitFirstConnection(ctx context.Context, write *sql.DB) error {
 	again := time.NewTicker(10 * time.Millisecond)
 	defer again.Stop()
 	for {
 		err := write.PingContext(ctx)
-		if err == nil || sqliteState(err) != away {
+		if err == nil || sqliteState(err) != stateUnavailable {
 			return err
 		}
 		select {
@@ -117,18 +116,18 @@ func begun(ctx context.Context, write *sql.DB) error {
 	}
 }
 
-// The result codes of SQLite that say more than "error" (sqlite.org/rescode.html).
+// sqliteStates classifies SQLite result codes (sqlite.org/rescode.html).
 var sqliteStates = map[int]int{
-	1555: taken, 2067: taken, // SQLITE_CONSTRAINT_PRIMARYKEY, _UNIQUE
-	787: missing,                // SQLITE_CONSTRAINT_FOREIGNKEY
-	5:   away, 6: away, 9: away, // SQLITE_BUSY, _LOCKED, _INTERRUPT
-	8: readOnly, 13: full, // SQLITE_READONLY, _FULL
+	1555: stateDuplicate, 2067: stateDuplicate, // SQLITE_CONSTRAINT_PRIMARYKEY, _UNIQUE
+	787: stateForeignKey,                                            // SQLITE_CONSTRAINT_FOREIGNKEY
+	5:   stateUnavailable, 6: stateUnavailable, 9: stateUnavailable, // SQLITE_BUSY, _LOCKED, _INTERRUPT
+	8: stateReadOnly, 13: stateDiskFull, // SQLITE_READONLY, _FULL
 }
 
 func sqliteState(err error) int {
 	e, ok := errors.AsType[*sqlite.Error](err)
 	if !ok {
-		return other
+		return stateOther
 	}
 	if s, known := sqliteStates[e.Code()]; known {
 		return s
@@ -136,12 +135,12 @@ func sqliteState(err error) int {
 	return sqliteStates[e.Code()&0xff]
 }
 
-// openPostgres makes a pool. Nobody is asked yet.
+// openPostgres creates a connection pool. It does not connect yet.
 func openPostgres(text string) (engine, error) {
 	cfg, err := pgx.ParseConfig(text)
 	if err != nil {
-		// Its text has the URL, and what of that is the password it only guesses.
-		return engine{}, errors.New("the URL is not like postgres://user:password@host:5432/database?sslmode=verify-full")
+		// The error contains the URL, and pgx can only guess which part is the password.
+		return engine{}, errors.New("invalid PostgreSQL URL: expected postgres://user:password@host:5432/database?sslmode=verify-full")
 	}
 	if cfg.ConnectTimeout == 0 {
 		cfg.ConnectTimeout = 5 * time.Second
@@ -149,12 +148,12 @@ func openPostgres(text string) (engine, error) {
 	if cfg.RuntimeParams["application_name"] == "" {
 		cfg.RuntimeParams["application_name"] = "dragoman"
 	}
-	// Poolers (PgBouncer) may give each transaction another connection, which knows no
-	// statement that was prepared on the last one. Descriptions are as good on all.
+	// A pooler (PgBouncer) may run each transaction on a different connection, which lacks the statements prepared
+	// on the previous one. Cached statement descriptions are valid on all of them.
 	if cfg.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
 		cfg.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
-	if cfg.ValidateConnect == nil { // of several hosts, the one that can be written to
+	if cfg.ValidateConnect == nil { // among several hosts, select the writable one
 		cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
 	h := stdlib.OpenDB(*cfg)
@@ -163,23 +162,23 @@ func openPostgres(text string) (engine, error) {
 	h.SetConnMaxIdleTime(idle)
 	return engine{
 		name: "postgres", read: h, write: h, state: postgresState, forUpdate: ` FOR UPDATE`,
-		snapshot: &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true},
-		alone:    `SELECT pg_advisory_xact_lock(7310579611)`, // any number that nobody else takes
+		snapshot:      &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true},
+		migrationLock: `SELECT pg_advisory_xact_lock(7310579611)`, // an arbitrary lock id that no other code uses
 	}, nil
 }
 
-// The SQLSTATEs of PostgreSQL that say more than "error" (its manual, appendix A);
-// shorter ones are classes.
+// postgresStates classifies PostgreSQL SQLSTATE codes (PostgreSQL manual, appendix A). Two-character keys are
+// whole classes.
 var postgresStates = map[string]int{
-	"23505": taken, "23503": missing, "40001": collided, "40P01": collided,
-	"53100": full, "25006": readOnly,
-	"08": away, "53": away, "57": away, "58": away,
+	"23505": stateDuplicate, "23503": stateForeignKey, "40001": stateConflict, "40P01": stateConflict,
+	"53100": stateDiskFull, "25006": stateReadOnly,
+	"08": stateUnavailable, "53": stateUnavailable, "57": stateUnavailable, "58": stateUnavailable,
 }
 
 func postgresState(err error) int {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
-		return other
+		return stateOther
 	}
 	if s, known := postgresStates[e.Code]; known {
 		return s
@@ -187,17 +186,17 @@ func postgresState(err error) int {
 	return postgresStates[e.Code[:min(2, len(e.Code))]]
 }
 
-func (e engine) collided(err error) bool { return err != nil && e.state(err) == collided }
+func (e engine) collided(err error) bool { return err != nil && e.state(err) == stateConflict }
 
-// failure gives an error of the database its code. What has a code keeps it.
-func (db *DB) failure(what string, err error) error {
+// wrapError gives a database error a bridge.Code. An error that already has one is returned unchanged.
+func (db *DB) wrapError(what string, err error) error {
 	if err == nil {
 		return nil
 	}
 	if _, ok := errors.AsType[*bridge.Error](err); ok {
 		return err
 	}
-	if c, ok := errors.AsType[changed](err); ok {
+	if c, ok := errors.AsType[callerError](err); ok {
 		return c.error
 	}
 	e := db.classify(what, err)
@@ -212,21 +211,21 @@ func (db *DB) classify(what string, err error) *bridge.Error {
 		return bridge.Errorf(bridge.NotFound, "there is no such %s", what)
 	}
 	switch db.state(err) {
-	case taken:
-		return &bridge.Error{Code: bridge.Exists, Msg: "the " + what + " exists already", Err: err}
-	case missing:
-		return &bridge.Error{Code: bridge.NotFound, Msg: "what the " + what + " belongs to does not exist", Err: err}
-	case full:
+	case stateDuplicate:
+		return &bridge.Error{Code: bridge.Exists, Msg: "the " + what + " already exists", Err: err}
+	case stateForeignKey:
+		return &bridge.Error{Code: bridge.NotFound, Msg: "the " + what + " refers to a record that does not exist", Err: err}
+	case stateDiskFull:
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "no space left on the disk of the database", Err: err}
-	case readOnly:
-		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database can only be read", Err: err}
-	case collided, away:
+	case stateReadOnly:
+		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database is read-only", Err: err}
+	case stateConflict, stateUnavailable:
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database is busy", Err: err}
 	}
 	if unreachable(err) {
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database did not answer in time", Err: err}
 	}
-	return &bridge.Error{Code: bridge.Internal, Msg: "the database has a problem", Err: err}
+	return &bridge.Error{Code: bridge.Internal, Msg: "internal database error", Err: err}
 }
 
 func unreachable(err error) bool {
@@ -244,8 +243,8 @@ func unreachable(err error) bool {
 	return false
 }
 
-// changed is an error of a caller's function: it goes back as it came.
-type changed struct{ error }
+// callerError wraps an error from a caller's change function, which is returned unchanged.
+type callerError struct{ error }
 
 // Unwrap returns the caller's error.
-func (c changed) Unwrap() error { return c.error }
+func (c callerError) Unwrap() error { return c.error }

@@ -22,8 +22,7 @@ func sqliteEngine(t *testing.T) engine {
 	return e
 }
 
-// An acknowledged write is on the disk, and readers do not wait for writers: that
-// is what these settings are for.
+// These settings ensure that an acknowledged write is on disk and that readers do not wait for writers.
 func TestSettingsOfSQLite(t *testing.T) {
 	e := sqliteEngine(t)
 	for name, h := range map[string]*sql.DB{"write": e.write, "read": e.read} {
@@ -38,14 +37,14 @@ func TestSettingsOfSQLite(t *testing.T) {
 		}
 	}
 	if _, err := e.read.ExecContext(t.Context(), "CREATE TABLE x (y TEXT)"); err == nil {
-		t.Error("who reads can write")
+		t.Error("the read connection can write")
 	}
 }
 
 func tables(t *testing.T, e engine) string {
 	t.Helper()
 	var all []string
-	err := within(t.Context(), e.read, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
+	err := runTx(t.Context(), e.read, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
 		all, err = collect(ctx, tx, func(r row) (s string, err error) { return s, r.Scan(&s) },
 			`SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name`)
 		return err
@@ -58,19 +57,19 @@ func tables(t *testing.T, e engine) string {
 
 func TestMigrate(t *testing.T) {
 	e := sqliteEngine(t)
-	one, two := step{1, "0001_a.sql", "CREATE TABLE a (x TEXT)"}, step{2, "0002_b.sql", "CREATE TABLE b (x TEXT); CREATE TABLE c (x TEXT)"}
+	one, two := migration{1, "0001_a.sql", "CREATE TABLE a (x TEXT)"}, migration{2, "0002_b.sql", "CREATE TABLE b (x TEXT); CREATE TABLE c (x TEXT)"}
 	for _, r := range []struct {
-		all     []step
+		all     []migration
 		applied string
 		err     string
 		tables  string
 	}{
-		{[]step{one}, "[0001_a.sql]", "", "a migrations"},
-		{[]step{one}, "[]", "", "a migrations"},
-		{[]step{one, {2, "0002_bad.sql", "CREATE TABLE b (x TEXT); CREATE TABLE a (x TEXT)"}}, "[]", "0002_bad.sql: ", "a migrations"},
-		{[]step{one, two}, "[0002_b.sql]", "", "a b c migrations"},
-		{[]step{one}, "[]", "step 2, which this program does not know", "a b c migrations"},
-		{[]step{{1, "0001_a.sql", "CREATE TABLE a (x BIGINT)"}, two}, "[]", "another 0001_a.sql", "a b c migrations"},
+		{[]migration{one}, "[0001_a.sql]", "", "a migrations"},
+		{[]migration{one}, "[]", "", "a migrations"},
+		{[]migration{one, {2, "0002_bad.sql", "CREATE TABLE b (x TEXT); CREATE TABLE a (x TEXT)"}}, "[]", "0002_bad.sql: ", "a migrations"},
+		{[]migration{one, two}, "[0002_b.sql]", "", "a b c migrations"},
+		{[]migration{one}, "[]", "unknown migration 2", "a b c migrations"},
+		{[]migration{{1, "0001_a.sql", "CREATE TABLE a (x BIGINT)"}, two}, "[]", "0001_a.sql in the database differs", "a b c migrations"},
 	} {
 		applied, err := migrate(t.Context(), e, r.all)
 		if fmt.Sprint(applied) != r.applied || (err == nil) != (r.err == "") || err != nil && !strings.Contains(err.Error(), r.err) {
@@ -82,10 +81,10 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-func TestStepsAreInOrder(t *testing.T) {
-	all := steps()
+func TestMigrationsAreInOrder(t *testing.T) {
+	all := loadMigrations()
 	if len(all) == 0 {
-		t.Fatal("there are none")
+		t.Fatal("there are no migrations")
 	}
 	for i, s := range all {
 		if s.number != int64(i+1) || !strings.HasPrefix(s.name, fmt.Sprintf("%04d_", i+1)) || s.text == "" {
@@ -94,43 +93,43 @@ func TestStepsAreInOrder(t *testing.T) {
 	}
 }
 
-func TestSeal(t *testing.T) {
-	s, err := newSealer("sixteen bytes it is")
+func TestEncrypter(t *testing.T) {
+	s, err := newEncrypter("sixteen bytes it is")
 	if err != nil {
 		t.Fatal(err)
 	}
-	other, err := newSealer("sixteen bytes they are")
+	other, err := newEncrypter("sixteen bytes they are")
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, b := s.close("here", []byte("secret")), s.close("here", []byte("secret"))
+	a, b := s.encrypt("here", []byte("secret")), s.encrypt("here", []byte("secret"))
 	if a == b || strings.Contains(a, "secret") {
 		t.Errorf("%s, %s", a, b)
 	}
-	if got, err := s.open("here", a); string(got) != "secret" || err != nil {
+	if got, err := s.decrypt("here", a); string(got) != "secret" || err != nil {
 		t.Errorf("%q, %v", got, err)
 	}
 	for name, r := range map[string]func() ([]byte, error){
-		"elsewhere":   func() ([]byte, error) { return s.open("there", a) },
-		"another key": func() ([]byte, error) { return other.open("here", a) },
-		"changed":     func() ([]byte, error) { return s.open("here", a[:len(a)-2]+"AA") },
-		"cut":         func() ([]byte, error) { return s.open("here", a[:8]) },
-		"no form":     func() ([]byte, error) { return s.open("here", a[2:]) },
-		"empty":       func() ([]byte, error) { return s.open("here", "") },
+		"elsewhere":   func() ([]byte, error) { return s.decrypt("there", a) },
+		"another key": func() ([]byte, error) { return other.decrypt("here", a) },
+		"changed":     func() ([]byte, error) { return s.decrypt("here", a[:len(a)-2]+"AA") },
+		"cut":         func() ([]byte, error) { return s.decrypt("here", a[:8]) },
+		"no form":     func() ([]byte, error) { return s.decrypt("here", a[2:]) },
+		"empty":       func() ([]byte, error) { return s.decrypt("here", "") },
 	} {
-		if got, err := r(); !errors.Is(err, errSeal) || got != nil {
+		if got, err := r(); !errors.Is(err, errDecrypt) || got != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
 	if again := s.hash("x"); again != s.hash("x") || s.hash("x") == s.hash("y") || s.hash("x") == other.hash("x") {
-		t.Error("a hash depends on the key and on what is hashed, and on nothing else")
+		t.Error("the hash must depend on the key and the input, and on nothing else")
 	}
 }
 
-// Lists and lookups walk along an index: nothing looks at a whole table.
-func TestPlans(t *testing.T) {
+// Lists and lookups use an index; no query scans a whole table.
+func TestQueryPlansUseIndexes(t *testing.T) {
 	e := sqliteEngine(t)
-	if _, err := migrate(t.Context(), e, steps()); err != nil {
+	if _, err := migrate(t.Context(), e, loadMigrations()); err != nil {
 		t.Fatal(err)
 	}
 	list := func(q persist.Query) string {
@@ -140,11 +139,11 @@ func TestPlans(t *testing.T) {
 		}
 		return text
 	}
-	cursor := position{1, 2, persist.NewMeetingID().String()}.String()
+	next := cursor{1, 2, persist.NewMeetingID().String()}.String()
 	yes := true
 	for name, query := range map[string]string{
 		"list":          list(persist.Query{}),
-		"list by mail":  list(persist.Query{Mail: "a@b", After: cursor, Adhoc: &yes, Favorites: true}),
+		"list by mail":  list(persist.Query{Mail: "a@b", After: next, Adhoc: &yes, Favorites: true}),
 		"meeting":       `SELECT ` + meetingColumns + ` FROM ` + meetingTables + ` WHERE meetings.id = $1`,
 		"of a room":     `SELECT ` + meetingColumns + ` FROM ` + meetingTables + ` WHERE meetings.room = $1 AND series IS NULL ORDER BY meetings.created, meetings.id LIMIT 1`,
 		"exceptions":    `SELECT ` + meetingColumns + ` FROM ` + meetingTables + ` WHERE series = $1 ORDER BY occurrence`,
@@ -157,7 +156,7 @@ func TestPlans(t *testing.T) {
 	} {
 		var plan []string
 		args := make([]any, strings.Count(query, "$"))
-		err := within(t.Context(), e.read, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
+		err := runTx(t.Context(), e.read, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
 			plan, err = collect(ctx, tx, func(r row) (s string, err error) { var a, b, c int; return s, r.Scan(&a, &b, &c, &s) },
 				`EXPLAIN QUERY PLAN `+query, args...)
 			return err

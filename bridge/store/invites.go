@@ -14,27 +14,27 @@ type invites struct{ *DB }
 const inviteColumns = `code, room, creator, created, updated_by, updated, expires, active`
 
 func scanInvite(r row) (i persist.Invite, err error) {
-	err = r.Scan(ident{&i.Code}, &i.Room, ident{&i.Creator}, moment{&i.Created}, ident{&i.UpdatedBy}, moment{&i.Updated}, moment{&i.Expires}, &i.Active)
+	err = r.Scan(idScanner{&i.Code}, &i.Room, idScanner{&i.Creator}, timeScanner{&i.Created}, idScanner{&i.UpdatedBy}, timeScanner{&i.Updated}, timeScanner{&i.Expires}, &i.Active)
 	return i, err
 }
 
 // Create implements persist.Invites.
 func (s invites) Create(ctx context.Context, i persist.Invite) error {
-	if i.Code.IsZero() || plain(string(i.Room)) != nil {
-		return bridge.Errorf(bridge.BadRequest, "an invite has a code and a room")
+	if i.Code.IsZero() || checkText(string(i.Room)) != nil {
+		return bridge.Errorf(bridge.BadRequest, "an invite requires a code and a valid room")
 	}
-	i.Created, i.Updated = dates(i.Created, i.Updated)
-	return s.writing(ctx, "invite", func(ctx context.Context, tx *sql.Tx) error {
+	i.Created, i.Updated = defaultDates(i.Created, i.Updated)
+	return s.writeTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `INSERT INTO invites (`+inviteColumns+`) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
-			text(i.Code), string(i.Room), text(i.Creator), micro(i.Created), text(i.UpdatedBy), micro(i.Updated), micro(i.Expires), i.Active)
+			idText(i.Code), string(i.Room), idText(i.Creator), toMicros(i.Created), idText(i.UpdatedBy), toMicros(i.Updated), toMicros(i.Expires), i.Active)
 		return err
 	})
 }
 
 // Get implements persist.Invites.
 func (s invites) Get(ctx context.Context, code persist.InviteCode) (i persist.Invite, err error) {
-	err = s.reading(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
-		i, err = scanInvite(tx.QueryRowContext(ctx, `SELECT `+inviteColumns+` FROM invites WHERE code = $1`, text(code)))
+	err = s.readTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
+		i, err = scanInvite(tx.QueryRowContext(ctx, `SELECT `+inviteColumns+` FROM invites WHERE code = $1`, idText(code)))
 		return err
 	})
 	return i, err
@@ -42,15 +42,15 @@ func (s invites) Get(ctx context.Context, code persist.InviteCode) (i persist.In
 
 // List implements persist.Invites.
 func (s invites) List(ctx context.Context, room bridge.RoomID, offset, limit int) (found []persist.Invite, all int, err error) {
-	if plain(string(room)) != nil {
+	if checkText(string(room)) != nil {
 		return nil, 0, nil
 	}
-	err = s.reading(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
 		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM invites WHERE room = $1`, string(room)); err != nil {
 			return err
 		}
 		found, err = collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE room = $1
-			ORDER BY created, code LIMIT $2 OFFSET $3`, string(room), most(limit, maxPage, maxPage), max(0, offset))
+			ORDER BY created, code LIMIT $2 OFFSET $3`, string(room), clampLimit(limit, maxPage, maxPage), max(0, offset))
 		return err
 	})
 	return found, all, err
@@ -58,18 +58,18 @@ func (s invites) List(ctx context.Context, room bridge.RoomID, offset, limit int
 
 // Change implements persist.Invites.
 func (s invites) Change(ctx context.Context, code persist.InviteCode, change func(*persist.Invite) error) (i persist.Invite, err error) {
-	err = s.writing(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
-		i, err = scanInvite(tx.QueryRowContext(ctx, `SELECT `+inviteColumns+` FROM invites WHERE code = $1`+s.forUpdate, text(code)))
+	err = s.writeTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
+		i, err = scanInvite(tx.QueryRowContext(ctx, `SELECT `+inviteColumns+` FROM invites WHERE code = $1`+s.forUpdate, idText(code)))
 		if err != nil {
 			return err
 		}
 		was := i
 		if err := change(&i); err != nil {
-			return changed{err}
+			return callerError{err}
 		}
 		i.Code, i.Room, i.Creator, i.Created = was.Code, was.Room, was.Creator, was.Created
 		_, err = tx.ExecContext(ctx, `UPDATE invites SET updated_by = $1, updated = $2, expires = $3, active = $4 WHERE code = $5`,
-			text(i.UpdatedBy), micro(i.Updated), micro(i.Expires), i.Active, text(code))
+			idText(i.UpdatedBy), toMicros(i.Updated), toMicros(i.Expires), i.Active, idText(code))
 		return err
 	})
 	return i, err

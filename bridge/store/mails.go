@@ -14,10 +14,10 @@ import (
 // mails implements persist.Mails.
 type mails struct{ *DB }
 
-// Mails returns the mail that waits.
+// Mails returns the mail queue.
 func (db *DB) Mails() persist.Mails { return mails{db} }
 
-// mailBody is what of a mail is the same for all whom it is sent to, as it is stored.
+// mailBody is the stored part of a mail that is the same for all recipients.
 type mailBody struct {
 	ReplyTo  contact `json:"reply_to,omitzero"`
 	Subject  string  `json:"subject,omitempty"`
@@ -30,23 +30,23 @@ func bodyOfMail(m persist.Mail) mailBody {
 	return mailBody{ReplyTo: contact(m.ReplyTo), Subject: m.Subject, Text: m.Text, Calendar: m.Calendar, Method: m.Method}
 }
 
-// share is the part of all mail that waits which one sender may have: one of so many.
-const share = 4
+// senderShare limits one sender to 1/senderShare of the queue.
+const senderShare = 4
 
 // Put implements persist.Mails.
 func (s mails) Put(ctx context.Context, holder string, hold time.Duration, letters []persist.QueuedMail, most int) error {
-	return s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		now, err := s.clock(ctx, tx)
+	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		now, err := s.nowMicros(ctx, tx)
 		if err != nil {
 			return err
 		}
-		if err := room(ctx, tx, letters, most); err != nil {
+		if err := checkQueueCapacity(ctx, tx, letters, most); err != nil {
 			return err
 		}
 		bodies := map[mailBody]string{}
 		var texts, rows [][]any
 		for _, l := range letters {
-			if err := plain(l.ID, l.To.Name, l.To.Mail); err != nil {
+			if err := checkText(l.ID, l.To.Name, l.To.Mail); err != nil {
 				return err
 			}
 			body := bodyOfMail(l.Mail)
@@ -60,7 +60,7 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 				bodies[body] = id
 				texts = append(texts, []any{id, encoded})
 			}
-			rows = append(rows, []any{l.ID, id, text(l.Sender), l.To.Name, l.To.Mail, micro(l.Written), now, now + hold.Microseconds(), holder, l.Tries})
+			rows = append(rows, []any{l.ID, id, idText(l.Sender), l.To.Name, l.To.Mail, toMicros(l.Written), now, now + hold.Microseconds(), holder, l.Tries})
 		}
 		if err := insert(ctx, tx, `INSERT INTO mails (id, body) VALUES `, texts); err != nil {
 			return err
@@ -69,11 +69,11 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 	})
 }
 
-// room refuses letters for which there is none.
-func room(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, most int) error {
+// checkQueueCapacity returns TooMany if the mails exceed the queue's limit or a sender's share.
+func checkQueueCapacity(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, most int) error {
 	all, err := count(ctx, tx, `SELECT COUNT(*) FROM letters`)
 	if err == nil && all+len(letters) > most {
-		err = bridge.Errorf(bridge.TooMany, "too much mail waits already")
+		err = bridge.Errorf(bridge.TooMany, "the mail queue is full")
 	}
 	if err != nil {
 		return err
@@ -84,9 +84,9 @@ func room(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, most in
 	}
 	delete(more, persist.AccountID{})
 	for sender, n := range more {
-		theirs, err := count(ctx, tx, `SELECT COUNT(*) FROM letters WHERE sender = $1`, text(sender))
-		if err == nil && theirs > 0 && theirs+n > most/share {
-			err = bridge.Errorf(bridge.TooMany, "too much mail of yours waits already")
+		theirs, err := count(ctx, tx, `SELECT COUNT(*) FROM letters WHERE sender = $1`, idText(sender))
+		if err == nil && theirs > 0 && theirs+n > most/senderShare {
+			err = bridge.Errorf(bridge.TooMany, "you have too many mails in the queue")
 		}
 		if err != nil {
 			return err
@@ -97,8 +97,8 @@ func room(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, most in
 
 // Take implements persist.Mails.
 func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limit int) (due []persist.QueuedMail, all persist.Backlog, err error) {
-	err = s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		now, err := s.clock(ctx, tx)
+	err = s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		now, err := s.nowMicros(ctx, tx)
 		if err != nil {
 			return err
 		}
@@ -107,11 +107,11 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 		if all.Next = max(0, time.Duration(first-now)*time.Microsecond); err != nil || all.Letters == 0 || all.Next > 0 {
 			return err
 		}
-		var of []string // which mail each letter is
+		var of []string // the body id of each queued mail
 		due, err = collect(ctx, tx, func(r row) (l persist.QueuedMail, err error) {
 			var mail string
 			var queued int64
-			err = r.Scan(&l.ID, &mail, ident{&l.Sender}, &l.To.Name, &l.To.Mail, moment{&l.Written}, &queued, &l.Tries)
+			err = r.Scan(&l.ID, &mail, idScanner{&l.Sender}, &l.To.Name, &l.To.Mail, timeScanner{&l.Written}, &queued, &l.Tries)
 			l.Age = time.Duration(now-queued) * time.Microsecond
 			of = append(of, mail)
 			return l, err
@@ -126,13 +126,13 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 	return due, all, err
 }
 
-// readMails adds to letters what their mails say; of tells which mail each is.
+// readMails loads the bodies of queued mails; of holds the body id of each.
 func readMails(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, of []string) error {
 	read := map[string]mailBody{}
 	for i := range letters {
 		b, known := read[of[i]]
 		if !known {
-			if err := tx.QueryRowContext(ctx, `SELECT body FROM mails WHERE id = $1`, of[i]).Scan(document{&b}); err != nil {
+			if err := tx.QueryRowContext(ctx, `SELECT body FROM mails WHERE id = $1`, of[i]).Scan(jsonScanner{&b}); err != nil {
 				return err
 			}
 			read[of[i]] = b
@@ -145,18 +145,18 @@ func readMails(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, of
 
 // Hold implements persist.Mails.
 func (s mails) Hold(ctx context.Context, holder string, hold time.Duration) error {
-	return s.due(ctx, hold, `UPDATE letters SET due = $1 WHERE holder = $2`, holder)
+	return s.setDue(ctx, hold, `UPDATE letters SET due = $1 WHERE holder = $2`, holder)
 }
 
-// Later implements persist.Mails. Nobody holds the letter any more.
+// Later implements persist.Mails. It releases the mail's lease.
 func (s mails) Later(ctx context.Context, id string, pause time.Duration) error {
-	return s.due(ctx, pause, `UPDATE letters SET due = $1, holder = '', tries = tries + 1 WHERE id = $2`, id)
+	return s.setDue(ctx, pause, `UPDATE letters SET due = $1, holder = '', tries = tries + 1 WHERE id = $2`, id)
 }
 
-// due runs a statement that is given a time from now.
-func (s mails) due(ctx context.Context, in time.Duration, statement, arg string) error {
-	return s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		now, err := s.clock(ctx, tx)
+// setDue runs a statement whose first parameter is the current time plus in.
+func (s mails) setDue(ctx context.Context, in time.Duration, statement, arg string) error {
+	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		now, err := s.nowMicros(ctx, tx)
 		if err != nil {
 			return err
 		}
@@ -165,9 +165,9 @@ func (s mails) due(ctx context.Context, in time.Duration, statement, arg string)
 	})
 }
 
-// Drop implements persist.Mails. What a mail says goes with its last letter.
+// Drop implements persist.Mails. A body is deleted with its last queued mail.
 func (s mails) Drop(ctx context.Context, id string) error {
-	return s.writing(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
 		var mail string
 		err := tx.QueryRowContext(ctx, `SELECT id FROM mails WHERE id = (SELECT mail FROM letters WHERE id = $1)`+s.forUpdate, id).Scan(&mail)
 		if errors.Is(err, sql.ErrNoRows) {

@@ -12,7 +12,7 @@ import (
 	"dragoman/bridge/store"
 )
 
-// letters are mails of one text to some people.
+// letters returns n mails with the same body and different recipients.
 func letters(sender bridge.UserID, from, n int) (all []persist.QueuedMail) {
 	for i := range n {
 		all = append(all, persist.QueuedMail{
@@ -23,15 +23,14 @@ func letters(sender bridge.UserID, from, n int) (all []persist.QueuedMail) {
 	return all
 }
 
-// TestMails: a letter is one holder's at a time, and what many are told is kept once,
-// for as long as one of them waits.
+// A mail has one lease holder at a time. A shared body is stored once, until its last mail is dropped.
 func TestMails(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		db := open(t, url)
 		m, ctx := db.Mails(), t.Context()
 		ok(t, m.Put(ctx, "a", time.Hour, letters("ann", 0, 3), 100))
 		if got, all, err := m.Take(ctx, "b", time.Hour, 10); len(got) != 0 || all.Letters != 3 || err != nil {
-			t.Errorf("what another one holds: %d of %+v, %v", len(got), all, err)
+			t.Errorf("Take returned %d leased mails; backlog %+v, %v", len(got), all, err)
 		}
 		ok(t, m.Hold(ctx, "a", 0))
 		got, all, err := m.Take(ctx, "b", time.Hour, 2)
@@ -42,7 +41,7 @@ func TestMails(t *testing.T) {
 		if l.Subject != "Plans" || l.Text != "Come." || l.To.Name != `65" screen` || !l.Written.Equal(noon) || l.Age < 0 || l.Age > time.Minute || l.Tries != 0 {
 			t.Errorf("%+v", l)
 		}
-		ok(t, m.Hold(ctx, "a", time.Hour)) // b has the two by now
+		ok(t, m.Hold(ctx, "a", time.Hour)) // b now holds two of them
 		ok(t, m.Later(ctx, l.ID, 0))
 		if again, _, err := m.Take(ctx, "c", time.Hour, 10); len(again) != 1 || again[0].ID != l.ID || again[0].Tries != 1 || err != nil {
 			t.Errorf("tried again: %+v, %v", again, err)
@@ -60,11 +59,11 @@ func TestMails(t *testing.T) {
 	})
 }
 
-// TestMailsAreBounded: neither all nor one sender may have more than a part.
+// The whole queue and each sender's share are limited.
 func TestMailsAreBounded(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		m, ctx := db.Mails(), t.Context()
-		ok(t, m.Put(ctx, "a", 0, letters("ann", 0, 30), 100)) // one large meeting is one
+		ok(t, m.Put(ctx, "a", 0, letters("ann", 0, 30), 100)) // a sender's first batch may exceed its share
 		fails(t, bridge.TooMany, m.Put(ctx, "a", 0, letters("ann", 30, 1), 100))
 		ok(t, m.Put(ctx, "a", 0, letters("bob", 0, 20), 100))
 		ok(t, m.Put(ctx, "a", 0, letters("", 0, 50), 100))
@@ -77,14 +76,14 @@ func TestMailsAreBounded(t *testing.T) {
 
 func rowsOf(t testing.TB, url, table string) (n int) {
 	t.Helper()
-	ok(t, raw(t, url).QueryRowContext(t.Context(), `SELECT COUNT(*) FROM `+table).Scan(&n))
+	ok(t, openRaw(t, url).QueryRowContext(t.Context(), `SELECT COUNT(*) FROM `+table).Scan(&n))
 	return n
 }
 
-// TestReleasedStore: a store that the first released build has left is opened whole.
+// A database written by the first release opens with all its data.
 func TestReleasedStore(t *testing.T) {
 	text := must(os.ReadFile("testdata/released.sql"))(t)
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		if path, is := strings.CutPrefix(url, "sqlite:"); is {
 			ok(t, os.MkdirAll(path[:strings.LastIndexByte(path, '/')], 0o700))
 		}

@@ -13,7 +13,7 @@ import (
 // meetings implements persist.Meetings.
 type meetings struct{ *DB }
 
-// body is what of a meeting no query asks for, as it is stored. Names stay.
+// body is the stored form of the meeting fields that no query filters by. The JSON names must not change.
 type body struct {
 	Title      string            `json:"title,omitempty"`
 	About      string            `json:"about,omitempty"`
@@ -32,13 +32,13 @@ type body struct {
 	Attrs      map[string]string `json:"attrs,omitempty"`
 }
 
-// contact is persist.Contact as it is stored.
+// contact is the stored form of persist.Contact.
 type contact struct {
 	Name string `json:"name,omitempty"`
 	Mail string `json:"mail,omitempty"`
 }
 
-// zoned is persist.Moment as it is stored.
+// zoned is the stored form of persist.Moment.
 type zoned struct {
 	At   time.Time `json:"at,omitzero"`
 	Zone string    `json:"zone,omitempty"`
@@ -47,8 +47,8 @@ type zoned struct {
 func bodyOf(m *persist.Meeting) body {
 	return body{
 		Title: m.Title, About: m.About, Organizer: contact(m.Organizer), Timeless: m.Timeless, AllDay: m.AllDay,
-		Starts: utc(m.Starts), Ends: utc(m.Ends), Recurrence: m.Recurrence, LastEnds: whole(m.LastEnds), Adhoc: m.Adhoc,
-		Cancelled: m.Cancelled, Sequence: m.Sequence, UpdatedBy: m.UpdatedBy, Updated: whole(m.Updated), Attrs: m.Attrs,
+		Starts: utc(m.Starts), Ends: utc(m.Ends), Recurrence: m.Recurrence, LastEnds: truncateTime(m.LastEnds), Adhoc: m.Adhoc,
+		Cancelled: m.Cancelled, Sequence: m.Sequence, UpdatedBy: m.UpdatedBy, Updated: truncateTime(m.Updated), Attrs: m.Attrs,
 	}
 }
 
@@ -59,64 +59,64 @@ func (b body) to(m *persist.Meeting) {
 	m.UpdatedBy, m.Updated, m.Attrs = b.UpdatedBy, b.Updated, b.Attrs
 }
 
-// whole is a time as the columns have it, for those in JSON.
-func whole(t time.Time) time.Time { return t.UTC().Truncate(time.Microsecond) }
+// truncateTime gives a time in JSON the precision and the zone of the time columns.
+func truncateTime(t time.Time) time.Time { return t.UTC().Truncate(time.Microsecond) }
 
-func utc(m persist.Moment) zoned { return zoned{whole(m.At), m.Zone} }
+func utc(m persist.Moment) zoned { return zoned{truncateTime(m.At), m.Zone} }
 
 const meetingColumns = `meetings.id, meetings.series, meetings.occurrence, meetings.creator, meetings.created,
 	meetings.invited, meetings.body, ` + roomColumns
 
 const meetingTables = `meetings JOIN rooms ON rooms.id = meetings.room`
 
-// scanMeeting scans a meeting without attendees, and what else was selected.
+// scanMeeting scans a meeting without attendees, followed by any further selected columns.
 func (db *DB) scanMeeting(r row, more ...any) (m persist.Meeting, err error) {
 	var b body
 	var in roomScan
 	if err := r.Scan(slices.Concat([]any{
-		ident{&m.ID}, ident{&m.Series}, moment{&m.Occurrence}, ident{&m.Creator}, moment{&m.Created}, &m.Invited, document{&b},
+		idScanner{&m.ID}, idScanner{&m.Series}, timeScanner{&m.Occurrence}, idScanner{&m.Creator}, timeScanner{&m.Created}, &m.Invited, jsonScanner{&b},
 	}, in.columns(), more)...); err != nil {
 		return m, err
 	}
 	b.to(&m)
-	m.Room, err = in.room(db.seal)
+	m.Room, err = in.room(db.crypt)
 	return m, err
 }
 
-// checkMeeting refuses what cannot be stored, or not be found again.
+// checkMeeting refuses a meeting that cannot be stored or could not be found again.
 func checkMeeting(m *persist.Meeting) error {
 	switch {
 	case m.ID.IsZero():
-		return bridge.Errorf(bridge.BadRequest, "a meeting has an id")
+		return bridge.Errorf(bridge.BadRequest, "the meeting has no id")
 	case len(m.Attendees) > persist.MaxAttendees:
-		return bridge.Errorf(bridge.BadRequest, "a meeting has at most %d attendees", persist.MaxAttendees)
+		return bridge.Errorf(bridge.BadRequest, "a meeting may have at most %d attendees", persist.MaxAttendees)
 	case len(m.Recurrence) > persist.MaxRecurrence:
-		return bridge.Errorf(bridge.BadRequest, "a meeting has at most %d rules of recurrence", persist.MaxRecurrence)
+		return bridge.Errorf(bridge.BadRequest, "a meeting may have at most %d recurrence rules", persist.MaxRecurrence)
 	}
 	if err := checkTimes(m); err != nil {
 		return err
 	}
 	for _, a := range m.Attendees {
-		if err := plain(a.Name, a.Mail); err != nil {
+		if err := checkText(a.Name, a.Mail); err != nil {
 			return err
 		}
 		if a.Account.IsZero() && mailKey(a.Mail) == "" && a.Name == "" {
-			return bridge.Errorf(bridge.BadRequest, "an attendee is somebody")
+			return bridge.Errorf(bridge.BadRequest, "an attendee requires an account, an email address or a name")
 		}
 	}
-	if err := small(m.Attrs); err != nil {
+	if err := checkAttrs(m.Attrs); err != nil {
 		return err
 	}
-	return plain(append(slices.Clone(m.Recurrence), m.Title, m.About, m.Organizer.Name, m.Organizer.Mail, m.Starts.Zone, m.Ends.Zone)...)
+	return checkText(append(slices.Clone(m.Recurrence), m.Title, m.About, m.Organizer.Name, m.Organizer.Mail, m.Starts.Zone, m.Ends.Zone)...)
 }
 
 func checkTimes(m *persist.Meeting) error {
 	timed := !m.Starts.At.IsZero() || !m.Ends.At.IsZero() || len(m.Recurrence) > 0
 	switch {
 	case m.Timeless && timed:
-		return bridge.Errorf(bridge.BadRequest, "a meeting at no particular time has neither start nor end nor recurrence")
+		return bridge.Errorf(bridge.BadRequest, "a meeting without a fixed time cannot have a start, an end or a recurrence")
 	case !m.Timeless && (m.Starts.At.IsZero() || m.Ends.At.Before(m.Starts.At)):
-		return bridge.Errorf(bridge.BadRequest, "a meeting ends after it begins")
+		return bridge.Errorf(bridge.BadRequest, "a meeting requires a start time and must not end before it")
 	}
 	return nil
 }
@@ -126,19 +126,19 @@ func (s meetings) Create(ctx context.Context, m persist.Meeting) error {
 	if err := checkMeeting(&m); err != nil {
 		return err
 	}
-	m.Created, m.Updated = dates(m.Created, m.Updated)
+	m.Created, m.Updated = defaultDates(m.Created, m.Updated)
 	stored, err := encode(bodyOf(&m))
 	if err != nil {
-		return s.failure("meeting", err)
+		return s.wrapError("meeting", err)
 	}
-	series := sql.NullString{String: text(m.Series), Valid: !m.Series.IsZero()}
-	return s.writing(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
-		if _, err := s.newRoom(ctx, tx, m.Room); err != nil {
+	series := sql.NullString{String: idText(m.Series), Valid: !m.Series.IsZero()}
+	return s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
+		if _, err := s.insertRoom(ctx, tx, m.Room); err != nil {
 			return err
 		}
 		if _, err := tx.ExecContext(ctx, `INSERT INTO meetings (id, room, series, occurrence, creator, created, invited, body)
-			VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`, text(m.ID), string(m.Room.Spec.ID), series, micro(m.Occurrence),
-			text(m.Creator), micro(m.Created), len(m.Attendees), stored); err != nil {
+			VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`, idText(m.ID), string(m.Room.Spec.ID), series, toMicros(m.Occurrence),
+			idText(m.Creator), toMicros(m.Created), len(m.Attendees), stored); err != nil {
 			return err
 		}
 		if err := writeAttendees(ctx, tx, &m); err != nil {
@@ -150,19 +150,19 @@ func (s meetings) Create(ctx context.Context, m persist.Meeting) error {
 
 // Get implements persist.Meetings.
 func (s meetings) Get(ctx context.Context, id persist.MeetingID, viewer persist.AccountID) (persist.Entry, error) {
-	return s.one(ctx, viewer, `WHERE meetings.id = $1`, text(id))
+	return s.one(ctx, viewer, `WHERE meetings.id = $1`, idText(id))
 }
 
 // OfRoom implements persist.Meetings.
 func (s meetings) OfRoom(ctx context.Context, room bridge.RoomID, viewer persist.AccountID) (persist.Entry, error) {
-	if plain(string(room)) != nil {
+	if checkText(string(room)) != nil {
 		return persist.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such meeting")
 	}
 	return s.one(ctx, viewer, `WHERE meetings.room = $1 AND series IS NULL ORDER BY meetings.created, meetings.id LIMIT 1`, string(room))
 }
 
 func (s meetings) one(ctx context.Context, viewer persist.AccountID, where string, arg any) (e persist.Entry, err error) {
-	err = s.reading(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
 		e = persist.Entry{}
 		if e.Meeting, err = s.scanMeeting(tx.QueryRowContext(ctx, `SELECT `+meetingColumns+` FROM `+meetingTables+` `+where, arg)); err != nil {
 			return err
@@ -176,7 +176,7 @@ func (s meetings) one(ctx context.Context, viewer persist.AccountID, where strin
 		if e.Creator == viewer {
 			e.Involved, e.Answer = true, persist.Accepted
 		}
-		n, err := count(ctx, tx, `SELECT COUNT(*) FROM favorites WHERE account = $1 AND meeting = $2`, text(viewer), text(e.ID))
+		n, err := count(ctx, tx, `SELECT COUNT(*) FROM favorites WHERE account = $1 AND meeting = $2`, idText(viewer), idText(e.ID))
 		e.Favorite = n > 0
 		return err
 	})
@@ -185,9 +185,9 @@ func (s meetings) one(ctx context.Context, viewer persist.AccountID, where strin
 
 // Exceptions implements persist.Meetings.
 func (s meetings) Exceptions(ctx context.Context, series persist.MeetingID) (found []persist.Meeting, err error) {
-	err = s.reading(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
 		found, err = collect(ctx, tx, func(r row) (persist.Meeting, error) { return s.scanMeeting(r) },
-			`SELECT `+meetingColumns+` FROM `+meetingTables+` WHERE series = $1 ORDER BY occurrence`, text(series))
+			`SELECT `+meetingColumns+` FROM `+meetingTables+` WHERE series = $1 ORDER BY occurrence`, idText(series))
 		if err != nil {
 			return err
 		}
@@ -200,10 +200,10 @@ func (s meetings) Exceptions(ctx context.Context, series persist.MeetingID) (fou
 	return found, err
 }
 
-// Change implements persist.Meetings. The room's row is locked before the
-// meeting's, as deleting a room does it.
+// Change implements persist.Meetings. It locks the room's row before the meeting's, in the same order as deleting
+// a room.
 func (s meetings) Change(ctx context.Context, id persist.MeetingID, change func(*persist.Meeting) error) (m persist.Meeting, err error) {
-	err = s.writing(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
+	err = s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
 		was, err := s.lock(ctx, tx, id)
 		if err != nil {
 			return err
@@ -211,7 +211,7 @@ func (s meetings) Change(ctx context.Context, id persist.MeetingID, change func(
 		m = was
 		m.Attendees = slices.Clone(was.Attendees)
 		if err := change(&m); err != nil {
-			return changed{err}
+			return callerError{err}
 		}
 		m.ID, m.Creator, m.Created, m.Series, m.Occurrence = was.ID, was.Creator, was.Created, was.Series, was.Occurrence
 		m.Room.Spec.ID, m.Room.Creator, m.Room.Created = was.Room.Spec.ID, was.Room.Creator, was.Room.Created
@@ -221,16 +221,16 @@ func (s meetings) Change(ctx context.Context, id persist.MeetingID, change func(
 	return m, err
 }
 
-// lock returns a meeting that nobody else changes until the transaction ends.
+// lock returns a meeting and locks it until the transaction ends.
 func (s meetings) lock(ctx context.Context, tx *sql.Tx, id persist.MeetingID) (m persist.Meeting, err error) {
 	var room bridge.RoomID
-	if err := tx.QueryRowContext(ctx, `SELECT room FROM meetings WHERE id = $1`, text(id)).Scan(&room); err != nil {
+	if err := tx.QueryRowContext(ctx, `SELECT room FROM meetings WHERE id = $1`, idText(id)).Scan(&room); err != nil {
 		return m, err
 	}
 	if _, err := s.lockRoom(ctx, tx, room); err != nil {
 		return m, err
 	}
-	m, err = s.scanMeeting(tx.QueryRowContext(ctx, `SELECT `+meetingColumns+` FROM `+meetingTables+` WHERE meetings.id = $1`+s.forUpdate, text(id)))
+	m, err = s.scanMeeting(tx.QueryRowContext(ctx, `SELECT `+meetingColumns+` FROM `+meetingTables+` WHERE meetings.id = $1`+s.forUpdate, idText(id)))
 	if err != nil {
 		return m, err
 	}
@@ -245,21 +245,21 @@ func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *persist.Meetin
 	if err != nil {
 		return err
 	}
-	if _, err := tx.ExecContext(ctx, `UPDATE meetings SET invited = $1, body = $2 WHERE id = $3`, m.Invited, stored, text(m.ID)); err != nil {
+	if _, err := tx.ExecContext(ctx, `UPDATE meetings SET invited = $1, body = $2 WHERE id = $3`, m.Invited, stored, idText(m.ID)); err != nil {
 		return err
 	}
 	if err := s.updateRoom(ctx, tx, m.Room); err != nil {
 		return err
 	}
 	if !slices.Equal(m.Attendees, was.Attendees) {
-		if _, err := tx.ExecContext(ctx, `DELETE FROM attendees WHERE meeting = $1`, text(m.ID)); err != nil {
+		if _, err := tx.ExecContext(ctx, `DELETE FROM attendees WHERE meeting = $1`, idText(m.ID)); err != nil {
 			return err
 		}
 		if err := writeAttendees(ctx, tx, m); err != nil {
 			return err
 		}
 	}
-	if _, err := tx.ExecContext(ctx, `DELETE FROM calendar WHERE meeting = $1`, text(m.ID)); err != nil {
+	if _, err := tx.ExecContext(ctx, `DELETE FROM calendar WHERE meeting = $1`, idText(m.ID)); err != nil {
 		return err
 	}
 	return writeCalendar(ctx, tx, m)
@@ -267,12 +267,12 @@ func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *persist.Meetin
 
 // Delete implements persist.Meetings.
 func (s meetings) Delete(ctx context.Context, id persist.MeetingID) error {
-	return s.writing(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
+	return s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
 		m, err := s.lock(ctx, tx, id)
 		if err != nil {
 			return err
 		}
-		if _, err := tx.ExecContext(ctx, `DELETE FROM meetings WHERE id = $1`, text(id)); err != nil {
+		if _, err := tx.ExecContext(ctx, `DELETE FROM meetings WHERE id = $1`, idText(id)); err != nil {
 			return err
 		}
 		n, err := count(ctx, tx, `SELECT COUNT(*) FROM meetings WHERE room = $1`, string(m.Room.Spec.ID))
@@ -289,12 +289,12 @@ func (s meetings) Favor(ctx context.Context, who persist.AccountID, id persist.M
 	if on {
 		query = `INSERT INTO favorites (account, meeting) VALUES ($1, $2) ON CONFLICT (account, meeting) DO NOTHING`
 	}
-	err = s.writing(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
+	err = s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
 		var there int
-		if err := tx.QueryRowContext(ctx, `SELECT 1 FROM meetings WHERE id = $1`, text(id)).Scan(&there); err != nil {
+		if err := tx.QueryRowContext(ctx, `SELECT 1 FROM meetings WHERE id = $1`, idText(id)).Scan(&there); err != nil {
 			return err
 		}
-		n, err := touched(ctx, tx, query, text(who), text(id))
+		n, err := execCount(ctx, tx, query, idText(who), idText(id))
 		changed = n > 0
 		return err
 	})

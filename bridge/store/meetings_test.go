@@ -13,7 +13,7 @@ import (
 )
 
 func TestMeetings(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		s := db.Meetings()
 		series := meeting("series")
 		ok(t, s.Create(t.Context(), series))
@@ -36,7 +36,7 @@ func TestMeetings(t *testing.T) {
 		fails(t, bridge.Exists, s.Create(t.Context(), want))
 		twin := want
 		twin.ID = persist.NewMeetingID()
-		fails(t, bridge.Exists, s.Create(t.Context(), twin)) // takes the same occurrence's place
+		fails(t, bridge.Exists, s.Create(t.Context(), twin)) // replaces the same occurrence
 		twin.Series = persist.NewMeetingID()
 		fails(t, bridge.NotFound, s.Create(t.Context(), twin))
 
@@ -61,7 +61,7 @@ func TestMeetings(t *testing.T) {
 		if _, err = s.Change(t.Context(), want.ID, func(m *persist.Meeting) error {
 			m.Title, m.Attendees[0].Name = "x", "x"
 			return no
-		}); err != no { //nolint:errorlint // it comes back as it is
+		}); err != no { //nolint:errorlint // the error must be returned unchanged
 			t.Errorf("%v", err)
 		}
 		_, err = s.Change(t.Context(), want.ID, func(m *persist.Meeting) error { m.Attendees = make([]persist.Attendee, 1001); return nil })
@@ -78,7 +78,7 @@ func TestMeetings(t *testing.T) {
 }
 
 func TestMeetingsRefuse(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		for name, spoil := range map[string]func(*persist.Meeting){
 			"no id":               func(m *persist.Meeting) { m.ID = persist.MeetingID{} },
 			"no room":             func(m *persist.Meeting) { m.Room.Spec.ID = "" },
@@ -106,9 +106,9 @@ func TestMeetingsRefuse(t *testing.T) {
 	})
 }
 
-// What belongs to a meeting goes with it; a room stays as long as a meeting has it.
+// Deleting a meeting deletes its dependent data. A room stays as long as a meeting uses it.
 func TestDeleteMeeting(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		s, ann := db.Meetings(), account(t, db, "ann")
 		first, second, exception := meeting("first"), meeting("second"), meeting("exception")
 		second.Room = first.Room
@@ -149,7 +149,7 @@ func TestDeleteMeeting(t *testing.T) {
 }
 
 func TestFavor(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		s, ann, m := db.Meetings(), account(t, db, "ann"), meeting("m")
 		ok(t, s.Create(t.Context(), m))
 		for _, step := range []struct{ on, changed bool }{{false, false}, {true, true}, {true, false}, {false, true}, {false, false}, {true, true}} {
@@ -161,7 +161,7 @@ func TestFavor(t *testing.T) {
 			}
 		}
 		if e := must(s.Get(t.Context(), m.ID, account(t, db, "bob")))(t); e.Favorite {
-			t.Error("it is another's favorite")
+			t.Error("the favorite mark is visible to another account")
 		}
 		_, err := s.Favor(t.Context(), ann, persist.NewMeetingID(), true)
 		fails(t, bridge.NotFound, err)
@@ -176,7 +176,7 @@ func titles(entries []persist.Entry) (all []string) {
 }
 
 func TestList(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		s, ann, bob := db.Meetings(), account(t, db, "ann"), account(t, db, "bob")
 		hours := func(m *persist.Meeting, from, to int) {
 			m.Starts.At, m.Ends.At = noon.Add(time.Duration(from)*time.Hour), noon.Add(time.Duration(to)*time.Hour)
@@ -239,7 +239,7 @@ func TestList(t *testing.T) {
 			}
 		}
 		if got := must(s.List(t.Context(), persist.Query{}))(t); len(got.Entries) != 0 {
-			t.Errorf("nobody's: %v", titles(got.Entries))
+			t.Errorf("a query without a viewer returned %v", titles(got.Entries))
 		}
 
 		all := must(s.List(t.Context(), persist.Query{Viewer: ann, Mail: mail, Attendees: 1}))(t).Entries
@@ -256,7 +256,7 @@ func TestList(t *testing.T) {
 			}
 		}
 
-		// Who is no longer invited no longer has it; who answers has the answer.
+		// The calendar reflects a changed response, a removed attendee and a cancellation.
 		early := all[1]
 		change := func(f func(*persist.Meeting)) {
 			t.Helper()
@@ -279,7 +279,7 @@ func TestList(t *testing.T) {
 }
 
 func TestListRefuses(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		for _, after := range []string{"x", "%", "MSAyIDM", strings.Repeat("A", 400), "MSAyIDM=", "MSAyIA"} {
 			_, err := db.Meetings().List(t.Context(), persist.Query{After: after})
 			fails(t, bridge.BadRequest, err)

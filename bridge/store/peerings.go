@@ -8,9 +8,9 @@ import (
 	"dragoman/bridge"
 )
 
-// Agreed returns what was agreed for a room that the configuration makes; "" is nothing.
+// Agreed returns the stored peering state of a room that the configuration defines, or "" if there is none.
 func (db *DB) Agreed(ctx context.Context, room bridge.RoomID) (agreed string, err error) {
-	err = db.reading(ctx, "peering", func(ctx context.Context, tx *sql.Tx) error {
+	err = db.readTx(ctx, "peering", func(ctx context.Context, tx *sql.Tx) error {
 		err := tx.QueryRowContext(ctx, `SELECT agreed FROM peerings WHERE room = $1`, string(room)).Scan(&agreed)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil
@@ -20,12 +20,12 @@ func (db *DB) Agreed(ctx context.Context, room bridge.RoomID) (agreed string, er
 	return agreed, err
 }
 
-// Agree stores that; "" forgets it.
+// Agree stores a room's peering state; "" deletes it.
 func (db *DB) Agree(ctx context.Context, room bridge.RoomID, agreed string) error {
-	if err := plain(string(room), agreed); err != nil {
+	if err := checkText(string(room), agreed); err != nil {
 		return err
 	}
-	return db.writing(ctx, "peering", func(ctx context.Context, tx *sql.Tx) error {
+	return db.writeTx(ctx, "peering", func(ctx context.Context, tx *sql.Tx) error {
 		if agreed == "" {
 			_, err := tx.ExecContext(ctx, `DELETE FROM peerings WHERE room = $1`, string(room))
 			return err

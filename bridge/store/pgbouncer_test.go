@@ -13,8 +13,7 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// TestPgBouncer: behind a real pooler that gives each transaction another connection, many at
-// once store, change and read, and the tables are made there, too.
+// TestPgBouncer runs migrations and concurrent reads and writes through a real pooler in transaction mode.
 func TestPgBouncer(t *testing.T) {
 	direct := newPostgresDatabase(t)
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)

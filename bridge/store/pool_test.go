@@ -10,11 +10,11 @@ import (
 	"dragoman/bridge/store"
 )
 
-// A disk that is full is called that, and is no fault of whoever wants something stored.
+// A full disk is reported as such, with Unavailable rather than a client error.
 func TestFullDisk(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		if db.Stats().Engine != "sqlite" {
-			return // its server sees to its disk
+			return // the test cannot limit a PostgreSQL server's disk
 		}
 		ok(t, db.OnAll(t.Context(), "PRAGMA max_page_count = 60"))
 		for i := 0; ; i++ {

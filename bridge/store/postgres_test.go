@@ -34,9 +34,8 @@ func stopPostgres() error {
 	return postgres.server.Close()
 }
 
-// What happens to connections behind our back is no trouble of ours: a pooler gives each
-// transaction another one, on which nothing was prepared, and after a failover those that
-// stay lead to a server that only reads.
+// The store tolerates changes to its connections. A pooler gives each transaction a different connection without
+// prepared statements, and after a failover the open connections lead to a read-only server.
 func TestConnectionsChange(t *testing.T) {
 	db := open(t, newPostgresDatabase(t))
 	ok(t, db.Usable(t.Context()))

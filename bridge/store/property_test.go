@@ -14,7 +14,7 @@ import (
 	"dragoman/bridge/store"
 )
 
-// model is what the lists have to say, kept in a slice.
+// model is an in-memory reference for the expected list results.
 type model struct {
 	meetings  []persist.Meeting
 	favorites map[persist.MeetingID]bool
@@ -22,7 +22,7 @@ type model struct {
 	mail      string
 }
 
-// list answers a query by looking at everything.
+// list evaluates a query by a full scan.
 func (m model) list(q persist.Query) (ids []string) {
 	var found []persist.Meeting
 	for _, one := range m.meetings {
@@ -40,7 +40,7 @@ func (m model) list(q persist.Query) (ids []string) {
 }
 
 func (m model) has(one persist.Meeting, q persist.Query) bool {
-	answer := persist.Answer(99) // the creator's, before that to the account, before that to the address
+	answer := persist.Answer(99) // precedence: the creator, then the account's response, then the address's
 	for _, a := range slices.Backward(one.Attendees) {
 		if q.Mail != "" && strings.EqualFold(a.Mail, q.Mail) {
 			answer = a.Answer
@@ -71,24 +71,24 @@ func oneOf[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }
 
 func maybe(r *rand.Rand) *bool { return oneOf(r, nil, new(true), new(false)) }
 
-// when is one of few times, so that many things are at the same.
-func when(r *rand.Rand) time.Time { return noon.Add(time.Duration(r.IntN(12)) * time.Hour) }
+// randomTime returns one of a few times, so that many values are equal.
+func randomTime(r *rand.Rand) time.Time { return noon.Add(time.Duration(r.IntN(12)) * time.Hour) }
 
 func (m model) random(r *rand.Rand, i int) persist.Meeting {
 	one := persist.Meeting{
-		ID: persist.NewMeetingID(), Title: fmt.Sprint(i), Created: when(r), Adhoc: r.IntN(3) == 0, Cancelled: r.IntN(9) == 0,
+		ID: persist.NewMeetingID(), Title: fmt.Sprint(i), Created: randomTime(r), Adhoc: r.IntN(3) == 0, Cancelled: r.IntN(9) == 0,
 		Creator: oneOf(r, m.ann, persist.AccountOf("test:other")),
 	}
 	one.Room.Spec.ID = bridge.RoomID(one.ID.String())
 	if one.Timeless = r.IntN(4) == 0; !one.Timeless {
-		one.Starts.At = when(r)
+		one.Starts.At = randomTime(r)
 		one.Ends.At = one.Starts.At.Add(time.Duration(r.IntN(4)) * time.Hour)
 		if r.IntN(4) == 0 {
 			one.Recurrence, one.LastEnds = []string{"x"}, oneOf(r, time.Time{}, one.Ends.At.Add(5*time.Hour))
 		}
 	}
 	one.Updated = one.Created
-	for range r.IntN(4) { // by account, by mail, or as one who is known by both; perhaps more than once
+	for range r.IntN(4) { // by account, by email address or by both; possibly more than once
 		one.Attendees = append(one.Attendees, oneOf(r,
 			persist.Attendee{Account: m.ann}, persist.Attendee{Contact: persist.Contact{Mail: m.mail}},
 			persist.Attendee{Account: m.ann, Contact: persist.Contact{Mail: m.mail}}, persist.Attendee{Contact: persist.Contact{Name: "x"}}))
@@ -97,10 +97,10 @@ func (m model) random(r *rand.Rand, i int) persist.Meeting {
 	return one
 }
 
-// TestPages: whatever is asked, at whatever size of pages, all pages together are
-// what a look at everything finds, in the same order, nothing twice.
+// For every query and page size, the concatenated pages equal the model's result, in the same order and without
+// duplicates.
 func TestPages(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		seed := rand.Uint64()
 		t.Logf("seed %d", seed)
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -115,20 +115,20 @@ func TestPages(t *testing.T) {
 		}
 		for range 60 {
 			q := persist.Query{
-				Viewer: m.ann, Mail: oneOf(r, "", m.mail, strings.ToUpper(m.mail)), From: oneOf(r, time.Time{}, when(r)), To: oneOf(r, time.Time{}, when(r)),
+				Viewer: m.ann, Mail: oneOf(r, "", m.mail, strings.ToUpper(m.mail)), From: oneOf(r, time.Time{}, randomTime(r)), To: oneOf(r, time.Time{}, randomTime(r)),
 				Adhoc: maybe(r), Timeless: maybe(r), Favorites: r.IntN(3) == 0, Limit: 1 + r.IntN(20),
 				Answers: oneOf(r, nil, nil, []persist.Answer{persist.Accepted}, []persist.Answer{persist.Unanswered, persist.Declined}),
 			}
 			want := m.list(q)
 			var got []string
-			for _, e := range everything(t, db, q) {
+			for _, e := range listAll(t, db, q) {
 				got = append(got, e.ID.String())
 			}
 			if !slices.Equal(got, want) {
 				t.Fatalf("%+v\nhave %v\nwant %v", q, got, want)
 			}
 		}
-		// A meeting that comes or goes while somebody reads pages shifts nothing else.
+		// Creating or deleting a meeting during pagination does not shift the other results.
 		q := persist.Query{Viewer: m.ann, Limit: 7}
 		want := m.list(q)
 		page := must(db.Meetings().List(t.Context(), q))(t)
@@ -139,7 +139,7 @@ func TestPages(t *testing.T) {
 		ok(t, db.Meetings().Create(t.Context(), early))
 		q.After = page.Next
 		var rest []string
-		for _, e := range everything(t, db, q) {
+		for _, e := range listAll(t, db, q) {
 			rest = append(rest, e.ID.String())
 		}
 		if !slices.Equal(rest, want[7:]) {
@@ -148,7 +148,7 @@ func TestPages(t *testing.T) {
 	})
 }
 
-// FuzzAfter: what clients send as a cursor is refused or is one.
+// FuzzAfter checks that any cursor from a client is either valid or refused with BadRequest.
 func FuzzAfter(f *testing.F) {
 	db := open(f, "sqlite:"+f.TempDir()+"/fuzz.db")
 	ok(f, db.Meetings().Create(f.Context(), meeting("m")))

@@ -13,9 +13,8 @@ import (
 // rooms implements persist.Rooms.
 type rooms struct{ *DB }
 
-// spec is bridge.Spec as it is stored. The two have the same fields: a new one
-// there is a new one here, with a name that stays. Id and secrets have columns of
-// their own.
+// spec is the stored form of bridge.Spec. The two must have the same fields, and the JSON names must not change.
+// The id and the secrets have their own columns.
 type spec struct {
 	ID           bridge.RoomID                 `json:"-"`
 	Title        string                        `json:"title,omitempty"`
@@ -41,8 +40,8 @@ type spec struct {
 	Users        bool                          `json:"users,omitempty"`
 }
 
-// sealSecrets is the passwords of a room as they are stored.
-func (s sealer) sealSecrets(room bridge.RoomID, secrets map[bridge.Role]bridge.Secret) (string, error) {
+// encryptSecrets returns the stored form of a room's passwords.
+func (s encrypter) encryptSecrets(room bridge.RoomID, secrets map[bridge.Role]bridge.Secret) (string, error) {
 	if len(secrets) == 0 {
 		return "", nil
 	}
@@ -51,14 +50,14 @@ func (s sealer) sealSecrets(room bridge.RoomID, secrets map[bridge.Role]bridge.S
 		open[role] = string(secret)
 	}
 	data, err := json.Marshal(open)
-	return s.close("room "+string(room), data), err
+	return s.encrypt("room "+string(room), data), err
 }
 
-func (s sealer) openSecrets(room bridge.RoomID, sealed string) (map[bridge.Role]bridge.Secret, error) {
+func (s encrypter) decryptSecrets(room bridge.RoomID, sealed string) (map[bridge.Role]bridge.Secret, error) {
 	if sealed == "" {
 		return nil, nil
 	}
-	data, err := s.open("room "+string(room), sealed)
+	data, err := s.decrypt("room "+string(room), sealed)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +67,7 @@ func (s sealer) openSecrets(room bridge.RoomID, sealed string) (map[bridge.Role]
 
 const roomColumns = `rooms.id, rooms.creator, rooms.created, rooms.updated, rooms.spec, rooms.secrets`
 
-// roomScan scans the columns of a room, alone or after others.
+// roomScan scans the columns of a room, alone or after other columns.
 type roomScan struct {
 	persist.StoredRoom
 	spec   spec
@@ -76,12 +75,12 @@ type roomScan struct {
 }
 
 func (r *roomScan) columns() []any {
-	return []any{&r.spec.ID, ident{&r.Creator}, moment{&r.Created}, moment{&r.Updated}, document{&r.spec}, &r.sealed}
+	return []any{&r.spec.ID, idScanner{&r.Creator}, timeScanner{&r.Created}, timeScanner{&r.Updated}, jsonScanner{&r.spec}, &r.sealed}
 }
 
-func (r *roomScan) room(s sealer) (_ persist.StoredRoom, err error) {
+func (r *roomScan) room(s encrypter) (_ persist.StoredRoom, err error) {
 	r.Spec = bridge.Spec(r.spec)
-	r.Spec.Secrets, err = s.openSecrets(r.Spec.ID, r.sealed)
+	r.Spec.Secrets, err = s.decryptSecrets(r.Spec.ID, r.sealed)
 	return r.StoredRoom, err
 }
 
@@ -90,37 +89,37 @@ func (db *DB) scanRoom(r row) (persist.StoredRoom, error) {
 	if err := r.Scan(scan.columns()...); err != nil {
 		return scan.StoredRoom, err
 	}
-	return scan.room(db.seal)
+	return scan.room(db.crypt)
 }
 
-// roomRow is what of a room can change, as it is stored.
+// roomRow returns the column values of a room's id and mutable fields.
 func (db *DB) roomRow(r persist.StoredRoom) (args []any, err error) {
 	if id, err := bridge.Normalize(string(r.Spec.ID)); err != nil || id != r.Spec.ID {
-		return nil, bridge.Errorf(bridge.BadRequest, "the room has no proper name")
+		return nil, bridge.Errorf(bridge.BadRequest, "the room name is invalid")
 	}
-	if err := plain(r.Spec.Title, r.Spec.About, r.Spec.Home); err != nil {
+	if err := checkText(r.Spec.Title, r.Spec.About, r.Spec.Home); err != nil {
 		return nil, err
 	}
-	if err := small(r.Spec.Attrs); err != nil {
+	if err := checkAttrs(r.Spec.Attrs); err != nil {
 		return nil, err
 	}
 	body, err := encode(spec(r.Spec))
 	if err != nil {
 		return nil, err
 	}
-	secrets, err := db.seal.sealSecrets(r.Spec.ID, r.Spec.Secrets)
-	return []any{string(r.Spec.ID), micro(r.Updated), body, secrets}, err
+	secrets, err := db.crypt.encryptSecrets(r.Spec.ID, r.Spec.Secrets)
+	return []any{string(r.Spec.ID), toMicros(r.Updated), body, secrets}, err
 }
 
-// newRoom stores a room, and reports whether it was not there.
-func (db *DB) newRoom(ctx context.Context, tx *sql.Tx, r persist.StoredRoom) (bool, error) {
-	r.Created, r.Updated = dates(r.Created, r.Updated)
+// insertRoom stores a room unless it exists, and reports whether it was inserted.
+func (db *DB) insertRoom(ctx context.Context, tx *sql.Tx, r persist.StoredRoom) (bool, error) {
+	r.Created, r.Updated = defaultDates(r.Created, r.Updated)
 	args, err := db.roomRow(r)
 	if err != nil {
 		return false, err
 	}
-	n, err := touched(ctx, tx, `INSERT INTO rooms (id, updated, spec, secrets, creator, created)
-		VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (id) DO NOTHING`, append(args, text(r.Creator), micro(r.Created))...)
+	n, err := execCount(ctx, tx, `INSERT INTO rooms (id, updated, spec, secrets, creator, created)
+		VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (id) DO NOTHING`, append(args, idText(r.Creator), toMicros(r.Created))...)
 	return n == 1, err
 }
 
@@ -133,13 +132,13 @@ func (db *DB) updateRoom(ctx context.Context, tx *sql.Tx, r persist.StoredRoom) 
 	return err
 }
 
-// lockRoom returns a room that nobody else changes until the transaction ends.
+// lockRoom returns a room and locks it until the transaction ends.
 func (db *DB) lockRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) (persist.StoredRoom, error) {
 	return db.scanRoom(tx.QueryRowContext(ctx, `SELECT `+roomColumns+` FROM rooms WHERE id = $1`+db.forUpdate, string(id)))
 }
 
-// dates fills in when something was made and changed.
-func dates(created, updated time.Time) (time.Time, time.Time) {
+// defaultDates fills zero creation and update times.
+func defaultDates(created, updated time.Time) (time.Time, time.Time) {
 	if created.IsZero() {
 		created = time.Now()
 	}
@@ -151,20 +150,20 @@ func dates(created, updated time.Time) (time.Time, time.Time) {
 
 // Create implements persist.Rooms.
 func (s rooms) Create(ctx context.Context, r persist.StoredRoom) error {
-	return s.writing(ctx, "room", func(ctx context.Context, tx *sql.Tx) error {
-		if fresh, err := s.newRoom(ctx, tx, r); fresh || err != nil {
+	return s.writeTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) error {
+		if fresh, err := s.insertRoom(ctx, tx, r); fresh || err != nil {
 			return err
 		}
-		return bridge.Errorf(bridge.Exists, "there is such a room already")
+		return bridge.Errorf(bridge.Exists, "the room already exists")
 	})
 }
 
 // Get implements persist.Rooms.
 func (s rooms) Get(ctx context.Context, id bridge.RoomID) (r persist.StoredRoom, err error) {
-	if plain(string(id)) != nil {
+	if checkText(string(id)) != nil {
 		return r, bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
-	err = s.reading(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		r, err = s.scanRoom(tx.QueryRowContext(ctx, `SELECT `+roomColumns+` FROM rooms WHERE id = $1`, string(id)))
 		return err
 	})
@@ -173,12 +172,12 @@ func (s rooms) Get(ctx context.Context, id bridge.RoomID) (r persist.StoredRoom,
 
 // List implements persist.Rooms.
 func (s rooms) List(ctx context.Context, creator persist.AccountID, offset, limit int) (found []persist.StoredRoom, all int, err error) {
-	err = s.reading(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
-		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM rooms WHERE creator = $1`, text(creator)); err != nil {
+	err = s.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
+		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM rooms WHERE creator = $1`, idText(creator)); err != nil {
 			return err
 		}
 		found, err = collect(ctx, tx, s.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1
-			ORDER BY created, id LIMIT $2 OFFSET $3`, text(creator), most(limit, maxPage, maxPage), max(0, offset))
+			ORDER BY created, id LIMIT $2 OFFSET $3`, idText(creator), clampLimit(limit, maxPage, maxPage), max(0, offset))
 		return err
 	})
 	return found, all, err
@@ -186,16 +185,16 @@ func (s rooms) List(ctx context.Context, creator persist.AccountID, offset, limi
 
 // Change implements persist.Rooms.
 func (s rooms) Change(ctx context.Context, id bridge.RoomID, change func(*persist.StoredRoom) error) (r persist.StoredRoom, err error) {
-	if plain(string(id)) != nil {
+	if checkText(string(id)) != nil {
 		return r, bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
-	err = s.writing(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.writeTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		if r, err = s.lockRoom(ctx, tx, id); err != nil {
 			return err
 		}
 		was := r
 		if err := change(&r); err != nil {
-			return changed{err}
+			return callerError{err}
 		}
 		r.Spec.ID, r.Creator, r.Created = was.Spec.ID, was.Creator, was.Created
 		return s.updateRoom(ctx, tx, r)
@@ -205,13 +204,13 @@ func (s rooms) Change(ctx context.Context, id bridge.RoomID, change func(*persis
 
 // Delete implements persist.Rooms.
 func (s rooms) Delete(ctx context.Context, id bridge.RoomID) error {
-	if plain(string(id)) != nil {
+	if checkText(string(id)) != nil {
 		return bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
-	return s.writing(ctx, "room", func(ctx context.Context, tx *sql.Tx) error { return s.deleteRoom(ctx, tx, id) })
+	return s.writeTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) error { return s.deleteRoom(ctx, tx, id) })
 }
 
-// deleteRoom removes a room with all that refers to it.
+// deleteRoom deletes a room and all rows that refer to it.
 func (db *DB) deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) error {
 	if err := db.deleteCheckpoint(ctx, tx, id); err != nil {
 		return err
@@ -219,7 +218,7 @@ func (db *DB) deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) erro
 	if _, err := tx.ExecContext(ctx, `DELETE FROM chats WHERE room = $1`, string(id)); err != nil {
 		return err
 	}
-	n, err := touched(ctx, tx, `DELETE FROM rooms WHERE id = $1`, string(id))
+	n, err := execCount(ctx, tx, `DELETE FROM rooms WHERE id = $1`, string(id))
 	if err == nil && n == 0 {
 		return sql.ErrNoRows
 	}

@@ -1,10 +1,8 @@
-// Package store is what outlives a process, on SQL: it implements persist.Store on
-// SQLite, embedded, and on PostgreSQL, with the same statements and the same
+// Package store implements persist.Store on embedded SQLite and on PostgreSQL, with the same statements and
 // migrations.
 //
-// A method that returns without an error has its change on the disk. Passwords of
-// rooms and what tickets stand for are sealed with a key that is not in the
-// database; see seal.go. The package starts no goroutine of its own.
+// When a method returns without an error, its change is on disk. Room passwords and ticket values are encrypted
+// with a key that is not in the database; see encrypt.go. The package starts no goroutines.
 package store
 
 import (
@@ -19,19 +17,19 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// Config says which database, and what seals.
+// Config selects the database and the encryption key.
 type Config struct {
 	URL string // sqlite:<path of a file>, or postgres://…
-	// Key seals passwords. All nodes of one database have the same; it has at least 16
-	// bytes. What was sealed with another is lost.
+	// Key encrypts passwords and tickets. It has at least 16 bytes and is the same on all nodes of a database.
+	// Data that was encrypted with another key cannot be read.
 	Key bridge.Secret
 	Log *slog.Logger // nil: none
 }
 
-// DB is an open database. Its methods may be called from any goroutine.
+// DB is an open database. It is safe for concurrent use.
 type DB struct {
 	engine
-	seal   sealer
+	crypt  encrypter
 	log    *slog.Logger
 	failed atomic.Uint64
 	again  atomic.Uint64
@@ -39,14 +37,13 @@ type DB struct {
 
 var _ persist.Store = (*DB)(nil)
 
-// timeout is how long any call may wait for the database, if its caller has no
-// less patience.
+// timeout is the maximum time that a call waits for the database.
 const timeout = 15 * time.Second
 
-// Open opens a database, brings its tables up to date and checks that the key is
-// its own. The error tells neither the URL's password nor the key.
+// Open opens a database, applies migrations and verifies the key. The error contains neither the URL's password
+// nor the key.
 func Open(ctx context.Context, cfg Config) (*DB, error) {
-	seal, err := newSealer(cfg.Key)
+	seal, err := newEncrypter(cfg.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -57,31 +54,31 @@ func Open(ctx context.Context, cfg Config) (*DB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("store: %w", err)
 	}
-	db := &DB{engine: e, seal: seal, log: cfg.Log}
+	db := &DB{engine: e, crypt: seal, log: cfg.Log}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := db.prepare(ctx); err != nil {
-		_ = db.Close() // the first error says more
+		_ = db.Close() // the first error is more informative
 		return nil, fmt.Errorf("store: %s: %w", e.name, err)
 	}
 	return db, nil
 }
 
 func (db *DB) prepare(ctx context.Context) error {
-	if err := begun(ctx, db.write); err != nil {
+	if err := awaitFirstConnection(ctx, db.write); err != nil {
 		return err
 	}
-	applied, err := migrate(ctx, db.engine, steps())
+	applied, err := migrate(ctx, db.engine, loadMigrations())
 	if err != nil {
 		return err
 	}
 	for _, s := range applied {
-		db.log.Info("the store's tables are brought up to date", "step", s)
+		db.log.Info("database migration applied", "step", s)
 	}
-	return db.seal.belongs(ctx, db.write)
+	return db.crypt.checkKey(ctx, db.write)
 }
 
-// Close closes the database, after the calls that are on their way.
+// Close closes the database after the running calls have finished.
 func (db *DB) Close() error {
 	err := db.write.Close()
 	if db.read != db.write {
@@ -112,23 +109,23 @@ func (db *DB) Tickets() persist.Tickets { return tickets{db} }
 
 // Ready implements persist.Store.
 func (db *DB) Ready(ctx context.Context) error {
-	return db.reading(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
+	return db.readTx(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
 		var n int64
 		return tx.QueryRowContext(ctx, `SELECT COUNT(*) FROM meta`).Scan(&n)
 	})
 }
 
-// Stats is what a database has counted.
+// Stats holds the metrics of a DB.
 type Stats struct {
 	Engine string // sqlite, postgres
 	Open   int    // connections
 	InUse  int
 	Waited uint64 // calls that had to wait for a connection
-	Again  uint64 // transactions that were repeated because the database asked for it
+	Again  uint64 // transactions retried after a conflict or a failover
 	Failed uint64 // calls that ended with Internal or Unavailable
 }
 
-// Stats returns what was counted.
+// Stats returns the current metrics.
 func (db *DB) Stats() Stats {
 	s := Stats{Engine: db.name, Again: db.again.Load(), Failed: db.failed.Load()}
 	handles := []*sql.DB{db.write}
@@ -144,36 +141,35 @@ func (db *DB) Stats() Stats {
 	return s
 }
 
-// tries is how often a transaction is begun that the database ends because of
-// another one.
-const tries = 5
+// maxAttempts is how often a transaction is attempted if it conflicts with another one.
+const maxAttempts = 5
 
-// writing runs f in a transaction that is on the disk when it returns nil. What
-// names the thing that errors are about.
-func (db *DB) writing(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
+// writeTx runs f in a transaction, which is on disk if the result is nil. The what argument names the record type
+// for error messages.
+func (db *DB) writeTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := within(ctx, db.write, nil, f)
-	for n := 1; n < tries && (db.collided(err) || db.demoted(err)); n++ {
+	err := runTx(ctx, db.write, nil, f)
+	for n := 1; n < maxAttempts && (db.collided(err) || db.resetIfDemoted(err)); n++ {
 		db.again.Add(1)
-		err = within(ctx, db.write, nil, f)
+		err = runTx(ctx, db.write, nil, f)
 	}
-	return db.failure(what, err)
+	return db.wrapError(what, err)
 }
 
-// reading runs f in a transaction that sees the database as it is at one moment.
-func (db *DB) reading(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
+// readTx runs f in a read-only transaction with a consistent snapshot.
+func (db *DB) readTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return db.failure(what, within(ctx, db.read, db.snapshot, f))
+	return db.wrapError(what, runTx(ctx, db.read, db.snapshot, f))
 }
 
-func within(ctx context.Context, h *sql.DB, o *sql.TxOptions, f func(context.Context, *sql.Tx) error) error {
+func runTx(ctx context.Context, h *sql.DB, o *sql.TxOptions, f func(context.Context, *sql.Tx) error) error {
 	tx, err := h.BeginTx(ctx, o)
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback() //nolint:errcheck // does nothing after Commit, and otherwise the first error says more
+	defer tx.Rollback() //nolint:errcheck // does nothing after Commit, and otherwise the first error is more informative
 	if err := f(ctx, tx); err != nil {
 		return err
 	}

@@ -68,16 +68,16 @@ func open(t testing.TB, url string) *store.DB {
 	return db
 }
 
-// each runs a test on every database.
-func each(t *testing.T, test func(t *testing.T, db *store.DB)) {
+// forEachDB runs a test on every database engine.
+func forEachDB(t *testing.T, test func(t *testing.T, db *store.DB)) {
 	t.Helper()
 	for _, e := range engines {
 		t.Run(e.name, func(t *testing.T) { test(t, open(t, e.url(t))) })
 	}
 }
 
-// eachURL is each for tests that open themselves.
-func eachURL(t *testing.T, test func(t *testing.T, url string)) {
+// forEachURL is forEachDB for tests that open the database themselves.
+func forEachURL(t *testing.T, test func(t *testing.T, url string)) {
 	t.Helper()
 	for _, e := range engines {
 		t.Run(e.name, func(t *testing.T) { test(t, e.url(t)) })
@@ -108,7 +108,7 @@ func fails(t testing.TB, want bridge.Code, err error) {
 	}
 }
 
-// noon is a time with all the digits that are kept.
+// noon is a time that uses the full stored precision.
 var noon = time.Date(2031, 5, 6, 12, 0, 0, 123456000, time.UTC)
 
 func account(t testing.TB, db persist.Store, name string) persist.AccountID {
@@ -120,12 +120,12 @@ func account(t testing.TB, db persist.Store, name string) persist.AccountID {
 }
 
 func TestOpenAgain(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		var log bytes.Buffer
 		cfg := store.Config{URL: url, Key: key, Log: slog.New(slog.NewTextHandler(&log, nil))}
 		db := must(store.Open(t.Context(), cfg))(t)
 		if !strings.Contains(log.String(), "0001_begin.sql") {
-			t.Errorf("the log does not tell of migrations: %s", log.String())
+			t.Errorf("the log does not mention the migration: %s", log.String())
 		}
 		room := persist.StoredRoom{Spec: bridge.Spec{ID: "r", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "sesame"}}}
 		ok(t, db.Rooms().Create(t.Context(), room))
@@ -144,15 +144,15 @@ func TestOpenAgain(t *testing.T) {
 		ok(t, db.Close())
 
 		_, err := store.Open(t.Context(), store.Config{URL: url, Key: "another key, of another database"})
-		if err == nil || !strings.Contains(err.Error(), "the key is not the one") || strings.Contains(err.Error(), "another key, of") {
+		if err == nil || !strings.Contains(err.Error(), "the key differs") || strings.Contains(err.Error(), "another key, of") {
 			t.Errorf("%v", err)
 		}
 	})
 }
 
-// Nodes of a cluster start at the same time; one of them makes the tables.
-func TestOpenTogether(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+// Cluster nodes may start concurrently; only one of them creates the tables.
+func TestConcurrentOpen(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
 		var all sync.WaitGroup
 		for i := range 6 {
 			all.Go(func() {
@@ -183,13 +183,13 @@ func TestOpenRefuses(t *testing.T) {
 		cfg  store.Config
 		want string
 	}{
-		{store.Config{URL: "sqlite:" + filepath.Join(dir, "x.db"), Key: "short"}, "fewer than 16"},
-		{store.Config{URL: "", Key: key}, "neither"},
-		{store.Config{URL: "mysql://pass@host/", Key: key}, "neither"},
-		{store.Config{URL: "sqlite:", Key: key}, "is a file"},
+		{store.Config{URL: "sqlite:" + filepath.Join(dir, "x.db"), Key: "short"}, "at least 16"},
+		{store.Config{URL: "", Key: key}, "must start with"},
+		{store.Config{URL: "mysql://pass@host/", Key: key}, "must start with"},
+		{store.Config{URL: "sqlite:", Key: key}, "must name a file"},
 		{store.Config{URL: "sqlite:" + filepath.Join(file, "x.db"), Key: key}, "not a directory"},
 		{store.Config{URL: "sqlite:" + file, Key: key}, "not a database"},
-		{store.Config{URL: "postgres://u:hunter2@127.0.0.1:1x/d", Key: key}, "is not like"},
+		{store.Config{URL: "postgres://u:hunter2@127.0.0.1:1x/d", Key: key}, "invalid PostgreSQL URL"},
 		{store.Config{URL: "postgres://u:hunter2@127.0.0.1:1/d?connect_timeout=2", Key: key}, "refused"},
 	} {
 		db, err := store.Open(t.Context(), r.cfg)
@@ -200,14 +200,14 @@ func TestOpenRefuses(t *testing.T) {
 			t.Errorf("%s: %v, want %q", r.cfg.URL, err, r.want)
 		}
 		if err != nil && strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("the error tells the password: %v", err)
+			t.Errorf("the error contains the password: %v", err)
 		}
 	}
 }
 
-// Who reads a copy of the database does not learn passwords and tickets.
+// A copy of the database reveals no passwords or tickets.
 func TestNothingSecretIsStored(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		db := open(t, url)
 		spec := bridge.Spec{ID: "r", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "open sesame", bridge.Moderator: ""}}
 		ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: spec}))
@@ -224,9 +224,9 @@ func TestNothingSecretIsStored(t *testing.T) {
 	})
 }
 
-// TestSealedForItsPlace: a password that was copied to another room does not open.
-func TestSealedForItsPlace(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+// An encrypted password that is copied to another room cannot be decrypted.
+func TestCiphertextIsBoundToItsRoom(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
 		db := open(t, url)
 		for _, id := range []bridge.RoomID{"mine", "yours"} {
 			ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}}}))
@@ -242,7 +242,7 @@ func TestSealedForItsPlace(t *testing.T) {
 }
 
 func TestEndedContext(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		fails(t, bridge.Unavailable, db.Ready(ctx))
@@ -252,8 +252,8 @@ func TestEndedContext(t *testing.T) {
 	})
 }
 
-// raw opens a database past the package.
-func raw(t testing.TB, url string) *sql.DB {
+// openRaw opens a database directly, bypassing the package.
+func openRaw(t testing.TB, url string) *sql.DB {
 	t.Helper()
 	driver, name := "pgx", url
 	if path, is := strings.CutPrefix(url, "sqlite:"); is {
@@ -266,14 +266,14 @@ func raw(t testing.TB, url string) *sql.DB {
 
 func exec(t testing.TB, url, statement string, args ...any) {
 	t.Helper()
-	must(raw(t, url).ExecContext(t.Context(), statement, args...))(t)
+	must(openRaw(t, url).ExecContext(t.Context(), statement, args...))(t)
 }
 
-// dump is all that is in the tables that hold secrets.
+// dump returns the content of the tables that hold secrets.
 func dump(t testing.TB, url string) string {
 	t.Helper()
 	var out strings.Builder
-	h := raw(t, url)
+	h := openRaw(t, url)
 	for _, q := range []string{
 		`SELECT name || ' ' || value FROM meta`, `SELECT id || ' ' || spec || ' ' || secrets FROM rooms`, `SELECT hash || ' ' || value FROM tickets`,
 	} {

@@ -13,12 +13,11 @@ import (
 	"dragoman/bridge/store"
 )
 
-// filled sets every field of a struct to something that is not zero, so that a
-// field which the store forgets is noticed.
-func filled(v reflect.Value, n *int) {
+// fillValue sets every field of a struct to a non-zero value, so that a field which the store omits is detected.
+func fillValue(v reflect.Value, n *int) {
 	*n++
 	switch v.Interface().(type) {
-	case bridge.Maker: // it is not kept
+	case bridge.Maker: // not stored
 		return
 	case time.Time:
 		v.Set(reflect.ValueOf(noon.Add(time.Duration(*n) * time.Second)))
@@ -52,17 +51,17 @@ func filled(v reflect.Value, n *int) {
 		v.SetUint(uint64(*n%3) + 1)
 	case reflect.Struct:
 		for i := range v.NumField() {
-			filled(v.Field(i), n)
+			fillValue(v.Field(i), n)
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
-		filled(v.Index(0), n)
-		filled(v.Index(1), n)
+		fillValue(v.Index(0), n)
+		fillValue(v.Index(1), n)
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
 		k, e := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		filled(k, n)
-		filled(e, n)
+		fillValue(k, n)
+		fillValue(e, n)
 		v.SetMapIndex(k, e)
 	default:
 		panic(v.Type().String() + " cannot be filled") //nolint:forbidigo // a test that is to be extended
@@ -72,7 +71,7 @@ func filled(v reflect.Value, n *int) {
 func fill[T any](set func(*T)) T {
 	var v T
 	n := 0
-	filled(reflect.ValueOf(&v).Elem(), &n)
+	fillValue(reflect.ValueOf(&v).Elem(), &n)
 	set(&v)
 	return v
 }
@@ -85,7 +84,7 @@ func same(t testing.TB, have, want any) {
 }
 
 func TestAccounts(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		s := db.Accounts()
 		want := fill(func(a *persist.Account) { a.ID, a.Mail = persist.AccountOf(a.User), "Ann@Example.org" })
 		got := must(s.LogIn(t.Context(), want))(t)
@@ -93,7 +92,7 @@ func TestAccounts(t *testing.T) {
 		same(t, must(s.Get(t.Context(), want.ID))(t), want)
 		same(t, must(s.ByMail(t.Context(), " ann@example.ORG"))(t), want)
 
-		// An address belongs to the one for whom somebody vouches, also if others say so first.
+		// An address belongs to the account for which it is verified, even if another account claimed it earlier.
 		for _, mail := range []string{"eve@example.org", "bob@example.org"} {
 			eve := persist.Account{User: "test:" + bridge.UserID(mail), Created: noon, Profile: bridge.Profile{Mail: mail, Nickname: `"mail_verified":true`}}
 			must(s.LogIn(t.Context(), eve))(t)
@@ -103,7 +102,7 @@ func TestAccounts(t *testing.T) {
 		_, err := s.ByMail(t.Context(), "eve@example.org")
 		fails(t, bridge.NotFound, err)
 
-		// Who logs in again keeps the name it has given itself.
+		// A later login does not change the name that the user chose.
 		again := persist.Account{User: want.User, Name: "another", Profile: bridge.Profile{Mail: "new@example.org", Last: "Zoë"}, Until: noon}
 		want.Profile, want.Until = again.Profile, noon
 		same(t, must(s.LogIn(t.Context(), again))(t), want)
@@ -121,7 +120,7 @@ func TestAccounts(t *testing.T) {
 		same(t, must(s.Get(t.Context(), want.ID))(t), want)
 
 		no := errors.New("no")
-		if _, err = s.Change(t.Context(), want.ID, func(a *persist.Account) error { a.Name = "x"; return no }); err != no { //nolint:errorlint // it comes back as it is
+		if _, err = s.Change(t.Context(), want.ID, func(a *persist.Account) error { a.Name = "x"; return no }); err != no { //nolint:errorlint // the error must be returned unchanged
 			t.Errorf("%v", err)
 		}
 		same(t, must(s.Get(t.Context(), want.ID))(t), want)
@@ -149,7 +148,7 @@ func TestAccounts(t *testing.T) {
 }
 
 func TestFindAccounts(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		for i, name := range []string{"Zoë Ångström", "100%", "under_score", `back\slash`} {
 			must(db.Accounts().LogIn(t.Context(), persist.Account{
 				User: bridge.UserID(fmt.Sprint("test:", i)), Name: name, Profile: bridge.Profile{First: "First", Mail: fmt.Sprintf("U%d@Example.org", i)},
@@ -172,7 +171,7 @@ func TestFindAccounts(t *testing.T) {
 }
 
 func TestRooms(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		s := db.Rooms()
 		want := fill(func(r *persist.StoredRoom) { r.Spec.ID = "Zoë's room" })
 		ok(t, s.Create(t.Context(), want))
@@ -195,7 +194,7 @@ func TestRooms(t *testing.T) {
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
 
 		no := errors.New("no")
-		if _, err = s.Change(t.Context(), want.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Title = "x"; return no }); err != no { //nolint:errorlint // it comes back as it is
+		if _, err = s.Change(t.Context(), want.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Title = "x"; return no }); err != no { //nolint:errorlint // the error must be returned unchanged
 			t.Errorf("%v", err)
 		}
 		_, err = s.Change(t.Context(), want.Spec.ID, func(r *persist.StoredRoom) error { r.Spec.Title = "\xff"; return nil })
@@ -228,7 +227,7 @@ func TestRooms(t *testing.T) {
 }
 
 func TestListRooms(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ann := account(t, db, "ann")
 		for i := range 7 {
 			r := persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(fmt.Sprint("r", i))}, Creator: ann, Created: noon.Add(time.Duration(i%3) * time.Hour)}
@@ -251,7 +250,7 @@ func TestListRooms(t *testing.T) {
 }
 
 func TestInvites(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		s := db.Invites()
 		for _, id := range []bridge.RoomID{"r", "other"} {
 			ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: id}}))
@@ -274,7 +273,7 @@ func TestInvites(t *testing.T) {
 		same(t, got, want)
 		same(t, must(s.Get(t.Context(), want.Code))(t), want)
 		no := errors.New("no")
-		if _, err = s.Change(t.Context(), want.Code, func(i *persist.Invite) error { i.Active = true; return no }); err != no { //nolint:errorlint // it comes back as it is
+		if _, err = s.Change(t.Context(), want.Code, func(i *persist.Invite) error { i.Active = true; return no }); err != no { //nolint:errorlint // the error must be returned unchanged
 			t.Errorf("%v", err)
 		}
 		_, err = s.Change(t.Context(), persist.NewInviteCode(), func(*persist.Invite) error { return nil })
@@ -300,14 +299,14 @@ func TestInvites(t *testing.T) {
 }
 
 func TestHistory(t *testing.T) {
-	each(t, func(t *testing.T, db *store.DB) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
 		s := db.History()
 		first := fill(func(m *bridge.Said) { m.ID = bridge.NewMessageID() })
 		ok(t, s.Append(t.Context(), "r", first, 3))
 		ok(t, s.Append(t.Context(), "r", bridge.Said{ID: first.ID, Text: "again"}, 3))
 		same(t, must(s.Last(t.Context(), "r", 5))(t), []bridge.Said{first})
 
-		// All at the same time: the order is that in which they came.
+		// Messages with the same timestamp keep their insertion order.
 		var want []bridge.Said
 		for i := range 5 {
 			m := bridge.Said{ID: bridge.NewMessageID(), Text: fmt.Sprint("nul \x00 and ", i), At: noon}
@@ -345,7 +344,7 @@ func TestHistory(t *testing.T) {
 }
 
 func TestTickets(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		db := open(t, url)
 		s := db.Tickets()
 		later := time.Now().Add(time.Hour)
@@ -373,17 +372,17 @@ func TestTickets(t *testing.T) {
 		fails(t, bridge.BadRequest, s.Put(t.Context(), "", nil, later))
 		fails(t, bridge.BadRequest, s.Put(t.Context(), "big", make([]byte, 64<<10+1), later))
 
-		// What has expired is gone with the next that is put.
+		// The next Put deletes the expired tickets.
 		ok(t, s.Put(t.Context(), "three", nil, later))
 		var n int
-		ok(t, raw(t, url).QueryRowContext(t.Context(), `SELECT COUNT(*) FROM tickets`).Scan(&n))
+		ok(t, openRaw(t, url).QueryRowContext(t.Context(), `SELECT COUNT(*) FROM tickets`).Scan(&n))
 		if n != 1 {
 			t.Errorf("%d tickets are kept", n)
 		}
 	})
 }
 
-// Stored numbers have a meaning that later programs share.
+// These numbers are stored, so their meaning must not change.
 func TestNumbersThatAreStored(t *testing.T) {
 	same(t, []bridge.Role{bridge.NoRole, bridge.Listener, bridge.Speaker, bridge.Moderator}, []bridge.Role{0, 1, 2, 3})
 	same(t, []persist.Answer{persist.Unanswered, persist.Accepted, persist.Tentative, persist.Declined}, []persist.Answer{0, 1, 2, 3})
@@ -391,6 +390,6 @@ func TestNumbersThatAreStored(t *testing.T) {
 		t.Errorf("the account of ann is %s", id)
 	}
 	if persist.AccountOf("") != (persist.AccountID{}) {
-		t.Error("nobody has an account")
+		t.Error("the empty user id has a non-zero account id")
 	}
 }

@@ -5,19 +5,18 @@ import (
 	"database/sql"
 )
 
-// Usable says what keeps the database from taking anything: it writes, and changes
-// nothing.
+// Usable returns an error if the database does not accept writes. It performs a write that changes nothing.
 func (db *DB) Usable(ctx context.Context) error {
-	return db.writing(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
+	return db.writeTx(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `UPDATE meta SET value = value`)
 		return err
 	})
 }
 
-// demoted reports whether a connection can only be read from any more, as after a
-// failover, and drops those that are idle: the next one leads to where one can write.
-func (db *DB) demoted(err error) bool {
-	if err == nil || db.read != db.write || db.state(err) != readOnly {
+// resetIfDemoted reports whether the error shows that a connection has become read-only, as after a failover. If
+// so, it closes the idle connections, so that the next one reaches the writable server.
+func (db *DB) resetIfDemoted(err error) bool {
+	if err == nil || db.read != db.write || db.state(err) != stateReadOnly {
 		return false
 	}
 	db.write.SetMaxIdleConns(-1)

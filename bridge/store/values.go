@@ -13,44 +13,43 @@ import (
 	"dragoman/bridge"
 )
 
-// This file is how values are stored: times as microseconds, ids as text, the rest
-// as JSON.
+// This file defines how values are stored: times as microseconds, ids as text, and everything else as JSON.
 
-// micro is a time as it is stored. The zero time is one like any other.
-func micro(t time.Time) int64 { return t.UnixMicro() }
+// toMicros returns the stored form of a time. The zero time needs no special case.
+func toMicros(t time.Time) int64 { return t.UnixMicro() }
 
-// moment scans a time.
-type moment struct{ to *time.Time }
+// timeScanner scans a time.
+type timeScanner struct{ to *time.Time }
 
 // Scan implements sql.Scanner.
-func (m moment) Scan(v any) error {
+func (m timeScanner) Scan(v any) error {
 	n, ok := v.(int64)
 	if !ok {
-		return fmt.Errorf("a time is stored as %T", v)
+		return fmt.Errorf("cannot scan a time from a column of type %T", v)
 	}
 	*m.to = time.UnixMicro(n).UTC()
 	return nil
 }
 
-// id is what the id types of bridge have in common.
+// id is the common interface of the id types.
 type id interface {
 	String() string
 	IsZero() bool
 }
 
-// text is an id as it is stored.
-func text(i id) string {
+// idText returns the stored form of an id.
+func idText(i id) string {
 	if i.IsZero() {
 		return ""
 	}
 	return i.String()
 }
 
-// ident scans an id.
-type ident struct{ to encoding.TextUnmarshaler }
+// idScanner scans an id.
+type idScanner struct{ to encoding.TextUnmarshaler }
 
 // Scan implements sql.Scanner.
-func (i ident) Scan(v any) error {
+func (i idScanner) Scan(v any) error {
 	s, err := stringOf(v)
 	if err != nil || s == "" {
 		return err
@@ -58,11 +57,11 @@ func (i ident) Scan(v any) error {
 	return i.to.UnmarshalText([]byte(s))
 }
 
-// document scans JSON.
-type document struct{ to any }
+// jsonScanner scans JSON.
+type jsonScanner struct{ to any }
 
 // Scan implements sql.Scanner.
-func (d document) Scan(v any) error {
+func (d jsonScanner) Scan(v any) error {
 	s, err := stringOf(v)
 	if err != nil || s == "" {
 		return err
@@ -79,17 +78,16 @@ func stringOf(v any) (string, error) {
 	case []byte:
 		return string(s), nil
 	}
-	return "", fmt.Errorf("a text is stored as %T", v)
+	return "", fmt.Errorf("cannot scan text from a column of type %T", v)
 }
 
-// encode is JSON as it is stored. It is given structs of this package, which can
-// be encoded.
+// encode returns the JSON of a value. Its callers pass only values that can be encoded.
 func encode(v any) (string, error) {
 	data, err := json.Marshal(v)
 	return string(data), err
 }
 
-// row is a row that was found.
+// row is a result row.
 type row interface{ Scan(to ...any) error }
 
 // collect scans all rows of a query.
@@ -110,13 +108,13 @@ func collect[T any](ctx context.Context, tx *sql.Tx, scan func(row) (T, error), 
 	return all, rows.Err()
 }
 
-// count is for SELECT COUNT(*).
+// count runs a SELECT COUNT(*) query.
 func count(ctx context.Context, tx *sql.Tx, query string, args ...any) (n int, err error) {
 	return n, tx.QueryRowContext(ctx, query, args...).Scan(&n)
 }
 
-// touched runs a statement and tells how many rows it has changed.
-func touched(ctx context.Context, tx *sql.Tx, query string, args ...any) (int64, error) {
+// execCount runs a statement and returns the number of affected rows.
+func execCount(ctx context.Context, tx *sql.Tx, query string, args ...any) (int64, error) {
 	done, err := tx.ExecContext(ctx, query, args...)
 	if err != nil {
 		return 0, err
@@ -124,24 +122,24 @@ func touched(ctx context.Context, tx *sql.Tx, query string, args ...any) (int64,
 	return done.RowsAffected()
 }
 
-// mailKey is a mail address as it is compared.
+// mailKey normalizes an email address for comparison.
 func mailKey(mail string) string { return strings.ToLower(strings.TrimSpace(mail)) }
 
-// maxText is the length of the longest text in a column of its own, in bytes.
+// maxText is the maximum length of a text column, in bytes.
 const maxText = 64 << 10
 
-// plain refuses what not every database can store.
-func plain(texts ...string) error {
+// checkText refuses text that one of the databases cannot store.
+func checkText(texts ...string) error {
 	for _, s := range texts {
 		if len(s) > maxText || !utf8.ValidString(s) || strings.ContainsRune(s, 0) {
-			return bridge.Errorf(bridge.BadRequest, "a text is too long, or no text")
+			return bridge.Errorf(bridge.BadRequest, "a text is too long, is not UTF-8 or contains a NUL character")
 		}
 	}
 	return nil
 }
 
-// small refuses attributes that are too large.
-func small(attrs map[string]string) error {
+// checkAttrs refuses attributes that are too large.
+func checkAttrs(attrs map[string]string) error {
 	n := 0
 	for k, v := range attrs {
 		n += len(k) + len(v)
@@ -152,13 +150,13 @@ func small(attrs map[string]string) error {
 	return nil
 }
 
-// most bounds how many are asked for.
-func most(limit, usual, bound int) int {
+// clampLimit applies a default and an upper bound to a requested page size.
+func clampLimit(limit, usual, bound int) int {
 	if limit <= 0 {
 		limit = usual
 	}
 	return min(limit, bound)
 }
 
-// maxPage is how many are listed at once.
+// maxPage is the maximum page size.
 const maxPage = 100

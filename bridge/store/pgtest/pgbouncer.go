@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// pooler is what PgBouncer is told: each transaction gets whatever connection is free, of a few.
+// pooler is the PgBouncer configuration: each transaction gets any free connection of a small pool.
 const pooler = `[databases]
 * = host=127.0.0.1 port=%d
 [pgbouncer]
@@ -30,18 +30,18 @@ default_pool_size = 3
 logfile = %s
 `
 
-// Pool puts PgBouncer in transaction mode in front of the server, and returns the URL of a
-// database by way of it. It ends with ctx.
+// Pool starts PgBouncer in transaction mode in front of the server, and returns the URL of a database through it.
+// PgBouncer stops when ctx is done.
 func (s *Server) Pool(ctx context.Context, database string) (string, error) {
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
-		program = "/usr/sbin/pgbouncer" // which is not on everybody's PATH
+		program = "/usr/sbin/pgbouncer" // /usr/sbin is not always on the PATH
 	}
-	port, err := free()
+	port, err := freePort()
 	if err != nil {
 		return "", err
 	}
-	who, err := unprivileged() // it refuses to be root
+	who, err := unprivileged() // PgBouncer refuses to run as root
 	if err != nil {
 		return "", err
 	}

@@ -1,6 +1,5 @@
-// Package pgtest runs a PostgreSQL server for tests: a real one, of the machine's
-// package, with its own data in a temporary directory and on a free port of
-// loopback. It is gone when it was closed, and also when the test process dies.
+// Package pgtest runs the host's PostgreSQL server for tests, with a temporary data directory and a free loopback
+// port. The server stops on Close, and also when the test process dies.
 package pgtest
 
 import (
@@ -24,22 +23,22 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Server is a server that runs. Close ends it.
+// Server is a running PostgreSQL server. Close stops it.
 type Server struct {
 	dir  string
 	port int
 	pass string
 	cmd  *exec.Cmd
-	hold io.Closer // when this closes, the server goes
+	hold io.Closer // closing it stops the server
 	gone chan struct{}
 }
 
-// ErrMissing says that there is no PostgreSQL on this machine.
+// ErrMissing reports that PostgreSQL is not installed.
 var ErrMissing = errors.New("postgresql is missing: install Debian's package (apt-get install postgresql); \"make test-smoke\" does")
 
-// Start starts a server and waits until it answers.
+// Start starts a server and waits until it accepts connections.
 func Start(ctx context.Context) (*Server, error) {
-	bin, err := binaries()
+	bin, err := findBinaries()
 	if err != nil {
 		return nil, err
 	}
@@ -57,9 +56,8 @@ func Start(ctx context.Context) (*Server, error) {
 	return s, nil
 }
 
-// binaries returns the folder with initdb and postgres. Debian keeps one for every
-// version; the newest is taken.
-func binaries() (string, error) {
+// findBinaries returns the folder with initdb and postgres. Debian has one per version; the newest is used.
+func findBinaries() (string, error) {
 	places, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if err != nil {
 		return "", err
@@ -86,7 +84,7 @@ func version(path string) int {
 	return n
 }
 
-// unprivileged returns who the server runs as: not root, which it refuses.
+// unprivileged returns the user to run the server as, because PostgreSQL refuses to run as root.
 func unprivileged() (*syscall.Credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
@@ -103,7 +101,7 @@ func unprivileged() (*syscall.Credential, error) {
 		}
 		return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 	}
-	return nil, errors.New("there is neither a user postgres nor a user nobody to run as")
+	return nil, errors.New("cannot drop root privileges: neither the user postgres nor the user nobody exists")
 }
 
 func (s *Server) start(ctx context.Context, bin string) error {
@@ -130,9 +128,9 @@ func (s *Server) start(ctx context.Context, bin string) error {
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w\n%s", err, out)
 	}
-	// Another program may take the port between the look and the start.
+	// Another program may take the port between the probe and the start.
 	for range 5 {
-		if s.port, err = free(); err != nil {
+		if s.port, err = freePort(); err != nil {
 			return err
 		}
 		if err = s.serve(ctx, filepath.Join(bin, "postgres"), data, as); err == nil {
@@ -142,7 +140,7 @@ func (s *Server) start(ctx context.Context, bin string) error {
 	return err
 }
 
-func free() (int, error) {
+func freePort() (int, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return 0, err
@@ -151,8 +149,7 @@ func free() (int, error) {
 	return l.Addr().(*net.TCPAddr).Port, nil
 }
 
-// script keeps a server until its standard input ends, which it does when the test
-// process dies, too.
+// script runs the server until its standard input closes, which also happens when the test process dies.
 const script = `log=$1; dir=$2; shift 2
 "$@" >>"$log" 2>&1 </dev/null & server=$!
 (while kill -0 $server 2>/dev/null; do sleep 1; done; kill $$ 2>/dev/null) & watch=$!
@@ -177,7 +174,7 @@ func (s *Server) serve(ctx context.Context, postgres, data string, as *syscall.S
 	s.hold, s.gone = in, gone
 	go func() {
 		defer close(gone)
-		_ = s.cmd.Wait() // that it is gone is enough
+		_ = s.cmd.Wait() // the exit status does not matter
 	}()
 	return s.await(ctx)
 }
@@ -194,9 +191,9 @@ func (s *Server) await(ctx context.Context) error {
 		}
 		select {
 		case <-s.gone:
-			return errors.New("it ended at once")
+			return errors.New("the server exited immediately")
 		case <-ctx.Done():
-			return fmt.Errorf("it does not answer: %w", err)
+			return fmt.Errorf("the server does not respond: %w", err)
 		case <-tick.C:
 		}
 	}
@@ -210,13 +207,13 @@ func (s *Server) url(database string) string {
 	return u.String()
 }
 
-// Database makes a new, empty database and returns its URL.
+// Database creates an empty database and returns its URL.
 func (s *Server) Database(ctx context.Context) (string, error) {
 	c, err := pgx.Connect(ctx, s.url("postgres"))
 	if err != nil {
 		return "", err
 	}
-	defer c.Close(ctx) //nolint:errcheck // what it was for is done
+	defer c.Close(ctx) //nolint:errcheck // the connection is no longer needed
 	name := "test_" + strings.ToLower(rand.Text())
 	if _, err := c.Exec(ctx, "CREATE DATABASE "+name); err != nil {
 		return "", err

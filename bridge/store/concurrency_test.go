@@ -15,8 +15,8 @@ import (
 	"dragoman/bridge/store"
 )
 
-// at runs f n times at the same time.
-func at(n int, f func(int)) {
+// concurrently runs n calls of f concurrently.
+func concurrently(n int, f func(int)) {
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() { f(i) })
@@ -24,8 +24,8 @@ func at(n int, f func(int)) {
 	all.Wait()
 }
 
-// change makes a change, and asks again while the database is busy: SQLite gives its lock to
-// two handles in no fair order, so on a slow machine one of them can run into its time limit.
+// change applies a change, and retries while the database is busy. SQLite does not grant its lock fairly to two
+// handles, so on a slow machine one of them can time out.
 func change[K, V, R any](t *testing.T, do func(context.Context, K, func(*V) error) (R, error), key K, edit func(*V) error) {
 	t.Helper()
 	_, err := do(t.Context(), key, edit)
@@ -37,9 +37,9 @@ func change[K, V, R any](t *testing.T, do func(context.Context, K, func(*V) erro
 	}
 }
 
-// No change is lost, whoever makes it: two handles stand for two nodes.
-func TestChangesTogether(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+// No concurrent change is lost. The two handles represent two nodes.
+func TestConcurrentChanges(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
 		nodes := []*store.DB{open(t, url), open(t, url)}
 		m := meeting("m")
 		ok(t, nodes[0].Meetings().Create(t.Context(), m))
@@ -47,7 +47,7 @@ func TestChangesTogether(t *testing.T) {
 		ok(t, nodes[0].Invites().Create(t.Context(), inv))
 		ann := account(t, nodes[0], "ann")
 		const each = 10
-		at(8, func(i int) {
+		concurrently(8, func(i int) {
 			db := nodes[i%2]
 			for range each {
 				change(t, db.Meetings().Change, m.ID, func(m *persist.Meeting) error {
@@ -82,17 +82,17 @@ func TestChangesTogether(t *testing.T) {
 	})
 }
 
-// Of many who take a ticket one gets it; of many who log in for the first time,
-// create the same room or keep the same message, all find one.
-func TestOnlyOne(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+// Only one of many concurrent callers takes a ticket or creates a room. Concurrent first logins and duplicate
+// messages create one row.
+func TestConcurrentCreationHappensOnce(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
 		nodes := []*store.DB{open(t, url), open(t, url)}
 		for round := range 5 {
 			name := fmt.Sprint("round", round)
 			ok(t, nodes[0].Tickets().Put(t.Context(), bridge.Secret(name), []byte(name), time.Now().Add(time.Hour)))
 			said := bridge.Said{ID: bridge.NewMessageID(), Text: name}
 			var taken, made atomic.Int32
-			at(8, func(i int) {
+			concurrently(8, func(i int) {
 				db := nodes[i%2]
 				switch _, err := db.Tickets().Take(t.Context(), bridge.Secret(name)); bridge.CodeOf(err) {
 				case 0:
@@ -125,11 +125,11 @@ func TestOnlyOne(t *testing.T) {
 	})
 }
 
-// Two nodes that both believe to own a room lose no message.
+// No message is lost when two nodes both act as a room's owner.
 func TestTwoOwnersAppend(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		nodes := []*store.DB{open(t, url), open(t, url)}
-		at(6, func(i int) {
+		concurrently(6, func(i int) {
 			for n := range 10 {
 				said := bridge.Said{ID: bridge.NewMessageID(), Text: fmt.Sprint(i, n)}
 				if err := nodes[i%2].History().Append(t.Context(), "r", said, bridge.MaxKeepChat); err != nil {
@@ -143,17 +143,16 @@ func TestTwoOwnersAppend(t *testing.T) {
 	})
 }
 
-// Who deletes a meeting while another adds one to its room leaves no meeting
-// without a room.
+// Deleting a meeting while another one is added to its room leaves no meeting without a room.
 func TestDeleteAgainstCreate(t *testing.T) {
-	eachURL(t, func(t *testing.T, url string) {
+	forEachURL(t, func(t *testing.T, url string) {
 		nodes := []*store.DB{open(t, url), open(t, url)}
 		for range 10 {
 			first, second := meeting("first"), meeting("second")
 			second.Room = first.Room
 			ok(t, nodes[0].Meetings().Create(t.Context(), first))
 			var created error
-			at(2, func(i int) {
+			concurrently(2, func(i int) {
 				if i == 0 {
 					if err := nodes[0].Meetings().Delete(t.Context(), first.ID); err != nil {
 						t.Error(err)
