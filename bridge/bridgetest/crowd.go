@@ -15,18 +15,18 @@ import (
 	"dragoman/bridge"
 )
 
-// Stage is where a crowd acts.
+// Stage is the deployment on which Crowd runs.
 type Stage struct {
-	Host   bridge.Host          // by which people come
-	Owner  func() *bridge.Local // where the room runs
-	Counts func() bridge.Stats  // of both
-	// Disturb, if not nil, is called now and then: after three seconds nobody may
-	// notice what it did.
+	Host   bridge.Host          // through which clients join
+	Owner  func() *bridge.Local // the Local that runs the room
+	Counts func() bridge.Stats  // the combined metrics of both
+	// Disturb, if not nil, is called occasionally to inject a fault. After three seconds, no effect of it may be
+	// visible.
 	Disturb func()
 }
 
-// Seeds is how many crowds a test lets act: as many as DRAGOMAN_SEEDS says, if it is set,
-// and else usual, or a tenth of them in short tests.
+// Seeds returns the number of random runs for a test: DRAGOMAN_SEEDS if it is set, otherwise usual, or a tenth of
+// that with -short.
 func Seeds(usual int) int {
 	if n, err := strconv.Atoi(os.Getenv("DRAGOMAN_SEEDS")); err == nil {
 		return n
@@ -37,11 +37,13 @@ func Seeds(usual int) int {
 	return usual
 }
 
-// Crowd has people do whatever comes to their minds, as often as steps says, and
-// demands that everybody is told what happens, and nothing else: that a view of the
-// events is always what a fresh snapshot says, that media does what the room says,
-// that nobody may more than was granted, and that in the end nothing remains. It
-// runs in a synctest bubble. The room is made at a stage that open makes.
+// Crowd performs the given number of random client actions in a room, and checks these invariants:
+//   - Each client's view, built from its events, equals a fresh snapshot.
+//   - The media engine's state matches the room's.
+//   - No participant has more permissions than were granted.
+//   - No state remains at the end.
+//
+// It must run in a synctest bubble. The room is created on the Stage that open returns.
 func Crowd(t testing.TB, seed uint64, steps int, open func(bridge.LocalConfig) Stage) {
 	t.Helper()
 	c := newCrowd(t, seed, open)
@@ -55,34 +57,34 @@ func Crowd(t testing.TB, seed uint64, steps int, open func(bridge.LocalConfig) S
 	c.leave()
 }
 
-// crowd is a room with people who act at random.
+// crowd is a room with clients that act randomly.
 type crowd struct {
 	*rand.Rand
-	t      testing.TB
-	stage  Stage
-	media  *Media
-	spec   bridge.Spec
-	boss   *head
-	heads  []*head
-	hidden map[bridge.ParticipantID]bool
-	grants map[bridge.ParticipantID]bridge.JoinRequest
-	ids    []bridge.ParticipantID // of everybody who was ever there
-	pubs   []bridge.PublicationID // that were ever made
-	away   map[bridge.ResumeToken]*head
+	t       testing.TB
+	stage   Stage
+	media   *Media
+	spec    bridge.Spec
+	service *actor
+	actors  []*actor
+	hidden  map[bridge.ParticipantID]bool
+	grants  map[bridge.ParticipantID]bridge.JoinRequest
+	ids     []bridge.ParticipantID // of all participants that ever joined
+	pubs    []bridge.PublicationID // all ids that were ever generated
+	away    map[bridge.ResumeToken]*actor
 }
 
-// head is one of them.
-type head struct {
+// actor is one client of a crowd.
+type actor struct {
 	*bridge.Session
 	view *View
-	pubs []bridge.PublicationID // that it ever made: nobody else knows them before they are published
+	pubs []bridge.PublicationID // the ids that it generated; no other actor knows them before they are published
 }
 
 func newCrowd(t testing.TB, seed uint64, open func(bridge.LocalConfig) Stage) *crowd {
 	c := &crowd{
 		Rand: rand.New(rand.NewPCG(seed, 1)), t: t, media: &Media{},
 		hidden: map[bridge.ParticipantID]bool{}, grants: map[bridge.ParticipantID]bridge.JoinRequest{},
-		away: map[bridge.ResumeToken]*head{}, ids: []bridge.ParticipantID{bridge.NewParticipantID()},
+		away: map[bridge.ResumeToken]*actor{}, ids: []bridge.ParticipantID{bridge.NewParticipantID()},
 		pubs: []bridge.PublicationID{bridge.NewPublicationID()},
 	}
 	c.stage = open(bridge.LocalConfig{Media: c.media, Outbox: 8 + c.IntN(200), Mailbox: 1 + c.IntN(9)})
@@ -93,16 +95,16 @@ func newCrowd(t testing.TB, seed uint64, open func(bridge.LocalConfig) Stage) *c
 	if err := c.stage.Host.Create(t.Context(), c.spec); err != nil {
 		t.Fatal(err)
 	}
-	c.hire()
+	c.joinService()
 	return c
 }
 
-// hire has the room's program come, who does nothing by chance.
-func (c *crowd) hire() {
-	c.boss = c.drop(c.join(bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator, Shows: bridge.ShowsPrivateChat}))
+// joinService joins the room's moderating service, which takes no random actions.
+func (c *crowd) joinService() {
+	c.service = c.drop(c.join(bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator, Shows: bridge.ShowsPrivateChat}))
 }
 
-func (c *crowd) join(req bridge.JoinRequest) *head {
+func (c *crowd) join(req bridge.JoinRequest) *actor {
 	req.Room = "r"
 	s, err := c.stage.Host.Join(c.t.Context(), req)
 	if err != nil {
@@ -116,14 +118,14 @@ func (c *crowd) join(req bridge.JoinRequest) *head {
 	c.ids = append(c.ids, id)
 	c.grants[id] = req
 	c.hidden[id] = c.hidden[id] || req.Kind.Hidden()
-	h := &head{Session: s}
-	c.seen(h)
-	c.heads = append(c.heads, h)
+	h := &actor{Session: s}
+	c.resetView(h)
+	c.actors = append(c.actors, h)
 	return h
 }
 
-// seen begins a view from the session's snapshot.
-func (c *crowd) seen(h *head) {
+// resetView starts a view from the session's snapshot.
+func (c *crowd) resetView(h *actor) {
 	h.view = NewView(h.At)
 	h.view.Publications = append(h.view.Publications, h.Published()...)
 	h.view.KeepChat = c.spec.KeepChat
@@ -132,32 +134,32 @@ func (c *crowd) seen(h *head) {
 
 func pick[T any](c *crowd, from []T) T { return from[c.IntN(len(from))] }
 
-// step is one thing that somebody does.
+// step performs one random action.
 func (c *crowd) step() {
 	switch n := c.IntN(100); {
-	case n < 10 || len(c.heads) == 0:
-		c.come()
+	case n < 10 || len(c.actors) == 0:
+		c.joinRandom()
 	case n < 13:
-		_ = c.drop(pick(c, c.heads)).Leave(c.t.Context(), bridge.ByWish)
+		_ = c.drop(pick(c, c.actors)).Leave(c.t.Context(), bridge.ByWish)
 	case n < 16:
-		h := c.drop(pick(c, c.heads))
+		h := c.drop(pick(c, c.actors))
 		if token := h.Detach(c.t.Context(), time.Duration(1+c.IntN(60))*time.Second); token != "" {
 			c.away[token] = h
 		}
 	case n < 20:
-		c.comeBack()
+		c.resumeOne()
 	case n < 23:
 		<-time.After(time.Duration(c.IntN(20)) * time.Second)
 	case n < 45:
-		c.read(pick(c, c.heads))
+		c.read(pick(c, c.actors))
 	case n < 47:
 		c.check()
 	case n < 55:
-		c.connect(pick(c, c.heads))
+		c.connect(pick(c, c.actors))
 	case n < 60:
-		_ = c.boss.Do(c.t.Context(), pick(c, c.favours())) // refused or not
+		_ = c.service.Do(c.t.Context(), pick(c, c.serviceCommands())) // may be refused
 	default:
-		h := pick(c, c.heads)
+		h := pick(c, c.actors)
 		err := h.Do(c.t.Context(), c.command(h))
 		if code := bridge.CodeOf(err); code == bridge.Internal || code == bridge.Unavailable {
 			c.t.Fatalf("command: %v", err)
@@ -165,7 +167,7 @@ func (c *crowd) step() {
 	}
 }
 
-func (c *crowd) come() {
+func (c *crowd) joinRandom() {
 	req := bridge.JoinRequest{
 		Name: fmt.Sprint(c.IntN(1000)), Kind: pick(c, []bridge.Kind{0, 0, 0, 0, 1, 2, 3, 4, 5}),
 		AtMost: bridge.Role(c.IntN(4)), Dialect: pick(c, []string{"ahoy", "spreed"}), Secret: pick(c, []bridge.Secret{"", "a", "b"}),
@@ -175,20 +177,20 @@ func (c *crowd) come() {
 	if c.IntN(8) == 0 {
 		req.Add = bridge.Permissions(c.Uint32()) & bridge.Moderator.Permissions()
 	}
-	if c.IntN(5) == 0 && len(c.heads) > 0 {
-		req.ID = pick(c, c.heads).At.Self.ID // comes again
+	if c.IntN(5) == 0 && len(c.actors) > 0 {
+		req.ID = pick(c, c.actors).At.Self.ID // rejoins with an existing id
 	}
 	c.join(req)
 }
 
-func (c *crowd) comeBack() {
+func (c *crowd) resumeOne() {
 	for token, h := range c.away {
 		delete(c.away, token)
 		s, err := c.stage.Host.Resume(c.t.Context(), token)
 		if err == nil {
 			h.Session = s
-			c.seen(h)
-			c.heads = append(c.heads, h)
+			c.resetView(h)
+			c.actors = append(c.actors, h)
 		} else if bridge.CodeOf(err) != bridge.NotFound {
 			c.t.Fatalf("resume: %v", err)
 		}
@@ -196,21 +198,21 @@ func (c *crowd) comeBack() {
 	}
 }
 
-// drop takes somebody out of those who act.
-func (c *crowd) drop(h *head) *head {
-	c.heads = slices.DeleteFunc(c.heads, func(o *head) bool { return o == h })
+// drop removes an actor from the active ones.
+func (c *crowd) drop(h *actor) *actor {
+	c.actors = slices.DeleteFunc(c.actors, func(o *actor) bool { return o == h })
 	return h
 }
 
-// connect has somebody's media come and go.
-func (c *crowd) connect(h *head) {
+// connect performs random operations on an actor's peers.
+func (c *crowd) connect(h *actor) {
 	peers := c.media.Of(h.At.Self.ID)
 	if len(peers) == 0 || c.IntN(4) == 0 {
-		_, _ = h.Connect(c.t.Context(), bridge.PeerOptions{DetectMute: c.IntN(2) == 0}) // refused or not
+		_, _ = h.Connect(c.t.Context(), bridge.PeerOptions{DetectMute: c.IntN(2) == 0}) // may be refused
 		return
 	}
 	for _, p := range h.Peers() {
-		pub := c.own(h)
+		pub := c.ownPublicationID(h)
 		switch c.IntN(8) {
 		case 0, 1:
 			_ = p.Send(pick(c, c.pubs), bridge.SendOptions{})
@@ -229,16 +231,16 @@ func (c *crowd) connect(h *head) {
 	}
 }
 
-// enforced demands that media does what the room says.
-func (c *crowd) enforced(h *head, at bridge.Snapshot) {
+// checkEnforced checks that the media engine's state matches the room's.
+func (c *crowd) checkEnforced(h *actor, at bridge.Snapshot) {
 	c.t.Helper()
 	peers := c.media.Of(at.Self.ID)
 	if at.Waiting && len(peers) > 0 {
-		c.t.Fatalf("%s waits, and has peers", at.Self.ID)
+		c.t.Fatalf("%s is waiting but has peers", at.Self.ID)
 	}
 	for _, p := range peers {
 		if sends := p.Sends(); len(sends) > 0 && !at.Self.Can.Has(bridge.Subscribing) {
-			c.t.Fatalf("%s receives what it may not", at.Self.ID)
+			c.t.Fatalf("%s receives streams without the Subscribing permission", at.Self.ID)
 		}
 	}
 	for _, p := range h.Published() {
@@ -252,13 +254,12 @@ func (c *crowd) enforced(h *head, at bridge.Snapshot) {
 	}
 }
 
-// read drains a session and replays what it was told. It reports whether nothing
-// was unread, and so nothing followed from it.
-func (c *crowd) read(h *head) bool {
+// read drains a session and applies the events to its view. It returns true if there were none.
+func (c *crowd) read(h *actor) bool {
 	events, err := h.Drain(c.t.Context())
 	for _, e := range events {
 		if err := h.view.Apply(e); err != nil {
-			c.t.Fatalf("%s was told %T%+v: %v", h.At.Self.ID, e, e, err)
+			c.t.Fatalf("%s received the invalid event %T%+v: %v", h.At.Self.ID, e, e, err)
 		}
 	}
 	if err != nil {
@@ -267,40 +268,40 @@ func (c *crowd) read(h *head) bool {
 	return err == nil && len(events) == 0
 }
 
-// check compares what everybody was told with what is.
+// check compares every actor's view with the room's state.
 func (c *crowd) check() {
 	c.t.Helper()
 	if c.stage.Disturb != nil {
 		<-time.After(3 * time.Second)
 	}
 	synctest.Wait()
-	for settled := false; !settled; { // who is lost tells others so
+	for settled := false; !settled; { // draining a lost session causes events for the others
 		settled = true
 		synctest.Wait()
-		for _, h := range slices.Clone(c.heads) {
+		for _, h := range slices.Clone(c.actors) {
 			settled = c.read(h) && settled
 		}
-		settled = c.read(c.boss) && settled
-		if _, err := c.fresh(c.boss); err != nil {
-			c.hire()
+		settled = c.read(c.service) && settled
+		if _, err := c.freshSnapshot(c.service); err != nil {
+			c.joinService()
 			settled = false
 		}
 	}
-	for _, h := range append(slices.Clone(c.heads), c.boss) {
-		fresh, err := c.fresh(h)
+	for _, h := range append(slices.Clone(c.actors), c.service) {
+		fresh, err := c.freshSnapshot(h)
 		if err != nil {
-			c.t.Fatalf("%s has lost its seat and was not told: %v", h.At.Self.ID, err)
+			c.t.Fatalf("%s was removed from the room without a notification: %v", h.At.Self.ID, err)
 		}
 		if err := h.view.Diff(fresh); err != nil {
 			c.t.Fatalf("%s: %v", h.At.Self.ID, err)
 		}
-		c.allowed(fresh)
-		c.enforced(h, fresh)
+		c.checkPermissions(fresh)
+		c.checkEnforced(h, fresh)
 	}
 }
 
-// allowed demands that nobody may, or publishes, more than was granted.
-func (c *crowd) allowed(at bridge.Snapshot) {
+// checkPermissions checks that no participant has, or publishes with, more permissions than were granted.
+func (c *crowd) checkPermissions(at bridge.Snapshot) {
 	can := map[bridge.ParticipantID]bridge.Permissions{}
 	for _, p := range append(slices.Clone(at.Participants), at.Self) {
 		can[p.ID] = p.Can
@@ -321,34 +322,34 @@ func (c *crowd) allowed(at bridge.Snapshot) {
 	}
 }
 
-// fresh is the room as a session would see it if it joined now.
-func (c *crowd) fresh(h *head) (bridge.Snapshot, error) {
+// freshSnapshot returns the snapshot that a session would get if it joined now.
+func (c *crowd) freshSnapshot(h *actor) (bridge.Snapshot, error) {
 	s, _, err := c.stage.Owner().ClaimMembers(c.t.Context(), "r", bridge.NewNodeQueue(0), nil)
 	if err != nil {
 		return bridge.Snapshot{}, err
 	}
 	at, ok := s.SnapshotFor(h.At.Self.ID)
 	if !ok {
-		return at, errors.New("is not in the room")
+		return at, errors.New("the participant is not in the room")
 	}
 	return at, nil
 }
 
-// leave has everybody go and demands that nothing is left.
+// leave makes all actors leave and checks that no state remains.
 func (c *crowd) leave() {
 	ctx := context.Background()
-	for _, h := range append(c.heads, c.boss) {
+	for _, h := range append(c.actors, c.service) {
 		if err := h.Leave(ctx, bridge.ByWish); err != nil {
 			c.t.Fatal(err)
 		}
 	}
-	<-time.After(2 * time.Minute) // those who are away are given up
+	<-time.After(2 * time.Minute) // lets the grace periods of detached sessions expire
 	synctest.Wait()
 	s, _, err := c.stage.Owner().ClaimMembers(ctx, "r", bridge.NewNodeQueue(0), nil)
 	if err != nil || len(s.Members)+len(s.Publications) != 0 || s.Room.Recording || !s.Room.Speaker.IsZero() {
-		c.t.Errorf("there is left: %+v, %v", s, err)
+		c.t.Errorf("state remains in the empty room: %+v, %v", s, err)
 	}
 	if n := c.stage.Counts(); n.Sessions+n.Participants+n.Detached+n.Peers != 0 {
-		c.t.Errorf("counted: %+v", n)
+		c.t.Errorf("the gauges are not zero: %+v", n)
 	}
 }

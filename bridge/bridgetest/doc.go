@@ -1,6 +1,5 @@
-// Package bridgetest is for tests of what stands on package bridge: a Media
-// without media, a room with scripted members, and a View that replays what a
-// session is told and notices what may not be told.
+// Package bridgetest provides test doubles for code that builds on package bridge: a fake Media, a room with
+// scripted members, and a View that replays a session's events and detects invalid ones.
 //
-// Everything works inside a testing/synctest bubble and outside of one.
+// Everything works both inside and outside a testing/synctest bubble.
 package bridgetest

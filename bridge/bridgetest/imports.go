@@ -9,14 +9,12 @@ import (
 	"testing"
 )
 
-// Imports reads what each package at and below a folder imports outside its tests, by
-// import path: "dragoman" and the folder's slash-separated path below the repository.
-// A test that holds a dependency rule asks it rather than "go list": the go command
-// remembers which files and folders a test itself has read, and so runs it again when
-// one of them changes.
+// Imports returns the non-test imports of each package at or below a folder. The keys are import paths: "dragoman"
+// and the folder's slash-separated path in the repository. Tests of dependency rules use it instead of "go list",
+// because the go command tracks the files that a test reads itself, and reruns the test when one of them changes.
 func Imports(t testing.TB, folder string) map[string][]string {
 	t.Helper()
-	root := repository(t)
+	root := repositoryRoot(t)
 	found := map[string][]string{}
 	err := filepath.WalkDir(filepath.Join(root, filepath.FromSlash(folder)), func(dir string, e fs.DirEntry, err error) error {
 		if err != nil || !e.IsDir() {
@@ -27,7 +25,7 @@ func Imports(t testing.TB, folder string) map[string][]string {
 		}
 		pkg, err := build.ImportDir(dir, 0)
 		if err != nil {
-			return nil // no Go here, or for tests only
+			return nil // no Go files, or only tests
 		}
 		below, err := filepath.Rel(root, dir)
 		found[path.Join("dragoman", filepath.ToSlash(below))] = pkg.Imports
@@ -39,8 +37,8 @@ func Imports(t testing.TB, folder string) map[string][]string {
 	return found
 }
 
-// repository finds the folder with go.mod, at or above the package whose test runs.
-func repository(t testing.TB) string {
+// repositoryRoot returns the folder with go.mod, at or above the tested package.
+func repositoryRoot(t testing.TB) string {
 	t.Helper()
 	dir, err := filepath.Abs(".")
 	if err != nil {

@@ -8,15 +8,14 @@ import (
 	"dragoman/bridge"
 )
 
-// Media is a bridge.Media that forwards nothing. It remembers what it was asked
-// for, and lets a test say what a real engine would have found out. The zero value
-// is ready.
+// Media is a fake bridge.Media that forwards nothing. It records its calls, and lets a test inject the events of a
+// real engine. The zero value is ready to use.
 type Media struct {
 	// Connects makes each peer connected as soon as its negotiation is complete.
 	Connects bool
-	// Refuse, if not nil, is what NewPeer answers.
+	// Refuse, if not nil, is the error that NewPeer returns.
 	Refuse error
-	// RefuseOffers, if not nil, is what Offer of new peers returns.
+	// RefuseOffers, if not nil, is the error that Offer of new peers returns.
 	RefuseOffers error
 
 	mu    sync.Mutex
@@ -31,7 +30,7 @@ type Gate struct {
 	Open  bool
 }
 
-// NewPeer makes a fake peer.
+// NewPeer creates a fake peer.
 func (m *Media) NewPeer(_ context.Context, cfg bridge.PeerConfig) (bridge.Peer, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -43,7 +42,7 @@ func (m *Media) NewPeer(_ context.Context, cfg bridge.PeerConfig) (bridge.Peer, 
 	return p, nil
 }
 
-// Gate remembers the call.
+// Gate records the call.
 func (m *Media) Gate(pub bridge.PublicationID, t bridge.Track, open bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -57,7 +56,7 @@ func (m *Media) Gates() []Gate {
 	return slices.Clone(m.gates)
 }
 
-// Open reports whether a track is forwarded: until Gate says otherwise it is.
+// Open reports whether a track is forwarded. Tracks are open until Gate closes them.
 func (m *Media) Open(pub bridge.PublicationID, t bridge.Track) bool {
 	for _, g := range slices.Backward(m.Gates()) {
 		if g.Pub == pub && g.Track == t {
@@ -67,7 +66,7 @@ func (m *Media) Open(pub bridge.PublicationID, t bridge.Track) bool {
 	return true
 }
 
-// Peers returns every peer that was ever made, oldest first.
+// Peers returns every peer that was ever created, oldest first.
 func (m *Media) Peers() []*Peer {
 	m.mu.Lock()
 	defer m.mu.Unlock()

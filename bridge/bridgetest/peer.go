@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge"
 )
 
-// Peer is a fake PeerConnection. It keeps the rules of bridge.Peer about what may
-// follow what, and its descriptions are true SDP without anything behind them.
+// Peer is a fake peer connection. It enforces the call order of bridge.Peer and produces valid SDP, but has no
+// transport.
 type Peer struct {
 	Config bridge.PeerConfig
 
@@ -19,8 +19,8 @@ type Peer struct {
 
 	mu         sync.Mutex
 	closed     bool
-	offering   bool // has offered and waits for the answer
-	gathered   bool // has told its candidates
+	offering   bool // has sent an offer and awaits the answer
+	gathered   bool // has emitted its candidates
 	connected  bool
 	table      table
 	messages   []Message
@@ -56,8 +56,7 @@ func (p *Peer) with(f func() error) error {
 	return f()
 }
 
-// Receive claims a free m-line of each kind, or those named: instead of the ones
-// before, if it was called before.
+// Receive claims a free m-line of each kind, or the named m-lines. Named m-lines replace those of an earlier call.
 func (p *Peer) Receive(pub bridge.PublicationID, _ bridge.Source, mids ...string) error {
 	return p.with(func() error {
 		again := slices.Contains(p.table.carried(true), pub)
@@ -83,15 +82,15 @@ func (p *Peer) Receive(pub bridge.PublicationID, _ bridge.Source, mids ...string
 	})
 }
 
-// Send claims a free m-line of each kind, and gives up those that o leaves out.
+// Send claims a free m-line of each kind, and releases those that o omits.
 func (p *Peer) Send(pub bridge.PublicationID, o bridge.SendOptions) error {
 	return p.with(func() error {
 		if p.options == nil {
 			p.options = map[bridge.PublicationID]bridge.SendOptions{}
 		}
 		p.options[pub] = o
-		p.table.ask(pub, "audio", !o.NoAudio)
-		p.table.ask(pub, "video", !o.NoVideo)
+		p.table.setSending(pub, "audio", !o.NoAudio)
+		p.table.setSending(pub, "video", !o.NoVideo)
 		return nil
 	})
 }
@@ -104,7 +103,7 @@ func (p *Peer) Drop(pub bridge.PublicationID) error {
 	})
 }
 
-// Prefer remembers the wish.
+// Prefer records the wish.
 func (p *Peer) Prefer(pub bridge.PublicationID, w bridge.LayerWish) error {
 	return p.with(func() error {
 		if p.wishes == nil {
@@ -115,7 +114,7 @@ func (p *Peer) Prefer(pub bridge.PublicationID, w bridge.LayerWish) error {
 	})
 }
 
-// Limit remembers the limit.
+// Limit records the limit.
 func (p *Peer) Limit(bps int) error {
 	return p.with(func() error {
 		p.limit, p.limited = bps, true
@@ -123,8 +122,7 @@ func (p *Peer) Limit(bps int) error {
 	})
 }
 
-// MaxBitrate returns what the client may send as video: of the options, or the last
-// limit; 0: as much as it likes.
+// MaxBitrate returns the client's video limit from the last Limit call or the options; 0 means none.
 func (p *Peer) MaxBitrate() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,7 +132,7 @@ func (p *Peer) MaxBitrate() int {
 	return p.Config.MaxBitrate
 }
 
-// Offer describes what the peer would like to have.
+// Offer returns an offer with the claimed m-lines.
 func (p *Peer) Offer(context.Context) (sdp bridge.SDP, err error) {
 	if p.offerErr != nil {
 		return "", p.offerErr
@@ -144,7 +142,7 @@ func (p *Peer) Offer(context.Context) (sdp bridge.SDP, err error) {
 			return bridge.Errorf(bridge.BadRequest, "an offer has not been answered yet")
 		}
 		p.offering = true
-		p.table.arrange()
+		p.table.assignForOffer()
 		sdp = p.describe("actpass")
 		return nil
 	})
@@ -163,7 +161,7 @@ func (p *Peer) Restart(ctx context.Context) (bridge.SDP, error) {
 	return sdp, err
 }
 
-// Answer takes an offer and says what of it the peer does.
+// Answer applies an offer and returns the answer.
 func (p *Peer) Answer(_ context.Context, offer bridge.SDP) (sdp bridge.SDP, err error) {
 	err = p.with(func() error {
 		if p.offering {
@@ -174,7 +172,7 @@ func (p *Peer) Answer(_ context.Context, offer bridge.SDP) (sdp bridge.SDP, err 
 			return err
 		}
 		p.remote = offer
-		p.table.fit(lines)
+		p.table.assignFromOffer(lines)
 		sdp = p.describe("active")
 		return nil
 	})
@@ -185,7 +183,7 @@ func (p *Peer) Answer(_ context.Context, offer bridge.SDP) (sdp bridge.SDP, err 
 	return sdp, err
 }
 
-// Accept takes the answer to the last offer.
+// Accept applies the answer to the last offer.
 func (p *Peer) Accept(_ context.Context, answer bridge.SDP) error {
 	err := p.with(func() error {
 		if !p.offering {
@@ -207,7 +205,7 @@ func (p *Peer) Accept(_ context.Context, answer bridge.SDP) error {
 	return err
 }
 
-// AddCandidate remembers the candidate.
+// AddCandidate records the candidate.
 func (p *Peer) AddCandidate(_ context.Context, c bridge.Candidate) error {
 	return p.with(func() error {
 		p.candidates = append(p.candidates, c)
@@ -215,7 +213,7 @@ func (p *Peer) AddCandidate(_ context.Context, c bridge.Candidate) error {
 	})
 }
 
-// Message remembers the message.
+// Message records the message.
 func (p *Peer) Message(label string, text bool, data []byte) error {
 	return p.with(func() error {
 		if p.metered {
@@ -244,10 +242,10 @@ func (p *Peer) Close() error {
 	return nil
 }
 
-// describe writes the peer's side of the table. The mutex is held.
+// describe returns the peer's local SDP. The caller holds the mutex.
 func (p *Peer) describe(setup string) bridge.SDP {
 	if len(p.Config.Channels)+len(p.Config.Lossy) > 0 {
-		p.table.channels(setup == "actpass")
+		p.table.addDataChannelLine(setup == "actpass")
 	}
 	return p.table.describe(p.Config.ID, setup, !p.Config.Trickle, func(pub bridge.PublicationID, kind string) string {
 		o := p.options[pub]
@@ -256,7 +254,7 @@ func (p *Peer) describe(setup string) bridge.SDP {
 	})
 }
 
-// gather tells the one candidate there is, to those who trickle.
+// gather emits the peer's only candidate if it uses trickle ICE.
 func (p *Peer) gather() {
 	p.mu.Lock()
 	again := p.gathered
@@ -269,7 +267,7 @@ func (p *Peer) gather() {
 	p.Fire(bridge.PeerCandidate{Candidate: bridge.Candidate{Mid: "0"}})
 }
 
-// negotiated connects the peer if the Media does that.
+// negotiated reports the peer as connected if Media.Connects is set.
 func (p *Peer) negotiated() {
 	p.mu.Lock()
 	again := p.connected
@@ -284,7 +282,7 @@ func (p *Peer) negotiated() {
 	}
 }
 
-// Restarts returns how often the peer has begun anew.
+// Restarts returns the number of ICE restarts.
 func (p *Peer) Restarts() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -298,28 +296,28 @@ func (p *Peer) Closed() bool {
 	return p.closed
 }
 
-// Receives returns what the peer receives.
+// Receives returns the publications that the peer receives.
 func (p *Peer) Receives() []bridge.PublicationID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.table.carried(true)
 }
 
-// Sends returns what the peer sends.
+// Sends returns the publications that the peer sends.
 func (p *Peer) Sends() []bridge.PublicationID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.table.carried(false)
 }
 
-// Options returns how a publication is sent.
+// Options returns the SendOptions of a publication.
 func (p *Peer) Options(pub bridge.PublicationID) bridge.SendOptions {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.options[pub]
 }
 
-// Wish returns what was preferred of a publication, and false if nothing was.
+// Wish returns the last LayerWish for a publication, or false if there was none.
 func (p *Peer) Wish(pub bridge.PublicationID) (bridge.LayerWish, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -327,7 +325,7 @@ func (p *Peer) Wish(pub bridge.PublicationID) (bridge.LayerWish, bool) {
 	return w, ok
 }
 
-// Messages returns what was sent on data channels.
+// Messages returns the messages sent on data channels.
 func (p *Peer) Messages() []Message {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -341,15 +339,14 @@ func (p *Peer) Candidates() []bridge.Candidate {
 	return slices.Clone(p.candidates)
 }
 
-// Remote returns the client's last description.
+// Remote returns the client's last SDP.
 func (p *Peer) Remote() bridge.SDP {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.remote
 }
 
-// Fire makes the engine tell an event, unless the peer is closed. The peer's id is
-// filled in where the event has one.
+// Fire emits an engine event, unless the peer is closed. It fills in the peer's id if the event has one.
 func (p *Peer) Fire(e bridge.Event) {
 	switch t := e.(type) {
 	case bridge.PeerCandidate:

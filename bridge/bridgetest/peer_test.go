@@ -12,9 +12,8 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// lines parses a description as Pion does and returns kind, mid and direction of
-// each m-line.
-func lines(t *testing.T, text bridge.SDP) (all []string) {
+// parseMLines parses an SDP with Pion and returns the kind, mid and direction of each m-line.
+func parseMLines(t *testing.T, text bridge.SDP) (all []string) {
 	t.Helper()
 	var d sdp.SessionDescription
 	if err := d.UnmarshalString(string(text)); err != nil {
@@ -43,7 +42,7 @@ func same(t *testing.T, what string, have []string, want ...string) {
 	}
 }
 
-// peer makes a peer whose events go into the slice.
+// peer creates a peer that appends its events to the returned slice.
 func peer(t *testing.T, m *bridgetest.Media, o bridge.PeerOptions) (*bridgetest.Peer, *[]bridge.Event) {
 	t.Helper()
 	var events []bridge.Event
@@ -64,7 +63,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestReceiveAgain: other m-lines replace those that were claimed before.
+// A second Receive with other mids replaces the claimed m-lines.
 func TestReceiveAgain(t *testing.T) {
 	var m bridgetest.Media
 	made, err := m.NewPeer(t.Context(), bridge.PeerConfig{ID: bridge.NewPeerID(), Notify: func(bridge.Event) {}})
@@ -95,7 +94,7 @@ func TestOfferAndAccept(t *testing.T) {
 	must(t, p.Send(theirs, bridge.SendOptions{NoVideo: true, Stream: "theirs"}))
 	offer, err := p.Offer(t.Context())
 	must(t, err)
-	same(t, "offer", lines(t, offer), "audio 0 sendrecv", "video 1 recvonly", "application 2")
+	same(t, "offer", parseMLines(t, offer), "audio 0 sendrecv", "video 1 recvonly", "application 2")
 	if !strings.Contains(string(offer), "a=msid:theirs ") || !strings.Contains(string(offer), "a=candidate:") {
 		t.Errorf("no stream or no candidate in\n%s", offer)
 	}
@@ -110,7 +109,7 @@ func TestOfferAndAccept(t *testing.T) {
 	must(t, client.Send(own, bridge.SendOptions{}))
 	answer, err := client.Answer(t.Context(), offer)
 	must(t, err)
-	same(t, "answer", lines(t, answer), "audio 0 sendrecv", "video 1 sendonly", "application 2")
+	same(t, "answer", parseMLines(t, answer), "audio 0 sendrecv", "video 1 sendonly", "application 2")
 	for _, bad := range []bridge.SDP{"", "hello", "v=0\r\n", "v=0\r\nm=audio\r\n", "v=0\r\nm=smell 9 RTP 0\r\n", "v=0\r\nm=audio 9 RTP/AVP 0\r\n"} {
 		if err := p.Accept(t.Context(), bad); bridge.CodeOf(err) != bridge.BadRequest {
 			t.Errorf("accepted %q: %v", bad, err)
@@ -128,15 +127,15 @@ func TestOfferAndAccept(t *testing.T) {
 		bridge.PeerChannel{Peer: p.ID(), Label: "default", Open: true},
 	}
 	if !slices.Equal(*events, want) {
-		t.Errorf("told %+v", *events)
+		t.Errorf("unexpected events: %+v", *events)
 	}
-	// Negotiated again, what was there stays where it was.
+	// Renegotiation keeps the existing m-lines in place.
 	third := bridge.NewPublicationID()
 	must(t, p.Drop(theirs))
 	must(t, p.Send(third, bridge.SendOptions{}))
 	offer, err = p.Offer(t.Context())
 	must(t, err)
-	same(t, "second offer", lines(t, offer), "audio 0 sendrecv", "video 1 sendrecv", "application 2")
+	same(t, "second offer", parseMLines(t, offer), "audio 0 sendrecv", "video 1 sendrecv", "application 2")
 	answer, err = client.Answer(t.Context(), offer)
 	must(t, err)
 	must(t, p.Accept(t.Context(), answer))
@@ -158,24 +157,24 @@ func TestAnswer(t *testing.T) {
 		"m=video 0 UDP/TLS/RTP/SAVPF 120\r\na=mid:x\r\n"
 	answer, err := p.Answer(t.Context(), offer)
 	must(t, err)
-	same(t, "answer", lines(t, answer), "audio a sendonly", "video v recvonly", "video x inactive")
+	same(t, "answer", parseMLines(t, answer), "audio a sendonly", "video v recvonly", "video x inactive")
 	if s := string(answer); !strings.Contains(s, "a=rtpmap:109 opus/48000/2") || strings.Contains(s, "a=candidate") || !strings.Contains(s, "a=setup:active") {
 		t.Errorf("the answer is\n%s", answer)
 	}
 	if len(*events) != 2 || (*events)[1].(bridge.PeerCandidate).Candidate.Text != "" {
-		t.Errorf("told %+v", *events)
+		t.Errorf("unexpected events: %+v", *events)
 	}
-	// A client that sends on a peer that expects nothing is answered inactive.
+	// The answer is inactive for media that the peer does not expect.
 	q, _ := peer(t, m, bridge.PeerOptions{})
 	answer, err = q.Answer(t.Context(), offer)
 	must(t, err)
-	same(t, "answer", lines(t, answer), "audio a inactive", "video v inactive", "video x inactive")
+	same(t, "answer", parseMLines(t, answer), "audio a inactive", "video v inactive", "video x inactive")
 	if _, err := q.Answer(t.Context(), "x"); bridge.CodeOf(err) != bridge.BadRequest {
 		t.Errorf("answered: %v", err)
 	}
 }
 
-func TestPeerRemembers(t *testing.T) {
+func TestPeerRecordsCalls(t *testing.T) {
 	m := &bridgetest.Media{}
 	p, events := peer(t, m, bridge.PeerOptions{})
 	pub := bridge.NewPublicationID()
@@ -187,7 +186,7 @@ func TestPeerRemembers(t *testing.T) {
 		t.Errorf("wish %+v", w)
 	}
 	if !p.Options(pub).NoAudio || len(p.Candidates()) != 1 || len(p.Messages()) != 1 {
-		t.Error("something is forgotten")
+		t.Error("a call was not recorded")
 	}
 	for _, e := range []bridge.Event{
 		bridge.PeerCandidate{},
@@ -202,7 +201,7 @@ func TestPeerRemembers(t *testing.T) {
 		p.Fire(e)
 	}
 	if len(*events) != 8 || (*events)[2] != (bridge.PeerNegotiate{Peer: p.ID()}) {
-		t.Errorf("told %+v", *events)
+		t.Errorf("unexpected events: %+v", *events)
 	}
 	must(t, p.Close())
 	p.Fire(bridge.PeerHeard{})

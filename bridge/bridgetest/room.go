@@ -8,12 +8,12 @@ import (
 	"dragoman/bridge"
 )
 
-// patience is how long a test waits for what must come. In a synctest bubble it
-// passes at once, when everything else stands still.
-const patience = 10 * time.Second
+// eventTimeout is how long a test waits for an expected event. In a synctest bubble it expires as soon as all
+// goroutines are blocked.
+const eventTimeout = 10 * time.Second
 
-// Room is a bridge.Local with a fake Media and one room in it, for tests of
-// dialects: the test's scripted members are the others that a client meets.
+// Room is a bridge.Local with a fake Media and one room, for tests of dialects. Its scripted members are the other
+// participants that the tested client meets.
 type Room struct {
 	*bridge.Local
 	Media *Media
@@ -23,8 +23,7 @@ type Room struct {
 	spec bridge.Spec
 }
 
-// NewRoom makes a room of a spec; "room" is the id if the spec has none. It is
-// gone when the test ends.
+// NewRoom creates a room from a spec; the default id is "room". It is closed when the test ends.
 func NewRoom(t testing.TB, s bridge.Spec) *Room {
 	t.Helper()
 	media := &Media{}
@@ -48,14 +47,14 @@ func NewRoom(t testing.TB, s bridge.Spec) *Room {
 // Member is a scripted participant.
 type Member struct {
 	*bridge.Session
-	View *View // what it has been told so far
+	View *View // the room according to the events received so far
 
 	room *Room
-	next []bridge.Event // drained and not looked at yet
+	next []bridge.Event // drained, but not yet returned to the test
 	lost error
 }
 
-// Enter seats a person of a role who can show everything.
+// Enter joins a participant with the given role and all Features.
 func (r *Room) Enter(name string, role bridge.Role) *Member {
 	r.t.Helper()
 	m := r.Join(bridge.JoinRequest{
@@ -71,7 +70,7 @@ func (r *Room) Enter(name string, role bridge.Role) *Member {
 	return m
 }
 
-// secret is what the first spec of the room asks from somebody of a role.
+// secret returns the secret that the room's initial spec requires for a role.
 func (r *Room) secret(role bridge.Role) bridge.Secret {
 	if s := r.spec.Secrets[role]; s != "" || role == bridge.Listener {
 		return s
@@ -79,13 +78,13 @@ func (r *Room) secret(role bridge.Role) bridge.Secret {
 	return r.spec.Secrets[bridge.Speaker]
 }
 
-// Service seats a hidden program that may do everything.
+// Service joins a hidden service with all permissions.
 func (r *Room) Service() *Member {
 	r.t.Helper()
 	return r.Join(bridge.JoinRequest{Name: "service", Kind: bridge.Service, AtMost: bridge.Moderator, Shows: ^bridge.Features(0)})
 }
 
-// Join seats somebody, in this room unless the request says otherwise.
+// Join joins a member, to this room unless the request names another.
 func (r *Room) Join(req bridge.JoinRequest) *Member {
 	r.t.Helper()
 	if req.Room == "" {
@@ -98,12 +97,12 @@ func (r *Room) Join(req bridge.JoinRequest) *Member {
 	return &Member{Session: s, View: NewView(s.At), room: r}
 }
 
-// Try posts a command and returns its error.
+// Try sends a command and returns its error.
 func (m *Member) Try(c bridge.Command) error {
 	return m.Do(context.Background(), c)
 }
 
-// Does posts commands that must be allowed.
+// Does sends commands and fails the test if one is refused.
 func (m *Member) Does(commands ...bridge.Command) {
 	m.room.t.Helper()
 	for _, c := range commands {
@@ -123,13 +122,13 @@ func (m *Member) Shares(src bridge.Source) bridge.PublicationID {
 	return id
 }
 
-// Says sends a chat message to everybody.
+// Says sends a chat message to the room.
 func (m *Member) Says(text string) {
 	m.room.t.Helper()
 	m.Does(bridge.Say{ID: bridge.NewMessageID(), Text: text})
 }
 
-// Leaves gives up the seat.
+// Leaves leaves the room.
 func (m *Member) Leaves() {
 	m.room.t.Helper()
 	if err := m.Leave(context.Background(), bridge.ByWish); err != nil {
@@ -137,7 +136,7 @@ func (m *Member) Leaves() {
 	}
 }
 
-// Unread drains and returns the events that no one has looked at yet.
+// Unread drains and returns the events that the test has not seen yet.
 func (m *Member) Unread() []bridge.Event {
 	m.room.t.Helper()
 	m.drain()
@@ -146,9 +145,9 @@ func (m *Member) Unread() []bridge.Event {
 	return events
 }
 
-// Lost returns the error that the seat was lost with, nil while it stands.
+// Lost returns the error with which the membership ended, or nil while it lasts.
 func (m *Member) Lost() error {
-	// A room ends seats after it has answered or told: by its next answer it is done with that.
+	// A room may remove members after it has responded. That is finished when it serves the next request.
 	_, _ = m.room.Lookup(context.Background(), m.room.ID)
 	m.drain()
 	return m.lost
@@ -162,17 +161,17 @@ func (m *Member) drain() {
 	events, err := m.Drain(context.Background())
 	for _, e := range events {
 		if err := m.View.Apply(e); err != nil {
-			m.room.t.Errorf("%s was told %T%+v: %v", m.At.Self.Name, e, e, err)
+			m.room.t.Errorf("%s received the invalid event %T%+v: %v", m.At.Self.Name, e, e, err)
 		}
 	}
 	m.next, m.lost = append(m.next, events...), err
 }
 
-// ExpectEvent waits until a member is told an event of type E that matches, and returns
-// it; what came before it is skipped. A nil match takes the first.
+// ExpectEvent waits until a member receives a matching event of type E, and returns it. Earlier events are
+// skipped. A nil match accepts the first one.
 func ExpectEvent[E bridge.Event](m *Member, match func(E) bool) E {
 	m.room.t.Helper()
-	deadline := time.NewTimer(patience)
+	deadline := time.NewTimer(eventTimeout)
 	defer deadline.Stop()
 	for {
 		m.drain()
@@ -184,12 +183,12 @@ func ExpectEvent[E bridge.Event](m *Member, match func(E) bool) E {
 		}
 		var e E
 		if m.lost != nil {
-			m.room.t.Fatalf("%s was not told %T; the seat was lost: %v", m.At.Self.Name, e, m.lost)
+			m.room.t.Fatalf("%s did not receive %T; its session ended: %v", m.At.Self.Name, e, m.lost)
 		}
 		select {
 		case <-m.Ready():
 		case <-deadline.C:
-			m.room.t.Fatalf("%s was not told %T, but: %+v", m.At.Self.Name, e, m.next)
+			m.room.t.Fatalf("%s did not receive %T; it received: %+v", m.At.Self.Name, e, m.next)
 		}
 	}
 }

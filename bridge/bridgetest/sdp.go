@@ -9,41 +9,41 @@ import (
 	"dragoman/bridge"
 )
 
-// candidate is the only way to a fake peer: the port for tests that discard
-// (RFC 863).
+// candidate is a fake peer's only ICE candidate. It uses the discard port (RFC 863).
 const candidate = "candidate:1 1 udp 2130706431 127.0.0.1 9 typ host"
 
-// table is the m-lines of a peer and who uses them.
+// table holds a peer's m-lines and the publications that use them.
 type table struct {
-	lines  []line
-	claims []claim
-	mark   string // bridge.PeerOptions.Mark
-	mids   int
-	said   int // how many descriptions
+	lines   []line
+	claims  []claim
+	mark    string // bridge.PeerOptions.Mark
+	mids    int
+	version int // number of SDPs generated
 }
 
 // line is one m-line.
 type line struct {
 	kind, mid   string
 	codec       string // "111 opus/48000/2"
-	sends, gets bool   // whether the other side allows us to; for offers of ours always
+	sends, gets bool   // the directions that the remote side allows; both for local offers
 	rejected    bool
 }
 
-// claim says that a publication is received, or sent, on a line.
+// claim assigns a received or sent publication to an m-line.
 type claim struct {
 	pub  bridge.PublicationID
 	recv bool
-	kind string // empty: whatever mid is
-	mid  string // empty: not arranged yet
+	kind string // empty: the kind of mid
+	mid  string // empty: not assigned yet
 }
 
 func (t *table) claim(pub bridge.PublicationID, recv bool, kind, mid string) {
 	t.claims = append(t.claims, claim{pub, recv, kind, mid})
 }
 
-// ask claims a line of a kind to send a publication, unless it has one, or gives it up.
-func (t *table) ask(pub bridge.PublicationID, kind string, on bool) {
+// setSending claims an m-line of a kind for sending a publication, unless it has one. If on is false, it releases
+// the m-line.
+func (t *table) setSending(pub bridge.PublicationID, kind string, on bool) {
 	is := func(c claim) bool { return !c.recv && c.pub == pub && c.kind == kind }
 	switch has := slices.ContainsFunc(t.claims, is); {
 	case on && !has:
@@ -57,7 +57,7 @@ func (t *table) drop(pub bridge.PublicationID) {
 	t.claims = slices.DeleteFunc(t.claims, func(c claim) bool { return c.pub == pub })
 }
 
-// carried returns what is received, or sent, in the order of the claims.
+// carried returns the received or the sent publications, in the order of their claims.
 func (t *table) carried(recv bool) (pubs []bridge.PublicationID) {
 	for _, c := range t.claims {
 		if c.recv == recv && !slices.Contains(pubs, c.pub) {
@@ -67,8 +67,8 @@ func (t *table) carried(recv bool) (pubs []bridge.PublicationID) {
 	return pubs
 }
 
-// on returns what is received, or sent, on a line.
-func (t *table) on(mid string, recv bool) (bridge.PublicationID, bool) {
+// publicationOn returns the publication that is received or sent on an m-line.
+func (t *table) publicationOn(mid string, recv bool) (bridge.PublicationID, bool) {
 	for _, c := range t.claims {
 		if c.mid == mid && c.recv == recv {
 			return c.pub, true
@@ -77,15 +77,15 @@ func (t *table) on(mid string, recv bool) (bridge.PublicationID, bool) {
 	return bridge.PublicationID{}, false
 }
 
-// arrange gives every claim a line for an offer, a new one where none is free.
-func (t *table) arrange() {
+// assignForOffer assigns an m-line to every claim, and adds a new one if none is free.
+func (t *table) assignForOffer() {
 	for i := range t.claims {
 		c := &t.claims[i]
 		if c.mid != "" {
 			continue
 		}
 		for _, l := range t.lines {
-			if _, taken := t.on(l.mid, c.recv); !taken && l.kind == c.kind && !l.rejected {
+			if _, taken := t.publicationOn(l.mid, c.recv); !taken && l.kind == c.kind && !l.rejected {
 				c.mid = l.mid
 				break
 			}
@@ -111,20 +111,19 @@ func (t *table) has(mid string) bool {
 	return slices.ContainsFunc(t.lines, func(l line) bool { return l.mid == mid })
 }
 
-// channels adds the m-line of data channels to an offer.
-func (t *table) channels(offer bool) {
+// addDataChannelLine adds the data channel m-line to an offer.
+func (t *table) addDataChannelLine(offer bool) {
 	if offer && !slices.ContainsFunc(t.lines, func(l line) bool { return l.kind == "application" }) {
 		t.add("application")
 	}
 }
 
-// fit takes the lines of an offer, and gives the claims that have none the first
-// that suits.
-func (t *table) fit(offered []line) {
+// assignFromOffer adopts the m-lines of a remote offer, and gives each unassigned claim the first suitable one.
+func (t *table) assignFromOffer(offered []line) {
 	t.lines = offered
 	for _, l := range offered {
 		for _, recv := range []bool{true, false} {
-			if _, taken := t.on(l.mid, recv); taken || recv && !l.gets || !recv && !l.sends {
+			if _, taken := t.publicationOn(l.mid, recv); taken || recv && !l.gets || !recv && !l.sends {
 				continue
 			}
 			for i := range t.claims {
@@ -137,9 +136,9 @@ func (t *table) fit(offered []line) {
 	}
 }
 
-// describe writes a description (RFC 8866, RFC 9429).
+// describe generates an SDP (RFC 8866, RFC 9429).
 func (t *table) describe(id bridge.PeerID, setup string, candidates bool, stream func(pub bridge.PublicationID, kind string) string) bridge.SDP {
-	t.said++
+	t.version++
 	raw := id.Array()
 	origin := uint64(raw[0])<<24 | uint64(raw[1])<<16 | uint64(raw[2])<<8 | uint64(raw[3])
 	var b strings.Builder
@@ -151,13 +150,13 @@ func (t *table) describe(id bridge.PeerID, setup string, candidates bool, stream
 		}
 	}
 	say("v=0")
-	say("o=- %d %d IN IP4 127.0.0.1", origin, t.said)
+	say("o=- %d %d IN IP4 127.0.0.1", origin, t.version)
 	say("s=-")
 	say("t=0 0")
 	say("a=group:BUNDLE %s", strings.Join(mids, " "))
 	say("a=msid-semantic: WMS *")
 	for i, l := range t.lines {
-		t.section(say, l, stream)
+		t.writeSection(say, l, stream)
 		say("a=mid:%s", l.mid)
 		say("a=ice-ufrag:%08x", origin)
 		say("a=ice-pwd:%x", raw)
@@ -171,8 +170,8 @@ func (t *table) describe(id bridge.PeerID, setup string, candidates bool, stream
 	return bridge.SDP(b.String())
 }
 
-// section writes what is special about one m-line.
-func (t *table) section(say func(string, ...any), l line, stream func(pub bridge.PublicationID, kind string) string) {
+// writeSection writes the attributes that are specific to one m-line.
+func (t *table) writeSection(say func(string, ...any), l line, stream func(pub bridge.PublicationID, kind string) string) {
 	port := 9
 	if l.rejected {
 		port = 0
@@ -190,8 +189,8 @@ func (t *table) section(say func(string, ...any), l line, stream func(pub bridge
 	if name != "" {
 		say("a=rtpmap:%s %s", pt, name)
 	}
-	_, recv := t.on(l.mid, true)
-	pub, send := t.on(l.mid, false)
+	_, recv := t.publicationOn(l.mid, true)
+	pub, send := t.publicationOn(l.mid, false)
 	recv, send = recv && l.gets, send && l.sends
 	say("a=%s", map[[2]bool]string{
 		{true, true}: "sendrecv", {true, false}: "recvonly", {false, true}: "sendonly", {false, false}: "inactive",
@@ -212,7 +211,7 @@ func fingerprint(raw [16]byte) string {
 	return strings.Join(parts, ":")
 }
 
-// parse reads the m-lines of a client's description.
+// parse parses the m-lines of a client's SDP.
 func parse(sdp bridge.SDP) (lines []line, err error) {
 	codecs := map[string]string{}
 	direction := "sendrecv"
@@ -220,7 +219,7 @@ func parse(sdp bridge.SDP) (lines []line, err error) {
 	for text := range strings.Lines(string(sdp)) {
 		text = strings.TrimRight(text, "\r\n")
 		if first && text != "v=0" {
-			return nil, bridge.Errorf(bridge.BadRequest, "a description begins with v=0, not with %q", text)
+			return nil, bridge.Errorf(bridge.BadRequest, "the SDP must start with v=0, not with %q", text)
 		}
 		first = false
 		key, value, _ := strings.Cut(text, "=")
@@ -248,10 +247,10 @@ func parse(sdp bridge.SDP) (lines []line, err error) {
 		}
 	}
 	if len(lines) == 0 {
-		return nil, bridge.Errorf(bridge.BadRequest, "the description has no m-line")
+		return nil, bridge.Errorf(bridge.BadRequest, "the SDP has no m-line")
 	}
 	for i := range lines {
-		lines[i].choose(func(pt string) string { return codecs[strconv.Itoa(i)+"/"+pt] })
+		lines[i].chooseCodec(func(pt string) string { return codecs[strconv.Itoa(i)+"/"+pt] })
 	}
 	return lines, nil
 }
@@ -259,20 +258,20 @@ func parse(sdp bridge.SDP) (lines []line, err error) {
 func parseMedia(value string, index int) (line, error) {
 	f := strings.Fields(value)
 	if len(f) < 4 || !slices.Contains([]string{"audio", "video", "application"}, f[0]) {
-		return line{}, bridge.Errorf(bridge.BadRequest, "that is no m-line: %q", value)
+		return line{}, bridge.Errorf(bridge.BadRequest, "invalid m-line: %q", value)
 	}
-	// Without a mid (old clients) the line is known by its place.
+	// Old clients send no mid, so the index is the default.
 	return line{kind: f[0], mid: strconv.Itoa(index), codec: strings.Join(f[3:], " "), rejected: f[1] == "0"}, nil
 }
 
-// allow notes what the direction of the client lets us do.
+// allow records the local directions that the client's direction attribute permits.
 func (l *line) allow(direction string) {
 	l.gets = direction == "sendrecv" || direction == "sendonly"
 	l.sends = direction == "sendrecv" || direction == "recvonly"
 }
 
-// choose takes the codec of ours that the client offers, or else its first.
-func (l *line) choose(name func(pt string) string) {
+// chooseCodec selects Opus or VP8 if the client offers it, and otherwise its first codec.
+func (l *line) chooseCodec(name func(pt string) string) {
 	if l.kind == "application" {
 		return
 	}

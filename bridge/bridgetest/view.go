@@ -10,20 +10,19 @@ import (
 	"dragoman/bridge"
 )
 
-// View is a room as one session knows it: its snapshot with the events that it has
-// read since. It notices events that the session should not have been told, or
-// that name what it does not know.
+// View is a room as one session knows it: its snapshot with the events that it has read since. It detects events
+// that the session should not have received, and events that refer to unknown objects.
 type View struct {
 	bridge.Snapshot
-	// Hidden, if not nil, says who may be named without being known.
+	// Hidden, if not nil, reports which unknown participants an event may refer to.
 	Hidden func(bridge.ParticipantID) bool
-	// KeepChat is how many messages the room keeps, to compare with a snapshot.
+	// KeepChat is the number of messages that the room stores, for the comparison with a snapshot.
 	KeepChat int
 
 	over bool
 }
 
-// NewView makes a view of a snapshot.
+// NewView creates a view from a snapshot.
 func NewView(at bridge.Snapshot) *View {
 	v := &View{}
 	v.set(at)
@@ -37,20 +36,20 @@ func (v *View) set(at bridge.Snapshot) {
 	v.Snapshot = at
 }
 
-// Apply takes in an event. The error says what is wrong with it.
+// Apply applies an event, and returns an error if the event is invalid.
 func (v *View) Apply(e bridge.Event) error {
 	if v.over {
-		return errors.New("came after the last event")
+		return errors.New("event after the session's last event")
 	}
 	if v.Waiting && !v.mayWaitingHear(e) {
-		return errors.New("told to one who waits")
+		return errors.New("room event for a waiting participant")
 	}
 	for _, apply := range []func(bridge.Event) (bool, error){v.applyRoom, v.applyPeople, v.applyStreams, v.applyTalk} {
 		if known, err := apply(e); known {
 			return err
 		}
 	}
-	return nil // of the session's own peers
+	return nil // an event of the session's own peers
 }
 
 func (v *View) mayWaitingHear(e bridge.Event) bool {
@@ -69,26 +68,26 @@ func (v *View) applyRoom(e bridge.Event) (bool, error) {
 	switch e := e.(type) {
 	case bridge.RoomChanged:
 		v.Room = e.Room
-		return true, v.knows(e.By, e.Room.Speaker)
+		return true, v.checkKnown(e.By, e.Room.Speaker)
 	case bridge.Ending:
 		v.Room.Ends = e.At
 	case bridge.Recording:
 		v.Room.Recording = e.On
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	case bridge.Ended, bridge.Relocated:
 		v.over = true
-	case bridge.Restarting: // of the node
+	case bridge.Restarting: // sent by the node, not the room
 	case bridge.Kicked:
 		v.over = true
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	case bridge.Entered:
 		if !v.Waiting {
-			return true, errors.New("was not waiting")
+			return true, errors.New("the participant was not waiting")
 		}
 		v.set(e.At)
 	case bridge.Admitted:
 		if !v.Waiting {
-			return true, errors.New("was not waiting")
+			return true, errors.New("the participant was not waiting")
 		}
 	case bridge.DocChanged:
 		return true, v.applyDoc(e)
@@ -107,7 +106,7 @@ func (v *View) applyDoc(e bridge.DocChanged) error {
 		v.Docs = append(v.Docs, e.Doc)
 	}
 	slices.SortFunc(v.Docs, func(a, b bridge.Doc) int { return strings.Compare(a.Key, b.Key) })
-	return v.knows(e.By)
+	return v.checkKnown(e.By)
 }
 
 func (v *View) applyPeople(e bridge.Event) (bool, error) {
@@ -121,27 +120,27 @@ func (v *View) applyPeople(e bridge.Event) (bool, error) {
 	case bridge.Changed:
 		p := v.Participant(e.P.ID)
 		if p == nil {
-			return true, errors.New("nobody knows that participant")
+			return true, errors.New("unknown participant")
 		}
 		*p = e.P
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	case bridge.HandsLowered:
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	case bridge.Talking:
 		p := v.Participant(e.ID)
 		if p == nil {
-			return true, errors.New("nobody knows that participant")
+			return true, errors.New("unknown participant")
 		}
 		p.Talking = e.On
 		if e.On {
 			v.Room.Speaker = e.ID
 		}
 	case bridge.Quality:
-		return true, v.knows(e.ID)
+		return true, v.checkKnown(e.ID)
 	case bridge.MuteAsked:
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	case bridge.Invited:
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	default:
 		return false, nil
 	}
@@ -150,10 +149,10 @@ func (v *View) applyPeople(e bridge.Event) (bool, error) {
 
 func (v *View) joined(p bridge.Participant) error {
 	if v.Participant(p.ID) != nil {
-		return errors.New("is there already")
+		return errors.New("announced twice")
 	}
 	if p.Kind.Hidden() {
-		return errors.New("is hidden")
+		return errors.New("a hidden participant was announced")
 	}
 	v.Participants = append(v.Participants, p)
 	v.Room.Members++
@@ -163,13 +162,13 @@ func (v *View) joined(p bridge.Participant) error {
 func (v *View) left(p bridge.Participant) error {
 	for _, pub := range v.Publications {
 		if pub.Owner == p.ID {
-			return errors.New("has left a publication behind")
+			return errors.New("the participant left before its publication ended")
 		}
 	}
 	n := len(v.Participants)
 	v.Participants = slices.DeleteFunc(v.Participants, func(o bridge.Participant) bool { return o.ID == p.ID })
 	if len(v.Participants) != n-1 {
-		return errors.New("nobody knows that participant")
+		return errors.New("unknown participant")
 	}
 	v.Room.Members--
 	if v.Room.Speaker == p.ID {
@@ -200,26 +199,26 @@ func (v *View) applyStreams(e bridge.Event) (bool, error) {
 	switch e := e.(type) {
 	case bridge.Published:
 		if v.Publication(e.Pub.ID) != nil {
-			return true, errors.New("is there already")
+			return true, errors.New("announced twice")
 		}
 		v.Publications = append(v.Publications, e.Pub)
-		return true, v.knows(e.Pub.Owner)
+		return true, v.checkKnown(e.Pub.Owner)
 	case bridge.PublicationChanged:
 		p := v.Publication(e.Pub.ID)
 		if p == nil {
-			return true, errors.New("nobody knows that publication")
+			return true, errors.New("unknown publication")
 		}
 		*p = e.Pub
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	case bridge.Unpublished:
 		p := v.Publication(e.Pub.ID)
 		if p == nil {
-			return true, errors.New("nobody knows that publication")
+			return true, errors.New("unknown publication")
 		}
 		v.Publications = slices.DeleteFunc(v.Publications, func(o bridge.Publication) bool { return o.ID == e.Pub.ID })
 	case bridge.Wanted:
 		if p := v.Publication(e.ID); p == nil || p.Owner != v.Self.ID {
-			return true, errors.New("is not a publication of one's own")
+			return true, errors.New("not one of the session's own publications")
 		}
 	default:
 		return false, nil
@@ -235,21 +234,21 @@ func (v *View) applyTalk(e bridge.Event) (bool, error) {
 			v.Chat = v.Chat[max(0, len(v.Chat)-v.KeepChat):]
 		}
 		if !e.To.IsZero() && e.To != v.Self.ID && e.From != v.Self.ID {
-			return true, errors.New("was said to somebody else")
+			return true, errors.New("private message for another participant")
 		}
 		if e.Group != "" && !inGroup(v.Self, e.Group) {
-			return true, errors.New("was said to a group of others")
+			return true, errors.New("message for a group that the participant is not in")
 		}
-		return true, v.knows(e.From, e.To)
+		return true, v.checkKnown(e.From, e.To)
 	case bridge.ChatCleared:
 		v.Chat = nil
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	case bridge.SeenBy:
-		return true, v.knows(e.By)
+		return true, v.checkKnown(e.By)
 	case bridge.TypingNow:
-		return true, errors.Join(v.isFor(e.To), v.knows(e.From))
+		return true, errors.Join(v.isFor(e.To), v.checkKnown(e.From))
 	case bridge.Data:
-		return true, errors.Join(v.isFor(e.To), v.knows(e.From))
+		return true, errors.Join(v.isFor(e.To), v.checkKnown(e.From))
 	}
 	return false, nil
 }
@@ -260,12 +259,12 @@ func inGroup(p bridge.Participant, group string) bool {
 
 func (v *View) isFor(to bridge.ParticipantID) error {
 	if !to.IsZero() && to != v.Self.ID {
-		return errors.New("is for somebody else")
+		return errors.New("addressed to another participant")
 	}
 	return nil
 }
 
-// Participant returns oneself or another that is known, or nil.
+// Participant returns the session's own participant or a known other one, or nil.
 func (v *View) Participant(id bridge.ParticipantID) *bridge.Participant {
 	if id == v.Self.ID {
 		return &v.Self
@@ -278,8 +277,8 @@ func (v *View) Participant(id bridge.ParticipantID) *bridge.Participant {
 	return nil
 }
 
-// Publication returns a publication that is known, or nil. Those of one's own are
-// in the view, though not in a snapshot.
+// Publication returns a known publication, or nil. Unlike a snapshot, a view includes the session's own
+// publications.
 func (v *View) Publication(id bridge.PublicationID) *bridge.Publication {
 	for i := range v.Publications {
 		if v.Publications[i].ID == id {
@@ -289,23 +288,23 @@ func (v *View) Publication(id bridge.PublicationID) *bridge.Publication {
 	return nil
 }
 
-// knows answers which of some participants nobody has told of.
-func (v *View) knows(ids ...bridge.ParticipantID) error {
+// checkKnown returns an error if one of the participants was never announced.
+func (v *View) checkKnown(ids ...bridge.ParticipantID) error {
 	for _, id := range ids {
 		if !id.IsZero() && v.Participant(id) == nil && (v.Hidden == nil || !v.Hidden(id)) {
-			return fmt.Errorf("nobody knows participant %s", id)
+			return fmt.Errorf("unknown participant %s", id)
 		}
 	}
 	return nil
 }
 
-// Diff tells where the view is not what a snapshot of the same moment says. Without
-// KeepChat the chat is not compared.
+// Diff returns the differences between the view and a snapshot of the same moment. The chat is compared only if
+// KeepChat is set.
 func (v *View) Diff(fresh bridge.Snapshot) error {
 	var wrong []error
 	compare := func(what string, have, want any) {
 		if !reflect.DeepEqual(have, want) && (!isEmpty(have) || !isEmpty(want)) {
-			wrong = append(wrong, fmt.Errorf("%s: told\n%+v\nbut it is\n%+v", what, have, want))
+			wrong = append(wrong, fmt.Errorf("%s: the events give\n%+v\nbut the snapshot has\n%+v", what, have, want))
 		}
 	}
 	compare("waiting", v.Waiting, fresh.Waiting)
@@ -314,7 +313,7 @@ func (v *View) Diff(fresh bridge.Snapshot) error {
 		return errors.Join(wrong...)
 	}
 	have, want := v.Room, fresh.Room
-	have.Speaker, want.Speaker = bridge.ParticipantID{}, bridge.ParticipantID{} // not all of it is told
+	have.Speaker, want.Speaker = bridge.ParticipantID{}, bridge.ParticipantID{} // events do not report every change of it
 	compare("room", have, want)
 	compare("participants", v.Participants, fresh.Participants)
 	compare("publications", slices.DeleteFunc(slices.Clone(v.Publications), func(p bridge.Publication) bool {

@@ -11,47 +11,46 @@ func someone(kind bridge.Kind) bridge.Participant {
 	return bridge.Participant{ID: bridge.NewParticipantID(), Kind: kind}
 }
 
-// What may not be told is noticed. Each row is the events after which the last one
-// is wrong.
-func TestViewNotices(t *testing.T) {
+// A View detects invalid events. In each row, only the last event is invalid.
+func TestViewDetectsInvalidEvents(t *testing.T) {
 	self, ann, stranger := someone(0), someone(0), someone(0)
 	pub := bridge.Publication{ID: bridge.NewPublicationID(), Owner: ann.ID}
 	doc := bridge.Doc{Key: "k", Value: []byte("v"), Version: 1}
 	for name, events := range map[string][]bridge.Event{
-		"after the end":              {bridge.Ended{}, bridge.ChatCleared{}},
-		"after a kick":               {bridge.Kicked{}, bridge.Ended{}},
-		"admitted without waiting":   {bridge.Admitted{}},
-		"entered without waiting":    {bridge.Entered{}},
-		"joins twice":                {bridge.Joined{P: ann}},
-		"joins though hidden":        {bridge.Joined{P: someone(bridge.Recorder)}},
-		"leaves without having been": {bridge.Left{P: stranger}},
-		"leaves a stream behind":     {bridge.Published{Pub: pub}, bridge.Left{P: ann}},
-		"a stranger changes":         {bridge.Changed{P: stranger}},
-		"changed by a stranger":      {bridge.Changed{P: ann, By: stranger.ID}},
-		"a stranger talks":           {bridge.Talking{ID: stranger.ID}},
-		"a stranger's quality":       {bridge.Quality{ID: stranger.ID}},
-		"a stranger's stream":        {bridge.Published{Pub: bridge.Publication{ID: pub.ID, Owner: stranger.ID}}},
-		"published twice":            {bridge.Published{Pub: pub}, bridge.Published{Pub: pub}},
-		"changed without being":      {bridge.PublicationChanged{Pub: pub}},
-		"ended without being":        {bridge.Unpublished{Pub: pub}},
-		"somebody else's wish":       {bridge.Published{Pub: pub}, bridge.Wanted{ID: pub.ID}},
-		"somebody else's message":    {bridge.Said{From: ann.ID, To: stranger.ID}},
-		"another group's message":    {bridge.Said{From: ann.ID, Group: "g"}},
-		"a stranger's message":       {bridge.Said{From: stranger.ID}},
-		"somebody types to another":  {bridge.TypingNow{From: ann.ID, To: stranger.ID}},
-		"data for another":           {bridge.Data{From: ann.ID, To: ann.ID}},
-		"a stranger has seen":        {bridge.SeenBy{By: stranger.ID}},
-		"a stranger's document":      {bridge.DocChanged{Doc: doc, By: stranger.ID}},
-		"a stranger's setting":       {bridge.RoomChanged{By: stranger.ID}},
-		"a stranger's recording":     {bridge.Recording{By: stranger.ID}},
-		"a stranger lowers hands":    {bridge.HandsLowered{By: stranger.ID}},
-		"a stranger asks to mute":    {bridge.MuteAsked{By: stranger.ID}},
-		"a stranger invites":         {bridge.Invited{By: stranger.ID}},
-		"a stranger clears":          {bridge.ChatCleared{By: stranger.ID}},
-		"a message to one who waits": {bridge.Knocked{P: self}, bridge.Said{From: ann.ID}},
-		"a change to one who waits":  {bridge.Knocked{P: self}, bridge.Changed{P: ann}},
-		"who else waits":             {bridge.Knocked{P: self}, bridge.Knocked{P: ann}},
-		"somebody known before waiting": {
+		"after the end":                       {bridge.Ended{}, bridge.ChatCleared{}},
+		"after a kick":                        {bridge.Kicked{}, bridge.Ended{}},
+		"admitted without waiting":            {bridge.Admitted{}},
+		"entered without waiting":             {bridge.Entered{}},
+		"joins twice":                         {bridge.Joined{P: ann}},
+		"joins though hidden":                 {bridge.Joined{P: someone(bridge.Recorder)}},
+		"leaves without having been":          {bridge.Left{P: stranger}},
+		"leaves a stream behind":              {bridge.Published{Pub: pub}, bridge.Left{P: ann}},
+		"a stranger changes":                  {bridge.Changed{P: stranger}},
+		"changed by a stranger":               {bridge.Changed{P: ann, By: stranger.ID}},
+		"a stranger talks":                    {bridge.Talking{ID: stranger.ID}},
+		"a stranger's quality":                {bridge.Quality{ID: stranger.ID}},
+		"a stranger's stream":                 {bridge.Published{Pub: bridge.Publication{ID: pub.ID, Owner: stranger.ID}}},
+		"published twice":                     {bridge.Published{Pub: pub}, bridge.Published{Pub: pub}},
+		"changed without being":               {bridge.PublicationChanged{Pub: pub}},
+		"ended without being":                 {bridge.Unpublished{Pub: pub}},
+		"another participant's wish":          {bridge.Published{Pub: pub}, bridge.Wanted{ID: pub.ID}},
+		"another participant's message":       {bridge.Said{From: ann.ID, To: stranger.ID}},
+		"another group's message":             {bridge.Said{From: ann.ID, Group: "g"}},
+		"a stranger's message":                {bridge.Said{From: stranger.ID}},
+		"typing for another participant":      {bridge.TypingNow{From: ann.ID, To: stranger.ID}},
+		"data for another":                    {bridge.Data{From: ann.ID, To: ann.ID}},
+		"a stranger has seen":                 {bridge.SeenBy{By: stranger.ID}},
+		"a stranger's document":               {bridge.DocChanged{Doc: doc, By: stranger.ID}},
+		"a stranger's setting":                {bridge.RoomChanged{By: stranger.ID}},
+		"a stranger's recording":              {bridge.Recording{By: stranger.ID}},
+		"a stranger lowers hands":             {bridge.HandsLowered{By: stranger.ID}},
+		"a stranger asks to mute":             {bridge.MuteAsked{By: stranger.ID}},
+		"a stranger invites":                  {bridge.Invited{By: stranger.ID}},
+		"a stranger clears":                   {bridge.ChatCleared{By: stranger.ID}},
+		"a message for a waiting participant": {bridge.Knocked{P: self}, bridge.Said{From: ann.ID}},
+		"a change for a waiting participant":  {bridge.Knocked{P: self}, bridge.Changed{P: ann}},
+		"another waiting participant":         {bridge.Knocked{P: self}, bridge.Knocked{P: ann}},
+		"a participant known only before waiting": {
 			bridge.Knocked{P: self}, bridge.Entered{At: bridge.Snapshot{Self: self}}, bridge.Changed{P: ann},
 		},
 	} {
@@ -119,6 +118,6 @@ func TestViewFollows(t *testing.T) {
 	wes.Leaves()
 	bridgetest.ExpectEvent(mo, func(k bridge.Knocked) bool { return k.Gone })
 	if len(mo.View.Knocking) != 0 || wes.Lost() == nil {
-		t.Error("Wes waits still")
+		t.Error("Wes is still waiting")
 	}
 }

@@ -1,5 +1,5 @@
-// Package leaks finds goroutines that never end. goleak by itself waits for less than a second,
-// which libraries that close in the background overrun on a busy machine.
+// Package leaks finds goroutines that never end. goleak alone waits for less than a second, which is too short for
+// libraries that close in the background on a busy machine.
 package leaks
 
 import (
@@ -15,9 +15,10 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// Find waits until no goroutines are left but those that options ignore, and names those that stay.
+// Find waits until only the goroutines that options ignore are left. After a timeout, it returns an error that
+// lists the others.
 func Find(options ...goleak.Option) error {
-	for deadline := time.Now().Add(bridgetest.Timeout); ; fewer(runtime.NumGoroutine()) {
+	for deadline := time.Now().Add(bridgetest.Timeout); ; awaitFewer(runtime.NumGoroutine()) {
 		http.DefaultClient.CloseIdleConnections()
 		if err := goleak.Find(options...); err == nil || time.Now().After(deadline) {
 			return err
@@ -25,9 +26,9 @@ func Find(options ...goleak.Option) error {
 	}
 }
 
-// fewer waits until there are fewer goroutines than n, but not for long: others may have come in
-// their place. To count is cheap, while goleak stops the process twenty times to read all stacks.
-func fewer(n int) {
+// awaitFewer waits until there are fewer than n goroutines, for at most two seconds, because new ones may have
+// replaced those that ended. Counting is cheap, while goleak stops the process twenty times to read all stacks.
+func awaitFewer(n int) {
 	const gap, looks = 50 * time.Millisecond, 40
 	tick := time.NewTicker(gap)
 	defer tick.Stop()

@@ -1,7 +1,7 @@
-// Package vacant finds ports for programs that tests start later, or for nobody to listen on.
+// Package vacant finds unused ports, for programs that a test starts later or for addresses that must stay closed.
 //
-// A port that was got by listening on 0 and closing will not do: the kernel gives it to the next
-// listener or connection that asks for any.
+// Listening on port 0 and closing the listener is not enough: the kernel may assign that port to the next listener
+// or connection.
 package vacant
 
 import (
@@ -14,31 +14,32 @@ import (
 	"testing"
 )
 
-// The ports are below those that systems hand out (from 32768), and below LiveKit's relays.
+// The ports are below the ephemeral range (from 32768) and below LiveKit's relay ports.
 const first, count = 10_000, 10_000
 
-//nolint:gochecknoglobals // ports are the machine's
+//nolint:gochecknoglobals // ports are shared by the whole host
 var (
-	start = rand.IntN(count) // so that processes side by side are far apart
+	start = rand.IntN(count) // so that concurrent processes probe different ports
 	tried atomic.Int64
 )
 
-// Port returns a port of 127.0.0.1 that nobody has, by TCP or UDP, and another one each time.
+// Port returns a port of 127.0.0.1 that is free for TCP and UDP, and a different one on each call.
 func Port() (port int, err error) {
-	// Once, package os tries the kernel out with a process that ignores the lock of free.
+	// On first use, package os probes the kernel with a child process that ignores the lock in probePort. Trigger
+	// that now.
 	if self, err := os.FindProcess(os.Getpid()); err == nil {
-		_ = self.Release() // it was only looked up
+		_ = self.Release() // the process was only looked up
 	}
 	for range count {
 		port = first + (start+int(tried.Add(1)))%count
-		if err = free(port); err == nil {
+		if err = probePort(port); err == nil {
 			break
 		}
 	}
 	return port, err
 }
 
-// Addr returns 127.0.0.1 with such a port.
+// Addr returns an address on 127.0.0.1 with a port from Port.
 func Addr(t testing.TB) string {
 	t.Helper()
 	port, err := Port()
@@ -48,13 +49,13 @@ func Addr(t testing.TB) string {
 	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
-// free reports why a port cannot be had. No process is started meanwhile: it would hold a copy of
-// the socket until its program is loaded, and so keep the port from whom it is meant for.
-func free(port int) error {
+// probePort returns an error if a port cannot be bound. It blocks forks meanwhile: a child process would hold a
+// copy of the socket until its exec, and so keep the port occupied.
+func probePort(port int) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	for _, kind := range []int{syscall.SOCK_STREAM, syscall.SOCK_DGRAM} {
-		s, err := syscall.Socket(syscall.AF_INET, kind, 0) // package net may take the lock, too
+		s, err := syscall.Socket(syscall.AF_INET, kind, 0) // not package net, which may take ForkLock too
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,7 @@ func TestTakenPortIsLeftOut(t *testing.T) {
 	}
 }
 
-// A process that is started while a port is tried must not get hold of it.
+// A process that is started during a probe must not inherit the port.
 func TestBesideNewProcesses(t *testing.T) {
 	port, err := Port()
 	if err != nil {
@@ -44,7 +44,7 @@ func TestBesideNewProcesses(t *testing.T) {
 		}
 	})
 	for ctx.Err() == nil {
-		if err := free(port); err != nil {
+		if err := probePort(port); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -7,15 +7,15 @@ import (
 	"dragoman/bridge"
 )
 
-func (c *crowd) command(h *head) bridge.Command {
+func (c *crowd) command(h *actor) bridge.Command {
 	on := c.IntN(2) == 0
 	id, pub := pick(c, c.ids), pick(c, c.pubs)
 	var some []bridge.ParticipantID
 	for range c.IntN(3) {
-		some = append(some, pick(c, c.heads).At.Self.ID)
+		some = append(some, pick(c, c.actors).At.Self.ID)
 	}
 	if c.IntN(2) == 0 {
-		id = pick(c, c.heads).At.Self.ID
+		id = pick(c, c.actors).At.Self.ID
 	}
 	to := pick(c, []bridge.ParticipantID{{}, id})
 	text := fmt.Sprint(c.IntN(5))
@@ -62,9 +62,9 @@ func (c *crowd) command(h *head) bridge.Command {
 	})
 }
 
-func (c *crowd) publish(h *head) bridge.Publish {
+func (c *crowd) publish(h *actor) bridge.Publish {
 	p := bridge.Publication{
-		ID: c.own(h), Source: bridge.Source(c.IntN(2)),
+		ID: c.ownPublicationID(h), Source: bridge.Source(c.IntN(2)),
 		Audio: bridge.TrackState(c.IntN(4)), Video: bridge.TrackState(c.IntN(3)),
 	}
 	if c.IntN(2) == 0 {
@@ -73,8 +73,8 @@ func (c *crowd) publish(h *head) bridge.Publish {
 	return bridge.Publish{Publication: p}
 }
 
-// own is the id of a stream that somebody has, had, or will have.
-func (c *crowd) own(h *head) bridge.PublicationID {
+// ownPublicationID returns the id of a past, current or future stream of an actor.
+func (c *crowd) ownPublicationID(h *actor) bridge.PublicationID {
 	if len(h.pubs) == 0 || c.IntN(3) == 0 {
 		h.pubs = append(h.pubs, bridge.NewPublicationID())
 		c.pubs = append(c.pubs, h.pubs[len(h.pubs)-1])
@@ -82,12 +82,13 @@ func (c *crowd) own(h *head) bridge.PublicationID {
 	return pick(c, h.pubs)
 }
 
-// favours is what the room's program does, so that not everybody is soon out.
-func (c *crowd) favours() []bridge.Command {
+// serviceCommands returns the commands of the room's service. They lift restrictions, so that the actors are not
+// all locked out soon.
+func (c *crowd) serviceCommands() []bridge.Command {
 	id := pick(c, c.ids)
 	return []bridge.Command{
 		bridge.Admit{Target: id, OK: true},
-		bridge.Admit{Target: pick(c, c.heads).At.Self.ID, OK: true},
+		bridge.Admit{Target: pick(c, c.actors).At.Self.ID, OK: true},
 		bridge.SetSecrets{},
 		bridge.Lock{},
 		bridge.SetMax{},
