@@ -13,7 +13,7 @@ import (
 
 // A Redactor is a Codec that finds credentials even in messages that it cannot decode in full.
 type Redactor interface {
-	// Redact returns a copy in which they are overwritten.
+	// Redact returns a copy of data in which the credentials are overwritten.
 	Redact(data []byte) []byte
 }
 
@@ -61,7 +61,7 @@ func (r *Recording) Undecoded() int {
 	return r.undecoded
 }
 
-func (r *Recording) decoded(who string, server bool, data []byte) (v any, encoding string, err error) {
+func (r *Recording) decodeBinary(who string, server bool, data []byte) (v any, encoding string, err error) {
 	for name, c := range r.codecs {
 		decode := c.Decode
 		if requests, ok := c.(RequestDecoder); ok && !server {
@@ -71,11 +71,11 @@ func (r *Recording) decoded(who string, server bool, data []byte) (v any, encodi
 			return v, name, nil
 		}
 	}
-	return nil, "", errors.New("nobody knows the encoding")
+	return nil, "", errors.New("no codec can decode the binary message")
 }
 
-// answerBody reads the body of an HTTP answer: JSON, or binary data that a codec knows.
-func answerBody(codecs map[string]Codec, who string, data []byte) (any, error) {
+// decodeResponseBody decodes the body of an HTTP response: JSON, or binary data that a codec supports.
+func decodeResponseBody(codecs map[string]Codec, who string, data []byte) (any, error) {
 	if !utf8.Valid(data) {
 		for _, c := range codecs {
 			if v, err := c.Decode(who, data); err == nil {
@@ -86,13 +86,13 @@ func answerBody(codecs map[string]Codec, who string, data []byte) (any, error) {
 	return decode(data)
 }
 
-// digest stands for a binary body that nobody can read: it can be compared, and shows no secret.
+// digest replaces an undecodable binary body with its hash, which can be compared and reveals no secret.
 func digest(data []byte) any { return map[string]any{"sha256": fmt.Sprintf("%x", sha256.Sum256(data))} }
 
-// binary puts data into a step that no codec has decoded.
-func (r *Recording) binary(s *Step, data []byte) {
+// recordBinary stores in a step the data that no codec has decoded.
+func (r *Recording) recordBinary(s *Step, data []byte) {
 	if r.omitBinary || len(data) == 0 {
-		s.Text, s.Note = Value{true, ""}, fmt.Sprintf("%d bytes of binary data are left out", len(data))
+		s.Text, s.Note = Value{true, ""}, fmt.Sprintf("%d bytes of binary data omitted", len(data))
 		return
 	}
 	for _, c := range r.codecs {
@@ -105,8 +105,8 @@ func (r *Recording) binary(s *Step, data []byte) {
 	r.undecoded++
 }
 
-// scrub returns binary data without the secrets that are known.
-func (d *distiller) scrub(data []byte) []byte {
+// scrub returns a copy of binary data in which the known secrets are overwritten.
+func (d *generalizer) scrub(data []byte) []byte {
 	out := slices.Clone(data)
 	for _, o := range d.odd {
 		out = bytes.ReplaceAll(out, []byte(o.text), bytes.Repeat([]byte("*"), len(o.text)))

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// checkPattern refuses unknown matchers and arguments that they cannot use.
+// checkPattern rejects unknown matchers and invalid matcher arguments.
 func checkPattern(v any) error {
-	if p, ok := special(v); ok {
+	if p, ok := asMatcher(v); ok {
 		return checkMatcher(p)
 	}
 	switch v := v.(type) {
@@ -37,13 +37,13 @@ func checkMatcher(p map[string]any) error {
 	for k, arg := range p {
 		if k == "$rest" {
 			if _, ok := p["$unordered"]; !ok || arg != true {
-				return errors.New("$rest beside a matcher belongs to $unordered, and is true")
+				return errors.New("$rest beside a matcher is only allowed with $unordered and must be true")
 			}
 			continue
 		}
 		known, ok := all[k]
 		if !ok {
-			return fmt.Errorf("no such matcher: %s (there are %s)", k, strings.Join(matcherNames(), " "))
+			return fmt.Errorf("unknown matcher %s (valid matchers: %s)", k, strings.Join(matcherNames(), " "))
 		}
 		if err := known.check(arg); err != nil {
 			return fmt.Errorf("%s: %w", k, err)
@@ -71,7 +71,7 @@ func isRegexp(arg any) error {
 	if !ok {
 		return errors.New("want a regular expression")
 	}
-	if strings.Contains(s, "${") { // complete only when it is played
+	if strings.Contains(s, "${") { // placeholders are only expanded during replay
 		return nil
 	}
 	_, err := compile(s)

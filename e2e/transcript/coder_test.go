@@ -11,15 +11,15 @@ import (
 	"dragoman/dialects"
 )
 
-// hexed is a world whose clients write JSON in hexadecimal.
-type hexed struct{ *Local }
+// hexWorld is a world whose clients encode JSON in hexadecimal.
+type hexWorld struct{ *Local }
 
-func (hexed) Encode(who string, msg any) ([]byte, error) {
+func (hexWorld) Encode(who string, msg any) ([]byte, error) {
 	data, err := encode(msg)
 	return []byte(who + hex.EncodeToString(data)), err
 }
 
-func (hexed) Decode(who string, data []byte) (any, error) {
+func (hexWorld) Decode(who string, data []byte) (any, error) {
 	text, ok := strings.CutPrefix(string(data), who)
 	raw, err := hex.DecodeString(text)
 	if !ok || err != nil {
@@ -28,7 +28,7 @@ func (hexed) Decode(who string, data []byte) (any, error) {
 	return decode(raw)
 }
 
-// TestCoder plays a script in another encoding. The toy echoes binary frames.
+// TestCoder plays a script in another encoding. The toy server echoes binary frames.
 func TestCoder(t *testing.T) {
 	const head = `{"transcript":1,"dialect":"toy","title":"t","needs":[]}
 {"who":"a","do":"dial","path":"/ws"}
@@ -46,7 +46,7 @@ func TestCoder(t *testing.T) {
 				t.Fatal(err)
 			}
 			synctest.Test(t, func(t *testing.T) {
-				w := hexed{Handler(newToy())}
+				w := hexWorld{Handler(newToy())}
 				err := Play(context.Background(), s, w)
 				if err == nil != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 					t.Errorf("%v, want %q", err, c.want)
@@ -59,7 +59,7 @@ func TestCoder(t *testing.T) {
 	}
 }
 
-// TestRecordBinary: a tap hears of both kinds of frames.
+// TestRecordBinary checks that a tap records both text and binary frames.
 func TestRecordBinary(t *testing.T) {
 	r := NewRecording("x", "t")
 	r.Frame(1, dialects.In, []byte{0xa1, 0x00})

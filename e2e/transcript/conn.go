@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	queued    = 1024    // frames that a connection holds until they are asked for
-	readLimit = 8 << 20 // bytes of a frame from the server
-	kept      = 12      // frames shown in a failure
-	handshake = 10 * time.Second
-	writing   = 10 * time.Second
-	closing   = 2 * time.Second // for the server's half of a close handshake
+	maxQueuedFrames  = 1024    // frames that a connection buffers until a step consumes them
+	readLimit        = 8 << 20 // bytes of a frame from the server
+	maxShownFrames   = 12      // frames shown in a failure
+	handshakeTimeout = 10 * time.Second
+	writeTimeout     = 10 * time.Second
+	closeTimeout     = 2 * time.Second // for the server's half of a close handshake
 )
 
 // frame is one message from the server.
@@ -35,33 +35,33 @@ func (f frame) String() string {
 	return shorten(strings.TrimSpace(string(f.data)))
 }
 
-// conn is the connection of one name in a script.
+// conn is the connection of one client ("who") in a script.
 type conn struct {
 	ws      socket
 	web     *websocket.Conn // the same as ws; nil for plain TCP
-	gate    *gate
+	netConn *stallableConn
 	frames  chan frame    // closed when reading ended
-	err     error         // why reading ended; to be read when frames is closed
+	err     error         // why reading stopped; valid once frames is closed
 	ponged  chan struct{} // capacity 1
 	log     []string
-	offer   string   // the last that was heard
-	answers []string // heard, and not handed to the stage yet
+	offer   string   // the last SDP offer received
+	answers []string // SDP answers received but not yet passed to the Stage
 	ignored bool
-	over    bool // closed and seen to be closed
+	over    bool // closed, and reading has stopped
 }
 
-// gate is a connection that can stop to read for good.
-type gate struct {
+// stallableConn is a connection that can stop reading permanently, for the "stall" step.
+type stallableConn struct {
 	net.Conn
 	stalled, closed chan struct{}
 	stall, shut     sync.Once
 }
 
-func newGate(c net.Conn) *gate {
-	return &gate{Conn: c, stalled: make(chan struct{}), closed: make(chan struct{})}
+func newStallableConn(c net.Conn) *stallableConn {
+	return &stallableConn{Conn: c, stalled: make(chan struct{}), closed: make(chan struct{})}
 }
 
-func (g *gate) hold() error {
+func (g *stallableConn) blockIfStalled() error {
 	select {
 	case <-g.stalled:
 		<-g.closed
@@ -72,36 +72,36 @@ func (g *gate) hold() error {
 }
 
 // Read implements net.Conn.
-func (g *gate) Read(b []byte) (int, error) {
-	if err := g.hold(); err != nil {
+func (g *stallableConn) Read(b []byte) (int, error) {
+	if err := g.blockIfStalled(); err != nil {
 		return 0, err
 	}
 	n, err := g.Conn.Read(b)
-	if held := g.hold(); held != nil {
+	if held := g.blockIfStalled(); held != nil {
 		return 0, held
 	}
 	return n, err
 }
 
 // Close implements net.Conn.
-func (g *gate) Close() error {
+func (g *stallableConn) Close() error {
 	g.shut.Do(func() { close(g.closed) })
 	return g.Conn.Close()
 }
 
-// connect opens a WebSocket. Its read has to be started, and ended by end.
+// connect opens a WebSocket. The caller must start conn.read and stop it with closeAndDrain.
 func connect(ctx context.Context, w World, d websocket.Dialer, url string, header map[string][]string) (*conn, int, error) {
-	c := &conn{frames: make(chan frame, queued)}
-	d.HandshakeTimeout = handshake
+	c := &conn{frames: make(chan frame, maxQueuedFrames)}
+	d.HandshakeTimeout = handshakeTimeout
 	d.NetDialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 		raw, err := w.Dial(ctx)
 		if err != nil {
 			return nil, err
 		}
-		c.gate = newGate(raw)
-		return c.gate, nil
+		c.netConn = newStallableConn(raw)
+		return c.netConn, nil
 	}
-	ws, resp, err := d.DialContext(ctx, url, header) //nolint:bodyclose // gorilla has read what there is of it
+	ws, resp, err := d.DialContext(ctx, url, header) //nolint:bodyclose // gorilla has already read the body
 	if err != nil {
 		if resp != nil && errors.Is(err, websocket.ErrBadHandshake) {
 			return nil, resp.StatusCode, err
@@ -120,7 +120,7 @@ func connect(ctx context.Context, w World, d websocket.Dialer, url string, heade
 	return c, resp.StatusCode, nil
 }
 
-// read ends when the connection does.
+// read queues incoming frames until the connection closes.
 func (c *conn) read() {
 	defer close(c.frames)
 	for {
@@ -129,7 +129,7 @@ func (c *conn) read() {
 			c.err = err
 			return
 		}
-		c.frames <- frame{kind, data, time.Now()} // end reads all there is
+		c.frames <- frame{kind, data, time.Now()} // cannot block forever: closeAndDrain empties the channel
 	}
 }
 
@@ -140,38 +140,38 @@ func (c *conn) next(ctx context.Context, within time.Duration) (frame, bool, err
 	select {
 	case f, ok := <-c.frames:
 		if ok {
-			c.note("< " + f.String())
+			c.logFrame("< " + f.String())
 		}
 		return f, ok, nil
 	case <-timer.C:
-		return frame{}, true, failf("nothing came within %s", within)
+		return frame{}, true, failf("no frame received within %s", within)
 	case <-ctx.Done():
 		return frame{}, true, ctx.Err()
 	}
 }
 
-func (c *conn) note(line string) {
-	if len(c.log) == kept {
+func (c *conn) logFrame(line string) {
+	if len(c.log) == maxShownFrames {
 		c.log = c.log[1:]
 	}
 	c.log = append(c.log, line)
 }
 
-// send writes a frame. A connection that is closed already is noted and no
-// error: whether it had to be is for the next step to say.
+// send writes a frame. Writing to a closed connection is logged but is not an error: the next step decides whether
+// the close was expected.
 func (c *conn) send(kind int, data []byte) error {
 	line := "> " + (frame{kind: kind, data: data}).String()
-	if err := c.ws.SetWriteDeadline(time.Now().Add(writing)); err != nil {
+	if err := c.ws.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
 	err := c.ws.WriteMessage(kind, data)
 	if errors.Is(err, context.DeadlineExceeded) || isTimeout(err) {
-		return failf("the server did not read within %s", writing)
+		return failf("send timed out: the server did not read the frame within %s", writeTimeout)
 	}
 	if err != nil {
 		line += fmt.Sprintf(" (lost: %v)", err)
 	}
-	c.note(line)
+	c.logFrame(line)
 	return nil
 }
 
@@ -180,8 +180,7 @@ func isTimeout(err error) bool {
 	return ok && ne.Timeout()
 }
 
-// closeCode returns the code with which reading ended, 1006 for an end without
-// a close frame, and the reason.
+// closeCode returns the close code and reason. The code is 1006 if there was no close frame.
 func (c *conn) closeCode() (int, string) {
 	if e, ok := errors.AsType[*websocket.CloseError](c.err); ok {
 		return e.Code, e.Text
@@ -189,14 +188,14 @@ func (c *conn) closeCode() (int, string) {
 	return websocket.CloseAbnormalClosure, fmt.Sprint(c.err)
 }
 
-// end closes the connection, with a close frame if there is a code, waits until
-// reading ended, and returns the first frames that nobody has asked for.
-func (c *conn) end(code int) (unread []string) {
-	shut := func() { _ = c.ws.Close() } // what it says does not matter any more
-	wait := time.NewTimer(closing)
+// closeAndDrain closes the connection, with a close frame unless code is 0, and waits until reading stops. It
+// returns the first frames that no step has consumed.
+func (c *conn) closeAndDrain(code int) (unread []string) {
+	shut := func() { _ = c.ws.Close() } // the connection is being discarded
+	wait := time.NewTimer(closeTimeout)
 	defer wait.Stop()
 	msg := websocket.FormatCloseMessage(code, "")
-	if code == 0 || c.ws.WriteControl(websocket.CloseMessage, msg, time.Now().Add(writing)) != nil {
+	if code == 0 || c.ws.WriteControl(websocket.CloseMessage, msg, time.Now().Add(writeTimeout)) != nil {
 		shut()
 	}
 	for {
@@ -207,7 +206,7 @@ func (c *conn) end(code int) (unread []string) {
 				c.over = true
 				return unread
 			}
-			if len(unread) < kept {
+			if len(unread) < maxShownFrames {
 				unread = append(unread, "< "+f.String())
 			}
 		case <-wait.C:

@@ -7,35 +7,35 @@ import (
 	"strings"
 )
 
-// maxOffers is how many offers that nobody has answered are remembered of one connection.
+// maxOffers is the number of unanswered SDP offers stored per connection.
 const maxOffers = 64
 
-// person is one connection, as far as its media are concerned.
-type person struct {
-	offers  []offered
-	peers   map[string]string // session id of its descriptions → name of the peer connection
-	leaves  []string          // of the frame in the making
+// clientState is the media-related state of one recorded connection.
+type clientState struct {
+	offers  []pendingOffer
+	peers   map[string]string // SDP session ID → name of the peer connection
+	leaves  []string          // scalar values of the frame being recorded
 	silent  bool
-	members []string // ids that it was told to be its own
+	members []string // member IDs that the server assigned to this client
 	once    map[string]bool
 }
 
-// offered is an offer that a client has heard.
-type offered struct {
+// pendingOffer is an SDP offer that a client has received and not yet answered.
+type pendingOffer struct {
 	name   string
-	leaves []string // the other texts of its frame, by which the answer finds it
+	leaves []string // the other values in the offer's frame, used to pair an answer with it
 }
 
-func (d *distiller) person(who string) *person {
-	p := d.people[who]
+func (d *generalizer) client(who string) *clientState {
+	p := d.clients[who]
 	if p == nil {
-		p = &person{peers: map[string]string{}, once: map[string]bool{}}
-		d.people[who] = p
+		p = &clientState{peers: map[string]string{}, once: map[string]bool{}}
+		d.clients[who] = p
 	}
 	return p
 }
 
-// leaves returns the short texts and numbers of a message.
+// leaves returns the short strings and numbers of a message.
 func leaves(v any) (all []string) {
 	switch v := v.(type) {
 	case []any:
@@ -54,8 +54,8 @@ func leaves(v any) (all []string) {
 	return all
 }
 
-// excerpt is what one usually wants to say about a session description.
-func excerpt(m map[string]any) map[string]any {
+// sdpSummary returns the fields of a Meaning that a recorded step keeps.
+func sdpSummary(m map[string]any) map[string]any {
 	out := map[string]any{}
 	for _, k := range []string{"type", "audio", "video", "screen", "application"} {
 		if v, ok := m[k]; ok {
@@ -68,15 +68,15 @@ func excerpt(m map[string]any) map[string]any {
 	return out
 }
 
-// described makes a pattern of a description of the server's. Offers are remembered, so that
-// it can be said which one is answered.
-func (d *distiller) described(m map[string]any) any {
-	want := excerpt(m) // its codecs are up to whose media they are
+// sdpPattern converts a server's SDP into a pattern. Offers are stored so that a later answer can name the offer
+// it responds to.
+func (d *generalizer) sdpPattern(m map[string]any) any {
+	want := sdpSummary(m) // omits codecs, which depend on the publisher
 	if m["type"] != "offer" {
 		return matcherOf("$sdp", want)
 	}
-	p := d.person(d.who)
-	o := offered{name: d.name("offer"), leaves: p.leaves}
+	p := d.client(d.who)
+	o := pendingOffer{name: d.newVarName("offer"), leaves: p.leaves}
 	if len(p.offers) == maxOffers {
 		p.offers = p.offers[1:]
 	}
@@ -84,14 +84,13 @@ func (d *distiller) described(m map[string]any) any {
 	return map[string]any{"$cap": o.name, "$sdp": want}
 }
 
-// wish makes of a description of a client's what asks for one like it, of the same peer
-// connection.
-func (d *distiller) wish(text string, m map[string]any) any {
-	wish := excerpt(m)
-	p := d.person(d.who)
+// sdpWish converts a client's SDP into a Wish for an equivalent SDP of the same peer connection.
+func (d *generalizer) sdpWish(text string, m map[string]any) any {
+	wish := sdpSummary(m)
+	p := d.client(d.who)
 	if wish["type"] != "offer" {
 		wish["type"] = "answer"
-		if of := p.answers(); of != "" {
+		if of := p.takeAnsweredOffer(); of != "" {
 			wish["of"] = of
 		}
 	}
@@ -103,13 +102,13 @@ func (d *distiller) wish(text string, m map[string]any) any {
 	if _, ok := wish["application"]; ok {
 		wish["application"] = "yes"
 	}
-	wish["name"] = d.peer(p, text)
+	wish["name"] = d.peerName(p, text)
 	return matcherOf("$sdp", wish)
 }
 
-// answers returns the offer that the frame in the making answers: that with which it has
-// most in common, of several the last.
-func (p *person) answers() string {
+// takeAnsweredOffer removes and names the offer that the current frame answers: the one that shares the most
+// values with the frame, or the latest on a tie.
+func (p *clientState) takeAnsweredOffer() string {
 	best, most := -1, -1
 	for i, o := range p.offers {
 		n := 0
@@ -130,8 +129,8 @@ func (p *person) answers() string {
 	return name
 }
 
-// peer names the peer connection of a description: its session id stays the same (RFC 8829).
-func (d *distiller) peer(p *person, text string) string {
+// peerName names the peer connection of an SDP by its session ID, which never changes (RFC 8829).
+func (d *generalizer) peerName(p *clientState, text string) string {
 	id := text
 	for line := range strings.Lines(Unescape(text)) {
 		if origin, ok := strings.CutPrefix(line, "o="); ok {

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// Load reads a file.
+// Load reads and validates a transcript file.
 func Load(name string) (*Script, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -23,17 +23,17 @@ func Load(name string) (*Script, error) {
 	return s, nil
 }
 
-// A Spoken is a frame, or an HTTP request, that a transcript sends or asks for.
+// A Spoken is a frame that a transcript sends or expects, or an HTTP request.
 type Spoken struct {
-	Sent bool // by the client
+	Sent bool // sent by the client
 	Who  string
-	Msg  any    // the pattern, or what is sent; nil for a text, a binary frame, and HTTP
+	Msg  any    // the expected pattern or the sent message; nil for text, binary and HTTP
 	Text string // of a text frame
 	HTTP *Step  // the request; nil for a frame
 }
 
-// Types counts what the transcripts of a directory speak, by what key returns
-// for it: usually the type of the message. The empty key is not counted.
+// Types counts the sent and expected messages in the transcripts of a directory, grouped by the result of key,
+// usually the message type. The empty key is not counted.
 func Types(dir string, key func(Spoken) string) (sent, heard map[string]int, err error) {
 	names, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
 	if err == nil && len(names) == 0 {
@@ -45,7 +45,7 @@ func Types(dir string, key func(Spoken) string) (sent, heard map[string]int, err
 		if loadErr != nil {
 			return nil, nil, loadErr
 		}
-		for _, f := range s.spoken() {
+		for _, f := range s.messages() {
 			counts := heard
 			if f.Sent {
 				counts = sent
@@ -58,8 +58,8 @@ func Types(dir string, key func(Spoken) string) (sent, heard map[string]int, err
 	return sent, heard, err
 }
 
-// spoken returns all frames and requests of a script.
-func (s *Script) spoken() (all []Spoken) {
+// messages returns all frames and requests of a script.
+func (s *Script) messages() (all []Spoken) {
 	for i := range s.Steps {
 		step := &s.Steps[i]
 		switch step.kind() {
@@ -80,7 +80,7 @@ func (s *Script) spoken() (all []Spoken) {
 	return all
 }
 
-// Missing returns the wanted types that were not counted, in order.
+// Missing returns the wanted types that have no count, sorted.
 func Missing(counts map[string]int, want ...string) []string {
 	all := map[string]bool{}
 	for _, w := range want {

@@ -1,76 +1,83 @@
-// Package transcript reads, plays, writes and checks transcripts: files that
-// say what clients send to a server and what it must answer. One file is one
-// behaviour, and the same file drives a dialect in memory under virtual time, a
-// server over the network, and an original legacy server.
+// Package transcript reads, plays, writes and validates transcripts. A transcript is a file that lists the
+// messages that clients send to a server and the responses they expect. Each file tests one behaviour. The same
+// file runs against an in-memory dialect on virtual time, a server over the network, or an original legacy server.
 //
-// A transcript is JSON lines. The first line is the header, every other line is
-// a step; blank lines are allowed, and every step may carry a "note" for the
-// reader and "t", the milliseconds at which it was recorded. Only the order of
-// steps counts, and between frames only the order on one connection.
+// A transcript is in JSON Lines format. The first line is the header and every other line is a step. Blank lines
+// are allowed. Any step may have a "note" for the reader and "t", the time in milliseconds at which it was
+// recorded. Steps run in order, and the order of received frames is checked per connection. "who" names the
+// client.
 //
 //	{"transcript":1,"dialect":"ahoy","title":"a moderator locks the room","needs":[]}
 //	{"who":"mod","do":"dial","path":"/","subprotocols":["conference-protocol"]}
 //	{"who":"mod","dir":">","msg":{"messageType":"CONFERENCE_JOIN_request","conferenceID":"r","transactionID":"1"}}
 //	{"who":"mod","dir":"<","msg":{"status":200,"memberID":{"$cap":"mod"},"$rest":true}}
 //
-// Steps
+// # Steps
 //
-//	dial     who opens a WebSocket: path, query, host, headers, subprotocols; "protocol" is the subprotocol that
-//	         must be chosen (default: one of those offered), "expect":{"status":403} that it is refused;
-//	         with "transport":"tcp" it is plain TCP instead, see Options.Framer
-//	close    who closes with a close frame ("code", default 1000), or with "abrupt" by dropping the connection
-//	closed   the server closes, with "code" if given (1006: without a close frame), "within" 5s
-//	dir ">"  who sends "msg", or "text" or "binary" (base64) as they are, "repeat" times
-//	dir "<"  the next frame of who matches "msg" (or "text", "binary") "within" 5s;
-//	         "any_order":[…] are several, whose order is free; "free" is one whose place on the connection is
-//	nothing  who hears nothing "for" 1s, and stays connected
-//	ignore   what who hears from here on does not matter; with "msg" only what matches, unless a step asks for it
-//	answer   who answers "msg" to everything that matches "to"
-//	fresh    "as" is a name for a text that is another one in each run, made "like" the one that was recorded
-//	secret   "as" is a name for a text that is not to be written down; whoever plays the script has it
-//	stall    who reads no more, and so answers no ping: a stuck or half-open client
-//	http     a request: method, path, query, host, headers, "body" (JSON) or "text",
-//	         "expect":{"status","headers","body","text"}; "binary" (base64) is a body that is no text. The "body" of a
-//	         binary answer is what a codec makes of it, or else {"sha256":"…"}
-//	wait     time passes: "for"
-//	media    a real media client behind who: publish, hears, sees, silent, hangs_up. For worlds that are a Stage, with
-//	         "needs":["media"]
-//	node     a node of a cluster: cut, heal, stop, drain. For worlds that are a Cluster, with "needs":["nodes"]
+// A step is selected by "do", or by "dir" for frames.
 //
-// In a world that is a Coder every "msg" is a binary frame of another encoding. "encoding" names
-// that of one message: "ber".
+//	dial     Open a WebSocket with path, query, host, headers and subprotocols. "protocol" is the subprotocol
+//	         that the server must choose (default: any offered one). "expect":{"status":403} expects a refusal.
+//	         "transport":"tcp" opens a plain TCP connection instead; see Options.Framer.
+//	close    Close with a close frame ("code", default 1000), or drop the connection if "abrupt" is set.
+//	closed   Expect the server to close "within" a timeout (default 5s), with "code" and "reason" if given.
+//	         Code 1006 means without a close frame.
+//	dir ">"  Send "msg" as JSON, "text" as a text frame or "binary" (base64) as a binary frame, "repeat" times.
+//	dir "<"  Expect the next frame to match "msg", "text" or "binary" "within" a timeout (default 5s).
+//	         "any_order":[…] expects several frames in any order. A "free" frame may arrive at any position.
+//	nothing  Expect no frame and no close "for" a duration (default 1s).
+//	ignore   Ignore all further frames. With "msg", ignore only matching frames that no step expects.
+//	answer   From now on, reply with "msg" to every frame that matches "to".
+//	fresh    Declare the variable "as" with a value that is unique to each run and resembles "like".
+//	secret   Declare the variable "as" for a value that is not stored in the file and is supplied at replay.
+//	stall    Stop reading, and so stop answering pings, like a stuck or half-open client.
+//	http     Send a request with method, path, query, host, headers and "body" (JSON), "text" or "binary"
+//	         (base64). "expect":{"status","headers","body","text"} checks the response. The "body" of a binary
+//	         response is the message that a codec decodes from it, or else {"sha256":"…"}.
+//	wait     Wait "for" a duration.
+//	media    Control or check the client's real media: publish, hears, sees, silent, hangs_up.
+//	         Requires "needs":["media"] and a world that is a Stage.
+//	node     Control a cluster node: cut, heal, stop, drain.
+//	         Requires "needs":["nodes"] and a world that is a Cluster.
 //
-// At the end of a script, and at close and closed, frames of a connection that
-// no step has asked for are a failure, unless it is ignored.
+// In a world that is a Coder, every "msg" is a binary frame in that world's encoding. "encoding" sets the encoding
+// of a single message, for example "ber".
 //
-// Matchers are objects whose keys all begin with $; several in one object must
-// all hold.
+// Frames that no step has consumed cause a failure at close, at closed and at the end of the script, unless they
+// are ignored.
 //
-//	{"$any":true}                     present, whatever it is
+// # Matchers
+//
+// A matcher is an object whose keys all start with $. If it has several keys, all must match.
+//
+//	{"$any":true}                     present, with any value
 //	{"$absent":true}                  not present
-//	{"$maybe":…}                      not present, or like this
-//	{"$cap":"x"} {"$ref":"x"}         remember, compare
-//	{"$above":["x"]} {"$below":["x"]} a text that sorts above, or below, what was remembered
-//	{"$re":"[0-9a-f]{64}"}            the whole text matches (RE2); named groups are remembered
-//	{"$num":[0,5]}                    a number in the range; null is an open end
-//	{"$time":"5s"}                    a time that near to now: RFC 3339, or seconds or milliseconds since 1970
-//	{"$json":{…}}                     a text that is JSON and matches
-//	{"$sdp":{"audio":"recvonly"}}     a session description by meaning, see Meaning
-//	{"$unordered":[…]}                an array in any order; with "$rest":true a superset
-//	"$rest":true                      in an object: further members are allowed
+//	{"$maybe":…}                      not present, or matching the pattern
+//	{"$cap":"x"} {"$ref":"x"}         capture as the variable x; equal to x
+//	{"$above":["x"]} {"$below":["x"]} a string that sorts after, or before, the variables
+//	{"$re":"[0-9a-f]{64}"}            the whole string matches (RE2); named groups are captured
+//	{"$num":[0,5]}                    a number in the range; null means unbounded
+//	{"$time":"5s"}                    a time this close to now: RFC 3339, or Unix seconds or milliseconds
+//	{"$json":{…}}                     a string that contains matching JSON
+//	{"$sdp":{"audio":"recvonly"}}     SDP with these properties; see Meaning
+//	{"$unordered":[…]}                an array in any order; "$rest":true allows additional items
+//	"$rest":true                      in an object: allows additional fields
 //
-// In any text, sent or expected, and in paths and headers, ${x} is what was
-// remembered as x ($${ is a plain ${), ${path:x} the same as a part of a path, and ${base64:x:y} is
-// the base64 of x and y with a colon between them. What is sent may hold
+// # Variables and generated values
 //
-//	{"$ref":"x"}                      what was remembered
-//	{"$fill":100000}                  a text of that many bytes
-//	{"$json":{…}}                     the JSON text of a value
-//	{"$sdp":{"type":"answer"}}        a session description, see Wish
-//	{"$form":{…}}                     the members as a form has them
+// In any sent or expected string, and in paths and headers, ${x} expands to the variable x. Write $${ for a
+// literal ${. ${path:x} is x escaped as a path segment, and ${base64:x:y} is the base64 encoding of x and y joined
+// by a colon. A sent message may also contain:
 //
-// There are two ways to play a script. Play is for tests of a server: the next frame has to be
-// the next one of the script, and the first difference ends it. Try is for those who compare servers:
-// it goes on, and reports everything. A Recording makes a script of what clients and a server
-// say, and Learn finds out what in it differs each time.
+//	{"$ref":"x"}                      the value of the variable x
+//	{"$fill":100000}                  a string of that many bytes
+//	{"$json":{…}}                     a value encoded as a JSON string
+//	{"$sdp":{"type":"answer"}}        generated SDP; see Wish
+//	{"$form":{…}}                     the fields as a URL-encoded form
+//
+// # Playing and recording
+//
+// Play is for testing a server: frames must arrive in the script's order, and the first difference stops the run.
+// Try is for comparing servers: it continues after a difference and reports all of them. A Recording creates a
+// script from the traffic between clients and a server, and Learn finds the parts of it that vary between runs.
 package transcript

@@ -26,7 +26,7 @@ var embedded = func() *regexp.Regexp {
 
 const firstAddressGroup = 3
 
-// span is the place of an embedded credential or address.
+// span is the position of an embedded credential or address.
 type span struct {
 	from, to int
 	address  bool
@@ -45,7 +45,7 @@ func findEmbedded(s string) (spans []span) {
 
 // replaceEmbedded replaces the credentials and addresses in a client's text, and applies rest
 // to the text between them.
-func (d *distiller) replaceEmbedded(s string, rest func(string) string) string {
+func (d *generalizer) replaceEmbedded(s string, rest func(string) string) string {
 	var b strings.Builder
 	from := 0
 	for _, at := range findEmbedded(s) {
@@ -62,8 +62,8 @@ func (d *distiller) replaceEmbedded(s string, rest func(string) string) string {
 
 // unlessEmbedded returns the pattern for a server's text, or one that matches anything if the
 // text has a credential without a placeholder, or an address.
-func (d *distiller) unlessEmbedded(s string, pattern any) any {
-	if embedded.MatchString(s) && embedded.MatchString(d.insert(s)) {
+func (d *generalizer) unlessEmbedded(s string, pattern any) any {
+	if embedded.MatchString(s) && embedded.MatchString(d.insertPlaceholders(s)) {
 		return matcherOf("$any", true)
 	}
 	return pattern
@@ -78,7 +78,7 @@ func maskEmbedded(data []byte) {
 
 // exampleFor returns the replacement for a text that is an IP address with or without a port,
 // or "" for any other text. Loopback and the server's own address identify no client.
-func (d *distiller) exampleFor(s string) string {
+func (d *generalizer) exampleFor(s string) string {
 	addr, err := netip.ParseAddr(s)
 	example := exampleAddress
 	if withPort, portErr := netip.ParseAddrPort(s); portErr == nil {

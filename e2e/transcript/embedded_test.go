@@ -23,7 +23,7 @@ func writtenText(t *testing.T, r *Recording) string {
 	return text
 }
 
-// Credentials and addresses are found where no key names them.
+// Credentials and addresses are found even if no key identifies them.
 func TestEmbeddedSecrets(t *testing.T) {
 	const brokenSDP = `v=0\r\no=- 1 1 IN IP4 203.0.113.7\r\nm=audio\r\na=ice-pwd:plantedIcePassword\r\n`
 	for _, frame := range []string{

@@ -5,18 +5,18 @@ import (
 	"strings"
 )
 
-// Failure is a step that did not go as the script says.
+// Failure describes a step whose result differs from the script.
 type Failure struct {
 	Title       string // of the script
-	Line        int    // of the step, 0: after the last one
-	Who         string // whose step it is; may be empty
-	What        string // what went wrong
+	Line        int    // line of the step; 0 means after the last step
+	Who         string // the step's client; may be empty
+	What        string // description of the failure
 	Differences []Difference
-	Frames      []string // the last of the connection, "> " sent and "< " heard
-	Waiting     []string // heard, and not asked for yet
+	Frames      []string // the connection's last frames: "> " sent, "< " received
+	Waiting     []string // frames received but not yet consumed by a step
 }
 
-// Error tells it all, on several lines.
+// Error returns a multi-line description.
 func (f *Failure) Error() string {
 	var b strings.Builder
 	where := "at the end"
@@ -37,12 +37,12 @@ func (f *Failure) Error() string {
 		}
 	}
 	lines("last frames", f.Frames)
-	lines("not asked for yet", f.Waiting)
-	fmt.Fprintf(&b, "\n  of %q", f.Title)
+	lines("unconsumed frames", f.Waiting)
+	fmt.Fprintf(&b, "\n  in transcript %q", f.Title)
 	return b.String()
 }
 
-// failf makes a Failure without the places that Play fills in.
+// failf creates a Failure without a location, which Play adds.
 func failf(format string, args ...any) *Failure {
 	return &Failure{What: fmt.Sprintf(format, args...)}
 }

@@ -11,22 +11,22 @@ import (
 	"dragoman/dialects"
 )
 
-// A Feed fills a recording with what a server has seen itself, some time after it happened.
-// It is for one goroutine. Unlike a Proxy it leaves out binary data that no codec reads: it
-// records strangers, whose secrets could not be found in there.
+// A Feed fills a recording with traffic that a server captured earlier. It is not safe for concurrent use. Unlike
+// a Proxy it omits binary data that no codec decodes: it records third parties, and their secrets could not be
+// found in such data.
 type Feed struct {
 	r  *Recording
 	at time.Time
 }
 
-// Feed makes the recording one that is fed. It is called before anything is recorded.
+// Feed returns the recording's Feed. Call it before anything is recorded.
 func (r *Recording) Feed() *Feed {
 	f := &Feed{r: r}
 	r.now, r.omitBinary = func() time.Time { return f.at }, true
 	return f
 }
 
-// At sets the time of what follows. Time does not run backwards in a transcript.
+// At sets the timestamp of the following events. An earlier time than the current one is ignored.
 func (f *Feed) At(t time.Time) {
 	if f.at.IsZero() {
 		f.r.start = t
@@ -36,8 +36,8 @@ func (f *Feed) At(t time.Time) {
 	}
 }
 
-// Dial records that a client connects; req is nil for plain TCP. A status other than 0 says
-// that it was refused.
+// Dial records that a client connects; req is nil for plain TCP. A non-zero status means that the server refused
+// the connection.
 func (f *Feed) Dial(id dialects.ConnID, req *http.Request, status int, note string) {
 	f.learnHost(req)
 	f.r.opened(id, req, status, note)
@@ -52,16 +52,15 @@ func (f *Feed) Frame(id dialects.ConnID, dir dialects.Direction, frame dialects.
 // Closed records the end of a connection.
 func (f *Feed) Closed(id dialects.ConnID, e dialects.Ending) { f.r.closed(id, e.ByServer, e.Code) }
 
-// Request records an HTTP request and its answer.
+// Request records an HTTP request and its response.
 func (f *Feed) Request(req *http.Request, body []byte, resp *http.Response, answer []byte) {
 	f.learnHost(req)
 	f.r.request(req, body, resp, answer)
 }
 
-// learnHost takes the server's name from the first request, so that links in answers match on
-// another server.
+// learnHost takes the server's name from the first request, so that links in responses match on another server.
 func (f *Feed) learnHost(req *http.Request) {
-	if req != nil && f.r.d.hosts == nil && len(req.Host) > shortest && strings.ContainsAny(req.Host, ".:") {
+	if req != nil && f.r.d.hosts == nil && len(req.Host) > minSecretLen && strings.ContainsAny(req.Host, ".:") {
 		f.r.d.hosts = []string{req.Host}
 	}
 }

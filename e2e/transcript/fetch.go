@@ -17,7 +17,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// fetch sends a request and compares the answer. Redirects are not followed.
+// fetch sends a request and compares the response. Redirects are not followed.
 func (p *player) fetch(req *http.Request, s *Step) error {
 	want := s.Expect
 	transport := &http.Transport{
@@ -37,7 +37,7 @@ func (p *player) fetch(req *http.Request, s *Step) error {
 	if want == nil {
 		return nil
 	}
-	body, err := answerBody(p.codecs, s.Who, data)
+	body, err := decodeResponseBody(p.codecs, s.Who, data)
 	if err != nil && !utf8.Valid(data) {
 		body, err = digest(data), nil
 	}
@@ -50,7 +50,7 @@ func (p *player) fetch(req *http.Request, s *Step) error {
 	}
 	if diffs := p.compare(resp, data, Value{err == nil, body}, want); len(diffs) > 0 {
 		return &Failure{
-			What:        fmt.Sprintf("%s %s is answered otherwise: %s", req.Method, req.URL.RequestURI(), resp.Status),
+			What:        fmt.Sprintf("%s %s: unexpected response: %s", req.Method, req.URL.RequestURI(), resp.Status),
 			Differences: diffs,
 			Frames:      []string{shorten(string(data))},
 		}
@@ -73,8 +73,8 @@ func (p *player) compare(resp *http.Response, data []byte, body Value, want *Exp
 		var got any = absent{}
 		if v := resp.Header.Values(k); len(v) > 0 {
 			got = v[0]
-			for _, one := range v[1:] { // any of several will do
-				if len(suits(want.Headers[k].V, got, p.vars, time.Now())) > 0 {
+			for _, one := range v[1:] { // one matching value is enough
+				if len(matchDryRun(want.Headers[k].V, got, p.vars, time.Now())) > 0 {
 					got = one
 				}
 			}
@@ -93,15 +93,15 @@ func (p *player) compare(resp *http.Response, data []byte, body Value, want *Exp
 	return diffs
 }
 
-// hear compares the next frame, or the next few.
-func (p *player) hear(ctx context.Context, s *Step) error {
+// expectFrames compares the next frame with the step, or the next several for "any_order".
+func (p *player) expectFrames(ctx context.Context, s *Step) error {
 	c, err := p.conn(s)
 	if err != nil {
 		return err
 	}
 	var got []frame
 	for range max(1, len(s.AnyOrder)) {
-		f, open, err := c.next(ctx, s.Within.or(soon))
+		f, open, err := c.next(ctx, s.Within.or(defaultWithin))
 		if err != nil {
 			return err
 		}
@@ -111,15 +111,15 @@ func (p *player) hear(ctx context.Context, s *Step) error {
 		}
 		got = append(got, f)
 	}
-	diffs := p.heard(c, s, got)
+	diffs := p.compareFrames(c, s, got)
 	if len(diffs) > 0 {
-		return &Failure{What: "heard something else", Differences: diffs}
+		return &Failure{What: "received frame does not match", Differences: diffs}
 	}
-	return p.answered(ctx, c, s.Who)
+	return p.deliverAnswers(ctx, c, s.Who)
 }
 
-// answered hands the answers that were heard to the stage.
-func (p *player) answered(ctx context.Context, c *conn, who string) error {
+// deliverAnswers passes the received SDP answers to the Stage.
+func (p *player) deliverAnswers(ctx context.Context, c *conn, who string) error {
 	answers := c.answers
 	c.answers = nil
 	stage, ok := p.world.(Stage)
@@ -128,13 +128,13 @@ func (p *player) answered(ctx context.Context, c *conn, who string) error {
 	}
 	for _, a := range answers {
 		if err := stage.Answered(ctx, who, a); err != nil {
-			return failf("the answer does not hold: %v", err)
+			return failf("cannot apply the server's SDP answer: %v", err)
 		}
 	}
 	return nil
 }
 
-func (p *player) heard(c *conn, s *Step, got []frame) []Difference {
+func (p *player) compareFrames(c *conn, s *Step, got []frame) []Difference {
 	f := got[0]
 	switch {
 	case s.Text.Set && f.kind == websocket.TextMessage:
@@ -145,7 +145,7 @@ func (p *player) heard(c *conn, s *Step, got []frame) []Difference {
 		}
 		return nil
 	case s.Text.Set || s.Binary != nil:
-		return []Difference{{"$", "the other kind of frame", f.String(), Changed}}
+		return []Difference{{"$", "a frame of the other type (text or binary)", f.String(), Changed}}
 	}
 	var values []any
 	for _, f := range got {
@@ -153,7 +153,7 @@ func (p *player) heard(c *conn, s *Step, got []frame) []Difference {
 		if err != nil {
 			return []Difference{{"$", err.Error(), f.String(), Changed}}
 		}
-		c.remember(v)
+		c.collectSDP(v)
 		values = append(values, v)
 	}
 	if s.Msg.Set {
@@ -166,7 +166,7 @@ func (p *player) heard(c *conn, s *Step, got []frame) []Difference {
 	return match(map[string]any{"$unordered": patterns}, values, p.vars, f.at)
 }
 
-// decode returns what a frame says.
+// decode returns the message in a frame.
 func (p *player) decode(who string, f frame) (any, error) {
 	if coder, ok := p.world.(Coder); ok {
 		if f.kind != websocket.BinaryMessage {
@@ -188,9 +188,8 @@ func (p *player) decode(who string, f frame) (any, error) {
 	return v, nil
 }
 
-// remember keeps the descriptions that a frame holds: the offer for the answer to
-// it, answers for the stage.
-func (c *conn) remember(v any) {
+// collectSDP stores the SDP found in a message: an offer so that it can be answered, answers for the Stage.
+func (c *conn) collectSDP(v any) {
 	switch v := v.(type) {
 	case string:
 		m, err := Meaning(v)
@@ -203,11 +202,11 @@ func (c *conn) remember(v any) {
 		}
 	case []any:
 		for _, x := range v {
-			c.remember(x)
+			c.collectSDP(x)
 		}
 	case map[string]any:
 		for _, x := range v {
-			c.remember(x)
+			c.collectSDP(x)
 		}
 	}
 }
@@ -221,7 +220,7 @@ func (p *player) http(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, answer)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	method := s.Method
 	if method == "" {

@@ -9,9 +9,9 @@ import (
 	"dragoman/e2e/transcript/habits"
 )
 
-// Freshen returns a script in which the rooms, names and ids that its clients make up are new in
-// each run, as they are in recorded ones. So transcripts that were written by hand can be played at
-// the same time, and again, on one server. It is not for those that are about the names themselves.
+// Freshen returns a copy of the script in which the room names, user names and IDs chosen by clients are unique to
+// each run, as in recorded scripts. Handwritten transcripts can then be played concurrently and repeatedly on one
+// server. Do not use it on transcripts that test the names themselves.
 func (s *Script) Freshen() (*Script, error) {
 	out, err := s.clone()
 	if err != nil {
@@ -42,7 +42,7 @@ func (s *Script) Freshen() (*Script, error) {
 
 type freshener struct {
 	habits *habits.Dialect
-	names  map[string]string // by what was made up
+	names  map[string]string // original value → variable name
 	before []Step
 }
 
@@ -57,7 +57,7 @@ func (f *freshener) value(path []string, v any, sent bool) any {
 			below := append(path[:len(path):len(path)], k)
 			if strings.HasPrefix(k, "$") && k != "$rest" {
 				if k != "$json" && k != "$unordered" {
-					continue // what it means is no name
+					continue // the argument of other matchers is not a name
 				}
 				below = path
 			}

@@ -13,48 +13,47 @@ import (
 )
 
 const (
-	nearNow = time.Hour // what a server calls a time is near the clock
-	about   = "1m"      // how near to the clock it has to be when it is played
+	nearNow       = time.Hour // a value this close to the recording time is treated as a timestamp
+	timeTolerance = "1m"      // tolerance for such a timestamp during replay
 )
 
-// distiller makes of what was said what can be said again: ids of the server's are
-// remembered and compared, names and ids that a client makes up are made anew, secrets
-// have names, and times, addresses and session descriptions are kept by meaning. It knows
-// what was said before, and nothing of what comes.
-type distiller struct {
-	habits *habits.Dialect
-	hosts  []string                 // under which the server is known
-	known  *memory[known]           // values that stand for something
-	said   *memory[struct{}]        // values that clients have said before any server
-	odd    []hidden                 // secrets with characters that no id has
-	escape *strings.Replacer        // of odd and "${", in one pass: a secret may look like a placeholder
-	counts map[string]int           // names given so far, by their beginning
-	people map[string]*person       // by their name in the script
-	before []Step                   // what the step in the making needs to be declared
-	reveal func(name, value string) // takes the secrets; may be nil
-	at     time.Time                // when it was said
-	who    string                   // on whose connection
+// generalizer converts recorded messages into steps that can be replayed. Server-assigned IDs are captured and
+// compared, client-chosen names and IDs are regenerated, secrets become placeholders, and times, addresses and SDP
+// become matchers. It works in one pass and knows only earlier messages.
+type generalizer struct {
+	habits  *habits.Dialect
+	hosts   []string                 // host names of the server
+	known   *cache[variable]         // values that a variable replaces
+	said    *cache[struct{}]         // values that a client sent before the server did
+	odd     []namedSecret            // secrets with characters that do not occur in IDs
+	escape  *strings.Replacer        // replaces odd and "${" in one pass: a secret may look like a placeholder
+	counts  map[string]int           // number of variables created so far, by name prefix
+	clients map[string]*clientState  // by client name in the script
+	before  []Step                   // declarations to write before the current step
+	reveal  func(name, value string) // receives each secret; may be nil
+	at      time.Time                // time of the current message
+	who     string                   // client of the current message
 }
 
-// known is what a value stands for.
-type known struct {
+// variable describes the variable that replaces a value.
+type variable struct {
 	name   string
 	secret bool
-	plain  bool // it looks like a word: elsewhere it means something else
+	plain  bool // looks like an ordinary word, so it may mean something else in other fields
 }
 
-// hidden is a secret.
-type hidden struct{ text, name string }
+// namedSecret is a secret and the name of its variable.
+type namedSecret struct{ text, name string }
 
-func newDistiller(dialect string) *distiller {
-	return &distiller{
-		habits: habits.Of(dialect), known: newMemory[known](), said: newMemory[struct{}](), counts: map[string]int{}, people: map[string]*person{},
+func newGeneralizer(dialect string) *generalizer {
+	return &generalizer{
+		habits: habits.Of(dialect), known: newCache[variable](), said: newCache[struct{}](), counts: map[string]int{}, clients: map[string]*clientState{},
 		escape: strings.NewReplacer("${", "$${"),
 	}
 }
 
-// name returns a new name that begins like what it is for.
-func (d *distiller) name(key string) string {
+// newVarName returns an unused variable name derived from a JSON key.
+func (d *generalizer) newVarName(key string) string {
 	stem := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' {
 			return r
@@ -79,8 +78,8 @@ func last(path []string) string {
 
 func below(path []string, key string) []string { return append(path[:len(path):len(path)], key) }
 
-// heard makes a pattern of what a server has said.
-func (d *distiller) heard(path []string, v any) any {
+// serverPattern converts a value that the server sent into a pattern.
+func (d *generalizer) serverPattern(path []string, v any) any {
 	if d.habits.Member(path...) == habits.Passing && v != nil {
 		return matcherOf("$any", true)
 	}
@@ -88,7 +87,7 @@ func (d *distiller) heard(path []string, v any) any {
 	case []any:
 		out := make([]any, len(v))
 		for i, x := range v {
-			out[i] = d.heard(path, x)
+			out[i] = d.serverPattern(path, x)
 		}
 		if len(out) > 1 && d.habits.Heap(last(path)) {
 			return matcherOf("$unordered", out)
@@ -96,39 +95,38 @@ func (d *distiller) heard(path []string, v any) any {
 		return out
 	case map[string]any:
 		out := make(map[string]any, len(v))
-		for _, k := range slices.Sorted(maps.Keys(v)) { // as they are matched: $cap before $ref
-			name := d.insert(k)
-			if name == k && drawnKey(k) {
-				return matcherOf("$any", true) // an id that is told nowhere else
+		for _, k := range slices.Sorted(maps.Keys(v)) { // the order of matching, so $cap precedes $ref
+			name := d.insertPlaceholders(k)
+			if name == k && isRandomKey(k) {
+				return matcherOf("$any", true) // the key is an ID that occurs nowhere else
 			}
-			out[name] = d.heard(below(path, k), v[k])
+			out[name] = d.serverPattern(below(path, k), v[k])
 		}
 		return out
 	case string:
-		pattern := d.heardText(path, v)
+		pattern := d.serverTextPattern(path, v)
 		if _, literal := pattern.(string); literal {
 			return d.unlessEmbedded(v, pattern)
 		}
 		return pattern
 	case json.Number:
-		return d.heardNumber(path, v)
+		return d.serverNumberPattern(path, v)
 	}
 	return v
 }
 
-// drawnKey reports whether the name of a member is an id. Names that people have given have
-// few digits.
-func drawnKey(k string) bool {
+// isRandomKey reports whether an object key is a generated ID. Keys named by humans have few digits.
+func isRandomKey(k string) bool {
 	digits := 0
 	for _, c := range k {
 		if c >= '0' && c <= '9' {
 			digits++
 		}
 	}
-	return random(k) && digits*5 >= len(k)
+	return looksRandom(k) && digits*5 >= len(k)
 }
 
-func (d *distiller) heardNumber(path []string, n json.Number) any {
+func (d *generalizer) serverNumberPattern(path []string, n json.Number) any {
 	key := keyOf(n)
 	if k, ok := d.known.get(key); ok && d.habits.Member(path...) == habits.Given {
 		return matcherOf("$ref", k.name)
@@ -142,14 +140,14 @@ func (d *distiller) heardNumber(path []string, n json.Number) any {
 	if d.habits.Member(path...) == habits.Given {
 		return d.capture(path, n)
 	}
-	if near, ok := moment(n); ok && near.Sub(d.at).Abs() < nearNow {
-		return matcherOf("$time", about)
+	if near, ok := parseTimestamp(n); ok && near.Sub(d.at).Abs() < nearNow {
+		return matcherOf("$time", timeTolerance)
 	}
 	return n
 }
 
-// heardText makes a pattern of a text of the server's.
-func (d *distiller) heardText(path []string, s string) any {
+// serverTextPattern converts a string that the server sent into a pattern.
+func (d *generalizer) serverTextPattern(path []string, s string) any {
 	if s == "" {
 		return s
 	}
@@ -159,42 +157,43 @@ func (d *distiller) heardText(path []string, s string) any {
 		case !k.plain || sort != habits.Plain:
 			return matcherOf("$ref", k.name)
 		case k.secret:
-			return matcherOf("$any", true) // a word that is a password, too
+			return matcherOf("$any", true) // an ordinary word that is also a password
 		}
 	}
 	if _, ok := d.said.get(keyOf(s)); ok && sort != habits.Secret {
-		return d.insert(s)
+		return d.insertPlaceholders(s)
 	}
 	switch sort {
 	case habits.Secret, habits.Given:
 		return d.capture(path, s)
 	case habits.Chosen:
-		if text := d.named(s); text != s {
+		if text := d.replaceKnownName(s); text != s {
 			return text
 		}
 	}
-	if p := d.sense(s); p != nil {
+	if p := d.patternByFormat(s); p != nil {
 		return p
 	}
-	if inside := d.inner(path, s, d.heard); inside != nil {
+	if inside := d.nestedJSON(path, s, d.serverPattern); inside != nil {
 		return inside
 	}
-	if text := d.insert(s); text != s {
+	if text := d.insertPlaceholders(s); text != s {
 		return text
 	}
-	if random(s) {
+	if looksRandom(s) {
 		return d.capture(path, s)
 	}
 	return s
 }
 
-// sense makes a pattern of texts that mean something by themselves, or returns nil.
-func (d *distiller) sense(s string) any {
+// patternByFormat returns a pattern for SDP, a timestamp, an address or an ICE candidate, and nil for other
+// strings.
+func (d *generalizer) patternByFormat(s string) any {
 	if m, err := Meaning(s); err == nil {
-		return d.described(m)
+		return d.sdpPattern(m)
 	}
 	if near, err := time.Parse(time.RFC3339, s); err == nil && near.Sub(d.at).Abs() < nearNow {
-		return matcherOf("$time", about)
+		return matcherOf("$time", timeTolerance)
 	}
 	if _, err := netip.ParseAddr(s); err == nil {
 		return matcherOf("$re", "[0-9a-fA-F.:]+")
@@ -210,9 +209,8 @@ func (d *distiller) sense(s string) any {
 
 func isCandidate(s string) bool { return strings.HasPrefix(strings.TrimPrefix(s, "a="), "candidate:") }
 
-// inner looks into a text that is JSON itself. It returns nil where there is nothing that
-// has to be put in another way.
-func (d *distiller) inner(path []string, s string, make func([]string, any) any) any {
+// nestedJSON converts a string that contains JSON. It returns nil if the string is not JSON or needs no change.
+func (d *generalizer) nestedJSON(path []string, s string, make func([]string, any) any) any {
 	if !strings.HasPrefix(s, "{") && !strings.HasPrefix(s, "[") {
 		return nil
 	}
@@ -226,21 +224,21 @@ func (d *distiller) inner(path []string, s string, make func([]string, any) any)
 	return nil
 }
 
-// capture remembers a value that the server has made up.
-func (d *distiller) capture(path []string, v any) any {
-	name := d.name(last(path))
-	d.known.put(keyOf(v), known{name: name, plain: !random(plain(v))})
+// capture returns a $cap matcher for a value that the server generated.
+func (d *generalizer) capture(path []string, v any) any {
+	name := d.newVarName(last(path))
+	d.known.put(keyOf(v), variable{name: name, plain: !looksRandom(plain(v))})
 	made := matcherOf("$cap", name)
-	if own := d.person(d.who).members; d.habits.Ranks() && len(own) > 0 && own[0] == plain(v) {
-		d.rank(made, own[0])
+	if own := d.client(d.who).members; d.habits.Ranks() && len(own) > 0 && own[0] == plain(v) {
+		d.addSortOrder(made, own[0])
 	}
 	return made
 }
 
-// rank has the id of a client sort among those of the others as it did when it was recorded.
-func (d *distiller) rank(made map[string]any, own string) {
-	for _, who := range slices.Sorted(maps.Keys(d.people)) {
-		others := d.people[who].members
+// addSortOrder requires a client's ID to sort relative to the other clients' IDs as it did in the recording.
+func (d *generalizer) addSortOrder(made map[string]any, own string) {
+	for _, who := range slices.Sorted(maps.Keys(d.clients)) {
+		others := d.clients[who].members
 		if who == d.who || len(others) == 0 {
 			continue
 		}
@@ -257,50 +255,50 @@ func (d *distiller) rank(made map[string]any, own string) {
 	}
 }
 
-// sent makes of what a client has said what is sent in its place.
-func (d *distiller) sent(path []string, v any) any {
+// clientTemplate converts a value that a client sent into the template to send during replay.
+func (d *generalizer) clientTemplate(path []string, v any) any {
 	switch v := v.(type) {
 	case []any:
 		out := make([]any, len(v))
 		for i, x := range v {
-			out[i] = d.sent(path, x)
+			out[i] = d.clientTemplate(path, x)
 		}
 		return out
 	case map[string]any:
 		out := make(map[string]any, len(v))
 		for _, k := range slices.Sorted(maps.Keys(v)) {
-			out[d.insert(k)] = d.sent(below(path, k), v[k])
+			out[d.insertPlaceholders(k)] = d.clientTemplate(below(path, k), v[k])
 		}
 		return out
 	case string:
-		return d.sentValue(path, v)
+		return d.clientValue(path, v)
 	case json.Number:
 		if k, ok := d.known.get(keyOf(v)); ok && d.habits.Member(path...) == habits.Given {
 			return matcherOf("$ref", k.name)
 		}
 		if isNumericSecret(last(path)) {
-			return d.secret(path, v.String()) // replayed as a text, which is better than a leak
+			return d.secret(path, v.String()) // replayed as a string, which is better than a leak
 		}
 		d.said.put(keyOf(v), struct{}{})
 	}
 	return v
 }
 
-func (d *distiller) sentValue(path []string, s string) any {
+func (d *generalizer) clientValue(path []string, s string) any {
 	if m, err := Meaning(s); err == nil {
-		return d.wish(s, m)
+		return d.sdpWish(s, m)
 	}
 	if k, ok := d.known.get(keyOf(s)); ok && (!k.plain || d.habits.Member(path...) != habits.Plain) {
 		return matcherOf("$ref", k.name)
 	}
-	if inside := d.inner(path, s, d.sent); inside != nil {
+	if inside := d.nestedJSON(path, s, d.clientTemplate); inside != nil {
 		return inside
 	}
-	return d.sentText(path, s)
+	return d.clientText(path, s)
 }
 
-// sentText is sentValue where only a text can stand.
-func (d *distiller) sentText(path []string, s string) string {
+// clientText is clientValue for positions that only allow a string.
+func (d *generalizer) clientText(path []string, s string) string {
 	sort := d.habits.Member(path...)
 	if k, ok := d.known.get(keyOf(s)); ok && (!k.plain || k.secret || sort != habits.Plain) {
 		return "${" + k.name + "}"
@@ -308,32 +306,32 @@ func (d *distiller) sentText(path []string, s string) string {
 	switch {
 	case s == "":
 		return s
-	case isCandidate(s): // the addresses of a client are its own business
-		return strings.TrimSpace(strings.TrimPrefix(nowhere, "a="))
+	case isCandidate(s): // do not record the client's addresses
+		return strings.TrimSpace(strings.TrimPrefix(dummyCandidate, "a="))
 	case sort == habits.Secret:
-		return d.hide(path, s)
+		return d.declareSecret(path, s)
 	case sort == habits.Chosen:
-		if text := d.named(s); text != s {
+		if text := d.replaceKnownName(s); text != s {
 			return text
 		}
-		return d.fresh(path, s)
+		return d.declareFresh(path, s)
 	case d.exampleFor(s) != "" && !strings.Contains(strings.ToLower(last(path)), "version"):
 		return d.exampleFor(s)
 	}
 	d.said.put(keyOf(s), struct{}{})
-	return d.replaceEmbedded(s, d.insert)
+	return d.replaceEmbedded(s, d.insertPlaceholders)
 }
 
-// fresh declares what a client makes up: it is something else each time.
-func (d *distiller) fresh(path []string, s string) string {
-	name := d.name(last(path))
-	d.known.put(keyOf(s), known{name: name, plain: !random(s)})
+// declareFresh declares a variable for a client-chosen value, which is regenerated in each run.
+func (d *generalizer) declareFresh(path []string, s string) string {
+	name := d.newVarName(last(path))
+	d.known.put(keyOf(s), variable{name: name, plain: !looksRandom(s)})
 	d.before = append(d.before, Step{Do: "fresh", As: name, Like: s})
 	return "${" + name + "}"
 }
 
-// named finds a name with something about it: "Ann (screen)", "Conference:team".
-func (d *distiller) named(s string) string {
+// replaceKnownName replaces a known name that has a prefix or suffix, as in "Conference:team" or "Ann (screen)".
+func (d *generalizer) replaceKnownName(s string) string {
 	for i, c := range s {
 		if c == ':' {
 			if k, ok := d.known.get(keyOf(s[i+1:])); ok {

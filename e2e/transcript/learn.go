@@ -11,23 +11,23 @@ import (
 	"time"
 )
 
-// Lesson is what was learned of a server.
+// Lesson is the result of Learn.
 type Lesson struct {
 	Script *Script
-	Runs   int // how often it was played
-	IDs    int // values that turned out to be ids
-	Free   int // values that differ and mean nothing
-	Orders int // frames that come in no fixed order
-	Unsure int // steps that were left out, because what they want does not always come
+	Runs   int // number of times the script was played
+	IDs    int // values that turned out to be IDs
+	Free   int // values that vary between runs and now match anything
+	Orders int // frames that arrive in no fixed order
+	Unsure int // steps removed because their frame does not always arrive
 }
 
-// tries is how often a script may be played for each run that has to find nothing new.
-const tries = 6
+// maxRunsFactor limits Learn to this multiple of the requested number of stable runs.
+const maxRunsFactor = 6
 
-// Learn plays a script against the server that it is of, until that many runs in a row have
-// found nothing new. What differs from one run to the next says nothing of the protocol: ids
-// are remembered from then on, other values and orders are free. What is left is what the
-// server always does, and is demanded, the order of frames as well.
+// Learn plays a script against the server it was recorded from, until runs consecutive runs find no new
+// difference. Variation between runs is not part of the protocol: varying IDs are captured, and other varying
+// values and frame orders are no longer checked. The remainder is the server's stable behaviour, which the
+// resulting script requires, including the order of frames.
 func Learn(ctx context.Context, s *Script, runs int, play func(context.Context, *Script, Options) *Report) (*Lesson, error) {
 	s, err := s.clone()
 	if err != nil {
@@ -35,15 +35,15 @@ func Learn(ctx context.Context, s *Script, runs int, play func(context.Context, 
 	}
 	l := &Lesson{Script: s}
 	for same := 0; same < runs; {
-		if l.Runs == runs*tries {
-			return nil, fmt.Errorf("after %d runs the server still does something new each time", l.Runs)
+		if l.Runs == runs*maxRunsFactor {
+			return nil, fmt.Errorf("the server's responses are still changing after %d runs", l.Runs)
 		}
 		r := play(ctx, l.Script, Options{keep: true})
 		l.Runs++
 		if r.Err != nil {
 			return nil, r.Err
 		}
-		if !l.study(r) {
+		if !l.applyReport(r) {
 			same++
 			continue
 		}
@@ -56,7 +56,7 @@ func Learn(ctx context.Context, s *Script, runs int, play func(context.Context, 
 	return l, nil
 }
 
-// clone returns a copy, whose lines are those of the file that it makes.
+// clone returns a copy whose line numbers are those of the file that Write produces.
 func (s *Script) clone() (*Script, error) {
 	var b bytes.Buffer
 	if err := s.Write(&b); err != nil {
@@ -65,41 +65,41 @@ func (s *Script) clone() (*Script, error) {
 	return Read(&b)
 }
 
-// place is a value that was another one this time.
-type place struct {
+// changedValue is a value that differed from the script in one run.
+type changedValue struct {
 	line     int
 	key      string
 	was, now any
 }
 
-// study changes the script by what one run has shown. It returns whether there was anything.
-func (l *Lesson) study(r *Report) bool {
-	var moved []place
-	l.each(r, func(p place) any {
+// applyReport relaxes the script according to one run and reports whether it changed anything.
+func (l *Lesson) applyReport(r *Report) bool {
+	var moved []changedValue
+	l.replaceChanged(r, func(p changedValue) any {
 		moved = append(moved, p)
 		return p.was
 	})
-	if ids := l.ids(moved); len(ids) > 0 {
+	if ids := l.findIDs(moved); len(ids) > 0 {
 		for _, p := range ids {
 			l.IDs++
-			l.name(p, fmt.Sprint("learned", l.IDs))
+			l.captureID(p, fmt.Sprint("learned", l.IDs))
 		}
-		return true // the next run says the right ids; what differs then differs by itself
+		return true // the next run sends the right IDs, so its differences are independent of them
 	}
 	free := l.Free
-	l.each(r, func(p place) any {
+	l.replaceChanged(r, func(p changedValue) any {
 		l.Free++
-		if at, ok := moment(p.now); ok && time.Since(at).Abs() < nearNow {
-			return matcherOf("$time", about)
+		if at, ok := parseTimestamp(p.now); ok && time.Since(at).Abs() < nearNow {
+			return matcherOf("$time", timeTolerance)
 		}
 		return matcherOf("$any", true)
 	})
-	return l.frames(r) || l.Free > free
+	return l.relaxFrames(r) || l.Free > free
 }
 
-// frames frees the order of frames that have changed places, and drops those that did not
-// come. It returns whether there were any.
-func (l *Lesson) frames(r *Report) bool {
+// relaxFrames marks reordered frames as free, extends the timeout of late frames and removes the steps of missing
+// frames. It reports whether there were any.
+func (l *Lesson) relaxFrames(r *Report) bool {
 	steps, found := l.Script.Steps, false
 	var gone []int
 	for i := range r.Findings {
@@ -113,7 +113,7 @@ func (l *Lesson) frames(r *Report) bool {
 			s.Free, found = true, true
 			l.Orders++
 		case f.Kind == Late:
-			s.Within, found = max(2*s.Within, Duration(2*patience)), true
+			s.Within, found = max(2*s.Within, Duration(2*tryTimeout)), true
 		case f.Kind == Absent && s.kind() == "hear" && len(f.Differences) == 0:
 			gone = append(gone, f.Line)
 		}
@@ -126,13 +126,13 @@ func (l *Lesson) frames(r *Report) bool {
 	return true
 }
 
-// each goes through all that was heard, and puts in the place of what differs what the
-// function returns.
-func (l *Lesson) each(r *Report, differ func(place) any) {
+// replaceChanged compares all received messages with the script and replaces each differing value with the result
+// of differ.
+func (l *Lesson) replaceChanged(r *Report, differ func(changedValue) any) {
 	for i := range l.Script.Steps {
 		s := &l.Script.Steps[i]
 		heard := r.heard[s.Line]
-		w := &walk{vars: r.vars, differ: func(key string, was, now any) any { return differ(place{s.Line, key, was, now}) }}
+		w := &patternWalker{vars: r.vars, differ: func(key string, was, now any) any { return differ(changedValue{s.Line, key, was, now}) }}
 		for j, v := range heard {
 			switch {
 			case s.kind() == "http" && s.Expect != nil && s.Expect.Body.Set:
@@ -150,16 +150,16 @@ func (l *Lesson) each(r *Report, differ func(place) any) {
 	}
 }
 
-// ids returns those of the values that differ which are ids: the client says them, too, or
-// the server says them in several places, and always the same one in the place of the old.
-func (l *Lesson) ids(moved []place) (ids []place) {
+// findIDs returns the changed values that are IDs: a client sends the value later, or the server sends it in
+// several places, each time with the same replacement.
+func (l *Lesson) findIDs(moved []changedValue) (ids []changedValue) {
 	seen := map[string]bool{}
 	for _, p := range moved {
 		key := keyOf(p.was)
 		if key == "" || seen[key] || plain(p.was) == "" {
 			continue
 		}
-		if _, ok := moment(p.now); ok && !random(plain(p.was)) {
+		if _, ok := parseTimestamp(p.now); ok && !looksRandom(plain(p.was)) {
 			continue
 		}
 		seen[key] = true
@@ -170,46 +170,46 @@ func (l *Lesson) ids(moved []place) (ids []place) {
 				same = same && equal(o.now, p.now)
 			}
 		}
-		if same && (l.says(p) || places > 1 && (random(plain(p.was)) || named(p.key))) {
+		if same && (l.clientSends(p) || places > 1 && (looksRandom(plain(p.was)) || isIDKey(p.key))) {
 			ids = append(ids, p)
 		}
 	}
 	return ids
 }
 
-// named reports whether a key is one of ids.
-func named(key string) bool {
+// isIDKey reports whether a JSON key usually holds an ID.
+func isIDKey(key string) bool {
 	k := strings.ToLower(key)
 	return strings.HasSuffix(k, "id") || slices.Contains([]string{"to", "from", "target", "source", "peer", "member", "user", "ref", "session", "room"}, k)
 }
 
-// says reports whether a client says a value after the server has.
-func (l *Lesson) says(p place) bool {
+// clientSends reports whether a client sends a value after the server has sent it.
+func (l *Lesson) clientSends(p changedValue) bool {
 	for i := range l.Script.Steps {
 		s := &l.Script.Steps[i]
 		if s.Line <= p.line || s.kind() != "send" && s.kind() != "http" {
 			continue
 		}
 		found := false
-		n := naming{p: p, made: func() any { found = true; return p.was }}
+		n := idReplacer{p: p, made: func() any { found = true; return p.was }}
 		n.value("", s.Msg.V)
 		n.value("", s.Body.V)
-		if found || random(plain(p.was)) && strings.Contains(s.Path, plain(p.was)) {
+		if found || looksRandom(plain(p.was)) && strings.Contains(s.Path, plain(p.was)) {
 			return true
 		}
 	}
 	return false
 }
 
-// name has a value remembered where it is heard first, and compared, or said, afterwards.
-func (l *Lesson) name(p place, name string) {
+// captureID captures a value where it is first received and refers to the variable afterwards.
+func (l *Lesson) captureID(p changedValue, name string) {
 	kept := false
 	for i := range l.Script.Steps {
 		s := &l.Script.Steps[i]
 		if s.Line < p.line {
 			continue
 		}
-		n := naming{p: p, made: func() any { return matcherOf("$ref", name) }}
+		n := idReplacer{p: p, made: func() any { return matcherOf("$ref", name) }}
 		heard := n
 		heard.made = func() any {
 			if kept {
@@ -229,7 +229,7 @@ func (l *Lesson) name(p place, name string) {
 		if s.Expect != nil {
 			s.Expect.Body.V = heard.value("", s.Expect.Body.V)
 		}
-		if was := plain(p.was); random(was) {
+		if was := plain(p.was); looksRandom(was) {
 			s.Path = strings.ReplaceAll(s.Path, was, "${"+name+"}")
 			for k, v := range s.Query {
 				s.Query[k] = strings.ReplaceAll(v, was, "${"+name+"}")
@@ -238,20 +238,20 @@ func (l *Lesson) name(p place, name string) {
 	}
 }
 
-// naming replaces one value in messages, where it is likely to be that id.
-type naming struct {
-	p    place
+// idReplacer replaces one value in messages wherever it is likely to be the ID.
+type idReplacer struct {
+	p    changedValue
 	made func() any
 }
 
-func (n naming) value(key string, v any) any {
+func (n idReplacer) value(key string, v any) any {
 	switch v := v.(type) {
 	case []any:
 		for i := range v {
 			v[i] = n.value(key, v[i])
 		}
 	case map[string]any:
-		if _, ok := special(v); ok && v["$json"] == nil && v["$unordered"] == nil {
+		if _, ok := asMatcher(v); ok && v["$json"] == nil && v["$unordered"] == nil {
 			return v
 		}
 		for _, k := range slices.Sorted(maps.Keys(v)) {
@@ -262,27 +262,29 @@ func (n naming) value(key string, v any) any {
 			v[k] = n.value(below, v[k])
 		}
 	case string, json.Number:
-		if equal(v, n.p.was) && (random(plain(v)) || key == n.p.key || named(key)) {
+		if equal(v, n.p.was) && (looksRandom(plain(v)) || key == n.p.key || isIDKey(key)) {
 			return n.made()
 		}
 	}
 	return v
 }
 
-// walk goes through a pattern and what came in its place, side by side.
-type walk struct {
+// patternWalker traverses a pattern and the received value side by side.
+type patternWalker struct {
 	vars   vars
 	differ func(key string, was, now any) any
 }
 
-func (w *walk) fits(want, got any) bool { return !major(suits(want, got, w.vars, time.Now())) }
+func (w *patternWalker) fits(want, got any) bool {
+	return !hasMajorDiff(matchDryRun(want, got, w.vars, time.Now()))
+}
 
-func (w *walk) value(key string, want, got any) any {
+func (w *patternWalker) value(key string, want, got any) any {
 	if w.fits(want, got) {
 		return want
 	}
-	if p, ok := special(want); ok {
-		return w.matcher(key, p, got)
+	if p, ok := asMatcher(want); ok {
+		return w.relaxMatcher(key, p, got)
 	}
 	switch want := want.(type) {
 	case map[string]any:
@@ -308,7 +310,7 @@ func (w *walk) value(key string, want, got any) any {
 	return w.differ(key, want, got)
 }
 
-func (w *walk) list(key string, want []any, got any) any {
+func (w *patternWalker) list(key string, want []any, got any) any {
 	have, ok := got.([]any)
 	if !ok || len(have) != len(want) {
 		return w.differ(key, want, got)
@@ -326,8 +328,8 @@ func (w *walk) list(key string, want []any, got any) any {
 	return out
 }
 
-// matcher loosens a matcher that does not match.
-func (w *walk) matcher(key string, p map[string]any, got any) any {
+// relaxMatcher loosens a matcher that does not match.
+func (w *patternWalker) relaxMatcher(key string, p map[string]any, got any) any {
 	text, _ := got.(string)
 	if inner, ok := p["$json"]; ok {
 		if v, err := decode([]byte(text)); err == nil {

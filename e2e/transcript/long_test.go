@@ -11,8 +11,8 @@ import (
 	"dragoman/dialects"
 )
 
-// A recording of any length is on disk at once, and takes no more memory than a short one.
-func TestRecordingIsEndless(t *testing.T) {
+// A recording of any length is written to disk immediately and uses no more memory than a short one.
+func TestLongRecordingUsesBoundedMemory(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "long.jsonl"))
 	if err != nil {
 		t.Fatal(err)
@@ -38,9 +38,9 @@ func TestRecordingIsEndless(t *testing.T) {
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 4<<20 {
-		t.Errorf("the last quarter has taken %d bytes", grown)
+		t.Errorf("the heap grew by %d bytes in the last quarter of the recording", grown)
 	}
-	data, err := os.ReadFile(f.Name()) // nobody has closed anything
+	data, err := os.ReadFile(f.Name()) // read while the recording is still open
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Difference is one place where a value is not what was wanted.
+// Difference is one position at which a value does not match its pattern.
 type Difference struct {
 	Path string `json:"path"` // like $.members[1].name
 	Want string `json:"want"` // as JSON, or in words
@@ -17,21 +17,21 @@ type Difference struct {
 	Kind Kind   `json:"kind,omitempty"` // Changed, Absent or Additional
 }
 
-// absent stands for a value that is not there.
+// absent represents a missing value.
 type absent struct{}
 
-// matching compares one value with one pattern. It remembers what $cap says,
-// even when the value turns out not to match.
+// matching compares one value with one pattern. Values captured by $cap stay captured even if the value as a whole
+// does not match.
 type matching struct {
-	vars  vars
-	now   time.Time
-	diffs []Difference
-	tries int      // left for $unordered, so that no pattern takes for ever
-	was   []change // what can be undone
-	guess bool     // what is not remembered yet may be anything
+	vars    vars
+	now     time.Time
+	diffs   []Difference
+	tries   int      // remaining attempts for $unordered; bounds the running time
+	undoLog []change // undo log of captures
+	lenient bool     // undefined variables match anything
 }
 
-// change is what a name meant before.
+// change is the previous value of a variable.
 type change struct {
 	name  string
 	value any
@@ -40,20 +40,20 @@ type change struct {
 
 func (m *matching) set(name string, v any) {
 	old, had := m.vars[name]
-	m.was = append(m.was, change{name, old, had})
+	m.undoLog = append(m.undoLog, change{name, old, had})
 	m.vars[name] = v
 }
 
-// undo forgets what was remembered since there were so many changes.
+// undo reverts captures until the undo log has length to.
 func (m *matching) undo(to int) {
-	for i := len(m.was) - 1; i >= to; i-- {
-		if c := m.was[i]; c.had {
+	for i := len(m.undoLog) - 1; i >= to; i-- {
+		if c := m.undoLog[i]; c.had {
 			m.vars[c.name] = c.value
 		} else {
 			delete(m.vars, c.name)
 		}
 	}
-	m.was = m.was[:to]
+	m.undoLog = m.undoLog[:to]
 }
 
 const (
@@ -69,18 +69,17 @@ func match(want, got any, v vars, now time.Time) []Difference {
 	return m.diffs
 }
 
-// suits compares without remembering anything. Names that mean nothing yet may be
-// anything.
-func suits(want, got any, v vars, now time.Time) []Difference {
-	m := &matching{vars: v, now: now, tries: maxTries, guess: true}
+// matchDryRun compares without capturing. Undefined variables match anything.
+func matchDryRun(want, got any, v vars, now time.Time) []Difference {
+	m := &matching{vars: v, now: now, tries: maxTries, lenient: true}
 	m.value("$", want, got)
 	m.undo(0)
 	return m.diffs
 }
 
-// adopt compares, and takes names that mean nothing yet for what stands in their place.
-func adopt(want, got any, v vars, now time.Time) []Difference {
-	m := &matching{vars: v, now: now, tries: maxTries, guess: true}
+// matchAndBind compares, and binds each undefined variable to the value in its position.
+func matchAndBind(want, got any, v vars, now time.Time) []Difference {
+	m := &matching{vars: v, now: now, tries: maxTries, lenient: true}
 	m.value("$", want, got)
 	return m.diffs
 }
@@ -99,14 +98,14 @@ func (m *matching) add(d Difference) {
 	}
 }
 
-// unknown takes an error about a name that means nothing.
-func (m *matching) unknown(path string, err error, got any) {
-	if !m.guess {
+// reportUndefined records an error about an undefined variable, unless those match anything.
+func (m *matching) reportUndefined(path string, err error, got any) {
+	if !m.lenient {
 		m.differ(path, err.Error(), got)
 	}
 }
 
-// show returns a value for a person to read.
+// show formats a value for a message.
 func show(v any) string {
 	if _, ok := v.(absent); ok {
 		return "nothing"
@@ -126,7 +125,7 @@ func shorten(s string) string {
 }
 
 func (m *matching) value(path string, want, got any) {
-	if p, ok := special(want); ok {
+	if p, ok := asMatcher(want); ok {
 		m.pattern(path, p, got)
 		return
 	}
@@ -140,9 +139,9 @@ func (m *matching) value(path string, want, got any) {
 	case []any:
 		m.array(path, want, got)
 	case string:
-		text, err := m.vars.text(want)
+		text, err := m.vars.expand(want)
 		if err != nil {
-			m.unknown(path, err, got)
+			m.reportUndefined(path, err, got)
 		} else if got != any(text) {
 			m.differ(path, show(text), got)
 		}
@@ -183,9 +182,9 @@ func (m *matching) object(path string, want map[string]any, got any) {
 		if k == "$rest" {
 			continue
 		}
-		name, err := m.vars.text(k) // ids are keys, too
+		name, err := m.vars.expand(k) // a key may be an ID
 		if err != nil {
-			m.unknown(path+"."+k, err, got)
+			m.reportUndefined(path+"."+k, err, got)
 			return
 		}
 		named[name] = true
@@ -224,7 +223,7 @@ func (m *matching) array(path string, want []any, got any) {
 	}
 }
 
-// unordered pairs every wanted item with another one that it has.
+// unordered pairs every wanted item with a distinct received item.
 func (m *matching) unordered(path string, want []any, got any, rest bool) {
 	have, ok := got.([]any)
 	if !ok {
@@ -238,11 +237,11 @@ func (m *matching) unordered(path string, want []any, got any, rest bool) {
 	if m.pair(path, want, have, make([]bool, len(have))) {
 		return
 	}
-	// Nothing fits as a whole: say which items fit nowhere, or else all.
+	// No complete pairing exists. Report the items that match nothing, or else the whole array.
 	alone := false
 	for i, w := range want {
 		could := func(g any) bool {
-			before := len(m.was)
+			before := len(m.undoLog)
 			defer func() { m.undo(before) }()
 			return m.fits(path, w, g)
 		}
@@ -256,13 +255,13 @@ func (m *matching) unordered(path string, want []any, got any, rest bool) {
 	}
 }
 
-// fits tries a pattern. What it remembers stays only if all fits.
+// fits reports whether a pattern matches. Captures are kept only if it does.
 func (m *matching) fits(path string, want, got any) bool {
 	if m.tries == 0 {
 		return false
 	}
 	m.tries--
-	diffs, before := m.diffs, len(m.was)
+	diffs, before := m.diffs, len(m.undoLog)
 	m.diffs = nil
 	m.value(path, want, got)
 	ok := len(m.diffs) == 0
@@ -278,7 +277,7 @@ func (m *matching) pair(path string, want, have []any, used []bool) bool {
 		return true
 	}
 	for i, g := range have {
-		before := len(m.was)
+		before := len(m.undoLog)
 		if used[i] || !m.fits(path, want[0], g) {
 			continue
 		}

@@ -83,7 +83,7 @@ func TestMatch(t *testing.T) {
 		{`{"$unordered":[1],"$rest":true}`, `[2,1]`, ""},
 		{`{"$unordered":[1,2,3],"$rest":true}`, `[2,1]`, "$"},
 		{`{"$unordered":[]}`, `{}`, "$"},
-		// The first item fits both, so the pairing has to try again.
+		// The first item matches both, so the pairing must backtrack.
 		{`{"$unordered":[{"$any":true},1]}`, `[1,2]`, ""},
 		{`[{"$unordered":[{"$cap":"u"},1]},{"$ref":"u"}]`, `[[1,2],2]`, ""},
 		{`{"$cap":"n","$num":[0,1]}`, `2`, "$"},
@@ -112,17 +112,17 @@ func TestCaptured(t *testing.T) {
 	match(value(t, `{"a":{"$cap":"a"},"b":{"$cap":"b","$num":[0,1]},"c":{"$unordered":[{"k":{"$cap":"c"}},{"k":1}]}}`),
 		value(t, `{"a":"x","b":2,"c":[{"k":1},{"k":2}]}`), v, noon)
 	if got := fmt.Sprint(v); got != "map[a:x c:2]" {
-		t.Errorf("remembered %s", got)
+		t.Errorf("captured %s", got)
 	}
 }
 
-// A set that could be paired in very many ways ends all the same.
+// Matching terminates even if the array has very many possible pairings.
 func TestUnorderedIsBounded(t *testing.T) {
 	const n = 200
 	want := `{"$unordered":[` + strings.Repeat(`{"$any":true},`, n) + `1]}`
 	got := `[` + strings.Repeat(`2,`, n) + `2]`
 	if diffs := match(value(t, want), value(t, got), vars{}, noon); len(diffs) == 0 {
-		t.Error("it matches")
+		t.Error("the array matches, want a difference")
 	}
 }
 
@@ -153,7 +153,7 @@ func FuzzMatch(f *testing.F) {
 		}
 		match(w, g, vars{"x": "kept"}, noon)
 		// A value without matchers matches itself.
-		if _, made := special(g); !made && !strings.Contains(got, "$") && !strings.Contains(got, `\u0024`) {
+		if _, made := asMatcher(g); !made && !strings.Contains(got, "$") && !strings.Contains(got, `\u0024`) {
 			if diffs := match(g, g, vars{}, noon); len(diffs) > 0 {
 				t.Errorf("%s differs from itself: %v", got, diffs)
 			}

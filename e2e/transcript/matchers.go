@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// A matcher compares with the argument of a $… key.
+// A matcher implements one $… key of a pattern.
 type matcher struct {
 	check func(arg any) error
 	match func(m *matching, path string, arg, got any)
@@ -25,14 +25,14 @@ func matchers() map[string]matcher {
 		"$absent":    {isTrue, (*matching).absent},
 		"$maybe":     {checkPattern, (*matching).maybe},
 		"$below":     {isArray, (*matching).below},
-		"$cap":       {isText, (*matching).remember},
+		"$cap":       {isText, (*matching).capture},
 		"$ref":       {isText, (*matching).compare},
 		"$re":        {isRegexp, (*matching).regexp},
 		"$num":       {isRange, (*matching).number},
 		"$time":      {isDuration, (*matching).time},
 		"$json":      {checkPattern, (*matching).json},
 		"$sdp":       {isObject, (*matching).sdp},
-		"$unordered": {isArray, nil}, // with its $rest, see pattern
+		"$unordered": {isArray, nil}, // handled in pattern, together with its $rest
 	}
 }
 
@@ -41,7 +41,7 @@ func matcherNames() []string { return slices.Sorted(maps.Keys(matchers())) }
 func (m *matching) pattern(path string, p map[string]any, got any) {
 	before := len(m.diffs)
 	all := matchers()
-	// $cap comes last, so that what did not match is not remembered.
+	// $cap comes last, so that a value that does not match is not captured.
 	for _, k := range slices.Sorted(maps.Keys(p)) {
 		switch k {
 		case "$cap", "$rest":
@@ -53,7 +53,7 @@ func (m *matching) pattern(path string, p map[string]any, got any) {
 		}
 	}
 	if name, ok := p["$cap"]; ok && len(m.diffs) == before {
-		m.remember(path, name, got)
+		m.capture(path, name, got)
 	}
 }
 
@@ -69,7 +69,7 @@ func (m *matching) absent(path string, _, got any) {
 	}
 }
 
-// above wants a text that sorts above others, as far as they are known.
+// above requires a string that sorts after the named variables. Undefined variables are skipped.
 func (m *matching) above(path string, arg, got any) { m.sorted(path, arg, got, 1, "above") }
 
 func (m *matching) below(path string, arg, got any) { m.sorted(path, arg, got, -1, "below") }
@@ -79,7 +79,7 @@ func (m *matching) sorted(path string, arg, got any, want int, word string) {
 	for _, name := range names {
 		other, err := m.vars.get(plain(name))
 		if _, missing := got.(absent); missing || err == nil && strings.Compare(plain(got), plain(other)) != want {
-			m.differ(path, fmt.Sprintf("a text %s %s, which is %s", word, plain(name), show(other)), got)
+			m.differ(path, fmt.Sprintf("a string that sorts %s %s, which is %s", word, plain(name), show(other)), got)
 			return
 		}
 	}
@@ -91,9 +91,9 @@ func (m *matching) maybe(path string, arg, got any) {
 	}
 }
 
-func (m *matching) remember(path string, arg, got any) {
+func (m *matching) capture(path string, arg, got any) {
 	if _, ok := got.(absent); ok {
-		m.differ(path, "anything, to remember as "+plain(arg), got)
+		m.differ(path, "any value, to capture as "+plain(arg), got)
 		return
 	}
 	m.set(plain(arg), got)
@@ -102,7 +102,7 @@ func (m *matching) remember(path string, arg, got any) {
 func (m *matching) compare(path string, arg, got any) {
 	want, err := m.vars.get(plain(arg))
 	if err != nil {
-		if _, ok := got.(absent); m.guess && !ok {
+		if _, ok := got.(absent); m.lenient && !ok {
 			m.set(plain(arg), got)
 			return
 		}
@@ -130,9 +130,9 @@ func equal(a, b any) bool {
 }
 
 func (m *matching) regexp(path string, arg, got any) {
-	expr, err := m.vars.text(plain(arg))
+	expr, err := m.vars.expand(plain(arg))
 	if err != nil {
-		m.unknown(path, err, got)
+		m.reportUndefined(path, err, got)
 		return
 	}
 	re, err := compile(expr)
@@ -145,12 +145,12 @@ func (m *matching) regexp(path string, arg, got any) {
 	case string, json.Number:
 		text = plain(got)
 	default:
-		m.differ(path, "a text like "+expr, got)
+		m.differ(path, "a string matching "+expr, got)
 		return
 	}
 	found := re.FindStringSubmatch(text)
 	if found == nil {
-		m.differ(path, "a text like "+expr, got)
+		m.differ(path, "a string matching "+expr, got)
 		return
 	}
 	for i, name := range re.SubexpNames() {
@@ -196,15 +196,14 @@ func numRange(arg any) (low, high float64, err error) {
 
 func (m *matching) time(path string, arg, got any) {
 	near, err := time.ParseDuration(plain(arg))
-	at, ok := moment(got)
+	at, ok := parseTimestamp(got)
 	if err != nil || !ok || at.Sub(m.now).Abs() > near {
 		m.differ(path, fmt.Sprintf("a time within %s of %s", plain(arg), m.now.Format(time.RFC3339Nano)), got)
 	}
 }
 
-// moment reads a time: RFC 3339, or a number of seconds or milliseconds since
-// 1970, which are told apart by their size.
-func moment(v any) (time.Time, bool) {
+// parseTimestamp reads an RFC 3339 time or a Unix time. The magnitude distinguishes seconds from milliseconds.
+func parseTimestamp(v any) (time.Time, bool) {
 	if s, ok := v.(string); ok {
 		at, err := time.Parse(time.RFC3339, s)
 		return at, err == nil
@@ -226,12 +225,12 @@ func moment(v any) (time.Time, bool) {
 func (m *matching) json(path string, arg, got any) {
 	text, ok := got.(string)
 	if !ok {
-		m.differ(path, "a text that is JSON", got)
+		m.differ(path, "a string containing JSON", got)
 		return
 	}
 	v, err := decode([]byte(text))
 	if err != nil {
-		m.differ(path, "a text that is JSON", got)
+		m.differ(path, "a string containing JSON", got)
 		return
 	}
 	m.value(path+"($json)", arg, v)
@@ -240,12 +239,12 @@ func (m *matching) json(path string, arg, got any) {
 func (m *matching) sdp(path string, arg, got any) {
 	text, ok := got.(string)
 	if !ok {
-		m.differ(path, "a session description", got)
+		m.differ(path, "SDP", got)
 		return
 	}
 	meaning, err := Meaning(text)
 	if err != nil {
-		m.differ(path, "a session description ("+err.Error()+")", got)
+		m.differ(path, "valid SDP ("+err.Error()+")", got)
 		return
 	}
 	want, _ := arg.(map[string]any)

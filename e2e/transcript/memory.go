@@ -5,16 +5,16 @@ import (
 	"encoding/json"
 )
 
-// remembered is how many values a memory holds at least. The oldest are forgotten, so that a
-// recording of days needs no more than one of minutes.
-const remembered = 1 << 15
+// cacheSize is the minimum number of entries that a cache holds. The oldest are evicted, so that a recording of
+// days needs no more memory than one of minutes.
+const cacheSize = 1 << 15
 
-// memory keeps what was last asked for or put in.
-type memory[V any] struct{ young, old map[string]V }
+// cache stores the most recently used entries, in two generations.
+type cache[V any] struct{ young, old map[string]V }
 
-func newMemory[V any]() *memory[V] { return &memory[V]{young: map[string]V{}, old: map[string]V{}} }
+func newCache[V any]() *cache[V] { return &cache[V]{young: map[string]V{}, old: map[string]V{}} }
 
-func (m *memory[V]) get(key string) (V, bool) {
+func (m *cache[V]) get(key string) (V, bool) {
 	if v, ok := m.young[key]; ok {
 		return v, true
 	}
@@ -25,14 +25,14 @@ func (m *memory[V]) get(key string) (V, bool) {
 	return v, ok
 }
 
-func (m *memory[V]) put(key string, v V) {
-	if len(m.young) >= remembered {
+func (m *cache[V]) put(key string, v V) {
+	if len(m.young) >= cacheSize {
 		m.old, m.young = m.young, map[string]V{}
 	}
 	m.young[key] = v
 }
 
-// keyOf returns what stands for a text or a number in a memory: long ones by their hash.
+// keyOf returns the cache key of a string or number. Long strings are hashed.
 func keyOf(v any) string {
 	const long = 64
 	switch v := v.(type) {

@@ -2,5 +2,5 @@
 
 package transcript
 
-// longest is how many frames a long recording has.
+// longest is the number of frames in a long recording.
 const longest = 100_000

@@ -14,32 +14,31 @@ import (
 // writer has to wait, like the buffers of a TCP connection.
 const pipeSize = 64 << 10
 
-// pipe returns both ends of a connection in memory. Unlike net.Pipe it has a
-// buffer, so that one end may write while the other does not read, and it has
-// addresses of loopback.
+// pipe returns both ends of an in-memory connection. Unlike net.Pipe it is buffered, so one end can write while
+// the other does not read, and it has loopback addresses.
 func pipe(client, server net.Addr) (net.Conn, net.Conn) {
-	up, down := newHalf(), newHalf()
-	return &end{in: down, out: up, local: client, remote: server},
-		&end{in: up, out: down, local: server, remote: client}
+	up, down := newHalfPipe(), newHalfPipe()
+	return &pipeEnd{in: down, out: up, local: client, remote: server},
+		&pipeEnd{in: up, out: down, local: server, remote: client}
 }
 
-// half is one direction. Everything below mu is guarded by it.
-type half struct {
+// halfPipe is one direction of a pipe. mu guards the fields below it.
+type halfPipe struct {
 	mu         sync.Mutex
 	changed    *sync.Cond
 	data       []byte
-	eof, abort bool // nobody writes any more; nobody reads any more
+	eof, abort bool // the writer has closed; the reader has closed
 	read       deadline
 	write      deadline
 }
 
-func newHalf() *half {
-	h := new(half)
+func newHalfPipe() *halfPipe {
+	h := new(halfPipe)
 	h.changed = sync.NewCond(&h.mu)
 	return h
 }
 
-// deadline is guarded by the mutex of its half.
+// deadline is guarded by the mutex of its halfPipe.
 type deadline struct {
 	at    time.Time
 	timer *time.Timer
@@ -47,7 +46,7 @@ type deadline struct {
 
 func (d *deadline) passed() bool { return !d.at.IsZero() && !time.Now().Before(d.at) }
 
-func (h *half) set(d *deadline, at time.Time) {
+func (h *halfPipe) set(d *deadline, at time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if d.timer != nil {
@@ -65,7 +64,7 @@ func (h *half) set(d *deadline, at time.Time) {
 	h.changed.Broadcast()
 }
 
-func (h *half) Read(b []byte) (int, error) {
+func (h *halfPipe) Read(b []byte) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for {
@@ -86,7 +85,7 @@ func (h *half) Read(b []byte) (int, error) {
 	}
 }
 
-func (h *half) Write(b []byte) (n int, err error) {
+func (h *halfPipe) Write(b []byte) (n int, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for {
@@ -110,7 +109,7 @@ func (h *half) Write(b []byte) (n int, err error) {
 	}
 }
 
-func (h *half) stop(flag *bool) {
+func (h *halfPipe) stop(flag *bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	*flag = true
@@ -122,51 +121,51 @@ func (h *half) stop(flag *bool) {
 	h.changed.Broadcast()
 }
 
-// end is one end of a pipe.
-type end struct {
-	in, out       *half
+// pipeEnd is one end of a pipe.
+type pipeEnd struct {
+	in, out       *halfPipe
 	local, remote net.Addr
 }
 
 // Read implements net.Conn.
-func (e *end) Read(b []byte) (int, error) { return e.in.Read(b) }
+func (e *pipeEnd) Read(b []byte) (int, error) { return e.in.Read(b) }
 
 // Write implements net.Conn.
-func (e *end) Write(b []byte) (int, error) { return e.out.Write(b) }
+func (e *pipeEnd) Write(b []byte) (int, error) { return e.out.Write(b) }
 
-// Close lets the other end read what was written, and then nothing more.
-func (e *end) Close() error {
+// Close closes this end. The other end can still read the buffered data, followed by EOF.
+func (e *pipeEnd) Close() error {
 	e.out.stop(&e.out.eof)
 	e.in.stop(&e.in.abort)
 	return nil
 }
 
 // LocalAddr implements net.Conn.
-func (e *end) LocalAddr() net.Addr { return e.local }
+func (e *pipeEnd) LocalAddr() net.Addr { return e.local }
 
 // RemoteAddr implements net.Conn.
-func (e *end) RemoteAddr() net.Addr { return e.remote }
+func (e *pipeEnd) RemoteAddr() net.Addr { return e.remote }
 
 // SetDeadline implements net.Conn.
-func (e *end) SetDeadline(t time.Time) error {
+func (e *pipeEnd) SetDeadline(t time.Time) error {
 	e.in.set(&e.in.read, t)
 	e.out.set(&e.out.write, t)
 	return nil
 }
 
 // SetReadDeadline implements net.Conn.
-func (e *end) SetReadDeadline(t time.Time) error {
+func (e *pipeEnd) SetReadDeadline(t time.Time) error {
 	e.in.set(&e.in.read, t)
 	return nil
 }
 
 // SetWriteDeadline implements net.Conn.
-func (e *end) SetWriteDeadline(t time.Time) error {
+func (e *pipeEnd) SetWriteDeadline(t time.Time) error {
 	e.out.set(&e.out.write, t)
 	return nil
 }
 
-// listener accepts connections in memory.
+// listener accepts in-memory connections.
 type listener struct {
 	conns  chan net.Conn
 	closed chan struct{}

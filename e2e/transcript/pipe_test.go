@@ -14,7 +14,7 @@ import (
 	"golang.org/x/net/nettest"
 )
 
-// The pipe does what the standard library wants of every connection.
+// The pipe passes the standard conformance test for net.Conn.
 func TestPipeIsAConn(t *testing.T) {
 	nettest.TestConn(t, func() (c1, c2 net.Conn, stop func(), err error) {
 		c1, c2 = pipe(loopback(1), loopback(2))
@@ -31,7 +31,7 @@ func TestPipe(t *testing.T) {
 		if a.LocalAddr().String() != "127.0.0.1:1" || a.RemoteAddr() != b.LocalAddr() {
 			t.Error("wrong addresses")
 		}
-		// A writer waits only when the buffer is full, and gets away at its deadline.
+		// A writer blocks only when the buffer is full, and returns at its deadline.
 		big := make([]byte, pipeSize)
 		if n, err := a.Write(big); n != pipeSize || err != nil {
 			t.Fatal(n, err)
@@ -43,7 +43,7 @@ func TestPipe(t *testing.T) {
 		if n, err := a.Write([]byte("x")); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != time.Minute {
 			t.Error(n, err, time.Since(start))
 		}
-		// What was written before the end can be read after it.
+		// Data written before Close can be read after it.
 		if err := a.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -51,7 +51,7 @@ func TestPipe(t *testing.T) {
 			t.Error(len(got), err)
 		}
 		if _, err := b.Write([]byte("x")); err == nil {
-			t.Error("wrote to nobody")
+			t.Error("write to a closed peer succeeded")
 		}
 		if _, err := a.Read(nil); !errors.Is(err, net.ErrClosed) {
 			t.Error(err)

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	soon   = 5 * time.Second        // the default of "within"
-	quiet  = time.Second            // the default of "for" in "nothing"
-	settle = 200 * time.Millisecond // after the last step, for frames that nobody has asked for
-	answer = 30 * time.Second       // for an HTTP request
+	defaultWithin    = 5 * time.Second        // the default of "within"
+	defaultQuietTime = time.Second            // the default of "for" in "nothing"
+	finalWait        = 200 * time.Millisecond // wait after the last step, to detect unexpected frames
+	requestTimeout   = 30 * time.Second       // for an HTTP request
 )
 
 // player plays one script, in one goroutine.
@@ -32,7 +32,7 @@ type player struct {
 	codecs map[string]Codec
 	framer dialects.Framer
 	tcp    World
-	// fetched is told the body of each answer to a request; may be nil
+	// fetched receives the body of each HTTP response; may be nil
 	fetched func(s *Step, body any)
 }
 
@@ -40,38 +40,37 @@ func newPlayer(s *Script, w World) *player {
 	return &player{world: w, script: s, vars: vars{"server": w.Base().Host}, conns: map[string]*conn{}}
 }
 
-// A play is what a kind of step does.
-type play func(p *player, ctx context.Context, s *Step) error
+// A stepFunc executes one kind of step.
+type stepFunc func(p *player, ctx context.Context, s *Step) error
 
-func plays() map[string]play {
-	return map[string]play{
+func stepFuncs() map[string]stepFunc {
+	return map[string]stepFunc{
 		"dial": (*player).dial, "close": (*player).close, "closed": (*player).closed,
-		"send": (*player).send, "hear": (*player).hear, "nothing": (*player).nothing,
+		"send": (*player).send, "hear": (*player).expectFrames, "nothing": (*player).nothing,
 		"ignore": (*player).ignore, "stall": (*player).stall,
 		"http": (*player).http, "wait": (*player).wait,
 		"media": (*player).media, "node": (*player).node,
 	}
 }
 
-// Play plays the script in the world and closes all its connections. The error
-// is a *Failure when a step went otherwise than the script says.
+// Play plays the script in the world and closes all its connections. The error is a *Failure if a step's result
+// differs from the script.
 //
-// Recorded scripts are played by Try: what differs from one run to the next has no
-// strict order.
+// Play delegates recorded scripts to Try, because their frames have no strict order.
 func Play(ctx context.Context, s *Script, w World) error {
 	if s.recorded() {
 		return Try(ctx, s, w, Options{}).Failure()
 	}
 	p := newPlayer(s, w)
-	defer p.end()
-	if err := p.able(); err != nil {
+	defer p.closeAll()
+	if err := p.checkNeeds(); err != nil {
 		return err
 	}
-	table := plays()
+	table := stepFuncs()
 	for i := range s.Steps {
 		step := &s.Steps[i]
 		if err := table[step.kind()](p, ctx, step); err != nil {
-			return p.located(err, step)
+			return p.withLocation(err, step)
 		}
 	}
 	return p.finish(ctx)
@@ -85,8 +84,8 @@ func (s *Script) recorded() bool {
 	})
 }
 
-// able refuses a script that needs more than the world can.
-func (p *player) able() error {
+// checkNeeds rejects a script that needs a capability which the world lacks.
+func (p *player) checkNeeds() error {
 	for _, need := range p.script.Needs {
 		ok := false
 		switch need {
@@ -96,14 +95,14 @@ func (p *player) able() error {
 			_, ok = p.world.(Cluster)
 		}
 		if !ok {
-			return &Failure{Title: p.script.Title, Line: 1, What: fmt.Sprintf("it needs %q, which there is not here", need)}
+			return &Failure{Title: p.script.Title, Line: 1, What: fmt.Sprintf("the transcript needs %q, which this environment does not provide", need)}
 		}
 	}
 	return nil
 }
 
-// located adds to a failure where it happened.
-func (p *player) located(err error, s *Step) error {
+// withLocation adds the step and the connection's recent frames to a failure.
+func (p *player) withLocation(err error, s *Step) error {
 	f, ok := errors.AsType[*Failure](err)
 	if !ok {
 		f = failf("%v", err)
@@ -114,24 +113,24 @@ func (p *player) located(err error, s *Step) error {
 			f.Frames = slices.Clone(c.log)
 		}
 		if !c.over && f.Waiting == nil {
-			f.Waiting = c.end(0)
+			f.Waiting = c.closeAndDrain(0)
 		}
 	}
 	return f
 }
 
-// end closes whatever is open.
-func (p *player) end() {
+// closeAll closes the open connections.
+func (p *player) closeAll() {
 	for _, c := range p.conns {
 		if !c.over {
-			c.end(websocket.CloseGoingAway)
+			c.closeAndDrain(websocket.CloseGoingAway)
 		}
 	}
 }
 
-// finish fails when a connection has heard what no step has asked for.
+// finish fails if a connection has received a frame or a close that no step expects.
 func (p *player) finish(ctx context.Context) error {
-	if err := sleep(ctx, settle); err != nil {
+	if err := sleep(ctx, finalWait); err != nil {
 		return err
 	}
 	for _, who := range slices.Sorted(maps.Keys(p.conns)) {
@@ -141,14 +140,14 @@ func (p *player) finish(ctx context.Context) error {
 		}
 		select {
 		case f, ok := <-c.frames:
-			what := failf("more came than the script asks for")
+			what := failf("received more frames than the transcript expects")
 			if ok {
-				what.Waiting = append([]string{"< " + f.String()}, c.end(0)...)
+				what.Waiting = append([]string{"< " + f.String()}, c.closeAndDrain(0)...)
 			} else {
 				code, reason := c.closeCode()
-				what = failf("closed by the server, code %d %q, which no step asks for", code, reason)
+				what = failf("unexpected close by the server, code %d %q", code, reason)
 			}
-			return p.located(what, &Step{Who: who})
+			return p.withLocation(what, &Step{Who: who})
 		default:
 		}
 	}
@@ -170,20 +169,20 @@ func sleep(ctx context.Context, d time.Duration) error {
 func (p *player) conn(s *Step) (*conn, error) {
 	c := p.conns[s.Who]
 	if c == nil || c.over {
-		return nil, failf("has no open connection")
+		return nil, failf("the client has no open connection")
 	}
 	return c, nil
 }
 
-// target returns URL and header of a request.
+// target returns the URL and header of a request.
 func (p *player) target(s *Step, scheme string) (*url.URL, http.Header, error) {
-	path, err := p.vars.text(s.Path)
+	path, err := p.vars.expand(s.Path)
 	if err != nil {
 		return nil, nil, err
 	}
 	u, err := url.ParseRequestURI(path)
 	if err != nil {
-		return nil, nil, failf("bad path: %v", err)
+		return nil, nil, failf("invalid path: %v", err)
 	}
 	base := p.world.Base()
 	u.Scheme, u.Host = scheme, base.Host
@@ -193,7 +192,7 @@ func (p *player) target(s *Step, scheme string) (*url.URL, http.Header, error) {
 	}
 	query := u.Query()
 	for k, v := range s.Query {
-		text, err := p.vars.text(v)
+		text, err := p.vars.expand(v)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -202,7 +201,7 @@ func (p *player) target(s *Step, scheme string) (*url.URL, http.Header, error) {
 	u.RawQuery = query.Encode()
 	header := http.Header{}
 	for k, v := range s.Headers {
-		text, err := p.vars.text(v)
+		text, err := p.vars.expand(v)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -216,7 +215,7 @@ func (p *player) target(s *Step, scheme string) (*url.URL, http.Header, error) {
 
 func (p *player) dial(ctx context.Context, s *Step) error {
 	if c := p.conns[s.Who]; c != nil && !c.over {
-		return failf("is connected already")
+		return failf("dial: the client is already connected")
 	}
 	if s.Transport == overTCP {
 		return p.dialTCP(ctx, s)
@@ -231,7 +230,7 @@ func (p *player) dialWebSocket(ctx context.Context, s *Step) error {
 	}
 	offered := make([]string, len(s.Subprotocols))
 	for i, text := range s.Subprotocols { // they may hold a ticket
-		if offered[i], err = p.vars.text(text); err != nil {
+		if offered[i], err = p.vars.expand(text); err != nil {
 			return err
 		}
 	}
@@ -251,7 +250,7 @@ func (p *player) dialWebSocket(ctx context.Context, s *Step) error {
 	}
 	got := c.web.Subprotocol()
 	if s.Protocol != "" && got != s.Protocol || s.Protocol == "" && len(offered) > 0 && !slices.Contains(offered, got) {
-		return failf("dial: the server has chosen subprotocol %q of %q", got, s.Subprotocols)
+		return failf("dial: unexpected subprotocol %q; the client offered %q", got, s.Subprotocols)
 	}
 	return nil
 }
@@ -268,8 +267,8 @@ func (p *player) close(_ context.Context, s *Step) error {
 	case code == 0:
 		code = websocket.CloseNormalClosure
 	}
-	if unread := c.end(code); len(unread) > 0 && !c.ignored {
-		f := failf("heard before it closed what no step asks for")
+	if unread := c.closeAndDrain(code); len(unread) > 0 && !c.ignored {
+		f := failf("received unexpected frames before closing")
 		f.Waiting = unread
 		return f
 	}
@@ -281,7 +280,7 @@ func (p *player) closed(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	within := time.NewTimer(s.Within.or(soon))
+	within := time.NewTimer(s.Within.or(defaultWithin))
 	defer within.Stop()
 	for {
 		select {
@@ -290,12 +289,12 @@ func (p *player) closed(ctx context.Context, s *Step) error {
 				continue
 			}
 			if ok {
-				c.note("< " + f.String())
+				c.logFrame("< " + f.String())
 				return failf("want the connection closed, got a frame")
 			}
 			return p.checkClose(c, s)
 		case <-within.C:
-			return failf("want the connection closed, it is open after %s", s.Within.or(soon))
+			return failf("want the connection closed, but it is still open after %s", s.Within.or(defaultWithin))
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -303,14 +302,14 @@ func (p *player) closed(ctx context.Context, s *Step) error {
 }
 
 func (p *player) checkClose(c *conn, s *Step) error {
-	c.end(0)
+	c.closeAndDrain(0)
 	code, reason := c.closeCode()
 	if s.Code != 0 && s.Code != code {
 		return failf("closed with code %d %q, want %d", code, reason, s.Code)
 	}
 	if s.Reason.Set {
 		if diffs := match(s.Reason.V, reason, p.vars, time.Now()); len(diffs) > 0 {
-			return &Failure{What: "closed with another reason", Differences: diffs}
+			return &Failure{What: "close reason does not match", Differences: diffs}
 		}
 	}
 	return nil
@@ -333,7 +332,7 @@ func (p *player) send(_ context.Context, s *Step) error {
 	return nil
 }
 
-// coder returns who makes a binary frame of a message.
+// coder returns the codec that encodes the step's message as a binary frame, if there is one.
 func (p *player) coder(s *Step) (Codec, bool) {
 	if c, ok := p.codecs[s.Encoding]; ok {
 		return c, true
@@ -354,7 +353,7 @@ func (p *player) payload(s *Step) (kind int, data []byte, err error) {
 			return websocket.BinaryMessage, data, err
 		}
 		if s.Encoding != "" {
-			return 0, nil, failf("there is nothing here that writes %s", s.Encoding)
+			return 0, nil, failf("no codec for encoding %s", s.Encoding)
 		}
 		data, err = encode(v)
 		return websocket.TextMessage, data, err
@@ -368,8 +367,8 @@ func (p *player) payload(s *Step) (kind int, data []byte, err error) {
 	return websocket.BinaryMessage, s.Binary, nil
 }
 
-// describe makes a session description to send.
-func (p *player) describe(who string, arg any) (any, error) {
+// makeSDP creates the SDP for a $sdp value in a sent message.
+func (p *player) makeSDP(who string, arg any) (any, error) {
 	w, err := wishOf(arg)
 	if err != nil {
 		return nil, err
@@ -385,11 +384,11 @@ func (p *player) describe(who string, arg any) (any, error) {
 		offer = plain(v)
 	default:
 		if offer = p.conns[who].offer; offer == "" {
-			return nil, failf("there was no offer to answer")
+			return nil, failf("cannot create an SDP answer: no offer was received")
 		}
 	}
 	if stage, ok := p.world.(Stage); ok {
-		ctx, cancel := context.WithTimeout(context.Background(), answer)
+		ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 		defer cancel()
 		return stage.Describe(ctx, who, w, offer)
 	}
@@ -404,16 +403,16 @@ func (p *player) nothing(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	wait := time.NewTimer(s.For.or(quiet))
+	wait := time.NewTimer(s.For.or(defaultQuietTime))
 	defer wait.Stop()
 	select {
 	case f, ok := <-c.frames:
 		if !ok {
 			code, reason := c.closeCode()
-			return failf("want nothing for %s, the connection was closed, code %d %q", s.For.or(quiet), code, reason)
+			return failf("want nothing for %s, the connection was closed, code %d %q", s.For.or(defaultQuietTime), code, reason)
 		}
-		c.note("< " + f.String())
-		return failf("want nothing for %s, got a frame", s.For.or(quiet))
+		c.logFrame("< " + f.String())
+		return failf("want nothing for %s, got a frame", s.For.or(defaultQuietTime))
 	case <-wait.C:
 		return nil
 	case <-ctx.Done():
@@ -433,7 +432,7 @@ func (p *player) stall(_ context.Context, s *Step) error {
 	c, err := p.conn(s)
 	if err == nil {
 		c.ignored = true
-		c.gate.stall.Do(func() { close(c.gate.stalled) })
+		c.netConn.stall.Do(func() { close(c.netConn.stalled) })
 	}
 	return err
 }
@@ -443,9 +442,9 @@ func (p *player) wait(ctx context.Context, s *Step) error { return sleep(ctx, ti
 func (p *player) media(ctx context.Context, s *Step) error {
 	stage, ok := p.world.(Stage)
 	if !ok {
-		return failf(`there is no media here: the header has to need "media"`)
+		return failf(`media steps are unavailable: add "media" to "needs" in the header`)
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.Within.or(answer))
+	ctx, cancel := context.WithTimeout(ctx, s.Within.or(requestTimeout))
 	defer cancel()
 	return stage.Media(ctx, *s)
 }
@@ -453,7 +452,7 @@ func (p *player) media(ctx context.Context, s *Step) error {
 func (p *player) node(ctx context.Context, s *Step) error {
 	cluster, ok := p.world.(Cluster)
 	if !ok {
-		return failf(`there are no nodes here: the header has to need "nodes"`)
+		return failf(`node steps are unavailable: add "nodes" to "needs" in the header`)
 	}
 	return cluster.Node(ctx, *s)
 }

@@ -18,12 +18,11 @@ import (
 	"dragoman/dialects"
 )
 
-// maxBody is how much of an HTTP body is recorded; the rest passes all the same.
+// maxBody is the number of bytes of an HTTP body that are recorded. The rest is still forwarded.
 const maxBody = readLimit
 
-// Proxy stands between clients and the server of a world and records what they
-// say: WebSockets frame by frame, pings left out, and HTTP requests with their
-// answers.
+// Proxy returns a handler that forwards clients to the world's server and records the traffic: WebSocket frames
+// except pings, and HTTP requests with their responses.
 func (r *Recording) Proxy(w World) http.Handler {
 	transport := &http.Transport{
 		DisableKeepAlives: true,
@@ -33,7 +32,7 @@ func (r *Recording) Proxy(w World) http.Handler {
 	p.plain = &httputil.ReverseProxy{
 		Transport:      transport,
 		Rewrite:        p.rewrite,
-		ModifyResponse: p.answered,
+		ModifyResponse: p.recordResponse,
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			p.unreachable(w, r.Method+" "+r.URL.Path, err)
 		},
@@ -54,7 +53,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.socket(w, r)
 		return
 	}
-	// Read ahead, because a server may answer before it has read the request.
+	// Read ahead, because a server may respond before it has read the request.
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBody))
 	if err != nil {
 		http.Error(w, "the recorder cannot read the request", http.StatusBadRequest)
@@ -66,37 +65,37 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 type bodyKey struct{}
 
-// unreachable answers in the place of a server that does not. That is the recorder's trouble,
-// and nothing that the server has said.
+// unreachable responds with 502 if the server cannot be reached. The error is reported but not recorded, because
+// the response is not the server's.
 func (p *proxy) unreachable(w http.ResponseWriter, what string, err error) {
 	if p.recording.trouble != nil {
-		p.recording.trouble(fmt.Errorf("%s: the server at %s: %w", what, p.world.Base().Host, err))
+		p.recording.trouble(fmt.Errorf("%s: cannot reach the server at %s: %w", what, p.world.Base().Host, err))
 	}
-	http.Error(w, "the recorder does not reach the server", http.StatusBadGateway)
+	http.Error(w, "the recorder cannot reach the server", http.StatusBadGateway)
 }
 
 func (p *proxy) rewrite(r *httputil.ProxyRequest) {
 	base := *p.world.Base()
-	base.Scheme = "http" // TLS is the world's business
+	base.Scheme = "http" // World.Dial handles TLS
 	r.SetURL(&base)
-	r.Out.Header.Del("Accept-Encoding") // so that what is recorded can be read
+	r.Out.Header.Del("Accept-Encoding") // record uncompressed bodies
 	for k := range r.Out.Header {
-		if strings.HasPrefix(k, "If-") { // and is all there
+		if strings.HasPrefix(k, "If-") { // record complete bodies, not 304 responses
 			r.Out.Header.Del(k)
 		}
 	}
 }
 
-// answered records a request with its answer, before the client can go on: what it says next
-// may need what it was told.
-func (p *proxy) answered(resp *http.Response) error {
+// recordResponse records a request and its response before the client receives it, because the client's next
+// message may refer to values in the response.
+func (p *proxy) recordResponse(resp *http.Response) error {
 	sent, _ := resp.Request.Context().Value(bodyKey{}).([]byte)
 	req := resp.Request.Clone(context.Background())
 	req.URL.Path = trimBase(p.world, req.URL.Path)
 	req.URL.RawPath = ""
 	record := func(answer []byte) { p.recording.request(req, sent, resp, answer) }
 	if resp.ContentLength < 0 || resp.ContentLength > maxBody {
-		answer := &keep{ReadCloser: resp.Body}
+		answer := &capturingBody{ReadCloser: resp.Body}
 		answer.done = func() { record(answer.data.Bytes()) }
 		resp.Body = answer
 		return nil
@@ -118,15 +117,15 @@ func trimBase(w World, path string) string {
 	return path
 }
 
-// keep remembers the beginning of what is read through it.
-type keep struct {
+// capturingBody stores the first maxBody bytes read through it.
+type capturingBody struct {
 	io.ReadCloser
 	data bytes.Buffer
 	done func()
 }
 
 // Read implements io.Reader.
-func (k *keep) Read(b []byte) (int, error) {
+func (k *capturingBody) Read(b []byte) (int, error) {
 	n, err := k.ReadCloser.Read(b)
 	k.data.Write(b[:min(n, maxBody-k.data.Len())])
 	if err != nil {
@@ -135,7 +134,7 @@ func (k *keep) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (k *keep) finish() {
+func (k *capturingBody) finish() {
 	if k.done != nil {
 		k.done()
 		k.done = nil
@@ -143,13 +142,13 @@ func (k *keep) finish() {
 }
 
 // Close implements io.Closer.
-func (k *keep) Close() error {
+func (k *capturingBody) Close() error {
 	k.finish()
 	return k.ReadCloser.Close()
 }
 
-// hop are the headers that belong to one connection only.
-func hop() []string {
+// hopByHopHeaders returns the headers that a proxy must not forward.
+func hopByHopHeaders() []string {
 	return []string{
 		"Connection", "Upgrade", "Sec-Websocket-Key", "Sec-Websocket-Version", "Sec-Websocket-Extensions",
 		"Sec-Websocket-Protocol", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding",
@@ -165,11 +164,11 @@ func (p *proxy) socket(w http.ResponseWriter, r *http.Request) {
 		target.Path, target.RawPath = base+target.Path, ""
 	}
 	header := r.Header.Clone()
-	for _, h := range hop() {
+	for _, h := range hopByHopHeaders() {
 		header.Del(h)
 	}
 	if origin, err := url.Parse(r.Header.Get("Origin")); err == nil && origin.Host == r.Host {
-		header.Set("Origin", origin.Scheme+"://"+target.Host) // the same to the server as to the client
+		header.Set("Origin", origin.Scheme+"://"+target.Host) // keep a same-origin request same-origin
 	}
 	up, status, err := connect(r.Context(), p.world, websocket.Dialer{Subprotocols: offered}, target.String(), header)
 	if err != nil {
@@ -188,24 +187,23 @@ func (p *proxy) socket(w http.ResponseWriter, r *http.Request) {
 	upgrader := websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }}
 	down, err := upgrader.Upgrade(w, r, chosen)
 	if err != nil {
-		up.web.Close() // the upgrader has answered
+		up.web.Close() // the upgrader has sent the error response
 		return
 	}
 	relayControl(up.web, down)
 	relayControl(down, up.web)
 	down.SetReadLimit(readLimit)
 	go up.read()
-	defer func() { up.end(0) }()
+	defer func() { up.closeAndDrain(0) }()
 	p.recording.opened(id, r, 0, "")
-	p.pass(id, up, down)
+	p.relayFrames(id, up, down)
 }
 
-// relayControl lets pings and pongs pass, so that a client that does not answer
-// is the server's to notice.
+// relayControl forwards pings and pongs, so that the server itself detects an unresponsive client.
 func relayControl(from, to *websocket.Conn) {
 	relay := func(kind int) func(string) error {
 		return func(data string) error {
-			_ = to.WriteControl(kind, []byte(data), time.Now().Add(writing)) // the next frame reports it, too
+			_ = to.WriteControl(kind, []byte(data), time.Now().Add(writeTimeout)) // the next frame fails with the same error
 			return nil
 		}
 	}
@@ -213,8 +211,8 @@ func relayControl(from, to *websocket.Conn) {
 	from.SetPongHandler(relay(websocket.PongMessage))
 }
 
-// pass copies frames both ways until one side ends.
-func (p *proxy) pass(id dialects.ConnID, up *conn, down socket) {
+// relayFrames copies frames in both directions until one side closes.
+func (p *proxy) relayFrames(id dialects.ConnID, up *conn, down socket) {
 	client := &conn{ws: down, frames: make(chan frame)}
 	quit := make(chan struct{})
 	go func() {
@@ -236,36 +234,36 @@ func (p *proxy) pass(id dialects.ConnID, up *conn, down socket) {
 	defer func() {
 		_ = down.Close()
 		close(quit)
-		for range client.frames { // until its reader is gone
+		for range client.frames { // until the reader goroutine exits
 		}
 	}()
 	for {
 		select {
 		case f, ok := <-up.frames:
-			if !p.step(id, true, f, ok, up, down) {
+			if !p.relayFrame(id, true, f, ok, up, down) {
 				return
 			}
 		case f, ok := <-client.frames:
-			if !p.step(id, false, f, ok, client, up.ws) {
+			if !p.relayFrame(id, false, f, ok, client, up.ws) {
 				return
 			}
 		}
 	}
 }
 
-// step records one frame, or the end, and passes it on.
-func (p *proxy) step(id dialects.ConnID, server bool, f frame, open bool, from *conn, to socket) bool {
-	_ = to.SetWriteDeadline(time.Now().Add(writing)) // a failure shows in the write
+// relayFrame records one frame, or the close, and forwards it. It reports whether to continue.
+func (p *proxy) relayFrame(id dialects.ConnID, server bool, f frame, open bool, from *conn, to socket) bool {
+	_ = to.SetWriteDeadline(time.Now().Add(writeTimeout)) // the write reports any failure
 	if open {
 		p.recording.frame(id, server, f.kind, f.data)
 		err := to.WriteMessage(f.kind, f.data)
-		return err == nil || !isTimeout(err) // one that is closed has told its reader, which says with what code
+		return err == nil || !isTimeout(err) // if the destination has closed, its reader reports the close code
 	}
 	code, reason := from.closeCode()
 	p.recording.closed(id, server, code)
 	if code != websocket.CloseAbnormalClosure && code != websocket.CloseNoStatusReceived {
 		msg := websocket.FormatCloseMessage(code, reason)
-		if err := to.WriteControl(websocket.CloseMessage, msg, time.Now().Add(writing)); err != nil &&
+		if err := to.WriteControl(websocket.CloseMessage, msg, time.Now().Add(writeTimeout)); err != nil &&
 			!errors.Is(err, websocket.ErrCloseSent) {
 			return false
 		}

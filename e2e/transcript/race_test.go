@@ -2,5 +2,5 @@
 
 package transcript
 
-// longest is how many frames a long recording has. With the race detector each takes ten times as long.
+// longest is the number of frames in a long recording. The race detector makes each ten times slower.
 const longest = 20_000

@@ -19,51 +19,49 @@ import (
 )
 
 const (
-	maxRecorded = 64 << 20               // bytes that a recording holds in memory
-	pause       = 5 * time.Second        // gaps of this length are kept
-	together    = 100 * time.Millisecond // between clients that go with one another
+	maxRecorded   = 64 << 20               // bytes that a recording holds in memory
+	pause         = 5 * time.Second        // gaps of this length are kept
+	groupCloseGap = 100 * time.Millisecond // maximum gap between clients that disconnect as a group
 )
 
-// A Recording makes a script of what clients and a server say to each other, step by
-// step. It is fed by a Proxy, by a Feed, or as a dialects.Tap. Its methods may be called
-// from any goroutine.
+// A Recording builds a script from the traffic between clients and a server. Its input comes from a Proxy or a
+// Feed, or it is used as a dialects.Tap. Its methods may be called from any goroutine.
 type Recording struct {
 	mu      sync.Mutex
 	to      sink
-	d       *distiller
+	d       *generalizer
 	codecs  map[string]Codec
 	start   time.Time
-	last    time.Time // when something was said
-	left    time.Time // when the last client went, if nobody has said anything since
-	going   int       // how many have gone with it
+	last    time.Time // time of the last step
+	left    time.Time // time of the last client close, if no client has acted since
+	going   int       // number of clients that closed in that group
 	ended   bool
 	err     error
-	broken  chan struct{} // closed with the first error
+	broken  chan struct{} // closed on the first error
 	names   map[dialects.ConnID]string
 	count   int // connections so far
 	next    dialects.ConnID
 	parts   int
 	steps   int
-	marked  int // steps before those that may be cut
+	marked  int // number of steps before the sink's mark
 	trouble func(error)
 
 	now        func() time.Time
-	omitBinary bool // binary data that no codec reads is left out
-	undecoded  int  // binary messages that are recorded although no codec reads them
+	omitBinary bool // omit binary data that no codec decodes
+	undecoded  int  // binary messages recorded although no codec decodes them
 }
 
-// sink takes the steps of a recording.
+// sink stores the steps of a recording.
 type sink interface {
 	step(s *Step) error
-	// mark remembers where the next step goes; cut drops what came since.
+	// mark saves the current position; cut discards the steps written since.
 	mark()
 	cut() error
 }
 
-// NewRecording begins a recording that is held in memory. Dialect and title go into the
-// header of its script.
+// NewRecording starts an in-memory recording. The dialect and title go into the script's header.
 func NewRecording(dialect, title string) *Recording {
-	return newRecording(&held{script: Script{Header: header(dialect, title)}}, dialect)
+	return newRecording(&memorySink{script: Script{Header: header(dialect, title)}}, dialect)
 }
 
 func header(dialect, title string) Header {
@@ -72,17 +70,17 @@ func header(dialect, title string) Header {
 
 func newRecording(to sink, dialect string) *Recording {
 	now := time.Now()
-	d := newDistiller(dialect)
+	d := newGeneralizer(dialect)
 	return &Recording{
 		to: to, d: d, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
 		omitBinary: d.habits.OmitsBinary(),
 	}
 }
 
-// RecordTo begins a recording whose steps are written to a file as they come, so that it is a
-// transcript at any moment. Close ends it.
+// RecordTo starts a recording that writes each step to a file immediately, so the file is a valid transcript at
+// all times. Close stops it.
 func RecordTo(f File, dialect, title string) (*Recording, error) {
-	w := &written{to: f}
+	w := &fileSink{to: f}
 	h := header(dialect, title)
 	if err := w.line(h); err != nil {
 		return nil, err
@@ -90,22 +88,21 @@ func RecordTo(f File, dialect, title string) (*Recording, error) {
 	return newRecording(w, dialect), nil
 }
 
-// Reveal has a function told every secret that the script has a name for in its place. It is
-// called before anything is recorded.
+// Reveal registers a function that receives every secret which the script replaces with a placeholder. Call it
+// before anything is recorded.
 func (r *Recording) Reveal(f func(name, value string)) { r.d.reveal = f }
 
-// Decode has binary frames recorded as what they say. The name of an encoding stands in the
-// step.
+// Decode sets the codecs with which binary frames are decoded for recording. Each such step names its encoding.
 func (r *Recording) Decode(codecs map[string]Codec) { r.codecs = codecs }
 
-// Trouble has a function told what goes wrong between the recorder and the server.
+// Trouble registers a function that receives connection errors between the recorder and the server.
 func (r *Recording) Trouble(f func(error)) { r.trouble = f }
 
-// Script returns what was recorded in memory.
+// Script returns the script of an in-memory recording, or nil for a recording to a file.
 func (r *Recording) Script() *Script {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h, ok := r.to.(*held)
+	h, ok := r.to.(*memorySink)
 	if !ok {
 		return nil
 	}
@@ -118,8 +115,7 @@ func (r *Recording) Script() *Script {
 	return &s
 }
 
-// Close ends a recording. What clients and the server say after that is passed on, and not
-// recorded. It returns what went wrong when it was written.
+// Close stops the recording. Later traffic is still forwarded but not recorded. It returns the first write error.
 func (r *Recording) Close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,15 +127,15 @@ func (r *Recording) Close() error {
 	return r.err
 }
 
-// Broken is closed when nothing can be recorded any more, because the file cannot be
-// written; Close says why.
+// Broken returns a channel that is closed when recording fails because the file cannot be written. Close returns
+// the error.
 func (r *Recording) Broken() <-chan struct{} { return r.broken }
 
-// Lost returns how much was not recorded because a recording in memory is full.
+// Lost returns the number of steps dropped because an in-memory recording was full.
 func (r *Recording) Lost() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if h, ok := r.to.(*held); ok {
+	if h, ok := r.to.(*memorySink); ok {
 		return h.lost
 	}
 	return 0
@@ -152,15 +148,15 @@ func (r *Recording) Steps() int {
 	return r.steps
 }
 
-// Parts returns how many parts of web pages were left out: styles, programs, pictures.
+// Parts returns the number of web page assets that were omitted, such as style sheets, scripts and images.
 func (r *Recording) Parts() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.parts
 }
 
-// add writes a step, with what has to be declared before it. Make fills it in.
-func (r *Recording) add(server bool, s Step, fill func(d *distiller, s *Step) bool) {
+// add writes a step, preceded by the declarations it needs. fill completes the step, or returns false to drop it.
+func (r *Recording) add(server bool, s Step, fill func(d *generalizer, s *Step) bool) {
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -171,7 +167,7 @@ func (r *Recording) add(server bool, s Step, fill func(d *distiller, s *Step) bo
 	if !fill(r.d, &s) {
 		return
 	}
-	r.curtain(server, s.kind() == "close", now)
+	r.trackGroupClose(server, s.kind() == "close", now)
 	if gap := now.Sub(r.last); gap >= pause && !r.last.IsZero() {
 		if server {
 			s.Within = Duration(2 * gap.Round(time.Second))
@@ -192,14 +188,15 @@ func (r *Recording) add(server bool, s Step, fill func(d *distiller, s *Step) bo
 	r.d.before = nil
 }
 
-// curtain remembers where clients begin to go together. If nobody says anything after that,
-// the recording ends there: who of them is still told that the others go is a matter of luck.
-func (r *Recording) curtain(server, leaves bool, now time.Time) {
+// trackGroupClose marks the position at which clients start to disconnect as a group. If no client acts
+// afterwards, the recording is cut there, because it is a race which of them is still notified that the others
+// left.
+func (r *Recording) trackGroupClose(server, leaves bool, now time.Time) {
 	switch {
 	case server:
 	case !leaves:
 		r.going = 0
-	case r.going == 0 || now.Sub(r.left) >= together:
+	case r.going == 0 || now.Sub(r.left) >= groupCloseGap:
 		r.to.mark()
 		r.marked = r.steps
 		r.left, r.going = now, 1
@@ -209,7 +206,7 @@ func (r *Recording) curtain(server, leaves bool, now time.Time) {
 	}
 }
 
-// name returns what a connection is called in the script: a, b, … z, c26, c27.
+// name returns a connection's name in the script: a, b, … z, c26, c27.
 func (r *Recording) name(id dialects.ConnID) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -225,9 +222,8 @@ func (r *Recording) name(id dialects.ConnID) string {
 	return n
 }
 
-// Frame records a frame: a binary one if it is not UTF-8. It implements
-// dialects.Tap; a connection that was not recorded before is taken to have been
-// opened at the root.
+// Frame records a frame, as binary if it is not valid UTF-8. It implements dialects.Tap. A connection seen for the
+// first time is recorded as having dialled "/".
 func (r *Recording) Frame(id dialects.ConnID, dir dialects.Direction, data []byte) {
 	r.mu.Lock()
 	_, known := r.names[id]
@@ -247,16 +243,16 @@ func (r *Recording) frame(id dialects.ConnID, server bool, kind int, data []byte
 	if server {
 		s.Dir = "<"
 	}
-	r.add(server, s, func(d *distiller, s *Step) bool {
+	r.add(server, s, func(d *generalizer, s *Step) bool {
 		v, err := decode(data)
 		if kind == websocket.BinaryMessage {
-			v, s.Encoding, err = r.decoded(s.Who, server, data)
+			v, s.Encoding, err = r.decodeBinary(s.Who, server, data)
 		}
 		switch {
 		case err == nil:
-			return d.message(s, server, v)
+			return d.fillMessageStep(s, server, v)
 		case kind == websocket.BinaryMessage:
-			r.binary(s, data)
+			r.recordBinary(s, data)
 		default:
 			s.Text = Value{true, d.text(string(data), server)}
 		}
@@ -264,7 +260,7 @@ func (r *Recording) frame(id dialects.ConnID, server bool, kind int, data []byte
 	})
 }
 
-// newConn returns the id of a connection that the recording makes itself.
+// newConn returns an ID for a connection that the recording's proxy accepted.
 func (r *Recording) newConn() dialects.ConnID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -272,14 +268,14 @@ func (r *Recording) newConn() dialects.ConnID {
 	return r.next
 }
 
-// opened records that a client connects. A status says that it was refused; req is nil for plain TCP.
+// opened records that a client connects. A non-zero status means that it was refused; req is nil for plain TCP.
 func (r *Recording) opened(id dialects.ConnID, req *http.Request, status int, note string) {
-	r.add(false, Step{Who: r.name(id), Do: "dial", Note: note}, func(d *distiller, s *Step) bool {
+	r.add(false, Step{Who: r.name(id), Do: "dial", Note: note}, func(d *generalizer, s *Step) bool {
 		if req == nil {
 			s.Transport = overTCP
 			return true
 		}
-		d.address(s, req)
+		d.recordTarget(s, req)
 		for _, p := range websocket.Subprotocols(req) {
 			s.Subprotocols = append(s.Subprotocols, d.subprotocol(p))
 		}
@@ -289,25 +285,25 @@ func (r *Recording) opened(id dialects.ConnID, req *http.Request, status int, no
 		return true
 	})
 	if status != 0 {
-		r.forget(id)
+		r.deleteConn(id)
 		return
 	}
 	for _, s := range r.d.habits.Ground() {
-		r.add(false, Step{Who: r.name(id)}, func(_ *distiller, step *Step) bool {
+		r.add(false, Step{Who: r.name(id)}, func(_ *generalizer, step *Step) bool {
 			step.Do, step.To, step.Msg = "ignore", Value{}, Value{true, s}
 			return true
 		})
 	}
 	if reply := r.d.habits.Reply(); reply != nil {
-		r.add(false, Step{Who: r.name(id), Do: "answer", To: Value{true, reply.To}, Msg: Value{true, reply.Msg}}, func(*distiller, *Step) bool { return true })
+		r.add(false, Step{Who: r.name(id), Do: "answer", To: Value{true, reply.To}, Msg: Value{true, reply.Msg}}, func(*generalizer, *Step) bool { return true })
 	}
 }
 
-// forget ends the name of a connection.
-func (r *Recording) forget(id dialects.ConnID) {
+// deleteConn drops the name and state of a connection.
+func (r *Recording) deleteConn(id dialects.ConnID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.d.people, r.names[id])
+	delete(r.d.clients, r.names[id])
 	delete(r.names, id)
 }
 
@@ -316,15 +312,15 @@ func (r *Recording) closed(id dialects.ConnID, server bool, code int) {
 	switch {
 	case server:
 		step.Do = "closed"
-	case code == 1005 || code == 1006: // they are never sent
+	case code == 1005 || code == 1006: // reserved codes that are never sent
 		step.Code, step.Abrupt = 0, true
 	}
-	r.add(server, step, func(*distiller, *Step) bool { return true })
-	r.forget(id)
+	r.add(server, step, func(*generalizer, *Step) bool { return true })
+	r.deleteConn(id)
 }
 
 func (r *Recording) request(req *http.Request, body []byte, resp *http.Response, answer []byte) {
-	if isPart(req, resp, answer) {
+	if isPageAsset(req, resp, answer) {
 		r.mu.Lock()
 		r.parts++
 		r.mu.Unlock()
@@ -333,20 +329,20 @@ func (r *Recording) request(req *http.Request, body []byte, resp *http.Response,
 	if isProtobuf(req.Header) {
 		req, body, answer = r.callAsJSON(req, body, answer)
 	}
-	r.add(false, Step{Do: "http", Method: req.Method}, func(d *distiller, s *Step) bool {
-		d.address(s, req)
+	r.add(false, Step{Do: "http", Method: req.Method}, func(d *generalizer, s *Step) bool {
+		d.recordTarget(s, req)
 		s.Expect = &Expect{Status: resp.StatusCode, Headers: map[string]Value{}}
-		r.body(d, s, req.Header.Get("Content-Type"), body)
+		r.recordRequestBody(d, s, req.Header.Get("Content-Type"), body)
 		for _, k := range []string{"Set-Cookie", "Location"} {
 			if v := resp.Header.Get(k); v != "" {
-				s.Expect.Headers[k] = Value{true, d.answerHeader(k, v)}
+				s.Expect.Headers[k] = Value{true, d.responseHeaderPattern(k, v)}
 			}
 		}
-		switch v, err := answerBody(r.codecs, "", answer); {
+		switch v, err := decodeResponseBody(r.codecs, "", answer); {
 		case err != nil && !utf8.Valid(answer):
 			s.Expect.Body = Value{true, digest(answer)}
 		case err == nil:
-			s.Expect.Body = Value{true, d.heard(nil, v)}
+			s.Expect.Body = Value{true, d.serverPattern(nil, v)}
 		case len(answer) > 0:
 			s.Expect.Text = Value{true, d.text(string(answer), true)}
 		}
@@ -354,36 +350,36 @@ func (r *Recording) request(req *http.Request, body []byte, resp *http.Response,
 	})
 }
 
-// body records what a client sends in a request.
-func (r *Recording) body(d *distiller, s *Step, kind string, body []byte) {
+// recordRequestBody records the body of a client's HTTP request.
+func (r *Recording) recordRequestBody(d *generalizer, s *Step, kind string, body []byte) {
 	v, err := decode(body)
 	if err != nil && !utf8.Valid(body) {
-		v, s.Encoding, err = r.decoded("", false, body)
+		v, s.Encoding, err = r.decodeBinary("", false, body)
 	}
 	form, formErr := url.ParseQuery(string(body))
 	switch {
 	case len(body) == 0:
 	case err == nil:
-		s.Body = Value{true, d.sent(nil, v)}
+		s.Body = Value{true, d.clientTemplate(nil, v)}
 	case strings.HasPrefix(kind, "application/x-www-form-urlencoded") && formErr == nil:
 		fields := map[string]any{}
 		for k, v := range form {
-			fields[k] = d.sentValue([]string{k}, v[0])
+			fields[k] = d.clientValue([]string{k}, v[0])
 		}
 		s.Text = Value{true, matcherOf("$form", fields)}
 	case utf8.Valid(body):
 		s.Text = Value{true, d.text(string(body), false)}
 	default:
-		r.binary(s, body)
+		r.recordBinary(s, body)
 	}
 }
 
-// isPart reports whether an answer is a part of a web page, which is no protocol.
-func isPart(req *http.Request, resp *http.Response, answer []byte) bool {
+// isPageAsset reports whether a response is a web page or one of its assets, and so not protocol traffic.
+func isPageAsset(req *http.Request, resp *http.Response, answer []byte) bool {
 	if req.Method != http.MethodGet && req.Method != http.MethodHead || resp.StatusCode >= 400 {
 		return false
 	}
-	if strings.Contains(req.URL.Path, "/lobby/") { // what our own page asks about the node that it is of
+	if strings.Contains(req.URL.Path, "/lobby/") { // the lobby page's queries about its own node
 		return true
 	}
 	kind := resp.Header.Get("Content-Type")

@@ -11,7 +11,7 @@ import (
 	"dragoman/dialects"
 )
 
-// record plays a file through a proxy and returns what the proxy recorded.
+// record plays a file through a proxy and returns the proxy's recording.
 func record(t *testing.T, name string) *Script {
 	t.Helper()
 	s, err := Load(name)
@@ -40,7 +40,7 @@ func record(t *testing.T, name string) *Script {
 	return made
 }
 
-// What was recorded from a server can be demanded from it again.
+// A recording can be replayed against the server it was recorded from.
 func TestRecordAndReplay(t *testing.T) {
 	for _, name := range []string{"testdata/talk.jsonl", "testdata/media.jsonl"} {
 		var b bytes.Buffer
@@ -92,7 +92,7 @@ func strip(text string) string {
 	return strings.Join(out, "")
 }
 
-func TestDistil(t *testing.T) {
+func TestGeneralize(t *testing.T) {
 	const hex = "00112233445566778899aabbccddeeff"
 	const token = "QWxhZGRpbjpvcGVuIHNlc2FtZQ1234567890"
 	synctest.Test(t, func(t *testing.T) {
@@ -106,9 +106,9 @@ func TestDistil(t *testing.T) {
 			"now": time.Now(), "ms": time.Now().UnixMilli(), "at": 123456789, "ip": "192.0.2.7", "sdp": browserOffer, "list": []any{hex, "OK", 3, nil},
 			"uuid": "01234567-89ab-4def-8123-456789abcdef", "candidate": "candidate:1 1 udp 2130706431 192.0.2.7 9 typ host",
 		})
-		pass(t, 7*time.Second)
+		advanceTime(t, 7*time.Second)
 		in(map[string]any{"to": hex, "path": "/x/" + hex + "/y", "resume": token, "sdp": browserOffer, "text": "${x}"})
-		pass(t, 6*time.Second)
+		advanceTime(t, 6*time.Second)
 		out("no object")
 		var b bytes.Buffer
 		if err := r.Script().Write(&b); err != nil {
@@ -149,20 +149,20 @@ func tapped(t *testing.T, tap dialects.Tap, dir dialects.Direction, v any) {
 	tap.Frame(1, dir, b)
 }
 
-// Clients that go together at the end are left out, one that goes before is not.
-func TestCurtain(t *testing.T) {
+// Clients that disconnect together at the end are omitted; a client that disconnects earlier is not.
+func TestGroupCloseAtEndIsOmitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewRecording("x", "t")
 		for id := range dialects.ConnID(3) {
 			r.Frame(id, dialects.In, []byte("1"))
 		}
-		pass(t, time.Second)
+		advanceTime(t, time.Second)
 		r.closed(0, false, 1000)
 		r.Frame(1, dialects.Out, []byte("2"))
-		pass(t, time.Second)
+		advanceTime(t, time.Second)
 		r.closed(1, false, 1000)
 		r.Frame(2, dialects.Out, []byte("3"))
-		pass(t, time.Millisecond)
+		advanceTime(t, time.Millisecond)
 		r.closed(2, false, 1000)
 		var last []string
 		for _, s := range r.Script().Steps[6:] {
@@ -176,25 +176,25 @@ func TestCurtain(t *testing.T) {
 
 func TestRecordingInMemoryIsBounded(t *testing.T) {
 	r := NewRecording("x", "t")
-	r.to.(*held).script.Steps = make([]Step, MaxSteps-2)
+	r.to.(*memorySink).script.Steps = make([]Step, MaxSteps-2)
 	for i := range 40 {
 		r.Frame(dialects.ConnID(i), dialects.In, []byte("1"))
 	}
-	if n := len(r.to.(*held).script.Steps); n != MaxSteps || r.Lost() != 78 {
+	if n := len(r.to.(*memorySink).script.Steps); n != MaxSteps || r.Lost() != 78 {
 		t.Errorf("%d steps, %d lost", n, r.Lost())
 	}
 	if got := r.name(30); got != "c30" {
-		t.Errorf("the 31st is called %s", got)
+		t.Errorf("the 31st connection is named %s", got)
 	}
 	big := NewRecording("x", "t")
-	big.to.(*held).size = maxRecorded - 100
+	big.to.(*memorySink).size = maxRecorded - 100
 	big.Frame(1, dialects.In, []byte(`"`+strings.Repeat("x ", 100)+`"`))
 	if big.Lost() == 0 {
-		t.Error("nothing is lost of too much")
+		t.Error("Lost is 0 although the recording is full")
 	}
 }
 
-func pass(t *testing.T, d time.Duration) {
+func advanceTime(t *testing.T, d time.Duration) {
 	t.Helper()
 	if err := sleep(t.Context(), d); err != nil {
 		t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Kind says how a server differs from a script.
+// Kind classifies how a server differs from a script.
 type Kind string
 
 // The kinds of differences.
@@ -14,60 +14,59 @@ const (
 	Changed    Kind = "changed"
 	Absent     Kind = "missing"
 	Additional Kind = "additional"
-	Reordered  Kind = "reordered" // it came, but before something that it should have followed
-	Late       Kind = "late"      // it came when it was no longer waited for
+	Reordered  Kind = "reordered" // arrived before a frame that it should have followed
+	Late       Kind = "late"      // arrived after its step had timed out
 )
 
-// Finding is one place where a server did something else than a script says.
+// Finding is one difference between a server's behaviour and a script.
 type Finding struct {
 	Kind  Kind   `json:"kind"`
-	Line  int    `json:"line"` // of the step; of what nobody has asked for, the step that was played then
+	Line  int    `json:"line"` // line of the step; for an unexpected frame, of the step being played
 	Who   string `json:"who,omitempty"`
 	Frame string `json:"frame,omitempty"` // the type of the message, or method and path of a request
 	Want  string `json:"want,omitempty"`
 	Got   string `json:"got,omitempty"`
-	// Differences are the members in which a message differs.
+	// Differences lists the fields in which a message differs.
 	Differences []Difference `json:"differences,omitempty"`
-	// Minor is what a server has beyond the script, and an order that nobody has promised.
+	// Minor marks extra frames or fields, and changes to an order that is not guaranteed.
 	Minor bool `json:"minor,omitempty"`
-	// Accepted is the reason for which somebody does not mind.
+	// Accepted is the reason why the user accepts this difference; empty if it is not accepted.
 	Accepted string `json:"accepted,omitempty"`
 }
 
-// Counts reports whether the finding makes a transcript differ.
+// Counts reports whether the finding fails the transcript: it is neither minor nor accepted.
 func (f *Finding) Counts() bool { return !f.Minor && f.Accepted == "" }
 
-// Report is what came out when a script was tried on a server.
+// Report is the result of Try.
 type Report struct {
 	Script   *Script
 	Findings []Finding
-	// Untried are the lines of steps that made no sense any more, because of what differed
-	// before: their connection was closed, or an id that they need was never told.
+	// Untried lists the lines of steps that were skipped because of an earlier difference: their connection was
+	// closed, or an ID that they need was never received.
 	Untried []int
-	// Unset are the secrets that had no value. Their names were sent instead.
+	// Unset lists the secrets that had no value. Their names were sent instead.
 	Unset []string
-	// Err is why the script was not played to its end: the server cannot be reached, or
-	// there was no more time.
+	// Err is the reason why the script was not played to the end, such as an unreachable server or a timeout.
 	Err  error
 	Took time.Duration
 
 	vars  vars
-	heard map[int][]any // what came for the step of a line, if it was to be kept
+	heard map[int][]any // received messages by step line; nil unless Options.keep is set
 }
 
-// keep remembers what came for a step.
-func (r *Report) keep(s *Step, v any) {
+// storeReceived stores the message received for a step.
+func (r *Report) storeReceived(s *Step, v any) {
 	if r.heard != nil {
 		r.heard[s.Line] = append(r.heard[s.Line], v)
 	}
 }
 
-// Same reports whether the server did what the script says.
+// Same reports whether the server behaved as the script requires.
 func (r *Report) Same() bool {
 	return r.Err == nil && !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Counts() })
 }
 
-// Failure returns the first difference as Play tells it, or nil.
+// Failure returns the first difference in the form that Play uses, or nil.
 func (r *Report) Failure() error {
 	if r.Err != nil {
 		return r.Err
@@ -88,9 +87,9 @@ func (r *Report) Failure() error {
 	return nil
 }
 
-// sum returns the kind of a message with such differences. Minor is one that only has
-// more members.
-func sum(diffs []Difference) (kind Kind, minor bool) {
+// classifyDiffs returns the Kind of a message with these differences. The message is minor if it only has
+// additional fields.
+func classifyDiffs(diffs []Difference) (kind Kind, minor bool) {
 	has := func(k Kind) bool { return slices.ContainsFunc(diffs, func(d Difference) bool { return d.Kind == k }) }
 	switch {
 	case has(Changed), has(""):

@@ -10,23 +10,23 @@ import (
 	"dragoman/e2e/transcript/habits"
 )
 
-// message makes a step of a JSON message. It returns false where there is none: for what
-// clients answer by themselves, and for what comes as often as it pleases.
-func (d *distiller) message(s *Step, server bool, v any) bool {
-	p := d.person(s.Who)
+// fillMessageStep converts a JSON message into a step. It returns false for messages that are not recorded:
+// automatic client replies, and server messages that arrive an unpredictable number of times.
+func (d *generalizer) fillMessageStep(s *Step, server bool, v any) bool {
+	p := d.client(s.Who)
 	p.leaves = leaves(v)
-	if reserved(v) {
-		s.Text, s.Note = Value{true, ""}, "a message is left out: it has a member that transcripts reserve"
+	if hasReservedKey(v) {
+		s.Text, s.Note = Value{true, ""}, "message omitted: it has a key that the transcript format reserves"
 		return true
 	}
 	if !server {
 		if m, ok := v.(map[string]any); ok && d.habits.Answers(m) {
 			return false
 		}
-		s.Msg = Value{true, d.sent(nil, v)}
+		s.Msg = Value{true, d.clientTemplate(nil, v)}
 		return true
 	}
-	fits := func(pattern any) bool { return len(suits(pattern, v, vars{}, d.at)) == 0 }
+	fits := func(pattern any) bool { return len(matchDryRun(pattern, v, vars{}, d.at)) == 0 }
 	if slices.ContainsFunc(d.habits.Noise(), fits) {
 		return false
 	}
@@ -37,9 +37,9 @@ func (d *distiller) message(s *Step, server bool, v any) bool {
 		}
 		p.once[kind], s.Free = true, true
 	}
-	d.owner(p, v)
-	d.hush(v)
-	made := d.heard(nil, v)
+	d.trackOwnID(p, v)
+	d.trackSilence(v)
+	made := d.serverPattern(nil, v)
 	if reply := d.habits.Reply(); reply != nil && fits(reply.To) {
 		if m, ok := made.(map[string]any); ok {
 			m[reply.Key] = matcherOf("$any", true)
@@ -49,10 +49,10 @@ func (d *distiller) message(s *Step, server bool, v any) bool {
 	return true
 }
 
-// reserved reports whether a message would be read as a matcher, so that one client could make
-// the whole file unreadable.
-func reserved(v any) (found bool) {
-	each(v, func(m map[string]any) {
+// hasReservedKey reports whether part of a message would be parsed as a matcher. Recording it would let one client
+// make the whole file unreadable.
+func hasReservedKey(v any) (found bool) {
+	forEachObject(v, func(m map[string]any) {
 		for k := range m {
 			if strings.HasPrefix(k, "$") {
 				found = found || k == "$rest" || makers()[k] != nil || slices.Contains(matcherNames(), k)
@@ -62,21 +62,21 @@ func reserved(v any) (found bool) {
 	return found
 }
 
-// owner remembers which ids a client was told to be its own.
-func (d *distiller) owner(p *person, v any) {
+// trackOwnID stores the member IDs that the server assigns to a client.
+func (d *generalizer) trackOwnID(p *clientState, v any) {
 	if id := d.habits.Self(v); id != "" && !slices.Contains(p.members, id) {
 		p.members = append(p.members, id)
 	}
 }
 
-// hush notices that somebody has fallen silent, which clients of some dialects do without a
-// word: the microphone has to do so, too, when the script is played.
-func (d *distiller) hush(v any) {
+// trackSilence adds a media step when the server reports that a participant went silent or resumed. Clients of
+// some dialects mute without signalling, so the replayed microphone must do the same.
+func (d *generalizer) trackSilence(v any) {
 	id, silent, ok := d.habits.Quiet(v)
 	if !ok {
 		return
 	}
-	for who, p := range d.people {
+	for who, p := range d.clients {
 		if !slices.Contains(p.members, id) || p.silent == silent {
 			continue
 		}
@@ -89,14 +89,14 @@ func (d *distiller) hush(v any) {
 	}
 }
 
-// address records where a request goes, and the headers that the client has chosen.
-func (d *distiller) address(s *Step, req *http.Request) {
+// recordTarget records a request's path and query, and the headers that the client application set.
+func (d *generalizer) recordTarget(s *Step, req *http.Request) {
 	s.Path = d.path(req.URL)
 	for k, v := range req.URL.Query() {
 		if s.Query == nil {
 			s.Query = map[string]string{}
 		}
-		s.Query[k] = d.sentText([]string{k}, v[0])
+		s.Query[k] = d.clientText([]string{k}, v[0])
 		for _, more := range v[1:] {
 			sep := "?"
 			if strings.Contains(s.Path, "?") {
@@ -110,7 +110,7 @@ func (d *distiller) address(s *Step, req *http.Request) {
 		}
 	}
 	for k := range req.Header {
-		if v := req.Header.Get(k); v != "" && !browsers(k) {
+		if v := req.Header.Get(k); v != "" && !isBrowserHeader(k) {
 			if s.Headers == nil {
 				s.Headers = map[string]string{}
 			}
@@ -119,15 +119,15 @@ func (d *distiller) address(s *Step, req *http.Request) {
 	}
 }
 
-// path puts names into the parts of a path.
-func (d *distiller) path(u *url.URL) string {
+// path replaces known values in the segments of a URL path with placeholders.
+func (d *generalizer) path(u *url.URL) string {
 	parts := strings.Split(u.EscapedPath(), "/")
 	for i, part := range parts {
 		text, err := url.PathUnescape(part)
 		if err != nil || text == "" {
 			continue
 		}
-		if i > 0 && strings.HasPrefix(parts[i-1], "invite") && random(text) { // the code opens a room
+		if i > 0 && strings.HasPrefix(parts[i-1], "invite") && looksRandom(text) { // an invite code grants access to a room
 			parts[i] = d.secret([]string{"invite_code"}, text)
 			continue
 		}
@@ -139,16 +139,15 @@ func (d *distiller) path(u *url.URL) string {
 			continue
 		}
 		if text == part {
-			parts[i] = d.replaceEmbedded(part, d.insert)
+			parts[i] = d.replaceEmbedded(part, d.insertPlaceholders)
 		}
 	}
 	return strings.Join(parts, "/")
 }
 
-// browsers reports whether a header says how a browser or a proxy works, and nothing of the
-// protocol.
-func browsers(name string) bool {
-	if slices.Contains(hop(), name) {
+// isBrowserHeader reports whether a header is set by a browser or proxy and is not part of the protocol.
+func isBrowserHeader(name string) bool {
+	if slices.Contains(hopByHopHeaders(), name) {
 		return true
 	}
 	for _, begin := range []string{"Accept", "Sec-", "If-", "X-Forwarded", "X-Real", "Cf-", "Cache-", "Upgrade"} {
@@ -161,16 +160,17 @@ func browsers(name string) bool {
 	}, name)
 }
 
-// harmless are headers whose values are no secrets.
-func harmless(name string) bool {
+// isPublicHeader reports whether a header's value is known not to be secret.
+func isPublicHeader(name string) bool {
 	return slices.Contains([]string{"Content-Type", "X-Ucsid", "X-No401", "X-Simple", "X-Requested-With", "Access-Control-Request-Method", "Access-Control-Request-Headers"}, name)
 }
 
-// header puts names into the value of a header. What is not known to be harmless is a secret.
-func (d *distiller) header(name, value string) string {
+// header replaces known values in a header with placeholders. Any header that is not known to be public is treated
+// as a secret.
+func (d *generalizer) header(name, value string) string {
 	switch {
-	case harmless(name):
-		return d.insert(value)
+	case isPublicHeader(name):
+		return d.insertPlaceholders(value)
 	case name == "Cookie":
 		return d.cookies(value)
 	}
@@ -180,18 +180,18 @@ func (d *distiller) header(name, value string) string {
 	return d.secret([]string{name}, value)
 }
 
-// secret returns the name of a secret, which may be known already.
-func (d *distiller) secret(path []string, value string) string {
+// secret returns the placeholder of a secret, and declares the secret if it is new.
+func (d *generalizer) secret(path []string, value string) string {
 	if value == "" {
 		return ""
 	}
 	if k, ok := d.known.get(keyOf(value)); ok {
 		return "${" + k.name + "}"
 	}
-	return d.hide(path, value)
+	return d.declareSecret(path, value)
 }
 
-func (d *distiller) cookies(value string) string {
+func (d *generalizer) cookies(value string) string {
 	parts := strings.Split(value, "; ")
 	for i, part := range parts {
 		name, v, _ := strings.Cut(part, "=")
@@ -200,8 +200,8 @@ func (d *distiller) cookies(value string) string {
 	return strings.Join(parts, "; ")
 }
 
-// answerHeader makes a pattern of a header of the server's. Cookies are remembered.
-func (d *distiller) answerHeader(name, value string) any {
+// responseHeaderPattern converts a response header into a pattern. Cookie values are captured.
+func (d *generalizer) responseHeaderPattern(name, value string) any {
 	if name != "Set-Cookie" {
 		return d.text(value, true)
 	}
@@ -210,22 +210,23 @@ func (d *distiller) answerHeader(name, value string) any {
 	if v == "" {
 		return matcherOf("$any", true)
 	}
-	as := d.name("cookie")
-	d.known.put(keyOf(v), known{name: as, secret: true, plain: !random(v)})
+	as := d.newVarName("cookie")
+	d.known.put(keyOf(v), variable{name: as, secret: true, plain: !looksRandom(v)})
 	return matcherOf("$re", "(?s)"+regexp.QuoteMeta(key)+"=(?P<"+as+">[^;]*).*")
 }
 
-// subprotocol hides a ticket: what has come from the server, and what a machine has drawn.
-func (d *distiller) subprotocol(p string) string {
-	if text := d.insert(p); text != p {
+// subprotocol replaces a ticket in a WebSocket subprotocol with a placeholder. A ticket is a value that the server
+// sent earlier, or one that looks random.
+func (d *generalizer) subprotocol(p string) string {
+	if text := d.insertPlaceholders(p); text != p {
 		return text
 	}
 	for _, sep := range []string{"#", "."} {
-		if at := strings.LastIndex(p, sep); at >= 0 && random(p[at+1:]) {
+		if at := strings.LastIndex(p, sep); at >= 0 && looksRandom(p[at+1:]) {
 			return p[:at+1] + d.secret([]string{"ticket"}, p[at+1:])
 		}
 	}
-	if random(p) && len(p) > 20 && !strings.Contains(p, "-json-") && !strings.Contains(p, "-protocol") {
+	if looksRandom(p) && len(p) > 20 && !strings.Contains(p, "-json-") && !strings.Contains(p, "-protocol") {
 		return d.secret([]string{"ticket"}, p)
 	}
 	return p

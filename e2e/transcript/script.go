@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Bounds of a transcript that is read.
+// Limits that Read enforces.
 const (
 	MaxLine  = 32 << 20 // bytes of a line
 	MaxSteps = 250_000  // steps of a script
@@ -32,20 +32,19 @@ type Header struct {
 	Version int      `json:"transcript"`
 	Dialect string   `json:"dialect"`
 	Title   string   `json:"title"`
-	Needs   []string `json:"needs"` // what the world must be able to: "media", "nodes"
-	// Learned is how often it was played against the server that it is of, to find out
-	// what differs from time to time; what does not is demanded then, also the order.
+	Needs   []string `json:"needs"` // capabilities that the world must have: "media", "nodes"
+	// Learned is the number of times Learn played the script against its original server. If it is not 0, the
+	// order of frames is checked too, except for frames marked "free".
 	Learned int `json:"learned,omitempty"`
 }
 
-// Step is one line after the header. Which fields mean something depends on Do
-// and Dir; Read refuses the others.
+// Step is one line after the header. Do and Dir determine which fields are valid; Read rejects the others.
 type Step struct {
 	Line int     `json:"-"` // in the file, from 1
 	Who  string  `json:"who,omitempty"`
 	Do   string  `json:"do,omitempty"`
 	Dir  string  `json:"dir,omitempty"`
-	T    float64 `json:"t,omitempty"` // ms, for the reader only
+	T    float64 `json:"t,omitempty"` // milliseconds since the start of the recording; 0 in handwritten steps
 	Note string  `json:"note,omitempty"`
 
 	Msg      Value    `json:"msg,omitzero"`
@@ -55,7 +54,7 @@ type Step struct {
 	Repeat   int      `json:"repeat,omitempty"`
 	Within   Duration `json:"within,omitempty"`
 	For      Duration `json:"for,omitempty"`
-	Free     bool     `json:"free,omitempty"` // its place among the frames of the connection does not matter
+	Free     bool     `json:"free,omitempty"` // the frame may arrive at any position on its connection
 	To       Value    `json:"to,omitzero"`
 	As       string   `json:"as,omitempty"`
 	Like     string   `json:"like,omitempty"`
@@ -76,11 +75,11 @@ type Step struct {
 	Reason Value `json:"reason,omitzero"`
 	Abrupt bool  `json:"abrupt,omitempty"`
 
-	Publish string   `json:"publish,omitempty"` // "camera", "screen"
+	Publish string   `json:"publish,omitempty"` // "camera", "screen", "microphone", "silence"
 	Hears   []string `json:"hears,omitempty"`
 	Sees    []string `json:"sees,omitempty"`
 	Silent  []string `json:"silent,omitempty"`
-	Hangs   string   `json:"hangs_up,omitempty"` // the name of a connection that is closed
+	Hangs   string   `json:"hangs_up,omitempty"` // name of a peer connection to close
 
 	Cut   []string `json:"cut,omitempty"`
 	Heal  bool     `json:"heal,omitempty"`
@@ -88,12 +87,12 @@ type Step struct {
 	Drain string   `json:"drain,omitempty"`
 }
 
-// Expect is what an HTTP answer must be.
+// Expect describes the required HTTP response.
 type Expect struct {
 	Status  int              `json:"status,omitempty"` // 0: any
 	Headers map[string]Value `json:"headers,omitempty"`
-	Body    Value            `json:"body,omitzero"` // of the decoded JSON
-	Text    Value            `json:"text,omitzero"` // of the text
+	Body    Value            `json:"body,omitzero"` // pattern for the decoded JSON body
+	Text    Value            `json:"text,omitzero"` // pattern for the body as text
 }
 
 // Value is a JSON value that may be absent. Numbers are json.Number.
@@ -139,7 +138,7 @@ func (d Duration) or(otherwise time.Duration) time.Duration {
 	return time.Duration(d)
 }
 
-// kind returns the name under which the step is in the table of kinds.
+// kind returns the step's key in the fields table, or "" if Do and Dir conflict.
 func (s *Step) kind() string {
 	switch {
 	case s.Do == "" && s.Dir == ">":
@@ -172,8 +171,8 @@ var fields = map[string]string{
 	"node":    "do | cut heal stop drain",
 }
 
-// Read reads a transcript and checks it, so that what Play finds later is the
-// server's fault. Errors name the line.
+// Read parses and validates a transcript, so that any later failure in Play is caused by the server. Errors
+// include the line number.
 func Read(r io.Reader) (*Script, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, MaxLine)
@@ -193,14 +192,14 @@ func Read(r io.Reader) (*Script, error) {
 		return nil, fmt.Errorf("line %d: %w", at+1, err)
 	}
 	if s.Version == 0 {
-		return nil, errors.New("line 1: there is no header")
+		return nil, errors.New("line 1: missing header")
 	}
 	return s, nil
 }
 
 func (s *Script) add(at int, line []byte) error {
 	if s.Version == 0 {
-		if err := strict(line, &s.Header); err != nil {
+		if err := decodeStrict(line, &s.Header); err != nil {
 			return fmt.Errorf("header: %w", err)
 		}
 		if s.Version != Version {
@@ -212,7 +211,7 @@ func (s *Script) add(at int, line []byte) error {
 		return fmt.Errorf("more than %d steps", MaxSteps)
 	}
 	step := Step{Line: at}
-	if err := strict(line, &step); err != nil {
+	if err := decodeStrict(line, &step); err != nil {
 		return err
 	}
 	if err := step.check(line); err != nil {
@@ -222,11 +221,11 @@ func (s *Script) add(at int, line []byte) error {
 	return nil
 }
 
-// check says what is wrong with the form of a step.
+// check validates the syntax of a step.
 func (s *Step) check(line []byte) error {
 	allowed, ok := fields[s.kind()]
 	if !ok {
-		return fmt.Errorf("no such step: do %q, dir %q", s.Do, s.Dir)
+		return fmt.Errorf("unknown step: do %q, dir %q", s.Do, s.Dir)
 	}
 	var keys map[string]json.RawMessage
 	if err := json.Unmarshal(line, &keys); err != nil {
@@ -236,18 +235,18 @@ func (s *Step) check(line []byte) error {
 	for _, k := range strings.Fields(must) {
 		switch string(keys[k]) {
 		case "", "null", `""`, `"0s"`:
-			return fmt.Errorf("%s without %q", s.kind(), k)
+			return fmt.Errorf("%s step requires %q", s.kind(), k)
 		}
 		delete(keys, k)
 	}
 	for k := range keys {
 		if k != "t" && k != "note" && !slices.Contains(strings.Fields(may), k) {
-			return fmt.Errorf("%s cannot have %q", s.kind(), k)
+			return fmt.Errorf("%s step does not allow %q", s.kind(), k)
 		}
 	}
 	if s.kind() == "send" || s.kind() == "hear" {
 		if n := s.payloads(); n != 1 {
-			return fmt.Errorf("a frame has one payload, this one has %d", n)
+			return fmt.Errorf("a frame step needs exactly one of msg, text, binary and any_order, but has %d", n)
 		}
 	}
 	return s.checkValues()
@@ -265,7 +264,7 @@ func (s *Step) payloads() (n int) {
 // checkValues finds unknown matchers, bad regular expressions and the like.
 func (s *Step) checkValues() error {
 	if s.Transport != "" && s.Transport != overTCP {
-		return fmt.Errorf("no such transport: %q (there is %q)", s.Transport, overTCP)
+		return fmt.Errorf("unknown transport %q; the only valid value is %q", s.Transport, overTCP)
 	}
 	check := checkPattern
 	if s.kind() == "send" {
@@ -298,8 +297,8 @@ func (s *Step) checkValues() error {
 	return nil
 }
 
-// strict decodes one JSON value without unknown keys and with nothing behind it.
-func strict(data []byte, into any) error {
+// decodeStrict decodes one JSON value and rejects unknown keys and trailing data.
+func decodeStrict(data []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	d.DisallowUnknownFields()
@@ -307,12 +306,12 @@ func strict(data []byte, into any) error {
 		return err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return errors.New("text after the value")
+		return errors.New("unexpected text after the JSON value")
 	}
 	return nil
 }
 
-// Write writes the script as a transcript that Read reads.
+// Write writes the script in the format that Read parses.
 func (s *Script) Write(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

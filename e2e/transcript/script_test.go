@@ -13,27 +13,27 @@ import (
 func TestReadRefuses(t *testing.T) {
 	const dial = `{"who":"a","do":"dial","path":"/"}`
 	for _, c := range []struct{ text, want string }{
-		{"", "there is no header"},
-		{"\n\n", "there is no header"},
+		{"", "missing header"},
+		{"\n\n", "missing header"},
 		{`{"dialect":"x"}`, "line 1: header: transcript version 0"},
 		{`{"transcript":2}`, "line 1: header: transcript version 2, want 1"},
 		{`{"transcript":1,"extra":1}`, `unknown field "extra"`},
 		{head + `{`, "line 2: unexpected EOF"},
-		{head + dial + `{}`, "line 2: text after the value"},
-		{head + "\n" + `{"who":"a","do":"fly"}`, `line 3: no such step: do "fly"`},
-		{head + `{"who":"a","do":"send","dir":">"}`, "no such step"},
-		{head + `{"who":"a","do":"hear","msg":1}`, "no such step"},
-		{head + `{"do":"dial","path":"/"}`, `dial without "who"`},
-		{head + `{"who":"a","do":"dial","path":"/","code":1}`, `dial cannot have "code"`},
-		{head + `{"who":"a","dir":">","msg":1,"within":"1s"}`, `send cannot have "within"`},
-		{head + `{"who":"a","dir":">"}`, "a frame has one payload, this one has 0"},
-		{head + `{"who":"a","dir":"<","msg":1,"text":"x"}`, "a frame has one payload, this one has 2"},
-		{head + `{"who":"","dir":"<","msg":1}`, `hear without "who"`},
-		{head + `{"do":"wait","for":"0s"}`, `wait without "for"`},
-		{head + `{"who":"a","dir":"<","any_order":[]}`, "this one has 0"},
+		{head + dial + `{}`, "line 2: unexpected text after the JSON value"},
+		{head + "\n" + `{"who":"a","do":"fly"}`, `line 3: unknown step: do "fly"`},
+		{head + `{"who":"a","do":"send","dir":">"}`, "unknown step"},
+		{head + `{"who":"a","do":"hear","msg":1}`, "unknown step"},
+		{head + `{"do":"dial","path":"/"}`, `dial step requires "who"`},
+		{head + `{"who":"a","do":"dial","path":"/","code":1}`, `dial step does not allow "code"`},
+		{head + `{"who":"a","dir":">","msg":1,"within":"1s"}`, `send step does not allow "within"`},
+		{head + `{"who":"a","dir":">"}`, "binary and any_order, but has 0"},
+		{head + `{"who":"a","dir":"<","msg":1,"text":"x"}`, "binary and any_order, but has 2"},
+		{head + `{"who":"","dir":"<","msg":1}`, `hear step requires "who"`},
+		{head + `{"do":"wait","for":"0s"}`, `wait step requires "for"`},
+		{head + `{"who":"a","dir":"<","any_order":[]}`, "but has 0"},
 		{head + `{"do":"wait","for":"soon"}`, "line 2: time: invalid duration"},
 		{head + `{"do":"wait","for":"-1s"}`, "negative duration"},
-		{head + `{"who":"a","dir":"<","msg":{"a":{"$what":1}}}`, "a: no such matcher: $what"},
+		{head + `{"who":"a","dir":"<","msg":{"a":{"$what":1}}}`, "a: unknown matcher $what"},
 		{head + `{"who":"a","dir":"<","any_order":[{"$re":"("}]}`, "$re: error parsing regexp"},
 		{head + `{"who":"a","dir":"<","msg":{"$num":[1]}}`, "$num: $num wants [lowest, highest]"},
 		{head + `{"who":"a","dir":"<","msg":{"$num":["a",1]}}`, "$num wants numbers"},
@@ -49,13 +49,13 @@ func TestReadRefuses(t *testing.T) {
 		{head + `{"who":"a","dir":">","msg":{"x":{"$any":true}}}`, "x: $any cannot be sent"},
 		{head + `{"who":"a","dir":">","msg":[{"$fill":-1}]}`, "$fill wants 0 to"},
 		{head + `{"who":"a","dir":">","msg":{"$fill":"x"}}`, "$fill wants a number"},
-		{head + `{"who":"a","dir":">","msg":{"$sdp":{"type":"hint"}}}`, `$sdp: type is "offer" or "answer"`},
-		{head + `{"who":"a","dir":">","msg":{"$sdp":{"type":"offer","audio":"both"}}}`, `no such direction: "both"`},
-		{head + `{"who":"a","dir":">","msg":{"$sdp":{"type":"offer","application":"sendrecv"}}}`, "application is"},
+		{head + `{"who":"a","dir":">","msg":{"$sdp":{"type":"hint"}}}`, `$sdp: type must be "offer" or "answer"`},
+		{head + `{"who":"a","dir":">","msg":{"$sdp":{"type":"offer","audio":"both"}}}`, `unknown direction "both"`},
+		{head + `{"who":"a","dir":">","msg":{"$sdp":{"type":"offer","application":"sendrecv"}}}`, "application must be"},
 		{head + `{"who":"a","dir":">","msg":{"$sdp":{"typ":"offer"}}}`, "unknown field"},
 		{head + `{"who":"a","dir":">","msg":{"$json":{"$any":true}}}`, "$any cannot be sent"},
 		{head + `{"do":"http","path":"/","body":{"$cap":"x"}}`, "$cap cannot be sent"},
-		{head + `{"do":"http","path":"/","expect":{"headers":{"X":{"$no":1}}}}`, "no such matcher: $no"},
+		{head + `{"do":"http","path":"/","expect":{"headers":{"X":{"$no":1}}}}`, "unknown matcher $no"},
 		{head + `{"do":"http","path":"/","expect":{"code":1}}`, `unknown field "code"`},
 		{head + `{"note":"` + strings.Repeat("x", MaxLine) + `"}`, "line 2: bufio.Scanner: token too long"},
 	} {
@@ -65,8 +65,8 @@ func TestReadRefuses(t *testing.T) {
 	}
 }
 
-// What is not ours may be sent, even if it looks like a matcher.
-func TestForeignDollars(t *testing.T) {
+// Unknown $ keys may be sent, even if they look like matchers.
+func TestUnknownDollarKeysCanBeSent(t *testing.T) {
 	if _, err := Read(strings.NewReader(head + `{"who":"a","dir":">","msg":{"$type":1,"x":{"$any":true,"y":2}}}`)); err != nil {
 		t.Error(err)
 	}
@@ -146,7 +146,7 @@ func TestTypes(t *testing.T) {
 		t.Errorf("missing %v", got)
 	}
 	if _, _, err := Types(t.TempDir(), key); err == nil {
-		t.Error("an empty directory has types")
+		t.Error("Types succeeded on an empty directory")
 	}
 }
 
@@ -166,10 +166,10 @@ func FuzzRead(f *testing.F) {
 		}
 		var b bytes.Buffer
 		if err := s.Write(&b); err != nil {
-			t.Fatalf("write what was read: %v", err)
+			t.Fatalf("cannot write the parsed script: %v", err)
 		}
 		if _, err := Read(&b); err != nil {
-			t.Fatalf("read what was written: %v", err)
+			t.Fatalf("cannot parse the written script: %v", err)
 		}
 	})
 }

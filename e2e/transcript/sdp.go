@@ -10,31 +10,31 @@ import (
 	"unicode/utf16"
 )
 
-// section is one m-line with what stands below it.
+// section is one m-line and its attributes.
 type section struct {
 	kind, port, proto string
 	formats           []string
 	lines             []string // without "\r\n"
 }
 
-// description is a session description (RFC 8866), as far as it matters here.
+// description is the subset of an SDP session description (RFC 8866) that this package needs.
 type description struct {
 	session  []string
 	sections []section
 }
 
-// parse splits a description into its sections. It judges nothing but the form.
-func parse(text string) (description, error) {
+// parseSDP splits SDP into its sections. It checks only the syntax.
+func parseSDP(text string) (description, error) {
 	var d description
 	if !strings.HasPrefix(text, "v=") {
-		return d, errors.New("it does not begin with v=")
+		return d, errors.New("SDP does not start with v=")
 	}
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\r\n")
 		if media, ok := strings.CutPrefix(line, "m="); ok {
 			f := strings.Fields(media)
 			if len(f) < 3 {
-				return d, fmt.Errorf("bad m-line %q", line)
+				return d, fmt.Errorf("invalid m-line %q", line)
 			}
 			d.sections = append(d.sections, section{kind: f[0], port: f[1], proto: f[2], formats: f[3:]})
 			continue
@@ -84,8 +84,7 @@ func (s section) direction() string {
 	return "sendrecv"
 }
 
-// codecs returns the names of what is really encoded with, as negotiated, each
-// once.
+// codecs returns the distinct names of the negotiated media codecs, without RTX, RED, FEC, DTMF and comfort noise.
 func (s section) codecs() (names []string) {
 	for _, f := range s.formats {
 		name, _ := s.codec(f)
@@ -139,23 +138,22 @@ func (s section) bandwidth(kind string) (n int) {
 	return n
 }
 
-// Meaning returns what a session description says, as the object that a $sdp
-// pattern is compared with:
+// Meaning summarizes SDP as the object that a $sdp pattern is compared with:
 //
-//	escaped      was it percent-escaped as JavaScript's escape does
+//	escaped      whether it was percent-escaped like JavaScript's escape
 //	type         "offer" if any a=setup is actpass, else "answer", or "" without a=setup
 //	kinds        the m-lines in order: ["audio","video","application"]
 //	audio, video, application
 //	             direction of the first m-line of the kind, "rejected" for port 0, "none" without one
-//	screen       direction of the second m-line of video, absent without one
-//	codecs       names in order of preference, without repair formats: ["opus","VP8"]
-//	candidates   how many a=candidate lines
-//	bandwidth    b=AS of the video, kbit/s, 0 without; tias: b=TIAS, bit/s
-//	stream       the only MediaStream id, "" if there are none or several; streams: how many
+//	screen       direction of the second video m-line, absent without one
+//	codecs       names in order of preference, without RTX, RED and FEC: ["opus","VP8"]
+//	candidates   number of a=candidate lines
+//	bandwidth    b=AS of the video in kbit/s, 0 if absent; tias: b=TIAS in bit/s
+//	stream       the only MediaStream ID, "" if there are none or several; streams: their number
 //	mids, setup, proto, feedback (of the video), extensions (URIs), bundle, lite, simulcast, fingerprint, channels
 func Meaning(text string) (map[string]any, error) {
 	plain := Unescape(text)
-	d, err := parse(plain)
+	d, err := parseSDP(plain)
 	if err != nil {
 		return nil, err
 	}
@@ -243,8 +241,8 @@ func list(texts []string) []any {
 	return l
 }
 
-// Unescape undoes JavaScript's escape, in a text that begins with an escaped
-// "v="; another text is returned as it is (dialects/ahoy/PROTOCOL.md 7.1).
+// Unescape reverses JavaScript's escape for text that starts with an escaped "v=". Other text is returned
+// unchanged (dialects/ahoy/PROTOCOL.md 7.1).
 func Unescape(text string) string {
 	if len(text) < 4 || !strings.EqualFold(text[:4], "v%3D") {
 		return text
@@ -273,7 +271,7 @@ func Unescape(text string) string {
 	return string(utf16.Decode(units))
 }
 
-// Escape does what JavaScript's escape does.
+// Escape is equivalent to JavaScript's escape.
 func Escape(text string) string {
 	const kept = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789@*_+-./"
 	var b strings.Builder

@@ -7,26 +7,24 @@ import (
 	"strings"
 )
 
-// Wish is what a script asks for where it sends {"$sdp":{…}}: a description of
-// one who has no media, good enough for a server to read, or from a Stage one
-// of a real peer.
+// Wish is the argument of {"$sdp":{…}} in a sent message. It specifies the SDP to generate. In a Stage a real peer
+// connection creates the SDP; otherwise it is a dummy that a server can parse but not connect to.
 //
-// An answer answers the offer that was remembered as Of, or else the last one
-// that the connection has heard; each of its m-lines has the counterpart of the
-// offered direction, unless Audio, Video or Application say otherwise. An offer
-// has the m-lines that are given; Application "yes" offers data channels.
+// An answer responds to the offer captured as Of, or else to the last offer that the connection received. Each of
+// its m-lines has the counterpart of the offered direction, unless Audio, Video or Application override it. An
+// offer has the m-lines that are specified; Application "yes" offers data channels.
 type Wish struct {
 	Type                      string // "offer" or "answer"
 	Of                        string
 	Audio, Video, Application string // sendrecv, sendonly, recvonly, inactive, rejected; application: yes, rejected
-	Screen                    string // like Video, of a second m-line of video
+	Screen                    string // like Video, for a second video m-line
 	Stream                    string // MediaStream id; default "stream"
-	Escaped                   bool   // as JavaScript's escape does
-	Candidates                bool   // with one host candidate
-	Name                      string // names the peer, where one connection has several
+	Escaped                   bool   // percent-escape the SDP like JavaScript's escape
+	Candidates                bool   // include one host candidate
+	Name                      string // names the peer connection, if a client has several
 }
 
-// directions maps each direction to what answers it.
+// directions maps each offered direction to the direction of the answer.
 var directions = map[string]string{
 	"sendrecv": "sendrecv", "sendonly": "recvonly", "recvonly": "sendonly", "inactive": "inactive", "rejected": "rejected",
 }
@@ -36,25 +34,25 @@ func wishOf(arg any) (w Wish, err error) {
 	if err != nil {
 		return w, err
 	}
-	if err := strict(b, &w); err != nil {
+	if err := decodeStrict(b, &w); err != nil {
 		return w, fmt.Errorf("$sdp: %w", err)
 	}
 	if w.Type != "offer" && w.Type != "answer" {
-		return w, errors.New(`$sdp: type is "offer" or "answer"`)
+		return w, errors.New(`$sdp: type must be "offer" or "answer"`)
 	}
 	for _, d := range []string{w.Audio, w.Video, w.Screen} {
 		if _, ok := directions[d]; d != "" && !ok {
-			return w, fmt.Errorf("$sdp: no such direction: %q", d)
+			return w, fmt.Errorf("$sdp: unknown direction %q", d)
 		}
 	}
 	if !slices.Contains([]string{"", "yes", "rejected"}, w.Application) {
-		return w, errors.New(`$sdp: application is "yes" or "rejected"`)
+		return w, errors.New(`$sdp: application must be "yes" or "rejected"`)
 	}
 	return w, nil
 }
 
-// wished returns what the wish says about a kind of m-line.
-func (w Wish) wished(kind string) string {
+// direction returns the requested direction for a kind of m-line.
+func (w Wish) direction(kind string) string {
 	switch kind {
 	case "audio":
 		return w.Audio
@@ -66,24 +64,24 @@ func (w Wish) wished(kind string) string {
 	return "rejected"
 }
 
-// Transport lines of one who is not there. The fingerprint is of no certificate.
+// Transport attributes of a dummy peer. The fingerprint matches no certificate.
 const (
-	nobody = "a=ice-ufrag:nobody\r\na=ice-pwd:nobodynobodynobodynobody\r\n" +
+	dummyTransport = "a=ice-ufrag:nobody\r\na=ice-pwd:nobodynobodynobodynobody\r\n" +
 		"a=fingerprint:sha-256 00:11:22:33:44:55:66:77:88:99:AA:BB:CC:DD:EE:FF:00:11:22:33:44:55:66:77:88:99:AA:BB:CC:DD:EE:FF\r\n"
-	nowhere = "a=candidate:1 1 udp 2130706431 127.0.0.1 9 typ host\r\n"
+	dummyCandidate = "a=candidate:1 1 udp 2130706431 127.0.0.1 9 typ host\r\n"
 )
 
-// Answer makes an answer to an offer of somebody who is not there.
+// Answer returns a dummy peer's answer to an offer.
 func (w Wish) Answer(offer string) (string, error) {
-	d, err := parse(Unescape(offer))
+	d, err := parseSDP(Unescape(offer))
 	if err != nil {
-		return "", fmt.Errorf("answer to what is not an offer: %w", err)
+		return "", fmt.Errorf("cannot answer an invalid SDP offer: %w", err)
 	}
 	var body strings.Builder
 	var bundle []string
 	seen := false
 	for _, s := range d.sections {
-		direction := w.wished(s.kind)
+		direction := w.direction(s.kind)
 		if s.kind == "video" {
 			if seen {
 				direction = w.Screen
@@ -101,7 +99,7 @@ func (w Wish) Answer(offer string) (string, error) {
 	return w.finish(bundle, body.String()), nil
 }
 
-// Offer makes an offer of somebody who is not there.
+// Offer returns a dummy peer's offer.
 func (w Wish) Offer() string {
 	var body strings.Builder
 	var bundle []string
@@ -111,7 +109,7 @@ func (w Wish) Offer() string {
 		{kind: "application", port: "9", proto: "UDP/DTLS/SCTP", formats: []string{"webrtc-datachannel"}, lines: []string{"a=sctp-port:5000"}},
 		{kind: "video", port: "9", proto: "UDP/TLS/RTP/SAVPF", formats: []string{"96"}, lines: []string{"a=rtpmap:96 VP8/90000"}},
 	} {
-		direction := w.wished(s.kind)
+		direction := w.direction(s.kind)
 		if i == 3 {
 			direction = w.Screen
 		}
@@ -138,14 +136,13 @@ func (w Wish) finish(bundle []string, body string) string {
 	return text
 }
 
-// writeSection writes the counterpart of a section, with the first codec that
-// there is.
+// writeSection writes the counterpart of a section, with its preferred codec only.
 func (w Wish) writeSection(b *strings.Builder, s section, direction, setup string) {
 	port := "9"
 	if direction == "rejected" {
 		port = "0"
 	}
-	format := s.preferred()
+	format := s.preferredFormat()
 	fmt.Fprintf(b, "m=%s %s %s %s\r\nc=IN IP4 0.0.0.0\r\n", s.kind, port, s.proto, format)
 	if mid := s.mid(); mid != "" {
 		fmt.Fprintf(b, "a=mid:%s\r\n", mid)
@@ -153,10 +150,10 @@ func (w Wish) writeSection(b *strings.Builder, s section, direction, setup strin
 	if direction == "rejected" {
 		return
 	}
-	b.WriteString(nobody)
+	b.WriteString(dummyTransport)
 	fmt.Fprintf(b, "a=setup:%s\r\n", setup)
 	if w.Candidates {
-		b.WriteString(nowhere)
+		b.WriteString(dummyCandidate)
 	}
 	if s.kind == "application" {
 		for _, name := range []string{"sctp-port", "sctpmap"} {
@@ -179,8 +176,8 @@ func (w Wish) writeSection(b *strings.Builder, s section, direction, setup strin
 	}
 }
 
-// preferred is Opus or VP8 where it is offered, or else what comes first.
-func (s section) preferred() string {
+// preferredFormat returns the payload type of Opus or VP8 if offered, or else the first payload type.
+func (s section) preferredFormat() string {
 	for _, f := range s.formats {
 		if name, _ := s.codec(f); name == "opus" || name == "VP8" {
 			return f

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// An offer as a browser makes it, with what old ones have besides.
+// A browser's offer, plus attributes that only old browsers send.
 const browserOffer = "v=0\r\no=- 1 2 IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\na=group:BUNDLE 0 1 2\r\na=ice-lite\r\n" +
 	"m=audio 9 UDP/TLS/RTP/SAVPF 111 63 0 13\r\nc=IN IP4 0.0.0.0\r\na=rtpmap:111 opus/48000/2\r\na=rtpmap:63 red/48000/2\r\n" +
 	"a=rtpmap:0 PCMU/8000\r\na=rtpmap:13 CN/8000\r\na=mid:0\r\na=sendrecv\r\na=setup:actpass\r\na=fingerprint:sha-256 AA\r\n" +
@@ -36,13 +36,13 @@ func TestMeaning(t *testing.T) {
 	}
 	for _, bad := range []string{"", "hello", "v=0\r\nm=audio\r\n"} {
 		if _, err := Meaning(bad); err == nil {
-			t.Errorf("%q has a meaning", bad)
+			t.Errorf("Meaning accepted the invalid SDP %q", bad)
 		}
 	}
 }
 
 func TestEscape(t *testing.T) {
-	// What Chromium's Escape() makes of this text.
+	// The output of Chromium's escape() for this text.
 	const plain, escaped = "v=0\r\na=ü+/@% \u20ac\U0001F600", "v%3D0%0D%0Aa%3D%FC+/@%25%20%u20AC%uD83D%uDE00"
 	if got := Escape(plain); got != escaped {
 		t.Errorf("escape: %s", got)
@@ -74,7 +74,7 @@ func TestAnswer(t *testing.T) {
 		t.Errorf("%v in\n%s", diffs, text)
 	}
 	if _, err := (Wish{}).Answer("no"); err == nil {
-		t.Error("what is no offer was answered")
+		t.Error("Answer accepted an invalid offer")
 	}
 }
 
@@ -95,7 +95,7 @@ func FuzzMeaning(f *testing.F) {
 			t.Fatal(err)
 		}
 		if _, err := Meaning(answer); err != nil {
-			t.Fatalf("answer without a meaning: %v\n%s", err, answer)
+			t.Fatalf("the generated answer does not parse: %v\n%s", err, answer)
 		}
 	})
 }

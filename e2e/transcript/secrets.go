@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	maxOdd   = 256 // secrets that are looked for inside texts
-	shortest = 4   // characters of a secret that is looked for inside a text
-	shortID  = 8   // and of an id
+	maxOdd       = 256 // maximum number of secrets with non-ID characters that are searched for inside strings
+	minSecretLen = 4   // minimum length of a secret that is searched for inside a string
+	minIDLen     = 8   // minimum length of such an ID
 )
 
-// random reports whether a text looks like one that a machine has drawn.
-func random(s string) bool {
+// looksRandom reports whether a string looks randomly generated.
+func looksRandom(s string) bool {
 	if len(s) < 10 || strings.ContainsAny(s, " \t\r\n/?{}<>\"") {
 		return false
 	}
@@ -39,17 +39,17 @@ func random(s string) bool {
 	return digits*12 >= len(s) || digits > 0 && len(s) >= 16
 }
 
-// hide gives a secret a name, which stands in its place.
-func (d *distiller) hide(path []string, s string) string {
-	if text := d.login(path, s); text != "" {
+// declareSecret creates a variable for a secret and returns its placeholder.
+func (d *generalizer) declareSecret(path []string, s string) string {
+	if text := d.loginPlaceholder(path, s); text != "" {
 		return text
 	}
 	key := last(path)
-	name := d.name(key)
-	word := !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsLetter(r) }) || len(s) < shortest
-	d.known.put(keyOf(s), known{name: name, secret: true, plain: word})
+	name := d.newVarName(key)
+	word := !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsLetter(r) }) || len(s) < minSecretLen
+	d.known.put(keyOf(s), variable{name: name, secret: true, plain: word})
 	if !word && strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII || !inID(byte(r)) }) {
-		d.odd = append(d.odd, hidden{s, name})
+		d.odd = append(d.odd, namedSecret{s, name})
 		if len(d.odd) > maxOdd {
 			d.odd = d.odd[1:]
 		}
@@ -66,9 +66,9 @@ func (d *distiller) hide(path []string, s string) string {
 	return "${" + name + "}"
 }
 
-// login takes the base64 of a user and a password apart, which may be encoded twice. It
-// returns "" for everything else.
-func (d *distiller) login(path []string, s string) string {
+// loginPlaceholder returns the placeholder for "user:password" in base64, which may be encoded twice. It returns
+// "" for any other string.
+func (d *generalizer) loginPlaceholder(path []string, s string) string {
 	how, text := "", s
 	for range 2 {
 		b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
@@ -80,13 +80,13 @@ func (d *distiller) login(path []string, s string) string {
 		if !ok {
 			continue
 		}
-		return "${" + how + d.part(below(path, "user"), user, password != "") + ":" + d.part(below(path, "password"), password, true) + "}"
+		return "${" + how + d.loginPartVar(below(path, "user"), user, password != "") + ":" + d.loginPartVar(below(path, "password"), password, true) + "}"
 	}
 	return ""
 }
 
-// part returns the name of a user or a password in a login.
-func (d *distiller) part(path []string, s string, secret bool) string {
+// loginPartVar returns the variable name for the user or the password of a login.
+func (d *generalizer) loginPartVar(path []string, s string, secret bool) string {
 	if s == "" {
 		return ""
 	}
@@ -95,15 +95,15 @@ func (d *distiller) part(path []string, s string, secret bool) string {
 	case ok:
 		return k.name
 	case secret:
-		d.hide(path, s)
+		d.declareSecret(path, s)
 	default:
-		d.fresh(path, s)
+		d.declareFresh(path, s)
 	}
 	k, _ = d.known.get(keyOf(s))
 	return k.name
 }
 
-// tokens returns where what may be an id stands inside a text.
+// tokens returns the positions of the substrings that may be IDs.
 func tokens[T string | []byte](s T) (all [][2]int) {
 	from := -1
 	for i := 0; i <= len(s); i++ {
@@ -113,7 +113,7 @@ func tokens[T string | []byte](s T) (all [][2]int) {
 			}
 			continue
 		}
-		if from >= 0 && i-from >= shortest {
+		if from >= 0 && i-from >= minSecretLen {
 			all = append(all, [2]int{from, i})
 		}
 		from = -1
@@ -125,8 +125,8 @@ func inID(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.IndexByte("_~=.+-", c) >= 0
 }
 
-// insert replaces ids, and what is secret, inside a text.
-func (d *distiller) insert(s string) string {
+// insertPlaceholders replaces the known IDs and secrets inside a string.
+func (d *generalizer) insertPlaceholders(s string) string {
 	s = d.escape.Replace(s)
 	for _, h := range d.hosts {
 		s = strings.ReplaceAll(s, h, "${server}")
@@ -134,8 +134,8 @@ func (d *distiller) insert(s string) string {
 	var b strings.Builder
 	from := 0
 	for _, at := range tokens(s) {
-		if t := s[at[0]:at[1]]; d.inToken(t) != t {
-			b.WriteString(s[from:at[0]] + d.inToken(t))
+		if t := s[at[0]:at[1]]; d.replaceInToken(t) != t {
+			b.WriteString(s[from:at[0]] + d.replaceInToken(t))
 			from = at[1]
 		}
 	}
@@ -145,8 +145,8 @@ func (d *distiller) insert(s string) string {
 	return b.String() + s[from:]
 }
 
-// inToken looks for an id in a text without blanks: all of it, or between its dashes.
-func (d *distiller) inToken(t string) string {
+// replaceInToken replaces a known ID that is the whole token or a part of it between separators.
+func (d *generalizer) replaceInToken(t string) string {
 	if k, ok := d.known.get(keyOf(t)); ok && !k.plain {
 		return "${" + k.name + "}"
 	}
@@ -159,79 +159,78 @@ func (d *distiller) inToken(t string) string {
 		}
 	}
 	ends = append(ends, len(t))
-	if len(t) <= shortID || len(ends) == 1 || len(ends) > most {
+	if len(t) <= minIDLen || len(ends) == 1 || len(ends) > most {
 		return t
 	}
 	for _, from := range begins {
-		for i := len(ends) - 1; i >= 0 && ends[i]-from >= shortID; i-- {
+		for i := len(ends) - 1; i >= 0 && ends[i]-from >= minIDLen; i-- {
 			if k, ok := d.known.get(keyOf(t[from:ends[i]])); ok && !k.plain {
-				return t[:from] + "${" + k.name + "}" + d.inToken(t[ends[i]:])
+				return t[:from] + "${" + k.name + "}" + d.replaceInToken(t[ends[i]:])
 			}
 		}
 	}
 	return t
 }
 
-// secretIn finds what is secret in a text that is no JSON: a form, XML, or settings.
+// secretIn matches secrets in text that is not JSON, such as forms, XML and settings.
 var secretIn = regexp.MustCompile(`(?i)([0-9a-z_.-]*(?:pass|pwd|\bpin\b|nonce|invite_code|secret|token|credential|auth|session|ticket|cookie|jwt|apikey|api-key|api_key)[0-9a-z_.-]*)(["']?\s*[:=>]\s*["']?)([^"'<>&;\s]+)`)
 
-// text makes of a text that is no JSON what can be sent or compared.
-func (d *distiller) text(s string, server bool) any {
+// text converts text that is not JSON into a template to send or a pattern to compare.
+func (d *generalizer) text(s string, server bool) any {
 	if m, err := Meaning(s); err == nil {
 		if server {
-			return d.described(m)
+			return d.sdpPattern(m)
 		}
-		return d.wish(s, m)
+		return d.sdpWish(s, m)
 	}
 	if server {
-		return d.unlessEmbedded(s, d.heardWords(s))
+		return d.unlessEmbedded(s, d.plainTextPattern(s))
 	}
 	s = secretIn.ReplaceAllStringFunc(s, func(found string) string {
 		p := secretIn.FindStringSubmatch(found)
 		if k, ok := d.known.get(keyOf(p[3])); ok {
 			return p[1] + p[2] + "${" + k.name + "}"
 		}
-		return p[1] + p[2] + d.hide([]string{p[1]}, p[3])
+		return p[1] + p[2] + d.declareSecret([]string{p[1]}, p[3])
 	})
 	d.said.put(keyOf(s), struct{}{})
-	return d.replaceEmbedded(s, d.insertAgain)
+	return d.replaceEmbedded(s, d.insertAroundPlaceholders)
 }
 
-// insertAgain is insert for a text in which some names stand already.
-func (d *distiller) insertAgain(s string) string {
+// insertAroundPlaceholders is insertPlaceholders for a string that already contains placeholders.
+func (d *generalizer) insertAroundPlaceholders(s string) string {
 	var b strings.Builder
 	for {
 		at := strings.Index(s, "${")
 		end := strings.IndexByte(s[max(at, 0):], '}')
 		if at < 0 || end < 0 {
-			b.WriteString(d.insert(s))
+			b.WriteString(d.insertPlaceholders(s))
 			return b.String()
 		}
-		b.WriteString(d.insert(s[:at]))
+		b.WriteString(d.insertPlaceholders(s[:at]))
 		b.WriteString(s[at : at+end+1])
 		s = s[at+end+1:]
 	}
 }
 
-// heardWords makes a pattern of a text of the server's: what is secret in it, and ids that
-// are new, are remembered.
-func (d *distiller) heardWords(s string) any {
+// plainTextPattern converts a server's non-JSON text into a pattern that captures the new secrets in it.
+func (d *generalizer) plainTextPattern(s string) any {
 	found := secretIn.FindAllStringSubmatchIndex(s, -1)
 	var b strings.Builder
 	from, fresh := 0, false
 	for _, m := range found {
 		value := s[m[6]:m[7]]
-		if _, ok := d.known.get(keyOf(value)); ok || len(value) < shortest {
+		if _, ok := d.known.get(keyOf(value)); ok || len(value) < minSecretLen {
 			continue
 		}
-		name := d.name(s[m[2]:m[3]])
+		name := d.newVarName(s[m[2]:m[3]])
 		b.WriteString(regexp.QuoteMeta(s[from:m[6]]) + "(?P<" + name + `>[^"'<>&;\s]+)`)
-		d.known.put(keyOf(value), known{name: name, secret: true, plain: !random(value)})
+		d.known.put(keyOf(value), variable{name: name, secret: true, plain: !looksRandom(value)})
 		from, fresh = m[7], true
 	}
 	if !fresh {
-		return d.insert(s)
+		return d.insertPlaceholders(s)
 	}
 	b.WriteString(regexp.QuoteMeta(s[from:]))
-	return matcherOf("$re", d.insert(b.String()))
+	return matcherOf("$re", d.insertPlaceholders(b.String()))
 }

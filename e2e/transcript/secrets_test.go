@@ -17,7 +17,7 @@ import (
 	"dragoman/dialects"
 )
 
-// planted are secrets of all kinds, each in the place where a client or a server has it.
+// planted holds secrets of all kinds, keyed by where a client or server sends them.
 var planted = map[string]string{
 	"nkmedia password": "hunter2!", "a word": "sesame", "ticket": "tIcKeT0123456789tIcKeT0123456789", "form": "form&pass=1", "bearer": "eyJhbGci.eyJzdWIi.c2lnbmF0dXJl",
 	"basic": "b4s1cPass", "header": "k3y-of-the-api", "cookie of the client": "c00kie-given", "cookie of the server": "fr3sh-c00kie", "query": "t0ken-in-the-query",
@@ -35,8 +35,8 @@ func leaks(t *testing.T, text string) {
 	}
 }
 
-// keeper is a server that wants all these secrets, tells some, and repeats what it was told.
-func keeper(t *testing.T) http.Handler {
+// secretsServer requires all planted secrets, issues some of them and echoes WebSocket messages.
+func secretsServer(t *testing.T) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/login", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -81,8 +81,8 @@ func keeper(t *testing.T) http.Handler {
 	return mux
 }
 
-// visit does what clients do who have such secrets.
-func visit(t *testing.T, w World) {
+// sendSecrets acts as a client that uses all planted secrets.
+func sendSecrets(t *testing.T, w World) {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }}}
 	do := func(path, kind, body string, header http.Header) {
@@ -127,17 +127,16 @@ func visit(t *testing.T, w World) {
 	}
 }
 
-// No secret is in a transcript, and with the file of secrets it can be played on a server that
-// wants them.
+// A transcript contains no secret, and with the secrets file it can be played on a server that requires them.
 func TestSecrets(t *testing.T) {
-	server := Handler(keeper(t))
+	server := Handler(secretsServer(t))
 	defer server.Close()
 	for _, dialect := range []string{"nkmedia", "asn", "ahoy", "x"} {
 		r := NewRecording(dialect, "t")
 		secrets := map[string]string{}
 		r.Reveal(func(name, value string) { secrets[name] = value })
 		proxy := Handler(r.Proxy(server))
-		visit(t, proxy)
+		sendSecrets(t, proxy)
 		if err := proxy.Close(); err != nil {
 			t.Error(err)
 		}
@@ -152,16 +151,16 @@ func TestSecrets(t *testing.T) {
 			t.Fatalf("%v in\n%s", err, text)
 		}
 		if rep := Try(t.Context(), s, server, Options{Values: secrets}); !rep.Same() {
-			t.Errorf("%s: %s, %v in\n%s", dialect, told(rep), rep.Err, text)
+			t.Errorf("%s: %s, %v in\n%s", dialect, summarize(rep), rep.Err, text)
 		}
 		if rep := Try(t.Context(), s, server, Options{}); rep.Same() || len(rep.Unset) == 0 {
-			t.Errorf("%s: it does without secrets", dialect)
+			t.Errorf("%s: the replay does not fail without the secrets", dialect)
 		}
 	}
 }
 
-// A word that is a password, too, stays a word.
-func TestWordsStayWords(t *testing.T) {
+// An ordinary word is not replaced in other text, even if it is also a password.
+func TestOrdinaryWordsAreNotRedacted(t *testing.T) {
 	r := NewRecording("nkmedia", "t")
 	for _, v := range []string{`{"cmd":"x","data":{"pass":"guest"}}`, `{"cmd":"y","data":{"text":"a guest of guests"}}`} {
 		r.Frame(1, dialects.In, []byte(v))

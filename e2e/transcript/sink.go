@@ -6,15 +6,15 @@ import (
 	"io"
 )
 
-// held keeps a recording in memory.
-type held struct {
+// memorySink stores a recording in memory.
+type memorySink struct {
 	script Script
 	size   int
 	lost   int
 	at     int
 }
 
-func (h *held) step(s *Step) error {
+func (h *memorySink) step(s *Step) error {
 	b, err := encode(s)
 	if err != nil {
 		return err
@@ -28,37 +28,37 @@ func (h *held) step(s *Step) error {
 	return nil
 }
 
-func (h *held) mark() { h.at = len(h.script.Steps) }
+func (h *memorySink) mark() { h.at = len(h.script.Steps) }
 
-func (h *held) cut() error {
+func (h *memorySink) cut() error {
 	h.script.Steps = h.script.Steps[:h.at]
 	return nil
 }
 
-// written puts every step into a file at once.
-type written struct {
+// fileSink writes every step to a file immediately.
+type fileSink struct {
 	to       File
 	size, at int64
 }
 
-func (w *written) line(v any) error {
+func (w *fileSink) line(v any) error {
 	b, err := encode(v)
 	if err != nil {
 		return err
 	}
 	if len(b) > MaxLine {
-		return fmt.Errorf("a step has %d bytes, a line can have %d", len(b), MaxLine)
+		return fmt.Errorf("step too large: %d bytes, but a line is limited to %d", len(b), MaxLine)
 	}
 	n, err := io.Copy(w.to, bytes.NewReader(append(b, '\n')))
 	w.size += n
 	return err
 }
 
-func (w *written) step(s *Step) error { return w.line(s) }
+func (w *fileSink) step(s *Step) error { return w.line(s) }
 
-func (w *written) mark() { w.at = w.size }
+func (w *fileSink) mark() { w.at = w.size }
 
-func (w *written) cut() error {
+func (w *fileSink) cut() error {
 	if err := w.to.Truncate(w.at); err != nil {
 		return err
 	}

@@ -48,19 +48,19 @@ func (s stream) WriteMessage(kind int, data []byte) error {
 // WriteControl fails, as TCP has no close frame. Callers close the connection then.
 func (stream) WriteControl(int, []byte, time.Time) error { return errors.ErrUnsupported }
 
-// IsTCP reports whether the address of a world is tcp://… or tls://…, where nobody speaks HTTP.
+// IsTCP reports whether a world's address is tcp://… or tls://…, which do not carry HTTP.
 func IsTCP(w World) bool { return w.Base().Scheme == "tcp" || w.Base().Scheme == "tls" }
 
-// connectTCP opens a stream. Its read has to be started, and ended by end.
+// connectTCP opens a stream. The caller must start conn.read and stop it with closeAndDrain.
 func connectTCP(ctx context.Context, w World, f dialects.Framer) (*conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, handshake)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	raw, err := w.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	g := newGate(raw)
-	return &conn{ws: newStream(g, f), gate: g, frames: make(chan frame, queued)}, nil
+	g := newStallableConn(raw)
+	return &conn{ws: newStream(g, f), netConn: g, frames: make(chan frame, maxQueuedFrames)}, nil
 }
 
 func (p *player) dialTCP(ctx context.Context, s *Step) error {
@@ -70,9 +70,9 @@ func (p *player) dialTCP(ctx context.Context, s *Step) error {
 	}
 	switch {
 	case p.framer == nil:
-		return failf("dial: dialect %q has no plain TCP here", p.script.Dialect)
+		return failf("dial: plain TCP is not supported for dialect %q", p.script.Dialect)
 	case !IsTCP(w):
-		return failf("dial: this client comes by plain TCP: name the server's port for that, like tcp://HOST:PORT")
+		return failf("dial: this client uses plain TCP; specify the server's TCP port as tcp://HOST:PORT")
 	}
 	c, err := connectTCP(ctx, w, p.framer)
 	if err != nil {
@@ -83,8 +83,8 @@ func (p *player) dialTCP(ctx context.Context, s *Step) error {
 	return nil
 }
 
-// ProxyTCP is Proxy for clients that come by plain TCP. It returns the error of the listener
-// once that is closed and all connections have ended.
+// ProxyTCP is Proxy for plain TCP clients. It returns the listener's error once the listener is closed and all
+// connections have ended.
 func (r *Recording) ProxyTCP(l net.Listener, w World, f dialects.Framer) error {
 	p := &proxy{recording: r, world: w}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -106,13 +106,13 @@ func (p *proxy) stream(ctx context.Context, down net.Conn, f dialects.Framer) {
 	up, err := connectTCP(ctx, p.world, f)
 	if err != nil {
 		if p.recording.trouble != nil && ctx.Err() == nil {
-			p.recording.trouble(fmt.Errorf("dial: the server at %s: %w", p.world.Base().Host, err))
+			p.recording.trouble(fmt.Errorf("dial: cannot reach the server at %s: %w", p.world.Base().Host, err))
 		}
 		return
 	}
 	go up.read()
-	defer up.end(0)
+	defer up.closeAndDrain(0)
 	id := p.recording.newConn()
 	p.recording.opened(id, nil, 0, "")
-	p.pass(id, up, newStream(down, f))
+	p.relayFrames(id, up, newStream(down, f))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// toy is a small server: everybody who joined hears what others say.
+// toy is a minimal server that broadcasts each member's messages to the other members.
 type toy struct {
 	mu      sync.Mutex
 	members map[*toyClient]string
@@ -104,13 +104,13 @@ func (t *toy) frame(c *toyClient, m toyMsg) {
 		t.mu.Lock()
 		t.members[c] = id
 		t.mu.Unlock()
-		others := t.others(c) // before the answer, upon which the next one may join
+		others := t.others(c) // before the response, which allows the next client to join
 		c.send(map[string]any{"joined": id, "at": time.Now(), "others": len(others), "tid": m.Tid})
 		for _, o := range others {
 			o.send(map[string]any{"came": id})
 		}
 	case "say":
-		t.tell(c, map[string]any{"said": m.Text, "by": t.members[c]})
+		t.broadcast(c, map[string]any{"said": m.Text, "by": t.members[c]})
 	case "both":
 		for _, x := range []string{"a", "b"} {
 			c.send(map[string]any{"n": x, "list": []int{3, 1, 2}})
@@ -142,7 +142,7 @@ func (t *toy) others(from *toyClient) (others []*toyClient) {
 	return others
 }
 
-func (t *toy) tell(from *toyClient, v any) {
+func (t *toy) broadcast(from *toyClient, v any) {
 	for _, c := range t.others(from) {
 		c.send(v)
 	}
@@ -155,6 +155,6 @@ func (t *toy) leave(c *toyClient) {
 	delete(t.members, c)
 	t.mu.Unlock()
 	if was {
-		t.tell(c, map[string]any{"went": id})
+		t.broadcast(c, map[string]any{"went": id})
 	}
 }

@@ -16,76 +16,73 @@ import (
 )
 
 const (
-	patience = 15 * time.Second // for a frame whose step has no "within"
-	second   = time.Second      // for one of a kind that was missing before, and for a better one than one that differs
-	pauses   = 2 * time.Second  // a recorded pause of this length may matter, a shorter one does not
+	tryTimeout       = 15 * time.Second // for a frame whose step has no "within"
+	shortTimeout     = time.Second      // for a message type that was missing before, or for a better match than a differing frame
+	minRelevantPause = 2 * time.Second  // shorter recorded pauses are assumed not to matter
 )
 
-// Options say how a script is tried.
+// Options configures Try.
 type Options struct {
-	// Values are what the names mean that "fresh" and "secret" steps declare, where it is
-	// not to be made up.
+	// Values sets the variables that "fresh" and "secret" steps declare. A "fresh" variable without a value is
+	// generated.
 	Values map[string]string
-	// Strict takes it for a difference, too, that the server says more than the script wants,
-	// or that frames that do not belong together change places.
+	// Strict also counts extra frames and fields, and changes in the order of unrelated frames, as differences.
 	Strict bool
-	// Pace keeps all recorded pauses. Otherwise only those are kept after which the server
-	// refused something.
+	// Pace keeps all recorded pauses. By default a pause is kept only if the server refused the request that
+	// followed it.
 	Pace bool
-	// Codecs are the encodings of messages that are binary, by name.
+	// Codecs holds the encodings of binary messages, by name.
 	Codecs map[string]Codec
-	// Framer delimits the messages of connections by plain TCP; nil: the dialect has none.
+	// Framer delimits the messages on plain TCP connections; nil if the dialect has no TCP transport.
 	Framer dialects.Framer
-	// TCP is where those connections go; nil: to the world of the script.
+	// TCP is the destination of plain TCP connections; nil means the script's world.
 	TCP World
 
-	keep bool // what was heard is kept for Learn
+	keep bool // store received messages for Learn
 }
 
-// Codec is an encoding of messages. It is asked about the frames of a connection in their
-// order.
+// Codec is a message encoding. It is called for the frames of a connection in order.
 type Codec interface {
 	Encode(who string, msg any) ([]byte, error)
 	Decode(who string, data []byte) (msg any, err error)
 }
 
-// trial plays a script to its end, whatever differs.
+// trial plays a script to its end and collects all differences.
 type trial struct {
 	player
 	Options
-	habits *habits.Dialect
-	report *Report
-	ears   map[string]*ear
-	inbox  chan event
-	quit   chan struct{}
-	at     int             // index of the step that is played
-	rare   map[string]bool // kinds of frames that were missing
+	habits       *habits.Dialect
+	report       *Report
+	trialConns   map[string]*trialConn
+	inbox        chan event
+	quit         chan struct{}
+	at           int             // index of the current step
+	missingKinds map[string]bool // message types that were missing earlier
 
-	unread     *ear    // who has said something last that the server may not have read yet
-	negotiated float64 // when clients last said something of their media, as it was recorded; 0: never
+	unread     *trialConn // the last client to send, if the server may not have read its message yet
+	negotiated float64    // recorded time of the last SDP that a client sent; 0 if none
 }
 
-// Try plays a script in a world. Unlike Play it goes on when something differs, and
-// reports everything: what is missing, what is changed, what came in another order or too
-// late, and what a server says beyond the script.
+// Try plays a script in a world. Unlike Play it continues after a difference, and reports all missing, changed,
+// reordered, late and additional frames.
 func Try(ctx context.Context, s *Script, w World, o Options) *Report {
 	begin := time.Now()
 	t := &trial{
 		player: *newPlayer(s, w), Options: o, habits: habits.Of(s.Dialect), report: &Report{Script: s},
-		ears: map[string]*ear{}, inbox: make(chan event, queued), quit: make(chan struct{}), rare: map[string]bool{},
+		trialConns: map[string]*trialConn{}, inbox: make(chan event, maxQueuedFrames), quit: make(chan struct{}), missingKinds: map[string]bool{},
 	}
 	t.codecs, t.framer, t.tcp = o.Codecs, o.Framer, o.TCP
 	t.report.vars = t.vars
 	if o.keep {
 		t.report.heard = map[int][]any{}
-		t.fetched = t.report.keep
+		t.fetched = t.report.storeReceived
 	}
 	defer func() {
 		close(t.quit)
-		t.end()
+		t.closeAll()
 		t.report.Took = time.Since(begin)
 	}()
-	if t.report.Err = t.able(); t.report.Err != nil {
+	if t.report.Err = t.checkNeeds(); t.report.Err != nil {
 		return t.report
 	}
 	for t.at = range s.Steps {
@@ -95,26 +92,26 @@ func Try(ctx context.Context, s *Script, w World, o Options) *Report {
 		}
 	}
 	t.at = len(s.Steps)
-	t.listen(ctx, settle, func() bool { return false })
-	for _, who := range slices.Sorted(maps.Keys(t.ears)) {
-		e := t.ears[who]
+	t.receiveUntil(ctx, finalWait, func() bool { return false })
+	for _, who := range slices.Sorted(maps.Keys(t.trialConns)) {
+		e := t.trialConns[who]
 		if e.over && !e.c.over && !e.c.ignored {
 			code, reason := e.c.closeCode()
-			t.find(&Step{Who: who}, Finding{Kind: Additional, Frame: "close", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)})
+			t.addFinding(&Step{Who: who}, Finding{Kind: Additional, Frame: "close", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)})
 		}
-		t.rest(e)
+		t.reportRemaining(e)
 	}
 	t.report.Err = ctx.Err()
 	return t.report
 }
 
-// declare gives a name its value: that of the options, or one that is made up.
+// declare sets a variable to its value from the options, or to a generated one.
 func (t *trial) declare(s *Step) {
 	value, ok := t.Values[s.As]
 	switch {
 	case ok:
 	case s.Do == "fresh":
-		value = vary(s.Like)
+		value = uniqueLike(s.Like)
 	default:
 		value = s.As
 		t.report.Unset = append(t.report.Unset, s.As)
@@ -122,7 +119,7 @@ func (t *trial) declare(s *Step) {
 	t.vars[s.As] = value
 }
 
-// step plays one step. The error ends the trial.
+// step plays one step. An error aborts the trial.
 func (t *trial) step(ctx context.Context, s *Step) error {
 	t.pace(ctx, s)
 	t.takeTurns(ctx, s)
@@ -130,53 +127,53 @@ func (t *trial) step(ctx context.Context, s *Step) error {
 	case "fresh", "secret":
 		t.declare(s)
 	case "wait":
-		if s.T == 0 || t.Pace || t.matters() {
-			t.listen(ctx, time.Duration(s.For), func() bool { return false })
+		if s.T == 0 || t.Pace || t.pauseMatters() {
+			t.receiveUntil(ctx, time.Duration(s.For), func() bool { return false })
 		}
 	case "dial":
 		return t.open(ctx, s)
 	case "http", "node":
-		t.settled(s, plays()[s.kind()](&t.player, ctx, s))
+		t.recordResult(s, stepFuncs()[s.kind()](&t.player, ctx, s))
 	default:
-		e := t.ears[s.Who]
+		e := t.trialConns[s.Who]
 		if e == nil || e.c.over || e.over && s.kind() != "hear" && s.kind() != "closed" {
 			t.report.Untried = append(t.report.Untried, s.Line)
 			return nil
 		}
-		t.spoken(ctx, e, s)
+		t.connStep(ctx, e, s)
 	}
 	return ctx.Err()
 }
 
-// spoken plays a step of a connection.
-func (t *trial) spoken(ctx context.Context, e *ear, s *Step) {
+// connStep plays a step that uses an open connection.
+func (t *trial) connStep(ctx context.Context, e *trialConn, s *Step) {
 	switch s.kind() {
 	case "hear":
-		for _, one := range s.each() {
-			t.hear(ctx, e, &one)
+		for _, one := range s.splitAnyOrder() {
+			t.expectFrame(ctx, e, &one)
 		}
 	case "nothing":
-		t.silence(ctx, e, s)
+		t.expectNothing(ctx, e, s)
 	case "closed":
 		t.closed(ctx, e, s)
 	case "close":
-		t.hangUp(ctx, e, s)
+		t.closeConn(ctx, e, s)
 	case "answer":
 		e.replies = append(e.replies, *s)
 	case "ignore":
 		if s.Msg.Set {
-			e.deaf = append(e.deaf, s.Msg.V)
+			e.ignorePatterns = append(e.ignorePatterns, s.Msg.V)
 		} else {
 			e.c.ignored = true
 		}
 	default: // send, stall, media
-		e.spoke = e.spoke || s.kind() == "send"
-		t.settled(s, plays()[s.kind()](&t.player, ctx, s))
+		e.hasSent = e.hasSent || s.kind() == "send"
+		t.recordResult(s, stepFuncs()[s.kind()](&t.player, ctx, s))
 	}
 }
 
-// find adds a finding.
-func (t *trial) find(s *Step, f Finding) {
+// addFinding adds a finding for a step to the report.
+func (t *trial) addFinding(s *Step, f Finding) {
 	f.Line, f.Who = s.Line, s.Who
 	if f.Kind == Additional && !f.Counts() && t.Strict {
 		f.Minor = false
@@ -184,8 +181,8 @@ func (t *trial) find(s *Step, f Finding) {
 	t.report.Findings = append(t.report.Findings, f)
 }
 
-// settled takes the end of a step that the player has played.
-func (t *trial) settled(s *Step, err error) {
+// recordResult converts the error of a step that the player executed into a finding.
+func (t *trial) recordResult(s *Step, err error) {
 	if err == nil {
 		return
 	}
@@ -197,13 +194,13 @@ func (t *trial) settled(s *Step, err error) {
 	if failure, ok := errors.AsType[*Failure](err); ok {
 		f.Got, f.Differences = failure.What, failure.Differences
 		if len(f.Differences) > 0 {
-			f.Kind, f.Minor = sum(f.Differences)
+			f.Kind, f.Minor = classifyDiffs(f.Differences)
 		}
 	}
-	t.find(s, f)
+	t.addFinding(s, f)
 }
 
-// title is what a step is called that is no message.
+// title returns the name under which a step other than a message is reported.
 func (s *Step) title() string {
 	switch s.kind() {
 	case "http":
@@ -218,23 +215,23 @@ func (s *Step) title() string {
 	return s.kind()
 }
 
-// open dials, and has somebody listen.
+// open dials and starts a goroutine that forwards the connection's frames to the inbox.
 func (t *trial) open(ctx context.Context, s *Step) error {
 	err := t.dial(ctx, s)
 	c := t.conns[s.Who]
 	if c == nil || c.over {
-		if err != nil && t.report.first() && (unreachable(err) || s.Transport == overTCP) {
+		if err != nil && t.report.isEmpty() && (unreachable(err) || s.Transport == overTCP) {
 			return err
 		}
-		t.settled(s, err)
+		t.recordResult(s, err)
 		return ctx.Err()
 	}
-	t.settled(s, err)
-	e := &ear{who: s.Who, c: c, lines: map[string]*sound{}, dialled: s}
-	if old := t.ears[s.Who]; old != nil {
-		t.rest(old)
+	t.recordResult(s, err)
+	e := &trialConn{who: s.Who, c: c, lines: map[string]*receivedFrame{}, dialled: s}
+	if old := t.trialConns[s.Who]; old != nil {
+		t.reportRemaining(old)
 	}
-	t.ears[s.Who] = e
+	t.trialConns[s.Who] = e
 	go func() { // ends with the connection, or the trial
 		for f := range c.frames {
 			select {
@@ -251,24 +248,24 @@ func (t *trial) open(ctx context.Context, s *Step) error {
 	return ctx.Err()
 }
 
-// first reports whether nothing has been found yet.
-func (r *Report) first() bool { return len(r.Findings) == 0 && len(r.Untried) == 0 }
+// isEmpty reports whether the report has no findings and no skipped steps yet.
+func (r *Report) isEmpty() bool { return len(r.Findings) == 0 && len(r.Untried) == 0 }
 
-// unreachable reports whether an error says that there is no server at all.
+// unreachable reports whether a dial failed without any HTTP response.
 func unreachable(err error) bool { return strings.Contains(err.Error(), "status 0") }
 
-// matters reports whether a recorded pause has to be kept: what was said after it was
-// refused, perhaps because of it.
-func (t *trial) matters() bool {
+// pauseMatters reports whether a recorded pause must be kept: the next request was refused, possibly because of
+// the pause.
+func (t *trial) pauseMatters() bool {
 	steps := t.script.Steps[t.at+1:]
-	if len(steps) == 0 || time.Duration(t.script.Steps[t.at].For) < pauses {
+	if len(steps) == 0 || time.Duration(t.script.Steps[t.at].For) < minRelevantPause {
 		return false
 	}
 	next := &steps[0]
 	if next.Expect != nil {
 		return next.Expect.Status >= 400
 	}
-	for i := range steps[:min(ahead, len(steps))] {
+	for i := range steps[:min(lookahead, len(steps))] {
 		if s := &steps[i]; s.Who == next.Who && s != next {
 			return s.kind() == "closed" || s.kind() == "hear" && habits.Refuses(s.Msg.V)
 		}
@@ -276,34 +273,34 @@ func (t *trial) matters() bool {
 	return false
 }
 
-// another opens a connection once more, for an id that sorts among the others as it did when it was
-// recorded. Nothing was said on it yet.
-func (t *trial) another(ctx context.Context, e *ear) *ear {
-	e.c.end(websocket.CloseNormalClosure)
-	t.listen(ctx, closing, func() bool { return e.over })
+// redial reopens a connection on which nothing was sent yet, to get a new ID that may sort as it did in the
+// recording.
+func (t *trial) redial(ctx context.Context, e *trialConn) *trialConn {
+	e.c.closeAndDrain(websocket.CloseNormalClosure)
+	t.receiveUntil(ctx, closeTimeout, func() bool { return e.over })
 	e.waiting = nil
-	if t.open(ctx, e.dialled) != nil || t.ears[e.who] == e {
+	if t.open(ctx, e.dialled) != nil || t.trialConns[e.who] == e {
 		return nil
 	}
-	fresh := t.ears[e.who]
-	fresh.deaf, fresh.replies = e.deaf, e.replies
+	fresh := t.trialConns[e.who]
+	fresh.ignorePatterns, fresh.replies = e.ignorePatterns, e.replies
 	return fresh
 }
 
-// hangUp closes a connection, and looks at what nobody has asked for.
-func (t *trial) hangUp(ctx context.Context, e *ear, s *Step) {
+// closeConn closes a connection and reports its unconsumed frames.
+func (t *trial) closeConn(ctx context.Context, e *trialConn, s *Step) {
 	code := s.Code
 	if code == 0 {
 		code = websocket.CloseNormalClosure
 	}
 	if s.Abrupt {
 		_ = e.c.ws.Close()
-	} else if e.c.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(code, ""), time.Now().Add(writing)) != nil {
+	} else if e.c.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(code, ""), time.Now().Add(writeTimeout)) != nil {
 		_ = e.c.ws.Close()
 	}
-	t.listen(ctx, closing, func() bool { return e.over })
+	t.receiveUntil(ctx, closeTimeout, func() bool { return e.over })
 	_ = e.c.ws.Close()
-	t.listen(ctx, closing, func() bool { return e.over })
+	t.receiveUntil(ctx, closeTimeout, func() bool { return e.over })
 	e.c.over = true
-	t.rest(e)
+	t.reportRemaining(e)
 }

@@ -9,42 +9,42 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// draws is how many ids may be drawn until one sorts as it should.
-const draws = 100
+// maxRedials limits the reconnections to get an ID that sorts as required.
+const maxRedials = 100
 
-// firsts is how many may be drawn for the first one, by which others sort.
-const firsts = 10
+// maxPivotRedials limits the reconnections for the first ID, with which later IDs are compared.
+const maxPivotRedials = 10
 
-// drawn returns the connection on which an id sorts as a step wants, nil if there is none any more.
-// Nothing was said on it yet.
-func (t *trial) drawn(ctx context.Context, e *ear, s *Step) *ear {
-	if e.spoke {
+// redialUntilSorted reconnects until the server assigns an ID that sorts as the step requires. It returns the
+// connection, or nil if reconnecting failed. A client that has already sent a message is not reconnected.
+func (t *trial) redialUntilSorted(ctx context.Context, e *trialConn, s *Step) *trialConn {
+	if e.hasSent {
 		return e
 	}
-	first := t.measure(s.Msg.V)
-	if first == "" && !ranks(s.Msg.V) {
+	first := t.pivotVar(s.Msg.V)
+	if first == "" && !hasSortMatcher(s.Msg.V) {
 		return e
 	}
-	for n := range draws {
-		t.listen(ctx, s.Within.or(patience), func() bool { return len(e.waiting) > 0 || e.over })
-		i := t.search(e, s, 0)
-		if len(e.waiting) == 0 || i >= 0 && (n >= firsts || !outermost(captured(s.Msg.V, e.waiting[i], s, first))) {
+	for n := range maxRedials {
+		t.receiveUntil(ctx, s.Within.or(tryTimeout), func() bool { return len(e.waiting) > 0 || e.over })
+		i := t.findMatch(e, s, 0)
+		if len(e.waiting) == 0 || i >= 0 && (n >= maxPivotRedials || !sortsAtEdge(captured(s.Msg.V, e.waiting[i], s, first))) {
 			break
 		}
-		if e = t.another(ctx, e); e == nil {
+		if e = t.redial(ctx, e); e == nil {
 			break
 		}
 	}
 	return e
 }
 
-// measure returns the name of an id in a pattern by which later ones are to sort; empty: there is none.
-func (t *trial) measure(pattern any) string {
+// pivotVar returns the variable that a pattern captures and later $above or $below matchers refer to, or "".
+func (t *trial) pivotVar(pattern any) string {
 	var name string
-	each(pattern, func(m map[string]any) {
+	forEachObject(pattern, func(m map[string]any) {
 		if id, ok := m["$cap"].(string); ok && m["$above"] == nil && m["$below"] == nil {
 			for i := range t.script.Steps[t.at:] {
-				each(t.script.Steps[t.at+i].Msg.V, func(later map[string]any) {
+				forEachObject(t.script.Steps[t.at+i].Msg.V, func(later map[string]any) {
 					for _, by := range []string{"$above", "$below"} {
 						if ids, ok := later[by].([]any); ok && slices.Contains(ids, any(id)) {
 							name = id
@@ -57,24 +57,24 @@ func (t *trial) measure(pattern any) string {
 	return name
 }
 
-// each calls f with all objects of a pattern.
-func each(v any, f func(m map[string]any)) {
+// forEachObject calls f for every object in a pattern.
+func forEachObject(v any, f func(m map[string]any)) {
 	switch v := v.(type) {
 	case map[string]any:
 		f(v)
 		for _, x := range v {
-			each(x, f)
+			forEachObject(x, f)
 		}
 	case []any:
 		for _, x := range v {
-			each(x, f)
+			forEachObject(x, f)
 		}
 	}
 }
 
-// captured returns the text of a frame that a pattern remembers under a name.
-func captured(pattern any, x *sound, s *Step, name string) string {
-	got, _ := x.said(s)
+// captured returns the string in a frame that a pattern captures under the name.
+func captured(pattern any, x *receivedFrame, s *Step, name string) string {
+	got, _ := x.payloadFor(s)
 	var find func(pattern, got any) string
 	find = func(pattern, got any) string {
 		p, ok := pattern.(map[string]any)
@@ -96,63 +96,64 @@ func captured(pattern any, x *sound, s *Step, name string) string {
 	return find(pattern, got)
 }
 
-// outermost reports whether few ids sort above or below one: a next one might never be drawn.
-func outermost(id string) bool { return id != "" && (id < "B" || id > "t") }
+// sortsAtEdge reports whether so few IDs sort before or after id that a suitable next ID might never be assigned.
+func sortsAtEdge(id string) bool { return id != "" && (id < "B" || id > "t") }
 
-// hear waits for the frame that a step wants. What comes instead is compared with it.
-func (t *trial) hear(ctx context.Context, e *ear, s *Step) {
-	if e = t.drawn(ctx, e, s); e == nil {
+// expectFrame waits for the frame that a step expects. If none matches, it reports the differences from the
+// closest frame.
+func (t *trial) expectFrame(ctx context.Context, e *trialConn, s *Step) {
+	if e = t.redialUntilSorted(ctx, e, s); e == nil {
 		return
 	}
 	kind := t.habits.Frame(resolve(s.pattern(), t.vars)).Kind
-	within := s.Within.or(patience)
-	if t.rare[kind] {
-		within = min(within, second)
+	within := s.Within.or(tryTimeout)
+	if t.missingKinds[kind] {
+		within = min(within, shortTimeout)
 	}
 	begin, seen, near := time.Now(), 0, -1
 	for ctx.Err() == nil {
-		if i := t.search(e, s, seen); i >= 0 {
-			t.got(e, s, i)
+		if i := t.findMatch(e, s, seen); i >= 0 {
+			t.consumeFrame(e, s, i)
 			return
 		}
-		if t.merged(e, s) {
-			t.find(s, Finding{Kind: Absent, Frame: t.called(s), Want: show(s.pattern()), Got: "the next one makes up for it", Minor: true})
+		if t.isSuperseded(e, s) {
+			t.addFinding(s, Finding{Kind: Absent, Frame: t.expectedName(s), Want: show(s.pattern()), Got: "superseded by a later state update", Minor: true})
 			return
 		}
 		if seen != len(e.waiting) || near < 0 {
-			near = t.likely(e, s)
+			near = t.findClosest(e, s)
 		}
 		seen = len(e.waiting)
 		wait := within - time.Since(begin)
-		if near >= 0 { // the right one may still come
-			wait = min(wait, second-time.Since(begin))
+		if near >= 0 { // an exact match may still arrive
+			wait = min(wait, shortTimeout-time.Since(begin))
 		}
 		if wait <= 0 || e.over {
 			break
 		}
-		t.listen(ctx, wait, func() bool { return len(e.waiting) != seen || e.over })
+		t.receiveUntil(ctx, wait, func() bool { return len(e.waiting) != seen || e.over })
 	}
 	if near >= 0 {
-		t.got(e, s, near)
+		t.consumeFrame(e, s, near)
 		return
 	}
-	t.rare[kind] = true
-	t.lacks(e, s, within)
+	t.missingKinds[kind] = true
+	t.reportMissing(e, s, within)
 }
 
-// lacks reports a frame that did not come. It may still do so.
-func (t *trial) lacks(e *ear, s *Step, within time.Duration) {
+// reportMissing reports a frame that did not arrive in time. The finding changes to Late if it arrives later.
+func (t *trial) reportMissing(e *trialConn, s *Step, within time.Duration) {
 	got := fmt.Sprintf("nothing within %s", within)
 	if e.over {
 		code, reason := e.c.closeCode()
 		got = fmt.Sprintf("the connection was closed, code %d %q", code, reason)
 	}
-	e.owed = append(e.owed, owed{s, len(t.report.Findings), time.Now()})
-	t.find(s, Finding{Kind: Absent, Frame: t.called(s), Want: show(s.pattern()), Got: got})
+	e.overdue = append(e.overdue, overdueStep{s, len(t.report.Findings), time.Now()})
+	t.addFinding(s, Finding{Kind: Absent, Frame: t.expectedName(s), Want: show(s.pattern()), Got: got})
 }
 
-// ranks reports whether a pattern wants an id to sort above or below others.
-func ranks(v any) bool {
+// hasSortMatcher reports whether a pattern contains $above or $below.
+func hasSortMatcher(v any) bool {
 	m, ok := v.(map[string]any)
 	if !ok {
 		return false
@@ -161,36 +162,37 @@ func ranks(v any) bool {
 		return true
 	}
 	for _, x := range m {
-		if ranks(x) {
+		if hasSortMatcher(x) {
 			return true
 		}
 	}
 	return false
 }
 
-// merged reports whether a state that a step wants was skipped: a later one is here already.
-func (t *trial) merged(e *ear, s *Step) bool {
+// isSuperseded reports whether the server skipped the state update that a step expects, and a later update has
+// already arrived.
+func (t *trial) isSuperseded(e *trialConn, s *Step) bool {
 	state := t.habits.Frame(resolve(s.pattern(), t.vars)).State
 	if state == "" || len(e.waiting) == 0 {
 		return false
 	}
 	steps := t.script.Steps[min(t.at+1, len(t.script.Steps)):]
-	for i := range steps[:min(ahead, len(steps))] {
+	for i := range steps[:min(lookahead, len(steps))] {
 		later := &steps[i]
 		if later.Who != e.who || later.kind() != "hear" || !later.Msg.Set {
 			continue
 		}
-		if t.habits.Frame(resolve(later.Msg.V, t.vars)).State == state && t.search(e, later, 0) >= 0 {
+		if t.habits.Frame(resolve(later.Msg.V, t.vars)).State == state && t.findMatch(e, later, 0) >= 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// called is the name of the frame that a step wants.
-func (t *trial) called(s *Step) string {
+// expectedName returns the name of the frame that a step expects.
+func (t *trial) expectedName(s *Step) string {
 	f := t.habits.Frame(resolve(s.pattern(), t.vars))
-	return (&sound{Frame: f, frame: frame{kind: frameKind(s)}}).name()
+	return (&receivedFrame{Frame: f, frame: frame{kind: frameKind(s)}}).name()
 }
 
 func frameKind(s *Step) int {
@@ -200,34 +202,34 @@ func frameKind(s *Step) int {
 	return websocket.TextMessage
 }
 
-// got gives a frame to the step that wants it, and says how it differs.
-func (t *trial) got(e *ear, s *Step, i int) {
+// consumeFrame assigns a frame to a step and reports any differences.
+func (t *trial) consumeFrame(e *trialConn, s *Step, i int) {
 	x := e.waiting[i]
 	e.waiting = slices.Delete(e.waiting, i, i+1)
 	diffs := t.compare(s, x)
-	if v, ok := x.said(s); ok && s.Binary == nil {
-		diffs = adopt(s.pattern(), v, t.vars, x.at)
-		t.report.keep(s, v)
+	if v, ok := x.payloadFor(s); ok && s.Binary == nil {
+		diffs = matchAndBind(s.pattern(), v, t.vars, x.at)
+		t.report.storeReceived(s, v)
 	}
 	x.line = s.Line
 	if len(diffs) > 0 {
-		kind, minor := sum(diffs)
-		t.find(s, Finding{Kind: kind, Frame: x.name(), Differences: diffs, Minor: minor})
+		kind, minor := classifyDiffs(diffs)
+		t.addFinding(s, Finding{Kind: kind, Frame: x.name(), Differences: diffs, Minor: minor})
 	}
 	if !s.Free {
-		t.order(e, s, x)
+		t.checkOrder(e, s, x)
 	}
 }
 
-// order looks whether a frame has come before one that it should have followed.
-func (t *trial) order(e *ear, s *Step, x *sound) {
+// checkOrder reports a frame that arrived before one that it should have followed.
+func (t *trial) checkOrder(e *trialConn, s *Step, x *receivedFrame) {
 	before, minor := e.lines[x.Line], false
 	if before == nil || before.n < x.n {
-		// Frames that do not belong together have an order only if somebody has made sure of it.
+		// In a recording, the order of unrelated frames counts only after Learn has confirmed it, or with Strict.
 		before, minor = e.last, s.T > 0 && t.script.Learned == 0 && !t.Strict
 	}
 	if before != nil && before.n > x.n {
-		t.find(s, Finding{
+		t.addFinding(s, Finding{
 			Kind: Reordered, Frame: x.name(), Minor: minor, Want: fmt.Sprintf("after %s of line %d", before.name(), before.line), Got: "before it",
 		})
 	}
@@ -239,29 +241,29 @@ func (t *trial) order(e *ear, s *Step, x *sound) {
 	}
 }
 
-// silence wants nothing to come.
-func (t *trial) silence(ctx context.Context, e *ear, s *Step) {
+// expectNothing reports any frame or close during the step's duration.
+func (t *trial) expectNothing(ctx context.Context, e *trialConn, s *Step) {
 	before := e.count
-	t.listen(ctx, s.For.or(quiet), func() bool { return e.over })
+	t.receiveUntil(ctx, s.For.or(defaultQuietTime), func() bool { return e.over })
 	if e.over {
 		code, reason := e.c.closeCode()
-		t.find(s, Finding{Kind: Changed, Frame: "close", Want: "nothing", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)})
+		t.addFinding(s, Finding{Kind: Changed, Frame: "close", Want: "nothing", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)})
 	}
-	e.waiting = slices.DeleteFunc(e.waiting, func(x *sound) bool {
+	e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool {
 		if x.n > before {
-			t.find(s, Finding{Kind: Additional, Frame: x.name(), Want: "nothing", Got: x.String()})
+			t.addFinding(s, Finding{Kind: Additional, Frame: x.name(), Want: "nothing", Got: x.String()})
 		}
 		return x.n > before
 	})
 }
 
 // closed waits for the server to close the connection.
-func (t *trial) closed(ctx context.Context, e *ear, s *Step) {
-	t.listen(ctx, s.Within.or(patience), func() bool { return e.over })
+func (t *trial) closed(ctx context.Context, e *trialConn, s *Step) {
+	t.receiveUntil(ctx, s.Within.or(tryTimeout), func() bool { return e.over })
 	if !e.over {
-		t.find(s, Finding{Kind: Absent, Frame: "close", Want: "the server closes the connection", Got: "it is open"})
+		t.addFinding(s, Finding{Kind: Absent, Frame: "close", Want: "the server closes the connection", Got: "the connection is still open"})
 		return
 	}
-	t.rest(e)
-	t.settled(s, t.checkClose(e.c, s))
+	t.reportRemaining(e)
+	t.recordResult(s, t.checkClose(e.c, s))
 }

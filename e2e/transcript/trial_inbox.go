@@ -8,47 +8,46 @@ import (
 	"dragoman/e2e/transcript/habits"
 )
 
-// maxWaiting bounds the frames of a connection that no step has asked for. The oldest
-// are listed and forgotten.
+// maxWaiting bounds the unconsumed frames of a connection. The oldest are reported and dropped.
 const maxWaiting = 1000
 
-// ear is what is heard on one connection while a script is tried.
-type ear struct {
-	who     string
-	c       *conn
-	over    bool // reading has ended
-	count   int
-	waiting []*sound // heard, and not asked for yet
-	last    *sound   // of those that a step has got, the one that came last
-	lines   map[string]*sound
-	owed    []owed
-	deaf    []any  // patterns of what does not matter
-	replies []Step // what is answered to what
-	dialled *Step
-	spoke   bool // the client has said something
-	noPongs bool // the server does not answer pings
+// trialConn is the receive state of one connection during a trial.
+type trialConn struct {
+	who            string
+	c              *conn
+	over           bool // reading has ended
+	count          int
+	waiting        []*receivedFrame // received but not yet consumed by a step
+	last           *receivedFrame   // the latest frame that a step has consumed
+	lines          map[string]*receivedFrame
+	overdue        []overdueStep
+	ignorePatterns []any  // patterns of frames to ignore
+	replies        []Step // the "answer" steps in effect
+	dialled        *Step
+	hasSent        bool // the client has sent a message
+	noPongs        bool // the server does not answer pings
 }
 
-// sound is one frame that was heard.
-type sound struct {
+// receivedFrame is one frame from the server.
+type receivedFrame struct {
 	frame
 	habits.Frame
-	n     int // it was the nth of its connection
-	line  int // of the step that has got it
+	n     int // position on its connection, from 1
+	line  int // line of the step that consumed it
 	value any // decoded
 	bad   error
-	idle  bool // it matters only if a step asks for it
+	idle  bool // ignored unless a step expects it
 }
 
-// owed is a step that nothing came for in time.
-type owed struct {
+// overdueStep is a step whose frame did not arrive in time.
+type overdueStep struct {
 	step    *Step
-	finding int // in the report
+	finding int // index in Report.Findings
 	since   time.Time
 }
 
-// name returns what to call a frame.
-func (x *sound) name() string {
+// name returns the name under which a frame is reported.
+func (x *receivedFrame) name() string {
 	switch {
 	case x.Name != "":
 		return x.Name
@@ -58,7 +57,7 @@ func (x *sound) name() string {
 	return "a frame"
 }
 
-// pattern returns what a step wants to hear, as messages are compared.
+// pattern returns the step's expected payload in the form used for matching.
 func (s *Step) pattern() any {
 	switch {
 	case s.Text.Set:
@@ -69,9 +68,9 @@ func (s *Step) pattern() any {
 	return s.Msg.V
 }
 
-// said returns what is compared with the pattern of a step; ok is false if the frame is of
-// another sort altogether.
-func (x *sound) said(s *Step) (v any, ok bool) {
+// payloadFor returns the value to compare with a step's pattern. ok is false if the frame has the wrong type or
+// cannot be decoded.
+func (x *receivedFrame) payloadFor(s *Step) (v any, ok bool) {
 	switch {
 	case s.Text.Set:
 		return string(x.data), x.kind == websocket.TextMessage
@@ -81,9 +80,9 @@ func (x *sound) said(s *Step) (v any, ok bool) {
 	return x.value, x.bad == nil
 }
 
-// compare returns how a frame differs from what a step wants. Nothing is remembered.
-func (t *trial) compare(s *Step, x *sound) []Difference {
-	v, ok := x.said(s)
+// compare returns how a frame differs from a step's pattern. It captures nothing.
+func (t *trial) compare(s *Step, x *receivedFrame) []Difference {
+	v, ok := x.payloadFor(s)
 	switch {
 	case !ok:
 		return []Difference{{Path: "$", Want: show(s.pattern()), Got: x.String(), Kind: Changed}}
@@ -93,58 +92,58 @@ func (t *trial) compare(s *Step, x *sound) []Difference {
 		}
 		return nil
 	}
-	return suits(s.pattern(), v, t.vars, x.at)
+	return matchDryRun(s.pattern(), v, t.vars, x.at)
 }
 
-// major reports whether differences are more than members that nobody has asked for.
-func major(diffs []Difference) bool {
-	_, minor := sum(diffs)
+// hasMajorDiff reports whether there are differences other than additional fields.
+func hasMajorDiff(diffs []Difference) bool {
+	_, minor := classifyDiffs(diffs)
 	return len(diffs) > 0 && !minor
 }
 
-// search returns the first frame, of those from a place on, that a step wants.
-func (t *trial) search(e *ear, s *Step, from int) int {
+// findMatch returns the index of the first waiting frame at or after from that matches a step, or -1.
+func (t *trial) findMatch(e *trialConn, s *Step, from int) int {
 	spare := -1
 	for i := max(from, 0); i < len(e.waiting); i++ {
 		switch diffs := t.compare(s, e.waiting[i]); {
 		case len(diffs) == 0:
 			return i
-		case spare < 0 && !major(diffs):
-			spare = i // it has more members, and will do if there is none without
+		case spare < 0 && !hasMajorDiff(diffs):
+			spare = i // has additional fields; used if there is no exact match
 		}
 	}
 	return spare
 }
 
-// likely returns the frame that was probably meant where nothing is as wanted: of the same
-// kind, with the fewest differences, and not what a later step waits for.
-func (t *trial) likely(e *ear, s *Step) int {
+// findClosest returns the index of the best candidate when no frame matches, or -1: a frame of the same type, with
+// the fewest differences, that no later step expects.
+func (t *trial) findClosest(e *trialConn, s *Step) int {
 	best, fewest := -1, maxDiffs+1
 	want := t.habits.Frame(resolve(s.pattern(), t.vars)).Kind
 	for i, x := range e.waiting {
-		if _, ok := x.said(s); !ok || x.Kind != want {
+		if _, ok := x.payloadFor(s); !ok || x.Kind != want {
 			continue
 		}
-		if n := len(t.compare(s, x)); n < fewest && !t.wanted(e, x) {
+		if n := len(t.compare(s, x)); n < fewest && !t.expectedLater(e, x) {
 			best, fewest = i, n
 		}
 	}
 	return best
 }
 
-// ahead is how many of the steps to come are looked at for a frame.
-const ahead = 100
+// lookahead is the number of later steps that are searched.
+const lookahead = 100
 
-// wanted reports whether a later step wants a frame.
-func (t *trial) wanted(e *ear, x *sound) bool {
+// expectedLater reports whether a later step expects a frame.
+func (t *trial) expectedLater(e *trialConn, x *receivedFrame) bool {
 	steps := t.script.Steps[min(t.at+1, len(t.script.Steps)):]
-	for i := range steps[:min(ahead, len(steps))] {
+	for i := range steps[:min(lookahead, len(steps))] {
 		s := &steps[i]
 		if s.Who != e.who || s.kind() != "hear" {
 			continue
 		}
-		for _, one := range s.each() {
-			if !major(t.compare(&one, x)) {
+		for _, one := range s.splitAnyOrder() {
+			if !hasMajorDiff(t.compare(&one, x)) {
 				return true
 			}
 		}
@@ -152,8 +151,8 @@ func (t *trial) wanted(e *ear, x *sound) bool {
 	return false
 }
 
-// each returns a step for every frame that is wanted in any order, or the step.
-func (s *Step) each() []Step {
+// splitAnyOrder returns one step for each frame of "any_order", or else the step itself.
+func (s *Step) splitAnyOrder() []Step {
 	if s.AnyOrder == nil {
 		return []Step{*s}
 	}
@@ -165,9 +164,9 @@ func (s *Step) each() []Step {
 	return all
 }
 
-// resolve puts into a pattern what is remembered, as far as it is.
+// resolve substitutes the defined variables in a pattern.
 func resolve(v any, known vars) any {
-	if p, ok := special(v); ok {
+	if p, ok := asMatcher(v); ok {
 		if name, ok := p["$ref"]; ok && len(p) == 1 {
 			if value, err := known.get(plain(name)); err == nil {
 				return value
@@ -177,7 +176,7 @@ func resolve(v any, known vars) any {
 	}
 	switch v := v.(type) {
 	case string:
-		if text, err := known.text(v); err == nil {
+		if text, err := known.expand(v); err == nil {
 			return text
 		}
 	case map[string]any:

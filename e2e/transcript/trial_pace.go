@@ -8,58 +8,58 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// ponging is how long a server may take to answer a ping. One that does not is not asked again.
-const ponging = 5 * time.Second
+// pongTimeout is how long a server may take to answer a ping. After a timeout the connection is not pinged again.
+const pongTimeout = 5 * time.Second
 
-// acted reports whether a step is something that a recorded client did.
-func (s *Step) acted() bool {
+// isRecordedAction reports whether a step is an action of a recorded client.
+func (s *Step) isRecordedAction() bool {
 	return s.T != 0 && !slices.Contains([]string{"hear", "fresh", "secret", "ignore", "answer"}, s.kind())
 }
 
-// mediaTime is the recorded pause after a negotiation from which on its media count as having
-// been up. It only tells how to read the recording; the replay waits for the media themselves.
+// mediaTime is the recorded pause after an SDP exchange after which media is assumed to have been flowing. It is
+// only used to interpret the recording; the replay waits for the actual media.
 const mediaTime = 1000 // ms
 
-// pace waits for the media where the recorded clients had them: what a server tells depends on
-// that, and a script is played faster than people act. A newcomer always waits, because no frame
-// tells of the media of somebody who is alone in a room.
+// pace waits for media to flow where it did in the recording, because the server's messages depend on that and a
+// replay is faster than real users. A new client always waits, because no frame reports the media of a participant
+// who is alone in a room.
 func (t *trial) pace(ctx context.Context, s *Step) {
 	stage, ok := t.world.(Settler)
-	if !ok || !s.acted() {
+	if !ok || !s.isRecordedAction() {
 		return
 	}
 	if t.negotiated > 0 && (s.T-t.negotiated > mediaTime || s.kind() == "dial") {
-		t.settle(ctx, stage)
+		t.waitForMedia(ctx, stage)
 	}
-	if describes(s.Msg.V) {
+	if containsSDP(s.Msg.V) {
 		t.negotiated = s.T
 	}
 }
 
-// settle takes frames until the media of the stage are up.
-func (t *trial) settle(ctx context.Context, stage Settler) {
-	limited, cancel := context.WithTimeout(ctx, answer)
+// waitForMedia handles incoming frames until the stage's media is flowing.
+func (t *trial) waitForMedia(ctx context.Context, stage Settler) {
+	limited, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	settled := make(chan struct{})
 	go func() {
 		defer close(settled)
-		_ = stage.Settle(limited) // what does not come up shows in what the server says then
+		_ = stage.Settle(limited) // a failure shows up as a difference in later frames
 	}()
 	for {
 		select {
 		case ev := <-t.inbox:
-			t.take(ctx, ev)
+			t.handleEvent(ctx, ev)
 		case <-settled:
 			return
 		}
 	}
 }
 
-// takeTurns lets the server read what one client has said before another one acts: not every
-// message has an answer, and nothing else keeps two connections in the recorded order. A pong tells
-// that all before its ping was read.
+// takeTurns waits until the server has read one client's message before another client acts. Not every message has
+// a response, and nothing else keeps two connections in the recorded order. A pong proves that everything before
+// its ping was read.
 func (t *trial) takeTurns(ctx context.Context, s *Step) {
-	if !s.acted() {
+	if !s.isRecordedAction() {
 		return
 	}
 	if e := t.unread; e != nil && e.who != s.Who {
@@ -69,21 +69,21 @@ func (t *trial) takeTurns(ctx context.Context, s *Step) {
 		}
 	}
 	if s.kind() == "send" {
-		t.unread = t.ears[s.Who]
+		t.unread = t.trialConns[s.Who]
 	}
 }
 
-// ping takes frames until the pong has come, and reports whether it has.
-func (t *trial) ping(ctx context.Context, e *ear) bool {
-	limited, cancel := context.WithTimeout(ctx, ponging)
+// ping handles incoming frames until the pong arrives, and reports whether it did.
+func (t *trial) ping(ctx context.Context, e *trialConn) bool {
+	limited, cancel := context.WithTimeout(ctx, pongTimeout)
 	defer cancel()
-	if e.c.web.WriteControl(websocket.PingMessage, nil, time.Now().Add(ponging)) != nil {
+	if e.c.web.WriteControl(websocket.PingMessage, nil, time.Now().Add(pongTimeout)) != nil {
 		return false
 	}
 	for !e.over {
 		select {
 		case ev := <-t.inbox:
-			t.take(ctx, ev)
+			t.handleEvent(ctx, ev)
 		case <-e.c.ponged:
 			return true
 		case <-limited.Done():
@@ -93,14 +93,14 @@ func (t *trial) ping(ctx context.Context, e *ear) bool {
 	return false
 }
 
-// describes reports whether a message has a session description in it.
-func describes(v any) bool {
+// containsSDP reports whether a message contains a $sdp value.
+func containsSDP(v any) bool {
 	switch v := v.(type) {
 	case []any:
-		return slices.ContainsFunc(v, describes)
+		return slices.ContainsFunc(v, containsSDP)
 	case map[string]any:
 		for k, x := range v {
-			if k == "$sdp" || describes(x) {
+			if k == "$sdp" || containsSDP(x) {
 				return true
 			}
 		}

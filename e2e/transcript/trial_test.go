@@ -13,8 +13,8 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// reciter is a server that says lines when somebody says anything; "+3s" lets time pass first.
-func reciter(lines ...string) http.Handler {
+// scriptedServer sends the given lines. "?" waits for a client message and "+3s" sleeps.
+func scriptedServer(lines ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		up := websocket.Upgrader{}
 		ws, err := up.Upgrade(w, r, nil)
@@ -53,7 +53,7 @@ const recited = `{"transcript":1,"dialect":"ahoy","title":"t","needs":[]}
 {"who":"a","do":"close"}
 `
 
-// One run names everything that differs, each as what it is.
+// One run reports every difference with the right kind.
 func TestTry(t *testing.T) {
 	const joined = `{"messageType":"JOIN_response","status":200,"reason":"OK","memberID":"7"}`
 	const first, second, third = `{"messageType":"FIRST_indication","n":1}`, `{"messageType":"SECOND_indication","n":2,"member":"7"}`, `{"messageType":"THIRD_indication","n":3}`
@@ -88,13 +88,13 @@ func TestTry(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				w := Handler(reciter(c.says...))
+				w := Handler(scriptedServer(c.says...))
 				o := Options{}
 				if c.more != nil {
 					c.more(&o)
 				}
 				r := Try(t.Context(), s, w, o)
-				if got := told(r); got != c.want || r.Err != nil || len(r.Untried) > 0 {
+				if got := summarize(r); got != c.want || r.Err != nil || len(r.Untried) > 0 {
 					t.Errorf("got %q, want %q; untried %v, %v", got, c.want, r.Untried, r.Err)
 				}
 				if same := c.want == "" || strings.Contains(c.want, "minor"); r.Same() != same || (r.Failure() == nil) != same {
@@ -108,8 +108,8 @@ func TestTry(t *testing.T) {
 	}
 }
 
-// told is what a report says, in short.
-func told(r *Report) string {
+// summarize returns a report's findings in short form.
+func summarize(r *Report) string {
 	var all []string
 	for _, f := range r.Findings {
 		text := fmt.Sprint(f.Line, " ", f.Kind)
@@ -124,7 +124,7 @@ func told(r *Report) string {
 	return strings.Join(all, ", ")
 }
 
-// Where nobody listens there is nothing to tell of a server.
+// An unreachable server gives an error and no findings.
 func TestTryUnreachable(t *testing.T) {
 	s, err := Read(strings.NewReader(recited))
 	if err != nil {
@@ -139,32 +139,32 @@ func TestTryUnreachable(t *testing.T) {
 	}
 }
 
-// A thousand at a time find what one finds.
+// A thousand concurrent runs have the same findings as a single run.
 func TestTryInParallel(t *testing.T) {
 	s, err := Read(strings.NewReader(recited))
 	if err != nil {
 		t.Fatal(err)
 	}
-	synctest.Test(t, func(t *testing.T) { // or a busy machine is taken for a server that is late
-		w := Handler(reciter("?", `{"messageType":"JOIN_response","status":403,"reason":"OK","memberID":"7","x":1}`,
+	synctest.Test(t, func(t *testing.T) { // with real time, a busy host would look like a late server
+		w := Handler(scriptedServer("?", `{"messageType":"JOIN_response","status":403,"reason":"OK","memberID":"7","x":1}`,
 			`{"messageType":"SECOND_indication","n":2,"member":"7"}`, `{"messageType":"FIRST_indication","n":1}`, "?", `{"messageType":"THIRD_indication","n":3}`))
 		defer w.Close()
 		const times = 1000
 		for range 2 {
 			all := make(chan string, times)
 			for range times {
-				go func() { all <- told(Try(t.Context(), s, w, Options{})) }()
+				go func() { all <- summarize(Try(t.Context(), s, w, Options{})) }()
 			}
 			for range times {
 				if got := <-all; got != "4 changed $.status $.x, 6 reordered" {
-					t.Fatalf("one finds %q", got)
+					t.Fatalf("a run reported %q", got)
 				}
 			}
 		}
 	})
 }
 
-// Names in a transcript that was written by hand can be new in each run, too.
+// Freshen makes the names in a handwritten transcript unique to each run.
 func TestFreshen(t *testing.T) {
 	s, err := Read(strings.NewReader(`{"transcript":1,"dialect":"ahoy","title":"t","needs":[]}
 {"who":"a","do":"dial","path":"/"}
@@ -190,17 +190,17 @@ func TestFreshen(t *testing.T) {
 	if got := b.String(); !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s", got)
 	}
-	if a, b := vary("r"), vary("r"); a == b || !strings.HasPrefix(a, "r-") {
+	if a, b := uniqueLike("r"), uniqueLike("r"); a == b || !strings.HasPrefix(a, "r-") {
 		t.Errorf("%q and %q", a, b)
 	}
 	const id = "session-0123abcd-89ab-4def-8123-456789abcdef"
-	if got := vary(id); got == id || len(got) != len(id) || !strings.HasPrefix(got, "session-") {
+	if got := uniqueLike(id); got == id || len(got) != len(id) || !strings.HasPrefix(got, "session-") {
 		t.Errorf("an id like %s is %s", id, got)
 	}
 }
 
-// What one client says without an answer is read before the next one asks, also if it is long on its way.
-func TestTurnsOfARecording(t *testing.T) {
+// A message without a response reaches the server before the next client acts, even with high latency.
+func TestReplayKeepsOrderAcrossClients(t *testing.T) {
 	const recorded = `{"transcript":1,"dialect":"ahoy","title":"t","needs":[]}
 {"who":"a","do":"dial","t":1,"path":"/far"}
 {"who":"b","do":"dial","t":2,"path":"/"}

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// maxFill is the longest text that $fill makes.
+// maxFill is the maximum length in bytes of a $fill string.
 const maxFill = 16 << 20
 
 // decode returns a JSON value whose numbers are json.Number.
@@ -24,7 +24,7 @@ func decode(data []byte) (any, error) {
 		return nil, err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, errors.New("text after the value")
+		return nil, errors.New("unexpected text after the JSON value")
 	}
 	return v, nil
 }
@@ -40,15 +40,14 @@ func encode(v any) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
-// special returns the keys of a matcher: an object that has members, all of
-// which begin with $, and not just $rest.
-func special(v any) (map[string]any, bool) {
+// asMatcher returns v if it is a matcher: a non-empty object whose keys all start with $, other than a lone $rest.
+func asMatcher(v any) (map[string]any, bool) {
 	m, ok := v.(map[string]any)
 	if !ok || len(m) == 0 {
 		return nil, false
 	}
 	for k := range m {
-		if !strings.HasPrefix(k, "$") || strings.HasPrefix(k, "${") { // the latter is a remembered id
+		if !strings.HasPrefix(k, "$") || strings.HasPrefix(k, "${") { // "${" starts a placeholder
 			return nil, false
 		}
 	}
@@ -56,11 +55,11 @@ func special(v any) (map[string]any, bool) {
 	return m, !rest || len(m) > 1
 }
 
-// vars are what a script has remembered.
+// vars holds a script's variables.
 type vars map[string]any
 
-// text replaces every ${x} in a text.
-func (v vars) text(s string) (string, error) {
+// expand replaces every ${x} in a string.
+func (v vars) expand(s string) (string, error) {
 	var b strings.Builder
 	for {
 		at := strings.Index(s, "${")
@@ -77,7 +76,7 @@ func (v vars) text(s string) (string, error) {
 		b.WriteString(s[:at])
 		name, tail, ok := strings.Cut(s[at+2:], "}")
 		if !ok {
-			return "", fmt.Errorf("%q has no end", s[at:])
+			return "", fmt.Errorf("placeholder %q has no closing brace", s[at:])
 		}
 		value, err := v.get(name)
 		if err != nil {
@@ -88,11 +87,10 @@ func (v vars) text(s string) (string, error) {
 	}
 }
 
-var errUnknown = errors.New("nothing was remembered")
+var errUnknown = errors.New("undefined variable")
 
-// get returns what is remembered. A name may say how that is written:
-// "path:room" as part of a path, "base64:user:password" both with a colon between
-// them, as logins have it.
+// get returns a variable's value. A prefix selects an encoding: "path:room" escapes it as a path segment, and
+// "base64:user:password" encodes both values joined by a colon, as logins do.
 func (v vars) get(name string) (any, error) {
 	if value, ok := v[name]; ok {
 		return value, nil
@@ -106,10 +104,10 @@ func (v vars) get(name string) (any, error) {
 		text, err := v.joined(rest)
 		return base64.StdEncoding.EncodeToString([]byte(text)), err
 	}
-	return nil, fmt.Errorf("%w as %q", errUnknown, name)
+	return nil, fmt.Errorf("%w %q", errUnknown, name)
 }
 
-// joined returns the values of several names, and an empty text for an empty name.
+// joined returns the values of colon-separated variables, joined by colons. An empty name gives an empty value.
 func (v vars) joined(names string) (string, error) {
 	if strings.HasPrefix(names, "base64:") {
 		value, err := v.get(names)
@@ -129,7 +127,7 @@ func (v vars) joined(names string) (string, error) {
 	return strings.Join(parts, ":"), nil
 }
 
-// plain returns a value as it stands inside a text.
+// plain formats a value for insertion into a string.
 func plain(v any) string {
 	switch v := v.(type) {
 	case string:
@@ -144,7 +142,7 @@ func plain(v any) string {
 	return string(b)
 }
 
-// A maker makes what a $… in a sent value stands for.
+// A maker generates the value of a $… key in a sent message.
 type maker func(p *player, who string, arg any) (any, error)
 
 func makers() map[string]maker {
@@ -164,7 +162,7 @@ func makers() map[string]maker {
 			b, err := encode(v)
 			return string(b), err
 		},
-		"$sdp": (*player).describe,
+		"$sdp": (*player).makeSDP,
 		"$form": func(p *player, who string, arg any) (any, error) {
 			v, err := p.render(who, arg)
 			fields, _ := v.(map[string]any)
@@ -189,9 +187,9 @@ func fillSize(arg any) (int, error) {
 	return int(size), nil
 }
 
-// render makes what is sent of what the script says.
+// render expands the placeholders and $… keys of a message to send.
 func (p *player) render(who string, v any) (any, error) {
-	if m, ok := special(v); ok && len(m) == 1 {
+	if m, ok := asMatcher(v); ok && len(m) == 1 {
 		for k, arg := range m {
 			if make, ok := makers()[k]; ok {
 				return make(p, who, arg)
@@ -200,7 +198,7 @@ func (p *player) render(who string, v any) (any, error) {
 	}
 	switch v := v.(type) {
 	case string:
-		return p.vars.text(v)
+		return p.vars.expand(v)
 	case []any:
 		out := make([]any, len(v))
 		for i, x := range v {
@@ -218,7 +216,7 @@ func (p *player) render(who string, v any) (any, error) {
 			if err != nil {
 				return nil, err
 			}
-			name, err := p.vars.text(k)
+			name, err := p.vars.expand(k)
 			if err != nil {
 				return nil, err
 			}
@@ -229,10 +227,10 @@ func (p *player) render(who string, v any) (any, error) {
 	return v, nil
 }
 
-// checkSent refuses a matcher in what is sent; objects with unknown $ keys are
-// taken as they are, they may belong to the protocol.
+// checkSent rejects matchers in a message to send. Objects with unknown $ keys are allowed, because they may
+// belong to the protocol.
 func checkSent(v any) error {
-	if m, ok := special(v); ok && len(m) == 1 {
+	if m, ok := asMatcher(v); ok && len(m) == 1 {
 		for k, arg := range m {
 			if ours, err := checkMade(k, arg); ours {
 				return err
@@ -256,8 +254,8 @@ func checkSent(v any) error {
 	return nil
 }
 
-// checkMade checks what is to be made of an object with one $ key. It reports whether the key is
-// one of ours.
+// checkMade validates an object with a single $ key in a message to send. It reports whether the transcript format
+// defines the key.
 func checkMade(k string, arg any) (ours bool, err error) {
 	_, made := makers()[k]
 	switch {

@@ -10,64 +10,59 @@ import (
 	"net/url"
 )
 
-// World is where a script is played. It may be an io.Closer, a Stage, a Coder and
-// a Cluster, too.
+// World is the environment in which a script is played. It may also implement io.Closer, Stage, Coder and Cluster.
 type World interface {
-	// Dial connects to the server; TLS, where there is any, is done.
+	// Dial connects to the server and completes the TLS handshake, if any.
 	Dial(ctx context.Context) (net.Conn, error)
-	// Base is the host that requests name, and what is put before their paths.
+	// Base returns the host that requests name and the prefix of their paths.
 	Base() *url.URL
 }
 
-// Stage is a World with real media behind the names of a script. Scripts that
-// need "media" want one.
+// Stage is a World with a real media client for each client of a script. Scripts that need "media" require one.
 type Stage interface {
 	World
-	// Describe makes a real description for {"$sdp":…} of who; offer is what an
-	// answer answers.
+	// Describe creates real SDP for a {"$sdp":…} value that the client who sends. For an answer, offer is the SDP
+	// to respond to.
 	Describe(ctx context.Context, who string, w Wish, offer string) (string, error)
-	// Answered takes an answer that who has heard.
+	// Answered applies an SDP answer that the client who has received.
 	Answered(ctx context.Context, who, answer string) error
-	// Media plays a media step: it returns when what the step says is so.
+	// Media plays a media step. It returns when the step's condition holds.
 	Media(ctx context.Context, s Step) error
 }
 
-// Settler is a Stage that knows when its media have arrived.
+// Settler is a Stage that can wait for its media to flow.
 type Settler interface {
 	Stage
-	// Settle waits until all connections are up that were negotiated, and the server gets what
-	// they send.
+	// Settle waits until all negotiated peer connections are connected and the server receives their media.
 	Settle(ctx context.Context) error
 }
 
-// Coder is a World whose clients do not write JSON: every "msg" of a script is sent
-// as a binary frame of what Encode makes of it, and a binary frame is what Decode
-// makes of that. So one script tests both encodings of a dialect that has two.
+// Coder is a World whose clients do not use JSON: every "msg" of a script is sent as a binary frame through
+// Encode, and binary frames are read through Decode. One script can thus test both encodings of a dialect.
 type Coder interface {
 	World
 	Encode(who string, msg any) ([]byte, error)
 	Decode(who string, data []byte) (msg any, err error)
 }
 
-// Cluster is a World of several nodes. Scripts that need "nodes" want one.
+// Cluster is a World of several nodes. Scripts that need "nodes" require one.
 type Cluster interface {
 	World
 	// Node plays a node step.
 	Node(ctx context.Context, s Step) error
 }
 
-// Local is a World in memory.
+// Local is an in-memory World.
 type Local struct {
 	listener *listener
 	server   *http.Server
 	served   chan error
 }
 
-// Handler returns a world in memory: the clients of the script reach the handler
-// over connections that never leave the process. Made in a synctest bubble, all
-// its time is virtual. It has to be closed.
+// Handler returns an in-memory world: the script's clients reach the handler over connections that never leave the
+// process. In a synctest bubble it runs on virtual time. The caller must close it.
 func Handler(h http.Handler) *Local {
-	w := &Local{listener: newListener(), server: &http.Server{Handler: h}, served: make(chan error, 1)} //nolint:gosec // the handler's own deadlines are what is tested
+	w := &Local{listener: newListener(), server: &http.Server{Handler: h}, served: make(chan error, 1)} //nolint:gosec // the tests cover the handler's own deadlines
 	go func() { w.served <- w.server.Serve(w.listener) }()
 	return w
 }
@@ -78,8 +73,7 @@ func (w *Local) Dial(ctx context.Context) (net.Conn, error) { return w.listener.
 // Base implements World.
 func (w *Local) Base() *url.URL { return &url.URL{Scheme: "http", Host: "dragoman.test"} }
 
-// Close stops the server. Connections that were taken over by their handlers
-// (WebSockets) end when the player closes its end.
+// Close stops the server. Hijacked connections (WebSockets) end when the player closes its side.
 func (w *Local) Close() error {
 	err := w.server.Close()
 	if served := <-w.served; !errors.Is(served, http.ErrServerClosed) {
@@ -102,8 +96,8 @@ func Remote(address string) (World, error) {
 	return RemoteTLS(address, &tls.Config{MinVersion: tls.VersionTLS12})
 }
 
-// RemoteTLS is Remote with an authority of one's own, a certificate for the client, or an old
-// version of TLS.
+// RemoteTLS is Remote with a custom TLS configuration, for a private CA, a client certificate or an old TLS
+// version.
 func RemoteTLS(address string, config *tls.Config) (World, error) {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -112,7 +106,7 @@ func RemoteTLS(address string, config *tls.Config) (World, error) {
 	ports := map[string]string{"http": "80", "ws": "80", "https": "443", "wss": "443", "tcp": u.Port(), "tls": u.Port()}
 	port := ports[u.Scheme]
 	if port == "" || u.Hostname() == "" {
-		return nil, fmt.Errorf("%q is not the address of a server: want http, https, ws or wss and a host, or tcp or tls with host and port", address)
+		return nil, fmt.Errorf("invalid server address %q: want an http, https, ws or wss URL with a host, or a tcp or tls URL with a host and port", address)
 	}
 	if u.Port() != "" {
 		port = u.Port()

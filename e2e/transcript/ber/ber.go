@@ -1,5 +1,5 @@
-// Package ber lets transcripts say what asn clients write in BER: messages are recorded, and
-// read, like those in JSON.
+// Package ber converts the asn dialect's BER messages to and from their JSON form, so that transcripts can record
+// and match them like JSON messages.
 package ber
 
 import (
@@ -12,17 +12,17 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// maxCalls bounds the calls that are remembered until they are answered.
+// maxCalls bounds the number of stored calls that await a response.
 const maxCalls = 10_000
 
-// Codec translates the frames of one recording or one script. It implements
-// transcript.Codec, and may be used by several connections at a time.
+// Codec translates the frames of one recording or one script. It implements transcript.Codec and is safe for
+// concurrent use by several connections.
 type Codec struct {
 	mu    sync.Mutex
-	calls map[string]rose.Operation // by connection and invokeID: an answer does not say of what type it is
+	calls map[string]rose.Operation // by connection and invokeID, because a response does not identify its type
 }
 
-// New returns a codec that has seen nothing yet.
+// New returns a codec with no pending calls.
 func New() *Codec { return &Codec{calls: map[string]rose.Operation{}} }
 
 // Encode writes a message in BER.
@@ -49,7 +49,7 @@ func (c *Codec) Encode(who string, msg any) ([]byte, error) {
 		m.Invoke.OperationID = new(int64)
 	}
 	argument := rose.Any{}
-	if op, ok := c.invoked(who, m.Invoke); ok && m.Invoke.Argument.Present() {
+	if op, ok := c.trackCall(who, m.Invoke); ok && m.Invoke.Argument.Present() {
 		v := op.Argument()
 		if err := m.Invoke.Argument.Into(v); err != nil {
 			return nil, err
@@ -60,8 +60,8 @@ func (c *Codec) Encode(who string, msg any) ([]byte, error) {
 	return rose.BER.Encode(m), nil
 }
 
-// invoked returns the operation of a call, and remembers it.
-func (c *Codec) invoked(who string, i *rose.Invoke) (rose.Operation, bool) {
+// trackCall returns the operation of a call and stores it for decoding the response.
+func (c *Codec) trackCall(who string, i *rose.Invoke) (rose.Operation, bool) {
 	var id int64
 	var name string
 	if i.OperationID != nil {
@@ -79,8 +79,8 @@ func (c *Codec) invoked(who string, i *rose.Invoke) (rose.Operation, bool) {
 	return op, ok
 }
 
-// answered returns the operation that an answer is to.
-func (c *Codec) answered(who string, id int64) (rose.Operation, bool) {
+// takeCall removes and returns the operation that a response belongs to.
+func (c *Codec) takeCall(who string, id int64) (rose.Operation, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	key := who + " " + fmt.Sprint(id)
@@ -109,15 +109,15 @@ func (c *Codec) Decode(who string, data []byte) (any, error) {
 	var v rose.Value
 	switch {
 	case m.Invoke != nil:
-		op, ok := c.invoked(who, m.Invoke)
+		op, ok := c.trackCall(who, m.Invoke)
 		if !ok {
-			return nil, errors.New("an operation that nobody knows")
+			return nil, errors.New("unknown operation")
 		}
 		in, v = &m.Invoke.Argument, op.Argument()
 	case m.Result != nil:
-		op, ok := c.answered(who, m.Result.InvokeID)
+		op, ok := c.takeCall(who, m.Result.InvokeID)
 		if !ok {
-			return nil, errors.New("an answer to no call")
+			return nil, errors.New("result without a matching call")
 		}
 		in, v = &m.Result.Result.Result, op.Result()
 	case m.Error != nil:

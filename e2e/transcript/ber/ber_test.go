@@ -33,7 +33,7 @@ func vectors(t *testing.T) (all []vector) {
 	return all
 }
 
-// What a codec has read it writes again, byte for byte.
+// Redact overwrites the login in a call of an unknown operation and keeps the length.
 func TestRedact(t *testing.T) {
 	c := ber.New()
 	data, err := c.Encode("a", json.RawMessage(`{"invoke":{"invokeID":1,"operationID":1,"authentication":{"auth":{"method":"Basic","authdata":"c2VzYW1l"}}}}`))
@@ -41,7 +41,7 @@ func TestRedact(t *testing.T) {
 		t.Fatalf("%q, %v", data, err)
 	}
 	if got := c.Redact(data); bytes.Contains(got, []byte("sesame")) || len(got) != len(data) {
-		t.Errorf("the login of an unknown operation stays: %q", got)
+		t.Errorf("the login in an unknown operation was not redacted: %q", got)
 	}
 }
 
@@ -49,7 +49,7 @@ func TestCodec(t *testing.T) {
 	there, back := ber.New(), ber.New()
 	for _, v := range vectors(t) {
 		if v.Kind == "result" {
-			continue // to calls that are not there
+			continue // the vectors have no matching calls
 		}
 		data, err := hex.DecodeString(v.BER)
 		if err != nil {
@@ -66,7 +66,7 @@ func TestCodec(t *testing.T) {
 	}
 }
 
-// A login in BER is recorded as what it says, and its password is not.
+// A BER login is recorded in decoded form, without its password.
 func TestSecretsInBER(t *testing.T) {
 	const password = "hunter2hunter2"
 	login := base64.StdEncoding.EncodeToString([]byte(base64.StdEncoding.EncodeToString([]byte("ann:" + password))))

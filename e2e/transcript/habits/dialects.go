@@ -4,10 +4,10 @@ import "strings"
 
 func ahoy() *Dialect {
 	return &Dialect{
-		members: sorted(map[Sort]string{
+		members: indexByKey(map[Sort]string{
 			Chosen: "conferenceID conferenceName name",
 			Given:  "memberID transactionID",
-			// What others send may come a moment later, and is told then.
+			// These depend on timing: other members' media may start slightly later and is announced then.
 			Passing: "speakerID speaking remainingSeconds ip iceServers members.audio members.video",
 			Secret:  "invitation session",
 		}),
@@ -47,7 +47,7 @@ func ahoy() *Dialect {
 func asn() *Dialect {
 	event := func(name string) any { return object("invoke", object("operationName", name)) }
 	return &Dialect{
-		members: sorted(map[Sort]string{
+		members: indexByKey(map[Sort]string{
 			Chosen:  "u8sConferenceID u8sRoomID u8sDisplayName",
 			Given:   "u8sPartyID u8sPublishID u8sSubscriptionID u8sByPartyID u8sImageID",
 			Passing: "iceServers u8sTargetURL u8sJoinURL stCreated stJoined stValidTo",
@@ -80,7 +80,7 @@ func asn() *Dialect {
 func k3k() *Dialect {
 	message := func(name string) any { return object("namespace", "media", "payload", object("message", name)) }
 	return &Dialect{
-		members: sorted(map[Sort]string{
+		members: indexByKey(map[Sort]string{
 			Chosen: "display_name name",
 			Given: "id source target issuer issued_by room_id poll_id choice_id timer_id participant_id correspondent " +
 				"sip_id breakout_room",
@@ -111,22 +111,22 @@ func k3k() *Dialect {
 	}
 }
 
-// livekit is for the JSON form of its messages, as recordings write them.
+// livekit describes the JSON form of LiveKit's messages, which recordings use.
 func livekit() *Dialect {
-	return &Dialect{omitsBinary: true, members: sorted(map[Sort]string{
+	return &Dialect{omitsBinary: true, members: indexByKey(map[Sort]string{
 		Given:   "sid",
 		Passing: "iceServers sifTrailer",
-		// join_request contains SDP. The others are of egress and ingress, whose URLs contain stream keys.
+		// join_request contains SDP. The other keys belong to egress and ingress, whose URLs contain stream keys.
 		Secret: "join_request url urls accountKey account_key streamKey stream_key signingKey signing_key",
 	})}
 }
 
 func nkmedia() *Dialect {
 	return &Dialect{
-		members: sorted(map[Sort]string{
+		members: indexByKey(map[Sort]string{
 			Chosen:  "conf_id room_id obj_id session_id publisher_id peer_id master_id user user_id",
 			Given:   "msg_id",
-			Passing: "timestamp timestmap remote", //nolint:misspell // documented so
+			Passing: "timestamp timestmap remote", //nolint:misspell // the protocol's documentation spells it this way
 			Secret:  "pass password",
 		}),
 		frame: func(m map[string]any, f *Frame) {
@@ -157,7 +157,7 @@ func nkmedia() *Dialect {
 
 func spreed() *Dialect {
 	return &Dialect{
-		members: sorted(map[Sort]string{
+		members: indexByKey(map[Sort]string{
 			Chosen:  "Name displayName Hello.Id _conference",
 			Given:   "Id From To Conference _token name",
 			Passing: "Turn Stun Version Ua Rev Time ttl A",

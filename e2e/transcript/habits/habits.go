@@ -1,7 +1,6 @@
-// Package habits says what the protocols are like that are recorded and played
-// again: which members of a message are secrets, which are ids, which names a client
-// makes up, what differs from one moment to the next, and which frames wait for the
-// network instead of for each other. It looks at decoded JSON and knows no server.
+// Package habits describes the protocols that are recorded and replayed: which fields are secrets, server-assigned
+// IDs or client-chosen names, which values vary between runs, and which frames have no fixed order. It works on
+// decoded JSON and does not depend on any server.
 package habits
 
 import (
@@ -10,60 +9,57 @@ import (
 	"strings"
 )
 
-// Sort says what a member of a message holds.
+// Sort classifies a field of a message.
 type Sort int
 
-// The sorts of members.
+// The classes of fields.
 const (
-	Plain   Sort = iota // what it says is what counts
-	Secret              // it is never written down
-	Chosen              // a room, a name or an id that a client makes up
-	Given               // an id that the server makes up, however short it is
-	Passing             // an address, a version, a loudness: it says nothing of the protocol
+	Plain   Sort = iota // compared literally
+	Secret              // never written to a transcript
+	Chosen              // a room, name or ID that the client chooses
+	Given               // an ID that the server assigns, however short
+	Passing             // a value that is irrelevant to the protocol, such as an address, version or audio level
 )
 
-// Dialect is what is known of one protocol. The zero Dialect knows what holds
-// for all of them.
+// Dialect describes one protocol. The zero Dialect applies only the rules common to all protocols.
 type Dialect struct {
-	// members are by key, or by the key above and the key: "member.name".
+	// members is indexed by key, or by parent key and key, as in "member.name".
 	members map[string]Sort
 	frame   func(m map[string]any, f *Frame)
-	// quiet tells of a frame that says that somebody has fallen silent, or not any more.
+	// quiet implements Quiet; may be nil.
 	quiet func(m map[string]any) (id string, silent, ok bool)
 	self  func(m map[string]any) string
 	noise []any
 	once  []any
 	heaps []string
-	ranks bool // what clients do depends on whose id sorts above whose
+	ranks bool // client behaviour depends on the sort order of IDs
 	reply *Reply
 
 	omitsBinary bool
 }
 
-// Frame is what a message is, apart from what it says.
+// Frame classifies a message independently of its content.
 type Frame struct {
-	// Kind is the type of the message. A frame that differs is compared with those
-	// of its kind.
+	// Kind is the message type. A frame that does not match exactly is compared with steps of the same kind.
 	Kind string
-	// Name is what people call it.
+	// Name is the name used in reports.
 	Name string
-	// Line names what it belongs to. Frames of one line have an order; those of
-	// several lines come as they are ready.
+	// Line identifies the sequence that the frame belongs to. Frames of one line are ordered; frames of different
+	// lines may interleave.
 	Line string
-	// State names of whom it tells all there is to tell: the next such frame makes up for one
-	// that did not come. Empty: it is a message, and has to come.
+	// State names the entity whose complete state the frame carries, so the next such frame supersedes a missing
+	// one. If State is empty, the frame is required.
 	State string
 }
 
-// Reply is what every client answers to what it is asked, without a person who
-// wants it.
+// Reply is a response that every client sends automatically.
 type Reply struct {
-	To  any    // the pattern of what the server asks
-	Key string // the member by which question and answer find each other
-	Msg any    // what is sent
+	To  any    // pattern of the server's request
+	Key string // field that correlates request and response
+	Msg any    // the response to send
 }
 
-// Of returns the habits of a dialect.
+// Of returns the description of the named dialect.
 func Of(name string) *Dialect {
 	switch name {
 	case "ahoy":
@@ -89,8 +85,7 @@ func Names() []string { return []string{"ahoy", "asn", "k3k", "livekit", "nkmedi
 // because it is likely to contain credentials.
 func (d *Dialect) OmitsBinary() bool { return d.omitsBinary }
 
-// Member returns the sort of a member. The path is its key and the keys above it, the
-// outermost first.
+// Member returns the class of a field. The path lists the keys that lead to the field, outermost first.
 func (d *Dialect) Member(path ...string) Sort {
 	if len(path) == 0 {
 		return Plain
@@ -113,10 +108,9 @@ func (d *Dialect) Member(path ...string) Sort {
 	return Plain
 }
 
-// IsSecret reports whether what stands under a key, in whatever protocol, is not to be
-// written down.
+// IsSecret reports whether the value of a key is a secret in any protocol.
 func IsSecret(key string) bool {
-	k := letters(key)
+	k := normalizeKey(key)
 	switch k {
 	case "pin", "sid", "nonce", "jwt", "ticket", "pass", "passwd", "pwd", "passphrase", "auth", "cookie",
 		"resumption", "useridcombo", "otp", "signature", "t":
@@ -132,8 +126,8 @@ func IsSecret(key string) bool {
 	return strings.HasSuffix(k, "pass") || strings.HasSuffix(k, "pwd")
 }
 
-// letters returns the letters and digits of a key, in lower case.
-func letters(key string) string {
+// normalizeKey returns a key in lower case and without separators.
+func normalizeKey(key string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '-' || r == '_' || r == '.' || r == ' ' {
 			return -1
@@ -142,7 +136,7 @@ func letters(key string) string {
 	}, strings.ToLower(key))
 }
 
-// Frame returns what a message is.
+// Frame classifies a message.
 func (d *Dialect) Frame(v any) (f Frame) {
 	m, ok := v.(map[string]any)
 	if !ok {
@@ -163,7 +157,7 @@ func (d *Dialect) Frame(v any) (f Frame) {
 	return f
 }
 
-// keys returns the names of the members, in order.
+// keys returns the sorted keys of an object, without matcher keys.
 func keys(m map[string]any) []string {
 	all := make([]string, 0, len(m))
 	for k := range m {
@@ -175,8 +169,8 @@ func keys(m map[string]any) []string {
 	return all
 }
 
-// Quiet reports whether a message says that somebody has fallen silent, or makes
-// himself heard again: then the client has done so without a word.
+// Quiet reports whether a message announces that a participant's audio went silent or resumed. This means that the
+// client muted or unmuted without signalling it.
 func (d *Dialect) Quiet(v any) (id string, silent, ok bool) {
 	m, isObject := v.(map[string]any)
 	if d.quiet == nil || !isObject {
@@ -185,7 +179,7 @@ func (d *Dialect) Quiet(v any) (id string, silent, ok bool) {
 	return d.quiet(m)
 }
 
-// Self returns the id that a message tells its reader to have, "" if it tells none.
+// Self returns the ID that a message assigns to its recipient, or "".
 func (d *Dialect) Self(v any) string {
 	m, ok := v.(map[string]any)
 	if d.self == nil || !ok {
@@ -194,32 +188,30 @@ func (d *Dialect) Self(v any) string {
 	return d.self(m)
 }
 
-// Noise returns patterns of frames that come, or do not, as the network and the
-// microphones please.
+// Noise returns patterns of frames that may or may not arrive, depending on the network and on audio activity.
 func (d *Dialect) Noise() []any { return d.noise }
 
-// Once returns patterns of frames that have to come, at some time; how often is up to the
-// network.
+// Once returns patterns of frames that must arrive at least once, at any time.
 func (d *Dialect) Once() []any { return d.once }
 
-// Ground returns the patterns of all frames that come by themselves.
+// Ground returns the patterns of Noise and Once together.
 func (d *Dialect) Ground() []any { return slices.Concat(d.noise, d.once) }
 
-// Heap reports whether what stands under a key is a list without an order.
+// Heap reports whether the value of a key is an unordered list.
 func (d *Dialect) Heap(key string) bool { return slices.Contains(d.heaps, key) }
 
-// Ranks reports whether it matters whose id sorts above whose.
+// Ranks reports whether client behaviour depends on the sort order of IDs.
 func (d *Dialect) Ranks() bool { return d.ranks }
 
-// Reply returns what clients answer by themselves, nil if there is no such thing.
+// Reply returns the dialect's automatic client response, or nil if it has none.
 func (d *Dialect) Reply() *Reply { return d.reply }
 
-// Answers reports whether a client says something only because it was asked.
+// Answers reports whether a client's message is an automatic response.
 func (d *Dialect) Answers(m map[string]any) bool {
 	return d.reply != nil && m["result"] != nil && m["cmd"] == nil
 }
 
-// Refuses reports whether a message says that something was not done.
+// Refuses reports whether a message is an error response.
 func Refuses(v any) bool {
 	m, ok := v.(map[string]any)
 	if !ok {
@@ -245,7 +237,7 @@ func Refuses(v any) bool {
 	return m["result"] == "error" || m["message"] == "error" || m["Type"] == "Error"
 }
 
-// at returns the text that stands at a place in a message, "" if there is none.
+// at returns the string or number at a path in a message, or "".
 func at(m map[string]any, path ...string) string {
 	for i, k := range path {
 		switch v := m[k].(type) {
@@ -265,8 +257,8 @@ func at(m map[string]any, path ...string) string {
 	return ""
 }
 
-// sorted makes a table of members.
-func sorted(lists map[Sort]string) map[string]Sort {
+// indexByKey builds Dialect.members from space-separated lists of keys.
+func indexByKey(lists map[Sort]string) map[string]Sort {
 	all := map[string]Sort{}
 	for s, list := range lists {
 		for _, k := range strings.Fields(list) {
@@ -276,11 +268,11 @@ func sorted(lists map[Sort]string) map[string]Sort {
 	return all
 }
 
-// object is a pattern of which the rest does not matter.
+// object builds a pattern from key-value pairs. It allows additional fields.
 func object(members ...any) map[string]any {
 	o := map[string]any{"$rest": true}
 	for i := 0; i < len(members); i += 2 {
-		o[members[i].(string)] = members[i+1] //nolint:forcetypeassert // they are written here
+		o[members[i].(string)] = members[i+1] //nolint:forcetypeassert // all callers are in this package
 	}
 	return o
 }

@@ -58,7 +58,7 @@ func value(t *testing.T, text string) any {
 	return v
 }
 
-// What answers a call is compared with what was to answer it, whether it is a result or an error.
+// A result and an error for the same call have the same kind, so they are compared with each other.
 func TestFrame(t *testing.T) {
 	for _, c := range []struct{ dialect, a, b string }{
 		{"asn", `{"result":{"invokeID":3}}`, `{"error":{"invokedID":3}}`},
@@ -76,7 +76,7 @@ func TestFrame(t *testing.T) {
 	}
 	for _, d := range append(dialects, "another") {
 		for _, text := range []string{`{}`, `[]`, `7`, `null`, `{"Data":1,"payload":[],"invoke":"x","cmd":{}}`} {
-			Of(d).Frame(value(t, text)) // whatever old servers say
+			Of(d).Frame(value(t, text)) // must not panic on malformed messages
 		}
 	}
 }

@@ -11,17 +11,17 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// Accepted is a difference that somebody does not mind, and why. An empty member means any.
+// Accepted describes a difference that the user accepts, and the reason. An empty field matches anything.
 type Accepted struct {
 	Dialect string          `json:"dialect,omitempty"`
 	Kind    transcript.Kind `json:"kind,omitempty"`
-	Frame   string          `json:"frame,omitempty"` // * stands for anything
-	Path    string          `json:"path,omitempty"`  // of the member; * stands for anything
+	Frame   string          `json:"frame,omitempty"` // * is a wildcard
+	Path    string          `json:"path,omitempty"`  // path of the field; * is a wildcard
 	Reason  string          `json:"reason"`
 	used    bool
 }
 
-// ReadAccepted reads a file of accepted differences: one JSON object after another.
+// ReadAccepted reads accepted differences from a sequence of JSON objects.
 func ReadAccepted(r io.Reader) ([]Accepted, error) {
 	d := json.NewDecoder(r)
 	d.DisallowUnknownFields()
@@ -33,7 +33,7 @@ func ReadAccepted(r io.Reader) ([]Accepted, error) {
 			return all, nil
 		}
 		if err == nil && strings.TrimSpace(a.Reason) == "" {
-			err = errors.New("it has no reason")
+			err = errors.New(`"reason" is required`)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("accepted difference %d: %w", len(all)+1, err)
@@ -42,8 +42,8 @@ func ReadAccepted(r io.Reader) ([]Accepted, error) {
 	}
 }
 
-// Accept marks the findings that somebody does not mind. One that differs in several
-// members is accepted when all of them are.
+// Accept marks the findings that match an accepted difference. A finding with several differing fields is accepted
+// only if all of them are.
 func Accept(all []Accepted, r *transcript.Report) {
 	for i := range r.Findings {
 		f := &r.Findings[i]
@@ -51,7 +51,7 @@ func Accept(all []Accepted, r *transcript.Report) {
 			continue
 		}
 		if len(f.Differences) == 0 {
-			f.Accepted = reason(all, r.Script.Dialect, f, f.Kind, "")
+			f.Accepted = acceptedReason(all, r.Script.Dialect, f, f.Kind, "")
 			continue
 		}
 		var why []string
@@ -59,7 +59,7 @@ func Accept(all []Accepted, r *transcript.Report) {
 			if d.Kind == transcript.Additional {
 				continue
 			}
-			w := reason(all, r.Script.Dialect, f, d.Kind, d.Path)
+			w := acceptedReason(all, r.Script.Dialect, f, d.Kind, d.Path)
 			if w == "" {
 				why = nil
 				break
@@ -72,10 +72,10 @@ func Accept(all []Accepted, r *transcript.Report) {
 	}
 }
 
-func reason(all []Accepted, dialect string, f *transcript.Finding, kind transcript.Kind, at string) string {
+func acceptedReason(all []Accepted, dialect string, f *transcript.Finding, kind transcript.Kind, at string) string {
 	for i := range all {
 		a := &all[i]
-		if (a.Dialect == "" || a.Dialect == dialect) && (a.Kind == "" || a.Kind == kind) && like(a.Frame, f.Frame) && like(a.Path, at) {
+		if (a.Dialect == "" || a.Dialect == dialect) && (a.Kind == "" || a.Kind == kind) && matchWildcard(a.Frame, f.Frame) && matchWildcard(a.Path, at) {
 			a.used = true
 			return a.Reason
 		}
@@ -83,8 +83,8 @@ func reason(all []Accepted, dialect string, f *transcript.Finding, kind transcri
 	return ""
 }
 
-// like compares with a pattern in which * stands for anything.
-func like(pattern, text string) bool {
+// matchWildcard matches text against a pattern in which * is a wildcard.
+func matchWildcard(pattern, text string) bool {
 	if pattern == "" || pattern == text {
 		return true
 	}
@@ -93,8 +93,8 @@ func like(pattern, text string) bool {
 	return err == nil && ok
 }
 
-// Unused returns the accepted differences that were nowhere found: servers do not differ
-// there any more, or nobody has looked.
+// Unused returns the accepted differences that matched no finding, because the servers no longer differ there or
+// no transcript covers the case.
 func Unused(all []Accepted) (left []Accepted) {
 	for _, a := range all {
 		if !a.used {

@@ -1,4 +1,4 @@
-// Package report tells people and machines how servers differ from transcripts.
+// Package report formats the differences between servers and transcripts as text, JSON or JUnit XML.
 package report
 
 import (
@@ -13,13 +13,13 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// Result is one transcript that was tried.
+// Result is the outcome of one transcript.
 type Result struct {
 	Name string
 	*transcript.Report
 }
 
-// result is a Result as JSON has it.
+// result is the JSON form of a Result.
 type result struct {
 	Name     string               `json:"transcript"`
 	Dialect  string               `json:"dialect"`
@@ -84,8 +84,7 @@ type (
 	}
 )
 
-// JUnit writes the results for machines that know the tests of Java: a suite for each
-// dialect, a case for each transcript.
+// JUnit writes the results as JUnit XML, with a test suite for each dialect and a test case for each transcript.
 func JUnit(w io.Writer, all []Result) error {
 	out := suites{Tests: len(all)}
 	for _, r := range all {
@@ -137,7 +136,7 @@ func JUnit(w io.Writer, all []Result) error {
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) }
 
-// summary counts the findings: "2 changed, 1 missing; besides 3 additional".
+// summary counts the findings: "2 changed, 1 missing; minor: 3 additional".
 func summary(all []transcript.Finding) string {
 	counted := func(counts bool) string {
 		var parts []string
@@ -162,7 +161,7 @@ func summary(all []transcript.Finding) string {
 		}
 	}
 	if more != "" {
-		text = strings.TrimPrefix(text+"; besides "+more, "; ")
+		text = strings.TrimPrefix(text+"; minor: "+more, "; ")
 	}
 	if accepted > 0 {
 		text = strings.TrimPrefix(fmt.Sprintf("%s; %d accepted", text, accepted), "; ")

@@ -34,9 +34,9 @@ func TestText(t *testing.T) {
 		}
 	}
 	for _, want := range []string{
-		"as said  same.jsonl (1s)\n", "differs  differs.jsonl (0s): 1 changed, 1 missing; besides 1 additional\n", "  line 4  a JOIN_response\n",
-		"      transcript  200\n      server      403\n", "nothing within 15s", "2 steps could not be tried after that, from line 9 on", "--secrets): password1",
-		"it was not played to its end: no more time",
+		"matches  same.jsonl (1s)\n", "differs  differs.jsonl (0s): 1 changed, 1 missing; minor: 1 additional\n", "  line 4  a JOIN_response\n",
+		"      transcript  200\n      server      403\n", "nothing within 15s", "2 steps skipped because of earlier differences, starting at line 9", "--secrets): password1",
+		"replay aborted: no more time",
 	} {
 		if !strings.Contains(plain.String(), want) {
 			t.Errorf("no %q in\n%s", want, plain.String())
@@ -47,7 +47,7 @@ func TestText(t *testing.T) {
 	}
 }
 
-func TestMachines(t *testing.T) {
+func TestJUnitAndJSON(t *testing.T) {
 	var b strings.Builder
 	if err := JUnit(&b, found()); err != nil {
 		t.Fatal(err)
@@ -83,20 +83,20 @@ func TestAccept(t *testing.T) {
 	r = found()[1]
 	Accept(all[:1], r.Report)
 	if r.Findings[0].Accepted != "" {
-		t.Error("one of two members is accepted, and with it both")
+		t.Error("a finding was accepted although only one of its two fields is")
 	}
 	for _, bad := range []string{`{"path":"x"}`, `{"reason":" "}`, `{"why":"x"}`, `{`} {
 		if _, err := ReadAccepted(strings.NewReader(bad)); err == nil {
-			t.Errorf("%s was read", bad)
+			t.Errorf("invalid input %s was accepted", bad)
 		}
 	}
 }
 
-// Only where two servers part is a difference.
+// Compare reports only the differences between the two servers.
 func TestCompare(t *testing.T) {
 	old, new := found()[1].Report, found()[1].Report
 	if r := Compare(old, new); len(r.Findings) != 0 || !r.Same() {
-		t.Errorf("two that do the same part: %+v", r.Findings)
+		t.Errorf("identical servers differ: %+v", r.Findings)
 	}
 	new.Findings[0].Differences[0].Got = "404"
 	r := Compare(old, new)

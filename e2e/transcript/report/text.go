@@ -10,17 +10,17 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// Text is how results are written for people.
+// Text formats results for human readers.
 type Text struct {
 	Colour bool
-	Width  int // of the terminal; 0: lines are as long as they have to be
-	// Clean spells out what a terminal would obey; nil where no terminal reads it.
+	Width  int // terminal width; 0 means unlimited
+	// Clean escapes terminal control characters; nil if the output is not a terminal.
 	Clean func(string) string
-	// Sides are what the two sides of a difference are called; default "transcript" and "server".
+	// Sides labels the two sides of a difference. The default is "transcript" and "server".
 	Sides [2]string
 }
 
-// colours of the kinds, as terminals know them.
+// colours holds the ANSI colour code of each kind.
 var colours = map[transcript.Kind]string{
 	transcript.Changed: "31", transcript.Absent: "31", transcript.Reordered: "33", transcript.Late: "33", transcript.Additional: "36",
 }
@@ -39,10 +39,10 @@ func (t Text) clean(s string) string {
 	return t.Clean(s)
 }
 
-// Write writes one result: a line, and what was found below it.
+// Write writes one result: a status line, followed by the findings.
 func (t Text) Write(w io.Writer, r Result) error {
 	var b strings.Builder
-	head, colour := "as said", "32"
+	head, colour := "matches", "32"
 	if !r.Same() {
 		head, colour = "differs", "31"
 	}
@@ -52,7 +52,7 @@ func (t Text) Write(w io.Writer, r Result) error {
 	}
 	b.WriteString("\n")
 	if r.Err != nil {
-		fmt.Fprintf(&b, "  it was not played to its end: %s\n", t.clean(r.Err.Error()))
+		fmt.Fprintf(&b, "  replay aborted: %s\n", t.clean(r.Err.Error()))
 	}
 	t.findings(&b, r.Report)
 	_, err := io.WriteString(w, b.String())
@@ -64,10 +64,10 @@ func (t Text) findings(b *strings.Builder, r *transcript.Report) {
 		t.finding(b, &r.Findings[i])
 	}
 	if n := len(r.Untried); n > 0 {
-		fmt.Fprintf(b, "  %d steps could not be tried after that, from line %d on\n", n, r.Untried[0])
+		fmt.Fprintf(b, "  %d steps skipped because of earlier differences, starting at line %d\n", n, r.Untried[0])
 	}
 	if len(r.Unset) > 0 && !r.Same() {
-		fmt.Fprintf(b, "  these secrets had no value (--secrets): %s\n", strings.Join(r.Unset, ", "))
+		fmt.Fprintf(b, "  no value was given for these secrets (use --secrets): %s\n", strings.Join(r.Unset, ", "))
 	}
 }
 
@@ -93,7 +93,7 @@ func (t Text) finding(b *strings.Builder, f *transcript.Finding) {
 	}
 }
 
-// line writes what was wanted and what came, side by side where there is room.
+// line writes the expected and the received value, side by side if they fit.
 func (t Text) line(b *strings.Builder, kind transcript.Kind, counts bool, path, want, got string) {
 	want, got, path = t.clean(want), t.clean(got), t.clean(path)
 	colour := colours[kind]

@@ -26,22 +26,22 @@ type conn struct {
 	remote  netip.Addr
 	request *http.Request // nil for plain TCP
 
-	mu       sync.Mutex // taken before hub.mu and tap.mu
-	seats    map[*bridge.Session]seat
-	rooms    map[bridge.RoomID]int // number of seats in each
-	last     seat                  // for the list of failures
-	notFound string                // a refusal that counts if no join succeeds after it
-	history  history
-	over     bool
+	mu          sync.Mutex // taken before hub.mu and tap.mu
+	memberships map[*bridge.Session]membership
+	rooms       map[bridge.RoomID]int // number of memberships per room
+	last        membership            // the latest membership, for the list of failures
+	notFound    string                // a NotFound refusal; reported unless a later join succeeds
+	history     history
+	over        bool
 }
 
-type seat struct {
+type membership struct {
 	room     bridge.RoomID
 	id, name string
 }
 
 func (o observer) Connected(from *dialects.Conn) dialects.ConnObserver {
-	c := &conn{observer: o, id: from.ID, remote: from.Remote, seats: map[*bridge.Session]seat{}, rooms: map[bridge.RoomID]int{}}
+	c := &conn{observer: o, id: from.ID, remote: from.Remote, memberships: map[*bridge.Session]membership{}, rooms: map[bridge.RoomID]int{}}
 	if from.Request != nil {
 		if c.request, _ = from.Request.Context().Value(headKey{}).(*http.Request); c.request == nil {
 			c.request = head(from.Request)
@@ -68,13 +68,13 @@ func (c *conn) emit(e event) {
 	}
 	taps := *c.hub.running.Load()
 	if len(taps) > 0 {
-		e.frame.Data = bytes.Clone(e.frame.Data) // the connection goes on using it
+		e.frame.Data = bytes.Clone(e.frame.Data) // the connection reuses the buffer
 	}
 	for _, t := range taps {
 		switch {
 		case !t.selects(c.dialect, c):
 		case c.rooms[bridge.RoomID(t.of.Room)] > 0:
-			t.push(event{kind: joining, conn: c, at: e.at}) // it may have joined before the tap began
+			t.push(event{kind: joining, conn: c, at: e.at}) // the client may have joined before the tap started
 			t.push(e)
 		case t.of.Room == "" || len(c.rooms) == 0 || e.kind == closed:
 			t.push(e)
@@ -94,10 +94,10 @@ func (c *conn) JoinFailed(req bridge.JoinRequest, err error) {
 	reason := "join refused: " + bridge.MessageOf(err)
 	switch {
 	case req.Room.Internal():
-	case bridge.CodeOf(err) == bridge.NotFound: // many clients try first, and then create the room
+	case bridge.CodeOf(err) == bridge.NotFound: // many clients try to join first and then create the room
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.last, c.notFound = seat{room: req.Room, name: req.Name}, reason
+		c.last, c.notFound = membership{room: req.Room, name: req.Name}, reason
 	default:
 		c.hub.Failed(c.dialect, c.remote, req.Name, req.Room, reason)
 	}
@@ -108,8 +108,8 @@ func (c *conn) Session(s *bridge.Session, attached bool) {
 	defer c.mu.Unlock()
 	c.release(s)
 	if attached && !s.At.Room.ID.Internal() {
-		c.last, c.notFound = seat{s.At.Room.ID, s.At.Self.ID.String(), s.At.Self.Name}, ""
-		c.seats[s] = c.last
+		c.last, c.notFound = membership{s.At.Room.ID, s.At.Self.ID.String(), s.At.Self.Name}, ""
+		c.memberships[s] = c.last
 		c.rooms[c.last.room]++
 		c.hub.mu.Lock()
 		c.hub.participants[c.last.id] = c
@@ -122,24 +122,24 @@ func (c *conn) Session(s *bridge.Session, attached bool) {
 	}
 }
 
-// release forgets a seat. c.mu is held.
+// release removes a membership. c.mu must be held.
 func (c *conn) release(s *bridge.Session) {
-	was, ok := c.seats[s]
+	was, ok := c.memberships[s]
 	if !ok {
 		return
 	}
-	delete(c.seats, s)
+	delete(c.memberships, s)
 	if c.rooms[was.room]--; c.rooms[was.room] == 0 {
 		delete(c.rooms, was.room)
 	}
-	for _, other := range c.seats {
+	for _, other := range c.memberships {
 		if other.id == was.id { // some dialects use one id in all rooms
 			return
 		}
 	}
 	c.hub.mu.Lock()
 	defer c.hub.mu.Unlock()
-	if c.hub.participants[was.id] == c { // or a new connection has resumed the seat
+	if c.hub.participants[was.id] == c { // otherwise a new connection has resumed the session
 		delete(c.hub.participants, was.id)
 	}
 }
@@ -148,7 +148,7 @@ func (c *conn) Closed(e dialects.Ending) {
 	c.emit(event{kind: closed, ending: e})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for s := range c.seats {
+	for s := range c.memberships {
 		c.release(s)
 	}
 	if c.notFound != "" {
@@ -159,7 +159,7 @@ func (c *conn) Closed(e dialects.Ending) {
 	}
 }
 
-// watch starts a live view with the history of the connection.
+// watch starts a live view that begins with the connection's history.
 func (c *conn) watch(t *tap) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -170,7 +170,7 @@ func (c *conn) watch(t *tap) error {
 	for _, e := range c.history.events(c) {
 		t.push(e)
 	}
-	t.push(event{kind: resumed, conn: c, at: time.Now()}) // so that the view of a quiet client opens at once
+	t.push(event{kind: resumed, conn: c, at: time.Now()}) // opens the view immediately even if the client is idle
 	c.hub.mu.Lock()
 	defer c.hub.mu.Unlock()
 	return c.hub.add(t)

@@ -10,12 +10,12 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// keptFailures is how many of the latest failures the dashboard lists.
+// keptFailures is the number of recent failures that the dashboard lists.
 const keptFailures = 50
 
-// Failed adds a client that was refused or lost to the list. Name and room may be empty.
+// Failed adds a refused or lost connection to the list of failures. name and room may be empty.
 func (h *Hub) Failed(dialect string, remote netip.Addr, name string, room bridge.RoomID, reason string) {
-	short := func(s string) string { return fmt.Sprintf("%.200s", s) } // clients choose these texts
+	short := func(s string) string { return fmt.Sprintf("%.200s", s) } // clients control these strings
 	f := admin.FailedConnection{At: time.Now(), Dialect: dialect, Name: short(name), Reason: short(reason)}
 	if remote.IsValid() {
 		f.Remote = remote.String()

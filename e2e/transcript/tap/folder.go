@@ -20,15 +20,15 @@ import (
 )
 
 var (
-	errFileSize  = errors.New("the transcript has reached recording.file_size")
-	errTotalSize = errors.New("the folder has reached recording.total_size: delete transcripts, or raise it")
+	errFileSize  = errors.New("the transcript has reached its size limit, recording.file_size")
+	errTotalSize = errors.New("the recording directory has reached recording.total_size; delete transcripts or raise the limit")
 
-	// fileName matches the names that create gives. The API reaches no other file.
+	// fileName matches the names that create generates. The API cannot access other files.
 	fileName  = regexp.MustCompile(`^\d{8}-\d{6}-[\w-]+\.jsonl$`)
 	notInName = regexp.MustCompile(`\W+`)
 )
 
-// folder is recording.dir.
+// folder manages the directory recording.dir.
 type folder struct {
 	cfg Config
 
@@ -41,10 +41,10 @@ func dirError(err error) error {
 	return &bridge.Error{Code: bridge.Unavailable, Msg: "recording.dir: " + err.Error(), Err: err}
 }
 
-// prepare makes the folder and measures what is in it.
+// prepare creates the directory and measures its transcripts.
 func (d *folder) prepare() error {
 	if d.cfg.Dir == "" {
-		return bridge.Errorf(bridge.NotSupported, "there is no folder for recordings: set recording.dir")
+		return bridge.Errorf(bridge.NotSupported, "recording is not enabled: set recording.dir")
 	}
 	if err := os.MkdirAll(d.cfg.Dir, 0o700); err != nil {
 		return dirError(err)
@@ -54,7 +54,7 @@ func (d *folder) prepare() error {
 	return d.measure()
 }
 
-// measure sets used. d.mu is held.
+// measure updates used. d.mu must be held.
 func (d *folder) measure() error {
 	files, err := d.list()
 	d.used = 0
@@ -85,10 +85,10 @@ func (d *folder) stat(name string) (fs.FileInfo, error) {
 			return info, nil
 		}
 	}
-	return nil, bridge.Errorf(bridge.NotFound, "there is no such transcript in recording.dir")
+	return nil, bridge.Errorf(bridge.NotFound, "transcript not found in recording.dir")
 }
 
-// open returns the lines that a transcript has at this moment.
+// open returns a reader for the lines that a transcript contains now.
 func (d *folder) open(name string) (io.ReadCloser, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -113,7 +113,7 @@ func (d *folder) remove(name string) error {
 		return err
 	}
 	if d.writing[name] {
-		return bridge.Errorf(bridge.Exists, "the transcript is being written: stop its recording first")
+		return bridge.Errorf(bridge.Exists, "cannot delete the transcript while it is being written; stop its recording first")
 	}
 	if err := os.Remove(filepath.Join(d.cfg.Dir, name)); err != nil {
 		return dirError(err)
@@ -121,7 +121,7 @@ func (d *folder) remove(name string) error {
 	return d.measure()
 }
 
-// create makes a file like 20260131-120000-ahoy-team-x7kq2m.jsonl.
+// create creates a file with a name like 20260131-120000-ahoy-team-x7kq2m.jsonl.
 func (d *folder) create(dialect, room string) (output, error) {
 	about := strings.Trim(notInName.ReplaceAllString(dialect+"-"+room, "-"), "-")
 	name := fmt.Sprintf("%s-%.48s-%.6s.jsonl", time.Now().UTC().Format("20060102-150405"), about, strings.ToLower(rand.Text()))
@@ -135,7 +135,7 @@ func (d *folder) create(dialect, room string) (output, error) {
 	return &file{output: f, folder: d, name: name}, nil
 }
 
-// file takes whole lines or none, so that it stays a transcript when a limit is reached.
+// file writes a whole line or nothing, so that it is still a valid transcript when a limit is reached.
 type file struct {
 	output
 	folder *folder
@@ -154,7 +154,7 @@ func (f *file) Write(line []byte) (int, error) {
 	case d.used+n > d.cfg.TotalSize:
 		return 0, errTotalSize
 	case f.lines > transcript.MaxSteps:
-		return 0, fmt.Errorf("the transcript has %d steps, which is all that can be replayed", transcript.MaxSteps)
+		return 0, fmt.Errorf("the transcript has reached the limit of %d steps that can be replayed", transcript.MaxSteps)
 	}
 	if _, err := f.output.Write(line); err != nil {
 		return 0, errors.Join(dirError(err), f.Truncate(f.size))
@@ -169,7 +169,7 @@ func (f *file) Close() error {
 	defer d.mu.Unlock()
 	delete(d.writing, f.name)
 	err := f.output.Close()
-	if f.size == 0 { // not even the header had room
+	if f.size == 0 { // not even the header fitted
 		err = errors.Join(err, os.Remove(filepath.Join(d.cfg.Dir, f.name)))
 	}
 	return err

@@ -7,12 +7,12 @@ import (
 	"dragoman/dialects"
 )
 
-// history is the latest events of a connection, up to a size. Every connection has one, and most
-// frames are told to a whole room, so equal ones are kept once.
+// history holds the latest events of a connection, up to a size limit. Every connection has one and most frames
+// are broadcast to a whole room, so equal frames are interned.
 type history struct {
-	dialed time.Time // zero: that event is forgotten
+	dialed time.Time // zero once the dial event has been evicted
 	frames []pastFrame
-	size   int // as the events have it
+	size   int // sum of event.size
 }
 
 type pastFrame struct {
@@ -22,7 +22,7 @@ type pastFrame struct {
 	binary bool
 }
 
-// add takes an event of the kinds dialed and framed.
+// add stores an event of kind dialed or framed.
 func (h *history) add(e event, limit int) {
 	if h.size += e.size(); e.kind == dialed {
 		h.dialed = e.at
@@ -40,7 +40,7 @@ func (h *history) add(e event, limit int) {
 	}
 }
 
-// events returns what is kept of a connection, oldest first.
+// events returns the stored events, oldest first.
 func (h *history) events(c *conn) (all []event) {
 	if !h.dialed.IsZero() {
 		all = append(all, event{kind: dialed, conn: c, at: h.dialed})

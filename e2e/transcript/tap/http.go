@@ -17,11 +17,11 @@ import (
 	"dragoman/dialects"
 )
 
-// maxBody is the largest body that is recorded, in bytes. Of a larger one nothing is: secrets
-// cannot be found reliably in half a document.
+// maxBody is the largest body that is recorded, in bytes. A larger body is omitted entirely, because secrets
+// cannot be found reliably in a truncated document.
 const maxBody = 1 << 20
 
-// exchange is an HTTP request with its answer.
+// exchange is an HTTP request with its response.
 type exchange struct {
 	dialect      string
 	remote       netip.Addr
@@ -30,12 +30,12 @@ type exchange struct {
 	body, answer []byte
 }
 
-// head returns what a transcript needs of a request, without its context and connection.
+// head copies the parts of a request that a transcript needs, without its context and connection.
 func head(r *http.Request) *http.Request {
 	return &http.Request{Method: r.Method, URL: r.URL, RequestURI: r.RequestURI, Host: r.Host, Header: r.Header.Clone()}
 }
 
-// headKey finds the head of a request as it came: dialects change headers before they upgrade.
+// headKey is the context key of the original request head. Dialects change headers before they upgrade.
 type headKey struct{}
 
 func (o observer) Handler(next http.Handler) http.Handler {
@@ -73,15 +73,15 @@ func (o observer) Handler(next http.Handler) http.Handler {
 	})
 }
 
-// refusal says why a WebSocket handshake has failed.
+// refusal returns the reason why a WebSocket handshake failed.
 func (x *exchange) refusal() string {
 	if !websocket.IsWebSocketUpgrade(x.request) {
-		return "WebSocket handshake without Upgrade: have the proxy pass on the headers Upgrade and Connection"
+		return "WebSocket handshake without Upgrade: configure the reverse proxy to forward the Upgrade and Connection headers"
 	}
 	return fmt.Sprintf("WebSocket refused: %d %s", x.response.StatusCode, http.StatusText(x.response.StatusCode))
 }
 
-// capture keeps a body of up to maxBody.
+// capture stores a body of up to maxBody bytes.
 type capture struct {
 	data []byte
 	seen int
@@ -96,7 +96,7 @@ func (c *capture) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// response keeps what a handler answers.
+// response captures the status and body that a handler writes.
 type response struct {
 	http.ResponseWriter
 	status   int

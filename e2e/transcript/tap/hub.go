@@ -1,9 +1,9 @@
-// Package tap records the signalling of a running node as transcripts: a dialect or a room into
-// files, or one participant into a live view. It also lists the connections that have failed.
+// Package tap records the signalling of a running node as transcripts: a dialect or a room into files, or one
+// participant into a live view. It also lists failed connections.
 //
-// Connections only copy their frames into the queue of each tap that wants them. Parsing, hiding
-// secrets and writing happen in the tap's goroutine, so no client waits for a disk or a
-// dashboard. A tap that cannot keep up stops and says so; it never leaves gaps.
+// A connection only copies its frames into the queue of each tap that selects it. Parsing, redacting secrets and
+// writing happen in the tap's goroutine, so no client waits for a disk or a dashboard. A tap that cannot keep up
+// stops and reports the reason; it never leaves gaps.
 package tap
 
 import (
@@ -21,7 +21,7 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// Config has the keys of the configuration's section "recording". Sizes are bytes.
+// Config holds the keys of the "recording" configuration section. Sizes are in bytes.
 type Config struct {
 	Dir                   string
 	FileSize, TotalSize   int64
@@ -49,7 +49,7 @@ type Hub struct {
 	failures     []admin.FailedConnection
 }
 
-// New returns a hub without taps. It has to be closed.
+// New returns a hub without taps. The caller must close it.
 func New(cfg Config) *Hub {
 	if !cfg.Live {
 		cfg.History = 0
@@ -59,7 +59,7 @@ func New(cfg Config) *Hub {
 	return h
 }
 
-// Observer returns what belongs into the Env of a dialect.
+// Observer returns the observer for a dialect's Env.
 func (h *Hub) Observer(dialect string) dialects.Observer {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -67,7 +67,7 @@ func (h *Hub) Observer(dialect string) dialects.Observer {
 	return observer{h, dialect}
 }
 
-// Close ends all taps and waits until their files are complete.
+// Close stops all taps and waits until their files are complete.
 func (h *Hub) Close() error {
 	h.mu.Lock()
 	h.closed = true
@@ -84,10 +84,10 @@ func (h *Hub) Stats() Stats {
 	return Stats{Running: int64(len(*h.running.Load())), Refused: h.refused.Load(), Stopped: h.stopped.Load()}
 }
 
-// Record implements admin.Taps. Switching off returns when the files are complete.
+// Record implements admin.Taps. When it switches a recording off, it waits until the files are complete.
 func (h *Hub) Record(of admin.Selection, on bool) error {
 	if of == (admin.Selection{}) {
-		return bridge.Errorf(bridge.BadRequest, "say what to record: a dialect, a room, or both")
+		return bridge.Errorf(bridge.BadRequest, "nothing selected for recording: specify a dialect, a room or both")
 	}
 	if of.Room != "" {
 		id, err := bridge.Normalize(of.Room)
@@ -117,7 +117,7 @@ func (h *Hub) start(of admin.Selection) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if of.Dialect != "" && !slices.Contains(h.dialects, of.Dialect) {
-		return bridge.Errorf(bridge.NotFound, "there is no dialect %q here, only %s", of.Dialect, strings.Join(h.dialects, ", "))
+		return bridge.Errorf(bridge.NotFound, "dialect %q is not enabled on this node; enabled: %s", of.Dialect, strings.Join(h.dialects, ", "))
 	}
 	old := h.recording(of)
 	if old != nil && old.failure() == "" {
@@ -131,8 +131,8 @@ func (h *Hub) start(of admin.Selection) error {
 	if len(h.recordings) > h.cfg.Taps {
 		h.recordings = slices.DeleteFunc(h.recordings, func(t *tap) bool { return t.failure() != "" })
 	}
-	h.cfg.Log.Info("recording of signalling started", "dialect", of.Dialect, "room", of.Room)
-	title := "the clients of a node"
+	h.cfg.Log.Info("signalling recording started", "dialect", of.Dialect, "room", of.Room)
+	title := "all clients of a node"
 	if of.Room != "" {
 		title = "the clients in room " + of.Room
 	}
@@ -142,7 +142,7 @@ func (h *Hub) start(of admin.Selection) error {
 	return nil
 }
 
-// recording finds one by what it selects. h.mu is held.
+// recording returns the recording with the given selection, or nil. h.mu must be held.
 func (h *Hub) recording(of admin.Selection) *tap {
 	for _, t := range h.recordings {
 		if t.of == of {
@@ -152,7 +152,7 @@ func (h *Hub) recording(of admin.Selection) *tap {
 	return nil
 }
 
-// add has events delivered to a tap. h.mu is held.
+// add starts delivering events to a tap. h.mu must be held.
 func (h *Hub) add(t *tap) error {
 	running := *h.running.Load()
 	switch {
@@ -160,7 +160,7 @@ func (h *Hub) add(t *tap) error {
 		return bridge.Errorf(bridge.Unavailable, "the node is stopping")
 	case len(running) >= h.cfg.Taps:
 		h.refused.Add(1)
-		return bridge.Errorf(bridge.TooMany, "%d recordings and live views are running: stop one, or raise recording.taps", len(running))
+		return bridge.Errorf(bridge.TooMany, "too many recordings and live views (%d running); stop one or raise recording.taps", len(running))
 	}
 	running = append(slices.Clone(running), t)
 	h.running.Store(&running)
@@ -176,13 +176,13 @@ func (h *Hub) run(t *tap, w *writer) {
 	defer close(t.done)
 	write := w.write
 	if t.of.Room != "" {
-		write = newRoomFilter(t.of.Room, h.cfg.Buffer, w.write).take
+		write = newRoomFilter(t.of.Room, h.cfg.Buffer, w.write).handleEvent
 	}
 	err := t.drain(write)
 	t.stop(errors.Join(err, w.close()))
 	if why := t.failure(); why != "" {
 		h.stopped.Add(1)
-		h.cfg.Log.Warn("recording of signalling stopped", "dialect", t.of.Dialect, "room", t.of.Room, "reason", why)
+		h.cfg.Log.Warn("signalling recording stopped", "dialect", t.of.Dialect, "room", t.of.Room, "reason", why)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -193,7 +193,7 @@ func (h *Hub) run(t *tap, w *writer) {
 // Watch implements admin.Taps.
 func (h *Hub) Watch(ctx context.Context, participant string, to io.Writer) error {
 	if !h.cfg.Live {
-		return bridge.Errorf(bridge.NotSupported, "this node does not show what clients say: set recording.live")
+		return bridge.Errorf(bridge.NotSupported, "the live view of signalling is disabled on this node: set recording.live")
 	}
 	h.mu.Lock()
 	c := h.participants[participant]
@@ -211,7 +211,7 @@ func (h *Hub) Watch(ctx context.Context, participant string, to io.Writer) error
 }
 
 func errNotHere() error {
-	return bridge.Errorf(bridge.NotFound, "this participant has no connection to this node; in a cluster, ask the node that the client is connected to")
+	return bridge.Errorf(bridge.NotFound, "the participant is not connected to this node; in a cluster, use the node that the client is connected to")
 }
 
 // Recordings implements admin.Taps.

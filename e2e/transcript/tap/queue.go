@@ -14,15 +14,15 @@ type kind uint8
 
 const (
 	dialed    kind = iota
-	resumed        // the tap begins in the middle of the connection
+	resumed        // the tap starts in the middle of the connection
 	framed         // a frame in either direction
-	joining        // the client asks for, or has, a seat in the tap's room
-	elsewhere      // all seats of the client are in other rooms
+	joining        // the client is joining, or has joined, the tap's room
+	elsewhere      // the client is only in other rooms
 	closed
 	requested // an HTTP request, or a WebSocket upgrade that was refused
 )
 
-// event is one thing that a client has done or was told. Taps share what it points to.
+// event is one occurrence on a connection, or an HTTP exchange. Taps share the data it points to.
 type event struct {
 	kind     kind
 	at       time.Time
@@ -33,7 +33,7 @@ type event struct {
 	exchange *exchange
 }
 
-// eventOverhead is about what an event takes by itself, in bytes.
+// eventOverhead is the approximate size of an event without its data, in bytes.
 const eventOverhead = 128
 
 // size estimates the bytes of memory that the event keeps alive.
@@ -57,7 +57,7 @@ func requestSize(r *http.Request) int {
 	return n
 }
 
-// backlog keeps the latest events up to a size.
+// backlog holds the latest events up to a size limit.
 type backlog struct {
 	events []event
 	size   int
@@ -75,11 +75,11 @@ func (b *backlog) add(e event, limit int) {
 // tap is the queue between the connections and one recording or live view.
 type tap struct {
 	of    admin.Selection
-	only  *conn // of a live view
+	only  *conn // the connection of a live view; nil for a recording
 	since time.Time
-	limit int           // bytes in the queue
-	wake  chan struct{} // there are events, or the tap has stopped
-	done  chan struct{} // closed when all is written
+	limit int           // maximum queue size in bytes
+	wake  chan struct{} // signals new events, or that the tap has stopped
+	done  chan struct{} // closed when all events are written
 
 	mu      sync.Mutex
 	queue   []event
@@ -92,7 +92,7 @@ func newTap(of admin.Selection, limit int) *tap {
 	return &tap{of: of, since: time.Now(), limit: limit, wake: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
-// selects reports whether the tap is for a connection, or with nil for the requests of a dialect.
+// selects reports whether the tap records a connection or, if c is nil, a dialect's HTTP requests.
 func (t *tap) selects(dialect string, c *conn) bool {
 	return (t.only == nil || t.only == c) && (t.of.Dialect == "" || t.of.Dialect == dialect)
 }
@@ -103,7 +103,7 @@ func (t *tap) push(e event) {
 	switch {
 	case t.stopped:
 	case t.size+e.size() > t.limit:
-		t.stopped, t.err = true, errors.New("clients said more than could be written: record less, or raise recording.buffer")
+		t.stopped, t.err = true, errors.New("the recording cannot keep up with the traffic; record fewer clients or raise recording.buffer")
 	default:
 		t.queue, t.size = append(t.queue, e), t.size+e.size()
 		t.stopped = t.only != nil && e.kind == closed
@@ -111,7 +111,7 @@ func (t *tap) push(e event) {
 	t.signal()
 }
 
-// stop takes no more events. Those in the queue are still written.
+// stop rejects further events. Queued events are still written if err is nil.
 func (t *tap) stop(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -129,7 +129,7 @@ func (t *tap) signal() {
 	}
 }
 
-// failure says why the tap has stopped by itself; empty if it has not.
+// failure returns the error that stopped the tap, or "".
 func (t *tap) failure() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,11 +139,11 @@ func (t *tap) failure() string {
 	return t.err.Error()
 }
 
-// drain passes on all events, until the tap stops or write fails.
+// drain passes each event to write until the tap stops or write fails.
 func (t *tap) drain(write func(event) error) (err error) {
-	defer func() { // it parses what strangers send, and must not take the node down
+	defer func() { // write parses untrusted input and must not crash the node
 		if recover() != nil {
-			err = errors.New("internal error while a frame was recorded")
+			err = errors.New("internal error while recording a frame")
 		}
 	}()
 	for stopped := false; !stopped; {

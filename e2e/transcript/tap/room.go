@@ -12,15 +12,14 @@ import (
 	"dragoman/dialects"
 )
 
-// roomFilter picks the events of one room. Clients log in, fetch tickets and create rooms before
-// they join, and a replay needs all that. So events wait in a backlog until it is known where
-// they belong.
+// roomFilter selects the events of one room. Clients log in, fetch tickets and create rooms before they join, and
+// a replay needs those requests too. So events wait in a backlog until their room is known.
 //
-// A connection belongs to the room once it joins or names it, until it sits in other rooms only.
-// A request belongs to it if it names the room, or has an id (a ticket, a token) in common with a
-// member at the same address. The address alone is not enough: a whole office may share it.
+// A connection belongs to the room from when it joins or names the room until it is only in other rooms. A request
+// belongs to the room if it names the room, or shares an ID (a ticket or token) with a member at the same address.
+// The address alone is not enough: a whole office may share it.
 type roomFilter struct {
-	name    []byte // as JSON has it
+	name    []byte // the room name as a JSON string
 	limit   int    // bytes of the backlog
 	write   func(event) error
 	members map[*conn]ids
@@ -31,7 +30,7 @@ func newRoomFilter(room string, limit int, write func(event) error) *roomFilter 
 	return &roomFilter{name: []byte(strconv.Quote(room)), limit: limit, write: write, members: map[*conn]ids{}}
 }
 
-func (f *roomFilter) take(e event) error {
+func (f *roomFilter) handleEvent(e event) error {
 	known, member := f.members[e.conn]
 	switch {
 	case e.kind == requested:
@@ -99,8 +98,7 @@ func (f *roomFilter) release(c *conn, remote netip.Addr, known ids) error {
 	return nil
 }
 
-// extract takes events out of the backlog. It asks about the newest first, and returns the
-// oldest first.
+// extract removes matching events from the backlog. It tests the newest first and returns the oldest first.
 func (f *roomFilter) extract(wanted func(event) bool) (taken []event) {
 	all := f.waiting.events
 	kept := len(all)
@@ -119,7 +117,7 @@ func (f *roomFilter) extract(wanted func(event) bool) (taken []event) {
 	return taken
 }
 
-// credentials returns the parts of a request's head in which ids can be.
+// credentials returns the parts of a request's head that may contain IDs.
 func credentials(r *http.Request) []byte {
 	if r == nil {
 		return nil
@@ -135,14 +133,13 @@ func (x *exchange) text() []byte {
 // ids are the tickets, tokens and UUIDs that a client has used.
 type ids map[string]bool
 
-// maxIDs bounds the ids of one client. Those that link it to requests come first.
+// maxIDs bounds the IDs stored per client. The IDs that link it to HTTP requests occur first.
 const maxIDs = 64
 
-// Dots belong to a word, because all JWTs of an issuer have the same first part.
+// word includes dots, because all JWTs of an issuer have the same first part.
 var word = regexp.MustCompile(`[\w.-]{20,}`)
 
-// idOf returns the end of a word, or "" if it is a name from the protocol: those are short or
-// have hardly any digits.
+// idOf returns the end of a word, or "" if the word looks like a protocol identifier: short and with few digits.
 func idOf(w []byte) string {
 	const longestName, mostDigits = 40, 3
 	digits := 0

@@ -23,7 +23,7 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// rig is a hub whose clients the test plays itself. All of them have the same address.
+// rig is a hub whose clients the test simulates. All clients have the same address.
 type rig struct {
 	*Hub
 	t        *testing.T
@@ -31,7 +31,7 @@ type rig struct {
 	next     dialects.ConnID
 }
 
-// inRig runs a test in a bubble, in which a goroutine that is left fails it.
+// inRig runs a test in a synctest bubble, where a leaked goroutine fails it.
 func inRig(t *testing.T, dialect string, change func(*Config), test func(t *testing.T, r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Dir: t.TempDir(), FileSize: 1 << 20, TotalSize: 1 << 20, Taps: 2, Live: true, Buffer: 1 << 20, Log: slog.New(slog.DiscardHandler)}
@@ -64,11 +64,11 @@ func (r *rig) post(path, body, answer string) {
 	})).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path, strings.NewReader(body)))
 }
 
-func say(c dialects.ConnObserver, text string) {
+func sendText(c dialects.ConnObserver, text string) {
 	c.Frame(dialects.In, dialects.Frame{Data: []byte(text)})
 }
 
-func sit(c dialects.ConnObserver, room bridge.RoomID) *bridge.Session {
+func joinRoom(c dialects.ConnObserver, room bridge.RoomID) *bridge.Session {
 	s := &bridge.Session{}
 	s.At.Room.ID = room
 	c.Joining(room)
@@ -76,7 +76,7 @@ func sit(c dialects.ConnObserver, room bridge.RoomID) *bridge.Session {
 	return s
 }
 
-// text returns the only file, which has to be a transcript.
+// text returns the content of the only file, which must be a valid transcript.
 func (r *rig) text() string {
 	r.t.Helper()
 	synctest.Wait()
@@ -94,8 +94,8 @@ func (r *rig) text() string {
 	return string(data)
 }
 
-// holds checks that a text has some words in this order, and lacks others.
-func holds(t *testing.T, text, present, absent string) {
+// checkWords checks that text contains the words of present in order, and none of absent.
+func checkWords(t *testing.T, text, present, absent string) {
 	t.Helper()
 	rest, ok := text, false
 	for _, w := range strings.Fields(present) {
@@ -114,25 +114,25 @@ func TestRoomHasItsOwnClientsOnly(t *testing.T) {
 	inRig(t, "k3k", nil, func(t *testing.T, r *rig) {
 		const token, ours, theirs = "token-0000-0000-0000-0000", "ticket-1111-1111-1111-1111", "ticket-2222-2222-2222-2222"
 		early := r.dial("/early")
-		sit(early, "team")
+		joinRoom(early, "team")
 		r.must(r.Record(admin.Selection{Room: "team"}, true))
 		r.post("/login", "", `{"token":"`+token+`"}`)
 		r.post("/start", `{"token":"`+token+`"}`, `{"ticket":"`+ours+`"}`)
 		r.post("/foreign", "", `{"ticket":"`+theirs+`"}`)
 		a, b := r.dial("/ws?ticket="+ours), r.dial("/foreign?ticket="+theirs)
-		say(a, `"greeting"`)
-		say(b, `"foreign"`)
-		seat := sit(a, "team")
-		sit(b, "other")
-		say(b, `{"foreign":"team"}`)
+		sendText(a, `"greeting"`)
+		sendText(b, `"foreign"`)
+		seat := joinRoom(a, "team")
+		joinRoom(b, "other")
+		sendText(b, `{"foreign":"team"}`)
 		r.post("/later", `{"token":"`+token+`"}`, "")
-		say(early, `"midway"`)
+		sendText(early, `"midway"`)
 		a.Session(seat, false)
-		sit(a, "other")
-		say(a, `"foreign"`)
+		joinRoom(a, "other")
+		sendText(a, `"foreign"`)
 		r.must(r.Record(admin.Selection{Room: "team"}, false))
-		say(early, `"foreign"`)
-		holds(t, r.text(), `/login /start /ws greeting /later earlier /early midway "close"`, "foreign "+token+" "+ours)
+		sendText(early, `"foreign"`)
+		checkWords(t, r.text(), `/login /start /ws greeting /later earlier /early midway "close"`, "foreign "+token+" "+ours)
 	})
 }
 
@@ -144,9 +144,9 @@ func TestSecretsAndOddFrames(t *testing.T) {
 		r.post("/large", `{"x":"planted`+strings.Repeat(" ", maxBody)+`"}`, "")
 		c := r.dial("/ws?token=planted-3&token=planted-4")
 		for _, text := range []string{`{"PIN":90210}`, `{"PIN":"planted-5"`, `{"password":"${pa"}`, `{"password":"****"}`, `{"$any":1}`, `null`, ``, "\xffplanted-6", `"last"`} {
-			say(c, text)
+			sendText(c, text)
 		}
-		holds(t, r.text(), "/large binary last", "planted 90210 ****")
+		checkWords(t, r.text(), "/large binary last", "planted 90210 ****")
 	})
 }
 
@@ -156,7 +156,7 @@ func TestLiveKitIsReadable(t *testing.T) {
 		data, err := proto.Marshal(&livekit.SignalResponse{Message: &livekit.SignalResponse_RefreshToken{RefreshToken: "planted-1"}})
 		r.must(err)
 		r.dial("/rtc?access_token=planted-2&join_request=planted-3").Frame(dialects.Out, dialects.Frame{Binary: true, Data: data})
-		holds(t, r.text(), "/rtc refreshToken", "planted")
+		checkWords(t, r.text(), "/rtc refreshToken", "planted")
 	})
 }
 
@@ -170,12 +170,12 @@ func TestLimitsStopARecording(t *testing.T) {
 			of := admin.Selection{Dialect: "ahoy"}
 			r.must(r.Record(of, true))
 			c := r.dial("/")
-			say(c, `"first"`)
-			say(c, `"`+strings.Repeat("long ", 1000)+`"`)
-			say(c, `"after"`)
-			holds(t, r.text(), "first", "long after")
+			sendText(c, `"first"`)
+			sendText(c, `"`+strings.Repeat("long ", 1000)+`"`)
+			sendText(c, `"after"`)
+			checkWords(t, r.text(), "first", "long after")
 			all, _ := r.Recordings()
-			holds(t, all.Recordings[0].Stopped, key, "")
+			checkWords(t, all.Recordings[0].Stopped, key, "")
 			r.must(r.Record(of, true))
 			if got := r.Stats(); got != (Stats{Running: 1, Stopped: 1}) {
 				t.Errorf("%s: %+v", key, got)
@@ -186,18 +186,18 @@ func TestLimitsStopARecording(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	inRig(t, "ahoy", func(c *Config) { c.Dir, c.Live = "", false }, func(t *testing.T, r *rig) {
-		holds(t, fmt.Sprint(r.Watch(t.Context(), sit(r.dial("/"), "a").At.Self.ID.String(), io.Discard)), "recording.live", "")
-		holds(t, fmt.Sprint(r.Record(admin.Selection{Room: "a"}, true)), "recording.dir", "")
+		checkWords(t, fmt.Sprint(r.Watch(t.Context(), joinRoom(r.dial("/"), "a").At.Self.ID.String(), io.Discard)), "recording.live", "")
+		checkWords(t, fmt.Sprint(r.Record(admin.Selection{Room: "a"}, true)), "recording.dir", "")
 	})
 	inRig(t, "ahoy", nil, func(t *testing.T, r *rig) {
 		for _, room := range []string{"../a", "../a", "b"} {
 			r.must(r.Record(admin.Selection{Room: room}, true))
 		}
-		holds(t, fmt.Sprint(r.Record(admin.Selection{Room: "c"}, true), r.Stats()), "recording.taps {2 1 0}", "")
-		holds(t, fmt.Sprint(r.Record(admin.Selection{Dialect: "x"}, true)), "only ahoy", "")
-		holds(t, fmt.Sprint(r.Record(admin.Selection{}, true)), "dialect room", "")
+		checkWords(t, fmt.Sprint(r.Record(admin.Selection{Room: "c"}, true), r.Stats()), "recording.taps {2 1 0}", "")
+		checkWords(t, fmt.Sprint(r.Record(admin.Selection{Dialect: "x"}, true)), "enabled: ahoy", "")
+		checkWords(t, fmt.Sprint(r.Record(admin.Selection{}, true)), "dialect room", "")
 		r.must(os.WriteFile(filepath.Join(r.cfg.Dir, "identity.key"), nil, 0o600))
-		sit(r.dial("/"), "../a")
+		joinRoom(r.dial("/"), "../a")
 		r.text()
 		all, _ := r.Recordings()
 		name := all.Files[0].Name
@@ -206,7 +206,7 @@ func TestRefusals(t *testing.T) {
 				t.Errorf("%s: %v", other, err)
 			}
 		}
-		holds(t, fmt.Sprint(r.Remove(name)), "stop", "")
+		checkWords(t, fmt.Sprint(r.Remove(name)), "stop", "")
 		r.must(r.Record(admin.Selection{Room: "../a"}, false))
 		r.must(r.Remove(name))
 	})
@@ -215,9 +215,9 @@ func TestRefusals(t *testing.T) {
 func TestWatch(t *testing.T) {
 	inRig(t, "ahoy", func(c *Config) { c.History = 200 }, func(t *testing.T, r *rig) {
 		c := r.dial("/")
-		id := sit(c, "team").At.Self.ID.String()
-		say(c, `"forgotten"`)
-		say(c, `"remembered"`)
+		id := joinRoom(c, "team").At.Self.ID.String()
+		sendText(c, `"forgotten"`)
+		sendText(c, `"remembered"`)
 		var whole, cancelled bytes.Buffer
 		ctx, cancel := context.WithCancel(t.Context())
 		go r.Watch(t.Context(), id, &whole)
@@ -225,28 +225,28 @@ func TestWatch(t *testing.T) {
 		synctest.Wait()
 		cancel()
 		synctest.Wait()
-		say(c, `"live"`)
-		say(r.dial("/"), `"foreign"`)
+		sendText(c, `"live"`)
+		sendText(r.dial("/"), `"foreign"`)
 		c.Closed(dialects.Ending{ByServer: true, Code: 1008})
 		synctest.Wait()
-		holds(t, whole.String(), "earlier remembered live 1008", "forgotten foreign")
-		holds(t, cancelled.String(), "remembered", "live")
+		checkWords(t, whole.String(), "earlier remembered live 1008", "forgotten foreign")
+		checkWords(t, cancelled.String(), "remembered", "live")
 		if err := r.Watch(t.Context(), id, io.Discard); bridge.CodeOf(err) != bridge.NotFound || r.Stats().Running != 0 || len(r.participants) != 0 {
-			t.Errorf("after the end: %v, %+v", err, r.Stats())
+			t.Errorf("after the connection closed: %v, %+v", err, r.Stats())
 		}
 	})
 }
 
-func TestStuckViewerHoldsUpNoClient(t *testing.T) {
+func TestStuckViewerDoesNotBlockClients(t *testing.T) {
 	inRig(t, "ahoy", func(c *Config) { c.Buffer = 4000 }, func(t *testing.T, r *rig) {
 		c := r.dial("/")
 		from, to := io.Pipe()
-		go r.Watch(t.Context(), sit(c, "team").At.Self.ID.String(), to)
+		go r.Watch(t.Context(), joinRoom(c, "team").At.Self.ID.String(), to)
 		synctest.Wait()
 		for range 100 {
-			say(c, "1")
+			sendText(c, "1")
 		}
-		holds(t, (*r.running.Load())[0].failure(), "recording.buffer", "")
+		checkWords(t, (*r.running.Load())[0].failure(), "recording.buffer", "")
 		from.Close()
 	})
 }

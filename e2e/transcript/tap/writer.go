@@ -11,7 +11,7 @@ import (
 	"dragoman/e2e/transcript/lkproto"
 )
 
-// output is where a transcript goes.
+// output is the destination of a transcript.
 type output interface {
 	transcript.File
 	io.Closer
@@ -22,7 +22,7 @@ type writer struct {
 	title   string
 	create  func(dialect string) (output, error)
 	scripts map[string]*script
-	open    map[*conn]bool // whose dial step is written
+	open    map[*conn]bool // connections whose dial step has been written
 }
 
 type script struct {
@@ -91,7 +91,7 @@ func (w *writer) connection(s *script, e event) {
 	if !w.open[c] {
 		note := ""
 		if e.kind != dialed {
-			note = "connected earlier: what it said until here is not recorded"
+			note = "connected earlier; its previous messages are not recorded"
 		}
 		w.open[c] = true
 		s.Dial(c.id, c.request, 0, note)

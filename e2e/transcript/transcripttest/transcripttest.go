@@ -1,6 +1,5 @@
-// Package transcripttest plays transcripts in tests. It is apart from package
-// transcript so that programs that play them, too, do not carry the testing
-// package.
+// Package transcripttest plays transcripts in tests. It is separate from package transcript so that programs which
+// play transcripts do not link the testing package.
 package transcripttest
 
 import (
@@ -14,10 +13,9 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// Dir plays every *.jsonl file of a directory, each in a subtest and a synctest
-// bubble of its own: time is virtual, and a goroutine that is left fails the
-// test. newWorld is called inside the bubble; a world that is an io.Closer is
-// closed at the end, and what newWorld has given to t.Cleanup runs after that.
+// Dir plays every *.jsonl file of a directory, each in its own subtest and synctest bubble: time is virtual, and a
+// leaked goroutine fails the test. newWorld is called inside the bubble. A world that is an io.Closer is closed at
+// the end, before the functions that newWorld registered with t.Cleanup.
 func Dir(t *testing.T, dir string, newWorld func(t *testing.T) transcript.World) {
 	t.Helper()
 	for _, name := range files(t, dir) {
@@ -41,8 +39,8 @@ func Dir(t *testing.T, dir string, newWorld func(t *testing.T) transcript.World)
 	}
 }
 
-// SetTimeout gives each step that has no "within" the timeout of tests. It is for scripts that are
-// played in real time, where the default of a few seconds would fail on a loaded machine.
+// SetTimeout sets bridgetest.Timeout on each step that has no "within". It is for scripts that are played in real
+// time, where the default of a few seconds would fail on a loaded host.
 func SetTimeout(s *transcript.Script) {
 	for i := range s.Steps {
 		if s.Steps[i].Within == 0 {
