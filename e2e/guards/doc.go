@@ -1,4 +1,4 @@
-// Package guards holds a table of what the room model permits and forbids against
-// every way in which clients of each dialect reach others or learn of them. There is
-// nothing in it but tests; README.md says how to read and extend them.
+// Package guards checks the room model's access rules against every request with which a client of each dialect
+// can affect other participants or learn about them. It contains only tests; README.md explains how to read and
+// extend them.
 package guards

@@ -9,76 +9,76 @@ import (
 	"dragoman/dialects/all"
 )
 
-// tongue is a dialect as its clients speak it.
-type tongue struct {
-	name      string
-	configure func(section any)                      // what has to be set for all its ways to be there
-	enter     func(p *person)                        // comes into the room, as far as the server lets it
-	asks      bool                                   // who comes in is told nothing of others until it asks
-	react     func(p *person, frame string) []string // what real clients answer by themselves; may be nil
-	ways      []way                                  // that reach others
-	idle      map[string]string                      // the other requests, and why they reach nobody
-	own       func(p *person)                        // does what the dialect has rooms of its own for, beside entering; may be nil
-	vouched   bool                                   // who comes is sent by the operator, which opens rooms that ask for a proof
-	make      func(p *person)                        // makes what the things are about
-	things    []thing                                // that are kept for somebody
+// dialectTable lists a dialect's requests and describes how its clients behave.
+type dialectTable struct {
+	name             string
+	configure        func(section any)                      // enables the features that its routes need
+	enter            func(p *person)                        // joins the room, as far as the server allows
+	pullsState       bool                                   // a client learns nothing about other participants until it sends a request
+	react            func(p *person, frame string) []string // automatic replies of real clients; may be nil
+	routes           []route                                // requests that affect or reveal other participants
+	idle             map[string]string                      // the remaining requests, each with the reason why it needs no route
+	useInternalRooms func(p *person)                        // makes the dialect create its internal rooms, after enter; may be nil
+	usesTokens       bool                                   // clients carry an operator's token, which opens rooms that require a credential
+	create           func(p *person)                        // creates the resources
+	resources        []resource                             // requests for stored objects that have an owner
 }
 
-// way is one way by which something reaches others, or is learned of them.
-type way struct {
-	request string // as the dialect names it; what follows a blank tells ways apart
-	does    []*deed
-	more    bridge.Permissions // that the dialect asks for beside those of the deed
-	peer    bool               // another one of the dialect is there
-	shows   bool               // it shows the room to those who may come in, before they do
-	follows bool               // it tells those what happens who may come in, unless they were sent away
-	comes   bool               // it is a way to come in: who was thrown out may
-	never   bool               // it does not reach anybody, whoever does it
-	refused bool               // what those may who moderate is up to the dialect
-	key     bool               // a moderator has to have come with the moderators' password
-	prepare func(p *person)    // is done before the rule holds
-	do      func(p *person)
+// route is one request that affects other participants or reveals information about them.
+type route struct {
+	request                string // the dialect's name for it; text after two spaces distinguishes variants
+	does                   []*action
+	extraPermissions       bridge.Permissions // permissions that the dialect requires in addition to the action's
+	peer                   bool               // needs a second client of the dialect
+	shows                  bool               // shows the room to clients that may join, before they do
+	follows                bool               // sends room events to clients that may join, unless they were kicked
+	joins                  bool               // joins the room, which a kicked client may do again
+	never                  bool               // must have no effect, for any sender
+	refused                bool               // the dialect may refuse it even if the room model allows it
+	needsModeratorPassword bool               // a moderator must have joined with the moderator password
+	prepare                func(p *person)    // runs before the rule is applied
+	do                     func(p *person)
 }
 
-// tongues is all dialects, by name.
-var tongues = map[string]*tongue{
-	"ahoy": ahoyTongue(), "asn": asnTongue(), "k3k": k3kTongue(), "livekit": livekitTongue(), "nkmedia": nkmediaTongue(),
-	"spreed": spreedTongue(),
+// dialectTables holds the table of each dialect, by name.
+var dialectTables = map[string]*dialectTable{
+	"ahoy": ahoyTable(), "asn": asnTable(), "k3k": k3kTable(), "livekit": livekitTable(), "nkmedia": nkmediaTable(),
+	"spreed": spreedTable(),
 }
 
-// TestGuards drives every way of every dialect under every rule.
+// TestGuards tests every route of every dialect under every rule.
 func TestGuards(t *testing.T) {
 	for _, e := range all.List() {
 		name := e.New().Name()
-		l := tongues[name]
+		l := dialectTables[name]
 		if l == nil {
-			t.Errorf("%s: there is no table of its ways", name)
+			t.Errorf("%s: the dialect has no route table", name)
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			for _, w := range append(coming(l), l.ways...) {
-				t.Run(strings.ReplaceAll(w.request, "/", "|"), func(t *testing.T) { row(t, l, w) })
+			for _, w := range append(commonRoutes(l), l.routes...) {
+				t.Run(strings.ReplaceAll(w.request, "/", "|"), func(t *testing.T) { testRow(t, l, w) })
 			}
 		})
 	}
 }
 
-// coming are the ways that every dialect has: to come, and to be told.
-func coming(l *tongue) []way {
+// commonRoutes returns the routes that every dialect has: joining and receiving events.
+func commonRoutes(l *dialectTable) []route {
 	nothing := func(*person) {}
-	if l.asks {
-		return []way{{request: comesIn, does: []*deed{enters}, do: nothing}}
+	if l.pullsState {
+		return []route{{request: joinRequest, does: []*action{enters}, do: nothing}}
 	}
-	return []way{
-		{request: comesIn, does: []*deed{enters, meets}, do: nothing},
-		{request: "(is there)", does: []*deed{hears}, do: nothing},
+	return []route{
+		{request: joinRequest, does: []*action{enters, meets}, do: nothing},
+		{request: "(is in the room)", does: []*action{hears}, do: nothing},
 	}
 }
 
-// inBubble runs a test beside others, on a node and in a time of its own.
+// inBubble runs a test in parallel with others, on its own node and virtual clock.
 func inBubble(t *testing.T, f func(n *node)) {
 	t.Parallel()
-	empty, err := emptyStore() // outside: other bubbles use it, too
+	empty, err := emptyStore() // outside the bubble, because other bubbles share it
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,17 +89,17 @@ func inBubble(t *testing.T, f func(n *node)) {
 	})
 }
 
-// row tries one way under all rules.
-func row(t *testing.T, l *tongue, w way) {
+// testRow tests one route under all rules.
+func testRow(t *testing.T, l *dialectTable, w route) {
 	inBubble(t, func(n *node) {
 		for _, d := range w.does {
 			cells := map[bool][]string{}
 			for _, r := range rules() {
-				if r.guest && l.asks || r.proof && l.vouched {
-					continue // NkMEDIA has no guests; LiveKit's clients have a token, or do not come in at all
+				if r.guest && l.pullsState || r.needsCredential && l.usesTokens {
+					continue // NkMEDIA has no guests, and LiveKit clients cannot join without a token
 				}
-				if may, concerns := w.under(r, d); concerns {
-					cell(n, l, w, d, r, may)
+				if may, concerns := w.allowedUnder(r, d); concerns {
+					testCell(n, l, w, d, r, may)
 					cells[may] = append(cells[may], r.name)
 				}
 			}
@@ -108,89 +108,88 @@ func row(t *testing.T, l *tongue, w way) {
 	})
 }
 
-// under says whether a deed may happen by this way under a rule, and whether the rule has
-// to do with it.
-func (w way) under(r rule, d *deed) (may, concerns bool) {
-	may, concerns = r.may(d, w.more)
+// allowedUnder reports whether the route may perform an action under a rule, and whether the rule applies at all.
+func (w route) allowedUnder(r rule, d *action) (may, concerns bool) {
+	may, concerns = r.may(d, w.extraPermissions)
 	switch {
 	case d.outside && !r.lists,
-		w.arrives() && r.after != nil && !r.again, // that is for those who are in
-		(w.comes || w.shows) && r.mayCome, (w.shows || w.follows) && r.full,
+		w.isJoin() && r.after != nil && !r.again, // the rule only applies to participants already in the room
+		(w.joins || w.shows) && r.mayRejoin, (w.shows || w.follows) && r.full,
 		w.refused && may:
 		return false, false
 	}
 	return may && !w.never, concerns
 }
 
-// arrives reports whether the way is to come in, and nothing else.
-func (w way) arrives() bool { return w.request == comesIn }
+// isJoin reports whether the route consists only of joining.
+func (w route) isJoin() bool { return w.request == joinRequest }
 
-const comesIn = "(comes in)"
+const joinRequest = "(joins)"
 
-// cell tries one way under one rule.
-func cell(n *node, l *tongue, w way, d *deed, r rule, may bool) {
-	s := n.newScene(l, r.room)
+// testCell tests one route under one rule.
+func testCell(n *node, l *dialectTable, w route, d *action, r rule, may bool) {
+	s := n.newFixture(l, r.room)
 	defer s.close()
-	s.gather(w, d, r)
+	s.prepareCell(w, d, r)
 	if r.after != nil {
 		r.after(s)
 	}
 	if err := s.winnie.do(bridge.Rename{Name: renamed}); err != nil {
 		n.t.Error(err)
 	}
-	calm()
-	s.before = s.look().Room
-	s.winnie.forget()
-	if !r.door {
+	waitIdle()
+	s.before = s.snapshot().Room
+	s.winnie.clearEvents()
+	if !r.blocksJoin {
 		s.actor.mark()
 	}
-	if r.again || r.after == nil && w.arrives() {
+	if r.again || r.after == nil && w.isJoin() {
 		s.actor.guest = r.asGuest || r.guest
 		l.enter(s.actor)
 	}
 	w.do(s.actor)
-	s.packets()
+	s.startMedia()
 	if done := d.done(s); done != may {
-		n.t.Errorf("%s, %s | %s %s: %v, want %v%s", l.name, w.request, r.name, d.name, done, may, s.actor.last())
+		n.t.Errorf("%s, %s | %s %s: %v, want %v%s", l.name, w.request, r.name, d.name, done, may, s.actor.recentFrames())
 	}
 }
 
-// gather brings in who belongs to a cell, and prepares it.
-func (s *scene) gather(w way, d *deed, r rule) {
-	s.actor.secret, s.actor.bare, s.actor.leads, s.actor.guest = r.secret, r.bare, r.moderator, r.guest
-	if w.key && r.moderator {
+// prepareCell joins the participants that a cell needs and runs its preparations.
+func (s *fixture) prepareCell(w route, d *action, r rule) {
+	s.actor.secret, s.actor.receiveOnly, s.actor.moderator, s.actor.guest = r.secret, r.receiveOnly, r.moderator, r.guest
+	if w.needsModeratorPassword && r.moderator {
 		s.actor.secret = string(s.spec.Secrets[bridge.Moderator])
 	}
 	if w.peer {
-		s.bringPeer()
+		s.joinPeer()
 	}
 	if r.before != nil {
 		r.before(s)
 	}
-	if r.after != nil || !w.arrives() {
-		s.tongue.enter(s.actor)
+	if r.after != nil || !w.isJoin() {
+		s.table.enter(s.actor)
 	}
 	if w.prepare != nil {
 		w.prepare(s.actor)
-		s.packets()
+		s.startMedia()
 	}
-	if d.stage != nil {
-		d.stage(s)
+	if d.setup != nil {
+		d.setup(s)
 	}
 	if s.knut != nil {
 		s.actor.vars["knut"] = s.knut.id().String()
 	}
 }
 
-// bringPeer brings another client of the dialect into the room.
-func (s *scene) bringPeer() {
+// joinPeer joins a second client of the dialect.
+func (s *fixture) joinPeer() {
 	s.peer = newPerson(s, "Piet")
 	s.peer.guest = true
 	s.peer.secret = string(s.spec.Secrets[bridge.Speaker])
 	if s.spec.Invited || s.spec.Users {
 		s.peer.secret = string(s.spec.Secrets[bridge.Moderator])
 	}
-	s.tongue.enter(s.peer)
-	piet, _ := s.called("Piet")
+	s.table.enter(s.peer)
+	piet, _ := s.findByName("Piet")
 	s.pietsID = piet.ID
 }

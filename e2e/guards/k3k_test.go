@@ -8,27 +8,27 @@ import (
 	"dragoman/dialects/k3k"
 )
 
-func k3kTongue() *tongue {
-	return &tongue{
-		name: "k3k", enter: k3kEnter, react: k3kReact, ways: append(append(k3kMedia(), k3kTalk()...), k3kModeration()...),
-		make: k3kMake, things: k3kThings(),
+func k3kTable() *dialectTable {
+	return &dialectTable{
+		name: "k3k", enter: k3kEnter, react: k3kReact, routes: append(append(k3kMedia(), k3kTalk()...), k3kModeration()...),
+		create: k3kCreate, resources: k3kResources(),
 		idle: map[string]string{
-			"echo":                             "comes back to who has sent it",
-			"control/join":                     "is how one comes in",
-			"control/lower_hand":               "is about one's own hand",
-			"media/unpublish":                  "ends what is one's own",
-			"media/sdp_answer":                 "is about a connection of one's own",
-			"media/sdp_candidate":              "is about a connection of one's own",
-			"media/sdp_end_of_candidates":      "is about a connection of one's own",
-			"media/configure":                  "is about what one receives",
-			"chat/set_last_seen_timestamp":     "is kept for oneself",
-			"GET /auth/login":                  "tells where one logs in",
-			"POST /auth/login":                 "is how one logs in",
+			"echo":                             "is only echoed to the sender",
+			"control/join":                     "joins the room",
+			"control/lower_hand":               "only lowers the sender's hand",
+			"media/unpublish":                  "only ends the sender's publication",
+			"media/sdp_answer":                 "only affects the sender's peer connection",
+			"media/sdp_candidate":              "only affects the sender's peer connection",
+			"media/sdp_end_of_candidates":      "only affects the sender's peer connection",
+			"media/configure":                  "only affects the sender's subscriptions",
+			"chat/set_last_seen_timestamp":     "is stored only for the sender",
+			"GET /auth/login":                  "returns the login provider",
+			"POST /auth/login":                 "logs in",
 			"GET /turn":                        "is about relays, not rooms",
 			"POST /turn":                       "is about relays, not rooms",
-			"POST /invite/verify":              "tells those who have a code what it is for",
-			"POST /names":                      "tells those who know a name how to reach the room",
-			"POST /rooms/{room}/start_invited": "is how one comes in",
+			"POST /invite/verify":              "returns the room of an invite code",
+			"POST /names":                      "resolves a room name",
+			"POST /rooms/{room}/start_invited": "joins the room",
 		},
 	}
 }
@@ -37,33 +37,33 @@ func k3kEnter(p *person) {
 	p.vars["room"], p.vars["invite"] = k3k.RoomUUID(p.s.room), k3k.InviteUUID(p.s.room)
 	p.vars["name"], p.vars["secret"], p.vars["winnie"] = p.name, p.secret, p.s.winnie.id().String()
 	if p.guest || p.secret != "" {
-		p.ask("POST /v1/rooms/$room/start_invited", "", `{"invite_code":"$invite","breakout_room":null,"password":"$secret"}`)
+		p.request("POST /v1/rooms/$room/start_invited", "", `{"invite_code":"$invite","breakout_room":null,"password":"$secret"}`)
 	} else {
 		k3kLogin(p)
-		p.ask("POST /v1/rooms/$room/start", "Bearer "+p.name, `{"breakout_room":null,"resumption":"$resume"}`)
+		p.request("POST /v1/rooms/$room/start", "Bearer "+p.name, `{"breakout_room":null,"resumption":"$resume"}`)
 	}
-	p.keep("resume", `"resumption":"(\w+)"`)
+	p.capture("resume", `"resumption":"(\w+)"`)
 	k3kJoin(p)
-	if x, ok := p.s.called("Piet"); ok {
+	if x, ok := p.s.findByName("Piet"); ok {
 		p.vars["piet"] = x.ID.String()
 	}
-	p.keep("self", `"message":"join_success","id":"([^"]+)"`)
+	p.capture("self", `"message":"join_success","id":"([^"]+)"`)
 }
 
 // k3kJoin joins with a ticket, if there is one.
 func k3kJoin(p *person) {
-	if p.keep("ticket", `"ticket":"(\w+)"`) && p.dial("/signaling", http.Header{"Sec-WebSocket-Protocol": {"ticket#" + p.vars["ticket"], "k3k-signaling-json-v1.0"}}) {
-		p.say(`{"namespace":"control","payload":{"action":"join","display_name":"$name"}}`)
+	if p.capture("ticket", `"ticket":"(\w+)"`) && p.dial("/signaling", http.Header{"Sec-WebSocket-Protocol": {"ticket#" + p.vars["ticket"], "k3k-signaling-json-v1.0"}}) {
+		p.send(`{"namespace":"control","payload":{"action":"join","display_name":"$name"}}`)
 	}
 }
 
-func k3kLogin(p *person) { k3kKnow(p, p.name) }
+func k3kLogin(p *person) { k3kEnsureLogin(p, p.name) }
 
-// k3kKnow has people log in who have not done so.
-func k3kKnow(p *person, names ...string) {
+// k3kEnsureLogin logs in the accounts that have not logged in yet.
+func k3kEnsureLogin(p *person, names ...string) {
 	for _, name := range names {
 		if !p.s.node.known[name] {
-			p.ask("POST /v1/auth/login", "", `{"id_token":"`+name+`"}`)
+			p.request("POST /v1/auth/login", "", `{"id_token":"`+name+`"}`)
 			p.s.node.known[name] = true
 		}
 	}
@@ -82,19 +82,19 @@ func k3kReact(_ *person, frame string) []string {
 // k3kDo sends an action of a namespace.
 func k3kDo(namespace, action, fields string) func(*person) {
 	return func(p *person) {
-		p.say(`{"namespace":"` + namespace + `","payload":{"action":"` + action + `"` + fields + `}}`)
+		p.send(`{"namespace":"` + namespace + `","payload":{"action":"` + action + `"` + fields + `}}`)
 	}
 }
 
-// host has the host do something before the rule holds.
-func host(c func(s *scene) bridge.Command) func(*person) {
+// host returns a step in which the host sends a command before the rule is applied.
+func host(c func(s *fixture) bridge.Command) func(*person) {
 	return func(p *person) { p.s.must(c(p.s)) }
 }
 
-func k3kMedia() []way {
+func k3kMedia() []route {
 	publish := func(sort, audio string) func(*person) {
 		return func(p *person) {
-			p.keep("self", `"message":"join_success","id":"([^"]+)"`) // who had to wait was not told before
+			p.capture("self", `"message":"join_success","id":"([^"]+)"`) // a client that had to wait gets its ID only now
 			p.await("webrtc_up", func() {
 				k3kDo("media", "publish", `,"target":"$self","media_session_type":"`+sort+`","sdp":"`+offer("sendonly")+`"`)(p)
 			})
@@ -103,99 +103,99 @@ func k3kMedia() []way {
 	}
 	winnies := `,"target":"$winnie","media_session_type":"video"`
 	ids := `,"participant_ids":["$winnie"]`
-	return []way{
-		{request: "media/publish", does: []*deed{speaks, films}, do: publish("video", "true")},
-		{request: "media/publish  a screen", does: []*deed{shares}, do: publish("screen", "true")},
+	return []route{
+		{request: "media/publish", does: []*action{speaks, films}, do: publish("video", "true")},
+		{request: "media/publish  a screen", does: []*action{shares}, do: publish("screen", "true")},
 		{
-			request: "media/publish_complete", does: []*deed{speaks}, prepare: publish("video", "false"),
+			request: "media/publish_complete", does: []*action{speaks}, prepare: publish("video", "false"),
 			do: k3kDo("media", "publish_complete", `,"media_session_type":"video","media_session_state":{"audio":true,"video":true}`),
 		},
 		{
-			request: "media/update_media_session", does: []*deed{unmutes}, prepare: publish("video", "false"),
+			request: "media/update_media_session", does: []*action{unmutes}, prepare: publish("video", "false"),
 			do: k3kDo("media", "update_media_session", `,"media_session_type":"video","media_session_state":{"audio":true,"video":true}`),
 		},
-		{request: "media/subscribe", does: []*deed{receives}, do: k3kDo("media", "subscribe", winnies)},
-		{request: "media/resubscribe", does: []*deed{receives}, prepare: k3kDo("media", "subscribe", winnies), do: k3kDo("media", "resubscribe", winnies)},
-		{request: "media/moderator_mute", does: []*deed{mutes}, do: k3kDo("media", "moderator_mute", `,"targets":["$winnie"],"force":true`)},
+		{request: "media/subscribe", does: []*action{receives}, do: k3kDo("media", "subscribe", winnies)},
+		{request: "media/resubscribe", does: []*action{receives}, prepare: k3kDo("media", "subscribe", winnies), do: k3kDo("media", "resubscribe", winnies)},
+		{request: "media/moderator_mute", does: []*action{mutes}, do: k3kDo("media", "moderator_mute", `,"targets":["$winnie"],"force":true`)},
 		{
-			request: "media/moderator_mute  of another client", does: []*deed{mutesPeer}, peer: true,
+			request: "media/moderator_mute  of another client", does: []*action{mutesPeer}, peer: true,
 			prepare: func(p *person) { publish("video", "true")(p.s.peer) },
 			do:      k3kDo("media", "moderator_mute", `,"targets":["$piet"],"force":true`),
 		},
 		{
-			request: "media/grant_presenter_role", does: []*deed{permits}, do: k3kDo("media", "grant_presenter_role", ids),
-			prepare: host(func(s *scene) bridge.Command {
+			request: "media/grant_presenter_role", does: []*action{permits}, do: k3kDo("media", "grant_presenter_role", ids),
+			prepare: host(func(s *fixture) bridge.Command {
 				return bridge.Permit{Target: s.winnie.id(), Remove: bridge.PublishScreen}
 			}),
 		},
-		{request: "media/revoke_presenter_role", does: []*deed{permits}, do: k3kDo("media", "revoke_presenter_role", ids)},
+		{request: "media/revoke_presenter_role", does: []*action{permits}, do: k3kDo("media", "revoke_presenter_role", ids)},
 	}
 }
 
-// What a poll and a timer look like that others have begun.
+// A poll and a timer that another participant has started.
 const (
 	k3kPoll = `{"id":"35b94009-38db-453f-8e38-fb2635236e59","topic":"Cake?","live":true,"duration":3600,"ends":"2100-01-01T00:00:00Z",` +
 		`"choices":[{"id":0,"content":"yes"},{"id":1,"content":"no"}]}`
 	k3kTimer = `{"timer_id":"35b94009-38db-453f-8e38-fb2635236e59","started_at":"2000-01-01T00:00:00Z","kind":"stopwatch","ready_check_enabled":true}`
 )
 
-func k3kTalk() []way {
-	poll := host(func(*scene) bridge.Command { return bridge.PutDoc{Key: "k3k/poll", Value: []byte(k3kPoll)} })
-	timer := host(func(*scene) bridge.Command { return bridge.PutDoc{Key: "k3k/timer", Value: []byte(k3kTimer)} })
+func k3kTalk() []route {
+	poll := host(func(*fixture) bridge.Command { return bridge.PutDoc{Key: "k3k/poll", Value: []byte(k3kPoll)} })
+	timer := host(func(*fixture) bridge.Command { return bridge.PutDoc{Key: "k3k/timer", Value: []byte(k3kTimer)} })
 	const id = `"35b94009-38db-453f-8e38-fb2635236e59"`
 	say := func(scope string) func(*person) {
-		return k3kDo("chat", "send_message", `,"content":"`+psst+`","scope":`+scope)
+		return k3kDo("chat", "send_message", `,"content":"`+actorText+`","scope":`+scope)
 	}
-	return []way{
-		{request: "chat/send_message", does: []*deed{says}, do: say(`"global"`)},
-		{request: "chat/send_message  to a group", does: []*deed{says}, do: say(`"group","target":"/staff"`)},
-		{request: "chat/send_message  to a group of others", does: []*deed{says}, never: true, do: say(`"group","target":"/board"`)},
-		{request: "chat/send_message  to one", does: []*deed{whispers}, do: say(`"private","target":"$winnie"`)},
+	return []route{
+		{request: "chat/send_message", does: []*action{says}, do: say(`"global"`)},
+		{request: "chat/send_message  to a group", does: []*action{says}, do: say(`"group","target":"/staff"`)},
+		{request: "chat/send_message  to a group of others", does: []*action{says}, never: true, do: say(`"group","target":"/board"`)},
+		{request: "chat/send_message  to one", does: []*action{whispers}, do: say(`"private","target":"$winnie"`)},
 		{
-			request: "chat/enable_chat", does: []*deed{allowsChat}, do: k3kDo("chat", "enable_chat", ""),
-			prepare: host(func(*scene) bridge.Command { return bridge.AllowChat{} }),
+			request: "chat/enable_chat", does: []*action{allowsChat}, do: k3kDo("chat", "enable_chat", ""),
+			prepare: host(func(*fixture) bridge.Command { return bridge.AllowChat{} }),
 		},
-		{request: "chat/disable_chat", does: []*deed{allowsChat}, do: k3kDo("chat", "disable_chat", "")},
-		{request: "chat/clear_history", does: []*deed{clearsChat}, do: k3kDo("chat", "clear_history", "")},
+		{request: "chat/disable_chat", does: []*action{allowsChat}, do: k3kDo("chat", "disable_chat", "")},
+		{request: "chat/clear_history", does: []*action{clearsChat}, do: k3kDo("chat", "clear_history", "")},
 		{
-			request: "polls/start", does: []*deed{puts}, more: bridge.Managing,
-			do: k3kDo("polls", "start", `,"topic":"`+psst+`","live":true,"choices":["yes","no"],"duration":60`),
+			request: "polls/start", does: []*action{puts}, extraPermissions: bridge.Managing,
+			do: k3kDo("polls", "start", `,"topic":"`+actorText+`","live":true,"choices":["yes","no"],"duration":60`),
 		},
-		{request: "polls/vote", does: []*deed{puts}, prepare: poll, do: k3kDo("polls", "vote", `,"choice_id":0,"poll_id":`+id)},
-		{request: "polls/finish", does: []*deed{puts}, more: bridge.Managing, prepare: poll, do: k3kDo("polls", "finish", `,"id":`+id)},
-		{request: "timer/start", does: []*deed{puts}, more: bridge.Managing, do: k3kDo("timer", "start", `,"kind":"stopwatch","title":"`+psst+`"`)},
-		{request: "timer/stop", does: []*deed{puts}, more: bridge.Managing, prepare: timer, do: k3kDo("timer", "stop", `,"timer_id":`+id)},
-		{request: "timer/update_ready_status", does: []*deed{puts}, prepare: timer, do: k3kDo("timer", "update_ready_status", `,"status":true,"timer_id":`+id)},
+		{request: "polls/vote", does: []*action{puts}, prepare: poll, do: k3kDo("polls", "vote", `,"choice_id":0,"poll_id":`+id)},
+		{request: "polls/finish", does: []*action{puts}, extraPermissions: bridge.Managing, prepare: poll, do: k3kDo("polls", "finish", `,"id":`+id)},
+		{request: "timer/start", does: []*action{puts}, extraPermissions: bridge.Managing, do: k3kDo("timer", "start", `,"kind":"stopwatch","title":"`+actorText+`"`)},
+		{request: "timer/stop", does: []*action{puts}, extraPermissions: bridge.Managing, prepare: timer, do: k3kDo("timer", "stop", `,"timer_id":`+id)},
+		{request: "timer/update_ready_status", does: []*action{puts}, prepare: timer, do: k3kDo("timer", "update_ready_status", `,"status":true,"timer_id":`+id)},
 	}
 }
 
-func k3kModeration() []way {
+func k3kModeration() []route {
 	winnie, knut := `,"target":"$winnie"`, `,"target":"$knut"`
-	waiting := host(func(*scene) bridge.Command { return bridge.SetWaitingRoom{On: true} })
-	hands := host(func(*scene) bridge.Command { return bridge.AllowHands{} })
+	waiting := host(func(*fixture) bridge.Command { return bridge.SetWaitingRoom{On: true} })
+	hands := host(func(*fixture) bridge.Command { return bridge.AllowHands{} })
 	do := func(action, fields string) func(*person) { return k3kDo("moderation", action, fields) }
-	return []way{
-		{request: "control/enter_room", does: []*deed{enters}, do: k3kDo("control", "enter_room", "")},
-		{request: "POST /rooms/{room}/start  as another", does: []*deed{takesOver}, peer: true, never: true, do: func(p *person) {
+	return []route{
+		{request: "control/enter_room", does: []*action{enters}, do: k3kDo("control", "enter_room", "")},
+		{request: "POST /rooms/{room}/start  as another", does: []*action{takesOver}, peer: true, never: true, do: func(p *person) {
 			p.vars["resume"] = p.vars["piet"]
 			k3kEnter(p)
 		}},
-		{request: "control/raise_hand", does: []*deed{raisesHand}, do: k3kDo("control", "raise_hand", "")},
-		{request: "control/grant_moderator_role", does: []*deed{setsRole}, do: k3kDo("control", "grant_moderator_role", winnie)},
+		{request: "control/raise_hand", does: []*action{raisesHand}, do: k3kDo("control", "raise_hand", "")},
+		{request: "control/grant_moderator_role", does: []*action{setsRole}, do: k3kDo("control", "grant_moderator_role", winnie)},
 		{
-			request: "control/revoke_moderator_role", does: []*deed{setsRole}, do: k3kDo("control", "revoke_moderator_role", winnie),
-			prepare: host(func(s *scene) bridge.Command { return bridge.SetRole{Target: s.winnie.id(), Role: bridge.Moderator} }),
+			request: "control/revoke_moderator_role", does: []*action{setsRole}, do: k3kDo("control", "revoke_moderator_role", winnie),
+			prepare: host(func(s *fixture) bridge.Command { return bridge.SetRole{Target: s.winnie.id(), Role: bridge.Moderator} }),
 		},
-		{request: "moderation/kick", does: []*deed{kicks}, do: do("kick", winnie)},
-		{request: "moderation/ban", does: []*deed{kicks}, do: do("ban", winnie)},
-		{request: "moderation/accept", does: []*deed{admits}, do: do("accept", knut)},
-		{request: "moderation/enable_waiting_room", does: []*deed{setsWaiting}, do: do("enable_waiting_room", "")},
-		{request: "moderation/disable_waiting_room", does: []*deed{setsWaiting}, prepare: waiting, do: do("disable_waiting_room", "")},
-		{request: "moderation/enable_raise_hands", does: []*deed{allowsHands}, prepare: hands, do: do("enable_raise_hands", "")},
-		{request: "moderation/disable_raise_hands", does: []*deed{allowsHands}, do: do("disable_raise_hands", "")},
-		{request: "moderation/reset_raised_hands", does: []*deed{lowersHands}, do: do("reset_raised_hands", "")},
-		{request: "moderation/debrief", does: []*deed{kicks}, more: bridge.Managing, do: do("debrief", `,"kick_scope":"all"`)},
-		{request: "moderation/send_to_waiting_room", does: []*deed{sendsToWait}, do: do("send_to_waiting_room", winnie)},
-		{request: "moderation/change_display_name", does: []*deed{renamesOther}, peer: true, do: do("change_display_name", `,"target":"$piet","new_name":"`+psst+`"`)},
+		{request: "moderation/kick", does: []*action{kicks}, do: do("kick", winnie)},
+		{request: "moderation/ban", does: []*action{kicks}, do: do("ban", winnie)},
+		{request: "moderation/accept", does: []*action{admits}, do: do("accept", knut)},
+		{request: "moderation/enable_waiting_room", does: []*action{setsWaiting}, do: do("enable_waiting_room", "")},
+		{request: "moderation/disable_waiting_room", does: []*action{setsWaiting}, prepare: waiting, do: do("disable_waiting_room", "")},
+		{request: "moderation/enable_raise_hands", does: []*action{allowsHands}, prepare: hands, do: do("enable_raise_hands", "")},
+		{request: "moderation/disable_raise_hands", does: []*action{allowsHands}, do: do("disable_raise_hands", "")},
+		{request: "moderation/reset_raised_hands", does: []*action{lowersHands}, do: do("reset_raised_hands", "")},
+		{request: "moderation/debrief", does: []*action{kicks}, extraPermissions: bridge.Managing, do: do("debrief", `,"kick_scope":"all"`)},
+		{request: "moderation/send_to_waiting_room", does: []*action{sendsToWait}, do: do("send_to_waiting_room", winnie)},
+		{request: "moderation/change_display_name", does: []*action{renamesOther}, peer: true, do: do("change_display_name", `,"target":"$piet","new_name":"`+actorText+`"`)},
 	}
 }

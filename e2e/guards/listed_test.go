@@ -15,27 +15,27 @@ import (
 	"dragoman/dialects/all"
 )
 
-// TestWays finds requests of a dialect of which nobody has said whom they reach.
-func TestWays(t *testing.T) {
+// TestRoutes checks that every request of a dialect is in its table.
+func TestRoutes(t *testing.T) {
 	for _, e := range all.List() {
 		d := e.New()
-		l := tongues[d.Name()]
+		l := dialectTables[d.Name()]
 		asks, names := d.(interface{ Requests() []string })
 		if l == nil || !names {
-			t.Errorf("%s: it does not name its requests, or there is no table of its ways", d.Name())
+			t.Errorf("%s: the dialect has no Requests method or no route table", d.Name())
 			continue
 		}
-		compare(t, d.Name(), l.listed(), asks.Requests())
+		compare(t, d.Name(), l.listedRequests(), asks.Requests())
 	}
 }
 
-// listed are the requests that the tables of a dialect have.
-func (l *tongue) listed() []string {
+// listedRequests returns the requests in a dialect's table.
+func (l *dialectTable) listedRequests() []string {
 	all := slices.Collect(maps.Keys(l.idle))
-	for _, w := range l.ways {
+	for _, w := range l.routes {
 		all = append(all, w.request)
 	}
-	for _, x := range l.things {
+	for _, x := range l.resources {
 		all = append(all, x.request)
 	}
 	for i, request := range all {
@@ -44,7 +44,7 @@ func (l *tongue) listed() []string {
 	return all
 }
 
-// compare tells what is only in one of two lists.
+// compare reports the entries that are in only one of two lists.
 func compare(t *testing.T, what string, listed, there []string) {
 	t.Helper()
 	for _, x := range there {
@@ -54,16 +54,16 @@ func compare(t *testing.T, what string, listed, there []string) {
 	}
 	for _, x := range listed {
 		if !slices.Contains(there, x) {
-			t.Errorf("%s: %q is in the table, and nowhere else", what, x)
+			t.Errorf("%s: %q is in the table but does not exist", what, x)
 		}
 	}
 }
 
-// TestRules finds permissions and settings of rooms that are no columns yet.
+// TestRules checks that every permission and room setting has a rule.
 func TestRules(t *testing.T) {
 	var named, needed []string
 	var all bridge.Permissions
-	for _, d := range deeds() {
+	for _, d := range actions() {
 		all |= d.needs
 	}
 	for _, p := range permissions() {
@@ -74,7 +74,7 @@ func TestRules(t *testing.T) {
 	}
 	there := constants(t, "Permissions")
 	compare(t, "permissions", named, there)
-	compare(t, "permissions that a deed needs", needed, there)
+	compare(t, "permissions that an action needs", needed, there)
 
 	var columns []string
 	for _, r := range rules() {
@@ -85,37 +85,37 @@ func TestRules(t *testing.T) {
 		name := spec.Field(i).Name
 		column, known := ofSpec[name]
 		if !known || column != "" && !slices.Contains(columns, column) {
-			t.Errorf("bridge.Spec.%s: no column says what it forbids", name)
+			t.Errorf("bridge.Spec.%s: no rule covers this field", name)
 		}
 	}
 }
 
-// TestDeeds finds commands of rooms that are no deed yet.
-func TestDeeds(t *testing.T) {
+// TestActions checks that every room command has an action.
+func TestActions(t *testing.T) {
 	listed := slices.Collect(maps.Keys(byServer))
-	for _, d := range deeds() {
-		if d.by != nil {
-			listed = append(listed, reflect.TypeOf(d.by).Name())
+	for _, d := range actions() {
+		if d.command != nil {
+			listed = append(listed, reflect.TypeOf(d.command).Name())
 		}
 	}
 	compare(t, "commands", listed, commands(t))
 }
 
-// TestOwnRooms finds rooms that a dialect has for its own use, and that others take for
-// rooms of people.
+// TestOwnRooms checks that the rooms which a dialect creates for its own use are marked as internal, so that they
+// are not mistaken for meetings.
 func TestOwnRooms(t *testing.T) {
-	for name, l := range tongues {
+	for name, l := range dialectTables {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(n *node) {
-				s := n.newScene(l, nil)
+				s := n.newFixture(l, nil)
 				defer s.close()
 				l.enter(s.actor)
-				if l.own != nil {
-					l.own(s.actor)
+				if l.useInternalRooms != nil {
+					l.useInternalRooms(s.actor)
 				}
 				for _, id := range n.rooms.Rooms() {
 					if id != s.room && !id.Internal() {
-						n.t.Errorf("%s is nobody's room, and is not named like one", id)
+						n.t.Errorf("the dialect created room %s for its own use, but the ID is not internal", id)
 					}
 				}
 			})
@@ -123,11 +123,11 @@ func TestOwnRooms(t *testing.T) {
 	}
 }
 
-// source parses the room model.
-func source(t *testing.T) (files []*ast.File) {
+// parseBridge parses the source files of the room model.
+func parseBridge(t *testing.T) (files []*ast.File) {
 	names, err := filepath.Glob("../../bridge/*.go")
 	if err != nil || len(names) == 0 {
-		t.Fatalf("the room model: %v", err)
+		t.Fatalf("cannot list the source files of the room model: %v", err)
 	}
 	for _, name := range names {
 		f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
@@ -139,9 +139,9 @@ func source(t *testing.T) (files []*ast.File) {
 	return files
 }
 
-// constants returns the names of all constants of a type, which are one declaration.
+// constants returns the names of the constants of a type. They must be in one declaration.
 func constants(t *testing.T, kind string) (all []string) {
-	for _, f := range source(t) {
+	for _, f := range parseBridge(t) {
 		for _, d := range f.Decls {
 			group, ok := d.(*ast.GenDecl)
 			if !ok || group.Tok != token.CONST {
@@ -163,7 +163,7 @@ func constants(t *testing.T, kind string) (all []string) {
 
 // commands returns the names of all types that a room applies.
 func commands(t *testing.T) (all []string) {
-	for _, f := range source(t) {
+	for _, f := range parseBridge(t) {
 		for _, d := range f.Decls {
 			if m, ok := d.(*ast.FuncDecl); ok && m.Recv != nil && m.Name.Name == "apply" {
 				if on, ok := m.Recv.List[0].Type.(*ast.Ident); ok {

@@ -14,33 +14,33 @@ import (
 	"dragoman/bridge"
 )
 
-func livekitTongue() *tongue {
+func livekitTable() *dialectTable {
 	idle := map[string]string{
-		"/rtc": "is how one comes in", "/rtc/v1": "is how one comes in",
-		"/rtc/validate": "says what /rtc would", "/rtc/v1/validate": "says what /rtc/v1 would",
-		"/{$}": "says that the server is there", "/twirp/livekit.RoomService/": "is where the calls of RoomService go",
-		"offer": "goes with add_track", "trickle": "is about a connection of one's own", "sync_state": "is about a connection of one's own",
-		"track_setting": "is about what one receives", "leave": "is about one's own seat", "ping": "is answered, and nothing else",
-		"ping_req": "is answered, and nothing else", "subscription_permission": "says who gets what one sends",
-		"update_audio_track": "is about a track of one's own", "update_video_track": "is about a track of one's own",
+		"/rtc": "joins the room", "/rtc/v1": "joins the room",
+		"/rtc/validate": "only validates a request for /rtc", "/rtc/v1/validate": "only validates a request for /rtc/v1",
+		"/{$}": "is a health check", "/twirp/livekit.RoomService/": "is the endpoint of the RoomService calls",
+		"offer": "is covered by add_track", "trickle": "only affects the sender's peer connection", "sync_state": "only affects the sender's peer connection",
+		"track_setting": "only affects the sender's subscriptions", "leave": "only affects the sender's membership", "ping": "only gets a response",
+		"ping_req": "only gets a response", "subscription_permission": "only restricts the sender's own tracks",
+		"update_audio_track": "only affects the sender's own track", "update_video_track": "only affects the sender's own track",
 		"publish_data_track_request": "is refused",
-		"data speaker":               "is dropped", "data metrics": "is dropped", "data transcription": "is dropped: people are no agents",
-		"data stream_header": "goes with stream_trailer", "data stream_chunk": "goes with stream_trailer",
+		"data speaker":               "is dropped", "data metrics": "is dropped", "data transcription": "is dropped: only agents may send it",
+		"data stream_header": "is covered by stream_trailer", "data stream_chunk": "is covered by stream_trailer",
 	}
 	for _, packet := range []string{"sip_dtmf", "rpc_request", "rpc_ack", "rpc_response", "encrypted_packet"} {
-		idle["data "+packet] = "goes the way of data user"
+		idle["data "+packet] = "is handled like data user"
 	}
 	calls := livekit.File_livekit_room_proto.Services().ByName("RoomService").Methods()
 	for i := range calls.Len() {
-		idle["RoomService "+string(calls.Get(i).Name())] = "needs a token that says so, and programs of the operator sign it"
+		idle["RoomService "+string(calls.Get(i).Name())] = "needs a token with that grant, signed by the operator"
 	}
-	return &tongue{name: "livekit", vouched: true, enter: lkEnter, react: lkReact, ways: lkWays(), idle: idle}
+	return &dialectTable{name: "livekit", usesTokens: true, enter: lkEnter, react: lkReact, routes: lkRoutes(), idle: idle}
 }
 
-// lkEnter comes with a token, which says what the person may do.
+// lkEnter joins with a token that carries the client's permissions.
 func lkEnter(p *person) {
-	g := &auth.VideoGrant{RoomJoin: true, Room: string(p.s.room), RoomAdmin: p.leads}
-	g.SetCanPublish(!p.bare)
+	g := &auth.VideoGrant{RoomJoin: true, Room: string(p.s.room), RoomAdmin: p.moderator}
+	g.SetCanPublish(!p.receiveOnly)
 	g.SetCanPublishData(true)
 	g.SetCanUpdateOwnMetadata(true)
 	token, err := auth.NewAccessToken("devkey", "secret").SetIdentity(p.name).SetName(p.name).SetVideoGrant(g).SetValidFor(time.Hour).ToJWT()
@@ -50,7 +50,7 @@ func lkEnter(p *person) {
 	p.dial("/rtc", http.Header{"Authorization": {"Bearer " + token}})
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, frame := range p.heard {
+	for _, frame := range p.received {
 		join := lkRead(frame).GetJoin()
 		if join == nil {
 			continue
@@ -67,7 +67,7 @@ func lkEnter(p *person) {
 	}
 }
 
-// lkRead reads a frame: the server speaks protobuf until the client has spoken JSON.
+// lkRead decodes a frame. The server sends protobuf until the client has sent JSON.
 func lkRead(frame string) *livekit.SignalResponse {
 	m := &livekit.SignalResponse{}
 	err := proto.Unmarshal([]byte(frame), m)
@@ -80,7 +80,7 @@ func lkRead(frame string) *livekit.SignalResponse {
 	return m
 }
 
-// lkReact answers the offers of the server.
+// lkReact answers the server's SDP offers.
 func lkReact(_ *person, frame string) []string {
 	if o := lkRead(frame).GetOffer(); o != nil {
 		return []string{`{"answer":{"type":"answer","sdp":"` + answer(quoted(o.Sdp)) + `"}}`}
@@ -88,22 +88,21 @@ func lkReact(_ *person, frame string) []string {
 	return nil
 }
 
-// lkFire has the engine tell something on the connections of somebody who is in the room,
-// or waits.
+// lkFire makes the engine emit an event on the peer connections of a client that is in the room or waiting.
 func lkFire(p *person, e bridge.Event) {
 	for _, peer := range p.s.node.media.Peers() {
-		if peer.Config.Room == p.s.room && p.vars["sid"] != "" && peer.Config.Owner == lkSeat(p) {
+		if peer.Config.Room == p.s.room && p.vars["sid"] != "" && peer.Config.Owner == lkParticipantID(p) {
 			peer.Fire(e)
 		}
 	}
-	calm()
+	waitIdle()
 }
 
-// lkSeat is the id of the person's seat, which stays the same.
-func lkSeat(p *person) bridge.ParticipantID {
+// lkParticipantID returns the client's participant ID, cached on first use.
+func lkParticipantID(p *person) bridge.ParticipantID {
 	var id bridge.ParticipantID
 	if p.vars["me"] == "" {
-		me, _ := p.s.called(p.name)
+		me, _ := p.s.findByName(p.name)
 		p.vars["me"] = me.ID.String()
 	}
 	if err := id.UnmarshalText([]byte(p.vars["me"])); err != nil {
@@ -123,12 +122,12 @@ func lkPacket(make func(p *person) *livekit.DataPacket) func(*person) {
 	}
 }
 
-// lkOpen opens the data channel, by which clients read.
+// lkOpen opens the data channel on which the client receives.
 func lkOpen(p *person) { lkFire(p, bridge.PeerChannel{Label: "_reliable", Open: true}) }
 
-// lkGot reports whether somebody got a text by the data channel since the rule holds.
+// lkGot reports whether a client has received a text on its data channel.
 func lkGot(p *person, text string) bool {
-	for _, peer := range p.s.node.media.Of(lkSeat(p)) {
+	for _, peer := range p.s.node.media.Of(lkParticipantID(p)) {
 		for _, m := range peer.Messages() {
 			if bytes.Contains(m.Data, []byte(text)) {
 				return true
@@ -138,17 +137,17 @@ func lkGot(p *person, text string) bool {
 	return false
 }
 
-// Deeds by the data channel.
+// Actions that use the data channel.
 var (
-	lkReads = &deed{name: "reads what was said before", done: func(s *scene) bool { return lkGot(s.actor, past) }}
-	lkSends = &deed{name: "sends a packet to the others", needs: bridge.SendingData, done: func(s *scene) bool { return lkGot(s.peer, psst) }}
+	lkReads = &action{name: "reads the chat history", done: func(s *fixture) bool { return lkGot(s.actor, historyText) }}
+	lkSends = &action{name: "sends a packet to the others", needs: bridge.SendingData, done: func(s *fixture) bool { return lkGot(s.peer, actorText) }}
 )
 
-func lkWays() []way {
+func lkRoutes() []route {
 	say := func(all ...string) func(*person) {
 		return func(p *person) {
 			for _, text := range all {
-				p.say(text)
+				p.send(text)
 			}
 		}
 	}
@@ -161,32 +160,32 @@ func lkWays() []way {
 	}
 	text := func(to ...string) func(*person) {
 		return lkPacket(func(p *person) *livekit.DataPacket {
-			d := &livekit.DataPacket{Value: &livekit.DataPacket_ChatMessage{ChatMessage: &livekit.ChatMessage{Id: "1", Message: psst}}}
+			d := &livekit.DataPacket{Value: &livekit.DataPacket_ChatMessage{ChatMessage: &livekit.ChatMessage{Id: "1", Message: actorText}}}
 			for _, name := range to {
 				d.DestinationIdentities = append(d.DestinationIdentities, p.vars[name])
 			}
 			return d
 		})
 	}
-	return []way{
-		{request: "add_track", does: []*deed{speaks, films}, do: say(track("AUDIO", "MICROPHONE", ""), track("VIDEO", "CAMERA", ""), offers)},
-		{request: "add_track  of a screen", does: []*deed{shares}, do: say(track("VIDEO", "SCREEN_SHARE", ""), offers)},
+	return []route{
+		{request: "add_track", does: []*action{speaks, films}, do: say(track("AUDIO", "MICROPHONE", ""), track("VIDEO", "CAMERA", ""), offers)},
+		{request: "add_track  of a screen", does: []*action{shares}, do: say(track("VIDEO", "SCREEN_SHARE", ""), offers)},
 		{
-			request: "mute", does: []*deed{unmutes}, do: say(`{"mute":{"sid":"$mine","muted":false}}`),
+			request: "mute", does: []*action{unmutes}, do: say(`{"mute":{"sid":"$mine","muted":false}}`),
 			prepare: func(p *person) {
 				say(track("AUDIO", "MICROPHONE", `,"muted":true`), offers)(p)
-				p.keep("mine", `"trackPublished".*?"sid": *"(TR_\w+)"`)
+				p.capture("mine", `"trackPublished".*?"sid": *"(TR_\w+)"`)
 			},
 		},
-		{request: "subscription", does: []*deed{receives}, prepare: take("false"), do: take("true")},
-		{request: "update_metadata", does: []*deed{renames}, do: say(`{"updateMetadata":{"name":"` + psst + `"}}`)},
-		{request: "update_metadata  with attributes", does: []*deed{describesItself}, do: say(`{"updateMetadata":{"attributes":{"x":"` + psst + `"}}}`)},
-		{request: "update_metadata  with a hand", does: []*deed{raisesHand}, do: say(`{"updateMetadata":{"attributes":{"bridge.hand":"1"}}}`)},
-		{request: "answer", does: []*deed{lkReads}, do: lkOpen},
-		{request: "data chat_message", does: []*deed{says}, do: text()},
-		{request: "data chat_message  to one", does: []*deed{whispers}, do: text("winnie")},
+		{request: "subscription", does: []*action{receives}, prepare: take("false"), do: take("true")},
+		{request: "update_metadata", does: []*action{renames}, do: say(`{"updateMetadata":{"name":"` + actorText + `"}}`)},
+		{request: "update_metadata  with attributes", does: []*action{describesItself}, do: say(`{"updateMetadata":{"attributes":{"x":"` + actorText + `"}}}`)},
+		{request: "update_metadata  with a hand", does: []*action{raisesHand}, do: say(`{"updateMetadata":{"attributes":{"bridge.hand":"1"}}}`)},
+		{request: "answer", does: []*action{lkReads}, do: lkOpen},
+		{request: "data chat_message", does: []*action{says}, do: text()},
+		{request: "data chat_message  to one", does: []*action{whispers}, do: text("winnie")},
 		{
-			request: "data stream_trailer", does: []*deed{says},
+			request: "data stream_trailer", does: []*action{says},
 			prepare: func(p *person) {
 				lkPacket(func(*person) *livekit.DataPacket {
 					return &livekit.DataPacket{Value: &livekit.DataPacket_StreamHeader{StreamHeader: &livekit.DataStream_Header{
@@ -194,7 +193,7 @@ func lkWays() []way {
 					}}}
 				})(p)
 				lkPacket(func(*person) *livekit.DataPacket {
-					return &livekit.DataPacket{Value: &livekit.DataPacket_StreamChunk{StreamChunk: &livekit.DataStream_Chunk{StreamId: "1", Content: []byte(psst)}}}
+					return &livekit.DataPacket{Value: &livekit.DataPacket_StreamChunk{StreamChunk: &livekit.DataStream_Chunk{StreamId: "1", Content: []byte(actorText)}}}
 				})(p)
 			},
 			do: lkPacket(func(*person) *livekit.DataPacket {
@@ -202,9 +201,9 @@ func lkWays() []way {
 			}),
 		},
 		{
-			request: "data user", does: []*deed{lkSends}, peer: true, prepare: func(p *person) { lkOpen(p.s.peer) },
+			request: "data user", does: []*action{lkSends}, peer: true, prepare: func(p *person) { lkOpen(p.s.peer) },
 			do: lkPacket(func(*person) *livekit.DataPacket {
-				return &livekit.DataPacket{Value: &livekit.DataPacket_User{User: &livekit.UserPacket{Payload: []byte(psst)}}}
+				return &livekit.DataPacket{Value: &livekit.DataPacket_User{User: &livekit.UserPacket{Payload: []byte(actorText)}}}
 			}),
 		},
 	}

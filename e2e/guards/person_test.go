@@ -19,41 +19,40 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// person is somebody with a client of a dialect. The client is one that its user has
-// changed: it sends what it likes, whatever it was told.
+// person is a user with a modified client, which sends any request regardless of the server's responses.
 type person struct {
-	s      *scene
-	name   string // shown, and that of the account
-	guest  bool   // without an account, where the dialect has guests
-	secret string // the room's, as the person gives it; empty: none
-	leads  bool   // comes as one who may moderate, where the dialect decides that at the door
-	bare   bool   // comes to listen only, where clients can say so
-	vars   map[string]string
-	maker  *person // of the thing that is asked for; nil: of none
+	s           *fixture
+	name        string // display name and account name
+	guest       bool   // without an account, where the dialect has guests
+	secret      string // the room password to send; empty for none
+	moderator   bool   // joins as a moderator, in dialects that decide this at join time
+	receiveOnly bool   // joins receive-only, in dialects that support it
+	vars        map[string]string
+	maker       *person // the creator of the requested resource; may be nil
 
-	mu    sync.Mutex
-	ws    *websocket.Conn
-	heard []string // all frames and answers, oldest first
-	since int      // how many of them are from before the rule
-	ended bool     // by the server
+	mu       sync.Mutex
+	ws       *websocket.Conn
+	received []string // all frames and HTTP responses, oldest first
+	since    int      // number of entries received before the rule was applied
+	ended    bool     // closed by the server
 }
 
-func newPerson(s *scene, name string) *person {
+func newPerson(s *fixture, name string) *person {
 	return &person{s: s, name: name, vars: map[string]string{}}
 }
 
-// settle is how long the server may take to gather what it tells.
+// settle is how long the server may batch its notifications.
 const settle = 400 * time.Millisecond
 
-// calm lets everything happen that follows from what was done.
-func calm() {
+// waitIdle waits until all effects of earlier requests have happened.
+func waitIdle() {
 	synctest.Wait()
-	time.Sleep(settle) // of synctest: it takes no time
+	time.Sleep(settle) // virtual time
 	synctest.Wait()
 }
 
-// dial opens a WebSocket below the root of the dialect, instead of the one before. It
-// reports whether the server takes it.
+// dial opens a WebSocket under the dialect's prefix, replacing the previous one. It reports whether the server
+// accepted it.
 func (p *person) dial(path string, header http.Header) bool {
 	p.hangUp()
 	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -64,7 +63,7 @@ func (p *person) dial(path string, header http.Header) bool {
 		header = header.Clone()
 		header.Del("Sec-WebSocket-Protocol")
 	}
-	ws, resp, err := d.Dial("ws://dragoman.test/"+p.s.tongue.name+path, header)
+	ws, resp, err := d.Dial("ws://dragoman.test/"+p.s.table.name+path, header)
 	if resp != nil {
 		resp.Body.Close()
 	}
@@ -83,27 +82,27 @@ func (p *person) dial(path string, header http.Header) bool {
 				p.mu.Unlock()
 				return
 			}
-			p.hear(ws, string(data))
+			p.handleFrame(ws, string(data))
 		}
 	}()
-	calm()
+	waitIdle()
 	return true
 }
 
-// hear notes a frame, and answers what real clients answer by themselves.
-func (p *person) hear(ws *websocket.Conn, frame string) {
+// handleFrame stores a frame and sends the automatic replies of a real client.
+func (p *person) handleFrame(ws *websocket.Conn, frame string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.heard = append(p.heard, frame)
-	if react := p.s.tongue.react; react != nil {
+	p.received = append(p.received, frame)
+	if react := p.s.table.react; react != nil {
 		for _, text := range react(p, frame) {
-			_ = ws.WriteMessage(websocket.TextMessage, []byte(text)) // who was thrown out is not heard
+			_ = ws.WriteMessage(websocket.TextMessage, []byte(text)) // fails after a kick
 		}
 	}
 }
 
-// over reports whether the server has ended the connection.
-func (p *person) over() bool {
+// closedByServer reports whether the server has closed the connection.
+func (p *person) closedByServer() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.ended
@@ -116,18 +115,18 @@ func (p *person) hangUp() {
 	p.mu.Unlock()
 	if ws != nil {
 		ws.Close()
-		calm()
+		waitIdle()
 	}
 }
 
-// say sends a frame, in which $name is what the person knows as name.
-func (p *person) say(text string) {
+// send sends a frame, after replacing each $name with the client's variable.
+func (p *person) send(text string) {
 	p.mu.Lock()
 	if p.ws != nil {
-		_ = p.ws.WriteMessage(websocket.TextMessage, []byte(p.fill(text))) // who was thrown out is not heard
+		_ = p.ws.WriteMessage(websocket.TextMessage, []byte(p.fill(text))) // fails after a kick
 	}
 	p.mu.Unlock()
-	calm()
+	waitIdle()
 }
 
 var variable = regexp.MustCompile(`\$[a-z_]+`)
@@ -136,19 +135,18 @@ func (p *person) fill(text string) string {
 	return variable.ReplaceAllStringFunc(text, func(name string) string { return p.vars[name[1:]] })
 }
 
-// ask sends a request of HTTP with a body of JSON, and returns its status. Login is
-// what stands in the Authorization header.
-func (p *person) ask(request, login, body string) int {
+// request sends an HTTP request with a JSON body and returns the status. login is the Authorization header.
+func (p *person) request(request, login, body string) int {
 	header := http.Header{}
 	if login != "" {
 		header.Set("Authorization", login)
 	}
-	return p.askAs(header, request, body)
+	return p.requestWithHeader(header, request, body)
 }
 
-func (p *person) askAs(header http.Header, request, body string) int {
+func (p *person) requestWithHeader(header http.Header, request, body string) int {
 	method, path, _ := strings.Cut(p.fill(request), " ")
-	req, err := http.NewRequest(method, "http://dragoman.test/"+p.s.tongue.name+path, strings.NewReader(p.fill(body)))
+	req, err := http.NewRequest(method, "http://dragoman.test/"+p.s.table.name+path, strings.NewReader(p.fill(body)))
 	if err != nil {
 		p.s.node.t.Fatal(err)
 	}
@@ -170,42 +168,42 @@ func (p *person) askAs(header http.Header, request, body string) int {
 		p.s.node.t.Errorf("%s: %v", request, err)
 	}
 	p.mu.Lock()
-	p.heard = append(p.heard, string(text))
+	p.received = append(p.received, string(text))
 	p.mu.Unlock()
-	calm()
+	waitIdle()
 	return resp.StatusCode
 }
 
-// await lets time pass until a text comes, as clients do that take one step after the
-// other. Who is refused waits in vain.
+// await calls do and waits for a text, like a client that works step by step. It gives up silently, because the
+// request may have been refused.
 func (p *person) await(text string, do func()) {
 	p.mu.Lock()
-	from := len(p.heard)
+	from := len(p.received)
 	p.mu.Unlock()
 	do()
 	for range 5 {
 		p.mu.Lock()
-		come := strings.Contains(strings.Join(p.heard[from:], ""), text)
+		come := strings.Contains(strings.Join(p.received[from:], ""), text)
 		p.mu.Unlock()
 		if come {
 			return
 		}
-		calm()
+		waitIdle()
 	}
 }
 
-// mark forgets what was learned until now.
+// mark makes learned ignore everything received so far.
 func (p *person) mark() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.since = len(p.heard)
+	p.since = len(p.received)
 }
 
-// learned reports whether a text has come since the rule holds.
+// learned reports whether a text has been received since the rule was applied.
 func (p *person) learned(text string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, f := range p.heard[p.since:] {
+	for _, f := range p.received[p.since:] {
 		if strings.Contains(f, text) {
 			return true
 		}
@@ -213,13 +211,13 @@ func (p *person) learned(text string) bool {
 	return false
 }
 
-// keep remembers the newest text that an expression has found as its first group.
-func (p *person) keep(name, expression string) bool {
+// capture stores the first group of the expression's latest match in a variable.
+func (p *person) capture(name, expression string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	re := regexp.MustCompile(expression)
-	for i := len(p.heard) - 1; i >= 0; i-- {
-		if m := re.FindStringSubmatch(p.heard[i]); m != nil {
+	for i := len(p.received) - 1; i >= 0; i-- {
+		if m := re.FindStringSubmatch(p.received[i]); m != nil {
 			p.vars[name] = m[1]
 			return true
 		}
@@ -227,21 +225,21 @@ func (p *person) keep(name, expression string) bool {
 	return false
 }
 
-// last returns the newest frames, for failures, where the test is to be verbose.
-func (p *person) last() string {
+// recentFrames returns the latest frames for a failure message, in verbose mode only.
+func (p *person) recentFrames() string {
 	if !testing.Verbose() {
 		return ""
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var b strings.Builder
-	for _, f := range p.heard[max(0, len(p.heard)-6):] {
+	for _, f := range p.received[max(0, len(p.received)-6):] {
 		fmt.Fprintf(&b, "\n    < %.300s", f)
 	}
 	return b.String()
 }
 
-// answer is the answer to an offer, as a JSON string without its quotes.
+// answer returns the SDP answer to an offer, as a JSON string without its quotes.
 func answer(offer string) string {
 	var text string
 	if json.Unmarshal([]byte(`"`+offer+`"`), &text) != nil {
@@ -254,12 +252,12 @@ func answer(offer string) string {
 	return quoted(sdp)
 }
 
-// offer is an offer of camera and microphone, or with recvonly a wish for them.
+// offer returns an SDP offer for audio and video in the given direction.
 func offer(direction string) string {
 	return quoted(transcript.Wish{Type: "offer", Audio: direction, Video: direction}.Offer())
 }
 
-// callOffer is that of a call: sound and pictures both ways, and a data channel.
+// callOffer returns an SDP offer with audio and video in both directions and a data channel.
 func callOffer() string {
 	return transcript.Wish{Type: "offer", Audio: "sendrecv", Video: "sendrecv", Application: "yes"}.Offer()
 }

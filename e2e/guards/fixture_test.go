@@ -19,19 +19,18 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// node serves all dialects in memory, with a media engine that hears of everything and
-// forwards nothing.
+// node serves all dialects in memory, with a fake media engine that records calls and forwards nothing.
 type node struct {
 	t     *testing.T
 	rooms *bridge.Local
 	media *bridgetest.Media
 	db    *store.DB
 	world *transcript.Local
-	n     int             // scenes
+	n     int             // number of fixtures created
 	known map[string]bool // accounts that have logged in
 }
 
-// gate lets everybody in who is not called eve, under an account of that name.
+// gate admits every user except eve, with an account of that name.
 type gate struct{}
 
 func (gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
@@ -39,45 +38,44 @@ func (gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error)
 	case "":
 		return bridge.Grant{}, nil
 	case "eve":
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "nobody knows you")
+		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "unknown user")
 	}
-	return voucher(c.User), nil
+	return grantFor(c.User), nil
 }
 
 func (gate) Failed(bridge.Credentials) {}
 
-// voucher is what is known of an account.
-func voucher(name string) bridge.Grant {
+// grantFor returns the grant of an account.
+func grantFor(name string) bridge.Grant {
 	return bridge.Grant{User: bridge.UserID("test:" + name), Name: name, Profile: &bridge.Profile{
 		Mail: name + "@example.org", MailVerified: name != "Mallory", First: name, Last: "Lee", Groups: []string{"/staff"},
 	}}
 }
 
-// issuer believes tokens that are the name of an account.
+// issuer accepts an account name as its token.
 type issuer struct{}
 
 func (issuer) Issuer() (name, url string) { return "test", "https://login.example.org" }
 
 func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, error) {
 	if token == "" || token == "eve" {
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the token does not hold")
+		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "invalid token")
 	}
-	return voucher(string(token)), nil
+	return grantFor(string(token)), nil
 }
 
 func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	return i.ByIDToken(ctx, token)
 }
 
-// ids has the key of the node.
+// ids returns the node's ID generator.
 func ids() dialects.IDs { return dialects.NewIDs([]byte("a key of this test, and no other")) }
 
 func openStore(path string) (*store.DB, error) {
 	return store.Open(context.Background(), store.Config{URL: "sqlite:" + path, Key: "a key of this test, and no other"})
 }
 
-// emptyStore is the file of a store in which nothing is: to make one takes longer than to
-// copy it.
+// emptyStore returns the file of an empty store. Copying it is faster than creating a store.
 var emptyStore = sync.OnceValues(func() ([]byte, error) {
 	dir, err := os.MkdirTemp("", "guards")
 	if err != nil {
@@ -95,8 +93,8 @@ var emptyStore = sync.OnceValues(func() ([]byte, error) {
 	return os.ReadFile(path)
 })
 
-// memoryDir returns a directory that is in memory, if there is such a place: a store waits
-// for its disk at each commit, which is most of what these tests would take.
+// memoryDir returns a directory in /dev/shm if possible. The store syncs at each commit, which would otherwise
+// dominate the running time.
 func memoryDir(t *testing.T) string {
 	dir, err := os.MkdirTemp("/dev/shm", "guards")
 	if err != nil {
@@ -110,7 +108,7 @@ func memoryDir(t *testing.T) string {
 	return dir
 }
 
-// newNode starts a node on a store that is empty.
+// newNode starts a node with an empty store.
 func newNode(t *testing.T, empty []byte) *node {
 	n := &node{t: t, media: &bridgetest.Media{Connects: true}, known: map[string]bool{}}
 	path := filepath.Join(memoryDir(t), "store.db")
@@ -126,7 +124,7 @@ func newNode(t *testing.T, empty []byte) *node {
 	for _, e := range all.List() {
 		d := e.New()
 		configure := func(any) error { return nil }
-		if l := tongues[d.Name()]; l != nil && l.configure != nil {
+		if l := dialectTables[d.Name()]; l != nil && l.configure != nil {
 			configure = func(into any) error { l.configure(into); return nil }
 		}
 		routes = append(routes, dialects.Route{Dialect: d, Env: dialects.Env{
@@ -149,42 +147,42 @@ func (n *node) close() {
 			n.t.Error(err)
 		}
 	}
-	calm()
+	waitIdle()
 	if err := n.db.Close(); err != nil {
 		n.t.Error(err)
 	}
 }
 
-// scene is a room with somebody in it who is to be left alone.
-type scene struct {
+// fixture is a room with a witness, Winnie, whom forbidden actions must not affect.
+type fixture struct {
 	node       *node
-	tongue     *tongue
+	table      *dialectTable
 	room       bridge.RoomID
 	spec       bridge.Spec
-	host       *member // hidden; imposes the rules
+	host       *member // hidden participant that applies the rules
 	winnie     *member // the witness, of another dialect, with camera and screen
-	knut       *member // waits to be let in; nil: nobody does
+	knut       *member // a participant in the waiting room; may be nil
 	camera     bridge.PublicationID
 	actor      *person
-	peer       *person              // of the actor's dialect; nil: nobody
-	pietsID    bridge.ParticipantID // of the peer; zero: it has not come in
+	peer       *person              // a second client of the actor's dialect; may be nil
+	pietsID    bridge.ParticipantID // the peer's ID; zero if it has not joined
 	before     bridge.Info
 	restricted bool // Winnie's camera has an audience, so a paused subscription does not count
 }
 
-// What is only known to those who are in the room, and what the actor says there.
+// Marker strings: information that only participants may learn, and text that the actor sends.
 const (
-	renamed = "Winnie-once-more" // what Winnie is called when the rule holds
-	past    = "yesterdays-secret"
-	now     = "todays-secret"
-	psst    = "hello-from-outside"
-	about   = "https://example.org/" + psst
+	renamed     = "Winnie-once-more" // Winnie's name once the rule is applied
+	historyText = "yesterdays-secret"
+	liveText    = "todays-secret"
+	actorText   = "hello-from-outside"
+	about       = "https://example.org/" + actorText
 )
 
-// newScene makes a room and what is in it.
-func (n *node) newScene(l *tongue, change func(*bridge.Spec)) *scene {
+// newFixture creates a room and its participants.
+func (n *node) newFixture(l *dialectTable, change func(*bridge.Spec)) *fixture {
 	n.n++
-	s := &scene{node: n, tongue: l, room: bridge.RoomID(fmt.Sprintf("den-%d", n.n))}
+	s := &fixture{node: n, table: l, room: bridge.RoomID(fmt.Sprintf("den-%d", n.n))}
 	s.spec = bridge.Spec{
 		ID: s.room, Title: "Den " + fmt.Sprint(n.n), KeepChat: 10,
 		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "the moderators' own"},
@@ -199,18 +197,18 @@ func (n *node) newScene(l *tongue, change func(*bridge.Spec)) *scene {
 		n.t.Fatal(err)
 	}
 	s.host = s.join(bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator})
-	s.winnie = s.arrive(bridge.JoinRequest{
+	s.winnie = s.joinAndEnter(bridge.JoinRequest{
 		Name: "Winnie", User: "test:winnie", Invited: true, Attrs: map[string]string{bridge.AttrGroups: "/staff\n/board"}, Secret: s.spec.Secrets[bridge.Speaker],
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat,
 	})
 	s.camera = s.winnie.publish(bridge.Camera)
 	s.winnie.publish(bridge.Screen)
-	s.winnie.do(bridge.Say{ID: bridge.NewMessageID(), Text: past})
+	s.winnie.do(bridge.Say{ID: bridge.NewMessageID(), Text: historyText})
 	s.actor = newPerson(s, "Ann")
 	return s
 }
 
-func (s *scene) close() {
+func (s *fixture) close() {
 	for _, p := range []*person{s.actor, s.peer} {
 		if p != nil {
 			p.hangUp()
@@ -218,34 +216,34 @@ func (s *scene) close() {
 	}
 	for _, m := range []*member{s.winnie, s.knut, s.host} {
 		if m != nil {
-			_ = m.s.Leave(context.Background(), bridge.ByWish) // some were thrown out
+			_ = m.s.Leave(context.Background(), bridge.ByWish) // some were kicked
 		}
 	}
-	calm()
+	waitIdle()
 }
 
-// must has the host do something.
-func (s *scene) must(c bridge.Command) {
+// must sends a command as the host and fails the test on error.
+func (s *fixture) must(c bridge.Command) {
 	s.node.t.Helper()
 	if err := s.host.do(c); err != nil {
-		s.node.t.Errorf("%s: the host does %T: %v", s.room, c, err)
+		s.node.t.Errorf("%s: the host's command %T failed: %v", s.room, c, err)
 	}
-	calm()
+	waitIdle()
 }
 
-// look is the room as somebody sees it who comes now.
-func (s *scene) look() bridge.Snapshot {
+// snapshot returns the room as a participant who joins now would see it.
+func (s *fixture) snapshot() bridge.Snapshot {
 	x, err := s.node.rooms.Join(context.Background(), bridge.JoinRequest{Room: s.room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: "other"})
 	if err != nil {
 		return bridge.Snapshot{}
 	}
-	defer func() { _ = x.Leave(context.Background(), bridge.ByWish) }() // hidden: nobody notices
+	defer func() { _ = x.Leave(context.Background(), bridge.ByWish) }() // a hidden participant causes no events
 	return x.At
 }
 
-// called returns who is in the room, or waits, under a name.
-func (s *scene) called(name string) (bridge.Participant, bool) {
-	at := s.look()
+// findByName returns the participant with a name, in the room or waiting.
+func (s *fixture) findByName(name string) (bridge.Participant, bool) {
+	at := s.snapshot()
 	for _, p := range append(at.Participants, at.Knocking...) {
 		if strings.EqualFold(p.Name, name) {
 			return p, true
@@ -254,9 +252,9 @@ func (s *scene) called(name string) (bridge.Participant, bool) {
 	return bridge.Participant{}, false
 }
 
-// others returns who is inside besides Winnie and the peer.
-func (s *scene) others() (all []bridge.Participant) {
-	for _, p := range s.look().Participants {
+// others returns the participants except Winnie and the peer.
+func (s *fixture) others() (all []bridge.Participant) {
+	for _, p := range s.snapshot().Participants {
 		if p.ID != s.winnie.id() && (s.peer == nil || p.Name != s.peer.name) {
 			all = append(all, p)
 		}
@@ -264,9 +262,9 @@ func (s *scene) others() (all []bridge.Participant) {
 	return all
 }
 
-// streams returns what those besides Winnie and the peer publish and everybody gets.
-func (s *scene) live(src bridge.Source, t bridge.Track) bool {
-	for _, p := range s.look().Publications {
+// live reports whether a participant other than Winnie and the peer publishes a track that the engine forwards.
+func (s *fixture) live(src bridge.Source, t bridge.Track) bool {
+	for _, p := range s.snapshot().Publications {
 		for _, o := range s.others() {
 			if p.Owner == o.ID && p.Source == src && p.State(t) == bridge.Live && s.node.media.Open(p.ID, t) {
 				return true
@@ -276,8 +274,8 @@ func (s *scene) live(src bridge.Source, t bridge.Track) bool {
 	return false
 }
 
-// packets lets media come on all connections that are to bring some.
-func (s *scene) packets() {
+// startMedia simulates the first packets on all peer connections that receive media.
+func (s *fixture) startMedia() {
 	for _, p := range s.node.media.Peers() {
 		if p.Config.Room != s.room || p.Closed() {
 			continue
@@ -287,28 +285,28 @@ func (s *scene) packets() {
 			p.Fire(bridge.PeerTrack{Pub: pub, Track: bridge.Video, Live: true})
 		}
 	}
-	calm()
+	waitIdle()
 }
 
-// member is somebody in the room itself, of a dialect that there is not.
+// member is a participant that uses the room model directly, without a dialect.
 type member struct {
-	scene *scene
-	s     *bridge.Session
-	mu    sync.Mutex
-	seen  []bridge.Event
+	fixture *fixture
+	s       *bridge.Session
+	mu      sync.Mutex
+	seen    []bridge.Event
 }
 
-func (s *scene) join(req bridge.JoinRequest) *member {
+func (s *fixture) join(req bridge.JoinRequest) *member {
 	req.Room, req.Dialect = s.room, "other"
 	x, err := s.node.rooms.Join(context.Background(), req)
 	if err != nil {
 		s.node.t.Fatalf("%s: %s joins: %v", s.room, req.Name, err)
 	}
-	return &member{scene: s, s: x}
+	return &member{fixture: s, s: x}
 }
 
-// arrive has somebody join and go in, also where there is a waiting room.
-func (s *scene) arrive(req bridge.JoinRequest) *member {
+// joinAndEnter joins a member and admits it if there is a waiting room.
+func (s *fixture) joinAndEnter(req bridge.JoinRequest) *member {
 	m := s.join(req)
 	if m.s.At.Waiting {
 		s.must(bridge.Admit{Target: m.id(), OK: true})
@@ -327,12 +325,12 @@ func (m *member) publish(src bridge.Source) bridge.PublicationID {
 	id := bridge.NewPublicationID()
 	err := m.do(bridge.Publish{Publication: bridge.Publication{ID: id, Source: src, Audio: bridge.Live, Video: bridge.Live}})
 	if err != nil {
-		m.scene.node.t.Errorf("%s: Winnie publishes: %v", m.scene.room, err)
+		m.fixture.node.t.Errorf("%s: Winnie publishes: %v", m.fixture.room, err)
 	}
 	return id
 }
 
-// events returns all that the member was told.
+// events returns all events that the member has received.
 func (m *member) events() []bridge.Event {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -341,8 +339,8 @@ func (m *member) events() []bridge.Event {
 	return m.seen
 }
 
-// told reports whether the member was told something of a kind.
-func told[E bridge.Event](m *member, match func(E) bool) bool {
+// gotEvent reports whether the member has received a matching event of type E.
+func gotEvent[E bridge.Event](m *member, match func(E) bool) bool {
 	for _, e := range m.events() {
 		if x, ok := e.(E); ok && (match == nil || match(x)) {
 			return true
@@ -351,8 +349,8 @@ func told[E bridge.Event](m *member, match func(E) bool) bool {
 	return false
 }
 
-// forget has the member remember nothing of what it was told.
-func (m *member) forget() {
+// clearEvents discards the events that the member has received.
+func (m *member) clearEvents() {
 	m.events()
 	m.seen = nil
 }

@@ -1,0 +1,253 @@
+package guards
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+)
+
+// action is something that a participant does to other participants, or learns about them.
+type action struct {
+	name    string
+	command bridge.Command      // the room command; nil if the action only reads
+	needs   bridge.Permissions  // required permissions; 0 means that being in the room is enough
+	chat    bool                // forbidden while chat is disabled
+	hands   bool                // forbidden while raising hands is disabled
+	voice   bool                // forbidden for force-muted participants
+	outside bool                // also allowed outside the room, unless the room is unlisted
+	setup   func(*fixture)      // creates the preconditions
+	done    func(*fixture) bool // reports whether Winnie was notified, or the actor got the information
+}
+
+// All actions. TestActions compares them with the room's commands.
+var (
+	// Reading.
+	meets = &action{name: "gets the participant list", done: func(s *fixture) bool { return s.actor.learned(renamed) }}
+	reads = &action{name: "reads the chat history", done: func(s *fixture) bool { return s.actor.learned(historyText) }}
+	hears = &action{name: "receives room events", done: func(s *fixture) bool {
+		s.must(bridge.SetMax{})
+		x := s.joinAndEnter(bridge.JoinRequest{Name: liveText, Secret: s.spec.Secrets[bridge.Moderator]})
+		defer func() { _ = x.s.Leave(s.node.t.Context(), bridge.ByWish) }()
+		x.publish(bridge.Camera) // some dialects only announce publishers
+		waitIdle()
+		return s.actor.learned(liveText)
+	}}
+
+	finds = &action{name: "finds the room in a list", outside: true, done: func(s *fixture) bool {
+		return s.actor.learned(`"` + string(s.room) + `"`)
+	}}
+
+	// The actor's own state.
+	enters  = &action{name: "enters", command: bridge.Enter{}, done: func(s *fixture) bool { return len(s.others()) > 0 }}
+	renames = &action{name: "renames itself", command: bridge.Rename{}, done: func(s *fixture) bool {
+		return gotEvent(s.winnie, func(e bridge.Changed) bool { return strings.Contains(e.P.Name, actorText) })
+	}}
+	describesItself = &action{name: "sets its attributes", command: bridge.SetAttrs{}, done: func(s *fixture) bool {
+		return gotEvent(s.winnie, func(e bridge.Changed) bool {
+			for _, v := range e.P.Attrs {
+				if strings.Contains(v, actorText) {
+					return true
+				}
+			}
+			return false
+		})
+	}}
+	raisesHand = &action{
+		name: "raises a hand", command: bridge.RaiseHand{}, needs: bridge.RaisingHand, hands: true,
+		done: func(s *fixture) bool {
+			return gotEvent(s.winnie, func(e bridge.Changed) bool { return !e.P.Hand.IsZero() && e.P.ID != s.winnie.id() })
+		},
+	}
+
+	// Streams.
+	speaks = &action{
+		name: "publishes audio", command: bridge.Publish{}, needs: bridge.PublishAudio, voice: true,
+		done: func(s *fixture) bool { return s.live(bridge.Camera, bridge.Audio) },
+	}
+	films = &action{
+		name: "publishes video", command: bridge.Publish{}, needs: bridge.PublishVideo, voice: true,
+		done: func(s *fixture) bool { return s.live(bridge.Camera, bridge.Video) },
+	}
+	shares = &action{
+		name: "shares a screen", command: bridge.Publish{}, needs: bridge.PublishScreen, voice: true,
+		done: func(s *fixture) bool { return s.live(bridge.Screen, bridge.Video) },
+	}
+	unmutes = &action{
+		name: "unmutes itself", command: bridge.SetTrack{}, needs: bridge.PublishAudio, voice: true,
+		done: func(s *fixture) bool { return s.live(bridge.Camera, bridge.Audio) },
+	}
+	receives = &action{
+		name: "receives a camera", command: bridge.Subscribe{}, needs: bridge.Subscribing,
+		done: func(s *fixture) bool {
+			return slices.ContainsFunc(s.node.media.Sending(s.camera), func(p *bridgetest.Peer) bool {
+				wish, _ := p.Wish(s.camera)
+				return !s.restricted || !wish.Silent || !wish.NoMore
+			})
+		},
+	}
+	endsStream = &action{
+		name: "ends another's stream", command: bridge.Unpublish{}, needs: bridge.MutingOthers,
+		done: func(s *fixture) bool { return gotEvent[bridge.Unpublished](s.winnie, nil) },
+	}
+
+	// Other participants.
+	mutes = &action{
+		name: "mutes another", command: bridge.Mute{}, needs: bridge.MutingOthers,
+		done: func(s *fixture) bool {
+			return gotEvent[bridge.MuteAsked](s.winnie, nil) || gotEvent(s.winnie, func(e bridge.PublicationChanged) bool {
+				return e.Pub.Owner == s.winnie.id() && (e.Pub.Audio == bridge.ForceMuted || e.Pub.Audio == bridge.Muted)
+			})
+		},
+	}
+	setsRole = &action{
+		name: "gives a role", command: bridge.SetRole{}, needs: bridge.Managing,
+		done: func(s *fixture) bool { return s.roleChanged() },
+	}
+	permits = &action{
+		name: "grants or revokes a permission", command: bridge.Permit{}, needs: bridge.Managing,
+		done: func(s *fixture) bool { return s.roleChanged() },
+	}
+	lowersHands = &action{
+		name: "lowers hands", command: bridge.LowerHands{}, needs: bridge.MutingOthers,
+		setup: func(s *fixture) { _ = s.winnie.do(bridge.RaiseHand{Up: true}) }, // hands may be switched off
+		done:  func(s *fixture) bool { return gotEvent[bridge.HandsLowered](s.winnie, nil) },
+	}
+	kicks = &action{
+		name: "kicks a participant", command: bridge.Kick{}, needs: bridge.Kicking,
+		done: func(s *fixture) bool { return gotEvent[bridge.Kicked](s.winnie, nil) },
+	}
+	admits = &action{
+		name: "admits a participant", command: bridge.Admit{}, needs: bridge.Admitting,
+		setup: func(s *fixture) {
+			s.must(bridge.Lock{})
+			s.must(bridge.SetMax{})
+			s.must(bridge.SetWaitingRoom{On: true})
+			s.knut = s.join(bridge.JoinRequest{Name: "Knut", User: "test:knut", Invited: true, Secret: s.spec.Secrets[bridge.Speaker]})
+			waitIdle()
+		},
+		done: func(s *fixture) bool { return gotEvent[bridge.Admitted](s.knut, nil) },
+	}
+	sendsToWait = &action{
+		name: "moves a participant to the waiting room", command: bridge.SendToWaiting{}, needs: bridge.Admitting,
+		done: func(s *fixture) bool {
+			return gotEvent(s.winnie, func(e bridge.Knocked) bool { return e.P.ID == s.winnie.id() })
+		},
+	}
+	renamesOther = &action{
+		name: "renames another", needs: bridge.Managing, command: bridge.Rename{},
+		done: func(s *fixture) bool {
+			return gotEvent(s.winnie, func(e bridge.Changed) bool { return strings.Contains(e.P.Name, actorText) })
+		},
+	}
+	takesOver = &action{name: "takes over another's session", done: func(s *fixture) bool {
+		piet, there := s.findByName("Piet")
+		return !s.pietsID.IsZero() && (!there || piet.ID != s.pietsID || s.peer.closedByServer())
+	}}
+	invites = &action{
+		name: "invites a participant to another room", command: bridge.MoveTo{}, needs: bridge.Managing,
+		done: func(s *fixture) bool { return gotEvent[bridge.Invited](s.winnie, nil) },
+	}
+
+	// Chat and data.
+	says = &action{
+		name: "sends a public chat message", command: bridge.Say{}, needs: bridge.Chatting, chat: true,
+		done: func(s *fixture) bool {
+			return gotEvent(s.winnie, func(e bridge.Said) bool { return e.To.IsZero() && strings.Contains(e.Text+messageAttrs(e), actorText) })
+		},
+	}
+	whispers = &action{
+		name: "sends a private chat message", command: bridge.Say{}, needs: bridge.ChattingPrivately, chat: true,
+		done: func(s *fixture) bool {
+			return gotEvent(s.winnie, func(e bridge.Said) bool { return !e.To.IsZero() && strings.Contains(e.Text+messageAttrs(e), actorText) })
+		},
+	}
+	types = &action{
+		name: "sends a typing indicator", command: bridge.Typing{}, needs: bridge.Chatting, chat: true,
+		done: func(s *fixture) bool { return gotEvent[bridge.TypingNow](s.winnie, nil) },
+	}
+	hasSeen = &action{
+		name: "sends a read receipt", command: bridge.Seen{},
+		done: func(s *fixture) bool { return gotEvent[bridge.SeenBy](s.winnie, nil) },
+	}
+	clearsChat = &action{
+		name: "clears the chat", command: bridge.ClearChat{}, needs: bridge.Managing,
+		done: func(s *fixture) bool { return gotEvent[bridge.ChatCleared](s.winnie, nil) },
+	}
+	sends = &action{
+		name: "sends a dialect-specific message", command: bridge.Send{}, needs: bridge.SendingData,
+		done: func(s *fixture) bool {
+			return s.peer != nil && s.peer.learned(actorText) ||
+				gotEvent(s.winnie, func(e bridge.Data) bool { return bytes.Contains(e.Data, []byte(actorText)) })
+		},
+	}
+	puts = &action{
+		name: "shares a document", command: bridge.PutDoc{}, needs: bridge.SendingData,
+		done: func(s *fixture) bool {
+			return gotEvent[bridge.DocChanged](s.winnie, nil)
+		},
+	}
+
+	// The room.
+	locks       = settingAction("locks the room", bridge.Lock{}, func(a, b bridge.Info) bool { return a.Locked != b.Locked })
+	setsSecrets = settingAction("sets a password", bridge.SetSecrets{}, func(a, b bridge.Info) bool { return len(a.Secured) != len(b.Secured) })
+	describes   = settingAction("describes the room", bridge.Describe{}, func(a, b bridge.Info) bool { return a.About != b.About || a.Title != b.Title })
+	setsWaiting = settingAction("switches the waiting room", bridge.SetWaitingRoom{}, func(a, b bridge.Info) bool { return a.WaitingRoom != b.WaitingRoom })
+	allowsHands = settingAction("switches raising hands", bridge.AllowHands{}, func(a, b bridge.Info) bool { return a.Hands != b.Hands })
+	allowsChat  = settingAction("switches chat", bridge.AllowChat{}, func(a, b bridge.Info) bool { return a.Chat != b.Chat })
+	setsMax     = settingAction("sets the maximum", bridge.SetMax{}, func(a, b bridge.Info) bool { return a.Max != b.Max })
+	setsEnd     = settingAction("sets the end", bridge.SetEnd{}, func(a, b bridge.Info) bool { return !a.Ends.Equal(b.Ends) })
+	records     = &action{
+		name: "records", command: bridge.Record{}, needs: bridge.Managing,
+		done: func(s *fixture) bool { return gotEvent[bridge.Recording](s.winnie, nil) },
+	}
+	endsRoom = &action{
+		name: "ends the room", command: bridge.CloseRoom{}, needs: bridge.Managing,
+		done: func(s *fixture) bool { return gotEvent[bridge.Ended](s.winnie, nil) },
+	}
+)
+
+// roleChanged reports whether Winnie's role or permissions have changed.
+func (s *fixture) roleChanged() bool {
+	return gotEvent(s.winnie, func(e bridge.Changed) bool { return e.P.ID == s.winnie.id() && e.Changes&bridge.RoleChanged != 0 })
+}
+
+// settingAction returns an action that changes a room setting.
+func settingAction(name string, by bridge.Command, different func(a, b bridge.Info) bool) *action {
+	return &action{
+		name: name, command: by, needs: bridge.Managing,
+		done: func(s *fixture) bool { return different(s.before, s.snapshot().Room) },
+	}
+}
+
+// messageAttrs returns the attribute values that a dialect attached to a chat message.
+func messageAttrs(e bridge.Said) string {
+	var b strings.Builder
+	for _, v := range e.Attrs {
+		b.WriteString(v)
+	}
+	return b.String()
+}
+
+func actions() []*action {
+	return []*action{
+		meets, reads, hears, finds, enters, renames, describesItself, raisesHand, speaks, films, shares, unmutes, receives,
+		endsStream, mutes, setsRole, permits, lowersHands, kicks, admits, sendsToWait, renamesOther, takesOver, invites, says, whispers, types,
+		hasSeen, clearsChat, sends, puts, locks, setsSecrets, describes, setsWaiting, allowsHands, allowsChat, setsMax,
+		setsEnd, records, endsRoom,
+	}
+}
+
+// byServer lists the commands that no client request triggers, with the reason.
+var byServer = map[string]string{
+	"ReportTalking":    "the session sends it when the engine detects speech",
+	"ReportCongestion": "the server sends it for a slow data channel",
+	"Amend":            "only RoomService sends it, for the holder of an API key",
+	"ReportQuality":    "the server sends it for a participant's connection quality",
+	"Unsubscribe":      "it only ends the sender's own subscription",
+	"Want":             "it only affects the sender's own subscription",
+	"LiftBans":         "only the admin API sends it",
+	"Touch":            "it keeps an empty room open for hidden participants",
+}
