@@ -11,8 +11,8 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// Ahoy has no candidates in answers, mutes by disabling the track, shares a screen as a
-// second member, and knows roles by password (dialects/ahoy/PROTOCOL.md 7.5, 8.2, 10.4, 4.3).
+// ahoyDialect describes Ahoy. Its clients put no candidates in answers, mute by disabling the track, share a
+// screen as a second member and get roles by password (dialects/ahoy/PROTOCOL.md 7.5, 8.2, 10.4, 4.3).
 func ahoyDialect() Dialect {
 	return Dialect{
 		Name: "ahoy", New: newAhoy, CanKick: true, Habits: []Habit{{Name: "ahoy-js"}, {Name: "ahoykit"}},
@@ -25,7 +25,7 @@ func ahoyDialect() Dialect {
 
 type ahoy struct {
 	*base[client.Client]
-	sharer *client.Client // the second member; nil: no screen is shared
+	sharer *client.Client // the second member; nil unless a screen is shared
 }
 
 func newAhoy(o Options) Driver {
@@ -35,8 +35,7 @@ func newAhoy(o Options) Driver {
 	return a
 }
 
-// Join creates the conference on a first connection, and joins on a second one,
-// like all clients.
+// Join creates the conference on one connection and joins on a second one, as real clients do.
 func (a *ahoy) Join(ctx context.Context, room string, as bridge.Role) error {
 	cfg := client.Config{
 		URL:    a.url("ws", "/"),
@@ -72,15 +71,14 @@ func (a *ahoy) Join(ctx context.Context, room string, as bridge.Role) error {
 
 const exists = 486
 
-// peer makes the client's side of a connection. It implements
-// client.Config.Peers.
+// peer creates the client's side of a peer connection. It implements client.Config.Peers.
 func (a *ahoy) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
 	p, err := a.newPeer()
 	if err != nil {
 		return nil, err
 	}
 	if !u.Publish {
-		p.brings(u.Member.ID, bridge.Camera)
+		p.attachFeed(u.Member.ID, bridge.Camera)
 	}
 	return &ahoyPeer{p, u}, nil
 }
@@ -187,7 +185,7 @@ func (a *ahoy) id(ctx context.Context, c *client.Client, name string) (string, e
 	})
 }
 
-// A screen is the camera of a member of its own.
+// screen returns the camera feed of the separate member that shares the screen.
 func (a *ahoy) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
 	id, err := a.id(ctx, c, name+client.ScreenSuffix)
 	return feed{id, bridge.Camera}, err
@@ -199,7 +197,7 @@ func (a *ahoy) history(c *client.Client) history { return logHistory[client.Even
 
 func ahoyHistory(_ context.Context, log []client.Event) [][]Sight {
 	all := make([][]Sight, len(log))
-	known := map[string]string{} // names by memberID: some get one only after they came
+	known := map[string]string{} // names by memberID; some members get a name only after joining
 	for i, e := range log {
 		for _, m := range ahoyNames(e) {
 			if m.Name != "" && known[m.MemberID] != m.Name {
@@ -217,7 +215,7 @@ func ahoyHistory(_ context.Context, log []client.Event) [][]Sight {
 	return all
 }
 
-// ahoyNamed is how messages name members.
+// ahoyNamed is a member as it appears in messages.
 type ahoyNamed struct {
 	Name, MemberID string
 	Audio          struct{ Available, Muted bool }
@@ -241,7 +239,7 @@ func ahoyNames(e client.Event) []ahoyNamed {
 	return all
 }
 
-// ahoySights says what each message tells.
+// ahoySights translates each message type into sights.
 var ahoySights = map[string]func(e client.Event) []Sight{
 	"CONFERENCE_JOIN_response": func(e client.Event) (all []Sight) {
 		for _, m := range ahoyNames(e) {
@@ -279,7 +277,8 @@ var ahoySights = map[string]func(e client.Event) []Sight{
 	client.Disconnected:          func(client.Event) []Sight { return []Sight{{What: Gone}} },
 }
 
-// ahoyMember tells of a member, or of a screen that is one (dialects/ahoy/PROTOCOL.md 10.4).
+// ahoyMember returns the sight for a member, or for a screen that is represented as a member
+// (dialects/ahoy/PROTOCOL.md 10.4).
 func ahoyMember(name string, member, screen What) Sight {
 	if who, ok := strings.CutSuffix(name, client.ScreenSuffix); ok {
 		return Sight{What: screen, Who: who}

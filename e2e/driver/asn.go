@@ -12,10 +12,10 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// asn publishes everything on one leg, and has separate subscriptions for a party's camera and
-// screen (dialects/asn/PROTOCOL.md 11). It has no chat, lock or password. A token creates the
-// conference and makes a moderator, so the driver only gets one if it finds no conference as a
-// guest.
+// asnDialect describes asn. Its clients publish everything on one peer connection and have separate subscriptions
+// for a party's camera and screen (dialects/asn/PROTOCOL.md 11). It has no chat, lock or password. A token creates
+// the conference and makes its holder a moderator, so the driver requests one only if joining as a guest finds no
+// conference.
 func asnDialect() Dialect {
 	number := func(n rose.ConferenceError) string { return strconv.Itoa(int(n)) }
 	return Dialect{
@@ -41,7 +41,7 @@ func newAsn(o Options) Driver {
 	return a
 }
 
-// Join makes the conference with a token of the user's account, where there is none.
+// Join joins as a guest, or creates the conference with a token of the user's account if it does not exist.
 func (a *asn) Join(ctx context.Context, room string, _ bridge.Role) error {
 	cfg := client.Config{
 		URL: a.url("ws", "/ws"), Dialer: a.dialer(), Peers: a.peer,
@@ -70,7 +70,7 @@ func asnRefused(err error) error {
 	return err
 }
 
-// peer makes the client's end of a leg. It implements client.Config.Peers.
+// peer creates the client's side of a peer connection. It implements client.Config.Peers.
 func (a *asn) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
 	p, err := a.newPeer()
 	if err != nil {
@@ -78,21 +78,21 @@ func (a *asn) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
 	}
 	switch {
 	case u.Screen:
-		p.brings(u.Party, bridge.Screen)
+		p.attachFeed(u.Party, bridge.Screen)
 	case !u.Publish:
-		p.brings(u.Party, bridge.Camera)
+		p.attachFeed(u.Party, bridge.Camera)
 	}
 	return &asnPeer{feedPeer: p}, nil
 }
 
-// asnPeer is one leg. It implements client.Negotiator.
+// asnPeer is one peer connection. It implements client.Negotiator.
 type asnPeer struct {
 	*feedPeer
-	camera bool // it is published
+	camera bool // the camera is published
 	screen bool
 }
 
-// Offer implements client.Negotiator. A camera comes before a screen, as m-lines do
+// Offer implements client.Negotiator. It adds the camera before the screen, in the order of the m-lines
 // (dialects/asn/PROTOCOL.md 11.2).
 func (p *asnPeer) Offer(ctx context.Context, m client.Media) (string, []rose.MediaSection, error) {
 	var err error
@@ -118,8 +118,8 @@ func (p *asnPeer) Offer(ctx context.Context, m client.Media) (string, []rose.Med
 // Close implements client.Negotiator.
 func (p *asnPeer) Close() { _ = p.feedPeer.Close() }
 
-// send changes what is published. What is once on the leg stays there, and is
-// switched off and on by settings (dialects/asn/PROTOCOL.md 3504).
+// send starts or stops publishing a source. A track stays on the peer connection once added, and media settings
+// switch it off and on (dialects/asn/PROTOCOL.md 3504).
 func (a *asn) send(ctx context.Context, src bridge.Source, on bool) error {
 	c, err := a.joined()
 	if err != nil {
@@ -148,7 +148,7 @@ func (a *asn) Publish(ctx context.Context, src bridge.Source) error { return a.s
 
 func (a *asn) Unpublish(ctx context.Context, src bridge.Source) error { return a.send(ctx, src, false) }
 
-// Mute tells the server. The microphone goes on.
+// Mute only notifies the server. The microphone keeps sending.
 func (a *asn) Mute(ctx context.Context, on bool) error {
 	return a.with(func(c *client.Client) error { return c.Mute(ctx, "", rose.MediaAudio, on) })
 }
@@ -179,7 +179,7 @@ func (a *asn) id(ctx context.Context, c *client.Client, name string) (string, er
 	return asnFind(ctx, c, name, func(p rose.ConferenceParty) bool { return p.Contact.DisplayName == name })
 }
 
-// A screen is shared by its owner, or by a second party that does nothing else.
+// screen finds the party that shares the screen: its owner, or a second party that only shares it.
 func (a *asn) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
 	id, err := asnFind(ctx, c, name+screenSuffix, func(p rose.ConferenceParty) bool {
 		_, shares := asnMedia(p, rose.MediaScreen)
@@ -188,7 +188,7 @@ func (a *asn) screen(ctx context.Context, c *client.Client, name string) (feed, 
 	return feed{id, bridge.Screen}, err
 }
 
-// asnFind waits until a party that matches is in the room.
+// asnFind waits until a matching party is in the room.
 func asnFind(ctx context.Context, c *client.Client, name string, match func(rose.ConferenceParty) bool) (string, error) {
 	return awaitID(ctx, c, name, func(log []client.Event) string {
 		_, people := asnReplay(log)
@@ -204,20 +204,20 @@ func asnFind(ctx context.Context, c *client.Client, name string, match func(rose
 // asnPeople is the latest state of each party, by id.
 type asnPeople map[string]rose.ConferenceParty
 
-// asnReplay returns the sights of a log, and who is in the room at its end.
+// asnReplay returns the sights of a log and the parties in the room at its end.
 func asnReplay(log []client.Event) ([][]Sight, asnPeople) {
 	all, people, self := make([][]Sight, len(log)), asnPeople{}, ""
 	for i, e := range log {
 		if r, ok := e.Argument.(*rose.JoinConferenceResult); ok {
 			self = r.PartyID
 		}
-		all[i] = people.take(e, self)
+		all[i] = people.apply(e, self)
 	}
 	return all, people
 }
 
-// take takes in what a client was told, and returns what that means.
-func (l asnPeople) take(e client.Event, self string) []Sight {
+// apply updates the parties from an event and returns the resulting sights.
+func (l asnPeople) apply(e client.Event, self string) []Sight {
 	switch a := e.Argument.(type) {
 	case *rose.JoinConferenceResult:
 		return l.all(a.Parties, self)
@@ -258,13 +258,13 @@ func (l asnPeople) all(parties []rose.ConferenceParty, self string) (all []Sight
 	return all
 }
 
-// changed says what is new about a party.
+// changed stores a party's new state and returns the changes as sights.
 func (l asnPeople) changed(p rose.ConferenceParty, self string) (all []Sight) {
 	old, known := l[p.PartyID]
 	l[p.PartyID] = p
 	who, alone := strings.CutSuffix(p.Contact.DisplayName, screenSuffix)
-	unnamed := !known || old.Contact.DisplayName == asnNobody // some get a name only after they came
-	if unnamed && p.Contact.DisplayName != asnNobody && p.PartyID != self && !alone {
+	unnamed := !known || old.Contact.DisplayName == asnUnnamed // some parties get a name only after joining
+	if unnamed && p.Contact.DisplayName != asnUnnamed && p.PartyID != self && !alone {
 		all = append(all, Sight{What: Came, Who: who})
 	}
 	was, sound := asnMedia(old, rose.MediaAudio)
@@ -287,10 +287,10 @@ func (l asnPeople) changed(p rose.ConferenceParty, self string) (all []Sight) {
 	return all
 }
 
-// asnNobody is what a party is called that has no name yet.
-const asnNobody = "Guest"
+// asnUnnamed is the display name of a party that has no name yet.
+const asnUnnamed = "Guest"
 
-// asnGone says what it means that a party is removed.
+// asnGone returns the sights for a removed party.
 func asnGone(p rose.ConferenceParty) (all []Sight) {
 	who, alone := strings.CutSuffix(p.Contact.DisplayName, screenSuffix)
 	if _, shared := asnMedia(p, rose.MediaScreen); shared {
@@ -302,7 +302,7 @@ func asnGone(p rose.ConferenceParty) (all []Sight) {
 	return all
 }
 
-// asnMedia reports whether a party publishes a media, and whether that is muted.
+// asnMedia reports whether a party's media of a type is muted, and whether it is published.
 func asnMedia(p rose.ConferenceParty, t rose.ConferenceMediaType) (muted, on bool) {
 	for _, m := range p.Media {
 		if m.MediaType == t {

@@ -12,11 +12,11 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// screenSuffix ends the name of a member that only shares somebody's screen
-// (dialects/ahoy/PROTOCOL.md 9).
+// screenSuffix ends the name of a member that only shares another participant's screen (dialects/ahoy/PROTOCOL.md
+// 9).
 const screenSuffix = " (screen)"
 
-// protocol is what base needs to know of a dialect whose scripted client is a C.
+// protocol holds the dialect-specific functions that base needs. C is the dialect's scripted client.
 type protocol[C any] struct {
 	// kill drops the connection.
 	kill func(c *C)
@@ -24,12 +24,12 @@ type protocol[C any] struct {
 	history func(c *C) history
 	// id waits until the client knows a participant, and returns the dialect's id for it.
 	id func(ctx context.Context, c *C, name string) (string, error)
-	// screen waits until it is known which feed brings a participant's screen.
+	// screen waits until the feed that carries a participant's screen is known.
 	screen func(ctx context.Context, c *C, name string) (feed, error)
 }
 
-// base is the half of a Driver that is the same in each dialect: devices, the client once it has
-// joined, and the Senses. Say, Kick and Lock return ErrUnable unless the dialect has its own.
+// base is the part of a Driver that all dialects share: the devices, the joined client and the Senses. Say, Kick
+// and Lock return ErrUnable unless the dialect overrides them.
 type base[C any] struct {
 	o        Options
 	protocol protocol[C]
@@ -37,7 +37,7 @@ type base[C any] struct {
 	feeds    *feeds
 
 	mu     sync.Mutex // also guards the fields of the driver that embeds this
-	client *C         // nil: not joined
+	client *C         // nil until joined
 }
 
 func newBase[C any](o Options, p protocol[C]) *base[C] {
@@ -53,7 +53,7 @@ func (b *base[C]) httpClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: b.o.Dial, DisableKeepAlives: true}}
 }
 
-// setClient returns the client that was there before.
+// setClient replaces the client and returns the previous one.
 func (b *base[C]) setClient(c *C) (old *C) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -79,7 +79,7 @@ func (b *base[C]) with(f func(c *C) error) error {
 	return f(c)
 }
 
-// withID is with, and also waits for the id of a participant.
+// withID is like with, but first waits for a participant's ID.
 func (b *base[C]) withID(ctx context.Context, name string, f func(c *C, id string) error) error {
 	return b.with(func(c *C) error {
 		id, err := b.protocol.id(ctx, c, name)

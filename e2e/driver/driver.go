@@ -1,9 +1,9 @@
-// Package driver puts one interface in front of the scripted clients of all dialects, so that a
-// scenario is written once and runs for every pair of them.
+// Package driver provides one interface to the scripted clients of all dialects, so that a scenario is written
+// once and runs for every pair of dialects.
 //
-// A driver connects a dialect's signalling client (dialects/<name>/client) to synthetic devices
-// with real media (media/mediatest), and behaves as the dialect's real clients do. ErrUnable and
-// Shows tell what a dialect cannot do or show. The part that drivers share is in base.go.
+// A driver connects a dialect's signalling client (dialects/<name>/client) to synthetic devices with real media
+// (media/mediatest), and behaves like the dialect's real clients. ErrUnable and Shows report the features that a
+// dialect lacks. The code that drivers share is in base.go.
 package driver
 
 import (
@@ -17,31 +17,31 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// ErrUnable is what a driver answers when its dialect has no such thing.
-var ErrUnable = errors.New("this dialect has no way to do that")
+// ErrUnable is returned for an operation that the dialect does not support.
+var ErrUnable = errors.New("operation not supported by this dialect")
 
-// ErrClosed is what a driver answers when its connection is over.
+// ErrClosed is returned when the driver is not connected.
 var ErrClosed = errors.New("the connection is closed")
 
-// Driver is a scripted client. Its methods may be called from any goroutine;
-// those that wait end with their context.
+// Driver is a scripted client. Its methods may be called from any goroutine. Blocking methods return when their
+// context is done.
 type Driver interface {
-	// Join joins a room, and creates it if needed. as selects one of Options.Secrets; NoRole gives
-	// none. In a dialect that joins by media, the refusal may come from Publish instead.
+	// Join joins a room and creates it if needed. as selects one of Options.Secrets; NoRole sends none. In a
+	// dialect that joins by media, Publish may return the refusal instead.
 	Join(ctx context.Context, room string, as bridge.Role) error
-	// Publish begins to send the camera with its microphone, or the screen.
+	// Publish starts sending the camera and microphone, or the screen.
 	Publish(ctx context.Context, src bridge.Source) error
-	// Unpublish ends what Publish began.
+	// Unpublish stops sending a source.
 	Unpublish(ctx context.Context, src bridge.Source) error
-	// Mute silences the own microphone, the way clients of the dialect do.
+	// Mute mutes the client's microphone the way the dialect's real clients do.
 	Mute(ctx context.Context, on bool) error
 	// Say sends a chat message to a participant or, if to is empty, to the room.
 	Say(ctx context.Context, to, text string) error
-	// Kick throws somebody out.
+	// Kick removes a participant from the room.
 	Kick(ctx context.Context, name string) error
 	// Lock locks or unlocks the room.
 	Lock(ctx context.Context, on bool) error
-	// Leave leaves as a user of the real client does.
+	// Leave leaves the room the way the real client does.
 	Leave(ctx context.Context) error
 
 	Senses
@@ -51,43 +51,43 @@ type Driver interface {
 	Close()
 }
 
-// Limiter is a Driver whose clients can say how much video they may send.
+// Limiter is a Driver whose clients can limit their video bitrate.
 type Limiter interface {
-	// Limit bounds the own camera, in bit/s.
+	// Limit sets the maximum bitrate of the client's camera, in bit/s.
 	Limit(ctx context.Context, bitrate int) error
 }
 
-// Muter is a Driver whose clients can mute others, where they moderate.
+// Muter is a Driver whose moderators can mute other participants.
 type Muter interface {
-	// MuteOther silences somebody else's microphone, or lets it go again.
+	// MuteOther mutes or unmutes another participant's microphone.
 	MuteOther(ctx context.Context, name string, on bool) error
 }
 
 // Chooser is a Driver whose clients can choose a simulcast layer.
 type Chooser interface {
-	// Choose asks for a layer of somebody's camera, 0 for the lowest, 2 for the best; less
-	// than 0: no picture at all.
+	// Choose selects a layer of a participant's camera, from 0 (lowest) to 2 (highest). A negative layer turns the
+	// video off.
 	Choose(ctx context.Context, name string, layer int) error
 }
 
-// Senses is what a client perceives.
+// Senses gives access to the media and events that a client receives.
 type Senses interface {
-	// Hears waits until sound comes from a participant that is not silence.
+	// Hears waits until non-silent audio arrives from a participant.
 	Hears(ctx context.Context, name string) error
 	// Deaf waits until a participant has been silent for 1.5 s. It fails if the client does not
 	// receive that participant's media at all.
 	Deaf(ctx context.Context, name string) error
-	// Sees waits until a few more whole frames have come from a participant's
-	// camera or screen, and returns the last one.
+	// Sees waits until a few more complete frames have arrived from a participant's camera or screen, and returns
+	// the last one.
 	Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error)
 	// Received returns the statistics of a participant's microphone and camera on the current
 	// connection.
 	Received(ctx context.Context, name string) (audio, video mediatest.Stats, err error)
-	// Saw waits until the client has got a matching event. Earlier events count.
+	// Saw waits until the client has received a matching event. Earlier events count.
 	Saw(ctx context.Context, s Sight) error
-	// Times returns how many matching events the client has got.
+	// Times returns the number of matching events that the client has received.
 	Times(ctx context.Context, s Sight) (int, error)
-	// Source is the number that the frames of the own camera and screen carry.
+	// Source returns the ID that is embedded in this client's camera and screen frames.
 	Source() uint32
 	// Shows reports whether the dialect has events of this kind.
 	Shows(w What) bool
@@ -98,23 +98,23 @@ type What string
 
 // The kinds of Sight.
 const (
-	Came        What = "came"         // Who is in the room
-	Left        What = "left"         // Who is not any more
-	Said        What = "said"         // Who said Text to all
-	Whispered   What = "whispered"    // Who said Text to oneself
+	Came        What = "came"         // Who joined, or was already in the room
+	Left        What = "left"         // Who left
+	Said        What = "said"         // Who sent Text to the room
+	Whispered   What = "whispered"    // Who sent Text privately to this client
 	Muted       What = "muted"        // Who muted the microphone, or was muted
-	Unmuted     What = "unmuted"      // and no longer
-	Talks       What = "talks"        // Who begins to talk
-	ScreenOn    What = "screen on"    // Who shares a screen
-	ScreenOff   What = "screen off"   // and no longer
-	Locked      What = "locked"       // nobody comes in any more
-	ThrownOut   What = "thrown out"   // oneself
-	Gone        What = "gone"         // the connection to the server
-	Renegotiate What = "renegotiated" // the media of Who was set up, once more or for the first time
+	Unmuted     What = "unmuted"      // Who unmuted the microphone
+	Talks       What = "talks"        // Who started talking
+	ScreenOn    What = "screen on"    // Who started sharing a screen
+	ScreenOff   What = "screen off"   // Who stopped sharing a screen
+	Locked      What = "locked"       // the room was locked
+	ThrownOut   What = "kicked"       // this client was kicked
+	Gone        What = "gone"         // the connection to the server closed
+	Renegotiate What = "renegotiated" // the media of Who was negotiated or renegotiated
 )
 
-// Sight is a room event as a client has seen it, in the same form for all dialects. Who is a
-// participant's name. In a pattern, an empty Who or Text matches any.
+// Sight is a room event that a client received, in the same form for all dialects. Who is a participant's name. In
+// a pattern, an empty Who or Text matches any value.
 type Sight struct {
 	What      What
 	Who, Text string
@@ -124,7 +124,7 @@ type Sight struct {
 func (s Sight) String() string {
 	out := s.Who
 	if out == "" {
-		out = "somebody"
+		out = "any participant"
 	}
 	out += " " + string(s.What)
 	if s.Text != "" {
@@ -133,13 +133,13 @@ func (s Sight) String() string {
 	return out
 }
 
-func (s Sight) matches(told Sight) bool {
-	return s.What == told.What && (s.Who == "" || s.Who == told.Who) && (s.Text == "" || s.Text == told.Text)
+func (s Sight) matches(got Sight) bool {
+	return s.What == got.What && (s.Who == "" || s.Who == got.Who) && (s.Text == "" || s.Text == got.Text)
 }
 
 // Refused is the error of a join that the server has refused.
 type Refused struct {
-	Code string // status or error code as it stands on the wire
+	Code string // status or error code as sent on the wire
 	Err  error
 }
 
@@ -149,61 +149,57 @@ func (r *Refused) Error() string { return "refused with " + r.Code }
 // Unwrap returns the error of the dialect's client.
 func (r *Refused) Unwrap() error { return r.Err }
 
-// Options is what a driver needs to know.
+// Options configures a driver.
 type Options struct {
-	Addr    string // host and port of a listener where the dialect is to be reached
-	Path    string // before the dialect's own paths: "/ahoy"; empty: the dialect owns the root
-	Name    string // of the user
+	Addr    string // host and port of a listener that serves the dialect
+	Path    string // prefix of the dialect's paths, such as "/ahoy"; empty if it owns the root
+	Name    string // the user's name
 	Secrets map[bridge.Role]string
 	// Habit selects one of Dialect.Habits by name; empty: the default client.
 	Habit string
-	// Dial opens connections to Addr for the signalling; nil: over TCP.
+	// Dial opens signalling connections to Addr; nil means plain TCP.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Media is what the devices are like. What the dialect's clients do to
-	// descriptions and candidates is set by the driver.
+	// Media configures the synthetic devices. The driver adds the dialect's handling of SDP and ICE candidates.
 	Media mediatest.Config
 }
 
-// Dialect makes drivers of one dialect.
+// Dialect describes a dialect's features and creates its drivers.
 type Dialect struct {
 	Name string
 	New  func(o Options) Driver
-	// Refusals are the codes with which the dialect refuses, as Refused.Code has
-	// them.
+	// Refusals maps each error code to the dialect's Refused.Code for it.
 	Refusals map[bridge.Code]string
 	// Habits are the other real clients that the driver can imitate.
 	Habits []Habit
-	// PrivateChat says that its clients can send private messages.
+	// PrivateChat means that its clients can send private messages.
 	PrivateChat bool
-	// CanKick says that its clients can kick.
+	// CanKick means that its clients can kick.
 	CanKick bool
-	// LocksBySecret says that its clients lock a room by setting a secret.
+	// LocksBySecret means that its clients lock a room by setting a secret.
 	LocksBySecret bool
-	// NoLock says that its clients cannot lock a room.
+	// NoLock means that its clients cannot lock a room.
 	NoLock bool
-	// NoChat says that its clients can neither write nor read.
+	// NoChat means that its clients can neither send nor receive chat messages.
 	NoChat bool
-	// NoScreen says that its clients cannot share a screen.
+	// NoScreen means that its clients cannot share a screen.
 	NoScreen bool
-	// JoinsByMedia says that its clients are in the room only while they send or receive.
+	// JoinsByMedia means that its clients are in the room only while they send or receive media.
 	JoinsByMedia bool
-	// JoinsByToken says that its clients come with a signed invitation, which opens a room whatever
-	// its secrets are.
+	// JoinsByToken means that its clients join with a signed token, which bypasses the room's secrets.
 	JoinsByToken bool
-	// LongestMessage is how much of a chat message the dialect passes on, in bytes;
-	// 0: any that a frame has room for.
+	// LongestMessage is the number of bytes of a chat message that the dialect forwards; 0 means that only the
+	// frame size limits it.
 	LongestMessage int
 }
 
 // Habit is another real client of a dialect, with its own quirks.
 type Habit struct {
 	Name string
-	// WaitsToBeCalled says that such a client does not call others of its own dialect by
-	// itself.
+	// WaitsToBeCalled means that this client does not initiate calls to other clients of its dialect.
 	WaitsToBeCalled bool
 }
 
-// Dialects returns all dialects that there are drivers for, by name.
+// Dialects returns all dialects that have a driver, sorted by name.
 func Dialects() []Dialect {
 	all := []Dialect{ahoyDialect(), asnDialect(), k3kDialect(), livekitDialect(), nkmediaDialect(), spreedDialect()}
 	slices.SortFunc(all, func(a, b Dialect) int {

@@ -26,12 +26,12 @@ func TestDialects(t *testing.T) {
 		}
 		for _, code := range []bridge.Code{bridge.WrongSecret, bridge.Unauthenticated, bridge.RoomLocked, bridge.RoomFull} {
 			if d.Refusals[code] == "" {
-				t.Errorf("%s does not say how it refuses: %s", d.Name, code)
+				t.Errorf("%s has no refusal code for %s", d.Name, code)
 			}
 		}
 	}
 	if _, ok := Lookup("none"); ok {
-		t.Error("there is a dialect called none")
+		t.Error("Lookup found a dialect that does not exist")
 	}
 }
 
@@ -48,14 +48,14 @@ func TestNotJoined(t *testing.T) {
 			}
 		}
 		if err := p.Join(ctx, "r", bridge.NoRole); err == nil {
-			t.Errorf("%s joins where there is no server", d.Name)
+			t.Errorf("%s: Join succeeded without a server", d.Name)
 		}
 		cancel()
 		p.Close()
 	}
 }
 
-// A feed that does not exist is not a silent one.
+// A missing feed does not count as silent.
 func TestDeafNeedsTheFeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -66,13 +66,13 @@ func TestDeafNeedsTheFeed(t *testing.T) {
 	})
 }
 
-// fakeHistory tells one more entry a second.
+// fakeHistory reveals one more entry each second.
 type fakeHistory struct {
 	begin   time.Time
 	entries [][]Sight
 }
 
-func (s fakeHistory) told(context.Context) ([][]Sight, error) {
+func (s fakeHistory) sights(context.Context) ([][]Sight, error) {
 	return s.entries[:min(len(s.entries), int(time.Since(s.begin)/time.Second))], nil
 }
 
@@ -112,9 +112,8 @@ func TestSaw(t *testing.T) {
 	})
 }
 
-// Who waits for somebody's media waits for the connection that brings it, and
-// for the one that replaces it.
-func TestSeats(t *testing.T) {
+// Waiting for a participant's media covers a peer connection that is created later, and its replacement.
+func TestFeedsFollowReplacedPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFeeds()
 		at := feed{who: "Ben"}
@@ -135,25 +134,25 @@ func TestSeats(t *testing.T) {
 		s.put(feed{who: "Carla"}, second)
 		s.put(at, first)
 		synctest.Wait()
-		s.remove(at, second) // is not there
+		s.remove(at, second) // not registered for this feed
 		s.put(at, second)
 		if err := <-done; err != nil || !slices.Equal(tried, []*mediatest.Peer{first, second}) {
 			t.Errorf("%v, %d tried", err, len(tried))
 		}
 		s.remove(at, second)
 		if p, _, _ := s.at(at); p.Peer != first {
-			t.Error("the connection that is left does not count")
+			t.Error("the remaining peer connection did not become the current one")
 		}
 		s.remove(at, first)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := s.wait(ctx, at, nil); err == nil || !strings.Contains(err.Error(), "no connection brings the media of Ben") {
+		if err := s.wait(ctx, at, nil); err == nil || !strings.Contains(err.Error(), "no peer connection carries the media of Ben") {
 			t.Errorf("got %v", err)
 		}
 	})
 }
 
-// fake is a driver that sees some and hears some.
+// fake is a driver that receives video and audio from fixed sets of participants.
 type fake struct {
 	Driver
 	source uint32
@@ -167,14 +166,14 @@ func (f fake) Sees(_ context.Context, name string, _ bridge.Source) (mediatest.F
 	if n, ok := f.sees[name]; ok {
 		return mediatest.Frame{Source: n}, nil
 	}
-	return mediatest.Frame{}, errors.New("no picture")
+	return mediatest.Frame{}, errors.New("no video")
 }
 
 func (f fake) Hears(_ context.Context, name string) error {
 	if f.hears[name] {
 		return nil
 	}
-	return errors.New("no sound")
+	return errors.New("no audio")
 }
 
 func TestMatrix(t *testing.T) {
@@ -185,14 +184,14 @@ func TestMatrix(t *testing.T) {
 			{fake{source: 3}, "Carla", "x"},
 		}
 		m := Look(t.Context(), people, people)
-		want := `who got whom      Anna (x)          Ben (y)           Carla (x)       
-Anna (x)                            sound+picture 0s  sound+picture 0s
-Ben (y)           sound only                          picture only    
-Carla (x)         nothing           nothing                           `
+		want := `receiver        Anna (x)        Ben (y)         Carla (x)     
+Anna (x)                        audio+video 0s  audio+video 0s
+Ben (y)         audio only                      video only    
+Carla (x)       nothing         nothing                       `
 		if got := m.String(); got != want {
 			t.Errorf("got\n%s", got)
 		}
-		if m.Err() == nil || m.Got("Anna", "Ben").Err != nil || m.Got("Ben", "Anna").Err.Error() != "Ben sees the camera of somebody else as Anna" {
+		if m.Err() == nil || m.Got("Anna", "Ben").Err != nil || m.Got("Ben", "Anna").Err.Error() != "Ben receives another participant's camera as Anna's" {
 			t.Errorf("%v, %v", m.Err(), m.Got("Ben", "Anna").Err)
 		}
 		if two := Look(t.Context(), people[:1], people[1:]); two.Err() != nil || two.Slowest() != 0 {

@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	frames = 5                       // that must come for a picture to be seen
-	hush   = 1500 * time.Millisecond // without sound, for silence
+	frames      = 5                       // video frames required by Sees
+	silenceTime = 1500 * time.Millisecond // time without audio that counts as silence
 )
 
 // feed names a participant's camera or screen.
 type feed struct {
-	who string // as the dialect knows others: a name or an id
+	who string // a name or an ID, depending on the dialect
 	src bridge.Source
 }
 
-// feeds tracks the current peer connection of each feed, which may be replaced while a test waits
-// for a picture. It is the newest that is not closed: a client may make one for an offer that is
-// over, even after the one that it keeps.
+// feeds tracks the current peer connection of each feed, which may be replaced while a test waits for video. The
+// current one is the newest that is still open: a client may create one for a stale offer even after the one that
+// it keeps.
 type feeds struct {
 	mu      sync.Mutex
 	open    map[feed][]*mediatest.Peer // oldest first
@@ -59,7 +59,7 @@ func (s *feeds) remove(at feed, p *mediatest.Peer) {
 	}
 }
 
-// choose makes the newest open peer of a feed its current one. The mutex is held.
+// choose makes the newest open peer of a feed its current one. s.mu must be held.
 func (s *feeds) choose(at feed) {
 	if old, ok := s.peers[at]; ok {
 		old.end()
@@ -80,12 +80,11 @@ func (s *feeds) at(at feed) (carrier, bool, <-chan struct{}) {
 	return p, ok, s.changed
 }
 
-// wait calls f with the peer of a feed until it succeeds, anew whenever there
-// is another peer.
+// wait calls f with the peer of a feed until f succeeds, and retries whenever the peer is replaced.
 func (s *feeds) wait(ctx context.Context, at feed, f func(context.Context, *mediatest.Peer) error) error {
 	for {
 		p, ok, changed := s.at(at)
-		err := fmt.Errorf("no connection brings the media of %s", at.who)
+		err := fmt.Errorf("no peer connection carries the media of %s", at.who)
 		if ok {
 			try, cancel := context.WithCancel(ctx)
 			stop := context.AfterFunc(p.Context, cancel)
@@ -112,7 +111,7 @@ func (s *feeds) hears(ctx context.Context, who string) error {
 
 func (s *feeds) deaf(ctx context.Context, who string) error {
 	return s.wait(ctx, feed{who, bridge.Camera}, func(ctx context.Context, p *mediatest.Peer) error {
-		return p.WaitSilence(ctx, "", hush)
+		return p.WaitSilence(ctx, "", silenceTime)
 	})
 }
 
@@ -131,8 +130,8 @@ func (s *feeds) sees(ctx context.Context, who string, src bridge.Source) (f medi
 	return f, err
 }
 
-// received returns what has come over the connection that brings somebody's camera:
-// of each kind the stream that began last.
+// received returns the statistics of the newest audio and video streams on the peer connection that carries a
+// participant's camera.
 func (s *feeds) received(who string) (audio, video mediatest.Stats) {
 	p, ok, _ := s.at(feed{who, bridge.Camera})
 	if !ok {
@@ -150,7 +149,7 @@ func (s *feeds) received(who string) (audio, video mediatest.Stats) {
 	return audio, video
 }
 
-// feedPeer is a peer connection that gives up its feed, if it has one, when it is closed.
+// feedPeer is a peer connection that unregisters from its feed, if any, when it is closed.
 type feedPeer struct {
 	*mediatest.Peer
 	feeds *feeds
@@ -165,8 +164,8 @@ func (b *base[C]) newPeer() (*feedPeer, error) {
 	return &feedPeer{Peer: p, feeds: b.feeds}, nil
 }
 
-// brings makes the peer the current one of a feed.
-func (p *feedPeer) brings(who string, src bridge.Source) {
+// attachFeed makes the peer the current one of a feed.
+func (p *feedPeer) attachFeed(who string, src bridge.Source) {
 	p.at = feed{who, src}
 	p.feeds.put(p.at, p.Peer)
 }

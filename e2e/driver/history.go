@@ -7,35 +7,35 @@ import (
 
 // history is the log of a dialect's client, as sights.
 type history interface {
-	// told returns what the client was told so far, one list per entry of its log.
-	told(ctx context.Context) ([][]Sight, error)
+	// sights returns the events received so far, one list per log entry.
+	sights(ctx context.Context) ([][]Sight, error)
 	// more waits until the log has more than n entries.
 	more(ctx context.Context, n int) error
 }
 
-// saw waits until the history has a sight.
+// saw waits until the history contains a matching sight.
 func saw(ctx context.Context, s history, want Sight) error {
 	for {
-		told, err := s.told(ctx)
+		got, err := s.sights(ctx)
 		if err != nil {
 			return err
 		}
-		if count(told, want) > 0 {
+		if count(got, want) > 0 {
 			return nil
 		}
-		if err := s.more(ctx, len(told)); err != nil {
-			return fmt.Errorf("wait for %s: %w; told so far: %v", want, err, short(told))
+		if err := s.more(ctx, len(got)); err != nil {
+			return fmt.Errorf("wait for %s: %w; received so far: %v", want, err, lastSights(got))
 		}
 	}
 }
 
 func times(ctx context.Context, s history, want Sight) (int, error) {
-	told, err := s.told(ctx)
-	return count(told, want), err
+	got, err := s.sights(ctx)
+	return count(got, want), err
 }
 
-func count(told [][]Sight, want Sight) (n int) {
-	for _, entry := range told {
+func count(got [][]Sight, want Sight) (n int) {
+	for _, entry := range got {
 		for _, s := range entry {
 			if want.matches(s) {
 				n++
@@ -45,27 +45,27 @@ func count(told [][]Sight, want Sight) (n int) {
 	return n
 }
 
-// short returns the last sights, for an error.
-func short(told [][]Sight) (all []Sight) {
-	for _, entry := range told {
+// lastSights returns the last sights, for an error.
+func lastSights(got [][]Sight) (all []Sight) {
+	for _, entry := range got {
 		all = append(all, entry...)
 	}
 	return all[max(0, len(all)-20):]
 }
 
-// eventLog is the log of a scripted client whose entries are of type E.
+// eventLog is the log of a scripted client, with entries of type E.
 type eventLog[E any] interface {
 	Log(ctx context.Context) ([]E, error)
 	Wait(ctx context.Context, match func(E) bool) (E, error)
 }
 
-// logHistory is the history that translate reads in a client's log.
+// logHistory implements history by translating a client's log.
 type logHistory[E any] struct {
 	log       eventLog[E]
 	translate func(ctx context.Context, log []E) [][]Sight
 }
 
-func (h logHistory[E]) told(ctx context.Context) ([][]Sight, error) {
+func (h logHistory[E]) sights(ctx context.Context) ([][]Sight, error) {
 	log, err := h.log.Log(ctx)
 	return h.translate(ctx, log), err
 }

@@ -11,9 +11,9 @@ import (
 	"dragoman/dialects/k3k/client"
 )
 
-// k3k comes in with a ticket for an invite, has one connection for each stream, and mutes
-// by telling the server, which relays no more (dialects/k3k/PROTOCOL.md 4.5, 5.1, 12.1, 8.3).
-// There is no lock.
+// k3kDialect describes k3k. Its clients join with a ticket for an invite, have one peer connection per stream, and
+// mute by notifying the server, which stops forwarding (dialects/k3k/PROTOCOL.md 4.5, 5.1, 12.1, 8.3). There is no
+// lock.
 func k3kDialect() Dialect {
 	return Dialect{
 		Name: "k3k", New: newK3k, PrivateChat: true, CanKick: true, NoLock: true, LongestMessage: 4096,
@@ -35,7 +35,7 @@ func newK3k(o Options) Driver {
 	return k
 }
 
-// Join comes in as a guest by the invite of the room that has the name.
+// Join joins the named room as a guest, using its invite.
 func (k *k3k) Join(ctx context.Context, room string, as bridge.Role) error {
 	rest := client.REST{Base: k.url("http", ""), HTTP: k.httpClient()}
 	c, err := k.join(ctx, rest, room, k.o.Secrets[as])
@@ -72,7 +72,7 @@ func (k *k3k) join(ctx context.Context, rest client.REST, room, secret string) (
 	}, pass)
 }
 
-// peer makes the client's end of a connection. It implements client.Config.Peers.
+// peer creates the client's side of a peer connection. It implements client.Config.Peers.
 func (k *k3k) peer(_ context.Context, s client.Session, publish bool) (client.Negotiator, error) {
 	p, err := k.newPeer()
 	if err != nil {
@@ -80,7 +80,7 @@ func (k *k3k) peer(_ context.Context, s client.Session, publish bool) (client.Ne
 	}
 	switch {
 	case !publish:
-		p.brings(s.Who, k3kSources[s.Sort])
+		p.attachFeed(s.Who, k3kSources[s.Sort])
 	case s.Sort == "screen":
 		err = p.PublishScreen()
 	default:
@@ -111,8 +111,7 @@ func (k *k3k) Unpublish(ctx context.Context, src bridge.Source) error {
 	return k.with(func(c *client.Client) error { return c.Unpublish(ctx, k3kSort(src)) })
 }
 
-// Mute only tells the server. The microphone keeps sending, so a server that still forwards it is
-// caught.
+// Mute only notifies the server. The microphone keeps sending, so tests catch a server that still forwards it.
 func (k *k3k) Mute(ctx context.Context, on bool) error {
 	return k.with(func(c *client.Client) error { return c.SetState(ctx, "video", client.State{Audio: !on, Video: true}) })
 }
@@ -155,7 +154,7 @@ func (k *k3k) id(ctx context.Context, c *client.Client, name string) (string, er
 	return k3kFind(ctx, c, name, func(p k3kPerson) bool { return p.Control.Name == name })
 }
 
-// A screen is shared by its owner, or by a second participant that does nothing else.
+// screen finds the participant that shares the screen: its owner, or a second participant that only shares it.
 func (k *k3k) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
 	owner, err := k.id(ctx, c, name)
 	if err != nil {
@@ -181,10 +180,10 @@ func k3kFind(ctx context.Context, c *client.Client, name string, match func(k3kP
 	})
 }
 
-// k3kPerson is somebody as messages describe them.
+// k3kPerson is a participant as it appears in messages.
 type k3kPerson = client.Person
 
-// k3kPeople returns those whom a message describes.
+// k3kPeople returns the participants that a message describes.
 func k3kPeople(m client.Message) []k3kPerson {
 	if m.Namespace != "control" || m.Raw == nil {
 		return nil
@@ -213,7 +212,7 @@ func (k *k3k) history(c *client.Client) history {
 
 func k3kHistory(log []client.Message, ownID, ownName string) [][]Sight {
 	all := make([][]Sight, len(log))
-	known := map[string]k3kPerson{} // as told last
+	known := map[string]k3kPerson{} // latest state by ID
 	for i, m := range log {
 		for _, p := range k3kPeople(m) {
 			all[i] = append(all[i], k3kChanges(known[p.ID], p)...)
@@ -226,10 +225,10 @@ func k3kHistory(log []client.Message, ownID, ownName string) [][]Sight {
 	return all
 }
 
-// k3kChanges says what is new about somebody.
+// k3kChanges returns the changes in a participant's state as sights.
 func k3kChanges(old, p k3kPerson) (all []Sight) {
 	who := p.Control.Name
-	if who != "" && old.Control.Name == "" && p.Control.LeftAt == nil { // some get a name only after they came
+	if who != "" && old.Control.Name == "" && p.Control.LeftAt == nil { // some participants get a name only after joining
 		all = append(all, Sight{What: Came, Who: who})
 	}
 	if v, before := p.Media.Video, old.Media.Video; v != nil && before != nil && v.Audio != before.Audio {
@@ -249,19 +248,19 @@ func k3kChanges(old, p k3kPerson) (all []Sight) {
 	return all
 }
 
-// k3kOwner is whose screen a member of that name shares.
+// k3kOwner returns the name of the participant whose screen a member shares.
 func k3kOwner(name string) string {
 	return strings.TrimSuffix(name, screenSuffix)
 }
 
-// k3kMessage is a message with what is needed to understand it.
+// k3kMessage is a message with the context needed to interpret it.
 type k3kMessage struct {
 	client.Message
-	self, own string              // id and name
-	name      func(string) string // of somebody, by id
+	self, own string              // the client's own ID and name
+	name      func(string) string // returns a participant's name by ID
 }
 
-// k3kSights says what each message tells.
+// k3kSights translates each message type into sights.
 var k3kSights = map[string]func(m k3kMessage) []Sight{
 	"left": func(m k3kMessage) []Sight {
 		var p struct{ ID string }
@@ -272,7 +271,7 @@ var k3kSights = map[string]func(m k3kMessage) []Sight{
 	},
 	"message_sent": func(m k3kMessage) []Sight {
 		switch {
-		case m.Source == m.self: // the own copy
+		case m.Source == m.self: // the echo of the client's own message
 			return nil
 		case m.Scope == "private":
 			return []Sight{{What: Whispered, Who: m.name(m.Source), Text: m.Content}}

@@ -19,9 +19,8 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// LiveKit's clients come with a signed token, which opens a room whatever its secrets are.
-// They throw out and mute others by the server's API, as programs around them do; there is no
-// lock.
+// livekitDialect describes LiveKit. Its clients join with a signed token, which bypasses the room's secrets. They
+// kick and mute through the server API, as LiveKit applications do. There is no lock.
 func livekitDialect() Dialect {
 	const unauthorized, forbidden = "401", "403"
 	return Dialect{
@@ -33,15 +32,15 @@ func livekitDialect() Dialect {
 	}
 }
 
-// Guest is a driver of LiveKit's own client. It implements Driver, Muter and Chooser.
+// Guest is a driver for LiveKit's Go SDK. It implements Driver, Muter and Chooser.
 type Guest struct {
 	door  guest.Door
 	name  string
 	o     guest.JoinOptions
-	relay *relay // nil: the client dials by itself
+	relay *relay // nil if the client dials directly
 
 	mu     sync.Mutex
-	client *guest.Client // nil: not joined
+	client *guest.Client // nil until joined
 }
 
 func newLivekit(o Options) Driver {
@@ -53,18 +52,17 @@ func newLivekit(o Options) Driver {
 			addr = g.relay.addr()
 		}
 	}
-	g.door = guest.Door{URL: "ws://" + addr + o.Path, Key: "devkey", Secret: "secret"} // those of development mode
+	g.door = guest.Door{URL: "ws://" + addr + o.Path, Key: "devkey", Secret: "secret"} // the credentials of development mode
 	return g
 }
 
-// NewGuest makes a client of any server that speaks LiveKit's protocol. Its name is its
-// identity, too.
+// NewGuest creates a client for any server that implements LiveKit's protocol. The name is also its identity.
 func NewGuest(d guest.Door, name string, o guest.JoinOptions) *Guest {
 	o.Name = name
 	return &Guest{door: d, name: name, o: o}
 }
 
-// Client is the connection; nil: it has not joined.
+// Client returns the connection, or nil before Join.
 func (g *Guest) Client() *guest.Client {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -78,7 +76,7 @@ func (g *Guest) joined() (*guest.Client, error) {
 	return nil, ErrClosed
 }
 
-// api is the server's, which has a token for each call.
+// api returns a RoomService client, which signs a token for each call.
 func (g *Guest) api() *lksdk.RoomServiceClient {
 	return lksdk.NewRoomServiceClient("http"+g.door.URL[len("ws"):], g.door.Key, g.door.Secret)
 }
@@ -102,7 +100,8 @@ func (g *Guest) Join(ctx context.Context, room string, as bridge.Role) error {
 	return nil
 }
 
-// refused asks why one may not come in, as clients do; nil: the server says nothing of it.
+// refused requests the reason for a failed join from /rtc/validate, as real clients do. It returns nil if the
+// server reports none.
 func (g *Guest) refused(ctx context.Context, room string, o guest.JoinOptions) error {
 	token, err := g.door.Token(room, g.name, o)
 	if err != nil {
@@ -124,7 +123,7 @@ func (g *Guest) refused(ctx context.Context, room string, o guest.JoinOptions) e
 	return &Refused{Code: strconv.Itoa(r.StatusCode)}
 }
 
-// sourcesOf are what LiveKit has instead of a camera with its sound, and a screen.
+// sourcesOf returns the LiveKit track sources that make up a bridge source.
 func sourcesOf(src bridge.Source) []livekit.TrackSource {
 	if src == bridge.Screen {
 		return []livekit.TrackSource{guest.Screen}
@@ -132,8 +131,7 @@ func sourcesOf(src bridge.Source) []livekit.TrackSource {
 	return []livekit.TrackSource{guest.Microphone, guest.Camera}
 }
 
-// Publish implements Driver. Camera and microphone go on together, as clients do it that
-// switch on both.
+// Publish implements Driver. It publishes camera and microphone concurrently, as real clients do.
 func (g *Guest) Publish(_ context.Context, src bridge.Source) error {
 	c, err := g.joined()
 	if err != nil {
@@ -172,9 +170,9 @@ func (g *Guest) Mute(_ context.Context, on bool) error {
 	return c.Mute(guest.Microphone, on)
 }
 
-// MuteOther implements Muter: there is no unmuting others.
+// MuteOther implements Muter. LiveKit cannot unmute other participants.
 func (g *Guest) MuteOther(ctx context.Context, name string, on bool) error {
-	c, id, err := g.other(ctx, name)
+	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -191,7 +189,7 @@ func (g *Guest) MuteOther(ctx context.Context, name string, on bool) error {
 
 // Choose implements Chooser.
 func (g *Guest) Choose(ctx context.Context, name string, layer int) error {
-	c, id, err := g.other(ctx, name)
+	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -220,7 +218,7 @@ func (g *Guest) Say(ctx context.Context, to, text string) error {
 
 // Kick implements Driver.
 func (g *Guest) Kick(ctx context.Context, name string) error {
-	c, id, err := g.other(ctx, name)
+	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -245,7 +243,7 @@ func (g *Guest) Leave(context.Context) error {
 
 // Close implements Driver.
 func (g *Guest) Close() {
-	_ = g.Leave(context.Background()) // or it has never joined
+	_ = g.Leave(context.Background()) // fails only if it never joined
 	if g.relay != nil {
 		g.relay.close()
 	}
@@ -260,8 +258,8 @@ func (g *Guest) Source() uint32 {
 	return c.Source()
 }
 
-// other waits until somebody of a name is there, and returns its identity.
-func (g *Guest) other(ctx context.Context, name string) (*guest.Client, string, error) {
+// waitForParticipant waits until a participant with the name is present, and returns its identity.
+func (g *Guest) waitForParticipant(ctx context.Context, name string) (*guest.Client, string, error) {
 	c, err := g.joined()
 	if err != nil {
 		return nil, "", err
@@ -272,7 +270,7 @@ func (g *Guest) other(ctx context.Context, name string) (*guest.Client, string, 
 
 // Hears implements Senses.
 func (g *Guest) Hears(ctx context.Context, name string) error {
-	c, id, err := g.other(ctx, name)
+	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -281,26 +279,26 @@ func (g *Guest) Hears(ctx context.Context, name string) error {
 
 // Deaf implements Senses.
 func (g *Guest) Deaf(ctx context.Context, name string) error {
-	c, id, err := g.other(ctx, name)
+	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
 		return err
 	}
 	if err := c.Wait(ctx, "the microphone of "+name, func() bool { return c.Track(id, guest.Microphone) != nil }); err != nil {
 		return err
 	}
-	return c.WaitQuiet(ctx, id, guest.Microphone, hush)
+	return c.WaitQuiet(ctx, id, guest.Microphone, silenceTime)
 }
 
 // Sees implements Senses.
 func (g *Guest) Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error) {
-	c, id, err := g.other(ctx, name)
+	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
 		return mediatest.Frame{}, err
 	}
 	track := guest.Camera
 	if src == bridge.Screen {
 		track = guest.Screen
-		if id, err = sharer(ctx, c, name); err != nil {
+		if id, err = waitForSharer(ctx, c, name); err != nil {
 			return mediatest.Frame{}, err
 		}
 	}
@@ -308,8 +306,8 @@ func (g *Guest) Sees(ctx context.Context, name string, src bridge.Source) (media
 	return c.Received(id, track).Last, err
 }
 
-// sharer waits until somebody of a name shares a screen, or a second member does.
-func sharer(ctx context.Context, c *guest.Client, name string) (id string, err error) {
+// waitForSharer waits until the named participant, or its second member, shares a screen.
+func waitForSharer(ctx context.Context, c *guest.Client, name string) (id string, err error) {
 	err = c.Wait(ctx, "the screen of "+name, func() bool {
 		for _, one := range append(c.Named(name), c.Named(name+screenSuffix)...) {
 			if c.Track(one, guest.Screen) != nil {
@@ -323,14 +321,14 @@ func sharer(ctx context.Context, c *guest.Client, name string) (id string, err e
 
 // Received implements Senses.
 func (g *Guest) Received(ctx context.Context, name string) (audio, video mediatest.Stats, err error) {
-	c, id, err := g.other(ctx, name)
+	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
 		return audio, video, err
 	}
 	return c.Received(id, guest.Microphone).Stats, c.Received(id, guest.Camera).Stats, nil
 }
 
-// guestSights are what LiveKit's clients are told.
+// guestSights maps each kind of sight to the LiveKit client's event.
 var guestSights = map[What]guest.Told{
 	Came:      {What: guest.Came},
 	Left:      {What: guest.Left},
@@ -345,8 +343,8 @@ var guestSights = map[What]guest.Told{
 	Gone:      {What: guest.Gone},
 }
 
-// guestTold are what a sight may be on the wire.
-func guestTold(s Sight) []guest.Told {
+// guestEvents returns the LiveKit client events that correspond to a sight.
+func guestEvents(s Sight) []guest.Told {
 	out := guestSights[s.What]
 	out.Name = s.Who
 	if s.Text != "" {
@@ -379,7 +377,7 @@ func (g *Guest) Times(_ context.Context, s Sight) (int, error) {
 }
 
 func guestTimes(c *guest.Client, s Sight) (n int) {
-	for _, t := range guestTold(s) {
+	for _, t := range guestEvents(s) {
 		n += c.Times(t)
 	}
 	return n
@@ -387,6 +385,6 @@ func guestTimes(c *guest.Client, s Sight) (n int) {
 
 // Shows implements Senses.
 func (g *Guest) Shows(w What) bool {
-	// When a server goes, the library looks for another way by itself, and says nothing yet.
+	// Gone is missing: when the server disappears, the SDK tries to reconnect and reports nothing yet.
 	return slices.Contains([]What{Came, Left, Said, Whispered, Muted, Unmuted, Talks, ScreenOn, ScreenOff, ThrownOut}, w)
 }

@@ -11,13 +11,13 @@ import (
 	"dragoman/bridge"
 )
 
-// Member is somebody in a meeting.
+// Member is a participant in a test meeting.
 type Member struct {
 	Driver
 	Name, Dialect string
 }
 
-// Each does something for several members at the same time. Errors name whose they are.
+// Each calls f for all members concurrently. Each error is prefixed with the member's name.
 func Each(ctx context.Context, members []Member, f func(ctx context.Context, m Member) error) error {
 	errs := make([]error, len(members))
 	var all sync.WaitGroup
@@ -32,22 +32,22 @@ func Each(ctx context.Context, members []Member, f func(ctx context.Context, m M
 	return errors.Join(errs...)
 }
 
-// Reception is what one member got of another one's camera and microphone.
+// Reception describes the audio and video that one member received from another.
 type Reception struct {
 	Heard, Saw bool
-	// After is how long it took until both had come, from the call of Look.
+	// After is the time from the call of Look until both audio and video had arrived.
 	After time.Duration
-	Err   error // nil when both came
+	Err   error // nil if both arrived
 }
 
-// Matrix says who heard and saw whom: by listener, then by speaker.
+// Matrix holds a Reception for each pair of listener and speaker.
 type Matrix struct {
 	members []Member
 	got     map[string]map[string]Reception
 }
 
-// Look waits until every listener hears and sees every speaker, or ctx ends. A
-// picture counts only if its frames say that they come from that speaker.
+// Look waits until every listener receives audio and video from every speaker, or ctx is done. Video counts only
+// if its frames carry that speaker's source ID.
 func Look(ctx context.Context, listeners, speakers []Member) Matrix {
 	m := Matrix{got: map[string]map[string]Reception{}}
 	var mu sync.Mutex
@@ -96,7 +96,7 @@ func receive(ctx context.Context, l, s Member) (r Reception) {
 	case err != nil:
 		r.Err = fmt.Errorf("%s sees %s: %w", l.Name, s.Name, err)
 	case f.Source != s.Source():
-		r.Err = fmt.Errorf("%s sees the camera of somebody else as %s", l.Name, s.Name)
+		r.Err = fmt.Errorf("%s receives another participant's camera as %s's", l.Name, s.Name)
 	default:
 		r.Saw = true
 	}
@@ -108,10 +108,10 @@ func receive(ctx context.Context, l, s Member) (r Reception) {
 	return r
 }
 
-// Got returns what a listener got of a speaker.
+// Got returns a listener's reception of a speaker.
 func (m Matrix) Got(listener, speaker string) Reception { return m.got[listener][speaker] }
 
-// Slowest returns the longest time that anything took.
+// Slowest returns the longest Reception.After.
 func (m Matrix) Slowest() (d time.Duration) {
 	for _, row := range m.got {
 		for _, r := range row {
@@ -121,7 +121,7 @@ func (m Matrix) Slowest() (d time.Duration) {
 	return d
 }
 
-// Err returns what is wrong, or nil when everybody heard and saw everybody.
+// Err returns the error of one failed reception, or nil if all succeeded.
 func (m Matrix) Err() error {
 	for _, row := range m.got {
 		for _, r := range row {
@@ -135,7 +135,7 @@ func (m Matrix) Err() error {
 
 // String returns a table: a row per listener, a column per speaker.
 func (m Matrix) String() string {
-	width := len("who got whom")
+	width := len("receiver")
 	label := func(x Member) string { return x.Name + " (" + x.Dialect + ")" }
 	for _, x := range m.members {
 		width = max(width, len(label(x)))
@@ -144,7 +144,7 @@ func (m Matrix) String() string {
 		}
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%-*s", width, "who got whom")
+	fmt.Fprintf(&b, "%-*s", width, "receiver")
 	for _, s := range m.members {
 		fmt.Fprintf(&b, "  %-*s", width, label(s))
 	}
@@ -165,15 +165,15 @@ func (m Matrix) String() string {
 	return b.String()
 }
 
-// String returns the reception in few words.
+// String summarizes the reception.
 func (r Reception) String() string {
 	switch {
 	case r.Heard && r.Saw:
-		return fmt.Sprintf("sound+picture %s", r.After.Round(time.Millisecond))
+		return fmt.Sprintf("audio+video %s", r.After.Round(time.Millisecond))
 	case r.Heard:
-		return "sound only"
+		return "audio only"
 	case r.Saw:
-		return "picture only"
+		return "video only"
 	}
 	return "nothing"
 }

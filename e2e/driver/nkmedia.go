@@ -14,9 +14,9 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// NkMEDIA has one connection per stream, and mutes on the server. A client is in a conference only
-// while it has a session, so a refusal comes when it publishes (dialects/nkmedia/PROTOCOL.md 10.1,
-// 8.7, 8.2). There is no lock, kick, screen or private message.
+// nkmediaDialect describes NkMEDIA. It has one peer connection per stream and mutes on the server. A client is in
+// a conference only while it has a session, so a refusal comes when it publishes (dialects/nkmedia/PROTOCOL.md
+// 10.1, 8.7, 8.2). There is no lock, kick, screen sharing or private chat.
 func nkmediaDialect() Dialect {
 	const unauthorized = "100030"
 	return Dialect{
@@ -30,7 +30,7 @@ func nkmediaDialect() Dialect {
 
 type nkmedia struct {
 	*base[client.Client]
-	camera string // the own session; empty: nothing is published
+	camera string // ID of the client's publishing session; empty if none
 }
 
 func newNkmedia(o Options) Driver {
@@ -39,7 +39,7 @@ func newNkmedia(o Options) Driver {
 	return n
 }
 
-// Join logs in, makes the conference, and listens to its publishers.
+// Join logs in, creates the conference and subscribes to its publishers.
 func (n *nkmedia) Join(ctx context.Context, room string, as bridge.Role) error {
 	c, err := client.Join(ctx, client.Config{
 		URL:    n.url("ws", "/"),
@@ -63,14 +63,14 @@ func nkRefused(err error) error {
 	return err
 }
 
-// peer makes the client's end of a connection. It implements client.Config.Peers.
+// peer creates the client's side of a peer connection. It implements client.Config.Peers.
 func (n *nkmedia) peer(_ context.Context, u client.Use) (client.Negotiator, error) {
 	p, err := n.newPeer()
 	if err != nil {
 		return nil, err
 	}
 	if !u.Publish {
-		p.brings(u.Member.ID, bridge.Camera)
+		p.attachFeed(u.Member.ID, bridge.Camera)
 		return p, nil
 	}
 	if err := p.Publish(true, true); err != nil {
@@ -120,8 +120,7 @@ func (n *nkmedia) Unpublish(ctx context.Context, src bridge.Source) error {
 	return c.Destroy(ctx, id)
 }
 
-// Mute only tells the server. The microphone keeps sending, so a server that still forwards it is
-// caught.
+// Mute only notifies the server. The microphone keeps sending, so tests catch a server that still forwards it.
 func (n *nkmedia) Mute(ctx context.Context, on bool) error {
 	return n.with(func(c *client.Client) error { return c.Update(ctx, n.session(), &on, nil, nil) })
 }
@@ -147,16 +146,16 @@ func (n *nkmedia) Leave(ctx context.Context) error {
 }
 
 func (n *nkmedia) Hears(ctx context.Context, name string) error {
-	return n.follow(ctx, name, bridge.Camera, n.feeds.hears)
+	return n.withPublisher(ctx, name, bridge.Camera, n.feeds.hears)
 }
 
 func (n *nkmedia) Deaf(ctx context.Context, name string) error {
-	return n.follow(ctx, name, bridge.Camera, n.feeds.deaf)
+	return n.withPublisher(ctx, name, bridge.Camera, n.feeds.deaf)
 }
 
 func (n *nkmedia) Sees(ctx context.Context, name string, src bridge.Source) (f mediatest.Frame, err error) {
-	err = n.follow(ctx, name, src, func(ctx context.Context, id string) (err error) {
-		f, err = n.feeds.sees(ctx, id, bridge.Camera) // a screen is a publisher of its own
+	err = n.withPublisher(ctx, name, src, func(ctx context.Context, id string) (err error) {
+		f, err = n.feeds.sees(ctx, id, bridge.Camera) // a screen is a separate publisher
 		return err
 	})
 	return f, err
@@ -166,9 +165,9 @@ func (n *nkmedia) Shows(w What) bool {
 	return !slices.Contains([]What{Muted, Unmuted, Talks, Locked, Whispered}, w)
 }
 
-// follow calls f with the session that publishes somebody's camera or screen, once
-// it is there, and anew when another one takes its place.
-func (n *nkmedia) follow(ctx context.Context, name string, src bridge.Source, f func(ctx context.Context, id string) error) error {
+// withPublisher waits for the session that publishes a participant's camera or screen and calls f with it. It
+// calls f again if another session replaces it.
+func (n *nkmedia) withPublisher(ctx context.Context, name string, src bridge.Source, f func(ctx context.Context, id string) error) error {
 	c, err := n.joined()
 	if err != nil {
 		return err
@@ -201,7 +200,7 @@ func nkHistory(_ context.Context, log []client.Event) [][]Sight {
 	all := make([][]Sight, len(log))
 	var r nkRoster
 	for i, e := range log {
-		all[i] = r.take(e)
+		all[i] = r.apply(e)
 	}
 	return all
 }
@@ -210,19 +209,19 @@ func (n *nkmedia) id(ctx context.Context, c *client.Client, name string) (string
 	return nkPublisher(ctx, c, name, bridge.Camera, "")
 }
 
-// A screen is the camera of a publisher of its own.
+// screen returns the camera feed of the separate publisher that shares the screen.
 func (n *nkmedia) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
 	id, err := nkPublisher(ctx, c, name, bridge.Screen, "")
 	return feed{id, bridge.Camera}, err
 }
 
-// nkPublisher waits until a session other than before publishes somebody's camera or screen.
+// nkPublisher waits until a session other than before publishes a participant's camera or screen.
 func nkPublisher(ctx context.Context, c *client.Client, name string, src bridge.Source, before string) (string, error) {
 	var r nkRoster
 	id, err := awaitID(ctx, c, name, func(log []client.Event) string {
 		r = nkRoster{}
 		for _, e := range log {
-			r.take(e)
+			r.apply(e)
 		}
 		if id := r.publisher(name, src); id != before {
 			return id
@@ -230,24 +229,23 @@ func nkPublisher(ctx context.Context, c *client.Client, name string, src bridge.
 		return ""
 	})
 	if err != nil {
-		err = fmt.Errorf("%w; in the conference are %+v", err, r.members)
+		err = fmt.Errorf("%w; conference members: %+v", err, r.members)
 	}
 	return id, err
 }
 
-// nkRoster is who is in the conference, as a client has been told, in the order in
-// which they came.
+// nkRoster lists the conference members that a client knows of, in the order in which they joined.
 type nkRoster struct {
 	members []nkMember
-	own     []string // sessions that publish
+	own     []string // the client's own publishing sessions
 }
 
 type nkMember struct {
 	client.Member
-	screen bool // its user had a publisher already
+	screen bool // its user already had a publisher
 }
 
-// publisher returns the session of a camera or a screen; empty: there is none.
+// publisher returns the session of a camera or a screen, or "".
 func (r *nkRoster) publisher(name string, src bridge.Source) string {
 	for _, m := range r.members {
 		if m.Role != client.Publisher {
@@ -262,8 +260,8 @@ func (r *nkRoster) publisher(name string, src bridge.Source) string {
 	return ""
 }
 
-// take takes in what a client has been told, and returns what that means.
-func (r *nkRoster) take(e client.Event) []Sight {
+// apply updates the roster from an event and returns the resulting sights.
+func (r *nkRoster) apply(e client.Event) []Sight {
 	switch e.Type {
 	case client.Present, "started_member":
 		return r.started(e.Member)
@@ -285,20 +283,20 @@ func (r *nkRoster) take(e client.Event) []Sight {
 	return nil
 }
 
-// nkUserStop is how a session ends that somebody else has ended (dialects/nkmedia/PROTOCOL.md 12).
+// nkUserStop is the code of a session that another user has ended (dialects/nkmedia/PROTOCOL.md 12).
 const nkUserStop = 100011
 
 func (r *nkRoster) started(m client.Member) []Sight {
 	if i := r.index(m.ID); i >= 0 {
 		if r.members[i].User == m.User {
-			return nil // it was there when the client came, and is told once more
+			return nil // announced again after being in the initial list
 		}
-		r.members = slices.Delete(r.members, i, i+1) // it has got a name
+		r.members = slices.Delete(r.members, i, i+1) // the member was renamed
 	}
 	first, publishes := !r.has(m.User), r.publisher(m.User, bridge.Camera) != ""
 	n := nkMember{m, publishes && m.Role == client.Publisher}
 	r.members = append(r.members, n)
-	who, alone := strings.CutSuffix(m.User, screenSuffix) // a second member that only shares it (dialects/ahoy/PROTOCOL.md 9)
+	who, alone := strings.CutSuffix(m.User, screenSuffix) // a second member that only shares the screen (dialects/ahoy/PROTOCOL.md 9)
 	switch {
 	case n.screen || alone && first:
 		return []Sight{{What: ScreenOn, Who: who}}

@@ -8,8 +8,7 @@ import (
 	"dragoman/dialects/nkmedia/client"
 )
 
-// TestNkmediaRoster: who has come and gone, and what is a screen, follows from the
-// sessions that a client is told of.
+// TestNkmediaRoster checks that joins, leaves and screen shares are derived from session events.
 func TestNkmediaRoster(t *testing.T) {
 	var r nkRoster
 	member := func(kind, id, role, user string) client.Event {
@@ -37,7 +36,7 @@ func TestNkmediaRoster(t *testing.T) {
 		{client.Event{Subclass: "session", Type: "destroyed", Obj: "own", Code: nkUserStop}, []Sight{{What: ThrownOut}}},
 		{client.Event{Type: client.Disconnected}, []Sight{{What: Gone}}},
 	} {
-		if got := r.take(step.event); !slices.Equal(got, step.want) {
+		if got := r.apply(step.event); !slices.Equal(got, step.want) {
 			t.Errorf("%+v means %v, want %v", step.event, got, step.want)
 		}
 	}

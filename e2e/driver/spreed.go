@@ -16,8 +16,8 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Spreed has the camera in every call from the start, mutes without telling anybody, trickles
-// candidates and rewrites its descriptions (dialects/spreed/PROTOCOL.md 14.10, 12.1). It locks
+// spreedDialect describes Spreed. Its clients send the camera in every call from the start, mute without
+// signalling, trickle ICE candidates and rewrite their SDP (dialects/spreed/PROTOCOL.md 14.10, 12.1). They lock
 // with a PIN and cannot kick.
 func spreedDialect() Dialect {
 	return Dialect{
@@ -29,7 +29,7 @@ func spreedDialect() Dialect {
 	}
 }
 
-// spreedPIN is what Lock sets.
+// spreedPIN is the PIN that Lock sets.
 const spreedPIN = "4711"
 
 type spreed struct {
@@ -68,7 +68,7 @@ func (s *spreed) Join(ctx context.Context, room string, as bridge.Role) error {
 	return nil
 }
 
-// peer makes the client's end of a connection. It implements client.Peers.
+// peer creates the client's side of a peer connection. It implements client.Peers.
 func (s *spreed) peer(_ context.Context, cfg client.PeerConfig) (client.Peer, error) {
 	raw, err := s.newPeer()
 	if err != nil {
@@ -94,9 +94,9 @@ func (s *spreed) peer(_ context.Context, cfg client.PeerConfig) (client.Peer, er
 	p.watch(ctx)
 	switch cfg.Kind {
 	case client.Call:
-		p.brings(cfg.Remote, bridge.Camera)
+		p.attachFeed(cfg.Remote, bridge.Camera)
 	case client.View:
-		p.brings(cfg.Remote, bridge.Screen)
+		p.attachFeed(cfg.Remote, bridge.Screen)
 	}
 	return p, nil
 }
@@ -109,28 +109,28 @@ type spreedPeer struct {
 	watches sync.WaitGroup
 
 	mu     sync.Mutex
-	remote bool // the description of the other side is there
+	remote bool // the remote SDP is set
 	early  []wire.ICE
 }
 
-// watch tells the client what happens to the peer.
+// watch forwards the peer connection's events to the client.
 func (p *spreedPeer) watch(ctx context.Context) {
-	tell := func(wait func() error, what client.What) {
+	notifyAfter := func(wait func() error, what client.What) {
 		p.watches.Go(func() {
 			if wait() == nil {
 				p.cfg.Notify(client.PeerEvent{What: what})
 			}
 		})
 	}
-	tell(func() error { return p.WaitConnected(ctx) }, client.PeerConnected)
-	tell(func() error { return p.WaitState(ctx, webrtc.PeerConnectionStateFailed) }, client.PeerFailed)
-	tell(func() error { return p.WaitChannel(ctx, wire.Channel) }, client.PeerOpen)
-	tell(func() error { return p.WaitChannelClosed(ctx, wire.Channel) }, client.PeerShut)
+	notifyAfter(func() error { return p.WaitConnected(ctx) }, client.PeerConnected)
+	notifyAfter(func() error { return p.WaitState(ctx, webrtc.PeerConnectionStateFailed) }, client.PeerFailed)
+	notifyAfter(func() error { return p.WaitChannel(ctx, wire.Channel) }, client.PeerOpen)
+	notifyAfter(func() error { return p.WaitChannelClosed(ctx, wire.Channel) }, client.PeerShut)
 	p.OnMessage(func(_ string, _ bool, data []byte) {
 		p.cfg.Notify(client.PeerEvent{What: client.PeerMessage, Data: data})
 	})
 	p.OnCandidate(func(text, mid string, index int) {
-		if text != "" { // there is no end of candidates in Spreed (dialects/spreed/PROTOCOL.md 5.11)
+		if text != "" { // Spreed has no end-of-candidates (dialects/spreed/PROTOCOL.md 5.11)
 			p.cfg.Notify(client.PeerEvent{What: client.PeerCandidate, Candidate: wire.ICE{Candidate: text, SDPMid: mid, SDPMLineIndex: &index}})
 		}
 	})
@@ -140,7 +140,7 @@ func (p *spreedPeer) watch(ctx context.Context) {
 func (p *spreedPeer) Answer(ctx context.Context, offer string) (string, error) {
 	sdp, err := p.feedPeer.Answer(ctx, offer)
 	if err == nil {
-		err = p.described()
+		err = p.flushCandidates()
 	}
 	return sdp, err
 }
@@ -150,11 +150,11 @@ func (p *spreedPeer) Accept(ctx context.Context, answer string) error {
 	if err := p.feedPeer.Accept(ctx, answer); err != nil {
 		return err
 	}
-	return p.described()
+	return p.flushCandidates()
 }
 
-// described adds the candidates that came too early.
-func (p *spreedPeer) described() error {
+// flushCandidates adds the ICE candidates that arrived before the remote SDP.
+func (p *spreedPeer) flushCandidates() error {
 	p.mu.Lock()
 	early := p.early
 	p.early, p.remote = nil, true
@@ -251,7 +251,7 @@ func (s *spreed) id(ctx context.Context, c *client.Client, name string) (string,
 	return spreedFind(ctx, c, name)
 }
 
-// A screen is shared by its owner, or by a second session that does nothing else.
+// screen finds the session that shares the screen: its owner, or a second session that only shares it.
 func (s *spreed) screen(ctx context.Context, c *client.Client, name string) (feed, error) {
 	id, err := spreedFind(ctx, c, name, name+screenSuffix)
 	return feed{id, bridge.Screen}, err
@@ -299,7 +299,7 @@ func (s *spreed) history(c *client.Client) history { return logHistory[client.En
 
 func spreedHistory(_ context.Context, log []client.Entry) [][]Sight {
 	all := make([][]Sight, len(log))
-	known := map[string]string{} // names by session, also of those who left
+	known := map[string]string{} // names by session, including sessions that left
 	for i, e := range log {
 		for who, id := range spreedNames(e) {
 			known[id] = who
@@ -316,7 +316,7 @@ func spreedHistory(_ context.Context, log []client.Entry) [][]Sight {
 			all[i] = append(all[i], Sight{What: what, Who: who, Text: e.Text})
 		}
 		switch {
-		case e.Kind == "chat" && strings.HasSuffix(e.Text, " removed you from the room"): // there is no message for it
+		case e.Kind == "chat" && strings.HasSuffix(e.Text, " removed you from the room"): // Spreed has no kick message
 			all[i] = append(all[i], Sight{What: ThrownOut})
 		case e.Kind == "talking" && e.Text == "true":
 			all[i] = append(all[i], Sight{What: Talks, Who: e.Name})
@@ -327,7 +327,7 @@ func spreedHistory(_ context.Context, log []client.Entry) [][]Sight {
 	return all
 }
 
-// spreedSights says what the entries of the log are.
+// spreedSights maps log entry kinds to sights.
 var spreedSights = map[string]What{
 	"left": Left, "chat": Said, "whisper": Whispered, "screen": ScreenOn, "screen-gone": ScreenOff,
 	"call": Renegotiate, "closed": Gone,

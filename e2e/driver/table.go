@@ -7,26 +7,26 @@ import (
 	"sync"
 )
 
-// Columns are what a Table is about, in the order in which it is printed.
+// Columns returns the features that a Table covers, in printing order.
 func Columns() []string { return []string{"audio", "video", "screen", "chat", "mute", "leave"} }
 
-// Table says which dialect got what of which. Its methods may be called from any
-// goroutine; the zero value is useful.
+// Table records which features worked between each pair of dialects. It is safe for concurrent use, and the zero
+// value is ready to use.
 type Table struct {
 	mu  sync.Mutex
-	got map[entry]bool // false: one of both has no way to do or to show it
+	got map[entry]bool // false if one of the two dialects lacks the feature
 }
 
-// entry is one fact: that a listener got something of a speaker.
+// entry identifies one feature for one pair of dialects.
 type entry struct{ column, listener, speaker string }
 
-// Got notes that a listener has received something.
-func (t *Table) Got(column, listener, speaker string) { t.note(column, listener, speaker, true) }
+// Got records that a feature worked from the speaker's dialect to the listener's.
+func (t *Table) Got(column, listener, speaker string) { t.record(column, listener, speaker, true) }
 
 // Unable records that one of the two dialects lacks the feature.
-func (t *Table) Unable(column, listener, speaker string) { t.note(column, listener, speaker, false) }
+func (t *Table) Unable(column, listener, speaker string) { t.record(column, listener, speaker, false) }
 
-func (t *Table) note(column, listener, speaker string, got bool) {
+func (t *Table) record(column, listener, speaker string, got bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.got == nil {
@@ -35,7 +35,7 @@ func (t *Table) note(column, listener, speaker string, got bool) {
 	t.got[entry{column, listener, speaker}] = got
 }
 
-// Count returns how many pairs of dialects got something, and how many cannot.
+// Count returns the number of dialect pairs for which a feature worked, and the number that lack it.
 func (t *Table) Count(column string) (got, unable int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -50,9 +50,8 @@ func (t *Table) Count(column string) (got, unable int) {
 	return got, unable
 }
 
-// String returns a row per listener, a column per speaker. In each cell is a letter
-// for what was got, "-" for what one of both cannot, and "!" for what is missing;
-// below, how many pairs got it.
+// String returns a table with a row per listener and a column per speaker. A cell has a letter for each feature
+// that worked, "-" for an unsupported one and "!" for a failed one. Totals per feature follow.
 func (t *Table) String() string {
 	dialects := t.dialects()
 	const width = 10
@@ -71,7 +70,7 @@ func (t *Table) String() string {
 		got, unable := t.Count(c)
 		fmt.Fprintf(&b, "\n%s  %-6s  %d of %d", letter(c), c, got, len(dialects)*len(dialects)-unable)
 		if unable > 0 {
-			fmt.Fprintf(&b, "; %d cannot", unable)
+			fmt.Fprintf(&b, "; %d unsupported", unable)
 		}
 	}
 	return b.String()

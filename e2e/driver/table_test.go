@@ -22,7 +22,7 @@ y         AVS-ML    AVS-M!
 A  audio   4 of 4
 V  video   4 of 4
 S  screen  4 of 4
-C  chat    1 of 1; 3 cannot
+C  chat    1 of 1; 3 unsupported
 M  mute    4 of 4
 L  leave   2 of 4`
 	if got := table.String(); got != want {

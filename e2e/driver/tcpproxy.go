@@ -16,7 +16,7 @@ type relay struct {
 }
 
 func newRelay(dial func(ctx context.Context, network, addr string) (net.Conn, error), to string) (*relay, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it does not wait
+	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // Listen does not block
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func newRelay(dial func(ctx context.Context, network, addr string) (net.Conn, er
 				if err != nil {
 					return
 				}
-				r.join(c, s)
+				r.pipe(c, s)
 			})
 		}
 	})
@@ -43,8 +43,8 @@ func newRelay(dial func(ctx context.Context, network, addr string) (net.Conn, er
 
 func (r *relay) addr() string { return r.listener.Addr().String() }
 
-// join passes on what comes until one side ends.
-func (r *relay) join(client, server net.Conn) {
+// pipe copies data in both directions until one side closes.
+func (r *relay) pipe(client, server net.Conn) {
 	shut := func() {
 		client.Close()
 		server.Close()
@@ -52,15 +52,15 @@ func (r *relay) join(client, server net.Conn) {
 	defer context.AfterFunc(r.ctx, shut)()
 	var back sync.WaitGroup
 	back.Go(func() {
-		_, _ = io.Copy(client, server) // it ends with an error in any case
+		_, _ = io.Copy(client, server) // an error is the normal way to finish
 		shut()
 	})
-	_, _ = io.Copy(server, client) // the same
+	_, _ = io.Copy(server, client) // an error is the normal way to finish
 	shut()
 	back.Wait()
 }
 
-// close ends everything.
+// close closes the listener and all connections, and waits for the goroutines.
 func (r *relay) close() {
 	r.end()
 	r.listener.Close()
