@@ -11,13 +11,13 @@ import (
 	"dragoman/bridge"
 )
 
-// Act is the body of POST /-/act, by which a transcript lets a Guest do something:
+// Act is the body of POST /-/act, with which a transcript controls a Guest:
 //
 //	{"who":"z","do":"join","room":"team"}
 //	{"who":"z","do":"publish camera"}
 //
-// The answer is 200 when all that follows from it has happened, or 400 with the reason. The
-// verbs are in verbs.go; each reads the fields that it needs.
+// The response is 200 once all effects have happened, or 400 with the reason. The verbs are in verbs.go; each
+// reads the fields that it needs.
 type Act struct {
 	Who    string // the guest
 	Do     string // a verb, and after a space its object
@@ -42,31 +42,30 @@ type Act struct {
 	Private bool
 }
 
-// RoomSpec describes the room that a join creates if there is none.
+// RoomSpec describes the room that a join creates if it does not exist.
 type RoomSpec struct {
 	Moderators, Speakers bridge.Secret
 	Waiting, NoChat      bool
 	Max                  int
 }
 
-// Object returns what follows the verb.
+// Object returns the text after the verb.
 func (a Act) Object() string {
 	_, object, _ := strings.Cut(a.Do, " ")
 	return object
 }
 
-// Verb carries out an act. Its result goes to Script.Reply.
+// Verb executes an act. Its result is passed to Script.Reply.
 type Verb func(ctx context.Context, a Act) (result any, err error)
 
-// Script is how a World carries out acts. New fills it in; a dialect adds or replaces parts.
+// Script defines how a World executes acts. New sets the defaults; a dialect's tests add or replace parts.
 type Script struct {
 	Verbs map[string]Verb
 	// BeforeJoin changes the request of the verb "join".
 	BeforeJoin func(Act, *bridge.JoinRequest)
 	// Resolve reads Act.To. The default takes a participant's id or name.
 	Resolve func(g *Guest, to string) (bridge.ParticipantID, error)
-	// Reply makes the body of the answer; g is nil if Act.Who is no guest. The default is
-	// {"id":…} of the guest.
+	// Reply builds the response body; g is nil if Act.Who is not a guest. The default is the guest's {"id":…}.
 	Reply func(g *Guest, result any) any
 }
 
@@ -81,7 +80,7 @@ func (w *World) defaultScript() Script {
 			if id, ok := g.find(to); ok {
 				return id, nil
 			}
-			return id, fmt.Errorf("nobody is called %q", to)
+			return id, fmt.Errorf("no participant is named %q", to)
 		},
 		Reply: func(g *Guest, _ any) any {
 			if g == nil {
@@ -121,13 +120,13 @@ func (w *World) serveAct(rw http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Act carries out an act, and lets the bubble come to rest before and after it.
+// Act executes an act, and calls synctest.Wait before and after it.
 func (w *World) Act(a Act) (result any, err error) {
 	name, object, _ := strings.Cut(a.Do, " ")
 	a.On = a.On || object == "on"
 	verb := w.Script.Verbs[name]
 	if verb == nil {
-		return nil, fmt.Errorf("there is no verb %q", name)
+		return nil, fmt.Errorf("unknown verb %q", name)
 	}
 	synctest.Wait()
 	defer synctest.Wait()

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 )
 
-// The dialects' tests show that these checks pass. Here they are shown to fail.
+// The dialects' tests cover the passing case. This test covers the failures.
 
 func TestEventGaps(t *testing.T) {
 	gaps := eventGaps(
@@ -34,7 +34,7 @@ func TestActsThatFail(t *testing.T) {
 		}{
 			{Act{Who: "a", Do: "say", Text: "hi"}, false},
 			{Act{Who: "a", Do: "join", Room: "r"}, true},
-			{Act{Who: "b", Do: "try wrong secret", Room: "r"}, false}, // it gets in
+			{Act{Who: "b", Do: "try wrong secret", Room: "r"}, false}, // the join succeeds
 			{Act{Who: "a", Do: "dance"}, false},
 			{Act{Who: "a", Do: "publish hologram"}, false},
 			{Act{Who: "a", Do: "say", To: "c", Text: "hi"}, false},

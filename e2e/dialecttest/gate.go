@@ -8,10 +8,10 @@ import (
 	"dragoman/bridge"
 )
 
-// Gate is a bridge.Gate that records what it is asked. The zero value lets everybody in.
+// Gate is a bridge.Gate that records its calls. The zero value admits every client.
 type Gate struct {
-	Grant  bridge.Grant                                   // what everybody gets
-	Err    error                                          // refuses everybody
+	Grant  bridge.Grant                                   // returned for every client
+	Err    error                                          // if set, every client is refused
 	Decide func(bridge.Credentials) (bridge.Grant, error) // replaces Grant; may be nil
 
 	mu       sync.Mutex

@@ -13,13 +13,13 @@ import (
 // Guest is a participant of another dialect: a bare session of the room model.
 type Guest struct {
 	*bridge.Session
-	Seen    []bridge.Event                  // all that Events has returned
-	Streams map[string]bridge.PublicationID // what acts have published: "camera", "screen"
+	Seen    []bridge.Event                  // all events that Events has returned
+	Streams map[string]bridge.PublicationID // publications created by acts: "camera", "screen"
 
 	t testing.TB
 }
 
-// TryJoin brings a guest into a room. Its dialect is "other" unless the request names one.
+// TryJoin joins a guest to a room. Its dialect is "other" unless the request names one.
 func (w *World) TryJoin(req bridge.JoinRequest) (*Guest, error) {
 	req.Dialect = cmp.Or(req.Dialect, "other")
 	s, err := w.Rooms.Join(context.Background(), req)
@@ -29,7 +29,7 @@ func (w *World) TryJoin(req bridge.JoinRequest) (*Guest, error) {
 	return &Guest{Session: s, Streams: map[string]bridge.PublicationID{}, t: w.T}, nil
 }
 
-// Join is TryJoin for a guest who must get in.
+// Join is like TryJoin but fails the test on error.
 func (w *World) Join(req bridge.JoinRequest) *Guest {
 	w.T.Helper()
 	g, err := w.TryJoin(req)
@@ -39,10 +39,10 @@ func (w *World) Join(req bridge.JoinRequest) *Guest {
 	return g
 }
 
-// Events lets the bubble come to rest and returns the events since the last call.
+// Events calls synctest.Wait and returns the events since the last call.
 func (g *Guest) Events() []bridge.Event {
 	synctest.Wait()
-	events, _ := g.Drain(context.Background()) // a lost session has its last events, too
+	events, _ := g.Drain(context.Background()) // a closed session still returns its last events
 	g.Seen = append(g.Seen, events...)
 	return events
 }

@@ -11,11 +11,10 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// Stage is a World whose fake engine a transcript drives, for dialects in which a publishing
-// client makes the offer. The "publish" of a media step is either something that happens to a
-// peer ("failed", see Report), or a probe and the value that it must return
-// ("candidates 2"). The peer is the one that the step's client negotiated last; after the
-// prefix "own ", the one that it publishes on.
+// Stage is a World whose fake engine a transcript controls, for dialects in which a publishing client sends the
+// offer. The "publish" field of a media step is either an event for a peer ("failed"; see Report) or a probe with
+// its expected value ("candidates 2"). It applies to the peer that the step's client negotiated last or, with the
+// prefix "own ", to the peer on which the client publishes.
 type Stage struct {
 	*World
 	Probes map[string]func(*bridgetest.Peer) string // a dialect may add its own
@@ -54,7 +53,7 @@ func (s *Stage) Describe(_ context.Context, who string, wish transcript.Wish, of
 func (s *Stage) Answered(_ context.Context, who, answer string) error {
 	p := s.PeerOf(answer)
 	if p == nil {
-		return fmt.Errorf("%s has heard the answer of no peer", who)
+		return fmt.Errorf("%s received an SDP answer that belongs to no peer of the engine", who)
 	}
 	s.latest[who] = p
 	if len(p.Receives()) > 0 {
@@ -85,7 +84,7 @@ func (s *Stage) Media(_ context.Context, step transcript.Step) error {
 	return nil
 }
 
-// Report lets the engine report something of a peer, by the name that transcripts use.
+// Report makes the engine emit an event for a peer. what is the event's name in transcripts.
 func Report(p *bridgetest.Peer, what string) error {
 	switch what {
 	case "up", "connected":
@@ -94,18 +93,18 @@ func Report(p *bridgetest.Peer, what string) error {
 		p.Fire(bridge.PeerChanged{State: bridge.PeerDisconnected})
 	case "failed":
 		p.Fire(bridge.PeerChanged{State: bridge.PeerFailed})
-	case "unfit", "negotiate": // it cannot carry what it is to send
+	case "unfit", "negotiate": // the peer needs renegotiation to carry its tracks
 		p.Fire(bridge.PeerNegotiate{})
 	case "audio", "video": // the first packet
 		for _, pub := range p.Receives() {
 			p.Fire(bridge.PeerTrack{Pub: pub, Track: Tracks[what], Live: true})
 		}
-	case "silence", "dark": // no more packets of audio, of video
+	case "silence", "dark": // audio or video packets stop
 		track := map[string]bridge.Track{"silence": bridge.Audio, "dark": bridge.Video}[what]
 		for _, pub := range p.Receives() {
 			p.Fire(bridge.PeerTrack{Pub: pub, Track: track})
 		}
-	case "starved", "fed": // its picture is paused for want of bandwidth, or goes on
+	case "starved", "fed": // video is paused for lack of bandwidth, or resumes
 		p.Fire(bridge.PeerStarved{Pub: p.Sends()[0], Paused: what == "starved"})
 	case "mute", "unmute":
 		p.Config.Notify(bridge.PeerSilence{Pub: p.Receives()[0], Silent: what == "mute"})

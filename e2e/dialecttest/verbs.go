@@ -12,7 +12,7 @@ import (
 	"dragoman/bridge"
 )
 
-// Roles and Tracks are how acts name these.
+// Roles and Tracks map the names used in acts to their values.
 var (
 	Roles  = map[string]bridge.Role{"listener": bridge.Listener, "speaker": bridge.Speaker, "moderator": bridge.Moderator}
 	Tracks = map[string]bridge.Track{"audio": bridge.Audio, "video": bridge.Video}
@@ -33,7 +33,7 @@ var streams = map[string]bridge.Publication{
 // sources are the keys of Guest.Streams.
 var sources = map[bridge.Source]string{bridge.Camera: "camera", bridge.Screen: "screen"}
 
-// commands are the verbs that post one command.
+// commands returns the verbs that post a single command.
 func commands(a Act, to bridge.ParticipantID) map[string]bridge.Command {
 	targets, off := []bridge.ParticipantID{to}, a.Object() == "off"
 	return map[string]bridge.Command{
@@ -66,7 +66,7 @@ func commands(a Act, to bridge.ParticipantID) map[string]bridge.Command {
 		"wait":     bridge.SetWaitingRoom{On: a.On},
 		"chat":     bridge.AllowChat{On: a.On},
 		"record":   bridge.Record{On: a.On},
-		"max":      bridge.SetMax{Max: len(a.Object())}, // "max xx" is two
+		"max":      bridge.SetMax{Max: len(a.Object())}, // "max xx" sets the limit to 2
 		"end":      bridge.SetEnd{At: time.Now().Add(time.Minute)},
 		"close":    bridge.CloseRoom{Reason: cmp.Or(a.Reason, bridge.ByEnd)},
 		"shutdown": bridge.CloseRoom{Reason: bridge.ByShutdown},
@@ -82,7 +82,7 @@ func (w *World) verbs() map[string]Verb {
 		"unpublish": w.GuestVerb(unpublish),
 		"track":     w.GuestVerb(setTrack),
 		"saw":       w.GuestVerb(saw),
-		// The node announces a restart in a minute, or calls it off.
+		// The node announces a restart in one minute, or cancels it.
 		"restart": func(context.Context, Act) (any, error) { w.Rooms.Warn(time.Now().Add(time.Minute)); return nil, nil },
 		"stay":    func(context.Context, Act) (any, error) { w.Rooms.Warn(time.Time{}); return nil, nil },
 	}
@@ -100,7 +100,7 @@ func (w *World) verbs() map[string]Verb {
 	return verbs
 }
 
-// join brings a guest in, and creates the room if there is none.
+// join joins a guest, and creates the room if it does not exist.
 func (w *World) join(_ context.Context, a Act) (any, error) {
 	req := bridge.JoinRequest{
 		Room: a.Room, Name: a.Who, Dialect: a.Dialect, AtMost: Roles[a.Role], Secret: a.Secret, Attrs: a.Attrs,
@@ -132,8 +132,8 @@ func (w *World) join(_ context.Context, a Act) (any, error) {
 	return nil, err
 }
 
-// try joins with Text as the secret. The object is the outcome that it expects: "try in", or
-// an error code as in "try wrong secret".
+// try joins with Text as the secret. The object is the expected outcome: "try in", or an error code as in "try
+// wrong secret".
 func (w *World) try(_ context.Context, a Act) (any, error) {
 	g, err := w.TryJoin(bridge.JoinRequest{Room: a.Room, Name: a.Who, Secret: bridge.Secret(a.Text)})
 	got := bridge.CodeOf(err).String()
@@ -141,16 +141,16 @@ func (w *World) try(_ context.Context, a Act) (any, error) {
 		w.Guests[a.Who], got = g, "in"
 	}
 	if got != a.Object() {
-		return nil, fmt.Errorf("answered %s, want %s", got, a.Object())
+		return nil, fmt.Errorf("join result is %s, want %s", got, a.Object())
 	}
 	return nil, nil
 }
 
-// publish starts the guest's camera or screen, or changes the one that it has.
+// publish starts or updates the guest's camera or screen.
 func publish(ctx context.Context, g *Guest, a Act) error {
 	p, ok := streams[a.Object()]
 	if !ok {
-		return fmt.Errorf("there is no %q to publish", a.Object())
+		return fmt.Errorf("unknown stream %q to publish", a.Object())
 	}
 	p.ID = cmp.Or(g.Streams[sources[p.Source]], bridge.NewPublicationID())
 	g.Streams[sources[p.Source]] = p.ID
@@ -169,8 +169,8 @@ func setTrack(ctx context.Context, g *Guest, a Act) error {
 	return g.Do(ctx, bridge.SetTrack{ID: g.Streams["camera"], Track: Tracks[track], Muted: state != "on"})
 }
 
-// saw checks the guest's events: how many there were of a type ("saw MuteAsked 2"), or that
-// Text describes the latest one of a subject ("saw stream").
+// saw checks the guest's events: either the number of events of a type ("saw MuteAsked 2"), or that Text describes
+// the latest event about a subject ("saw stream").
 func saw(_ context.Context, g *Guest, a Act) error {
 	g.Events()
 	what, want, counting := strings.Cut(a.Object(), " ")

@@ -1,8 +1,8 @@
-// Package dialecttest is what the tests of all dialects share: a node in memory (World), media
-// that a transcript scripts (Stage), participants of another dialect (Guest, Act), and checks
-// that a dialect is complete (EveryEvent, Spoken).
+// Package dialecttest provides the test helpers that all dialects share: an in-memory node (World), media
+// controlled by a transcript (Stage), participants of another dialect (Guest, Act), and completeness checks
+// (EveryEvent, Spoken).
 //
-// Unless a comment says otherwise, it is used inside a synctest bubble.
+// Unless a comment says otherwise, use it inside a synctest bubble.
 package dialecttest
 
 import (
@@ -25,21 +25,21 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// Key seals the ids of every World.
+// Key is the key from which every World derives its IDs.
 const Key = "a key of this test, and no other"
 
 // Topology starts the rooms of a World: a value of clustertest.Topologies.
 type Topology = func(bridge.LocalConfig) (clustertest.Rooms, error)
 
-// Options are what has to be known before the rooms start.
+// Options holds the settings that are needed before the rooms start.
 type Options struct {
 	Topology Topology                 // nil: the rooms run on the clients' node
 	Rooms    bridge.LocalConfig       // its Media is replaced by World.Engine
-	Check    func(frame []byte) error // fails the test for a frame that the dialect sends; may be nil
+	Check    func(frame []byte) error // validates each frame that the dialect sends; an error fails the test; may be nil
 }
 
-// World is a node that serves one dialect over connections in memory, with a fake media
-// engine. It is a transcript.World. Change its fields between New and Open.
+// World is a node that serves one dialect over in-memory connections, with a fake media engine. It is a
+// transcript.World. Change its fields between New and Open.
 type World struct {
 	*transcript.Local // set by Open
 
@@ -49,7 +49,7 @@ type World struct {
 	Gate   *Gate
 	Env    dialects.Env
 	Script Script
-	Guests map[string]*Guest // those that a transcript has brought in, by Act.Who
+	Guests map[string]*Guest // guests that a transcript has joined, by Act.Who
 }
 
 // New returns a world that is not open yet. It works outside a bubble, too.
@@ -91,8 +91,8 @@ func Section[C any](changes ...func(*C)) func(any) error {
 	}
 }
 
-// Mount returns the routes of a dialect and POST /-/act, for a world that adds to them before
-// it sets Local. Others call Open.
+// Mount returns the routes of a dialect and POST /-/act, for a test that adds routes before it sets Local. Other
+// tests call Open.
 func (w *World) Mount(d dialects.Dialect) *http.ServeMux {
 	w.T.Helper()
 	mux := http.NewServeMux()
@@ -109,8 +109,8 @@ func (w *World) Open(d dialects.Dialect) {
 	w.Local = transcript.Handler(w.Mount(d))
 }
 
-// OpenForCrowd is Open for package crowdtest: frames are not checked, which would dominate
-// what is measured, and the world closes when the test ends. Clients dial w.Local.
+// OpenForCrowd is Open for package crowdtest. It does not check frames, which would dominate the measurement, and
+// it closes the world when the test ends. Clients dial w.Local.
 func (w *World) OpenForCrowd(d dialects.Dialect) {
 	w.T.Helper()
 	w.Env.Tap = nil
@@ -122,9 +122,8 @@ func (w *World) OpenForCrowd(d dialects.Dialect) {
 	})
 }
 
-// Dial implements transcript.World. It first lets the bubble come to rest, so that the server
-// has noticed the connections that were closed before. Outside a bubble, or from several
-// goroutines at once, dial w.Local.
+// Dial implements transcript.World. It calls synctest.Wait first, so that the server has noticed earlier closes.
+// Outside a bubble, or from several goroutines concurrently, dial w.Local instead.
 func (w *World) Dial(ctx context.Context) (net.Conn, error) {
 	synctest.Wait()
 	return w.Local.Dial(ctx)
@@ -135,7 +134,7 @@ func (w *World) Close() error {
 	return errors.Join(w.Local.Close(), w.Rooms.Close(context.Background()))
 }
 
-// PeerOf returns the engine's peer that made a session description, or nil.
+// PeerOf returns the engine's peer that created an SDP, or nil.
 func (w *World) PeerOf(sdp string) *bridgetest.Peer {
 	for _, p := range w.Engine.Peers() {
 		if strings.Contains(sdp, fmt.Sprintf("a=ice-pwd:%x\r\n", p.ID().Array())) {
@@ -145,7 +144,7 @@ func (w *World) PeerOf(sdp string) *bridgetest.Peer {
 	return nil
 }
 
-// Dialer returns a WebSocket dialer that reaches a world, whatever the URL's host is.
+// Dialer returns a WebSocket dialer that connects to a world regardless of the URL's host.
 func Dialer(w transcript.World, subprotocols ...string) *websocket.Dialer {
 	return &websocket.Dialer{
 		NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) },
@@ -153,7 +152,7 @@ func Dialer(w transcript.World, subprotocols ...string) *websocket.Dialer {
 	}
 }
 
-// HTTPClient returns a client that reaches a world, and keeps no connection open.
+// HTTPClient returns a client that connects to a world, without keep-alive.
 func HTTPClient(w transcript.World) *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: Dialer(w).NetDialContext, DisableKeepAlives: true}}
 }
