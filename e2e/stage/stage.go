@@ -1,6 +1,5 @@
-// Package stage puts real media behind the names of transcripts: what a script
-// that needs "media" sends as {"$sdp":…} is the description of a Pion
-// PeerConnection with a synthetic camera, microphone and screen.
+// Package stage gives the clients of a transcript real media. In a script that needs "media", each {"$sdp":…} is
+// the SDP of a Pion PeerConnection with a synthetic camera, microphone and screen.
 package stage
 
 import (
@@ -15,42 +14,41 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Stage is a world with media. It implements transcript.Stage. It has to be
-// closed; the world that it is made of is not.
+// Stage is a world with media. It implements transcript.Stage. The caller must close it, which does not close the
+// underlying world.
 //
-// Every {"$sdp":…} makes a new connection, unless its "name" is that of one
-// which is there. A connection sends what its description promises to: camera
-// and microphone, or where "name" begins with "screen" the screen.
+// Every {"$sdp":…} creates a new peer connection, unless its "name" refers to an existing one. A peer connection
+// sends the media that its SDP announces: camera and microphone, or the screen if "name" starts with "screen".
 type Stage struct {
 	transcript.World
 
-	mu    sync.Mutex
-	casts map[string]*cast
-	// Connections that have offer and answer and were not waited for yet; true: they send the camera.
+	mu      sync.Mutex
+	clients map[string]*mediaClient
+	// Negotiated peer connections that Settle has not waited for yet; true if they send the camera.
 	unsettled map[*mediatest.Peer]bool
 }
 
-// cast is one name of a script.
-type cast struct {
+// mediaClient holds the devices and peer connections of one client of a script.
+type mediaClient struct {
 	devices *mediatest.Client
 	peers   map[string]*mediatest.Peer
-	screens map[string]bool          // peers that send the screen beside the camera
-	sends   map[*mediatest.Peer]bool // that send the camera
-	last    *mediatest.Peer          // that has offered
-	answers map[string]bool          // that were given or taken: servers repeat them in events
+	screens map[string]bool          // peers that send the screen in addition to the camera
+	sends   map[*mediatest.Peer]bool // peers that send the camera
+	last    *mediatest.Peer          // the peer whose offer awaits an answer
+	answers map[string]bool          // answers already sent or applied; servers repeat them in events
 	count   int
 }
 
-// New puts media behind a world.
+// New adds media to a world.
 func New(w transcript.World) *Stage {
-	return &Stage{World: w, casts: map[string]*cast{}, unsettled: map[*mediatest.Peer]bool{}}
+	return &Stage{World: w, clients: map[string]*mediaClient{}, unsettled: map[*mediatest.Peer]bool{}}
 }
 
-// Close ends all connections and devices.
+// Close closes all peer connections and devices.
 func (s *Stage) Close() error {
 	s.mu.Lock()
-	casts := s.casts
-	s.casts = map[string]*cast{}
+	casts := s.clients
+	s.clients = map[string]*mediaClient{}
 	s.mu.Unlock()
 	for _, c := range casts {
 		c.devices.Close()
@@ -58,20 +56,20 @@ func (s *Stage) Close() error {
 	return nil
 }
 
-func (s *Stage) cast(who string) *cast {
+func (s *Stage) client(who string) *mediaClient {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.casts[who]
+	c := s.clients[who]
 	if c == nil {
-		c = &cast{devices: mediatest.NewClient(mediatest.Config{Sparse: true}), peers: map[string]*mediatest.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*mediatest.Peer]bool{}}
-		s.casts[who] = c
+		c = &mediaClient{devices: mediatest.NewClient(mediatest.Config{Sparse: true}), peers: map[string]*mediatest.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*mediatest.Peer]bool{}}
+		s.clients[who] = c
 	}
 	return c
 }
 
 // Describe implements transcript.Stage.
 func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, offer string) (string, error) {
-	c := s.cast(who)
+	c := s.client(who)
 	p, fresh, err := c.peer(w.Name)
 	if err != nil {
 		return "", err
@@ -80,12 +78,12 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 	if w.Type == "answer" {
 		m, err := transcript.Meaning(offer)
 		if err != nil {
-			return "", fmt.Errorf("answer: %w", err)
+			return "", fmt.Errorf("cannot answer the SDP offer: %w", err)
 		}
 		audio, video = counterpart(audio, m["audio"]), counterpart(video, m["video"])
 	}
 	if fresh {
-		if err := c.promise(p, w, audio, video); err != nil {
+		if err := c.addTracks(p, w, audio, video); err != nil {
 			return "", err
 		}
 	}
@@ -110,14 +108,14 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 	return text, err
 }
 
-func (s *Stage) negotiated(c *cast, p *mediatest.Peer) {
+func (s *Stage) negotiated(c *mediaClient, p *mediatest.Peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unsettled[p] = c.sends[p]
 }
 
-// Settle implements transcript.Settler. A connection whose offer is not answered yet is left for
-// a later call: the answer may depend on the next step.
+// Settle implements transcript.Settler. A peer connection whose offer is not answered yet is left for a later
+// call, because the answer may depend on the next step.
 func (s *Stage) Settle(ctx context.Context) (err error) {
 	s.mu.Lock()
 	peers := s.unsettled
@@ -129,7 +127,7 @@ func (s *Stage) Settle(ctx context.Context) (err error) {
 	return err
 }
 
-// counterpart is the direction of an answer, if the script does not say it.
+// counterpart returns the direction of an answer: the one in the script, or else the reverse of the offered one.
 func counterpart(said string, offered any) string {
 	if said != "" {
 		return said
@@ -143,7 +141,7 @@ func counterpart(said string, offered any) string {
 	return "recvonly"
 }
 
-func (c *cast) peer(name string) (p *mediatest.Peer, fresh bool, err error) {
+func (c *mediaClient) peer(name string) (p *mediatest.Peer, fresh bool, err error) {
 	if name == "" {
 		c.count++
 		name = fmt.Sprintf("#%d", c.count)
@@ -156,8 +154,8 @@ func (c *cast) peer(name string) (p *mediatest.Peer, fresh bool, err error) {
 	return p, true, err
 }
 
-// promise gives a connection what it is going to send, and asks for the rest.
-func (c *cast) promise(p *mediatest.Peer, w transcript.Wish, audio, video string) error {
+// addTracks adds the tracks that a peer connection sends and, for an offer, the transceivers on which it receives.
+func (c *mediaClient) addTracks(p *mediatest.Peer, w transcript.Wish, audio, video string) error {
 	sends := func(d string) bool { return strings.HasPrefix(d, "send") }
 	var err error
 	if strings.HasPrefix(w.Name, "screen") && sends(video) {
@@ -167,7 +165,7 @@ func (c *cast) promise(p *mediatest.Peer, w transcript.Wish, audio, video string
 		err = p.Publish(sends(audio), sends(video))
 	}
 	if w.Type == "offer" {
-		err = errors.Join(err, p.Subscribe(one(audio == "recvonly"), one(video == "recvonly")))
+		err = errors.Join(err, p.Subscribe(boolToInt(audio == "recvonly"), boolToInt(video == "recvonly")))
 		if w.Application != "" {
 			err = errors.Join(err, p.OpenChannel("default"))
 		}
@@ -175,21 +173,21 @@ func (c *cast) promise(p *mediatest.Peer, w transcript.Wish, audio, video string
 	return err
 }
 
-func one(yes bool) int {
+func boolToInt(yes bool) int {
 	if yes {
 		return 1
 	}
 	return 0
 }
 
-// Answered implements transcript.Stage. An answer that is known is none once more.
+// Answered implements transcript.Stage. It ignores an answer that it has seen before.
 func (s *Stage) Answered(ctx context.Context, who, answer string) error {
-	c := s.cast(who)
+	c := s.client(who)
 	switch {
 	case c.answers[answer]:
 		return nil
 	case c.last == nil:
-		return errors.New("nothing was offered")
+		return errors.New("received an SDP answer, but no offer is pending")
 	}
 	p := c.last
 	c.last, c.answers[answer] = nil, true
@@ -198,14 +196,14 @@ func (s *Stage) Answered(ctx context.Context, who, answer string) error {
 }
 
 const (
-	whole = 5                       // frames, for a picture to be seen
-	hush  = 1500 * time.Millisecond // without sound, for silence
+	minFrames   = 5                       // video frames required by "sees"
+	silenceTime = 1500 * time.Millisecond // time without audio that counts as silence
 )
 
-// Media implements transcript.Stage. "publish" switches the devices: "camera"
-// and "microphone", "nothing" or "silence". "hangs_up" closes the connection of that name.
+// Media implements transcript.Stage. "publish" switches the devices: "camera" turns on video and audio, "nothing"
+// turns both off, and "microphone" and "silence" switch only audio. "hangs_up" closes the named peer connection.
 func (s *Stage) Media(ctx context.Context, step transcript.Step) error {
-	c := s.cast(step.Who)
+	c := s.client(step.Who)
 	switch step.Publish {
 	case "":
 	case "camera", "nothing":
@@ -219,7 +217,7 @@ func (s *Stage) Media(ctx context.Context, step transcript.Step) error {
 	if step.Hangs != "" {
 		p := c.peers[step.Hangs]
 		if p == nil {
-			return fmt.Errorf("there is no connection %q", step.Hangs)
+			return fmt.Errorf("no peer connection is named %q", step.Hangs)
 		}
 		if err := p.Close(); err != nil {
 			return err
@@ -228,7 +226,7 @@ func (s *Stage) Media(ctx context.Context, step transcript.Step) error {
 	}
 	for what, names := range map[string][]string{"sees": step.Sees, "hears": step.Hears, "silent": step.Silent} {
 		for _, name := range names {
-			if err := s.perceive(ctx, c, what, name); err != nil {
+			if err := s.waitForMedia(ctx, c, what, name); err != nil {
 				return fmt.Errorf("%s %s: %w", what, name, err)
 			}
 		}
@@ -236,21 +234,21 @@ func (s *Stage) Media(ctx context.Context, step transcript.Step) error {
 	return nil
 }
 
-// perceive waits on all connections of one name for what another one sends.
-func (s *Stage) perceive(ctx context.Context, c *cast, what, name string) error {
+// waitForMedia waits on all peer connections of one client for the media of another client.
+func (s *Stage) waitForMedia(ctx context.Context, c *mediaClient, what, name string) error {
 	if len(c.peers) == 0 {
-		return errors.New("there is no connection")
+		return errors.New("the client has no peer connection")
 	}
-	source := s.cast(name).devices.Source()
+	source := s.client(name).devices.Source()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	var yes int
-	var no error // the first
+	var no error // the first error
 	for _, p := range c.peers {
 		wg.Go(func() {
-			err := sense(ctx, p, what, source)
+			err := waitOnPeer(ctx, p, what, source)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -259,7 +257,7 @@ func (s *Stage) perceive(ctx context.Context, c *cast, what, name string) error 
 				no = err
 			}
 			if (err == nil) == (what != "silent") {
-				cancel() // it is decided
+				cancel() // the result is known
 			}
 		})
 	}
@@ -270,21 +268,20 @@ func (s *Stage) perceive(ctx context.Context, c *cast, what, name string) error 
 	return no
 }
 
-// sense waits until a connection brings pictures of a source, and sound, or
-// silence, of whoever they are of.
-func sense(ctx context.Context, p *mediatest.Peer, what string, source uint32) error {
+// waitOnPeer waits until a peer connection carries video from a source, or audio or silence from any source.
+func waitOnPeer(ctx context.Context, p *mediatest.Peer, what string, source uint32) error {
 	if what == "silent" {
-		if !of(p, source) {
+		if !hasVideoFrom(p, source) {
 			return nil
 		}
-		return p.WaitSilence(ctx, "", hush)
+		return p.WaitSilence(ctx, "", silenceTime)
 	}
 	if what == "sees" {
 		for {
-			if err := p.WaitVideo(ctx, "", whole); err != nil {
+			if err := p.WaitVideo(ctx, "", minFrames); err != nil {
 				return err
 			}
-			if of(p, source) {
+			if hasVideoFrom(p, source) {
 				return nil
 			}
 		}
@@ -292,8 +289,8 @@ func sense(ctx context.Context, p *mediatest.Peer, what string, source uint32) e
 	return p.WaitAudio(ctx, "")
 }
 
-// of reports whether a connection has brought pictures of a source.
-func of(p *mediatest.Peer, source uint32) bool {
+// hasVideoFrom reports whether a peer connection has received video from a source.
+func hasVideoFrom(p *mediatest.Peer, source uint32) bool {
 	for _, st := range p.Stats() {
 		if st.Frames > 0 && st.Last.Source == source {
 			return true

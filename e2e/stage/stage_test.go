@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck)) }
 
-// relay passes what one of two clients says to the other.
+// relay forwards each client's messages to the other client.
 func relay() http.Handler {
 	var mu sync.Mutex
 	clients := map[string]*websocket.Conn{}
@@ -98,11 +98,11 @@ func TestStage(t *testing.T) {
 func TestStageFails(t *testing.T) {
 	for lines, want := range map[string]string{
 		meet + `{"who":"a","do":"media","sees":["a"],"within":"1s"}`:                                                          "sees a: wait for",
-		meet + `{"who":"b","do":"media","publish":"nothing"}` + "\n" + `{"who":"a","do":"media","hears":["b"],"within":"1s"}`: "hears b: wait for sound",
+		meet + `{"who":"b","do":"media","publish":"nothing"}` + "\n" + `{"who":"a","do":"media","hears":["b"],"within":"1s"}`: "hears b: wait for",
 		meet + `{"who":"a","do":"media","publish":"tape"}`:                                                                    `publish "tape"`,
-		head + `{"who":"a","do":"media","sees":["b"]}`:                                                                        "there is no connection",
+		head + `{"who":"a","do":"media","sees":["b"]}`:                                                                        "has no peer connection",
 		head + `{"who":"a","dir":">","text":"{\"sdp\":\"v=0\\r\\na=setup:active\\r\\n\"}"}` + "\n" +
-			`{"who":"b","dir":"<","msg":{"$any":true}}`: "nothing was offered",
+			`{"who":"b","dir":"<","msg":{"$any":true}}`: "no offer is pending",
 	} {
 		if err := play(t, lines); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
