@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// IP does something to the network of the machine, as iproute2's ip does.
+// IP runs iproute2's ip command with the given arguments.
 func IP(t testing.TB, args string) {
 	t.Helper()
 	if out, err := exec.Command("ip", strings.Fields(args)...).CombinedOutput(); err != nil {

@@ -1,5 +1,4 @@
-// Package node starts a server in the process of a test: what "dragoman serve
-// --dev" runs, on ports that are free.
+// Package node starts a server inside the test process. It is equivalent to "dragoman serve --dev" on free ports.
 package node
 
 import (
@@ -21,11 +20,11 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// Options change what is started.
+// Options configures Start.
 type Options struct {
 	// Config edits the configuration; may be nil.
 	Config func(c *config.Config)
-	// Level of the log, which is shown when the test fails; default info.
+	// Level is the log level; the default is info. The log is shown if the test fails.
 	Level slog.Level
 }
 
@@ -35,7 +34,7 @@ type Node struct {
 	ports serve.Ports
 }
 
-// Start starts a server that ends with the test.
+// Start starts a server that stops when the test ends.
 func Start(t testing.TB, o Options) *Node {
 	t.Helper()
 	cfg := config.Development()
@@ -60,8 +59,8 @@ func Start(t testing.TB, o Options) *Node {
 	return &Node{Server: s, ports: s.Ports()}
 }
 
-// Cluster starts nodes that are one cluster, and waits until they know each other. edit
-// changes the configuration of each.
+// Cluster starts a cluster and waits until all its nodes can reach each other. edit changes each node's
+// configuration.
 func Cluster(t testing.TB, size int, edit ...func(c *config.Config)) []*Node {
 	t.Helper()
 	dir := t.TempDir()
@@ -86,13 +85,13 @@ func Cluster(t testing.TB, size int, edit ...func(c *config.Config)) []*Node {
 		}}))
 	}
 	for _, n := range nodes {
-		n.meets(t, size)
+		n.waitForCluster(t, size)
 	}
 	return nodes
 }
 
-// meets waits until so many nodes answer this one.
-func (n *Node) meets(t testing.TB, size int) {
+// waitForCluster waits until this node lists size nodes that all respond.
+func (n *Node) waitForCluster(t testing.TB, size int) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -107,17 +106,16 @@ func (n *Node) meets(t testing.TB, size int) {
 			}
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("the nodes are no cluster: %+v", seen)
+			t.Fatalf("the nodes did not form a cluster: %+v", seen)
 		}
 	}
 }
 
-// Place returns where a dialect is to be reached: on the shared listener, below
-// its prefix.
+// Place returns the address of the shared listener and the dialect's path prefix on it.
 func (n *Node) Place(dialect string) (addr, path string) { return n.ports.HTTP, "/" + dialect }
 
-// URL is the root of the shared listener.
+// URL returns the base URL of the shared listener.
 func (n *Node) URL() string { return n.ports.Scheme + "://" + n.ports.HTTP }
 
-// Admin is the root of the operator's listener.
+// Admin returns the base URL of the admin listener.
 func (n *Node) Admin() string { return "http://" + n.ports.Admin }
