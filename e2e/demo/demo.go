@@ -1,5 +1,5 @@
-// Package demo plays a scripted mixed meeting of all dialects against a running
-// server and prints what happens, and who heard whom.
+// Package demo plays a scripted meeting with clients of all dialects against a running server, and prints its
+// progress and a table of the results.
 package demo
 
 import (
@@ -15,25 +15,25 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Place is where a dialect is to be reached.
+// Place is the address of a dialect.
 type Place struct {
 	Addr string // host and port
-	Path string // before the dialect's own paths; empty: it owns the root
+	Path string // prefix of the dialect's paths; empty if it owns the root
 }
 
 // Room is the room in which the meeting takes place.
 const Room = "demo"
 
-// patience is for anything to arrive. Nothing takes so long but on a machine that
-// does much else: a Spreed client sets up its connections one after another.
-const patience = 3 * time.Minute
+// stepTimeout bounds each wait. It is only approached on a busy host, because a Spreed client sets up its peer
+// connections one after another.
+const stepTimeout = 3 * time.Minute
 
-// devices are few pictures and little sound: each of twelve people gets those of eleven others, on one machine.
-var devices = mediatest.Config{Sparse: true, FewCodecs: true} //nolint:gochecknoglobals // it does not change
+// devices sends sparse video and audio, because twelve participants each receive eleven others on one host.
+var devices = mediatest.Config{Sparse: true, FewCodecs: true} //nolint:gochecknoglobals // never modified
 
-// Play lets one person of each dialect meet, and then a second one of each, so that
-// each dialect meets each. The error says what did not arrive; all that did is printed
-// all the same, and in the end which dialect got what of which.
+// Play joins one participant of each dialect and then a second one of each, so that every pair of dialects meets.
+// The error describes the media or events that did not arrive. Successful steps are printed in any case, and the
+// table of results at the end.
 func Play(ctx context.Context, out io.Writer, places map[string]Place) error {
 	m := &Meeting{Out: out}
 	defer m.Close()
@@ -60,41 +60,41 @@ func Play(ctx context.Context, out io.Writer, places map[string]Place) error {
 	return err
 }
 
-// Meeting is people who do the same things one after another, and a table of who got
-// what of whom. Its methods return what did not arrive.
+// Meeting runs the same steps for a group of participants and records the results in a table. Its methods return
+// an error for media or events that did not arrive.
 type Meeting struct {
-	Out     io.Writer // what happens, in words
+	Out     io.Writer // receives progress messages
 	Members []driver.Member
 	Table   driver.Table
 }
 
-// Close ends the clients of those who are still there.
+// Close closes the clients of the remaining members.
 func (d *Meeting) Close() {
 	for _, m := range d.Members {
 		m.Close()
 	}
 }
 
-func (d *Meeting) printf(format string, args ...any) { fmt.Fprintf(d.Out, format+"\n", args...) } //nolint:errcheck // a story on a terminal
+func (d *Meeting) printf(format string, args ...any) { fmt.Fprintf(d.Out, format+"\n", args...) } //nolint:errcheck // progress output
 
-// Enter lets somebody join a room with a camera and a microphone.
+// Enter joins a member to a room and publishes its camera and microphone.
 func (d *Meeting) Enter(ctx context.Context, m driver.Member, room string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	d.Members = append(d.Members, m)
 	if err := m.Join(ctx, room, bridge.NoRole); err != nil {
-		return fmt.Errorf("%s (%s) joins: %w", m.Name, m.Dialect, err)
+		return fmt.Errorf("%s (%s) failed to join: %w", m.Name, m.Dialect, err)
 	}
 	if err := m.Publish(ctx, bridge.Camera); err != nil {
-		return fmt.Errorf("%s (%s) publishes: %w", m.Name, m.Dialect, err)
+		return fmt.Errorf("%s (%s) failed to publish: %w", m.Name, m.Dialect, err)
 	}
 	d.printf("%s joins with %s", m.Name, m.Dialect)
 	return nil
 }
 
-// Look lets all hear and see all.
+// Look waits until every member receives audio and video from every other member.
 func (d *Meeting) Look(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	m := driver.Look(ctx, d.Members, d.Members)
 	d.printf("\n%s\n", m)
@@ -112,10 +112,9 @@ func (d *Meeting) Look(ctx context.Context) error {
 	return m.Err()
 }
 
-// others calls f for every member but one, all at once. What f returns nil for goes
-// into the table, and so does that it is ErrUnable.
-func (d *Meeting) others(ctx context.Context, column string, of driver.Member, f func(context.Context, driver.Member) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// forOthers calls f concurrently for every member except one. It records successes and ErrUnable in the table.
+func (d *Meeting) forOthers(ctx context.Context, column string, of driver.Member, f func(context.Context, driver.Member) error) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	errs := make([]error, len(d.Members))
 	var wg sync.WaitGroup
@@ -138,12 +137,12 @@ func (d *Meeting) others(ctx context.Context, column string, of driver.Member, f
 	return errors.Join(errs...)
 }
 
-// unable notes that a member's dialect has no such thing.
+// unable records that a member's dialect lacks a feature.
 func (d *Meeting) unable(ctx context.Context, column string, of driver.Member) error {
-	return d.others(ctx, column, of, func(context.Context, driver.Member) error { return driver.ErrUnable })
+	return d.forOthers(ctx, column, of, func(context.Context, driver.Member) error { return driver.ErrUnable })
 }
 
-// Talk lets all who can say something to all.
+// Talk makes every member that supports chat send a message to the room.
 func (d *Meeting) Talk(ctx context.Context) error {
 	for _, m := range d.Members {
 		text := "hello from " + m.Dialect
@@ -155,9 +154,9 @@ func (d *Meeting) Talk(ctx context.Context) error {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("%s says: %w", m.Name, err)
+			return fmt.Errorf("%s failed to send a chat message: %w", m.Name, err)
 		}
-		err = d.others(ctx, "chat", m, func(ctx context.Context, l driver.Member) error {
+		err = d.forOthers(ctx, "chat", m, func(ctx context.Context, l driver.Member) error {
 			if !l.Shows(driver.Said) {
 				return driver.ErrUnable
 			}
@@ -166,12 +165,12 @@ func (d *Meeting) Talk(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		d.printf("%s says %q, and all read it", m.Name, text)
+		d.printf("%s says %q; the others receive it", m.Name, text)
 	}
 	return nil
 }
 
-// Share lets some of them share a screen, one after another.
+// Share makes the given members share a screen, one after another.
 func (d *Meeting) Share(ctx context.Context, who []driver.Member) error {
 	for _, m := range who {
 		err := m.Publish(ctx, bridge.Screen)
@@ -182,19 +181,19 @@ func (d *Meeting) Share(ctx context.Context, who []driver.Member) error {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("%s shares a screen: %w", m.Name, err)
+			return fmt.Errorf("%s failed to share a screen: %w", m.Name, err)
 		}
-		err = d.others(ctx, "screen", m, func(ctx context.Context, l driver.Member) error {
+		err = d.forOthers(ctx, "screen", m, func(ctx context.Context, l driver.Member) error {
 			f, err := l.Sees(ctx, m.Name, bridge.Screen)
 			if err == nil && f.Source != m.Source() {
-				err = fmt.Errorf("the screen of %s shows somebody else", m.Name)
+				err = fmt.Errorf("the screen of %s carries another participant's video", m.Name)
 			}
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		d.printf("%s shares a screen, and all see it", m.Name)
+		d.printf("%s shares a screen; the others receive it", m.Name)
 		if err := m.Unpublish(ctx, bridge.Screen); err != nil {
 			return err
 		}
@@ -202,14 +201,14 @@ func (d *Meeting) Share(ctx context.Context, who []driver.Member) error {
 	return nil
 }
 
-// Mute lets some of them mute themselves: they are not heard, and shown as mute where the
-// dialect can show it.
+// Mute makes the given members mute themselves. It checks that their audio stops, and that dialects with a mute
+// indicator report it.
 func (d *Meeting) Mute(ctx context.Context, who []driver.Member) error {
 	for _, m := range who {
 		if err := m.Mute(ctx, true); err != nil {
-			return fmt.Errorf("%s mutes: %w", m.Name, err)
+			return fmt.Errorf("%s failed to mute: %w", m.Name, err)
 		}
-		err := d.others(ctx, "mute", m, func(ctx context.Context, l driver.Member) error {
+		err := d.forOthers(ctx, "mute", m, func(ctx context.Context, l driver.Member) error {
 			if l.Shows(driver.Muted) {
 				if err := l.Saw(ctx, driver.Sight{What: driver.Muted, Who: m.Name}); err != nil {
 					return err
@@ -220,7 +219,7 @@ func (d *Meeting) Mute(ctx context.Context, who []driver.Member) error {
 		if err != nil {
 			return err
 		}
-		d.printf("%s is muted, and nobody hears it", m.Name)
+		d.printf("%s mutes; the others receive no audio", m.Name)
 		if err := m.Mute(ctx, false); err != nil {
 			return err
 		}
@@ -228,14 +227,14 @@ func (d *Meeting) Mute(ctx context.Context, who []driver.Member) error {
 	return nil
 }
 
-// Leave lets all go, one after another.
+// Leave makes all members leave, one after another.
 func (d *Meeting) Leave(ctx context.Context) error {
 	for len(d.Members) > 0 {
 		m := d.Members[0]
 		if err := m.Leave(ctx); err != nil {
-			return fmt.Errorf("%s leaves: %w", m.Name, err)
+			return fmt.Errorf("%s failed to leave: %w", m.Name, err)
 		}
-		err := d.others(ctx, "leave", m, func(ctx context.Context, l driver.Member) error {
+		err := d.forOthers(ctx, "leave", m, func(ctx context.Context, l driver.Member) error {
 			return l.Saw(ctx, driver.Sight{What: driver.Left, Who: m.Name})
 		})
 		if err != nil {
