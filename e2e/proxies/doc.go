@@ -1,3 +1,3 @@
-// Package proxies has clients of all dialects idle behind the reverse proxies that people
-// have, as Debian ships them. It takes three minutes, in which it only waits.
+// Package proxies tests that idle clients of all dialects stay connected behind nginx and HAProxy with Debian's
+// default settings. The test idles for three minutes.
 package proxies

@@ -33,11 +33,11 @@ func TestMain(m *testing.M) {
 	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck), goleak.IgnoreAnyFunction(mediatest.Unstopped))
 }
 
-// idle is for how long nothing happens: three times what either proxy allows.
+// idle is how long the clients stay idle: three times the timeout of either proxy.
 const idle = 3 * time.Minute
 
-// nginx is a server block as people write it who follow nginx' page on WebSockets. It has no
-// time-outs of its own, so that proxy_read_timeout is 60 s.
+// nginx is a configuration that follows nginx's WebSocket documentation. It sets no timeouts, so
+// proxy_read_timeout is 60 s.
 const nginx = `daemon off; master_process off; pid %[1]s/pid; error_log stderr crit;
 events {}
 http {
@@ -58,15 +58,15 @@ http {
 }
 `
 
-// haproxy is what comes behind the defaults of Debian's package.
+// haproxy is appended to the defaults of Debian's package.
 const haproxy = `
 listen all
 	bind %s
 	server node %s
 `
 
-// debians are the defaults, with the time-outs, of the file that the package installs.
-func debians(t *testing.T) string {
+// haproxyDefaults returns the defaults section, with its timeouts, of the configuration that Debian installs.
+func haproxyDefaults(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile("/etc/haproxy/haproxy.cfg")
 	if err != nil {
@@ -74,26 +74,26 @@ func debians(t *testing.T) string {
 	}
 	found := regexp.MustCompile(`(?ms)^defaults$.*?(?:^\S|\z)`).FindString(string(text))
 	if !strings.Contains(found, "timeout client") || strings.Contains(found, "timeout tunnel") {
-		t.Fatalf("the defaults are not those of the package:\n%s", found)
+		t.Fatalf("the HAProxy defaults differ from those of Debian's package:\n%s", found)
 	}
 	return found
 }
 
-// front starts a proxy in front of an address, and returns where it listens.
-func front(t *testing.T, program, to string) string {
+// startProxy starts a proxy in front of an address and returns its listen address.
+func startProxy(t *testing.T, program, to string) string {
 	t.Helper()
 	at, dir := vacant.Addr(t), t.TempDir()
 	file := filepath.Join(dir, "conf")
 	args, text := []string{"-c", file, "-p", dir}, fmt.Sprintf(nginx, dir, at, to)
 	if program == "haproxy" {
-		args, text = []string{"-db", "-f", file}, debians(t)+fmt.Sprintf(haproxy, at, to)
+		args, text = []string{"-db", "-f", file}, haproxyDefaults(t)+fmt.Sprintf(haproxy, at, to)
 	}
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	path, err := exec.LookPath(program)
 	if err != nil {
-		path = "/usr/sbin/" + program // which is not on everybody's PATH
+		path = "/usr/sbin/" + program // /usr/sbin is not always on PATH
 	}
 	c := exec.CommandContext(t.Context(), path, args...)
 	var said strings.Builder
@@ -107,7 +107,7 @@ func front(t *testing.T, program, to string) string {
 		_ = c.Wait() // it is killed
 	}()
 	t.Cleanup(func() {
-		_ = c.Process.Kill() // it may have ended
+		_ = c.Process.Kill() // it may have exited already
 		<-ended
 	})
 	for tick := time.NewTicker(20 * time.Millisecond); ; {
@@ -123,26 +123,26 @@ func front(t *testing.T, program, to string) string {
 	}
 }
 
-// silent is a server of WebSockets that says nothing.
-func silent(t *testing.T) string {
+// silentServer starts a WebSocket server that sends nothing.
+func silentServer(t *testing.T) string {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if ws, err := (&websocket.Upgrader{}).Upgrade(w, r, nil); err == nil {
 			defer ws.Close()
-			_, _, _ = ws.NextReader() // until the proxy has enough
+			_, _, _ = ws.NextReader() // until the proxy times out
 		}
 	}))
 	t.Cleanup(s.Close)
 	return s.Listener.Addr().String()
 }
 
-// client is somebody who has come in and does nothing.
+// client is a participant that has joined and stays idle.
 type client struct {
 	driver.Driver
 	name string
 }
 
-// TestIdle: no WebSocket of any dialect is lost behind a proxy that ends what is silent.
+// TestIdle checks that no dialect loses its WebSocket behind a proxy that closes idle connections.
 func TestIdle(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	for _, program := range []string{"nginx", "haproxy"} {
@@ -150,7 +150,7 @@ func TestIdle(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), idle+bridgetest.Timeout)
 			defer cancel()
-			ws, r, err := websocket.DefaultDialer.DialContext(ctx, "ws://"+front(t, program, silent(t)), nil)
+			ws, r, err := websocket.DefaultDialer.DialContext(ctx, "ws://"+startProxy(t, program, silentServer(t)), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -163,14 +163,14 @@ func TestIdle(t *testing.T) {
 			}()
 
 			addr, _ := n.Place("")
-			at := front(t, program, addr)
+			at := startProxy(t, program, addr)
 			var all []client
 			for _, d := range driver.Dialects() {
 				for _, publishes := range []bool{false, true} {
 					c := client{name: fmt.Sprintf("%s, publishes: %t", d.Name, publishes)}
 					c.Driver = d.New(driver.Options{Addr: at, Path: "/" + d.Name, Name: c.name, Media: mediatest.Config{Sparse: true, FPS: 1, FewCodecs: true}})
 					defer c.Close()
-					// A room for each dialect: the test runs beside others, and has no time for everybody's media.
+					// One room per dialect limits the media load, because the test runs in parallel with others.
 					err := c.Join(ctx, program+" "+d.Name, bridge.NoRole)
 					if err == nil && publishes {
 						err = c.Publish(ctx, bridge.Camera)
@@ -193,7 +193,7 @@ func TestIdle(t *testing.T) {
 			select {
 			case <-cut:
 			default:
-				t.Error("the proxy ends nothing that is silent: it has not the time-outs that it should have")
+				t.Error("the proxy did not close an idle connection, so its timeouts are not the expected ones")
 			}
 		})
 	}
