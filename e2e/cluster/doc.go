@@ -1,4 +1,3 @@
-// Package cluster holds scenarios of several nodes: real processes of the program,
-// with real sockets, gossip keys and a real PostgreSQL, on loopback or each in a
-// network of its own. There is nothing in it but tests.
+// Package cluster contains tests with several nodes. They run real dragoman processes with real sockets, gossip
+// keys and PostgreSQL, on loopback or in separate network namespaces.
 package cluster

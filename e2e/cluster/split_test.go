@@ -14,31 +14,31 @@ import (
 	inprocess "dragoman/e2e/node"
 )
 
-// network is a namespace for each node, with two ways out: one for clients and
-// operators, which is never cut, and one for the other nodes.
+// network gives each node a namespace with two interfaces: one for clients and the admin API, which is never cut,
+// and one for the other nodes.
 type network struct {
 	t      *testing.T
 	prefix string
 }
 
-// ip does something to the network of the machine.
+// ip runs the ip command.
 func (w *network) ip(args string) {
 	w.t.Helper()
 	inprocess.IP(w.t, args)
 }
 
-// The networks. Nothing else may use them on this machine.
+// The test's subnets. Nothing else on the host may use them.
 const (
 	clients = "10.213.1."
 	between = "10.213.2."
 )
 
-// newNetwork makes the two bridges.
+// newNetwork creates the two Linux bridges.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
 	w := &network{t: t, prefix: "dg"}
 	for _, b := range []struct{ name, address string }{{w.prefix + "-out", clients + "1/24"}, {w.prefix + "-in", ""}} {
-		_ = exec.Command("ip", "link", "del", b.name).Run() // what a test left that was killed
+		_ = exec.Command("ip", "link", "del", b.name).Run() // left over from a killed test
 		w.ip("link add " + b.name + " type bridge")
 		t.Cleanup(func() { w.ip("link del " + b.name) })
 		if b.address != "" {
@@ -49,17 +49,17 @@ func newNetwork(t *testing.T) *network {
 	return w
 }
 
-// host makes the namespace of a node.
+// host creates a node's namespace.
 func (w *network) host(i int) (name string) {
 	w.t.Helper()
 	name = fmt.Sprintf("%s-n%d", w.prefix, i)
-	_ = exec.Command("ip", "netns", "del", name).Run() // what a test left that was killed
+	_ = exec.Command("ip", "netns", "del", name).Run() // left over from a killed test
 	w.ip("netns add " + name)
 	w.t.Cleanup(func() { w.ip("netns del " + name) })
 	for _, side := range []struct{ bridge, dev, address string }{{"out", "eth0", clients}, {"in", "eth1", between}} {
 		outer := fmt.Sprintf("%s-%s%d", w.prefix, side.bridge, i)
-		_ = exec.Command("ip", "link", "del", outer).Run() // what a test left that was killed
-		w.t.Cleanup(func() { w.ip("link del " + outer) })  // before its namespace, which goes when nobody uses it
+		_ = exec.Command("ip", "link", "del", outer).Run() // left over from a killed test
+		w.t.Cleanup(func() { w.ip("link del " + outer) })  // before its namespace, which lasts until it is unused
 		w.ip(fmt.Sprintf("link add %s type veth peer name %s netns %s", outer, side.dev, name))
 		w.ip(fmt.Sprintf("link set %s master %s-%s up", outer, w.prefix, side.bridge))
 		w.ip(fmt.Sprintf("-n %s addr add %s%d/24 dev %s", name, side.address, 10+i, side.dev))
@@ -69,7 +69,7 @@ func (w *network) host(i int) (name string) {
 	return name
 }
 
-// cut takes a node out of the network of the nodes, or puts it back.
+// cut disconnects a node from the inter-node network, or reconnects it.
 func (w *network) cut(i int, off bool) {
 	w.t.Helper()
 	if off {
@@ -79,13 +79,13 @@ func (w *network) cut(i int, off bool) {
 	w.ip(fmt.Sprintf("link set %s-in%d master %s-in", w.prefix, i, w.prefix))
 }
 
-// apart starts three nodes in networks of their own.
-func apart(t *testing.T) (*town, *network) {
+// startInNamespaces starts three nodes in separate network namespaces.
+func startInNamespaces(t *testing.T) (*testCluster, *network) {
 	t.Helper()
 	w := newNetwork(t)
-	c := newTown(t)
-	c.deaf = true
-	c.database = "sqlite:" + c.dir + "/db" // the namespaces do not reach the PostgreSQL of this one
+	c := newTestCluster(t)
+	c.noMedia = true
+	c.database = "sqlite:" + c.dir + "/db" // the namespaces cannot reach the host's PostgreSQL
 	for i := range 3 {
 		out, in := fmt.Sprintf("%s%d", clients, 10+i), fmt.Sprintf("%s%d", between, 10+i)
 		n := &node{t: c, name: fmt.Sprint("n", i), wrap: []string{"ip", "netns", "exec", w.host(i)}}
@@ -98,45 +98,45 @@ func apart(t *testing.T) (*town, *network) {
 		n.start()
 		c.nodes = append(c.nodes, n)
 	}
-	c.settled()
+	c.waitForCluster()
 	return c, w
 }
 
-// heals is how long two halves may take to be one room again (cluster/README.md).
-const heals = 15 * time.Second
+// healTimeout is how long a partitioned room may take to merge again.
+const healTimeout = 15 * time.Second
 
-// TestSplit: a node loses sight of the others for longer than gossip remembers it. Both
-// sides go on by themselves, and are one room again after the network is.
+// TestSplit partitions a node from the others until gossip has removed it. Both sides continue independently, and
+// the room merges when the network heals.
 func TestSplit(t *testing.T) {
-	c, w := apart(t)
+	c, w := startInNamespaces(t)
 	c.nodes[0].do(http.MethodPost, "rooms", map[string]any{"id": "meeting", "keep_chat": 100})
-	people := c.nine("meeting")
+	people := c.joinNine("meeting")
 	left, right := people[:6], people[6:]
 	w.cut(2, true)
-	c.within(bridgetest.Timeout, "both sides have the room for themselves", func() bool {
+	c.within(bridgetest.Timeout, "each side runs its own room", func() bool {
 		return len(c.nodes[0].people("meeting")) == 6 && len(c.nodes[1].people("meeting")) == 6 && len(c.nodes[2].people("meeting")) == 3
 	})
 	for _, side := range [][]*person{left, right} {
 		for _, p := range talkers(side) {
 			c.say(p, "apart, "+p.Name)
-			c.see(side, driver.Sight{What: driver.Said, Who: p.Name, Text: "apart, " + p.Name})
+			c.waitForEvent(side, driver.Sight{What: driver.Said, Who: p.Name, Text: "apart, " + p.Name})
 		}
 	}
-	c.within(time.Minute, "both sides have forgotten each other", func() bool {
+	c.within(time.Minute, "each side has removed the other's nodes", func() bool {
 		return len(c.nodes[0].list()) == 2 && len(c.nodes[1].list()) == 2 && len(c.nodes[2].list()) == 1
 	})
 	w.cut(2, false)
-	took := c.attend(heals, "meeting", names(people)...)
-	t.Logf("one room again after %s", took.Round(time.Millisecond))
-	c.settled()
-	for _, p := range talkers(people) { // both sides read now what was said on the other
-		c.see(people, driver.Sight{What: driver.Said, Who: p.Name, Text: "apart, " + p.Name})
+	took := c.waitForRoster(healTimeout, "meeting", names(people)...)
+	t.Logf("the room merged after %s", took.Round(time.Millisecond))
+	c.waitForCluster()
+	for _, p := range talkers(people) { // each side now receives the other side's earlier messages
+		c.waitForEvent(people, driver.Sight{What: driver.Said, Who: p.Name, Text: "apart, " + p.Name})
 		c.say(p, "together, "+p.Name)
-		c.see(people, driver.Sight{What: driver.Said, Who: p.Name, Text: "together, " + p.Name})
+		c.waitForEvent(people, driver.Sight{What: driver.Said, Who: p.Name, Text: "together, " + p.Name})
 	}
 	for _, side := range [][]*person{left, right} {
-		for _, p := range side { // nobody has lost sight of who was with them
-			c.times(side, driver.Sight{What: driver.Left, Who: p.Name}, 0)
+		for _, p := range side { // no participant saw one on its own side leave
+			c.expectCount(side, driver.Sight{What: driver.Left, Who: p.Name}, 0)
 		}
 	}
 }

@@ -25,8 +25,8 @@ import (
 	inprocess "dragoman/e2e/node"
 )
 
-// world is what all tests of this package share.
-var world struct { //nolint:gochecknoglobals // made once by TestMain
+// world holds the resources that all tests of this package share.
+var world struct { //nolint:gochecknoglobals // set once by TestMain
 	binary   string
 	database *pgtest.Server
 }
@@ -55,34 +55,34 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// town is some nodes of one cluster.
-type town struct {
+// testCluster is a set of nodes that form a cluster.
+type testCluster struct {
 	*testing.T
 	dir      string
 	keys     string
 	database string
 	nodes    []*node
-	deaf     bool // its people have no way to the media of nodes: they are on loopback only
+	noMedia  bool // the clients cannot reach the nodes' media ports
 }
 
 // node is one process.
 type node struct {
-	t     *town
+	t     *testCluster
 	name  string
 	cmd   *exec.Cmd
 	ports ports
-	over  chan struct{} // closed when the process is
-	extra []string      // of its environment
-	wrap  []string      // what runs the program; empty: nothing
+	over  chan struct{} // closed when the process has exited
+	extra []string      // additional environment variables
+	wrap  []string      // command prefix; may be empty
 }
 
 type ports struct {
 	HTTP, Admin, Gossip, Link string
 }
 
-func newTown(t *testing.T) *town {
+func newTestCluster(t *testing.T) *testCluster {
 	t.Helper()
-	c := &town{T: t, dir: t.TempDir()}
+	c := &testCluster{T: t, dir: t.TempDir()}
 	c.keys = c.keyFile("keys")
 	var err error
 	if c.database, err = world.database.Database(t.Context()); err != nil {
@@ -91,8 +91,8 @@ func newTown(t *testing.T) *town {
 	return c
 }
 
-// keyFile makes a key of gossip.
-func (c *town) keyFile(name string) string {
+// keyFile creates a gossip key file.
+func (c *testCluster) keyFile(name string) string {
 	c.Helper()
 	var key [32]byte
 	rand.Read(key[:])
@@ -103,19 +103,19 @@ func (c *town) keyFile(name string) string {
 	return name
 }
 
-// three starts three nodes and waits until they are one cluster.
-func three(t *testing.T) *town {
+// startThreeNodes starts three nodes and waits until they form a cluster.
+func startThreeNodes(t *testing.T) *testCluster {
 	t.Helper()
-	c := newTown(t)
+	c := newTestCluster(t)
 	for i := range 3 {
 		c.add(fmt.Sprint("n", i))
 	}
-	c.settled()
+	c.waitForCluster()
 	return c
 }
 
-// add starts one more node, which knows the first one.
-func (c *town) add(name string, extra ...string) *node {
+// add starts another node, with the first node as its seed.
+func (c *testCluster) add(name string, extra ...string) *node {
 	c.Helper()
 	n := &node{t: c, name: name, extra: extra}
 	for _, o := range c.nodes {
@@ -153,14 +153,14 @@ func (n *node) start() {
 	n.over = over
 	cmd := n.cmd
 	go func() {
-		_ = cmd.Wait() // how it ended is not asked
+		_ = cmd.Wait() // the exit status does not matter
 		close(over)
 	}()
 	n.t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may be over
+		_ = cmd.Process.Kill() // it may have exited already
 		<-over
 		if n.t.Failed() {
-			n.t.Logf("the last words of %s:\n%s", n.name, log)
+			n.t.Logf("end of the log of %s:\n%s", n.name, log)
 		}
 	})
 	n.t.until(n.name+" serves", func() bool {
@@ -169,7 +169,7 @@ func (n *node) start() {
 	})
 }
 
-// tail keeps the end of what is written.
+// tail stores the end of a log.
 type tail struct{ buf bytes.Buffer }
 
 func (t *tail) Write(p []byte) (int, error) {
@@ -184,7 +184,7 @@ func (t *tail) String() string {
 	return s[max(0, len(s)-16<<10):]
 }
 
-// signal tells a process something; kill -9 waits until it is gone.
+// signal sends a signal to the process. For SIGKILL it waits until the process has exited.
 func (n *node) signal(s syscall.Signal) {
 	n.t.Helper()
 	if err := n.cmd.Process.Signal(s); err != nil {
@@ -195,29 +195,29 @@ func (n *node) signal(s syscall.Signal) {
 	}
 }
 
-// until waits for something that happens soon.
-func (c *town) until(what string, ok func() bool) {
+// until waits for a condition, with the default timeout.
+func (c *testCluster) until(what string, ok func() bool) {
 	c.Helper()
 	c.within(bridgetest.Timeout, what, ok)
 }
 
-// within waits for something, and returns how long it took.
-func (c *town) within(most time.Duration, what string, ok func() bool) time.Duration {
+// within waits up to most for a condition and returns the time it took.
+func (c *testCluster) within(most time.Duration, what string, ok func() bool) time.Duration {
 	c.Helper()
 	begin := time.Now()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for !ok() {
 		if time.Since(begin) > most {
-			c.Fatalf("not within %s: %s", most, what)
+			c.Fatalf("timed out after %s waiting until %s", most, what)
 		}
 		<-tick.C
 	}
 	return time.Since(begin)
 }
 
-// live are the nodes whose process runs.
-func (c *town) live() (all []*node) {
+// live returns the nodes whose process is running.
+func (c *testCluster) live() (all []*node) {
 	for _, n := range c.nodes {
 		select {
 		case <-n.over:
@@ -228,11 +228,11 @@ func (c *town) live() (all []*node) {
 	return all
 }
 
-// settled waits until all nodes that live answer each other, and nobody else is there.
-func (c *town) settled() {
+// waitForCluster waits until each live node lists exactly the live nodes, and all respond.
+func (c *testCluster) waitForCluster() {
 	c.Helper()
 	live := c.live()
-	c.until("the nodes are one cluster", func() bool {
+	c.until("the nodes form a cluster", func() bool {
 		for _, n := range live {
 			list := n.list()
 			if len(list) != len(live) || slices.ContainsFunc(list, func(o admin.Node) bool { return !o.Answers }) {
@@ -243,7 +243,7 @@ func (c *town) settled() {
 	})
 }
 
-// call asks the admin API of a node; an error is what it refuses, or that it is gone.
+// call calls a node's admin API. It fails if the node refuses or is unreachable.
 func (n *node) call(method, path string, in, out any) error {
 	return inprocess.Operator("http://"+n.ports.Admin).Do(n.t.Context(), method, "/api/v1/"+path, in, out)
 }
@@ -255,17 +255,17 @@ func (n *node) do(method, path string, in any) {
 	}
 }
 
-// list is the cluster as a node sees it.
+// list returns the cluster members that a node reports.
 func (n *node) list() []admin.Node {
 	var out struct{ Nodes []admin.Node }
-	_ = n.call(http.MethodGet, "nodes", nil, &out) // then it sees nobody
+	_ = n.call(http.MethodGet, "nodes", nil, &out) // an error gives an empty list
 	return out.Nodes
 }
 
-// people are the names of those in a room as a node tells, in order.
+// people returns the sorted names of a room's participants, as a node reports them.
 func (n *node) people(room string) []string {
 	var r admin.Room
-	_ = n.call(http.MethodGet, "rooms/"+room, nil, &r) // then there is nobody
+	_ = n.call(http.MethodGet, "rooms/"+room, nil, &r) // an error gives an empty list
 	var names []string
 	for _, p := range r.Participants {
 		names = append(names, p.Name)
@@ -274,12 +274,12 @@ func (n *node) people(room string) []string {
 	return names
 }
 
-// id is the id of somebody in a room.
+// id waits for a participant and returns its ID.
 func (n *node) id(room, name string) (id string) {
 	n.t.Helper()
 	n.t.until(name+" is in "+room, func() bool {
 		var r admin.Room
-		_ = n.call(http.MethodGet, "rooms/"+room, nil, &r) // then there is nobody
+		_ = n.call(http.MethodGet, "rooms/"+room, nil, &r) // retried on error
 		for _, p := range r.Participants {
 			if p.Name == name {
 				id = p.ID
@@ -290,8 +290,8 @@ func (n *node) id(room, name string) (id string) {
 	return id
 }
 
-// owner is the node on which a room runs.
-func (c *town) owner(room string) (at *node) {
+// owner returns the node that runs a room.
+func (c *testCluster) owner(room string) (at *node) {
 	c.Helper()
 	c.until("the room has an owner", func() bool {
 		for _, one := range c.live()[0].list() {
@@ -304,7 +304,7 @@ func (c *town) owner(room string) (at *node) {
 	return at
 }
 
-func (c *town) named(name string) *node {
+func (c *testCluster) named(name string) *node {
 	i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.name == name })
 	if i < 0 {
 		c.Fatalf("no node %q", name)
@@ -312,8 +312,8 @@ func (c *town) named(name string) *node {
 	return c.nodes[i]
 }
 
-// attend waits until all nodes that live say that exactly these are in a room.
-func (c *town) attend(most time.Duration, room string, names ...string) time.Duration {
+// waitForRoster waits until all live nodes report exactly these participants in a room.
+func (c *testCluster) waitForRoster(most time.Duration, room string, names ...string) time.Duration {
 	c.Helper()
 	slices.Sort(names)
 	var seen []string
@@ -322,7 +322,7 @@ func (c *town) attend(most time.Duration, room string, names ...string) time.Dur
 			c.Logf("in the room: %s, want %s", strings.Join(seen, ", "), strings.Join(names, ", "))
 		}
 	}()
-	return c.within(most, "everybody is in the room once", func() bool {
+	return c.within(most, "all nodes list the expected participants", func() bool {
 		for _, n := range c.live() {
 			if seen = n.people(room); !slices.Equal(seen, names) {
 				return false

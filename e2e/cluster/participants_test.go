@@ -15,7 +15,7 @@ import (
 	"dragoman/e2e/driver"
 )
 
-// person is a client at a node.
+// person is a client connected to a node.
 type person struct {
 	driver.Member
 	d    driver.Dialect
@@ -23,26 +23,26 @@ type person struct {
 	room string
 }
 
-// enter lets somebody join a room by a node.
-func (c *town) enter(n *node, d driver.Dialect, room, name string) *person {
+// enter joins a participant to a room through a node.
+func (c *testCluster) enter(n *node, d driver.Dialect, room, name string) *person {
 	c.Helper()
 	p := &person{d: d, at: n, room: room}
 	p.Member = driver.Member{Name: name, Dialect: d.Name, Driver: d.New(driver.Options{Addr: n.ports.HTTP, Path: "/" + d.Name, Name: name})}
 	c.Cleanup(p.Close)
-	c.do(name+" joins", func(ctx context.Context) error { return p.come(ctx) })
+	c.do(name+" joins", func(ctx context.Context) error { return p.joinAndPublish(ctx) })
 	return p
 }
 
-func (p *person) come(ctx context.Context) error {
+func (p *person) joinAndPublish(ctx context.Context) error {
 	err := p.Join(ctx, p.room, bridge.NoRole)
-	if err == nil && (p.d.JoinsByMedia || !p.at.t.deaf) {
+	if err == nil && (p.d.JoinsByMedia || !p.at.t.noMedia) {
 		err = p.Publish(ctx, bridge.Camera)
 	}
 	return err
 }
 
-// spread lets one client of each dialect join, one after another at the next node.
-func (c *town) spread(room string) (all []*person) {
+// spread joins one client of each dialect, using the nodes in turn.
+func (c *testCluster) spread(room string) (all []*person) {
 	c.Helper()
 	for i, d := range driver.Dialects() {
 		all = append(all, c.enter(c.nodes[i%len(c.nodes)], d, room, "Of "+d.Name))
@@ -57,7 +57,7 @@ func names(people []*person) (all []string) {
 	return all
 }
 
-func (c *town) do(what string, f func(ctx context.Context) error) {
+func (c *testCluster) do(what string, f func(ctx context.Context) error) {
 	c.Helper()
 	ctx, cancel := context.WithTimeout(c.Context(), bridgetest.Timeout)
 	defer cancel()
@@ -66,18 +66,18 @@ func (c *town) do(what string, f func(ctx context.Context) error) {
 	}
 }
 
-// see waits until all who can be told something are.
-func (c *town) see(people []*person, s driver.Sight) {
+// waitForEvent waits until every participant whose dialect supports an event has received it.
+func (c *testCluster) waitForEvent(people []*person, s driver.Sight) {
 	c.Helper()
 	for _, p := range people {
 		if p.Name != s.Who && p.Shows(s.What) {
-			c.do(fmt.Sprintf("%s at %s is told that %s", p.Name, p.at.name, s), func(ctx context.Context) error { return p.Saw(ctx, s) })
+			c.do(fmt.Sprintf("%s at %s waits for event: %s", p.Name, p.at.name, s), func(ctx context.Context) error { return p.Saw(ctx, s) })
 		}
 	}
 }
 
-// times checks how often all who can be told something were.
-func (c *town) times(people []*person, s driver.Sight, want int) {
+// expectCount checks how often each participant whose dialect supports an event has received it.
+func (c *testCluster) expectCount(people []*person, s driver.Sight, want int) {
 	c.Helper()
 	for _, p := range people {
 		if p.Name == s.Who || !p.Shows(s.What) {
@@ -86,15 +86,15 @@ func (c *town) times(people []*person, s driver.Sight, want int) {
 		c.do("count", func(ctx context.Context) error {
 			got, err := p.Times(ctx, s)
 			if err == nil && got != want {
-				c.Errorf("%s at %s was told %d times that %s, want %d", p.Name, p.at.name, got, s, want)
+				c.Errorf("%s at %s received %d events \"%s\", want %d", p.Name, p.at.name, got, s, want)
 			}
 			return err
 		})
 	}
 }
 
-// look waits until all hear and see all.
-func (c *town) look(people []*person) {
+// waitForMedia waits until all participants receive each other's audio and video.
+func (c *testCluster) waitForMedia(people []*person) {
 	c.Helper()
 	var all []driver.Member
 	for _, p := range people {
@@ -109,14 +109,14 @@ func (c *town) look(people []*person) {
 	}
 }
 
-// flow watches how long somebody gets no packet of somebody else's camera, from now on
-// until it is asked for the longest time.
-func (c *town) flow(people []*person) (longest func() time.Duration) {
+// measureVideoGaps starts measuring the gaps between video packets for all pairs of participants. The returned
+// function stops and returns the longest gap.
+func (c *testCluster) measureVideoGaps(people []*person) (longest func() time.Duration) {
 	ctx, stop := context.WithCancel(c.Context())
 	gaps := make([]time.Duration, len(people))
 	var all sync.WaitGroup
 	for i, p := range people {
-		all.Go(func() { gaps[i] = p.gap(ctx, without(people, p)) })
+		all.Go(func() { gaps[i] = p.longestGap(ctx, without(people, p)) })
 	}
 	return func() time.Duration {
 		stop()
@@ -125,8 +125,8 @@ func (c *town) flow(people []*person) (longest func() time.Duration) {
 	}
 }
 
-// gap is the longest time without a packet of any of those who send, until ctx ends.
-func (p *person) gap(ctx context.Context, senders []*person) (longest time.Duration) {
+// longestGap returns the longest time without a video packet from one of the senders, until ctx is done.
+func (p *person) longestGap(ctx context.Context, senders []*person) (longest time.Duration) {
 	packets, at := make([]int, len(senders)), make([]time.Time, len(senders))
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -150,12 +150,12 @@ func (p *person) gap(ctx context.Context, senders []*person) (longest time.Durat
 	}
 }
 
-func (c *town) say(p *person, text string) {
+func (c *testCluster) say(p *person, text string) {
 	c.Helper()
 	c.do(p.Name+" says", func(ctx context.Context) error { return p.Say(ctx, "", text) })
 }
 
-// without is everybody but one.
+// without returns all participants except one.
 func without(people []*person, one *person) (rest []*person) {
 	for _, p := range people {
 		if p != one {
@@ -165,7 +165,7 @@ func without(people []*person, one *person) (rest []*person) {
 	return rest
 }
 
-// talkers are those whose clients can write.
+// talkers returns the participants whose dialect has chat.
 func talkers(people []*person) (all []*person) {
 	for _, p := range people {
 		if !p.d.NoChat {

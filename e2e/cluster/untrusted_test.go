@@ -22,7 +22,7 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// metric reads a number of a node.
+// metric returns the value of one of a node's metrics.
 func (n *node) metric(name string) int {
 	n.t.Helper()
 	resp, err := http.Get("http://" + n.ports.Admin + "/metrics")
@@ -45,8 +45,8 @@ func (n *node) metric(name string) int {
 	return int(value)
 }
 
-// certificate makes an authority of its own and a certificate of it that names a node.
-func (c *town) certificate(name string) (cert, key, ca string) {
+// certificate creates a self-signed CA certificate for a node name.
+func (c *testCluster) certificate(name string) (cert, key, ca string) {
 	c.Helper()
 	write := func(file, kind string, der []byte) string {
 		file = filepath.Join(c.dir, file)
@@ -75,13 +75,13 @@ func (c *town) certificate(name string) (cert, key, ca string) {
 	return write("cert.pem", "CERTIFICATE", der), write("key.pem", "PRIVATE KEY", raw), write("ca.pem", "CERTIFICATE", der)
 }
 
-// TestStrangers: who has another key is no member, and who has a certificate that the
-// nodes do not know is a member to which nobody speaks. Neither sees a room. Both are
-// counted.
-func TestStrangers(t *testing.T) {
-	c := newTown(t)
+// TestUntrustedNodes checks that a node with another gossip key does not become a member, and that a node with an
+// untrusted certificate becomes a member but gets no links. Neither sees any room, and metrics count both
+// refusals.
+func TestUntrustedNodes(t *testing.T) {
+	c := newTestCluster(t)
 	a, b := c.add("a"), c.add("b")
-	c.settled()
+	c.waitForCluster()
 	c.enter(a, dialect(t, "ahoy"), "meeting", "Ann")
 	c.enter(b, dialect(t, "k3k"), "meeting", "Ben")
 
@@ -89,13 +89,13 @@ func TestStrangers(t *testing.T) {
 	cert, key, ca := c.certificate("forger")
 	forger := c.add("forger", "DRAGOMAN_CLUSTER_LINK_CERT_FILE="+cert, "DRAGOMAN_CLUSTER_LINK_PRIVATE_KEY_FILE="+key, "DRAGOMAN_CLUSTER_LINK_CA_FILE="+ca)
 
-	c.until("the one without the key is refused", func() bool { return a.metric("cluster_gossip_refused_total") > 0 })
+	c.until("the node without the key is refused", func() bool { return a.metric("cluster_gossip_refused_total") > 0 })
 	c.until("the forger is a member", func() bool { return len(a.list()) == 3 && len(forger.list()) == 3 })
 	c.until("the forger is refused", func() bool {
 		return a.metric("cluster_links_refused_total")+b.metric("cluster_links_refused_total")+forger.metric("cluster_links_refused_total") > 0
 	})
 	if list := keyless.list(); len(list) != 1 {
-		t.Errorf("the one without the key sees %+v", list)
+		t.Errorf("the node without the key lists %+v", list)
 	}
 	for _, n := range []*node{a, b} {
 		for _, o := range n.list() {
@@ -112,15 +112,15 @@ func TestStrangers(t *testing.T) {
 		if err := n.call(http.MethodGet, "rooms", nil, &rooms); err != nil || len(rooms.Rooms) != 0 {
 			t.Errorf("%s sees %+v, %v", n.name, rooms, err)
 		}
-		// Its clients have a meeting of their own of that name.
+		// Its clients get a separate room with the same name.
 		c.enter(n, dialect(t, "ahoy"), "meeting", "Eve")
 		if got := n.people("meeting"); len(got) != 1 || got[0] != "Eve" {
-			t.Errorf("at %s are %v", n.name, got)
+			t.Errorf("the participants at %s are %v", n.name, got)
 		}
 	}
 	for _, n := range []*node{a, b} {
 		if got := n.people("meeting"); len(got) != 2 {
-			t.Errorf("at %s are %v", n.name, got)
+			t.Errorf("the participants at %s are %v", n.name, got)
 		}
 	}
 }
