@@ -1,3 +1,3 @@
-// Package livekit lets people of all dialects meet people of a real LiveKit server: a
-// driver for clients of LiveKit's own, and tests with nodes, servers and both of them.
+// Package livekit tests federation between Dragoman nodes and a real LiveKit server. It also provides a driver for
+// clients that connect to the LiveKit server.
 package livekit

@@ -21,13 +21,13 @@ import (
 
 const peerSecret = "a secret of two Dragomans in a test"
 
-// doorOf is the LiveKit dialect of a node that dragoman has started.
+// doorOf returns the LiveKit endpoint of a node started by startDragoman.
 func doorOf(n *node.Node) guest.Door {
 	return guest.Door{URL: "ws://" + n.Ports().HTTP + "/livekit", Key: "peer", Secret: peerSecret}
 }
 
-// dragoman starts an installation that takes another for its LiveKit server; nil: none.
-func (s *stage) dragoman(name string, peer *node.Node) *node.Node {
+// startDragoman starts a node that federates with peer's LiveKit dialect, unless peer is nil.
+func (s *stage) startDragoman(name string, peer *node.Node) *node.Node {
 	return node.Start(s.T, node.Options{Config: func(c *config.Config) {
 		c.Cluster.Name = name
 		c.Dialects = []config.Dialect{{Name: "ahoy", Enabled: true}, {Name: "livekit", Enabled: true, Settings: map[string]any{
@@ -41,22 +41,22 @@ func (s *stage) dragoman(name string, peer *node.Node) *node.Node {
 	}})
 }
 
-// TestTwoDragomans: one federates to the dialect of the other. People of both see, hear and read
-// each other once, choose layers, and are muted and removed from the other side.
+// TestTwoDragomans federates one node with the LiveKit dialect of another. Participants on both sides receive each
+// other's media and chat messages once, choose layers, and can be muted and kicked from the other side.
 func TestTwoDragomans(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
-	west := s.dragoman("west", nil)
-	east := s.dragoman("east", west)
+	west := s.startDragoman("west", nil)
+	east := s.startDragoman("east", west)
 	client := func(n *node.Node, name string) (driver.Member, *Guest) {
 		g := driver.NewGuest(doorOf(n), name, guest.JoinOptions{Media: mediatest.Config{Simulcast: true, FPS: 10, Bitrate: 64_000}})
 		return s.join(driver.Member{Driver: g, Name: name, Dialect: "livekit"}, "r"), g
 	}
 	walt, w := client(west, "Walt")
 	emma, e := client(east, "Emma")
-	anna := s.at(west, "ahoy", "r", "Anna")
+	anna := s.enterAt(west, "ahoy", "r", "Anna")
 	all, roots := []driver.Member{walt, emma, anna}, []string{west.Admin(), east.Admin()}
-	s.look(all, all)
+	s.waitForMedia(all, all)
 	for c, name := range map[*guest.Client]string{w.Client(): "Emma", e.Client(): "Walt"} {
 		for _, q := range []protocol.VideoQuality{protocol.VideoQuality_LOW, protocol.VideoQuality_HIGH} {
 			s.within(bridgetest.Timeout, q.String()+" of "+name, func(ctx context.Context) error {
@@ -81,27 +81,27 @@ func TestTwoDragomans(t *testing.T) {
 	}
 	s.do("mute Walt", func(ctx context.Context) error { return e.MuteOther(ctx, "Walt", true) })
 	s.saw(walt, driver.Sight{What: driver.Muted, Who: "Walt"})
-	s.attend(bridgetest.Timeout, roots, "r", "Anna", "Emma", "Walt")
+	s.waitForRoster(bridgetest.Timeout, roots, "r", "Anna", "Emma", "Walt")
 	for _, p := range pairs {
-		s.times(p[1], driver.Sight{What: driver.Came, Who: p[0].Name}, 1)
-		s.times(p[1], driver.Sight{What: driver.Said, Text: "to all"}, 1)
+		s.expectCount(p[1], driver.Sight{What: driver.Came, Who: p[0].Name}, 1)
+		s.expectCount(p[1], driver.Sight{What: driver.Said, Text: "to all"}, 1)
 	}
-	s.times(anna, driver.Sight{What: driver.Said, Text: "to you"}, 0)
+	s.expectCount(anna, driver.Sight{What: driver.Said, Text: "to you"}, 0)
 	s.do("remove Anna", func(ctx context.Context) error { return emma.Kick(ctx, "Anna") })
 	s.saw(anna, driver.Sight{What: driver.ThrownOut})
 	s.do("remove Emma", func(ctx context.Context) error { return walt.Kick(ctx, "Emma") })
 	s.saw(emma, driver.Sight{What: driver.ThrownOut})
-	s.attend(bridgetest.Timeout, roots[:1], "r", "Walt")
+	s.waitForRoster(bridgetest.Timeout, roots[:1], "r", "Walt")
 }
 
-// TestOneHop: in a chain of three, the middle one passes nobody on in either direction. So
-// nobody can go round when the chain is closed to a ring.
+// TestOneHop checks that the middle node of a chain of three forwards no participants in either direction, so a
+// ring cannot cause a loop.
 func TestOneHop(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
-	west := s.dragoman("west", nil)
-	middle := s.dragoman("middle", west)
-	east := s.dragoman("east", middle)
+	west := s.startDragoman("west", nil)
+	middle := s.startDragoman("middle", west)
+	east := s.startDragoman("east", middle)
 	join := func(n *node.Node, name string) {
 		g := driver.NewGuest(doorOf(n), name, guest.JoinOptions{})
 		t.Cleanup(g.Close)
@@ -109,8 +109,8 @@ func TestOneHop(t *testing.T) {
 	}
 	join(west, "Walt")
 	join(east, "Emma")
-	s.attend(bridgetest.Timeout, []string{middle.Admin()}, "r", "Emma", "Walt")
-	join(middle, "Mia") // where she has arrived, those before her would have
-	s.attend(bridgetest.Timeout, []string{west.Admin()}, "r", "Mia", "Walt")
-	s.attend(bridgetest.Timeout, []string{east.Admin()}, "r", "Emma", "Mia")
+	s.waitForRoster(bridgetest.Timeout, []string{middle.Admin()}, "r", "Emma", "Walt")
+	join(middle, "Mia") // once Mia is listed, any forwarded earlier participant would be too
+	s.waitForRoster(bridgetest.Timeout, []string{west.Admin()}, "r", "Mia", "Walt")
+	s.waitForRoster(bridgetest.Timeout, []string{east.Admin()}, "r", "Emma", "Mia")
 }

@@ -5,13 +5,13 @@ import (
 	"dragoman/e2e/driver"
 )
 
-// Dialect is what members have as theirs who are at a LiveKit server.
+// Dialect is the Member.Dialect of participants connected to a LiveKit server.
 const Dialect = "LiveKit"
 
-// Guest is somebody at a LiveKit server, as scenarios know clients.
+// Guest is the driver of a client connected to a LiveKit server.
 type Guest = driver.Guest
 
-// New makes a guest who has not joined yet. Its name is its identity, too.
+// New creates a guest that has not joined yet. Its name is also its identity.
 func New(s *livekittest.Server, name string, o livekittest.JoinOptions) *Guest {
 	return driver.NewGuest(s.Door(), name, o)
 }

@@ -19,13 +19,13 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// TestThreeNodes: three nodes have one LiveKit room. Each takes a track at most once per
-// layer, however many watch it there, and only while somebody does. Nobody appears twice.
-// When the node with the roster is killed, another one takes it over.
+// TestThreeNodes federates a room on three nodes with one LiveKit room. Each node subscribes to a track at most
+// once per layer, regardless of its number of viewers, and only while it has a viewer. No participant appears
+// twice. When the node that holds the roster is killed, another takes over.
 func TestThreeNodes(t *testing.T) {
 	t.Parallel()
 	lk := livekittest.Start(t, livekittest.Options{})
-	c := newTown(t, lk, 3)
+	c := newTestCluster(t, lk, 3)
 	var people []driver.Member
 	at := map[string]*process{}
 	for i, n := range []*process{c.nodes[0], c.nodes[1], c.nodes[1], c.nodes[1], c.nodes[2]} {
@@ -36,40 +36,41 @@ func TestThreeNodes(t *testing.T) {
 	lara, inside := c.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true, Bitrate: highRate}})
 	names := []string{"P0", "P1", "P2", "P3", "P4", "Lara"}
 	all := append(slices.Clone(people), lara)
-	c.look(all, all)
-	c.attend(bridgetest.Timeout, []string{c.nodes[0].root(), c.nodes[1].root(), c.nodes[2].root()}, "r", names...)
-	c.alone(lk, "r", names...)
+	c.waitForMedia(all, all)
+	c.waitForRoster(bridgetest.Timeout, []string{c.nodes[0].root(), c.nodes[1].root(), c.nodes[2].root()}, "r", names...)
+	c.waitForLiveKitRoster(lk, "r", names...)
 
 	for _, p := range people {
 		c.choose(p, "Lara", -1)
 	}
 	for _, n := range c.nodes {
-		c.below(15*time.Second, "no picture comes to "+n.name, atMost, c.bytes(n.root(), "r", "lk", false))
+		c.waitRateBelow(15*time.Second, "no video arrives at "+n.name, atMost, c.mediaBytes(n.root(), "r", "lk", false))
 	}
-	c.below(15*time.Second, "nobody sends the best layer", lowRate/8, func() uint64 { return uint64(inside.SentBytes(livekittest.Camera, "f")) })
+	c.waitRateBelow(15*time.Second, "the highest layer is not sent", lowRate/8, func() uint64 { return uint64(inside.SentBytes(livekittest.Camera, "f")) })
 	for i, p := range people[1:4] {
-		c.layer(p, "Lara", 2)
-		c.between(bridgetest.Timeout, fmt.Sprint("the best layer comes once for ", i+1), atMost, highRate/8*3/2, c.bytes(c.nodes[1].root(), "r", "lk", false))
+		c.switchLayer(p, "Lara", 2)
+		c.waitRateBetween(bridgetest.Timeout, fmt.Sprint("the highest layer arrives once; viewers: ", i+1), atMost, highRate/8*3/2, c.mediaBytes(c.nodes[1].root(), "r", "lk", false))
 	}
-	c.layer(people[2], "Lara", 0)
+	c.switchLayer(people[2], "Lara", 0)
 	for _, tt := range []struct {
-		node, most int // streams: the sound, and a layer
+		node, most int // streams: the audio, and one per layer
 	}{{0, 1}, {1, 3}, {2, 1}} {
 		n := c.nodes[tt.node]
 		c.until(bridgetest.Timeout, "streams of "+n.name, func() error {
-			p, err := c.show(n.root(), "r", "lk")
+			p, err := c.peeringStatus(n.root(), "r", "lk")
 			if err == nil && p.Views > tt.most {
-				err = fmt.Errorf("%s takes %d streams, want at most %d", n.name, p.Views, tt.most)
+				err = fmt.Errorf("%s subscribes to %d streams, want at most %d", n.name, p.Views, tt.most)
 			}
 			return err
 		})
 	}
-	c.below(15*time.Second, "no picture comes where nobody watches", atMost, c.bytes(c.nodes[0].root(), "r", "lk", false))
-	c.dies(lk, all, at)
+	c.waitRateBelow(15*time.Second, "no video arrives at a node without viewers", atMost, c.mediaBytes(c.nodes[0].root(), "r", "lk", false))
+	c.killRosterNode(lk, all, at)
 }
 
-// dies kills the node with the roster. The others go on; nobody of LiveKit goes or comes.
-func (c *town) dies(lk *livekittest.Server, all []driver.Member, at map[string]*process) {
+// killRosterNode kills the node that holds the roster. The other nodes continue, and no LiveKit participant is
+// seen to leave or rejoin.
+func (c *testCluster) killRosterNode(lk *livekittest.Server, all []driver.Member, at map[string]*process) {
 	c.Helper()
 	owner := c.owner(c.nodes[0], "r")
 	var names, roots []string
@@ -85,36 +86,36 @@ func (c *town) dies(lk *livekittest.Server, all []driver.Member, at map[string]*
 		}
 	}
 	owner.kill()
-	took := c.attend(20*time.Second, roots, "r", names...)
+	took := c.waitForRoster(20*time.Second, roots, "r", names...)
 	c.Logf("%s is gone: the room is complete after %s", owner.name, took.Round(10*time.Millisecond))
-	c.alone(lk, "r", names...)
+	c.waitForLiveKitRoster(lk, "r", names...)
 	for _, m := range left {
 		if m.Name != "Lara" {
 			c.choose(m, "Lara", 2)
 		}
 	}
-	c.look(left, left)
+	c.waitForMedia(left, left)
 	luc, _ := c.guest(lk, "r", "Luc", livekittest.JoinOptions{})
 	for _, m := range left {
 		c.saw(m, driver.Sight{What: driver.Came, Who: "Luc"})
 		if m.Name != "Lara" {
-			c.times(m, driver.Sight{What: driver.Came, Who: "Lara"}, 1)
-			c.times(m, driver.Sight{What: driver.Left, Who: "Lara"}, 0)
+			c.expectCount(m, driver.Sight{What: driver.Came, Who: "Lara"}, 1)
+			c.expectCount(m, driver.Sight{What: driver.Left, Who: "Lara"}, 0)
 		}
 	}
 	c.do("chat", func(ctx context.Context) error { return luc.Say(ctx, "", "who is there?") })
 	for _, m := range left {
 		c.saw(m, driver.Sight{What: driver.Said, Who: "Luc", Text: "who is there?"})
 	}
-	c.settle()
-	c.attend(bridgetest.Timeout, roots, "r", append(names, "Luc")...)
+	c.waitForStragglers()
+	c.waitForRoster(bridgetest.Timeout, roots, "r", append(names, "Luc")...)
 	for _, m := range left {
-		c.times(m, driver.Sight{What: driver.Said, Who: "Luc"}, 1)
+		c.expectCount(m, driver.Sight{What: driver.Said, Who: "Luc"}, 1)
 	}
 }
 
-// TestTwoClusters: two clusters have the same LiveKit room. People of one are seen in the
-// other, once, and what is said comes once.
+// TestTwoClusters federates two clusters with the same LiveKit room. Each participant and each chat message
+// appears exactly once in the other cluster.
 func TestTwoClusters(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
@@ -125,10 +126,10 @@ func TestTwoClusters(t *testing.T) {
 			c.Cluster.Name, c.LiveKit = name, []livekit.Settings{peering(lk, "lk")}
 		}}))
 	}
-	anna, ben := s.at(nodes[0], "ahoy", "r", "Anna"), s.at(nodes[1], "k3k", "r", "Ben")
+	anna, ben := s.enterAt(nodes[0], "ahoy", "r", "Anna"), s.enterAt(nodes[1], "k3k", "r", "Ben")
 	lara, _ := s.guest(lk, "r", "Lara", livekittest.JoinOptions{})
 	all := []driver.Member{anna, ben, lara}
-	s.look(all, all)
+	s.waitForMedia(all, all)
 	for _, m := range all {
 		s.do("say", func(ctx context.Context) error { return m.Say(ctx, "", "words of "+m.Name) })
 	}
@@ -139,24 +140,24 @@ func TestTwoClusters(t *testing.T) {
 			}
 		}
 	}
-	s.settle()
-	s.attend(bridgetest.Timeout, []string{nodes[0].Admin(), nodes[1].Admin()}, "r", "Anna", "Ben", "Lara")
-	s.alone(lk, "r", "Anna", "Ben", "Lara")
+	s.waitForStragglers()
+	s.waitForRoster(bridgetest.Timeout, []string{nodes[0].Admin(), nodes[1].Admin()}, "r", "Anna", "Ben", "Lara")
+	s.waitForLiveKitRoster(lk, "r", "Anna", "Ben", "Lara")
 	for _, m := range all {
 		for _, of := range all {
 			if of.Name != m.Name {
-				s.times(m, driver.Sight{What: driver.Said, Who: of.Name}, 1)
-				s.times(m, driver.Sight{What: driver.Came, Who: of.Name}, 1)
+				s.expectCount(m, driver.Sight{What: driver.Said, Who: of.Name}, 1)
+				s.expectCount(m, driver.Sight{What: driver.Came, Who: of.Name}, 1)
 			}
 		}
 	}
 	s.do("leave", anna.Leave)
 	s.saw(ben, driver.Sight{What: driver.Left, Who: "Anna"})
-	s.alone(lk, "r", "Ben", "Lara")
+	s.waitForLiveKitRoster(lk, "r", "Ben", "Lara")
 }
 
-// TestTwoRooms: two rooms of a node have the same LiveKit room, by two peerings. Their people
-// do not meet each other by it, but all of LiveKit's.
+// TestTwoRooms federates two rooms of a node with the same LiveKit room. Their participants see the LiveKit
+// participants but not each other.
 func TestTwoRooms(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
@@ -165,15 +166,15 @@ func TestTwoRooms(t *testing.T) {
 		return func(p *livekit.Settings) { p.Room, p.Rooms = "stage", []string{room} }
 	}
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk", only("r")), peering(lk, "other", only("q")))})
-	anna, ben := s.at(n, "ahoy", "r", "Anna"), s.at(n, "k3k", "q", "Ben")
+	anna, ben := s.enterAt(n, "ahoy", "r", "Anna"), s.enterAt(n, "k3k", "q", "Ben")
 	lara, _ := s.guest(lk, "stage", "Lara", livekittest.JoinOptions{})
 	for _, m := range []driver.Member{anna, ben} {
-		s.look([]driver.Member{m, lara}, []driver.Member{m, lara})
+		s.waitForMedia([]driver.Member{m, lara}, []driver.Member{m, lara})
 	}
-	s.settle()
-	s.attend(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Lara")
-	s.attend(bridgetest.Timeout, []string{n.Admin()}, "q", "Ben", "Lara")
-	s.alone(lk, "stage", "Anna", "Ben", "Lara")
+	s.waitForStragglers()
+	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Lara")
+	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "q", "Ben", "Lara")
+	s.waitForLiveKitRoster(lk, "stage", "Anna", "Ben", "Lara")
 	s.do("leave", func(ctx context.Context) error { return errors.Join(anna.Leave(ctx), lara.Leave(ctx)) })
 	s.saw(ben, driver.Sight{What: driver.Left, Who: "Lara"})
 }

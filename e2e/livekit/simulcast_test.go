@@ -22,28 +22,28 @@ import (
 // simulcast makes a client send three layers.
 func simulcast(o *driver.Options) { o.Media = mediatest.Config{Simulcast: true, Bitrate: highRate} }
 
-// Of the layers of a camera in these tests, in bit/s.
+// Bitrates of the camera's layers in these tests, in bit/s.
 const (
 	highRate = 480_000
 	lowRate  = highRate / 16
 )
 
-// atMost is how many bytes per second go where only the lowest layer does, with sound
-// and all that is around them: a third of what the best would need.
+// atMost is the upper bound, in bytes per second, for the lowest layer plus audio and overhead: a third of the
+// highest layer's rate.
 const atMost = highRate / 8 / 3
 
-// TestSimulcastOut (recipe 1): who sends three layers here is one simulcast track there:
-// a viewer gets each one that it asks for within a second or so, its requests for key
-// frames arrive, and what nobody looks at does not leave the node.
+// TestSimulcastOut (recipe 1) checks that a local three-layer camera becomes one simulcast track at LiveKit. A
+// viewer gets each requested layer in about a second, its key frame requests arrive, and unwatched layers do not
+// leave the node.
 func TestSimulcastOut(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
-	kim := s.at(n, "k3k", "r", "Kim", simulcast)
+	kim := s.enterAt(n, "k3k", "r", "Kim", simulcast)
 	_, lara := s.guest(lk, "r", "Lara", livekittest.JoinOptions{})
 	var id string
-	s.do("Kim comes there", func(ctx context.Context) (err error) {
+	s.do("Kim appears at LiveKit", func(ctx context.Context) (err error) {
 		id, err = lara.WaitNamed(ctx, "Kim")
 		return errors.Join(err, lara.WaitLayer(ctx, id, livekittest.Camera, 2), lara.WaitSound(ctx, id, livekittest.Microphone))
 	})
@@ -57,7 +57,7 @@ func TestSimulcastOut(t *testing.T) {
 		})
 		t.Logf("%v after %s", q, took.Round(time.Millisecond))
 	}
-	s.keyed(lara, id)
+	s.requestKeyFrame(lara, id)
 	// The server cuts off the last frame of a layer that it switches away from.
 	if f := lara.Received(id, livekittest.Camera); f.Broken > f.Switches || f.Undecodable+f.Lost > 0 || f.Last.Source != kim.Source() {
 		t.Errorf("Lara received %+v", f)
@@ -65,16 +65,15 @@ func TestSimulcastOut(t *testing.T) {
 	if f := lara.Received(id, livekittest.Microphone); f.Wrong+f.Lost > 0 || f.Level != 30 {
 		t.Errorf("Lara heard %+v", f)
 	}
-	s.below(15*time.Second, "only the lowest layer leaves", atMost, s.bytes(n.Admin(), "r", "lk", true))
+	s.waitRateBelow(15*time.Second, "only the lowest layer leaves", atMost, s.mediaBytes(n.Admin(), "r", "lk", true))
 	s.do("the best again", func(ctx context.Context) error {
 		return errors.Join(lara.SetQuality(id, livekittest.Camera, livekit.VideoQuality_HIGH), lara.WaitLayer(ctx, id, livekittest.Camera, 2))
 	})
-	s.above("the best layer leaves", atMost, s.bytes(n.Admin(), "r", "lk", true))
+	s.waitRateAbove("the best layer leaves", atMost, s.mediaBytes(n.Admin(), "r", "lk", true))
 }
 
-// keyed waits until a request for a key frame has brought one. The server drops those that
-// come too soon after another one.
-func (s *stage) keyed(c *livekittest.Client, id string) {
+// requestKeyFrame sends PLIs until a key frame arrives. The server drops a PLI that follows another too soon.
+func (s *stage) requestKeyFrame(c *livekittest.Client, id string) {
 	s.Helper()
 	keys := c.Received(id, livekittest.Camera).KeyFrames
 	s.within(5*time.Second, "a key frame that was asked for", func(ctx context.Context) error {
@@ -92,11 +91,10 @@ func (s *stage) keyed(c *livekittest.Client, id string) {
 	})
 }
 
-// bytes are those of media that have gone out to a server, or come in from it, as a node
-// counts them.
-func (s *stage) bytes(root, room, server string, out bool) func() uint64 {
+// mediaBytes returns a function that reads a node's count of media bytes sent to or received from a server.
+func (s *stage) mediaBytes(root, room, server string, out bool) func() uint64 {
 	return func() uint64 {
-		p, err := s.show(root, room, server)
+		p, err := s.peeringStatus(root, room, server)
 		if err != nil {
 			s.Fatal(err)
 		}
@@ -107,43 +105,44 @@ func (s *stage) bytes(root, room, server string, out bool) func() uint64 {
 	}
 }
 
-// TestSimulcastIn (recipe 2): who sends three layers there can be watched here in each of
-// them. What nobody here wants is not taken, and then not even sent by who publishes it.
+// TestSimulcastIn (recipe 2) checks that local viewers can receive each layer of a LiveKit simulcast track. The
+// node does not subscribe to unwatched layers, so the publisher stops sending them.
 func TestSimulcastIn(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
 	_, lara := s.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true, Bitrate: highRate}})
-	kim := s.at(n, "k3k", "r", "Kim")
-	s.layer(kim, "Lara", 2)
-	s.above("the best layer comes", atMost, s.bytes(n.Admin(), "r", "lk", false))
+	kim := s.enterAt(n, "k3k", "r", "Kim")
+	s.switchLayer(kim, "Lara", 2)
+	s.waitRateAbove("the best layer comes", atMost, s.mediaBytes(n.Admin(), "r", "lk", false))
 	sent := func(rid string) func() uint64 {
 		return func() uint64 { return uint64(lara.SentBytes(livekittest.Camera, rid)) }
 	}
 	for _, layer := range []int{0, 1, 2, 0} {
-		took := s.layer(kim, "Lara", layer)
+		took := s.switchLayer(kim, "Lara", layer)
 		t.Logf("layer %d after %s", layer, took.Round(time.Millisecond))
 	}
 	if _, video, err := kim.Received(s.ctx, "Lara"); err != nil || video.Broken > video.Switches || video.Undecodable+video.Lost > 0 || video.Last.Source != lara.Source() {
 		t.Errorf("Kim received %+v, %v", video, err)
 	}
-	s.below(15*time.Second, "only the lowest layer comes", atMost, s.bytes(n.Admin(), "r", "lk", false))
-	s.below(15*time.Second, "nobody sends the best layer", lowRate/8, sent("f"))
-	s.above("the lowest layer is sent", lowRate/8/2, sent("q"))
-	s.do("no picture", func(ctx context.Context) error { return kim.Driver.(driver.Chooser).Choose(ctx, "Lara", -1) })
-	s.below(15*time.Second, "nobody sends any layer", lowRate/8/4, sent("q"))
+	s.waitRateBelow(15*time.Second, "only the lowest layer comes", atMost, s.mediaBytes(n.Admin(), "r", "lk", false))
+	s.waitRateBelow(15*time.Second, "the highest layer is not sent", lowRate/8, sent("f"))
+	s.waitRateAbove("the lowest layer is sent", lowRate/8/2, sent("q"))
+	s.do("no video", func(ctx context.Context) error { return kim.Driver.(driver.Chooser).Choose(ctx, "Lara", -1) })
+	s.waitRateBelow(15*time.Second, "no layer is sent", lowRate/8/4, sent("q"))
 	s.do("and again", func(ctx context.Context) error {
 		return errors.Join(kim.Driver.(driver.Chooser).Choose(ctx, "Lara", 2), kim.Hears(ctx, "Lara"))
 	})
-	s.layer(kim, "Lara", 2)
+	s.switchLayer(kim, "Lara", 2)
 	s.do("leave", kim.Leave)
-	// A goodbye that crosses a message of the server's counts as a loss: then the seat is kept for a while.
-	s.below(bridgetest.Timeout, "nothing is sent to a node where nobody is", 1, sent("f"))
+	// A leave that races with a server message counts as a lost connection, and the session is then kept for its
+	// grace period.
+	s.waitRateBelow(bridgetest.Timeout, "nothing is sent to a node without participants", 1, sent("f"))
 }
 
-// layer lets somebody ask for a layer, and waits until it comes.
-func (s *stage) layer(m driver.Member, of string, layer int) time.Duration {
+// switchLayer requests a layer and waits until it arrives.
+func (s *stage) switchLayer(m driver.Member, of string, layer int) time.Duration {
 	s.Helper()
 	return s.within(bridgetest.Timeout, fmt.Sprint("layer ", layer), func(ctx context.Context) error {
 		if err := m.Driver.(driver.Chooser).Choose(ctx, of, layer); err != nil {

@@ -23,7 +23,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// stage is LiveKit servers, nodes, and who is there.
+// stage holds a test's context and its helpers for LiveKit servers, nodes and participants.
 type stage struct {
 	*testing.T
 	ctx context.Context
@@ -36,8 +36,7 @@ func newStage(t *testing.T) *stage {
 	return &stage{T: t, ctx: ctx}
 }
 
-// peering are the settings by which all rooms of a node are one with those of a server,
-// which have the same names.
+// peering returns settings that federate all rooms of a node with the rooms of the same name on a server.
 func peering(s *livekittest.Server, name string, edit ...func(*livekit.Settings)) livekit.Settings {
 	p := livekit.DefaultSettings()
 	p.Name, p.URL, p.Key, p.Secret, p.Rooms = name, s.URL(), livekittest.Key, bridge.Secret(s.Secret()), []string{"*"}
@@ -47,12 +46,12 @@ func peering(s *livekittest.Server, name string, edit ...func(*livekit.Settings)
 	return p
 }
 
-// peered configures a node by it.
+// peered returns a config edit that applies the settings.
 func peered(all ...livekit.Settings) func(*config.Config) {
 	return func(c *config.Config) { c.LiveKit = all }
 }
 
-// enter lets somebody join at a node, by a dialect.
+// enter joins a participant of a dialect at a node's address.
 func (s *stage) enter(addr string, dialect, room, name string, edit ...func(*driver.Options)) driver.Member {
 	s.Helper()
 	d, ok := driver.Lookup(dialect)
@@ -67,7 +66,7 @@ func (s *stage) enter(addr string, dialect, room, name string, edit ...func(*dri
 	return s.join(driver.Member{Driver: d.New(o), Name: name, Dialect: dialect}, room)
 }
 
-// cheap makes devices send little, unless their layers or their loudness are of interest.
+// cheap reduces the devices' output, unless the test needs layers or audio levels.
 func cheap(c mediatest.Config) mediatest.Config {
 	c.FewCodecs = true
 	if !c.Simulcast && c.Level == 0 {
@@ -76,14 +75,14 @@ func cheap(c mediatest.Config) mediatest.Config {
 	return c
 }
 
-// at is enter at a node of this process.
-func (s *stage) at(n *node.Node, dialect, room, name string, edit ...func(*driver.Options)) driver.Member {
+// enterAt is like enter, for an in-process node.
+func (s *stage) enterAt(n *node.Node, dialect, room, name string, edit ...func(*driver.Options)) driver.Member {
 	s.Helper()
 	addr, _ := n.Place(dialect)
 	return s.enter(addr, dialect, room, name, edit...)
 }
 
-// guest lets somebody join at a LiveKit server.
+// guest joins a participant at a LiveKit server.
 func (s *stage) guest(lk *livekittest.Server, room, name string, o livekittest.JoinOptions) (driver.Member, *livekittest.Client) {
 	s.Helper()
 	if !o.NoLevels {
@@ -111,7 +110,7 @@ func (s *stage) do(what string, f func(ctx context.Context) error) {
 	s.within(bridgetest.Timeout, what, f)
 }
 
-// within is do, and says how long it took, which may be so long at most.
+// within is like do with a custom timeout, and returns the time taken.
 func (s *stage) within(most time.Duration, what string, f func(ctx context.Context) error) time.Duration {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, most)
@@ -123,7 +122,7 @@ func (s *stage) within(most time.Duration, what string, f func(ctx context.Conte
 	return time.Since(begin)
 }
 
-// until waits until something is so.
+// until polls met until it returns nil.
 func (s *stage) until(most time.Duration, what string, met func() error) time.Duration {
 	s.Helper()
 	return s.within(most, what, func(ctx context.Context) error {
@@ -143,8 +142,8 @@ func (s *stage) until(most time.Duration, what string, met func() error) time.Du
 	})
 }
 
-// look waits until all hear and see all.
-func (s *stage) look(listeners, speakers []driver.Member) {
+// waitForMedia waits until all listeners receive audio and video from all speakers.
+func (s *stage) waitForMedia(listeners, speakers []driver.Member) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, bridgetest.Timeout)
 	defer cancel()
@@ -155,25 +154,25 @@ func (s *stage) look(listeners, speakers []driver.Member) {
 	}
 }
 
-// saw waits until somebody was told something.
+// saw waits until a participant has received an event.
 func (s *stage) saw(m driver.Member, what driver.Sight) {
 	s.Helper()
-	s.do(fmt.Sprintf("%s is told that %s", m.Name, what), func(ctx context.Context) error { return m.Saw(ctx, what) })
+	s.do(fmt.Sprintf("%s waits for event: %s", m.Name, what), func(ctx context.Context) error { return m.Saw(ctx, what) })
 }
 
-// times checks how often somebody was told something.
-func (s *stage) times(m driver.Member, what driver.Sight, want int) {
+// expectCount checks how many matching events a participant has received.
+func (s *stage) expectCount(m driver.Member, what driver.Sight, want int) {
 	s.Helper()
 	s.do("count", func(ctx context.Context) error {
 		got, err := m.Times(ctx, what)
 		if err == nil && got != want {
-			s.Errorf("%s was told %d times that %s, want %d", m.Name, got, what, want)
+			s.Errorf("%s received %d events \"%s\", want %d", m.Name, got, what, want)
 		}
 		return err
 	})
 }
 
-// people are the names of those in a room, as a node tells, in order.
+// people returns the sorted names of a room's participants, as a node reports them.
 func (s *stage) people(root, room string) ([]string, error) {
 	var r admin.Room
 	err := node.Operator(root).Do(s.ctx, http.MethodGet, "/api/v1/rooms/"+room, nil, &r)
@@ -185,26 +184,26 @@ func (s *stage) people(root, room string) ([]string, error) {
 	return names, err
 }
 
-// attend waits until exactly these are in a room, as nodes tell.
-func (s *stage) attend(most time.Duration, roots []string, room string, names ...string) time.Duration {
+// waitForRoster waits until the nodes report exactly these participants in a room.
+func (s *stage) waitForRoster(most time.Duration, roots []string, room string, names ...string) time.Duration {
 	s.Helper()
 	slices.Sort(names)
-	return s.until(most, "everybody is in the room once", func() error {
+	return s.until(most, "all nodes list the expected participants", func() error {
 		for _, root := range roots {
 			seen, err := s.people(root, room)
 			if err != nil {
 				return err
 			}
 			if !slices.Equal(seen, names) {
-				return fmt.Errorf("%s tells of %q, want %q", root, seen, names)
+				return fmt.Errorf("%s lists %q, want %q", root, seen, names)
 			}
 		}
 		return nil
 	})
 }
 
-// show is the peering of a room as the node at root tells of its own part.
-func (s *stage) show(root, room, server string) (p admin.Peering, err error) {
+// peeringStatus returns the status of a room's peering on the node at root.
+func (s *stage) peeringStatus(root, room, server string) (p admin.Peering, err error) {
 	var of struct{ Nodes []admin.Node }
 	var out struct{ Peerings []admin.Peering }
 	err = errors.Join(node.Operator(root).Do(s.ctx, http.MethodGet, "/api/v1/nodes", nil, &of), node.Operator(root).Do(s.ctx, http.MethodGet, "/api/v1/peerings", nil, &out))
@@ -219,7 +218,7 @@ func (s *stage) show(root, room, server string) (p admin.Peering, err error) {
 	return p, errors.Join(err, fmt.Errorf("no peering of %s with %s in %+v", room, server, out.Peerings))
 }
 
-// rate returns how many bytes per second a count grows by, over a second.
+// rate measures for one second how fast a byte count grows.
 func (s *stage) rate(count func() uint64) uint64 {
 	s.Helper()
 	begin, before := time.Now(), count()
@@ -229,20 +228,21 @@ func (s *stage) rate(count func() uint64) uint64 {
 	return uint64(float64(count()-before) / time.Since(begin).Seconds())
 }
 
-// below waits until a count grows by less than so many bytes per second.
-func (s *stage) below(most time.Duration, what string, limit uint64, count func() uint64) {
+// waitRateBelow waits until a count grows by less than limit bytes per second.
+func (s *stage) waitRateBelow(most time.Duration, what string, limit uint64, count func() uint64) {
 	s.Helper()
-	s.between(most, what, 0, limit, count)
+	s.waitRateBetween(most, what, 0, limit, count)
 }
 
-// above waits until a count grows by at least so many bytes per second.
-func (s *stage) above(what string, least uint64, count func() uint64) {
+// waitRateAbove waits until a count grows by at least least bytes per second.
+func (s *stage) waitRateAbove(what string, least uint64, count func() uint64) {
 	s.Helper()
-	s.between(bridgetest.Timeout, what, least, math.MaxUint64, count)
+	s.waitRateBetween(bridgetest.Timeout, what, least, math.MaxUint64, count)
 }
 
-// between waits for a rate within bounds. Any one second may have a stall in it, or what follows one.
-func (s *stage) between(most time.Duration, what string, least, limit uint64, count func() uint64) {
+// waitRateBetween waits for a rate within bounds. It retries, because any one second may include a stall or the
+// burst after one.
+func (s *stage) waitRateBetween(most time.Duration, what string, least, limit uint64, count func() uint64) {
 	s.Helper()
 	var last uint64
 	took := s.until(most, what, func() error {

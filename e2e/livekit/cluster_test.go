@@ -25,8 +25,8 @@ import (
 	"dragoman/e2e/node"
 )
 
-// town is a cluster of nodes that are processes, so that one can be killed.
-type town struct {
+// testCluster is a cluster of nodes in separate processes, so that one can be killed.
+type testCluster struct {
 	*stage
 	dir, binary string
 	nodes       []*process
@@ -36,17 +36,16 @@ type town struct {
 type process struct {
 	name  string
 	cmd   *exec.Cmd
-	over  chan struct{} // closed when it is
+	over  chan struct{} // closed when the process has exited
 	ports struct{ HTTP, Admin, Gossip string }
 }
 
 func (p *process) root() string { return "http://" + p.ports.Admin }
 
-// newTown starts nodes whose rooms are those of a LiveKit server, and waits until they are
-// one cluster.
-func newTown(t *testing.T, lk *livekittest.Server, size int) *town {
+// newTestCluster starts nodes that federate all rooms with a LiveKit server, and waits until they form a cluster.
+func newTestCluster(t *testing.T, lk *livekittest.Server, size int) *testCluster {
 	t.Helper()
-	c := &town{stage: newStage(t), dir: t.TempDir()}
+	c := &testCluster{stage: newStage(t), dir: t.TempDir()}
 	c.binary = filepath.Join(c.dir, "dragoman")
 	build := exec.CommandContext(c.ctx, "go", "build", "-o", c.binary, "dragoman/cmd/dragoman")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -59,7 +58,7 @@ func newTown(t *testing.T, lk *livekittest.Server, size int) *town {
 	for i := range size {
 		c.start(fmt.Sprint("n", i))
 	}
-	c.until(bridgetest.Timeout, "they are one cluster", func() error {
+	c.until(bridgetest.Timeout, "the nodes form a cluster", func() error {
 		for _, n := range c.nodes {
 			if list := c.list(n); len(list) != size || slices.ContainsFunc(list, func(o admin.Node) bool { return !o.Answers }) {
 				return fmt.Errorf("%s knows %+v", n.name, list)
@@ -70,15 +69,15 @@ func newTown(t *testing.T, lk *livekittest.Server, size int) *town {
 	return c
 }
 
-func (c *town) write(name, text string) {
+func (c *testCluster) write(name, text string) {
 	c.Helper()
 	if err := os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o600); err != nil {
 		c.Fatal(err)
 	}
 }
 
-// start starts one more node, which knows the first one.
-func (c *town) start(name string) {
+// start starts another node, with the first node as its seed.
+func (c *testCluster) start(name string) {
 	c.Helper()
 	const free = "127.0.0.1:0"
 	ports := filepath.Join(c.dir, name+".ports")
@@ -94,20 +93,20 @@ func (c *town) start(name string) {
 	if len(c.nodes) > 0 {
 		p.cmd.Env = append(p.cmd.Env, "DRAGOMAN_CLUSTER_SEEDS="+c.nodes[0].ports.Gossip)
 	}
-	log := &bytes.Buffer{} // read when the process is over
+	log := &bytes.Buffer{} // read only after the process has exited
 	p.cmd.Stderr = log
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := p.cmd.Start(); err != nil {
 		c.Fatal(err)
 	}
 	go func() {
-		_ = p.cmd.Wait() // how it ends is not asked
+		_ = p.cmd.Wait() // the exit status does not matter
 		close(p.over)
 	}()
 	c.Cleanup(func() {
 		p.kill()
 		if c.Failed() {
-			c.Logf("the last words of %s:\n%s", name, log.Bytes()[max(0, log.Len()-16<<10):])
+			c.Logf("end of the log of %s:\n%s", name, log.Bytes()[max(0, log.Len()-16<<10):])
 		}
 	})
 	c.until(bridgetest.Timeout, name+" serves", func() error {
@@ -117,21 +116,21 @@ func (c *town) start(name string) {
 	c.nodes = append(c.nodes, p)
 }
 
-// kill is kill -9.
+// kill sends SIGKILL and waits for the process to exit.
 func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may be over
+	_ = p.cmd.Process.Kill() // it may have exited already
 	<-p.over
 }
 
-// list is the cluster as a node sees it.
-func (c *town) list(n *process) []admin.Node {
+// list returns the cluster members that a node reports.
+func (c *testCluster) list(n *process) []admin.Node {
 	var out struct{ Nodes []admin.Node }
-	_ = node.Operator(n.root()).Do(c.ctx, http.MethodGet, "/api/v1/nodes", nil, &out) // then it sees nobody
+	_ = node.Operator(n.root()).Do(c.ctx, http.MethodGet, "/api/v1/nodes", nil, &out) // an error gives an empty list
 	return out.Nodes
 }
 
-// owner is the node on which a room runs, and which has its roster, as one of them says.
-func (c *town) owner(of *process, room string) (at *process) {
+// owner returns the node that runs a room and holds its roster, as reported by the node of.
+func (c *testCluster) owner(of *process, room string) (at *process) {
 	c.Helper()
 	c.until(bridgetest.Timeout, "the room has an owner", func() error {
 		for _, one := range c.list(of) {
@@ -144,19 +143,19 @@ func (c *town) owner(of *process, room string) (at *process) {
 				}
 			}
 		}
-		return errors.New("no node has it")
+		return errors.New("no node owns the room")
 	})
 	return at
 }
 
-// enter lets somebody join by a node.
-func (c *town) enter(n *process, dialect, room, name string) driver.Member {
+// enter joins a participant through a node.
+func (c *testCluster) enter(n *process, dialect, room, name string) driver.Member {
 	c.Helper()
 	return c.stage.enter(n.ports.HTTP, dialect, room, name)
 }
 
-// choose lets somebody ask for a layer of somebody's camera.
-func (c *town) choose(m driver.Member, of string, layer int) {
+// choose requests a layer of a participant's camera.
+func (c *testCluster) choose(m driver.Member, of string, layer int) {
 	c.Helper()
 	c.do("choose", func(ctx context.Context) error { return m.Driver.(driver.Chooser).Choose(ctx, of, layer) })
 }
