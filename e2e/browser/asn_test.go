@@ -10,9 +10,8 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestLobbyAsn lets the first one in a room, who has made it and so moderates it,
-// and one of another dialect switch devices off and on, which both see and hear; and
-// the moderator removes the other.
+// TestLobbyAsn checks that an asn moderator, who created the room, and a k3k participant see each other turn their
+// devices off and on, and that the moderator can kick the other.
 func TestLobbyAsn(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
@@ -20,16 +19,16 @@ func TestLobbyAsn(t *testing.T) {
 	kim := enter(t, n, t.Name(), "Kim", "k3k")
 	anna.meets(kim)
 	kim.meets(anna)
-	silence(anna, kim)
-	silence(kim, anna)
-	darken(anna, kim)
-	darken(kim, anna)
+	checkAudioMute(anna, kim)
+	checkAudioMute(kim, anna)
+	checkVideoMute(anna, kim)
+	checkVideoMute(kim, anna)
 	anna.run(`window.lobby.kick((await window.lobby.stats()).participants.find((p) => p.name === "Kim").id)`)
-	kim.until("is told that a moderator has removed her", func(s stats) error {
+	kim.until("is notified of the kick", func(s stats) error {
 		if s.State != "idle" || !strings.Contains(s.Problem, "removed") {
 			return fmt.Errorf("state %q, problem %q", s.State, s.Problem)
 		}
 		return nil
 	})
-	anna.misses(kim)
+	anna.waitForLeave(kim)
 }

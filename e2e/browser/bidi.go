@@ -10,18 +10,18 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// bidi is a connection by WebDriver BiDi, https://www.w3.org/TR/webdriver-bidi.
+// bidi is a WebDriver BiDi connection; see https://www.w3.org/TR/webdriver-bidi.
 type bidi struct {
 	conn *websocket.Conn
 
-	mu      sync.Mutex // also of what is written
+	mu      sync.Mutex // also serializes writes
 	last    int
 	waiting map[int]chan<- reply
-	pages   map[string]*console // by the context of their tab
+	pages   map[string]*console // by browsing context
 	over    error
 }
 
-// reply is what a browser says: the answer to a command, or an event.
+// reply is a message from the browser: a command's response or an event.
 type reply struct {
 	ID             int
 	Type           string
@@ -43,12 +43,12 @@ func dialBiDi(ctx context.Context, url string) (*bidi, error) {
 	b := &bidi{conn: conn, waiting: map[int]chan<- reply{}, pages: map[string]*console{}}
 	go b.read()
 	return b, errors.Join(
-		b.call(ctx, "session.new", params{"capabilities": params{"alwaysMatch": params{"acceptInsecureCerts": true}}}, nil), // tests make their own
+		b.call(ctx, "session.new", params{"capabilities": params{"alwaysMatch": params{"acceptInsecureCerts": true}}}, nil), // tests use self-signed certificates
 		b.call(ctx, "session.subscribe", params{"events": []string{"log.entryAdded"}}, nil),
 	)
 }
 
-// read reads until the browser ends.
+// read handles messages until the connection closes.
 func (b *bidi) read() {
 	for {
 		var r reply
@@ -67,14 +67,14 @@ func (b *bidi) read() {
 				c.logged(r.Params.Type, r.Params.Level, r.Params.Text)
 			}
 		case b.waiting[r.ID] != nil:
-			b.waiting[r.ID] <- r // has room for one
+			b.waiting[r.ID] <- r // buffered, so this cannot block
 			delete(b.waiting, r.ID)
 		}
 		b.mu.Unlock()
 	}
 }
 
-// logged takes a line of a page's console, or an error that it has not caught.
+// logged records a console message or an uncaught error of a page.
 func (c *console) logged(sort, level, text string) {
 	if sort == "javascript" && level == "error" {
 		c.throw(text)
@@ -83,7 +83,7 @@ func (c *console) logged(sort, level, text string) {
 	c.linef("log %s: %s", level, text)
 }
 
-// listen writes down what the page of a tab says.
+// listen directs a tab's console output to c.
 func (b *bidi) listen(tab string, c *console) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -110,7 +110,7 @@ func (b *bidi) call(ctx context.Context, method string, p params, result any) er
 	case r, alive := <-got:
 		switch {
 		case !alive:
-			return fmt.Errorf("%s: the browser has gone", method)
+			return fmt.Errorf("%s: the connection to the browser closed", method)
 		case r.Type == "error":
 			return fmt.Errorf("%s: %s: %s", method, r.Error, r.Message)
 		case result == nil:

@@ -1,6 +1,5 @@
-// Package browser runs real headless browsers for tests: one process of each kind, with
-// as many tabs as there are people. Each tab has a profile of its own, fake devices, and
-// permission to use them.
+// Package browser runs real headless browsers for tests: one process per browser type, with one tab per
+// participant. Each tab has its own profile, fake devices and permission to use them.
 package browser
 
 import (
@@ -24,21 +23,21 @@ type Browser struct {
 	close func()
 }
 
-// driver does what a tab is told.
+// driver controls one tab.
 type driver interface {
 	navigate(ctx context.Context, url string) error
-	// eval returns the value of an expression, which may be a promise, in JSON.
+	// eval returns the JSON value of an expression, which may be a promise.
 	eval(ctx context.Context, expression string) ([]byte, error)
 	picture(ctx context.Context) ([]byte, error)
 	close()
 }
 
-// Close ends the browser and removes its profiles.
+// Close stops the browser and removes its profiles.
 func (b *Browser) Close() { b.close() }
 
-// find returns the path of the first program that there is, or an error that says which
-// package is missing.
-func find(pkg string, names ...string) (string, error) {
+// findProgram returns the path of the first of the programs that is installed, or an error that names the missing
+// package.
+func findProgram(pkg string, names ...string) (string, error) {
 	for _, name := range names {
 		if path, err := exec.LookPath(name); err == nil {
 			return path, nil
@@ -47,7 +46,7 @@ func find(pkg string, names ...string) (string, error) {
 	return "", fmt.Errorf("%s is missing: apt-get install %s", pkg, pkg)
 }
 
-// Tab is a page that is open in a browser, with a profile of its own.
+// Tab is a browser page with its own profile.
 type Tab struct {
 	console
 	driver
@@ -55,7 +54,7 @@ type Tab struct {
 	browser *Browser
 }
 
-// Tab opens an empty page, whose name is in its files. It has to be closed.
+// Tab opens an empty page. name is used in the files that Save writes. The caller must close the tab.
 func (b *Browser) Tab(ctx context.Context, name string) (*Tab, error) {
 	t := &Tab{name: name, browser: b}
 	var err error
@@ -68,7 +67,7 @@ func (b *Browser) Tab(ctx context.Context, name string) (*Tab, error) {
 // Close closes the tab and removes its profile.
 func (t *Tab) Close() { t.close() }
 
-// Open goes to a page and waits until it is loaded.
+// Open navigates to a URL and waits until the page has loaded.
 func (t *Tab) Open(ctx context.Context, url string) error { return t.navigate(ctx, url) }
 
 // Eval evaluates an expression, which may be a promise, and decodes its value.
@@ -98,8 +97,7 @@ func (t *Tab) Wait(ctx context.Context, expression string) error {
 	}
 }
 
-// Save writes a screenshot and the console to a folder; when is part of their
-// names.
+// Save writes a screenshot and the console log to a directory. when becomes part of the file names.
 func (t *Tab) Save(ctx context.Context, dir, when string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -116,7 +114,7 @@ func (t *Tab) Save(ctx context.Context, dir, when string) error {
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, t.name+"-"+when+".png"), picture, 0o600))
 }
 
-// console keeps the last lines that were said, and all errors that no page has caught.
+// console stores the latest log lines and all uncaught page errors.
 type console struct {
 	mu     sync.Mutex
 	lines  []string
@@ -135,7 +133,7 @@ func (c *console) linef(format string, args ...any) {
 	c.lines = append(c.lines, line)
 }
 
-// throw notes an error that the page has not caught.
+// throw records an uncaught page error.
 func (c *console) throw(text string) {
 	c.linef("exception: %s", text)
 	c.mu.Lock()
@@ -143,14 +141,14 @@ func (c *console) throw(text string) {
 	c.thrown = append(c.thrown, text)
 }
 
-// Thrown returns the errors that the page has not caught.
+// Thrown returns the page's uncaught errors.
 func (c *console) Thrown() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.thrown)
 }
 
-// Console returns what was said: in a tab also the frames of its WebSockets.
+// Console returns the log. For a Chromium tab it includes the WebSocket frames.
 func (c *console) Console() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// A machine without a browser is told what it lacks, and the test fails.
+// If a browser is not installed, the error names the missing package.
 func TestMissing(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	for name, start := range map[string]func(context.Context) (*Browser, error){"chromium": Chromium, "firefox-esr": Firefox} {

@@ -16,17 +16,17 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Chromium starts a Chromium, which has to be closed.
+// Chromium starts Chromium. The caller must close it.
 func Chromium(ctx context.Context) (*Browser, error) { return startChromium(ctx) }
 
-// startChromium takes options beside the usual ones.
+// startChromium starts Chromium with additional options.
 func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (*Browser, error) {
-	// The shell is Chromium without windows and bars, which cost a second or two for each tab.
-	path, err := find("chromium", "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+	// Prefer the headless shell: the browser UI costs a second or two per tab.
+	path, err := findProgram("chromium", "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 	if err != nil {
 		return nil, err
 	}
-	if path == "/usr/bin/chromium-headless-shell" { // Debian's script, which would be killed in its place
+	if path == "/usr/bin/chromium-headless-shell" { // Debian's wrapper script; killing it would leave the browser running
 		path = "/usr/lib/chromium/chromium-headless-shell"
 	}
 	profile, err := os.MkdirTemp("", "chromium-")
@@ -36,7 +36,7 @@ func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (*
 	options := append([]chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(path),
 		chromedp.UserDataDir(profile),
-		chromedp.WindowSize(960, 720), // what is drawn takes time, too
+		chromedp.WindowSize(960, 720), // a small window is cheaper to draw
 		chromedp.WSURLReadTimeout(time.Minute),
 	}, slices.Concat(flags(), more)...)
 	b := &Browser{}
@@ -51,26 +51,26 @@ func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (*
 	b.open = func(ctx context.Context, c *console) (driver, error) {
 		return openChromium(first, c, cameras[int(tabs.Add(1))%len(cameras)])
 	}
-	if _, err := chromedp.Run(first, chromedp.Evaluate[bool]("true")); err != nil { // it starts
+	if _, err := chromedp.Run(first, chromedp.Evaluate[bool]("true")); err != nil { // starts the process
 		b.Close()
 		return nil, fmt.Errorf("start %s: %w", path, err)
 	}
 	return b, nil
 }
 
-// unwanted are what hides addresses, looks for other devices, calls home, or starts
-// processes for each profile that no test needs.
-var unwanted = []string{
+// disabledFeatures are the Chromium features that hide IP addresses, discover devices, contact Google or start
+// unneeded processes per profile.
+var disabledFeatures = []string{
 	"WebRtcHideLocalIpsWithMdns", "MediaRouter", "OptimizationHints",
 	"InitialWebUI", "WebUIReloadButton", "PreloadTopChromeWebUI", "SpareRendererForSitePerProcess",
 }
 
-// flags make a browser that can be tested: fake devices, candidates of loopback
-// with their real addresses, and nothing that calls home.
+// flags returns the options for testing: fake devices, loopback ICE candidates with real addresses, and no
+// background network access.
 func flags() []chromedp.ExecAllocatorOption {
 	all := map[string]any{
 		"headless":                            "new",
-		"no-sandbox":                          os.Geteuid() == 0, // as which it does not start otherwise
+		"no-sandbox":                          os.Geteuid() == 0, // Chromium does not start as root with the sandbox
 		"disable-gpu":                         true,
 		"disable-quic":                        true,
 		"no-first-run":                        true,
@@ -86,10 +86,10 @@ func flags() []chromedp.ExecAllocatorOption {
 		"auto-select-desktop-capture-source":  "Entire screen",
 		"autoplay-policy":                     "no-user-gesture-required",
 		"allow-loopback-in-peer-connection":   true,
-		"audio-buffer-size":                   "4096", // samples: fewer wake-ups for each voice
+		"audio-buffer-size":                   "4096", // in samples; a larger buffer means fewer wake-ups
 		"disable-extensions":                  true,
-		"ignore-certificate-errors":           true, // tests make their own
-		"disable-features":                    strings.Join(unwanted, ","),
+		"ignore-certificate-errors":           true, // tests use self-signed certificates
+		"disable-features":                    strings.Join(disabledFeatures, ","),
 	}
 	var options []chromedp.ExecAllocatorOption
 	for name, value := range all {
@@ -101,14 +101,12 @@ func flags() []chromedp.ExecAllocatorOption {
 // fps is the frame rate of the fake camera.
 const fps = 15
 
-// cameras are the numbers of the fake ones that tabs take in turn. A camera has four buffers: when
-// as many busy pages each keep another one, it stops for good. Chromium has ten at most, of which
-// 1 measures depth and 2 sends JPEG.
+// cameras lists the fake cameras that tabs use in turn. A camera has four buffers and stops permanently if four
+// busy pages each hold one. Chromium has at most ten cameras; number 1 is a depth camera and number 2 sends JPEG.
 var cameras = []int{0, 3, 4, 5, 6, 7, 8, 9}
 
-// devices gives a page the camera of a number, and sound as it comes from the microphone: what a
-// browser does against echoes takes a tenth of the time of a meeting, and would take the beeps of
-// others for some.
+// devices is a script that gives a page the numbered camera and disables audio processing. Echo cancellation takes
+// a tenth of a meeting's CPU time and would treat the other participants' beeps as echo.
 const devices = `if (navigator.mediaDevices) {
 	const get = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 	const audio = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };
@@ -118,7 +116,7 @@ const devices = `if (navigator.mediaDevices) {
 	};
 }`
 
-// chromiumTab is a tab in a window and a profile of its own.
+// chromiumTab is a tab with its own window and profile.
 type chromiumTab struct {
 	ctx context.Context
 	end context.CancelFunc
@@ -126,7 +124,7 @@ type chromiumTab struct {
 
 func openChromium(first context.Context, c *console, camera int) (*chromiumTab, error) {
 	ctx, end := chromedp.NewContext(first, chromedp.WithNewBrowserContext())
-	err := chromedp.Listen(ctx, c.listen) // and it opens
+	err := chromedp.Listen(ctx, c.listen) // also opens the tab
 	if err == nil {
 		_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: fmt.Sprintf(devices, camera)})
 	}
@@ -161,7 +159,7 @@ func (t *chromiumTab) picture(ctx context.Context) ([]byte, error) {
 	return run(ctx, t, chromedp.CaptureScreenshot())
 }
 
-// run runs an action in a tab, until ctx ends.
+// run runs an action in a tab until ctx is done.
 func run[T any](ctx context.Context, t *chromiumTab, a chromedp.Action[T]) (T, error) {
 	tab, cancel := context.WithCancel(t.ctx)
 	defer cancel()

@@ -21,7 +21,7 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// federation is one with LiveKit servers that does as the page says.
+// federation is a fake of the LiveKit federation that the dashboard controls.
 type federation struct {
 	mu  sync.Mutex
 	all []admin.Peering
@@ -63,9 +63,9 @@ func (f *federation) Unpeer(_ context.Context, room bridge.RoomID, server string
 	return nil
 }
 
-// TestDashboardOfAFederation: an operator makes a room one with a room of a LiveKit
-// server, sees what goes over, who comes from there, and what fails, kicks one of them,
-// and parts the rooms again; in both colour schemes.
+// TestDashboardOfAFederation federates a room with a LiveKit room from the dashboard, checks the displayed
+// traffic, remote participants and failures, kicks a remote participant and ends the federation. It checks both
+// colour schemes.
 func TestDashboardOfAFederation(t *testing.T) {
 	t.Parallel()
 	rooms := bridge.NewLocal(bridge.LocalConfig{})
@@ -137,7 +137,7 @@ func TestDashboardOfAFederation(t *testing.T) {
 	does("[...document.querySelectorAll('#rooms tr')].find(r => r.innerText.includes('Lena')).querySelector('button.danger').click()")
 	waits("!document.querySelector('#rooms').innerText.includes('Lena')")
 	if _, err := lena.Drain(ctx); bridge.CodeOf(err) == 0 {
-		t.Error("who was kicked is there")
+		t.Error("the kicked participant's session is still open")
 	}
 	does("[...document.querySelectorAll('#peerings tr')].find(r => r.innerText.includes('stage')).querySelector('button').click()")
 	waits("!" + shows("stage"))

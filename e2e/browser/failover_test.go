@@ -18,10 +18,10 @@ import (
 	"dragoman/e2e/node"
 )
 
-// asNode is the variable that makes the test binary a node, which a test can kill.
+// asNode is the environment variable that makes the test binary run as a node, so that a test can kill it.
 const asNode = "DRAGOMAN_E2E_NODE"
 
-// runNode prints the address of a node, and serves until its input ends.
+// runNode prints a node's address and serves until standard input is closed.
 func runNode() error {
 	c := config.Development()
 	c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
@@ -37,7 +37,7 @@ func runNode() error {
 	return s.Close()
 }
 
-// failover is a load balancer before a node in a process of its own, with a spare one.
+// failover is a load balancer in front of a node in a child process, with a spare node.
 type failover struct {
 	net.Listener
 	first *exec.Cmd
@@ -90,7 +90,7 @@ func (f *failover) forward(client net.Conn) {
 	io.Copy(client, upstream)
 }
 
-// cut closes all sockets, without a close frame. Media do not pass here.
+// cut closes all signalling sockets without a close frame. Media does not pass through here.
 func (f *failover) cut() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

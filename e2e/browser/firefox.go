@@ -14,9 +14,8 @@ import (
 	"syscall"
 )
 
-// preferences give Firefox fake devices, the permission to use them, and pages that play
-// sound by themselves, and draw no more often than pictures come. What else helps tests it
-// sets by itself when it is driven.
+// preferences give Firefox fake devices and permission to use them, allow autoplay, and limit drawing to the video
+// frame rate. Firefox sets the other test preferences itself under WebDriver.
 const preferences = `
 user_pref("media.navigator.streams.fake", true);
 user_pref("media.navigator.permission.disabled", true);
@@ -26,9 +25,9 @@ user_pref("layout.frame_rate", 15);
 user_pref("dom.ipc.processPrelaunch.enabled", false);
 `
 
-// Firefox starts a Firefox, which has to be closed.
+// Firefox starts Firefox. The caller must close it.
 func Firefox(ctx context.Context) (*Browser, error) {
-	path, err := find("firefox-esr", "firefox-esr", "firefox")
+	path, err := findProgram("firefox-esr", "firefox-esr", "firefox")
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +37,8 @@ func Firefox(ctx context.Context) (*Browser, error) {
 	}
 	ctx, end := context.WithCancel(ctx)
 	cmd := exec.CommandContext(ctx, path, "--headless", "--no-remote", "--profile", profile, "--remote-debugging-port", "0")
-	cmd.Env = append(os.Environ(), "MOZ_HEADLESS_WIDTH=960", "MOZ_HEADLESS_HEIGHT=720") // what is drawn takes time, too
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}                  // a test that is killed leaves none behind
+	cmd.Env = append(os.Environ(), "MOZ_HEADLESS_WIDTH=960", "MOZ_HEADLESS_HEIGHT=720") // a small window is cheaper to draw
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}                  // stop Firefox if the test is killed
 	b := &Browser{close: func() {
 		end()
 		_ = cmd.Wait()        // it was killed
@@ -54,7 +53,7 @@ func Firefox(ctx context.Context) (*Browser, error) {
 		b.Close()
 		return nil, fmt.Errorf("start %s: %w", path, err)
 	}
-	url, err := b.address(said)
+	url, err := b.readBiDiAddress(said)
 	if err != nil {
 		b.Close()
 		return nil, fmt.Errorf("start %s: %w\n%s", path, err, b.Console())
@@ -62,14 +61,14 @@ func Firefox(ctx context.Context) (*Browser, error) {
 	wire, err := dialBiDi(ctx, url+"/session")
 	if err != nil {
 		b.Close()
-		return nil, fmt.Errorf("drive %s: %w", path, err)
+		return nil, fmt.Errorf("connect to %s with WebDriver BiDi: %w", path, err)
 	}
 	b.open = func(ctx context.Context, c *console) (driver, error) { return openFirefox(ctx, wire, c) }
 	return b, nil
 }
 
-// address reads what Firefox says until it tells where it is driven, and keeps the rest.
-func (b *Browser) address(said io.Reader) (string, error) {
+// readBiDiAddress reads Firefox's output until it prints the WebDriver BiDi address, and keeps logging the rest.
+func (b *Browser) readBiDiAddress(said io.Reader) (string, error) {
 	lines := bufio.NewScanner(said)
 	for lines.Scan() {
 		b.linef("%s", lines.Text())
@@ -82,10 +81,10 @@ func (b *Browser) address(said io.Reader) (string, error) {
 			return url, nil
 		}
 	}
-	return "", errors.Join(errors.New("it ended"), lines.Err())
+	return "", errors.Join(errors.New("Firefox exited before printing its WebDriver BiDi address"), lines.Err())
 }
 
-// firefoxTab is a tab in a window and a container of its own.
+// firefoxTab is a tab with its own window and container.
 type firefoxTab struct {
 	*bidi
 	container, id string
@@ -108,7 +107,7 @@ func openFirefox(ctx context.Context, wire *bidi, c *console) (*firefoxTab, erro
 }
 
 func (t *firefoxTab) close() {
-	_ = t.call(context.Background(), "browser.removeUserContext", params{"userContext": t.container}, nil) // gone with the browser at the latest
+	_ = t.call(context.Background(), "browser.removeUserContext", params{"userContext": t.container}, nil) // closing the browser removes it in any case
 }
 
 func (t *firefoxTab) navigate(ctx context.Context, url string) error {
@@ -137,5 +136,5 @@ func (t *firefoxTab) picture(ctx context.Context) ([]byte, error) {
 	return base64.StdEncoding.DecodeString(got.Data)
 }
 
-// params are those of a command.
+// params holds the parameters of a command.
 type params map[string]any

@@ -17,9 +17,9 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestFirefox: people in Firefox as it comes, which takes no media from loopback, meet
-// people in Chromium in one room, in all dialects: in development mode as it is, and by
-// another address of the machine. Who was in the one browser is in the other then.
+// TestFirefox runs a meeting of Firefox and Chromium tabs in all dialects. Firefox has its default settings, which
+// reject media from loopback. The test runs with plain development mode and then on another host address, with the
+// browsers swapped.
 func TestFirefox(t *testing.T) {
 	for i, tt := range []struct {
 		name string
@@ -29,7 +29,7 @@ func TestFirefox(t *testing.T) {
 		{"address", func(c *config.Config) {
 			at := address(t) + ":0"
 			c.Insecure, c.HTTP.Listen, c.Media.UDP, c.Media.TCP = true, at, at, at
-			c.TLS = certificate(t) // or else pages get no camera there
+			c.TLS = certificate(t) // getUserMedia needs a secure context
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestFirefox(t *testing.T) {
 			var all []*guest
 			for j, dialect := range slices.Sorted(maps.Keys(dialects)) {
 				in := []*shared{&firefox, &chromium}[(i+j)%2]
-				all = append(all, crowd(t, in, n, dialects[dialect].name, dialect).join())
+				all = append(all, openForCrowd(t, in, n, dialects[dialect].name, dialect).join())
 			}
 			meet(all, all)
 			talk(all)
@@ -47,7 +47,7 @@ func TestFirefox(t *testing.T) {
 	}
 }
 
-// address returns one of the machine that is not loopback.
+// address returns a non-loopback address of the host.
 func address(t *testing.T) string {
 	t.Helper()
 	all, err := net.InterfaceAddrs()
@@ -59,11 +59,11 @@ func address(t *testing.T) string {
 			return n.IP.String()
 		}
 	}
-	t.Fatalf("the machine has no address but loopback, which Firefox needs: %v", all)
+	t.Fatalf("Firefox needs a non-loopback address, but the host has none: %v", all)
 	return ""
 }
 
-// certificate is one that nobody has signed.
+// certificate returns a TLS configuration with a self-signed certificate.
 func certificate(t *testing.T) config.TLS {
 	t.Helper()
 	s := httptest.NewTLSServer(nil)

@@ -17,7 +17,7 @@ import (
 	"dragoman/e2e/node"
 )
 
-// person is what the lobby tells of somebody else.
+// person is the lobby's report about another participant.
 type person struct {
 	ID, Name      string
 	Screen, Muted bool
@@ -30,7 +30,7 @@ type person struct {
 	Connection    string
 }
 
-// stats is what the lobby of a tab tells of itself, see lobby.js.
+// stats is the state that a tab's lobby page reports; see lobby.js.
 type stats struct {
 	State, Dialect, Problem, Status string
 	Trouble, Waiting                string
@@ -40,7 +40,7 @@ type stats struct {
 	Chat                            []struct{ Name, Text string }
 }
 
-// guest is somebody in the lobby.
+// guest is a participant using the lobby page.
 type guest struct {
 	*testing.T
 	*Tab
@@ -48,35 +48,34 @@ type guest struct {
 	encrypt       cipher
 }
 
-// enough frames have to be decoded for a picture to be there.
-const enough = 20
+// minFrames is the number of decoded frames that counts as working video.
+const minFrames = 20
 
-// small is the height of pictures whose size is of no interest.
+// small is the video height for tests in which size does not matter.
 const small = "120"
 
-// crowd opens the lobby for one of many in a room, who is yet to join. The page is drawn only
-// for screenshots: without a graphics card, drawing costs more than decoding.
-func crowd(t *testing.T, in *shared, n *node.Node, name, dialect string) *guest {
+// openForCrowd opens the lobby for a participant of a large meeting, without joining. The page is drawn only for
+// screenshots, because without a GPU drawing costs more than decoding.
+func openForCrowd(t *testing.T, in *shared, n *node.Node, name, dialect string) *guest {
 	t.Helper()
 	g := openIn(t, in, n, name, dialect, url.Values{"room": {"meeting"}, "height": {small}})
 	g.run(`document.body.style.display = "none"`)
-	g.run(telephone)
+	g.run(narrowbandAudio)
 	return g
 }
 
-// telephone makes a page send narrow sound in long packets, at a rate at which Opus takes its
-// cheaper mode. Sound as browsers send it by themselves, which pairs have, is a third of what a
-// crowd costs.
-const telephone = `(() => {
+// narrowbandAudio makes a page send narrowband audio in long packets, at a rate at which Opus uses its cheaper
+// mode. The browsers' default audio, which tests of pairs use, is a third of a large meeting's CPU cost.
+const narrowbandAudio = `(() => {
 	const set = RTCPeerConnection.prototype.setRemoteDescription;
 	RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
 		return set.call(this, { type, sdp: sdp.replaceAll("useinbandfec=1", "useinbandfec=0;ptime=120;maxplaybackrate=8000;maxaveragebitrate=80000") });
 	};
 })()`
 
-// frugal makes a page send five pictures of a canvas a second: for rooms in which more than five
-// people decode each other on one machine.
-const frugal = `(() => {
+// lowRateVideo makes a page send a canvas at five frames per second, for rooms in which more than five
+// participants decode each other on one host.
+const lowRateVideo = `(() => {
 	const get = navigator.mediaDevices.getUserMedia;
 	navigator.mediaDevices.getUserMedia = async ({ audio }) => {
 		const canvas = Object.assign(document.createElement("canvas"), { width: 96, height: 96 }), g = canvas.getContext("2d");
@@ -89,31 +88,31 @@ const frugal = `(() => {
 	};
 })()`
 
-// join presses the button, and waits until the guest is in the meeting.
+// join joins the meeting and waits until the guest is in it.
 func (g *guest) join() *guest {
 	g.Helper()
 	g.run(`window.lobby.join()`)
-	g.entered()
+	g.waitJoined()
 	return g
 }
 
-// enter opens the lobby and joins, with a small picture.
+// enter opens the lobby and joins with small video.
 func enter(t *testing.T, n *node.Node, room, name, dialect string) *guest {
 	t.Helper()
 	g := open(t, n, name, dialect, url.Values{"room": {room}, "autojoin": {"1"}, "height": {small}})
-	g.entered()
+	g.waitJoined()
 	return g
 }
 
-// look enters without camera and microphone.
-func look(t *testing.T, n *node.Node, room, name, dialect string) *guest {
+// enterAsViewer joins without camera and microphone.
+func enterAsViewer(t *testing.T, n *node.Node, room, name, dialect string) *guest {
 	t.Helper()
 	g := open(t, n, name, dialect, url.Values{"room": {room}, "autojoin": {"1"}, "audio": {"0"}, "video": {"0"}})
-	g.entered()
+	g.waitJoined()
 	return g
 }
 
-// open opens the lobby; q is the rest of its address.
+// open opens the lobby with the query parameters q.
 func open(t *testing.T, n *node.Node, name, dialect string, q url.Values) *guest {
 	t.Helper()
 	return openIn(t, &chromium, n, name, dialect, q)
@@ -123,11 +122,11 @@ func openIn(t *testing.T, in *shared, n *node.Node, name, dialect string, q url.
 	t.Helper()
 	q.Set("name", name)
 	q.Set("dialect", dialect)
-	return follow(t, in, n.URL()+"/?"+q.Encode(), name, dialect)
+	return openLink(t, in, n.URL()+"/?"+q.Encode(), name, dialect)
 }
 
-// follow opens the lobby by a link.
-func follow(t *testing.T, in *shared, link, name, dialect string) *guest {
+// openLink opens the lobby at a URL.
+func openLink(t *testing.T, in *shared, link, name, dialect string) *guest {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
@@ -142,16 +141,16 @@ func follow(t *testing.T, in *shared, link, name, dialect string) *guest {
 		}
 	})
 	if err := b.Open(ctx, link); err != nil {
-		t.Fatalf("%s opens the lobby: %v", name, err)
+		t.Fatalf("%s cannot open the lobby: %v", name, err)
 	}
 	if err := b.Wait(ctx, `document.querySelector("[name=dialect]:checked")`); err != nil {
-		t.Fatalf("%s is offered a dialect: %v", name, err)
+		t.Fatalf("the lobby offers %s no dialect: %v", name, err)
 	}
 	return g
 }
 
-// entered waits until a browser is in the meeting.
-func (g *guest) entered() {
+// waitJoined waits until the guest is in the meeting.
+func (g *guest) waitJoined() {
 	g.Helper()
 	g.until("is in the meeting", g.joined)
 }
@@ -163,10 +162,10 @@ func (g *guest) joined(s stats) error {
 	return nil
 }
 
-// pictures reports whether somebody wants to look at tests that pass, too.
+// pictures reports whether screenshots are also saved for passing tests.
 func pictures() bool { return os.Getenv("DRAGOMAN_E2E_PICTURES") != "" }
 
-// save keeps a picture of the page and what it said.
+// save saves a screenshot and the console log.
 func (g *guest) save(when string) {
 	ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
 	defer cancel()
@@ -175,10 +174,10 @@ func (g *guest) save(when string) {
 	if err := errors.Join(err, g.Save(ctx, dir, when)); err != nil {
 		g.Logf("save %s: %v", g.name, err)
 	}
-	g.Logf("a picture and the console of %s are in %s", g.name, dir)
+	g.Logf("the screenshot and console log of %s are in %s", g.name, dir)
 }
 
-// until waits until the lobby's numbers satisfy met.
+// until waits until the lobby's stats satisfy met.
 func (g *guest) until(what string, met func(s stats) error) stats {
 	g.Helper()
 	s, err := g.wait(what, met)
@@ -188,7 +187,7 @@ func (g *guest) until(what string, met func(s stats) error) stats {
 	return s
 }
 
-// together waits until it is so for all of several guests, at the same time.
+// together waits concurrently until a condition holds for each guest.
 func together(all []*guest, what string, met func(g *guest) func(s stats) error) {
 	ends := make(chan error)
 	for _, g := range all {
@@ -207,9 +206,11 @@ func together(all []*guest, what string, met func(g *guest) func(s stats) error)
 	}
 }
 
-// pause ends when a page may be asked again that has taken so long to answer. One that is
-// asked all the time does little else on a busy machine, and servers give it up.
-func pause(took time.Duration) <-chan time.Time { return time.After(max(200*time.Millisecond, 4*took)) }
+// pollDelay returns a channel that fires when a page may be polled again, given how long its last response took.
+// On a busy host, constant polling starves the page and the server times it out.
+func pollDelay(took time.Duration) <-chan time.Time {
+	return time.After(max(200*time.Millisecond, 4*took))
+}
 
 func (g *guest) wait(what string, met func(s stats) error) (stats, error) {
 	g.Helper()
@@ -220,7 +221,7 @@ func (g *guest) wait(what string, met func(s stats) error) (stats, error) {
 	for {
 		asked := time.Now()
 		s, now := Eval[stats](ctx, g.Tab, "window.lobby.stats()")
-		next := pause(time.Since(asked))
+		next := pollDelay(time.Since(asked))
 		if now == nil {
 			now = met(s)
 		}
@@ -248,8 +249,7 @@ func (g *guest) run(expression string) {
 	}
 }
 
-// find returns somebody else, or somebody else's screen, which may have a name of
-// its own.
+// find returns another participant, or its screen, which may be listed under its own name.
 func (s stats) find(name string, screen bool) (person, error) {
 	for _, p := range s.Participants {
 		if p.Screen == screen && (p.Name == name || screen && p.Name == name+" (screen)") {
@@ -259,14 +259,13 @@ func (s stats) find(name string, screen bool) (person, error) {
 	return person{}, fmt.Errorf("no %q (screen: %t) among %+v", name, screen, s.Participants)
 }
 
-// meets waits until a browser decodes the others' pictures and sound.
+// meets waits until a browser decodes the others' audio and video.
 func (g *guest) meets(others ...*guest) {
 	g.Helper()
 	meet([]*guest{g}, others)
 }
 
-// meet waits until browsers decode the pictures and the sound of all others that they
-// are to see, at the same time.
+// meet waits concurrently until each of all decodes the audio and video of others.
 func meet(all, others []*guest) {
 	all[0].Helper()
 	names := make([]string, len(others))
@@ -290,7 +289,7 @@ func meet(all, others []*guest) {
 	})
 }
 
-// decodes returns what is so when somebody's picture and sound come.
+// decodes returns a condition that holds once a participant's audio and video are decoded.
 func decodes(o *guest) func(s stats) error {
 	first := -1
 	return func(s stats) error {
@@ -301,7 +300,7 @@ func decodes(o *guest) func(s stats) error {
 		if first < 0 {
 			first = p.Frames
 		}
-		if p.Frames < first+enough || p.Width == 0 || !p.NonSilent || !p.Seen {
+		if p.Frames < first+minFrames || p.Width == 0 || !p.NonSilent || !p.Seen {
 			return fmt.Errorf("%s: %d frames more than %d, %dx%d, non-silent %t, shown %t, connection %s",
 				o.name, p.Frames-first, first, p.Width, p.Height, p.NonSilent, p.Seen, p.Connection)
 		}
@@ -309,10 +308,10 @@ func decodes(o *guest) func(s stats) error {
 	}
 }
 
-// chats reports whether a dialect has a chat, as the page says.
+// chats reports whether the page offers chat for its dialect.
 func (g *guest) chats() bool {
 	g.Helper()
-	return g.until("says what it can", func(stats) error { return nil }).Can.Chat
+	return g.until("reports its capabilities", func(stats) error { return nil }).Can.Chat
 }
 
 func (g *guest) reads(from *guest, text string) {
@@ -327,17 +326,17 @@ func (g *guest) reads(from *guest, text string) {
 	})
 }
 
-// leaves lets one go; the others see that.
+// leaves makes the guest leave and waits until the others see that.
 func (g *guest) leaves(others ...*guest) {
 	g.Helper()
 	g.run("window.lobby.leave()")
 	for _, o := range others {
-		o.misses(g)
+		o.waitForLeave(g)
 	}
 }
 
-// misses waits until somebody is not there any more.
-func (g *guest) misses(other *guest) {
+// waitForLeave waits until another participant is no longer listed.
+func (g *guest) waitForLeave(other *guest) {
 	g.Helper()
 	g.until("sees "+other.name+" leave", func(s stats) error {
 		if _, err := s.find(other.name, false); err == nil {
@@ -347,12 +346,12 @@ func (g *guest) misses(other *guest) {
 	})
 }
 
-// goOn returns what is so when more pictures and sound come of all others.
-func goOn(g *guest, all []*guest) func(s stats) error {
+// allMediaFlows returns a condition that holds once more audio and video arrive from all other guests.
+func allMediaFlows(g *guest, all []*guest) func(s stats) error {
 	var each []func(s stats) error
 	for _, o := range all {
 		if o != g {
-			each = append(each, goesOn(o.name))
+			each = append(each, mediaFlows(o.name))
 		}
 	}
 	return func(s stats) error {
@@ -364,7 +363,7 @@ func goOn(g *guest, all []*guest) func(s stats) error {
 	}
 }
 
-// eval evaluates an expression that has to have a value.
+// eval evaluates an expression and fails the test on error.
 func eval[T any](g *guest, expression string) T {
 	g.Helper()
 	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
@@ -376,9 +375,9 @@ func eval[T any](g *guest, expression string) T {
 	return v
 }
 
-// goesOn returns what is so when more pictures of somebody come, and sound with them. They may have a
-// new seat while the old one is still there.
-func goesOn(name string) func(s stats) error {
+// mediaFlows returns a condition that holds once more video and audio arrive from a participant, who may have a
+// new session while the old one is still listed.
+func mediaFlows(name string) func(s stats) error {
 	last, more, heard := map[string]person{}, 0, false
 	return func(s stats) error {
 		for _, p := range s.Participants {
@@ -387,13 +386,13 @@ func goesOn(name string) func(s stats) error {
 			}
 			if before, known := last[p.ID]; known && p.Frames > before.Frames {
 				more += p.Frames - before.Frames
-				// The first two may have been on their way, with their sound.
+				// The first two frames and their audio may have been in flight already.
 				heard = heard || more > 2 && p.AudioEnergy > before.AudioEnergy+1e-4
 			}
 			last[p.ID] = p
 		}
 		if more < 5 || !heard {
-			return fmt.Errorf("%s: %d more frames, with sound: %t", name, more, heard)
+			return fmt.Errorf("%s: %d more frames, with audio: %t", name, more, heard)
 		}
 		return nil
 	}

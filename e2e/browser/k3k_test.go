@@ -14,8 +14,8 @@ import (
 	"dragoman/e2e/node"
 )
 
-// knocker opens the lobby for a k3k client that is not in the room at once.
-func knocker(t *testing.T, n *node.Node, room, name, password string) *guest {
+// startK3kJoin opens the lobby for a k3k client and starts joining, without waiting for the result.
+func startK3kJoin(t *testing.T, n *node.Node, room, name, password string) *guest {
 	t.Helper()
 	g := open(t, n, name, "k3k", url.Values{"room": {room}, "audio": {"0"}, "video": {"0"}})
 	g.run(fmt.Sprintf("document.getElementById('password').value = %q", password))
@@ -23,29 +23,29 @@ func knocker(t *testing.T, n *node.Node, room, name, password string) *guest {
 	return g
 }
 
-// asked waits until the page asks for the password, and gives one.
-func (g *guest) asked(password, because string) {
+// answerPrompt waits until the page prompts for the password, and enters one.
+func (g *guest) answerPrompt(password, because string) {
 	g.Helper()
 	g.until("is asked for the password", func(stats) error {
 		if text := eval[string](g, "document.getElementById('ask').open ? document.getElementById('ask-text').textContent : ''"); !strings.Contains(text, because) {
-			return fmt.Errorf("it says %q", text)
+			return fmt.Errorf("the prompt is %q", text)
 		}
 		return nil
 	})
 	g.run(fmt.Sprintf(`(document.getElementById("ask-value").value = %q, document.querySelector("#ask [value=ok]").click())`, password))
 }
 
-// TestPassword: a room that is made with a password asks others for it, and the
-// panel shows how they came in.
+// TestPassword checks that a room created with a password prompts other clients for it, and that the wire panel
+// shows their join requests.
 func TestPassword(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
-	maker := knocker(t, n, "vault", "Kim", "sesame")
-	maker.entered()
-	other := knocker(t, n, "vault", "Kai", "")
-	other.asked("wrong", "needs a password")
-	other.asked("sesame", "is wrong")
-	other.entered()
+	maker := startK3kJoin(t, n, "vault", "Kim", "sesame")
+	maker.waitJoined()
+	other := startK3kJoin(t, n, "vault", "Kai", "")
+	other.answerPrompt("wrong", "needs a password")
+	other.answerPrompt("sesame", "is wrong")
+	other.waitJoined()
 	shown := eval[[]string](other, `(() => {
 		document.getElementById("tab-wire").click();
 		return [...document.querySelectorAll("#frames .title")].map((x) => x.textContent);
@@ -58,7 +58,7 @@ func TestPassword(t *testing.T) {
 		for ; at < len(shown) && !strings.HasPrefix(shown[at], want); at++ {
 		}
 		if at == len(shown) {
-			t.Fatalf("no %q in its place among %q", want, shown)
+			t.Fatalf("%q is missing or out of order in %q", want, shown)
 		}
 	}
 	if pictures() {
@@ -66,15 +66,14 @@ func TestPassword(t *testing.T) {
 	}
 }
 
-// TestWaitingRoom: who waits is let in by a moderator, by the button that the page
-// has for it, or is sent away.
+// TestWaitingRoom checks that a moderator can admit a waiting participant with the page's button, and kick them.
 func TestWaitingRoom(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
 		c.Rooms = []config.Room{{Name: "office", WaitingRoom: true, Secrets: config.Secrets{Moderator: "boss"}}}
 	}})
-	moderator := knocker(t, n, "office", "Mo", "boss")
-	moderator.entered()
+	moderator := startK3kJoin(t, n, "office", "Mo", "boss")
+	moderator.waitJoined()
 	waits := func(g *guest) {
 		t.Helper()
 		g.until("waits", func(s stats) error {
@@ -86,24 +85,24 @@ func TestWaitingRoom(t *testing.T) {
 	}
 	knocks := func(want string) {
 		t.Helper()
-		moderator.until("sees who waits", func(stats) error {
+		moderator.until("sees the waiting list", func(stats) error {
 			if got := eval[string](moderator, "document.getElementById('knocking').innerText"); !strings.HasPrefix(got, want) || want == "" && got != "" {
 				return fmt.Errorf("shown: %q", got)
 			}
 			return nil
 		})
 	}
-	other := knocker(t, n, "office", "Kai", "")
+	other := startK3kJoin(t, n, "office", "Kai", "")
 	waits(other)
 	knocks("Kai waits")
 	if pictures() {
 		moderator.save("knocking")
 	}
 	moderator.run(`document.querySelector("#knocking button").click()`)
-	other.entered()
+	other.waitJoined()
 	knocks("")
 	moderator.run(`window.lobby.kick((await window.lobby.stats()).participants.find((p) => p.name === "Kai").id)`)
-	other.until("is told that a moderator has removed him", func(s stats) error {
+	other.until("is notified of the kick", func(s stats) error {
 		if s.State != "idle" || !strings.Contains(s.Problem, "removed") {
 			return fmt.Errorf("state %q, problem %q", s.State, s.Problem)
 		}
@@ -111,9 +110,9 @@ func TestWaitingRoom(t *testing.T) {
 	})
 }
 
-// TestComeBack: a client whose connection is lost comes back as who it was, and
-// everybody sees everybody again.
-func TestComeBack(t *testing.T) {
+// TestReconnect checks that a client which loses its connection resumes with the same ID, and that media flows
+// again.
+func TestReconnect(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
 	from := enter(t, n, "tunnel", "Anna", "ahoy")
@@ -121,7 +120,7 @@ func TestComeBack(t *testing.T) {
 	lost.run(`(window.WebSocket = class extends WebSocket {
 		constructor(...a) { super(...a); window.last = this; }
 	}, window.lobby.join())`)
-	lost.entered()
+	lost.waitJoined()
 	lost.meets(from)
 	from.meets(lost)
 	lost.run(`window.lobby.say("before")`)
@@ -135,11 +134,11 @@ func TestComeBack(t *testing.T) {
 		return nil
 	})
 	if is := eval[string](lost, "(async () => (await window.lobby.stats()).id)()"); is != was {
-		t.Errorf("it was %s and is %s", was, is)
+		t.Errorf("the ID changed from %s to %s", was, is)
 	}
 	lost.meets(from)
 	from.meets(lost)
-	lost.until("has no word twice", func(s stats) error {
+	lost.until("has no duplicate chat message or participant", func(s stats) error {
 		if len(s.Chat) != 1 || len(s.Participants) != 1 {
 			return fmt.Errorf("chat %+v, participants %+v", s.Chat, s.Participants)
 		}
@@ -147,7 +146,7 @@ func TestComeBack(t *testing.T) {
 	})
 }
 
-// TestAskedToMute: a client that a moderator asks to be quiet is.
+// TestAskedToMute checks that the page mutes itself when a moderator requests it.
 func TestAskedToMute(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
@@ -168,13 +167,13 @@ func TestAskedToMute(t *testing.T) {
 	defer c.Close()
 	talks := func(want bool) {
 		t.Helper()
-		g.until(fmt.Sprintf("sends sound: %t", want), func(s stats) error {
+		g.until(fmt.Sprintf("sends audio: %t", want), func(s stats) error {
 			people, err := c.People(t.Context())
 			if err != nil || len(people) != 1 || people[0].Media.Video == nil || people[0].Media.Video.Audio != want {
 				return errors.Join(err, fmt.Errorf("%+v", people))
 			}
 			if pressed := eval[string](g, `document.getElementById("mute-audio").getAttribute("aria-pressed")`) == "true"; pressed == want {
-				return fmt.Errorf("the button says that it is mute: %t, status %q", pressed, s.Status)
+				return fmt.Errorf("the mute button is pressed: %t, status %q", pressed, s.Status)
 			}
 			return nil
 		})
@@ -188,7 +187,7 @@ func TestAskedToMute(t *testing.T) {
 		t.Fatal(err)
 	}
 	talks(false)
-	g.until("is told who has asked", func(s stats) error {
+	g.until("shows who requested the mute", func(s stats) error {
 		if !strings.HasPrefix(s.Status, "Mo has asked") {
 			return fmt.Errorf("status %q", s.Status)
 		}

@@ -24,18 +24,18 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// BenchmarkPoorNetworks is `make net`: livekit-client in Chromium behind poor networks, at a node
-// and at a LiveKit server in turn. It prints a table with one figure for each round.
+// BenchmarkPoorNetworks implements `make net`. It runs livekit-client in Chromium behind poor networks, against a
+// node and a LiveKit server in turn, and prints a table with one figure per round.
 func BenchmarkPoorNetworks(b *testing.B) {
-	browser, err := startChromium(b.Context(), chromedp.Flag("audio-buffer-size", false)) // gaps depend on it
+	browser, err := startChromium(b.Context(), chromedp.Flag("audio-buffer-size", false)) // the buffer size affects audio gaps
 	check(b, err)
 	defer browser.Close()
 	n, lk := node.Start(b, node.Options{Level: slog.LevelError}), livekittest.Start(b, livekittest.Options{})
-	ours := &lab{B: b, browser: browser, page: serve(b), door: door(n.Ports().HTTP), udp: n.Ports().UDP}
-	theirs := &lab{B: b, browser: browser, page: ours.page, door: lk.Door(), udp: lk.UDP()}
+	dragoman := &lab{B: b, browser: browser, page: serve(b), door: liveKitEndpoint(n.Ports().HTTP), udp: n.Ports().UDP}
+	reference := &lab{B: b, browser: browser, page: dragoman.page, door: lk.Door(), udp: lk.UDP()}
 	for round := 1; b.Loop(); round++ {
 		for _, scenario := range []func(*lab){(*lab).simulcast, (*lab).oneLayer} {
-			for _, l := range []*lab{ours, theirs} {
+			for _, l := range []*lab{dragoman, reference} {
 				fmt.Printf("round %d at %s\n", round, l.door.URL)
 				l.door.Rooms = fmt.Sprint(round, "-")
 				scenario(l)
@@ -44,19 +44,19 @@ func BenchmarkPoorNetworks(b *testing.B) {
 		}
 	}
 	fmt.Println("\n| | Dragoman | LiveKit |\n|---|---|---|")
-	for i, r := range ours.rows {
-		fmt.Printf("| %s | %s | %s |\n", r.name, strings.Join(r.figures, " · "), strings.Join(theirs.rows[i].figures, " · "))
+	for i, r := range dragoman.rows {
+		fmt.Printf("| %s | %s | %s |\n", r.name, strings.Join(r.figures, " · "), strings.Join(reference.rows[i].figures, " · "))
 	}
 }
 
-// Times of a scenario.
+// Durations of a scenario's phases.
 const (
 	rampTime    = 10 * time.Second // for publishers to reach their bit rates
-	adaptTime   = 8 * time.Second  // from when a network gets poor until it is measured
+	adaptTime   = 8 * time.Second  // from degrading a network until measuring starts
 	measureTime = 20 * time.Second
 )
 
-// simulcast: a camera with three layers, one good viewer, and six with troubles of their own.
+// simulcast measures a three-layer camera with one good viewer and six viewers with different network problems.
 func (l *lab) simulcast() {
 	const width, ms = 960, time.Millisecond
 	l.publish("layers", device{Width: width, FPS: 15, Bitrate: 1_000_000, Simulcast: true})
@@ -68,26 +68,26 @@ func (l *lab) simulcast() {
 	narrow := l.watch("layers", mediatest.Loss{Rate: 400_000, Delay: 20 * ms})
 	moving := l.watch("layers", mediatest.Loss{})
 	l.worsen()
-	l.note("300 ms round trip, 5 % loss: sound concealed, %", five.concealed())
+	l.note("300 ms round trip, 5 % loss: audio concealed, %", five.concealed())
 	l.note("the same, 10 %", ten.concealed())
-	l.note("15 % loss: picture frozen, s", lossy.frozen())
+	l.note("15 % loss: video frozen, s", lossy.frozen())
 	l.note("200 ms ± 60 ms: below the high layer, s", jittery.while(func(_, s sample) bool { return s.Width < width }))
-	l.note("400 kbit/s: sound concealed, %", narrow.concealed())
+	l.note("400 kbit/s: audio concealed, %", narrow.concealed())
 	l.note("the good viewer's freezes meanwhile", good.gain(func(s sample) float64 { return s.Freezes }))
 	l.note("and the key frames that it gets", good.gain(func(s sample) float64 { return s.Keys }))
 	narrow.proxy.Set(mediatest.Loss{Rate: 3_000_000, Delay: 20 * ms})
 	moving.proxy.Move()
 	l.record(measureTime)
 	l.note("400 kbit/s become 3 Mbit/s: below the high layer, s", narrow.while(func(_, s sample) bool { return s.Width < width }))
-	l.note("the viewer's router changes its port: picture frozen, s", moving.frozen())
+	l.note("the viewer's router changes its port: video frozen, s", moving.frozen())
 }
 
-// oneLayer: rooms whose publishers have no simulcast.
+// oneLayer measures rooms whose publishers do not use simulcast.
 func (l *lab) oneLayer() {
 	rooms := []struct {
 		name    string
 		devices []device
-		good    bool // somebody takes everything, so the publisher is not asked for less
+		good    bool // has a viewer with a good network, so the publisher does not lower its bitrate
 		rate    int
 		poor    *watcher
 	}{
@@ -108,12 +108,12 @@ func (l *lab) oneLayer() {
 	l.worsen()
 	for _, r := range rooms {
 		name := fmt.Sprintf("%s, %d kbit/s: ", r.name, r.rate/1000)
-		l.note(name+"sound concealed, %", r.poor.concealed())
+		l.note(name+"audio concealed, %", r.poor.concealed())
 		l.note(name+"frames seen (more is better)", r.poor.gain(func(s sample) float64 { return s.Frames }))
 	}
 }
 
-// lab is one server with its clients, and what was measured there.
+// lab is one server with its clients and measurements.
 type lab struct {
 	*testing.B
 	browser   *Browser
@@ -156,7 +156,7 @@ func (l *lab) join(room, method string, argument any) *Tab {
 	return tab
 }
 
-// device is a camera or a screen, beside a microphone.
+// device is a camera or screen that is published together with a microphone.
 type device struct {
 	Width, FPS, Bitrate         int
 	Simulcast, Screen, Temporal bool
@@ -174,12 +174,12 @@ func (l *lab) watch(room string, network mediatest.Loss) *watcher {
 	return w
 }
 
-// worsen gives the viewers their networks, and measures.
+// worsen degrades the viewers' networks and measures.
 func (l *lab) worsen() {
 	l.record(rampTime)
 	for _, w := range l.watchers {
 		if last := w.samples[len(w.samples)-1]; last.Frames == 0 || last.Sound == 0 {
-			l.Fatalf("over a good network %s gets %+v", w.tab.name, last)
+			l.Fatalf("%s receives no media even over a good network: %+v", w.tab.name, last)
 		}
 		w.proxy.Set(w.network)
 	}
@@ -187,7 +187,7 @@ func (l *lab) worsen() {
 	l.record(measureTime)
 }
 
-// record takes the samples of a time.
+// record waits for d and collects the viewers' samples.
 func (l *lab) record(d time.Duration) {
 	<-time.After(d)
 	for _, w := range l.watchers {
@@ -207,7 +207,7 @@ func (l *lab) clear() {
 	l.tabs, l.watchers = nil, nil
 }
 
-// watcher is a viewer behind a proxy of its own.
+// watcher is a viewer behind its own proxy.
 type watcher struct {
 	tab     *Tab
 	proxy   *mediatest.Proxy
@@ -215,10 +215,10 @@ type watcher struct {
 	samples []sample // four a second
 }
 
-// sample is what a browser has counted until a time, in seconds. Sound is in samples.
+// sample holds a browser's counters at the time At, in seconds. Sound and Concealed count audio samples.
 type sample struct{ At, Frames, Width, Freezes, Keys, Sound, Concealed float64 }
 
-// gain is by how much a counter has grown. It begins anew when a client reconnects.
+// gain returns the total increase of a counter, which resets when a client reconnects.
 func (w *watcher) gain(counter func(sample) float64) (sum float64) {
 	for i, s := range w.samples[1:] {
 		sum += max(0, counter(s)-counter(w.samples[i]))
@@ -226,7 +226,7 @@ func (w *watcher) gain(counter func(sample) float64) (sum float64) {
 	return sum
 }
 
-// while is for how many seconds something was so.
+// while returns the number of seconds for which a condition held.
 func (w *watcher) while(so func(before, s sample) bool) (seconds float64) {
 	for i, s := range w.samples[1:] {
 		if so(w.samples[i], s) {

@@ -21,25 +21,25 @@ import (
 	"dragoman/e2e/node"
 )
 
-// joins says who one is, in the form of the lobby, and joins without camera and microphone.
-func (g *guest) joins() {
+// joinByForm enters the name in the lobby's form and joins without camera and microphone.
+func (g *guest) joinByForm() {
 	g.Helper()
 	g.run(fmt.Sprintf(`(document.getElementById("name").value = %q, document.getElementById("with-audio").checked = document.getElementById("with-video").checked = false)`, g.name))
 	g.run("void window.lobby.join()")
 }
 
-// own are all dialects, each with a listener of its own, with settings by their names.
-func own(settings map[string]map[string]any) (all []config.Dialect) {
+// withOwnListeners configures each dialect with its own listener and the settings under its name.
+func withOwnListeners(settings map[string]map[string]any) (all []config.Dialect) {
 	for name := range dialects {
 		all = append(all, config.Dialect{Name: name, Enabled: true, Listen: "127.0.0.1:0", Settings: settings[name]})
 	}
 	return all
 }
 
-// TestLinks: the links that people are sent lead them into the room, on every listener.
+// TestLinks checks that invitation links lead into the room on every listener.
 func TestLinks(t *testing.T) {
 	t.Parallel()
-	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Dialects = own(nil) }})
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Dialects = withOwnListeners(nil) }})
 	resp, err := http.Get(n.URL() + "/lobby/card.json?room=plans")
 	if err != nil {
 		t.Fatal(err)
@@ -49,14 +49,14 @@ func TestLinks(t *testing.T) {
 	if err := json.NewDecoder(resp.Body).Decode(&card); err != nil {
 		t.Fatal(err)
 	}
-	host := look(t, n, "plans", "Anna", "ahoy")
+	host := enterAsViewer(t, n, "plans", "Anna", "ahoy")
 	came := 0
 	arrives := func(host *guest, link, dialect string) {
 		t.Helper()
 		came++
-		g := follow(t, &chromium, link, fmt.Sprint("Guest ", came), dialect)
-		g.joins()
-		g.entered()
+		g := openLink(t, &chromium, link, fmt.Sprint("Guest ", came), dialect)
+		g.joinByForm()
+		g.waitJoined()
 		host.until("sees "+g.name+", who has come by "+link, func(s stats) error {
 			_, err := s.find(g.name, false)
 			return err
@@ -70,7 +70,7 @@ func TestLinks(t *testing.T) {
 	if came < 2 {
 		t.Errorf("%d links of k3k: %+v", came, card.Ways)
 	}
-	// An organizer invites to a meeting, by each listener.
+	// An organizer schedules a meeting through each listener.
 	begin := time.Now().Truncate(time.Second)
 	shared, own := n.Ports().HTTP, n.Ports().Dialects["asn"]
 	for at, base := range map[string]string{shared: "http://" + shared + "/asn", own: "http://" + own} {
@@ -84,14 +84,14 @@ func TestLinks(t *testing.T) {
 			t.Fatal(err)
 		}
 		if link.Host != shared {
-			t.Errorf("invited by %s, people are sent to %s", base, link)
+			t.Errorf("the invitation created at %s links to %s", base, link)
 		}
 		link.Host = at
-		arrives(look(t, n, made.Meeting.ConferenceID, "Olga", "asn"), link.String(), "asn")
+		arrives(enterAsViewer(t, n, made.Meeting.ConferenceID, "Olga", "asn"), link.String(), "asn")
 	}
 }
 
-// TestAccount: where a name alone does not do, the lobby asks for a user name and password.
+// TestAccount checks that the lobby prompts for a user name and password if the dialect requires an account.
 func TestAccount(t *testing.T) {
 	t.Parallel()
 	users := filepath.Join(t.TempDir(), "users")
@@ -100,20 +100,20 @@ func TestAccount(t *testing.T) {
 	}
 	section := map[string]any{"user_file": users}
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
-		c.Dialects = own(map[string]map[string]any{"asn": section, "nkmedia": section})
+		c.Dialects = withOwnListeners(map[string]map[string]any{"asn": section, "nkmedia": section})
 	}})
 	for _, dialect := range []string{"asn", "nkmedia"} {
 		g := open(t, n, "Jörg", dialect, url.Values{"room": {"office of " + dialect}})
-		g.joins()
+		g.joinByForm()
 		for _, password := range []string{"wrong", "secret"} {
-			g.until("is asked who it is", func(stats) error {
+			g.until("is prompted for an account", func(stats) error {
 				if !eval[bool](g, `document.getElementById("ask").open && !document.getElementById("ask-account").hidden && !document.getElementById("ask-value").value`) {
-					return fmt.Errorf("it is not asked")
+					return fmt.Errorf("the prompt is not shown")
 				}
 				return nil
 			})
 			g.run(fmt.Sprintf(`(document.getElementById("ask-user").value = "jmueller", document.getElementById("ask-value").value = %q, document.querySelector("#ask [value=ok]").click())`, password))
 		}
-		g.entered()
+		g.waitJoined()
 	}
 }

@@ -14,35 +14,35 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// TestLiveKitMatrix: LiveKit's four clients and one of each other dialect see, hear and read each
-// other, all in one room at the same time. Ten participants need more than one core.
+// TestLiveKitMatrix puts LiveKit's four clients and one client of each other dialect in one room, and checks that
+// all receive each other's video, audio and chat. Ten participants need more than one core.
 func TestLiveKitMatrix(t *testing.T) {
 	n := node.Start(t, node.Options{})
-	d := door(n.Ports().HTTP)
+	d := liveKitEndpoint(n.Ports().HTTP)
 	var pages []*guest
 	for _, dialect := range slices.Sorted(maps.Keys(dialects)) {
-		pages = append(pages, crowd(t, &chromium, n, dialect, dialect))
+		pages = append(pages, openForCrowd(t, &chromium, n, dialect, dialect))
 	}
-	theirs := official(t, d, map[string]int{"Chromium": 160, "Firefox": 160, "Node": 160})
-	picture, sound := theirs[0].samples(160)
+	clients := joinOfficialClients(t, d, map[string]int{"Chromium": 160, "Firefox": 160, "Node": 160})
+	picture, sound := clients[0].samples(160)
 	goSDK := dial(t, d, "Go", lkguest.JoinOptions{Picture: picture, Sound: sound, Media: mediatest.Config{FPS: 5}}, lkguest.Microphone, lkguest.Camera)
-	matrix(t, pages, theirs, goSDK)
+	matrix(t, pages, clients, goSDK)
 }
 
-// matrix lets pages of the lobby join, and all see, hear and read all.
-func matrix(t *testing.T, ours []*guest, theirs []foreigner, goSDK *lkguest.Client) {
-	all := []*guest{theirs[0].guest, theirs[1].guest, theirs[2].guest, {name: "Go"}}
+// matrix joins the lobby pages and checks video, audio and chat between all participants.
+func matrix(t *testing.T, pages []*guest, clients []lkClient, goSDK *lkguest.Client) {
+	all := []*guest{clients[0].guest, clients[1].guest, clients[2].guest, {name: "Go"}}
 	noChat := map[*guest]bool{}
-	for _, g := range ours {
-		g.run(frugal)
+	for _, g := range pages {
+		g.run(lowRateVideo)
 		all = append(all, g.join())
 		noChat[g] = !g.chats()
 	}
-	for _, g := range ours {
-		g.until("sees and hears all", goOn(g, all))
+	for _, g := range pages {
+		g.until("sees and hears all", allMediaFlows(g, all))
 		g.run(`window.lobby.say("hello from ` + g.name + `")`)
 	}
-	for _, f := range theirs {
+	for _, f := range clients {
 		f.decodesAll(len(all) - 1)
 		f.run(`window.client.say("hello from ` + f.name + `")`)
 	}
@@ -58,24 +58,24 @@ func matrix(t *testing.T, ours []*guest, theirs []foreigner, goSDK *lkguest.Clie
 			switch {
 			case noChat[who] || noChat[of]:
 				table.WriteString("*")
-			case slices.Contains(ours, who):
+			case slices.Contains(pages, who):
 				who.reads(of, "hello from "+of.name)
 			case who.name == "Go":
-				check(t, goSDK.WaitTold(soon(t), lkguest.Told{What: lkguest.Said, Name: of.name, Text: "hello from " + of.name}))
+				check(t, goSDK.WaitTold(timeoutContext(t), lkguest.Told{What: lkguest.Said, Name: of.name, Text: "hello from " + of.name}))
 			default:
-				foreigner{who}.readsOf(of.name)
+				lkClient{who}.readsOf(of.name)
 			}
 		}
 	}
 	t.Log(&table, "\n* without reading: the dialect has no chat")
 }
 
-// receives is for the Go SDK, which has no decoder: whole frames in order count.
+// receives waits for media at the Go SDK. It has no decoder, so complete frames in order count.
 func receives(t *testing.T, c *lkguest.Client, name string) {
 	t.Helper()
-	id, err := c.WaitNamed(soon(t), name)
+	id, err := c.WaitNamed(timeoutContext(t), name)
 	check(t, err)
-	check(t, c.Wait(soon(t), "picture and sound of "+name, func() bool {
+	check(t, c.Wait(timeoutContext(t), "video and audio of "+name, func() bool {
 		return c.Received(id, lkguest.Camera).Foreign >= 5 && c.Received(id, lkguest.Microphone).Loud >= 5
 	}))
 }

@@ -20,9 +20,9 @@ import (
 	"dragoman/e2e/node"
 )
 
-// serverSDK is a program that manages the room "meeting", in which ann has a microphone.
+// serverSDK wraps a LiveKit server SDK that manages the room "meeting", in which ann publishes a microphone.
 type serverSDK struct {
-	create, list, update func() string // return what the answer says
+	create, list, update func() string // each returns a field of the response
 	mute                 func(track string) bool
 	send, remove, end    func()
 	verify               func(r *http.Request) (event string)
@@ -93,7 +93,7 @@ func nodeServerSDK(t *testing.T, url string) serverSDK {
 	}
 }
 
-// TestLiveKitServerSDKs: both manage a room, and verify its webhooks.
+// TestLiveKitServerSDKs checks that the Go and Node server SDKs can manage a room and verify its webhooks.
 func TestLiveKitServerSDKs(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]func(*testing.T, string) serverSDK{"Go": goServerSDK, "Node": nodeServerSDK} {
@@ -118,7 +118,7 @@ func TestLiveKitServerSDKs(t *testing.T) {
 						if got := sdk.verify(r); got != want || r.Header.Get("Content-Type") != "application/webhook+json" {
 							t.Fatalf("webhook %s as %s, want %s", got, r.Header.Get("Content-Type"), want)
 						}
-					case <-soon(t).Done():
+					case <-timeoutContext(t).Done():
 						t.Fatalf("no webhook %s", want)
 					}
 				}
@@ -126,16 +126,16 @@ func TestLiveKitServerSDKs(t *testing.T) {
 			if got := sdk.create(); got != "about" {
 				t.Errorf("the room has metadata %q", got)
 			}
-			ann := dial(t, door(n.Ports().HTTP), "ann", lkguest.JoinOptions{}, lkguest.Microphone)
+			ann := dial(t, liveKitEndpoint(n.Ports().HTTP), "ann", lkguest.JoinOptions{}, lkguest.Microphone)
 			expect("room_started", "participant_joined", "track_published")
 			if muted, metadata := sdk.mute(sdk.list()), sdk.update(); !muted || metadata != "new" {
-				t.Errorf("the answers say muted %t, metadata %q", muted, metadata)
+				t.Errorf("the responses have muted %t, metadata %q", muted, metadata)
 			}
 			sdk.send()
-			check(t, ann.WaitTold(soon(t), lkguest.Told{What: lkguest.Muted}), ann.WaitTold(soon(t), lkguest.Told{What: lkguest.Sent, Text: "/news"}),
-				ann.Wait(soon(t), "metadata", func() bool { return ann.Room.LocalParticipant.Metadata() == "new" }))
+			check(t, ann.WaitTold(timeoutContext(t), lkguest.Told{What: lkguest.Muted}), ann.WaitTold(timeoutContext(t), lkguest.Told{What: lkguest.Sent, Text: "/news"}),
+				ann.Wait(timeoutContext(t), "metadata", func() bool { return ann.Room.LocalParticipant.Metadata() == "new" }))
 			sdk.remove()
-			check(t, ann.WaitTold(soon(t), lkguest.Told{What: lkguest.Gone, Text: "PARTICIPANT_REMOVED"}))
+			check(t, ann.WaitTold(timeoutContext(t), lkguest.Told{What: lkguest.Gone, Text: "PARTICIPANT_REMOVED"}))
 			sdk.end()
 			expect("track_unpublished", "participant_left", "room_finished")
 		})

@@ -25,10 +25,10 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// foreigner is LiveKit's own client in a browser, see livekit/page.js.
-type foreigner struct{ *guest }
+// lkClient is LiveKit's own client in a browser or in Node; see livekit/page.js.
+type lkClient struct{ *guest }
 
-// decoded is what its page tells of somebody else.
+// decoded is the page's report about another participant.
 type decoded struct {
 	Name, Identity, SID       string
 	Frames, Width, Height     int
@@ -37,11 +37,11 @@ type decoded struct {
 	Energy                    float64
 }
 
-// report is what its page tells.
+// report is the state that the page reports.
 type report struct {
 	Joined         bool
 	Reconnects     int
-	Layers         []bool // of its own camera: which are sent
+	Layers         []bool // which layers of its own camera are sent
 	Problems, Data []string
 	Chat           []struct{ Name, Text string }
 	Participants   []decoded
@@ -73,18 +73,18 @@ func serve(t testing.TB) string {
 	return s.URL
 }
 
-// come opens the page.
-func come(t *testing.T, root, name string) foreigner {
+// openLKClient opens the page in Chromium.
+func openLKClient(t *testing.T, root, name string) lkClient {
 	t.Helper()
-	return comeIn(t, &chromium, root, name)
+	return openLKClientIn(t, &chromium, root, name)
 }
 
-func comeIn(t *testing.T, in *shared, root, name string) foreigner {
+func openLKClientIn(t *testing.T, in *shared, root, name string) lkClient {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	b := in.tab(t, name+"-livekit")
-	f := foreigner{&guest{T: t, Tab: b, name: name, dialect: "livekit"}}
+	f := lkClient{&guest{T: t, Tab: b, name: name, dialect: "livekit"}}
 	t.Cleanup(func() {
 		if t.Failed() || pictures() {
 			f.save("end")
@@ -99,17 +99,17 @@ func comeIn(t *testing.T, in *shared, root, name string) foreigner {
 	return f
 }
 
-// till waits until what the page tells satisfies met.
-func (f foreigner) till(what string, met func(p report) error) {
+// waitReport waits until the page's report satisfies met.
+func (f lkClient) waitReport(what string, met func(p report) error) {
 	f.Helper()
 	ctx, cancel := context.WithTimeout(f.Context(), bridgetest.Timeout)
 	defer cancel()
 	begin := time.Now()
-	var last error // before the time was up
+	var last error // the last error before the timeout
 	for {
 		asked := time.Now()
 		p, err := Eval[report](ctx, f.Tab, "window.client.stats()")
-		next := pause(time.Since(asked))
+		next := pollDelay(time.Since(asked))
 		if err == nil {
 			err = met(p)
 		}
@@ -128,11 +128,11 @@ func (f foreigner) till(what string, met func(p report) error) {
 	}
 }
 
-// sees waits until pictures and sound of others are decoded.
-func (f foreigner) sees(others ...*guest) {
+// sees waits until the audio and video of the others are decoded.
+func (f lkClient) sees(others ...*guest) {
 	f.Helper()
 	first := map[string]decoded{}
-	f.till("sees and hears "+names(others), func(p report) error {
+	f.waitReport("sees and hears "+names(others), func(p report) error {
 		var errs []error
 		for _, o := range others {
 			d, err := p.find(o.name)
@@ -143,7 +143,7 @@ func (f foreigner) sees(others ...*guest) {
 			if _, known := first[o.name]; !known {
 				first[o.name] = d
 			}
-			if was := first[o.name]; d.Frames < was.Frames+enough || d.Width == 0 || d.Energy <= was.Energy {
+			if was := first[o.name]; d.Frames < was.Frames+minFrames || d.Width == 0 || d.Energy <= was.Energy {
 				errs = append(errs, fmt.Errorf("%+v, and was %+v", d, was))
 			}
 		}
@@ -159,8 +159,8 @@ func names(all []*guest) string {
 	return strings.Join(out, ", ")
 }
 
-// samples are a picture and sound of the browser's encoders.
-func (f foreigner) samples(width int) (picture []byte, sound [][]byte) {
+// samples returns a video frame and audio packets from the browser's encoders.
+func (f lkClient) samples(width int) (picture []byte, sound [][]byte) {
 	f.Helper()
 	got := eval[struct {
 		Picture string
@@ -172,14 +172,14 @@ func (f foreigner) samples(width int) (picture []byte, sound [][]byte) {
 		sound, err = append(sound, packet), errors.Join(err, wrong)
 	}
 	if err != nil || len(picture) == 0 || len(sound) == 0 {
-		f.Fatalf("the browser encodes %d bytes of picture and %d packets of sound: %v", len(picture), len(sound), err)
+		f.Fatalf("the browser encoded %d bytes of video and %d audio packets: %v", len(picture), len(sound), err)
 	}
 	return picture, sound
 }
 
-// enters lets the page join a room of a server, and somebody by the SDK, with what the
-// browser's encoders have made.
-func (f foreigner) enters(lk lkguest.Door, room string) *livekittest.Client {
+// joinWithSDKPeer joins the page to a room, and also a Go SDK client that sends samples from the browser's
+// encoders.
+func (f lkClient) joinWithSDKPeer(lk lkguest.Door, room string) *livekittest.Client {
 	f.Helper()
 	token, err := lk.Token(room, "lara", livekittest.JoinOptions{Name: f.name})
 	if err != nil {
@@ -200,19 +200,18 @@ func (f foreigner) enters(lk lkguest.Door, room string) *livekittest.Client {
 	return luc
 }
 
-// TestLiveKitAlone: the page and the SDK meet at LiveKit itself: what they tell is what
-// there is.
+// TestLiveKitAlone runs the page and the SDK against LiveKit itself, to validate their reports.
 func TestLiveKitAlone(t *testing.T) {
 	t.Parallel()
 	quiet.SDK()
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
-	lk, lara := livekittest.Start(t, livekittest.Options{}), come(t, serve(t), "Lara")
-	luc := lara.enters(lk.Door(), "r")
+	lk, lara := livekittest.Start(t, livekittest.Options{}), openLKClient(t, serve(t), "Lara")
+	luc := lara.joinWithSDKPeer(lk.Door(), "r")
 	lara.sees(&guest{name: "Luc"})
 	for _, err := range []error{
 		luc.WaitSound(ctx, "lara", livekittest.Microphone),
-		luc.Wait(ctx, "frames", func() bool { return luc.Received("lara", livekittest.Camera).Foreign >= enough }),
+		luc.Wait(ctx, "frames", func() bool { return luc.Received("lara", livekittest.Camera).Foreign >= minFrames }),
 	} {
 		if err != nil {
 			t.Fatal(err)
@@ -228,7 +227,7 @@ func TestLiveKitAlone(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	lara.till("reads and is told", func(p report) error {
+	lara.waitReport("receives the chat message and the mute", func(p report) error {
 		d, err := p.find("Luc")
 		if err == nil && (!d.Muted || len(p.Chat) != 1 || p.Chat[0].Text != "hello, too" || p.Chat[0].Name != "Luc") {
 			err = fmt.Errorf("%+v, %+v", d, p.Chat)
@@ -236,7 +235,7 @@ func TestLiveKitAlone(t *testing.T) {
 		return err
 	})
 	luc.Leave()
-	lara.till("misses Luc", func(p report) error {
+	lara.waitReport("misses Luc", func(p report) error {
 		if len(p.Participants) > 0 {
 			return fmt.Errorf("%+v", p.Participants)
 		}
@@ -244,9 +243,8 @@ func TestLiveKitAlone(t *testing.T) {
 	})
 }
 
-// TestLiveKit: browsers in the lobby by three dialects, LiveKit's own client in a browser,
-// and one by LiveKit's own SDK meet in one room: all decode and hear all, read all, see
-// screens, and see who mutes and who leaves.
+// TestLiveKit runs a federated meeting of three lobby dialects, LiveKit's browser client and its Go SDK. All
+// receive each other's media, chat, screens, mutes and leaves.
 func TestLiveKit(t *testing.T) {
 	quiet.SDK()
 	lk := livekittest.Start(t, livekittest.Options{})
@@ -258,13 +256,13 @@ func TestLiveKit(t *testing.T) {
 	play(t, n, lk.Door())
 }
 
-// play has all meet, those of LiveKit by a door of their own.
+// play runs the meeting. The LiveKit clients join at lk.
 func play(t *testing.T, n *node.Node, lk lkguest.Door) {
 	t.Helper()
-	m := &mixed{T: t, lara: come(t, serve(t), "Lara")}
-	m.luc = m.lara.enters(lk, "meeting")
+	m := &mixed{T: t, lara: openLKClient(t, serve(t), "Lara")}
+	m.luc = m.lara.joinWithSDKPeer(lk, "meeting")
 	for _, dialect := range []string{"ahoy", "k3k", "spreed"} {
-		m.ours = append(m.ours, crowd(t, &chromium, n, dialects[dialect].name, dialect).join())
+		m.local = append(m.local, openForCrowd(t, &chromium, n, dialects[dialect].name, dialect).join())
 	}
 	m.meet()
 	if pictures() {
@@ -277,29 +275,29 @@ func play(t *testing.T, n *node.Node, lk lkguest.Door) {
 	t.Logf("\n%s", m)
 }
 
-// mixed is a meeting of three of ours and two of LiveKit's.
+// mixed is a meeting of three lobby participants and two LiveKit participants.
 type mixed struct {
 	*testing.T
-	ours []*guest
-	lara foreigner           // in a browser
-	luc  *livekittest.Client // by the SDK
-	got  []string            // who got what of whom
+	local []*guest
+	lara  lkClient            // in a browser
+	luc   *livekittest.Client // with the Go SDK
+	got   []string            // lines of the result matrix
 }
 
-// note writes a line of the matrix: what somebody got of others.
+// note adds a line to the result matrix.
 func (m *mixed) note(who, what, whose string) {
 	m.got = append(m.got, fmt.Sprintf("%-6s %-8s of %s", who, what, whose))
 }
 
-// String returns who got what of whom.
+// String returns the result matrix.
 func (m *mixed) String() string { return strings.Join(m.got, "\n") }
 
-// theirs are Lara and Luc as those of the lobby know others: by name.
-func (m *mixed) theirs() []*guest { return []*guest{m.lara.guest, m.second()} }
+// remoteGuests returns Lara and Luc as guests, which lobby pages look up by name.
+func (m *mixed) remoteGuests() []*guest { return []*guest{m.lara.guest, m.second()} }
 
 func (m *mixed) second() *guest { return &guest{T: m.T, name: "Luc", dialect: "livekit"} }
 
-// do waits for something that the one by the SDK gets of everybody who is named.
+// do waits until the Go SDK client has received something from each listed participant.
 func (m *mixed) do(what string, of []*guest, f func(ctx context.Context, identity, name string) error) {
 	m.Helper()
 	ctx, cancel := context.WithTimeout(m.Context(), bridgetest.Timeout)
@@ -318,38 +316,38 @@ func (m *mixed) do(what string, of []*guest, f func(ctx context.Context, identit
 
 func (m *mixed) meet() {
 	m.Helper()
-	meet(m.ours, append(m.theirs(), m.ours...))
-	for _, g := range m.ours {
+	meet(m.local, append(m.remoteGuests(), m.local...))
+	for _, g := range m.local {
 		m.note(g.name, "decodes", "all")
 	}
-	m.lara.sees(append([]*guest{m.second()}, m.ours...)...)
+	m.lara.sees(append([]*guest{m.second()}, m.local...)...)
 	m.note("Lara", "decodes", "all")
-	// The SDK has no decoder: frames of real encoders count when they are whole and in order.
-	m.do("receives", append([]*guest{m.lara.guest}, m.ours...), func(ctx context.Context, id, _ string) error {
+	// The SDK has no decoder, so frames from real encoders count if they are complete and in order.
+	m.do("receives", append([]*guest{m.lara.guest}, m.local...), func(ctx context.Context, id, _ string) error {
 		frames := func() int { f := m.luc.Received(id, livekittest.Camera); return f.Foreign }
 		before := frames()
 		return errors.Join(m.luc.WaitSound(ctx, id, livekittest.Microphone),
-			m.luc.Wait(ctx, "frames", func() bool { return frames() >= before+enough }))
+			m.luc.Wait(ctx, "frames", func() bool { return frames() >= before+minFrames }))
 	})
 }
 
 func (m *mixed) talk() {
 	m.Helper()
-	for _, g := range m.ours {
+	for _, g := range m.local {
 		g.run(`window.lobby.say("hello from ` + g.name + `")`)
 	}
 	m.lara.run(`window.client.say("hello from Lara")`)
 	m.luc.Say("hello from Luc")
-	for _, g := range m.ours {
-		for _, o := range append(m.theirs(), m.ours...) {
+	for _, g := range m.local {
+		for _, o := range append(m.remoteGuests(), m.local...) {
 			if o != g {
 				g.reads(o, "hello from "+o.name)
 			}
 		}
 		m.note(g.name, "reads", "all")
 	}
-	for _, o := range append([]*guest{m.second()}, m.ours...) {
-		m.lara.till("reads "+o.name, func(p report) error {
+	for _, o := range append([]*guest{m.second()}, m.local...) {
+		m.lara.waitReport("reads "+o.name, func(p report) error {
 			for _, line := range p.Chat {
 				if line.Name == o.name && line.Text == "hello from "+o.name {
 					return nil
@@ -359,16 +357,15 @@ func (m *mixed) talk() {
 		})
 	}
 	m.note("Lara", "reads", "all")
-	m.do("reads", append([]*guest{m.lara.guest}, m.ours...), func(ctx context.Context, _, name string) error {
+	m.do("reads", append([]*guest{m.lara.guest}, m.local...), func(ctx context.Context, _, name string) error {
 		return m.luc.WaitTold(ctx, livekittest.Told{What: livekittest.Said, Name: name, Text: "hello from " + name})
 	})
 }
 
-// share: one of ours shares a screen, which LiveKit's decode beside the camera, and the
-// other way.
+// share checks that a lobby participant's screen reaches the LiveKit browser client, and the reverse.
 func (m *mixed) share() {
 	m.Helper()
-	from := m.ours[1]
+	from := m.local[1]
 	canvas := `(() => {
 		const c = document.createElement("canvas");
 		c.width = 800; c.height = 600;
@@ -378,15 +375,15 @@ func (m *mixed) share() {
 		return c.captureStream(15);
 	})()`
 	from.run(`window.lobby.share(` + canvas + `)`)
-	m.lara.till("sees the screen of "+from.name, func(p report) error {
+	m.lara.waitReport("sees the screen of "+from.name, func(p report) error {
 		d, err := p.find(from.name)
-		if err == nil && (d.ScreenFrames < enough || d.ScreenWidth < 400) {
+		if err == nil && (d.ScreenFrames < minFrames || d.ScreenWidth < 400) {
 			err = fmt.Errorf("%+v", d)
 		}
 		return err
 	})
 	from.run(`(clearInterval(window.drawing), window.lobby.unshare())`)
-	m.lara.till("sees the screen of "+from.name+" end", func(p report) error {
+	m.lara.waitReport("sees the screen of "+from.name+" end", func(p report) error {
 		d, err := p.find(from.name)
 		if err == nil && d.Shares {
 			err = fmt.Errorf("%+v", d)
@@ -395,43 +392,43 @@ func (m *mixed) share() {
 	})
 	m.note("Lara", "screen", from.name)
 	m.lara.run(`window.client.share(` + canvas + `)`)
-	together(m.ours, "sees the screen of Lara", func(*guest) func(s stats) error {
+	together(m.local, "sees the screen of Lara", func(*guest) func(s stats) error {
 		return func(s stats) error {
 			p, err := s.find("Lara", true)
-			if err == nil && (p.Frames < enough || p.Width < 400) {
+			if err == nil && (p.Frames < minFrames || p.Width < 400) {
 				err = fmt.Errorf("%d frames, %dx%d", p.Frames, p.Width, p.Height)
 			}
 			return err
 		}
 	})
 	m.lara.run(`(clearInterval(window.drawing), window.client.unshare())`)
-	together(m.ours, "sees the screen of Lara end", func(*guest) func(s stats) error {
+	together(m.local, "sees the screen of Lara end", func(*guest) func(s stats) error {
 		return func(s stats) error {
 			if _, err := s.find("Lara", true); err == nil {
-				return errors.New("it is still there")
+				return errors.New("the screen is still listed")
 			}
 			return nil
 		}
 	})
-	m.note(names(m.ours), "screen", "Lara")
+	m.note(names(m.local), "screen", "Lara")
 }
 
 func (m *mixed) mute() {
 	m.Helper()
 	for _, on := range []bool{true, false} {
 		m.lara.run(fmt.Sprintf("window.client.mute(%t)", on))
-		together(m.ours, fmt.Sprintf("is told that Lara is mute: %t", on), func(g *guest) func(s stats) error {
+		together(m.local, fmt.Sprintf("sees Lara muted: %t", on), func(g *guest) func(s stats) error {
 			return func(s stats) error {
 				p, err := s.find("Lara", false)
-				if err == nil && p.Muted != (on && g.habits().told) {
+				if err == nil && p.Muted != (on && g.features().showsMute) {
 					err = fmt.Errorf("shown as mute: %t", p.Muted)
 				}
 				return err
 			}
 		})
-		for _, g := range m.ours {
+		for _, g := range m.local {
 			g.run(fmt.Sprintf(`window.lobby.mute("audio", %t)`, on))
-			m.lara.till(fmt.Sprintf("is told that %s is mute: %t", g.name, on), func(p report) error {
+			m.lara.waitReport(fmt.Sprintf("sees %s muted: %t", g.name, on), func(p report) error {
 				d, err := p.find(g.name)
 				if err == nil && d.Muted != on {
 					err = fmt.Errorf("%+v", d)
@@ -445,12 +442,12 @@ func (m *mixed) mute() {
 
 func (m *mixed) leave() {
 	m.Helper()
-	out := m.ours[0]
-	out.leaves(m.ours[1:]...)
-	m.ours = m.ours[1:]
-	m.lara.till("misses "+out.name, func(p report) error {
+	out := m.local[0]
+	out.leaves(m.local[1:]...)
+	m.local = m.local[1:]
+	m.lara.waitReport("misses "+out.name, func(p report) error {
 		if _, err := p.find(out.name); err == nil {
-			return errors.New("it is still there")
+			return errors.New("the participant is still listed")
 		}
 		return nil
 	})
@@ -460,13 +457,13 @@ func (m *mixed) leave() {
 		m.Fatal(err)
 	}
 	m.lara.run("window.client.leave()")
-	for _, g := range m.ours {
-		g.misses(m.lara.guest)
+	for _, g := range m.local {
+		g.waitForLeave(m.lara.guest)
 	}
-	meet(m.ours, append([]*guest{m.second()}, m.ours...))
+	meet(m.local, append([]*guest{m.second()}, m.local...))
 	m.luc.Leave()
-	for _, g := range m.ours {
-		g.misses(m.second())
+	for _, g := range m.local {
+		g.waitForLeave(m.second())
 	}
 	m.note("all", "leave", "all")
 }

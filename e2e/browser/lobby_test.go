@@ -12,33 +12,33 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// habits are what clients of a dialect that the lobby speaks can do.
-type habits struct {
-	name   string // of the guest that speaks it
-	shares bool   // it can share a screen
-	told   bool   // it is told who is mute
-	kicks  bool   // where there is no password, it removes others
+// features describes the lobby's client for one dialect.
+type features struct {
+	name      string // name of the guest that uses it
+	shares    bool   // it can share a screen
+	showsMute bool   // it shows who is muted
+	kicks     bool   // it can kick in a room without a password
 }
 
-// dialects are the legacy ones. The lobby speaks LiveKit's, too, but a sixth tab in each meeting is
-// too much for two cores: see TestLobbyLiveKit.
-var dialects = map[string]habits{
-	"ahoy":    {name: "Anna", shares: true, told: true},
-	"asn":     {name: "Greta", shares: true, told: true},
-	"k3k":     {name: "Kim", shares: true, told: true, kicks: true},
+// dialects lists the legacy dialects. The lobby also supports LiveKit, but a sixth tab in each meeting is too much
+// for two cores; see TestLobbyLiveKit.
+var dialects = map[string]features{
+	"ahoy":    {name: "Anna", shares: true, showsMute: true},
+	"asn":     {name: "Greta", shares: true, showsMute: true},
+	"k3k":     {name: "Kim", shares: true, showsMute: true, kicks: true},
 	"nkmedia": {name: "Nick"},
 	"spreed":  {name: "Sören", shares: true},
 }
 
-// habits returns those of the guest's dialect.
-func (g *guest) habits() habits {
+// features returns the features of the guest's dialect.
+func (g *guest) features() features {
 	if g.dialect == "livekit" {
-		return habits{shares: true, told: true}
+		return features{shares: true, showsMute: true}
 	}
 	return dialects[g.dialect]
 }
 
-// talk lets all say something, which the others read, where their dialect has a chat.
+// talk makes every guest with chat send a message, and checks that the others receive it.
 func talk(all []*guest) {
 	talkers := slices.DeleteFunc(slices.Clone(all), func(g *guest) bool { return !g.chats() })
 	for _, g := range talkers {
@@ -53,29 +53,28 @@ func talk(all []*guest) {
 	}
 }
 
-// removed lets a moderator remove somebody, who is told, and whom the others miss.
-func removed(moderator, out *guest, others ...*guest) {
+// kickAndCheck makes a moderator kick a guest, and checks that the guest is notified and the others see it leave.
+func kickAndCheck(moderator, out *guest, others ...*guest) {
 	out.Helper()
 	moderator.run(fmt.Sprintf(`window.lobby.kick((await window.lobby.stats()).participants.find((p) => p.name === %q).id)`, out.name))
-	out.until("is told that a moderator has removed it", func(s stats) error {
+	out.until("is notified of the kick", func(s stats) error {
 		if s.State != "idle" || !strings.Contains(s.Problem, "removed") {
 			return fmt.Errorf("state %q, problem %q", s.State, s.Problem)
 		}
 		return nil
 	})
-	moderator.misses(out)
+	moderator.waitForLeave(out)
 	for _, o := range others {
-		o.misses(out)
+		o.waitForLeave(out)
 	}
 }
 
-// hush is how long nothing is heard of somebody who is mute: the fake microphone
-// beeps once a second.
-const hush = 2 * time.Second
+// silenceTime is how long a muted participant must be silent. The fake microphone beeps once a second.
+const silenceTime = 2 * time.Second
 
-// silence lets one switch off its microphone and on again, which the others hear,
-// and see where their dialect says so.
-func silence(from *guest, others ...*guest) {
+// checkAudioMute mutes and unmutes a guest's microphone. The others must hear the change, and see it if their
+// dialect shows mutes.
+func checkAudioMute(from *guest, others ...*guest) {
 	from.Helper()
 	from.run(`window.lobby.mute("audio", true)`)
 	together(others, "hears no more of "+from.name, func(to *guest) func(s stats) error {
@@ -89,7 +88,7 @@ func silence(from *guest, others ...*guest) {
 			if since.IsZero() || p.AudioEnergy > energy+1e-4 {
 				energy, since = p.AudioEnergy, time.Now()
 			}
-			if quiet := time.Since(since); quiet < hush || p.Muted != to.habits().told {
+			if quiet := time.Since(since); quiet < silenceTime || p.Muted != to.features().showsMute {
 				return fmt.Errorf("nothing heard for %s, shown as mute: %t", quiet, p.Muted)
 			}
 			return nil
@@ -114,9 +113,9 @@ func silence(from *guest, others ...*guest) {
 	})
 }
 
-// darken lets one switch off its camera and on again. The others see no picture
-// that stands still, but none, or black.
-func darken(from *guest, others ...*guest) {
+// checkVideoMute turns a guest's camera off and on. While it is off, the others must show no video or black, not a
+// frozen frame.
+func checkVideoMute(from *guest, others ...*guest) {
 	from.Helper()
 	for _, off := range []bool{true, false} {
 		from.run(fmt.Sprintf(`window.lobby.mute("video", %t)`, off))
@@ -126,7 +125,7 @@ func darken(from *guest, others ...*guest) {
 				if err != nil {
 					return err
 				}
-				light, err := to.light(from.name)
+				light, err := to.brightness(from.name)
 				if dark := !p.Seen || light < 32; err == nil && dark != off {
 					err = fmt.Errorf("brightness %f, shown %t, connection %s", light, p.Seen, p.Connection)
 				}
@@ -136,8 +135,8 @@ func darken(from *guest, others ...*guest) {
 	}
 }
 
-// light returns how bright somebody's picture is, from 0 to 255.
-func (g *guest) light(name string) (float64, error) {
+// brightness returns the average brightness of a participant's video, from 0 to 255.
+func (g *guest) brightness(name string) (float64, error) {
 	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
 	defer cancel()
 	return Eval[float64](ctx, g.Tab, fmt.Sprintf(`(() => {
@@ -149,14 +148,14 @@ func (g *guest) light(name string) (float64, error) {
 	})()`, name))
 }
 
-// share lets one share a canvas as its screen, which the others have to decode
-// beside the camera, and stop. Who has no way to do so is not offered it.
+// share shares a canvas as a guest's screen, waits until the others decode it alongside the camera, and stops. If
+// the dialect cannot share, the button must be disabled.
 func share(from *guest, others ...*guest) {
 	from.Helper()
-	if offered := eval[bool](from, `!document.getElementById("share").disabled`); offered != from.habits().shares {
+	if offered := eval[bool](from, `!document.getElementById("share").disabled`); offered != from.features().shares {
 		from.Fatalf("%s (%s) is offered to share a screen: %t", from.name, from.dialect, offered)
 	}
-	if !from.habits().shares {
+	if !from.features().shares {
 		return
 	}
 	from.run(`(async () => {
@@ -172,7 +171,7 @@ func share(from *guest, others ...*guest) {
 	together(others, "sees the screen of "+from.name, func(*guest) func(s stats) error {
 		return func(s stats) error {
 			p, err := s.find(from.name, true)
-			if err == nil && (p.Frames < enough || p.Width < 400) {
+			if err == nil && (p.Frames < minFrames || p.Width < 400) {
 				err = fmt.Errorf("%d frames, %dx%d, connection %s", p.Frames, p.Width, p.Height, p.Connection)
 			}
 			return err
@@ -185,7 +184,7 @@ func share(from *guest, others ...*guest) {
 	together(others, "sees the screen of "+from.name+" end", func(*guest) func(s stats) error {
 		return func(s stats) error {
 			if _, err := s.find(from.name, true); err == nil {
-				return fmt.Errorf("it is still there: %+v", s.Participants)
+				return fmt.Errorf("the screen is still listed: %+v", s.Participants)
 			}
 			return nil
 		}

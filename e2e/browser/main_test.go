@@ -19,10 +19,9 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// beside is how many tests run at the same time. They mostly wait for pictures, but each
-// tab takes a quarter of a core while it sends and receives: those with more than three
-// tabs run alone.
-func beside() int { return max(3, runtime.GOMAXPROCS(0)) }
+// parallelism returns the number of tests that run concurrently. They mostly wait for frames, but each active tab
+// uses a quarter of a core, so tests with more than three tabs run alone.
+func parallelism() int { return max(3, runtime.GOMAXPROCS(0)) }
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asNode) != "" {
@@ -32,7 +31,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	bridgetest.SetParallel(beside())
+	bridgetest.SetParallel(parallelism())
 	if flag.Lookup("test.bench").Value.String() == "" { // benchmarks count gaps in audio
 		if err := shareCPU(); err != nil {
 			fmt.Fprintln(os.Stderr, "large meetings may overload this machine; run them with CGO_ENABLED=0, as make does:", err)
@@ -47,8 +46,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// slack is how late the timers of browsers and servers may be, so that the kernel wakes many of
-// their threads at once. In a virtual machine that saves a third of what a meeting costs.
+// slack is the timer slack of browsers and servers, which lets the kernel wake many of their threads together. In
+// a virtual machine that saves a third of a meeting's CPU time.
 const slack = 10 * time.Millisecond
 
 // shareCPU sets the timer slack, and drops root's capability to raise priorities. Chromium and Node
@@ -67,7 +66,7 @@ func shareCPU() error {
 	return nil
 }
 
-// shared is a browser in which tests open their tabs. The first one starts it.
+// shared is a browser in which several tests open tabs. It starts on first use.
 type shared struct {
 	start   func(context.Context) (*Browser, error)
 	once    sync.Once

@@ -17,43 +17,43 @@ import (
 	"dragoman/e2e/node"
 )
 
-// The network between the machine and a browser that walks about. Nothing else may use it here.
+// The network between the host and the roaming browser. Nothing else on the host may use it.
 const (
-	walkers = "dg-walk"
-	subnet  = "10.213.3."
+	roamingNS = "dg-walk"
+	subnet    = "10.213.3."
 )
 
-// walk makes the namespace in which that browser is.
-func walk(t *testing.T) {
+// createRoamingNetwork creates the roaming browser's namespace.
+func createRoamingNetwork(t *testing.T) {
 	t.Helper()
-	_ = exec.Command("ip", "netns", "del", walkers).Run() // what a test left that was killed
-	_ = exec.Command("ip", "link", "del", walkers).Run()
-	node.IP(t, "netns add "+walkers)
-	t.Cleanup(func() { node.IP(t, "netns del "+walkers) })
-	node.IP(t, "link add "+walkers+" type veth peer name eth0 netns "+walkers)
-	t.Cleanup(func() { node.IP(t, "link del "+walkers) })
-	// Browsers take addresses that come by themselves for another network, too.
-	node.IP(t, "link set "+walkers+" addrgenmode none")
-	node.IP(t, "-n "+walkers+" link set eth0 addrgenmode none")
-	node.IP(t, "addr add "+subnet+"1/24 dev "+walkers)
-	node.IP(t, "link set "+walkers+" up")
-	node.IP(t, "-n "+walkers+" link set lo up")
-	node.IP(t, "-n "+walkers+" link set eth0 up")
-	node.IP(t, "-n "+walkers+" addr add "+subnet+"2/24 dev eth0")
+	_ = exec.Command("ip", "netns", "del", roamingNS).Run() // left over from a killed test
+	_ = exec.Command("ip", "link", "del", roamingNS).Run()
+	node.IP(t, "netns add "+roamingNS)
+	t.Cleanup(func() { node.IP(t, "netns del "+roamingNS) })
+	node.IP(t, "link add "+roamingNS+" type veth peer name eth0 netns "+roamingNS)
+	t.Cleanup(func() { node.IP(t, "link del "+roamingNS) })
+	// Browsers would treat automatically generated addresses as another network change.
+	node.IP(t, "link set "+roamingNS+" addrgenmode none")
+	node.IP(t, "-n "+roamingNS+" link set eth0 addrgenmode none")
+	node.IP(t, "addr add "+subnet+"1/24 dev "+roamingNS)
+	node.IP(t, "link set "+roamingNS+" up")
+	node.IP(t, "-n "+roamingNS+" link set lo up")
+	node.IP(t, "-n "+roamingNS+" link set eth0 up")
+	node.IP(t, "-n "+roamingNS+" addr add "+subnet+"2/24 dev eth0")
 }
 
-// TestAnotherNetwork: a laptop goes from one network to another in the middle of a meeting, and
-// everybody sees and hears everybody again, whatever dialect its page speaks.
+// TestAnotherNetwork changes a browser's IP address during a meeting, and checks for each dialect that all media
+// resumes.
 func TestAnotherNetwork(t *testing.T) {
-	walk(t)
+	createRoamingNetwork(t)
 	at := subnet + "1:0"
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
 		c.Insecure, c.HTTP.Listen, c.Media.UDP, c.Media.TCP = true, at, at, at
-		c.TLS = certificate(t) // or else pages get no camera there
+		c.TLS = certificate(t) // getUserMedia needs a secure context
 	}})
 	laptop := shared{start: func(ctx context.Context) (*Browser, error) {
 		return startChromium(ctx, chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
-			cmd.Args = slices.Concat([]string{"ip", "netns", "exec", walkers, cmd.Path}, cmd.Args[1:])
+			cmd.Args = slices.Concat([]string{"ip", "netns", "exec", roamingNS, cmd.Path}, cmd.Args[1:])
 			cmd.Path, cmd.Err = exec.LookPath("ip")
 		}))
 	}}
@@ -64,21 +64,21 @@ func TestAnotherNetwork(t *testing.T) {
 	})
 	host := 2
 	outliveMove := func(t *testing.T, all []*guest) {
-		more := func(g *guest) func(s stats) error { return goOn(g, all) }
+		more := func(g *guest) func(s stats) error { return allMediaFlows(g, all) }
 		together(all, "sees and hears the others", more)
-		node.IP(t, fmt.Sprintf("-n %s addr del %s%d/24 dev eth0", walkers, subnet, host))
+		node.IP(t, fmt.Sprintf("-n %s addr del %s%d/24 dev eth0", roamingNS, subnet, host))
 		host++
-		node.IP(t, fmt.Sprintf("-n %s addr add %s%d/24 dev eth0", walkers, subnet, host))
+		node.IP(t, fmt.Sprintf("-n %s addr add %s%d/24 dev eth0", roamingNS, subnet, host))
 		together(all, "sees and hears the others again", more)
 	}
 	legacy := slices.Sorted(maps.Keys(dialects))
-	// With a meeting of two the machine has time to spare: the log tells what a person would wait.
+	// A meeting of two does not saturate the host, so the logged times are those a user would see.
 	for _, dialect := range append(legacy, "livekit") {
 		t.Run(dialect, func(t *testing.T) {
 			q := url.Values{"room": {dialect}, "height": {small}}
 			both := []*guest{openIn(t, &laptop, n, "Anna", dialect, q), openIn(t, &chromium, n, "Ben", dialect, q)}
 			for _, g := range both {
-				g.run(humming)
+				g.run(continuousTone)
 				g.join()
 			}
 			outliveMove(t, both)
@@ -87,19 +87,19 @@ func TestAnotherNetwork(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
 		var all []*guest
 		for _, dialect := range legacy {
-			all = append(all, crowd(t, &laptop, n, dialects[dialect].name, dialect))
+			all = append(all, openForCrowd(t, &laptop, n, dialects[dialect].name, dialect))
 		}
-		all = append(all, crowd(t, &chromium, n, "Ben", "ahoy")) // stays where he is
+		all = append(all, openForCrowd(t, &chromium, n, "Ben", "ahoy")) // does not move
 		for _, g := range all {
-			g.run(frugal)
+			g.run(lowRateVideo)
 			g.join()
 		}
 		outliveMove(t, all)
 	})
 }
 
-// humming makes a page send a tone without a pause: the fake microphone beeps once a second.
-const humming = `(() => {
+// continuousTone makes a page send a continuous tone. The fake microphone only beeps once a second.
+const continuousTone = `(() => {
 	const get = navigator.mediaDevices.getUserMedia;
 	navigator.mediaDevices.getUserMedia = async ({ video }) => {
 		const sound = new AudioContext(), tone = sound.createOscillator(), out = sound.createMediaStreamDestination();

@@ -11,16 +11,16 @@ import (
 	"testing"
 )
 
-// nodeJS runs livekit/node.mjs, and evaluates expressions there as a tab does.
+// nodeJS runs livekit/node.mjs and evaluates expressions in it, like a tab.
 type nodeJS struct {
-	driver  // it has no page
+	driver  // nil: only eval is supported
 	in      *json.Encoder
 	pipe    *os.File
 	results *json.Decoder
 }
 
-// inNode starts a process that ends with the test.
-func inNode(t *testing.T, name string) foreigner {
+// inNode starts a Node process that stops when the test ends.
+func inNode(t *testing.T, name string) lkClient {
 	t.Helper()
 	r, w, err := os.Pipe()
 	check(t, err)
@@ -35,7 +35,7 @@ func inNode(t *testing.T, name string) foreigner {
 		r.Close()
 	})
 	tab := &Tab{driver: &nodeJS{in: json.NewEncoder(in), pipe: r, results: json.NewDecoder(r)}}
-	return foreigner{&guest{T: t, Tab: tab, name: name, dialect: "livekit"}}
+	return lkClient{&guest{T: t, Tab: tab, name: name, dialect: "livekit"}}
 }
 
 func (n *nodeJS) eval(ctx context.Context, expression string) ([]byte, error) {

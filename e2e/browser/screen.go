@@ -9,18 +9,18 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Screen is what a page is shown on.
+// Screen describes an emulated display.
 type Screen struct {
 	Width, Height int64
-	Phone         bool // by touch, and with the width that the page asks for
-	Dark          bool // the colours that its user likes
+	Phone         bool // emulate a mobile device, including the page's viewport width
+	Dark          bool // prefer the dark colour scheme
 }
 
-// Show shows the page of a tab of Chromium on another screen.
+// Show makes a Chromium tab emulate a screen.
 func (t *Tab) Show(ctx context.Context, s Screen) error {
 	c, ok := t.driver.(*chromiumTab)
 	if !ok {
-		return errors.New("only Chromium changes its screen")
+		return errors.New("screen emulation requires Chromium")
 	}
 	scheme := "light"
 	if s.Dark {

@@ -14,30 +14,29 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// sentLayer is what a browser sends of one layer.
+// sentLayer holds a browser's send statistics for one layer.
 type sentLayer struct {
 	RID           string
 	Width, Height int
 	Frames, Bytes int // so far
 }
 
-// watched is what a page has seen of the frames of one track, and of its own
-// clock.
+// watched holds a page's measurements of one track's frames and of its own responsiveness.
 type watched struct {
 	Width  int     // of the last frame
-	Frames int     // since the page was told to begin
-	Same   int     // of the width that the last one has
+	Frames int     // since begin was called
+	Same   int     // consecutive frames with the current width
 	Gap    float64 // the longest time without a frame since then, in ms
 	Idle   float64 // since the last frame, in ms
 	Stall  float64 // the longest time in which the page did not run, in ms
-	SSRCs  []int   // of all streams that there ever were
+	SSRCs  []int   // of all streams so far
 	Lost   int     // packets, by their sequence numbers
 	Keys   int     // key frames
 	NACKs  int
 }
 
-// watching counts frames as they leave the decoder, whether or not they are
-// drawn. A page that does not run sees no frames, so it watches itself, too.
+// watching is a script that counts frames as they leave the decoder, whether or not they are drawn. A stalled page
+// sees no frames, so the script also measures its own stalls.
 const watching = `window.watching = (track, receiver) => {
 	const w = window.watched = { width: 0, ssrcs: new Set() };
 	const now = () => performance.now();
@@ -68,10 +67,10 @@ const watching = `window.watching = (track, receiver) => {
 	};
 }`
 
-// camera is the sender of the camera, in the page of who is watched.
+// camera is the expression for the camera's RTCRtpSender in the publisher's page.
 const camera = `window.lobby.connections().flatMap((c) => c.pc.getSenders()).find((s) => s.track?.kind === "video")`
 
-// layers returns what a browser sends of each layer of its camera, by rid.
+// layers returns a browser's send statistics for each layer of its camera, by RID.
 func (g *guest) layers() map[string]sentLayer {
 	g.Helper()
 	all := map[string]sentLayer{}
@@ -82,11 +81,10 @@ func (g *guest) layers() map[string]sentLayer {
 	return all
 }
 
-// simulcasts waits until a browser sends three layers, all of which go on.
-func (g *guest) simulcasts() {
+// waitForThreeLayers waits until a browser is sending frames on all three layers.
+func (g *guest) waitForThreeLayers() {
 	g.Helper()
-	// A browser on a machine that is busy would rather send smaller pictures, and
-	// fewer layers.
+	// On a busy host the browser would otherwise lower the resolution and drop layers.
 	steadfast := `(async () => {
 		const s = ` + camera + `;
 		await s?.setParameters({ ...s.getParameters(), degradationPreference: "maintain-resolution" });
@@ -102,7 +100,7 @@ func (g *guest) simulcasts() {
 			before = now
 		}
 		for rid, width := range map[string]int{"high": 1280, "medium": 640, "low": 320} {
-			if l := now[rid]; l.Width != width || l.Frames < before[rid].Frames+enough {
+			if l := now[rid]; l.Width != width || l.Frames < before[rid].Frames+minFrames {
 				return fmt.Errorf("it sends %+v", now)
 			}
 		}
@@ -111,7 +109,7 @@ func (g *guest) simulcasts() {
 	g.Logf("%s sends %+v", g.name, g.layers())
 }
 
-// watch begins to count the frames that come of somebody.
+// watch starts counting the frames received from a participant.
 func (g *guest) watch(other string) {
 	g.Helper()
 	g.run(watching)
@@ -124,13 +122,13 @@ func (g *guest) watch(other string) {
 			if (receiver) window.watching(receiver.track, receiver);
 			return !!receiver;
 		})()`, p.ID)) {
-			return errors.New("there is no connection with a picture yet")
+			return errors.New("no peer connection has video yet")
 		}
 		return err
 	})
 }
 
-// sees waits until what comes is as it should be.
+// sees waits until the frame measurements satisfy met.
 func (g *guest) sees(what string, met func(w watched) error) (w watched) {
 	g.Helper()
 	g.until("sees "+what, func(stats) error {
@@ -140,27 +138,26 @@ func (g *guest) sees(what string, met func(w watched) error) (w watched) {
 	return w
 }
 
-// wide is met by frames of a width that go on.
-func wide(width int) func(watched) error {
+// hasWidth returns a condition that holds after enough consecutive frames of a width.
+func hasWidth(width int) func(watched) error {
 	return func(w watched) error {
-		if w.Width != width || w.Same < enough {
+		if w.Width != width || w.Same < minFrames {
 			return fmt.Errorf("%d frames, the last %d of them %d wide", w.Frames, w.Same, w.Width)
 		}
 		return nil
 	}
 }
 
-func dark(w watched) error {
+func isVideoOff(w watched) error {
 	if w.Idle < 1500 {
 		return fmt.Errorf("a frame came %.0f ms ago", w.Idle)
 	}
 	return nil
 }
 
-// best is met by frames of the best layer that a browser sends: one on a machine
-// that does not keep up leaves layers out, and those who receive get what there is
-// below.
-func best(from *guest) func(watched) error {
+// isBestLayer returns a condition that holds for frames of the highest layer that a browser is sending. An
+// overloaded browser drops layers, and receivers then get the next lower one.
+func isBestLayer(from *guest) func(watched) error {
 	before, at := from.layers(), time.Now()
 	living := before
 	return func(w watched) error {
@@ -177,24 +174,23 @@ func best(from *guest) func(watched) error {
 		for _, l := range living {
 			width = max(width, l.Width)
 		}
-		if err := wide(width)(w); err != nil {
+		if err := hasWidth(width)(w); err != nil {
 			return fmt.Errorf("%w; sent are %v", err, living)
 		}
 		return nil
 	}
 }
 
-// TestSimulcast: a browser sends three layers, another one chooses among them and
-// has no picture that stands still for longer than a second, in one stream without
-// a gap in its numbers.
+// TestSimulcast checks that a viewer can switch between a browser's three layers with no freeze longer than a
+// second, in one RTP stream without sequence number gaps.
 func TestSimulcast(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	from := open(t, n, "Paula", "k3k", url.Values{"room": {"layers"}, "autojoin": {"1"}})
-	from.entered()
-	from.simulcasts()
-	to := look(t, n, "layers", "Kim", "k3k")
+	from.waitJoined()
+	from.waitForThreeLayers()
+	to := enterAsViewer(t, n, "layers", "Kim", "k3k")
 	to.watch("Paula")
-	to.sees("the best layer", wide(1280))
+	to.sees("the best layer", hasWidth(1280))
 	from.run(watching)
 	from.run("window.watching(" + camera + ".track)")
 	for _, step := range []struct {
@@ -202,11 +198,11 @@ func TestSimulcast(t *testing.T) {
 		met        func(watched) error
 		off        bool
 	}{
-		{"the best layer", "{ substream: 2 }", best(from), false},
-		{"the lowest layer", "{ substream: 0 }", wide(320), false},
-		{"no picture", "{ video: false }", dark, true},
-		{"the best layer again", "{ video: true, substream: 2 }", best(from), false},
-		{"the middle layer", "{ substream: 1 }", wide(640), false},
+		{"the best layer", "{ substream: 2 }", isBestLayer(from), false},
+		{"the lowest layer", "{ substream: 0 }", hasWidth(320), false},
+		{"no video", "{ video: false }", isVideoOff, true},
+		{"the best layer again", "{ video: true, substream: 2 }", isBestLayer(from), false},
+		{"the middle layer", "{ substream: 1 }", hasWidth(640), false},
 	} {
 		from.run("window.watched.begin()")
 		to.run("(window.watched.begin(), window.lobby.configure(window.watchedID, " + step.wish + "))")
@@ -214,15 +210,15 @@ func TestSimulcast(t *testing.T) {
 		f := eval[watched](from, "window.watched.read()")
 		t.Logf("%s: %d frames, longest gap %.0f ms (its page stood still for %.0f ms; the camera's longest gap %.0f ms, its page %.0f ms); SSRCs %v, %d packets lost, %d key frames, %d NACKs",
 			step.name, w.Frames, w.Gap, w.Stall, f.Gap, f.Stall, w.SSRCs, w.Lost, w.Keys, w.NACKs)
-		// Nothing is to be seen of a camera that stands still, nor in a page that does.
+		// Allow for stalls of the camera and of the pages.
 		if most := time.Second + ms(w.Stall) + ms(max(f.Gap, f.Stall)); !step.off && ms(w.Gap) > most {
-			t.Errorf("%s: the picture stood still for %s, and may for %s", step.name, ms(w.Gap), most)
+			t.Errorf("%s: the video froze for %s, want at most %s", step.name, ms(w.Gap), most)
 		}
 		if len(w.SSRCs) != 1 {
 			t.Errorf("%s: %d streams: %v", step.name, len(w.SSRCs), w.SSRCs)
 		}
 	}
-	to.sees("no gap in the numbers", func(w watched) error {
+	to.sees("no sequence number gap", func(w watched) error {
 		if w.Lost != 0 {
 			return fmt.Errorf("%d packets are lost", w.Lost)
 		}
@@ -232,8 +228,7 @@ func TestSimulcast(t *testing.T) {
 
 func ms(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
 
-// TestResubscribe: a subscription that begins anew goes on, in the connection that
-// the browser has.
+// TestResubscribe checks that a restarted subscription continues on the browser's existing peer connection.
 func TestResubscribe(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
@@ -250,38 +245,38 @@ func TestResubscribe(t *testing.T) {
 	})
 	to.meets(from)
 	if !eval[bool](to, "window.was === window.lobby.connections().find((c) => c.id === window.watchedID).pc") {
-		t.Error("it has made another connection")
+		t.Error("the browser created a new peer connection")
 	}
 }
 
-// rates measures what a browser sends of each layer, in bit/s.
+// rates measures a browser's send rate for each layer, in bit/s.
 func (g *guest) rates() map[string]int {
 	g.Helper()
 	var before map[string]sentLayer
 	var at time.Time
 	rates := map[string]int{}
-	g.until("tells what it sends", func(stats) error {
+	g.until("reports its send rates", func(stats) error {
 		now := g.layers()
 		if before == nil {
 			before, at = now, time.Now()
 		}
 		for rid, l := range now {
-			if l.Frames < before[rid].Frames+3*enough {
+			if l.Frames < before[rid].Frames+3*minFrames {
 				return fmt.Errorf("%d frames of %s", l.Frames-before[rid].Frames, rid)
 			}
 			rates[rid] = int(float64(l.Bytes-before[rid].Bytes) * 8 / time.Since(at).Seconds())
 		}
 		if before, at = now, time.Now(); rates["high"] < rates["medium"]*3/2 {
-			return fmt.Errorf("the layers are too much alike: %v", rates)
+			return fmt.Errorf("the layers' bitrates are too similar: %v", rates)
 		}
 		return nil
 	})
 	return rates
 }
 
-// TestCap: a viewer of a protocol that has no word for layers gets the best one
-// that its network takes.
-func TestCap(t *testing.T) {
+// TestAutomaticLayerSelection checks that a viewer whose dialect cannot select layers gets the highest layer that
+// fits its network.
+func TestAutomaticLayerSelection(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	proxy, err := mediatest.NewProxy()
 	if err != nil {
@@ -299,10 +294,10 @@ func TestCap(t *testing.T) {
 	proxy.Start(engine)
 	from := open(t, n, "Paula", "k3k", url.Values{"room": {"cap"}, "audio": {"0"}})
 	from.run("window.lobby.join()")
-	from.entered()
-	from.simulcasts()
+	from.waitJoined()
+	from.waitForThreeLayers()
 	to := open(t, n, "Anna", "ahoy", url.Values{"room": {"cap"}, "audio": {"0"}, "video": {"0"}})
-	// The page is told the way through the proxy, and no other.
+	// Rewrite the ICE candidates so that the page can connect only through the proxy.
 	to.run(fmt.Sprintf(`(() => {
 		const set = RTCPeerConnection.prototype.setRemoteDescription;
 		RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
@@ -311,9 +306,9 @@ func TestCap(t *testing.T) {
 		};
 	})()`, engine.Port, proxy.Addr().Port()))
 	to.run("window.lobby.join()")
-	to.entered()
+	to.waitJoined()
 	to.watch("Paula")
-	to.sees("the best layer", wide(1280))
+	to.sees("the best layer", hasWidth(1280))
 	rates := from.rates()
 	limit := rates["medium"] + (rates["high"]-rates["medium"])*3/4
 	t.Logf("the layers have %v bit/s; the network of the viewer is limited to %d", rates, limit)
@@ -324,10 +319,10 @@ func TestCap(t *testing.T) {
 			width = w.Width
 			t.Logf("%d wide after %s", width, time.Since(begin).Round(time.Millisecond))
 		}
-		if w.Width != 640 || w.Same < 2*enough {
+		if w.Width != 640 || w.Same < 2*minFrames {
 			return fmt.Errorf("%d frames, the last %d of them %d wide", w.Frames, w.Same, w.Width)
 		}
 		return nil
 	})
-	t.Logf("%d packets did not pass until then", proxy.Drops())
+	t.Logf("the proxy dropped %d packets", proxy.Drops())
 }

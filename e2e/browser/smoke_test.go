@@ -16,15 +16,15 @@ func TestAllDialectsMeet(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	var all []*guest
 	for _, dialect := range append(slices.Sorted(maps.Keys(dialects)), "livekit") {
-		g := crowd(t, &chromium, n, dialect, dialect)
-		g.run(frugal)
+		g := openForCrowd(t, &chromium, n, dialect, dialect)
+		g.run(lowRateVideo)
 		all = append(all, g.join())
 	}
 	if offered := eval[int](all[0], `document.querySelectorAll("[name=dialect]").length`); offered != len(all) {
 		t.Fatalf("the lobby offers %d dialects, and the meeting has %d", offered, len(all))
 	}
 	for _, g := range all {
-		g.until("sees and hears all", goOn(g, all))
+		g.until("sees and hears all", allMediaFlows(g, all))
 	}
 	talk(all)
 	all[0].leaves(all[1:]...)

@@ -4,14 +4,14 @@ package browser
 
 import "slices"
 
-// cipher is a way to encrypt media.
+// cipher is an SRTP protection profile.
 type cipher struct {
-	name   string // as getStats has it
+	name   string // as reported by getStats
 	script string // makes a page use it
 }
 
-// ciphers are of both families. The DTLS server chooses (RFC 5764, 4.1.2): that is the
-// engine, unless the browser insists on being it, and browsers prefer the other one.
+// ciphers has one cipher of each family. The DTLS server chooses the cipher (RFC 5764, 4.1.2). That is normally
+// the engine, which prefers GCM; the script makes the browser the server, which prefers the other.
 var ciphers = []cipher{
 	{"SRTP_AEAD_AES_128_GCM", "null"},
 	{"SRTP_AES128_CM_HMAC_SHA1_80", `(() => {
@@ -24,8 +24,8 @@ var ciphers = []cipher{
 	})()`},
 }
 
-// encrypted checks that all connections of a guest use its cipher.
-func (g *guest) encrypted() {
+// checkCipher checks that all peer connections of a guest use its cipher.
+func (g *guest) checkCipher() {
 	g.Helper()
 	used := eval[[]string](g, `(async () => {
 		const used = new Set();

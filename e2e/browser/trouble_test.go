@@ -15,8 +15,8 @@ import (
 	"dragoman/e2e/node"
 )
 
-// everybody lets one person of each dialect open the lobby and join a room.
-func everybody(t *testing.T, n *node.Node, room string, q url.Values) (all []*guest) {
+// joinAllDialects joins one lobby guest of each dialect to a room.
+func joinAllDialects(t *testing.T, n *node.Node, room string, q url.Values) (all []*guest) {
 	t.Helper()
 	for _, dialect := range slices.Sorted(maps.Keys(dialects)) {
 		q := maps.Clone(q)
@@ -28,25 +28,25 @@ func everybody(t *testing.T, n *node.Node, room string, q url.Values) (all []*gu
 	return all
 }
 
-// walled is a page behind a firewall that lets nothing through but a relay.
-const walled = `window.RTCPeerConnection = class extends RTCPeerConnection {
+// relayOnly is a script that simulates a firewall which allows only TURN.
+const relayOnly = `window.RTCPeerConnection = class extends RTCPeerConnection {
 	constructor(c) { super({ ...c, iceTransportPolicy: "relay" }); }
 }`
 
-// TestNoMedia: whom no media reaches reads on the tiles what is wrong, and the operator sees
-// who that is.
+// TestNoMedia checks that the tiles explain the problem to a participant whose media cannot connect, and that the
+// dashboard marks that participant.
 func TestNoMedia(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	var all []*guest
 	for _, dialect := range slices.Sorted(maps.Keys(dialects)) {
 		g := open(t, n, dialects[dialect].name, dialect, url.Values{"room": {"silence"}, "video": {"0"}})
-		g.run("void (" + walled + ")")
+		g.run("void (" + relayOnly + ")")
 		g.run("void window.lobby.join()")
 		all = append(all, g)
 	}
-	// What is tried again may be gone for a moment.
-	together(all, "reads what is wrong", func(g *guest) func(s stats) error {
-		own, others := false, g.dialect == "nkmedia" // which has no connection for those of whom nothing comes
+	// A message may disappear briefly during a retry.
+	together(all, "shows the media problem", func(g *guest) func(s stats) error {
+		own, others := false, g.dialect == "nkmedia" // NkMEDIA has no peer connection for participants who send no media
 		return func(s stats) error {
 			explains := func(text, what string) bool {
 				return strings.Contains(text, what) && strings.Contains(text, n.Ports().UDP) && strings.Contains(text, "media.advertise")
@@ -74,10 +74,10 @@ func TestNoMedia(t *testing.T) {
 	}
 }
 
-// TestRestart: who has the camera off is heard by those of all dialects who join later; and
-// when the server was restarted, everybody comes back by themselves, and hears her again.
+// TestRestart checks that late joiners of all dialects hear a participant whose camera is off, and that after a
+// server restart all reconnect automatically and hear her again.
 func TestRestart(t *testing.T) {
-	at := "127.0.0.7:0" // an address of which nobody else takes the port meanwhile
+	at := "127.0.0.7:0" // no other test uses this address, so the port stays free during the restart
 	start := func() *node.Node {
 		return node.Start(t, node.Options{Config: func(c *config.Config) { c.HTTP.Listen = at }})
 	}
@@ -85,12 +85,12 @@ func TestRestart(t *testing.T) {
 	at = n.Ports().HTTP
 	dark := enter(t, n, "radio", "Paula", "k3k")
 	dark.run(`window.lobby.mute("video", true)`)
-	all := everybody(t, n, "radio", url.Values{"audio": {"0"}, "video": {"0"}})
-	hear(all, dark)
+	all := joinAllDialects(t, n, "radio", url.Values{"audio": {"0"}, "video": {"0"}})
+	waitForAudio(all, dark)
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	together(append(all, dark), "is told what is waited for", func(*guest) func(s stats) error {
+	together(append(all, dark), "shows that it is waiting to reconnect", func(*guest) func(s stats) error {
 		return func(s stats) error {
 			if text := s.Status + s.Waiting; !strings.Contains(text, "come back by yourself") {
 				return fmt.Errorf("state %q: %q, problem %q", s.State, text, s.Problem)
@@ -102,11 +102,11 @@ func TestRestart(t *testing.T) {
 		all[0].save("waiting")
 	}
 	start()
-	hear(all, dark)
+	waitForAudio(all, dark)
 }
 
-// hear waits until all play the sound of somebody.
-func hear(all []*guest, whom *guest) {
+// waitForAudio waits until all guests play a participant's audio.
+func waitForAudio(all []*guest, whom *guest) {
 	all[0].Helper()
 	together(all, "hears "+whom.name, func(g *guest) func(s stats) error {
 		return func(s stats) error {
@@ -122,7 +122,7 @@ func hear(all []*guest, whom *guest) {
 			}
 			played, err := Eval[float64](g.Context(), g.Tab, fmt.Sprintf(`[...document.querySelectorAll(".tile")].find((t) => t.querySelector(".name").textContent === %q).querySelector("audio").currentTime`, whom.name))
 			if err == nil && played == 0 {
-				err = errors.New("its sound is there and is not played")
+				err = errors.New("the audio arrives but is not played")
 			}
 			return err
 		}

@@ -15,8 +15,8 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestDashboardShowsTheWire: an operator records a room, sees who was refused, and reads what
-// one client says, without its password.
+// TestDashboardShowsTheWire records a room from the dashboard, finds a refused client in the list of failures, and
+// watches one client's signalling with its password redacted.
 func TestDashboardShowsTheWire(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -57,7 +57,7 @@ func TestDashboardShowsTheWire(t *testing.T) {
 
 	ahoy := client.Config{URL: "ws://" + n.Ports().HTTP + "/ahoy/"}
 	if _, err := client.Join(ctx, ahoy, client.Ticket{Room: "board", Name: "Eve", Password: "guess"}); err == nil {
-		t.Fatal("a wrong password was taken")
+		t.Fatal("a wrong password was accepted")
 	}
 	ann, err := client.Join(ctx, ahoy, client.Ticket{Room: "board", Name: "Ann", Password: "s3same"})
 	must(err)

@@ -11,7 +11,7 @@ import (
 	"dragoman/e2e/node"
 )
 
-// screens are those on which pages have to look well.
+// screens lists the displays on which the pages must be usable.
 var screens = map[string]Screen{
 	"wide":       {Width: 1280, Height: 800},
 	"wide-dark":  {Width: 1280, Height: 800, Dark: true},
@@ -20,9 +20,9 @@ var screens = map[string]Screen{
 	"lying":      {Width: 844, Height: 390, Phone: true},
 }
 
-// outside lists what cannot be seen or reached, of all that should be: what is too small, or
-// reaches beyond the screen or its tile, or lies below something else at its middle.
-const outside = `(() => {
+// layoutProblems is a script that lists the elements which are too small, extend beyond the screen or their tile,
+// or are covered at their centre.
+const layoutProblems = `(() => {
 	const wrong = [];
 	const name = (e) => e.tagName + (e.id ? "#" + e.id : "." + e.className) + " " + e.textContent.slice(0, 20);
 	for (const e of document.querySelectorAll(%q)) {
@@ -39,9 +39,9 @@ const outside = `(() => {
 	return wrong;
 })()`
 
-// TestLooks: everything in the lobby can be seen and reached, wide and on a phone, also with
-// many people who have long names.
-func TestLooks(t *testing.T) {
+// TestLayout checks that every element of the lobby is visible and reachable on wide screens and phones, even with
+// many participants with long names.
+func TestLayout(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
 	const room = "the weekly meeting of everybody who has something to say about the new building"
@@ -69,14 +69,14 @@ func TestLooks(t *testing.T) {
 			if pictures() {
 				g.save(what + "-" + name)
 			}
-			if wrong := eval[[]string](g, fmt.Sprintf(outside, parts)); len(wrong) > 0 {
+			if wrong := eval[[]string](g, fmt.Sprintf(layoutProblems, parts)); len(wrong) > 0 {
 				t.Errorf("%s, %s: %q", what, name, wrong)
 			}
 		}
 	}
 	looks("entrance", "h1, #headline, #what, #join input, #join button")
 	g.run("void window.lobby.join()")
-	g.entered()
+	g.waitJoined()
 	g.until("sees all", func(s stats) error {
 		if len(s.Participants) != 24 {
 			return fmt.Errorf("%d participants", len(s.Participants))
