@@ -243,14 +243,14 @@ func TestRestartKeepsRoomsClosed(t *testing.T) {
 	p.admits("ahoy", "Eve", "hall", "")
 }
 
-// TestSubscriptionPermissionsBindAllDialects sends real media. Lena first allows nobody, then everybody.
+// TestSubscriptionPermissionsBindAllDialects sends real media. Lena first allows no subscribers, then all.
 func TestSubscriptionPermissionsBindAllDialects(t *testing.T) {
 	t.Parallel()
 	nodes := node.Cluster(t, 2)
 	m := newMeeting(t, nodes[0], driver.Dialect{}, driver.Dialect{})
 	m.more = nodes
 	d, _ := driver.Lookup("livekit")
-	lena := m.person(d, "Lena")
+	lena := m.newMember(d, "Lena")
 	m.do("Lena joins", func(ctx context.Context) error { return lena.Join(ctx, m.room, bridge.NoRole) })
 	self := lena.Driver.(*driver.Guest).Client().Room.LocalParticipant
 	self.SetSubscriptionPermission(&livekit.SubscriptionPermission{})

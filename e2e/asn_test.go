@@ -33,8 +33,8 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestModeratorOfASN: an asn client that moderates mutes and removes somebody of
-// another dialect. Nothing is relayed any more, and all dialects show it.
+// TestModeratorOfASN checks that an asn moderator can mute and kick a participant of another dialect. The server
+// stops forwarding the media, and all dialects report the change.
 func TestModeratorOfASN(t *testing.T) {
 	ctx := t.Context()
 	m := &meeting{T: t, home: t, ctx: ctx, node: node.Start(t, node.Options{}), room: "moderated"}
@@ -46,7 +46,7 @@ func TestModeratorOfASN(t *testing.T) {
 	for _, d := range driver.Dialects() {
 		people = append(people, m.enter(d, "Witness "+d.Name))
 	}
-	m.look(people, people)
+	m.waitForMedia(people, people)
 	others := append([]driver.Member{anna}, people[2:]...)
 	m.do("mute", func(ctx context.Context) error { return anna.Driver.(driver.Muter).MuteOther(ctx, "Ben", true) })
 	for _, p := range people {
@@ -54,7 +54,7 @@ func TestModeratorOfASN(t *testing.T) {
 			m.saw(p, driver.Sight{What: driver.Muted, Who: "Ben"})
 		}
 	}
-	m.each(others, "pictures go on without sound", func(ctx context.Context, p driver.Member) error {
+	m.each(others, "video continues without audio", func(ctx context.Context, p driver.Member) error {
 		if err := p.Deaf(ctx, "Ben"); err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func TestModeratorOfASN(t *testing.T) {
 		_, unseen := p.Sees(ctx, "Ben", bridge.Camera)
 		after, _, uncounted := p.Received(ctx, "Ben")
 		if err = errors.Join(err, unseen, uncounted); err == nil && (before.Packets == 0 || after.Packets != before.Packets) {
-			err = fmt.Errorf("%d packets of sound, and then %d", before.Packets, after.Packets)
+			err = fmt.Errorf("audio packet count went from %d to %d, want it unchanged and above 0", before.Packets, after.Packets)
 		}
 		return err
 	})
@@ -71,27 +71,27 @@ func TestModeratorOfASN(t *testing.T) {
 	for _, p := range others {
 		m.saw(p, driver.Sight{What: driver.Left, Who: "Ben"})
 	}
-	m.look(others, others)
+	m.waitForMedia(others, others)
 	for _, p := range others {
-		m.times(p, driver.Sight{What: driver.Left, Who: "Ben"}, 1)
+		m.expectCount(p, driver.Sight{What: driver.Left, Who: "Ben"}, 1)
 	}
-	// Who came by an asn client without a token moderates nothing.
+	// An asn client that joined without a token is not a moderator.
 	refused, ok := errors.AsType[*driver.Refused](people[3].Kick(ctx, "Anna"))
 	if people[3].Dialect != "asn" || !ok || refused.Code != "403" {
-		t.Errorf("%s removes the moderator: %v", people[3].Name, refused)
+		t.Errorf("%s kicks the moderator: got %v, want a 403 refusal", people[3].Name, refused)
 	}
 }
 
-// serverEnv makes this test binary a node: what a test kills.
+// serverEnv makes this test binary run as a node, so that a test can kill it.
 const serverEnv = "DRAGOMAN_E2E_SERVER"
 
-// hosted is what such a node is made of.
-type hosted struct{ Dir, Mail string }
+// childNodeConfig configures a node in a child process.
+type childNodeConfig struct{ Dir, Mail string }
 
-// beServer serves, says on which ports, and stays until it is killed.
-func beServer(text string) int {
+// runChildNode starts a node, prints its ports and runs until it is killed.
+func runChildNode(text string) int {
 	err := func() error {
-		var h hosted
+		var h childNodeConfig
 		if err := json.Unmarshal([]byte(text), &h); err != nil {
 			return err
 		}
@@ -116,8 +116,8 @@ func beServer(text string) int {
 	return 1
 }
 
-// host starts a node as a process of its own. kill kills it.
-func host(t *testing.T, h hosted) (p serve.Ports, kill func()) {
+// startChildNode starts a node in a child process and returns a function that kills it.
+func startChildNode(t *testing.T, h childNodeConfig) (p serve.Ports, kill func()) {
 	t.Helper()
 	text, err := json.Marshal(h)
 	if err != nil {
@@ -156,20 +156,20 @@ func host(t *testing.T, h hosted) (p serve.Ports, kill func()) {
 		err = json.Unmarshal(line, &p)
 	}
 	if err != nil {
-		t.Fatalf("the node says %q: %v", line, err)
+		t.Fatalf("cannot read the node's ports from %q: %v", line, err)
 	}
 	return p, kill
 }
 
-// expect waits for as many mails as are wanted, by address: the method of the calendar
-// object, its sequence, its id and its summary.
-func expect(t *testing.T, got <-chan smtptest.Mail, want map[string]string) {
+// expectMails waits for one mail per address in want. Each value is the calendar object's method, sequence, UID
+// and summary.
+func expectMails(t *testing.T, got <-chan smtptest.Mail, want map[string]string) {
 	t.Helper()
 	for range len(want) {
 		select {
 		case p := <-got:
-			if told := read(t, p); told != want[p.To] {
-				t.Errorf("%s is told %q, want %q", p.To, told, want[p.To])
+			if text := readCalendar(t, p); text != want[p.To] {
+				t.Errorf("the mail to %s contains %q, want %q", p.To, text, want[p.To])
 			}
 			delete(want, p.To)
 		case <-time.After(bridgetest.Timeout):
@@ -178,7 +178,7 @@ func expect(t *testing.T, got <-chan smtptest.Mail, want map[string]string) {
 	}
 }
 
-func read(t *testing.T, p smtptest.Mail) string {
+func readCalendar(t *testing.T, p smtptest.Mail) string {
 	t.Helper()
 	msg, err := mail.ReadMessage(strings.NewReader(p.Data))
 	if err != nil {
@@ -213,16 +213,15 @@ func read(t *testing.T, p smtptest.Mail) string {
 	}
 }
 
-// TestScheduledMeeting: a meeting that asn schedules is mailed about, outlives the
-// process that was killed, is joined from other dialects by its id, is changed, and
-// taken back.
+// TestScheduledMeeting checks that a meeting scheduled through asn sends invitations, survives a killed process,
+// can be joined by ID from other dialects, and can be updated and cancelled.
 func TestScheduledMeeting(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	address, got := smtptest.Start(t)
-	h := hosted{t.TempDir(), address}
-	ports, kill := host(t, h)
+	h := childNodeConfig{t.TempDir(), address}
+	ports, kill := startChildNode(t, h)
 	plain := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	const alice = "alice@example.org"
 	call := func(operation string, argument, result rose.Value) {
@@ -241,22 +240,22 @@ func TestScheduledMeeting(t *testing.T) {
 		Attendees: []rose.MeetingAttendee{attendee("Tom", "tom@example.org"), attendee("Mia", "mia@example.org")},
 	}, &made)
 	id := made.Meeting.ConferenceID
-	told := func(what, subject string) map[string]string {
+	mails := func(what, subject string) map[string]string {
 		text := what + " " + id + "@dragoman.invalid " + subject
 		return map[string]string{"tom@example.org": text, "mia@example.org": text}
 	}
-	expect(t, got, told("REQUEST 0", "Plans"))
+	expectMails(t, got, mails("REQUEST 0", "Plans"))
 	kill()
 
-	ports, _ = host(t, h)
+	ports, _ = startChildNode(t, h)
 	var list rose.ListScheduledMeetingsResult
 	call("asnListScheduledMeetings", new(rose.ListScheduledMeetingsArgument), &list)
 	if len(list.Meetings) != 1 || list.Meetings[0].ConferenceID != id || !list.Meetings[0].Start.Equal(start) {
-		t.Fatalf("after a restart there is %+v", list)
+		t.Fatalf("meetings after the restart: %+v", list)
 	}
 	m := &meeting{T: t, home: t, ctx: ctx, room: id}
 	var people []driver.Member
-	for _, name := range []string{"spreed", "k3k", "asn"} { // the first one makes the room
+	for _, name := range []string{"spreed", "k3k", "asn"} { // the first one creates the room
 		d, _ := driver.Lookup(name)
 		p := driver.Member{Name: "Guest of " + name, Dialect: name}
 		p.Driver = d.New(driver.Options{Addr: ports.HTTP, Path: "/" + name, Name: p.Name})
@@ -265,7 +264,7 @@ func TestScheduledMeeting(t *testing.T) {
 		m.do(name+" publishes", func(ctx context.Context) error { return p.Publish(ctx, bridge.Camera) })
 		people = append(people, p)
 	}
-	m.look(people, people)
+	m.waitForMedia(people, people)
 	list = rose.ListScheduledMeetingsResult{}
 	call("asnListScheduledMeetings", new(rose.ListScheduledMeetingsArgument), &list)
 	if n := list.Meetings[0].PartyCount; n != int64(len(people)) {
@@ -278,15 +277,15 @@ func TestScheduledMeeting(t *testing.T) {
 	room, err := io.ReadAll(resp.Body)
 	resp.Body.Close()
 	if err != nil || !strings.Contains(string(room), `"Plans"`) {
-		t.Errorf("the room is not made of what is stored: %s, %v", room, err)
+		t.Errorf("the room was not created from the stored meeting: %s, %v", room, err)
 	}
 	call("asnUpdateMeeting", &rose.UpdateMeetingArgument{ConferenceID: id, Notify: true, Subject: new("Better plans")}, new(rose.UpdateMeetingResult))
-	expect(t, got, told("REQUEST 1", "Better plans"))
+	expectMails(t, got, mails("REQUEST 1", "Better plans"))
 	call("asnCancelMeeting", &rose.CancelMeetingArgument{ConferenceID: id, Notify: true}, new(rose.CancelMeetingResult))
-	expect(t, got, told("CANCEL 2", "Better plans"))
+	expectMails(t, got, mails("CANCEL 2", "Better plans"))
 	m.saw(people[2], driver.Sight{What: driver.ThrownOut})
 	_, err = client.Join(ctx, client.Config{URL: "ws://" + ports.HTTP + "/asn/ws"}, client.Ticket{Conference: id, Name: "Late"})
 	if r, ok := errors.AsType[*client.Refusal](err); !ok || r.Number != int64(rose.ConferenceEnded) {
-		t.Errorf("a meeting that was cancelled is joined: %v", err)
+		t.Errorf("joining a cancelled meeting: got %v, want ConferenceEnded", err)
 	}
 }

@@ -8,36 +8,35 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// TestImports holds the dependency rule. Tests may import more than the package
-// they test.
+// TestImports enforces the import rules of this folder. Test files may import more than their package.
 func TestImports(t *testing.T) {
 	packages := bridgetest.Imports(t, "e2e")
 	for pkg, rule := range map[string]struct {
-		may []string // ours, and of others
+		may []string // allowed imports, from this module and others
 		why string
 	}{
 		"transcript": {
 			[]string{"dragoman/bridge", "dragoman/dialects", "dragoman/cluster", "dragoman/e2e/transcript/habits", "github.com/gorilla/websocket"},
-			"transcripts know the wire only, so that they can be played against any server",
+			"transcripts depend only on the wire format, so that they can be played against any server",
 		},
 		"transcript/tap": {
 			[]string{
 				"dragoman/bridge", "dragoman/dialects", "dragoman/dialects/admin", "dragoman/e2e/transcript", "dragoman/e2e/transcript/ber",
 				"dragoman/e2e/transcript/lkproto", "github.com/gorilla/websocket",
 			},
-			"taps see connections and their encodings, and nothing else of a node",
+			"taps depend only on connections and their encodings",
 		},
-		"transcript/habits":         {nil, "what is known of a protocol is known of any server that speaks it"},
-		"transcript/report":         {[]string{"dragoman/e2e/transcript"}, "it tells what was found, and finds nothing itself"},
+		"transcript/habits":         {nil, "protocol descriptions must apply to any server"},
+		"transcript/report":         {[]string{"dragoman/e2e/transcript"}, "it only formats results"},
 		"transcript/ber":            {[]string{"dragoman/dialects/asn/rose"}, "it is an encoding"},
 		"transcript/lkproto":        {[]string{"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/*"}, "it is an encoding"},
-		"transcript/transcripttest": {[]string{"dragoman/bridge/bridgetest", "dragoman/e2e/transcript"}, "it only hands transcripts to the testing package"},
+		"transcript/transcripttest": {[]string{"dragoman/bridge/bridgetest", "dragoman/e2e/transcript"}, "it only connects transcripts to the testing package"},
 		"dialecttest": {
 			[]string{
 				"dragoman/bridge", "dragoman/bridge/bridgetest", "dragoman/cluster/clustertest", "dragoman/dialects",
 				"dragoman/bridge/gate", "dragoman/bridge/persist", "dragoman/dialects/schematest", "dragoman/e2e/transcript", "github.com/gorilla/websocket",
 			},
-			"the tests of every dialect use it, so it knows none of them",
+			"the tests of every dialect use it, so it must not import a dialect",
 		},
 		"driver": {
 			[]string{
@@ -46,24 +45,24 @@ func TestImports(t *testing.T) {
 				"dragoman/cluster/livekit/guest", "dragoman/cluster/livekit/quiet", "github.com/livekit/protocol/auth",
 				"github.com/livekit/protocol/livekit", "github.com/livekit/server-sdk-go/v2",
 			},
-			"drivers join a dialect's client with synthetic devices, and reach the server by the network alone",
+			"drivers combine a dialect's client with synthetic devices, and reach the server only over the network",
 		},
-		"stage":   {[]string{"dragoman/e2e/transcript", "dragoman/media/mediatest"}, "the stage gives transcripts media, and nothing else"},
+		"stage":   {[]string{"dragoman/e2e/transcript", "dragoman/media/mediatest"}, "the stage only adds media to transcripts"},
 		"guards":  {nil, "guards are tests"},
-		"demo":    {[]string{"dragoman/bridge", "dragoman/e2e/driver", "dragoman/media/mediatest"}, "the demo is a script of drivers, and says what devices they have"},
-		"browser": {[]string{"github.com/chromedp/*", "github.com/gorilla/websocket"}, "the browser knows no server but by its address"},
+		"demo":    {[]string{"dragoman/bridge", "dragoman/e2e/driver", "dragoman/media/mediatest"}, "the demo only scripts drivers and configures their devices"},
+		"browser": {[]string{"github.com/chromedp/*", "github.com/gorilla/websocket"}, "the browser knows a server only by its address"},
 		"livekit": {
 			[]string{
 				"dragoman/cluster/livekit/livekittest", "dragoman/e2e/driver",
 			},
-			"the driver of LiveKit's clients knows no node",
+			"the driver of LiveKit's clients must not depend on a node",
 		},
-		"node": {[]string{"dragoman/bridge", "dragoman/cmd/ctl", "dragoman/cmd/serve", "dragoman/config", "dragoman/dialects/admin"}, "a node is what people run, with their configuration"},
+		"node": {[]string{"dragoman/bridge", "dragoman/cmd/ctl", "dragoman/cmd/serve", "dragoman/config", "dragoman/dialects/admin"}, "a test node is the real server with its real configuration"},
 		".":    {nil, "scenarios are tests"},
 	} {
 		imports, found := packages[path.Join("dragoman/e2e", pkg)]
 		if !found {
-			t.Errorf("e2e/%s is not there", pkg)
+			t.Errorf("package e2e/%s does not exist", pkg)
 		}
 		for _, path := range imports {
 			foreign := strings.Contains(strings.SplitN(path, "/", 2)[0], ".") || strings.HasPrefix(path, "dragoman/")

@@ -1,4 +1,4 @@
-// Package e2e has the scenarios: what people do in a meeting, played by scripted
-// clients of pairs of dialects against a running server, over real sockets
-// and with real media. README.md says how to add one.
+// Package e2e contains the end-to-end scenarios: scripted clients of pairs of dialects hold meetings on a running
+// server, over real sockets and with real media. README.md explains how to add one. The subpackages contain
+// further end-to-end tests, test helpers and the transcript format.
 package e2e

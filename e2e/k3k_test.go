@@ -22,9 +22,9 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestK3kAllAtOnce: five clients that lose their waiters to the first message of a
-// type (dialects/k3k/PROTOCOL.md 13.1) come in at the same moment, and all get everything.
-func TestK3kAllAtOnce(t *testing.T) {
+// TestK3kConcurrentJoins joins five clients concurrently and checks that each receives all media. These clients
+// resolve all their waiters with the first message of a type (dialects/k3k/PROTOCOL.md 13.1).
+func TestK3kConcurrentJoins(t *testing.T) {
 	t.Parallel()
 	k3k, ok := driver.Lookup("k3k")
 	if !ok {
@@ -35,7 +35,7 @@ func TestK3kAllAtOnce(t *testing.T) {
 	m := &meeting{T: t, home: t, ctx: ctx, node: node.Start(t, node.Options{}), room: "all at once"}
 	var people []driver.Member
 	for i := range 5 {
-		people = append(people, m.person(k3k, fmt.Sprintf("Anna %d", i), func(o *driver.Options) { o.Habit = "mustang" }))
+		people = append(people, m.newMember(k3k, fmt.Sprintf("Anna %d", i), func(o *driver.Options) { o.Habit = "mustang" }))
 	}
 	var wg sync.WaitGroup
 	errs := make([]error, len(people))
@@ -50,23 +50,23 @@ func TestK3kAllAtOnce(t *testing.T) {
 	}
 	wg.Wait()
 	m.must(errors.Join(errs...), "join and publish")
-	m.look(people, people)
-	t.Logf("five have joined, published and got each other after %s", time.Since(begin).Round(time.Millisecond))
+	m.waitForMedia(people, people)
+	t.Logf("five clients joined, published and received each other after %s", time.Since(begin).Round(time.Millisecond))
 }
 
-// k3kRoom is a room that somebody who has logged in at a real issuer has made.
+// k3kRoom is a room created by a user who logged in at a real OIDC issuer.
 type k3kRoom struct {
 	*testing.T
 	ctx   context.Context
 	base  string
-	owner client.REST // of Ann
-	other client.REST // of Ben, who has an account, too
+	owner client.REST // Ann's client
+	other client.REST // Ben's client; he also has an account
 	guest client.REST
 	at    client.Place
 }
 
-// k3kOwned starts an issuer and a node that believes it, and lets Ann make a room.
-func k3kOwned(t *testing.T) *k3kRoom {
+// newK3kRoom starts an OIDC issuer and a node that trusts it, and creates a room as Ann.
+func newK3kRoom(t *testing.T) *k3kRoom {
 	t.Helper()
 	issuer, err := oidctest.Start()
 	if err != nil {
@@ -90,7 +90,7 @@ func k3kOwned(t *testing.T) *k3kRoom {
 	r.guest = r.rest("")
 	r.owner, r.other = r.login(issuer, "ann", "ann's word"), r.login(issuer, "ben", "ben's word")
 	r.at, err = r.owner.Meet(ctx, "a meeting", "hush")
-	r.must(err, "make a meeting")
+	r.must(err, "create a meeting")
 	return r
 }
 
@@ -101,8 +101,7 @@ func (r *k3kRoom) rest(token string) client.REST {
 	}
 }
 
-// login logs in as the Mustang client does: with a password at the issuer, and the
-// ID token that it gets.
+// login logs in like the Mustang client: with a password at the issuer, then with the resulting ID token.
 func (r *k3kRoom) login(issuer *oidctest.Issuer, name, password string) client.REST {
 	r.Helper()
 	tokens, err := issuer.Client(oidctest.Mustang).Password(r.ctx, name, password)
@@ -127,20 +126,19 @@ func (r *k3kRoom) enter(name string, p client.Pass, err error) *client.Client {
 	return c
 }
 
-// told waits until a client is told something about somebody.
-func (r *k3kRoom) told(c *client.Client, name string, about string) client.Message {
+// waitForMessage waits for a message with a name and, unless about is empty, a participant ID.
+func (r *k3kRoom) waitForMessage(c *client.Client, name string, about string) client.Message {
 	r.Helper()
 	m, err := c.Wait(r.ctx, func(m client.Message) bool { return m.Name == name && (about == "" || m.ID == about) })
 	r.must(err, "wait for %s about %q", name, about)
 	return m
 }
 
-// TestK3kRoomOfItsOwner: an owner who has logged in, a guest with an invite and the
-// password, the waiting room, a kick, a ban, and a connection that is cut and
-// resumed.
-func TestK3kRoomOfItsOwner(t *testing.T) {
+// TestK3kOwnedRoom covers a logged-in owner, a guest with an invite and the password, the waiting room, a kick, a
+// ban, and a dropped connection that is resumed.
+func TestK3kOwnedRoom(t *testing.T) {
 	t.Parallel()
-	r := k3kOwned(t)
+	r := newK3kRoom(t)
 	refused := func(what string, err error, status int, code string) {
 		t.Helper()
 		if e, ok := errors.AsType[*client.Refusal](err); !ok || e.Status != status || e.Code != code {
@@ -148,7 +146,7 @@ func TestK3kRoomOfItsOwner(t *testing.T) {
 		}
 	}
 	_, err := r.rest("not a token").Start(r.ctx, r.at.Room, "")
-	refused("a token of nobody", err, http.StatusUnauthorized, "unauthorized")
+	refused("an invalid token", err, http.StatusUnauthorized, "unauthorized")
 	_, err = r.guest.StartInvited(r.ctx, r.at.Invite, "wrong", "")
 	refused("a wrong password", err, http.StatusUnauthorized, "wrong_room_password")
 
@@ -159,24 +157,24 @@ func TestK3kRoomOfItsOwner(t *testing.T) {
 		t.Fatalf("the owner is %+v, %v", self, err)
 	}
 	r.must(owner.Act(r.ctx, "moderation", "enable_waiting_room", nil), "waiting room")
-	r.told(owner, "waiting_room_enabled", "")
+	r.waitForMessage(owner, "waiting_room_enabled", "")
 
-	// A guest waits, is let in, is seen, and is thrown out.
+	// A guest waits, is admitted and becomes visible.
 	pass, err = r.guest.StartInvited(r.ctx, r.at.Invite, "hush", "")
 	guest := r.enter("Gus", pass, err)
-	id := r.told(owner, "joined_waiting_room", "").ID
+	id := r.waitForMessage(owner, "joined_waiting_room", "").ID
 	r.must(owner.Act(r.ctx, "moderation", "accept", map[string]any{"target": id}), "accept")
-	r.told(guest, "accepted", "")
+	r.waitForMessage(guest, "accepted", "")
 	r.must(guest.Act(r.ctx, "control", "enter_room", nil), "enter")
-	r.told(guest, "join_success", id)
-	r.told(owner, "joined", id)
+	r.waitForMessage(guest, "join_success", id)
+	r.waitForMessage(owner, "joined", id)
 
-	// Its connection is cut without a word, and it comes back as the same one.
+	// The guest's connection drops, and it resumes as the same participant.
 	guest.Close()
-	r.told(owner, "left", id)
+	r.waitForMessage(owner, "left", id)
 	again, err := r.guest.StartInvited(r.ctx, r.at.Invite, "hush", pass.Resumption)
 	back := r.enter("Gus", again, err)
-	r.told(back, "join_success", id)
+	r.waitForMessage(back, "join_success", id)
 	joined := 0
 	_, err = owner.Wait(r.ctx, func(m client.Message) bool {
 		if m.Name == "joined" && m.ID == id {
@@ -186,30 +184,30 @@ func TestK3kRoomOfItsOwner(t *testing.T) {
 	})
 	r.must(err, "the owner sees the guest join again")
 	r.must(owner.Kick(r.ctx, id), "kick")
-	r.told(back, "kicked", "")
-	if end := r.told(back, client.Disconnected, ""); end.Code != 1000 {
-		t.Errorf("who is thrown out is closed with %d", end.Code)
+	r.waitForMessage(back, "kicked", "")
+	if end := r.waitForMessage(back, client.Disconnected, ""); end.Code != 1000 {
+		t.Errorf("the kicked client's close code is %d, want 1000", end.Code)
 	}
 
-	// Somebody who has an account comes in when invited by name, until banned.
+	// A user with an account can join once invited, until banned.
 	_, err = r.other.Start(r.ctx, r.at.Room, "")
 	refused("a user who is not invited", err, http.StatusForbidden, "")
 	r.must(r.owner.Invite(r.ctx, r.at.Event, "ben@example.org"), "invite")
 	r.must(owner.Act(r.ctx, "moderation", "disable_waiting_room", nil), "no waiting room")
-	r.told(owner, "waiting_room_disabled", "")
+	r.waitForMessage(owner, "waiting_room_disabled", "")
 	pass, err = r.other.Start(r.ctx, r.at.Room, "")
 	ben := r.enter("Ben", pass, err)
-	id = r.told(ben, "join_success", "").ID
+	id = r.waitForMessage(ben, "join_success", "").ID
 	r.must(owner.Act(r.ctx, "moderation", "ban", map[string]any{"target": id}), "ban")
-	r.told(ben, "banned", "")
-	r.told(ben, client.Disconnected, "")
-	r.told(owner, "left", id)
+	r.waitForMessage(ben, "banned", "")
+	r.waitForMessage(ben, client.Disconnected, "")
+	r.waitForMessage(owner, "left", id)
 	_, err = r.other.Start(r.ctx, r.at.Room, "")
-	refused("who is banned", err, http.StatusForbidden, "banned_from_room")
+	refused("a banned user", err, http.StatusForbidden, "banned_from_room")
 }
 
-// TestRelay: who gets out by TURN only meets the others, with the credentials that
-// clients are told.
+// TestRelay checks that a client restricted to TURN can join a meeting with the credentials that the server
+// issues.
 func TestRelay(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Media.TURN.UDP = "127.0.0.1:0" }})
@@ -229,10 +227,10 @@ func TestRelay(t *testing.T) {
 	}
 	m.must(rest.Do(ctx, http.MethodGet, "/turn", nil, &servers), "turn")
 	if len(servers) != 1 || servers[0].URIs[0] != "turn:"+n.Ports().TURN.UDP+"?transport=udp" {
-		t.Fatalf("clients are told %+v", servers)
+		t.Fatalf("unexpected TURN servers: %+v", servers)
 	}
 	b := m.enter(k3k, "Ben", func(o *driver.Options) {
 		o.Media.Relay = webrtc.ICEServer{URLs: servers[0].URIs, Username: servers[0].Username, Credential: servers[0].Password}
 	})
-	m.look([]driver.Member{a, b}, []driver.Member{a, b})
+	m.waitForMedia([]driver.Member{a, b}, []driver.Member{a, b})
 }

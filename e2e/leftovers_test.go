@@ -16,10 +16,9 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// TestNothingIsLeft: when everybody has gone, nothing of them runs any more on a
-// server that goes on, and their memory is given back. It counts what runs in the whole
-// process, so that no other test runs beside it. Each meeting has one person of each dialect and a
-// second of one, so that each dialect meets its own kind, too.
+// TestNothingIsLeft checks that a running server releases the goroutines and memory of participants who have left.
+// It inspects the whole process, so it must not run in parallel. Each meeting has one participant of each dialect
+// and a second one of one dialect, so that each dialect also meets itself.
 func TestNothingIsLeft(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	before := goleak.IgnoreCurrent()
@@ -28,10 +27,10 @@ func TestNothingIsLeft(t *testing.T) {
 		var people []driver.Member
 		for _, d := range driver.Dialects() {
 			if people = append(people, m.enter(d, "Anna "+d.Name)); d.Name == twice.Name {
-				people = append(people, m.enter(d, "Ben "+d.Name)) // of the two, one says goodbye and one does not
+				people = append(people, m.enter(d, "Ben "+d.Name)) // one of the two leaves cleanly and the other just disconnects
 			}
 		}
-		m.look(people, people)
+		m.waitForMedia(people, people)
 		for _, p := range people[1:] {
 			if d, _ := driver.Lookup(p.Dialect); !d.NoScreen {
 				m.do("share", func(ctx context.Context) error { return p.Publish(ctx, bridge.Screen) })
@@ -45,20 +44,20 @@ func TestNothingIsLeft(t *testing.T) {
 		}
 	}
 	gather(driver.Dialects()[0])
-	settle(t, before)
-	first := live()
+	waitForGoroutines(t, before)
+	first := liveHeap()
 	for _, d := range driver.Dialects()[1:] {
 		gather(d)
 	}
-	settle(t, before)
-	if grown := live() - first; grown > 16<<20 {
-		t.Errorf("the other meetings have left %d MiB", grown>>20)
+	waitForGoroutines(t, before)
+	if grown := liveHeap() - first; grown > 16<<20 {
+		t.Errorf("the later meetings leaked %d MiB", grown>>20)
 	}
 }
 
-// settle waits until nothing runs any more that did not before: seats that are kept
-// for a while end, too. Rooms outlive their last participant for longer.
-func settle(t *testing.T, before goleak.Option) {
+// waitForGoroutines waits until the goroutines started since before have exited, including those of sessions in
+// their grace period. Room loops are ignored, because rooms outlive their last participant for longer.
+func waitForGoroutines(t *testing.T, before goleak.Option) {
 	t.Helper()
 	rooms := goleak.IgnoreAnyFunction("dragoman/bridge.(*room).loop")
 	sdk := goleak.IgnoreAnyFunction(mediatest.Unstopped)
@@ -67,8 +66,8 @@ func settle(t *testing.T, before goleak.Option) {
 	}
 }
 
-// live returns how much memory is in use after a collection.
-func live() int64 {
+// liveHeap returns the heap size after a garbage collection.
+func liveHeap() int64 {
 	runtime.GC()
 	var s runtime.MemStats
 	runtime.ReadMemStats(&s)

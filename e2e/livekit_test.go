@@ -10,8 +10,8 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestOneConnection: all scenarios with LiveKit's clients that have one PeerConnection for
-// both directions, as those in browsers do. The drivers of TestScenarios have two.
+// TestOneConnection runs all scenarios with LiveKit clients that use one peer connection for both directions, as
+// browsers do. The drivers of TestScenarios use two.
 func TestOneConnection(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})

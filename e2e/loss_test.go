@@ -21,10 +21,10 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestLoss is about clients that do not say that they go: one of each dialect in a room, seen
-// by one of each, who only watch where they can. The rooms fill one after another, and all wait
-// for the server's own deadlines at once. No other test runs beside it: its rooms are about
-// what two cores can do with the race detector.
+// TestLoss covers clients that disappear without leaving. Each room has one such client of each dialect and one
+// witness of each, which only receives where possible. The rooms fill one after another and then wait for the
+// server's timeouts concurrently. The test is not parallel with others, because its rooms nearly saturate two
+// cores under the race detector.
 func TestLoss(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	var filling sync.Mutex
@@ -39,19 +39,19 @@ func TestLoss(t *testing.T) {
 				filling.Lock()
 				defer filling.Unlock()
 				for _, d := range driver.Dialects() {
-					witnesses = append(witnesses, m.watch(d, "Witness of "+d.Name))
+					witnesses = append(witnesses, m.joinAsViewer(d, "Witness of "+d.Name))
 				}
 				lose(m, witnesses)
 			}()
-			goOnce(m, witnesses)
+			expectLeftOnce(m, witnesses)
 		})
 	}
 }
 
-// watch lets somebody join who sends nothing, where that is possible.
-func (m *meeting) watch(d driver.Dialect, name string, more ...func(*driver.Options)) driver.Member {
+// joinAsViewer joins a participant that publishes nothing, if its dialect allows that.
+func (m *meeting) joinAsViewer(d driver.Dialect, name string, more ...func(*driver.Options)) driver.Member {
 	m.Helper()
-	p := m.person(d, name, more...)
+	p := m.newMember(d, name, more...)
 	m.do("join", func(ctx context.Context) error { return p.Join(ctx, m.room, bridge.NoRole) })
 	if d.JoinsByMedia {
 		m.do("publish", func(ctx context.Context) error { return p.Publish(ctx, bridge.Camera) })
@@ -59,44 +59,44 @@ func (m *meeting) watch(d driver.Dialect, name string, more ...func(*driver.Opti
 	return p
 }
 
-// anna is the one of a dialect who is lost.
+// anna returns the name of a dialect's client that disappears.
 func anna(d driver.Dialect) string { return "Anna of " + d.Name }
 
-// lost is by when a client that is gone has left for the others: the longest
-// deadline for a pong (Spreed: 60 s), and the grace of a seat after it (30 s).
-const lost = 2 * time.Minute
+// lossTimeout bounds the time until a vanished client is reported as having left: the longest pong timeout
+// (Spreed: 60 s) plus the session's grace period (30 s).
+const lossTimeout = 2 * time.Minute
 
-// goOnce waits until all witnesses have seen everybody leave who is lost, and checks that
-// they saw it once.
-func goOnce(m *meeting, witnesses []driver.Member) {
+// expectLeftOnce waits until every witness has seen every vanished client leave, and checks that it saw that
+// exactly once.
+func expectLeftOnce(m *meeting, witnesses []driver.Member) {
 	m.Helper()
 	begin := time.Now()
-	ctx, cancel := context.WithTimeout(m.ctx, lost)
+	ctx, cancel := context.WithTimeout(m.ctx, lossTimeout)
 	defer cancel()
 	left := func(d driver.Dialect) driver.Sight { return driver.Sight{What: driver.Left, Who: anna(d)} }
 	for _, d := range driver.Dialects() {
 		m.Run(d.Name, func(t *testing.T) {
 			for _, w := range witnesses {
 				if err := w.Saw(ctx, left(d)); err != nil {
-					t.Fatalf("%s does not see her leave: %v", w.Name, err)
+					t.Fatalf("%s did not see the lost client leave: %v", w.Name, err)
 				}
 			}
-			t.Logf("she was seen to leave after %s", time.Since(begin).Round(time.Millisecond))
+			t.Logf("the lost client was reported as left after %s", time.Since(begin).Round(time.Millisecond))
 		})
 	}
 	for i, w := range witnesses {
-		m.after(witnesses[(i+1)%len(witnesses)], w)
+		m.flushEvents(witnesses[(i+1)%len(witnesses)], w)
 		for _, d := range driver.Dialects() {
-			m.times(w, left(d), 1)
+			m.expectCount(w, left(d), 1)
 		}
 	}
 }
 
-// killed: the processes of clients are killed; nothing is closed in an orderly way.
+// killed kills the clients' processes, so nothing is closed cleanly.
 func killed(m *meeting, witnesses []driver.Member) {
 	var all []*exec.Cmd
 	for _, d := range driver.Dialects() {
-		all = append(all, m.process(d))
+		all = append(all, m.startClientProcess(d))
 	}
 	for _, d := range driver.Dialects() {
 		m.each(witnesses, "see "+anna(d), func(ctx context.Context, w driver.Member) error {
@@ -113,8 +113,8 @@ func killed(m *meeting, witnesses []driver.Member) {
 	}
 }
 
-// process starts a client in a process of its own, and returns when it is in the room.
-func (m *meeting) process(d driver.Dialect) *exec.Cmd {
+// startClientProcess starts a client in a child process and waits until it has joined.
+func (m *meeting) startClientProcess(d driver.Dialect) *exec.Cmd {
 	m.Helper()
 	addr, path := m.node.Place(d.Name)
 	text, err := json.Marshal(child{Dialect: d.Name, Addr: addr, Path: path, Room: m.room, Name: anna(d)})
@@ -132,22 +132,22 @@ func (m *meeting) process(d driver.Dialect) *exec.Cmd {
 	m.must(cmd.Start(), "start")
 	line, err := bufio.NewReader(out).ReadString('\n')
 	if err != nil || strings.TrimSpace(line) != "in" {
-		m.Fatalf("the client says %q, %v", line, err)
+		m.Fatalf("the client process printed %q, want \"in\": %v", line, err)
 	}
 	return cmd
 }
 
-// halfOpen: the network swallows everything; neither side sees an end.
+// halfOpen drops all traffic, so neither side sees the connection close.
 func halfOpen(m *meeting, witnesses []driver.Member) {
-	var wires []*wire
+	var wires []*faultyProxy
 	var lost []driver.Member
 	for _, d := range driver.Dialects() {
 		addr, _ := m.node.Place(d.Name)
-		w, err := newWire(addr)
+		w, err := newFaultyProxy(addr)
 		m.must(err, "wire")
 		m.Cleanup(w.close)
 		wires = append(wires, w)
-		lost = append(lost, m.watch(d, anna(d), func(o *driver.Options) { o.Addr = w.addr() }))
+		lost = append(lost, m.joinAsViewer(d, anna(d), func(o *driver.Options) { o.Addr = w.addr() }))
 	}
 	for _, d := range driver.Dialects() {
 		for _, w := range witnesses {
@@ -155,19 +155,19 @@ func halfOpen(m *meeting, witnesses []driver.Member) {
 		}
 	}
 	for i, w := range wires {
-		w.tear()
-		lost[i].Close() // their media goes with it
+		w.blackhole()
+		lost[i].Close() // stops their media too
 	}
 }
 
-// stuck: clients stop reading while another one talks. The witnesses still get every message.
-// TestOutboxBoundsBytes in package bridge checks the bound on what is queued for such a client.
+// stuck makes clients stop reading while another one sends chat messages. The witnesses still get every message.
+// TestOutboxBoundsBytes in package bridge checks the limit of such a client's queue.
 func stuck(m *meeting, witnesses []driver.Member) {
 	stop := make(chan struct{})
 	for _, d := range driver.Dialects() {
-		m.watch(d, anna(d), func(o *driver.Options) {
+		m.joinAsViewer(d, anna(d), func(o *driver.Options) {
 			o.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
-				return dialDeaf(ctx, network, addr, stop)
+				return dialStalling(ctx, network, addr, stop)
 			}
 		})
 		for _, w := range witnesses {
@@ -175,8 +175,7 @@ func stuck(m *meeting, witnesses []driver.Member) {
 		}
 	}
 	close(stop)
-	// More than the kernel takes for somebody with such a window, in fewer frames
-	// than one may send at once.
+	// Send more than the kernel buffers for such a small window, in fewer frames than the rate limit's burst.
 	talker := witnesses[slices.IndexFunc(driver.Dialects(), func(d driver.Dialect) bool { return !d.NoChat && d.LongestMessage == 0 })]
 	for i := range 24 {
 		text := strconv.Itoa(i) + strings.Repeat(" long", 12<<10)

@@ -20,20 +20,20 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// childEnv makes this test binary a client process: what a test kills.
+// childEnv makes this test binary run as a client, so that a test can kill it.
 const childEnv = "DRAGOMAN_E2E_CLIENT"
 
-// child is what such a process does.
+// child configures a client in a child process.
 type child struct {
 	Dialect, Addr, Path, Room, Name string
 }
 
 func TestMain(m *testing.M) {
 	if text := os.Getenv(childEnv); text != "" {
-		os.Exit(beChild(text))
+		os.Exit(runChildClient(text))
 	}
 	if text := os.Getenv(serverEnv); text != "" {
-		os.Exit(beServer(text))
+		os.Exit(runChildNode(text))
 	}
 	quiet.SDK()
 	bridgetest.SetParallel(16)
@@ -41,8 +41,8 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
-// beChild joins, publishes, says so, and stays until it is killed.
-func beChild(text string) int {
+// runChildClient joins, publishes, prints "in" and runs until it is killed.
+func runChildClient(text string) int {
 	err := func() error {
 		var c child
 		if err := json.Unmarshal([]byte(text), &c); err != nil {

@@ -9,7 +9,7 @@ import (
 	"dragoman/e2e/node"
 )
 
-// The tests of this file complete those of the gate to every ordered pair of dialects.
+// The tests in this file extend the default tests to every ordered pair of dialects.
 
 // pairsFrom returns the pairs of all offsets from the given one.
 func pairsFrom(offset int) (all []pair) {
@@ -30,9 +30,9 @@ func TestScenariosOverNodesMatrix(t *testing.T) {
 	playScenarios(t, pairsFrom(1), n[2], n[0], n[1])
 }
 
-func TestHabitsMatrix(t *testing.T) {
+func TestClientQuirksMatrix(t *testing.T) {
 	t.Parallel()
-	playHabits(t, append(pairs(0), pairsFrom(2)...))
+	playQuirks(t, append(pairs(0), pairsFrom(2)...))
 }
 
 func TestUpdateMediaMatrix(t *testing.T) {
@@ -40,7 +40,7 @@ func TestUpdateMediaMatrix(t *testing.T) {
 	playUpdateMedia(t, append(pairs(0), pairsFrom(2)...))
 }
 
-// TestRecordedRepeatedly finds differences that only some replays have.
+// TestRecordedRepeatedly finds differences that occur in only some replays.
 func TestRecordedRepeatedly(t *testing.T) {
 	t.Parallel()
 	replayRecordings(t, 10)

@@ -18,23 +18,23 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// meeting is people in a room of their own, whose first two are one of each dialect of a pair.
+// meeting is a test with its own room. The first two participants use the two dialects of a pair.
 type meeting struct {
 	*testing.T
-	home  *testing.T // with which people's clients end: T, or the test that T is a part of
-	ctx   context.Context
-	node  *node.Node // an operator's
-	more  []*node.Node
-	place int // the node by which the next one comes, of more; none: node
-	room  string
-	pair  pair
-	a, b  driver.Member
-	marks int
-	seen  bool // both have got each other, and nothing has happened since
+	home     *testing.T // owns the clients' cleanup: T or its parent test
+	ctx      context.Context
+	node     *node.Node // receives admin API calls
+	more     []*node.Node
+	nextNode int // index into more of the next participant's node; without more, all use node
+	room     string
+	pair     pair
+	a, b     driver.Member
+	marks    int
+	seen     bool // a and b have received each other's media, and nothing has changed since
 }
 
-// scenario is what two people do. Both are there afterwards, or somebody of the same dialect
-// in their place; whoever else has come has gone.
+// scenario is a test of two participants. Afterwards both are still in the room, or replaced by a participant of
+// the same dialect, and any others have left.
 type scenario struct {
 	name string
 	play func(m *meeting)
@@ -57,29 +57,28 @@ func pairs(offsets ...int) (all []pair) {
 	return all
 }
 
-// playScenarios lets each pair play all scenarios in order in one room, because joining is the
-// most expensive part of a scenario. Participants join through the nodes of more in turn, if there
-// are any, and otherwise through n.
+// playScenarios runs all scenarios in order in one room for each pair, because joining is the most expensive part
+// of a scenario. Participants join through the nodes of more in turn, if there are any, and otherwise through n.
 func playScenarios(t *testing.T, all []pair, n *node.Node, more ...*node.Node) {
 	for _, p := range all {
-		meet(t, n, p.String(), p[0], p[1], func(m *meeting) {
+		runMeeting(t, n, p.String(), p[0], p[1], func(m *meeting) {
 			m.more = more
 			for _, s := range scenarios() {
-				m.scene(s)
+				m.runScenario(s)
 			}
 		})
 	}
 }
 
-// meet lets people of a pair of dialects meet.
-func meet(t *testing.T, n *node.Node, name string, first, second driver.Dialect, play func(m *meeting)) {
+// runMeeting runs a parallel subtest with a meeting of two dialects.
+func runMeeting(t *testing.T, n *node.Node, name string, first, second driver.Dialect, play func(m *meeting)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel() // most of it is waiting
 		play(newMeeting(t, n, first, second))
 	})
 }
 
-// newMeeting makes a meeting in a room of its own.
+// newMeeting creates a meeting with its own room.
 func newMeeting(t *testing.T, n *node.Node, first, second driver.Dialect) *meeting {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*bridgetest.Timeout) // for calls outside of do
 	t.Cleanup(cancel)
@@ -88,9 +87,9 @@ func newMeeting(t *testing.T, n *node.Node, first, second driver.Dialect) *meeti
 	return m
 }
 
-// scene plays a scenario as a test of its own. After one that failed it is not certain who is
-// where, so the next one has a new room and new people.
-func (m *meeting) scene(s scenario) {
+// runScenario runs a scenario as a subtest. After a failure the room's state is unknown, so the next scenario gets
+// a new room and new participants.
+func (m *meeting) runScenario(s scenario) {
 	whole := m.T
 	passed := whole.Run(s.name, func(t *testing.T) {
 		m.T = t
@@ -106,21 +105,21 @@ func (m *meeting) scene(s scenario) {
 	}
 }
 
-// few are the pictures a second of people in pairs.
-const few = 4
+// pairFPS is the frame rate of participants in meetings of a pair.
+const pairFPS = 4
 
-// person makes somebody who has not joined yet, and ends it with the test.
-func (m *meeting) person(d driver.Dialect, name string, more ...func(*driver.Options)) driver.Member {
+// newMember creates a client that has not joined yet and is closed when the test ends.
+func (m *meeting) newMember(d driver.Dialect, name string, more ...func(*driver.Options)) driver.Member {
 	m.seen = false
 	at := m.node
 	if len(m.more) > 0 {
-		at = m.more[m.place%len(m.more)]
-		m.place++
+		at = m.more[m.nextNode%len(m.more)]
+		m.nextNode++
 	}
 	addr, path := at.Place(d.Name)
 	o := driver.Options{Addr: addr, Path: path, Name: name, Media: mediatest.Config{Sparse: true, FewCodecs: true}}
 	if m.pair[0].Name != "" {
-		o.Media.FPS = few // a pair costs little, and waits for pictures most of the time
+		o.Media.FPS = pairFPS // keeps a pair cheap; it mostly waits for frames
 	}
 	for _, f := range more {
 		f(&o)
@@ -130,10 +129,10 @@ func (m *meeting) person(d driver.Dialect, name string, more ...func(*driver.Opt
 	return p
 }
 
-// enter lets somebody join and switch camera and microphone on.
+// enter joins a participant and publishes its camera and microphone.
 func (m *meeting) enter(d driver.Dialect, name string, more ...func(*driver.Options)) driver.Member {
 	m.Helper()
-	p := m.person(d, name, more...)
+	p := m.newMember(d, name, more...)
 	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
 	defer cancel()
 	m.must(p.Join(ctx, m.room, bridge.NoRole), "%s joins with %s", name, d.Name)
@@ -141,8 +140,8 @@ func (m *meeting) enter(d driver.Dialect, name string, more ...func(*driver.Opti
 	return p
 }
 
-// part lets somebody leave who is not needed any more.
-func (m *meeting) part(p driver.Member) {
+// leaveAndClose makes a participant leave and closes its client.
+func (m *meeting) leaveAndClose(p driver.Member) {
 	m.Helper()
 	m.do(p.Name+" leaves", p.Leave)
 	p.Close()
@@ -164,28 +163,28 @@ func (m *meeting) do(what string, f func(ctx context.Context) error) {
 	m.must(f(ctx), "%s", what)
 }
 
-// each does something for several people at the same time.
+// each calls f for several participants concurrently.
 func (m *meeting) each(people []driver.Member, what string, f func(ctx context.Context, p driver.Member) error) {
 	m.Helper()
 	m.do(what, func(ctx context.Context) error { return driver.Each(ctx, people, f) })
 }
 
-// saw waits until somebody was told something.
+// saw waits until a participant has received an event.
 func (m *meeting) saw(p driver.Member, s driver.Sight) {
 	m.Helper()
-	m.do(fmt.Sprintf("%s (%s) is told that %s", p.Name, p.Dialect, s), func(ctx context.Context) error { return p.Saw(ctx, s) })
+	m.do(fmt.Sprintf("%s (%s) waits for event: %s", p.Name, p.Dialect, s), func(ctx context.Context) error { return p.Saw(ctx, s) })
 }
 
-// after waits until from's words have reached to: what was told before them has
-// been told. Where one of both has no words, somebody else comes, and goes again.
-func (m *meeting) after(from, to driver.Member) {
+// flushEvents waits until a chat message from one participant has reached another, which proves that earlier
+// events have arrived. If either has no chat, a third participant joins and leaves instead.
+func (m *meeting) flushEvents(from, to driver.Member) {
 	m.Helper()
 	m.marks++
 	dialect, _ := driver.Lookup(from.Dialect)
 	if dialect.NoChat || !to.Shows(driver.Said) {
 		p := m.enter(dialect, fmt.Sprintf("Mark %d", m.marks))
 		m.saw(to, driver.Sight{What: driver.Came, Who: p.Name})
-		m.part(p)
+		m.leaveAndClose(p)
 		return
 	}
 	text := fmt.Sprintf("mark %d", m.marks)
@@ -193,20 +192,20 @@ func (m *meeting) after(from, to driver.Member) {
 	m.saw(to, driver.Sight{What: driver.Said, Who: from.Name, Text: text})
 }
 
-// times checks how often somebody was told something.
-func (m *meeting) times(p driver.Member, s driver.Sight, want int) {
+// expectCount checks how many matching events a participant has received.
+func (m *meeting) expectCount(p driver.Member, s driver.Sight, want int) {
 	m.Helper()
 	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
 	defer cancel()
 	got, err := p.Times(ctx, s)
 	if err != nil || got != want {
-		m.Errorf("%s (%s) was told %d times that %s, want %d (%v)", p.Name, p.Dialect, got, s, want, err)
+		m.Errorf("%s (%s) received %d events \"%s\", want %d (%v)", p.Name, p.Dialect, got, s, want, err)
 	}
 }
 
-// look waits until all listeners hear and see all speakers. The two whom a meeting is about need
-// not be looked at again when nothing has happened since.
-func (m *meeting) look(listeners, speakers []driver.Member) driver.Matrix {
+// waitForMedia waits until all listeners receive audio and video from all speakers. It skips the check for a and b
+// if nothing has changed since the last one.
+func (m *meeting) waitForMedia(listeners, speakers []driver.Member) driver.Matrix {
 	m.Helper()
 	both := slices.Equal(listeners, m.all()) && slices.Equal(speakers, m.all())
 	if both && m.seen {
@@ -223,7 +222,7 @@ func (m *meeting) look(listeners, speakers []driver.Member) driver.Matrix {
 
 func (m *meeting) all() []driver.Member { return []driver.Member{m.a, m.b} }
 
-// admin does something with the operator's API and decodes the answer.
+// admin calls the admin API and decodes the response.
 func (m *meeting) admin(method, path string, body, into any) {
 	m.Helper()
 	m.must(m.adminCall(method, path, body, into), "%s %s", method, path)
@@ -234,7 +233,7 @@ func (m *meeting) adminCall(method, path string, body, into any) error {
 	return node.Operator(m.node.Admin()).Do(m.ctx, method, path, body, into)
 }
 
-// id returns the id that the operator sees of somebody.
+// id returns a participant's ID in the admin API.
 func (m *meeting) id(name string) string {
 	m.Helper()
 	var view struct {
@@ -246,17 +245,16 @@ func (m *meeting) id(name string) string {
 			return p.ID
 		}
 	}
-	m.Fatalf("the operator does not see %s: %+v", name, view)
+	m.Fatalf("the admin API does not list %s: %+v", name, view)
 	return ""
 }
 
 func (m *meeting) path() string { return "/api/v1/rooms/" + strings.ReplaceAll(m.room, " ", "%20") }
 
-// refused checks that somebody may not come in, and is told so in the words of
-// its dialect.
-func (m *meeting) refused(d driver.Dialect, name string, code bridge.Code) {
+// expectRefused checks that a join is refused with the dialect's error code.
+func (m *meeting) expectRefused(d driver.Dialect, name string, code bridge.Code) {
 	m.Helper()
-	p := m.person(d, name)
+	p := m.newMember(d, name)
 	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
 	defer cancel()
 	err := p.Join(ctx, m.room, bridge.NoRole)

@@ -15,8 +15,7 @@ import (
 	"dragoman/e2e/transcript/transcripttest"
 )
 
-// TestTranscripts plays this folder's own transcripts: over the network, with
-// real media.
+// TestTranscripts plays this folder's transcripts over the network, with real media.
 func TestTranscripts(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.jsonl")
@@ -31,10 +30,8 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-// TestOverTheNetwork plays transcripts of the dialects, which are made for a
-// scripted world in virtual time, against a real node: all those that need
-// neither a scripted world nor hours. A dialect that passes here and there is
-// told nothing by its world that a node would not tell it.
+// TestOverTheNetwork plays the dialects' transcripts against a real node, except those that need a scripted world
+// or hours of virtual time. Passing in both places shows that the in-memory world behaves like a real node.
 func TestOverTheNetwork(t *testing.T) {
 	t.Parallel()
 	for dialect, patterns := range map[string][]string{
@@ -55,7 +52,7 @@ func TestOverTheNetwork(t *testing.T) {
 			}
 			for _, name := range files {
 				t.Run(dialect+"/"+filepath.Base(name), func(t *testing.T) {
-					t.Parallel() // most of the time they listen to nothing
+					t.Parallel() // they mostly wait
 					n := node.Start(t, node.Options{Config: func(c *config.Config) {
 						c.Dialects = []config.Dialect{{Name: dialect, Enabled: true, Listen: "127.0.0.1:0"}}
 					}})

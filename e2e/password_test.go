@@ -17,7 +17,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// A room's password is required of the clients of every dialect, and makes no one a moderator.
+// A room's password is required from the clients of every dialect, and does not grant the moderator role.
 func TestRoomPassword(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "configured", Password: "sesame"}} }})
@@ -44,7 +44,7 @@ func TestRoomPassword(t *testing.T) {
 			}
 		}
 		var shown admin.Room
-		if err := json.Unmarshal(askAdmin(t, n, "GET", "rooms/"+room, ""), &shown); err != nil || len(shown.Participants) != admitted {
+		if err := json.Unmarshal(callAdmin(t, n, "GET", "rooms/"+room, ""), &shown); err != nil || len(shown.Participants) != admitted {
 			t.Errorf("%s: want %d participants, got %+v, %v", room, admitted, shown.Participants, err)
 		}
 		for _, p := range shown.Participants {

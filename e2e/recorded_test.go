@@ -23,8 +23,8 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// TestRecorded plays meetings of two people of the lobby, as the recorder has written them: on a
-// fresh node, and once more on the same one, all dialects at a time.
+// TestRecorded replays recorded meetings of two lobby users, first on a fresh node and then again on the same one,
+// for all dialects concurrently.
 func TestRecorded(t *testing.T) {
 	t.Parallel()
 	replayRecordings(t, 2)
@@ -44,12 +44,12 @@ func replayRecordings(t *testing.T, times int) {
 			t.Fatal(err)
 		}
 		transcripttest.SetTimeout(s)
-		// Not parallel subtests, which queue behind all meetings: these take longest, and only wait.
+		// Parallel subtests would queue behind all other meetings. These take longest and mostly wait.
 		dialects.Go(func() {
 			t.Run(s.Dialect, func(t *testing.T) {
 				for i := range times {
-					if r := demand(t, s, n.URL()); !r.Same() {
-						t.Fatalf("run %d: %s", i+1, explained(t, name, r))
+					if r := tryWithMedia(t, s, n.URL()); !r.Same() {
+						t.Fatalf("run %d: %s", i+1, formatReport(t, name, r))
 					}
 				}
 			})
@@ -57,8 +57,8 @@ func replayRecordings(t *testing.T, times int) {
 	}
 }
 
-// TestRecorder records two scripted clients of each dialect who meet, and plays what the recorder
-// has made of it twice on the same node.
+// TestRecorder records a meeting of two scripted clients of each dialect, and replays the recording twice on the
+// same node.
 func TestRecorder(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
@@ -75,7 +75,7 @@ func TestRecorder(t *testing.T) {
 			rec := transcript.NewRecording(d.Name, "two meet")
 			proxy := httptest.NewServer(rec.Proxy(server))
 			defer proxy.Close()
-			twoMeet(t, d, proxy.Listener.Addr().String(), rec)
+			runShortMeeting(t, d, proxy.Listener.Addr().String(), rec)
 			s := rec.Script()
 			var file strings.Builder
 			if err := s.Write(&file); err != nil {
@@ -87,8 +87,8 @@ func TestRecorder(t *testing.T) {
 			}
 			transcripttest.SetTimeout(s)
 			for range 2 {
-				if r := demand(t, s, n.URL()); !r.Same() {
-					t.Fatalf("%s\n%s", explained(t, d.Name, r), file.String())
+				if r := tryWithMedia(t, s, n.URL()); !r.Same() {
+					t.Fatalf("%s\n%s", formatReport(t, d.Name, r), file.String())
 				}
 			}
 		})
@@ -107,20 +107,20 @@ func TestRecorderRedactsLiveKit(t *testing.T) {
 	rec.Decode(map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}})
 	proxy := httptest.NewServer(rec.Proxy(server))
 	defer proxy.Close()
-	twoMeet(t, d, proxy.Listener.Addr().String(), rec)
+	runShortMeeting(t, d, proxy.Listener.Addr().String(), rec)
 	var file strings.Builder
 	if err := rec.Script().Write(&file); err != nil || !strings.Contains(file.String(), "addTrack") {
 		t.Fatalf("%v in\n%s", err, file.String())
 	}
-	for _, leak := range []string{"eyJhbGci", "ice-pwd", `"binary"`, "left out"} {
+	for _, leak := range []string{"eyJhbGci", "ice-pwd", `"binary"`, "omitted"} {
 		if strings.Contains(file.String(), leak) {
 			t.Errorf("%s is in\n%s", leak, file.String())
 		}
 	}
 }
 
-// twoMeet is a short meeting: sound and pictures, a word, a mute, and a screen.
-func twoMeet(t *testing.T, d driver.Dialect, addr string, rec *transcript.Recording) {
+// runShortMeeting runs a short meeting with audio, video, a chat message, a mute and a screen share.
+func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *transcript.Recording) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
@@ -143,9 +143,10 @@ func twoMeet(t *testing.T, d driver.Dialect, addr string, rec *transcript.Record
 		both = append(both, c)
 	}
 	a, b := both[0], both[1]
-	// Both are told what the other one sends: nobody finds it there by chance.
+	// Publish after both have joined, so that each learns of the other's media from an event and not by chance
+	// from the initial state.
 	must(a.Publish(ctx, bridge.Camera))
-	if d.Name == "nkmedia" { // listening makes a member too, and two that are made at once come in any order
+	if d.Name == "nkmedia" { // subscribing also creates a member, and concurrently created members arrive in any order
 		sees(b, "Anna", bridge.Camera)
 	}
 	must(b.Publish(ctx, bridge.Camera))
@@ -166,11 +167,11 @@ func twoMeet(t *testing.T, d driver.Dialect, addr string, rec *transcript.Record
 		must(a.Publish(ctx, bridge.Screen))
 		sees(b, "Anna", bridge.Screen)
 	}
-	must(rec.Close()) // who leaves does several things at a time; the recorded meetings of the lobby have that
+	must(rec.Close()) // leaving causes concurrent events; the recorded lobby meetings cover it
 }
 
-// demand plays a script on a server, with media.
-func demand(t *testing.T, s *transcript.Script, address string) *transcript.Report {
+// tryWithMedia plays a script on a server, with real media.
+func tryWithMedia(t *testing.T, s *transcript.Script, address string) *transcript.Report {
 	t.Helper()
 	w, err := transcript.Remote(address)
 	if err != nil {
@@ -183,7 +184,7 @@ func demand(t *testing.T, s *transcript.Script, address string) *transcript.Repo
 	return transcript.Try(ctx, s, media, transcript.Options{})
 }
 
-func explained(t *testing.T, name string, r *transcript.Report) string {
+func formatReport(t *testing.T, name string, r *transcript.Report) string {
 	t.Helper()
 	var b strings.Builder
 	if err := (report.Text{}).Write(&b, report.Result{Name: name, Report: r}); err != nil {

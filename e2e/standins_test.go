@@ -22,29 +22,28 @@ import (
 // object is a message.
 type object = map[string]any
 
-// standIn is what an old server of some dialect could be: it is written after the users'
-// documents alone, and has habits of its own. Its ids are short, lists have no order, and now
-// and then it says something that nobody has asked for.
+// standIn imitates a legacy server. It is written from the protocol documents alone and has its own quirks: short
+// IDs, unordered lists and occasional unsolicited messages.
 type standIn struct {
 	mu      sync.Mutex
 	last    int
-	members map[string]*seat
-	take    func(s *standIn, from *seat, m object)
-	greet   func(s *standIn, from *seat)
-	leave   func(s *standIn, from *seat)
+	members map[string]*standInClient
+	handle  func(s *standIn, from *standInClient, m object)
+	greet   func(s *standIn, from *standInClient)
+	leave   func(s *standIn, from *standInClient)
 }
 
-// seat is one client.
-type seat struct {
+// standInClient is one client of a standIn.
+type standInClient struct {
 	id, name string
 	room     string
 	ws       *websocket.Conn
 }
 
-func (c *seat) say(m object) { _ = c.ws.WriteJSON(m) } // guarded by the server's lock
+func (c *standInClient) send(m object) { _ = c.ws.WriteJSON(m) } // guarded by the server's lock
 
-// others calls f for everybody else in the room.
-func (s *standIn) others(from *seat, f func(c *seat)) {
+// others calls f for every other client in the room.
+func (s *standIn) others(from *standInClient, f func(c *standInClient)) {
 	for _, c := range s.members {
 		if c != from && c.room == from.room && from.room != "" {
 			f(c)
@@ -61,7 +60,7 @@ func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer ws.Close()
 	s.mu.Lock()
 	s.last += 1 + rand.IntN(9)
-	c := &seat{id: fmt.Sprint("m", s.last), ws: ws}
+	c := &standInClient{id: fmt.Sprint("m", s.last), ws: ws}
 	s.members[c.id] = c
 	s.greet(s, c)
 	s.mu.Unlock()
@@ -76,7 +75,7 @@ func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if json.Unmarshal(data, &m) == nil {
-			s.take(s, c, m)
+			s.handle(s, c, m)
 		}
 		s.mu.Unlock()
 	}
@@ -84,23 +83,23 @@ func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func text(m object, key string) string { t, _ := m[key].(string); return t }
 
-// oldAhoy has four habits that Dragoman does not share: a chat is answered with 202, who joins is
-// told a motto, and welcomed, and a chat is answered before it is passed on to nobody else.
+// oldAhoy differs from Dragoman in planted ways: it answers a chat message with 202, adds a motto to the join
+// response and sends a welcome. It also relays a chat message before it responds.
 func oldAhoy() *standIn {
-	member := func(c *seat) object {
+	member := func(c *standInClient) object {
 		return object{
 			"name": c.name, "memberID": c.id, "moderator": true, "speaker": true, "webrtc": true, "ip": "192.0.2.9",
 			"audio": object{"available": false, "muted": true, "speaking": false}, "video": object{"available": false, "muted": true},
 		}
 	}
 	return &standIn{
-		members: map[string]*seat{}, greet: func(*standIn, *seat) {},
-		leave: func(s *standIn, from *seat) {
-			s.others(from, func(c *seat) {
-				c.say(object{"messageType": "CONFERENCE_LEAVE_indication", "member": object{"name": from.name, "memberID": from.id, "moderator": true}})
+		members: map[string]*standInClient{}, greet: func(*standIn, *standInClient) {},
+		leave: func(s *standIn, from *standInClient) {
+			s.others(from, func(c *standInClient) {
+				c.send(object{"messageType": "CONFERENCE_LEAVE_indication", "member": object{"name": from.name, "memberID": from.id, "moderator": true}})
 			})
 		},
-		take: func(s *standIn, from *seat, m object) {
+		handle: func(s *standIn, from *standInClient, m object) {
 			kind, _ := strings.CutSuffix(text(m, "messageType"), "_request")
 			answer := object{"messageType": kind + "_response", "status": 200, "reason": "OK", "transactionID": m["transactionID"]}
 			switch kind {
@@ -109,7 +108,7 @@ func oldAhoy() *standIn {
 			case "CONFERENCE_JOIN":
 				from.room, from.name = text(m, "conferenceID"), text(m, "name")
 				members := []object{}
-				s.others(from, func(c *seat) { members = append(members, member(c)) })
+				s.others(from, func(c *standInClient) { members = append(members, member(c)) })
 				rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 				for k, v := range (object{
 					"conferenceID": from.room, "conferenceName": from.room, "description": "", "remainingSeconds": -1, "locked": false,
@@ -118,42 +117,44 @@ func oldAhoy() *standIn {
 				}) {
 					answer[k] = v
 				}
-				defer from.say(object{"messageType": "WELCOME_indication"}) // planted
-				defer s.others(from, func(c *seat) { c.say(object{"messageType": "CONFERENCE_JOIN_indication", "member": member(from)}) })
+				defer from.send(object{"messageType": "WELCOME_indication"}) // planted
+				defer s.others(from, func(c *standInClient) {
+					c.send(object{"messageType": "CONFERENCE_JOIN_indication", "member": member(from)})
+				})
 			case "CHAT_MESSAGE":
 				answer["status"] = 202 // planted
-				s.others(from, func(c *seat) {
-					c.say(object{"messageType": "CHAT_MESSAGE_indication", "from": object{"name": from.name, "memberID": from.id}, "message": m["message"]})
+				s.others(from, func(c *standInClient) {
+					c.send(object{"messageType": "CHAT_MESSAGE_indication", "from": object{"name": from.name, "memberID": from.id}, "message": m["message"]})
 				})
 				if rand.IntN(2) == 0 {
-					from.say(object{"messageType": "NEWS_indication", "load": rand.IntN(100)})
+					from.send(object{"messageType": "NEWS_indication", "load": rand.IntN(100)})
 				}
 			}
-			from.say(answer)
+			from.send(answer)
 		},
 	}
 }
 
-// oldSpreed has two habits that Dragoman does not share: a Welcome tells since when a room is
-// there, and a chat is not stamped with a time.
+// oldSpreed differs from Dragoman in two planted ways: Welcome includes the room's creation time, and chat
+// messages have no timestamp.
 func oldSpreed() *standIn {
-	user := func(c *seat) object {
+	user := func(c *standInClient) object {
 		return object{"Type": "Online", "Id": c.id, "Ua": "old", "Rev": 1, "Prio": 100, "Status": object{"displayName": c.name}}
 	}
 	return &standIn{
-		members: map[string]*seat{},
-		greet: func(_ *standIn, c *seat) {
-			c.say(object{"From": c.id, "Data": object{
+		members: map[string]*standInClient{},
+		greet: func(_ *standIn, c *standInClient) {
+			c.send(object{"From": c.id, "Data": object{
 				"Type": "Self", "Id": c.id, "Sid": fmt.Sprint("s", rand.IntN(1e6)), "Userid": "", "Suserid": "", "Token": fmt.Sprint("t", rand.IntN(1e6)),
 				"Version": "1", "ApiVersion": 1.4, "Turn": object{}, "Stun": []string{},
 			}})
 		},
-		leave: func(s *standIn, from *seat) {
-			s.others(from, func(c *seat) {
-				c.say(object{"From": from.id, "A": "a", "Data": object{"Type": "Left", "Id": from.id, "Status": "hard"}})
+		leave: func(s *standIn, from *standInClient) {
+			s.others(from, func(c *standInClient) {
+				c.send(object{"From": from.id, "A": "a", "Data": object{"Type": "Left", "Id": from.id, "Status": "hard"}})
 			})
 		},
-		take: func(s *standIn, from *seat, m object) {
+		handle: func(s *standIn, from *standInClient, m object) {
 			body, _ := m[text(m, "Type")].(object)
 			switch text(m, "Type") {
 			case "Status":
@@ -162,25 +163,25 @@ func oldSpreed() *standIn {
 			case "Hello":
 				from.room = text(body, "Name")
 				users := []object{user(from)}
-				s.others(from, func(c *seat) { users = append(users, user(c)) })
+				s.others(from, func(c *standInClient) { users = append(users, user(c)) })
 				rand.Shuffle(len(users), func(i, j int) { users[i], users[j] = users[j], users[i] })
-				from.say(object{"From": from.id, "Iid": m["Iid"], "Data": object{
+				from.send(object{"From": from.id, "Iid": m["Iid"], "Data": object{
 					"Type": "Welcome", "Users": users, "Room": object{"Type": "Room", "Name": from.room, "Credentials": nil, "Since": "yesterday"}, // planted
 				}})
-				s.others(from, func(c *seat) {
+				s.others(from, func(c *standInClient) {
 					u := user(from)
 					delete(u, "Rev")
 					u["Type"] = "Joined"
-					c.say(object{"From": from.id, "A": "a", "Data": u})
+					c.send(object{"From": from.id, "A": "a", "Data": u})
 				})
 			case "Chat":
-				s.others(from, func(c *seat) { c.say(object{"From": from.id, "A": "a", "Data": body}) }) // planted: without its time
+				s.others(from, func(c *standInClient) { c.send(object{"From": from.id, "A": "a", "Data": body}) }) // planted: without its time
 			}
 		},
 	}
 }
 
-// What clients of the two say. They are played against the stand-ins, and recorded.
+// Client scripts that are played against the stand-ins and recorded.
 const (
 	ahoyTalk = `{"transcript":1,"dialect":"ahoy","title":"a talk","needs":[]}
 {"who":"c","do":"dial","path":"/","subprotocols":["conference-protocol"]}
@@ -222,8 +223,8 @@ const (
 `
 )
 
-// TestStandIns is how somebody moves house: an old server is recorded and learned, and Dragoman
-// is asked for the same. The report tells what was planted, and nothing else.
+// TestStandIns follows a migration: a legacy server is recorded and learned, and the result is replayed against
+// Dragoman. The report must contain exactly the planted differences.
 func TestStandIns(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
@@ -260,7 +261,7 @@ func TestStandIns(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := demand(t, lesson.Script, n.URL()+"/"+c.dialect)
+			r := tryWithMedia(t, lesson.Script, n.URL()+"/"+c.dialect)
 			var got []string
 			for _, f := range r.Findings {
 				if !f.Counts() {
@@ -277,7 +278,7 @@ func TestStandIns(t *testing.T) {
 			if !slices.Equal(got, c.want) {
 				var b strings.Builder
 				_ = lesson.Script.Write(&b)
-				t.Errorf("got %q, want %q\n%s\n%s", got, c.want, explained(t, c.dialect, r), b.String())
+				t.Errorf("got %q, want %q\n%s\n%s", got, c.want, formatReport(t, c.dialect, r), b.String())
 			}
 		})
 	}

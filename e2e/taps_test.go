@@ -25,8 +25,8 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// TestTaps records one room for each dialect in the node itself, and replays it. A client at the
-// same address in another room stays out of the file.
+// TestTaps records one room of each dialect inside the node and replays it. A client with the same address in
+// another room must not be recorded.
 func TestTaps(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -34,11 +34,11 @@ func TestTaps(t *testing.T) {
 	for _, d := range driver.Dialects() {
 		t.Run(d.Name, func(t *testing.T) {
 			room := "tapped " + d.Name
-			askAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":true}`, room))
+			callAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":true}`, room))
 			joinSparse(t, n, d, "elsewhere "+d.Name, "Stranger")
 			anna := joinSparse(t, n, d, room, "Anna")
-			file := awaitFile(t, filepath.Join(dir, "*-"+d.Name+"-*"), "Anna") // Spreed clients say their name after the join
-			askAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":false}`, room))
+			file := awaitFile(t, filepath.Join(dir, "*-"+d.Name+"-*"), "Anna") // Spreed clients send their name after joining
+			callAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":false}`, room))
 			if d.Name == "nkmedia" { // its clients are participants once they have media
 				if err := anna.Publish(t.Context(), bridge.Camera); err != nil {
 					t.Fatal(err)
@@ -51,18 +51,18 @@ func TestTaps(t *testing.T) {
 			if err != nil || !strings.Contains(text, "Anna") || strings.Contains(text, "Stranger") || strings.Contains(text, "elsewhere") || strings.Contains(text, "eyJhbGci") {
 				t.Fatalf("%v\n%s", err, text)
 			}
-			if d.Name == "livekit" { // its transcripts are for reading
+			if d.Name == "livekit" { // LiveKit transcripts cannot be replayed
 				return
 			}
 			transcripttest.SetTimeout(s)
-			if r := demand(t, s, n.URL()+"/"+d.Name); !r.Same() || len(r.Untried) > 0 {
-				t.Errorf("%s\n%s", explained(t, d.Name, r), text)
+			if r := tryWithMedia(t, s, n.URL()+"/"+d.Name); !r.Same() || len(r.Untried) > 0 {
+				t.Errorf("%s\n%s", formatReport(t, d.Name, r), text)
 			}
 		})
 	}
 }
 
-// TestRoundTripIsShown: the admin API has the round-trip time of somebody who receives media.
+// TestRoundTripIsShown checks that the admin API reports the round-trip time of a participant who receives media.
 func TestRoundTripIsShown(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
@@ -77,12 +77,12 @@ func TestRoundTripIsShown(t *testing.T) {
 		t.Fatal(err)
 	}
 	var room admin.Room
-	json.Unmarshal(askAdmin(t, n, "GET", "rooms/trip", ""), &room)
+	json.Unmarshal(callAdmin(t, n, "GET", "rooms/trip", ""), &room)
 	for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
 		var traffic struct {
 			Trips map[string]float64 `json:"round_trip_ms"`
 		}
-		json.Unmarshal(askAdmin(t, n, "GET", "traffic", ""), &traffic)
+		json.Unmarshal(callAdmin(t, n, "GET", "traffic", ""), &traffic)
 		for _, p := range room.Participants {
 			if p.Name == "Ben" && traffic.Trips[p.ID] > 0 {
 				return
@@ -92,7 +92,7 @@ func TestRoundTripIsShown(t *testing.T) {
 	t.Error("Ben has no round-trip time")
 }
 
-// awaitFile waits until exactly one file matches a pattern, and has a text in it.
+// awaitFile waits until exactly one file matches a pattern and contains a text.
 func awaitFile(t *testing.T, pattern, text string) string {
 	t.Helper()
 	for tick, end := time.Tick(10*time.Millisecond), time.Now().Add(bridgetest.Timeout); time.Now().Before(end); <-tick {
@@ -110,7 +110,7 @@ func awaitFile(t *testing.T, pattern, text string) string {
 func watchable(t *testing.T, n *node.Node, name string) {
 	t.Helper()
 	var room admin.Room
-	if err := json.Unmarshal(askAdmin(t, n, "GET", "rooms/"+name, ""), &room); err != nil || len(room.Participants) != 1 {
+	if err := json.Unmarshal(callAdmin(t, n, "GET", "rooms/"+name, ""), &room); err != nil || len(room.Participants) != 1 {
 		t.Fatalf("%+v, %v", room, err)
 	}
 	resp, err := http.Get(n.Admin() + "/api/v1/participants/" + room.Participants[0].ID + "/wire")
@@ -135,7 +135,7 @@ func joinSparse(t *testing.T, n *node.Node, d driver.Dialect, room, name string)
 	return c
 }
 
-func askAdmin(t *testing.T, n *node.Node, method, path, body string) []byte {
+func callAdmin(t *testing.T, n *node.Node, method, path, body string) []byte {
 	t.Helper()
 	r, _ := http.NewRequestWithContext(t.Context(), method, n.Admin()+"/api/v1/"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")

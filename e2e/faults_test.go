@@ -8,23 +8,23 @@ import (
 	"sync"
 )
 
-// wire stands between clients and the server and can go wrong.
-type wire struct {
+// faultyProxy is a TCP proxy that can silently drop all traffic.
+type faultyProxy struct {
 	listener net.Listener
 	server   string
-	broken   chan struct{} // closed: nothing is forwarded any more, and nothing closed
+	broken   chan struct{} // once closed, nothing is forwarded and no connection is closed
 	end      context.CancelFunc
 	ctx      context.Context
 	wg       sync.WaitGroup
 }
 
-// newWire listens on a free port and forwards to a server.
-func newWire(server string) (*wire, error) {
+// newFaultyProxy listens on a free port and forwards to a server.
+func newFaultyProxy(server string) (*faultyProxy, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	w := &wire{listener: l, server: server, broken: make(chan struct{})}
+	w := &faultyProxy{listener: l, server: server, broken: make(chan struct{})}
 	w.ctx, w.end = context.WithCancel(context.Background())
 	w.wg.Go(func() {
 		for {
@@ -38,20 +38,20 @@ func newWire(server string) (*wire, error) {
 	return w, nil
 }
 
-// addr is where clients connect to.
-func (w *wire) addr() string { return w.listener.Addr().String() }
+// addr returns the address that clients connect to.
+func (w *faultyProxy) addr() string { return w.listener.Addr().String() }
 
-// tear makes all connections half-open: both ends see nothing, not even an end.
-func (w *wire) tear() { close(w.broken) }
+// blackhole makes all connections half-open: neither end receives data or a close.
+func (w *faultyProxy) blackhole() { close(w.broken) }
 
-// close ends everything.
-func (w *wire) close() {
+// close closes the listener and all connections.
+func (w *faultyProxy) close() {
 	w.end()
 	w.listener.Close()
 	w.wg.Wait()
 }
 
-func (w *wire) forward(client net.Conn) {
+func (w *faultyProxy) forward(client net.Conn) {
 	defer client.Close()
 	server, err := net.Dial("tcp", w.server)
 	if err != nil {
@@ -69,8 +69,8 @@ func (w *wire) forward(client net.Conn) {
 	both.Wait()
 }
 
-// copy forwards one direction until it ends, or the wire breaks.
-func (w *wire) copy(to, from net.Conn) {
+// copy forwards one direction until it closes or blackhole is called.
+func (w *faultyProxy) copy(to, from net.Conn) {
 	buf := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buf)
@@ -93,15 +93,15 @@ func (w *wire) copy(to, from net.Conn) {
 	}
 }
 
-// deaf is a connection that can stop to read, with a small window.
-type deaf struct {
+// stallingConn is a connection with a small receive window that can stop reading.
+type stallingConn struct {
 	net.Conn
 	stuck, closed chan struct{}
 	once          sync.Once
 }
 
-// dialDeaf connects with the smallest window that there is.
-func dialDeaf(ctx context.Context, network, addr string, stuck chan struct{}) (net.Conn, error) {
+// dialStalling connects with a minimal receive window.
+func dialStalling(ctx context.Context, network, addr string, stuck chan struct{}) (net.Conn, error) {
 	var d net.Dialer
 	c, err := d.DialContext(ctx, network, addr)
 	if err != nil {
@@ -110,11 +110,11 @@ func dialDeaf(ctx context.Context, network, addr string, stuck chan struct{}) (n
 	if err := c.(*net.TCPConn).SetReadBuffer(4 << 10); err != nil {
 		return nil, err
 	}
-	return &deaf{Conn: c, stuck: stuck, closed: make(chan struct{})}, nil
+	return &stallingConn{Conn: c, stuck: stuck, closed: make(chan struct{})}, nil
 }
 
 // Read implements net.Conn.
-func (d *deaf) Read(b []byte) (int, error) {
+func (d *stallingConn) Read(b []byte) (int, error) {
 	select {
 	case <-d.stuck:
 		<-d.closed
@@ -132,7 +132,7 @@ func (d *deaf) Read(b []byte) (int, error) {
 }
 
 // Close implements net.Conn.
-func (d *deaf) Close() error {
+func (d *stallingConn) Close() error {
 	d.once.Do(func() { close(d.closed) })
 	return d.Conn.Close()
 }
