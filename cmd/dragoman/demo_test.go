@@ -15,7 +15,7 @@ import (
 func TestDemo(t *testing.T) {
 	text := want(t, exitOK, "demo")
 	t.Logf("\n%s", text)
-	contains(t, text, "Anna joins with ahoy", "sound+picture", "and all read it", "shares a screen, and all see it", "Anna leaves")
+	contains(t, text, "Anna joins with ahoy", "audio+video", "; the others receive it", "shares a screen; the others receive it", "Anna leaves")
 	for _, s := range sections() {
 		if line := " joins with " + s.Name + "\n"; strings.Count(text, line) != 2 {
 			t.Errorf("not twice %q", line)

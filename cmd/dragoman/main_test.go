@@ -375,7 +375,7 @@ func TestRecordAndReplay(t *testing.T) {
 	}
 	contains(t, log.String(), "steps in "+out)
 	fresh := here(t)
-	contains(t, want(t, exitOK, "replay", out, "--target", "ws://"+fresh.Dialects["ahoy"]), "as said")
+	contains(t, want(t, exitOK, "replay", out, "--target", "ws://"+fresh.Dialects["ahoy"]), "matches")
 	contains(t, want(t, exitFailed, "replay", out, "--target", "ws://"+fresh.Dialects["spreed"]), "differs", "1 of 1 transcripts differ")
 }
 

@@ -134,7 +134,7 @@ func TestRecordRedactsLiveKit(t *testing.T) {
 		t.Errorf("%s\n%s", output, text)
 	}
 	contains(t, string(data), "refreshToken", "turn_password", "trickle", "pong")
-	contains(t, want(t, exitOK, "replay", file, "--target", server.URL), "as said")
+	contains(t, want(t, exitOK, "replay", file, "--target", server.URL), "matches")
 }
 
 func TestRecordWarnsOfSecretsItCannotFind(t *testing.T) {

@@ -63,7 +63,7 @@ func TestRecordOldTLSAndOtherBodies(t *testing.T) {
 	replay := []string{"replay", file, "--target", old.URL, "--tls-min", "1.0"}
 	contains(t, want(t, exitFailed, replay...), "unknown authority")
 	replay = append(replay, "--ca", cert)
-	contains(t, want(t, exitOK, replay...), "as said")
+	contains(t, want(t, exitOK, replay...), "matches")
 	version.Store(1)
 	contains(t, want(t, exitFailed, replay...), "3 changed", "<ok>1</ok>", "invokeID", "sha256")
 }

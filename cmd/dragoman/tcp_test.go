@@ -76,7 +76,7 @@ func TestRecordPlainTCP(t *testing.T) {
 		}
 	}
 	target := "tcp://" + fresh.Ports().Raw["asn"]
-	contains(t, want(t, exitOK, "replay", dir, "--target", target), "as said")
+	contains(t, want(t, exitOK, "replay", dir, "--target", target), "matches")
 	contains(t, want(t, exitOK, "learn", file, "--target", fresh.URL(), "--tcp-target", target, "--runs", "1"), "0 steps dropped")
 	contains(t, want(t, exitFailed, "replay", file, "--target", fresh.URL()), "tcp://HOST:PORT")
 	text, _ := os.ReadFile(file)

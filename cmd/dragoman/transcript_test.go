@@ -62,11 +62,11 @@ func TestMoveHouse(t *testing.T) {
 	}
 	contains(t, want(t, exitOK, "learn", dir, "--target", from, "--runs", "1", "--secrets", secrets), "talk.jsonl: after")
 	junit := filepath.Join(t.TempDir(), "junit.xml")
-	contains(t, want(t, exitOK, "replay", dir, "--target", to, "--secrets", secrets, "--junit", junit, "--jobs", "4"), "as said", "talk.jsonl")
+	contains(t, want(t, exitOK, "replay", dir, "--target", to, "--secrets", secrets, "--junit", junit, "--jobs", "4"), "matches", "talk.jsonl")
 	if xml, err := os.ReadFile(junit); err != nil || !strings.Contains(string(xml), `<testsuites tests="1" failures="0"`) {
 		t.Errorf("%v\n%s", err, xml)
 	}
-	contains(t, want(t, exitOK, "replay", file, "--target", to, "--compare", from), "as said")
+	contains(t, want(t, exitOK, "replay", file, "--target", to, "--compare", from), "matches")
 	changed := strings.Replace(string(text), `"status":200`, `"status":299`, 1)
 	if err := os.WriteFile(file, []byte(changed), 0o600); err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func TestMoveHouse(t *testing.T) {
 // What was said is on disk, however the recorder ends.
 func TestRecorderKilled(t *testing.T) {
 	dir, _ := recorded(t, "ws://"+here(t).Dialects["ahoy"], syscall.SIGKILL)
-	contains(t, want(t, exitOK, "replay", dir, "--target", "ws://"+here(t).Dialects["ahoy"]), "as said")
+	contains(t, want(t, exitOK, "replay", dir, "--target", "ws://"+here(t).Dialects["ahoy"]), "matches")
 }
 
 func TestTranscriptMistakes(t *testing.T) {
@@ -102,7 +102,7 @@ func TestTranscriptMistakes(t *testing.T) {
 		{"replay " + file + " --target ftp://x", exitUsage, "ftp://x"},
 		{"replay " + file + " --target ws://127.0.0.1:1 --tls-min 2", exitUsage, "--tls-min"},
 		{"replay " + file + " --target ws://127.0.0.1:1 --set x", exitUsage, "name=value"},
-		{"replay " + file + " --target ws://127.0.0.1:1 --accept " + write(t, "a", `{"path":"x"}`), exitFailed, "no reason"},
+		{"replay " + file + " --target ws://127.0.0.1:1 --accept " + write(t, "a", `{"path":"x"}`), exitFailed, "is required"},
 		{"replay " + file + " --target ws://127.0.0.1:1 --secrets " + write(t, "s", `s3cr3t`), exitFailed, "is no file of JSON objects"},
 		{"learn " + file, exitUsage, "--target is missing"},
 	} {
