@@ -75,7 +75,7 @@ type Step struct {
 	Reason Value `json:"reason,omitzero"`
 	Abrupt bool  `json:"abrupt,omitempty"`
 
-	Publish string   `json:"publish,omitempty"` // "camera", "screen", "microphone", "silence"
+	Publish string   `json:"publish,omitempty"` // defined by the Stage, such as "camera" or "silence"
 	Hears   []string `json:"hears,omitempty"`
 	Sees    []string `json:"sees,omitempty"`
 	Silent  []string `json:"silent,omitempty"`
