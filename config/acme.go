@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// CertificateNames are the host names that the node needs a certificate for.
+// CertificateNames returns the host names for which the node needs a certificate.
 func (c *Config) CertificateNames() (names []string) {
 	add := func(name string) {
 		if _, err := netip.ParseAddr(name); err != nil && name != "" && name != "localhost" && !slices.Contains(names, name) {
@@ -29,24 +29,24 @@ func (c *Config) CertificateNames() (names []string) {
 	return names
 }
 
-// checkACME looks whether a certificate can be asked for, and kept.
+// checkACME checks that a certificate can be requested and stored.
 func (c *Config) checkACME(p *Problems) {
 	if c.TLS.Mode != "acme" {
 		return
 	}
 	a := c.TLS.ACME
 	if len(c.CertificateNames()) == 0 {
-		p.addf("tls.acme.names", "is empty, and http.public_url has no host name: the authority has to know what the certificate is for")
+		p.addf("tls.acme.names", "is empty, and http.public_url has no host name: set one of them to the name that the certificate is for")
 	}
 	if c.DataDir == "" {
-		p.addf("data_dir", "is missing: the certificate has to be kept, or the authority refuses the next one soon")
+		p.addf("data_dir", "is missing: the ACME certificate must be stored, or repeated requests will soon hit the CA's rate limit")
 	}
 	if a.Directory != "" {
 		if u, err := url.Parse(a.Directory); err != nil || u.Scheme != "https" || u.Host == "" {
-			p.addf("tls.acme.directory", "%q is not like https://acme.example.org/directory", a.Directory)
+			p.addf("tls.acme.directory", "%q is not a URL like https://acme.example.org/directory", a.Directory)
 		}
 	}
 	if a.HTTPListen != "" {
-		p.address("tls.acme.http_listen", a.HTTPListen)
+		p.checkAddress("tls.acme.http_listen", a.HTTPListen)
 	}
 }

@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// Changes lists the keys in which two configurations of the same dialects differ. A list is
-// one key, but for that of dialects, each of which is a section of its own.
+// Changes lists the keys that differ between two configurations with the same dialects. A list counts as one key,
+// except the list of dialects, in which each dialect is a section.
 func Changes(was, is *Config) []string {
-	out := differing(reflect.ValueOf(was).Elem(), reflect.ValueOf(is).Elem(), "")
+	out := diffKeys(reflect.ValueOf(was).Elem(), reflect.ValueOf(is).Elem(), "")
 	for i := range min(len(was.Dialects), len(is.Dialects)) {
 		a, b := &was.Dialects[i], &is.Dialects[i]
 		path := join("dialects", a.Name)
-		out = append(out, differing(reflect.ValueOf(a).Elem(), reflect.ValueOf(b).Elem(), path)...)
-		out = append(out, differingSettings(a.Settings, b.Settings, path)...)
+		out = append(out, diffKeys(reflect.ValueOf(a).Elem(), reflect.ValueOf(b).Elem(), path)...)
+		out = append(out, diffSettings(a.Settings, b.Settings, path)...)
 	}
 	return out
 }
 
-func differing(was, is reflect.Value, path string) (keys []string) {
+func diffKeys(was, is reflect.Value, path string) (keys []string) {
 	a, b := leaves(was, path), leaves(is, path)
 	for i, one := range a {
 		if !reflect.DeepEqual(one.value.Interface(), b[i].value.Interface()) {
@@ -29,8 +29,8 @@ func differing(was, is reflect.Value, path string) (keys []string) {
 	return keys
 }
 
-// differingSettings compares the own sections of a dialect, which hold what is no default.
-func differingSettings(was, is map[string]any, path string) (keys []string) {
+// diffSettings compares a dialect's own sections, which contain only non-default values.
+func diffSettings(was, is map[string]any, path string) (keys []string) {
 	for _, m := range []map[string]any{was, is} {
 		for key := range m {
 			if at := join(path, key); !reflect.DeepEqual(was[key], is[key]) && !slices.Contains(keys, at) {
@@ -42,7 +42,7 @@ func differingSettings(was, is map[string]any, path string) (keys []string) {
 	return keys
 }
 
-// Choices lists the values that a flag can have, for those that have only a few.
+// Choices returns the allowed values of each flag that has a fixed set of them.
 func Choices(sections []Section) map[string][]string {
 	out := map[string][]string{}
 	for _, k := range Keys(sections) {

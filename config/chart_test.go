@@ -16,7 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// object is what these tests look at of what the chart makes.
+// object holds the fields of a rendered Kubernetes object that these tests check.
 type object struct {
 	Kind     string
 	Metadata struct{ Name string }
@@ -45,12 +45,12 @@ type object struct {
 	}
 }
 
-// rendered is what Helm makes of the chart, which it checks against the schema of its values.
-func rendered(t *testing.T, flags ...string) (map[string]object, error) {
+// renderChart runs "helm template", which also validates the values against the chart's schema.
+func renderChart(t *testing.T, flags ...string) (map[string]object, error) {
 	t.Helper()
 	out, err := exec.Command("helm", append([]string{"template", "meet", "deploy/chart"}, flags...)...).CombinedOutput()
 	if errors.Is(err, exec.ErrNotFound) {
-		t.Fatal("install Helm: \"make helm\" does")
+		t.Fatal("helm not found: install it with \"make helm\"")
 	}
 	if err != nil {
 		return nil, errors.New(string(out))
@@ -67,8 +67,8 @@ func rendered(t *testing.T, flags ...string) (map[string]object, error) {
 	}
 }
 
-// TestChart: what the chart gives its nodes is a configuration that is right, and Kubernetes
-// waits for as long as they need to go.
+// TestChart checks that the chart generates a valid configuration, and that the termination grace period covers
+// the drain.
 func TestChart(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -79,7 +79,7 @@ func TestChart(t *testing.T) {
 		}
 	}
 	for _, replicas := range []string{"1", "3"} {
-		all, err := rendered(t, "--set", "replicas="+replicas, "--set", "serviceMonitor=true", "--set", "config.log.level=warn", "--set", "media.port=7005")
+		all, err := renderChart(t, "--set", "replicas="+replicas, "--set", "serviceMonitor=true", "--set", "config.log.level=warn", "--set", "media.port=7005")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +98,7 @@ func TestChart(t *testing.T) {
 		}
 		pod := all["StatefulSet meet"].Spec.Template.Spec
 		if grace := time.Duration(pod.Grace) * time.Second; grace <= l.Drain.Timeout+l.Drain.Spread {
-			t.Errorf("%s are less than %s and %s", grace, l.Drain.Timeout, l.Drain.Spread)
+			t.Errorf("the grace period %s does not cover drain.timeout %s and drain.spread %s", grace, l.Drain.Timeout, l.Drain.Spread)
 		}
 		for _, p := range pod.Containers[0].Ports {
 			if strings.HasPrefix(p.Name, "media") && !strings.HasSuffix(l.Media.UDP, ":7005") {
@@ -106,7 +106,7 @@ func TestChart(t *testing.T) {
 			}
 		}
 	}
-	if _, err := rendered(t, "--set", "replicas=none"); err == nil || !strings.Contains(err.Error(), "replicas") {
-		t.Errorf("a value of the wrong kind: %v", err)
+	if _, err := renderChart(t, "--set", "replicas=none"); err == nil || !strings.Contains(err.Error(), "replicas") {
+		t.Errorf("a value of the wrong type: %v", err)
 	}
 }

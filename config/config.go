@@ -1,14 +1,13 @@
-// Package config is everything an operator can choose: the struct with its
-// defaults, how it is read (flag over environment over file over default), how
-// it is checked, and the text that explains it.
+// Package config defines the configuration of a node: the Config struct with its defaults, loading (flag over
+// environment over file over default), validation and the reference text. Some sections are structs of other
+// packages, such as media.Config and each dialect's Config.
 //
-// A key is the path of a field in snake_case: http.listen. The same key is the
-// environment variable DRAGOMAN_HTTP_LISTEN and the flag --http-listen. What the
-// user names (dialects, rooms, keys) is a list with name:, never a map. The
-// comments of the fields are the reference text, see reference.go.
+// A key is the path of a field in snake_case: http.listen. The same key is the environment variable
+// DRAGOMAN_HTTP_LISTEN and the flag --http-listen. Items that the user names (dialects, rooms, keys) are lists
+// with name:, never maps. The field comments are the reference text; see reference.go.
 //
-// The package reads files and the environment in Load and nowhere else. It knows
-// no dialect: their names and sections are handed in as Sections.
+// Only Load reads files and the environment. The package imports no dialect: the caller passes their names and
+// sections as Sections.
 package config
 
 import (
@@ -22,8 +21,8 @@ import (
 	"dragoman/media"
 )
 
-// Config is the effective configuration of one node. Default and Development
-// make one; the zero value is not useful.
+// Config is the effective configuration of one node. Create one with Default or Development; the zero value is not
+// usable.
 type Config struct {
 	HTTP     HTTP
 	TLS      TLS
@@ -34,16 +33,18 @@ type Config struct {
 	Lobby    Lobby
 	Log      Log
 	Drain    Drain
-	// Where files are kept that outlive the process. Empty: nothing is kept.
+	// Directory for persistent data: the SQLite database, the identity key and ACME certificates. Empty: none of
+	// these survives a restart.
 	DataDir string
 	Store   Store
 	Cluster cluster.Settings
 	Relay   relay.Settings
-	// The LiveKit servers with rooms of which rooms of ours are one.
+	// LiveKit servers with which rooms can be federated. Empty: no federation.
 	LiveKit []livekit.Settings `yaml:"livekit"`
 	OIDC    OIDC
 	Mail    notify.Config
-	// Programs that are told by HTTP what happens in rooms: signed (Standard Webhooks), numbered by room, and tried again for a quarter of an hour.
+	// HTTP endpoints that receive room events. Requests are signed (Standard Webhooks), numbered per room, and
+	// retried for 15 minutes.
 	Webhooks []notify.Webhook
 	Traces   Traces
 	Limits   Limits
@@ -52,257 +53,283 @@ type Config struct {
 
 	Recording Recording
 
-	// Dev says that this is development mode: no configuration file, loopback only.
+	// Dev selects development mode, which needs no configuration file and listens on loopback only.
 	Dev bool `yaml:"-"`
-	// Insecure lets development mode listen on other addresses than loopback.
+	// Insecure allows development mode to listen on addresses other than loopback.
 	Insecure bool `yaml:"-"`
 }
 
-// HTTP is the shared listener: the lobby page, and the dialects by host name,
+// HTTP is the shared listener. It serves the lobby page, and routes clients to dialects by host name, WebSocket
 // subprotocol and path prefix.
 type HTTP struct {
-	// Address and port of the shared listener. Empty host: all addresses; port 0: any.
+	// Address and port of the shared listener. An empty host means all interfaces; port 0 means any free port.
 	Listen string
-	// How clients reach the shared listener from outside, behind whatever proxy: scheme, host and port. Empty: as each request asked.
+	// URL at which clients reach the shared listener, through any reverse proxy: scheme, host and port. Empty:
+	// derived from each request.
 	PublicURL string
-	// Addresses or networks (10.0.0.0/8) of reverse proxies. Only they are believed who the client is (proxy_header), and whether it came by https (X-Forwarded-Proto).
+	// IP addresses or networks (10.0.0.0/8) of reverse proxies. The client address (proxy_header) and scheme
+	// (X-Forwarded-Proto) are accepted only from these. Empty: no proxy is trusted.
 	TrustedProxies []string
-	// The trusted proxies pass connections on as they are, and say who the client is before them, by the PROXY protocol (send-proxy of HAProxy, proxy_protocol of nginx' streams). What they do not announce so is taken as it comes.
+	// Accept the PROXY protocol from trusted_proxies (HAProxy: send-proxy; nginx stream: proxy_protocol).
+	// Connections without a PROXY header are still accepted.
 	ProxyProtocol bool
-	// The header in which the proxies say who the client is. What a client sends in another one is not believed. auto: X-Forwarded-For, and Forwarded where there is none; say Forwarded if your proxies send that, as a client may send them the other one. One of: auto, X-Forwarded-For, Forwarded.
+	// Header in which the trusted proxies send the client address. The other header is ignored. auto uses
+	// X-Forwarded-For, or Forwarded if that is absent. If your proxies send Forwarded, select it explicitly,
+	// because a client could add X-Forwarded-For. One of: auto, X-Forwarded-For, Forwarded.
 	ProxyHeader string
-	// How long a client may take to send the header of a request.
+	// Timeout for reading the headers of a request. Must be positive.
 	HeaderTimeout time.Duration
-	// The largest header of a request.
+	// Maximum size of the headers of a request, from 1KiB to 1MiB.
 	HeaderSize Size
-	// How long a client may take to send the body of a request.
+	// Timeout for reading the body of a request. Must be positive.
 	BodyTimeout time.Duration
-	// How long a connection may stay open between two requests.
+	// How long a keep-alive connection may be idle between requests. Must be positive.
 	IdleTimeout time.Duration
 }
 
-// TLS is the certificate of the shared listener, of the dialects' own, and of the admin's.
+// TLS is the TLS configuration of the shared listener, the dialects' own listeners and the admin listener.
 type TLS struct {
-	// off: plain HTTP, for a reverse proxy in front; files: from cert_file and key_file; acme: from an authority that is asked by itself, and whose terms that accepts. One of: off, files, acme.
+	// Source of the TLS certificate. off: plain HTTP, for use behind a reverse proxy. files: read cert_file and
+	// key_file. acme: obtain a certificate automatically; this accepts the CA's terms. One of: off, files, acme.
 	Mode string
-	// The certificate with its chain, PEM. It is read again when the file changes.
+	// PEM file with the certificate and its chain, for mode files. It is reloaded when it changes.
 	CertFile string
-	// The private key of the certificate, PEM.
+	// PEM file with the certificate's private key, for mode files.
 	KeyFile string
 	ACME    ACME
 }
 
-// ACME is how the node gets its certificate by itself, and renews it (RFC 8555). The authority
-// asks back on port 443, and where http_listen is set on port 80.
+// ACME is automatic issuance and renewal of the certificate (RFC 8555), for tls.mode acme. The CA validates the
+// node on port 443, and also on port 80 if http_listen is set.
 type ACME struct {
-	// Host names that the certificate is for. Empty: those of http.public_url and of the dialects.
+	// Host names to obtain certificates for. Empty: the host of http.public_url and the dialects' hosts.
 	Names []string
-	// The address of whoever looks after the certificate.
+	// Contact email address for the CA account. Empty: none.
 	Mail string
-	// The directory of the authority. Empty: Let's Encrypt.
+	// Directory URL of the ACME CA. Empty: Let's Encrypt.
 	Directory string
-	// Whose certificates are believed when the directory is asked, PEM. Empty: those that the system believes.
+	// PEM file with the root certificates that verify the directory URL. Empty: the system's roots.
 	CAFile string
-	// Address and port where the authority may ask by HTTP, :80 for all but its own. Whoever else comes is led to https. Empty: it asks by TLS only.
+	// Address and port for HTTP-01 challenges; public CAs require :80. Other requests are redirected to HTTPS.
+	// Empty: only TLS-ALPN-01 challenges are used.
 	HTTPListen string
 }
 
-// Admin is the operator's own listener: health, metrics, the API and the
-// dashboard.
+// Admin is the admin listener, which serves health checks, metrics, the admin API and the dashboard.
 type Admin struct {
-	// Address and port of the admin listener. Other than loopback it needs keys. Where tls has a certificate, it speaks both HTTPS and HTTP.
+	// Address and port of the admin listener. An address other than loopback requires admin.keys. If TLS is
+	// enabled, the port accepts both HTTPS and HTTP.
 	Listen string
-	// Who may use the API. In development mode without keys anybody on loopback may.
+	// API keys for the admin API and the dashboard. Empty: the API refuses all requests, except in development
+	// mode, where it needs no key.
 	Keys []AdminKey
 }
 
-// AdminKey is one key of the admin API. One of Key and Hash is given.
+// AdminKey is one key of the admin API. Set either Key or Hash.
 type AdminKey struct {
-	// Who holds the key; it is shown in the log.
+	// Unique name of the key, shown in the log.
 	Name string
-	// The key, as "dragoman token admin" makes it.
+	// The API key, at least 16 characters, as generated by "dragoman token admin". Set either key or hash.
 	Key bridge.Secret
-	// Instead of the key: its SHA-256 in hex, as "dragoman token admin" prints it.
+	// SHA-256 of the API key in hex, as printed by "dragoman token admin". Set either key or hash.
 	Hash string
-	// The key may look, but not change anything.
+	// Restrict the key to reading. It also cannot read transcripts or live views.
 	ReadOnly bool
 }
 
-// Room is a room that exists from the start and is kept when empty. Rooms that
-// are not listed are made when somebody asks for them, as each dialect does.
+// Room is a permanent room: it exists from startup and stays when empty. Rooms that are not listed here are
+// created on demand, by the rules of each dialect.
 type Room struct {
-	// What people call the room.
+	// Unique name by which clients join the room.
 	Name string
-	// Shown instead of the name. Empty: the name.
+	// Display title of the room. Empty: the name.
 	Title string
-	// A description for those who join.
+	// Description shown to participants. Empty: none.
 	About string
-	// The password that everyone needs to join; it admits speakers. It can be combined with secrets.moderator. asn clients cannot send a room password and are refused; a LiveKit token replaces it. Empty: secrets decides.
+	// Password that every participant needs; it grants the speaker role. It can be combined with
+	// secrets.moderator. asn clients cannot send a room password and are refused; a LiveKit token replaces it.
+	// Empty: only secrets applies.
 	Password bridge.Secret
-	// Passwords, one per role. Everyone needs one only if both speaker and listener are set: with speaker alone, listeners need no password, and without speaker nobody does.
+	// Passwords, one per role. Every participant needs a password only if both speaker and listener are set. With
+	// speaker alone, listeners need none; without speaker, joining needs none.
 	Secrets Secrets
-	// The role of those who come without a password, and at most of those who do not give the moderators'. Empty: speaker. One of: listener, speaker, moderator.
+	// Role of participants who give no password, and the highest role without the moderator password. Empty:
+	// speaker. One of: listener, speaker, moderator.
 	DefaultRole string
-	// Participants at the same time. 0: no limit.
+	// Maximum number of concurrent participants. 0: 5000.
 	Max int
-	// How long a meeting may last, from the first who joins. 0: no limit.
+	// Maximum duration of a meeting, counted from the first join. 0: no limit.
 	Limit time.Duration
-	// Those who join wait until a moderator lets them in.
+	// Hold joining participants in a waiting room until a moderator admits them.
 	WaitingRoom bool
-	// Chat is switched off.
+	// Disable chat.
 	NoChat bool
-	// Raising a hand is switched off.
+	// Disable hand raising.
 	NoHands bool
-	// Chat messages that are kept for those who join later, also over a restart.
+	// Number of chat messages stored for late joiners, at most 1000. They survive a restart. 0: none.
 	KeepChat int
-	// Limit of each participant's video, in bit/s. 0: no limit.
+	// Maximum video bitrate of each participant, in bit/s. 0: no limit.
 	MaxBitrate int
-	// The room is left out of lists.
+	// Hide the room from room lists.
 	Unlisted bool
-	// The LiveKit server with a room of which this one is one: its name in livekit, or name/their room. Empty: as livekit[].rooms says.
+	// LiveKit server to federate this room with: NAME or NAME/REMOTE_ROOM, where NAME is a livekit[].name. Empty:
+	// livekit[].rooms decides.
 	Home string
 }
 
-// Secrets are the passwords of a room. What a dialect can ask for differs: a PIN
-// is the speakers' password.
+// Secrets are the passwords of a room, by role. In dialects that have only a PIN, the PIN is the speaker password.
 type Secrets struct {
-	// Opens the room to those who only watch and chat.
+	// Password for listeners, who can only watch and chat. Empty: none.
 	Listener bridge.Secret
-	// Opens the room to those who take part.
+	// Password for speakers, who can also send audio and video. Empty: none.
 	Speaker bridge.Secret
-	// Opens the room to those who may also mute, kick and lock.
+	// Password for moderators, who can also mute, kick and lock. Empty: none.
 	Moderator bridge.Secret
 }
 
-// Dialect says how clients reach one dialect. Keys that are not of this list are
-// the dialect's own section.
+// Dialect says how clients reach each dialect. An entry also takes the dialect's own keys, listed as
+// dialects.NAME.KEY.
 type Dialect struct {
-	// Which dialect this entry is about.
+	// Name of the dialect that this entry configures.
 	Name string
-	// Whether the dialect is spoken at all. A file that has a list of dialects switches off those it does not name.
+	// Enable the dialect. If the file has a dialects list, dialects that are not in it are disabled.
 	Enabled bool
-	// Host names on the shared listener whose root belongs to this dialect.
+	// Host names on the shared listener for which this dialect is served at the root path. Empty: none.
 	Hosts []string
-	// A listener of the dialect's own, at whose root it is. Empty: none.
+	// Address and port of a separate listener that serves this dialect at its root path. Empty: none.
 	Listen string
-	// The path below which it is on the shared listener, one segment. Empty: its name.
+	// Path prefix of the dialect on the shared listener, one segment. Empty: the dialect's name.
 	Prefix string
 
-	// Settings is the dialect's own section, as read; see Config.Section.
+	// Settings is the dialect's own section, not yet decoded; see Config.Section.
 	Settings map[string]any `yaml:"-"`
 }
 
-// Lobby is the page at the root of the shared listener.
+// Lobby is the web page at the root of the shared listener.
 type Lobby struct {
-	// Whether the page is served.
+	// Serve the lobby page.
 	Enabled bool
-	// Whether the page lists the rooms there are, but for unlisted ones, to anybody who opens it.
+	// Show the list of rooms, except unlisted ones, to every visitor of the lobby page.
 	Rooms bool
 }
 
-// Log is what is written to standard error.
+// Log is the log, which is written to standard error.
 type Log struct {
-	// The least important lines that are written. One of: debug, info, warn, error.
+	// Minimum log level. One of: debug, info, warn, error.
 	Level string
-	// Other levels for single parts of the program, like media=debug: a dialect, admin, livekit, media, turn, store, mail, cluster.
+	// Log levels for individual components, such as media=debug. Components: each dialect, admin, livekit, media,
+	// turn, store, mail, cluster, webhooks and traces. Empty: log.level applies to all.
 	Parts []string
-	// auto: text on a terminal, JSON otherwise. One of: auto, text, json.
+	// Log format. auto selects text on a terminal and JSON otherwise. One of: auto, text, json.
 	Format string
 }
 
-// Drain is how a node goes.
+// Drain is the graceful shutdown of a node, after SIGINT, SIGTERM or "dragoman node drain".
 type Drain struct {
-	// How long the meetings that are running may go on after the first signal. Whoever stops the node has to wait for that and spread together: systemd kills it after 90 s unless TimeoutStopSec is longer or its unit has Type=notify, Docker after 10 s (stop_grace_period), Kubernetes after 30 s (terminationGracePeriodSeconds).
+	// How long running meetings may continue after a drain starts. The remaining clients are then disconnected, in
+	// a cluster too. 0: do not wait. The service manager must wait for timeout plus spread: systemd kills the
+	// process after 90 s unless TimeoutStopSec is longer or the unit has Type=notify, Docker after 10 s
+	// (stop_grace_period), Kubernetes after 30 s (terminationGracePeriodSeconds).
 	Timeout time.Duration
-	// Over how long the last clients are closed, so that they do not all come back in the same second.
+	// Period over which the remaining clients are disconnected, so that they do not all reconnect in the same
+	// second. 0: disconnect all immediately.
 	Spread time.Duration
 }
 
-// Store is the database of what outlives the process: accounts, meetings, rooms,
-// invites.
+// Store is the database for persistent data: accounts, meetings, rooms and invites.
 type Store struct {
-	// sqlite:/path/of/a/file, or postgres://user:password@host:5432/database. Empty: a SQLite file in data_dir, and without one a file that is gone with the process.
+	// Database URL: sqlite:/path/to/file or postgres://user:password@host:5432/database. Empty: a SQLite file in
+	// data_dir or, without data_dir, a temporary file that is deleted on exit.
 	URL bridge.Secret
-	// Seals passwords of rooms and tickets in the database, and in a cluster what clients hold. All nodes that share it have the same, of at least 16 bytes. Empty: one that is made in data_dir.
+	// Encryption key, at least 16 bytes, for room passwords and tickets in the database. In a cluster it also
+	// protects clients' IDs and tokens. All nodes that share a database need the same key. Empty: derived from a
+	// key that is generated in data_dir.
 	Key bridge.Secret
 }
 
-// OIDC is the identity provider whose users log in. In development mode without one
-// every token is believed.
+// OIDC is the OpenID Connect identity provider that authenticates users. In development mode without a provider,
+// every token is accepted.
 type OIDC struct {
-	// The issuer's URL, as its tokens say. Empty: there are no users, only guests.
+	// Issuer URL, exactly as it appears in the provider's tokens. Empty: OIDC login is disabled.
 	Issuer string
-	// What stands for the issuer in the ids of users. It must never change. Empty: the host of issuer.
+	// Short name of the issuer, used in user IDs. It must never change. Empty: the host name of issuer.
 	Name string
-	// The clients at the issuer whose users come in: the audience of ID tokens.
+	// OAuth client IDs that are accepted as the audience of ID tokens. Required if issuer is set.
 	ClientIDs []string `yaml:"client_ids"`
-	// What access tokens are made for: the names that this server has at the issuer. Empty: any of client_ids.
+	// Accepted audiences of access tokens: this server's names at the issuer. Empty: any of client_ids.
 	Audience []string
-	// Claims without which an ID token is refused. Empty: email, given_name, family_name.
+	// Claims that an ID token must contain. Empty: email, given_name, family_name.
 	Required []string
-	// Mail addresses count as verified also where the issuer does not say so (email_verified). Only for one whose users cannot choose theirs: meetings are given to who has the address.
+	// Treat email addresses as verified even without the email_verified claim. Enable this only if users cannot
+	// choose their address, because access to meetings is granted by address.
 	TrustMail bool
-	// Client id with which the issuer is asked about each access token (RFC 7662). Empty: access tokens have to be JWTs.
+	// Client ID for introspection of access tokens (RFC 7662). Empty: no introspection, and access tokens must be
+	// JWTs.
 	IntrospectID string
-	// The secret of introspect_id.
+	// Client secret for introspect_id. Set both or neither.
 	IntrospectSecret bridge.Secret
-	// How far the clocks of the issuer and of this machine may be apart.
+	// Tolerated clock skew between the issuer and this host. 0: 1m.
 	Skew time.Duration
-	// How long the issuer may take to answer.
+	// Timeout for requests to the issuer. Must be positive.
 	Timeout time.Duration
 }
 
-// Limits is what a node and its clients may cost. Where nothing else is said, 0
-// leaves the value to each dialect, which knows what its clients are used to.
+// Limits are resource limits for the node and its clients. Unless stated otherwise, 0 selects each dialect's own
+// default, which suits its clients.
 type Limits struct {
-	// The largest frame that a client may send.
+	// Maximum size of a signalling frame from a client. 0: the dialect's default.
 	Frame Size
-	// Frames per second of one client, on average; what is above waits.
+	// Average signalling frames per second allowed for each client. Excess frames are delayed. 0: the dialect's
+	// default.
 	Rate float64
-	// Frames of one client at once.
+	// Number of signalling frames that a client may send in a burst above rate. 0: the dialect's default.
 	Burst int
-	// How long a client may take to read what it is sent.
+	// Timeout for writing a signalling frame to a client. 0: the dialect's default.
 	Write time.Duration
-	// How long a client may be silent after it connected.
+	// Timeout for a client's first frame after it connects. 0: the dialect's default; negative: no timeout.
 	FirstFrame time.Duration
-	// How long a client may take to join a room.
+	// Timeout for a client to join a room after it connects. 0: the dialect's default; negative: no timeout.
 	Join time.Duration
-	// Reliable data channel messages that may be queued for one client. Senders are paused long before; a client that exceeds it is disconnected. 0: 16MiB.
+	// Maximum size of the reliable data channel messages queued for one client. Senders are paused well below this
+	// limit; a client that exceeds it is disconnected. 0: 16MiB.
 	DataBuffer Size
-	// How long a client whose data channel has paused senders may take to read 128 KiB before it is disconnected. 0: 10s.
+	// Time in which a client whose data channel has paused senders must read 128 KiB, or be disconnected. 0: 10s.
 	DataStall time.Duration
-	// Connections at the same time on all public listeners; further ones wait. 0: no limit.
+	// Maximum number of concurrent connections on all public listeners together. Further connections wait. 0: no
+	// limit.
 	Connections int
-	// Rooms at the same time.
+	// Maximum number of concurrent rooms on this node. 0: 10000.
 	Rooms int
-	// Of them, those in which nobody is, or is any more, that one user or one address has made.
+	// Maximum number of empty rooms created by one user or one IP address. 0: 1000.
 	UnusedRooms int
 }
 
-// Brake is against those who guess passwords. In development mode there is none:
-// all clients come from one address there.
+// Brake is the rate limit for failed logins and wrong room passwords, per IP address and per room. It is disabled
+// in development mode, where all clients have the same address.
 type Brake struct {
-	// Wrong passwords of one address within the window until it has to pause. IPv6 counts by /64, which is one household.
+	// Failed attempts from one IP address within window after which the address is throttled. IPv6 addresses are
+	// grouped by /64. 0: 10.
 	Failures int
-	// Wrong passwords at one room within the window, whoever from, until one more of an address is enough for it to pause.
+	// Failed attempts on one room within window, from any addresses, after which a single further failure
+	// throttles an address. 0: 100.
 	RoomFailures int
-	// Over how long wrong passwords are counted.
+	// Period over which failed attempts are counted. 0: 1m.
 	Window time.Duration
-	// How long an address has to pause, from its last wrong password.
+	// How long an address stays throttled after its last failed attempt. 0: 5m.
 	Pause time.Duration
-	// Addresses and rooms that are remembered.
+	// Maximum number of addresses and rooms that the rate limiter tracks. 0: 20000.
 	Size int
 }
 
-// Runtime is for the Go runtime.
+// Runtime is the tuning of the Go runtime.
 type Runtime struct {
-	// Memory above which the garbage collector works harder. 0: as GOMEMLIMIT says.
+	// Soft memory limit, near which the garbage collector runs more often. 0: use GOMEMLIMIT.
 	Gomemlimit Size
-	// How much the heap grows between two collections, in percent. 0: as GOGC says, and 50 without.
+	// Heap growth between two garbage collections, in percent. 0: use GOGC, or 50 if that is unset.
 	Gogc int
 }
 
-// Default returns what holds for a node that has a configuration file.
+// Default returns the defaults of a node that has a configuration file.
 func Default() Config {
 	return Config{
 		HTTP: HTTP{
@@ -311,7 +338,7 @@ func Default() Config {
 		},
 		TLS:     TLS{Mode: "off"},
 		Admin:   Admin{Listen: "127.0.0.1:9090"},
-		Media:   everywhere(media.Default()),
+		Media:   onAllInterfaces(media.Default()),
 		Lobby:   Lobby{Enabled: true},
 		Log:     Log{Level: "info", Format: "auto"},
 		Drain:   Drain{Timeout: 30 * time.Minute, Spread: time.Minute},
@@ -328,14 +355,14 @@ func Default() Config {
 	}
 }
 
-// everywhere lets media come in by all addresses of the machine.
-func everywhere(m media.Config) media.Config {
+// onAllInterfaces makes the media ports listen on all addresses of the host.
+func onAllInterfaces(m media.Config) media.Config {
 	m.UDP, m.TCP = ":7000", ":7000"
 	return m
 }
 
-// Development returns what holds without a configuration file: everything on
-// loopback, and gone soon after it was told to go.
+// Development returns the defaults of a node without a configuration file: all listeners are on loopback, and
+// draining takes one second.
 func Development() Config {
 	c := Default()
 	c.Dev = true

@@ -16,8 +16,8 @@ import (
 	"dragoman/dialects/all"
 )
 
-// own is the section of a dialect that exists in these tests only.
-type own struct {
+// testSection is the section of a dialect that exists only in these tests.
+type testSection struct {
 	Greeting string
 	Key      bridge.Secret
 	Codes    []string
@@ -29,7 +29,7 @@ type own struct {
 }
 
 func sections() []Section {
-	o := own{Greeting: "hello"}
+	o := testSection{Greeting: "hello"}
 	o.Turn.TTL = time.Hour
 	return []Section{{Name: "ahoy", Listen: "127.0.0.1:8082"}, {Name: "spreed", Listen: "127.0.0.1:8084", Config: o}}
 }
@@ -58,7 +58,7 @@ func TestPrecedence(t *testing.T) {
 	cases := []struct {
 		path, file, env, flag string
 		get                   func(*Loaded) any
-		want                  [8]any // by which of file, environment and flag say something
+		want                  [8]any // indexed by the bit set of layers that set the key
 	}{
 		{
 			"http.listen", "http: {listen: ':1'}", ":2", ":3",
@@ -92,7 +92,7 @@ func TestPrecedence(t *testing.T) {
 		},
 		{
 			"dialects.spreed.turn.ttl", "dialects: [{name: spreed, turn: {ttl: 1m}}]", "2m", "3m",
-			func(l *Loaded) any { return section(l).Turn.TTL },
+			func(l *Loaded) any { return decodeSection(l).Turn.TTL },
 			[8]any{time.Hour, time.Minute, 2 * time.Minute, 2 * time.Minute, 3 * time.Minute, 3 * time.Minute, 3 * time.Minute, 3 * time.Minute},
 		},
 	}
@@ -131,37 +131,37 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-// section decodes the way a dialect does.
-func section(l *Loaded) own {
-	o := own{Greeting: "hello"}
+// decodeSection decodes the section as a dialect does.
+func decodeSection(l *Loaded) testSection {
+	o := testSection{Greeting: "hello"}
 	o.Turn.TTL = time.Hour
 	if err := l.Section("spreed")(&o); err != nil {
-		return own{Greeting: err.Error()}
+		return testSection{Greeting: err.Error()}
 	}
 	return o
 }
 
-func TestMistakesAreToldWithTheirLine(t *testing.T) {
+func TestErrorsHaveLineNumbers(t *testing.T) {
 	cases := []struct{ name, file, want string }{
 		{"key of a section", "http:\n  lisen: ':1'", `dragoman.yaml:2: unknown key "http.lisen"; did you mean "listen"?`},
 		{"key at the top", "\n\nlobi: {}", `dragoman.yaml:3: unknown key "lobi"; did you mean "lobby"?`},
 		{"key in the wrong section", "data_dir: x\nlevel: debug", `dragoman.yaml:2: unknown key "level"; did you mean "log.level"?`},
-		{"key like nothing", "zebracrossing: 1", `dragoman.yaml:1: unknown key "zebracrossing"`},
+		{"key without a similar one", "zebracrossing: 1", `dragoman.yaml:1: unknown key "zebracrossing"`},
 		{"key in a list", "rooms:\n  - name: a\n    maxx: 3", `dragoman.yaml:3: unknown key "rooms[0].maxx"; did you mean "max"?`},
 		{"dialect", "dialects:\n  - name: ahoi", `dragoman.yaml:2: unknown dialect "ahoi"; did you mean "ahoy"?`},
 		{"dialect without a name", "dialects:\n  - listen: ':1'", `dragoman.yaml:2: dialects[0]: has no name`},
-		{"dialect twice", "dialects:\n  - name: ahoy\n  - name: ahoy", `dragoman.yaml:3: dialects.ahoy: is there twice`},
+		{"dialect twice", "dialects:\n  - name: ahoy\n  - name: ahoy", `dragoman.yaml:3: dialects.ahoy: is listed twice`},
 		{"key of a dialect", "dialects:\n  - name: ahoy\n    greeting: x", `dragoman.yaml:3: unknown key "dialects.ahoy.greeting"`},
 		{"key of a dialect's section", "dialects:\n  - name: spreed\n    greting: x", `dragoman.yaml:3: unknown key "dialects.spreed.greting"; did you mean "greeting"?`},
 		{"key of a list in a dialect's section", "dialects:\n  - name: spreed\n    users:\n      - {nam: x}", `dragoman.yaml:4: unknown key "dialects.spreed.users[0].nam"; did you mean "name"?`},
-		{"key twice", "http:\n  listen: ':1'\n  listen: ':2'", `dragoman.yaml:3: http.listen: is there twice, first in line 2`},
+		{"key twice", "http:\n  listen: ':1'\n  listen: ':2'", `dragoman.yaml:3: http.listen: is set twice, first in line 2`},
 		{"not yaml", "http: [", `dragoman.yaml: yaml: line 1`},
-		{"two documents", "lobby: {}\n---\nlobby: {}", `dragoman.yaml: holds more than one document`},
-		{"value for a section", "http: ':1'", `dragoman.yaml:1: http: has keys of its own`},
-		{"section for a value", "data_dir: {a: b}", `dragoman.yaml:1: data_dir: is one value`},
-		{"value for a list", "rooms: lobby", `dragoman.yaml:1: rooms: is a list`},
-		{"map for the dialects", "dialects: {ahoy: {}}", `dragoman.yaml:1: dialects: is a list`},
-		{"alias", "log: {level: &x info}\ndata_dir: *x", `dragoman.yaml:2: data_dir: aliases`},
+		{"two documents", "lobby: {}\n---\nlobby: {}", `dragoman.yaml: the file has more than one YAML document`},
+		{"value for a section", "http: ':1'", `dragoman.yaml:1: http: must be a section`},
+		{"section for a value", "data_dir: {a: b}", `dragoman.yaml:1: data_dir: must be a single value`},
+		{"value for a list", "rooms: lobby", `dragoman.yaml:1: rooms: must be a list`},
+		{"map for the dialects", "dialects: {ahoy: {}}", `dragoman.yaml:1: dialects: must be a list`},
+		{"alias", "log: {level: &x info}\ndata_dir: *x", `dragoman.yaml:2: data_dir: YAML aliases`},
 		{"duration", "drain:\n  spread: 10", `dragoman.yaml:2: drain.spread: "10" is not a duration: write 10s`},
 		{"size", "limits:\n  frame: 64kb", `dragoman.yaml:2: limits.frame: "64kb" is not a size`},
 		{"number", "rooms: [{name: a, max: many}]", `dragoman.yaml:1: rooms[0].max: "many" is not a whole number`},
@@ -169,31 +169,31 @@ func TestMistakesAreToldWithTheirLine(t *testing.T) {
 		{"address", "http:\n  listen: 8080", `dragoman.yaml:2: http.listen: "8080" is not an address with a port`},
 		{"port", "admin:\n  listen: 127.0.0.1:99999", `dragoman.yaml:2: admin.listen: "99999" is not a port`},
 		{"choice", "log:\n  level: warning", `dragoman.yaml:2: log.level: "warning" is not one of debug, info, warn, error; did you mean "warn"?`},
-		{"public url", "http:\n  public_url: meet.example.org", `dragoman.yaml:2: http.public_url: "meet.example.org" is not like https://`},
+		{"public url", "http:\n  public_url: meet.example.org", `dragoman.yaml:2: http.public_url: "meet.example.org" is not a URL like https://`},
 		{"proxies", "http:\n  trusted_proxies: [10.0.0.0/33]", `dragoman.yaml:2: http.trusted_proxies: "10.0.0.0/33" is neither`},
 		{"room without name", "rooms:\n  - title: x", `dragoman.yaml:2: rooms[0].name: the room name is empty`},
-		{"room twice", "rooms:\n  - name: x\n  - name: ' x '", `dragoman.yaml:3: rooms[1].name: there are two rooms "x"`},
-		{"open admin", "admin:\n  listen: ':9090'", `dragoman.yaml:2: admin.listen: :9090 can be reached by others and there are no admin.keys`},
+		{"room twice", "rooms:\n  - name: x\n  - name: ' x '", `dragoman.yaml:3: rooms[1].name: duplicate room name "x"`},
+		{"open admin", "admin:\n  listen: ':9090'", `dragoman.yaml:2: admin.listen: :9090 is reachable from other hosts, but admin.keys is empty`},
 		{"weak key", "admin:\n  keys:\n    - name: a\n      key: short", `dragoman.yaml:4: admin.keys[0].key: has fewer than 16 characters`},
-		{"key and hash", "admin:\n  keys:\n    - {name: a}", `dragoman.yaml:3: admin.keys[0]: needs either key, key_file or hash`},
-		{"redacted", "rooms:\n  - name: x\n    secrets:\n      moderator: redacted", `dragoman.yaml:4: rooms[0].secrets.moderator: "redacted" is what secrets are printed as`},
+		{"key and hash", "admin:\n  keys:\n    - {name: a}", `dragoman.yaml:3: admin.keys[0]: needs exactly one of key, key_file and hash`},
+		{"redacted", "rooms:\n  - name: x\n    secrets:\n      moderator: redacted", `dragoman.yaml:4: rooms[0].secrets.moderator: "redacted" is the placeholder for hidden secrets`},
 		{"hash of a secret", "rooms:\n  - name: x\n    secrets:\n      speaker: $argon2id$nonsense", `dragoman.yaml:4: rooms[0].secrets.speaker: `},
-		{"brake", "brake:\n  pause: -1s", `dragoman.yaml:2: brake.pause: is less than 0`},
-		{"certificate", "tls:\n  mode: files\n  cert_file: x", `dragoman.yaml:1: tls.key_file: is missing`},
-		{"store", "store: {url: 'mysql://x'}", `dragoman.yaml:1: store.url: begins neither`},
+		{"brake", "brake:\n  pause: -1s", `dragoman.yaml:2: brake.pause: must not be negative`},
+		{"certificate", "tls:\n  mode: files\n  cert_file: x", `dragoman.yaml:1: tls.key_file: is required`},
+		{"store", "store: {url: 'mysql://x'}", `dragoman.yaml:1: store.url: must start with`},
 		{"key of a store", "store: {key: short}", `dragoman.yaml:1: store.key: has fewer than 16 bytes`},
 		{"shared store without a key", "data_dir: /x\nstore: {url: 'postgres://a:b@c/d'}", `dragoman.yaml:2: store.key: is missing: all nodes`},
-		{"file without a key", "store: {url: 'sqlite:/x'}", `dragoman.yaml:1: store.key: is missing: without it and data_dir`},
-		{"issuer", "oidc: {issuer: 'login.example', client_ids: [a]}", `dragoman.yaml:1: oidc.issuer: "login.example" is not like`},
+		{"file without a key", "store: {url: 'sqlite:/x'}", `dragoman.yaml:1: store.key: is missing: without it or data_dir`},
+		{"issuer", "oidc: {issuer: 'login.example', client_ids: [a]}", `dragoman.yaml:1: oidc.issuer: "login.example" is not a URL like`},
 		{"issuer without clients", "oidc: {issuer: 'https://login.example'}", `dragoman.yaml:1: oidc.client_ids: is empty`},
 		{"clients without an issuer", "oidc: {client_ids: [a]}", `dragoman.yaml:1: oidc.issuer: is missing`},
 		{"claim", "oidc: {issuer: 'https://a', client_ids: [a], required: [mail]}", `dragoman.yaml:1: oidc.required[0]: "mail" is not one of`},
-		{"half an introspection", "oidc: {issuer: 'https://a', client_ids: [a], introspect_id: x}", `dragoman.yaml:1: oidc.introspect_id: goes with`},
+		{"introspection without a secret", "oidc: {issuer: 'https://a', client_ids: [a], introspect_id: x}", `dragoman.yaml:1: oidc.introspect_id: must be set together with`},
 		{"relay by TLS without a certificate", "media: {turn: {tls: ':5349'}}", `dragoman.yaml:1: media.turn.tls: needs a certificate`},
 		{"address of a relay", "media: {turn: {udp: here}}", `media.turn.udp: "here" is not an address and port`},
-		{"same host", "dialects:\n  - {name: ahoy, hosts: [A.example]}\n  - {name: spreed, hosts: [a.example]}", `dragoman.yaml:3: dialects.spreed.hosts: host name a.example is ahoy's already`},
-		{"same listener", "dialects:\n  - {name: ahoy, listen: ':1'}\n  - {name: spreed, listen: ':1'}", `dragoman.yaml:3: dialects.spreed.listen: address :1 is ahoy's already`},
-		{"secret file", "rooms:\n  - name: x\n    secrets: {speaker_file: /nowhere}", `dragoman.yaml:3: rooms[0].secrets.speaker_file: secret: open /nowhere`},
+		{"same host", "dialects:\n  - {name: ahoy, hosts: [A.example]}\n  - {name: spreed, hosts: [a.example]}", `dragoman.yaml:3: dialects.spreed.hosts: host name a.example is already used by ahoy`},
+		{"same listener", "dialects:\n  - {name: ahoy, listen: ':1'}\n  - {name: spreed, listen: ':1'}", `dragoman.yaml:3: dialects.spreed.listen: address :1 is already used by ahoy`},
+		{"secret file", "rooms:\n  - name: x\n    secrets: {speaker_file: /nowhere}", `dragoman.yaml:3: rooms[0].secrets.speaker_file: cannot read the secret: open /nowhere`},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -205,7 +205,7 @@ func TestMistakesAreToldWithTheirLine(t *testing.T) {
 	}
 }
 
-func TestMistakesOutsideTheFileNameTheirPlace(t *testing.T) {
+func TestErrorsNameTheirFlagOrVariable(t *testing.T) {
 	t.Setenv("DRAGOMAN_LOG_LEVEL", "loud")
 	_, err := Load(Options{Flags: flags(t, "--drain-spread=soon"), Sections: sections()})
 	for _, want := range []string{
@@ -218,7 +218,7 @@ func TestMistakesOutsideTheFileNameTheirPlace(t *testing.T) {
 	}
 }
 
-func TestUnusedVariablesAreTold(t *testing.T) {
+func TestUnknownVariablesAreReported(t *testing.T) {
 	t.Setenv("DRAGOMAN_HTTP_LISTN", ":1")
 	t.Setenv("DRAGOMAN_PORTS_FILE", "x")
 	t.Setenv("DRAGOMAN_DIALECTS_AHOY_LISTEN", "127.0.0.1:0")
@@ -230,7 +230,7 @@ func TestUnusedVariablesAreTold(t *testing.T) {
 
 const planted = "planted-secret-0123456789"
 
-// A configuration with a secret wherever there can be one.
+// withSecrets returns a configuration with a secret in every possible place.
 func withSecrets(t *testing.T) *Loaded {
 	t.Helper()
 	t.Setenv("DRAGOMAN_DIALECTS_SPREED_KEY", planted)
@@ -255,7 +255,7 @@ dialects:
 
 func TestSecretsAreReadAndNeverShown(t *testing.T) {
 	l := withSecrets(t)
-	o := section(l)
+	o := decodeSection(l)
 	for name, got := range map[string]bridge.Secret{
 		"plain": l.Rooms[0].Secrets.Moderator, "file": l.Rooms[0].Secrets.Speaker, "key": l.Admin.Keys[0].Key,
 		"environment": o.Key, "section": o.Users[0].PIN, "section, file": o.Users[1].PIN,
@@ -288,7 +288,7 @@ func TestSecretsAreNotInErrors(t *testing.T) {
 	} {
 		_, err := Load(Options{File: file(t, text)})
 		if err == nil {
-			t.Errorf("%s: taken", name)
+			t.Errorf("%s: accepted", name)
 		} else if strings.Contains(err.Error(), planted) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -321,7 +321,7 @@ func TestAListOfDialectsSwitchesOffTheOthers(t *testing.T) {
 	}
 	t.Setenv("DRAGOMAN_DIALECTS_AHOY_ENABLED", "true")
 	if l, err := Load(Options{File: file(t, "dialects: []"), Sections: sections()}); err != nil || !l.Dialects[0].Enabled {
-		t.Errorf("the environment does not switch on: %v", err)
+		t.Errorf("the environment variable did not enable the dialect: %v", err)
 	}
 }
 
@@ -381,10 +381,10 @@ func TestSampleIsValidAndComplete(t *testing.T) {
 	for i := range l.Dialects {
 		l.Dialects[i].Settings, defaults.Dialects[i].Settings = nil, nil
 	}
-	if !reflect.DeepEqual(plain(reflect.ValueOf(l.Config)), plain(reflect.ValueOf(defaults.Config))) {
-		t.Errorf("the sample does not say the defaults:\n%s", sample.String())
+	if !reflect.DeepEqual(plainValue(reflect.ValueOf(l.Config)), plainValue(reflect.ValueOf(defaults.Config))) {
+		t.Errorf("the sample differs from the defaults:\n%s", sample.String())
 	}
-	// Examples hold once they are no comments any more.
+	// The examples must have valid keys when they are uncommented.
 	text := strings.ReplaceAll(sample.String(), ": []\n#", ":\n#")
 	var lines []string
 	for line := range strings.Lines(text) {
@@ -433,14 +433,14 @@ func TestShownConfigurationHasOrigins(t *testing.T) {
 	}
 }
 
-func TestEveryKeyIsExplainedAndCanBeSaid(t *testing.T) {
+func TestEveryKeyHasDescriptionAndFlag(t *testing.T) {
 	fs := flags(t)
 	for _, k := range Keys(sections()) {
 		if strings.HasPrefix(k.Path, "dialects.spreed.") {
-			continue // explained by the dialect's own source
+			continue // documented in the dialect's own source
 		}
 		if k.Text == "" {
-			t.Errorf("%s: no text", k.Path)
+			t.Errorf("%s: no description", k.Path)
 		}
 		if k.Flag != "" && !strings.Contains(k.Flag, "<") && fs.Lookup(strings.TrimPrefix(k.Flag, "--")) == nil {
 			t.Errorf("%s: no flag %s", k.Path, k.Flag)
@@ -452,12 +452,12 @@ func TestEveryKeyIsExplainedAndCanBeSaid(t *testing.T) {
 	}
 }
 
-func TestSectionsOfDialectsDoNotShadowWhatAllHave(t *testing.T) {
+func TestDialectSectionsDoNotShadowCommonKeys(t *testing.T) {
 	for _, e := range all.List() {
-		own := Section{Config: e.Config}.own()
+		own := Section{Config: e.Config}.ownDefaults()
 		for _, f := range fieldsOf(own) {
-			if common(f.name) {
-				t.Errorf("%s: the key %s is one that every dialect has", e.New().Name(), f.name)
+			if isCommonDialectKey(f.name) {
+				t.Errorf("%s: the key %s shadows a key that every dialect has", e.New().Name(), f.name)
 			}
 		}
 	}
@@ -476,7 +476,7 @@ func TestSize(t *testing.T) {
 	}
 	for _, text := range []string{"", "-1", "1KB", "9999999999GiB", "1.5MiB", "KiB"} {
 		if err := new(Size).UnmarshalText([]byte(text)); err == nil {
-			t.Errorf("%q is taken", text)
+			t.Errorf("%q was accepted", text)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"dragoman/bridge"
 )
 
-// Section returns what decodes the own section of one dialect into a struct that
-// holds its defaults. Keys that the struct does not have are errors.
+// Section returns a function that decodes a dialect's own section into a struct that holds its defaults. Unknown
+// keys are errors.
 func (c *Config) Section(name string) func(any) error {
 	var settings map[string]any
 	for _, d := range c.Dialects {
@@ -22,20 +22,20 @@ func (c *Config) Section(name string) func(any) error {
 	return func(target any) error {
 		v := reflect.ValueOf(target)
 		if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
-			return fmt.Errorf("a section is decoded into a pointer to a struct, not into %T", target)
+			return fmt.Errorf("cannot decode a configuration section into %T: expected a pointer to a struct", target)
 		}
 		var p Problems
-		fill(v.Elem(), settings, "dialects."+name, &p)
+		fillStruct(v.Elem(), settings, "dialects."+name, &p)
 		return p.orNil()
 	}
 }
 
-// fill sets the fields of a struct from a map with the names of keys.
-func fill(to reflect.Value, from map[string]any, path string, p *Problems) {
+// fillStruct sets the fields of a struct from a map that is indexed by key name.
+func fillStruct(to reflect.Value, from map[string]any, path string, p *Problems) {
 	fields := fieldsOf(to)
 	for _, key := range slices.Sorted(maps.Keys(from)) {
 		at := join(path, key)
-		if f, isFile := find(fields, key); f == nil {
+		if f, isFile := findField(fields, key); f == nil {
 			p.addf(at, "unknown key%s", didYouMean(key, namesOf(fields)))
 		} else if isFile {
 			p.add(at, assignSecretFile(f.value, fmt.Sprint(from[key])))
@@ -51,21 +51,21 @@ func fillField(to reflect.Value, from any, path string, p *Problems) {
 		to.SetZero()
 	case isSection(to.Type()):
 		if m, ok := from.(map[string]any); ok {
-			fill(to, m, path, p)
+			fillStruct(to, m, path, p)
 		} else {
-			p.addf(path, "has keys of its own, not a value")
+			p.addf(path, "must be a section with keys, not a single value")
 		}
 	case isSections(to.Type()):
 		fillList(to, from, path, p)
 	default:
-		p.add(path, assign(to, chosen(path, from)))
+		p.add(path, assign(to, canonicalChoice(path, from)))
 	}
 }
 
 func fillList(to reflect.Value, from any, path string, p *Problems) {
 	items, ok := from.([]any)
 	if !ok {
-		p.addf(path, "is a list: begin each entry with a dash")
+		p.addf(path, "must be a list: start each entry with a dash")
 		return
 	}
 	list := reflect.MakeSlice(to.Type(), len(items), len(items))
@@ -76,9 +76,9 @@ func fillList(to reflect.Value, from any, path string, p *Problems) {
 	to.Set(list)
 }
 
-// find returns the field of a key. Every secret has a second key that names a
-// file with it.
-func find(fields []field, key string) (f *field, isFile bool) {
+// findField returns the field of a key. Every secret has a second key, ending in _file, that names a file
+// containing it.
+func findField(fields []field, key string) (f *field, isFile bool) {
 	for i := range fields {
 		if fields[i].name == key {
 			return &fields[i], false
@@ -104,7 +104,7 @@ func namesOf(fields []field) []string {
 	return names
 }
 
-// MaxSecret is the largest secret that a file may hold, in bytes.
+// MaxSecret is the maximum size of a secret file, in bytes.
 const MaxSecret = bridge.MaxSecretFile
 
 func assignSecretFile(to reflect.Value, name string) error {
@@ -112,11 +112,11 @@ func assignSecretFile(to reflect.Value, name string) error {
 		return nil
 	}
 	if to.String() != "" {
-		return fmt.Errorf("the secret is given twice: here and as %s", "the key without _file")
+		return fmt.Errorf("the secret is set twice: remove this key or %s", "the key without _file")
 	}
 	secret, err := bridge.ReadSecretFile(name)
 	if err != nil {
-		return fmt.Errorf("secret: %w", err)
+		return fmt.Errorf("cannot read the secret: %w", err)
 	}
 	to.Set(reflect.ValueOf(secret))
 	return nil

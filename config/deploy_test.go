@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestCompose: what the compose file gives each node is a configuration of a cluster,
-// and what it names is there.
+// TestCompose checks that the compose file gives each node a valid cluster configuration, and that the secrets it
+// refers to are defined.
 func TestCompose(t *testing.T) {
 	text, err := os.ReadFile("deploy/compose.cluster.yaml")
 	if err != nil {
@@ -62,7 +62,7 @@ func TestCompose(t *testing.T) {
 			t.Fatalf("%s: %v", service, err)
 		}
 		if len(l.Unused) > 0 {
-			t.Errorf("%s: %v mean nothing", service, l.Unused)
+			t.Errorf("%s: unknown variables %v", service, l.Unused)
 		}
 		if !l.Cluster.Enabled() || l.Cluster.Node != service || l.Cluster.Advertise != service+":7946" || names[l.Cluster.Node] {
 			t.Errorf("%s: %+v", service, l.Cluster)
@@ -71,7 +71,7 @@ func TestCompose(t *testing.T) {
 		port := strings.TrimPrefix(l.Media.UDP, ":")
 		for _, want := range []string{port + ":" + port, port + ":" + port + "/udp"} {
 			if !slices.Contains(s.Ports, want) || published[want] {
-				t.Errorf("%s: %s is not published, or twice", service, want)
+				t.Errorf("%s: %s is not published, or is published twice", service, want)
 			}
 			published[want] = true
 		}
@@ -79,11 +79,11 @@ func TestCompose(t *testing.T) {
 	if len(names) != 3 {
 		t.Errorf("nodes %v", names)
 	}
-	sampleOfLiveKit(t, settings, dir)
+	checkLiveKitSample(t, settings, dir)
 }
 
-// sampleOfLiveKit: what the compose file has in comments is right, too.
-func sampleOfLiveKit(t *testing.T, settings, dir string) {
+// checkLiveKitSample checks the commented-out livekit section of the compose file.
+func checkLiveKitSample(t *testing.T, settings, dir string) {
 	t.Helper()
 	_, sample, found := strings.Cut(settings, "# livekit:\n")
 	if !found {
@@ -101,7 +101,7 @@ func sampleOfLiveKit(t *testing.T, settings, dir string) {
 	}
 }
 
-// TestUnit: systemd waits for as long as meetings may go on.
+// TestUnit checks that systemd's stop timeout covers the drain.
 func TestUnit(t *testing.T) {
 	text, err := os.ReadFile("deploy/dragoman.service")
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// TestImports holds the dependency rule: this folder reads files, so it knows
-// the structs that it fills and nothing that runs.
+// TestImports enforces the dependency rule: this package imports only the packages whose structs it fills, and
+// parsers.
 func TestImports(t *testing.T) {
 	allowed := []string{
 		"dragoman/bridge", "dragoman/bridge/gate", "dragoman/bridge/notify", "dragoman/bridge/store", "dragoman/cluster", "dragoman/cluster/livekit", "dragoman/cluster/relay", "dragoman/media",
@@ -18,7 +18,7 @@ func TestImports(t *testing.T) {
 	for _, path := range bridgetest.Imports(t, "config")["dragoman/config"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")
 		if foreign && !slices.Contains(allowed, path) {
-			t.Errorf("config imports %s: it may import only the structs it fills, and what reads files", path)
+			t.Errorf("config imports %s: it may import only parsers and the packages whose structs it fills", path)
 		}
 	}
 }

@@ -13,15 +13,15 @@ import (
 	"dragoman/bridge"
 )
 
-// MaxFile is the largest configuration file that is read, in bytes.
+// MaxFile is the maximum size of a configuration file, in bytes.
 const MaxFile = 1 << 20
 
-// document is a configuration file that was read and whose keys are known.
+// document is a parsed configuration file whose keys have been checked.
 type document struct {
 	name   string
-	values map[string]any // nested as the keys are; each dialect under its name
-	lines  map[string]int // of each key, by path
-	listed []string       // dialects in the file; nil: it has no such list
+	values map[string]any // nested like the keys; each dialect is under its name
+	lines  map[string]int // line number of each key, by path
+	listed []string       // dialects named in the file; nil if it has no dialects list
 
 	warnings Problems
 }
@@ -34,7 +34,7 @@ func (d *document) where(path string) string {
 		if line := d.lines[path]; line > 0 {
 			return fmt.Sprintf("%s:%d", d.name, line)
 		}
-		// A key that is missing is told at the thing it is missing in.
+		// A missing key is reported at the line of its section.
 		cut := strings.LastIndexAny(path, ".[")
 		if cut < 0 {
 			break
@@ -44,30 +44,29 @@ func (d *document) where(path string) string {
 	return d.name
 }
 
-// reader turns nodes into values and notes where they were.
+// reader converts YAML nodes to values and records their line numbers.
 type reader struct {
 	doc      *document
 	sections []Section
-	all      []string // every key there is, for suggestions
-	lines    []string // of the file
+	all      []string // all valid keys, for suggestions
+	lines    []string // the file's text
 	problems Problems
 }
 
-// parse reads a file. Every key must be one of the struct's, or of a dialect's
-// own section.
+// parse parses a file. Every key must belong to the root struct or to a dialect's own section.
 func parse(name string, data []byte, root reflect.Value, sections []Section) (*document, error) {
 	r := &reader{doc: &document{name: name, values: map[string]any{}, lines: map[string]int{}}, sections: sections}
 	for _, l := range leaves(root, "") {
 		r.all = append(r.all, l.path)
 	}
 	if len(data) > MaxFile {
-		return nil, fmt.Errorf("%s: larger than %d bytes", name, MaxFile)
+		return nil, fmt.Errorf("%s: the file is larger than %d bytes", name, MaxFile)
 	}
 	text, err := bridge.DecodeText(data)
 	if err != nil {
-		return nil, Problems{{Where: fmt.Sprintf("%s:%d", name, notText(text)), Text: "is not UTF-8: save it as UTF-8"}}
+		return nil, Problems{{Where: fmt.Sprintf("%s:%d", name, firstNonUTF8Line(text)), Text: "is not UTF-8: save it as UTF-8"}}
 	}
-	text = plainBlanks(text)
+	text = replaceNoBreakSpaces(text)
 	r.lines = yamlLineBreak.Split(text, -1)
 	dec := yaml.NewDecoder(strings.NewReader(text))
 	var node yaml.Node
@@ -75,10 +74,10 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 		if errors.Is(err, io.EOF) {
 			return r.doc, nil
 		}
-		return nil, unreadable(name, text, err)
+		return nil, explainParseError(name, text, err)
 	}
 	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%s: holds more than one document: remove the line ---", name)
+		return nil, fmt.Errorf("%s: the file has more than one YAML document: remove the line ---", name)
 	}
 	if top := node.Content[0]; !isNull(top) {
 		r.section(top, fieldsOf(root), "", r.doc.values)
@@ -94,23 +93,23 @@ func (r *reader) addf(n *yaml.Node, path, format string, args ...any) {
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
-// section reads a mapping with the keys of fields.
+// section reads a mapping whose valid keys are fields.
 func (r *reader) section(n *yaml.Node, fields []field, path string, into map[string]any) {
 	if isNull(n) {
 		return
 	}
 	if n.Kind != yaml.MappingNode {
-		r.addf(n, path, "has keys of its own: write them below it, indented")
+		r.addf(n, path, "must be a section: write its keys below it, indented")
 		return
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
 		at := join(path, key.Value)
 		if _, twice := into[key.Value]; twice {
-			r.addf(key, at, "is there twice, first in line %d", r.doc.lines[at])
+			r.addf(key, at, "is set twice, first in line %d", r.doc.lines[at])
 			continue
 		}
-		f, isFile := find(fields, key.Value)
+		f, isFile := findField(fields, key.Value)
 		if f == nil {
 			if secret := splitSecret(n, i, fields); secret != "" {
 				r.addf(key, join(path, secret), "needs a space after the colon, and a comma ends the value: %s", quoteIt)
@@ -133,7 +132,7 @@ func (r *reader) section(n *yaml.Node, fields []field, path string, into map[str
 	}
 }
 
-// suggest prefers a key of the same section, then one of the same name elsewhere.
+// suggest prefers a similar key in the same section, then a key of the same name in another section.
 func (r *reader) suggest(written string, fields []field) string {
 	if s := didYouMean(written, namesOf(fields)); s != "" {
 		return s
@@ -170,7 +169,7 @@ func (r *reader) list(n *yaml.Node, path string, item func(*yaml.Node, string) a
 		return nil
 	}
 	if n.Kind != yaml.SequenceNode {
-		r.addf(n, path, "is a list: begin each entry with a dash")
+		r.addf(n, path, "must be a list: start each entry with a dash")
 		return nil
 	}
 	out := make([]any, 0, len(n.Content))
@@ -182,7 +181,7 @@ func (r *reader) list(n *yaml.Node, path string, item func(*yaml.Node, string) a
 	return out
 }
 
-// scalar returns the text as it was written, so that a PIN of 0123 stays one.
+// scalar returns the text as written, so that a PIN such as 0123 is not read as a number.
 func (r *reader) scalar(n *yaml.Node, path string) any {
 	switch {
 	case isNull(n):
@@ -190,9 +189,9 @@ func (r *reader) scalar(n *yaml.Node, path string) any {
 	case n.Kind == yaml.ScalarNode:
 		return n.Value
 	case n.Kind == yaml.AliasNode:
-		r.addf(n, path, "aliases are not understood: write the value")
+		r.addf(n, path, "YAML aliases are not supported: write out the value")
 	default:
-		r.addf(n, path, "is one value, not a list and not a section: if it starts with [ or {, %s", quoteIt)
+		r.addf(n, path, "must be a single value, not a list or a section: if it starts with [ or {, %s", quoteIt)
 	}
 	return nil
 }
@@ -209,17 +208,17 @@ func (r *reader) dialects(n *yaml.Node, path string) map[string]any {
 		at := slices.IndexFunc(r.sections, func(s Section) bool { return s.Name == name })
 		switch {
 		case name == "":
-			r.addf(c, fmt.Sprintf("%s[%d]", path, i), "has no name: begin the entry with name:")
+			r.addf(c, fmt.Sprintf("%s[%d]", path, i), "has no name: start the entry with name:")
 			continue
 		case at < 0:
 			r.addf(c, "", "unknown dialect %q%s", name, didYouMean(name, sectionNames(r.sections)))
 			continue
 		case out[name] != nil:
-			r.addf(c, join(path, name), "is there twice")
+			r.addf(c, join(path, name), "is listed twice")
 			continue
 		}
 		fields := fieldsOf(reflect.ValueOf(&Dialect{}).Elem())
-		if own := r.sections[at].own(); own.IsValid() {
+		if own := r.sections[at].ownDefaults(); own.IsValid() {
 			fields = append(fields, fieldsOf(own)...)
 		}
 		m := map[string]any{}
@@ -229,7 +228,7 @@ func (r *reader) dialects(n *yaml.Node, path string) map[string]any {
 		r.doc.listed = append(r.doc.listed, name)
 	}
 	if n.Kind != yaml.SequenceNode && !isNull(n) {
-		r.addf(n, path, "is a list: begin each entry with - name:")
+		r.addf(n, path, "must be a list: start each entry with - name:")
 	}
 	return out
 }

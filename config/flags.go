@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// AddFlags adds a flag for every key that one line can say. Secrets have none:
-// the arguments of a process can be read by others; their files have.
+// AddFlags adds a flag for every key except lists of sections. A secret has only a -file flag, because other users
+// can read a process's arguments.
 func AddFlags(to *pflag.FlagSet, sections []Section) {
 	docs := reference()
 	add := func(one leaf) {
@@ -15,7 +15,7 @@ func AddFlags(to *pflag.FlagSet, sections []Section) {
 		switch {
 		case isSections(one.value.Type()):
 		case one.value.Type() == secretType:
-			to.String(name+"-file", "", usage+" (a file)")
+			to.String(name+"-file", "", usage+" (read from this file)")
 		case one.value.Kind() == reflect.Bool:
 			to.Bool(name, one.value.Bool(), usage)
 		default:
@@ -33,7 +33,7 @@ func AddFlags(to *pflag.FlagSet, sections []Section) {
 				add(one)
 			}
 		}
-		if own := s.own(); own.IsValid() {
+		if own := s.ownDefaults(); own.IsValid() {
 			for _, one := range leaves(own, path) {
 				add(one)
 			}

@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestImage: the image runs the program as nobody, asks it how it does, and what it sets is known.
+// TestImage checks that the image runs as a non-root user, has a health check, and sets only known variables.
 func TestImage(t *testing.T) {
 	text, err := os.ReadFile("deploy/Dockerfile")
 	if err != nil {
@@ -16,7 +16,7 @@ func TestImage(t *testing.T) {
 	}
 	_, image, ok := strings.Cut(string(text), "\nFROM scratch\n")
 	if !ok {
-		t.Fatal("the image is not made from scratch")
+		t.Fatal("the image is not built FROM scratch")
 	}
 	set := map[string]string{}
 	for line := range strings.Lines(image) {

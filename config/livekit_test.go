@@ -13,8 +13,8 @@ import (
 	"dragoman/cluster/livekit"
 )
 
-// TestLiveKit: an entry has the usual settings but for what it says, its secret comes from
-// a file, and what is wrong is told with its line and what to change.
+// TestLiveKit checks that an entry has defaults for omitted keys, and that its secret is read from a file and
+// never shown.
 func TestLiveKit(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("a secret that a server would have\n"), 0o600); err != nil {
@@ -59,7 +59,7 @@ rooms:
 	}
 }
 
-func TestWhatIsWrongWithLiveKit(t *testing.T) {
+func TestLiveKitValidation(t *testing.T) {
 	const good = "name: main, url: 'wss://lk.example', key: k, secret: sixteen-letters-0"
 	for text, want := range map[string]string{
 		"livekit: [{" + good + "}]":                     "",
@@ -83,10 +83,10 @@ func TestWhatIsWrongWithLiveKit(t *testing.T) {
 		"livekit: [{" + good + ", puppet_kind: agent}]":                                          "livekit[0].puppet_kind: is not one of",
 		"livekit: [{" + good + ", max_puppets: -1}]":                                             "livekit[0].max_puppets: is less than 0",
 		"livekit: [{" + good + ", max_puppet: 1}]":                                               "did you mean \"max_puppets\"?",
-		"livekit: [{" + good + "}, {" + good + "}]":                                              "livekit[1].name: there are two servers \"main\"",
-		"livekit: [{name: m, url: 'wss://lk.example', key: k, secret: redacted}]":                "livekit[0].secret: \"redacted\" is what secrets are printed as",
+		"livekit: [{" + good + "}, {" + good + "}]":                                              "livekit[1].name: duplicate server name \"main\"",
+		"livekit: [{name: m, url: 'wss://lk.example', key: k, secret: redacted}]":                "livekit[0].secret: \"redacted\" is the placeholder for hidden secrets",
 		"livekit: [{" + good + "}]\nrooms: [{name: a, home: man/x}]":                             "rooms[0].home: \"man\" is not the name of a server in livekit; did you mean \"main\"?",
-		"livekit: [{" + good + "}]\nrooms: [{name: a, home: main/}]":                             "rooms[0].home: names no room after the /",
+		"livekit: [{" + good + "}]\nrooms: [{name: a, home: main/}]":                             "rooms[0].home: has no room name after the /",
 		"livekit: [{" + good + "}]\ncluster: {name: 'a b'}":                                      "cluster.name: needs 1 to 64 letters",
 		"cluster: {name: 'a b'}":                                                                 "",
 		"rooms: [{name: a, home: main}]":                                                         "rooms[0].home: \"main\" is not the name",
@@ -96,12 +96,12 @@ func TestWhatIsWrongWithLiveKit(t *testing.T) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 		if err != nil && (strings.Contains(err.Error(), "sixteen-letters") || strings.Contains(err.Error(), "hushhush")) {
-			t.Errorf("%s: a secret is told: %v", text, err)
+			t.Errorf("%s: the error contains a secret: %v", text, err)
 		}
 	}
 }
 
-// TestSampleOfLiveKit: the sample shows an entry with the usual settings, commented out.
+// TestSampleOfLiveKit checks that the sample has a commented-out entry with the defaults.
 func TestSampleOfLiveKit(t *testing.T) {
 	var b bytes.Buffer
 	if err := WriteSample(&b, sections()); err != nil {
@@ -113,6 +113,6 @@ func TestSampleOfLiveKit(t *testing.T) {
 		}
 	}
 	if err := livekit.DefaultSettings().Check(); err == nil || bridge.CodeOf(err) == 0 {
-		t.Errorf("an entry that says nothing: %v", err)
+		t.Errorf("an empty entry: %v", err)
 	}
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/spf13/viper"
 )
 
-// Section is what this package has to know of a dialect.
+// Section describes a dialect to this package.
 type Section struct {
 	Name   string
-	Listen string // its own listener in development mode
-	Config any    // a struct with the defaults of its own section, or a pointer to one; nil: it has none
+	Listen string // address of the dialect's own listener in development mode
+	Config any    // struct (or pointer to one) with the defaults of the dialect's section; nil if it has none
 }
 
-// own returns a fresh, settable copy of the section's defaults.
-func (s Section) own() reflect.Value {
+// ownDefaults returns a new, settable copy of the section's defaults.
+func (s Section) ownDefaults() reflect.Value {
 	if s.Config == nil {
 		return reflect.Value{}
 	}
@@ -38,35 +38,33 @@ func sectionNames(sections []Section) []string {
 	return names
 }
 
-// Options says where a configuration comes from. The environment is the
-// process's own.
+// Options selects the sources of a configuration. The process's environment is always read.
 type Options struct {
-	File     string         // empty: none
-	Dev      *bool          // nil: without a file
+	File     string         // empty for no file
+	Dev      *bool          // nil selects development mode if there is no file
 	Insecure bool           // see Config.Insecure
-	Flags    *pflag.FlagSet // with the flags that AddFlags made; may be nil
-	Sections []Section      // the dialects there are
+	Flags    *pflag.FlagSet // contains the flags added by AddFlags; may be nil
+	Sections []Section      // all known dialects
 }
 
-// Loaded is a configuration and where it came from.
+// Loaded is a configuration together with the origins of its values.
 type Loaded struct {
 	Config
-	// Origins says of each key that is not a default where its value came from:
-	// "dragoman.yaml:12", "DRAGOMAN_HTTP_LISTEN" or "--http-listen".
+	// Origins maps each key with a non-default value to its source: "dragoman.yaml:12", "DRAGOMAN_HTTP_LISTEN" or
+	// "--http-listen".
 	Origins map[string]string
-	// Unused are DRAGOMAN_ variables that mean nothing. They are no error: where
-	// services find each other by variables, some carry any service's name.
+	// Unused lists unknown DRAGOMAN_ environment variables. They are not errors, because service discovery (in
+	// Kubernetes, for example) sets variables named after services.
 	Unused []string
-	// Warnings are values that are valid but probably not what the operator meant.
+	// Warnings lists values that are valid but probably unintended.
 	Warnings Problems
 
 	sections []Section
 	in       *layers
 }
 
-// Explain says where in the configuration the cause of an error is that a dialect
-// found in its own section: "dialect ahoy: room.max_member: …". Other errors are
-// returned as they are.
+// Explain adds the position in the configuration to an error that a dialect found in its own section, such as
+// "dialect ahoy: room.max_member: …". It returns other errors unchanged.
 func (l *Loaded) Explain(err error) error {
 	if err == nil {
 		return nil
@@ -83,8 +81,8 @@ func (l *Loaded) Explain(err error) error {
 	return Problems{{Path: path, Where: l.in.where(path), Text: text}}
 }
 
-// Load reads a configuration and checks it. An error that is a Problems says
-// everything that is wrong; Loaded is returned with it as far as it got.
+// Load reads and validates a configuration. An error of type Problems lists all problems found. On error, the
+// partly loaded configuration is returned too.
 func Load(o Options) (*Loaded, error) {
 	l := &Loaded{Config: Default(), Origins: map[string]string{}, sections: o.Sections}
 	if o.Dev != nil && *o.Dev || o.Dev == nil && o.File == "" {
@@ -120,24 +118,23 @@ func Load(o Options) (*Loaded, error) {
 	return l, in.problems.orNil()
 }
 
-// layers is flag over environment over file over default, kept by viper. It is
-// seeded with the defaults: viper ignores variables of keys that it never heard
-// of.
+// layers uses viper to apply flag over environment over file over default. It is seeded with the defaults, because
+// viper ignores environment variables for keys that it does not know.
 type layers struct {
 	viper    *viper.Viper
 	doc      *document
 	flags    *pflag.FlagSet
 	origins  map[string]string
-	known    []string // environment variables
+	known    []string // names of the valid environment variables
 	problems Problems
 	warnings Problems
 }
 
-// open reads the file. What is wrong with single keys is noted: so may others be.
+// open reads the file. It records errors in individual keys and continues, so that all are reported together.
 func (in *layers) open(l *Loaded, name string) error {
 	data, err := os.ReadFile(name)
 	if err != nil {
-		return fmt.Errorf("configuration: %w", err)
+		return fmt.Errorf("cannot read the configuration: %w", err)
 	}
 	in.doc, err = parse(name, data, reflect.ValueOf(&l.Config).Elem(), l.sections)
 	if wrong, told := errors.AsType[Problems](err); told && in.doc != nil {
@@ -147,14 +144,14 @@ func (in *layers) open(l *Loaded, name string) error {
 	}
 	in.warnings = in.doc.warnings
 	if err := in.viper.MergeConfigMap(in.doc.values); err != nil {
-		return fmt.Errorf("configuration: %w", err)
+		return fmt.Errorf("cannot load the configuration: %w", err)
 	}
 	return nil
 }
 
 func (in *layers) read(l *Loaded) {
 	for _, one := range leaves(reflect.ValueOf(&l.Config).Elem(), "") {
-		in.leaf(one, nil)
+		in.resolveKey(one, nil)
 	}
 	for i := range l.Dialects {
 		d := &l.Dialects[i]
@@ -164,22 +161,21 @@ func (in *layers) read(l *Loaded) {
 		}
 		for _, one := range leaves(reflect.ValueOf(d).Elem(), path) {
 			if one.path != path+".name" {
-				in.leaf(one, nil)
+				in.resolveKey(one, nil)
 			}
 		}
-		if own := l.sections[i].own(); own.IsValid() {
+		if own := l.sections[i].ownDefaults(); own.IsValid() {
 			d.Settings = map[string]any{}
 			for _, one := range leaves(own, path) {
-				in.leaf(one, func(value any) { put(d.Settings, strings.TrimPrefix(one.path, path+"."), value) })
+				in.resolveKey(one, func(value any) { setPath(d.Settings, strings.TrimPrefix(one.path, path+"."), value) })
 			}
 		}
 	}
 }
 
-// leaf settles the value of one key. keep is told the values that are not
-// defaults.
-func (in *layers) leaf(one leaf, keep func(any)) {
-	in.viper.SetDefault(one.path, plain(one.value))
+// resolveKey determines the value of one key. If the value is not the default, it calls keep, which may be nil.
+func (in *layers) resolveKey(one leaf, keep func(any)) {
+	in.viper.SetDefault(one.path, plainValue(one.value))
 	if !isSections(one.value.Type()) {
 		in.bind(one.path, one.value.Type() != secretType)
 		defer in.checkOverrides(one)
@@ -192,7 +188,7 @@ func (in *layers) leaf(one leaf, keep func(any)) {
 		file := in.origin(one.path + "_file")
 		if file.layer == from.layer && file.layer != byDefault {
 			in.origins[one.path] = file.name
-			in.problems = append(in.problems, Problem{Path: one.path, Where: file.name, Text: "is given twice: leave out one of it and " + one.path + "_file"})
+			in.problems = append(in.problems, Problem{Path: one.path, Where: file.name, Text: "is set twice: remove either this key or " + one.path + "_file"})
 			return
 		}
 		if file.layer > from.layer {
@@ -220,14 +216,14 @@ func (in *layers) secretFile(one leaf, from origin, keep func(any)) {
 		return
 	}
 	if keep != nil {
-		keep(one.value.String()) // as if it stood there
+		keep(one.value.String()) // as if the secret were inline
 	}
 }
 
 func (in *layers) bind(path string, flag bool) {
 	env := EnvName(path)
 	in.known = append(in.known, env)
-	// Errors of both are about missing arguments only.
+	// Both calls fail only if an argument is missing.
 	_ = in.viper.BindEnv(path, env)
 	if flag && in.flags != nil {
 		if f := in.flags.Lookup(FlagName(path)); f != nil {
@@ -236,7 +232,7 @@ func (in *layers) bind(path string, flag bool) {
 	}
 }
 
-// The layers, from the weakest.
+// The layers, in order of increasing precedence.
 const (
 	byDefault = iota
 	byFile
@@ -244,10 +240,10 @@ const (
 	byFlag
 )
 
-// origin is where the value of a key comes from.
+// origin is the source of a key's value.
 type origin struct {
 	layer int
-	name  string // as people are told
+	name  string // as shown to the operator
 }
 
 func (in *layers) origin(path string) origin {
@@ -265,11 +261,11 @@ func (in *layers) origin(path string) origin {
 	return origin{}
 }
 
-// where finds the nearest thing above a path that was said somewhere.
+// where returns the origin of a path or, if it was not set, of its nearest parent that was.
 func (in *layers) where(path string) string {
 	for at := path; at != ""; {
 		if from := in.origins[at]; from != "" && at != path {
-			// A list is one value; the file knows its entries better.
+			// A list has a single origin, but the file has a line number for each entry.
 			if line := in.doc.where(path); line != "" {
 				return line
 			}
@@ -289,15 +285,14 @@ func (in *layers) where(path string) string {
 	return ""
 }
 
-// OtherVariables are those that mean something to the commands, not to the
-// configuration.
+// OtherVariables returns the DRAGOMAN_ variables, without the prefix, that commands read and that are not
+// configuration keys.
 func OtherVariables() []string {
 	return []string{"CONFIG", "DEV", "INSECURE", "PORTS_FILE", "ADMIN_URL", "ADMIN_KEY", "ADMIN_KEY_FILE"}
 }
 
-// Suggest returns the variable that was probably meant by an unused one; empty: none is
-// like it.
-func (l *Loaded) Suggest(unused string) string { return nearest(unused, l.in.known) }
+// Suggest returns the valid variable that is most similar to an unknown one, or "".
+func (l *Loaded) Suggest(unused string) string { return nearestName(unused, l.in.known) }
 
 func (in *layers) unused() []string {
 	var out []string
@@ -312,8 +307,8 @@ func (in *layers) unused() []string {
 	return out
 }
 
-// put stores a value under a dotted path.
-func put(m map[string]any, path string, value any) {
+// setPath stores a value under a dotted path.
+func setPath(m map[string]any, path string, value any) {
 	for {
 		head, rest, deeper := strings.Cut(path, ".")
 		if !deeper {

@@ -7,8 +7,7 @@ import (
 
 var levels = map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError}
 
-// Levels returns the least important lines that are written, by part of the program; "" are
-// all others.
+// Levels returns the minimum log level of each component. The key "" holds the level of all other components.
 func (l Log) Levels() map[string]slog.Level {
 	out := map[string]slog.Level{"": levels[l.Level]}
 	for _, one := range l.Parts {
@@ -24,7 +23,7 @@ func (l Log) check(p *Problems) {
 	for _, one := range l.Parts {
 		part, level, ok := strings.Cut(one, "=")
 		if _, known := levels[strings.ToLower(strings.TrimSpace(level))]; !ok || !known || strings.TrimSpace(part) == "" {
-			p.addf("log.parts", "%q is not like media=debug: a part, and debug, info, warn or error", one)
+			p.addf("log.parts", "%q is invalid: expected COMPONENT=LEVEL, such as media=debug, with the level debug, info, warn or error", one)
 		}
 	}
 }

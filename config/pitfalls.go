@@ -72,7 +72,7 @@ func (r *reader) checkValue(n *yaml.Node, f field, path string) {
 	switch {
 	case t == reflect.TypeFor[Secrets]():
 		if isNull(n) && (n.Anchor != "" || r.endsInComment(n)) {
-			r.addf(n, path, "has keys of its own: write them below it, or set the room's password and %s", quoteIt)
+			r.addf(n, path, "must be a section: write its keys below it, or set the room's password and %s", quoteIt)
 		}
 	case isSection(t) || isSections(t):
 	case n.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:
@@ -116,7 +116,7 @@ func (r *reader) checkSecret(n *yaml.Node, path string) bool {
 	case isNull(n) || n.Value == "" && !isQuoted(n):
 		r.addf(n, path, "is empty (YAML reads #..., ~ and null as no value): %s, or remove the key", quoteIt)
 	case n.Value == redacted && strings.HasPrefix(path, "dialects."): // Validate checks the other sections
-		r.addf(n, path, "%q is what secrets are printed as, not a secret", redacted)
+		r.addf(n, path, "%q is the placeholder for hidden secrets: set the real secret", redacted)
 	default:
 		if strings.ContainsFunc(n.Value, unicode.IsControl) {
 			r.warn(n, path, "contains a line break or another control character, as after | or a backslash: "+quoteIt)
@@ -143,13 +143,13 @@ func splitSecret(mapping *yaml.Node, i int, fields []field) string {
 		}
 		name = mapping.Content[i-2].Value
 	}
-	if f, isFile := find(fields, name); f != nil && !isFile && f.isSecret() {
+	if f, isFile := findField(fields, name); f != nil && !isFile && f.isSecret() {
 		return name
 	}
 	return ""
 }
 
-// checkOverrides checks the variables and flags of a key after its value is settled.
+// checkOverrides checks the variables and flags of a key after its value is resolved.
 func (in *layers) checkOverrides(one leaf) {
 	secret := field{one.path[strings.LastIndex(one.path, ".")+1:], one.value}.isSecret()
 	paths := []string{one.path}

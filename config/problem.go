@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// A Problem is one thing that is wrong with a configuration.
+// A Problem is one error or warning in a configuration.
 type Problem struct {
 	Path  string // the key; may be empty
-	Where string // "dragoman.yaml:12", "DRAGOMAN_HTTP_LISTEN", "--http-listen"; empty: not known
+	Where string // "dragoman.yaml:12", "DRAGOMAN_HTTP_LISTEN" or "--http-listen"; empty if unknown
 	Text  string
 }
 
@@ -25,10 +25,10 @@ func (p Problem) Error() string {
 	return s
 }
 
-// Problems is everything that is wrong, in the order in which it was found.
+// Problems lists all problems in the order in which they were found.
 type Problems []Problem
 
-// Error implements error: one problem a line.
+// Error implements error, with one problem per line.
 func (p Problems) Error() string {
 	lines := make([]string, len(p))
 	for i, one := range p {

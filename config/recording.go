@@ -2,32 +2,37 @@ package config
 
 import "dragoman/bridge"
 
-// Recording is the signalling of this node's clients as transcripts, for "dragoman replay" and
-// the dashboard. Secrets are hidden in them; names and chat are not. Media is never recorded.
+// Recording is the recording of clients' signalling as transcripts, for "dragoman replay" and the dashboard.
+// Secrets are redacted; names and chat are not. Media is never recorded.
 type Recording struct {
-	// Where transcripts are written. Empty: nothing can be recorded to files.
+	// Directory for transcript files. Empty: recording to files is disabled.
 	Dir string
-	// Dialects that are recorded from the start. The admin API and the dashboard switch recordings on and off.
+	// Dialects to record from startup. The admin API and the dashboard can start and stop recordings at run time.
+	// Empty: none.
 	Dialects []string
-	// Rooms that are recorded from the start.
+	// Rooms to record from startup. Empty: none.
 	Rooms []string
-	// A recording stops when one of its files would grow beyond this.
+	// Maximum size of one transcript file. A recording stops when one of its files reaches it. Must be positive.
 	FileSize Size
-	// Recordings stop when the transcripts in dir would together grow beyond this. None is deleted.
+	// Maximum total size of the transcripts in dir. Recordings stop when it is reached; no file is deleted. Must
+	// be positive.
 	TotalSize Size
-	// Recordings and live views of a client at the same time.
+	// Maximum number of concurrent recordings and live views. 0: none is allowed.
 	Taps int
-	// What each of them may hold in memory. One that falls further behind stops; no client waits for it.
+	// Memory buffer of each recording or live view. One that overflows its buffer stops, so that clients are never
+	// delayed. Must be positive.
 	Buffer Size
-	// The dashboard and the admin API show what one client says and is told, chat included, to keys that are not read-only. It is on in development mode.
+	// Enable live views of one client's signalling, including chat, in the dashboard and the admin API. Read-only
+	// keys cannot open them. Enabled in development mode.
 	Live bool
-	// With live: how much of the latest frames of every connection is kept in memory, so that the live view of a client begins with them. 0: it begins when it is opened.
+	// Size of the recent frames buffered for each connection if live is enabled. A live view starts with these
+	// frames. 0: it shows only new frames.
 	History Size
 }
 
 func (r Recording) check(p *Problems) {
 	if r.Dir == "" && len(r.Dialects)+len(r.Rooms) > 0 {
-		p.addf("recording.dir", "is missing: recording.dialects and recording.rooms need a folder to write to")
+		p.addf("recording.dir", "is missing: recording.dialects and recording.rooms need a directory to write to")
 	}
 	for _, name := range r.Rooms {
 		if _, err := bridge.Normalize(name); err != nil {

@@ -12,17 +12,16 @@ import (
 	"dragoman/cluster/livekit"
 )
 
-// reference.txt holds the comments of the fields that can be configured, a line
-// per key. It is made from the sources by "go test ./config -update"; the test
-// fails when it is not what the sources say.
+// reference.txt holds the comments of all configurable fields, one line per key. "go test ./config -update"
+// generates it from the sources, and the test fails if it is out of date.
 //
 //go:embed reference.txt
 var referenceText string
 
-// doc is what is said about one key.
+// doc is the description of one key.
 type doc struct{ text string }
 
-// short is the first sentence, for one line of help.
+// short returns the first sentence, for a flag's help line.
 func (d doc) short() string {
 	if first, _, more := strings.Cut(d.text, ". "); more {
 		return first
@@ -40,17 +39,17 @@ func reference() map[string]doc {
 	return out
 }
 
-// docKey is the key under which a path is explained: what all dialects share is
-// explained once, and so are the entries of a list.
+// docKey returns the key under which a path is documented. Keys that all dialects share are documented once, as
+// are the keys of list entries.
 func docKey(path string) string {
 	parts := strings.Split(path, ".")
-	if len(parts) > 2 && parts[0] == "dialects" && common(parts[2]) {
+	if len(parts) > 2 && parts[0] == "dialects" && isCommonDialectKey(parts[2]) {
 		parts = append([]string{"dialects[]"}, parts[2:]...)
 	}
 	return strings.Join(parts, ".")
 }
 
-// choices are what the values of keys that say "One of" may be, by docKey.
+// choices holds the allowed values of the keys whose description ends in "One of: …", by docKey.
 var choices = sync.OnceValue(func() map[string][]string {
 	out := map[string][]string{}
 	for key, d := range reference() {
@@ -61,15 +60,15 @@ var choices = sync.OnceValue(func() map[string][]string {
 	return out
 })
 
-var entry = regexp.MustCompile(`\[\d+\]`)
+var listIndex = regexp.MustCompile(`\[\d+\]`)
 
-// chosen returns the choice that a value stands for: INFO is info.
-func chosen(path string, from any) any {
+// canonicalChoice returns the allowed value that matches from case-insensitively, or else from.
+func canonicalChoice(path string, from any) any {
 	text, ok := from.(string)
 	if !ok {
 		return from
 	}
-	for _, c := range choices()[docKey(entry.ReplaceAllString(path, "[]"))] {
+	for _, c := range choices()[docKey(listIndex.ReplaceAllString(path, "[]"))] {
 		if strings.EqualFold(c, strings.TrimSpace(text)) {
 			return c
 		}
@@ -77,23 +76,22 @@ func chosen(path string, from any) any {
 	return from
 }
 
-// common reports whether a key is one that every dialect has.
-func common(name string) bool {
-	f, _ := find(fieldsOf(reflect.ValueOf(&Dialect{}).Elem()), name)
+// isCommonDialectKey reports whether every dialect has the key.
+func isCommonDialectKey(name string) bool {
+	f, _ := findField(fieldsOf(reflect.ValueOf(&Dialect{}).Elem()), name)
 	return f != nil
 }
 
 // A Key is one key of the reference.
 type Key struct {
-	Path, Env, Flag string // Env and Flag are empty for what only a file can say
+	Path, Env, Flag string // Env and Flag are empty for keys that can be set only in a file
 	Type            string
-	Default         string // with a file
-	Development     string // without; empty: the same
+	Default         string // with a configuration file
+	Development     string // default in development mode; empty if equal to Default
 	Text            string
 }
 
-// Keys lists every key in the order of the file. What all dialects share comes
-// once, as dialects[].
+// Keys lists every key in file order. Keys that all dialects share appear once, under dialects[].
 func Keys(sections []Section) []Key {
 	l := &lister{docs: reference(), sections: sections}
 	production, dev := Default(), Development()
@@ -119,7 +117,7 @@ func (l *lister) section(v, dev reflect.Value, path string) {
 			item := newItem(t)
 			l.section(item, item, at+"[]")
 			if t == dialectsType {
-				l.own()
+				l.listDialectSections()
 			}
 		default:
 			l.keys = append(l.keys, l.key(at, f.value, devFields[i].value))
@@ -127,15 +125,15 @@ func (l *lister) section(v, dev reflect.Value, path string) {
 	}
 }
 
-func (l *lister) own() {
+func (l *lister) listDialectSections() {
 	for _, s := range l.sections {
-		if own := s.own(); own.IsValid() {
+		if own := s.ownDefaults(); own.IsValid() {
 			l.section(own, own, join("dialects", s.Name))
 		}
 	}
 }
 
-// newItem returns an entry of a list of sections as it is when nothing is said.
+// newItem returns an entry for a list of sections, with its default values.
 func newItem(list reflect.Type) reflect.Value {
 	item := reflect.New(list.Elem()).Elem()
 	switch list {
@@ -150,8 +148,8 @@ func newItem(list reflect.Type) reflect.Value {
 var liveKitType = reflect.TypeFor[[]livekit.Settings]()
 
 func (l *lister) key(path string, v, dev reflect.Value) Key {
-	k := Key{Path: path, Type: typeName(v.Type()), Default: show(plain(v)), Text: l.docs[path].text}
-	if d := show(plain(dev)); d != k.Default {
+	k := Key{Path: path, Type: typeName(v.Type()), Default: formatValue(plainValue(v)), Text: l.docs[path].text}
+	if d := formatValue(plainValue(dev)); d != k.Default {
 		k.Development = d
 	}
 	if inner, ok := strings.CutPrefix(path, "dialects[]."); ok && inner != "name" {
@@ -161,7 +159,7 @@ func (l *lister) key(path string, v, dev reflect.Value) Key {
 		k.Env, k.Flag = EnvName(path), "--"+FlagName(path)
 	}
 	if v.Type() == secretType {
-		k.Text += " Or " + path[strings.LastIndex(path, ".")+1:] + "_file: a file with it."
+		k.Text += " To read it from a file, set " + path[strings.LastIndex(path, ".")+1:] + "_file."
 		if k.Flag != "" {
 			k.Flag += "-file"
 		}
@@ -191,8 +189,8 @@ func typeName(t reflect.Type) string {
 	return "number"
 }
 
-// show writes a value as a file would have it.
-func show(v any) string {
+// formatValue formats a value as YAML.
+func formatValue(v any) string {
 	switch p := v.(type) {
 	case []any:
 		items := make([]string, len(p))
@@ -213,9 +211,9 @@ func show(v any) string {
 // WriteReference writes the reference text, in Markdown.
 func WriteReference(w io.Writer, sections []Section) error {
 	var b strings.Builder
-	b.WriteString("# Configuration\n\nA flag wins over an environment variable, that over the file, that over the default.\n" +
-		"Durations are written as `10s`, sizes as `64KiB`, lists in variables and flags with commas.\n" +
-		"A secret may also be in a file: the key with `_file` at its end names it.\n")
+	b.WriteString("# Configuration\n\nFlags override environment variables, which override the file, which overrides the defaults.\n" +
+		"Write durations as `10s` and sizes as `64KiB`. In variables and flags, separate list items with commas.\n" +
+		"To read a secret from a file, append `_file` to its key and give the file's path.\n")
 	last := ""
 	for _, k := range Keys(sections) {
 		head, _, _ := strings.Cut(k.Path, ".")

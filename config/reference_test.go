@@ -16,8 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "write reference.txt from the sources")
 
-// TestReferenceIsCurrent holds reference.txt to what the comments of the fields
-// say, and every field to having a comment.
+// TestReferenceIsCurrent checks that every field has a comment and that reference.txt matches the comments.
 func TestReferenceIsCurrent(t *testing.T) {
 	s := &scanner{t: t, structs: map[string]*ast.StructType{}, about: map[string]string{}}
 	s.parse(".")
@@ -39,14 +38,14 @@ func TestReferenceIsCurrent(t *testing.T) {
 		return
 	}
 	if got != referenceText {
-		t.Error("reference.txt is not what the comments say: run go test ./config -run TestReferenceIsCurrent -update")
+		t.Error("reference.txt is out of date: run go test ./config -run TestReferenceIsCurrent -update")
 	}
 }
 
 type scanner struct {
 	t       *testing.T
 	structs map[string]*ast.StructType // by package and name
-	about   map[string]string          // what the comment of a struct says it is
+	about   map[string]string          // description of each struct, from its doc comment
 	out     strings.Builder
 }
 
@@ -78,8 +77,8 @@ func (s *scanner) types(pkg string, decl *ast.GenDecl) {
 	}
 }
 
-// about turns "HTTP is the shared listener." into "The shared listener.", and
-// "ICELite lets clients in." into "Lets clients in."
+// about turns "HTTP is the shared listener." into "The shared listener.", and "ICELite enables ICE lite." into
+// "Enables ICE lite."
 func about(name, comment string) string {
 	text := strings.Join(strings.Fields(comment), " ")
 	rest, ok := strings.CutPrefix(text, name+" ")

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Files returns the files that the configuration names, by key, and itself as "".
+// Files returns the files that the configuration refers to, by key. The configuration file itself has the key "".
 func (l *Loaded) Files() map[string]string {
 	out := map[string]string{}
 	if l.in.doc != nil {
@@ -47,18 +47,18 @@ func filesIn(value any, path string, out map[string]string) {
 	}
 }
 
-// HasInlineSecret reports whether the configuration file itself has a secret in it.
+// HasInlineSecret reports whether the configuration file itself contains a secret.
 func (l *Loaded) HasInlineSecret() bool {
 	if l.in.doc == nil {
 		return false
 	}
-	return tells(l.in.doc.values)
+	return containsSecret(l.in.doc.values)
 }
 
-// secretKeys are the last parts of keys whose values are for nobody else.
+// secretKeys are the last segments of the keys whose values are secret.
 var secretKeys = []string{"secret", "password", "key", "pin", "codes", "listener", "speaker", "moderator", "callback_secret", "introspect_secret"}
 
-func tells(value any) bool {
+func containsSecret(value any) bool {
 	switch v := value.(type) {
 	case map[string]any:
 		for key, inner := range v {
@@ -68,13 +68,13 @@ func tells(value any) bool {
 					return true
 				}
 			}
-			if is && key == "url" && strings.Contains(text, "@") || tells(inner) { // of a database, with its password
+			if is && key == "url" && strings.Contains(text, "@") || containsSecret(inner) { // a database URL with a password
 				return true
 			}
 		}
 	case []any:
 		for _, inner := range v {
-			if tells(inner) {
+			if containsSecret(inner) {
 				return true
 			}
 		}

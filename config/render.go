@@ -8,25 +8,24 @@ import (
 	"strings"
 )
 
-// WriteYAML writes the effective configuration, with a remark where a value is
-// not the default. Secrets are redacted.
+// WriteYAML writes the effective configuration, with the origin of each non-default value as a comment. Secrets
+// are redacted.
 func (l *Loaded) WriteYAML(w io.Writer) error {
 	y := &yamlWriter{after: func(path string) string { return l.Origins[path] }}
-	y.section(reflect.ValueOf(&l.Config).Elem(), "", "", l.own)
+	y.section(reflect.ValueOf(&l.Config).Elem(), "", "", l.dialectSection)
 	_, err := io.WriteString(w, y.out.String())
 	return err
 }
 
-// WriteJSON writes the effective configuration and the origins of its values for
-// programs. Secrets are redacted.
+// WriteJSON writes the effective configuration and the origins of its values as JSON. Secrets are redacted.
 func (l *Loaded) WriteJSON(w io.Writer) error {
-	all := plain(reflect.ValueOf(&l.Config).Elem()).(map[string]any)
+	all := plainValue(reflect.ValueOf(&l.Config).Elem()).(map[string]any)
 	list := make([]any, len(l.Dialects))
 	for i, d := range l.Dialects {
-		m := plain(reflect.ValueOf(&d).Elem()).(map[string]any)
-		if own := l.own(d.Name); own.IsValid() {
+		m := plainValue(reflect.ValueOf(&d).Elem()).(map[string]any)
+		if own := l.dialectSection(d.Name); own.IsValid() {
 			for _, f := range fieldsOf(own) {
-				m[f.name] = shown(f)
+				m[f.name] = redactedValue(f)
 			}
 		}
 		list[i] = m
@@ -37,14 +36,14 @@ func (l *Loaded) WriteJSON(w io.Writer) error {
 	return enc.Encode(map[string]any{"development": l.Dev, "config": all, "origins": l.Origins})
 }
 
-// own returns the effective own section of a dialect.
-func (l *Loaded) own(name string) reflect.Value {
+// dialectSection returns the effective values of a dialect's own section.
+func (l *Loaded) dialectSection(name string) reflect.Value {
 	for _, s := range l.sections {
-		if own := s.own(); s.Name == name && own.IsValid() {
+		if own := s.ownDefaults(); s.Name == name && own.IsValid() {
 			var p Problems
 			for _, d := range l.Dialects {
 				if d.Name == name {
-					fill(own, d.Settings, name, &p)
+					fillStruct(own, d.Settings, name, &p)
 				}
 			}
 			return own
@@ -53,8 +52,8 @@ func (l *Loaded) own(name string) reflect.Value {
 	return reflect.Value{}
 }
 
-// WriteSample writes a configuration file with every key at its default, each
-// with its comment. Lists that are empty by default have an example.
+// WriteSample writes a configuration file with every key, its default and its description. Lists that are empty by
+// default get a commented-out example.
 func WriteSample(w io.Writer, sections []Section) error {
 	docs := reference()
 	c := Default()
@@ -62,12 +61,12 @@ func WriteSample(w io.Writer, sections []Section) error {
 		c.Dialects = append(c.Dialects, Dialect{Name: s.Name, Enabled: true})
 	}
 	y := &yamlWriter{above: func(path string) string { return docs[docKey(path)].text }}
-	y.out.WriteString("# Configuration of Dragoman. Every key is here with its default; what is left out keeps it.\n" +
-		"# A flag wins over an environment variable, that over this file: DRAGOMAN_HTTP_LISTEN, --http-listen.\n")
+	y.out.WriteString("# Dragoman configuration. Every key is listed with its default, which also applies if the key is omitted.\n" +
+		"# Flags (--http-listen) override environment variables (DRAGOMAN_HTTP_LISTEN), which override this file.\n")
 	own := func(name string) reflect.Value {
 		for _, s := range sections {
 			if s.Name == name {
-				return s.own()
+				return s.ownDefaults()
 			}
 		}
 		return reflect.Value{}
@@ -77,11 +76,11 @@ func WriteSample(w io.Writer, sections []Section) error {
 	return err
 }
 
-// yamlWriter writes sections as YAML, with remarks.
+// yamlWriter writes sections as YAML, with comments.
 type yamlWriter struct {
 	out   strings.Builder
-	above func(path string) string // a comment in lines of its own
-	after func(path string) string // a remark at the end of the line
+	above func(path string) string // returns the comment above a key
+	after func(path string) string // returns the comment at the end of a key's line
 }
 
 type ownSection func(name string) reflect.Value
@@ -100,7 +99,7 @@ func (y *yamlWriter) section(v reflect.Value, path, indent string, own ownSectio
 		case isSections(t):
 			y.list(f, at, indent, own)
 		default:
-			y.line(indent, f.name, show(shown(f)), at)
+			y.line(indent, f.name, formatValue(redactedValue(f)), at)
 		}
 	}
 }
@@ -123,7 +122,7 @@ func (y *yamlWriter) list(f field, path, indent string, own ownSection) {
 			more = own(d.Name)
 		}
 		part := yamlWriter{after: y.after}
-		if i == 0 { // what all entries have is explained once
+		if i == 0 { // describe the common keys only in the first entry
 			part.above = y.above
 		}
 		part.section(item, at, indent+"    ", own)
@@ -131,13 +130,12 @@ func (y *yamlWriter) list(f field, path, indent string, own ownSection) {
 			part.above = y.above
 			part.section(more, at, indent+"    ", own)
 		}
-		y.out.WriteString(dashed(part.out.String(), indent+"  "))
+		y.out.WriteString(addListDash(part.out.String(), indent+"  "))
 	}
 }
 
-// dashed puts the dash of a list entry before its first key; comments above it
-// stay above.
-func dashed(lines, indent string) string {
+// addListDash inserts the dash of a list entry before its first key, below any leading comments.
+func addListDash(lines, indent string) string {
 	var b strings.Builder
 	done := false
 	for line := range strings.Lines(lines) {
@@ -150,11 +148,11 @@ func dashed(lines, indent string) string {
 	return b.String()
 }
 
-// example shows, commented out, what an entry of an empty list looks like.
+// example writes a commented-out entry for an empty list.
 func (y *yamlWriter) example(f field, path, indent string) {
 	part := yamlWriter{above: func(at string) string { return y.above(strings.Replace(at, path, path+"[]", 1)) }}
 	part.section(newItem(f.value.Type()), path, indent+"    ", nil)
-	for line := range strings.Lines(dashed(part.out.String(), indent+"  ")) {
+	for line := range strings.Lines(addListDash(part.out.String(), indent+"  ")) {
 		y.out.WriteString("#" + line)
 	}
 }

@@ -7,15 +7,15 @@ import (
 	"unicode"
 )
 
-// field is one field of a struct that can be configured.
+// field is one configurable field of a struct.
 type field struct {
 	name  string // in snake_case
 	value reflect.Value
 }
 
-// fieldsOf lists the fields of a struct that can be configured: exported ones of
-// types that a file can hold. Functions, channels, interfaces, maps and pointers
-// are left out; packages have them in their Config structs for other reasons.
+// fieldsOf lists the configurable fields of a struct: the exported ones whose types a file can represent. It skips
+// functions, channels, interfaces, maps and pointers, which packages have in their Config structs for other
+// purposes.
 func fieldsOf(s reflect.Value) []field {
 	var out []field
 	for i := range s.NumField() {
@@ -28,7 +28,7 @@ func fieldsOf(s reflect.Value) []field {
 			continue
 		}
 		if name == "" {
-			name = snake(f.Name)
+			name = snakeCase(f.Name)
 		}
 		out = append(out, field{name: name, value: s.Field(i)})
 	}
@@ -56,10 +56,10 @@ func configurable(t reflect.Type) bool {
 	return true
 }
 
-// isSection reports whether t has keys of its own.
+// isSection reports whether t is a struct with keys, as opposed to a single value.
 func isSection(t reflect.Type) bool { return t.Kind() == reflect.Struct && !isText(t) }
 
-// isSections reports whether t is a list of things with keys of their own.
+// isSections reports whether t is a list of sections.
 func isSections(t reflect.Type) bool { return t.Kind() == reflect.Slice && isSection(t.Elem()) }
 
 // leaf is one key that has a value.
@@ -68,9 +68,8 @@ type leaf struct {
 	value reflect.Value
 }
 
-// leaves lists the keys below a struct, in the order of its fields. Lists of
-// sections are leaves: only a file can say them. The list of dialects is not
-// among them: each dialect is a section under its name.
+// leaves lists the keys below a struct, in field order. A list of sections is one leaf, and can be set only in a
+// file. The list of dialects is omitted, because each dialect is a section under its name.
 func leaves(s reflect.Value, under string) []leaf {
 	var out []leaf
 	for _, f := range fieldsOf(s) {
@@ -95,17 +94,16 @@ func join(under, name string) string {
 	return under + "." + name
 }
 
-// EnvName is the environment variable of a key.
+// EnvName returns the environment variable of a key.
 func EnvName(path string) string {
 	return "DRAGOMAN_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(path))
 }
 
-// FlagName is the flag of a key, without the dashes.
+// FlagName returns the flag of a key, without the leading dashes.
 func FlagName(path string) string { return strings.NewReplacer(".", "-", "_", "-").Replace(path) }
 
-// snake turns the name of a field into the name of its key: TrustedProxies to
-// trusted_proxies, PublicURL to public_url.
-func snake(name string) string {
+// snakeCase converts a field name to a key name: TrustedProxies to trusted_proxies, PublicURL to public_url.
+func snakeCase(name string) string {
 	var b strings.Builder
 	runes := []rune(name)
 	for i, r := range runes {
@@ -118,11 +116,11 @@ func snake(name string) string {
 	return b.String()
 }
 
-// nearest returns the name that is most like what was written, or "".
-func nearest(written string, names []string) string {
+// nearestName returns the name that is most similar to written, or "" if none is similar.
+func nearestName(written string, names []string) string {
 	best, bestDistance := "", max(2, len(written)/3)+1
 	for _, n := range names {
-		d := distance(written, n)
+		d := editDistance(written, n)
 		if len(n) > 2 && (strings.HasPrefix(n, written) || strings.HasPrefix(written, n)) {
 			d = 1
 		}
@@ -133,8 +131,8 @@ func nearest(written string, names []string) string {
 	return best
 }
 
-// distance is the number of characters to insert, delete or replace.
-func distance(a, b string) int {
+// editDistance returns the Levenshtein distance between a and b.
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
@@ -155,7 +153,7 @@ func distance(a, b string) int {
 }
 
 func didYouMean(written string, names []string) string {
-	if n := nearest(written, names); n != "" {
+	if n := nearestName(written, names); n != "" {
 		return fmt.Sprintf("; did you mean %q?", n)
 	}
 	return ""

@@ -8,28 +8,28 @@ import (
 	"strings"
 )
 
-// Setup is what nobody can guess of a node: of it, its first configuration is made.
+// Setup holds the site-specific values from which "config init" generates a configuration.
 type Setup struct {
-	Domain            string         // under which clients reach the node
-	Proxy             string         // one of Proxies, which has the certificate; empty: the node has it
-	CertFile, KeyFile string         // the certificate, where the node has it
-	ACME              bool           // the node gets its certificate by itself
-	ACMEMail          string         // the contact for the certificate authority; may be empty
-	Dialects          []SetupDialect // that are spoken; none: all
-	Names             []string       // further ones that lead to the node, besides those of dialects
-	Address           string         // by which clients send media; empty: the machine's own
+	Domain            string         // host name at which clients reach the node
+	Proxy             string         // one of Proxies, which terminates TLS; empty if the node does
+	CertFile, KeyFile string         // used if the node terminates TLS without ACME
+	ACME              bool           // obtain the certificate automatically
+	ACMEMail          string         // contact address for the CA; may be empty
+	Dialects          []SetupDialect // enabled dialects; empty means all
+	Names             []string       // host names of the node in addition to the dialects' hosts
+	Address           string         // advertised media address; empty means the host's own
 	DataDir           string
-	KeyHash           string // of a key for the admin API; empty: none
+	KeyHash           string // hash of an admin API key; may be empty
 }
 
-// SetupDialect is a dialect that a node speaks, and a host name of its own, if it has one.
+// SetupDialect is an enabled dialect, with an optional host name of its own.
 type SetupDialect struct {
 	Name, Host string
-	UserFile   string // for a dialect whose clients log in with a password; empty: none
-	Domain     string // for a dialect that writes calendar entries; empty: none
+	UserFile   string // for a dialect whose clients log in with a password; may be empty
+	Domain     string // for a dialect that writes calendar entries; may be empty
 }
 
-// The samples for reverse proxies are what is written for an operator, but for the names.
+// The reverse proxy samples are written out unchanged, except for the host names.
 var (
 	//go:embed deploy/nginx.conf
 	nginxSample string
@@ -42,10 +42,10 @@ var (
 // sampleName is the host name in all samples.
 const sampleName = "meet.example.org"
 
-// Proxies are the reverse proxies for which there is a configuration.
+// Proxies returns the reverse proxies for which a sample configuration exists.
 func Proxies() []string { return []string{"nginx", "caddy", "haproxy"} }
 
-// Hosts are all host names that lead to the node.
+// Hosts returns all host names that must resolve to the node.
 func (s Setup) Hosts() []string {
 	all := []string{s.Domain}
 	for _, d := range s.Dialects {
@@ -61,7 +61,7 @@ func (s Setup) Hosts() []string {
 	return all
 }
 
-// ProxyFile returns the configuration of the reverse proxy, and what such a file is called.
+// ProxyFile returns the file name and the content of the reverse proxy's configuration.
 func (s Setup) ProxyFile() (name, text string) {
 	all := s.Hosts()
 	switch s.Proxy {
@@ -75,33 +75,33 @@ func (s Setup) ProxyFile() (name, text string) {
 	return "", ""
 }
 
-// Write writes the configuration: what differs from the defaults, with the reason.
+// Write writes a commented configuration with only the keys that differ from the defaults.
 func (s Setup) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Dragoman at %s. All other keys keep their defaults: see dragoman.yaml(5), or \"dragoman config docs\".\n\nhttp:\n", s.Domain)
 	switch {
 	case s.Proxy != "":
-		fmt.Fprintf(&b, "  listen: 127.0.0.1:8080 # where %s asks\n  public_url: https://%s\n  trusted_proxies: [127.0.0.1]\n  proxy_header: X-Forwarded-For\n", s.Proxy, s.Domain)
+		fmt.Fprintf(&b, "  listen: 127.0.0.1:8080 # %s forwards to this address\n  public_url: https://%s\n  trusted_proxies: [127.0.0.1]\n  proxy_header: X-Forwarded-For\n", s.Proxy, s.Domain)
 	case s.ACME:
-		fmt.Fprintf(&b, "  listen: \":443\"\n  public_url: https://%s\n\ntls:\n  mode: acme # from Let's Encrypt, whose terms this accepts\n  acme:\n    names: [%s]\n    mail: %q\n", s.Domain, strings.Join(s.Hosts(), ", "), s.ACMEMail)
+		fmt.Fprintf(&b, "  listen: \":443\"\n  public_url: https://%s\n\ntls:\n  mode: acme # uses Let's Encrypt and accepts its terms\n  acme:\n    names: [%s]\n    mail: %q\n", s.Domain, strings.Join(s.Hosts(), ", "), s.ACMEMail)
 	default:
-		fmt.Fprintf(&b, "  listen: \":443\"\n  public_url: https://%s\n\ntls:\n  mode: files # read again when they change\n  cert_file: %q\n  key_file: %q\n", s.Domain, s.CertFile, s.KeyFile)
+		fmt.Fprintf(&b, "  listen: \":443\"\n  public_url: https://%s\n\ntls:\n  mode: files # reloaded when they change\n  cert_file: %q\n  key_file: %q\n", s.Domain, s.CertFile, s.KeyFile)
 	}
 	b.WriteString("\nmedia:\n  udp: \":7000\"\n  tcp: \":7000\"\n")
 	if s.Address != "" {
-		fmt.Fprintf(&b, "  advertise: [%q] # where clients send sound and pictures\n", s.Address)
+		fmt.Fprintf(&b, "  advertise: [%q] # clients send media to this address\n", s.Address)
 	} else {
-		b.WriteString("  # Where the machine has another address for clients than its own, behind a router or in a cloud:\n  # advertise: [192.0.2.1]\n")
+		b.WriteString("  # Behind NAT or in a cloud, set the host's public address:\n  # advertise: [192.0.2.1]\n")
 	}
-	b.WriteString("  turn: # for clients that get out by one port only\n    udp: \":3478\"\n    tcp: \":3478\"\n")
+	b.WriteString("  turn: # for clients behind restrictive firewalls\n    udp: \":3478\"\n    tcp: \":3478\"\n")
 	if s.DataDir != "" {
 		fmt.Fprintf(&b, "\ndata_dir: %q\n", s.DataDir)
 	}
 	if s.KeyHash != "" {
-		fmt.Fprintf(&b, "\nadmin: # dashboard and API, on this machine only\n  keys:\n    - name: admin\n      hash: %s\n", s.KeyHash)
+		fmt.Fprintf(&b, "\nadmin: # dashboard and API, on loopback only\n  keys:\n    - name: admin\n      hash: %s\n", s.KeyHash)
 	}
 	if len(s.Dialects) > 0 {
-		b.WriteString("\ndialects: # others are switched off\n")
+		b.WriteString("\ndialects: # unlisted dialects are disabled\n")
 	}
 	for _, d := range s.Dialects {
 		fmt.Fprintf(&b, "  - name: %s\n", d.Name)
@@ -112,28 +112,28 @@ func (s Setup) Write(w io.Writer) error {
 			fmt.Fprintf(&b, "    user_file: %q\n", d.UserFile)
 		}
 		if d.Domain != "" {
-			fmt.Fprintf(&b, "    domain: %q # part of the ids of calendar entries: never change it\n", d.Domain)
+			fmt.Fprintf(&b, "    domain: %q # part of calendar entry IDs: never change it\n", d.Domain)
 		}
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// FirewallRule is a port that has to be open for the node, and to whom.
+// FirewallRule is a port that the node needs, with its purpose and the hosts that must reach it.
 type FirewallRule struct{ Port, What, To string }
 
-// Ports lists the ports to open, and those that are taken on the machine.
+// Ports lists the ports to open in the firewall, and those that are used only locally.
 func (s Setup) Ports() []FirewallRule {
-	web := FirewallRule{"443/tcp", "pages and signalling", "everybody"}
+	web := FirewallRule{"443/tcp", "web pages and signalling", "all clients"}
 	all := []FirewallRule{web}
 	if s.Proxy != "" {
-		all = []FirewallRule{{web.Port, web.What + ", by " + s.Proxy, web.To}, {"80/tcp", "leads to 443, and for certificates, by " + s.Proxy, web.To}}
+		all = []FirewallRule{{web.Port, web.What + ", through " + s.Proxy, web.To}, {"80/tcp", "redirect to 443 and ACME challenges, through " + s.Proxy, web.To}}
 	}
 	all = append(all,
-		FirewallRule{"7000/udp", "sound and pictures", web.To}, FirewallRule{"7000/tcp", "the same where UDP is blocked", web.To},
+		FirewallRule{"7000/udp", "audio and video", web.To}, FirewallRule{"7000/tcp", "audio and video if UDP is blocked", web.To},
 		FirewallRule{"3478/udp", "TURN", web.To}, FirewallRule{"3478/tcp", "TURN", web.To})
 	if s.Proxy != "" {
-		all = append(all, FirewallRule{"8080/tcp", "what " + s.Proxy + " asks", "this machine"})
+		all = append(all, FirewallRule{"8080/tcp", "upstream of " + s.Proxy, "this host"})
 	}
-	return append(all, FirewallRule{"9090/tcp", "dashboard, admin API and metrics", "this machine"})
+	return append(all, FirewallRule{"9090/tcp", "dashboard, admin API and metrics", "this host"})
 }

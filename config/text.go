@@ -10,21 +10,21 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 )
 
-// indent is what stands before the value of a line. A no-break space looks like a
-// space there, and is none for YAML.
+// indent matches the part of a line before its value. A no-break space there looks like a space, but YAML does not
+// treat it as one.
 var indent = regexp.MustCompile(`(?m)^[ \x{a0}]*(?:-[ \x{a0}]+)*(?:[A-Za-z0-9_]+:[ \x{a0}]*)?`)
 
 const noBreak = "\u00a0"
 
-func plainBlanks(text string) string {
+func replaceNoBreakSpaces(text string) string {
 	if !strings.Contains(text, noBreak) {
 		return text
 	}
 	return indent.ReplaceAllStringFunc(text, func(s string) string { return strings.ReplaceAll(s, noBreak, " ") })
 }
 
-// notText returns the first line with something that is not UTF-8.
-func notText(text string) int {
+// firstNonUTF8Line returns the number of the first line that is not valid UTF-8 text.
+func firstNonUTF8Line(text string) int {
 	n := 1
 	for line := range strings.Lines(text) {
 		if !utf8.ValidString(line) || strings.Contains(line, "\x00") {
@@ -35,11 +35,11 @@ func notText(text string) int {
 	return n
 }
 
-// misplaced are what the parser says of lines that are not indented as their section.
-var misplaced = []string{"did not find expected key", "did not find expected '-' indicator", "mapping values are not allowed in this context"}
+// indentationErrors are the parser's messages for wrongly indented lines.
+var indentationErrors = []string{"did not find expected key", "did not find expected '-' indicator", "mapping values are not allowed in this context"}
 
-// unreadable says what to change in a file that is no YAML.
-func unreadable(name, text string, err error) error {
+// explainParseError turns a YAML syntax error into a message that says what to change.
+func explainParseError(name, text string, err error) error {
 	n := 1
 	for line := range strings.Lines(text) {
 		if blank := line[:len(line)-len(strings.TrimLeft(line, " \t"))]; strings.Contains(blank, "\t") && strings.TrimSpace(line) != "" {
@@ -47,13 +47,13 @@ func unreadable(name, text string, err error) error {
 		}
 		n++
 	}
-	for _, kind := range misplaced {
+	for _, kind := range indentationErrors {
 		if !strings.Contains(err.Error(), kind) {
 			continue
 		}
-		return Problems{{Where: fmt.Sprintf("%s:%d", name, firstLineWith(text, kind)), Text: "is not indented as the lines of its section: indent with spaces, all keys of one section alike"}}
+		return Problems{{Where: fmt.Sprintf("%s:%d", name, firstLineWith(text, kind)), Text: "is indented incorrectly: indent all keys of a section by the same number of spaces"}}
 	}
-	for _, kind := range unquoted {
+	for _, kind := range quotingErrors {
 		if strings.Contains(err.Error(), kind) { // the parser's own message may quote a secret
 			return Problems{{Where: fmt.Sprintf("%s:%d", name, firstLineWith(text, kind)), Text: "a value starts with a character that is YAML syntax, such as * & ! @ % > or |: " + quoteIt}}
 		}
@@ -61,8 +61,8 @@ func unreadable(name, text string, err error) error {
 	return fmt.Errorf("%s: %w", name, err)
 }
 
-// unquoted are the parser's messages for values that need quotes.
-var unquoted = []string{
+// quotingErrors are the parser's messages for values that need quotes.
+var quotingErrors = []string{
 	"unknown anchor", "cannot start any token", "did not find expected comment or line break", "did not find expected alphabetic or numeric character",
 	"found undefined tag handle", "did not find expected whitespace or line break", "did not find expected tag URI", "did not find URI escaped octet",
 }

@@ -6,8 +6,8 @@ import (
 	"unicode/utf16"
 )
 
-// Files as people save them mean what they show, or say what to change and where.
-func TestFilesAsTheyAreSaved(t *testing.T) {
+// Files saved by common editors either load as they appear, or fail with the line number and a fix.
+func TestFileEncodingsAndIndentation(t *testing.T) {
 	const plain = "log:\n  level: debug\nhttp:\n  listen: ':1'\nrooms:\n  - name: Bücher\n"
 	utf16le := "\xff\xfe"
 	for _, u := range utf16.Encode([]rune(plain)) {
@@ -26,9 +26,9 @@ func TestFilesAsTheyAreSaved(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"Latin-1":              {"log:\n  level: info\nrooms:\n  - name: B\xfccher", "dragoman.yaml:4: is not UTF-8: save it as UTF-8"},
 		"a tab":                {"log:\n  level: info\nhttp:\n\tlisten: ':1'", "dragoman.yaml:4: is indented with a tab: indent with spaces"},
-		"too far to the right": {"http:\n  listen: ':1'\n   public_url: https://a.example\nlobby: {}", "dragoman.yaml:3: is not indented as the lines of its section"},
-		"too far to the left":  {"http:\n   listen: ':1'\n  public_url: https://a.example\nlobby: {}", "dragoman.yaml:3: is not indented as the lines of its section"},
-		"a dash too far":       {"rooms:\n  - name: a\n - name: b\n", "dragoman.yaml:3: is not indented as the lines of its section"},
+		"too far to the right": {"http:\n  listen: ':1'\n   public_url: https://a.example\nlobby: {}", "dragoman.yaml:3: is indented incorrectly"},
+		"too far to the left":  {"http:\n   listen: ':1'\n  public_url: https://a.example\nlobby: {}", "dragoman.yaml:3: is indented incorrectly"},
+		"a dash too far":       {"rooms:\n  - name: a\n - name: b\n", "dragoman.yaml:3: is indented incorrectly"},
 	} {
 		_, err := Load(Options{File: file(t, c.text), Sections: sections()})
 		if err == nil || !strings.Contains(err.Error(), c.want) {
@@ -37,11 +37,11 @@ func TestFilesAsTheyAreSaved(t *testing.T) {
 	}
 }
 
-func TestAllMistakesAtOnce(t *testing.T) {
+func TestAllErrorsAreReportedTogether(t *testing.T) {
 	t.Setenv("DRAGOMAN_LIMITS_ROOMS", "many")
 	_, err := Load(Options{File: file(t, "htp: {}\nlog: {level: loud}\ndrain: {timeout: 10}\nhttp:\n  listen: here"), Sections: sections()})
 	if err == nil {
-		t.Fatal("all is well")
+		t.Fatal("Load returned no error")
 	}
 	for _, want := range []string{`unknown key "htp"`, `"loud" is not one of`, `"10" is not a duration`, `"here" is not an address`, `"many" is not a whole number`} {
 		if !strings.Contains(err.Error(), want) {

@@ -19,10 +19,10 @@ import (
 	"dragoman/cluster/livekit"
 )
 
-// redacted is what secrets print as; as input it is a mistake.
+// redacted is printed in place of secrets. It is rejected as input.
 const redacted = "redacted"
 
-// Validate says everything that is wrong as Problems, or nil.
+// Validate returns all errors in the configuration as Problems, or nil.
 func (c *Config) Validate() error {
 	var p Problems
 	c.HTTP.check(&p)
@@ -33,7 +33,7 @@ func (c *Config) Validate() error {
 		p.addf("media.turn.tls", "needs a certificate: set media.turn.cert_file, or tls.mode")
 	}
 	if t := c.Media.TURN; (t.CertFile == "") != (t.KeyFile == "") {
-		p.addf("media.turn.cert_file", "goes with media.turn.key_file: give both or none")
+		p.addf("media.turn.cert_file", "must be set together with media.turn.key_file")
 	}
 	c.checkACME(&p)
 	c.checkRooms(&p)
@@ -62,11 +62,11 @@ func (c *Config) Validate() error {
 }
 
 func (h HTTP) check(p *Problems) {
-	p.address("http.listen", h.Listen)
+	p.checkAddress("http.listen", h.Listen)
 	if h.PublicURL != "" {
 		u, err := url.Parse(h.PublicURL)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.Trim(u.Path, "/") != "" {
-			p.addf("http.public_url", "%q is not like https://meet.example.org", h.PublicURL)
+			p.addf("http.public_url", "%q is not a URL like https://meet.example.org", h.PublicURL)
 		}
 	}
 	if _, err := h.Proxies(); err != nil {
@@ -103,40 +103,39 @@ func (t TLS) check(p *Problems) {
 	for path, file := range map[string]string{"tls.cert_file": t.CertFile, "tls.key_file": t.KeyFile} {
 		switch {
 		case t.Mode == "files" && file == "":
-			p.addf(path, "is missing: tls.mode is files")
+			p.addf(path, "is required when tls.mode is files")
 		case t.Mode != "files" && file != "":
-			p.addf(path, "is not used while tls.mode is %s: set it to files, or remove the file", t.Mode)
+			p.addf(path, "is not used while tls.mode is %s: set tls.mode to files, or remove this key", t.Mode)
 		}
 	}
 }
 
 func (a Admin) check(p *Problems, dev bool) {
-	p.address("admin.listen", a.Listen)
+	p.checkAddress("admin.listen", a.Listen)
 	if len(a.Keys) == 0 && !isLoopback(a.Listen) && !dev {
-		p.addf("admin.listen", "%s can be reached by others and there are no admin.keys: add one with \"dragoman token admin\", or listen on 127.0.0.1", a.Listen)
+		p.addf("admin.listen", "%s is reachable from other hosts, but admin.keys is empty: add a key with \"dragoman token admin\", or listen on 127.0.0.1", a.Listen)
 	}
 	names := map[string]bool{}
 	for i, k := range a.Keys {
 		path := fmt.Sprintf("admin.keys[%d]", i)
 		if k.Name == "" || names[k.Name] {
-			p.addf(path+".name", "each key needs a name of its own")
+			p.addf(path+".name", "each admin key needs a unique name")
 		}
 		names[k.Name] = true
 		switch {
 		case (k.Key == "") == (k.Hash == ""):
-			p.addf(path, "needs either key, key_file or hash")
+			p.addf(path, "needs exactly one of key, key_file and hash")
 		case k.Hash != "":
 			if raw, err := hex.DecodeString(k.Hash); err != nil || len(raw) != 32 {
-				p.addf(path+".hash", "is not a SHA-256 in hex")
+				p.addf(path+".hash", "is not a SHA-256 hash in hex")
 			}
 		case len(k.Key) < 16:
-			p.addf(path+".key", "has fewer than 16 characters: \"dragoman token admin\" makes a good one")
+			p.addf(path+".key", "has fewer than 16 characters: generate a key with \"dragoman token admin\"")
 		}
 	}
 }
 
-// addEach adds what a package says of its own section. Its errors begin with
-// the key.
+// addEach adds the errors that another package found in its own section. Each error's text starts with the key.
 func (p *Problems) addEach(section string, err error) {
 	if err == nil {
 		return
@@ -149,7 +148,7 @@ func (p *Problems) addEach(section string, err error) {
 	}
 	said := err.Error()
 	if e, ok := errors.AsType[*bridge.Error](err); ok {
-		said = e.Msg // without the name of its code
+		said = e.Msg // without the error code's name
 	}
 	key, text, found := strings.Cut(said, ": ")
 	if !found || strings.ContainsAny(key, " \"") {
@@ -167,7 +166,7 @@ func (l Limits) check(p *Problems) {
 		p.notNegative(path, n)
 	}
 	if l.Rate < 0 {
-		p.addf("limits.rate", "is less than 0")
+		p.addf("limits.rate", "must not be negative")
 	}
 }
 
@@ -188,15 +187,15 @@ func (c *Config) checkStore(p *Problems) {
 		p.addf("store.key", "has fewer than %d bytes", store.MinKey)
 	case c.Store.URL == "":
 	case scheme != "sqlite" && scheme != "postgres" && scheme != "postgresql":
-		p.addf("store.url", "begins neither with sqlite: nor with postgres://")
+		p.addf("store.url", "must start with sqlite: or postgres://")
 	case scheme != "sqlite" && c.Store.Key == "" && !c.Cluster.Enabled():
-		p.addf("store.key", "is missing: all nodes that share a database need the same (\"openssl rand -hex 32\" makes one)")
+		p.addf("store.key", "is missing: all nodes that share a database need the same key (generate one with \"openssl rand -hex 32\")")
 	case c.Store.Key == "" && c.DataDir == "":
-		p.addf("store.key", "is missing: without it and data_dir, what is in the database could not be read after a restart")
+		p.addf("store.key", "is missing: without it or data_dir, encrypted data in the database cannot be read after a restart")
 	}
 }
 
-// checkCluster demands what all nodes of a cluster need to have the same.
+// checkCluster requires the settings that all nodes of a cluster must share.
 func (c *Config) checkCluster(p *Problems) {
 	if !c.Cluster.Enabled() {
 		return
@@ -204,14 +203,14 @@ func (c *Config) checkCluster(p *Problems) {
 	p.addEach("cluster", c.Cluster.Check())
 	p.addEach("relay", c.Relay.Check())
 	if c.Store.URL == "" {
-		p.addf("store.url", "is missing: the nodes of a cluster share a database. Set it to postgres://… on all of them; nodes of one machine may share a file, sqlite:/path")
+		p.addf("store.url", "is missing: the nodes of a cluster share a database. Set it to postgres://… on all of them; nodes on one host can share sqlite:/path")
 	}
 	if c.Store.Key == "" {
-		p.addf("store.key", "is missing: all nodes of a cluster need the same (\"openssl rand -hex 32\" makes one)")
+		p.addf("store.key", "is missing: all nodes of a cluster need the same key (generate one with \"openssl rand -hex 32\")")
 	}
 }
 
-// checkLiveKit looks at the LiveKit servers, and whether rooms name one of them.
+// checkLiveKit checks the LiveKit servers, and that each room's home names one of them.
 func (c *Config) checkLiveKit(p *Problems) {
 	if err := livekit.CheckCluster(c.Cluster.Name); err != nil && len(c.LiveKit) > 0 {
 		p.addf("cluster.name", "%s", bridge.MessageOf(err))
@@ -221,7 +220,7 @@ func (c *Config) checkLiveKit(p *Problems) {
 		path := fmt.Sprintf("livekit[%d]", i)
 		p.addEach(path, s.Check())
 		if s.Name != "" && names[s.Name] {
-			p.addf(path+".name", "there are two servers %q: each needs a name of its own", s.Name)
+			p.addf(path+".name", "duplicate server name %q: each server needs a unique name", s.Name)
 		}
 		names[s.Name] = true
 	}
@@ -234,7 +233,7 @@ func (c *Config) checkLiveKit(p *Problems) {
 			known := slices.Sorted(maps.Keys(names))
 			p.addf(path, "%q is not the name of a server in livekit%s", server, didYouMean(server, known))
 		case named && theirs == "":
-			p.addf(path, "names no room after the /: leave out the / for the one that livekit[].room says")
+			p.addf(path, "has no room name after the /: add one, or remove the / to use livekit[].room")
 		}
 	}
 }
@@ -249,19 +248,19 @@ func (o OIDC) check(p *Problems) {
 	}
 	if o.Issuer == "" {
 		if len(o.ClientIDs) > 0 || o.IntrospectID != "" {
-			p.addf("oidc.issuer", "is missing: the other keys of oidc are about it")
+			p.addf("oidc.issuer", "is missing: oidc.client_ids and oidc.introspect_id require it")
 		}
 		return
 	}
 	u, err := url.Parse(o.Issuer)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-		p.addf("oidc.issuer", "%q is not like https://login.example.org", o.Issuer)
+		p.addf("oidc.issuer", "%q is not a URL like https://login.example.org", o.Issuer)
 	}
 	if len(o.ClientIDs) == 0 {
-		p.addf("oidc.client_ids", "is empty: nobody's tokens are for this server")
+		p.addf("oidc.client_ids", "is empty: list the client IDs whose tokens this server accepts")
 	}
 	if (o.IntrospectID == "") != (o.IntrospectSecret == "") {
-		p.addf("oidc.introspect_id", "goes with oidc.introspect_secret: give both or none")
+		p.addf("oidc.introspect_id", "must be set together with oidc.introspect_secret")
 	}
 }
 
@@ -274,7 +273,7 @@ func (c *Config) checkRooms(p *Problems) {
 		case err != nil:
 			p.addf(path+".name", "%s", bridge.MessageOf(err))
 		case seen[id]:
-			p.addf(path+".name", "there are two rooms %q", id)
+			p.addf(path+".name", "duplicate room name %q", id)
 		}
 		seen[id] = true
 		p.oneOf(path+".default_role", r.DefaultRole, "", "listener", "speaker", "moderator")
@@ -299,26 +298,26 @@ func (c *Config) checkDialects(p *Problems) {
 		}
 		path := "dialects." + d.Name
 		for _, h := range d.Hosts {
-			p.once(path+".hosts", "host name "+strings.ToLower(h), d.Name, hosts)
+			p.checkUnique(path+".hosts", "host name "+strings.ToLower(h), d.Name, hosts)
 			if h == "" || strings.ContainsAny(h, "/: ") {
-				p.addf(path+".hosts", "%q is not a host name: no scheme, port or path", h)
+				p.addf(path+".hosts", "%q is not a host name: omit the scheme, port and path", h)
 			}
 		}
 		if d.Listen != "" {
-			p.address(path+".listen", d.Listen)
+			p.checkAddress(path+".listen", d.Listen)
 			if _, port, _ := net.SplitHostPort(d.Listen); port != "0" {
-				p.once(path+".listen", "address "+d.Listen, d.Name, listeners)
+				p.checkUnique(path+".listen", "address "+d.Listen, d.Name, listeners)
 			}
 		}
 		prefix := d.RoutePrefix()
-		p.once(path+".prefix", "prefix "+prefix, d.Name, prefixes)
+		p.checkUnique(path+".prefix", "prefix "+prefix, d.Name, prefixes)
 		if strings.Contains(strings.Trim(prefix, "/"), "/") {
-			p.addf(path+".prefix", "%q has more than one segment", d.Prefix)
+			p.addf(path+".prefix", "%q has more than one path segment", d.Prefix)
 		}
 	}
 }
 
-// RoutePrefix is the path below which the dialect is, with slashes at both ends.
+// RoutePrefix returns the dialect's path prefix, with slashes at both ends.
 func (d Dialect) RoutePrefix() string {
 	s := strings.Trim(d.Prefix, "/")
 	if s == "" {
@@ -327,8 +326,7 @@ func (d Dialect) RoutePrefix() string {
 	return "/" + s + "/"
 }
 
-// checkLoopback keeps a node that lets anybody in to those who are on the same
-// machine anyway.
+// checkLoopback restricts a node in development mode, which has no authentication, to clients on the same host.
 func (c *Config) checkLoopback(p *Problems) {
 	listeners := map[string]string{
 		"http.listen": c.HTTP.Listen, "admin.listen": c.Admin.Listen,
@@ -351,16 +349,15 @@ func (c *Config) checkLoopback(p *Problems) {
 	}
 }
 
-// RequireLoopback says as Problems what is wrong with listening at an address, for listeners
-// that Validate does not know because they are in the own section of a dialect: in
-// development mode all are on loopback.
+// RequireLoopback returns Problems if the node is in development mode and address is not on loopback. It is
+// exported for listeners in a dialect's own section, which Validate does not see.
 func (c *Config) RequireLoopback(path, address string) error {
 	if !c.Dev || c.Insecure || address == "" || isLoopback(address) {
 		return nil
 	}
 	var p Problems
-	p.addf(path, "%s is not loopback, and in development mode anybody who reaches this node may enter any room and use the admin API without a key: "+
-		"write a configuration file (\"dragoman config init\"), or say --insecure if everybody in this network may do that", address)
+	p.addf(path, "%s is not loopback, and in development mode any client that reaches this node can join any room and use the admin API without a key: "+
+		"write a configuration file (\"dragoman config init\"), or pass --insecure if you trust the whole network", address)
 	return p
 }
 
@@ -373,13 +370,13 @@ func isLoopback(address string) bool {
 	return host == "localhost" || err == nil && a.IsLoopback()
 }
 
-// refuseRedacted finds secrets that were copied from what a program printed.
+// refuseRedacted rejects the placeholder "redacted" in secrets, as copied from the output of "config show".
 func refuseRedacted(v reflect.Value, path string, p *Problems) {
 	for _, f := range fieldsOf(v) {
 		at := join(path, f.name)
 		switch {
 		case f.value.Type() == secretType && f.value.String() == redacted:
-			p.addf(at, "%q is what secrets are printed as, not a secret", redacted)
+			p.addf(at, "%q is the placeholder for hidden secrets: set the real secret", redacted)
 		case isSection(f.value.Type()):
 			refuseRedacted(f.value, at, p)
 		case isSections(f.value.Type()):
@@ -390,7 +387,7 @@ func refuseRedacted(v reflect.Value, path string, p *Problems) {
 	}
 }
 
-func (p *Problems) address(path, s string) {
+func (p *Problems) checkAddress(path, s string) {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil {
 		p.addf(path, "%q is not an address with a port, like 127.0.0.1:8080 or :8080", s)
@@ -399,7 +396,7 @@ func (p *Problems) address(path, s string) {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil {
 		p.addf(path, "%q is not a port from 0 to 65535", port)
 	} else if _, err := netip.ParseAddr(host); err != nil && host != "" && n > 0 && strings.ContainsAny(host, " /") {
-		p.addf(path, "%q is not a host", host)
+		p.addf(path, "%q is not a host name or an IP address", host)
 	}
 }
 
@@ -413,19 +410,19 @@ func (p *Problems) oneOf(path, s string, allowed ...string) {
 
 func (p *Problems) notNegative(path string, n int64) {
 	if n < 0 {
-		p.addf(path, "is less than 0")
+		p.addf(path, "must not be negative")
 	}
 }
 
 func (p *Problems) positive(path string, n int64) {
 	if n <= 0 {
-		p.addf(path, "has to be more than 0")
+		p.addf(path, "must be greater than 0")
 	}
 }
 
-func (p *Problems) once(path, what, who string, seen map[string]string) {
+func (p *Problems) checkUnique(path, what, who string, seen map[string]string) {
 	if other := seen[what]; other != "" {
-		p.addf(path, "%s is %s's already", what, other)
+		p.addf(path, "%s is already used by %s", what, other)
 	}
 	seen[what] = who
 }

@@ -21,7 +21,7 @@ var sizeUnits = []struct {
 	bytes int64
 }{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}}
 
-// String writes the size with the largest unit that it is a multiple of.
+// String formats the size with the largest unit that divides it.
 func (s Size) String() string {
 	for _, u := range sizeUnits {
 		if s != 0 && u.bytes > 1 && int64(s)%u.bytes == 0 {
@@ -57,12 +57,11 @@ var (
 	textType     = reflect.TypeFor[encoding.TextUnmarshaler]()
 )
 
-// isText reports whether values of t are written as one text.
+// isText reports whether t implements encoding.TextUnmarshaler.
 func isText(t reflect.Type) bool { return reflect.PointerTo(t).Implements(textType) }
 
-// assign puts what a file, the environment or a flag says into a scalar or a
-// list of scalars. Text is understood as any type; numbers and booleans only as
-// what they are.
+// assign stores a value from a file, a variable or a flag in a scalar or a list of scalars. A string is parsed as
+// the target type; numbers and booleans are not converted to each other.
 func assign(to reflect.Value, from any) error {
 	if from == nil {
 		to.SetZero()
@@ -109,7 +108,7 @@ func assignString(to reflect.Value, from any) error {
 		to.SetString(fmt.Sprint(from))
 		return nil
 	}
-	return fmt.Errorf("%v is not a text: put it in quotes", from)
+	return fmt.Errorf("%v is not a string: put it in quotes", from)
 }
 
 func assignBool(to reflect.Value, from any) error {
@@ -141,7 +140,7 @@ func assignNumber(to reflect.Value, from any) error {
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		n, err := strconv.ParseUint(text, 10, to.Type().Bits())
 		if err != nil {
-			return fmt.Errorf("%q is not a whole number from 0 up", text)
+			return fmt.Errorf("%q is not a non-negative whole number", text)
 		}
 		to.SetUint(n)
 	case reflect.Float32, reflect.Float64:
@@ -184,22 +183,22 @@ func assignList(to reflect.Value, from any) error {
 	return nil
 }
 
-// plain is the reverse of assign: the value as YAML and JSON write it. Secrets
-// become "redacted".
-func plain(v reflect.Value) any {
+// plainValue is the inverse of assign: it returns the value as it is written in YAML and JSON. Secrets become
+// "redacted".
+func plainValue(v reflect.Value) any {
 	switch {
 	case v.Type() == durationType:
 		return shortDuration(time.Duration(v.Int()))
 	case v.Kind() == reflect.Slice:
 		list := make([]any, v.Len())
 		for i := range list {
-			list[i] = plain(v.Index(i))
+			list[i] = plainValue(v.Index(i))
 		}
 		return list
 	case v.Kind() == reflect.Struct && !isText(v.Type()):
 		m := map[string]any{}
 		for _, f := range fieldsOf(v) {
-			m[f.name] = shown(f)
+			m[f.name] = redactedValue(f)
 		}
 		return m
 	}
@@ -221,10 +220,10 @@ func plain(v reflect.Value) any {
 	return v.Interface()
 }
 
-// shown is plain for a field, but for what its name says is a secret though its
-// type does not.
-func shown(f field) any {
-	v := plain(f.value)
+// redactedValue is plainValue for a field. It also redacts fields whose name, rather than type, marks them as
+// secret.
+func redactedValue(f field) any {
+	v := plainValue(f.value)
 	if hasSecretName(f.name) {
 		if list, ok := v.([]any); ok {
 			for i := range list {
@@ -237,7 +236,7 @@ func shown(f field) any {
 	return v
 }
 
-// shortDuration writes 30m instead of 30m0s.
+// shortDuration formats 30m instead of 30m0s.
 func shortDuration(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {

@@ -15,7 +15,7 @@ import (
 	"dragoman/dialects/all"
 )
 
-// everyDialect is what cmd/dragoman hands over.
+// everyDialect returns the sections that cmd/dragoman passes to Load.
 func everyDialect() []Section {
 	var out []Section
 	for _, e := range all.List() {
@@ -24,11 +24,11 @@ func everyDialect() []Section {
 	return out
 }
 
-// said returns a value of a key as people write it, and as it is meant.
-func said(path string, t reflect.Type) (text string, want reflect.Value) {
+// sampleValue returns a value for a key, as text and as the expected parsed value.
+func sampleValue(path string, t reflect.Type) (text string, want reflect.Value) {
 	want = reflect.New(t).Elem()
 	from := any("x-" + path)
-	switch list := choices()[docKey(entry.ReplaceAllString(path, "[]"))]; {
+	switch list := choices()[docKey(listIndex.ReplaceAllString(path, "[]"))]; {
 	case len(list) > 0:
 		text, from = strings.ToUpper(list[len(list)-1]), list[len(list)-1]
 	case t == durationType, t.Kind() == reflect.Slice && t.Elem() == durationType:
@@ -40,42 +40,42 @@ func said(path string, t reflect.Type) (text string, want reflect.Value) {
 	default:
 		text = "7"
 	}
-	if _, isText := from.(string); isText && len(choices()[docKey(entry.ReplaceAllString(path, "[]"))]) == 0 {
+	if _, isText := from.(string); isText && len(choices()[docKey(listIndex.ReplaceAllString(path, "[]"))]) == 0 {
 		from = text
 	}
 	if err := assign(want, from); err != nil {
-		panic(path + ": " + err.Error()) //nolint:forbidigo // a test that is to be extended
+		panic(path + ": " + err.Error()) //nolint:forbidigo // the test must be extended for this type
 	}
 	return text, want
 }
 
-// each calls do for every key below a struct that has one value, in lists, too.
-func each(v reflect.Value, path string, do func(path string, value reflect.Value)) {
+// forEachKey calls do for every single-valued key below a struct, including those in lists.
+func forEachKey(v reflect.Value, path string, do func(path string, value reflect.Value)) {
 	for _, f := range fieldsOf(v) {
 		at := join(path, f.name)
 		switch t := f.value.Type(); {
 		case t == dialectsType:
 		case isSection(t):
-			each(f.value, at, do)
+			forEachKey(f.value, at, do)
 		case isSections(t):
 			if f.value.Len() == 0 {
 				f.value.Set(reflect.Append(f.value, newItem(t)))
 			}
-			each(f.value.Index(0), at+"[0]", do)
+			forEachKey(f.value.Index(0), at+"[0]", do)
 		default:
 			do(at, f.value)
 		}
 	}
 }
 
-// everyKey is each with all of a configuration, whose dialects have no lists of
-// sections among their common keys.
+// everyKey is forEachKey for a whole configuration. It assumes that the keys common to all dialects include no
+// list of sections.
 func everyKey(c *Config, own func(Section) reflect.Value, do func(path string, value reflect.Value)) {
-	each(reflect.ValueOf(c).Elem(), "", do)
+	forEachKey(reflect.ValueOf(c).Elem(), "", do)
 	for _, s := range everyDialect() {
 		for i := range c.Dialects {
 			if c.Dialects[i].Name == s.Name {
-				each(reflect.ValueOf(&c.Dialects[i]).Elem(), "dialects."+s.Name, func(path string, value reflect.Value) {
+				forEachKey(reflect.ValueOf(&c.Dialects[i]).Elem(), "dialects."+s.Name, func(path string, value reflect.Value) {
 					if !strings.HasSuffix(path, ".name") {
 						do(path, value)
 					}
@@ -83,12 +83,12 @@ func everyKey(c *Config, own func(Section) reflect.Value, do func(path string, v
 			}
 		}
 		if o := own(s); o.IsValid() {
-			each(o, "dialects."+s.Name, do)
+			forEachKey(o, "dialects."+s.Name, do)
 		}
 	}
 }
 
-// plan is a way to say every key there is.
+// plan collects the file content and flags that set every key.
 type plan struct {
 	file  map[string]any // nested; lists have one entry, dialects are under their names
 	flags []string
@@ -141,15 +141,14 @@ func (p *plan) load(t *testing.T) *Loaded {
 	if err := o.Flags.Parse(p.flags); err != nil {
 		t.Fatal(err)
 	}
-	l, err := Load(o) // the values are right each, but not together
+	l, err := Load(o) // the values are valid individually, but not in combination
 	if l == nil || l.in == nil {
 		t.Fatal(err)
 	}
 	return l
 }
 
-// Every key of the reference can be said in every way that it is said to have, and
-// means the same in each.
+// Every key can be set in every documented way, with the same result.
 func TestEveryKeyInEveryWay(t *testing.T) {
 	secrets := t.TempDir()
 	secretFile := func(path, text string) string {
@@ -190,11 +189,11 @@ func TestEveryKeyInEveryWay(t *testing.T) {
 				c.Dialects = append(c.Dialects, Dialect{Name: s.Name})
 			}
 			want := map[string]reflect.Value{}
-			everyKey(&c, Section.own, func(path string, v reflect.Value) {
+			everyKey(&c, Section.ownDefaults, func(path string, v reflect.Value) {
 				if strings.Contains(path, "[0]") && !inLists {
 					return
 				}
-				text, meant := said(path, v.Type())
+				text, meant := sampleValue(path, v.Type())
 				want[path] = meant
 				say(t, p, path, text, v.Type() == secretType)
 			})
@@ -216,26 +215,25 @@ func TestEveryKeyInEveryWay(t *testing.T) {
 				}
 				got++
 				if !reflect.DeepEqual(meant.Interface(), v.Interface()) {
-					t.Errorf("%s: %q, want %q", path, fmt.Sprint(raw(v)), fmt.Sprint(raw(meant)))
+					t.Errorf("%s: %q, want %q", path, fmt.Sprint(revealSecret(v)), fmt.Sprint(revealSecret(meant)))
 				}
 			})
 			if got != len(want) {
-				t.Errorf("%d of %d keys were looked at", got, len(want))
+				t.Errorf("only %d of %d keys were checked", got, len(want))
 			}
 		})
 	}
 }
 
-// raw shows secrets: they are of this test.
-func raw(v reflect.Value) any {
+// revealSecret returns the plain value of a test secret.
+func revealSecret(v reflect.Value) any {
 	if s, ok := v.Interface().(bridge.Secret); ok {
 		return string(s)
 	}
 	return v.Interface()
 }
 
-// A stronger layer wins, whether it says a secret or names its file; the same one may
-// say it once.
+// The layer with higher precedence wins, whether it sets the secret or its file. One layer may not set both.
 func TestSecretsOfTwoLayers(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(name, []byte("from a file, in the environment"), 0o600); err != nil {
@@ -249,7 +247,7 @@ func TestSecretsOfTwoLayers(t *testing.T) {
 		t.Errorf("%q, %v", string(l.Store.Key), err)
 	}
 	t.Setenv("DRAGOMAN_STORE_KEY", "and in the environment itself")
-	if _, err := Load(o); err == nil || !strings.Contains(err.Error(), "store.key: is given twice") {
+	if _, err := Load(o); err == nil || !strings.Contains(err.Error(), "store.key: is set twice") {
 		t.Errorf("given twice: %v", err)
 	}
 }
