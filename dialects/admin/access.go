@@ -9,7 +9,7 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// InviteRequest asks for an invitation code.
+// InviteRequest is the request to create an invitation code.
 type InviteRequest struct {
 	ValidFor string `json:"valid_for,omitempty"` // a duration; default 24h
 }
@@ -22,14 +22,14 @@ type Invite struct {
 
 func (d *Dialect) roomCodes() (persist.RoomCodes, error) {
 	if d.store == nil {
-		return persist.RoomCodes{}, bridge.Errorf(bridge.NotSupported, "invitation codes need a store")
+		return persist.RoomCodes{}, bridge.Errorf(bridge.NotSupported, "cannot manage invitation codes: the node has no database")
 	}
 	return persist.RoomCodes{Tickets: d.store.Tickets()}, nil
 }
 
 func (d *Dialect) createInvite(w http.ResponseWriter, r *http.Request) error {
 	var in InviteRequest
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	validFor, err := time.ParseDuration(cmp.Or(in.ValidFor, "24h"))
@@ -55,14 +55,14 @@ func (d *Dialect) createInvite(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	answer(w, http.StatusCreated, Invite{Code: code.String(), Expires: expires})
+	writeJSON(w, http.StatusCreated, Invite{Code: code.String(), Expires: expires})
 	return nil
 }
 
 // revokeInvite takes the code from the body, because request paths are logged.
 func (d *Dialect) revokeInvite(w http.ResponseWriter, r *http.Request) error {
 	var in Invite
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	var code bridge.UUID

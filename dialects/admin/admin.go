@@ -1,10 +1,8 @@
-// Package admin is the operator's dialect: whether the node is well, what it
-// counts, and an API to look after rooms, with a page on top of it. It is mounted
-// on a listener of its own.
+// Package admin is the operator's dialect: health checks, metrics, the admin API and the dashboard. It is mounted
+// on its own listener.
 //
-// A request that changes a room joins it as a hidden participant, posts its
-// command and leaves: it obeys the same loop as everyone else, and what it may do
-// is what a moderator may do.
+// A request that changes a room joins it as a hidden moderator, sends its command and leaves. It therefore passes
+// through the same room loop as any client, with a moderator's permissions.
 package admin
 
 import (
@@ -22,46 +20,45 @@ import (
 	"dragoman/dialects"
 )
 
-// Config is what the composition root gives.
+// Config holds the dependencies of the dialect.
 type Config struct {
-	// Keys open the API. None: it is closed, unless Open.
+	// Keys are the API keys. Without keys the API refuses all requests, unless Open is set.
 	Keys []Key
-	// Open lets anybody who reaches the listener use the API. It is for development
-	// mode on loopback.
+	// Open allows requests without a key if Keys is empty. It is for development mode on loopback.
 	Open bool
-	// Local is the rooms of this node, for the scratch room of /livez.
+	// Local holds this node's rooms. /livez creates its temporary room there.
 	Local bridge.Host
-	// Ready says why the node should get no new clients; nil: it should.
+	// Ready returns the reason why the node should not get new clients, or nil.
 	Ready func() error
-	// Started reports whether the node has come up.
+	// Started reports whether the node has finished starting.
 	Started func() bool
-	// Metrics answers /metrics; nil: there are none.
+	// Metrics serves /metrics. It may be nil.
 	Metrics http.Handler
-	// Ways says how to reach a room from each dialect; may be nil.
+	// Ways returns how to join a room from each dialect. It may be nil.
 	Ways func(bridge.RoomID) []Way
-	// Traffic counts what the publications of this node bring; may be nil.
+	// Traffic returns the receive statistics of this node's publications. It may be nil.
 	Traffic func() []Traffic
-	// Unreached lists the ids of participants on this node to whom no media gets through;
+	// Unreached returns the IDs of this node's participants whose media connection could not be established. It
 	// may be nil.
 	Unreached func() []string
-	// RoundTrips has the round-trip time of media in milliseconds, by participant; may be nil.
+	// RoundTrips returns the media round-trip time in milliseconds, by participant. It may be nil.
 	RoundTrips func() map[string]float64
-	// Failures lists the latest connections that failed, the newest first; may be nil.
+	// Failures returns the most recent failed connections, newest first. It may be nil.
 	Failures func() []FailedConnection
-	// Taps records signalling; nil: those routes do not exist.
+	// Taps records signalling. If it is nil, the recording routes do not exist.
 	Taps Taps
-	// Nodes tells of all nodes of the cluster; nil: there is none.
+	// Nodes lists the nodes of the cluster. It is nil without a cluster.
 	Nodes func(ctx context.Context) []Node
-	// Drain makes a node ready to go, or takes that back; "" is this one. NotFound:
-	// there is no such node. nil: it cannot be done.
+	// Drain starts or cancels the drain of a node; "" means this node. It returns NotFound for an unknown node. It
+	// may be nil.
 	Drain func(ctx context.Context, node string, on bool) error
-	// Reload reads the configuration of this node again; nil: it cannot be done.
+	// Reload reloads this node's configuration. It may be nil.
 	Reload func(ctx context.Context) (Reloaded, error)
 	// Revoke invalidates a user's logins on all nodes; see gate.Revocations.Revoke. It may be nil.
 	Revoke func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
-	// Peerings is the federation with LiveKit; nil: no server is configured.
+	// Peerings is the federation with LiveKit. It may be nil.
 	Peerings Peerings
-	// Version is shown on the page.
+	// Version is shown on the dashboard.
 	Version string
 }
 
@@ -72,32 +69,32 @@ type Key struct {
 	ReadOnly bool
 }
 
-// Way is how to reach a room from one dialect.
+// Way describes how to join a room from one dialect.
 type Way struct {
 	Dialect string `json:"dialect"`
-	How     string `json:"how"` // in words
+	How     string `json:"how"` // human-readable description
 	URL     string `json:"url"`
-	Room    string `json:"room"` // what to enter there
+	Room    string `json:"room"` // the room name to enter in the client
 }
 
 // Dialect implements dialects.Dialect.
 type Dialect struct {
 	cfg     Config
 	host    bridge.Host
-	store   persist.Store // nil: nothing is kept
+	store   persist.Store // may be nil
 	log     *slog.Logger
-	streams chan struct{} // one token per event stream that is open
+	streams chan struct{} // semaphore for open event streams
 	keys    atomic.Pointer[[]Key]
 }
 
-// New makes the dialect.
+// New returns the dialect.
 func New(cfg Config) *Dialect {
 	d := &Dialect{cfg: cfg, streams: make(chan struct{}, MaxStreams)}
 	d.SetKeys(cfg.Keys)
 	return d
 }
 
-// SetKeys replaces the keys that open the API.
+// SetKeys replaces the API keys.
 func (d *Dialect) SetKeys(keys []Key) { d.keys.Store(&keys) }
 
 // Name implements dialects.Dialect.
@@ -144,21 +141,21 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	d.mountTaps(mux)
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
-		fail(w, bridge.Errorf(bridge.NotFound, "there is no such path in the API"))
+		writeError(w, bridge.Errorf(bridge.NotFound, "unknown API path"))
 	})
 	page, err := fs.Sub(pageFiles, "page")
 	if err != nil {
 		return err
 	}
-	mux.Handle("/", secured(http.FileServerFS(page)))
+	mux.Handle("/", withSecurityHeaders(http.FileServerFS(page)))
 	return nil
 }
 
 //go:embed page
 var pageFiles embed.FS
 
-// secured lets the page load nothing but itself.
-func secured(h http.Handler) http.Handler {
+// withSecurityHeaders adds headers that restrict the dashboard to its own origin.
+func withSecurityHeaders(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -168,8 +165,8 @@ func secured(h http.Handler) http.Handler {
 	})
 }
 
-// enter joins a room as a hidden moderator and gives the session to f.
-func (d *Dialect) enter(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
+// withSession joins a room as a hidden moderator, calls f with the session, and leaves.
+func (d *Dialect) withSession(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
 	s, err := d.host.Join(ctx, asService(room, nil))
 	if err != nil {
 		return err
@@ -178,7 +175,7 @@ func (d *Dialect) enter(ctx context.Context, room bridge.RoomID, f func(*bridge.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		if err := s.Leave(ctx, bridge.ByWish); err != nil {
-			d.log.Warn("leaving a room", "room", string(room), "err", err)
+			d.log.Warn("admin request could not leave the room", "room", string(room), "err", err)
 		}
 	}()
 	return f(s)

@@ -25,8 +25,8 @@ import (
 func TestMain(m *testing.M) { leaks.Main(m) }
 
 const (
-	full = "a-key-that-may-do-everything"
-	look = "a-key-that-may-only-look-on"
+	full        = "a-key-that-may-do-everything"
+	readOnlyKey = "a-key-that-may-only-look-on"
 )
 
 // node is an admin listener over rooms without media.
@@ -45,7 +45,7 @@ func start(t *testing.T, change func(*Config)) *node {
 	cfg := Config{
 		Keys: []Key{
 			{Name: "ops", Hash: sha256.Sum256([]byte(full))},
-			{Name: "eyes", Hash: sha256.Sum256([]byte(look)), ReadOnly: true},
+			{Name: "eyes", Hash: sha256.Sum256([]byte(readOnlyKey)), ReadOnly: true},
 		},
 		Local: n.rooms, Ready: func() error { return n.ready }, Started: func() bool { return n.up },
 		Ways: func(id bridge.RoomID) []Way {
@@ -78,7 +78,7 @@ func start(t *testing.T, change func(*Config)) *node {
 	return n
 }
 
-// do asks with a key and returns status and body.
+// do sends a request with a key, and returns the status and body.
 func (n *node) do(method, path, key, body string) (int, string) {
 	n.t.Helper()
 	r, err := http.NewRequest(method, n.URL+path, strings.NewReader(body))
@@ -108,7 +108,7 @@ func (n *node) send(r *http.Request) (int, string) {
 	return resp.StatusCode, string(data)
 }
 
-// want asks with the full key and decodes the answer.
+// want sends a request with the full key, checks the status and decodes the response.
 func (n *node) want(status int, method, path, body string, to any) {
 	n.t.Helper()
 	got, text := n.do(method, path, full, body)
@@ -189,12 +189,12 @@ func next[E bridge.Event](t *testing.T, s *bridge.Session) E {
 			}
 		}
 		if err != nil {
-			t.Fatalf("the seat is lost: %v", err)
+			t.Fatalf("the session ended: %v", err)
 		}
 		select {
 		case <-s.Ready():
 		case <-time.After(bridgetest.Timeout):
-			t.Fatalf("no %T came", *new(E))
+			t.Fatalf("no %T event arrived", *new(E))
 		}
 	}
 }
@@ -239,11 +239,11 @@ func TestKeys(t *testing.T) {
 	}{
 		{"GET", "/api/v1/rooms", "", "", 401},
 		{"GET", "/api/v1/rooms", "wrong-wrong-wrong", "", 401},
-		{"GET", "/api/v1/rooms", look, "", 200},
+		{"GET", "/api/v1/rooms", readOnlyKey, "", 200},
 		{"GET", "/api/v1/events", "", "", 401},
-		{"GET", "/api/v1/rooms/demo/card", look, "", 200},
-		{"POST", "/api/v1/rooms", look, `{"id":"x"}`, 403},
-		{"DELETE", "/api/v1/rooms/demo", look, "", 403},
+		{"GET", "/api/v1/rooms/demo/card", readOnlyKey, "", 200},
+		{"POST", "/api/v1/rooms", readOnlyKey, `{"id":"x"}`, 403},
+		{"DELETE", "/api/v1/rooms/demo", readOnlyKey, "", 403},
 		{"DELETE", "/api/v1/rooms/demo", "", "", 401},
 		{"POST", "/api/v1/rooms/demo/kick", "", `{}`, 401},
 		{"POST", "/api/v1/rooms/demo/mute", "", `{}`, 401},
@@ -263,8 +263,7 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// A page of another site, open in the operator's browser, must not be able to do
-// anything on a node without keys.
+// A page from another origin in the operator's browser must not be able to use a node without keys.
 func TestWithoutKeysOtherSitesAreKeptOut(t *testing.T) {
 	n := start(t, func(c *Config) { c.Keys, c.Open = nil, true })
 	for name, c := range map[string]struct {
@@ -290,7 +289,7 @@ func TestWithoutKeysOtherSitesAreKeptOut(t *testing.T) {
 				t.Errorf("%d, want %d: %s", status, c.status, text)
 			}
 			if status, _ := n.do("DELETE", "/api/v1/rooms/once", "", ""); (status == 204) != (c.status == 201) {
-				t.Errorf("the room was made, or was not: %d", status)
+				t.Errorf("deleting the room returned %d, which contradicts the status of its creation", status)
 			}
 		})
 	}
@@ -303,8 +302,8 @@ func TestWithoutKeysAndNotOpenTheAPIIsClosed(t *testing.T) {
 	}
 }
 
-// An operator's room has its moderators: a guest is none, unless the operator says so.
-func TestGuestsOfNewRooms(t *testing.T) {
+// In a room created by an operator, guests are not moderators unless default_role says so.
+func TestDefaultRoleOfNewRooms(t *testing.T) {
 	for name, want := range map[string]bridge.Role{"": bridge.Speaker, "moderator": bridge.Moderator} {
 		if s, err := (Spec{ID: "hall", DefaultRole: name}).spec(); err != nil || s.Default != want {
 			t.Errorf("%q: a guest is %v, %v; want %v", name, s.Default, err, want)
@@ -318,13 +317,13 @@ func TestBadRequestsAreExplained(t *testing.T) {
 	for _, c := range []struct{ path, body, want string }{
 		{"/api/v1/rooms", `{`, "not a JSON document"},
 		{"/api/v1/rooms", `{"id":"a"}{}`, "after the end"},
-		{"/api/v1/rooms", `{"id":"a","colour":1}`, `there is no field \"colour\"`},
+		{"/api/v1/rooms", `{"id":"a","colour":1}`, `unknown field \"colour\"`},
 		{"/api/v1/rooms", `{"id":1}`, "id cannot be a number"},
 		{"/api/v1/rooms", `{"id":""}`, "name is empty"},
-		{"/api/v1/rooms", `{"id":"a","max":-1}`, "at least 0"},
+		{"/api/v1/rooms", `{"id":"a","max":-1}`, "must not be negative"},
 		{"/api/v1/rooms", `{"id":"a","limit":"soon"}`, "duration"},
 		{"/api/v1/rooms", `{"id":"a","default_role":"king"}`, "not a role"},
-		{"/api/v1/rooms", `{"id":"a","secrets":{"king":"x"}}`, "secrets are for"},
+		{"/api/v1/rooms", `{"id":"a","secrets":{"king":"x"}}`, "keys of secrets"},
 		{"/api/v1/rooms", `{"id":"` + strings.Repeat("a", maxBody) + `"}`, "not a JSON document"},
 		{"/api/v1/rooms/demo/kick", `{}`, "participant is missing"},
 		{"/api/v1/rooms/demo/kick", `{"participant":"me"}`, "invalid id"},
@@ -355,7 +354,7 @@ func TestHealth(t *testing.T) {
 		}
 	}
 	if left := n.rooms.Stats(); left.Participants != 0 || left.Sessions != 0 {
-		t.Errorf("the heartbeat leaves something: %+v", left)
+		t.Errorf("the liveness check leaked a session: %+v", left)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
@@ -363,7 +362,7 @@ func TestHealth(t *testing.T) {
 		t.Fatal(err)
 	}
 	if status, _ := n.do("GET", "/livez", "", ""); status != 503 {
-		t.Errorf("rooms that do not answer are alive: %d", status)
+		t.Errorf("/livez with closed rooms: status %d, want 503", status)
 	}
 }
 
@@ -379,7 +378,7 @@ func (n *node) listen(ctx context.Context, query string) *reader {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	r.Header.Set("Authorization", "Bearer "+look)
+	r.Header.Set("Authorization", "Bearer "+readOnlyKey)
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		n.t.Fatal(err)
@@ -392,7 +391,7 @@ func (n *node) listen(ctx context.Context, query string) *reader {
 }
 
 // until returns the data of the next event of a kind.
-func (r *reader) until(kind string) (e told) {
+func (r *reader) until(kind string) (e streamEvent) {
 	r.t.Helper()
 	for r.Scan() {
 		if r.Text() != "event: "+kind {
@@ -406,11 +405,11 @@ func (r *reader) until(kind string) (e told) {
 		}
 		return e
 	}
-	r.t.Fatalf("no %q came: %v", kind, r.Err())
+	r.t.Fatalf("no %q event arrived: %v", kind, r.Err())
 	return e
 }
 
-func TestEventsTellWhatHappens(t *testing.T) {
+func TestEventStream(t *testing.T) {
 	n := start(t, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"demo"}`, nil)
 	bob := n.join("demo", "Bob")
@@ -455,7 +454,7 @@ func TestEventsTellWhatHappens(t *testing.T) {
 	}
 }
 
-func TestEventsOfOneRoomAndNoWords(t *testing.T) {
+func TestEventStreamFiltersRoomAndOmitsChat(t *testing.T) {
 	n := start(t, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"demo"}`, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"other"}`, nil)
@@ -471,7 +470,7 @@ func TestEventsOfOneRoomAndNoWords(t *testing.T) {
 	n.want(204, "DELETE", "/api/v1/rooms/demo", "", nil)
 	for r.Scan() {
 		if strings.Contains(r.Text(), "psst") || strings.Contains(r.Text(), "Eve") {
-			t.Errorf("told: %s", r.Text())
+			t.Errorf("the stream leaked chat or another room: %s", r.Text())
 		}
 		if r.Text() == "event: closed" {
 			return
@@ -516,15 +515,15 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// TestImports holds the dependency rule.
+// TestImports enforces the dependency rule.
 func TestImports(t *testing.T) {
 	for _, path := range bridgetest.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")
 		if foreign && path != "dragoman/bridge" && path != "dragoman/bridge/persist" && path != "dragoman/dialects" {
-			t.Errorf("admin imports %s: a dialect knows rooms by bridge.Host, and nothing else of ours", path)
+			t.Errorf("admin imports %s: a dialect may use only bridge, bridge/persist and dialects", path)
 		}
 		if path == "sync" {
-			t.Error("admin imports sync: what is shared belongs to a room or to one goroutine")
+			t.Error("admin imports sync: state must belong to a room or to a single goroutine")
 		}
 	}
 }

@@ -15,20 +15,20 @@ import (
 	"dragoman/bridge"
 )
 
-// handler answers a request or says why not.
+// handler writes a response, or returns the error to send instead.
 type handler func(w http.ResponseWriter, r *http.Request) error
 
-// guard lets in who has a key.
+// guard authenticates a request, writes the handler's error, and logs every request other than GET.
 func (d *Dialect) guard(h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		who, err := d.judge(r, r.Method != http.MethodGet)
+		who, err := d.authorize(r, r.Method != http.MethodGet)
 		if err == nil {
 			err = h(w, r)
 		}
 		if err != nil {
-			fail(w, err)
+			writeError(w, err)
 		}
 		if r.Method != http.MethodGet {
 			d.log.Info("admin", "who", who, "method", r.Method, "path", r.URL.Path, "code", int(bridge.CodeOf(err)))
@@ -36,25 +36,24 @@ func (d *Dialect) guard(h handler) http.Handler {
 	})
 }
 
-// judge says who asks, or why that one may not. full refuses read-only keys.
-func (d *Dialect) judge(r *http.Request, full bool) (who string, err error) {
+// authorize returns the name of the request's key, or the reason for refusing it. If full is set, read-only keys
+// are refused.
+func (d *Dialect) authorize(r *http.Request, full bool) (who string, err error) {
 	if r.Method != http.MethodGet && !isJSON(r) {
-		// A page of another site can send forms and text to us without asking, but
-		// not this type.
-		return "", bridge.Errorf(bridge.BadRequest, "the body has to be application/json")
+		// CSRF protection: another origin can send forms and plain text without a CORS preflight, but not JSON.
+		return "", bridge.Errorf(bridge.BadRequest, "Content-Type must be application/json")
 	}
 	keys := *d.keys.Load()
 	if d.cfg.Open && len(keys) == 0 {
 		if !isLocalHost(r.Host) {
-			// Without keys, the name in the address bar is what tells our user's page
-			// from one whose name was made to point here.
-			return "", bridge.Errorf(bridge.Forbidden, "without keys the API answers to localhost only, not to %q", r.Host)
+			// Without keys, only the Host header protects against DNS rebinding.
+			return "", bridge.Errorf(bridge.Forbidden, "without admin.keys the API accepts requests for localhost only, not for %q", r.Host)
 		}
 		return "anybody", nil
 	}
 	given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !ok {
-		return "", bridge.Errorf(bridge.Unauthenticated, "the API needs a key: Authorization: Bearer KEY")
+		return "", bridge.Errorf(bridge.Unauthenticated, "the API needs a key: send the header Authorization: Bearer KEY")
 	}
 	sum := sha256.Sum256([]byte(strings.TrimSpace(given)))
 	for _, k := range keys {
@@ -62,16 +61,16 @@ func (d *Dialect) judge(r *http.Request, full bool) (who string, err error) {
 			continue
 		}
 		if k.ReadOnly && full {
-			return k.Name, bridge.Errorf(bridge.Forbidden, "this key may only look")
+			return k.Name, bridge.Errorf(bridge.Forbidden, "this key is read-only")
 		}
 		return k.Name, nil
 	}
-	return "", bridge.Errorf(bridge.Unauthenticated, "the key is not known here")
+	return "", bridge.Errorf(bridge.Unauthenticated, "invalid API key")
 }
 
 func isJSON(r *http.Request) bool {
 	if r.ContentLength == 0 && r.Method == http.MethodDelete {
-		return true // no form can send DELETE
+		return true // an HTML form cannot send DELETE
 	}
 	t, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	return err == nil && t == "application/json"
@@ -85,7 +84,7 @@ func isLocalHost(host string) bool {
 	return host == "localhost" || err == nil && a.IsLoopback()
 }
 
-// statuses are what HTTP calls our codes.
+// statuses maps error codes to HTTP status codes.
 var statuses = map[bridge.Code]int{
 	bridge.BadRequest:      http.StatusBadRequest,
 	bridge.Unauthenticated: http.StatusUnauthorized,
@@ -112,41 +111,41 @@ type failure struct {
 	} `json:"error"`
 }
 
-func fail(w http.ResponseWriter, err error) {
+func writeError(w http.ResponseWriter, err error) {
 	code := bridge.CodeOf(err)
 	if code == bridge.Unauthenticated {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="dragoman"`)
 	}
 	var f failure
 	f.Error.Code, f.Error.Message = code.String(), bridge.MessageOf(err)
-	answer(w, statuses[code], f)
+	writeJSON(w, statuses[code], f)
 }
 
-func answer(w http.ResponseWriter, status int, v any) {
+func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.WriteHeader(status)
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
-	_ = enc.Encode(v) // who does not wait for the answer does not get it
+	_ = enc.Encode(v) // fails only if the client has gone
 }
 
-// maxBody is the largest request, in bytes.
+// maxBody is the maximum size of a request body, in bytes.
 const maxBody = 64 << 10
 
-// read decodes a request strictly.
-func read(w http.ResponseWriter, r *http.Request, to any) error {
+// readJSON decodes a request body. Unknown fields and trailing data are errors.
+func readJSON(w http.ResponseWriter, r *http.Request, to any) error {
 	dec := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(to); err != nil {
-		return &bridge.Error{Code: bridge.BadRequest, Msg: explain(err), Err: err}
+		return &bridge.Error{Code: bridge.BadRequest, Msg: describeJSONError(err), Err: err}
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return bridge.Errorf(bridge.BadRequest, "there is something after the end of the JSON document")
+		return bridge.Errorf(bridge.BadRequest, "unexpected data after the end of the JSON document")
 	}
 	return nil
 }
 
-func explain(err error) string {
+func describeJSONError(err error) string {
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return "the value of " + e.Field + " cannot be a " + e.Value
 	}
@@ -154,7 +153,7 @@ func explain(err error) string {
 		return e.Msg
 	}
 	if strings.HasPrefix(err.Error(), "json: unknown field ") {
-		return "there is no field " + strings.TrimPrefix(err.Error(), "json: unknown field ")
+		return "unknown field " + strings.TrimPrefix(err.Error(), "json: unknown field ")
 	}
-	return "the body is not a JSON document of the right form"
+	return "the request body is not a JSON document of the expected form"
 }

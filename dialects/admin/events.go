@@ -10,18 +10,18 @@ import (
 	"dragoman/bridge"
 )
 
-// Bounds of event streams.
+// Limits of event streams.
 const (
-	MaxStreams = 20  // event streams at the same time
-	MaxWatched = 500 // rooms that one of them watches; of further ones only the list is told
+	MaxStreams = 20  // concurrent event streams
+	MaxWatched = 500 // rooms that one stream watches; further rooms produce no events
 
-	lookout   = time.Second      // how often a stream looks for new rooms
-	keepalive = 15 * time.Second // so that proxies do not take a quiet stream for dead
-	patience  = 10 * time.Second // for one write
+	pollInterval = time.Second      // how often a stream checks for new rooms
+	keepalive    = 15 * time.Second // so that proxies do not close an idle stream
+	writeTimeout = 10 * time.Second // for one write
 )
 
-// told is one event of a stream.
-type told struct {
+// streamEvent is one event of an event stream.
+type streamEvent struct {
 	Kind        string       `json:"-"`
 	Room        string       `json:"room,omitempty"`
 	Is          *Room        `json:"is,omitempty"`
@@ -33,19 +33,18 @@ type told struct {
 	Reason      string       `json:"reason,omitempty"`
 }
 
-// events streams what happens in rooms as server-sent events: a "room" for each
-// that there is or that comes, with everybody in it, then what changes, and
-// "closed"; and of each peering of this node, when its state changes. With ?room= it is about one
-// room. What people say is not told.
+// events streams room activity as server-sent events. For each existing or new room it sends "room" with all
+// participants, then the changes, and finally "closed". It also reports state changes of this node's peerings.
+// ?room= restricts the stream to one room. Chat is never included.
 func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 	select {
 	case d.streams <- struct{}{}:
 		defer func() { <-d.streams }()
 	default:
-		return bridge.Errorf(bridge.TooMany, "there are %d event streams already", MaxStreams)
+		return bridge.Errorf(bridge.TooMany, "too many event streams: the limit is %d", MaxStreams)
 	}
-	s := &stream{d: d, host: d.host, most: MaxWatched, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
-	s.tell = s.send
+	s := &stream{d: d, host: d.host, maxRooms: MaxWatched, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
+	s.emit = s.send
 	if only := r.URL.Query().Get("room"); only != "" {
 		id, err := bridge.Normalize(only)
 		if err != nil {
@@ -60,32 +59,32 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 		if !s.started {
 			return err
 		}
-		d.log.Debug("event stream", "err", err)
+		d.log.Debug("admin event stream ended", "err", err)
 	}
 	return nil
 }
 
-// stream is one reader of events. It sits in each room as a hidden participant.
+// stream is the state of one event consumer. It joins each room as a hidden participant.
 type stream struct {
-	d       *Dialect
-	host    bridge.Host
-	most    int // rooms that it watches
-	tell    func(told) error
-	w       http.ResponseWriter
-	ctl     *http.ResponseController
-	started bool          // the response has been started
-	only    bridge.RoomID // empty: all rooms
-	wake    chan struct{}
-	rooms   map[bridge.RoomID]*bridge.Session
+	d        *Dialect
+	host     bridge.Host
+	maxRooms int // limit of watched rooms
+	emit     func(streamEvent) error
+	w        http.ResponseWriter
+	ctl      *http.ResponseController
+	started  bool          // the response has been started
+	only     bridge.RoomID // empty for all rooms
+	wake     chan struct{}
+	rooms    map[bridge.RoomID]*bridge.Session
 
-	peerings map[peeringKey]Peering // as they were told last
+	peerings map[peeringKey]Peering // as last reported
 }
 
 func (s *stream) run(ctx context.Context) error {
-	look, alive := time.NewTicker(lookout), time.NewTicker(keepalive)
+	look, alive := time.NewTicker(pollInterval), time.NewTicker(keepalive)
 	defer look.Stop()
 	defer alive.Stop()
-	if err := s.look(ctx); err != nil {
+	if err := s.poll(ctx); err != nil {
 		return err
 	}
 	if err := s.write("event: ready\ndata: {}\n\n"); err != nil {
@@ -97,7 +96,7 @@ func (s *stream) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-look.C:
-			err = s.look(ctx)
+			err = s.poll(ctx)
 		case <-alive.C:
 			err = s.write(": still here\n\n")
 		case <-s.wake:
@@ -109,15 +108,15 @@ func (s *stream) run(ctx context.Context) error {
 	}
 }
 
-// look joins rooms that are new, and looks what became of peerings.
-func (s *stream) look(ctx context.Context) error {
-	if err := s.enter(ctx); err != nil {
+// poll joins new rooms and reports changed peerings.
+func (s *stream) poll(ctx context.Context) error {
+	if err := s.joinNewRooms(ctx); err != nil {
 		return err
 	}
-	return s.survey()
+	return s.reportPeerings()
 }
 
-func (s *stream) enter(ctx context.Context) error {
+func (s *stream) joinNewRooms(ctx context.Context) error {
 	ids := []bridge.RoomID{s.only}
 	if s.only == "" {
 		infos, err := s.host.List(ctx)
@@ -130,39 +129,39 @@ func (s *stream) enter(ctx context.Context) error {
 		}
 	}
 	for _, id := range ids {
-		if s.rooms[id] != nil || len(s.rooms) >= s.most {
+		if s.rooms[id] != nil || len(s.rooms) >= s.maxRooms {
 			continue
 		}
 		x, err := s.host.Join(ctx, asService(id, s.wake))
 		if err != nil {
-			continue // it went while we looked, or there is none yet
+			continue // the room has just ended, or does not exist yet
 		}
 		s.rooms[id] = x
 		is := viewOf(x.At)
-		x.At = bridge.Snapshot{} // it would keep the chat and the documents of that moment alive
-		if err := s.tell(told{Kind: "room", Room: string(id), Is: &is}); err != nil {
+		x.At = bridge.Snapshot{} // release the snapshot, which holds the chat and documents
+		if err := s.emit(streamEvent{Kind: "room", Room: string(id), Is: &is}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// drain tells what happened. A room that we lost, because it ended or because
-// the reader was too slow, is looked for again.
+// drain emits the pending events of all rooms. If a session has ended, because its room closed or the consumer was
+// too slow, the next poll tries to join again.
 func (s *stream) drain(ctx context.Context) error {
 	for id, x := range s.rooms {
 		events, lost := x.Drain(ctx)
 		for _, e := range events {
 			for _, t := range render(e) {
 				t.Room = string(id)
-				if err := s.tell(t); err != nil {
+				if err := s.emit(t); err != nil {
 					return err
 				}
 			}
 		}
 		if lost != nil {
 			delete(s.rooms, id)
-			if err := s.tell(told{Kind: "closed", Room: string(id), Reason: bridge.MessageOf(lost)}); err != nil {
+			if err := s.emit(streamEvent{Kind: "closed", Room: string(id), Reason: bridge.MessageOf(lost)}); err != nil {
 				return err
 			}
 		}
@@ -171,16 +170,16 @@ func (s *stream) drain(ctx context.Context) error {
 }
 
 func (s *stream) leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 	defer cancel()
 	for id, x := range s.rooms {
 		if err := x.Leave(ctx, bridge.ByWish); err != nil {
-			s.d.log.Warn("leaving a room", "room", string(id), "err", err)
+			s.d.log.Warn("admin event stream could not leave a room", "room", string(id), "err", err)
 		}
 	}
 }
 
-func (s *stream) send(t told) error {
+func (s *stream) send(t streamEvent) error {
 	data, err := json.Marshal(t)
 	if err != nil {
 		return err
@@ -189,7 +188,7 @@ func (s *stream) send(t told) error {
 }
 
 func (s *stream) write(text string) error {
-	if err := s.ctl.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+	if err := s.ctl.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
 	s.started = true
@@ -199,43 +198,43 @@ func (s *stream) write(text string) error {
 	return s.ctl.Flush()
 }
 
-// render turns an event into what the stream tells of it; most are not told.
-func render(e bridge.Event) []told {
+// render converts a room event to stream events. Most room events have none.
+func render(e bridge.Event) []streamEvent {
 	switch e := e.(type) {
 	case bridge.RoomChanged:
 		is := roomOf(e.Room)
-		return []told{{Kind: "changed", Is: &is}}
+		return []streamEvent{{Kind: "changed", Is: &is}}
 	case bridge.Joined:
-		return []told{about("joined", e.P, false)}
+		return []streamEvent{participantEvent("joined", e.P, false)}
 	case bridge.Changed:
-		return []told{about("participant", e.P, false)}
+		return []streamEvent{participantEvent("participant", e.P, false)}
 	case bridge.Knocked:
 		if e.Gone {
-			return []told{{Kind: "left", ID: e.P.ID.String(), Reason: "waited"}}
+			return []streamEvent{{Kind: "left", ID: e.P.ID.String(), Reason: "waited"}}
 		}
-		return []told{about("joined", e.P, true)}
+		return []streamEvent{participantEvent("joined", e.P, true)}
 	case bridge.Left:
-		return []told{{Kind: "left", ID: e.P.ID.String(), Reason: named(reasonNames, e.Reason)}}
+		return []streamEvent{{Kind: "left", ID: e.P.ID.String(), Reason: enumName(reasonNames, e.Reason)}}
 	case bridge.Published:
-		return []told{streamed("stream", e.Pub)}
+		return []streamEvent{publicationEvent("stream", e.Pub)}
 	case bridge.PublicationChanged:
-		return []told{streamed("stream", e.Pub)}
+		return []streamEvent{publicationEvent("stream", e.Pub)}
 	case bridge.Unpublished:
-		return []told{streamed("unpublished", e.Pub)}
+		return []streamEvent{publicationEvent("unpublished", e.Pub)}
 	case bridge.Talking:
-		return []told{{Kind: "talking", ID: e.ID.String(), On: &e.On}}
+		return []streamEvent{{Kind: "talking", ID: e.ID.String(), On: &e.On}}
 	case bridge.Recording:
-		return []told{{Kind: "recording", On: &e.On}}
+		return []streamEvent{{Kind: "recording", On: &e.On}}
 	}
 	return nil
 }
 
-func about(kind string, p bridge.Participant, waiting bool) told {
+func participantEvent(kind string, p bridge.Participant, waiting bool) streamEvent {
 	v := participantOf(p, waiting)
-	return told{Kind: kind, Participant: &v}
+	return streamEvent{Kind: kind, Participant: &v}
 }
 
-func streamed(kind string, p bridge.Publication) told {
+func publicationEvent(kind string, p bridge.Publication) streamEvent {
 	v := streamOf(p)
-	return told{Kind: kind, Stream: &v}
+	return streamEvent{Kind: kind, Stream: &v}
 }

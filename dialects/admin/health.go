@@ -9,48 +9,48 @@ import (
 	"dragoman/bridge"
 )
 
-// beat is how long the rooms of this node may take to answer.
-const beat = time.Second
+// livenessTimeout is how long this node's rooms may take to respond.
+const livenessTimeout = time.Second
 
-// Heartbeat begins the names of the rooms that livez makes.
+// Heartbeat is the name prefix of the rooms that liveness checks create.
 const Heartbeat = "heartbeat/"
 
-// livez says whether the process turns. It asks nothing outside of it.
+// livez reports whether the process is responsive. It checks no external dependency.
 func (d *Dialect) livez(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), beat)
+	ctx, cancel := context.WithTimeout(r.Context(), livenessTimeout)
 	defer cancel()
-	verdict(w, Beat(ctx, d.cfg.Local))
+	writeHealth(w, Beat(ctx, d.cfg.Local))
 }
 
-// Beat says whether rooms answer: it makes one, does something in it, and ends it.
+// Beat checks that rooms respond: it creates a room, and closes it with a command.
 func Beat(ctx context.Context, rooms bridge.Host) error {
 	id := bridge.RoomID(Heartbeat + bridge.NewParticipantID().String())
-	spec := bridge.Spec{ID: id, Unlisted: true, NeverJoined: 2 * beat}
+	spec := bridge.Spec{ID: id, Unlisted: true, NeverJoined: 2 * livenessTimeout}
 	req := asService(id, nil)
 	req.Create = &spec
 	s, err := rooms.Join(ctx, req)
 	if err != nil {
-		return fmt.Errorf("a room: %w", err)
+		return fmt.Errorf("liveness check could not create a room: %w", err)
 	}
 	if err := s.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil {
-		return fmt.Errorf("a command: %w", err)
+		return fmt.Errorf("liveness check could not close its room: %w", err)
 	}
 	return s.Leave(ctx, bridge.ByWish)
 }
 
-// readyz says whether the node should get clients.
-func (d *Dialect) readyz(w http.ResponseWriter, _ *http.Request) { verdict(w, d.cfg.Ready()) }
+// readyz reports whether the node should get new clients.
+func (d *Dialect) readyz(w http.ResponseWriter, _ *http.Request) { writeHealth(w, d.cfg.Ready()) }
 
-// startupz says whether the node has come up.
+// startupz reports whether the node has finished starting.
 func (d *Dialect) startupz(w http.ResponseWriter, _ *http.Request) {
 	var err error
 	if !d.cfg.Started() {
 		err = bridge.Errorf(bridge.Unavailable, "starting")
 	}
-	verdict(w, err)
+	writeHealth(w, err)
 }
 
-func verdict(w http.ResponseWriter, err error) {
+func writeHealth(w http.ResponseWriter, err error) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	if err != nil {

@@ -13,26 +13,26 @@ type Node struct {
 	Name    string   `json:"name"`
 	State   string   `json:"state"` // up, draining
 	Version string   `json:"version"`
-	Load    int      `json:"load"` // class: 0 idle … 255 full
+	Load    int      `json:"load"` // from 0 (idle) to 255
 	Gossip  string   `json:"gossip"`
 	Link    string   `json:"link"`
-	Self    bool     `json:"self"`    // the one that was asked
-	Answers bool     `json:"answers"` // false: it is a member, and cannot be reached
-	Rooms   []string `json:"rooms"`   // that run there and are not unlisted
+	Self    bool     `json:"self"`    // this is the node that responded
+	Answers bool     `json:"answers"` // false if the node is a member but unreachable
+	Rooms   []string `json:"rooms"`   // rooms that the node owns, except unlisted ones
 }
 
-// nodes tells of the cluster; without one there are none.
+// nodes lists the nodes of the cluster. Without a cluster the list is empty.
 func (d *Dialect) nodes(w http.ResponseWriter, r *http.Request) error {
 	all := []Node{}
 	if d.cfg.Nodes != nil {
 		all = append(all, d.cfg.Nodes(r.Context())...)
 	}
-	answer(w, http.StatusOK, map[string]any{"nodes": all})
+	writeJSON(w, http.StatusOK, map[string]any{"nodes": all})
 	return nil
 }
 
-// where tells on which node each room runs, by name.
-func (d *Dialect) where(ctx context.Context) map[string]string {
+// roomOwners maps each room to the name of the node that owns it.
+func (d *Dialect) roomOwners(ctx context.Context) map[string]string {
 	if d.cfg.Nodes == nil {
 		return nil
 	}
@@ -45,8 +45,8 @@ func (d *Dialect) where(ctx context.Context) map[string]string {
 	return out
 }
 
-// Drain makes a node ready to go, or with On false takes that back. No node: the one
-// that is asked.
+// Drain is the request to start a drain, or to cancel it if On is false. An empty Node means the node that
+// receives the request.
 type Drain struct {
 	Node string `json:"node,omitempty"` // name or id
 	On   bool   `json:"on"`
@@ -54,7 +54,7 @@ type Drain struct {
 
 func (d *Dialect) drain(w http.ResponseWriter, r *http.Request) error {
 	var in Drain
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	if d.cfg.Drain == nil {
@@ -67,21 +67,20 @@ func (d *Dialect) drain(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// Reloaded says what has become of a configuration that was read again: keys that have
-// changed.
+// Reloaded lists the keys that changed in a configuration reload.
 type Reloaded struct {
-	Taken   []string `json:"taken"`   // hold from now on
-	Restart []string `json:"restart"` // hold after a restart
+	Taken   []string `json:"taken"`   // applied now
+	Restart []string `json:"restart"` // need a restart
 }
 
 func (d *Dialect) reload(w http.ResponseWriter, r *http.Request) error {
 	if d.cfg.Reload == nil {
-		return bridge.Errorf(bridge.NotSupported, "this node has no configuration to read again")
+		return bridge.Errorf(bridge.NotSupported, "this node cannot reload its configuration")
 	}
 	out, err := d.cfg.Reload(r.Context())
 	if err != nil {
 		return err
 	}
-	answer(w, http.StatusOK, out)
+	writeJSON(w, http.StatusOK, out)
 	return nil
 }

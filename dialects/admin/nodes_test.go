@@ -46,8 +46,8 @@ func TestNodes(t *testing.T) {
 	if want := []asked{{"", true}, {"a", false}}; !slices.Equal(drained, want) {
 		t.Errorf("%+v", drained)
 	}
-	if status, _ := n.do("POST", "/api/v1/nodes/drain", look, `{"on":true}`); status != 403 {
-		t.Errorf("a key that may only look: %d", status)
+	if status, _ := n.do("POST", "/api/v1/nodes/drain", readOnlyKey, `{"on":true}`); status != 403 {
+		t.Errorf("read-only key: status %d, want 403", status)
 	}
 	alone := start(t, nil)
 	if _, text := alone.do("GET", "/api/v1/nodes", full, ""); !strings.Contains(text, `"nodes": []`) {

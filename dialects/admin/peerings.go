@@ -11,74 +11,72 @@ import (
 	"dragoman/bridge"
 )
 
-// Peerings is the federation of this node with LiveKit servers, as the composition root
-// gives it.
+// Peerings is this node's federation with LiveKit servers.
 type Peerings interface {
-	// Servers are the names of the servers that are configured.
+	// Servers returns the names of the configured servers.
 	Servers() []string
-	// Here tells of the peerings that this node has a part in.
+	// Here returns this node's peerings.
 	Here() []Peering
-	// All tells of those of all nodes of the cluster that answer.
+	// All returns the peerings of all reachable nodes of the cluster.
 	All(ctx context.Context) []Peering
-	// Peer makes a room of ours one with a room of a server; theirs may be empty: as the
-	// configuration of the server says. NotFound: there is no such room or server.
+	// Peer federates a local room with the room theirs on a server. If theirs is empty, livekit[].room determines
+	// the name. It returns NotFound for an unknown room or server.
 	Peer(ctx context.Context, room bridge.RoomID, server, theirs string) error
-	// Unpeer takes that back.
+	// Unpeer ends a room's federation with a server.
 	Unpeer(ctx context.Context, room bridge.RoomID, server string) error
 }
 
-// Peering is a room of ours that is one with a room of a LiveKit server, as seen from one
-// node: each node has its own part in it.
+// Peering is one node's part in the federation of a local room with a LiveKit room.
 type Peering struct {
 	Room    string    `json:"room"`
-	Server  string    `json:"server"`         // its name in the configuration
-	Theirs  string    `json:"theirs"`         // the room there
-	Origin  string    `json:"origin"`         // why: rule, home, admin
-	Node    string    `json:"node,omitempty"` // whose part this is, in a cluster
-	Roster  bool      `json:"roster"`         // that node seats their people here
+	Server  string    `json:"server"`         // livekit[].name
+	Theirs  string    `json:"theirs"`         // name of the LiveKit room
+	Origin  string    `json:"origin"`         // source of the peering: rule, home or admin
+	Node    string    `json:"node,omitempty"` // the reporting node, in a cluster
+	Roster  bool      `json:"roster"`         // this node imports the LiveKit participants
 	State   string    `json:"state"`          // waiting, connecting, up, failed
-	Since   time.Time `json:"since,omitzero"` // of that state; absent: it was never another
+	Since   time.Time `json:"since,omitzero"` // time of the last state change; absent if there was none
 	Error   string    `json:"error,omitempty"`
-	In      int       `json:"in"`      // of their people, seated here by this node
-	Out     int       `json:"out"`     // of ours, on this node, that are to be seen there
-	Puppets int       `json:"puppets"` // connections of those
-	Views   int       `json:"views"`   // layers that this node takes from there
-	// Of media, since the peering began here. Whoever wants rates asks twice.
+	In      int       `json:"in"`      // LiveKit participants imported by this node
+	Out     int       `json:"out"`     // participants on this node that should be exported
+	Puppets int       `json:"puppets"` // LiveKit connections of exported participants
+	Views   int       `json:"views"`   // layers that this node receives from LiveKit
+	// Media bytes since the peering started on this node. Poll twice to compute a rate.
 	BytesIn  uint64 `json:"bytes_in"`
 	BytesOut uint64 `json:"bytes_out"`
 }
 
 func (p Peering) key() peeringKey { return peeringKey{p.Room, p.Server, p.Node} }
 
-// sorted lists peerings by room and server.
-func sorted(all []Peering) []Peering {
+// sortPeerings sorts peerings by room, server and node.
+func sortPeerings(all []Peering) []Peering {
 	slices.SortFunc(all, func(a, b Peering) int {
 		return cmp.Or(cmp.Compare(a.Room, b.Room), cmp.Compare(a.Server, b.Server), cmp.Compare(a.Node, b.Node))
 	})
 	return all
 }
 
-// peerings tells of the federation; without one there are no servers and no peerings.
+// peerings lists the LiveKit servers and peerings. Without federation both lists are empty.
 func (d *Dialect) peerings(w http.ResponseWriter, r *http.Request) error {
 	servers, all := []string{}, []Peering{}
 	if d.cfg.Peerings != nil {
 		servers = append(servers, d.cfg.Peerings.Servers()...)
 		all = append(all, d.cfg.Peerings.All(r.Context())...)
 	}
-	answer(w, http.StatusOK, map[string]any{"servers": servers, "peerings": sorted(all)})
+	writeJSON(w, http.StatusOK, map[string]any{"servers": servers, "peerings": sortPeerings(all)})
 	return nil
 }
 
-// Peer makes a room one with a room of a LiveKit server. No Theirs: the room there is
-// named as the configuration of the server says.
+// Peer is the request to federate a room with a room on a LiveKit server. If Theirs is empty, livekit[].room
+// determines the remote room's name.
 type Peer struct {
 	Server string `json:"server"`
 	Theirs string `json:"theirs,omitempty"`
 }
 
-// ErrNoFederation says that there is no LiveKit server.
+// ErrNoFederation returns the error for a node without a LiveKit server.
 func ErrNoFederation() error {
-	return bridge.Errorf(bridge.NotSupported, "no LiveKit server is configured: name one in livekit")
+	return bridge.Errorf(bridge.NotSupported, "no LiveKit server is configured: add one to the configuration key livekit")
 }
 
 func (d *Dialect) peer(w http.ResponseWriter, r *http.Request) error {
@@ -87,14 +85,14 @@ func (d *Dialect) peer(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var in Peer
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	switch {
 	case d.cfg.Peerings == nil:
 		return ErrNoFederation()
 	case in.Server == "":
-		return bridge.Errorf(bridge.BadRequest, "server is missing: the name of one in livekit")
+		return bridge.Errorf(bridge.BadRequest, "server is missing: give the name of a configured LiveKit server")
 	}
 	if err := d.cfg.Peerings.Peer(r.Context(), id, in.Server, in.Theirs); err != nil {
 		return err
@@ -118,7 +116,7 @@ func (d *Dialect) unpeer(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// checkHome looks whether a room's home is a server that is configured.
+// checkHome checks that a room's home names a configured server.
 func (d *Dialect) checkHome(home string) error {
 	server, theirs, named := strings.Cut(home, "/")
 	var servers []string
@@ -130,22 +128,21 @@ func (d *Dialect) checkHome(home string) error {
 	case !slices.Contains(servers, server):
 		return bridge.Errorf(bridge.BadRequest, "home: %q is not the name of a LiveKit server in the configuration", server)
 	case named && theirs == "":
-		return bridge.Errorf(bridge.BadRequest, "home names no room after the /: leave out the / for the one that the configuration says")
+		return bridge.Errorf(bridge.BadRequest, "home has no room name after the /: add one, or remove the / to use livekit[].room")
 	}
 	return nil
 }
 
 type peeringKey struct{ room, server, node string }
 
-// survey tells what is new about peerings of this node: those that came, those whose
-// state or error is another one, and those that went. Counts that change are not told;
-// they are asked for.
-func (s *stream) survey() error {
+// reportPeerings emits an event for each of this node's peerings that is new, has ended, or has changed its state,
+// error or remote room. Changed counters produce no event; clients poll for them.
+func (s *stream) reportPeerings() error {
 	if s.d.cfg.Peerings == nil {
 		return nil
 	}
 	now := map[peeringKey]Peering{}
-	for _, p := range sorted(s.d.cfg.Peerings.Here()) {
+	for _, p := range sortPeerings(s.d.cfg.Peerings.Here()) {
 		if s.only != "" && p.Room != string(s.only) {
 			continue
 		}
@@ -153,7 +150,7 @@ func (s *stream) survey() error {
 		if was, ok := s.peerings[p.key()]; ok && was.State == p.State && was.Error == p.Error && was.Theirs == p.Theirs {
 			continue
 		}
-		if err := s.tell(told{Kind: "peering", Room: p.Room, Peering: &p}); err != nil {
+		if err := s.emit(streamEvent{Kind: "peering", Room: p.Room, Peering: &p}); err != nil {
 			return err
 		}
 	}
@@ -161,7 +158,7 @@ func (s *stream) survey() error {
 		if _, still := now[key]; still {
 			continue
 		}
-		if err := s.tell(told{Kind: "unpeered", Room: was.Room, Peering: &was}); err != nil {
+		if err := s.emit(streamEvent{Kind: "unpeered", Room: was.Room, Peering: &was}); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// federation is one that does as it is told.
+// federation is a fake Peerings.
 type federation struct {
 	mu  sync.Mutex
 	all []Peering
@@ -56,12 +56,12 @@ func (f *federation) Unpeer(_ context.Context, room bridge.RoomID, server string
 	return nil
 }
 
-// becomes changes the state of the first peering.
-func (f *federation) becomes(state, problem string) {
+// setState changes the state of the first peering.
+func (f *federation) setState(state, problem string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.all[0].State, f.all[0].Error = state, problem
-	f.all[0].BytesIn++ // it alone is no news
+	f.all[0].BytesIn++ // a counter alone produces no event
 }
 
 func federated(t *testing.T) (*node, *federation) {
@@ -113,7 +113,7 @@ func TestPeerings(t *testing.T) {
   ]
 }
 `
-	if status, text := n.do("GET", "/api/v1/peerings", look, ""); status != 200 || text != want {
+	if status, text := n.do("GET", "/api/v1/peerings", readOnlyKey, ""); status != 200 || text != want {
 		t.Errorf("%d %s", status, text)
 	}
 	n.want(204, "DELETE", "/api/v1/rooms/team%2Fone/peerings/main", "", nil)
@@ -122,8 +122,8 @@ func TestPeerings(t *testing.T) {
 	n.want(400, "POST", "/api/v1/rooms/demo/peerings", `{}`, nil)
 	n.want(400, "POST", "/api/v1/rooms/demo/peerings", `{"server":"main","room":"x"}`, nil)
 	for method, path := range map[string]string{"POST": "/api/v1/rooms/demo/peerings", "DELETE": "/api/v1/rooms/demo/peerings/other"} {
-		if status, _ := n.do(method, path, look, `{"server":"main"}`); status != 403 {
-			t.Errorf("%s with a key that may only look: %d", method, status)
+		if status, _ := n.do(method, path, readOnlyKey, `{"server":"main"}`); status != 403 {
+			t.Errorf("%s with a read-only key: status %d, want 403", method, status)
 		}
 	}
 }
@@ -138,7 +138,7 @@ func TestWithoutLiveKit(t *testing.T) {
 	n.want(400, "POST", "/api/v1/rooms", `{"id":"demo","home":"main"}`, nil)
 }
 
-// TestFrom: of who is federated it is told from where; of others not, whatever they say.
+// TestFrom checks that From is set only for federated participants, whatever attributes others have.
 func TestFrom(t *testing.T) {
 	for kind, want := range map[bridge.Kind]string{bridge.Federated: "main", bridge.Person: ""} {
 		p := participantOf(bridge.Participant{Kind: kind, Attrs: map[string]string{"livekit.server": "main"}}, false)
@@ -148,7 +148,7 @@ func TestFrom(t *testing.T) {
 	}
 }
 
-// TestHome: a room is made with the server that it is one with, if there is one.
+// TestHome checks that a room's home must name a configured server.
 func TestHome(t *testing.T) {
 	n, _ := federated(t)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"demo","home":"main/stage"}`, nil)
@@ -160,33 +160,33 @@ func TestHome(t *testing.T) {
 	}
 }
 
-// TestEventsOfPeerings: what is told is each peering at first, changes of its state, and
-// its end; not what it counts.
+// TestEventsOfPeerings checks that a stream reports each peering, its state changes and its end, but not its
+// counters.
 func TestEventsOfPeerings(t *testing.T) {
 	n, f := federated(t)
 	n.want(204, "POST", "/api/v1/rooms/demo/peerings", `{"server":"main"}`, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	r, other := n.listen(ctx, ""), n.listen(ctx, "?room=elsewhere")
-	var told []string
+	var got []string
 	next := func(kind string) {
 		e := r.until(kind)
-		told = append(told, kind+" "+e.Room+" "+e.Peering.Server+" "+e.Peering.State+" "+e.Peering.Error)
+		got = append(got, kind+" "+e.Room+" "+e.Peering.Server+" "+e.Peering.State+" "+e.Peering.Error)
 	}
 	next("peering")
-	f.becomes("up", "")
+	f.setState("up", "")
 	next("peering")
-	f.becomes("failed", "nobody answers")
+	f.setState("failed", "connection refused")
 	next("peering")
 	n.want(204, "POST", "/api/v1/rooms/elsewhere/peerings", `{"server":"other"}`, nil)
 	n.want(204, "DELETE", "/api/v1/rooms/demo/peerings/main", "", nil)
 	next("unpeered")
-	want := []string{"peering demo main connecting ", "peering demo main up ", "peering demo main failed nobody answers", "unpeered demo main failed nobody answers"}
-	told = slices.DeleteFunc(told, func(s string) bool { return strings.Contains(s, "elsewhere") })
-	if !reflect.DeepEqual(told, want) {
-		t.Errorf("%q", told)
+	want := []string{"peering demo main connecting ", "peering demo main up ", "peering demo main failed connection refused", "unpeered demo main failed connection refused"}
+	got = slices.DeleteFunc(got, func(s string) bool { return strings.Contains(s, "elsewhere") })
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%q", got)
 	}
 	if e := other.until("peering"); e.Room != "elsewhere" {
-		t.Errorf("a stream about one room is told of %q", e.Room)
+		t.Errorf("a stream for one room reported room %q", e.Room)
 	}
 }

@@ -13,23 +13,23 @@ import (
 // Taps record the signalling of this node's clients as transcripts.
 type Taps interface {
 	Recordings() (Recordings, error)
-	// Record switches a recording on or off. Doing either twice is no error.
+	// Record starts or stops a recording. It is idempotent.
 	Record(of Selection, on bool) error
 	// Open and Remove take the name of a file as Recordings lists it.
 	Open(name string) (io.ReadCloser, error)
 	Remove(name string) error
-	// Watch writes the transcript of one participant's connection until that or ctx ends.
-	// If it returns an error, it has written nothing.
+	// Watch writes the transcript of one participant's connection until the connection or ctx ends. If it returns
+	// an error, it has written nothing.
 	Watch(ctx context.Context, participant string, to io.Writer) error
 }
 
-// Selection says whose signalling is recorded. At least one field is set.
+// Selection selects the clients whose signalling is recorded. At least one field is set.
 type Selection struct {
 	Dialect string `json:"dialect,omitempty"`
 	Room    string `json:"room,omitempty"`
 }
 
-// Recordings is what is being recorded, and the files there are.
+// Recordings lists the recordings and the transcript files.
 type Recordings struct {
 	Enabled    bool            `json:"enabled"` // recording.dir is set
 	Dialects   []string        `json:"dialects"`
@@ -37,11 +37,11 @@ type Recordings struct {
 	Files      []RecordingFile `json:"files"`
 }
 
-// Recording is one that was switched on.
+// Recording is a recording that was started.
 type Recording struct {
 	Selection
 	Since   time.Time `json:"since"`
-	Stopped string    `json:"stopped,omitempty"` // why it has ended by itself
+	Stopped string    `json:"stopped,omitempty"` // the reason, if it stopped by itself
 }
 
 // RecordingFile is a transcript in recording.dir.
@@ -50,7 +50,7 @@ type RecordingFile struct {
 	Bytes int64  `json:"bytes"`
 }
 
-// FailedConnection is a client that was refused or lost.
+// FailedConnection is a client connection that was refused or lost.
 type FailedConnection struct {
 	At      time.Time `json:"at"`
 	Dialect string    `json:"dialect"`
@@ -65,7 +65,7 @@ func (d *Dialect) failures(w http.ResponseWriter, _ *http.Request) error {
 	if d.cfg.Failures != nil {
 		all = append(all, d.cfg.Failures()...)
 	}
-	answer(w, http.StatusOK, map[string]any{"failures": all})
+	writeJSON(w, http.StatusOK, map[string]any{"failures": all})
 	return nil
 }
 
@@ -80,13 +80,12 @@ func (d *Dialect) mountTaps(mux *http.ServeMux) {
 	mux.Handle("GET /api/v1/participants/{id}/wire", d.guardPrivate(d.wire))
 }
 
-// guardPrivate is guard for answers that contain what people say: a read-only key is not
-// enough, and the log says who has looked.
+// guardPrivate is guard for responses that contain chat: it refuses read-only keys, and logs the access.
 func (d *Dialect) guardPrivate(h handler) http.Handler {
 	return d.guard(func(w http.ResponseWriter, r *http.Request) error {
-		who, err := d.judge(r, true)
+		who, err := d.authorize(r, true)
 		if err != nil {
-			return bridge.Errorf(bridge.Forbidden, "this shows what people say: use a key without read_only")
+			return bridge.Errorf(bridge.Forbidden, "a read-only key cannot read transcripts, which contain chat: use a key without read_only")
 		}
 		d.log.Info("admin", "who", who, "method", r.Method, "path", r.URL.Path)
 		w.Header().Set("Content-Type", "application/x-ndjson")
@@ -97,7 +96,7 @@ func (d *Dialect) guardPrivate(h handler) http.Handler {
 func (d *Dialect) recordings(w http.ResponseWriter, _ *http.Request) error {
 	all, err := d.cfg.Taps.Recordings()
 	if err == nil {
-		answer(w, http.StatusOK, all)
+		writeJSON(w, http.StatusOK, all)
 	}
 	return err
 }
@@ -107,7 +106,7 @@ func (d *Dialect) record(w http.ResponseWriter, r *http.Request) error {
 		Selection
 		On bool `json:"on"`
 	}
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	if err := d.cfg.Taps.Record(in.Selection, in.On); err != nil {
@@ -132,7 +131,7 @@ func (d *Dialect) download(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer f.Close()
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
-	if _, err := io.Copy(flushing{w}, f); err != nil {
+	if _, err := io.Copy(flushWriter{w}, f); err != nil {
 		d.log.Warn("download of a recording failed", "err", err)
 		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http breaks the connection, so the client sees that the file is incomplete
 	}
@@ -141,15 +140,15 @@ func (d *Dialect) download(w http.ResponseWriter, r *http.Request) error {
 
 func (d *Dialect) wire(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("X-Accel-Buffering", "no")
-	return d.cfg.Taps.Watch(r.Context(), r.PathValue("id"), flushing{w})
+	return d.cfg.Taps.Watch(r.Context(), r.PathValue("id"), flushWriter{w})
 }
 
-// flushing sends each write at once, and gives up on a reader that is stuck.
-type flushing struct{ w http.ResponseWriter }
+// flushWriter flushes each write, with a timeout for stalled clients.
+type flushWriter struct{ w http.ResponseWriter }
 
-func (f flushing) Write(data []byte) (int, error) {
+func (f flushWriter) Write(data []byte) (int, error) {
 	ctl := http.NewResponseController(f.w)
-	if err := ctl.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+	if err := ctl.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return 0, err
 	}
 	n, err := f.w.Write(data)

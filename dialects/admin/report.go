@@ -7,32 +7,32 @@ import (
 	"dragoman/bridge"
 )
 
-// reported is how many rooms of a node are watched for reports: all there can be.
-const reported = 1 << 20
+// maxReportedRooms is the limit of rooms watched for webhooks; in effect there is none.
+const maxReportedRooms = 1 << 20
 
-// Report tells of what happens in the rooms that run on this node, as event streams do but for
-// who talks, until ctx ends. tell must not wait; last is the end of a room.
-func (d *Dialect) Report(ctx context.Context, tell func(room, kind string, event any, last bool)) {
-	s := &stream{d: d, host: d.cfg.Local, most: reported, wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
-	s.tell = func(t told) error {
+// Report calls send for each event in the rooms that this node owns, until ctx ends. The events are those of an
+// event stream, except "talking". send must not block; last marks a room's final event.
+func (d *Dialect) Report(ctx context.Context, send func(room, kind string, event any, last bool)) {
+	s := &stream{d: d, host: d.cfg.Local, maxRooms: maxReportedRooms, wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
+	s.emit = func(t streamEvent) error {
 		if t.Kind != "talking" {
 			room := t.Room
 			t.Room = ""
-			tell(room, t.Kind, t, t.Kind == "closed")
+			send(room, t.Kind, t, t.Kind == "closed")
 		}
 		return nil
 	}
 	defer s.leave(ctx)
-	look := time.NewTicker(lookout)
+	look := time.NewTicker(pollInterval)
 	defer look.Stop()
 	for {
-		if err := s.enter(ctx); err != nil && ctx.Err() == nil {
-			d.log.Warn("rooms cannot be watched for webhooks", "err", err)
+		if err := s.joinNewRooms(ctx); err != nil && ctx.Err() == nil {
+			d.log.Warn("could not list the rooms for webhooks", "err", err)
 		}
 		select {
 		case <-look.C:
 		case <-s.wake:
-			_ = s.drain(ctx) // telling has no way to fail
+			_ = s.drain(ctx) // emit never fails here
 		case <-ctx.Done():
 			return
 		}

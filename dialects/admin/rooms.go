@@ -18,12 +18,12 @@ func (d *Dialect) list(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	rooms := make([]Room, len(infos))
-	where := d.where(r.Context())
+	where := d.roomOwners(r.Context())
 	for i, info := range infos {
 		rooms[i] = roomOf(info)
 		rooms[i].Node = where[rooms[i].ID]
 	}
-	answer(w, http.StatusOK, map[string]any{"rooms": rooms})
+	writeJSON(w, http.StatusOK, map[string]any{"rooms": rooms})
 	return nil
 }
 
@@ -34,16 +34,16 @@ func (d *Dialect) show(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return d.enter(r.Context(), id, func(s *bridge.Session) error {
+	return d.withSession(r.Context(), id, func(s *bridge.Session) error {
 		view := viewOf(s.At)
 		view.Hidden = hiddenOf(s.At)
-		view.Node = d.where(r.Context())[view.ID]
-		answer(w, http.StatusOK, view)
+		view.Node = d.roomOwners(r.Context())[view.ID]
+		writeJSON(w, http.StatusOK, view)
 		return nil
 	})
 }
 
-// card tells the ways into a room, whether it exists yet or not.
+// card lists how to join a room, whether or not it exists yet.
 func (d *Dialect) card(w http.ResponseWriter, r *http.Request) error {
 	id, err := roomIn(r)
 	if err != nil {
@@ -53,11 +53,12 @@ func (d *Dialect) card(w http.ResponseWriter, r *http.Request) error {
 	if d.cfg.Ways != nil {
 		ways = append(ways, d.cfg.Ways(id)...)
 	}
-	answer(w, http.StatusOK, map[string]any{"room": string(id), "ways": ways})
+	writeJSON(w, http.StatusOK, map[string]any{"room": string(id), "ways": ways})
 	return nil
 }
 
-// traffic tells what the publications of this node bring, and to whom nothing gets through.
+// traffic reports the receive statistics of this node's publications, the participants without a media connection,
+// and round-trip times.
 func (d *Dialect) traffic(w http.ResponseWriter, _ *http.Request) error {
 	all := []Traffic{}
 	if d.cfg.Traffic != nil {
@@ -71,21 +72,21 @@ func (d *Dialect) traffic(w http.ResponseWriter, _ *http.Request) error {
 	if d.cfg.RoundTrips != nil {
 		trips = d.cfg.RoundTrips()
 	}
-	answer(w, http.StatusOK, map[string]any{"traffic": all, "unreached": unreached, "round_trip_ms": trips})
+	writeJSON(w, http.StatusOK, map[string]any{"traffic": all, "unreached": unreached, "round_trip_ms": trips})
 	return nil
 }
 
 func (d *Dialect) version(w http.ResponseWriter, _ *http.Request) error {
-	answer(w, http.StatusOK, map[string]string{"version": d.cfg.Version})
+	writeJSON(w, http.StatusOK, map[string]string{"version": d.cfg.Version})
 	return nil
 }
 
-// Spec is what a room is made from, as the API takes it.
+// Spec is the request to create a room.
 type Spec struct {
 	ID          string            `json:"id"`
 	Title       string            `json:"title,omitempty"`
 	About       string            `json:"about,omitempty"`
-	Password    *string           `json:"password,omitempty"` // for everyone; admits speakers
+	Password    *string           `json:"password,omitempty"` // required of every participant; grants the speaker role
 	Secrets     map[string]string `json:"secrets,omitempty"`  // by role
 	DefaultRole string            `json:"default_role,omitempty"`
 	Max         int               `json:"max,omitempty"`
@@ -97,7 +98,7 @@ type Spec struct {
 	Keep        bool              `json:"keep,omitempty"`
 	KeepChat    int               `json:"keep_chat,omitempty"`
 	Unlisted    bool              `json:"unlisted,omitempty"`
-	Home        string            `json:"home,omitempty"` // a LiveKit server, or "server/their room", that it is one with
+	Home        string            `json:"home,omitempty"` // LiveKit server to federate with: "NAME" or "NAME/REMOTE_ROOM"
 }
 
 func (s Spec) spec() (bridge.Spec, error) {
@@ -111,17 +112,17 @@ func (s Spec) spec() (bridge.Spec, error) {
 		return out, err
 	}
 	if s.Max < 0 || s.KeepChat < 0 || s.MaxBitrate < 0 {
-		return out, bridge.Errorf(bridge.BadRequest, "max, keep_chat and max_bitrate are at least 0")
+		return out, bridge.Errorf(bridge.BadRequest, "max, keep_chat and max_bitrate must not be negative")
 	}
 	if s.Limit != "" {
 		if out.Limit, err = time.ParseDuration(s.Limit); err != nil || out.Limit < 0 {
-			return out, bridge.Errorf(bridge.BadRequest, "limit is a duration like 1h30m")
+			return out, bridge.Errorf(bridge.BadRequest, "limit must be a duration such as 1h30m")
 		}
 	}
 	if out.Default, err = roleNamed(s.DefaultRole); err != nil {
 		return out, err
 	}
-	out.Default = cmp.Or(out.Default, bridge.Speaker) // an operator's room has its moderators
+	out.Default = cmp.Or(out.Default, bridge.Speaker) // in an operator's room, guests are not moderators by default
 	out.Secrets, err = s.secrets(out.Default)
 	return out, err
 }
@@ -131,7 +132,7 @@ func (s Spec) secrets(defaultRole bridge.Role) (map[bridge.Role]bridge.Secret, e
 	for name, secret := range s.Secrets {
 		role, err := roleNamed(name)
 		if err != nil || role == bridge.NoRole {
-			return nil, bridge.Errorf(bridge.BadRequest, "secrets are for listener, speaker and moderator")
+			return nil, bridge.Errorf(bridge.BadRequest, "the keys of secrets must be listener, speaker or moderator")
 		}
 		if secret != "" {
 			secrets[role] = bridge.Secret(secret)
@@ -160,12 +161,12 @@ func roleNamed(name string) (bridge.Role, error) {
 	if i := slices.Index(roleNames, name); i >= 0 {
 		return bridge.Role(i), nil
 	}
-	return 0, bridge.Errorf(bridge.BadRequest, "%q is not a role: %s", name, strings.Join(roleNames[1:], ", "))
+	return 0, bridge.Errorf(bridge.BadRequest, "%q is not a role: expected one of %s", name, strings.Join(roleNames[1:], ", "))
 }
 
 func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	var in Spec
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	spec, err := in.spec()
@@ -175,13 +176,13 @@ func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := d.keep(r.Context(), spec); err != nil {
+	if err := d.storeRoom(r.Context(), spec); err != nil {
 		return err
 	}
 	if err := d.host.Create(r.Context(), spec); err != nil {
-		if spec.Keep { // it is stored by now, and there was none before
-			if forgotten := d.forget(r.Context(), spec.ID); forgotten != nil {
-				d.log.Warn("a room that was not made is kept", "room", string(spec.ID), "err", forgotten)
+		if spec.Keep { // undo storeRoom, which has just added the entry
+			if forgotten := d.deleteStoredRoom(r.Context(), spec.ID); forgotten != nil {
+				d.log.Warn("room creation failed, and its stored entry could not be removed", "room", string(spec.ID), "err", forgotten)
 			}
 		}
 		return err
@@ -190,17 +191,17 @@ func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	answer(w, http.StatusCreated, roomOf(info))
+	writeJSON(w, http.StatusCreated, roomOf(info))
 	return nil
 }
 
-// command posts one command to the room of a request and answers with nothing.
+// command sends one command to the request's room and responds with 204.
 func (d *Dialect) command(w http.ResponseWriter, r *http.Request, c bridge.Command) error {
 	id, err := roomIn(r)
 	if err != nil {
 		return err
 	}
-	err = d.enter(r.Context(), id, func(s *bridge.Session) error { return s.Do(r.Context(), c) })
+	err = d.withSession(r.Context(), id, func(s *bridge.Session) error { return s.Do(r.Context(), c) })
 	if err != nil {
 		return err
 	}
@@ -208,23 +209,23 @@ func (d *Dialect) command(w http.ResponseWriter, r *http.Request, c bridge.Comma
 	return nil
 }
 
-// keep stores a room that is to be there after a restart. Exists: there is one of that id
-// in the store.
-func (d *Dialect) keep(ctx context.Context, spec bridge.Spec) error {
+// storeRoom stores a room with Keep, so that it survives a restart. It returns Exists if the store already has the
+// ID.
+func (d *Dialect) storeRoom(ctx context.Context, spec bridge.Spec) error {
 	if !spec.Keep || d.store == nil {
 		return nil
 	}
 	return d.store.Rooms().Create(ctx, persist.StoredRoom{Spec: spec})
 }
 
-// forget takes that back. NotFound: it was not stored by an operator.
-func (d *Dialect) forget(ctx context.Context, id bridge.RoomID) error {
+// deleteStoredRoom undoes storeRoom. It returns NotFound if the room was not stored by an operator.
+func (d *Dialect) deleteStoredRoom(ctx context.Context, id bridge.RoomID) error {
 	if d.store == nil {
 		return bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
 	r, err := d.store.Rooms().Get(ctx, id)
 	if err == nil && (!r.Creator.IsZero() || !r.Spec.Keep) {
-		err = bridge.Errorf(bridge.NotFound, "the room is somebody else's")
+		err = bridge.Errorf(bridge.NotFound, "the room was not created by an operator")
 	}
 	if err != nil {
 		return err
@@ -237,11 +238,11 @@ func (d *Dialect) close(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	forgotten := d.forget(r.Context(), id)
+	forgotten := d.deleteStoredRoom(r.Context(), id)
 	if code := bridge.CodeOf(forgotten); forgotten != nil && code != bridge.NotFound && code != bridge.BadRequest {
 		return forgotten
 	}
-	err = d.enter(r.Context(), id, func(s *bridge.Session) error {
+	err = d.withSession(r.Context(), id, func(s *bridge.Session) error {
 		return s.Do(r.Context(), bridge.CloseRoom{Reason: bridge.ByEnd})
 	})
 	if err != nil && (forgotten != nil || bridge.CodeOf(err) != bridge.NotFound) {
@@ -251,7 +252,7 @@ func (d *Dialect) close(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// Kick throws somebody out of a room.
+// Kick is the request to remove a participant from a room.
 type Kick struct {
 	Participant bridge.ParticipantID `json:"participant"`
 	Ban         bool                 `json:"ban,omitempty"`
@@ -260,7 +261,7 @@ type Kick struct {
 
 func (d *Dialect) kick(w http.ResponseWriter, r *http.Request) error {
 	var in Kick
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	if in.Participant.IsZero() {
@@ -269,8 +270,8 @@ func (d *Dialect) kick(w http.ResponseWriter, r *http.Request) error {
 	return d.command(w, r, bridge.Kick{Target: in.Participant, Ban: in.Ban, Reason: in.Reason})
 }
 
-// Mute asks participants to mute a track, or with Force silences it. No
-// participants: everybody but moderators.
+// Mute is the request to ask participants to mute a track or, with Force, to force-mute it. Empty Participants
+// means all except moderators.
 type Mute struct {
 	Participants []bridge.ParticipantID `json:"participants,omitempty"`
 	Track        string                 `json:"track"`
@@ -280,30 +281,30 @@ type Mute struct {
 
 func (d *Dialect) mute(w http.ResponseWriter, r *http.Request) error {
 	var in Mute
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	track := slices.Index(trackNames, in.Track)
 	if track < 0 {
-		return bridge.Errorf(bridge.BadRequest, "track is audio or video")
+		return bridge.Errorf(bridge.BadRequest, "track must be audio or video")
 	}
 	return d.command(w, r, bridge.Mute{Targets: in.Participants, Track: bridge.Track(track), Force: in.Force, Off: in.Off})
 }
 
-// Lock lets nobody into a room any more, or again.
+// Lock is the request to lock or unlock a room.
 type Lock struct {
 	On bool `json:"on"`
 }
 
 func (d *Dialect) lock(w http.ResponseWriter, r *http.Request) error {
 	var in Lock
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	return d.command(w, r, bridge.Lock{On: in.On})
 }
 
-// Move invites somebody to another room.
+// Move is the request to invite a participant to another room.
 type Move struct {
 	Participant bridge.ParticipantID `json:"participant"`
 	Room        string               `json:"room"`
@@ -311,7 +312,7 @@ type Move struct {
 
 func (d *Dialect) move(w http.ResponseWriter, r *http.Request) error {
 	var in Move
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	to, err := bridge.Normalize(in.Room)

@@ -51,7 +51,7 @@ func (q Revoke) validate() (time.Duration, error) {
 
 func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
 	var in Revoke
-	if err := read(w, r, &in); err != nil {
+	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
 	undated, err := in.validate()
@@ -66,7 +66,7 @@ func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	d.log.Info("logins revoked", "user", in.User)
-	answer(w, http.StatusOK, Revoked{User: in.User, At: at.UTC(), UndatedUntil: at.Add(undated).UTC(), OtherVersions: d.otherVersions(r.Context())})
+	writeJSON(w, http.StatusOK, Revoked{User: in.User, At: at.UTC(), UndatedUntil: at.Add(undated).UTC(), OtherVersions: d.otherVersions(r.Context())})
 	return nil
 }
 

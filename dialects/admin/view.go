@@ -11,14 +11,14 @@ import (
 // Room is a room as the API shows it.
 type Room struct {
 	ID           string        `json:"id"`
-	Node         string        `json:"node,omitempty"` // where it runs, in a cluster; not told of unlisted rooms
+	Node         string        `json:"node,omitempty"` // the owner, in a cluster; absent for unlisted rooms
 	Title        string        `json:"title"`
 	About        string        `json:"about"`
 	Members      int           `json:"members"`
 	Max          int           `json:"max"`
 	Locked       bool          `json:"locked"`
-	Secured      []string      `json:"secured"`                // roles for which there is a password
-	PasswordGap  string        `json:"password_gap,omitempty"` // who needs no password although the room has one
+	Secured      []string      `json:"secured"`                // roles that have a password
+	PasswordGap  string        `json:"password_gap,omitempty"` // describes the roles that need no password although the room has one
 	Requires     string        `json:"requires,omitempty"`     // "invitation" or "account", in addition to any password
 	WaitingRoom  bool          `json:"waiting_room"`
 	Hands        bool          `json:"hands"`
@@ -27,21 +27,21 @@ type Room struct {
 	MaxBitrate   int           `json:"max_bitrate"`
 	Unlisted     bool          `json:"unlisted"`
 	Created      time.Time     `json:"created"`
-	Ends         *time.Time    `json:"ends"` // null: no end is known
+	Ends         *time.Time    `json:"ends"` // null if the room has no end time
 	Participants []Participant `json:"participants,omitempty"`
 	Hidden       []Participant `json:"hidden,omitempty"` // hidden clients; only in the response to GET rooms/{room}
 }
 
-// Participant is somebody in a room as the API shows it.
+// Participant is a participant as the API shows it.
 type Participant struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
 	Dialect string    `json:"dialect"`
 	Role    string    `json:"role"`
 	Kind    string    `json:"kind"`
-	From    string    `json:"from,omitempty"` // the LiveKit server of one who is federated
+	From    string    `json:"from,omitempty"` // LiveKit server of a federated participant
 	User    string    `json:"user"`
-	Remote  string    `json:"remote"` // empty: not known
+	Remote  string    `json:"remote"` // IP address; empty if unknown
 	Joined  time.Time `json:"joined"`
 	Hand    bool      `json:"hand"`
 	Talking bool      `json:"talking"`
@@ -59,15 +59,15 @@ type Stream struct {
 	Video  string `json:"video"`
 }
 
-// Traffic counts what has come of one track of a publication.
+// Traffic holds the receive statistics of one track of a publication.
 type Traffic struct {
 	Stream string         `json:"stream"` // id of the publication
 	Track  string         `json:"track"`
-	Layers []LayerTraffic `json:"layers"` // one without simulcast
+	Layers []LayerTraffic `json:"layers"` // a single entry without simulcast
 }
 
-// LayerTraffic counts what has come of one layer. What only rises is counted
-// since the layer began; whoever wants rates asks twice.
+// LayerTraffic holds the receive statistics of one layer. The counters start with the layer; poll twice to compute
+// a rate.
 type LayerTraffic struct {
 	RID     string `json:"rid"`
 	Width   int    `json:"width"`
@@ -89,8 +89,8 @@ var (
 	}
 )
 
-// named looks a small number up in a table of names.
-func named[T ~uint8](names []string, v T) string {
+// enumName returns the name of an enum value, or "other".
+func enumName[T ~uint8](names []string, v T) string {
 	if int(v) < len(names) {
 		return names[v]
 	}
@@ -105,7 +105,7 @@ func roomOf(i bridge.Info) Room {
 	}
 	for role := bridge.Listener; role <= bridge.Moderator; role++ {
 		if i.Secured[role] {
-			r.Secured = append(r.Secured, named(roleNames, role))
+			r.Secured = append(r.Secured, enumName(roleNames, role))
 		}
 	}
 	switch {
@@ -120,8 +120,8 @@ func roomOf(i bridge.Info) Room {
 	return r
 }
 
-// PasswordStatus returns "yes" if everyone needs a password, "no" if the room has none, and
-// otherwise who needs none. It uses Secured, because older nodes do not send PasswordGap.
+// PasswordStatus returns "yes" if every participant needs a password, "no" if the room has none, and otherwise a
+// description of the roles that need none. It uses Secured, because older nodes do not send PasswordGap.
 func (r Room) PasswordStatus() string {
 	if r.Requires != "" {
 		return r.Requires + " required"
@@ -138,7 +138,7 @@ func (r Room) PasswordStatus() string {
 
 func participantOf(p bridge.Participant, waiting bool) Participant {
 	out := Participant{
-		ID: p.ID.String(), Name: p.Name, Dialect: p.Dialect, Role: named(roleNames, p.Role), Kind: named(kindNames, p.Kind),
+		ID: p.ID.String(), Name: p.Name, Dialect: p.Dialect, Role: enumName(roleNames, p.Role), Kind: enumName(kindNames, p.Kind),
 		User: string(p.User), Joined: p.Joined, Hand: !p.Hand.IsZero(), Talking: p.Talking, Away: p.Away, Waiting: waiting,
 		Streams: []Stream{},
 	}
@@ -153,12 +153,12 @@ func participantOf(p bridge.Participant, waiting bool) Participant {
 
 func streamOf(p bridge.Publication) Stream {
 	return Stream{
-		ID: p.ID.String(), Owner: p.Owner.String(), Source: named(sourceNames, p.Source),
-		Audio: named(stateNames, p.Audio), Video: named(stateNames, p.Video),
+		ID: p.ID.String(), Owner: p.Owner.String(), Source: enumName(sourceNames, p.Source),
+		Audio: enumName(stateNames, p.Audio), Video: enumName(stateNames, p.Video),
 	}
 }
 
-// viewOf is a whole room, with those who are in it and those who wait.
+// viewOf returns a room with its participants, including waiting ones.
 func viewOf(s bridge.Snapshot) Room {
 	r := roomOf(s.Room)
 	r.Participants = []Participant{}
