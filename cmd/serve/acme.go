@@ -21,10 +21,9 @@ import (
 	"dragoman/config"
 )
 
-// authority gets the certificate of the node from one by ACME (RFC 8555), keeps it in the data
-// directory and renews it. It answers the questions of the authority on the listeners that
-// there are.
-type authority struct {
+// acmeManager obtains the node's certificate by ACME (RFC 8555), stores it in the data directory and renews it. It
+// answers the CA's challenges on the server's existing listeners.
+type acmeManager struct {
 	cache  *certmagic.Cache
 	magic  *certmagic.Config
 	issuer *certmagic.ACMEIssuer
@@ -32,8 +31,8 @@ type authority struct {
 	cancel context.CancelFunc
 }
 
-func newAuthority(c config.Config, log *slog.Logger) (*authority, error) {
-	a := &authority{names: c.CertificateNames()}
+func newACMEManager(c config.Config, log *slog.Logger) (*acmeManager, error) {
+	a := &acmeManager{names: c.CertificateNames()}
 	var trusted *x509.CertPool
 	if file := c.TLS.ACME.CAFile; file != "" {
 		text, err := bridge.ReadTextFile(file)
@@ -41,7 +40,7 @@ func newAuthority(c config.Config, log *slog.Logger) (*authority, error) {
 			return nil, fmt.Errorf("tls.acme.ca_file: %w", err)
 		}
 		if trusted = x509.NewCertPool(); !trusted.AppendCertsFromPEM([]byte(text)) {
-			return nil, fmt.Errorf("tls.acme.ca_file: %s has no certificate", file)
+			return nil, fmt.Errorf("tls.acme.ca_file: %s contains no PEM certificate", file)
 		}
 	}
 	a.cache = certmagic.NewCache(certmagic.CacheOptions{
@@ -53,9 +52,9 @@ func newAuthority(c config.Config, log *slog.Logger) (*authority, error) {
 		OnEvent: func(_ context.Context, event string, data map[string]any) error {
 			switch event {
 			case "cert_obtained":
-				log.Info("the authority has given a certificate", "name", data["identifier"])
+				log.Info("ACME certificate obtained", "name", data["identifier"])
 			case "cert_failed":
-				log.Error("the authority gives no certificate: the name has to lead to this node, on port 443 or 80", "name", data["identifier"], "err", data["error"])
+				log.Error("ACME certificate request failed; the name must resolve to this node, with port 443 or 80 reachable", "name", data["identifier"], "err", data["error"])
 			}
 			return nil
 		},
@@ -63,7 +62,7 @@ func newAuthority(c config.Config, log *slog.Logger) (*authority, error) {
 	a.issuer = certmagic.NewACMEIssuer(a.magic, certmagic.ACMEIssuer{
 		CA: cmp.Or(c.TLS.ACME.Directory, certmagic.LetsEncryptProductionCA), Email: c.TLS.ACME.Mail, Agreed: true, TrustedRoots: trusted,
 		DisableHTTPChallenge: c.TLS.ACME.HTTPListen == "", Logger: zap.NewNop(),
-		// There the listeners are already, and answer; certmagic would open others.
+		// Point certmagic at the existing listeners, or it would open its own.
 		ListenHost:     hostOf(c.HTTP.Listen).String(),
 		AltTLSALPNPort: int(portOf(c.HTTP.Listen)), AltHTTPPort: int(portOf(c.TLS.ACME.HTTPListen)),
 	})
@@ -71,19 +70,19 @@ func newAuthority(c config.Config, log *slog.Logger) (*authority, error) {
 	return a, nil
 }
 
-func (a *authority) config() *tls.Config {
+func (a *acmeManager) config() *tls.Config {
 	return &tls.Config{GetCertificate: a.magic.GetCertificate, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", acmez.ACMETLS1Protocol}}
 }
 
-// ask gets what certificates there are not yet, and goes on until it has them.
-func (a *authority) ask() error {
+// start obtains missing certificates in the background, and retries until it succeeds.
+func (a *acmeManager) start() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	a.cancel = cancel
 	return a.magic.ManageAsync(ctx, a.names)
 }
 
-// plain answers the authority where it asks by HTTP, and leads everybody else to https.
-func (a *authority) plain() http.Handler {
+// httpHandler answers HTTP-01 challenges and redirects all other requests to HTTPS.
+func (a *acmeManager) httpHandler() http.Handler {
 	return a.issuer.HTTPChallengeHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := r.Host
 		if h, _, err := net.SplitHostPort(host); err == nil {
@@ -93,32 +92,32 @@ func (a *authority) plain() http.Handler {
 	}))
 }
 
-// close ends renewing. What was given stays in the data directory.
-func (a *authority) close() {
+// close stops renewal. Certificates stay in the data directory.
+func (a *acmeManager) close() {
 	if a.cancel != nil {
 		a.cancel()
 	}
 	a.cache.Stop()
 }
 
-// secure is the certificate of the listeners for clients; nil: they speak plain HTTP.
-func (s *Server) secure() (*tls.Config, error) {
-	if s.keys != nil || s.cfg.TLS.Mode == "off" {
-		return s.keys, nil
+// tlsConfig returns the TLS configuration of the client listeners, or nil if TLS is off.
+func (s *Server) tlsConfig() (*tls.Config, error) {
+	if s.clientTLS != nil || s.cfg.TLS.Mode == "off" {
+		return s.clientTLS, nil
 	}
 	if s.cfg.TLS.Mode != "acme" {
 		cert, err := newCertificate(s.cfg.TLS, s.log)
 		if err == nil {
-			s.keys = cert.config()
+			s.clientTLS = cert.config()
 		}
-		return s.keys, err
+		return s.clientTLS, err
 	}
 	if err := os.MkdirAll(s.cfg.DataDir, 0o700); err != nil {
-		return nil, fmt.Errorf("data directory: %w", err)
+		return nil, fmt.Errorf("cannot create the data directory: %w", err)
 	}
-	a, err := newAuthority(s.cfg, s.log)
+	a, err := newACMEManager(s.cfg, s.log)
 	if err == nil {
-		s.authority, s.keys = a, a.config()
+		s.acme, s.clientTLS = a, a.config()
 	}
-	return s.keys, err
+	return s.clientTLS, err
 }

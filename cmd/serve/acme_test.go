@@ -26,8 +26,8 @@ import (
 	"dragoman/bridge/bridgetest/vacant"
 )
 
-// names answers that every name leads to this machine.
-func names(t *testing.T) string {
+// startFakeDNS starts a DNS server that resolves every name to 127.0.0.1.
+func startFakeDNS(t *testing.T) string {
 	t.Helper()
 	c, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -56,15 +56,15 @@ func names(t *testing.T) string {
 				}}
 			}
 			if answer, err := m.Pack(); err == nil {
-				_, _ = c.WriteTo(answer, from) // who asks asks again
+				_, _ = c.WriteTo(answer, from) // the client retries
 			}
 		}
 	}()
 	return c.LocalAddr().String()
 }
 
-// pebble starts an authority that asks nodes at some port, and returns its directory and the
-// certificate by which it is believed.
+// pebble starts a test CA that validates at the given address's port. It returns the directory URL and the file
+// with the CA's TLS certificate.
 func pebble(t *testing.T, asks string) (directory, trusted string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -101,9 +101,9 @@ func pebble(t *testing.T, asks string) (directory, trusted string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run := exec.CommandContext(t.Context(), "pebble", "-config", save("pebble.json", settings), "-dnsserver", names(t))
+	run := exec.CommandContext(t.Context(), "pebble", "-config", save("pebble.json", settings), "-dnsserver", startFakeDNS(t))
 	run.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0")
-	said := &lines{}
+	said := &logBuffer{}
 	run.Stdout, run.Stderr = said, said
 	if err := run.Start(); err != nil {
 		t.Fatalf("install Debian's package pebble: %v", err)
@@ -115,7 +115,7 @@ func pebble(t *testing.T, asks string) (directory, trusted string) {
 			t.Log(said.String())
 		}
 	})
-	wait(t, "the authority", func() bool {
+	wait(t, "the CA", func() bool {
 		c, err := net.Dial("tcp", at)
 		if err == nil {
 			c.Close()
@@ -125,8 +125,8 @@ func pebble(t *testing.T, asks string) (directory, trusted string) {
 	return "https://" + at + "/dir", trusted
 }
 
-// TestCertificateByACME: a node with a name and nothing else gets a certificate from a real
-// authority, which asks back, and serves it.
+// TestCertificateByACME checks that a node with only a host name obtains a certificate from a real ACME server,
+// and serves it.
 func TestCertificateByACME(t *testing.T) {
 	c := free()
 	c.Dev, c.DataDir = false, t.TempDir()
@@ -136,7 +136,7 @@ func TestCertificateByACME(t *testing.T) {
 	s := start(t, c)
 	var issuer string
 	for end := time.After(bridgetest.Timeout); !strings.Contains(issuer, "Pebble"); {
-		conn, err := tls.Dial("tcp", s.Ports().HTTP, &tls.Config{ServerName: "meet.example.org", InsecureSkipVerify: true}) //nolint:gosec // its name is looked at below
+		conn, err := tls.Dial("tcp", s.Ports().HTTP, &tls.Config{ServerName: "meet.example.org", InsecureSkipVerify: true}) //nolint:gosec // the name is verified below
 		if err == nil {
 			leaf := conn.ConnectionState().PeerCertificates[0]
 			issuer = leaf.Issuer.String()

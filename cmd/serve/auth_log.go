@@ -9,46 +9,46 @@ import (
 	"dragoman/e2e/transcript/tap"
 )
 
-// refusals is the brake against those who guess, with a line in the log for each secret that
-// did not hold: one that programs like fail2ban can read (config/deploy/fail2ban).
-type refusals struct {
+// loggingLimiter wraps the login rate limiter and logs each refused login in a format that fail2ban can parse
+// (config/deploy/fail2ban).
+type loggingLimiter struct {
 	*gate.LoginLimiter
 	log  *slog.Logger
 	taps *tap.Hub
 }
 
 var (
-	_ bridge.Gate         = refusals{}
-	_ bridge.LoginLimiter = refusals{}
+	_ bridge.Gate         = loggingLimiter{}
+	_ bridge.LoginLimiter = loggingLimiter{}
 )
 
 // Admit implements bridge.Gate.
-func (r refusals) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (r loggingLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
 	g, err := r.LoginLimiter.Admit(ctx, c)
 	switch bridge.CodeOf(err) {
 	case bridge.Unauthenticated, bridge.WrongSecret, bridge.TooMany:
-		r.note(c)
+		r.logRefusal(c)
 	}
 	return g, err
 }
 
 // Failed implements bridge.Gate.
-func (r refusals) Failed(c bridge.Credentials) {
+func (r loggingLimiter) Failed(c bridge.Credentials) {
 	r.LoginLimiter.Failed(c)
-	r.note(c)
+	r.logRefusal(c)
 }
 
-// Try implements bridge.Brake.
-func (r refusals) Try(c bridge.Credentials) error {
+// Try implements bridge.LoginLimiter.
+func (r loggingLimiter) Try(c bridge.Credentials) error {
 	err := r.LoginLimiter.Try(c)
 	if err != nil {
-		r.note(c)
+		r.logRefusal(c)
 	}
 	return err
 }
 
-// note begins with the address, so that nothing that a client chooses stands before it.
-func (r refusals) note(c bridge.Credentials) {
+// logRefusal logs the address first, so that no client-controlled text precedes it.
+func (r loggingLimiter) logRefusal(c bridge.Credentials) {
 	r.log.Warn("log-in refused", "remote", c.Remote.String(), "dialect", c.Dialect, "user", c.User, "room", string(c.Room))
 	r.taps.Failed(c.Dialect, c.Remote, c.User, c.Room, "log-in refused")
 }

@@ -12,35 +12,35 @@ import (
 	"dragoman/config"
 )
 
-// certificate is a key pair in files, which is read again when they change.
+// certificate is a key pair that is reloaded when its files change.
 type certificate struct {
 	certFile, keyFile string
 	log               *slog.Logger
 
-	mu      sync.Mutex
-	pair    *tls.Certificate
-	changed [2]time.Time // of the files that pair was read from
-	asked   time.Time    // when the files were last looked at
+	mu        sync.Mutex
+	pair      *tls.Certificate
+	changed   [2]time.Time // modification times of the files when pair was read
+	checkedAt time.Time    // when the files were last checked
 }
 
-// look is how often the files are looked at, at most.
-const look = 5 * time.Second
+// certCheckInterval is the minimum time between checks of the files.
+const certCheckInterval = 5 * time.Second
 
-// newCertificate reads the pair, or returns nil where TLS is off.
+// newCertificate reads the key pair. It returns nil if TLS is off.
 func newCertificate(c config.TLS, log *slog.Logger) (*certificate, error) {
 	if c.Mode == "off" {
 		return nil, nil
 	}
 	cert := &certificate{certFile: c.CertFile, keyFile: c.KeyFile, log: log}
 	if err := cert.read(); err != nil {
-		return nil, fmt.Errorf("tls: %w", err)
+		return nil, fmt.Errorf("cannot load the TLS certificate: %w", err)
 	}
-	cert.asked = time.Now()
+	cert.checkedAt = time.Now()
 	return cert, nil
 }
 
 func (c *certificate) read() error {
-	changed, err := c.times()
+	changed, err := c.modTimes()
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (c *certificate) read() error {
 	return nil
 }
 
-func (c *certificate) times() (at [2]time.Time, err error) {
+func (c *certificate) modTimes() (at [2]time.Time, err error) {
 	for i, name := range []string{c.certFile, c.keyFile} {
 		info, err := os.Stat(name)
 		if err != nil {
@@ -63,21 +63,21 @@ func (c *certificate) times() (at [2]time.Time, err error) {
 	return at, nil
 }
 
-// get is what a handshake asks. A pair that cannot be read while it is being
-// replaced leaves the old one in use.
+// get implements tls.Config.GetCertificate. If the files cannot be read, for example while they are being
+// replaced, the previous pair stays in use.
 func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now := time.Now(); now.Sub(c.asked) >= look {
-		c.asked = now
-		if at, err := c.times(); err != nil || at != c.changed {
+	if now := time.Now(); now.Sub(c.checkedAt) >= certCheckInterval {
+		c.checkedAt = now
+		if at, err := c.modTimes(); err != nil || at != c.changed {
 			if err == nil {
 				err = c.read()
 			}
 			if err != nil {
-				c.log.Warn("the certificate cannot be read again, the old one stays", "err", err)
+				c.log.Warn("certificate reload failed; keeping the previous certificate", "err", err)
 			} else {
-				c.log.Info("certificate read again", "until", c.pair.Leaf.NotAfter)
+				c.log.Info("certificate reloaded", "until", c.pair.Leaf.NotAfter)
 			}
 		}
 	}

@@ -17,13 +17,11 @@ import (
 	"dragoman/media"
 )
 
-// lateHost is rooms that are reached another way once the server has started: those of
-// this process become those of the cluster, and dialects reach them by way of the
-// federation.
+// lateHost is a bridge.Host whose implementation is replaced while the server starts: the cluster replaces the
+// local rooms, and tracing wraps them.
 type lateHost struct{ bridge.Host }
 
-// openCluster makes this node one of the cluster that is configured, and begins to
-// take media from the others, and to give it.
+// openCluster joins the configured cluster, if any, and starts the media relay between nodes.
 func (s *Server) openCluster(e *media.Engine) error {
 	if !s.cfg.Cluster.Enabled() {
 		return nil
@@ -32,48 +30,47 @@ func (s *Server) openCluster(e *media.Engine) error {
 		Local: s.rooms, Version: s.version, Asked: s.Drain, Report: s.report, Log: s.log.With("part", "cluster"),
 	})
 	if err != nil {
-		return taken(err, "cluster.bind")
+		return withPortAdvice(err, "cluster.bind")
 	}
-	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: e, Elsewhere: s.feeds, Connected: s.tracer.Load().relay, Log: s.log})
+	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: e, Elsewhere: s.isLiveKitStream, Connected: s.tracer.Load().relay, Log: s.log})
 	if err != nil {
 		node.Close()
 		return err
 	}
 	s.mu.Lock()
-	s.node, s.relays, s.all.Host = node, relays, node
+	s.node, s.relays, s.allRooms.Host = node, relays, node
 	s.mu.Unlock()
 	s.tasks.Go(func() { s.reportLoad(node.Gossip) })
-	gossip, link := addresses(node)
-	s.log.Info("one of a cluster", "node", string(node.Gossip.Self().ID), "gossip", gossip, "link", link)
+	gossip, link := clusterAddresses(node)
+	s.log.Info("cluster node started", "node", string(node.Gossip.Self().ID), "gossip", gossip, "link", link)
 	return nil
 }
 
-// addresses are where other nodes reach this one.
-func addresses(n *cluster.Running) (gossip, link string) {
+// clusterAddresses returns the addresses at which other nodes reach this one.
+func clusterAddresses(n *cluster.Running) (gossip, link string) {
 	self, _ := n.Gossip.View().Get(n.Gossip.Self().ID)
 	return self.Gossip, self.Link
 }
 
-// clustered returns this node as one of a cluster; nil: it is none.
-func (s *Server) clustered() *cluster.Running {
+// clusterNode returns the running cluster node, or nil if there is no cluster.
+func (s *Server) clusterNode() *cluster.Running {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.node
 }
 
-// Rekey reads the keys of the cluster again: see membership.ParseKeys for how they are
-// changed. Without a cluster there is nothing to read.
+// Rekey reloads the cluster's key file; see membership.ParseKeys for key rotation. Reload calls it; the file is
+// not watched. Without a cluster it does nothing.
 func (s *Server) Rekey() error {
-	if n := s.clustered(); n != nil {
+	if n := s.clusterNode(); n != nil {
 		return n.Rekey()
 	}
 	return nil
 }
 
-// nodes tells an operator of the nodes and of the rooms of each; nil: there is no
-// cluster.
-func (s *Server) nodes(ctx context.Context) []admin.Node {
-	n := s.clustered()
+// listNodes returns the cluster's nodes and their rooms for the admin API, or nil if there is no cluster.
+func (s *Server) listNodes(ctx context.Context) []admin.Node {
+	n := s.clusterNode()
 	if n == nil {
 		return nil
 	}
@@ -81,7 +78,7 @@ func (s *Server) nodes(ctx context.Context) []admin.Node {
 	var out []admin.Node
 	for _, at := range n.Gossip.View().Nodes {
 		if at.ID == self.ID {
-			at.State, at.Load = self.State, self.Load // as it is now
+			at.State, at.Load = self.State, self.Load // fresher than the gossip view
 		}
 		rooms, answers := where[at.ID]
 		one := admin.Node{
@@ -96,27 +93,27 @@ func (s *Server) nodes(ctx context.Context) []admin.Node {
 	return out
 }
 
-// drainNode makes a node ready to go, or takes that back; "" is this one.
+// drainNode starts or cancels the drain of a node. An empty name means this node.
 func (s *Server) drainNode(ctx context.Context, node string, on bool) error {
-	n := s.clustered()
+	n := s.clusterNode()
 	switch {
 	case node == "" || n != nil && slices.Contains([]string{n.Gossip.Self().Name, string(n.Gossip.Self().ID)}, node):
 		s.Drain(on)
 		return nil
 	case n == nil:
-		return bridge.Errorf(bridge.NotFound, "this node is none of a cluster")
+		return bridge.Errorf(bridge.NotFound, "cannot drain another node: this node is not part of a cluster")
 	}
 	return n.AskDrain(ctx, node, on)
 }
 
-// settling is how long a node that starts looks for the others before it makes rooms
-// that they might have.
-const settling = 5 * time.Second
+// seedWait is how long a starting node waits for a link to another node before it creates rooms that may already
+// exist in the cluster.
+const seedWait = 5 * time.Second
 
-// createRooms makes the rooms of the configuration, and those that an operator has made to be
-// kept. Those of a cluster may be there.
+// createRooms creates the configured rooms and the stored permanent rooms. In a cluster they may already exist on
+// another node.
 func (s *Server) createRooms(ctx context.Context) error {
-	var rooms []bridge.Spec // made at once, before another node looks for them
+	var rooms []bridge.Spec // built before the background task starts
 	for _, r := range s.cfg.Rooms {
 		rooms = append(rooms, s.configuredSpec(ctx, r))
 	}
@@ -126,29 +123,29 @@ func (s *Server) createRooms(ctx context.Context) error {
 				return fmt.Errorf("room %q: %w", r.ID, err)
 			}
 		}
-		s.restore(ctx)
+		s.restoreRooms(ctx)
 		return nil
 	}
 	s.tasks.Go(func() {
 		if len(s.cfg.Cluster.Seeds) > 0 {
-			s.until(s.base, time.Now().Add(settling), func() bool { return s.node.Stats().Links.Usable > 0 })
+			s.waitUntil(s.base, time.Now().Add(seedWait), func() bool { return s.node.Stats().Links.Usable > 0 })
 		}
 		for _, r := range rooms {
-			if err := s.all.Create(s.base, r); err != nil && bridge.CodeOf(err) != bridge.Exists && s.base.Err() == nil {
-				s.log.Warn("a room of the configuration was not made", "room", string(r.ID), "err", err)
+			if err := s.allRooms.Create(s.base, r); err != nil && bridge.CodeOf(err) != bridge.Exists && s.base.Err() == nil {
+				s.log.Warn("could not create a configured room", "room", string(r.ID), "err", err)
 			}
 		}
-		s.restore(s.base)
+		s.restoreRooms(s.base)
 	})
 	return nil
 }
 
-// restore makes the rooms that an operator has made to be kept.
-func (s *Server) restore(ctx context.Context) {
+// restoreRooms creates the permanent rooms that were stored through the admin API.
+func (s *Server) restoreRooms(ctx context.Context) {
 	for done, all := 0, 1; done < all; {
 		rooms, n, err := s.stored.Rooms().List(ctx, persist.AccountID{}, done, 100)
 		if err != nil {
-			s.log.Error("the rooms that are kept cannot be read", "err", err)
+			s.log.Error("could not read the permanent rooms from the database", "err", err)
 			return
 		}
 		done, all = done+max(len(rooms), 1), n
@@ -156,33 +153,33 @@ func (s *Server) restore(ctx context.Context) {
 			if !r.Spec.Keep {
 				continue
 			}
-			if err := s.all.Create(ctx, r.Spec); err != nil && bridge.CodeOf(err) != bridge.Exists && s.base.Err() == nil {
-				s.log.Warn("a room that is kept was not made", "room", string(r.Spec.ID), "err", err)
+			if err := s.allRooms.Create(ctx, r.Spec); err != nil && bridge.CodeOf(err) != bridge.Exists && s.base.Err() == nil {
+				s.log.Warn("could not restore a permanent room", "room", string(r.Spec.ID), "err", err)
 			}
 		}
 	}
 }
 
 const (
-	loadInterval = 5 * time.Second // how often the other nodes are told how busy this one is
-	seats        = 50              // sessions by which it is one class busier
+	loadInterval        = 5 * time.Second // how often this node's load is gossiped
+	sessionsPerLoadStep = 50              // sessions per step of the load value
 )
 
-// reportLoad tells the other nodes how busy this one is: they place new rooms by it.
+// reportLoad gossips this node's load, which the other nodes use to place new rooms.
 func (s *Server) reportLoad(g *membership.Gossip) {
 	tick := time.NewTicker(loadInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			g.SetLoad(uint8(min(255, s.rooms.Stats().Sessions/seats)))
+			g.SetLoad(uint8(min(255, s.rooms.Stats().Sessions/sessionsPerLoadStep)))
 		case <-s.base.Done():
 			return
 		}
 	}
 }
 
-// clusterStats is what this node has counted as one of a cluster.
+// clusterStats holds this node's cluster statistics.
 type clusterStats struct {
 	host   cluster.Stats
 	gossip membership.GossipStats
@@ -190,20 +187,20 @@ type clusterStats struct {
 }
 
 func (s *Server) clusterStats() (clusterStats, bool) {
-	n := s.clustered()
+	n := s.clusterNode()
 	if n == nil {
 		return clusterStats{}, false
 	}
-	return clusterStats{n.Stats(), n.Gossip.Stats(), s.relays.Stats()}, true // it came with the node
+	return clusterStats{n.Stats(), n.Gossip.Stats(), s.relays.Stats()}, true // s.relays is set together with s.node
 }
 
-// kept is what a room of the configuration is made from, for a node of a cluster: one that
-// is empty is lost with its node. nil: there is no such room, or no cluster.
-func (s *Server) kept(ctx context.Context, id bridge.RoomID) *bridge.Spec {
+// clusterRoomSpec returns the spec of a configured room, so that a cluster can recreate an empty room that was
+// lost with its node. It returns nil if the room is not configured or there is no cluster.
+func (s *Server) clusterRoomSpec(ctx context.Context, id bridge.RoomID) *bridge.Spec {
 	if !s.cfg.Cluster.Enabled() {
 		return nil
 	}
-	r, ok := byRoom(s.now().Rooms)[id]
+	r, ok := byRoom(s.currentConfig().Rooms)[id]
 	if !ok {
 		return nil
 	}
@@ -211,9 +208,9 @@ func (s *Server) kept(ctx context.Context, id bridge.RoomID) *bridge.Spec {
 	return &out
 }
 
-// configuredSpec is a room of the configuration, with what an operator has agreed for it since.
+// configuredSpec returns the spec of a configured room, including the peerings set through the admin API.
 func (s *Server) configuredSpec(ctx context.Context, r config.Room) bridge.Spec {
-	out := spec(r)
+	out := roomSpec(r)
 	id, err := bridge.Normalize(r.Name)
 	if err == nil {
 		out.ID = id
@@ -221,12 +218,12 @@ func (s *Server) configuredSpec(ctx context.Context, r config.Room) bridge.Spec 
 	s.mu.Lock()
 	db := s.db
 	s.mu.Unlock()
-	if db == nil || len(s.now().LiveKit) == 0 {
+	if db == nil || len(s.currentConfig().LiveKit) == 0 {
 		return out
 	}
 	agreed, err := db.Agreed(ctx, out.ID)
 	if err != nil {
-		s.log.Warn("what was agreed for a room cannot be read", "room", r.Name, "err", err)
+		s.log.Warn("could not read a room's stored peerings", "room", r.Name, "err", err)
 	}
 	if agreed != "" {
 		out.Attrs = map[string]string{livekit.Agreed: agreed}

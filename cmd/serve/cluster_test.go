@@ -21,14 +21,14 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// town starts nodes of one cluster in this process.
-func town(t *testing.T, names ...string) (nodes []*Server) {
+// startCluster starts the nodes of a cluster in this process.
+func startCluster(t *testing.T, names ...string) (nodes []*Server) {
 	t.Helper()
-	return townOf(t, func(*config.Config) {}, names...)
+	return startClusterWith(t, func(*config.Config) {}, names...)
 }
 
-// townOf is town of nodes that are configured some way.
-func townOf(t *testing.T, change func(*config.Config), names ...string) (nodes []*Server) {
+// startClusterWith is startCluster with a change to each node's configuration.
+func startClusterWith(t *testing.T, change func(*config.Config), names ...string) (nodes []*Server) {
 	t.Helper()
 	dir := t.TempDir()
 	keys := filepath.Join(dir, "keys")
@@ -53,7 +53,7 @@ func townOf(t *testing.T, change func(*config.Config), names ...string) (nodes [
 	return nodes
 }
 
-func (s *Server) ask(t *testing.T, method, path string, in, out any) int {
+func (s *Server) adminRequest(t *testing.T, method, path string, in, out any) int {
 	t.Helper()
 	body, err := json.Marshal(in)
 	if err != nil {
@@ -77,11 +77,11 @@ func (s *Server) ask(t *testing.T, method, path string, in, out any) int {
 	return resp.StatusCode
 }
 
-// list is what a node says of the cluster, by name.
-func (s *Server) list(t *testing.T) map[string]admin.Node {
+// nodesByName returns the node's view of the cluster, by node name.
+func (s *Server) nodesByName(t *testing.T) map[string]admin.Node {
 	t.Helper()
 	var got struct{ Nodes []admin.Node }
-	s.ask(t, "GET", "nodes", nil, &got)
+	s.adminRequest(t, "GET", "nodes", nil, &got)
 	out := map[string]admin.Node{}
 	for _, n := range got.Nodes {
 		out[n.Name] = n
@@ -91,29 +91,28 @@ func (s *Server) list(t *testing.T) map[string]admin.Node {
 
 func ahoy(s *Server) string { return "ws://" + s.Ports().HTTP + "/ahoy/" }
 
-// TestCluster: clients of three nodes are in one room; an operator sees where it runs
-// from any of them.
+// TestCluster puts clients of three nodes in one room, and checks that every node reports the room's owner.
 func TestCluster(t *testing.T) {
-	nodes := town(t, "n0", "n1", "n2")
+	nodes := startCluster(t, "n0", "n1", "n2")
 	for i, n := range nodes {
 		join(t, ahoy(n), "demo", fmt.Sprint("p", i))
 	}
 	var room admin.Room
-	if status := nodes[1].ask(t, "GET", "rooms/demo", nil, &room); status != 200 || len(room.Participants) != 3 || room.Node == "" {
+	if status := nodes[1].adminRequest(t, "GET", "rooms/demo", nil, &room); status != 200 || len(room.Participants) != 3 || room.Node == "" {
 		t.Errorf("%d: %+v", status, room)
 	}
 	for _, n := range nodes {
-		list := n.list(t)
+		list := n.nodesByName(t)
 		if at := list[room.Node]; len(list) != 3 || !slices.Contains(at.Rooms, "demo") || at.State != "up" || !at.Answers {
 			t.Errorf("%s: %+v", n.cfg.Cluster.Node, list)
 		}
 		if !list[n.cfg.Cluster.Node].Self {
-			t.Error("a node does not know itself")
+			t.Error("a node's own entry does not have Self set")
 		}
-		// The room of the configuration is one.
+		// The configured room exists exactly once.
 		wait(t, "one standup", func() bool {
 			count := 0
-			for _, at := range n.list(t) {
+			for _, at := range n.nodesByName(t) {
 				for _, r := range at.Rooms {
 					if r == "standup" {
 						count++
@@ -132,40 +131,40 @@ func TestCluster(t *testing.T) {
 	if err := nodes[0].Rekey(); err != nil {
 		t.Error(err)
 	}
-	if status := nodes[0].ask(t, "POST", "nodes/drain", admin.Drain{Node: "nobody", On: true}, nil); status != 404 {
-		t.Errorf("draining nobody: %d", status)
+	if status := nodes[0].adminRequest(t, "POST", "nodes/drain", admin.Drain{Node: "nobody", On: true}, nil); status != 404 {
+		t.Errorf("draining an unknown node: status %d, want 404", status)
 	}
 }
 
-// TestNodeDrain: a node is drained from another one, and taken back.
+// TestNodeDrain starts and cancels the drain of a node through another node.
 func TestNodeDrain(t *testing.T) {
-	nodes := town(t, "n0", "n1")
+	nodes := startCluster(t, "n0", "n1")
 	ann := join(t, ahoy(nodes[0]), "demo", "Ann")
 	join(t, ahoy(nodes[1]), "demo", "Ben")
 	for _, on := range []bool{true, false, true} {
-		if status := nodes[1].ask(t, "POST", "nodes/drain", admin.Drain{Node: "n0", On: on}, nil); status != 204 {
+		if status := nodes[1].adminRequest(t, "POST", "nodes/drain", admin.Drain{Node: "n0", On: on}, nil); status != 204 {
 			t.Fatalf("drain %v: %d", on, status)
 		}
 		wait(t, "the node drains", func() bool { return nodes[0].Draining() == on })
 		want := map[bool]int{true: 503, false: 200}[on]
 		wait(t, "readiness", func() bool { status, _ := get(t, "http://"+nodes[0].Ports().Admin+"/readyz"); return status == want })
 		state := map[bool]string{true: "draining", false: "up"}[on]
-		wait(t, "it is "+state, func() bool { return nodes[1].list(t)["n0"].State == state })
+		wait(t, "it is "+state, func() bool { return nodes[1].nodesByName(t)["n0"].State == state })
 		if on {
-			wait(t, "the rooms are elsewhere", func() bool { return slices.Contains(nodes[1].list(t)["n1"].Rooms, "demo") })
+			wait(t, "the rooms are elsewhere", func() bool { return slices.Contains(nodes[1].nodesByName(t)["n1"].Rooms, "demo") })
 			ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 			c, err := client.Join(ctx, client.Config{URL: ahoy(nodes[0])}, client.Ticket{Room: "demo", Name: "Carla"})
 			if err == nil {
 				c.Close()
-				t.Error("a node that drains takes clients")
+				t.Error("a draining node accepted a client")
 			}
 			cancel()
-			// Programs of dialects speak to each other for those who are in.
-			x, err := nodes[0].doors.Join(t.Context(), bridge.JoinRequest{
+			// Dialects must still be able to open internal sessions for the clients that have joined.
+			x, err := nodes[0].dialectHost.Join(t.Context(), bridge.JoinRequest{
 				Room: "house", Create: &bridge.Spec{Keep: true, Unlisted: true}, Kind: bridge.Service, AtMost: bridge.Speaker,
 			})
 			if err != nil {
-				t.Fatalf("a program of a dialect: %v", err)
+				t.Fatalf("internal session of a dialect: %v", err)
 			}
 			if err := x.Leave(t.Context(), bridge.ByWish); err != nil {
 				t.Error(err)
@@ -174,14 +173,14 @@ func TestNodeDrain(t *testing.T) {
 	}
 	select {
 	case <-ann.Done():
-		t.Error("a client is gone before the time")
+		t.Error("a client was disconnected before drain.timeout")
 	default:
 	}
 }
 
-// TestLeave: a node that ends sends its clients away and leaves the room to the others.
+// TestLeave checks that a node that shuts down disconnects its clients and hands over its room.
 func TestLeave(t *testing.T) {
-	nodes := town(t, "n0", "n1")
+	nodes := startCluster(t, "n0", "n1")
 	ann := join(t, ahoy(nodes[0]), "demo", "Ann")
 	ben := join(t, ahoy(nodes[1]), "demo", "Ben")
 	ctx, signal := context.WithCancel(t.Context())
@@ -189,8 +188,8 @@ func TestLeave(t *testing.T) {
 	go func() { over <- nodes[0].Wait(ctx) }()
 	signal()
 	wait(t, "it drains", nodes[0].Draining)
-	wait(t, "the room is elsewhere", func() bool { return slices.Contains(nodes[1].list(t)["n1"].Rooms, "demo") })
-	nodes[0].Drain(false) // it ends: nobody takes that back
+	wait(t, "the room is elsewhere", func() bool { return slices.Contains(nodes[1].nodesByName(t)["n1"].Rooms, "demo") })
+	nodes[0].Drain(false) // the final drain cannot be cancelled
 	nodes[0].SkipDrain()
 	select {
 	case err := <-over:
@@ -198,25 +197,25 @@ func TestLeave(t *testing.T) {
 			t.Error(err)
 		}
 	case <-time.After(bridgetest.Timeout):
-		t.Fatal("it does not end")
+		t.Fatal("the node did not stop")
 	}
 	<-ann.Done()
 	var room admin.Room
 	wait(t, "Ann is gone", func() bool {
-		return nodes[1].ask(t, "GET", "rooms/demo", nil, &room) == 200 && len(room.Participants) == 1 && room.Participants[0].Name == "Ben"
+		return nodes[1].adminRequest(t, "GET", "rooms/demo", nil, &room) == 200 && len(room.Participants) == 1 && room.Participants[0].Name == "Ben"
 	})
 	select {
 	case <-ben.Done():
-		t.Error("Ben is gone, too")
+		t.Error("the client of the other node was disconnected too")
 	default:
 	}
-	wait(t, "the node has left", func() bool { return len(nodes[1].list(t)) == 1 })
+	wait(t, "the node has left", func() bool { return len(nodes[1].nodesByName(t)) == 1 })
 	join(t, ahoy(nodes[1]), "demo", "Ann again")
 }
 
-// TestDrainTakesEffectInOrder: the state is the last one asked for, however fast they follow.
+// TestDrainTakesEffectInOrder checks that the last call wins, however quickly the calls follow each other.
 func TestDrainTakesEffectInOrder(t *testing.T) {
-	s := town(t, "n0")[0]
+	s := startCluster(t, "n0")[0]
 	for i := range 200 {
 		on := i%2 == 0
 		s.Drain(on)

@@ -8,9 +8,8 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// TestWhoMayImportWhat holds that libraries which may be replaced one day are
-// known in one place each.
-func TestWhoMayImportWhat(t *testing.T) {
+// TestLibraryImports confines each replaceable library to the packages listed.
+func TestLibraryImports(t *testing.T) {
 	rules := []struct {
 		library string
 		places  []string
@@ -22,7 +21,7 @@ func TestWhoMayImportWhat(t *testing.T) {
 		{"go.yaml.in/yaml", []string{"dragoman/config"}, "only config reads configurations"},
 		{"github.com/caddyserver/", []string{"dragoman/cmd/serve"}, "certificates come from one place"},
 		{"github.com/spf13/cobra", []string{"dragoman/cmd/dragoman"}, "the command line is one folder"},
-		{"dragoman/dialects/all", []string{"dragoman/cmd/serve", "dragoman/cmd/dragoman"}, "nobody but those who compose knows which dialects there are"},
+		{"dragoman/dialects/all", []string{"dragoman/cmd/serve", "dragoman/cmd/dragoman"}, "only the composition root lists the dialects"},
 		{"github.com/zitadel/", []string{"dragoman/bridge/gate/oidctest"}, "only tests need an issuer of their own"},
 		{"dragoman/bridge/gate/oidctest", nil, "only tests need an issuer of their own"},
 		{"github.com/livekit/server-sdk-go", []string{"dragoman/cluster/livekit", "dragoman/cluster/livekit/quiet", "dragoman/cluster/livekit/guest", "dragoman/cluster/livekit/livekittest", "dragoman/e2e/driver"}, "only the federation and LiveKit's scripted clients know its SDK"},

@@ -2,7 +2,7 @@ package serve
 
 import "syscall"
 
-// diskFree returns how many bytes may still be written below a directory.
+// diskFree returns the free space, in bytes, of the file system that contains dir.
 func diskFree(dir string) (n uint64, known bool) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {

@@ -2,5 +2,5 @@
 
 package serve
 
-// diskFree returns how many bytes may still be written below a directory.
+// diskFree reports that the free space is unknown on this system.
 func diskFree(string) (n uint64, known bool) { return 0, false }

@@ -8,30 +8,30 @@ import (
 	"dragoman/bridge"
 )
 
-// Drain makes the node ready to go, or with on false takes that back: it takes no new
-// clients, hands its rooms over if it is one of a cluster, and sends its clients away
-// when drain.timeout has passed. It goes on running. Drain does not wait.
+// Drain starts a drain, or cancels it if on is false. A draining node accepts no new meetings, hands over its
+// rooms if it is in a cluster, and disconnects its remaining clients after drain.timeout. The process keeps
+// running. Drain does not wait.
 func (s *Server) Drain(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.final || on == (s.stay != nil):
+	case s.shuttingDown || on == (s.cancelDrain != nil):
 	case on:
 		ctx, cancel := context.WithCancel(s.base)
-		s.stay = cancel
+		s.cancelDrain = cancel
 		s.setDraining(true)
-		s.tasks.Go(func() { s.empty(ctx, false) })
+		s.tasks.Go(func() { s.runDrain(ctx, false) })
 	default:
-		s.stay()
-		s.stay = nil
+		s.cancelDrain()
+		s.cancelDrain = nil
 		s.setDraining(false)
-		s.warn(time.Time{}, map[bridge.ParticipantID]bool{})
-		s.log.Info("draining no longer")
+		s.announceRestart(time.Time{}, map[bridge.ParticipantID]bool{})
+		s.log.Info("drain cancelled")
 	}
 }
 
-// setDraining is called with s.mu held, so that a drain and its undoing take effect in the order
-// in which they were asked for, and before they are answered.
+// setDraining must be called with s.mu held, so that starting and cancelling a drain take effect in request order,
+// and before the response is sent.
 func (s *Server) setDraining(on bool) {
 	s.draining.Store(on)
 	if s.node != nil {
@@ -39,83 +39,82 @@ func (s *Server) setDraining(on bool) {
 	}
 }
 
-// drain is what the node does before it ends. SkipDrain ends it.
-func (s *Server) drain() {
+// drainForShutdown drains the node before it exits. SkipDrain aborts it.
+func (s *Server) drainForShutdown() {
 	s.mu.Lock()
-	if s.stay != nil {
-		s.stay() // an operator's; this one is final
+	if s.cancelDrain != nil {
+		s.cancelDrain() // cancel an operator's drain; the final one replaces it
 	}
-	s.final = true
+	s.shuttingDown = true
 	s.setDraining(true)
 	s.mu.Unlock()
-	s.empty(s.patience, true)
+	s.runDrain(s.drainCtx, true)
 }
 
-// empty lets no meeting begin, lets those that are running go on for a while, and then
-// sends away who is left, one after another, so that they do not all come back at once.
-// In a cluster only this node's clients have to go: the rooms go on elsewhere. A client
-// that is in no meeting holds up nothing; where the node ends (final), it goes with it.
-func (s *Server) empty(ctx context.Context, final bool) {
-	s.log.Info("draining", "timeout", s.now().Drain.Timeout.String(), "people", s.rooms.CountParticipants(), "connections", s.connections())
-	node := s.clustered()
+// runDrain lets running meetings continue for drain.timeout, and then disconnects the remaining clients one by
+// one, so that they do not all reconnect together. In a cluster the rooms move to other nodes, and only this
+// node's clients are disconnected. Connections that are in no meeting do not delay the drain; in a final drain
+// they close with the node.
+func (s *Server) runDrain(ctx context.Context, final bool) {
+	s.log.Info("draining", "timeout", s.currentConfig().Drain.Timeout.String(), "people", s.rooms.CountParticipants(), "connections", s.countConnections())
+	node := s.clusterNode()
 	if node != nil {
 		if err := node.Evacuate(ctx); err != nil {
-			s.log.Warn("some rooms have not been handed over", "err", err)
+			s.log.Warn("drain: could not hand over some rooms", "err", err)
 		}
 	}
-	s.meetings(ctx, time.Now().Add(s.now().Drain.Timeout))
+	s.waitForMeetings(ctx, time.Now().Add(s.currentConfig().Drain.Timeout))
 	if s.rooms.CountParticipants() == 0 && (final || node == nil) {
 		return
 	}
-	ends := s.endings(ctx)
+	ends := s.roomClosers(ctx)
 	if node != nil {
-		ends = s.dismissals()
+		ends = s.sessionClosers()
 	}
 	begin := time.Now()
 	for i, end := range ends {
-		at := begin.Add(s.now().Drain.Spread * time.Duration(i) / time.Duration(len(ends)))
-		if !s.until(ctx, at, func() bool { return false }) {
+		at := begin.Add(s.currentConfig().Drain.Spread * time.Duration(i) / time.Duration(len(ends)))
+		if !s.waitUntil(ctx, at, func() bool { return false }) {
 			return
 		}
 		end()
 	}
-	// The farewells are on their way; a connection that is over goes by itself.
-	s.until(ctx, time.Now().Add(farewell), func() bool { return s.connections() == 0 })
+	// Give the last messages time to be sent; finished connections close by themselves.
+	s.waitUntil(ctx, time.Now().Add(flushDelay), func() bool { return s.countConnections() == 0 })
 }
 
-// meetings waits until the meetings are over, or until an end, of which it tells people
-// when it is near.
-func (s *Server) meetings(ctx context.Context, end time.Time) {
+// waitForMeetings waits until all meetings are over or until end. It warns the participants shortly before end.
+func (s *Server) waitForMeetings(ctx context.Context, end time.Time) {
 	if s.rooms.CountParticipants() == 0 {
 		return
 	}
-	var empty time.Time // since when nobody is there
+	var empty time.Time // when the node became empty
 	over := func() bool {
 		if s.rooms.CountParticipants() > 0 {
 			empty = time.Time{}
 		} else if empty.IsZero() {
 			empty = time.Now()
 		}
-		return !empty.IsZero() && time.Since(empty) >= reload
+		return !empty.IsZero() && time.Since(empty) >= rejoinGrace
 	}
-	if !s.until(ctx, end.Add(-notice), over) {
+	if !s.waitUntil(ctx, end.Add(-restartNotice), over) {
 		return
 	}
 	told := map[bridge.ParticipantID]bool{}
 	for !over() && time.Now().Before(end) {
-		s.warn(end, told)
-		next := time.Now().Add(time.Second) // those who have come since
+		s.announceRestart(end, told)
+		next := time.Now().Add(time.Second) // then warn participants who have joined since
 		if next.After(end) {
 			next = end
 		}
-		if !s.until(ctx, next, over) {
+		if !s.waitUntil(ctx, next, over) {
 			return
 		}
 	}
 }
 
-// warn tells the clients of this node when it goes, each once.
-func (s *Server) warn(at time.Time, told map[bridge.ParticipantID]bool) {
+// announceRestart notifies each of this node's clients once of the time at which it will be disconnected.
+func (s *Server) announceRestart(at time.Time, told map[bridge.ParticipantID]bool) {
 	for _, x := range s.rooms.Sessions() {
 		if !told[x.Self] && x.Dialect != federation {
 			told[x.Self] = true
@@ -124,22 +123,22 @@ func (s *Server) warn(at time.Time, told map[bridge.ParticipantID]bool) {
 	}
 }
 
-// alone reports whether there is no other node to which clients could go.
-func (s *Server) alone() bool {
-	node := s.clustered()
+// isLastNode reports whether there is no other node to which clients could reconnect.
+func (s *Server) isLastNode() bool {
+	node := s.clusterNode()
 	return node == nil || !node.HasOtherNodes()
 }
 
 const (
-	notice   = time.Minute     // how long before their end people are told of it
-	reload   = 3 * time.Second // in which somebody who was alone in a meeting comes back
-	farewell = 300 * time.Millisecond
-	peek     = 50 * time.Millisecond // how often draining looks whether all are gone
+	restartNotice = time.Minute     // how long before the disconnect participants are warned
+	rejoinGrace   = 3 * time.Second // time for a meeting's only participant to return after a page reload
+	flushDelay    = 300 * time.Millisecond
+	pollInterval  = 50 * time.Millisecond // how often waitUntil evaluates its condition
 )
 
-// until waits for a time or for done; false: it is not to wait any more.
-func (s *Server) until(ctx context.Context, at time.Time, done func() bool) bool {
-	tick := time.NewTicker(peek)
+// waitUntil waits until the time at, or until done returns true. It returns false if ctx ended.
+func (s *Server) waitUntil(ctx context.Context, at time.Time, done func() bool) bool {
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for !done() && time.Now().Before(at) {
 		select {
@@ -151,33 +150,33 @@ func (s *Server) until(ctx context.Context, at time.Time, done func() bool) bool
 	return ctx.Err() == nil
 }
 
-// endings end the rooms, one each.
-func (s *Server) endings(ctx context.Context) (ends []func()) {
+// roomClosers returns one function per room that closes the room.
+func (s *Server) roomClosers(ctx context.Context) (ends []func()) {
 	rooms, err := s.rooms.List(ctx)
 	if err != nil {
 		return nil
 	}
 	for _, info := range rooms {
-		ends = append(ends, func() { s.end(info.ID) })
+		ends = append(ends, func() { s.closeRoom(info.ID) })
 	}
 	return ends
 }
 
-// dismissals send this node's clients away, one session each. Those by which a client
-// hears of more than one room come first: what ends them ends its connection.
-func (s *Server) dismissals() (ends []func()) {
+// sessionClosers returns one function per local session that disconnects it. Hidden sessions come first: a client
+// follows several rooms through such a session, and ending it closes the client's connection.
+func (s *Server) sessionClosers() (ends []func()) {
 	var later []func()
 	for _, x := range s.rooms.Sessions() {
 		end := func() {
 			ctx, cancel := context.WithTimeout(s.base, time.Second)
 			defer cancel()
 			if err := x.Dismiss(ctx); err != nil {
-				s.log.Warn("sending somebody away", "room", string(x.Room), "participant", x.Self, "err", err)
+				s.log.Warn("drain: could not disconnect a participant", "room", string(x.Room), "participant", x.Self, "err", err)
 			}
 		}
 		switch {
-		case x.Dialect == federation: // it sees to its own seats: those of people of LiveKit
-		case x.Dialect == "admin": // who looks on goes last
+		case x.Dialect == federation: // the federation removes its own participants
+		case x.Dialect == "admin": // admin observers stay until the end
 		case x.Kind.Hidden():
 			ends = append(ends, end)
 		default:
@@ -187,39 +186,39 @@ func (s *Server) dismissals() (ends []func()) {
 	return append(ends, later...)
 }
 
-// end closes a room.
-func (s *Server) end(room bridge.RoomID) {
+// closeRoom closes a room with the reason ByShutdown.
+func (s *Server) closeRoom(room bridge.RoomID) {
 	ctx, cancel := context.WithTimeout(s.base, time.Second)
 	defer cancel()
 	x, err := s.rooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: "admin"})
 	if err == nil {
 		err = x.Do(ctx, bridge.CloseRoom{Reason: bridge.ByShutdown})
-		_ = x.Leave(ctx, bridge.ByShutdown) // it ended with the room
+		_ = x.Leave(ctx, bridge.ByShutdown) // the session ended with the room
 	}
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-		s.log.Warn("ending a room", "room", string(room), "err", err)
+		s.log.Warn("drain: could not close a room", "room", string(room), "err", err)
 	}
 }
 
-// depart ends this node's part in the cluster: its clients are out of their rooms, and
-// those rooms go on elsewhere.
-func (s *Server) depart(ctx context.Context) error {
-	node := s.clustered()
+// leaveCluster removes this node's clients from their rooms and leaves the cluster. The rooms continue on other
+// nodes.
+func (s *Server) leaveCluster(ctx context.Context) error {
+	node := s.clusterNode()
 	if node == nil {
 		return nil
 	}
 	var all sync.WaitGroup
-	for _, end := range s.dismissals() {
+	for _, end := range s.sessionClosers() {
 		all.Go(end)
 	}
 	all.Wait()
-	s.part() // after those who are seen there
+	s.closeFederation() // after the participants that it exports have left
 	s.relays.Close()
 	return node.Leave(ctx)
 }
 
-// connections counts the clients of all dialects.
-func (s *Server) connections() (n int64) {
+// countConnections returns the number of open connections of all dialects.
+func (s *Server) countConnections() (n int64) {
 	for _, c := range s.counts {
 		n += c.Open.Load()
 	}

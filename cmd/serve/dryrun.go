@@ -13,25 +13,26 @@ import (
 	"dragoman/media"
 )
 
-// A DryRun is what clients reach of a node: for people who want to know whether they do.
+// A DryRun opens a node's public ports without running the node, so that "dragoman doctor" can test whether they
+// are reachable.
 type DryRun struct {
 	server *Server
-	// UDP and TCP are the addresses that clients are told for media.
+	// UDP and TCP are the media addresses advertised to clients.
 	UDP, TCP []netip.AddrPort
-	// TURN are the listeners of the TURN server, as clients are told.
+	// TURN lists the TURN listeners as advertised to clients.
 	TURN []TURNListener
 }
 
 // TURNListener is a listener of the TURN server.
 type TURNListener struct {
-	Key       string // of the configuration
+	Key       string // configuration key
 	Transport string // udp, tcp, tls
 	Address   string // host:port
 }
 
-// StartDryRun opens the shared listener, which answers at WhoamiPath only, media and TURN, and
-// nothing else: no room, no database, no other node. Close ends it. Beside a node that runs
-// it opens nothing, and knows what that one tells its clients.
+// StartDryRun opens the shared listener (which serves only WhoamiPath), media and TURN, but no rooms, database or
+// cluster. If a node is already running, it opens none of the configured ports and only computes the addresses
+// that the node advertises. The caller must call Close.
 func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun, error) {
 	s, err := New(cfg, Options{})
 	if err != nil {
@@ -39,7 +40,7 @@ func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun,
 	}
 	r := &DryRun{server: s}
 	if err := r.open(ctx, running); err != nil {
-		_ = r.Close() // the first error says more
+		_ = r.Close() // the first error is more useful
 		return nil, err
 	}
 	return r, nil
@@ -47,7 +48,7 @@ func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun,
 
 func (r *DryRun) open(ctx context.Context, running bool) error {
 	s, c := r.server, r.server.cfg.Media
-	c.Engine = "auto" // which counts what arrives
+	c.Engine = "auto" // the portable engine does not count unknown packets
 	udp, tcp := portOf(c.UDP), portOf(c.TCP)
 	if running {
 		host, _, _ := net.SplitHostPort(c.UDP)
@@ -62,9 +63,9 @@ func (r *DryRun) open(ctx context.Context, running bool) error {
 		p := s.Ports()
 		udp, tcp = portOf(p.UDP), portOf(p.TCP)
 	}
-	r.told(engine, udp, tcp)
+	r.setMediaAddrs(engine, udp, tcp)
 	if running {
-		r.relays(c.TURN.UDP, c.TURN.TCP, c.TURN.TLS)
+		r.setTURNAddrs(c.TURN.UDP, c.TURN.TCP, c.TURN.TLS)
 		return nil
 	}
 	if err := s.openTURN(engine); err != nil {
@@ -72,14 +73,14 @@ func (r *DryRun) open(ctx context.Context, running bool) error {
 	}
 	if s.turn != nil {
 		udp, tcp, tls := s.turn.Addrs()
-		r.relays(text(udp), text(tcp), text(tls))
+		r.setTURNAddrs(addrString(udp), addrString(tcp), addrString(tls))
 	}
-	b, err := s.public("http", "http.listen", s.cfg.HTTP.Listen, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+	b, err := s.publicBinding("http", "http.listen", s.cfg.HTTP.Listen, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path != WhoamiPath {
-			http.Error(w, "the doctor is here", http.StatusServiceUnavailable)
+			http.Error(w, "dragoman doctor is testing this port; no node is running", http.StatusServiceUnavailable)
 			return
 		}
-		s.mirror(w, q)
+		s.serveWhoami(w, q)
 	}))
 	if err != nil {
 		return err
@@ -91,7 +92,7 @@ func (r *DryRun) open(ctx context.Context, running bool) error {
 	return err
 }
 
-// hostOf returns the address of a listener; unspecified: on all of the machine.
+// hostOf returns the IP address of a listen address, or the unspecified address if it has none.
 func hostOf(address string) netip.Addr {
 	host, _, _ := net.SplitHostPort(address)
 	if at, err := netip.ParseAddr(host); err == nil {
@@ -100,23 +101,23 @@ func hostOf(address string) netip.Addr {
 	return netip.IPv6Unspecified()
 }
 
-// portOf returns the port of an address; 0: there is none.
+// portOf returns the port of an address, or 0.
 func portOf(address string) uint16 {
 	_, port, _ := net.SplitHostPort(address)
 	n, _ := strconv.ParseUint(port, 10, 16)
 	return uint16(n)
 }
 
-// told lists where clients send media. A port that is 0 is not known.
-func (r *DryRun) told(engine *media.Engine, udp, tcp uint16) {
+// setMediaAddrs records the advertised media addresses. A port of 0 means unknown.
+func (r *DryRun) setMediaAddrs(engine *media.Engine, udp, tcp uint16) {
 	for told, local := range engine.AdvertisedAddrs() {
 		at := func(port uint16) netip.AddrPort {
 			if told.Port() != local.Port() {
-				return told // it is mapped
+				return told // the port is mapped by NAT
 			}
 			return netip.AddrPortFrom(told.Addr(), port)
 		}
-		if to := at(udp); to.Port() != 0 { // of a node that runs on any port
+		if to := at(udp); to.Port() != 0 { // unknown if a running node was configured with port 0
 			r.UDP = append(r.UDP, to)
 		}
 		if host := hostOf(r.server.cfg.Media.TCP); tcp != 0 && (host.IsUnspecified() || host == local.Addr()) {
@@ -127,20 +128,20 @@ func (r *DryRun) told(engine *media.Engine, udp, tcp uint16) {
 	slices.SortFunc(r.TCP, netip.AddrPort.Compare)
 }
 
-func (r *DryRun) relays(udp, tcp, tls string) {
+func (r *DryRun) setTURNAddrs(udp, tcp, tls string) {
 	at := map[string]string{"udp": udp, "tcp": tcp, "tls": tls}
 	for _, transport := range slices.Sorted(maps.Keys(at)) {
 		if bound := at[transport]; bound != "" {
-			r.TURN = append(r.TURN, TURNListener{"media.turn." + transport, transport, r.server.turnAt(bound)})
+			r.TURN = append(r.TURN, TURNListener{"media.turn." + transport, transport, r.server.advertisedTURNAddr(bound)})
 		}
 	}
 }
 
-// Arrived counts what has come for media from addresses that no client has.
+// Arrived returns the number of packets that the media port received from unknown addresses.
 func (r *DryRun) Arrived() uint64 { return r.server.engine.Stats().Dropped.Unknown }
 
-// Node is what the shared listener calls itself.
+// Node returns the ID that the shared listener reports at WhoamiPath.
 func (r *DryRun) Node() string { return r.server.process }
 
-// Close ends what was opened.
+// Close closes all ports.
 func (r *DryRun) Close() error { return r.server.Close() }

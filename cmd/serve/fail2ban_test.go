@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestFail2banFilter: the sample filter matches each failed login once.
+// TestFail2banFilter checks that the sample filter matches each failed login once.
 func TestFail2banFilter(t *testing.T) {
 	refuseTwoLogins(t, func(t *testing.T, log string) {
 		file := filepath.Join(t.TempDir(), "log")

@@ -18,21 +18,19 @@ import (
 	"dragoman/media"
 )
 
-// federation is the dialect of the seats that the federation has in rooms: those of
-// LiveKit's people, and its own.
+// federation is the dialect name of imported LiveKit participants and of the federation's own hidden sessions.
 const federation = "livekit"
 
-// openFederation begins to join rooms with rooms of the LiveKit servers that are
-// configured. Dialects reach rooms through it from then on: it has to know whose clients
-// are on this node.
+// openFederation starts federation with the configured LiveKit servers. From then on dialects join rooms through
+// the federation, which must know which participants are connected to this node.
 func (s *Server) openFederation(e *media.Engine) error {
-	servers := s.now().LiveKit
+	servers := s.currentConfig().LiveKit
 	if len(servers) == 0 {
 		return nil
 	}
 	f, err := livekit.Start(livekit.Config{
 		Servers: servers, Cluster: s.cfg.Cluster.Name, Node: s.nodeID(),
-		Host: s.all.Host, Local: s.rooms, Media: e, Keep: s.keepPeerings, Log: s.log.With("dialect", federation),
+		Host: s.allRooms.Host, Local: s.rooms, Media: e, Keep: s.storePeerings, Log: s.log.With("dialect", federation),
 	})
 	if err != nil {
 		return err
@@ -42,13 +40,13 @@ func (s *Server) openFederation(e *media.Engine) error {
 	for _, one := range servers {
 		names = append(names, one.Name)
 	}
-	s.log.Info("federated", "servers", strings.Join(names, ", "))
+	s.log.Info("LiveKit federation started", "servers", strings.Join(names, ", "))
 	return nil
 }
 
-// keepPeerings stores what an operator has agreed for a room that is kept. One that is not
-// stored takes it with it when it ends.
-func (s *Server) keepPeerings(ctx context.Context, room bridge.RoomID, agreed string) error {
+// storePeerings stores the peerings that an operator has set for a stored or configured room. The peerings of
+// other rooms end with the room.
+func (s *Server) storePeerings(ctx context.Context, room bridge.RoomID, agreed string) error {
 	_, err := s.stored.Rooms().Change(ctx, room, func(r *persist.StoredRoom) error {
 		if r.Spec.Attrs = maps.Clone(r.Spec.Attrs); r.Spec.Attrs == nil {
 			r.Spec.Attrs = map[string]string{}
@@ -61,72 +59,73 @@ func (s *Server) keepPeerings(ctx context.Context, room bridge.RoomID, agreed st
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return err
 	}
-	if _, ours := byRoom(s.now().Rooms)[room]; ours {
+	if _, ours := byRoom(s.currentConfig().Rooms)[room]; ours {
 		return s.db.Agree(ctx, room, agreed)
 	}
 	return nil
 }
 
-// federated are rooms as dialects reach them: the federation, where there is one, has to know
-// whose clients are on this node.
-type federated struct {
+// federatedHost routes joins through the federation, if there is one, because it must know which participants are
+// connected to this node.
+type federatedHost struct {
 	bridge.Host
-	by *atomic.Pointer[livekit.Federation]
+	federation *atomic.Pointer[livekit.Federation]
 }
 
-func (h federated) now() bridge.Host {
-	if f := h.by.Load(); f != nil {
+func (h federatedHost) current() bridge.Host {
+	if f := h.federation.Load(); f != nil {
 		return f.Host(h.Host)
 	}
 	return h.Host
 }
 
 // Join implements bridge.Host.
-func (h federated) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	return h.now().Join(ctx, req)
+func (h federatedHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	return h.current().Join(ctx, req)
 }
 
 // Resume implements bridge.Host.
-func (h federated) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Session, error) {
-	return h.now().Resume(ctx, token)
+func (h federatedHost) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Session, error) {
+	return h.current().Resume(ctx, token)
 }
 
-// nodeID tells this node from others at LiveKit servers: its id in the cluster, or a name
-// of its own for as long as it runs.
+// nodeID identifies this node to LiveKit servers. It returns the cluster node ID or, without a cluster, a name
+// with a random suffix.
 func (s *Server) nodeID() bridge.NodeID {
 	if s.node != nil {
 		return s.node.Gossip.Self().ID
 	}
-	name, _ := os.Hostname() // without one the rest tells it apart
+	name, _ := os.Hostname() // the random suffix is unique without a host name
 	name, _, _ = strings.Cut(name, ".")
 	return bridge.NodeID(cmp.Or(s.cfg.Cluster.Node, name, "node") + "-" + rand.Text()[:8])
 }
 
-// feeds reports whether a stream in a room is one of a LiveKit server, which no other
-// node has.
-func (s *Server) feeds(room bridge.RoomID, id bridge.PublicationID) bool {
+// isLiveKitStream reports whether a publication comes from a LiveKit server, and so cannot be relayed from another
+// node.
+func (s *Server) isLiveKitStream(room bridge.RoomID, id bridge.PublicationID) bool {
 	f := s.federation.Load()
 	return f != nil && f.Feeds(room, id)
 }
 
-// part ends the federation: people of LiveKit leave our rooms, ours leave theirs.
-func (s *Server) part() {
+// closeFederation stops the federation. Imported participants leave the local rooms, and puppets leave the LiveKit
+// rooms.
+func (s *Server) closeFederation() {
 	if f := s.federation.Swap(nil); f != nil {
 		f.Close()
 	}
 }
 
-// webhookPath is where LiveKit servers tell what happens, on the shared listener.
+// webhookPath is the path on the shared listener that receives LiveKit webhooks.
 const webhookPath = "/livekit/webhook"
 
-// shared is what answers on the shared listener: webhooks of LiveKit, if a server is
-// configured, and dialects.
-func (s *Server) shared() http.Handler {
+// sharedHandler returns the handler of the shared listener: WhoamiPath, LiveKit webhooks if a server is
+// configured, and the dialects.
+func (s *Server) sharedHandler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch f := s.federation.Load(); {
 		case r.URL.Path == WhoamiPath:
-			s.mirror(w, r)
-		case r.URL.Path != webhookPath || len(s.now().LiveKit) == 0:
+			s.serveWhoami(w, r)
+		case r.URL.Path != webhookPath || len(s.currentConfig().LiveKit) == 0:
 			s.router.ServeHTTP(w, r)
 		case f == nil:
 			http.Error(w, "starting", http.StatusServiceUnavailable)
@@ -136,16 +135,16 @@ func (s *Server) shared() http.Handler {
 	})
 }
 
-// peerings is the federation as the operator's dialect sees it.
+// peerings adapts the federation to admin.Peerings.
 type peerings struct {
 	server *Server
-	node   string // the name of this node in a cluster
+	node   string // this node's name, in a cluster
 }
 
-// peerings returns the federation for the operator.
+// peerings returns the admin API's view of the federation.
 func (s *Server) peerings() *peerings {
 	p := &peerings{server: s}
-	if n := s.clustered(); n != nil {
+	if n := s.clusterNode(); n != nil {
 		p.node = n.Gossip.Self().Name
 	}
 	return p
@@ -153,7 +152,7 @@ func (s *Server) peerings() *peerings {
 
 // Servers implements admin.Peerings.
 func (p *peerings) Servers() (names []string) {
-	for _, one := range p.server.now().LiveKit {
+	for _, one := range p.server.currentConfig().LiveKit {
 		names = append(names, one.Name)
 	}
 	return names
@@ -162,14 +161,14 @@ func (p *peerings) Servers() (names []string) {
 // All implements admin.Peerings.
 func (p *peerings) All(ctx context.Context) []admin.Peering {
 	all := p.Here()
-	n := p.server.clustered()
+	n := p.server.clusterNode()
 	if n == nil {
 		return all
 	}
-	for id, data := range n.Reports(ctx, aboutPeerings) {
+	for id, data := range n.Reports(ctx, peeringsTopic) {
 		var theirs []admin.Peering
 		if err := json.Unmarshal(data, &theirs); err != nil {
-			p.server.log.Warn("a node reports peerings that cannot be read", "peer", string(id), "err", err)
+			p.server.log.Warn("could not decode the peerings reported by another node", "peer", string(id), "err", err)
 			continue
 		}
 		all = append(all, theirs...)
@@ -177,13 +176,13 @@ func (p *peerings) All(ctx context.Context) []admin.Peering {
 	return all
 }
 
-// aboutPeerings is the topic under which nodes ask each other for admin.Peering, in JSON.
-const aboutPeerings = "peerings"
+// peeringsTopic is the report topic under which nodes exchange []admin.Peering as JSON.
+const peeringsTopic = "peerings"
 
-// report answers what other nodes ask.
+// report responds to a report request from another node.
 func (s *Server) report(_ context.Context, topic string) ([]byte, error) {
-	if topic != aboutPeerings {
-		return nil, bridge.Errorf(bridge.NotSupported, "this node reports nothing about %q", topic)
+	if topic != peeringsTopic {
+		return nil, bridge.Errorf(bridge.NotSupported, "unknown report topic %q", topic)
 	}
 	here := []admin.Peering{}
 	here = append(here, s.peerings().Here()...)
@@ -206,9 +205,9 @@ func (p *peerings) Here() (all []admin.Peering) {
 	return all
 }
 
-// missing says why there is no federation.
-func (p *peerings) missing() error {
-	if len(p.server.now().LiveKit) == 0 {
+// unavailableError returns the reason why the federation is not running.
+func (p *peerings) unavailableError() error {
+	if len(p.server.currentConfig().LiveKit) == 0 {
 		return admin.ErrNoFederation()
 	}
 	return bridge.Errorf(bridge.Unavailable, "starting")
@@ -218,7 +217,7 @@ func (p *peerings) missing() error {
 func (p *peerings) Peer(ctx context.Context, room bridge.RoomID, server, theirs string) error {
 	f := p.server.federation.Load()
 	if f == nil {
-		return p.missing()
+		return p.unavailableError()
 	}
 	return f.Peer(ctx, room, server, theirs)
 }
@@ -227,12 +226,12 @@ func (p *peerings) Peer(ctx context.Context, room bridge.RoomID, server, theirs 
 func (p *peerings) Unpeer(ctx context.Context, room bridge.RoomID, server string) error {
 	f := p.server.federation.Load()
 	if f == nil {
-		return p.missing()
+		return p.unavailableError()
 	}
 	return f.Unpeer(ctx, room, server)
 }
 
-// federationStats is what the federation has counted, and the peerings by state.
+// federationStats holds the federation's statistics and the number of peerings in each state.
 type federationStats struct {
 	livekit.Stats
 	states map[livekit.State]int

@@ -19,15 +19,16 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// mains are the settings of a server that is called main.
-func mains(s *livekittest.Server) livekit.Settings {
+// mainServerSettings returns the settings of a LiveKit server named "main".
+func mainServerSettings(s *livekittest.Server) livekit.Settings {
 	to := livekit.DefaultSettings()
 	to.Name, to.URL, to.Key, to.Secret = "main", s.URL(), livekittest.Key, bridge.Secret(s.Secret())
 	return to
 }
 
-// hooks is where a LiveKit server may tell what happens before there is a node.
-func hooks(t *testing.T) (where string, to func(*Server)) {
+// startWebhookForwarder returns a URL for LiveKit's webhooks before the node exists, and a function that directs
+// them to the node.
+func startWebhookForwarder(t *testing.T) (where string, to func(*Server)) {
 	t.Helper()
 	var node atomic.Pointer[url.URL]
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -54,14 +55,14 @@ func hooks(t *testing.T) (where string, to func(*Server)) {
 	return s.URL, func(n *Server) { node.Store(&url.URL{Scheme: "http", Host: n.Ports().HTTP, Path: webhookPath}) }
 }
 
-// TestFederation: somebody of an Ahoy client and somebody of a LiveKit client are in each
-// other's room; an operator sees it, and kicks the one from there; webhooks are taken,
-// if they are signed; when the node goes, its people leave the LiveKit room.
+// TestFederation checks that an Ahoy client and a LiveKit client see each other, that an operator can see and kick
+// the LiveKit participant, that only signed webhooks are accepted, and that puppets leave the LiveKit room when
+// the node stops.
 func TestFederation(t *testing.T) {
-	hook, to := hooks(t)
+	hook, to := startWebhookForwarder(t)
 	server := livekittest.Start(t, livekittest.Options{Webhook: hook})
 	c := free()
-	c.LiveKit = []livekit.Settings{mains(server)}
+	c.LiveKit = []livekit.Settings{mainServerSettings(server)}
 	c.Rooms = []config.Room{{Name: "demo", Home: "main/stage"}, {Name: "alone"}}
 	s := start(t, c)
 	to(s)
@@ -75,7 +76,7 @@ func TestFederation(t *testing.T) {
 	}
 	find := func() (out admin.Participant) {
 		var room admin.Room
-		s.ask(t, "GET", "rooms/demo", nil, &room)
+		s.adminRequest(t, "GET", "rooms/demo", nil, &room)
 		for _, p := range room.Participants {
 			if p.Name == "Lena" {
 				out = p
@@ -83,15 +84,15 @@ func TestFederation(t *testing.T) {
 		}
 		return out
 	}
-	wait(t, "Lena is in our room", func() bool { return find().ID != "" })
+	wait(t, "Lena is in the local room", func() bool { return find().ID != "" })
 	if p := find(); p.Kind != "federated" || p.Dialect != "livekit" || p.From != "main" {
 		t.Errorf("%+v", p)
 	}
-	wait(t, "the peering is told to be up", func() bool {
-		all := s.peered(t)
+	wait(t, "the peering is up", func() bool {
+		all := s.listPeerings(t)
 		return len(all) == 1 && all[0].State == "up" && all[0].In == 1 && all[0].Out == 1 && all[0].Puppets == 1
 	})
-	if p := s.peered(t)[0]; p.Room != "demo" || p.Server != "main" || p.Theirs != "stage" || p.Origin != "home" || !p.Roster || p.Since.IsZero() || p.Error != "" || p.Node != "" {
+	if p := s.listPeerings(t)[0]; p.Room != "demo" || p.Server != "main" || p.Theirs != "stage" || p.Origin != "home" || !p.Roster || p.Since.IsZero() || p.Error != "" || p.Node != "" {
 		t.Errorf("%+v", p)
 	}
 	for _, line := range []string{
@@ -100,24 +101,24 @@ func TestFederation(t *testing.T) {
 	} {
 		wait(t, line, func() bool { return s.metric(t, line) })
 	}
-	wait(t, "a webhook is taken", func() bool { st, _ := s.federationStats(); return st.Webhooks > 0 })
+	wait(t, "a webhook is accepted", func() bool { st, _ := s.federationStats(); return st.Webhooks > 0 })
 	if r, err := plain.Post("http://"+s.Ports().HTTP+webhookPath, "application/webhook+json", strings.NewReader(`{"event":"room_finished","room":{"name":"stage"}}`)); err != nil || r.StatusCode != http.StatusUnauthorized {
 		t.Errorf("an unsigned webhook: %v, %v", r, err)
 	}
 	if line := `dragoman_livekit_webhooks_total{result="refused"} 1`; !s.metric(t, line) {
 		t.Errorf("no line %s", line)
 	}
-	if status := s.ask(t, "POST", "rooms/demo/kick", admin.Kick{Participant: id(t, find().ID)}, nil); status != 204 {
+	if status := s.adminRequest(t, "POST", "rooms/demo/kick", admin.Kick{Participant: id(t, find().ID)}, nil); status != 204 {
 		t.Errorf("kick: %d", status)
 	}
 	if err := lena.WaitTold(ctx, livekittest.Told{What: livekittest.Gone}); err != nil {
 		t.Error(err)
 	}
-	wait(t, "who was kicked is gone", func() bool { return find().ID == "" })
+	wait(t, "the kicked participant has left", func() bool { return find().ID == "" })
 
-	// Of a room that is peered by hand, and of the end.
+	// A peering created through the API, and shutdown.
 	max := server.Join(t, "foyer", "max", livekittest.JoinOptions{Name: "Max"})
-	if status := s.ask(t, "POST", "rooms/alone/peerings", admin.Peer{Server: "main", Theirs: "foyer"}, nil); status != 204 {
+	if status := s.adminRequest(t, "POST", "rooms/alone/peerings", admin.Peer{Server: "main", Theirs: "foyer"}, nil); status != 204 {
 		t.Errorf("peer: %d", status)
 	}
 	join(t, ahoy(s), "alone", "Bea")
@@ -132,19 +133,19 @@ func TestFederation(t *testing.T) {
 		t.Error(err)
 	}
 	if ann == bea {
-		t.Errorf("two have one identity: %s", ann)
+		t.Errorf("two participants share the identity %s", ann)
 	}
 	if _, ok := s.federationStats(); ok {
 		t.Error("the federation outlives the node")
 	}
 }
 
-// TestFederationOfNodes: each node has its own part in a peering, and an operator sees
-// all from any; when the node goes that seats LiveKit's people, they stay.
+// TestFederationOfNodes checks that every node reports all nodes' parts of a peering, and that imported
+// participants stay when the node that imports them stops.
 func TestFederationOfNodes(t *testing.T) {
 	server := livekittest.Start(t, livekittest.Options{})
-	nodes := townOf(t, func(c *config.Config) {
-		c.LiveKit = []livekit.Settings{mains(server)}
+	nodes := startClusterWith(t, func(c *config.Config) {
+		c.LiveKit = []livekit.Settings{mainServerSettings(server)}
 		c.LiveKit[0].Rooms = []string{"stand*"}
 	}, "n0", "n1")
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
@@ -158,7 +159,7 @@ func TestFederationOfNodes(t *testing.T) {
 	}
 	parts := func(s *Server) (all map[string]admin.Peering) {
 		all = map[string]admin.Peering{}
-		for _, p := range s.peered(t) {
+		for _, p := range s.listPeerings(t) {
 			all[p.Node] = p
 		}
 		return all
@@ -184,7 +185,7 @@ func TestFederationOfNodes(t *testing.T) {
 		goes, stays = stays, goes
 	}
 	var was string
-	for _, p := range people(t, stays) {
+	for _, p := range standupParticipants(t, stays) {
 		if p.Name == "Lena" {
 			was = p.ID
 		}
@@ -192,20 +193,23 @@ func TestFederationOfNodes(t *testing.T) {
 	if err := goes.Close(); err != nil {
 		t.Error(err)
 	}
-	wait(t, "the other node seats her", func() bool { _, rosters := owner(stays); return rosters == 1 && len(people(t, stays)) == 2 })
-	wait(t, "Lena is told that one has left", func() bool { return lena.Times(livekittest.Told{What: livekittest.Left}) == 1 })
-	for _, p := range people(t, stays) {
+	wait(t, "the other node imports Lena", func() bool {
+		_, rosters := owner(stays)
+		return rosters == 1 && len(standupParticipants(t, stays)) == 2
+	})
+	wait(t, "Lena sees one participant leave", func() bool { return lena.Times(livekittest.Told{What: livekittest.Left}) == 1 })
+	for _, p := range standupParticipants(t, stays) {
 		if p.Name == "Lena" && p.ID != was {
 			t.Errorf("Lena is %s, and was %s", p.ID, was)
 		}
 	}
 }
 
-// people are those in the room that all have.
-func people(t *testing.T, s *Server) []admin.Participant {
+// standupParticipants returns the participants of the configured room.
+func standupParticipants(t *testing.T, s *Server) []admin.Participant {
 	t.Helper()
 	var room admin.Room
-	s.ask(t, "GET", "rooms/standup", nil, &room)
+	s.adminRequest(t, "GET", "rooms/standup", nil, &room)
 	return room.Participants
 }
 

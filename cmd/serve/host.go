@@ -9,28 +9,30 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// host is the rooms as dialects reach them. No meeting begins while the server drains.
-// Those that are running stay open, to who comes back and to who comes late, unless
-// another node takes them. A room that is stored is made from what is stored,
-// whoever asks for it in whatever dialect: its password and its waiting room bind
-// everybody. So is a room of the configuration that the cluster has lost with its node,
-// and any room that has a checkpoint.
+// host is the bridge.Host that dialects use. It adds two rules.
+//
+// While the server drains, no new meeting can start. Running meetings stay open to returning and late
+// participants, unless another node can take them.
+//
+// A stored room is always created from its stored spec, in any dialect, so that its password and waiting room
+// apply to all clients. The same holds for a configured room that the cluster lost with its node, and for any room
+// that has a checkpoint.
 type host struct {
 	bridge.Host
-	stored   persist.Store
-	kept     func(context.Context, bridge.RoomID) *bridge.Spec // of the configuration; nil: there is no such room
-	draining *atomic.Bool
-	alone    func() bool // no other node takes clients
-	local    *bridge.Local
+	stored         persist.Store
+	configuredSpec func(context.Context, bridge.RoomID) *bridge.Spec // returns a configured room's spec, or nil
+	draining       *atomic.Bool
+	isLastNode     func() bool // reports whether no other node accepts clients
+	local          *bridge.Local
 }
 
-// open reports whether a client may come into a room, as far as draining goes.
-func (h *host) open(ctx context.Context, room bridge.RoomID) bool {
-	return !h.draining.Load() || h.alone() && h.local.Meeting(ctx, room, reload)
+// acceptsClients reports whether the drain state allows a client to join a room.
+func (h *host) acceptsClients(ctx context.Context, room bridge.RoomID) bool {
+	return !h.draining.Load() || h.isLastNode() && h.local.Meeting(ctx, room, rejoinGrace)
 }
 
 func errDraining() error {
-	return bridge.Errorf(bridge.Unavailable, "the server goes down: try again in a moment")
+	return bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment")
 }
 
 // Lookup implements bridge.Host.
@@ -51,20 +53,20 @@ func (h *host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error
 
 // Create implements bridge.Host. It returns Exists also for a room that is stored but not running.
 func (h *host) Create(ctx context.Context, s bridge.Spec) error {
-	if !h.open(ctx, s.ID) {
+	if !h.acceptsClients(ctx, s.ID) {
 		return errDraining()
 	}
-	known, err := h.definition(ctx, s.ID)
+	known, err := h.definedSpec(ctx, s.ID)
 	if err == nil && known == nil {
-		if known, err = h.interrupted(ctx, s.ID); known != nil {
-			_ = h.Host.Create(ctx, *known) // so that it expires if nobody returns; it may be running
+		if known, err = h.checkpointSpec(ctx, s.ID); known != nil {
+			_ = h.Host.Create(ctx, *known) // start it so that it expires if no client returns; it may be running already
 		}
 	}
 	if err != nil {
 		return err
 	}
 	if known != nil {
-		return bridge.Errorf(bridge.Exists, "there is such a room already")
+		return bridge.Errorf(bridge.Exists, "the room already exists")
 	}
 	if s, err = h.clientSpec(ctx, s.ID, s); err != nil {
 		return err
@@ -74,15 +76,15 @@ func (h *host) Create(ctx context.Context, s bridge.Spec) error {
 
 // Join implements bridge.Host.
 func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	// Dialects have rooms in which their programs speak to each other for clients that are in.
+	// Dialects use hidden sessions in internal rooms on behalf of clients that have already joined.
 	program := req.Kind.Hidden() && req.AtMost != bridge.NoRole && !req.Authorized
 	if program {
 		return h.Host.Join(ctx, req)
 	}
-	if !h.open(ctx, req.Room) {
+	if !h.acceptsClients(ctx, req.Room) {
 		return nil, errDraining()
 	}
-	if !req.Kind.Hidden() || req.Authorized { // other hidden clients only look at running rooms
+	if !req.Kind.Hidden() || req.Authorized { // other hidden clients only observe running rooms
 		var err error
 		if req.Create, err = h.specForJoin(ctx, req); err != nil {
 			return nil, err
@@ -128,15 +130,15 @@ func (h *host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) 
 
 // spec returns the spec of a room that exists although it may not be running, or nil.
 func (h *host) spec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
-	if s, err := h.definition(ctx, id); s != nil || err != nil {
+	if s, err := h.definedSpec(ctx, id); s != nil || err != nil {
 		return s, err
 	}
-	return h.interrupted(ctx, id)
+	return h.checkpointSpec(ctx, id)
 }
 
-// definition returns the spec of a configured or stored room, or nil.
-func (h *host) definition(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
-	if s := h.kept(ctx, id); s != nil {
+// definedSpec returns the spec of a configured or stored room, or nil.
+func (h *host) definedSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
+	if s := h.configuredSpec(ctx, id); s != nil {
 		return s, nil
 	}
 	r, err := h.stored.Rooms().Get(ctx, id)
@@ -150,8 +152,8 @@ func (h *host) definition(ctx context.Context, id bridge.RoomID) (*bridge.Spec, 
 	return nil, err
 }
 
-// interrupted returns the spec of a room that was running when its node stopped, or nil.
-func (h *host) interrupted(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
+// checkpointSpec returns the spec of a room that was running when its node stopped, or nil.
+func (h *host) checkpointSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
 	if id.Internal() {
 		return nil, nil
 	}

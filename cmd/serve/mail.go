@@ -9,8 +9,7 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// lateMailer is the mailer that there will be once the server starts: dialects are
-// mounted before anything runs.
+// lateMailer stands in for the mailer until the server starts, because dialects are mounted before anything runs.
 type lateMailer struct {
 	from   persist.Contact
 	mu     sync.Mutex
@@ -37,7 +36,7 @@ func (s *Server) openMailer() {
 	s.mailer.mailer = notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{Log: s.log.With("part", "mail"), Attempted: s.tracer.Load().mail})
 }
 
-func (l *lateMailer) now() *notify.Mailer {
+func (l *lateMailer) current() *notify.Mailer {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mailer
@@ -45,30 +44,30 @@ func (l *lateMailer) now() *notify.Mailer {
 
 // Post implements persist.Mailer.
 func (l *lateMailer) Post(ctx context.Context, mails []persist.Mail) []error {
-	if m := l.now(); m != nil {
+	if m := l.current(); m != nil {
 		return m.Post(ctx, mails)
 	}
 	errs := make([]error, len(mails))
 	for i := range errs {
-		errs[i] = bridge.Errorf(bridge.Unavailable, "the server starts")
+		errs[i] = bridge.Errorf(bridge.Unavailable, "cannot send mail yet: the server is starting")
 	}
 	return errs
 }
 
-// Close ends the mailer. What waits then is sent by the next process.
+// Close stops the mailer. The next process sends any mail that is still queued.
 func (l *lateMailer) Close() error {
-	if m := l.now(); m != nil {
+	if m := l.current(); m != nil {
 		m.Close()
 	}
 	return nil
 }
 
-// mailStats returns what the mailer has counted, if there is one.
+// mailStats returns the mailer's statistics, or false if there is no mailer.
 func (s *Server) mailStats() (notify.Stats, bool) {
 	if s.mailer == nil {
 		return notify.Stats{}, false
 	}
-	m := s.mailer.now()
+	m := s.mailer.current()
 	if m == nil {
 		return notify.Stats{}, false
 	}

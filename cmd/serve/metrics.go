@@ -19,7 +19,7 @@ import (
 	"dragoman/media/turn"
 )
 
-// metric is one number that is read when somebody scrapes.
+// metric is one value that is read at scrape time.
 type metric[S any] struct {
 	about
 	desc *prometheus.Desc
@@ -44,7 +44,7 @@ const (
 	counter = prometheus.CounterValue
 )
 
-// collector reads what the parts of a server have counted, at scrape time.
+// collector reads the statistics of the server's components at scrape time.
 type collector struct {
 	server   *Server
 	rooms    []metric[bridge.Stats]
@@ -78,8 +78,8 @@ func newCollector(s *Server) *collector {
 		media: mediaMetrics(), drops: dropMetrics(), brake: brakeMetrics(), taps: tapMetrics(),
 		store: storeMetrics(), oidc: oidcMetrics(), turn: turnMetrics(), mail: mailMetrics(), cluster: clusterMetrics(),
 		health: healthMetrics(), sockets: socketMetrics(), hooks: webhookMetrics(), traces: traceMetrics(),
-		draining: newMetric(gauge, "draining", "1 while the server takes no new clients.", one),
-		info:     prometheus.NewDesc("dragoman_build_info", "What runs; always 1.", []string{"version"}, nil),
+		draining: newMetric(gauge, "draining", "1 while the node is draining, otherwise 0.", boolToInt),
+		info:     prometheus.NewDesc("dragoman_build_info", "Always 1; the label gives the version.", []string{"version"}, nil),
 	}
 }
 
@@ -101,7 +101,7 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 	describe(to, c.peers)
 	describe(to, c.hooks)
 	describe(to, c.traces)
-	// Of these, all of a map have the same.
+	// All metrics in each of these maps share one descriptor.
 	to <- c.drops["failed"].desc
 	to <- c.states[livekit.Up].desc
 	to <- c.webhooks["taken"].desc
@@ -119,7 +119,7 @@ func describe[S any](to chan<- *prometheus.Desc, all []metric[S]) {
 func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s := c.server
 	sendAll(to, c.rooms, s.rooms.Stats(), true)
-	for dialect, n := range s.people() {
+	for dialect, n := range s.countByDialect() {
 		c.people.send(to, n, dialect)
 	}
 	for name, counts := range s.counts {
@@ -133,8 +133,8 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 			m.send(to, engine.Dropped, reason)
 		}
 	}
-	if s.brake != nil {
-		sendAll(to, c.brake, s.brake.Stats(), true)
+	if s.loginLimiter != nil {
+		sendAll(to, c.brake, s.loginLimiter.Stats(), true)
 	}
 	db, ok := s.storeStats()
 	sendAll(to, c.store, db, ok)
@@ -170,7 +170,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	to <- prometheus.MustNewConstMetric(c.info, gauge, 1, s.version)
 }
 
-// sendAll sends the metrics of a part, if there is one.
+// sendAll sends the metrics of a component if the component is present.
 func sendAll[S any](to chan<- prometheus.Metric, all []metric[S], stats S, there bool, labels ...string) {
 	if !there {
 		return
@@ -180,8 +180,8 @@ func sendAll[S any](to chan<- prometheus.Metric, all []metric[S], stats S, there
 	}
 }
 
-// people counts those who are in rooms by way of this node, by dialect.
-func (s *Server) people() map[string]int {
+// countByDialect counts the visible participants that are connected through this node.
+func (s *Server) countByDialect() map[string]int {
 	out := map[string]int{}
 	for name := range s.counts {
 		out[name] = 0
@@ -194,7 +194,7 @@ func (s *Server) people() map[string]int {
 	return out
 }
 
-// mediaStats returns what the engine has counted, if there is one already.
+// mediaStats returns the media engine's statistics, or false before the engine starts.
 func (s *Server) mediaStats() (media.Stats, bool) {
 	s.mu.Lock()
 	engine := s.engine
@@ -205,7 +205,7 @@ func (s *Server) mediaStats() (media.Stats, bool) {
 	return engine.Stats(), true
 }
 
-// mediaSockets returns what the sockets of the engine have counted.
+// mediaSockets returns the statistics of the engine's sockets, or false before the engine starts.
 func (s *Server) mediaSockets() (media.Sockets, bool) {
 	s.mu.Lock()
 	engine := s.engine
@@ -216,7 +216,7 @@ func (s *Server) mediaSockets() (media.Sockets, bool) {
 	return engine.Sockets(), true
 }
 
-// storeStats returns what the store has counted, if it is open.
+// storeStats returns the store's statistics, or false if it is not open.
 func (s *Server) storeStats() (store.Stats, bool) {
 	s.mu.Lock()
 	db := s.db
@@ -227,8 +227,8 @@ func (s *Server) storeStats() (store.Stats, bool) {
 	return db.Stats(), true
 }
 
-// metrics answers scrapes. Each server has a registry of its own.
-func (s *Server) metrics() http.Handler {
+// metricsHandler serves Prometheus scrapes. Each server has its own registry.
+func (s *Server) metricsHandler() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(newCollector(s), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true})

@@ -48,7 +48,7 @@ func (c *collector) about() (all []about) {
 	}
 	tell(&all, c.webhooks["taken"])
 	tell(&all, c.draining)
-	all = append(all, about{"dragoman_build_info", "What runs; always 1.", "version", gauge})
+	all = append(all, about{"dragoman_build_info", "Always 1; the label gives the version.", "version", gauge})
 	slices.SortFunc(all, func(a, b about) int { return cmp.Compare(a.name, b.name) })
 	return all
 }

@@ -101,7 +101,7 @@ func TestEveryCounterOfMediaIsExported(t *testing.T) {
 	allRead(t, slices.Collect(maps.Values(dropMetrics())))
 }
 
-// allRead sets one number of S after another, and looks for the metric that shows it.
+// allRead sets each numeric field of S in turn, and checks that a metric exports it.
 func allRead[S any](t *testing.T, metrics []metric[S]) {
 	t.Helper()
 	for i := range reflect.TypeFor[S]().NumField() {
@@ -113,7 +113,7 @@ func allRead[S any](t *testing.T, metrics []metric[S]) {
 		case field.CanUint():
 			field.SetUint(7)
 		default:
-			continue // a struct of its own
+			continue // a nested struct
 		}
 		if !slices.ContainsFunc(metrics, func(m metric[S]) bool { return m.read(s) == 7 }) {
 			t.Errorf("no metric shows %s of %s", reflect.TypeFor[S]().Field(i).Name, reflect.TypeFor[S]())
@@ -121,11 +121,11 @@ func allRead[S any](t *testing.T, metrics []metric[S]) {
 	}
 }
 
-func TestMetricsCountAndNameNobody(t *testing.T) {
+func TestMetricsCountWithoutPersonalData(t *testing.T) {
 	s := start(t, free())
 	p := s.Ports()
 	join(t, "ws://"+p.HTTP+"/ahoy/", "a-room-of-our-own", "Wolfeschlegelstein")
-	wait(t, "the connection that made the room is closed", func() bool { return s.connections() == 1 })
+	wait(t, "the connection that made the room is closed", func() bool { return s.countConnections() == 1 })
 	r, err := plain.Get("http://" + p.Admin + "/metrics")
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +154,7 @@ func TestMetricsCountAndNameNobody(t *testing.T) {
 			want[line] = true
 		}
 		if strings.Contains(line, "a-room-of") || strings.Contains(line, "Wolfe") || number.MatchString(line) {
-			t.Errorf("somebody is named: %s", line)
+			t.Errorf("a metric contains a name or an address: %s", line)
 		}
 	}
 	for line, seen := range want {

@@ -7,13 +7,12 @@ import (
 	"dragoman/config"
 )
 
-// TestOperatorsRoomsHaveTheirModerators: a guest is none in a room of the configuration,
-// unless that says so.
-func TestOperatorsRoomsHaveTheirModerators(t *testing.T) {
+// TestDefaultRoleOfConfiguredRooms checks that a guest is a moderator only if default_role says so.
+func TestDefaultRoleOfConfiguredRooms(t *testing.T) {
 	rooms := bridge.NewLocal(bridge.LocalConfig{})
 	defer rooms.Close(t.Context())
 	for name, want := range map[string]bridge.Role{"": bridge.Speaker, "listener": bridge.Listener, "moderator": bridge.Moderator} {
-		s := spec(config.Room{Name: "hall" + name, DefaultRole: name})
+		s := roomSpec(config.Room{Name: "hall" + name, DefaultRole: name})
 		if err := rooms.Create(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}

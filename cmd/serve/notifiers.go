@@ -35,7 +35,7 @@ func (s *Server) startNotifier(n dialects.Notifier, w *notify.Webhooks) {
 	})
 }
 
-// meetingRooms leaves out the rooms of health checks, and those of dialects, whose names are secret.
+// meetingRooms omits health check rooms, and the dialects' internal rooms, whose names are secret.
 type meetingRooms struct{ *bridge.Local }
 
 // Rooms implements dialects.NodeRooms.

@@ -8,11 +8,11 @@ import (
 	"dragoman/config"
 )
 
-// WithStore opens the database of a configuration and nothing else, for commands that work
-// beside a node or without one.
+// WithStore opens only the database of a configuration and passes it to use. It works with or without a running
+// node.
 func WithStore(ctx context.Context, cfg config.Config, use func(persist.Store) error) error {
 	if cfg.Store.URL == "" && cfg.DataDir == "" {
-		return errors.New("this configuration keeps nothing: set data_dir or store.url")
+		return errors.New("the configuration has no persistent database: set data_dir or store.url")
 	}
 	s, err := New(cfg, Options{})
 	if err != nil {

@@ -7,8 +7,7 @@ import (
 	"path/filepath"
 )
 
-// Ports are the addresses that a running server has taken, with the ports that
-// stood for 0.
+// Ports holds the addresses that a running server has bound, with port 0 resolved.
 type Ports struct {
 	HTTP     string            `json:"http"` // address of the shared listener
 	Scheme   string            `json:"scheme"`
@@ -16,22 +15,21 @@ type Ports struct {
 	UDP      string            `json:"media_udp"`
 	TCP      string            `json:"media_tcp,omitempty"`
 	TURN     *TURNPorts        `json:"turn,omitempty"`
-	Dialects map[string]string `json:"dialects"`         // own listeners, by dialect
+	Dialects map[string]string `json:"dialects"`         // the dialects' own listeners, by dialect
 	Raw      map[string]string `json:"raw,omitempty"`    // listeners for plain TCP, by dialect
-	Gossip   string            `json:"gossip,omitempty"` // as other nodes are told; none without a cluster
+	Gossip   string            `json:"gossip,omitempty"` // as advertised to other nodes; empty without a cluster
 	Link     string            `json:"link,omitempty"`
 	PID      int               `json:"pid"`
 }
 
-// TURNPorts are the addresses of the TURN server; an empty one is none.
+// TURNPorts holds the addresses of the TURN server. A disabled transport is empty.
 type TURNPorts struct {
 	UDP string `json:"udp,omitempty"`
 	TCP string `json:"tcp,omitempty"`
 	TLS string `json:"tls,omitempty"`
 }
 
-// WriteFile writes the ports as JSON, so that whoever waits for the file sees all
-// of it or nothing.
+// WriteFile writes the ports as JSON. It replaces the file atomically, so that a reader never sees a partial file.
 func (p Ports) WriteFile(name string) error {
 	data, err := json.MarshalIndent(p, "", "  ")
 	if err != nil {
@@ -39,9 +37,9 @@ func (p Ports) WriteFile(name string) error {
 	}
 	f, err := os.CreateTemp(filepath.Dir(name), ".ports-*")
 	if err != nil {
-		return fmt.Errorf("ports file: %w", err)
+		return fmt.Errorf("cannot write the ports file: %w", err)
 	}
-	defer func() { _ = os.Remove(f.Name()) }() // is gone already when all went well
+	defer func() { _ = os.Remove(f.Name()) }() // already renamed on success
 	_, err = f.Write(append(data, '\n'))
 	if err == nil {
 		err = f.Chmod(0o644)
@@ -53,7 +51,7 @@ func (p Ports) WriteFile(name string) error {
 		err = os.Rename(f.Name(), name)
 	}
 	if err != nil {
-		return fmt.Errorf("ports file: %w", err)
+		return fmt.Errorf("cannot write the ports file: %w", err)
 	}
 	return nil
 }

@@ -15,21 +15,21 @@ import (
 	"dragoman/config"
 )
 
-// way is a way to a database that can be blocked: what is sent waits then.
-type way struct {
+// blockableProxy is a TCP proxy to the database that can hold back all traffic.
+type blockableProxy struct {
 	net.Listener
 	to    string
-	mu    sync.Mutex // held while it is blocked
+	mu    sync.Mutex // held to block traffic
 	tasks sync.WaitGroup
 }
 
-func newWay(t *testing.T, to string) *way {
+func newBlockableProxy(t *testing.T, to string) *blockableProxy {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &way{Listener: l, to: to}
+	w := &blockableProxy{Listener: l, to: to}
 	w.tasks.Go(w.serve)
 	t.Cleanup(func() {
 		l.Close()
@@ -38,7 +38,7 @@ func newWay(t *testing.T, to string) *way {
 	return w
 }
 
-func (w *way) serve() {
+func (w *blockableProxy) serve() {
 	for {
 		near, err := w.Accept()
 		if err != nil {
@@ -63,13 +63,13 @@ func (w *way) serve() {
 	}
 }
 
-// writer is a function that writes.
+// writer adapts a function to io.Writer.
 type writer func([]byte) (int, error)
 
 func (f writer) Write(p []byte) (int, error) { return f(p) }
 
-// A node whose database hangs says so where load balancers, people and programs look, until
-// it does not any more. Conversation goes on, and is kept.
+// While the database hangs, the node reports that in /readyz, the log and the metrics. Chat keeps working, and is
+// stored afterwards.
 func TestADatabaseThatHangs(t *testing.T) {
 	postgres, err := pgtest.Start(t.Context())
 	if err != nil {
@@ -88,12 +88,12 @@ func TestADatabaseThatHangs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := newWay(t, u.Host)
+	w := newBlockableProxy(t, u.Host)
 	u.Host = w.Addr().String()
 	c := free()
 	c.Store = config.Store{URL: bridge.Secret(u.String()), Key: "a key of enough characters"}
 	c.Rooms = []config.Room{{Name: "hall", KeepChat: 10}}
-	s, log := logged(t, c)
+	s, log := startLogged(t, c)
 	ready := "http://" + s.Ports().Admin + "/readyz"
 	if status, text := get(t, ready); status != 200 {
 		t.Fatalf("%d %s", status, text)
@@ -105,27 +105,27 @@ func TestADatabaseThatHangs(t *testing.T) {
 		status, text := get(t, ready)
 		return status == 503 && strings.Contains(text, "database")
 	})
-	for range 3 { // it is looked at again, and told once
-		s.health.found(s.tryStore(true), s)
+	for range 3 { // repeated failures are logged once
+		s.health.record(s.checkStore(true), s)
 	}
 	if status, _ := get(t, "http://"+s.Ports().Admin+"/livez"); status != 200 {
-		t.Errorf("it does not live: %d", status)
+		t.Errorf("/livez: status %d, want 200", status)
 	}
 	if _, text := get(t, "http://"+s.Ports().Admin+"/metrics"); !strings.Contains(text, "dragoman_store_usable 0") || !strings.Contains(text, "dragoman_store_outages_total 1") {
-		t.Error("the metrics do not say so")
+		t.Error("the metrics do not show the outage")
 	}
 	if err := ann.Say(t.Context(), "is it slow?"); err != nil {
-		t.Errorf("talk: %v", err)
+		t.Errorf("chat: %v", err)
 	}
 	w.mu.Unlock()
 
 	wait(t, "it is ready again", func() bool { status, _ := get(t, ready); return status == 200 })
-	for line, want := range map[string]int{"the database cannot be used": 1, "the database can be used again": 1} {
+	for line, want := range map[string]int{"database unavailable": 1, "database available again": 1} {
 		if n := log.count(line); n != want {
 			t.Errorf("%d lines: %s", n, line)
 		}
 	}
-	wait(t, "what was said is kept", func() bool {
+	wait(t, "the chat message is stored", func() bool {
 		said, err := s.stored.History().Last(t.Context(), "hall", 10)
 		return err == nil && len(said) == 1
 	})

@@ -8,11 +8,10 @@ import (
 	"dragoman/dialects"
 )
 
-// proxies takes from requests what only a trusted reverse proxy may say, and puts
-// the client's real address into RemoteAddr. Everything behind it may believe
-// X-Forwarded-Proto; the other forwarding headers are gone. Header is the one that the
-// operator's proxies set (http.proxy_header): any other is the client's own.
-func proxies(trusted []netip.Prefix, header string, next http.Handler) http.Handler {
+// withProxyHeaders puts the client's real address into RemoteAddr and removes the forwarding headers. It honours
+// them only from trusted proxies, so next may trust X-Forwarded-Proto. header is the one that the operator's
+// proxies set (http.proxy_header); any other comes from the client.
+func withProxyHeaders(trusted []netip.Prefix, header string, next http.Handler) http.Handler {
 	isTrusted := func(a netip.Addr) bool {
 		for _, p := range trusted {
 			if p.Contains(a) {
@@ -23,13 +22,13 @@ func proxies(trusted []netip.Prefix, header string, next http.Handler) http.Hand
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		peer := dialects.Remote(r)
-		hops, proto := forwarded(r.Header, header)
+		hops, proto := parseForwarding(r.Header, header)
 		for _, h := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-Ip"} {
 			r.Header.Del(h)
 		}
 		if isTrusted(peer) {
-			// Each proxy appends who it got the request from. The last one that is not
-			// a proxy of ours is the client; what stands before it, the client wrote.
+			// Each proxy appends the address from which it received the request. The last untrusted address is the
+			// client; earlier entries may be forged.
 			client := peer
 			for i := len(hops) - 1; i >= 0 && isTrusted(client); i-- {
 				if !hops[i].IsValid() {
@@ -51,15 +50,15 @@ func proxies(trusted []netip.Prefix, header string, next http.Handler) http.Hand
 	})
 }
 
-// forwarded reads the way of a request and the scheme that the nearest proxy was
-// asked with. An address that is hidden or not understood is invalid.
-func forwarded(h http.Header, by string) (hops []netip.Addr, proto string) {
+// parseForwarding returns the addresses that a request passed through, and the scheme of the request to the
+// nearest proxy. An obfuscated or malformed address is returned as an invalid netip.Addr.
+func parseForwarding(h http.Header, by string) (hops []netip.Addr, proto string) {
 	if by == "Forwarded" || by != "X-Forwarded-For" && len(h.Values("X-Forwarded-For")) == 0 && len(h.Values("Forwarded")) > 0 {
-		return standard(strings.Join(h.Values("Forwarded"), ","))
+		return parseForwardedHeader(strings.Join(h.Values("Forwarded"), ","))
 	}
 	for value := range strings.SplitSeq(strings.Join(h.Values("X-Forwarded-For"), ","), ",") {
 		if value = strings.TrimSpace(value); value != "" {
-			hops = append(hops, address(value))
+			hops = append(hops, parseAddress(value))
 		}
 	}
 	_, last, more := cutLast(h.Get("X-Forwarded-Proto"), ",")
@@ -69,8 +68,8 @@ func forwarded(h http.Header, by string) (hops []netip.Addr, proto string) {
 	return hops, strings.ToLower(strings.TrimSpace(last))
 }
 
-// standard reads the header Forwarded (RFC 7239).
-func standard(all string) (hops []netip.Addr, proto string) {
+// parseForwardedHeader parses the Forwarded header (RFC 7239).
+func parseForwardedHeader(all string) (hops []netip.Addr, proto string) {
 	if all == "" {
 		return nil, ""
 	}
@@ -81,7 +80,7 @@ func standard(all string) (hops []netip.Addr, proto string) {
 			value = strings.Trim(value, `"`)
 			switch strings.ToLower(name) {
 			case "for":
-				hop = address(value)
+				hop = parseAddress(value)
 			case "proto":
 				proto = strings.ToLower(value)
 			}
@@ -98,8 +97,8 @@ func cutLast(s, sep string) (before, after string, found bool) {
 	return s, "", false
 }
 
-// address reads an address with or without a port.
-func address(s string) netip.Addr {
+// parseAddress parses an IP address with or without a port.
+func parseAddress(s string) netip.Addr {
 	if a, err := netip.ParseAddr(strings.Trim(s, "[]")); err == nil {
 		return a.Unmap().WithZone("")
 	}

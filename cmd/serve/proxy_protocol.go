@@ -11,11 +11,11 @@ import (
 	"dragoman/dialects"
 )
 
-// announced is a listener whose trusted proxies say who a client is before its connection, by
-// the PROXY protocol. From others such an announcement is what it looks like: no HTTP.
-func announced(l net.Listener, trusted []netip.Prefix, patience time.Duration) net.Listener {
+// withProxyProtocol accepts a PROXY protocol header from trusted proxies. From other peers the header is not
+// parsed, and fails as invalid HTTP.
+func withProxyProtocol(l net.Listener, trusted []netip.Prefix, timeout time.Duration) net.Listener {
 	return &proxyproto.Listener{
-		Listener: l, ReadHeaderTimeout: patience,
+		Listener: l, ReadHeaderTimeout: timeout,
 		ConnPolicy: func(o proxyproto.ConnPolicyOptions) (proxyproto.Policy, error) {
 			from := dialects.Remote(&http.Request{RemoteAddr: o.Upstream.String()})
 			for _, p := range trusted {

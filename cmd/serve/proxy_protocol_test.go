@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// TestAnnouncedClients: a trusted proxy says by the PROXY protocol who a client is, and nobody
-// else does.
-func TestAnnouncedClients(t *testing.T) {
+// TestProxyProtocol checks that a PROXY header is accepted only from a trusted proxy.
+func TestProxyProtocol(t *testing.T) {
 	for trusted, says := range map[string]string{"127.0.0.1": `"remote":"192.0.2.7"`, "127.0.0.9": "400 Bad Request"} {
 		c := free()
 		c.HTTP.ProxyProtocol, c.HTTP.TrustedProxies = true, []string{trusted}

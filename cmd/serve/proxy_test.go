@@ -19,14 +19,14 @@ func TestProxies(t *testing.T) {
 		proto  string
 	}{
 		{"no proxy", "192.0.2.1:5", nil, "192.0.2.1", ""},
-		{"a stranger says it is a proxy", "192.0.2.1:5", http.Header{"X-Forwarded-For": {"203.0.113.9"}, "X-Forwarded-Proto": {"https"}}, "192.0.2.1", ""},
-		{"a stranger says Forwarded", "192.0.2.1:5", http.Header{"Forwarded": {"for=203.0.113.9;proto=https"}}, "192.0.2.1", ""},
+		{"untrusted peer sends X-Forwarded-For", "192.0.2.1:5", http.Header{"X-Forwarded-For": {"203.0.113.9"}, "X-Forwarded-Proto": {"https"}}, "192.0.2.1", ""},
+		{"untrusted peer sends Forwarded", "192.0.2.1:5", http.Header{"Forwarded": {"for=203.0.113.9;proto=https"}}, "192.0.2.1", ""},
 		{"one proxy", "10.0.0.1:5", http.Header{"X-Forwarded-For": {"203.0.113.9"}, "X-Forwarded-Proto": {"https"}}, "203.0.113.9", "https"},
-		{"the client lies to the proxy", "10.0.0.1:5", http.Header{"X-Forwarded-For": {"1.1.1.1, 203.0.113.9"}}, "203.0.113.9", ""},
+		{"the client forges an entry", "10.0.0.1:5", http.Header{"X-Forwarded-For": {"1.1.1.1, 203.0.113.9"}}, "203.0.113.9", ""},
 		{"two proxies", "10.0.0.1:5", http.Header{"X-Forwarded-For": {"203.0.113.9, 10.0.0.2"}}, "203.0.113.9", ""},
 		{"two headers", "10.0.0.1:5", http.Header{"X-Forwarded-For": {"203.0.113.9", "10.0.0.2"}}, "203.0.113.9", ""},
 		{"all are proxies", "10.0.0.1:5", http.Header{"X-Forwarded-For": {"10.0.0.3, 10.0.0.2"}}, "10.0.0.3", ""},
-		{"the proxy says nothing", "10.0.0.1:5", nil, "10.0.0.1", ""},
+		{"the proxy sends no header", "10.0.0.1:5", nil, "10.0.0.1", ""},
 		{"nonsense", "10.0.0.1:5", http.Header{"X-Forwarded-For": {"203.0.113.9, what"}, "X-Forwarded-Proto": {"gopher"}}, "10.0.0.1", ""},
 		{"Forwarded", "10.0.0.1:5", http.Header{"Forwarded": {`for="[2001:db8::7]:4711";proto=HTTPS;by=x`}}, "2001:db8::7", "https"},
 		{"the client's own Forwarded beside the proxy's header", "10.0.0.1:5", http.Header{"Forwarded": {"for=1.1.1.1;proto=http"}, "X-Forwarded-For": {"203.0.113.9"}, "X-Forwarded-Proto": {"https"}}, "203.0.113.9", "https"},
@@ -43,7 +43,7 @@ func TestProxies(t *testing.T) {
 				r.Header[name] = values
 			}
 			r.Header.Set("X-Real-Ip", "9.9.9.9")
-			proxies(trusted, "auto", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			withProxyHeaders(trusted, "auto", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				if got := dialects.Remote(r).String(); got != c.client {
 					t.Errorf("client %s, want %s", got, c.client)
 				}
@@ -60,8 +60,8 @@ func TestProxies(t *testing.T) {
 	}
 }
 
-// Where the operator says which header the proxies set, the other one is the client's.
-func TestOneHeaderCounts(t *testing.T) {
+// If http.proxy_header names a header, the other one is ignored.
+func TestProxyHeaderSelection(t *testing.T) {
 	both := http.Header{"Forwarded": {"for=203.0.113.1;proto=https"}, "X-Forwarded-For": {"203.0.113.2"}, "X-Forwarded-Proto": {"http"}}
 	for _, c := range []struct {
 		header, without, client, proto string
@@ -75,7 +75,7 @@ func TestOneHeaderCounts(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		r.RemoteAddr, r.Header = "10.0.0.1:5", both.Clone()
 		r.Header.Del(c.without)
-		proxies([]netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, c.header, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		withProxyHeaders([]netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, c.header, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if client, proto := dialects.Remote(r).String(), r.Header.Get("X-Forwarded-Proto"); client != c.client || proto != c.proto {
 				t.Errorf("%s, without %q: %s by %q", c.header, c.without, client, proto)
 			}

@@ -12,15 +12,15 @@ import (
 	"dragoman/dialects"
 )
 
-// rawPort is where a dialect's clients may come by plain TCP.
+// rawPort is a dialect's plain TCP port.
 type rawPort struct {
 	name, key, address string
 	serve              func(context.Context, net.Conn)
 }
 
-// rawPorts asks the dialects, which are mounted, for theirs. In development mode they
-// are for this machine only.
-func (s *Server) rawPorts(mounted []dialects.Route) error {
+// collectRawPorts collects the plain TCP ports of the mounted dialects. In development mode they must be on
+// loopback.
+func (s *Server) collectRawPorts(mounted []dialects.Route) error {
 	for _, r := range mounted {
 		d, ok := r.Dialect.(dialects.RawDialect)
 		if !ok {
@@ -39,8 +39,8 @@ func (s *Server) rawPorts(mounted []dialects.Route) error {
 	return nil
 }
 
-// RawListeners returns where clients of a configuration may come by plain TCP, by key.
-// The error says what is wrong with the configuration.
+// RawListeners returns the plain TCP listen addresses of a configuration, by key. It returns an error if the
+// configuration is invalid.
 func RawListeners(cfg config.Config) (map[string]string, error) {
 	s, err := New(cfg, Options{})
 	if err != nil {
@@ -53,26 +53,26 @@ func RawListeners(cfg config.Config) (map[string]string, error) {
 	return all, s.Close()
 }
 
-// rawListener accepts clients that come by plain TCP.
+// rawListener accepts plain TCP clients.
 type rawListener struct {
 	name  string
 	net   net.Listener
-	tasks sync.WaitGroup // the accepting, and one for each connection
+	tasks sync.WaitGroup // the accept loop, and one task per connection
 }
 
-// listenRaw opens the listener and begins to serve. Connections end with base.
+// listenRaw opens the listener and starts serving. Connections end with s.base.
 func (s *Server) listenRaw(ctx context.Context, p rawPort) error {
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", p.address)
 	if err != nil {
-		return fmt.Errorf("listener %s: %w", p.name, taken(err, p.key))
+		return fmt.Errorf("cannot open the %s listener: %w", p.name, withPortAdvice(err, p.key))
 	}
-	l = &limited{Listener: l, slots: &s.slots, closed: make(chan struct{})}
+	l = &limitedListener{Listener: l, slots: &s.slots, closed: make(chan struct{})}
 	if s.cfg.HTTP.ProxyProtocol {
 		trusted, err := s.cfg.HTTP.Proxies()
 		if err != nil {
 			return errors.Join(err, l.Close())
 		}
-		l = announced(l, trusted, s.cfg.HTTP.HeaderTimeout)
+		l = withProxyProtocol(l, trusted, s.cfg.HTTP.HeaderTimeout)
 	}
 	r := &rawListener{name: p.name, net: l}
 	r.tasks.Go(func() {
@@ -81,9 +81,9 @@ func (s *Server) listenRaw(ctx context.Context, p rawPort) error {
 			switch {
 			case errors.Is(err, net.ErrClosed):
 				return
-			case err != nil: // of one client, or too many files: those who are there go on
-				s.log.Warn("a client by plain TCP was not accepted", "listener", p.name, "err", err)
-				if !pause(s.base) {
+			case err != nil: // affects one client, or file descriptors ran out; existing connections continue
+				s.log.Warn("could not accept a plain TCP connection", "listener", p.name, "err", err)
+				if !waitBeforeAccept(s.base) {
 					return
 				}
 				continue
@@ -100,20 +100,20 @@ func (s *Server) listenRaw(ctx context.Context, p rawPort) error {
 	return nil
 }
 
-// acceptAgain is how long accepting pauses after an error.
-const acceptAgain = 100 * time.Millisecond
+// acceptRetryDelay is the pause after a failed Accept.
+const acceptRetryDelay = 100 * time.Millisecond
 
-// pause waits a moment; false: ctx has ended.
-func pause(ctx context.Context) bool {
+// waitBeforeAccept waits for acceptRetryDelay. It returns false if ctx ended.
+func waitBeforeAccept(ctx context.Context) bool {
 	select {
-	case <-time.After(acceptAgain):
+	case <-time.After(acceptRetryDelay):
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-// close ends the listener and waits for all connections. Their context has ended.
+// close stops the listener and waits for all connections. Their context must already be cancelled.
 func (r *rawListener) close() {
 	r.net.Close()
 	r.tasks.Wait()

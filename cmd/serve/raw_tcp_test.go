@@ -21,8 +21,8 @@ func rawListen(c *config.Config, address string) {
 	}
 }
 
-// TestRawTCP: a dialect that wants it has a listener for plain TCP, within the limits
-// of all, and everything ends with the server.
+// TestRawTCP checks that a dialect's plain TCP listener obeys the shared connection limit and closes with the
+// server.
 func TestRawTCP(t *testing.T) {
 	c := free()
 	c.Limits.Connections = 1
@@ -49,26 +49,26 @@ func TestRawTCP(t *testing.T) {
 	defer second.Close()
 	second.SetReadDeadline(time.Now().Add(200 * time.Millisecond))
 	if _, err := second.Read(head); err == nil {
-		t.Error("a second one is served above the limit")
+		t.Error("a second connection was served above the limit")
 	}
 	second.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
 	first.Close()
 	if _, err := io.ReadFull(second, head); err != nil {
-		t.Errorf("the second one is not served when there is room: %v", err)
+		t.Errorf("the second connection was not served after a slot became free: %v", err)
 	}
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
 	if _, err := io.Copy(io.Discard, bufio.NewReader(second)); err != nil {
-		t.Errorf("the connection goes on after the server: %v", err)
+		t.Errorf("the connection outlives the server: %v", err)
 	}
 	if s.Ports().Raw != nil {
 		t.Error("a listener is left")
 	}
 }
 
-// TestRawIsChecked: the listener is held to loopback in development mode, and one that
-// is taken is named by its key.
+// TestRawIsChecked checks that the listener must be on loopback in development mode, and that a port conflict
+// names its flag.
 func TestRawIsChecked(t *testing.T) {
 	c := free()
 	rawListen(&c, "0.0.0.0:0")

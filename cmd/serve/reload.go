@@ -12,40 +12,41 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// now is the configuration that is in force. What needs a restart is in s.cfg, too.
-func (s *Server) now() *config.Config { return s.live.Load() }
+// currentConfig returns the configuration in effect, including reloaded values. Keys that need a restart have the
+// same values as in s.cfg.
+func (s *Server) currentConfig() *config.Config { return s.live.Load() }
 
-// A part of the configuration that a node takes while it runs.
-type part struct {
-	key  string                                                                                     // or the beginning of several
-	copy func(to, from *config.Config)                                                              // from what was read to what is in force
-	take func(context.Context, *Server, *config.Config, *config.Config) (later []string, err error) // was, is; nil: whoever needs it looks
+// A reloadable is a part of the configuration that can change at run time.
+type reloadable struct {
+	key   string                                                                                     // a key, or a prefix that ends in "."
+	copy  func(to, from *config.Config)                                                              // copies the part from the new configuration
+	apply func(context.Context, *Server, *config.Config, *config.Config) (later []string, err error) // gets the old and new configuration; nil if users of the part call currentConfig
 }
 
-// parts are all of them. Certificates, files of users and keys of the cluster are read
-// again, too; they are no keys that change.
-func parts() []part {
+// reloadables lists all such parts. Certificates and user files are reloaded when they change, and the cluster's
+// key file by Reload; none of these changes a configuration key.
+func reloadables() []reloadable {
 	tune := func(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
 		if s.tune != nil {
 			s.tune(*is)
 		}
 		return nil, nil
 	}
-	return []part{
+	return []reloadable{
 		{"log.level", func(to, from *config.Config) { to.Log.Level = from.Log.Level }, tune},
 		{"log.parts", func(to, from *config.Config) { to.Log.Parts = from.Log.Parts }, tune},
 		{"runtime.", func(to, from *config.Config) { to.Runtime = from.Runtime }, tune},
 		{"drain.", func(to, from *config.Config) { to.Drain = from.Drain }, nil},
-		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, takeLimits},
-		{"brake.", func(to, from *config.Config) { to.Brake = from.Brake }, takeBrake},
-		{"admin.keys", func(to, from *config.Config) { to.Admin.Keys = from.Admin.Keys }, takeAdminKeys},
-		{"livekit", func(to, from *config.Config) { to.LiveKit = from.LiveKit }, takeLiveKit},
-		{"rooms", func(to, from *config.Config) { to.Rooms = from.Rooms }, takeRooms},
+		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, applyLimits},
+		{"brake.", func(to, from *config.Config) { to.Brake = from.Brake }, applyLoginLimits},
+		{"admin.keys", func(to, from *config.Config) { to.Admin.Keys = from.Admin.Keys }, applyAdminKeys},
+		{"livekit", func(to, from *config.Config) { to.LiveKit = from.LiveKit }, applyLiveKit},
+		{"rooms", func(to, from *config.Config) { to.Rooms = from.Rooms }, applyRooms},
 	}
 }
 
-// Reload reads the configuration again and takes what can change while the node runs. One
-// that is wrong changes nothing.
+// Reload reads the configuration and the cluster's key file again, and applies the keys that can change at run
+// time. An invalid configuration changes nothing.
 func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	s.reloading.Lock()
 	defer s.reloading.Unlock()
@@ -55,16 +56,16 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	}
 	read, err := s.read()
 	if err != nil {
-		return out, &bridge.Error{Code: bridge.BadRequest, Msg: "the configuration is wrong, and the old one stays: " + err.Error(), Err: err}
+		return out, &bridge.Error{Code: bridge.BadRequest, Msg: "invalid configuration; keeping the previous one: " + err.Error(), Err: err}
 	}
 	if err := s.Rekey(); err != nil {
 		return out, err
 	}
-	was := s.now()
+	was := s.currentConfig()
 	is := *was
 	changed := config.Changes(was, &read)
-	for _, p := range parts() {
-		keys := p.of(changed)
+	for _, p := range reloadables() {
+		keys := p.matchingKeys(changed)
 		if len(keys) == 0 {
 			continue
 		}
@@ -72,24 +73,24 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 		next := is
 		s.live.Store(&next)
 		var later []string
-		if p.take != nil {
-			if later, err = p.take(ctx, s, was, &next); err != nil {
+		if p.apply != nil {
+			if later, err = p.apply(ctx, s, was, &next); err != nil {
 				return out, err
 			}
 		}
 		out.Taken, out.Restart = append(out.Taken, keys...), append(out.Restart, later...)
 	}
 	for _, key := range changed {
-		if !hasPart(key) {
+		if !isReloadable(key) {
 			out.Restart = append(out.Restart, key)
 		}
 	}
-	s.log.Info("configuration read again", "taken", strings.Join(out.Taken, ", "), "restart", strings.Join(out.Restart, ", "))
+	s.log.Info("configuration reloaded", "taken", strings.Join(out.Taken, ", "), "restart", strings.Join(out.Restart, ", "))
 	return out, nil
 }
 
-// of lists the keys that belong to a part.
-func (p part) of(changed []string) (keys []string) {
+// matchingKeys returns the changed keys that belong to the part.
+func (p reloadable) matchingKeys(changed []string) (keys []string) {
 	for _, key := range changed {
 		if key == p.key || strings.HasSuffix(p.key, ".") && strings.HasPrefix(key, p.key) {
 			keys = append(keys, key)
@@ -98,17 +99,17 @@ func (p part) of(changed []string) (keys []string) {
 	return keys
 }
 
-func hasPart(key string) bool {
-	for _, p := range parts() {
-		if len(p.of([]string{key})) > 0 {
+func isReloadable(key string) bool {
+	for _, p := range reloadables() {
+		if len(p.matchingKeys([]string{key})) > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// takeLimits holds for connections that begin from now on, and for rooms at once.
-func takeLimits(_ context.Context, s *Server, was, is *config.Config) ([]string, error) {
+// applyLimits applies the room limits immediately. The other limits apply to new connections.
+func applyLimits(_ context.Context, s *Server, was, is *config.Config) ([]string, error) {
 	s.rooms.Limit(is.Limits.Rooms, is.Limits.UnusedRooms)
 	if was.Limits.Connections != is.Limits.Connections {
 		s.slots.set(is.Limits.Connections)
@@ -116,53 +117,53 @@ func takeLimits(_ context.Context, s *Server, was, is *config.Config) ([]string,
 	return nil, nil
 }
 
-func takeBrake(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
-	if s.brake != nil {
-		s.brake.Configure(gate.LoginLimiterConfig(is.Brake))
+func applyLoginLimits(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
+	if s.loginLimiter != nil {
+		s.loginLimiter.Configure(gate.LoginLimiterConfig(is.Brake))
 	}
 	return nil, nil
 }
 
-func takeAdminKeys(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
+func applyAdminKeys(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
 	keys, err := adminKeys(is.Admin.Keys)
 	if err == nil {
-		s.operator.Load().SetKeys(keys)
+		s.admin.Load().SetKeys(keys)
 	}
 	return nil, err
 }
 
-// takeLiveKit joins rooms anew with those of the servers that are configured now: people of
-// LiveKit leave ours for a moment, and come back.
-func takeLiveKit(_ context.Context, s *Server, _, _ *config.Config) ([]string, error) {
-	s.part()
+// applyLiveKit restarts the federation with the new servers. Imported participants leave the local rooms briefly
+// and rejoin.
+func applyLiveKit(_ context.Context, s *Server, _, _ *config.Config) ([]string, error) {
+	s.closeFederation()
 	s.mu.Lock()
 	engine := s.engine
 	s.mu.Unlock()
 	return nil, s.openFederation(engine)
 }
 
-// takeRooms makes rooms that are new in the configuration, and ends those that are gone from
-// it. One in which people are takes what a moderator could change; the rest, and its end,
-// are for later.
-func takeRooms(ctx context.Context, s *Server, was, is *config.Config) (later []string, err error) {
+// applyRooms creates the rooms that were added to the configuration and closes those that were removed. An
+// occupied room gets only the settings that a moderator could change; other changes, and its removal, are deferred
+// and returned in later.
+func applyRooms(ctx context.Context, s *Server, was, is *config.Config) (later []string, err error) {
 	before, after := byRoom(was.Rooms), byRoom(is.Rooms)
 	for id, r := range before {
 		now, stays := after[id]
 		if stays && reflect.DeepEqual(now, r) {
 			continue
 		}
-		info, err := s.all.Lookup(ctx, id)
+		info, err := s.allRooms.Lookup(ctx, id)
 		switch {
 		case bridge.CodeOf(err) == bridge.NotFound:
 		case err != nil:
 			return later, err
 		case info.Members == 0:
-			err = s.command(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd})
+			err = s.runCommands(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd})
 		case stays:
-			err = s.command(ctx, id, liveSettings(now)...)
+			err = s.runCommands(ctx, id, liveSettings(now)...)
 			later = append(later, deferredSettings(r, now)...)
 		default:
-			later = append(later, "rooms: "+r.Name+" stays, because people are in it")
+			later = append(later, "rooms: "+r.Name+" is not removed, because it has participants")
 		}
 		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return later, err
@@ -179,26 +180,26 @@ func takeRooms(ctx context.Context, s *Server, was, is *config.Config) (later []
 func byRoom(rooms []config.Room) map[bridge.RoomID]config.Room {
 	out := map[bridge.RoomID]config.Room{}
 	for _, r := range rooms {
-		if id, err := bridge.Normalize(r.Name); err == nil { // Validate has said so
+		if id, err := bridge.Normalize(r.Name); err == nil { // Validate has checked the name
 			out[id] = r
 		}
 	}
 	return out
 }
 
-// roomEnds is how long a room that was closed may take to be gone.
-const roomEnds = 2 * time.Second
+// roomCloseTimeout is how long a closed room may take to disappear.
+const roomCloseTimeout = 2 * time.Second
 
-// ensureRoom makes a room of the configuration unless there is one.
+// ensureRoom creates a configured room unless it exists.
 func (s *Server) ensureRoom(ctx context.Context, r config.Room) error {
 	made := s.configuredSpec(ctx, r)
 	var err error
-	s.until(ctx, time.Now().Add(roomEnds), func() bool {
-		if err = s.all.Create(ctx, made); bridge.CodeOf(err) != bridge.Exists {
+	s.waitUntil(ctx, time.Now().Add(roomCloseTimeout), func() bool {
+		if err = s.allRooms.Create(ctx, made); bridge.CodeOf(err) != bridge.Exists {
 			return true
 		}
-		_, gone := s.all.Lookup(ctx, made.ID)
-		return gone == nil // it was there before, or somebody else has made it
+		_, gone := s.allRooms.Lookup(ctx, made.ID)
+		return gone == nil // it already existed, or was created concurrently
 	})
 	if bridge.CodeOf(err) == bridge.Exists {
 		return nil
@@ -206,10 +207,9 @@ func (s *Server) ensureRoom(ctx context.Context, r config.Room) error {
 	return err
 }
 
-// liveSettings are the commands that give a room the settings that can change while people are
-// in it.
+// liveSettings returns the commands that apply the settings that can change while a room is occupied.
 func liveSettings(r config.Room) []bridge.Command {
-	is := spec(r)
+	is := roomSpec(r)
 	return []bridge.Command{
 		bridge.Describe{Title: &is.Title, About: &is.About},
 		bridge.SetSecrets{Secrets: is.Secrets},
@@ -220,22 +220,22 @@ func liveSettings(r config.Room) []bridge.Command {
 	}
 }
 
-// deferredSettings names the settings of a room that changed and cannot while people are in it.
+// deferredSettings lists the changed settings that cannot be applied while the room is occupied.
 func deferredSettings(was, is config.Room) (later []string) {
 	for key, changed := range map[string]bool{
 		"default_role": was.DefaultRole != is.DefaultRole, "limit": was.Limit != is.Limit, "keep_chat": was.KeepChat != is.KeepChat,
 		"max_bitrate": was.MaxBitrate != is.MaxBitrate, "unlisted": was.Unlisted != is.Unlisted, "home": was.Home != is.Home,
 	} {
 		if changed {
-			later = append(later, "rooms: "+key+" of "+is.Name+", because people are in it")
+			later = append(later, "rooms: "+key+" of "+is.Name+", because the room has participants")
 		}
 	}
 	return later
 }
 
-// command does something in a room as a program of ours.
-func (s *Server) command(ctx context.Context, room bridge.RoomID, all ...bridge.Command) error {
-	x, err := s.all.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: "admin"})
+// runCommands runs commands in a room as a hidden moderator.
+func (s *Server) runCommands(ctx context.Context, room bridge.RoomID, all ...bridge.Command) error {
+	x, err := s.allRooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: "admin"})
 	if err != nil {
 		return err
 	}
@@ -244,6 +244,6 @@ func (s *Server) command(ctx context.Context, room bridge.RoomID, all ...bridge.
 			break
 		}
 	}
-	_ = x.Leave(ctx, bridge.ByWish) // it may have ended with the room
+	_ = x.Leave(ctx, bridge.ByWish) // the session may have ended with the room
 	return err
 }

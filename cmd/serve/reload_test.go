@@ -15,7 +15,7 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// TestReload: what can change while people are talking changes, and the rest is named.
+// TestReload checks that reloadable keys are applied during a meeting, and that the others are reported.
 func TestReload(t *testing.T) {
 	c := free()
 	c.Rooms = []config.Room{{Name: "daily"}, {Name: "gone"}, {Name: "board", Secrets: config.Secrets{Speaker: "old"}}}
@@ -54,7 +54,7 @@ func TestReload(t *testing.T) {
 	next.Limits.Rooms = 4
 	next.Limits.Connections = 100
 	next.Brake.Failures = 3
-	reload("log.level limits.connections limits.rooms brake.failures admin.keys rooms", "rooms: limit of board, because people are in it http.idle_timeout")
+	reload("log.level limits.connections limits.rooms brake.failures admin.keys rooms", "rooms: limit of board, because the room has participants http.idle_timeout")
 	if tuned.Log.Level != "debug" {
 		t.Errorf("%+v", tuned.Log)
 	}
@@ -82,10 +82,10 @@ func TestReload(t *testing.T) {
 		}
 	}
 	reload("", "http.idle_timeout")
-	if err := s.doors.Create(t.Context(), bridge.Spec{ID: "fourth"}); err != nil {
+	if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: "fourth"}); err != nil {
 		t.Error(err)
 	}
-	if err := s.doors.Create(t.Context(), bridge.Spec{ID: "fifth"}); !strings.Contains(bridge.MessageOf(err), "limits.rooms") {
+	if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: "fifth"}); !strings.Contains(bridge.MessageOf(err), "limits.rooms") {
 		t.Errorf("the new limit of rooms: %v", err)
 	}
 
@@ -106,25 +106,25 @@ func TestReload(t *testing.T) {
 	}
 }
 
-// lines is a log that may be written to from anywhere.
-type lines struct {
+// logBuffer is a buffer for logs that is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (l *lines) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(p)
 }
 
-func (l *lines) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
 }
 
-// TestRefusedLogIns: each wrong password is logged once, and the password is not.
+// TestRefusedLogIns checks that each wrong password is logged once, without the password.
 func TestRefusedLogIns(t *testing.T) {
 	refuseTwoLogins(t, func(t *testing.T, log string) {
 		if n := strings.Count(log, `"log-in refused"`); n != 2 || strings.Contains(log, "wr0ng") {
@@ -136,15 +136,15 @@ func TestRefusedLogIns(t *testing.T) {
 // refuseTwoLogins passes the log of two failed logins to check, once as text and once as JSON. The
 // client's name imitates the log line of another address.
 func refuseTwoLogins(t *testing.T, check func(t *testing.T, log string)) {
-	for name, handler := range map[string]func(*lines) slog.Handler{
-		"text": func(l *lines) slog.Handler { return slog.NewTextHandler(l, nil) },
-		"json": func(l *lines) slog.Handler { return slog.NewJSONHandler(l, nil) },
+	for name, handler := range map[string]func(*logBuffer) slog.Handler{
+		"text": func(l *logBuffer) slog.Handler { return slog.NewTextHandler(l, nil) },
+		"json": func(l *logBuffer) slog.Handler { return slog.NewJSONHandler(l, nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := free()
 			c.Dev, c.DataDir = false, t.TempDir()
 			c.Rooms = []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "right"}}}
-			log := &lines{}
+			log := &logBuffer{}
 			s, err := New(c, Options{Log: slog.New(handler(log))})
 			if err != nil {
 				t.Fatal(err)
@@ -155,7 +155,7 @@ func refuseTwoLogins(t *testing.T, check func(t *testing.T, log string)) {
 			}
 			for _, password := range []string{"wr0ng", "wr0nger"} {
 				if _, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "board", Name: `log-in refused" remote=192.0.2.9`, Password: password}); err == nil {
-					t.Fatal("a wrong password lets in")
+					t.Fatal("a wrong password was accepted")
 				}
 			}
 			check(t, log.String())

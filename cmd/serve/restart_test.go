@@ -13,8 +13,8 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// drains starts a server that is told to go, with what has happened before.
-func drains(t *testing.T, timeout time.Duration, change func(*config.Config), before func(s *Server)) (s *Server, over <-chan struct{}) {
+// startDraining starts a server, calls before, and then starts the server's shutdown.
+func startDraining(t *testing.T, timeout time.Duration, change func(*config.Config), before func(s *Server)) (s *Server, over <-chan struct{}) {
 	t.Helper()
 	c := free()
 	c.Drain = config.Drain{Timeout: timeout}
@@ -31,9 +31,9 @@ func drains(t *testing.T, timeout time.Duration, change func(*config.Config), be
 	return s, closed(t, ended)
 }
 
-// Connections that are in no meeting hold up nothing.
+// Connections that are in no meeting do not delay shutdown.
 func TestIdleConnectionsDoNotKeepANodeUp(t *testing.T) {
-	_, over := drains(t, time.Hour, nil, func(s *Server) {
+	_, over := startDraining(t, time.Hour, nil, func(s *Server) {
 		for _, path := range []string{"/nkmedia/nkapi/ws", "/asn/ws", "/spreed/ws", "/ahoy/"} {
 			ws, r, err := websocket.DefaultDialer.Dial("ws://"+s.Ports().HTTP+path, nil)
 			if err != nil {
@@ -42,35 +42,34 @@ func TestIdleConnectionsDoNotKeepANodeUp(t *testing.T) {
 			r.Body.Close()
 			t.Cleanup(func() { ws.Close() })
 		}
-		wait(t, "all are connected", func() bool { return s.connections() == 4 })
+		wait(t, "all are connected", func() bool { return s.countConnections() == 4 })
 	})
 	select {
 	case <-over:
 	case <-time.After(bridgetest.Timeout):
-		t.Error("the node is still up")
+		t.Error("the node did not stop")
 	}
 }
 
-// A meeting that is running when its only node drains stays open, to who reloads the page
-// and to colleagues.
+// A meeting that is running when its only node drains stays open to returning and new participants.
 func TestRunningMeetingsStayOpen(t *testing.T) {
 	var ann, ben *client.Client
-	s, over := drains(t, time.Hour, nil, func(s *Server) {
+	s, over := startDraining(t, time.Hour, nil, func(s *Server) {
 		ann, ben = join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Ann"), join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Ben")
 	})
 	ann.Close()
 	ann = join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Ann again")
 	carla := join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Carla")
-	if err := s.doors.Create(t.Context(), bridge.Spec{ID: "demo"}); bridge.CodeOf(err) != bridge.Exists {
-		t.Errorf("making the room that runs: %v", err) // some clients do so before they join
+	if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: "demo"}); bridge.CodeOf(err) != bridge.Exists {
+		t.Errorf("creating the running room: %v, want Exists", err) // some clients do so before they join
 	}
-	if err := s.doors.Create(t.Context(), bridge.Spec{ID: "new"}); bridge.CodeOf(err) != bridge.Unavailable {
-		t.Errorf("making a new one: %v", err)
+	if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: "new"}); bridge.CodeOf(err) != bridge.Unavailable {
+		t.Errorf("creating a new room: %v, want Unavailable", err)
 	}
 	for _, c := range []*client.Client{ann, ben, carla} {
 		select {
 		case <-c.Done():
-			t.Error("somebody was cut off")
+			t.Error("a participant was disconnected")
 		default:
 			c.Close()
 		}
@@ -78,14 +77,13 @@ func TestRunningMeetingsStayOpen(t *testing.T) {
 	<-over
 }
 
-// A room that is kept when empty is no meeting: nobody begins one in it, but who was alone
-// there comes back.
+// No meeting can start in an empty permanent room during a drain, but its only participant can return.
 func TestNoMeetingBeginsInAKeptRoom(t *testing.T) {
 	enter := func(s *Server, room bridge.RoomID) (*bridge.Session, error) {
-		return s.doors.Join(t.Context(), bridge.JoinRequest{Room: room, Name: "Ann", Dialect: "ahoy"})
+		return s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: room, Name: "Ann", Dialect: "ahoy"})
 	}
 	var ann *bridge.Session
-	s, over := drains(t, time.Hour, func(c *config.Config) { c.Rooms = []config.Room{{Name: "hall"}, {Name: "empty"}} }, func(s *Server) {
+	s, over := startDraining(t, time.Hour, func(c *config.Config) { c.Rooms = []config.Room{{Name: "hall"}, {Name: "empty"}} }, func(s *Server) {
 		var err error
 		if ann, err = enter(s, "hall"); err != nil {
 			t.Fatal(err)
@@ -99,7 +97,7 @@ func TestNoMeetingBeginsInAKeptRoom(t *testing.T) {
 	}
 	ann, err := enter(s, "hall")
 	if err != nil {
-		t.Fatalf("who reloads the page: %v", err)
+		t.Fatalf("rejoining after a page reload: %v", err)
 	}
 	if err := ann.Leave(t.Context(), bridge.ByWish); err != nil {
 		t.Fatal(err)
@@ -107,12 +105,12 @@ func TestNoMeetingBeginsInAKeptRoom(t *testing.T) {
 	<-over
 }
 
-// People are told before they are sent away.
-func TestANoticeBeforeTheEnd(t *testing.T) {
+// Participants are warned before they are disconnected.
+func TestDrainWarnsParticipants(t *testing.T) {
 	var x *bridge.Session
-	_, over := drains(t, 200*time.Millisecond, nil, func(s *Server) {
+	_, over := startDraining(t, 200*time.Millisecond, nil, func(s *Server) {
 		var err error
-		x, err = s.doors.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Name: "Ann", Dialect: "ahoy"})
+		x, err = s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Name: "Ann", Dialect: "ahoy"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -128,13 +126,13 @@ func TestANoticeBeforeTheEnd(t *testing.T) {
 				noticed = time.Until(e.At) < time.Second
 			case bridge.Ended:
 				if !noticed {
-					t.Error("the end comes without a notice")
+					t.Error("the room ended without a warning")
 				}
 			}
 		}
 	}
 	if !noticed {
-		t.Error("nobody was told")
+		t.Error("no Restarting event arrived")
 	}
 	<-over
 }

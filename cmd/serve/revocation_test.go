@@ -35,7 +35,7 @@ func asnToken(t *testing.T, s *Server, authorization string) string {
 
 func TestRevokeOnAnotherNode(t *testing.T) {
 	const password = "Basic YW5uOnBhc3M=" // ann:pass
-	nodes := town(t, "a", "b")
+	nodes := startCluster(t, "a", "b")
 	a, b := nodes[0], nodes[1]
 	token := "Bearer " + asnToken(t, b, password)
 	ws, resp, err := websocket.DefaultDialer.Dial("ws://"+b.Ports().Dialects["asn"]+"/ws", http.Header{"Authorization": {token}})
@@ -46,12 +46,12 @@ func TestRevokeOnAnotherNode(t *testing.T) {
 	defer ws.Close()
 
 	for _, invalid := range []admin.Revoke{{User: "ann"}, {User: "file:"}, {User: "ldap:ann"}, {User: "file:ann", RefuseUndated: "-1h"}} {
-		if status := a.ask(t, "POST", "users/revoke", invalid, nil); status != http.StatusBadRequest {
+		if status := a.adminRequest(t, "POST", "users/revoke", invalid, nil); status != http.StatusBadRequest {
 			t.Errorf("%+v: status %d", invalid, status)
 		}
 	}
 	var got admin.Revoked
-	if status := a.ask(t, "POST", "users/revoke", admin.Revoke{User: "open:ann"}, &got); status != http.StatusOK || len(got.OtherVersions) > 0 {
+	if status := a.adminRequest(t, "POST", "users/revoke", admin.Revoke{User: "open:ann"}, &got); status != http.StatusOK || len(got.OtherVersions) > 0 {
 		t.Fatalf("status %d, %+v", status, got)
 	}
 	if asnToken(t, b, token) != "" {

@@ -7,11 +7,10 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// roomLog is the log of rooms, but for those by which /livez finds out whether they
-// answer: there is one every few seconds.
+// roomLog is the log handler for rooms. It discards the log of the rooms that /livez creates every few seconds.
 type roomLog struct{ slog.Handler }
 
-// WithAttrs implements slog.Handler. Each room has a log with its name.
+// WithAttrs implements slog.Handler. Each room's logger has a "room" attribute.
 func (q roomLog) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		if a.Key == "room" && strings.HasPrefix(a.Value.String(), admin.Heartbeat) {

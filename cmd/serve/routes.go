@@ -15,18 +15,18 @@ import (
 	"dragoman/dialects/lobby"
 )
 
-// listen opens the shared listener, the admin's, and the dialects' own. The
-// admin's comes last: who sees it answer sees a server that is up.
+// listen opens the shared listener, the dialects' own listeners and the admin listener. The admin listener opens
+// last, so that a response from it means that the others are open.
 func (s *Server) listen(ctx context.Context) error {
 	s.slots.set(s.cfg.Limits.Connections)
 	var bindings []binding
 	public := func(name, key, address string, h http.Handler) error {
-		b, err := s.public(name, key, address, h)
+		b, err := s.publicBinding(name, key, address, h)
 		b.slots = &s.slots
 		bindings = append(bindings, b)
 		return err
 	}
-	if err := public("http", "http.listen", s.cfg.HTTP.Listen, s.shared()); err != nil {
+	if err := public("http", "http.listen", s.cfg.HTTP.Listen, s.sharedHandler()); err != nil {
 		return err
 	}
 	for i, e := range s.entries {
@@ -45,10 +45,10 @@ func (s *Server) listen(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if at := s.cfg.TLS.ACME.HTTPListen; s.authority != nil && at != "" {
-		bindings = append(bindings, binding{name: "acme", key: "tls.acme.http_listen", address: at, handler: s.authority.plain(), slots: &s.slots})
+	if at := s.cfg.TLS.ACME.HTTPListen; s.acme != nil && at != "" {
+		bindings = append(bindings, binding{name: "acme", key: "tls.acme.http_listen", address: at, handler: s.acme.httpHandler(), slots: &s.slots})
 	}
-	bindings = append(bindings, binding{name: "admin", key: "admin.listen", address: s.cfg.Admin.Listen, handler: page, tls: bindings[0].tls, either: true})
+	bindings = append(bindings, binding{name: "admin", key: "admin.listen", address: s.cfg.Admin.Listen, handler: page, tls: bindings[0].tls, allowPlain: true})
 	for _, b := range bindings {
 		l, err := listen(ctx, s.base, b, s.cfg.HTTP, s.log)
 		if err != nil {
@@ -58,27 +58,27 @@ func (s *Server) listen(ctx context.Context) error {
 		s.listeners = append(s.listeners, l)
 		s.mu.Unlock()
 	}
-	if s.authority != nil {
-		return s.authority.ask()
+	if s.acme != nil {
+		return s.acme.start()
 	}
 	return nil
 }
 
-// public is a listener for clients, behind whatever proxy.
-func (s *Server) public(name, key, address string, h http.Handler) (binding, error) {
-	keys, err := s.secure()
+// publicBinding returns the binding of a client listener, with TLS and reverse proxy support.
+func (s *Server) publicBinding(name, key, address string, h http.Handler) (binding, error) {
+	keys, err := s.tlsConfig()
 	if err != nil {
 		return binding{}, err
 	}
 	trusted, err := s.cfg.HTTP.Proxies()
-	b := binding{name: name, key: key, address: address, handler: proxies(trusted, s.cfg.HTTP.ProxyHeader, h), tls: keys}
+	b := binding{name: name, key: key, address: address, handler: withProxyHeaders(trusted, s.cfg.HTTP.ProxyHeader, h), tls: keys}
 	if s.cfg.HTTP.ProxyProtocol {
-		b.announcing = trusted
+		b.proxyProtocolPeers = trusted
 	}
 	return b, err
 }
 
-// adminKeys are the keys of the admin API as that knows them.
+// adminKeys converts the configured keys to the admin API's form.
 func adminKeys(configured []config.AdminKey) (keys []admin.Key, err error) {
 	for _, k := range configured {
 		key := admin.Key{Name: k.Name, ReadOnly: k.ReadOnly, Hash: sha256.Sum256([]byte(k.Key))}
@@ -93,32 +93,32 @@ func adminKeys(configured []config.AdminKey) (keys []admin.Key, err error) {
 }
 
 func (s *Server) adminPage() (http.Handler, error) {
-	keys, err := adminKeys(s.now().Admin.Keys)
+	keys, err := adminKeys(s.currentConfig().Admin.Keys)
 	if err != nil {
 		return nil, err
 	}
 	mux := http.NewServeMux()
 	c := admin.Config{
-		Keys: keys, Open: s.cfg.Dev, Local: s.rooms, Ready: s.ready, Started: s.up.Load,
-		Metrics: s.metrics(), Version: s.version, Traffic: s.traffic, Unreached: s.unreached, Drain: s.drainNode, Reload: s.Reload, Peerings: s.peerings(),
+		Keys: keys, Open: s.cfg.Dev, Local: s.rooms, Ready: s.checkReady, Started: s.up.Load,
+		Metrics: s.metricsHandler(), Version: s.version, Traffic: s.traffic, Unreached: s.unreachedParticipants, Drain: s.drainNode, Reload: s.Reload, Peerings: s.peerings(),
 		RoundTrips: s.roundTrips, Failures: s.taps.Failures, Taps: s.taps, Revoke: s.revoked.Revoke,
 		Ways: func(room bridge.RoomID) []admin.Way {
 			var out []admin.Way
-			for _, w := range s.ways(nil, room) {
+			for _, w := range s.joinMethods(nil, room) {
 				out = append(out, admin.Way(w))
 			}
 			return out
 		},
 	}
 	if s.cfg.Cluster.Enabled() {
-		c.Nodes = s.nodes
+		c.Nodes = s.listNodes
 	}
 	d := admin.New(c)
-	s.operator.Store(d)
-	return mux, d.Mount(mux, dialects.Env{Host: s.all, Store: s.stored, Log: s.log.With("dialect", d.Name())})
+	s.admin.Store(d)
+	return mux, d.Mount(mux, dialects.Env{Host: s.allRooms, Store: s.stored, Log: s.log.With("dialect", d.Name())})
 }
 
-// traffic counts what each publication has brought to this node.
+// traffic returns the receive statistics of each publication on this node.
 func (s *Server) traffic() []admin.Traffic {
 	s.mu.Lock()
 	engine := s.engine
@@ -144,8 +144,9 @@ func (s *Server) traffic() []admin.Traffic {
 	return all
 }
 
-// unreached lists who has not found a way to the media of this node.
-func (s *Server) unreached() (ids []string) {
+// unreachedParticipants returns the IDs of the participants whose media connection to this node could not be
+// established.
+func (s *Server) unreachedParticipants() (ids []string) {
 	s.mu.Lock()
 	engine := s.engine
 	s.mu.Unlock()
@@ -162,8 +163,8 @@ func (s *Server) unreached() (ids []string) {
 
 var tracks = map[bridge.Track]string{bridge.Audio: "audio", bridge.Video: "video"}
 
-// ready says why the server should get no new clients.
-func (s *Server) ready() error {
+// checkReady returns the reason why the server should not get new clients, or nil.
+func (s *Server) checkReady() error {
 	switch {
 	case s.draining.Load():
 		return bridge.Errorf(bridge.Unavailable, "draining")
@@ -173,8 +174,8 @@ func (s *Server) ready() error {
 	return s.health.state()
 }
 
-// lobby returns what answers on the shared listener where no dialect does.
-func (s *Server) lobby() (http.Handler, error) {
+// lobbyHandler returns the handler for the requests to the shared listener that match no dialect.
+func (s *Server) lobbyHandler() (http.Handler, error) {
 	if !s.cfg.Lobby.Enabled {
 		return http.NotFoundHandler(), nil
 	}
@@ -188,19 +189,19 @@ func (s *Server) lobby() (http.Handler, error) {
 			return out
 		},
 		Ways: func(r *http.Request, room bridge.RoomID) []lobby.Way {
-			return s.ways(r, room)
+			return s.joinMethods(r, room)
 		},
 	}
 	if s.cfg.Lobby.Rooms {
-		c.Rooms = func(ctx context.Context) ([]bridge.Info, error) { return s.all.List(ctx) }
+		c.Rooms = func(ctx context.Context) ([]bridge.Info, error) { return s.allRooms.List(ctx) }
 	}
 	return lobby.New(c)
 }
 
 var roles = map[string]bridge.Role{"listener": bridge.Listener, "speaker": bridge.Speaker, "moderator": bridge.Moderator}
 
-// spec is a room of the configuration as the room model takes it.
-func spec(r config.Room) bridge.Spec {
+// roomSpec converts a configured room to a bridge.Spec.
+func roomSpec(r config.Room) bridge.Spec {
 	return bridge.Spec{
 		ID: bridge.RoomID(r.Name), Title: r.Title, About: r.About, Secrets: r.RoleSecrets(),
 		Default: cmp.Or(roles[r.DefaultRole], bridge.Speaker), Max: r.Max, Limit: r.Limit, WaitingRoom: r.WaitingRoom,

@@ -1,7 +1,6 @@
-// Package serve composes a server from a configuration: store, media, rooms, cluster,
-// federation, dialects, listeners, in this order, and stops them in the reverse one. It is what
-// "dragoman serve" runs and what tests start; there may be several in one
-// process.
+// Package serve builds a server from a configuration. It starts the store, media, rooms, cluster, federation,
+// dialects and listeners in this order, and stops them in reverse order. Both "dragoman serve" and tests use it;
+// one process may run several servers.
 package serve
 
 import (
@@ -32,85 +31,84 @@ import (
 	"dragoman/media/turn"
 )
 
-// Options are what a configuration cannot say. The zero value is useful.
+// Options holds the parameters that are not part of the configuration. The zero value is usable.
 type Options struct {
-	Dialects []all.Entry  // nil: all there are
-	Log      *slog.Logger // nil: none
+	Dialects []all.Entry  // nil means all dialects
+	Log      *slog.Logger // nil disables logging
 	Version  string
-	// Read reads the configuration again, for Reload; nil: it cannot be. Tune is then told
-	// what is in force of what is not the server's own, log and runtime; may be nil.
+	// Read reads the configuration again for Reload; if it is nil, Reload reads only the cluster's keys. Tune,
+	// which may be nil, is called after a reload to apply the process-wide sections log and runtime.
 	Read func() (config.Config, error)
 	Tune func(config.Config)
 }
 
 // Server is one node. Its methods may be called from any goroutine.
 type Server struct {
-	cfg     config.Config                 // as it was when the server was made
-	live    atomic.Pointer[config.Config] // as it is in force; see now
+	cfg     config.Config                 // as passed to New
+	live    atomic.Pointer[config.Config] // including reloads; see currentConfig
 	log     *slog.Logger
 	version string
-	process string // random: who asks learns whether it is this one
+	process string // random ID of this server, reported at WhoamiPath
 
 	read      func() (config.Config, error)
 	tune      func(config.Config)
-	reloading sync.Mutex                    // held while the configuration is taken
-	operator  atomic.Pointer[admin.Dialect] // nil: not listening yet
+	reloading sync.Mutex                    // held during Reload
+	admin     atomic.Pointer[admin.Dialect] // nil until the admin listener is set up
 
-	key       []byte // of ids, tokens and what is stored
-	engine    *media.Engine
-	media     *late
-	turn      *turn.Server // nil: none
-	db        *database    // nil: not open
-	health    health       // of db
-	stored    *lateStore
-	oidc      *gate.OIDC // nil: no issuer is configured
-	revoked   *gate.Revocations
-	rooms     *bridge.Local
-	all       *lateHost        // rooms of this node, or of the cluster
-	doors     *lateHost        // as dialects reach them
-	node      *cluster.Running // nil: not one of a cluster
-	relays    *relay.Relays    // with the node
-	gate      bridge.Gate
-	brake     *gate.LoginLimiter // nil in development mode
-	entries   []all.Entry        // those that are switched on
-	settings  []config.Dialect
-	keys      *tls.Config // of the listeners for clients; nil: none, or not read yet, see secure
-	authority *authority  // nil: no ACME
-	counts    map[string]*dialects.Counts
-	router    *dialects.Router
-	taps      *tap.Hub
-	notifiers []dialects.Notifier
-	raw       []rawPort   // what the dialects want besides
-	slots     slots       // connections on all listeners for clients
-	mailer    *lateMailer // nil: no mail server is configured
+	key          []byte // identity key for IDs, tokens and the store
+	engine       *media.Engine
+	media        *lateMedia
+	turn         *turn.Server // nil if TURN is disabled
+	db           *database    // nil until opened
+	health       dbHealth     // state of db
+	stored       *lateStore
+	oidc         *gate.OIDC // nil if no issuer is configured
+	revoked      *gate.Revocations
+	rooms        *bridge.Local
+	allRooms     *lateHost        // the cluster's rooms, or this node's without a cluster
+	dialectHost  *lateHost        // allRooms, wrapped for use by dialects
+	node         *cluster.Running // nil without a cluster
+	relays       *relay.Relays    // set together with node
+	gate         bridge.Gate
+	loginLimiter *gate.LoginLimiter // nil in development mode
+	entries      []all.Entry        // enabled dialects
+	settings     []config.Dialect
+	clientTLS    *tls.Config  // for client listeners; nil if TLS is off or not loaded yet, see tlsConfig
+	acme         *acmeManager // nil without ACME
+	counts       map[string]*dialects.Counts
+	router       *dialects.Router
+	taps         *tap.Hub
+	notifiers    []dialects.Notifier
+	raw          []rawPort   // the dialects' plain TCP ports
+	slots        connSlots   // connection limit of all client listeners
+	mailer       *lateMailer // nil if no mail server is configured
 
-	base     context.Context // of all requests; ends when the server stops
-	cancel   context.CancelFunc
-	patience context.Context // of draining before the end
-	hurry    func()
-	stay     func()         // ends draining; nil: the node does not drain
-	final    bool           // nobody takes draining back any more
-	tasks    sync.WaitGroup // what an operator began
-	stop     func() error
-	draining atomic.Bool
-	webhooks atomic.Pointer[notify.Webhooks] // nil: none
-	tracer   atomic.Pointer[tracer]          // nil: tracing is off
-	up       atomic.Bool
-	closing  atomic.Bool
+	base         context.Context // parent of all request contexts; cancelled when the server stops
+	cancel       context.CancelFunc
+	drainCtx     context.Context // context of the drain before shutdown; skipDrain cancels it
+	skipDrain    func()
+	cancelDrain  func()         // cancels an operator's drain; nil if there is none
+	shuttingDown bool           // the server is shutting down, so the drain cannot be cancelled
+	tasks        sync.WaitGroup // background tasks
+	stop         func() error
+	draining     atomic.Bool
+	webhooks     atomic.Pointer[notify.Webhooks] // nil if no webhooks are configured
+	tracer       atomic.Pointer[tracer]          // nil if tracing is off
+	up           atomic.Bool
+	closing      atomic.Bool
 
-	federation atomic.Pointer[livekit.Federation] // nil: no LiveKit server is configured, or not started
+	federation atomic.Pointer[livekit.Federation] // nil before start, or if no LiveKit server is configured
 
 	mu           sync.Mutex
 	listeners    []*listener
 	rawListeners []*rawListener
 }
 
-// late is the engine that there will be once the server starts: rooms are built
-// before sockets are opened.
-type late struct{ bridge.Media }
+// lateMedia stands in for the media engine until the server starts, because rooms are built before sockets are
+// opened.
+type lateMedia struct{ bridge.Media }
 
-// New builds a server that has opened nothing yet. The error says what is wrong
-// with the configuration.
+// New builds a server without opening any port. It returns an error if the configuration is invalid.
 func New(cfg config.Config, o Options) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -122,13 +120,13 @@ func New(cfg config.Config, o Options) (*Server, error) {
 		o.Dialects = all.List()
 	}
 	s := &Server{
-		cfg: cfg, log: o.Log, version: o.Version, process: rand.Text(), read: o.Read, tune: o.Tune, media: &late{}, stored: &lateStore{},
+		cfg: cfg, log: o.Log, version: o.Version, process: rand.Text(), read: o.Read, tune: o.Tune, media: &lateMedia{}, stored: &lateStore{},
 		counts: map[string]*dialects.Counts{},
 	}
 	s.live.Store(&cfg)
 	s.taps = newTaps(cfg.Recording, o.Log)
 	s.base, s.cancel = context.WithCancel(context.Background())
-	s.patience, s.hurry = context.WithCancel(s.base)
+	s.drainCtx, s.skipDrain = context.WithCancel(s.base)
 	s.stop = sync.OnceValue(s.close)
 	local := bridge.LocalConfig{
 		Media: s.media, Check: gate.Check, History: lateHistory{s.stored}, Log: slog.New(roomLog{o.Log.Handler()}), Rooms: cfg.Limits.Rooms, Unused: cfg.Limits.UnusedRooms,
@@ -137,23 +135,23 @@ func New(cfg config.Config, o Options) (*Server, error) {
 	s.revoked = gate.NewRevocations(func() gate.TicketStore { return s.stored.Tickets() }, o.Log)
 	s.gate = gate.AllowAll{}
 	if !cfg.Dev {
-		s.brake = gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig(cfg.Brake))
-		told := refusals{s.brake, o.Log, s.taps}
-		s.gate, local.LoginLimiter = told, told
+		s.loginLimiter = gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig(cfg.Brake))
+		limiter := loggingLimiter{s.loginLimiter, o.Log, s.taps}
+		s.gate, local.LoginLimiter = limiter, limiter
 	}
 	s.rooms = bridge.NewLocal(local)
-	s.all = &lateHost{s.rooms}
-	s.doors = &lateHost{federated{&host{Host: s.all, stored: s.stored, kept: s.kept, draining: &s.draining, alone: s.alone, local: s.rooms}, &s.federation}}
+	s.allRooms = &lateHost{s.rooms}
+	s.dialectHost = &lateHost{federatedHost{&host{Host: s.allRooms, stored: s.stored, configuredSpec: s.clusterRoomSpec, draining: &s.draining, isLastNode: s.isLastNode, local: s.rooms}, &s.federation}}
 	if cfg.Mail.Server != "" {
 		s.mailer = newLateMailer(cfg.Mail)
 	}
-	if err := s.mount(o.Dialects); err != nil {
+	if err := s.mountDialects(o.Dialects); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-// Check says what is wrong with a configuration, dialects' own sections included.
+// Check validates a configuration, including the dialects' own sections.
 func Check(cfg config.Config) error {
 	s, err := New(cfg, Options{})
 	if err != nil {
@@ -162,28 +160,28 @@ func Check(cfg config.Config) error {
 	return s.Close()
 }
 
-// mount gives every dialect that is switched on what it needs, and its routes.
-func (s *Server) mount(entries []all.Entry) error {
+// mountDialects builds the environment and the routes of every enabled dialect.
+func (s *Server) mountDialects(entries []all.Entry) error {
 	var err error
-	if s.key, err = s.identity(); err != nil {
+	if s.key, err = s.identityKey(); err != nil {
 		return err
 	}
-	login, err := s.login()
+	login, err := s.newIdentity()
 	if err != nil {
 		return err
 	}
-	page, err := s.lobby()
+	page, err := s.lobbyHandler()
 	if err != nil {
 		return err
 	}
-	var mail persist.Mailer // nil: there is none
+	var mail persist.Mailer // a nil interface if mail is not configured
 	if s.mailer != nil {
 		mail = s.mailer
 	}
 	var routes []dialects.Route
 	for _, e := range entries {
 		d := e.New()
-		set, on := s.dialect(d.Name())
+		set, on := s.dialectConfig(d.Name())
 		if !on {
 			continue
 		}
@@ -192,10 +190,10 @@ func (s *Server) mount(entries []all.Entry) error {
 		routes = append(routes, dialects.Route{
 			Dialect: d, Hosts: set.Hosts, Prefix: set.RoutePrefix(), Label: e.Label,
 			Env: dialects.Env{
-				Host: s.doors, Gate: s.gate, Observer: s.taps.Observer(d.Name()),
-				Store: s.stored, Login: s.revoked.Identity(login), Revocations: s.revoked, Dev: s.cfg.Dev, Mail: mail, ICE: s.ice,
-				IDs: dialects.NewIDs(s.key), Outside: s.outside(e, set), Log: s.log.With("dialect", d.Name()),
-				Limits: limits(s.cfg.Limits), Now: func() dialects.Limits { return limits(s.now().Limits) }, Counts: counts, Config: s.cfg.Section(d.Name()),
+				Host: s.dialectHost, Gate: s.gate, Observer: s.taps.Observer(d.Name()),
+				Store: s.stored, Login: s.revoked.Identity(login), Revocations: s.revoked, Dev: s.cfg.Dev, Mail: mail, ICE: s.iceServers,
+				IDs: dialects.NewIDs(s.key), Outside: s.publicEndpoints(e, set), Log: s.log.With("dialect", d.Name()),
+				Limits: limits(s.cfg.Limits), Now: func() dialects.Limits { return limits(s.currentConfig().Limits) }, Counts: counts, Config: s.cfg.Section(d.Name()),
 			},
 		})
 	}
@@ -203,12 +201,12 @@ func (s *Server) mount(entries []all.Entry) error {
 		return err
 	}
 	s.notifiers = notifiers(routes)
-	return errors.Join(s.checkRecordings(), s.rawPorts(routes))
+	return errors.Join(s.checkRecordings(), s.collectRawPorts(routes))
 }
 
-// dialect returns what is configured for a dialect, and whether it is switched
-// on. A configuration that was made without naming dialects has them all.
-func (s *Server) dialect(name string) (config.Dialect, bool) {
+// dialectConfig returns a dialect's configuration and whether the dialect is enabled. If Config.Dialects is nil,
+// all are enabled.
+func (s *Server) dialectConfig(name string) (config.Dialect, bool) {
 	if s.cfg.Dialects == nil {
 		return config.Dialect{Name: name, Enabled: true}, true
 	}
@@ -227,11 +225,10 @@ func limits(l config.Limits) dialects.Limits {
 	}
 }
 
-// Start opens media, rooms and listeners, and returns. What it could open of
-// them is closed again when something fails.
+// Start starts media, rooms and listeners, and returns. On error it closes everything that it has opened.
 func (s *Server) Start(ctx context.Context) error {
 	if err := s.open(ctx); err != nil {
-		_ = s.Close() // the first error says more
+		_ = s.Close() // the first error is more useful
 		return err
 	}
 	s.up.Store(true)
@@ -254,7 +251,7 @@ func (s *Server) open(ctx context.Context) error {
 	cfg.Log = s.log.With("part", "media")
 	engine, err := media.New(cfg)
 	if err != nil {
-		return taken(err, "media.udp") // its text names the socket
+		return withPortAdvice(err, "media.udp") // the error names the socket that failed
 	}
 	s.mu.Lock()
 	s.engine, s.media.Media = engine, engine
@@ -285,8 +282,8 @@ func (s *Server) open(ctx context.Context) error {
 	return nil
 }
 
-// Run starts the server and keeps it up until ctx ends; then it drains and
-// closes. SkipDrain ends draining.
+// Run starts the server and runs it until ctx ends; then it drains and closes the server. SkipDrain aborts the
+// drain.
 func (s *Server) Run(ctx context.Context) error {
 	if err := s.Start(ctx); err != nil {
 		return err
@@ -294,15 +291,14 @@ func (s *Server) Run(ctx context.Context) error {
 	return s.Wait(ctx)
 }
 
-// Wait keeps a server that was started up until ctx ends; then it drains and
-// closes.
+// Wait blocks until ctx ends; then it drains and closes a started server.
 func (s *Server) Wait(ctx context.Context) error {
 	<-ctx.Done()
-	s.drain()
+	s.drainForShutdown()
 	return s.Close()
 }
 
-// Alive says whether the rooms of the server answer. One that closes lives until it is gone.
+// Alive returns an error if the server's rooms do not respond. A closing server counts as alive.
 func (s *Server) Alive(ctx context.Context) error {
 	if s.closing.Load() {
 		return nil
@@ -310,40 +306,39 @@ func (s *Server) Alive(ctx context.Context) error {
 	return admin.Beat(ctx, s.rooms)
 }
 
-// StopTimeout is how long the server may take to go once it was told to.
+// StopTimeout returns the maximum duration of a graceful shutdown.
 func (s *Server) StopTimeout() time.Duration {
-	d := s.now().Drain
-	return d.Timeout + d.Spread + closing + farewell
+	d := s.currentConfig().Drain
+	return d.Timeout + d.Spread + closeTimeout + flushDelay
 }
 
-// SkipDrain ends draining at once.
-func (s *Server) SkipDrain() { s.hurry() }
+// SkipDrain aborts the drain before shutdown.
+func (s *Server) SkipDrain() { s.skipDrain() }
 
-// closing is how long the rooms may take to end.
-const closing = 10 * time.Second
+// closeTimeout is how long Close waits for rooms and listeners.
+const closeTimeout = 10 * time.Second
 
-// Close stops everything and waits until it is gone. It may be called at any
-// time, and again.
+// Close stops the server and waits until it has stopped. It may be called at any time, and more than once.
 func (s *Server) Close() error { return s.stop() }
 
 func (s *Server) close() error {
 	s.closing.Store(true)
 	s.draining.Store(true)
 	s.mu.Lock()
-	s.final = true
+	s.shuttingDown = true
 	s.mu.Unlock()
-	s.hurry()
-	ctx, cancel := context.WithTimeout(context.Background(), closing)
+	s.skipDrain()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	err := errors.Join(s.taps.Close(), s.depart(ctx)) // taps first: a shutdown cannot be replayed
-	s.part()
+	err := errors.Join(s.taps.Close(), s.leaveCluster(ctx)) // taps first: a shutdown cannot be replayed
+	s.closeFederation()
 	err = errors.Join(err, s.rooms.Close(ctx))
 	s.cancel()
 	s.tasks.Wait()
 	s.mu.Lock()
 	listeners, raws := s.listeners, s.rawListeners
 	s.listeners, s.rawListeners = nil, nil
-	var rest []io.Closer // in this order
+	var rest []io.Closer // closed in this order
 	if s.mailer != nil {
 		rest = append(rest, s.mailer)
 	}
@@ -368,8 +363,8 @@ func (s *Server) close() error {
 		wg.Go(l.close)
 	}
 	wg.Wait()
-	if s.authority != nil {
-		s.authority.close()
+	if s.acme != nil {
+		s.acme.close()
 	}
 	for _, c := range rest {
 		err = errors.Join(err, c.Close())
@@ -378,7 +373,7 @@ func (s *Server) close() error {
 	return err
 }
 
-// Ports returns the addresses that a started server has taken.
+// Ports returns the addresses that a started server has bound.
 func (s *Server) Ports() Ports {
 	p := Ports{Dialects: map[string]string{}, PID: os.Getpid(), Scheme: s.scheme()}
 	s.mu.Lock()
@@ -407,14 +402,14 @@ func (s *Server) Ports() Ports {
 		}
 	}
 	if s.node != nil {
-		p.Gossip, p.Link = addresses(s.node)
+		p.Gossip, p.Link = clusterAddresses(s.node)
 	}
 	if s.turn != nil {
 		udp, tcp, tls := s.turn.Addrs()
-		p.TURN = &TURNPorts{text(udp), text(tcp), text(tls)}
+		p.TURN = &TURNPorts{addrString(udp), addrString(tcp), addrString(tls)}
 	}
 	return p
 }
 
-// Draining reports whether the server takes no new clients any more.
+// Draining reports whether the server is draining or closed.
 func (s *Server) Draining() bool { return s.draining.Load() }

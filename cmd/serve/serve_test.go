@@ -34,15 +34,14 @@ import (
 	"dragoman/dialects/all"
 )
 
-// TestMain allows what gossip of a node that has left ends with: the last probe of a
-// member, which waits for its answer for up to a second.
+// TestMain tolerates the last gossip probe of a node that has left, which waits up to a second for its response.
 func TestMain(m *testing.M) {
 	quiet.SDK()
 	leaks.Main(m, goleak.IgnoreAnyFunction(clustertest.LastProbe),
-		goleak.IgnoreAnyFunction("github.com/caddyserver/certmagic.(*RingBufferRateLimiter).loop")) // one for each authority, for good
+		goleak.IgnoreAnyFunction("github.com/caddyserver/certmagic.(*RingBufferRateLimiter).loop")) // one per CA; certmagic never stops it
 }
 
-// free is a configuration of development mode on free ports.
+// free returns a development mode configuration on free ports.
 func free() config.Config {
 	c := config.Development()
 	const any = "127.0.0.1:0"
@@ -86,7 +85,7 @@ func get(t *testing.T, url string) (int, string) {
 	return r.StatusCode, string(data)
 }
 
-// join joins a room by Ahoy.
+// join joins a room with an Ahoy client.
 func join(t *testing.T, url, room, name string) *client.Client {
 	t.Helper()
 	c, err := client.Join(t.Context(), client.Config{URL: url}, client.Ticket{Room: room, Name: name, Create: true})
@@ -104,7 +103,7 @@ func wait(t *testing.T, what string, ok func() bool) {
 		select {
 		case <-time.After(5 * time.Millisecond):
 		case <-deadline:
-			t.Fatalf("never: %s", what)
+			t.Fatalf("timed out waiting for: %s", what)
 		}
 	}
 }
@@ -142,7 +141,7 @@ func TestStartStop(t *testing.T) {
 	}
 }
 
-func TestWaysToADialect(t *testing.T) {
+func TestDialectRouting(t *testing.T) {
 	c := free()
 	c.Dialects[0].Hosts = []string{"uc.old.example"}
 	s := start(t, c)
@@ -258,23 +257,23 @@ func TestDrain(t *testing.T) {
 		t.Errorf("a new meeting: %v", err)
 	}
 	if err := ann.Say(t.Context(), "still here"); err != nil {
-		t.Errorf("who is in: %v", err)
+		t.Errorf("chat of a joined participant: %v", err)
 	}
-	ann.Close() // the last one goes: there is nothing to wait for
+	ann.Close() // the last participant leaves, which ends the drain
 	select {
 	case err := <-over:
 		if err != nil {
 			t.Error(err)
 		}
 	case <-time.After(bridgetest.Timeout):
-		t.Error("draining goes on without anybody")
+		t.Error("the drain continues without participants")
 	}
 }
 
 func TestDrainEnds(t *testing.T) {
 	for name, c := range map[string]struct {
 		timeout time.Duration
-		hurry   bool
+		skip    bool
 	}{"by its timeout": {50 * time.Millisecond, false}, "by a second signal": {time.Hour, true}} {
 		t.Run(name, func(t *testing.T) {
 			cfg := free()
@@ -285,7 +284,7 @@ func TestDrainEnds(t *testing.T) {
 			over := make(chan error, 1)
 			go func() { over <- s.Wait(ctx) }()
 			signal()
-			if c.hurry {
+			if c.skip {
 				wait(t, "draining", s.Draining)
 				s.SkipDrain()
 			}
@@ -293,7 +292,7 @@ func TestDrainEnds(t *testing.T) {
 				select {
 				case <-done:
 				case <-time.After(bridgetest.Timeout):
-					t.Errorf("%s stays", what)
+					t.Errorf("%s did not stop", what)
 				}
 			}
 		})
@@ -311,7 +310,7 @@ func closed(t *testing.T, err <-chan error) <-chan struct{} {
 	return done
 }
 
-func TestWhatCannotBeOpenedClosesTheRest(t *testing.T) {
+func TestFailedStartClosesEverything(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -331,13 +330,13 @@ func TestWhatCannotBeOpenedClosesTheRest(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := s.Start(t.Context()); err == nil {
-			t.Errorf("%s: starts all the same", name)
+			t.Errorf("%s: Start returned no error", name)
 		} else if !strings.Contains(err.Error(), name) && name != "dialect" {
 			t.Errorf("%s: %v", name, err)
 		} else if name != "room" && !strings.Contains(err.Error(), "Choose another port with --") {
 			t.Errorf("%s: no advice: %v", name, err)
 		}
-	} // goleak looks whether anything is left
+	} // goleak checks that nothing is left running
 }
 
 func TestCheckLooksIntoTheDialectsSections(t *testing.T) {
@@ -367,11 +366,11 @@ func TestConnectionsAreBounded(t *testing.T) {
 		t.Errorf("a second connection is served: %s", r.Status)
 	}
 	if status, _ := get(t, "http://"+p.Admin+"/livez"); status != 200 {
-		t.Errorf("the operator is kept out: %d", status)
+		t.Errorf("the connection limit blocks the admin listener: %d", status)
 	}
 	ann.Close()
 	if status, _ := get(t, "http://"+p.HTTP+"/"); status != 200 {
-		t.Errorf("the place is not free again: %d", status)
+		t.Errorf("the slot was not released: %d", status)
 	}
 }
 
@@ -383,13 +382,13 @@ func TestIdentityIsKeptInTheDataDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	one, err := s.identity()
+	one, err := s.identityKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	two, err := s.identity()
+	two, err := s.identityKey()
 	if err != nil || string(one) != string(two) {
-		t.Errorf("another key, %v", err)
+		t.Errorf("the identity key changed: %v", err)
 	}
 	info, err := os.Stat(filepath.Join(c.DataDir, "identity.key"))
 	if err != nil || info.Mode().Perm() != 0o600 {
@@ -470,7 +469,7 @@ func TestTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := broken.Start(t.Context()); err == nil {
-		t.Error("starts without a key")
+		t.Error("Start succeeded without a key file")
 	}
 }
 
@@ -488,7 +487,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c.asked = time.Time{} // it is time to look
+		c.checkedAt = time.Time{} // force a check of the files
 		got, err := c.get(nil)
 		if err != nil {
 			t.Fatal(err)
@@ -507,11 +506,11 @@ func TestCertificateIsReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := serial(now.Add(2 * time.Second)); n != 2 {
-		t.Errorf("serial %d, want the old one while the new is not whole", n)
+		t.Errorf("serial %d, want the old one while the new file is incomplete", n)
 	}
 }
 
-func TestGreeting(t *testing.T) {
+func TestBanner(t *testing.T) {
 	s := start(t, free())
 	var b strings.Builder
 	if err := s.WriteBanner(&b); err != nil {

@@ -18,11 +18,11 @@ import (
 	"dragoman/config"
 )
 
-// lateStore is the store that there will be once the server starts: dialects are
-// mounted before the database is opened.
+// lateStore stands in for the store until the server starts, because dialects are mounted before the database is
+// opened.
 type lateStore struct{ persist.Store }
 
-// lateHistory is the history of such a store.
+// lateHistory is the chat history of a lateStore.
 type lateHistory struct{ *lateStore }
 
 func (h lateHistory) Append(ctx context.Context, room bridge.RoomID, said bridge.Said, most int) error {
@@ -37,7 +37,7 @@ func (h lateHistory) Clear(ctx context.Context, room bridge.RoomID) error {
 	return h.History().Clear(ctx, room)
 }
 
-// lateCheckpoints is the checkpoints of such a store.
+// lateCheckpoints is the checkpoint store of a lateStore.
 type lateCheckpoints struct{ *lateStore }
 
 func (c lateCheckpoints) Save(ctx context.Context, saved bridge.Checkpoint, expires time.Time) error {
@@ -60,9 +60,8 @@ func (s *lateStore) checkInvite(ctx context.Context, room bridge.RoomID, code br
 	return persist.CheckInvite(s.Invites().Get)(ctx, room, code)
 }
 
-// Ping asks what a node needs from elsewhere, for people who want to know before
-// they start one: a database that is not embedded, and the identity provider. An
-// absent one is not asked and is no error.
+// Ping checks the external database and the identity provider without starting a node. It skips SQLite, and
+// services that are not configured.
 func Ping(ctx context.Context, cfg config.Config) (database, issuer error) {
 	if url := string(cfg.Store.URL); url != "" && !strings.HasPrefix(url, "sqlite:") {
 		var db *store.DB
@@ -72,7 +71,7 @@ func Ping(ctx context.Context, cfg config.Config) (database, issuer error) {
 	}
 	if cfg.OIDC.Issuer != "" {
 		s := &Server{cfg: cfg, log: slog.New(slog.DiscardHandler)}
-		if _, issuer = s.login(); issuer == nil {
+		if _, issuer = s.newIdentity(); issuer == nil {
 			issuer = s.oidc.Reach(ctx)
 		}
 	}
@@ -82,12 +81,12 @@ func Ping(ctx context.Context, cfg config.Config) (database, issuer error) {
 // database is the store of a running server.
 type database struct {
 	*store.DB
-	scratch string // a directory that goes with the process; empty: what is stored is kept
-	file    string // of SQLite; empty: the database is a server's
+	scratch string // temporary directory, removed on Close; empty if the data is persistent
+	file    string // path of the SQLite file; empty for PostgreSQL
 }
 
-// openStore opens the database. Without one that is configured it is a file in the
-// data directory, or one that is gone with the process.
+// openStore opens the database. Without store.url it uses a SQLite file in the data directory or, failing that, in
+// a temporary directory.
 func (s *Server) openStore(ctx context.Context) (*database, error) {
 	cfg := store.Config{URL: string(s.cfg.Store.URL), Key: s.cfg.Store.Key, Log: s.log.With("part", "store")}
 	d := &database{}
@@ -95,7 +94,7 @@ func (s *Server) openStore(ctx context.Context) (*database, error) {
 		dir := s.cfg.DataDir
 		if dir == "" {
 			var err error
-			if err := os.MkdirAll(os.TempDir(), 0o777|os.ModeSticky); err != nil { // an image of one file has none
+			if err := os.MkdirAll(os.TempDir(), 0o777|os.ModeSticky); err != nil { // a scratch container image has no /tmp
 				return nil, err
 			}
 			if dir, err = os.MkdirTemp("", "dragoman-"); err != nil {
@@ -103,7 +102,7 @@ func (s *Server) openStore(ctx context.Context) (*database, error) {
 			}
 			d.scratch = dir
 			if !s.cfg.Dev {
-				s.log.Warn("events, rooms and invites are gone when this process ends: set data_dir or store.url")
+				s.log.Warn("using a temporary database: events, rooms and invites will be lost on exit; set data_dir or store.url")
 			}
 		}
 		cfg.URL = "sqlite:" + filepath.Join(dir, "dragoman.db")
@@ -126,7 +125,7 @@ func (s *Server) openStore(ctx context.Context) (*database, error) {
 	return d, nil
 }
 
-// Close closes the database, and removes one that is not kept.
+// Close closes the database, and removes it if it is temporary.
 func (d *database) Close() error { return errors.Join(d.DB.Close(), d.clean()) }
 
 func (d *database) clean() error {
@@ -136,8 +135,8 @@ func (d *database) clean() error {
 	return os.RemoveAll(d.scratch)
 }
 
-// login is who vouches for users by tokens.
-func (s *Server) login() (bridge.Identity, error) {
+// newIdentity returns the verifier of users' tokens.
+func (s *Server) newIdentity() (bridge.Identity, error) {
 	o := s.cfg.OIDC
 	switch {
 	case o.Issuer == "" && s.cfg.Dev:
@@ -145,7 +144,7 @@ func (s *Server) login() (bridge.Identity, error) {
 	case o.Issuer == "":
 		return gate.DenyAll{}, nil
 	}
-	var required []string // nil: the default
+	var required []string // nil selects the default claims
 	if len(o.Required) > 0 {
 		required = o.Required
 	}

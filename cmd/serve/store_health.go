@@ -11,32 +11,32 @@ import (
 	"dragoman/bridge"
 )
 
-// health is what the node has found out about its database. Clients go on where they
-// can; new ones are better off elsewhere.
-type health struct {
+// dbHealth is the result of the database health checks. While they fail, the node reports that it is not ready,
+// and existing clients continue as far as possible.
+type dbHealth struct {
 	mu      sync.Mutex
-	wrong   error     // nil: it can be used
-	since   time.Time // of wrong
+	err     error     // nil if the database is usable
+	since   time.Time // start of the current outage
 	outages uint64
 }
 
 const (
-	looking  = time.Second     // between two looks at the database
-	checkup  = 2 * time.Second // for its answer
-	writing  = 10              // looks of which one also writes
-	freeDisk = 1 << 20         // bytes that a disk with a database of ours needs
+	storeCheckInterval = time.Second     // between health checks
+	storeCheckTimeout  = 2 * time.Second // for one health check
+	writeCheckEvery    = 10              // every nth check also writes
+	minFreeDisk        = 1 << 20         // bytes that must be free on a SQLite database's disk
 )
 
-// watchStore looks whether the database can be used.
+// watchStore checks the database periodically until the server stops.
 func (s *Server) watchStore() {
-	tick := time.NewTicker(looking)
+	tick := time.NewTicker(storeCheckInterval)
 	defer tick.Stop()
 	for n := 0; ; n++ {
-		wrong := s.tryStore(n%writing == 0 || s.health.state() != nil)
+		wrong := s.checkStore(n%writeCheckEvery == 0 || s.health.state() != nil)
 		if s.base.Err() != nil {
 			return
 		}
-		s.health.found(wrong, s)
+		s.health.record(wrong, s)
 		select {
 		case <-tick.C:
 		case <-s.base.Done():
@@ -45,13 +45,13 @@ func (s *Server) watchStore() {
 	}
 }
 
-// tryStore says what is wrong with the database.
-func (s *Server) tryStore(write bool) error {
-	ctx, cancel := context.WithTimeout(s.base, checkup)
+// checkStore returns an error if the database is unusable.
+func (s *Server) checkStore(write bool) error {
+	ctx, cancel := context.WithTimeout(s.base, storeCheckTimeout)
 	defer cancel()
 	if file := s.db.file; file != "" {
-		if free, known := diskFree(filepath.Dir(file)); known && free < freeDisk {
-			return bridge.Errorf(bridge.Unavailable, "no space left on the disk of the database")
+		if free, known := diskFree(filepath.Dir(file)); known && free < minFreeDisk {
+			return bridge.Errorf(bridge.Unavailable, "no space left on the database's disk")
 		}
 	}
 	if write {
@@ -60,18 +60,18 @@ func (s *Server) tryStore(write bool) error {
 	return s.db.Ready(ctx)
 }
 
-// state returns what is wrong; nil: nothing.
-func (h *health) state() error {
+// state returns the error of the last check, or nil.
+func (h *dbHealth) state() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.wrong
+	return h.err
 }
 
-// found notes the result of a look. What has changed is in the log once.
-func (h *health) found(wrong error, s *Server) {
+// record stores the result of a check, and logs each change of state once.
+func (h *dbHealth) record(wrong error, s *Server) {
 	h.mu.Lock()
-	before, since := h.wrong, h.since
-	h.wrong = wrong
+	before, since := h.err, h.since
+	h.err = wrong
 	if before == nil && wrong != nil {
 		h.since = time.Now()
 		h.outages++
@@ -83,20 +83,20 @@ func (h *health) found(wrong error, s *Server) {
 		if e, ok := errors.AsType[*bridge.Error](wrong); ok && e.Err != nil {
 			cause = e.Err
 		}
-		s.log.Error("the database cannot be used: the node takes no new clients until it can", "err", wrong, "cause", strings.TrimSpace(cause.Error()))
+		s.log.Error("database unavailable; the node reports not ready until it recovers", "err", wrong, "cause", strings.TrimSpace(cause.Error()))
 	case before != nil && wrong == nil:
-		s.log.Info("the database can be used again", "away", time.Since(since).Round(time.Millisecond).String())
+		s.log.Info("database available again", "away", time.Since(since).Round(time.Millisecond).String())
 	}
 }
 
-// storeHealth is what the metrics say.
+// storeHealth is the snapshot of dbHealth for metrics.
 type storeHealth struct {
 	usable  bool
 	outages uint64
 }
 
-func (h *health) stats() storeHealth {
+func (h *dbHealth) stats() storeHealth {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return storeHealth{h.wrong == nil, h.outages}
+	return storeHealth{h.err == nil, h.outages}
 }

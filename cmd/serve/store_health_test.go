@@ -17,28 +17,28 @@ import (
 	"dragoman/config"
 )
 
-// book is a log that tests read.
-type book struct {
+// countingLog is a log that tests can search.
+type countingLog struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (b *book) Write(data []byte) (int, error) {
+func (b *countingLog) Write(data []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.text.Write(data)
 }
 
-func (b *book) count(what string) int {
+func (b *countingLog) count(what string) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return strings.Count(b.text.String(), what)
 }
 
-// logged starts a server whose log can be read.
-func logged(t *testing.T, c config.Config) (*Server, *book) {
+// startLogged starts a server and returns its log.
+func startLogged(t *testing.T, c config.Config) (*Server, *countingLog) {
 	t.Helper()
-	log := &book{}
+	log := &countingLog{}
 	s, err := New(c, Options{Version: "test", Log: slog.New(slog.NewTextHandler(log, nil))})
 	if err != nil {
 		t.Fatal(err)
@@ -50,30 +50,30 @@ func logged(t *testing.T, c config.Config) (*Server, *book) {
 	return s, log
 }
 
-// A disk without space is seen before a write fails.
+// A full disk is detected before a write fails.
 func TestDiskWithoutSpace(t *testing.T) {
-	s := &Server{base: t.Context(), db: &database{file: "/proc/dragoman.db"}} // a file system that has none
-	if err := s.tryStore(false); err == nil || !strings.Contains(err.Error(), "no space left") {
+	s := &Server{base: t.Context(), db: &database{file: "/proc/dragoman.db"}} // /proc reports no free space
+	if err := s.checkStore(false); err == nil || !strings.Contains(err.Error(), "no space left") {
 		t.Errorf("%v", err)
 	}
 }
 
-// What looks whether the node lives leaves nothing in the log.
+// Liveness checks leave nothing in the log.
 func TestHeartbeatsAreNotLogged(t *testing.T) {
-	s, log := logged(t, free())
+	s, log := startLogged(t, free())
 	for range 3 {
 		if status, _ := get(t, "http://"+s.Ports().Admin+"/livez"); status != 200 {
 			t.Fatal(status)
 		}
 	}
 	join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Ann").Close()
-	wait(t, "a room is told of", func() bool { return log.count("room=demo") > 0 })
+	wait(t, "a room is logged", func() bool { return log.count("room=demo") > 0 })
 	if n := log.count("heartbeat"); n != 0 {
 		t.Errorf("%d lines", n)
 	}
 }
 
-func TestBodiesThatNeverEnd(t *testing.T) {
+func TestBodyTimeout(t *testing.T) {
 	c := free()
 	c.HTTP.BodyTimeout = 100 * time.Millisecond
 	s := start(t, c)
@@ -91,8 +91,8 @@ func TestBodiesThatNeverEnd(t *testing.T) {
 			t.Errorf("%s: the connection stays open: %v", at, err)
 		}
 	}
-	// Who has sent all of it may wait for the answer.
-	slow := bodies(c.HTTP.BodyTimeout, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	// The body timeout no longer applies once the body has been read.
+	slow := withBodyTimeout(c.HTTP.BodyTimeout, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		select {
 		case <-time.After(3 * c.HTTP.BodyTimeout):

@@ -18,8 +18,8 @@ import (
 	nkmedia "dragoman/dialects/nkmedia/client"
 )
 
-// ann makes an event with a password, as somebody who has logged in.
-func ann(t *testing.T, s *Server) (k3k.REST, k3k.Place) {
+// createEvent logs in as ann and creates an event with a password.
+func createEvent(t *testing.T, s *Server) (k3k.REST, k3k.Place) {
 	t.Helper()
 	r := k3k.REST{Base: "http://" + s.Ports().HTTP + "/k3k", HTTP: plain, Token: "ann"}
 	if err := r.Login(t.Context(), "ann"); err != nil {
@@ -32,13 +32,13 @@ func ann(t *testing.T, s *Server) (k3k.REST, k3k.Place) {
 	return r, at
 }
 
-// TestStoreOutlivesTheProcess: with a data directory, what was made is there again;
-// without one, the file goes with the process.
+// TestStoreOutlivesTheProcess checks that data survives a restart with a data directory, and that the temporary
+// database is removed without one.
 func TestStoreOutlivesTheProcess(t *testing.T) {
 	cfg := free()
 	cfg.DataDir = filepath.Join(t.TempDir(), "data")
 	s := start(t, cfg)
-	_, at := ann(t, s)
+	_, at := createEvent(t, s)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestStoreOutlivesTheProcess(t *testing.T) {
 
 	s = start(t, free())
 	scratch := s.db.scratch
-	ann(t, s)
+	createEvent(t, s)
 	if _, err := os.Stat(filepath.Join(scratch, "dragoman.db")); err != nil {
 		t.Fatal(err)
 	}
@@ -65,18 +65,17 @@ func TestStoreOutlivesTheProcess(t *testing.T) {
 	}
 }
 
-// TestStoredRoomsBindEveryDialect: a room that is stored is made from what is
-// stored, whoever comes first.
+// TestStoredRoomsBindEveryDialect checks that a stored room's settings apply whichever dialect joins first.
 func TestStoredRoomsBindEveryDialect(t *testing.T) {
 	s := start(t, free())
-	_, at := ann(t, s)
+	_, at := createEvent(t, s)
 	ahoy := client.Config{URL: "ws://" + s.Ports().HTTP + "/ahoy/"}
 	_, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Create: true})
 	if r, ok := errors.AsType[*client.Refusal](err); !ok || r.Status != 403 {
 		t.Fatalf("without the password: %v", err)
 	}
 	if _, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Password: "hush", Create: true}); err == nil {
-		t.Fatal("without an invitation")
+		t.Fatal("joined without an invitation")
 	}
 	c, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Password: at.Invite + " hush", Create: true})
 	if err != nil {
@@ -89,7 +88,7 @@ func TestStoredRoomsBindEveryDialect(t *testing.T) {
 	}
 }
 
-// TestChatOutlivesTheProcess, in rooms of the configuration that keep it.
+// TestChatOutlivesTheProcess covers configured rooms with keep_chat.
 func TestChatOutlivesTheProcess(t *testing.T) {
 	cfg := free()
 	cfg.DataDir = t.TempDir()
@@ -114,9 +113,9 @@ func TestChatOutlivesTheProcess(t *testing.T) {
 	}
 }
 
-// TestWhoLogsIn: in development mode anybody does; with a configuration nobody, or
-// those of the issuer.
-func TestWhoLogsIn(t *testing.T) {
+// TestLoginPolicy checks that development mode accepts any login, and that otherwise only the issuer's users can
+// log in.
+func TestLoginPolicy(t *testing.T) {
 	begin := func(dev bool, issuer string) (*Server, *bytes.Buffer) {
 		cfg := free()
 		cfg.Dev = dev
@@ -143,7 +142,7 @@ func TestWhoLogsIn(t *testing.T) {
 		return a.OIDC.URL
 	}
 	login := func(s *Server) error {
-		const token = "eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJhbm4ifQ.AAAA" // signed by nobody
+		const token = "eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJhbm4ifQ.AAAA" // invalid signature
 		return k3k.REST{Base: "http://" + s.Ports().HTTP + "/k3k", HTTP: plain}.Login(t.Context(), token)
 	}
 	nkLogin := func(s *Server) error {
@@ -172,7 +171,7 @@ func TestWhoLogsIn(t *testing.T) {
 	}
 	for _, want := range []string{"set data_dir or store.url", "set dialects.nkmedia.user_file or dialects.nkmedia.callback"} {
 		if !strings.Contains(log.String(), want) {
-			t.Errorf("the operator is not told to %s: %s", want, log)
+			t.Errorf("the log lacks the advice %q: %s", want, log)
 		}
 	}
 	s, _ = begin(false, "http://127.0.0.1:1")

@@ -18,17 +18,17 @@ func newTaps(c config.Recording, log *slog.Logger) *tap.Hub {
 	})
 }
 
-// checkRecordings refuses to record a dialect that is not mounted.
+// checkRecordings returns an error if recording.dialects names a dialect that is not enabled.
 func (s *Server) checkRecordings() error {
 	for _, name := range s.cfg.Recording.Dialects {
 		if s.counts[name] == nil {
-			return fmt.Errorf("recording.dialects: %q is not a dialect that is switched on", name)
+			return fmt.Errorf("recording.dialects: %q is not an enabled dialect", name)
 		}
 	}
 	return nil
 }
 
-// startRecordings starts those of the configuration.
+// startRecordings starts the recordings that the configuration lists.
 func (s *Server) startRecordings() error {
 	var all []admin.Selection
 	for _, name := range s.cfg.Recording.Dialects {
@@ -64,8 +64,8 @@ func (s *Server) roundTrips() map[string]float64 {
 
 func tapMetrics() []metric[tap.Stats] {
 	return []metric[tap.Stats]{
-		newMetric(gauge, "taps", "Recordings of signalling and live views of a client that are running.", func(s tap.Stats) int64 { return s.Running }),
-		newMetric(counter, "taps_refused_total", "Recordings and live views that recording.taps has refused.", func(s tap.Stats) int64 { return s.Refused }),
-		newMetric(counter, "taps_stopped_total", "Recordings and live views that a limit or a write error has stopped.", func(s tap.Stats) int64 { return s.Stopped }),
+		newMetric(gauge, "taps", "Running signalling recordings and live views.", func(s tap.Stats) int64 { return s.Running }),
+		newMetric(counter, "taps_refused_total", "Recordings and live views refused because of the limit recording.taps.", func(s tap.Stats) int64 { return s.Refused }),
+		newMetric(counter, "taps_stopped_total", "Recordings and live views stopped by a size limit or a write error.", func(s tap.Stats) int64 { return s.Stopped }),
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// A recording of the configuration runs from the start, and only a full key reads what was said.
+// A configured recording runs from startup, and a read-only key cannot read transcripts.
 func TestRecordingByAPI(t *testing.T) {
 	const full, readOnly = "a-key-that-may-do-everything-there-is", "a-key-that-may-only-look-at-things"
 	c := free()
@@ -39,7 +39,7 @@ func TestRecordingByAPI(t *testing.T) {
 		t.Helper()
 		for lines := bufio.NewScanner(r); !strings.Contains(lines.Text(), want); {
 			if !lines.Scan() {
-				t.Fatalf("%q did not come: %v", want, lines.Err())
+				t.Fatalf("%q did not arrive: %v", want, lines.Err())
 			}
 		}
 	}

@@ -21,7 +21,7 @@ import (
 	"dragoman/bridge/notify"
 )
 
-// Attributes that several spans share; config/deploy/traces.md lists all.
+// Attributes that several spans share; docs/monitoring.md lists all of them.
 const (
 	roomKey        = attribute.Key("dragoman.room")
 	participantKey = attribute.Key("dragoman.participant")
@@ -38,7 +38,7 @@ type tracer struct {
 	trace.Tracer
 	provider *sdktrace.TracerProvider
 	exporter *spanExporter
-	joins    *lru.Cache // seatKey to the trace.SpanContext of its join
+	joins    *lru.Cache // maps a participantRef to the trace.SpanContext of its join
 }
 
 // openTraces wraps the rooms and the media engine in spans, if a collector is configured.
@@ -69,7 +69,7 @@ func (s *Server) openTraces(ctx context.Context) error {
 	)
 	t.Tracer = t.provider.Tracer("dragoman")
 	s.tracer.Store(t)
-	s.doors.Host, s.media.Media = tracedHost{s.doors.Host, t}, tracedMedia{s.media.Media, t}
+	s.dialectHost.Host, s.media.Media = tracedHost{s.dialectHost.Host, t}, tracedMedia{s.media.Media, t}
 	return nil
 }
 
@@ -117,8 +117,7 @@ func endSpan(span trace.Span, err error) {
 	span.End()
 }
 
-// errorClass stands in for the text of an error, which may quote a mail address or a session
-// description with its ICE password.
+// errorClass replaces the text of an error, which may quote a mail address or an SDP with its ICE password.
 func errorClass(err error) string {
 	if e, ok := errors.AsType[*bridge.Error](err); ok {
 		return e.Code.String()

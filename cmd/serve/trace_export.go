@@ -67,7 +67,7 @@ func (e *spanExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnl
 	defer context.AfterFunc(e.aborted, cancel)()
 	if err := e.SpanExporter.ExportSpans(ctx, spans); err != nil {
 		if !e.failing.Swap(true) {
-			e.log.Warn("the collector takes no spans: check traces.endpoint and traces.authorization", "err", e.redact(err))
+			e.log.Warn("span export failed: check traces.endpoint and traces.authorization", "err", e.redact(err))
 		}
 		e.failed.Add(uint64(len(spans)))
 		return nil
@@ -87,7 +87,7 @@ func (e *spanExporter) redact(err error) string {
 	return strings.ReplaceAll(err.Error(), words[len(words)-1], "redacted")
 }
 
-// spanQueue is the SDK's batch processor, with a count of what does not fit.
+// spanQueue wraps the SDK's batch processor and counts the spans that overflow the queue.
 type spanQueue struct {
 	sdktrace.SpanProcessor
 	exporter *spanExporter
@@ -107,7 +107,7 @@ func (q spanQueue) OnEnd(span sdktrace.ReadOnlySpan) {
 	e.queued.Add(-1)
 	e.dropped.Add(1)
 	if !e.overflowing.Swap(true) {
-		e.log.Warn("spans are dropped: raise traces.queue or lower traces.sample_ratio", "queue", e.cfg.Queue)
+		e.log.Warn("span queue is full, dropping spans: raise traces.queue or lower traces.sample_ratio", "queue", e.cfg.Queue)
 	}
 }
 

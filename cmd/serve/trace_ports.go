@@ -11,8 +11,8 @@ import (
 	"dragoman/bridge"
 )
 
-// seatKey is what a join and the peer connections that follow it have in common.
-type seatKey struct {
+// participantRef links a join to the peer connections that follow it.
+type participantRef struct {
 	room        bridge.RoomID
 	participant bridge.ParticipantID
 }
@@ -36,7 +36,7 @@ func (h tracedHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.S
 	if err == nil {
 		at := &session.At
 		span.SetAttributes(participantKey.String(at.Self.ID.String()), attribute.Bool("dragoman.waiting", at.Waiting))
-		h.tracer.joins.Add(seatKey{at.Room.ID, at.Self.ID}, span.SpanContext())
+		h.tracer.joins.Add(participantRef{at.Room.ID, at.Self.ID}, span.SpanContext())
 	}
 	endSpan(span, err)
 	return session, err
@@ -51,7 +51,7 @@ type tracedMedia struct {
 
 // NewPeer implements bridge.Media.
 func (m tracedMedia) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Peer, error) {
-	cached, _ := m.tracer.joins.Get(seatKey{cfg.Room, cfg.Owner})
+	cached, _ := m.tracer.joins.Get(participantRef{cfg.Room, cfg.Owner})
 	join, _ := cached.(trace.SpanContext)
 	ctx, span := m.tracer.Start(trace.ContextWithSpanContext(ctx, join), "negotiation", trace.WithAttributes(
 		roomKey.String(string(cfg.Room)), participantKey.String(cfg.Owner.String()), attribute.String("dragoman.peer", cfg.ID.String()),

@@ -101,7 +101,7 @@ func TestTraces(t *testing.T) {
 	}))
 	t.Cleanup(hooks.Close)
 	smtp, _ := smtptest.Start(t)
-	nodes := townOf(t, func(c *config.Config) {
+	nodes := startClusterWith(t, func(c *config.Config) {
 		c.Traces = traces
 		c.Mail.Server, c.Mail.Security, c.Mail.From = smtp, notify.Plain, "bridge@example.org"
 		c.Webhooks = []notify.Webhook{{URL: hooks.URL + "/s3cret", Secret: "a s3cret of enough characters"}}
@@ -123,7 +123,7 @@ func TestTraces(t *testing.T) {
 		t.Fatal(err)
 	}
 	nodes[0].mailer.Post(ctx, []persist.Mail{{To: persist.Contact{Mail: "Annabel@example.org"}, Subject: "s3cret"}})
-	nodes[0].doors.Join(ctx, bridge.JoinRequest{Room: "nowhere", Secret: "s3cret"})
+	nodes[0].dialectHost.Join(ctx, bridge.JoinRequest{Room: "nowhere", Secret: "s3cret"})
 
 	join := collector.await(t, flatSpan{"name": "join", "dragoman.room": "demo", "dragoman.dialect": "ahoy", "service.instance.id": "n0", "error": ""})
 	peer := collector.await(t, flatSpan{"name": "negotiation", "trace": join["trace"], "parent": join["id"], "dragoman.outcome": "connected"})
@@ -150,7 +150,7 @@ func TestTraceOfAFailedNegotiation(t *testing.T) {
 	collector, traces := newOTLPReceiver(t)
 	c := free()
 	c.Traces = traces
-	session, err := start(t, c).doors.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}})
+	session, err := start(t, c).dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,8 +169,8 @@ func TestTraceOfAFailedNegotiation(t *testing.T) {
 	collector.await(t, flatSpan{"name": "negotiation", "dragoman.outcome": "failed", "error": "unavailable"})
 }
 
-// TestTracedPeerHidesNothing: optional interfaces are found by type assertion, so a method that
-// the wrapper lacks would switch a feature off whenever tracing is on.
+// TestTracedPeerHidesNothing checks that the wrapper has all of the peer's methods. Optional interfaces are found
+// by type assertion, so a missing method would disable a feature whenever tracing is on.
 func TestTracedPeerHidesNothing(t *testing.T) {
 	peer, err := start(t, free()).engine.NewPeer(t.Context(), bridge.PeerConfig{ID: bridge.NewPeerID(), Notify: func(bridge.Event) {}})
 	if err != nil {
@@ -200,7 +200,7 @@ func TestTracesAreOptIn(t *testing.T) {
 		c.Traces = traces
 		row.change(&c.Traces)
 		s := start(t, c)
-		s.doors.Join(t.Context(), bridge.JoinRequest{Room: "not UTF-8: \xff"})
+		s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "not UTF-8: \xff"})
 		s.Close()
 		if len(collector.spans) != row.spans {
 			t.Errorf("%s: %v", name, collector.spans)
@@ -208,8 +208,8 @@ func TestTracesAreOptIn(t *testing.T) {
 	}
 }
 
-// TestBrokenCollector: a collector that hangs and then refuses delays no join, and every lost
-// span is counted.
+// TestBrokenCollector checks that a collector that hangs and then refuses delays no join, and that every lost span
+// is counted.
 func TestBrokenCollector(t *testing.T) {
 	joined := make(chan struct{})
 	collector := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -229,7 +229,7 @@ func TestBrokenCollector(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 5 {
-		s.doors.Join(t.Context(), bridge.JoinRequest{Room: "nowhere"})
+		s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "nowhere"})
 	}
 	close(joined)
 	wait(t, "the counts", func() bool {

@@ -13,13 +13,13 @@ import (
 	"dragoman/media/turn"
 )
 
-// openTURN starts the TURN server that is configured.
+// openTURN starts the TURN server if it is enabled.
 func (s *Server) openTURN(e *media.Engine) error {
 	c := s.cfg.Media.TURN
 	if !c.On() {
 		return nil
 	}
-	keys, err := s.secure()
+	keys, err := s.tlsConfig()
 	if c.CertFile != "" {
 		var own *certificate
 		own, err = newCertificate(config.TLS{Mode: "files", CertFile: c.CertFile, KeyFile: c.KeyFile}, s.log)
@@ -33,27 +33,26 @@ func (s *Server) openTURN(e *media.Engine) error {
 		Secret: c.Secret, Life: c.Life, Allocations: c.Allocations, Log: s.log.With("part", "turn"),
 	})
 	if err != nil {
-		return taken(err, "media.turn.udp")
+		return withPortAdvice(err, "media.turn.udp")
 	}
 	s.mu.Lock()
 	s.turn = server
 	s.mu.Unlock()
 	udp, tcp, tls := server.Addrs()
-	s.log.Info("TURN server started", "udp", text(udp), "tcp", text(tcp), "tls", text(tls))
+	s.log.Info("TURN server started", "udp", addrString(udp), "tcp", addrString(tcp), "tls", addrString(tls))
 	return nil
 }
 
-// text is an address in words; "" is none.
-func text(a net.Addr) string {
+// addrString formats an address, or returns "" for nil.
+func addrString(a net.Addr) string {
 	if a == nil {
 		return ""
 	}
 	return a.String()
 }
 
-// ice are the servers that clients are told for their connections, with credentials
-// of their own.
-func (s *Server) ice() []dialects.ICEServer {
+// iceServers returns the ICE servers for a client, with newly issued credentials.
+func (s *Server) iceServers() []dialects.ICEServer {
 	s.mu.Lock()
 	server := s.turn
 	s.mu.Unlock()
@@ -67,15 +66,15 @@ func (s *Server) ice() []dialects.ICEServer {
 		scheme, transport string
 	}{{udp, "turn", "udp"}, {tcp, "turn", "tcp"}, {tls, "turns", "tcp"}} {
 		if l.at != nil {
-			urls = append(urls, l.scheme+":"+s.turnAt(l.at.String())+"?transport="+l.transport)
+			urls = append(urls, l.scheme+":"+s.advertisedTURNAddr(l.at.String())+"?transport="+l.transport)
 		}
 	}
 	user, password, life := server.Credentials(time.Now())
 	return []dialects.ICEServer{{URLs: urls, Username: user, Credential: string(password), TTL: life}}
 }
 
-// turnAt is where clients find a listener of the TURN server.
-func (s *Server) turnAt(bound string) string {
+// advertisedTURNAddr returns the address at which clients reach a TURN listener.
+func (s *Server) advertisedTURNAddr(bound string) string {
 	host, port, _ := net.SplitHostPort(reachable(bound))
 	switch public, err := url.Parse(s.cfg.HTTP.PublicURL); {
 	case s.cfg.Media.TURN.Host != "":
@@ -92,7 +91,7 @@ func (s *Server) turnAt(bound string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// turnStats returns what the TURN server has counted, if there is one.
+// turnStats returns the TURN server's statistics, or false if it is disabled.
 func (s *Server) turnStats() (turn.Stats, bool) {
 	s.mu.Lock()
 	server := s.turn

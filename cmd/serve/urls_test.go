@@ -11,7 +11,7 @@ import (
 	"dragoman/dialects/lobby"
 )
 
-// A k3k client that is given a link asks controller.NAME for the rest.
+// A k3k client that opens a link sends its API requests to controller.HOST.
 func TestLinksOfTheCardLeadToTheServer(t *testing.T) {
 	c := free()
 	c.Dialects = []config.Dialect{{Name: "k3k", Enabled: true, Listen: "127.0.0.1:0"}}
@@ -43,8 +43,8 @@ func TestLinksOfTheCardLeadToTheServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.Body.Close()
-		if r.Header.Get("X-Request-Id") == "" { // which every answer of that dialect has
-			t.Errorf("%s (%s): the server is not there: %s", w.URL, w.How, r.Status)
+		if r.Header.Get("X-Request-Id") == "" { // every k3k response has this header
+			t.Errorf("%s (%s): the response is not from the k3k dialect: %s", w.URL, w.How, r.Status)
 		}
 	}
 	if links != 2 {

@@ -2,8 +2,7 @@ package serve
 
 import "dragoman/bridge/notify"
 
-// openWebhooks begins to tell programs what happens in rooms. Each node tells of those that run
-// on it.
+// openWebhooks starts sending room events to the webhook receivers. Each node reports the rooms that it owns.
 func (s *Server) openWebhooks() {
 	if len(s.cfg.Webhooks) == 0 && len(s.notifiers) == 0 {
 		return
@@ -17,7 +16,7 @@ func (s *Server) openWebhooks() {
 	s.tasks.Go(func() {
 		defer w.Close()
 		if len(s.cfg.Webhooks) > 0 {
-			s.operator.Load().Report(s.base, w.Send)
+			s.admin.Load().Report(s.base, w.Send)
 		}
 		<-s.base.Done()
 	})

@@ -11,8 +11,8 @@ import (
 	"dragoman/bridge/notify"
 )
 
-// TestWebhooksTellOfRooms: a program hears who comes, by whatever dialect, and who goes.
-func TestWebhooksTellOfRooms(t *testing.T) {
+// TestWebhooksReportRooms checks that a receiver gets the events for a room, a join and a leave.
+func TestWebhooksReportRooms(t *testing.T) {
 	got := make(chan notify.Event, 100)
 	hooks := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var e notify.Event
@@ -37,7 +37,7 @@ func TestWebhooksTellOfRooms(t *testing.T) {
 				}
 				seen[e.Type] = true
 			case <-end:
-				t.Fatalf("never %s: %v", kind, seen)
+				t.Fatalf("no %s event arrived: %v", kind, seen)
 			}
 		}
 	}

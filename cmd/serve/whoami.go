@@ -10,19 +10,19 @@ import (
 	"dragoman/dialects"
 )
 
-// WhoamiPath is where the shared listener tells who asks how it sees them. The doctor asks
-// there by http.public_url, to learn what a reverse proxy lets through.
+// WhoamiPath is the path at which the shared listener reports how it sees a request. "dragoman doctor" requests it
+// through http.public_url to test the reverse proxy.
 const WhoamiPath = "/dragoman/mirror"
 
-// Whoami is how a node sees who asks.
+// Whoami is the response at WhoamiPath.
 type Whoami struct {
-	Node   string `json:"node"`   // of this process; nobody else's
-	Remote string `json:"remote"` // the address
+	Node   string `json:"node"`   // random ID of the responding server
+	Remote string `json:"remote"` // the client's IP address
 	Scheme string `json:"scheme"` // http, https
 }
 
-// mirror answers a request, and over a WebSocket where it is asked for one.
-func (s *Server) mirror(w http.ResponseWriter, r *http.Request) {
+// serveWhoami responds with a Whoami, over a WebSocket if the request is an upgrade.
+func (s *Server) serveWhoami(w http.ResponseWriter, r *http.Request) {
 	seen := Whoami{Node: s.process, Remote: dialects.Remote(r).String(), Scheme: "http"}
 	if r.Header.Get("X-Forwarded-Proto") == "https" {
 		seen.Scheme = "https"
@@ -30,12 +30,12 @@ func (s *Server) mirror(w http.ResponseWriter, r *http.Request) {
 	if !websocket.IsWebSocketUpgrade(r) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
-		_ = json.NewEncoder(w).Encode(seen) // who does not wait for it does not get it
+		_ = json.NewEncoder(w).Encode(seen) // fails only if the client has gone
 		return
 	}
 	ws, err := (&websocket.Upgrader{}).Upgrade(w, r, nil)
 	if err != nil {
-		return // Upgrade has answered
+		return // Upgrade has sent the error response
 	}
 	defer ws.Close()
 	_ = ws.SetWriteDeadline(time.Now().Add(time.Second))

@@ -11,8 +11,7 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// A room that an operator has made to be kept is there after a restart, with its password
-// and its peerings, until an operator closes it.
+// A room created with keep survives a restart, with its password and peerings, until an operator closes it.
 func TestKeptRoomsOutliveTheProcess(t *testing.T) {
 	c := free()
 	c.DataDir = t.TempDir()
@@ -38,9 +37,9 @@ func TestKeptRoomsOutliveTheProcess(t *testing.T) {
 		_, text := get(t, "http://"+s.Ports().Admin+"/api/v1/rooms")
 		return text
 	}
-	peered := func(s *Server) bool { // both of them
+	peered := func(s *Server) bool { // both rooms
 		n := 0
-		for _, p := range s.peered(t) {
+		for _, p := range s.listPeerings(t) {
 			if p.Theirs == "elsewhere" {
 				n++
 			}
@@ -50,18 +49,18 @@ func TestKeptRoomsOutliveTheProcess(t *testing.T) {
 
 	s, end := begin()
 	for room, keep := range map[string]bool{"kept": true, "gone": false} {
-		if status := s.ask(t, "POST", "rooms", map[string]any{"id": room, "keep": keep, "secrets": map[string]string{"moderator": "m0derator"}}, nil); status != 201 {
+		if status := s.adminRequest(t, "POST", "rooms", map[string]any{"id": room, "keep": keep, "secrets": map[string]string{"moderator": "m0derator"}}, nil); status != 201 {
 			t.Fatalf("%s: %d", room, status)
 		}
 	}
 	for _, room := range []string{"kept", "configured"} {
-		if status := s.ask(t, "POST", "rooms/"+room+"/peerings", map[string]string{"server": "main", "theirs": "elsewhere"}, nil); status != 204 {
+		if status := s.adminRequest(t, "POST", "rooms/"+room+"/peerings", map[string]string{"server": "main", "theirs": "elsewhere"}, nil); status != 204 {
 			t.Fatalf("peering %s: %d", room, status)
 		}
 	}
 	wait(t, "the peering", func() bool { return peered(s) })
-	if status := s.ask(t, "POST", "rooms", map[string]any{"id": "kept"}, nil); status != 409 {
-		t.Errorf("making it once more: %d", status)
+	if status := s.adminRequest(t, "POST", "rooms", map[string]any{"id": "kept"}, nil); status != 409 {
+		t.Errorf("creating the room again: status %d, want 409", status)
 	}
 	end()
 
@@ -71,17 +70,17 @@ func TestKeptRoomsOutliveTheProcess(t *testing.T) {
 	}
 	wait(t, "the peering after a restart", func() bool { return peered(s) })
 	for _, room := range []string{"kept", "configured"} {
-		if status := s.ask(t, "DELETE", "rooms/"+room+"/peerings/main", nil, nil); status != 204 {
+		if status := s.adminRequest(t, "DELETE", "rooms/"+room+"/peerings/main", nil, nil); status != 204 {
 			t.Errorf("unpeering %s: %d", room, status)
 		}
 	}
 	end()
 
 	s, end = begin()
-	if len(s.peered(t)) > 0 {
+	if len(s.listPeerings(t)) > 0 {
 		t.Error("a peering that was ended is back")
 	}
-	if status := s.ask(t, "DELETE", "rooms/kept", nil, nil); status != 204 {
+	if status := s.adminRequest(t, "DELETE", "rooms/kept", nil, nil); status != 204 {
 		t.Errorf("closing: %d", status)
 	}
 	end()
@@ -93,8 +92,8 @@ func TestKeptRoomsOutliveTheProcess(t *testing.T) {
 	end()
 }
 
-// A room of the configuration exists from the start and is kept when empty, whoever ends a
-// meeting in it, and how: nobody makes another one of its name.
+// A configured room keeps its settings however a meeting in it ends, and no client can create another room with
+// its name.
 func TestRoomsOfTheConfigurationStay(t *testing.T) {
 	c := free()
 	c.Rooms = []config.Room{
@@ -122,8 +121,8 @@ func TestRoomsOfTheConfigurationStay(t *testing.T) {
 		mo := enter(room, "m0derator")
 		end(mo)
 		<-mo.Done()
-		if err := s.doors.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(room)}); bridge.CodeOf(err) != bridge.Exists {
-			t.Errorf("%s is made anew: %v", room, err)
+		if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(room)}); bridge.CodeOf(err) != bridge.Exists {
+			t.Errorf("creating %s again: %v, want Exists", room, err)
 		}
 		info, err := s.rooms.Lookup(t.Context(), bridge.RoomID(room))
 		if err != nil || !info.Secured[bridge.Moderator] || info.Members > 0 {
