@@ -20,7 +20,7 @@ func (c *Client) RevokeInvite(ctx context.Context, room, code string) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/invites/revoke", admin.Invite{Code: code}, nil)
 }
 
-// LiftBans lifts all bans of a room.
+// LiftBans lifts all bans in a room.
 func (c *Client) LiftBans(ctx context.Context, room string) error {
 	return c.Do(ctx, http.MethodDelete, roomPath(room)+"/bans", nil, nil)
 }

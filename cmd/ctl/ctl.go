@@ -17,23 +17,23 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// Client asks the admin listener of one node.
+// Client sends requests to the admin listener of one node.
 type Client struct {
 	Base string        // http://127.0.0.1:9090
-	Key  bridge.Secret // empty: none
-	HTTP *http.Client  // nil: one with a timeout of 10 s
+	Key  bridge.Secret // may be empty
+	HTTP *http.Client  // nil selects a client with a timeout of 10 s
 }
 
-// A Refusal is an answer that says no.
+// A Refusal is an error response from the node.
 type Refusal struct {
 	Status  int
-	Message string // fit to be shown
+	Message string // suitable for display
 }
 
 // Error implements error.
 func (r *Refusal) Error() string { return r.Message }
 
-// Unreachable says that nobody answers at the address.
+// Unreachable is the error for a request that got no response.
 type Unreachable struct {
 	Base string
 	Err  error
@@ -41,81 +41,80 @@ type Unreachable struct {
 
 // Error implements error.
 func (u *Unreachable) Error() string {
-	return fmt.Sprintf("no node answers at %s: %v", u.Base, u.Err)
+	return fmt.Sprintf("cannot connect to a node at %s: %v", u.Base, u.Err)
 }
 
 // Unwrap returns the cause.
 func (u *Unreachable) Unwrap() error { return u.Err }
 
-// Rooms lists the rooms that are not unlisted.
+// Rooms lists the rooms, except unlisted ones.
 func (c *Client) Rooms(ctx context.Context) ([]admin.Room, error) {
 	var out struct{ Rooms []admin.Room }
 	err := c.Do(ctx, http.MethodGet, "/api/v1/rooms", nil, &out)
 	return out.Rooms, err
 }
 
-// Room tells of one room and of everybody in it.
+// Room returns a room with its participants.
 func (c *Client) Room(ctx context.Context, name string) (out admin.Room, err error) {
 	return out, c.Do(ctx, http.MethodGet, roomPath(name), nil, &out)
 }
 
-// Create makes a room.
+// Create creates a room.
 func (c *Client) Create(ctx context.Context, s admin.Spec) (out admin.Room, err error) {
 	return out, c.Do(ctx, http.MethodPost, "/api/v1/rooms", s, &out)
 }
 
-// Close ends a room for everybody.
+// Close closes a room and disconnects its participants.
 func (c *Client) Close(ctx context.Context, name string) error {
 	return c.Do(ctx, http.MethodDelete, roomPath(name), nil, nil)
 }
 
-// Kick throws somebody out of a room.
+// Kick removes a participant from a room.
 func (c *Client) Kick(ctx context.Context, room string, k admin.Kick) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/kick", k, nil)
 }
 
-// Mute asks people of a room to mute a track, or silences it.
+// Mute asks participants to mute a track, or force-mutes it.
 func (c *Client) Mute(ctx context.Context, room string, m admin.Mute) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/mute", m, nil)
 }
 
-// Lock lets nobody into a room any more, or with on false again.
+// Lock locks a room, or unlocks it if on is false.
 func (c *Client) Lock(ctx context.Context, room string, on bool) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/lock", admin.Lock{On: on}, nil)
 }
 
-// Move invites somebody in a room to another one.
+// Move invites a participant to move to another room.
 func (c *Client) Move(ctx context.Context, room string, m admin.Move) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/move", m, nil)
 }
 
-// Card tells how to reach a room from each dialect.
+// Card returns how to join a room from each dialect.
 func (c *Client) Card(ctx context.Context, name string) ([]admin.Way, error) {
 	var out struct{ Ways []admin.Way }
 	err := c.Do(ctx, http.MethodGet, roomPath(name)+"/card", nil, &out)
 	return out.Ways, err
 }
 
-// Nodes lists the nodes of the cluster; none: the node is by itself.
+// Nodes lists the nodes of the cluster. The list is empty if there is no cluster.
 func (c *Client) Nodes(ctx context.Context) ([]admin.Node, error) {
 	var out struct{ Nodes []admin.Node }
 	err := c.Do(ctx, http.MethodGet, "/api/v1/nodes", nil, &out)
 	return out.Nodes, err
 }
 
-// Drain makes a node ready to go, or with on false takes that back. Empty: the one
-// that is asked. It does not wait until the node is empty.
+// Drain starts the drain of a node, or cancels it if on is false. An empty name means the node at c.Base. Drain
+// does not wait for the drain to finish.
 func (c *Client) Drain(ctx context.Context, node string, on bool) error {
 	return c.Do(ctx, http.MethodPost, "/api/v1/nodes/drain", admin.Drain{Node: node, On: on}, nil)
 }
 
-// Reload has the node that is asked read its configuration again.
+// Reload makes the node reload its configuration.
 func (c *Client) Reload(ctx context.Context) (out admin.Reloaded, err error) {
 	return out, c.Do(ctx, http.MethodPost, "/api/v1/nodes/reload", struct{}{}, &out)
 }
 
-// Peerings lists the rooms that are one with a room of a LiveKit server, and the servers
-// that are configured.
+// Peerings lists the configured LiveKit servers and the rooms that are federated with them.
 func (c *Client) Peerings(ctx context.Context) (servers []string, all []admin.Peering, err error) {
 	var out struct {
 		Servers  []string
@@ -125,30 +124,29 @@ func (c *Client) Peerings(ctx context.Context) (servers []string, all []admin.Pe
 	return out.Servers, out.Peerings, err
 }
 
-// Peer makes a room one with a room of a LiveKit server. Empty theirs: the room there is
-// named as the configuration of the server says.
+// Peer federates a room with the room theirs on a LiveKit server. If theirs is empty, livekit[].room determines
+// the name.
 func (c *Client) Peer(ctx context.Context, room, server, theirs string) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/peerings", admin.Peer{Server: server, Theirs: theirs}, nil)
 }
 
-// Unpeer takes that back.
+// Unpeer ends a room's federation with a LiveKit server.
 func (c *Client) Unpeer(ctx context.Context, room, server string) error {
 	return c.Do(ctx, http.MethodDelete, roomPath(room)+"/peerings/"+url.PathEscape(server), nil, nil)
 }
 
-// Health asks one of the paths livez, readyz and startupz. A Refusal is what the
-// node says is wrong.
+// Health requests livez, readyz or startupz. If the check fails, the error is a Refusal with the node's reason.
 func (c *Client) Health(ctx context.Context, path string) error {
 	return c.Do(ctx, http.MethodGet, "/"+path, nil, nil)
 }
 
 func roomPath(name string) string { return "/api/v1/rooms/" + url.PathEscape(name) }
 
-// maxAnswer is the largest answer that is read, in bytes.
-const maxAnswer = 32 << 20
+// maxResponse is the maximum number of bytes read from a response.
+const maxResponse = 32 << 20
 
-// Do asks for what has no method of its own: path is from the root, in and out may be nil.
-// Errors are a *Refusal, an *Unreachable, or of what cannot be read or written.
+// Do sends an arbitrary request. path starts at the root; in and out may be nil. The error is a *Refusal, an
+// *Unreachable, or an error in encoding the request or decoding the response.
 func (c *Client) Do(ctx context.Context, method, path string, in, out any) error {
 	var body io.Reader
 	if in != nil {
@@ -177,7 +175,7 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 		return &Unreachable{c.Base, err}
 	}
 	defer resp.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	data, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	if err != nil {
 		return &Unreachable{c.Base, err}
 	}
@@ -188,7 +186,7 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 		return nil
 	}
 	if err := json.Unmarshal(data, out); err != nil {
-		return fmt.Errorf("%s answers something else than the admin API: %w", c.Base, err)
+		return fmt.Errorf("the response from %s is not from the admin API: %w", c.Base, err)
 	}
 	return nil
 }

@@ -13,17 +13,17 @@ import (
 
 func TestMain(m *testing.M) { leaks.Main(m) }
 
-func TestWhatANodeMaySay(t *testing.T) {
+func TestResponseHandling(t *testing.T) {
 	for name, c := range map[string]struct {
 		status int
 		body   string
 		check  func(error) bool
 	}{
-		"a refusal of the API":    {403, `{"error":{"code":"forbidden","message":"this key may only look"}}`, refused(403, "this key may only look")},
-		"a refusal in plain text": {503, "draining\n", refused(503, "draining")},
-		"a page of somebody else": {404, "<html>" + string(make([]byte, 500)), refused(404, "Not Found")},
-		"something else":          {200, "<html>", func(err error) bool { return err != nil }},
-		"rooms":                   {200, `{"rooms":[{"id":"a"}]}`, func(err error) bool { return err == nil }},
+		"a refusal of the API":            {403, `{"error":{"code":"forbidden","message":"this key is read-only"}}`, refused(403, "this key is read-only")},
+		"a refusal in plain text":         {503, "draining\n", refused(503, "draining")},
+		"an error page of another server": {404, "<html>" + string(make([]byte, 500)), refused(404, "Not Found")},
+		"not JSON":                        {200, "<html>", func(err error) bool { return err != nil }},
+		"rooms":                           {200, `{"rooms":[{"id":"a"}]}`, func(err error) bool { return err == nil }},
 	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Authorization") != "Bearer secret" {
@@ -47,7 +47,7 @@ func refused(status int, message string) func(error) bool {
 	}
 }
 
-func TestNobodyAnswers(t *testing.T) {
+func TestUnreachableNode(t *testing.T) {
 	client := &Client{Base: "http://127.0.0.1:1"}
 	_, err := client.Create(t.Context(), admin.Spec{ID: "x"})
 	if u, ok := errors.AsType[*Unreachable](err); !ok || u.Base != client.Base || errors.Unwrap(u) == nil {
