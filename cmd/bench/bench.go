@@ -1,9 +1,8 @@
-// Package bench measures what forwarding costs: synthetic clients in this
-// process, the real engine in a process of its own, loopback UDP between them.
+// Package bench measures the cost of media forwarding. Synthetic clients run in this process and the real engine
+// in a child process, connected by loopback UDP.
 //
-// The engine's process is this program once more. Its main calls Engine before
-// anything else, which runs the engine if Run has started the process and does
-// nothing otherwise.
+// The child process is this program again. Its main function must call Engine first, which runs the engine if Run
+// started the process and does nothing otherwise.
 package bench
 
 import (
@@ -16,18 +15,18 @@ import (
 	"time"
 )
 
-// Scenario is who sends to whom.
+// Scenario describes the rooms and participants of a measurement.
 type Scenario struct {
 	Name        string
 	Publishers  int
-	Subscribers int  // of every publisher; they publish nothing
-	Meeting     bool // publishers get each other
-	Rooms       int  // how often there is all that; 0: once
-	Audio       bool // without pictures
-	Joins       int  // that many subscribers come and go, one after the other; ours only
+	Subscribers int  // per room; they receive every publisher and publish nothing
+	Meeting     bool // publishers also subscribe to each other
+	Rooms       int  // number of identical rooms; 0 means 1
+	Audio       bool // audio only
+	Joins       int  // number of subscribers that join and leave in sequence; not run against LiveKit
 }
 
-// Scenarios are those that are measured by default.
+// Scenarios returns the default scenarios.
 func Scenarios() []Scenario {
 	return []Scenario{
 		{Name: "1 publisher to 50", Publishers: 1, Subscribers: 50},
@@ -37,47 +36,46 @@ func Scenarios() []Scenario {
 	}
 }
 
-// Soak is a scenario that is measured when it is asked for: who comes and goes leaves
-// nothing behind.
+// Soak returns an optional scenario that checks that joining and leaving leaks no memory.
 func Soak() Scenario { return Scenario{Name: "10 000 joins and leaves", Publishers: 1, Joins: 10_000} }
 
-// Options is how to measure.
+// Options configures a run.
 type Options struct {
 	Scenarios []Scenario    // default: Scenarios
-	Duration  time.Duration // of the measured part of each; default 10 s
+	Duration  time.Duration // measurement time of each scenario; default 10 s
 	Bitrate   int           // of each camera, in bit/s; default 1.5 Mbit/s
 	Engine    string        // media.Config.Engine; default "auto"
-	Profile   string        // file for a CPU profile of the engine; empty: none
-	Heap      string        // file for a heap profile of it at the end; empty: none
-	LiveKit   string        // binary of a LiveKit server to compare with; empty: none
-	Rounds    int           // of everything, one after the other; default 1
-	// Progress is told what is going on, a line at a time; nil: nobody is.
+	Profile   string        // optional file for a CPU profile of the engine
+	Heap      string        // optional file for a heap profile of the engine at the end
+	LiveKit   string        // optional path of a LiveKit server binary to compare with
+	Rounds    int           // repetitions of each scenario; default 1
+	// Progress is called with each progress line. It may be nil.
 	Progress func(string)
 }
 
-// Result is what one scenario has shown.
+// Result is the measurement of one scenario.
 type Result struct {
 	Scenario    Scenario
 	Subject     string        // "dragoman" or "livekit"
-	Received    uint64        // packets that subscribers got
-	Bytes       uint64        // of their payloads
-	Cores       int           // that the process may use
+	Received    uint64        // packets that subscribers received
+	Bytes       uint64        // payload bytes of those packets
+	Cores       int           // cores available to the process
 	CPU         time.Duration // of the engine's process, user and system
-	Load        time.Duration // of this process: a slow tool would show
+	Load        time.Duration // CPU time of this process, which shows whether the clients were the bottleneck
 	Elapsed     time.Duration
-	Subscribers int           // connections that receive
-	Memory      int           // bytes of the engine's process, resident at the end
-	Idle        int           // the same before anybody was connected
-	Before      int           // the same after the first tenth of Joins; 0: there were none
-	Frames      int           // whole frames that arrived
-	Damaged     int           // frames that did not, or not whole
+	Subscribers int           // receiving connections
+	Memory      int           // resident bytes of the engine's process at the end
+	Idle        int           // resident bytes before the first connection
+	Before      int           // resident bytes after the first tenth of Joins; 0 without Joins
+	Frames      int           // complete frames received
+	Damaged     int           // incomplete or undecodable frames
 	Lost        int           // packets that never arrived
-	Median      time.Duration // of whole frames, or of packets of sound: from when the last packet leaves until the subscriber's kernel has it (Linux; else until it is read)
-	Worst       time.Duration // 99th percentile of that
-	Join        time.Duration // median, from asking to the first whole frame; 0: not measured
+	Median      time.Duration // latency of complete frames or audio packets, from sending the last packet until the subscriber's kernel receives it (outside Linux: until it is read)
+	Worst       time.Duration // 99th percentile of that latency
+	Join        time.Duration // median time from subscribing to the first complete frame; 0 if not measured
 }
 
-// PacketsPerSecond is how many packets a second of CPU forwards.
+// PacketsPerSecond returns the packets forwarded per second of CPU time.
 func (r Result) PacketsPerSecond() float64 {
 	if r.CPU == 0 {
 		return 0
@@ -85,20 +83,19 @@ func (r Result) PacketsPerSecond() float64 {
 	return float64(r.Received) / r.CPU.Seconds()
 }
 
-// perSubscriber is what is resident for each connection that receives, in KiB: of all of
-// the process, and of what it has more than before anybody was connected.
+// perSubscriber returns the resident memory per receiving connection in KiB: in total, and above the idle process.
 func (r Result) perSubscriber() (all, above int) {
 	n := max(r.Subscribers, 1)
 	return r.Memory >> 10 / n, (r.Memory - r.Idle) >> 10 / n
 }
 
-// perMillion is the CPU time of a million packets, in seconds.
+// perMillion returns the CPU seconds per million packets.
 func (r Result) perMillion() float64 { return r.CPU.Seconds() * 1e6 / float64(max(r.Received, 1)) }
 
-// Report is what all scenarios have shown, the medians of all rounds.
+// Report holds the results of all scenarios, as medians over the rounds.
 type Report []Result
 
-// Run measures. It needs a process of its own for the engine: see Engine.
+// Run runs the benchmark. The program must call Engine at startup; see Engine.
 func Run(ctx context.Context, o Options) (Report, error) {
 	if len(o.Scenarios) == 0 {
 		o.Scenarios = Scenarios()
@@ -116,19 +113,19 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		o.Progress = func(string) {}
 	}
 	subjects := map[string]func() (subject, error){
-		ours: func() (subject, error) { return startEngine(ctx, o) },
+		subjectDragoman: func() (subject, error) { return startEngine(ctx, o) },
 	}
-	order := []string{ours}
+	order := []string{subjectDragoman}
 	if o.LiveKit != "" {
-		subjects[theirs] = func() (subject, error) { return startLiveKit(ctx, o.LiveKit) }
-		order = append(order, theirs)
+		subjects[subjectLiveKit] = func() (subject, error) { return startLiveKit(ctx, o.LiveKit) }
+		order = append(order, subjectLiveKit)
 	}
 	var all Report
 	for _, s := range o.Scenarios {
 		rounds := map[string][]Result{}
 		for n := range max(o.Rounds, 1) {
 			for _, name := range order {
-				if s.Joins > 0 && name != ours {
+				if s.Joins > 0 && name != subjectDragoman {
 					continue
 				}
 				o.Progress(fmt.Sprintf("%s, %s, round %d …", s.Name, name, n+1))
@@ -149,14 +146,14 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	return all, nil
 }
 
-// What is measured.
+// The servers under test.
 const (
-	ours   = "dragoman"
-	theirs = "livekit"
+	subjectDragoman = "dragoman"
+	subjectLiveKit  = "livekit"
 )
 
-// median takes the round whose packets cost the median, and the median of each of
-// what else varies.
+// median returns the round with the median CPU cost per packet, with latency, join time and memory replaced by
+// their own medians.
 func median(all []Result) Result {
 	middle := func(less func(a, b Result) int) Result {
 		slices.SortFunc(all, less)
@@ -171,7 +168,7 @@ func median(all []Result) Result {
 	return r
 }
 
-// measure plays one scenario.
+// measure runs one scenario once.
 func measure(ctx context.Context, s Scenario, o Options, begin func() (subject, error)) (r Result, err error) {
 	e, err := begin()
 	if err != nil {
@@ -194,13 +191,13 @@ func measure(ctx context.Context, s Scenario, o Options, begin func() (subject, 
 	if s.Joins > 0 {
 		return l.soak(ctx, s, o)
 	}
-	defer calm()()
+	defer suspendGC()()
 	before, err := e.usage()
 	if err != nil {
 		return r, err
 	}
 	l.reset()
-	own, started := cpu(), time.Now()
+	own, started := cpuTime(), time.Now()
 	select {
 	case <-time.After(o.Duration):
 	case <-ctx.Done():
@@ -210,19 +207,19 @@ func measure(ctx context.Context, s Scenario, o Options, begin func() (subject, 
 	if err != nil {
 		return r, err
 	}
-	if p, ok := e.(*process); ok && o.Heap != "" {
+	if p, ok := e.(*engineProcess); ok && o.Heap != "" {
 		if _, err := p.call(request{Op: "heap", File: o.Heap}); err != nil {
 			return r, err
 		}
 	}
 	r = Result{
-		Scenario: s, Elapsed: time.Since(started), Load: cpu() - own,
+		Scenario: s, Elapsed: time.Since(started), Load: cpuTime() - own,
 		CPU:    after.CPU - before.CPU,
 		Memory: after.Memory, Idle: idle.Memory, Subscribers: len(l.receivers),
 	}
-	l.judge(&r)
+	l.collectStats(&r)
 	if r.Received == 0 {
-		return r, errors.New("nothing arrived")
+		return r, errors.New("the subscribers received no packets")
 	}
 	return r, nil
 }

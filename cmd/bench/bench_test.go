@@ -26,8 +26,7 @@ func TestMain(m *testing.M) {
 	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck))
 }
 
-// How much is resident after few joins says nothing; package media holds that none
-// leaves anything behind.
+// Memory use after so few joins proves nothing; package media has the tests for leaks.
 func TestSoak(t *testing.T) {
 	s := Soak()
 	s.Joins = 60
@@ -53,7 +52,7 @@ func TestMedian(t *testing.T) {
 	if m.CPU != 2 || m.Median != 20 || m.Worst != 60 {
 		t.Errorf("%+v", m)
 	}
-	r := Report{{Subject: ours, Received: 1e6, CPU: time.Second, Median: 1}, {Subject: theirs, Received: 1e6, CPU: 4 * time.Second, Median: 2}}
+	r := Report{{Subject: subjectDragoman, Received: 1e6, CPU: time.Second, Median: 1}, {Subject: subjectLiveKit, Received: 1e6, CPU: 4 * time.Second, Median: 2}}
 	var b strings.Builder
 	if _, err := r.WriteTo(&b); err != nil || !strings.Contains(b.String(), "0.25") || !strings.Contains(b.String(), "0.50") {
 		t.Error(b.String(), err)
@@ -74,7 +73,7 @@ func TestPerSubscriber(t *testing.T) {
 	}
 }
 
-func TestEngineIsNotAskedFor(t *testing.T) {
+func TestEngineDoesNothingInParentProcess(t *testing.T) {
 	if ran, err := Engine(); ran || err != nil {
 		t.Error(ran, err)
 	}

@@ -7,18 +7,18 @@ import (
 
 const (
 	cpuBudget      = 0.7  // share of the cores for forwarding; the rest is for signalling and bursts
-	maxLoss        = 0.01 // above it a run measures overload, not cost
+	maxLoss        = 0.01 // above this loss rate a run measures overload, not cost
 	packetOverhead = 68   // bytes: IPv4 20, UDP 8, RTP with extensions 24, SRTP tag 16
 )
 
-// capacity is a result scaled linearly to 70 % of the machine's cores.
+// capacity is a result scaled linearly to 70 % of the host's cores.
 type capacity struct {
-	people  int     // receivers, in rooms like those of the scenario
-	memory  int     // bytes that they need
-	bitrate float64 // bit/s that are sent to them
+	people  int     // receiving participants, in rooms like the scenario's
+	memory  int     // bytes of memory needed
+	bitrate float64 // outbound bit/s
 }
 
-// estimate returns the zero capacity for a result from which none follows.
+// estimate returns the capacity, or the zero value if the result does not allow an estimate.
 func (r Result) estimate() capacity {
 	if r.CPU <= 0 || r.Subscribers == 0 || float64(r.Lost) > maxLoss*float64(r.Received) {
 		return capacity{}
@@ -32,7 +32,7 @@ func (r Result) estimate() capacity {
 	}
 }
 
-// twoDigits rounds down, so that an estimate does not look like a measurement.
+// twoDigits rounds down to two significant digits, so that an estimate does not look like a measurement.
 func twoDigits(n int) int {
 	if n < 100 {
 		return n
@@ -44,15 +44,15 @@ func (r Report) writeCapacity(b *strings.Builder) {
 	var rows strings.Builder
 	for _, x := range r {
 		switch c := x.estimate(); {
-		case x.Subject != ours || x.Scenario.Joins > 0:
+		case x.Subject != subjectDragoman || x.Scenario.Joins > 0:
 		case c.people == 0:
-			fmt.Fprintf(&rows, "  %-26s no estimate: the machine was overloaded, or --duration too short\n", x.Scenario.Name)
+			fmt.Fprintf(&rows, "  %-26s no estimate: the host was overloaded, or --duration was too short\n", x.Scenario.Name)
 		default:
-			fmt.Fprintf(&rows, "  %-26s about %6d people, given %6d MiB and %6.0f Mbit/s outbound\n", x.Scenario.Name, c.people, c.memory>>20, c.bitrate/1e6)
+			fmt.Fprintf(&rows, "  %-26s about %6d participants, given %6d MiB and %6.0f Mbit/s outbound\n", x.Scenario.Name, c.people, c.memory>>20, c.bitrate/1e6)
 		}
 	}
 	if rows.Len() > 0 {
-		fmt.Fprintf(b, "\nWhat this machine can carry in rooms like these, at %.0f %% of its CPU (cores: %d)\n%s"+
+		fmt.Fprintf(b, "\nEstimated capacity of this host for such rooms, at %.0f %% of its CPU (cores: %d)\n%s"+
 			"Extrapolated from forwarding over loopback; a network card, TURN and packet loss cost more.\n", 100*cpuBudget, r[0].Cores, &rows)
 	}
 }

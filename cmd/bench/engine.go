@@ -18,14 +18,14 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// variable marks the engine's process, and says which engine it is to be.
-const variable = "DRAGOMAN_BENCH_ENGINE"
+// engineVariable is the environment variable that marks the child process and selects its engine.
+const engineVariable = "DRAGOMAN_BENCH_ENGINE"
 
-// profileVariable names the file for its CPU profile.
+// profileVariable is the environment variable that names the file for the child's CPU profile.
 const profileVariable = "DRAGOMAN_BENCH_PROFILE"
 
-// profile begins a CPU profile, if there is a file for it.
-func profile(file string) (stop func(), err error) {
+// startCPUProfile starts a CPU profile, unless file is empty.
+func startCPUProfile(file string) (stop func(), err error) {
 	if file == "" {
 		return func() {}, nil
 	}
@@ -42,8 +42,8 @@ func profile(file string) (stop func(), err error) {
 	}, nil
 }
 
-// heap writes a heap profile.
-func heap(file string) error {
+// writeHeapProfile writes a heap profile to file.
+func writeHeapProfile(file string) error {
 	runtime.GC()
 	f, err := os.Create(file)
 	if err != nil {
@@ -52,16 +52,16 @@ func heap(file string) error {
 	return errors.Join(pprof.Lookup("heap").WriteTo(f, 0), f.Close())
 }
 
-// Engine runs the engine, until its standard input ends, if this process was
-// started for that. Otherwise it returns false at once.
+// Engine runs the engine until standard input is closed, if Run started this process. Otherwise it returns false
+// immediately.
 func Engine() (ran bool, err error) {
-	if os.Getenv(variable) == "" {
+	if os.Getenv(engineVariable) == "" {
 		return false, nil
 	}
-	return true, serve(os.Getenv(variable), os.Stdin, os.Stdout)
+	return true, serve(os.Getenv(engineVariable), os.Stdin, os.Stdout)
 }
 
-// request is a line to the engine's process, and reply a line back.
+// request is one JSON line sent to the engine's process, which responds with a reply.
 type request struct {
 	Op   string // "publish", "subscribe", "accept", "leave", "usage" or "heap"
 	Peer int
@@ -77,20 +77,20 @@ type reply struct {
 	Usage usage
 }
 
-// usage is what the engine's process has used.
+// usage is the resource usage of the engine's process.
 type usage struct {
 	CPU    time.Duration
 	Memory int // bytes
 }
 
-// served is the engine's process.
-type served struct {
+// engineServer is the state of the child process.
+type engineServer struct {
 	engine *media.Engine
 	peers  []bridge.Peer
 }
 
 func serve(kind string, in io.Reader, out io.Writer) error {
-	stop, err := profile(os.Getenv(profileVariable))
+	stop, err := startCPUProfile(os.Getenv(profileVariable))
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func serve(kind string, in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	s := &served{engine: e}
+	s := &engineServer{engine: e}
 	lines, w := json.NewDecoder(bufio.NewReader(in)), json.NewEncoder(out)
 	for {
 		var r request
@@ -120,7 +120,7 @@ func serve(kind string, in io.Reader, out io.Writer) error {
 	}
 }
 
-func (s *served) do(r request) (reply, error) {
+func (s *engineServer) do(r request) (reply, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	switch r.Op {
@@ -138,14 +138,14 @@ func (s *served) do(r request) (reply, error) {
 		if r.File == "" {
 			return reply{}, nil
 		}
-		return reply{}, heap(r.File)
+		return reply{}, writeHeapProfile(r.File)
 	case "usage":
-		return reply{Usage: usage{CPU: cpu(), Memory: memory()}}, nil
+		return reply{Usage: usage{CPU: cpuTime(), Memory: memoryUsage()}}, nil
 	}
-	return reply{}, fmt.Errorf("no operation %q", r.Op)
+	return reply{}, fmt.Errorf("unknown operation %q", r.Op)
 }
 
-func (s *served) offer(ctx context.Context, r request) (reply, error) {
+func (s *engineServer) offer(ctx context.Context, r request) (reply, error) {
 	p, err := s.engine.NewPeer(ctx, bridge.PeerConfig{
 		ID: bridge.NewPeerID(), Owner: bridge.NewParticipantID(), Notify: func(bridge.Event) {},
 		PeerOptions: bridge.PeerOptions{Codecs: []string{"opus", "VP8"}},
@@ -168,19 +168,19 @@ func (s *served) offer(ctx context.Context, r request) (reply, error) {
 	return reply{Peer: len(s.peers) - 1, SDP: string(offer)}, err
 }
 
-// process is the engine's process as seen from here. It implements subject.
-type process struct {
+// engineProcess is the parent's handle on the child process. It implements subject.
+type engineProcess struct {
 	cmd   *exec.Cmd
 	in    io.WriteCloser
 	w     *json.Encoder
 	r     *json.Decoder
 	rooms map[int][]bridge.PublicationID
 
-	newest int // connection
+	newest int // index of the most recent connection
 }
 
 // publish implements subject.
-func (p *process) publish(ctx context.Context, c *mediatest.Client, room int, s Scenario) (*mediatest.Peer, error) {
+func (p *engineProcess) publish(ctx context.Context, c *mediatest.Client, room int, s Scenario) (*mediatest.Peer, error) {
 	peer, err := c.Peer()
 	if err != nil {
 		return nil, err
@@ -194,28 +194,28 @@ func (p *process) publish(ctx context.Context, c *mediatest.Client, room int, s 
 }
 
 // subscribe implements subject.
-func (p *process) subscribe(ctx context.Context, c *mediatest.Client, room, who int) (*mediatest.Peer, error) {
+func (p *engineProcess) subscribe(ctx context.Context, c *mediatest.Client, room, self int) (*mediatest.Peer, error) {
 	peer, err := c.Peer()
 	if err != nil {
 		return nil, err
 	}
 	var ids []bridge.PublicationID
 	for i, id := range p.rooms[room] {
-		if i != who {
+		if i != self {
 			ids = append(ids, id)
 		}
 	}
 	return peer, p.connect(ctx, peer, request{Op: "subscribe", Pubs: ids})
 }
 
-// leave ends the connection that was made last.
-func (p *process) leave() error {
+// leave closes the most recent connection.
+func (p *engineProcess) leave() error {
 	_, err := p.call(request{Op: "leave", Peer: p.newest})
 	return err
 }
 
-// connect negotiates an offer of the engine's.
-func (p *process) connect(ctx context.Context, peer *mediatest.Peer, r request) error {
+// connect requests an offer from the engine, answers it and waits for the connection.
+func (p *engineProcess) connect(ctx context.Context, peer *mediatest.Peer, r request) error {
 	offer, err := p.call(r)
 	if err != nil {
 		return err
@@ -231,13 +231,13 @@ func (p *process) connect(ctx context.Context, peer *mediatest.Peer, r request) 
 	return peer.WaitConnected(ctx)
 }
 
-func startEngine(ctx context.Context, o Options) (*process, error) {
+func startEngine(ctx context.Context, o Options) (*engineProcess, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find this program: %w", err)
+		return nil, fmt.Errorf("cannot find this program's executable: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, self)
-	cmd.Env = append(os.Environ(), variable+"="+o.Engine, profileVariable+"="+o.Profile)
+	cmd.Env = append(os.Environ(), engineVariable+"="+o.Engine, profileVariable+"="+o.Profile)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -248,18 +248,18 @@ func startEngine(ctx context.Context, o Options) (*process, error) {
 		return nil, err
 	}
 	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start the engine: %w", err)
+		return nil, fmt.Errorf("cannot start the engine process: %w", err)
 	}
-	return &process{cmd: cmd, in: in, w: json.NewEncoder(in), r: json.NewDecoder(bufio.NewReader(out)), rooms: map[int][]bridge.PublicationID{}}, nil
+	return &engineProcess{cmd: cmd, in: in, w: json.NewEncoder(in), r: json.NewDecoder(bufio.NewReader(out)), rooms: map[int][]bridge.PublicationID{}}, nil
 }
 
-func (p *process) call(r request) (reply, error) {
+func (p *engineProcess) call(r request) (reply, error) {
 	if err := p.w.Encode(r); err != nil {
-		return reply{}, fmt.Errorf("ask the engine to %s: %w", r.Op, err)
+		return reply{}, fmt.Errorf("cannot send the %s request to the engine process: %w", r.Op, err)
 	}
 	var answer reply
 	if err := p.r.Decode(&answer); err != nil {
-		return reply{}, fmt.Errorf("the engine's answer to %s: %w", r.Op, err)
+		return reply{}, fmt.Errorf("cannot read the engine process's response to %s: %w", r.Op, err)
 	}
 	if answer.Error != "" {
 		return reply{}, fmt.Errorf("%s: %s", r.Op, answer.Error)
@@ -267,11 +267,11 @@ func (p *process) call(r request) (reply, error) {
 	return answer, nil
 }
 
-func (p *process) usage() (usage, error) {
+func (p *engineProcess) usage() (usage, error) {
 	r, err := p.call(request{Op: "usage"})
 	return r.Usage, err
 }
 
-func (p *process) stop() error {
+func (p *engineProcess) stop() error {
 	return errors.Join(p.in.Close(), p.cmd.Wait())
 }

@@ -23,17 +23,16 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// livekit is a LiveKit server in a process of its own, which is measured with the
-// same clients. It implements subject.
+// livekit is a LiveKit server in a child process, measured with the same clients. It implements subject.
 type livekit struct {
 	cmd    *exec.Cmd
-	dir    string // for its configuration
+	dir    string // holds its configuration file
 	addr   string
 	secret string
 
 	mu    sync.Mutex
 	all   []*participant
-	rooms map[int][]*participant // who publishes
+	rooms map[int][]*participant // publishers, by room
 }
 
 const lkKey = "bench"
@@ -68,12 +67,12 @@ logging: {level: error}
 	l.cmd = exec.CommandContext(ctx, binary, "--config", file)
 	l.cmd.Stderr = os.Stderr
 	if err := l.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start LiveKit: %w", err)
+		return nil, fmt.Errorf("cannot start LiveKit: %w", err)
 	}
-	return l, l.ready(ctx)
+	return l, l.waitReady(ctx)
 }
 
-// freePorts returns UDP and TCP ports that nobody has.
+// freePorts returns n port numbers that are free for TCP.
 func freePorts(n int) (all []int, err error) {
 	for range n {
 		c, err := net.Listen("tcp", "127.0.0.1:0")
@@ -86,9 +85,9 @@ func freePorts(n int) (all []int, err error) {
 	return all, nil
 }
 
-// ready waits until the server answers.
-func (l *livekit) ready(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, settled)
+// waitReady waits until the server responds to HTTP.
+func (l *livekit) waitReady(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	for {
 		r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+l.addr, nil)
@@ -101,7 +100,7 @@ func (l *livekit) ready(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("wait for LiveKit: %w", ctx.Err())
+			return fmt.Errorf("LiveKit did not start: %w", ctx.Err())
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
@@ -127,10 +126,10 @@ func (l *livekit) publish(ctx context.Context, c *mediatest.Client, room int, s 
 }
 
 // subscribe implements subject.
-func (l *livekit) subscribe(ctx context.Context, c *mediatest.Client, room, who int) (*mediatest.Peer, error) {
-	if who >= 0 {
+func (l *livekit) subscribe(ctx context.Context, c *mediatest.Client, room, self int) (*mediatest.Peer, error) {
+	if self >= 0 {
 		l.mu.Lock()
-		p := l.rooms[room][who]
+		p := l.rooms[room][self]
 		l.mu.Unlock()
 		return p.down, p.down.WaitConnected(ctx)
 	}
@@ -141,19 +140,19 @@ func (l *livekit) subscribe(ctx context.Context, c *mediatest.Client, room, who 
 	return p.down, p.down.WaitConnected(ctx)
 }
 
-// usage implements subject, from what the kernel tells of a process.
+// usage implements subject, by reading /proc.
 func (l *livekit) usage() (u usage, err error) {
-	const hertz = 100 // USER_HZ, which is the same everywhere
+	const hertz = 100 // USER_HZ, which is the same on all platforms
 	dir := "/proc/" + strconv.Itoa(l.cmd.Process.Pid)
 	stat, err := os.ReadFile(dir + "/stat")
 	if err != nil {
-		return u, fmt.Errorf("what LiveKit has used: %w", err)
+		return u, fmt.Errorf("cannot read LiveKit's CPU usage: %w", err)
 	}
-	const user, system = 11, 12 // after the name
+	const user, system = 11, 12 // field indexes after the process name
 	_, rest, _ := strings.Cut(string(stat), ") ")
 	f := strings.Fields(rest)
 	if len(f) <= system {
-		return u, errors.New("the kernel tells nothing of LiveKit")
+		return u, errors.New("cannot read LiveKit's CPU usage: its stat file in /proc has too few fields")
 	}
 	for _, at := range []int{user, system} {
 		n, err := strconv.Atoi(f[at])
@@ -162,7 +161,7 @@ func (l *livekit) usage() (u usage, err error) {
 		}
 		u.CPU += time.Duration(n) * time.Second / hertz
 	}
-	u.Memory = resident(dir + "/status")
+	u.Memory = residentBytes(dir + "/status")
 	return u, nil
 }
 
@@ -174,13 +173,13 @@ func (l *livekit) stop() error {
 	}
 	l.mu.Unlock()
 	if l.cmd != nil && l.cmd.Process != nil {
-		_ = l.cmd.Process.Kill() // otherwise it waits for everybody to leave
+		_ = l.cmd.Process.Kill() // a graceful shutdown would wait for all participants to leave
 		_ = l.cmd.Wait()
 	}
 	return os.RemoveAll(l.dir)
 }
 
-// participant speaks LiveKit's signalling for two peers.
+// participant is a LiveKit signalling client with a publisher and a subscriber peer connection.
 type participant struct {
 	up, down *mediatest.Peer
 	ws       *websocket.Conn
@@ -189,9 +188,9 @@ type participant struct {
 	done     chan struct{}
 	wg       sync.WaitGroup
 
-	mu    sync.Mutex // guards writes, and what follows
-	early map[*mediatest.Peer][]string
-	begun map[*mediatest.Peer]bool // has a remote description
+	mu           sync.Mutex // guards WebSocket writes and the fields below
+	early        map[*mediatest.Peer][]string
+	hasRemoteSDP map[*mediatest.Peer]bool // has a remote description
 }
 
 func (l *livekit) join(ctx context.Context, c *mediatest.Client, room int, subscribe string) (*participant, error) {
@@ -206,12 +205,12 @@ func (l *livekit) join(ctx context.Context, c *mediatest.Client, room int, subsc
 	q := url.Values{"access_token": {token}, "auto_subscribe": {subscribe}, "protocol": {"15"}, "sdk": {"go"}, "version": {"2.0.0"}}
 	ws, answer, err := websocket.DefaultDialer.DialContext(ctx, "ws://"+l.addr+"/rtc?"+q.Encode(), nil)
 	if err != nil {
-		return nil, fmt.Errorf("join LiveKit: %w", err)
+		return nil, fmt.Errorf("cannot join the LiveKit room: %w", err)
 	}
 	_ = answer.Body.Close()
 	p := &participant{
 		ws: ws, answers: make(chan *lk.SessionDescription, 1), tracks: make(chan string, 8), done: make(chan struct{}),
-		early: map[*mediatest.Peer][]string{}, begun: map[*mediatest.Peer]bool{},
+		early: map[*mediatest.Peer][]string{}, hasRemoteSDP: map[*mediatest.Peer]bool{},
 	}
 	if p.up, err = c.Peer(); err == nil {
 		p.down, err = c.Peer()
@@ -243,7 +242,7 @@ func (p *participant) send(m *lk.SignalRequest) error {
 	return p.ws.WriteMessage(websocket.BinaryMessage, b)
 }
 
-// ping keeps the connection.
+// ping keeps the signalling connection alive.
 func (p *participant) ping() {
 	t := time.NewTicker(5 * time.Second)
 	defer t.Stop()
@@ -257,7 +256,7 @@ func (p *participant) ping() {
 	}
 }
 
-// read does what the server asks for.
+// read handles the server's signalling messages.
 func (p *participant) read() {
 	for {
 		_, b, err := p.ws.ReadMessage()
@@ -276,25 +275,25 @@ func (p *participant) read() {
 		case *lk.SignalResponse_TrackPublished:
 			p.tracks <- x.TrackPublished.Cid
 		case *lk.SignalResponse_Trickle:
-			p.candidate(x.Trickle)
+			p.addCandidate(x.Trickle)
 		}
 	}
 }
 
-// answer answers an offer of what there is to receive.
+// answer answers the server's offer for the subscriber connection.
 func (p *participant) answer(offer *lk.SessionDescription) {
-	ctx, cancel := context.WithTimeout(context.Background(), settled)
+	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
 	defer cancel()
 	text, err := p.down.Answer(ctx, offer.Sdp)
 	if err != nil {
-		return // nothing comes, and that is noticed
+		return // no media will arrive, which the caller detects
 	}
-	p.described(p.down)
+	p.flushCandidates(p.down)
 	_ = p.send(&lk.SignalRequest{Message: &lk.SignalRequest_Answer{Answer: &lk.SessionDescription{Type: "answer", Sdp: text, Id: offer.Id}}})
 }
 
-// candidate takes one of the server's, or keeps it until there is a description.
-func (p *participant) candidate(t *lk.TrickleRequest) {
+// addCandidate adds a remote ICE candidate, or queues it until the remote description is set.
+func (p *participant) addCandidate(t *lk.TrickleRequest) {
 	var c struct {
 		Candidate string `json:"candidate"`
 	}
@@ -306,7 +305,7 @@ func (p *participant) candidate(t *lk.TrickleRequest) {
 		to = p.down
 	}
 	p.mu.Lock()
-	begun := p.begun[to]
+	begun := p.hasRemoteSDP[to]
 	if !begun {
 		p.early[to] = append(p.early[to], c.Candidate)
 	}
@@ -316,17 +315,17 @@ func (p *participant) candidate(t *lk.TrickleRequest) {
 	}
 }
 
-func (p *participant) described(to *mediatest.Peer) {
+func (p *participant) flushCandidates(to *mediatest.Peer) {
 	p.mu.Lock()
 	early := p.early[to]
-	p.early[to], p.begun[to] = nil, true
+	p.early[to], p.hasRemoteSDP[to] = nil, true
 	p.mu.Unlock()
 	for _, c := range early {
 		_ = to.AddCandidate(c, "", 0)
 	}
 }
 
-// offer publishes what the peer has been given.
+// offer publishes the tracks of the publisher connection.
 func (p *participant) offer(ctx context.Context) error {
 	text, err := p.up.Offer(ctx)
 	if err != nil {
@@ -354,7 +353,7 @@ func (p *participant) offer(ctx context.Context) error {
 		select {
 		case <-p.tracks:
 		case <-ctx.Done():
-			return fmt.Errorf("publish at LiveKit: %w", ctx.Err())
+			return fmt.Errorf("LiveKit did not confirm the published track: %w", ctx.Err())
 		}
 	}
 	if err := p.send(&lk.SignalRequest{Message: &lk.SignalRequest_Offer{Offer: &lk.SessionDescription{Type: "offer", Sdp: text}}}); err != nil {
@@ -366,8 +365,8 @@ func (p *participant) offer(ctx context.Context) error {
 			return err
 		}
 	case <-ctx.Done():
-		return fmt.Errorf("publish at LiveKit: %w", ctx.Err())
+		return fmt.Errorf("LiveKit did not answer the offer: %w", ctx.Err())
 	}
-	p.described(p.up)
+	p.flushCandidates(p.up)
 	return p.up.WaitConnected(ctx)
 }

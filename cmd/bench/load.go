@@ -11,22 +11,22 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// subject is what is measured.
+// subject is a server under test.
 type subject interface {
 	// publish connects a client that publishes in a room.
 	publish(ctx context.Context, c *mediatest.Client, room int, s Scenario) (*mediatest.Peer, error)
-	// subscribe connects one that gets all that is published there, but for what it
-	// publishes itself: who counts the publishers of the room, -1: none of them.
-	subscribe(ctx context.Context, c *mediatest.Client, room, who int) (*mediatest.Peer, error)
+	// subscribe connects a client that receives all publications in a room except its own. self is its index among
+	// the room's publishers, or -1 if it does not publish.
+	subscribe(ctx context.Context, c *mediatest.Client, room, self int) (*mediatest.Peer, error)
 	usage() (usage, error)
 	stop() error
 }
 
-// load is the synthetic clients of a scenario.
+// load is the set of synthetic clients of a scenario.
 type load struct {
 	subject   subject
-	kind      string          // of the track that is looked at
-	joins     []time.Duration // from asking for a picture to a whole one
+	kind      string          // kind of the measured track
+	joins     []time.Duration // times from subscribing to the first complete frame
 	bitrate   int
 	clients   []*mediatest.Client
 	senders   []*mediatest.Peer
@@ -36,16 +36,16 @@ type load struct {
 	departures mediatest.Departures
 }
 
-// settled is how long a connection may take to come up.
-const settled = 30 * time.Second
+// connectTimeout is how long a connection may take to be established.
+const connectTimeout = 30 * time.Second
 
 func (l *load) build(ctx context.Context, s Scenario) error {
-	ctx, cancel := context.WithTimeout(ctx, settled+time.Duration(max(s.Rooms, 1)*(s.Publishers+s.Subscribers))*4*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout+time.Duration(max(s.Rooms, 1)*(s.Publishers+s.Subscribers))*4*time.Second)
 	defer cancel()
 	watcher := mediatest.NewClient(mediatest.Config{FPS: 1, Bitrate: 8000, Departures: &l.departures})
 	l.clients = append(l.clients, watcher)
 	for i := range max(s.Rooms, 1) {
-		if err := l.room(ctx, s, i, watcher); err != nil {
+		if err := l.connectRoom(ctx, s, i, watcher); err != nil {
 			return err
 		}
 	}
@@ -57,8 +57,8 @@ func (l *load) build(ctx context.Context, s Scenario) error {
 	return nil
 }
 
-// room makes the connections of one room.
-func (l *load) room(ctx context.Context, s Scenario, room int, watcher *mediatest.Client) error {
+// connectRoom connects the clients of one room.
+func (l *load) connectRoom(ctx context.Context, s Scenario, room int, watcher *mediatest.Client) error {
 	for range s.Publishers {
 		c := mediatest.NewClient(mediatest.Config{Bitrate: l.bitrate, FPS: 30, NoCandidates: true, Departures: &l.departures})
 		l.clients = append(l.clients, c)
@@ -88,21 +88,21 @@ func (l *load) room(ctx context.Context, s Scenario, room int, watcher *mediates
 	return nil
 }
 
-// firstFrame waits for a picture, but not for ever: a server may have too much to
-// do.
+// firstFrame returns the time until the first video frame. The wait is limited, because the server may be
+// overloaded.
 func firstFrame(ctx context.Context, p *mediatest.Peer, begin time.Time) time.Duration {
-	const patience = 3 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	const timeout = 3 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if p.WaitVideo(ctx, "", 1) != nil {
-		return patience
+		return timeout
 	}
 	return time.Since(begin)
 }
 
 func (l *load) all() []*mediatest.Peer { return append(slices.Clone(l.senders), l.receivers...) }
 
-// reset begins the measured part.
+// reset starts the measurement period.
 func (l *load) reset() {
 	l.before = nil
 	for _, p := range l.receivers {
@@ -111,24 +111,22 @@ func (l *load) reset() {
 	}
 }
 
-// heapMost is what this process may keep, in bytes, until it collects garbage while something
-// is measured.
-const heapMost = 1 << 30
+// heapLimit is the heap size, in bytes, at which this process collects garbage even during a measurement.
+const heapLimit = 1 << 30
 
-// calm clears up now, so that this process has not to while something is measured: Go's
-// collector takes every processor that has nothing to do at the moment, and what is
-// measured would wait for its turn. The returned function ends it.
-func calm() (end func()) {
+// suspendGC collects garbage and then disables the collector, which would otherwise use every idle core and delay
+// the server under test. The returned function enables it again.
+func suspendGC() (end func()) {
 	runtime.GC()
-	percent, most := debug.SetGCPercent(-1), debug.SetMemoryLimit(heapMost)
+	percent, most := debug.SetGCPercent(-1), debug.SetMemoryLimit(heapLimit)
 	return func() {
 		debug.SetGCPercent(percent)
 		debug.SetMemoryLimit(most)
 	}
 }
 
-// judge adds up what arrived in the measured part.
-func (l *load) judge(r *Result) {
+// collectStats adds the statistics of the measurement period to r.
+func (l *load) collectStats(r *Result) {
 	var delays []time.Duration
 	for i, p := range l.receivers {
 		for key, now := range p.Stats() {

@@ -11,20 +11,20 @@ import (
 // barWidth is the length of the longest bar, in columns. The whole report fits in 100.
 const barWidth = 50
 
-// WriteTo writes the report for a terminal: a table, plots of cost and delay, and an estimate of
-// what the machine can carry.
+// WriteTo writes the report for a terminal: a table, plots of CPU cost and latency, and an estimate of the host's
+// capacity.
 func (r Report) WriteTo(w io.Writer) (int64, error) {
 	var b strings.Builder
 	r.writeTable(&b)
 	r.writePlot(&b, "CPU seconds per million packets", Result.perMillion)
-	r.writePlot(&b, "Delay in ms, 99th percentile", func(x Result) float64 { return milliseconds(x.Worst) })
+	r.writePlot(&b, "Latency in ms, 99th percentile", func(x Result) float64 { return milliseconds(x.Worst) })
 	r.writeCapacity(&b)
 	n, err := io.WriteString(w, b.String())
 	return int64(n), err
 }
 
-// compared reports whether result i is the second of its scenario: LiveKit's, after ours.
-func (r Report) compared(i int) bool { return i > 0 && r[i-1].Scenario == r[i].Scenario }
+// isComparison reports whether result i is LiveKit's, which follows Dragoman's for the same scenario.
+func (r Report) isComparison(i int) bool { return i > 0 && r[i-1].Scenario == r[i].Scenario }
 
 func (r Report) writeTable(b *strings.Builder) {
 	row := func(cells ...any) {
@@ -33,14 +33,14 @@ func (r Report) writeTable(b *strings.Builder) {
 	row("", "packets", "server", "CPU-s per", "delay", "delay", "first", "lost", "KiB per", "above", "load")
 	row("", "per s", "CPU %", "million", "p50 ms", "p99 ms", "frame ms", "packets", "receiver", "idle", "CPU %")
 	for i, x := range r {
-		if !r.compared(i) {
+		if !r.isComparison(i) {
 			b.WriteString(x.Scenario.Name + "\n")
 		}
 		rate := func(n float64) string { return figure(n / x.Elapsed.Seconds()) }
 		all, above := x.perSubscriber()
 		row(x.Subject, rate(float64(x.Received)), rate(100*x.CPU.Seconds()), figure(x.perMillion()),
 			figure(milliseconds(x.Median)), figure(milliseconds(x.Worst)), figure(milliseconds(x.Join)), x.Lost, all, above, rate(100*x.Load.Seconds()))
-		if r.compared(i) {
+		if r.isComparison(i) {
 			o := r[i-1]
 			row("ratio", "", "", ratio(o.perMillion(), x.perMillion()), ratio(o.Median, x.Median), ratio(o.Worst, x.Worst),
 				ratio(o.Join, x.Join), "", ratio(o.Memory, x.Memory), "", "")
@@ -68,7 +68,7 @@ func (r Report) writePlot(b *strings.Builder, title string, value func(Result) f
 			continue
 		}
 		name, block := x.Scenario.Name, "█"
-		if r.compared(i) {
+		if r.isComparison(i) {
 			name, block = "", "░"
 		}
 		bar := strings.Repeat(block, max(0, int(math.Ceil(value(x)/longest*barWidth))))
@@ -80,7 +80,7 @@ func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 
 func ratio[N ~int | ~int64 | ~float64](a, b N) string { return figure(float64(a) / float64(b)) }
 
-// figure prints about three digits, and nothing for what was not measured.
+// figure formats about three significant digits, or "" for a value that was not measured.
 func figure(n float64) string {
 	switch {
 	case n == 0 || math.IsNaN(n) || math.IsInf(n, 0):

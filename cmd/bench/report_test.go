@@ -7,10 +7,10 @@ import (
 	"unicode/utf8"
 )
 
-// sample takes a tenth of a core, and 1 MiB and 1.6 Mbit/s for each of its 50 receivers.
+// sample returns a result that uses a tenth of a core, and 1 MiB and 1.6 Mbit/s for each of its 50 receivers.
 func sample(s Scenario) Result {
 	return Result{
-		Scenario: s, Subject: ours, Cores: 5, Subscribers: 50, Elapsed: 10 * time.Second, CPU: time.Second, Load: 20 * time.Second,
+		Scenario: s, Subject: subjectDragoman, Cores: 5, Subscribers: 50, Elapsed: 10 * time.Second, CPU: time.Second, Load: 20 * time.Second,
 		Received: 100_000, Bytes: 100_000 * (1000 - packetOverhead), Idle: 20 << 20, Memory: 70 << 20,
 		Median: time.Millisecond, Worst: 12 * time.Second, Join: 3 * time.Second,
 	}
@@ -20,7 +20,7 @@ func TestReport(t *testing.T) {
 	var r Report
 	for _, s := range Scenarios() {
 		other := sample(s)
-		other.Subject, other.CPU, other.Lost = theirs, 2*time.Second, 1_000_000
+		other.Subject, other.CPU, other.Lost = subjectLiveKit, 2*time.Second, 1_000_000
 		r = append(r, sample(s), other)
 	}
 	r[2].Lost = 2000
@@ -40,7 +40,7 @@ func TestReport(t *testing.T) {
 		"dragoman 10000 10.0 10.0 1.00 12000 3000 0 1433 1024 200 livekit",
 		"ratio 0.50 1.00",
 		"dragoman " + strings.Repeat("█", 25) + " 10.0 livekit " + strings.Repeat("░", 50) + " 20.0",
-		"1 publisher to 50 about 1700 people, given 1720 MiB and 2720 Mbit/s outbound 1 publisher to 200 no estimate",
+		"1 publisher to 50 about 1700 participants, given 1720 MiB and 2720 Mbit/s outbound 1 publisher to 200 no estimate",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, &b)

@@ -6,9 +6,8 @@ import (
 	"strings"
 )
 
-// resident reads what a process has in memory, in bytes, from its status in
-// /proc; 0: there is none.
-func resident(file string) int {
+// residentBytes returns a process's resident memory from its status file in /proc, or 0 if that is unavailable.
+func residentBytes(file string) int {
 	status, err := os.ReadFile(file)
 	if err != nil {
 		return 0

@@ -7,12 +7,11 @@ import (
 	"time"
 )
 
-// soak lets subscribers come and go, one after the other, and looks at what the engine's
-// process has in memory.
+// soak makes subscribers join and leave in sequence, and measures the memory of the engine's process.
 func (l *load) soak(ctx context.Context, s Scenario, o Options) (r Result, err error) {
-	e, ok := l.subject.(*process)
+	e, ok := l.subject.(*engineProcess)
 	if !ok {
-		return r, errors.New("joins and leaves are measured of our own engine only")
+		return r, errors.New("the soak scenario supports only Dragoman's engine")
 	}
 	r.Scenario, r.Subscribers = s, 1
 	before, err := e.usage()
@@ -40,7 +39,7 @@ func (l *load) soak(ctx context.Context, s Scenario, o Options) (r Result, err e
 				return r, err
 			}
 			r.Before = u.Memory
-			o.Progress("  a tenth has come and gone")
+			o.Progress("  10 % of the joins are done")
 		}
 	}
 	after, err := e.usage()

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// cpu returns the CPU time of this process, user and system.
-func cpu() time.Duration {
+// cpuTime returns the CPU time of this process, user and system.
+func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
 		return 0
@@ -17,11 +17,10 @@ func cpu() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// memory returns what this process has in memory, in bytes. Where the system does
-// not tell, it is the most that it ever had, which may include the process that has
-// started this one.
-func memory() int {
-	if n := resident("/proc/self/status"); n > 0 {
+// memoryUsage returns the resident memory of this process in bytes. Without /proc it returns the peak, which may
+// include the parent process's.
+func memoryUsage() int {
+	if n := residentBytes("/proc/self/status"); n > 0 {
 		return n
 	}
 	var u syscall.Rusage
