@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func roomInvite(n *node) *cobra.Command {
+func roomInvite(n *adminTarget) *cobra.Command {
 	var validFor time.Duration
 	var revoke string
 	c := &cobra.Command{
-		Use: "invite ROOM", Short: "Print an invitation code for a room of LiveKit tokens or of k3k", Args: cobra.ExactArgs(1),
+		Use: "invite ROOM", Short: "Create an invitation code for a LiveKit or k3k room", Args: cobra.ExactArgs(1),
 		Long: "Prints an invitation code. A client of any dialect sends it as the room's password.\n" +
 			"The room need not exist yet: until the code expires, a room of that name requires an invitation.",
 		RunE: func(c *cobra.Command, args []string) error {
@@ -35,9 +35,9 @@ func roomInvite(n *node) *cobra.Command {
 	return c
 }
 
-func roomUnban(n *node) *cobra.Command {
+func roomUnban(n *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "unban ROOM", Short: "Lift all bans of a room", Args: cobra.ExactArgs(1),
+		Use: "unban ROOM", Short: "Lift all bans in a room", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {

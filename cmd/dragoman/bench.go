@@ -24,15 +24,15 @@ func benchCommand() *cobra.Command {
 		known = append(known, s.Name)
 	}
 	c := &cobra.Command{
-		Use: "bench", Short: "Measure what forwarding costs on this machine", Args: cobra.NoArgs,
-		Long: "Starts the media engine in a process of its own, sends real media through it over loopback,\n" +
-			"and prints a table, plots of CPU time and delay, and how many people the machine can carry.\n" +
-			"Compare figures of one run, not of two machines.\n\nScenarios: " + strings.Join(known, "; ") + ".",
+		Use: "bench", Short: "Measure the cost of media forwarding on this host", Args: cobra.NoArgs,
+		Long: "Starts the media engine in a separate process and sends real media through it over loopback.\n" +
+			"Prints a table, plots of CPU time and latency, and an estimate of how many participants the host\n" +
+			"can carry. Compare figures only within one run, not between hosts.\n\nScenarios: " + strings.Join(known, "; ") + ".",
 		RunE: func(c *cobra.Command, _ []string) error {
 			for _, name := range names {
 				at := slices.Index(known, name)
 				if at < 0 {
-					return usageError{fmt.Errorf("there is no scenario %q: %s", name, strings.Join(known, "; "))}
+					return usageError{fmt.Errorf("unknown scenario %q: choose from %s", name, strings.Join(known, "; "))}
 				}
 				options.Scenarios = append(options.Scenarios, scenarios[at])
 			}
@@ -47,18 +47,18 @@ func benchCommand() *cobra.Command {
 				_, err = report.WriteTo(c.OutOrStdout())
 				return err
 			}
-			return show(c, output, report, nil)
+			return writeOutput(c, output, report, nil)
 		},
 	}
 	f := c.Flags()
-	f.DurationVar(&options.Duration, "duration", 0, "how long each scenario is measured (default 10s)")
-	f.IntVar(&options.Bitrate, "bitrate", 0, "of each camera, in bit/s (default 1500000)")
-	f.StringVar(&options.LiveKit, "livekit", "", "binary of a LiveKit server to compare with")
-	f.IntVar(&options.Rounds, "rounds", 0, "how often everything is measured, for medians (default 1)")
-	f.StringVar(&options.Profile, "profile", "", "file for a CPU profile of the engine")
-	f.StringVar(&options.Heap, "heap", "", "file for a heap profile of the engine, at the end")
-	f.StringVar(&options.Engine, "engine", "", "media.engine: auto or portable (default auto)")
-	f.StringArrayVar(&names, "scenario", nil, "one scenario by name; may be given again (default all but the last)")
+	f.DurationVar(&options.Duration, "duration", 0, "measurement time of each scenario (default 10s)")
+	f.IntVar(&options.Bitrate, "bitrate", 0, "bitrate of each camera, in bit/s (default 1500000)")
+	f.StringVar(&options.LiveKit, "livekit", "", "path of a LiveKit server binary to compare with")
+	f.IntVar(&options.Rounds, "rounds", 0, "number of rounds; the report shows the medians (default 1)")
+	f.StringVar(&options.Profile, "profile", "", "write a CPU profile of the engine to this file")
+	f.StringVar(&options.Heap, "heap", "", "write a heap profile of the engine to this file at the end")
+	f.StringVar(&options.Engine, "engine", "", "media engine: auto or portable (default auto)")
+	f.StringArrayVar(&names, "scenario", nil, "run only the named scenario; may be repeated (default all but the last)")
 	outputFlag(c, &output)
 	return c
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// pair makes a certificate for meet.example.org and its key, in files.
+// pair writes a certificate for meet.example.org and its key to files.
 func pair(t *testing.T) (certFile, keyFile string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

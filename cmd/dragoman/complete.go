@@ -10,12 +10,12 @@ import (
 	"dragoman/cmd/ctl"
 )
 
-// Completion asks the node, if one answers soon: a shell waits for it.
-const completionTime = time.Second
+// completionTimeout limits a completion request to the node, because the shell waits for it.
+const completionTimeout = time.Second
 
-// names are what a node lists; none, if it cannot be asked.
-func (n *node) names(list func(ctx context.Context, client *ctl.Client) []string) ([]string, cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(context.Background(), completionTime)
+// completeFrom returns the completions that list fetches from the node, or none if the request fails.
+func (n *adminTarget) completeFrom(list func(ctx context.Context, client *ctl.Client) []string) ([]string, cobra.ShellCompDirective) {
+	ctx, cancel := context.WithTimeout(context.Background(), completionTimeout)
 	defer cancel()
 	client, err := n.client()
 	if err != nil {
@@ -24,11 +24,11 @@ func (n *node) names(list func(ctx context.Context, client *ctl.Client) []string
 	return list(ctx, client), cobra.ShellCompDirectiveNoFileComp
 }
 
-func (n *node) completeRooms(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (n *adminTarget) completeRooms(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return n.names(func(ctx context.Context, client *ctl.Client) (names []string) {
+	return n.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
 		if rooms, err := client.Rooms(ctx); err == nil {
 			for _, r := range rooms {
 				names = append(names, r.ID)
@@ -38,12 +38,12 @@ func (n *node) completeRooms(_ *cobra.Command, args []string, _ string) ([]strin
 	})
 }
 
-// completePeople completes a room, and then who is in it.
-func (n *node) completePeople(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+// completeParticipants completes a room name, and then the names of its participants.
+func (n *adminTarget) completeParticipants(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	if len(args) == 0 {
 		return n.completeRooms(c, args, typed)
 	}
-	return n.names(func(ctx context.Context, client *ctl.Client) (names []string) {
+	return n.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
 		if r, err := client.Room(ctx, args[0]); err == nil {
 			for _, p := range slices.Concat(r.Participants, r.Hidden) {
 				names = append(names, p.Name)
@@ -53,11 +53,11 @@ func (n *node) completePeople(c *cobra.Command, args []string, typed string) ([]
 	})
 }
 
-func (n *node) completeNodes(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (n *adminTarget) completeNodes(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return n.names(func(ctx context.Context, client *ctl.Client) (names []string) {
+	return n.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
 		if nodes, err := client.Nodes(ctx); err == nil {
 			for _, one := range nodes {
 				names = append(names, one.Name)

@@ -11,7 +11,7 @@ import (
 )
 
 func configCommand() *cobra.Command {
-	c := &cobra.Command{Use: "config", Short: "The configuration: what is in force, whether it is right, what there is"}
+	c := &cobra.Command{Use: "config", Short: "Create, check, show and document the configuration"}
 	c.AddCommand(configShow(), configCheck(), configDocs(), configInit())
 	return c
 }
@@ -19,12 +19,12 @@ func configCommand() *cobra.Command {
 func configShow() *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "show", Short: "Print the effective configuration and where its values come from", Args: cobra.NoArgs,
+		Use: "show", Short: "Print the effective configuration and the origin of each value", Args: cobra.NoArgs,
 		Long: "Prints the configuration that \"dragoman serve\" would use with the same flags and\n" +
-			"environment. Values that are not defaults say where they come from. Secrets are redacted.",
+			"environment. Each non-default value is annotated with its origin. Secrets are redacted.",
 	}
 	src := sourceFlags(c)
-	c.Flags().StringVarP(&output, "output", "o", "yaml", "yaml or json")
+	c.Flags().StringVarP(&output, "output", "o", "yaml", "output format: yaml or json")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		loaded, err := src.load()
 		if err != nil {
@@ -36,14 +36,14 @@ func configShow() *cobra.Command {
 		case "json":
 			return loaded.WriteJSON(c.OutOrStdout())
 		}
-		return usageError{fmt.Errorf("--output %q is neither yaml nor json", output)}
+		return usageError{fmt.Errorf("invalid --output %q: expected yaml or json", output)}
 	}
 	return c
 }
 
 func configCheck() *cobra.Command {
 	c := &cobra.Command{
-		Use: "check [FILE]", Short: "Say everything that is wrong with a configuration", Args: cobra.MaximumNArgs(1),
+		Use: "check [FILE]", Short: "Validate a configuration and report all errors", Args: cobra.MaximumNArgs(1),
 	}
 	src := sourceFlags(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -58,16 +58,16 @@ func configCheck() *cobra.Command {
 			return loaded.Explain(err)
 		}
 		for _, name := range loaded.Unused {
-			c.PrintErrln(unused(loaded, name))
+			c.PrintErrln(unknownVariableWarning(loaded, name))
 		}
 		for _, w := range loaded.Warnings {
 			c.PrintErrln("warning:", w.Error())
 		}
-		what := "the defaults of development mode are"
+		what := "the default configuration of development mode is"
 		if src.file != "" {
 			what = src.file + " is"
 		}
-		verdict := "right"
+		verdict := "valid"
 		if len(loaded.Warnings) > 0 {
 			verdict = "valid, but see the warnings"
 		}
@@ -79,7 +79,7 @@ func configCheck() *cobra.Command {
 
 func configDocs() *cobra.Command {
 	return &cobra.Command{
-		Use: "docs", Short: "Print the reference of all keys, as Markdown", Args: cobra.NoArgs,
+		Use: "docs", Short: "Print the reference of all configuration keys as Markdown", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return config.WriteReference(c.OutOrStdout(), sections())
 		},
@@ -92,10 +92,10 @@ func logWarnings(log *slog.Logger, loaded *config.Loaded) {
 	}
 }
 
-// unused tells of a variable that no key has.
-func unused(loaded *config.Loaded, name string) string {
+// unknownVariableWarning describes an environment variable that matches no key.
+func unknownVariableWarning(loaded *config.Loaded, name string) string {
 	if meant := loaded.Suggest(name); meant != "" {
-		return name + " means nothing; did you mean " + meant + "?"
+		return name + " is not a known variable and is ignored; did you mean " + meant + "?"
 	}
-	return name + " means nothing"
+	return name + " is not a known variable and is ignored"
 }

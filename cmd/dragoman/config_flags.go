@@ -10,26 +10,26 @@ import (
 	"dragoman/config"
 )
 
-// ofKey marks the options that stand for keys of the configuration. There are more than a
-// hundred, so that help lists them only when it is asked for them.
+// ofKey is the annotation of flags that set configuration keys. There are more than a hundred, so only
+// --help-config lists them.
 const ofKey = "dragoman_key"
 
 const helpKeys = "help-config"
 
-// keyFlags adds an option for each key.
+// keyFlags adds a flag for each configuration key.
 func keyFlags(c *cobra.Command) {
 	keys := pflag.NewFlagSet("", pflag.ContinueOnError)
 	config.AddFlags(keys, sections())
 	keys.VisitAll(func(f *pflag.Flag) { f.Annotations = map[string][]string{ofKey: nil} })
 	c.Flags().AddFlagSet(keys)
-	c.Flags().Bool(helpKeys, false, "list the options of all configuration keys, and end")
+	c.Flags().Bool(helpKeys, false, "list the flags for all configuration keys, and exit")
 	for name, choices := range config.Choices(sections()) {
-		// The only error is of a flag that there is not.
+		// This fails only for an unknown flag.
 		_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp))
 	}
 }
 
-// hideKeys leaves the options of keys out of the help of a command.
+// hideKeys hides the flags of configuration keys from a command's help.
 func hideKeys(c *cobra.Command) {
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		if _, is := f.Annotations[ofKey]; is {
@@ -38,9 +38,9 @@ func hideKeys(c *cobra.Command) {
 	})
 }
 
-// answerKeys makes a command list the options of keys instead of what it does, where it is
-// asked for them.
-func answerKeys(c *cobra.Command) {
+// handleHelpConfig makes a command list the flags of configuration keys, instead of running, if --help-config is
+// given.
+func handleHelpConfig(c *cobra.Command) {
 	asked := c.Flags().Lookup(helpKeys)
 	if asked == nil {
 		return
@@ -56,7 +56,7 @@ func answerKeys(c *cobra.Command) {
 				keys.AddFlag(f)
 			}
 		})
-		_, err := fmt.Fprintf(c.OutOrStdout(), "Options for the keys of the configuration (dragoman config docs explains them all):\n\n%s",
+		_, err := fmt.Fprintf(c.OutOrStdout(), "Flags for configuration keys (\"dragoman config docs\" prints the full descriptions):\n\n%s",
 			strings.TrimLeft(keys.FlagUsagesWrapped(100), "\n"))
 		return err
 	}

@@ -32,25 +32,25 @@ func configInit() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use: "init [FILE]", Short: "Write a configuration file", Args: cobra.MaximumNArgs(1),
-		Long: "Writes a configuration file to FILE or to standard output: without further options one with\n" +
-			"every key, its default and its comment; with --domain a short one for a node behind a reverse\n" +
-			"proxy, or with a certificate of its own. The proxy's file, an admin key and a user file\n" +
-			"are written beside FILE, and the ports to open are listed. On a terminal it asks for what it is\n" +
-			"not told. Files that exist are left alone.",
+		Long: "Writes a configuration to FILE, or to standard output. Without flags it lists every key with its\n" +
+			"default and description. With --domain it is a short configuration for a node behind a reverse\n" +
+			"proxy or with its own certificate; the proxy's configuration, an admin key and a user file are\n" +
+			"written next to FILE, and the ports to open are listed. On a terminal it prompts for missing\n" +
+			"values. Existing files are never overwritten.",
 		Example: "  dragoman config init dragoman.yaml --domain meet.example.org --proxy nginx --dialect ahoy=uc.example.org --dialect k3k",
 	}
 	f := c.Flags()
-	f.StringVar(&s.Domain, "domain", "", "the name under which clients reach the node")
-	f.StringVar(&s.Proxy, "proxy", "", "the reverse proxy that has the certificate: "+strings.Join(config.Proxies(), ", "))
-	f.BoolVar(&s.ACME, "acme", false, "without a proxy: get the certificate from Let's Encrypt, and accept its terms")
-	f.StringVar(&s.ACMEMail, "acme-mail", "", "with --acme: the contact for the certificate authority")
-	f.StringVar(&s.CertFile, "cert-file", "", "without a proxy: the certificate with its chain")
-	f.StringVar(&s.KeyFile, "key-file", "", "without a proxy: the key of the certificate")
-	f.StringArrayVar(&dialects, "dialect", nil, "a dialect to speak, or NAME=HOST with a host name of its own; may be repeated. None: all")
-	f.StringVar(&s.Address, "address", "", "the address to which clients send media, where the machine has another one")
-	f.StringVar(&s.DataDir, "data-dir", "/var/lib/dragoman", "where the node keeps what outlives it")
-	f.BoolVar(&ask, "ask", false, "ask for what is not told, also where input is no terminal")
-	_ = c.RegisterFlagCompletionFunc("proxy", cobra.FixedCompletions(config.Proxies(), cobra.ShellCompDirectiveNoFileComp)) // the flag is there
+	f.StringVar(&s.Domain, "domain", "", "host name at which clients reach the node")
+	f.StringVar(&s.Proxy, "proxy", "", "reverse proxy that terminates TLS: "+strings.Join(config.Proxies(), ", "))
+	f.BoolVar(&s.ACME, "acme", false, "without a proxy: obtain a certificate from Let's Encrypt; this accepts its terms")
+	f.StringVar(&s.ACMEMail, "acme-mail", "", "with --acme: contact email address for the CA")
+	f.StringVar(&s.CertFile, "cert-file", "", "without a proxy: PEM file with the certificate and its chain")
+	f.StringVar(&s.KeyFile, "key-file", "", "without a proxy: PEM file with the certificate's private key")
+	f.StringArrayVar(&dialects, "dialect", nil, "dialect to enable, as NAME or NAME=HOST to give it its own host name; may be repeated (default all)")
+	f.StringVar(&s.Address, "address", "", "public IP address for media, if the host is behind NAT")
+	f.StringVar(&s.DataDir, "data-dir", "/var/lib/dragoman", "directory for persistent data")
+	f.BoolVar(&ask, "ask", false, "prompt for missing values even if standard input is not a terminal")
+	_ = c.RegisterFlagCompletionFunc("proxy", cobra.FixedCompletions(config.Proxies(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	c.RunE = func(c *cobra.Command, args []string) error {
 		file := ""
 		if len(args) > 0 {
@@ -64,25 +64,25 @@ func configInit() *cobra.Command {
 		}
 		if s.Domain == "" {
 			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "data-dir"}, f.Changed) {
-				return usageError{errors.New("these options need --domain")}
+				return usageError{errors.New("these flags require --domain")}
 			}
 			return writeNew(file, 0o640, c.OutOrStdout(), func(w io.Writer) error { return config.WriteSample(w, sections()) })
 		}
 		if err := errors.Join(checkCertificateSource(s), addDialects(&s, dialects)); err != nil {
 			return usageError{err}
 		}
-		return setUp(c, s, file)
+		return writeSetup(c, s, file)
 	}
 	return c
 }
 
-// questions asks on a terminal for what is missing. An empty answer takes what stands in brackets.
-type questions struct {
+// prompter prompts for missing values. An empty reply selects the default shown in brackets.
+type prompter struct {
 	in  *bufio.Reader
 	out io.Writer
 }
 
-func (q questions) ask(to *string, text, usual string) error {
+func (q prompter) ask(to *string, text, usual string) error {
 	if *to != "" {
 		return nil
 	}
@@ -100,32 +100,32 @@ func (q questions) ask(to *string, text, usual string) error {
 	return nil
 }
 
-// askCertificate asks where the certificate comes from, unless a flag has said so.
-func (q questions) askCertificate(s *config.Setup) error {
+// askCertificate prompts for the source of the certificate, unless a flag has set it.
+func (q prompter) askCertificate(s *config.Setup) error {
 	source := s.Proxy
 	if s.ACME {
 		source = "acme"
 	} else if s.CertFile != "" {
 		source = "files"
 	}
-	if err := q.ask(&source, "Who has the certificate: "+strings.Join(config.Proxies(), ", ")+", or the node itself, by acme or from files", "nginx"); err != nil {
+	if err := q.ask(&source, "Source of the TLS certificate: a reverse proxy ("+strings.Join(config.Proxies(), ", ")+"), acme or files", "nginx"); err != nil {
 		return err
 	}
 	switch source = strings.ToLower(source); source {
 	case "acme":
 		s.ACME = true
-		return q.ask(&s.ACMEMail, "Mail address for Let's Encrypt, whose terms this accepts; may be empty", "")
+		return q.ask(&s.ACMEMail, "Email address for Let's Encrypt (optional; continuing accepts its terms)", "")
 	case "files", "none":
-		return errors.Join(q.ask(&s.CertFile, "File with the certificate and its chain", ""), q.ask(&s.KeyFile, "File with its key", ""))
+		return errors.Join(q.ask(&s.CertFile, "File with the certificate and its chain", ""), q.ask(&s.KeyFile, "File with the certificate's private key", ""))
 	}
 	s.Proxy = source
 	return nil
 }
 
-// askSetup asks for what nobody can guess. No domain: nothing more is asked.
+// askSetup prompts for the site-specific values. It stops if the domain is left empty.
 func askSetup(s *config.Setup, dialects *[]string, in io.Reader, out io.Writer) error {
-	q := questions{bufio.NewReader(in), out}
-	if err := q.ask(&s.Domain, "Name under which clients reach the node, like meet.example.org; empty for a file with all defaults", ""); err != nil || s.Domain == "" {
+	q := prompter{bufio.NewReader(in), out}
+	if err := q.ask(&s.Domain, "Host name at which clients reach the node, such as meet.example.org (empty writes all defaults)", ""); err != nil || s.Domain == "" {
 		return err
 	}
 	if err := q.askCertificate(s); err != nil {
@@ -135,14 +135,14 @@ func askSetup(s *config.Setup, dialects *[]string, in io.Reader, out io.Writer) 
 		return nil
 	}
 	var all string
-	err := q.ask(&all, "Dialects, separated by blanks; NAME=HOST gives one a host name of its own, as its old server had", "all")
+	err := q.ask(&all, "Dialects to enable, separated by spaces (NAME=HOST keeps the host name of an old server)", "all")
 	if all != "all" {
 		*dialects = strings.Fields(strings.ReplaceAll(all, ",", " "))
 	}
 	return err
 }
 
-// checkCertificateSource demands exactly one of proxy, ACME and files.
+// checkCertificateSource requires exactly one of a proxy, ACME and certificate files.
 func checkCertificateSource(s config.Setup) error {
 	sources := 0
 	for _, given := range []bool{s.Proxy != "", s.ACME, s.CertFile != ""} {
@@ -154,7 +154,7 @@ func checkCertificateSource(s config.Setup) error {
 	case s.Proxy != "" && !slices.Contains(config.Proxies(), s.Proxy):
 		return fmt.Errorf("--proxy %q is not one of %s", s.Proxy, strings.Join(config.Proxies(), ", "))
 	case sources != 1 || (s.CertFile == "") != (s.KeyFile == ""):
-		return errors.New("who has the certificate? Give one of --proxy, --acme, or --cert-file with --key-file")
+		return errors.New("specify exactly one source of the TLS certificate: --proxy, --acme, or --cert-file with --key-file")
 	case s.ACMEMail != "" && !s.ACME:
 		return errors.New("--acme-mail needs --acme")
 	}
@@ -178,10 +178,10 @@ func addDialects(s *config.Setup, dialects []string) error {
 		name, host, _ := strings.Cut(d, "=")
 		i := slices.Index(names, name)
 		if i < 0 {
-			return fmt.Errorf("there is no dialect %q: choose from %s", name, strings.Join(names, ", "))
+			return fmt.Errorf("unknown dialect %q: choose from %s", name, strings.Join(names, ", "))
 		}
 		if slices.ContainsFunc(s.Dialects, func(d config.SetupDialect) bool { return d.Name == name }) {
-			return fmt.Errorf("--dialect %s is given twice: add further names to its hosts in the file", name)
+			return fmt.Errorf("--dialect %s is given twice: to add more host names, edit the dialect's hosts in the generated file", name)
 		}
 		one := config.SetupDialect{Name: name, Host: host}
 		if name == asn.Name {
@@ -194,7 +194,7 @@ func addDialects(s *config.Setup, dialects []string) error {
 	}
 	for _, host := range s.Hosts() {
 		if !hostName.MatchString(host) {
-			return fmt.Errorf("%q is not a host name: ASCII only, and no scheme, port or path", host)
+			return fmt.Errorf("%q is not a host name: use ASCII only, without a scheme, port or path", host)
 		}
 	}
 	return nil
@@ -207,7 +207,7 @@ type setupFile struct {
 	text          string
 }
 
-// setupFiles returns the configuration and the files that go beside it.
+// setupFiles returns the configuration file and the files that accompany it.
 func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 	dir, err := filepath.Abs(filepath.Dir(file))
 	if err != nil {
@@ -216,15 +216,15 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 	key, keyFile := rand.Text()+rand.Text(), filepath.Join(dir, "admin.key")
 	sum := sha256.Sum256([]byte(key))
 	s.KeyHash = hex.EncodeToString(sum[:])
-	files := []setupFile{{keyFile, "for the dashboard, and for commands: export DRAGOMAN_ADMIN_KEY_FILE=" + keyFile, 0o600, key + "\n"}}
+	files := []setupFile{{keyFile, "admin key for the dashboard and the command line: export DRAGOMAN_ADMIN_KEY_FILE=" + keyFile, 0o600, key + "\n"}}
 	users, logins := filepath.Join(dir, "users"), false
 	for i, d := range s.Dialects {
 		if d.Name == asn.Name || d.Name == nkmedia.Name {
 			s.Dialects[i].UserFile, logins = users, true
 		}
 	}
-	if logins && !isThere(users) {
-		files = append(files, setupFile{users, "who may log in", 0o640, "# One user a line: name:hash Full Name <mail>. \"dragoman token hash\" makes the hash.\n"})
+	if logins && !fileExists(users) {
+		files = append(files, setupFile{users, "user accounts", 0o640, "# One user per line: name:hash Full Name <mail>. Generate the hash with \"dragoman token hash\".\n"})
 	}
 	if name, text := s.ProxyFile(); name != "" {
 		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy, 0o640, text})
@@ -234,8 +234,8 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 	return slices.Insert(files, 0, setupFile{file, "the configuration", 0o640, text.String()}), err
 }
 
-// setUp writes the files of a node, and says what else there is to do.
-func setUp(c *cobra.Command, s config.Setup, file string) error {
+// writeSetup writes the node's files, and prints the host names and ports that the operator must set up.
+func writeSetup(c *cobra.Command, s config.Setup, file string) error {
 	if file == "" {
 		return s.Write(c.OutOrStdout())
 	}
@@ -243,10 +243,10 @@ func setUp(c *cobra.Command, s config.Setup, file string) error {
 	if err != nil {
 		return err
 	}
-	// All or none: a new configuration beside an old key would lock the operator out.
+	// Write all files or none: a new configuration next to an old key would lock the operator out.
 	for _, f := range files {
-		if isThere(f.name) {
-			return fmt.Errorf("%s exists, so nothing was written: move it away, or choose another directory", f.name)
+		if fileExists(f.name) {
+			return fmt.Errorf("%s exists, so nothing was written: move it, or choose another directory", f.name)
 		}
 	}
 	for _, f := range files {
@@ -257,12 +257,12 @@ func setUp(c *cobra.Command, s config.Setup, file string) error {
 			return err
 		}
 	}
-	return show(c, "table", nil, func(t *table) {
+	return writeOutput(c, "table", nil, func(t *table) {
 		for _, f := range files {
 			t.row("written", f.name, f.purpose)
 		}
 		t.row()
-		t.row("DNS and the certificate need these names:", strings.Join(s.Hosts(), " "))
+		t.row("Host names for DNS and the certificate:", strings.Join(s.Hosts(), " "))
 		t.row()
 		t.row("PORT", "FOR", "OPEN TO")
 		for _, p := range s.Ports() {
@@ -271,8 +271,8 @@ func setUp(c *cobra.Command, s config.Setup, file string) error {
 	})
 }
 
-// writeNew writes a file that is not there yet; no name: to standard output. What the node
-// reads, its group may read: that of the directory, where a package has made one for it.
+// writeNew creates a file that must not exist yet, or writes to stdout if name is empty. Files that the node reads
+// are group-readable, because a package gives their directory the service's group.
 func writeNew(name string, mode os.FileMode, stdout io.Writer, write func(io.Writer) error) error {
 	if name == "" {
 		return write(stdout)

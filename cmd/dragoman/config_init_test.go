@@ -10,13 +10,13 @@ import (
 	"dragoman/config"
 )
 
-// TestSetup: from a name and a proxy comes a configuration that is right, with all that goes
-// beside it; whoever says nothing is asked.
+// TestSetup checks that a domain and a proxy yield a valid configuration with its accompanying files, and that
+// --ask prompts for missing values.
 func TestSetup(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "dragoman.yaml")
 	text := want(t, exitOK, "config", "init", file, "--domain", "meet.example.org", "--proxy", "nginx", "--dialect", "ahoy=uc.example.org", "--dialect", "k3k", "--data-dir", dir)
-	contains(t, text, "admin.key", "nginx.conf", "443/tcp", "7000/udp", "3478/udp", "this machine")
+	contains(t, text, "admin.key", "nginx.conf", "443/tcp", "7000/udp", "3478/udp", "this host")
 	l, err := config.Load(config.Options{File: file, Sections: sections()})
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestSetup(t *testing.T) {
 	if err := root.Execute(); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, out.String(), "Name under which", "Who has the certificate", "443/tcp")
+	contains(t, out.String(), "Host name at which", "Source of the TLS certificate", "443/tcp")
 	if l, err = config.Load(config.Options{File: file, Sections: sections()}); err != nil || l.TLS.KeyFile != "/key.pem" || l.HTTP.Listen != ":443" {
 		t.Errorf("%v, %+v", err, l.TLS)
 	}
@@ -81,7 +81,7 @@ func TestSetupWithACME(t *testing.T) {
 func TestSetupWritesAllOrNothing(t *testing.T) {
 	file := filepath.Join(filepath.Dir(write(t, "admin.key", "old")), "dragoman.yaml")
 	contains(t, want(t, exitFailed, "config", "init", file, "--domain=meet.example.org", "--proxy=caddy"), "admin.key exists")
-	if isThere(file) {
-		t.Error("a configuration was written whose key nobody has")
+	if fileExists(file) {
+		t.Error("the configuration was written although its admin key was not")
 	}
 }

@@ -15,13 +15,13 @@ import (
 
 func demoCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "demo", Short: "Play a scripted mixed meeting and print who heard whom", Args: cobra.NoArgs,
-		Long: "Starts a node of its own on free ports of this machine, lets scripted clients of every\n" +
-			"dialect meet on it with synthetic audio and video, and prints who heard, saw and read whom.",
+		Use: "demo", Short: "Run a scripted meeting with clients of all dialects", Args: cobra.NoArgs,
+		Long: "Starts a temporary node on free loopback ports. Scripted clients of every dialect meet on it with\n" +
+			"synthetic media. The command then prints which clients received each other's audio, video and chat.",
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
-			server, err := anywhere(ctx)
+			server, err := startDevNode(ctx)
 			if err != nil {
 				return err
 			}
@@ -39,15 +39,15 @@ func demoCommand() *cobra.Command {
 	}
 }
 
-// anywhere starts a node in development mode on free ports.
-func anywhere(ctx context.Context) (*serve.Server, error) {
+// startDevNode starts a node in development mode on free ports.
+func startDevNode(ctx context.Context) (*serve.Server, error) {
 	const free = "127.0.0.1:0"
 	cfg := config.Development()
 	cfg.HTTP.Listen, cfg.Admin.Listen, cfg.Media.UDP, cfg.Media.TCP = free, free, free, free
 	for _, s := range sections() {
 		cfg.Dialects = append(cfg.Dialects, config.Dialect{Name: s.Name, Enabled: true, Listen: free})
 	}
-	server, err := serve.New(cfg, serve.Options{Log: slog.New(slog.DiscardHandler), Version: called()})
+	server, err := serve.New(cfg, serve.Options{Log: slog.New(slog.DiscardHandler), Version: buildVersion()})
 	if err != nil {
 		return nil, err
 	}

@@ -10,15 +10,15 @@ import (
 	"dragoman/e2e/driver"
 )
 
-// With the race detector twelve people who all see each other need more than a core. It watches
-// the same steps with fewer in TestSmallMeeting of e2e/livekit.
+// With the race detector, twelve participants who all subscribe to each other need more than one core.
+// TestSmallMeeting in e2e/livekit runs the same steps under it with fewer participants.
 func TestDemo(t *testing.T) {
 	text := want(t, exitOK, "demo")
 	t.Logf("\n%s", text)
 	contains(t, text, "Anna joins with ahoy", "audio+video", "; the others receive it", "shares a screen; the others receive it", "Anna leaves")
 	for _, s := range sections() {
 		if line := " joins with " + s.Name + "\n"; strings.Count(text, line) != 2 {
-			t.Errorf("not twice %q", line)
+			t.Errorf("want %q twice", line)
 		}
 	}
 	for _, c := range driver.Columns() {

@@ -27,7 +27,7 @@ import (
 	"dragoman/dialects/nkmedia"
 )
 
-// finding is what one check found.
+// finding is one result of a check.
 type finding struct {
 	What   string `json:"what"`
 	Grade  string `json:"grade"` // ok, warn, fail
@@ -35,22 +35,22 @@ type finding struct {
 	Advice string `json:"advice,omitempty"`
 }
 
-// checkup is what the checks look at.
+// checkup is the input of the checks.
 type checkup struct {
-	cfg      config.Config
-	raw      map[string]string // listeners for plain TCP, by key
-	running  bool              // a node of this configuration answers already
-	now      time.Time
-	systemd  bool              // it runs this machine
-	notifies bool              // the node's unit has Type=notify
-	admin    string            // root of the admin listener
-	files    map[string]string // that the configuration names, by key; "" is itself
-	tells    bool              // the configuration has a secret in it
-	kernel   string            // where its settings are
+	cfg          config.Config
+	raw          map[string]string // plain TCP listen addresses, by key
+	running      bool              // a node with this configuration is running
+	now          time.Time
+	systemd      bool              // the host runs systemd
+	notifies     bool              // the node's unit has Type=notify
+	admin        string            // base URL of the admin listener
+	files        map[string]string // files that the configuration refers to, by key; "" is the configuration file
+	inlineSecret bool              // the configuration file contains a secret
+	kernel       string            // directory of the kernel's settings, normally /proc/sys
 }
 
-// outside is how the shared listener is reached.
-func (p *checkup) outside() dialects.PublicEndpoints {
+// publicEndpoints describes how clients reach the shared listener.
+func (p *checkup) publicEndpoints() dialects.PublicEndpoints {
 	o := dialects.PublicEndpoints{TLS: p.cfg.TLS.Mode != "off", Bound: func() (shared, own string) { return p.cfg.HTTP.Listen, "" }}
 	if u, err := url.Parse(p.cfg.HTTP.PublicURL); err == nil && u.Host != "" {
 		o.Public = u
@@ -58,22 +58,22 @@ func (p *checkup) outside() dialects.PublicEndpoints {
 	return o
 }
 
-// checks are made in this order.
+// checks returns the checks in the order in which they run.
 func checks() []func(context.Context, *checkup) []finding {
 	return []func(context.Context, *checkup) []finding{
 		checkNode, checkPorts, checkAddresses, checkClients, checkCertificate, checkSecrets, checkProxy, checkClock, checkSystem, checkStop,
-		checkData, checkOthers, checkCluster, checkLiveKit, checkLogins, checkMeetings, checkMail,
+		checkData, checkDependencies, checkCluster, checkLiveKit, checkLogins, checkMeetings, checkMail,
 	}
 }
 
 func doctorCommand() *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "doctor", Short: "Try whether clients get through and everything answers, and say what to change", Args: cobra.NoArgs,
-		Long: "Tries whether a node with this configuration works on this machine, beside one that runs or\n" +
-			"before there is one: it asks by http.public_url as clients do, calls every address that they\n" +
-			"are told for media and TURN, and asks database, identity provider, mail server, other nodes\n" +
-			"and LiveKit servers. It looks at certificate, files with secrets, clock, limits of the system.",
+		Use: "doctor", Short: "Diagnose the configuration, network and dependencies of a node", Args: cobra.NoArgs,
+		Long: "Checks whether a node with this configuration works on this host, and suggests fixes. The node\n" +
+			"need not be running. It connects through http.public_url as a client would, probes every advertised\n" +
+			"media and TURN address, and contacts the database, identity provider, mail server, cluster seeds\n" +
+			"and LiveKit servers. It also checks the certificate, secret files, clock and system limits.",
 	}
 	src := sourceFlags(c)
 	outputFlag(c, &output)
@@ -87,10 +87,10 @@ func doctorCommand() *cobra.Command {
 			return loaded.Explain(err)
 		}
 		p := &checkup{
-			cfg: loaded.Config, raw: raw, now: time.Now(), systemd: isThere("/run/systemd/system"),
-			files: loaded.Files(), tells: loaded.HasInlineSecret(), kernel: "/proc/sys", notifies: unitNotifies("/"),
+			cfg: loaded.Config, raw: raw, now: time.Now(), systemd: fileExists("/run/systemd/system"),
+			files: loaded.Files(), inlineSecret: loaded.HasInlineSecret(), kernel: "/proc/sys", notifies: unitNotifies("/"),
 		}
-		found := []finding{{What: "configuration", Grade: "ok", Text: "is right"}}
+		found := []finding{{What: "configuration", Grade: "ok", Text: "is valid"}}
 		for _, check := range checks() {
 			found = append(found, check(c.Context(), p)...)
 		}
@@ -100,7 +100,7 @@ func doctorCommand() *cobra.Command {
 				failed++
 			}
 		}
-		err = show(c, output, found, func(t *table) {
+		err = writeOutput(c, output, found, func(t *table) {
 			for _, f := range found {
 				t.row(f.Grade, f.What, f.Text)
 				if f.Advice != "" {
@@ -122,16 +122,16 @@ func checkNode(ctx context.Context, p *checkup) []finding {
 	p.admin = "http://" + dialects.Reachable(p.cfg.Admin.Listen)
 	client := &ctl.Client{Base: p.admin}
 	if err := client.Health(ctx, "livez"); err != nil {
-		return []finding{{"node", "ok", "none runs with this configuration yet", ""}}
+		return []finding{{"node", "ok", "not running", ""}}
 	}
 	p.running = true
 	if err := client.Health(ctx, "readyz"); err != nil {
-		return []finding{{"node", "warn", "runs, and takes no new clients: " + err.Error(), ""}}
+		return []finding{{"node", "warn", "running, but not ready for new clients: " + err.Error(), ""}}
 	}
-	return []finding{{"node", "ok", "runs and takes clients", ""}}
+	return []finding{{"node", "ok", "running and ready", ""}}
 }
 
-// checkPorts tries every address, unless the node itself holds them.
+// checkPorts checks that every listen address can be bound, unless the node is running.
 func checkPorts(ctx context.Context, p *checkup) []finding {
 	if p.running {
 		return nil
@@ -164,10 +164,10 @@ func checkPorts(ctx context.Context, p *checkup) []finding {
 		if at.address == "" {
 			continue
 		}
-		if err := try(ctx, at.network, at.address); err != nil {
+		if err := tryListen(ctx, at.network, at.address); err != nil {
 			found = append(found, finding{
-				at.what, "fail", fmt.Sprintf("%s %s cannot be opened: %v", at.network, at.address, err),
-				"stop what holds the port, or choose another: " + config.EnvName(at.what) + ", --" + config.FlagName(at.what),
+				at.what, "fail", fmt.Sprintf("cannot listen on %s %s: %v", at.network, at.address, err),
+				"stop the process that uses the port, or choose another with " + config.EnvName(at.what) + " or --" + config.FlagName(at.what),
 			})
 			continue
 		}
@@ -176,7 +176,7 @@ func checkPorts(ctx context.Context, p *checkup) []finding {
 	return found
 }
 
-func try(ctx context.Context, network, address string) error {
+func tryListen(ctx context.Context, network, address string) error {
 	var l net.ListenConfig
 	if network == "udp" {
 		c, err := l.ListenPacket(ctx, network, address)
@@ -192,21 +192,21 @@ func try(ctx context.Context, network, address string) error {
 	return c.Close()
 }
 
-// checkAddresses says what clients will be told of where media goes.
+// checkAddresses reports the media addresses that are advertised to clients.
 func checkAddresses(_ context.Context, p *checkup) []finding {
 	const what = "media address"
 	if len(p.cfg.Media.Advertise) > 0 {
-		return []finding{{what, "ok", "clients are told " + strings.Join(p.cfg.Media.Advertise, ", "), ""}}
+		return []finding{{what, "ok", "advertising " + strings.Join(p.cfg.Media.Advertise, ", "), ""}}
 	}
 	host, _, err := net.SplitHostPort(p.cfg.Media.UDP)
 	if err != nil {
-		return nil // the configuration is checked elsewhere
+		return nil // already reported by validation
 	}
 	told := []netip.Addr{}
 	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsUnspecified() {
 		told = append(told, ip)
 	} else {
-		told = local()
+		told = localAddrs()
 	}
 	var names []string
 	public, loopback := false, true
@@ -215,22 +215,22 @@ func checkAddresses(_ context.Context, p *checkup) []finding {
 		public = public || a.IsGlobalUnicast() && !a.IsPrivate()
 		loopback = loopback && a.IsLoopback()
 	}
-	text := "clients are told " + strings.Join(names, ", ")
+	text := "advertising " + strings.Join(names, ", ")
 	switch {
 	case len(told) == 0:
-		return []finding{{what, "fail", "this machine has no address but loopback", "connect it, or set media.advertise"}}
+		return []finding{{what, "fail", "this host has only loopback addresses", "connect it to a network, or set media.advertise"}}
 	case loopback && p.cfg.Dev:
-		return []finding{{what, "ok", text + ": this machine only", ""}}
+		return []finding{{what, "ok", text + ": reachable from this host only", ""}}
 	case loopback:
-		return []finding{{what, "fail", text + ": nobody else gets audio or video", "set media.udp to :7000"}}
+		return []finding{{what, "fail", text + ": clients on other hosts get no audio or video", "set media.udp to :7000"}}
 	case !public:
-		return []finding{{what, "warn", text + ": private addresses only", "if clients come from elsewhere, set media.advertise to the public address"}}
+		return []finding{{what, "warn", text + ": private addresses only", "if clients connect from other networks, set media.advertise to the public address"}}
 	}
 	return []finding{{what, "ok", text, ""}}
 }
 
-// local lists the addresses of this machine, loopback left out.
-func local() []netip.Addr {
+// localAddrs returns this host's addresses, except loopback and link-local ones.
+func localAddrs() []netip.Addr {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil
@@ -252,14 +252,14 @@ func checkProxy(_ context.Context, p *checkup) []finding {
 	behind := u.Scheme == "https" && p.cfg.TLS.Mode == "off"
 	switch {
 	case p.cfg.HTTP.PublicURL == "" && p.cfg.TLS.Mode == "off":
-		return []finding{{"https", "warn", "browsers give a page a camera only over https", "set tls, or put a reverse proxy in front and set http.public_url"}}
+		return []finding{{"https", "warn", "HTTPS is not configured: browsers allow camera and microphone access only over HTTPS", "set tls.mode, or use a reverse proxy and set http.public_url"}}
 	case behind && len(p.cfg.HTTP.TrustedProxies) == 0:
 		return []finding{{
-			"reverse proxy", "warn", "all clients seem to come from the proxy: one who guesses passwords slows down all",
-			"set http.trusted_proxies to its address, and have it send X-Forwarded-For and X-Forwarded-Proto",
+			"reverse proxy", "warn", "all clients appear to have the proxy's address, so one client's failed logins rate-limit all of them",
+			"set http.trusted_proxies to the proxy's address, and make the proxy send X-Forwarded-For and X-Forwarded-Proto",
 		}}
 	case behind:
-		return []finding{{"reverse proxy", "ok", strings.Join(p.cfg.HTTP.TrustedProxies, ", ") + " says who the client is", ""}}
+		return []finding{{"reverse proxy", "ok", strings.Join(p.cfg.HTTP.TrustedProxies, ", ") + " is trusted to report client addresses", ""}}
 	}
 	return nil
 }
@@ -270,7 +270,7 @@ func checkData(_ context.Context, p *checkup) []finding {
 		if p.cfg.Dev {
 			return nil
 		}
-		return []finding{{what, "warn", "none: after a restart clients cannot take their seats again", "set data_dir"}}
+		return []finding{{what, "warn", "not set: clients' IDs and tokens become invalid at every restart", "set data_dir"}}
 	}
 	f, err := os.CreateTemp(p.cfg.DataDir, ".doctor-*")
 	if err != nil {
@@ -281,35 +281,34 @@ func checkData(_ context.Context, p *checkup) []finding {
 	return []finding{{what, "ok", p.cfg.DataDir + " is writable", ""}}
 }
 
-// checkOthers asks those whom the node needs.
-func checkOthers(ctx context.Context, p *checkup) []finding {
+// checkDependencies contacts the database and the identity provider.
+func checkDependencies(ctx context.Context, p *checkup) []finding {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	database, issuer := serve.Ping(ctx, p.cfg)
 	var found []finding
 	switch {
 	case database != nil:
-		found = append(found, finding{"store.url", "fail", cause(database), "start the database, or correct store.url: user, password and database have to exist"})
+		found = append(found, finding{"store.url", "fail", errorCause(database), "start the database, or correct store.url: the user and the database must exist, and the password must match"})
 	case p.cfg.Store.URL != "":
-		found = append(found, finding{"store.url", "ok", "the database answers", ""})
+		found = append(found, finding{"store.url", "ok", "the database is reachable", ""})
 	}
 	switch {
 	case issuer != nil:
 		found = append(found, finding{
-			"oidc.issuer", "fail", p.cfg.OIDC.Issuer + ": " + cause(issuer),
-			"it has to answer at /.well-known/openid-configuration below that URL, and to call itself exactly that",
+			"oidc.issuer", "fail", p.cfg.OIDC.Issuer + ": " + errorCause(issuer),
+			"the provider must serve /.well-known/openid-configuration under this URL, and report exactly this URL as its issuer",
 		})
 	case p.cfg.OIDC.Issuer != "":
-		found = append(found, finding{"oidc.issuer", "ok", p.cfg.OIDC.Issuer + " answers", ""})
+		found = append(found, finding{"oidc.issuer", "ok", p.cfg.OIDC.Issuer + " is reachable", ""})
 		found = append(found, checkIssuersClock(ctx, p)...)
 	case !p.cfg.Dev:
-		found = append(found, finding{"oidc.issuer", "warn", "none: k3k clients come in as guests only", "set oidc.issuer and oidc.client_ids"})
+		found = append(found, finding{"oidc.issuer", "warn", "not set: k3k clients can join only as guests", "set oidc.issuer and oidc.client_ids"})
 	}
 	return found
 }
 
-// checkIssuersClock compares our clock with that of the identity provider: its tokens hold for
-// a time.
+// checkIssuersClock compares the local clock with the identity provider's, because tokens have a validity period.
 func checkIssuersClock(ctx context.Context, p *checkup) []finding {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(p.cfg.OIDC.Issuer, "/")+"/.well-known/openid-configuration", http.NoBody)
 	if err != nil {
@@ -317,29 +316,29 @@ func checkIssuersClock(ctx context.Context, p *checkup) []finding {
 	}
 	answer, err := (&http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}).Do(r)
 	if err != nil {
-		return nil // it has just answered; tokens do not come this way
+		return nil // discovery has just succeeded, and tokens do not depend on this request
 	}
 	answer.Body.Close()
 	theirs, err := http.ParseTime(answer.Header.Get("Date"))
 	apart := time.Since(theirs).Round(time.Second)
-	if err != nil || apart.Abs() <= p.cfg.OIDC.Skew+time.Second { // a Date has whole seconds
+	if err != nil || apart.Abs() <= p.cfg.OIDC.Skew+time.Second { // the Date header has a resolution of one second
 		return nil
 	}
 	return []finding{{
-		"oidc.skew", "fail", fmt.Sprintf("the clock of this machine is %s from that of %s: its tokens are refused", apart, p.cfg.OIDC.Issuer),
-		"have both machines keep time (chrony, systemd-timesyncd), or raise oidc.skew",
+		"oidc.skew", "fail", fmt.Sprintf("this host's clock is %s off from that of %s, so the issuer's tokens are rejected", apart, p.cfg.OIDC.Issuer),
+		"synchronize both clocks with NTP (chrony, systemd-timesyncd), or raise oidc.skew",
 	}}
 }
 
-// speaks reports whether a dialect is switched on.
-func (p *checkup) speaks(dialect string) bool {
+// dialectEnabled reports whether a dialect is enabled.
+func (p *checkup) dialectEnabled(dialect string) bool {
 	return slices.ContainsFunc(p.cfg.Dialects, func(d config.Dialect) bool { return d.Name == dialect && d.Enabled })
 }
 
-// checkMeetings looks whether meetings can be made and mailed about.
+// checkMeetings checks the settings that asn needs to schedule meetings and send mail about them.
 func checkMeetings(_ context.Context, p *checkup) []finding {
 	c := asn.DefaultConfig()
-	if p.cfg.Dev || !p.speaks(asn.Name) || p.cfg.Section(asn.Name)(&c) != nil {
+	if p.cfg.Dev || !p.dialectEnabled(asn.Name) || p.cfg.Section(asn.Name)(&c) != nil {
 		return nil
 	}
 	var found []finding
@@ -352,41 +351,41 @@ func checkMeetings(_ context.Context, p *checkup) []finding {
 		found = append(found, finding{key, "warn", text, todo})
 	}
 	if p.cfg.Mail.Server == "" {
-		found = append(found, finding{"mail.server", "warn", "none: nobody gets mail about a meeting", "set mail.server and mail.from"})
+		found = append(found, finding{"mail.server", "warn", "not set: no meeting invitations are mailed", "set mail.server and mail.from"})
 	}
 	return found
 }
 
-// checkMail greets the mail server and logs in, as the node does before it hands mail over.
+// checkMail connects and logs in to the mail server, as the node does before it sends mail.
 func checkMail(ctx context.Context, p *checkup) []finding {
 	const what = "mail.server"
 	if p.cfg.Mail.Server == "" {
 		return nil
 	}
 	if err := notify.Reach(ctx, p.cfg.Mail); err != nil {
-		return []finding{{what, "fail", p.cfg.Mail.Server + " takes no mail from us: " + err.Error(), "start the mail server, or correct mail.server, mail.security, mail.user and mail.password"}}
+		return []finding{{what, "fail", p.cfg.Mail.Server + ": SMTP connection or login failed: " + err.Error(), "start the mail server, or correct mail.server, mail.security, mail.user and mail.password"}}
 	}
-	return []finding{{what, "ok", p.cfg.Mail.Server + " takes mail from us", ""}}
+	return []finding{{what, "ok", p.cfg.Mail.Server + " accepts the SMTP connection", ""}}
 }
 
-// checkLogins looks whether clients that cannot come in as guests can log in.
+// checkLogins checks that NkMEDIA, which has no guest access, has a source of accounts.
 func checkLogins(_ context.Context, p *checkup) []finding {
 	c := nkmedia.DefaultConfig()
-	if p.cfg.Dev || !p.speaks(nkmedia.Name) || p.cfg.Section(nkmedia.Name)(&c) != nil || c.UserFile != "" || c.Callback != "" {
+	if p.cfg.Dev || !p.dialectEnabled(nkmedia.Name) || p.cfg.Section(nkmedia.Name)(&c) != nil || c.UserFile != "" || c.Callback != "" {
 		return nil
 	}
 	return []finding{{
-		"dialects." + nkmedia.Name, "warn", "nobody can log in: NkMEDIA clients have no guests",
-		"set user_file or callback there, or switch the dialect off",
+		"dialects." + nkmedia.Name, "warn", "no client can log in: NkMEDIA has no guest access, and no accounts are configured",
+		"set the dialect's user_file or callback, or disable the dialect",
 	}}
 }
 
-func isThere(path string) bool {
+func fileExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
 }
 
-// checkStop says who ends meetings before their time.
+// checkStop warns if systemd would kill the node before its drain ends.
 func checkStop(_ context.Context, p *checkup) []finding {
 	const usual = 90 * time.Second // DefaultTimeoutStopSec
 	needs := p.cfg.Drain.Timeout + p.cfg.Drain.Spread
@@ -394,13 +393,13 @@ func checkStop(_ context.Context, p *checkup) []finding {
 		return nil
 	}
 	return []finding{{
-		"drain.timeout", "warn", fmt.Sprintf("meetings may go on for %s, and systemd kills a service %s after it was told to stop, unless its unit says something else", needs, usual),
-		fmt.Sprintf("have Type=notify in its unit, as the one of the package has, so that the node asks for its time; or set TimeoutStopSec=%d there, or make drain.timeout shorter", int((needs + time.Minute).Seconds())),
+		"drain.timeout", "warn", fmt.Sprintf("a drain can take %s, but by default systemd kills a service %s after the stop signal", needs, usual),
+		fmt.Sprintf("set Type=notify in the unit (as the packaged unit does) so that the node can extend the timeout, set TimeoutStopSec=%d, or lower drain.timeout", int((needs + time.Minute).Seconds())),
 	}}
 }
 
-// cause is what was wrong, below what a client would be told of it.
-func cause(err error) string {
+// errorCause returns the text of the error that a bridge.Error wraps, rather than its message for clients.
+func errorCause(err error) string {
 	if e, ok := errors.AsType[*bridge.Error](err); ok && e.Err != nil {
 		return e.Err.Error()
 	}

@@ -12,7 +12,7 @@ import (
 	"dragoman/cluster/membership"
 )
 
-// checkCluster looks whether the node would find the others.
+// checkCluster checks the cluster's keys, advertised addresses and seeds.
 func checkCluster(ctx context.Context, p *checkup) []finding {
 	s := p.cfg.Cluster
 	if !s.Enabled() {
@@ -30,19 +30,19 @@ func checkCluster(ctx context.Context, p *checkup) []finding {
 func checkKeys(s cluster.Settings) []finding {
 	const what = "cluster.key_file"
 	if s.KeyFile == "" {
-		return []finding{{what, "ok", "none: nodes of this machine only", ""}}
+		return []finding{{what, "ok", "not set: only nodes on this host can join", ""}}
 	}
 	keys, err := membership.ReadKeys(s.KeyFile)
 	if err != nil {
-		return []finding{{what, "fail", cause(err), "\"openssl rand -base64 32\" makes a key; the file is the same on all nodes, and the user that runs the node reads it"}}
+		return []finding{{what, "fail", errorCause(err), "generate a key with \"openssl rand -base64 32\"; the file must be the same on all nodes, and readable by the user that runs the node"}}
 	}
 	if info, err := os.Stat(s.KeyFile); err == nil && info.Mode().Perm()&0o077 != 0 {
-		return []finding{{what, "warn", "others on this machine can read it, and be a node", "chmod 600 " + s.KeyFile}}
+		return []finding{{what, "warn", "other users of this host can read the key and join the cluster", "chmod 600 " + s.KeyFile}}
 	}
-	return []finding{{what, "ok", fmt.Sprintf("can be read; keys: %d", len(keys)), ""}}
+	return []finding{{what, "ok", fmt.Sprintf("readable; keys: %d", len(keys)), ""}}
 }
 
-// checkName looks whether others can find out what an address means.
+// checkName checks that the host of an advertised address resolves.
 func checkName(ctx context.Context, key, address string) finding {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -51,16 +51,16 @@ func checkName(ctx context.Context, key, address string) finding {
 		_, err = net.DefaultResolver.LookupHost(ctx, host)
 	}
 	if err != nil {
-		return finding{key, "fail", address + ": " + err.Error(), "it has to be host:port, and the other nodes have to find the host"}
+		return finding{key, "fail", address + ": " + err.Error(), "use HOST:PORT with a host name that the other nodes can resolve"}
 	}
-	return finding{key, "ok", "others are told " + address, ""}
+	return finding{key, "ok", "advertising " + address, ""}
 }
 
-// checkSeeds asks the seeds, with the key. A node that runs is one of those they know.
+// checkSeeds probes each seed with the gossip key. If this node is running, the seeds list it too.
 func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []finding {
 	const what = "cluster.seeds"
 	if len(s.Seeds) == 0 {
-		return []finding{{what, "warn", "none: this node waits for others to name it", "unless it is the first one, set it to some nodes, or a DNS name of all"}}
+		return []finding{{what, "warn", "not set: this node waits for other nodes to contact it", "unless this is the first node, list some other nodes, or a DNS name that resolves to all of them"}}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
@@ -69,18 +69,18 @@ func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []finding
 		others, err := cluster.Probe(ctx, s, seed)
 		if err != nil {
 			found = append(found, finding{
-				what, "warn", seed + ": " + cause(err),
-				"if a node runs there: the key has to be one of its keys, cluster.name the same, and the port open for TCP and UDP",
+				what, "warn", seed + ": " + errorCause(err),
+				"if a node is running there, check that it has the same gossip key and cluster.name, and that the port is open for TCP and UDP",
 			})
 			continue
 		}
-		found = append(found, finding{what, "ok", fmt.Sprintf("%s answers, and knows %d nodes", seed, len(others)), ""})
+		found = append(found, finding{what, "ok", fmt.Sprintf("%s is reachable and knows %d nodes", seed, len(others)), ""})
 		found = append(found, checkDuplicateName(s, others, running)...)
 	}
 	return found
 }
 
-// checkDuplicateName says whether another node has the name that this one has, or will have.
+// checkDuplicateName warns if another node has this node's name.
 func checkDuplicateName(s cluster.Settings, others []membership.Node, running bool) []finding {
 	name, err := s.NodeName()
 	if err != nil {
@@ -95,5 +95,5 @@ func checkDuplicateName(s cluster.Settings, others []membership.Node, running bo
 	if len(at) == 0 || running && len(at) == 1 {
 		return nil
 	}
-	return []finding{{"cluster.node", "warn", name + " is the name of a node already: " + strings.Join(at, ", "), "set cluster.node to a name of its own on each"}}
+	return []finding{{"cluster.node", "warn", name + " is already the name of the node at " + strings.Join(at, ", "), "give each node a unique cluster.node"}}
 }

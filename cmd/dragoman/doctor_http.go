@@ -20,18 +20,18 @@ import (
 	"dragoman/dialects"
 )
 
-// checkClients does what clients do: it asks by http.public_url, and calls the addresses that
-// they are told for media and TURN. Where no node runs, it stands in for one for a moment.
+// checkClients connects as a client would: through http.public_url, and to the advertised media and TURN
+// addresses. If no node is running, a dry run opens the ports temporarily.
 func checkClients(ctx context.Context, p *checkup) []finding {
 	r, err := serve.StartDryRun(ctx, p.cfg, p.running)
 	if err != nil {
-		return []finding{{"clients", "warn", "it was not tried whether they get through: " + err.Error(), ""}}
+		return []finding{{"clients", "warn", "could not test client connectivity: " + err.Error(), ""}}
 	}
-	defer func() { _ = r.Close() }() // what it was for is done
+	defer func() { _ = r.Close() }() // the results are complete by then
 	found := checkPublic(ctx, p, r)
 	arrived := r.Arrived
 	if p.running {
-		arrived = func() uint64 { return strangers(ctx, p.admin) }
+		arrived = func() uint64 { return scrapeUnknownPackets(ctx, p.admin) }
 	}
 	if !p.running && p.cfg.TLS.Mode == "acme" && p.cfg.Media.TURN.CertFile == "" { // no certificate yet
 		r.TURN = slices.DeleteFunc(r.TURN, func(l serve.TURNListener) bool { return l.Transport == "tls" })
@@ -39,10 +39,10 @@ func checkClients(ctx context.Context, p *checkup) []finding {
 	return append(append(found, checkMedia(ctx, r, arrived)...), checkTURN(ctx, r)...)
 }
 
-// asking is how long who is asked may take.
-const asking = 5 * time.Second
+// probeTimeout limits each network probe.
+const probeTimeout = 5 * time.Second
 
-// checkPublic asks the node by the way that clients take.
+// checkPublic checks that HTTP requests and WebSockets reach the node through http.public_url.
 func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 	const what = "http.public_url"
 	public := strings.TrimSuffix(p.cfg.HTTP.PublicURL, "/")
@@ -52,7 +52,7 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 	var node string
 	switch {
 	case !p.running && p.cfg.TLS.Mode == "acme":
-		return []finding{{what, "warn", "not tried: only a running node has its ACME certificate", "start the node, and run the doctor again"}}
+		return []finding{{what, "warn", "not tested: only a running node has its ACME certificate", "start the node, and run \"dragoman doctor\" again"}}
 	case !p.running:
 		node = r.Node()
 	default:
@@ -60,40 +60,40 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 		if p.cfg.TLS.Mode != "off" {
 			here.Scheme = "https"
 		}
-		// A node with ACME chooses its certificate by the name that is asked for.
-		direct, err := whoami(ctx, here.String(), &tls.Config{ServerName: p.outside().Public.Hostname(), InsecureSkipVerify: true}) //nolint:gosec // it is on this machine, and told nothing
+		// With ACME, the node selects its certificate by SNI.
+		direct, err := whoami(ctx, here.String(), &tls.Config{ServerName: p.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}) //nolint:gosec // the node is local, and no secret is sent
 		if err != nil {
-			return []finding{{what, "warn", "the node does not say who it is: " + err.Error(), "is it of another version?"}}
+			return []finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "check that it runs the same version as this command"}}
 		}
 		node = direct.Node
 	}
-	lead := "have its DNS record lead to the reverse proxy, and the proxy to http.listen (" + p.cfg.HTTP.Listen + "), or correct http.public_url"
+	lead := "point the DNS record at the reverse proxy, and the proxy at http.listen (" + p.cfg.HTTP.Listen + "), or correct http.public_url"
 	seen, err := whoami(ctx, public, nil)
 	switch {
 	case err != nil:
-		return []finding{{what, "fail", public + " does not lead here: " + err.Error(), lead}}
+		return []finding{{what, "fail", public + " does not reach this node: " + err.Error(), lead}}
 	case seen.Node != node && !p.cfg.Cluster.Enabled():
-		return []finding{{what, "fail", public + " leads to another node", lead}}
+		return []finding{{what, "fail", public + " reaches a different node", lead}}
 	}
-	if err := upgraded(ctx, public); err != nil {
+	if err := probeWebSocket(ctx, public); err != nil {
 		return []finding{{
-			what, "fail", "no client gets in: the reverse proxy at " + public + " lets no WebSocket through: " + err.Error(),
-			"have it pass on the headers Upgrade and Connection: config/deploy has samples for nginx, Caddy and HAProxy, and \"dragoman config init --proxy\" writes one",
+			what, "fail", "clients cannot connect: the reverse proxy at " + public + " does not forward WebSockets: " + err.Error(),
+			"make the proxy forward the headers Upgrade and Connection: see docs/proxy-and-tls.md, or generate its configuration with \"dragoman config init --proxy\"",
 		}}
 	}
-	found := []finding{{what, "ok", public + " leads here, for WebSockets too", ""}}
+	found := []finding{{what, "ok", public + " reaches this node, including WebSockets", ""}}
 	if strings.HasPrefix(public, "https:") && seen.Scheme != "https" {
 		found = append(found, finding{
-			what, "warn", "the reverse proxy does not say that clients come by https, or is not believed",
-			"have it send X-Forwarded-Proto, and name its address in http.trusted_proxies",
+			what, "warn", "the reverse proxy does not report that clients use HTTPS, or is not trusted",
+			"make the proxy send X-Forwarded-Proto, and add its address to http.trusted_proxies",
 		})
 	}
 	return found
 }
 
-// whoami asks a node how it sees us.
+// whoami requests serve.WhoamiPath, which reports how the node sees the request.
 func whoami(ctx context.Context, root string, c *tls.Config) (seen serve.Whoami, err error) {
-	ctx, cancel := context.WithTimeout(ctx, asking)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, root+serve.WhoamiPath, http.NoBody)
 	if err != nil {
@@ -109,17 +109,17 @@ func whoami(ctx context.Context, root string, c *tls.Config) (seen serve.Whoami,
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return seen, fmt.Errorf("another program answers, with status %d", answer.StatusCode)
+		return seen, fmt.Errorf("a server other than Dragoman responded, with status %d", answer.StatusCode)
 	}
 	if json.NewDecoder(answer.Body).Decode(&seen) != nil || seen.Node == "" {
-		return seen, errors.New("another program answers")
+		return seen, errors.New("a server other than Dragoman responded")
 	}
 	return seen, nil
 }
 
-// upgraded asks for a WebSocket, and reads what comes over it.
-func upgraded(ctx context.Context, root string) error {
-	ctx, cancel := context.WithTimeout(ctx, asking)
+// probeWebSocket opens a WebSocket to serve.WhoamiPath and reads the response.
+func probeWebSocket(ctx context.Context, root string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	ws, answer, err := (&websocket.Dialer{}).DialContext(ctx, "ws"+strings.TrimPrefix(root, "http")+serve.WhoamiPath, nil)
 	if answer != nil {
@@ -132,14 +132,13 @@ func upgraded(ctx context.Context, root string) error {
 		return err
 	}
 	defer ws.Close()
-	_ = ws.SetReadDeadline(time.Now().Add(asking)) // reading says what is wrong
+	_ = ws.SetReadDeadline(time.Now().Add(probeTimeout)) // the read reports any error
 	var seen serve.Whoami
 	return ws.ReadJSON(&seen)
 }
 
-// strangers reads what a node that runs has counted of packets for media from addresses that
-// no client has.
-func strangers(ctx context.Context, admin string) (n uint64) {
+// scrapeUnknownPackets returns a running node's count of media packets from unknown addresses, or 0 on error.
+func scrapeUnknownPackets(ctx context.Context, admin string) (n uint64) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, admin+"/metrics", http.NoBody)
 	if err != nil {
 		return 0

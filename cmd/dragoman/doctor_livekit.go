@@ -12,12 +12,10 @@ import (
 	"dragoman/cluster/livekit"
 )
 
-// mostSkew is how far the clock of a LiveKit server may be off: it takes tokens that are
-// made by ours.
-const mostSkew = 30 * time.Second
+// maxLiveKitSkew is the tolerated clock skew of a LiveKit server, which validates tokens issued by this node.
+const maxLiveKitSkew = 30 * time.Second
 
-// checkLiveKit asks each LiveKit server whether it takes the key, and looks whether they
-// can tell this node what happens.
+// checkLiveKit checks that each LiveKit server accepts the API key, and that the webhook URL is reachable.
 func checkLiveKit(ctx context.Context, p *checkup) []finding {
 	var found []finding
 	for i, s := range p.cfg.LiveKit {
@@ -35,38 +33,38 @@ func checkServer(ctx context.Context, what string, s livekit.Settings) []finding
 	defer cancel()
 	got, err := livekit.Reach(ctx, s)
 	var found []finding
-	if got.Skew.Abs() > mostSkew {
+	if got.Skew.Abs() > maxLiveKitSkew {
 		found = append(found, finding{
-			what, "fail", fmt.Sprintf("the clock of %s is %s from ours", s.Name, got.Skew),
-			"it takes tokens by its clock: have both machines keep time (chrony, systemd-timesyncd)",
+			what, "fail", fmt.Sprintf("the clock of %s is %s off from this host's", s.Name, got.Skew),
+			"the server checks token times against its own clock: synchronize both clocks with NTP (chrony, systemd-timesyncd)",
 		})
 	}
 	switch bridge.CodeOf(err) {
 	case 0:
 		version := got.Version
 		if version == "" {
-			version = "of an unknown version"
+			version = "version unknown"
 		}
-		found = append(found, finding{what, "ok", fmt.Sprintf("%s (LiveKit %s) answers and takes the key; rooms there: %d", s.Name, version, got.Rooms), ""})
+		found = append(found, finding{what, "ok", fmt.Sprintf("%s (LiveKit %s) is reachable and accepts the key; rooms: %d", s.Name, version, got.Rooms), ""})
 	case bridge.Unauthenticated:
 		found = append(found, finding{
 			what, "fail", s.Name + ": " + bridge.MessageOf(err),
-			"key and secret have to be a pair of the list keys in the server's configuration; correct livekit[].key and livekit[].secret",
+			"correct livekit[].key and livekit[].secret: they must match an entry under keys in the server's configuration",
 		})
 	default:
 		found = append(found, finding{
-			what, "fail", s.Name + ": " + cause(err),
-			"start the server, or correct livekit[].url, or livekit[].api_url where its API is elsewhere",
+			what, "fail", s.Name + ": " + errorCause(err),
+			"start the server, or correct livekit[].url; set livekit[].api_url if its API has a different address",
 		})
 	}
-	if exposed(s.URL) {
-		found = append(found, finding{what, "warn", "tokens go to " + s.Name + " unencrypted", "begin livekit[].url with wss://, unless nobody else is on that network"})
+	if isUnencrypted(s.URL) {
+		found = append(found, finding{what, "warn", "tokens are sent to " + s.Name + " unencrypted", "use wss:// in livekit[].url, unless the network is trusted"})
 	}
 	return found
 }
 
-// exposed reports whether what is sent to a URL can be read on its way.
-func exposed(to string) bool {
+// isUnencrypted reports whether traffic to a URL leaves the host without TLS.
+func isUnencrypted(to string) bool {
 	u, err := url.Parse(to)
 	if err != nil || u.Scheme == "wss" || u.Scheme == "https" || u.Hostname() == "localhost" {
 		return false
@@ -75,32 +73,31 @@ func exposed(to string) bool {
 	return err != nil || !ip.IsLoopback()
 }
 
-// checkWebhook says where LiveKit servers may tell what happens, and looks whether a node
-// that runs can be reached there.
+// checkWebhook reports the URL for LiveKit's webhooks and, if a node is running, checks that it is reachable.
 func checkWebhook(ctx context.Context, p *checkup) finding {
 	const what = "livekit webhook"
-	at := p.outside().Shared(nil).String() + "livekit/webhook"
-	hint := "leavers and restarts are noticed sooner when the servers' configuration has webhook: {api_key: …, urls: [" + at + "]}"
+	at := p.publicEndpoints().Shared(nil).String() + "livekit/webhook"
+	hint := "to detect departures and restarts sooner, add this to LiveKit's configuration: webhook: {api_key: …, urls: [" + at + "]}"
 	if p.cfg.HTTP.PublicURL == "" && !p.cfg.Dev {
-		return finding{what, "warn", "it is not known how the servers reach this node", "set http.public_url; " + hint}
+		return finding{what, "warn", "the URL at which LiveKit servers reach this node is unknown", "set http.public_url; " + hint}
 	}
 	if !p.running {
-		return finding{what, "ok", at + ", once a node runs", hint}
+		return finding{what, "ok", at + ", once a node is running", hint}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	status, err := post(ctx, at)
+	status, err := postEmpty(ctx, at)
 	switch {
 	case err != nil:
-		return finding{what, "warn", at + " is not reached from here: " + err.Error(), "have the reverse proxy pass it to the shared listener, or correct http.public_url; " + hint}
-	case status != http.StatusUnauthorized: // what an unsigned one is answered with
-		return finding{what, "warn", fmt.Sprintf("%s is answered by another program: status %d", at, status), "have the reverse proxy pass it to the shared listener; " + hint}
+		return finding{what, "warn", at + " is not reachable from this host: " + err.Error(), "make the reverse proxy forward it to the shared listener, or correct http.public_url; " + hint}
+	case status != http.StatusUnauthorized: // the node's response to an unsigned webhook
+		return finding{what, "warn", fmt.Sprintf("%s is served by something other than Dragoman: status %d", at, status), "make the reverse proxy forward it to the shared listener; " + hint}
 	}
-	return finding{what, "ok", at + " is reached", hint}
+	return finding{what, "ok", at + " is reachable", hint}
 }
 
-// post sends nothing, unsigned.
-func post(ctx context.Context, to string) (status int, err error) {
+// postEmpty sends an empty, unsigned POST request.
+func postEmpty(ctx context.Context, to string) (status int, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, to, http.NoBody)
 	if err != nil {
 		return 0, err

@@ -16,24 +16,24 @@ import (
 )
 
 const (
-	calls = 8                     // packets of a call: more than strangers send in the same moment
-	heard = time.Second           // in which they arrive, or never
-	peek  = 10 * time.Millisecond // how often it is looked whether they have
+	probePackets = 8                     // per probe; more than the stray packets expected in the same period
+	probeWait    = time.Second           // how long to wait for the packets
+	probePoll    = 10 * time.Millisecond // how often the packet counter is read
 )
 
-// checkMedia calls every address that clients are told for media.
+// checkMedia probes every advertised media address.
 func checkMedia(ctx context.Context, r *serve.DryRun, arrived func() uint64) []finding {
 	const what = "media.advertise"
 	var found []finding
 	silent := func(at netip.AddrPort, network, key, why string) {
 		found = append(found, finding{
-			what, "fail", fmt.Sprintf("nothing that is sent to %s by %s arrives here, and clients are told to send sound and pictures there%s", at, network, why),
-			fmt.Sprintf("correct media.advertise, or have firewall and router let port %d/%s through (%s)", at.Port(), network, key),
+			what, "fail", fmt.Sprintf("the advertised media address %s is not reachable over %s%s", at, network, why),
+			fmt.Sprintf("correct media.advertise, or open port %d/%s in the firewall and router (%s)", at.Port(), network, key),
 		})
 	}
 	var names []string
 	for _, at := range r.UDP {
-		if !calledBack(ctx, at, arrived) {
+		if !probeUDP(ctx, at, arrived) {
 			silent(at, "udp", "media.udp", "")
 			continue
 		}
@@ -41,20 +41,19 @@ func checkMedia(ctx context.Context, r *serve.DryRun, arrived func() uint64) []f
 	}
 	for _, at := range r.TCP {
 		if c, err := dial(ctx, "tcp", at.String()); err != nil {
-			silent(at, "tcp", "media.tcp", " where UDP is blocked: "+err.Error())
+			silent(at, "tcp", "media.tcp", ", the fallback for clients without UDP: "+err.Error())
 		} else {
 			c.Close()
 		}
 	}
 	if len(names) > 0 {
-		found = append(found, finding{what, "ok", "what is sent to " + strings.Join(names, ", ") + " arrives here", ""})
+		found = append(found, finding{what, "ok", "packets sent to " + strings.Join(names, ", ") + " reach this node", ""})
 	}
 	return found
 }
 
-// calledBack sends packets that are no media to an address, and looks whether the node has
-// counted them.
-func calledBack(ctx context.Context, at netip.AddrPort, arrived func() uint64) bool {
+// probeUDP sends non-media packets to an address, and reports whether the node counted them.
+func probeUDP(ctx context.Context, at netip.AddrPort, arrived func() uint64) bool {
 	c, err := dial(ctx, "udp", at.String())
 	if err != nil {
 		return false
@@ -62,21 +61,21 @@ func calledBack(ctx context.Context, at netip.AddrPort, arrived func() uint64) b
 	defer c.Close()
 	before := arrived()
 	nothing := []byte{0xff} // neither STUN nor DTLS nor RTP (RFC 7983)
-	for range calls {
+	for range probePackets {
 		if _, err := c.Write(nothing); err != nil {
 			return false
 		}
 	}
-	tick := time.NewTicker(peek)
+	tick := time.NewTicker(probePoll)
 	defer tick.Stop()
-	for end := time.After(heard); ; {
-		if arrived() >= before+calls {
+	for end := time.After(probeWait); ; {
+		if arrived() >= before+probePackets {
 			return true
 		}
 		select {
 		case <-tick.C:
 		case <-end:
-			return arrived() >= before+calls
+			return arrived() >= before+probePackets
 		case <-ctx.Done():
 			return false
 		}
@@ -84,16 +83,16 @@ func calledBack(ctx context.Context, at netip.AddrPort, arrived func() uint64) b
 }
 
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return (&net.Dialer{Timeout: asking}).DialContext(ctx, network, address)
+	return (&net.Dialer{Timeout: probeTimeout}).DialContext(ctx, network, address)
 }
 
-// checkTURN asks the TURN server at every address that clients are told.
+// checkTURN probes every advertised TURN address.
 func checkTURN(ctx context.Context, r *serve.DryRun) (found []finding) {
 	for _, at := range r.TURN {
-		if err := bound(ctx, at); err != nil {
+		if err := probeTURN(ctx, at); err != nil {
 			found = append(found, finding{
-				at.Key, "fail", fmt.Sprintf("TURN does not answer at %s by %s, which clients are told: %s", at.Address, at.Transport, err),
-				"have firewall and router let the port through, or correct media.turn.host",
+				at.Key, "fail", fmt.Sprintf("TURN does not answer at the advertised address %s over %s: %s", at.Address, at.Transport, err),
+				"open the port in the firewall and router, or correct media.turn.host",
 			})
 			continue
 		}
@@ -102,9 +101,8 @@ func checkTURN(ctx context.Context, r *serve.DryRun) (found []finding) {
 	return found
 }
 
-// bound asks a TURN server how it sees us (RFC 8489, a binding request), which it answers to
-// anybody.
-func bound(ctx context.Context, at serve.TURNListener) error {
+// probeTURN sends a STUN binding request (RFC 8489), which a TURN server answers without authentication.
+func probeTURN(ctx context.Context, at serve.TURNListener) error {
 	network := at.Transport
 	if network == "tls" {
 		network = "tcp"
@@ -121,12 +119,12 @@ func bound(ctx context.Context, at serve.TURNListener) error {
 	const header = 20
 	request := append([]byte{0, 1, 0, 0, 0x21, 0x12, 0xa4, 0x42}, rand.Text()[:12]...)
 	answer := make([]byte, 1500)
-	tries := 1 // a handshake that has timed out cannot go on
+	tries := 1 // a TLS handshake cannot continue after a timeout
 	if network == "udp" {
 		tries = 3 // a packet may be lost
 	}
 	for range tries {
-		if err = c.SetDeadline(time.Now().Add(asking / time.Duration(tries))); err != nil {
+		if err = c.SetDeadline(time.Now().Add(probeTimeout / time.Duration(tries))); err != nil {
 			return err
 		}
 		if _, err = c.Write(request); err == nil {
@@ -137,7 +135,7 @@ func bound(ctx context.Context, at serve.TURNListener) error {
 		}
 	}
 	if err == nil && string(answer[8:header]) != string(request[8:]) {
-		err = errors.New("another program answers")
+		err = errors.New("the response is not from a STUN server")
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"dragoman/config"
 )
 
-func TestDoctorKnowsWhenSystemdKills(t *testing.T) {
+func TestDoctorChecksSystemdStopTimeout(t *testing.T) {
 	p := &checkup{cfg: config.Default(), systemd: true}
 	found := checkStop(t.Context(), p)
 	if len(found) != 1 || found[0].Grade != "warn" || !strings.Contains(found[0].Advice, "TimeoutStopSec=1920") {

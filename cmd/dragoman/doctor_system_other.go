@@ -7,11 +7,11 @@ import (
 	"os"
 )
 
-// checkClock has nobody to ask on this system.
+// checkClock is not implemented on this system.
 func checkClock(context.Context, *checkup) []finding { return nil }
 
-// checkSystem knows no limits of this system.
+// checkSystem is not implemented on this system.
 func checkSystem(context.Context, *checkup) []finding { return nil }
 
-// columns knows no terminals of this system.
-func columns(*os.File) int { return 0 }
+// terminalWidth returns 0 (unknown) on this system.
+func terminalWidth(*os.File) int { return 0 }

@@ -21,8 +21,8 @@ import (
 	"dragoman/cmd/serve"
 )
 
-// healthy is the configuration of a node with which nothing is wrong, by section.
-func healthy(t *testing.T) map[string]string {
+// healthyConfig returns a configuration that passes all checks, by section.
+func healthyConfig(t *testing.T) map[string]string {
 	t.Helper()
 	at := vacant.Addr(t)
 	mail, _ := smtptest.Start(t)
@@ -44,8 +44,8 @@ func configured(t *testing.T, sections map[string]string) string {
 	return write(t, "c.yaml", b.String())
 }
 
-// dropping is a reverse proxy that passes no Upgrade on.
-func dropping(t *testing.T, to string) string {
+// proxyWithoutUpgrade starts a reverse proxy that drops the Upgrade header.
+func proxyWithoutUpgrade(t *testing.T, to string) string {
 	t.Helper()
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: to})
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
@@ -57,8 +57,8 @@ func dropping(t *testing.T, to string) string {
 	return s.URL
 }
 
-// late is an identity provider whose clock is an hour behind.
-func late(t *testing.T) string {
+// skewedIssuer starts an identity provider whose clock is an hour behind.
+func skewedIssuer(t *testing.T) string {
 	t.Helper()
 	var s *httptest.Server
 	s = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -73,11 +73,10 @@ func late(t *testing.T) string {
 	return s.URL
 }
 
-// TestDoctorFindsFaults: each of these keeps people out, and the doctor names the key that
-// mends it.
+// TestDoctorFindsFaults checks that the doctor detects each fault and names the key that fixes it.
 func TestDoctorFindsFaults(t *testing.T) {
-	text := want(t, exitOK, "doctor", "-c", configured(t, healthy(t)))
-	contains(t, text, "leads here, for WebSockets too", "arrives here", "TURN answers", "takes mail from us")
+	text := want(t, exitOK, "doctor", "-c", configured(t, healthyConfig(t)))
+	contains(t, text, "reaches this node, including WebSockets", "reach this node", "TURN answers", "accepts the SMTP connection")
 	readable := write(t, "store.key", "a key of enough bytes")
 	if err := os.Chmod(readable, 0o644); err != nil {
 		t.Fatal(err)
@@ -92,41 +91,41 @@ func TestDoctorFindsFaults(t *testing.T) {
 		plant func(c map[string]string)
 		says  []string
 	}{
-		"media is told to go elsewhere": {func(c map[string]string) {
+		"wrong advertised media address": {func(c map[string]string) {
 			c["media"] = "{udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: ['127.0.0.2']}"
 		}, []string{"fail   media.advertise", "127.0.0.2", "correct media.advertise"}},
 		"a proxy that drops Upgrade": {func(c map[string]string) {
 			at := vacant.Addr(t)
-			c["http"] = fmt.Sprintf("{listen: '%s', public_url: '%s'}", at, dropping(t, at))
-		}, []string{"fail   http.public_url", "lets no WebSocket through", "Upgrade and Connection"}},
-		"a name that leads elsewhere": {func(c map[string]string) {
+			c["http"] = fmt.Sprintf("{listen: '%s', public_url: '%s'}", at, proxyWithoutUpgrade(t, at))
+		}, []string{"fail   http.public_url", "does not forward WebSockets", "Upgrade and Connection"}},
+		"wrong public URL": {func(c map[string]string) {
 			c["http"] = fmt.Sprintf("{listen: '127.0.0.1:0', public_url: 'http://%s'}", vacant.Addr(t))
-		}, []string{"fail   http.public_url", "does not lead here", "correct http.public_url"}},
+		}, []string{"fail   http.public_url", "does not reach this node", "correct http.public_url"}},
 		"a closed port of TURN": {func(c map[string]string) {
 			c["media"] = "{udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: ['127.0.0.1'], turn: {udp: '127.0.0.1:0', host: 127.0.0.2}}"
-		}, []string{"fail   media.turn.udp", "TURN does not answer at 127.0.0.2:", "media.turn.host"}},
-		"a secret that others read": {func(c map[string]string) {
+		}, []string{"fail   media.turn.udp", "TURN does not answer at the advertised address 127.0.0.2:", "media.turn.host"}},
+		"world-readable secret": {func(c map[string]string) {
 			c["store"] = "{key_file: '" + readable + "'}"
 		}, []string{"fail   store.key_file", "can read " + readable, "chmod o-rwx"}},
 		"the key of another certificate": {func(c map[string]string) {
 			cert, _ := pair(t)
 			_, key := pair(t)
 			c["tls"] = fmt.Sprintf("{mode: files, cert_file: '%s', key_file: '%s'}", cert, key)
-		}, []string{"fail   certificate", "tls.key_file the key that belongs to it"}},
+		}, []string{"fail   certificate", "tls.key_file the matching private key"}},
 		"a port that is taken": {func(c map[string]string) {
 			c["http"] = fmt.Sprintf("{listen: '%s'}", taken)
 		}, []string{"fail   http.listen", "DRAGOMAN_HTTP_LISTEN"}},
-		"a database that is not there": {func(c map[string]string) {
+		"unreachable database": {func(c map[string]string) {
 			c["store"] = "{url: 'postgres://u:s3cret@127.0.0.1:1/d', key: 0123456789abcdef}"
 		}, []string{"fail   store.url", "correct store.url"}},
-		"a mail server that wants another way": {func(c map[string]string) {
+		"wrong mail security mode": {func(c map[string]string) {
 			c["mail"] = strings.Replace(c["mail"], "plain", "starttls", 1)
 		}, []string{"fail   mail.server", "STARTTLS", "mail.security"}},
 		"a clock that is wrong": {func(c map[string]string) {
-			c["oidc"] = "{issuer: '" + late(t) + "', client_ids: [x]}"
-		}, []string{"fail   oidc.skew", "is 1h0m", "have both machines keep time"}},
+			c["oidc"] = "{issuer: '" + skewedIssuer(t) + "', client_ids: [x]}"
+		}, []string{"fail   oidc.skew", "is 1h0m", "synchronize both clocks"}},
 	} {
-		sections := healthy(t)
+		sections := healthyConfig(t)
 		c.plant(sections)
 		text := want(t, exitFailed, "doctor", "-c", configured(t, sections))
 		for _, says := range c.says {
@@ -135,25 +134,25 @@ func TestDoctorFindsFaults(t *testing.T) {
 			}
 		}
 		if strings.Contains(text, "s3cret") {
-			t.Errorf("%s: a password is told", fault)
+			t.Errorf("%s: the output contains a password", fault)
 		}
 	}
 }
 
-// TestDoctorBesideANode: a node that runs is called as its clients call it.
+// TestDoctorBesideANode checks that the doctor probes a running node as a client would.
 func TestDoctorBesideANode(t *testing.T) {
-	p := here(t)
+	p := startNode(t)
 	flags := []string{
 		"doctor", "--admin-listen=" + p.Admin, "--http-listen=" + p.HTTP, "--http-public-url=http://" + p.HTTP,
 		"--media-udp=" + p.UDP, "--media-tcp=" + p.TCP,
 	}
-	contains(t, want(t, exitOK, flags...), "runs and takes clients", "leads here, for WebSockets too", "arrives here")
-	other := here(t)
-	contains(t, want(t, exitFailed, append(flags, "--http-public-url=http://"+other.HTTP)...), "leads to another node")
-	contains(t, want(t, exitFailed, append(flags, "--media-advertise=127.0.0.2:7")...), "nothing that is sent to 127.0.0.2:7")
+	contains(t, want(t, exitOK, flags...), "running and ready", "reaches this node, including WebSockets", "reach this node")
+	other := startNode(t)
+	contains(t, want(t, exitFailed, append(flags, "--http-public-url=http://"+other.HTTP)...), "reaches a different node")
+	contains(t, want(t, exitFailed, append(flags, "--media-advertise=127.0.0.2:7")...), "media address 127.0.0.2:7 is not reachable")
 }
 
-// TestDoctorAndSmallBuffers: what the kernel allows is not ours to change in a test.
+// TestDoctorAndSmallBuffers uses a fake /proc/sys, because a test cannot change the kernel's limits.
 func TestDoctorAndSmallBuffers(t *testing.T) {
 	p := &checkup{kernel: t.TempDir()}
 	core := filepath.Join(p.kernel, "net", "core")
@@ -176,7 +175,7 @@ func TestDoctorAndSmallBuffers(t *testing.T) {
 	}
 }
 
-// TestDoctorWithACME: such a node has no certificate before it runs, and none for its address.
+// TestDoctorWithACME covers a node that has no certificate before it runs, and none for its IP address.
 func TestDoctorWithACME(t *testing.T) {
 	names := make(chan string, 2)
 	node := httptest.NewUnstartedServer(http.NotFoundHandler())
@@ -192,16 +191,16 @@ func TestDoctorWithACME(t *testing.T) {
 	contains(t, fmt.Sprint(checkPublic(t.Context(), p, nil)), "warn", "start the node")
 	p.running = true
 	if found := checkPublic(t.Context(), p, nil); len(names) == 0 || <-names != "localhost" {
-		t.Errorf("the node was not asked by its name: %v", found)
+		t.Errorf("the node was not contacted with its host name in SNI: %v", found)
 	}
 }
 
-// TestTURNWithItsOwnCertificate: a node that leaves HTTPS to a proxy offers TURN over TLS.
+// TestTURNWithItsOwnCertificate checks that a node that leaves HTTPS to a proxy can offer TURN over TLS.
 func TestTURNWithItsOwnCertificate(t *testing.T) {
 	cert, key := pair(t)
-	c := healthy(t)
+	c := healthyConfig(t)
 	c["media"] = fmt.Sprintf("{udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: ['127.0.0.1'], turn: {tls: '127.0.0.1:0', cert_file: '%s', key_file: '%s'}}", cert, key)
-	t.Setenv("SSL_CERT_FILE", cert) // read once, hence a process of its own
+	t.Setenv("SSL_CERT_FILE", cert) // Go reads it once per process, so the doctor runs in a child
 	doctor, out := program(t, "doctor", "-c", configured(t, c))
 	if err := doctor.Wait(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -209,18 +208,18 @@ func TestTURNWithItsOwnCertificate(t *testing.T) {
 	contains(t, out.String(), "TURN answers")
 }
 
-// TestTURNThatIsSlow: a handshake that takes longer than a packet does is not taken for a closed port.
+// TestTURNThatIsSlow checks that a slow TLS handshake is not mistaken for a closed port.
 func TestTURNThatIsSlow(t *testing.T) {
 	t.Parallel()
 	slow := httptest.NewUnstartedServer(http.NotFoundHandler())
 	slow.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		<-time.After(heard * 11 / 10)
+		<-time.After(probeWait * 11 / 10)
 		return nil, nil
 	}}
 	slow.StartTLS()
 	defer slow.Close()
-	err := bound(t.Context(), serve.TURNListener{Transport: "tls", Address: slow.Listener.Addr().String()})
+	err := probeTURN(t.Context(), serve.TURNListener{Transport: "tls", Address: slow.Listener.Addr().String()})
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); !ok {
-		t.Errorf("got %v, want to be told that nobody knows its certificate", err)
+		t.Errorf("got %v, want a certificate verification error", err)
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"dragoman/config"
 )
 
-// TestDoctorAndCertificate: the doctor reads what a node reads, as editors save it, and says
-// what clients would say of it.
+// TestDoctorAndCertificate checks validity and host names of a certificate saved with a byte-order mark and CRLF,
+// which the node also accepts.
 func TestDoctorAndCertificate(t *testing.T) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -46,10 +46,10 @@ func TestDoctorAndCertificate(t *testing.T) {
 		later  time.Duration
 		want   string
 	}{
-		{"https://meet.example.org", 0, "ok is good until"},
+		{"https://meet.example.org", 0, "ok is valid until"},
 		{"https://meet.example.org", 90 * 24 * time.Hour, "warn expires in 9 days"},
-		{"https://meet.example.org", 101 * 24 * time.Hour, "fail has expired"},
-		{"https://other.example.org", 0, "fail does not hold for other.example.org"},
+		{"https://meet.example.org", 101 * 24 * time.Hour, "fail expired"},
+		{"https://other.example.org", 0, "fail is not valid for other.example.org"},
 	} {
 		p.cfg.HTTP.PublicURL, p.now = c.public, now.Add(c.later)
 		var text strings.Builder

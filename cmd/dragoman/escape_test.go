@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// What people call themselves is shown, not obeyed, by every command that tells of them.
-func TestNamesAreNotObeyed(t *testing.T) {
+// Every command that prints participants' names escapes terminal control characters.
+func TestControlCharactersInNamesAreEscaped(t *testing.T) {
 	const name = `Eve\u001b[2J\nMallory\tahoy\u009b31m\u202egnp.exe`
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -33,13 +33,13 @@ func TestNamesAreNotObeyed(t *testing.T) {
 		if !strings.Contains(command, "json") {
 			for line := range strings.Lines(text) {
 				if strings.HasPrefix(line, "Mallory") {
-					t.Errorf("%s: a name has made a row: %q", command, text)
+					t.Errorf("%s: a name injected a table row: %q", command, text)
 				}
 			}
 		}
 	}
 	var out bytes.Buffer
-	if n, err := (plain{&out}).Write([]byte("Zoë 👩‍🚀\tok\n")); n != 20 || err != nil || out.String() != "Zoë 👩‍🚀\tok\n" {
+	if n, err := (escapingWriter{&out}).Write([]byte("Zoë 👩‍🚀\tok\n")); n != 20 || err != nil || out.String() != "Zoë 👩‍🚀\tok\n" {
 		t.Errorf("%d, %v, %q", n, err, out.String())
 	}
 }

@@ -83,7 +83,7 @@ func followGuide(t *testing.T, binary string) {
 	if err := c.Wait(); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
-	contains(t, out.String(), "443/tcp", "leads here, for WebSockets too", "TURN answers", "Stand-up", "nothing has changed", "\nturn: meeting\n")
+	contains(t, out.String(), "443/tcp", "reaches this node, including WebSockets", "TURN answers", "Stand-up", "nothing has changed", "\nturn: meeting\n")
 }
 
 // meetBehindProxy: the guide's user logs in and meets a guest of another dialect in its room.

@@ -13,13 +13,13 @@ func healthcheckCommand() *cobra.Command {
 		timeout time.Duration
 	)
 	c := &cobra.Command{
-		Use: "healthcheck", Short: "Ask a node whether it is alive; for containers", Args: cobra.NoArgs,
-		Long: "Ends with 0 when the node is alive, or with --ready when it takes new clients. It prints\n" +
-			"nothing but what is wrong.",
+		Use: "healthcheck", Short: "Check whether a node is alive, for container health checks", Args: cobra.NoArgs,
+		Long: "Exits with 0 if the node is alive or, with --ready, if it accepts new clients. It prints\n" +
+			"only errors.",
 	}
 	n := nodeFlags(c)
-	c.Flags().BoolVar(&ready, "ready", false, "ask whether it takes new clients")
-	c.Flags().DurationVar(&timeout, "timeout", 3*time.Second, "how long the node may take")
+	c.Flags().BoolVar(&ready, "ready", false, "check readiness instead of liveness")
+	c.Flags().DurationVar(&timeout, "timeout", 3*time.Second, "timeout of the request")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		client, err := n.client()
 		if err != nil {

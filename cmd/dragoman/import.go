@@ -15,17 +15,17 @@ import (
 )
 
 func importCommand() *cobra.Command {
-	c := &cobra.Command{Use: "import", Short: "Bring along what an old server has stored"}
+	c := &cobra.Command{Use: "import", Short: "Import data from a server that Dragoman replaces"}
 	c.AddCommand(importK3K())
 	return c
 }
 
 func importK3K() *cobra.Command {
 	c := &cobra.Command{
-		Use: "k3k FILE…", Short: "Import events, rooms and invites of an OpenTalk controller", Args: cobra.MinimumNArgs(1),
-		Long: "Reads the controller's answers to GET /v1/events, /v1/rooms and /v1/rooms/ID/invites into the\n" +
-			"database of the configuration. Ids, passwords and invite codes stay the same, so old links\n" +
-			"work. Owners have to have logged in here once. What is there already is left as it is.",
+		Use: "k3k FILE…", Short: "Import events, rooms and invites from an OpenTalk controller", Args: cobra.MinimumNArgs(1),
+		Long: "Imports the controller's responses to GET /v1/events, /v1/rooms and /v1/rooms/ID/invites into the\n" +
+			"configured database. IDs, passwords and invite codes are preserved, so old links keep working.\n" +
+			"Each owner must have logged in to Dragoman once. Items that already exist are not changed.",
 		Example: "  dragoman import k3k --config dragoman.yaml events.json rooms.json invites.json",
 	}
 	src := sourceFlags(c)
@@ -41,11 +41,11 @@ func importK3K() *cobra.Command {
 		return serve.WithStore(c.Context(), loaded.Config, func(store persist.Store) error {
 			done, err := k3k.Import(c.Context(), dialects.Env{Store: store, Config: loaded.Section("k3k")}, items)
 			for _, why := range done.Skipped {
-				c.PrintErrln(visible(why, ""))
+				c.PrintErrln(escapeControl(why, ""))
 			}
-			c.Printf("events: %d, rooms without an event: %d, invites: %d, already there: %d\n", done.Events, done.Rooms, done.Invites, done.Present)
+			c.Printf("events: %d, rooms without an event: %d, invites: %d, already present: %d\n", done.Events, done.Rooms, done.Invites, done.Present)
 			if err == nil && len(done.Skipped) > 0 {
-				err = fmt.Errorf("%d of %d items were left out", len(done.Skipped), len(items))
+				err = fmt.Errorf("%d of %d items were skipped", len(done.Skipped), len(items))
 			}
 			return err
 		})
@@ -63,7 +63,7 @@ func readLists(files []string) (items []json.RawMessage, err error) {
 		for d := json.NewDecoder(bytes.NewReader(data)); d.More(); {
 			var page []json.RawMessage
 			if d.Decode(&page) != nil {
-				return nil, fmt.Errorf("%s: want JSON arrays, as the controller answers them; there is something else near byte %d", name, d.InputOffset())
+				return nil, fmt.Errorf("%s: invalid data near byte %d: expected JSON arrays, as the controller returns them", name, d.InputOffset())
 			}
 			items = append(items, page...)
 		}

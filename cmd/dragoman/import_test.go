@@ -11,12 +11,12 @@ import (
 	testnode "dragoman/e2e/node"
 )
 
-// The lists of one controller are imported beside a running node, where the old links then work.
+// A controller's lists are imported while a node is running, and the old links then work on it.
 func TestImportK3K(t *testing.T) {
 	dir := t.TempDir()
 	old := testnode.Start(t, testnode.Options{})
 	fresh := testnode.Start(t, testnode.Options{Config: func(c *config.Config) { c.DataDir = dir }})
-	var last struct { // of the answers so far
+	var last struct { // fields of the responses so far
 		ID   string
 		Room struct{ ID string }
 		Code string `json:"invite_code"`
@@ -58,7 +58,7 @@ func TestImportK3K(t *testing.T) {
 	}
 	ask(fresh, 200, "POST", "auth/login", `{"id_token":"ann"}`)
 	contains(t, run(exitOK, export), "events: 1, rooms without an event: 1, invites: 2")
-	contains(t, run(exitOK, export), "already there: 5")
+	contains(t, run(exitOK, export), "already present: 5")
 
 	contains(t, ask(fresh, 200, "GET", event+"?invitees_max=9", ""), "Weekly", "FREQ=WEEKLY", "2099-01-05T09:00", "guest@example.org", `"waiting_room":true`, `"can_edit":true`)
 	contains(t, ask(fresh, 200, "GET", "rooms", ""), "of the room")
@@ -68,6 +68,6 @@ func TestImportK3K(t *testing.T) {
 	ask(fresh, 404, "POST", room+"/start_invited", `{"invite_code":"`+revoked+`","password":"sesame"}`)
 
 	contains(t, run(exitFailed, write(t, "odd.json", `[1,{},{"type":"exception"},{"type":"single","invitees_truncated":true}]`)), "item 1", "not a UUID", "single dates", "invitees_max")
-	contains(t, run(exitFailed, write(t, "error.json", `{"code":"unauthorized"}`)), "want JSON arrays")
+	contains(t, run(exitFailed, write(t, "error.json", `{"code":"unauthorized"}`)), "expected JSON arrays")
 	contains(t, want(t, exitFailed, "import", "k3k", export), "set data_dir")
 }

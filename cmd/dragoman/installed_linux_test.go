@@ -17,8 +17,7 @@ import (
 	"dragoman/config"
 )
 
-// TestRelease builds the program as packages have it, one file that needs no other, and uses it
-// so.
+// TestRelease builds a static binary as the packages do, and tests that binary.
 func TestRelease(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "dragoman")
 	build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", name, ".")
@@ -26,13 +25,13 @@ func TestRelease(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	t.Run("service", func(t *testing.T) { asService(t, name) })
-	t.Run("installed", func(t *testing.T) { installed(t, name) })
+	t.Run("service", func(t *testing.T) { testAsService(t, name) })
+	t.Run("installed", func(t *testing.T) { testInstall(t, name) })
 	t.Run("page", func(t *testing.T) { followGuide(t, name) })
 }
 
-// notes reads what the program tells systemd, until it is something.
-func notes(t *testing.T, c *net.UnixConn, until ...string) {
+// awaitNotifications reads sd_notify messages until all the given strings have appeared.
+func awaitNotifications(t *testing.T, c *net.UnixConn, until ...string) {
 	t.Helper()
 	if err := c.SetReadDeadline(time.Now().Add(bridgetest.Timeout)); err != nil {
 		t.Fatal(err)
@@ -41,7 +40,7 @@ func notes(t *testing.T, c *net.UnixConn, until ...string) {
 	for buf := make([]byte, 4096); len(missing) > 0; {
 		n, err := c.Read(buf)
 		if err != nil {
-			t.Fatalf("systemd is not told %q: %v", missing, err)
+			t.Fatalf("systemd did not receive %q: %v", missing, err)
 		}
 		var rest []string
 		for _, m := range missing {
@@ -53,9 +52,9 @@ func notes(t *testing.T, c *net.UnixConn, until ...string) {
 	}
 }
 
-// asService: the program runs as the only file of a system, tells systemd that it is up, that
-// it lives and how long it will take to go, and takes what has changed in its configuration.
-func asService(t *testing.T, name string) {
+// testAsService runs the program in an otherwise empty chroot. It checks the readiness, watchdog and stop
+// notifications to systemd, and configuration reloads.
+func testAsService(t *testing.T, name string) {
 	t.Helper()
 	root := t.TempDir()
 	if err := os.Link(name, filepath.Join(root, "dragoman")); err != nil {
@@ -78,7 +77,7 @@ func asService(t *testing.T, name string) {
 	c := exec.CommandContext(t.Context(), "/dragoman", "serve", "--config", "/c.yaml", "--ports-file", "/ports.json")
 	c.Dir, c.Env, c.Stderr = "/", []string{"NOTIFY_SOCKET=/notify", "WATCHDOG_USEC=3000000"}, &log
 	c.SysProcAttr = &syscall.SysProcAttr{Chroot: root}
-	if id := os.Getuid(); id != 0 { // then only in a namespace of one's own
+	if id := os.Getuid(); id != 0 { // an unprivileged chroot needs a user namespace
 		c.SysProcAttr.Cloneflags = syscall.CLONE_NEWUSER
 		c.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: id, Size: 1}}
 	}
@@ -90,16 +89,16 @@ func asService(t *testing.T, name string) {
 			t.Log(log.String())
 		}
 	}()
-	notes(t, systemd, "READY=1", "WATCHDOG=1")
+	awaitNotifications(t, systemd, "READY=1", "WATCHDOG=1")
 	t.Setenv("DRAGOMAN_ADMIN_URL", ports(t, filepath.Join(root, "ports.json")).Admin)
 	t.Setenv("DRAGOMAN_ADMIN_KEY", "a-key-that-may-do-everything")
 	want(t, exitOK, "healthcheck", "--ready")
 
 	configure("log: {level: debug}\nrooms: [{name: daily}]\ndata_dir: /elsewhere\n")
-	contains(t, want(t, exitOK, "node", "reload"), "taken             log.level", "taken             rooms", "needs a restart   data_dir")
+	contains(t, want(t, exitOK, "node", "reload"), "applied           log.level", "applied           rooms", "needs a restart   data_dir")
 	contains(t, want(t, exitOK, "room", "list"), "daily")
 	configure("log: {level: loud}\n")
-	contains(t, want(t, exitFailed, "node", "reload"), "the old one stays", `/c.yaml:4: log.level: "loud"`)
+	contains(t, want(t, exitFailed, "node", "reload"), "keeping the previous one", `/c.yaml:4: log.level: "loud"`)
 	configure("rooms: [{name: weekly}]\n")
 	if err := c.Process.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
@@ -111,14 +110,14 @@ func asService(t *testing.T, name string) {
 	if err := c.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	notes(t, systemd, "STOPPING=1", "EXTEND_TIMEOUT_USEC=187")
+	awaitNotifications(t, systemd, "STOPPING=1", "EXTEND_TIMEOUT_USEC=187")
 	if err := c.Wait(); err != nil {
 		t.Error(err)
 	}
 }
 
-// installed: what is installed is all there and right, as far as this machine can tell.
-func installed(t *testing.T, name string) {
+// testInstall checks the files of "make install", as far as this host's tools allow.
+func testInstall(t *testing.T, name string) {
 	t.Helper()
 	root := t.TempDir()
 	install := exec.Command("make", "-C", "../..", "install", "BINARY="+name, "DESTDIR="+root, "PREFIX=/usr")
@@ -127,7 +126,7 @@ func installed(t *testing.T, name string) {
 	}
 	at := func(name string) string { return filepath.Join(root, "usr", name) }
 	for name, says := range map[string]string{
-		"share/man/man1/dragoman-room-kick.1":           "Throw somebody out",
+		"share/man/man1/dragoman-room-kick.1":           "Kick a participant",
 		"share/man/man5/dragoman.yaml.5":                "http.listen",
 		"share/bash-completion/completions/dragoman":    "dragoman",
 		"share/zsh/site-functions/_dragoman":            "dragoman",
@@ -142,7 +141,7 @@ func installed(t *testing.T, name string) {
 			t.Errorf("%s: no %q: %v", name, says, err)
 		}
 	}
-	contains(t, want(t, exitOK, "config", "check", at("share/doc/dragoman/dragoman.yaml")), "is right")
+	contains(t, want(t, exitOK, "config", "check", at("share/doc/dragoman/dragoman.yaml")), "is valid")
 	if out, err := exec.Command(at("bin/dragoman"), "--version").Output(); err != nil || !strings.HasPrefix(string(out), "dragoman version ") {
 		t.Errorf("%s, %v", out, err)
 	}
@@ -152,11 +151,11 @@ func installed(t *testing.T, name string) {
 		t.Fatal(err)
 	}
 	if found := checkStop(t.Context(), &checkup{cfg: config.Default(), systemd: true, notifies: unitNotifies(root)}); len(found) > 0 {
-		t.Errorf("the doctor warns of the package's own unit: %v", found)
+		t.Errorf("the doctor warns about the packaged unit: %v", found)
 	}
 	unit := write(t, "dragoman.service", strings.ReplaceAll(string(text), "/usr/bin/dragoman", at("bin/dragoman")))
 	if _, err := exec.LookPath("systemd-analyze"); errors.Is(err, exec.ErrNotFound) {
-		t.Fatal("install Debian's package systemd: it looks at the unit")
+		t.Fatal("systemd-analyze not found: install Debian's package systemd")
 	}
 	for _, look := range [][]string{{"verify", "--man=no", unit}, {"security", "--offline=true", "--threshold=25", unit}} {
 		if out, err := exec.Command("systemd-analyze", look...).CombinedOutput(); err != nil {

@@ -14,9 +14,9 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// learner is the command that finds out what a server does differently each time.
+// learner implements "dragoman learn", which finds the parts of a transcript that vary between runs.
 type learner struct {
-	server
+	targetServer
 	runs    int
 	timeout time.Duration
 	secrets string
@@ -26,38 +26,38 @@ type learner struct {
 func learnCommand() *cobra.Command {
 	var l learner
 	c := &cobra.Command{
-		Use: "learn FILE…", Short: "Find out what in a transcript differs from time to time", Args: cobra.MinimumNArgs(1),
-		Long: "Plays each transcript against the server that it was recorded of, until nothing new differs,\n" +
-			"and writes into the file what that has shown: ids, also short ones, are remembered, other\n" +
-			"values and orders that change are free. What is left is what the server always does; replay\n" +
-			"demands it from another one, the order of frames as well. Do this while there is an old server.",
+		Use: "learn FILE…", Short: "Mark the parts of a transcript that vary between runs", Args: cobra.MinimumNArgs(1),
+		Long: "Replays each transcript against the server that it was recorded from, until no new differences\n" +
+			"appear, and updates the file: IDs, including short ones, become captured variables, and other values\n" +
+			"and frame orders that vary are no longer checked. \"dragoman replay\" then requires everything else,\n" +
+			"including the order of frames, from another server. Run this while the old server is still available.",
 		Example: "  dragoman learn recorded/*.jsonl --target wss://old.example",
 	}
 	f := c.Flags()
-	f.StringVar(&l.address, "target", "", "the server that the transcript is of: http, https, ws or wss; tcp or tls for asn's plain TCP")
-	f.IntVar(&l.runs, "runs", 3, "how many runs in a row have to find nothing new")
-	f.DurationVar(&l.timeout, "timeout", once, "how long one run may take")
-	f.StringVar(&l.secrets, "secrets", "", "file with the values of secrets, as record --secrets writes it")
-	f.StringArrayVar(&l.set, "set", nil, "the value of one name in the transcripts, like room1=team")
-	l.flags(c)
+	f.StringVar(&l.address, "target", "", "URL of the recorded server: http, https, ws or wss; tcp or tls for asn over plain TCP")
+	f.IntVar(&l.runs, "runs", 3, "number of consecutive runs that must find no new difference")
+	f.DurationVar(&l.timeout, "timeout", defaultReplayTimeout, "timeout of one run")
+	f.StringVar(&l.secrets, "secrets", "", "file with the values of secrets, as written by record --secrets")
+	f.StringArrayVar(&l.set, "set", nil, "set a transcript variable, such as room1=team; may be repeated")
+	l.addTLSFlags(c)
 	l.tcpFlag(c)
-	require(c, "target")
+	requireFlags(c, "target")
 	c.RunE = func(c *cobra.Command, args []string) error { return l.run(c, args) }
 	return c
 }
 
 func (l *learner) run(c *cobra.Command, args []string) error {
-	files, err := transcripts(args)
+	files, err := transcriptFiles(args)
 	if err != nil {
 		return err
 	}
-	values, err := secrets(l.secrets, l.set)
+	values, err := readVariables(l.secrets, l.set)
 	if err != nil {
 		return err
 	}
 	world, err := l.world()
 	if err == nil {
-		err = errors.Join(l.reach(c, world), l.reachTCP(c))
+		err = errors.Join(l.checkReachable(c, world), l.reachTCP(c))
 	}
 	if err != nil {
 		return err
@@ -71,22 +71,22 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 		}
 		lesson, err := transcript.Learn(ctx, script, max(1, l.runs), func(ctx context.Context, s *transcript.Script, o transcript.Options) *transcript.Report {
 			o.Values, o.TCP = values, l.tcp
-			return played(ctx, s, world, l.timeout, o)
+			return playTranscript(ctx, s, world, l.timeout, o)
 		})
 		if err != nil {
-			return errors.Join(errors.New(name+" is as it was"), err)
+			return errors.Join(errors.New(name+" was not changed"), err)
 		}
-		if err := replace(name, lesson.Script); err != nil {
+		if err := replaceTranscript(name, lesson.Script); err != nil {
 			return err
 		}
-		c.Printf("%s: after %d runs, %d ids, %d values that differ, %d frames without an order, %d steps dropped\n",
+		c.Printf("%s: after %d runs, %d IDs, %d varying values, %d unordered frames, %d steps dropped\n",
 			name, lesson.Runs, lesson.IDs, lesson.Free, lesson.Orders, lesson.Unsure)
 	}
 	return nil
 }
 
-// replace writes a transcript in the place of another one, which stays if that fails.
-func replace(name string, s *transcript.Script) error {
+// replaceTranscript replaces a transcript file atomically.
+func replaceTranscript(name string, s *transcript.Script) error {
 	f, err := os.CreateTemp(filepath.Dir(name), ".learn-*")
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 	"dragoman/config"
 )
 
-// liveKitNode is the configuration of a node with LiveKit servers.
+// liveKitNode writes the configuration of a node with LiveKit servers.
 func liveKitNode(t *testing.T, listen, public, servers string) string {
 	t.Helper()
 	return write(t, "c.yaml", fmt.Sprintf(`
@@ -34,8 +34,7 @@ func entry(name, url, key, secret string) string {
 	return fmt.Sprintf("\n  - {name: %s, url: '%s', key: '%s', secret: '%s'}", name, url, key, secret)
 }
 
-// TestDoctorAndLiveKit: the doctor asks each server whether it takes the key, and says
-// what to change.
+// TestDoctorAndLiveKit checks that the doctor tests each server's key and suggests fixes.
 func TestDoctorAndLiveKit(t *testing.T) {
 	server := livekittest.Start(t, livekittest.Options{})
 	good := entry("main", server.URL(), livekittest.Key, server.Secret())
@@ -46,28 +45,28 @@ func TestDoctorAndLiveKit(t *testing.T) {
 	defer off.Close()
 	at := vacant.Addr(t)
 	contains(t, want(t, exitOK, "doctor", "-c", liveKitNode(t, at, "http://"+at, good)),
-		"livekit[0]", "main (LiveKit 1.", ") answers and takes the key; rooms there: 0", "http://"+at+"/livekit/webhook, once a node runs", "urls: [http://"+at+"/livekit/webhook]")
+		"livekit[0]", "main (LiveKit 1.", ") is reachable and accepts the key; rooms: 0", "http://"+at+"/livekit/webhook, once a node is running", "urls: [http://"+at+"/livekit/webhook]")
 	for what, c := range map[string]struct {
 		entry string
 		says  []string
 	}{
 		"another secret": {entry("main", server.URL(), livekittest.Key, "a secret of another server, as long"), []string{"main: the server does not take the key", "livekit[].secret"}},
-		"another key":    {entry("main", server.URL(), "unknown", server.Secret()), []string{"main: the server does not take the key", "list keys"}},
-		"nobody":         {good + entry("gone", "ws://127.0.0.1:1", "k", server.Secret()), []string{"livekit[1]", "gone: ", "refused", "start the server, or correct livekit[].url", ") answers and takes the key"}},
-		"a wrong clock":  {entry("main", off.URL, "k", server.Secret()), []string{"the clock of main is -1h0m", "keep time"}},
-		"in the open":    {entry("main", "ws://no-such-host.invalid", "k", server.Secret()), []string{"tokens go to main unencrypted", "wss://"}},
+		"another key":    {entry("main", server.URL(), "unknown", server.Secret()), []string{"main: the server does not take the key", "entry under keys"}},
+		"unreachable":    {good + entry("gone", "ws://127.0.0.1:1", "k", server.Secret()), []string{"livekit[1]", "gone: ", "refused", "start the server, or correct livekit[].url", ") is reachable and accepts the key"}},
+		"a wrong clock":  {entry("main", off.URL, "k", server.Secret()), []string{"the clock of main is -1h0m", "synchronize both clocks"}},
+		"unencrypted":    {entry("main", "ws://no-such-host.invalid", "k", server.Secret()), []string{"tokens are sent to main unencrypted", "wss://"}},
 	} {
 		text := want(t, exitFailed, "doctor", "-c", liveKitNode(t, at, "http://"+at, c.entry))
 		contains(t, text, c.says...)
 		if strings.Contains(text, server.Secret()) || strings.Contains(text, "as long") {
-			t.Errorf("%s: a secret is told:\n%s", what, text)
+			t.Errorf("%s: the output contains a secret:\n%s", what, text)
 		}
 	}
-	contains(t, want(t, exitOK, "doctor", "-c", liveKitNode(t, "127.0.0.1:0", "", good)), "it is not known how the servers reach this node", "set http.public_url")
+	contains(t, want(t, exitOK, "doctor", "-c", liveKitNode(t, "127.0.0.1:0", "", good)), "the URL at which LiveKit servers reach this node is unknown", "set http.public_url")
 }
 
-// listed waits until a room there is among the peerings, and returns the list.
-func listed(t *testing.T, theirs string) string {
+// awaitPeering waits until the list of peerings contains a remote room, and returns the list.
+func awaitPeering(t *testing.T, theirs string) string {
 	t.Helper()
 	for end := time.After(bridgetest.Timeout); ; {
 		text := want(t, exitOK, "room", "peerings")
@@ -82,8 +81,7 @@ func listed(t *testing.T, theirs string) string {
 	}
 }
 
-// TestPeeringCommands: an operator makes a room one with a room there, looks at it, and
-// takes it back; the doctor finds where the servers may tell what happens.
+// TestPeeringCommands creates, lists and removes peerings, and checks the doctor's test of the webhook URL.
 func TestPeeringCommands(t *testing.T) {
 	server := livekittest.Start(t, livekittest.Options{})
 	name := liveKitNode(t, "127.0.0.1:0", "", entry("main", server.URL(), livekittest.Key, server.Secret()))
@@ -107,7 +105,7 @@ func TestPeeringCommands(t *testing.T) {
 	want(t, exitNotFound, "room", "peer", "more", "--server", "nowhere")
 	want(t, exitNotFound, "room", "peer", "nobody's")
 	want(t, exitOK, "room", "peer", "more", "--server", "main", "--room", "foyer")
-	contains(t, listed(t, "foyer"), "ROOM THERE", "demo", "stage", "home", "more", "admin")
+	contains(t, awaitPeering(t, "foyer"), "ROOM THERE", "demo", "stage", "home", "more", "admin")
 	one := want(t, exitOK, "room", "peerings", "more")
 	if strings.Contains(one, "stage") || !strings.Contains(one, "foyer") {
 		t.Errorf("%s", one)
@@ -120,9 +118,9 @@ func TestPeeringCommands(t *testing.T) {
 		file := liveKitNode(t, s.Ports().HTTP, public, entry("main", server.URL(), livekittest.Key, server.Secret()))
 		return want(t, code, "doctor", "-c", file, "--admin-listen="+s.Ports().Admin)
 	}
-	contains(t, doctor(exitOK, "http://"+s.Ports().HTTP), "/livekit/webhook is reached")
-	contains(t, doctor(exitFailed, "http://127.0.0.1:1"), "/livekit/webhook is not reached from here", "reverse proxy")
+	contains(t, doctor(exitOK, "http://"+s.Ports().HTTP), "/livekit/webhook is reachable")
+	contains(t, doctor(exitFailed, "http://127.0.0.1:1"), "/livekit/webhook is not reachable from this host", "reverse proxy")
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
-	contains(t, doctor(exitFailed, other.URL), "answered by another program: status 404")
+	contains(t, doctor(exitFailed, other.URL), "served by something other than Dragoman: status 404")
 }

@@ -11,25 +11,24 @@ import (
 	"dragoman/config"
 )
 
-// newLog writes what the configuration says; the levels can be changed while the program
-// runs.
-func newLog(c config.Log, w io.Writer) *slog.Logger { return slog.New(newByPart(c, w)) }
+// newLog returns a logger for the log configuration.
+func newLog(c config.Log, w io.Writer) *slog.Logger { return slog.New(newLevelHandler(c, w)) }
 
-// byPart leaves out lines by the part of the program that they are of: the attribute "part",
-// or "dialect", of the logger.
-type byPart struct {
+// levelHandler filters log records by the level of their component, which is the logger's "part" or "dialect"
+// attribute. The levels can change at run time.
+type levelHandler struct {
 	slog.Handler
 	levels *atomic.Pointer[map[string]slog.Level]
 	part   string
 }
 
-func newByPart(c config.Log, w io.Writer) byPart {
+func newLevelHandler(c config.Log, w io.Writer) levelHandler {
 	o := &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: maskInternalRoom}
-	h := byPart{Handler: slog.NewTextHandler(w, o), levels: &atomic.Pointer[map[string]slog.Level]{}}
+	h := levelHandler{Handler: slog.NewTextHandler(w, o), levels: &atomic.Pointer[map[string]slog.Level]{}}
 	if c.Format == "json" || c.Format == "auto" && !isTerminal(w) {
 		h.Handler = slog.NewJSONHandler(w, o)
 	}
-	h.set(c)
+	h.setLevels(c)
 	return h
 }
 
@@ -42,14 +41,14 @@ func maskInternalRoom(_ []string, a slog.Attr) slog.Attr {
 	return slog.String(a.Key, dialect+"*")
 }
 
-// set takes other levels.
-func (h byPart) set(c config.Log) {
+// setLevels replaces the log levels.
+func (h levelHandler) setLevels(c config.Log) {
 	levels := c.Levels()
 	h.levels.Store(&levels)
 }
 
 // Enabled implements slog.Handler.
-func (h byPart) Enabled(_ context.Context, l slog.Level) bool {
+func (h levelHandler) Enabled(_ context.Context, l slog.Level) bool {
 	levels := *h.levels.Load()
 	if least, said := levels[h.part]; said {
 		return l >= least
@@ -58,7 +57,7 @@ func (h byPart) Enabled(_ context.Context, l slog.Level) bool {
 }
 
 // WithAttrs implements slog.Handler.
-func (h byPart) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (h levelHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		if a.Key == "part" || a.Key == "dialect" {
 			h.part = a.Value.String()
@@ -69,7 +68,7 @@ func (h byPart) WithAttrs(attrs []slog.Attr) slog.Handler {
 }
 
 // WithGroup implements slog.Handler.
-func (h byPart) WithGroup(name string) slog.Handler {
+func (h levelHandler) WithGroup(name string) slog.Handler {
 	h.Handler = h.Handler.WithGroup(name)
 	return h
 }

@@ -1,5 +1,5 @@
-// Dragoman is a conferencing bridge: clients of several old protocols connect to
-// it unmodified, and all meet in the same rooms. This is its command line.
+// Dragoman is a conferencing bridge: clients of several conferencing protocols connect to it and meet in the same
+// rooms. This package is its command line.
 package main
 
 import (
@@ -19,8 +19,8 @@ import (
 )
 
 func main() {
-	quiet.SDK() // what there is to say is in our own log
-	// The engine that is measured is this program once more.
+	quiet.SDK() // Dragoman logs the SDK's failures itself
+	// "dragoman bench" runs this program again as the engine under test.
 	if ran, err := bench.Engine(); ran {
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -42,32 +42,32 @@ const (
 	exitUnreachable = 6
 )
 
-const exitCodes = `Dragoman ends with
+const exitCodes = `Exit codes:
 
-  0  what was asked for was done
-  1  it was not; the message says why
-  2  the command line is wrong
-  3  the configuration is wrong
-  4  there is no such room, file or thing
-  5  the node refuses: the key is missing, wrong, or may only look
-  6  no node answers at the address
+  0  success
+  1  failure; see the error message
+  2  invalid command line
+  3  invalid configuration
+  4  room, participant, node or file not found
+  5  access denied: the admin key is missing, invalid or read-only
+  6  cannot connect to the node or server
 `
 
-// usageError is a mistake on the command line.
+// usageError is an error in the command line.
 type usageError struct{ error }
 
 // Unwrap returns the cause.
 func (e usageError) Unwrap() error { return e.error }
 
-// run is main with its surroundings handed in.
+// run is main with its arguments and output streams as parameters.
 func run(args []string, stdout, stderr io.Writer) int {
 	root := newRoot()
 	root.SetArgs(args)
-	root.SetOut(plain{stdout})
+	root.SetOut(escapingWriter{stdout})
 	root.SetErr(stderr)
 	err := root.ExecuteContext(context.Background())
 	if err != nil {
-		fmt.Fprintf(plain{stderr}, "dragoman: %s\n", told(err)) //nolint:errcheck // there is nobody left to tell
+		fmt.Fprintf(escapingWriter{stderr}, "dragoman: %s\n", explainError(err)) //nolint:errcheck // a failure to write to stderr cannot be reported
 	}
 	return exitCode(err)
 }
@@ -103,23 +103,23 @@ func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "dragoman",
 		Short: "A conferencing bridge for clients of several protocols",
-		Long: "Dragoman is a conferencing bridge. Clients of several old protocols connect to it\n" +
-			"unmodified, and all of them meet in the same rooms, with real audio and video.\n\n" +
-			"Begin with \"dragoman serve\": without a configuration it runs on this machine only.",
-		Version:       called(),
+		Long: "Dragoman is a conferencing bridge. Clients of several conferencing protocols connect to it\n" +
+			"and meet in the same rooms, with audio and video.\n\n" +
+			"Start with \"dragoman serve\": without a configuration it listens on loopback only.",
+		Version:       buildVersion(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		// A word that is near to a command is worth a hint.
+		// Suggest commands for small typos.
 		SuggestionsMinimumDistance: 2,
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.AddCommand(
 		serveCommand(), roomCommand(), nodeCommand(), userCommand(), configCommand(), tokenCommand(), doctorCommand(),
 		recordCommand(), learnCommand(), replayCommand(), importCommand(), benchCommand(), demoCommand(), healthcheckCommand(), versionCommand(), manualCommand(),
-		&cobra.Command{Use: "exit-codes", Short: "What the exit codes mean", Long: exitCodes},
+		&cobra.Command{Use: "exit-codes", Short: "List the exit codes", Long: exitCodes},
 	)
-	strict(root)
-	walk(root, answerKeys)
+	strictArgs(root)
+	walk(root, handleHelpConfig)
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		hideKeys(c)
@@ -128,9 +128,9 @@ func newRoot() *cobra.Command {
 	return root
 }
 
-// strict makes mistakes with arguments usage errors, and does not take an unknown
-// command of a group for a wish to see its help.
-func strict(c *cobra.Command) {
+// strictArgs turns argument errors into usage errors. It also makes an unknown subcommand an error, where cobra
+// would print the group's help.
+func strictArgs(c *cobra.Command) {
 	if c.HasSubCommands() && c.RunE == nil {
 		c.Args = func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -140,7 +140,7 @@ func strict(c *cobra.Command) {
 			if near := c.SuggestionsFor(args[0]); len(near) > 0 {
 				hint = "; did you mean " + near[0] + "?"
 			}
-			return fmt.Errorf("there is no command %q%s", args[0], hint)
+			return fmt.Errorf("unknown command %q%s", args[0], hint)
 		}
 		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}
@@ -153,12 +153,12 @@ func strict(c *cobra.Command) {
 		}
 	}
 	for _, sub := range c.Commands() {
-		strict(sub)
+		strictArgs(sub)
 	}
 }
 
-// require makes missing flags usage errors.
-func require(c *cobra.Command, names ...string) {
+// requireFlags makes each missing flag a usage error.
+func requireFlags(c *cobra.Command, names ...string) {
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
 		for _, name := range names {
 			if !c.Flags().Changed(name) {

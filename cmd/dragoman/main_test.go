@@ -36,7 +36,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// runMain makes a test binary the program that is tested.
+// runMain is the environment variable that makes the test binary run main.
 const runMain = "TEST_RUN_MAIN"
 
 func TestMain(m *testing.M) {
@@ -82,7 +82,7 @@ func write(t *testing.T, name, text string) string {
 }
 
 func TestExitCodes(t *testing.T) {
-	nobody := "--url=http://127.0.0.1:1"
+	unreachable := "--url=http://127.0.0.1:1"
 	for _, c := range []struct {
 		args string
 		code int
@@ -90,25 +90,25 @@ func TestExitCodes(t *testing.T) {
 	}{
 		{"", exitOK, "serve"},
 		{"--help", exitOK, "is a conferencing bridge"},
-		{"exit-codes", exitOK, "6  no node answers"},
+		{"exit-codes", exitOK, "6  cannot connect"},
 		{"--version", exitOK, "dragoman version "},
 		{"serve --help", exitOK, "--help-config"},
 		{"serve --help-config", exitOK, "--http-listen"},
 		{"version", exitOK, "dragoman"},
 		{"version -o json", exitOK, `"go": "go1`},
-		{"version -o xml", exitUsage, "neither table nor json"},
+		{"version -o xml", exitUsage, "expected table or json"},
 		{"version now", exitUsage, "dragoman version"},
 		{"sevre", exitUsage, "did you mean serve?"},
-		{"room lits", exitUsage, `no command "lits"`},
+		{"room lits", exitUsage, `unknown command "lits"`},
 		{"room show", exitUsage, "dragoman room show ROOM"},
 		{"serve --colour", exitUsage, "unknown flag"},
 		{"serve --drain-timeout=soon", exitConfig, `--drain-timeout: drain.timeout: "soon" is not a duration`},
 		{"serve --http-listen=:8080", exitConfig, "--insecure"},
 		{"serve --config /nowhere.yaml", exitNotFound, "/nowhere.yaml"},
-		{"room list " + nobody, exitUnreachable, "no node answers at http://127.0.0.1:1"},
-		{"node list " + nobody, exitUnreachable, "--url or DRAGOMAN_ADMIN_URL"},
+		{"room list " + unreachable, exitUnreachable, "cannot connect to a node at http://127.0.0.1:1"},
+		{"node list " + unreachable, exitUnreachable, "--url or DRAGOMAN_ADMIN_URL"},
 		{"__complete serve --log-level=", exitOK, "warn\n"},
-		{"healthcheck " + nobody, exitUnreachable, "no node answers"},
+		{"healthcheck " + unreachable, exitUnreachable, "cannot connect"},
 		{"replay /nowhere.jsonl --target ws://127.0.0.1:1", exitNotFound, "/nowhere.jsonl"},
 		{"replay x.jsonl", exitUsage, "target"},
 		{"record", exitUsage, "upstream"},
@@ -122,7 +122,7 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-func TestEveryCommandIsExplained(t *testing.T) {
+func TestEveryCommandHasHelp(t *testing.T) {
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
 		if c.Short == "" || c.Args == nil && c.Runnable() {
@@ -141,7 +141,7 @@ func TestConfigCommands(t *testing.T) {
 	if code, _, _ := dragoman("config", "init", name); code == exitOK {
 		t.Error("init has overwritten a file")
 	}
-	contains(t, want(t, exitOK, "config", "check", name), "is right")
+	contains(t, want(t, exitOK, "config", "check", name), "is valid")
 	contains(t, want(t, exitOK, "config", "init"), "- name: ahoy", "- name: spreed", "- name: nkmedia", "- name: asn", "mail:", "# The shared listener")
 	contains(t, want(t, exitOK, "config", "show", "-c", name, "--log-level", "warn"), "level: warn  # --log-level", "listen: \":8080\"  # "+name)
 	contains(t, want(t, exitOK, "config", "show", "-o", "json"), `"development": true`, `"listen": "127.0.0.1:8080"`)
@@ -150,8 +150,8 @@ func TestConfigCommands(t *testing.T) {
 	for text, problem := range map[string]string{
 		"http:\n  lisen: x":                                          `:2: unknown key "http.lisen"; did you mean "listen"?`,
 		"dialects:\n  - name: ahoy\n    mask_ipp: true":              `:3: unknown key "dialects.ahoy.mask_ipp"; did you mean "mask_ip"?`,
-		"dialects:\n  - name: spreed\n    peers: sideways":           `:3: dialects.spreed.peers: "sideways" is neither`,
-		"dialects:\n  - name: ahoy\n    redirects: [{url: nowhere}]": `:3: dialects.ahoy.redirects[0]: give room or node`,
+		"dialects:\n  - name: spreed\n    peers: sideways":           `:3: dialects.spreed.peers: invalid value "sideways"`,
+		"dialects:\n  - name: ahoy\n    redirects: [{url: nowhere}]": `:3: dialects.ahoy.redirects[0]: set exactly one of room and node`,
 	} {
 		contains(t, want(t, exitConfig, "config", "check", write(t, "c.yaml", text)), problem)
 	}
@@ -183,7 +183,7 @@ func wait(t *testing.T, what string, ok func() bool) {
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-deadline:
-			t.Fatalf("never: %s", what)
+			t.Fatalf("timed out waiting for: %s", what)
 		}
 	}
 }
@@ -198,7 +198,7 @@ func ports(t *testing.T, name string) (p serve.Ports) {
 	return p
 }
 
-// anyPorts are flags with which a node takes ports that are free.
+// anyPorts returns flags that make a node use free ports.
 func anyPorts() []string {
 	const free = "-listen=127.0.0.1:0"
 	flags := []string{"--http" + free, "--admin" + free, "--media-udp=127.0.0.1:0", "--media-tcp=127.0.0.1:0"}
@@ -208,7 +208,7 @@ func anyPorts() []string {
 	return flags
 }
 
-func TestServeFromBeginToEnd(t *testing.T) {
+func TestServeLifecycle(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ports.json")
 	c, out := program(t, append(anyPorts(), "serve", "--ports-file="+file, "--drain-timeout=1h")...)
 	p := ports(t, file)
@@ -238,13 +238,12 @@ func TestServeFromBeginToEnd(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 	if _, err := os.Stat(file); !os.IsNotExist(err) {
-		t.Errorf("the ports file stays: %v", err)
+		t.Errorf("the ports file was not removed: %v", err)
 	}
 	contains(t, out.String(), "development mode", "http://"+p.HTTP+"/", `"msg":"stopped"`)
 }
 
-// TestTokenASN: a token that is made from a node's configuration makes a moderator
-// there.
+// TestTokenOfASN checks that a token generated from a node's configuration grants the moderator role on that node.
 func TestTokenOfASN(t *testing.T) {
 	file := write(t, "c.yaml", fmt.Sprintf("http: {listen: '127.0.0.1:0'}\nmedia: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0'}\nadmin: {listen: '127.0.0.1:0'}\ndata_dir: %s\n", t.TempDir()))
 	make := []string{"token", "asn", "-c", file, "--user", "ann", "--conference", "standup"}
@@ -259,7 +258,7 @@ func TestTokenOfASN(t *testing.T) {
 	p := ports(t, at)
 	ann, err := asn.Join(t.Context(), asn.Config{URL: "ws://" + p.HTTP + "/asn/ws"}, asn.Ticket{Conference: "standup", Name: "Ann", Token: bridge.Secret(token)})
 	if r, ok := errors.AsType[*asn.Refusal](err); !ok || r.Number != 404 {
-		t.Errorf("a token for a conference that is not there: %v, %v", ann, err)
+		t.Errorf("a token for a nonexistent conference: %v, %v", ann, err)
 	}
 	free := want(t, exitOK, "token", "asn", "-c", file, "--user", "ann")
 	ann, err = asn.Join(t.Context(), asn.Config{URL: "ws://" + p.HTTP + "/asn/ws"}, asn.Ticket{Conference: "standup", Name: "Ann", Token: bridge.Secret(strings.TrimSpace(free))})
@@ -277,10 +276,10 @@ func TestTokenOfASN(t *testing.T) {
 	}
 }
 
-// here starts a node in this process.
-func here(t *testing.T) serve.Ports {
+// startNode starts a node in this process.
+func startNode(t *testing.T) serve.Ports {
 	t.Helper()
-	s, err := anywhere(t.Context())
+	s, err := startDevNode(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -293,7 +292,7 @@ func here(t *testing.T) serve.Ports {
 }
 
 func TestRoomCommands(t *testing.T) {
-	admin := "--url=" + here(t).Admin // the scheme may be left out
+	admin := "--url=" + startNode(t).Admin // the scheme may be left out
 	contains(t, want(t, exitOK, "room", "create", "team/stand up", "--max=5", "--title=Daily", "--moderator-password-file="+write(t, "pw", "secret\n"), admin), "Daily", "0 of 5", "moderator")
 	contains(t, want(t, exitOK, "room", "list", admin), "ROOM", "team/stand up", "only moderators need a password")
 	contains(t, want(t, exitOK, "room", "list", "-o", "json", admin), `"id": "team/stand up"`)
@@ -326,7 +325,7 @@ func TestAdminKeys(t *testing.T) {
 	contains(t, want(t, exitRefused, "room", "list", admin), "needs a key", "DRAGOMAN_ADMIN_KEY", "--key-file")
 	name := write(t, "key", key.Key+"\n")
 	want(t, exitOK, "room", "list", "--key-file", name, admin)
-	contains(t, want(t, exitRefused, "room", "create", "x", "--key-file", name, admin), "only look")
+	contains(t, want(t, exitRefused, "room", "create", "x", "--key-file", name, admin), "read-only")
 	t.Setenv("DRAGOMAN_ADMIN_KEY", key.Key)
 	want(t, exitOK, "room", "list", admin)
 	want(t, exitOK, "healthcheck", admin)
@@ -347,7 +346,7 @@ func TestHashOfAPassword(t *testing.T) {
 }
 
 func TestRecordAndReplay(t *testing.T) {
-	p := here(t)
+	p := startNode(t)
 	at := vacant.Addr(t)
 	out := filepath.Join(t.TempDir(), "recorded.jsonl")
 	c, log := program(t, "record", "--listen", at, "--upstream", "ws://"+p.Dialects["ahoy"], "--dialect", "ahoy", "--out", out)
@@ -374,7 +373,7 @@ func TestRecordAndReplay(t *testing.T) {
 		t.Fatalf("%v\n%s", err, log)
 	}
 	contains(t, log.String(), "steps in "+out)
-	fresh := here(t)
+	fresh := startNode(t)
 	contains(t, want(t, exitOK, "replay", out, "--target", "ws://"+fresh.Dialects["ahoy"]), "matches")
 	contains(t, want(t, exitFailed, "replay", out, "--target", "ws://"+fresh.Dialects["spreed"]), "differs", "1 of 1 transcripts differ")
 }
@@ -386,7 +385,7 @@ func TestDoctor(t *testing.T) {
 	}
 	defer taken.Close()
 	free := anyPorts()
-	contains(t, want(t, exitOK, append([]string{"doctor"}, free...)...), "configuration", "is free", "this machine only")
+	contains(t, want(t, exitOK, append([]string{"doctor"}, free...)...), "configuration", "is free", "this host only")
 	text := want(t, exitFailed, append(append([]string{"doctor"}, free...), "--http-listen="+taken.Addr().String())...)
 	contains(t, text, "fail   http.listen", "DRAGOMAN_HTTP_LISTEN", "1 of")
 	var found []finding
@@ -395,7 +394,7 @@ func TestDoctor(t *testing.T) {
 		t.Errorf("%v\n%s", err, stdout)
 	}
 	production := write(t, "c.yaml", fmt.Sprintf("http: {listen: '127.0.0.1:0', public_url: 'https://localhost:1'}\nmedia: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0'}\nadmin: {listen: '127.0.0.1:0'}\ndata_dir: %s\n", t.TempDir()))
-	contains(t, want(t, exitFailed, "doctor", "-c", production), "nobody else gets audio or video", "http.trusted_proxies", "is writable")
+	contains(t, want(t, exitFailed, "doctor", "-c", production), "other hosts get no audio or video", "http.trusted_proxies", "is writable")
 	issuer, err := oidctest.Start()
 	if err != nil {
 		t.Fatal(err)
@@ -405,7 +404,7 @@ func TestDoctor(t *testing.T) {
 	}
 	oidc := "oidc: {issuer: '" + issuer.URL() + "', client_ids: [x]}\n"
 	text = want(t, exitOK, "doctor", "-c", with(oidc))
-	contains(t, text, "oidc.issuer", "answers", "warn", "dialects.nkmedia", "nobody can log in", "dialects.asn.domain", "mail.server", "nobody gets mail")
+	contains(t, text, "oidc.issuer", "is reachable", "warn", "dialects.nkmedia", "no client can log in", "dialects.asn.domain", "mail.server", "no meeting invitations")
 	mail, _ := smtptest.Start(t)
 	for _, rest := range []string{
 		"dialects: [{name: nkmedia, callback: 'http://127.0.0.1:1/'}]\n",
@@ -413,11 +412,11 @@ func TestDoctor(t *testing.T) {
 		"dialects: [{name: asn, user_file: '" + write(t, "users", "") + "', domain: example.org, raw_listen: '127.0.0.1:0'}]\nmail: {server: '" + mail + "', security: plain, from: a@example.org}\n",
 	} {
 		text := want(t, exitOK, "doctor", "-c", with(rest))
-		if strings.Contains(text, "nobody can log in: NkMEDIA") || strings.Contains(text, "warn dialects.asn") {
+		if strings.Contains(text, "no client can log in: NkMEDIA") || strings.Contains(text, "warn dialects.asn") {
 			t.Errorf("with %s: %s", rest, text)
 		}
 		if strings.Contains(rest, "asn") {
-			contains(t, text, "dialects.asn.raw_listen", "mail.server", "takes mail from us")
+			contains(t, text, "dialects.asn.raw_listen", "mail.server", "accepts the SMTP connection")
 		}
 	}
 	if err := issuer.Stop(); err != nil {
@@ -425,11 +424,11 @@ func TestDoctor(t *testing.T) {
 	}
 	contains(t, want(t, exitFailed, "doctor", "-c", with(oidc)), "refused", "openid-configuration")
 	contains(t, want(t, exitFailed, "doctor", "-c", with("store: {url: 'postgres://u:s3cret@127.0.0.1:1/d', key: 0123456789abcdef}\n")), "store.url", "correct store.url")
-	p := here(t)
-	contains(t, want(t, exitOK, append(append([]string{"doctor"}, free...), "--admin-listen="+p.Admin)...), "runs and takes clients")
+	p := startNode(t)
+	contains(t, want(t, exitOK, append(append([]string{"doctor"}, free...), "--admin-listen="+p.Admin)...), "running and ready")
 }
 
-func TestLogIsJSONForProgramsAndTextForPeople(t *testing.T) {
+func TestLogFormats(t *testing.T) {
 	r, w := io.Pipe()
 	go func() {
 		newLog(config.Log{Level: "info", Format: "auto"}, w).Info("x", "secret", bridge.Secret("s3cr3t"))

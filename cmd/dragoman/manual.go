@@ -14,16 +14,16 @@ import (
 	"dragoman/config"
 )
 
-// manualCommand is for whoever installs or packages the program.
+// manualCommand is a hidden command for packagers.
 func manualCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "manual DIR", Short: "Write manual pages and completions, as they are below a share directory", Args: cobra.ExactArgs(1),
+		Use: "manual DIR", Short: "Write man pages and shell completions in the layout of /usr/share", Args: cobra.ExactArgs(1),
 		Hidden: true,
 		RunE:   func(c *cobra.Command, args []string) error { return writeShare(c.Root(), args[0]) },
 	}
 }
 
-// writeShare writes what a system keeps of a program below /usr/share.
+// writeShare writes man pages and shell completions under dir, in the layout of /usr/share.
 func writeShare(root *cobra.Command, dir string) error {
 	for _, f := range []struct {
 		name  string
@@ -52,13 +52,13 @@ func writeShare(root *cobra.Command, dir string) error {
 	}
 	root.DisableAutoGenTag = true
 	walk(root, hideKeys)
-	return doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "Dragoman " + called(), Manual: "Dragoman"}, pages)
+	return doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "Dragoman " + buildVersion(), Manual: "Dragoman"}, pages)
 }
 
-// writeConfigManual writes the reference of all keys as a manual page.
+// writeConfigManual writes the configuration reference as a man page.
 func writeConfigManual(w io.Writer) error {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%% DRAGOMAN.YAML 5 \"\" \"Dragoman %s\" Dragoman\n\n", called())
+	fmt.Fprintf(&b, "%% DRAGOMAN.YAML 5 \"\" \"Dragoman %s\" Dragoman\n\n", buildVersion())
 	if err := config.WriteReference(&b, sections()); err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func writeConfigManual(w io.Writer) error {
 	return err
 }
 
-// walk does something with a command and all below it.
+// walk calls do for a command and all its subcommands.
 func walk(c *cobra.Command, do func(*cobra.Command)) {
 	do(c)
 	for _, sub := range c.Commands() {

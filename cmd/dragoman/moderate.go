@@ -13,41 +13,41 @@ import (
 	"dragoman/dialects/admin"
 )
 
-func roomKick(n *node) *cobra.Command {
+func roomKick(n *adminTarget) *cobra.Command {
 	var kick admin.Kick
 	c := &cobra.Command{
-		Use: "kick ROOM WHO", Short: "Throw somebody out of a room", Args: cobra.ExactArgs(2),
-		Long: "Throws somebody out of a room. WHO is a name, or an id as \"dragoman room show\" has it.",
+		Use: "kick ROOM WHO", Short: "Kick a participant from a room", Args: cobra.ExactArgs(2),
+		Long: "Kicks a participant from a room. WHO is a display name, or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withPeople(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+			return withParticipants(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
 				kick.Participant = ids[0]
 				return client.Kick(c.Context(), args[0], kick)
 			})
 		},
-		ValidArgsFunction: n.completePeople,
+		ValidArgsFunction: n.completeParticipants,
 	}
 	c.Flags().BoolVar(&kick.Ban, "ban", false, "refuse this user, or this guest's address, until the room ends or \"room unban\" is run")
-	c.Flags().StringVar(&kick.Reason, "reason", "", "what they are told, where their client shows it")
+	c.Flags().StringVar(&kick.Reason, "reason", "", "reason shown to the participant, if the client supports it")
 	return c
 }
 
-func roomMute(n *node, off bool) *cobra.Command {
+func roomMute(n *adminTarget, off bool) *cobra.Command {
 	var video, ask bool
 	c := &cobra.Command{
-		Use: "mute ROOM [WHO…]", Short: "Silence somebody in a room, or everybody but moderators", Args: cobra.MinimumNArgs(1),
-		Long: "Silences somebody in a room, or everybody but moderators: what they send reaches nobody until\n" +
-			"\"dragoman room unmute\". WHO is a name, or an id as \"dragoman room show\" has it.",
-		ValidArgsFunction: n.completePeople,
+		Use: "mute ROOM [WHO…]", Short: "Force-mute participants, by default all except moderators", Args: cobra.MinimumNArgs(1),
+		Long: "Force-mutes the named participants, or all except moderators. Their media is not forwarded until\n" +
+			"\"dragoman room unmute\". WHO is a display name, or an ID from \"dragoman room show\".",
+		ValidArgsFunction: n.completeParticipants,
 	}
 	if off {
-		c.Use, c.Short = "unmute ROOM [WHO…]", "Let somebody be heard again in a room"
-		c.Long = "Takes back \"dragoman room mute\". Who is then still muted has done so themselves."
+		c.Use, c.Short = "unmute ROOM [WHO…]", "Lift a forced mute"
+		c.Long = "Reverts \"dragoman room mute\". Participants who muted themselves stay muted."
 	} else {
-		c.Flags().BoolVar(&ask, "ask", false, "ask their clients to mute, and force nobody")
+		c.Flags().BoolVar(&ask, "ask", false, "ask the clients to mute instead of forcing them")
 	}
-	c.Flags().BoolVar(&video, "video", false, "the camera instead of the microphone")
+	c.Flags().BoolVar(&video, "video", false, "apply to video instead of audio")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		return withPeople(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+		return withParticipants(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
 			mute := admin.Mute{Participants: ids, Track: "audio", Force: !ask, Off: off}
 			if video {
 				mute.Track = "video"
@@ -58,9 +58,9 @@ func roomMute(n *node, off bool) *cobra.Command {
 	return c
 }
 
-func roomLock(n *node, on bool) *cobra.Command {
+func roomLock(n *adminTarget, on bool) *cobra.Command {
 	c := &cobra.Command{
-		Use: "lock ROOM", Short: "Let nobody into a room any more, but those who give the moderators' password", Args: cobra.ExactArgs(1),
+		Use: "lock ROOM", Short: "Lock a room; joining then requires the moderator password", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -71,27 +71,27 @@ func roomLock(n *node, on bool) *cobra.Command {
 		ValidArgsFunction: n.completeRooms,
 	}
 	if !on {
-		c.Use, c.Short = "unlock ROOM", "Let people into a room again"
+		c.Use, c.Short = "unlock ROOM", "Unlock a room"
 	}
 	return c
 }
 
-func roomMove(n *node) *cobra.Command {
+func roomMove(n *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "move ROOM WHO OTHER", Short: "Invite somebody in a room to another one", Args: cobra.ExactArgs(3),
-		Long: "Invites somebody in a room to another one. Clients that know such invitations go there; others\n" +
-			"stay. WHO is a name, or an id as \"dragoman room show\" has it.",
+		Use: "move ROOM WHO OTHER", Short: "Invite a participant to move to another room", Args: cobra.ExactArgs(3),
+		Long: "Invites a participant to move to the room OTHER. Clients that do not support this stay where they\n" +
+			"are. WHO is a display name, or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withPeople(c.Context(), n, args[0], args[1:2], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+			return withParticipants(c.Context(), n, args[0], args[1:2], func(client *ctl.Client, ids []bridge.ParticipantID) error {
 				return client.Move(c.Context(), args[0], admin.Move{Participant: ids[0], Room: args[2]})
 			})
 		},
-		ValidArgsFunction: n.completePeople,
+		ValidArgsFunction: n.completeParticipants,
 	}
 }
 
-// withPeople does something with people of a room who are named as others see them, or by id.
-func withPeople(ctx context.Context, n *node, room string, named []string, do func(*ctl.Client, []bridge.ParticipantID) error) error {
+// withParticipants resolves display names or IDs in a room, and calls do with the IDs.
+func withParticipants(ctx context.Context, n *adminTarget, room string, named []string, do func(*ctl.Client, []bridge.ParticipantID) error) error {
 	client, err := n.client()
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func withPeople(ctx context.Context, n *node, room string, named []string, do fu
 			return err
 		}
 		for _, who := range named {
-			id, err := whoIs(r, who)
+			id, err := findParticipant(r, who)
 			if err != nil {
 				return err
 			}
@@ -113,8 +113,8 @@ func withPeople(ctx context.Context, n *node, room string, named []string, do fu
 	return do(client, ids)
 }
 
-// whoIs finds somebody in a room. Several people may have one name.
-func whoIs(r admin.Room, who string) (id bridge.ParticipantID, err error) {
+// findParticipant finds a participant by ID or display name. An ambiguous name is an error.
+func findParticipant(r admin.Room, who string) (id bridge.ParticipantID, err error) {
 	var found []string
 	for _, p := range slices.Concat(r.Participants, r.Hidden) {
 		if p.ID == who || p.Name == who {
@@ -123,9 +123,9 @@ func whoIs(r admin.Room, who string) (id bridge.ParticipantID, err error) {
 	}
 	switch len(found) {
 	case 0:
-		return id, &ctl.Refusal{Status: 404, Message: fmt.Sprintf("nobody in %s is called %q: \"dragoman room show\" lists who is there", r.ID, who)}
+		return id, &ctl.Refusal{Status: 404, Message: fmt.Sprintf("room %s has no participant %q: list the participants with \"dragoman room show\"", r.ID, who)}
 	case 1:
 		return id, id.UnmarshalText([]byte(found[0]))
 	}
-	return id, usageError{fmt.Errorf("there are %d people called %q in %s: say which by id, one of %s", len(found), who, r.ID, strings.Join(found, ", "))}
+	return id, usageError{fmt.Errorf("%d participants are named %q in room %s: specify one by ID: %s", len(found), who, r.ID, strings.Join(found, ", "))}
 }

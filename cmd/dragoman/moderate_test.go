@@ -7,9 +7,9 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// TestModerating: the command line does in a room what the dashboard does.
+// TestModerating runs the moderation commands against a room.
 func TestModerating(t *testing.T) {
-	p := here(t)
+	p := startNode(t)
 	t.Setenv("DRAGOMAN_ADMIN_URL", p.Admin)
 	enter := func(name string) *client.Client {
 		t.Helper()
@@ -25,12 +25,12 @@ func TestModerating(t *testing.T) {
 	for _, line := range []string{"mute demo Ben", "mute demo --video", "unmute demo Ben", "mute demo Ben --ask", "lock demo", "unlock demo", "move demo Ben other"} {
 		want(t, exitOK, append([]string{"room"}, strings.Fields(line)...)...)
 	}
-	contains(t, want(t, exitNotFound, "room", "kick", "demo", "Eve"), `nobody in demo is called "Eve"`, "dragoman room show")
+	contains(t, want(t, exitNotFound, "room", "kick", "demo", "Eve"), `room demo has no participant "Eve"`, "dragoman room show")
 	for line, says := range map[string]string{"room show ": "demo", "room kick demo ": "Ben", "room close x ": ":4"} {
 		contains(t, want(t, exitOK, append([]string{"__complete"}, strings.Split(line, " ")...)...), says)
 	}
 	want(t, exitOK, "room", "kick", "demo", "Ben", "--reason", "too loud")
 	<-ben.Done()
 	enter("Ann")
-	contains(t, want(t, exitUsage, "room", "kick", "demo", "Ann"), "2 people called", "by id")
+	contains(t, want(t, exitUsage, "room", "kick", "demo", "Ann"), "2 participants are named", "by ID")
 }

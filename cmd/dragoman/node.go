@@ -7,16 +7,16 @@ import (
 )
 
 func nodeCommand() *cobra.Command {
-	c := &cobra.Command{Use: "node", Short: "Look after the nodes of a cluster, over the admin listener of one of them"}
+	c := &cobra.Command{Use: "node", Short: "Manage nodes through the admin API"}
 	n := nodeFlags(c)
 	c.AddCommand(nodeList(n), nodeDrain(n), nodeUndrain(n), nodeReload(n))
 	return c
 }
 
-func nodeList(n *node) *cobra.Command {
+func nodeList(n *adminTarget) *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "list", Short: "List the nodes", Args: cobra.NoArgs,
+		Use: "list", Short: "List the nodes of the cluster", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -26,12 +26,12 @@ func nodeList(n *node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, output, nodes, func(t *table) {
+			return writeOutput(c, output, nodes, func(t *table) {
 				t.row("NODE", "STATE", "ROOMS", "LOAD", "LINK", "VERSION")
 				for _, one := range nodes {
 					state := one.State
 					if !one.Answers {
-						state += ", cannot be reached"
+						state += ", unreachable"
 					}
 					t.row(one.Name, state, strconv.Itoa(len(one.Rooms)), strconv.Itoa(one.Load), one.Link, one.Version)
 				}
@@ -42,27 +42,27 @@ func nodeList(n *node) *cobra.Command {
 	return c
 }
 
-func nodeDrain(n *node) *cobra.Command {
+func nodeDrain(n *adminTarget) *cobra.Command {
 	var undo bool
 	c := &cobra.Command{
-		Use: "drain [NODE]", Short: "Make a node ready to go: no new clients, its rooms go to other nodes", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeNodes,
-		Long: "Makes a node ready to go, by default the one that is asked: it takes no new clients and no\n" +
-			"new rooms, those that run there go on on other nodes, and after drain.timeout its clients\n" +
-			"are sent away one after another, over drain.spread. It goes on running.",
+		Use: "drain [NODE]", Short: "Drain a node for maintenance", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeNodes,
+		Long: "Drains NODE, by default the node at --url. No new meetings start on it. In a cluster it accepts\n" +
+			"no new clients, and its rooms move to other nodes. After drain.timeout its remaining clients are\n" +
+			"disconnected, spread over drain.spread, and must reconnect. The process keeps running.",
 		RunE: func(c *cobra.Command, args []string) error { return drain(c, n, args, !undo) },
 	}
-	c.Flags().BoolVar(&undo, "undrain", false, "take that back")
+	c.Flags().BoolVar(&undo, "undrain", false, "cancel the drain")
 	return c
 }
 
-func nodeUndrain(n *node) *cobra.Command {
+func nodeUndrain(n *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "undrain [NODE]", Short: "Let a node take clients and rooms again", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeNodes,
+		Use: "undrain [NODE]", Short: "Cancel the drain of a node", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeNodes,
 		RunE: func(c *cobra.Command, args []string) error { return drain(c, n, args, false) },
 	}
 }
 
-func drain(c *cobra.Command, n *node, args []string, on bool) error {
+func drain(c *cobra.Command, n *adminTarget, args []string, on bool) error {
 	client, err := n.client()
 	if err != nil {
 		return err
@@ -74,12 +74,12 @@ func drain(c *cobra.Command, n *node, args []string, on bool) error {
 	return client.Drain(c.Context(), name, on)
 }
 
-func nodeReload(n *node) *cobra.Command {
+func nodeReload(n *adminTarget) *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "reload", Short: "Have a node read its configuration again", Args: cobra.NoArgs,
-		Long: "Has the node that is asked read its configuration again, as SIGHUP does, and says what it has\n" +
-			"taken and what needs a restart. A configuration that is wrong changes nothing.",
+		Use: "reload", Short: "Reload a node's configuration", Args: cobra.NoArgs,
+		Long: "Reloads the configuration and the cluster key file of the node at --url, like SIGHUP. Prints which\n" +
+			"changes were applied and which need a restart. An invalid configuration changes nothing.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -89,12 +89,12 @@ func nodeReload(n *node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, output, r, func(t *table) {
+			return writeOutput(c, output, r, func(t *table) {
 				if len(r.Taken)+len(r.Restart) == 0 {
 					t.row("nothing has changed")
 				}
 				for _, key := range r.Taken {
-					t.row("taken", key)
+					t.row("applied", key)
 				}
 				for _, key := range r.Restart {
 					t.row("needs a restart", key)

@@ -12,8 +12,7 @@ import (
 	"dragoman/config"
 )
 
-// TestNodes: an operator looks at a cluster of one, drains it and takes that back;
-// the doctor finds it.
+// TestNodes lists, drains and undrains a single-node cluster, and runs the doctor's cluster checks against it.
 func TestNodes(t *testing.T) {
 	dir := t.TempDir()
 	keys := filepath.Join(dir, "keys")
@@ -59,10 +58,10 @@ cluster: {node: first, key_file: %s, bind: '127.0.0.1:0', link: {listen: '127.0.
 
 	seed := s.Ports().Gossip
 	contains(t, want(t, exitOK, "doctor", "-c", write(t, "c.yaml", text(fmt.Sprintf(", seeds: ['%s'], advertise: 'localhost:7946'", seed)))),
-		"keys: 1", seed+" answers, and knows 1 nodes", "others are told localhost:7946")
-	// The file is of a node that does not run, so who runs there is another one.
+		"keys: 1", seed+" is reachable and knows 1 nodes", "advertising localhost:7946")
+	// This configuration's node is not running, so the node with its name counts as another one.
 	contains(t, want(t, exitOK, "doctor", "-c", write(t, "c.yaml", text(fmt.Sprintf(", seeds: ['%s']", seed)))),
-		"warn", "first is the name of a node already: "+seed, "set cluster.node to a name of its own")
+		"warn", "first is already the name of the node at "+seed, "unique cluster.node")
 	if err := os.WriteFile(keys, []byte(base64.StdEncoding.EncodeToString([]byte("another key of 32 bytes and more")[:32])), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -70,9 +69,9 @@ cluster: {node: first, key_file: %s, bind: '127.0.0.1:0', link: {listen: '127.0.
 		t.Fatal(err)
 	}
 	contains(t, want(t, exitFailed, "doctor", "-c", write(t, "c.yaml", text(fmt.Sprintf(", seeds: ['%s'], advertise: 'no-such-host.invalid:7946'", seed)))),
-		"chmod 600", "warn", "one of its keys", "the other nodes have to find the host")
+		"chmod 600", "warn", "same gossip key", "the other nodes can resolve")
 	if err := os.WriteFile(keys, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, want(t, exitFailed, "doctor", "-c", write(t, "c.yaml", text(""))), "the key file has no key", "openssl rand -base64 32", "none: this node waits")
+	contains(t, want(t, exitFailed, "doctor", "-c", write(t, "c.yaml", text(""))), "the key file has no key", "openssl rand -base64 32", "not set: this node waits")
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// outputFlag adds -o. Tables are for people, JSON for programs.
+// outputFlag adds the flag -o, which selects table or JSON output.
 func outputFlag(c *cobra.Command, to *string) {
-	c.Flags().StringVarP(to, "output", "o", "table", "table or json")
+	c.Flags().StringVarP(to, "output", "o", "table", "output format: table or json")
 }
 
-// show writes a value as JSON, or what the function makes of it as a table.
-func show(c *cobra.Command, output string, value any, people func(*table)) error {
+// writeOutput writes value as JSON, or the table that fill builds.
+func writeOutput(c *cobra.Command, output string, value any, fill func(*table)) error {
 	switch output {
 	case "json":
 		enc := json.NewEncoder(c.OutOrStdout())
@@ -23,10 +23,10 @@ func show(c *cobra.Command, output string, value any, people func(*table)) error
 		return enc.Encode(value)
 	case "table":
 		t := &table{tabwriter.NewWriter(c.OutOrStdout(), 0, 0, 3, ' ', 0)}
-		people(t)
+		fill(t)
 		return t.w.Flush()
 	}
-	return usageError{fmt.Errorf("--output %q is neither table nor json", output)}
+	return usageError{fmt.Errorf("invalid --output %q: expected table or json", output)}
 }
 
 // table aligns columns.
@@ -34,13 +34,13 @@ type table struct{ w *tabwriter.Writer }
 
 func (t *table) row(cells ...string) {
 	for i, c := range cells {
-		cells[i] = visible(c, "")
+		cells[i] = escapeControl(c, "")
 	}
 	// A tabwriter keeps its error until Flush.
 	_, _ = t.w.Write([]byte(strings.Join(cells, "\t") + "\n"))
 }
 
-func yes(on bool) string {
+func yesNo(on bool) string {
 	if on {
 		return "yes"
 	}

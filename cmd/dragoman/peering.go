@@ -16,13 +16,13 @@ import (
 	"dragoman/dialects/admin"
 )
 
-func roomPeerings(n *node) *cobra.Command {
+func roomPeerings(n *adminTarget) *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "peerings [ROOM]", Short: "List the rooms that are one with a room of a LiveKit server", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeRooms,
-		Long: "Lists the rooms that are one with a room of a LiveKit server, as the node that is asked\n" +
-			"sees them: IN are people from there whom this node seats here, OUT those of this node\n" +
-			"who are seen there, of those who should be.",
+		Use: "peerings [ROOM]", Short: "List the rooms that are federated with LiveKit", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeRooms,
+		Long: "Lists the rooms that are federated with a room on a LiveKit server, with one row per node.\n" +
+			"IN is the number of LiveKit participants that the node imports. OUT is the number of its\n" +
+			"participants that are connected to LiveKit, out of those that should be.",
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -35,7 +35,7 @@ func roomPeerings(n *node) *cobra.Command {
 			if len(args) > 0 {
 				all = slices.DeleteFunc(all, func(p admin.Peering) bool { return p.Room != args[0] })
 			}
-			return show(c, output, all, func(t *table) { listPeerings(t, all) })
+			return writeOutput(c, output, all, func(t *table) { listPeerings(t, all) })
 		},
 	}
 	outputFlag(c, &output)
@@ -45,7 +45,7 @@ func roomPeerings(n *node) *cobra.Command {
 func listPeerings(t *table, all []admin.Peering) {
 	t.row("ROOM", "SERVER", "ROOM THERE", "WHY", "STATE", "SINCE", "IN", "OUT", "VIEWS", "NODE")
 	for _, p := range all {
-		t.row(p.Room, p.Server, p.Theirs, p.Origin, p.State, since(p.Since),
+		t.row(p.Room, p.Server, p.Theirs, p.Origin, p.State, formatTime(p.Since),
 			strconv.Itoa(p.In), fmt.Sprintf("%d of %d", p.Puppets, p.Out), strconv.Itoa(p.Views), cmp.Or(p.Node, "–"))
 		if p.Error != "" {
 			t.row("", "", "", "", "→ "+p.Error)
@@ -53,19 +53,19 @@ func listPeerings(t *table, all []admin.Peering) {
 	}
 }
 
-func since(t time.Time) string {
+func formatTime(t time.Time) string {
 	if t.IsZero() {
 		return "–"
 	}
 	return t.Local().Format(time.DateTime)
 }
 
-func roomPeer(n *node) *cobra.Command {
+func roomPeer(n *adminTarget) *cobra.Command {
 	var server, theirs string
 	c := &cobra.Command{
-		Use: "peer ROOM --server NAME", Short: "Make a room one with a room of a LiveKit server", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
-		Long: "Makes a room one with a room of a LiveKit server that is in the node's configuration\n" +
-			"(livekit). It is kept with the room, and on every node of a cluster.",
+		Use: "peer ROOM --server NAME", Short: "Federate a room with a room on a LiveKit server", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Long: "Federates a room with a room on one of the servers in the configuration key livekit. The peering\n" +
+			"is stored with the room, and applies to all nodes of a cluster.",
 		RunE: func(c *cobra.Command, args []string) error {
 			return withServer(c.Context(), n, server, func(client *ctl.Client, server string) error {
 				return client.Peer(c.Context(), args[0], server, theirs)
@@ -73,16 +73,16 @@ func roomPeer(n *node) *cobra.Command {
 		},
 	}
 	serverFlag(c, &server)
-	c.Flags().StringVar(&theirs, "room", "", "the room there; otherwise as livekit[].room names it")
+	c.Flags().StringVar(&theirs, "room", "", "name of the room on the LiveKit server (default from livekit[].room)")
 	return c
 }
 
-func roomUnpeer(n *node) *cobra.Command {
+func roomUnpeer(n *adminTarget) *cobra.Command {
 	var server string
 	c := &cobra.Command{
-		Use: "unpeer ROOM --server NAME", Short: "Part a room from that of a LiveKit server", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
-		Long: "Parts a room from that of a LiveKit server, also where the configuration has made them\n" +
-			"one: then for as long as the room lives.",
+		Use: "unpeer ROOM --server NAME", Short: "End a room's federation with a LiveKit server", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Long: "Ends a room's federation with a LiveKit server. A peering that comes from the configuration\n" +
+			"stays disabled until the room ends.",
 		RunE: func(c *cobra.Command, args []string) error {
 			return withServer(c.Context(), n, server, func(client *ctl.Client, server string) error {
 				return client.Unpeer(c.Context(), args[0], server)
@@ -94,25 +94,24 @@ func roomUnpeer(n *node) *cobra.Command {
 }
 
 func serverFlag(c *cobra.Command, server *string) {
-	c.Flags().StringVar(server, "server", "", "name of the server in livekit; may be left out where there is one")
+	c.Flags().StringVar(server, "server", "", "name of the LiveKit server (livekit[].name); optional if only one is configured")
 }
 
-// withServer does something with a server of the node's configuration, by its name; it may
-// be left out where there is one.
-func withServer(ctx context.Context, n *node, named string, do func(client *ctl.Client, server string) error) error {
+// withServer calls do with the name of a configured LiveKit server. named may be empty if only one is configured.
+func withServer(ctx context.Context, n *adminTarget, named string, do func(client *ctl.Client, server string) error) error {
 	client, err := n.client()
 	if err != nil {
 		return err
 	}
-	server, err := onlyServer(ctx, client, named)
+	server, err := resolveServer(ctx, client, named)
 	if err != nil {
 		return err
 	}
 	return do(client, server)
 }
 
-// onlyServer is the server that is meant by somebody who names none.
-func onlyServer(ctx context.Context, client *ctl.Client, named string) (string, error) {
+// resolveServer returns named or, if that is empty, the only configured server.
+func resolveServer(ctx context.Context, client *ctl.Client, named string) (string, error) {
 	if named != "" {
 		return named, nil
 	}
@@ -121,9 +120,9 @@ func onlyServer(ctx context.Context, client *ctl.Client, named string) (string, 
 	case err != nil:
 		return "", err
 	case len(servers) == 0:
-		return "", errors.New("no LiveKit server is configured on that node: name one in livekit")
+		return "", errors.New("the node has no LiveKit server: add one to the configuration key livekit")
 	case len(servers) > 1:
-		return "", usageError{fmt.Errorf("--server is missing: one of %s", strings.Join(servers, ", "))}
+		return "", usageError{fmt.Errorf("--server is missing: choose from %s", strings.Join(servers, ", "))}
 	}
 	return servers[0], nil
 }

@@ -22,10 +22,10 @@ import (
 	asn "dragoman/dialects/asn/client"
 )
 
-// front is how a sample for a proxy becomes one that runs in a test: on other ports, with a
-// certificate of its own, within what the package's own configuration has around it.
+// front adapts a sample proxy configuration for a test: other ports, a test certificate, and the surrounding
+// configuration that the distribution's package would provide.
 type front struct {
-	args   []string // of the program; FILE is the configuration
+	args   []string // the proxy's arguments; FILE stands for the configuration
 	change func(text, https, http, cert, key, dir string) string
 }
 
@@ -46,16 +46,16 @@ var fronts = map[string]front{
 		both := filepath.Join(dir, "both.pem")
 		a, _ := os.ReadFile(cert)
 		b, _ := os.ReadFile(key)
-		_ = os.WriteFile(both, append(a, b...), 0o600) // haproxy says so if it is not there
+		_ = os.WriteFile(both, append(a, b...), 0o600) // haproxy reports a missing file
 		return "defaults\n\ttimeout connect 5000\n\ttimeout client 50000\n\ttimeout server 50000\n" +
 			strings.NewReplacer("bind :443", "bind "+https, "bind :80", "bind "+http, "/etc/haproxy/certs/meet.example.org.pem", both).Replace(text)
 	}},
 }
 
-// TestProxies: people meet in two dialects through each reverse proxy for which there is a
-// sample, as "config init" writes it.
+// TestProxies holds a meeting in two dialects through each reverse proxy, with the configuration that "config
+// init" writes.
 func TestProxies(t *testing.T) {
-	p := here(t)
+	p := startNode(t)
 	cert, key := pair(t)
 	for _, proxy := range config.Proxies() {
 		t.Run(proxy, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestProxies(t *testing.T) {
 				NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 					return (&net.Dialer{}).DialContext(ctx, "tcp", https)
 				},
-				TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // it is one of this test
+				TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // test certificate
 			}
 			ann, err := client.Join(t.Context(), client.Config{URL: "wss://uc.example.org/ahoy/", Dialer: d}, client.Ticket{Room: proxy, Name: "Ann", Create: true})
 			if err != nil {
@@ -90,7 +90,7 @@ func TestProxies(t *testing.T) {
 	}
 }
 
-// runs starts a proxy and waits until clients can come.
+// runs starts a proxy and waits until it accepts TLS connections.
 func runs(t *testing.T, program, file, dir, at string) {
 	t.Helper()
 	var args []string
@@ -99,7 +99,7 @@ func runs(t *testing.T, program, file, dir, at string) {
 	}
 	path, err := exec.LookPath(program)
 	if err != nil {
-		path = "/usr/sbin/" + program // which is not on everybody's PATH
+		path = "/usr/sbin/" + program // /usr/sbin is not on every user's PATH
 	}
 	c := exec.CommandContext(t.Context(), path, args...)
 	c.Env = append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
@@ -118,8 +118,8 @@ func runs(t *testing.T, program, file, dir, at string) {
 		<-ended
 	})
 	for tick := time.NewTicker(20 * time.Millisecond); ; {
-		// A listener that has no certificate yet is of no use.
-		conn, err := tls.Dial("tcp", at, &tls.Config{ServerName: "uc.example.org", InsecureSkipVerify: true}) //nolint:gosec // it is one of this test
+		// Wait for a TLS handshake, because the proxy may listen before it has a certificate.
+		conn, err := tls.Dial("tcp", at, &tls.Config{ServerName: "uc.example.org", InsecureSkipVerify: true}) //nolint:gosec // test certificate
 		if err == nil {
 			conn.Close()
 			return

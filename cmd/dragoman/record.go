@@ -21,42 +21,42 @@ import (
 	"dragoman/e2e/transcript/habits"
 )
 
-// recorder is the command that records.
+// recorder implements "dragoman record".
 type recorder struct {
-	server
+	targetServer
 	listen, out, dialect, title string
-	hidden                      string // file for what the names of secrets stand for
+	secretsFile                 string // file for the values of redacted secrets
 	certificate, key            string
 }
 
 func recordCommand() *cobra.Command {
 	var r recorder
 	c := &cobra.Command{
-		Use: "record", Short: "Stand between clients and a server and write a transcript", Args: cobra.NoArgs,
-		Long: "Listens for clients, passes everything on to a server, the old one or a node of ours, and\n" +
-			"writes what they say to each other as a transcript, step by step: the file is whole\n" +
-			"however the recorder ends. Rooms, names and ids that clients make up are new in each\n" +
-			"replay, ids of the server's are remembered, and secrets have names in their place:\n" +
-			"look through the file all the same before you give it away.",
+		Use: "record", Short: "Record clients' signalling as a transcript, through a proxy", Args: cobra.NoArgs,
+		Long: "Proxies clients to a server, either the old one or a Dragoman node, and writes their signalling\n" +
+			"as a transcript. Each step is written immediately, so the file is valid however the recorder exits.\n" +
+			"Rooms, names and IDs that clients choose are regenerated in each replay, the server's IDs are\n" +
+			"captured, and secrets are replaced by placeholders.\n" +
+			"Review the file before you share it.",
 		Example: "  dragoman record --listen 127.0.0.1:9000 --upstream wss://old.example --dialect ahoy --out lock.jsonl\n" +
-			"  dragoman record … --secrets lock.secrets   # keep what the names stand for, in a file of its own",
+			"  dragoman record … --secrets lock.secrets   # save the secrets in a separate file",
 	}
 	f := c.Flags()
-	f.StringVar(&r.listen, "listen", "127.0.0.1:9000", "where clients connect")
-	f.StringVar(&r.address, "upstream", "", "the server: http, https, ws or wss; tcp or tls for asn's plain TCP")
-	f.StringVar(&r.out, "out", "", "file to write; it must not exist")
+	f.StringVar(&r.listen, "listen", "127.0.0.1:9000", "address on which to accept clients")
+	f.StringVar(&r.address, "upstream", "", "URL of the server: http, https, ws or wss; tcp or tls for asn over plain TCP")
+	f.StringVar(&r.out, "out", "", "transcript file to write; it must not exist")
 	f.StringVar(&r.dialect, "dialect", "", "the clients' dialect: "+strings.Join(habits.Names(), ", ")+"; with any other name, secrets may remain in the file")
-	f.StringVar(&r.title, "title", "recorded", "what the file is about, for its header")
-	f.StringVar(&r.hidden, "secrets", "", "file for the secrets, for replay --secrets; it must not exist. Without, they are written nowhere")
-	f.StringVar(&r.certificate, "certificate", "", "certificate for clients that want TLS, in PEM")
-	f.StringVar(&r.key, "key", "", "its key")
-	r.flags(c)
-	require(c, "upstream", "out", "dialect")
+	f.StringVar(&r.title, "title", "recorded", "title for the transcript's header")
+	f.StringVar(&r.secretsFile, "secrets", "", "save the secrets in this new file, for replay --secrets (default: discard them)")
+	f.StringVar(&r.certificate, "certificate", "", "PEM certificate, to accept clients over TLS")
+	f.StringVar(&r.key, "key", "", "PEM private key for --certificate")
+	r.addTLSFlags(c)
+	requireFlags(c, "upstream", "out", "dialect")
 	c.RunE = func(c *cobra.Command, _ []string) error { return r.run(c) }
 	return c
 }
 
-func create(name string) (*os.File, error) {
+func createPrivateFile(name string) (*os.File, error) {
 	return os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 }
 
@@ -66,14 +66,14 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 		return err
 	}
 	if transcript.IsTCP(world) && framer(r.dialect) == nil {
-		return usageError{fmt.Errorf("--upstream %s: only asn has clients that come by plain TCP", r.address)}
+		return usageError{fmt.Errorf("--upstream %s: only asn supports plain TCP", r.address)}
 	}
 	l, err := r.listener(c)
 	if err != nil {
 		return err
 	}
 	defer l.Close()
-	file, err := create(r.out)
+	file, err := createPrivateFile(r.out)
 	if err != nil {
 		return err
 	}
@@ -83,23 +83,23 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 		return err
 	}
 	rec.Decode(codecs(r.dialect))
-	if r.hidden != "" {
-		kept, err := create(r.hidden)
+	if r.secretsFile != "" {
+		kept, err := createPrivateFile(r.secretsFile)
 		if err != nil {
 			return err
 		}
 		defer kept.Close()
-		rec.Reveal(func(name, value string) { _ = json.NewEncoder(kept).Encode(map[string]string{name: value}) }) // the transcript counts
+		rec.Reveal(func(name, value string) { _ = json.NewEncoder(kept).Encode(map[string]string{name: value}) }) // only errors in the transcript are fatal
 	}
-	troubles := r.troubles(c, rec)
+	troubles := r.countUpstreamErrors(c, rec)
 	r.warnOfSecrets(c, 0)
-	err = r.between(c, l, rec, world)
+	err = r.serveProxy(c, l, rec, world)
 	r.warnOfSecrets(c, rec.Undecoded())
 	if n := rec.Parts(); n > 0 {
-		c.PrintErrf("%d parts of web pages were passed on and left out\n", n)
+		c.PrintErrf("%d requests for web page assets were proxied but not recorded\n", n)
 	}
 	if n := troubles(); n > 0 {
-		err = errors.Join(err, fmt.Errorf("the server was not reached %d times: what clients wanted then is not in %s", n, r.out))
+		err = errors.Join(err, fmt.Errorf("%d connections to the server failed: those requests are missing from %s", n, r.out))
 	}
 	return err
 }
@@ -116,15 +116,15 @@ func (r *recorder) warnOfSecrets(c *cobra.Command, undecoded int) {
 	}
 }
 
-// troubles prints what goes wrong between us and the server, and counts it.
-func (r *recorder) troubles(c *cobra.Command, rec *transcript.Recording) func() int {
+// countUpstreamErrors prints errors in reaching the server, and returns a function that counts them.
+func (r *recorder) countUpstreamErrors(c *cobra.Command, rec *transcript.Recording) func() int {
 	var mu sync.Mutex
 	n := 0
 	rec.Trouble(func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		n++
-		c.PrintErrln(visible(err.Error(), ""))
+		c.PrintErrln(escapeControl(err.Error(), ""))
 	})
 	return func() int {
 		mu.Lock()
@@ -142,14 +142,14 @@ func (r *recorder) listener(c *cobra.Command) (net.Listener, error) {
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS10}), nil //nolint:gosec // old clients are who it is for
+	return tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS10}), nil //nolint:gosec // old clients need TLS 1.0
 }
 
-// between runs the proxy until it is told to stop, or nothing can be written any more.
-func (r *recorder) between(c *cobra.Command, l net.Listener, rec *transcript.Recording, world transcript.World) error {
+// serveProxy runs the proxy until a signal arrives or the transcript can no longer be written.
+func (r *recorder) serveProxy(c *cobra.Command, l net.Listener, rec *transcript.Recording, world transcript.World) error {
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	c.PrintErrf("clients connect to %s, everything goes to %s; Ctrl-C ends the recording\n", l.Addr(), r.address)
+	c.PrintErrf("recording: clients connect to %s and are proxied to %s; press Ctrl-C to stop\n", l.Addr(), r.address)
 	server := &http.Server{Handler: rec.Proxy(world), ReadHeaderTimeout: 10 * time.Second}
 	served := make(chan error, 1)
 	go func() {
@@ -166,6 +166,6 @@ func (r *recorder) between(c *cobra.Command, l net.Listener, rec *transcript.Rec
 	case <-rec.Broken():
 	}
 	err = errors.Join(err, rec.Close(), server.Close())
-	c.PrintErrf("%d steps in %s\n", rec.Steps(), r.out)
+	c.PrintErrf("recorded %d steps in %s\n", rec.Steps(), r.out)
 	return err
 }

@@ -19,8 +19,8 @@ import (
 	"dragoman/e2e/transcript/ber"
 )
 
-// An old server with TLS 1.0 and an authority of its own is recorded for a client that wants TLS.
-// Its answers are XML, BER and unknown binary data, and a change in each is found.
+// A server with TLS 1.0 and a private CA is recorded for a TLS client. Its responses are XML, BER and unknown
+// binary data, and a replay detects a change in each.
 func TestRecordOldTLSAndOtherBodies(t *testing.T) {
 	var version atomic.Int32
 	old := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

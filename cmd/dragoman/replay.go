@@ -20,9 +20,9 @@ import (
 	"dragoman/e2e/transcript/report"
 )
 
-// replayer is the command that plays transcripts.
+// replayer implements "dragoman replay".
 type replayer struct {
-	server
+	targetServer
 	old, secrets, accept, junit, output string
 	set                                 []string
 	strict, pace, fresh                 bool
@@ -33,44 +33,44 @@ type replayer struct {
 func replayCommand() *cobra.Command {
 	var r replayer
 	c := &cobra.Command{
-		Use: "replay FILE…", Short: "Play transcripts against a server and print differences", Args: cobra.MinimumNArgs(1),
-		Long: "Plays each transcript against a running server, with real media where it needs them, and\n" +
-			"says everything that the server does otherwise: what is missing, changed, in another order\n" +
-			"or late. What it says beyond the transcript is listed and does no harm. Of a folder, all\n" +
-			"*.jsonl are played. Pauses of transcripts that were written by hand take their time.",
+		Use: "replay FILE…", Short: "Replay transcripts against a server and print the differences", Args: cobra.MinimumNArgs(1),
+		Long: "Replays each transcript against a running server, with real media where needed, and reports every\n" +
+			"frame that is missing, changed, reordered or late. Extra frames are listed, but are not failures.\n" +
+			"For a directory, all *.jsonl files in it are replayed. Pauses in hand-written transcripts are\n" +
+			"waited out in real time.",
 		Example: "  dragoman replay dialects/ahoy/testdata/lock.jsonl --target ws://127.0.0.1:8082\n" +
 			"  dragoman replay recorded/ --target wss://new.example --accept known.jsonl --junit replay.xml\n" +
 			"  dragoman replay recorded/ --compare wss://old.example --target wss://new.example",
 	}
 	f := c.Flags()
-	f.StringVar(&r.address, "target", "", "the server: http, https, ws or wss, with a path to put before the scripts' own; tcp or tls for asn's plain TCP")
-	f.StringVar(&r.old, "compare", "", "another server, usually the old one: only where the two part is a difference")
-	f.DurationVar(&r.timeout, "timeout", once, "how long one file may take")
-	f.StringVar(&r.secrets, "secrets", "", "file with the values of secrets, as record --secrets writes it")
-	f.StringArrayVar(&r.set, "set", nil, "the value of one name in the transcripts, like room1=team")
-	f.StringVar(&r.accept, "accept", "", "file with differences that do not matter, one JSON object each: dialect, frame, path, kind, and the reason, which is not optional")
-	f.BoolVar(&r.strict, "strict", false, "what the server says beyond a transcript is a difference, too")
-	f.BoolVar(&r.fresh, "fresh", false, "rooms and names are new in each run also where a transcript was written by hand: for many at a time on one server")
-	f.BoolVar(&r.pace, "pace", false, "keep all recorded pauses")
-	f.IntVar(&r.jobs, "jobs", 1, "how many transcripts are played at a time")
-	f.StringVar(&r.junit, "junit", "", "file for the results as JUnit's XML")
-	r.flags(c)
+	f.StringVar(&r.address, "target", "", "URL of the server: http, https, ws or wss, with an optional path prefix; tcp or tls for asn over plain TCP")
+	f.StringVar(&r.old, "compare", "", "URL of a second server, usually the old one; report only differences between the two")
+	f.DurationVar(&r.timeout, "timeout", defaultReplayTimeout, "timeout for one transcript")
+	f.StringVar(&r.secrets, "secrets", "", "file with the values of secrets, as written by record --secrets")
+	f.StringArrayVar(&r.set, "set", nil, "set a transcript variable, such as room1=team; may be repeated")
+	f.StringVar(&r.accept, "accept", "", "file of accepted differences, one JSON object each, with dialect, frame, path, kind and a required reason")
+	f.BoolVar(&r.strict, "strict", false, "treat extra frames from the server as differences")
+	f.BoolVar(&r.fresh, "fresh", false, "generate new rooms and names for hand-written transcripts too, so that they can run concurrently")
+	f.BoolVar(&r.pace, "pace", false, "wait out all recorded pauses")
+	f.IntVar(&r.jobs, "jobs", 1, "number of transcripts to replay concurrently")
+	f.StringVar(&r.junit, "junit", "", "write the results to this file as JUnit XML")
+	r.addTLSFlags(c)
 	r.tcpFlag(c)
 	outputFlag(c, &r.output)
-	require(c, "target")
+	requireFlags(c, "target")
 	c.RunE = func(c *cobra.Command, args []string) error { return r.run(c, args) }
 	return c
 }
 
 func (r *replayer) run(c *cobra.Command, args []string) error {
 	if r.output != "table" && r.output != "json" {
-		return usageError{fmt.Errorf("--output %q is neither table nor json", r.output)}
+		return usageError{fmt.Errorf("invalid --output %q: expected table or json", r.output)}
 	}
-	files, err := transcripts(args)
+	files, err := transcriptFiles(args)
 	if err != nil {
 		return err
 	}
-	values, err := secrets(r.secrets, r.set)
+	values, err := readVariables(r.secrets, r.set)
 	if err != nil {
 		return err
 	}
@@ -84,12 +84,12 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 	}
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	text := forPeople(c)
+	text := textFormat(c)
 	if r.old != "" {
 		text.Sides = [2]string{"old", "new"}
 	}
 	var mu sync.Mutex
-	results, err := r.all(files, func(name string) (report.Result, error) {
+	results, err := r.playAll(files, func(name string) (report.Result, error) {
 		script, err := transcript.Load(name)
 		if err == nil && r.fresh {
 			script, err = script.Freshen()
@@ -97,26 +97,26 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 		if err != nil {
 			return report.Result{}, err
 		}
-		res := report.Result{Name: name, Report: r.try(ctx, script, worlds, values)}
+		res := report.Result{Name: name, Report: r.playScript(ctx, script, worlds, values)}
 		mu.Lock()
 		defer mu.Unlock()
 		report.Accept(accepted, res.Report)
 		if r.output == "json" {
 			return res, ctx.Err()
 		}
-		return res, errors.Join(text.Write(raw(c.OutOrStdout()), res), ctx.Err())
+		return res, errors.Join(text.Write(unescaped(c.OutOrStdout()), res), ctx.Err())
 	})
 	if err != nil {
 		return err
 	}
 	for _, a := range report.Unused(accepted) {
-		c.PrintErrf("accepted, and found nowhere: %s %s %s (%s)\n", a.Kind, a.Frame, a.Path, a.Reason)
+		c.PrintErrf("unused entry in --accept: %s %s %s (%s)\n", a.Kind, a.Frame, a.Path, a.Reason)
 	}
-	return r.end(c, results)
+	return r.finish(c, results)
 }
 
-// end writes the results for machines, and says what the program ends with.
-func (r *replayer) end(c *cobra.Command, results []report.Result) error {
+// finish writes the JSON and JUnit results. It returns an error if any transcript differs.
+func (r *replayer) finish(c *cobra.Command, results []report.Result) error {
 	if r.output == "json" {
 		if err := report.JSON(c.OutOrStdout(), results); err != nil {
 			return err
@@ -159,21 +159,21 @@ func (r *replayer) accepted() ([]report.Accepted, error) {
 	return all, nil
 }
 
-// worlds returns the target and, if there is one, the server that it is compared with.
+// worlds returns the target and, with --compare, the second server.
 func (r *replayer) worlds(c *cobra.Command) ([]transcript.World, error) {
 	if r.old != "" && r.tcpAddress != "" {
-		return nil, usageError{errors.New("--tcp-target names one server only: give tcp:// addresses to --target and --compare instead")}
+		return nil, usageError{errors.New("--tcp-target cannot be combined with --compare: give tcp:// addresses to --target and --compare instead")}
 	}
 	var all []transcript.World
 	for _, address := range []string{r.address, r.old} {
 		if address == "" {
 			continue
 		}
-		s := r.server
+		s := r.targetServer
 		s.address = address
 		w, err := s.world()
 		if err == nil {
-			err = s.reach(c, w)
+			err = s.checkReachable(c, w)
 		}
 		if err != nil {
 			return nil, err
@@ -183,10 +183,10 @@ func (r *replayer) worlds(c *cobra.Command) ([]transcript.World, error) {
 	return all, r.reachTCP(c)
 }
 
-func (r *replayer) try(ctx context.Context, s *transcript.Script, worlds []transcript.World, values map[string]string) *transcript.Report {
+func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds []transcript.World, values map[string]string) *transcript.Report {
 	reports := make([]*transcript.Report, len(worlds))
 	for i, w := range worlds {
-		reports[i] = played(ctx, s, w, r.timeout, transcript.Options{Values: values, Strict: r.strict, Pace: r.pace, TCP: r.tcp})
+		reports[i] = playTranscript(ctx, s, w, r.timeout, transcript.Options{Values: values, Strict: r.strict, Pace: r.pace, TCP: r.tcp})
 	}
 	if len(reports) == 2 {
 		return report.Compare(reports[1], reports[0])
@@ -194,8 +194,8 @@ func (r *replayer) try(ctx context.Context, s *transcript.Script, worlds []trans
 	return reports[0]
 }
 
-// played plays one transcript, with real media.
-func played(ctx context.Context, s *transcript.Script, w transcript.World, limit time.Duration, o transcript.Options) *transcript.Report {
+// playTranscript replays one transcript, with real media.
+func playTranscript(ctx context.Context, s *transcript.Script, w transcript.World, limit time.Duration, o transcript.Options) *transcript.Report {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	media := stage.New(w)
@@ -207,9 +207,8 @@ func played(ctx context.Context, s *transcript.Script, w transcript.World, limit
 	return rep
 }
 
-// all plays files side by side, and returns the results in their order. The first error ends
-// it.
-func (r *replayer) all(files []string, play func(name string) (report.Result, error)) ([]report.Result, error) {
+// playAll replays files concurrently and returns the results in file order. It stops at the first error.
+func (r *replayer) playAll(files []string, play func(name string) (report.Result, error)) ([]report.Result, error) {
 	results, errs := make([]report.Result, len(files)), make([]error, len(files))
 	next := make(chan int)
 	quit := make(chan struct{})
@@ -241,10 +240,10 @@ feed:
 	return results, nil
 }
 
-// forPeople returns how results are written here: in colour and side by side on a terminal.
-func forPeople(c *cobra.Command) report.Text {
-	t := report.Text{Clean: func(s string) string { return visible(s, "") }}
-	f, ok := raw(c.OutOrStdout()).(*os.File)
+// textFormat returns the format of the text report: coloured and side by side on a terminal.
+func textFormat(c *cobra.Command) report.Text {
+	t := report.Text{Clean: func(s string) string { return escapeControl(s, "") }}
+	f, ok := unescaped(c.OutOrStdout()).(*os.File)
 	if !ok {
 		return t
 	}
@@ -252,16 +251,17 @@ func forPeople(c *cobra.Command) report.Text {
 		return t
 	}
 	t.Colour = os.Getenv("NO_COLOR") == ""
-	t.Width = columns(f)
+	t.Width = terminalWidth(f)
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil {
 		t.Width = n
 	}
 	return t
 }
 
-// raw returns where output goes that has no characters left that a terminal obeys but ours.
-func raw(w io.Writer) io.Writer {
-	if p, ok := w.(plain); ok {
+// unescaped returns the writer beneath an escapingWriter, for text that is already escaped and has its own colour
+// codes.
+func unescaped(w io.Writer) io.Writer {
+	if p, ok := w.(escapingWriter); ok {
 		return p.to
 	}
 	return w

@@ -21,12 +21,12 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// idlePaths are where clients of each dialect connect that may be in no meeting. Those of
-// k3k come with a ticket for one.
+// idlePaths are the WebSocket paths of the dialects whose clients can connect without joining a room. k3k clients
+// always connect with a ticket for a room.
 var idlePaths = []string{"/ahoy/", "/asn/ws", "/nkmedia/nkapi/ws", "/spreed/ws"}
 
-// running starts the program as it is where it has a configuration, but for its ports.
-func running(t *testing.T, flags ...string) (end func(syscall.Signal), over <-chan struct{}, p serve.Ports) {
+// startProgram runs "dragoman serve" in a child process, on free ports.
+func startProgram(t *testing.T, flags ...string) (end func(syscall.Signal), over <-chan struct{}, p serve.Ports) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "ports.json")
 	c, out := program(t, append(append(anyPorts(), "serve", "--ports-file="+file), flags...)...)
@@ -39,7 +39,7 @@ func running(t *testing.T, flags ...string) (end func(syscall.Signal), over <-ch
 		}
 	}()
 	t.Cleanup(func() {
-		_ = c.Process.Kill() // it may be gone
+		_ = c.Process.Kill() // it may have exited
 		<-ended
 	})
 	return func(s syscall.Signal) {
@@ -49,10 +49,10 @@ func running(t *testing.T, flags ...string) (end func(syscall.Signal), over <-ch
 	}, ended, p
 }
 
-// Clients that are connected and in no meeting hold up nothing.
+// Clients that are connected but in no meeting do not delay shutdown.
 func TestStopWithIdleConnections(t *testing.T) {
 	t.Parallel()
-	end, over, p := running(t, "--drain-timeout=30m", "--drain-spread=1m")
+	end, over, p := startProgram(t, "--drain-timeout=30m", "--drain-spread=1m")
 	for _, path := range idlePaths {
 		ws, r, err := websocket.DefaultDialer.DialContext(t.Context(), "ws://"+p.HTTP+path, nil)
 		if err != nil {
@@ -65,12 +65,12 @@ func TestStopWithIdleConnections(t *testing.T) {
 	select {
 	case <-over:
 	case <-time.After(bridgetest.Timeout):
-		t.Error("the node is still up")
+		t.Error("the node did not exit")
 	}
 }
 
-// visitor is somebody who comes in by some dialect.
-func visitor(ctx context.Context, t *testing.T, p serve.Ports, d driver.Dialect, room, name string) (driver.Driver, error) {
+// joinAs joins a room with a client of the given dialect.
+func joinAs(ctx context.Context, t *testing.T, p serve.Ports, d driver.Dialect, room, name string) (driver.Driver, error) {
 	t.Helper()
 	v := d.New(driver.Options{Addr: p.HTTP, Path: "/" + d.Name, Name: name, Media: mediatest.Config{Sparse: true}})
 	t.Cleanup(v.Close)
@@ -81,17 +81,17 @@ func visitor(ctx context.Context, t *testing.T, p serve.Ports, d driver.Dialect,
 	return v, err
 }
 
-// A meeting that is running when its node is told to go stays open, in every dialect, to
-// who reloads the page and to newcomers, and nobody is cut off before its time.
+// A meeting that is running when its node starts to drain stays open to returning and new participants of every
+// dialect, and no participant is disconnected early.
 func TestStopWithAMeeting(t *testing.T) {
 	t.Parallel()
-	end, over, p := running(t, "--drain-timeout=30m", "--drain-spread=0s")
+	end, over, p := startProgram(t, "--drain-timeout=30m", "--drain-spread=0s")
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	in := map[string]driver.Driver{}
 	enter := func(d driver.Dialect, name string) {
 		t.Helper()
-		v, err := visitor(ctx, t, p, d, "demo", name)
+		v, err := joinAs(ctx, t, p, d, "demo", name)
 		if err != nil {
 			t.Fatalf("%s: %v, %v", name, err, errors.Unwrap(err))
 		}
@@ -110,28 +110,28 @@ func TestStopWithAMeeting(t *testing.T) {
 		in["reloads "+d.Name].Close()
 		enter(d, "reloads "+d.Name)
 		enter(d, "new "+d.Name)
-		if _, err := visitor(ctx, t, p, d, "another "+d.Name, "late"); err == nil {
-			t.Errorf("%s: a new meeting has begun", d.Name)
+		if _, err := joinAs(ctx, t, p, d, "another "+d.Name, "late"); err == nil {
+			t.Errorf("%s: a new meeting started during the drain", d.Name)
 		} else if _, refused := errors.AsType[*driver.Refused](err); !refused {
 			t.Errorf("%s: a new meeting: %v", d.Name, err)
 		}
 	}
 	for name, v := range in {
 		if n, err := v.Times(ctx, driver.Sight{What: driver.Gone}); n > 0 || err != nil {
-			t.Errorf("%s was cut off: %v", name, err)
+			t.Errorf("%s was disconnected: %v", name, err)
 		}
 	}
 	end(syscall.SIGTERM)
 	for name, v := range in {
-		if err := toldOfTheEnd(ctx, v); err != nil && !errors.Is(err, driver.ErrClosed) {
-			t.Errorf("%s is not told of the end: %v", name, err)
+		if err := awaitShutdownNotice(ctx, v); err != nil && !errors.Is(err, driver.ErrClosed) {
+			t.Errorf("%s was not notified of the shutdown: %v", name, err)
 		}
 	}
 	<-over
 }
 
-func toldOfTheEnd(ctx context.Context, v driver.Driver) error {
-	if g, ok := v.(*driver.Guest); ok { // which looks for another node for a minute
+func awaitShutdownNotice(ctx context.Context, v driver.Driver) error {
+	if g, ok := v.(*driver.Guest); ok { // this client tries to reconnect for a minute
 		return g.Client().WaitTold(ctx, guest.Told{What: guest.Reconnecting})
 	}
 	return v.Saw(ctx, driver.Sight{What: driver.Gone})

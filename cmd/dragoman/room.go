@@ -16,29 +16,29 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// node says which node a command asks.
-type node struct{ url, keyFile string }
+// adminTarget is the node to which a command sends its requests.
+type adminTarget struct{ url, keyFile string }
 
 const adminURL = "http://127.0.0.1:9090"
 
-func nodeFlags(c *cobra.Command) *node {
-	n := &node{}
+func nodeFlags(c *cobra.Command) *adminTarget {
+	n := &adminTarget{}
 	base := os.Getenv("DRAGOMAN_ADMIN_URL")
 	if base == "" {
 		base = adminURL
 	}
-	c.PersistentFlags().StringVar(&n.url, "url", base, "admin listener of the node (DRAGOMAN_ADMIN_URL)")
+	c.PersistentFlags().StringVar(&n.url, "url", base, "URL of the node's admin listener (DRAGOMAN_ADMIN_URL)")
 	c.PersistentFlags().StringVar(&n.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
-		"file with the admin key (DRAGOMAN_ADMIN_KEY_FILE; DRAGOMAN_ADMIN_KEY is the key itself)")
+		"file with the admin key (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
 	return n
 }
 
-func (n *node) client() (*ctl.Client, error) {
+func (n *adminTarget) client() (*ctl.Client, error) {
 	key := os.Getenv("DRAGOMAN_ADMIN_KEY")
 	if n.keyFile != "" {
 		data, err := bridge.ReadSecretFile(n.keyFile)
 		if err != nil {
-			return nil, fmt.Errorf("admin key: %w", err)
+			return nil, fmt.Errorf("cannot read the admin key: %w", err)
 		}
 		key = string(data)
 	}
@@ -50,7 +50,7 @@ func (n *node) client() (*ctl.Client, error) {
 }
 
 func roomCommand() *cobra.Command {
-	c := &cobra.Command{Use: "room", Short: "Look after the rooms of a node, over its admin listener"}
+	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
 	n := nodeFlags(c)
 	c.AddCommand(roomList(n), roomShow(n), roomCreate(n), roomClose(n), roomCard(n),
 		roomInvite(n), roomUnban(n),
@@ -58,7 +58,7 @@ func roomCommand() *cobra.Command {
 	return c
 }
 
-func roomList(n *node) *cobra.Command {
+func roomList(n *adminTarget) *cobra.Command {
 	var output string
 	c := &cobra.Command{
 		Use: "list", Short: "List the rooms", Args: cobra.NoArgs,
@@ -71,10 +71,10 @@ func roomList(n *node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, output, rooms, func(t *table) {
+			return writeOutput(c, output, rooms, func(t *table) {
 				t.row("ROOM", "MEMBERS", "LOCKED", "PASSWORD", "SINCE")
 				for _, r := range rooms {
-					t.row(r.ID, members(r), yes(r.Locked), r.PasswordStatus(), r.Created.Local().Format(time.DateTime))
+					t.row(r.ID, members(r), yesNo(r.Locked), r.PasswordStatus(), r.Created.Local().Format(time.DateTime))
 				}
 			})
 		},
@@ -90,10 +90,10 @@ func members(r admin.Room) string {
 	return strconv.Itoa(r.Members)
 }
 
-func roomShow(n *node) *cobra.Command {
+func roomShow(n *adminTarget) *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "show ROOM", Short: "Show a room and who is in it", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Use: "show ROOM", Short: "Show a room and its participants", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -103,20 +103,20 @@ func roomShow(n *node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, output, r, func(t *table) { describe(t, r) })
+			return writeOutput(c, output, r, func(t *table) { writeRoom(t, r) })
 		},
 	}
 	outputFlag(c, &output)
 	return c
 }
 
-func describe(t *table, r admin.Room) {
+func writeRoom(t *table, r admin.Room) {
 	t.row("room", r.ID)
 	if r.Title != "" && r.Title != r.ID {
 		t.row("title", r.Title)
 	}
 	t.row("members", members(r))
-	t.row("locked", yes(r.Locked))
+	t.row("locked", yesNo(r.Locked))
 	t.row("password", r.PasswordStatus())
 	if len(r.Secured) > 0 {
 		t.row("passwords", strings.Join(r.Secured, ", "))
@@ -139,7 +139,7 @@ func describe(t *table, r admin.Room) {
 			name = cmp.Or(name, p.User) + " (hidden)"
 		}
 		if p.Waiting {
-			name += " (waits)"
+			name += " (waiting)"
 		}
 		if p.Kind == "federated" {
 			name += strings.TrimSuffix(" (federated from "+p.From, " from ") + ")"
@@ -148,13 +148,13 @@ func describe(t *table, r admin.Room) {
 	}
 }
 
-func roomCreate(n *node) *cobra.Command {
+func roomCreate(n *adminTarget) *cobra.Command {
 	var (
 		output string
 		spec   admin.Spec
 	)
 	c := &cobra.Command{
-		Use: "create ROOM", Short: "Make a room", Args: cobra.ExactArgs(1),
+		Use: "create ROOM", Short: "Create a room", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -171,22 +171,22 @@ func roomCreate(n *node) *cobra.Command {
 			for _, text := range spec.Warnings() {
 				c.PrintErrln("warning:", text)
 			}
-			return show(c, output, r, func(t *table) { describe(t, r) })
+			return writeOutput(c, output, r, func(t *table) { writeRoom(t, r) })
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&spec.Title, "title", "", "shown instead of the name")
-	f.StringVar(&spec.About, "about", "", "a description")
-	f.IntVar(&spec.Max, "max", 0, "participants at the same time; 0: no limit")
-	f.StringVar(&spec.Limit, "limit", "", "how long it may last from the first who joins, like 1h30m")
-	f.StringVar(&spec.DefaultRole, "default-role", "", "role of those without a password: listener, speaker or moderator")
-	f.BoolVar(&spec.WaitingRoom, "waiting-room", false, "those who join wait for a moderator")
-	f.BoolVar(&spec.Keep, "keep", false, "it stays when it is empty")
-	f.StringVar(&spec.Home, "home", "", "LiveKit server with a room of which it is one: its name, or name/their room")
-	f.BoolVar(&spec.Unlisted, "unlisted", false, "lists leave it out")
-	f.String("password-file", "", "file with the password that everyone needs; it admits speakers")
+	f.StringVar(&spec.Title, "title", "", "display title (default: the room's name)")
+	f.StringVar(&spec.About, "about", "", "description shown to participants")
+	f.IntVar(&spec.Max, "max", 0, "maximum number of concurrent participants; 0 means 5000")
+	f.StringVar(&spec.Limit, "limit", "", "maximum duration from the first join, such as 1h30m (default no limit)")
+	f.StringVar(&spec.DefaultRole, "default-role", "", "role of participants without a password: listener, speaker or moderator (default speaker)")
+	f.BoolVar(&spec.WaitingRoom, "waiting-room", false, "hold joining participants until a moderator admits them")
+	f.BoolVar(&spec.Keep, "keep", false, "keep the room when it is empty, and across restarts")
+	f.StringVar(&spec.Home, "home", "", "LiveKit server to federate the room with: NAME or NAME/REMOTE_ROOM")
+	f.BoolVar(&spec.Unlisted, "unlisted", false, "hide the room from room lists")
+	f.String("password-file", "", "file with the password that every participant needs; it grants the speaker role")
 	for _, role := range passwordRoles {
-		f.String(role+"-password-file", "", "file with the password of "+role+"s")
+		f.String(role+"-password-file", "", "file with the password for "+role+"s")
 	}
 	outputFlag(c, &output)
 	return c
@@ -229,9 +229,9 @@ func readPasswordFlag(c *cobra.Command, name string) (password *string, err erro
 	return new(string(secret)), nil
 }
 
-func roomClose(n *node) *cobra.Command {
+func roomClose(n *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "close ROOM", Short: "Close a room for everybody in it", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Use: "close ROOM", Short: "Close a room and disconnect its participants", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -242,10 +242,10 @@ func roomClose(n *node) *cobra.Command {
 	}
 }
 
-func roomCard(n *node) *cobra.Command {
+func roomCard(n *adminTarget) *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "card ROOM", Short: "Print how to reach a room from every dialect", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Use: "card ROOM", Short: "Print how to join a room from each dialect", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -255,7 +255,7 @@ func roomCard(n *node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, output, ways, func(t *table) {
+			return writeOutput(c, output, ways, func(t *table) {
 				t.row("DIALECT", "HOW", "ADDRESS", "ROOM")
 				for _, w := range ways {
 					t.row(w.Dialect, w.How, w.URL, w.Room)

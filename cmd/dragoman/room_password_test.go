@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestRoomCommandsShowWhoNeedsNoPassword(t *testing.T) {
-	url, file := "--url="+here(t).Admin, write(t, "pw", "sesame\n")
+func TestRoomCommandsShowPasswordGaps(t *testing.T) {
+	url, file := "--url="+startNode(t).Admin, write(t, "pw", "sesame\n")
 	for flag, status := range map[string]string{
 		"password-file":           "yes",
 		"speaker-password-file":   "listeners need no password",

@@ -20,26 +20,25 @@ import (
 	"dragoman/media"
 )
 
-// source says which configuration a command is about.
-type source struct {
+// configSource holds the flags that select a command's configuration.
+type configSource struct {
 	file     string
 	dev      bool
 	insecure bool
 	flags    *pflag.FlagSet
 }
 
-// sourceFlags adds the flags that every command with a configuration has, and one
-// for each key.
-func sourceFlags(c *cobra.Command) *source {
-	s := &source{flags: c.Flags()}
-	c.Flags().StringVarP(&s.file, "config", "c", os.Getenv("DRAGOMAN_CONFIG"), "configuration file (DRAGOMAN_CONFIG); none: development mode")
-	c.Flags().BoolVar(&s.dev, "dev", false, "development mode: loopback only, anybody may enter (DRAGOMAN_DEV)")
-	c.Flags().BoolVar(&s.insecure, "insecure", false, "let development mode listen on other addresses (DRAGOMAN_INSECURE)")
+// sourceFlags adds the flags that select a configuration, and one flag for each key.
+func sourceFlags(c *cobra.Command) *configSource {
+	s := &configSource{flags: c.Flags()}
+	c.Flags().StringVarP(&s.file, "config", "c", os.Getenv("DRAGOMAN_CONFIG"), "configuration file (DRAGOMAN_CONFIG); without one, development mode is used")
+	c.Flags().BoolVar(&s.dev, "dev", false, "development mode: loopback only, no authentication (DRAGOMAN_DEV)")
+	c.Flags().BoolVar(&s.insecure, "insecure", false, "allow development mode on addresses other than loopback (DRAGOMAN_INSECURE)")
 	keyFlags(c)
 	return s
 }
 
-// sections are the dialects as the configuration has to know them.
+// sections describes all dialects to package config.
 func sections() []config.Section {
 	var out []config.Section
 	for _, e := range all.List() {
@@ -48,7 +47,7 @@ func sections() []config.Section {
 	return out
 }
 
-func (s *source) load() (*config.Loaded, error) {
+func (s *configSource) load() (*config.Loaded, error) {
 	o := config.Options{File: s.file, Insecure: s.insecure, Flags: s.flags, Sections: sections()}
 	switch dev, said := os.LookupEnv("DRAGOMAN_DEV"); {
 	case s.flags.Changed("dev"):
@@ -66,8 +65,8 @@ func (s *source) load() (*config.Loaded, error) {
 	return config.Load(o)
 }
 
-// again reads the configuration once more, from where it came.
-func (s *source) again(log *slog.Logger) (config.Config, error) {
+// reload reads and validates the configuration again, from the same sources.
+func (s *configSource) reload(log *slog.Logger) (config.Config, error) {
 	loaded, err := s.load()
 	if err == nil {
 		err = loaded.Explain(serve.Check(loaded.Config))
@@ -83,45 +82,45 @@ func serveCommand() *cobra.Command {
 	var portsFile string
 	c := &cobra.Command{
 		Use: "serve", Short: "Run a node", Args: cobra.NoArgs,
-		Long: "Runs a node. Without a configuration file it is in development mode: everything on\n" +
-			"loopback, and whoever is on this machine may enter any room.\n\n" +
-			"The first signal (SIGINT, SIGTERM) drains: no new clients, the meetings that are\n" +
-			"running go on for drain.timeout; in a cluster its rooms go on on other nodes. The second\n" +
-			"one stops. SIGHUP reads the configuration again and takes what can change while the node\n" +
-			"runs, as \"dragoman node reload\" does.\n\n" +
-			"Every key of the configuration is an option, too: --help-config lists them.",
+		Long: "Runs a node. Without a configuration file it runs in development mode: it listens on loopback\n" +
+			"only, and any user of this host can join any room.\n\n" +
+			"The first SIGINT or SIGTERM starts a drain: no new meetings start, and running ones continue for\n" +
+			"drain.timeout; in a cluster the rooms move to other nodes. The remaining clients are then\n" +
+			"disconnected. A second signal stops the node immediately. SIGHUP reloads the configuration,\n" +
+			"like \"dragoman node reload\".\n\n" +
+			"Every configuration key is also a flag; --help-config lists them.",
 	}
 	src := sourceFlags(c)
-	c.Flags().StringVar(&portsFile, "ports-file", os.Getenv("DRAGOMAN_PORTS_FILE"), "write the addresses that were taken to this file, as JSON (DRAGOMAN_PORTS_FILE)")
+	c.Flags().StringVar(&portsFile, "ports-file", os.Getenv("DRAGOMAN_PORTS_FILE"), "write the bound addresses to this file as JSON (DRAGOMAN_PORTS_FILE)")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		loaded, err := src.load()
 		if err != nil {
 			return err
 		}
-		lines := newByPart(loaded.Log, c.ErrOrStderr())
+		lines := newLevelHandler(loaded.Log, c.ErrOrStderr())
 		log := slog.New(lines)
 		for _, name := range loaded.Unused {
-			log.Warn("this variable means nothing", "name", name, "meant", loaded.Suggest(name))
+			log.Warn("ignoring unknown environment variable", "name", name, "meant", loaded.Suggest(name))
 		}
 		logWarnings(log, loaded)
-		tune(loaded.Runtime)
+		tuneRuntime(loaded.Runtime)
 		server, err := serve.New(loaded.Config, serve.Options{
-			Log: log, Version: called(), Read: func() (config.Config, error) { return src.again(log) },
+			Log: log, Version: buildVersion(), Read: func() (config.Config, error) { return src.reload(log) },
 			Tune: func(now config.Config) {
-				lines.set(now.Log)
-				tune(now.Runtime)
+				lines.setLevels(now.Log)
+				tuneRuntime(now.Runtime)
 			},
 		})
 		if err != nil {
 			return loaded.Explain(err)
 		}
-		return stay(c, server, loaded.Config, portsFile, log)
+		return runServer(c, server, loaded.Config, portsFile, log)
 	}
 	return c
 }
 
-// stay runs a server until it is told to go.
-func stay(c *cobra.Command, server *serve.Server, cfg config.Config, portsFile string, log *slog.Logger) error {
+// runServer starts a server and handles signals until it has shut down.
+func runServer(c *cobra.Command, server *serve.Server, cfg config.Config, portsFile string, log *slog.Logger) error {
 	signals, again := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
 	signal.Notify(again, syscall.SIGHUP)
@@ -132,40 +131,40 @@ func stay(c *cobra.Command, server *serve.Server, cfg config.Config, portsFile s
 	if err := server.Start(ctx); err != nil {
 		return err
 	}
-	systemd := supervisor{log}
+	systemd := systemdNotifier{log}
 	var tasks sync.WaitGroup
 	over, end := context.WithCancel(context.Background())
 	defer tasks.Wait()
 	defer end()
-	tasks.Go(func() { systemd.watch(over, server.Alive) })
+	tasks.Go(func() { systemd.runWatchdog(over, server.Alive) })
 	tasks.Go(func() {
-		for acts := []func(){func() { systemd.goes(server.StopTimeout()); drain() }, server.SkipDrain}; len(acts) > 0; {
+		for acts := []func(){func() { systemd.stopping(server.StopTimeout()); drain() }, server.SkipDrain}; len(acts) > 0; {
 			select {
 			case <-signals:
 				acts[0]()
 				acts = acts[1:]
 			case <-again:
 				if _, err := server.Reload(over); err != nil {
-					log.Error("the configuration is as it was", "err", err)
+					log.Error("config reload failed; keeping the previous configuration", "err", err)
 				}
 			case <-over.Done():
 				return
 			}
 		}
 	})
-	if err := greet(c, server, cfg, portsFile); err != nil {
-		_ = server.Close() // what the caller waits for does not come
+	if err := announceStart(c, server, cfg, portsFile); err != nil {
+		_ = server.Close() // the caller would wait forever for the ports file or the banner
 		return err
 	}
 	if portsFile != "" {
-		defer os.Remove(portsFile) //nolint:errcheck // it says where nobody listens any more
+		defer os.Remove(portsFile) //nolint:errcheck // best effort; the addresses are stale
 	}
 	systemd.ready(server.Ports().HTTP)
 	return server.Wait(ctx)
 }
 
-// greet says where the server is, to programs and to people.
-func greet(c *cobra.Command, server *serve.Server, cfg config.Config, portsFile string) error {
+// announceStart writes the ports file and, in development mode or on a terminal, the banner.
+func announceStart(c *cobra.Command, server *serve.Server, cfg config.Config, portsFile string) error {
 	if portsFile != "" {
 		if err := server.Ports().WriteFile(portsFile); err != nil {
 			return err
@@ -178,7 +177,7 @@ func greet(c *cobra.Command, server *serve.Server, cfg config.Config, portsFile 
 }
 
 func isTerminal(w io.Writer) bool {
-	if p, ok := w.(plain); ok {
+	if p, ok := w.(escapingWriter); ok {
 		w = p.to
 	}
 	f, ok := w.(*os.File)
@@ -189,8 +188,8 @@ func isTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// tune sets what holds for the whole process.
-func tune(r config.Runtime) {
+// tuneRuntime applies the process-wide runtime settings.
+func tuneRuntime(r config.Runtime) {
 	if r.Gomemlimit > 0 {
 		debug.SetMemoryLimit(int64(r.Gomemlimit))
 	}

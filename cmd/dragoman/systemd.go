@@ -12,30 +12,29 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// supervisor is systemd, where it runs the node (sd_notify): it waits for the node to come
-// up and to go, and starts it anew when it hangs. Elsewhere nobody is told anything.
-type supervisor struct{ log *slog.Logger }
+// systemdNotifier reports readiness, shutdown and watchdog keep-alives to systemd (sd_notify). Outside systemd it
+// does nothing.
+type systemdNotifier struct{ log *slog.Logger }
 
-func (s supervisor) tell(state string) {
+func (s systemdNotifier) notify(state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		s.log.Warn("systemd is not told how the node does", "err", err)
+		s.log.Warn("could not notify systemd", "err", err)
 	}
 }
 
-// ready says that clients may come.
-func (s supervisor) ready(at string) {
-	s.tell(daemon.SdNotifyReady + "\nSTATUS=takes clients at " + at)
+// ready reports that the node accepts clients.
+func (s systemdNotifier) ready(at string) {
+	s.notify(daemon.SdNotifyReady + "\nSTATUS=accepting clients at " + at)
 }
 
-// goes says that the node goes, and asks for the time that its meetings have, which may be
-// longer than TimeoutStopSec.
-func (s supervisor) goes(patience time.Duration) {
-	s.tell(fmt.Sprintf("%s\nSTATUS=lets its meetings end\nEXTEND_TIMEOUT_USEC=%d", daemon.SdNotifyStopping, patience.Microseconds()))
+// stopping reports that the node is draining, and extends the stop timeout, because the drain may take longer than
+// TimeoutStopSec.
+func (s systemdNotifier) stopping(timeout time.Duration) {
+	s.notify(fmt.Sprintf("%s\nSTATUS=draining\nEXTEND_TIMEOUT_USEC=%d", daemon.SdNotifyStopping, timeout.Microseconds()))
 }
 
-// watch says that the node lives for as long as it does, if somebody wants to know
-// (WatchdogSec). It ends with ctx.
-func (s supervisor) watch(ctx context.Context, alive func(context.Context) error) {
+// runWatchdog sends keep-alives while alive succeeds, if the unit sets WatchdogSec. It returns when ctx ends.
+func (s systemdNotifier) runWatchdog(ctx context.Context, alive func(context.Context) error) {
 	within, err := daemon.SdWatchdogEnabled(false)
 	if err != nil || within == 0 {
 		return
@@ -51,9 +50,9 @@ func (s supervisor) watch(ctx context.Context, alive func(context.Context) error
 		case ctx.Err() != nil:
 			return
 		case err == nil:
-			s.tell(daemon.SdNotifyWatchdog)
+			s.notify(daemon.SdNotifyWatchdog)
 		default:
-			s.log.Error("the rooms do not answer: systemd starts the node anew unless they do soon", "err", err)
+			s.log.Error("liveness check failed; the systemd watchdog will restart the node unless it recovers", "err", err)
 		}
 		select {
 		case <-tick.C:
@@ -63,8 +62,8 @@ func (s supervisor) watch(ctx context.Context, alive func(context.Context) error
 	}
 }
 
-// unitNotifies reports whether the node's unit, where systemd would look for it below root, has
-// Type=notify. The node can then extend its own stop timeout.
+// unitNotifies reports whether the node's unit file under root has Type=notify. The node can then extend its own
+// stop timeout.
 func unitNotifies(root string) bool {
 	for _, dir := range []string{"etc", "usr/local/lib", "usr/lib"} {
 		if unit, err := os.ReadFile(filepath.Join(root, dir, "systemd/system/dragoman.service")); err == nil {

@@ -24,8 +24,8 @@ import (
 	"dragoman/e2e/transcript/ber"
 )
 
-// Clients of asn log in by plain TCP, in JSON and in BER. The recorder and the node's own tap
-// both write a transcript that replays.
+// asn clients log in over plain TCP, in JSON and in BER. The transcripts of both the recorder and the node's own
+// tap can be replayed.
 func TestRecordPlainTCP(t *testing.T) {
 	dir := t.TempDir()
 	start := func(taps ...string) *testnode.Node {

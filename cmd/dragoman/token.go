@@ -21,7 +21,7 @@ import (
 )
 
 func tokenCommand() *cobra.Command {
-	c := &cobra.Command{Use: "token", Short: "Make keys and tokens"}
+	c := &cobra.Command{Use: "token", Short: "Generate keys, tokens and password hashes"}
 	c.AddCommand(tokenAdmin(), tokenHash(), tokenASN())
 	return c
 }
@@ -29,8 +29,8 @@ func tokenCommand() *cobra.Command {
 func tokenHash() *cobra.Command {
 	return &cobra.Command{
 		Use: "hash", Short: "Hash a password for the configuration", Args: cobra.NoArgs,
-		Long: "Reads a password from standard input and prints its hash (argon2id). Under rooms[].secrets\n" +
-			"a hash does the same as the password, and says it to nobody who reads the file.",
+		Long: "Reads a password from standard input and prints its argon2id hash. Use the hash in rooms[].secrets\n" +
+			"instead of the password, so that the configuration does not reveal it.",
 		Example: "  dragoman token hash < password.txt",
 		RunE: func(c *cobra.Command, _ []string) error {
 			secret, err := firstLine(c.InOrStdin())
@@ -38,7 +38,7 @@ func tokenHash() *cobra.Command {
 				return err
 			}
 			if secret == "" {
-				return errors.New("there is no password on standard input")
+				return errors.New("no password on standard input")
 			}
 			_, err = fmt.Fprintln(c.OutOrStdout(), string(gate.Hash(bridge.Secret(secret))))
 			return err
@@ -46,12 +46,12 @@ func tokenHash() *cobra.Command {
 	}
 }
 
-// firstLine reads a line that was typed, or the first one of a file.
+// firstLine reads the first line from a terminal or a file.
 func firstLine(from io.Reader) (string, error) {
 	in := bufio.NewReader(io.LimitReader(from, config.MaxSecret))
 	data, err := in.ReadBytes('\n')
 	if mark := string(data[:min(2, len(data))]); err == nil && (mark == "\xff\xfe" || mark == "\xfe\xff") {
-		var rest []byte // of UTF-16, where half of a character may look like an end of line
+		var rest []byte // in UTF-16, one byte of a character may look like a newline
 		rest, err = io.ReadAll(in)
 		data = append(data, rest...)
 	}
@@ -63,7 +63,7 @@ func firstLine(from io.Reader) (string, error) {
 	return bridge.TrimBlank(text), err
 }
 
-// newKey is an admin key and what a configuration holds of it.
+// newKey is a generated admin key and its configuration entry.
 type newKey struct {
 	Name     string `json:"name"`
 	Key      string `json:"key"`
@@ -77,19 +77,19 @@ func tokenAdmin() *cobra.Command {
 		key    newKey
 	)
 	c := &cobra.Command{
-		Use: "admin", Short: "Make a key for the admin API", Args: cobra.NoArgs,
-		Long: "Makes a key for the admin API. The node has to know its hash only: put that under\n" +
-			"admin.keys, and the key itself into the environment (DRAGOMAN_ADMIN_KEY) or a file of\n" +
-			"who uses it. It is printed once and kept nowhere.",
+		Use: "admin", Short: "Generate a key for the admin API", Args: cobra.NoArgs,
+		Long: "Generates a key for the admin API. Add its hash to admin.keys in the node's configuration, and pass\n" +
+			"the key itself to commands in DRAGOMAN_ADMIN_KEY or --key-file. The key is printed once and is\n" +
+			"not stored.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			key.Key = rand.Text() + rand.Text()
 			sum := sha256.Sum256([]byte(key.Key))
 			key.Hash = hex.EncodeToString(sum[:])
-			return show(c, output, key, func(t *table) {
-				t.row("key, for who uses it:")
+			return writeOutput(c, output, key, func(t *table) {
+				t.row("admin key:")
 				t.row("  " + key.Key)
 				t.row()
-				t.row("for the configuration of the node:")
+				t.row("add to the node's configuration:")
 				t.row("  admin:")
 				t.row("    keys:")
 				t.row(fmt.Sprintf("      - name: %q", key.Name))
@@ -100,13 +100,13 @@ func tokenAdmin() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().StringVar(&key.Name, "name", "admin", "who holds the key; it is shown in the log")
-	c.Flags().BoolVar(&key.ReadOnly, "read-only", false, "the key may look, but not change anything")
+	c.Flags().StringVar(&key.Name, "name", "admin", "name of the key, shown in the log")
+	c.Flags().BoolVar(&key.ReadOnly, "read-only", false, "restrict the key to reading")
 	outputFlag(c, &output)
 	return c
 }
 
-// newToken is a token for clients of asn.
+// newToken is a generated token for asn clients.
 type newToken struct {
 	Token   string    `json:"token"`
 	ValidTo time.Time `json:"valid_to"`
@@ -121,18 +121,18 @@ func tokenASN() *cobra.Command {
 		life   time.Duration
 	)
 	c := &cobra.Command{
-		Use: "asn", Short: "Make a token for clients of asn", Args: cobra.NoArgs,
-		Long: "Makes a token that is u8sToken of asnJoinConference and of the operations on meetings. Who\n" +
-			"has it may do what the user may, and is a moderator of the conference that is named. The\n" +
-			"configuration is that of the node, for its key in data_dir. It is kept nowhere.",
+		Use: "asn", Short: "Generate a token for asn clients", Args: cobra.NoArgs,
+		Long: "Generates a u8sToken for asnJoinConference and the meeting operations. The token grants the user's\n" +
+			"rights, and the moderator role in --conference. Pass the node's configuration, because the token\n" +
+			"depends on the key in its data_dir. The token is not stored.",
 		Example: "  dragoman token asn -c dragoman.yaml --user ann --mail ann@example.org --conference standup",
 	}
 	src := sourceFlags(c)
-	c.Flags().StringVar(&user, "user", "", "whose token it is: a name, or an address")
-	c.Flags().StringVar(&claims.Name, "display-name", "", "what others call the user; empty: the name")
-	c.Flags().StringVar(&claims.Mail, "mail", "", "the user's address, by which meetings know their organizer and attendees; empty: --user, if that is one")
-	c.Flags().StringVar(&room, "conference", "", "the conference of which it makes a moderator; empty: those that the user organizes or moderates")
-	c.Flags().DurationVar(&life, "life", time.Hour, "how long it is good")
+	c.Flags().StringVar(&user, "user", "", "user name or email address of the token's owner (required)")
+	c.Flags().StringVar(&claims.Name, "display-name", "", "display name (default: the user name)")
+	c.Flags().StringVar(&claims.Mail, "mail", "", "email address that identifies the user as an organizer or attendee (default: --user, if that is an address)")
+	c.Flags().StringVar(&room, "conference", "", "conference in which the token grants the moderator role (default: those that the user organizes or moderates)")
+	c.Flags().DurationVar(&life, "life", time.Hour, "lifetime of the token")
 	outputFlag(c, &output)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if user == "" || life <= 0 {
@@ -143,7 +143,7 @@ func tokenASN() *cobra.Command {
 			return err
 		}
 		if loaded.DataDir == "" {
-			return errors.New("data_dir is not set: a node without it has another key each time it starts, and believes no token that is made here")
+			return errors.New("data_dir is not set: without it the node generates a new key at every start, and would reject this token")
 		}
 		ids, err := serve.IDs(loaded.Config)
 		if err != nil {
@@ -160,7 +160,7 @@ func tokenASN() *cobra.Command {
 			return err
 		}
 		made := newToken{string(token), time.Now().Add(life).Truncate(time.Second).UTC()}
-		return show(c, output, made, func(t *table) { t.row(made.Token) })
+		return writeOutput(c, output, made, func(t *table) { t.row(made.Token) })
 	}
 	return c
 }

@@ -24,39 +24,39 @@ import (
 	"dragoman/e2e/transcript/lkproto"
 )
 
-// server is one that transcripts are recorded of or played against.
-type server struct {
-	address, authority, least string
-	tcpAddress                string
-	tcp                       transcript.World // nil: none
+// targetServer is a server from which transcripts are recorded, or against which they are replayed.
+type targetServer struct {
+	address, caFile, minTLS string
+	tcpAddress              string
+	tcp                     transcript.World // nil without --tcp-target
 }
 
-// flags adds how the server's certificate is checked.
-func (s *server) flags(c *cobra.Command) {
-	c.Flags().StringVar(&s.authority, "ca", "", "file with the certificates of the authority that the server's certificate is of, in PEM")
-	c.Flags().StringVar(&s.least, "tls-min", "1.2", "oldest version of TLS to speak: 1.0, 1.1, 1.2 or 1.3")
+// addTLSFlags adds the flags for the TLS connection to the server.
+func (s *targetServer) addTLSFlags(c *cobra.Command) {
+	c.Flags().StringVar(&s.caFile, "ca", "", "PEM file with the CA certificates that verify the server")
+	c.Flags().StringVar(&s.minTLS, "tls-min", "1.2", "minimum TLS version: 1.0, 1.1, 1.2 or 1.3")
 }
 
-// world returns the server as transcripts know it.
-func (s *server) world() (transcript.World, error) {
-	config := &tls.Config{} //nolint:gosec // the version follows
+// world returns the server as a transcript.World.
+func (s *targetServer) world() (transcript.World, error) {
+	config := &tls.Config{} //nolint:gosec // MinVersion is set below
 	versions := map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
-	if config.MinVersion = versions[s.least]; config.MinVersion == 0 {
-		return nil, usageError{fmt.Errorf("--tls-min %q is none of 1.0, 1.1, 1.2 and 1.3", s.least)}
+	if config.MinVersion = versions[s.minTLS]; config.MinVersion == 0 {
+		return nil, usageError{fmt.Errorf("invalid --tls-min %q: expected 1.0, 1.1, 1.2 or 1.3", s.minTLS)}
 	}
-	if config.MinVersion < tls.VersionTLS12 { // old servers have old ciphers only
+	if config.MinVersion < tls.VersionTLS12 { // old servers support only old cipher suites
 		for _, suite := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
 			config.CipherSuites = append(config.CipherSuites, suite.ID)
 		}
 	}
-	if s.authority != "" {
-		pem, err := os.ReadFile(s.authority)
+	if s.caFile != "" {
+		pem, err := os.ReadFile(s.caFile)
 		if err != nil {
 			return nil, err
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, usageError{fmt.Errorf("--ca %s: there is no certificate in it", s.authority)}
+			return nil, usageError{fmt.Errorf("--ca %s: the file contains no PEM certificate", s.caFile)}
 		}
 	}
 	w, err := transcript.RemoteTLS(s.address, config)
@@ -66,8 +66,8 @@ func (s *server) world() (transcript.World, error) {
 	return w, nil
 }
 
-// reach fails when nobody listens at the address of a server.
-func (s *server) reach(c *cobra.Command, w transcript.World) error {
+// checkReachable returns an error if the server does not accept a connection.
+func (s *targetServer) checkReachable(c *cobra.Command, w transcript.World) error {
 	conn, err := w.Dial(c.Context())
 	if err != nil {
 		if _, ok := errors.AsType[*net.OpError](err); ok {
@@ -78,7 +78,7 @@ func (s *server) reach(c *cobra.Command, w transcript.World) error {
 	return conn.Close()
 }
 
-// codecs are the encodings of a dialect's binary messages.
+// codecs returns the codecs of a dialect's binary messages.
 func codecs(dialect string) map[string]transcript.Codec {
 	if dialect == "livekit" {
 		return map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}}
@@ -95,24 +95,24 @@ func framer(dialect string) dialects.Framer {
 }
 
 // tcpFlag adds the second address that transcripts with both kinds of clients need.
-func (s *server) tcpFlag(c *cobra.Command) {
-	c.Flags().StringVar(&s.tcpAddress, "tcp-target", "", "where asn clients by plain TCP go if --target is for the others: tcp://HOST:PORT or tls://HOST:PORT")
+func (s *targetServer) tcpFlag(c *cobra.Command) {
+	c.Flags().StringVar(&s.tcpAddress, "tcp-target", "", "address for asn clients that use plain TCP, if --target serves the others: tcp://HOST:PORT or tls://HOST:PORT")
 }
 
 // reachTCP sets s.tcp if --tcp-target is given.
-func (s *server) reachTCP(c *cobra.Command) (err error) {
+func (s *targetServer) reachTCP(c *cobra.Command) (err error) {
 	if s.tcpAddress == "" {
 		return nil
 	}
-	port := server{address: s.tcpAddress, authority: s.authority, least: s.least}
+	port := targetServer{address: s.tcpAddress, caFile: s.caFile, minTLS: s.minTLS}
 	if s.tcp, err = port.world(); err != nil {
 		return err
 	}
-	return port.reach(c, s.tcp)
+	return port.checkReachable(c, s.tcp)
 }
 
-// transcripts returns the files of the arguments; of a folder all that end in .jsonl.
-func transcripts(args []string) (files []string, err error) {
+// transcriptFiles expands the arguments: a directory stands for all *.jsonl files under it.
+func transcriptFiles(args []string) (files []string, err error) {
 	for _, arg := range args {
 		info, err := os.Stat(arg)
 		if err != nil {
@@ -133,15 +133,15 @@ func transcripts(args []string) (files []string, err error) {
 			return nil, err
 		}
 		if len(files) == before {
-			return nil, fmt.Errorf("there is no transcript (*.jsonl) in %s", arg)
+			return nil, fmt.Errorf("no transcript (*.jsonl) found in %s", arg)
 		}
 	}
 	return files, nil
 }
 
-// secrets reads what names in transcripts stand for: a file of JSON objects, as the recorder
-// writes it, or one that a person has written.
-func secrets(file string, set []string) (map[string]string, error) {
+// readVariables returns the values of transcript variables, from a file of JSON objects (as "record --secrets"
+// writes it) and from name=value pairs.
+func readVariables(file string, set []string) (map[string]string, error) {
 	values := map[string]string{}
 	if file != "" {
 		f, err := os.Open(file)
@@ -154,20 +154,20 @@ func secrets(file string, set []string) (map[string]string, error) {
 			if errors.Is(err, io.EOF) {
 				break
 			}
-			if err != nil { // which might quote a secret
-				return nil, fmt.Errorf("%s is no file of JSON objects like {\"password1\":\"…\"}", file)
+			if err != nil { // the decoder's error might quote a secret
+				return nil, fmt.Errorf("%s is invalid: expected JSON objects like {\"password1\":\"…\"}", file)
 			}
 		}
 	}
 	for _, s := range set {
 		name, value, ok := strings.Cut(s, "=")
 		if !ok {
-			return nil, usageError{fmt.Errorf("--set %q is not like name=value", name)}
+			return nil, usageError{fmt.Errorf("invalid --set %q: expected name=value", name)}
 		}
 		values[name] = value
 	}
 	return values, nil
 }
 
-// once is how long one transcript may take unless somebody says something else.
-const once = 10 * time.Minute
+// defaultReplayTimeout is the default timeout for one transcript.
+const defaultReplayTimeout = 10 * time.Minute

@@ -15,9 +15,9 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// recorded lets somebody create a conference with a password and say something, through a recorder
-// that ends by a signal, and returns the files that it has written.
-func recorded(t *testing.T, upstream string, end syscall.Signal) (dir, secrets string) {
+// recordSession records a client that creates a conference with a password and sends a chat message. It stops the
+// recorder with the signal end, and returns the files written.
+func recordSession(t *testing.T, upstream string, end syscall.Signal) (dir, secrets string) {
 	t.Helper()
 	at := vacant.Addr(t)
 	dir = t.TempDir()
@@ -47,11 +47,11 @@ func recorded(t *testing.T, upstream string, end syscall.Signal) (dir, secrets s
 	return dir, secrets
 }
 
-// A whole move: an old server is recorded and learned, and another one is asked for the same.
-func TestMoveHouse(t *testing.T) {
-	old, fresh := here(t), here(t)
+// A complete migration: record the old server, run learn against it, and replay against a new one.
+func TestRecordLearnReplay(t *testing.T) {
+	old, fresh := startNode(t), startNode(t)
 	from, to := "ws://"+old.Dialects["ahoy"], "ws://"+fresh.Dialects["ahoy"]
-	dir, secrets := recorded(t, from, syscall.SIGHUP)
+	dir, secrets := recordSession(t, from, syscall.SIGHUP)
 	file := filepath.Join(dir, "talk.jsonl")
 	text, err := os.ReadFile(file)
 	if err != nil || strings.Contains(string(text), "s3cr3t-word") || !strings.Contains(string(text), "hello") {
@@ -72,8 +72,8 @@ func TestMoveHouse(t *testing.T) {
 		t.Fatal(err)
 	}
 	contains(t, want(t, exitFailed, "replay", file, "--target", to), "differs", "changed", "$.status", "299", "1 of 1 transcripts differ")
-	known := write(t, "known.jsonl", `{"path":"$.status","reason":"nobody looks"}`)
-	contains(t, want(t, exitOK, "replay", file, "--target", to, "--accept", known), "accepted: nobody looks")
+	known := write(t, "known.jsonl", `{"path":"$.status","reason":"clients ignore it"}`)
+	contains(t, want(t, exitOK, "replay", file, "--target", to, "--accept", known), "accepted: clients ignore it")
 	var all []struct {
 		Same     bool
 		Findings []struct{ Kind string }
@@ -84,13 +84,13 @@ func TestMoveHouse(t *testing.T) {
 	}
 }
 
-// What was said is on disk, however the recorder ends.
+// The transcript is complete on disk even if the recorder is killed.
 func TestRecorderKilled(t *testing.T) {
-	dir, _ := recorded(t, "ws://"+here(t).Dialects["ahoy"], syscall.SIGKILL)
-	contains(t, want(t, exitOK, "replay", dir, "--target", "ws://"+here(t).Dialects["ahoy"]), "matches")
+	dir, _ := recordSession(t, "ws://"+startNode(t).Dialects["ahoy"], syscall.SIGKILL)
+	contains(t, want(t, exitOK, "replay", dir, "--target", "ws://"+startNode(t).Dialects["ahoy"]), "matches")
 }
 
-func TestTranscriptMistakes(t *testing.T) {
+func TestTranscriptCommandErrors(t *testing.T) {
 	empty, file := t.TempDir(), write(t, "x.jsonl", `{"transcript":1,"dialect":"x","title":"t","needs":[]}`)
 	for _, c := range []struct {
 		args string
@@ -98,12 +98,12 @@ func TestTranscriptMistakes(t *testing.T) {
 		says string
 	}{
 		{"replay " + empty + " --target ws://127.0.0.1:1", exitFailed, "no transcript"},
-		{"replay " + file + " --target ws://127.0.0.1:1", exitUnreachable, "no node answers"},
+		{"replay " + file + " --target ws://127.0.0.1:1", exitUnreachable, "cannot connect"},
 		{"replay " + file + " --target ftp://x", exitUsage, "ftp://x"},
 		{"replay " + file + " --target ws://127.0.0.1:1 --tls-min 2", exitUsage, "--tls-min"},
 		{"replay " + file + " --target ws://127.0.0.1:1 --set x", exitUsage, "name=value"},
 		{"replay " + file + " --target ws://127.0.0.1:1 --accept " + write(t, "a", `{"path":"x"}`), exitFailed, "is required"},
-		{"replay " + file + " --target ws://127.0.0.1:1 --secrets " + write(t, "s", `s3cr3t`), exitFailed, "is no file of JSON objects"},
+		{"replay " + file + " --target ws://127.0.0.1:1 --secrets " + write(t, "s", `s3cr3t`), exitFailed, "expected JSON objects"},
 		{"learn " + file, exitUsage, "--target is missing"},
 	} {
 		if code, _, stderr := dragoman(strings.Fields(c.args)...); code != c.code || !strings.Contains(stderr, c.says) || strings.Contains(stderr, "s3cr3t") {

@@ -74,7 +74,7 @@ func (e exchange) replay(t *testing.T, p serve.Ports) {
 		t.Errorf("%s was %d %s, is %d %s", e.Request, e.Status, e.Type, got.StatusCode, kind)
 	} else if e.Answer != nil {
 		body, _ := io.ReadAll(got.Body)
-		keeps(t, e.Request+" ", e.Answer, parseJSON[any](t, string(body)))
+		checkSuperset(t, e.Request+" ", e.Answer, parseJSON[any](t, string(body)))
 	}
 }
 
@@ -98,7 +98,7 @@ func TestUpgradeKeepsDataAndRoutes(t *testing.T) {
 	}
 }
 
-// joinMessage returns what a k3k client is told when it joins, which includes the room's chat.
+// joinMessage returns the message that a k3k client receives when it joins, which includes the room's chat.
 func joinMessage(t *testing.T, p serve.Ports, room string) string {
 	t.Helper()
 	rest := k3k.REST{Base: "http://" + p.HTTP + "/k3k", HTTP: oneShot}
@@ -137,7 +137,7 @@ func scrape(t *testing.T, admin string) string {
 }
 
 func TestUpgradeKeepsMetrics(t *testing.T) {
-	others := httptest.NewServer(http.NotFoundHandler()) // a part has its metrics once it is configured
+	others := httptest.NewServer(http.NotFoundHandler()) // a component has metrics only if it is configured
 	t.Cleanup(others.Close)
 	p := upgradedNode(t, fmt.Sprintf(`
 store: {url: 'sqlite:%s/db', key: a key that all nodes share}
@@ -149,7 +149,7 @@ livekit: [{name: main, url: 'ws://%[3]s', key: key, secret: a secret of the serv
 	metrics := scrape(t, p.Admin)
 	for _, row := range releasedRows(t, "metrics.txt") {
 		if !strings.Contains(metrics, "\n"+row[0]) {
-			t.Errorf("%s is gone", row[0])
+			t.Errorf("the metric %s was removed", row[0])
 		}
 	}
 	exchange{Request: "POST /livekit/webhook", Status: http.StatusUnauthorized}.replay(t, p)

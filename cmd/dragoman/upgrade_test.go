@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// released holds what the first release wrote and answered; see its README.
+// released holds the data and responses of the first release; see its README.
 const released = "testdata/released/"
 
 func read(t *testing.T, path ...string) string {
@@ -38,17 +38,18 @@ func parseJSON[T any](t *testing.T, text string) (v T) {
 	return v
 }
 
-// keeps checks that a JSON value has all that it had. Objects and lists may have grown.
-func keeps(t *testing.T, path string, was, is any) {
+// checkSuperset checks that a JSON value still contains everything that it used to. Objects and lists may have
+// grown.
+func checkSuperset(t *testing.T, path string, was, is any) {
 	t.Helper()
 	switch was := was.(type) {
 	case map[string]any:
 		object, _ := is.(map[string]any)
 		for key, value := range was {
 			if now, ok := object[key]; ok {
-				keeps(t, path+"."+key, value, now)
+				checkSuperset(t, path+"."+key, value, now)
 			} else {
-				t.Errorf("%s.%s is gone", path, key)
+				t.Errorf("%s.%s was removed", path, key)
 			}
 		}
 	case []any:
@@ -58,7 +59,7 @@ func keeps(t *testing.T, path string, was, is any) {
 			return
 		}
 		for i := range was {
-			keeps(t, fmt.Sprintf("%s[%d]", path, i), was[i], list[i])
+			checkSuperset(t, fmt.Sprintf("%s[%d]", path, i), was[i], list[i])
 		}
 	default:
 		if was != "*" && was != is {
@@ -73,7 +74,7 @@ func TestUpgradeKeepsCommands(t *testing.T) {
 	for _, row := range releasedRows(t, "commands.tsv") {
 		c, rest, err := root.Find(strings.Fields(row[0]))
 		if err != nil || len(rest) > 0 {
-			t.Errorf("%s is gone", row[0])
+			t.Errorf("the command %s was removed", row[0])
 			continue
 		}
 		for flag := range strings.FieldsSeq(strings.Replace(row[1], "KEYS", "--http-listen=string", 1)) {
@@ -87,14 +88,14 @@ func TestUpgradeKeepsCommands(t *testing.T) {
 	}
 }
 
-// TestUpgradeKeepsKeys: every key means what it meant, from a file, a flag and a variable.
+// TestUpgradeKeepsKeys checks that every released key keeps its meaning, as a file key, a flag and a variable.
 func TestUpgradeKeepsKeys(t *testing.T) {
 	want(t, exitOK, "config", "check", released+"sample.yaml")
 	was := parseJSON[any](t, read(t, released, "shown.json"))
 	t.Setenv("DRAGOMAN_CONFIG", released+"every-key.json")
 	origins := func(layer string, flags ...string) map[string]string {
 		text := want(t, exitOK, append([]string{"config", "show", "-o", "json"}, flags...)...)
-		keeps(t, layer, was, parseJSON[any](t, text))
+		checkSuperset(t, layer, was, parseJSON[any](t, text))
 		return parseJSON[struct{ Origins map[string]string }](t, text).Origins
 	}
 	origins("file")

@@ -32,7 +32,7 @@ Some credentials have no issue time: Spreed's useridcombo, and JWTs without "iat
 and new ones look the same, so all of the user's are refused for --refuse-undated. Set it to the
 longest lifetime that you give them.`
 
-func userRevoke(n *node) *cobra.Command {
+func userRevoke(n *adminTarget) *cobra.Command {
 	var (
 		output  string
 		undated time.Duration
@@ -49,7 +49,7 @@ func userRevoke(n *node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, output, r, func(t *table) {
+			return writeOutput(c, output, r, func(t *table) {
 				t.row("revoked the logins of " + r.User + " up to " + r.At.Format(time.RFC3339))
 				if undated > 0 {
 					t.row("credentials without an issue time are refused until " + r.UndatedUntil.Format(time.RFC3339))

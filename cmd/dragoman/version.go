@@ -6,30 +6,30 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// version may be set by the linker; otherwise the build information knows it.
+// version may be set by the linker; otherwise the build information is used.
 var version string
 
-// unnamed is what a build is called of which nobody knows the version.
-const unnamed = "unknown"
+// unknownVersion is reported for a build without version information.
+const unknownVersion = "unknown"
 
-// called returns what this build is called: as the linker was told, or as Go has it from the
-// clone or the module that it was built from.
-func called() string {
-	if version != "" && version != unnamed {
+// buildVersion returns the version set by the linker or, failing that, the one that Go recorded from the
+// repository or module.
+func buildVersion() string {
+	if version != "" && version != unknownVersion {
 		return version
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		return info.Main.Version
 	}
-	return unnamed
+	return unknownVersion
 }
 
 func versionCommand() *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "version", Short: "What this is", Args: cobra.NoArgs,
+		Use: "version", Short: "Print the version", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			v := versions{Version: called(), Go: unnamed}
+			v := versions{Version: buildVersion(), Go: unknownVersion}
 			if info, ok := debug.ReadBuildInfo(); ok {
 				v.Go = info.GoVersion
 				for _, s := range info.Settings {
@@ -38,7 +38,7 @@ func versionCommand() *cobra.Command {
 					}
 				}
 			}
-			return show(c, output, v, func(t *table) {
+			return writeOutput(c, output, v, func(t *table) {
 				t.row("dragoman", v.Version)
 				t.row("go", v.Go)
 				if v.Revision != "" {
