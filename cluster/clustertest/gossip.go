@@ -9,10 +9,10 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// GossipPort is where hosts gossip.
+// GossipPort is the gossip port of every simulated host.
 const GossipPort = 7946
 
-// Transport is how the memberlist of a host reaches others.
+// Transport is an in-memory memberlist transport.
 type Transport struct {
 	host    *Host
 	stream  net.Listener
@@ -29,7 +29,7 @@ var _ memberlist.NodeAwareTransport = (*Transport)(nil)
 func (h *Host) Gossip() *Transport {
 	t := &Transport{
 		host: h, stream: h.Listen(GossipPort), streams: make(chan net.Conn), closed: make(chan struct{}),
-		packets: make(chan *memberlist.Packet, 1024), // as much as a socket's buffer holds
+		packets: make(chan *memberlist.Packet, 1024), // like a socket's receive buffer
 	}
 	h.net.mu.Lock()
 	h.packets[GossipPort] = t
@@ -63,8 +63,7 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	return t.WriteToAddress(b, memberlist.Address{Addr: addr})
 }
 
-// WriteToAddress implements memberlist.NodeAwareTransport. Like UDP it knows of no
-// loss.
+// WriteToAddress implements memberlist.NodeAwareTransport. Like UDP, it does not report loss.
 func (t *Transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
 	to, err := portOf(addr.Addr)
 	if err != nil {
@@ -80,13 +79,13 @@ func (t *Transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 	}
 	p := &memberlist.Packet{Buf: append([]byte(nil), b...), From: tcpAddr(t.host, GossipPort)}
 	if port := peer.packets[to.Port()]; port != nil {
-		time.AfterFunc(delay, func() { port.arrive(p) })
+		time.AfterFunc(latency, func() { port.enqueue(p) })
 	}
 	return now, nil
 }
 
-// arrive takes a packet, or loses it if there are too many.
-func (t *Transport) arrive(p *memberlist.Packet) {
+// enqueue queues a received packet, or drops it if the queue is full.
+func (t *Transport) enqueue(p *memberlist.Packet) {
 	p.Timestamp = time.Now()
 	select {
 	case <-t.closed:

@@ -1,6 +1,5 @@
 package clustertest
 
-// LastProbe is the function that memberlist leaves running for some hundred milliseconds
-// when a node has been closed: a probe that was begun before, and ends by its timeout.
-// Searches for leaks ignore it.
+// LastProbe names the function that memberlist leaves running for a few hundred milliseconds after shutdown, until
+// a pending probe times out. Goroutine leak checks ignore it.
 const LastProbe = "github.com/hashicorp/memberlist.(*Memberlist).probeNode"

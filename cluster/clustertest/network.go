@@ -1,7 +1,6 @@
-// Package clustertest is a network in memory for tests of clusters: gossip under the
-// real memberlist, and connections for links. It can lose packets, be split and
-// healed, and lose a host as if its plug were pulled. In a synctest bubble all its
-// time is virtual.
+// Package clustertest provides an in-memory network for cluster tests: a transport for the real memberlist, and
+// connections for links. It simulates packet loss, partitions and host crashes. In a synctest bubble it runs on
+// virtual time.
 package clustertest
 
 import (
@@ -15,28 +14,28 @@ import (
 	"time"
 )
 
-// delay is how long a packet, or the first byte of a connection, is on its way.
-const delay = time.Millisecond
+// latency is the one-way latency of a gossip packet.
+const latency = time.Millisecond
 
-// Network joins hosts. Everything below mu is guarded by it.
+// Network connects simulated hosts. mu guards the fields below it.
 type Network struct {
 	mu     sync.Mutex
 	rand   *rand.Rand
-	loss   float64 // of packets
+	loss   float64 // packet loss probability
 	hosts  map[netip.Addr]*Host
-	groups map[*Host]int // those in different groups do not reach each other
+	groups map[*Host]int // hosts in different groups cannot reach each other
 	halves map[*half]struct{}
 	sent   int
 }
 
-// New makes a network whose chance is that of the seed.
+// New creates a network. The seed determines which packets are lost.
 func New(seed uint64) *Network {
 	return &Network{
 		rand: rand.New(rand.NewPCG(seed, 2)), hosts: map[netip.Addr]*Host{}, halves: map[*half]struct{}{},
 	}
 }
 
-// Host is a machine of the network.
+// Host is a simulated host.
 type Host struct {
 	Addr netip.Addr
 
@@ -47,7 +46,7 @@ type Host struct {
 	conns     map[*end]struct{}
 }
 
-// Host adds a machine.
+// Host adds a host to the network.
 func (n *Network) Host() *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -60,8 +59,7 @@ func (n *Network) Host() *Host {
 	return h
 }
 
-// Lose makes the network lose a part of all packets: 0 none, 1 all. Connections
-// lose nothing, as TCP sends again.
+// Lose sets the packet loss probability, from 0 to 1. Connections are unaffected, because TCP retransmits.
 func (n *Network) Lose(part float64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -75,9 +73,8 @@ func (n *Network) Sent() int {
 	return n.sent
 }
 
-// Split cuts the network between groups of hosts; whoever is in none is in a group
-// of its own with the others that are in none. What was written to a connection
-// across the cut arrives after Heal.
+// Split partitions the network into groups. Hosts that are not listed form one more group. Data written to a
+// connection across the partition arrives after Heal.
 func (n *Network) Split(groups ...[]*Host) {
 	of := map[*Host]int{}
 	for i, g := range groups {
@@ -104,7 +101,7 @@ func (n *Network) regroup(of map[*Host]int) {
 	}
 }
 
-// reaches reports whether packets go between two hosts. The mutex is held.
+// reaches reports whether packets pass between two hosts. The caller holds the mutex.
 func (n *Network) reaches(a, b *Host) bool {
 	return !a.dead && !b.dead && n.groups[a] == n.groups[b]
 }
@@ -115,7 +112,7 @@ func (n *Network) open(a, b *Host) bool {
 	return n.groups[a] == n.groups[b]
 }
 
-// Reset resets all connections, as a firewall that forgets them does.
+// Reset closes all connections, like a firewall that loses its state.
 func (n *Network) Reset() {
 	n.mu.Lock()
 	var conns []*end
@@ -130,8 +127,8 @@ func (n *Network) Reset() {
 	}
 }
 
-// Kill ends the host as the end of its processes would: its connections are reset,
-// its ports closed, and it says nothing more. What runs on it does not know.
+// Kill simulates a crash: the host's connections and ports are closed, and it sends nothing more. Code that runs
+// on the host is not notified.
 func (h *Host) Kill() {
 	h.net.mu.Lock()
 	h.dead = true
@@ -146,7 +143,7 @@ func (h *Host) Kill() {
 	}
 }
 
-// Listen takes connections to a port.
+// Listen accepts connections on a port.
 func (h *Host) Listen(port uint16) net.Listener {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
@@ -155,11 +152,10 @@ func (h *Host) Listen(port uint16) net.Listener {
 	return l
 }
 
-// At is the address of a port of the host.
+// At returns the host's address with a port.
 func (h *Host) At(port uint16) string { return netip.AddrPortFrom(h.Addr, port).String() }
 
-// Dial connects to an address of the network. To a host that is dead or cut off it
-// takes until ctx ends.
+// Dial connects to an address in the network. If the host is dead or unreachable, it blocks until ctx is done.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -191,7 +187,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 }
 
-// listener is a port that takes connections.
+// listener is an in-memory net.Listener.
 type listener struct {
 	host   *Host
 	port   uint16

@@ -12,8 +12,8 @@ import (
 	"dragoman/cluster/clustertest"
 )
 
-// TestCut: what is written across a cut arrives after the heal, and a dial waits.
-func TestCut(t *testing.T) {
+// Data written across a partition arrives after Heal, and a dial across it blocks.
+func TestPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := clustertest.New(1)
 		a, b := n.Host(), n.Host()
@@ -34,12 +34,12 @@ func TestCut(t *testing.T) {
 		buf := make([]byte, 8)
 		_ = far.SetReadDeadline(time.Now().Add(time.Second))
 		if _, err := far.Read(buf); !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("read across a cut: %v", err)
+			t.Errorf("read across a partition: %v", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := a.Dial(ctx, b.At(1)); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("dialled across a cut: %v", err)
+			t.Errorf("dialled across a partition: %v", err)
 		}
 		time.AfterFunc(time.Second, n.Heal)
 		_ = far.SetReadDeadline(time.Time{})
@@ -54,7 +54,7 @@ func TestCut(t *testing.T) {
 	})
 }
 
-// TestKill: connections of a dead host are reset, and it is reached no more.
+// A dead host's connections are closed, and it is unreachable.
 func TestKill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := clustertest.New(1)

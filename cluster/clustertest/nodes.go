@@ -13,13 +13,13 @@ import (
 	"dragoman/cluster/membership"
 )
 
-// LinkPort is where nodes link.
+// LinkPort is the link port of every simulated node.
 const LinkPort = 7947
 
-// Key is the key of gossip and links in tests.
+// Key returns the gossip and link key for tests.
 func Key() membership.Key { return membership.Key("a key of 32 bytes for tests only") }
 
-// Node is a node of a cluster in memory.
+// Node is a node of an in-memory cluster.
 type Node struct {
 	*cluster.Host
 	Machine *Host
@@ -29,10 +29,10 @@ type Node struct {
 	dead bool
 }
 
-// ID is the node's id.
+// ID returns the node's ID.
 func (n *Node) ID() bridge.NodeID { return n.Gossip.Self().ID }
 
-// Cluster is some nodes that gossip and link in memory.
+// Cluster is a set of nodes on an in-memory network.
 type Cluster struct {
 	Net   *Network
 	Nodes []*Node
@@ -40,8 +40,8 @@ type Cluster struct {
 	local func() bridge.LocalConfig
 }
 
-// NewCluster starts nodes. What their rooms are made of, local says; nil: nothing
-// special. They know each other soon; see Settle.
+// NewCluster starts n nodes. local returns each node's LocalConfig; nil means the zero value. Call Settle to wait
+// until the nodes are linked.
 func NewCluster(n int, log *slog.Logger, local func() bridge.LocalConfig) (*Cluster, error) {
 	if local == nil {
 		local = func() bridge.LocalConfig { return bridge.LocalConfig{} }
@@ -55,7 +55,7 @@ func NewCluster(n int, log *slog.Logger, local func() bridge.LocalConfig) (*Clus
 	return c, nil
 }
 
-// Add starts one more node; change edits how.
+// Add starts another node. The change functions modify its configuration.
 func (c *Cluster) Add(change ...func(*cluster.Config)) (*Node, error) {
 	machine, name := c.Net.Host(), fmt.Sprintf("n%d", len(c.Nodes))
 	cfg := membership.GossipConfig{
@@ -87,7 +87,7 @@ func (c *Cluster) Add(change ...func(*cluster.Config)) (*Node, error) {
 	return n, nil
 }
 
-// Settle waits until all nodes that live are linked with each other.
+// Settle waits until all live nodes are linked with each other.
 func (c *Cluster) Settle(most time.Duration) error {
 	for end := time.Now().Add(most); ; {
 		live, linked := 0, true
@@ -118,8 +118,8 @@ func (c *Cluster) Kill(n *Node) {
 	_ = n.Local.Close(context.Background())
 }
 
-// Close ends all nodes. The network is whole then: who says goodbye to a node that cannot be
-// reached holds a lock of gRPC's for some seconds, and virtual time does not pass meanwhile.
+// Close stops all nodes. It heals the network first: closing a connection to an unreachable node holds a gRPC
+// mutex for seconds, and virtual time does not advance meanwhile.
 func (c *Cluster) Close() error {
 	c.Net.Heal()
 	var errs []error
@@ -129,37 +129,37 @@ func (c *Cluster) Close() error {
 			errs = append(errs, n.Gossip.Close(), n.Local.Close(context.Background()))
 		}
 	}
-	// Memberlist's last probes end by themselves.
+	// Wait for memberlist's last probes to time out.
 	<-time.After(time.Minute)
 	return errors.Join(errs...)
 }
 
-// fixed is a membership that never changes.
-type fixed struct {
+// staticMembers is a membership that never changes.
+type staticMembers struct {
 	self membership.Node
 	view *membership.View
 }
 
-func (f fixed) Self() membership.Node  { return f.self }
-func (f fixed) View() *membership.View { return f.view }
-func (fixed) Drain(bool)               {}
+func (f staticMembers) Self() membership.Node  { return f.self }
+func (f staticMembers) View() *membership.View { return f.view }
+func (staticMembers) Drain(bool)               {}
 
-// Elsewhere is a Host whose rooms all run on another node: what dialects are tested
-// on beside a bridge.Local, as they must not notice.
+// Elsewhere is a Host whose rooms all run on another node. Dialects are tested on it as well as on a bridge.Local,
+// because they must behave the same on both.
 type Elsewhere struct {
 	*cluster.Host
-	Owner *bridge.Local // where the rooms run
+	Owner *bridge.Local // runs the rooms
 
-	Edge  *bridge.Local // whose sessions they are
-	There *cluster.Host // the host of the other node
+	Edge  *bridge.Local // holds the sessions
+	There *cluster.Host // the owner node's Host
 
 	net *Network
 }
 
-// Break breaks the link between the two nodes. It comes back by itself.
+// Break breaks the link between the two nodes. It reconnects automatically.
 func (e *Elsewhere) Break() { e.net.Reset() }
 
-// NewElsewhere makes one, whose sessions are of cfg, in a network in memory.
+// NewElsewhere creates the two nodes on an in-memory network. cfg configures their Locals.
 func NewElsewhere(cfg bridge.LocalConfig) (*Elsewhere, error) {
 	net := New(1)
 	view := &membership.View{Version: 1}
@@ -180,9 +180,9 @@ func NewElsewhere(cfg bridge.LocalConfig) (*Elsewhere, error) {
 			return nil, err
 		}
 		hosts[i] = cluster.New(cluster.Config{
-			Local: local, Members: fixed{view.Nodes[i], view}, Identity: identity,
+			Local: local, Members: staticMembers{view.Nodes[i], view}, Identity: identity,
 			Listener: machines[i].Listen(LinkPort), Dial: machines[i].Dial,
-			Beat: time.Hour, // scripts wait for months
+			Beat: time.Hour, // tests advance virtual time by months
 		})
 	}
 	e.Host, e.There = hosts[0], hosts[1]
@@ -192,18 +192,18 @@ func NewElsewhere(cfg bridge.LocalConfig) (*Elsewhere, error) {
 	return e, nil
 }
 
-// Rooms is a Host as tests make it.
+// Rooms is a bridge.Host with extra methods for tests.
 type Rooms interface {
 	bridge.Host
-	// Counts is what the Locals have counted, together.
+	// Counts returns the combined counters of the Locals.
 	Counts() bridge.Stats
-	// Warn tells all clients of the node when it restarts; zero: it does not.
+	// Warn notifies the node's clients of a restart at the given time. The zero time cancels the warning.
 	Warn(at time.Time)
 	Close(ctx context.Context) error
 }
 
-// Topologies are the ways in which the rooms of a dialect's test can run, by name: on
-// the node of its clients, and on another one.
+// Topologies returns, by name, the setups for a dialect's tests: rooms on the clients' node, and rooms on another
+// node.
 func Topologies() map[string]func(bridge.LocalConfig) (Rooms, error) {
 	return map[string]func(bridge.LocalConfig) (Rooms, error){
 		"here":      func(cfg bridge.LocalConfig) (Rooms, error) { return here{bridge.NewLocal(cfg)}, nil },
@@ -222,14 +222,14 @@ func warn(l *bridge.Local, at time.Time) {
 	}
 }
 
-// Counts implements Rooms: rooms are the owner's, sessions and peers the edge's.
+// Counts implements Rooms. Room counters come from the owner, session and peer counters from the edge.
 func (e *Elsewhere) Counts() bridge.Stats {
 	s, owner := e.Edge.Stats(), e.Owner.Stats()
 	s.Rooms, s.Participants, s.Commands = owner.Rooms, owner.Participants, owner.Commands
 	return s
 }
 
-// Warn implements Rooms: it is the clients' own node that goes.
+// Warn implements Rooms. It announces a restart of the edge.
 func (e *Elsewhere) Warn(at time.Time) { warn(e.Edge, at) }
 
 // Close ends both nodes.

@@ -8,30 +8,29 @@ import (
 	"time"
 )
 
-// pipeSize is how many bytes one direction of a connection holds before its writer
-// has to wait.
+// pipeSize is how many bytes one direction of a connection buffers before Write blocks.
 const pipeSize = 256 << 10
 
-// half is one direction of a connection. Everything below mu is guarded by it; open
-// is called with it held, and takes the network's.
+// half is one direction of a connection. mu guards the fields below it. open is called with mu held and locks the
+// network's mutex.
 type half struct {
-	open func() bool // whether what was written arrives
+	open func() bool // reports whether the two hosts can reach each other
 
 	mu         sync.Mutex
 	changed    *sync.Cond
 	data       []byte
-	eof, abort bool // nobody writes any more; nobody reads any more
+	eof, abort bool // the writer has closed; the reader has closed
 	deadlines  [2]time.Time
 	timers     [2]*time.Timer
 }
 
-// The deadlines of a half.
+// Indexes into half.deadlines and half.timers.
 const (
 	reading = iota
 	writing
 )
 
-// pipe joins two hosts.
+// pipe creates a connection between two hosts.
 func (n *Network) pipe(a, b *Host, port uint16) (near, far *end) {
 	open := func() bool { return n.open(a, b) }
 	up, down := &half{open: open}, &half{open: open}
@@ -141,7 +140,7 @@ func (e *end) Read(b []byte) (int, error) { return e.in.read(b) }
 // Write implements net.Conn.
 func (e *end) Write(b []byte) (int, error) { return e.out.write(b) }
 
-// Close lets the other end read what was written, and then nothing more.
+// Close lets the other end read the buffered data, followed by EOF.
 func (e *end) Close() error {
 	e.out.stop(&e.out.eof)
 	e.in.stop(&e.in.abort)
