@@ -2,11 +2,11 @@ package link
 
 import "time"
 
-// MaxSkew is how far clocks of nodes may be apart before somebody is told: tickets,
-// invitations and certificates of one node end on the others by their clocks.
+// MaxSkew is the clock difference between nodes above which a warning is logged. Each node checks the expiry of
+// tickets, invitations and certificates against its own clock.
 const MaxSkew = 5 * time.Second
 
-// compareClocks looks at the clock of another node.
+// compareClocks records a peer's clock skew, and logs a warning when it first exceeds MaxSkew.
 func (m *Mesh) compareClocks(p *peer, b Beat, now time.Time) {
 	if b.At == 0 {
 		return
@@ -15,11 +15,11 @@ func (m *Mesh) compareClocks(p *peer, b Beat, now time.Time) {
 	m.mu.Lock()
 	p.skew = skew
 	apart := skew.Abs() > MaxSkew
-	first := apart && !p.told
-	p.told = apart
+	first := apart && !p.skewLogged
+	p.skewLogged = apart
 	m.mu.Unlock()
 	if first {
-		m.cfg.Log.Warn("the clocks of two nodes are apart: have both machines keep time (chrony, systemd-timesyncd)",
+		m.cfg.Log.Warn("clock skew between cluster nodes is too large; enable time synchronization on both hosts (chrony, systemd-timesyncd)",
 			"peer", string(p.ID), "ahead", skew.Round(time.Millisecond).String())
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"dragoman/bridge"
 )
 
-// Clocks that are apart are told of once, until they are right again.
-func TestClocksApart(t *testing.T) {
+// Clock skew is logged once, and again only after the clocks have agreed in between.
+func TestClockSkewWarning(t *testing.T) {
 	var log bytes.Buffer
 	p := &peer{Peer: Peer{ID: "n2"}, live: &session{}}
 	m := &Mesh{cfg: Config{Log: slog.New(slog.NewTextHandler(&log, nil))}}
@@ -30,6 +30,6 @@ func TestClocksApart(t *testing.T) {
 		}
 	}
 	if m.compareClocks(p, Beat{}, now); m.Stats().Skew < 59*time.Second {
-		t.Error("a node that does not say has a clock")
+		t.Error("a heartbeat without a timestamp changed the skew")
 	}
 }

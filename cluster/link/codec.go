@@ -13,22 +13,20 @@ import (
 	"dragoman/bridge"
 )
 
-// Codec writes values as bytes and reads them back. A struct is its fields that are
-// not zero, each as its number, its length and its value, and a 0 at the end: so
-// fields may be added behind the others, and are skipped by who does not know them.
-// Numbers are those of the declaration, from 1; testdata/shapes.txt pins them.
-// Channels, functions and interfaces are not written.
+// Codec encodes and decodes link messages. A struct is encoded as its non-zero fields, each as number, length and
+// value, followed by a 0. Fields may therefore be appended, and older nodes skip them. Fields are numbered from 1
+// in declaration order; testdata/shapes.txt pins the numbers. Channels, functions and interfaces are not encoded.
 //
-// It is made of a table of all that goes over links and never changed.
+// A Codec is built from wireTypes and is immutable.
 type Codec struct {
 	types map[string]reflect.Type
 	names map[reflect.Type]string
 	plans map[reflect.Type]*plan
 }
 
-// plan is what is known of a type beforehand.
+// plan is the precomputed encoding information of a type.
 type plan struct {
-	binary bool // it writes itself
+	binary bool // the type implements encoding.BinaryMarshaler and BinaryUnmarshaler
 	fields []field
 }
 
@@ -37,15 +35,15 @@ type field struct {
 	number uint64
 }
 
-// NewCodec makes a codec of the table of this package.
+// NewCodec returns a codec for the types in wireTypes.
 func NewCodec() *Codec {
 	c := &Codec{types: map[string]reflect.Type{}, names: map[reflect.Type]string{}, plans: map[reflect.Type]*plan{}}
 	for name, v := range wireTypes() {
 		t := reflect.TypeOf(v)
 		c.types[name], c.names[t] = t, name
-		c.learn(t)
+		c.addPlan(t)
 	}
-	c.learn(reflect.TypeFor[head]())
+	c.addPlan(reflect.TypeFor[head]())
 	return c
 }
 
@@ -54,8 +52,8 @@ var (
 	unmarshaler = reflect.TypeFor[encoding.BinaryUnmarshaler]() //nolint:gochecknoglobals // types do not change
 )
 
-// learn makes the plans of a type and all that it is made of.
-func (c *Codec) learn(t reflect.Type) {
+// addPlan computes the plans of a type and of all types that it contains.
+func (c *Codec) addPlan(t reflect.Type) {
 	if c.plans[t] != nil {
 		return
 	}
@@ -67,10 +65,10 @@ func (c *Codec) learn(t reflect.Type) {
 	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice:
-		c.learn(t.Elem())
+		c.addPlan(t.Elem())
 	case reflect.Map:
-		c.learn(t.Key())
-		c.learn(t.Elem())
+		c.addPlan(t.Key())
+		c.addPlan(t.Elem())
 	case reflect.Struct:
 		for i := range t.NumField() {
 			f := t.Field(i)
@@ -78,17 +76,17 @@ func (c *Codec) learn(t reflect.Type) {
 			case !f.IsExported(), kind == reflect.Chan, kind == reflect.Func, kind == reflect.Interface:
 			default:
 				p.fields = append(p.fields, field{index: i, number: uint64(i) + 1})
-				c.learn(f.Type)
+				c.addPlan(f.Type)
 			}
 		}
 	}
 }
 
-// append writes a value.
+// append appends the encoding of v to b.
 func (c *Codec) append(b []byte, v reflect.Value) ([]byte, error) {
 	p := c.plans[v.Type()]
 	if p == nil {
-		return nil, fmt.Errorf("nobody knows how to write %s", v.Type())
+		return nil, fmt.Errorf("cannot encode type %s", v.Type())
 	}
 	if p.binary {
 		raw, err := v.Interface().(encoding.BinaryMarshaler).MarshalBinary()
@@ -129,7 +127,7 @@ func appendScalar(b []byte, v reflect.Value) ([]byte, error) {
 	case reflect.String:
 		return append(binary.AppendUvarint(b, uint64(v.Len())), v.String()...), nil
 	}
-	return nil, fmt.Errorf("nobody knows how to write %s", v.Type())
+	return nil, fmt.Errorf("cannot encode type %s", v.Type())
 }
 
 func appendBytes(b, raw []byte) []byte {
@@ -147,7 +145,7 @@ func (c *Codec) appendStruct(b []byte, p *plan, v reflect.Value) (_ []byte, err 
 		if b, err = c.append(b, value); err != nil {
 			return nil, err
 		}
-		// The length goes in front of what was written.
+		// Insert the length before the value.
 		var size [binary.MaxVarintLen64]byte
 		n := binary.PutUvarint(size[:], uint64(len(b)-at))
 		b = slices.Insert(b, at, size[:n]...)
@@ -165,7 +163,7 @@ func (c *Codec) appendList(b []byte, v reflect.Value) (_ []byte, err error) {
 	return b, nil
 }
 
-// appendMap writes the pairs in the order of the bytes of their keys.
+// appendMap encodes the pairs sorted by their encoded keys.
 func (c *Codec) appendMap(b []byte, v reflect.Value) ([]byte, error) {
 	type pair struct {
 		key   []byte
@@ -190,20 +188,20 @@ func (c *Codec) appendMap(b []byte, v reflect.Value) ([]byte, error) {
 	return b, nil
 }
 
-// reader takes values from bytes. After the first error it has nothing more.
+// reader decodes values. After the first error it behaves as if the input were empty.
 type reader struct {
 	c   *Codec
 	b   []byte
 	err error
 }
 
-func errGarbled(what string) error {
-	return bridge.Errorf(bridge.BadRequest, "a message between nodes is garbled: %s", what)
+func errMalformed(what string) error {
+	return bridge.Errorf(bridge.BadRequest, "malformed cluster message: %s", what)
 }
 
 func (r *reader) fail(what string) {
 	if r.err == nil {
-		r.err = errGarbled(what)
+		r.err = errMalformed(what)
 	}
 	r.b = nil
 }
@@ -211,18 +209,18 @@ func (r *reader) fail(what string) {
 func (r *reader) uvarint() uint64 {
 	n, k := binary.Uvarint(r.b)
 	if k <= 0 {
-		r.fail("a number")
+		r.fail("invalid number")
 		return 0
 	}
 	r.b = r.b[k:]
 	return n
 }
 
-// count takes how many things follow, each of which has at least a byte.
+// count reads a number of elements, each of which must take at least one byte.
 func (r *reader) count() int {
 	n := r.uvarint()
 	if n > uint64(len(r.b)) {
-		r.fail("a length")
+		r.fail("length exceeds the message")
 		return 0
 	}
 	return int(n)
@@ -235,18 +233,18 @@ func (r *reader) bytes() []byte {
 	return raw
 }
 
-// value takes a value into v, which can be set.
+// value decodes into v, which must be settable.
 func (r *reader) value(v reflect.Value) {
 	p := r.c.plans[v.Type()]
 	switch {
 	case r.err != nil:
 		return
 	case p == nil:
-		r.fail("a type")
+		r.fail("unsupported type")
 		return
 	case p.binary:
 		if err := v.Addr().Interface().(encoding.BinaryUnmarshaler).UnmarshalBinary(r.bytes()); err != nil && r.err == nil {
-			r.fail(v.Type().Name())
+			r.fail("invalid " + v.Type().Name())
 		}
 		return
 	}
@@ -274,7 +272,7 @@ func (r *reader) scalar(v reflect.Value) {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		n, k := binary.Varint(r.b)
 		if k <= 0 || v.OverflowInt(n) {
-			r.fail("a number")
+			r.fail("invalid number")
 			return
 		}
 		r.b = r.b[k:]
@@ -282,7 +280,7 @@ func (r *reader) scalar(v reflect.Value) {
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		n := r.uvarint()
 		if v.OverflowUint(n) {
-			r.fail("a number")
+			r.fail("invalid number")
 			return
 		}
 		v.SetUint(n)
@@ -291,7 +289,7 @@ func (r *reader) scalar(v reflect.Value) {
 	case reflect.String:
 		v.SetString(string(r.bytes()))
 	default:
-		r.fail("a type")
+		r.fail("unsupported type")
 	}
 }
 
@@ -303,7 +301,7 @@ func (r *reader) structure(p *plan, v reflect.Value) {
 		}
 		raw := r.bytes()
 		if r.err == nil && number <= last {
-			r.fail("the order of fields")
+			r.fail("fields are out of order")
 			return
 		}
 		last = number

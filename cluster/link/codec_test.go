@@ -23,8 +23,8 @@ import (
 	"dragoman/cluster/link"
 )
 
-// TestTableIsComplete: whatever bridge has of commands and events goes over links,
-// but for the events of a session's own peers.
+// Every command and event of package bridge has a wire type, except the events of a session's own peer
+// connections.
 func TestTableIsComplete(t *testing.T) {
 	has := map[string]bool{}
 	for _, v := range link.Table() {
@@ -34,13 +34,13 @@ func TestTableIsComplete(t *testing.T) {
 	for name, method := range methods(t) {
 		if method == "key" && strings.HasPrefix(name, "Peer") {
 			if has["bridge."+name] {
-				t.Errorf("%s goes over links", name)
+				t.Errorf("%s must not be in wireTypes", name)
 			}
 			continue
 		}
 		declared++
 		if !has["bridge."+name] {
-			t.Errorf("%s does not go over links", name)
+			t.Errorf("%s is missing from wireTypes", name)
 		}
 	}
 	if declared < 60 {
@@ -48,11 +48,11 @@ func TestTableIsComplete(t *testing.T) {
 	}
 }
 
-// methods finds the types of bridge that have a method apply or key.
+// methods returns the types of package bridge that have an apply or key method.
 func methods(t *testing.T) map[string]string {
 	t.Helper()
 	found := map[string]string{}
-	pkgs, err := parser.ParseDir(token.NewFileSet(), "../../bridge", func(f fs.FileInfo) bool { //nolint:staticcheck // names are all that is wanted
+	pkgs, err := parser.ParseDir(token.NewFileSet(), "../../bridge", func(f fs.FileInfo) bool { //nolint:staticcheck // only names are needed
 		return !strings.HasSuffix(f.Name(), "_test.go")
 	}, 0)
 	if err != nil {
@@ -72,7 +72,7 @@ func methods(t *testing.T) map[string]string {
 	return found
 }
 
-// fill sets everything in a value that goes over links to something.
+// fill sets every encodable part of v to a random non-zero value.
 func fill(r *rand.Rand, v reflect.Value, depth int) {
 	if u, ok := v.Addr().Interface().(encoding.BinaryUnmarshaler); ok {
 		fillBinary(r, v, u)
@@ -114,7 +114,7 @@ func fill(r *rand.Rand, v reflect.Value, depth int) {
 	case reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		v.SetUint(uint64(1 + r.IntN(1<<15)))
 	default:
-		panic("nobody knows how to fill " + v.Type().String()) //nolint:forbidigo // a test that must be extended
+		panic("cannot fill type " + v.Type().String()) //nolint:forbidigo // a test that must be extended
 	}
 }
 
@@ -132,13 +132,12 @@ func fillBinary(r *rand.Rand, v reflect.Value, u encoding.BinaryUnmarshaler) {
 			raw[i] = byte(r.Uint32())
 		}
 		if err := u.UnmarshalBinary(raw); err != nil {
-			panic("nobody knows how to fill " + v.Type().String()) //nolint:forbidigo // a test that must be extended
+			panic("cannot fill type " + v.Type().String()) //nolint:forbidigo // a test that must be extended
 		}
 	}
 }
 
-// TestRoundTrip: everything comes out as it went in, full or empty; and a node that
-// knows less skips what it does not know.
+// Every type survives a round trip, empty or filled. Truncated messages and trailing bytes are rejected.
 func TestRoundTrip(t *testing.T) {
 	c, r := link.NewCodec(), rand.New(rand.NewPCG(1, 2))
 	for _, empty := range link.Table() {
@@ -155,36 +154,36 @@ func TestRoundTrip(t *testing.T) {
 			}
 			for i := range len(b) - 1 {
 				if _, err := c.Decode(b[:i]); err == nil {
-					t.Errorf("%T was understood though cut after %d of %d bytes", body, i, len(b))
+					t.Errorf("%T was decoded although truncated to %d of %d bytes", body, i, len(b))
 				}
 			}
 			if _, err := c.Decode(append(slices.Clone(b), 1)); err == nil {
-				t.Errorf("%T was understood with something behind it", body)
+				t.Errorf("%T was decoded despite trailing bytes", body)
 			}
 		}
 	}
 }
 
-// TestErrors: codes and messages cross, causes do not.
+// An error's code and message are transmitted, but not its cause.
 func TestErrors(t *testing.T) {
 	c := link.NewCodec()
 	for _, code := range bridge.Codes() {
-		b, err := c.Encode(&link.Envelope{Err: &bridge.Error{Code: code, Msg: "what a user is told", Node: "a-1", Err: errors.New("the secret cause")}})
+		b, err := c.Encode(&link.Envelope{Err: &bridge.Error{Code: code, Msg: "message for the user", Node: "a-1", Err: errors.New("the secret cause")}})
 		if err != nil || bytes.Contains(b, []byte("cause")) {
 			t.Fatalf("%q, %v", b, err)
 		}
 		have, err := c.Decode(b)
-		want := &bridge.Error{Code: code, Msg: "what a user is told", Node: "a-1"}
+		want := &bridge.Error{Code: code, Msg: "message for the user", Node: "a-1"}
 		if err != nil || !reflect.DeepEqual(have.Err, error(want)) {
 			t.Errorf("have %v, %v, want %v", have.Err, err, want)
 		}
 	}
-	b, _ := c.Encode(&link.Envelope{Err: errors.New("of nobody's")})
+	b, _ := c.Encode(&link.Envelope{Err: errors.New("a plain error")})
 	if have, err := c.Decode(b); err != nil || bridge.CodeOf(have.Err) != bridge.Internal {
 		t.Errorf("have %v, %v", have, err)
 	}
 	if _, err := c.Encode(&link.Envelope{Body: bridge.PeerNegotiate{}}); err == nil {
-		t.Error("an event of a peer goes over links")
+		t.Error("a peer connection event was encoded")
 	}
 	b, _ = c.Encode(&link.Envelope{Body: bridge.Enter{}})
 	if _, err := c.Decode(bytes.Replace(b, []byte("Enter"), []byte("Eaten"), 1)); bridge.CodeOf(err) != bridge.NotSupported {
@@ -192,13 +191,13 @@ func TestErrors(t *testing.T) {
 	}
 	b[0]++
 	if _, err := c.Decode(b); err == nil {
-		t.Error("another version was understood")
+		t.Error("a message with another wire version was decoded")
 	}
 }
 
-// TestSecretsCross: what does not print goes over links, or a reborn room would let
-// everybody in.
-func TestSecretsCross(t *testing.T) {
+// Secrets are transmitted although they are redacted in print. Otherwise a room would lose its passwords in a
+// failover.
+func TestSecretsAreTransmitted(t *testing.T) {
 	c := link.NewCodec()
 	want := bridge.SetSecrets{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m", bridge.Speaker: "s"}}
 	b, err := c.Encode(&link.Envelope{Body: want})
@@ -221,11 +220,10 @@ func TestWireNames(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "write testdata/shapes.txt anew") //nolint:gochecknoglobals // a flag of the test
+var update = flag.Bool("update", false, "rewrite testdata/shapes.txt") //nolint:gochecknoglobals // a flag of the test
 
-// TestShapes pins the numbers of fields: nodes of different versions talk to each
-// other while a cluster is renewed node by node. Add fields at the end; for anything
-// else count Proto.
+// TestShapes pins the field numbers, because nodes of different versions communicate during a rolling upgrade. Add
+// fields at the end; for any other change, increment Proto.
 func TestShapes(t *testing.T) {
 	seen, lines := map[reflect.Type]bool{}, []string{}
 	for _, v := range link.Table() {
@@ -244,7 +242,7 @@ func TestShapes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text != string(want) {
-		t.Errorf("what goes over links has changed; if that is meant, run this test with -update. Have\n%s", text)
+		t.Errorf("the wire format has changed; if that is intended, run this test with -update. Got\n%s", text)
 	}
 }
 
@@ -293,7 +291,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		back, err := c.Decode(again)
 		if err != nil {
-			t.Fatalf("what was written is not understood: %v", err)
+			t.Fatalf("cannot decode a re-encoded message: %v", err)
 		}
 		if twice, err := c.Encode(back); err != nil || !bytes.Equal(twice, again) {
 			t.Errorf("%q is not %q, %v", twice, again, err)

@@ -19,21 +19,21 @@ import (
 	"dragoman/bridge"
 )
 
-// The times and sizes of links.
+// Timeouts and sizes of links.
 const (
 	dialTime = 3 * time.Second
 	minRetry = 100 * time.Millisecond
 	maxRetry = 2 * time.Second
-	window   = 1 << 20 // bytes on their way in one stream
-	nodeKey  = "node"  // of the metadata that says who calls
+	window   = 1 << 20 // flow control window of one stream, in bytes
+	nodeKey  = "node"  // gRPC metadata key for the caller's node ID
 )
 
-// signed says who calls. The certificate proves it.
-func (m *Mesh) signed(ctx context.Context) context.Context {
+// withNodeID adds this node's ID to the outgoing metadata. The receiver checks it against the certificate.
+func (m *Mesh) withNodeID(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, nodeKey, string(m.cfg.Self))
 }
 
-// dial keeps a link to a peer until that is no member any more.
+// dial maintains the link to a peer until the peer leaves the cluster.
 func (m *Mesh) dial(p *peer) {
 	conn, err := grpc.NewClient("passthrough:///"+p.Addr,
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return m.cfg.Dial(ctx, addr) }),
@@ -46,7 +46,7 @@ func (m *Mesh) dial(p *peer) {
 		}),
 	)
 	if err != nil {
-		m.cfg.Log.Error("a node cannot be dialled", "peer", string(p.ID), "err", err)
+		m.cfg.Log.Error("cannot create a gRPC client for a cluster node", "peer", string(p.ID), "err", err)
 		return
 	}
 	defer func() { _ = conn.Close() }()
@@ -54,12 +54,12 @@ func (m *Mesh) dial(p *peer) {
 	p.conn = conn
 	m.mu.Unlock()
 	for wait := minRetry; p.ctx.Err() == nil; wait = min(2*wait, maxRetry) {
-		up, err := m.dialled(p, conn)
+		up, err := m.dialControl(p, conn)
 		if p.ctx.Err() != nil {
 			return
 		}
 		m.failures.Add(1)
-		m.cfg.Log.Debug("no link", "peer", string(p.ID), "err", err)
+		m.cfg.Log.Debug("link to a cluster node failed; retrying", "peer", string(p.ID), "err", err)
 		if up {
 			wait = minRetry / 2
 		}
@@ -76,71 +76,72 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// dialled is the life of a control stream at the end that has dialled.
-func (m *Mesh) dialled(p *peer, conn *grpc.ClientConn) (up bool, err error) {
+// dialControl opens and runs a control stream on the dialing side.
+func (m *Mesh) dialControl(p *peer, conn *grpc.ClientConn) (up bool, err error) {
 	ctx, end := context.WithCancel(p.ctx)
 	defer end()
-	stream, err := conn.NewStream(m.signed(ctx), &m.desc().Streams[0], "/"+service+"/"+control)
+	stream, err := conn.NewStream(m.withNodeID(ctx), &m.desc().Streams[0], "/"+service+"/"+control)
 	if err != nil {
 		return false, err
 	}
-	return m.live(p, &Stream{Peer: p.ID, codec: m.codec, raw: stream, ctx: ctx, end: end})
+	return m.runControl(p, &Stream{Peer: p.ID, codec: m.codec, raw: stream, ctx: ctx, end: end})
 }
 
-// servesControl is the same at the end that was dialled.
-func (m *Mesh) servesControl(_ any, stream grpc.ServerStream) error {
-	p, err := m.caller(stream.Context())
+// serveControl runs a control stream on the accepting side.
+func (m *Mesh) serveControl(_ any, stream grpc.ServerStream) error {
+	p, err := m.authenticate(stream.Context())
 	if err != nil {
 		return err
 	}
 	ctx, end := context.WithCancel(stream.Context())
 	defer end()
 	defer context.AfterFunc(p.ctx, end)()
-	// Receiving does not end with ctx here, so it is left behind when live returns.
-	_, err = m.live(p, &Stream{Peer: p.ID, codec: m.codec, raw: stream, ctx: ctx, end: end})
+	// Recv ignores ctx on the server side, so the receiving goroutine outlives runControl until this handler
+	// returns.
+	_, err = m.runControl(p, &Stream{Peer: p.ID, codec: m.codec, raw: stream, ctx: ctx, end: end})
 	return err
 }
 
-// caller returns the member that calls, if it proves to be it.
-func (m *Mesh) caller(ctx context.Context) (*peer, error) {
+// authenticate verifies the calling node's identity and returns its peer.
+func (m *Mesh) authenticate(ctx context.Context) (*peer, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	ids := md.Get(nodeKey)
 	if len(ids) != 1 {
-		m.refuse("", errors.New("does not say who it is"))
-		return nil, status.Error(codes.Unauthenticated, "who is there?")
+		m.refuse("", errors.New("the request has no node ID"))
+		return nil, status.Error(codes.Unauthenticated, "missing node ID")
 	}
 	id := bridge.NodeID(ids[0])
 	if err := m.verifyPeer(ctx, id); err != nil {
 		m.refuse(id, err)
-		return nil, status.Error(codes.Unauthenticated, "the certificate is not that of the node")
+		return nil, status.Error(codes.Unauthenticated, "the certificate does not match the node ID")
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if p := m.peers[id]; p != nil && m.cfg.Self > id {
 		return p, nil
 	}
-	return nil, status.Error(codes.Unavailable, "the node is not known yet")
+	return nil, status.Error(codes.Unavailable, "the calling node is not a known cluster member yet")
 }
 
-// verifyPeer demands that the certificate of a connection names the node.
+// verifyPeer checks that the connection's certificate is valid for the node's name.
 func (m *Mesh) verifyPeer(ctx context.Context, id bridge.NodeID) error {
 	if m.cfg.Identity == nil {
 		return nil
 	}
 	from, ok := grpcpeer.FromContext(ctx)
 	if !ok {
-		return errors.New("no connection")
+		return errors.New("the request has no gRPC peer information")
 	}
 	info, ok := from.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 {
-		return errors.New("no certificate")
+		return errors.New("the node presented no client certificate")
 	}
 	return info.State.PeerCertificates[0].VerifyHostname(NameOf(id))
 }
 
-// live exchanges heartbeats until one is missing or the stream breaks. Meanwhile the
-// peer is usable: up says whether it ever was.
-func (m *Mesh) live(p *peer, s *Stream) (up bool, err error) {
+// runControl exchanges heartbeats until they time out or the stream breaks. The peer is usable meanwhile; up
+// reports whether it ever became usable.
+func (m *Mesh) runControl(p *peer, s *Stream) (up bool, err error) {
 	defer s.end()
 	heard := make(chan error)
 	received := make(chan *Envelope)
@@ -166,27 +167,27 @@ func (m *Mesh) live(p *peer, s *Stream) (up bool, err error) {
 	}
 	timer := time.NewTimer(3 * m.cfg.Beat)
 	defer timer.Stop()
-	if err := m.greeted(s, received, heard, timer); err != nil {
+	if err := m.awaitHello(s, received, heard, timer); err != nil {
 		return false, err
 	}
 	live := &session{ctx: s.ctx, calls: make(chan uint64), waiting: map[uint64]chan *Stream{}}
-	if !m.set(p, nil, live) {
-		return false, status.Error(codes.AlreadyExists, "there is a link already")
+	if !m.swapSession(p, nil, live) {
+		return false, status.Error(codes.AlreadyExists, "a link to this node already exists")
 	}
-	m.cfg.Log.Info("linked", "peer", string(p.ID))
+	m.cfg.Log.Info("cluster link established", "peer", string(p.ID))
 	defer func() {
 		s.end()
-		m.set(p, live, nil)
-		m.cfg.Log.Info("link lost", "peer", string(p.ID))
+		m.swapSession(p, live, nil)
+		m.cfg.Log.Info("cluster link lost", "peer", string(p.ID))
 	}()
-	return true, m.beat(p, s, live, received, heard, timer)
+	return true, m.heartbeatLoop(p, s, live, received, heard, timer)
 }
 
-func (m *Mesh) greeted(s *Stream, received <-chan *Envelope, heard <-chan error, timer *time.Timer) error {
+func (m *Mesh) awaitHello(s *Stream, received <-chan *Envelope, heard <-chan error, timer *time.Timer) error {
 	select {
 	case e := <-received:
 		if hello, ok := e.Body.(Hello); !ok || hello.Proto != Proto {
-			return status.Error(codes.FailedPrecondition, fmt.Sprintf("the node does not speak version %d", Proto))
+			return status.Error(codes.FailedPrecondition, fmt.Sprintf("the node does not support link protocol version %d", Proto))
 		}
 		return nil
 	case err := <-heard:
@@ -198,8 +199,8 @@ func (m *Mesh) greeted(s *Stream, received <-chan *Envelope, heard <-chan error,
 	}
 }
 
-// beat is the middle of live.
-func (m *Mesh) beat(p *peer, s *Stream, live *session, received <-chan *Envelope, heard <-chan error, timer *time.Timer) error {
+// heartbeatLoop sends and receives heartbeats and Call messages after the handshake.
+func (m *Mesh) heartbeatLoop(p *peer, s *Stream, live *session, received <-chan *Envelope, heard <-chan error, timer *time.Timer) error {
 	ticker := time.NewTicker(m.cfg.Beat)
 	defer ticker.Stop()
 	timer.Reset(3 * m.cfg.Beat)
@@ -210,7 +211,7 @@ func (m *Mesh) beat(p *peer, s *Stream, live *session, received <-chan *Envelope
 			timer.Reset(3 * m.cfg.Beat)
 			switch b := e.Body.(type) {
 			case Call:
-				m.tasks.Go(func() { m.called(p, live, b.Stream) })
+				m.tasks.Go(func() { m.openForPeer(p, live, b.Stream) })
 			case Beat:
 				m.compareClocks(p, b, time.Now())
 			}
@@ -230,8 +231,8 @@ func (m *Mesh) beat(p *peer, s *Stream, live *session, received <-chan *Envelope
 	}
 }
 
-// called opens a stream for the other end, and serves what it begins on it.
-func (m *Mesh) called(p *peer, live *session, n uint64) {
+// openForPeer opens the stream that the peer requested with a Call, and serves it.
+func (m *Mesh) openForPeer(p *peer, live *session, n uint64) {
 	m.mu.Lock()
 	conn := p.conn
 	m.mu.Unlock()
@@ -249,10 +250,9 @@ func (m *Mesh) called(p *peer, live *session, n uint64) {
 	m.serve(s)
 }
 
-// servesOpen takes a stream: one that the other end begins, or one that it was
-// called for.
-func (m *Mesh) servesOpen(_ any, stream grpc.ServerStream) error {
-	p, err := m.caller(stream.Context())
+// serveOpen accepts a stream that the peer opened, either for its own request or in response to a Call.
+func (m *Mesh) serveOpen(_ any, stream grpc.ServerStream) error {
+	p, err := m.authenticate(stream.Context())
 	if err != nil {
 		return err
 	}
@@ -260,7 +260,7 @@ func (m *Mesh) servesOpen(_ any, stream grpc.ServerStream) error {
 	live := p.live
 	m.mu.Unlock()
 	if live == nil {
-		return status.Error(codes.Unavailable, "there is no link yet")
+		return status.Error(codes.Unavailable, "the control stream is not established yet")
 	}
 	ctx, end := context.WithCancel(stream.Context())
 	defer end()
@@ -282,14 +282,14 @@ func (m *Mesh) servesOpen(_ any, stream grpc.ServerStream) error {
 	delete(live.waiting, called.Stream)
 	m.mu.Unlock()
 	if came == nil {
-		return nil // nobody waits for it any more
+		return nil // the caller has given up
 	}
 	came <- s
 	<-ctx.Done()
 	return nil
 }
 
-// serve serves what the other end begins on a stream.
+// serve reads the first message of a stream and handles it.
 func (m *Mesh) serve(s *Stream) {
 	if first, err := s.Recv(); err == nil || first != nil {
 		m.handle(first, err, s)
@@ -297,8 +297,7 @@ func (m *Mesh) serve(s *Stream) {
 	}
 }
 
-// handle hands the first envelope of a stream to the handler; one that cannot be
-// understood is answered.
+// handle passes a stream's first envelope to the handler, or responds with err if it could not be decoded.
 func (m *Mesh) handle(first *Envelope, err error, s *Stream) {
 	if err != nil {
 		_ = s.Send(&Envelope{Number: first.Number, Err: err})

@@ -11,63 +11,63 @@ import (
 // wireVersion is the first byte of every message.
 const wireVersion = 1
 
-// MaxMessage is the longest message that is taken, in bytes: a room of thousands
-// with everything that it keeps.
+// MaxMessage is the maximum message size in bytes. It fits the full state of a room with thousands of
+// participants.
 const MaxMessage = 64 << 20
 
-// Envelope is the one message of links.
+// Envelope wraps every message on a link.
 type Envelope struct {
-	Seat    uint32   // whose command or event it is, among those of a stream
-	Number  uint64   // of a command or question, and of its answer
-	To      []uint32 // the seats that an event is for
-	Version uint64   // of the room, at an event
-	Err     error    // an answer: why not. The cause stays on its node
-	Body    any      // a value of the table, or nil
+	Seat    uint32   // number of the member that the message concerns, unique within the stream
+	Number  uint64   // matches a response to its request
+	To      []uint32 // member numbers of an event's recipients
+	Version uint64   // the room's version at an event
+	Err     error    // the error of a response; its wrapped cause is not transmitted
+	Body    any      // a value of a type in wireTypes, or nil
 }
 
-// head is what is written of an envelope in front of its body.
+// head is the encoded part of an envelope that precedes the body.
 type head struct {
 	Seat    uint32
 	Number  uint64
 	To      []uint32
 	Version uint64
-	Fault   *fault
+	Fault   *wireError
 	Name    string
 }
 
-// fault is an error as it crosses a link.
-type fault struct {
+// wireError is the wire form of an error.
+type wireError struct {
 	Code bridge.Code
 	Msg  string
 	Node bridge.NodeID
 }
 
-func faultOf(err error) *fault {
+func toWireError(err error) *wireError {
 	if err == nil {
 		return nil
 	}
-	f := &fault{Code: bridge.CodeOf(err), Msg: bridge.MessageOf(err)}
+	f := &wireError{Code: bridge.CodeOf(err), Msg: bridge.MessageOf(err)}
 	if e, ok := errors.AsType[*bridge.Error](err); ok {
 		f.Node = e.Node
 	}
 	return f
 }
 
-func (f *fault) error() error {
+func (f *wireError) error() error {
 	if f == nil {
 		return nil
 	}
 	return &bridge.Error{Code: f.Code, Msg: f.Msg, Node: f.Node}
 }
 
-// Encode writes an envelope.
+// Encode encodes an envelope.
 func (c *Codec) Encode(e *Envelope) ([]byte, error) {
-	h := head{Seat: e.Seat, Number: e.Number, To: e.To, Version: e.Version, Fault: faultOf(e.Err)}
+	h := head{Seat: e.Seat, Number: e.Number, To: e.To, Version: e.Version, Fault: toWireError(e.Err)}
 	var body reflect.Value
 	if e.Body != nil {
 		body = reflect.ValueOf(e.Body)
 		if h.Name = c.names[body.Type()]; h.Name == "" {
-			return nil, fmt.Errorf("%s does not go over links", body.Type())
+			return nil, fmt.Errorf("type %s cannot be sent over a cluster link", body.Type())
 		}
 	}
 	b, err := c.append([]byte{wireVersion}, reflect.ValueOf(h))
@@ -77,11 +77,11 @@ func (c *Codec) Encode(e *Envelope) ([]byte, error) {
 	return c.append(b, body)
 }
 
-// Decode reads an envelope. A body that is not known is NotSupported: it is of a
-// newer node.
+// Decode decodes an envelope. For an unknown body type, which comes from a newer node, it returns the envelope
+// without a body and NotSupported.
 func (c *Codec) Decode(b []byte) (*Envelope, error) {
 	if len(b) == 0 || b[0] != wireVersion {
-		return nil, errGarbled("the version")
+		return nil, errMalformed("unsupported wire version")
 	}
 	r := reader{c: c, b: b[1:]}
 	var h head
@@ -95,12 +95,12 @@ func (c *Codec) Decode(b []byte) (*Envelope, error) {
 	}
 	t := c.types[h.Name]
 	if t == nil {
-		return e, bridge.Errorf(bridge.NotSupported, "this node knows nothing of that")
+		return e, bridge.Errorf(bridge.NotSupported, "this node does not support the message type")
 	}
 	v := reflect.New(t).Elem()
 	r.value(v)
 	if r.err == nil && len(r.b) > 0 {
-		r.fail("something follows")
+		r.fail("trailing bytes")
 	}
 	e.Body = v.Interface()
 	return e, r.err

@@ -19,14 +19,14 @@ func Table() (all []any) {
 	return all
 }
 
-// MakeCertificate returns a node's certificate and key, and the authority, in DER.
+// MakeCertificate returns a node's certificate, its key and the CA certificate, in DER.
 func MakeCertificate(t *testing.T, name string, key []byte) (cert, private, ca []byte) {
 	t.Helper()
-	authority, signer, err := authority(key)
+	caCert, signer, err := deriveCA(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	own, err := issue(name, authority, signer)
+	own, err := issueCertificate(name, caCert, signer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,5 +34,5 @@ func MakeCertificate(t *testing.T, name string, key []byte) (cert, private, ca [
 	if err != nil {
 		t.Fatal(err)
 	}
-	return own.Certificate[0], private, authority.Raw
+	return own.Certificate[0], private, caCert.Raw
 }

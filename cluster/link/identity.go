@@ -16,8 +16,7 @@ import (
 	"dragoman/bridge"
 )
 
-// Identity is what a node proves itself with to other nodes, and what they have to
-// prove themselves with to it: certificates that name nodes.
+// Identity holds a node's certificate and the CAs that it trusts for other nodes' certificates.
 type Identity struct {
 	own   tls.Certificate
 	trust *x509.CertPool
@@ -31,28 +30,28 @@ func NameOf(id bridge.NodeID) string {
 	return string(id)
 }
 
-// FromFiles reads an identity from files in PEM: the node's certificate, which must
-// have its name as a DNS name, its key, and the cluster's authorities.
+// FromFiles reads an identity from PEM files: the node's certificate, which must have the node name as a DNS name,
+// its key, and the cluster's CA certificates.
 func FromFiles(name, certFile, keyFile, caFile string) (*Identity, error) {
 	own, err := ReadPair(certFile, keyFile)
 	if err != nil {
-		return nil, fmt.Errorf("certificate of this node: %w", err)
+		return nil, fmt.Errorf("read the node's link certificate: %w", err)
 	}
 	pem, err := bridge.ReadTextFile(caFile)
 	if err != nil {
-		return nil, fmt.Errorf("authorities of the cluster: %w", err)
+		return nil, fmt.Errorf("read the cluster's CA file: %w", err)
 	}
 	i := &Identity{own: own, trust: x509.NewCertPool()}
 	if !i.trust.AppendCertsFromPEM([]byte(pem)) {
-		return nil, bridge.Errorf(bridge.BadRequest, "%s has no certificate", caFile)
+		return nil, bridge.Errorf(bridge.BadRequest, "CA file %s contains no PEM certificate", caFile)
 	}
 	if err := own.Leaf.VerifyHostname(name); err != nil {
-		return nil, fmt.Errorf("the certificate does not name this node: %w", err)
+		return nil, fmt.Errorf("the link certificate is not valid for this node's name: %w", err)
 	}
 	return i, nil
 }
 
-// ReadPair reads a certificate with its chain, and its key, as people save them.
+// ReadPair reads a certificate chain and its key, in any text encoding that bridge.ReadTextFile accepts.
 func ReadPair(certFile, keyFile string) (tls.Certificate, error) {
 	cert, err := bridge.ReadTextFile(certFile)
 	if err != nil {
@@ -65,16 +64,15 @@ func ReadPair(certFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair([]byte(cert), []byte(key))
 }
 
-// FromKeys derives an identity from the keys of gossip: each of them is the seed of
-// an authority, so that whoever has a key is trusted as any node. The first makes
-// this node's certificate. It is for clusters whose nodes all trust each other.
+// FromKeys derives an identity from the gossip keys. Each key is the seed of a trusted CA, and the first CA issues
+// this node's certificate. Any holder of a key can impersonate any node, so all nodes must trust each other.
 func FromKeys[K ~[]byte](name string, keys []K) (*Identity, error) {
 	if len(keys) == 0 {
-		return nil, bridge.Errorf(bridge.BadRequest, "there is no key to make certificates of")
+		return nil, bridge.Errorf(bridge.BadRequest, "cannot derive link certificates without a gossip key")
 	}
 	i := &Identity{trust: x509.NewCertPool()}
 	for n, key := range keys {
-		ca, signer, err := authority(key)
+		ca, signer, err := deriveCA(key)
 		if err != nil {
 			return nil, err
 		}
@@ -82,15 +80,15 @@ func FromKeys[K ~[]byte](name string, keys []K) (*Identity, error) {
 		if n > 0 {
 			continue
 		}
-		if i.own, err = issue(name, ca, signer); err != nil {
+		if i.own, err = issueCertificate(name, ca, signer); err != nil {
 			return nil, err
 		}
 	}
 	return i, nil
 }
 
-// authority makes the authority that a key stands for: always the same.
-func authority(key []byte) (*x509.Certificate, ed25519.PrivateKey, error) {
+// deriveCA deterministically derives a CA from a gossip key.
+func deriveCA(key []byte) (*x509.Certificate, ed25519.PrivateKey, error) {
 	seed, err := hkdf.Key(sha256.New, key, nil, "dragoman: authority of links", ed25519.SeedSize)
 	if err != nil {
 		return nil, nil, err
@@ -111,8 +109,8 @@ func authority(key []byte) (*x509.Certificate, ed25519.PrivateKey, error) {
 	return ca, signer, err
 }
 
-// issue makes a certificate that names a node.
-func issue(name string, ca *x509.Certificate, signer ed25519.PrivateKey) (tls.Certificate, error) {
+// issueCertificate issues a certificate for a node name.
+func issueCertificate(name string, ca *x509.Certificate, signer ed25519.PrivateKey) (tls.Certificate, error) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return tls.Certificate{}, err
@@ -124,7 +122,7 @@ func issue(name string, ca *x509.Certificate, signer ed25519.PrivateKey) (tls.Ce
 	now := time.Now()
 	leaf := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
-		NotBefore: now.Add(-24 * time.Hour), NotAfter: now.AddDate(10, 0, 0), // as long as the process at most
+		NotBefore: now.Add(-24 * time.Hour), NotAfter: now.AddDate(10, 0, 0), // outlasts the process
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
@@ -135,16 +133,16 @@ func issue(name string, ca *x509.Certificate, signer ed25519.PrivateKey) (tls.Ce
 	return tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: private}, nil
 }
 
-// server is how this node is dialled.
-func (i *Identity) server() *tls.Config {
+// serverConfig returns the TLS configuration for accepting links.
+func (i *Identity) serverConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{i.own},
 		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: i.trust,
 	}
 }
 
-// client is how this node dials the node of a name.
-func (i *Identity) client(name string) *tls.Config {
+// clientConfig returns the TLS configuration for dialing the named node.
+func (i *Identity) clientConfig(name string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{i.own},
 		RootCAs: i.trust, ServerName: name,

@@ -18,46 +18,45 @@ import (
 	"dragoman/bridge"
 )
 
-// Proto is the major version of what nodes say to each other.
+// Proto is the major version of the link protocol.
 const Proto = 1
 
-// Handler serves what other nodes begin: a question, or a stream to a room. It is
-// called in a goroutine of its own; when it returns, the stream ends. Only by
-// receiving it learns that the other end has closed the stream.
+// Handler serves the streams that other nodes open, for a single request or for a room. Serve runs in its own
+// goroutine, and the stream ends when it returns. It must call Recv to detect that the other end has closed the
+// stream.
 type Handler interface {
 	Serve(ctx context.Context, first *Envelope, s *Stream)
 }
 
-// Config is what a Mesh is made of.
+// Config configures a Mesh.
 type Config struct {
 	Self     bridge.NodeID
-	Identity *Identity // nil: no TLS, which is for loopback only
+	Identity *Identity // nil disables TLS; use that on loopback only
 	Listener net.Listener
 	Dial     func(ctx context.Context, addr string) (net.Conn, error) // default: TCP
 	Handler  Handler
-	Beat     time.Duration // between heartbeats; default 1 s. Without any for thrice that a node is not usable
+	Beat     time.Duration // heartbeat interval; default 1 s. A node is unusable after three intervals of silence
 	Log      *slog.Logger  // default: none
 }
 
-// Peer is another node as membership knows it.
+// Peer is the ID and link address of another node.
 type Peer struct {
 	ID   bridge.NodeID
 	Addr string
 }
 
-// Stats is what a Mesh has counted.
+// Stats holds the counters of a Mesh.
 type Stats struct {
-	Peers    int           // known
-	Usable   int           // of which answer
-	Refused  uint64        // connections and streams of nodes that did not prove who they are
+	Peers    int           // other nodes in the cluster
+	Usable   int           // peers with a working link
+	Refused  uint64        // connections and streams that failed authentication
 	Streams  int64         // open now
 	Failures uint64        // control streams that broke
-	Skew     time.Duration // how far the clock of another node is from ours, at most
+	Skew     time.Duration // largest clock difference to a usable peer
 }
 
-// Mesh is this node's links: one connection to each other node, dialled by the one
-// with the smaller id, and streams on it that either end may open. A node is usable
-// while its heartbeat is heard.
+// Mesh manages this node's links. There is one connection to each other node, dialed by the node with the smaller
+// ID, and either end may open streams on it. A node is usable while its heartbeats arrive.
 type Mesh struct {
 	cfg    Config
 	codec  *Codec
@@ -73,29 +72,29 @@ type Mesh struct {
 	peers   map[bridge.NodeID]*peer
 	changed chan struct{} // closed when the usable peers have changed
 	lost    time.Time     // when a peer last stopped being usable
-	next    uint64        // number of the next Call
+	next    uint64        // number of the last Call
 }
 
-// peer is another node. What is below ctx is guarded by the mesh's mutex.
+// peer is another node. The mesh's mutex guards the fields below stop.
 type peer struct {
 	Peer
-	ctx  context.Context // ends when the peer is no member any more
+	ctx  context.Context // canceled when the peer leaves the cluster
 	stop context.CancelFunc
 
-	conn *grpc.ClientConn // nil: it dials us
-	live *session         // nil: not usable
-	skew time.Duration    // how far its clock is ahead of ours, as the last heartbeat said
-	told bool             // the log has said so
+	conn       *grpc.ClientConn // nil if the peer is the dialing side
+	live       *session         // nil while the peer is unusable
+	skew       time.Duration    // how far the peer's clock was ahead at its last heartbeat
+	skewLogged bool             // the skew warning has been logged
 }
 
-// session is the life of a control stream.
+// session is the state of an established control stream.
 type session struct {
 	ctx     context.Context
 	calls   chan uint64
 	waiting map[uint64]chan *Stream // guarded by the mesh's mutex
 }
 
-// New makes a mesh and serves the listener. Close ends both.
+// New creates a mesh and serves cfg.Listener. Close closes both.
 func New(cfg Config) *Mesh {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
@@ -110,11 +109,11 @@ func New(cfg Config) *Mesh {
 	m := &Mesh{cfg: cfg, codec: NewCodec(), peers: map[bridge.NodeID]*peer{}, changed: make(chan struct{})}
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.server = grpc.NewServer(
-		grpc.ForceServerCodecV2(bytesCodec{}), grpc.Creds(counted{m.credentials(""), m}),
+		grpc.ForceServerCodecV2(bytesCodec{}), grpc.Creds(countingCredentials{m.credentials(""), m}),
 		grpc.MaxRecvMsgSize(MaxMessage), grpc.MaxSendMsgSize(MaxMessage),
 		grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(8*window),
 		grpc.ConnectionTimeout(dialTime), grpc.WaitForHandlers(true),
-		// A connection that is cut ends soon, and with it what waits on its streams.
+		// Keepalives close a dead connection quickly, which unblocks its streams.
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 3 * cfg.Beat, Timeout: 3 * cfg.Beat}),
 	)
 	m.server.RegisterService(m.desc(), nil)
@@ -122,25 +121,25 @@ func New(cfg Config) *Mesh {
 	return m
 }
 
-// credentials are those of this node, to dial the node of a name or to be dialled.
+// credentials returns the transport credentials for dialing the named node, or for accepting if name is empty.
 func (m *Mesh) credentials(name string) credentials.TransportCredentials {
 	switch i := m.cfg.Identity; {
 	case i == nil:
 		return insecure.NewCredentials()
 	case name == "":
-		return credentials.NewTLS(i.server())
+		return credentials.NewTLS(i.serverConfig())
 	default:
-		return credentials.NewTLS(i.client(name))
+		return credentials.NewTLS(i.clientConfig(name))
 	}
 }
 
-// counted counts who does not prove itself.
-type counted struct {
+// countingCredentials counts and logs failed server handshakes.
+type countingCredentials struct {
 	credentials.TransportCredentials
 	m *Mesh
 }
 
-func (c counted) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (c countingCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	secured, info, err := c.TransportCredentials.ServerHandshake(conn)
 	if err != nil {
 		c.m.refuse("", err)
@@ -150,7 +149,7 @@ func (c counted) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo,
 
 func (m *Mesh) refuse(id bridge.NodeID, err error) {
 	m.refused.Add(1)
-	m.cfg.Log.Warn("a node was refused", "peer", string(id), "err", err)
+	m.cfg.Log.Warn("cluster link refused: authentication failed", "peer", string(id), "err", err)
 }
 
 // Close ends all streams and links.
@@ -161,7 +160,7 @@ func (m *Mesh) Close() {
 	m.tasks.Wait()
 }
 
-// Stats returns what was counted.
+// Stats returns the current counters.
 func (m *Mesh) Stats() Stats {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -175,7 +174,7 @@ func (m *Mesh) Stats() Stats {
 	return s
 }
 
-// Update says which other nodes are members. Links to the others end.
+// Update sets the cluster's members. It closes the links to nodes that are not listed.
 func (m *Mesh) Update(members []Peer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -198,7 +197,7 @@ func (m *Mesh) Update(members []Peer) {
 	}
 }
 
-// add begins a peer. The mutex is held.
+// add adds a peer, and dials it if this node has the smaller ID. The caller holds the mutex.
 func (m *Mesh) add(member Peer) {
 	p := &peer{Peer: member}
 	p.ctx, p.stop = context.WithCancel(m.ctx)
@@ -208,7 +207,7 @@ func (m *Mesh) add(member Peer) {
 	}
 }
 
-// Usable reports whether a node answers. This one always does.
+// Usable reports whether a node has a working link. The local node is always usable.
 func (m *Mesh) Usable(id bridge.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -216,23 +215,23 @@ func (m *Mesh) Usable(id bridge.NodeID) bool {
 	return id == m.cfg.Self || p != nil && p.live != nil
 }
 
-// LastLoss returns when a link last broke; zero: none has.
+// LastLoss returns when a link last broke, or the zero time.
 func (m *Mesh) LastLoss() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lost
 }
 
-// Changed is closed when other nodes are usable than were.
+// Changed returns a channel that is closed when the set of usable nodes next changes.
 func (m *Mesh) Changed() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.changed
 }
 
-// set notes that a peer is usable, or with nil that it is not. The old session must
-// be the one that is expected. It reports whether it was.
-func (m *Mesh) set(p *peer, old, s *session) bool {
+// swapSession replaces a peer's session with s if it is still old, and reports whether it did. A nil session marks
+// the peer unusable.
+func (m *Mesh) swapSession(p *peer, old, s *session) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if p.live != old || s != nil && p.ctx.Err() != nil {
@@ -247,7 +246,7 @@ func (m *Mesh) set(p *peer, old, s *session) bool {
 	return true
 }
 
-// Ask puts a question to another node and returns the answer.
+// Ask sends a request to another node and returns the response.
 func (m *Mesh) Ask(ctx context.Context, id bridge.NodeID, question any) (any, error) {
 	s, err := m.Open(ctx, id)
 	if err != nil {
@@ -260,21 +259,21 @@ func (m *Mesh) Ask(ctx context.Context, id bridge.NodeID, question any) (any, er
 	answer, err := s.Recv()
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return nil, &bridge.Error{Code: bridge.Unavailable, Msg: "another node did not answer in time", Err: ctx.Err()}
+		return nil, &bridge.Error{Code: bridge.Unavailable, Msg: "a cluster node did not respond in time", Err: ctx.Err()}
 	case err != nil:
 		return nil, err
 	}
 	return answer.Body, answer.Err
 }
 
-// Open begins a stream to another node. It ends with ctx, with Close, and when the
-// node is not usable any more. Unavailable: it is not.
+// Open opens a stream to another node. The stream ends when ctx is done, it is closed, or the node becomes
+// unusable. Open returns Unavailable if the node is unusable.
 func (m *Mesh) Open(ctx context.Context, id bridge.NodeID) (*Stream, error) {
 	m.mu.Lock()
 	p := m.peers[id]
 	if p == nil || p.live == nil {
 		m.mu.Unlock()
-		return nil, broken(errors.New("the node is not usable"))
+		return nil, broken(errors.New("the node is unreachable"))
 	}
 	live, conn := p.live, p.conn
 	m.mu.Unlock()
@@ -284,11 +283,11 @@ func (m *Mesh) Open(ctx context.Context, id bridge.NodeID) (*Stream, error) {
 	return m.openCalled(ctx, live)
 }
 
-// openDialled opens a stream on our own connection.
+// openDialled opens a stream on a connection that this node dialed.
 func (m *Mesh) openDialled(ctx context.Context, p *peer, live *session, conn *grpc.ClientConn) (*Stream, error) {
 	inner, end := context.WithCancel(ctx)
 	unhook := context.AfterFunc(live.ctx, end)
-	stream, err := conn.NewStream(m.signed(inner), &m.desc().Streams[1], "/"+service+"/"+open)
+	stream, err := conn.NewStream(m.withNodeID(inner), &m.desc().Streams[1], "/"+service+"/"+open)
 	if err != nil {
 		unhook()
 		end()
@@ -299,7 +298,7 @@ func (m *Mesh) openDialled(ctx context.Context, p *peer, live *session, conn *gr
 	return &Stream{Peer: p.ID, codec: m.codec, raw: stream, ctx: inner, end: once, half: stream.CloseSend}, nil
 }
 
-// openCalled has the other end open a stream.
+// openCalled asks the dialing side to open a stream, and waits for it.
 func (m *Mesh) openCalled(ctx context.Context, live *session) (*Stream, error) {
 	m.mu.Lock()
 	m.next++

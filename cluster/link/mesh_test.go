@@ -20,7 +20,7 @@ import (
 
 const port = 7947
 
-// echo answers questions, and sends back what comes on other streams.
+// echo responds to some requests and echoes all other streams.
 type echo struct{}
 
 func (echo) Serve(_ context.Context, first *link.Envelope, s *link.Stream) {
@@ -29,7 +29,7 @@ func (echo) Serve(_ context.Context, first *link.Envelope, s *link.Stream) {
 		_ = s.Send(&link.Envelope{Body: link.Found{Info: bridge.Info{ID: q.Room, Title: string(s.Peer)}}})
 	case link.Holds:
 		_ = s.Send(&link.Envelope{Err: bridge.Errorf(bridge.NotFound, "there is no such room")})
-	case link.ListRooms: // does not answer; only who reads learns of the end
+	case link.ListRooms: // never responds; Recv detects the end of the stream
 		_, _ = s.Recv()
 	default:
 		for e := first; ; {
@@ -44,7 +44,7 @@ func (echo) Serve(_ context.Context, first *link.Envelope, s *link.Stream) {
 	}
 }
 
-// nodes are meshes in memory.
+// nodes is a set of meshes on an in-memory network.
 type nodes struct {
 	t     *testing.T
 	net   *clustertest.Network
@@ -89,7 +89,7 @@ func (c *nodes) close() {
 	}
 }
 
-// await waits until a node finds another usable, or not.
+// await waits until Usable on node from returns the given value for node to.
 func (c *nodes) await(from, to int, usable bool, most time.Duration) time.Duration {
 	c.t.Helper()
 	begin := time.Now()
@@ -104,7 +104,7 @@ func (c *nodes) await(from, to int, usable bool, most time.Duration) time.Durati
 	return time.Since(begin)
 }
 
-// TestBothWays: either end asks and opens streams on the one connection.
+// Both ends can send requests and open streams on one connection.
 func TestBothWays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := start(t, 2, keyed(t, key))
@@ -149,8 +149,8 @@ func TestBothWays(t *testing.T) {
 	})
 }
 
-// TestFlow: who is not read has to wait, and nobody else with it.
-func TestFlow(t *testing.T) {
+// A stream that is not read blocks its sender, but no other stream.
+func TestFlowControl(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := start(t, 2, keyed(t, key))
 		defer c.close()
@@ -169,20 +169,20 @@ func TestFlow(t *testing.T) {
 			}()
 			time.Sleep(time.Minute) // in a synctest bubble
 			if _, err := c.mesh[from].Ask(t.Context(), c.all[1-from].ID, link.LookUp{}); err != nil {
-				t.Errorf("others wait, too: %v", err)
+				t.Errorf("a blocked stream delays other requests: %v", err)
 			}
 			s.Close()
 			<-done
 			if sent > 60 {
-				t.Errorf("%d00 KiB were sent that nobody read", sent)
+				t.Errorf("%d00 KiB were sent without being read", sent)
 			}
 		}
 	})
 }
 
-// TestLost: a dead node is noticed at once, one that is cut off within seconds, and
-// its streams end; it is usable again after the heal.
-func TestLost(t *testing.T) {
+// A dead node is detected immediately, and a partitioned one within seconds. Its streams end, and it is usable
+// again after the partition heals.
+func TestFailureDetection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := start(t, 3, keyed(t, key))
 		defer c.close()
@@ -197,7 +197,7 @@ func TestLost(t *testing.T) {
 		t.Logf("a cut is seen after %v", c.await(0, 2, false, 5*time.Second))
 		<-s.Context().Done()
 		if _, err := c.mesh[0].Ask(t.Context(), c.all[2].ID, link.LookUp{}); bridge.CodeOf(err) != bridge.Unavailable {
-			t.Errorf("asked across a cut: %v", err)
+			t.Errorf("Ask across a partition = %v, want Unavailable", err)
 		}
 		if !c.mesh[0].Usable(c.all[1].ID) || !c.mesh[0].Usable(c.all[0].ID) {
 			t.Error("the others are not usable")
@@ -214,9 +214,8 @@ func TestLost(t *testing.T) {
 	})
 }
 
-// TestStrangers: a node of another key, without a certificate, or with that of
-// another node gets nowhere.
-func TestStrangers(t *testing.T) {
+// A node is refused if it has a different key, no certificate, or another node's certificate.
+func TestUnauthenticatedNodesAreRefused(t *testing.T) {
 	for name, identity := range map[string]func(t *testing.T) *link.Identity{
 		"another key": func(t *testing.T) *link.Identity {
 			return keyed(t, []byte("another key of 32 bytes ........"))(0, "n0")
@@ -249,7 +248,7 @@ func TestStrangers(t *testing.T) {
 	}
 }
 
-// TestKeysRotate: nodes trust each other while one has the next key first already.
+// Nodes still trust each other while only one has made the new key its first.
 func TestKeysRotate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := []byte("the next key of this test, 32 by")
@@ -269,8 +268,8 @@ func TestKeysRotate(t *testing.T) {
 	})
 }
 
-// TestFiles: certificates of an authority of the operator's own.
-func TestFiles(t *testing.T) {
+// TestFromFiles uses certificates from the operator's own CA.
+func TestFromFiles(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name string, blocks ...*pem.Block) string {
 		t.Helper()
@@ -294,7 +293,7 @@ func TestFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// With real sockets and in real time, as the certificate is of now.
+	// This uses real sockets and real time, because the certificate was issued at the real time.
 	meshes, all := []*link.Mesh{}, []link.Peer{}
 	for i, identity := range []*link.Identity{mine, keyed(t, key)(1, "n1")} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -315,10 +314,10 @@ func TestFiles(t *testing.T) {
 		{"n1", certFile, keyFile, caFile}, {"n0", caFile, keyFile, caFile}, {"n0", certFile, keyFile, keyFile}, {"n0", certFile, keyFile, "none"},
 	} {
 		if _, err := link.FromFiles(bad[0], bad[1], bad[2], bad[3]); err == nil {
-			t.Errorf("%v was taken", bad)
+			t.Errorf("FromFiles accepted %v", bad)
 		}
 	}
 	if _, err := link.FromKeys[[]byte]("n0", nil); err == nil {
-		t.Error("no key was taken")
+		t.Error("FromKeys accepted an empty key list")
 	}
 }

@@ -6,195 +6,189 @@ import (
 	"dragoman/bridge"
 )
 
-// What nodes say to each other about themselves and their streams.
+// Messages that manage links and streams.
 type (
-	// Hello begins a control stream, from both ends.
+	// Hello is the first message of a control stream in each direction.
 	Hello struct{ Proto uint8 }
-	// Beat says that the node lives. It comes every second.
+	// Beat is the heartbeat, sent every Config.Beat.
 	Beat struct {
-		At int64 // milliseconds since 1970 by the node's clock; 0: it does not say
+		At int64 // the sender's clock in Unix milliseconds; 0 if not provided
 	}
-	// Call asks the node that has dialled to open a stream, for the one that was
-	// dialled and cannot.
+	// Call asks the dialing node to open a stream, because a gRPC server cannot open one.
 	Call struct{ Stream uint64 }
-	// Called begins the stream that a Call asked for.
+	// Called is the first message of the stream that a Call requested.
 	Called struct{ Stream uint64 }
 )
 
-// Questions, each on a stream of its own, and their answers.
+// Requests and their responses. Each request has its own stream.
 type (
-	// Locate asks the home of a room who owns it. With Make it is decided where the
-	// room is to be, if nobody has it. The answer is Located; NotFound.
+	// Locate asks a room's home node for its owner. With Make, the home node picks an owner if there is none. The
+	// response is Located or a NotFound error.
 	Locate struct {
 		Room bridge.RoomID
 		Make bool
 	}
-	// Located is where a room is, or is to be.
+	// Located names a room's current or designated owner.
 	Located struct {
 		Owner bridge.NodeID
 		Epoch uint64
 	}
-	// Holds asks whether a node owns a room. The answer is Located; NotFound.
+	// Holds asks whether a node owns a room. The response is Located or a NotFound error.
 	Holds struct{ Room bridge.RoomID }
-	// Announce tells the home of rooms that the asking node has, or had, them. The
-	// answer is Conflicts: those that an older owner has.
+	// Announce notifies a home node of rooms that the sender owns or no longer owns. The response is Conflicts.
 	Announce struct {
 		Have []Holding
 		Gone []bridge.RoomID
 	}
-	// Holding is a room of a node.
+	// Holding is a room, its owner and its epoch.
 	Holding struct {
 		Room  bridge.RoomID
 		Owner bridge.NodeID
 		Epoch uint64
 	}
-	// Conflicts are rooms that the asking node must hand over to their owners.
+	// Conflicts lists the announced rooms that have an older owner. The announcing node must hand them over.
 	Conflicts struct{ Rooms []Holding }
-	// Yield tells the owner of a room that an older owner has it, too. No answer but
-	// an error.
+	// Yield asks a room's owner to hand it over to an older owner. The response has no body.
 	Yield struct{ To Holding }
-	// Adopt gives a room that is handed over to its new owner. Its people are expected: they are
-	// brought by their nodes. No answer but an error.
+	// Adopt transfers a room's state to its new owner in a handover. The participants are restored later by their
+	// nodes. The response has no body.
 	Adopt struct {
 		At  Holding
 		Was bridge.State
 	}
-	// Create makes a room at the asked node. No answer but an error.
+	// Create creates a room on the receiving node. The response has no body.
 	Create struct {
 		Spec  bridge.Spec
 		Epoch uint64
 	}
-	// LookUp asks the owner of a room about it. The answer is Found.
+	// LookUp asks a room's owner for its public information. The response is Found.
 	LookUp struct{ Room bridge.RoomID }
-	// Found tells of a room.
+	// Found is the response to LookUp.
 	Found struct{ Info bridge.Info }
-	// ListRooms asks a node for the rooms that it owns. The answer is Listed.
+	// ListRooms asks a node for the rooms that it owns. The response is Listed.
 	ListRooms struct{}
-	// Listed tells of rooms.
+	// Listed is the response to ListRooms.
 	Listed struct{ Rooms []bridge.Info }
-	// Drain asks a node to make ready to go, or to take that back. No answer but an
-	// error.
+	// Drain asks a node to start or cancel a drain. The response has no body.
 	Drain struct{ On bool }
-	// Report asks a node how something of it does, for an operator who sees all nodes
-	// from one. The answer is Reported.
+	// Report asks a node for its status on a topic, so that an operator can inspect all nodes from one. The
+	// response is Reported.
 	Report struct{ Topic string }
-	// Reported is what it says, in the form of the topic.
+	// Reported is the response to Report. The topic defines the format of Data.
 	Reported struct{ Data []byte }
-	// Release asks a node to give up a seat that a client has left by a token, because
-	// the client is at the asking node now. The answer is Released; NotFound: it was not
-	// left there.
+	// Release asks a node to release a detached session whose client is resuming on the sender. The response is
+	// Released, or NotFound if the node does not have the token.
 	Release struct{ Token bridge.ResumeToken }
-	// Released is a seat that may be taken again: see bridge.JoinRequest.
+	// Released identifies the participant that the client may now resume; see bridge.JoinRequest.
 	Released struct {
 		Room bridge.RoomID
 		ID   bridge.ParticipantID
 	}
 )
 
-// Relays of media between two nodes. RelayEnd and RelayBye are questions, the others go
-// over a stream from the node that wants media to the one that has it.
+// Messages for media relays between two nodes. RelayEnd and RelayBye are requests. The others use a stream that
+// the subscribing node opens to the origin node.
 type (
-	// RelayEnd tells what the other end of a relay has to know to reach this one. The
-	// answer is a RelayEnd. Exists: the asked node opens one itself.
+	// RelayEnd carries the ICE and DTLS parameters of one end of a relay. The response is a RelayEnd, or Exists if
+	// the receiver is itself opening a relay.
 	RelayEnd struct {
-		Relay       uint64 // which, among those of these two nodes
+		Relay       uint64 // identifies the relay between these two nodes
 		Ufrag       string
 		Password    bridge.Secret
 		Candidates  []string
 		Fingerprint string
 	}
-	// RelayBye says that an end of a relay is closed. No answer but an error.
+	// RelayBye reports that the sender has closed its end of a relay. The response has no body.
 	RelayBye struct{ Relay uint64 }
-	// RelayPull says what is wanted, and what is not any more. The first of a stream is
-	// all that is wanted: what was asked for before and is not in it is not wanted.
+	// RelayPull changes the subscribing node's subscriptions. The first RelayPull of a stream is the complete set
+	// and replaces all earlier subscriptions.
 	RelayPull struct {
 		Relay   uint64
-		Watch   []RelayWatch           // publications to be told about
-		Take    []RelayTake            // layers to be sent
-		Drop    []uint32               // SSRCs of layers that are not to be sent any more
-		Unwatch []bridge.PublicationID // and all their layers
+		Watch   []RelayWatch           // publications for which to send RelayOffers
+		Take    []RelayTake            // layers to start sending
+		Drop    []uint32               // SSRCs of the layers to stop sending
+		Unwatch []bridge.PublicationID // publications to stop watching; their layers stop too
 	}
 	// RelayWatch is a publication of a room.
 	RelayWatch struct {
 		Room bridge.RoomID
 		ID   bridge.PublicationID
 	}
-	// RelayTake is a layer, and the SSRC that it is to have.
+	// RelayTake requests a layer and assigns its SSRC.
 	RelayTake struct {
 		ID    bridge.PublicationID
 		Track bridge.Track
 		RID   string
 		SSRC  uint32
 	}
-	// RelayOffers tells what there is of publications that are watched, when it has
-	// changed, and which layers are not sent.
+	// RelayOffers reports changes to watched publications, and the SSRCs of refused layers.
 	RelayOffers struct {
 		Of      []RelayOffer
 		Refused []uint32
 	}
-	// RelayOffer is what a node has of a publication.
+	// RelayOffer is the state of a publication on its origin node.
 	RelayOffer struct {
 		ID        bridge.PublicationID
-		Here      bool // a client of the node feeds it, and the asking node may have it
+		Here      bool // a client of the sender publishes it, and the subscribing node may receive it
 		Talking   bool
-		Open      bool // the gate of its sound
+		Open      bool // the audio is not muted
 		OpenVideo bool
 		Sound     bool
-		Layers    []RelayLayer // of its video, lowest first
+		Layers    []RelayLayer // video layers, lowest first
 	}
-	// RelayLayer is a layer that can be had.
+	// RelayLayer describes an available video layer.
 	RelayLayer struct {
 		RID           string
 		Width, Height int
 		Bitrate       int // bit/s
 	}
-	// Place asks the owner of a room on which nodes streams come from, and whether a
-	// node has a seat that may receive them. The answer is Placed.
+	// Place asks a room's owner for the origin node of each publication, and whether Node has a participant who
+	// may subscribe. The response is Placed.
 	Place struct {
 		Room bridge.RoomID
 		Pubs []bridge.PublicationID
 		Node bridge.NodeID
 	}
-	// Placed tells them, in the order of Pubs; empty: not known.
+	// Placed lists the origin nodes in the order of Pubs; an unknown origin is empty. Sits is true if Node may
+	// subscribe.
 	Placed struct {
 		At   []bridge.NodeID
 		Sits bool
 	}
 )
 
-// A stream of one edge to one room.
+// Messages on the stream from an edge (a node with clients in a room) to the room's owner.
 type (
-	// Attach begins it. Claims are the seats that the edge has already; Was is what
-	// it knows of the room, for an owner that has to open it anew. The answer is
-	// Attached.
+	// Attach is the first message. Claims are the edge's existing members. Was is the edge's copy of the room's
+	// state, in case the owner has to reopen the room. The response is Attached.
 	Attach struct {
 		Room   bridge.RoomID
 		Epoch  uint64
 		Claims []bridge.Claim
 		Was    *bridge.State
 	}
-	// Attached tells the room as it is, and which claims hold, in their order.
+	// Attached carries the room's current state, and for each claim whether it was accepted.
 	Attached struct {
 		State *bridge.State // only if there were claims
 		Taken []bool
 	}
-	// Join takes a seat. The answer is Seated.
+	// Join adds a member to the room. The response is Seated.
 	Join struct{ Request bridge.JoinRequest }
-	// Seated is the room as the new seat sees it.
+	// Seated carries a member's snapshot of the room.
 	Seated struct{ At bridge.Snapshot }
-	// Leave gives a seat up.
+	// Leave removes a member from the room.
 	Leave struct{ Reason bridge.Reason }
-	// Away tells that a client is away from its seat, or back.
+	// Away reports that a client is temporarily disconnected, or has reconnected.
 	Away struct {
 		Away  bool
 		Grace time.Duration
 	}
-	// Retake asks for the room anew; the answer is Seated.
+	// Retake requests a fresh snapshot for a resumed session. The response is Seated.
 	Retake struct{}
-	// Restart says that what follows is newer than the Seated that comes.
+	// Restart marks the point after which a member's events are newer than the snapshot in the next Seated.
 	Restart struct{}
-	// Over says that a seat is lost; Err of the envelope says why.
+	// Over reports that a member's session has ended. The envelope's Err gives the reason.
 	Over struct{}
-	// Moving says that the room goes on at another node. It is the last of a stream.
+	// Moving names the room's new owner. It is the last message of a stream.
 	Moving struct{ To Holding }
 )

@@ -10,20 +10,20 @@ import (
 	"dragoman/bridge"
 )
 
-// service and the method that streams are of.
+// The gRPC service and method names.
 const (
 	service = "dragoman.cluster.Link"
 	control = "Control"
 	open    = "Open"
 )
 
-// raw is how gRPC has a stream at either end.
+// raw is the common part of gRPC's client and server streams.
 type raw interface {
 	SendMsg(m any) error
 	RecvMsg(m any) error
 }
 
-// bytesCodec hands messages to gRPC as they are.
+// bytesCodec passes already encoded messages to gRPC.
 type bytesCodec struct{}
 
 func (bytesCodec) Name() string { return "dragoman" }
@@ -31,7 +31,7 @@ func (bytesCodec) Name() string { return "dragoman" }
 func (bytesCodec) Marshal(v any) (mem.BufferSlice, error) {
 	b, ok := v.(*[]byte)
 	if !ok {
-		return nil, errors.New("not bytes")
+		return nil, errors.New("the gRPC message is not a *[]byte")
 	}
 	return mem.BufferSlice{mem.SliceBuffer(*b)}, nil
 }
@@ -39,14 +39,13 @@ func (bytesCodec) Marshal(v any) (mem.BufferSlice, error) {
 func (bytesCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	b, ok := v.(*[]byte)
 	if !ok {
-		return errors.New("not bytes")
+		return errors.New("the gRPC message is not a *[]byte")
 	}
 	*b = data.Materialize()
 	return nil
 }
 
-// Stream carries envelopes both ways, in order. One goroutine may send and another
-// receive.
+// Stream carries envelopes in both directions, in order. One goroutine may send while another receives.
 type Stream struct {
 	Peer bridge.NodeID
 
@@ -54,13 +53,13 @@ type Stream struct {
 	raw   raw
 	ctx   context.Context
 	end   context.CancelFunc
-	half  func() error // says that nothing more is sent; nil at the end that was dialled
+	half  func() error // half-closes the stream; nil on the accepting side
 }
 
-// Context ends with the stream.
+// Context returns a context that is canceled when the stream ends.
 func (s *Stream) Context() context.Context { return s.ctx }
 
-// Send waits while the other end does not read fast enough.
+// Send sends an envelope. It blocks while the other end is not reading fast enough.
 func (s *Stream) Send(e *Envelope) error {
 	b, err := s.codec.Encode(e)
 	if err != nil {
@@ -72,8 +71,7 @@ func (s *Stream) Send(e *Envelope) error {
 	return nil
 }
 
-// Recv returns the next envelope. Unavailable: the stream is broken, or the other
-// end has closed it.
+// Recv returns the next envelope. It returns Unavailable if the stream is broken or the other end has closed it.
 func (s *Stream) Recv() (*Envelope, error) {
 	var b []byte
 	if err := s.raw.RecvMsg(&b); err != nil {
@@ -82,11 +80,11 @@ func (s *Stream) Recv() (*Envelope, error) {
 	return s.codec.Decode(b)
 }
 
-// Close ends the stream at once, for both ends.
+// Close ends the stream immediately, for both ends.
 func (s *Stream) Close() { s.end() }
 
-// finish lets what was sent arrive, and then ends the stream. One that is closed already
-// may still be read by somebody, and two cannot.
+// finish half-closes the stream, waits until the other end has closed it, and then ends it. It skips a closed
+// stream, which another goroutine may still be reading; gRPC allows only one reader.
 func (s *Stream) finish() {
 	if s.ctx.Err() == nil && s.half != nil && s.half() == nil {
 		for b := []byte(nil); s.raw.RecvMsg(&b) == nil; b = nil {
@@ -104,8 +102,8 @@ func (m *Mesh) desc() *grpc.ServiceDesc {
 	return &grpc.ServiceDesc{
 		ServiceName: service, HandlerType: (*any)(nil),
 		Streams: []grpc.StreamDesc{
-			{StreamName: control, ServerStreams: true, ClientStreams: true, Handler: m.servesControl},
-			{StreamName: open, ServerStreams: true, ClientStreams: true, Handler: m.servesOpen},
+			{StreamName: control, ServerStreams: true, ClientStreams: true, Handler: m.serveControl},
+			{StreamName: open, ServerStreams: true, ClientStreams: true, Handler: m.serveOpen},
 		},
 	}
 }
