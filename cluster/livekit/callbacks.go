@@ -10,18 +10,18 @@ import (
 	"dragoman/bridge"
 )
 
-// maxHeard is how much chat of a connection may be unread.
+// maxQueuedChat limits the unread chat messages of a connection.
 const maxHeard = 256
 
-// feed is what the SDK's callbacks leave for the goroutine of a connection. They come
-// from goroutines of the SDK that must not be held up, so that what has no place in a
-// queue is counted and dropped; states are never queued, but looked up again.
+// connEvents passes notifications from the SDK's callbacks to a connection's goroutine. The callbacks must not
+// block, so a message that does not fit in the queue is counted and dropped. State changes are only signaled; the
+// reader then queries the SDK.
 type feed struct {
-	changed chan struct{} // something is different in the room; capacity 1
-	heard   chan chat     // capacity maxHeard
-	lost    atomic.Int64  // when the connection was lost, in ns since 1970; 0: it is there
-	back    atomic.Bool   // the connection was lost and is back
-	over    chan struct{} // it has ended; capacity 1
+	changed chan struct{} // the LiveKit room has changed; capacity 1
+	heard   chan chat     // capacity maxQueuedChat
+	lost    atomic.Int64  // when the connection was lost, in Unix nanoseconds; 0 while connected
+	back    atomic.Bool   // the SDK has reconnected
+	over    chan struct{} // the connection has ended; capacity 1
 	count   *counts
 }
 
@@ -31,7 +31,7 @@ func newFeed(count *counts) *feed {
 	}
 }
 
-// callbacks returns what a connection's SDK calls.
+// callbacks returns the SDK callbacks for a connection.
 func (f *feed) callbacks() *lksdk.RoomCallback {
 	changed := func() { nudge(f.changed) }
 	cb := lksdk.NewRoomCallback()
@@ -60,7 +60,7 @@ func (f *feed) callbacks() *lksdk.RoomCallback {
 	return cb
 }
 
-// put leaves what was said.
+// put queues a received chat message.
 func (f *feed) put(c chat) {
 	if c.from == "" || c.text == "" || len(c.text) > bridge.MaxText {
 		return
@@ -72,20 +72,20 @@ func (f *feed) put(c chat) {
 	}
 }
 
-// lostAt returns since when the connection is lost, and false if it is not.
+// lostAt returns when the connection was lost, or false if it is connected.
 func (f *feed) lostAt() (time.Time, bool) {
 	ns := f.lost.Load()
 	return time.Unix(0, ns), ns != 0
 }
 
-// connection is one way into a LiveKit room that is being made or is there.
+// connection is the result of an attempt to join a LiveKit room.
 type connection struct {
 	room *lksdk.Room
 	feed *feed
 	err  error
 }
 
-// connect makes a connection; it is meant for a goroutine of its own.
+// connect joins a LiveKit room. It blocks until the attempt ends. If hears is true, the connection receives chat.
 func (s *server) connect(ctx context.Context, who identity, hears bool, edit func(*lksdk.RoomCallback)) connection {
 	f := newFeed(s.count)
 	cb := f.callbacks()

@@ -8,9 +8,9 @@ import (
 	"dragoman/bridge"
 )
 
-// The camera that was there first stays the one that everybody is shown, whatever the
-// server calls the second one; that is a stream of its own.
-func TestTheFirstCameraStays(t *testing.T) {
+// A participant's first camera stays its main camera, regardless of the track IDs. Each further camera is a
+// separate publication.
+func TestFirstCameraStaysMain(t *testing.T) {
 	video := func(sid string) *livekit.TrackInfo {
 		return &livekit.TrackInfo{Sid: sid, Source: livekit.TrackSource_CAMERA, Type: livekit.TrackType_VIDEO}
 	}
@@ -20,7 +20,7 @@ func TestTheFirstCameraStays(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		tracks []*livekit.TrackInfo
-		first  string // empty: there is one only
+		first  string // empty if there is only one camera
 		more   int
 	}{
 		{"a second one whose id sorts before", []*livekit.TrackInfo{video("TR_a"), sound, video("TR_x")}, "TR_x", 1},
@@ -35,7 +35,7 @@ func TestTheFirstCameraStays(t *testing.T) {
 			t.Errorf("%s: first %q, streams %+v", c.name, is.camera, pubs)
 		}
 		if is.seatAttrs("s")[attrCamera] != c.first {
-			t.Errorf("%s: other nodes are told of %q", c.name, is.seatAttrs("s")[attrCamera])
+			t.Errorf("%s: the camera attribute is %q", c.name, is.seatAttrs("s")[attrCamera])
 		}
 		for _, info := range c.tracks {
 			id := streamID("s", "r", "lucy", is.camera, info)

@@ -12,38 +12,39 @@ import (
 	"dragoman/bridge"
 )
 
-// The topics of chat: text streams, and data as components-js sent it before there were
-// any.
+// The chat topics: one for text streams, and one for the data packets that components-js used before text streams
+// existed.
 const (
 	chatTopic    = "lk.chat"
 	oldChatTopic = "lk-chat-topic"
 )
 
-// maxKey is the longest id of a message of theirs, in bytes.
+// maxKey is the maximum length of a LiveKit message ID, in bytes.
 const maxKey = 128
 
-// chat is a message on its way in.
+// chat is a message received from LiveKit.
 type chat struct {
-	key  string // the message's id there
-	from string // identity
+	key  string // the message's ID in LiveKit
+	from string // the sender's identity
 	text string
 }
 
-// messageID is the id of a message of theirs in our room, on whatever way it came.
+// messageID returns the local ID of a LiveKit message. It is the same on every connection that receives the
+// message.
 func messageID(server, from, key string) (id bridge.MessageID) {
 	u := uuid.NewSHA1(space(), []byte("chat:"+server+":"+from+":"+key))
-	_ = id.UnmarshalBinary(u[:]) // it has 16 bytes
+	_ = id.UnmarshalBinary(u[:]) // cannot fail for 16 bytes
 	return id
 }
 
-// oldChat is a message as components-js sends it as data.
+// oldChat is a chat message in the legacy data packet format of components-js.
 type oldChat struct {
 	ID           string `json:"id"`
 	Message      string `json:"message"`
-	IgnoreLegacy bool   `json:"ignoreLegacy"` // it comes as a text stream, too
+	IgnoreLegacy bool   `json:"ignoreLegacy"` // the message is also sent as a text stream
 }
 
-// decodeOldChat reads one. It reports false for what is none, or not to be shown.
+// decodeOldChat decodes a legacy chat message. It reports false if the message is invalid or must be ignored.
 func decodeOldChat(b []byte) (chat, bool) {
 	var m oldChat
 	if len(b) > bridge.MaxText || json.Unmarshal(b, &m) != nil || m.IgnoreLegacy || m.Message == "" || !utf8.ValidString(m.Message) {
@@ -55,17 +56,17 @@ func decodeOldChat(b []byte) (chat, bool) {
 	return chat{key: m.ID, text: m.Message}, true
 }
 
-// chunk is how much of a text goes into one packet, in bytes: a data channel takes 15 KiB.
+// chunkSize is the maximum text per packet, in bytes. A data channel message holds 15 KiB.
 const chunk = 15_000
 
-// packet is a part of a text stream, as the SDK sends packets. Its own way to send text
-// keeps a function for each message until the connection ends.
+// packet lets the SDK send one packet of a text stream. The SDK's own text API is avoided because it leaks a
+// closure per message until the connection ends.
 type packet struct{ *livekit.DataPacket }
 
 // ToProto implements lksdk.DataPacket.
 func (p packet) ToProto() *livekit.DataPacket { return p.DataPacket }
 
-// streamText sends a text stream, to some identities or with none to all.
+// streamText sends a text stream to the given identities, or to all participants if to is empty.
 func streamText(room *lksdk.Room, id, text string, at time.Time, to []string) error {
 	size := uint64(len(text))
 	send := func(p *livekit.DataPacket) error {
@@ -89,7 +90,7 @@ func streamText(room *lksdk.Room, id, text string, at time.Time, to []string) er
 	return send(&livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: &livekit.DataStream_Trailer{StreamId: id}}})
 }
 
-// chunks cuts a text into parts that fit, between characters.
+// chunks splits text at UTF-8 boundaries into parts of at most chunkSize bytes.
 func chunks(text string) (parts []string) {
 	for len(text) > chunk {
 		n := chunk
@@ -97,37 +98,37 @@ func chunks(text string) (parts []string) {
 			n--
 		}
 		if n == 0 {
-			n = chunk // no text at all
+			n = chunk // invalid UTF-8
 		}
 		parts, text = append(parts, text[:n]), text[n:]
 	}
 	return append(parts, text)
 }
 
-// The messages between the seats of this package in one room. Those who have clients
-// never see them: hidden seats do, and people of LiveKit, who do not care.
+// Topics of the data messages that this package's hidden participants exchange between nodes. Clients never
+// receive them. LiveKit participants' sessions do, and ignore them.
 const (
 	topicSpeakers = "livekit/speakers"
-	topicPrivate  = "livekit/private" // from one of ours to one of theirs
-	topicWhisper  = "livekit/whisper" // from one of theirs to one of ours
+	topicPrivate  = "livekit/private" // private chat from a local to a LiveKit participant
+	topicWhisper  = "livekit/whisper" // private chat from a LiveKit to a local participant
 	topicWebhook  = "livekit/webhook"
 )
 
-// note is such a message.
+// nodeMessage is the payload of a data message between nodes.
 type note struct {
 	Server   string               `json:"server"`
-	Speakers []string             `json:"speakers,omitempty"` // identities of all who speak, of those whose sound the node takes
+	Speakers []string             `json:"speakers,omitempty"` // identities of the active speakers whose audio the node receives
 	From     bridge.ParticipantID `json:"from,omitzero"`
-	Identity string               `json:"identity,omitempty"` // of the one of theirs
+	Identity string               `json:"identity,omitempty"` // identity of the LiveKit participant
 	To       bridge.ParticipantID `json:"to,omitzero"`
 	Key      string               `json:"key,omitempty"`
 	Text     string               `json:"text,omitempty"`
 }
 
-// maxSpeakers is how many may speak at once.
+// maxSpeakers limits the active speakers in a nodeMessage.
 const maxSpeakers = 100
 
-// decodeNote reads one. It reports false for what is none.
+// decodeNodeMessage decodes a nodeMessage. It reports false if the message is invalid.
 func decodeNote(b []byte) (n note, ok bool) {
 	if len(b) > bridge.MaxText || json.Unmarshal(b, &n) != nil {
 		return note{}, false
@@ -136,11 +137,11 @@ func decodeNote(b []byte) (n note, ok bool) {
 		utf8.ValidString(n.Text)
 }
 
-// encode is the reverse.
+// encode returns the message as JSON.
 func (n note) encode() []byte {
 	b, err := json.Marshal(n)
 	if err != nil {
-		return nil // there is nothing in it that cannot be encoded
+		return nil // unreachable: all fields can be encoded
 	}
 	return b
 }

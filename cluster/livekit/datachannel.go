@@ -13,36 +13,35 @@ import (
 	"dragoman/bridge"
 )
 
-// Bounds of what a connection hears at once.
+// Limits on the incoming text streams of a connection.
 const (
-	maxStreams = 64               // text streams that have begun and not ended
-	streamTime = 30 * time.Second // since it began, after which one gives way to others
+	maxStreams = 64               // unfinished text streams
+	streamTime = 30 * time.Second // age after which an unfinished stream may be evicted
 )
 
-// reliable is the label of the data channel that has chat.
+// reliable is the label of the data channel that carries chat.
 const reliable = "_reliable"
 
-// ears read the data channel of a connection in place of the SDK, which a participant
-// could bring down with all that is in its process: where a text stream began without
-// attributes, it writes those of its end into a map that there is not; and it keeps what
-// never ends, for ever (server-sdk-go 2.18.1, Room.OnStreamTrailer and OnStreamHeader).
-// Its own handlers of streams are not used, so that it takes no notice of any.
+// chatReader reads a connection's data channel in place of the SDK, whose stream handling lets a participant crash
+// the process. If a text stream's header has no attributes, the SDK writes the trailer's attributes to a nil map.
+// It also never frees unfinished streams (server-sdk-go 2.18.1, Room.OnStreamTrailer and OnStreamHeader). No SDK
+// stream handler is registered, so the SDK ignores all streams.
 //
-// One is used by the one goroutine that reads the channel.
+// Only the goroutine that reads the channel uses a chatReader.
 type ears struct {
 	f    *feed
-	open []*stream // the oldest first
+	open []*stream // oldest first
 }
 
-// stream is a text that comes in parts.
+// stream is a partly received text stream.
 type stream struct {
 	id, from string
 	text     []byte
 	began    time.Time
 }
 
-// made is called when the SDK makes a connection, the first one or a later one. It is a
-// factory of interceptors, as these are all that it asks for then.
+// connectHook is called whenever the SDK creates a peer connection, including on reconnects. It poses as an
+// interceptor factory, because the SDK offers no other hook at that point.
 type made func()
 
 // NewInterceptor implements interceptor.Factory.
@@ -51,13 +50,12 @@ func (f made) NewInterceptor(string) (interceptor.Interceptor, error) {
 	return &interceptor.NoOp{}, nil
 }
 
-// listen has a room's connections, those to come, too, read by ears. It returns an option
-// for joining.
+// chatOption returns a join option that installs a chatReader on each of the room's current and future
+// connections.
 //
-// The SDK holds a lock while it makes a connection and sets its handlers, which
-// GetSubscriberPeerConnection takes. So ours comes after its own; and it comes before there
-// are channels, for which the connection has to be negotiated and to be up. The goroutine
-// waits for that lock, and for nothing else.
+// The SDK holds a lock while it creates a connection and sets its handlers, and GetSubscriberPeerConnection takes
+// that lock. This handler therefore replaces the SDK's. It is set before any channel opens, because that requires
+// negotiation to complete. The goroutine waits only for that lock.
 func (f *feed) listen(room *lksdk.Room) lksdk.ConnectOption {
 	return lksdk.WithInterceptors([]interceptor.Factory{made(func() {
 		go func() {
@@ -68,7 +66,7 @@ func (f *feed) listen(room *lksdk.Room) lksdk.ConnectOption {
 	})})
 }
 
-// channel has a data channel read. The others have nothing for us.
+// onDataChannel starts reading the reliable data channel and ignores the others.
 func (f *feed) channel(c *webrtc.DataChannel) {
 	if c.Label() != reliable {
 		return
@@ -81,7 +79,7 @@ func (f *feed) channel(c *webrtc.DataChannel) {
 	})
 }
 
-// packet reads one packet.
+// handlePacket processes one data packet.
 func (e *ears) packet(data []byte, now time.Time) {
 	var p livekit.DataPacket
 	if proto.Unmarshal(data, &p) != nil || p.ParticipantIdentity == "" {
@@ -110,8 +108,8 @@ func (e *ears) packet(data []byte, now time.Time) {
 	}
 }
 
-// begin notes a stream, if it is one of chat. Where there are as many as there may be, one
-// that has had its time gives way; the newcomer is dropped if there is none.
+// startStream records a new chat stream. At the limit it evicts the oldest stream if that has expired, and
+// otherwise drops the new one.
 func (e *ears) begin(h *livekit.DataStream_Header, from string, now time.Time) {
 	if h.GetTopic() != chatTopic || h.GetTextHeader() == nil || h.GetStreamId() == "" || len(h.GetStreamId()) > maxKey {
 		return
@@ -128,7 +126,7 @@ func (e *ears) begin(h *livekit.DataStream_Header, from string, now time.Time) {
 	e.open = append(e.open, &stream{id: h.GetStreamId(), from: from, began: now})
 }
 
-// more adds to a stream, which must not become too long.
+// appendChunk appends to a stream, or drops the stream if it would become too long.
 func (e *ears) more(c *livekit.DataStream_Chunk, from string) {
 	i := e.index(c.GetStreamId(), from)
 	if i < 0 {
@@ -147,7 +145,7 @@ func (e *ears) index(id, from string) int {
 	return slices.IndexFunc(e.open, func(s *stream) bool { return s.id == id && s.from == from })
 }
 
-// take returns an open stream of somebody's, and forgets it; nil: there is none of that id.
+// removeStream removes and returns an open stream, or nil if there is none.
 func (e *ears) take(id, from string) *stream {
 	i := e.index(id, from)
 	if i < 0 {

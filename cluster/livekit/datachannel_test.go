@@ -13,7 +13,7 @@ import (
 	"dragoman/bridge"
 )
 
-// line makes packets of chat for ears, and reads what they have heard.
+// chatFixture feeds packets to a chatReader and collects its messages.
 type line struct {
 	*ears
 	t   *testing.T
@@ -52,7 +52,7 @@ func (l *line) ends(from, id string, attributes map[string]string) {
 	l.takes(from, &livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: &livekit.DataStream_Trailer{StreamId: id, Attributes: attributes}}})
 }
 
-// heard returns all that was heard since it was asked last.
+// received returns the messages received since the last call.
 func (l *line) heard() (all []string) {
 	for {
 		select {
@@ -67,14 +67,14 @@ func (l *line) heard() (all []string) {
 func (l *line) expect(what string, dropped uint64, want ...string) {
 	l.t.Helper()
 	if got := l.heard(); !slices.Equal(got, want) {
-		l.t.Errorf("%s: heard %q, want %q", what, got, want)
+		l.t.Errorf("%s: received %q, want %q", what, got, want)
 	}
 	if got := l.f.count.dropped.Swap(0); got != dropped {
 		l.t.Errorf("%s: %d were dropped, want %d", what, got, dropped)
 	}
 }
 
-func TestEars(t *testing.T) {
+func TestChatReader(t *testing.T) {
 	l := newLine(t)
 	l.begins("ann", "1", nil)
 	l.begins("ben", "2", nil)
@@ -99,7 +99,7 @@ func TestEars(t *testing.T) {
 	size := uint64(bridge.MaxText + 1)
 	l.begins("ann", "1", func(h *livekit.DataStream_Header) { h.TotalLength = &size })
 	l.ends("ann", "1", nil)
-	l.expect("too long by its word", 1)
+	l.expect("declared length too large", 1)
 	l.begins("ann", "1", nil)
 	for range bridge.MaxText/1000 + 1 {
 		l.says("ann", "1", strings.Repeat("x", 1000))
@@ -123,8 +123,8 @@ func TestEars(t *testing.T) {
 	l.expect("other ways", 0, "ann 5: old", "ann 6: older")
 }
 
-// TestEndless: streams that never end keep no place from others for long.
-func TestEndless(t *testing.T) {
+// Unfinished streams cannot block other streams for long.
+func TestUnfinishedStreamsAreEvicted(t *testing.T) {
 	l := newLine(t)
 	for i := range maxStreams {
 		l.begins("ann", fmt.Sprint(i), nil)
@@ -132,15 +132,15 @@ func TestEndless(t *testing.T) {
 	l.begins("ben", "1", nil)
 	l.says("ben", "1", "no place")
 	l.ends("ben", "1", nil)
-	l.expect("all places taken", 1)
+	l.expect("stream limit reached", 1)
 	l.now = l.now.Add(2 * streamTime)
 	l.begins("ben", "2", nil)
 	l.says("ben", "2", "hello")
 	l.ends("ben", "2", nil)
-	l.expect("the oldest gives way", 1, "ben 2: hello")
+	l.expect("the oldest stream is evicted", 1, "ben 2: hello")
 }
 
-func FuzzEars(f *testing.F) {
+func FuzzChatReader(f *testing.F) {
 	begin := &livekit.DataPacket{ParticipantIdentity: "ann", Value: &livekit.DataPacket_StreamHeader{StreamHeader: &livekit.DataStream_Header{
 		StreamId: "1", Topic: chatTopic, ContentHeader: &livekit.DataStream_Header_TextHeader{TextHeader: &livekit.DataStream_TextHeader{}},
 	}}}

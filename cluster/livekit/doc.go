@@ -1,18 +1,17 @@
-// Package livekit federates rooms with rooms of LiveKit servers: people of a LiveKit
-// room are seated in ours as federated participants, and ours appear there as what
-// LiveKit calls bridges, each with its own name.
+// Package livekit federates local rooms with rooms on LiveKit servers. LiveKit participants appear in the local
+// room as federated participants. Each local participant appears in the LiveKit room under its own name, as a
+// participant of kind BRIDGE (a puppet). A peering is one such pair of rooms.
 //
-// Each node has one Federation. It gives dialects their bridge.Host, which notes whose
-// clients are here, and has one actor for each room that is peered or may be:
+// Each node has one Federation. It wraps the dialects' bridge.Host to learn which participants are connected to
+// this node, and runs one actor for each room that is or may become peered:
 //
-//   - room.go: the actor, with a hidden seat that reads what happens in the room;
-//   - roster.go, seat.go: where the room runs, who is in the LiveKit room gets a seat;
-//   - puppet.go: each participant whose client is on this node has a connection of its
-//     own to the LiveKit room;
-//   - views.go, tracks.go: media, which never leave the node that needs them.
+//   - room.go: the actor, which reads the room's events as a hidden participant;
+//   - roster.go, remote_member.go: add the LiveKit participants to the room, on the node that runs it;
+//   - puppet.go: one LiveKit connection for each participant connected to this node;
+//   - views.go, tracks.go: media, exchanged directly between LiveKit and the node that needs it.
 //
-// Callbacks of LiveKit's SDK never wait: they leave a note, and what is so is compared
-// with what should be, again and again. So whatever is lost on the way is found.
+// SDK callbacks never block; they only signal a change. The actual state is repeatedly reconciled with the desired
+// state, so a lost notification is harmless.
 //
-// A room goes on whatever LiveKit does.
+// A local room keeps working when LiveKit fails.
 package livekit

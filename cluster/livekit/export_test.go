@@ -6,8 +6,7 @@ import (
 	"dragoman/bridge"
 )
 
-// Whispers is how much may still turn out to be private, and zero of a room that has
-// looked at all that it was told.
+// Whispers returns the number of received messages that may still turn out to be private.
 func (f *Federation) Whispers() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -19,7 +18,7 @@ func (f *Federation) Whispers() int {
 	return 0
 }
 
-// Speak has the node hear people of LiveKit speak.
+// Speak simulates LiveKit reporting the given active speakers.
 func (f *Federation) Speak(room bridge.RoomID, server string, who ...string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -27,5 +26,5 @@ func (f *Federation) Speak(room bridge.RoomID, server string, who ...string) {
 	r.call(func() { r.peerings[server].heard(who) })
 }
 
-// quietLog is a log that nobody reads.
+// quietLog returns a logger that discards its output.
 func quietLog() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -22,8 +22,7 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 )
 
-// TestRefused: a server that does not take our key is a peering that has failed, which
-// tells why, but no secret.
+// If the server rejects the API key, the peering fails with an error that gives the reason but contains no secret.
 func TestRefused(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -43,12 +42,12 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%s says %q, want something about %q", s.Peerings()[i].Server, text, want)
 		}
 		if strings.Contains(text, string(set.Secret)) || strings.Contains(text, livekittest.Key) || strings.Contains(text, "eyJ") {
-			t.Errorf("the error tells secrets: %s", text)
+			t.Errorf("the error contains a secret: %s", text)
 		}
 	}
 }
 
-// hook signs a webhook.
+// hook returns a signed webhook request.
 func hook(t *testing.T, body, secret string) *http.Request {
 	t.Helper()
 	sum := sha256.Sum256([]byte(body))
@@ -59,7 +58,7 @@ func hook(t *testing.T, body, secret string) *http.Request {
 	return q
 }
 
-// TestWebhooks: what a server has signed is believed, and nothing else.
+// Only webhooks that a configured server has signed are accepted.
 func TestWebhooks(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -97,8 +96,7 @@ func TestWebhooks(t *testing.T) {
 	ann.leave()
 }
 
-// TestPeer: the admin API peers rooms and ends it, also what a rule or the room's maker
-// wants.
+// The admin API can start a peering and end any peering, including one from a rule or the room's spec.
 func TestPeer(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -129,7 +127,7 @@ func TestPeer(t *testing.T) {
 		must(t, s.Unpeer(ctx, c.room, "there"))
 		ann.sees()
 		if code := bridge.CodeOf(s.Unpeer(ctx, c.room, "there")); code != bridge.NotFound {
-			t.Errorf("%s: unpeered again: %v", c.room, code)
+			t.Errorf("%s: second Unpeer = %v, want NotFound", c.room, code)
 		}
 		must(t, s.Peer(ctx, c.room, "there", ""), s.Unpeer(ctx, c.room, "there"))
 		ann.leave()
@@ -137,7 +135,7 @@ func TestPeer(t *testing.T) {
 	must(t, lucy.WaitPeople(ctx))
 	for _, err := range []error{s.Peer(ctx, "nowhere", "there", ""), s.Peer(ctx, "plain", "nobody", "")} {
 		if bridge.CodeOf(err) != bridge.NotFound {
-			t.Errorf("peered with nothing: %v", err)
+			t.Errorf("Peer with an unknown room or server = %v, want NotFound", err)
 		}
 	}
 	if err := s.Peer(ctx, "plain", "there", "bad\nname"); bridge.CodeOf(err) != bridge.BadRequest {
@@ -145,7 +143,7 @@ func TestPeer(t *testing.T) {
 	}
 }
 
-// TestClose: all leave, and nothing is left behind.
+// Close removes the federated participants on both sides and leaves no state behind.
 func TestClose(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)

@@ -15,28 +15,28 @@ import (
 	"dragoman/media"
 )
 
-// Config is what a Federation is made of.
+// Config configures a Federation.
 type Config struct {
 	Servers []Settings
-	Cluster string        // what all nodes of the cluster are called together; they know their own by it
-	Node    bridge.NodeID // this one; unique among those of the cluster
-	Host    bridge.Host   // all rooms, wherever they run
-	Local   *bridge.Local // those that run here
+	Cluster string        // the cluster's name, by which nodes recognize the cluster's own puppets
+	Node    bridge.NodeID // this node's ID, unique in the cluster
+	Host    bridge.Host   // all rooms of the cluster
+	Local   *bridge.Local // the rooms that run on this node
 	Media   *media.Engine
-	// Keep stores what was agreed by the admin API for a room that outlives the process, as
-	// the attribute Agreed of its Spec; nothing: take that away. nil: it goes with the room.
+	// Keep stores a persistent room's admin API peerings as the Agreed attribute of its Spec. An empty string
+	// deletes the attribute. If Keep is nil, the peerings end with the room.
 	Keep func(ctx context.Context, room bridge.RoomID, agreed string) error
 	Log  *slog.Logger // default: none
 }
 
-// scanTime is the time between looks at who is here: at most, and at least when somebody
-// comes.
+// Local rooms and sessions are scanned at least every scanTime. A join triggers a scan, at most once per
+// scanPause.
 const (
 	scanTime  = time.Second
 	scanPause = 20 * time.Millisecond
 )
 
-// Federation joins rooms with rooms of LiveKit servers.
+// Federation connects local rooms with rooms on LiveKit servers.
 type Federation struct {
 	cfg     Config
 	log     *slog.Logger
@@ -44,9 +44,9 @@ type Federation struct {
 	servers []*server
 	ctx     context.Context
 	stop    context.CancelFunc
-	tasks   sync.WaitGroup // the loop, rosters and puppets
+	tasks   sync.WaitGroup // the scan and demand loops, rosters and puppets
 	actors  sync.WaitGroup
-	wake    chan struct{} // somebody has come; capacity 1
+	wake    chan struct{} // a participant has joined; capacity 1
 
 	mu       sync.Mutex
 	closing  bool
@@ -54,11 +54,10 @@ type Federation struct {
 	arrivals map[arrival]time.Time
 
 	fedMu sync.RWMutex
-	fed   map[bridge.RoomID]map[bridge.PublicationID]string // the streams of LiveKit's people, and their servers
+	fed   map[bridge.RoomID]map[bridge.PublicationID]string // publications from LiveKit, and the server of each
 }
 
-// Start begins to federate. Close ends it; it comes before those of the hosts and of the
-// media engine.
+// Start starts the federation. Call Close before closing the hosts and the media engine.
 func Start(cfg Config) (*Federation, error) {
 	f := &Federation{
 		cfg: cfg, log: cfg.Log, wake: make(chan struct{}, 1),
@@ -68,14 +67,14 @@ func Start(cfg Config) (*Federation, error) {
 		f.log = slog.New(slog.DiscardHandler)
 	}
 	if len(cfg.Servers) > 0 && (!validName(strings.ReplaceAll(cfg.Cluster, ".", "-")) || cfg.Node == "") {
-		return nil, bridge.Errorf(bridge.BadRequest, "livekit: the cluster needs a name of letters, digits, - and _, and the node an id")
+		return nil, bridge.Errorf(bridge.BadRequest, "livekit: the cluster name must consist of letters, digits, dots, - and _, and the node ID must be set")
 	}
 	for i, s := range cfg.Servers {
 		if err := s.Check(); err != nil {
 			return nil, err
 		}
 		if slices.ContainsFunc(cfg.Servers[:i], func(o Settings) bool { return o.Name == s.Name }) {
-			return nil, bridge.Errorf(bridge.BadRequest, "livekit: two servers are called %q", s.Name)
+			return nil, bridge.Errorf(bridge.BadRequest, "livekit: duplicate server name %q", s.Name)
 		}
 		f.servers = append(f.servers, newServer(s, &f.count, f.log))
 	}
@@ -92,7 +91,7 @@ func Start(cfg Config) (*Federation, error) {
 	return f, nil
 }
 
-// run looks who is here.
+// run scans the local rooms and sessions until the federation stops.
 func (f *Federation) run() {
 	tick := time.NewTicker(scanTime)
 	defer tick.Stop()
@@ -110,7 +109,7 @@ func (f *Federation) run() {
 	}
 }
 
-// wish tells rooms what clients of this node want, whenever that may have changed.
+// forwardDemands passes the media engine's demands to the room actors whenever they may have changed.
 func (f *Federation) wish() {
 	tick := time.NewTicker(tickTime)
 	defer tick.Stop()
@@ -137,7 +136,7 @@ func (f *Federation) wish() {
 	}
 }
 
-// scan begins to look at rooms that are on this node, and ends it for those that are not.
+// scan starts an actor for each room that runs here or has clients here, and stops the other actors.
 func (f *Federation) scan() {
 	runs := map[bridge.RoomID]bool{}
 	for _, id := range f.cfg.Local.Rooms() {
@@ -192,7 +191,7 @@ func (f *Federation) forget(r *room) {
 	}
 }
 
-// feed notes the streams of LiveKit's people in a room.
+// setRemotePublications records which publications of a room come from LiveKit.
 func (f *Federation) feed(room bridge.RoomID, pubs map[bridge.PublicationID]string) {
 	f.fedMu.Lock()
 	defer f.fedMu.Unlock()
@@ -203,8 +202,7 @@ func (f *Federation) feed(room bridge.RoomID, pubs map[bridge.PublicationID]stri
 	f.fed[room] = pubs
 }
 
-// Feeds reports whether a stream in a room is one of a LiveKit server: then it comes from
-// no node.
+// Feeds reports whether a publication comes from a LiveKit server, in which case it has no origin node.
 func (f *Federation) Feeds(room bridge.RoomID, id bridge.PublicationID) bool {
 	f.fedMu.RLock()
 	defer f.fedMu.RUnlock()
@@ -212,7 +210,7 @@ func (f *Federation) Feeds(room bridge.RoomID, id bridge.PublicationID) bool {
 	return is
 }
 
-// Peerings returns how all peerings of which this node knows do, by room and server.
+// Peerings returns the status of this node's peerings, sorted by room and server.
 func (f *Federation) Peerings() []Peering {
 	all := []Peering{}
 	f.mu.Lock()
@@ -227,7 +225,7 @@ func (f *Federation) Peerings() []Peering {
 	return all
 }
 
-// Stats returns what was counted.
+// Stats returns the current counters.
 func (f *Federation) Stats() Stats {
 	s := f.count.stats()
 	for _, p := range f.Peerings() {
@@ -245,23 +243,23 @@ func (f *Federation) Stats() Stats {
 	return s
 }
 
-// Peer peers a room with one of a LiveKit server; theirs empty: as the server's settings
-// call it. It is kept with the room. NotFound: there is no such room or server.
+// Peer peers a room with a room on a LiveKit server. If the remote name is empty, the server's room template
+// applies. The peering is stored with the room. Peer returns NotFound if the room or the server is unknown.
 func (f *Federation) Peer(ctx context.Context, room bridge.RoomID, server, theirs string) error {
 	if theirs != "" && !validTheirs(theirs) {
-		return bridge.Errorf(bridge.BadRequest, "a LiveKit room cannot be called that")
+		return bridge.Errorf(bridge.BadRequest, "invalid LiveKit room name: it must be UTF-8 of at most 256 bytes without control characters")
 	}
 	return f.agree(ctx, room, server, func(_ string, a agreed) (agreed, error) {
 		a = a.with(server, theirs)
 		if len(a.Peers) > maxPeerings {
-			return a, bridge.Errorf(bridge.TooMany, "a room can be peered with %d LiveKit rooms at most", maxPeerings)
+			return a, bridge.Errorf(bridge.TooMany, "a room can be peered with at most %d LiveKit rooms", maxPeerings)
 		}
 		return a, nil
 	})
 }
 
-// Unpeer ends a peering, also one by a rule or by the room's spec, for as long as the room
-// lives. NotFound: there is none.
+// Unpeer ends a peering for the lifetime of the room, even one that comes from a rule or the room's spec. It
+// returns NotFound if there is no such peering.
 func (f *Federation) Unpeer(ctx context.Context, room bridge.RoomID, server string) error {
 	return f.agree(ctx, room, server, func(home string, a agreed) (agreed, error) {
 		if _, there := peersOf(f.servers, room, home, a)[server]; !there {
@@ -272,12 +270,12 @@ func (f *Federation) Unpeer(ctx context.Context, room bridge.RoomID, server stri
 	})
 }
 
-// agree changes which peerings a room has, on whatever node it runs.
+// updateOverrides changes a room's peering overrides, wherever the room runs.
 func (f *Federation) agree(
 	ctx context.Context, room bridge.RoomID, server string, change func(home string, a agreed) (agreed, error),
 ) error {
 	if !slices.ContainsFunc(f.cfg.Servers, func(s Settings) bool { return s.Name == server }) {
-		return bridge.Errorf(bridge.NotFound, "there is no LiveKit server %q", server)
+		return bridge.Errorf(bridge.NotFound, "unknown LiveKit server %q", server)
 	}
 	for {
 		s, err := f.cfg.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, Dialect: dialect, Name: "LiveKit", AtMost: bridge.Moderator})
@@ -297,13 +295,13 @@ func (f *Federation) agree(
 		a, err = change(s.At.Room.Home, a)
 		value := a.encode()
 		if len(value) == 0 && s.At.Room.Attrs[Agreed] != "" {
-			value = []byte("{}") // nothing at all would leave it to the attribute
+			value = []byte("{}") // an empty value would delete the document, and the attribute would apply again
 		}
 		if err == nil && (len(value) > 0 || was.Version > 0) {
 			err = s.Do(ctx, bridge.PutDoc{Key: docKey, Value: value, IfVersion: was.Version})
 		}
-		_ = s.Leave(context.WithoutCancel(ctx), bridge.ByWish) // it is hidden: nobody misses it
-		if bridge.CodeOf(err) == bridge.Exists {               // somebody else was faster: anew
+		_ = s.Leave(context.WithoutCancel(ctx), bridge.ByWish) // the participant is hidden, so a failure is harmless
+		if bridge.CodeOf(err) == bridge.Exists {               // concurrent update; retry
 			continue
 		}
 		if err == nil && f.cfg.Keep != nil {
@@ -313,8 +311,8 @@ func (f *Federation) agree(
 	}
 }
 
-// Close ends all peerings: people of LiveKit leave our rooms, then ours theirs. It takes
-// some seconds at most.
+// Close ends all peerings within a few seconds. LiveKit participants leave the local rooms first, then the puppets
+// leave LiveKit.
 func (f *Federation) Close() {
 	f.mu.Lock()
 	f.closing = true

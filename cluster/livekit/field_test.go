@@ -13,7 +13,7 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 )
 
-// Where nobody of ours is seen there, what is said there is read here all the same.
+// Chat from LiveKit is received even if no local participant is exported.
 func TestChatWithoutPuppets(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -23,12 +23,12 @@ func TestChatWithoutPuppets(t *testing.T) {
 	lucy := server.Join(t, "meeting", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	ann := s.join("meeting", "Ann")
 	ann.sees("Lucy")
-	lucy.Say("is anybody there?")
-	event(ann, "what Lucy says", func(e bridge.Said) bool { return e.Name == "Lucy" && e.Text == "is anybody there?" })
+	lucy.Say("hello")
+	event(ann, "Lucy's message", func(e bridge.Said) bool { return e.Name == "Lucy" && e.Text == "hello" })
 }
 
-// Who is a moderator only because everybody is one goes when a moderator there says so, and
-// is asked to mute; a moderator by password stays, and is asked, too.
+// A LiveKit moderator can kick a local participant who is a moderator only because the room has no moderator
+// password. A moderator by password stays in the local room.
 func TestModeratedWhereAllAreModerators(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -41,9 +41,9 @@ func TestModeratedWhereAllAreModerators(t *testing.T) {
 		ben := s.join(room, "Ben")
 		id, err := lucy.WaitNamed(ctx, "Ann")
 		must(t, err)
-		// Where a role changes, LiveKit is told anew what the participant may do.
+		// A change of permissions is sent to LiveKit.
 		ann.do(bridge.Permit{Target: ann.At.Self.ID, Remove: bridge.PublishScreen})
-		s.until(ctx, "it to be told", func() bool {
+		s.until(ctx, "LiveKit to update the permissions", func() bool {
 			info, err := server.API().GetParticipant(ctx, &protocol.RoomParticipantIdentity{Room: server.Room(string(room)), Identity: id})
 			return err == nil && !slices.Contains(info.GetPermission().GetCanPublishSources(), protocol.TrackSource_SCREEN_SHARE)
 		})
@@ -56,12 +56,12 @@ func TestModeratedWhereAllAreModerators(t *testing.T) {
 			ben.sees("Ann", "Lucy")
 			continue
 		}
-		event(ann, "to be thrown out", func(e bridge.Kicked) bool { return e.Reason != "" })
+		event(ann, "to be kicked", func(e bridge.Kicked) bool { return e.Reason != "" })
 		ben.sees("Lucy")
 	}
 }
 
-// The doctor says what runs there.
+// Reach reports the server's version for the doctor command.
 func TestReachNamesTheVersion(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)

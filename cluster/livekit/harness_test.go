@@ -42,7 +42,7 @@ func testLog(name string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug})).With("on", name)
 }
 
-// settings are those of a server.
+// settings returns the federation settings for a test server.
 func settings(s *livekittest.Server, name string) livekit.Settings {
 	all, _ := net.Interfaces()
 	c := livekit.DefaultSettings()
@@ -62,7 +62,7 @@ type site struct {
 	host  bridge.Host
 }
 
-// newSite starts one of its own.
+// newSite starts a standalone node.
 func newSite(t *testing.T, cluster string, servers ...livekit.Settings) *site {
 	t.Helper()
 	local := bridge.NewLocal(bridge.LocalConfig{})
@@ -81,7 +81,7 @@ func federate(t *testing.T, cluster string, node bridge.NodeID, local *bridge.Lo
 	return &site{Federation: f, t: t, local: local, host: f.Host(host)}
 }
 
-// until waits until something holds that nothing tells.
+// until polls until the condition holds.
 func (s *site) until(ctx context.Context, what string, met func() bool) {
 	s.t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -90,12 +90,12 @@ func (s *site) until(ctx context.Context, what string, met func() bool) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			s.t.Fatalf("waited in vain for: %s; peerings: %+v; counters: %+v", what, s.Peerings(), s.Stats())
+			s.t.Fatalf("timed out waiting for %s; peerings: %+v; counters: %+v", what, s.Peerings(), s.Stats())
 		}
 	}
 }
 
-// guest is one of ours.
+// guest is a local test participant.
 type guest struct {
 	*bridge.Session
 	t    *testing.T
@@ -111,7 +111,7 @@ type guest struct {
 	over    error
 }
 
-// join lets somebody into a room of ours.
+// join adds a participant to a local room.
 func (s *site) join(room bridge.RoomID, name string, change ...func(*bridge.JoinRequest)) *guest {
 	s.t.Helper()
 	req := bridge.JoinRequest{
@@ -193,7 +193,7 @@ func (g *guest) take(e bridge.Event) {
 	}
 }
 
-// wait waits until something holds of what the guest knows.
+// wait waits until a condition on the guest's state holds.
 func (g *guest) wait(what string, met func() bool) {
 	g.t.Helper()
 	ctx := within(g.t)
@@ -209,12 +209,12 @@ func (g *guest) wait(what string, met func() bool) {
 		case <-ctx.Done():
 			g.mu.Lock()
 			defer g.mu.Unlock()
-			g.t.Fatalf("%s waits in vain for %s; there are %v with %v; told last %+v", g.name, what, g.names(), g.pubs, g.told[max(0, len(g.told)-8):])
+			g.t.Fatalf("%s timed out waiting for %s; participants %v, publications %v, last events %+v", g.name, what, g.names(), g.pubs, g.told[max(0, len(g.told)-8):])
 		}
 	}
 }
 
-// names are the others, in order. The mutex is held.
+// names returns the other participants' names, sorted. The caller holds the mutex.
 func (g *guest) names() (all []string) {
 	for _, p := range g.people {
 		all = append(all, p.Name)
@@ -223,14 +223,14 @@ func (g *guest) names() (all []string) {
 	return all
 }
 
-// sees waits until exactly these are the others.
+// sees waits until the other participants are exactly the named ones.
 func (g *guest) sees(names ...string) {
 	g.t.Helper()
 	slices.Sort(names)
 	g.wait(fmt.Sprint("only ", names), func() bool { return slices.Equal(g.names(), names) })
 }
 
-// who returns one of the others, by name.
+// waitNamed waits for the participant with this name and returns it.
 func (g *guest) who(name string) (found bridge.Participant) {
 	g.t.Helper()
 	g.wait(name, func() bool {
@@ -245,13 +245,13 @@ func (g *guest) who(name string) (found bridge.Participant) {
 	return found
 }
 
-// event waits for one that meets a condition.
+// event waits for an event that meets a condition.
 func event[E bridge.Event](g *guest, what string, met func(E) bool) {
 	g.t.Helper()
 	g.wait(what, func() bool { return times(g, met) > 0 })
 }
 
-// times counts those that meet a condition. The mutex is held.
+// times counts the events that meet a condition. The caller holds the mutex.
 func times[E bridge.Event](g *guest, met func(E) bool) (n int) {
 	for _, e := range g.told {
 		if is, ok := e.(E); ok && met(is) {
@@ -261,7 +261,7 @@ func times[E bridge.Event](g *guest, met func(E) bool) (n int) {
 	return n
 }
 
-// heard returns how often something was said by somebody, privately or not.
+// countChat counts the private or public messages with this sender and text.
 func (g *guest) heard(from, text string, private bool) (n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -7,13 +7,13 @@ import (
 	"dragoman/bridge"
 )
 
-// host is what dialects get: whoever comes is looked at at once.
+// host wraps the dialects' Host so that a join triggers a scan immediately.
 type host struct {
 	bridge.Host
 	f *Federation
 }
 
-// Host returns a Host for dialects: next, and whoever joins through it is this node's.
+// Host wraps next for use by dialects, so that the federation learns of joins on this node.
 func (f *Federation) Host(next bridge.Host) bridge.Host {
 	if len(f.servers) == 0 {
 		return next
@@ -39,16 +39,16 @@ func (h host) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Ses
 	return s, err
 }
 
-// arrival is somebody who has joined on this node.
+// arrival identifies a participant who has joined on this node.
 type arrival struct {
 	room bridge.RoomID
 	who  bridge.ParticipantID
 }
 
-// maxArrivals is how many arrivals are remembered until they are looked at.
+// maxArrivals limits the number of recorded arrivals.
 const maxArrivals = 4096
 
-// came notes that somebody has joined on this node.
+// recordArrival records that a participant has joined on this node.
 func (f *Federation) came(room bridge.RoomID, who bridge.ParticipantID) {
 	f.mu.Lock()
 	if len(f.arrivals) < maxArrivals {
@@ -58,7 +58,7 @@ func (f *Federation) came(room bridge.RoomID, who bridge.ParticipantID) {
 	nudge(f.wake)
 }
 
-// joinedSince reports whether somebody has joined on this node after some time.
+// joinedSince reports whether a participant has joined on this node after the given time.
 func (f *Federation) joinedSince(room bridge.RoomID, who bridge.ParticipantID, at time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"dragoman/bridge"
 )
 
-// pathOf returns the clusters through which somebody in a LiveKit room has come.
+// pathOf returns the clusters through which a LiveKit participant has been federated.
 func pathOf(attrs map[string]string) []string {
 	path := attrs[attrPath]
 	if path == "" {
@@ -18,7 +18,7 @@ func pathOf(attrs map[string]string) []string {
 	return strings.Split(path, ",")
 }
 
-// extend adds a cluster to a path.
+// extendPath appends a cluster to a path.
 func extend(path, cluster string) string {
 	if path == "" {
 		return cluster
@@ -26,25 +26,24 @@ func extend(path, cluster string) string {
 	return path + "," + cluster
 }
 
-// ours reports whether somebody in a LiveKit room has come from or through a cluster.
-// Attributes alone say nothing: anybody can set them, but only tokens make a bridge.
+// cameThrough reports whether a LiveKit participant was exported by or through a cluster. Any client can set
+// attributes, so they are trusted only for the kind BRIDGE, which requires a signed token.
 func ours(cluster string, kind livekit.ParticipantInfo_Kind, attrs map[string]string) bool {
 	return kind == livekit.ParticipantInfo_BRIDGE && (attrs[attrCluster] == cluster || slices.Contains(pathOf(attrs), cluster))
 }
 
-// imports reports whether somebody in a LiveKit room is to be seated in ours.
+// imports reports whether a LiveKit participant should be added to the local room.
 func (s Settings) imports(cluster string, p person) bool {
-	if p.kind == livekit.ParticipantInfo_EGRESS { // what records
+	if p.kind == livekit.ParticipantInfo_EGRESS { // a recorder
 		return false
 	}
 	if _, puppet := puppetOf(cluster, p.identity); puppet {
-		return false // whatever kind it is said to be: servers before 1.9.9 say person
+		return false // regardless of its kind: servers before 1.9.9 report puppets as STANDARD
 	}
 	return !ours(cluster, p.kind, p.attrs)
 }
 
-// federated reports whether a participant is somebody of a LiveKit server whom a node
-// of the cluster has seated, and of which server.
+// federated reports whether a participant was imported from LiveKit, and from which server.
 func federated(p bridge.Participant) (server string, ok bool) {
 	return p.Attrs[attrServer], p.Kind == bridge.Federated && p.Dialect == dialect
 }

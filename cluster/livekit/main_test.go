@@ -64,7 +64,7 @@ func (a againstDragoman) Run() int {
 	return code
 }
 
-// private is how a client sees a message to it alone: only Dragoman marks it as private.
+// private returns the event by which a client sees a private message. Only Dragoman marks it as private.
 func private() lkguest.What {
 	if againstLiveKit {
 		return lkguest.Said

@@ -40,14 +40,14 @@ func must(t testing.TB, errs ...error) {
 	}
 }
 
-// until waits until something holds that nothing tells.
+// until polls until the condition holds.
 func until(ctx context.Context, t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	for tick := time.NewTicker(10 * time.Millisecond); !holds(); {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			t.Fatal("waited in vain for:", what)
+			t.Fatal("timed out waiting for", what)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func testLog() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// mediaNode is an engine with what a room would say to it.
+// mediaNode is a media engine that the test drives in place of a room.
 type mediaNode struct {
 	*media.Engine
 	t testing.TB
@@ -75,7 +75,7 @@ func newMediaNode(t testing.TB) mediaNode {
 	return mediaNode{e, t}
 }
 
-// client is a legacy client that publishes, or receives.
+// client is a local test client that publishes or subscribes.
 type client struct {
 	side bridge.Peer
 	pc   *mediatest.Peer
@@ -103,7 +103,7 @@ func (n mediaNode) peerOf(owner bridge.ParticipantID, cfg mediatest.Config, o br
 	return c
 }
 
-// join negotiates, with an offer of the engine's.
+// join negotiates a peer connection, with the engine as the offerer.
 func (c client) join(ctx context.Context, t testing.TB) {
 	t.Helper()
 	offer, err := c.side.Offer(ctx)
@@ -120,7 +120,7 @@ func (n mediaNode) publish(ctx context.Context, simulcast bool) client {
 	return c
 }
 
-// shoot publishes.
+// publishCamera publishes the client's audio and video.
 func (c client) shoot(ctx context.Context, t testing.TB) {
 	t.Helper()
 	must(t, c.side.Receive(c.id, bridge.Camera))
@@ -155,12 +155,12 @@ func dial(ctx context.Context, s *livekittest.Server, id string, grant auth.Vide
 		lksdk.WithRetransmitBufferSize(256), lksdk.WithLogger(quiet.Logger()))
 }
 
-// stand is tracks with a room for them.
+// tracksFixture is a tracks attached to a LiveKit room.
 type stand struct {
 	*tracks
 	room  *lksdk.Room
 	mu    sync.Mutex
-	mutes []bridge.Track // by moderators
+	mutes []bridge.Track // tracks muted by LiveKit moderators
 }
 
 func newStand(ctx context.Context, t testing.TB, n mediaNode, s *livekittest.Server, room string, transit bool) *stand {
@@ -204,13 +204,13 @@ func (p *stand) muted() []bridge.Track {
 	return slices.Clone(p.mutes)
 }
 
-// viewer is views with what the room of this node would say to them.
+// viewer is a views that the test drives in place of the room actor.
 type viewer struct {
 	*views
 	t       testing.TB
 	mu      sync.Mutex
 	gates   map[bridge.PublicationID][2]bool
-	always  map[bridge.PublicationID]media.Demand // besides those of clients
+	always  map[bridge.PublicationID]media.Demand // demands in addition to those of clients
 	talking []string
 }
 
@@ -261,7 +261,7 @@ func newViewer(t testing.TB, n mediaNode, s *livekittest.Server, room string) *v
 	return v
 }
 
-// open opens or closes the gates of somebody's camera, and of its microphone.
+// open opens or closes the gates of a participant's microphone and camera.
 func (v *viewer) open(who string, sound, picture bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -279,5 +279,5 @@ func pubOf(c client, audio, video bridge.TrackState) bridge.Publication {
 	return bridge.Publication{ID: c.id, Source: bridge.Camera, Audio: audio, Video: video}
 }
 
-// Tests that look at layers have the process for themselves: which layers come depends on how
-// much bandwidth there seems to be, and that on how busy the machine is.
+// Tests of simulcast layers do not run in parallel: the forwarded layers depend on the bandwidth estimate, which
+// depends on the host's load.

@@ -16,9 +16,8 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// TestTracks: a client with three layers is one simulcast track in the LiveKit room, whose
-// viewer changes between them within a second and asks the client for key frames; the best
-// layer stops when nobody looks at it.
+// A client with three layers becomes one simulcast track in LiveKit. A subscriber can switch layers and request
+// key frames, and the top layer stops when it has no subscriber.
 func TestTracks(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	c := n.publish(ctx, true)
@@ -49,7 +48,7 @@ func TestTracks(t *testing.T) {
 	}
 	keys := n.Stats().KeyFrameRequests
 	until(ctx, t, "a request for a key frame", func() bool {
-		must(t, ben.WritePLI(who, livekittest.Camera)) // which LiveKit takes to be too early, at first
+		must(t, ben.WritePLI(who, livekittest.Camera)) // LiveKit throttles the first PLIs
 		return n.Stats().KeyFrameRequests > keys
 	})
 
@@ -73,7 +72,7 @@ func TestTracks(t *testing.T) {
 	}
 	must(t, ben.WaitQuiet(ctx, who, livekittest.Camera, time.Second))
 	if all := p.muted(); len(all) > 0 {
-		t.Errorf("our own mutes are taken for a moderator's: %v", all)
+		t.Errorf("local mutes were reported as a moderator's: %v", all)
 	}
 	pub.Audio, pub.Video = bridge.Live, bridge.Live
 	p.set([]bridge.Publication{pub})
@@ -97,8 +96,7 @@ func (p *stand) layers(id bridge.PublicationID) []*upLayer {
 	return nil
 }
 
-// TestViews: of somebody in the LiveKit room nothing comes while nobody looks, then it is
-// whole, each layer when it is wanted, and no longer than that.
+// A LiveKit participant's tracks are received intact, and each layer only while it has a local subscriber.
 func TestViews(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	anna := s.Join(t, "r", "anna", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true, Level: 10}})
@@ -107,7 +105,7 @@ func TestViews(t *testing.T) {
 	v.open("anna", true, true)
 	id := idOf("anna", bridge.Camera)
 	c := n.watch(ctx, id)
-	must(t, c.pc.WaitVideo(ctx, "", 30), c.pc.WaitPackets(ctx, id.String(), "audio", 20)) // LiveKit tells no levels
+	must(t, c.pc.WaitVideo(ctx, "", 30), c.pc.WaitPackets(ctx, id.String(), "audio", 20)) // LiveKit sends no audio levels
 	if got := c.video(); got.Last.Source != anna.Source() || got.Broken+got.Undecodable+got.IDGaps+got.Backward > 0 {
 		t.Errorf("video: %+v", got)
 	}
@@ -123,7 +121,7 @@ func TestViews(t *testing.T) {
 		st := v.stats()
 		return len(st.Streams) == 2 && !slices.ContainsFunc(st.Streams, func(s viewStream) bool { return s.Layer != "q" && s.Track == bridge.Video })
 	})
-	// LiveKit then tells anna to stop the others.
+	// LiveKit then asks anna to stop the other layers.
 	until(ctx, t, "the end of anna's best layer", func() bool {
 		best, low := anna.SentBytes(livekittest.Camera, "f"), anna.SentBytes(livekittest.Camera, "q")
 		until(ctx, t, "more of the lowest", func() bool { return anna.SentBytes(livekittest.Camera, "q") > low+2000 })
@@ -133,8 +131,8 @@ func TestViews(t *testing.T) {
 		t.Errorf("video: %+v", got)
 	}
 	keys := anna.KeyRequests(livekittest.Camera, "q")
-	until(ctx, t, "a wish for a key frame", func() bool {
-		late := n.watch(ctx, id) // who begins asks for one, if the last one is too old
+	until(ctx, t, "a key frame request", func() bool {
+		late := n.watch(ctx, id) // a new subscriber requests a key frame if the last one is too old
 		must(t, late.pc.WaitVideo(ctx, "", 1))
 		late.side.Close()
 		return anna.KeyRequests(livekittest.Camera, "q") > keys
@@ -142,7 +140,7 @@ func TestViews(t *testing.T) {
 
 	v.open("anna", true, false)
 	sound := func() int { return c.pc.Stats()[c.id.String()+"/audio"].Packets }
-	until(ctx, t, "the end of the picture, but not of the sound", func() bool {
+	until(ctx, t, "video to stop while audio continues", func() bool {
 		before, heard := c.video().Packets, sound()
 		until(ctx, t, "more sound", func() bool { return sound() > heard+20 })
 		return c.video().Packets == before
@@ -155,13 +153,13 @@ func TestViews(t *testing.T) {
 	began := time.Now()
 	c = n.watch(ctx, id) // while the server is about to end them
 	must(t, c.pc.WaitVideo(ctx, "", 5))
-	t.Logf("at once again after %v", time.Since(began))
+	t.Logf("resubscribed after %v", time.Since(began))
 	c.side.Close()
 	until(ctx, t, "the end of all streams", func() bool { return len(v.stats().Streams) == 0 })
 	bytes := v.stats().Bytes
 	until(ctx, t, "the end of all connections", func() bool { return v.stats().Connections == 0 })
-	if n := v.stats().Bytes - bytes; n > 4000 { // the last ones were on the way; in that time it would have been 30 000
-		t.Errorf("%d bytes came that nobody wants", n)
+	if n := v.stats().Bytes - bytes; n > 4000 { // some packets were in flight; a running stream would have sent 30 000 bytes
+		t.Errorf("received %d bytes without a subscriber", n)
 	}
 	again := n.watch(ctx, id)
 	must(t, again.pc.WaitVideo(ctx, "", 15))
@@ -170,8 +168,7 @@ func TestViews(t *testing.T) {
 	}
 }
 
-// TestMediaRestart: the server is killed and comes back: media go on both ways, and who was
-// muted is.
+// After the server is killed and restarted, media resumes in both directions and muted tracks stay muted.
 func TestMediaRestart(t *testing.T) {
 	t.Parallel()
 	s, ctx, n := livekittest.Start(t, livekittest.Options{}), within(t), newMediaNode(t)
@@ -205,8 +202,8 @@ func TestMediaRestart(t *testing.T) {
 	must(t, anna.WaitSound(ctx, who, livekittest.Microphone))
 }
 
-// TestMediaPause: the server is out of breath for longer than streams may be silent; they
-// are asked for again, and come when it can.
+// If the server is suspended for longer than the watchdog allows, the streams are resubscribed and resume with the
+// server.
 func TestMediaPause(t *testing.T) {
 	t.Parallel()
 	s, ctx, n := livekittest.Start(t, livekittest.Options{}), within(t), newMediaNode(t)
@@ -225,8 +222,8 @@ func TestMediaPause(t *testing.T) {
 	t.Logf("video after %v; %+v", time.Since(began), v.stats())
 }
 
-// TestMediaThrough: somebody of one LiveKit room is seen and heard in another one, with
-// three layers, though nobody of ours looks; and nothing comes when nobody there does.
+// With transit, audio and three video layers pass from one LiveKit room to another without a local subscriber.
+// Video stops when the last remote subscriber leaves.
 func TestMediaThrough(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	anna := s.Join(t, "one", "anna", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true}})
@@ -256,8 +253,8 @@ func TestMediaThrough(t *testing.T) {
 	must(t, carl.WaitVideo(ctx, who, livekittest.Camera, 30))
 }
 
-// TestTracksChange: another codec is published anew; what the server does not let us
-// publish comes again when it does; and what is encrypted from end to end is not taken.
+// A track is republished when its codec changes, and when the server restores the permission to publish.
+// End-to-end encrypted tracks are not subscribed to.
 func TestTracksChange(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	owner := bridge.NewParticipantID()
@@ -310,6 +307,6 @@ func TestTracksChange(t *testing.T) {
 	looks := n.watch(ctx, idOf("anna", bridge.Camera))
 	must(t, looks.pc.WaitVideo(ctx, "", 20))
 	if all := v.stats().Streams; len(all) != 1 || all[0].Track != bridge.Video {
-		t.Errorf("taken: %+v", all)
+		t.Errorf("subscribed streams: %+v", all)
 	}
 }

@@ -8,15 +8,15 @@ import (
 	"dragoman/bridge"
 )
 
-// maxChores is how much may wait to be asked of a server's API.
+// maxQueuedCalls limits the queued calls to a server's API.
 const maxChores = 64
 
-// chore has something asked of the API, after what waits already.
+// queueAPICall queues a call to the server's API.
 func (r *roster) chore(what string, f func(context.Context, livekit.RoomService) error) {
 	select {
 	case r.chores <- func() {
 		if err := r.server.ask(r.ctx, r.theirs, f); err != nil {
-			r.log.Warn("the LiveKit server does not do what it was asked", "what", what, "err", err)
+			r.log.Warn("LiveKit API call failed", "what", what, "err", err)
 		}
 	}:
 	default:
@@ -24,7 +24,7 @@ func (r *roster) chore(what string, f func(context.Context, livekit.RoomService)
 	}
 }
 
-// work does what is to be asked of the API, one after the other.
+// runAPICalls runs the queued API calls in order.
 func (r *roster) work() {
 	for {
 		select {
@@ -36,7 +36,7 @@ func (r *roster) work() {
 	}
 }
 
-// obey mutes somebody of LiveKit there whom a moderator of ours has silenced.
+// applyForceMute mutes in LiveKit the tracks that a local moderator has force-muted.
 func (r *roster) obey(s *seat, p bridge.Publication) {
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if p.State(t) == bridge.ForceMuted {
@@ -45,9 +45,9 @@ func (r *roster) obey(s *seat, p bridge.Publication) {
 	}
 }
 
-// hush mutes tracks of somebody of LiveKit there. Unmuting is up to them.
+// muteRemote mutes a participant's tracks in LiveKit. The participant can unmute them.
 func (r *roster) hush(s *seat, pub bridge.PublicationID, tracks ...bridge.Track) {
-	who := s.person.identity // the chore is done elsewhere
+	who := s.person.identity // copied, because the call runs in another goroutine
 	for _, info := range s.person.tracks {
 		_, kind := sourceOf(info)
 		of := streamID(r.server.Name, r.room, who, s.person.camera, info)
@@ -66,7 +66,7 @@ func (r *roster) hush(s *seat, pub bridge.PublicationID, tracks ...bridge.Track)
 	}
 }
 
-// expel removes somebody from the LiveKit room whom a moderator has removed from ours.
+// kickRemote removes a participant from the LiveKit room after a local moderator has kicked it.
 func (r *roster) expel(s *seat) {
 	who := s.person.identity
 	r.count.removed.Add(1)
@@ -76,7 +76,7 @@ func (r *roster) expel(s *seat) {
 	})
 }
 
-// lower lowers the hand of somebody of LiveKit there.
+// lowerRemoteHand lowers a participant's hand in LiveKit.
 func (r *roster) lower(s *seat) {
 	down := map[string]string{}
 	for _, key := range hand(s.person.attrs) {

@@ -11,8 +11,8 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 )
 
-// TestModeratedHere: what a moderator of ours does to one of theirs is done there.
-func TestModeratedHere(t *testing.T) {
+// A local moderator's actions on a LiveKit participant are applied in LiveKit.
+func TestLocalModerationAppliesInLiveKit(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
 	s := newSite(t, "here", settings(server, "there"))
@@ -33,7 +33,7 @@ func TestModeratedHere(t *testing.T) {
 		t.Helper()
 		ann.wait("the state of Lucy's sound", func() bool { return is(want) })
 	}
-	// Who unmutes before the server's API has answered may be muted by that call all the same.
+	// A pending API call may mute the participant again, so retry until the unmute holds.
 	unmutes := func() {
 		t.Helper()
 		s.until(ctx, "Lucy's sound to be on", func() bool {
@@ -67,9 +67,9 @@ func TestModeratedHere(t *testing.T) {
 	ann.sees()
 }
 
-// TestModeratedThere: what a moderator there does to one of ours is done here, but for
-// moderators of ours, and where the settings say no.
-func TestModeratedThere(t *testing.T) {
+// A LiveKit moderator's actions on a local participant are applied locally, unless the target is a moderator or
+// the setting moderates is off.
+func TestLiveKitModerationAppliesLocally(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
 	s := newSite(t, "here", settings(server, "there"))
@@ -88,7 +88,7 @@ func TestModeratedThere(t *testing.T) {
 	}
 	remove("Ann")
 	remove("Ben")
-	event(ben, "to be thrown out", func(e bridge.Kicked) bool { return e.Reason != "" })
+	event(ben, "to be kicked", func(e bridge.Kicked) bool { return e.Reason != "" })
 	ann.sees("Lucy")
 	if n := s.Stats().Removed; n != 1 {
 		t.Errorf("%d were removed", n)

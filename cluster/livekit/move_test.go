@@ -23,7 +23,7 @@ type member struct {
 	*site
 }
 
-// newCluster starts nodes that federate, over real sockets.
+// newCluster starts federating nodes on real sockets.
 func newCluster(t *testing.T, n int, set livekit.Settings) (nodes []member) {
 	t.Helper()
 	dir := t.TempDir()
@@ -51,7 +51,7 @@ func newCluster(t *testing.T, n int, set livekit.Settings) (nodes []member) {
 	return nodes
 }
 
-// roomOn makes a room that runs on a node.
+// roomOn creates a room that runs on the given node.
 func roomOn(t *testing.T, m member) bridge.RoomID {
 	t.Helper()
 	ctx := within(t)
@@ -64,8 +64,8 @@ func roomOn(t *testing.T, m member) bridge.RoomID {
 	}
 }
 
-// TestMove: whether the node where a room runs drains or dies, LiveKit's people keep
-// their seats: nobody is told that they leave, or sees them twice.
+// When a room's owner drains or dies, LiveKit participants stay in the room. No client sees them leave or sees
+// them twice.
 func TestMove(t *testing.T) {
 	for _, how := range []string{"drains", "dies"} {
 		t.Run(how, func(t *testing.T) {
@@ -116,15 +116,15 @@ func TestMove(t *testing.T) {
 				})
 				g.mu.Lock()
 				if n := times(g, func(e bridge.Left) bool { return e.P.Name == "Lucy" }); n > 0 {
-					t.Errorf("%s was told that Lucy leaves", g.name)
+					t.Errorf("%s saw Lucy leave", g.name)
 				}
 				if n := times(g, func(e bridge.Said) bool { return e.Text == "still here" }); n != 1 {
-					t.Errorf("%s was told %d times", g.name, n)
+					t.Errorf("%s received the message %d times, want 1", g.name, n)
 				}
 				g.mu.Unlock()
 			}
 			if n := lucy.Times(livekittest.Told{What: livekittest.Left}); n > 0 {
-				t.Errorf("Lucy was told that %d leave", n)
+				t.Errorf("Lucy saw %d participants leave, want 0", n)
 			}
 		})
 	}

@@ -9,8 +9,7 @@ import (
 	"dragoman/media/forward"
 )
 
-// offersOf returns the layers of a track, lowest first; one without a name of what has no
-// others.
+// offersOf returns a track's layers, lowest first. A track without simulcast has one layer with an empty RID.
 func offersOf(info *livekit.TrackInfo) (all []forward.Offer) {
 	if info == nil {
 		return nil
@@ -20,7 +19,7 @@ func offersOf(info *livekit.TrackInfo) (all []forward.Offer) {
 		layers = slices.Clone(info.Codecs[0].Layers)
 	}
 	if len(layers) == 0 {
-		layers = slices.Clone(info.Layers) //nolint:staticcheck // older servers tell no others
+		layers = slices.Clone(info.Layers) //nolint:staticcheck // older servers send only this field
 	}
 	slices.SortFunc(layers, func(a, b *livekit.VideoLayer) int { return int(a.Quality) - int(b.Quality) })
 	for _, l := range layers {
@@ -34,9 +33,9 @@ func offersOf(info *livekit.TrackInfo) (all []forward.Offer) {
 	return all
 }
 
-// bitrateOf returns what a layer costs, in bit/s. A viewer whose bandwidth is known is given no
-// layer of unknown cost, so what is not told is guessed as browsers send it: two bits a second
-// for each pixel, of 180, 360 or 720 lines where the size is not told either.
+// bitrateOf returns a layer's bitrate in bit/s. A subscriber with a bandwidth estimate gets no layer of unknown
+// bitrate, so a missing value is estimated from typical browsers: 2 bit/s per pixel, assuming 180p, 360p or 720p
+// if the size is also missing.
 func bitrateOf(l *livekit.VideoLayer) int {
 	usual := 320 * 180 << (2 * l.Quality)
 	return cmp.Or(int(l.Bitrate), 2*int(l.Width)*int(l.Height), 2*usual)

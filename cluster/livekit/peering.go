@@ -14,24 +14,24 @@ import (
 	"dragoman/media"
 )
 
-// peering is one of our rooms and one of a LiveKit server, on this node. The room's
-// goroutine has it.
+// peering is this node's state for a local room and the LiveKit room that it is peered with. The room actor's
+// goroutine owns it.
 type peering struct {
 	room    *room
 	server  *server
 	theirs  string
 	origin  Origin
-	roster  *roster // nil: it is not here
+	roster  *roster // nil if the roster does not run on this node
 	puppets map[bridge.ParticipantID]*puppet
 	wanted  int
 	full    bool // max_puppets is reached
 
-	views   *views       // nil: nothing of theirs has been wanted on this node
-	cameras atomic.Value // map[string]string: whose first camera is which, of those who have several
-	gone    traffic      // of puppets that are no more
-	counted traffic      // as it was counted last
+	views   *views       // nil until this node needs media from LiveKit
+	cameras atomic.Value // map[string]string: SID of the first camera by identity, for participants with several
+	gone    traffic      // traffic of closed puppets
+	counted traffic      // traffic already added to the counters
 
-	speaking []string // as it was told last
+	speaking []string // the last reported active speakers
 	spoken   time.Time
 }
 
@@ -39,9 +39,9 @@ func newPeering(r *room, w wanted) *peering {
 	return &peering{room: r, server: w.server, theirs: w.theirs, puppets: map[bridge.ParticipantID]*puppet{}}
 }
 
-// settle begins and ends what should be here or not.
+// reconcile starts and stops the roster and the puppets as needed.
 func (p *peering) settle(runs bool, sits map[bridge.ParticipantID]bool) {
-	company := false // somebody is there who is not LiveKit's
+	company := false // the room has a participant who is not from LiveKit
 	for _, who := range p.room.people {
 		_, theirs := federated(who)
 		company = company || !theirs
@@ -71,7 +71,7 @@ func (p *peering) startRoster() {
 	p.roster.start(f.ctx, &f.tasks)
 }
 
-// endRoster ends the roster; moved: another node has the room now.
+// endRoster stops the roster. moved means that another node now runs the room.
 func (p *peering) endRoster(moved bool) {
 	if moved {
 		p.roster.yield()
@@ -81,7 +81,7 @@ func (p *peering) endRoster(moved bool) {
 	p.roster = nil
 }
 
-// export has those of ours who should be in the LiveKit room be there.
+// syncPuppets gives each exported participant of this node a puppet, and closes the other puppets.
 func (p *peering) export(sits map[bridge.ParticipantID]bool) {
 	want := map[bridge.ParticipantID]bool{}
 	for id, who := range p.room.people {
@@ -101,13 +101,13 @@ func (p *peering) export(sits map[bridge.ParticipantID]bool) {
 	}
 }
 
-// exports reports whether somebody should be in the LiveKit room.
+// exports reports whether a participant should appear in the LiveKit room.
 func (p *peering) exports(who bridge.Participant) bool {
 	server, theirs := federated(who)
 	switch {
 	case p.server.Export == exportNone || who.Kind.Hidden():
 		return false
-	case who.Attrs[attrVia] != "": // two Dragomans that name each other would pass it back and forth for ever
+	case who.Attrs[attrVia] != "": // two Dragomans that federate with each other would otherwise export it in a loop
 		return false
 	case theirs && (!p.server.Transit || server == p.server.Name || slices.Contains(pathOf(who.Attrs), p.room.f.cfg.Cluster)):
 		return false
@@ -117,12 +117,12 @@ func (p *peering) exports(who bridge.Participant) bool {
 	return true
 }
 
-// puppet begins a puppet, or tells it what its participant is like.
+// updatePuppet creates a participant's puppet if necessary and updates its desired state.
 func (p *peering) puppet(who bridge.Participant) {
 	one := p.puppets[who.ID]
 	if one != nil {
 		if _, halted := one.ready(); !halted.IsZero() && p.room.f.joinedSince(p.room.id, who.ID, halted) {
-			p.part(who.ID) // its client has come to this node again
+			p.part(who.ID) // the client has rejoined on this node
 			one = nil
 		}
 	}
@@ -147,13 +147,13 @@ func (p *peering) streams(owner bridge.ParticipantID) (pubs []bridge.Publication
 	return pubs
 }
 
-// newPuppet begins one; nil: there is no place.
+// newPuppet starts a puppet. It returns nil if max_puppets is reached.
 func (p *peering) newPuppet(who bridge.Participant) *puppet {
 	f := p.room.f
 	if !p.server.place() {
 		if !p.full {
 			f.count.full.Add(1)
-			p.room.log.Warn("there are as many participants in LiveKit as there may be", "livekit", p.server.Name, "max_puppets", p.server.MaxPuppets)
+			p.room.log.Warn("cannot export a participant to LiveKit: max_puppets is reached", "livekit", p.server.Name, "max_puppets", p.server.MaxPuppets)
 		}
 		p.full = true
 		return nil
@@ -178,8 +178,8 @@ func (p *peering) newPuppet(who bridge.Participant) *puppet {
 	return one
 }
 
-// kicked does here what a moderator there did: one of ours was removed. Who has proved to
-// be a moderator stays: those of LiveKit have no rights over them.
+// applyRemoteKick kicks a local participant whose puppet a LiveKit moderator has removed. Authenticated moderators
+// are exempt.
 func (p *peering) kicked(id bridge.ParticipantID) {
 	who, there := p.room.people[id]
 	if !p.server.Moderates || !there || p.presides(who) {
@@ -189,15 +189,15 @@ func (p *peering) kicked(id bridge.ParticipantID) {
 	p.room.do(bridge.Kick{Target: id, Reason: "removed by a moderator in LiveKit"})
 }
 
-// presides reports whether somebody is a moderator by more than that everybody is one,
-// as in a room without a moderators' password.
+// isAuthenticatedModerator reports whether a participant is a moderator in a room with a moderator password.
+// Without one, every participant is a moderator.
 func (p *peering) presides(who bridge.Participant) bool {
 	return who.Role >= bridge.Moderator && p.room.secured
 }
 
-// muted does here what a moderator there did: one of ours was muted. It is asked to mute
-// itself, as there, also a moderator: nobody hears it there any more. A screen, which
-// cannot be asked, is silenced.
+// applyRemoteMute asks a local participant to mute a track that a LiveKit moderator has muted. This includes
+// moderators, because the track is already silent in LiveKit. A screen share has no mute request, so it is
+// force-muted.
 func (p *peering) muted(id bridge.PublicationID, t bridge.Track) {
 	pub, there := p.room.pubs[id]
 	force := pub.Source == bridge.Screen
@@ -207,7 +207,7 @@ func (p *peering) muted(id bridge.PublicationID, t bridge.Track) {
 	p.room.do(bridge.Mute{Targets: []bridge.ParticipantID{pub.Owner}, Source: pub.Source, Track: t, Force: force})
 }
 
-// heard passes on who of theirs speaks, of those whose sound this node takes.
+// reportSpeakers passes the active LiveKit speakers whose audio this node receives to the roster.
 func (p *peering) heard(who []string) {
 	p.speaking, p.spoken = who[:min(len(who), maxSpeakers)], time.Now()
 	n := note{Server: p.server.Name, Speakers: p.speaking}
@@ -218,14 +218,14 @@ func (p *peering) heard(who []string) {
 	}
 }
 
-// tick does what is done from time to time.
+// tick repeats the speaker report before it expires.
 func (p *peering) tick(now time.Time) {
 	if len(p.speaking) > 0 && now.Sub(p.spoken) > repeatTime {
 		p.heard(p.speaking)
 	}
 }
 
-// look has views take what this node wants of theirs.
+// syncViews passes this node's demand for LiveKit media and the mute states to the views.
 func (p *peering) look(wishes map[bridge.PublicationID]media.Demand, foreign map[bridge.PublicationID]string) {
 	want, open := map[bridge.PublicationID]media.Demand{}, map[bridge.PublicationID][2]bool{}
 	cameras := map[string]string{}
@@ -262,7 +262,7 @@ func (p *peering) look(wishes map[bridge.PublicationID]media.Demand, foreign map
 	p.views.gate(open)
 }
 
-// dial makes a hidden connection for media.
+// dial opens a hidden connection for receiving media.
 func (p *peering) dial(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
 	f := p.room.f
 	return p.server.dial(ctx, identity{
@@ -271,10 +271,10 @@ func (p *peering) dial(ctx context.Context, name string, cb *lksdk.RoomCallback)
 	}, cb, nil)
 }
 
-// close ends all.
+// close stops the views, the roster and the puppets.
 func (p *peering) close() {
 	if p.views != nil {
-		p.room.f.tasks.Go(p.views.close) // which waits for connections
+		p.room.f.tasks.Go(p.views.close) // in a goroutine, because it waits for the connections to close
 	}
 	if p.roster != nil {
 		p.endRoster(false)
@@ -285,7 +285,7 @@ func (p *peering) close() {
 	}
 }
 
-// part ends a puppet.
+// removePuppet closes a puppet and keeps its traffic counts.
 func (p *peering) part(id bridge.ParticipantID) {
 	one := p.puppets[id]
 	if one.media != nil {
@@ -297,8 +297,7 @@ func (p *peering) part(id bridge.ParticipantID) {
 	delete(p.puppets, id)
 }
 
-// account counts what has gone over the peering since it was called last, and returns all
-// that has.
+// account adds the traffic since the last call to the counters, and returns the peering's total.
 func (p *peering) account() traffic {
 	is := p.gone
 	if p.views != nil {
@@ -317,7 +316,7 @@ func (p *peering) account() traffic {
 	return is
 }
 
-// report tells how the peering does.
+// report returns the peering's status.
 func (p *peering) report() Peering {
 	is := Peering{
 		Room: p.room.id, Server: p.server.Name, Theirs: p.theirs, Origin: p.origin, Out: p.wanted, Roster: p.roster != nil,
@@ -335,7 +334,7 @@ func (p *peering) report() Peering {
 		if up, _ := one.ready(); up {
 			is.Puppets++
 		}
-		// What goes worst is told, but for one that is up.
+		// Failed takes precedence over Up, and Up over the other states.
 		state, since, text := one.status.get()
 		if state == Failed && is.State != Failed || state == Up && is.State < Up || is.Since.IsZero() {
 			is.State, is.Since = state, since

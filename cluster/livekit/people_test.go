@@ -12,9 +12,8 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 )
 
-// TestPeople: people of LiveKit are seated in our room and ours appear there, with their
-// names and attributes, until they leave.
-func TestPeople(t *testing.T) {
+// Participants of each side appear on the other with their names and attributes, until they leave.
+func TestParticipantsAppearOnBothSides(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
 	s := newSite(t, "here", settings(server, "there"))
@@ -23,7 +22,7 @@ func TestPeople(t *testing.T) {
 	ann := s.join("meeting", "Ann")
 	seat := ann.who("Lucy")
 	if seat.Kind != bridge.Federated || seat.Dialect != "livekit" || seat.Role != bridge.Speaker || seat.Attrs["livekit.identity"] != "lucy" {
-		t.Errorf("Lucy is seated as %+v", seat)
+		t.Errorf("Lucy's local participant is %+v", seat)
 	}
 	id, err := lucy.WaitNamed(ctx, "Ann")
 	must(t, err)
@@ -45,16 +44,16 @@ func TestPeople(t *testing.T) {
 	ben.leave()
 	must(t, lucy.Wait(ctx, "Ben to leave", func() bool { return len(lucy.Named("Ben")) == 0 }))
 
-	// Nobody of ours is left: LiveKit's people do not keep the room.
+	// LiveKit participants are removed when the last local participant leaves.
 	ann.leave()
 	must(t, lucy.WaitPeople(ctx))
-	s.until(ctx, "nobody in our room", func() bool {
+	s.until(ctx, "the local room to be empty", func() bool {
 		i, err := s.local.Lookup(ctx, "meeting")
 		return err == nil && i.Members == 0 && s.Stats().Seated == 0
 	})
 }
 
-// TestProfile: names and hands go both ways, and moderators of ours lower hands there.
+// Names and raised hands are synchronized in both directions, and local moderators can lower hands in LiveKit.
 func TestProfile(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -77,14 +76,14 @@ func TestProfile(t *testing.T) {
 	lucy.SetAttributes(map[string]string{"handRaised": "true"})
 	ann.wait("a hand", func() bool { return !ann.one("Lucia").Hand.IsZero() })
 	own := func() bool { return lucy.Room.LocalParticipant.Attributes()["handRaised"] != "" }
-	must(t, lucy.Wait(ctx, "her own hand", own)) // she may be told after Ann
+	must(t, lucy.Wait(ctx, "her own hand", own)) // Lucy may be notified after Ann
 	ann.do(bridge.LowerHands{Targets: []bridge.ParticipantID{ann.who("Lucia").ID}})
 	must(t, lucy.Wait(ctx, "the hand to be lowered", func() bool { return !own() }))
 	lucy.SetAttributes(map[string]string{"handRaised": "true"})
 	ann.wait("a hand again", func() bool { return !ann.one("Lucia").Hand.IsZero() })
 }
 
-// one returns one of the others, by name; nothing if there is none. The mutex is held.
+// one returns the participant with this name, or the zero value. The caller holds the mutex.
 func (g *guest) one(name string) bridge.Participant {
 	for _, p := range g.people {
 		if p.Name == name {
@@ -94,9 +93,9 @@ func (g *guest) one(name string) bridge.Participant {
 	return bridge.Participant{}
 }
 
-// TestForged: attributes make nobody a bridge, and two clusters in one LiveKit room see
-// each person once.
-func TestForged(t *testing.T) {
+// Forged attributes do not make a participant a bridge, and two clusters in one LiveKit room see each participant
+// once.
+func TestForgedBridgeAttributes(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
 	s, other := newSite(t, "here", settings(server, "there")), newSite(t, "yonder", settings(server, "lk"))
@@ -113,11 +112,10 @@ func TestForged(t *testing.T) {
 	}
 	ann.do(bridge.Say{ID: bridge.NewMessageID(), Text: "once"})
 	must(t, lucy.WaitTold(ctx, livekittest.Told{What: livekittest.Said, Name: "Ann", Text: "once"}))
-	bob.wait("what Ann says", func() bool { return times(bob, func(e bridge.Said) bool { return e.Text == "once" }) == 1 })
+	bob.wait("Ann's message", func() bool { return times(bob, func(e bridge.Said) bool { return e.Text == "once" }) == 1 })
 }
 
-// TestTransit: people of one LiveKit room appear in another one only where that is
-// wanted, and never come back.
+// Participants of one LiveKit room appear in another only with transit, and are never exported back.
 func TestTransit(t *testing.T) {
 	for _, on := range []bool{false, true} {
 		t.Run(map[bool]string{false: "off", true: "on"}[on], func(t *testing.T) {
@@ -154,7 +152,7 @@ func TestTransit(t *testing.T) {
 	}
 }
 
-// TestMaxPuppets: no more of ours are there than may be; a place that is free is taken.
+// Puppets do not exceed max_puppets, and a freed slot is reused.
 func TestMaxPuppets(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -167,7 +165,7 @@ func TestMaxPuppets(t *testing.T) {
 	_, err := lucy.WaitNamed(ctx, "Ann")
 	must(t, err)
 	s.join("meeting", "Ben")
-	s.until(ctx, "the limit to be told", func() bool {
+	s.until(ctx, "the limit to be reported", func() bool {
 		p := s.Peerings()
 		return s.Stats().Full > 0 && len(p) == 1 && p[0].Error != "" && p[0].Out == 2 && p[0].Puppets == 1
 	})
@@ -176,15 +174,14 @@ func TestMaxPuppets(t *testing.T) {
 	must(t, err)
 }
 
-// TestExport: with publishers, only they are there; with none, nobody; without import
-// nobody comes.
+// export: publishers exports only publishers, export: none exports no participant, and import: false imports none.
 func TestExport(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
 	some, none := settings(server, "some"), settings(server, "none")
 	some.Export, some.Room, some.Import = "publishers", server.Room("some"), false
 	none.Export, none.Room = "none", server.Room("none")
-	some.Rooms = []string{"meeting"} // only one has that name there
+	some.Rooms = []string{"meeting"} // the remote name is fixed, so only one room may match
 	none.Rooms = some.Rooms
 	s := newSite(t, "here", some, none)
 	ctx := within(t)
@@ -193,14 +190,14 @@ func TestExport(t *testing.T) {
 	ann, ben := s.join("meeting", "Ann"), s.join("meeting", "Ben")
 	ann.sees("Ben", "Max")
 	if ann.who("Max").Shows.Has(bridge.ShowsPrivateChat) {
-		t.Error("Max can be written to, but nobody is there to pass it on")
+		t.Error("Max offers private chat, but there are no puppets to send it")
 	}
 	pub := bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}
 	ben.do(bridge.Publish{Publication: pub})
 	_, err := lucy.WaitNamed(ctx, "Ben")
 	must(t, err)
 	if len(lucy.Named("Ann")) > 0 {
-		t.Error("Ann publishes nothing, and is there")
+		t.Error("Ann is exported although she publishes nothing")
 	}
 	ben.do(bridge.Unpublish{ID: pub.ID})
 	must(t, lucy.WaitPeople(ctx))
@@ -209,8 +206,7 @@ func TestExport(t *testing.T) {
 	}
 }
 
-// TestWaitingRoom: people of LiveKit wait as others do, and come in when they are let in;
-// secrets are not for them, and a lock is.
+// The waiting room and the room lock apply to LiveKit participants; passwords do not.
 func TestWaitingRoom(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)

@@ -22,7 +22,7 @@ import (
 	"dragoman/media/forward"
 )
 
-// up is one track of ours in a LiveKit room. What has no lock belongs to the goroutine of
+// publishedTrack is a local track published to a LiveKit room. Fields without a lock belong to the goroutine of
 // tracks.
 type up struct {
 	t      *tracks
@@ -30,40 +30,40 @@ type up struct {
 	room   *lksdk.Room
 	source livekit.TrackSource
 	codec  webrtc.RTPCodecCapability
-	seen   time.Time     // since when there is media
-	missed time.Time     // since when it is not published though we did so; zero: it is
-	retry  time.Time     // not published before
-	primed *media.Outlet // wishes for what does not come unless it is wanted; nil: none needed
-	rid    string        // that it wishes for
-	muted  atomic.Bool   // as we have told LiveKit
+	seen   time.Time     // when media first arrived
+	missed time.Time     // since when the SDK no longer lists the track as published; zero if it does
+	retry  time.Time     // earliest time of the next publish attempt
+	primed *media.Outlet // creates demand for a track that only flows on demand; nil if not needed
+	rid    string        // the layer that primed requests
+	muted  atomic.Bool   // the mute state last sent to LiveKit
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	pub    *lksdk.LocalTrackPublication
-	layers []*upLayer // lowest first; none: not published
+	layers []*upLayer // lowest first; empty while unpublished
 }
 
-// upLayer is a simulcast layer of a track, or all of it.
+// publishedLayer is a simulcast layer, or the whole track without simulcast.
 type upLayer struct {
-	rid   string // ours
+	rid   string // the local RID
 	track *lksdk.LocalTrack
 	out   *media.Outlet
-	gauge *gauge       // nil: the layer is always wanted
-	asked atomic.Int64 // when LiveKit asked for a key frame last, in ns since 1970
+	gauge *gauge       // nil if the layer is always sent
+	asked atomic.Int64 // time of LiveKit's last key frame request, in Unix nanoseconds
 
-	// Of out's function, which is called by one goroutine at a time.
+	// Used by write, which is never called concurrently.
 	packet rtp.Packet
 	level  uint8
 	levels lksdk.SampleWriteOptions // points to level
 }
 
-// gauge finds out whether LiveKit wants a layer. The SDK keeps that to itself, but asks
-// those who give it samples for their level only while it does; this one has no samples.
-// It implements lksdk.AudioSampleProvider.
+// demandProbe detects whether LiveKit wants a layer. The SDK does not expose that, but it asks a sample provider
+// for the audio level only while the layer is enabled. demandProbe is an lksdk.AudioSampleProvider that provides
+// empty samples.
 type gauge struct {
 	lksdk.BaseSampleProvider
-	at   atomic.Int64 // when it was wanted last, in ns since 1970
-	note func()       // it is wanted again
-	over atomic.Bool  // its layer is closed; the SDK's Close misses a writer that is just starting
+	at   atomic.Int64 // when the layer was last wanted, in Unix nanoseconds
+	note func()       // called when the layer is wanted again
+	over atomic.Bool  // the layer is closed; the SDK's Close misses a writer that is just starting
 }
 
 // NextSample implements lksdk.SampleProvider.
@@ -83,7 +83,7 @@ func (g *gauge) CurrentAudioLevel() uint8 {
 	return 0
 }
 
-// close ends a layer's track, and its gauge.
+// close closes the layer's track and stops its probe.
 func (l *upLayer) close() {
 	if l.gauge != nil {
 		l.gauge.over.Store(true)
@@ -97,12 +97,12 @@ func (l *upLayer) wanted(now time.Time) bool {
 		now.UnixNano()-l.asked.Load() <= int64(askedTime)
 }
 
-// write takes a packet of ours. It is media.OutletConfig.Write.
+// write sends an RTP packet to LiveKit. It serves as media.OutletConfig.Write.
 func (l *upLayer) write(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error {
 	l.packet.Header, l.packet.Payload = *h, payload
 	var o *lksdk.SampleWriteOptions
 	if hasLevel {
-		l.level = level & 0x7f // the SDK takes no voice bit
+		l.level = level & 0x7f // the SDK expects the level without the voice activity bit
 		l.levels.AudioLevel, o = &l.level, &l.levels
 	}
 	return l.track.WriteRTP(&l.packet, o)
@@ -116,7 +116,7 @@ func (u *up) flows() []*upLayer {
 	return u.layers
 }
 
-// is reports whether the track is published as pub, now or as soon as the SDK says so.
+// matches reports whether pub is the SDK's publication of this track.
 func (u *up) is(pub lksdk.TrackPublication) bool {
 	local, ok := pub.(*lksdk.LocalTrackPublication)
 	if !ok {
@@ -130,15 +130,14 @@ func (u *up) is(pub lksdk.TrackPublication) bool {
 	return false
 }
 
-// wantKeys asks for key frames of all layers.
+// requestKeyFrames requests a key frame on every layer.
 func (u *up) wantKeys() {
 	for _, l := range u.flows() {
 		l.out.RequestKeyFrame()
 	}
 }
 
-// outdated reports whether what comes in is not what was published: another codec, or a
-// layer that was not among them.
+// outdated reports whether the source has a different codec or a layer that was not published.
 func (u *up) outdated(codec webrtc.RTPCodecCapability, offer media.Availability) bool {
 	if codec.MimeType != u.codec.MimeType {
 		return true
@@ -148,7 +147,7 @@ func (u *up) outdated(codec webrtc.RTPCodecCapability, offer media.Availability)
 	})
 }
 
-// ready reports whether enough is known of a track to publish it.
+// ready reports whether enough is known about the track to publish it.
 func (u *up) ready(pub bridge.Publication, offer media.Availability, now time.Time) bool {
 	if u.seen.IsZero() {
 		u.seen = now
@@ -162,8 +161,7 @@ func (u *up) ready(pub bridge.Publication, offer media.Availability, now time.Ti
 	return len(offer.Layers) >= len(pub.Layers) && !slices.ContainsFunc(offer.Layers, func(o forward.Offer) bool { return o.Width == 0 })
 }
 
-// prime wishes for a track that comes only when it is wanted, so that its codec gets
-// known.
+// prime turns temporary demand for an on-demand track on or off, so that its codec becomes known.
 func (u *up) prime(on bool, offer media.Availability) {
 	rid := ""
 	if u.key.track == bridge.Video && len(offer.Layers) > 0 {
@@ -175,14 +173,14 @@ func (u *up) prime(on bool, offer media.Availability) {
 	}
 	if on && u.primed == nil {
 		u.rid = rid
-		u.primed, _ = u.t.cfg.engine.NewOutlet(media.OutletConfig{ // refused: the engine is closed
+		u.primed, _ = u.t.cfg.engine.NewOutlet(media.OutletConfig{ // fails only if the engine is closed
 			Publication: u.key.pub, Track: u.key.track, RID: rid, Room: u.t.cfg.room,
 			Write: func(*rtp.Header, []byte, uint8, bool) error { return nil },
 		})
 	}
 }
 
-// publish publishes the track. It waits for the server.
+// publish publishes the track. It blocks until the server responds.
 func (u *up) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, now time.Time) {
 	made, err := u.make(codec, layers)
 	if err == nil {
@@ -195,7 +193,7 @@ func (u *up) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, no
 	}
 	if err != nil {
 		u.t.count.refused.Add(1)
-		u.t.cfg.log.Warn("a track cannot be published in a LiveKit room", "publication", u.key.pub, "source", u.source.String(), "err", err)
+		u.t.cfg.log.Warn("could not publish a track to LiveKit", "publication", u.key.pub, "source", u.source.String(), "err", err)
 		u.release()
 		u.retry = now.Add(publishRetry)
 		return
@@ -204,7 +202,7 @@ func (u *up) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, no
 	u.wantKeys()
 }
 
-// make makes the layers.
+// createLayers creates the SDK track and the engine outlet of each layer.
 func (u *up) make(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all []*upLayer, err error) {
 	defer func() {
 		if err != nil {
@@ -244,7 +242,7 @@ func (u *up) make(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all 
 	return all, nil
 }
 
-// obey takes what LiveKit says of a layer.
+// handleRTCP handles LiveKit's key frame requests for a layer.
 func (u *up) obey(l *upLayer, p rtcp.Packet) {
 	switch p.(type) {
 	case *rtcp.PictureLossIndication, *rtcp.FullIntraRequest:
@@ -256,7 +254,7 @@ func (u *up) obey(l *upLayer, p rtcp.Packet) {
 	}
 }
 
-// send publishes layers that were made.
+// publishLayers publishes the created layers through the SDK.
 func (u *up) send(made []*upLayer, layers []forward.Offer) (err error) {
 	names := map[livekit.TrackSource]string{
 		livekit.TrackSource_MICROPHONE: "microphone", livekit.TrackSource_CAMERA: "camera",
@@ -280,8 +278,8 @@ func (u *up) send(made []*upLayer, layers []forward.Offer) (err error) {
 	return err
 }
 
-// mute tells LiveKit whether the track is muted. With again, the SDK may have published
-// it anew, and has forgotten then.
+// setMuted sends the mute state to LiveKit. again means that the SDK may have republished the track, which resets
+// that state.
 func (u *up) mute(on, again bool) {
 	if again {
 		for _, pub := range u.room.LocalParticipant.TrackPublications() {
@@ -297,8 +295,7 @@ func (u *up) mute(on, again bool) {
 	}
 }
 
-// gone reports whether the track has not been published for too long, though the
-// connection is there.
+// isLost reports whether the track has been unpublished for longer than republishTimeout while connected.
 func (u *up) gone(now time.Time) bool {
 	if u.room.ConnectionState() != lksdk.ConnectionStateConnected || slices.ContainsFunc(u.room.LocalParticipant.TrackPublications(), u.is) {
 		u.missed = time.Time{}
@@ -310,25 +307,25 @@ func (u *up) gone(now time.Time) bool {
 	return now.Sub(u.missed) > goneTime
 }
 
-// flow lets those layers flow that are wanted.
+// pauseUnwanted pauses the layers that are muted or that LiveKit does not want, and resumes the others.
 func (u *up) flow(now time.Time) {
 	for _, l := range u.flows() {
 		l.out.Pause(u.muted.Load() || !l.wanted(now))
 	}
 }
 
-// unpublish takes the track out of the LiveKit room.
+// unpublish removes the track from the LiveKit room.
 func (u *up) unpublish() {
 	u.mu.Lock()
 	pub := u.pub
 	u.mu.Unlock()
 	u.release()
 	if pub != nil {
-		_ = u.room.LocalParticipant.UnpublishTrack(pub.SID()) // it may be gone with the connection
+		_ = u.room.LocalParticipant.UnpublishTrack(pub.SID()) // it may have ended with the connection
 	}
 }
 
-// release ends what feeds the track.
+// release closes the track's layers and keeps their counters.
 func (u *up) release() {
 	u.mu.Lock()
 	all := u.layers
@@ -352,8 +349,8 @@ func closeLayers(all []*upLayer) (packets, bytes uint64) {
 	return packets, bytes
 }
 
-// exported returns the layers to publish a track with, lowest first, one for what has
-// none. LiveKit's widths differ, by which the SDK puts them in order.
+// exportedLayers returns the layers to publish, lowest first, and one layer for a track without simulcast. The
+// widths must increase strictly, because the SDK sorts layers by width.
 func exported(pub bridge.Publication, offer media.Availability, track bridge.Track) []forward.Offer {
 	if track == bridge.Audio {
 		return []forward.Offer{{}}
@@ -376,7 +373,7 @@ func exported(pub bridge.Publication, offer media.Availability, track bridge.Tra
 		if known(i) {
 			continue
 		}
-		for j := range all { // guess them all, so that they are in order
+		for j := range all { // replace all sizes with defaults, so that they are in order
 			down := len(all) - 1 - j
 			all[j].Width, all[j].Height = width>>down, height>>down
 		}

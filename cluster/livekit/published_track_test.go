@@ -19,8 +19,7 @@ func offer(rid string, width, height, bitrate int) forward.Offer {
 	return forward.Offer{RID: rid, Width: width, Height: height, Bitrate: bitrate}
 }
 
-// TestExported: layers are published lowest first, with sizes that differ, whatever is
-// known of them.
+// Layers are published lowest first with distinct sizes, even if the real sizes are unknown.
 func TestExported(t *testing.T) {
 	all := []bridge.Layer{{RID: "q"}, {RID: "h", Width: 400, Height: 300}, {RID: "f"}}
 	for what, c := range map[string]struct {
@@ -57,7 +56,7 @@ func TestExported(t *testing.T) {
 	}
 }
 
-// TestCodecOf: what LiveKit does not have is not published.
+// A codec that LiveKit does not support is not published.
 func TestCodecOf(t *testing.T) {
 	o := media.Availability{Codecs: [2]string{"opus", "H264"}, Params: [2]string{"minptime=10", "packetization-mode=1"}}
 	if c := codecOf(o, bridge.Audio); c.MimeType != "audio/opus" || c.ClockRate != 48000 || c.Channels != 2 || c.SDPFmtpLine != "minptime=10" {
@@ -72,8 +71,8 @@ func TestCodecOf(t *testing.T) {
 	}
 }
 
-// TestOffersOf: layers of LiveKit's tracks have names, lowest first; what has no layers
-// has one without.
+// The layers of a LiveKit track have RIDs and are sorted lowest first. A track without simulcast has one layer
+// without a RID.
 func TestOffersOf(t *testing.T) {
 	layers := []*livekit.VideoLayer{{Quality: livekit.VideoQuality_HIGH, Width: 1280, Height: 720, Bitrate: 9}, {Quality: livekit.VideoQuality_LOW, Width: 320, Height: 180}}
 	want := []forward.Offer{{RID: "q", Width: 320, Height: 180, Bitrate: 115_200}, {RID: "f", Width: 1280, Height: 720, Bitrate: 9}}
@@ -95,7 +94,7 @@ func TestOffersOf(t *testing.T) {
 			told([]*livekit.VideoLayer{{Quality: livekit.VideoQuality_LOW, Width: 160, Height: 90}, {Quality: livekit.VideoQuality_HIGH}}),
 			[]forward.Offer{offer("q", 160, 90, 28_800), offer("f", 0, 0, 1_843_200)},
 		},
-		"two that the codec tells of": {&livekit.TrackInfo{Codecs: []*livekit.SimulcastCodecInfo{{Layers: layers}}}, want},
+		"two in the codec info": {&livekit.TrackInfo{Codecs: []*livekit.SimulcastCodecInfo{{Layers: layers}}}, want},
 	} {
 		if got := offersOf(c.info); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v", what, got)
@@ -108,9 +107,8 @@ func TestOffersOf(t *testing.T) {
 	}
 }
 
-// TestGaugeEnds: a writer of the SDK's that starts when its layer has been closed is cancelled by
-// nobody, and ends all the same.
-func TestGaugeEnds(t *testing.T) {
+// An SDK writer that starts after its layer was closed is never canceled, but must still end.
+func TestDemandProbeEndsAfterClose(t *testing.T) {
 	track, err := lksdk.NewLocalTrack(webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeVP8})
 	if err != nil {
 		t.Fatal(err)

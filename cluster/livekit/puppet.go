@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	mediaTime = 200 * time.Millisecond // between looks at media
-	maxSays   = 64                     // messages that wait for a connection
-	sayTime   = 30 * time.Second       // how long they are worth it
+	mediaTime = 200 * time.Millisecond // interval of media reconciliation
+	maxSays   = 64                     // chat messages queued for a connection
+	sayTime   = 30 * time.Second       // queued messages older than this are dropped
 )
 
-// say is a message on its way out.
+// outgoingChat is a message to send to LiveKit.
 type say struct {
 	id   string
 	text string
-	to   []string // identities; none: all
+	to   []string // recipients' identities; empty for all
 	at   time.Time
 }
 
-// puppet is a participant of ours in a LiveKit room: a connection that has its name and
-// gives what it gives.
+// puppet represents a local participant in a LiveKit room. It is a connection with that participant's name, tracks
+// and chat.
 type puppet struct {
 	server  *server
 	theirs  string
@@ -37,29 +37,29 @@ type puppet struct {
 	node    bridge.NodeID
 	id      bridge.ParticipantID
 	hears   bool
-	media   *tracks       // nil: there are no media here
+	media   *tracks       // nil without a media engine
 	renew   chan struct{} // a new connection is needed; capacity 1
-	whisper func(chat)    // takes what may be for this participant alone; does not wait
+	whisper func(chat)    // receives a message that may be private to this participant; must not block
 	kicked  func(bridge.ParticipantID)
 	log     *slog.Logger
 	status  status
-	wake    chan struct{} // what it should be has changed; capacity 1
+	wake    chan struct{} // the desired state has changed; capacity 1
 	says    chan say
 	stop    context.CancelFunc
 	done    chan struct{}
 	conn    *lksdk.Room
 	feed    *feed
-	retry   time.Time          // until then the server is not told again what it did not take
-	told    bridge.Participant // as the server has been told
+	retry   time.Time          // earliest retry of a failed participant update
+	told    bridge.Participant // the state last sent to the server
 
 	mu     sync.Mutex
 	is     bridge.Participant
 	pubs   []bridge.Publication
 	up     bool
-	halted time.Time // since when it is out for good; zero: it comes back by itself
+	halted time.Time // when it stopped permanently; zero if it will reconnect
 }
 
-// start begins a puppet in a goroutine of tasks.
+// start runs the puppet in a goroutine of tasks.
 func (p *puppet) start(ctx context.Context, tasks *sync.WaitGroup) {
 	ctx, p.stop = context.WithCancel(ctx)
 	p.wake, p.says, p.done = make(chan struct{}, 1), make(chan say, maxSays), make(chan struct{})
@@ -71,10 +71,10 @@ func (p *puppet) start(ctx context.Context, tasks *sync.WaitGroup) {
 	})
 }
 
-// close ends a puppet; it leaves the LiveKit room soon.
+// close stops the puppet without waiting for it to leave the LiveKit room.
 func (p *puppet) close() { p.stop() }
 
-// set says what the participant is like.
+// set sets the desired state.
 func (p *puppet) set(is bridge.Participant, pubs []bridge.Publication) {
 	p.mu.Lock()
 	p.is, p.pubs = is, pubs
@@ -82,7 +82,7 @@ func (p *puppet) set(is bridge.Participant, pubs []bridge.Publication) {
 	nudge(p.wake)
 }
 
-// say has the puppet say something.
+// queueChat queues a message, or drops it if the queue is full.
 func (p *puppet) say(s say) {
 	select {
 	case p.says <- s:
@@ -97,8 +97,7 @@ func (p *puppet) desired() (bridge.Participant, []bridge.Publication) {
 	return p.is, p.pubs
 }
 
-// ready reports whether the puppet is in the LiveKit room, and since when it is out of
-// it for good; zero: it is not.
+// ready reports whether the puppet is connected, and when it stopped permanently (zero if it has not).
 func (p *puppet) ready() (up bool, halted time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,7 +125,7 @@ func (p *puppet) run(ctx context.Context) {
 		}
 		if c.err != nil {
 			p.status.set(Failed, c.err)
-			p.log.Warn("a participant does not get into the LiveKit room", "participant", p.id.String(), "err", c.err)
+			p.log.Warn("could not connect a participant to the LiveKit room; retrying", "participant", p.id.String(), "err", c.err)
 			if !pause(ctx, wait.next(c.err)) {
 				break
 			}
@@ -137,7 +136,7 @@ func (p *puppet) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			break
 		}
-		if why == livekit.DisconnectReason_MIGRATION { // to a new connection
+		if why == livekit.DisconnectReason_MIGRATION { // a new connection was requested
 			continue
 		}
 		p.server.count.lost.Add(1)
@@ -150,7 +149,7 @@ func (p *puppet) run(ctx context.Context) {
 	}
 }
 
-// identity is who the participant is there.
+// identity returns the token contents for the participant.
 func (p *puppet) identity(is bridge.Participant) identity {
 	kind := livekit.ParticipantInfo_BRIDGE
 	if p.server.PuppetKind == kindStandard {
@@ -185,7 +184,7 @@ func (p *puppet) callbacks(cb *lksdk.RoomCallback) {
 	cb.OnLocalTrackSubscribed = p.media.subscribed
 }
 
-// serve keeps a connection like the participant until it ends, and returns why it did.
+// serve keeps a connection in sync with the participant until it ends, and returns the disconnect reason.
 func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant) livekit.DisconnectReason {
 	p.conn, p.feed, p.told, p.retry = c.room, c.feed, is, time.Time{}
 	p.note(true)
@@ -224,7 +223,7 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 	}
 }
 
-// returned looks whether the connection was lost and is back.
+// checkReconnect updates the status, and resends the state after the SDK has reconnected.
 func (p *puppet) returned(ctx context.Context) {
 	if _, lost := p.feed.lostAt(); lost {
 		p.status.set(Connecting, nil)
@@ -237,11 +236,11 @@ func (p *puppet) returned(ctx context.Context) {
 	if p.media != nil {
 		p.media.reconnected()
 	}
-	p.told, p.retry = bridge.Participant{}, time.Time{} // the server may have forgotten
+	p.told, p.retry = bridge.Participant{}, time.Time{} // the server may have lost the state
 	p.follow(ctx)
 }
 
-// follow makes the connection what the participant is.
+// sync updates the LiveKit connection to match the local participant.
 func (p *puppet) follow(ctx context.Context) {
 	is, pubs := p.desired()
 	if p.media != nil {
@@ -267,11 +266,11 @@ func (p *puppet) follow(ctx context.Context) {
 		p.told = is
 	} else {
 		p.retry = time.Now().Add(retryTime)
-		p.log.Warn("LiveKit does not take how a participant has changed", "participant", p.id.String(), "err", err)
+		p.log.Warn("could not update a participant in LiveKit", "participant", p.id.String(), "err", err)
 	}
 }
 
-// utter says something.
+// sendChat sends a queued message, unless it is too old.
 func (p *puppet) utter(s say) {
 	if time.Since(s.at) > sayTime {
 		p.server.count.dropped.Add(1)
@@ -279,25 +278,24 @@ func (p *puppet) utter(s say) {
 	}
 	if err := streamText(p.conn, s.id, s.text, s.at, s.to); err != nil {
 		p.server.count.dropped.Add(1)
-		p.log.Info("a message does not get into the LiveKit room", "participant", p.id.String(), "err", p.server.scrub(err, ""))
+		p.log.Info("could not send a chat message to LiveKit", "participant", p.id.String(), "err", p.server.scrub(err, ""))
 		return
 	}
 	p.server.count.chats.Add(1)
 }
 
-// goesOn decides whether a connection that has ended is made again, and waits until it is
-// time.
+// waitToReconnect reports whether to reconnect after a disconnect, and waits for the backoff first.
 func (p *puppet) goesOn(ctx context.Context, why livekit.DisconnectReason, wait *backoff) bool {
-	p.log.Info("a participant has lost its connection to LiveKit", "participant", p.id.String(), "reason", why.String())
+	p.log.Info("a participant's connection to LiveKit ended", "participant", p.id.String(), "reason", why.String())
 	switch why {
-	case livekit.DisconnectReason_DUPLICATE_IDENTITY: // it is on another node now
+	case livekit.DisconnectReason_DUPLICATE_IDENTITY: // the participant is now on another node
 		p.halt(nil)
 		return false
 	case livekit.DisconnectReason_PARTICIPANT_REMOVED:
 		p.removed()
 		return false
 	case livekit.DisconnectReason_ROOM_DELETED:
-		p.status.set(Failed, bridge.Errorf(bridge.Closed, "their room was closed there"))
+		p.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
 		return pause(ctx, refusedTime)
 	}
 	p.status.set(Connecting, nil)

@@ -18,25 +18,23 @@ import (
 	"dragoman/cluster/livekit/quiet"
 )
 
-// Reached is what a server says when it is asked whether it would take us.
+// Reached is the result of Reach.
 type Reached struct {
-	Rooms int           // that are there
-	Skew  time.Duration // by how much its clock is ahead of ours, to the second; 0: it does not say
-	// Version is what runs there; empty: nobody could look, as nobody is let into a room
-	// that there is not.
+	Rooms int           // number of rooms on the server
+	Skew  time.Duration // how far the server's clock is ahead, in whole seconds; 0 if unknown
+	// Version is the server's version. It is empty if the test join failed, for example because the server does
+	// not create rooms automatically.
 	Version string
 }
 
-// Reach asks the API of a server whether it takes the key, for people who want to know
-// before they start a node. Unavailable: nobody answers, or not LiveKit;
-// Unauthenticated: the key or its secret is not the server's, or a clock is wrong;
-// Forbidden: the key may not list rooms. Reached.Skew is also known where the server
-// refuses.
+// Reach checks a server's API and credentials without starting a node. It returns Unavailable if the server is
+// unreachable or is not LiveKit, Unauthenticated if the key, the secret or a clock is wrong, and Forbidden if the
+// key may not list rooms. Reached.Skew is set even if the server refuses.
 func Reach(ctx context.Context, s Settings) (out Reached, err error) {
 	jwt, err := auth.NewAccessToken(string(s.Key), string(s.Secret)).
 		SetVideoGrant(&auth.VideoGrant{RoomList: true}).SetValidFor(time.Minute).ToJWT()
 	if err != nil {
-		return out, &bridge.Error{Code: bridge.Internal, Msg: "no token could be made", Err: err}
+		return out, &bridge.Error{Code: bridge.Internal, Msg: "could not create a LiveKit access token", Err: err}
 	}
 	header := http.Header{"Authorization": {"Bearer " + jwt}}
 	ctx, err = twirp.WithHTTPRequestHeaders(ctx, header)
@@ -55,8 +53,7 @@ func Reach(ctx context.Context, s Settings) (out Reached, err error) {
 	return out, nil
 }
 
-// versionOf looks what a server says of itself to who joins a room: its API does not say.
-// The room is one of our own, and gone with us.
+// versionOf joins a temporary room to learn the server's version, which the API does not report.
 func versionOf(ctx context.Context, s Settings) string {
 	quiet.SDK()
 	server := newServer(s, &counts{}, slog.New(slog.DiscardHandler))
@@ -70,26 +67,26 @@ func versionOf(ctx context.Context, s Settings) string {
 	return room.ServerInfo().GetVersion()
 }
 
-// refusal says what an answer of the API means.
+// translateAPIError converts an API error to a bridge.Error.
 func refusal(err error) error {
 	e, ok := errors.AsType[twirp.Error](err)
 	if !ok {
-		return &bridge.Error{Code: bridge.Unavailable, Msg: "the server does not answer", Err: err}
+		return &bridge.Error{Code: bridge.Unavailable, Msg: "the server is unreachable", Err: err}
 	}
 	switch e.Code() {
 	case twirp.Unauthenticated:
-		return bridge.Errorf(bridge.Unauthenticated, "the server does not take the key")
+		return bridge.Errorf(bridge.Unauthenticated, "the server rejected the API key or secret")
 	case twirp.PermissionDenied:
-		return bridge.Errorf(bridge.Forbidden, "the key may not list rooms")
+		return bridge.Errorf(bridge.Forbidden, "the API key is not allowed to list rooms")
 	case twirp.Internal:
 		if cause := errors.Unwrap(err); cause != nil {
-			return &bridge.Error{Code: bridge.Unavailable, Msg: "the server does not answer", Err: cause}
+			return &bridge.Error{Code: bridge.Unavailable, Msg: "the server is unreachable", Err: cause}
 		}
 	}
-	return &bridge.Error{Code: bridge.Unavailable, Msg: "the server does not answer as LiveKit does", Err: fmt.Errorf("%s: %s", e.Code(), e.Msg())}
+	return &bridge.Error{Code: bridge.Unavailable, Msg: "the response is not from a LiveKit API", Err: fmt.Errorf("%s: %s", e.Code(), e.Msg())}
 }
 
-// clock notes what time it is where answers come from.
+// skewTransport measures the server's clock skew from the Date header of responses.
 type clock struct{ skew time.Duration }
 
 // RoundTrip implements http.RoundTripper.
@@ -102,7 +99,7 @@ func (c *clock) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	if at, err := http.ParseTime(answer.Header.Get("Date")); err == nil {
 		here := asked.Add(time.Since(asked) / 2)
-		c.skew = at.Sub(here).Truncate(time.Second) // it tells whole seconds
+		c.skew = at.Sub(here).Truncate(time.Second) // the Date header has a resolution of one second
 	}
 	return answer, nil
 }

@@ -15,8 +15,7 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 )
 
-// TestReach: a real server takes its key, and no other; what is no LiveKit server is told
-// apart, and so is a clock that is wrong.
+// Reach accepts valid credentials, and distinguishes invalid ones, a server that is not LiveKit, and clock skew.
 func TestReach(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -57,7 +56,7 @@ func TestReach(t *testing.T) {
 				t.Errorf("clock: %v", got.Skew)
 			}
 			if err != nil && (strings.Contains(err.Error(), string(s.Secret)) || strings.Contains(err.Error(), "eyJ")) {
-				t.Errorf("a secret is told: %v", err)
+				t.Errorf("the error contains a secret: %v", err)
 			}
 			t.Log(got, err)
 		})

@@ -14,46 +14,46 @@ import (
 
 const (
 	tickTime    = 200 * time.Millisecond
-	settleTime  = time.Second      // between looks at what nothing has told
-	repeatTime  = 5 * time.Second  // between repetitions of who speaks
-	whisperTime = time.Second      // if the room has not heard a message by then, it is private
-	hostTime    = 10 * time.Second // for a command of the watch seat
+	settleTime  = time.Second      // interval of reconciliation without a trigger
+	repeatTime  = 5 * time.Second  // interval at which the active speakers are reported again
+	whisperTime = time.Second      // a message that has not appeared in public chat after this time is private
+	hostTime    = 10 * time.Second // timeout for a command of the hidden participant
 	maxCalls    = 256
 	maxWhispers = 256
 )
 
-// room looks at one of our rooms, with a hidden seat, and sees to its peerings. There is
-// one where clients of this node are in the room, and where it runs.
+// room is the actor that watches a local room as a hidden participant and manages its peerings. It exists on the
+// node that runs the room and on each node with clients in it.
 type room struct {
 	f     *Federation
 	id    bridge.RoomID
 	log   *slog.Logger
 	ctx   context.Context
 	stop  context.CancelFunc
-	wake  chan struct{} // something that this node knows has changed; capacity 1
-	calls chan func()   // from goroutines of peerings
+	wake  chan struct{} // runs, sits or wants has changed; capacity 1
+	calls chan func()   // work posted by the peerings' goroutines
 
 	mu    sync.Mutex
 	runs  bool                                  // the room runs on this node
-	sits  map[bridge.ParticipantID]bool         // whose clients this node has
-	views []Peering                             // for Peerings
-	wants map[bridge.PublicationID]media.Demand // what clients of this node want in the room
+	sits  map[bridge.ParticipantID]bool         // participants connected to this node
+	views []Peering                             // the latest status, for Federation.Peerings
+	wants map[bridge.PublicationID]media.Demand // this node's demand for the room's media
 
-	// Of the goroutine.
+	// Owned by the actor's goroutine.
 	session  *bridge.Session
 	home     string
-	secured  bool // moderators have a password
+	secured  bool // the room has a moderator password
 	agreed   agreed
 	people   map[bridge.ParticipantID]bridge.Participant
 	pubs     map[bridge.PublicationID]bridge.Publication
 	peerings map[string]*peering
 	whispers []whisper
-	said     []bridge.MessageID // the last ones of LiveKit's people
+	said     []bridge.MessageID // IDs of the latest messages from LiveKit participants
 	settled  time.Time
 	dirty    bool
 }
 
-// whisper is a message that may be for one of ours alone.
+// whisper is a message that a puppet received and that may be private to its participant.
 type whisper struct {
 	server string
 	to     bridge.ParticipantID
@@ -71,7 +71,7 @@ func newRoom(f *Federation, id bridge.RoomID) *room {
 	return r
 }
 
-// set says what this node knows of the room.
+// set records whether the room runs on this node and which participants are connected here.
 func (r *room) set(runs bool, sits map[bridge.ParticipantID]bool) {
 	r.mu.Lock()
 	changed := r.runs != runs || !maps.Equal(r.sits, sits)
@@ -82,7 +82,7 @@ func (r *room) set(runs bool, sits map[bridge.ParticipantID]bool) {
 	}
 }
 
-// want says what clients of this node want in the room.
+// setDemands records this node's demand for the room's media.
 func (r *room) want(wishes map[bridge.PublicationID]media.Demand) {
 	r.mu.Lock()
 	changed := !maps.EqualFunc(r.wants, wishes, func(a, b media.Demand) bool {
@@ -107,7 +107,7 @@ func (r *room) knows() (runs bool, sits map[bridge.ParticipantID]bool) {
 	return r.runs, r.sits
 }
 
-// call has the room's goroutine do something.
+// post queues f for the actor's goroutine, or drops it if the queue is full.
 func (r *room) call(f func()) {
 	select {
 	case r.calls <- f:
@@ -116,7 +116,7 @@ func (r *room) call(f func()) {
 	}
 }
 
-// run looks at the room until it ends, or nothing of it is on this node.
+// run runs the actor until the room ends or the actor is stopped.
 func (r *room) run() {
 	defer r.end()
 	tick := time.NewTicker(tickTime)
@@ -138,7 +138,7 @@ func (r *room) run() {
 			r.dirty = true
 		case now := <-tick.C:
 			r.tick(now)
-			r.publish() // what has gone over is more every time
+			r.publish() // the traffic counters change on every tick
 		}
 		if r.dirty && r.session != nil {
 			r.settle(time.Now())
@@ -146,7 +146,7 @@ func (r *room) run() {
 	}
 }
 
-// end ends all peerings: people of ours are the last to leave.
+// end closes all peerings. The LiveKit participants leave first, then the puppets.
 func (r *room) end() {
 	r.stop()
 	rosters := []*roster{}
@@ -164,14 +164,14 @@ func (r *room) end() {
 	}
 	if r.session != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), seatTime)
-		_ = r.session.Leave(ctx, bridge.ByWish) // the session is over in any case
+		_ = r.session.Leave(ctx, bridge.ByWish) // the session ends even on an error
 		cancel()
 	}
 	r.f.feed(r.id, nil)
 }
 
-// sit takes the hidden seat, as soon as that can be had. It reports false when there is
-// no room any more.
+// joinHidden joins the room as a hidden participant, retrying until it succeeds. It reports false if the room has
+// ended or the actor is stopped.
 func (r *room) sit() bool {
 	var wait backoff
 	for {
@@ -193,7 +193,7 @@ func (r *room) sit() bool {
 	}
 }
 
-// begin takes the room as it is.
+// loadSnapshot initializes the actor's state from a new session.
 func (r *room) begin(s *bridge.Session) {
 	r.session, r.home = s, s.At.Room.Home
 	r.agreed, _ = decodeAgreed([]byte(s.At.Room.Attrs[Agreed]))
@@ -212,7 +212,7 @@ func (r *room) begin(s *bridge.Session) {
 	r.dirty = true
 }
 
-// read takes what has happened. It reports false when the room is over.
+// readEvents applies the pending events. It reports false if the room has ended.
 func (r *room) read() bool {
 	events, err := r.session.Drain(r.ctx)
 	for _, e := range events {
@@ -224,7 +224,7 @@ func (r *room) read() bool {
 	if err == nil {
 		return true
 	}
-	r.session = nil // too slow, or the way to the room was lost: it is looked at anew
+	r.session = nil // the session lagged or lost the room; run joins again
 	return r.ctx.Err() == nil
 }
 
@@ -234,12 +234,12 @@ func (r *room) doc(d bridge.Doc) {
 	}
 	var ok bool
 	if r.agreed, ok = decodeAgreed(d.Value); !ok && len(d.Value) > 0 {
-		r.log.Warn("the room's peerings cannot be read")
+		r.log.Warn("ignoring the room's invalid LiveKit peerings document")
 	}
 	r.dirty = true
 }
 
-// apply notes an event.
+// apply updates the actor's state from an event.
 func (r *room) apply(e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Joined:
@@ -267,7 +267,7 @@ func (r *room) apply(e bridge.Event) {
 	}
 }
 
-// tick does what is done from time to time.
+// tick runs the periodic work.
 func (r *room) tick(now time.Time) {
 	r.reveal(now)
 	if now.Sub(r.settled) >= settleTime {
@@ -278,14 +278,14 @@ func (r *room) tick(now time.Time) {
 	}
 }
 
-// settle makes the peerings what they should be.
+// reconcile creates, updates and closes peerings to match the configuration.
 func (r *room) settle(now time.Time) {
 	r.dirty, r.settled = false, now
 	runs, sits := r.knows()
 	want := peersOf(r.f.servers, r.id, r.home, r.agreed)
 	if len(r.people) == 0 {
-		// A rule is about rooms with people in them. Dialects have rooms for their own use,
-		// where nobody is seen, and whose names are secrets.
+		// Rules apply only to rooms with visible participants. Dialects create internal rooms that have none and
+		// whose names are secret.
 		maps.DeleteFunc(want, func(_ string, w wanted) bool { return w.origin == ByRule })
 	}
 	for name, p := range r.peerings {
@@ -311,7 +311,7 @@ func (r *room) settle(now time.Time) {
 	r.publish()
 }
 
-// foreign returns the streams of LiveKit's people, and of which servers they are.
+// remotePublications returns the publications that come from LiveKit, with the server of each.
 func (r *room) foreign() map[bridge.PublicationID]string {
 	all := map[bridge.PublicationID]string{}
 	for id, p := range r.pubs {
@@ -322,7 +322,7 @@ func (r *room) foreign() map[bridge.PublicationID]string {
 	return all
 }
 
-// publish writes down how the peerings do.
+// updateStatus stores the peerings' status for Federation.Peerings.
 func (r *room) publish() {
 	all := make([]Peering, 0, len(r.peerings))
 	for _, name := range slices.Sorted(maps.Keys(r.peerings)) {
@@ -333,7 +333,7 @@ func (r *room) publish() {
 	r.mu.Unlock()
 }
 
-// do posts a command of the hidden seat.
+// do sends a command as the hidden participant.
 func (r *room) do(c bridge.Command) {
 	if r.session == nil {
 		return
@@ -341,6 +341,6 @@ func (r *room) do(c bridge.Command) {
 	ctx, cancel := context.WithTimeout(r.ctx, hostTime)
 	defer cancel()
 	if err := r.session.Do(ctx, c); err != nil {
-		r.log.Info("the room does not do what LiveKit asks for", "err", err)
+		r.log.Info("the room refused a command from the LiveKit federation", "err", err)
 	}
 }

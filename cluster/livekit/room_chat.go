@@ -7,7 +7,7 @@ import (
 	"dragoman/bridge"
 )
 
-// talk passes on what one of this node says to all.
+// forwardPublicChat sends a public message to LiveKit through its author's puppet, if that is on this node.
 func (r *room) talk(e bridge.Said) {
 	if who, known := r.people[e.From]; known {
 		if _, theirs := federated(who); theirs {
@@ -27,15 +27,16 @@ func (r *room) talk(e bridge.Said) {
 	}
 }
 
-// private passes on what one of ours says to one of theirs: from here, if it is one of
-// this node, or else from whichever node has it.
+// forwardPrivateChat sends a private message to a LiveKit participant through the author's puppet, on this node or
+// another.
 func (r *room) private(n note) {
 	if !r.utter(n) {
 		r.do(bridge.Send{Topic: topicPrivate, Data: n.encode()})
 	}
 }
 
-// utter has the puppet of somebody on this node say something to one.
+// sendViaPuppet queues a private message on the author's puppet. It reports false if the puppet is not on this
+// node.
 func (r *room) utter(n note) bool {
 	p := r.peerings[n.Server]
 	if p == nil || p.puppets[n.From] == nil {
@@ -45,7 +46,7 @@ func (r *room) utter(n note) bool {
 	return true
 }
 
-// overhear notes what a puppet was told: if it was said to all, the room hears it, too.
+// holdWhisper holds a message that a puppet received until it is known whether it also appears in public chat.
 func (r *room) overhear(server string, to bridge.ParticipantID, c chat) {
 	if slices.Contains(r.said, messageID(server, c.from, c.key)) {
 		return
@@ -57,7 +58,7 @@ func (r *room) overhear(server string, to bridge.ParticipantID, c chat) {
 	r.whispers = append(r.whispers, whisper{server: server, to: to, chat: c, due: time.Now().Add(whisperTime)})
 }
 
-// reveal says what was said to one alone.
+// deliverWhispers delivers, as private messages, the held messages that did not appear in public chat in time.
 func (r *room) reveal(now time.Time) {
 	due := 0
 	for _, w := range r.whispers {
@@ -78,10 +79,10 @@ func (r *room) reveal(now time.Time) {
 	r.whispers = slices.Delete(r.whispers, 0, due)
 }
 
-// data does what the hidden seat of another node says.
+// handleNodeMessage handles a data message from another node's actor.
 func (r *room) data(e bridge.Data) {
 	if _, visible := r.people[e.From]; visible {
-		return // hidden seats are ours
+		return // only hidden participants are trusted
 	}
 	if !slices.Contains([]string{topicPrivate, topicWhisper, topicSpeakers, topicWebhook}, e.Topic) {
 		return
@@ -100,7 +101,7 @@ func (r *room) data(e bridge.Data) {
 	}
 }
 
-// webhook says that something has happened in their room.
+// webhook notifies the roster, on this node or another, of a webhook for its LiveKit room.
 func (r *room) webhook(server, theirs string) {
 	p := r.peerings[server]
 	switch {

@@ -14,8 +14,8 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 )
 
-// TestChat: what is said to all goes both ways, once, whichever way clients of LiveKit
-// send it; also what is longer than a packet.
+// Public chat passes in both directions exactly once, in every format that LiveKit clients use, including messages
+// longer than a packet.
 func TestChat(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -45,23 +45,23 @@ func TestChat(t *testing.T) {
 		})
 	}
 	if n := lucy.Times(livekittest.Told{What: livekittest.Said}); n != 2 {
-		t.Errorf("Lucy was told %d messages", n)
+		t.Errorf("Lucy received %d messages, want 2", n)
 	}
-	// Who says something at once is told of later than that.
+	// A message sent right after joining can arrive before LiveKit announces its author.
 	server.Join(t, "meeting", "mia", livekittest.JoinOptions{Name: "Mia"}).Say("at once")
 	ben.wait("the hasty message", func() bool {
 		return times(ben, func(e bridge.Said) bool { return e.Name == "Mia" && e.Text == "at once" && e.To.IsZero() }) == 1
 	})
-	// Nothing was taken for a private message.
+	// No public message was delivered as private.
 	s.until(ctx, "whispers to be over", func() bool { return s.Whispers() == 0 })
 	for _, text := range []string{"as a stream", "twice", "no chat"} {
 		if ben.heard("Lucy", text, true) > 0 || text != "as a stream" && ben.heard("Lucy", text, false) > 0 {
-			t.Errorf("Ben was told %q", text)
+			t.Errorf("Ben received %q unexpectedly", text)
 		}
 	}
 }
 
-// TestPrivateChat: what is said to one reaches just that one, both ways.
+// A private message reaches only its recipient, in both directions.
 func TestPrivateChat(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -81,15 +81,14 @@ func TestPrivateChat(t *testing.T) {
 	})
 	lucy.Say("all")
 	must(t, max.WaitTold(ctx, livekittest.Told{What: livekittest.Said, Text: "all"}))
-	event(ben, "what is for all", func(e bridge.Said) bool { return e.Text == "all" })
+	event(ben, "the public message", func(e bridge.Said) bool { return e.Text == "all" })
 	read := max.Times(livekittest.Told{What: livekittest.Said}) + max.Times(livekittest.Told{What: lkguest.Whispered})
 	if read != 1 || ben.heard("Lucy", "and for you", true)+ben.heard("Lucy", "and for you", false) > 0 {
-		t.Error("others have read what was private")
+		t.Error("other participants received the private message")
 	}
 }
 
-// TestMutes: mute states of LiveKit's people are ours, and who of them speaks is told by
-// whoever hears it.
+// The mute states and active speakers of LiveKit participants are reflected in the local room.
 func TestMutes(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
@@ -108,7 +107,7 @@ func TestMutes(t *testing.T) {
 			return false
 		}
 	}
-	ann.wait("sound and picture", state(bridge.Live, bridge.Live))
+	ann.wait("audio and video", state(bridge.Live, bridge.Live))
 	must(t, lucy.Mute(livekittest.Microphone, true))
 	ann.wait("silence", state(bridge.Muted, bridge.Live))
 	must(t, lucy.Mute(livekittest.Microphone, false))
@@ -121,14 +120,13 @@ func TestMutes(t *testing.T) {
 	s.Speak("meeting", "there")
 	event(ann, "Lucy to be silent", func(e bridge.Talking) bool { return e.ID == id && !e.On })
 	must(t, lucy.Unpublish(livekittest.Camera))
-	ann.wait("no picture", state(bridge.Live, bridge.Absent))
+	ann.wait("no video", state(bridge.Live, bridge.Absent))
 	must(t, lucy.Unpublish(livekittest.Microphone))
 	ann.wait("nothing", func() bool { return len(ann.pubs) == 0 })
 }
 
-// TestHostile: what no client of LiveKit's sends costs nobody anything: neither streams
-// that would end the SDK, nor those without an end.
-func TestHostile(t *testing.T) {
+// Text streams that would crash the SDK, and streams that never end, do not disrupt chat.
+func TestMalformedTextStreams(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Share(t)
 	s := newSite(t, "here", settings(server, "there"))

@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	lookTime    = time.Second      // between looks at what no callback tells: names
-	listTime    = 10 * time.Second // between questions who is there
-	speakerTime = 12 * time.Second // what a node said of speakers is believed for that
+	lookTime    = time.Second      // poll interval for changes without a callback, such as names
+	listTime    = 10 * time.Second // interval of ListParticipants calls
+	speakerTime = 12 * time.Second // a node's speaker report expires after this
 	maxNotes    = 256
-	maxKeys     = 512 // messages that are remembered to have been said to all
+	maxKeys     = 512 // number of recent public messages to remember
 )
 
-// roster seats the people of a LiveKit room in ours. There is one where the room runs,
-// as long as somebody is there for whom it is worth it.
+// roster adds the participants of a LiveKit room to the local room. It runs on the room's owner node while the
+// room has a participant who is not from LiveKit.
 type roster struct {
 	server  *server
 	host    bridge.Host
@@ -32,63 +32,63 @@ type roster struct {
 	who     identity
 	count   *counts
 	log     *slog.Logger
-	private func(note)      // takes what one of ours says to one of theirs; does not wait
-	looped  map[string]bool // SIDs of those who have come from here
+	private func(note)      // receives private messages for LiveKit participants; must not block
+	looped  map[string]bool // SIDs of the participants that are not imported, so that each is counted once
 
 	ctx       context.Context
 	stop      context.CancelFunc
-	yields    chan struct{} // closed: another node has the room now
+	yields    chan struct{} // closed when another node has taken over the room
 	yieldOnce sync.Once
 	done      chan struct{}
 
-	wake      chan struct{} // of all seats
+	wake      chan struct{} // wake channel shared by all members' sessions
 	connected chan connection
 	listed    chan listing
 	notes     chan heardNote
-	ask       chan struct{} // who is there is to be asked now; capacity 1
+	ask       chan struct{} // triggers an immediate ListParticipants call; capacity 1
 	chores    chan func()
 	seated    atomic.Int64
 	status    status
 
-	// Of the goroutine.
-	conn   *lksdk.Room // nil: there is none
+	// Owned by the roster's goroutine.
+	conn   *lksdk.Room // nil while disconnected
 	feed   *feed
-	idle   bool // the LiveKit room is empty, and closed
+	idle   bool // LiveKit closed its room because it was empty
 	next   time.Time
 	wait   backoff
-	list   time.Time // when to ask who is there
+	list   time.Time // time of the next ListParticipants call
 	asking bool
-	sid    string           // our own on the connection
-	grace  time.Time        // until then those who were there before the connection was lost may come back
-	ghosts map[string]bool  // SIDs of people whom only the SDK believes to be there
+	sid    string           // the observer's SID on the current connection
+	grace  time.Time        // after a lost connection, missing participants are kept until this time
+	ghosts map[string]bool  // SIDs that the SDK lists but the API does not
 	seats  map[string]*seat // by identity
 	speaks map[bridge.ParticipantID]speakers
-	keys   []string // of messages that were said to all
+	keys   []string // keys of recent public messages
 	early  []early
 }
 
-// heardNote is a note and whose seat it has come from; zero: this node.
+// receivedMessage is a nodeMessage and its sender. The source is zero for this node.
 type heardNote struct {
 	topic  string
 	source bridge.ParticipantID
 	note   note
 }
 
-// speakers are whom a node has heard last.
+// speakers is a node's latest report of active speakers.
 type speakers struct {
 	who []string
 	at  time.Time
 }
 
-// listing is who the API says is there. Before are the SIDs that were known when it was
-// asked.
+// listing is the result of a ListParticipants call. before holds the participants that the SDK knew when the call
+// started.
 type listing struct {
 	before map[string]string // identities by SID
 	all    map[string]*livekit.ParticipantInfo
 	err    error
 }
 
-// status is how something does, for Peerings.
+// status is a connection's state, as reported by Peerings.
 type status struct {
 	mu    sync.Mutex
 	state State
@@ -115,14 +115,14 @@ func (s *status) get() (State, time.Time, string) {
 	return s.state, s.since, s.text
 }
 
-// start begins a roster in goroutines of tasks.
+// start runs the roster in goroutines of tasks.
 func (r *roster) start(ctx context.Context, tasks *sync.WaitGroup) {
 	r.ctx, r.stop = context.WithCancel(ctx)
 	r.looped, r.yields, r.done = map[string]bool{}, make(chan struct{}), make(chan struct{})
 	r.wake, r.connected, r.listed = make(chan struct{}, 1), make(chan connection), make(chan listing)
 	r.notes, r.ask, r.chores = make(chan heardNote, maxNotes), make(chan struct{}, 1), make(chan func(), maxChores)
 	r.ghosts, r.seats, r.speaks = map[string]bool{}, map[string]*seat{}, map[bridge.ParticipantID]speakers{}
-	r.feed = newFeed(r.count) // of no connection: it tells nothing
+	r.feed = newFeed(r.count) // a placeholder that delivers no events
 	r.status.set(Connecting, nil)
 	tasks.Go(func() {
 		defer close(r.done)
@@ -134,14 +134,13 @@ func (r *roster) start(ctx context.Context, tasks *sync.WaitGroup) {
 	})
 }
 
-// close ends a roster: its people leave.
+// close stops the roster. Its members leave the room.
 func (r *roster) close() { r.stop() }
 
-// yield ends a roster whose room is on another node now: the people are that node's as
-// soon as it seats them.
+// yield stops a roster whose room has moved. Its members stay until the new node's roster takes them over.
 func (r *roster) yield() { r.yieldOnce.Do(func() { close(r.yields) }) }
 
-// put hands a note to the roster.
+// put queues a message for the roster, or drops it if the queue is full.
 func (r *roster) put(n heardNote) {
 	select {
 	case r.notes <- n:
@@ -185,7 +184,7 @@ func (r *roster) run(own *sync.WaitGroup) {
 	}
 }
 
-// begin connects, in a goroutine of its own.
+// connectAsync starts a connection attempt in a goroutine.
 func (r *roster) begin(own *sync.WaitGroup) {
 	r.next = time.Time{}
 	own.Go(func() {
@@ -198,19 +197,19 @@ func (r *roster) begin(own *sync.WaitGroup) {
 	})
 }
 
-// hangUp ends a connection, if there is one.
+// disconnect disconnects room unless it is nil.
 func hangUp(room *lksdk.Room) {
 	if room != nil {
 		room.Disconnect()
 	}
 }
 
-// take takes a connection that was made, or not.
+// handleConnectResult handles the result of a connection attempt.
 func (r *roster) take(c connection) {
 	if c.err != nil {
 		r.next = time.Now().Add(r.wait.next(c.err))
 		r.status.set(Failed, c.err)
-		r.log.Warn("no connection to LiveKit", "err", c.err)
+		r.log.Warn("could not connect to LiveKit; retrying", "err", c.err)
 		return
 	}
 	r.wait.reset()
@@ -221,21 +220,21 @@ func (r *roster) take(c connection) {
 	r.look(time.Now())
 }
 
-// ended notes that the connection has ended by itself.
+// handleDisconnect handles a connection that the server or the SDK has ended.
 func (r *roster) ended() {
 	why := r.conn.DisconnectReason()
 	r.drop()
 	r.count.lost.Add(1)
-	r.log.Info("the connection to LiveKit has ended", "reason", why.String())
+	r.log.Info("the roster's connection to LiveKit ended", "reason", why.String())
 	switch why {
 	case livekit.DisconnectReason_ROOM_CLOSED:
 		r.idle = true
-		r.leaveAll(bridge.ByWish) // nobody was there
+		r.leaveAll(bridge.ByWish) // the LiveKit room was empty
 		r.status.set(Waiting, nil)
 	case livekit.DisconnectReason_ROOM_DELETED:
 		r.leaveAll(bridge.ByEnd)
 		r.next = time.Now().Add(refusedTime)
-		r.status.set(Failed, bridge.Errorf(bridge.Closed, "their room was closed there"))
+		r.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
 	default:
 		r.away(time.Now())
 		r.next = time.Now().Add(r.wait.next(nil))
@@ -243,13 +242,13 @@ func (r *roster) ended() {
 	}
 }
 
-// drop forgets the connection.
+// dropConn closes and clears the connection.
 func (r *roster) drop() {
 	hangUp(r.conn)
 	r.conn, r.feed = nil, newFeed(r.count)
 }
 
-// away notes that LiveKit is lost: the others see that its people are.
+// markAway marks all members as temporarily disconnected after the connection is lost.
 func (r *roster) away(lost time.Time) {
 	r.grace = lost.Add(keepTime)
 	for _, s := range r.seats {
@@ -269,15 +268,14 @@ func (r *roster) leaveAll(why bridge.Reason) {
 	clear(r.seats)
 }
 
-// end gives everything up.
+// end disconnects and removes all members.
 func (r *roster) end(why bridge.Reason) {
 	r.status.set(Waiting, nil)
 	hangUp(r.conn)
 	r.leaveAll(why)
 }
 
-// handOver waits until the node that has the room now has seated everybody again, so
-// that nobody is told that they leave.
+// handOver waits until the room's new node has taken over all members, so that no client sees them leave.
 func (r *roster) handOver() {
 	r.status.set(Waiting, nil)
 	hangUp(r.conn)
@@ -300,7 +298,7 @@ func (r *roster) handOver() {
 	}
 }
 
-// tick does what is done from time to time.
+// tick runs the periodic work.
 func (r *roster) tick(now time.Time, own *sync.WaitGroup) {
 	if r.conn == nil && !r.next.IsZero() && now.After(r.next) {
 		r.status.set(Connecting, nil)

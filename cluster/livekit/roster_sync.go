@@ -9,7 +9,7 @@ import (
 	"dragoman/bridge"
 )
 
-// inquire asks who is there, in a goroutine of its own.
+// listAsync calls ListParticipants in a goroutine.
 func (r *roster) inquire(own *sync.WaitGroup) {
 	r.asking, r.list = true, time.Now().Add(listTime)
 	l := listing{before: map[string]string{}}
@@ -27,12 +27,12 @@ func (r *roster) inquire(own *sync.WaitGroup) {
 	})
 }
 
-// compare compares who is there with whom the SDK knows: it does not notice that those
-// are gone who left while the server was.
+// applyListing marks participants as stale that the SDK lists but the API does not. The SDK misses those who left
+// while the server was unreachable.
 func (r *roster) compare(l listing) {
 	r.asking = false
 	if l.err != nil {
-		r.log.Debug("LiveKit does not tell who is there", "err", l.err)
+		r.log.Debug("could not list the participants of a LiveKit room", "err", l.err)
 		return
 	}
 	if r.idle && len(l.all) > 0 {
@@ -47,7 +47,7 @@ func (r *roster) compare(l listing) {
 	r.look(time.Now())
 }
 
-// look makes our room what theirs is.
+// sync updates the local room to match the LiveKit room.
 func (r *roster) look(now time.Time) {
 	if r.conn == nil {
 		return
@@ -63,7 +63,7 @@ func (r *roster) look(now time.Time) {
 	r.status.set(Up, nil)
 	if r.feed.back.CompareAndSwap(true, false) {
 		if sid := r.conn.LocalParticipant.SID(); sid == r.sid {
-			r.grace = time.Time{} // nothing was lost
+			r.grace = time.Time{} // the session was resumed without loss
 		} else {
 			r.sid = sid
 		}
@@ -85,7 +85,7 @@ func (r *roster) look(now time.Time) {
 			continue
 		}
 		switch {
-		case now.Before(r.grace) && s.session != nil: // it may come back as we did
+		case now.Before(r.grace) && s.session != nil: // it may still be reconnecting
 		case !r.grace.IsZero() && s.away:
 			r.leave(s, bridge.ByLoss)
 			delete(r.seats, who)
@@ -98,7 +98,7 @@ func (r *roster) look(now time.Time) {
 	r.talk(now)
 }
 
-// there returns who is to be seated, by identity.
+// importable returns the participants to add to the local room, by identity.
 func (r *roster) there() map[string]person {
 	all := map[string]person{}
 	sids := map[string]bool{}
@@ -119,7 +119,7 @@ func (r *roster) there() map[string]person {
 	return all
 }
 
-// said passes on what somebody of LiveKit says to all.
+// handleChat forwards a public message from LiveKit to the local room.
 func (r *roster) said(c chat) {
 	r.keys = append(r.keys, c.from+"/"+c.key)
 	if len(r.keys) > maxKeys {
@@ -127,15 +127,15 @@ func (r *roster) said(c chat) {
 	}
 	r.look(time.Now())
 	switch {
-	case r.deliver(c) || r.conn == nil || r.conn.GetParticipantByIdentity(c.from) != nil: // or it is of nobody who has a seat
+	case r.deliver(c) || r.conn == nil || r.conn.GetParticipantByIdentity(c.from) != nil: // delivered, or its author is not imported
 	case len(r.early) >= maxEarly:
 		r.count.dropped.Add(1)
-	default: // the message is faster than its author
+	default: // the message arrived before its author was announced
 		r.early = append(r.early, early{c, time.Now().Add(earlyTime)})
 	}
 }
 
-// deliver says a message if its author has been seated. It reports false if not.
+// deliver posts a message as its author. It reports false if the author is not in the local room.
 func (r *roster) deliver(c chat) bool {
 	s := r.seats[c.from]
 	if s == nil || s.session == nil {
@@ -147,19 +147,19 @@ func (r *roster) deliver(c chat) bool {
 	return true
 }
 
-// early is a message whose author has not been told of yet.
+// earlyChat is a message whose author LiveKit has not announced yet.
 type early struct {
 	chat
-	due time.Time // then it is given up
+	due time.Time // when to drop the message
 }
 
-// LiveKit tells of people who publish nothing up to three seconds after they have come.
+// LiveKit announces participants who publish nothing up to three seconds after they join.
 const (
 	earlyTime = 5 * time.Second
 	maxEarly  = 64
 )
 
-// catchUp says what was said by those who have been told of meanwhile.
+// deliverEarlyChat delivers the held messages whose authors are now known, and drops the expired ones.
 func (r *roster) catchUp(now time.Time) {
 	r.early = slices.DeleteFunc(r.early, func(e early) bool {
 		if r.deliver(e.chat) {
@@ -173,7 +173,7 @@ func (r *roster) catchUp(now time.Time) {
 	})
 }
 
-// noted does what another seat of this package says.
+// handleNodeMessage handles a message from a room actor on any node.
 func (r *roster) noted(n heardNote) {
 	switch n.topic {
 	case topicSpeakers:
@@ -193,7 +193,7 @@ func (r *roster) noted(n heardNote) {
 	}
 }
 
-// talk tells the room who of LiveKit talks, by all that any node has heard.
+// syncTalking updates the members' talking state from the speaker reports of all nodes.
 func (r *roster) talk(now time.Time) {
 	maps.DeleteFunc(r.speaks, func(_ bridge.ParticipantID, s speakers) bool { return now.Sub(s.at) > speakerTime })
 	on := map[string]bool{}

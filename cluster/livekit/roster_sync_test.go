@@ -10,8 +10,8 @@ import (
 	"dragoman/bridge"
 )
 
-// That somebody speaks comes by another connection than the end of the mute, and may come first.
-func TestVoiceBeforeTheEndOfAMute(t *testing.T) {
+// A speaker report and an unmute use different connections, so the report may arrive first.
+func TestSpeakerReportBeforeUnmute(t *testing.T) {
 	ctx, now := t.Context(), time.Now()
 	rooms := bridge.NewLocal(bridge.LocalConfig{})
 	defer func() { _ = rooms.Close(context.Background()) }()
@@ -30,7 +30,7 @@ func TestVoiceBeforeTheEndOfAMute(t *testing.T) {
 		events, err := session.Drain(ctx)
 		talks := slices.ContainsFunc(events, func(e bridge.Event) bool { talk, ok := e.(bridge.Talking); return ok && talk.On })
 		if err != nil || talks != (camera.Audio == bridge.Live) {
-			t.Errorf("with a microphone that is %v: told %+v, %v", camera.Audio, events, err)
+			t.Errorf("microphone state %v: events %+v, %v", camera.Audio, events, err)
 		}
 	}
 }

@@ -19,19 +19,19 @@ import (
 	"dragoman/cluster/livekit/quiet"
 )
 
-// The times of connections. One that is lost is made again after minBackoff, and then ever later.
+// Connection timeouts. Reconnects back off exponentially from minBackoff to maxBackoff.
 const (
 	connectTime = 5 * time.Second
 	apiTime     = 5 * time.Second
 	minBackoff  = time.Second
 	maxBackoff  = 30 * time.Second
-	refusedTime = 30 * time.Second // until a server that refused us is asked again
+	refusedTime = 30 * time.Second // before retrying a server that refused the connection
 )
 
-// atOnce is how many connections are made to a server at the same time.
+// maxConcurrentJoins limits the concurrent connection attempts to a server.
 const atOnce = 10
 
-// retransmit is how many packets are kept for those who have lost some.
+// retransmitBuffer is the number of packets kept for retransmission.
 const retransmit = 256
 
 // server is one LiveKit server.
@@ -39,8 +39,8 @@ type server struct {
 	Settings
 	rooms   livekit.RoomService
 	http    *http.Transport
-	joins   chan struct{} // held while a connection is made; capacity atOnce
-	puppets atomic.Int64  // places of MaxPuppets that are taken
+	joins   chan struct{} // semaphore for connection attempts; capacity maxConcurrentJoins
+	puppets atomic.Int64  // number of puppets, limited by MaxPuppets
 	count   *counts
 	log     *slog.Logger
 }
@@ -61,13 +61,13 @@ func httpURL(u string) string {
 	return u
 }
 
-// signer is the HTTP client of the API: it says who asks, and about which room.
+// signer is the API's HTTP client. It adds an admin token for the request's room.
 type signer struct{ s *server }
 
-// roomKey is where a context has the room that a request is about.
+// roomKey is the context key for the LiveKit room that a request concerns.
 type roomKey struct{}
 
-// Do implements the client of the API.
+// Do implements livekit.HTTPClient.
 func (c signer) Do(r *http.Request) (*http.Response, error) {
 	theirs, _ := r.Context().Value(roomKey{}).(string)
 	token, err := c.s.token(identity{grant: auth.VideoGrant{RoomAdmin: true, Room: theirs}})
@@ -78,14 +78,14 @@ func (c signer) Do(r *http.Request) (*http.Response, error) {
 	return (&http.Client{Transport: c.s.http, Timeout: apiTime}).Do(r)
 }
 
-// ask asks the API about a room of theirs. The error tells no secret.
+// callAPI runs an API call for a LiveKit room. The returned error contains no secret.
 func (s *server) ask(ctx context.Context, theirs string, f func(context.Context, livekit.RoomService) error) error {
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, roomKey{}, theirs), apiTime)
 	defer cancel()
 	return s.scrub(f(ctx, s.rooms), "")
 }
 
-// list returns who is in a room of theirs, by identity.
+// list returns the participants of a LiveKit room, by identity.
 func (s *server) list(ctx context.Context, theirs string) (all map[string]*livekit.ParticipantInfo, err error) {
 	err = s.ask(ctx, theirs, func(ctx context.Context, api livekit.RoomService) error {
 		answer, err := api.ListParticipants(ctx, &livekit.ListParticipantsRequest{Room: theirs})
@@ -100,8 +100,8 @@ func (s *server) list(ctx context.Context, theirs string) (all map[string]*livek
 	return all, err
 }
 
-// dial connects. listen, if not nil, gives an option for what is said on the connection;
-// the error tells no secret.
+// dial joins a LiveKit room. listen, if not nil, returns the option for receiving chat. The returned error
+// contains no secret.
 func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback, listen func(*lksdk.Room) lksdk.ConnectOption) (*lksdk.Room, error) {
 	select {
 	case s.joins <- struct{}{}:
@@ -114,7 +114,7 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 		return nil, err
 	}
 	room := lksdk.NewRoom(cb)
-	room.SetLogger(quiet.Logger()) // it would log tokens
+	room.SetLogger(quiet.Logger()) // the default logger would log tokens
 	options := []lksdk.ConnectOption{
 		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(connectTime),
 		lksdk.WithRetransmitBufferSize(retransmit), lksdk.WithLogger(quiet.Logger()),
@@ -140,13 +140,13 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 	return room, nil
 }
 
-// errRemoved is why a connection fails whose participant was removed while it was being made.
-var errRemoved = bridge.Errorf(bridge.Forbidden, "a participant was removed there")
+// errRemoved is the error of a puppet that was removed from the LiveKit room, possibly while it was connecting.
+var errRemoved = bridge.Errorf(bridge.Forbidden, "the participant was removed from the LiveKit room")
 
-// maxErrorText is how much is shown of an error, in bytes.
+// maxErrorText is the maximum length of a reported error, in bytes.
 const maxErrorText = 300
 
-// scrub makes an error that can be shown: without secrets, and not without end.
+// scrub redacts secrets in an error and truncates it.
 func (s *server) scrub(err error, token bridge.Secret) error {
 	if err == nil {
 		return nil
@@ -163,8 +163,7 @@ func (s *server) scrub(err error, token bridge.Secret) error {
 	return errors.New(strings.ToValidUTF8(text, "?"))
 }
 
-// refuses reports whether an error says that the server does not want us, rather than
-// that it is not there.
+// isRefusal reports whether err means that the server refused the connection, as opposed to being unreachable.
 func refuses(err error) bool {
 	text := strings.ToLower(err.Error())
 	for _, sign := range []string{"401", "403", "404", "unauthorized", "permission", "not allowed", "invalid token", "does not exist"} {
@@ -175,10 +174,10 @@ func refuses(err error) bool {
 	return false
 }
 
-// backoff is how long to wait before something is tried again.
+// backoff is an exponential retry backoff.
 type backoff struct{ last time.Duration }
 
-// next returns how long to wait this time: between half and all of a time that doubles.
+// next doubles the backoff and returns a random duration between half and all of it.
 func (b *backoff) next(err error) time.Duration {
 	b.last = min(cmp.Or(2*b.last, minBackoff), maxBackoff)
 	if err != nil && refuses(err) {
@@ -189,7 +188,7 @@ func (b *backoff) next(err error) time.Duration {
 
 func (b *backoff) reset() { b.last = 0 }
 
-// place takes one of the places for puppets.
+// reservePuppet reserves a puppet slot. It reports false if MaxPuppets is reached.
 func (s *server) place() bool {
 	if s.puppets.Add(1) > int64(s.MaxPuppets) {
 		s.puppets.Add(-1)
@@ -200,7 +199,7 @@ func (s *server) place() bool {
 
 func (s *server) free() { s.puppets.Add(-1) }
 
-// pause waits for a time, or until ctx ends; then it reports false.
+// pause sleeps for d. It reports false if ctx is done first.
 func pause(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -212,7 +211,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// nudge signals a channel whose capacity is 1.
+// signal does a non-blocking send on a channel of capacity 1.
 func nudge(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

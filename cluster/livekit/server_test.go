@@ -15,8 +15,7 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 )
 
-// TestRestart: a LiveKit server that is away for some seconds costs nobody a seat who
-// comes back, and those who do not come back leave.
+// After a server outage of a few seconds, participants who reconnect stay in the room and the others leave.
 func TestRestart(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Start(t, livekittest.Options{})
@@ -34,7 +33,7 @@ func TestRestart(t *testing.T) {
 	ann.wait("Lucy to be away", away("Lucy", true))
 	max.Leave()
 	ben.leave()
-	pause := time.NewTimer(3 * time.Second) // the server is away for that
+	pause := time.NewTimer(3 * time.Second) // the length of the outage
 	<-pause.C
 	server.Restart()
 	ann.wait("Lucy to be back", away("Lucy", false))
@@ -49,17 +48,17 @@ func TestRestart(t *testing.T) {
 	ann.mu.Unlock()
 	all, err := server.API().ListParticipants(ctx, &protocol.ListParticipantsRequest{Room: "meeting"})
 	must(t, err)
-	for _, p := range all.Participants { // the SDK of Lucy's client does not notice
+	for _, p := range all.Participants { // use the API, because Lucy's SDK misses the departure
 		if p.Name == "Ben" {
-			t.Error("Ben is there, who has left meanwhile")
+			t.Error("Ben is still listed although he left during the outage")
 		}
 	}
 	lucy.Say("again")
 	event(ann, "chat", func(e bridge.Said) bool { return e.Text == "again" })
 }
 
-// TestLost: when LiveKit stays away its people leave, and the room goes on.
-func TestLost(t *testing.T) {
+// If LiveKit stays down, its participants leave and the local room keeps working.
+func TestServerStaysDown(t *testing.T) {
 	t.Parallel()
 	server := livekittest.Start(t, livekittest.Options{})
 	s := newSite(t, "here", settings(server, "there"))
@@ -69,13 +68,13 @@ func TestLost(t *testing.T) {
 	server.Kill()
 	event(ann, "Lucy to be lost", func(e bridge.Left) bool { return e.P.Name == "Lucy" && e.Reason == bridge.ByLoss })
 	ann.do(bridge.Say{ID: bridge.NewMessageID(), Text: "and yet"})
-	s.until(within(t), "that to be told", func() bool {
+	s.until(within(t), "the status to show the outage", func() bool {
 		p := s.Peerings()
 		return len(p) == 1 && p[0].In == 0 && p[0].State != livekit.Up
 	})
 }
 
-// TestRealWebhooks: those of a real server are taken.
+// Webhooks from a real server are accepted.
 func TestRealWebhooks(t *testing.T) {
 	t.Parallel()
 	var s *site
@@ -92,7 +91,7 @@ func TestRealWebhooks(t *testing.T) {
 	s.join("meeting", "Ann").sees("Lucy")
 	s.until(within(t), "webhooks", func() bool { return s.Stats().Webhooks > 0 })
 	if n := s.Stats().Forged; n > 0 {
-		t.Errorf("%d were taken for forged", n)
+		t.Errorf("%d valid webhooks were rejected", n)
 	}
 }
 

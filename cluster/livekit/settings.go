@@ -10,39 +10,40 @@ import (
 	"dragoman/bridge"
 )
 
-// Settings are one LiveKit server, and which rooms are peered with rooms of it.
+// Settings configures one LiveKit server and the rooms that are federated with it.
 type Settings struct {
-	// What the server is called here: in the ids of its people and in the admin API. Letters, digits, "-" and "_".
+	// Local name of the server, used in participant IDs and in the admin API. Letters, digits, "-" and "_".
 	Name string
-	// Where clients of the server connect to: wss://host, or ws:// for one on a network that is trusted.
+	// The server's client URL: wss://host, or ws://host on a trusted network.
 	URL string
-	// Where the server's API is, if not at url: https://host.
+	// The server's API URL (https://host), if it differs from url.
 	APIURL string `yaml:"api_url"`
 	// The API key.
 	Key bridge.Secret
 	// The secret of the API key.
 	Secret bridge.Secret
-	// What their room is called: {room} stands for ours.
+	// Template for the name of the LiveKit room; {room} is replaced by the local room's name.
 	Room string
-	// Which rooms are peered with it whenever somebody is there: names, beginnings (team-*), or * for all. Rooms can also be peered by their spec and by the admin API.
+	// Rooms to federate whenever they have participants: names, prefixes (team-*), or * for all. A room's spec and
+	// the admin API can also federate a room.
 	Rooms []string
-	// Whether their people are seated in our rooms.
+	// Whether LiveKit participants appear in local rooms.
 	Import bool
-	// Which of our people appear there: all, those who publish something, or none. One of: all, publishers, none.
+	// Which local participants appear in LiveKit. One of: all, publishers, none.
 	Export string
-	// As what our people appear there. With standard, other federations cannot tell them from people. One of: bridge, standard.
+	// LiveKit participant kind of exported participants. With standard, other federations cannot distinguish them from ordinary clients. One of: bridge, standard.
 	PuppetKind string
-	// Media go straight to the server, not through its TURN.
+	// Send media directly to the server instead of through its TURN server.
 	DisableTURN bool
-	// How many of our people of this node may be there at once.
+	// Maximum number of participants that this node exports to the server at a time.
 	MaxPuppets int
-	// Whether people of other LiveKit servers who are in our room appear there, too.
+	// Whether participants imported from other LiveKit servers are exported to this one.
 	Transit bool
-	// Whether what their moderators do to our people is done in our room, too: muting and removing.
+	// Whether mutes and kicks by LiveKit moderators also apply in the local room.
 	Moderates bool
 }
 
-// DefaultSettings are the usual ones.
+// DefaultSettings returns the default settings.
 func DefaultSettings() Settings {
 	return Settings{
 		Room: "{room}", Import: true, Export: exportAll, PuppetKind: kindBridge,
@@ -61,33 +62,33 @@ const (
 
 const (
 	maxServerName = 64
-	maxTheirs     = 256 // bytes of the name of a LiveKit room
+	maxTheirs     = 256 // length of a LiveKit room name or identity, in bytes
 	minSecret     = 16
-	ourRoom       = "{room}" // in the name of theirs
+	ourRoom       = "{room}" // placeholder in Settings.Room
 )
 
-// Check tells what is wrong with settings by themselves: errors, joined, each of which
-// begins with the key that it is about.
+// Check validates the settings without contacting the server. It returns the errors joined; each starts with the
+// key that it concerns.
 func (s Settings) Check() error {
 	var errs []error
 	for _, c := range []struct {
 		bad       bool
 		key, what string
 	}{
-		{!validName(s.Name), "name", "needs 1 to 64 letters, digits, - and _"},
-		{s.URL == "", "url", "is missing: where clients of the server connect to, like wss://livekit.example.org"},
-		{s.URL != "" && !validURL(s.URL, "ws", "wss", "http", "https"), "url", "is not like wss://livekit.example.org, or ws://127.0.0.1:7880 in a network that is trusted"},
-		{s.APIURL != "" && !validURL(s.APIURL, "http", "https"), "api_url", "is not like https://livekit.example.org: leave it out where it is the same host as url"},
-		{s.Key == "", "key", "is missing: key and secret are a pair, of the list keys in the server's configuration"},
-		{s.Secret == "", "secret", "is missing: key and secret are a pair, of the list keys in the server's configuration. Set secret, or secret_file"},
-		{s.Secret != "" && len(s.Secret) < minSecret, "secret", "has fewer than 16 characters: the server would not have it either"},
-		{s.Room == "", "room", "is empty: {room} names their room as ours is called"},
+		{!validName(s.Name), "name", "must be 1 to 64 letters, digits, - and _"},
+		{s.URL == "", "url", "is missing; set the server's client URL, such as wss://livekit.example.org"},
+		{s.URL != "" && !validURL(s.URL, "ws", "wss", "http", "https"), "url", "is invalid; expected a URL such as wss://livekit.example.org, or ws://127.0.0.1:7880 on a trusted network"},
+		{s.APIURL != "" && !validURL(s.APIURL, "http", "https"), "api_url", "is invalid; expected a URL such as https://livekit.example.org, or omit it to use the host of url"},
+		{s.Key == "", "key", "is missing; use an API key from the keys list in the LiveKit server's configuration"},
+		{s.Secret == "", "secret", "is missing; set secret or secret_file to the API key's secret from the LiveKit server's configuration"},
+		{s.Secret != "" && len(s.Secret) < minSecret, "secret", "has fewer than 16 characters; use a longer API secret"},
+		{s.Room == "", "room", "is empty; set it to {room} to use the local room's name"},
 		{len(s.Room) > maxTheirs, "room", "is longer than 256 bytes"},
-		{s.many() && !strings.Contains(s.Room, ourRoom), "room", "has no {room} in it, and rooms names more than one room: all would be one there"},
-		{!slices.Contains([]string{exportAll, exportPublishers, exportNone}, s.Export), "export", "is not one of all, publishers, none"},
-		{!s.Import && s.Export == exportNone, "export", "is none while import is off: nobody would see anybody"},
-		{!slices.Contains([]string{kindBridge, kindStandard}, s.PuppetKind), "puppet_kind", "is not one of bridge, standard"},
-		{s.MaxPuppets < 0, "max_puppets", "is less than 0"},
+		{s.many() && !strings.Contains(s.Room, ourRoom), "room", "must contain {room} because rooms names more than one room; otherwise all would share one LiveKit room"},
+		{!slices.Contains([]string{exportAll, exportPublishers, exportNone}, s.Export), "export", "must be one of all, publishers, none"},
+		{!s.Import && s.Export == exportNone, "export", "is none while import is off, so no participant would be federated"},
+		{!slices.Contains([]string{kindBridge, kindStandard}, s.PuppetKind), "puppet_kind", "must be one of bridge, standard"},
+		{s.MaxPuppets < 0, "max_puppets", "must not be negative"},
 	} {
 		if c.bad {
 			errs = append(errs, bridge.Errorf(bridge.BadRequest, "%s: %s", c.key, c.what))
@@ -95,22 +96,21 @@ func (s Settings) Check() error {
 	}
 	for i, rule := range s.Rooms {
 		if at := strings.IndexByte(rule, '*'); rule == "" || at >= 0 && at < len(rule)-1 {
-			errs = append(errs, bridge.Errorf(bridge.BadRequest, "rooms[%d]: %q is neither a name nor a beginning with * after it, like team-*", i, rule))
+			errs = append(errs, bridge.Errorf(bridge.BadRequest, "rooms[%d]: %q is invalid; expected a room name or a prefix followed by *, such as team-*", i, rule))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// CheckCluster tells what is wrong with the name of a cluster for this: its people are
-// known by it in LiveKit rooms.
+// CheckCluster checks that a cluster name is valid as a prefix of LiveKit identities.
 func CheckCluster(name string) error {
 	if !validName(strings.ReplaceAll(name, ".", "-")) {
-		return bridge.Errorf(bridge.BadRequest, "needs 1 to 64 letters, digits, dots, - and _ where there are LiveKit servers: its people are known by it there")
+		return bridge.Errorf(bridge.BadRequest, "must be 1 to 64 letters, digits, dots, - and _ when LiveKit servers are configured, because it is part of the participants' LiveKit identities")
 	}
 	return nil
 }
 
-// many reports whether the rules may name more than one room.
+// matchesManyRooms reports whether the rules can match more than one room.
 func (s Settings) many() bool {
 	return len(s.Rooms) > 1 || len(s.Rooms) == 1 && strings.HasSuffix(s.Rooms[0], "*")
 }
@@ -126,7 +126,7 @@ func validURL(s string, schemes ...string) bool {
 	return err == nil && u.Host != "" && u.User == nil && slices.Contains(schemes, u.Scheme)
 }
 
-// peers reports whether a rule of the settings names a room of people.
+// matchesRoom reports whether a rule matches a room. Internal rooms never match.
 func (s Settings) peers(room bridge.RoomID) bool {
 	return !room.Internal() && slices.ContainsFunc(s.Rooms, func(rule string) bool {
 		begin, more := strings.CutSuffix(rule, "*")
@@ -134,10 +134,10 @@ func (s Settings) peers(room bridge.RoomID) bool {
 	})
 }
 
-// theirs returns what their room is called.
+// remoteRoomName returns the LiveKit room name for a local room.
 func (s Settings) theirs(room bridge.RoomID) string {
 	return strings.ReplaceAll(s.Room, ourRoom, string(room))
 }
 
-// api returns where the server's API is.
+// apiURL returns the URL of the server's API.
 func (s Settings) api() string { return cmp.Or(s.APIURL, s.URL) }

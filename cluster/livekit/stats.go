@@ -7,18 +7,18 @@ import (
 	"dragoman/bridge"
 )
 
-// State is how a peering does.
+// State is the connection state of a peering.
 type State uint8
 
 // The states of a peering.
 const (
-	Waiting    State = iota // nobody is there for whom a connection would be worth it, or another node has it
-	Connecting              // the LiveKit server is asked
-	Up                      // this node sees, or is seen in, their room
-	Failed                  // the LiveKit server refuses, or does not answer; tried again
+	Waiting    State = iota // no connection is needed, or another node holds it
+	Connecting              // a connection attempt is in progress
+	Up                      // this node is connected to the LiveKit room
+	Failed                  // the server refused or is unreachable; the node retries
 )
 
-// String returns the state in a word.
+// String returns the state's name.
 func (s State) String() string {
 	if names := [...]string{"waiting", "connecting", "up", "failed"}; int(s) < len(names) {
 		return names[s]
@@ -26,58 +26,58 @@ func (s State) String() string {
 	return "unknown"
 }
 
-// Origin is why a room is peered.
+// Origin is the reason why a room is peered.
 type Origin string
 
 // The origins of peerings.
 const (
-	ByRule  Origin = "rule"  // of the settings
-	ByHome  Origin = "home"  // of the room's spec
-	ByAdmin Origin = "admin" // kept in the room
+	ByRule  Origin = "rule"  // a rule in the settings
+	ByHome  Origin = "home"  // the room's spec
+	ByAdmin Origin = "admin" // the admin API; stored in the room
 )
 
-// Peering is how one of our rooms and a room of a LiveKit server do, as this node sees it.
+// Peering is this node's status of a local room's federation with a LiveKit room.
 type Peering struct {
 	Room    bridge.RoomID
 	Server  string
-	Theirs  string // what their room is called
+	Theirs  string // name of the LiveKit room
 	Origin  Origin
 	State   State
-	Roster  bool      // this node seats their people in our room
-	Since   time.Time // of the state
-	Error   string    // why it failed last; without secrets
-	In      int       // people of theirs who are seated by this node
-	Out     int       // people of ours of this node who should be there
-	Puppets int       // of them, who are
-	Views   int       // streams of theirs that this node takes
-	// Bytes of media that have come from there, and gone there.
+	Roster  bool      // this node imports the LiveKit participants
+	Since   time.Time // when State last changed
+	Error   string    // the last error, with secrets redacted
+	In      int       // LiveKit participants imported by this node
+	Out     int       // participants of this node that should be exported
+	Puppets int       // participants of this node that are connected to LiveKit
+	Views   int       // LiveKit streams that this node receives
+	// Media bytes received from and sent to LiveKit.
 	BytesIn, BytesOut uint64
 }
 
-// Stats is what a Federation has counted. The first ones go up and down.
+// Stats holds the metrics of a Federation. The int fields are gauges, the others counters.
 type Stats struct {
-	Rooms    int // that are looked at for this
+	Rooms    int // rooms with an actor on this node
 	Peerings int
 	Rosters  int
-	Seated   int // people of LiveKit in our rooms
-	Puppets  int // people of ours in LiveKit rooms
-	Views    int // streams of LiveKit that are taken
+	Seated   int // LiveKit participants in local rooms
+	Puppets  int // local participants in LiveKit rooms
+	Views    int // LiveKit streams being received
 
 	PacketsIn, PacketsOut uint64
 	BytesIn, BytesOut     uint64
-	Resubscribed          uint64 // streams that had fallen silent, and were asked for again
-	Joins                 uint64 // connections that were made
-	Refused               uint64 // connections that were not
-	Lost                  uint64 // connections that ended by themselves
-	Reconnects            uint64 // that came back by themselves
-	Unseated              uint64 // seats in our rooms that were refused: the room is full or locked
-	Full                  uint64 // puppets that max_puppets did not allow
-	Dropped               uint64 // messages and chat that a queue had no place for
-	Looped                uint64 // people that were not imported as they have come from here
-	Chats                 uint64 // messages of chat, both ways
-	Removed               uint64 // removals by moderators, both ways
-	Webhooks              uint64 // that were verified
-	Forged                uint64 // webhooks that were not
+	Resubscribed          uint64 // streams that stalled and were resubscribed
+	Joins                 uint64 // successful connections
+	Refused               uint64 // failed connection attempts
+	Lost                  uint64 // connections that ended unexpectedly
+	Reconnects            uint64 // connections that the SDK restored
+	Unseated              uint64 // LiveKit participants refused by a local room, for example a full or locked one
+	Full                  uint64 // puppets refused because of max_puppets
+	Dropped               uint64 // internal and chat messages dropped, for example at a full queue
+	Looped                uint64 // participants not imported because they came from this cluster
+	Chats                 uint64 // chat messages in both directions
+	Removed               uint64 // kicks by moderators in both directions
+	Webhooks              uint64 // webhooks with a valid signature
+	Forged                uint64 // webhooks that failed verification
 }
 
 // counts are the counters of Stats.
@@ -86,10 +86,10 @@ type counts struct {
 	packetsIn, packetsOut, bytesIn, bytesOut, resubscribed                                              atomic.Uint64
 }
 
-// traffic is what has gone over a peering so far.
+// traffic is the cumulative traffic of a peering.
 type traffic struct{ packetsIn, packetsOut, bytesIn, bytesOut, resubscribed uint64 }
 
-// account counts what has come since was.
+// account adds the increase from was to is to the counters.
 func (c *counts) account(was, is traffic) {
 	for _, one := range []struct {
 		to      *atomic.Uint64
@@ -101,7 +101,7 @@ func (c *counts) account(was, is traffic) {
 		{&c.bytesOut, was.bytesOut, is.bytesOut},
 		{&c.resubscribed, was.resubscribed, is.resubscribed},
 	} {
-		if one.is > one.was { // never the other way: what only rises is rated by its rises
+		if one.is > one.was { // counters must never decrease
 			one.to.Add(one.is - one.was)
 		}
 	}

@@ -2,14 +2,14 @@ package livekit
 
 import "testing"
 
-// TestAccount: what has gone over a peering is counted once, and never taken back.
+// A peering's traffic is counted once, and the counters never decrease.
 func TestAccount(t *testing.T) {
 	c := &counts{}
 	was := traffic{}
 	for _, is := range []traffic{
 		{packetsIn: 1, packetsOut: 2, bytesIn: 30, bytesOut: 40, resubscribed: 5},
 		{packetsIn: 1, packetsOut: 2, bytesIn: 30, bytesOut: 40, resubscribed: 5}, // nothing new
-		{packetsIn: 4, packetsOut: 1, bytesIn: 20, bytesOut: 70, resubscribed: 5}, // some of it is less
+		{packetsIn: 4, packetsOut: 1, bytesIn: 20, bytesOut: 70, resubscribed: 5}, // some values have decreased
 	} {
 		c.account(was, is)
 		was = is

@@ -9,21 +9,21 @@ import (
 	"dragoman/bridge"
 )
 
-// The attributes of those who are ours in LiveKit rooms.
+// Attributes of puppets and observers in LiveKit rooms.
 const (
 	attrCluster     = "bridge.cluster"
 	attrNode        = "bridge.node"
 	attrParticipant = "bridge.participant"
 	attrDialect     = "bridge.dialect"
-	attrPath        = "bridge.path"   // clusters through which somebody has come, one after the other
-	attrOrigin      = "bridge.origin" // the LiveKit server that somebody comes from, with transit
-	attrHand        = "bridge.hand"   // when the hand was raised, in ms since 1970; empty: down
+	attrPath        = "bridge.path"   // the clusters that a participant has passed through, in order
+	attrOrigin      = "bridge.origin" // with transit, the LiveKit server that the participant comes from
+	attrHand        = "bridge.hand"   // when the hand was raised, in Unix milliseconds; empty if lowered
 )
 
-// tokenTime is how long a token opens the door. The server renews those of who is in.
+// tokenTime is the validity of an access token. The server refreshes the tokens of connected participants.
 const tokenTime = time.Hour
 
-// identity is who somebody is to be in a LiveKit room.
+// identity is the content of an access token.
 type identity struct {
 	id, name string
 	kind     livekit.ParticipantInfo_Kind
@@ -31,19 +31,19 @@ type identity struct {
 	grant    auth.VideoGrant
 }
 
-// token signs who somebody is. It is as secret as the key.
+// token returns a signed access token, which must be kept secret.
 func (s Settings) token(who identity) (bridge.Secret, error) {
 	t := auth.NewAccessToken(string(s.Key), string(s.Secret)).SetIdentity(who.id).SetName(who.name).
 		SetKind(who.kind).SetAttributes(who.attrs).SetVideoGrant(&who.grant).SetValidFor(tokenTime)
 	jwt, err := t.ToJWT()
 	if err != nil {
-		return "", &bridge.Error{Code: bridge.Internal, Msg: "no token could be made", Err: err}
+		return "", &bridge.Error{Code: bridge.Internal, Msg: "could not create a LiveKit access token", Err: err}
 	}
 	return bridge.Secret(jwt), nil
 }
 
-// observerGrant lets one see all and be seen by nobody: hidden and an agent, it neither
-// counts nor keeps the room open.
+// observerGrant returns a subscribe-only grant. As a hidden agent, the observer is not counted and does not keep
+// the room open.
 func observerGrant(room string) auth.VideoGrant {
 	g := auth.VideoGrant{RoomJoin: true, Room: room, Hidden: true, Agent: true}
 	g.SetCanSubscribe(true)
@@ -52,9 +52,8 @@ func observerGrant(room string) auth.VideoGrant {
 	return g
 }
 
-// puppetGrant lets one give what a participant may give, and take what is said. It
-// subscribes to nothing; but who may not would be told on the channel that the SDK opens,
-// to which ears have no way.
+// puppetGrant returns a grant with the participant's publish permissions. A puppet subscribes to no track, but
+// needs CanSubscribe: without it, chat arrives on a data channel that the SDK opens, which chatReader cannot read.
 func puppetGrant(room string, can bridge.Permissions) auth.VideoGrant {
 	g := auth.VideoGrant{RoomJoin: true, Room: room}
 	g.SetCanSubscribe(true)
@@ -65,7 +64,7 @@ func puppetGrant(room string, can bridge.Permissions) auth.VideoGrant {
 	return g
 }
 
-// puppetSources are the sources that go with permissions.
+// puppetSources returns the track sources that the permissions allow.
 func puppetSources(can bridge.Permissions) (all []livekit.TrackSource) {
 	for _, of := range []struct {
 		needs   bridge.Permissions

@@ -15,24 +15,23 @@ import (
 	"dragoman/media"
 )
 
-// tracksConfig is what tracks have to know.
+// tracksConfig configures tracks.
 type tracksConfig struct {
 	engine *media.Engine
-	room   bridge.RoomID // ours, for what must be wished for before it comes
-	// transit: the participant is of another LiveKit room, so that nothing comes of it that
-	// is not wished for.
+	room   bridge.RoomID // the local room, for tracks that flow only on demand
+	// transit means that the participant comes from another LiveKit room, so its media flows only on demand.
 	transit bool
 	log     *slog.Logger // nil: none
-	// onMuted is told that their moderator has muted a track. It does not wait.
+	// onMuted is called when a LiveKit moderator mutes a track. It must not block.
 	onMuted func(bridge.PublicationID, bridge.Track)
-	// renew is told that a new connection is needed: on an old one the server keeps
-	// announcing the codec that sound had first. It does not wait. nil: nobody is.
+	// renew is called when a new connection is needed, because on an existing one the server keeps announcing the
+	// first audio codec. It must not block and may be nil.
 	renew func()
 }
 
-// tracks publishes, over a puppet's connection, what its participant publishes here. One
-// goroutine compares what should be published with what is, since the SDK waits for the
-// server when it publishes; all methods only leave word for it, and do not wait.
+// tracks publishes a participant's local publications over its puppet's connection. Publishing blocks on the
+// server, so one goroutine reconciles the published tracks with the desired ones. The methods only signal that
+// goroutine.
 type tracks struct {
 	cfg  tracksConfig
 	wake chan struct{} // capacity 1
@@ -42,36 +41,36 @@ type tracks struct {
 
 	count struct{ published, refused, theirMutes atomic.Uint64 }
 
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex // guards the fields below
 	want  []bridge.Publication
 	room  *lksdk.Room
-	again bool // the SDK has published anew
+	again bool // the SDK has republished the tracks
 	ups   map[upKey]*up
 	past  trackStats
 }
 
-// upKey is a track of ours.
+// trackKey identifies a local track.
 type upKey struct {
 	pub   bridge.PublicationID
 	track bridge.Track
 }
 
-// trackStats is what tracks have counted.
+// trackStats holds the counters of tracks.
 type trackStats struct {
-	Published          int    // now
-	Publishes, Refused uint64 // so far; refused by the server, or of a codec that it does not have
+	Published          int    // currently published tracks
+	Publishes, Refused uint64 // totals; refused by the server, or because of an unsupported codec
 	TheirMutes         uint64
-	Packets, Bytes     uint64 // of payload, to LiveKit
+	Packets, Bytes     uint64 // sent to LiveKit; payload only
 }
 
-// The times of tracks.
+// Timeouts and intervals of tracks.
 const (
-	publishRetry = 5 * time.Second        // after the server has not taken a track
-	sizesTime    = time.Second            // layers whose sizes are not known are waited for that long
-	gaugeTime    = 200 * time.Millisecond // between looks at whether LiveKit wants a layer
-	goneTime     = 12 * time.Second       // until a track counts as lost that the SDK may be publishing anew
-	askedTime    = 2 * time.Second        // who asks for a key frame wants the layer that long at least
-	closeTime    = 2 * time.Second        // to end
+	publishRetry = 5 * time.Second        // after the server has refused a track
+	sizesTime    = time.Second            // how long to wait for unknown layer sizes
+	gaugeTime    = 200 * time.Millisecond // interval of checks whether LiveKit wants a layer
+	goneTime     = 12 * time.Second       // how long the SDK may take to republish a track
+	askedTime    = 2 * time.Second        // a key frame request marks the layer as wanted for this long
+	closeTime    = 2 * time.Second        // how long close waits
 )
 
 func newTracks(cfg tracksConfig) *tracks {
@@ -86,17 +85,16 @@ func newTracks(cfg tracksConfig) *tracks {
 	return t
 }
 
-// attach gives a connection, to which all is published.
+// attach sets the connection to publish on.
 func (t *tracks) attach(room *lksdk.Room) { t.leave(func() { t.room = room }) }
 
-// set takes what the room says of the participant's publications.
+// set sets the participant's current publications.
 func (t *tracks) set(pubs []bridge.Publication) { t.leave(func() { t.want = slices.Clone(pubs) }) }
 
-// look makes what has changed in the media count. It is called some times a second.
+// poll triggers a check for changes in the media. It is called several times a second.
 func (t *tracks) look(time.Time) { t.nudge() }
 
-// reconnected is called when the connection has come back, perhaps with everything
-// published anew, and not muted any more.
+// reconnected is called after a reconnect, in which the SDK may have republished all tracks unmuted.
 func (t *tracks) reconnected() { t.leave(func() { t.again = true }) }
 
 func (t *tracks) leave(note func()) {
@@ -108,8 +106,7 @@ func (t *tracks) leave(note func()) {
 
 func (t *tracks) nudge() { nudge(t.wake) }
 
-// close ends all. What is being published when the connection goes may hold it up for
-// closeTime.
+// close stops publishing. It waits up to closeTime for a publish that is in progress.
 func (t *tracks) close() {
 	t.end()
 	late := time.NewTimer(closeTime)
@@ -120,7 +117,7 @@ func (t *tracks) close() {
 	}
 }
 
-// run compares until close.
+// run reconciles until close is called.
 func (t *tracks) run() {
 	defer close(t.done)
 	defer t.clear()
@@ -134,7 +131,7 @@ func (t *tracks) run() {
 	}
 }
 
-// callbacks are for the room that the tracks are attached to.
+// callbacks returns the SDK callbacks for the attached room.
 func (t *tracks) callbacks() lksdk.ParticipantCallback {
 	return lksdk.ParticipantCallback{
 		OnTrackMuted: func(pub lksdk.TrackPublication, p lksdk.Participant) {
@@ -142,20 +139,19 @@ func (t *tracks) callbacks() lksdk.ParticipantCallback {
 				t.muted(pub)
 			}
 		},
-		// The SDK has published anew after it had lost the server.
+		// The SDK has republished a track after a reconnect.
 		OnLocalTrackPublished: func(*lksdk.LocalTrackPublication, *lksdk.LocalParticipant) { t.reconnected() },
 	}
 }
 
-// subscribed is lksdk.RoomCallback.OnLocalTrackSubscribed: somebody looks who did not
-// before.
+// subscribed serves as lksdk.RoomCallback.OnLocalTrackSubscribed. It requests key frames for the new subscriber.
 func (t *tracks) subscribed(pub *lksdk.LocalTrackPublication, _ *lksdk.LocalParticipant) {
 	if u := t.of(pub); u != nil {
 		u.wantKeys()
 	}
 }
 
-// of returns what is published as pub.
+// find returns the track that is published as pub, or nil.
 func (t *tracks) of(pub lksdk.TrackPublication) *up {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -167,7 +163,7 @@ func (t *tracks) of(pub lksdk.TrackPublication) *up {
 	return nil
 }
 
-// muted tells of a mute that is not ours.
+// handleMuted reports a mute that came from LiveKit and not from this node.
 func (t *tracks) muted(pub lksdk.TrackPublication) {
 	u := t.of(pub)
 	if u == nil || u.muted.Load() {
@@ -179,7 +175,7 @@ func (t *tracks) muted(pub lksdk.TrackPublication) {
 	}
 }
 
-// reconcile publishes what should be and is not, and so on.
+// reconcile publishes, updates and unpublishes tracks to match the desired state.
 func (t *tracks) reconcile(now time.Time) {
 	t.mu.Lock()
 	want, room, again := t.want, t.room, t.again
@@ -199,7 +195,7 @@ func (t *tracks) reconcile(now time.Time) {
 			}
 		}
 	}
-	for key, u := range t.ups { // only this goroutine changes them
+	for key, u := range t.ups { // only this goroutine modifies the map
 		if !wanted[key] {
 			u.unpublish()
 			u.prime(false, media.Availability{})
@@ -208,7 +204,7 @@ func (t *tracks) reconcile(now time.Time) {
 	}
 }
 
-// upOf returns what there is of a track, and begins anew on a new connection.
+// trackFor returns a track's state, and resets it if the connection has changed.
 func (t *tracks) upOf(key upKey, pub bridge.Publication, room *lksdk.Room) *up {
 	u := t.ups[key]
 	if u != nil && u.room == room {
@@ -227,14 +223,14 @@ func (t *tracks) upOf(key upKey, pub bridge.Publication, room *lksdk.Room) *up {
 	return next
 }
 
-// forget ends what is kept of a track.
+// remove deletes a track's state.
 func (t *tracks) forget(key upKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.ups, key)
 }
 
-// compare looks at one track.
+// reconcileTrack reconciles one track.
 func (t *tracks) compare(u *up, pub bridge.Publication, offer media.Availability, again bool, now time.Time) {
 	live := pub.State(u.key.track) == bridge.Live
 	codec := codecOf(offer, u.key.track)
@@ -253,7 +249,7 @@ func (t *tracks) compare(u *up, pub bridge.Publication, offer media.Availability
 		}
 		return
 	}
-	if u.gone(now) { // the server has unpublished it: it may not be published, for now
+	if u.gone(now) { // the server has unpublished it, probably for lack of permission
 		u.release()
 		u.retry = now.Add(publishRetry)
 		return
@@ -262,7 +258,7 @@ func (t *tracks) compare(u *up, pub bridge.Publication, offer media.Availability
 	u.flow(now)
 }
 
-// clear ends everything at close.
+// clear releases all tracks at close.
 func (t *tracks) clear() {
 	for key, u := range t.ups {
 		u.release()
@@ -271,7 +267,7 @@ func (t *tracks) clear() {
 	}
 }
 
-// stats returns what was counted.
+// stats returns the current counters.
 func (t *tracks) stats() trackStats {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -290,7 +286,7 @@ func (t *tracks) stats() trackStats {
 	return s
 }
 
-// trackSource is what LiveKit calls a track of ours.
+// trackSource returns the LiveKit source of a local track.
 func trackSource(src bridge.Source, track bridge.Track) livekit.TrackSource {
 	return [2][2]livekit.TrackSource{
 		{livekit.TrackSource_MICROPHONE, livekit.TrackSource_CAMERA},
@@ -298,8 +294,8 @@ func trackSource(src bridge.Source, track bridge.Track) livekit.TrackSource {
 	}[src&1][track&1]
 }
 
-// codecOf returns the codec of what comes in of a track; no MimeType: none does, or
-// LiveKit does not have it.
+// codecOf returns the codec of a track's incoming media. MimeType is empty if there is no media or LiveKit does
+// not support the codec.
 func codecOf(o media.Availability, track bridge.Track) webrtc.RTPCodecCapability {
 	rates := map[string]uint32{"PCMU": 8000, "PCMA": 8000, "opus": 48000, "VP8": 90000, "VP9": 90000, "H264": 90000, "AV1": 90000}
 	name := o.Codecs[track]

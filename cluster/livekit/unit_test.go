@@ -15,7 +15,7 @@ import (
 	"dragoman/bridge"
 )
 
-// usable are settings that can be used.
+// validSettings returns valid settings, modified by change.
 func usable(change func(*Settings)) Settings {
 	s := DefaultSettings()
 	s.Name, s.URL, s.Key, s.Secret = "there", "wss://there.example", "key", "a secret of some length, for tests"
@@ -49,16 +49,15 @@ func TestSettings(t *testing.T) {
 		}
 	}
 	if _, err := Start(Config{Servers: []Settings{usable(nil), usable(nil)}, Cluster: "c", Node: "n"}); err == nil {
-		t.Error("two servers of one name are taken")
+		t.Error("duplicate server names were accepted")
 	}
 	if _, err := Start(Config{Servers: []Settings{usable(nil)}, Cluster: "a,b", Node: "n"}); err == nil {
-		t.Error("a cluster whose name cannot be in a path is taken")
+		t.Error("a cluster name with a comma was accepted")
 	}
 }
 
-// A rule for all rooms is none for those that dialects have for themselves, of which some
-// have people in them.
-func TestRulesLeaveOwnRoomsAlone(t *testing.T) {
+// The rule * does not match the internal rooms of dialects, even those that have participants.
+func TestRulesSkipInternalRooms(t *testing.T) {
 	all := []*server{{Settings: usable(func(s *Settings) { s.Rooms = []string{"*"} })}}
 	for room, want := range map[bridge.RoomID]int{"team": 1, "nkmedia*stage*secret": 0, "nkmedia*stage*secret*echo": 0} {
 		if got := peersOf(all, room, "", agreed{}); len(got) != want {
@@ -74,7 +73,7 @@ func TestPeersOf(t *testing.T) {
 		room bridge.RoomID
 		home string
 		a    agreed
-		want map[string]string // "theirs origin" by server
+		want map[string]string // "REMOTE_ROOM ORIGIN" by server
 	}{
 		{"y", "", agreed{}, map[string]string{}},
 		{"x", "", agreed{}, map[string]string{"there": "x rule"}},
@@ -95,7 +94,7 @@ func TestPeersOf(t *testing.T) {
 	}
 }
 
-func TestAgreed(t *testing.T) {
+func TestOverrides(t *testing.T) {
 	a := agreed{}.with("a", "r").with("b", "").with("a", "")
 	if want := (agreed{Peers: []peerWith{{"b", ""}, {"a", ""}}}); !reflect.DeepEqual(a.Peers, want.Peers) {
 		t.Errorf("peered %+v", a)
@@ -105,14 +104,15 @@ func TestAgreed(t *testing.T) {
 		t.Errorf("ended: %+v", a)
 	}
 	if b := a.with("a", "").without("a", false).encode(); b != nil {
-		t.Errorf("nothing is %s", b)
+		t.Errorf("empty overrides are encoded as %s, want nil", b)
 	}
 	if back, ok := decodeAgreed(a.encode()); !ok || !reflect.DeepEqual(back.Not, a.Not) {
 		t.Errorf("read back as %+v", back)
 	}
 }
 
-// TestLoops: only tokens make a bridge; who has come through here does not come again.
+// Path attributes count only for the kind BRIDGE, and a participant that has passed through this cluster is not
+// imported again.
 func TestLoops(t *testing.T) {
 	const bridged, person0 = livekit.ParticipantInfo_BRIDGE, livekit.ParticipantInfo_STANDARD
 	puppet := puppetIdentity("here", bridge.NewParticipantID())
@@ -134,7 +134,7 @@ func TestLoops(t *testing.T) {
 		{livekit.ParticipantInfo_SIP, "phone", nil, kindBridge, true},
 		{person0, puppet, map[string]string{attrCluster: "here"}, kindStandard, false},
 		{person0, puppet, nil, kindStandard, false},
-		{person0, puppet, map[string]string{attrCluster: "here"}, kindBridge, false}, // as servers before 1.9.9 tell of it
+		{person0, puppet, map[string]string{attrCluster: "here"}, kindBridge, false}, // as servers before 1.9.9 report it
 		{person0, "lucy", map[string]string{attrCluster: "here"}, kindStandard, true},
 	} {
 		s := usable(func(s *Settings) { s.PuppetKind = c.as })
@@ -147,7 +147,7 @@ func TestLoops(t *testing.T) {
 	}
 }
 
-// TestIDs: nodes agree on ids for ever.
+// Derived IDs must never change, because all nodes must agree on them.
 func TestIDs(t *testing.T) {
 	if id := participantID("there", "lucy").String(); id != "367f5e01-0b03-56f4-aefc-5dee9436b3af" {
 		t.Errorf("the id is %s", id)
@@ -169,7 +169,7 @@ func TestIDs(t *testing.T) {
 	}
 }
 
-// TestToken: grants are as little as they can be, and nothing is recorded.
+// Tokens have minimal grants, and the observer is not marked as a recorder.
 func TestToken(t *testing.T) {
 	s := usable(nil)
 	read := func(who identity) *auth.ClaimGrants {
@@ -202,12 +202,12 @@ func TestToken(t *testing.T) {
 	}
 }
 
-// TestScrub: errors tell no secrets, and end.
+// Errors are redacted and truncated.
 func TestScrub(t *testing.T) {
 	s := newServer(usable(nil), &counts{}, quietLog())
 	err := s.scrub(errors.New("key said a secret of some length, for tests; tok.en.x "+strings.Repeat("ü", 400)), "tok.en.x")
 	if text := err.Error(); strings.Contains(text, "for tests") || strings.Contains(text, "tok.en") || len(text) > maxErrorText+10 || !utf8.ValidString(text) {
-		t.Errorf("it says %q", text)
+		t.Errorf("scrubbed error = %q", text)
 	}
 }
 
@@ -220,12 +220,11 @@ func TestBackoff(t *testing.T) {
 	}
 	b.reset()
 	if d := b.next(errors.New("unauthorized: 401")); d < refusedTime/2 {
-		t.Errorf("who was refused waits %v", d)
+		t.Errorf("backoff after a refusal = %v", d)
 	}
 }
 
-// TestPublications: tracks of theirs are at most one stream of each source; what is
-// encrypted is none.
+// LiveKit tracks map to one publication per source. Encrypted tracks are skipped.
 func TestPublications(t *testing.T) {
 	track := func(sid string, src livekit.TrackSource, kind livekit.TrackType, change func(*livekit.TrackInfo)) *livekit.TrackInfo {
 		i := &livekit.TrackInfo{Sid: sid, Source: src, Type: kind}
@@ -277,7 +276,7 @@ func TestNames(t *testing.T) {
 		t.Errorf("a long name is %d bytes", len(n))
 	}
 	if n := (person{identity: "lucy", name: "  "}).named(); n != "lucy" {
-		t.Errorf("no name is %q", n)
+		t.Errorf("display name without a name = %q, want the identity", n)
 	}
 	for v, up := range map[string]bool{"": false, "0": false, "False": false, "true": true, "1730000000000": true} {
 		if got := len(hand(map[string]string{"raisedHand": v})) == 1; got != up {
@@ -286,7 +285,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// FuzzDecode: nothing that comes in makes what cannot be used.
+// The decoders accept only valid values.
 func FuzzDecode(f *testing.F) {
 	f.Add(agreed{}.with("a", "b").without("c", true).encode())
 	f.Add(note{Server: "a", Speakers: []string{"x"}, Text: "t"}.encode())
@@ -313,7 +312,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// FuzzChunks: parts of a text fit, are text where the whole is, and make the whole.
+// Chunks respect the size limit, keep UTF-8 valid, and concatenate to the input.
 func FuzzChunks(f *testing.F) {
 	f.Add(strings.Repeat("grüße ", 9000))
 	f.Add(strings.Repeat("\x80", 40000))
@@ -325,7 +324,7 @@ func FuzzChunks(f *testing.F) {
 			}
 		}
 		if strings.Join(parts, "") != text {
-			t.Error("the parts are not the whole")
+			t.Error("the chunks do not concatenate to the input")
 		}
 	})
 }

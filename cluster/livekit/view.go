@@ -16,8 +16,8 @@ import (
 	"dragoman/bridge"
 )
 
-// view is a hidden connection that takes streams of one quality. What has no lock belongs
-// to its goroutine.
+// view is a hidden connection that receives the streams of one video quality. Fields without a lock belong to its
+// goroutine.
 type view struct {
 	v       *views
 	quality livekit.VideoQuality
@@ -25,42 +25,42 @@ type view struct {
 	ctx     context.Context
 	stop    context.CancelFunc
 	up      atomic.Bool
-	again   atomic.Bool // the connection has come back
-	news    atomic.Bool // there may be other tracks in the room
-	idle    time.Time   // of views: since when it is not used
+	again   atomic.Bool // the SDK has reconnected
+	news    atomic.Bool // the room's tracks may have changed
+	idle    time.Time   // since when the view is unused; owned by views
 	subs    map[target]*subscription
-	left    map[string]time.Time // when tracks were given up that the server may still send, by SID
-	all     map[target]found     // tracks of the room, as of …
+	left    map[string]time.Time // unsubscribe time by SID, for tracks that the server may still send
+	all     map[target]found     // the room's tracks at the time in looked
 	looked  time.Time
 	talking []string
 	dog     watchdog
 	reads   sync.WaitGroup
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	wanted map[target]bool
-	asked  map[target]string              // SIDs of what the server was asked for: subs
-	tracks map[*webrtc.TrackRemote]string // that are read, with their SIDs
-	over   bool                           // none is any more
+	asked  map[target]string              // SIDs of the subscriptions; a copy of subs for the reader goroutines
+	tracks map[*webrtc.TrackRemote]string // tracks being read, with their SIDs
+	over   bool                           // the connection has ended; new tracks are ignored
 }
 
-// subscription is a stream that the server was asked for.
+// subscription is a track requested from the server.
 type subscription struct {
 	sid   string
 	pub   *lksdk.RemoteTrackPublication
 	rp    *lksdk.RemoteParticipant
 	watch silence
-	renew time.Time // it is given up, to be asked for again then; zero: it is not
+	renew time.Time // when to resubscribe after the watchdog unsubscribed; otherwise zero
 }
 
 const (
-	minWait = time.Second      // between connections, and twice as long each time …
-	maxWait = 30 * time.Second // … up to that
-	// steady is how long a connection was good if the next one is made at once.
+	minWait = time.Second      // initial reconnect backoff; it doubles each time
+	maxWait = 30 * time.Second // maximum reconnect backoff
+	// steady is how long a connection must last to reset the backoff.
 	steady     = 10 * time.Second
-	keyTime    = 500 * time.Millisecond // between requests for key frames
-	surveyTime = time.Second            // between looks at the room that nothing has called for
-	renewTime  = 500 * time.Millisecond // between giving a stream up and asking for it again
-	leaveTime  = 3 * time.Second        // the server may take to end a stream
+	keyTime    = 500 * time.Millisecond // minimum interval of key frame requests
+	surveyTime = time.Second            // interval of scans of the room's tracks without a trigger
+	renewTime  = 500 * time.Millisecond // between unsubscribing and resubscribing
+	leaveTime  = 3 * time.Second        // how long the server may take to stop a stream
 )
 
 func newView(v *views, q livekit.VideoQuality) *view {
@@ -78,7 +78,7 @@ func (c *view) want(all map[target]bool) {
 
 func (c *view) nudge() { nudge(c.wake) }
 
-// run keeps a connection until it is not needed any more.
+// run maintains the connection until the view is stopped.
 func (c *view) run() {
 	for wait := minWait; c.ctx.Err() == nil; wait = min(2*wait, maxWait) {
 		began := time.Now()
@@ -95,7 +95,7 @@ func (c *view) run() {
 	}
 }
 
-// session is one connection.
+// runConnection connects and serves one connection until it ends.
 func (c *view) session() {
 	lost := make(chan struct{})
 	end := sync.OnceFunc(func() { close(lost) })
@@ -104,7 +104,7 @@ func (c *view) session() {
 	if err != nil {
 		if c.ctx.Err() == nil {
 			c.v.count.failed.Add(1)
-			c.v.cfg.log.Warn("no connection for LiveKit's media", "view", name, "err", err)
+			c.v.cfg.log.Warn("could not open a media connection to LiveKit; retrying", "view", name, "err", err)
 		}
 		return
 	}
@@ -123,7 +123,7 @@ func (c *view) session() {
 	c.talk(nil)
 }
 
-// follow sees to it that what is wanted comes, until the connection is lost.
+// reconcileLoop maintains the subscriptions until the connection is lost.
 func (c *view) follow(room *lksdk.Room, lost <-chan struct{}) {
 	ticker := time.NewTicker(reconcileTime)
 	defer ticker.Stop()
@@ -131,7 +131,7 @@ func (c *view) follow(room *lksdk.Room, lost <-chan struct{}) {
 		now := time.Now()
 		c.reconcile(room, now)
 		if c.dog.look(c, now) {
-			c.v.cfg.log.Warn("nothing comes over a connection to LiveKit: it is made anew", "view", c.quality.String())
+			c.v.cfg.log.Warn("no media arrives on a LiveKit connection; reconnecting", "view", c.quality.String())
 			return
 		}
 		select {
@@ -146,7 +146,7 @@ func (c *view) follow(room *lksdk.Room, lost <-chan struct{}) {
 	}
 }
 
-// callbacks leave word. lost is called when the connection is no more.
+// callbacks returns SDK callbacks that only signal the view's goroutine. lost is called when the connection ends.
 func (c *view) callbacks(lost func()) *lksdk.RoomCallback {
 	return &lksdk.RoomCallback{
 		OnDisconnected: lost,
@@ -168,16 +168,16 @@ func (c *view) callbacks(lost func()) *lksdk.RoomCallback {
 	}
 }
 
-// changed notes that the room may have other tracks.
+// changed signals that the room's tracks may have changed.
 func (c *view) changed() {
 	c.news.Store(true)
 	c.nudge()
 }
 
-// reconcile compares what is wanted with what was asked for.
+// reconcile subscribes and unsubscribes to match the wanted streams.
 func (c *view) reconcile(room *lksdk.Room, now time.Time) {
 	if c.again.Swap(false) {
-		c.subs = map[target]*subscription{} // asked for once more
+		c.subs = map[target]*subscription{} // subscribe to everything again
 	}
 	if c.news.Swap(false) || now.Sub(c.looked) > surveyTime {
 		c.all, c.looked = c.survey(room), now
@@ -195,7 +195,7 @@ func (c *view) reconcile(room *lksdk.Room, now time.Time) {
 	}
 	for at, s := range c.subs {
 		if !wanted[at] {
-			_ = s.pub.SetSubscribed(false) // without a connection there is no subscription
+			_ = s.pub.SetSubscribed(false) // fails only without a connection, which has no subscriptions
 			delete(c.subs, at)
 			c.left[s.sid] = now
 			c.end(at, s.sid)
@@ -208,7 +208,7 @@ func (c *view) reconcile(room *lksdk.Room, now time.Time) {
 	}
 }
 
-// note tells the streams that come which of them are what was asked for.
+// shareSubscriptions publishes the current subscriptions to the reader goroutines.
 func (c *view) note() {
 	asked := make(map[target]string, len(c.subs))
 	for at, s := range c.subs {
@@ -219,7 +219,7 @@ func (c *view) note() {
 	c.asked = asked
 }
 
-// subscribe asks for a stream that has not been asked for, and is there.
+// subscribe subscribes to a wanted stream if it exists and is not subscribed yet.
 func (c *view) subscribe(at target, now time.Time) {
 	found, is := c.all[target{pub: at.pub, track: at.track}]
 	if !is {
@@ -240,8 +240,8 @@ func (c *view) subscribe(at target, now time.Time) {
 	}
 }
 
-// leaves reports whether a track was given up so recently that it would not begin anew if
-// it were asked for: the server has yet to take it away.
+// isUnsubscribing reports whether the server has yet to remove a recently unsubscribed track. Subscribing now
+// would not restart it.
 func (c *view) leaves(sid string, now time.Time) bool {
 	since, is := c.left[sid]
 	if !is {
@@ -258,7 +258,7 @@ func (c *view) leaves(sid string, now time.Time) bool {
 	return false
 }
 
-// ask asks the server for a stream.
+// requestTrack sends the subscription and the video quality to the server.
 func (c *view) ask(at target, s *subscription) error {
 	if err := s.pub.SetSubscribed(true); err != nil {
 		return err
@@ -269,14 +269,13 @@ func (c *view) ask(at target, s *subscription) error {
 	return nil
 }
 
-// found is a track of somebody in the LiveKit room.
+// remoteTrack is a track in the LiveKit room and its participant.
 type found struct {
 	pub *lksdk.RemoteTrackPublication
 	rp  *lksdk.RemoteParticipant
 }
 
-// survey finds the tracks of the room that can be taken, by publication and track. What is
-// encrypted from end to end cannot.
+// scanTracks returns the room's usable tracks, by publication and kind. End-to-end encrypted tracks are skipped.
 func (c *view) survey(room *lksdk.Room) map[target]found {
 	all, known := map[target]found{}, map[bridge.PublicationID][2]*livekit.TrackInfo{}
 	for _, rp := range room.GetRemoteParticipants() {
@@ -292,7 +291,7 @@ func (c *view) survey(room *lksdk.Room) map[target]found {
 			_, track := sourceOf(info)
 			at := target{pub: c.v.cfg.ids(rp.Identity(), info), track: track}
 			if other, is := all[at]; is && other.pub.SID() < pub.SID() {
-				continue // which of two is the first is not known yet: all connections take the same one
+				continue // the first of the two is not known yet; pick the same one on all connections
 			}
 			all[at] = found{pub, rp}
 			of := known[at.pub]
@@ -306,7 +305,7 @@ func (c *view) survey(room *lksdk.Room) map[target]found {
 	return all
 }
 
-// listen tells who talks.
+// pollSpeakers reports the SDK's active speakers.
 func (c *view) listen(room *lksdk.Room) {
 	var all []string
 	for _, p := range room.ActiveSpeakers() {
@@ -316,7 +315,7 @@ func (c *view) listen(room *lksdk.Room) {
 	c.talk(all)
 }
 
-// talk tells that these talk, if that is new.
+// reportSpeakers reports the active speakers if they have changed.
 func (c *view) talk(all []string) {
 	if !slices.Equal(all, c.talking) {
 		c.talking = all
@@ -324,7 +323,7 @@ func (c *view) talk(all []string) {
 	}
 }
 
-// receive takes a stream that begins. The SDK calls it.
+// receive starts reading a newly subscribed track. The SDK calls it.
 func (c *view) receive(track *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, rp *lksdk.RemoteParticipant) {
 	info := pub.TrackInfo()
 	if info == nil {
@@ -350,7 +349,7 @@ func (c *view) receive(track *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublicat
 	})
 }
 
-// flowOf returns the stream that comes for a subscription, nil for none yet.
+// inboundFor returns the inbound track of a subscription, or nil if it has not started.
 func (c *view) flowOf(at target, sid string) *flow {
 	f, _ := c.v.inlet(at)
 	if f == nil {
@@ -364,7 +363,7 @@ func (c *view) flowOf(at target, sid string) *flow {
 	return nil
 }
 
-// end ends a stream that is not wanted any more, before the server does.
+// stopForwarding stops an unwanted stream without waiting for the server.
 func (c *view) end(at target, sid string) {
 	if s := c.flowOf(at, sid); s != nil {
 		if in := s.in.Load(); in != nil {
@@ -373,7 +372,7 @@ func (c *view) end(at target, sid string) {
 	}
 }
 
-// keys sends wishes for key frames that are due.
+// sendKeyFrameRequests sends the PLIs that are due.
 func (c *view) keys(now time.Time) {
 	for at, sub := range c.subs {
 		s := c.flowOf(at, sub.sid)
@@ -385,12 +384,12 @@ func (c *view) keys(now time.Time) {
 	}
 }
 
-// drain returns when nothing is read any more.
+// stopReaders stops all track readers and waits for them.
 func (c *view) drain() {
 	c.mu.Lock()
 	c.over = true
 	for t := range c.tracks {
-		_ = t.SetReadDeadline(time.Now()) // it ends with the connection, too
+		_ = t.SetReadDeadline(time.Now()) // on an error the read ends with the connection
 	}
 	c.mu.Unlock()
 	c.reads.Wait()

@@ -15,26 +15,23 @@ import (
 	"dragoman/media"
 )
 
-// viewsConfig is what views have to know.
+// viewsConfig configures views.
 type viewsConfig struct {
 	engine *media.Engine
 	log    *slog.Logger // nil: none
-	// dial makes a hidden connection that subscribes to nothing by itself. name tells
-	// apart those of a node.
+	// dial opens a hidden connection without auto-subscribe. name distinguishes a node's connections.
 	dial func(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error)
-	// ids names the stream that a track of somebody of the LiveKit room belongs to.
+	// ids returns the ID of the publication that a LiveKit track belongs to.
 	ids func(identity string, info *livekit.TrackInfo) bridge.PublicationID
-	// speakers is told who talks, by identity, as far as LiveKit says so. It does not wait.
-	// nil: nobody is.
+	// speakers is called with the identities of LiveKit's active speakers. It must not block and may be nil.
 	speakers func([]string)
 }
 
-// views takes from a LiveKit room what this node wants. LiveKit gives a connection one
-// layer of a track, so there are up to three, one for each quality; a layer is a stream of
-// its own here. The one of the highest quality is there as long as anything is wanted:
-// sound comes over it, and what has no layers, and it knows what there is. One goroutine
-// decides what is to come, and each connection has one that sees to that; methods only
-// leave word.
+// views receives the media that this node needs from a LiveKit room. LiveKit sends only one layer of a track per
+// connection, so there are up to three connections, one for each quality. The high-quality connection is open
+// while there is any demand: it carries audio and video without simulcast, and discovers the tracks. One goroutine
+// decides which streams are needed, and each connection's goroutine subscribes to them. The methods only signal
+// these goroutines.
 type views struct {
 	cfg   viewsConfig
 	wake  chan struct{} // capacity 1
@@ -43,64 +40,64 @@ type views struct {
 	tasks sync.WaitGroup
 	count viewCounts
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	wants  map[bridge.PublicationID]media.Demand
 	gates  map[bridge.PublicationID][2]bool
 	feeds  map[bridge.PublicationID]*supply
 	views  map[livekit.VideoQuality]*view
-	known  map[bridge.PublicationID][2]*livekit.TrackInfo // by bridge.Track: what there is
+	known  map[bridge.PublicationID][2]*livekit.TrackInfo // the LiveKit room's tracks, indexed by bridge.Track
 	closed bool
 }
 
-// viewCounts are counters that only go up.
+// viewCounts holds monotonic counters.
 type viewCounts struct {
 	packets, bytes, refused                              atomic.Uint64
 	connections, failed, lost, reconnected, resubscribed atomic.Uint64
 }
 
-// viewStats is what views have counted.
+// viewStats holds the counters of views.
 type viewStats struct {
-	Connections                       int // now
+	Connections                       int // currently open
 	Streams                           []viewStream
-	Packets, Bytes                    uint64 // of all streams so far, with headers
-	Refused                           uint64 // streams of a codec that the engine does not have
+	Packets, Bytes                    uint64 // totals of all streams, including headers
+	Refused                           uint64 // streams with a codec that the engine does not support
 	Dialled, Failed, Lost, Reconnects uint64 // connections
-	Resubscribed                      uint64 // streams that had fallen silent
+	Resubscribed                      uint64 // streams that stalled and were resubscribed
 }
 
-// viewStream is a layer that is taken.
+// viewStream describes a received layer.
 type viewStream struct {
 	Publication    bridge.PublicationID
 	Track          bridge.Track
-	Layer          string // rid; empty: there is only one
+	Layer          string // RID; empty without simulcast
 	Packets, Bytes uint64
 }
 
-// target is a stream that is to come over a connection, by what it feeds.
+// target identifies a wanted stream by its local publication, track and layer.
 type target struct {
 	pub   bridge.PublicationID
 	track bridge.Track
 	rid   string
 }
 
-// The times of views.
+// Timeouts and intervals of views.
 const (
-	lingerTime    = 2 * time.Second        // what nobody wants any more goes on for that, as views switch
-	idleTime      = 5 * time.Second        // a connection over which nothing is wanted
-	reconcileTime = 200 * time.Millisecond // between looks that nothing has called for
-	yieldTime     = 5 * time.Second        // until a stream is offered again that somebody else feeds
+	lingerTime    = 2 * time.Second        // a stream continues this long without demand, because subscribers switch often
+	idleTime      = 5 * time.Second        // an unused connection closes after this
+	reconcileTime = 200 * time.Millisecond // interval of reconciliation without a trigger
+	yieldTime     = 5 * time.Second        // before retrying a publication that has another source
 )
 
-// supply is a publication that is fed from LiveKit.
+// remotePublication is a local publication whose media comes from LiveKit.
 type supply struct {
-	in    *media.Inlet // nil: somebody else feeds it
-	hold  time.Time    // until when nothing is done about that
-	idle  time.Time    // since when nobody wants it; zero: somebody does
+	in    *media.Inlet // nil while the publication has another source
+	hold  time.Time    // earliest retry of opening the inlet
+	idle  time.Time    // since when there is no demand; zero while there is
 	offer media.Availability
-	takes map[target]*time.Time // what is wanted, and since when it is not: zero
+	takes map[target]*time.Time // wanted streams, and since when each has had no demand (zero while it has)
 
-	keys sync.Mutex // guards flows; nothing is called with it held
-	// flows are the streams that come, by track and rid.
+	keys sync.Mutex // guards flows; no other lock is taken while it is held
+	// flows holds the inbound tracks, by track and RID.
 	flows map[target]*flow
 }
 
@@ -117,7 +114,7 @@ func newViews(cfg viewsConfig) *views {
 	return v
 }
 
-// want says what is wanted of publications of this LiveKit room.
+// setDemands sets the demand for this LiveKit room's publications.
 func (v *views) want(all map[bridge.PublicationID]media.Demand) {
 	v.mu.Lock()
 	v.wants = all
@@ -125,7 +122,7 @@ func (v *views) want(all map[bridge.PublicationID]media.Demand) {
 	v.nudge()
 }
 
-// gate says what our room has open, by track. What is not there is closed.
+// setGates sets which tracks the local room has unmuted. Missing entries count as muted.
 func (v *views) gate(all map[bridge.PublicationID][2]bool) {
 	v.mu.Lock()
 	v.gates = all
@@ -135,7 +132,7 @@ func (v *views) gate(all map[bridge.PublicationID][2]bool) {
 
 func (v *views) nudge() { nudge(v.wake) }
 
-// close ends all.
+// close closes all connections and waits for them.
 func (v *views) close() {
 	v.mu.Lock()
 	v.closed = true
@@ -144,7 +141,7 @@ func (v *views) close() {
 	v.tasks.Wait()
 }
 
-// run decides what is to come, until close.
+// run reconciles until close is called.
 func (v *views) run() {
 	defer v.clear()
 	ticker := time.NewTicker(reconcileTime)
@@ -175,7 +172,7 @@ func (f *supply) close() {
 	}
 }
 
-// reconcile compares what is wanted with what comes.
+// reconcile updates the inlets and connections to match the demand.
 func (v *views) reconcile(now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -209,8 +206,7 @@ func (v *views) reconcile(now time.Time) {
 	}
 }
 
-// over notes that something is not wanted now, and reports whether it has not been for
-// long enough.
+// lingerExpired records in idle when the demand ended, and reports whether lingerTime has passed since.
 func over(idle *time.Time, now time.Time) bool {
 	if idle.IsZero() {
 		*idle = now
@@ -218,11 +214,11 @@ func over(idle *time.Time, now time.Time) bool {
 	return now.Sub(*idle) >= lingerTime
 }
 
-// streams returns what is wanted of a publication, of what there is. The lock is held.
+// streams returns a publication's streams that are both demanded and available. The caller holds the lock.
 func (v *views) streams(id bridge.PublicationID, w media.Demand) (all []target) {
 	info, open := v.known[id], v.gates[id]
 	has := func(track bridge.Track) bool {
-		// While they are muted nothing comes anyway, and it should come at once afterwards.
+		// A track muted in LiveKit costs nothing, and stays subscribed so that it resumes immediately.
 		return info[track] != nil && (open[track] || info[track].Muted)
 	}
 	if w.Sound && has(bridge.Audio) {
@@ -238,7 +234,7 @@ func (v *views) streams(id bridge.PublicationID, w media.Demand) (all []target) 
 	return all
 }
 
-// wanted adds what has been wanted until just now.
+// wanted returns the given streams plus those that were wanted within lingerTime.
 func (f *supply) wanted(now []target, at time.Time) map[target]*time.Time {
 	for _, s := range now {
 		f.takes[s] = &time.Time{}
@@ -251,17 +247,17 @@ func (f *supply) wanted(now []target, at time.Time) map[target]*time.Time {
 	return f.takes
 }
 
-// feed keeps the inlet of a publication, and says what there is of it. The lock is held.
+// updateInlet opens a publication's inlet if necessary and updates its availability. The caller holds the lock.
 func (v *views) feed(id bridge.PublicationID, f *supply, now time.Time) {
 	if f.in != nil && !f.in.Stats().Feeds {
-		f.in.Close() // a client of this node has taken it over
+		f.in.Close() // a client of this node has taken over the publication
 		f.in, f.hold = nil, now.Add(yieldTime)
 	}
 	if f.in == nil && !now.Before(f.hold) {
 		in, err := v.cfg.engine.NewInlet(id, func(rid string) { v.wantKey(f, target{id, bridge.Video, rid}) })
 		if err != nil {
 			f.hold = now.Add(yieldTime)
-			v.cfg.log.Debug("a stream of LiveKit is not fed", "publication", id, "err", err)
+			v.cfg.log.Debug("could not open an inlet for a LiveKit publication", "publication", id, "err", err)
 			return
 		}
 		f.in, f.offer = in, media.Availability{}
@@ -277,8 +273,8 @@ func (v *views) feed(id bridge.PublicationID, f *supply, now time.Time) {
 	}
 }
 
-// wantKey asks whoever brings a layer for a key frame. The engine calls it, perhaps with
-// its locks held.
+// requestKeyFrame asks the view that receives a layer to send a PLI. The engine calls it, possibly with its locks
+// held.
 func (v *views) wantKey(f *supply, at target) {
 	f.keys.Lock()
 	defer f.keys.Unlock()
@@ -288,7 +284,7 @@ func (v *views) wantKey(f *supply, at target) {
 	}
 }
 
-// connect keeps a connection as long as it is used. The lock is held.
+// updateView starts, updates or stops the connection for one quality. The caller holds the lock.
 func (v *views) connect(q livekit.VideoQuality, wanted map[target]bool, used bool, now time.Time) {
 	c := v.views[q]
 	switch {
@@ -306,14 +302,14 @@ func (v *views) connect(q livekit.VideoQuality, wanted map[target]bool, used boo
 		c.stop()
 		delete(v.views, q)
 		if q == livekit.VideoQuality_HIGH {
-			v.known = map[bridge.PublicationID][2]*livekit.TrackInfo{} // the old one is the view's, too
+			v.known = map[bridge.PublicationID][2]*livekit.TrackInfo{} // replace the map, because the view shares the old one
 		}
 		return
 	}
 	c.want(wanted)
 }
 
-// learn takes what there is in the LiveKit room.
+// setKnownTracks stores the LiveKit room's tracks.
 func (v *views) learn(known map[bridge.PublicationID][2]*livekit.TrackInfo) {
 	v.mu.Lock()
 	v.known = known
@@ -321,7 +317,7 @@ func (v *views) learn(known map[bridge.PublicationID][2]*livekit.TrackInfo) {
 	v.nudge()
 }
 
-// inlet returns what a stream goes into, nil if it is not wanted any more.
+// inlet returns a stream's publication and inlet, or nil if the stream is no longer wanted.
 func (v *views) inlet(at target) (*supply, *media.Inlet) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -332,7 +328,7 @@ func (v *views) inlet(at target) (*supply, *media.Inlet) {
 	return f, f.in
 }
 
-// stats returns what was counted.
+// stats returns the current counters.
 func (v *views) stats() viewStats {
 	c := &v.count
 	s := viewStats{
@@ -358,7 +354,7 @@ func (v *views) stats() viewStats {
 	return s
 }
 
-// qualityOf returns over which connection a layer comes.
+// qualityOf returns the quality of the connection that receives a layer.
 func qualityOf(rid string) livekit.VideoQuality {
 	switch rid {
 	case "q":

@@ -10,32 +10,31 @@ import (
 	"dragoman/bridge"
 )
 
-// Packets may stop coming though the connection seems to be there.
-// Each stream is watched: first a key frame is asked for, then the stream itself once
-// more, ever more seldom. Where nothing at all comes over a connection, it is made anew.
+// Packets may stop although the connection appears healthy. For a stalled stream the watchdog first requests a key
+// frame, then resubscribes with exponential backoff. If all streams of a connection stall, it reconnects.
 
 const (
-	silentTime = 5 * time.Second // that is too long; what is done next is done after as long again
-	mostSilent = 5 * time.Minute // between attempts that are in vain
+	silentTime = 5 * time.Second // a stream without packets for this long is stalled; also the initial backoff
+	mostSilent = 5 * time.Minute // maximum backoff
 )
 
-// silence is what the watchdog knows of a stream.
+// stallState is the watchdog's state for one stream.
 type silence struct {
 	packets uint64
-	since   time.Time     // since when none came, or something was done about it
-	done    int           // how often something was
-	wait    time.Duration // until something is done again; 0: silentTime
+	since   time.Time     // time of the last packet or recovery attempt
+	done    int           // number of recovery attempts
+	wait    time.Duration // time until the next attempt; 0 means silentTime
 }
 
 // watchdog watches the streams of one connection.
 type watchdog struct {
-	since time.Time     // since when nothing has come of anything
-	wait  time.Duration // how long that may last; 0: it has never come to that
+	since time.Time     // since when all streams have been stalled
+	wait  time.Duration // current reconnect backoff; 0 before the first reconnect
 	heard uint64        // packets of all streams
 	known map[bridge.PublicationID][2]*livekit.TrackInfo
 }
 
-// fresh reports whether what there is differs from what there was.
+// updateKnown stores the room's tracks and reports whether they have changed.
 func (d *watchdog) fresh(known map[bridge.PublicationID][2]*livekit.TrackInfo) bool {
 	same := maps.EqualFunc(known, d.known, func(a, b [2]*livekit.TrackInfo) bool {
 		return proto.Equal(a[0], b[0]) && proto.Equal(a[1], b[1])
@@ -47,17 +46,17 @@ func (d *watchdog) fresh(known map[bridge.PublicationID][2]*livekit.TrackInfo) b
 	return false
 }
 
-// cure is what is to be done about a stream.
+// recovery is the action to take for a stream.
 type cure uint8
 
 const (
 	nothing  cure = iota
-	askKey        // for a key frame
-	askAgain      // for the stream
+	askKey        // request a key frame
+	askAgain      // resubscribe
 )
 
-// look takes how many packets have come of a stream so far; quiet: there are none to
-// expect. It returns what is to be done, and whether the stream is silent.
+// check takes a stream's packet count; quiet means that no packets are expected. It returns the recovery action
+// and whether the stream is stalled.
 func (w *silence) look(packets uint64, quiet bool, now time.Time) (do cure, silent bool) {
 	switch {
 	case packets != w.packets:
@@ -77,8 +76,8 @@ func (w *silence) look(packets uint64, quiet bool, now time.Time) (do cure, sile
 	return askAgain, true
 }
 
-// judge takes how many streams are silent, of all that there are, and the packets of all
-// together. It reports whether the connection is to be given up.
+// shouldReconnect takes the numbers of stalled and of all streams, and their total packet count. It reports
+// whether to replace the connection.
 func (d *watchdog) judge(silent, all int, packets uint64, now time.Time) bool {
 	if packets != d.heard || silent == 0 || silent < all {
 		if packets != d.heard {
@@ -87,15 +86,15 @@ func (d *watchdog) judge(silent, all int, packets uint64, now time.Time) bool {
 		d.heard, d.since = packets, now
 		return false
 	}
-	patience := max(d.wait, 2*silentTime)
-	if now.Sub(d.since) < patience {
+	timeout := max(d.wait, 2*silentTime)
+	if now.Sub(d.since) < timeout {
 		return false
 	}
-	d.wait = min(2*patience, mostSilent)
+	d.wait = min(2*timeout, mostSilent)
 	return true
 }
 
-// look looks after all subscriptions. It reports whether the connection is to be given up.
+// check checks all subscriptions. It reports whether to replace the connection.
 func (d *watchdog) look(c *view, now time.Time) bool {
 	silent, total := 0, uint64(0)
 	for at, s := range c.subs {
@@ -114,14 +113,14 @@ func (d *watchdog) look(c *view, now time.Time) bool {
 			f.key.Store(true)
 		case do == askAgain:
 			c.v.count.resubscribed.Add(1)
-			_ = s.pub.SetSubscribed(false) // if it cannot be said, the connection is lost
+			_ = s.pub.SetSubscribed(false) // fails only if the connection is lost
 			s.renew = now.Add(renewTime)
 		}
 	}
 	return d.judge(silent, len(c.subs), total, now)
 }
 
-// open reports whether our room has a track open.
+// isOpen reports whether the local room has a track unmuted.
 func (v *views) open(at target) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 )
 
-// maxWebhook is how long the body of a webhook may be, in bytes.
+// maxWebhook is the maximum size of a webhook body, in bytes.
 const maxWebhook = 1 << 20
 
-// verify reads a webhook that a server has signed: its token holds the hash of the body.
+// verify verifies and decodes a webhook. Its signed token contains the hash of the body.
 func (s *server) verify(header string, body []byte) (*livekit.WebhookEvent, bool) {
 	token, err := auth.ParseAPIToken(header)
 	if err != nil || token.APIKey() != string(s.Key) {
@@ -34,8 +34,8 @@ func (s *server) verify(header string, body []byte) (*livekit.WebhookEvent, bool
 	return event, err == nil
 }
 
-// ServeHTTP takes webhooks of LiveKit servers: what they tell is looked up at once. Those
-// whose signature is wrong are refused with 401.
+// ServeHTTP handles webhooks from LiveKit servers. A valid webhook triggers an immediate refresh of the
+// participant list. An invalid signature gets 401.
 func (f *Federation) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	if q.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
@@ -63,7 +63,7 @@ func (f *Federation) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	w.WriteHeader(http.StatusOK)
 }
 
-// happened tells the rooms that are peered with one of a server.
+// dispatchWebhook notifies the room actors of a server's webhook.
 func (f *Federation) happened(s *server, event *livekit.WebhookEvent) {
 	theirs := event.GetRoom().GetName()
 	if theirs == "" {

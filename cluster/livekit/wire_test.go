@@ -15,7 +15,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// wired is a node whose federation has media.
+// startWithMedia starts a federation with a media engine.
 func wired(t *testing.T, n mediaNode, servers ...Settings) (*Federation, *bridge.Local) {
 	t.Helper()
 	local := bridge.NewLocal(bridge.LocalConfig{Media: n.Engine})
@@ -35,7 +35,8 @@ func serverAt(s *livekittest.Server, name string) Settings {
 	return c
 }
 
-// sit seats one of ours who publishes what a client sends, and reads what it is told.
+// joinAndPublish joins a local participant that publishes c's media. The returned function waits for a matching
+// event.
 func sit(ctx context.Context, t *testing.T, f *Federation, local *bridge.Local, c client, name string) (*bridge.Session, func(func(bridge.Event) bool)) {
 	t.Helper()
 	s, err := f.Host(local).Join(ctx, bridge.JoinRequest{
@@ -58,13 +59,14 @@ func sit(ctx context.Context, t *testing.T, f *Federation, local *bridge.Local, 
 				told = append(told, events...)
 				must(t, err)
 			case <-ctx.Done():
-				t.Fatalf("%s waited in vain; told %+v", name, told)
+				t.Fatalf("%s timed out; received %+v", name, told)
 			}
 		}
 	}
 }
 
-// speakAnew has somebody begin to speak: who has come since the last time was not told of it.
+// restartSpeaking mutes and unmutes a client, because LiveKit reports active speakers to new participants only on
+// a change.
 func speakAnew(ctx context.Context, t *testing.T, c *livekittest.Client) {
 	t.Helper()
 	must(t, c.Mute(livekittest.Microphone, true))
@@ -74,10 +76,9 @@ func speakAnew(ctx context.Context, t *testing.T, c *livekittest.Client) {
 	must(t, c.Mute(livekittest.Microphone, false))
 }
 
-// TestWired: media go both ways by what rooms say: one of ours is seen there, one of
-// theirs here; who of them speaks is told; a mute of their moderator asks ours,
-// though everybody here is a moderator; and all is counted.
-func TestWired(t *testing.T) {
+// Media flows in both directions, active speakers are reported and traffic is counted. A LiveKit moderator's mute
+// becomes a mute request, even though every local participant is a moderator.
+func TestMediaEndToEnd(t *testing.T) {
 	t.Parallel()
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	f, local := wired(t, n, serverAt(s, "server"))
@@ -90,8 +91,8 @@ func TestWired(t *testing.T) {
 
 	cam, seat := publicationID("server", "room", "lucy", bridge.Camera), participantID("server", "lucy")
 	v := n.watch(ctx, cam)
-	until(ctx, t, "Lucy's picture", func() bool { return v.video().Frames > 10 })
-	until(ctx, t, "Lucy's sound", func() bool { return v.pc.Stats()[cam.String()+"/audio"].Packets > 10 })
+	until(ctx, t, "Lucy's video", func() bool { return v.video().Frames > 10 })
+	until(ctx, t, "Lucy's audio", func() bool { return v.pc.Stats()[cam.String()+"/audio"].Packets > 10 })
 	must(t, lucy.Mute(livekittest.Microphone, true))
 	told(func(e bridge.Event) bool {
 		is, ok := e.(bridge.PublicationChanged)
@@ -115,8 +116,8 @@ func TestWired(t *testing.T) {
 	until(ctx, t, "all to be gone", func() bool { is := f.Stats(); return is.Puppets == 0 && is.Seated == 0 })
 }
 
-// TestWiredThrough: with transit, media of one LiveKit room reach another.
-func TestWiredThrough(t *testing.T) {
+// With transit, media from one LiveKit room reaches another.
+func TestTransitMedia(t *testing.T) {
 	t.Parallel()
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	one, two := serverAt(s, "one"), serverAt(s, "two")

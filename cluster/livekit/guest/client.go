@@ -23,34 +23,34 @@ import (
 // that also runs the server and many other clients.
 const connectTimeout = 30 * time.Second
 
-// JoinOptions are what a client is like.
+// JoinOptions configures a client.
 type JoinOptions struct {
 	Name, Metadata string
 	Kind           livekit.ParticipantInfo_Kind
 	Attributes     map[string]string
-	// Manual lets the client subscribe to nothing by itself; see Client.Subscribe.
+	// Manual disables auto-subscribe; see Client.Subscribe.
 	Manual bool
-	// Single gives the client one PeerConnection for both directions, as browsers have it.
+	// Single uses one peer connection for both directions, as browsers do.
 	Single bool
-	// Grant changes what the client may do: without it everything that people do.
+	// Grant modifies the token's grant. The default allows publishing, subscribing, data and metadata updates.
 	Grant func(g *auth.VideoGrant)
-	// Media is what the devices are like: Simulcast, Bitrate, FPS, Level and Sparse count.
+	// Media configures the synthetic devices. Only Simulcast, Bitrate, FPS, Level and Sparse are used.
 	Media mediatest.Config
-	// Picture is a key frame of VP8 that is sent instead of synthetic ones, and Sound are
-	// packets of Opus: for those who decode what they get. Nil: synthetic.
+	// Picture is a VP8 key frame and Sound is a list of Opus packets, sent in place of synthetic media for
+	// receivers that decode. If they are nil, the media is synthetic.
 	Picture []byte
 	Sound   [][]byte
-	// NoLevels leaves levels out of the sound that is sent.
+	// NoLevels omits the audio level header extension.
 	NoLevels bool
-	// Delay takes how long each synthetic frame that is received has taken from its
-	// camera. It is called by the goroutine of the track. Nil: nobody asks.
+	// Delay, if not nil, is called with the end-to-end latency of each received synthetic frame, from the track's
+	// goroutine.
 	Delay func(time.Duration)
 }
 
-// Client is somebody in a LiveKit room, by LiveKit's own Go SDK: synthetic devices, and
-// a check of all that is received. Its methods may be called from any goroutine.
+// Client is a LiveKit participant built on LiveKit's Go SDK. It publishes synthetic media and verifies the media
+// that it receives. It is safe for concurrent use.
 type Client struct {
-	// Room is the connection itself, for what Client has no method for.
+	// Room is the SDK's connection, for operations that Client does not wrap.
 	Room *lksdk.Room
 
 	identity string
@@ -59,7 +59,7 @@ type Client struct {
 	sent     *counter
 	wg       sync.WaitGroup
 	once     sync.Once
-	over     atomic.Bool // it has left; set under mu, so that wg does not grow afterwards
+	over     atomic.Bool // the client has left; set under mu, so that wg does not grow afterwards
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced at every change
@@ -69,14 +69,14 @@ type Client struct {
 	flows   map[place]*Flow
 }
 
-// Door is a server that speaks LiveKit's protocol, with one of its API keys.
+// Door is the address and an API key of a server that speaks LiveKit's protocol.
 type Door struct {
-	URL         string // "ws://…", to which clients add their paths
+	URL         string // base URL ("ws://…"), to which clients append their paths
 	Key, Secret string
-	Rooms       string // what the names of all rooms begin with there; may be empty
+	Rooms       string // prefix for all room names; may be empty
 }
 
-// Dial lets somebody into a room, who has to Leave.
+// Dial joins a room. The caller must call Leave.
 func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*Client, error) {
 	if o.Name == "" {
 		o.Name = identity
@@ -88,7 +88,7 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 		o.Media.Bitrate = 300_000
 	}
 	if o.Media.FPS == 0 {
-		o.Media.FPS = 30 // with fewer than some, LiveKit takes a layer for gone
+		o.Media.FPS = 30 // at a low frame rate, LiveKit considers a layer stopped
 	}
 	if o.Media.Level == 0 {
 		o.Media.Level = 30
@@ -125,8 +125,8 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 	return c, nil
 }
 
-// reachable reports whether the SDK finds an address of this machine: it takes none of
-// loopback, and then has to go by the server's TURN.
+// hasExternalInterface reports whether the host has a non-loopback interface. The SDK ignores loopback addresses,
+// so without one it needs the server's TURN.
 func reachable() bool {
 	all, err := net.Interfaces()
 	return err == nil && slices.ContainsFunc(all, func(i net.Interface) bool {
@@ -134,7 +134,7 @@ func reachable() bool {
 	})
 }
 
-// Token returns what lets somebody into a room, for clients that are not of this package.
+// Token returns an access token for a room, for use by other clients.
 func (d Door) Token(room, identity string, o JoinOptions) (string, error) {
 	grant := &auth.VideoGrant{RoomJoin: true, Room: d.Rooms + room}
 	grant.SetCanPublish(true)
@@ -148,13 +148,13 @@ func (d Door) Token(room, identity string, o JoinOptions) (string, error) {
 		SetAttributes(o.Attributes).SetVideoGrant(grant).SetValidFor(time.Hour).ToJWT()
 }
 
-// Identity is who the client is.
+// Identity returns the client's LiveKit identity.
 func (c *Client) Identity() string { return c.identity }
 
-// Source is the number that all frames of this client carry.
+// Source returns the number that marks all video frames of this client.
 func (c *Client) Source() uint32 { return c.source }
 
-// Leave goes out of the room. It is idempotent.
+// Leave leaves the room. It is idempotent.
 func (c *Client) Leave() {
 	c.once.Do(func() {
 		c.update(func() { c.over.Store(true) })
@@ -163,20 +163,20 @@ func (c *Client) Leave() {
 	c.wg.Wait()
 }
 
-// ChatTopic is where LiveKit's clients chat.
+// ChatTopic is the text stream topic of LiveKit's chat.
 const ChatTopic = "lk.chat"
 
-// Say says something to all, or to the identities that are named.
+// Say sends a chat message to the given identities, or to all participants.
 func (c *Client) Say(text string, to ...string) {
 	c.Room.LocalParticipant.SendText(text, lksdk.StreamTextOptions{Topic: ChatTopic, DestinationIdentities: to})
 }
 
-// SayOld says something to all the way clients did before there were text streams.
+// SayOld sends a public chat message in the format that preceded text streams.
 func (c *Client) SayOld(text string) error {
 	return c.Room.LocalParticipant.PublishDataPacket(lksdk.ChatMessage(time.Now(), text), lksdk.WithDataPublishReliable(true))
 }
 
-// Packet sends a packet as it is to all, also one that no client of LiveKit's would send.
+// Packet sends a raw data packet to all participants, even an invalid one.
 func (c *Client) Packet(p *livekit.DataPacket) error {
 	return c.Room.LocalParticipant.PublishDataPacket(packet{p}, lksdk.WithDataPublishReliable(true))
 }
@@ -186,18 +186,18 @@ type packet struct{ *livekit.DataPacket }
 
 func (p packet) ToProto() *livekit.DataPacket { return p.DataPacket }
 
-// Data sends data of a topic to all, or to the identities that are named.
+// Data sends a data message to the given identities, or to all participants.
 func (c *Client) Data(topic string, payload []byte, to ...string) error {
 	return c.Room.LocalParticipant.PublishDataPacket(&lksdk.UserDataPacket{Topic: topic, Payload: payload},
 		lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
 }
 
-// SetAttributes changes the own attributes.
+// SetAttributes changes the client's own attributes.
 func (c *Client) SetAttributes(attributes map[string]string) {
 	c.Room.LocalParticipant.SetAttributes(attributes)
 }
 
-// update changes what waiters look at.
+// update applies a change under the mutex and wakes all waiters.
 func (c *Client) update(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -206,9 +206,9 @@ func (c *Client) update(change func()) {
 	c.changed = make(chan struct{})
 }
 
-// Wait waits until met returns true, and looks whenever anything has come or changed.
+// Wait waits until met returns true. It calls met after every change.
 func (c *Client) Wait(ctx context.Context, what string, met func() bool) error {
-	names := time.NewTicker(time.Second / 4) // the SDK tells nobody that one has changed
+	names := time.NewTicker(time.Second / 4) // the SDK has no callback for name changes
 	defer names.Stop()
 	for {
 		c.mu.Lock()
@@ -221,12 +221,12 @@ func (c *Client) Wait(ctx context.Context, what string, met func() bool) error {
 		case <-changed:
 		case <-names.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%s waits for %s: %w; there are %v; told last: %v", c.identity, what, ctx.Err(), c.People(), c.lately())
+			return fmt.Errorf("%s: wait for %s: %w; participants: %v; last events: %v", c.identity, what, ctx.Err(), c.People(), c.lately())
 		}
 	}
 }
 
-// People are the identities of the others that the server has told of, in order.
+// People returns the identities of the other participants, sorted.
 func (c *Client) People() []string {
 	var all []string
 	for _, p := range c.Room.GetRemoteParticipants() {
@@ -236,13 +236,13 @@ func (c *Client) People() []string {
 	return all
 }
 
-// WaitPeople waits until exactly these are the others.
+// WaitPeople waits until the other participants are exactly the given ones.
 func (c *Client) WaitPeople(ctx context.Context, identities ...string) error {
 	want := slices.Sorted(slices.Values(identities))
 	return c.Wait(ctx, fmt.Sprint("only ", want), func() bool { return slices.Equal(c.People(), want) })
 }
 
-// Named returns the identities of those who have a name, in order.
+// Named returns the identities of the participants with this name, sorted.
 func (c *Client) Named(name string) []string {
 	var all []string
 	for _, p := range c.Room.GetRemoteParticipants() {
@@ -254,9 +254,9 @@ func (c *Client) Named(name string) []string {
 	return all
 }
 
-// WaitNamed waits until somebody of a name is there, and returns its identity.
+// WaitNamed waits for a participant with this name and returns its identity.
 func (c *Client) WaitNamed(ctx context.Context, name string) (identity string, err error) {
-	err = c.Wait(ctx, "somebody named "+name, func() bool {
+	err = c.Wait(ctx, "a participant named "+name, func() bool {
 		all := c.Named(name)
 		if len(all) > 0 {
 			identity = all[0]

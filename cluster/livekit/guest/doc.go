@@ -1,3 +1,3 @@
-// Package guest joins rooms as LiveKit's own clients do: by their Go SDK, with synthetic
-// devices, and a check of all that is received.
+// Package guest is a test client built on LiveKit's Go SDK. It publishes synthetic media and verifies the media
+// that it receives.
 package guest

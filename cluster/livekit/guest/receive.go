@@ -15,21 +15,21 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// place is where something comes from.
+// flowKey identifies a track source of a remote participant.
 type place struct {
 	identity string
 	source   livekit.TrackSource
 }
 
-// Flow is what came of one source of somebody.
+// Flow holds the receive statistics for one source of a remote participant.
 type Flow struct {
-	mediatest.Stats        // since the track was subscribed to last
-	Subscriptions   int    // so far, of whatever track
+	mediatest.Stats        // since the latest subscription
+	Subscriptions   int    // total, across all tracks of this source
 	SID             string // of the track
-	Ended           bool   // nothing comes any more
+	Ended           bool   // the track has ended
 }
 
-// keyGap is the time between two requests for a key frame.
+// keyGap is the minimum interval of key frame requests.
 const keyGap = 500 * time.Millisecond
 
 // receive reads a track until it ends.
@@ -59,7 +59,7 @@ func (c *Client) receive(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublicatio
 		defer c.wg.Done()
 		c.read(t, pub, p, func(change func(f *Flow)) {
 			c.update(func() {
-				if f := c.flows[at]; f.Subscriptions == nth { // else there is another one since
+				if f := c.flows[at]; f.Subscriptions == nth { // ignore updates from a superseded subscription
 					change(f)
 				}
 			})
@@ -97,14 +97,14 @@ func (c *Client) read(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, 
 	}
 }
 
-// stuck reports whether a decoder would ask for a key frame: it cannot go on, or what it got
-// first was not the key frame of what follows.
+// needsKeyFrame reports whether a decoder would request a key frame: it is stuck, or the first key frame did not
+// belong to the frames that follow.
 func stuck(in *mediatest.Receiver) bool {
 	s := in.Stats()
 	return in.Stuck() || s.Frames == 0 && s.Foreign > 0 && s.Undecodable > 0
 }
 
-// levelID is the number of the header extension of audio levels; 0: there is none.
+// levelID returns the ID of the audio level header extension, or 0.
 func levelID(r *webrtc.RTPReceiver) uint8 {
 	if r == nil {
 		return 0
@@ -117,7 +117,7 @@ func levelID(r *webrtc.RTPReceiver) uint8 {
 	return 0
 }
 
-// Received returns what has come of a source of somebody.
+// Received returns the receive statistics for a participant's source.
 func (c *Client) Received(identity string, src livekit.TrackSource) Flow {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,7 +127,7 @@ func (c *Client) Received(identity string, src livekit.TrackSource) Flow {
 	return Flow{}
 }
 
-// Track returns somebody's track as the server tells of it, or nil.
+// Track returns the server's information about a participant's track, or nil.
 func (c *Client) Track(identity string, src livekit.TrackSource) *livekit.TrackInfo {
 	if pub := c.publication(identity, src); pub != nil {
 		return pub.TrackInfo()
@@ -147,7 +147,7 @@ func (c *Client) publication(identity string, src livekit.TrackSource) *lksdk.Re
 	return pub
 }
 
-// Subscribe asks for somebody's source, or ends that.
+// Subscribe subscribes to or unsubscribes from a participant's source.
 func (c *Client) Subscribe(identity string, src livekit.TrackSource, on bool) error {
 	pub := c.publication(identity, src)
 	if pub == nil {
@@ -156,7 +156,7 @@ func (c *Client) Subscribe(identity string, src livekit.TrackSource, on bool) er
 	return pub.SetSubscribed(on)
 }
 
-// SetQuality asks for a layer of somebody's video.
+// SetQuality selects a layer of a participant's video.
 func (c *Client) SetQuality(identity string, src livekit.TrackSource, q livekit.VideoQuality) error {
 	pub := c.publication(identity, src)
 	if pub == nil {
@@ -165,7 +165,7 @@ func (c *Client) SetQuality(identity string, src livekit.TrackSource, q livekit.
 	return pub.SetVideoQuality(q)
 }
 
-// WritePLI asks for a key frame of somebody's video.
+// WritePLI requests a key frame of a participant's video.
 func (c *Client) WritePLI(identity string, src livekit.TrackSource) error {
 	pub := c.publication(identity, src)
 	if pub == nil || pub.TrackRemote() == nil {
@@ -175,7 +175,7 @@ func (c *Client) WritePLI(identity string, src livekit.TrackSource) error {
 	return nil
 }
 
-// since returns how much of a count is new: it begins anew with each subscription.
+// since returns the increase of a counter, which restarts with each subscription.
 func since(before, now Flow, count func(Flow) int) int {
 	if before.Subscriptions != now.Subscriptions {
 		return count(now)
@@ -183,7 +183,7 @@ func since(before, now Flow, count func(Flow) int) int {
 	return count(now) - count(before)
 }
 
-// WaitVideo waits until n more frames than now have come of somebody's video.
+// WaitVideo waits for n more frames of a participant's video.
 func (c *Client) WaitVideo(ctx context.Context, identity string, src livekit.TrackSource, n int) error {
 	before := c.Received(identity, src)
 	return c.waitFlow(ctx, fmt.Sprintf("%d frames of %v of %s", n, src, identity), identity, src, func(f Flow) bool {
@@ -191,17 +191,17 @@ func (c *Client) WaitVideo(ctx context.Context, identity string, src livekit.Tra
 	})
 }
 
-// WaitLayer waits until frames of a layer come of somebody's video, 0 for the lowest.
+// WaitLayer waits for frames of one layer of a participant's video. Layer 0 is the lowest.
 func (c *Client) WaitLayer(ctx context.Context, identity string, src livekit.TrackSource, layer uint8) error {
 	return c.waitFlow(ctx, fmt.Sprintf("layer %d of %s", layer, identity), identity, src, func(f Flow) bool {
 		return f.Frames > 0 && f.Last.Layer == layer
 	})
 }
 
-// WaitSound waits until sound comes of somebody that is not silence.
+// WaitSound waits for non-silent audio from a participant.
 func (c *Client) WaitSound(ctx context.Context, identity string, src livekit.TrackSource) error {
 	before := c.Received(identity, src)
-	return c.waitFlow(ctx, fmt.Sprintf("sound of %v of %s", src, identity), identity, src, func(f Flow) bool {
+	return c.waitFlow(ctx, fmt.Sprintf("audio of %v of %s", src, identity), identity, src, func(f Flow) bool {
 		return since(before, f, func(f Flow) int { return f.Loud }) >= 5
 	})
 }
@@ -214,8 +214,7 @@ func (c *Client) waitFlow(ctx context.Context, what, identity string, src liveki
 	return nil
 }
 
-// WaitQuiet waits until nothing but silence has come of a source of somebody for d: of
-// video nothing that is a picture.
+// WaitQuiet waits until a participant's source has delivered no video frame and no non-silent audio for d.
 func (c *Client) WaitQuiet(ctx context.Context, identity string, src livekit.TrackSource, d time.Duration) error {
 	loud := func(f Flow) int { return f.Loud + f.Frames }
 	last := c.Received(identity, src)

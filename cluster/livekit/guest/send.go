@@ -21,7 +21,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Sources, as LiveKit calls what we call camera and screen with their sound.
+// Short names for LiveKit's track sources.
 const (
 	Camera      = livekit.TrackSource_CAMERA
 	Microphone  = livekit.TrackSource_MICROPHONE
@@ -29,15 +29,15 @@ const (
 	ScreenSound = livekit.TrackSource_SCREEN_SHARE_AUDIO
 )
 
-// device is what is published as one source. It is sent by samples: the SDK obeys the
-// server's wishes for layers only there. LocalTrack.WriteRTP sends on, muted or not wanted.
+// device is one published source. It writes samples, because the SDK pauses unwanted layers only for samples.
+// LocalTrack.WriteRTP keeps sending even if the track is muted or unwanted.
 type device struct {
 	layers []*picture
 	tracks []*lksdk.LocalTrack
 }
 
-// Publish sends a source: camera, microphone, screen, or its sound. It returns when the
-// server has taken it.
+// Publish publishes a camera, microphone, screen or screen audio track. It returns when the server has accepted
+// it.
 func (c *Client) Publish(src livekit.TrackSource) error {
 	opts := &lksdk.TrackPublicationOptions{Name: src.String(), Source: src, DisableDTX: true}
 	d := &device{}
@@ -64,7 +64,7 @@ func (c *Client) Publish(src livekit.TrackSource) error {
 	return err
 }
 
-// Unpublish ends what Publish began.
+// Unpublish unpublishes a source.
 func (c *Client) Unpublish(src livekit.TrackSource) error {
 	pub := c.Room.LocalParticipant.GetTrackPublication(src)
 	if pub == nil {
@@ -74,8 +74,8 @@ func (c *Client) Unpublish(src livekit.TrackSource) error {
 	return c.Room.LocalParticipant.UnpublishTrack(pub.SID())
 }
 
-// Mute mutes a source of one's own, the way LiveKit's clients do: the server is told, and
-// nothing is sent.
+// Mute mutes or unmutes one of the client's sources as LiveKit clients do: it notifies the server and stops
+// sending.
 func (c *Client) Mute(src livekit.TrackSource, on bool) error {
 	pub, ok := c.Room.LocalParticipant.GetTrackPublication(src).(*lksdk.LocalTrackPublication)
 	if !ok {
@@ -86,8 +86,8 @@ func (c *Client) Mute(src livekit.TrackSource, on bool) error {
 	return nil
 }
 
-// SentBytes returns how many bytes of payload were sent of a source's layer over the
-// connection that there is now: rid "q", "h" or "f", or "" of what has no layers.
+// SentBytes returns the payload bytes of a layer sent on the current connection. rid is "q", "h" or "f", or ""
+// without simulcast.
 func (c *Client) SentBytes(src livekit.TrackSource, rid string) int64 {
 	c.mu.Lock()
 	d := c.sends[src]
@@ -103,7 +103,7 @@ func (c *Client) SentBytes(src livekit.TrackSource, rid string) int64 {
 	return 0
 }
 
-// KeyRequests returns how often the server has asked for a key frame of a layer.
+// KeyRequests returns how often the server has requested a key frame of a layer.
 func (c *Client) KeyRequests(src livekit.TrackSource, rid string) int {
 	c.mu.Lock()
 	d := c.sends[src]
@@ -132,13 +132,13 @@ func (c *Client) speak(d *device) error {
 	return t.StartWrite(&meter{m, c.o.Media.Level}, nil)
 }
 
-// feeder is what all that make samples have.
+// feeder is the common part of the sample providers.
 type feeder struct {
 	lksdk.BaseSampleProvider
 	gone *atomic.Bool // the client has left; the SDK does not end a writer that is just starting
 }
 
-// err returns why no more samples are to be asked for.
+// err returns the error that stops the SDK's writer, or nil.
 func (f feeder) err(ctx context.Context) error {
 	if f.gone.Load() {
 		return io.EOF
@@ -146,13 +146,13 @@ func (f feeder) err(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// mic makes sound. It implements lksdk.SampleProvider.
+// mic generates audio. It implements lksdk.SampleProvider.
 type mic struct {
 	feeder
 	sound  [][]byte // nil: synthetic
 	source uint32
 	n      uint32
-	step   uint32 // from one n to the next
+	step   uint32 // increment of n per sample
 }
 
 // NextSample implements lksdk.SampleProvider.
@@ -165,7 +165,7 @@ func (m *mic) NextSample(ctx context.Context) (media.Sample, error) {
 	return media.Sample{Data: data, Duration: time.Duration(m.step) * mediatest.SoundGap}, m.err(ctx)
 }
 
-// meter is a microphone that tells its level. It implements lksdk.AudioSampleProvider.
+// meter is a microphone that reports its audio level. It implements lksdk.AudioSampleProvider.
 type meter struct {
 	*mic
 	level uint8
@@ -211,7 +211,7 @@ func (c *Client) shoot(d *device, opts *lksdk.TrackPublicationOptions, simulcast
 	return errors.Join(errs...)
 }
 
-// picture makes one layer of a camera, or a screen. It implements lksdk.SampleProvider.
+// videoSource generates one camera layer or a screen. It implements lksdk.SampleProvider.
 type picture struct {
 	feeder
 	source              uint32
@@ -250,7 +250,7 @@ func (p *picture) NextSample(ctx context.Context) (media.Sample, error) {
 	return media.Sample{Data: f.Append(nil, size), Duration: time.Second / time.Duration(p.fps)}, p.err(ctx)
 }
 
-// counter counts what is sent, by SSRC. It implements interceptor.Factory.
+// counter counts the sent payload bytes by SSRC. It implements interceptor.Factory.
 type counter struct {
 	interceptor.NoOp
 	mu    sync.Mutex
@@ -259,7 +259,7 @@ type counter struct {
 
 func newCounter() *counter { return &counter{bytes: map[uint32]*atomic.Int64{}} }
 
-// NewInterceptor implements interceptor.Factory: all connections have this one.
+// NewInterceptor implements interceptor.Factory. All connections share this counter.
 func (c *counter) NewInterceptor(string) (interceptor.Interceptor, error) { return c, nil }
 
 // BindLocalStream implements interceptor.Interceptor.

@@ -8,21 +8,21 @@ import (
 	"dragoman/cluster/livekit/guest"
 )
 
-// The types of package guest are here, too, so that tests need this package only.
+// Aliases for the types of package guest, so that tests need only this package.
 type (
-	// Client is a client of LiveKit's own.
+	// Client is a client built on LiveKit's SDK.
 	Client = guest.Client
-	// JoinOptions say how it joins.
+	// JoinOptions configures a Client.
 	JoinOptions = guest.JoinOptions
-	// Flow is what has come of a track.
+	// Flow holds a track's receive statistics.
 	Flow = guest.Flow
-	// Told is something that the client was told.
+	// Told is an event that a Client has received.
 	Told = guest.Told
-	// What says of what sort that is.
+	// What is the type of such an event.
 	What = guest.What
 )
 
-// Sources, and what clients are told: see package guest.
+// Track sources and event types; see package guest.
 const (
 	Camera       = guest.Camera
 	Microphone   = guest.Microphone
@@ -44,30 +44,30 @@ const (
 	Gone         = guest.Gone
 )
 
-// Join lets somebody into a room, and out of it at the end of the test.
+// Join joins a room. The client leaves when the test ends.
 func (s *Server) Join(t testing.TB, room, identity string, o JoinOptions) *Client {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	defer cancel()
 	c, err := s.Dial(ctx, room, identity, o)
 	if err != nil {
-		t.Fatalf("%s joins the LiveKit room %s: %v", identity, room, err)
+		t.Fatalf("%s could not join the LiveKit room %s: %v", identity, room, err)
 	}
 	t.Cleanup(c.Leave)
 	return c
 }
 
-// Door is the server as clients know it.
+// Door returns the server's address and API key.
 func (s *Server) Door() guest.Door {
 	return guest.Door{URL: s.URL(), Key: Key, Secret: Secret, Rooms: s.rooms}
 }
 
-// Dial lets somebody into a room, who has to Leave.
+// Dial joins a room. The caller must call Leave.
 func (s *Server) Dial(ctx context.Context, room, identity string, o JoinOptions) (*Client, error) {
 	return s.Door().Dial(ctx, room, identity, o)
 }
 
-// Token returns what lets somebody into a room, for clients that are not of this package.
+// Token returns an access token for a room, for use by other clients.
 func (s *Server) Token(room, identity string, o JoinOptions) (string, error) {
 	return s.Door().Token(room, identity, o)
 }

@@ -23,8 +23,7 @@ func within(t *testing.T) context.Context {
 	return ctx
 }
 
-// TestClients lets two clients meet: each gets the other's devices whole, and what else
-// there is to tell.
+// Two clients receive each other's media, chat, data and attributes intact.
 func TestClients(t *testing.T) {
 	t.Parallel()
 	s, ctx := Share(t), within(t)
@@ -56,14 +55,14 @@ func TestClients(t *testing.T) {
 	a.SetAttributes(map[string]string{"hand": "down"})
 	must(t, b.Wait(ctx, "attributes", func() bool { return p.Attributes()["hand"] == "down" }))
 	if b.Times(Told{What: Came}) != 1 || a.Times(Told{What: Came, Name: "Ben"}) != 1 {
-		t.Errorf("came twice: %d, %d", b.Times(Told{What: Came}), a.Times(Told{What: Came, Name: "Ben"}))
+		t.Errorf("join events: %d and %d, want 1 each", b.Times(Told{What: Came}), a.Times(Told{What: Came, Name: "Ben"}))
 	}
 	a.Leave()
 	must(t, b.WaitTold(ctx, Told{What: Left, Who: "anna"}), b.WaitPeople(ctx))
 }
 
-// TestMute: what is muted is told and not sent, and comes again, a moderator can do it,
-// too, and a reconnection does not change it.
+// A muted track is announced and not sent until it is unmuted. The API can also mute a track, and muting still
+// works after a reconnect.
 func TestMute(t *testing.T) {
 	t.Parallel()
 	s, ctx := Start(t, Options{}), within(t)
@@ -82,8 +81,7 @@ func TestMute(t *testing.T) {
 	must(t, err, a.WaitTold(ctx, Told{What: Gone, Text: livekit.DisconnectReason_PARTICIPANT_REMOVED.String()}), b.WaitPeople(ctx))
 }
 
-// TestSimulcast: a viewer chooses each layer; the layers that nobody looks at are not
-// sent.
+// A subscriber can select each layer, and layers without a subscriber are not sent.
 func TestSimulcast(t *testing.T) {
 	s, ctx := Share(t), within(t)
 	a := s.Join(t, "r", "anna", JoinOptions{Media: mediatest.Config{Simulcast: true}})
@@ -106,8 +104,8 @@ func TestSimulcast(t *testing.T) {
 	must(t, b.Subscribe("anna", Camera, true), b.WaitVideo(ctx, "anna", Camera, 5))
 }
 
-// TestHidden: who comes hidden and subscribes by hand is not seen, and gets nothing unless
-// it wants to; strangers do not get in.
+// A hidden client without auto-subscribe is invisible and receives only the tracks that it subscribes to. A token
+// without RoomJoin is refused.
 func TestHidden(t *testing.T) {
 	t.Parallel()
 	s, ctx := Share(t), within(t)
@@ -119,19 +117,19 @@ func TestHidden(t *testing.T) {
 		t.Errorf("anna sees %v", a.People())
 	}
 	if err := errors.Join(b.Subscribe("nobody", Camera, true), b.SetQuality("anna", Camera, 0), b.WritePLI("anna", Camera), b.Mute(Camera, true), b.Unpublish(Camera)); err == nil {
-		t.Error("what is not there can be used")
+		t.Error("operations on missing tracks succeeded")
 	}
 	if _, err := s.Dial(ctx, "r", "carl", JoinOptions{Grant: func(g *auth.VideoGrant) { g.RoomJoin = false }}); err == nil {
-		t.Error("a stranger is in the room")
+		t.Error("a client without RoomJoin joined the room")
 	}
 	short, stop := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer stop()
 	if err := b.WaitPeople(short, "carl"); err == nil {
-		t.Error("somebody is there who is not")
+		t.Error("WaitPeople succeeded for an absent participant")
 	}
 }
 
-// still waits until a count has not moved for a second.
+// still waits until a counter has not changed for a second.
 func still(ctx context.Context, count func() int64) error {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()

@@ -1,3 +1,3 @@
-// Package livekittest starts a real LiveKit server for tests, built from its published
-// module, and joins it with clients of LiveKit's own.
+// Package livekittest starts a real LiveKit server for tests, built from its published module, and joins it with
+// clients built on LiveKit's SDK.
 package livekittest

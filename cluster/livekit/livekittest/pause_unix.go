@@ -4,11 +4,10 @@ package livekittest
 
 import "syscall"
 
-// Pause lets the server do nothing until Resume, while its connections stay: as a machine
-// does that is out of breath.
+// Pause suspends the server until Resume. Its connections stay open, as on an overloaded host.
 func (s *Server) Pause() { s.signal(syscall.SIGSTOP) }
 
-// Resume ends that.
+// Resume continues a paused server.
 func (s *Server) Resume() { s.signal(syscall.SIGCONT) }
 
 func (s *Server) signal(sig syscall.Signal) {

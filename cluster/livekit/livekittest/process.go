@@ -16,18 +16,17 @@ import (
 	"dragoman/bridge/bridgetest/vacant"
 )
 
-// process is a server that runs, or has run.
+// process is a running or stopped server process.
 type process struct {
 	binary string
-	file   string // its configuration
+	file   string // the configuration file
 	addr   string
-	udp    int // the port of media
+	udp    int // the media port
 	cmd    *exec.Cmd
-	ended  chan struct{} // closed when cmd has
+	ended  chan struct{} // closed when cmd has exited
 }
 
-// configuration has clients come in by loopback. Relays take ports that nobody is given who
-// asks for any.
+// configuration makes the server use loopback only. The TURN relay ports are outside the ephemeral range.
 const configuration = `port: %d
 bind_addresses: ["127.0.0.1"]
 rtc: {udp_port: %d, tcp_port: 0, node_ip: 127.0.0.1, use_external_ip: false, enable_loopback_candidate: true,
@@ -38,8 +37,7 @@ keys: {%s: "%s"}
 logging: {level: warn}
 `
 
-// launch starts a server whose configuration is in a directory, on other ports if somebody was
-// faster.
+// launch starts a server with its configuration in dir. It retries on other ports if another process took one.
 func launch(dir string, o Options) (p *process, err error) {
 	const tries = 5
 	for range tries {
@@ -55,7 +53,7 @@ func try(dir string, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	var ports [3]int // a server that is down for a while gets them again
+	var ports [3]int // a restarted server reuses these ports
 	for i := range ports {
 		if ports[i], err = vacant.Port(); err != nil {
 			return nil, err
@@ -72,8 +70,8 @@ func try(dir string, o Options) (*process, error) {
 	return p, p.start()
 }
 
-// build returns the server's binary. "make test-long" has made it before, by the same rule;
-// otherwise it takes some minutes, once.
+// build returns the path of the server binary. "make test-long" builds it in advance by the same rule; otherwise
+// the first call takes a few minutes.
 var build = sync.OnceValues(func() (string, error) {
 	root, err := filepath.Abs(".")
 	for err == nil {
@@ -81,7 +79,7 @@ var build = sync.OnceValues(func() (string, error) {
 			break
 		}
 		if filepath.Dir(root) == root {
-			return "", errors.New("the folder of the LiveKit server's module was not found above this package")
+			return "", errors.New("e2e/livekitd was not found in any parent directory")
 		}
 		root = filepath.Dir(root)
 	}
@@ -100,10 +98,10 @@ var build = sync.OnceValues(func() (string, error) {
 	return binary, nil
 })
 
-// errEnded is why a server does not answer that has given up.
-var errEnded = errors.New("LiveKit has ended")
+// errEnded means that the server exited before it became ready.
+var errEnded = errors.New("the LiveKit server exited during startup")
 
-// start returns when the server answers.
+// start starts the process and waits until it responds.
 func (p *process) start() error {
 	p.cmd = exec.Command(p.binary, "--config", p.file) //nolint:noctx // kill ends it
 	out := &strings.Builder{}
@@ -115,7 +113,7 @@ func (p *process) start() error {
 	p.ended = ended
 	go func() {
 		defer close(ended)
-		_ = cmd.Wait() // out says why
+		_ = cmd.Wait() // out contains the reason
 	}()
 	ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
 	defer cancel()
@@ -129,7 +127,7 @@ func (p *process) start() error {
 			return fmt.Errorf("%w:\n%s", errEnded, out)
 		case <-ctx.Done():
 			p.kill()
-			return fmt.Errorf("LiveKit does not answer:\n%s", out)
+			return fmt.Errorf("the LiveKit server did not become ready:\n%s", out)
 		}
 	}
 	return nil

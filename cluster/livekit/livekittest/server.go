@@ -7,27 +7,26 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 )
 
-// Key is the only API key that servers know.
+// Key is the only API key of the test servers.
 const Key = "devkey"
 
-// Secret is what it is signed with: at least 32 characters.
+// Secret is the secret of Key. It must have at least 32 characters.
 const Secret = "not a secret, as only tests have it"
 
-// Options are what a test may choose of a server.
+// Options configures a test server.
 type Options struct {
-	// Webhook is the URL that the server tells of what happens; empty: none.
+	// Webhook is the URL to which the server sends webhooks. Empty: none.
 	Webhook string
 }
 
-// Server is a LiveKit server in a process of its own, on ports of loopback that it keeps
-// when it is started again.
+// Server is a LiveKit server process on loopback. It keeps its ports across restarts.
 type Server struct {
 	*process
 	t     testing.TB
-	rooms string // what the names of rooms begin with; empty: the test has the server for itself
+	rooms string // room name prefix on a shared server; empty if the test owns the server
 }
 
-// Start builds a server, if need be, and starts it. It ends with the test.
+// Start builds the server if necessary and starts it. It is killed when the test ends.
 func Start(t testing.TB, o Options) *Server {
 	t.Helper()
 	p, err := launch(t.TempDir(), o)
@@ -39,18 +38,18 @@ func Start(t testing.TB, o Options) *Server {
 	return s
 }
 
-// Room is the name under which the server has a room of this test.
+// Room returns the server-side name of one of this test's rooms.
 func (s *Server) Room(name string) string { return s.rooms + name }
 
-// own ends a test that would do something to a server that others use.
+// requireUnshared fails the test if the server is shared.
 func (s *Server) own() {
 	s.t.Helper()
 	if s.rooms != "" {
-		s.t.Fatal("the server is shared: Start one for this test")
+		s.t.Fatal("cannot kill, pause or restart a shared server; use Start")
 	}
 }
 
-// Restart starts the server that was killed, and returns when it answers.
+// Restart starts a killed server again and waits until it responds.
 func (s *Server) Restart() {
 	s.t.Helper()
 	s.own()
@@ -59,23 +58,23 @@ func (s *Server) Restart() {
 	}
 }
 
-// Kill ends the server at once: asked, it would wait for all to leave. It is idempotent.
+// Kill kills the server, because a graceful stop would wait for all participants to leave. It is idempotent.
 func (s *Server) Kill() {
 	s.t.Helper()
 	s.own()
 	s.kill()
 }
 
-// URL is where clients connect to: "ws://…".
+// URL returns the client URL ("ws://…").
 func (s *Server) URL() string { return "ws://" + s.addr }
 
-// UDP is the address of its media.
+// UDP returns the server's media address.
 func (s *Server) UDP() string { return fmt.Sprint("127.0.0.1:", s.udp) }
 
-// Secret is what Key is signed with.
+// Secret returns the secret of Key.
 func (s *Server) Secret() string { return Secret }
 
-// API is the server's room service.
+// API returns a client for the server's room service.
 func (s *Server) API() *lksdk.RoomServiceClient {
 	return lksdk.NewRoomServiceClient("http://"+s.addr, Key, Secret)
 }

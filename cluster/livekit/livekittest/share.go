@@ -11,13 +11,13 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// common is the server that tests of this process share.
+// sharedServer is the server that the tests of this process share.
 type common struct {
 	mu    sync.Mutex
 	dir   string
-	is    *process // nil: nobody has asked for it
+	is    *process // nil until the first call of Share
 	err   error
-	tests int // that have asked
+	tests int // number of calls of Share
 }
 
 var shared common
@@ -26,9 +26,9 @@ var shared common
 // The address is a host, a port and a path. Call it from TestMain.
 func ShareRunning(addr string) { shared.is = &process{addr: addr} }
 
-// Share returns the server of all tests of this process that neither kill nor pause nor
-// configure it. Each has rooms of its own: Join and Token take the test's names for them, and
-// Room says what the server calls them. The process has to end by Main.
+// Share returns the server shared by all tests of this process that do not kill, pause or configure it. Each test
+// has its own rooms: Join and Token take the test's room names, and Room returns the server-side names. TestMain
+// must use Main.
 func Share(t testing.TB) *Server {
 	t.Helper()
 	p, n, err := shared.get()
@@ -50,7 +50,7 @@ func (c *common) get() (*process, int, error) {
 	return c.is, c.tests, c.err
 }
 
-// end ends the server, if there is one.
+// end kills the server, if there is one, and removes its directory.
 func (c *common) end() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,8 +63,7 @@ func (c *common) end() error {
 	return os.RemoveAll(c.dir)
 }
 
-// Main runs the tests of a process, and ends the server that they have shared. goleak takes
-// it for a testing.M.
+// Main runs the tests and then stops their shared server. It implements goleak.TestingM.
 type Main struct{ M *testing.M }
 
 // Run runs the tests, and returns the exit code.
@@ -72,7 +71,7 @@ func (m Main) Run() int {
 	bridgetest.SetParallel(8)
 	code := m.M.Run()
 	if err := shared.end(); err != nil {
-		fmt.Fprintln(os.Stderr, errors.Join(errors.New("the shared LiveKit server leaves something"), err))
+		fmt.Fprintln(os.Stderr, errors.Join(errors.New("could not clean up the shared LiveKit server"), err))
 		code = max(code, 1)
 	}
 	return code

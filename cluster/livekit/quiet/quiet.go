@@ -1,4 +1,4 @@
-// Package quiet lets LiveKit's SDK log nothing. It would log tokens.
+// Package quiet disables the logging of LiveKit's SDK, which would log tokens.
 package quiet
 
 import (
@@ -9,19 +9,17 @@ import (
 	"go.uber.org/zap"
 )
 
-// SDK has the SDK, and what is below it, log nothing in this process: what it says of
-// transports goes to the standard logger of the process, whatever a connection is given.
-// It changes a variable of the SDK, once: who owns the process calls it before anything of
-// the SDK runs.
+// SDK disables the SDK's global logger, which its transports use regardless of a connection's logger. It sets a
+// package variable of the SDK, so it must be called before any SDK code runs. Later calls do nothing.
 func SDK() { once() }
 
 var once = sync.OnceFunc(func() { lksdk.SetLogger(Logger()) })
 
-// Logger returns a logger that does not even have put into words what it is not to log:
-// for the one that the SDK has for this, Pion's objects are printed while they change.
+// Logger returns a logger that discards messages without formatting them. The SDK's own discard logger formats
+// Pion objects while they change, which is a data race.
 func Logger() logger.Logger {
 	l, err := logger.FromZapLogger(zap.NewNop(), &logger.Config{Level: "fatal"})
-	if err != nil { // the level is one
+	if err != nil { // unreachable: the level is valid
 		return logger.GetDiscardLogger()
 	}
 	return l

@@ -21,7 +21,7 @@ import (
 // measured is how long each part of BenchmarkFederation takes.
 const measured = 4 * time.Second
 
-// delays are what frames have taken.
+// delays collects frame latencies.
 type delays struct {
 	mu  sync.Mutex
 	all []time.Duration
@@ -33,7 +33,7 @@ func (d *delays) add(took time.Duration) {
 	d.all = append(d.all, took)
 }
 
-// median forgets what was before, waits, and returns the median in milliseconds.
+// median discards earlier samples, measures, and returns the median in milliseconds.
 func (d *delays) median(b *testing.B) float64 {
 	b.Helper()
 	d.mu.Lock()
@@ -43,16 +43,16 @@ func (d *delays) median(b *testing.B) float64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.all) == 0 {
-		b.Fatal("no frame came")
+		b.Fatal("no frame was received")
 	}
 	slices.Sort(d.all)
 	return d.all[len(d.all)/2].Seconds() * 1000
 }
 
-// pass lets time pass: what is measured goes on by itself.
+// pass waits while the measurement runs.
 func pass(d time.Duration) { <-time.After(d) }
 
-// used returns the CPU time that this process has used; the server is another one.
+// cpuTime returns this process's CPU time, which excludes the LiveKit server.
 func used(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
@@ -60,10 +60,9 @@ func used(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkFederation measures what a room pays for being shared with a real LiveKit
-// server on the same machine: by how much the median frame is later than one that goes
-// from a LiveKit client to another, out of our rooms and into them, and how much CPU one
-// more packet takes in either direction, the SDK's connection with it.
+// BenchmarkFederation measures the cost of federating with a real LiveKit server on the same host. It reports the
+// median frame latency added in each direction, relative to two LiveKit clients, and the CPU time per packet in
+// each direction, including the SDK.
 func BenchmarkFederation(b *testing.B) {
 	ctx, cancel := context.WithTimeout(b.Context(), 2*time.Minute)
 	defer cancel()
@@ -73,10 +72,10 @@ func BenchmarkFederation(b *testing.B) {
 		late(ctx, b, s, n)
 		costs(ctx, b, s, n)
 	}
-	b.ReportMetric(0, "ns/op") // it is as long as it was made
+	b.ReportMetric(0, "ns/op") // the duration is fixed, so ns/op is meaningless
 }
 
-// late measures the delays.
+// measureLatency reports the latency metrics.
 func late(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode) {
 	b.Helper()
 	var direct, out delays
@@ -96,7 +95,7 @@ func late(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode)
 	in := w.pc.Delays("video")
 	slices.Sort(in)
 	if len(in) == 0 {
-		b.Fatal("no frame came in")
+		b.Fatal("no frame was received from LiveKit")
 	}
 	b.ReportMetric(in[len(in)/2].Seconds()*1000-base, "ms-later-in")
 	pat.Leave()
@@ -112,8 +111,8 @@ func late(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode)
 	cam.dev.Close()
 }
 
-// costs measures the CPU time of a packet that goes out, and of one that comes in, with
-// what its sender needs for it: that sends nothing as long as nobody watches.
+// measureCPU reports the CPU time per outbound and per inbound packet. The inbound figure includes the test's
+// publisher, which sends nothing without a subscriber.
 func costs(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode) {
 	b.Helper()
 	span := func(packets func() uint64) (time.Duration, uint64) {
@@ -139,7 +138,7 @@ func costs(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode
 	before, _ = span(none)
 	v := newViewer(b, n, s, "cost in")
 	v.open("Paul", true, true)
-	v.mu.Lock() // for somebody who costs nothing
+	v.mu.Lock() // add demand without the cost of a real subscriber
 	v.always = map[bridge.PublicationID]media.Demand{idOf("Paul", bridge.Camera): {Room: "room", Video: true, Layers: []string{""}}}
 	v.mu.Unlock()
 	until(ctx, b, "packets that come in", func() bool { return v.stats().Packets > 100 })

@@ -10,29 +10,29 @@ import (
 	"dragoman/bridge"
 )
 
-// docKey is where a room keeps the peerings that were made by the admin API.
+// docKey is the key of the room document that stores the admin API's peerings.
 const docKey = "livekit/peerings"
 
-// Agreed is the attribute of a room that was stored with such peerings. It says what holds
-// until a document says it.
+// Agreed is the attribute in which a persistent room stores the admin API's peerings. The room document overrides
+// it.
 const Agreed = docKey
 
-// maxPeerings is how many peerings a room can have.
+// maxPeerings limits the peerings of a room.
 const maxPeerings = 16
 
-// agreed are the peerings that were made, or ended, by the admin API.
+// overrides are the peerings that the admin API has added or ended.
 type agreed struct {
 	Peers []peerWith `json:"peers,omitempty"`
-	Not   []string   `json:"not,omitempty"` // servers with which a room is not peered, whatever the settings say
+	Not   []string   `json:"not,omitempty"` // servers with which the room is not peered, regardless of the settings
 }
 
-// peerWith is one of them.
+// peerWith is a peering added by the admin API.
 type peerWith struct {
 	Server string `json:"server"`
-	Room   string `json:"room,omitempty"` // empty: as the settings of the server call it
+	Room   string `json:"room,omitempty"` // empty: use the server's room template
 }
 
-// decodeAgreed reads the document. What is no such document is as if there were none.
+// decodeOverrides decodes the room document. For an invalid document it returns no overrides and false.
 func decodeAgreed(b []byte) (a agreed, ok bool) {
 	if len(b) > bridge.MaxText || json.Unmarshal(b, &a) != nil || len(a.Peers) > maxPeerings || len(a.Not) > maxPeerings {
 		return agreed{}, false
@@ -48,14 +48,14 @@ func decodeAgreed(b []byte) (a agreed, ok bool) {
 	return a, true
 }
 
-// encode is the reverse; nothing if nothing is agreed.
+// encode returns the document, or nil if there are no overrides.
 func (a agreed) encode() []byte {
 	if len(a.Peers) == 0 && len(a.Not) == 0 {
 		return nil
 	}
 	b, err := json.Marshal(a)
 	if err != nil {
-		return nil // there is nothing in it that cannot be encoded
+		return nil // unreachable: all fields can be encoded
 	}
 	return b
 }
@@ -67,7 +67,8 @@ func (a agreed) with(server, theirs string) agreed {
 	return a
 }
 
-// without ends one. again says that the settings or the room's spec would make it again.
+// without removes a peering. again means that the settings or the room's spec would recreate it, so it must be
+// blocked.
 func (a agreed) without(server string, again bool) agreed {
 	a = a.forget(server)
 	if again {
@@ -83,20 +84,20 @@ func (a agreed) forget(server string) agreed {
 	}
 }
 
-// validTheirs reports whether a LiveKit room can be called that.
+// validRemoteRoom reports whether s is a valid LiveKit room name.
 func validTheirs(s string) bool {
 	return s != "" && len(s) <= maxTheirs && utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
 }
 
-// wanted is a peering that there should be.
+// desiredPeering is a peering that a room should have.
 type wanted struct {
 	server *server
 	theirs string
 	origin Origin
 }
 
-// peersOf returns the peerings that a room should have, by server: those of the settings,
-// of its spec, and of the admin API, of which the later count.
+// peersOf returns the peerings that a room should have, by server. The admin API overrides the room's spec, which
+// overrides the settings.
 func peersOf(servers []*server, room bridge.RoomID, home string, a agreed) map[string]wanted {
 	all := map[string]wanted{}
 	with, their, _ := strings.Cut(home, "/")

@@ -9,47 +9,48 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 )
 
-// What is something that a client is told.
+// What is the type of an event that a client receives.
 type What string
 
-// What clients are told.
+// The event types.
 const (
 	Came         What = "came"
 	Left         What = "left"
-	Said         What = "said"         // Text
-	Whispered    What = "whispered"    // the same, to oneself: only servers of ours say so
-	Sent         What = "sent"         // data: topic, slash, payload
-	Muted        What = "muted"        // Text: a source as LiveKit spells it
-	Unmuted      What = "unmuted"      // the same
-	Published    What = "published"    // the same
-	Unpublished  What = "unpublished"  // the same
-	Talks        What = "talks"        // begins to
-	Attributes   What = "attributes"   // changed
-	Reconnecting What = "reconnecting" // oneself
-	Reconnected  What = "reconnected"  // oneself
-	Gone         What = "gone"         // oneself; Text: the reason, as the protocol spells it
+	Said         What = "said"         // a chat message; Text is the message
+	Whispered    What = "whispered"    // a private chat message; only Dragoman marks them
+	Sent         What = "sent"         // a data message; Text is TOPIC/PAYLOAD
+	Muted        What = "muted"        // Text is the LiveKit track source
+	Unmuted      What = "unmuted"      // Text as for Muted
+	Published    What = "published"    // Text as for Muted
+	Unpublished  What = "unpublished"  // Text as for Muted
+	Talks        What = "talks"        // the participant is an active speaker
+	Attributes   What = "attributes"   // attributes or metadata have changed
+	Reconnecting What = "reconnecting" // this client is reconnecting
+	Reconnected  What = "reconnected"  // this client has reconnected
+	Gone         What = "gone"         // this client was disconnected; Text is the protocol's reason
 )
 
-// Told is one thing that a client was told: of whom, by identity and by name.
+// Told is an event that a client has received. Who and Name are the identity and name of the participant
+// concerned.
 type Told struct {
 	What      What
 	Who, Name string
 	Text      string
 }
 
-// matches reports whether told is of this kind; what is empty here matches any.
+// matches reports whether an event matches the pattern s. Empty fields of s match any value.
 func (s Told) matches(told Told) bool {
 	return s.What == told.What && (s.Who == "" || s.Who == told.Who) && (s.Name == "" || s.Name == told.Name) && (s.Text == "" || s.Text == told.Text)
 }
 
-// Times returns how often the client was told something; empty fields match any.
+// Times returns the number of received events that match s. Empty fields match any value.
 func (c *Client) Times(s Told) (n int) {
 	here := c.Named(s.Name)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, told := range c.told {
-		// Some get a name only after they came. And a message may be here before its author: it
-		// takes a data channel, and the news of people the WebSocket.
+		// An event may lack the name: some participants get theirs after joining, and a message on the data
+		// channel can arrive before the WebSocket announces its author.
 		if told.Name == "" && (slices.Contains(here, told.Who) || c.wasNamed(told.Who, s.Name)) {
 			told.Name = s.Name
 		}
@@ -60,18 +61,18 @@ func (c *Client) Times(s Told) (n int) {
 	return n
 }
 
-// wasNamed reports whether anything was told of somebody by a name. The mutex is held.
+// wasNamed reports whether any event links an identity to a name. The caller holds the mutex.
 func (c *Client) wasNamed(identity, name string) bool {
 	return name != "" && slices.ContainsFunc(c.told, func(told Told) bool { return told.Who == identity && told.Name == name })
 }
 
-// WaitTold waits until the client was told something, or returns at once if it was told
-// before; empty fields match any.
+// WaitTold waits until the client has received an event that matches s, including past events. Empty fields match
+// any value.
 func (c *Client) WaitTold(ctx context.Context, s Told) error {
 	return c.Wait(ctx, fmt.Sprintf("%+v", s), func() bool { return c.Times(s) > 0 })
 }
 
-// lately is what was told last.
+// recentEvents returns the last 20 events.
 func (c *Client) lately() []Told {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,7 +87,7 @@ func (c *Client) tell(what What, p lksdk.Participant, text string) {
 	c.update(func() { c.told = append(c.told, told) })
 }
 
-// came tells of somebody, once: those who are there at first may be told of twice.
+// recordJoin records a join once. The SDK may report the initial participants twice.
 func (c *Client) came(p *lksdk.RemoteParticipant) {
 	c.update(func() {
 		in := 0
@@ -125,7 +126,7 @@ func (c *Client) callbacks() *lksdk.RoomCallback {
 	return cb
 }
 
-// published tells of a track, and that it is muted, if it came so.
+// published records a new track, and a Muted event if it starts muted.
 func (c *Client) published(pub *lksdk.RemoteTrackPublication, p *lksdk.RemoteParticipant) {
 	c.tell(Published, p, pub.Source().String())
 	if pub.IsMuted() {
@@ -167,7 +168,7 @@ func (c *Client) readText(r *lksdk.TextStreamReader, from string) {
 	c.update(func() { c.told = append(c.told, told) })
 }
 
-// reconnected mutes again what was muted: the SDK forgets it when it publishes anew.
+// reconnected restores the mutes, which the SDK loses when it republishes tracks.
 func (c *Client) reconnected() {
 	c.mu.Lock()
 	var muted []livekit.TrackSource

@@ -17,27 +17,27 @@ import (
 	"dragoman/media/forward"
 )
 
-// flow is a stream that comes.
+// inboundTrack is an RTP stream received from LiveKit.
 type flow struct {
 	view    *view
 	at      target
 	sid     string
 	track   *webrtc.TrackRemote
 	rp      *lksdk.RemoteParticipant
-	in      atomic.Pointer[media.InletStream] // nil: nobody takes it now
-	key     atomic.Bool                       // a key frame is wanted
-	asked   time.Time                         // of the view: for that, last
+	in      atomic.Pointer[media.InletStream] // nil while the engine does not want the stream
+	key     atomic.Bool                       // a key frame is needed
+	asked   time.Time                         // time of the last PLI; owned by the view's goroutine
 	packets atomic.Uint64
 	bytes   atomic.Uint64
 }
 
-// takeTime is the time between looks whether a stream that nobody takes is wanted.
+// demandPollInterval is how often an unused stream checks whether it is needed again.
 const takeTime = 50 * time.Millisecond
 
 const forever = time.Duration(math.MaxInt64)
 
-// run reads a stream until it ends, and carries it into the engine whenever it is wanted
-// there: a wish may come and go, and the inlet with it, while the server knows of neither.
+// run reads the stream until it ends, and forwards it to the engine while there is demand. The demand and the
+// inlet may disappear and return without the server noticing.
 func (s *flow) run(pub *lksdk.RemoteTrackPublication) {
 	pub.OnRTCP(func(p rtcp.Packet) {
 		if in := s.in.Load(); in != nil {
@@ -50,7 +50,7 @@ func (s *flow) run(pub *lksdk.RemoteTrackPublication) {
 		f, err := s.take()
 		if err != nil {
 			s.view.v.count.refused.Add(1)
-			s.view.v.cfg.log.Warn("a stream of LiveKit is not taken", "publication", s.at.pub, "err", err)
+			s.view.v.cfg.log.Warn("cannot forward a LiveKit track", "publication", s.at.pub, "err", err)
 			s.discard(forever)
 			return
 		}
@@ -67,7 +67,8 @@ func (s *flow) run(pub *lksdk.RemoteTrackPublication) {
 	}
 }
 
-// take opens the way into the engine, if the stream is what was asked for, and is wanted.
+// attach connects the stream to the engine if it matches a current subscription and there is demand. Otherwise it
+// returns nil.
 func (s *flow) take() (*supply, error) {
 	c := s.view
 	c.mu.Lock()
@@ -75,7 +76,7 @@ func (s *flow) take() (*supply, error) {
 	c.mu.Unlock()
 	f, in := c.v.inlet(s.at)
 	if !asked || in == nil {
-		return nil, nil //nolint:nilnil // that is no mistake
+		return nil, nil //nolint:nilnil // the stream is not needed
 	}
 	_, codec, _ := strings.Cut(s.track.Codec().MimeType, "/")
 	if line := s.track.Codec().SDPFmtpLine; line != "" && s.at.track == bridge.Video {
@@ -83,7 +84,7 @@ func (s *flow) take() (*supply, error) {
 	}
 	to, err := in.AddStream(s.at.track, s.at.rid, codec)
 	if bridge.CodeOf(err) == bridge.Closed {
-		return nil, nil //nolint:nilnil // there will be another one, or none
+		return nil, nil //nolint:nilnil // the inlet has just closed
 	} else if err != nil {
 		return nil, err
 	}
@@ -96,7 +97,7 @@ func (s *flow) take() (*supply, error) {
 	return f, nil
 }
 
-// leave closes it.
+// detach disconnects the stream from the engine.
 func (s *flow) leave(f *supply) {
 	f.keys.Lock()
 	if f.flows[s.at] == s {
@@ -106,9 +107,8 @@ func (s *flow) leave(f *supply) {
 	s.in.Swap(nil).Close()
 }
 
-// carry hands the stream in until the engine takes no more. It reports false when the
-// stream has ended. level is the id of the header extension with the audio level; 0:
-// there is none.
+// forwardPackets writes packets to the engine until it refuses them. It reports false if the stream has ended.
+// level is the ID of the audio level header extension, or 0.
 func (s *flow) carry(level uint8) bool {
 	count, in := &s.view.v.count, s.in.Load()
 	var h forward.Header
@@ -131,13 +131,13 @@ func (s *flow) carry(level uint8) bool {
 			err = in.Write(buf[:n], 0, false)
 		}
 		if err != nil && !errors.Is(err, forward.ErrMalformed) {
-			return true // it has been closed, or somebody else feeds the publication
+			return true // the inlet is closed, or the publication has another source
 		}
 	}
 }
 
-// discard reads what nobody takes, because the SDK keeps it otherwise, for a time at most.
-// It reports false when the stream has ended.
+// discard reads and drops packets for up to the given time, because the SDK would buffer them. It reports false if
+// the stream has ended.
 func (s *flow) discard(most time.Duration) bool {
 	began := time.Now()
 	for buf := make([]byte, 1600); time.Since(began) < most; {
@@ -148,8 +148,7 @@ func (s *flow) discard(most time.Duration) bool {
 	return true
 }
 
-// levelID returns the id of the header extension of audio levels (RFC 6464); 0: there is
-// none.
+// levelID returns the ID of the audio level header extension (RFC 6464), or 0.
 func levelID(r *webrtc.RTPReceiver) uint8 {
 	if r != nil {
 		for _, x := range r.GetParameters().HeaderExtensions {

@@ -9,35 +9,35 @@ import (
 	"dragoman/bridge"
 )
 
-// The times of seats.
+// Timeouts of remote members.
 const (
-	keepTime  = 15 * time.Second // seats are kept for that when LiveKit is lost
-	retryTime = 10 * time.Second // until a seat that was refused is asked for again
+	keepTime  = 15 * time.Second // members stay this long after the connection to LiveKit is lost
+	retryTime = 10 * time.Second // before a refused join is retried
 	seatTime  = 5 * time.Second  // for a command
-	lowerTime = 5 * time.Second  // until LiveKit tells of a hand that was lowered: every 3 s
-	backTime  = time.Second      // a stream that has ended is kept for that: after a full reconnect it is there again
+	lowerTime = 5 * time.Second  // for LiveKit to confirm a lowered hand; it sends updates every 3 s
+	backTime  = time.Second      // an unpublished track is kept this long, because it returns after a full reconnect
 )
 
-// seat is somebody of a LiveKit room in ours. The roster's goroutine has it.
+// remoteMember is a LiveKit participant's membership in the local room. The roster's goroutine owns it.
 type seat struct {
 	person  person
 	id      bridge.ParticipantID
-	session *bridge.Session // nil: not seated
+	session *bridge.Session // nil while not joined
 	can     bridge.Permissions
 	waiting bool // in the waiting room
 	away    bool
 	talking bool
-	// As the room has been told:
+	// The state last sent to the local room.
 	name  string
 	attrs map[string]string
 	hand  bool
 	sent  map[bridge.PublicationID]bridge.Publication
-	gone  map[bridge.PublicationID]time.Time // since when what was sent is not there any more
-	// A moderator of ours has ended these streams; they stay so until they end there.
+	gone  map[bridge.PublicationID]time.Time // when each sent publication disappeared from LiveKit
+	// Publications that a local moderator has ended. They are not republished until they have ended in LiveKit.
 	cut     map[bridge.PublicationID]bool
-	lowered time.Time // until then the hand that a moderator lowered may look raised there
-	removed string    // the SID of one who was removed here: it is not seated again
-	retry   time.Time // when to ask for a seat again
+	lowered time.Time // until this time, ignore a raised hand that a moderator has lowered
+	removed string    // SID of the session that was kicked locally; it is not added again
+	retry   time.Time // earliest time of the next join attempt
 }
 
 func (r *roster) newSeat(p person) *seat {
@@ -47,8 +47,8 @@ func (r *roster) newSeat(p person) *seat {
 	}
 }
 
-// audible reports whether the room has been told of a microphone that is on. Until then the room
-// drops a report of talking, and LiveKit may tell of a voice before it tells of the end of a mute.
+// audible reports whether the local room knows of an unmuted microphone. Until then the room drops talking
+// reports, and LiveKit may report a speaker before the unmute.
 func (s *seat) audible() bool {
 	for _, p := range s.sent {
 		if p.Source == bridge.Camera && p.Audio == bridge.Live {
@@ -58,14 +58,14 @@ func (s *seat) audible() bool {
 	return false
 }
 
-// join takes a seat for somebody.
+// join adds a LiveKit participant to the local room.
 func (r *roster) join(s *seat, now time.Time) {
 	if s.removed == s.person.sid || now.Before(s.retry) {
 		return
 	}
 	shows := bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking
 	if r.server.Export == exportAll {
-		shows |= bridge.ShowsPrivateChat // whoever writes has a puppet that can pass it on
+		shows |= bridge.ShowsPrivateChat // every sender has a puppet that can forward the message
 	}
 	name, attrs := s.person.named(), s.person.seatAttrs(r.server.Name)
 	ctx, cancel := context.WithTimeout(r.ctx, seatTime)
@@ -77,7 +77,7 @@ func (r *roster) join(s *seat, now time.Time) {
 	if err != nil {
 		s.retry = now.Add(retryTime)
 		r.count.unseated.Add(1)
-		r.log.Info("somebody of LiveKit gets no seat", "participant", s.id.String(), "err", err)
+		r.log.Info("could not add a LiveKit participant to the local room", "participant", s.id.String(), "err", err)
 		return
 	}
 	self := session.At.Self
@@ -85,16 +85,16 @@ func (r *roster) join(s *seat, now time.Time) {
 	s.name, s.attrs, s.hand, s.away, s.talking, s.removed = name, attrs, false, false, false, ""
 	clear(s.sent)
 	r.seated.Add(1)
-	nudge(r.wake) // what came before is not forgotten
+	nudge(r.wake) // read the events that arrived during the join
 }
 
-// do posts a command of a seat and reports whether there is no need to try it again.
+// do sends a member's command. It reports false if the command should be retried.
 func (r *roster) do(s *seat, c bridge.Command) bool {
 	ctx, cancel := context.WithTimeout(r.ctx, seatTime)
 	defer cancel()
 	err := s.session.Do(ctx, c)
 	if err != nil {
-		r.log.Debug("a seat of LiveKit is refused something", "participant", s.id.String(), "err", err)
+		r.log.Debug("a command for a LiveKit participant failed", "participant", s.id.String(), "err", err)
 	}
 	switch bridge.CodeOf(err) {
 	case bridge.Unavailable, bridge.Closed, bridge.Internal, bridge.Moved:
@@ -103,7 +103,7 @@ func (r *roster) do(s *seat, c bridge.Command) bool {
 	return true
 }
 
-// leave gives up a seat.
+// leave removes a member from the local room.
 func (r *roster) leave(s *seat, why bridge.Reason) {
 	if s.session == nil {
 		return
@@ -111,12 +111,12 @@ func (r *roster) leave(s *seat, why bridge.Reason) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), seatTime)
 	defer cancel()
 	if err := s.session.Leave(ctx, why); err != nil {
-		r.log.Debug("a seat of LiveKit was not given up in time", "participant", s.id.String(), "err", err)
+		r.log.Debug("could not remove a LiveKit participant from the local room", "participant", s.id.String(), "err", err)
 	}
 	r.unseat(s)
 }
 
-// unseat forgets a session that is over.
+// clearSession clears a session that has ended.
 func (r *roster) unseat(s *seat) {
 	if s.session != nil {
 		s.session, s.waiting, s.away = nil, false, false
@@ -124,7 +124,7 @@ func (r *roster) unseat(s *seat) {
 	}
 }
 
-// show tells the room what is different about somebody.
+// syncMember joins a member if necessary and sends its changes to the local room.
 func (r *roster) show(s *seat, now time.Time) {
 	if s.session == nil {
 		r.join(s, now)
@@ -153,7 +153,7 @@ func (r *roster) show(s *seat, now time.Time) {
 	r.publish(s, now)
 }
 
-// changes returns what SetAttrs needs to make was into is.
+// attrChanges returns the SetAttrs argument that turns was into is.
 func changes(was, is map[string]string) map[string]string {
 	set := maps.Clone(is)
 	for k := range was {
@@ -164,7 +164,7 @@ func changes(was, is map[string]string) map[string]string {
 	return set
 }
 
-// publish tells the room what is different about somebody's streams.
+// syncPublications sends a member's publication changes to the local room.
 func (r *roster) publish(s *seat, at time.Time) {
 	var now []bridge.PublicationID
 	for _, p := range s.person.publications(r.server.Name, r.room) {
@@ -196,7 +196,7 @@ func same(a, b bridge.Publication) bool {
 	return a.ID == b.ID && a.Audio == b.Audio && a.Video == b.Video && slices.Equal(a.Layers, b.Layers)
 }
 
-// permitted returns what may be published of a stream, and false for nothing.
+// permitted strips the tracks that the permissions forbid. It reports false if none remain.
 func permitted(p bridge.Publication, can bridge.Permissions) (bridge.Publication, bool) {
 	if p.Source == bridge.Screen {
 		return p, can.Has(bridge.PublishScreen)
@@ -210,7 +210,7 @@ func permitted(p bridge.Publication, can bridge.Permissions) (bridge.Publication
 	return p, p.Audio != bridge.Absent || p.Video != bridge.Absent
 }
 
-// drain reads what all seats are told.
+// readEvents handles the pending events of all members.
 func (r *roster) drain() {
 	for _, s := range r.seats {
 		if s.session == nil {
@@ -227,7 +227,7 @@ func (r *roster) drain() {
 	}
 }
 
-// told does what follows from an event for somebody of LiveKit.
+// handleEvent handles a local room event for a member.
 func (r *roster) told(s *seat, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Said:
@@ -240,7 +240,7 @@ func (r *roster) told(s *seat, e bridge.Event) {
 		}
 	case bridge.PublicationChanged:
 		if e.Pub.Owner == s.id && e.By != s.id {
-			delete(s.sent, e.Pub.ID) // so that it is told again how it is
+			delete(s.sent, e.Pub.ID) // so that the next sync sends the current state
 			r.obey(s, e.Pub)
 		}
 	case bridge.Unpublished:
@@ -254,7 +254,7 @@ func (r *roster) told(s *seat, e bridge.Event) {
 	}
 }
 
-// ordered does what a moderator of ours wants of somebody of LiveKit.
+// handleModeration applies a local moderator's action to a member.
 func (r *roster) ordered(s *seat, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.MuteAsked:
@@ -276,11 +276,11 @@ func (r *roster) ordered(s *seat, e bridge.Event) {
 	}
 }
 
-// changed notes what the room says of somebody of LiveKit.
+// handleChanged handles a change to a member's role or hand in the local room.
 func (r *roster) changed(s *seat, e bridge.Changed) {
 	if e.Changes&bridge.RoleChanged != 0 {
 		s.can = e.P.Can
-		clear(s.cut) // what had to end with a permission may come again with it
+		clear(s.cut) // a restored permission allows the ended publications again
 		nudge(r.feed.changed)
 	}
 	if e.Changes&bridge.HandChanged != 0 && e.By != s.id && e.P.Hand.IsZero() {

@@ -14,34 +14,34 @@ import (
 	"dragoman/bridge"
 )
 
-// dialect is what the seats of this package have as theirs.
+// dialect is the Dialect of the participants that this package adds to rooms.
 const dialect = "livekit"
 
-// The attributes of LiveKit's people in our rooms.
+// Attributes of LiveKit participants in local rooms.
 const (
 	attrServer    = "livekit.server"
 	attrIdentity  = "livekit.identity"
 	attrKind      = "livekit.kind"      // person, agent, ingress, sip, bridge
-	attrEncrypted = "livekit.encrypted" // "true": what they publish cannot be read here
-	attrCamera    = "livekit.camera"    // of several, the SID of the first
+	attrEncrypted = "livekit.encrypted" // "true" if a track is end-to-end encrypted and cannot be forwarded
+	attrCamera    = "livekit.camera"    // SID of the first camera, if there are several
 )
 
-// attrVia marks the puppets of a federation that has joined our room by the LiveKit dialect.
+// attrVia marks the puppets of another federation that has joined a local room through the LiveKit dialect.
 const attrVia = "livekit.via"
 
-// maxAttr is how much of an attribute of theirs is taken, in bytes.
+// maxAttr is the maximum length of an imported attribute value, in bytes.
 const maxAttr = 1024
 
-// person is somebody in a LiveKit room, as it is told at one moment.
+// participantInfo is a snapshot of a LiveKit participant.
 type person struct {
 	identity, sid, name string
 	kind                livekit.ParticipantInfo_Kind
 	attrs               map[string]string
 	tracks              []*livekit.TrackInfo
-	camera              string // SID of the first of several; empty: there is one at most
+	camera              string // SID of the first camera if there are several, otherwise empty
 }
 
-// follows notes what was there before: the first camera stays the first until it ends.
+// keepFirstCamera sets p.camera so that the previous snapshot's first camera stays first until it is unpublished.
 func (p *person) follows(was person) {
 	var cameras []string
 	for _, info := range p.tracks {
@@ -67,7 +67,7 @@ func (p *person) follows(was person) {
 	}
 }
 
-// personOf reads what the SDK knows of somebody.
+// participantInfoOf takes a snapshot of the SDK's participant.
 func personOf(rp *lksdk.RemoteParticipant) person {
 	p := person{
 		identity: rp.Identity(), sid: rp.SID(), name: rp.Name(),
@@ -82,7 +82,7 @@ func personOf(rp *lksdk.RemoteParticipant) person {
 	return p
 }
 
-// sourceOf returns of what publication a track is one, and which.
+// sourceOf returns the publication source and the kind of a LiveKit track.
 func sourceOf(info *livekit.TrackInfo) (bridge.Source, bridge.Track) {
 	kind := bridge.Audio
 	if info.Type == livekit.TrackType_VIDEO {
@@ -96,8 +96,8 @@ func sourceOf(info *livekit.TrackInfo) (bridge.Source, bridge.Track) {
 	}
 }
 
-// publications returns what somebody publishes in a room of ours that can be read here: a
-// camera with the microphone, a screen, and further cameras.
+// publications returns the participant's unencrypted tracks as local publications: the camera with the microphone,
+// the screen, and further cameras.
 func (p person) publications(server string, room bridge.RoomID) (pubs []bridge.Publication) {
 	pubs = []bridge.Publication{
 		{ID: publicationID(server, room, p.identity, bridge.Camera), Source: bridge.Camera},
@@ -129,7 +129,7 @@ func (p person) publications(server string, room bridge.RoomID) (pubs []bridge.P
 	return slices.DeleteFunc(pubs, func(pub bridge.Publication) bool { return pub.Audio == bridge.Absent && pub.Video == bridge.Absent })
 }
 
-// rids are the names of LiveKit's layers.
+// rids maps LiveKit's video qualities to RIDs.
 func rids() map[livekit.VideoQuality]string {
 	return map[livekit.VideoQuality]string{livekit.VideoQuality_LOW: "q", livekit.VideoQuality_MEDIUM: "h", livekit.VideoQuality_HIGH: "f"}
 }
@@ -146,10 +146,10 @@ func layersOf(info *livekit.TrackInfo) (layers []bridge.Layer) {
 	return layers
 }
 
-// seatAttrs are the attributes of somebody's seat.
+// localAttrs returns the participant's attributes in the local room.
 func (p person) seatAttrs(server string) map[string]string {
 	attrs := map[string]string{attrServer: server, attrIdentity: p.identity, attrKind: kindOf(p.kind)}
-	for _, key := range []string{attrCluster, attrDialect, attrPath} { // where a bridge has them from
+	for _, key := range []string{attrCluster, attrDialect, attrPath} { // a bridge participant's origin
 		if v := p.attrs[key]; p.kind == livekit.ParticipantInfo_BRIDGE && v != "" && len(v) <= maxAttr && utf8.ValidString(v) {
 			attrs[key] = v
 		}
@@ -170,13 +170,13 @@ func kindOf(k livekit.ParticipantInfo_Kind) string {
 	return strings.ToLower(k.String())
 }
 
-// handKeys are the attributes by which clients of LiveKit say that a hand is raised; there
-// is no agreed one. The first is ours.
+// handKeys returns the attributes that LiveKit clients use for a raised hand; there is no standard one. Puppets
+// use the first.
 func handKeys() []string {
 	return []string{attrHand, "hand", "handRaised", "hand_raised", "raisedHand", "raised_hand"}
 }
 
-// hand reports whether somebody's hand is raised, and by which attributes.
+// raisedHandKeys returns the attributes that mark the hand as raised.
 func hand(attrs map[string]string) (keys []string) {
 	for _, key := range handKeys() {
 		switch strings.ToLower(attrs[key]) {
@@ -188,7 +188,7 @@ func hand(attrs map[string]string) (keys []string) {
 	return keys
 }
 
-// handValue is what the own attribute says of a hand.
+// handValue returns the value of attrHand for a hand raised at the given time.
 func handValue(at time.Time) string {
 	if at.IsZero() {
 		return ""
@@ -196,7 +196,7 @@ func handValue(at time.Time) string {
 	return strconv.FormatInt(at.UnixMilli(), 10)
 }
 
-// named returns what somebody is called in our rooms.
+// displayName returns the participant's name in local rooms.
 func (p person) named() string {
 	name := strings.ToValidUTF8(cmp.Or(strings.TrimSpace(p.name), p.identity), "?")
 	for len(name) > bridge.MaxName {
