@@ -6,9 +6,9 @@ import (
 	"dragoman/bridge"
 )
 
-// delegate is called by memberlist, under its lock: it only hands over. What it
-// hands over is a copy, as memberlist goes on writing to its own; and it goes into a
-// map, not a channel, as a channel that is full would have to wait or to lose.
+// delegate receives memberlist's callbacks, which run under memberlist's lock and must not block. It copies each
+// node, because memberlist keeps modifying its own. It stores them in a map, because a full channel would have to
+// block or drop.
 type delegate struct{ g *Gossip }
 
 func (d delegate) NodeMeta(int) []byte           { return *d.g.meta.Load() }
@@ -20,7 +20,7 @@ func (d delegate) NotifyJoin(m *memberlist.Node) { d.NotifyUpdate(m) }
 
 func (d delegate) NotifyUpdate(m *memberlist.Node) {
 	n := Node{ID: bridge.NodeID(m.Name), Name: NameOf(bridge.NodeID(m.Name)), Gossip: m.Address()}
-	_ = parseMeta(m.Meta, &n) // one that is not understood has no Proto: see Compatible
+	_ = parseMeta(m.Meta, &n) // on an error Proto stays 0; see Compatible
 	d.g.mu.Lock()
 	d.g.members[n.ID] = n
 	d.g.mu.Unlock()
@@ -30,7 +30,7 @@ func (d delegate) NotifyUpdate(m *memberlist.Node) {
 func (d delegate) NotifyLeave(m *memberlist.Node) {
 	d.g.mu.Lock()
 	id := bridge.NodeID(m.Name)
-	// Between both, nobody may have looked.
+	// Record a graceful leave here, because no view may have been built between the drain and the leave.
 	if d.g.members[id].State == Draining {
 		d.g.left = append(d.g.left, id)
 	}

@@ -1,5 +1,4 @@
-// Package membership tracks which nodes are in the cluster, by encrypted gossip
-// (memberlist). It knows nothing of rooms.
+// Package membership tracks the nodes of the cluster by encrypted gossip (memberlist). It is independent of rooms.
 //
 // Gossip's state lock is never held during a call to memberlist.
 package membership

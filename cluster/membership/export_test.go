@@ -1,13 +1,13 @@
 package membership
 
-// What tests outside see of the codec of nodes.
+// The metadata codec, exported for tests.
 var (
 	AppendMeta = appendMeta
 	ParseMeta  = parseMeta
 )
 
-// MaxMeta is what gossip carries of a node at most, in bytes.
+// MaxMeta is the maximum size of a node's metadata, in bytes.
 const MaxMeta = maxMeta
 
-// Say is what memberlist does when it has something to say.
+// Say writes a log line as memberlist would.
 func (g *Gossip) Say(line string) { _, _ = g.logWriter.Write([]byte(line)) }

@@ -15,27 +15,26 @@ import (
 	"dragoman/bridge"
 )
 
-// GossipConfig is what a Gossip is made of. Zero fields are defaults where that is
-// said.
+// GossipConfig configures a Gossip.
 type GossipConfig struct {
-	Cluster   string   // name of the cluster: nodes of another one are not heard
-	Node      string   // name of this node; unique among those that are up
-	Bind      string   // host:port to gossip at, UDP and TCP; default ":7946"
-	Advertise string   // host:port that others are told; default: what Bind says, or a private address
-	Seeds     []string // some nodes, or DNS names of many: host, or host:port
+	Cluster   string   // cluster name; nodes with another name are ignored
+	Node      string   // name of this node; unique among the running nodes
+	Bind      string   // host:port for gossip, UDP and TCP; default ":7946"
+	Advertise string   // advertised host:port; default: Bind, or a private address
+	Seeds     []string // nodes to join, as host or host:port; a DNS name may resolve to several
 	Keys      []Key    // the first one encrypts, all are accepted; none: no encryption
-	Link      string   // host:port of links, as others are told
-	Media     string   // host:port of relays, as others are told; may be empty
-	Version   string   // of the program
+	Link      string   // advertised host:port of links
+	Media     string   // advertised host:port of relays; may be empty
+	Version   string   // program version
 	Log       *slog.Logger
 
-	// For tests. Default: the network, and the system's resolver.
+	// For tests. The defaults are the real network and the system's resolver.
 	Transport memberlist.Transport
 	Lookup    Lookup
 }
 
-// The times of membership. They were measured: a crash is seen in 2.4 to 3.9 s, a
-// leave or a change of what a node says in 0.1 s.
+// Gossip timing. With these values a crash is detected in 2.4 to 3.9 s, and a leave or a metadata change in 0.1 s
+// (measured).
 const (
 	probeInterval    = 500 * time.Millisecond
 	probeTimeout     = 200 * time.Millisecond
@@ -47,37 +46,35 @@ const (
 	dialTimeout      = 3 * time.Second
 
 	rejoinInterval = 10 * time.Second
-	rejoinWindow   = time.Hour       // how long missing nodes are sought
-	maxRejoins     = 8               // missing nodes that are sought at once
-	loadInterval   = 5 * time.Second // how often others are told of another load
+	rejoinWindow   = time.Hour       // how long to keep trying to rejoin a missing node
+	maxRejoins     = 8               // missing nodes to try per round
+	loadInterval   = 5 * time.Second // how often load changes are announced
 	leaveTime      = 5 * time.Second
 )
 
-// GossipStats is what a Gossip has counted.
+// GossipStats holds the counters of a Gossip.
 type GossipStats struct {
-	Members     int    // in the view, this node included
-	Views       uint64 // changes of it
-	Joins       uint64 // nodes that answered when they were sought
-	JoinsFailed uint64 // that did not, or not with our key
+	Members     int    // nodes in the view, including this one
+	Views       uint64 // changes of the view
+	Joins       uint64 // successful joins of seeds and missing nodes
+	JoinsFailed uint64 // failed joins: no response, or a different key
 	Rejected    uint64 // messages that could not be decrypted, or were of another cluster
-	Twins       int64  // other nodes with the name of this one
+	Twins       int64  // other nodes with this node's name
 }
 
-// Gossip is this node's membership in the cluster, by memberlist: it finds other
-// nodes, notices when they come, change and go, and goes on seeking those that are
-// missing, so that the parts of a cluster become one again. It carries membership
-// and nothing else.
+// Gossip manages this node's cluster membership with memberlist. It discovers nodes, detects joins, changes and
+// failures, and keeps trying to rejoin missing nodes so that partitions heal. It carries only membership data.
 type Gossip struct {
 	cfg       GossipConfig
 	log       *slog.Logger
 	list      *memberlist.Memberlist
-	logWriter *logWriter // of list
+	logWriter *logWriter // receives memberlist's log
 	ring      *memberlist.Keyring
 	id        bridge.NodeID
 	view      atomic.Pointer[View]
 	meta      atomic.Pointer[[]byte]
-	notice    chan struct{} // something has changed; capacity 1
-	tell      chan struct{} // self is to be told anew at once; capacity 1
+	notice    chan struct{} // the members have changed; capacity 1
+	tell      chan struct{} // triggers an immediate announcement of self; capacity 1
 	ctx       context.Context
 	stop      context.CancelFunc
 	tasks     sync.WaitGroup
@@ -85,12 +82,12 @@ type Gossip struct {
 	joins, failed, rejected atomic.Uint64
 	twins                   atomic.Int64
 
-	telling sync.Mutex // memberlist tells of this node one at a time
+	telling sync.Mutex // serializes calls of UpdateNode
 
 	mu      sync.Mutex
 	self    Node
-	members map[bridge.NodeID]Node // as memberlist told
-	left    []bridge.NodeID        // who said that it goes, and went, since they were last sought
+	members map[bridge.NodeID]Node // as reported by memberlist
+	left    []bridge.NodeID        // nodes that left gracefully since the last rejoin round
 	closed  bool
 }
 
@@ -101,10 +98,10 @@ func (g *Gossip) Self() Node {
 	return g.self
 }
 
-// View returns the cluster as it is known now.
+// View returns the current view of the cluster.
 func (g *Gossip) View() *View { return g.view.Load() }
 
-// Stats returns what was counted.
+// Stats returns the current counters.
 func (g *Gossip) Stats() GossipStats {
 	v := g.View()
 	return GossipStats{
@@ -113,8 +110,7 @@ func (g *Gossip) Stats() GossipStats {
 	}
 }
 
-// Drain tells the others that this node takes nothing new any more, or with on
-// false that it does again.
+// Drain announces to the other nodes whether this node is draining.
 func (g *Gossip) Drain(on bool) {
 	g.change(func(n *Node) {
 		n.State = Up
@@ -125,15 +121,15 @@ func (g *Gossip) Drain(on bool) {
 	signal(g.tell)
 }
 
-// SetLoad says how loaded this node is. The others are told within seconds.
+// SetLoad sets this node's load class. It is announced within loadInterval.
 func (g *Gossip) SetLoad(class uint8) { g.change(func(n *Node) { n.Load = class }) }
 
-// change changes what the others will be told.
+// updateSelf modifies this node's metadata.
 func (g *Gossip) change(f func(*Node)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f(&g.self)
-	_ = g.encodeSelf() // the texts, which alone can be too long, do not change
+	_ = g.encodeSelf() // only the strings can be too long, and they do not change
 }
 
 func (g *Gossip) encodeSelf() error {
@@ -144,11 +140,11 @@ func (g *Gossip) encodeSelf() error {
 	return err
 }
 
-// Rekey makes the accepted keys those, the first of which encrypts from now on. See
-// ParseKeys for how keys are rotated. Without encryption it cannot be begun.
+// Rekey replaces the accepted keys; the first one encrypts from now on. See ParseKeys for key rotation. Rekey
+// cannot turn encryption on or off.
 func (g *Gossip) Rekey(keys []Key) error {
 	if g.ring == nil || len(keys) == 0 {
-		return bridge.Errorf(bridge.NotSupported, "encryption is neither begun nor ended while the node runs")
+		return bridge.Errorf(bridge.NotSupported, "cannot turn gossip encryption on or off while the node is running; restart the node")
 	}
 	for _, k := range keys {
 		if err := g.ring.AddKey(k); err != nil {
@@ -158,7 +154,7 @@ func (g *Gossip) Rekey(keys []Key) error {
 	if err := g.ring.UseKey(keys[0]); err != nil {
 		return err
 	}
-	for _, old := range slices.Clone(g.ring.GetKeys()) { // RemoveKey moves what GetKeys has returned
+	for _, old := range slices.Clone(g.ring.GetKeys()) { // RemoveKey modifies the slice that GetKeys returns
 		if !slices.ContainsFunc(keys, func(k Key) bool { return slices.Equal(k, old) }) {
 			if err := g.ring.RemoveKey(old); err != nil {
 				return err
@@ -168,7 +164,7 @@ func (g *Gossip) Rekey(keys []Key) error {
 	return nil
 }
 
-// Leave tells the others that this node goes, and ends. They do not seek it.
+// Leave announces this node's departure and stops gossiping. The other nodes do not try to rejoin it.
 func (g *Gossip) Leave(ctx context.Context) error {
 	wait := leaveTime
 	if at, ok := ctx.Deadline(); ok {
@@ -181,12 +177,12 @@ func (g *Gossip) Leave(ctx context.Context) error {
 		return nil
 	}
 	g.change(func(n *Node) { n.State = Draining })
-	_ = g.update(wait) // whoever misses it seeks this node for a while
+	_ = g.update(wait) // a node that misses the update tries to rejoin this one for a while
 	err := g.list.Leave(wait)
 	return cmp.Or(g.Close(), err)
 }
 
-// Close ends at once; the others will find out. It is idempotent.
+// Close stops gossiping without notifying the other nodes. It is idempotent.
 func (g *Gossip) Close() error {
 	g.mu.Lock()
 	closed := g.closed
@@ -202,7 +198,7 @@ func (g *Gossip) Close() error {
 	return err
 }
 
-// watch makes a new view whenever something has changed.
+// watch rebuilds the view whenever the members change.
 func (g *Gossip) watch() {
 	for {
 		select {
@@ -214,7 +210,7 @@ func (g *Gossip) watch() {
 	}
 }
 
-// refreshView replaces the view by what memberlist knows now, if that is something else.
+// refreshView replaces the view if the members have changed.
 func (g *Gossip) refreshView() {
 	g.mu.Lock()
 	nodes := slices.Collect(maps.Values(g.members))
@@ -236,21 +232,20 @@ func (g *Gossip) logChange(old *View, nodes []Node) {
 		case !known && n.ID != g.id:
 			g.log.Info("node joined", "peer", string(n.ID), "link", n.Link, "version", n.Version)
 			if !n.Compatible() {
-				g.log.Warn("a node of another version is not linked to", "peer", string(n.ID), "proto", n.Proto)
+				g.log.Warn("not linking to a node with an incompatible protocol version", "peer", string(n.ID), "proto", n.Proto)
 			}
 		case known && was.State != n.State:
-			g.log.Info("node changed", "peer", string(n.ID), "state", n.State.String())
+			g.log.Info("node state changed", "peer", string(n.ID), "state", n.State.String())
 		}
 	}
 	for _, n := range old.Nodes {
 		if _, there := now.Get(n.ID); !there {
-			g.log.Info("node gone", "peer", string(n.ID), "state", n.State.String())
+			g.log.Info("node left or failed", "peer", string(n.ID), "state", n.State.String())
 		}
 	}
 }
 
-// announce tells the others what has changed about this node: at once what cannot
-// wait, the rest now and then.
+// announce broadcasts changes of this node's metadata: drain changes immediately, others every loadInterval.
 func (g *Gossip) announce() {
 	told := *g.meta.Load()
 	timer := time.NewTicker(loadInterval)
@@ -265,24 +260,24 @@ func (g *Gossip) announce() {
 		if meta := *g.meta.Load(); !slices.Equal(meta, told) {
 			told = meta
 			if err := g.update(time.Second); err != nil {
-				g.log.Debug("nobody was told yet", "err", err)
+				g.log.Debug("could not broadcast this node's metadata", "err", err)
 			}
 			signal(g.notice)
 		}
 	}
 }
 
-// update tells the others what this node says of itself.
+// broadcastMeta broadcasts this node's metadata.
 func (g *Gossip) update(wait time.Duration) error {
 	g.telling.Lock()
 	defer g.telling.Unlock()
 	return g.list.UpdateNode(wait)
 }
 
-// signal leaves a signal in a channel of capacity 1.
+// signal does a non-blocking send on a channel of capacity 1.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
-	default: // there is one already
+	default: // a signal is already pending
 	}
 }

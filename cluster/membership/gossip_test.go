@@ -21,7 +21,7 @@ import (
 
 var testKey = membership.Key("a key of 32 bytes of this test..")
 
-// swarm is nodes that gossip in memory.
+// swarm is a set of nodes that gossip in memory.
 type swarm struct {
 	t     *testing.T
 	net   *clustertest.Network
@@ -37,7 +37,7 @@ func newSwarm(t *testing.T, n int) *swarm {
 	return s
 }
 
-// add starts a node whose seed is the first one.
+// add starts a node with the first node as its seed.
 func (s *swarm) add(change func(*membership.GossipConfig)) *membership.Gossip {
 	s.t.Helper()
 	h := s.net.Host()
@@ -63,11 +63,10 @@ func (s *swarm) close() {
 	for _, g := range s.nodes {
 		_ = g.Close()
 	}
-	time.Sleep(time.Minute) // in a synctest bubble: a last probe ends
+	time.Sleep(time.Minute) // in a synctest bubble: let the last probe time out
 }
 
-// await waits until all of some nodes see as many members, and returns how long
-// that took.
+// await waits until each of the nodes sees the given number of members, and returns the time taken.
 func (s *swarm) await(most time.Duration, members int, nodes ...*membership.Gossip) time.Duration {
 	s.t.Helper()
 	begin := time.Now()
@@ -94,7 +93,7 @@ func TestCrash(t *testing.T) {
 		took := s.await(5*time.Second, 4, s.nodes[:4]...)
 		t.Logf("seen after %v", took)
 		if took < time.Second {
-			t.Errorf("a node is given up after %v", took)
+			t.Errorf("the node was declared dead too early, after %v", took)
 		}
 	})
 }
@@ -104,7 +103,7 @@ func TestLeave(t *testing.T) {
 		s := newSwarm(t, 5)
 		defer s.close()
 		s.await(time.Minute, 5, s.nodes...)
-		time.Sleep(time.Minute) // in a synctest bubble: until it has been noted as one to seek
+		time.Sleep(time.Minute) // in a synctest bubble: until the rejoin loop has recorded the node
 		before := s.nodes[0].Stats().JoinsFailed
 		if err := s.nodes[4].Leave(t.Context()); err != nil {
 			t.Fatal(err)
@@ -112,7 +111,7 @@ func TestLeave(t *testing.T) {
 		t.Logf("seen after %v", s.await(time.Second, 4, s.nodes[:4]...))
 		time.Sleep(time.Minute) // in a synctest bubble
 		if after := s.nodes[0].Stats().JoinsFailed; after != before {
-			t.Errorf("a node that has left was sought %d times", after-before)
+			t.Errorf("%d attempts to rejoin a node that left gracefully", after-before)
 		}
 	})
 }
@@ -152,12 +151,12 @@ func TestCutAndHeal(t *testing.T) {
 		s.await(10*time.Second, 3, s.nodes...)
 		time.Sleep(5 * time.Minute) // in a synctest bubble: longer than memberlist remembers the dead
 		s.net.Heal()
-		// At the next try, which may have to wait until the one before has given up.
+		// The partition heals at the next rejoin attempt, which may wait for the previous one to time out.
 		t.Logf("healed after %v", s.await(30*time.Second, 6, s.nodes...))
 	})
 }
 
-// TestLoss: a network that loses a tenth of all packets throws nobody out.
+// A packet loss of 10 % evicts no node.
 func TestLoss(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSwarm(t, 8)
@@ -188,10 +187,10 @@ func TestWrongKeyAndCluster(t *testing.T) {
 			stranger := s.add(change)
 			time.Sleep(time.Minute) // in a synctest bubble
 			if n := stranger.Stats(); n.Members != 1 || n.JoinsFailed == 0 || n.Joins != 0 {
-				t.Errorf("a stranger has %+v", n)
+				t.Errorf("the foreign node has stats %+v", n)
 			}
 			if n := s.nodes[0].Stats(); n.Members != 3 || n.Rejected == before {
-				t.Errorf("after a stranger: %+v", n)
+				t.Errorf("stats after the foreign node's attempts: %+v", n)
 			}
 		}
 	})
@@ -208,7 +207,7 @@ func TestRotateKeys(t *testing.T) {
 				if err := g.Rekey(keys); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(20 * time.Second) // in a synctest bubble: a node after the other
+				time.Sleep(20 * time.Second) // in a synctest bubble: one node at a time
 			}
 			s.await(time.Second, 3, s.nodes...)
 		}
@@ -217,18 +216,18 @@ func TestRotateKeys(t *testing.T) {
 		old := s.add(nil)
 		time.Sleep(time.Minute) // in a synctest bubble
 		if n := old.Stats().Members; n != 1 {
-			t.Errorf("the old key still opens: %d members", n)
+			t.Errorf("the old key is still accepted: %d members", n)
 		}
 		if n := s.nodes[0].Stats().Rejected; n == 0 {
 			t.Error("nothing was rejected")
 		}
 		if err := s.nodes[0].Rekey(nil); err == nil {
-			t.Error("encryption was ended")
+			t.Error("Rekey turned encryption off")
 		}
 	})
 }
 
-// TestRestart: a node that comes again under its name at once is a member at once.
+// A node that restarts under the same name becomes a member immediately.
 func TestRestart(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSwarm(t, 3)
@@ -237,9 +236,9 @@ func TestRestart(t *testing.T) {
 		s.hosts[2].Kill()
 		again := s.add(func(c *membership.GossipConfig) { c.Node = "n002" })
 		s.await(5*time.Second, 3, s.nodes[0], s.nodes[1], again)
-		synctest.Wait() // they were three with the dead one, too
+		synctest.Wait() // the dead node also made the count three
 		if _, ok := s.nodes[0].View().Get(again.Self().ID); !ok {
-			t.Error("the node that came again is not a member")
+			t.Error("the restarted node is not a member")
 		}
 	})
 }
@@ -266,7 +265,7 @@ func TestSeedsByName(t *testing.T) {
 	})
 }
 
-// lastProbe is what memberlist leaves behind.
+// lastProbe ignores the goroutine that memberlist leaves running after shutdown.
 func lastProbe() goleak.Option {
 	return goleak.IgnoreAnyFunction(clustertest.LastProbe)
 }
@@ -322,14 +321,14 @@ func TestBadConfig(t *testing.T) {
 		change(&cfg)
 		if g, err := membership.NewGossip(cfg); err == nil {
 			_ = g.Close()
-			t.Errorf("%s was taken", name)
+			t.Errorf("%s: invalid configuration was accepted", name)
 		}
 	}
 }
 
-// TestLinesEnd: memberlist does not wait for its own goroutines when it is shut down. What
-// they say after that nobody hears, whose log may be closed.
-func TestLinesEnd(t *testing.T) {
+// memberlist does not wait for its goroutines at shutdown. Their later log lines are dropped, because the logger
+// may be closed.
+func TestNoLoggingAfterClose(t *testing.T) {
 	var said strings.Builder
 	s := newSwarm(t, 0)
 	g := s.add(func(c *membership.GossipConfig) { c.Log = slog.New(slog.NewTextHandler(&said, nil)) })

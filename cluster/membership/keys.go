@@ -8,7 +8,7 @@ import (
 	"dragoman/bridge"
 )
 
-// Key encrypts gossip: 16, 24 or 32 bytes of AES. It does not print or log.
+// Key is an AES key for gossip, of 16, 24 or 32 bytes. It is redacted when printed or logged.
 type Key []byte
 
 // String hides the key.
@@ -23,7 +23,7 @@ func (Key) LogValue() slog.Value { return slog.StringValue("redacted") }
 // MarshalText hides the key from encoders.
 func (Key) MarshalText() ([]byte, error) { return []byte("redacted"), nil }
 
-// maxKeys is how many keys are accepted at once: more are a mistake.
+// maxKeys limits the keys in a key file.
 const maxKeys = 8
 
 // ReadKeys reads a key file.
@@ -35,10 +35,9 @@ func ReadKeys(path string) ([]Key, error) {
 	return ParseKeys([]byte(text))
 }
 
-// ParseKeys reads the text of a key file: one key per line in base64 (standard
-// alphabet), empty lines and lines that begin with # aside. The first key encrypts;
-// all are accepted. To rotate: add the new key as second on all nodes, then make it
-// first on all, then remove the old one from all.
+// ParseKeys parses a key file: one key per line in standard base64. Empty lines and lines that start with # are
+// ignored. The first key encrypts; all are accepted. To rotate keys, add the new key as the second on all nodes,
+// then make it the first on all nodes, then remove the old key.
 func ParseKeys(text []byte) ([]Key, error) {
 	var keys []Key
 	n := 0
@@ -50,18 +49,18 @@ func ParseKeys(text []byte) ([]Key, error) {
 		}
 		key, err := base64.StdEncoding.DecodeString(string(line))
 		if err != nil {
-			return nil, bridge.Errorf(bridge.BadRequest, "line %d of the key file is not base64", n)
+			return nil, bridge.Errorf(bridge.BadRequest, "line %d of the gossip key file is not base64", n)
 		}
 		if len(key) != 16 && len(key) != 24 && len(key) != 32 {
-			return nil, bridge.Errorf(bridge.BadRequest, "the key in line %d has %d bytes; it must be 16, 24 or 32", n, len(key))
+			return nil, bridge.Errorf(bridge.BadRequest, "the gossip key in line %d has %d bytes; it must have 16, 24 or 32", n, len(key))
 		}
 		keys = append(keys, key)
 	}
 	switch {
 	case len(keys) == 0:
-		return nil, bridge.Errorf(bridge.BadRequest, "the key file has no key")
+		return nil, bridge.Errorf(bridge.BadRequest, "the gossip key file contains no key")
 	case len(keys) > maxKeys:
-		return nil, bridge.Errorf(bridge.BadRequest, "the key file has more than %d keys", maxKeys)
+		return nil, bridge.Errorf(bridge.BadRequest, "the gossip key file has more than %d keys", maxKeys)
 	}
 	return keys, nil
 }

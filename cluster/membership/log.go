@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 )
 
-// logWriter passes memberlist's log lines on. They say "[LEVEL] memberlist: what". Once it is
-// shut down, memberlist may still have something to say, which nobody is to hear.
+// logWriter forwards memberlist's log lines, which have the form "[LEVEL] memberlist: text". It drops the lines
+// that memberlist writes after shutdown.
 type logWriter struct {
 	log      *slog.Logger
 	rejected *atomic.Uint64 // counts messages with a wrong key or cluster name
@@ -18,7 +18,7 @@ type logWriter struct {
 	ended bool
 }
 
-// end returns when nothing is being written, and nothing will be.
+// end waits for writes in progress and discards all later ones.
 func (l *logWriter) end() {
 	l.mu.Lock()
 	l.ended = true

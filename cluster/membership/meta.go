@@ -2,12 +2,11 @@ package membership
 
 import "dragoman/bridge"
 
-// metaVersion is the first byte of what a node says of itself. What follows is
-// Proto, State, Load, and three texts, each with its length in front. Later
-// versions may add behind that without a new number.
+// metaVersion is the first byte of a node's metadata. It is followed by Proto, State, Load and three
+// length-prefixed strings. Later releases may append fields without changing the version.
 const metaVersion = 1
 
-// appendMeta encodes what gossip carries of a node beside its name and address.
+// appendMeta appends a node's gossip metadata to b.
 func appendMeta(b []byte, n Node) ([]byte, error) {
 	b = append(b, metaVersion, n.Proto, byte(n.State), n.Load)
 	for _, t := range []struct {
@@ -23,18 +22,18 @@ func appendMeta(b []byte, n Node) ([]byte, error) {
 	return b, nil
 }
 
-// parseMeta decodes what appendMeta made into a node.
+// parseMeta decodes gossip metadata into n.
 func parseMeta(b []byte, n *Node) error {
-	short := bridge.Errorf(bridge.BadRequest, "what a node says of itself is cut off")
+	short := bridge.Errorf(bridge.BadRequest, "the node's gossip metadata is truncated")
 	if len(b) < 4 {
 		return short
 	}
 	if b[0] != metaVersion {
-		return bridge.Errorf(bridge.NotSupported, "what a node says of itself is of version %d", b[0])
+		return bridge.Errorf(bridge.NotSupported, "unsupported gossip metadata version %d", b[0])
 	}
 	meta := Node{Proto: b[1], State: State(b[2]), Load: b[3]}
 	if meta.State > Draining {
-		meta.State = Draining // a state of a later version: rather ask too little of it
+		meta.State = Draining // an unknown state from a newer release; draining is the safe assumption
 	}
 	b = b[4:]
 	for _, text := range []*string{&meta.Link, &meta.Media, &meta.Version} {

@@ -14,8 +14,7 @@ import (
 	"dragoman/cluster/link"
 )
 
-// Bounds of what a node says of itself, in bytes. Together they stay below the 512
-// that gossip carries for a node (memberlist.MetaMaxSize).
+// Limits on a node's name and metadata, in bytes. The metadata stays below memberlist.MetaMaxSize (512).
 const (
 	MaxName    = 63
 	maxAddress = 128
@@ -23,20 +22,19 @@ const (
 	maxMeta    = 512
 )
 
-// Proto is the major version of what nodes say to each other over links. Nodes of
-// another one are members, but nobody links to them.
+// Proto is the major version of the link protocol. Nodes with another version are members, but get no link.
 const Proto = link.Proto
 
-// State is what a node is ready for.
+// State indicates whether a node accepts new work.
 type State uint8
 
 // The states of a node.
 const (
 	Up       State = iota
-	Draining       // takes no new rooms and no new clients
+	Draining       // accepts no new rooms or clients
 )
 
-// String returns the state in a word.
+// String returns the state's name.
 func (s State) String() string {
 	if s == Draining {
 		return "draining"
@@ -44,26 +42,26 @@ func (s State) String() string {
 	return "up"
 }
 
-// Node is a member of the cluster as the others know it.
+// Node describes a cluster member.
 type Node struct {
-	ID      bridge.NodeID // Name, "-", and what is new with every start
+	ID      bridge.NodeID // Name, "-" and a suffix that is new at every start
 	Name    string        // as configured
-	Gossip  string        // host:port where it gossips
-	Link    string        // host:port where other nodes reach it
-	Media   string        // host:port where their media reaches it; empty: none
-	Version string        // of the program
-	Proto   uint8         // see Proto; 0: what it says cannot be read
+	Gossip  string        // host:port for gossip
+	Link    string        // host:port for links
+	Media   string        // host:port for relays; may be empty
+	Version string        // program version
+	Proto   uint8         // see Proto; 0 if the metadata cannot be parsed
 	State   State
-	Load    uint8 // class of load: 0 idle … 255 full
+	Load    uint8 // load class, from 0 (idle) to 255 (full)
 }
 
-// Compatible reports whether a link to the node can be had.
+// Compatible reports whether the node uses this node's link protocol version.
 func (n Node) Compatible() bool { return n.Proto == Proto }
 
-// View is what a node knows of the cluster at some moment. It is never changed.
+// View is an immutable snapshot of the cluster's members.
 type View struct {
 	Version uint64
-	Nodes   []Node // by ID; this node is one of them
+	Nodes   []Node // sorted by ID; includes this node
 
 	replaced chan struct{}
 }
@@ -79,12 +77,11 @@ func (v *View) Get(id bridge.NodeID) (Node, bool) {
 	return v.Nodes[i], true
 }
 
-// Replaced is closed when there is a newer view.
+// Replaced returns a channel that is closed when there is a newer view.
 func (v *View) Replaced() <-chan struct{} { return v.replaced }
 
-// bootID returns what makes the id of a node another one with every start: a node
-// that was restarted under its old name would be taken for the old one for up to a
-// minute. Later starts sort behind earlier ones.
+// bootID returns the suffix that makes a node's ID unique to each start. Without it, a restarted node would be
+// mistaken for the old one for up to a minute. Later starts sort after earlier ones.
 func bootID() string {
 	var raw [10]byte
 	var ms [8]byte
@@ -97,21 +94,20 @@ func bootID() string {
 // NameOf returns the configured name in a node's id.
 func NameOf(id bridge.NodeID) string { return link.NameOf(id) }
 
-// CheckName tells whether a node may be called that: what certificates, logs and
-// host names can hold.
+// CheckName checks that a node name is usable in certificates, logs and host names.
 func CheckName(name string) error {
 	if name == "" || len(name) > MaxName || strings.ContainsFunc(name, func(c rune) bool {
 		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' && c != '_' && c != '.'
 	}) {
-		return bridge.Errorf(bridge.BadRequest, "a node's name is 1 to %d letters, digits, dots and hyphens", MaxName)
+		return bridge.Errorf(bridge.BadRequest, "the node name must be 1 to %d letters, digits, dots, hyphens and underscores", MaxName)
 	}
 	if _, err := netip.ParseAddr(name); err == nil {
-		return bridge.Errorf(bridge.BadRequest, "a node's name is not an address: certificates would not name it")
+		return bridge.Errorf(bridge.BadRequest, "the node name must not be an IP address, because certificates carry it as a DNS name")
 	}
 	return nil
 }
 
-// checkAddress tells whether others can be told an address.
+// checkAddress checks that an address can be advertised.
 func checkAddress(addr string) error {
 	if len(addr) > maxAddress {
 		return bridge.Errorf(bridge.BadRequest, "the address %q is longer than %d bytes", addr, maxAddress)

@@ -33,16 +33,16 @@ func TestMeta(t *testing.T) {
 		}
 		for i := range b {
 			if membership.ParseMeta(b[:i], &back) == nil {
-				t.Errorf("%q was understood", b[:i])
+				t.Errorf("truncated metadata %q was accepted", b[:i])
 			}
 		}
 		b[0]++
 		if bridge.CodeOf(membership.ParseMeta(b, &back)) != bridge.NotSupported {
-			t.Error("another version was understood")
+			t.Error("an unknown metadata version was accepted")
 		}
 	}
 	if _, err := membership.AppendMeta(nil, membership.Node{Link: strings.Repeat("l", 129)}); err == nil {
-		t.Error("a text that is too long was taken")
+		t.Error("an overlong string was accepted")
 	}
 }
 
@@ -58,7 +58,7 @@ func FuzzParseMeta(f *testing.F) {
 		}
 		out, err := membership.AppendMeta(nil, n)
 		if err != nil {
-			return // texts may be longer than ours ever are
+			return // parseMeta accepts longer strings than appendMeta
 		}
 		if err := membership.ParseMeta(out, &again); err != nil || again != n {
 			t.Errorf("have %+v, %v, want %+v", again, err, n)
@@ -69,7 +69,7 @@ func FuzzParseMeta(f *testing.F) {
 func TestNames(t *testing.T) {
 	for id, want := range map[bridge.NodeID]string{"a-1": "a", "a-b-c": "a-b", "a": "a", "": ""} {
 		if got := membership.NameOf(id); got != want {
-			t.Errorf("%q is of %q, want %q", id, got, want)
+			t.Errorf("NameOf(%q) = %q, want %q", id, got, want)
 		}
 	}
 	if membership.Up.String() == membership.Draining.String() {
@@ -88,11 +88,11 @@ func TestKeys(t *testing.T) {
 		t.Fatalf("have %d keys, %v", len(keys), err)
 	}
 	if _, err := membership.ReadKeys(path + "x"); err == nil {
-		t.Error("a file that is not there was read")
+		t.Error("ReadKeys succeeded for a missing file")
 	}
 	for _, text := range []string{"", "# nothing\n", "no base64!", line(15), strings.Repeat(line(16)+"\n", 9)} {
 		if _, err := membership.ParseKeys([]byte(text)); err == nil {
-			t.Errorf("%q was taken", text)
+			t.Errorf("ParseKeys accepted %q", text)
 		}
 	}
 	key := membership.Key("a secret of this test, and no more")

@@ -13,9 +13,9 @@ import (
 	"dragoman/bridge"
 )
 
-// Probe joins a seed briefly and returns the nodes that it knows. Meanwhile the others see
-// a member to which nobody links. Unavailable: the seed does not answer, or has other keys
-// or another cluster name.
+// Probe joins a seed briefly and returns the nodes that it knows. Meanwhile the other nodes see a member that they
+// do not link to. Probe returns Unavailable if the seed does not respond, or has other keys or another cluster
+// name.
 func Probe(ctx context.Context, cfg GossipConfig, seed string) ([]Node, error) {
 	g, err := prepareGossip(cfg)
 	if err != nil {
@@ -34,7 +34,7 @@ func Probe(ctx context.Context, cfg GossipConfig, seed string) ([]Node, error) {
 		return nil, err
 	}
 	defer func() {
-		_ = g.list.Leave(time.Second) // who did not hear it finds out
+		_ = g.list.Leave(time.Second) // nodes that miss the leave detect it as a failure
 		_ = g.list.Shutdown()
 	}()
 	var failed error
@@ -48,5 +48,5 @@ func Probe(ctx context.Context, cfg GossipConfig, seed string) ([]Node, error) {
 		delete(g.members, g.id)
 		return slices.Collect(maps.Values(g.members)), nil
 	}
-	return nil, &bridge.Error{Code: bridge.Unavailable, Msg: "the seed does not answer", Err: cmp.Or(failed, errors.New("it has no address"))}
+	return nil, &bridge.Error{Code: bridge.Unavailable, Msg: "could not join the seed", Err: cmp.Or(failed, errors.New("the name resolves to no address"))}
 }

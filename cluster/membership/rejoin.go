@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge"
 )
 
-// rejoin seeks the seeds and the nodes that have been here and are missing. Without
-// it a split that lasts longer than gossipToTheDead never heals.
+// rejoin periodically joins the seeds and the missing former members. Without it, a partition that lasts longer
+// than gossipToTheDead never heals.
 func (g *Gossip) rejoin() {
 	ticker := time.NewTicker(rejoinInterval)
 	defer ticker.Stop()
@@ -27,13 +27,13 @@ func (g *Gossip) rejoin() {
 	}
 }
 
-// sighting is a node that was seen.
+// sighting is a node and when it was last a member.
 type sighting struct {
 	Node
 	last time.Time
 }
 
-// joinMissing joins what is missing, and waits for the answers.
+// joinMissing joins the seeds and former members that are not in the view, and waits for the results.
 func (g *Gossip) joinMissing(was map[bridge.NodeID]sighting) {
 	view := g.View()
 	here := map[string]bool{}
@@ -51,7 +51,7 @@ func (g *Gossip) joinMissing(was map[bridge.NodeID]sighting) {
 	g.left = nil
 	g.mu.Unlock()
 	targets := resolve(g.ctx, g.cfg.Seeds, g.cfg.Lookup, func(seed string, err error) {
-		g.log.Warn("a seed was not found", "seed", seed, "err", err)
+		g.log.Warn("could not resolve a cluster seed", "seed", seed, "err", err)
 	})
 	targets = append(targets, missing(was, view, now)...)
 	targets = slices.DeleteFunc(targets, func(addr string) bool { return here[addr] })
@@ -62,15 +62,15 @@ func (g *Gossip) joinMissing(was map[bridge.NodeID]sighting) {
 	all.Wait()
 }
 
-// missing returns the addresses of some nodes that were here and are not. Who has not
-// been seen for long, and who has started anew is forgotten.
+// missing returns the addresses of up to maxRejoins missing nodes. It deletes nodes that have restarted or have
+// been missing for longer than rejoinWindow.
 func missing(was map[bridge.NodeID]sighting, view *View, now time.Time) (addrs []string) {
 	for id, s := range was {
 		_, here := view.Get(id)
-		anew := slices.ContainsFunc(view.Nodes, func(n Node) bool { return n.Name == s.Name && n.ID > id })
+		restarted := slices.ContainsFunc(view.Nodes, func(n Node) bool { return n.Name == s.Name && n.ID > id })
 		switch {
 		case here:
-		case anew || now.Sub(s.last) > rejoinWindow:
+		case restarted || now.Sub(s.last) > rejoinWindow:
 			delete(was, id)
 		default:
 			addrs = append(addrs, s.Gossip)
@@ -86,14 +86,14 @@ func (g *Gossip) join(addr string) {
 	}
 	if _, err := g.list.Join([]string{addr}); err != nil {
 		g.failed.Add(1)
-		g.log.Warn("a node does not answer, or not with our key", "addr", addr, "err", err)
+		g.log.Warn("could not join a cluster node: it is unreachable or uses a different gossip key", "addr", addr, "err", err)
 		return
 	}
 	g.joins.Add(1)
 }
 
-// findTwins looks for other nodes with this one's name, and returns them. One that was
-// there already is told of: a node that was restarted is there twice for a moment.
+// findDuplicateNames returns the other nodes that have this node's name. It warns only about those also seen in
+// the previous round, because a restarted node briefly appears twice.
 func (g *Gossip) findTwins(before map[bridge.NodeID]bool) map[bridge.NodeID]bool {
 	now := map[bridge.NodeID]bool{}
 	count := 0
@@ -105,7 +105,7 @@ func (g *Gossip) findTwins(before map[bridge.NodeID]bool) map[bridge.NodeID]bool
 		if now[n.ID] = known; known {
 			count++
 			if !before[n.ID] {
-				g.log.Warn("two nodes have the same name: set cluster.node to another one on either", "peer", string(n.ID), "gossip", n.Gossip)
+				g.log.Warn("two nodes have the same name; change cluster.node on one of them", "peer", string(n.ID), "gossip", n.Gossip)
 			}
 		}
 	}

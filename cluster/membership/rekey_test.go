@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Keys that are not in the file any more are not accepted any more, however many go.
+// Rekey removes all old keys, however many there are.
 func TestRekeyForgetsAllOldKeys(t *testing.T) {
 	key := func(b byte) Key { return slices.Repeat([]byte{b}, 32) }
 	ring, err := memberlist.NewKeyring([][]byte{key(1), key(2), key(3), key(4)}, key(1))
@@ -26,24 +26,23 @@ func TestRekeyForgetsAllOldKeys(t *testing.T) {
 	}
 }
 
-// A node of the same name is told of when it stays: one that was restarted is there twice
-// for a moment.
-func TestTwinsAreRecognized(t *testing.T) {
+// A duplicate node name is logged only if it persists, because a restarted node briefly appears twice.
+func TestDuplicateNodeNames(t *testing.T) {
 	var log bytes.Buffer
 	g := &Gossip{cfg: GossipConfig{Node: "a"}, id: "a-1", log: slog.New(slog.NewTextHandler(&log, nil))}
 	g.view.Store(&View{Nodes: []Node{{ID: "a-1", Name: "a"}, {ID: "a-2", Name: "a"}, {ID: "b-1", Name: "b"}}})
 	seen := g.findTwins(nil)
 	if g.twins.Load() != 0 || log.Len() > 0 {
-		t.Errorf("at once: %s", log.String())
+		t.Errorf("warned in the first round: %s", log.String())
 	}
 	for range 3 {
 		seen = g.findTwins(seen)
 	}
 	if g.twins.Load() != 1 || strings.Count(log.String(), "peer=a-2") != 1 {
-		t.Errorf("%d twins: %s", g.twins.Load(), log.String())
+		t.Errorf("%d duplicates: %s", g.twins.Load(), log.String())
 	}
 	g.view.Store(&View{Nodes: []Node{{ID: "a-1", Name: "a"}}})
 	if seen = g.findTwins(seen); len(seen) != 0 || g.twins.Load() != 0 {
-		t.Error("who has gone is still there")
+		t.Error("a departed node still counts as a duplicate")
 	}
 }

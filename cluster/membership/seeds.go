@@ -11,14 +11,14 @@ import (
 	"dragoman/bridge"
 )
 
-// defaultPort is where nodes gossip unless they say otherwise.
+// defaultPort is the default gossip port.
 const defaultPort = 7946
 
 // maxPerSeed bounds how many addresses of one DNS name are tried.
 const maxPerSeed = 16
 
-// resolve returns the addresses behind seeds, each "host" or "host:port", host
-// being an address or a DNS name. What cannot be resolved is given to failed.
+// resolve returns the addresses of the seeds, each of which is "host" or "host:port" with an IP address or DNS
+// name. It calls failed for each seed that cannot be resolved.
 func resolve(ctx context.Context, seeds []string, lookup Lookup, failed func(seed string, err error)) []string {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -50,12 +50,12 @@ func splitSeed(seed string) (host, port string) {
 	return seed, strconv.Itoa(defaultPort)
 }
 
-// lookupIP is Lookup by the system's resolver.
+// lookupIP is the Lookup that uses the system's resolver.
 func lookupIP(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
-// Lookup finds the addresses of a host.
+// Lookup resolves a host name.
 type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
 // SplitHostPort splits host:port. Its errors are fit to show to an operator.

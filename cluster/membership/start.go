@@ -14,8 +14,7 @@ import (
 	"dragoman/bridge"
 )
 
-// NewGossip starts to gossip and to seek the seeds. It does not wait for them.
-// Leave or Close end it.
+// NewGossip starts gossiping and joins the seeds in the background. Call Leave or Close to stop.
 func NewGossip(cfg GossipConfig) (*Gossip, error) {
 	g, err := prepareGossip(cfg)
 	if err != nil {
@@ -26,7 +25,7 @@ func NewGossip(cfg GossipConfig) (*Gossip, error) {
 		return nil, err
 	}
 	if g.list, err = memberlist.Create(mc); err != nil {
-		return nil, fmt.Errorf("gossip at %s: %w", cfg.Bind, err)
+		return nil, fmt.Errorf("start gossip on %s: %w", cfg.Bind, err)
 	}
 	g.refreshView()
 	g.tasks.Go(g.watch)
@@ -71,8 +70,7 @@ func prepareGossip(cfg GossipConfig) (*Gossip, error) {
 	return g, nil
 }
 
-// memberlistConfig returns what memberlist is told. The times are those of the
-// package; what is not set here is what memberlist recommends for a local network.
+// memberlistConfig returns memberlist's LAN defaults with this package's timing.
 func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.Label = string(g.id), g.cfg.Cluster
@@ -80,7 +78,7 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc.SuspicionMult, mc.SuspicionMaxTimeoutMult = suspicionMult, suspicionMaxMult
 	mc.GossipInterval, mc.PushPullInterval = gossipInterval, pushPullInterval
 	mc.GossipToTheDeadTime, mc.TCPTimeout = gossipToTheDead, dialTimeout
-	mc.EnableCompression = false // messages are small, and what is encrypted anyway is dear enough
+	mc.EnableCompression = false // messages are small, and encryption already costs CPU
 	mc.Delegate, mc.Events = delegate{g}, delegate{g}
 	mc.Logger = log.New(g.logWriter, "", 0)
 	if len(g.cfg.Keys) > 0 {
@@ -113,16 +111,16 @@ func rawKeys(keys []Key) [][]byte {
 	return raw
 }
 
-// advertised is the address that others are told; gossip knows no names.
+// advertised resolves the advertised address, because memberlist accepts only IP addresses.
 func (g *Gossip) advertised() (addr string, port int, err error) {
 	host, port, err := SplitHostPort(g.cfg.Advertise)
 	if err != nil {
 		return "", 0, err
 	}
-	failed := error(bridge.Errorf(bridge.BadRequest, "it has no address"))
+	failed := error(bridge.Errorf(bridge.BadRequest, "the name resolves to no address"))
 	for _, at := range resolve(g.ctx, []string{g.cfg.Advertise}, g.cfg.Lookup, func(_ string, err error) { failed = err }) {
 		host, _, err := SplitHostPort(at)
 		return host, port, err
 	}
-	return "", 0, &bridge.Error{Code: bridge.BadRequest, Msg: "the address " + host + " that others are to be told is not found", Err: failed}
+	return "", 0, &bridge.Error{Code: bridge.BadRequest, Msg: "cannot resolve the advertised gossip address " + host, Err: failed}
 }
