@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// moveBits is the low byte of an epoch. The rest is the time of the room's creation, in
-// 1/256 ms; the low byte counts down with each handover. So of two owners the one with the
-// lower epoch wins: it has the older room, or got the same room later.
+// moveBits masks the low byte of an epoch. The other bits are the room's creation time in 1/256 ms. The low byte
+// counts down with each handover. Of two owners, the one with the lower epoch wins: it has the older room, or
+// received the same room later.
 const moveBits = 0xff
 
-// EpochAfterMove is the epoch of a room that is handed over.
+// EpochAfterMove returns a room's epoch after a handover.
 func EpochAfterMove(epoch uint64) uint64 { return epoch - 1 }
 
-// SameBirth reports whether two epochs go back to the same creation of a room.
+// SameBirth reports whether two epochs derive from the same creation of a room.
 func SameBirth(a, b uint64) bool { return a|moveBits == b|moveBits }
 
-// Clock is a hybrid clock: its times, which are epochs, are later than all that it
-// gave or saw before, and close to the real time.
+// Clock is a hybrid logical clock for epochs. Each value is later than all values that it has returned or
+// observed, and close to the wall clock.
 type Clock struct {
 	mu   sync.Mutex
 	last uint64
 }
 
-// Now returns the time.
+// Now returns a new epoch.
 func (c *Clock) Now() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

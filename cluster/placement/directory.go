@@ -10,47 +10,47 @@ import (
 	"dragoman/cluster/membership"
 )
 
-// The times of the directory.
+// Timeouts of the directory.
 const (
-	// distrustTime is how long after a change of the cluster a home does not trust that it
-	// knows of all its rooms, and asks everybody.
+	// distrustTime is how long after a membership change a home node treats its entries as incomplete and queries
+	// all nodes for unknown rooms.
 	distrustTime = 3 * time.Second
-	// ReservationTime is how long a place that was given to a new room is kept for it.
+	// ReservationTime is how long a placement stays valid until the owner announces the room.
 	ReservationTime = 10 * time.Second
-	// AskTimeout bounds one question to another node.
+	// AskTimeout bounds one request to another node.
 	AskTimeout = 2 * time.Second
 )
 
-// Cluster is what a Directory needs of the other nodes.
+// Cluster gives a Directory access to the other nodes.
 type Cluster struct {
-	// Nodes returns the nodes that answer; with place, only those that take new rooms.
+	// Nodes returns the reachable nodes. If place is true, it returns only those that accept new rooms.
 	Nodes func(place bool) []membership.Node
-	// Usable reports whether a node answers.
+	// Usable reports whether a node is reachable.
 	Usable func(bridge.NodeID) bool
-	// Ask sends a question of package link to a node, which may be this one.
+	// Ask sends a request of package link to a node, which may be this one.
 	Ask func(ctx context.Context, id bridge.NodeID, question any) (any, error)
 }
 
-// Directory is what a node knows as the home of rooms: who owns them. It is not
-// replicated; a home that is new asks, and owners tell it.
+// Directory records the owners of the rooms whose home is this node. It is not replicated: a new home node queries
+// the other nodes, and owners announce their rooms to it.
 type Directory struct {
 	clock   *Clock
 	cluster Cluster
 
 	mu      sync.Mutex
 	entries map[bridge.RoomID]entry
-	flights map[bridge.RoomID]chan struct{} // rooms that are being looked for
-	changed time.Time                       // of the cluster
+	flights map[bridge.RoomID]chan struct{} // lookups in progress
+	changed time.Time                       // time of the last membership change
 }
 
-// entry is a room and its owner. It is kept until its owner is gone or says that the
-// room is; a place that was only given is kept until expires.
+// entry records a room's owner. It lasts until the owner is unreachable or reports the room's end. An unconfirmed
+// placement lasts until expires.
 type entry struct {
 	link.Holding
-	expires time.Time // zero: the owner has announced it
+	expires time.Time // zero once the owner has announced the room
 }
 
-// NewDirectory returns an empty directory, which at first asks all nodes for unknown rooms.
+// NewDirectory returns an empty directory, which at first queries all nodes for unknown rooms.
 func NewDirectory(clock *Clock, cluster Cluster) *Directory {
 	return &Directory{
 		clock: clock, cluster: cluster, changed: time.Now(),
@@ -65,16 +65,15 @@ func (d *Directory) Len() int {
 	return len(d.entries)
 }
 
-// MembershipChanged notes that the cluster has changed.
+// MembershipChanged records that the cluster's membership has changed.
 func (d *Directory) MembershipChanged() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.changed = time.Now()
 }
 
-// get returns a valid entry, or says that there was one: those of owners that are gone
-// are dropped, and those of owners that have not announced the room. The caller holds mu
-// until it has acted on the answer.
+// get returns a room's entry. If the entry has expired or its owner is unreachable, get deletes it and reports
+// dropped. The caller holds mu until it has acted on the result.
 func (d *Directory) get(room bridge.RoomID) (e entry, ok, dropped bool) {
 	e, ok = d.entries[room]
 	if ok && (!e.expires.IsZero() && !time.Now().Before(e.expires) || !d.cluster.Usable(e.Owner)) {
@@ -84,8 +83,8 @@ func (d *Directory) get(room bridge.RoomID) (e entry, ok, dropped bool) {
 	return e, ok, false
 }
 
-// put notes where a room was found or placed, and returns where it is: an owner may have
-// announced it meanwhile.
+// put records where a room was found or placed, unless an owner has announced it meanwhile. It returns the entry
+// in effect.
 func (d *Directory) put(h link.Holding, expires time.Time) link.Located {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -97,9 +96,8 @@ func (d *Directory) put(h link.Holding, expires time.Time) link.Located {
 	return link.Located{Owner: e.Owner, Epoch: e.Epoch}
 }
 
-// Locate answers who owns a room; with create it gives a place to one that nobody
-// has. NotFound: nobody has it. Of several who ask for one room at once, one looks
-// for it.
+// Locate returns a room's owner. If there is none, it places the room when create is true and returns NotFound
+// otherwise. Concurrent calls for one room share one lookup.
 func (d *Directory) Locate(ctx context.Context, room bridge.RoomID, create bool) (link.Located, error) {
 	for {
 		d.mu.Lock()
@@ -126,12 +124,12 @@ func (d *Directory) Locate(ctx context.Context, room bridge.RoomID, create bool)
 		select {
 		case <-flight:
 		case <-ctx.Done():
-			return link.Located{}, &bridge.Error{Code: bridge.Unavailable, Msg: "the cluster did not answer in time", Err: ctx.Err()}
+			return link.Located{}, &bridge.Error{Code: bridge.Unavailable, Msg: "the cluster did not respond in time", Err: ctx.Err()}
 		}
 	}
 }
 
-// find looks for a room that has no entry.
+// find looks up or places a room that has no entry.
 func (d *Directory) find(ctx context.Context, room bridge.RoomID, create, sure bool) (link.Located, error) {
 	if !sure {
 		if h, ok := d.askAll(ctx, room); ok {
@@ -139,17 +137,17 @@ func (d *Directory) find(ctx context.Context, room bridge.RoomID, create, sure b
 		}
 	}
 	if !create {
-		return link.Located{}, bridge.Errorf(bridge.NotFound, "there is no such room")
+		return link.Located{}, bridge.Errorf(bridge.NotFound, "room not found")
 	}
 	n, ok := PickNode(room, d.cluster.Nodes(true))
 	if !ok {
-		return link.Located{}, bridge.Errorf(bridge.Unavailable, "no node takes new rooms")
+		return link.Located{}, bridge.Errorf(bridge.Unavailable, "no cluster node is accepting new rooms")
 	}
 	h := link.Holding{Room: room, Owner: n.ID, Epoch: d.clock.Now()}
 	return d.put(h, time.Now().Add(ReservationTime)), nil
 }
 
-// askAll asks every node whether it owns a room, and returns the oldest owner.
+// queryOwners asks every node whether it owns a room, and returns the oldest owner.
 func (d *Directory) askAll(ctx context.Context, room bridge.RoomID) (oldest link.Holding, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
 	defer cancel()
@@ -175,12 +173,12 @@ func (d *Directory) askAll(ctx context.Context, room bridge.RoomID) (oldest link
 	return oldest, found
 }
 
-// Older reports whether a holding wins over another one of the same room.
+// Older reports whether a wins over b, another holding of the same room.
 func Older(a, b link.Holding) bool {
 	return a.Epoch < b.Epoch || a.Epoch == b.Epoch && a.Owner < b.Owner
 }
 
-// Moved notes that a room was handed over, if this node is asked about it.
+// Moved records a handover, if the directory has an entry for the room.
 func (d *Directory) Moved(to link.Holding) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -189,8 +187,8 @@ func (d *Directory) Moved(to link.Holding) {
 	}
 }
 
-// Announced takes in what an owner has and had. It returns the rooms that the owner
-// must hand over to older ones, and those that others must hand over to it.
+// Announced applies an owner's announcement. lost lists the older owners to which the announcer must hand rooms
+// over. won lists the younger owners that must hand rooms over to the announcer.
 func (d *Directory) Announced(from bridge.NodeID, a link.Announce) (lost []link.Holding, won []link.Holding) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -216,8 +214,8 @@ func (d *Directory) Announced(from bridge.NodeID, a link.Announce) (lost []link.
 	return lost, won
 }
 
-// Sweep drops places that nobody has taken, owners that are gone, and rooms whose home
-// is another node now: their owners tell that one.
+// Sweep deletes expired placements, entries of unreachable owners, and rooms that now have another home node.
+// Their owners announce them to that node.
 func (d *Directory) Sweep(self bridge.NodeID) {
 	nodes := d.cluster.Nodes(true)
 	d.mu.Lock()

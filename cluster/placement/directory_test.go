@@ -13,12 +13,12 @@ import (
 	"dragoman/cluster/membership"
 )
 
-// desk is a directory with nodes that a test makes up.
+// testDirectory is a Directory with simulated nodes.
 type desk struct {
 	*Directory
 	mu    sync.Mutex
 	alive map[bridge.NodeID]bool
-	holds map[bridge.NodeID]link.Holding // what a node says that it owns
+	holds map[bridge.NodeID]link.Holding // the room that each node claims to own
 	asked int
 }
 
@@ -48,7 +48,7 @@ func newDesk() *desk {
 			return nil, errors.New("no")
 		},
 	})
-	d.changed = time.Time{} // the cluster has been stable for long
+	d.changed = time.Time{} // the cluster has long been stable
 	return d
 }
 
@@ -58,17 +58,16 @@ func (d *desk) find1(t *testing.T, create bool) (link.Located, bridge.Code) {
 	return at, bridge.CodeOf(err)
 }
 
-// TestLocate: a room is found where it was placed, not at all if it never was, and
-// again elsewhere when its owner is gone.
+// Locate finds a placed room, does not find an unknown one, and places a room again when its owner fails.
 func TestLocate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk()
 		if _, code := d.find1(t, false); code != bridge.NotFound {
-			t.Errorf("a room that is not there: %v", code)
+			t.Errorf("Locate of an unknown room = %v, want NotFound", code)
 		}
 		at, code := d.find1(t, true)
 		if code != 0 || d.asked != 0 {
-			t.Fatalf("placed at %+v, %v, after %d questions", at, code, d.asked)
+			t.Fatalf("placed at %+v, %v, after %d requests", at, code, d.asked)
 		}
 		if again, code := d.find1(t, false); code != 0 || again != at {
 			t.Errorf("found at %+v, %v", again, code)
@@ -85,42 +84,42 @@ func TestLocate(t *testing.T) {
 		}
 		d.Announced(next.Owner, link.Announce{Gone: []bridge.RoomID{"r"}})
 		if _, code := d.find1(t, false); code != bridge.NotFound {
-			t.Errorf("a room that is gone: %v", code)
+			t.Errorf("Locate of an ended room = %v, want NotFound", code)
 		}
 		for id := range d.alive {
 			d.alive[id] = false
 		}
 		if _, code := d.find1(t, true); code != bridge.Unavailable {
-			t.Errorf("placed where there is no node: %v", code)
+			t.Errorf("Locate without nodes = %v, want Unavailable", code)
 		}
 	})
 }
 
-// TestUnsure: a home that is new, and one whose owner has not confirmed, asks all.
-func TestUnsure(t *testing.T) {
+// A home node queries all nodes after a membership change and after a placement has expired.
+func TestLocateQueriesAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk()
 		owner, other := manyNodes(3)[0].ID, manyNodes(3)[1].ID
 		d.holds[owner], d.holds[other] = link.Holding{Room: "r", Epoch: 7}, link.Holding{Room: "r", Epoch: 9}
 		d.MembershipChanged()
 		if at, code := d.find1(t, true); code != 0 || at.Owner != owner || at.Epoch != 7 || d.asked != 3 {
-			t.Errorf("found at %+v, %v, after %d questions", at, code, d.asked)
+			t.Errorf("found at %+v, %v, after %d requests", at, code, d.asked)
 		}
 		delete(d.entries, "r")
 		time.Sleep(distrustTime + time.Second) // in a synctest bubble
 		if _, code := d.find1(t, false); code != bridge.NotFound || d.asked != 3 {
-			t.Errorf("a home that is sure: %v after %d questions", code, d.asked)
+			t.Errorf("Locate in a stable cluster = %v after %d requests", code, d.asked)
 		}
 		placed, _ := d.find1(t, true)
-		time.Sleep(ReservationTime) // in a synctest bubble: the owner has not said that it has the room
+		time.Sleep(ReservationTime) // in a synctest bubble: the owner does not announce the room
 		if at, code := d.find1(t, false); code != 0 || at.Owner != owner || d.asked != 6 {
-			t.Errorf("found at %+v, %v, after %d questions; was placed at %+v", at, code, d.asked, placed)
+			t.Errorf("found at %+v, %v, after %d requests; was placed at %+v", at, code, d.asked, placed)
 		}
 		d.put(link.Holding{Room: "s", Owner: owner}, time.Now())
 		home, _ := Home("s", d.cluster.Nodes(true))
 		d.Sweep(home.ID)
 		if _, ok := d.entries["s"]; ok {
-			t.Error("a place that nobody has taken is kept")
+			t.Error("an expired placement was not deleted")
 		}
 		d.Sweep("another node")
 		if len(d.entries) != 0 {
@@ -129,8 +128,8 @@ func TestUnsure(t *testing.T) {
 	})
 }
 
-// TestOnce: of many who ask at once, one place comes.
-func TestOnce(t *testing.T) {
+// Concurrent calls of Locate place a room once.
+func TestConcurrentLocate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk()
 		d.MembershipChanged()
@@ -158,30 +157,29 @@ func TestOnce(t *testing.T) {
 	})
 }
 
-// TestConflict: of two owners the older one keeps the room, whoever announces first;
-// a place that nobody has taken is no owner.
+// Of two owners the older keeps the room, whichever announces first. An unconfirmed placement causes no conflict.
 func TestConflict(t *testing.T) {
 	nodes := manyNodes(3)
 	old, young := link.Holding{Room: "r", Owner: nodes[0].ID, Epoch: 1000}, link.Holding{Room: "r", Owner: nodes[1].ID, Epoch: 2000}
-	tell := func(d *desk, h link.Holding) (lost, won []link.Holding) {
+	announce := func(d *desk, h link.Holding) (lost, won []link.Holding) {
 		return d.Announced(h.Owner, link.Announce{Have: []link.Holding{{Room: h.Room, Epoch: h.Epoch}}})
 	}
 	d := newDesk()
-	if lost, won := tell(d, old); len(lost)+len(won) != 0 {
+	if lost, won := announce(d, old); len(lost)+len(won) != 0 {
 		t.Errorf("alone: %v, %v", lost, won)
 	}
-	if lost, won := tell(d, young); len(won) != 0 || len(lost) != 1 || lost[0] != old {
+	if lost, won := announce(d, young); len(won) != 0 || len(lost) != 1 || lost[0] != old {
 		t.Errorf("the younger one: %v, %v", lost, won)
 	}
 	d = newDesk()
-	tell(d, young)
-	if lost, won := tell(d, old); len(lost) != 0 || len(won) != 1 || won[0] != young {
+	announce(d, young)
+	if lost, won := announce(d, old); len(lost) != 0 || len(won) != 1 || won[0] != young {
 		t.Errorf("the older one: %v, %v", lost, won)
 	}
 	d = newDesk()
 	d.put(link.Holding{Room: "r", Owner: nodes[2].ID, Epoch: 3000}, time.Now().Add(time.Hour))
-	if lost, won := tell(d, young); len(lost)+len(won) != 0 {
-		t.Errorf("against a place that nobody has taken: %v, %v", lost, won)
+	if lost, won := announce(d, young); len(lost)+len(won) != 0 {
+		t.Errorf("against an unconfirmed placement: %v, %v", lost, won)
 	}
 	d.Moved(link.Holding{Room: "r", Owner: nodes[0].ID, Epoch: EpochAfterMove(2000)})
 	if at, _, _ := d.get("r"); at.Owner != nodes[0].ID {
@@ -189,7 +187,7 @@ func TestConflict(t *testing.T) {
 	}
 }
 
-// TestAnnouncedWhileAsking: an owner that tells of a room while it is looked for has it.
+// An announcement that arrives during a lookup determines the owner.
 func TestAnnouncedWhileAsking(t *testing.T) {
 	d := newDesk()
 	owner := manyNodes(3)[0].ID

@@ -7,28 +7,27 @@ import (
 	"dragoman/cluster/membership"
 )
 
-// overload is by how many classes of load the home of a room may be above the node
-// that has the least to do, and still take the room itself.
+// overload is the difference in load classes to the least loaded node at which a home node no longer runs a new
+// room itself.
 const overload = 2
 
-// weight is the weight of a node for a room (rendezvous hashing: the heaviest node is
-// the room's home). It depends on the node's name alone, so that a node that was
-// restarted has the same rooms again, and removing or adding a node moves only the
-// rooms that it had, or gets.
+// weight returns a node's rendezvous hashing weight for a room; the heaviest node is the room's home. It uses the
+// node's name and not its ID, so a restarted node is home to the same rooms. Adding or removing a node affects
+// only that node's rooms.
 func weight(node string, room bridge.RoomID) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(node))
 	_, _ = h.Write([]byte{0})
 	_, _ = h.Write([]byte(room))
-	// FNV alone keeps similar names close together: mix (splitmix64).
+	// FNV alone gives similar names similar hashes, so mix the result (splitmix64).
 	x := h.Sum64()
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
 }
 
-// Home returns the home of a room among nodes; false if there are none. Of two
-// with one name, the one that started later counts.
+// Home returns a room's home node, or false if nodes is empty. Of two nodes with the same name, the one that
+// started later wins.
 func Home(room bridge.RoomID, nodes []membership.Node) (home membership.Node, ok bool) {
 	best := uint64(0)
 	for _, n := range nodes {
@@ -40,8 +39,8 @@ func Home(room bridge.RoomID, nodes []membership.Node) (home membership.Node, ok
 	return home, ok
 }
 
-// PickNode returns where a new room is to run: at its home, unless that has much more
-// to do than another node; then on the one of those with the least that is heaviest.
+// PickNode returns the node for a new room. That is its home node, unless the home is overloaded; then it is the
+// heaviest of the least loaded nodes.
 func PickNode(room bridge.RoomID, nodes []membership.Node) (membership.Node, bool) {
 	home, ok := Home(room, nodes)
 	if !ok {

@@ -47,7 +47,7 @@ func TestPickNode(t *testing.T) {
 		}
 		n, ok := PickNode("r", nodes)
 		if !ok {
-			t.Fatal("there is no place for the room")
+			t.Fatal("PickNode found no node")
 		}
 		return n
 	}
@@ -58,7 +58,7 @@ func TestPickNode(t *testing.T) {
 		t.Errorf("two classes above the others, the room goes to %+v", n)
 	}
 	if _, ok := PickNode("r", nil); ok {
-		t.Error("a room has a place though there are no nodes")
+		t.Error("PickNode succeeded without nodes")
 	}
 }
 
@@ -79,7 +79,7 @@ func TestClock(t *testing.T) {
 		}
 		b.Observe(last + 1<<60)
 		if now := b.Now(); now > last+1<<50 {
-			t.Errorf("a clock from far ahead is believed: %d", now)
+			t.Errorf("an epoch far in the future was adopted: %d", now)
 		}
 		time.Sleep(time.Second) // in a synctest bubble
 		if b.Now() <= a.Now()-2*moveBits {
@@ -92,13 +92,13 @@ func TestEpochs(t *testing.T) {
 	var c Clock
 	first, second := c.Now(), c.Now()
 	if !Older(link.Holding{Epoch: first}, link.Holding{Epoch: second}) || Older(link.Holding{Epoch: second}, link.Holding{Epoch: first}) {
-		t.Error("the room that was born later wins")
+		t.Error("the younger room wins")
 	}
 	handed := EpochAfterMove(EpochAfterMove(second))
 	if !Older(link.Holding{Epoch: handed}, link.Holding{Epoch: second}) || Older(link.Holding{Epoch: handed}, link.Holding{Epoch: first}) {
 		t.Error("a room that was handed over does not win over its former owner, or wins over an older one")
 	}
 	if !SameBirth(handed, second) || SameBirth(handed, first) {
-		t.Error("births are mixed up")
+		t.Error("SameBirth returns a wrong result")
 	}
 }

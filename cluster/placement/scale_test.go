@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge"
 )
 
-// TestSpread: rooms are spread within 20 % of even over a hundred nodes, and a node
-// that joins takes at most 1.5/n of them, from nobody to anybody but itself.
+// With up to 100 nodes, each node's share of the rooms is within 20 % of even. A new node takes at most 1.5/n of
+// the rooms, and no room moves between other nodes.
 func TestSpread(t *testing.T) {
 	const rooms = 100_000
 	for _, n := range []int{3, 10, 100} {
