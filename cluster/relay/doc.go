@@ -1,14 +1,12 @@
-// Package relay takes media from the node whose client publishes it to the nodes whose
-// clients receive it: straight, once per layer and pair of nodes, and only while
-// somebody looks. It owns when that happens; what happens to packets is the media
-// engine's, for which another node is one more connection.
+// Package relay forwards media from the publisher's node to the subscribers' nodes. Each layer is sent directly,
+// once per pair of nodes, and only while it has a subscriber. This package decides when; the media engine handles
+// the packets and treats another node as one more connection.
 //
-// A Relays is of one node. Its loop compares what clients of the node want, which the
-// engine knows, with what comes in, and gives each other node's puller its part. A
-// puller is one goroutine; it asks over a stream of the cluster's link, and the node
-// that is asked serves it, again one goroutine. Between two nodes there is one lane, a
-// media.Relay with a number, for both directions.
+// Each node has one Relays. Its loop compares the local clients' demand, which the engine reports, with the
+// incoming media, and assigns the demand to one puller per origin node. A puller is a goroutine that sends
+// requests over a stream of the cluster link. On the origin node one goroutine serves that stream. Two nodes share
+// one lane, a numbered media.Relay that carries both directions.
 //
-// Media does not follow rooms: a room that moves to another owner, a stream that
-// breaks, a membership that is wrong for some seconds change nothing about what flows.
+// Media is independent of room ownership. It keeps flowing when a room moves, a link stream breaks or the
+// membership is wrong for a few seconds.
 package relay

@@ -12,15 +12,15 @@ import (
 	"dragoman/media"
 )
 
-// Tidy is what the loop does now and then, at a time of the test's choice.
+// Tidy runs the loop's periodic cleanup as if the time were now.
 func (r *Relays) Tidy(now time.Time) { r.tidy(now) }
 
-// Choose picks the loudest.
+// Choose exports chooseSpeakers.
 func Choose(ids []bridge.PublicationID, spoke map[bridge.PublicationID]time.Time, most int) []bridge.PublicationID {
 	return choose(ids, spoke, most)
 }
 
-// Asked returns about which streams a cluster is asked where they come from.
+// Asked returns the publications whose origin the relays look up in the cluster.
 func Asked(room bridge.RoomID, elsewhere func(bridge.RoomID, bridge.PublicationID) bool, ids ...bridge.PublicationID) []bridge.PublicationID {
 	home := &homeless{}
 	r := &Relays{cfg: Config{Cluster: home, Elsewhere: elsewhere, Log: slog.New(slog.DiscardHandler)}, wake: make(chan struct{}, 1)}
@@ -36,7 +36,7 @@ func Asked(room bridge.RoomID, elsewhere func(bridge.RoomID, bridge.PublicationI
 	return home.asked
 }
 
-// homeless is a cluster that knows of no streams.
+// emptyCluster is a cluster that knows no publications.
 type homeless struct {
 	Cluster
 	asked []bridge.PublicationID

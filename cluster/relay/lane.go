@@ -13,25 +13,25 @@ import (
 	"dragoman/media"
 )
 
-// lane is the one way of media between this node and another one.
+// lane is the media connection between this node and another one.
 type lane struct {
 	node  bridge.NodeID
 	id    uint64
-	relay *media.Relay // nil until its address is known, at the end that opens it
+	relay *media.Relay // nil until the local end has been created
 	ready chan struct{}
-	ctx   context.Context // ends with the lane
+	ctx   context.Context // canceled when the lane closes
 	stop  context.CancelFunc
-	ours  bool // this end opens it
+	ours  bool // this node initiated the lane
 	serve *server
 
-	// Guarded by the mutex of the Relays.
-	err     error     // why it did not come up; set before ready is closed
-	used    time.Time // when there were tracks last
-	deaf    time.Time // since when the node does not answer; zero: it does
-	leaving bool      // it is being closed from here
+	// Guarded by the mutex of Relays.
+	err     error     // why opening failed; set before ready is closed
+	used    time.Time // when the lane was last in use
+	deaf    time.Time // since when the node has been unreachable; zero while it is reachable
+	leaving bool      // this node is closing the lane
 }
 
-// up reports whether tracks may go over the lane.
+// up reports whether the lane can carry tracks.
 func (l *lane) up() bool {
 	select {
 	case <-l.ready:
@@ -48,7 +48,7 @@ func (r *Relays) newLane(node bridge.NodeID, id uint64, ours bool) *lane {
 	return l
 }
 
-// lane returns the way to a node when it is up, and opens it if need be.
+// laneTo returns the lane to a node once it is up, and opens it if necessary.
 func (r *Relays) lane(ctx context.Context, node bridge.NodeID) (*lane, error) {
 	r.mu.Lock()
 	l := r.lanes[node]
@@ -65,7 +65,7 @@ func (r *Relays) lane(ctx context.Context, node bridge.NodeID) (*lane, error) {
 	select {
 	case <-l.ready:
 	case <-l.ctx.Done():
-		return nil, bridge.Errorf(bridge.Unavailable, "the way to the node was closed")
+		return nil, bridge.Errorf(bridge.Unavailable, "the media relay to the node was closed")
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -85,13 +85,13 @@ func (r *Relays) open(l *lane) {
 		if end, ok := answer.(link.RelayEnd); err == nil && ok {
 			err = l.relay.Connect(ctx, paramsOf(end))
 		} else if err == nil {
-			err = bridge.Errorf(bridge.Internal, "the node does not answer what it was asked")
+			err = bridge.Errorf(bridge.Internal, "unexpected response to a relay request")
 		}
 	}
 	r.finishOpening(l, err)
 }
 
-// begin makes this end's relay.
+// createRelay creates the local end of a lane.
 func (r *Relays) begin(ctx context.Context, l *lane) error {
 	relay, err := r.cfg.Media.NewRelay(ctx, media.RelayConfig{
 		Peer: string(l.node), Controlling: r.cfg.Cluster.Self() < l.node, Networks: r.networks,
@@ -115,7 +115,7 @@ func paramsOf(e link.RelayEnd) media.RelayParams {
 	return media.RelayParams{Ufrag: e.Ufrag, Password: e.Password, Candidates: e.Candidates, Fingerprint: e.Fingerprint}
 }
 
-// finishOpening says whether a lane is up, and watches over one that is.
+// finishOpening publishes the result of opening a lane, and monitors the lane if it is up.
 func (r *Relays) finishOpening(l *lane, err error) {
 	r.mu.Lock()
 	l.err = err
@@ -124,7 +124,7 @@ func (r *Relays) finishOpening(l *lane, err error) {
 	r.mu.Unlock()
 	wanted := l.ctx.Err() == nil
 	if err != nil {
-		l.stop() // before anybody takes it for one that is up
+		l.stop() // before ready is closed, so that up never reports true
 	}
 	close(l.ready)
 	if r.cfg.Connected != nil && wanted && bridge.CodeOf(err) != bridge.Exists {
@@ -133,20 +133,20 @@ func (r *Relays) finishOpening(l *lane, err error) {
 	if err != nil {
 		if wanted && bridge.CodeOf(err) != bridge.Exists {
 			r.count.failed.Add(1)
-			r.log.Warn("no way for media to a node", "peer", string(l.node), "err", err)
+			r.log.Warn("could not open a media relay to a node", "peer", string(l.node), "err", err)
 		}
 		r.remove(l)
 		r.end(l)
 		return
 	}
 	r.count.opened.Add(1)
-	r.log.Info("media lane up", "peer", string(l.node))
+	r.log.Info("media relay connected", "peer", string(l.node))
 	r.tasks.Go(func() {
 		select {
 		case <-l.relay.Done():
 			if l.ctx.Err() == nil && !r.leaves(l) {
 				r.count.lost.Add(1)
-				r.log.Warn("media lane lost", "peer", string(l.node))
+				r.log.Warn("media relay connection lost", "peer", string(l.node))
 			}
 		case <-l.ctx.Done():
 		}
@@ -155,7 +155,7 @@ func (r *Relays) finishOpening(l *lane, err error) {
 	})
 }
 
-// remove forgets a lane.
+// remove removes a lane from the map.
 func (r *Relays) remove(l *lane) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -164,7 +164,7 @@ func (r *Relays) remove(l *lane) {
 	}
 }
 
-// end closes a lane, and with it all that goes over it.
+// closeLane closes a lane and all its tracks.
 func (r *Relays) end(l *lane) {
 	l.stop()
 	r.mu.Lock()
@@ -174,7 +174,7 @@ func (r *Relays) end(l *lane) {
 		return
 	}
 	if err := relay.Close(); err != nil {
-		r.log.Debug("a relay did not close well", "peer", string(l.node), "err", err)
+		r.log.Debug("could not close a media relay cleanly", "peer", string(l.node), "err", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -184,14 +184,14 @@ func (r *Relays) end(l *lane) {
 	}
 }
 
-// leaves reports whether a lane is being closed from here.
+// isLeaving reports whether this node is closing the lane.
 func (r *Relays) leaves(l *lane) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return l.leaving
 }
 
-// bye tells the other end that this one closes.
+// sendBye notifies the other node that this node is closing the lane.
 func (r *Relays) bye(l *lane) {
 	r.mu.Lock()
 	l.leaving = true
@@ -199,11 +199,11 @@ func (r *Relays) bye(l *lane) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), time.Second)
 	defer cancel()
 	if l.up() && r.cfg.Cluster.Usable(l.node) {
-		_, _ = r.cfg.Cluster.Ask(ctx, l.node, link.RelayBye{Relay: l.id}) // or it finds out
+		_, _ = r.cfg.Cluster.Ask(ctx, l.node, link.RelayBye{Relay: l.id}) // on an error the other node detects the close itself
 	}
 }
 
-// tidy closes lanes that nothing goes over, or whose node does not answer.
+// closeStaleLanes closes lanes that are idle or whose node is unreachable.
 func (r *Relays) tidy(now time.Time) {
 	r.mu.Lock()
 	lanes := slices.Collect(maps.Values(r.lanes))
@@ -220,8 +220,7 @@ func (r *Relays) tidy(now time.Time) {
 	}
 }
 
-// worn reports whether a lane is of no use any more. Asked says that the node at its
-// other end asks for something.
+// isStale reports whether a lane should be closed. asked means that the other node is watching a publication.
 func (r *Relays) worn(l *lane, asked bool, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -237,7 +236,7 @@ func (r *Relays) worn(l *lane, asked bool, now time.Time) bool {
 	return now.Sub(l.used) > idleTime || !l.deaf.IsZero() && now.Sub(l.deaf) > deafTime
 }
 
-// Serve implements link.Handler: what other nodes want of this one.
+// Serve implements link.Handler for relay requests from other nodes.
 func (r *Relays) Serve(ctx context.Context, first *link.Envelope, s *link.Stream) {
 	defer context.AfterFunc(r.ctx, s.Close)()
 	switch body := first.Body.(type) {
@@ -264,8 +263,8 @@ func (r *Relays) Serve(ctx context.Context, first *link.Envelope, s *link.Stream
 	}
 }
 
-// answer opens the other end of a lane that a node opens. Where both do at once, that
-// of the node with the smaller id stays.
+// acceptLane opens the local end of a lane that another node initiates. If both nodes initiate concurrently, the
+// lane of the node with the smaller ID wins.
 func (r *Relays) answer(ctx context.Context, from bridge.NodeID, q link.RelayEnd) (link.RelayEnd, error) {
 	l := r.newLane(from, q.Relay, false)
 	r.mu.Lock()
@@ -276,12 +275,12 @@ func (r *Relays) answer(ctx context.Context, from bridge.NodeID, q link.RelayEnd
 		return link.RelayEnd{}, bridge.Errorf(bridge.Unavailable, "the server is shutting down")
 	case was != nil && was.ours && !was.up() && r.cfg.Cluster.Self() < from:
 		r.mu.Unlock()
-		return link.RelayEnd{}, bridge.Errorf(bridge.Exists, "a relay is being opened from here")
+		return link.RelayEnd{}, bridge.Errorf(bridge.Exists, "this node is already opening a relay to the requester")
 	}
 	r.lanes[from] = l
 	r.mu.Unlock()
 	if was != nil {
-		was.stop() // its other end is gone, or gives way
+		was.stop() // its remote end is gone, or it lost the tie-break
 	}
 	if err := r.begin(ctx, l); err != nil {
 		r.finishOpening(l, err)
@@ -295,13 +294,13 @@ func (r *Relays) answer(ctx context.Context, from bridge.NodeID, q link.RelayEnd
 	return endOf(l), nil
 }
 
-// servePull serves a stream of a node that wants media.
+// servePull serves a puller's stream.
 func (r *Relays) servePull(ctx context.Context, first link.RelayPull, s *link.Stream) error {
 	r.mu.Lock()
 	l := r.lanes[s.Peer]
 	r.mu.Unlock()
 	if l == nil || l.id != first.Relay {
-		return bridge.Errorf(bridge.NotFound, "there is no such relay")
+		return bridge.Errorf(bridge.NotFound, "relay not found")
 	}
 	wait, cancel := context.WithTimeout(ctx, openTime)
 	defer cancel()
@@ -310,10 +309,10 @@ func (r *Relays) servePull(ctx context.Context, first link.RelayPull, s *link.St
 	case <-wait.Done():
 	}
 	if !l.up() {
-		return bridge.Errorf(bridge.Unavailable, "the relay is not up")
+		return bridge.Errorf(bridge.Unavailable, "the relay is not connected")
 	}
 	if err := l.serve.run(ctx, first, s); err != nil && !errors.Is(err, context.Canceled) {
-		r.log.Debug("a node does not ask for media any more", "peer", string(s.Peer), "err", err)
+		r.log.Debug("a node's media request stream ended", "peer", string(s.Peer), "err", err)
 	}
 	return nil
 }

@@ -13,14 +13,13 @@ import (
 	"dragoman/media/forward"
 )
 
-// want is what this node's clients want of a publication.
+// want is this node's demand for a publication.
 type want struct {
 	media.Demand
-	loud bool // its sound is among those that are taken
+	loud bool // it is among the speakers whose audio is relayed
 }
 
-// puller takes from one node what is wanted of it. What is below wants belongs to its
-// goroutine.
+// puller pulls the demanded media from one origin node. The fields below talking belong to its goroutine.
 type puller struct {
 	r    *Relays
 	node bridge.NodeID
@@ -34,32 +33,32 @@ type puller struct {
 	of   map[bridge.PublicationID]*pulled
 }
 
-// pulled is a publication that is watched.
+// pulled is a publication that the puller watches.
 type pulled struct {
 	room  bridge.RoomID
 	offer media.Availability
 	takes map[layer]*take
-	idle  time.Time // since when nobody wants it; zero: somebody does
-	hold  time.Time // until when nothing is asked for, after a refusal
+	idle  time.Time // since when there is no demand; zero while there is
+	hold  time.Time // after a refusal, no layer is requested until this time
 }
 
-// layer is one that can be taken.
+// layer identifies a track and simulcast layer of a publication.
 type layer struct {
 	track bridge.Track
 	rid   string
 }
 
-// take is a layer that comes in.
+// pulledLayer is a layer that is being received.
 type take struct {
 	ssrc uint32
-	idle time.Time // since when nobody wants it; zero: somebody does
+	idle time.Time // since when there is no demand; zero while there is
 }
 
 func newPuller(r *Relays, node bridge.NodeID) *puller {
 	return &puller{r: r, node: node, wake: make(chan struct{}, 1), of: map[bridge.PublicationID]*pulled{}}
 }
 
-// want says what is wanted.
+// setWants sets the demand.
 func (p *puller) want(all map[bridge.PublicationID]want) {
 	p.mu.Lock()
 	p.wants = all
@@ -76,14 +75,14 @@ func (p *puller) wanted() map[bridge.PublicationID]want {
 	return p.wants
 }
 
-// talkers returns whose publications of the node are heard talking.
+// talkers returns the origin node's publications that have an active speaker.
 func (p *puller) talkers() []bridge.PublicationID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.talking
 }
 
-// run asks the node as long as anything is wanted of it.
+// run pulls from the node, with retries, for as long as there is demand.
 func (p *puller) run() {
 	for wait := minWait; !p.done(); wait = min(2*wait, maxWait) {
 		began := time.Now()
@@ -92,13 +91,13 @@ func (p *puller) run() {
 			wait = minWait / 2
 		}
 		if err != nil && p.r.ctx.Err() == nil {
-			p.r.log.Debug("no media from a node", "peer", string(p.node), "err", err)
+			p.r.log.Debug("pulling media from a node failed; retrying", "peer", string(p.node), "err", err)
 		}
 		pause(p.r.ctx, wait)
 	}
 }
 
-// done reports whether nothing is wanted any more. Then the puller is forgotten.
+// done reports whether the demand has ended, and if so removes the puller.
 func (p *puller) done() bool {
 	p.r.mu.Lock()
 	defer p.r.mu.Unlock()
@@ -112,7 +111,7 @@ func (p *puller) done() bool {
 	return true
 }
 
-// session is one stream to the node, until nothing is wanted any more.
+// runStream runs one request stream until it fails or the demand ends.
 func (p *puller) session() error {
 	ctx, cancel := context.WithCancel(p.r.ctx)
 	defer cancel()
@@ -121,7 +120,7 @@ func (p *puller) session() error {
 		return err
 	}
 	if p.lane != l {
-		p.lane, p.of = l, map[bridge.PublicationID]*pulled{} // what came over another one has ended
+		p.lane, p.of = l, map[bridge.PublicationID]*pulled{} // the tracks of the previous lane have ended
 		p.setTalkers(nil)
 	}
 	defer context.AfterFunc(l.ctx, cancel)()
@@ -139,7 +138,7 @@ func (p *puller) session() error {
 	return p.follow(ctx, s)
 }
 
-// all is what is watched and taken already.
+// fullRequest returns a request for all current watches and layers.
 func (p *puller) all() (q link.RelayPull) {
 	for id, it := range p.of {
 		q.Watch = append(q.Watch, link.RelayWatch{Room: it.room, ID: id})
@@ -150,7 +149,7 @@ func (p *puller) all() (q link.RelayPull) {
 	return q
 }
 
-// follow is the rest of a session.
+// reconcileLoop sends demand changes and applies offers until the stream or the demand ends.
 func (p *puller) follow(ctx context.Context, s *link.Stream) error {
 	heard, failed := make(chan link.RelayOffers), make(chan error, 1)
 	done := make(chan struct{})
@@ -182,7 +181,7 @@ func (p *puller) follow(ctx context.Context, s *link.Stream) error {
 	}
 }
 
-// listen receives values of a stream until it ends, or done is closed.
+// listen receives messages of type T until the stream ends or done is closed.
 func listen[T any](s *link.Stream, heard chan<- T, done <-chan struct{}) error {
 	for {
 		e, err := s.Recv()
@@ -190,7 +189,7 @@ func listen[T any](s *link.Stream, heard chan<- T, done <-chan struct{}) error {
 		case e == nil:
 			return err
 		case err != nil:
-			continue // of a newer node
+			continue // an unknown message type from a newer node
 		case e.Err != nil:
 			return e.Err
 		}
@@ -204,7 +203,7 @@ func listen[T any](s *link.Stream, heard chan<- T, done <-chan struct{}) error {
 	}
 }
 
-// reconcile compares what is wanted with what comes, and adds to q what to ask for.
+// reconcile compares the demand with the current subscriptions and adds the changes to q.
 func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 	wants := p.wanted()
 	for id, w := range wants {
@@ -227,12 +226,11 @@ func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 			q.Unwatch = append(q.Unwatch, id)
 		}
 	}
-	// The numbers of streams only go up, so they are asked for in that order.
+	// The sender accepts only increasing SSRCs, so request them in order.
 	slices.SortFunc(q.Take, func(a, b link.RelayTake) int { return cmp.Compare(a.SSRC, b.SSRC) })
 }
 
-// over notes that something is not wanted now, and reports whether it has not been for
-// long enough.
+// lingerExpired records in idle when the demand ended, and reports whether lingerTime has passed since.
 func over(idle *time.Time, now time.Time) bool {
 	if idle.IsZero() {
 		*idle = now
@@ -240,7 +238,7 @@ func over(idle *time.Time, now time.Time) bool {
 	return now.Sub(*idle) >= lingerTime
 }
 
-// layers does the same for the layers of a publication.
+// reconcileLayers reconciles the layers of one publication.
 func (p *puller) layers(id bridge.PublicationID, it *pulled, w want, now time.Time, q *link.RelayPull) {
 	wanted := it.wanted(w)
 	for _, at := range wanted {
@@ -254,7 +252,7 @@ func (p *puller) layers(id bridge.PublicationID, it *pulled, w want, now time.Ti
 		ssrc, err := p.lane.relay.Receive(id, at.track, at.rid)
 		if err != nil {
 			it.hold = now.Add(maxWait)
-			p.r.log.Warn("a stream of another node is not taken", "peer", string(p.node), "err", err)
+			p.r.log.Warn("cannot receive a relayed track", "peer", string(p.node), "err", err)
 			continue
 		}
 		p.r.count.pulled.Add(1)
@@ -271,7 +269,7 @@ func (p *puller) layers(id bridge.PublicationID, it *pulled, w want, now time.Ti
 	}
 }
 
-// wanted returns the layers that are wanted of those that there are.
+// wanted returns the layers that are both demanded and available.
 func (it *pulled) wanted(w want) (all []layer) {
 	if !it.offer.FromClient {
 		return nil
@@ -287,7 +285,7 @@ func (it *pulled) wanted(w want) (all []layer) {
 	return all
 }
 
-// applyOffers takes what the node says that it has.
+// applyOffers applies the origin node's offers and refusals.
 func (p *puller) applyOffers(o link.RelayOffers) {
 	for _, of := range o.Of {
 		it := p.of[of.ID]

@@ -15,21 +15,23 @@ import (
 	"dragoman/media"
 )
 
-// Settings are the ways of media between the nodes of a cluster.
+// Settings configures the media relays between the nodes of a cluster.
 type Settings struct {
-	// Networks whose addresses of this machine other nodes are offered for media: 10.0.0.0/8, or one address. Empty: all addresses.
+	// Local addresses to offer to other nodes for media, as networks (10.0.0.0/8) or single addresses. Empty: all
+	// addresses.
 	Networks []string
-	// How many voices of a room are taken from other nodes at once: those who talk, or talked last. 0: all.
+	// Maximum number of audio tracks per room to receive from other nodes; the most recent speakers are chosen. 0:
+	// no limit.
 	MaxSpeakers int
 }
 
-// DefaultSettings are the usual ones.
+// DefaultSettings returns the default settings.
 func DefaultSettings() Settings { return Settings{MaxSpeakers: 8} }
 
-// Check tells what is wrong with settings.
+// Check validates the settings.
 func (s Settings) Check() error {
 	if s.MaxSpeakers < 0 {
-		return bridge.Errorf(bridge.BadRequest, "max_speakers: %d is less than none", s.MaxSpeakers)
+		return bridge.Errorf(bridge.BadRequest, "max_speakers: must not be negative, got %d", s.MaxSpeakers)
 	}
 	_, err := s.networks()
 	return err
@@ -49,7 +51,7 @@ func (s Settings) networks() (all []netip.Prefix, err error) {
 	return all, nil
 }
 
-// Cluster is what relays need of this node of a cluster: a cluster.Host.
+// Cluster is the part of cluster.Host that relays use.
 type Cluster interface {
 	Self() bridge.NodeID
 	Usable(id bridge.NodeID) bool
@@ -59,7 +61,7 @@ type Cluster interface {
 	Relay(h link.Handler)
 }
 
-// Media is what relays need of this node's media.Engine.
+// Media is the part of media.Engine that relays use.
 type Media interface {
 	NewRelay(ctx context.Context, cfg media.RelayConfig) (*media.Relay, error)
 	Availability(id bridge.PublicationID) media.Availability
@@ -67,34 +69,34 @@ type Media interface {
 	DemandChanged() <-chan struct{}
 }
 
-// Config is what relays are made of.
+// Config configures Relays.
 type Config struct {
 	Settings
 	Cluster Cluster
 	Media   Media
-	// Elsewhere reports whether a stream comes from no node, but from a server that its
-	// viewers' nodes ask themselves. nil: there is none.
+	// Elsewhere reports whether a publication comes from an external server, from which each node receives it
+	// directly. It may be nil.
 	Elsewhere func(room bridge.RoomID, id bridge.PublicationID) bool
-	// Connected is called when an attempt to connect to a node has ended, well or not. May be nil.
+	// Connected is called after each attempt to connect to a node, successful or not. It may be nil.
 	Connected func(peer bridge.NodeID, began time.Time, err error)
 	Log       *slog.Logger // default: none
 }
 
-// The times of relays.
+// Timeouts and intervals of relays.
 const (
-	lingerTime = 2 * time.Second  // what nobody wants any more goes on for that, as views switch
-	idleTime   = 30 * time.Second // a lane over which nobody asks for anything
-	lostTime   = 5 * time.Second  // tracks are served on while nobody asks, for one who comes back
-	deafTime   = 10 * time.Second // a lane to a node that does not answer, though media comes
+	lingerTime = 2 * time.Second  // a layer continues this long without demand, because subscribers switch often
+	idleTime   = 30 * time.Second // a lane without requests closes after this
+	lostTime   = 5 * time.Second  // tracks continue this long after the request stream or the node's access is lost
+	deafTime   = 10 * time.Second // a lane to an unreachable node closes after this, even if media still flows
 	openTime   = 5 * time.Second  // to open a lane
 	minWait    = 200 * time.Millisecond
 	maxWait    = 5 * time.Second
-	rest       = 4                      // times as long as a look the loop rests, so that it takes a fifth of a core at most
-	lookGap    = 200 * time.Millisecond // between looks at what is wanted that nothing has called for
-	seatGap    = 5 * time.Second        // between looks at whether a node still has a seat
+	rest       = 4                      // the loop sleeps this many times its run time, so it uses at most a fifth of a core
+	lookGap    = 200 * time.Millisecond // interval of reconciliation without a trigger
+	seatGap    = 5 * time.Second        // interval at which a node's access to a room is checked again
 )
 
-// Relays are the relays of one node.
+// Relays manages the media relays of one node.
 type Relays struct {
 	cfg      Config
 	log      *slog.Logger
@@ -102,28 +104,27 @@ type Relays struct {
 	ctx      context.Context
 	stop     context.CancelFunc
 	tasks    sync.WaitGroup
-	wake     chan struct{} // something has changed that the loop looks at; capacity 1
+	wake     chan struct{} // triggers reconciliation; capacity 1
 	count    counts
 
-	// Of the loop.
+	// Owned by the loop.
 	places *places
-	spoke  map[bridge.PublicationID]time.Time // who talks, and who did
+	spoke  map[bridge.PublicationID]time.Time // when each publication last had an active speaker
 
 	mu      sync.Mutex
 	lanes   map[bridge.NodeID]*lane
 	pullers map[bridge.NodeID]*puller
-	past    Counts                // of relays that are closed
-	counted map[*media.Relay]bool // the others, also those whose lane has ended already
+	past    Counts                // totals of closed relays
+	counted map[*media.Relay]bool // open relays, including those whose lane has already ended
 }
 
-// counts are counters of what happens to lanes and tracks.
+// counts holds the lane and track counters.
 type counts struct {
 	opened, lost, failed, refused atomic.Uint64
 	pulled, dropped               atomic.Uint64
 }
 
-// Start begins to relay. Close ends it; it comes before those of the engine and of the
-// cluster's node.
+// Start starts relaying. Call Close before closing the engine and the cluster node.
 func Start(cfg Config) (*Relays, error) {
 	if err := cfg.Check(); err != nil {
 		return nil, err
@@ -135,7 +136,7 @@ func Start(cfg Config) (*Relays, error) {
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
-	r.networks, _ = cfg.networks() // checked
+	r.networks, _ = cfg.networks() // validated by Check
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.places = newPlaces(r)
 	cfg.Cluster.Relay(r)
@@ -143,7 +144,7 @@ func Start(cfg Config) (*Relays, error) {
 	return r, nil
 }
 
-// Close ends all relays: other nodes are told, and tracks end here.
+// Close notifies the other nodes and closes all relays and their tracks.
 func (r *Relays) Close() {
 	r.mu.Lock()
 	lanes := slices.Collect(maps.Values(r.lanes))
@@ -154,7 +155,7 @@ func (r *Relays) Close() {
 	}
 	all.Wait()
 	r.mu.Lock()
-	r.stop() // nothing begins any more
+	r.stop() // prevents new lanes and goroutines
 	lanes = slices.Collect(maps.Values(r.lanes))
 	r.mu.Unlock()
 	for _, l := range lanes {
@@ -164,7 +165,7 @@ func (r *Relays) Close() {
 	r.tasks.Wait()
 }
 
-// spawn does something in a goroutine of its own, unless all ends.
+// spawn runs f in a goroutine, unless Relays is closing.
 func (r *Relays) spawn(f func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -173,7 +174,7 @@ func (r *Relays) spawn(f func()) {
 	}
 }
 
-// run looks at what is wanted, whenever that may have changed.
+// run reconciles whenever the demand may have changed.
 func (r *Relays) run() {
 	ticker := time.NewTicker(lookGap)
 	defer ticker.Stop()
@@ -192,7 +193,7 @@ func (r *Relays) run() {
 	}
 }
 
-// reconcile gives each other node's puller what is wanted of it.
+// reconcile assigns the demand to the origin nodes' pullers.
 func (r *Relays) reconcile(now time.Time) {
 	wishes := r.cfg.Media.Demands()
 	at := r.places.find(wishes, now)
@@ -223,7 +224,7 @@ func (r *Relays) reconcile(now time.Time) {
 	r.tidy(now)
 }
 
-// nudge makes the loop look.
+// nudge triggers reconciliation.
 func (r *Relays) nudge() {
 	select {
 	case r.wake <- struct{}{}:
@@ -231,7 +232,7 @@ func (r *Relays) nudge() {
 	}
 }
 
-// pause waits for a time, or until ctx ends.
+// pause sleeps for d, or until ctx is done.
 func pause(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -14,8 +14,8 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// Each publication crosses the way between two nodes once, however many look at it
-// there, and not at all where nobody does; it ends seconds after the last has gone.
+// A publication is relayed once to each node that has subscribers, however many, and not to other nodes. It stops
+// a few seconds after the last subscriber leaves.
 func TestOncePerLink(t *testing.T) {
 	w := newWorld(t, 3)
 	a, b, c := w.nodes[0], w.nodes[1], w.nodes[2]
@@ -25,14 +25,14 @@ func TestOncePerLink(t *testing.T) {
 	here.sees(cam.pub, 5)
 	for _, n := range w.nodes {
 		if s := n.relays.Stats(); s.Opened > 0 || s.Pulled > 0 {
-			t.Fatalf("something crosses though nobody looks: %+v", s)
+			t.Fatalf("media is relayed without a remote subscriber: %+v", s)
 		}
 	}
 	first := w.join(1, room, mediatest.Config{}, bridge.PeerOptions{})
 	asked := time.Now()
 	first.send(cam.pub)
 	first.sees(cam.pub, 1)
-	t.Logf("the first picture comes %v after it was asked for, with ICE and DTLS of client and lane", time.Since(asked))
+	t.Logf("first frame after %v, including ICE and DTLS of the client and the lane", time.Since(asked))
 	viewers := []*client{first, w.watch(1, room, cam.pub), w.watch(1, room, cam.pub), w.watch(2, room, cam.pub)}
 	for _, v := range viewers {
 		v.sees(cam.pub, 30)
@@ -40,7 +40,7 @@ func TestOncePerLink(t *testing.T) {
 	}
 	for _, n := range []*node{b, c} {
 		if all := n.taken(a); len(all) != 2 || !slices.Contains(all, "audio ") || !slices.Contains(all, "video ") {
-			t.Errorf("%s takes %q", n.Gossip.Self().Name, all)
+			t.Errorf("%s receives %q", n.Gossip.Self().Name, all)
 		}
 		s := n.relays.Stats()
 		if s.Lanes != 1 || s.Pulled != 2 || s.PacketsOut != 0 {
@@ -52,11 +52,11 @@ func TestOncePerLink(t *testing.T) {
 	}
 	seen, crossed := viewers[0].video(cam.pub).Packets, b.crossed(cam.pub, bridge.Video)
 	if crossed > uint64(seen)*3/2 {
-		t.Errorf("%d packets crossed, each of three viewers has got %d", crossed, seen)
+		t.Errorf("%d packets were relayed, but each of three viewers received %d", crossed, seen)
 	}
 	for _, v := range viewers {
 		if s := v.video(cam.pub); s.Broken+s.Undecodable+s.IDGaps > 0 {
-			t.Errorf("damaged on the way: %+v", s)
+			t.Errorf("corrupt video: %+v", s)
 		}
 	}
 	begin := time.Now()
@@ -65,9 +65,9 @@ func TestOncePerLink(t *testing.T) {
 	}
 	w.until("the end", func() bool { return len(b.taken(a)) == 0 && a.relays.Stats().Served == 2 })
 	if d := time.Since(begin); d < time.Second {
-		t.Errorf("ended after %v: views that switch would flap", d)
+		t.Errorf("the relay stopped after %v, too soon for subscribers that switch", d)
 	}
-	viewers[3].sees(cam.pub, 10) // c is not concerned
+	viewers[3].sees(cam.pub, 10) // c is unaffected
 	before := viewers[3].video(cam.pub).Frames
 	w.must(viewers[0].Leave(w.ctx, bridge.ByWish))
 	viewers[3].sees(cam.pub, 10)
@@ -76,7 +76,7 @@ func TestOncePerLink(t *testing.T) {
 	}
 }
 
-// A layer that nobody looks at does not cross. One of the nodes has the portable engine.
+// A layer without a subscriber is not relayed. One of the nodes uses the portable engine.
 func TestWantedLayersOnly(t *testing.T) {
 	engine := "portable"
 	w := newWorld(t, 2, func(_ *relay.Settings, c *media.Config) { c.Engine, engine = engine, "auto" })
@@ -89,7 +89,7 @@ func TestWantedLayersOnly(t *testing.T) {
 	v.send()
 	v.sees(cam.pub, 15)
 	if all := b.taken(a); !slices.Equal(all, []string{"video q"}) {
-		t.Errorf("taken: %q", all)
+		t.Errorf("relayed layers: %q", all)
 	}
 	w.must(v.peer.Prefer(cam.pub, bridge.LayerWish{RID: "f"}))
 	w.until("the best layer", func() bool { return v.video(cam.pub).Last.Layer == 2 })
@@ -99,12 +99,11 @@ func TestWantedLayersOnly(t *testing.T) {
 	w.must(v.peer.Prefer(cam.pub, bridge.LayerWish{}))
 	v.sees(cam.pub, 15)
 	if s := v.video(cam.pub); s.Broken+s.Undecodable > 0 {
-		t.Errorf("damaged on the way: %+v", s)
+		t.Errorf("corrupt video: %+v", s)
 	}
 }
 
-// Both ways go over one lane, whoever begins, and who talks on one node is heard and
-// muted on the other.
+// Both directions share one lane, whichever node opens it. A muted track is not relayed.
 func TestBothWays(t *testing.T) {
 	w := newWorld(t, 2)
 	room := w.room(1)
@@ -127,16 +126,15 @@ func TestBothWays(t *testing.T) {
 	w.must(late.far.WaitConnected(w.ctx))
 	w.must(late.far.WaitSilence(w.ctx, ann.pub.String(), 300*time.Millisecond))
 	if n := w.nodes[1].crossed(ann.pub, bridge.Video); n != crossed {
-		t.Errorf("%d packets crossed behind a mute", n-crossed)
+		t.Errorf("%d packets were relayed while muted", n-crossed)
 	}
 	w.must(ann.Do(w.ctx, bridge.SetTrack{ID: ann.pub, Track: bridge.Video}))
 	late.sees(ann.pub, 15)
 	atB.sees(ann.pub, 15)
 }
 
-// The owner of the room dies, and media between two other nodes does not stop. Then the
-// node of the camera dies, and what came from it ends.
-func TestDeaths(t *testing.T) {
+// Media between two nodes continues when the room's owner dies. It ends when the publisher's node dies.
+func TestNodeFailures(t *testing.T) {
 	w := newWorld(t, 3)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(2)
@@ -157,16 +155,16 @@ func TestDeaths(t *testing.T) {
 		t.Errorf("damaged while the owner died: %+v", s)
 	}
 	if s := b.relays.Stats(); s.Opened != opened || s.Lost != 0 || s.Pulled != 2 {
-		t.Errorf("the lane was opened anew: %+v", s)
+		t.Errorf("the lane was reopened: %+v", s)
 	}
 	late := w.watch(1, room, cam.pub)
 	late.sees(cam.pub, 15)
 
 	a.down()
-	w.until("the end of what came", func() bool { s := b.relays.Stats(); return s.Lanes == 0 && s.Taken == 0 })
+	w.until("the relayed media to stop", func() bool { s := b.relays.Stats(); return s.Lanes == 0 && s.Taken == 0 })
 }
 
-// A node that forgets all about relays is asked again, and again until it answers.
+// After the origin node loses its relay state, the puller retries until it succeeds.
 func TestPulledAgain(t *testing.T) {
 	w := newWorld(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
@@ -184,14 +182,14 @@ func TestPulledAgain(t *testing.T) {
 	v.sees(cam.pub, 30)
 	v.hears(cam.pub)
 	if s := v.video(cam.pub); s.Broken+s.Undecodable > 0 {
-		t.Errorf("damaged on the way: %+v", s)
+		t.Errorf("corrupt video: %+v", s)
 	}
 	if s := b.relays.Stats(); s.Opened != 2 || s.PacketsIn == 0 {
 		t.Errorf("b: %+v", s)
 	}
 }
 
-// byHand is a node that asks another one for media by itself.
+// manualPuller sends relay requests to another node under the test's control.
 type byHand struct {
 	w     *world
 	relay *media.Relay
@@ -200,7 +198,7 @@ type byHand struct {
 	s     *link.Stream
 }
 
-// reach joins b's end of a relay, by hand, with a's.
+// connectManually opens a relay between two nodes without using from's Relays.
 func (w *world) reach(from, to *node, id uint64) *byHand {
 	w.t.Helper()
 	r, err := from.engine.NewRelay(w.ctx, media.RelayConfig{Peer: "by hand", Controlling: from.id() < to.id()})
@@ -216,7 +214,7 @@ func (w *world) reach(from, to *node, id uint64) *byHand {
 	return &byHand{w: w, relay: r, from: from, to: to}
 }
 
-// ask opens a stream with a question, or puts another one.
+// send sends a request, and opens the stream if necessary.
 func (h *byHand) ask(q link.RelayPull) {
 	h.w.t.Helper()
 	if h.s == nil {
@@ -228,7 +226,7 @@ func (h *byHand) ask(q link.RelayPull) {
 	h.w.must(h.s.Send(&link.Envelope{Body: q}))
 }
 
-// told waits for what fits.
+// awaitOffers waits for matching offers.
 func (h *byHand) told(what string, fits func(link.RelayOffers) bool) {
 	h.w.t.Helper()
 	for {
@@ -245,9 +243,9 @@ func (h *byHand) told(what string, fits func(link.RelayOffers) bool) {
 	}
 }
 
-// Who has no seat in a room gets nothing of it. Who has, gets it, and goes on getting it
-// when the stream that it has asked on breaks; a number is good for one stream only.
-func TestNoSeatNoMedia(t *testing.T) {
+// A node gets a room's media only if it has a participant there. Media continues when the request stream is
+// replaced, and an SSRC cannot be reused.
+func TestNoMediaWithoutParticipant(t *testing.T) {
 	w := newWorld(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(0)
@@ -255,7 +253,7 @@ func TestNoSeatNoMedia(t *testing.T) {
 	h := w.reach(b, a, 7)
 	h.ask(link.RelayPull{Relay: 8})
 	if e, err := h.s.Recv(); err != nil || bridge.CodeOf(e.Err) != bridge.NotFound {
-		t.Errorf("a relay that there is not: %+v, %v", e, err)
+		t.Errorf("request for an unknown relay: %+v, %v", e, err)
 	}
 	h.s = nil
 	watch := link.RelayWatch{Room: room, ID: cam.pub}
@@ -271,7 +269,7 @@ func TestNoSeatNoMedia(t *testing.T) {
 	h.ask(link.RelayPull{Relay: 7, Watch: []link.RelayWatch{watch}, Take: []link.RelayTake{take()}})
 	h.told("refusal", refused)
 	if placed, err := b.Place(w.ctx, link.Place{Room: room}); bridge.CodeOf(err) != bridge.NotFound {
-		t.Errorf("a room of which this node has nobody: %+v, %v", placed, err)
+		t.Errorf("Place without a local client: %+v, %v", placed, err)
 	}
 	placed, err := a.Place(w.ctx, link.Place{Room: room, Pubs: []bridge.PublicationID{cam.pub, bridge.NewPublicationID()}, Node: b.id()})
 	if err != nil || placed.Sits || placed.At[0] != a.id() || placed.At[1] != "" {
@@ -283,7 +281,7 @@ func TestNoSeatNoMedia(t *testing.T) {
 	stranger := link.RelayTake{ID: bridge.NewPublicationID(), SSRC: 100_000}
 	first := take()
 	h.ask(link.RelayPull{Relay: 7, Take: []link.RelayTake{first, stranger}})
-	h.told("refusal of what is not watched", func(o link.RelayOffers) bool { return slices.Equal(o.Refused, []uint32{stranger.SSRC}) })
+	h.told("refusal of an unwatched publication", func(o link.RelayOffers) bool { return slices.Equal(o.Refused, []uint32{stranger.SSRC}) })
 	packets := func() uint64 { return h.relay.Stats().PacketsIn }
 	w.until("packets", func() bool { return packets() > 20 })
 
@@ -294,7 +292,7 @@ func TestNoSeatNoMedia(t *testing.T) {
 	before := packets()
 	w.until("more packets", func() bool { return packets() > before+20 })
 	h.ask(link.RelayPull{Relay: 7, Drop: []uint32{first.SSRC}, Take: []link.RelayTake{{ID: cam.pub, Track: bridge.Video, SSRC: first.SSRC}}})
-	h.told("refusal of a number that was used", refused)
+	h.told("refusal of a reused SSRC", refused)
 	if s := a.relays.Stats(); s.Refused < 3 || s.Served != 0 {
 		t.Errorf("a: %+v", s)
 	}
@@ -304,7 +302,7 @@ func TestNoSeatNoMedia(t *testing.T) {
 	w.until("the end", func() bool { return a.relays.Stats().Lanes == 0 })
 }
 
-// Of many voices only the loudest cross.
+// Only the audio of the most recent speakers is relayed.
 func TestLoudest(t *testing.T) {
 	w := newWorld(t, 2, func(s *relay.Settings, _ *media.Config) { s.MaxSpeakers = 1 })
 	room := w.room(0)
@@ -331,7 +329,7 @@ func TestLoudest(t *testing.T) {
 	w.until("the other voice", func() bool { return slices.Equal(voices(), []bridge.PublicationID{bob.pub}) })
 }
 
-// A lane that nobody has asked anything of for half a minute is closed at both ends.
+// A lane without requests for 30 s is closed at both ends.
 func TestIdleLane(t *testing.T) {
 	w := newWorld(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
@@ -347,7 +345,7 @@ func TestIdleLane(t *testing.T) {
 	}
 	later := time.Now()
 	w.until("the end of the lane", func() bool {
-		later = later.Add(31 * time.Second) // again and again, as the puller must have ended before
+		later = later.Add(31 * time.Second) // repeatedly, because the puller has to end first
 		b.relays.Tidy(later)
 		return b.relays.Stats().Lanes == 0
 	})
@@ -359,7 +357,7 @@ func TestIdleLane(t *testing.T) {
 	v.sees(cam.pub, 5)
 }
 
-// Who talked last comes first, and of those who never did always the same.
+// The most recent speakers come first, and the order of the others is stable.
 func TestChoose(t *testing.T) {
 	now := time.Now()
 	ids := []bridge.PublicationID{bridge.NewPublicationID(), bridge.NewPublicationID(), bridge.NewPublicationID()}
@@ -377,7 +375,7 @@ func TestSettings(t *testing.T) {
 			t.Errorf("%+v: %v", s, err)
 		}
 		if _, err := relay.Start(relay.Config{Settings: s}); err == nil {
-			t.Errorf("%+v was taken", s)
+			t.Errorf("Start accepted %+v", s)
 		}
 	}
 	for _, s := range []relay.Settings{relay.DefaultSettings(), {Networks: []string{"10.0.0.0/8", "::1"}}} {
@@ -387,8 +385,8 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// TestElsewhere: nobody is asked for what comes from no node.
-func TestElsewhere(t *testing.T) {
+// The origin of a publication from an external server is not looked up.
+func TestExternalPublicationsAreSkipped(t *testing.T) {
 	here, there := bridge.NewPublicationID(), bridge.NewPublicationID()
 	asked := relay.Asked("room", func(room bridge.RoomID, id bridge.PublicationID) bool { return room == "room" && id == there }, here, there)
 	if !slices.Equal(asked, []bridge.PublicationID{here}) {

@@ -10,44 +10,44 @@ import (
 	"dragoman/cluster/link"
 )
 
-// server gives the node at the other end of a lane what it asks for of this node's
-// clients, and nothing that comes from a third node. It goes on for a while when the
-// stream breaks, for the next one to take over.
+// server sends the publications of this node's clients that the node at the other end of a lane requests. It never
+// forwards media from a third node. When the request stream breaks, it keeps sending for lostTime, so that a new
+// stream can take over.
 type server struct {
 	r *Relays
 	l *lane
 
-	turn chan struct{} // held by the stream that is served; capacity 1
-	news chan struct{} // there may be something to tell; capacity 1
+	turn chan struct{} // held by the stream being served; capacity 1
+	news chan struct{} // the offers may have changed; capacity 1
 
 	mu      sync.Mutex
-	stop    context.CancelFunc // ends the stream that is served
-	left    time.Time          // since when none is; zero: one is
+	stop    context.CancelFunc // cancels the stream being served
+	left    time.Time          // since when no stream is served; zero while one is
 	watches map[bridge.PublicationID]*watched
 	serves  map[uint32]bridge.PublicationID
 	rooms   map[bridge.RoomID]*seats
 }
 
-// watched is a publication that the node is told about.
+// watched is a publication for which the other node receives offers.
 type watched struct {
 	room bridge.RoomID
-	told *link.RelayOffer // nil: nothing yet
+	told *link.RelayOffer // the last offer sent, or nil
 	at   time.Time
 }
 
-// seats is whether the node has a seat in a room, so that it may receive, and what is
-// published there: that a stream is of that room is not for the node to say.
+// roomAccess caches whether the other node may subscribe in a room, and which publications belong to that room.
+// The node's own claim about a publication's room is not trusted.
 type seats struct {
 	yes    bool
-	pubs   map[bridge.PublicationID]bool // that the owner was asked about: whether they are of the room
-	lost   time.Time                     // since when the owner says that it has none; zero: it has
-	next   time.Time                     // when to ask again
+	pubs   map[bridge.PublicationID]bool // for each queried publication, whether it belongs to the room
+	lost   time.Time                     // since when the owner denies access; zero while it grants it
+	next   time.Time                     // time of the next query
 	asking bool
 }
 
 const (
-	tellGap = 50 * time.Millisecond // between looks at what there is
-	rateGap = time.Second           // between news that are only of bit rates
+	tellGap = 50 * time.Millisecond // interval of checks for changed offers
+	rateGap = time.Second           // minimum interval of offers that differ only in bitrate
 )
 
 func newServer(r *Relays, l *lane) *server {
@@ -58,7 +58,7 @@ func newServer(r *Relays, l *lane) *server {
 	}
 }
 
-// run serves a stream, which takes over from the one before.
+// run serves a request stream, which replaces the previous one.
 func (s *server) run(ctx context.Context, first link.RelayPull, stream *link.Stream) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -112,7 +112,7 @@ func (s *server) run(ctx context.Context, first link.RelayPull, stream *link.Str
 	}
 }
 
-// keep ends what was asked for before and is not any more.
+// retainOnly stops the watches and layers that a new stream's first request does not list.
 func (s *server) keep(first link.RelayPull) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,7 +136,7 @@ func (s *server) keep(first link.RelayPull) {
 	}
 }
 
-// apply does what the node asks for, and returns what it does not get.
+// apply applies a request and returns the SSRCs of the refused layers.
 func (s *server) apply(q link.RelayPull) (refused []uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,7 +164,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 	return refused
 }
 
-// drop ends a layer. The mutex is held, as it is for what follows.
+// drop stops sending a layer. The caller holds the mutex.
 func (s *server) drop(ssrc uint32) {
 	if _, on := s.serves[ssrc]; on {
 		delete(s.serves, ssrc)
@@ -172,7 +172,7 @@ func (s *server) drop(ssrc uint32) {
 	}
 }
 
-// forget ends a publication.
+// unwatch stops watching a publication and sending its layers. The caller holds the mutex.
 func (s *server) forget(id bridge.PublicationID) {
 	delete(s.watches, id)
 	for ssrc, of := range s.serves {
@@ -182,8 +182,8 @@ func (s *server) forget(id bridge.PublicationID) {
 	}
 }
 
-// authorized reports whether the node has a seat in a room that may receive, and a stream is of
-// that room, as far as is known, and sees to it that it is known.
+// authorized reports from the cache whether the node may subscribe in the room and the publication belongs to it.
+// It starts a query if the cache is stale. The caller holds the mutex.
 func (s *server) authorized(room bridge.RoomID, id bridge.PublicationID, now time.Time) bool {
 	is := s.rooms[room]
 	if is == nil {
@@ -206,9 +206,8 @@ func (s *server) authorized(room bridge.RoomID, id bridge.PublicationID, now tim
 	return is.yes && is.pubs[id]
 }
 
-// seated takes what the owner of a room says. A room that has just been opened anew
-// may not know everybody, so a node that had a seat loses it after a while only, and a
-// stream that was of the room stays so.
+// updateAccess stores the owner's response. A room that has just been reopened may not know all participants yet,
+// so access is revoked only after lostTime, and a publication stays assigned to its room.
 func (s *server) seated(room bridge.RoomID, there map[bridge.PublicationID]bool, sits, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -242,7 +241,7 @@ func (s *server) seated(room bridge.RoomID, there map[bridge.PublicationID]bool,
 	}
 }
 
-// leave ends what is sent of a room. The lock is held.
+// dropRoom stops sending all layers of a room. The caller holds the mutex.
 func (s *server) leave(room bridge.RoomID) {
 	for ssrc, id := range s.serves {
 		if w := s.watches[id]; w != nil && w.room == room {
@@ -251,7 +250,7 @@ func (s *server) leave(room bridge.RoomID) {
 	}
 }
 
-// offers returns what the node has to be told.
+// offers returns the changed offers and the refusals to send.
 func (s *server) offers(refused []uint32, now time.Time) link.RelayOffers {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -279,7 +278,7 @@ func (s *server) offers(refused []uint32, now time.Time) link.RelayOffers {
 	return o
 }
 
-// knows reports whether the owner has been asked about a stream, and has answered.
+// knows reports whether a query for the publication has completed.
 func (s *seats) knows(id bridge.PublicationID) bool {
 	_, asked := s.pubs[id]
 	return asked && !s.next.IsZero()
@@ -296,8 +295,8 @@ func (s *server) offer(id bridge.PublicationID) link.RelayOffer {
 	return o
 }
 
-// sameOffer reports whether two offers are the same, or with soon so much alike that what
-// is different can wait: bit rates.
+// sameOffer reports whether two offers are equal, ignoring bitrate changes of up to 25 %. If soon is true, it
+// ignores all changes of an already known bitrate.
 func sameOffer(a, b link.RelayOffer, soon bool) bool {
 	if len(a.Layers) != len(b.Layers) {
 		return false
@@ -316,8 +315,8 @@ func sameOffer(a, b link.RelayOffer, soon bool) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// tidy ends what is served while nobody has asked for too long. It reports whether the
-// node asks for anything.
+// expire stops all layers if there has been no request stream for lostTime. It reports whether the node is
+// watching any publication.
 func (s *server) tidy(now time.Time) (asked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

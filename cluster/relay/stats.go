@@ -8,12 +8,11 @@ import (
 	"dragoman/media"
 )
 
-// Counts are packets and bytes over relays. Bytes in are with headers of RTP, bytes out
-// of payload only.
+// Counts holds the traffic of relays. BytesIn includes RTP headers; BytesOut counts payload only.
 type Counts struct {
 	PacketsIn, BytesIn   uint64
 	PacketsOut, BytesOut uint64
-	Repeated             uint64 // of PacketsOut
+	Repeated             uint64 // retransmissions, included in PacketsOut
 }
 
 func (c *Counts) add(o media.RelayCounts) {
@@ -24,22 +23,21 @@ func (c *Counts) add(o media.RelayCounts) {
 	c.Repeated += o.Repeated
 }
 
-// Stats is what was counted since the start.
+// Stats holds the relay metrics. The counters are totals since the start.
 type Stats struct {
 	Counts
 	Lanes   int // open now
-	Taken   int // layers that come in now
-	Served  int // layers that go out now
+	Taken   int // layers being received
+	Served  int // layers being sent
 	Opened  uint64
 	Lost    uint64 // lanes that broke
-	Failed  uint64 // lanes that did not come up
-	Refused uint64 // layers that a node was not given, or did not have
-	Pulled  uint64 // layers that were asked for
-	Dropped uint64 // layers that were not wanted any more
+	Failed  uint64 // lanes that could not be opened
+	Refused uint64 // layer requests that this node refused
+	Pulled  uint64 // layers that this node requested
+	Dropped uint64 // layers that this node stopped for lack of demand
 }
 
-// LaneStats is what an operator sees of the way to one node. There is one for each
-// layer in it: too many for the labels of metrics.
+// LaneStats describes the lane to one node. It has an entry per layer, which is too many for metric labels.
 type LaneStats struct {
 	Node bridge.NodeID
 	media.RelayStats
@@ -67,7 +65,7 @@ func (r *Relays) Stats() Stats {
 	return s
 }
 
-// Lanes returns what there is to know of the ways to other nodes, by node.
+// Lanes returns the statistics of the open lanes, sorted by node.
 func (r *Relays) Lanes() (all []LaneStats) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
-// node is one of a cluster, over real sockets.
+// node is a cluster node on real sockets.
 type node struct {
 	*cluster.Running
 	local  *bridge.Local
@@ -42,14 +42,14 @@ type node struct {
 
 func (n *node) id() bridge.NodeID { return n.Gossip.Self().ID }
 
-// world is a cluster whose nodes relay media.
+// testCluster is a cluster whose nodes relay media.
 type world struct {
 	t     *testing.T
 	ctx   context.Context
 	nodes []*node
 }
 
-// newWorld starts a cluster. Its nodes are called a, b, c and so on.
+// newTestCluster starts a cluster with nodes named a, b, c and so on.
 func newWorld(t *testing.T, nodes int, change ...func(*relay.Settings, *media.Config)) *world {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
@@ -103,7 +103,7 @@ func (w *world) add(dir, name string, change []func(*relay.Settings, *media.Conf
 	w.nodes = append(w.nodes, n)
 }
 
-// room makes a room that runs on a node, and returns its name.
+// room creates a room that runs on the given node, and returns its ID.
 func (w *world) room(owner int) bridge.RoomID {
 	w.t.Helper()
 	for i := 0; ; i++ {
@@ -122,7 +122,7 @@ func (w *world) must(err error) {
 	}
 }
 
-// until waits until something holds that nothing tells.
+// until polls until the condition holds.
 func (w *world) until(what string, holds func() bool) {
 	w.t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -134,12 +134,12 @@ func (w *world) until(what string, holds func() bool) {
 			for _, n := range w.nodes {
 				w.t.Logf("%s: %+v %+v", n.Gossip.Self().Name, n.relays.Stats(), n.relays.Lanes())
 			}
-			w.t.Fatal("waited in vain for:", what)
+			w.t.Fatal("timed out waiting for", what)
 		}
 	}
 }
 
-// client is a client of a node, in a room.
+// client is a room participant on one node.
 type client struct {
 	*bridge.Session
 	w    *world
@@ -150,7 +150,7 @@ type client struct {
 	pub  bridge.PublicationID
 }
 
-// join takes a seat, and follows what is told until the test or the seat ends.
+// join joins a room and drains its events until the test or the session ends.
 func (w *world) join(n int, room bridge.RoomID, cfg mediatest.Config, o bridge.PeerOptions) *client {
 	w.t.Helper()
 	c := &client{w: w, node: w.nodes[n], dev: mediatest.NewClient(cfg)}
@@ -180,7 +180,7 @@ func (w *world) join(n int, room bridge.RoomID, cfg mediatest.Config, o bridge.P
 	return c
 }
 
-// publish makes a client that sends its camera, and waits until its node has that.
+// publish creates a client that publishes a camera, and waits until its node receives the media.
 func (w *world) publish(n int, room bridge.RoomID, cfg mediatest.Config) *client {
 	w.t.Helper()
 	c := w.join(n, room, cfg, bridge.PeerOptions{Simulcast: cfg.Simulcast})
@@ -204,7 +204,7 @@ func (w *world) publish(n int, room bridge.RoomID, cfg mediatest.Config) *client
 	return c
 }
 
-// watch makes a client that receives cameras.
+// watch creates a client that subscribes to publications.
 func (w *world) watch(n int, room bridge.RoomID, pubs ...bridge.PublicationID) *client {
 	w.t.Helper()
 	c := w.join(n, room, mediatest.Config{}, bridge.PeerOptions{})
@@ -212,7 +212,7 @@ func (w *world) watch(n int, room bridge.RoomID, pubs ...bridge.PublicationID) *
 	return c
 }
 
-// send makes a client receive cameras.
+// send subscribes the client to publications and renegotiates.
 func (c *client) send(pubs ...bridge.PublicationID) {
 	c.w.t.Helper()
 	for _, id := range pubs {
@@ -240,7 +240,7 @@ func (c *client) video(id bridge.PublicationID) mediatest.Stats {
 	return c.far.Stats()[id.String()+"/video"]
 }
 
-// taken lists the layers that come in at a node from another one, as "video q".
+// taken lists the layers that n receives from another node, such as "video q".
 func (n *node) taken(from *node) (all []string) {
 	for _, l := range n.relays.Lanes() {
 		if l.Node != from.id() {
@@ -253,7 +253,7 @@ func (n *node) taken(from *node) (all []string) {
 	return all
 }
 
-// crossed returns how many packets of a layer have come in at a node.
+// crossed returns the number of relayed packets that n has received for a track.
 func (n *node) crossed(id bridge.PublicationID, track bridge.Track) (packets uint64) {
 	for _, l := range n.relays.Lanes() {
 		for _, s := range l.Takes {

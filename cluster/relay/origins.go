@@ -13,8 +13,8 @@ import (
 	"dragoman/media"
 )
 
-// places is what is known of where publications come from. Owners of rooms are asked,
-// once for each publication, and again when it is not there any more.
+// origins caches the origin node of each publication. It queries the room's owner once per publication, and again
+// if the publication disappears from its origin.
 type places struct {
 	r *Relays
 
@@ -23,19 +23,19 @@ type places struct {
 	asking map[bridge.RoomID]bool
 }
 
-// place is where a publication comes from.
+// origin is a publication's cached origin node.
 type place struct {
-	node bridge.NodeID // empty: not known
-	wait time.Duration // between questions
-	next time.Time     // when to ask again, if it is not known
+	node bridge.NodeID // empty if unknown
+	wait time.Duration // backoff between queries
+	next time.Time     // earliest time of the next query
 }
 
 func newPlaces(r *Relays) *places {
 	return &places{r: r, known: map[bridge.PublicationID]place{}, asking: map[bridge.RoomID]bool{}}
 }
 
-// find returns where what is wanted comes from, as far as it is known, and asks for the
-// rest. What is not wanted is forgotten.
+// find returns the known origins of the demanded publications and starts queries for the others. It evicts
+// publications that have no demand.
 func (p *places) find(wishes map[bridge.PublicationID]media.Demand, now time.Time) map[bridge.PublicationID]bridge.NodeID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -51,7 +51,7 @@ func (p *places) find(wishes map[bridge.PublicationID]media.Demand, now time.Tim
 			at[id] = is.node
 			continue
 		case is.node != "" && is.node != p.r.cfg.Cluster.Self():
-			at[id] = is.node // until it is known to be elsewhere
+			at[id] = is.node // keep using it until another origin is known
 		}
 		switch {
 		case now.Before(is.next) || p.asking[w.Room]:
@@ -72,16 +72,16 @@ func (p *places) find(wishes map[bridge.PublicationID]media.Demand, now time.Tim
 	return at
 }
 
-// good reports whether a node is another one that answers.
+// usableRemote reports whether node is a reachable node other than this one.
 func (p *places) good(node bridge.NodeID) bool {
 	return node != "" && node != p.r.cfg.Cluster.Self() && p.r.cfg.Cluster.Usable(node)
 }
 
-// ask asks the owner of a room.
+// query asks a room's owner for the origins of publications.
 func (p *places) ask(room bridge.RoomID, ids []bridge.PublicationID) {
 	placed, err := p.r.cfg.Cluster.Place(p.r.ctx, link.Place{Room: room, Pubs: ids})
 	if err != nil {
-		p.r.log.Debug("it is not known where streams come from", "room", string(room), "err", err)
+		p.r.log.Debug("could not look up the origin nodes of publications", "room", string(room), "err", err)
 		placed.At = make([]bridge.NodeID, len(ids))
 	}
 	p.mu.Lock()
@@ -93,7 +93,7 @@ func (p *places) ask(room bridge.RoomID, ids []bridge.PublicationID) {
 	p.r.nudge()
 }
 
-// note notes an answer. The mutex is held.
+// record stores the result of a query. The caller holds the mutex.
 func (p *places) note(id bridge.PublicationID, node bridge.NodeID) {
 	is := p.known[id]
 	is.node = cmp.Or(node, is.node)
@@ -104,7 +104,7 @@ func (p *places) note(id bridge.PublicationID, node bridge.NodeID) {
 	p.known[id] = is
 }
 
-// lose says that a publication does not come from a node any more.
+// invalidate records that a node no longer has a publication.
 func (p *places) lose(id bridge.PublicationID, node bridge.NodeID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +115,7 @@ func (p *places) lose(id bridge.PublicationID, node bridge.NodeID) {
 	}
 }
 
-// found says that it does.
+// confirm resets a publication's backoff when its origin has confirmed it.
 func (p *places) found(id bridge.PublicationID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,8 +125,7 @@ func (p *places) found(id bridge.PublicationID) {
 	}
 }
 
-// loudest returns whose sound is taken, of all who are wanted: in each room those who
-// talk, or talked last.
+// loudest returns the publications whose audio is relayed: in each room, the current or most recent speakers.
 func (r *Relays) loudest(wishes map[bridge.PublicationID]media.Demand, now time.Time) map[bridge.PublicationID]bool {
 	rooms := map[bridge.RoomID][]bridge.PublicationID{}
 	for id, w := range wishes {
@@ -151,7 +150,7 @@ func (r *Relays) loudest(wishes map[bridge.PublicationID]media.Demand, now time.
 	return loud
 }
 
-// choose returns at most so many, who spoke last first; 0: all.
+// chooseSpeakers returns the most recent speakers, limited to most. If most is 0, it returns all.
 func choose(ids []bridge.PublicationID, spoke map[bridge.PublicationID]time.Time, most int) []bridge.PublicationID {
 	if most == 0 || len(ids) <= most {
 		return ids
@@ -162,8 +161,8 @@ func choose(ids []bridge.PublicationID, spoke map[bridge.PublicationID]time.Time
 	return ids[:most]
 }
 
-// seats reports which streams are of a room, and whether a node has a seat there that may
-// receive; known is false where the owner of the room does not answer.
+// checkAccess asks a room's owner which of pubs belong to the room, and whether node has a participant there who
+// may subscribe. known is false if the owner does not respond.
 func (r *Relays) seats(
 	ctx context.Context, room bridge.RoomID, node bridge.NodeID, pubs []bridge.PublicationID,
 ) (there map[bridge.PublicationID]bool, sits, known bool) {

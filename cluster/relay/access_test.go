@@ -13,7 +13,7 @@ import (
 	"dragoman/cluster/link"
 )
 
-// owner is a cluster in which every node has a seat in every room.
+// owner is a cluster in which every node may subscribe in every room.
 type owner struct {
 	Cluster
 	rooms map[bridge.RoomID][]bridge.PublicationID
@@ -29,9 +29,8 @@ func (o owner) Place(_ context.Context, q link.Place) (link.Placed, error) {
 	return placed, nil
 }
 
-// A node that has a seat in one room gets no stream of another one by calling it one of
-// the first.
-func TestTheOwnerSaysWhoseAStreamIs(t *testing.T) {
+// A node with access to one room cannot get another room's publication by claiming that it belongs to the first.
+func TestPublicationMustBelongToRoom(t *testing.T) {
 	own, foreign := bridge.NewPublicationID(), bridge.NewPublicationID()
 	r := &Relays{cfg: Config{Cluster: owner{rooms: map[bridge.RoomID][]bridge.PublicationID{"lobby": {own}, "board": {foreign}}}}, log: slog.New(slog.DiscardHandler)}
 	r.ctx, r.stop = context.WithCancel(t.Context())
@@ -46,16 +45,16 @@ func TestTheOwnerSaysWhoseAStreamIs(t *testing.T) {
 		return s.authorized("lobby", id, time.Now())
 	}
 	if may(own) {
-		t.Error("it may before anybody was asked")
+		t.Error("authorized before the owner responded")
 	}
 	r.tasks.Wait()
 	if !may(own) {
-		t.Error("what is of the room is not given")
+		t.Error("the room's own publication is not authorized")
 	}
 	if may(foreign) {
-		t.Error("what is of another room is given")
+		t.Error("another room's publication is authorized")
 	}
 	if !s.rooms["lobby"].knows(foreign) {
-		t.Error("the node is not told that there is no such stream")
+		t.Error("the refusal of the other room's publication would not be sent")
 	}
 }
