@@ -12,8 +12,8 @@ import (
 	"dragoman/cluster/placement"
 )
 
-// benchPair is two nodes over loopback with TLS; the room runs on the second, and the
-// sessions are of the first.
+// benchPair starts two nodes on loopback with TLS. The room runs on the second node, and the returned sessions
+// belong to the first.
 func benchPair(b *testing.B, members int) []*bridge.Session {
 	b.Helper()
 	dir := b.TempDir()
@@ -55,7 +55,7 @@ func benchPair(b *testing.B, members int) []*bridge.Session {
 	return all
 }
 
-// BenchmarkCommand is a command to a room of another node, and its answer.
+// BenchmarkCommand measures the round trip of a command to a room on another node.
 func BenchmarkCommand(b *testing.B) {
 	s := benchPair(b, 1)[0]
 	for i := 0; b.Loop(); i++ {
@@ -68,8 +68,8 @@ func BenchmarkCommand(b *testing.B) {
 	}
 }
 
-// BenchmarkTellMany is the same where a hundred clients of the node are told.
-func BenchmarkTellMany(b *testing.B) {
+// BenchmarkBroadcast measures a command whose event goes to 100 clients of the calling node.
+func BenchmarkBroadcast(b *testing.B) {
 	all := benchPair(b, 100)
 	for i := 0; b.Loop(); i++ {
 		if err := all[0].Do(b.Context(), bridge.RaiseHand{Up: i%2 == 0}); err != nil {
@@ -83,9 +83,8 @@ func BenchmarkTellMany(b *testing.B) {
 	}
 }
 
-// BenchmarkManyAtOnce is commands of a hundred clients at the same time: what one
-// stream carries.
-func BenchmarkManyAtOnce(b *testing.B) {
+// BenchmarkConcurrentCommands measures the throughput of one stream with 100 concurrent clients.
+func BenchmarkConcurrentCommands(b *testing.B) {
 	all := benchPair(b, 100)
 	done := make(chan struct{})
 	each := b.N/len(all) + 1

@@ -6,10 +6,10 @@ import (
 	"dragoman/bridge"
 )
 
-// diffRoom returns what those inside have to be told so that they know a room as it
-// is now, in an order in which nothing is named that has not been told.
-func diffRoom(was, is *mirror) (tell []bridge.Event) {
-	add := func(e bridge.Event) { tell = append(tell, e) }
+// diffRoom returns the events that bring a client from one state of a room to another. They are ordered so that no
+// event refers to a participant or publication that the client does not know.
+func diffRoom(was, is *mirror) (events []bridge.Event) {
+	add := func(e bridge.Event) { events = append(events, e) }
 	if !bridge.SameSettings(was.room, is.room) {
 		add(bridge.RoomChanged{Room: is.room})
 	}
@@ -29,7 +29,7 @@ func diffRoom(was, is *mirror) (tell []bridge.Event) {
 			add(bridge.Left{P: p, Reason: bridge.ByLoss})
 		}
 	}
-	tell = append(tell, diffPeople(was, is)...)
+	events = append(events, diffParticipants(was, is)...)
 	for _, p := range is.pubs {
 		switch i := slices.IndexFunc(was.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }); {
 		case i < 0:
@@ -38,32 +38,32 @@ func diffRoom(was, is *mirror) (tell []bridge.Event) {
 			add(bridge.PublicationChanged{Pub: p})
 		}
 	}
-	return append(tell, diffChatAndDocs(was, is)...)
+	return append(events, diffChatAndDocs(was, is)...)
 }
 
-// diffPeople tells who has come, and who is different.
-func diffPeople(was, is *mirror) (tell []bridge.Event) {
+// diffParticipants returns the events for participants that have joined or changed.
+func diffParticipants(was, is *mirror) (events []bridge.Event) {
 	for _, p := range is.people {
 		i := indexOf(was.people, p.ID)
 		if i < 0 {
-			tell = append(tell, bridge.Joined{P: p})
+			events = append(events, bridge.Joined{P: p})
 			continue
 		}
 		old := was.people[i]
 		if what := bridge.ParticipantChanges(old, p); what != 0 {
-			tell = append(tell, bridge.Changed{P: p, Changes: what})
+			events = append(events, bridge.Changed{P: p, Changes: what})
 		}
 		if old.Talking != p.Talking {
-			tell = append(tell, bridge.Talking{ID: p.ID, On: p.Talking})
+			events = append(events, bridge.Talking{ID: p.ID, On: p.Talking})
 		}
 	}
-	return tell
+	return events
 }
 
-// diffChatAndDocs tells what was said, and which documents are different.
-func diffChatAndDocs(was, is *mirror) (tell []bridge.Event) {
+// diffChatAndDocs returns the events for new chat messages and changed documents.
+func diffChatAndDocs(was, is *mirror) (events []bridge.Event) {
 	if len(was.chat) > 0 && len(is.chat) == 0 {
-		tell = append(tell, bridge.ChatCleared{})
+		events = append(events, bridge.ChatCleared{})
 	}
 	known := map[bridge.MessageID]bool{}
 	for _, s := range was.chat {
@@ -71,25 +71,25 @@ func diffChatAndDocs(was, is *mirror) (tell []bridge.Event) {
 	}
 	for _, s := range is.chat {
 		if !known[s.ID] {
-			tell = append(tell, s)
+			events = append(events, s)
 		}
 	}
 	for _, d := range was.docs {
 		if !slices.ContainsFunc(is.docs, func(o bridge.Doc) bool { return o.Key == d.Key }) {
-			tell = append(tell, bridge.DocChanged{Doc: bridge.Doc{Key: d.Key, Version: d.Version + 1, Owner: d.Owner}})
+			events = append(events, bridge.DocChanged{Doc: bridge.Doc{Key: d.Key, Version: d.Version + 1, Owner: d.Owner}})
 		}
 	}
 	for _, d := range is.docs {
 		i := slices.IndexFunc(was.docs, func(o bridge.Doc) bool { return o.Key == d.Key })
 		if i < 0 || was.docs[i].Version != d.Version || !slices.Equal(was.docs[i].Value, d.Value) {
-			tell = append(tell, bridge.DocChanged{Doc: d})
+			events = append(events, bridge.DocChanged{Doc: d})
 		}
 	}
-	return tell
+	return events
 }
 
-// missedMessages returns what was said in another half of the room, and is not kept: it is for
-// those who were there then.
+// missedMessages returns the chat messages that were sent on the other side of a network partition and are not in
+// the stored history. Only participants who were in the room at the time receive them.
 func missedMessages(was, is *mirror) (said []bridge.Said) {
 	known := map[bridge.MessageID]bool{}
 	for _, all := range [][]bridge.Said{was.recent, was.chat, is.chat} {
@@ -105,17 +105,17 @@ func missedMessages(was, is *mirror) (said []bridge.Said) {
 	return said
 }
 
-// diffWaiting returns the events that turn one list of waiting people into another.
-func diffWaiting(was, is []bridge.Participant) (tell []bridge.Event) {
+// diffWaiting returns the events that turn one waiting room list into another.
+func diffWaiting(was, is []bridge.Participant) (events []bridge.Event) {
 	for _, p := range was {
 		if indexOf(is, p.ID) < 0 {
-			tell = append(tell, bridge.Knocked{P: p, Gone: true})
+			events = append(events, bridge.Knocked{P: p, Gone: true})
 		}
 	}
 	for _, p := range is {
 		if i := indexOf(was, p.ID); i < 0 || bridge.ParticipantChanges(was[i], p) != 0 {
-			tell = append(tell, bridge.Knocked{P: p})
+			events = append(events, bridge.Knocked{P: p})
 		}
 	}
-	return tell
+	return events
 }

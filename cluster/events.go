@@ -7,8 +7,8 @@ import (
 	"dragoman/cluster/link"
 )
 
-// listen takes what the owner says.
-func (p *presence) listen(stream *link.Stream) error {
+// readLoop processes the owner's messages until the stream ends.
+func (p *roomProxy) readLoop(stream *link.Stream) error {
 	for {
 		e, err := stream.Recv()
 		if err != nil && e == nil {
@@ -21,62 +21,62 @@ func (p *presence) listen(stream *link.Stream) error {
 			return nil
 		}
 		if err != nil {
-			continue // of a newer node: an event that we could not render
+			continue // an unknown event type from a newer node
 		}
-		if idle := p.take(e); idle {
-			p.h.drop(p)
+		if idle := p.handleMessage(e); idle {
+			p.h.removeProxy(p)
 			p.stop()
 			return nil
 		}
 	}
 }
 
-// take takes one thing that the owner says. It reports whether nobody is left.
-func (p *presence) take(e *link.Envelope) (idle bool) {
+// handleMessage processes one message from the owner. It reports whether the proxy has become idle.
+func (p *roomProxy) handleMessage(e *link.Envelope) (idle bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch body := e.Body.(type) {
 	case link.Restart:
-		if s := p.seats[e.Seat]; s != nil {
-			_ = s.out.Restart() // one that has ended says so to whoever drains it
+		if s := p.members[e.Seat]; s != nil {
+			_ = s.out.Restart() // a closed outbox reports its error to its reader
 		}
 	case link.Over:
-		if s := p.seats[e.Seat]; s != nil {
+		if s := p.members[e.Seat]; s != nil {
 			s.end(e.Err)
-			delete(p.seats, e.Seat)
+			delete(p.members, e.Seat)
 		}
 	case bridge.Event:
 		p.applyEvent(e, body)
 	default:
-		p.answered(e)
+		p.completeCall(e)
 	}
-	p.mirror.live = p.mirror.live && p.inside()
-	idle = !p.closed && len(p.seats) == 0 && len(p.calls) == 0
+	p.mirror.live = p.mirror.live && p.hasActiveMember()
+	idle = !p.closed && len(p.members) == 0 && len(p.calls) == 0
 	if idle {
 		p.closed = true
-		p.wake()
+		p.notifyChanged()
 	}
 	return idle
 }
 
-// applyEvent takes an event, once for all the seats that are told it.
-func (p *presence) applyEvent(env *link.Envelope, e bridge.Event) {
+// applyEvent applies an event to the mirror once and delivers it to each recipient.
+func (p *roomProxy) applyEvent(env *link.Envelope, e bridge.Event) {
 	if len(env.To) == 0 {
 		p.mirror.apply(e)
 		return
 	}
-	// Owners of the first release may send an event in two parts.
+	// An owner that runs the first release may split an event's recipients over two messages.
 	applied := p.mirror.version == env.Version
 	for _, n := range env.To {
-		s := p.seats[n]
+		s := p.members[n]
 		switch {
-		case s == nil && p.joining(n) != nil: // not answered yet
-			s = p.joining(n)
-			s.early = append(s.early, early{e, env.Version})
+		case s == nil && p.pendingJoin(n) != nil: // the response to the join is still pending
+			s = p.pendingJoin(n)
+			s.early = append(s.early, earlyEvent{e, env.Version})
 		case s == nil:
 		case applied:
-			s.note(e)
-			s.tell(e)
+			s.updateState(e)
+			s.deliver(e)
 		default:
 			p.applyEventFor(s, e)
 			p.mirror.version, applied = env.Version, true
@@ -84,10 +84,10 @@ func (p *presence) applyEvent(env *link.Envelope, e bridge.Event) {
 	}
 }
 
-// applyEventFor takes an event in for the first of the seats that are told it.
-func (p *presence) applyEventFor(s *seat, e bridge.Event) {
+// applyEventFor applies an event to the mirror and delivers it to its first recipient.
+func (p *roomProxy) applyEventFor(s *member, e bridge.Event) {
 	switch k, own := e.(bridge.Knocked); {
-	case own && k.P.ID == s.self.ID: // put into the waiting room
+	case own && k.P.ID == s.self.ID: // the recipient itself was moved to the waiting room
 	default:
 		if entered, ok := e.(bridge.Entered); ok {
 			p.mirror.enter(entered.At)
@@ -95,45 +95,45 @@ func (p *presence) applyEventFor(s *seat, e bridge.Event) {
 		}
 		p.mirror.apply(e)
 	}
-	s.note(e)
-	s.tell(e)
+	s.updateState(e)
+	s.deliver(e)
 }
 
-// joining returns the seat of a number that has been asked for.
-func (p *presence) joining(n uint32) *seat {
+// pendingJoin returns the member with number n if its join is pending, or nil.
+func (p *roomProxy) pendingJoin(n uint32) *member {
 	for _, c := range p.calls {
-		if _, ok := c.body.(link.Join); ok && c.seat.n == n {
-			return c.seat
+		if _, ok := c.body.(link.Join); ok && c.member.n == n {
+			return c.member
 		}
 	}
 	return nil
 }
 
-// answered gives an answer to who waits for it.
-func (p *presence) answered(e *link.Envelope) {
+// completeCall passes a response to the waiting caller.
+func (p *roomProxy) completeCall(e *link.Envelope) {
 	c := p.calls[e.Number]
 	delete(p.calls, e.Number)
 	if c == nil {
-		// Nobody waits any more. A seat that was taken for nobody is given up.
-		if _, ok := e.Body.(link.Seated); ok && p.seats[e.Seat] == nil {
-			p.sendAsync(&seat{p: p, n: e.Seat}, link.Leave{Reason: bridge.ByLoss})
+		// The caller has given up. If the call was a successful join, leave the room again.
+		if _, ok := e.Body.(link.Seated); ok && p.members[e.Seat] == nil {
+			p.sendAsync(&member{p: p, n: e.Seat}, link.Leave{Reason: bridge.ByLoss})
 		}
 		return
 	}
 	if seated, ok := e.Body.(link.Seated); ok && e.Err == nil {
 		c.at = seated.At
-		p.confirmSeat(c.seat, seated.At)
+		p.confirmMember(c.member, seated.At)
 	}
 	c.done <- e.Err
 }
 
-// confirmSeat takes in that the owner has given a seat, or told it the room anew, and then
-// what the seat was told before the answer came.
-func (p *presence) confirmSeat(s *seat, at bridge.Snapshot) {
-	if p.seats[s.n] == nil {
+// confirmMember records the snapshot of a successful join or resume, then delivers the events that arrived before
+// the response.
+func (p *roomProxy) confirmMember(s *member, at bridge.Snapshot) {
+	if p.members[s.n] == nil {
 		s.self, s.waiting, s.knocking = at.Self, at.Waiting, slices.Clone(at.Knocking)
-		s.req.Secret, s.req.Create = "", nil // not needed any more
-		p.seats[s.n] = s
+		s.req.Secret, s.req.Create = "", nil // no longer needed
+		p.members[s.n] = s
 		if !s.waiting {
 			p.mirror.enter(at)
 			p.mirror.add(at.Self)
@@ -143,8 +143,8 @@ func (p *presence) confirmSeat(s *seat, at bridge.Snapshot) {
 	s.early = nil
 	for _, e := range early {
 		if e.version <= p.mirror.version {
-			s.note(e.Event)
-			s.tell(e.Event)
+			s.updateState(e.Event)
+			s.deliver(e.Event)
 			continue
 		}
 		p.applyEventFor(s, e.Event)

@@ -6,8 +6,7 @@ import (
 	"dragoman/cluster/placement"
 )
 
-// HandOver hands a room over to another node, as a node does that drains. It reports
-// whether the room ran here.
+// HandOver hands a room over to another node, as a drain does. It reports whether the room ran on this node.
 func (h *Host) HandOver(room bridge.RoomID, to bridge.NodeID) bool {
 	h.mu.Lock()
 	o, ok := h.owned[room]
@@ -18,6 +17,6 @@ func (h *Host) HandOver(room bridge.RoomID, to bridge.NodeID) bool {
 	return ok
 }
 
-// ForgetHomes makes the node forget who owns the rooms whose home it is, as it does while
-// its view of the cluster differs from that of their owners.
+// ForgetHomes clears this node's directory of room owners. The same happens in production when the node's view of
+// the cluster differs from the owners' views.
 func (h *Host) ForgetHomes() { h.dir.Sweep("") }

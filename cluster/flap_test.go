@@ -10,10 +10,10 @@ import (
 	"dragoman/cluster/clustertest"
 )
 
-// changed counts who was told to have left, and which streams to have ended.
-func (d *dweller) changed() map[string]int {
+// countChanges counts the Joined, Left and Unpublished events that the client has received.
+func (d *testClient) countChanges() map[string]int {
 	left := map[string]int{}
-	for _, e := range d.told {
+	for _, e := range d.events {
 		switch e := e.(type) {
 		case bridge.Left:
 			left[e.P.Name]++
@@ -26,13 +26,13 @@ func (d *dweller) changed() map[string]int {
 	return left
 }
 
-// TestNobodyFlickers: when a room is opened anew, by a handover or by a loss, nobody is
-// told that those leave and come again, or their streams, who are there all the time.
-func TestNobodyFlickers(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
-		c.meet(c.Nodes...)
+// When a room is reopened after a handover or a node failure, clients receive no leave and join events for
+// participants and publications that stayed.
+func TestNoSpuriousLeavesWhenRoomMoves(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		c.joinAll(c.Nodes...)
 		for _, d := range c.people {
-			d.told = nil
+			d.events = nil
 		}
 		for i, n := range c.Nodes {
 			if err := n.Drain(t.Context(), true); err != nil {
@@ -43,43 +43,43 @@ func TestNobodyFlickers(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.Sleep(5 * time.Second) // in a synctest bubble
-			c.read()
+			c.readEvents()
 			for _, d := range c.people {
-				if got := d.changed(); len(got) > 0 || d.lost != nil {
-					t.Errorf("handover %d: %s was told %v, and lost %v", i, d.name, got, d.lost)
+				if got := d.countChanges(); len(got) > 0 || d.lost != nil {
+					t.Errorf("handover %d: %s received %v, session error %v; want neither", i, d.name, got, d.lost)
 				}
 			}
 		}
 	})
-	inTown(t, 3, func(t *testing.T, c *town) {
-		c.meet(c.Nodes...) // its home is the first
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		c.joinAll(c.Nodes...) // the first node is the room's home
 		for _, d := range c.people {
-			d.told = nil
+			d.events = nil
 		}
 		c.Kill(c.Nodes[0])
 		time.Sleep(20 * time.Second) // in a synctest bubble
-		c.read()
+		c.readEvents()
 		for _, d := range c.people[3:] {
-			got := d.changed()
+			got := d.countChanges()
 			if len(got) != 4 || got["p00"] != 1 || got["p01"] != 1 || got["p02"] != 1 || got["a stream"] != 2 {
-				t.Errorf("%s was told %v", d.name, got)
+				t.Errorf("%s received unexpected events: %v", d.name, got)
 			}
 		}
 	})
 }
 
-// TestRecordingStaysEnded: a recording that a moderator has ended does not begin again when
-// the room goes to another node, and one that goes on is still its own recorder's.
+// A recording that a moderator has stopped does not restart when the room moves. A running recording still belongs
+// to the participant who started it.
 func TestRecordingStaysEnded(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
-		c.meet(c.Nodes...)
-		ann, mo := c.people[0], c.people[3] // ann's node has the room
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		c.joinAll(c.Nodes...)
+		ann, mo := c.people[0], c.people[3] // ann's node owns the room
 		for _, on := range []bool{false, true} {
 			ann.must(bridge.Record{On: true})
 			if !on {
 				mo.must(bridge.Record{})
 			}
-			c.read()
+			c.readEvents()
 			node := c.Nodes[0]
 			if err := node.Drain(t.Context(), true); err != nil {
 				t.Fatal(err)
@@ -88,18 +88,18 @@ func TestRecordingStaysEnded(t *testing.T) {
 			if err := node.Drain(t.Context(), false); err != nil {
 				t.Fatal(err)
 			}
-			c.read()
+			c.readEvents()
 			if have := mo.view.Room.Recording; have != on {
-				t.Errorf("the room is recorded: %v, want %v", have, on)
+				t.Errorf("recording = %v, want %v", have, on)
 			}
 		}
 	})
 }
 
-// A node hears of the waiting room only while one of its clients may admit. What it heard for
-// one moderator is not news for the next one when the room moves.
-func TestWaitingRoomIsNotToldAgainAfterAMove(t *testing.T) {
-	inTown(t, 2, func(t *testing.T, c *town) {
+// A node receives waiting room events only while one of its clients may admit. Stale entries from an earlier
+// moderator must not cause events for the next one when the room moves.
+func TestWaitingRoomIsNotResentAfterMove(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		owner, edge := c.Nodes[0], c.Nodes[1]
 		room := c.roomOf(owner)
 		host := c.join(owner, bridge.JoinRequest{Room: room, Name: "host", AtMost: bridge.Moderator})
@@ -107,7 +107,7 @@ func TestWaitingRoomIsNotToldAgainAfterAMove(t *testing.T) {
 		first := c.join(edge, bridge.JoinRequest{Room: room, Name: "first", AtMost: bridge.Moderator})
 		host.must(bridge.SetWaitingRoom{On: true})
 		guest := c.join(owner, bridge.JoinRequest{Room: room, Name: "guest", AtMost: bridge.Speaker})
-		for _, d := range []*dweller{first, guest} {
+		for _, d := range []*testClient{first, guest} {
 			if err := d.Leave(t.Context(), bridge.ByWish); err != nil {
 				t.Fatal(err)
 			}
@@ -117,14 +117,14 @@ func TestWaitingRoomIsNotToldAgainAfterAMove(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second) // in a synctest bubble
-		c.read()
-		if len(second.told) > 0 {
-			t.Errorf("nothing has changed, and the moderator is told %+v", second.told)
+		c.readEvents()
+		if len(second.events) > 0 {
+			t.Errorf("the moderator received %+v, want no events", second.events)
 		}
 	})
 }
 
-// A room exists also in the moment in which the link to its node is being dialled again.
+// Lookup finds a room even while the link to its owner is reconnecting.
 func TestRoomIsFoundWhileALinkIsRedialed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, err := clustertest.NewElsewhere(bridge.LocalConfig{Media: &bridgetest.Media{}})
@@ -141,7 +141,7 @@ func TestRoomIsFoundWhileALinkIsRedialed(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := e.Lookup(t.Context(), "other"); bridge.CodeOf(err) != bridge.NotFound {
-			t.Errorf("a room that nobody has: %v", err)
+			t.Errorf("Lookup of an unknown room = %v, want NotFound", err)
 		}
 	})
 }

@@ -11,9 +11,9 @@ import (
 	"dragoman/cluster/placement"
 )
 
-// yield hands a room over to an owner that a home says is older. The room may have gone and come
-// back since the home was told of it, and is the older one then.
-func (h *Host) yield(to link.Holding) {
+// yieldRoom hands a room over to an owner that the home node reports as older. It compares the epochs again,
+// because the room may have moved away and back since it was announced, which makes this copy the older one.
+func (h *Host) yieldRoom(to link.Holding) {
 	h.mu.Lock()
 	ours := link.Holding{Room: to.Room, Owner: h.self, Epoch: h.owned[to.Room].epoch}
 	h.mu.Unlock()
@@ -22,42 +22,41 @@ func (h *Host) yield(to link.Holding) {
 	}
 }
 
-// handOver hands a room over to another node: its people with it, whether they are
-// clients of this node or of others.
+// handOver moves a room to another node, together with the participants of all nodes.
 func (h *Host) handOver(to link.Holding) {
 	state, guests, p, err := h.stopRoom(to)
-	if err != nil { // it has just ended, or gone: nobody has anything to follow
-		h.log.Debug("a room that was to be handed over is gone", "room", string(to.Room), "err", err)
+	if err != nil { // the room has just ended or moved, so there is nothing to hand over
+		h.log.Debug("handover skipped: the room has already ended or moved", "room", string(to.Room), "err", err)
 		return
 	}
 	h.yielded.Add(1)
 	h.log.Info("room handed over", "room", string(to.Room), "peer", string(to.Owner))
 	h.sendRoom(to, state)
 	for _, g := range guests {
-		g.depart(to)
+		g.sendMoving(to)
 	}
 	if p != nil {
-		p.follow(to, state)
+		p.followMove(to, state)
 	}
 }
 
-// stopRoom ends a room here that is to go on elsewhere, and returns who has to follow it:
-// other nodes, and this one's presence, if it has clients there.
-func (h *Host) stopRoom(to link.Holding) (state bridge.State, guests []*guests, p *presence, err error) {
+// stopRoom stops a room for a handover. It returns the room's state and the parties that must follow it: the
+// edges, and this node's proxy if there are local clients.
+func (h *Host) stopRoom(to link.Holding) (state bridge.State, guests []*edgeStream, p *roomProxy, err error) {
 	defer h.roomLocks.lock(to.Room)()
 	h.mu.Lock()
 	p = h.rooms[to.Room]
 	o, ok := h.owned[to.Room]
-	if ok = ok && to.Owner != h.self; ok { // only one who asks for it finds it owned
-		h.past[to.Room] = movedRoom{to: to, was: o.epoch, at: time.Now()}
+	if ok = ok && to.Owner != h.self; ok { // only the first of several concurrent callers finds the room owned
+		h.moved[to.Room] = movedRoom{to: to, was: o.epoch, at: time.Now()}
 		delete(h.owned, to.Room)
 	}
 	h.mu.Unlock()
 	if !ok {
-		return state, nil, nil, bridge.Errorf(bridge.NotFound, "the room is not here any more")
+		return state, nil, nil, bridge.Errorf(bridge.NotFound, "the room no longer runs on this node")
 	}
 	h.dir.Moved(to)
-	guests = h.guestsOf(to.Room)
+	guests = h.edgesOf(to.Room)
 	for _, g := range guests {
 		g.moving.Store(true)
 	}
@@ -67,16 +66,16 @@ func (h *Host) stopRoom(to link.Holding) (state bridge.State, guests []*guests, 
 	if state, err = h.local.HandOver(h.ctx, to.Room); err != nil && p != nil {
 		p.mu.Lock()
 		p.moving = false
-		p.wake()
+		p.notifyChanged()
 		p.mu.Unlock()
 	}
 	return state, guests, p, err
 }
 
-// beginMove reports whether the seats are in the room that is being stopped, and if so marks
-// them as moving. They are not if the room came back while they were still following it away:
-// its state would then not be what their clients were told.
-func (p *presence) beginMove() bool {
+// beginMove reports whether the proxy's members are in the room that is being stopped, and if so marks them as
+// moving. They are not in it if the room moved back before they had followed the previous move. In that case the
+// room's state differs from the state that their clients know.
+func (p *roomProxy) beginMove() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.local || p.moving {
@@ -87,24 +86,23 @@ func (p *presence) beginMove() bool {
 	return true
 }
 
-// sendRoom gives a room to its new owner, who else would not have it before somebody
-// comes who knows it.
+// sendRoom sends a room's state to its new owner, which would otherwise not have the room until an edge attaches.
 func (h *Host) sendRoom(to link.Holding, state bridge.State) {
-	ctx, cancel := context.WithTimeout(h.ctx, askTime)
+	ctx, cancel := context.WithTimeout(h.ctx, requestTimeout)
 	defer cancel()
-	if _, err := h.ask(ctx, to.Owner, link.Adopt{At: to, Was: state}); err != nil {
-		h.log.Warn("a room was not given to its new owner", "room", string(to.Room), "peer", string(to.Owner), "err", err)
+	if _, err := h.request(ctx, to.Owner, link.Adopt{At: to, Was: state}); err != nil {
+		h.log.Warn("could not send a room's state to its new owner", "room", string(to.Room), "peer", string(to.Owner), "err", err)
 	}
 }
 
-// follow takes the seats of a room that ran here to its new owner.
-func (p *presence) follow(to link.Holding, state bridge.State) {
+// followMove switches the members of a formerly local room to its new owner.
+func (p *roomProxy) followMove(to link.Holding, state bridge.State) {
 	p.mu.Lock()
 	p.mirror, p.known = mirrorOf(state), 0
-	for n, s := range p.seats {
+	for n, s := range p.members {
 		i := slices.IndexFunc(state.Members, func(m bridge.Member) bool { return m.Participant.ID == s.self.ID })
 		if i < 0 || s.out.Over() {
-			delete(p.seats, n)
+			delete(p.members, n)
 			continue
 		}
 		m := state.Members[i]
@@ -112,22 +110,21 @@ func (p *presence) follow(to link.Holding, state bridge.State) {
 		s.knocking = p.mirror.knockingFor(s.self)
 	}
 	p.at, p.local, p.moving = to, false, false
-	idle := len(p.seats) == 0
+	idle := len(p.members) == 0
 	p.closed = idle
-	p.wake()
+	p.notifyChanged()
 	p.mu.Unlock()
 	if idle {
-		p.h.drop(p)
+		p.h.removeProxy(p)
 		p.stop()
 		return
 	}
 	p.h.tasks.Go(p.run)
 }
 
-// Drain makes the node ready to go, or with on false takes that back: it takes no new
-// rooms and no new clients, and hands the rooms that run here over to other nodes.
-// Its clients stay until they go, or the node ends. It returns when the rooms have
-// gone, as far as there are nodes to take them.
+// Drain prepares the node for shutdown, or cancels that if on is false. A draining node accepts no new rooms or
+// clients and hands its rooms over to other nodes. Its clients stay connected until they leave or the node stops.
+// Drain returns when every room that another node can take has moved.
 func (h *Host) Drain(ctx context.Context, on bool) error {
 	h.SetDraining(on)
 	if !on {
@@ -136,7 +133,7 @@ func (h *Host) Drain(ctx context.Context, on bool) error {
 	return h.Evacuate(ctx)
 }
 
-// SetDraining is the part of Drain that does not wait: it moves no room.
+// SetDraining sets the drain state without moving any room. It does not block.
 func (h *Host) SetDraining(on bool) {
 	h.mu.Lock()
 	h.draining = on
@@ -144,7 +141,7 @@ func (h *Host) SetDraining(on bool) {
 	h.cfg.Members.Drain(on)
 }
 
-// Evacuate hands all rooms over, as far as there are nodes to take them.
+// Evacuate hands over all rooms, provided that another node can take them.
 func (h *Host) Evacuate(ctx context.Context) error {
 	select {
 	case h.leaving <- struct{}{}:
@@ -152,7 +149,7 @@ func (h *Host) Evacuate(ctx context.Context) error {
 	case <-ctx.Done():
 		return interrupted(ctx.Err())
 	}
-	others := slices.DeleteFunc(h.nodes(true), func(n membership.Node) bool { return n.ID == h.self })
+	others := slices.DeleteFunc(h.usableNodes(true), func(n membership.Node) bool { return n.ID == h.self })
 	for _, room := range h.local.Rooms() {
 		if ctx.Err() != nil {
 			return interrupted(ctx.Err())

@@ -9,7 +9,7 @@ import (
 
 // The room's owner, the hidden client and the service are on three different nodes.
 func TestHiddenClientIsManagedAcrossNodes(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[0])
 		c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Name: "Ann"})
 		bot := c.join(c.Nodes[1], bridge.JoinRequest{Room: room, Kind: bridge.Service, User: "bot"})
@@ -20,7 +20,7 @@ func TestHiddenClientIsManagedAcrossNodes(t *testing.T) {
 			t.Fatalf("the service sees %v", hidden)
 		}
 		operator.must(bridge.Kick{Target: bot.At.Self.ID})
-		if c.read(); bridge.CodeOf(bot.lost) != bridge.Closed {
+		if c.readEvents(); bridge.CodeOf(bot.lost) != bridge.Closed {
 			t.Errorf("the hidden client's session: %v", bot.lost)
 		}
 	})
@@ -29,13 +29,13 @@ func TestHiddenClientIsManagedAcrossNodes(t *testing.T) {
 // A client with a token has no role limit. With one, a hidden client would count as a service of
 // this server, and a listener could never be promoted.
 func TestTokenHolderHasNoRoleLimitAfterFailover(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[0])
 		mo := c.join(c.Nodes[1], bridge.JoinRequest{Room: room, Name: "Mo", AtMost: bridge.Moderator})
 		ann := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Ann", User: "ann", Authorized: true, AtMost: bridge.Listener})
 		c.Kill(c.Nodes[0])
 		time.Sleep(10 * time.Second) // virtual time
-		c.owner(room, time.Second, c.Nodes[1:]...)
+		c.waitForOwner(room, time.Second, c.Nodes[1:]...)
 		mo.must(bridge.Amend{Target: ann.At.Self.ID, Add: bridge.PublishAudio})
 	})
 }

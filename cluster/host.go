@@ -19,47 +19,46 @@ import (
 	"dragoman/cluster/placement"
 )
 
-// Members is what a Host has to know of the cluster. Gossip is one.
+// Members provides cluster membership to a Host. membership.Gossip implements it.
 type Members interface {
-	// Self is this node.
+	// Self returns this node.
 	Self() membership.Node
-	// View is the cluster as it is known now.
+	// View returns the current list of nodes.
 	View() *membership.View
-	// Drain tells the others that this node takes nothing new, or does again.
+	// Drain announces to the other nodes whether this node is draining.
 	Drain(on bool)
 }
 
-// Config is what a Host is made of.
+// Config configures a Host.
 type Config struct {
 	Local    *bridge.Local // the rooms and sessions of this process
 	Members  Members
-	Listener net.Listener   // where other nodes reach this one
-	Identity *link.Identity // nil: no TLS, which is for loopback only
+	Listener net.Listener   // accepts links from other nodes
+	Identity *link.Identity // nil disables TLS; use that on loopback only
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
-	Beat     time.Duration // between heartbeats of links; default 1 s: see link.Config
-	// Asked is called when another node asks this one to make ready to go, or to take
-	// that back. It does not wait for the end of it. nil: nobody may ask.
+	Beat     time.Duration // heartbeat interval of links; default 1 s; see link.Config
+	// Asked is called when another node asks this one to start or cancel a drain. It must not wait for the drain
+	// to finish. If it is nil, such requests are refused.
 	Asked func(drain bool)
-	// Report says how something of this node does, by topic, to nodes that ask: see
-	// Host.Reports. NotSupported: there is no such topic. nil: there is none.
+	// Report returns this node's status on a topic for another node; see Host.Reports. It returns NotSupported for
+	// an unknown topic. If it is nil, no topic is supported.
 	Report func(ctx context.Context, topic string) ([]byte, error)
 	Log    *slog.Logger // default: none
 }
 
-// Stats is what a Host has counted.
+// Stats holds the counters of a Host.
 type Stats struct {
 	Links   link.Stats
-	Owned   int    // rooms that run here
-	Remote  int    // rooms of other nodes in which this one has clients
-	Guests  int    // streams of other nodes to rooms that run here
-	Homes   int    // rooms whose owner this node tells others
-	Reborn  uint64 // rooms that were opened anew here
+	Owned   int    // rooms that run on this node
+	Remote  int    // rooms on other nodes in which this node has clients
+	Guests  int    // streams from other nodes to rooms on this node
+	Homes   int    // rooms for which this node is the home node
+	Reborn  uint64 // rooms reopened on this node after a failover or handover
 	Yielded uint64 // rooms that were handed over
-	Lagged  uint64 // streams of nodes that did not read fast enough
+	Lagged  uint64 // streams closed because the other node read too slowly
 }
 
-// Host is all the rooms of a cluster, as a bridge.Host: those that run here and those
-// that run on other nodes look the same.
+// Host implements bridge.Host for all rooms of a cluster. Local and remote rooms behave the same.
 type Host struct {
 	cfg       Config
 	self      bridge.NodeID
@@ -68,40 +67,40 @@ type Host struct {
 	mesh      *link.Mesh
 	dir       *placement.Directory
 	clock     placement.Clock
-	answers   map[reflect.Type]answerer
-	news      chan struct{} // a room is new here; capacity 1
-	leaving   chan struct{} // held by who hands rooms over; capacity 1
+	handlers  map[reflect.Type]requestHandler
+	news      chan struct{} // signals that a room needs announcing; capacity 1
+	leaving   chan struct{} // held while Evacuate runs; capacity 1
 	roomLocks roomLocks
 	ctx       context.Context
 	stop      context.CancelFunc
 	tasks     sync.WaitGroup
-	calls     atomic.Uint64 // numbers of calls: none is used twice, or an old answer would be taken for the new one
-	reborn    atomic.Uint64
+	calls     atomic.Uint64 // last call number; never reused, or a cached response would match a new call
+	reopened  atomic.Uint64
 	yielded   atomic.Uint64
 	lagged    atomic.Uint64
-	relays    atomic.Pointer[link.Handler] // nil: there are none
+	relays    atomic.Pointer[link.Handler] // nil if relays are not enabled
 
-	mu       sync.Mutex
-	draining bool
-	rooms    map[bridge.RoomID]*presence // where this node has clients
-	owned    map[bridge.RoomID]ownedRoom // that run here, or are about to
-	past     map[bridge.RoomID]movedRoom // that ran here, and go on elsewhere
-	paused   map[bridge.RoomID]time.Time // that were opened anew: when they take commands
-	guests   map[*guests]struct{}
-	replays  map[replayKey]*replay
+	mu          sync.Mutex
+	draining    bool
+	rooms       map[bridge.RoomID]*roomProxy // rooms in which this node has clients
+	owned       map[bridge.RoomID]ownedRoom  // rooms that run here, or are about to
+	moved       map[bridge.RoomID]movedRoom  // rooms that were handed over
+	paused      map[bridge.RoomID]time.Time  // for reopened rooms, the time until which commands wait
+	edges       map[*edgeStream]struct{}
+	replyCaches map[replyCacheKey]*replyCache
 }
 
-// ownedRoom is a room of this node, and which home has been told.
+// ownedRoom records a local room and the home node to which it was announced.
 type ownedRoom struct {
 	epoch       uint64
 	announcedTo bridge.NodeID
 	since       time.Time
 }
 
-// movedRoom is where a room has gone.
+// movedRoom records the destination of a handover.
 type movedRoom struct {
 	to  link.Holding
-	was uint64 // the epoch that it had here
+	was uint64 // the room's epoch on this node
 	at  time.Time
 }
 
@@ -110,8 +109,9 @@ var (
 	_ bridge.Admitter = (*Host)(nil)
 )
 
-// nodes are those that answer; with place, that new rooms may be placed on. By ID.
-func (h *Host) nodes(place bool) (nodes []membership.Node) {
+// usableNodes returns the reachable nodes, sorted by ID. If place is true, it returns only nodes that accept new
+// rooms.
+func (h *Host) usableNodes(place bool) (nodes []membership.Node) {
 	for _, n := range h.cfg.Members.View().Nodes {
 		if n.ID == h.self {
 			n = h.cfg.Members.Self()
@@ -123,35 +123,35 @@ func (h *Host) nodes(place bool) (nodes []membership.Node) {
 	return nodes
 }
 
-// ask asks a node, which may be this one.
-func (h *Host) ask(ctx context.Context, id bridge.NodeID, question any) (any, error) {
+// request sends a request to a node, which may be this one, and returns the response.
+func (h *Host) request(ctx context.Context, id bridge.NodeID, question any) (any, error) {
 	if id == h.self {
-		return h.reply(ctx, h.self, question)
+		return h.handleRequest(ctx, h.self, question)
 	}
 	return h.mesh.Ask(ctx, id, question)
 }
 
-// locate finds out who owns a room, or is to own it, from its home.
+// locate asks a room's home node for the room's current or designated owner.
 func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (link.Located, error) {
 	for begun := time.Now(); ; {
-		err := bridge.Error{Code: bridge.Unavailable, Msg: "no node takes new rooms"}
-		home, ok := placement.Home(room, h.nodes(true))
+		err := bridge.Error{Code: bridge.Unavailable, Msg: "no cluster node is accepting new rooms"}
+		home, ok := placement.Home(room, h.usableNodes(true))
 		if !ok && !create {
-			home, ok = placement.Home(room, h.nodes(false))
+			home, ok = placement.Home(room, h.usableNodes(false))
 		}
 		if ok {
-			inner, cancel := context.WithTimeout(ctx, 2*askTime)
-			answer, failed := h.ask(inner, home.ID, link.Locate{Room: room, Make: create})
+			inner, cancel := context.WithTimeout(ctx, 2*requestTimeout)
+			answer, failed := h.request(inner, home.ID, link.Locate{Room: room, Make: create})
 			cancel()
 			found, is := answer.(link.Located)
 			if failed == nil && is {
 				h.clock.Observe(found.Epoch)
 				return found, nil
 			}
-			// A room that nobody seems to have may be behind a link that has just broken.
+			// NotFound is unreliable just after a link broke: the owner may be behind that link.
 			redialing := max(time.Since(h.mesh.LastLoss()), time.Since(begun)) < redialTime
 			if code := bridge.CodeOf(failed); code != bridge.Unavailable && (code != bridge.NotFound || !redialing) {
-				return link.Located{}, cmp.Or[error](failed, bridge.Errorf(bridge.Internal, "the home of the room does not answer what it was asked"))
+				return link.Located{}, cmp.Or[error](failed, bridge.Errorf(bridge.Internal, "unexpected response from the room's home node"))
 			}
 			err.Err = failed
 		}
@@ -162,36 +162,36 @@ func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (lin
 	}
 }
 
-// Create makes a room where its home wants it. Exists: there is one of that id.
+// Create creates a room on the node that its home node chooses. It returns Exists if the ID is in use.
 func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
 	id, err := bridge.Normalize(string(s.ID))
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, joinTime)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	at, err := h.locate(ctx, id, true)
 	if err != nil {
 		return err
 	}
-	_, err = h.ask(ctx, at.Owner, link.Create{Spec: s, Epoch: at.Epoch})
+	_, err = h.request(ctx, at.Owner, link.Create{Spec: s, Epoch: at.Epoch})
 	return err
 }
 
-// Lookup tells what may be known of a room. NotFound: there is none.
+// Lookup returns the public information about a room, or NotFound.
 func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
-	ctx, cancel := context.WithTimeout(ctx, joinTime)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	at, err := h.locate(ctx, id, false)
 	if err != nil {
 		return bridge.Info{}, err
 	}
-	answer, err := h.ask(ctx, at.Owner, link.LookUp{Room: id})
+	answer, err := h.request(ctx, at.Owner, link.LookUp{Room: id})
 	found, _ := answer.(link.Found)
 	return found.Info, err
 }
 
-// List tells of all rooms of all nodes that answer and that are not unlisted, by id.
+// List returns the listed rooms of all reachable nodes, sorted by ID.
 func (h *Host) List(ctx context.Context) ([]bridge.Info, error) {
 	list := []bridge.Info{}
 	for _, rooms := range h.RoomsByNode(ctx) {
@@ -201,89 +201,86 @@ func (h *Host) List(ctx context.Context) ([]bridge.Info, error) {
 	return slices.CompactFunc(list, func(a, b bridge.Info) bool { return a.ID == b.ID }), nil
 }
 
-// RoomsByNode tells of the nodes that answer, and of the rooms of each that are not unlisted,
-// by id.
+// RoomsByNode returns the listed rooms of each reachable node, sorted by ID.
 func (h *Host) RoomsByNode(ctx context.Context) map[bridge.NodeID][]bridge.Info {
 	where := map[bridge.NodeID][]bridge.Info{}
-	for id, listed := range askAll[link.Listed](ctx, h, h.nodes(false), link.ListRooms{}) {
+	for id, listed := range requestAll[link.Listed](ctx, h, h.usableNodes(false), link.ListRooms{}) {
 		where[id] = listed.Rooms
 	}
 	return where
 }
 
-// Reports asks the other nodes how something of theirs does, and returns what those say
-// that answer: what their Config.Report has returned.
+// Reports returns the result of Config.Report for a topic from each other node that responds.
 func (h *Host) Reports(ctx context.Context, topic string) map[bridge.NodeID][]byte {
-	others := slices.DeleteFunc(h.nodes(false), func(n membership.Node) bool { return n.ID == h.self })
-	told := map[bridge.NodeID][]byte{}
-	for id, one := range askAll[link.Reported](ctx, h, others, link.Report{Topic: topic}) {
-		told[id] = one.Data
+	others := slices.DeleteFunc(h.usableNodes(false), func(n membership.Node) bool { return n.ID == h.self })
+	reports := map[bridge.NodeID][]byte{}
+	for id, one := range requestAll[link.Reported](ctx, h, others, link.Report{Topic: topic}) {
+		reports[id] = one.Data
 	}
-	return told
+	return reports
 }
 
-// askAll asks nodes the same at once, and returns the answers of those that give one in
+// requestAll sends a request to several nodes concurrently and returns the successful responses that arrive in
 // time.
-func askAll[T any](ctx context.Context, h *Host, nodes []membership.Node, question any) map[bridge.NodeID]T {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+func requestAll[T any](ctx context.Context, h *Host, nodes []membership.Node, question any) map[bridge.NodeID]T {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	answers := map[bridge.NodeID]T{}
 	for _, n := range nodes {
 		all.Go(func() {
-			answer, err := h.ask(ctx, n.ID, question)
-			told, ok := answer.(T)
+			answer, err := h.request(ctx, n.ID, question)
+			response, ok := answer.(T)
 			if err != nil || !ok {
-				h.log.Warn("a node does not answer", "peer", string(n.ID), "question", fmt.Sprintf("%T", question), "err", err)
+				h.log.Warn("request to a cluster node failed", "peer", string(n.ID), "question", fmt.Sprintf("%T", question), "err", err)
 				return
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			answers[n.ID] = told
+			answers[n.ID] = response
 		})
 	}
 	all.Wait()
 	return answers
 }
 
-// AskDrain asks a node to make ready to go, or to take that back. NotFound: no node of
-// that name or id answers.
+// AskDrain asks a node to start or cancel a drain. It returns NotFound if no reachable node has that name or ID.
 func (h *Host) AskDrain(ctx context.Context, node string, on bool) error {
-	for _, n := range h.nodes(false) {
+	for _, n := range h.usableNodes(false) {
 		if n.Name == node || string(n.ID) == node {
-			_, err := h.ask(ctx, n.ID, link.Drain{On: on})
+			_, err := h.request(ctx, n.ID, link.Drain{On: on})
 			return err
 		}
 	}
-	return bridge.Errorf(bridge.NotFound, "no node %q answers", node)
+	return bridge.Errorf(bridge.NotFound, "no reachable node is named %q", node)
 }
 
-// HasOtherNodes reports whether there is another node that takes clients.
+// HasOtherNodes reports whether another node accepts clients.
 func (h *Host) HasOtherNodes() bool {
-	return slices.ContainsFunc(h.nodes(true), func(n membership.Node) bool { return n.ID != h.self })
+	return slices.ContainsFunc(h.usableNodes(true), func(n membership.Node) bool { return n.ID != h.self })
 }
 
-func (h *Host) drains() bool {
+func (h *Host) isDraining() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.draining
 }
 
-// An answerer answers one kind of question.
-type answerer func(h *Host, ctx context.Context, from bridge.NodeID, question any) (any, error)
+// A requestHandler handles one type of request.
+type requestHandler func(h *Host, ctx context.Context, from bridge.NodeID, question any) (any, error)
 
-// reply answers a question of a node.
-func (h *Host) reply(ctx context.Context, from bridge.NodeID, question any) (any, error) {
-	answer, ok := h.answers[reflect.TypeOf(question)]
+// handleRequest dispatches a request from a node to its handler.
+func (h *Host) handleRequest(ctx context.Context, from bridge.NodeID, question any) (any, error) {
+	answer, ok := h.handlers[reflect.TypeOf(question)]
 	if !ok {
-		return nil, bridge.Errorf(bridge.NotSupported, "a node cannot be asked that")
+		return nil, bridge.Errorf(bridge.NotSupported, "this node does not support the request type")
 	}
 	return answer(h, ctx, from, question)
 }
 
-// Self is this node.
+// Self returns the ID of this node.
 func (h *Host) Self() bridge.NodeID { return h.self }
 
-// Usable reports whether a node answers.
+// Usable reports whether a node is reachable.
 func (h *Host) Usable(id bridge.NodeID) bool { return h.mesh.Usable(id) }

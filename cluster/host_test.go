@@ -14,8 +14,8 @@ import (
 	"dragoman/cluster/clustertest"
 )
 
-// TestElsewhere: a session in a room of another node is as one in a room of its own.
-func TestElsewhere(t *testing.T) {
+// A session in a remote room behaves like a session in a local room.
+func TestRemoteRoomSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, err := clustertest.NewElsewhere(bridge.LocalConfig{Media: &bridgetest.Media{}})
 		if err != nil {
@@ -23,17 +23,17 @@ func TestElsewhere(t *testing.T) {
 		}
 		defer e.Close(t.Context())
 		if _, err := e.Join(t.Context(), bridge.JoinRequest{Room: "r"}); bridge.CodeOf(err) != bridge.NotFound {
-			t.Fatalf("joined a room that is not there: %v", err)
+			t.Fatalf("Join of an unknown room = %v, want NotFound", err)
 		}
 		ann, err := e.Join(t.Context(), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{Title: "R"}, Name: "Ann"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if ann.At.Room.Title != "R" || ann.At.Self.Name != "Ann" || ann.At.Self.Role != bridge.Moderator {
-			t.Errorf("at %+v", ann.At)
+			t.Errorf("snapshot = %+v", ann.At)
 		}
 		if info, err := e.Owner.Lookup(t.Context(), "r"); err != nil || info.Members != 1 {
-			t.Errorf("the room runs nowhere: %+v, %v", info, err)
+			t.Errorf("the owner does not have the room: %+v, %v", info, err)
 		}
 		bob, err := e.Join(t.Context(), bridge.JoinRequest{Room: "r", Name: "Bob"})
 		if err != nil {
@@ -44,14 +44,14 @@ func TestElsewhere(t *testing.T) {
 		}
 		events, err := bob.Drain(t.Context())
 		if said, ok := events[len(events)-1].(bridge.Said); err != nil || !ok || said.Text != "hi" {
-			t.Errorf("after Do was answered, what followed is told: %+v, %v", events, err)
+			t.Errorf("the command's event was not delivered before Do returned: %+v, %v", events, err)
 		}
 		if err := bob.Do(t.Context(), bridge.Kick{}); bridge.CodeOf(err) != bridge.NotFound {
-			t.Errorf("errors cross: %v", err)
+			t.Errorf("Kick of an unknown participant = %v, want NotFound", err)
 		}
 		synctest.Wait()
 		if events, err = ann.Drain(t.Context()); err != nil || len(events) != 2 {
-			t.Errorf("Ann was told %+v, %v", events, err)
+			t.Errorf("Ann received %+v, %v", events, err)
 		}
 		list, err := e.List(t.Context())
 		if err != nil || len(list) != 1 || list[0].Members != 2 {
@@ -69,13 +69,13 @@ func TestElsewhere(t *testing.T) {
 		synctest.Wait()
 		events, err = bob.Drain(t.Context())
 		if left, ok := events[len(events)-1].(bridge.Left); err != nil || !ok || left.Reason != bridge.ByWish {
-			t.Errorf("Bob was told %+v, %v", events, err)
+			t.Errorf("Bob received %+v, %v", events, err)
 		}
 		if err := bob.Leave(t.Context(), bridge.ByWish); err != nil {
 			t.Error(err)
 		}
 		synctest.Wait()
-		// Who comes again is not answered what others were answered.
+		// A new session must not get cached responses of earlier sessions.
 		again, err := e.Join(t.Context(), bridge.JoinRequest{Room: "r", Name: "Ann"})
 		if err != nil {
 			t.Fatal(err)
@@ -84,20 +84,19 @@ func TestElsewhere(t *testing.T) {
 			t.Error(err)
 		}
 		if info, err := e.Owner.Lookup(t.Context(), "r"); err != nil || info.Members != 0 {
-			t.Errorf("left, and there are %d, %v", info.Members, err)
+			t.Errorf("%d members remain after all left, %v", info.Members, err)
 		}
 		synctest.Wait()
 		if s := e.Stats(); s.Remote != 0 || s.Links.Streams != 0 {
-			t.Errorf("left: %+v", s)
+			t.Errorf("resources remain after all left: %+v", s)
 		}
 	})
 }
 
-// TestReports: an operator sees from any node how something of all others does; who has
-// no such topic, or does not answer, is left out.
+// Any node can collect the reports of all other nodes. Nodes that lack the topic or do not respond are omitted.
 func TestReports(t *testing.T) {
-	inTown(t, 1, func(t *testing.T, c *town) {
-		tells := func(name string) func(*cluster.Config) {
+	withCluster(t, 1, func(t *testing.T, c *testCluster) {
+		withReport := func(name string) func(*cluster.Config) {
 			return func(cfg *cluster.Config) {
 				cfg.Report = func(_ context.Context, topic string) ([]byte, error) {
 					if topic != "weather" {
@@ -107,11 +106,11 @@ func TestReports(t *testing.T) {
 				}
 			}
 		}
-		second, err := c.Add(tells("rain"))
+		second, err := c.Add(withReport("rain"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		third, err := c.Add(tells("sun"))
+		third, err := c.Add(withReport("sun"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -120,22 +119,21 @@ func TestReports(t *testing.T) {
 		}
 		want := map[bridge.NodeID][]byte{second.ID(): []byte("rain"), third.ID(): []byte("sun")}
 		if got := c.Nodes[0].Reports(t.Context(), "weather"); !reflect.DeepEqual(got, want) {
-			t.Errorf("the first one is told %q", got)
+			t.Errorf("the first node got reports %q", got)
 		}
 		delete(want, second.ID())
 		if got := second.Reports(t.Context(), "weather"); !reflect.DeepEqual(got, want) {
-			t.Errorf("the second one is told %q", got)
+			t.Errorf("the second node got reports %q", got)
 		}
 		if got := third.Reports(t.Context(), "news"); len(got) != 0 {
-			t.Errorf("of another topic: %q", got)
+			t.Errorf("reports for an unknown topic: %q", got)
 		}
 	})
 }
 
-// TestWhereAndAskDrain: an operator sees from any node where each room is, and asks
-// any node to go.
-func TestWhereAndAskDrain(t *testing.T) {
-	inTown(t, 2, func(t *testing.T, c *town) {
+// Any node can list the rooms of each node and ask any node to drain.
+func TestRoomsByNodeAndAskDrain(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		asked := make(chan bool, 2)
 		third, err := c.Add(func(cfg *cluster.Config) { cfg.Asked = func(on bool) { asked <- on } })
 		if err != nil {
@@ -154,7 +152,7 @@ func TestWhereAndAskDrain(t *testing.T) {
 		all := 0
 		for _, n := range c.Nodes {
 			if len(where[n.ID()]) != len(n.Local.Rooms()) {
-				t.Errorf("%s has %v, told %v", n.ID(), n.Local.Rooms(), where[n.ID()])
+				t.Errorf("%s has %v, but RoomsByNode reports %v", n.ID(), n.Local.Rooms(), where[n.ID()])
 			}
 			all += len(where[n.ID()])
 		}
@@ -167,7 +165,7 @@ func TestWhereAndAskDrain(t *testing.T) {
 			}
 		}
 		if err := third.AskDrain(t.Context(), string(a.ID()), true); bridge.CodeOf(err) != bridge.NotSupported {
-			t.Errorf("a node that nobody may ask: %v", err)
+			t.Errorf("AskDrain of a node without Config.Asked = %v, want NotSupported", err)
 		}
 		if err := a.AskDrain(t.Context(), "nobody", true); bridge.CodeOf(err) != bridge.NotFound {
 			t.Errorf("no such node: %v", err)
@@ -178,14 +176,14 @@ func TestWhereAndAskDrain(t *testing.T) {
 		if _, err := a.Join(t.Context(), bridge.JoinRequest{Room: "room 1"}); bridge.CodeOf(err) != bridge.Unavailable {
 			t.Errorf("join while draining: %v", err)
 		}
-		for i := range 9 { // at once: their homes may not know yet that they have moved
+		for i := range 9 { // without waiting, so the home nodes may not know of the moves yet
 			room := bridge.RoomID(fmt.Sprint("room ", i))
 			if _, err := third.Lookup(t.Context(), room); err != nil {
 				t.Errorf("look up %s: %v", room, err)
 			}
 			s, err := a.Join(t.Context(), bridge.JoinRequest{Room: room, Kind: bridge.Service})
 			if err != nil {
-				t.Errorf("a program looks at %s from a draining node: %v", room, err)
+				t.Errorf("a service cannot join %s through a draining node: %v", room, err)
 				continue
 			}
 			_ = s.Leave(t.Context(), bridge.ByWish)

@@ -7,32 +7,32 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// TestImports holds the dependency rule for this folder: arrows point towards bridge (CONTRIBUTING.md).
+// TestImports checks the dependency rule for this folder: imports point towards bridge (CONTRIBUTING.md).
 func TestImports(t *testing.T) {
 	const root = "dragoman/cluster"
 	rules := map[string]struct {
 		may []string // besides the standard library
 		why string
 	}{
-		root:                 {[]string{"dragoman/bridge", root + "/link", root + "/membership", root + "/placement"}, "a cluster joins rooms, gossip and links; it knows no dialect and no media"},
-		root + "/membership": {[]string{"dragoman/bridge", root + "/link", "github.com/hashicorp/memberlist"}, "membership knows nodes, and no rooms"},
-		root + "/placement":  {[]string{"dragoman/bridge", root + "/link", root + "/membership"}, "placement picks nodes for rooms, and runs none"},
+		root:                 {[]string{"dragoman/bridge", root + "/link", root + "/membership", root + "/placement"}, "cluster combines rooms, gossip and links; it is independent of dialects and media"},
+		root + "/membership": {[]string{"dragoman/bridge", root + "/link", "github.com/hashicorp/memberlist"}, "membership tracks nodes and is independent of rooms"},
+		root + "/placement":  {[]string{"dragoman/bridge", root + "/link", root + "/membership"}, "placement picks nodes for rooms and does not run rooms"},
 		root + "/link":       {[]string{"dragoman/bridge", "google.golang.org/grpc"}, "a link carries commands and events between nodes"},
-		root + "/relay":      {[]string{"dragoman/bridge", root + "/link", "dragoman/media", "dragoman/media/forward"}, "relays join the media engines of nodes; they know no dialect, and of the cluster what they say themselves"},
+		root + "/relay":      {[]string{"dragoman/bridge", root + "/link", "dragoman/media", "dragoman/media/forward"}, "relays connect the media engines of nodes; they need no dialect, and only link's messages from the cluster"},
 		root + "/livekit": {[]string{
 			"dragoman/bridge", "dragoman/media", "dragoman/media/forward", "github.com/google/uuid", "github.com/livekit/protocol",
 			"github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "github.com/twitchtv/twirp", "google.golang.org/protobuf",
-		}, "a federation joins rooms and media with LiveKit; it knows no dialect and no node but its own"},
-		root + "/livekit/quiet":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "go.uber.org/zap"}, "it keeps the SDK silent, and does nothing else"},
-		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/mediatest"}, "it joins as LiveKit's own clients do, and knows no server but by its address"},
-		root + "/livekit/livekittest": {[]string{"github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/bridge/bridgetest", "dragoman/bridge/bridgetest/vacant"}, "tests start a server with it, and join it as LiveKit's own clients do"},
-		root + "/clustertest":         {[]string{"dragoman/bridge", root, root + "/link", root + "/membership", "github.com/hashicorp/memberlist"}, "tests of dialects use it, so it may drag in nothing but the cluster"},
+		}, "federation connects rooms and media to LiveKit; it is independent of dialects and of other nodes"},
+		root + "/livekit/quiet":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "go.uber.org/zap"}, "it only disables the SDK's logging"},
+		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/mediatest"}, "it joins like a LiveKit client and knows a server only by its address"},
+		root + "/livekit/livekittest": {[]string{"github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/bridge/bridgetest", "dragoman/bridge/bridgetest/vacant"}, "tests use it to start a LiveKit server and join it as a LiveKit client"},
+		root + "/clustertest":         {[]string{"dragoman/bridge", root, root + "/link", root + "/membership", "github.com/hashicorp/memberlist"}, "dialect tests import it, so it may depend only on the cluster"},
 	}
 	seen := 0
 	for pkg, imports := range bridgetest.Imports(t, "cluster") {
 		rule, known := rules[pkg]
 		if !known {
-			t.Errorf("%s is a new package: say here what it may import, and why", pkg)
+			t.Errorf("%s is a new package: add a rule for its imports to this test", pkg)
 			continue
 		}
 		seen++
@@ -43,7 +43,7 @@ func TestImports(t *testing.T) {
 		}
 	}
 	if seen < 2 {
-		t.Errorf("only %d packages were looked at", seen)
+		t.Errorf("only %d packages were checked", seen)
 	}
 }
 

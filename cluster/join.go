@@ -8,49 +8,47 @@ import (
 	"dragoman/cluster/link"
 )
 
-// Join takes a seat in a room, wherever it runs. Unavailable also while the node
-// drains and there is another one to go to.
+// Join joins a room on any node. It returns Unavailable if this node is draining and another node accepts clients.
 func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	if h.drains() && (!req.Kind.Hidden() || req.Authorized) && h.HasOtherNodes() { // programs of ours look at what runs
-		return nil, bridge.Errorf(bridge.Unavailable, "this server takes nobody any more: try another one")
+	if h.isDraining() && (!req.Kind.Hidden() || req.Authorized) && h.HasOtherNodes() { // internal services may still join
+		return nil, bridge.Errorf(bridge.Unavailable, "this server is draining and accepts no new clients; try another server")
 	}
 	return h.local.JoinAt(ctx, h, req)
 }
 
-// AddMember takes a seat in a room, wherever it runs.
+// AddMember implements bridge.Admitter for a room on any node.
 func (h *Host) AddMember(ctx context.Context, req bridge.JoinRequest, out *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
 	if err := req.Check(); err != nil {
 		return nil, bridge.Snapshot{}, err
 	}
 	if req.ID.IsZero() {
-		req.ID = bridge.NewParticipantID() // so that it may be asked twice, and comes once
+		req.ID = bridge.NewParticipantID() // makes a retried join idempotent
 	}
 	if req.Since.IsZero() {
 		req.Since = time.Now()
 	}
-	ctx, cancel := context.WithTimeout(ctx, joinTime)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	for begun := time.Now(); ; {
-		p, err := h.presence(ctx, req.Room, req.Create != nil)
+		p, err := h.proxyFor(ctx, req.Room, req.Create != nil)
 		if err != nil {
 			return nil, bridge.Snapshot{}, err
 		}
 		l, at, err := p.join(ctx, req, out)
-		// A room that is not where it is said to be may be on the way there.
+		// NotFound from the expected owner can mean that a handover is in progress.
 		_, moved := isMoved(err)
 		if moved = moved || bridge.CodeOf(err) == bridge.NotFound && time.Since(begun) < handoverTime; !moved || ctx.Err() != nil {
 			return l, at, err
 		}
-		if out.Over() { // the room was handed over as the client sat down
-			return nil, bridge.Snapshot{}, bridge.Errorf(bridge.Unavailable, "the room is moving: try again")
+		if out.Over() { // the room was handed over during the join
+			return nil, bridge.Snapshot{}, bridge.Errorf(bridge.Unavailable, "the room is moving to another server; try again")
 		}
 		pause(ctx, 10*time.Millisecond)
 	}
 }
 
-// presence returns what this node has of a room, and begins it where there is
-// nothing.
-func (h *Host) presence(ctx context.Context, room bridge.RoomID, create bool) (*presence, error) {
+// proxyFor returns this node's proxy for a room, and creates it if necessary.
+func (h *Host) proxyFor(ctx context.Context, room bridge.RoomID, create bool) (*roomProxy, error) {
 	h.mu.Lock()
 	p := h.rooms[room]
 	h.mu.Unlock()
@@ -62,7 +60,7 @@ func (h *Host) presence(ctx context.Context, room bridge.RoomID, create bool) (*
 		return nil, err
 	}
 	if to, gone := h.movedTo(room, at.Epoch); gone && at.Owner == h.self {
-		at.Owner, at.Epoch = to.Owner, to.Epoch // its home has not heard of it yet
+		at.Owner, at.Epoch = to.Owner, to.Epoch // the home node has not learned of the handover yet
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -72,11 +70,11 @@ func (h *Host) presence(ctx context.Context, room bridge.RoomID, create bool) (*
 	if h.ctx.Err() != nil {
 		return nil, bridge.Errorf(bridge.Unavailable, "the server is shutting down")
 	}
-	p = newPresence(h, link.Holding{Room: room, Owner: at.Owner, Epoch: at.Epoch})
+	p = newRoomProxy(h, link.Holding{Room: room, Owner: at.Owner, Epoch: at.Epoch})
 	p.pausedUntil = h.paused[room]
 	h.rooms[room] = p
 	if p.local {
-		h.ownLocked(p.at)
+		h.markOwnedLocked(p.at)
 	} else {
 		h.tasks.Go(p.run)
 	}

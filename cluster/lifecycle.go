@@ -13,13 +13,12 @@ import (
 	"dragoman/cluster/placement"
 )
 
-// New makes a host of the rooms of a cluster. Close ends it; the Local and the
-// membership are their owners'.
+// New creates and starts a Host. Close stops it, but the caller must close cfg.Local and cfg.Members.
 func New(cfg Config) *Host {
 	h := &Host{
 		cfg: cfg, self: cfg.Members.Self().ID, local: cfg.Local, log: cfg.Log,
-		rooms: map[bridge.RoomID]*presence{}, owned: map[bridge.RoomID]ownedRoom{}, past: map[bridge.RoomID]movedRoom{}, paused: map[bridge.RoomID]time.Time{},
-		guests: map[*guests]struct{}{}, replays: map[replayKey]*replay{}, answers: answers(), leaving: make(chan struct{}, 1), news: make(chan struct{}, 1),
+		rooms: map[bridge.RoomID]*roomProxy{}, owned: map[bridge.RoomID]ownedRoom{}, moved: map[bridge.RoomID]movedRoom{}, paused: map[bridge.RoomID]time.Time{},
+		edges: map[*edgeStream]struct{}{}, replyCaches: map[replyCacheKey]*replyCache{}, handlers: requestHandlers(), leaving: make(chan struct{}, 1), news: make(chan struct{}, 1),
 	}
 	if h.log == nil {
 		h.log = slog.New(slog.DiscardHandler)
@@ -28,19 +27,19 @@ func New(cfg Config) *Host {
 	h.roomLocks.init()
 	h.log = h.log.With("node", string(h.self))
 	h.ctx, h.stop = context.WithCancel(context.Background())
-	h.dir = placement.NewDirectory(&h.clock, placement.Cluster{Nodes: h.nodes, Usable: h.Usable, Ask: h.ask})
+	h.dir = placement.NewDirectory(&h.clock, placement.Cluster{Nodes: h.usableNodes, Usable: h.Usable, Ask: h.request})
 	h.mesh = link.New(link.Config{
 		Self: h.self, Identity: cfg.Identity, Listener: cfg.Listener, Dial: cfg.Dial, Handler: h, Beat: cfg.Beat, Log: h.log,
 	})
-	h.tasks.Go(h.watch)
+	h.tasks.Go(h.reconcileLoop)
 	return h
 }
 
-// Close ends all links. Clients of this node in rooms of others lose their seats, and
-// rooms of this node their clients of others. It waits until all has ended.
+// Close closes all links and waits for the Host's goroutines. Local clients are disconnected from remote rooms,
+// and remote clients from local rooms.
 func (h *Host) Close() {
 	h.mu.Lock()
-	h.stop() // nothing begins any more
+	h.stop() // prevents new proxies
 	rooms := slices.Collect(maps.Values(h.rooms))
 	h.mu.Unlock()
 	for _, p := range rooms {
@@ -48,20 +47,20 @@ func (h *Host) Close() {
 		local := p.local
 		p.mu.Unlock()
 		if !local {
-			p.giveUp(bridge.Errorf(bridge.Closed, "the server is shutting down"), bridge.Ended{Reason: bridge.ByShutdown})
+			p.closeWithError(bridge.Errorf(bridge.Closed, "the server is shutting down"), bridge.Ended{Reason: bridge.ByShutdown})
 		}
 	}
 	h.mesh.Close()
 	h.tasks.Wait()
 }
 
-// Stats returns what was counted.
+// Stats returns the current counters.
 func (h *Host) Stats() Stats {
-	s := Stats{Links: h.mesh.Stats(), Reborn: h.reborn.Load(), Yielded: h.yielded.Load(), Lagged: h.lagged.Load()}
+	s := Stats{Links: h.mesh.Stats(), Reborn: h.reopened.Load(), Yielded: h.yielded.Load(), Lagged: h.lagged.Load()}
 	s.Homes = h.dir.Len()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s.Owned, s.Guests = len(h.owned), len(h.guests)
+	s.Owned, s.Guests = len(h.owned), len(h.edges)
 	for _, p := range h.rooms {
 		p.mu.Lock()
 		if !p.local {

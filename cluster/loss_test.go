@@ -17,25 +17,25 @@ import (
 	"dragoman/cluster/placement"
 )
 
-// town is a cluster with people in a room.
-type town struct {
+// testCluster is an in-memory cluster and its clients.
+type testCluster struct {
 	*clustertest.Cluster
 	t      *testing.T
-	people []*dweller
+	people []*testClient
 }
 
-// dweller is a client of one of the nodes. What it is told, it checks.
-type dweller struct {
+// testClient is a client of one node. It checks each event that it receives for consistency.
+type testClient struct {
 	*bridge.Session
-	t    *testing.T
-	node *clustertest.Node
-	name string
-	view *bridgetest.View
-	told []bridge.Event
-	lost error
+	t      *testing.T
+	node   *clustertest.Node
+	name   string
+	view   *bridgetest.View
+	events []bridge.Event
+	lost   error
 }
 
-func inTown(t *testing.T, nodes int, f func(t *testing.T, c *town)) {
+func withCluster(t *testing.T, nodes int, f func(t *testing.T, c *testCluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var log *slog.Logger
@@ -45,7 +45,7 @@ func inTown(t *testing.T, nodes int, f func(t *testing.T, c *town)) {
 		inner, err := clustertest.NewCluster(nodes, log, func() bridge.LocalConfig {
 			return bridge.LocalConfig{Media: &bridgetest.Media{}}
 		})
-		c := &town{Cluster: inner, t: t}
+		c := &testCluster{Cluster: inner, t: t}
 		defer func() {
 			if err := c.Close(); err != nil {
 				t.Error(err)
@@ -61,19 +61,19 @@ func inTown(t *testing.T, nodes int, f func(t *testing.T, c *town)) {
 	})
 }
 
-// roomOf returns the name of a room that runs on a node.
-func (c *town) roomOf(n *clustertest.Node) bridge.RoomID {
+// roomOf returns a room ID whose home node is n, so that the room will run there.
+func (c *testCluster) roomOf(n *clustertest.Node) bridge.RoomID {
 	for i := range 10_000 {
 		room := bridge.RoomID(fmt.Sprint("room-", i))
 		if home, ok := placement.Home(room, n.Gossip.View().Nodes); ok && home.ID == n.ID() {
 			return room
 		}
 	}
-	c.t.Fatal("no room has that home")
+	c.t.Fatal("found no room ID with that home node")
 	return ""
 }
 
-func (c *town) join(n *clustertest.Node, req bridge.JoinRequest) *dweller {
+func (c *testCluster) join(n *clustertest.Node, req bridge.JoinRequest) *testClient {
 	c.t.Helper()
 	req.Shows = bridge.ShowsPrivateChat
 	if req.Create == nil {
@@ -83,15 +83,15 @@ func (c *town) join(n *clustertest.Node, req bridge.JoinRequest) *dweller {
 	if err != nil {
 		c.t.Fatalf("%s joins at %s: %v", req.Name, n.ID(), err)
 	}
-	d := &dweller{Session: s, t: c.t, node: n, name: req.Name, view: bridgetest.NewView(s.At)}
+	d := &testClient{Session: s, t: c.t, node: n, name: req.Name, view: bridgetest.NewView(s.At)}
 	d.view.KeepChat = 100
-	d.view.Hidden = c.known // what was said while one was cut off may be of one who is not back yet
+	d.view.Hidden = c.known // a message from the other side of a partition may come from a participant who has not rejoined yet
 	c.people = append(c.people, d)
 	return d
 }
 
-// meet has three people at each node join a room that runs on the first.
-func (c *town) meet(nodes ...*clustertest.Node) (room bridge.RoomID) {
+// joinAll joins three clients on each node to a room that runs on the first node.
+func (c *testCluster) joinAll(nodes ...*clustertest.Node) (room bridge.RoomID) {
 	room = c.roomOf(nodes[0])
 	for i, n := range nodes {
 		for j := range 3 {
@@ -101,27 +101,27 @@ func (c *town) meet(nodes ...*clustertest.Node) (room bridge.RoomID) {
 			}
 		}
 	}
-	c.read()
+	c.readEvents()
 	return room
 }
 
-func (d *dweller) must(cmd bridge.Command) {
+func (d *testClient) must(cmd bridge.Command) {
 	d.t.Helper()
 	if err := d.Do(context.Background(), cmd); err != nil {
 		d.t.Fatalf("%s: %T: %v", d.name, cmd, err)
 	}
 }
 
-// read has everybody read what it was told.
-func (c *town) read() {
+// readEvents makes every client read its pending events.
+func (c *testCluster) readEvents() {
 	c.t.Helper()
 	synctest.Wait()
 	for _, d := range c.people {
 		events, err := d.Drain(context.Background())
 		for _, e := range events {
-			d.told = append(d.told, e)
+			d.events = append(d.events, e)
 			if err := d.view.Apply(e); err != nil {
-				c.t.Errorf("%s was told %T%+v: %v", d.name, e, e, err)
+				c.t.Errorf("%s received %T%+v: %v", d.name, e, e, err)
 			}
 		}
 		if err != nil && d.lost == nil {
@@ -130,10 +130,10 @@ func (c *town) read() {
 	}
 }
 
-// same demands that everybody who is still there knows the room as its owner has it.
-func (c *town) same(owner *clustertest.Node, room bridge.RoomID, names ...string) {
+// checkViews checks that exactly the named clients are in the room and that their views match the owner's state.
+func (c *testCluster) checkViews(owner *clustertest.Node, room bridge.RoomID, names ...string) {
 	c.t.Helper()
-	c.read()
+	c.readEvents()
 	s, _, err := owner.Local.ClaimMembers(context.Background(), room, bridge.NewNodeQueue(0), nil)
 	if err != nil {
 		c.t.Fatalf("the room is not at %s: %v", owner.ID(), err)
@@ -145,7 +145,7 @@ func (c *town) same(owner *clustertest.Node, room bridge.RoomID, names ...string
 	slices.Sort(have)
 	slices.Sort(names)
 	if !slices.Equal(have, names) {
-		c.t.Errorf("in the room are %v, want %v", have, names)
+		c.t.Errorf("participants = %v, want %v", have, names)
 	}
 	for _, d := range c.people {
 		if !slices.Contains(names, d.name) {
@@ -153,7 +153,7 @@ func (c *town) same(owner *clustertest.Node, room bridge.RoomID, names ...string
 		}
 		at, ok := s.SnapshotFor(d.At.Self.ID)
 		if d.lost != nil || !ok {
-			c.t.Errorf("%s has lost its seat: %v", d.name, d.lost)
+			c.t.Errorf("%s was disconnected: %v", d.name, d.lost)
 			continue
 		}
 		sortPeople(d.view.Participants)
@@ -169,26 +169,26 @@ func (c *town) same(owner *clustertest.Node, room bridge.RoomID, names ...string
 	}
 }
 
-// Who has joined at the same time may be in any order after a room was reborn.
+// After a failover, participants who joined at the same time may be in any order.
 func sortPeople(p []bridge.Participant) {
 	slices.SortFunc(p, func(a, b bridge.Participant) int { return strings.Compare(a.ID.String(), b.ID.String()) })
 }
 
-// What was said at the same time on both sides of a split was told in either order.
+// Messages sent at the same time on both sides of a partition may arrive in either order.
 func sortChat(s []bridge.Said) {
 	slices.SortFunc(s, func(a, b bridge.Said) int { return strings.Compare(a.ID.String(), b.ID.String()) })
 }
 
-func (c *town) known(id bridge.ParticipantID) bool {
-	return slices.ContainsFunc(c.people, func(d *dweller) bool { return d.At.Self.ID == id })
+func (c *testCluster) known(id bridge.ParticipantID) bool {
+	return slices.ContainsFunc(c.people, func(d *testClient) bool { return d.At.Self.ID == id })
 }
 
 func sortPubs(p []bridge.Publication) {
 	slices.SortFunc(p, func(a, b bridge.Publication) int { return strings.Compare(a.ID.String(), b.ID.String()) })
 }
 
-// owner waits until a room runs on exactly one node that lives.
-func (c *town) owner(room bridge.RoomID, most time.Duration, among ...*clustertest.Node) *clustertest.Node {
+// waitForOwner waits until the room runs on exactly one of the given nodes.
+func (c *testCluster) waitForOwner(room bridge.RoomID, most time.Duration, among ...*clustertest.Node) *clustertest.Node {
 	c.t.Helper()
 	for end := time.Now().Add(most); ; {
 		var at []*clustertest.Node
@@ -207,14 +207,14 @@ func (c *town) owner(room bridge.RoomID, most time.Duration, among ...*clusterte
 	}
 }
 
-// TestMeet: people at three nodes meet in a room that runs on one of them.
-func TestMeet(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
-		room := c.meet(c.Nodes...)
-		if owner := c.owner(room, time.Second, c.Nodes...); owner != c.Nodes[0] {
+// Clients of three nodes share a room that runs on one of them.
+func TestRoomSpansThreeNodes(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes...)
+		if owner := c.waitForOwner(room, time.Second, c.Nodes...); owner != c.Nodes[0] {
 			t.Errorf("the room runs at %s", owner.ID())
 		}
-		c.same(c.Nodes[0], room, "p00", "p01", "p02", "p10", "p11", "p12", "p20", "p21", "p22")
+		c.checkViews(c.Nodes[0], room, "p00", "p01", "p02", "p10", "p11", "p12", "p20", "p21", "p22")
 		for i, n := range c.Nodes {
 			list, err := n.List(t.Context())
 			at := slices.IndexFunc(list, func(i bridge.Info) bool { return i.ID == room })
@@ -222,26 +222,26 @@ func TestMeet(t *testing.T) {
 				t.Errorf("%s lists %+v, %v", n.ID(), list, err)
 			}
 			if info, err := n.Lookup(t.Context(), room); err != nil || info.Members != 9 {
-				t.Errorf("%s knows %+v, %v", n.ID(), info, err)
+				t.Errorf("Lookup on %s = %+v, %v", n.ID(), info, err)
 			}
 			if err := n.Create(t.Context(), bridge.Spec{ID: room}); bridge.CodeOf(err) != bridge.Exists {
-				t.Errorf("%s makes it again: %v", n.ID(), err)
+				t.Errorf("second Create on %s = %v, want Exists", n.ID(), err)
 			}
 			id := bridge.RoomID(fmt.Sprint("made-", i))
 			if err := n.Create(t.Context(), bridge.Spec{ID: id}); err != nil {
 				t.Error(err)
 			}
 			if _, err := c.Nodes[2-i].Lookup(t.Context(), id); err != nil {
-				t.Errorf("a room made by %s is not found: %v", n.ID(), err)
+				t.Errorf("a room created on %s is not found: %v", n.ID(), err)
 			}
 		}
 	})
 }
 
-// TestOwnerDies: the room is reborn with all who live, as it was, within ten seconds.
+// When the owner dies, the room fails over within ten seconds with its state and all surviving participants.
 func TestOwnerDies(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
-		room := c.meet(c.Nodes...)
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes...)
 		mo, guest := c.people[3], c.people[7]
 		for _, cmd := range []bridge.Command{
 			bridge.SetSecrets{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m", bridge.Speaker: "s"}},
@@ -252,42 +252,42 @@ func TestOwnerDies(t *testing.T) {
 			bridge.Lock{On: true},
 		} {
 			if _, isRole := cmd.(bridge.SetRole); isRole {
-				continue // granted at most Listener
+				continue // this participant's role is limited to Listener
 			}
 			mo.must(cmd)
 		}
 		guest.must(bridge.RaiseHand{Up: true})
-		c.read()
+		c.readEvents()
 		media := guest.Published()
 		c.Kill(c.Nodes[0])
 		begin := time.Now()
-		owner := c.owner(room, 10*time.Second, c.Nodes[1], c.Nodes[2])
+		owner := c.waitForOwner(room, 10*time.Second, c.Nodes[1], c.Nodes[2])
 		for until := begin.Add(10 * time.Second); time.Now().Before(until); time.Sleep(100 * time.Millisecond) { // in a synctest bubble
-			c.read()
+			c.readEvents()
 			if len(c.people[3].view.Participants) == 5 && len(c.people[8].view.Participants) == 5 {
 				break
 			}
 		}
-		t.Logf("reborn at %s after %v", owner.ID(), time.Since(begin))
-		c.same(owner, room, "p10", "p11", "p12", "p20", "p21", "p22")
+		t.Logf("failed over to %s after %v", owner.ID(), time.Since(begin))
+		c.checkViews(owner, room, "p10", "p11", "p12", "p20", "p21", "p22")
 		for _, d := range c.people[3:] {
-			for _, e := range d.told {
+			for _, e := range d.events {
 				if _, gone := e.(bridge.Relocated); gone {
-					t.Errorf("%s was told that it has been moved", d.name)
+					t.Errorf("%s received Relocated", d.name)
 				}
 			}
 		}
 		if now := guest.Published(); !slices.EqualFunc(media, now, func(a, b bridge.Publication) bool { return a.ID == b.ID }) || now[0].Audio != bridge.ForceMuted {
-			t.Errorf("has published %+v, and before %+v", now, media)
+			t.Errorf("publications = %+v, before the failover %+v", now, media)
 		}
 		s, _, _ := owner.Local.ClaimMembers(t.Context(), room, bridge.NewNodeQueue(0), nil)
 		if e := s.Settings; !e.Locked || e.Spec.Secrets[bridge.Speaker] != "s" || len(s.Chat) != 1 || len(s.Docs) != 1 || len(e.ForcedMutes) != 1 {
-			t.Errorf("the estate is %+v, chat %+v", e, s.Chat)
+			t.Errorf("settings = %+v, chat = %+v", e, s.Chat)
 		}
 		if _, err := c.Nodes[1].Join(t.Context(), bridge.JoinRequest{Room: room, Secret: "s"}); bridge.CodeOf(err) != bridge.RoomLocked {
-			t.Errorf("one more joins: %v", err)
+			t.Errorf("Join of the locked room = %v, want RoomLocked", err)
 		}
 		mo.must(bridge.Say{ID: bridge.NewMessageID(), Text: "after"})
-		c.same(owner, room, "p10", "p11", "p12", "p20", "p21", "p22")
+		c.checkViews(owner, room, "p10", "p11", "p12", "p20", "p21", "p22")
 	})
 }

@@ -8,27 +8,26 @@ import (
 	"dragoman/bridge"
 )
 
-// mirror is a room of another node as this one knows it: what it was told for the
-// seats of its clients. It is what a room is opened anew from when its owner is lost,
-// and what is compared with the room when the way to it was lost.
+// mirror is an edge's copy of a remote room's state, built from the events for its clients. It is used to reopen
+// the room when the owner fails, and to compute the missed events after a reconnect.
 type mirror struct {
-	live     bool // a seat is inside: what all are told is told to this node
+	live     bool // a local member is past the waiting room, so this node receives the room's broadcasts
 	version  uint64
-	estate   bridge.ReplicatedSettings
+	settings bridge.ReplicatedSettings
 	room     bridge.Info
-	people   []bridge.Participant // inside, hidden ones left out; oldest first
+	people   []bridge.Participant // excludes waiting and hidden participants; oldest first
 	knocking []bridge.Participant
 	pubs     []bridge.Publication
 	chat     []bridge.Said
 	recent   []bridge.Said // see bridge.AppendRecent
-	docs     []bridge.Doc  // by key
+	docs     []bridge.Doc  // sorted by key
 	gone     []bridge.Departed
 }
 
-// mirrorOf is the mirror of a state.
+// mirrorOf builds a mirror from a room's state.
 func mirrorOf(s bridge.State) mirror {
 	m := mirror{
-		version: s.Version, estate: s.Settings, room: s.Room, live: true,
+		version: s.Version, settings: s.Settings, room: s.Room, live: true,
 		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), recent: slices.Clone(s.Recent), gone: s.Gone,
 	}
 	for _, p := range s.Members {
@@ -43,8 +42,8 @@ func mirrorOf(s bridge.State) mirror {
 	return m
 }
 
-// enter takes in the room as a seat sees it that comes inside. Those who are inside
-// already know all of it.
+// enter initializes the mirror from the snapshot of a member that enters the room. A live mirror is already up to
+// date.
 func (m *mirror) enter(at bridge.Snapshot) {
 	if m.live {
 		return
@@ -55,20 +54,19 @@ func (m *mirror) enter(at bridge.Snapshot) {
 	m.knocking, m.recent, m.gone = slices.Clone(at.Knocking), nil, at.Gone
 }
 
-// add takes in a seat of this node's own that is inside: it is not told that it has
-// joined.
+// add adds a local member that has entered the room, because a member receives no Joined event for itself.
 func (m *mirror) add(self bridge.Participant) {
 	if !self.Kind.Hidden() {
-		m.person(self)
+		m.putParticipant(self)
 	}
 }
 
-// state is the room as it would be opened anew, with the people who are expected in it.
+// state returns the state from which the room would be reopened, including the expected participants.
 func (m *mirror) state() bridge.State {
-	s := bridge.State{Version: m.version, Settings: m.estate, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Recent: m.recent, Gone: m.gone}
+	s := bridge.State{Version: m.version, Settings: m.settings, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Recent: m.recent, Gone: m.gone}
 	s.Settings.Locked = m.room.Locked
 	if !m.live {
-		return s // who is inside is not known
+		return s // the participant list is unknown
 	}
 	for _, p := range m.people {
 		s.Members = append(s.Members, bridge.Member{Participant: p})
@@ -79,11 +77,11 @@ func (m *mirror) state() bridge.State {
 	return s
 }
 
-// apply takes in what the node was told.
+// apply updates the mirror with an event.
 func (m *mirror) apply(e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.ReplicatedSettings:
-		m.estate = e
+		m.settings = e
 	case bridge.RoomChanged:
 		m.room = e.Room
 	case bridge.Ending:
@@ -91,15 +89,15 @@ func (m *mirror) apply(e bridge.Event) {
 	case bridge.Recording:
 		m.room.Recording = e.On
 	case bridge.Said:
-		m.said(e)
+		m.storeMessage(e)
 	case bridge.ChatCleared:
 		m.chat, m.recent = nil, nil
 	case bridge.DocChanged:
-		m.doc(e.Doc)
+		m.putDoc(e.Doc)
 	case bridge.Published:
-		m.publication(e.Pub)
+		m.putPublication(e.Pub)
 	case bridge.PublicationChanged:
-		m.publication(e.Pub)
+		m.putPublication(e.Pub)
 	case bridge.Unpublished:
 		m.pubs = slices.DeleteFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == e.Pub.ID })
 	default:
@@ -110,7 +108,7 @@ func (m *mirror) apply(e bridge.Event) {
 func (m *mirror) applyPeople(e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Joined:
-		m.person(e.P)
+		m.putParticipant(e.P)
 		m.gone = bridge.RemoveDeparted(m.gone, e.P.ID)
 	case bridge.Left:
 		m.people = without(m.people, e.P.ID)
@@ -128,7 +126,7 @@ func (m *mirror) applyPeople(e bridge.Event) {
 	}
 }
 
-// withKnock applies an event to a list of waiting people.
+// withKnock applies an event to a waiting room list.
 func withKnock(waiting []bridge.Participant, e bridge.Knocked) []bridge.Participant {
 	if waiting = without(waiting, e.P.ID); e.Gone {
 		return waiting
@@ -136,7 +134,7 @@ func withKnock(waiting []bridge.Participant, e bridge.Knocked) []bridge.Particip
 	return append(waiting, e.P)
 }
 
-// knockingFor returns a copy of who waits, or nobody for a participant who may not admit.
+// knockingFor returns a copy of the waiting room list, or nil for a participant who may not admit.
 func (m *mirror) knockingFor(self bridge.Participant) []bridge.Participant {
 	if !self.Can.Has(bridge.Admitting) {
 		return nil
@@ -144,19 +142,19 @@ func (m *mirror) knockingFor(self bridge.Participant) []bridge.Participant {
 	return slices.Clone(m.knocking)
 }
 
-// said keeps a message to everybody, as the room does.
-func (m *mirror) said(e bridge.Said) {
+// storeMessage stores a public chat message by the same rules as the room.
+func (m *mirror) storeMessage(e bridge.Said) {
 	if !e.To.IsZero() || e.Group != "" {
 		return
 	}
-	if m.recent = bridge.AppendRecent(m.recent, e); m.estate.Spec.KeepChat == 0 {
+	if m.recent = bridge.AppendRecent(m.recent, e); m.settings.Spec.KeepChat == 0 {
 		return
 	}
 	m.chat = append(m.chat, e)
-	m.chat = m.chat[max(0, len(m.chat)-m.estate.Spec.KeepChat):]
+	m.chat = m.chat[max(0, len(m.chat)-m.settings.Spec.KeepChat):]
 }
 
-func (m *mirror) doc(d bridge.Doc) {
+func (m *mirror) putDoc(d bridge.Doc) {
 	i, found := slices.BinarySearchFunc(m.docs, d.Key, func(d bridge.Doc, key string) int { return strings.Compare(d.Key, key) })
 	switch {
 	case len(d.Value) == 0 && found:
@@ -169,7 +167,7 @@ func (m *mirror) doc(d bridge.Doc) {
 	}
 }
 
-func (m *mirror) publication(p bridge.Publication) {
+func (m *mirror) putPublication(p bridge.Publication) {
 	if i := slices.IndexFunc(m.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }); i >= 0 {
 		m.pubs[i] = p
 		return
@@ -177,7 +175,7 @@ func (m *mirror) publication(p bridge.Publication) {
 	m.pubs = append(m.pubs, p)
 }
 
-func (m *mirror) person(p bridge.Participant) {
+func (m *mirror) putParticipant(p bridge.Participant) {
 	if i := indexOf(m.people, p.ID); i >= 0 {
 		m.people[i] = p
 		return
@@ -195,7 +193,7 @@ func (m *mirror) published(id bridge.ParticipantID) (pubs []bridge.Publication) 
 	return pubs
 }
 
-// snapshot is the room as a seat of this node sees it that is inside.
+// snapshot returns the room as seen by a local member that is past the waiting room.
 func (m *mirror) snapshot(self bridge.Participant) bridge.Snapshot {
 	s := bridge.Snapshot{
 		Version: m.version, Room: m.room, Self: self,

@@ -12,10 +12,10 @@ import (
 	"dragoman/cluster/clustertest"
 )
 
-var everybody = []string{"p00", "p01", "p02", "p10", "p11", "p12", "p20", "p21", "p22"}
+var allNames = []string{"p00", "p01", "p02", "p10", "p11", "p12", "p20", "p21", "p22"}
 
-// lost are those whose sessions are over.
-func (c *town) lost() (names []string) {
+// disconnected returns the names of the clients whose sessions have ended.
+func (c *testCluster) disconnected() (names []string) {
 	for _, d := range c.people {
 		if d.lost != nil {
 			names = append(names, d.name)
@@ -24,9 +24,9 @@ func (c *town) lost() (names []string) {
 	return names
 }
 
-// said returns what somebody was told was said, in order.
-func (d *dweller) said() (texts []string) {
-	for _, e := range d.told {
+// chatTexts returns the chat messages that the client has received, in order.
+func (d *testClient) chatTexts() (texts []string) {
+	for _, e := range d.events {
 		if s, ok := e.(bridge.Said); ok {
 			texts = append(texts, s.Text)
 		}
@@ -34,11 +34,11 @@ func (d *dweller) said() (texts []string) {
 	return texts
 }
 
-// TestInFlight: commands on their way when the owner dies are applied once, those that
-// were answered are not lost, and everybody sees one order.
-func TestInFlight(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
-		room := c.meet(c.Nodes...)
+// Commands in flight when the owner dies are applied at most once, acknowledged commands are not lost, and all
+// clients see the same order.
+func TestCommandsInFlightDuringFailover(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes...)
 		var all sync.WaitGroup
 		var mu sync.Mutex
 		answered := map[string]bool{}
@@ -61,41 +61,40 @@ func TestInFlight(t *testing.T) {
 			})
 		}
 		all.Wait()
-		owner := c.owner(room, 10*time.Second, c.Nodes[1:]...)
+		owner := c.waitForOwner(room, 10*time.Second, c.Nodes[1:]...)
 		time.Sleep(10 * time.Second) // in a synctest bubble
-		c.same(owner, room, everybody[3:]...)
-		order := c.people[3].said()
+		c.checkViews(owner, room, allNames[3:]...)
+		order := c.people[3].chatTexts()
 		times := map[string]int{}
 		for _, text := range order {
 			times[text]++
 		}
 		for text, ok := range answered {
 			if times[text] != 1 && (ok || times[text] > 1) {
-				t.Errorf("%q was said %d times, answered: %v", text, times[text], ok)
+				t.Errorf("%q was delivered %d times; acknowledged: %v", text, times[text], ok)
 			}
 		}
 		for _, d := range c.people[4:] {
-			if !slices.Equal(d.said(), order) {
-				t.Errorf("%s was told %q,\nand %s %q", d.name, d.said(), c.people[3].name, order)
+			if !slices.Equal(d.chatTexts(), order) {
+				t.Errorf("%s received %q,\nbut %s received %q", d.name, d.chatTexts(), c.people[3].name, order)
 			}
 		}
-		t.Logf("%d of %d lines are there", len(order), len(answered))
+		t.Logf("%d of %d messages were delivered", len(order), len(answered))
 	})
 }
 
-// TestLinkBreaks: a way that is lost for seconds costs nobody a seat; what happened
-// meanwhile is told as differences.
+// A link outage of a few seconds disconnects no client. Clients receive the missed changes afterwards.
 func TestLinkBreaks(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
-		room := c.meet(c.Nodes...)
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes...)
 		machines := []*clustertest.Host{c.Nodes[0].Machine, c.Nodes[1].Machine, c.Nodes[2].Machine}
 		c.Net.Split(machines[:1], machines[1:2], machines[2:])
-		time.Sleep(2500 * time.Millisecond) // in a synctest bubble: not yet lost
+		time.Sleep(2500 * time.Millisecond) // in a synctest bubble: shorter than the heartbeat timeout
 		c.people[0].must(bridge.Rename{Name: "p00"})
 		c.people[0].must(bridge.Say{ID: bridge.NewMessageID(), Text: "you do not hear this at once"})
 		c.Net.Heal()
 		time.Sleep(time.Second) // in a synctest bubble
-		c.same(c.Nodes[0], room, everybody...)
+		c.checkViews(c.Nodes[0], room, allNames...)
 		c.Net.Split(machines[:1], machines[1:2], machines[2:])
 		time.Sleep(4 * time.Second) // in a synctest bubble: the links are lost
 		late := make(chan error, 1)
@@ -105,29 +104,29 @@ func TestLinkBreaks(t *testing.T) {
 		time.Sleep(500 * time.Millisecond) // in a synctest bubble
 		c.Net.Heal()
 		if err := <-late; bridge.CodeOf(err) != 0 && bridge.CodeOf(err) != bridge.Unavailable {
-			t.Errorf("a command meanwhile: %v", err)
+			t.Errorf("command during the outage: %v", err)
 		}
 		time.Sleep(20 * time.Second) // in a synctest bubble
-		owner := c.owner(room, 10*time.Second, c.Nodes...)
-		c.same(owner, room, everybody...)
-		if said := c.people[5].said(); !slices.Contains(said, "nor this") {
-			t.Errorf("was told %q", said)
+		owner := c.waitForOwner(room, 10*time.Second, c.Nodes...)
+		c.checkViews(owner, room, allNames...)
+		if said := c.people[5].chatTexts(); !slices.Contains(said, "nor this") {
+			t.Errorf("received %q", said)
 		}
-		if names := c.lost(); len(names) > 0 {
-			t.Errorf("lost are %v", names)
+		if names := c.disconnected(); len(names) > 0 {
+			t.Errorf("disconnected clients: %v", names)
 		}
 	})
 }
 
-// TestSplit: both sides of a split go on, and are one room soon after it heals.
-func TestSplit(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
-		room := c.meet(c.Nodes...)
+// Both sides of a partition keep running, and their rooms merge soon after it heals.
+func TestPartitionAndMerge(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes...)
 		one, other := c.Nodes[:1], c.Nodes[1:]
 		c.Net.Split([]*clustertest.Host{one[0].Machine}, []*clustertest.Host{other[0].Machine, other[1].Machine})
 		time.Sleep(60 * time.Second) // in a synctest bubble
-		c.same(c.owner(room, time.Second, one...), room, everybody[:3]...)
-		c.same(c.owner(room, time.Second, other...), room, everybody[3:]...)
+		c.checkViews(c.waitForOwner(room, time.Second, one...), room, allNames[:3]...)
+		c.checkViews(c.waitForOwner(room, time.Second, other...), room, allNames[3:]...)
 		c.people[0].must(bridge.Say{ID: bridge.NewMessageID(), Text: "here"})
 		c.people[3].must(bridge.Say{ID: bridge.NewMessageID(), Text: "there"})
 		c.people[5].must(bridge.RaiseHand{Up: true})
@@ -135,35 +134,34 @@ func TestSplit(t *testing.T) {
 		begin := time.Now()
 		var owner *clustertest.Node
 		for whole := false; !whole && time.Since(begin) < 15*time.Second; time.Sleep(100 * time.Millisecond) { // in a synctest bubble
-			c.read()
+			c.readEvents()
 			whole = true
 			for _, d := range c.people {
 				whole = whole && len(d.view.Participants) == 8
 			}
 		}
-		owner = c.owner(room, time.Second, c.Nodes...)
-		t.Logf("one room at %s after %v", owner.ID(), time.Since(begin))
+		owner = c.waitForOwner(room, time.Second, c.Nodes...)
+		t.Logf("merged on %s after %v", owner.ID(), time.Since(begin))
 		if owner != c.Nodes[0] {
 			t.Errorf("the room is at %s, and %s is the older owner", owner.ID(), c.Nodes[0].ID())
 		}
 		time.Sleep(3 * time.Second) // in a synctest bubble
-		c.same(owner, room, everybody...)
-		if names := c.lost(); len(names) > 0 {
-			t.Errorf("lost are %v", names)
+		c.checkViews(owner, room, allNames...)
+		if names := c.disconnected(); len(names) > 0 {
+			t.Errorf("disconnected clients: %v", names)
 		}
 		for _, d := range c.people {
-			if said := d.said(); !slices.Contains(said, "here") || !slices.Contains(said, "there") {
-				t.Errorf("%s was told %q", d.name, said)
+			if said := d.chatTexts(); !slices.Contains(said, "here") || !slices.Contains(said, "there") {
+				t.Errorf("%s received %q", d.name, said)
 			}
 		}
 	})
 }
 
-// TestRollingDrain: one node after another goes and comes back, and nobody whose own
-// node stays is lost.
+// Draining each node in turn disconnects no client.
 func TestRollingDrain(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
-		room := c.meet(c.Nodes...)
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes...)
 		for _, n := range c.Nodes {
 			if err := n.Drain(t.Context(), true); err != nil {
 				t.Fatal(err)
@@ -172,38 +170,37 @@ func TestRollingDrain(t *testing.T) {
 				t.Errorf("%s still has %v", n.ID(), rooms)
 			}
 			if _, err := n.Join(t.Context(), bridge.JoinRequest{Room: room}); bridge.CodeOf(err) != bridge.Unavailable {
-				t.Errorf("joined a node that drains: %v", err)
+				t.Errorf("Join on a draining node = %v, want Unavailable", err)
 			}
 			time.Sleep(2 * time.Second) // in a synctest bubble
-			owner := c.owner(room, time.Second, c.Nodes...)
+			owner := c.waitForOwner(room, time.Second, c.Nodes...)
 			if owner == n {
 				t.Errorf("the room is back at %s", n.ID())
 			}
-			c.same(owner, room, everybody...)
+			c.checkViews(owner, room, allNames...)
 			c.people[4].must(bridge.Say{ID: bridge.NewMessageID(), Text: "still here"})
 			if err := n.Drain(t.Context(), false); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(2 * time.Second) // in a synctest bubble
 		}
-		if names := c.lost(); len(names) > 0 {
-			t.Errorf("lost are %v", names)
+		if names := c.disconnected(); len(names) > 0 {
+			t.Errorf("disconnected clients: %v", names)
 		}
-		c.read()
-		if said := c.people[8].said(); len(said) != 3 {
-			t.Errorf("was told %q", said)
+		c.readEvents()
+		if said := c.people[8].chatTexts(); len(said) != 3 {
+			t.Errorf("received %q", said)
 		}
 	})
 }
 
-// TestSlowNode: a node that does not take what a room tells it loses the stream, not
-// its people: they get the room as it is then.
+// A node that reads a room's events too slowly loses its stream but keeps its clients, which are resynchronized.
 func TestSlowNode(t *testing.T) {
-	inTown(t, 2, func(t *testing.T, c *town) {
-		room := c.meet(c.Nodes...)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes...)
 		c.Net.Split([]*clustertest.Host{c.Nodes[0].Machine}, []*clustertest.Host{c.Nodes[1].Machine})
 		text := string(make([]byte, 200<<10))
-		for range 150 { // 30 MB in no time
+		for range 150 { // a burst of 30 MB
 			c.people[0].must(bridge.Send{Topic: "x/y", Data: []byte(text)})
 		}
 		c.people[0].must(bridge.Rename{Name: "p00"})
@@ -216,9 +213,9 @@ func TestSlowNode(t *testing.T) {
 			t.Errorf("%d streams were too slow", n)
 		}
 		time.Sleep(3 * time.Second) // in a synctest bubble
-		c.same(c.Nodes[0], room, everybody[:6]...)
-		if said := c.people[4].said(); !slices.Contains(said, "the last") {
-			t.Errorf("was told %q", said)
+		c.checkViews(c.Nodes[0], room, allNames[:6]...)
+		if said := c.people[4].chatTexts(); !slices.Contains(said, "the last") {
+			t.Errorf("received %q", said)
 		}
 	})
 }

@@ -9,94 +9,92 @@ import (
 )
 
 const (
-	// pastTime is how long a node knows where a room has gone.
-	pastTime = 2 * time.Minute
-	// reopenPause is how long a room that was opened anew takes no commands, so that
-	// all nodes can bring their people first. Each of them knows a beginning of what
-	// the lost owner has told; the longest is what all are told, in that order,
-	// before anything new.
+	// movedRoomTTL is how long a node stores the destination of a handover.
+	movedRoomTTL = 2 * time.Minute
+	// reopenPause is how long a reopened room delays commands, so that all edges can restore their members first.
+	// Each edge knows a prefix of the failed owner's events. All clients receive the longest prefix, in order,
+	// before any new event.
 	reopenPause = 500 * time.Millisecond
 )
 
-// own notes that a room runs here, or is about to.
-func (h *Host) own(at link.Holding) {
+// markOwned records that a room runs on this node, or is about to.
+func (h *Host) markOwned(at link.Holding) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.ownLocked(at)
+	h.markOwnedLocked(at)
 }
 
-// ownUnlessGone is own for whoever learned a while ago that a room is to run here: it
-// may have been handed over since, and is not to be opened a second time.
-func (h *Host) ownUnlessGone(at link.Holding) (to link.Holding, gone bool) {
+// markOwnedUnlessMoved is markOwned for callers whose information may be stale. If the room has been handed over
+// since, it returns the new owner, so that the room is not opened twice.
+func (h *Host) markOwnedUnlessMoved(at link.Holding) (to link.Holding, gone bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if p, ok := h.past[at.Room]; ok && placement.SameBirth(at.Epoch, p.was) && at.Epoch >= p.was {
+	if p, ok := h.moved[at.Room]; ok && placement.SameBirth(at.Epoch, p.was) && at.Epoch >= p.was {
 		return p.to, true
 	}
-	h.ownLocked(at)
+	h.markOwnedLocked(at)
 	return link.Holding{}, false
 }
 
-func (h *Host) ownLocked(at link.Holding) {
-	delete(h.past, at.Room)
+func (h *Host) markOwnedLocked(at link.Holding) {
+	delete(h.moved, at.Room)
 	if _, ok := h.owned[at.Room]; !ok {
 		h.owned[at.Room] = ownedRoom{epoch: at.Epoch, since: time.Now()}
 	}
 }
 
-// markRunning notes that a room runs here now, so that its home is told.
+// markRunning triggers the announcement of a newly running room to its home node.
 func (h *Host) markRunning(room bridge.RoomID) {
 	h.mu.Lock()
-	told := h.owned[room].announcedTo
+	home := h.owned[room].announcedTo
 	h.mu.Unlock()
-	if told == "" {
+	if home == "" {
 		signal(h.news)
 	}
 }
 
-// movedTo returns where a room has gone that ran here. Who comes with an epoch to
-// which it was handed over later, or of another birth, does not mean the room that
-// has gone.
+// movedTo returns the destination of a room that was handed over. It reports false if epoch belongs to a later
+// handover or to a different incarnation of the room.
 func (h *Host) movedTo(room bridge.RoomID, epoch uint64) (link.Holding, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	p, ok := h.past[room]
+	p, ok := h.moved[room]
 	return p.to, ok && placement.SameBirth(epoch, p.was) && epoch >= p.was
 }
 
-// gone returns where a room has gone that ran here, if any did.
-func (h *Host) gone(room bridge.RoomID) (to link.Holding, ok bool) {
+// lastMove returns the destination of a room that was recently handed over, regardless of its epoch.
+func (h *Host) lastMove(room bridge.RoomID) (to link.Holding, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	p, ok := h.past[room]
+	p, ok := h.moved[room]
 	return p.to, ok
 }
 
-// pausedUntil returns when a room that was opened anew here takes commands again.
+// pausedUntil returns the time until which a reopened room delays commands.
 func (h *Host) pausedUntil(room bridge.RoomID) time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.paused[room]
 }
 
-func (h *Host) replayOf(node bridge.NodeID, room bridge.RoomID) *replay {
+func (h *Host) replyCacheFor(node bridge.NodeID, room bridge.RoomID) *replyCache {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	key := replayKey{node, room}
-	if h.replays[key] == nil {
-		h.replays[key] = &replay{answers: map[uint64]error{}, used: time.Now()}
+	key := replyCacheKey{node, room}
+	if h.replyCaches[key] == nil {
+		h.replyCaches[key] = &replyCache{answers: map[uint64]error{}, used: time.Now()}
 	}
-	return h.replays[key]
+	return h.replyCaches[key]
 }
 
-// reopen opens a room anew, unless it runs already.
+// reopen opens a room from a saved state, unless it is already running.
 func (h *Host) reopen(was bridge.State) error {
 	err := h.local.Reopen(was)
 	if bridge.CodeOf(err) == bridge.Exists {
 		return nil
 	}
 	if err == nil {
-		h.reborn.Add(1)
+		h.reopened.Add(1)
 		h.mu.Lock()
 		h.paused[was.Settings.Spec.ID] = time.Now().Add(reopenPause)
 		h.mu.Unlock()
@@ -104,13 +102,13 @@ func (h *Host) reopen(was bridge.State) error {
 	return err
 }
 
-// discard ends a room that somebody has opened here by coming in just as it was handed over.
-func (h *Host) discard(room bridge.RoomID) {
+// discardUnowned stops a room that a join created on this node during the room's handover.
+func (h *Host) discardUnowned(room bridge.RoomID) {
 	defer h.roomLocks.lock(room)()
 	h.mu.Lock()
 	_, owned := h.owned[room]
 	h.mu.Unlock()
 	if !owned {
-		_, _ = h.local.HandOver(h.ctx, room) // there mostly is none
+		_, _ = h.local.HandOver(h.ctx, room) // usually there is no such room
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"dragoman/cluster"
 )
 
-// TestProbe: whether a seed answers, and to whom, is known without a node.
+// Probe checks a seed, the key and the cluster name without starting a node.
 func TestProbe(t *testing.T) {
 	defer leaks.Check(t, lastProbe())
 	local := bridge.NewLocal(bridge.LocalConfig{})
@@ -38,6 +38,6 @@ func TestProbe(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := cluster.Probe(t.Context(), s, seed); bridge.CodeOf(err) != bridge.Unavailable {
-		t.Errorf("nobody there: %v", err)
+		t.Errorf("Probe of a stopped seed = %v, want Unavailable", err)
 	}
 }

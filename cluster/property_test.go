@@ -10,21 +10,19 @@ import (
 	"dragoman/cluster/clustertest"
 )
 
-// TestRandomCommands: what holds for a room of the node of its clients holds for one
-// of another node.
+// The invariants of a local room also hold for a remote room.
 func TestRandomCommands(t *testing.T) {
-	crowds(t, func(*clustertest.Elsewhere) func() { return nil })
+	runRandomCommands(t, func(*clustertest.Elsewhere) func() { return nil })
 }
 
-// TestRandomBreaks: it holds also if the link between the two breaks now and then.
+// The invariants also hold when the link between the two nodes breaks repeatedly.
 func TestRandomBreaks(t *testing.T) {
-	crowds(t, func(e *clustertest.Elsewhere) func() { return e.Break })
+	runRandomCommands(t, func(e *clustertest.Elsewhere) func() { return e.Break })
 }
 
-// TestRandomMoves: it holds also if the room is handed from one node to the other and
-// back, while people go on.
+// The invariants also hold when the room moves back and forth while clients send commands.
 func TestRandomMoves(t *testing.T) {
-	crowds(t, func(e *clustertest.Elsewhere) func() {
+	runRandomCommands(t, func(e *clustertest.Elsewhere) func() {
 		return func() {
 			go func() {
 				if !e.There.HandOver("r", "edge-0") {
@@ -35,7 +33,7 @@ func TestRandomMoves(t *testing.T) {
 	})
 }
 
-func crowds(t *testing.T, disturb func(*clustertest.Elsewhere) func()) {
+func runRandomCommands(t *testing.T, disturb func(*clustertest.Elsewhere) func()) {
 	const steps = 500
 	for seed := range bridgetest.Seeds(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -62,7 +60,7 @@ func crowds(t *testing.T, disturb func(*clustertest.Elsewhere) func()) {
 					}
 				})
 				if s := e.Stats(); s.Links.Streams != 0 || s.Remote != 0 {
-					t.Errorf("there is left: %+v", s)
+					t.Errorf("resources remain: %+v", s)
 				}
 			})
 		})

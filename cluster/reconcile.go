@@ -12,14 +12,14 @@ import (
 	"dragoman/cluster/placement"
 )
 
-// announceAgain is how often homes are told of all rooms. A home forgets an owner that it does not
-// hear for a moment, which the owner need not notice, and may then place the room a second time.
-const announceAgain = 10 * time.Second
+// reannounceInterval is how often a node announces all its rooms to their home nodes. A home node deletes the
+// entries of a briefly unreachable owner, possibly without the owner noticing, and could then place the room a
+// second time.
+const reannounceInterval = 10 * time.Second
 
-// watch follows the cluster, and sees to it that homes know of the rooms of this
-// node.
-func (h *Host) watch() {
-	ticker, again := time.NewTicker(h.cfg.Beat), time.NewTicker(announceAgain)
+// reconcileLoop follows membership changes and announces this node's rooms to their home nodes.
+func (h *Host) reconcileLoop() {
+	ticker, again := time.NewTicker(h.cfg.Beat), time.NewTicker(reannounceInterval)
 	defer ticker.Stop()
 	defer again.Stop()
 	for {
@@ -51,22 +51,22 @@ func peersOf(v *membership.View) (peers []link.Peer) {
 	return peers
 }
 
-// reconcile compares the rooms that run here with what homes know, and tells them what is
-// new, or all.
+// reconcile announces new and ended rooms to their home nodes, or all rooms if all is true, and cleans up stale
+// state.
 func (h *Host) reconcile(all bool) {
-	for home, a := range h.unannounced(h.nodes(true), time.Now(), all) {
+	for home, a := range h.unannounced(h.usableNodes(true), time.Now(), all) {
 		h.tasks.Go(func() { h.announce(home, *a) })
 	}
-	if h.drains() {
-		_ = h.Evacuate(h.ctx) // what has come since
+	if h.isDraining() {
+		_ = h.Evacuate(h.ctx) // rooms that arrived after the drain started
 	}
 	h.dir.Sweep(h.self)
-	for _, p := range h.presences() {
+	for _, p := range h.proxies() {
 		p.sweep()
 	}
 }
 
-// unannounced returns what homes have to be told.
+// unannounced returns the pending announcement for each home node.
 func (h *Host) unannounced(nodes []membership.Node, now time.Time, all bool) map[bridge.NodeID]*link.Announce {
 	news := map[bridge.NodeID]*link.Announce{}
 	of := func(home bridge.NodeID) *link.Announce {
@@ -81,7 +81,7 @@ func (h *Host) unannounced(nodes []membership.Node, now time.Time, all bool) map
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.adopt(running, now)
+	h.ownRunningRooms(running, now)
 	for room, o := range h.owned {
 		home, ok := placement.Home(room, nodes)
 		switch {
@@ -100,47 +100,45 @@ func (h *Host) unannounced(nodes []membership.Node, now time.Time, all bool) map
 	return news
 }
 
-// adopt takes rooms as owned that were made by somebody else in this process. The
-// mutex is held.
-func (h *Host) adopt(running map[bridge.RoomID]bool, now time.Time) {
+// ownRunningRooms marks rooms as owned that were created directly on the Local. The caller holds the mutex.
+func (h *Host) ownRunningRooms(running map[bridge.RoomID]bool, now time.Time) {
 	for room := range running {
 		_, known := h.owned[room]
-		if _, going := h.past[room]; !known && !going {
+		if _, going := h.moved[room]; !known && !going {
 			h.owned[room] = ownedRoom{epoch: h.clock.Now(), since: now}
 		}
 	}
 }
 
-// expire forgets what is old. The mutex is held.
+// expire deletes old pauses, handover records and reply caches. The caller holds the mutex.
 func (h *Host) expire(now time.Time) {
 	maps.DeleteFunc(h.paused, func(_ bridge.RoomID, t time.Time) bool { return now.After(t) })
-	maps.DeleteFunc(h.past, func(_ bridge.RoomID, p movedRoom) bool { return now.Sub(p.at) > pastTime })
-	inUse := map[*replay]bool{}
-	for g := range h.guests {
-		inUse[g.again] = true
+	maps.DeleteFunc(h.moved, func(_ bridge.RoomID, p movedRoom) bool { return now.Sub(p.at) > movedRoomTTL })
+	inUse := map[*replyCache]bool{}
+	for g := range h.edges {
+		inUse[g.replies] = true
 	}
-	maps.DeleteFunc(h.replays, func(_ replayKey, r *replay) bool {
+	maps.DeleteFunc(h.replyCaches, func(_ replyCacheKey, r *replyCache) bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		return !inUse[r] && now.Sub(r.used) > pastTime
+		return !inUse[r] && now.Sub(r.used) > movedRoomTTL
 	})
 }
 
-func (h *Host) presences() []*presence {
+func (h *Host) proxies() []*roomProxy {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Collect(maps.Values(h.rooms))
 }
 
-// announce tells a home about rooms of this node, and hands over those that it says
-// an older owner has.
+// announce announces rooms to a home node, and hands over those for which it reports an older owner.
 func (h *Host) announce(home bridge.NodeID, a link.Announce) {
-	ctx, cancel := context.WithTimeout(h.ctx, askTime)
+	ctx, cancel := context.WithTimeout(h.ctx, requestTimeout)
 	defer cancel()
-	answer, err := h.ask(ctx, home, a)
+	answer, err := h.request(ctx, home, a)
 	conflicts, ok := answer.(link.Conflicts)
 	if err != nil || !ok {
-		h.log.Debug("a home was not told", "peer", string(home), "err", err)
+		h.log.Debug("could not announce rooms to their home node", "peer", string(home), "err", err)
 		return
 	}
 	h.mu.Lock()
@@ -152,6 +150,6 @@ func (h *Host) announce(home bridge.NodeID, a link.Announce) {
 	}
 	h.mu.Unlock()
 	for _, to := range conflicts.Rooms {
-		h.yield(to)
+		h.yieldRoom(to)
 	}
 }

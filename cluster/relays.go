@@ -7,9 +7,9 @@ import (
 	"dragoman/cluster/link"
 )
 
-// What relays of media need of a node: see package relay.
+// This file provides the cluster functions that package relay needs.
 
-// Ask puts a question about relays to another node and returns the answer.
+// Ask sends a relay request to another node and returns the response.
 func (h *Host) Ask(ctx context.Context, id bridge.NodeID, question any) (any, error) {
 	return h.mesh.Ask(ctx, id, question)
 }
@@ -19,11 +19,10 @@ func (h *Host) Open(ctx context.Context, id bridge.NodeID) (*link.Stream, error)
 	return h.mesh.Open(ctx, id)
 }
 
-// Relay hands what other nodes say of relays to a handler. Before, they are told that
-// there are none.
+// Relay sets the handler for relay streams from other nodes. Until it is called, they fail with NotSupported.
 func (h *Host) Relay(handler link.Handler) { h.relays.Store(&handler) }
 
-// isRelay reports whether a stream that begins with that is one for relays.
+// isRelay reports whether a stream whose first message is body belongs to the relay handler.
 func isRelay(body any) bool {
 	switch body.(type) {
 	case link.RelayEnd, link.RelayBye, link.RelayPull:
@@ -32,15 +31,14 @@ func isRelay(body any) bool {
 	return false
 }
 
-// Place asks the owner of a room in which this node has clients from which nodes
-// streams come, in their order, empty where that is not known, and whether a node has a
-// seat there that may receive them. NotFound: this node has no client in the room.
+// Place asks a room's owner for the origin node of each publication in q.Pubs (empty if unknown), and whether
+// q.Node has a participant who may subscribe. It returns NotFound if this node has no client in the room.
 func (h *Host) Place(ctx context.Context, q link.Place) (link.Placed, error) {
 	h.mu.Lock()
 	p := h.rooms[q.Room]
 	h.mu.Unlock()
 	if p == nil {
-		return link.Placed{}, bridge.Errorf(bridge.NotFound, "nobody of this node is in the room")
+		return link.Placed{}, bridge.Errorf(bridge.NotFound, "this node has no client in the room")
 	}
 	p.mu.Lock()
 	owner := p.at.Owner
@@ -48,18 +46,18 @@ func (h *Host) Place(ctx context.Context, q link.Place) (link.Placed, error) {
 		owner = h.self
 	}
 	p.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
-	answer, err := h.ask(ctx, owner, q)
+	answer, err := h.request(ctx, owner, q)
 	placed, ok := answer.(link.Placed)
 	if err == nil && (!ok || len(placed.At) != len(q.Pubs)) {
-		err = bridge.Errorf(bridge.Internal, "the owner of the room does not answer what it was asked")
+		err = bridge.Errorf(bridge.Internal, "unexpected response from the room's owner node")
 	}
 	return placed, err
 }
 
 func (h *Host) answerPlace(ctx context.Context, _ bridge.NodeID, q link.Place) (any, error) {
-	at, sitting := h.seatsOf(q.Room, q.Node)
+	at, sitting := h.participantNodes(q.Room, q.Node)
 	owners, can, err := h.local.OwnersAndPermissions(ctx, q.Room, q.Pubs, sitting)
 	if err != nil {
 		return nil, err
@@ -74,13 +72,12 @@ func (h *Host) answerPlace(ctx context.Context, _ bridge.NodeID, q link.Place) (
 	return placed, nil
 }
 
-// seatsOf returns which node has the client of each participant of a room that runs
-// here, and whom one of them has.
-func (h *Host) seatsOf(room bridge.RoomID, node bridge.NodeID) (at map[bridge.ParticipantID]bridge.NodeID, sitting []bridge.ParticipantID) {
+// participantNodes returns the node of each participant of a local room, and the participants on the given node.
+func (h *Host) participantNodes(room bridge.RoomID, node bridge.NodeID) (at map[bridge.ParticipantID]bridge.NodeID, sitting []bridge.ParticipantID) {
 	h.mu.Lock()
 	here := h.rooms[room]
-	var there []*guests
-	for g := range h.guests {
+	var there []*edgeStream
+	for g := range h.edges {
 		if g.room == room {
 			there = append(there, g)
 		}
@@ -95,14 +92,14 @@ func (h *Host) seatsOf(room bridge.RoomID, node bridge.NodeID) (at map[bridge.Pa
 	}
 	for _, g := range there {
 		g.mu.Lock()
-		for _, s := range g.seats {
+		for _, s := range g.members {
 			note(s.id, g.s.Peer)
 		}
 		g.mu.Unlock()
 	}
 	if here != nil {
 		here.mu.Lock()
-		for _, s := range here.seats {
+		for _, s := range here.members {
 			if here.local {
 				note(s.self.ID, h.self)
 			}

@@ -11,10 +11,9 @@ import (
 	"dragoman/cluster/link"
 )
 
-// run keeps the way to a room of another node. When it is lost it is looked for, and
-// when the owner is lost the room is asked for at its home, which finds it another
-// one. It ends with the last seat, or when the room runs here.
-func (p *presence) run() {
+// run maintains the stream to a remote room's owner and reconnects when it breaks. If the owner has failed, the
+// home node chooses a new one. run returns when the last member leaves or the room moves to this node.
+func (p *roomProxy) run() {
 	lost := time.Time{}
 	for p.ctx.Err() == nil {
 		began := time.Now()
@@ -23,37 +22,37 @@ func (p *presence) run() {
 			return
 		}
 		if err == nil || time.Since(began) > time.Second {
-			lost = time.Time{} // it was reached
+			lost = time.Time{} // the owner was reachable
 		}
 		if lost.IsZero() {
 			lost = time.Now()
 		}
 		switch code := bridge.CodeOf(err); {
-		case err == nil: // the room has moved, and we know where
+		case err == nil: // the room has moved, and its new owner is known
 		case code == bridge.Closed:
-			p.giveUp(bridge.Errorf(bridge.Closed, "the room has ended"), bridge.Ended{Reason: bridge.ByEnd})
+			p.closeWithError(bridge.Errorf(bridge.Closed, "the room has ended"), bridge.Ended{Reason: bridge.ByEnd})
 			return
 		case time.Since(lost) > unreachableTimeout:
-			p.giveUp(bridge.Errorf(bridge.Closed, "the room cannot be reached"), bridge.Relocated{})
+			p.closeWithError(bridge.Errorf(bridge.Closed, "the server that runs the room is unreachable"), bridge.Relocated{})
 			return
 		default:
-			p.h.log.Debug("no way to a room", "room", string(p.room), "err", err)
+			p.h.log.Debug("could not attach to a room's owner node; retrying", "room", string(p.room), "err", err)
 			pause(p.ctx, 50*time.Millisecond+rand.N(150*time.Millisecond))
 		}
-		if p.find(err) && p.openHere() {
+		if p.findOwner(err) && p.openHere() {
 			return
 		}
 	}
 }
 
-// find asks for the owner of the room anew where the last is not usable, or says that
-// it is not the owner. It reports whether the room is to run here.
-func (p *presence) find(err error) (here bool) {
+// findOwner locates the room again if attach failed and the owner is unreachable. It reports whether this node is
+// to run the room.
+func (p *roomProxy) findOwner(err error) (here bool) {
 	p.mu.Lock()
 	at := p.at
 	p.mu.Unlock()
 	if at.Owner != p.h.self && err != nil && !p.h.mesh.Usable(at.Owner) {
-		ctx, cancel := context.WithTimeout(p.ctx, 2*askTime)
+		ctx, cancel := context.WithTimeout(p.ctx, 2*requestTimeout)
 		defer cancel()
 		found, err := p.h.locate(ctx, p.room, true)
 		if err != nil {
@@ -67,9 +66,9 @@ func (p *presence) find(err error) (here bool) {
 	return at.Owner == p.h.self
 }
 
-// attach opens a stream to the owner, takes the seats there, and is told what
-// happens, until the stream ends. Without an error the room has moved.
-func (p *presence) attach() error {
+// attach opens a stream to the owner, restores the members there and processes events until the stream ends. It
+// returns nil if the room has moved.
+func (p *roomProxy) attach() error {
 	p.mu.Lock()
 	at := p.at
 	claims, seats := p.claims()
@@ -102,35 +101,34 @@ func (p *presence) attach() error {
 	}
 	attached, ok := answer.Body.(link.Attached)
 	if !ok || attached.State != nil && len(attached.Taken) != len(claims) {
-		return bridge.Errorf(bridge.Internal, "the owner of the room does not answer what it was asked")
+		return bridge.Errorf(bridge.Internal, "unexpected response from the room's owner node")
 	}
 	p.mu.Lock()
 	p.known = at.Epoch
 	if attached.State != nil {
-		p.adopt(*attached.State, seats, func(i int) bool { return attached.Taken[i] })
+		p.resync(*attached.State, seats, func(i int) bool { return attached.Taken[i] })
 	}
 	p.mu.Unlock()
 	defer p.detach(stream)
-	p.h.tasks.Go(func() { p.sendAll(stream) })
-	return p.listen(stream)
+	p.h.tasks.Go(func() { p.resendCalls(stream) })
+	return p.readLoop(stream)
 }
 
-// sendAll sends what has not been answered, and then opens the stream to whoever
-// wants to send.
-func (p *presence) sendAll(stream *link.Stream) {
+// resendCalls sends the pending calls in order, then makes the stream available for new calls.
+func (p *roomProxy) resendCalls(stream *link.Stream) {
 	for {
 		p.mu.Lock()
 		var unsent []*call
 		for _, c := range p.calls {
 			if c.on != stream {
 				unsent = append(unsent, c)
-				c.on, c.seat.early = stream, nil // a join that is asked again gets a new snapshot
+				c.on, c.member.early = stream, nil // a resent join gets a new snapshot
 			}
 		}
 		if len(unsent) == 0 {
 			if stream.Context().Err() == nil {
 				p.stream = stream
-				p.wake()
+				p.notifyChanged()
 			}
 			p.mu.Unlock()
 			return
@@ -143,37 +141,37 @@ func (p *presence) sendAll(stream *link.Stream) {
 	}
 }
 
-func (p *presence) detach(stream *link.Stream) {
+func (p *roomProxy) detach(stream *link.Stream) {
 	stream.Close()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stream == stream {
 		p.stream = nil
-		p.wake()
+		p.notifyChanged()
 	}
 }
 
-// giveUp ends all seats.
-func (p *presence) giveUp(err error, last bridge.Event) {
+// closeWithError ends the sessions of all members and fails all pending calls.
+func (p *roomProxy) closeWithError(err error, last bridge.Event) {
 	p.mu.Lock()
 	p.closed = true
-	for _, s := range p.seats {
+	for _, s := range p.members {
 		s.end(err, last)
 	}
 	for _, c := range p.calls {
 		c.done <- err
 	}
-	clear(p.seats)
+	clear(p.members)
 	clear(p.calls)
-	p.wake()
+	p.notifyChanged()
 	p.mu.Unlock()
-	p.h.drop(p)
+	p.h.removeProxy(p)
 	p.stop()
 }
 
-// openHere opens the room on this node, for the seats that are here and those that
-// other nodes will bring. It reports whether it runs here now.
-func (p *presence) openHere() bool {
+// openHere reopens the room on this node and restores the local members. Other nodes restore theirs when they
+// attach. It reports whether the room now runs here.
+func (p *roomProxy) openHere() bool {
 	defer p.h.roomLocks.lock(p.room)()
 	p.mu.Lock()
 	was, at := p.mirror.state(), p.at
@@ -182,14 +180,14 @@ func (p *presence) openHere() bool {
 	if len(claims) == 0 {
 		return false
 	}
-	if to, gone := p.h.ownUnlessGone(at); gone {
+	if to, gone := p.h.markOwnedUnlessMoved(at); gone {
 		p.mu.Lock()
 		p.at, p.known = to, 0
 		p.mu.Unlock()
 		return false
 	}
 	if err := p.h.reopen(was); err != nil {
-		p.h.log.Warn("a room was not opened anew", "room", string(p.room), "err", err)
+		p.h.log.Warn("could not reopen a room on this node", "room", string(p.room), "err", err)
 		return false
 	}
 	outs := make([]*bridge.Outbox, len(seats))
@@ -199,7 +197,7 @@ func (p *presence) openHere() bool {
 	_, links, err := p.h.local.ClaimLocalMembers(p.ctx, p.room, claims, outs, &was, func(is bridge.State, links []bridge.Link) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.adopt(is, seats, func(i int) bool { return links[i] != nil })
+		p.resync(is, seats, func(i int) bool { return links[i] != nil })
 	})
 	if err != nil {
 		return false
@@ -211,23 +209,23 @@ func (p *presence) openHere() bool {
 	p.local, p.pausedUntil = true, p.h.pausedUntil(p.room)
 	pending := p.calls
 	p.calls = map[uint64]*call{}
-	p.wake()
+	p.notifyChanged()
 	p.mu.Unlock()
 	p.h.markRunning(p.room)
-	p.h.log.Info("room reborn", "room", string(p.room))
+	p.h.log.Info("room reopened on this node", "room", string(p.room))
 	for _, c := range pending {
-		p.h.tasks.Go(func() { p.redo(c) })
+		p.h.tasks.Go(func() { p.retryLocally(c) })
 	}
 	return true
 }
 
-// redo does what the lost owner has not answered in the room that runs here now.
-func (p *presence) redo(c *call) {
+// retryLocally applies a call that the previous owner did not answer to the now local room.
+func (p *roomProxy) retryLocally(c *call) {
 	if _, joins := c.body.(link.Join); joins {
-		c.done <- errGone // asked anew by who joins
+		c.done <- errGone // AddMember retries the join
 		return
 	}
 	var err error
-	c.at, err = c.seat.reach(p.ctx, c.body)
+	c.at, err = c.member.execute(p.ctx, c.body)
 	c.done <- err
 }

@@ -7,12 +7,11 @@ import (
 	"dragoman/bridge"
 )
 
-// TestResumeElsewhere: a client that comes back to another node has its seat again, by
-// the token that the first one gave it: in a room that is locked and has a password,
-// with its role, once. The others see that it is back, and neither leave nor join.
-func TestResumeElsewhere(t *testing.T) {
-	for owner := range 3 { // the old node's, the new one's, or the third one's
-		inTown(t, 3, func(t *testing.T, c *town) {
+// A client can resume on another node with the first node's token, once. It keeps its role, even in a locked room
+// with a password. The other participants see no leave or join.
+func TestResumeOnAnotherNode(t *testing.T) {
+	for owner := range 3 { // the owner is the old node, the new node or a third node
+		withCluster(t, 3, func(t *testing.T, c *testCluster) {
 			room := c.roomOf(c.Nodes[owner])
 			mo := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Mo", AtMost: bridge.Moderator, Create: &bridge.Spec{}})
 			ann := c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Name: "Ann", Dialect: "toy", Attrs: map[string]string{"a": "b"}, AtMost: bridge.Speaker})
@@ -25,8 +24,8 @@ func TestResumeElsewhere(t *testing.T) {
 				t.Fatal("no token")
 			}
 			time.Sleep(time.Second) // in a synctest bubble
-			c.read()
-			mo.told = nil
+			c.readEvents()
+			mo.events = nil
 			back, err := c.Nodes[1].Resume(t.Context(), token)
 			if err != nil {
 				t.Fatalf("owner %d: %v", owner, err)
@@ -42,13 +41,13 @@ func TestResumeElsewhere(t *testing.T) {
 				t.Errorf("owner %d: %v", owner, err)
 			}
 			time.Sleep(10 * time.Second) // in a synctest bubble
-			c.read()
-			if got := mo.changed(); len(got) != 1 || got["a stream"] != 1 {
-				t.Errorf("owner %d: the other one was told %v", owner, got)
+			c.readEvents()
+			if got := mo.countChanges(); len(got) != 1 || got["a stream"] != 1 {
+				t.Errorf("owner %d: the other participant received %v", owner, got)
 			}
 			for i, n := range c.Nodes {
 				if _, err := n.Resume(t.Context(), token); bridge.CodeOf(err) != bridge.NotFound {
-					t.Errorf("the token is good twice, at node %d: %v", i, err)
+					t.Errorf("second Resume on node %d = %v, want NotFound", i, err)
 				}
 			}
 			if info, err := c.Nodes[2].Lookup(t.Context(), room); err != nil || info.Members != 2 {
@@ -61,9 +60,9 @@ func TestResumeElsewhere(t *testing.T) {
 	}
 }
 
-// TestResumeOfTheDead: a seat is gone with its node.
-func TestResumeOfTheDead(t *testing.T) {
-	inTown(t, 2, func(t *testing.T, c *town) {
+// A session cannot be resumed after its node has died.
+func TestResumeFailsAfterNodeDeath(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[1])
 		ann := c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Name: "Ann"})
 		token := ann.Detach(t.Context(), time.Minute)

@@ -6,9 +6,9 @@ import (
 	"dragoman/bridge"
 )
 
-// roomLocks serialize opening a room here, seating another node's clients in it, and handing
-// it over. Without them a room that leaves and returns could be opened twice. Rooms share
-// the locks by hash; no holder waits for another node.
+// roomLocks serialize opening a room, restoring another node's members in it, and handing it over. Without them a
+// room that leaves and returns could be opened twice. Rooms share the locks by hash; no holder waits for another
+// node.
 type roomLocks [64]chan struct{} // capacity 1 each
 
 func (t *roomLocks) init() {

@@ -9,10 +9,10 @@ import (
 	"dragoman/cluster/clustertest"
 )
 
-// TestSaidOnBothSides: after a split everybody has heard what was said on the other side
-// since they came, once, also in a room that keeps no chat; and knows by then who said it.
-func TestSaidOnBothSides(t *testing.T) {
-	inTown(t, 2, func(t *testing.T, c *town) {
+// After a partition heals, each participant receives once the messages sent on the other side since it joined,
+// even in a room without chat history. It learns of each author first.
+func TestChatIsMergedAfterPartition(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[0])
 		people := map[string]*bridge.Session{}
 		heard := map[string][]string{}
@@ -46,21 +46,21 @@ func TestSaidOnBothSides(t *testing.T) {
 		for name, s := range people {
 			events, err := s.Drain(t.Context())
 			if err != nil {
-				t.Errorf("%s has lost its seat: %v", name, err)
+				t.Errorf("%s was disconnected: %v", name, err)
 			}
-			heard[name] = saidByThosePresent(t, events)
+			heard[name] = chatTextsAfterJoins(t, events)
 		}
 		for name, want := range map[string][]string{"ann": {"before", "here", "late", "there"}, "ben": {"before", "here", "late", "there"}, "cem": {"late"}} {
 			if !slices.Equal(heard[name], want) {
-				t.Errorf("%s has heard %q, want %q", name, heard[name], want)
+				t.Errorf("%s received %q, want %q", name, heard[name], want)
 			}
 		}
 	})
 }
 
-// saidByThosePresent returns the texts among events, sorted. None may be of somebody who is told
-// to join only afterwards: clients would show it without a name.
-func saidByThosePresent(t *testing.T, events []bridge.Event) (texts []string) {
+// chatTextsAfterJoins returns the chat texts among events, sorted. It fails the test if a message precedes its
+// author's Joined event, because clients would show it without a name.
+func chatTextsAfterJoins(t *testing.T, events []bridge.Event) (texts []string) {
 	t.Helper()
 	last := map[bridge.ParticipantID]string{}
 	for _, e := range events {
@@ -79,9 +79,9 @@ func saidByThosePresent(t *testing.T, events []bridge.Event) (texts []string) {
 	return texts
 }
 
-// TestHomeForgets: a room that is opened twice, because its home has forgotten the owner, becomes one.
-func TestHomeForgets(t *testing.T) {
-	inTown(t, 2, func(t *testing.T, c *town) {
+// A room that was opened twice, because its home node lost the owner's entry, is merged.
+func TestDuplicateRoomIsMerged(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[0])
 		if err := c.Nodes[1].Local.Create(t.Context(), bridge.Spec{ID: room, KeepChat: 100}); err != nil {
 			t.Fatal(err)
@@ -94,7 +94,7 @@ func TestHomeForgets(t *testing.T) {
 		if !slices.Contains(c.Nodes[0].Local.Rooms(), room) {
 			t.Fatal("the room was not opened twice")
 		}
-		owner := c.owner(room, 15*time.Second, c.Nodes...)
+		owner := c.waitForOwner(room, 15*time.Second, c.Nodes...)
 		time.Sleep(time.Second) // in a synctest bubble
 		if info, err := owner.Local.Lookup(t.Context(), room); err != nil || info.Members != 2 {
 			t.Errorf("%d of 2 are in the room: %v", info.Members, err)

@@ -16,54 +16,57 @@ import (
 	"dragoman/cluster/membership"
 )
 
-// Settings are the cluster that this node is one of. There is none without seeds and
-// key_file.
+// Settings configures clustering. It is enabled when seeds or key_file is set.
 type Settings struct {
-	// Name of the cluster. Nodes of another name are not heard. At LiveKit servers, people of all its nodes are known by it: what shares such a server and is not of this cluster needs another name.
+	// Name of the cluster. Nodes with a different cluster name are ignored. The name also identifies this cluster's participants on LiveKit servers, so deployments that share a LiveKit server need different names.
 	Name string
-	// Name of this node, unique in the cluster. Empty: the name of the machine.
+	// Name of this node, unique in the cluster. Empty: the host name.
 	Node string
-	// Address and port of gossip, UDP and TCP. Port 0: any.
+	// Address and port for gossip (UDP and TCP). Port 0 picks a free port.
 	Bind string
-	// Address and port of gossip as other nodes reach it. Empty: as bound; needed where bind names no address that they can reach.
+	// Gossip address and port advertised to other nodes. Empty: the bind address. Set it if other nodes cannot
+	// reach that address.
 	Advertise string
-	// Some nodes that are there already, or a DNS name of many: host, or host:port.
+	// Existing nodes to join, as host or host:port. A DNS name may resolve to several nodes.
 	Seeds []string
-	// File with the keys of gossip, one per line in base64, the first of which encrypts. Empty: no encryption, on loopback only.
+	// File with the gossip keys, one per line in base64. The first key encrypts. Empty: no encryption, which is
+	// allowed on loopback only.
 	KeyFile string
-	// How other nodes reach the rooms of this one.
+	// Connections that carry room commands and events between nodes.
 	Link LinkSettings
 }
 
-// LinkSettings are how other nodes reach the rooms of this one, over mutual TLS.
+// LinkSettings configures the mutual TLS connections between nodes.
 type LinkSettings struct {
-	// Address and port where other nodes reach this one. Port 0: any.
+	// Address and port on which to accept links from other nodes. Port 0 picks a free port.
 	Listen string
-	// Address and port as other nodes are told. Empty: as listened on; with the host of advertise if listen names none.
+	// Link address and port advertised to other nodes. Empty: the listen address, with the host of
+	// cluster.advertise if listen has no host.
 	Advertise string
-	// The certificate of this node, which names it, PEM. Empty: it is made of the keys of gossip.
+	// This node's certificate (PEM), with the node name as a DNS name. Empty: a certificate is derived from the
+	// gossip keys.
 	CertFile string
-	// The private key of the certificate, PEM.
+	// Private key of the certificate (PEM).
 	PrivateKeyFile string
-	// The authorities whose certificates are believed, PEM. They are the cluster's own: whoever has a certificate of theirs is a node.
+	// Trusted CA certificates (PEM). Use a CA dedicated to the cluster: any holder of a certificate from it is
+	// accepted as a node.
 	CAFile string
 }
 
-// DefaultSettings are those of a cluster on the usual ports. It is on when it has
-// seeds, or a key file.
+// DefaultSettings returns the default name and ports. Clustering stays disabled until seeds or a key file are set.
 func DefaultSettings() Settings {
 	return Settings{Name: "dragoman", Bind: ":7946", Link: LinkSettings{Listen: ":7947"}}
 }
 
-// Enabled reports whether the node is to be one of a cluster.
+// Enabled reports whether clustering is configured.
 func (s Settings) Enabled() bool { return len(s.Seeds) > 0 || s.KeyFile != "" }
 
-// Check tells what is wrong with settings by themselves: errors, joined, each of which
-// begins with the key that it is about.
+// Check validates the settings without reading files. It returns the errors joined; each starts with the key that
+// it concerns.
 func (s Settings) Check() error {
 	var errs []error
 	if s.Node != "" {
-		errs = append(errs, problem("node", membership.CheckName(s.Node)))
+		errs = append(errs, keyError("node", membership.CheckName(s.Node)))
 	}
 	for _, a := range []struct {
 		key, addr string
@@ -75,35 +78,35 @@ func (s Settings) Check() error {
 		{"link.advertise", s.Link.Advertise, true},
 	} {
 		if _, _, err := membership.SplitHostPort(a.addr); err != nil && (a.addr != "" || !a.optional) {
-			errs = append(errs, problem(a.key, err))
+			errs = append(errs, keyError(a.key, err))
 		}
 	}
 	errs = append(errs, s.Link.check())
-	if s.KeyFile == "" && (!loopback(s.Bind) || !loopback(s.Link.Listen)) {
-		errs = append(errs, errors.New("key_file: is missing: without keys nodes gossip on loopback only. \"openssl rand -base64 32\" makes one; all nodes have the same"))
+	if s.KeyFile == "" && (!isLoopback(s.Bind) || !isLoopback(s.Link.Listen)) {
+		errs = append(errs, errors.New("key_file: is required unless the cluster listens on loopback only; generate a key with \"openssl rand -base64 32\" and use the same key on all nodes"))
 	}
 	return errors.Join(errs...)
 }
 
-// problem says of a key what is wrong with it.
-func problem(key string, err error) error {
+// keyError prefixes err with a configuration key. It returns nil if err is nil.
+func keyError(key string, err error) error {
 	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("%s: %s", key, bridge.MessageOf(err))
 }
 
-// check demands all files of a certificate, or none.
+// check requires all three certificate files or none.
 func (l LinkSettings) check() error {
 	none := LinkSettings{Listen: l.Listen, Advertise: l.Advertise}
 	if l != none && (l.CertFile == "" || l.PrivateKeyFile == "" || l.CAFile == "") {
-		return errors.New("link: needs cert_file, private_key_file and ca_file, or none of them")
+		return errors.New("link: set all of cert_file, private_key_file and ca_file, or none of them")
 	}
 	return nil
 }
 
-// loopback reports whether only this machine reaches an address.
-func loopback(addr string) bool {
+// isLoopback reports whether addr is a loopback address.
+func isLoopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return false
@@ -112,17 +115,17 @@ func loopback(addr string) bool {
 	return host == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// Parts are what a node brings into a cluster.
+// Parts holds the components of this process that Start needs.
 type Parts struct {
 	Local   *bridge.Local
-	Media   string // host:port of its relays, as others are told; may be empty
+	Media   string // advertised host:port of the media relays; may be empty
 	Version string
 	Asked   func(drain bool) // see Config.Asked
 	Report  func(ctx context.Context, topic string) ([]byte, error)
 	Log     *slog.Logger
 }
 
-// Running is this node as one of a cluster.
+// Running is a started cluster node.
 type Running struct {
 	*Host
 	Gossip *membership.Gossip
@@ -130,7 +133,7 @@ type Running struct {
 	keyFile string
 }
 
-// Start makes this node one of a cluster. It does not wait for the others.
+// Start starts this node's gossip and links. It does not wait for other nodes.
 func Start(s Settings, p Parts) (*Running, error) {
 	if err := s.Check(); err != nil {
 		return nil, err
@@ -151,7 +154,7 @@ func Start(s Settings, p Parts) (*Running, error) {
 	}
 	l, err := net.Listen("tcp", s.Link.Listen)
 	if err != nil {
-		return nil, fmt.Errorf("listen for links: %w", err)
+		return nil, fmt.Errorf("listen on cluster.link.listen: %w", err)
 	}
 	gossip, err := membership.NewGossip(membership.GossipConfig{
 		Cluster: s.Name, Node: s.Node, Bind: s.Bind, Advertise: s.Advertise, Seeds: s.Seeds, Keys: keys,
@@ -165,7 +168,7 @@ func Start(s Settings, p Parts) (*Running, error) {
 	return &Running{Host: h, Gossip: gossip, keyFile: s.KeyFile}, nil
 }
 
-// NodeName is the name of this node.
+// NodeName returns the configured node name, or the first label of the host name.
 func (s Settings) NodeName() (string, error) {
 	if s.Node != "" {
 		return s.Node, nil
@@ -175,8 +178,7 @@ func (s Settings) NodeName() (string, error) {
 	return name, err
 }
 
-// identity is what the node proves itself with: nothing only where Check has seen to
-// it that all is on loopback.
+// identity returns the node's TLS identity. It is nil only without keys, which Check allows on loopback only.
 func (s Settings) identity(keys []membership.Key) (*link.Identity, error) {
 	switch {
 	case s.Link.CertFile != "":
@@ -187,7 +189,7 @@ func (s Settings) identity(keys []membership.Key) (*link.Identity, error) {
 	return nil, nil //nolint:nilnil // no identity is one of the choices
 }
 
-// linkAddress is where other nodes are told to reach this one.
+// linkAddress returns the link address to advertise to other nodes.
 func (s Settings) linkAddress(listen net.Addr) string {
 	if s.Link.Advertise != "" {
 		return s.Link.Advertise
@@ -201,13 +203,12 @@ func (s Settings) linkAddress(listen net.Addr) string {
 	}
 	advertised, _, _ := net.SplitHostPort(s.Advertise)
 	bound, _, _ := net.SplitHostPort(s.Bind)
-	return net.JoinHostPort(cmp.Or(advertised, bound, outward()), port)
+	return net.JoinHostPort(cmp.Or(advertised, bound, outboundIP()), port)
 }
 
-// outward is an address of this machine by which others may reach it: that from which
-// it would reach them. Nothing is sent.
-func outward() string {
-	c, err := net.Dial("udp", "192.0.2.1:9") // of a network for documents (RFC 5737)
+// outboundIP returns this host's source address on the default route. It sends no packet.
+func outboundIP() string {
+	c, err := net.Dial("udp", "192.0.2.1:9") // a documentation address (RFC 5737)
 	if err != nil {
 		return "127.0.0.1"
 	}
@@ -216,8 +217,8 @@ func outward() string {
 	return host
 }
 
-// Rekey reads the key file again: see membership.ParseKeys for how keys are rotated. Links that
-// are made of the keys take the new ones when the node starts anew.
+// Rekey reloads the key file; see membership.ParseKeys for key rotation. Link certificates derived from the keys
+// change only when the node restarts.
 func (n *Running) Rekey() error {
 	if n.keyFile == "" {
 		return nil
@@ -229,16 +230,14 @@ func (n *Running) Rekey() error {
 	return n.Gossip.Rekey(keys)
 }
 
-// Leave drains the node, tells the others that it goes, and ends its part in the
-// cluster. Rooms and sessions of the node are still there.
+// Leave drains the node, closes its links and announces its departure. It does not close the Local.
 func (n *Running) Leave(ctx context.Context) error {
 	err := n.Drain(ctx, true)
 	n.Close()
 	return errors.Join(err, n.Gossip.Leave(ctx))
 }
 
-// Probe returns the nodes that a seed knows, asking as a node with these settings would:
-// see membership.Probe.
+// Probe returns the nodes that a seed knows, using the cluster name and keys of s; see membership.Probe.
 func Probe(ctx context.Context, s Settings, seed string) (nodes []membership.Node, err error) {
 	var keys []membership.Key
 	if s.KeyFile != "" {

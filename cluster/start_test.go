@@ -31,7 +31,7 @@ func benchSettings(t testing.TB, dir, name string) cluster.Settings {
 	return s
 }
 
-// TestStart: two nodes over real sockets, with links of gossip's key; one leaves.
+// TestStart runs two nodes on real sockets, with certificates derived from the gossip key. Then one leaves.
 func TestStart(t *testing.T) {
 	defer leaks.Check(t, lastProbe())
 	var nodes []*cluster.Running
@@ -77,7 +77,7 @@ func TestStart(t *testing.T) {
 		t.Error(err)
 	}
 	if rooms := locals[1].Rooms(); len(rooms) != 0 {
-		t.Errorf("the node that has left has %v", rooms)
+		t.Errorf("the node still has rooms after leaving: %v", rooms)
 	}
 	if info, err := nodes[0].Lookup(t.Context(), "r"); err != nil || info.Members == 0 {
 		t.Errorf("the room is %+v, %v", info, err)
@@ -106,18 +106,18 @@ func TestSettings(t *testing.T) {
 		change(&s)
 		if n, err := cluster.Start(s, cluster.Parts{}); err == nil {
 			_ = n.Leave(t.Context())
-			t.Errorf("%s was taken", name)
+			t.Errorf("%s: invalid settings were accepted", name)
 		}
 	}
 	if s := cluster.DefaultSettings(); s.Enabled() {
-		t.Error("a cluster is on by default")
+		t.Error("clustering is enabled by default")
 	}
 	if s := settings(t, "a"); !s.Enabled() || s.Check() != nil {
 		t.Errorf("%+v: %v", s, s.Check())
 	}
 }
 
-// TestAdvertise: others are told an address, also where the settings have a name.
+// A host name in Advertise is resolved, so that other nodes receive an IP address.
 func TestAdvertise(t *testing.T) {
 	defer leaks.Check(t, lastProbe())
 	local := bridge.NewLocal(bridge.LocalConfig{})
@@ -132,9 +132,9 @@ func TestAdvertise(t *testing.T) {
 			}
 			continue
 		}
-		got, _, _ := net.SplitHostPort(n.Gossip.View().Nodes[0].Gossip) // any port was bound, so that is told
+		got, _, _ := net.SplitHostPort(n.Gossip.View().Nodes[0].Gossip) // the port is the one that the system picked
 		if want == "" || got != want && got != "::1" {
-			t.Errorf("%s: others are told %s", advertise, got)
+			t.Errorf("%s: advertised address = %s", advertise, got)
 		}
 		if err := n.Leave(t.Context()); err != nil {
 			t.Error(err)
@@ -142,7 +142,7 @@ func TestAdvertise(t *testing.T) {
 	}
 }
 
-// lastProbe is what memberlist leaves behind.
+// lastProbe ignores the goroutine that memberlist leaves running after shutdown.
 func lastProbe() goleak.Option {
 	return goleak.IgnoreAnyFunction(clustertest.LastProbe)
 }

@@ -9,26 +9,24 @@ import (
 )
 
 const (
-	// askTime bounds one question to another node.
-	askTime = placement.AskTimeout
-	// answerTime is how long the owner of a room may take to answer.
-	answerTime = 2 * time.Second
-	// commandTime is how long a command waits. An owner that hangs is known to be lost
-	// after three heartbeats; the next one is given what it has not answered, so that what
-	// is said in between reaches everybody.
-	commandTime = 6 * time.Second
-	// handoverTime is how long a room that is handed over may take.
+	// requestTimeout bounds one request to another node.
+	requestTimeout = placement.AskTimeout
+	// ownerTimeout is how long a room's owner may take to respond.
+	ownerTimeout = 2 * time.Second
+	// commandTimeout bounds a command. It outlasts the three heartbeats needed to detect a hung owner, so that the
+	// command is resent to the next owner and chat messages sent in between are not lost.
+	commandTimeout = 6 * time.Second
+	// handoverTime is how long a handover may take.
 	handoverTime = time.Second
 	// redialTime is how long a broken link to a healthy node may take to come back.
 	redialTime = time.Second
-	// joinTime is the same for those who come in: a secret may take long to check,
-	// and a room to be found.
-	joinTime = 10 * time.Second
-	// unreachableTimeout is how long clients are kept whose room cannot be reached.
+	// joinTimeout bounds a join. Verifying a password and locating the room can both be slow.
+	joinTimeout = 10 * time.Second
+	// unreachableTimeout is how long clients stay connected while their room is unreachable.
 	unreachableTimeout = 30 * time.Second
 )
 
-// wait waits for a channel, but not longer than ctx and a second.
+// wait blocks until c is ready, ctx is done or one second has passed.
 func wait(ctx context.Context, c <-chan struct{}) {
 	t := time.NewTimer(time.Second)
 	defer t.Stop()
@@ -39,7 +37,7 @@ func wait(ctx context.Context, c <-chan struct{}) {
 	}
 }
 
-// pause waits for a time, or until ctx ends.
+// pause sleeps for d, or until ctx is done.
 func pause(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -49,21 +47,21 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// pauseUntil waits for a time, or until ctx ends.
+// pauseUntil sleeps until t, or until ctx is done.
 func pauseUntil(ctx context.Context, t time.Time) {
 	if d := time.Until(t); !t.IsZero() && d > 0 {
 		pause(ctx, d)
 	}
 }
 
-// signal leaves a signal in a channel of capacity 1.
+// signal does a non-blocking send on a channel of capacity 1.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
-	default: // there is one already
+	default: // a signal is already pending
 	}
 }
 
 func interrupted(cause error) error {
-	return &bridge.Error{Code: bridge.Unavailable, Msg: "the cluster did not answer in time", Err: cause}
+	return &bridge.Error{Code: bridge.Unavailable, Msg: "the cluster did not respond in time", Err: cause}
 }

@@ -9,31 +9,31 @@ import (
 	"dragoman/cluster/link"
 )
 
-// Serve implements link.Handler: what another node begins.
+// Serve implements link.Handler. It serves a stream that another node has opened.
 func (h *Host) Serve(ctx context.Context, first *link.Envelope, s *link.Stream) {
 	if a, ok := first.Body.(link.Attach); ok {
-		h.serveGuests(ctx, a, s)
+		h.serveEdge(ctx, a, s)
 		return
 	}
 	if relays := h.relays.Load(); relays != nil && isRelay(first.Body) {
 		(*relays).Serve(ctx, first, s)
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, joinTime)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	answer, err := h.reply(ctx, s.Peer, first.Body)
+	answer, err := h.handleRequest(ctx, s.Peer, first.Body)
 	_ = s.Send(&link.Envelope{Number: first.Number, Body: answer, Err: err})
 }
 
-func on[Q any](f func(h *Host, ctx context.Context, from bridge.NodeID, q Q) (any, error)) answerer {
+func on[Q any](f func(h *Host, ctx context.Context, from bridge.NodeID, q Q) (any, error)) requestHandler {
 	return func(h *Host, ctx context.Context, from bridge.NodeID, question any) (any, error) {
 		return f(h, ctx, from, question.(Q)) //nolint:forcetypeassert // found by its type
 	}
 }
 
-// answers is every question that there is.
-func answers() map[reflect.Type]answerer {
-	return map[reflect.Type]answerer{
+// requestHandlers returns the handler for each request type.
+func requestHandlers() map[reflect.Type]requestHandler {
+	return map[reflect.Type]requestHandler{
 		reflect.TypeFor[link.Locate]():    on((*Host).answerLocate),
 		reflect.TypeFor[link.Holds]():     on((*Host).answerHolds),
 		reflect.TypeFor[link.Announce]():  on((*Host).answerAnnounce),
@@ -63,10 +63,10 @@ func (h *Host) answerHolds(_ context.Context, _ bridge.NodeID, q link.Holds) (an
 	if o, ok := h.owned[q.Room]; ok {
 		return link.Located{Owner: h.self, Epoch: o.epoch}, nil
 	}
-	if p, ok := h.past[q.Room]; ok && time.Since(p.at) < askTime { // it is on its way
+	if p, ok := h.moved[q.Room]; ok && time.Since(p.at) < requestTimeout { // the room is being handed over
 		return link.Located{Owner: p.to.Owner, Epoch: p.to.Epoch}, nil
 	}
-	return nil, bridge.Errorf(bridge.NotFound, "there is no such room")
+	return nil, bridge.Errorf(bridge.NotFound, "room not found")
 }
 
 func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Announce) (any, error) {
@@ -79,10 +79,10 @@ func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Anno
 			}
 			have.Owner = from
 			h.tasks.Go(func() {
-				ctx, cancel := context.WithTimeout(h.ctx, askTime)
+				ctx, cancel := context.WithTimeout(h.ctx, requestTimeout)
 				defer cancel()
-				if _, err := h.ask(ctx, loser, link.Yield{To: have}); err != nil {
-					h.log.Warn("a node does not hand a room over", "peer", string(loser), "room", string(have.Room), "err", err)
+				if _, err := h.request(ctx, loser, link.Yield{To: have}); err != nil {
+					h.log.Warn("could not ask a node to hand over a duplicate room", "peer", string(loser), "room", string(have.Room), "err", err)
 				}
 			})
 		}
@@ -91,13 +91,13 @@ func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Anno
 }
 
 func (h *Host) answerYield(_ context.Context, _ bridge.NodeID, q link.Yield) (any, error) {
-	h.yield(q.To)
-	return nil, nil //nolint:nilnil // there is nothing to say
+	h.yieldRoom(q.To)
+	return nil, nil //nolint:nilnil // the response has no body
 }
 
 func (h *Host) answerAdopt(ctx context.Context, _ bridge.NodeID, q link.Adopt) (any, error) {
 	defer h.roomLocks.lock(q.At.Room)()
-	h.own(q.At)
+	h.markOwned(q.At)
 	if err := h.reopen(q.Was); err != nil {
 		return nil, err
 	}
@@ -112,19 +112,19 @@ func (h *Host) answerCreate(ctx context.Context, _ bridge.NodeID, q link.Create)
 		return nil, err
 	}
 	defer h.roomLocks.lock(id)()
-	h.own(link.Holding{Room: id, Owner: h.self, Epoch: q.Epoch})
+	h.markOwned(link.Holding{Room: id, Owner: h.self, Epoch: q.Epoch})
 	if err := h.local.Create(ctx, q.Spec); err != nil {
 		return nil, err
 	}
 	h.markRunning(id)
-	return nil, nil //nolint:nilnil // there is nothing to say
+	return nil, nil //nolint:nilnil // the response has no body
 }
 
 func (h *Host) answerLookUp(ctx context.Context, _ bridge.NodeID, q link.LookUp) (any, error) {
 	info, err := h.local.Lookup(ctx, q.Room)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		if to, gone := h.gone(q.Room); gone { // the home of the room has not heard of it yet
-			return h.ask(ctx, to.Owner, q)
+		if to, gone := h.lastMove(q.Room); gone { // the room's home node has not learned of the handover yet
+			return h.request(ctx, to.Owner, q)
 		}
 	}
 	if err != nil {
@@ -143,16 +143,16 @@ func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, _ link.ListRooms
 
 func (h *Host) answerDrain(_ context.Context, from bridge.NodeID, q link.Drain) (any, error) {
 	if h.cfg.Asked == nil {
-		return nil, bridge.Errorf(bridge.NotSupported, "this node cannot be drained from elsewhere")
+		return nil, bridge.Errorf(bridge.NotSupported, "this node does not accept drain requests from other nodes")
 	}
-	h.log.Info("asked to drain", "on", q.On, "peer", string(from))
+	h.log.Info("drain request received from another node", "on", q.On, "peer", string(from))
 	h.cfg.Asked(q.On)
-	return nil, nil //nolint:nilnil // there is nothing to say
+	return nil, nil //nolint:nilnil // the response has no body
 }
 
 func (h *Host) answerReport(ctx context.Context, _ bridge.NodeID, q link.Report) (any, error) {
 	if h.cfg.Report == nil {
-		return nil, bridge.Errorf(bridge.NotSupported, "this node reports nothing")
+		return nil, bridge.Errorf(bridge.NotSupported, "this node does not serve status reports")
 	}
 	data, err := h.cfg.Report(ctx, q.Topic)
 	if err != nil {

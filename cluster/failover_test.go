@@ -8,12 +8,12 @@ import (
 	"dragoman/bridge"
 )
 
-// TestRebirthOfAll: those who wait, who are hidden and who are away come along, too.
-func TestRebirthOfAll(t *testing.T) {
-	inTown(t, 3, func(t *testing.T, c *town) {
+// A failover also restores waiting, hidden and temporarily disconnected participants.
+func TestFailoverRestoresAllParticipants(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[0])
 		spec := &bridge.Spec{KeepChat: 100, WaitingRoom: true}
-		join := func(n int, name string, kind bridge.Kind, role bridge.Role) *dweller {
+		join := func(n int, name string, kind bridge.Kind, role bridge.Role) *testClient {
 			return c.join(c.Nodes[n], bridge.JoinRequest{Room: room, Create: spec, Name: name, Kind: kind, AtMost: role})
 		}
 		mo := join(1, "mo", bridge.Person, bridge.Moderator)
@@ -29,17 +29,17 @@ func TestRebirthOfAll(t *testing.T) {
 		away.must(bridge.Want{ID: pub.ID, Layer: "h"})
 		gone := join(1, "gone", bridge.Person, bridge.Moderator)
 		token := away.Detach(t.Context(), time.Minute)
-		c.people = slices.DeleteFunc(c.people, func(d *dweller) bool { return d == away })
-		c.read()
+		c.people = slices.DeleteFunc(c.people, func(d *testClient) bool { return d == away })
+		c.readEvents()
 
 		c.Kill(c.Nodes[0])
-		if gone.Detach(t.Context(), time.Minute) == "" { // while there is no room
-			t.Error("one who is lost at the same time loses its seat")
+		if gone.Detach(t.Context(), time.Minute) == "" { // while the room has no owner
+			t.Error("Detach during the failover returned no resume token")
 		}
-		c.people = slices.DeleteFunc(c.people, func(d *dweller) bool { return d == gone })
+		c.people = slices.DeleteFunc(c.people, func(d *testClient) bool { return d == gone })
 		time.Sleep(10 * time.Second) // in a synctest bubble
-		owner := c.owner(room, time.Second, c.Nodes[1:]...)
-		c.same(owner, room, "mo", "rec", "waits", "let", "away", "gone")
+		owner := c.waitForOwner(room, time.Second, c.Nodes[1:]...)
+		c.checkViews(owner, room, "mo", "rec", "waits", "let", "away", "gone")
 		s, _, err := owner.Local.ClaimMembers(t.Context(), room, bridge.NewNodeQueue(0), nil)
 		if err != nil || !s.Room.Recording || !s.Room.WaitingRoom {
 			t.Errorf("the room is %+v, %v", s.Room, err)
@@ -52,29 +52,29 @@ func TestRebirthOfAll(t *testing.T) {
 		}
 		let.must(bridge.Enter{})
 		mo.must(bridge.Admit{Target: waits.At.Self.ID, OK: true})
-		c.read()
+		c.readEvents()
 		waits.must(bridge.Enter{})
 		back, err := c.Nodes[2].Resume(t.Context(), token)
 		if err != nil || len(back.At.Participants) != 4 {
 			t.Fatalf("resumed in %+v, %v", back, err)
 		}
 		away.Session = back
-		c.same(owner, room, "mo", "rec", "waits", "let", "away", "gone")
+		c.checkViews(owner, room, "mo", "rec", "waits", "let", "away", "gone")
 		wanted := ""
-		for _, e := range mo.told {
+		for _, e := range mo.events {
 			if w, ok := e.(bridge.Wanted); ok {
 				wanted = w.Layer
 			}
 		}
 		if wanted != "h" {
-			t.Errorf("of the stream %q is wanted", wanted)
+			t.Errorf("wanted layer = %q, want h", wanted)
 		}
 		rec.must(bridge.Record{})
 		if err := away.Leave(t.Context(), bridge.ByWish); err != nil {
 			t.Error(err)
 		}
 		mo.must(bridge.CloseRoom{})
-		c.read()
+		c.readEvents()
 		for _, d := range c.people {
 			if d.lost == nil && d.name != "dies" {
 				t.Errorf("%s is still in the room", d.name)
@@ -83,10 +83,9 @@ func TestRebirthOfAll(t *testing.T) {
 	})
 }
 
-// TestRoomsMoveHomes: a home that joins is told, one that is lost is replaced, and a
-// room that ends is forgotten by all.
-func TestRoomsMoveHomes(t *testing.T) {
-	inTown(t, 2, func(t *testing.T, c *town) {
+// A new node takes over as home node for some rooms, and all nodes delete the entries of rooms that end.
+func TestNewNodeBecomesHome(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		var rooms []bridge.RoomID
 		for i := range 40 {
 			room := bridge.RoomID(string(rune('a'+i%26)) + string(rune('a'+i/26)))
@@ -114,15 +113,15 @@ func TestRoomsMoveHomes(t *testing.T) {
 				}
 			}
 		}
-		find()                       // at once: the new home asks
+		find()                       // immediately: the new home node has to query the owners
 		time.Sleep(10 * time.Second) // in a synctest bubble
-		find()                       // and was told
+		find()                       // by now the owners have announced their rooms
 		homes := third.Stats().Homes
 		if homes < 5 || homes > 25 {
 			t.Errorf("the new node is the home of %d of 40 rooms", homes)
 		}
 		if n := len(third.Local.Rooms()); n != 0 {
-			t.Errorf("%d rooms moved to it", n)
+			t.Errorf("%d rooms moved to the new node, want 0", n)
 		}
 		time.Sleep(6 * time.Minute) // in a synctest bubble: the rooms end
 		total := 0
@@ -130,7 +129,7 @@ func TestRoomsMoveHomes(t *testing.T) {
 			total += n.Stats().Homes + n.Stats().Owned
 		}
 		if total != 0 {
-			t.Errorf("%d entries are left of rooms that have ended", total)
+			t.Errorf("%d entries remain for rooms that have ended", total)
 		}
 	})
 }
