@@ -1,5 +1,4 @@
-// Package all is the list of dialects. It is the only place that names them all:
-// who adds a dialect adds a line here.
+// Package all lists the dialects that the server mounts. A new dialect needs an entry in List.
 package all
 
 import (
@@ -17,21 +16,20 @@ import (
 	"dragoman/dialects/spreed"
 )
 
-// Entry is one dialect and what those who compose have to know of it.
+// Entry describes a dialect for the code that assembles the server.
 type Entry struct {
 	New    func() dialects.Dialect
-	Title  string // for people
-	Listen string // its own listener in development mode
-	Config any    // the defaults of its own section
-	// Card says how to reach a room, given the URL of the dialect's root (http or
-	// https): what to open or connect to, and what to enter there, if anything.
+	Title  string // display name
+	Listen string // address of its own listener in development mode
+	Config any    // default values of its configuration section
+	// Card returns how to reach a room, given the http or https URL of the dialect's root: the address to open or
+	// connect to, and the text to enter there, if any.
 	Card func(root *url.URL, room string) (address, enter string)
-	// Label is what clients put before the name of the server that they were given.
-	// Empty: nothing.
+	// Label is the DNS label that clients prepend to the configured server name. It may be empty.
 	Label string
 }
 
-// List returns all dialects, in the order in which people are shown them.
+// List returns all dialects in display order.
 func List() []Entry {
 	return []Entry{
 		{func() dialects.Dialect { return ahoy.New() }, "Ahoy!", "127.0.0.1:8082", ahoy.DefaultConfig(), ahoyCard, ""},
@@ -43,51 +41,51 @@ func List() []Entry {
 	}
 }
 
-// asnCard: clients are configured with the address of the conference instance, or get
-// it with a token, and name the conference.
+// asnCard returns the conference instance's address, which clients have configured or get with a token, and the
+// conference name.
 func asnCard(root *url.URL, room string) (address, enter string) {
 	u := socket(root)
 	u.Path += "ws"
 	return u.String(), room
 }
 
-// ahoyCard: clients connect to any path and name the conference.
+// ahoyCard returns the WebSocket URL and the conference name. Clients may connect to any path.
 func ahoyCard(root *url.URL, room string) (address, enter string) {
 	return socket(root).String(), room
 }
 
-// spreedCard: the room is the path of the page.
+// spreedCard returns the page URL, whose path is the room.
 func spreedCard(root *url.URL, room string) (address, enter string) {
 	u := *root
-	u.Path += room // slashes may stay; the rest is escaped
+	u.Path += room // slashes are kept; other special characters are escaped
 	return u.String(), ""
 }
 
-// controller is the host of k3k's servers, below the name that people know.
+// controller is the DNS label of k3k's servers, below the name that users know.
 const controller = "controller"
 
-// k3kCard: some clients are given the link of an invite, https://NAME/invite/CODE, and
-// ask controller.NAME; others are configured with the address, wherever that is, and
-// told the code.
+// k3kCard returns an invitation link or an address, and the room code. Some clients are given a link,
+// https://NAME/invite/CODE, and connect to controller.NAME. Others are configured with the address and the code.
 func k3kCard(root *url.URL, room string) (address, enter string) {
 	u := *root
 	if u.Path == "/" {
 		u.Host = strings.TrimPrefix(u.Host, controller+".")
 		if ip, err := netip.ParseAddr(u.Hostname()); err == nil && ip.IsLoopback() {
-			u.Host = strings.TrimSuffix("localhost:"+u.Port(), ":") // nothing can be put before an address
+			u.Host = strings.TrimSuffix("localhost:"+u.Port(), ":") // a label cannot be prepended to an IP address
 		}
 		u.Path += "invite/" + k3k.InviteUUID(bridge.RoomID(room))
 	}
 	return u.String(), k3k.RoomUUID(bridge.RoomID(room))
 }
 
-// nkmediaCard: clients connect to any path and name the conference. Their page shows
-// the id as the name of a room.
+// nkmediaCard returns the WebSocket URL and the conference ID, which the client's page shows as the room name.
+// Clients may connect to any path.
 func nkmediaCard(root *url.URL, room string) (address, enter string) {
 	return socket(root).String(), room
 }
 
-// livekitCard: programs give clients the address, and a token that names the room.
+// livekitCard returns the WebSocket URL and the room name. An application gives clients the URL and a token that
+// names the room.
 func livekitCard(root *url.URL, room string) (address, enter string) {
 	return socket(root).String(), room
 }

@@ -38,7 +38,7 @@ func TestCards(t *testing.T) {
 	}
 }
 
-// Clients of k3k that are given a link want it at the root, and ask controller.NAME.
+// k3k clients expect an invitation link at the root, and connect to controller.NAME.
 func TestLinksOfInvites(t *testing.T) {
 	const invite = "/invite/71c0db01-2c7c-5335-9619-047a1e74ab86"
 	for root, want := range map[string]string{
