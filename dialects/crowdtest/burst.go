@@ -11,11 +11,11 @@ import (
 	"dragoman/bridge"
 )
 
-// burst is how many people do the same at once.
+// burst is the number of participants that act at the same time.
 const burst = 500
 
-// Burst has people come, share, raise their hands, mute and go, all of them at once, and
-// demands that a client that was busy at that moment is still there. It runs in virtual time.
+// Burst makes many participants join, publish, raise their hands, mute and leave at the same time. It checks that
+// a client that was not reading meanwhile stays connected. It runs in virtual time.
 func Burst(t *testing.T, open func(tb testing.TB) Clients) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t)
@@ -51,18 +51,18 @@ func Burst(t *testing.T, open func(tb testing.TB) Clients) {
 			}
 		}
 		if err := c.answers(ws); err != nil {
-			t.Errorf("after %d people have come and gone: %v", burst, err)
+			t.Errorf("after %d participants joined and left: %v", burst, err)
 		}
 	})
 }
 
-// guest is somebody of another dialect.
+// guest is a participant of another dialect.
 type guest struct {
 	*bridge.Session
 	camera bridge.PublicationID
 }
 
-// answers reads what the client was told, until it is answered.
+// roundTrip sends Ask and reads until the response arrives.
 func (c Clients) answers(ws *websocket.Conn) error {
 	asked := make(chan error, 1)
 	go func() { asked <- ws.WriteMessage(websocket.TextMessage, []byte(c.Ask)) }()

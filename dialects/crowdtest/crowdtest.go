@@ -1,5 +1,5 @@
-// Package crowdtest has many people in one room, by signalling alone: it measures what that
-// costs the clients of a dialect and their server, and sees that it costs nobody the seat.
+// Package crowdtest puts many signaling-only participants in one room. It measures the cost for a dialect's
+// clients and the server, and checks that no client is disconnected.
 package crowdtest
 
 import (
@@ -16,31 +16,30 @@ import (
 	"dragoman/bridge"
 )
 
-// Clients are how those of a dialect behave in one room.
+// Clients describes how a dialect's clients behave in one room.
 type Clients struct {
-	// Join has the client of that number come in, and returns when it is there.
+	// Join connects client i and returns when it has joined.
 	Join func(i int) (*websocket.Conn, error)
-	// InTurn has them come one after the other: they are told of others before they are there.
+	// InTurn makes clients join sequentially, for dialects that send a client the other participants before its
+	// join completes.
 	InTurn bool
-	// Joined is in the one frame by which each of the others is told of that.
+	// Joined is a substring of the one frame that notifies each other client of a join.
 	Joined string
-	// Change is what the first client says, for the nth time, so that all others are told, by
-	// a frame with Changed in it.
+	// Change returns the first client's nth frame that changes its state. Every other client is then notified by a
+	// frame that contains Changed.
 	Change  func(n int) string
 	Changed string
-	// Reply is what a client answers to a frame by itself; nil: nothing. No Reply: it answers
-	// none.
+	// Reply returns a client's automatic response to a frame, or nil for none. Reply itself may be nil.
 	Reply func(frame []byte) []byte
 
-	Host bridge.Host // of the room, for people of other dialects
+	Host bridge.Host // the room's host, for participants of other dialects
 	Room bridge.RoomID
-	// Ask is a frame that is answered at once, by one with Answer in it.
+	// Ask is a frame that gets an immediate response containing Answer.
 	Ask, Answer string
 }
 
-// Run measures rooms of several sizes: what memory all of it takes, the clients' own
-// connections included, and how long it takes until everybody knows of one more who
-// joins, and of a change.
+// Run benchmarks rooms of several sizes. It measures the total memory, including the clients' connections, and the
+// time until all clients are notified of a join and of a change.
 func Run(b *testing.B, open func(tb testing.TB) Clients) {
 	for _, n := range []int{100, 400, 1000, 2000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
@@ -72,17 +71,17 @@ func Run(b *testing.B, open func(tb testing.TB) Clients) {
 	}
 }
 
-// crowd is many clients in one room, who read whatever they are told.
+// crowd is a set of clients in one room that read all their frames.
 type crowd struct {
 	Clients
 	all  []*client
-	told chan struct{} // one for each time that somebody was told of a join or a change
+	told chan struct{} // one value per join or change notification received
 }
 
-// client is one of them.
+// client is one client of a crowd.
 type client struct {
 	*websocket.Conn
-	writes chan struct{} // held by who writes; capacity 1
+	writes chan struct{} // write lock; capacity 1
 }
 
 func (c *client) write(frame []byte) error {
@@ -91,7 +90,7 @@ func (c *client) write(frame []byte) error {
 	return c.WriteMessage(websocket.TextMessage, frame)
 }
 
-// fill has so many more come in, several at a time, and waits until everybody knows.
+// fill joins more clients, several at a time, and waits for all notifications.
 func (c *crowd) fill(tb testing.TB, more int) {
 	tb.Helper()
 	was := len(c.all)
@@ -115,7 +114,7 @@ func (c *crowd) fill(tb testing.TB, more int) {
 	c.wait((len(c.all)*(len(c.all)-1) - was*(was-1)) / 2)
 }
 
-// doors is how many come in at a time.
+// joinConcurrency returns the number of concurrent joins.
 func (c *crowd) doors() int {
 	if c.InTurn {
 		return 1
@@ -123,7 +122,7 @@ func (c *crowd) doors() int {
 	return 16
 }
 
-// join has one more come in.
+// join joins one more client.
 func (c *crowd) join(tb testing.TB) {
 	tb.Helper()
 	one, err := c.enter(len(c.all))
@@ -143,7 +142,7 @@ func (c *crowd) enter(i int) (*client, error) {
 	return one, nil
 }
 
-// read reads until the connection ends. The first client is the one who changes things.
+// read reads until the connection ends. changes is true for the first client, which sends the changes.
 func (c *crowd) read(one *client, changes bool) {
 	for {
 		_, data, err := one.ReadMessage()
@@ -169,23 +168,23 @@ func (c *crowd) wait(times int) {
 
 func (c *crowd) close() {
 	for _, one := range c.all {
-		if one != nil { // came in
+		if one != nil { // nil if it never joined
 			one.Close()
 		}
 	}
 }
 
-// heap is what is in use after a collection, in bytes.
+// heap returns the memory in use after garbage collection, in bytes.
 func heap() float64 {
-	runtime.GC() // once more: what was in pools goes with the second
+	runtime.GC() // twice, because sync.Pool contents survive one collection
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return float64(m.HeapAlloc + m.StackInuse)
 }
 
-// busy reports what time the processors have worked for one operation: unlike the time
-// that has passed, it says the same on a machine that has other things to do.
+// measureCPU returns a function that reports the CPU time per operation. Unlike wall time, that is stable on a
+// busy host.
 func busy(b *testing.B) func() {
 	begin := worked()
 	return func() { b.ReportMetric(float64((worked()-begin).Microseconds())/1000/float64(b.N), "cpu-ms/op") }

@@ -2,12 +2,11 @@ package crowdtest
 
 import "testing"
 
-// half is how many people come in, and then as many again.
+// half is the number of participants in each of the two halves of the room.
 const half = 100
 
-// Growth demands that the second half of a room costs little more memory than the first:
-// what is kept for each one about each of the others grows with the square. It cost
-// 700 bytes each time once, a gigabyte with a thousand people.
+// Growth checks that the second half of a room needs little more memory than the first. State kept per pair of
+// participants grows quadratically: 700 bytes per pair is about a gigabyte for a thousand participants.
 func Growth(t *testing.T, open func(tb testing.TB) Clients) {
 	const most = 400 // bytes for each pair
 	c := &crowd{Clients: open(t), told: make(chan struct{}, 1<<16)}
@@ -19,8 +18,8 @@ func Growth(t *testing.T, open func(tb testing.TB) Clients) {
 	}
 	first, second := size[1]-size[0], size[2]-size[1]
 	each := (second - first) / (2 * half * half) // the second half adds three times as many pairs
-	t.Logf("%d people take %.1f MB, as many again %.1f MB: %.0f bytes for each pair", half, first/(1<<20), second/(1<<20), each)
+	t.Logf("%d participants use %.1f MB, the second half %.1f MB: %.0f bytes per pair", half, first/(1<<20), second/(1<<20), each)
 	if each > most {
-		t.Errorf("each of the people costs each of the others %.0f bytes, want %d at most", each, most)
+		t.Errorf("memory per pair of participants = %.0f bytes, want at most %d", each, most)
 	}
 }
