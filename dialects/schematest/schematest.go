@@ -1,6 +1,5 @@
-// Package schematest checks frames against as much of JSON Schema (draft 2020-12)
-// as the schemas of the dialects use. It is for tests only: a keyword that it does
-// not know is an error, not passed over.
+// Package schematest validates frames against the subset of JSON Schema (draft 2020-12) that the dialects' schemas
+// use. It is for tests only. An unknown keyword is an error.
 package schematest
 
 import (
@@ -44,7 +43,7 @@ func Parse(text []byte) (*Schema, error) {
 	return s, d.Decode(s)
 }
 
-// Check tells what is wrong with a frame.
+// Check validates a frame against the schema.
 func (s *Schema) Check(frame []byte) error {
 	var v any
 	if err := json.Unmarshal(frame, &v); err != nil {
@@ -57,7 +56,7 @@ func (s *Schema) check(root *Schema, v any, at string) error {
 	if s.Ref != "" {
 		def := root.Defs[strings.TrimPrefix(s.Ref, "#/$defs/")]
 		if def == nil {
-			return fmt.Errorf("%s: there is no definition %s", at, s.Ref)
+			return fmt.Errorf("%s: unknown definition %s", at, s.Ref)
 		}
 		return def.check(root, v, at)
 	}
@@ -95,7 +94,7 @@ func (s *Schema) checkOneOf(root *Schema, v any, at string) error {
 		}
 	}
 	if fits := len(s.OneOf) - len(all); fits != 1 {
-		return fmt.Errorf("%s: fits %d of %d: %w", at, fits, len(s.OneOf), errors.Join(all...))
+		return fmt.Errorf("%s: matches %d of %d oneOf schemas, want 1: %w", at, fits, len(s.OneOf), errors.Join(all...))
 	}
 	return nil
 }
@@ -160,7 +159,7 @@ func (s *Schema) checkArray(root *Schema, v []any, at string) error {
 func (s *Schema) checkObject(root *Schema, v map[string]any, at string) error {
 	for _, k := range s.Required {
 		if _, ok := v[k]; !ok {
-			return fmt.Errorf("%s: there is no %s", at, k)
+			return fmt.Errorf("%s: required property %s is missing", at, k)
 		}
 	}
 	for _, k := range slices.Sorted(maps.Keys(v)) {

@@ -42,13 +42,13 @@ func TestCheck(t *testing.T) {
 
 func TestParse(t *testing.T) {
 	if _, err := Parse([]byte(`{"maximum":5}`)); err == nil {
-		t.Error("a keyword that is not known was passed over")
+		t.Error("an unknown keyword was accepted")
 	}
 	s, err := Parse([]byte(`{"$ref":"#/$defs/none"}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if s.Check([]byte(`1`)) == nil {
-		t.Error("a definition that there is not allows everything")
+		t.Error("a reference to a missing definition was accepted")
 	}
 }
