@@ -20,13 +20,13 @@ type waiter[E any] struct {
 	found chan E // capacity 1
 }
 
-// NewLog returns a log of at most limit events. When it is full, the oldest quarter is forgotten.
+// NewLog returns a log of at most limit events. When it is full, the oldest quarter is evicted.
 func NewLog[E any](loop *Loop, limit int) *Log[E] { return &Log[E]{loop: loop, limit: limit} }
 
-// Count returns how many events were ever added. In the loop.
+// Count returns the total number of events added. It must be called in the loop.
 func (l *Log[E]) Count() int { return l.count }
 
-// Add appends an event and wakes those who wait for it. In the loop.
+// Add appends an event and wakes its waiters. It must be called in the loop.
 func (l *Log[E]) Add(e E) {
 	l.count++
 	if len(l.events) >= l.limit {

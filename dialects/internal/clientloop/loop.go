@@ -14,7 +14,7 @@ import (
 // ErrClosed is returned once the loop has ended.
 var ErrClosed = errors.New("the connection is closed")
 
-// Config is what a client does in its loop. Only Frame is required.
+// Config holds a client's callbacks, which run in the loop. Only Frame is required.
 type Config struct {
 	Frame func(data []byte)
 
@@ -22,7 +22,7 @@ type Config struct {
 	Tick     func()
 	Interval time.Duration
 
-	// Backlog is how many functions of Post may wait. Overflow is called when the loop finds it full.
+	// Backlog is the capacity of Post's queue. Overflow is called when the loop finds the queue full.
 	Backlog  int
 	Overflow func()
 
@@ -36,7 +36,7 @@ type Config struct {
 	Cleanup func()
 }
 
-// Loop is the goroutine of one client. Methods marked "in the loop" may only be called from the
+// Loop is the goroutine of one client. Methods that must be called "in the loop" may only be called from the
 // functions of Config, Do and Post; all others may be called from any other goroutine.
 type Loop struct {
 	cfg  Config
@@ -66,7 +66,7 @@ func New(ctx context.Context, cfg Config) *Loop {
 	return l
 }
 
-// Start runs the loop on a connection, which it closes in the end.
+// Start runs the loop on a connection, and closes the connection when the loop ends.
 func (l *Loop) Start(ws *websocket.Conn) {
 	l.Attach(ws)
 	go func() { l.end(l.run()) }()
@@ -140,7 +140,7 @@ func (l *Loop) end(why error) {
 	}
 }
 
-// Context ends with the loop. It is for what the client does on its own.
+// Context returns a context that is canceled when the loop ends, for the client's background work.
 func (l *Loop) Context() context.Context { return l.ctx }
 
 // Done is closed when the loop and all its tasks have ended.
@@ -196,8 +196,8 @@ func (l *Loop) After(d time.Duration, f func()) (cancel func()) {
 	return func() { t.Stop() }
 }
 
-// Go starts a task: work that blocks, and so runs beside the loop. It must return when its
-// context ends. In the loop.
+// Go runs a blocking task in its own goroutine. The task must return when its context is done. Go must be called
+// in the loop.
 func (l *Loop) Go(task func(context.Context)) {
 	l.tasks++
 	go func() {

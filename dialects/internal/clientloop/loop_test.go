@@ -76,7 +76,7 @@ func TestEnd(t *testing.T) {
 		<-l.Done()
 		synctest.Wait()
 		wait("b", nil)
-		wait("a", clientloop.ErrClosed) // forgotten
+		wait("a", clientloop.ErrClosed) // evicted
 		if got, _ := log.Events(t.Context()); strings.Join(got, " ") != "b c 4000 true" {
 			t.Errorf("the log is %q", got)
 		}
@@ -101,7 +101,7 @@ func TestReconnectAndBacklog(t *testing.T) {
 		synctest.Wait()
 		say(l, "bye")
 		synctest.Wait()
-		for range 2 { // the second one replaces a connection that works, which is no loss
+		for range 2 { // the second Attach replaces a working connection, which does not count as lost
 			ws := dial(t)
 			l.Do(t.Context(), func() { l.Attach(ws) })
 			say(l, "back")

@@ -31,7 +31,7 @@ func Dial(ctx context.Context, dialer *websocket.Dialer, url string, header http
 	response.Body.Close()
 	if n := len(subprotocols); n > 0 && ws.Subprotocol() != subprotocols[n-1] {
 		ws.Close()
-		return nil, fmt.Errorf("connect to %s: the server does not speak %s", shown, subprotocols[n-1])
+		return nil, fmt.Errorf("connect to %s: the server did not select the subprotocol %s", shown, subprotocols[n-1])
 	}
 	return ws, nil
 }
@@ -53,7 +53,7 @@ func (s *socket) read(frames chan<- []byte) {
 	}
 }
 
-// Attach replaces the connection. In the loop.
+// Attach replaces the connection. It must be called in the loop.
 func (l *Loop) Attach(ws *websocket.Conn) {
 	l.Detach()
 	frames := make(chan []byte)
@@ -61,7 +61,7 @@ func (l *Loop) Attach(ws *websocket.Conn) {
 	go l.socket.read(frames)
 }
 
-// Detach drops the connection, with its unread frames, and does not call Config.Lost. In the loop.
+// Detach drops the connection and its unread frames without calling Config.Lost. It must be called in the loop.
 func (l *Loop) Detach() {
 	if l.frames == nil {
 		return
@@ -72,23 +72,23 @@ func (l *Loop) Detach() {
 	l.frames = nil
 }
 
-// Break closes the connection as a failing network does. In the loop.
+// Break closes the connection to simulate a network failure. It must be called in the loop.
 func (l *Loop) Break() { l.socket.ws.Close() }
 
-// TryWrite sends a frame of a websocket message type. In the loop.
+// TryWrite sends a frame of a websocket message type. It must be called in the loop.
 func (l *Loop) TryWrite(kind int, data []byte) error {
 	l.socket.ws.SetWriteDeadline(time.Now().Add(writeTimeout))
 	return l.socket.ws.WriteMessage(kind, data)
 }
 
-// Write is TryWrite, and breaks the connection if that fails. In the loop.
+// Write is like TryWrite, but breaks the connection on an error. It must be called in the loop.
 func (l *Loop) Write(kind int, data []byte) {
 	if l.TryWrite(kind, data) != nil {
 		l.Break()
 	}
 }
 
-// Close sends a close frame, if it still can, and then does what Stop does.
+// Close sends a close frame if possible, and then calls Stop.
 func (l *Loop) Close() {
 	bye := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
 	_ = l.Do(l.ctx, func() {
