@@ -7,15 +7,14 @@ import (
 	"strings"
 )
 
-// entrance is what every request passes, by whichever listener it comes: its path
-// gets the form that routes have.
+// withCleanPath normalizes the path of every request, on every listener, before routing.
 func entrance(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.ServeHTTP(w, tidy(r)) })
 }
 
-// tidy takes doubled slashes and dots out of a path. http.ServeMux would answer with a
-// redirect, which no browser follows for a WebSocket or a preflight, and which leads
-// out of a dialect below a prefix.
+// cleanPath removes repeated slashes and dot segments from a request's path. http.ServeMux would redirect instead,
+// but browsers do not follow redirects for WebSockets or preflights, and the redirect would drop a dialect's
+// prefix.
 func tidy(r *http.Request) *http.Request {
 	asked := r.URL.EscapedPath()
 	if !strings.HasPrefix(asked, "/") {
@@ -31,11 +30,11 @@ func tidy(r *http.Request) *http.Request {
 	return at(r, clean)
 }
 
-// at is the request for another path, which is escaped.
+// withPath returns a copy of r with another path, given in escaped form.
 func at(r *http.Request, escaped string) *http.Request {
 	plain, err := url.PathUnescape(escaped)
 	if err != nil {
-		return r // impossible: it was part of a URL
+		return r // unreachable: the path came from a valid URL
 	}
 	u := *r.URL
 	u.Path, u.RawPath = plain, escaped

@@ -14,8 +14,8 @@ import (
 	"dragoman/dialects"
 )
 
-// TestLongestSilence: whatever a dialect wishes, reverse proxies hear of the server.
-func TestLongestSilence(t *testing.T) {
+// The server pings often enough for reverse proxies, whatever interval a dialect sets.
+func TestMaxPingInterval(t *testing.T) {
 	s := &talker{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits = dialects.Limits{Ping: time.Minute, Pong: 3 * time.Minute, First: -1, Join: -1}
@@ -33,8 +33,7 @@ func TestLongestSilence(t *testing.T) {
 	})
 }
 
-// TestPagesInDevelopment: where everybody is let in, a page from elsewhere is not the
-// person at this machine.
+// In development mode, which admits every client, pages from other hosts are refused.
 func TestPagesInDevelopment(t *testing.T) {
 	own, err := os.Hostname()
 	if err != nil {
@@ -58,8 +57,8 @@ func TestPagesInDevelopment(t *testing.T) {
 		{"one that begins alike", "http://localhost.evil.example", "127.0.0.1:8080", here, false},
 		{"another address", "http://192.0.2.9", "192.0.2.1:8080", here, false},
 		{"a frame that hides where it is from", "null", "127.0.0.1:8080", here, false},
-		{"somebody elsewhere, by name", "http://devbox:8080", "devbox:8080", elsewhere, true},
-		{"somebody elsewhere, by a page from elsewhere", "http://evil.example", "devbox:8080", elsewhere, false},
+		{"a remote client, by host name", "http://devbox:8080", "devbox:8080", elsewhere, true},
+		{"a remote client with a foreign page", "http://evil.example", "devbox:8080", elsewhere, false},
 	} {
 		q := httptest.NewRequest(http.MethodGet, "http://x/", nil)
 		q.Host, q.RemoteAddr = c.host, c.remote
@@ -76,7 +75,7 @@ func TestPagesInDevelopment(t *testing.T) {
 	}
 }
 
-// hall is a lobby, of one dialect or of all.
+// fakeLobby is the lobby of one dialect or of all.
 type hall struct{ of string }
 
 func (h hall) ServeHTTP(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "lobby of "+h.of) }
@@ -92,7 +91,7 @@ type paged struct{ echo }
 
 func (paged) HasPages() {}
 
-func TestPeopleFindTheLobby(t *testing.T) {
+func TestLobbyRouting(t *testing.T) {
 	r, err := dialects.NewRouter([]dialects.Route{
 		{Dialect: echo{name: "a"}, Hosts: []string{"a.example"}}, {Dialect: paged{echo{name: "b"}}, Hosts: []string{"b.example"}},
 	}, hall{})

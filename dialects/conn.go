@@ -21,21 +21,20 @@ type Frame struct {
 	Data   []byte
 }
 
-// A ConnHandler speaks a dialect on one connection. Its methods are called from one
-// goroutine, so it needs no lock. An error ends the connection; see Hangup.
+// A ConnHandler implements a dialect on one connection. Its methods are called from one goroutine, so it needs no
+// lock. An error ends the connection; see Hangup.
 type ConnHandler interface {
 	// Open is called once, before anything else.
 	Open(ctx context.Context, c *Conn) error
-	// Frame takes what the client says.
+	// Frame handles a frame from the client.
 	Frame(ctx context.Context, c *Conn, f Frame) error
-	// Event takes what one of the connection's sessions is told.
+	// Event handles an event of one of the connection's sessions.
 	Event(ctx context.Context, c *Conn, s *bridge.Session, e bridge.Event) error
-	// Lost is called when a session has lost its seat, after its last event; the
-	// session is no longer the connection's.
+	// Lost is called after the last event of a session that the room has ended. The session has already been
+	// released.
 	Lost(ctx context.Context, c *Conn, s *bridge.Session, err error) error
-	// Close is called once, when the connection is over, with what ended it. What
-	// sessions the connection still has leave afterwards, unless they were released.
-	// ctx ends soon.
+	// Close is called once, with the error that ended the connection. Sessions that are still attached leave their
+	// rooms afterwards. ctx has a short deadline.
 	Close(ctx context.Context, c *Conn, err error)
 }
 
@@ -47,20 +46,19 @@ type Hangup struct {
 }
 
 // Error implements error.
-func (h *Hangup) Error() string { return fmt.Sprintf("hung up: %d %s", h.Code, h.Reason) }
+func (h *Hangup) Error() string { return fmt.Sprintf("closed by the server: %d %s", h.Code, h.Reason) }
 
-// What ends a connection, besides a Hangup and the speaker's own errors.
+// Errors that end a connection, besides a Hangup and the handler's own errors.
 var (
-	ErrGone     = errors.New("the client is gone")
-	ErrTimeout  = errors.New("the client took too long")
-	ErrShutdown = errors.New("the node goes down")
+	ErrGone     = errors.New("client connection lost")
+	ErrTimeout  = errors.New("the client timed out")
+	ErrShutdown = errors.New("the server is shutting down")
 )
 
-// Conn is one client's connection. It may be used only from the goroutine that
-// calls its speaker.
+// Conn is one client's connection. It may be used only from the goroutine that calls its handler.
 type Conn struct {
 	ID      ConnID
-	Request *http.Request // nil on a connection that is no WebSocket
+	Request *http.Request // nil on a raw TCP connection
 	Remote  netip.Addr
 	Log     *slog.Logger
 	Env     Env
@@ -70,31 +68,29 @@ type Conn struct {
 	limits   Limits
 	wake     chan struct{} // signalled by the outboxes of all sessions
 	sessions []*bridge.Session
-	unread   []*bridge.Session // that drain looks at
-	joined   bool              // had a session once
-	spoken   bool              // had a frame once
+	unread   []*bridge.Session // scratch copy of sessions for dispatchEvents
+	joined   bool              // a session has been attached
+	spoken   bool              // a frame has been received
 	timers   timers
 	doubt    doubt
 	logins   watchedLogins
-	owed     atomic.Int64 // answers that the client has to give
+	owed     atomic.Int64 // responses that the client still owes
 }
 
-// Wake is the channel to put into JoinRequest.Wake.
+// Wake returns the channel to use as JoinRequest.Wake.
 func (c *Conn) Wake() chan struct{} { return c.wake }
 
-// Attach makes the events of a session come to this connection's speaker. The
-// session must have been joined with Wake.
+// Attach delivers a session's events to this connection's handler. The session must have been joined with Wake.
 func (c *Conn) Attach(s *bridge.Session) {
 	c.joined = true
 	c.sessions = append(c.sessions, s)
 	if c.observer != nil {
 		c.observer.Session(s, true)
 	}
-	c.poke() // events may have come before
+	c.poke() // events may already be pending
 }
 
-// Release takes a session away from the connection, which will not leave for it
-// any more.
+// Release detaches a session, so that it does not leave its room when the connection ends.
 func (c *Conn) Release(s *bridge.Session) {
 	c.sessions = slices.DeleteFunc(c.sessions, func(x *bridge.Session) bool { return x == s })
 	if c.observer != nil {
@@ -102,8 +98,7 @@ func (c *Conn) Release(s *bridge.Session) {
 	}
 }
 
-// Join joins a room with this connection as the listener, and attaches the
-// session.
+// Join joins a room with this connection's wake channel and address, and attaches the session.
 func (c *Conn) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
 	req.Wake, req.Remote = c.wake, c.Remote
 	if c.observer != nil {
@@ -126,8 +121,8 @@ func (c *Conn) Leave(ctx context.Context, s *bridge.Session, r bridge.Reason) er
 	return s.Leave(ctx, r)
 }
 
-// Write sends a text frame. It waits for the socket, at most the write deadline;
-// meanwhile the room's events pile up in the outbox, which is bounded.
+// Write sends a text frame. It blocks for at most the write deadline. Meanwhile the room's events accumulate in
+// the bounded outbox.
 func (c *Conn) Write(data []byte) error { return c.WriteFrame(Frame{Data: data}) }
 
 // WriteFrame is Write for frames of either kind.
@@ -146,13 +141,13 @@ func (c *Conn) WriteFrame(f Frame) error {
 	return nil
 }
 
-// After calls f from the speaker's goroutine once d has passed. The returned
-// function takes that back; it is idempotent.
+// After calls f from the handler's goroutine once d has passed. The returned function cancels the call and is
+// idempotent.
 func (c *Conn) After(d time.Duration, f func(ctx context.Context) error) (cancel func()) {
 	return c.timers.add(time.Now().Add(d), f)
 }
 
-// Refused counts a frame that the speaker could not take.
+// Refused counts a frame that the handler has rejected.
 func (c *Conn) Refused() {
 	if n := c.Env.Counts; n != nil {
 		n.Refused.Add(1)

@@ -14,9 +14,8 @@ const (
 	maxRetry = 160 * time.Millisecond
 )
 
-// DataFlow is the flow control of one session's reliable data channel messages, in both
-// directions. README.md describes the mechanism. Like a Conn, it belongs to the speaker's
-// goroutine.
+// DataFlow is the flow control of one session's reliable data channel messages, in both directions. README.md
+// describes the mechanism. Like a Conn, it belongs to the handler's goroutine.
 type DataFlow struct {
 	c       *Conn
 	session *bridge.Session

@@ -11,14 +11,14 @@ import (
 const (
 	// congestedBytes is the backlog, beyond the transport's own buffer, at which senders are paused.
 	congestedBytes = 256 << 10
-	// minProgress is how many bytes a congested client must take within Limits.DataStall.
+	// minProgress is how many bytes a congested client must read within Limits.DataStall.
 	minProgress = 128 << 10
 	// queueOverhead is added to a message's size, which bounds the number of small messages.
 	queueOverhead = 64
 )
 
-// DataQueue holds the messages that a reliable data channel cannot take yet. It delivers all of
-// them in order, or fails.
+// DataQueue holds the messages that a reliable data channel cannot accept yet. It delivers all of them in order,
+// or fails.
 type DataQueue struct {
 	flow   *DataFlow
 	write  func(data []byte) error // nil: the channel has not opened
@@ -48,7 +48,7 @@ func (q *DataQueue) Open(p bridge.Peer, label string, text bool) {
 	q.flow.schedule()
 }
 
-// Empty reports whether the channel has taken all messages.
+// Empty reports whether the channel has accepted all messages.
 func (q *DataQueue) Empty() bool { return len(q.messages) == 0 }
 
 // Send writes or queues a message. The caller must not modify data afterwards.
@@ -78,7 +78,7 @@ func (q *DataQueue) Close() {
 	*q = DataQueue{flow: f, closed: true}
 }
 
-// flush writes as many messages as the channel takes.
+// flush writes as many messages as the channel accepts.
 func (q *DataQueue) flush() {
 	f := q.flow
 	for q.write != nil && !q.Empty() {

@@ -7,23 +7,23 @@ import (
 	"dragoman/bridge/bridgetest"
 )
 
-// forbidden is what nothing below dialects may import, tests aside, and why.
+// forbidden lists the imports that non-test code below dialects must not use, with the reasons.
 var forbidden = []struct{ prefix, why string }{
-	{"github.com/pion/", "dialects must not know Pion: negotiate through bridge.Peer"},
-	{"github.com/livekit/", "dialects must not know LiveKit: federation is behind bridge.Host. Its own dialect has its messages from there"},
-	{"github.com/hashicorp/memberlist", "dialects must not know the cluster: rooms are behind bridge.Host"},
-	{"google.golang.org/grpc", "dialects must not know the cluster: rooms are behind bridge.Host"},
+	{"github.com/pion/", "dialects must not depend on Pion: negotiate through bridge.Peer"},
+	{"github.com/livekit/", "dialects must not depend on LiveKit: federation is behind bridge.Host; only the LiveKit dialect imports its protocol messages"},
+	{"github.com/hashicorp/memberlist", "dialects must not depend on the cluster: rooms are behind bridge.Host"},
+	{"google.golang.org/grpc", "dialects must not depend on the cluster: rooms are behind bridge.Host"},
 	{"github.com/prometheus/", "dialects count in dialects.Counts: only cmd/serve names metrics"},
-	{"github.com/spf13/", "dialects must not know how configuration is read: use Env.Config"},
-	{"dragoman/media", "dialects must not know the SFU: negotiate through bridge.Peer"},
-	{"dragoman/cluster", "dialects must not know the cluster: rooms are behind bridge.Host"},
-	{"dragoman/config", "config fills the struct of a dialect, never the reverse: use Env.Config"},
-	{"dragoman/cmd", "programs are made of dialects, never the reverse"},
+	{"github.com/spf13/", "dialects must not depend on how configuration is read: use Env.Config"},
+	{"dragoman/media", "dialects must not depend on the SFU: negotiate through bridge.Peer"},
+	{"dragoman/cluster", "dialects must not depend on the cluster: rooms are behind bridge.Host"},
+	{"dragoman/config", "config imports dialects, never the reverse: use Env.Config"},
+	{"dragoman/cmd", "commands import dialects, never the reverse"},
 	{"dragoman/e2e", "only tests may import e2e"},
-	{"sync", "a connection is one goroutine and needs no lock; what many share is the room's"},
+	{"sync", "a connection runs in one goroutine and needs no lock; shared state belongs in the room"},
 }
 
-// TestImports holds the dependency rule of this folder.
+// TestImports checks the dependency rule of this folder.
 func TestImports(t *testing.T) {
 	packages := bridgetest.Imports(t, "dialects")
 	for pkg, imports := range packages {
@@ -34,11 +34,11 @@ func TestImports(t *testing.T) {
 		}
 	}
 	if len(packages) < 2 {
-		t.Errorf("only %d packages were looked at", len(packages))
+		t.Errorf("only %d packages were checked", len(packages))
 	}
 }
 
-// whyNot says why a package may not import a path; "": it may.
+// importViolation returns why a package must not import a path, or "" if it may.
 func whyNot(from, path string) string {
 	if from == "dragoman/dialects/livekit" && strings.HasPrefix(path, "github.com/livekit/protocol/") {
 		return ""
@@ -58,13 +58,13 @@ func whyNot(from, path string) string {
 	mine, _, _ = strings.Cut(mine, "/")
 	other, _, _ = strings.Cut(other, "/")
 	if !isDialect || mine != other {
-		return "dialects must not know each other: they meet in the room"
+		return "dialects must not depend on each other: they interact only through rooms"
 	}
 	return ""
 }
 
-// TestWhyNot: the test above can fail.
-func TestWhyNot(t *testing.T) {
+// The import rule accepts and rejects the expected paths.
+func TestImportViolation(t *testing.T) {
 	for _, c := range []struct {
 		from, path string
 		fine       bool

@@ -1,10 +1,8 @@
-// Package dialects is what the signalling protocols share: the interface that
-// each implements, what each is given, the pump that runs one connection, and
-// the router that brings a client to its dialect.
+// Package dialects contains the code that the signaling protocols share: the interface that each implements, its
+// environment, the loop that runs one connection, and the router that dispatches requests to dialects.
 //
-// A dialect is a translator: it turns frames into commands and events into
-// frames, in one goroutine per connection, without a lock. It knows neither Pion
-// nor the cluster; media is negotiated through bridge.Peer.
+// A dialect translates frames into commands and events into frames, in one goroutine per connection and without
+// locks. It depends on neither Pion nor the cluster; media is negotiated through bridge.Peer.
 package dialects
 
 import (
@@ -22,43 +20,42 @@ import (
 
 // A Dialect is one signalling protocol.
 type Dialect interface {
-	// Name is short, lower case and never changes: it is in URLs, metrics and file
+	// Name returns a short lower-case name. It must never change, because it appears in URLs, metrics and file
 	// names.
 	Name() string
-	// Subprotocols are the WebSocket subprotocols that bring a client to this
-	// dialect whatever host and path it asks for. May be empty.
+	// Subprotocols returns the WebSocket subprotocols that route a client to this dialect on any path. It may be
+	// empty.
 	Subprotocols() []string
-	// Mount adds the routes, as patterns of http.ServeMux below "/". It is called
-	// once; an error names the setting that is wrong. Where a client has come in
-	// below a prefix, handlers see the path without it, and Base(r) has it.
+	// Mount adds the routes, as http.ServeMux patterns below "/". It is called once; an error names the invalid
+	// setting. For a request below a prefix, handlers see the path without the prefix, and Base(r) returns the
+	// prefix.
 	Mount(mux *http.ServeMux, env Env) error
 }
 
-// A RawDialect is a Dialect whose clients may come by plain TCP, too.
+// A RawDialect is a Dialect that also accepts plain TCP connections.
 type RawDialect interface {
 	Dialect
-	// Raw returns, when the dialect is mounted, the address to listen on for them,
-	// raw_listen of its own section; empty: none. serve runs one connection and
-	// returns when it is over; ctx ends with the node.
+	// Raw is called after Mount. It returns the listen address (raw_listen in the dialect's section; empty for
+	// none) and a function that runs one connection until it ends. ctx is canceled at shutdown.
 	Raw() (address string, serve func(ctx context.Context, c net.Conn))
 }
 
-// Env is all that a dialect gets from outside.
+// Env holds a dialect's dependencies.
 type Env struct {
 	Host  bridge.Host
 	Gate  bridge.Gate
-	Store persist.Store   // what outlives the process; may be nil
-	Login bridge.Identity // who vouches for users by tokens; may be nil
-	Dev   bool            // development mode: logins are believed, whatever they say
+	Store persist.Store   // persistent storage; may be nil
+	Login bridge.Identity // verifies login tokens; may be nil
+	Dev   bool            // development mode: all logins are accepted unverified
 	Mail  persist.Mailer  // may be nil
 	IDs   IDs
-	// Outside is how clients reach the dialect: links and addresses are made of it.
+	// Outside provides the dialect's public URLs, for links and addresses.
 	Outside PublicEndpoints
 	Log     *slog.Logger
 	Tap     Tap                // may be nil
-	ICE     func() []ICEServer // what clients are told, with fresh credentials; may be nil
-	Limits  Limits             // the operator's; zero fields are left to the dialect
-	Now     func() Limits      // the same as they are now, for connections that begin; nil: Limits
+	ICE     func() []ICEServer // returns the ICE servers for clients, with fresh credentials; may be nil
+	Limits  Limits             // the operator's limits; zero fields use the dialect's values
+	Now     func() Limits      // returns the operator's current limits for new connections; if nil, Limits applies
 	Counts  *Counts            // may be nil
 	Config  func(any) error    // decodes the dialect's own section, strictly
 
@@ -66,24 +63,23 @@ type Env struct {
 	Revocations *gate.Revocations // may be nil; see VerifyLogin and Conn.WatchLogin
 }
 
-// ICEServer is a STUN or TURN server as a client has to be told (W3C WebRTC,
-// RTCIceServer).
+// ICEServer is a STUN or TURN server for clients (RTCIceServer in W3C WebRTC).
 type ICEServer struct {
 	URLs                 []string
 	Username, Credential string
-	TTL                  time.Duration // of the credential; 0: for ever
+	TTL                  time.Duration // lifetime of the credential; 0 means unlimited
 }
 
-// Tap is told every frame of every connection, and nothing else; an Observer is told
-// more. It must not block and must not keep data.
+// Tap receives every frame of every connection; an Observer also receives lifecycle events. It must not block or
+// retain data.
 type Tap interface {
 	Frame(conn ConnID, dir Direction, data []byte)
 }
 
-// ConnID names a connection of this process.
+// ConnID identifies a connection within this process.
 type ConnID uint64
 
-// Direction is where a frame goes.
+// Direction is the direction of a frame.
 type Direction uint8
 
 // The directions.
@@ -92,8 +88,8 @@ const (
 	Out                  // to the client
 )
 
-// Remote returns the address that a request comes from. The server has put the
-// real client's there, trusted proxies applied. It may be invalid.
+// Remote returns a request's client address, which the server has already resolved through trusted proxies. The
+// result may be invalid.
 func Remote(r *http.Request) netip.Addr {
 	if ap, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		return ap.Addr().Unmap()

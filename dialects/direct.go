@@ -7,11 +7,11 @@ import (
 
 type directKey struct{}
 
-// Direct notes of a request that no trusted proxy has passed it on. Headers in which a
-// proxy says who somebody is are the client's own words then.
+// Direct marks a request as not coming through a trusted proxy. Its identity headers then come from the client and
+// must not be trusted.
 func Direct(r *http.Request) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), directKey{}, true))
 }
 
-// IsDirect reports whether Direct was said of a request.
+// IsDirect reports whether a request was marked by Direct.
 func IsDirect(r *http.Request) bool { return r.Context().Value(directKey{}) != nil }

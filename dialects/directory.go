@@ -9,29 +9,29 @@ import (
 	"dragoman/bridge"
 )
 
-// How old a list of all rooms may be, and how long one may take to be made.
+// The maximum age of a cached room list, and the timeout for building one.
 const (
 	listAge  = time.Second
 	listTime = 10 * time.Second
 )
 
-// Directory lists rooms, and finds them for clients that know them by something else than
-// the id. That costs a look at all rooms, so however many ask, it is made once in a while for
-// all of them; who looks for what there is not has to wait for the next one.
+// Directory lists rooms, and finds them for clients that identify a room by something other than its ID. That
+// requires a list of all rooms, so one cached list serves all callers. A search without a match waits for the next
+// list.
 type Directory struct {
 	host bridge.Host
 	last atomic.Pointer[listing]
 }
 
-// listing is the rooms as they were.
+// listing is a cached room list.
 type listing struct {
 	begun time.Time
-	done  chan struct{} // closed when the rest is there
+	done  chan struct{} // closed when rooms and err are set
 	rooms []bridge.Info
 	err   error
 }
 
-// NewDirectory makes a Directory of the rooms of a host that are listed.
+// NewDirectory returns a Directory of a host's listed rooms.
 func NewDirectory(h bridge.Host) *Directory { return &Directory{host: h} }
 
 // List returns the rooms as they were at most a second ago.
@@ -43,10 +43,10 @@ func (d *Directory) List(ctx context.Context) ([]bridge.Info, error) {
 	return slices.Clip(l.rooms), nil
 }
 
-// Renew makes whoever asks next look anew: a client has made a room, or ended one.
+// Renew invalidates the cache. Call it after a client has created or ended a room.
 func (d *Directory) Renew() { d.last.Store(nil) }
 
-// Find returns the rooms that match. Those that end at the same moment may be among them.
+// Find returns the rooms that match. The result may include rooms that have just ended.
 func (d *Directory) Find(ctx context.Context, match func(bridge.Info) bool) (found []bridge.Info, err error) {
 	old := d.last.Load()
 	for {
@@ -62,13 +62,13 @@ func (d *Directory) Find(ctx context.Context, match func(bridge.Info) bool) (fou
 		if len(found) > 0 || l != old {
 			return found, nil
 		}
-		if err := wait(ctx, listAge-time.Since(l.begun)); err != nil { // the room may be younger than the list
+		if err := wait(ctx, listAge-time.Since(l.begun)); err != nil { // the room may be newer than the list
 			return nil, err
 		}
 	}
 }
 
-// list returns a list that is not too old.
+// list returns the cached list, and refreshes it if it is too old.
 func (d *Directory) list(ctx context.Context) (*listing, error) {
 	l := d.last.Load()
 	for l == nil || time.Since(l.begun) >= listAge {
@@ -86,7 +86,7 @@ func (d *Directory) list(ctx context.Context) (*listing, error) {
 	}
 }
 
-// make asks the host, also for those who wait for the list while this client goes.
+// load fetches the rooms. It ignores ctx's cancellation, because other callers wait for the same list.
 func (l *listing) make(ctx context.Context, h bridge.Host) {
 	defer close(l.done)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTime)
@@ -106,5 +106,5 @@ func wait(ctx context.Context, d time.Duration) error {
 }
 
 func late(ctx context.Context) error {
-	return &bridge.Error{Code: bridge.Unavailable, Msg: "the rooms did not answer in time", Err: ctx.Err()}
+	return &bridge.Error{Code: bridge.Unavailable, Msg: "listing the rooms timed out", Err: ctx.Err()}
 }

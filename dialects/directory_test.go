@@ -12,7 +12,7 @@ import (
 	"dragoman/dialects"
 )
 
-// counted counts how often all rooms are looked at.
+// counted is a Host that counts the calls of List.
 type counted struct {
 	bridge.Host
 	mu    sync.Mutex
@@ -26,8 +26,8 @@ func (h *counted) List(ctx context.Context) ([]bridge.Info, error) {
 	return h.Host.List(ctx)
 }
 
-// TestDirectory: however many look for rooms, also for such as there are not, all rooms
-// are looked at once a second; and a room that has just been made is found.
+// Any number of searches, even without a match, list the rooms at most once a second. A newly created room is
+// still found.
 func TestDirectory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := bridge.NewLocal(bridge.LocalConfig{})
@@ -59,7 +59,7 @@ func TestDirectory(t *testing.T) {
 		}
 		all.Wait()
 		if took, most := time.Since(begin), int(time.Since(begin)/time.Second)+1; h.lists-before > most {
-			t.Errorf("all rooms were looked at %d times in %s", h.lists-before, took)
+			t.Errorf("List was called %d times in %s", h.lists-before, took)
 		}
 		before = h.lists
 		for range 100 {
@@ -68,7 +68,7 @@ func TestDirectory(t *testing.T) {
 			}
 		}
 		if h.lists > before+1 {
-			t.Errorf("all rooms were looked at %d times at once", h.lists-before)
+			t.Errorf("List was called %d times, want at most 1", h.lists-before)
 		}
 		if err := l.Create(t.Context(), bridge.Spec{ID: "new"}); err != nil {
 			t.Fatal(err)
@@ -80,7 +80,7 @@ func TestDirectory(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := d.Find(ctx, func(bridge.Info) bool { return false }); bridge.CodeOf(err) != bridge.Unavailable {
-			t.Errorf("who does not wait is answered %v", err)
+			t.Errorf("Find with a canceled context = %v, want Unavailable", err)
 		}
 	})
 }

@@ -20,26 +20,26 @@ import (
 	"dragoman/e2e/transcript"
 )
 
-// talker is a Speaker that does what the test says, and notes what it is told.
+// testHandler is a ConnHandler that calls the test's functions and records its calls.
 type talker struct {
 	open  func(ctx context.Context, c *dialects.Conn) error
 	frame func(ctx context.Context, c *dialects.Conn, f dialects.Frame) error
 	event func(ctx context.Context, c *dialects.Conn, x *bridge.Session, e bridge.Event) error
 	lost  func(ctx context.Context, c *dialects.Conn, x *bridge.Session, err error) error
 
-	mu     sync.Mutex // tests look while time passes
+	mu     sync.Mutex // tests read the fields while the connection runs
 	frames int
 	closes []error
 }
 
-// taken returns how many frames came.
+// frameCount returns the number of frames received.
 func (s *talker) taken() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.frames
 }
 
-// closed returns what Close was called with.
+// closed returns the errors passed to Close.
 func (s *talker) closed() []error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +83,7 @@ func (s *talker) Close(_ context.Context, _ *dialects.Conn, err error) {
 	s.closes = append(s.closes, err)
 }
 
-// node serves one talker per connection, in memory and in virtual time.
+// node serves connections in memory and in virtual time.
 type node struct {
 	t      *testing.T
 	w      *transcript.Local
@@ -105,7 +105,7 @@ func (n *node) Write(b []byte) (int, error) {
 	return n.log.Write(b)
 }
 
-// inBubble runs a test of connections that s serves.
+// inBubble runs f in a synctest bubble with a node whose connections s handles.
 func inBubble(t *testing.T, s *talker, f func(t *testing.T, n *node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -140,7 +140,7 @@ func inBubble(t *testing.T, s *talker, f func(t *testing.T, n *node)) {
 	})
 }
 
-// dial connects a client that reads, and so answers pings.
+// dial connects a client that reads, and therefore responds to pings.
 func (n *node) dial() *peer {
 	n.t.Helper()
 	p := n.dialDeaf()
@@ -148,7 +148,7 @@ func (n *node) dial() *peer {
 	return p
 }
 
-// dialDeaf connects a client that reads nothing.
+// dialWithoutReading connects a client that does not read.
 func (n *node) dialDeaf() *peer {
 	n.t.Helper()
 	d := websocket.Dialer{
@@ -211,7 +211,7 @@ func (n *node) join(ctx context.Context, c *dialects.Conn) (*bridge.Session, err
 	return c.Join(ctx, bridge.JoinRequest{Room: "r", Name: "member"})
 }
 
-// member is somebody in the room who sees the others.
+// member joins a participant that observes the others.
 func (n *node) member() *watcher {
 	n.t.Helper()
 	s, err := n.rooms.Join(n.t.Context(), bridge.JoinRequest{Room: "r", Name: "watcher"})
@@ -223,7 +223,7 @@ func (n *node) member() *watcher {
 
 type watcher struct{ *bridge.Session }
 
-// left returns the reasons of those who left since the last call.
+// left returns the leave reasons seen since the last call.
 func (w *watcher) left() (reasons []bridge.Reason) {
 	synctest.Wait()
 	events, _ := w.Drain(context.Background())

@@ -5,24 +5,22 @@ import (
 	"crypto/sha256"
 )
 
-// IDs turns ids into forms that can be read back without a table, and that
-// nobody else can make: 16 bytes of id and 16 bytes of HMAC-SHA256 over what the
-// id is valid for. All nodes of a cluster have the same key.
+// IDs converts IDs to unforgeable tokens that can be decoded without a table: 16 bytes of ID and 16 bytes of
+// HMAC-SHA256 over the scope and the ID. All nodes of a cluster have the same key.
 type IDs struct{ key []byte }
 
-// NewIDs makes IDs with a key of at least 16 bytes.
+// NewIDs returns IDs for a key of at least 16 bytes.
 func NewIDs(key []byte) IDs { return IDs{key: append([]byte(nil), key...)} }
 
-// Seal returns 32 bytes for an id. The scope says where the form is valid: a
-// dialect, a room, a use.
+// Seal returns the 32-byte token for an ID. The scope, such as a dialect, a room and a purpose, limits where the
+// token is valid.
 func (d IDs) Seal(id [16]byte, scope ...string) (sealed [32]byte) {
 	copy(sealed[:], id[:])
 	copy(sealed[16:], d.mac(id, scope))
 	return sealed
 }
 
-// Open returns the id of a sealed form, and false for a form that was not sealed
-// with this key and scope.
+// Open returns the ID in a token. It reports false if the token was not sealed with this key and scope.
 func (d IDs) Open(sealed []byte, scope ...string) (id [16]byte, ok bool) {
 	if len(sealed) != 32 {
 		return id, false
@@ -44,7 +42,7 @@ func (d IDs) Key(use string) []byte {
 func (d IDs) mac(id [16]byte, scope []string) []byte {
 	h := hmac.New(sha256.New, d.key)
 	for _, s := range scope {
-		// The length keeps ("ab", "c") apart from ("a", "bc").
+		// The length prefix distinguishes ("ab", "c") from ("a", "bc").
 		h.Write([]byte{byte(len(s) >> 8), byte(len(s))})
 		h.Write([]byte(s))
 	}

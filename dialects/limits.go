@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// Limits bounds what one connection may cost.
+// Limits bounds the resources of one connection.
 type Limits struct {
-	Read  int64         // bytes of a frame; larger: close code 1009
-	Rate  float64       // frames per second, on average; what is above waits in the socket
-	Burst int           // frames at once
-	Ping  time.Duration // between pings; at most longestSilence
-	Pong  time.Duration // without a pong: the client is gone
-	Talks bool          // any frame is as good as a pong
-	Write time.Duration // deadline of a write
-	First time.Duration // until the first frame; negative: none
-	Join  time.Duration // until the first session; negative: none
+	Read  int64         // maximum frame size in bytes; a larger frame closes with code 1009
+	Rate  float64       // average frames per second; excess frames wait in the socket
+	Burst int           // frames allowed in a burst
+	Ping  time.Duration // ping interval; at most maxPingInterval
+	Pong  time.Duration // the connection closes after this long without a pong
+	Talks bool          // any frame counts as a pong
+	Write time.Duration // write deadline
+	First time.Duration // deadline for the first frame; negative for none
+	Join  time.Duration // deadline for the first session; negative for none
 
 	DataBuffer int           // bytes queued for the reliable data channels of one session
 	DataStall  time.Duration // how long a congested data channel may make no progress
 }
 
-// DefaultLimits holds for a dialect that says nothing else.
+// DefaultLimits applies where neither the operator nor the dialect sets a limit.
 var DefaultLimits = Limits{
 	Read: 256 << 10, Rate: 20, Burst: 60,
 	Ping: 20 * time.Second, Pong: 45 * time.Second, Write: 10 * time.Second,
@@ -30,9 +30,8 @@ var DefaultLimits = Limits{
 	DataBuffer: 16 << 20, DataStall: 10 * time.Second,
 }
 
-// longestSilence is how long nothing may be heard of the server on a connection.
-// Reverse proxies cut those that are silent: HAProxy after 50 s, as Debian ships it,
-// nginx after 60 s, and some of those that are rented after 30 s.
+// maxPingInterval keeps connections alive through reverse proxies, which close idle ones: HAProxy after 50 s
+// (Debian's default), nginx after 60 s, and some hosted proxies after 30 s.
 const longestSilence = 20 * time.Second
 
 // Or fills the zero fields of l from other.
@@ -45,13 +44,12 @@ func (l Limits) Or(other Limits) Limits {
 	}
 }
 
-// Counts counts what connections of one dialect do. All fields only rise, but
-// for Open.
+// Counts holds the connection metrics of one dialect. Open is a gauge; the others are counters.
 type Counts struct {
 	Open, Accepted, FramesIn, FramesOut, BytesIn, BytesOut atomic.Int64
-	Throttled                                              atomic.Int64 // frames that had to wait
-	Refused                                                atomic.Int64 // bad frames, as the dialect reports them
-	Lagged, Timeouts                                       atomic.Int64 // connections closed for that
+	Throttled                                              atomic.Int64 // frames delayed by the rate limit
+	Refused                                                atomic.Int64 // invalid frames, as reported by the dialect
+	Lagged, Timeouts                                       atomic.Int64 // connections closed for reading too slowly, or for missing a deadline
 	Revoked                                                atomic.Int64 // tokens refused and sessions ended because their login is no longer valid
 	DataStalled                                            atomic.Int64 // receivers disconnected by a DataQueue
 }
@@ -68,7 +66,7 @@ func newBucket(l Limits) *bucket {
 	return &bucket{rate: l.Rate, burst: float64(l.Burst), tokens: float64(l.Burst), last: time.Now()}
 }
 
-// take takes a token and returns how long the caller has to wait for it.
+// take consumes a token and returns how long the caller must wait for it.
 func (b *bucket) take(now time.Time) time.Duration {
 	b.tokens = min(b.burst, b.tokens+b.rate*now.Sub(b.last).Seconds()) - 1
 	b.last = now

@@ -23,7 +23,7 @@ func (e Env) VerifyLogin(ctx context.Context, l gate.Login) (gate.Login, error) 
 
 // watchedLogins is the logins that a connection depends on.
 type watchedLogins struct {
-	lifetime context.Context // of the request, which outlives the socket while a dialect lingers
+	lifetime context.Context // the request's context, which outlives the socket while a dialect lingers
 	signal   chan struct{}
 	all      []*watchedLogin
 }

@@ -8,22 +8,23 @@ import (
 	"dragoman/bridge"
 )
 
-// What the server itself is called where it says something to people.
+// The sender of notices from the server itself.
 const (
 	ServerName    = "Server"
-	ServerDialect = "server" // the dialect of a Herald, which no client speaks
+	ServerDialect = "server" // the dialect of a RestartAnnouncer; no client uses it
 )
 
-// RestartSoon is the name of a Herald for clients that show names only. It stays true.
+// RestartSoon is the name of a RestartAnnouncer for clients that show only names. It contains no time, so it needs
+// no update.
 const RestartSoon = "The server restarts soon"
 
-// RestartAnnouncer is a participant who is in no room. By it clients are told what the server has
-// to say: most of them show only what people say whom they know.
+// RestartAnnouncer returns a synthetic participant that is in no room. It is the sender of server notices, because
+// most clients show only messages from participants that they know.
 func RestartAnnouncer(name string) bridge.Participant {
 	return bridge.Participant{ID: bridge.NewParticipantID(), Name: name, Dialect: ServerDialect, Joined: time.Now()}
 }
 
-// RestartNotice says to people what a Restarting says.
+// RestartNotice returns the text for users about a Restarting event.
 func RestartNotice(e bridge.Restarting) string {
 	if e.At.IsZero() {
 		return "The server stays after all."
@@ -31,7 +32,7 @@ func RestartNotice(e bridge.Restarting) string {
 	return "The server restarts " + in(time.Until(e.At)) + ". You can come back right after that."
 }
 
-// in says when something is, as exactly as people care.
+// relativeTime formats a duration as an approximate phrase, such as "in 5 minutes".
 func in(d time.Duration) string {
 	switch minutes := int(math.Round(d.Minutes())); {
 	case d < time.Second:

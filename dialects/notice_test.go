@@ -23,7 +23,7 @@ func TestRestartNotice(t *testing.T) {
 			}
 		}
 		if got := dialects.RestartNotice(bridge.Restarting{}); got != "The server stays after all." {
-			t.Errorf("taken back: %q", got)
+			t.Errorf("notice for a canceled restart: %q", got)
 		}
 	})
 }

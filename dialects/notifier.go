@@ -11,15 +11,15 @@ import (
 type Notifier interface {
 	// Webhooks returns the configured receivers.
 	Webhooks() []Webhook
-	// Notify reports what happens in the rooms of this node until ctx ends. post hands an event
-	// to all receivers and does not wait.
+	// Notify reports events in this node's rooms until ctx is done. post queues an event for all receivers without
+	// blocking.
 	Notify(ctx context.Context, rooms NodeRooms, post func(room, kind string, body []byte))
 }
 
 // Webhook is one receiver.
 type Webhook struct {
 	URL   string
-	Queue int                                    // events that may wait; 0: the default
+	Queue int                                    // maximum queued events; 0 for the default
 	Sign  func(h http.Header, body []byte) error // sets the headers of a request
 }
 

@@ -15,7 +15,7 @@ import (
 type Observer interface {
 	// Handler wraps the routes of the dialect. It sees paths without the dialect's prefix.
 	Handler(next http.Handler) http.Handler
-	// Connected is called before the speaker is opened.
+	// Connected is called before ConnHandler.Open.
 	Connected(c *Conn) ConnObserver
 }
 
@@ -24,7 +24,7 @@ type Observer interface {
 type ConnObserver interface {
 	// Frame is called from two goroutines, one for each direction. It must not keep f.Data.
 	Frame(dir Direction, f Frame)
-	// Joining is called before a room is asked for a seat.
+	// Joining is called before a join request is sent to the room.
 	Joining(room bridge.RoomID)
 	// JoinFailed is called when the room has refused.
 	JoinFailed(req bridge.JoinRequest, err error)
@@ -34,14 +34,14 @@ type ConnObserver interface {
 	Closed(e Ending)
 }
 
-// Ending says how a connection has ended.
+// Ending describes how a connection ended.
 type Ending struct {
 	ByServer bool
 	Code     int    // WebSocket close code; 1006 without a close frame
-	Failure  string // for the operator, without text of the client's; empty for an orderly end
+	Failure  string // for the operator, without client-supplied text; empty for an orderly close
 }
 
-// observed wraps the routes of a dialect if somebody observes it.
+// withObserver wraps a dialect's routes with its Observer, if it has one.
 func observed(env Env, routes http.Handler) http.Handler {
 	if env.Observer == nil {
 		return routes

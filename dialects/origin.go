@@ -9,20 +9,20 @@ import (
 	"strings"
 )
 
-// fromHere reports whether a request comes from no page, or from one of this machine.
-// In development mode everybody is let in who can reach the server. That is whoever
-// sits at the machine, but by their browser also each page that they look at.
+// hasLocalOrigin reports whether a request has no Origin header or comes from a page on this host. Development
+// mode admits every client that can reach the server, which would otherwise include any web page open in the
+// developer's browser.
 func fromHere(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	if origin == "" {
 		return true
 	}
 	u, err := url.Parse(origin)
-	if err != nil || u.Scheme == "" { // "null" may be any page, in a frame
+	if err != nil || u.Scheme == "" { // the origin "null" can be any page in a sandboxed frame
 		return false
 	}
 	if u.Scheme != "http" && u.Scheme != "https" {
-		return true // a file, or a program that is installed here
+		return true // a local file or an installed application
 	}
 	page, asked := strings.ToLower(u.Hostname()), strings.ToLower(hostname(r.Host))
 	if ip, err := netip.ParseAddr(page); err == nil {
@@ -34,8 +34,8 @@ func fromHere(r *http.Request) bool {
 	if name, err := os.Hostname(); err == nil && (strings.EqualFold(page, name) || strings.EqualFold(page, name+".local")) {
 		return true
 	}
-	// Any name can be made to lead to this machine. Who comes from elsewhere, where an
-	// operator allows that, may use the name that they know.
+	// Any DNS name can be pointed at this host, so a matching name is not enough for a loopback client. A remote
+	// client, if the operator allows those, may use any name of the server.
 	return page == asked && !Remote(r).IsLoopback()
 }
 

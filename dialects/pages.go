@@ -5,24 +5,24 @@ import (
 	"strings"
 )
 
-// A PageDialect is a Dialect with pages of its own, at any path. On the host names and
-// listeners of the others people find the lobby, to which their links lead.
+// A PageDialect is a Dialect that serves its own pages at any path. On the host names and listeners of other
+// dialects, the lobby is served, because their links lead to it.
 type PageDialect interface {
 	Dialect
-	// HasPages does nothing; that it is there says it all.
+	// HasPages is a marker method and does nothing.
 	HasPages()
 }
 
-// A Lobby is a fallback with pages for people.
+// A Lobby is a fallback handler with pages for users.
 type Lobby interface {
 	http.Handler
-	// Of returns the same pages for the root of a dialect, where there is no other.
+	// Of returns the lobby's pages for the root of a dialect's own host name or listener.
 	Of(dialect string) http.Handler
-	// Welcomes reports whether a request at the root of a dialect is for one of them.
+	// Welcomes reports whether a request at a dialect's root is for a lobby page.
 	Welcomes(r *http.Request) bool
 }
 
-// withPages adds the pages for people to the root of a dialect without any.
+// withPages adds the lobby to the root of a dialect that has no pages.
 func withPages(d Dialect, root, fallback http.Handler) http.Handler {
 	lobby, ok := fallback.(Lobby)
 	if _, own := d.(PageDialect); own || !ok {
@@ -38,11 +38,10 @@ func withPages(d Dialect, root, fallback http.Handler) http.Handler {
 	})
 }
 
-// invitations begin the paths of links that people are sent.
+// invitations is the path prefix of invitation links.
 const invitations = "/invite/"
 
-// withLinks leads from a link below a dialect's prefix to the lobby, which is at the
-// root of the same listener.
+// withLinks redirects invitation links below a dialect's prefix to the lobby at the root of the same listener.
 func withLinks(d Dialect, below, fallback http.Handler) http.Handler {
 	lobby, ok := fallback.(Lobby)
 	if _, own := d.(PageDialect); own || !ok {

@@ -6,15 +6,15 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// A PathDialect is a Dialect with clients that open their WebSocket at a path of their
-// own, whatever they are told: on the shared listener those are found, too.
+// A PathDialect is a Dialect whose clients open their WebSocket at a hard-coded path. The shared listener routes
+// those paths to it.
 type PathDialect interface {
 	Dialect
-	// Paths are theirs, exactly. They must not begin like a prefix.
+	// Paths returns the exact paths. They must not start with a dialect's prefix.
 	Paths() []string
 }
 
-// fixed brings clients that ask for the path of a PathDialect there, and all others to the
+// withFixedPaths routes WebSocket upgrades for the paths of a PathDialect to it, and all other requests to the
 // fallback.
 func (r *Router) fixed(routes []Route) http.Handler {
 	paths := map[string]http.Handler{}

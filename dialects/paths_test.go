@@ -9,7 +9,7 @@ import (
 	"dragoman/dialects"
 )
 
-// pathed is a dialect whose clients ask for a path of their own.
+// pathed is a dialect whose clients use a hard-coded path.
 type pathed struct{}
 
 func (pathed) Name() string           { return "pathed" }
@@ -21,8 +21,7 @@ func (pathed) Mount(mux *http.ServeMux, _ dialects.Env) error {
 	return nil
 }
 
-// TestPaths: a WebSocket at a fixed path leads to the dialect on the shared listener, and
-// nothing else does.
+// On the shared listener, only a WebSocket upgrade for the exact fixed path reaches the dialect.
 func TestPaths(t *testing.T) {
 	r, err := dialects.NewRouter([]dialects.Route{{Dialect: pathed{}}}, http.NotFoundHandler())
 	if err != nil {

@@ -9,31 +9,28 @@ import (
 	"strings"
 )
 
-// PublicEndpoints is how clients reach a dialect from outside, whatever stands in front of
-// the server. Cards, links, mails and pages are all made of it. The zero value goes
-// by what each request has asked for.
+// PublicEndpoints describes how clients reach a dialect, including through a reverse proxy. Cards, links, emails
+// and pages all use it. The zero value derives URLs from each request.
 type PublicEndpoints struct {
-	Public  *url.URL // where the shared listener is reached (http.public_url); nil: where requests have asked
-	TLS     bool     // whether the listeners speak it themselves
-	Prefix  string   // of the dialect on the shared listener, with slashes at both ends
-	Hosts   []string // names on the shared listener whose root is the dialect's
+	Public  *url.URL // public URL of the shared listener (http.public_url); if nil, the request's host is used
+	TLS     bool     // whether the listeners terminate TLS themselves
+	Prefix  string   // the dialect's prefix on the shared listener, with slashes at both ends
+	Hosts   []string // host names on the shared listener whose root belongs to the dialect
 	Label   string   // see Route
-	NoLobby bool     // the shared listener has no page for people
-	// Bound returns the addresses that the shared listener and the dialect's own have
-	// taken; an empty one is none. May be nil.
+	NoLobby bool     // the shared listener serves no lobby
+	// Bound returns the bound addresses of the shared listener and of the dialect's own listener, each empty if
+	// there is none. It may be nil.
 	Bound func() (shared, own string)
 }
 
-// JoinMethod is one by which clients reach a dialect.
+// JoinMethod is a route by which clients reach a dialect.
 type JoinMethod struct {
-	How  string // for people
+	How  string // description for users
 	Root url.URL
 }
 
-// Root returns the URL of the dialect's root, http or https, with a slash at its
-// end. It is reached in the way in which the request has come; nil, for what nobody
-// asks for, is the way that an operator would name. Without any configuration there
-// is none for it: nil.
+// Root returns the http or https URL of the dialect's root, with a trailing slash. It uses the same route as the
+// request r. If r is nil, it uses the configured route, and returns nil if there is no configuration.
 func (o PublicEndpoints) Root(r *http.Request) *url.URL {
 	root := o.Shared(r)
 	switch {
@@ -52,8 +49,8 @@ func (o PublicEndpoints) Root(r *http.Request) *url.URL {
 	return root
 }
 
-// Page returns the URL of the page on which people join from the browser, with a
-// slash at its end; nil: there is none, or nothing is known of it.
+// Page returns the URL of the lobby page for joining from a browser, with a trailing slash. It returns nil if
+// there is no lobby or its address is unknown.
 func (o PublicEndpoints) Page(r *http.Request) *url.URL {
 	if o.NoLobby {
 		return nil
@@ -61,8 +58,8 @@ func (o PublicEndpoints) Page(r *http.Request) *url.URL {
 	return o.Shared(r)
 }
 
-// JoinMethods lists all ways to the dialect: by its host names, by a listener of its own, by
-// its prefix on the shared one.
+// JoinMethods lists all routes to the dialect: its host names, its own listener, and its prefix on the shared
+// listener.
 func (o PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
 	shared := o.Shared(r)
 	if shared == nil {
@@ -77,7 +74,7 @@ func (o PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
 	}
 	if _, own := o.bound(); own != "" {
 		host, port, _ := net.SplitHostPort(own)
-		if ip, err := netip.ParseAddr(host); err != nil || !ip.IsLoopback() { // others than this machine may come
+		if ip, err := netip.ParseAddr(host); err != nil || !ip.IsLoopback() { // other hosts can connect
 			host = shared.Hostname()
 		}
 		add("on its own port", o.scheme(), withPort(host, port), "/")
@@ -86,8 +83,8 @@ func (o PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
 	return out
 }
 
-// names are the host names of the dialect. One that begins with its label needs no
-// configuration, but a name to put the label before.
+// hostNames returns the dialect's configured host names, plus LABEL.SHARED_HOST if the dialect has a label and the
+// shared host has a name.
 func (o PublicEndpoints) names(shared string) []string {
 	if o.Label == "" {
 		return o.Hosts
@@ -105,8 +102,7 @@ func (o PublicEndpoints) names(shared string) []string {
 	return append(slices.Clip(o.Hosts), name)
 }
 
-// Shared returns the root of the shared listener, as this client sees it; nil: nothing
-// is known of it.
+// Shared returns the root URL of the shared listener as the client sees it, or nil if it is unknown.
 func (o PublicEndpoints) Shared(r *http.Request) *url.URL {
 	at, _ := o.bound()
 	switch {
@@ -137,7 +133,7 @@ func (o PublicEndpoints) scheme() string {
 	return "http"
 }
 
-// isOwn reports whether a request has come by the dialect's own listener.
+// isOwn reports whether a request arrived on the dialect's own listener.
 func (o PublicEndpoints) isOwn(r *http.Request) bool {
 	at, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	_, own := o.bound()
@@ -149,7 +145,7 @@ func (o PublicEndpoints) isOwn(r *http.Request) bool {
 	return came == port
 }
 
-// asked is the root of the host that a request has asked for.
+// requestRoot returns the root URL of the request's host.
 func asked(r *http.Request) *url.URL {
 	u := &url.URL{Scheme: "http", Host: strings.ToLower(r.Host), Path: "/"}
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
@@ -158,8 +154,7 @@ func asked(r *http.Request) *url.URL {
 	return u
 }
 
-// Reachable turns the address of a listener into one that can be opened on this
-// machine.
+// Reachable converts a listen address to one that a client on this host can connect to.
 func Reachable(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

@@ -25,7 +25,7 @@ func public(t *testing.T, at string) *url.URL {
 	return u
 }
 
-// by returns a request as a listener gets it; an empty host is none.
+// requestVia returns a request as a listener receives it, or nil if host is empty.
 func by(listener, host string, tls bool) *http.Request {
 	if host == "" {
 		return nil
@@ -39,7 +39,7 @@ func by(listener, host string, tls bool) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, at))
 }
 
-// Every way in which a client comes, with what the operator has said of it.
+// Root and Page return the right URLs for each route and configuration.
 func TestRootAndPage(t *testing.T) {
 	const shared, own, meet = "127.0.0.1:8080", "0.0.0.0:8081", "https://meet.example"
 	for _, c := range []struct {
@@ -59,9 +59,9 @@ func TestRootAndPage(t *testing.T) {
 		{"by its own port with TLS", "", "", own, "meet.lan:8081", true, true, "https://meet.lan:8081/", "https://meet.lan:8080/"},
 		{"by its own port, and the address is known", meet, "", own, "meet.lan:8081", false, false, meet + "/asn/", meet + "/"},
 		{"an IPv6 address", "", "", own, "[2001:db8::1]:8081", false, false, "http://[2001:db8::1]:8081/", "http://[2001:db8::1]:8080/"},
-		{"nobody asks", meet, "", shared, "", false, false, meet + "/asn/", meet + "/"},
-		{"nobody asks, and there is a host name", meet, "uc.example", shared, "", false, false, "https://uc.example/", meet + "/"},
-		{"nobody asks, and nothing is said", "", "", shared, "", false, true, "https://127.0.0.1:8080/asn/", "https://127.0.0.1:8080/"},
+		{"no request", meet, "", shared, "", false, false, meet + "/asn/", meet + "/"},
+		{"no request, and there is a host name", meet, "uc.example", shared, "", false, false, "https://uc.example/", meet + "/"},
+		{"no request, and no configuration", "", "", shared, "", false, true, "https://127.0.0.1:8080/asn/", "https://127.0.0.1:8080/"},
 	} {
 		o := dialects.PublicEndpoints{
 			Public: public(t, c.public), Hosts: strings.Fields(c.hosts), Prefix: "/asn/", TLS: c.speaks,
@@ -77,21 +77,21 @@ func TestRootAndPage(t *testing.T) {
 	}
 }
 
-func TestOutsideWithoutConfiguration(t *testing.T) {
+func TestEndpointsWithoutConfiguration(t *testing.T) {
 	var o dialects.PublicEndpoints
 	if o.Root(nil) != nil || o.Page(nil) != nil || o.JoinMethods(nil) != nil {
-		t.Error("something is known of nothing")
+		t.Error("the zero value returned a URL without a request")
 	}
 	if got := o.Root(by("127.0.0.1:1", "a.example", true)).String(); got != "https://a.example/" {
-		t.Errorf("as it was asked: %s", got)
+		t.Errorf("Root from the request = %s", got)
 	}
 	o.NoLobby = true
 	if p := o.Page(by("127.0.0.1:1", "a.example", true)); p != nil {
-		t.Errorf("a page where there is none: %s", p)
+		t.Errorf("Page with NoLobby = %s, want nil", p)
 	}
 }
 
-func TestAllWays(t *testing.T) {
+func TestJoinMethods(t *testing.T) {
 	for _, c := range []struct {
 		name, public, hosts, label, own, want string
 	}{

@@ -18,7 +18,7 @@ import (
 	"dragoman/dialects"
 )
 
-// lines is a framer of lines.
+// lines is a Framer for newline-delimited frames.
 type lines struct{}
 
 func (lines) Next(r *bufio.Reader, limit int64) (dialects.Frame, error) {
@@ -36,7 +36,7 @@ func (lines) Pack(f dialects.Frame) []byte {
 	return slices.Concat(f.Data, []byte("\n"))
 }
 
-// answering is a talker that joins and says everything again, binary.
+// answering returns a handler that joins and echoes each frame as text and as binary.
 func answering(n **node) *talker {
 	return &talker{
 		open: func(ctx context.Context, c *dialects.Conn) error { _, err := (*n).join(ctx, c); return err },
@@ -46,35 +46,35 @@ func answering(n **node) *talker {
 	}
 }
 
-// TestRaw: a speaker works over plain TCP as over a WebSocket, but nobody pings.
+// A handler works over plain TCP as over a WebSocket, but without pings.
 func TestRaw(t *testing.T) {
 	var n *node
 	s := answering(&n)
 	inBubble(t, s, func(t *testing.T, node *node) {
 		n = node
 		w := n.member()
-		ours, theirs := net.Pipe()
+		server, client := net.Pipe()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			dialects.ServeRaw(ctx, ours, n.env, dialects.Options{Limits: dialects.Limits{First: -1}}, lines{}, s)
+			dialects.ServeRaw(ctx, server, n.env, dialects.Options{Limits: dialects.Limits{First: -1}}, lines{}, s)
 		}()
-		wait(time.Hour) // silent, and still there
-		io.WriteString(theirs, "hello\n")
+		wait(time.Hour) // an idle connection stays open
+		io.WriteString(client, "hello\n")
 		got := make([]byte, len("hello\nbinary hello\n"))
-		if _, err := io.ReadFull(theirs, got); err != nil || string(got) != "hello\nbinary hello\n" {
-			t.Errorf("heard %q, %v", got, err)
+		if _, err := io.ReadFull(client, got); err != nil || string(got) != "hello\nbinary hello\n" {
+			t.Errorf("received %q, %v", got, err)
 		}
 		synctest.Wait()
 		if c := n.env.Counts; c.Open.Load() != 1 || c.FramesIn.Load() != 1 || c.FramesOut.Load() != 2 {
 			t.Errorf("counted %d open, %d in, %d out", c.Open.Load(), c.FramesIn.Load(), c.FramesOut.Load())
 		}
-		theirs.Close()
+		client.Close()
 		<-done
 		if got := w.left(); !slices.Equal(got, []bridge.Reason{bridge.ByLoss}) {
-			t.Errorf("it left by %v", got)
+			t.Errorf("leave reasons: %v", got)
 		}
 		if closes := s.closed(); len(closes) != 1 || !errors.Is(closes[0], dialects.ErrGone) {
 			t.Errorf("Close was called with %v", closes)
@@ -82,20 +82,20 @@ func TestRaw(t *testing.T) {
 	})
 }
 
-// TestRawShutdown: a node that goes down closes the connection.
+// Shutdown closes a raw connection.
 func TestRawShutdown(t *testing.T) {
 	s := &talker{}
 	inBubble(t, s, func(t *testing.T, n *node) {
-		ours, theirs := net.Pipe()
+		server, client := net.Pipe()
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			dialects.ServeRaw(ctx, ours, n.env, dialects.Options{}, lines{}, s)
+			dialects.ServeRaw(ctx, server, n.env, dialects.Options{}, lines{}, s)
 		}()
 		synctest.Wait()
 		stop()
-		if _, err := theirs.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		if _, err := client.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 			t.Errorf("read: %v", err)
 		}
 		<-done
@@ -105,7 +105,7 @@ func TestRawShutdown(t *testing.T) {
 	})
 }
 
-// TestBinary: both kinds of frames go over a WebSocket.
+// Text and binary frames are both sent over a WebSocket.
 func TestBinary(t *testing.T) {
 	var n *node
 	inBubble(t, answering(&n), func(t *testing.T, node *node) {
@@ -114,7 +114,7 @@ func TestBinary(t *testing.T) {
 		p.send("x")
 		for _, want := range []int{websocket.TextMessage, websocket.BinaryMessage} {
 			if kind, data, err := p.ws.ReadMessage(); kind != want || string(data) != "x" || err != nil {
-				t.Errorf("heard %d %q, %v", kind, data, err)
+				t.Errorf("received %d %q, %v", kind, data, err)
 			}
 		}
 		p.ws.Close()

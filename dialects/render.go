@@ -8,17 +8,17 @@ import (
 	"dragoman/bridge"
 )
 
-// Renderers is a dialect's table of the room events that it acts on, one function per event
-// type. S is what the functions are methods of, usually the dialect's seat.
+// Renderers is a dialect's table of the room events that it acts on, one function per event type. S is the
+// functions' receiver type, usually the dialect's membership.
 type Renderers[S any] map[reflect.Type]func(S, context.Context, bridge.Event) error
 
-// Renderer is one row of Renderers. On makes it.
+// Renderer is one row of Renderers, created by On.
 type Renderer[S any] struct {
 	event  reflect.Type
 	render func(S, context.Context, bridge.Event) error
 }
 
-// On returns the row for the event type that render takes: On((*seat).joined).
+// On returns the row for the event type that render takes, as in On((*membership).onJoined).
 func On[S any, E bridge.Event](render func(S, context.Context, E) error) Renderer[S] {
 	return Renderer[S]{reflect.TypeFor[E](), func(s S, ctx context.Context, e bridge.Event) error {
 		own, _ := e.(E) // the row was found by this type
@@ -32,7 +32,7 @@ func NewRenderers[S any](rows ...Renderer[S]) Renderers[S] {
 	table := make(Renderers[S], len(rows))
 	for _, row := range rows {
 		if table[row.event] != nil {
-			panic("two renderers for " + row.event.String()) //nolint:forbidigo // a mistake in the source, found by any test
+			panic("two renderers for " + row.event.String()) //nolint:forbidigo // a programming error that any test detects
 		}
 		table[row.event] = row.render
 	}

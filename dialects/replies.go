@@ -1,11 +1,11 @@
 package dialects
 
-// Asked says that the client was sent a request that it has to answer: as many frames of
-// it do not count towards its rate. Otherwise whoever is told much would be held up for
-// answering.
+// Asked records that the client was sent a request that needs a response. One frame is then exempt from the rate
+// limit. Otherwise a client that receives many requests would be throttled for responding.
 func (c *Conn) Asked() { c.owed.Add(1) }
 
-// answers reports whether a frame may be an answer. Only the reader calls it.
+// takeResponseCredit reports whether a frame is exempt from the rate limit, and consumes the exemption. Only the
+// reader calls it.
 func (c *Conn) answers() bool {
 	if c.owed.Load() <= 0 {
 		return false

@@ -2,14 +2,14 @@ package dialects
 
 import "net/http"
 
-// Mux takes the routes of a dialect, as an http.ServeMux does.
+// Mux registers a dialect's routes. http.ServeMux implements it.
 type Mux interface {
 	Handle(pattern string, h http.Handler)
 	HandleFunc(pattern string, h func(http.ResponseWriter, *http.Request))
 }
 
-// Patterns is a Mux that only notes what there is: a dialect that names the requests of
-// its clients mounts its routes on it.
+// Patterns is a Mux that only records the patterns. A dialect mounts its routes on it to list its clients'
+// requests.
 type Patterns []string
 
 // Handle implements Mux.

@@ -11,31 +11,31 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// A Route is one dialect and how clients find it on a shared listener.
+// A Route is a dialect and its routing rules on a shared listener.
 type Route struct {
 	Dialect Dialect
 	Env     Env
 	Hosts   []string // the dialect owns the root of these host names
 	Prefix  string   // "/ahoy/"; empty: "/" + name + "/"
-	// Label begins host names that are the dialect's whatever follows, "controller" for
-	// clients that ask controller.NAME where they were given NAME. Empty: none.
+	// Label routes all host names with this first label to the dialect, such as "controller" for clients that
+	// connect to controller.NAME when given NAME. It may be empty.
 	Label string
 }
 
-// Router brings each request to its dialect: by host name, by WebSocket
-// subprotocol, by path prefix, in this order; what is left goes to a fallback. A
-// subprotocol is good on any path; the dialect's own prefix is taken off one.
+// Router dispatches each request to a dialect by host name, WebSocket subprotocol or path prefix, in that order.
+// Other requests go to a fallback. A subprotocol matches on any path, and the dialect's own prefix is stripped if
+// present.
 type Router struct {
 	hosts     map[string]http.Handler
 	protocols map[string]claimed
 	prefixes  map[string]http.Handler // by first path segment, without slashes
 	roots     map[string]http.Handler // by name
-	labels    map[string]http.Handler // by the first part of a host name
+	labels    map[string]http.Handler // by the first label of the host name
 	fallback  http.Handler
 }
 
-// NewRouter mounts all dialects. An error says which two want the same thing, or
-// which dialect's section is wrong.
+// NewRouter mounts all dialects. It returns an error if two routes conflict or a dialect's configuration is
+// invalid.
 func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 	r := &Router{
 		hosts: map[string]http.Handler{}, protocols: map[string]claimed{},
@@ -58,7 +58,7 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 			}
 		}
 		if route.Label != "" {
-			if err := claim(r.labels, route.Label, root, "host names that begin with"); err != nil {
+			if err := claim(r.labels, route.Label, root, "host name label"); err != nil {
 				return nil, err
 			}
 		}
@@ -83,8 +83,7 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 	return r, nil
 }
 
-// claimed is where a subprotocol leads: to the dialect, which is below its prefix,
-// too.
+// protocolRoute holds the handlers for a subprotocol: at the root and below the dialect's prefix.
 type claimed struct {
 	root   http.Handler
 	prefix string
@@ -93,14 +92,13 @@ type claimed struct {
 
 func claim[H any](m map[string]H, key string, h H, what string) error {
 	if _, taken := m[key]; taken {
-		return fmt.Errorf("two dialects want the %s %q: change one of them", what, key)
+		return fmt.Errorf("two dialects are configured with the %s %q; change one of them", what, key)
 	}
 	m[key] = h
 	return nil
 }
 
-// Only returns the handler of one dialect at the root, for a listener of its
-// own; nil: it is not mounted.
+// Only returns one dialect's handler at the root, for its own listener, or nil if it is not mounted.
 func (r *Router) Only(name string) http.Handler {
 	root := r.roots[name]
 	if root == nil {
@@ -142,7 +140,7 @@ func (r *Router) find(q *http.Request) http.Handler {
 			return h
 		}
 		if q.Method == http.MethodGet && !websocket.IsWebSocketUpgrade(q) {
-			to := url.URL{Path: "/" + first + "/", RawQuery: q.URL.RawQuery} // or else the links of a page lead elsewhere
+			to := url.URL{Path: "/" + first + "/", RawQuery: q.URL.RawQuery} // relative links in a page need the trailing slash
 			return http.RedirectHandler(to.String(), http.StatusPermanentRedirect)
 		}
 		return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { h.ServeHTTP(w, at(q, "/"+first+"/")) })
@@ -152,7 +150,7 @@ func (r *Router) find(q *http.Request) http.Handler {
 
 type baseKey struct{}
 
-// based notes in each request what path the dialect's root has for the client.
+// withBase stores the dialect's root path, as the client sees it, in each request's context.
 func based(base string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), baseKey{}, base)))

@@ -12,7 +12,7 @@ import (
 	"dragoman/dialects"
 )
 
-// echo is a dialect whose page says who it is, and where.
+// echo is a dialect that responds with its name, the path and the base.
 type echo struct {
 	name      string
 	protocols []string
@@ -47,7 +47,7 @@ func TestRouter(t *testing.T) {
 		header           http.Header
 		want             string
 	}{
-		{"nothing of ours", "any.example", "/", nil, "lobby /"},
+		{"no dialect matches", "any.example", "/", nil, "lobby /"},
 		{"an unknown path", "any.example", "/room/x", nil, "lobby /room/x"},
 		{"host", "meet.old.example", "/room/x", nil, "spreed /room/x /"},
 		{"host with a port and in capitals", "MEET.old.example:8443", "/", nil, "spreed / /"},
@@ -92,7 +92,7 @@ func TestRouter(t *testing.T) {
 	w = httptest.NewRecorder()
 	r.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "http://any.example/ahoy", nil))
 	if got := w.Body.String(); got != "ahoy / /ahoy/" {
-		t.Errorf("a POST, which no client sends again elsewhere, comes to %q", got)
+		t.Errorf("a POST must not be redirected; got %q", got)
 	}
 	if r.Only("nothing") != nil {
 		t.Error("a dialect that is not mounted has a handler")
@@ -134,7 +134,7 @@ func TestRemote(t *testing.T) {
 		}
 	}
 	if dialects.Remote(&http.Request{}) != (netip.Addr{}) {
-		t.Error("no address is an address")
+		t.Error("Remote returned an address for an empty RemoteAddr")
 	}
 	if b := dialects.Base(&http.Request{}); b != "/" {
 		t.Errorf("the base of a request that was not routed is %q", b)

@@ -17,25 +17,25 @@ import (
 	"dragoman/bridge"
 )
 
-// Options is what a dialect chooses of its connections.
+// Options holds a dialect's connection options.
 type Options struct {
-	Subprotocols []string // the first that the client offers, too, is selected
-	Limits       Limits   // zero fields: DefaultLimits. The operator's go before
-	Silent       bool     // a connection that we end is cut, without a close frame
-	// Before is called when a client is about to be let in, for dialects that refuse some by
-	// an answer over HTTP. False: it has answered. May be nil.
+	Subprotocols []string // the first one that the client also offers is selected
+	Limits       Limits   // zero fields use DefaultLimits; the operator's limits take precedence
+	Silent       bool     // close connections without a close frame
+	// Before, if not nil, is called before the upgrade, for dialects that refuse clients with an HTTP response. It
+	// returns false if it has responded.
 	Before func() bool
 }
 
-const frameBuffer = 1 << 10 // bytes: most frames are shorter, and longer ones are read and written past it
+const frameBuffer = 1 << 10 // bytes; most frames are shorter, and longer ones bypass the buffer
 
 var lastConn atomic.Uint64 // makes ConnIDs unique in this process
 
-// Serve upgrades the request and runs the speaker until either side is done. It
-// returns when the connection is over and all its sessions have left.
+// Serve upgrades the request and runs the handler until either side closes. It returns when the connection has
+// ended and all its sessions have left.
 func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHandler) {
 	if env.Dev && !fromHere(r) {
-		http.Error(w, "in development mode only pages of this machine may connect; a configuration lets others in", http.StatusForbidden)
+		http.Error(w, "origin not allowed: in development mode only pages on this host may connect; use a configuration file to allow others", http.StatusForbidden)
 		return
 	}
 	if o.Before != nil && !o.Before() {
@@ -43,24 +43,22 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHan
 	}
 	up := websocket.Upgrader{
 		Subprotocols: o.Subprotocols,
-		// A size makes the upgrader read the connection itself. What it reads through
-		// net/http ends the request's context when the client goes, which would look
-		// like the end of the node.
+		// With a buffer size, the upgrader reads the connection directly. Reading through net/http would cancel
+		// the request's context when the client disconnects, which would look like a shutdown.
 		ReadBufferSize: frameBuffer, WriteBufferSize: frameBuffer,
-		// Pages of other hosts are served everywhere in the field; what protects a
-		// room is its secret, not the page (dialects/ahoy/PROTOCOL.md 2, dialects/spreed/PROTOCOL.md 2).
+		// Deployed clients are commonly served from other origins. A room is protected by its secret, not by the
+		// origin (dialects/ahoy/PROTOCOL.md 2, dialects/spreed/PROTOCOL.md 2).
 		CheckOrigin: func(*http.Request) bool { return true },
 	}
 	ws, err := up.Upgrade(w, r, nil)
 	if err != nil {
-		return // Upgrade has answered
+		return // Upgrade has sent the error response
 	}
 	serve(r.Context(), &Conn{Request: r, Remote: Remote(r), Env: env, wire: socket{ws}}, o, s)
 }
 
-// ServeRaw runs the speaker on a connection of plain TCP until either side is done,
-// or ctx has ended. It returns when the connection is over and all its sessions
-// have left.
+// ServeRaw runs the handler on a plain TCP connection until either side closes or ctx is done. It returns when the
+// connection has ended and all its sessions have left.
 func ServeRaw(ctx context.Context, nc net.Conn, env Env, o Options, f Framer, s ConnHandler) {
 	remote := Remote(&http.Request{RemoteAddr: nc.RemoteAddr().String()})
 	serve(ctx, &Conn{Remote: remote, Env: env, wire: stream{nc, f, bufio.NewReaderSize(nc, frameBuffer)}}, o, s)
@@ -88,8 +86,8 @@ func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 		c.observer = c.Env.Observer.Connected(c)
 	}
 	err := errBroken
-	defer func() { // also when the speaker panics: its seats must not stay taken
-		if told := c.end(err, s, o.Silent); told {
+	defer func() { // deferred, so that the sessions leave even if the handler panics
+		if sentClose := c.end(err, s, o.Silent); sentClose {
 			c.linger()
 		}
 		c.Log.Info("disconnected", "err", err)
@@ -97,10 +95,9 @@ func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 	err = c.run(ctx, s)
 }
 
-var errBroken = errors.New("the speaker has panicked")
+var errBroken = errors.New("the connection handler panicked")
 
-// run is the whole life of the connection: one select over what the client says,
-// what its rooms say, and time.
+// run is the connection's main loop. It selects over client frames, room events and timers.
 func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -117,7 +114,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 	}()
 	defer func() {
 		stop(nil)
-		c.wire.interrupt(time.Unix(1, 0)) // ends the reader
+		c.wire.interrupt(time.Unix(1, 0)) // stops the reader
 		<-done
 	}()
 	c.expect(c.limits.First, func() bool { return c.spoken })
@@ -153,7 +150,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 	}
 }
 
-// expect ends the connection unless ok holds when d has passed.
+// requireWithin ends the connection unless ok returns true after d. A negative d disables the check.
 func (c *Conn) expect(d time.Duration, ok func() bool) {
 	if d < 0 {
 		return
@@ -169,10 +166,10 @@ func (c *Conn) expect(d time.Duration, ok func() bool) {
 	})
 }
 
-// drain hands the unread events of all sessions to the speaker. A session that it
-// releases meanwhile has nothing more to say.
+// dispatchEvents passes the pending events of all sessions to the handler. A session that the handler releases
+// gets no further events.
 func (c *Conn) drain(ctx context.Context, s ConnHandler) error {
-	c.unread = append(c.unread[:0], c.sessions...) // the speaker may join and leave
+	c.unread = append(c.unread[:0], c.sessions...) // a copy, because the handler may join and leave
 	for _, x := range c.unread {
 		if !c.has(x) {
 			continue
@@ -208,8 +205,8 @@ func (c *Conn) drain(ctx context.Context, s ConnHandler) error {
 
 func (c *Conn) has(x *bridge.Session) bool { return slices.Contains(c.sessions, x) }
 
-// read passes frames on, one at a time: a frame is read only when there is
-// somebody to take it, so that pressure reaches the client's socket.
+// read passes frames to the main loop one at a time. It reads the next frame only after the previous one was
+// accepted, which applies backpressure to the client.
 func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct{}) error {
 	tokens, renew := newBucket(c.limits), true
 	c.control(ctx, idle)
@@ -218,7 +215,7 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct
 			c.wire.expect(c.limits.Pong)
 		}
 		if ctx.Err() != nil {
-			return ErrGone // as after a pong
+			return ErrGone // the renewed deadline may have overwritten the interrupt; see handleControlFrames
 		}
 		f, err := c.wire.read(c.limits.Read)
 		if err != nil {
@@ -242,16 +239,16 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct
 		case <-ctx.Done():
 			return ErrGone
 		}
-		// Its pongs wait behind the frames that we leave in the socket. Otherwise,
-		// who sends but answers no ping is one that does not read.
+		// While the server delays reading, the client's pongs wait in the socket, so renew the deadline. Otherwise
+		// a client that sends frames but no pongs is not reading.
 		renew = c.limits.Talks || wait > 0 || time.Since(begin) > heldUp
 	}
 }
 
-// heldUp is how long the reader may wait for the speaker at the cost of the client's time to pong.
+// maxHandlerDelay is how long the reader may wait for the handler before the client's pong deadline is renewed.
 const heldUp = time.Second
 
-// finish gives the speaker a moment for the last frame: what a client says just before it goes counts.
+// waitForLastFrame gives the handler time to finish the frame that the client sent just before disconnecting.
 func (c *Conn) finish(ctx context.Context, idle <-chan struct{}) {
 	select {
 	case <-idle:
@@ -260,12 +257,13 @@ func (c *Conn) finish(ctx context.Context, idle <-chan struct{}) {
 	}
 }
 
-// control takes pings and pongs. A ping is answered when what came before it has been done, which is
-// the only way to know that of a message without an answer: a replay keeps its clients in order by it.
+// handleControlFrames installs the ping and pong handlers. A ping gets its pong only after all earlier frames are
+// handled. That is the only way to confirm a message that has no response, and transcript replays use it to keep
+// their clients in order.
 func (c *Conn) control(ctx context.Context, idle <-chan struct{}) {
 	pong := func() error {
 		c.wire.expect(c.limits.Pong)
-		return ctx.Err() // or else the deadline that ends us might just have been lost
+		return ctx.Err() // the renewal may have overwritten the deadline that stops the reader
 	}
 	c.wire.onControl(func() error {
 		begin := time.Now()
@@ -294,50 +292,48 @@ func (c *Conn) pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// How much of what the client still sends is read before the connection is
-// closed, and for how long.
+// Limits on how long and how much to keep reading before closing a connection.
 const (
 	lingerTime  = time.Second
 	lingerBytes = 1 << 20
 )
 
-// linger reads on until the client has closed its side. A TCP connection that is
-// closed with unread data is reset, and then what was written last (why the client
-// has to go, the close frame) may never arrive.
+// linger reads until the client has closed its side. Closing a TCP connection with unread data resets it, and the
+// last frames, such as the close frame, may then never arrive.
 func (c *Conn) linger() {
 	c.wire.interrupt(time.Now().Add(lingerTime))
-	_, _ = io.CopyN(io.Discard, c.wire.net(), lingerBytes) // it ends with an error in any case
+	_, _ = io.CopyN(io.Discard, c.wire.net(), lingerBytes) // any result ends the connection
 }
 
-// endTime is how long saying goodbye to rooms may take, in all.
+// endTime bounds ConnHandler.Close and leaving all rooms, in total.
 const endTime = 5 * time.Second
 
-// end tells the client, then the rooms. It reports whether the client was told.
-func (c *Conn) end(err error, s ConnHandler, silent bool) (told bool) {
+// end sends the close frame and then leaves the rooms. It reports whether a close frame was sent.
+func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
 	if c.observer != nil {
 		c.observer.Closed(c.ending(err, silent))
 		c.observer = nil
 	}
-	told = errors.Is(err, websocket.ErrReadLimit) // by the WebSocket library: 1009
+	sentClose = errors.Is(err, websocket.ErrReadLimit) // the WebSocket library has sent 1009
 	if code, reason := closing(err); code != 0 && !silent {
-		told = true
+		sentClose = true
 		c.wire.goodbye(code, reason)
 	}
-	// The request's context may be over; leaving must not be.
+	// The request's context may be canceled, but the sessions must still leave.
 	ctx, cancel := context.WithTimeout(context.Background(), endTime)
 	defer cancel()
 	s.Close(ctx, c, err)
 	for _, x := range c.sessions {
 		if failed := x.Leave(ctx, leaving(err)); failed != nil {
-			c.Log.Warn("leaving", "err", failed)
+			c.Log.Warn("could not leave the room after a disconnect", "err", failed)
 		}
 	}
 	c.timers.clock.Stop()
-	return told
+	return sentClose
 }
 
-// leaving returns why the sessions leave, for what ended a connection. A client
-// that says goodbye, or whose page goes away, wishes so.
+// leaveReason returns the leave reason for the error that ended a connection. The close codes 1000 and 1001 count
+// as a voluntary leave.
 func leaving(err error) bridge.Reason {
 	if errors.Is(err, ErrShutdown) {
 		return bridge.ByShutdown
@@ -354,7 +350,7 @@ func leaving(err error) bridge.Reason {
 	return bridge.ByLoss
 }
 
-// closing returns the close code for what ended a connection; 0: none is sent.
+// closeCode returns the close code and reason for the error that ended a connection. Code 0 means no close frame.
 func closing(err error) (code int, reason string) {
 	if h, ok := errors.AsType[*Hangup](err); ok {
 		return h.Code, h.Reason

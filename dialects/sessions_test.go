@@ -15,8 +15,7 @@ import (
 	"dragoman/dialects"
 )
 
-// TestTimers: calls come in order of their time, those of one time in the order in
-// which they were asked for; what was taken back does not come.
+// Timers fire in order of their time, and in creation order for equal times. Canceled timers do not fire.
 func TestTimers(t *testing.T) {
 	var got []string
 	note := func(s string) func(context.Context) error {
@@ -40,7 +39,7 @@ func TestTimers(t *testing.T) {
 		never()
 		var late func()
 		late = c.After(4*time.Second, func(context.Context) error {
-			late() // to take back what runs is nothing
+			late() // canceling a running timer has no effect
 			got = append(got, "4")
 			return &dialects.Hangup{Code: 4000}
 		})
@@ -59,8 +58,7 @@ func TestTimers(t *testing.T) {
 	})
 }
 
-// TestEvents: the events of several sessions come to one speaker, those of one
-// that was released do not.
+// One handler receives the events of several sessions, except released ones.
 func TestEvents(t *testing.T) {
 	var sessions []*bridge.Session
 	var got []string
@@ -104,7 +102,7 @@ func TestEvents(t *testing.T) {
 		synctest.Wait()
 		slices.Sort(got)
 		if want := []string{"0 a", "1 b"}; !slices.Equal(got, want) {
-			t.Errorf("told %q, want %q", got, want)
+			t.Errorf("events %q, want %q", got, want)
 		}
 		got = nil
 		say(0, "release")
@@ -113,14 +111,14 @@ func TestEvents(t *testing.T) {
 		say(1, "d")
 		synctest.Wait()
 		if want := []string{"0 release", "1 d"}; !slices.Equal(got, want) {
-			t.Errorf("told %q, want %q", got, want)
+			t.Errorf("events %q, want %q", got, want)
 		}
 		if conn.Remote.String() != "127.0.0.1" {
 			t.Errorf("the client is at %s", conn.Remote)
 		}
 		p.ws.Close()
 		synctest.Wait()
-		// The connection leaves for the session that it has; the other's seat stands.
+		// The attached session leaves when the connection ends; the released one stays in its room.
 		if i, err := n.rooms.Lookup(t.Context(), "r"); err != nil || i.Members != 1 {
 			t.Errorf("%d members, %v", i.Members, err)
 		}
@@ -130,8 +128,7 @@ func TestEvents(t *testing.T) {
 	})
 }
 
-// TestReleaseAmongEvents: what a session still had to say when it was released is
-// not told.
+// The pending events of a released session are not delivered.
 func TestReleaseAmongEvents(t *testing.T) {
 	var x *bridge.Session
 	var got []string
@@ -166,7 +163,7 @@ func TestReleaseAmongEvents(t *testing.T) {
 		p.send("x")
 		wait(time.Second)
 		if want := []string{"one", "two"}; !slices.Equal(got, want) {
-			t.Errorf("told %q, want %q", got, want)
+			t.Errorf("events %q, want %q", got, want)
 		}
 		if len(s.closed()) != 0 {
 			t.Errorf("closed with %v", s.closed())
@@ -174,12 +171,11 @@ func TestReleaseAmongEvents(t *testing.T) {
 	})
 }
 
-// TestLost: a session that has lost its seat is the speaker's to judge, after its
-// last event.
+// Lost is called after a session's last event, and the handler decides whether to close the connection.
 func TestLost(t *testing.T) {
 	for name, goOn := range map[string]bool{"goes on": true, "ends": false} {
 		t.Run(name, func(t *testing.T) {
-			var told []string
+			var events []string
 			var n *node
 			s := &talker{
 				open: func(ctx context.Context, c *dialects.Conn) error {
@@ -187,11 +183,11 @@ func TestLost(t *testing.T) {
 					return err
 				},
 				event: func(_ context.Context, _ *dialects.Conn, _ *bridge.Session, e bridge.Event) error {
-					told = append(told, fmt.Sprintf("%T", e))
+					events = append(events, fmt.Sprintf("%T", e))
 					return nil
 				},
 				lost: func(_ context.Context, c *dialects.Conn, _ *bridge.Session, err error) error {
-					told = append(told, bridge.CodeOf(err).String())
+					events = append(events, bridge.CodeOf(err).String())
 					if goOn {
 						return c.Write([]byte("go on"))
 					}
@@ -203,13 +199,13 @@ func TestLost(t *testing.T) {
 				w := n.member()
 				p := n.dial()
 				synctest.Wait()
-				told = nil
+				events = nil
 				if err := w.Do(t.Context(), bridge.CloseRoom{}); err != nil {
 					t.Fatal(err)
 				}
 				synctest.Wait()
-				if want := []string{"bridge.Ended", "closed"}; !slices.Equal(told, want) {
-					t.Errorf("told %q, want %q", told, want)
+				if want := []string{"bridge.Ended", "closed"}; !slices.Equal(events, want) {
+					t.Errorf("events %q, want %q", events, want)
 				}
 				if goOn {
 					p.send("x")
@@ -227,8 +223,7 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// TestLaggedSession: a speaker that is held up loses its seat, and that is
-// counted.
+// A blocked handler's session lags and ends, and is counted.
 func TestLaggedSession(t *testing.T) {
 	var n *node
 	hold := make(chan struct{})
@@ -268,8 +263,7 @@ func TestLaggedSession(t *testing.T) {
 	})
 }
 
-// TestSocketThatIsNotRead: a client that leaves what it is sent in its socket is closed,
-// and counted as one that reads too slowly.
+// A client that does not read its socket is disconnected and counted as lagged.
 func TestSocketThatIsNotRead(t *testing.T) {
 	s := &talker{frame: func(_ context.Context, c *dialects.Conn, _ dialects.Frame) error {
 		for {
@@ -289,7 +283,7 @@ func TestSocketThatIsNotRead(t *testing.T) {
 	})
 }
 
-// TestJoinRefused: a join that is refused leaves nothing.
+// A refused join attaches no session.
 func TestJoinRefused(t *testing.T) {
 	s := &talker{frame: func(ctx context.Context, c *dialects.Conn, _ dialects.Frame) error {
 		_, err := c.Join(ctx, bridge.JoinRequest{Room: "nowhere"})
@@ -311,7 +305,7 @@ func TestJoinRefused(t *testing.T) {
 	})
 }
 
-// TestFramesWhileHeld: a frame is read only when there is somebody to take it.
+// A frame is read only when the handler can accept it.
 func TestFramesWhileHeld(t *testing.T) {
 	hold := make(chan struct{})
 	s := &talker{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
@@ -327,7 +321,7 @@ func TestFramesWhileHeld(t *testing.T) {
 		}
 		wait(10 * time.Second)
 		if k := n.env.Counts.FramesIn.Load(); s.taken() != 1 || k > 2 {
-			t.Errorf("%d frames were read while one was worked on", k)
+			t.Errorf("%d frames were read while the handler was blocked", k)
 		}
 		wait(50 * time.Second) // pongs wait behind the frames
 		close(hold)

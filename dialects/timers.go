@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// timers are the pending calls of one connection, earliest first. A connection
-// has a handful, so a sorted slice does.
+// timers holds the pending calls of one connection, earliest first. There are few, so a sorted slice suffices.
 type timers struct {
 	due   []*timer
 	clock *time.Timer
@@ -30,7 +29,7 @@ func (t *timers) add(at time.Time, f func(context.Context) error) (cancel func()
 		if x.at.After(at) {
 			return 1
 		}
-		return -1 // equal ones stay in order
+		return -1 // timers with equal times keep their order
 	})
 	t.due = slices.Insert(t.due, i, n)
 	t.wind()
@@ -40,7 +39,7 @@ func (t *timers) add(at time.Time, f func(context.Context) error) (cancel func()
 	}
 }
 
-// run calls what is due.
+// run calls the timers that are due.
 func (t *timers) run(ctx context.Context) error {
 	now := time.Now()
 	for len(t.due) > 0 && !t.due[0].at.After(now) {

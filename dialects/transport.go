@@ -8,22 +8,20 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// A wire carries the frames of one connection. read is called by one goroutine, the
-// rest by another.
+// A transport carries the frames of one connection. One goroutine calls read, and another calls the other methods.
 type wire interface {
-	// expect lets the next read wait for so long, where the wire has pings.
-	expect(patience time.Duration)
-	// onControl has read call ping before it answers a ping, and pong for each pong. It gives up
-	// if they fail.
+	// setPongDeadline sets the read deadline, if the transport has pings.
+	expect(timeout time.Duration)
+	// onControl makes read call ping before responding to a ping, and pong for each pong. read fails if they do.
 	onControl(ping, pong func() error)
 	// read returns the next frame, of at most limit bytes.
 	read(limit int64) (Frame, error)
 	write(f Frame, within time.Duration) error
-	// ping asks whether the client is there, where the wire can.
+	// ping sends a ping, if the transport supports it.
 	ping(within time.Duration) error
-	// goodbye tells the client why it has to go, where the wire can.
+	// sendClose sends a close frame, if the transport supports it.
 	goodbye(code int, reason string)
-	// interrupt ends a read that goes on after that time.
+	// interrupt makes reads fail from the given time on.
 	interrupt(at time.Time)
 	net() net.Conn
 }
@@ -31,7 +29,7 @@ type wire interface {
 // socket is a WebSocket.
 type socket struct{ *websocket.Conn }
 
-func (s socket) expect(patience time.Duration) { s.SetReadDeadline(time.Now().Add(patience)) }
+func (s socket) expect(timeout time.Duration) { s.SetReadDeadline(time.Now().Add(timeout)) }
 
 func (s socket) onControl(ping, pong func() error) {
 	answer := s.PingHandler()
@@ -70,16 +68,15 @@ func (s socket) goodbye(code int, reason string) {
 func (s socket) interrupt(at time.Time) { s.SetReadDeadline(at) }
 func (s socket) net() net.Conn          { return s.NetConn() }
 
-// A Framer knows where the frames of a stream begin and end.
+// A Framer splits a byte stream into frames.
 type Framer interface {
 	// Next reads a frame of at most limit bytes. An error ends the connection.
 	Next(r *bufio.Reader, limit int64) (Frame, error)
-	// Pack returns a frame as it is sent.
+	// Pack returns the wire form of a frame.
 	Pack(f Frame) []byte
 }
 
-// stream is a connection of plain TCP. There are no pings on it: that a client is
-// gone is for TCP, or the dialect, to find out.
+// stream is a plain TCP connection. It has no pings, so TCP or the dialect must detect a dead client.
 type stream struct {
 	net.Conn
 	framer Framer
@@ -100,5 +97,5 @@ func (s stream) write(f Frame, within time.Duration) error {
 func (s stream) expect(time.Duration)     {}
 func (s stream) ping(time.Duration) error { return nil }
 func (s stream) goodbye(int, string)      {}
-func (s stream) interrupt(at time.Time)   { _ = s.SetReadDeadline(at) } // a read says the same
+func (s stream) interrupt(at time.Time)   { _ = s.SetReadDeadline(at) } // the next read reports any error
 func (s stream) net() net.Conn            { return s.Conn }

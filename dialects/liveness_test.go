@@ -11,16 +11,16 @@ import (
 	"dragoman/dialects"
 )
 
-// TestVanished: who comes back by another network is not there twice for long, and nobody is
-// given up who only has no media for a while, or still answers.
-func TestVanished(t *testing.T) {
+// A client that rejoins from another network does not appear twice for long. A client that has only lost media, or
+// still responds to pings, stays connected.
+func TestLivenessCheck(t *testing.T) {
 	for name, tt := range map[string]struct {
 		newcomer string
 		answers  bool
 		gone     bool // after six seconds
 	}{
 		"comes back":            {"Ann", false, true},
-		"somebody else comes":   {"Ben", false, false},
+		"another user joins":    {"Ben", false, false},
 		"has two tabs, one bad": {"Ann", true, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -7,20 +7,19 @@ import (
 	"dragoman/bridge"
 )
 
-// stillThere is how long a client may take to answer whether it is still there when
-// somebody like it has come.
+// livenessTimeout is how long a client that is suspected to be gone may take to respond to a ping.
 const stillThere = 5 * time.Second
 
-// doubt is what speaks against a client still being there.
+// livenessFailure is the evidence that a client's connection is dead.
 type doubt struct {
-	silent bool // nothing comes by its media any more
-	double bool // somebody of its name and dialect has joined since it did
+	silent bool // its peer connection is disconnected or has failed
+	double bool // a participant with the same name and dialect has joined after it
 }
 
-// doubts looks at an event of a session. Who comes back by another network, and has no word
-// to take the old seat over, is there twice until the old connection is known to be lost. So
-// if its media is silent and somebody like it joins, it is asked at once and has little time;
-// without such a newcomer it has as long as ever, because networks come back.
+// checkLiveness updates the evidence from a session's event. A client that changes networks and has no resume
+// token appears twice until its old connection times out. So if a client's media is down and a participant with
+// the same name and dialect joins, the client is pinged with a short deadline. Otherwise the normal timeout
+// applies, because the network may recover.
 func (c *Conn) doubts(x *bridge.Session, e bridge.Event) error {
 	was := c.doubt
 	switch e := e.(type) {

@@ -58,7 +58,7 @@ func TestEchoAndEnd(t *testing.T) {
 	})
 }
 
-// tap notes what it sees.
+// tap records the frames that it receives.
 type tap struct{ seen []string }
 
 func (p *tap) Frame(_ dialects.ConnID, d dialects.Direction, data []byte) {
@@ -73,20 +73,19 @@ func TestReadLimit(t *testing.T) {
 		p.send(strings.Repeat("x", 1000))
 		synctest.Wait()
 		if s.taken() != 1 {
-			t.Errorf("%d frames were taken", s.taken())
+			t.Errorf("%d frames were handled", s.taken())
 		}
 		p.send(strings.Repeat("x", 1001))
 		if code := p.closed(); code != websocket.CloseMessageTooBig {
 			t.Errorf("closed with %d", code)
 		}
 		if s.taken() != 1 {
-			t.Errorf("%d frames were taken", s.taken())
+			t.Errorf("%d frames were handled", s.taken())
 		}
 	})
 }
 
-// TestThrottling: what comes too fast waits, and nothing of it is lost, however
-// long that takes.
+// Frames above the rate limit are delayed and never lost, however long that takes.
 func TestThrottling(t *testing.T) {
 	s := &talker{}
 	inBubble(t, s, func(t *testing.T, n *node) {
@@ -106,7 +105,7 @@ func TestThrottling(t *testing.T) {
 		if got := s.taken(); got < 119 || got > 121 {
 			t.Errorf("%d frames after ten seconds, want 120", got)
 		}
-		wait(95 * time.Second) // much longer than a pong may take
+		wait(95 * time.Second) // much longer than the pong timeout
 		if got := s.taken(); got != frames {
 			t.Errorf("%d frames, want %d", got, frames)
 		}
@@ -116,8 +115,8 @@ func TestThrottling(t *testing.T) {
 	})
 }
 
-// TestThrottledClientGoes: one who waits for its turn is not waited for.
-func TestThrottledClientGoes(t *testing.T) {
+// Shutdown does not wait for a throttled client.
+func TestShutdownWhileThrottled(t *testing.T) {
 	s := &talker{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits = dialects.Limits{Rate: 0.01, Burst: 1}
@@ -133,8 +132,7 @@ func TestThrottledClientGoes(t *testing.T) {
 	})
 }
 
-// TestPong: a client that answers pings stays, one that does not is gone when
-// Pong has passed.
+// A client that responds to pings stays connected. One that does not is disconnected after Limits.Pong.
 func TestPong(t *testing.T) {
 	s := &talker{}
 	inBubble(t, s, func(t *testing.T, n *node) {
@@ -158,9 +156,8 @@ func TestPong(t *testing.T) {
 	})
 }
 
-// TestPongOfATalker: who sends, but answers no ping, does not read, and is gone as
-// well. Where any frame will do, it stays.
-func TestPongOfATalker(t *testing.T) {
+// A client that sends frames but no pongs is disconnected, unless Limits.Talks is set.
+func TestFramesWithoutPongs(t *testing.T) {
 	for name, l := range map[string]struct {
 		limits dialects.Limits
 		gone   int
@@ -185,9 +182,9 @@ func TestPongOfATalker(t *testing.T) {
 	}
 }
 
-// A ping is answered when what came before it is done, and the wait does not count against the client.
-func TestPingWaitsItsTurn(t *testing.T) {
-	const slow = time.Minute // longer than a client has for its own pong
+// A ping gets its pong after the preceding frames are handled, and that wait does not count against the client.
+func TestPongFollowsEarlierFrames(t *testing.T) {
+	const slow = time.Minute // longer than the pong timeout
 	s := &talker{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
 		<-time.After(slow)
 		return nil
@@ -214,7 +211,7 @@ func TestPingWaitsItsTurn(t *testing.T) {
 	})
 }
 
-// What a client says just before it goes is done, unless that takes long.
+// A frame sent just before the client disconnects is handled, unless that takes too long.
 func TestLastFrame(t *testing.T) {
 	for takes, broken := range map[time.Duration]bool{100 * time.Millisecond: false, time.Minute: true} {
 		var ended error
@@ -240,9 +237,9 @@ func TestLastFrame(t *testing.T) {
 func TestDeadlines(t *testing.T) {
 	for name, c := range map[string]struct {
 		limits dialects.Limits
-		speak  time.Duration // when it says something; 0: never
+		speak  time.Duration // when the client sends a frame; 0 for never
 		joins  bool
-		want   time.Duration // when it is closed; 0: never
+		want   time.Duration // when the server closes; 0 for never
 	}{
 		"silent":              {dialects.Limits{}, 0, false, 5 * time.Second},
 		"does not join":       {dialects.Limits{}, time.Second, false, 30 * time.Second},
@@ -290,7 +287,7 @@ func TestDeadlines(t *testing.T) {
 	}
 }
 
-// TestOperatorLimits: what the operator says goes before what the dialect says.
+// The operator's limits override the dialect's.
 func TestOperatorLimits(t *testing.T) {
 	s := &talker{}
 	inBubble(t, s, func(t *testing.T, n *node) {
@@ -304,8 +301,7 @@ func TestOperatorLimits(t *testing.T) {
 	})
 }
 
-// TestWriteDeadline: a client that stops reading is given up, its seat is left
-// once, and what it has not read stays bounded.
+// A client that stops reading is disconnected at the write deadline, and its session leaves once.
 func TestWriteDeadline(t *testing.T) {
 	var n *node
 	s := &talker{frame: func(ctx context.Context, c *dialects.Conn, _ dialects.Frame) error {
@@ -325,11 +321,11 @@ func TestWriteDeadline(t *testing.T) {
 		p.send("x")
 		wait(9 * time.Second)
 		if len(w.left()) != 0 {
-			t.Error("it was given up too early")
+			t.Error("the client was disconnected too early")
 		}
 		wait(3 * time.Second)
 		if got := w.left(); !slices.Equal(got, []bridge.Reason{bridge.ByLoss}) {
-			t.Errorf("it left by %v", got)
+			t.Errorf("leave reasons: %v", got)
 		}
 		if len(s.closed()) != 1 || !errors.Is(s.closed()[0], dialects.ErrGone) {
 			t.Errorf("closed with %v", s.closed())

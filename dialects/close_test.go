@@ -19,7 +19,7 @@ import (
 	"dragoman/dialects"
 )
 
-// TestShutdown: when the node goes, clients are told, and their seats are left.
+// At shutdown, clients get a close frame and their sessions leave.
 func TestShutdown(t *testing.T) {
 	var n *node
 	s := &talker{open: func(ctx context.Context, c *dialects.Conn) error {
@@ -36,7 +36,7 @@ func TestShutdown(t *testing.T) {
 			t.Errorf("closed with %d", code)
 		}
 		if got := w.left(); !slices.Equal(got, []bridge.Reason{bridge.ByShutdown}) {
-			t.Errorf("it left by %v", got)
+			t.Errorf("leave reasons: %v", got)
 		}
 		if !errors.Is(s.closed()[0], dialects.ErrShutdown) {
 			t.Errorf("closed with %v", s.closed())
@@ -44,9 +44,8 @@ func TestShutdown(t *testing.T) {
 	})
 }
 
-// TestEnds: what ends a connection decides the close code, and why seats are
-// left.
-func TestEnds(t *testing.T) {
+// The error that ends a connection determines the close code and the leave reason.
+func TestCloseCodesAndLeaveReasons(t *testing.T) {
 	for name, c := range map[string]struct {
 		err    error
 		silent bool
@@ -85,10 +84,10 @@ func TestEnds(t *testing.T) {
 					t.Errorf("closed with %d, want %d", code, c.code)
 				}
 				if !slices.Equal(p.got, []string{"last words"}) {
-					t.Errorf("it read %q", p.got)
+					t.Errorf("the client received %q", p.got)
 				}
 				if got := w.left(); !slices.Equal(got, []bridge.Reason{c.why}) {
-					t.Errorf("it left by %v, want %v", got, c.why)
+					t.Errorf("leave reasons: %v, want %v", got, c.why)
 				}
 				if got := s.closed(); len(got) != 1 || !errors.Is(got[0], c.err) {
 					t.Errorf("Close was called with %v", got)
@@ -98,9 +97,8 @@ func TestEnds(t *testing.T) {
 	}
 }
 
-// TestClientGoes: a client that says goodbye wishes to leave, one that is just
-// gone does not.
-func TestClientGoes(t *testing.T) {
+// A normal close frame is a voluntary leave; a dropped connection is a loss.
+func TestClientDisconnects(t *testing.T) {
 	for name, c := range map[string]struct {
 		code int
 		why  bridge.Reason
@@ -124,21 +122,21 @@ func TestClientGoes(t *testing.T) {
 					p.ws.Close()
 				}
 				if got := w.left(); !slices.Equal(got, []bridge.Reason{c.why}) {
-					t.Errorf("it left by %v, want %v", got, c.why)
+					t.Errorf("leave reasons: %v, want %v", got, c.why)
 				}
 			})
 		})
 	}
 }
 
-// TestPanic: a speaker that panics costs its own client only.
+// A panic in a handler ends only its own connection.
 func TestPanic(t *testing.T) {
 	var n *node
 	s := &talker{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
 		if _, err := n.join(ctx, conn); err != nil {
 			return err
 		}
-		panic(http.ErrAbortHandler) //nolint:forbidigo // the one that net/http does not print
+		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http does not log this panic
 	}}
 	inBubble(t, s, func(t *testing.T, node *node) {
 		n = node
@@ -149,7 +147,7 @@ func TestPanic(t *testing.T) {
 			t.Errorf("closed with %d", code)
 		}
 		if got := w.left(); !slices.Equal(got, []bridge.Reason{bridge.ByLoss}) {
-			t.Errorf("it left by %v", got)
+			t.Errorf("leave reasons: %v", got)
 		}
 		if len(s.closed()) != 1 {
 			t.Errorf("Close was called with %v", s.closed())
@@ -157,7 +155,7 @@ func TestPanic(t *testing.T) {
 	})
 }
 
-// TestLinger: what was written last arrives, although the client goes on sending.
+// The last frames reach the client even if it keeps sending.
 func TestLinger(t *testing.T) {
 	s := &talker{frame: func(_ context.Context, c *dialects.Conn, _ dialects.Frame) error {
 		if err := c.Write([]byte("go")); err != nil {
@@ -178,12 +176,12 @@ func TestLinger(t *testing.T) {
 		p.ws.Close()
 		synctest.Wait()
 		if n.env.Counts.Open.Load() != 0 || time.Since(start) > 2*time.Second {
-			t.Errorf("it lingers: %d are open after %s", n.env.Counts.Open.Load(), time.Since(start))
+			t.Errorf("%d connections are still open after %s", n.env.Counts.Open.Load(), time.Since(start))
 		}
 		n.dialDeaf().send("x") // never closes its side
 		wait(3 * time.Second)
 		if n.env.Counts.Open.Load() != 0 {
-			t.Error("a client that does not close is waited for")
+			t.Error("the server still waits for a client that does not close")
 		}
 	})
 }
@@ -210,7 +208,7 @@ func (w withLatePong) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return &latePong{Conn: c}, buffers, err
 }
 
-// TestPongDoesNotDelayTheEnd: a pong renews the deadline of a reader, but not of one that has to end.
+// A pong renews the read deadline, except when the reader is being stopped.
 func TestPongDoesNotDelayTheEnd(t *testing.T) {
 	s := &talker{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
 		wait(time.Second) // the reader waits for the next frame
