@@ -13,13 +13,13 @@ func TestCluster(t *testing.T) {
 		"": "",
 		shared + "cluster: {seeds: [node.example], key_file: " + keys + "}":                                       "",
 		shared + "cluster: {seeds: ['127.0.0.1:7946'], bind: '127.0.0.1:7946', link: {listen: '127.0.0.1:7947'}}": "",
-		shared + "cluster: {seeds: [a]}":                                             "cluster.key_file: is missing",
+		shared + "cluster: {seeds: [a]}":                                             "cluster.key_file: is required",
 		"cluster: {key_file: " + keys + "}":                                          "store.url: is missing",
 		"store: {url: 'sqlite:/d'}\ndata_dir: /d\ncluster: {key_file: " + keys + "}": "store.key: is missing",
 		shared + "cluster: {key_file: k, bind: nowhere}":                             "cluster.bind: ",
-		shared + "cluster: {key_file: k, node: 'a b'}":                               "cluster.node: a node's name is",
-		shared + "cluster: {key_file: k, link: {cert_file: c}}":                      "cluster.link: needs cert_file, private_key_file and ca_file",
-		shared + "cluster: {key_file: k}\nrelay: {max_speakers: -1}":                 "relay.max_speakers: -1 is less than none",
+		shared + "cluster: {key_file: k, node: 'a b'}":                               "cluster.node: the node name must be",
+		shared + "cluster: {key_file: k, link: {cert_file: c}}":                      "cluster.link: set all of cert_file, private_key_file and ca_file",
+		shared + "cluster: {key_file: k}\nrelay: {max_speakers: -1}":                 "relay.max_speakers: must not be negative",
 		shared + "cluster: {key_files: k}":                                           "did you mean \"key_file\"?",
 	} {
 		_, err := Load(Options{File: file(t, text), Sections: sections()})

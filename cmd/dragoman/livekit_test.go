@@ -50,8 +50,8 @@ func TestDoctorAndLiveKit(t *testing.T) {
 		entry string
 		says  []string
 	}{
-		"another secret": {entry("main", server.URL(), livekittest.Key, "a secret of another server, as long"), []string{"main: the server does not take the key", "livekit[].secret"}},
-		"another key":    {entry("main", server.URL(), "unknown", server.Secret()), []string{"main: the server does not take the key", "entry under keys"}},
+		"another secret": {entry("main", server.URL(), livekittest.Key, "a secret of another server, as long"), []string{"main: the server rejected the API key", "livekit[].secret"}},
+		"another key":    {entry("main", server.URL(), "unknown", server.Secret()), []string{"main: the server rejected the API key", "entry under keys"}},
 		"unreachable":    {good + entry("gone", "ws://127.0.0.1:1", "k", server.Secret()), []string{"livekit[1]", "gone: ", "refused", "start the server, or correct livekit[].url", ") is reachable and accepts the key"}},
 		"a wrong clock":  {entry("main", off.URL, "k", server.Secret()), []string{"the clock of main is -1h0m", "synchronize both clocks"}},
 		"unencrypted":    {entry("main", "ws://no-such-host.invalid", "k", server.Secret()), []string{"tokens are sent to main unencrypted", "wss://"}},

@@ -73,5 +73,5 @@ cluster: {node: first, key_file: %s, bind: '127.0.0.1:0', link: {listen: '127.0.
 	if err := os.WriteFile(keys, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, want(t, exitFailed, "doctor", "-c", write(t, "c.yaml", text(""))), "the key file has no key", "openssl rand -base64 32", "not set: this node waits")
+	contains(t, want(t, exitFailed, "doctor", "-c", write(t, "c.yaml", text(""))), "the gossip key file contains no key", "openssl rand -base64 32", "not set: this node waits")
 }
