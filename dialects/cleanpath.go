@@ -8,14 +8,14 @@ import (
 )
 
 // withCleanPath normalizes the path of every request, on every listener, before routing.
-func entrance(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.ServeHTTP(w, tidy(r)) })
+func withCleanPath(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.ServeHTTP(w, cleanPath(r)) })
 }
 
 // cleanPath removes repeated slashes and dot segments from a request's path. http.ServeMux would redirect instead,
 // but browsers do not follow redirects for WebSockets or preflights, and the redirect would drop a dialect's
 // prefix.
-func tidy(r *http.Request) *http.Request {
+func cleanPath(r *http.Request) *http.Request {
 	asked := r.URL.EscapedPath()
 	if !strings.HasPrefix(asked, "/") {
 		return r
@@ -27,11 +27,11 @@ func tidy(r *http.Request) *http.Request {
 	if clean == asked {
 		return r
 	}
-	return at(r, clean)
+	return withPath(r, clean)
 }
 
 // withPath returns a copy of r with another path, given in escaped form.
-func at(r *http.Request, escaped string) *http.Request {
+func withPath(r *http.Request, escaped string) *http.Request {
 	plain, err := url.PathUnescape(escaped)
 	if err != nil {
 		return r // unreachable: the path came from a valid URL

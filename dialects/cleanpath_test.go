@@ -16,10 +16,10 @@ import (
 
 // The server pings often enough for reverse proxies, whatever interval a dialect sets.
 func TestMaxPingInterval(t *testing.T) {
-	s := &talker{}
+	s := &testHandler{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits = dialects.Limits{Ping: time.Minute, Pong: 3 * time.Minute, First: -1, Join: -1}
-		p := n.dialDeaf()
+		p := n.dialWithoutReading()
 		last, longest := time.Now(), time.Duration(0)
 		p.ws.SetPingHandler(func(string) error {
 			longest, last = max(longest, time.Since(last)), time.Now()
@@ -67,7 +67,7 @@ func TestPagesInDevelopment(t *testing.T) {
 		}
 		for _, dev := range []bool{true, false} {
 			w := httptest.NewRecorder()
-			dialects.Serve(w, q, dialects.Env{Dev: dev}, dialects.Options{}, &talker{})
+			dialects.Serve(w, q, dialects.Env{Dev: dev}, dialects.Options{}, &testHandler{})
 			if refused := w.Code == http.StatusForbidden; refused != (dev && !c.fine) {
 				t.Errorf("%s (development %t): %d %s", c.name, dev, w.Code, w.Body)
 			}
@@ -76,13 +76,15 @@ func TestPagesInDevelopment(t *testing.T) {
 }
 
 // fakeLobby is the lobby of one dialect or of all.
-type hall struct{ of string }
+type fakeLobby struct{ of string }
 
-func (h hall) ServeHTTP(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "lobby of "+h.of) }
+func (h fakeLobby) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	io.WriteString(w, "lobby of "+h.of)
+}
 
-func (hall) Of(dialect string) http.Handler { return hall{dialect} }
+func (fakeLobby) Of(dialect string) http.Handler { return fakeLobby{dialect} }
 
-func (hall) Welcomes(r *http.Request) bool {
+func (fakeLobby) Welcomes(r *http.Request) bool {
 	return strings.HasPrefix(r.URL.Path, "/lobby") || strings.HasPrefix(r.URL.Path, "/invite/")
 }
 
@@ -94,7 +96,7 @@ func (paged) HasPages() {}
 func TestLobbyRouting(t *testing.T) {
 	r, err := dialects.NewRouter([]dialects.Route{
 		{Dialect: echo{name: "a"}, Hosts: []string{"a.example"}}, {Dialect: paged{echo{name: "b"}}, Hosts: []string{"b.example"}},
-	}, hall{})
+	}, fakeLobby{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ import (
 // At shutdown, clients get a close frame and their sessions leave.
 func TestShutdown(t *testing.T) {
 	var n *node
-	s := &talker{open: func(ctx context.Context, c *dialects.Conn) error {
+	s := &testHandler{open: func(ctx context.Context, c *dialects.Conn) error {
 		_, err := n.join(ctx, c)
 		return err
 	}}
@@ -65,7 +65,7 @@ func TestCloseCodesAndLeaveReasons(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var n *node
-			s := &talker{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
+			s := &testHandler{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
 				if _, err := n.join(ctx, conn); err != nil {
 					return err
 				}
@@ -105,7 +105,7 @@ func TestClientDisconnects(t *testing.T) {
 	}{"normal": {1000, bridge.ByWish}, "the page goes": {1001, bridge.ByWish}, "an error": {1002, bridge.ByLoss}, "gone": {0, bridge.ByLoss}} {
 		t.Run(name, func(t *testing.T) {
 			var n *node
-			s := &talker{open: func(ctx context.Context, conn *dialects.Conn) error {
+			s := &testHandler{open: func(ctx context.Context, conn *dialects.Conn) error {
 				_, err := n.join(ctx, conn)
 				return err
 			}}
@@ -132,7 +132,7 @@ func TestClientDisconnects(t *testing.T) {
 // A panic in a handler ends only its own connection.
 func TestPanic(t *testing.T) {
 	var n *node
-	s := &talker{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
+	s := &testHandler{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
 		if _, err := n.join(ctx, conn); err != nil {
 			return err
 		}
@@ -157,7 +157,7 @@ func TestPanic(t *testing.T) {
 
 // The last frames reach the client even if it keeps sending.
 func TestLinger(t *testing.T) {
-	s := &talker{frame: func(_ context.Context, c *dialects.Conn, _ dialects.Frame) error {
+	s := &testHandler{frame: func(_ context.Context, c *dialects.Conn, _ dialects.Frame) error {
 		if err := c.Write([]byte("go")); err != nil {
 			return err
 		}
@@ -165,7 +165,7 @@ func TestLinger(t *testing.T) {
 	}}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		start := time.Now()
-		p := n.dialDeaf()
+		p := n.dialWithoutReading()
 		for range 50 {
 			p.send("more")
 		}
@@ -178,7 +178,7 @@ func TestLinger(t *testing.T) {
 		if n.env.Counts.Open.Load() != 0 || time.Since(start) > 2*time.Second {
 			t.Errorf("%d connections are still open after %s", n.env.Counts.Open.Load(), time.Since(start))
 		}
-		n.dialDeaf().send("x") // never closes its side
+		n.dialWithoutReading().send("x") // never closes its side
 		wait(3 * time.Second)
 		if n.env.Counts.Open.Load() != 0 {
 			t.Error("the server still waits for a client that does not close")
@@ -210,7 +210,7 @@ func (w withLatePong) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 
 // A pong renews the read deadline, except when the reader is being stopped.
 func TestPongDoesNotDelayTheEnd(t *testing.T) {
-	s := &talker{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
+	s := &testHandler{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
 		wait(time.Second) // the reader waits for the next frame
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 	}}

@@ -63,18 +63,18 @@ type Conn struct {
 	Log     *slog.Logger
 	Env     Env
 
-	wire     wire
-	observer ConnObserver // may be nil
-	limits   Limits
-	wake     chan struct{} // signalled by the outboxes of all sessions
-	sessions []*bridge.Session
-	unread   []*bridge.Session // scratch copy of sessions for dispatchEvents
-	joined   bool              // a session has been attached
-	spoken   bool              // a frame has been received
-	timers   timers
-	doubt    doubt
-	logins   watchedLogins
-	owed     atomic.Int64 // responses that the client still owes
+	transport transport
+	observer  ConnObserver // may be nil
+	limits    Limits
+	wake      chan struct{} // signalled by the outboxes of all sessions
+	sessions  []*bridge.Session
+	unread    []*bridge.Session // scratch copy of sessions for dispatchEvents
+	joined    bool              // a session has been attached
+	gotFrame  bool              // a frame has been received
+	timers    timers
+	liveness  livenessFailure
+	logins    watchedLogins
+	owed      atomic.Int64 // responses that the client still owes
 }
 
 // Wake returns the channel to use as JoinRequest.Wake.
@@ -87,7 +87,7 @@ func (c *Conn) Attach(s *bridge.Session) {
 	if c.observer != nil {
 		c.observer.Session(s, true)
 	}
-	c.poke() // events may already be pending
+	c.signalWake() // events may already be pending
 }
 
 // Release detaches a session, so that it does not leave its room when the connection ends.
@@ -132,7 +132,7 @@ func (c *Conn) WriteFrame(f Frame) error {
 		n.FramesOut.Add(1)
 		n.BytesOut.Add(int64(len(f.Data)))
 	}
-	if err := c.wire.write(f, c.limits.Write); err != nil {
+	if err := c.transport.write(f, c.limits.Write); err != nil {
 		if n := c.Env.Counts; n != nil && errors.Is(err, os.ErrDeadlineExceeded) {
 			n.Lagged.Add(1)
 		}
@@ -163,7 +163,7 @@ func (c *Conn) observe(dir Direction, f Frame) {
 	}
 }
 
-func (c *Conn) poke() {
+func (c *Conn) signalWake() {
 	select {
 	case c.wake <- struct{}{}:
 	default:

@@ -28,7 +28,7 @@ func TestImports(t *testing.T) {
 	packages := bridgetest.Imports(t, "dialects")
 	for pkg, imports := range packages {
 		for _, path := range imports {
-			if why := whyNot(pkg, path); why != "" {
+			if why := importViolation(pkg, path); why != "" {
 				t.Errorf("%s imports %s: %s", pkg, path, why)
 			}
 		}
@@ -39,7 +39,7 @@ func TestImports(t *testing.T) {
 }
 
 // importViolation returns why a package must not import a path, or "" if it may.
-func whyNot(from, path string) string {
+func importViolation(from, path string) string {
 	if from == "dragoman/dialects/livekit" && strings.HasPrefix(path, "github.com/livekit/protocol/") {
 		return ""
 	}
@@ -87,7 +87,7 @@ func TestImportViolation(t *testing.T) {
 		{"dragoman/dialects/ahoy", "dragoman/media/sdp", false},
 		{"dragoman/dialects/ahoy", "dragoman/mediation", true},
 	} {
-		if why := whyNot(c.from, c.path); (why == "") != c.fine {
+		if why := importViolation(c.from, c.path); (why == "") != c.fine {
 			t.Errorf("%s imports %s: %q", c.from, c.path, why)
 		}
 	}

@@ -74,7 +74,7 @@ func (d *Directory) list(ctx context.Context) (*listing, error) {
 	for l == nil || time.Since(l.begun) >= listAge {
 		next := &listing{begun: time.Now(), done: make(chan struct{})}
 		if d.last.CompareAndSwap(l, next) {
-			next.make(ctx, d.host)
+			next.load(ctx, d.host)
 		}
 		l = d.last.Load()
 	}
@@ -82,12 +82,12 @@ func (d *Directory) list(ctx context.Context) (*listing, error) {
 	case <-l.done:
 		return l, l.err
 	case <-ctx.Done():
-		return nil, late(ctx)
+		return nil, errListTimeout(ctx)
 	}
 }
 
 // load fetches the rooms. It ignores ctx's cancellation, because other callers wait for the same list.
-func (l *listing) make(ctx context.Context, h bridge.Host) {
+func (l *listing) load(ctx context.Context, h bridge.Host) {
 	defer close(l.done)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTime)
 	defer cancel()
@@ -101,10 +101,10 @@ func wait(ctx context.Context, d time.Duration) error {
 	case <-t.C:
 		return nil
 	case <-ctx.Done():
-		return late(ctx)
+		return errListTimeout(ctx)
 	}
 }
 
-func late(ctx context.Context) error {
+func errListTimeout(ctx context.Context) error {
 	return &bridge.Error{Code: bridge.Unavailable, Msg: "listing the rooms timed out", Err: ctx.Err()}
 }

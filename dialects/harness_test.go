@@ -21,7 +21,7 @@ import (
 )
 
 // testHandler is a ConnHandler that calls the test's functions and records its calls.
-type talker struct {
+type testHandler struct {
 	open  func(ctx context.Context, c *dialects.Conn) error
 	frame func(ctx context.Context, c *dialects.Conn, f dialects.Frame) error
 	event func(ctx context.Context, c *dialects.Conn, x *bridge.Session, e bridge.Event) error
@@ -33,27 +33,27 @@ type talker struct {
 }
 
 // frameCount returns the number of frames received.
-func (s *talker) taken() int {
+func (s *testHandler) frameCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.frames
 }
 
 // closed returns the errors passed to Close.
-func (s *talker) closed() []error {
+func (s *testHandler) closed() []error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.closes)
 }
 
-func (s *talker) Open(ctx context.Context, c *dialects.Conn) error {
+func (s *testHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	if s.open != nil {
 		return s.open(ctx, c)
 	}
 	return nil
 }
 
-func (s *talker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+func (s *testHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
 	s.mu.Lock()
 	s.frames++
 	s.mu.Unlock()
@@ -63,21 +63,21 @@ func (s *talker) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) 
 	return nil
 }
 
-func (s *talker) Event(ctx context.Context, c *dialects.Conn, x *bridge.Session, e bridge.Event) error {
+func (s *testHandler) Event(ctx context.Context, c *dialects.Conn, x *bridge.Session, e bridge.Event) error {
 	if s.event != nil {
 		return s.event(ctx, c, x, e)
 	}
 	return nil
 }
 
-func (s *talker) Lost(ctx context.Context, c *dialects.Conn, x *bridge.Session, err error) error {
+func (s *testHandler) Lost(ctx context.Context, c *dialects.Conn, x *bridge.Session, err error) error {
 	if s.lost != nil {
 		return s.lost(ctx, c, x, err)
 	}
 	return err
 }
 
-func (s *talker) Close(_ context.Context, _ *dialects.Conn, err error) {
+func (s *testHandler) Close(_ context.Context, _ *dialects.Conn, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closes = append(s.closes, err)
@@ -92,7 +92,7 @@ type node struct {
 	o      dialects.Options
 	log    bytes.Buffer
 	logMu  sync.Mutex
-	next   func() *talker
+	next   func() *testHandler
 	wrap   func(http.ResponseWriter) http.ResponseWriter // may be nil
 	base   context.Context
 	stop   context.CancelFunc
@@ -106,10 +106,10 @@ func (n *node) Write(b []byte) (int, error) {
 }
 
 // inBubble runs f in a synctest bubble with a node whose connections s handles.
-func inBubble(t *testing.T, s *talker, f func(t *testing.T, n *node)) {
+func inBubble(t *testing.T, s *testHandler, f func(t *testing.T, n *node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		n := &node{t: t, rooms: bridge.NewLocal(bridge.LocalConfig{}), next: func() *talker { return s }}
+		n := &node{t: t, rooms: bridge.NewLocal(bridge.LocalConfig{}), next: func() *testHandler { return s }}
 		n.base, n.stop = context.WithCancel(context.Background())
 		defer n.stop()
 		n.env = dialects.Env{Host: n.rooms, Log: slog.New(slog.NewTextHandler(n, nil)), Counts: new(dialects.Counts)}
@@ -143,13 +143,13 @@ func inBubble(t *testing.T, s *talker, f func(t *testing.T, n *node)) {
 // dial connects a client that reads, and therefore responds to pings.
 func (n *node) dial() *peer {
 	n.t.Helper()
-	p := n.dialDeaf()
+	p := n.dialWithoutReading()
 	go p.read()
 	return p
 }
 
 // dialWithoutReading connects a client that does not read.
-func (n *node) dialDeaf() *peer {
+func (n *node) dialWithoutReading() *peer {
 	n.t.Helper()
 	d := websocket.Dialer{
 		NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return n.w.Dial(ctx) },

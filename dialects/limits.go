@@ -32,7 +32,7 @@ var DefaultLimits = Limits{
 
 // maxPingInterval keeps connections alive through reverse proxies, which close idle ones: HAProxy after 50 s
 // (Debian's default), nginx after 60 s, and some hosted proxies after 30 s.
-const longestSilence = 20 * time.Second
+const maxPingInterval = 20 * time.Second
 
 // Or fills the zero fields of l from other.
 func (l Limits) Or(other Limits) Limits {

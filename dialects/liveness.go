@@ -8,37 +8,37 @@ import (
 )
 
 // livenessTimeout is how long a client that is suspected to be gone may take to respond to a ping.
-const stillThere = 5 * time.Second
+const livenessTimeout = 5 * time.Second
 
 // livenessFailure is the evidence that a client's connection is dead.
-type doubt struct {
-	silent bool // its peer connection is disconnected or has failed
-	double bool // a participant with the same name and dialect has joined after it
+type livenessFailure struct {
+	mediaDown bool // its peer connection is disconnected or has failed
+	duplicate bool // a participant with the same name and dialect has joined after it
 }
 
 // checkLiveness updates the evidence from a session's event. A client that changes networks and has no resume
 // token appears twice until its old connection times out. So if a client's media is down and a participant with
 // the same name and dialect joins, the client is pinged with a short deadline. Otherwise the normal timeout
 // applies, because the network may recover.
-func (c *Conn) doubts(x *bridge.Session, e bridge.Event) error {
-	was := c.doubt
+func (c *Conn) checkLiveness(x *bridge.Session, e bridge.Event) error {
+	was := c.liveness
 	switch e := e.(type) {
 	case bridge.PeerChanged:
 		switch e.State {
 		case bridge.PeerDisconnected, bridge.PeerFailed:
-			c.doubt.silent = true
+			c.liveness.mediaDown = true
 		case bridge.PeerConnected:
-			c.doubt.silent = false
+			c.liveness.mediaDown = false
 		}
 	case bridge.Joined:
-		c.doubt.double = c.doubt.double || e.P.Name == x.At.Self.Name && e.P.Dialect == x.At.Self.Dialect
+		c.liveness.duplicate = c.liveness.duplicate || e.P.Name == x.At.Self.Name && e.P.Dialect == x.At.Self.Dialect
 	}
-	if c.doubt == was || !c.doubt.silent || !c.doubt.double {
+	if c.liveness == was || !c.liveness.mediaDown || !c.liveness.duplicate {
 		return nil
 	}
-	c.doubt.double = false
-	c.wire.expect(stillThere)
-	if err := c.wire.ping(c.limits.Write); err != nil {
+	c.liveness.duplicate = false
+	c.transport.setPongDeadline(livenessTimeout)
+	if err := c.transport.ping(c.limits.Write); err != nil {
 		return fmt.Errorf("%w: %w", ErrGone, err)
 	}
 	return nil

@@ -24,7 +24,7 @@ func TestLivenessCheck(t *testing.T) {
 		"has two tabs, one bad": {"Ann", true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &talker{open: func(ctx context.Context, c *dialects.Conn) error {
+			s := &testHandler{open: func(ctx context.Context, c *dialects.Conn) error {
 				x, err := c.Join(ctx, bridge.JoinRequest{Room: "r", Name: "Ann", Dialect: "old"})
 				if err == nil {
 					_, err = x.Connect(ctx, bridge.PeerOptions{})
@@ -45,7 +45,7 @@ func TestLivenessCheck(t *testing.T) {
 				if tt.answers {
 					n.dial()
 				} else {
-					n.dialDeaf()
+					n.dialWithoutReading()
 				}
 				synctest.Wait()
 				if _, err := n.rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Name: tt.newcomer, Dialect: "old"}); err != nil {

@@ -29,11 +29,11 @@ func RestartNotice(e bridge.Restarting) string {
 	if e.At.IsZero() {
 		return "The server stays after all."
 	}
-	return "The server restarts " + in(time.Until(e.At)) + ". You can come back right after that."
+	return "The server restarts " + relativeTime(time.Until(e.At)) + ". You can come back right after that."
 }
 
 // relativeTime formats a duration as an approximate phrase, such as "in 5 minutes".
-func in(d time.Duration) string {
+func relativeTime(d time.Duration) string {
 	switch minutes := int(math.Round(d.Minutes())); {
 	case d < time.Second:
 		return "now"

@@ -42,7 +42,7 @@ type Ending struct {
 }
 
 // withObserver wraps a dialect's routes with its Observer, if it has one.
-func observed(env Env, routes http.Handler) http.Handler {
+func withObserver(env Env, routes http.Handler) http.Handler {
 	if env.Observer == nil {
 		return routes
 	}
@@ -55,10 +55,10 @@ func (c *Conn) ending(err error, silent bool) Ending {
 	if errors.Is(err, ErrGone) {
 		return lostClient(err, raw)
 	}
-	code, reason := closing(err)
+	code, reason := closeCode(err)
 	e := Ending{ByServer: true, Code: code}
 	switch {
-	case errors.Is(err, ErrTimeout) && !c.spoken:
+	case errors.Is(err, ErrTimeout) && !c.gotFrame:
 		e.Failure = "sent nothing in time (limits.first_frame)"
 	case errors.Is(err, ErrTimeout) && !c.joined:
 		e.Failure = "joined no room in time (limits.join)"

@@ -12,7 +12,7 @@ import (
 // hasLocalOrigin reports whether a request has no Origin header or comes from a page on this host. Development
 // mode admits every client that can reach the server, which would otherwise include any web page open in the
 // developer's browser.
-func fromHere(r *http.Request) bool {
+func hasLocalOrigin(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	if origin == "" {
 		return true

@@ -16,7 +16,7 @@ type PathDialect interface {
 
 // withFixedPaths routes WebSocket upgrades for the paths of a PathDialect to it, and all other requests to the
 // fallback.
-func (r *Router) fixed(routes []Route) http.Handler {
+func (r *Router) withFixedPaths(routes []Route) http.Handler {
 	paths := map[string]http.Handler{}
 	for _, route := range routes {
 		if d, ok := route.Dialect.(PathDialect); ok {

@@ -38,10 +38,10 @@ func (o PublicEndpoints) Root(r *http.Request) *url.URL {
 		return nil
 	case r == nil && len(o.Hosts) > 0:
 		root.Host = withPort(o.Hosts[0], root.Port())
-	case r != nil && slices.ContainsFunc(o.Hosts, func(h string) bool { return strings.EqualFold(h, asked(r).Hostname()) }):
-		root.Host = withPort(asked(r).Hostname(), root.Port())
+	case r != nil && slices.ContainsFunc(o.Hosts, func(h string) bool { return strings.EqualFold(h, requestRoot(r).Hostname()) }):
+		root.Host = withPort(requestRoot(r).Hostname(), root.Port())
 	case r != nil && (o.Prefix == "" || o.Public == nil && o.isOwn(r)):
-		root = asked(r)
+		root = requestRoot(r)
 		root.Path = Base(r)
 	default:
 		root.Path = o.Prefix
@@ -69,7 +69,7 @@ func (o PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
 	add := func(how, scheme, host, path string) {
 		out = append(out, JoinMethod{how, url.URL{Scheme: scheme, Host: host, Path: path}})
 	}
-	for _, h := range o.names(shared.Hostname()) {
+	for _, h := range o.hostNames(shared.Hostname()) {
 		add("by host name", shared.Scheme, withPort(h, shared.Port()), "/")
 	}
 	if _, own := o.bound(); own != "" {
@@ -85,7 +85,7 @@ func (o PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
 
 // hostNames returns the dialect's configured host names, plus LABEL.SHARED_HOST if the dialect has a label and the
 // shared host has a name.
-func (o PublicEndpoints) names(shared string) []string {
+func (o PublicEndpoints) hostNames(shared string) []string {
 	if o.Label == "" {
 		return o.Hosts
 	}
@@ -110,9 +110,9 @@ func (o PublicEndpoints) Shared(r *http.Request) *url.URL {
 		return &url.URL{Scheme: o.Public.Scheme, Host: o.Public.Host, Path: "/"}
 	case r != nil && o.isOwn(r):
 		_, port, _ := net.SplitHostPort(at)
-		return &url.URL{Scheme: o.scheme(), Host: withPort(asked(r).Hostname(), port), Path: "/"}
+		return &url.URL{Scheme: o.scheme(), Host: withPort(requestRoot(r).Hostname(), port), Path: "/"}
 	case r != nil:
-		return asked(r)
+		return requestRoot(r)
 	case at != "":
 		return &url.URL{Scheme: o.scheme(), Host: Reachable(at), Path: "/"}
 	}
@@ -146,7 +146,7 @@ func (o PublicEndpoints) isOwn(r *http.Request) bool {
 }
 
 // requestRoot returns the root URL of the request's host.
-func asked(r *http.Request) *url.URL {
+func requestRoot(r *http.Request) *url.URL {
 	u := &url.URL{Scheme: "http", Host: strings.ToLower(r.Host), Path: "/"}
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
 		u.Scheme = "https"

@@ -26,7 +26,7 @@ func public(t *testing.T, at string) *url.URL {
 }
 
 // requestVia returns a request as a listener receives it, or nil if host is empty.
-func by(listener, host string, tls bool) *http.Request {
+func requestVia(listener, host string, tls bool) *http.Request {
 	if host == "" {
 		return nil
 	}
@@ -67,7 +67,7 @@ func TestRootAndPage(t *testing.T) {
 			Public: public(t, c.public), Hosts: strings.Fields(c.hosts), Prefix: "/asn/", TLS: c.speaks,
 			Bound: func() (string, string) { return shared, own },
 		}
-		r := by(c.listener, c.host, c.tls)
+		r := requestVia(c.listener, c.host, c.tls)
 		if got := o.Root(r).String(); got != c.wantRoot {
 			t.Errorf("%s: the root is %s, want %s", c.name, got, c.wantRoot)
 		}
@@ -82,11 +82,11 @@ func TestEndpointsWithoutConfiguration(t *testing.T) {
 	if o.Root(nil) != nil || o.Page(nil) != nil || o.JoinMethods(nil) != nil {
 		t.Error("the zero value returned a URL without a request")
 	}
-	if got := o.Root(by("127.0.0.1:1", "a.example", true)).String(); got != "https://a.example/" {
+	if got := o.Root(requestVia("127.0.0.1:1", "a.example", true)).String(); got != "https://a.example/" {
 		t.Errorf("Root from the request = %s", got)
 	}
 	o.NoLobby = true
-	if p := o.Page(by("127.0.0.1:1", "a.example", true)); p != nil {
+	if p := o.Page(requestVia("127.0.0.1:1", "a.example", true)); p != nil {
 		t.Errorf("Page with NoLobby = %s, want nil", p)
 	}
 }

@@ -37,8 +37,8 @@ func (lines) Pack(f dialects.Frame) []byte {
 }
 
 // answering returns a handler that joins and echoes each frame as text and as binary.
-func answering(n **node) *talker {
-	return &talker{
+func answering(n **node) *testHandler {
+	return &testHandler{
 		open: func(ctx context.Context, c *dialects.Conn) error { _, err := (*n).join(ctx, c); return err },
 		frame: func(_ context.Context, c *dialects.Conn, f dialects.Frame) error {
 			return errors.Join(c.Write(f.Data), c.WriteFrame(dialects.Frame{Binary: true, Data: f.Data}))
@@ -84,7 +84,7 @@ func TestRaw(t *testing.T) {
 
 // Shutdown closes a raw connection.
 func TestRawShutdown(t *testing.T) {
-	s := &talker{}
+	s := &testHandler{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		server, client := net.Pipe()
 		ctx, stop := context.WithCancel(t.Context())
@@ -110,7 +110,7 @@ func TestBinary(t *testing.T) {
 	var n *node
 	inBubble(t, answering(&n), func(t *testing.T, node *node) {
 		n = node
-		p := n.dialDeaf()
+		p := n.dialWithoutReading()
 		p.send("x")
 		for _, want := range []int{websocket.TextMessage, websocket.BinaryMessage} {
 			if kind, data, err := p.ws.ReadMessage(); kind != want || string(data) != "x" || err != nil {

@@ -6,7 +6,7 @@ func (c *Conn) Asked() { c.owed.Add(1) }
 
 // takeResponseCredit reports whether a frame is exempt from the rate limit, and consumes the exemption. Only the
 // reader calls it.
-func (c *Conn) answers() bool {
+func (c *Conn) takeResponseCredit() bool {
 	if c.owed.Load() <= 0 {
 		return false
 	}

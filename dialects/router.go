@@ -27,7 +27,7 @@ type Route struct {
 // present.
 type Router struct {
 	hosts     map[string]http.Handler
-	protocols map[string]claimed
+	protocols map[string]protocolRoute
 	prefixes  map[string]http.Handler // by first path segment, without slashes
 	roots     map[string]http.Handler // by name
 	labels    map[string]http.Handler // by the first label of the host name
@@ -38,7 +38,7 @@ type Router struct {
 // invalid.
 func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 	r := &Router{
-		hosts: map[string]http.Handler{}, protocols: map[string]claimed{},
+		hosts: map[string]http.Handler{}, protocols: map[string]protocolRoute{},
 		prefixes: map[string]http.Handler{}, roots: map[string]http.Handler{}, labels: map[string]http.Handler{}, fallback: fallback,
 	}
 	for _, route := range routes {
@@ -47,8 +47,8 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 		if err := route.Dialect.Mount(mux, route.Env); err != nil {
 			return nil, fmt.Errorf("dialect %s: %w", name, err)
 		}
-		handler := observed(route.Env, mux)
-		root := withPages(route.Dialect, based("/", handler), fallback)
+		handler := withObserver(route.Env, mux)
+		root := withPages(route.Dialect, withBase("/", handler), fallback)
 		if err := claim(r.roots, name, root, "name"); err != nil {
 			return nil, err
 		}
@@ -69,22 +69,22 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 		if strings.Contains(prefix, "/") {
 			return nil, fmt.Errorf("dialect %s: prefix %q: must be one path segment", name, route.Prefix)
 		}
-		below := based("/"+prefix+"/", http.StripPrefix("/"+prefix, withLinks(route.Dialect, handler, fallback)))
+		below := withBase("/"+prefix+"/", http.StripPrefix("/"+prefix, withLinks(route.Dialect, handler, fallback)))
 		if err := claim(r.prefixes, prefix, below, "prefix"); err != nil {
 			return nil, err
 		}
 		for _, p := range route.Dialect.Subprotocols() {
-			if err := claim(r.protocols, p, claimed{root, prefix, below}, "subprotocol"); err != nil {
+			if err := claim(r.protocols, p, protocolRoute{root, prefix, below}, "subprotocol"); err != nil {
 				return nil, err
 			}
 		}
 	}
-	r.fallback = r.fixed(routes)
+	r.fallback = r.withFixedPaths(routes)
 	return r, nil
 }
 
 // protocolRoute holds the handlers for a subprotocol: at the root and below the dialect's prefix.
-type claimed struct {
+type protocolRoute struct {
 	root   http.Handler
 	prefix string
 	below  http.Handler
@@ -104,12 +104,12 @@ func (r *Router) Only(name string) http.Handler {
 	if root == nil {
 		return nil
 	}
-	return entrance(root)
+	return withCleanPath(root)
 }
 
 // ServeHTTP implements http.Handler.
 func (r *Router) ServeHTTP(w http.ResponseWriter, q *http.Request) {
-	entrance(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { r.find(q).ServeHTTP(w, q) })).ServeHTTP(w, q)
+	withCleanPath(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { r.find(q).ServeHTTP(w, q) })).ServeHTTP(w, q)
 }
 
 func (r *Router) find(q *http.Request) http.Handler {
@@ -143,7 +143,7 @@ func (r *Router) find(q *http.Request) http.Handler {
 			to := url.URL{Path: "/" + first + "/", RawQuery: q.URL.RawQuery} // relative links in a page need the trailing slash
 			return http.RedirectHandler(to.String(), http.StatusPermanentRedirect)
 		}
-		return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { h.ServeHTTP(w, at(q, "/"+first+"/")) })
+		return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { h.ServeHTTP(w, withPath(q, "/"+first+"/")) })
 	}
 	return r.fallback
 }
@@ -151,7 +151,7 @@ func (r *Router) find(q *http.Request) http.Handler {
 type baseKey struct{}
 
 // withBase stores the dialect's root path, as the client sees it, in each request's context.
-func based(base string, h http.Handler) http.Handler {
+func withBase(base string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), baseKey{}, base)))
 	})

@@ -34,7 +34,7 @@ var lastConn atomic.Uint64 // makes ConnIDs unique in this process
 // Serve upgrades the request and runs the handler until either side closes. It returns when the connection has
 // ended and all its sessions have left.
 func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHandler) {
-	if env.Dev && !fromHere(r) {
+	if env.Dev && !hasLocalOrigin(r) {
 		http.Error(w, "origin not allowed: in development mode only pages on this host may connect; use a configuration file to allow others", http.StatusForbidden)
 		return
 	}
@@ -54,14 +54,14 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHan
 	if err != nil {
 		return // Upgrade has sent the error response
 	}
-	serve(r.Context(), &Conn{Request: r, Remote: Remote(r), Env: env, wire: socket{ws}}, o, s)
+	serve(r.Context(), &Conn{Request: r, Remote: Remote(r), Env: env, transport: socket{ws}}, o, s)
 }
 
 // ServeRaw runs the handler on a plain TCP connection until either side closes or ctx is done. It returns when the
 // connection has ended and all its sessions have left.
 func ServeRaw(ctx context.Context, nc net.Conn, env Env, o Options, f Framer, s ConnHandler) {
 	remote := Remote(&http.Request{RemoteAddr: nc.RemoteAddr().String()})
-	serve(ctx, &Conn{Remote: remote, Env: env, wire: stream{nc, f, bufio.NewReaderSize(nc, frameBuffer)}}, o, s)
+	serve(ctx, &Conn{Remote: remote, Env: env, transport: stream{nc, f, bufio.NewReaderSize(nc, frameBuffer)}}, o, s)
 }
 
 func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
@@ -71,11 +71,11 @@ func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 		limits = c.Env.Now()
 	}
 	c.limits = limits.Or(o.Limits).Or(DefaultLimits)
-	c.limits.Ping = min(c.limits.Ping, longestSilence)
+	c.limits.Ping = min(c.limits.Ping, maxPingInterval)
 	c.wake, c.timers = make(chan struct{}, 1), newTimers()
 	c.logins = watchedLogins{lifetime: ctx, signal: make(chan struct{}, 1)}
 	c.Log = c.Env.Log.With("conn", uint64(c.ID))
-	defer c.wire.net().Close()
+	defer c.transport.net().Close()
 	if n := c.Env.Counts; n != nil {
 		n.Accepted.Add(1)
 		n.Open.Add(1)
@@ -85,7 +85,7 @@ func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 	if c.Env.Observer != nil {
 		c.observer = c.Env.Observer.Connected(c)
 	}
-	err := errBroken
+	err := errPanicked
 	defer func() { // deferred, so that the sessions leave even if the handler panics
 		if sentClose := c.end(err, s, o.Silent); sentClose {
 			c.linger()
@@ -95,7 +95,7 @@ func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 	err = c.run(ctx, s)
 }
 
-var errBroken = errors.New("the connection handler panicked")
+var errPanicked = errors.New("the connection handler panicked")
 
 // run is the connection's main loop. It selects over client frames, room events and timers.
 func (c *Conn) run(ctx context.Context, s ConnHandler) error {
@@ -109,33 +109,33 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 	go func() {
 		defer close(done)
 		err := c.read(ctx, frames, idle)
-		c.finish(ctx, idle)
+		c.waitForLastFrame(ctx, idle)
 		stop(err)
 	}()
 	defer func() {
 		stop(nil)
-		c.wire.interrupt(time.Unix(1, 0)) // stops the reader
+		c.transport.interrupt(time.Unix(1, 0)) // stops the reader
 		<-done
 	}()
-	c.expect(c.limits.First, func() bool { return c.spoken })
-	c.expect(c.limits.Join, func() bool { return c.joined })
+	c.requireWithin(c.limits.First, func() bool { return c.gotFrame })
+	c.requireWithin(c.limits.Join, func() bool { return c.joined })
 	ping := time.NewTicker(c.limits.Ping)
 	defer ping.Stop()
 	for {
 		var err error
 		select {
 		case f := <-frames:
-			c.spoken = true
+			c.gotFrame = true
 			err = s.Frame(ctx, c, f)
 		case idle <- struct{}{}:
 		case <-c.wake:
-			err = c.drain(ctx, s)
+			err = c.dispatchEvents(ctx, s)
 		case <-c.Revoked():
 			err = c.EndRevoked(ctx)
 		case <-c.timers.clock.C:
 			err = c.timers.run(ctx)
 		case <-ping.C:
-			if err = c.wire.ping(c.limits.Write); err != nil {
+			if err = c.transport.ping(c.limits.Write); err != nil {
 				err = fmt.Errorf("%w: %w", ErrGone, err)
 			}
 		case <-ctx.Done():
@@ -151,7 +151,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 }
 
 // requireWithin ends the connection unless ok returns true after d. A negative d disables the check.
-func (c *Conn) expect(d time.Duration, ok func() bool) {
+func (c *Conn) requireWithin(d time.Duration, ok func() bool) {
 	if d < 0 {
 		return
 	}
@@ -168,7 +168,7 @@ func (c *Conn) expect(d time.Duration, ok func() bool) {
 
 // dispatchEvents passes the pending events of all sessions to the handler. A session that the handler releases
 // gets no further events.
-func (c *Conn) drain(ctx context.Context, s ConnHandler) error {
+func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 	c.unread = append(c.unread[:0], c.sessions...) // a copy, because the handler may join and leave
 	for _, x := range c.unread {
 		if !c.has(x) {
@@ -179,7 +179,7 @@ func (c *Conn) drain(ctx context.Context, s ConnHandler) error {
 			if !c.has(x) {
 				break
 			}
-			if err := c.doubts(x, e); err != nil {
+			if err := c.checkLiveness(x, e); err != nil {
 				x.Requeue(events[i:])
 				return err
 			}
@@ -209,15 +209,15 @@ func (c *Conn) has(x *bridge.Session) bool { return slices.Contains(c.sessions, 
 // accepted, which applies backpressure to the client.
 func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct{}) error {
 	tokens, renew := newBucket(c.limits), true
-	c.control(ctx, idle)
+	c.handleControlFrames(ctx, idle)
 	for {
 		if renew {
-			c.wire.expect(c.limits.Pong)
+			c.transport.setPongDeadline(c.limits.Pong)
 		}
 		if ctx.Err() != nil {
 			return ErrGone // the renewed deadline may have overwritten the interrupt; see handleControlFrames
 		}
-		f, err := c.wire.read(c.limits.Read)
+		f, err := c.transport.read(c.limits.Read)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrGone, err)
 		}
@@ -227,10 +227,10 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct
 			n.BytesIn.Add(int64(len(f.Data)))
 		}
 		wait := time.Duration(0)
-		if !c.answers() {
+		if !c.takeResponseCredit() {
 			wait = tokens.take(time.Now())
 		}
-		if wait > 0 && !c.pause(ctx, wait) {
+		if wait > 0 && !c.throttle(ctx, wait) {
 			return ErrGone
 		}
 		begin := time.Now()
@@ -241,18 +241,18 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct
 		}
 		// While the server delays reading, the client's pongs wait in the socket, so renew the deadline. Otherwise
 		// a client that sends frames but no pongs is not reading.
-		renew = c.limits.Talks || wait > 0 || time.Since(begin) > heldUp
+		renew = c.limits.Talks || wait > 0 || time.Since(begin) > maxHandlerDelay
 	}
 }
 
 // maxHandlerDelay is how long the reader may wait for the handler before the client's pong deadline is renewed.
-const heldUp = time.Second
+const maxHandlerDelay = time.Second
 
 // waitForLastFrame gives the handler time to finish the frame that the client sent just before disconnecting.
-func (c *Conn) finish(ctx context.Context, idle <-chan struct{}) {
+func (c *Conn) waitForLastFrame(ctx context.Context, idle <-chan struct{}) {
 	select {
 	case <-idle:
-	case <-time.After(heldUp):
+	case <-time.After(maxHandlerDelay):
 	case <-ctx.Done():
 	}
 }
@@ -260,25 +260,25 @@ func (c *Conn) finish(ctx context.Context, idle <-chan struct{}) {
 // handleControlFrames installs the ping and pong handlers. A ping gets its pong only after all earlier frames are
 // handled. That is the only way to confirm a message that has no response, and transcript replays use it to keep
 // their clients in order.
-func (c *Conn) control(ctx context.Context, idle <-chan struct{}) {
+func (c *Conn) handleControlFrames(ctx context.Context, idle <-chan struct{}) {
 	pong := func() error {
-		c.wire.expect(c.limits.Pong)
+		c.transport.setPongDeadline(c.limits.Pong)
 		return ctx.Err() // the renewal may have overwritten the deadline that stops the reader
 	}
-	c.wire.onControl(func() error {
+	c.transport.onControl(func() error {
 		begin := time.Now()
 		select {
 		case <-idle:
 		case <-ctx.Done():
 		}
-		if time.Since(begin) > heldUp {
+		if time.Since(begin) > maxHandlerDelay {
 			return pong()
 		}
 		return ctx.Err()
 	}, pong)
 }
 
-func (c *Conn) pause(ctx context.Context, d time.Duration) bool {
+func (c *Conn) throttle(ctx context.Context, d time.Duration) bool {
 	if n := c.Env.Counts; n != nil {
 		n.Throttled.Add(1)
 	}
@@ -301,8 +301,8 @@ const (
 // linger reads until the client has closed its side. Closing a TCP connection with unread data resets it, and the
 // last frames, such as the close frame, may then never arrive.
 func (c *Conn) linger() {
-	c.wire.interrupt(time.Now().Add(lingerTime))
-	_, _ = io.CopyN(io.Discard, c.wire.net(), lingerBytes) // any result ends the connection
+	c.transport.interrupt(time.Now().Add(lingerTime))
+	_, _ = io.CopyN(io.Discard, c.transport.net(), lingerBytes) // any result ends the connection
 }
 
 // endTime bounds ConnHandler.Close and leaving all rooms, in total.
@@ -315,16 +315,16 @@ func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
 		c.observer = nil
 	}
 	sentClose = errors.Is(err, websocket.ErrReadLimit) // the WebSocket library has sent 1009
-	if code, reason := closing(err); code != 0 && !silent {
+	if code, reason := closeCode(err); code != 0 && !silent {
 		sentClose = true
-		c.wire.goodbye(code, reason)
+		c.transport.sendClose(code, reason)
 	}
 	// The request's context may be canceled, but the sessions must still leave.
 	ctx, cancel := context.WithTimeout(context.Background(), endTime)
 	defer cancel()
 	s.Close(ctx, c, err)
 	for _, x := range c.sessions {
-		if failed := x.Leave(ctx, leaving(err)); failed != nil {
+		if failed := x.Leave(ctx, leaveReason(err)); failed != nil {
 			c.Log.Warn("could not leave the room after a disconnect", "err", failed)
 		}
 	}
@@ -334,7 +334,7 @@ func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
 
 // leaveReason returns the leave reason for the error that ended a connection. The close codes 1000 and 1001 count
 // as a voluntary leave.
-func leaving(err error) bridge.Reason {
+func leaveReason(err error) bridge.Reason {
 	if errors.Is(err, ErrShutdown) {
 		return bridge.ByShutdown
 	}
@@ -351,7 +351,7 @@ func leaving(err error) bridge.Reason {
 }
 
 // closeCode returns the close code and reason for the error that ended a connection. Code 0 means no close frame.
-func closing(err error) (code int, reason string) {
+func closeCode(err error) (code int, reason string) {
 	if h, ok := errors.AsType[*Hangup](err); ok {
 		return h.Code, h.Reason
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 func TestEchoAndEnd(t *testing.T) {
-	s := &talker{frame: func(_ context.Context, c *dialects.Conn, f dialects.Frame) error {
+	s := &testHandler{frame: func(_ context.Context, c *dialects.Conn, f dialects.Frame) error {
 		return c.Write(fmt.Appendf(nil, "%v %s", f.Binary, f.Data))
 	}}
 	inBubble(t, s, func(t *testing.T, n *node) {
@@ -66,28 +66,28 @@ func (p *tap) Frame(_ dialects.ConnID, d dialects.Direction, data []byte) {
 }
 
 func TestReadLimit(t *testing.T) {
-	s := &talker{}
+	s := &testHandler{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits.Read = 1000
 		p := n.dial()
 		p.send(strings.Repeat("x", 1000))
 		synctest.Wait()
-		if s.taken() != 1 {
-			t.Errorf("%d frames were handled", s.taken())
+		if s.frameCount() != 1 {
+			t.Errorf("%d frames were handled", s.frameCount())
 		}
 		p.send(strings.Repeat("x", 1001))
 		if code := p.closed(); code != websocket.CloseMessageTooBig {
 			t.Errorf("closed with %d", code)
 		}
-		if s.taken() != 1 {
-			t.Errorf("%d frames were handled", s.taken())
+		if s.frameCount() != 1 {
+			t.Errorf("%d frames were handled", s.frameCount())
 		}
 	})
 }
 
 // Frames above the rate limit are delayed and never lost, however long that takes.
 func TestThrottling(t *testing.T) {
-	s := &talker{}
+	s := &testHandler{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits = dialects.Limits{Rate: 10, Burst: 20, Join: -1}
 		p := n.dial()
@@ -98,15 +98,15 @@ func TestThrottling(t *testing.T) {
 			}
 		}()
 		wait(50 * time.Millisecond)
-		if got := s.taken(); got != 20 {
+		if got := s.frameCount(); got != 20 {
 			t.Errorf("%d frames at once, want a burst of 20", got)
 		}
 		wait(10 * time.Second)
-		if got := s.taken(); got < 119 || got > 121 {
+		if got := s.frameCount(); got < 119 || got > 121 {
 			t.Errorf("%d frames after ten seconds, want 120", got)
 		}
 		wait(95 * time.Second) // much longer than the pong timeout
-		if got := s.taken(); got != frames {
+		if got := s.frameCount(); got != frames {
 			t.Errorf("%d frames, want %d", got, frames)
 		}
 		if k := n.env.Counts.Throttled.Load(); k != frames-20 {
@@ -117,7 +117,7 @@ func TestThrottling(t *testing.T) {
 
 // Shutdown does not wait for a throttled client.
 func TestShutdownWhileThrottled(t *testing.T) {
-	s := &talker{}
+	s := &testHandler{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits = dialects.Limits{Rate: 0.01, Burst: 1}
 		p := n.dial()
@@ -134,7 +134,7 @@ func TestShutdownWhileThrottled(t *testing.T) {
 
 // A client that responds to pings stays connected. One that does not is disconnected after Limits.Pong.
 func TestPong(t *testing.T) {
-	s := &talker{}
+	s := &testHandler{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits = dialects.Limits{First: -1, Join: -1}
 		p := n.dial()
@@ -144,7 +144,7 @@ func TestPong(t *testing.T) {
 		}
 		p.ws.Close()
 		wait(2 * time.Second)
-		n.dialDeaf()
+		n.dialWithoutReading()
 		wait(44 * time.Second)
 		if len(s.closed()) != 1 {
 			t.Errorf("a client without pongs was closed too early: %v", s.closed())
@@ -166,10 +166,10 @@ func TestFramesWithoutPongs(t *testing.T) {
 		"any frame":     {dialects.Limits{First: -1, Join: -1, Talks: true}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &talker{}
+			s := &testHandler{}
 			inBubble(t, s, func(t *testing.T, n *node) {
 				n.o.Limits = l.limits
-				p := n.dialDeaf()
+				p := n.dialWithoutReading()
 				for range 6 {
 					p.send("here")
 					wait(8 * time.Second)
@@ -185,13 +185,13 @@ func TestFramesWithoutPongs(t *testing.T) {
 // A ping gets its pong after the preceding frames are handled, and that wait does not count against the client.
 func TestPongFollowsEarlierFrames(t *testing.T) {
 	const slow = time.Minute // longer than the pong timeout
-	s := &talker{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
+	s := &testHandler{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
 		<-time.After(slow)
 		return nil
 	}}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits = dialects.Limits{First: -1, Join: -1}
-		p, ponged := n.dialDeaf(), make(chan string, 1)
+		p, ponged := n.dialWithoutReading(), make(chan string, 1)
 		p.ws.SetPongHandler(func(data string) error {
 			ponged <- data
 			return nil
@@ -215,7 +215,7 @@ func TestPongFollowsEarlierFrames(t *testing.T) {
 func TestLastFrame(t *testing.T) {
 	for takes, broken := range map[time.Duration]bool{100 * time.Millisecond: false, time.Minute: true} {
 		var ended error
-		s := &talker{frame: func(ctx context.Context, _ *dialects.Conn, _ dialects.Frame) error {
+		s := &testHandler{frame: func(ctx context.Context, _ *dialects.Conn, _ dialects.Frame) error {
 			select {
 			case <-time.After(takes):
 			case <-ctx.Done():
@@ -251,7 +251,7 @@ func TestDeadlines(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var n *node
-			s := &talker{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
+			s := &testHandler{frame: func(ctx context.Context, conn *dialects.Conn, _ dialects.Frame) error {
 				if !c.joins {
 					return nil
 				}
@@ -289,7 +289,7 @@ func TestDeadlines(t *testing.T) {
 
 // The operator's limits override the dialect's.
 func TestOperatorLimits(t *testing.T) {
-	s := &talker{}
+	s := &testHandler{}
 	inBubble(t, s, func(t *testing.T, n *node) {
 		n.o.Limits = dialects.Limits{First: time.Minute}
 		n.env.Limits = dialects.Limits{First: time.Second}
@@ -304,7 +304,7 @@ func TestOperatorLimits(t *testing.T) {
 // A client that stops reading is disconnected at the write deadline, and its session leaves once.
 func TestWriteDeadline(t *testing.T) {
 	var n *node
-	s := &talker{frame: func(ctx context.Context, c *dialects.Conn, _ dialects.Frame) error {
+	s := &testHandler{frame: func(ctx context.Context, c *dialects.Conn, _ dialects.Frame) error {
 		if _, err := n.join(ctx, c); err != nil {
 			return err
 		}
@@ -317,7 +317,7 @@ func TestWriteDeadline(t *testing.T) {
 	inBubble(t, s, func(t *testing.T, node *node) {
 		n = node
 		w := n.member()
-		p := n.dialDeaf()
+		p := n.dialWithoutReading()
 		p.send("x")
 		wait(9 * time.Second)
 		if len(w.left()) != 0 {

@@ -24,7 +24,7 @@ func TestTimers(t *testing.T) {
 			return nil
 		}
 	}
-	s := &talker{open: func(_ context.Context, c *dialects.Conn) error {
+	s := &testHandler{open: func(_ context.Context, c *dialects.Conn) error {
 		c.After(3*time.Second, note("3"))
 		c.After(time.Second, note("1a"))
 		c.After(time.Second, note("1b"))
@@ -63,7 +63,7 @@ func TestEvents(t *testing.T) {
 	var sessions []*bridge.Session
 	var got []string
 	var conn *dialects.Conn
-	s := &talker{
+	s := &testHandler{
 		open: func(ctx context.Context, c *dialects.Conn) error {
 			conn = c
 			for _, room := range []bridge.RoomID{"r", "q"} {
@@ -132,7 +132,7 @@ func TestEvents(t *testing.T) {
 func TestReleaseAmongEvents(t *testing.T) {
 	var x *bridge.Session
 	var got []string
-	s := &talker{
+	s := &testHandler{
 		frame: func(ctx context.Context, c *dialects.Conn, _ dialects.Frame) (err error) {
 			if x, err = c.Join(ctx, bridge.JoinRequest{Room: "r", Name: "me"}); err != nil {
 				return err
@@ -177,7 +177,7 @@ func TestLost(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var events []string
 			var n *node
-			s := &talker{
+			s := &testHandler{
 				open: func(ctx context.Context, c *dialects.Conn) error {
 					_, err := n.join(ctx, c)
 					return err
@@ -210,8 +210,8 @@ func TestLost(t *testing.T) {
 				if goOn {
 					p.send("x")
 					synctest.Wait()
-					if s.taken() != 1 || len(p.got) != 1 {
-						t.Errorf("the connection does not go on: %d frames, %q", s.taken(), p.got)
+					if s.frameCount() != 1 || len(p.got) != 1 {
+						t.Errorf("the connection does not go on: %d frames, %q", s.frameCount(), p.got)
 					}
 					return
 				}
@@ -227,7 +227,7 @@ func TestLost(t *testing.T) {
 func TestLaggedSession(t *testing.T) {
 	var n *node
 	hold := make(chan struct{})
-	s := &talker{
+	s := &testHandler{
 		open: func(ctx context.Context, c *dialects.Conn) error {
 			_, err := n.join(ctx, c)
 			return err
@@ -265,7 +265,7 @@ func TestLaggedSession(t *testing.T) {
 
 // A client that does not read its socket is disconnected and counted as lagged.
 func TestSocketThatIsNotRead(t *testing.T) {
-	s := &talker{frame: func(_ context.Context, c *dialects.Conn, _ dialects.Frame) error {
+	s := &testHandler{frame: func(_ context.Context, c *dialects.Conn, _ dialects.Frame) error {
 		for {
 			if err := c.Write(make([]byte, 64<<10)); err != nil {
 				return err
@@ -273,7 +273,7 @@ func TestSocketThatIsNotRead(t *testing.T) {
 		}
 	}}
 	inBubble(t, s, func(t *testing.T, n *node) {
-		p := n.dialDeaf()
+		p := n.dialWithoutReading()
 		p.send("x")
 		<-time.After(time.Minute)
 		synctest.Wait()
@@ -285,7 +285,7 @@ func TestSocketThatIsNotRead(t *testing.T) {
 
 // A refused join attaches no session.
 func TestJoinRefused(t *testing.T) {
-	s := &talker{frame: func(ctx context.Context, c *dialects.Conn, _ dialects.Frame) error {
+	s := &testHandler{frame: func(ctx context.Context, c *dialects.Conn, _ dialects.Frame) error {
 		_, err := c.Join(ctx, bridge.JoinRequest{Room: "nowhere"})
 		if bridge.CodeOf(err) != bridge.NotFound {
 			return errors.New("joined nowhere")
@@ -308,7 +308,7 @@ func TestJoinRefused(t *testing.T) {
 // A frame is read only when the handler can accept it.
 func TestFramesWhileHeld(t *testing.T) {
 	hold := make(chan struct{})
-	s := &talker{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
+	s := &testHandler{frame: func(context.Context, *dialects.Conn, dialects.Frame) error {
 		<-hold
 		return nil
 	}}
@@ -320,14 +320,14 @@ func TestFramesWhileHeld(t *testing.T) {
 			p.send("x")
 		}
 		wait(10 * time.Second)
-		if k := n.env.Counts.FramesIn.Load(); s.taken() != 1 || k > 2 {
+		if k := n.env.Counts.FramesIn.Load(); s.frameCount() != 1 || k > 2 {
 			t.Errorf("%d frames were read while the handler was blocked", k)
 		}
 		wait(50 * time.Second) // pongs wait behind the frames
 		close(hold)
 		wait(time.Second)
-		if s.taken() != 10 || len(s.closed()) != 0 {
-			t.Errorf("%d frames, closed with %v", s.taken(), s.closed())
+		if s.frameCount() != 10 || len(s.closed()) != 0 {
+			t.Errorf("%d frames, closed with %v", s.frameCount(), s.closed())
 		}
 	})
 }

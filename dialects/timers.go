@@ -32,10 +32,10 @@ func (t *timers) add(at time.Time, f func(context.Context) error) (cancel func()
 		return -1 // timers with equal times keep their order
 	})
 	t.due = slices.Insert(t.due, i, n)
-	t.wind()
+	t.resetClock()
 	return func() {
 		t.due = slices.DeleteFunc(t.due, func(x *timer) bool { return x == n })
-		t.wind()
+		t.resetClock()
 	}
 }
 
@@ -49,11 +49,11 @@ func (t *timers) run(ctx context.Context) error {
 			return err
 		}
 	}
-	t.wind()
+	t.resetClock()
 	return nil
 }
 
-func (t *timers) wind() {
+func (t *timers) resetClock() {
 	if len(t.due) == 0 {
 		t.clock.Stop()
 		return

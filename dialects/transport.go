@@ -9,9 +9,9 @@ import (
 )
 
 // A transport carries the frames of one connection. One goroutine calls read, and another calls the other methods.
-type wire interface {
+type transport interface {
 	// setPongDeadline sets the read deadline, if the transport has pings.
-	expect(timeout time.Duration)
+	setPongDeadline(timeout time.Duration)
 	// onControl makes read call ping before responding to a ping, and pong for each pong. read fails if they do.
 	onControl(ping, pong func() error)
 	// read returns the next frame, of at most limit bytes.
@@ -20,7 +20,7 @@ type wire interface {
 	// ping sends a ping, if the transport supports it.
 	ping(within time.Duration) error
 	// sendClose sends a close frame, if the transport supports it.
-	goodbye(code int, reason string)
+	sendClose(code int, reason string)
 	// interrupt makes reads fail from the given time on.
 	interrupt(at time.Time)
 	net() net.Conn
@@ -29,7 +29,7 @@ type wire interface {
 // socket is a WebSocket.
 type socket struct{ *websocket.Conn }
 
-func (s socket) expect(timeout time.Duration) { s.SetReadDeadline(time.Now().Add(timeout)) }
+func (s socket) setPongDeadline(timeout time.Duration) { s.SetReadDeadline(time.Now().Add(timeout)) }
 
 func (s socket) onControl(ping, pong func() error) {
 	answer := s.PingHandler()
@@ -61,7 +61,7 @@ func (s socket) ping(within time.Duration) error {
 	return s.WriteControl(websocket.PingMessage, nil, time.Now().Add(within))
 }
 
-func (s socket) goodbye(code int, reason string) {
+func (s socket) sendClose(code int, reason string) {
 	s.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(code, reason), time.Now().Add(time.Second))
 }
 
@@ -94,8 +94,8 @@ func (s stream) write(f Frame, within time.Duration) error {
 	return err
 }
 
-func (s stream) expect(time.Duration)     {}
-func (s stream) ping(time.Duration) error { return nil }
-func (s stream) goodbye(int, string)      {}
-func (s stream) interrupt(at time.Time)   { _ = s.SetReadDeadline(at) } // the next read reports any error
-func (s stream) net() net.Conn            { return s.Conn }
+func (s stream) setPongDeadline(time.Duration) {}
+func (s stream) ping(time.Duration) error      { return nil }
+func (s stream) sendClose(int, string)         {}
+func (s stream) interrupt(at time.Time)        { _ = s.SetReadDeadline(at) } // the next read reports any error
+func (s stream) net() net.Conn                 { return s.Conn }

@@ -53,7 +53,7 @@ func (d *delays) median(b *testing.B) float64 {
 func pass(d time.Duration) { <-time.After(d) }
 
 // cpuTime returns this process's CPU time, which excludes the LiveKit server.
-func used(b *testing.B) time.Duration {
+func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
 	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
@@ -69,14 +69,14 @@ func BenchmarkFederation(b *testing.B) {
 	s := livekittest.Start(b, livekittest.Options{})
 	n := newMediaNode(b)
 	for b.Loop() {
-		late(ctx, b, s, n)
-		costs(ctx, b, s, n)
+		measureLatency(ctx, b, s, n)
+		measureCPU(ctx, b, s, n)
 	}
 	b.ReportMetric(0, "ns/op") // the duration is fixed, so ns/op is meaningless
 }
 
 // measureLatency reports the latency metrics.
-func late(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode) {
+func measureLatency(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode) {
 	b.Helper()
 	var direct, out delays
 	pat := s.Join(b, "late", "Pat", livekittest.JoinOptions{})
@@ -100,7 +100,7 @@ func late(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode)
 	b.ReportMetric(in[len(in)/2].Seconds()*1000-base, "ms-later-in")
 	pat.Leave()
 
-	p := newStand(ctx, b, n, s, "late out", false)
+	p := newTracksFixture(ctx, b, n, s, "late out", false)
 	cam := n.publish(ctx, false)
 	p.set([]bridge.Publication{pubOf(cam, bridge.Live, bridge.Live)})
 	vic := s.Join(b, "late out", "Vic", livekittest.JoinOptions{Delay: out.add})
@@ -113,20 +113,20 @@ func late(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode)
 
 // measureCPU reports the CPU time per outbound and per inbound packet. The inbound figure includes the test's
 // publisher, which sends nothing without a subscriber.
-func costs(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode) {
+func measureCPU(ctx context.Context, b *testing.B, s *livekittest.Server, n mediaNode) {
 	b.Helper()
 	span := func(packets func() uint64) (time.Duration, uint64) {
-		cpu, count := used(b), packets()
+		cpu, count := cpuTime(b), packets()
 		pass(measured)
-		return used(b) - cpu, packets() - count
+		return cpuTime(b) - cpu, packets() - count
 	}
 	none := func() uint64 { return 0 }
 
 	cam := n.peer(mediatest.Config{Level: 20}, bridge.PeerOptions{})
-	cam.shoot(ctx, b)
+	cam.publishCamera(ctx, b)
 	until(ctx, b, "the camera", func() bool { return n.Availability(cam.id).FromClient })
 	before, _ := span(none)
-	p := newStand(ctx, b, n, s, "cost out", false)
+	p := newTracksFixture(ctx, b, n, s, "cost out", false)
 	p.set([]bridge.Publication{pubOf(cam, bridge.Live, bridge.Live)})
 	until(ctx, b, "packets that go out", func() bool { return p.stats().Packets > 100 })
 	after, packets := span(func() uint64 { return p.stats().Packets })

@@ -11,29 +11,29 @@ import (
 )
 
 // maxQueuedChat limits the unread chat messages of a connection.
-const maxHeard = 256
+const maxQueuedChat = 256
 
 // connEvents passes notifications from the SDK's callbacks to a connection's goroutine. The callbacks must not
 // block, so a message that does not fit in the queue is counted and dropped. State changes are only signaled; the
 // reader then queries the SDK.
-type feed struct {
+type connEvents struct {
 	changed chan struct{} // the LiveKit room has changed; capacity 1
-	heard   chan chat     // capacity maxQueuedChat
+	chats   chan chat     // capacity maxQueuedChat
 	lost    atomic.Int64  // when the connection was lost, in Unix nanoseconds; 0 while connected
 	back    atomic.Bool   // the SDK has reconnected
 	over    chan struct{} // the connection has ended; capacity 1
 	count   *counts
 }
 
-func newFeed(count *counts) *feed {
-	return &feed{
-		changed: make(chan struct{}, 1), heard: make(chan chat, maxHeard), over: make(chan struct{}, 1), count: count,
+func newConnEvents(count *counts) *connEvents {
+	return &connEvents{
+		changed: make(chan struct{}, 1), chats: make(chan chat, maxQueuedChat), over: make(chan struct{}, 1), count: count,
 	}
 }
 
 // callbacks returns the SDK callbacks for a connection.
-func (f *feed) callbacks() *lksdk.RoomCallback {
-	changed := func() { nudge(f.changed) }
+func (f *connEvents) callbacks() *lksdk.RoomCallback {
+	changed := func() { signal(f.changed) }
 	cb := lksdk.NewRoomCallback()
 	cb.OnParticipantConnected = func(*lksdk.RemoteParticipant) { changed() }
 	cb.OnParticipantDisconnected = func(*lksdk.RemoteParticipant) { changed() }
@@ -55,25 +55,25 @@ func (f *feed) callbacks() *lksdk.RoomCallback {
 	}
 	cb.OnDisconnected = func() {
 		f.lost.CompareAndSwap(0, time.Now().UnixNano())
-		nudge(f.over)
+		signal(f.over)
 	}
 	return cb
 }
 
 // put queues a received chat message.
-func (f *feed) put(c chat) {
+func (f *connEvents) put(c chat) {
 	if c.from == "" || c.text == "" || len(c.text) > bridge.MaxText {
 		return
 	}
 	select {
-	case f.heard <- c:
+	case f.chats <- c:
 	default:
 		f.count.dropped.Add(1)
 	}
 }
 
 // lostAt returns when the connection was lost, or false if it is connected.
-func (f *feed) lostAt() (time.Time, bool) {
+func (f *connEvents) lostAt() (time.Time, bool) {
 	ns := f.lost.Load()
 	return time.Unix(0, ns), ns != 0
 }
@@ -81,18 +81,18 @@ func (f *feed) lostAt() (time.Time, bool) {
 // connection is the result of an attempt to join a LiveKit room.
 type connection struct {
 	room *lksdk.Room
-	feed *feed
+	feed *connEvents
 	err  error
 }
 
 // connect joins a LiveKit room. It blocks until the attempt ends. If hears is true, the connection receives chat.
 func (s *server) connect(ctx context.Context, who identity, hears bool, edit func(*lksdk.RoomCallback)) connection {
-	f := newFeed(s.count)
+	f := newConnEvents(s.count)
 	cb := f.callbacks()
 	if edit != nil {
 		edit(cb)
 	}
-	listen := f.listen
+	listen := f.chatOption
 	if !hears {
 		listen = nil
 	}

@@ -16,7 +16,7 @@ func TestFirstCameraStaysMain(t *testing.T) {
 	}
 	sound := &livekit.TrackInfo{Sid: "TR_m", Source: livekit.TrackSource_MICROPHONE, Type: livekit.TrackType_AUDIO}
 	main := publicationID("s", "r", "lucy", bridge.Camera)
-	was := person{identity: "lucy", tracks: []*livekit.TrackInfo{video("TR_x"), sound}}
+	was := participantInfo{identity: "lucy", tracks: []*livekit.TrackInfo{video("TR_x"), sound}}
 	for _, c := range []struct {
 		name   string
 		tracks []*livekit.TrackInfo
@@ -28,14 +28,14 @@ func TestFirstCameraStaysMain(t *testing.T) {
 		{"the first one ends", []*livekit.TrackInfo{video("TR_a"), video("TR_b"), sound}, "TR_a", 1},
 		{"and one is left", []*livekit.TrackInfo{sound, video("TR_b")}, "", 0},
 	} {
-		is := person{identity: "lucy", tracks: c.tracks}
-		is.follows(was)
+		is := participantInfo{identity: "lucy", tracks: c.tracks}
+		is.keepFirstCamera(was)
 		pubs := is.publications("s", "r")
 		if is.camera != c.first || len(pubs) != 1+c.more || pubs[0].ID != main || pubs[0].Audio != bridge.Live || pubs[0].Video != bridge.Live {
 			t.Errorf("%s: first %q, streams %+v", c.name, is.camera, pubs)
 		}
-		if is.seatAttrs("s")[attrCamera] != c.first {
-			t.Errorf("%s: the camera attribute is %q", c.name, is.seatAttrs("s")[attrCamera])
+		if is.localAttrs("s")[attrCamera] != c.first {
+			t.Errorf("%s: the camera attribute is %q", c.name, is.localAttrs("s")[attrCamera])
 		}
 		for _, info := range c.tracks {
 			id := streamID("s", "r", "lucy", is.camera, info)

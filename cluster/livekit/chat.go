@@ -32,7 +32,7 @@ type chat struct {
 // messageID returns the local ID of a LiveKit message. It is the same on every connection that receives the
 // message.
 func messageID(server, from, key string) (id bridge.MessageID) {
-	u := uuid.NewSHA1(space(), []byte("chat:"+server+":"+from+":"+key))
+	u := uuid.NewSHA1(idNamespace(), []byte("chat:"+server+":"+from+":"+key))
 	_ = id.UnmarshalBinary(u[:]) // cannot fail for 16 bytes
 	return id
 }
@@ -57,7 +57,7 @@ func decodeOldChat(b []byte) (chat, bool) {
 }
 
 // chunkSize is the maximum text per packet, in bytes. A data channel message holds 15 KiB.
-const chunk = 15_000
+const chunkSize = 15_000
 
 // packet lets the SDK send one packet of a text stream. The SDK's own text API is avoided because it leaks a
 // closure per message until the connection ends.
@@ -92,13 +92,13 @@ func streamText(room *lksdk.Room, id, text string, at time.Time, to []string) er
 
 // chunks splits text at UTF-8 boundaries into parts of at most chunkSize bytes.
 func chunks(text string) (parts []string) {
-	for len(text) > chunk {
-		n := chunk
+	for len(text) > chunkSize {
+		n := chunkSize
 		for n > 0 && !utf8.RuneStart(text[n]) {
 			n--
 		}
 		if n == 0 {
-			n = chunk // invalid UTF-8
+			n = chunkSize // invalid UTF-8
 		}
 		parts, text = append(parts, text[:n]), text[n:]
 	}
@@ -115,7 +115,7 @@ const (
 )
 
 // nodeMessage is the payload of a data message between nodes.
-type note struct {
+type nodeMessage struct {
 	Server   string               `json:"server"`
 	Speakers []string             `json:"speakers,omitempty"` // identities of the active speakers whose audio the node receives
 	From     bridge.ParticipantID `json:"from,omitzero"`
@@ -129,16 +129,16 @@ type note struct {
 const maxSpeakers = 100
 
 // decodeNodeMessage decodes a nodeMessage. It reports false if the message is invalid.
-func decodeNote(b []byte) (n note, ok bool) {
+func decodeNodeMessage(b []byte) (n nodeMessage, ok bool) {
 	if len(b) > bridge.MaxText || json.Unmarshal(b, &n) != nil {
-		return note{}, false
+		return nodeMessage{}, false
 	}
-	return n, validName(n.Server) && len(n.Speakers) <= maxSpeakers && len(n.Key) <= maxKey && len(n.Identity) <= maxTheirs &&
+	return n, validName(n.Server) && len(n.Speakers) <= maxSpeakers && len(n.Key) <= maxKey && len(n.Identity) <= maxRemoteName &&
 		utf8.ValidString(n.Text)
 }
 
 // encode returns the message as JSON.
-func (n note) encode() []byte {
+func (n nodeMessage) encode() []byte {
 	b, err := json.Marshal(n)
 	if err != nil {
 		return nil // unreachable: all fields can be encoded

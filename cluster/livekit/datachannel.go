@@ -28,8 +28,8 @@ const reliable = "_reliable"
 // stream handler is registered, so the SDK ignores all streams.
 //
 // Only the goroutine that reads the channel uses a chatReader.
-type ears struct {
-	f    *feed
+type chatReader struct {
+	f    *connEvents
 	open []*stream // oldest first
 }
 
@@ -42,10 +42,10 @@ type stream struct {
 
 // connectHook is called whenever the SDK creates a peer connection, including on reconnects. It poses as an
 // interceptor factory, because the SDK offers no other hook at that point.
-type made func()
+type connectHook func()
 
 // NewInterceptor implements interceptor.Factory.
-func (f made) NewInterceptor(string) (interceptor.Interceptor, error) {
+func (f connectHook) NewInterceptor(string) (interceptor.Interceptor, error) {
 	f()
 	return &interceptor.NoOp{}, nil
 }
@@ -56,31 +56,31 @@ func (f made) NewInterceptor(string) (interceptor.Interceptor, error) {
 // The SDK holds a lock while it creates a connection and sets its handlers, and GetSubscriberPeerConnection takes
 // that lock. This handler therefore replaces the SDK's. It is set before any channel opens, because that requires
 // negotiation to complete. The goroutine waits only for that lock.
-func (f *feed) listen(room *lksdk.Room) lksdk.ConnectOption {
-	return lksdk.WithInterceptors([]interceptor.Factory{made(func() {
+func (f *connEvents) chatOption(room *lksdk.Room) lksdk.ConnectOption {
+	return lksdk.WithInterceptors([]interceptor.Factory{connectHook(func() {
 		go func() {
 			if pc := room.LocalParticipant.GetSubscriberPeerConnection(); pc != nil {
-				pc.OnDataChannel(f.channel)
+				pc.OnDataChannel(f.onDataChannel)
 			}
 		}()
 	})})
 }
 
 // onDataChannel starts reading the reliable data channel and ignores the others.
-func (f *feed) channel(c *webrtc.DataChannel) {
+func (f *connEvents) onDataChannel(c *webrtc.DataChannel) {
 	if c.Label() != reliable {
 		return
 	}
-	e := &ears{f: f}
+	e := &chatReader{f: f}
 	c.OnMessage(func(m webrtc.DataChannelMessage) {
 		if !m.IsString {
-			e.packet(m.Data, time.Now())
+			e.handlePacket(m.Data, time.Now())
 		}
 	})
 }
 
 // handlePacket processes one data packet.
-func (e *ears) packet(data []byte, now time.Time) {
+func (e *chatReader) handlePacket(data []byte, now time.Time) {
 	var p livekit.DataPacket
 	if proto.Unmarshal(data, &p) != nil || p.ParticipantIdentity == "" {
 		return
@@ -98,11 +98,11 @@ func (e *ears) packet(data []byte, now time.Time) {
 			e.f.put(c)
 		}
 	case *livekit.DataPacket_StreamHeader:
-		e.begin(v.StreamHeader, from, now)
+		e.startStream(v.StreamHeader, from, now)
 	case *livekit.DataPacket_StreamChunk:
-		e.more(v.StreamChunk, from)
+		e.appendChunk(v.StreamChunk, from)
 	case *livekit.DataPacket_StreamTrailer:
-		if s := e.take(v.StreamTrailer.GetStreamId(), from); s != nil {
+		if s := e.removeStream(v.StreamTrailer.GetStreamId(), from); s != nil {
 			e.f.put(chat{key: s.id, from: from, text: string(s.text)})
 		}
 	}
@@ -110,11 +110,11 @@ func (e *ears) packet(data []byte, now time.Time) {
 
 // startStream records a new chat stream. At the limit it evicts the oldest stream if that has expired, and
 // otherwise drops the new one.
-func (e *ears) begin(h *livekit.DataStream_Header, from string, now time.Time) {
+func (e *chatReader) startStream(h *livekit.DataStream_Header, from string, now time.Time) {
 	if h.GetTopic() != chatTopic || h.GetTextHeader() == nil || h.GetStreamId() == "" || len(h.GetStreamId()) > maxKey {
 		return
 	}
-	e.take(h.GetStreamId(), from)
+	e.removeStream(h.GetStreamId(), from)
 	if len(e.open) >= maxStreams && now.Sub(e.open[0].began) > streamTime {
 		e.open = slices.Delete(e.open, 0, 1)
 		e.f.count.dropped.Add(1)
@@ -127,26 +127,26 @@ func (e *ears) begin(h *livekit.DataStream_Header, from string, now time.Time) {
 }
 
 // appendChunk appends to a stream, or drops the stream if it would become too long.
-func (e *ears) more(c *livekit.DataStream_Chunk, from string) {
+func (e *chatReader) appendChunk(c *livekit.DataStream_Chunk, from string) {
 	i := e.index(c.GetStreamId(), from)
 	if i < 0 {
 		return
 	}
 	s := e.open[i]
 	if len(s.text)+len(c.GetContent()) > bridge.MaxText {
-		e.take(s.id, from)
+		e.removeStream(s.id, from)
 		e.f.count.dropped.Add(1)
 		return
 	}
 	s.text = append(s.text, c.GetContent()...)
 }
 
-func (e *ears) index(id, from string) int {
+func (e *chatReader) index(id, from string) int {
 	return slices.IndexFunc(e.open, func(s *stream) bool { return s.id == id && s.from == from })
 }
 
 // removeStream removes and returns an open stream, or nil if there is none.
-func (e *ears) take(id, from string) *stream {
+func (e *chatReader) removeStream(id, from string) *stream {
 	i := e.index(id, from)
 	if i < 0 {
 		return nil

@@ -14,27 +14,27 @@ import (
 )
 
 // chatFixture feeds packets to a chatReader and collects its messages.
-type line struct {
-	*ears
+type chatFixture struct {
+	*chatReader
 	t   *testing.T
 	now time.Time
 }
 
-func newLine(t *testing.T) *line {
-	return &line{ears: &ears{f: newFeed(new(counts))}, t: t, now: time.Now()}
+func newChatFixture(t *testing.T) *chatFixture {
+	return &chatFixture{chatReader: &chatReader{f: newConnEvents(new(counts))}, t: t, now: time.Now()}
 }
 
-func (l *line) takes(from string, p *livekit.DataPacket) {
+func (l *chatFixture) takes(from string, p *livekit.DataPacket) {
 	l.t.Helper()
 	p.ParticipantIdentity = from
 	data, err := proto.Marshal(p)
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	l.packet(data, l.now)
+	l.handlePacket(data, l.now)
 }
 
-func (l *line) begins(from, id string, change func(*livekit.DataStream_Header)) {
+func (l *chatFixture) begins(from, id string, change func(*livekit.DataStream_Header)) {
 	h := &livekit.DataStream_Header{
 		StreamId: id, Topic: chatTopic, ContentHeader: &livekit.DataStream_Header_TextHeader{TextHeader: &livekit.DataStream_TextHeader{}},
 	}
@@ -44,19 +44,19 @@ func (l *line) begins(from, id string, change func(*livekit.DataStream_Header)) 
 	l.takes(from, &livekit.DataPacket{Value: &livekit.DataPacket_StreamHeader{StreamHeader: h}})
 }
 
-func (l *line) says(from, id, text string) {
+func (l *chatFixture) says(from, id, text string) {
 	l.takes(from, &livekit.DataPacket{Value: &livekit.DataPacket_StreamChunk{StreamChunk: &livekit.DataStream_Chunk{StreamId: id, Content: []byte(text)}}})
 }
 
-func (l *line) ends(from, id string, attributes map[string]string) {
+func (l *chatFixture) ends(from, id string, attributes map[string]string) {
 	l.takes(from, &livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: &livekit.DataStream_Trailer{StreamId: id, Attributes: attributes}}})
 }
 
 // received returns the messages received since the last call.
-func (l *line) heard() (all []string) {
+func (l *chatFixture) received() (all []string) {
 	for {
 		select {
-		case c := <-l.f.heard:
+		case c := <-l.f.chats:
 			all = append(all, fmt.Sprintf("%s %s: %.20s", c.from, c.key, c.text))
 		default:
 			return all
@@ -64,9 +64,9 @@ func (l *line) heard() (all []string) {
 	}
 }
 
-func (l *line) expect(what string, dropped uint64, want ...string) {
+func (l *chatFixture) expect(what string, dropped uint64, want ...string) {
 	l.t.Helper()
-	if got := l.heard(); !slices.Equal(got, want) {
+	if got := l.received(); !slices.Equal(got, want) {
 		l.t.Errorf("%s: received %q, want %q", what, got, want)
 	}
 	if got := l.f.count.dropped.Swap(0); got != dropped {
@@ -75,7 +75,7 @@ func (l *line) expect(what string, dropped uint64, want ...string) {
 }
 
 func TestChatReader(t *testing.T) {
-	l := newLine(t)
+	l := newChatFixture(t)
 	l.begins("ann", "1", nil)
 	l.begins("ben", "2", nil)
 	l.says("ann", "1", "hel")
@@ -125,7 +125,7 @@ func TestChatReader(t *testing.T) {
 
 // Unfinished streams cannot block other streams for long.
 func TestUnfinishedStreamsAreEvicted(t *testing.T) {
-	l := newLine(t)
+	l := newChatFixture(t)
 	for i := range maxStreams {
 		l.begins("ann", fmt.Sprint(i), nil)
 	}
@@ -153,10 +153,10 @@ func FuzzChatReader(f *testing.F) {
 	f.Add(all[0], all[1], all[2])
 	f.Add([]byte{}, []byte{0xff}, all[1])
 	f.Fuzz(func(t *testing.T, a, b, c []byte) {
-		l := newLine(t)
+		l := newChatFixture(t)
 		for range 3 {
 			for _, data := range [][]byte{a, b, c} {
-				l.packet(data, l.now)
+				l.handlePacket(data, l.now)
 				if len(l.open) > 3 {
 					t.Fatalf("%d streams are open", len(l.open))
 				}

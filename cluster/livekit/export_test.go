@@ -12,7 +12,7 @@ func (f *Federation) Whispers() int {
 	defer f.mu.Unlock()
 	n := make(chan int, 1)
 	for _, r := range f.rooms {
-		r.call(func() { n <- len(r.whispers) })
+		r.post(func() { n <- len(r.whispers) })
 		return <-n
 	}
 	return 0
@@ -23,7 +23,7 @@ func (f *Federation) Speak(room bridge.RoomID, server string, who ...string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := f.rooms[room]
-	r.call(func() { r.peerings[server].heard(who) })
+	r.post(func() { r.peerings[server].reportSpeakers(who) })
 }
 
 // quietLog returns a logger that discards its output.

@@ -85,7 +85,7 @@ func Start(cfg Config) (*Federation, error) {
 	if len(f.servers) > 0 {
 		f.tasks.Go(f.run)
 		if cfg.Media != nil {
-			f.tasks.Go(f.wish)
+			f.tasks.Go(f.forwardDemands)
 		}
 	}
 	return f, nil
@@ -110,7 +110,7 @@ func (f *Federation) run() {
 }
 
 // forwardDemands passes the media engine's demands to the room actors whenever they may have changed.
-func (f *Federation) wish() {
+func (f *Federation) forwardDemands() {
 	tick := time.NewTicker(tickTime)
 	defer tick.Stop()
 	wished := f.cfg.Media.DemandChanged()
@@ -130,7 +130,7 @@ func (f *Federation) wish() {
 		}
 		f.mu.Lock()
 		for id, r := range f.rooms {
-			r.want(rooms[id])
+			r.setDemands(rooms[id])
 		}
 		f.mu.Unlock()
 	}
@@ -192,7 +192,7 @@ func (f *Federation) forget(r *room) {
 }
 
 // setRemotePublications records which publications of a room come from LiveKit.
-func (f *Federation) feed(room bridge.RoomID, pubs map[bridge.PublicationID]string) {
+func (f *Federation) setRemotePublications(room bridge.RoomID, pubs map[bridge.PublicationID]string) {
 	f.fedMu.Lock()
 	defer f.fedMu.Unlock()
 	if len(pubs) == 0 {
@@ -245,12 +245,12 @@ func (f *Federation) Stats() Stats {
 
 // Peer peers a room with a room on a LiveKit server. If the remote name is empty, the server's room template
 // applies. The peering is stored with the room. Peer returns NotFound if the room or the server is unknown.
-func (f *Federation) Peer(ctx context.Context, room bridge.RoomID, server, theirs string) error {
-	if theirs != "" && !validTheirs(theirs) {
+func (f *Federation) Peer(ctx context.Context, room bridge.RoomID, server, remote string) error {
+	if remote != "" && !validRemoteRoom(remote) {
 		return bridge.Errorf(bridge.BadRequest, "invalid LiveKit room name: it must be UTF-8 of at most 256 bytes without control characters")
 	}
-	return f.agree(ctx, room, server, func(_ string, a agreed) (agreed, error) {
-		a = a.with(server, theirs)
+	return f.updateOverrides(ctx, room, server, func(_ string, a overrides) (overrides, error) {
+		a = a.with(server, remote)
 		if len(a.Peers) > maxPeerings {
 			return a, bridge.Errorf(bridge.TooMany, "a room can be peered with at most %d LiveKit rooms", maxPeerings)
 		}
@@ -261,7 +261,7 @@ func (f *Federation) Peer(ctx context.Context, room bridge.RoomID, server, their
 // Unpeer ends a peering for the lifetime of the room, even one that comes from a rule or the room's spec. It
 // returns NotFound if there is no such peering.
 func (f *Federation) Unpeer(ctx context.Context, room bridge.RoomID, server string) error {
-	return f.agree(ctx, room, server, func(home string, a agreed) (agreed, error) {
+	return f.updateOverrides(ctx, room, server, func(home string, a overrides) (overrides, error) {
 		if _, there := peersOf(f.servers, room, home, a)[server]; !there {
 			return a, bridge.Errorf(bridge.NotFound, "the room is not peered with %q", server)
 		}
@@ -271,8 +271,8 @@ func (f *Federation) Unpeer(ctx context.Context, room bridge.RoomID, server stri
 }
 
 // updateOverrides changes a room's peering overrides, wherever the room runs.
-func (f *Federation) agree(
-	ctx context.Context, room bridge.RoomID, server string, change func(home string, a agreed) (agreed, error),
+func (f *Federation) updateOverrides(
+	ctx context.Context, room bridge.RoomID, server string, change func(home string, a overrides) (overrides, error),
 ) error {
 	if !slices.ContainsFunc(f.cfg.Servers, func(s Settings) bool { return s.Name == server }) {
 		return bridge.Errorf(bridge.NotFound, "unknown LiveKit server %q", server)
@@ -291,7 +291,7 @@ func (f *Federation) agree(
 		if was.Version == 0 {
 			was.Value = []byte(s.At.Room.Attrs[Agreed])
 		}
-		a, _ := decodeAgreed(was.Value)
+		a, _ := decodeOverrides(was.Value)
 		a, err = change(s.At.Room.Home, a)
 		value := a.encode()
 		if len(value) == 0 && s.At.Room.Attrs[Agreed] != "" {

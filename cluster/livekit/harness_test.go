@@ -107,7 +107,7 @@ type guest struct {
 	changed chan struct{}
 	people  map[bridge.ParticipantID]bridge.Participant
 	pubs    map[bridge.PublicationID]bridge.Publication
-	told    []bridge.Event
+	events  []bridge.Event
 	over    error
 }
 
@@ -174,7 +174,7 @@ func (g *guest) read(ctx context.Context) {
 }
 
 func (g *guest) take(e bridge.Event) {
-	g.told = append(g.told, e)
+	g.events = append(g.events, e)
 	switch e := e.(type) {
 	case bridge.Joined:
 		g.people[e.P.ID] = e.P
@@ -209,7 +209,7 @@ func (g *guest) wait(what string, met func() bool) {
 		case <-ctx.Done():
 			g.mu.Lock()
 			defer g.mu.Unlock()
-			g.t.Fatalf("%s timed out waiting for %s; participants %v, publications %v, last events %+v", g.name, what, g.names(), g.pubs, g.told[max(0, len(g.told)-8):])
+			g.t.Fatalf("%s timed out waiting for %s; participants %v, publications %v, last events %+v", g.name, what, g.names(), g.pubs, g.events[max(0, len(g.events)-8):])
 		}
 	}
 }
@@ -231,7 +231,7 @@ func (g *guest) sees(names ...string) {
 }
 
 // waitNamed waits for the participant with this name and returns it.
-func (g *guest) who(name string) (found bridge.Participant) {
+func (g *guest) waitNamed(name string) (found bridge.Participant) {
 	g.t.Helper()
 	g.wait(name, func() bool {
 		for _, p := range g.people {
@@ -253,7 +253,7 @@ func event[E bridge.Event](g *guest, what string, met func(E) bool) {
 
 // times counts the events that meet a condition. The caller holds the mutex.
 func times[E bridge.Event](g *guest, met func(E) bool) (n int) {
-	for _, e := range g.told {
+	for _, e := range g.events {
 		if is, ok := e.(E); ok && met(is) {
 			n++
 		}
@@ -262,7 +262,7 @@ func times[E bridge.Event](g *guest, met func(E) bool) (n int) {
 }
 
 // countChat counts the private or public messages with this sender and text.
-func (g *guest) heard(from, text string, private bool) (n int) {
+func (g *guest) countChat(from, text string, private bool) (n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return times(g, func(e bridge.Said) bool { return e.Name == from && e.Text == text && !e.To.IsZero() == private })

@@ -25,7 +25,7 @@ func (f *Federation) Host(next bridge.Host) bridge.Host {
 func (h host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
 	s, err := h.Host.Join(ctx, req)
 	if err == nil && !req.Kind.Hidden() {
-		h.f.came(req.Room, s.At.Self.ID)
+		h.f.recordArrival(req.Room, s.At.Self.ID)
 	}
 	return s, err
 }
@@ -34,7 +34,7 @@ func (h host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session
 func (h host) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Session, error) {
 	s, err := h.Host.Resume(ctx, token)
 	if err == nil {
-		nudge(h.f.wake)
+		signal(h.f.wake)
 	}
 	return s, err
 }
@@ -49,13 +49,13 @@ type arrival struct {
 const maxArrivals = 4096
 
 // recordArrival records that a participant has joined on this node.
-func (f *Federation) came(room bridge.RoomID, who bridge.ParticipantID) {
+func (f *Federation) recordArrival(room bridge.RoomID, who bridge.ParticipantID) {
 	f.mu.Lock()
 	if len(f.arrivals) < maxArrivals {
 		f.arrivals[arrival{room, who}] = time.Now()
 	}
 	f.mu.Unlock()
-	nudge(f.wake)
+	signal(f.wake)
 }
 
 // joinedSince reports whether a participant has joined on this node after the given time.

@@ -11,13 +11,13 @@ import (
 
 // idNamespace returns the UUID namespace (RFC 9562, 5.5) of this package's IDs. It must never change, because all
 // nodes must derive the same IDs.
-func space() uuid.UUID {
+func idNamespace() uuid.UUID {
 	return uuid.NewSHA1(uuid.NameSpaceURL, []byte("https://dragoman.invalid/livekit"))
 }
 
 // participantID returns the local ID of a LiveKit participant. It is the same on every node.
 func participantID(server, identity string) bridge.ParticipantID {
-	u := uuid.NewSHA1(space(), []byte("lk:"+server+":"+identity))
+	u := uuid.NewSHA1(idNamespace(), []byte("lk:"+server+":"+identity))
 	id, _ := bridge.ParticipantIDFrom(u[:]) // cannot fail for 16 bytes
 	return id
 }
@@ -29,7 +29,7 @@ func publicationID(server string, room bridge.RoomID, identity string, src bridg
 	if src == bridge.Screen {
 		kind = "screen"
 	}
-	u := uuid.NewSHA1(space(), []byte("lk:"+server+":"+string(room)+":"+identity+":"+kind))
+	u := uuid.NewSHA1(idNamespace(), []byte("lk:"+server+":"+string(room)+":"+identity+":"+kind))
 	id, _ := bridge.PublicationIDFrom(u[:]) // cannot fail for 16 bytes
 	return id
 }
@@ -42,7 +42,7 @@ func streamID(server string, room bridge.RoomID, identity, camera string, info *
 	if camera == "" || info.Sid == camera || src != bridge.Camera || kind != bridge.Video {
 		return publicationID(server, room, identity, src)
 	}
-	u := uuid.NewSHA1(space(), []byte("lk:"+server+":"+string(room)+":"+identity+":camera:"+info.Sid))
+	u := uuid.NewSHA1(idNamespace(), []byte("lk:"+server+":"+string(room)+":"+identity+":camera:"+info.Sid))
 	id, _ := bridge.PublicationIDFrom(u[:]) // cannot fail for 16 bytes
 	return id
 }
@@ -59,12 +59,12 @@ func puppetIdentity(cluster string, id bridge.ParticipantID) string {
 
 // puppetOf is the reverse of puppetIdentity.
 func puppetOf(cluster, identity string) (id bridge.ParticipantID, ok bool) {
-	text, ours := strings.CutPrefix(identity, cluster+"/")
-	return id, ours && id.UnmarshalText([]byte(text)) == nil
+	text, found := strings.CutPrefix(identity, cluster+"/")
+	return id, found && id.UnmarshalText([]byte(text)) == nil
 }
 
 // observerIdentity returns the LiveKit identity of a node's hidden connection for a local room. name distinguishes
 // several such connections.
 func observerIdentity(cluster string, node bridge.NodeID, room bridge.RoomID, name string) string {
-	return cluster + "/" + string(node) + "/" + name + "/" + uuid.NewSHA1(space(), []byte("room:"+string(room))).String()
+	return cluster + "/" + string(node) + "/" + name + "/" + uuid.NewSHA1(idNamespace(), []byte("room:"+string(room))).String()
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // inboundTrack is an RTP stream received from LiveKit.
-type flow struct {
+type inboundTrack struct {
 	view    *view
 	at      target
 	sid     string
@@ -32,13 +32,13 @@ type flow struct {
 }
 
 // demandPollInterval is how often an unused stream checks whether it is needed again.
-const takeTime = 50 * time.Millisecond
+const demandPollInterval = 50 * time.Millisecond
 
 const forever = time.Duration(math.MaxInt64)
 
 // run reads the stream until it ends, and forwards it to the engine while there is demand. The demand and the
 // inlet may disappear and return without the server noticing.
-func (s *flow) run(pub *lksdk.RemoteTrackPublication) {
+func (s *inboundTrack) run(pub *lksdk.RemoteTrackPublication) {
 	pub.OnRTCP(func(p rtcp.Packet) {
 		if in := s.in.Load(); in != nil {
 			if r, ok := p.(*rtcp.SenderReport); ok {
@@ -47,7 +47,7 @@ func (s *flow) run(pub *lksdk.RemoteTrackPublication) {
 		}
 	})
 	for level := levelID(pub.Receiver()); ; {
-		f, err := s.take()
+		f, err := s.attach()
 		if err != nil {
 			s.view.v.count.refused.Add(1)
 			s.view.v.cfg.log.Warn("cannot forward a LiveKit track", "publication", s.at.pub, "err", err)
@@ -56,10 +56,10 @@ func (s *flow) run(pub *lksdk.RemoteTrackPublication) {
 		}
 		var more bool
 		if f == nil {
-			more = s.discard(takeTime)
+			more = s.discard(demandPollInterval)
 		} else {
-			more = s.carry(level)
-			s.leave(f)
+			more = s.forwardPackets(level)
+			s.detach(f)
 		}
 		if !more {
 			return
@@ -69,7 +69,7 @@ func (s *flow) run(pub *lksdk.RemoteTrackPublication) {
 
 // attach connects the stream to the engine if it matches a current subscription and there is demand. Otherwise it
 // returns nil.
-func (s *flow) take() (*supply, error) {
+func (s *inboundTrack) attach() (*remotePublication, error) {
 	c := s.view
 	c.mu.Lock()
 	asked := c.asked[s.at] == s.sid
@@ -98,7 +98,7 @@ func (s *flow) take() (*supply, error) {
 }
 
 // detach disconnects the stream from the engine.
-func (s *flow) leave(f *supply) {
+func (s *inboundTrack) detach(f *remotePublication) {
 	f.keys.Lock()
 	if f.flows[s.at] == s {
 		delete(f.flows, s.at)
@@ -109,7 +109,7 @@ func (s *flow) leave(f *supply) {
 
 // forwardPackets writes packets to the engine until it refuses them. It reports false if the stream has ended.
 // level is the ID of the audio level header extension, or 0.
-func (s *flow) carry(level uint8) bool {
+func (s *inboundTrack) forwardPackets(level uint8) bool {
 	count, in := &s.view.v.count, s.in.Load()
 	var h forward.Header
 	for buf := make([]byte, 1600); ; {
@@ -138,7 +138,7 @@ func (s *flow) carry(level uint8) bool {
 
 // discard reads and drops packets for up to the given time, because the SDK would buffer them. It reports false if
 // the stream has ended.
-func (s *flow) discard(most time.Duration) bool {
+func (s *inboundTrack) discard(most time.Duration) bool {
 	began := time.Now()
 	for buf := make([]byte, 1600); time.Since(began) < most; {
 		if _, _, err := s.track.Read(buf); err != nil {

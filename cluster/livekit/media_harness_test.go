@@ -116,12 +116,12 @@ func (c client) join(ctx context.Context, t testing.TB) {
 func (n mediaNode) publish(ctx context.Context, simulcast bool) client {
 	n.t.Helper()
 	c := n.peer(mediatest.Config{Simulcast: simulcast, Level: 20}, bridge.PeerOptions{Simulcast: simulcast})
-	c.shoot(ctx, n.t)
+	c.publishCamera(ctx, n.t)
 	return c
 }
 
 // publishCamera publishes the client's audio and video.
-func (c client) shoot(ctx context.Context, t testing.TB) {
+func (c client) publishCamera(ctx context.Context, t testing.TB) {
 	t.Helper()
 	must(t, c.side.Receive(c.id, bridge.Camera))
 	offer, err := c.side.Offer(ctx)
@@ -156,16 +156,16 @@ func dial(ctx context.Context, s *livekittest.Server, id string, grant auth.Vide
 }
 
 // tracksFixture is a tracks attached to a LiveKit room.
-type stand struct {
+type tracksFixture struct {
 	*tracks
 	room  *lksdk.Room
 	mu    sync.Mutex
 	mutes []bridge.Track // tracks muted by LiveKit moderators
 }
 
-func newStand(ctx context.Context, t testing.TB, n mediaNode, s *livekittest.Server, room string, transit bool) *stand {
+func newTracksFixture(ctx context.Context, t testing.TB, n mediaNode, s *livekittest.Server, room string, transit bool) *tracksFixture {
 	t.Helper()
-	p := &stand{}
+	p := &tracksFixture{}
 	p.tracks = newTracks(tracksConfig{engine: n.Engine, room: "room", transit: transit, log: testLog(), onMuted: func(_ bridge.PublicationID, track bridge.Track) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -183,7 +183,7 @@ func newStand(ctx context.Context, t testing.TB, n mediaNode, s *livekittest.Ser
 		for tick := time.NewTicker(200 * time.Millisecond); ; {
 			select {
 			case now := <-tick.C:
-				p.look(now)
+				p.poll(now)
 			case <-quit:
 				return
 			}
@@ -198,7 +198,7 @@ func newStand(ctx context.Context, t testing.TB, n mediaNode, s *livekittest.Ser
 	return p
 }
 
-func (p *stand) muted() []bridge.Track {
+func (p *tracksFixture) muted() []bridge.Track {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.mutes)
@@ -250,7 +250,7 @@ func newViewer(t testing.TB, n mediaNode, s *livekittest.Server, room string) *v
 			v.mu.Lock()
 			maps.Copy(wishes, v.always)
 			v.mu.Unlock()
-			v.want(wishes)
+			v.setDemands(wishes)
 		}
 	}()
 	t.Cleanup(func() {
@@ -266,7 +266,7 @@ func (v *viewer) open(who string, sound, picture bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.gates[idOf(who, bridge.Camera)] = [2]bool{sound, picture}
-	v.gate(maps.Clone(v.gates))
+	v.setGates(maps.Clone(v.gates))
 }
 
 func (v *viewer) talks() []string {

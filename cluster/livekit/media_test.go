@@ -22,7 +22,7 @@ func TestTracks(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	c := n.publish(ctx, true)
 	until(ctx, t, "three layers", func() bool { o := n.Availability(c.id); return len(o.Layers) == 3 && o.Sound })
-	p := newStand(ctx, t, n, s, "r", false)
+	p := newTracksFixture(ctx, t, n, s, "r", false)
 	pub := pubOf(c, bridge.Live, bridge.Live)
 	p.set([]bridge.Publication{pub})
 	ben := s.Join(t, "r", "ben", livekittest.JoinOptions{})
@@ -87,11 +87,11 @@ func TestTracks(t *testing.T) {
 	}
 }
 
-func (p *stand) layers(id bridge.PublicationID) []*upLayer {
+func (p *tracksFixture) layers(id bridge.PublicationID) []*publishedLayer {
 	p.tracks.mu.Lock()
 	defer p.tracks.mu.Unlock()
-	if u := p.ups[upKey{id, bridge.Video}]; u != nil {
-		return u.flows()
+	if u := p.byKey[trackKey{id, bridge.Video}]; u != nil {
+		return u.currentLayers()
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func TestViews(t *testing.T) {
 	if got := c.video(); got.Last.Source != anna.Source() || got.Broken+got.Undecodable+got.IDGaps+got.Backward > 0 {
 		t.Errorf("video: %+v", got)
 	}
-	speakAnew(ctx, t, anna)
+	restartSpeaking(ctx, t, anna)
 	until(ctx, t, "that anna is heard", func() bool { return slices.Equal(v.talks(), []string{"anna"}) })
 	for _, rid := range []string{"q", "f", "h", "f", "q"} {
 		began := time.Now()
@@ -178,7 +178,7 @@ func TestMediaRestart(t *testing.T) {
 	v.open("anna", true, true)
 	looks := n.watch(ctx, idOf("anna", bridge.Camera))
 	c := n.publish(ctx, false)
-	p := newStand(ctx, t, n, s, "r", false)
+	p := newTracksFixture(ctx, t, n, s, "r", false)
 	pub := pubOf(c, bridge.Live, bridge.Live)
 	p.set([]bridge.Publication{pub})
 	const who = "ours/puppet"
@@ -230,7 +230,7 @@ func TestMediaThrough(t *testing.T) {
 	must(t, anna.Publish(livekittest.Camera), anna.Publish(livekittest.Microphone))
 	v := newViewer(t, n, s, "one")
 	v.open("anna", true, true)
-	p := newStand(ctx, t, n, s, "two", true)
+	p := newTracksFixture(ctx, t, n, s, "two", true)
 	pub := bridge.Publication{
 		ID: idOf("anna", bridge.Camera), Source: bridge.Camera, Audio: bridge.Live, Video: bridge.Live,
 		Layers: []bridge.Layer{{RID: "q"}, {RID: "h"}, {RID: "f"}},
@@ -259,8 +259,8 @@ func TestTracksChange(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	owner := bridge.NewParticipantID()
 	c := n.peerOf(owner, mediatest.Config{Codec: webrtc.MimeTypeH264}, bridge.PeerOptions{})
-	c.shoot(ctx, t)
-	p := newStand(ctx, t, n, s, "r", false)
+	c.publishCamera(ctx, t)
+	p := newTracksFixture(ctx, t, n, s, "r", false)
 	p.set([]bridge.Publication{pubOf(c, bridge.Live, bridge.Live)})
 	anna := s.Join(t, "r", "anna", livekittest.JoinOptions{})
 	const who = "ours/puppet"
@@ -270,7 +270,7 @@ func TestTracksChange(t *testing.T) {
 	must(t, anna.Wait(ctx, "H.264", codec("video/H264")), anna.WaitSound(ctx, who, livekittest.Microphone))
 	next := n.peerOf(owner, mediatest.Config{}, bridge.PeerOptions{})
 	next.id = c.id
-	next.shoot(ctx, t)
+	next.publishCamera(ctx, t)
 	must(t, anna.Wait(ctx, "VP8", codec("video/VP8")), anna.WaitVideo(ctx, who, livekittest.Camera, 10))
 
 	screen := n.peerOf(owner, mediatest.Config{}, bridge.PeerOptions{})

@@ -9,13 +9,13 @@ import (
 )
 
 // maxQueuedCalls limits the queued calls to a server's API.
-const maxChores = 64
+const maxQueuedCalls = 64
 
 // queueAPICall queues a call to the server's API.
-func (r *roster) chore(what string, f func(context.Context, livekit.RoomService) error) {
+func (r *roster) queueAPICall(what string, f func(context.Context, livekit.RoomService) error) {
 	select {
-	case r.chores <- func() {
-		if err := r.server.ask(r.ctx, r.theirs, f); err != nil {
+	case r.apiCalls <- func() {
+		if err := r.server.callAPI(r.ctx, r.remoteRoom, f); err != nil {
 			r.log.Warn("LiveKit API call failed", "what", what, "err", err)
 		}
 	}:
@@ -25,10 +25,10 @@ func (r *roster) chore(what string, f func(context.Context, livekit.RoomService)
 }
 
 // runAPICalls runs the queued API calls in order.
-func (r *roster) work() {
+func (r *roster) runAPICalls() {
 	for {
 		select {
-		case f := <-r.chores:
+		case f := <-r.apiCalls:
 			f()
 		case <-r.ctx.Done():
 			return
@@ -37,28 +37,28 @@ func (r *roster) work() {
 }
 
 // applyForceMute mutes in LiveKit the tracks that a local moderator has force-muted.
-func (r *roster) obey(s *seat, p bridge.Publication) {
+func (r *roster) applyForceMute(s *remoteMember, p bridge.Publication) {
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if p.State(t) == bridge.ForceMuted {
-			r.hush(s, p.ID, t)
+			r.muteRemote(s, p.ID, t)
 		}
 	}
 }
 
 // muteRemote mutes a participant's tracks in LiveKit. The participant can unmute them.
-func (r *roster) hush(s *seat, pub bridge.PublicationID, tracks ...bridge.Track) {
-	who := s.person.identity // copied, because the call runs in another goroutine
-	for _, info := range s.person.tracks {
+func (r *roster) muteRemote(s *remoteMember, pub bridge.PublicationID, tracks ...bridge.Track) {
+	who := s.info.identity // copied, because the call runs in another goroutine
+	for _, info := range s.info.tracks {
 		_, kind := sourceOf(info)
-		of := streamID(r.server.Name, r.room, who, s.person.camera, info)
+		of := streamID(r.server.Name, r.room, who, s.info.camera, info)
 		for _, t := range tracks {
 			if of != pub || kind != t || info.Muted {
 				continue
 			}
 			sid := info.Sid
-			r.chore("mute", func(ctx context.Context, api livekit.RoomService) error {
+			r.queueAPICall("mute", func(ctx context.Context, api livekit.RoomService) error {
 				_, err := api.MutePublishedTrack(ctx, &livekit.MuteRoomTrackRequest{
-					Room: r.theirs, Identity: who, TrackSid: sid, Muted: true,
+					Room: r.remoteRoom, Identity: who, TrackSid: sid, Muted: true,
 				})
 				return err
 			})
@@ -67,27 +67,27 @@ func (r *roster) hush(s *seat, pub bridge.PublicationID, tracks ...bridge.Track)
 }
 
 // kickRemote removes a participant from the LiveKit room after a local moderator has kicked it.
-func (r *roster) expel(s *seat) {
-	who := s.person.identity
+func (r *roster) kickRemote(s *remoteMember) {
+	who := s.info.identity
 	r.count.removed.Add(1)
-	r.chore("remove", func(ctx context.Context, api livekit.RoomService) error {
-		_, err := api.RemoveParticipant(ctx, &livekit.RoomParticipantIdentity{Room: r.theirs, Identity: who})
+	r.queueAPICall("remove", func(ctx context.Context, api livekit.RoomService) error {
+		_, err := api.RemoveParticipant(ctx, &livekit.RoomParticipantIdentity{Room: r.remoteRoom, Identity: who})
 		return err
 	})
 }
 
 // lowerRemoteHand lowers a participant's hand in LiveKit.
-func (r *roster) lower(s *seat) {
+func (r *roster) lowerRemoteHand(s *remoteMember) {
 	down := map[string]string{}
-	for _, key := range hand(s.person.attrs) {
+	for _, key := range raisedHandKeys(s.info.attrs) {
 		down[key] = ""
 	}
 	if len(down) == 0 {
 		return
 	}
-	who := s.person.identity
-	r.chore("lower the hand", func(ctx context.Context, api livekit.RoomService) error {
-		_, err := api.UpdateParticipant(ctx, &livekit.UpdateParticipantRequest{Room: r.theirs, Identity: who, Attributes: down})
+	who := s.info.identity
+	r.queueAPICall("lower the hand", func(ctx context.Context, api livekit.RoomService) error {
+		_, err := api.UpdateParticipant(ctx, &livekit.UpdateParticipantRequest{Room: r.remoteRoom, Identity: who, Attributes: down})
 		return err
 	})
 }

@@ -20,7 +20,7 @@ func TestLocalModerationAppliesInLiveKit(t *testing.T) {
 	lucy := server.Join(t, "meeting", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	ann := s.join("meeting", "Ann") // a moderator, as the room has no secret
 	must(t, lucy.Publish(livekittest.Microphone))
-	id := ann.who("Lucy").ID
+	id := ann.waitNamed("Lucy").ID
 	is := func(want bridge.TrackState) bool {
 		for _, p := range ann.pubs {
 			if p.Owner == id {
@@ -103,5 +103,5 @@ func TestLiveKitModerationAppliesLocally(t *testing.T) {
 	if _, err := other.local.Lookup(ctx, "meeting"); err != nil || other.Stats().Removed > 0 {
 		t.Errorf("removed: %d, %v", other.Stats().Removed, err)
 	}
-	cem.who("Lucy")
+	cem.waitNamed("Lucy")
 }

@@ -85,11 +85,11 @@ func TestMove(t *testing.T) {
 			must(t, err)
 			lucy.Say("just for you", id) // the puppet is on another node than the roster
 			event(ann, "a private message", func(e bridge.Said) bool { return e.Text == "just for you" && e.To == ann.At.Self.ID })
-			ann.do(bridge.Say{ID: bridge.NewMessageID(), To: ann.who("Lucy").ID, Text: "and for you"})
+			ann.do(bridge.Say{ID: bridge.NewMessageID(), To: ann.waitNamed("Lucy").ID, Text: "and for you"})
 			must(t, lucy.WaitTold(ctx, livekittest.Told{What: private(), Name: "Ann", Text: "and for you"}))
 			nodes[1].Speak(room, "there", "lucy")
 			must(t, lucy.Publish(livekittest.Microphone))
-			seat := ann.who("Lucy").ID
+			seat := ann.waitNamed("Lucy").ID
 			event(ben, "her stream", func(e bridge.Published) bool { return e.Pub.Owner == seat })
 
 			if how == "drains" {

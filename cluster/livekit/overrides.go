@@ -21,7 +21,7 @@ const Agreed = docKey
 const maxPeerings = 16
 
 // overrides are the peerings that the admin API has added or ended.
-type agreed struct {
+type overrides struct {
 	Peers []peerWith `json:"peers,omitempty"`
 	Not   []string   `json:"not,omitempty"` // servers with which the room is not peered, regardless of the settings
 }
@@ -33,23 +33,23 @@ type peerWith struct {
 }
 
 // decodeOverrides decodes the room document. For an invalid document it returns no overrides and false.
-func decodeAgreed(b []byte) (a agreed, ok bool) {
+func decodeOverrides(b []byte) (a overrides, ok bool) {
 	if len(b) > bridge.MaxText || json.Unmarshal(b, &a) != nil || len(a.Peers) > maxPeerings || len(a.Not) > maxPeerings {
-		return agreed{}, false
+		return overrides{}, false
 	}
 	for _, p := range a.Peers {
-		if !validName(p.Server) || p.Room != "" && !validTheirs(p.Room) {
-			return agreed{}, false
+		if !validName(p.Server) || p.Room != "" && !validRemoteRoom(p.Room) {
+			return overrides{}, false
 		}
 	}
 	if slices.ContainsFunc(a.Not, func(s string) bool { return !validName(s) }) {
-		return agreed{}, false
+		return overrides{}, false
 	}
 	return a, true
 }
 
 // encode returns the document, or nil if there are no overrides.
-func (a agreed) encode() []byte {
+func (a overrides) encode() []byte {
 	if len(a.Peers) == 0 && len(a.Not) == 0 {
 		return nil
 	}
@@ -61,15 +61,15 @@ func (a agreed) encode() []byte {
 }
 
 // with adds a peering.
-func (a agreed) with(server, theirs string) agreed {
+func (a overrides) with(server, remote string) overrides {
 	a = a.forget(server)
-	a.Peers = append(a.Peers, peerWith{Server: server, Room: theirs})
+	a.Peers = append(a.Peers, peerWith{Server: server, Room: remote})
 	return a
 }
 
 // without removes a peering. again means that the settings or the room's spec would recreate it, so it must be
 // blocked.
-func (a agreed) without(server string, again bool) agreed {
+func (a overrides) without(server string, again bool) overrides {
 	a = a.forget(server)
 	if again {
 		a.Not = append(a.Not, server)
@@ -77,39 +77,39 @@ func (a agreed) without(server string, again bool) agreed {
 	return a
 }
 
-func (a agreed) forget(server string) agreed {
-	return agreed{
+func (a overrides) forget(server string) overrides {
+	return overrides{
 		Peers: slices.DeleteFunc(slices.Clone(a.Peers), func(p peerWith) bool { return p.Server == server }),
 		Not:   slices.DeleteFunc(slices.Clone(a.Not), func(s string) bool { return s == server }),
 	}
 }
 
 // validRemoteRoom reports whether s is a valid LiveKit room name.
-func validTheirs(s string) bool {
-	return s != "" && len(s) <= maxTheirs && utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
+func validRemoteRoom(s string) bool {
+	return s != "" && len(s) <= maxRemoteName && utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
 }
 
 // desiredPeering is a peering that a room should have.
-type wanted struct {
-	server *server
-	theirs string
-	origin Origin
+type desiredPeering struct {
+	server     *server
+	remoteRoom string
+	origin     Origin
 }
 
 // peersOf returns the peerings that a room should have, by server. The admin API overrides the room's spec, which
 // overrides the settings.
-func peersOf(servers []*server, room bridge.RoomID, home string, a agreed) map[string]wanted {
-	all := map[string]wanted{}
+func peersOf(servers []*server, room bridge.RoomID, home string, a overrides) map[string]desiredPeering {
+	all := map[string]desiredPeering{}
 	with, their, _ := strings.Cut(home, "/")
 	for _, s := range servers {
-		theirs, origin := s.theirs(room), Origin("")
-		if s.peers(room) {
+		remote, origin := s.remoteRoomName(room), Origin("")
+		if s.matchesRoom(room) {
 			origin = ByRule
 		}
 		if home != "" && with == s.Name {
 			origin = ByHome
 			if their != "" {
-				theirs = their
+				remote = their
 			}
 		}
 		if slices.Contains(a.Not, s.Name) {
@@ -119,12 +119,12 @@ func peersOf(servers []*server, room bridge.RoomID, home string, a agreed) map[s
 			if p.Server == s.Name {
 				origin = ByAdmin
 				if p.Room != "" {
-					theirs = p.Room
+					remote = p.Room
 				}
 			}
 		}
-		if origin != "" && validTheirs(theirs) {
-			all[s.Name] = wanted{server: s, theirs: theirs, origin: origin}
+		if origin != "" && validRemoteRoom(remote) {
+			all[s.Name] = desiredPeering{server: s, remoteRoom: remote, origin: origin}
 		}
 	}
 	return all

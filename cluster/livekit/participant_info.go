@@ -33,7 +33,7 @@ const attrVia = "livekit.via"
 const maxAttr = 1024
 
 // participantInfo is a snapshot of a LiveKit participant.
-type person struct {
+type participantInfo struct {
 	identity, sid, name string
 	kind                livekit.ParticipantInfo_Kind
 	attrs               map[string]string
@@ -42,7 +42,7 @@ type person struct {
 }
 
 // keepFirstCamera sets p.camera so that the previous snapshot's first camera stays first until it is unpublished.
-func (p *person) follows(was person) {
+func (p *participantInfo) keepFirstCamera(was participantInfo) {
 	var cameras []string
 	for _, info := range p.tracks {
 		if src, kind := sourceOf(info); src == bridge.Camera && kind == bridge.Video {
@@ -68,8 +68,8 @@ func (p *person) follows(was person) {
 }
 
 // participantInfoOf takes a snapshot of the SDK's participant.
-func personOf(rp *lksdk.RemoteParticipant) person {
-	p := person{
+func participantInfoOf(rp *lksdk.RemoteParticipant) participantInfo {
+	p := participantInfo{
 		identity: rp.Identity(), sid: rp.SID(), name: rp.Name(),
 		kind: livekit.ParticipantInfo_Kind(rp.Kind()), attrs: rp.Attributes(),
 	}
@@ -98,7 +98,7 @@ func sourceOf(info *livekit.TrackInfo) (bridge.Source, bridge.Track) {
 
 // publications returns the participant's unencrypted tracks as local publications: the camera with the microphone,
 // the screen, and further cameras.
-func (p person) publications(server string, room bridge.RoomID) (pubs []bridge.Publication) {
+func (p participantInfo) publications(server string, room bridge.RoomID) (pubs []bridge.Publication) {
 	pubs = []bridge.Publication{
 		{ID: publicationID(server, room, p.identity, bridge.Camera), Source: bridge.Camera},
 		{ID: publicationID(server, room, p.identity, bridge.Screen), Source: bridge.Screen},
@@ -147,7 +147,7 @@ func layersOf(info *livekit.TrackInfo) (layers []bridge.Layer) {
 }
 
 // localAttrs returns the participant's attributes in the local room.
-func (p person) seatAttrs(server string) map[string]string {
+func (p participantInfo) localAttrs(server string) map[string]string {
 	attrs := map[string]string{attrServer: server, attrIdentity: p.identity, attrKind: kindOf(p.kind)}
 	for _, key := range []string{attrCluster, attrDialect, attrPath} { // a bridge participant's origin
 		if v := p.attrs[key]; p.kind == livekit.ParticipantInfo_BRIDGE && v != "" && len(v) <= maxAttr && utf8.ValidString(v) {
@@ -177,7 +177,7 @@ func handKeys() []string {
 }
 
 // raisedHandKeys returns the attributes that mark the hand as raised.
-func hand(attrs map[string]string) (keys []string) {
+func raisedHandKeys(attrs map[string]string) (keys []string) {
 	for _, key := range handKeys() {
 		switch strings.ToLower(attrs[key]) {
 		case "", "0", "false", "no", "off", "null", "down":
@@ -197,7 +197,7 @@ func handValue(at time.Time) string {
 }
 
 // displayName returns the participant's name in local rooms.
-func (p person) named() string {
+func (p participantInfo) displayName() string {
 	name := strings.ToValidUTF8(cmp.Or(strings.TrimSpace(p.name), p.identity), "?")
 	for len(name) > bridge.MaxName {
 		_, size := utf8.DecodeLastRuneInString(name)

@@ -17,14 +17,14 @@ import (
 // peering is this node's state for a local room and the LiveKit room that it is peered with. The room actor's
 // goroutine owns it.
 type peering struct {
-	room    *room
-	server  *server
-	theirs  string
-	origin  Origin
-	roster  *roster // nil if the roster does not run on this node
-	puppets map[bridge.ParticipantID]*puppet
-	wanted  int
-	full    bool // max_puppets is reached
+	room       *room
+	server     *server
+	remoteRoom string
+	origin     Origin
+	roster     *roster // nil if the roster does not run on this node
+	puppets    map[bridge.ParticipantID]*puppet
+	wanted     int
+	full       bool // max_puppets is reached
 
 	views   *views       // nil until this node needs media from LiveKit
 	cameras atomic.Value // map[string]string: SID of the first camera by identity, for participants with several
@@ -35,16 +35,16 @@ type peering struct {
 	spoken   time.Time
 }
 
-func newPeering(r *room, w wanted) *peering {
-	return &peering{room: r, server: w.server, theirs: w.theirs, puppets: map[bridge.ParticipantID]*puppet{}}
+func newPeering(r *room, w desiredPeering) *peering {
+	return &peering{room: r, server: w.server, remoteRoom: w.remoteRoom, puppets: map[bridge.ParticipantID]*puppet{}}
 }
 
 // reconcile starts and stops the roster and the puppets as needed.
-func (p *peering) settle(runs bool, sits map[bridge.ParticipantID]bool) {
+func (p *peering) reconcile(runs bool, sits map[bridge.ParticipantID]bool) {
 	company := false // the room has a participant who is not from LiveKit
 	for _, who := range p.room.people {
-		_, theirs := federated(who)
-		company = company || !theirs
+		_, remote := federated(who)
+		company = company || !remote
 	}
 	switch seats := p.server.Import && company; {
 	case p.roster == nil && seats && runs:
@@ -54,19 +54,19 @@ func (p *peering) settle(runs bool, sits map[bridge.ParticipantID]bool) {
 	case p.roster != nil && !seats:
 		p.endRoster(false)
 	}
-	p.export(sits)
+	p.syncPuppets(sits)
 }
 
 func (p *peering) startRoster() {
 	f := p.room.f
 	p.roster = &roster{
-		server: p.server, host: f.cfg.Host, room: p.room.id, theirs: p.theirs, cluster: f.cfg.Cluster, count: &f.count,
-		log: p.room.log.With("livekit", p.server.Name, "theirs", p.theirs),
+		server: p.server, host: f.cfg.Host, room: p.room.id, remoteRoom: p.remoteRoom, cluster: f.cfg.Cluster, count: &f.count,
+		log: p.room.log.With("livekit", p.server.Name, "theirs", p.remoteRoom),
 		who: identity{
-			id: observerIdentity(f.cfg.Cluster, f.cfg.Node, p.room.id, "observer"), grant: observerGrant(p.theirs),
+			id: observerIdentity(f.cfg.Cluster, f.cfg.Node, p.room.id, "observer"), grant: observerGrant(p.remoteRoom),
 			attrs: map[string]string{attrCluster: f.cfg.Cluster},
 		},
-		private: func(n note) { p.room.call(func() { p.room.private(n) }) },
+		private: func(n nodeMessage) { p.room.post(func() { p.room.forwardPrivateChat(n) }) },
 	}
 	p.roster.start(f.ctx, &f.tasks)
 }
@@ -82,7 +82,7 @@ func (p *peering) endRoster(moved bool) {
 }
 
 // syncPuppets gives each exported participant of this node a puppet, and closes the other puppets.
-func (p *peering) export(sits map[bridge.ParticipantID]bool) {
+func (p *peering) syncPuppets(sits map[bridge.ParticipantID]bool) {
 	want := map[bridge.ParticipantID]bool{}
 	for id, who := range p.room.people {
 		want[id] = sits[id] && p.exports(who)
@@ -91,25 +91,25 @@ func (p *peering) export(sits map[bridge.ParticipantID]bool) {
 	for id, ok := range want {
 		if ok {
 			p.wanted++
-			p.puppet(p.room.people[id])
+			p.updatePuppet(p.room.people[id])
 		}
 	}
 	for id := range p.puppets {
 		if !want[id] {
-			p.part(id)
+			p.removePuppet(id)
 		}
 	}
 }
 
 // exports reports whether a participant should appear in the LiveKit room.
 func (p *peering) exports(who bridge.Participant) bool {
-	server, theirs := federated(who)
+	server, remote := federated(who)
 	switch {
 	case p.server.Export == exportNone || who.Kind.Hidden():
 		return false
 	case who.Attrs[attrVia] != "": // two Dragomans that federate with each other would otherwise export it in a loop
 		return false
-	case theirs && (!p.server.Transit || server == p.server.Name || slices.Contains(pathOf(who.Attrs), p.room.f.cfg.Cluster)):
+	case remote && (!p.server.Transit || server == p.server.Name || slices.Contains(pathOf(who.Attrs), p.room.f.cfg.Cluster)):
 		return false
 	case p.server.Export == exportPublishers:
 		return slices.ContainsFunc(slices.Collect(maps.Values(p.room.pubs)), func(pub bridge.Publication) bool { return pub.Owner == who.ID })
@@ -118,11 +118,11 @@ func (p *peering) exports(who bridge.Participant) bool {
 }
 
 // updatePuppet creates a participant's puppet if necessary and updates its desired state.
-func (p *peering) puppet(who bridge.Participant) {
+func (p *peering) updatePuppet(who bridge.Participant) {
 	one := p.puppets[who.ID]
 	if one != nil {
 		if _, halted := one.ready(); !halted.IsZero() && p.room.f.joinedSince(p.room.id, who.ID, halted) {
-			p.part(who.ID) // the client has rejoined on this node
+			p.removePuppet(who.ID) // the client has rejoined on this node
 			one = nil
 		}
 	}
@@ -150,7 +150,7 @@ func (p *peering) streams(owner bridge.ParticipantID) (pubs []bridge.Publication
 // newPuppet starts a puppet. It returns nil if max_puppets is reached.
 func (p *peering) newPuppet(who bridge.Participant) *puppet {
 	f := p.room.f
-	if !p.server.place() {
+	if !p.server.reservePuppet() {
 		if !p.full {
 			f.count.full.Add(1)
 			p.room.log.Warn("cannot export a participant to LiveKit: max_puppets is reached", "livekit", p.server.Name, "max_puppets", p.server.MaxPuppets)
@@ -160,17 +160,17 @@ func (p *peering) newPuppet(who bridge.Participant) *puppet {
 	}
 	p.full = false
 	one := &puppet{
-		server: p.server, theirs: p.theirs, cluster: f.cfg.Cluster, node: f.cfg.Node, id: who.ID, hears: p.server.Import,
+		server: p.server, remoteRoom: p.remoteRoom, cluster: f.cfg.Cluster, node: f.cfg.Node, id: who.ID, hears: p.server.Import,
 		log: p.room.log.With("livekit", p.server.Name),
 	}
-	one.whisper = func(c chat) { p.room.call(func() { p.room.overhear(p.server.Name, one.id, c) }) }
-	one.kicked = func(id bridge.ParticipantID) { p.room.call(func() { p.kicked(id) }) }
+	one.whisper = func(c chat) { p.room.post(func() { p.room.holdWhisper(p.server.Name, one.id, c) }) }
+	one.kicked = func(id bridge.ParticipantID) { p.room.post(func() { p.applyRemoteKick(id) }) }
 	one.renew = make(chan struct{}, 1)
 	if f.cfg.Media != nil {
-		_, theirs := federated(who)
+		_, remote := federated(who)
 		one.media = newTracks(tracksConfig{
-			engine: f.cfg.Media, room: p.room.id, transit: theirs, log: one.log, renew: func() { nudge(one.renew) },
-			onMuted: func(id bridge.PublicationID, t bridge.Track) { p.room.call(func() { p.muted(id, t) }) },
+			engine: f.cfg.Media, room: p.room.id, transit: remote, log: one.log, renew: func() { signal(one.renew) },
+			onMuted: func(id bridge.PublicationID, t bridge.Track) { p.room.post(func() { p.applyRemoteMute(id, t) }) },
 		})
 	}
 	one.set(who, p.streams(who.ID))
@@ -180,9 +180,9 @@ func (p *peering) newPuppet(who bridge.Participant) *puppet {
 
 // applyRemoteKick kicks a local participant whose puppet a LiveKit moderator has removed. Authenticated moderators
 // are exempt.
-func (p *peering) kicked(id bridge.ParticipantID) {
+func (p *peering) applyRemoteKick(id bridge.ParticipantID) {
 	who, there := p.room.people[id]
-	if !p.server.Moderates || !there || p.presides(who) {
+	if !p.server.Moderates || !there || p.isAuthenticatedModerator(who) {
 		return
 	}
 	p.room.f.count.removed.Add(1)
@@ -191,28 +191,28 @@ func (p *peering) kicked(id bridge.ParticipantID) {
 
 // isAuthenticatedModerator reports whether a participant is a moderator in a room with a moderator password.
 // Without one, every participant is a moderator.
-func (p *peering) presides(who bridge.Participant) bool {
+func (p *peering) isAuthenticatedModerator(who bridge.Participant) bool {
 	return who.Role >= bridge.Moderator && p.room.secured
 }
 
 // applyRemoteMute asks a local participant to mute a track that a LiveKit moderator has muted. This includes
 // moderators, because the track is already silent in LiveKit. A screen share has no mute request, so it is
 // force-muted.
-func (p *peering) muted(id bridge.PublicationID, t bridge.Track) {
+func (p *peering) applyRemoteMute(id bridge.PublicationID, t bridge.Track) {
 	pub, there := p.room.pubs[id]
 	force := pub.Source == bridge.Screen
-	if !p.server.Moderates || !there || pub.State(t) != bridge.Live || force && p.presides(p.room.people[pub.Owner]) {
+	if !p.server.Moderates || !there || pub.State(t) != bridge.Live || force && p.isAuthenticatedModerator(p.room.people[pub.Owner]) {
 		return
 	}
 	p.room.do(bridge.Mute{Targets: []bridge.ParticipantID{pub.Owner}, Source: pub.Source, Track: t, Force: force})
 }
 
 // reportSpeakers passes the active LiveKit speakers whose audio this node receives to the roster.
-func (p *peering) heard(who []string) {
+func (p *peering) reportSpeakers(who []string) {
 	p.speaking, p.spoken = who[:min(len(who), maxSpeakers)], time.Now()
-	n := note{Server: p.server.Name, Speakers: p.speaking}
+	n := nodeMessage{Server: p.server.Name, Speakers: p.speaking}
 	if p.roster != nil {
-		p.roster.put(heardNote{topic: topicSpeakers, note: n})
+		p.roster.put(receivedMessage{topic: topicSpeakers, note: n})
 	} else {
 		p.room.do(bridge.Send{Topic: topicSpeakers, Data: n.encode()})
 	}
@@ -221,16 +221,16 @@ func (p *peering) heard(who []string) {
 // tick repeats the speaker report before it expires.
 func (p *peering) tick(now time.Time) {
 	if len(p.speaking) > 0 && now.Sub(p.spoken) > repeatTime {
-		p.heard(p.speaking)
+		p.reportSpeakers(p.speaking)
 	}
 }
 
 // syncViews passes this node's demand for LiveKit media and the mute states to the views.
-func (p *peering) look(wishes map[bridge.PublicationID]media.Demand, foreign map[bridge.PublicationID]string) {
+func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreign map[bridge.PublicationID]string) {
 	want, open := map[bridge.PublicationID]media.Demand{}, map[bridge.PublicationID][2]bool{}
 	cameras := map[string]string{}
 	for _, who := range p.room.people {
-		if server, theirs := federated(who); theirs && server == p.server.Name && who.Attrs[attrCamera] != "" {
+		if server, remote := federated(who); remote && server == p.server.Name && who.Attrs[attrCamera] != "" {
 			cameras[who.Attrs[attrIdentity]] = who.Attrs[attrCamera]
 		}
 	}
@@ -255,18 +255,18 @@ func (p *peering) look(wishes map[bridge.PublicationID]media.Demand, foreign map
 				first, _ := p.cameras.Load().(map[string]string)
 				return streamID(p.server.Name, p.room.id, identity, first[identity], info)
 			},
-			speakers: func(who []string) { p.room.call(func() { p.heard(who) }) },
+			speakers: func(who []string) { p.room.post(func() { p.reportSpeakers(who) }) },
 		})
 	}
-	p.views.want(want)
-	p.views.gate(open)
+	p.views.setDemands(want)
+	p.views.setGates(open)
 }
 
 // dial opens a hidden connection for receiving media.
 func (p *peering) dial(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
 	f := p.room.f
 	return p.server.dial(ctx, identity{
-		id: observerIdentity(f.cfg.Cluster, f.cfg.Node, p.room.id, "media-"+name), grant: observerGrant(p.theirs),
+		id: observerIdentity(f.cfg.Cluster, f.cfg.Node, p.room.id, "media-"+name), grant: observerGrant(p.remoteRoom),
 		attrs: map[string]string{attrCluster: f.cfg.Cluster},
 	}, cb, nil)
 }
@@ -281,12 +281,12 @@ func (p *peering) close() {
 	}
 	p.account()
 	for id := range p.puppets {
-		p.part(id)
+		p.removePuppet(id)
 	}
 }
 
 // removePuppet closes a puppet and keeps its traffic counts.
-func (p *peering) part(id bridge.ParticipantID) {
+func (p *peering) removePuppet(id bridge.ParticipantID) {
 	one := p.puppets[id]
 	if one.media != nil {
 		s := one.media.stats()
@@ -319,7 +319,7 @@ func (p *peering) account() traffic {
 // report returns the peering's status.
 func (p *peering) report() Peering {
 	is := Peering{
-		Room: p.room.id, Server: p.server.Name, Theirs: p.theirs, Origin: p.origin, Out: p.wanted, Roster: p.roster != nil,
+		Room: p.room.id, Server: p.server.Name, Theirs: p.remoteRoom, Origin: p.origin, Out: p.wanted, Roster: p.roster != nil,
 	}
 	all := p.account()
 	is.BytesIn, is.BytesOut = all.bytesIn, all.bytesOut

@@ -20,7 +20,7 @@ func TestParticipantsAppearOnBothSides(t *testing.T) {
 	ctx := within(t)
 	lucy := server.Join(t, "meeting", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	ann := s.join("meeting", "Ann")
-	seat := ann.who("Lucy")
+	seat := ann.waitNamed("Lucy")
 	if seat.Kind != bridge.Federated || seat.Dialect != "livekit" || seat.Role != bridge.Speaker || seat.Attrs["livekit.identity"] != "lucy" {
 		t.Errorf("Lucy's local participant is %+v", seat)
 	}
@@ -77,7 +77,7 @@ func TestProfile(t *testing.T) {
 	ann.wait("a hand", func() bool { return !ann.one("Lucia").Hand.IsZero() })
 	own := func() bool { return lucy.Room.LocalParticipant.Attributes()["handRaised"] != "" }
 	must(t, lucy.Wait(ctx, "her own hand", own)) // Lucy may be notified after Ann
-	ann.do(bridge.LowerHands{Targets: []bridge.ParticipantID{ann.who("Lucia").ID}})
+	ann.do(bridge.LowerHands{Targets: []bridge.ParticipantID{ann.waitNamed("Lucia").ID}})
 	must(t, lucy.Wait(ctx, "the hand to be lowered", func() bool { return !own() }))
 	lucy.SetAttributes(map[string]string{"handRaised": "true"})
 	ann.wait("a hand again", func() bool { return !ann.one("Lucia").Hand.IsZero() })
@@ -107,7 +107,7 @@ func TestForgedBridgeAttributes(t *testing.T) {
 	bob.sees("Ann", "Lucy")
 	must(t, lucy.Wait(ctx, "Ann and Bob", func() bool { return len(lucy.People()) == 2 }))
 	s.until(ctx, "loops to be seen", func() bool { return s.Stats().Looped > 0 && other.Stats().Looped > 0 })
-	if at := ann.who("Bob").Attrs; at["bridge.cluster"] != "yonder" || at["bridge.dialect"] != "k3k" {
+	if at := ann.waitNamed("Bob").Attrs; at["bridge.cluster"] != "yonder" || at["bridge.dialect"] != "k3k" {
 		t.Errorf("Bob's attributes are %v", at)
 	}
 	ann.do(bridge.Say{ID: bridge.NewMessageID(), Text: "once"})
@@ -189,7 +189,7 @@ func TestExport(t *testing.T) {
 	server.Join(t, "none", "max", livekittest.JoinOptions{Name: "Max", Grant: func(g *auth.VideoGrant) { g.SetCanPublish(false) }})
 	ann, ben := s.join("meeting", "Ann"), s.join("meeting", "Ben")
 	ann.sees("Ben", "Max")
-	if ann.who("Max").Shows.Has(bridge.ShowsPrivateChat) {
+	if ann.waitNamed("Max").Shows.Has(bridge.ShowsPrivateChat) {
 		t.Error("Max offers private chat, but there are no puppets to send it")
 	}
 	pub := bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}

@@ -24,9 +24,9 @@ import (
 
 // publishedTrack is a local track published to a LiveKit room. Fields without a lock belong to the goroutine of
 // tracks.
-type up struct {
+type publishedTrack struct {
 	t      *tracks
-	key    upKey
+	key    trackKey
 	room   *lksdk.Room
 	source livekit.TrackSource
 	codec  webrtc.RTPCodecCapability
@@ -39,15 +39,15 @@ type up struct {
 
 	mu     sync.Mutex // guards the fields below
 	pub    *lksdk.LocalTrackPublication
-	layers []*upLayer // lowest first; empty while unpublished
+	layers []*publishedLayer // lowest first; empty while unpublished
 }
 
 // publishedLayer is a simulcast layer, or the whole track without simulcast.
-type upLayer struct {
+type publishedLayer struct {
 	rid   string // the local RID
 	track *lksdk.LocalTrack
 	out   *media.Outlet
-	gauge *gauge       // nil if the layer is always sent
+	probe *demandProbe // nil if the layer is always sent
 	asked atomic.Int64 // time of LiveKit's last key frame request, in Unix nanoseconds
 
 	// Used by write, which is never called concurrently.
@@ -59,7 +59,7 @@ type upLayer struct {
 // demandProbe detects whether LiveKit wants a layer. The SDK does not expose that, but it asks a sample provider
 // for the audio level only while the layer is enabled. demandProbe is an lksdk.AudioSampleProvider that provides
 // empty samples.
-type gauge struct {
+type demandProbe struct {
 	lksdk.BaseSampleProvider
 	at   atomic.Int64 // when the layer was last wanted, in Unix nanoseconds
 	note func()       // called when the layer is wanted again
@@ -67,38 +67,38 @@ type gauge struct {
 }
 
 // NextSample implements lksdk.SampleProvider.
-func (g *gauge) NextSample(ctx context.Context) (sdkmedia.Sample, error) {
+func (g *demandProbe) NextSample(ctx context.Context) (sdkmedia.Sample, error) {
 	if g.over.Load() {
 		return sdkmedia.Sample{}, io.EOF
 	}
-	return sdkmedia.Sample{Duration: gaugeTime}, ctx.Err()
+	return sdkmedia.Sample{Duration: probeInterval}, ctx.Err()
 }
 
 // CurrentAudioLevel implements lksdk.AudioSampleProvider.
-func (g *gauge) CurrentAudioLevel() uint8 {
+func (g *demandProbe) CurrentAudioLevel() uint8 {
 	now := time.Now().UnixNano()
-	if now-g.at.Swap(now) > int64(4*gaugeTime) {
+	if now-g.at.Swap(now) > int64(4*probeInterval) {
 		g.note()
 	}
 	return 0
 }
 
 // close closes the layer's track and stops its probe.
-func (l *upLayer) close() {
-	if l.gauge != nil {
-		l.gauge.over.Store(true)
+func (l *publishedLayer) close() {
+	if l.probe != nil {
+		l.probe.over.Store(true)
 	}
 	_ = l.track.Close() // it never fails
 }
 
 // wanted reports whether LiveKit wants the layer.
-func (l *upLayer) wanted(now time.Time) bool {
-	return l.gauge == nil || now.UnixNano()-l.gauge.at.Load() <= int64(4*gaugeTime) ||
+func (l *publishedLayer) wanted(now time.Time) bool {
+	return l.probe == nil || now.UnixNano()-l.probe.at.Load() <= int64(4*probeInterval) ||
 		now.UnixNano()-l.asked.Load() <= int64(askedTime)
 }
 
 // write sends an RTP packet to LiveKit. It serves as media.OutletConfig.Write.
-func (l *upLayer) write(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error {
+func (l *publishedLayer) write(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error {
 	l.packet.Header, l.packet.Payload = *h, payload
 	var o *lksdk.SampleWriteOptions
 	if hasLevel {
@@ -108,21 +108,21 @@ func (l *upLayer) write(h *rtp.Header, payload []byte, level uint8, hasLevel boo
 	return l.track.WriteRTP(&l.packet, o)
 }
 
-func (u *up) published() bool { return len(u.flows()) > 0 }
+func (u *publishedTrack) published() bool { return len(u.currentLayers()) > 0 }
 
-func (u *up) flows() []*upLayer {
+func (u *publishedTrack) currentLayers() []*publishedLayer {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.layers
 }
 
 // matches reports whether pub is the SDK's publication of this track.
-func (u *up) is(pub lksdk.TrackPublication) bool {
+func (u *publishedTrack) matches(pub lksdk.TrackPublication) bool {
 	local, ok := pub.(*lksdk.LocalTrackPublication)
 	if !ok {
 		return false
 	}
-	for _, l := range u.flows() {
+	for _, l := range u.currentLayers() {
 		if local.TrackLocal() == webrtc.TrackLocal(l.track) || slices.Contains(local.TrackLocalForSimulcast(), l.track) {
 			return true
 		}
@@ -131,24 +131,24 @@ func (u *up) is(pub lksdk.TrackPublication) bool {
 }
 
 // requestKeyFrames requests a key frame on every layer.
-func (u *up) wantKeys() {
-	for _, l := range u.flows() {
+func (u *publishedTrack) requestKeyFrames() {
+	for _, l := range u.currentLayers() {
 		l.out.RequestKeyFrame()
 	}
 }
 
 // outdated reports whether the source has a different codec or a layer that was not published.
-func (u *up) outdated(codec webrtc.RTPCodecCapability, offer media.Availability) bool {
+func (u *publishedTrack) outdated(codec webrtc.RTPCodecCapability, offer media.Availability) bool {
 	if codec.MimeType != u.codec.MimeType {
 		return true
 	}
 	return u.key.track == bridge.Video && slices.ContainsFunc(offer.Layers, func(o forward.Offer) bool {
-		return !slices.ContainsFunc(u.flows(), func(l *upLayer) bool { return l.rid == o.RID })
+		return !slices.ContainsFunc(u.currentLayers(), func(l *publishedLayer) bool { return l.rid == o.RID })
 	})
 }
 
 // ready reports whether enough is known about the track to publish it.
-func (u *up) ready(pub bridge.Publication, offer media.Availability, now time.Time) bool {
+func (u *publishedTrack) ready(pub bridge.Publication, offer media.Availability, now time.Time) bool {
 	if u.seen.IsZero() {
 		u.seen = now
 	}
@@ -162,7 +162,7 @@ func (u *up) ready(pub bridge.Publication, offer media.Availability, now time.Ti
 }
 
 // prime turns temporary demand for an on-demand track on or off, so that its codec becomes known.
-func (u *up) prime(on bool, offer media.Availability) {
+func (u *publishedTrack) prime(on bool, offer media.Availability) {
 	rid := ""
 	if u.key.track == bridge.Video && len(offer.Layers) > 0 {
 		rid = offer.Layers[0].RID
@@ -181,15 +181,15 @@ func (u *up) prime(on bool, offer media.Availability) {
 }
 
 // publish publishes the track. It blocks until the server responds.
-func (u *up) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, now time.Time) {
-	made, err := u.make(codec, layers)
+func (u *publishedTrack) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, now time.Time) {
+	made, err := u.createLayers(codec, layers)
 	if err == nil {
 		u.codec, u.missed = codec, time.Time{}
 		u.mu.Lock()
 		u.layers = made
 		u.mu.Unlock()
 		u.muted.Store(false)
-		err = u.send(made, layers)
+		err = u.publishLayers(made, layers)
 	}
 	if err != nil {
 		u.t.count.refused.Add(1)
@@ -199,11 +199,11 @@ func (u *up) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, no
 		return
 	}
 	u.t.count.published.Add(1)
-	u.wantKeys()
+	u.requestKeyFrames()
 }
 
 // createLayers creates the SDK track and the engine outlet of each layer.
-func (u *up) make(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all []*upLayer, err error) {
+func (u *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all []*publishedLayer, err error) {
 	defer func() {
 		if err != nil {
 			closeLayers(all)
@@ -212,8 +212,8 @@ func (u *up) make(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all 
 	}()
 	id := "TR" + strconv.FormatUint(rand.Uint64(), 36)
 	for i, o := range layers {
-		l := &upLayer{rid: o.RID}
-		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(func(p rtcp.Packet) { u.obey(l, p) })}
+		l := &publishedLayer{rid: o.RID}
+		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(func(p rtcp.Packet) { u.handleRTCP(l, p) })}
 		if len(layers) > 1 {
 			options = append(options, lksdk.WithSimulcast(id, &livekit.VideoLayer{
 				Quality: livekit.VideoQuality(i), //nolint:gosec // up to three
@@ -232,9 +232,9 @@ func (u *up) make(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all 
 		all = append(all, l)
 		l.track.OnBind(l.out.RequestKeyFrame)
 		if len(layers) > 1 {
-			l.gauge = &gauge{note: u.t.nudge}
-			l.gauge.at.Store(time.Now().UnixNano())
-			if err := l.track.StartWrite(l.gauge, nil); err != nil {
+			l.probe = &demandProbe{note: u.t.nudge}
+			l.probe.at.Store(time.Now().UnixNano())
+			if err := l.track.StartWrite(l.probe, nil); err != nil {
 				return all, err
 			}
 		}
@@ -243,19 +243,19 @@ func (u *up) make(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all 
 }
 
 // handleRTCP handles LiveKit's key frame requests for a layer.
-func (u *up) obey(l *upLayer, p rtcp.Packet) {
+func (u *publishedTrack) handleRTCP(l *publishedLayer, p rtcp.Packet) {
 	switch p.(type) {
 	case *rtcp.PictureLossIndication, *rtcp.FullIntraRequest:
 		before := l.asked.Swap(time.Now().UnixNano())
 		l.out.RequestKeyFrame()
-		if l.gauge != nil && time.Now().UnixNano()-before > int64(askedTime) {
+		if l.probe != nil && time.Now().UnixNano()-before > int64(askedTime) {
 			u.t.nudge()
 		}
 	}
 }
 
 // publishLayers publishes the created layers through the SDK.
-func (u *up) send(made []*upLayer, layers []forward.Offer) (err error) {
+func (u *publishedTrack) publishLayers(made []*publishedLayer, layers []forward.Offer) (err error) {
 	names := map[livekit.TrackSource]string{
 		livekit.TrackSource_MICROPHONE: "microphone", livekit.TrackSource_CAMERA: "camera",
 		livekit.TrackSource_SCREEN_SHARE: "screen", livekit.TrackSource_SCREEN_SHARE_AUDIO: "screen sound",
@@ -280,10 +280,10 @@ func (u *up) send(made []*upLayer, layers []forward.Offer) (err error) {
 
 // setMuted sends the mute state to LiveKit. again means that the SDK may have republished the track, which resets
 // that state.
-func (u *up) mute(on, again bool) {
+func (u *publishedTrack) setMuted(on, again bool) {
 	if again {
 		for _, pub := range u.room.LocalParticipant.TrackPublications() {
-			if local, ok := pub.(*lksdk.LocalTrackPublication); ok && u.is(local) {
+			if local, ok := pub.(*lksdk.LocalTrackPublication); ok && u.matches(local) {
 				u.mu.Lock()
 				u.pub = local
 				u.mu.Unlock()
@@ -296,26 +296,26 @@ func (u *up) mute(on, again bool) {
 }
 
 // isLost reports whether the track has been unpublished for longer than republishTimeout while connected.
-func (u *up) gone(now time.Time) bool {
-	if u.room.ConnectionState() != lksdk.ConnectionStateConnected || slices.ContainsFunc(u.room.LocalParticipant.TrackPublications(), u.is) {
+func (u *publishedTrack) isLost(now time.Time) bool {
+	if u.room.ConnectionState() != lksdk.ConnectionStateConnected || slices.ContainsFunc(u.room.LocalParticipant.TrackPublications(), u.matches) {
 		u.missed = time.Time{}
 		return false
 	}
 	if u.missed.IsZero() {
 		u.missed = now
 	}
-	return now.Sub(u.missed) > goneTime
+	return now.Sub(u.missed) > republishTimeout
 }
 
 // pauseUnwanted pauses the layers that are muted or that LiveKit does not want, and resumes the others.
-func (u *up) flow(now time.Time) {
-	for _, l := range u.flows() {
+func (u *publishedTrack) pauseUnwanted(now time.Time) {
+	for _, l := range u.currentLayers() {
 		l.out.Pause(u.muted.Load() || !l.wanted(now))
 	}
 }
 
 // unpublish removes the track from the LiveKit room.
-func (u *up) unpublish() {
+func (u *publishedTrack) unpublish() {
 	u.mu.Lock()
 	pub := u.pub
 	u.mu.Unlock()
@@ -326,7 +326,7 @@ func (u *up) unpublish() {
 }
 
 // release closes the track's layers and keeps their counters.
-func (u *up) release() {
+func (u *publishedTrack) release() {
 	u.mu.Lock()
 	all := u.layers
 	u.layers, u.pub = nil, nil
@@ -338,7 +338,7 @@ func (u *up) release() {
 	u.t.mu.Unlock()
 }
 
-func closeLayers(all []*upLayer) (packets, bytes uint64) {
+func closeLayers(all []*publishedLayer) (packets, bytes uint64) {
 	for _, l := range all {
 		l.out.Close()
 		l.close()
@@ -351,7 +351,7 @@ func closeLayers(all []*upLayer) (packets, bytes uint64) {
 
 // exportedLayers returns the layers to publish, lowest first, and one layer for a track without simulcast. The
 // widths must increase strictly, because the SDK sorts layers by width.
-func exported(pub bridge.Publication, offer media.Availability, track bridge.Track) []forward.Offer {
+func exportedLayers(pub bridge.Publication, offer media.Availability, track bridge.Track) []forward.Offer {
 	if track == bridge.Audio {
 		return []forward.Offer{{}}
 	}

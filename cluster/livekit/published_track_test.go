@@ -49,7 +49,7 @@ func TestExported(t *testing.T) {
 		"four":              {bridge.Video, nil, []forward.Offer{offer("a", 1, 1, 0), offer("b", 2, 2, 0), offer("c", 3, 3, 0), offer("d", 4, 4, 0)}, []forward.Offer{offer("b", 2, 2, 0), offer("c", 3, 3, 0), offer("d", 4, 4, 0)}},
 		"layers that ended": {bridge.Video, all, []forward.Offer{offer("", 640, 360, 1)}, []forward.Offer{offer("", 640, 360, 1)}},
 	} {
-		got := exported(bridge.Publication{Layers: c.layers}, media.Availability{Layers: c.offered}, c.track)
+		got := exportedLayers(bridge.Publication{Layers: c.layers}, media.Availability{Layers: c.offered}, c.track)
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, not %v", what, got, c.want)
 		}
@@ -113,12 +113,12 @@ func TestDemandProbeEndsAfterClose(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &upLayer{track: track, gauge: &gauge{}}
-	if _, err := l.gauge.NextSample(t.Context()); err != nil {
+	l := &publishedLayer{track: track, probe: &demandProbe{}}
+	if _, err := l.probe.NextSample(t.Context()); err != nil {
 		t.Errorf("while it is open: %v", err)
 	}
 	l.close()
-	if _, err := l.gauge.NextSample(t.Context()); !errors.Is(err, io.EOF) {
+	if _, err := l.probe.NextSample(t.Context()); !errors.Is(err, io.EOF) {
 		t.Errorf("when it is closed: %v", err)
 	}
 }

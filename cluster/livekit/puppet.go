@@ -21,7 +21,7 @@ const (
 )
 
 // outgoingChat is a message to send to LiveKit.
-type say struct {
+type outgoingChat struct {
 	id   string
 	text string
 	to   []string // recipients' identities; empty for all
@@ -31,26 +31,26 @@ type say struct {
 // puppet represents a local participant in a LiveKit room. It is a connection with that participant's name, tracks
 // and chat.
 type puppet struct {
-	server  *server
-	theirs  string
-	cluster string
-	node    bridge.NodeID
-	id      bridge.ParticipantID
-	hears   bool
-	media   *tracks       // nil without a media engine
-	renew   chan struct{} // a new connection is needed; capacity 1
-	whisper func(chat)    // receives a message that may be private to this participant; must not block
-	kicked  func(bridge.ParticipantID)
-	log     *slog.Logger
-	status  status
-	wake    chan struct{} // the desired state has changed; capacity 1
-	says    chan say
-	stop    context.CancelFunc
-	done    chan struct{}
-	conn    *lksdk.Room
-	feed    *feed
-	retry   time.Time          // earliest retry of a failed participant update
-	told    bridge.Participant // the state last sent to the server
+	server     *server
+	remoteRoom string
+	cluster    string
+	node       bridge.NodeID
+	id         bridge.ParticipantID
+	hears      bool
+	media      *tracks       // nil without a media engine
+	renew      chan struct{} // a new connection is needed; capacity 1
+	whisper    func(chat)    // receives a message that may be private to this participant; must not block
+	kicked     func(bridge.ParticipantID)
+	log        *slog.Logger
+	status     status
+	wake       chan struct{} // the desired state has changed; capacity 1
+	says       chan outgoingChat
+	stop       context.CancelFunc
+	done       chan struct{}
+	conn       *lksdk.Room
+	feed       *connEvents
+	retry      time.Time          // earliest retry of a failed participant update
+	lastSent   bridge.Participant // the state last sent to the server
 
 	mu     sync.Mutex
 	is     bridge.Participant
@@ -62,11 +62,11 @@ type puppet struct {
 // start runs the puppet in a goroutine of tasks.
 func (p *puppet) start(ctx context.Context, tasks *sync.WaitGroup) {
 	ctx, p.stop = context.WithCancel(ctx)
-	p.wake, p.says, p.done = make(chan struct{}, 1), make(chan say, maxSays), make(chan struct{})
+	p.wake, p.says, p.done = make(chan struct{}, 1), make(chan outgoingChat, maxSays), make(chan struct{})
 	p.status.set(Connecting, nil)
 	tasks.Go(func() {
 		defer close(p.done)
-		defer p.server.free()
+		defer p.server.releasePuppet()
 		p.run(ctx)
 	})
 }
@@ -79,11 +79,11 @@ func (p *puppet) set(is bridge.Participant, pubs []bridge.Publication) {
 	p.mu.Lock()
 	p.is, p.pubs = is, pubs
 	p.mu.Unlock()
-	nudge(p.wake)
+	signal(p.wake)
 }
 
 // queueChat queues a message, or drops it if the queue is full.
-func (p *puppet) say(s say) {
+func (p *puppet) queueChat(s outgoingChat) {
 	select {
 	case p.says <- s:
 	default:
@@ -104,7 +104,7 @@ func (p *puppet) ready() (up bool, halted time.Time) {
 	return p.up, p.halted
 }
 
-func (p *puppet) note(up bool) {
+func (p *puppet) setUp(up bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.up = up
@@ -116,7 +116,7 @@ func (p *puppet) run(ctx context.Context) {
 		is, _ := p.desired()
 		c := p.server.connect(ctx, p.identity(is), p.hears, p.callbacks)
 		if ctx.Err() != nil {
-			hangUp(c.room)
+			disconnect(c.room)
 			break
 		}
 		if errors.Is(c.err, errRemoved) {
@@ -140,7 +140,7 @@ func (p *puppet) run(ctx context.Context) {
 			continue
 		}
 		p.server.count.lost.Add(1)
-		if !p.goesOn(ctx, why, &wait) {
+		if !p.waitToReconnect(ctx, why, &wait) {
 			break
 		}
 	}
@@ -157,14 +157,14 @@ func (p *puppet) identity(is bridge.Participant) identity {
 	}
 	return identity{
 		id: puppetIdentity(p.cluster, p.id), name: cmp.Or(is.Name, is.Dialect), kind: kind,
-		attrs: p.attrs(is), grant: puppetGrant(p.theirs, is.Can),
+		attrs: p.attrs(is), grant: puppetGrant(p.remoteRoom, is.Can),
 	}
 }
 
 func (p *puppet) attrs(is bridge.Participant) map[string]string {
 	attrs := map[string]string{
 		attrCluster: p.cluster, attrNode: string(p.node), attrParticipant: p.id.String(), attrDialect: is.Dialect,
-		attrPath: extend(is.Attrs[attrPath], p.cluster),
+		attrPath: extendPath(is.Attrs[attrPath], p.cluster),
 	}
 	if server, ok := federated(is); ok {
 		attrs[attrOrigin] = server
@@ -186,11 +186,11 @@ func (p *puppet) callbacks(cb *lksdk.RoomCallback) {
 
 // serve keeps a connection in sync with the participant until it ends, and returns the disconnect reason.
 func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant) livekit.DisconnectReason {
-	p.conn, p.feed, p.told, p.retry = c.room, c.feed, is, time.Time{}
-	p.note(true)
+	p.conn, p.feed, p.lastSent, p.retry = c.room, c.feed, is, time.Time{}
+	p.setUp(true)
 	p.status.set(Up, nil)
 	defer func() {
-		p.note(false)
+		p.setUp(false)
 		c.room.Disconnect()
 	}()
 	if p.media != nil {
@@ -198,7 +198,7 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 	}
 	tick := time.NewTicker(mediaTime)
 	defer tick.Stop()
-	p.follow(ctx)
+	p.sync(ctx)
 	for {
 		select {
 		case <-ctx.Done():
@@ -206,25 +206,25 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 		case <-p.feed.over:
 			return c.room.DisconnectReason()
 		case <-p.wake:
-			p.follow(ctx)
+			p.sync(ctx)
 		case <-p.renew:
 			return livekit.DisconnectReason_MIGRATION
 		case <-p.feed.changed:
-			p.returned(ctx)
-		case m := <-p.feed.heard:
+			p.checkReconnect(ctx)
+		case m := <-p.feed.chats:
 			p.whisper(m)
 		case s := <-p.says:
-			p.utter(s)
+			p.sendChat(s)
 		case now := <-tick.C:
 			if p.media != nil {
-				p.media.look(now)
+				p.media.poll(now)
 			}
 		}
 	}
 }
 
 // checkReconnect updates the status, and resends the state after the SDK has reconnected.
-func (p *puppet) returned(ctx context.Context) {
+func (p *puppet) checkReconnect(ctx context.Context) {
 	if _, lost := p.feed.lostAt(); lost {
 		p.status.set(Connecting, nil)
 		return
@@ -236,34 +236,34 @@ func (p *puppet) returned(ctx context.Context) {
 	if p.media != nil {
 		p.media.reconnected()
 	}
-	p.told, p.retry = bridge.Participant{}, time.Time{} // the server may have lost the state
-	p.follow(ctx)
+	p.lastSent, p.retry = bridge.Participant{}, time.Time{} // the server may have lost the state
+	p.sync(ctx)
 }
 
 // sync updates the LiveKit connection to match the local participant.
-func (p *puppet) follow(ctx context.Context) {
+func (p *puppet) sync(ctx context.Context) {
 	is, pubs := p.desired()
 	if p.media != nil {
 		p.media.set(pubs)
-		p.media.look(time.Now())
+		p.media.poll(time.Now())
 	}
-	if is.Name == p.told.Name && is.Hand.Equal(p.told.Hand) && is.Can == p.told.Can || time.Now().Before(p.retry) {
+	if is.Name == p.lastSent.Name && is.Hand.Equal(p.lastSent.Hand) && is.Can == p.lastSent.Can || time.Now().Before(p.retry) {
 		return
 	}
 	req := &livekit.UpdateParticipantRequest{
-		Room: p.theirs, Identity: puppetIdentity(p.cluster, p.id), Name: cmp.Or(is.Name, is.Dialect),
+		Room: p.remoteRoom, Identity: puppetIdentity(p.cluster, p.id), Name: cmp.Or(is.Name, is.Dialect),
 		Attributes: map[string]string{attrHand: handValue(is.Hand)},
 	}
-	if is.Can != p.told.Can {
+	if is.Can != p.lastSent.Can {
 		sources := puppetSources(is.Can)
 		req.Permission = &livekit.ParticipantPermission{CanSubscribe: true, CanPublish: len(sources) > 0, CanPublishSources: sources, CanPublishData: true}
 	}
-	err := p.server.ask(ctx, p.theirs, func(ctx context.Context, api livekit.RoomService) error {
+	err := p.server.callAPI(ctx, p.remoteRoom, func(ctx context.Context, api livekit.RoomService) error {
 		_, err := api.UpdateParticipant(ctx, req)
 		return err
 	})
 	if err == nil {
-		p.told = is
+		p.lastSent = is
 	} else {
 		p.retry = time.Now().Add(retryTime)
 		p.log.Warn("could not update a participant in LiveKit", "participant", p.id.String(), "err", err)
@@ -271,7 +271,7 @@ func (p *puppet) follow(ctx context.Context) {
 }
 
 // sendChat sends a queued message, unless it is too old.
-func (p *puppet) utter(s say) {
+func (p *puppet) sendChat(s outgoingChat) {
 	if time.Since(s.at) > sayTime {
 		p.server.count.dropped.Add(1)
 		return
@@ -285,7 +285,7 @@ func (p *puppet) utter(s say) {
 }
 
 // waitToReconnect reports whether to reconnect after a disconnect, and waits for the backoff first.
-func (p *puppet) goesOn(ctx context.Context, why livekit.DisconnectReason, wait *backoff) bool {
+func (p *puppet) waitToReconnect(ctx context.Context, why livekit.DisconnectReason, wait *backoff) bool {
 	p.log.Info("a participant's connection to LiveKit ended", "participant", p.id.String(), "reason", why.String())
 	switch why {
 	case livekit.DisconnectReason_DUPLICATE_IDENTITY: // the participant is now on another node

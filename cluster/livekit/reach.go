@@ -41,12 +41,12 @@ func Reach(ctx context.Context, s Settings) (out Reached, err error) {
 	if err != nil {
 		return out, err
 	}
-	clock := &clock{}
+	clock := &skewTransport{}
 	client := &http.Client{Transport: clock}
-	rooms, err := livekit.NewRoomServiceProtobufClient(httpURL(s.api()), client).ListRooms(ctx, &livekit.ListRoomsRequest{})
+	rooms, err := livekit.NewRoomServiceProtobufClient(httpURL(s.apiURL()), client).ListRooms(ctx, &livekit.ListRoomsRequest{})
 	out.Skew = clock.skew
 	if err != nil {
-		return out, refusal(err)
+		return out, translateAPIError(err)
 	}
 	out.Rooms = len(rooms.GetRooms())
 	out.Version = versionOf(ctx, s)
@@ -68,7 +68,7 @@ func versionOf(ctx context.Context, s Settings) string {
 }
 
 // translateAPIError converts an API error to a bridge.Error.
-func refusal(err error) error {
+func translateAPIError(err error) error {
 	e, ok := errors.AsType[twirp.Error](err)
 	if !ok {
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "the server is unreachable", Err: err}
@@ -87,10 +87,10 @@ func refusal(err error) error {
 }
 
 // skewTransport measures the server's clock skew from the Date header of responses.
-type clock struct{ skew time.Duration }
+type skewTransport struct{ skew time.Duration }
 
 // RoundTrip implements http.RoundTripper.
-func (c *clock) RoundTrip(r *http.Request) (*http.Response, error) {
+func (c *skewTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	asked := time.Now()
 	answer, err := t.RoundTrip(r)

@@ -11,16 +11,16 @@ import (
 
 // Timeouts of remote members.
 const (
-	keepTime  = 15 * time.Second // members stay this long after the connection to LiveKit is lost
-	retryTime = 10 * time.Second // before a refused join is retried
-	seatTime  = 5 * time.Second  // for a command
-	lowerTime = 5 * time.Second  // for LiveKit to confirm a lowered hand; it sends updates every 3 s
-	backTime  = time.Second      // an unpublished track is kept this long, because it returns after a full reconnect
+	keepTime       = 15 * time.Second // members stay this long after the connection to LiveKit is lost
+	retryTime      = 10 * time.Second // before a refused join is retried
+	commandTimeout = 5 * time.Second  // for a command
+	lowerTime      = 5 * time.Second  // for LiveKit to confirm a lowered hand; it sends updates every 3 s
+	backTime       = time.Second      // an unpublished track is kept this long, because it returns after a full reconnect
 )
 
 // remoteMember is a LiveKit participant's membership in the local room. The roster's goroutine owns it.
-type seat struct {
-	person  person
+type remoteMember struct {
+	info    participantInfo
 	id      bridge.ParticipantID
 	session *bridge.Session // nil while not joined
 	can     bridge.Permissions
@@ -40,16 +40,16 @@ type seat struct {
 	retry   time.Time // earliest time of the next join attempt
 }
 
-func (r *roster) newSeat(p person) *seat {
-	return &seat{
-		person: p, id: participantID(r.server.Name, p.identity),
+func (r *roster) newMember(p participantInfo) *remoteMember {
+	return &remoteMember{
+		info: p, id: participantID(r.server.Name, p.identity),
 		sent: map[bridge.PublicationID]bridge.Publication{}, gone: map[bridge.PublicationID]time.Time{}, cut: map[bridge.PublicationID]bool{},
 	}
 }
 
 // audible reports whether the local room knows of an unmuted microphone. Until then the room drops talking
 // reports, and LiveKit may report a speaker before the unmute.
-func (s *seat) audible() bool {
+func (s *remoteMember) audible() bool {
 	for _, p := range s.sent {
 		if p.Source == bridge.Camera && p.Audio == bridge.Live {
 			return true
@@ -59,19 +59,19 @@ func (s *seat) audible() bool {
 }
 
 // join adds a LiveKit participant to the local room.
-func (r *roster) join(s *seat, now time.Time) {
-	if s.removed == s.person.sid || now.Before(s.retry) {
+func (r *roster) join(s *remoteMember, now time.Time) {
+	if s.removed == s.info.sid || now.Before(s.retry) {
 		return
 	}
 	shows := bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking
 	if r.server.Export == exportAll {
 		shows |= bridge.ShowsPrivateChat // every sender has a puppet that can forward the message
 	}
-	name, attrs := s.person.named(), s.person.seatAttrs(r.server.Name)
-	ctx, cancel := context.WithTimeout(r.ctx, seatTime)
+	name, attrs := s.info.displayName(), s.info.localAttrs(r.server.Name)
+	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 	defer cancel()
 	session, err := r.host.Join(ctx, bridge.JoinRequest{
-		Room: r.room, ID: s.id, User: userID(r.server.Name, s.person.identity), Name: name, Kind: bridge.Federated,
+		Room: r.room, ID: s.id, User: userID(r.server.Name, s.info.identity), Name: name, Kind: bridge.Federated,
 		Dialect: dialect, Shows: shows, Attrs: attrs, AtMost: bridge.Speaker, Wake: r.wake,
 	})
 	if err != nil {
@@ -85,12 +85,12 @@ func (r *roster) join(s *seat, now time.Time) {
 	s.name, s.attrs, s.hand, s.away, s.talking, s.removed = name, attrs, false, false, false, ""
 	clear(s.sent)
 	r.seated.Add(1)
-	nudge(r.wake) // read the events that arrived during the join
+	signal(r.wake) // read the events that arrived during the join
 }
 
 // do sends a member's command. It reports false if the command should be retried.
-func (r *roster) do(s *seat, c bridge.Command) bool {
-	ctx, cancel := context.WithTimeout(r.ctx, seatTime)
+func (r *roster) do(s *remoteMember, c bridge.Command) bool {
+	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 	defer cancel()
 	err := s.session.Do(ctx, c)
 	if err != nil {
@@ -104,20 +104,20 @@ func (r *roster) do(s *seat, c bridge.Command) bool {
 }
 
 // leave removes a member from the local room.
-func (r *roster) leave(s *seat, why bridge.Reason) {
+func (r *roster) leave(s *remoteMember, why bridge.Reason) {
 	if s.session == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), seatTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), commandTimeout)
 	defer cancel()
 	if err := s.session.Leave(ctx, why); err != nil {
 		r.log.Debug("could not remove a LiveKit participant from the local room", "participant", s.id.String(), "err", err)
 	}
-	r.unseat(s)
+	r.clearSession(s)
 }
 
 // clearSession clears a session that has ended.
-func (r *roster) unseat(s *seat) {
+func (r *roster) clearSession(s *remoteMember) {
 	if s.session != nil {
 		s.session, s.waiting, s.away = nil, false, false
 		r.seated.Add(-1)
@@ -125,7 +125,7 @@ func (r *roster) unseat(s *seat) {
 }
 
 // syncMember joins a member if necessary and sends its changes to the local room.
-func (r *roster) show(s *seat, now time.Time) {
+func (r *roster) syncMember(s *remoteMember, now time.Time) {
 	if s.session == nil {
 		r.join(s, now)
 	}
@@ -133,28 +133,28 @@ func (r *roster) show(s *seat, now time.Time) {
 		return
 	}
 	if s.away {
-		ctx, cancel := context.WithTimeout(r.ctx, seatTime)
+		ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 		s.away = s.session.Away(ctx, false, 0) != nil
 		cancel()
 	}
-	if name := s.person.named(); name != s.name && r.do(s, bridge.Rename{Name: name}) {
+	if name := s.info.displayName(); name != s.name && r.do(s, bridge.Rename{Name: name}) {
 		s.name = name
 	}
-	if attrs := s.person.seatAttrs(r.server.Name); !maps.Equal(attrs, s.attrs) && r.do(s, bridge.SetAttrs{Attrs: changes(s.attrs, attrs)}) {
+	if attrs := s.info.localAttrs(r.server.Name); !maps.Equal(attrs, s.attrs) && r.do(s, bridge.SetAttrs{Attrs: attrChanges(s.attrs, attrs)}) {
 		s.attrs = attrs
 	}
-	up := len(hand(s.person.attrs)) > 0
+	up := len(raisedHandKeys(s.info.attrs)) > 0
 	if !up {
 		s.lowered = time.Time{}
 	}
 	if up = up && now.After(s.lowered); up != s.hand && r.do(s, bridge.RaiseHand{Up: up}) {
 		s.hand = up
 	}
-	r.publish(s, now)
+	r.syncPublications(s, now)
 }
 
 // attrChanges returns the SetAttrs argument that turns was into is.
-func changes(was, is map[string]string) map[string]string {
+func attrChanges(was, is map[string]string) map[string]string {
 	set := maps.Clone(is)
 	for k := range was {
 		if _, there := is[k]; !there {
@@ -165,13 +165,13 @@ func changes(was, is map[string]string) map[string]string {
 }
 
 // syncPublications sends a member's publication changes to the local room.
-func (r *roster) publish(s *seat, at time.Time) {
+func (r *roster) syncPublications(s *remoteMember, at time.Time) {
 	var now []bridge.PublicationID
-	for _, p := range s.person.publications(r.server.Name, r.room) {
+	for _, p := range s.info.publications(r.server.Name, r.room) {
 		now = append(now, p.ID)
 		delete(s.gone, p.ID)
 		p, ok := permitted(p, s.can)
-		if was, told := s.sent[p.ID]; !ok || s.cut[p.ID] || told && same(was, p) {
+		if was, told := s.sent[p.ID]; !ok || s.cut[p.ID] || told && samePublication(was, p) {
 			continue
 		}
 		if r.do(s, bridge.Publish{Publication: p}) {
@@ -192,7 +192,7 @@ func (r *roster) publish(s *seat, at time.Time) {
 	maps.DeleteFunc(s.cut, func(id bridge.PublicationID, _ bool) bool { return !slices.Contains(now, id) })
 }
 
-func same(a, b bridge.Publication) bool {
+func samePublication(a, b bridge.Publication) bool {
 	return a.ID == b.ID && a.Audio == b.Audio && a.Video == b.Video && slices.Equal(a.Layers, b.Layers)
 }
 
@@ -211,63 +211,63 @@ func permitted(p bridge.Publication, can bridge.Permissions) (bridge.Publication
 }
 
 // readEvents handles the pending events of all members.
-func (r *roster) drain() {
-	for _, s := range r.seats {
+func (r *roster) readEvents() {
+	for _, s := range r.members {
 		if s.session == nil {
 			continue
 		}
 		events, err := s.session.Drain(r.ctx)
 		for _, e := range events {
-			r.told(s, e)
+			r.handleEvent(s, e)
 		}
 		if err != nil {
-			r.unseat(s)
+			r.clearSession(s)
 			s.retry = time.Now().Add(lookTime)
 		}
 	}
 }
 
 // handleEvent handles a local room event for a member.
-func (r *roster) told(s *seat, e bridge.Event) {
+func (r *roster) handleEvent(s *remoteMember, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Said:
 		if e.To == s.id && e.From != s.id {
-			r.private(note{Server: r.server.Name, From: e.From, Identity: s.person.identity, Key: e.ID.String(), Text: e.Text})
+			r.private(nodeMessage{Server: r.server.Name, From: e.From, Identity: s.info.identity, Key: e.ID.String(), Text: e.Text})
 		}
 	case bridge.Changed:
 		if e.P.ID == s.id {
-			r.changed(s, e)
+			r.handleChanged(s, e)
 		}
 	case bridge.PublicationChanged:
 		if e.Pub.Owner == s.id && e.By != s.id {
 			delete(s.sent, e.Pub.ID) // so that the next sync sends the current state
-			r.obey(s, e.Pub)
+			r.applyForceMute(s, e.Pub)
 		}
 	case bridge.Unpublished:
 		if _, was := s.sent[e.Pub.ID]; e.Pub.Owner == s.id && was {
 			delete(s.sent, e.Pub.ID)
 			s.cut[e.Pub.ID] = true
-			r.hush(s, e.Pub.ID, bridge.Audio, bridge.Video)
+			r.muteRemote(s, e.Pub.ID, bridge.Audio, bridge.Video)
 		}
 	default:
-		r.ordered(s, e)
+		r.handleModeration(s, e)
 	}
 }
 
 // handleModeration applies a local moderator's action to a member.
-func (r *roster) ordered(s *seat, e bridge.Event) {
+func (r *roster) handleModeration(s *remoteMember, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.MuteAsked:
-		r.hush(s, publicationID(r.server.Name, r.room, s.person.identity, bridge.Camera), e.Track)
+		r.muteRemote(s, publicationID(r.server.Name, r.room, s.info.identity, bridge.Camera), e.Track)
 	case bridge.Kicked:
-		s.removed = s.person.sid
-		r.expel(s)
+		s.removed = s.info.sid
+		r.kickRemote(s)
 	case bridge.Admitted:
 		r.do(s, bridge.Enter{})
 	case bridge.Entered:
 		s.waiting, s.can = false, e.At.Self.Can
 		clear(s.cut)
-		nudge(r.feed.changed)
+		signal(r.feed.changed)
 	case bridge.Knocked:
 		if e.P.ID == s.id && !e.Gone {
 			s.waiting = true
@@ -277,14 +277,14 @@ func (r *roster) ordered(s *seat, e bridge.Event) {
 }
 
 // handleChanged handles a change to a member's role or hand in the local room.
-func (r *roster) changed(s *seat, e bridge.Changed) {
+func (r *roster) handleChanged(s *remoteMember, e bridge.Changed) {
 	if e.Changes&bridge.RoleChanged != 0 {
 		s.can = e.P.Can
 		clear(s.cut) // a restored permission allows the ended publications again
-		nudge(r.feed.changed)
+		signal(r.feed.changed)
 	}
 	if e.Changes&bridge.HandChanged != 0 && e.By != s.id && e.P.Hand.IsZero() {
 		s.hand, s.lowered = false, time.Now().Add(lowerTime)
-		r.lower(s)
+		r.lowerRemoteHand(s)
 	}
 }

@@ -40,17 +40,17 @@ type room struct {
 	wants map[bridge.PublicationID]media.Demand // this node's demand for the room's media
 
 	// Owned by the actor's goroutine.
-	session  *bridge.Session
-	home     string
-	secured  bool // the room has a moderator password
-	agreed   agreed
-	people   map[bridge.ParticipantID]bridge.Participant
-	pubs     map[bridge.PublicationID]bridge.Publication
-	peerings map[string]*peering
-	whispers []whisper
-	said     []bridge.MessageID // IDs of the latest messages from LiveKit participants
-	settled  time.Time
-	dirty    bool
+	session   *bridge.Session
+	home      string
+	secured   bool // the room has a moderator password
+	overrides overrides
+	people    map[bridge.ParticipantID]bridge.Participant
+	pubs      map[bridge.PublicationID]bridge.Publication
+	peerings  map[string]*peering
+	whispers  []whisper
+	said      []bridge.MessageID // IDs of the latest messages from LiveKit participants
+	settled   time.Time
+	dirty     bool
 }
 
 // whisper is a message that a puppet received and that may be private to its participant.
@@ -78,12 +78,12 @@ func (r *room) set(runs bool, sits map[bridge.ParticipantID]bool) {
 	r.runs, r.sits = runs, sits
 	r.mu.Unlock()
 	if changed {
-		nudge(r.wake)
+		signal(r.wake)
 	}
 }
 
 // setDemands records this node's demand for the room's media.
-func (r *room) want(wishes map[bridge.PublicationID]media.Demand) {
+func (r *room) setDemands(wishes map[bridge.PublicationID]media.Demand) {
 	r.mu.Lock()
 	changed := !maps.EqualFunc(r.wants, wishes, func(a, b media.Demand) bool {
 		return a.Sound == b.Sound && a.Video == b.Video && slices.Equal(a.Layers, b.Layers)
@@ -91,24 +91,24 @@ func (r *room) want(wishes map[bridge.PublicationID]media.Demand) {
 	r.wants = wishes
 	r.mu.Unlock()
 	if changed {
-		nudge(r.wake)
+		signal(r.wake)
 	}
 }
 
-func (r *room) wishes() map[bridge.PublicationID]media.Demand {
+func (r *room) demands() map[bridge.PublicationID]media.Demand {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.wants
 }
 
-func (r *room) knows() (runs bool, sits map[bridge.ParticipantID]bool) {
+func (r *room) localState() (runs bool, sits map[bridge.ParticipantID]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.runs, r.sits
 }
 
 // post queues f for the actor's goroutine, or drops it if the queue is full.
-func (r *room) call(f func()) {
+func (r *room) post(f func()) {
 	select {
 	case r.calls <- f:
 	default:
@@ -122,14 +122,14 @@ func (r *room) run() {
 	tick := time.NewTicker(tickTime)
 	defer tick.Stop()
 	for {
-		if r.session == nil && !r.sit() {
+		if r.session == nil && !r.joinHidden() {
 			return
 		}
 		select {
 		case <-r.ctx.Done():
 			return
 		case <-r.session.Ready():
-			if !r.read() {
+			if !r.readEvents() {
 				return
 			}
 		case f := <-r.calls:
@@ -138,10 +138,10 @@ func (r *room) run() {
 			r.dirty = true
 		case now := <-tick.C:
 			r.tick(now)
-			r.publish() // the traffic counters change on every tick
+			r.updateStatus() // the traffic counters change on every tick
 		}
 		if r.dirty && r.session != nil {
-			r.settle(time.Now())
+			r.reconcile(time.Now())
 		}
 	}
 }
@@ -163,16 +163,16 @@ func (r *room) end() {
 		p.close()
 	}
 	if r.session != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), seatTime)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), commandTimeout)
 		_ = r.session.Leave(ctx, bridge.ByWish) // the session ends even on an error
 		cancel()
 	}
-	r.f.feed(r.id, nil)
+	r.f.setRemotePublications(r.id, nil)
 }
 
 // joinHidden joins the room as a hidden participant, retrying until it succeeds. It reports false if the room has
 // ended or the actor is stopped.
-func (r *room) sit() bool {
+func (r *room) joinHidden() bool {
 	var wait backoff
 	for {
 		ctx, cancel := context.WithTimeout(r.ctx, hostTime)
@@ -181,7 +181,7 @@ func (r *room) sit() bool {
 		})
 		cancel()
 		if err == nil {
-			r.begin(s)
+			r.loadSnapshot(s)
 			return true
 		}
 		if code := bridge.CodeOf(err); code == bridge.NotFound || code == bridge.Closed {
@@ -194,9 +194,9 @@ func (r *room) sit() bool {
 }
 
 // loadSnapshot initializes the actor's state from a new session.
-func (r *room) begin(s *bridge.Session) {
+func (r *room) loadSnapshot(s *bridge.Session) {
 	r.session, r.home = s, s.At.Room.Home
-	r.agreed, _ = decodeAgreed([]byte(s.At.Room.Attrs[Agreed]))
+	r.overrides, _ = decodeOverrides([]byte(s.At.Room.Attrs[Agreed]))
 	r.secured = s.At.Room.Secured[bridge.Moderator]
 	clear(r.people)
 	clear(r.pubs)
@@ -213,7 +213,7 @@ func (r *room) begin(s *bridge.Session) {
 }
 
 // readEvents applies the pending events. It reports false if the room has ended.
-func (r *room) read() bool {
+func (r *room) readEvents() bool {
 	events, err := r.session.Drain(r.ctx)
 	for _, e := range events {
 		if _, over := e.(bridge.Ended); over {
@@ -233,7 +233,7 @@ func (r *room) doc(d bridge.Doc) {
 		return
 	}
 	var ok bool
-	if r.agreed, ok = decodeAgreed(d.Value); !ok && len(d.Value) > 0 {
+	if r.overrides, ok = decodeOverrides(d.Value); !ok && len(d.Value) > 0 {
 		r.log.Warn("ignoring the room's invalid LiveKit peerings document")
 	}
 	r.dirty = true
@@ -261,15 +261,15 @@ func (r *room) apply(e bridge.Event) {
 	case bridge.DocChanged:
 		r.doc(e.Doc)
 	case bridge.Said:
-		r.talk(e)
+		r.forwardPublicChat(e)
 	case bridge.Data:
-		r.data(e)
+		r.handleNodeMessage(e)
 	}
 }
 
 // tick runs the periodic work.
 func (r *room) tick(now time.Time) {
-	r.reveal(now)
+	r.deliverWhispers(now)
 	if now.Sub(r.settled) >= settleTime {
 		r.dirty = true
 	}
@@ -279,17 +279,17 @@ func (r *room) tick(now time.Time) {
 }
 
 // reconcile creates, updates and closes peerings to match the configuration.
-func (r *room) settle(now time.Time) {
+func (r *room) reconcile(now time.Time) {
 	r.dirty, r.settled = false, now
-	runs, sits := r.knows()
-	want := peersOf(r.f.servers, r.id, r.home, r.agreed)
+	runs, sits := r.localState()
+	want := peersOf(r.f.servers, r.id, r.home, r.overrides)
 	if len(r.people) == 0 {
 		// Rules apply only to rooms with visible participants. Dialects create internal rooms that have none and
 		// whose names are secret.
-		maps.DeleteFunc(want, func(_ string, w wanted) bool { return w.origin == ByRule })
+		maps.DeleteFunc(want, func(_ string, w desiredPeering) bool { return w.origin == ByRule })
 	}
 	for name, p := range r.peerings {
-		if w, ok := want[name]; !ok || w.theirs != p.theirs {
+		if w, ok := want[name]; !ok || w.remoteRoom != p.remoteRoom {
 			p.close()
 			delete(r.peerings, name)
 		}
@@ -299,20 +299,20 @@ func (r *room) settle(now time.Time) {
 			r.peerings[name] = newPeering(r, w)
 		}
 		r.peerings[name].origin = w.origin
-		r.peerings[name].settle(runs, sits)
+		r.peerings[name].reconcile(runs, sits)
 	}
-	foreign, wishes := r.foreign(), r.wishes()
-	r.f.feed(r.id, foreign)
+	foreign, wishes := r.remotePublications(), r.demands()
+	r.f.setRemotePublications(r.id, foreign)
 	if r.f.cfg.Media != nil {
 		for _, p := range r.peerings {
-			p.look(wishes, foreign)
+			p.syncViews(wishes, foreign)
 		}
 	}
-	r.publish()
+	r.updateStatus()
 }
 
 // remotePublications returns the publications that come from LiveKit, with the server of each.
-func (r *room) foreign() map[bridge.PublicationID]string {
+func (r *room) remotePublications() map[bridge.PublicationID]string {
 	all := map[bridge.PublicationID]string{}
 	for id, p := range r.pubs {
 		if server, ok := federated(r.people[p.Owner]); ok {
@@ -323,7 +323,7 @@ func (r *room) foreign() map[bridge.PublicationID]string {
 }
 
 // updateStatus stores the peerings' status for Federation.Peerings.
-func (r *room) publish() {
+func (r *room) updateStatus() {
 	all := make([]Peering, 0, len(r.peerings))
 	for _, name := range slices.Sorted(maps.Keys(r.peerings)) {
 		all = append(all, r.peerings[name].report())

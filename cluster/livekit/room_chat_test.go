@@ -55,7 +55,7 @@ func TestChat(t *testing.T) {
 	// No public message was delivered as private.
 	s.until(ctx, "whispers to be over", func() bool { return s.Whispers() == 0 })
 	for _, text := range []string{"as a stream", "twice", "no chat"} {
-		if ben.heard("Lucy", text, true) > 0 || text != "as a stream" && ben.heard("Lucy", text, false) > 0 {
+		if ben.countChat("Lucy", text, true) > 0 || text != "as a stream" && ben.countChat("Lucy", text, false) > 0 {
 			t.Errorf("Ben received %q unexpectedly", text)
 		}
 	}
@@ -73,7 +73,7 @@ func TestPrivateChat(t *testing.T) {
 	id, err := lucy.WaitNamed(ctx, "Ann")
 	must(t, err)
 	ann.sees("Ben", "Lucy", "Max")
-	ann.do(bridge.Say{ID: bridge.NewMessageID(), To: ann.who("Lucy").ID, Text: "for you"})
+	ann.do(bridge.Say{ID: bridge.NewMessageID(), To: ann.waitNamed("Lucy").ID, Text: "for you"})
 	must(t, lucy.WaitTold(ctx, livekittest.Told{What: private(), Name: "Ann", Text: "for you"}))
 	lucy.Say("and for you", id)
 	event(ann, "a private message", func(e bridge.Said) bool {
@@ -83,7 +83,7 @@ func TestPrivateChat(t *testing.T) {
 	must(t, max.WaitTold(ctx, livekittest.Told{What: livekittest.Said, Text: "all"}))
 	event(ben, "the public message", func(e bridge.Said) bool { return e.Text == "all" })
 	read := max.Times(livekittest.Told{What: livekittest.Said}) + max.Times(livekittest.Told{What: lkguest.Whispered})
-	if read != 1 || ben.heard("Lucy", "and for you", true)+ben.heard("Lucy", "and for you", false) > 0 {
+	if read != 1 || ben.countChat("Lucy", "and for you", true)+ben.countChat("Lucy", "and for you", false) > 0 {
 		t.Error("other participants received the private message")
 	}
 }
@@ -96,7 +96,7 @@ func TestMutes(t *testing.T) {
 	lucy := server.Join(t, "meeting", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	ann := s.join("meeting", "Ann")
 	must(t, lucy.Publish(livekittest.Microphone), lucy.Publish(livekittest.Camera))
-	id := ann.who("Lucy").ID
+	id := ann.waitNamed("Lucy").ID
 	state := func(audio, video bridge.TrackState) func() bool {
 		return func() bool {
 			for _, p := range ann.pubs {

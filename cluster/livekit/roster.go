@@ -24,16 +24,16 @@ const (
 // roster adds the participants of a LiveKit room to the local room. It runs on the room's owner node while the
 // room has a participant who is not from LiveKit.
 type roster struct {
-	server  *server
-	host    bridge.Host
-	room    bridge.RoomID
-	theirs  string
-	cluster string
-	who     identity
-	count   *counts
-	log     *slog.Logger
-	private func(note)      // receives private messages for LiveKit participants; must not block
-	looped  map[string]bool // SIDs of the participants that are not imported, so that each is counted once
+	server     *server
+	host       bridge.Host
+	room       bridge.RoomID
+	remoteRoom string
+	cluster    string
+	who        identity
+	count      *counts
+	log        *slog.Logger
+	private    func(nodeMessage) // receives private messages for LiveKit participants; must not block
+	looped     map[string]bool   // SIDs of the participants that are not imported, so that each is counted once
 
 	ctx       context.Context
 	stop      context.CancelFunc
@@ -44,34 +44,34 @@ type roster struct {
 	wake      chan struct{} // wake channel shared by all members' sessions
 	connected chan connection
 	listed    chan listing
-	notes     chan heardNote
-	ask       chan struct{} // triggers an immediate ListParticipants call; capacity 1
-	chores    chan func()
+	notes     chan receivedMessage
+	listNow   chan struct{} // triggers an immediate ListParticipants call; capacity 1
+	apiCalls  chan func()
 	seated    atomic.Int64
 	status    status
 
 	// Owned by the roster's goroutine.
-	conn   *lksdk.Room // nil while disconnected
-	feed   *feed
-	idle   bool // LiveKit closed its room because it was empty
-	next   time.Time
-	wait   backoff
-	list   time.Time // time of the next ListParticipants call
-	asking bool
-	sid    string           // the observer's SID on the current connection
-	grace  time.Time        // after a lost connection, missing participants are kept until this time
-	ghosts map[string]bool  // SIDs that the SDK lists but the API does not
-	seats  map[string]*seat // by identity
-	speaks map[bridge.ParticipantID]speakers
-	keys   []string // keys of recent public messages
-	early  []early
+	conn    *lksdk.Room // nil while disconnected
+	feed    *connEvents
+	idle    bool // LiveKit closed its room because it was empty
+	next    time.Time
+	wait    backoff
+	list    time.Time // time of the next ListParticipants call
+	asking  bool
+	sid     string                   // the observer's SID on the current connection
+	grace   time.Time                // after a lost connection, missing participants are kept until this time
+	stale   map[string]bool          // SIDs that the SDK lists but the API does not
+	members map[string]*remoteMember // by identity
+	speaks  map[bridge.ParticipantID]speakers
+	keys    []string // keys of recent public messages
+	early   []earlyChat
 }
 
 // receivedMessage is a nodeMessage and its sender. The source is zero for this node.
-type heardNote struct {
+type receivedMessage struct {
 	topic  string
 	source bridge.ParticipantID
-	note   note
+	note   nodeMessage
 }
 
 // speakers is a node's latest report of active speakers.
@@ -120,14 +120,14 @@ func (r *roster) start(ctx context.Context, tasks *sync.WaitGroup) {
 	r.ctx, r.stop = context.WithCancel(ctx)
 	r.looped, r.yields, r.done = map[string]bool{}, make(chan struct{}), make(chan struct{})
 	r.wake, r.connected, r.listed = make(chan struct{}, 1), make(chan connection), make(chan listing)
-	r.notes, r.ask, r.chores = make(chan heardNote, maxNotes), make(chan struct{}, 1), make(chan func(), maxChores)
-	r.ghosts, r.seats, r.speaks = map[string]bool{}, map[string]*seat{}, map[bridge.ParticipantID]speakers{}
-	r.feed = newFeed(r.count) // a placeholder that delivers no events
+	r.notes, r.listNow, r.apiCalls = make(chan receivedMessage, maxNotes), make(chan struct{}, 1), make(chan func(), maxQueuedCalls)
+	r.stale, r.members, r.speaks = map[string]bool{}, map[string]*remoteMember{}, map[bridge.ParticipantID]speakers{}
+	r.feed = newConnEvents(r.count) // a placeholder that delivers no events
 	r.status.set(Connecting, nil)
 	tasks.Go(func() {
 		defer close(r.done)
 		var own sync.WaitGroup
-		own.Go(r.work)
+		own.Go(r.runAPICalls)
 		r.run(&own)
 		r.stop()
 		own.Wait()
@@ -141,7 +141,7 @@ func (r *roster) close() { r.stop() }
 func (r *roster) yield() { r.yieldOnce.Do(func() { close(r.yields) }) }
 
 // put queues a message for the roster, or drops it if the queue is full.
-func (r *roster) put(n heardNote) {
+func (r *roster) put(n receivedMessage) {
 	select {
 	case r.notes <- n:
 	default:
@@ -152,7 +152,7 @@ func (r *roster) put(n heardNote) {
 func (r *roster) run(own *sync.WaitGroup) {
 	tick := time.NewTicker(lookTime)
 	defer tick.Stop()
-	r.begin(own)
+	r.connectAsync(own)
 	for {
 		select {
 		case <-r.ctx.Done():
@@ -162,20 +162,20 @@ func (r *roster) run(own *sync.WaitGroup) {
 			r.handOver()
 			return
 		case c := <-r.connected:
-			r.take(c)
+			r.handleConnectResult(c)
 		case l := <-r.listed:
-			r.compare(l)
+			r.applyListing(l)
 		case <-r.wake:
-			r.drain()
+			r.readEvents()
 		case <-r.feed.changed:
-			r.look(time.Now())
-		case c := <-r.feed.heard:
-			r.said(c)
+			r.sync(time.Now())
+		case c := <-r.feed.chats:
+			r.handleChat(c)
 		case n := <-r.notes:
-			r.noted(n)
+			r.handleNodeMessage(n)
 		case <-r.feed.over:
-			r.ended()
-		case <-r.ask:
+			r.handleDisconnect()
+		case <-r.listNow:
 			r.list = time.Now()
 			r.tick(time.Now(), own)
 		case now := <-tick.C:
@@ -185,27 +185,27 @@ func (r *roster) run(own *sync.WaitGroup) {
 }
 
 // connectAsync starts a connection attempt in a goroutine.
-func (r *roster) begin(own *sync.WaitGroup) {
+func (r *roster) connectAsync(own *sync.WaitGroup) {
 	r.next = time.Time{}
 	own.Go(func() {
 		c := r.server.connect(r.ctx, r.who, true, nil)
 		select {
 		case r.connected <- c:
 		case <-r.ctx.Done():
-			hangUp(c.room)
+			disconnect(c.room)
 		}
 	})
 }
 
 // disconnect disconnects room unless it is nil.
-func hangUp(room *lksdk.Room) {
+func disconnect(room *lksdk.Room) {
 	if room != nil {
 		room.Disconnect()
 	}
 }
 
 // handleConnectResult handles the result of a connection attempt.
-func (r *roster) take(c connection) {
+func (r *roster) handleConnectResult(c connection) {
 	if c.err != nil {
 		r.next = time.Now().Add(r.wait.next(c.err))
 		r.status.set(Failed, c.err)
@@ -215,15 +215,15 @@ func (r *roster) take(c connection) {
 	r.wait.reset()
 	r.conn, r.feed, r.idle = c.room, c.feed, false
 	r.sid, r.list = c.room.LocalParticipant.SID(), time.Now()
-	clear(r.ghosts)
+	clear(r.stale)
 	r.status.set(Up, nil)
-	r.look(time.Now())
+	r.sync(time.Now())
 }
 
 // handleDisconnect handles a connection that the server or the SDK has ended.
-func (r *roster) ended() {
+func (r *roster) handleDisconnect() {
 	why := r.conn.DisconnectReason()
-	r.drop()
+	r.dropConn()
 	r.count.lost.Add(1)
 	r.log.Info("the roster's connection to LiveKit ended", "reason", why.String())
 	switch why {
@@ -236,60 +236,60 @@ func (r *roster) ended() {
 		r.next = time.Now().Add(refusedTime)
 		r.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
 	default:
-		r.away(time.Now())
+		r.markAway(time.Now())
 		r.next = time.Now().Add(r.wait.next(nil))
 		r.status.set(Connecting, nil)
 	}
 }
 
 // dropConn closes and clears the connection.
-func (r *roster) drop() {
-	hangUp(r.conn)
-	r.conn, r.feed = nil, newFeed(r.count)
+func (r *roster) dropConn() {
+	disconnect(r.conn)
+	r.conn, r.feed = nil, newConnEvents(r.count)
 }
 
 // markAway marks all members as temporarily disconnected after the connection is lost.
-func (r *roster) away(lost time.Time) {
+func (r *roster) markAway(lost time.Time) {
 	r.grace = lost.Add(keepTime)
-	for _, s := range r.seats {
+	for _, s := range r.members {
 		if s.session == nil || s.away {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(r.ctx, seatTime)
+		ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 		s.away = s.session.Away(ctx, true, time.Until(r.grace)) == nil
 		cancel()
 	}
 }
 
 func (r *roster) leaveAll(why bridge.Reason) {
-	for _, s := range r.seats {
+	for _, s := range r.members {
 		r.leave(s, why)
 	}
-	clear(r.seats)
+	clear(r.members)
 }
 
 // end disconnects and removes all members.
 func (r *roster) end(why bridge.Reason) {
 	r.status.set(Waiting, nil)
-	hangUp(r.conn)
+	disconnect(r.conn)
 	r.leaveAll(why)
 }
 
 // handOver waits until the room's new node has taken over all members, so that no client sees them leave.
 func (r *roster) handOver() {
 	r.status.set(Waiting, nil)
-	hangUp(r.conn)
+	disconnect(r.conn)
 	ctx, cancel := context.WithTimeout(r.ctx, keepTime)
 	defer cancel()
 	for r.seated.Load() > 0 {
 		select {
 		case <-r.wake:
-			for _, s := range r.seats {
+			for _, s := range r.members {
 				if s.session == nil {
 					continue
 				}
 				if _, err := s.session.Drain(r.ctx); err != nil {
-					r.unseat(s)
+					r.clearSession(s)
 				}
 			}
 		case <-ctx.Done():
@@ -302,15 +302,15 @@ func (r *roster) handOver() {
 func (r *roster) tick(now time.Time, own *sync.WaitGroup) {
 	if r.conn == nil && !r.next.IsZero() && now.After(r.next) {
 		r.status.set(Connecting, nil)
-		r.begin(own)
+		r.connectAsync(own)
 	}
 	if (r.conn != nil || r.idle) && !r.asking && !now.Before(r.list) {
-		r.inquire(own)
+		r.listAsync(own)
 	}
 	if r.conn == nil && !r.grace.IsZero() && now.After(r.grace) {
 		r.grace = time.Time{}
 		r.leaveAll(bridge.ByLoss)
 	}
-	r.talk(now)
-	r.look(now)
+	r.syncTalking(now)
+	r.sync(now)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // listAsync calls ListParticipants in a goroutine.
-func (r *roster) inquire(own *sync.WaitGroup) {
+func (r *roster) listAsync(own *sync.WaitGroup) {
 	r.asking, r.list = true, time.Now().Add(listTime)
 	l := listing{before: map[string]string{}}
 	if r.conn != nil {
@@ -19,7 +19,7 @@ func (r *roster) inquire(own *sync.WaitGroup) {
 		}
 	}
 	own.Go(func() {
-		l.all, l.err = r.server.list(r.ctx, r.theirs)
+		l.all, l.err = r.server.list(r.ctx, r.remoteRoom)
 		select {
 		case r.listed <- l:
 		case <-r.ctx.Done():
@@ -29,7 +29,7 @@ func (r *roster) inquire(own *sync.WaitGroup) {
 
 // applyListing marks participants as stale that the SDK lists but the API does not. The SDK misses those who left
 // while the server was unreachable.
-func (r *roster) compare(l listing) {
+func (r *roster) applyListing(l listing) {
 	r.asking = false
 	if l.err != nil {
 		r.log.Debug("could not list the participants of a LiveKit room", "err", l.err)
@@ -38,22 +38,22 @@ func (r *roster) compare(l listing) {
 	if r.idle && len(l.all) > 0 {
 		r.idle, r.next = false, time.Now()
 	}
-	clear(r.ghosts)
+	clear(r.stale)
 	for sid, who := range l.before {
 		if l.all[who] == nil {
-			r.ghosts[sid] = true
+			r.stale[sid] = true
 		}
 	}
-	r.look(time.Now())
+	r.sync(time.Now())
 }
 
 // sync updates the local room to match the LiveKit room.
-func (r *roster) look(now time.Time) {
+func (r *roster) sync(now time.Time) {
 	if r.conn == nil {
 		return
 	}
 	if lost, is := r.feed.lostAt(); is {
-		r.away(lost)
+		r.markAway(lost)
 		if now.Sub(lost) > keepTime {
 			r.leaveAll(bridge.ByLoss)
 		}
@@ -69,18 +69,18 @@ func (r *roster) look(now time.Time) {
 		}
 		r.list = now
 	}
-	there := r.there()
+	there := r.importable()
 	for who, p := range there {
-		s := r.seats[who]
+		s := r.members[who]
 		if s == nil {
-			s = r.newSeat(p)
-			r.seats[who] = s
+			s = r.newMember(p)
+			r.members[who] = s
 		}
-		p.follows(s.person)
-		s.person = p
-		r.show(s, now)
+		p.keepFirstCamera(s.info)
+		s.info = p
+		r.syncMember(s, now)
 	}
-	for who, s := range r.seats {
+	for who, s := range r.members {
 		if _, is := there[who]; is {
 			continue
 		}
@@ -88,24 +88,24 @@ func (r *roster) look(now time.Time) {
 		case now.Before(r.grace) && s.session != nil: // it may still be reconnecting
 		case !r.grace.IsZero() && s.away:
 			r.leave(s, bridge.ByLoss)
-			delete(r.seats, who)
+			delete(r.members, who)
 		default:
 			r.leave(s, bridge.ByWish)
-			delete(r.seats, who)
+			delete(r.members, who)
 		}
 	}
-	r.catchUp(now)
-	r.talk(now)
+	r.deliverEarlyChat(now)
+	r.syncTalking(now)
 }
 
 // importable returns the participants to add to the local room, by identity.
-func (r *roster) there() map[string]person {
-	all := map[string]person{}
+func (r *roster) importable() map[string]participantInfo {
+	all := map[string]participantInfo{}
 	sids := map[string]bool{}
 	for _, rp := range r.conn.GetRemoteParticipants() {
-		p := personOf(rp)
+		p := participantInfoOf(rp)
 		switch {
-		case p.identity == "" || len(p.identity) > maxTheirs || r.ghosts[p.sid]:
+		case p.identity == "" || len(p.identity) > maxRemoteName || r.stale[p.sid]:
 		case r.server.imports(r.cluster, p):
 			all[p.identity] = p
 		default:
@@ -120,24 +120,24 @@ func (r *roster) there() map[string]person {
 }
 
 // handleChat forwards a public message from LiveKit to the local room.
-func (r *roster) said(c chat) {
+func (r *roster) handleChat(c chat) {
 	r.keys = append(r.keys, c.from+"/"+c.key)
 	if len(r.keys) > maxKeys {
 		r.keys = slices.Delete(r.keys, 0, len(r.keys)-maxKeys)
 	}
-	r.look(time.Now())
+	r.sync(time.Now())
 	switch {
 	case r.deliver(c) || r.conn == nil || r.conn.GetParticipantByIdentity(c.from) != nil: // delivered, or its author is not imported
 	case len(r.early) >= maxEarly:
 		r.count.dropped.Add(1)
 	default: // the message arrived before its author was announced
-		r.early = append(r.early, early{c, time.Now().Add(earlyTime)})
+		r.early = append(r.early, earlyChat{c, time.Now().Add(earlyTime)})
 	}
 }
 
 // deliver posts a message as its author. It reports false if the author is not in the local room.
 func (r *roster) deliver(c chat) bool {
-	s := r.seats[c.from]
+	s := r.members[c.from]
 	if s == nil || s.session == nil {
 		return false
 	}
@@ -148,7 +148,7 @@ func (r *roster) deliver(c chat) bool {
 }
 
 // earlyChat is a message whose author LiveKit has not announced yet.
-type early struct {
+type earlyChat struct {
 	chat
 	due time.Time // when to drop the message
 }
@@ -160,8 +160,8 @@ const (
 )
 
 // deliverEarlyChat delivers the held messages whose authors are now known, and drops the expired ones.
-func (r *roster) catchUp(now time.Time) {
-	r.early = slices.DeleteFunc(r.early, func(e early) bool {
+func (r *roster) deliverEarlyChat(now time.Time) {
+	r.early = slices.DeleteFunc(r.early, func(e earlyChat) bool {
 		if r.deliver(e.chat) {
 			return true
 		}
@@ -174,16 +174,16 @@ func (r *roster) catchUp(now time.Time) {
 }
 
 // handleNodeMessage handles a message from a room actor on any node.
-func (r *roster) noted(n heardNote) {
+func (r *roster) handleNodeMessage(n receivedMessage) {
 	switch n.topic {
 	case topicSpeakers:
 		r.speaks[n.source] = speakers{who: n.note.Speakers, at: time.Now()}
-		r.talk(time.Now())
+		r.syncTalking(time.Now())
 	case topicWebhook:
 		r.list = time.Now()
-		nudge(r.ask)
+		signal(r.listNow)
 	case topicWhisper:
-		s := r.seats[n.note.Identity]
+		s := r.members[n.note.Identity]
 		if s == nil || s.session == nil || s.waiting || slices.Contains(r.keys, n.note.Identity+"/"+n.note.Key) {
 			return
 		}
@@ -194,7 +194,7 @@ func (r *roster) noted(n heardNote) {
 }
 
 // syncTalking updates the members' talking state from the speaker reports of all nodes.
-func (r *roster) talk(now time.Time) {
+func (r *roster) syncTalking(now time.Time) {
 	maps.DeleteFunc(r.speaks, func(_ bridge.ParticipantID, s speakers) bool { return now.Sub(s.at) > speakerTime })
 	on := map[string]bool{}
 	for _, s := range r.speaks {
@@ -202,7 +202,7 @@ func (r *roster) talk(now time.Time) {
 			on[who] = true
 		}
 	}
-	for who, s := range r.seats {
+	for who, s := range r.members {
 		talks := on[who] && s.audible()
 		if s.session != nil && !s.waiting && s.talking != talks && r.do(s, bridge.ReportTalking{On: talks}) {
 			s.talking = talks

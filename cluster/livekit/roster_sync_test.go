@@ -19,14 +19,14 @@ func TestSpeakerReportBeforeUnmute(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lucy := &seat{session: session, sent: map[bridge.PublicationID]bridge.Publication{}}
-	r := &roster{seats: map[string]*seat{"lucy": lucy}, speaks: map[bridge.ParticipantID]speakers{{}: {who: []string{"lucy"}, at: now}}}
+	lucy := &remoteMember{session: session, sent: map[bridge.PublicationID]bridge.Publication{}}
+	r := &roster{members: map[string]*remoteMember{"lucy": lucy}, speaks: map[bridge.ParticipantID]speakers{{}: {who: []string{"lucy"}, at: now}}}
 	r.ctx, r.log = ctx, slog.New(slog.DiscardHandler)
 	camera := bridge.Publication{ID: bridge.NewPublicationID()}
 	for _, camera.Audio = range []bridge.TrackState{bridge.Muted, bridge.Live, bridge.Muted, bridge.Live} {
 		r.do(lucy, bridge.Publish{Publication: camera})
 		lucy.sent[camera.ID] = camera
-		r.talk(now)
+		r.syncTalking(now)
 		events, err := session.Drain(ctx)
 		talks := slices.ContainsFunc(events, func(e bridge.Event) bool { talk, ok := e.(bridge.Talking); return ok && talk.On })
 		if err != nil || talks != (camera.Audio == bridge.Live) {

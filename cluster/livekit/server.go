@@ -29,10 +29,10 @@ const (
 )
 
 // maxConcurrentJoins limits the concurrent connection attempts to a server.
-const atOnce = 10
+const maxConcurrentJoins = 10
 
 // retransmitBuffer is the number of packets kept for retransmission.
-const retransmit = 256
+const retransmitBuffer = 256
 
 // server is one LiveKit server.
 type server struct {
@@ -47,10 +47,10 @@ type server struct {
 
 func newServer(s Settings, count *counts, log *slog.Logger) *server {
 	n := &server{
-		Settings: s, count: count, log: log.With("livekit", s.Name), joins: make(chan struct{}, atOnce),
+		Settings: s, count: count, log: log.With("livekit", s.Name), joins: make(chan struct{}, maxConcurrentJoins),
 		http: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConns: 4, IdleConnTimeout: 30 * time.Second, ResponseHeaderTimeout: apiTime},
 	}
-	n.rooms = livekit.NewRoomServiceProtobufClient(httpURL(s.api()), signer{n})
+	n.rooms = livekit.NewRoomServiceProtobufClient(httpURL(s.apiURL()), signer{n})
 	return n
 }
 
@@ -69,8 +69,8 @@ type roomKey struct{}
 
 // Do implements livekit.HTTPClient.
 func (c signer) Do(r *http.Request) (*http.Response, error) {
-	theirs, _ := r.Context().Value(roomKey{}).(string)
-	token, err := c.s.token(identity{grant: auth.VideoGrant{RoomAdmin: true, Room: theirs}})
+	remote, _ := r.Context().Value(roomKey{}).(string)
+	token, err := c.s.token(identity{grant: auth.VideoGrant{RoomAdmin: true, Room: remote}})
 	if err != nil {
 		return nil, err
 	}
@@ -79,16 +79,16 @@ func (c signer) Do(r *http.Request) (*http.Response, error) {
 }
 
 // callAPI runs an API call for a LiveKit room. The returned error contains no secret.
-func (s *server) ask(ctx context.Context, theirs string, f func(context.Context, livekit.RoomService) error) error {
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, roomKey{}, theirs), apiTime)
+func (s *server) callAPI(ctx context.Context, remote string, f func(context.Context, livekit.RoomService) error) error {
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, roomKey{}, remote), apiTime)
 	defer cancel()
 	return s.scrub(f(ctx, s.rooms), "")
 }
 
 // list returns the participants of a LiveKit room, by identity.
-func (s *server) list(ctx context.Context, theirs string) (all map[string]*livekit.ParticipantInfo, err error) {
-	err = s.ask(ctx, theirs, func(ctx context.Context, api livekit.RoomService) error {
-		answer, err := api.ListParticipants(ctx, &livekit.ListParticipantsRequest{Room: theirs})
+func (s *server) list(ctx context.Context, remote string) (all map[string]*livekit.ParticipantInfo, err error) {
+	err = s.callAPI(ctx, remote, func(ctx context.Context, api livekit.RoomService) error {
+		answer, err := api.ListParticipants(ctx, &livekit.ListParticipantsRequest{Room: remote})
 		all = make(map[string]*livekit.ParticipantInfo, len(answer.GetParticipants()))
 		for _, p := range answer.GetParticipants() {
 			if p.State != livekit.ParticipantInfo_DISCONNECTED {
@@ -117,7 +117,7 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 	room.SetLogger(quiet.Logger()) // the default logger would log tokens
 	options := []lksdk.ConnectOption{
 		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(connectTime),
-		lksdk.WithRetransmitBufferSize(retransmit), lksdk.WithLogger(quiet.Logger()),
+		lksdk.WithRetransmitBufferSize(retransmitBuffer), lksdk.WithLogger(quiet.Logger()),
 	}
 	if listen != nil {
 		options = append(options, listen(room), lksdk.WithIncludeDefaultInterceptors(true))
@@ -164,7 +164,7 @@ func (s *server) scrub(err error, token bridge.Secret) error {
 }
 
 // isRefusal reports whether err means that the server refused the connection, as opposed to being unreachable.
-func refuses(err error) bool {
+func isRefusal(err error) bool {
 	text := strings.ToLower(err.Error())
 	for _, sign := range []string{"401", "403", "404", "unauthorized", "permission", "not allowed", "invalid token", "does not exist"} {
 		if strings.Contains(text, sign) {
@@ -180,7 +180,7 @@ type backoff struct{ last time.Duration }
 // next doubles the backoff and returns a random duration between half and all of it.
 func (b *backoff) next(err error) time.Duration {
 	b.last = min(cmp.Or(2*b.last, minBackoff), maxBackoff)
-	if err != nil && refuses(err) {
+	if err != nil && isRefusal(err) {
 		b.last = refusedTime
 	}
 	return b.last/2 + rand.N(b.last/2)
@@ -189,7 +189,7 @@ func (b *backoff) next(err error) time.Duration {
 func (b *backoff) reset() { b.last = 0 }
 
 // reservePuppet reserves a puppet slot. It reports false if MaxPuppets is reached.
-func (s *server) place() bool {
+func (s *server) reservePuppet() bool {
 	if s.puppets.Add(1) > int64(s.MaxPuppets) {
 		s.puppets.Add(-1)
 		return false
@@ -197,7 +197,7 @@ func (s *server) place() bool {
 	return true
 }
 
-func (s *server) free() { s.puppets.Add(-1) }
+func (s *server) releasePuppet() { s.puppets.Add(-1) }
 
 // pause sleeps for d. It reports false if ctx is done first.
 func pause(ctx context.Context, d time.Duration) bool {
@@ -212,7 +212,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 }
 
 // signal does a non-blocking send on a channel of capacity 1.
-func nudge(c chan struct{}) {
+func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:

@@ -62,7 +62,7 @@ const (
 
 const (
 	maxServerName = 64
-	maxTheirs     = 256 // length of a LiveKit room name or identity, in bytes
+	maxRemoteName = 256 // length of a LiveKit room name or identity, in bytes
 	minSecret     = 16
 	ourRoom       = "{room}" // placeholder in Settings.Room
 )
@@ -83,8 +83,8 @@ func (s Settings) Check() error {
 		{s.Secret == "", "secret", "is missing; set secret or secret_file to the API key's secret from the LiveKit server's configuration"},
 		{s.Secret != "" && len(s.Secret) < minSecret, "secret", "has fewer than 16 characters; use a longer API secret"},
 		{s.Room == "", "room", "is empty; set it to {room} to use the local room's name"},
-		{len(s.Room) > maxTheirs, "room", "is longer than 256 bytes"},
-		{s.many() && !strings.Contains(s.Room, ourRoom), "room", "must contain {room} because rooms names more than one room; otherwise all would share one LiveKit room"},
+		{len(s.Room) > maxRemoteName, "room", "is longer than 256 bytes"},
+		{s.matchesManyRooms() && !strings.Contains(s.Room, ourRoom), "room", "must contain {room} because rooms names more than one room; otherwise all would share one LiveKit room"},
 		{!slices.Contains([]string{exportAll, exportPublishers, exportNone}, s.Export), "export", "must be one of all, publishers, none"},
 		{!s.Import && s.Export == exportNone, "export", "is none while import is off, so no participant would be federated"},
 		{!slices.Contains([]string{kindBridge, kindStandard}, s.PuppetKind), "puppet_kind", "must be one of bridge, standard"},
@@ -111,7 +111,7 @@ func CheckCluster(name string) error {
 }
 
 // matchesManyRooms reports whether the rules can match more than one room.
-func (s Settings) many() bool {
+func (s Settings) matchesManyRooms() bool {
 	return len(s.Rooms) > 1 || len(s.Rooms) == 1 && strings.HasSuffix(s.Rooms[0], "*")
 }
 
@@ -127,7 +127,7 @@ func validURL(s string, schemes ...string) bool {
 }
 
 // matchesRoom reports whether a rule matches a room. Internal rooms never match.
-func (s Settings) peers(room bridge.RoomID) bool {
+func (s Settings) matchesRoom(room bridge.RoomID) bool {
 	return !room.Internal() && slices.ContainsFunc(s.Rooms, func(rule string) bool {
 		begin, more := strings.CutSuffix(rule, "*")
 		return rule == string(room) || more && strings.HasPrefix(string(room), begin)
@@ -135,9 +135,9 @@ func (s Settings) peers(room bridge.RoomID) bool {
 }
 
 // remoteRoomName returns the LiveKit room name for a local room.
-func (s Settings) theirs(room bridge.RoomID) string {
+func (s Settings) remoteRoomName(room bridge.RoomID) string {
 	return strings.ReplaceAll(s.Room, ourRoom, string(room))
 }
 
 // apiURL returns the URL of the server's API.
-func (s Settings) api() string { return cmp.Or(s.APIURL, s.URL) }
+func (s Settings) apiURL() string { return cmp.Or(s.APIURL, s.URL) }

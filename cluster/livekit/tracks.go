@@ -45,12 +45,12 @@ type tracks struct {
 	want  []bridge.Publication
 	room  *lksdk.Room
 	again bool // the SDK has republished the tracks
-	ups   map[upKey]*up
+	byKey map[trackKey]*publishedTrack
 	past  trackStats
 }
 
 // trackKey identifies a local track.
-type upKey struct {
+type trackKey struct {
 	pub   bridge.PublicationID
 	track bridge.Track
 }
@@ -65,12 +65,12 @@ type trackStats struct {
 
 // Timeouts and intervals of tracks.
 const (
-	publishRetry = 5 * time.Second        // after the server has refused a track
-	sizesTime    = time.Second            // how long to wait for unknown layer sizes
-	gaugeTime    = 200 * time.Millisecond // interval of checks whether LiveKit wants a layer
-	goneTime     = 12 * time.Second       // how long the SDK may take to republish a track
-	askedTime    = 2 * time.Second        // a key frame request marks the layer as wanted for this long
-	closeTime    = 2 * time.Second        // how long close waits
+	publishRetry     = 5 * time.Second        // after the server has refused a track
+	sizesTime        = time.Second            // how long to wait for unknown layer sizes
+	probeInterval    = 200 * time.Millisecond // interval of checks whether LiveKit wants a layer
+	republishTimeout = 12 * time.Second       // how long the SDK may take to republish a track
+	askedTime        = 2 * time.Second        // a key frame request marks the layer as wanted for this long
+	closeTime        = 2 * time.Second        // how long close waits
 )
 
 func newTracks(cfg tracksConfig) *tracks {
@@ -78,7 +78,7 @@ func newTracks(cfg tracksConfig) *tracks {
 		cfg.log = slog.New(slog.DiscardHandler)
 	}
 	t := &tracks{
-		cfg: cfg, wake: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}), ups: map[upKey]*up{},
+		cfg: cfg, wake: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}), byKey: map[trackKey]*publishedTrack{},
 	}
 	t.end = sync.OnceFunc(func() { close(t.quit) })
 	go t.run()
@@ -86,25 +86,25 @@ func newTracks(cfg tracksConfig) *tracks {
 }
 
 // attach sets the connection to publish on.
-func (t *tracks) attach(room *lksdk.Room) { t.leave(func() { t.room = room }) }
+func (t *tracks) attach(room *lksdk.Room) { t.update(func() { t.room = room }) }
 
 // set sets the participant's current publications.
-func (t *tracks) set(pubs []bridge.Publication) { t.leave(func() { t.want = slices.Clone(pubs) }) }
+func (t *tracks) set(pubs []bridge.Publication) { t.update(func() { t.want = slices.Clone(pubs) }) }
 
 // poll triggers a check for changes in the media. It is called several times a second.
-func (t *tracks) look(time.Time) { t.nudge() }
+func (t *tracks) poll(time.Time) { t.nudge() }
 
 // reconnected is called after a reconnect, in which the SDK may have republished all tracks unmuted.
-func (t *tracks) reconnected() { t.leave(func() { t.again = true }) }
+func (t *tracks) reconnected() { t.update(func() { t.again = true }) }
 
-func (t *tracks) leave(note func()) {
+func (t *tracks) update(note func()) {
 	t.mu.Lock()
 	note()
 	t.mu.Unlock()
 	t.nudge()
 }
 
-func (t *tracks) nudge() { nudge(t.wake) }
+func (t *tracks) nudge() { signal(t.wake) }
 
 // close stops publishing. It waits up to closeTime for a publish that is in progress.
 func (t *tracks) close() {
@@ -135,8 +135,8 @@ func (t *tracks) run() {
 func (t *tracks) callbacks() lksdk.ParticipantCallback {
 	return lksdk.ParticipantCallback{
 		OnTrackMuted: func(pub lksdk.TrackPublication, p lksdk.Participant) {
-			if _, ours := p.(*lksdk.LocalParticipant); ours {
-				t.muted(pub)
+			if _, local := p.(*lksdk.LocalParticipant); local {
+				t.handleMuted(pub)
 			}
 		},
 		// The SDK has republished a track after a reconnect.
@@ -146,17 +146,17 @@ func (t *tracks) callbacks() lksdk.ParticipantCallback {
 
 // subscribed serves as lksdk.RoomCallback.OnLocalTrackSubscribed. It requests key frames for the new subscriber.
 func (t *tracks) subscribed(pub *lksdk.LocalTrackPublication, _ *lksdk.LocalParticipant) {
-	if u := t.of(pub); u != nil {
-		u.wantKeys()
+	if u := t.find(pub); u != nil {
+		u.requestKeyFrames()
 	}
 }
 
 // find returns the track that is published as pub, or nil.
-func (t *tracks) of(pub lksdk.TrackPublication) *up {
+func (t *tracks) find(pub lksdk.TrackPublication) *publishedTrack {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, u := range t.ups {
-		if u.is(pub) {
+	for _, u := range t.byKey {
+		if u.matches(pub) {
 			return u
 		}
 	}
@@ -164,8 +164,8 @@ func (t *tracks) of(pub lksdk.TrackPublication) *up {
 }
 
 // handleMuted reports a mute that came from LiveKit and not from this node.
-func (t *tracks) muted(pub lksdk.TrackPublication) {
-	u := t.of(pub)
+func (t *tracks) handleMuted(pub lksdk.TrackPublication) {
+	u := t.find(pub)
 	if u == nil || u.muted.Load() {
 		return
 	}
@@ -184,54 +184,54 @@ func (t *tracks) reconcile(now time.Time) {
 	if room == nil {
 		return
 	}
-	wanted := map[upKey]bool{}
+	wanted := map[trackKey]bool{}
 	for _, pub := range want {
 		offer := t.cfg.engine.Availability(pub.ID)
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 			if pub.State(track) != bridge.Absent {
-				key := upKey{pub.ID, track}
+				key := trackKey{pub.ID, track}
 				wanted[key] = true
-				t.compare(t.upOf(key, pub, room), pub, offer, again, now)
+				t.reconcileTrack(t.trackFor(key, pub, room), pub, offer, again, now)
 			}
 		}
 	}
-	for key, u := range t.ups { // only this goroutine modifies the map
+	for key, u := range t.byKey { // only this goroutine modifies the map
 		if !wanted[key] {
 			u.unpublish()
 			u.prime(false, media.Availability{})
-			t.forget(key)
+			t.remove(key)
 		}
 	}
 }
 
 // trackFor returns a track's state, and resets it if the connection has changed.
-func (t *tracks) upOf(key upKey, pub bridge.Publication, room *lksdk.Room) *up {
-	u := t.ups[key]
+func (t *tracks) trackFor(key trackKey, pub bridge.Publication, room *lksdk.Room) *publishedTrack {
+	u := t.byKey[key]
 	if u != nil && u.room == room {
 		return u
 	}
 	if u != nil {
 		u.release()
 	}
-	next := &up{t: t, key: key, room: room, source: trackSource(pub.Source, key.track)}
+	next := &publishedTrack{t: t, key: key, room: room, source: trackSource(pub.Source, key.track)}
 	if u != nil {
 		next.primed, next.rid = u.primed, u.rid
 	}
 	t.mu.Lock()
-	t.ups[key] = next
+	t.byKey[key] = next
 	t.mu.Unlock()
 	return next
 }
 
 // remove deletes a track's state.
-func (t *tracks) forget(key upKey) {
+func (t *tracks) remove(key trackKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.ups, key)
+	delete(t.byKey, key)
 }
 
 // reconcileTrack reconciles one track.
-func (t *tracks) compare(u *up, pub bridge.Publication, offer media.Availability, again bool, now time.Time) {
+func (t *tracks) reconcileTrack(u *publishedTrack, pub bridge.Publication, offer media.Availability, again bool, now time.Time) {
 	live := pub.State(u.key.track) == bridge.Live
 	codec := codecOf(offer, u.key.track)
 	if u.published() && codec.MimeType != "" && u.outdated(codec, offer) {
@@ -244,26 +244,26 @@ func (t *tracks) compare(u *up, pub bridge.Publication, offer media.Availability
 	if !u.published() {
 		u.prime(t.cfg.transit && live && codec.MimeType == "", offer)
 		if live && codec.MimeType != "" && u.ready(pub, offer, now) && u.room.ConnectionState() == lksdk.ConnectionStateConnected {
-			u.publish(codec, exported(pub, offer, u.key.track), now)
+			u.publish(codec, exportedLayers(pub, offer, u.key.track), now)
 			u.prime(false, offer)
 		}
 		return
 	}
-	if u.gone(now) { // the server has unpublished it, probably for lack of permission
+	if u.isLost(now) { // the server has unpublished it, probably for lack of permission
 		u.release()
 		u.retry = now.Add(publishRetry)
 		return
 	}
-	u.mute(!live, again)
-	u.flow(now)
+	u.setMuted(!live, again)
+	u.pauseUnwanted(now)
 }
 
 // clear releases all tracks at close.
 func (t *tracks) clear() {
-	for key, u := range t.ups {
+	for key, u := range t.byKey {
 		u.release()
 		u.prime(false, media.Availability{})
-		t.forget(key)
+		t.remove(key)
 	}
 }
 
@@ -273,11 +273,11 @@ func (t *tracks) stats() trackStats {
 	defer t.mu.Unlock()
 	s := t.past
 	s.Publishes, s.Refused, s.TheirMutes = t.count.published.Load(), t.count.refused.Load(), t.count.theirMutes.Load()
-	for _, u := range t.ups {
+	for _, u := range t.byKey {
 		if u.published() {
 			s.Published++
 		}
-		for _, l := range u.flows() {
+		for _, l := range u.currentLayers() {
 			c := l.out.Stats()
 			s.Packets += c.Packets
 			s.Bytes += c.Bytes

@@ -16,7 +16,7 @@ import (
 )
 
 // validSettings returns valid settings, modified by change.
-func usable(change func(*Settings)) Settings {
+func validSettings(change func(*Settings)) Settings {
 	s := DefaultSettings()
 	s.Name, s.URL, s.Key, s.Secret = "there", "wss://there.example", "key", "a secret of some length, for tests"
 	if change != nil {
@@ -26,7 +26,7 @@ func usable(change func(*Settings)) Settings {
 }
 
 func TestSettings(t *testing.T) {
-	if err := usable(nil).Check(); err != nil {
+	if err := validSettings(nil).Check(); err != nil {
 		t.Errorf("good settings: %v", err)
 	}
 	for key, change := range map[string]func(*Settings){
@@ -43,50 +43,50 @@ func TestSettings(t *testing.T) {
 		"rooms[0]: \"a*b": func(s *Settings) { s.Rooms = []string{"a*b"} },
 		"rooms[0]: \"\"":  func(s *Settings) { s.Rooms = []string{""} },
 	} {
-		err := usable(change).Check()
+		err := validSettings(change).Check()
 		if err == nil || !strings.Contains(err.Error(), key) || strings.Contains(err.Error(), "for tests") {
 			t.Errorf("%s: %v", key, err)
 		}
 	}
-	if _, err := Start(Config{Servers: []Settings{usable(nil), usable(nil)}, Cluster: "c", Node: "n"}); err == nil {
+	if _, err := Start(Config{Servers: []Settings{validSettings(nil), validSettings(nil)}, Cluster: "c", Node: "n"}); err == nil {
 		t.Error("duplicate server names were accepted")
 	}
-	if _, err := Start(Config{Servers: []Settings{usable(nil)}, Cluster: "a,b", Node: "n"}); err == nil {
+	if _, err := Start(Config{Servers: []Settings{validSettings(nil)}, Cluster: "a,b", Node: "n"}); err == nil {
 		t.Error("a cluster name with a comma was accepted")
 	}
 }
 
 // The rule * does not match the internal rooms of dialects, even those that have participants.
 func TestRulesSkipInternalRooms(t *testing.T) {
-	all := []*server{{Settings: usable(func(s *Settings) { s.Rooms = []string{"*"} })}}
+	all := []*server{{Settings: validSettings(func(s *Settings) { s.Rooms = []string{"*"} })}}
 	for room, want := range map[bridge.RoomID]int{"team": 1, "nkmedia*stage*secret": 0, "nkmedia*stage*secret*echo": 0} {
-		if got := peersOf(all, room, "", agreed{}); len(got) != want {
+		if got := peersOf(all, room, "", overrides{}); len(got) != want {
 			t.Errorf("%s is peered as %v", room, got)
 		}
 	}
 }
 
 func TestPeersOf(t *testing.T) {
-	one := &server{Settings: usable(func(s *Settings) { s.Rooms = []string{"team-*", "x"} })}
-	two := &server{Settings: usable(func(s *Settings) { s.Name, s.Room = "two", "pre-{room}" })}
+	one := &server{Settings: validSettings(func(s *Settings) { s.Rooms = []string{"team-*", "x"} })}
+	two := &server{Settings: validSettings(func(s *Settings) { s.Name, s.Room = "two", "pre-{room}" })}
 	for _, c := range []struct {
 		room bridge.RoomID
 		home string
-		a    agreed
+		a    overrides
 		want map[string]string // "REMOTE_ROOM ORIGIN" by server
 	}{
-		{"y", "", agreed{}, map[string]string{}},
-		{"x", "", agreed{}, map[string]string{"there": "x rule"}},
-		{"team-a", "two", agreed{}, map[string]string{"there": "team-a rule", "two": "pre-team-a home"}},
-		{"x", "there/other/room", agreed{}, map[string]string{"there": "other/room home"}},
-		{"x", "nobody/room", agreed{}, map[string]string{"there": "x rule"}},
-		{"x", "two", agreed{Not: []string{"there", "two"}}, map[string]string{}},
-		{"x", "", agreed{Peers: []peerWith{{"there", "z"}, {"two", ""}, {"nobody", ""}}}, map[string]string{"there": "z admin", "two": "pre-x admin"}},
-		{"y", "two/bad\x00", agreed{}, map[string]string{}},
+		{"y", "", overrides{}, map[string]string{}},
+		{"x", "", overrides{}, map[string]string{"there": "x rule"}},
+		{"team-a", "two", overrides{}, map[string]string{"there": "team-a rule", "two": "pre-team-a home"}},
+		{"x", "there/other/room", overrides{}, map[string]string{"there": "other/room home"}},
+		{"x", "nobody/room", overrides{}, map[string]string{"there": "x rule"}},
+		{"x", "two", overrides{Not: []string{"there", "two"}}, map[string]string{}},
+		{"x", "", overrides{Peers: []peerWith{{"there", "z"}, {"two", ""}, {"nobody", ""}}}, map[string]string{"there": "z admin", "two": "pre-x admin"}},
+		{"y", "two/bad\x00", overrides{}, map[string]string{}},
 	} {
 		got := map[string]string{}
 		for name, w := range peersOf([]*server{one, two}, c.room, c.home, c.a) {
-			got[name] = w.theirs + " " + string(w.origin)
+			got[name] = w.remoteRoom + " " + string(w.origin)
 		}
 		if !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s, home %q, %+v: %v, want %v", c.room, c.home, c.a, got, c.want)
@@ -95,8 +95,8 @@ func TestPeersOf(t *testing.T) {
 }
 
 func TestOverrides(t *testing.T) {
-	a := agreed{}.with("a", "r").with("b", "").with("a", "")
-	if want := (agreed{Peers: []peerWith{{"b", ""}, {"a", ""}}}); !reflect.DeepEqual(a.Peers, want.Peers) {
+	a := overrides{}.with("a", "r").with("b", "").with("a", "")
+	if want := (overrides{Peers: []peerWith{{"b", ""}, {"a", ""}}}); !reflect.DeepEqual(a.Peers, want.Peers) {
 		t.Errorf("peered %+v", a)
 	}
 	a = a.without("a", true).without("b", false)
@@ -106,7 +106,7 @@ func TestOverrides(t *testing.T) {
 	if b := a.with("a", "").without("a", false).encode(); b != nil {
 		t.Errorf("empty overrides are encoded as %s, want nil", b)
 	}
-	if back, ok := decodeAgreed(a.encode()); !ok || !reflect.DeepEqual(back.Not, a.Not) {
+	if back, ok := decodeOverrides(a.encode()); !ok || !reflect.DeepEqual(back.Not, a.Not) {
 		t.Errorf("read back as %+v", back)
 	}
 }
@@ -137,12 +137,12 @@ func TestLoops(t *testing.T) {
 		{person0, puppet, map[string]string{attrCluster: "here"}, kindBridge, false}, // as servers before 1.9.9 report it
 		{person0, "lucy", map[string]string{attrCluster: "here"}, kindStandard, true},
 	} {
-		s := usable(func(s *Settings) { s.PuppetKind = c.as })
-		if got := s.imports("here", person{identity: c.identity, kind: c.kind, attrs: c.attrs}); got != c.want {
+		s := validSettings(func(s *Settings) { s.PuppetKind = c.as })
+		if got := s.imports("here", participantInfo{identity: c.identity, kind: c.kind, attrs: c.attrs}); got != c.want {
 			t.Errorf("%v %q %v: %v", c.kind, c.identity, c.attrs, got)
 		}
 	}
-	if p := extend(extend("", "a"), "b"); p != "a,b" || len(pathOf(map[string]string{attrPath: p})) != 2 {
+	if p := extendPath(extendPath("", "a"), "b"); p != "a,b" || len(pathOf(map[string]string{attrPath: p})) != 2 {
 		t.Errorf("the path is %q", p)
 	}
 }
@@ -171,7 +171,7 @@ func TestIDs(t *testing.T) {
 
 // Tokens have minimal grants, and the observer is not marked as a recorder.
 func TestToken(t *testing.T) {
-	s := usable(nil)
+	s := validSettings(nil)
 	read := func(who identity) *auth.ClaimGrants {
 		jwt, err := s.token(who)
 		if err != nil {
@@ -204,7 +204,7 @@ func TestToken(t *testing.T) {
 
 // Errors are redacted and truncated.
 func TestScrub(t *testing.T) {
-	s := newServer(usable(nil), &counts{}, quietLog())
+	s := newServer(validSettings(nil), &counts{}, quietLog())
 	err := s.scrub(errors.New("key said a secret of some length, for tests; tok.en.x "+strings.Repeat("ü", 400)), "tok.en.x")
 	if text := err.Error(); strings.Contains(text, "for tests") || strings.Contains(text, "tok.en") || len(text) > maxErrorText+10 || !utf8.ValidString(text) {
 		t.Errorf("scrubbed error = %q", text)
@@ -241,7 +241,7 @@ func TestPublications(t *testing.T) {
 		slices.Reverse(c.Layers)
 		i.Codecs = append(i.Codecs, c)
 	}
-	p := person{identity: "lucy", tracks: []*livekit.TrackInfo{
+	p := participantInfo{identity: "lucy", tracks: []*livekit.TrackInfo{
 		track("1", livekit.TrackSource_CAMERA, livekit.TrackType_VIDEO, three),
 		track("2", livekit.TrackSource_MICROPHONE, livekit.TrackType_AUDIO, func(i *livekit.TrackInfo) { i.Muted = true }),
 		track("3", livekit.TrackSource_UNKNOWN, livekit.TrackType_AUDIO, nil),
@@ -258,7 +258,7 @@ func TestPublications(t *testing.T) {
 	if got := p.publications("s", "r"); !reflect.DeepEqual(got, want) {
 		t.Errorf("streams are %+v, want %+v", got, want)
 	}
-	if a := p.seatAttrs("s"); a[attrEncrypted] != "true" || a[attrServer] != "s" {
+	if a := p.localAttrs("s"); a[attrEncrypted] != "true" || a[attrServer] != "s" {
 		t.Errorf("attributes are %v", a)
 	}
 	pub, ok := permitted(want[0], bridge.PublishVideo)
@@ -271,15 +271,15 @@ func TestPublications(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	long := person{identity: "x", name: strings.Repeat("ü", 300)}
-	if n := long.named(); len(n) > bridge.MaxName || !utf8.ValidString(n) {
+	long := participantInfo{identity: "x", name: strings.Repeat("ü", 300)}
+	if n := long.displayName(); len(n) > bridge.MaxName || !utf8.ValidString(n) {
 		t.Errorf("a long name is %d bytes", len(n))
 	}
-	if n := (person{identity: "lucy", name: "  "}).named(); n != "lucy" {
+	if n := (participantInfo{identity: "lucy", name: "  "}).displayName(); n != "lucy" {
 		t.Errorf("display name without a name = %q, want the identity", n)
 	}
 	for v, up := range map[string]bool{"": false, "0": false, "False": false, "true": true, "1730000000000": true} {
-		if got := len(hand(map[string]string{"raisedHand": v})) == 1; got != up {
+		if got := len(raisedHandKeys(map[string]string{"raisedHand": v})) == 1; got != up {
 			t.Errorf("a hand of %q is up: %v", v, got)
 		}
 	}
@@ -287,22 +287,22 @@ func TestNames(t *testing.T) {
 
 // The decoders accept only valid values.
 func FuzzDecode(f *testing.F) {
-	f.Add(agreed{}.with("a", "b").without("c", true).encode())
-	f.Add(note{Server: "a", Speakers: []string{"x"}, Text: "t"}.encode())
+	f.Add(overrides{}.with("a", "b").without("c", true).encode())
+	f.Add(nodeMessage{Server: "a", Speakers: []string{"x"}, Text: "t"}.encode())
 	f.Add([]byte(`{"id":"1","message":"m","timestamp":1}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if a, ok := decodeAgreed(b); ok {
+		if a, ok := decodeOverrides(b); ok {
 			for _, p := range a.Peers {
-				if !validName(p.Server) || p.Room != "" && !validTheirs(p.Room) {
+				if !validName(p.Server) || p.Room != "" && !validRemoteRoom(p.Room) {
 					t.Errorf("peered with %+v", p)
 				}
 			}
-			if back, ok := decodeAgreed(a.encode()); len(a.encode()) > 0 && (!ok || len(back.Peers) != len(a.Peers)) {
+			if back, ok := decodeOverrides(a.encode()); len(a.encode()) > 0 && (!ok || len(back.Peers) != len(a.Peers)) {
 				t.Errorf("%+v is read back as %+v", a, back)
 			}
 		}
-		if n, ok := decodeNote(b); ok {
-			if back, ok := decodeNote(n.encode()); len(n.encode()) <= bridge.MaxText && (!ok || back.Text != n.Text) {
+		if n, ok := decodeNodeMessage(b); ok {
+			if back, ok := decodeNodeMessage(n.encode()); len(n.encode()) <= bridge.MaxText && (!ok || back.Text != n.Text) {
 				t.Errorf("%+v is read back as %+v", n, back)
 			}
 		}
@@ -319,7 +319,7 @@ func FuzzChunks(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		parts := chunks(text)
 		for _, p := range parts {
-			if len(p) > chunk || utf8.ValidString(text) && !utf8.ValidString(p) {
+			if len(p) > chunkSize || utf8.ValidString(text) && !utf8.ValidString(p) {
 				t.Errorf("a part of %d bytes", len(p))
 			}
 		}

@@ -19,22 +19,22 @@ import (
 // view is a hidden connection that receives the streams of one video quality. Fields without a lock belong to its
 // goroutine.
 type view struct {
-	v       *views
-	quality livekit.VideoQuality
-	wake    chan struct{} // capacity 1
-	ctx     context.Context
-	stop    context.CancelFunc
-	up      atomic.Bool
-	again   atomic.Bool // the SDK has reconnected
-	news    atomic.Bool // the room's tracks may have changed
-	idle    time.Time   // since when the view is unused; owned by views
-	subs    map[target]*subscription
-	left    map[string]time.Time // unsubscribe time by SID, for tracks that the server may still send
-	all     map[target]found     // the room's tracks at the time in looked
-	looked  time.Time
-	talking []string
-	dog     watchdog
-	reads   sync.WaitGroup
+	v        *views
+	quality  livekit.VideoQuality
+	wake     chan struct{} // capacity 1
+	ctx      context.Context
+	stop     context.CancelFunc
+	up       atomic.Bool
+	again    atomic.Bool // the SDK has reconnected
+	news     atomic.Bool // the room's tracks may have changed
+	idle     time.Time   // since when the view is unused; owned by views
+	subs     map[target]*subscription
+	left     map[string]time.Time   // unsubscribe time by SID, for tracks that the server may still send
+	all      map[target]remoteTrack // the room's tracks at the time in looked
+	looked   time.Time
+	talking  []string
+	watchdog watchdog
+	reads    sync.WaitGroup
 
 	mu     sync.Mutex // guards the fields below
 	wanted map[target]bool
@@ -48,7 +48,7 @@ type subscription struct {
 	sid   string
 	pub   *lksdk.RemoteTrackPublication
 	rp    *lksdk.RemoteParticipant
-	watch silence
+	watch stallState
 	renew time.Time // when to resubscribe after the watchdog unsubscribed; otherwise zero
 }
 
@@ -76,13 +76,13 @@ func (c *view) want(all map[target]bool) {
 	c.nudge()
 }
 
-func (c *view) nudge() { nudge(c.wake) }
+func (c *view) nudge() { signal(c.wake) }
 
 // run maintains the connection until the view is stopped.
 func (c *view) run() {
 	for wait := minWait; c.ctx.Err() == nil; wait = min(2*wait, maxWait) {
 		began := time.Now()
-		c.session()
+		c.runConnection()
 		if time.Since(began) > steady {
 			wait = minWait
 		}
@@ -96,7 +96,7 @@ func (c *view) run() {
 }
 
 // runConnection connects and serves one connection until it ends.
-func (c *view) session() {
+func (c *view) runConnection() {
 	lost := make(chan struct{})
 	end := sync.OnceFunc(func() { close(lost) })
 	name := "view-" + strings.ToLower(c.quality.String())
@@ -110,27 +110,27 @@ func (c *view) session() {
 	}
 	c.v.count.connections.Add(1)
 	c.up.Store(true)
-	c.dog = watchdog{since: time.Now(), wait: c.dog.wait}
+	c.watchdog = watchdog{since: time.Now(), wait: c.watchdog.wait}
 	c.subs, c.left = map[target]*subscription{}, map[string]time.Time{}
 	c.news.Store(true)
 	c.mu.Lock()
 	c.over = false
 	c.mu.Unlock()
-	c.follow(room, lost)
+	c.reconcileLoop(room, lost)
 	c.up.Store(false)
-	c.drain()
+	c.stopReaders()
 	room.Disconnect()
-	c.talk(nil)
+	c.reportSpeakers(nil)
 }
 
 // reconcileLoop maintains the subscriptions until the connection is lost.
-func (c *view) follow(room *lksdk.Room, lost <-chan struct{}) {
+func (c *view) reconcileLoop(room *lksdk.Room, lost <-chan struct{}) {
 	ticker := time.NewTicker(reconcileTime)
 	defer ticker.Stop()
 	for {
 		now := time.Now()
 		c.reconcile(room, now)
-		if c.dog.look(c, now) {
+		if c.watchdog.check(c, now) {
 			c.v.cfg.log.Warn("no media arrives on a LiveKit connection; reconnecting", "view", c.quality.String())
 			return
 		}
@@ -180,7 +180,7 @@ func (c *view) reconcile(room *lksdk.Room, now time.Time) {
 		c.subs = map[target]*subscription{} // subscribe to everything again
 	}
 	if c.news.Swap(false) || now.Sub(c.looked) > surveyTime {
-		c.all, c.looked = c.survey(room), now
+		c.all, c.looked = c.scanTracks(room), now
 	}
 	for sid, since := range c.left {
 		if now.Sub(since) > leaveTime {
@@ -198,18 +198,18 @@ func (c *view) reconcile(room *lksdk.Room, now time.Time) {
 			_ = s.pub.SetSubscribed(false) // fails only without a connection, which has no subscriptions
 			delete(c.subs, at)
 			c.left[s.sid] = now
-			c.end(at, s.sid)
+			c.stopForwarding(at, s.sid)
 		}
 	}
-	c.note()
-	c.keys(now)
+	c.shareSubscriptions()
+	c.sendKeyFrameRequests(now)
 	if c.quality == livekit.VideoQuality_HIGH && c.v.cfg.speakers != nil {
-		c.listen(room)
+		c.pollSpeakers(room)
 	}
 }
 
 // shareSubscriptions publishes the current subscriptions to the reader goroutines.
-func (c *view) note() {
+func (c *view) shareSubscriptions() {
 	asked := make(map[target]string, len(c.subs))
 	for at, s := range c.subs {
 		asked[at] = s.sid
@@ -226,23 +226,23 @@ func (c *view) subscribe(at target, now time.Time) {
 		return
 	}
 	if s := c.subs[at]; s != nil && s.sid == found.pub.SID() {
-		if !s.renew.IsZero() && now.After(s.renew) && c.ask(at, s) == nil {
+		if !s.renew.IsZero() && now.After(s.renew) && c.requestTrack(at, s) == nil {
 			s.renew = time.Time{}
 		}
 		return
 	}
-	if c.leaves(found.pub.SID(), now) {
+	if c.isUnsubscribing(found.pub.SID(), now) {
 		return
 	}
-	s := &subscription{sid: found.pub.SID(), pub: found.pub, rp: found.rp, watch: silence{since: now}}
-	if c.ask(at, s) == nil {
+	s := &subscription{sid: found.pub.SID(), pub: found.pub, rp: found.rp, watch: stallState{since: now}}
+	if c.requestTrack(at, s) == nil {
 		c.subs[at] = s
 	}
 }
 
 // isUnsubscribing reports whether the server has yet to remove a recently unsubscribed track. Subscribing now
 // would not restart it.
-func (c *view) leaves(sid string, now time.Time) bool {
+func (c *view) isUnsubscribing(sid string, now time.Time) bool {
 	since, is := c.left[sid]
 	if !is {
 		return false
@@ -259,7 +259,7 @@ func (c *view) leaves(sid string, now time.Time) bool {
 }
 
 // requestTrack sends the subscription and the video quality to the server.
-func (c *view) ask(at target, s *subscription) error {
+func (c *view) requestTrack(at target, s *subscription) error {
 	if err := s.pub.SetSubscribed(true); err != nil {
 		return err
 	}
@@ -270,14 +270,14 @@ func (c *view) ask(at target, s *subscription) error {
 }
 
 // remoteTrack is a track in the LiveKit room and its participant.
-type found struct {
+type remoteTrack struct {
 	pub *lksdk.RemoteTrackPublication
 	rp  *lksdk.RemoteParticipant
 }
 
 // scanTracks returns the room's usable tracks, by publication and kind. End-to-end encrypted tracks are skipped.
-func (c *view) survey(room *lksdk.Room) map[target]found {
-	all, known := map[target]found{}, map[bridge.PublicationID][2]*livekit.TrackInfo{}
+func (c *view) scanTracks(room *lksdk.Room) map[target]remoteTrack {
+	all, known := map[target]remoteTrack{}, map[bridge.PublicationID][2]*livekit.TrackInfo{}
 	for _, rp := range room.GetRemoteParticipants() {
 		for _, p := range rp.TrackPublications() {
 			pub, ok := p.(*lksdk.RemoteTrackPublication)
@@ -293,30 +293,30 @@ func (c *view) survey(room *lksdk.Room) map[target]found {
 			if other, is := all[at]; is && other.pub.SID() < pub.SID() {
 				continue // the first of the two is not known yet; pick the same one on all connections
 			}
-			all[at] = found{pub, rp}
+			all[at] = remoteTrack{pub, rp}
 			of := known[at.pub]
 			of[track] = info
 			known[at.pub] = of
 		}
 	}
-	if c.quality == livekit.VideoQuality_HIGH && c.dog.fresh(known) {
-		c.v.learn(known)
+	if c.quality == livekit.VideoQuality_HIGH && c.watchdog.updateKnown(known) {
+		c.v.setKnownTracks(known)
 	}
 	return all
 }
 
 // pollSpeakers reports the SDK's active speakers.
-func (c *view) listen(room *lksdk.Room) {
+func (c *view) pollSpeakers(room *lksdk.Room) {
 	var all []string
 	for _, p := range room.ActiveSpeakers() {
 		all = append(all, p.Identity())
 	}
 	slices.Sort(all)
-	c.talk(all)
+	c.reportSpeakers(all)
 }
 
 // reportSpeakers reports the active speakers if they have changed.
-func (c *view) talk(all []string) {
+func (c *view) reportSpeakers(all []string) {
 	if !slices.Equal(all, c.talking) {
 		c.talking = all
 		c.v.cfg.speakers(all)
@@ -334,7 +334,7 @@ func (c *view) receive(track *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublicat
 	if kind == bridge.Video && len(offersOf(info)) > 1 {
 		at.rid = rids()[c.quality]
 	}
-	s := &flow{view: c, at: at, sid: pub.SID(), track: track, rp: rp}
+	s := &inboundTrack{view: c, at: at, sid: pub.SID(), track: track, rp: rp}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.over {
@@ -350,7 +350,7 @@ func (c *view) receive(track *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublicat
 }
 
 // inboundFor returns the inbound track of a subscription, or nil if it has not started.
-func (c *view) flowOf(at target, sid string) *flow {
+func (c *view) inboundFor(at target, sid string) *inboundTrack {
 	f, _ := c.v.inlet(at)
 	if f == nil {
 		return nil
@@ -364,8 +364,8 @@ func (c *view) flowOf(at target, sid string) *flow {
 }
 
 // stopForwarding stops an unwanted stream without waiting for the server.
-func (c *view) end(at target, sid string) {
-	if s := c.flowOf(at, sid); s != nil {
+func (c *view) stopForwarding(at target, sid string) {
+	if s := c.inboundFor(at, sid); s != nil {
 		if in := s.in.Load(); in != nil {
 			in.Close()
 		}
@@ -373,9 +373,9 @@ func (c *view) end(at target, sid string) {
 }
 
 // sendKeyFrameRequests sends the PLIs that are due.
-func (c *view) keys(now time.Time) {
+func (c *view) sendKeyFrameRequests(now time.Time) {
 	for at, sub := range c.subs {
-		s := c.flowOf(at, sub.sid)
+		s := c.inboundFor(at, sub.sid)
 		if s != nil && s.key.Load() && now.Sub(s.asked) >= keyTime {
 			s.key.Store(false)
 			s.asked = now
@@ -385,7 +385,7 @@ func (c *view) keys(now time.Time) {
 }
 
 // stopReaders stops all track readers and waits for them.
-func (c *view) drain() {
+func (c *view) stopReaders() {
 	c.mu.Lock()
 	c.over = true
 	for t := range c.tracks {

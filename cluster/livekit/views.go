@@ -43,7 +43,7 @@ type views struct {
 	mu     sync.Mutex // guards the fields below
 	wants  map[bridge.PublicationID]media.Demand
 	gates  map[bridge.PublicationID][2]bool
-	feeds  map[bridge.PublicationID]*supply
+	feeds  map[bridge.PublicationID]*remotePublication
 	views  map[livekit.VideoQuality]*view
 	known  map[bridge.PublicationID][2]*livekit.TrackInfo // the LiveKit room's tracks, indexed by bridge.Track
 	closed bool
@@ -89,7 +89,7 @@ const (
 )
 
 // remotePublication is a local publication whose media comes from LiveKit.
-type supply struct {
+type remotePublication struct {
 	in    *media.Inlet // nil while the publication has another source
 	hold  time.Time    // earliest retry of opening the inlet
 	idle  time.Time    // since when there is no demand; zero while there is
@@ -98,7 +98,7 @@ type supply struct {
 
 	keys sync.Mutex // guards flows; no other lock is taken while it is held
 	// flows holds the inbound tracks, by track and RID.
-	flows map[target]*flow
+	flows map[target]*inboundTrack
 }
 
 func newViews(cfg viewsConfig) *views {
@@ -106,7 +106,7 @@ func newViews(cfg viewsConfig) *views {
 		cfg.log = slog.New(slog.DiscardHandler)
 	}
 	v := &views{
-		cfg: cfg, wake: make(chan struct{}, 1), feeds: map[bridge.PublicationID]*supply{},
+		cfg: cfg, wake: make(chan struct{}, 1), feeds: map[bridge.PublicationID]*remotePublication{},
 		views: map[livekit.VideoQuality]*view{}, known: map[bridge.PublicationID][2]*livekit.TrackInfo{},
 	}
 	v.ctx, v.stop = context.WithCancel(context.Background())
@@ -115,7 +115,7 @@ func newViews(cfg viewsConfig) *views {
 }
 
 // setDemands sets the demand for this LiveKit room's publications.
-func (v *views) want(all map[bridge.PublicationID]media.Demand) {
+func (v *views) setDemands(all map[bridge.PublicationID]media.Demand) {
 	v.mu.Lock()
 	v.wants = all
 	v.mu.Unlock()
@@ -123,14 +123,14 @@ func (v *views) want(all map[bridge.PublicationID]media.Demand) {
 }
 
 // setGates sets which tracks the local room has unmuted. Missing entries count as muted.
-func (v *views) gate(all map[bridge.PublicationID][2]bool) {
+func (v *views) setGates(all map[bridge.PublicationID][2]bool) {
 	v.mu.Lock()
 	v.gates = all
 	v.mu.Unlock()
 	v.nudge()
 }
 
-func (v *views) nudge() { nudge(v.wake) }
+func (v *views) nudge() { signal(v.wake) }
 
 // close closes all connections and waits for them.
 func (v *views) close() {
@@ -166,7 +166,7 @@ func (v *views) clear() {
 	}
 }
 
-func (f *supply) close() {
+func (f *remotePublication) close() {
 	if f.in != nil {
 		f.in.Close()
 	}
@@ -178,7 +178,7 @@ func (v *views) reconcile(now time.Time) {
 	defer v.mu.Unlock()
 	for id := range v.wants {
 		if v.feeds[id] == nil {
-			v.feeds[id] = &supply{takes: map[target]*time.Time{}, flows: map[target]*flow{}}
+			v.feeds[id] = &remotePublication{takes: map[target]*time.Time{}, flows: map[target]*inboundTrack{}}
 		}
 	}
 	wanted := map[livekit.VideoQuality]map[target]bool{}
@@ -186,12 +186,12 @@ func (v *views) reconcile(now time.Time) {
 		w, is := v.wants[id]
 		if is {
 			f.idle = time.Time{}
-		} else if over(&f.idle, now) {
+		} else if lingerExpired(&f.idle, now) {
 			f.close()
 			delete(v.feeds, id)
 			continue
 		}
-		v.feed(id, f, now)
+		v.updateInlet(id, f, now)
 		for at := range f.wanted(v.streams(id, w), now) {
 			q := qualityOf(at.rid)
 			if wanted[q] == nil {
@@ -202,12 +202,12 @@ func (v *views) reconcile(now time.Time) {
 	}
 	for _, q := range []livekit.VideoQuality{livekit.VideoQuality_LOW, livekit.VideoQuality_MEDIUM, livekit.VideoQuality_HIGH} {
 		used := len(wanted[q]) > 0 || q == livekit.VideoQuality_HIGH && len(v.feeds) > 0
-		v.connect(q, wanted[q], used, now)
+		v.updateView(q, wanted[q], used, now)
 	}
 }
 
 // lingerExpired records in idle when the demand ended, and reports whether lingerTime has passed since.
-func over(idle *time.Time, now time.Time) bool {
+func lingerExpired(idle *time.Time, now time.Time) bool {
 	if idle.IsZero() {
 		*idle = now
 	}
@@ -235,12 +235,12 @@ func (v *views) streams(id bridge.PublicationID, w media.Demand) (all []target) 
 }
 
 // wanted returns the given streams plus those that were wanted within lingerTime.
-func (f *supply) wanted(now []target, at time.Time) map[target]*time.Time {
+func (f *remotePublication) wanted(now []target, at time.Time) map[target]*time.Time {
 	for _, s := range now {
 		f.takes[s] = &time.Time{}
 	}
 	for s, idle := range f.takes {
-		if !slices.Contains(now, s) && over(idle, at) {
+		if !slices.Contains(now, s) && lingerExpired(idle, at) {
 			delete(f.takes, s)
 		}
 	}
@@ -248,13 +248,13 @@ func (f *supply) wanted(now []target, at time.Time) map[target]*time.Time {
 }
 
 // updateInlet opens a publication's inlet if necessary and updates its availability. The caller holds the lock.
-func (v *views) feed(id bridge.PublicationID, f *supply, now time.Time) {
+func (v *views) updateInlet(id bridge.PublicationID, f *remotePublication, now time.Time) {
 	if f.in != nil && !f.in.Stats().Feeds {
 		f.in.Close() // a client of this node has taken over the publication
 		f.in, f.hold = nil, now.Add(yieldTime)
 	}
 	if f.in == nil && !now.Before(f.hold) {
-		in, err := v.cfg.engine.NewInlet(id, func(rid string) { v.wantKey(f, target{id, bridge.Video, rid}) })
+		in, err := v.cfg.engine.NewInlet(id, func(rid string) { v.requestKeyFrame(f, target{id, bridge.Video, rid}) })
 		if err != nil {
 			f.hold = now.Add(yieldTime)
 			v.cfg.log.Debug("could not open an inlet for a LiveKit publication", "publication", id, "err", err)
@@ -275,7 +275,7 @@ func (v *views) feed(id bridge.PublicationID, f *supply, now time.Time) {
 
 // requestKeyFrame asks the view that receives a layer to send a PLI. The engine calls it, possibly with its locks
 // held.
-func (v *views) wantKey(f *supply, at target) {
+func (v *views) requestKeyFrame(f *remotePublication, at target) {
 	f.keys.Lock()
 	defer f.keys.Unlock()
 	if s := f.flows[at]; s != nil {
@@ -285,7 +285,7 @@ func (v *views) wantKey(f *supply, at target) {
 }
 
 // updateView starts, updates or stops the connection for one quality. The caller holds the lock.
-func (v *views) connect(q livekit.VideoQuality, wanted map[target]bool, used bool, now time.Time) {
+func (v *views) updateView(q livekit.VideoQuality, wanted map[target]bool, used bool, now time.Time) {
 	c := v.views[q]
 	switch {
 	case c == nil && !used:
@@ -310,7 +310,7 @@ func (v *views) connect(q livekit.VideoQuality, wanted map[target]bool, used boo
 }
 
 // setKnownTracks stores the LiveKit room's tracks.
-func (v *views) learn(known map[bridge.PublicationID][2]*livekit.TrackInfo) {
+func (v *views) setKnownTracks(known map[bridge.PublicationID][2]*livekit.TrackInfo) {
 	v.mu.Lock()
 	v.known = known
 	v.mu.Unlock()
@@ -318,7 +318,7 @@ func (v *views) learn(known map[bridge.PublicationID][2]*livekit.TrackInfo) {
 }
 
 // inlet returns a stream's publication and inlet, or nil if the stream is no longer wanted.
-func (v *views) inlet(at target) (*supply, *media.Inlet) {
+func (v *views) inlet(at target) (*remotePublication, *media.Inlet) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	f := v.feeds[at.pub]

@@ -19,7 +19,7 @@ const (
 )
 
 // stallState is the watchdog's state for one stream.
-type silence struct {
+type stallState struct {
 	packets uint64
 	since   time.Time     // time of the last packet or recovery attempt
 	done    int           // number of recovery attempts
@@ -35,7 +35,7 @@ type watchdog struct {
 }
 
 // updateKnown stores the room's tracks and reports whether they have changed.
-func (d *watchdog) fresh(known map[bridge.PublicationID][2]*livekit.TrackInfo) bool {
+func (d *watchdog) updateKnown(known map[bridge.PublicationID][2]*livekit.TrackInfo) bool {
 	same := maps.EqualFunc(known, d.known, func(a, b [2]*livekit.TrackInfo) bool {
 		return proto.Equal(a[0], b[0]) && proto.Equal(a[1], b[1])
 	})
@@ -47,20 +47,20 @@ func (d *watchdog) fresh(known map[bridge.PublicationID][2]*livekit.TrackInfo) b
 }
 
 // recovery is the action to take for a stream.
-type cure uint8
+type recovery uint8
 
 const (
-	nothing  cure = iota
-	askKey        // request a key frame
-	askAgain      // resubscribe
+	nothing  recovery = iota
+	askKey            // request a key frame
+	askAgain          // resubscribe
 )
 
 // check takes a stream's packet count; quiet means that no packets are expected. It returns the recovery action
 // and whether the stream is stalled.
-func (w *silence) look(packets uint64, quiet bool, now time.Time) (do cure, silent bool) {
+func (w *stallState) check(packets uint64, quiet bool, now time.Time) (do recovery, silent bool) {
 	switch {
 	case packets != w.packets:
-		*w = silence{packets: packets, since: now}
+		*w = stallState{packets: packets, since: now}
 		return nothing, false
 	case quiet:
 		w.since = now
@@ -78,7 +78,7 @@ func (w *silence) look(packets uint64, quiet bool, now time.Time) (do cure, sile
 
 // shouldReconnect takes the numbers of stalled and of all streams, and their total packet count. It reports
 // whether to replace the connection.
-func (d *watchdog) judge(silent, all int, packets uint64, now time.Time) bool {
+func (d *watchdog) shouldReconnect(silent, all int, packets uint64, now time.Time) bool {
 	if packets != d.heard || silent == 0 || silent < all {
 		if packets != d.heard {
 			d.wait = 0
@@ -95,16 +95,16 @@ func (d *watchdog) judge(silent, all int, packets uint64, now time.Time) bool {
 }
 
 // check checks all subscriptions. It reports whether to replace the connection.
-func (d *watchdog) look(c *view, now time.Time) bool {
+func (d *watchdog) check(c *view, now time.Time) bool {
 	silent, total := 0, uint64(0)
 	for at, s := range c.subs {
-		f := c.flowOf(at, s.sid)
+		f := c.inboundFor(at, s.sid)
 		var packets uint64
 		if f != nil {
 			packets = f.packets.Load()
 		}
 		total += packets
-		do, is := s.watch.look(packets, s.pub.IsMuted() || !c.v.open(at), now)
+		do, is := s.watch.check(packets, s.pub.IsMuted() || !c.v.isOpen(at), now)
 		if is {
 			silent++
 		}
@@ -117,11 +117,11 @@ func (d *watchdog) look(c *view, now time.Time) bool {
 			s.renew = now.Add(renewTime)
 		}
 	}
-	return d.judge(silent, len(c.subs), total, now)
+	return d.shouldReconnect(silent, len(c.subs), total, now)
 }
 
 // isOpen reports whether the local room has a track unmuted.
-func (v *views) open(at target) bool {
+func (v *views) isOpen(at target) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.gates[at.pub][at.track]

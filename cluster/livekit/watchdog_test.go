@@ -10,11 +10,11 @@ import (
 // stream is left alone.
 func TestStalledStreamRecovery(t *testing.T) {
 	begin := time.Now()
-	w := silence{since: begin}
+	w := stallState{since: begin}
 	var at []int
-	var did []cure
+	var did []recovery
 	for s := range 200 {
-		do, silent := w.look(7, false, begin.Add(time.Duration(s)*time.Second))
+		do, silent := w.check(7, false, begin.Add(time.Duration(s)*time.Second))
 		if s == 0 {
 			continue // its first packets
 		}
@@ -29,15 +29,15 @@ func TestStalledStreamRecovery(t *testing.T) {
 		t.Errorf("actions %v at %v s", did, at)
 	}
 	now := begin.Add(500 * time.Second)
-	if do, silent := w.look(8, false, now); do != nothing || silent {
+	if do, silent := w.check(8, false, now); do != nothing || silent {
 		t.Errorf("after a packet: %v", do)
 	}
 	for s := range 100 {
-		if do, silent := w.look(8, true, now.Add(time.Duration(s)*time.Second)); do != nothing || silent {
+		if do, silent := w.check(8, true, now.Add(time.Duration(s)*time.Second)); do != nothing || silent {
 			t.Errorf("while it is muted: %v", do)
 		}
 	}
-	if do, _ := w.look(8, false, now.Add(103*time.Second)); do != nothing {
+	if do, _ := w.check(8, false, now.Add(103*time.Second)); do != nothing {
 		t.Errorf("action just after the unmute: %v", do)
 	}
 }
@@ -47,17 +47,17 @@ func TestWatchdog(t *testing.T) {
 	begin := time.Now()
 	d := watchdog{since: begin}
 	after := func(s int) time.Time { return begin.Add(time.Duration(s) * time.Second) }
-	if d.judge(1, 2, 10, after(1)) || d.judge(1, 2, 10, after(60)) || d.judge(0, 0, 10, after(120)) {
+	if d.shouldReconnect(1, 2, 10, after(1)) || d.shouldReconnect(1, 2, 10, after(60)) || d.shouldReconnect(0, 0, 10, after(120)) {
 		t.Error("reconnected although a stream is alive or there is none")
 	}
-	if d.judge(2, 2, 10, after(125)) || !d.judge(2, 2, 10, after(130)) {
+	if d.shouldReconnect(2, 2, 10, after(125)) || !d.shouldReconnect(2, 2, 10, after(130)) {
 		t.Error("no reconnect after 10 s")
 	}
 	d = watchdog{since: after(131), heard: 10, wait: d.wait}
-	if d.judge(2, 2, 10, after(145)) || !d.judge(2, 2, 10, after(151)) {
+	if d.shouldReconnect(2, 2, 10, after(145)) || !d.shouldReconnect(2, 2, 10, after(151)) {
 		t.Error("no reconnect after another 20 s")
 	}
-	if d.judge(2, 2, 11, after(152)) || d.wait != 0 {
+	if d.shouldReconnect(2, 2, 11, after(152)) || d.wait != 0 {
 		t.Error("a packet did not reset the backoff")
 	}
 }

@@ -51,7 +51,7 @@ func (f *Federation) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	for _, s := range f.servers {
 		if event, ok := s.verify(q.Header.Get("Authorization"), body); ok {
 			signed = true
-			f.happened(s, event)
+			f.dispatchWebhook(s, event)
 		}
 	}
 	if !signed {
@@ -64,14 +64,14 @@ func (f *Federation) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 }
 
 // dispatchWebhook notifies the room actors of a server's webhook.
-func (f *Federation) happened(s *server, event *livekit.WebhookEvent) {
-	theirs := event.GetRoom().GetName()
-	if theirs == "" {
+func (f *Federation) dispatchWebhook(s *server, event *livekit.WebhookEvent) {
+	remote := event.GetRoom().GetName()
+	if remote == "" {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range f.rooms {
-		r.call(func() { r.webhook(s.Name, theirs) })
+		r.post(func() { r.webhook(s.Name, remote) })
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // startWithMedia starts a federation with a media engine.
-func wired(t *testing.T, n mediaNode, servers ...Settings) (*Federation, *bridge.Local) {
+func startWithMedia(t *testing.T, n mediaNode, servers ...Settings) (*Federation, *bridge.Local) {
 	t.Helper()
 	local := bridge.NewLocal(bridge.LocalConfig{Media: n.Engine})
 	f, err := Start(Config{Servers: servers, Cluster: "here", Node: "n1", Host: local, Local: local, Media: n.Engine, Log: testLog()})
@@ -37,7 +37,7 @@ func serverAt(s *livekittest.Server, name string) Settings {
 
 // joinAndPublish joins a local participant that publishes c's media. The returned function waits for a matching
 // event.
-func sit(ctx context.Context, t *testing.T, f *Federation, local *bridge.Local, c client, name string) (*bridge.Session, func(func(bridge.Event) bool)) {
+func joinAndPublish(ctx context.Context, t *testing.T, f *Federation, local *bridge.Local, c client, name string) (*bridge.Session, func(func(bridge.Event) bool)) {
 	t.Helper()
 	s, err := f.Host(local).Join(ctx, bridge.JoinRequest{
 		Room: "room", Create: &bridge.Spec{}, Name: name, Kind: bridge.Guest, Dialect: "k3k",
@@ -67,7 +67,7 @@ func sit(ctx context.Context, t *testing.T, f *Federation, local *bridge.Local, 
 
 // restartSpeaking mutes and unmutes a client, because LiveKit reports active speakers to new participants only on
 // a change.
-func speakAnew(ctx context.Context, t *testing.T, c *livekittest.Client) {
+func restartSpeaking(ctx context.Context, t *testing.T, c *livekittest.Client) {
 	t.Helper()
 	must(t, c.Mute(livekittest.Microphone, true))
 	until(ctx, t, "silence to be noticed", func() bool {
@@ -81,11 +81,11 @@ func speakAnew(ctx context.Context, t *testing.T, c *livekittest.Client) {
 func TestMediaEndToEnd(t *testing.T) {
 	t.Parallel()
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
-	f, local := wired(t, n, serverAt(s, "server"))
+	f, local := startWithMedia(t, n, serverAt(s, "server"))
 	lucy := s.Join(t, "room", "lucy", livekittest.JoinOptions{Media: mediatest.Config{Level: 10}})
 	must(t, lucy.Publish(livekittest.Camera), lucy.Publish(livekittest.Microphone))
 	c := n.publish(ctx, false)
-	ann, told := sit(ctx, t, f, local, c, "Ann")
+	ann, told := joinAndPublish(ctx, t, f, local, c, "Ann")
 	who := puppetIdentity("here", ann.At.Self.ID)
 	must(t, lucy.WaitVideo(ctx, who, livekittest.Camera, 10), lucy.WaitSound(ctx, who, livekittest.Microphone))
 
@@ -98,7 +98,7 @@ func TestMediaEndToEnd(t *testing.T) {
 		is, ok := e.(bridge.PublicationChanged)
 		return ok && is.Pub.Audio == bridge.Muted
 	})
-	speakAnew(ctx, t, lucy)
+	restartSpeaking(ctx, t, lucy)
 	told(func(e bridge.Event) bool { talk, ok := e.(bridge.Talking); return ok && talk.ID == seat && talk.On })
 	until(ctx, t, "all to be counted", func() bool {
 		is := f.Stats()
@@ -122,11 +122,11 @@ func TestTransitMedia(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	one, two := serverAt(s, "one"), serverAt(s, "two")
 	one.Room, two.Room, one.Transit, two.Transit = s.Room("{room}-1"), s.Room("{room}-2"), true, true
-	f, local := wired(t, n, one, two)
+	f, local := startWithMedia(t, n, one, two)
 	lucy := s.Join(t, "room-1", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	max := s.Join(t, "room-2", "max", livekittest.JoinOptions{Name: "Max"})
 	must(t, lucy.Publish(livekittest.Camera))
-	sit(ctx, t, f, local, n.peer(mediatest.Config{}, bridge.PeerOptions{}), "Ann")
+	joinAndPublish(ctx, t, f, local, n.peer(mediatest.Config{}, bridge.PeerOptions{}), "Ann")
 	id, err := max.WaitNamed(ctx, "Lucy")
 	must(t, err, max.WaitVideo(ctx, id, livekittest.Camera, 10))
 }

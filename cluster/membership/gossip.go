@@ -65,24 +65,24 @@ type GossipStats struct {
 // Gossip manages this node's cluster membership with memberlist. It discovers nodes, detects joins, changes and
 // failures, and keeps trying to rejoin missing nodes so that partitions heal. It carries only membership data.
 type Gossip struct {
-	cfg       GossipConfig
-	log       *slog.Logger
-	list      *memberlist.Memberlist
-	logWriter *logWriter // receives memberlist's log
-	ring      *memberlist.Keyring
-	id        bridge.NodeID
-	view      atomic.Pointer[View]
-	meta      atomic.Pointer[[]byte]
-	notice    chan struct{} // the members have changed; capacity 1
-	tell      chan struct{} // triggers an immediate announcement of self; capacity 1
-	ctx       context.Context
-	stop      context.CancelFunc
-	tasks     sync.WaitGroup
+	cfg         GossipConfig
+	log         *slog.Logger
+	list        *memberlist.Memberlist
+	logWriter   *logWriter // receives memberlist's log
+	ring        *memberlist.Keyring
+	id          bridge.NodeID
+	view        atomic.Pointer[View]
+	meta        atomic.Pointer[[]byte]
+	notice      chan struct{} // the members have changed; capacity 1
+	announceNow chan struct{} // triggers an immediate announcement of self; capacity 1
+	ctx         context.Context
+	stop        context.CancelFunc
+	tasks       sync.WaitGroup
 
 	joins, failed, rejected atomic.Uint64
 	twins                   atomic.Int64
 
-	telling sync.Mutex // serializes calls of UpdateNode
+	updateMu sync.Mutex // serializes calls of UpdateNode
 
 	mu      sync.Mutex
 	self    Node
@@ -112,20 +112,20 @@ func (g *Gossip) Stats() GossipStats {
 
 // Drain announces to the other nodes whether this node is draining.
 func (g *Gossip) Drain(on bool) {
-	g.change(func(n *Node) {
+	g.updateSelf(func(n *Node) {
 		n.State = Up
 		if on {
 			n.State = Draining
 		}
 	})
-	signal(g.tell)
+	signal(g.announceNow)
 }
 
 // SetLoad sets this node's load class. It is announced within loadInterval.
-func (g *Gossip) SetLoad(class uint8) { g.change(func(n *Node) { n.Load = class }) }
+func (g *Gossip) SetLoad(class uint8) { g.updateSelf(func(n *Node) { n.Load = class }) }
 
 // updateSelf modifies this node's metadata.
-func (g *Gossip) change(f func(*Node)) {
+func (g *Gossip) updateSelf(f func(*Node)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f(&g.self)
@@ -176,8 +176,8 @@ func (g *Gossip) Leave(ctx context.Context) error {
 	if closed {
 		return nil
 	}
-	g.change(func(n *Node) { n.State = Draining })
-	_ = g.update(wait) // a node that misses the update tries to rejoin this one for a while
+	g.updateSelf(func(n *Node) { n.State = Draining })
+	_ = g.broadcastMeta(wait) // a node that misses the update tries to rejoin this one for a while
 	err := g.list.Leave(wait)
 	return cmp.Or(g.Close(), err)
 }
@@ -252,14 +252,14 @@ func (g *Gossip) announce() {
 	defer timer.Stop()
 	for {
 		select {
-		case <-g.tell:
+		case <-g.announceNow:
 		case <-timer.C:
 		case <-g.ctx.Done():
 			return
 		}
 		if meta := *g.meta.Load(); !slices.Equal(meta, told) {
 			told = meta
-			if err := g.update(time.Second); err != nil {
+			if err := g.broadcastMeta(time.Second); err != nil {
 				g.log.Debug("could not broadcast this node's metadata", "err", err)
 			}
 			signal(g.notice)
@@ -268,9 +268,9 @@ func (g *Gossip) announce() {
 }
 
 // broadcastMeta broadcasts this node's metadata.
-func (g *Gossip) update(wait time.Duration) error {
-	g.telling.Lock()
-	defer g.telling.Unlock()
+func (g *Gossip) broadcastMeta(wait time.Duration) error {
+	g.updateMu.Lock()
+	defer g.updateMu.Unlock()
 	return g.list.UpdateNode(wait)
 }
 

@@ -17,7 +17,7 @@ func (g *Gossip) rejoin() {
 	was := map[bridge.NodeID]sighting{}
 	twins := map[bridge.NodeID]bool{}
 	for {
-		twins = g.findTwins(twins)
+		twins = g.findDuplicateNames(twins)
 		g.joinMissing(was)
 		select {
 		case <-ticker.C:
@@ -94,7 +94,7 @@ func (g *Gossip) join(addr string) {
 
 // findDuplicateNames returns the other nodes that have this node's name. It warns only about those also seen in
 // the previous round, because a restarted node briefly appears twice.
-func (g *Gossip) findTwins(before map[bridge.NodeID]bool) map[bridge.NodeID]bool {
+func (g *Gossip) findDuplicateNames(before map[bridge.NodeID]bool) map[bridge.NodeID]bool {
 	now := map[bridge.NodeID]bool{}
 	count := 0
 	for _, n := range g.View().Nodes {

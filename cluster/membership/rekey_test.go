@@ -31,18 +31,18 @@ func TestDuplicateNodeNames(t *testing.T) {
 	var log bytes.Buffer
 	g := &Gossip{cfg: GossipConfig{Node: "a"}, id: "a-1", log: slog.New(slog.NewTextHandler(&log, nil))}
 	g.view.Store(&View{Nodes: []Node{{ID: "a-1", Name: "a"}, {ID: "a-2", Name: "a"}, {ID: "b-1", Name: "b"}}})
-	seen := g.findTwins(nil)
+	seen := g.findDuplicateNames(nil)
 	if g.twins.Load() != 0 || log.Len() > 0 {
 		t.Errorf("warned in the first round: %s", log.String())
 	}
 	for range 3 {
-		seen = g.findTwins(seen)
+		seen = g.findDuplicateNames(seen)
 	}
 	if g.twins.Load() != 1 || strings.Count(log.String(), "peer=a-2") != 1 {
 		t.Errorf("%d duplicates: %s", g.twins.Load(), log.String())
 	}
 	g.view.Store(&View{Nodes: []Node{{ID: "a-1", Name: "a"}}})
-	if seen = g.findTwins(seen); len(seen) != 0 || g.twins.Load() != 0 {
+	if seen = g.findDuplicateNames(seen); len(seen) != 0 || g.twins.Load() != 0 {
 		t.Error("a departed node still counts as a duplicate")
 	}
 }

@@ -132,7 +132,7 @@ func (d *Directory) Locate(ctx context.Context, room bridge.RoomID, create bool)
 // find looks up or places a room that has no entry.
 func (d *Directory) find(ctx context.Context, room bridge.RoomID, create, sure bool) (link.Located, error) {
 	if !sure {
-		if h, ok := d.askAll(ctx, room); ok {
+		if h, ok := d.queryOwners(ctx, room); ok {
 			return d.put(h, time.Time{}), nil
 		}
 	}
@@ -148,7 +148,7 @@ func (d *Directory) find(ctx context.Context, room bridge.RoomID, create, sure b
 }
 
 // queryOwners asks every node whether it owns a room, and returns the oldest owner.
-func (d *Directory) askAll(ctx context.Context, room bridge.RoomID) (oldest link.Holding, found bool) {
+func (d *Directory) queryOwners(ctx context.Context, room bridge.RoomID) (oldest link.Holding, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
 	defer cancel()
 	var all sync.WaitGroup

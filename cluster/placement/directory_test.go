@@ -14,7 +14,7 @@ import (
 )
 
 // testDirectory is a Directory with simulated nodes.
-type desk struct {
+type testDirectory struct {
 	*Directory
 	mu    sync.Mutex
 	alive map[bridge.NodeID]bool
@@ -22,8 +22,8 @@ type desk struct {
 	asked int
 }
 
-func newDesk() *desk {
-	d := &desk{alive: map[bridge.NodeID]bool{}, holds: map[bridge.NodeID]link.Holding{}}
+func newTestDirectory() *testDirectory {
+	d := &testDirectory{alive: map[bridge.NodeID]bool{}, holds: map[bridge.NodeID]link.Holding{}}
 	nodes := manyNodes(3)
 	for _, n := range nodes {
 		d.alive[n.ID] = true
@@ -52,7 +52,7 @@ func newDesk() *desk {
 	return d
 }
 
-func (d *desk) find1(t *testing.T, create bool) (link.Located, bridge.Code) {
+func (d *testDirectory) locate(t *testing.T, create bool) (link.Located, bridge.Code) {
 	t.Helper()
 	at, err := d.Locate(t.Context(), "r", create)
 	return at, bridge.CodeOf(err)
@@ -61,35 +61,35 @@ func (d *desk) find1(t *testing.T, create bool) (link.Located, bridge.Code) {
 // Locate finds a placed room, does not find an unknown one, and places a room again when its owner fails.
 func TestLocate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk()
-		if _, code := d.find1(t, false); code != bridge.NotFound {
+		d := newTestDirectory()
+		if _, code := d.locate(t, false); code != bridge.NotFound {
 			t.Errorf("Locate of an unknown room = %v, want NotFound", code)
 		}
-		at, code := d.find1(t, true)
+		at, code := d.locate(t, true)
 		if code != 0 || d.asked != 0 {
 			t.Fatalf("placed at %+v, %v, after %d requests", at, code, d.asked)
 		}
-		if again, code := d.find1(t, false); code != 0 || again != at {
+		if again, code := d.locate(t, false); code != 0 || again != at {
 			t.Errorf("found at %+v, %v", again, code)
 		}
 		d.Announced(at.Owner, link.Announce{Have: []link.Holding{{Room: "r", Epoch: at.Epoch}}})
 		time.Sleep(time.Hour) // in a synctest bubble
-		if again, code := d.find1(t, false); code != 0 || again != at {
+		if again, code := d.locate(t, false); code != 0 || again != at {
 			t.Errorf("found at %+v, %v", again, code)
 		}
 		d.alive[at.Owner] = false
-		next, code := d.find1(t, true)
+		next, code := d.locate(t, true)
 		if code != 0 || next.Owner == at.Owner || next.Epoch <= at.Epoch {
 			t.Errorf("placed again at %+v, %v", next, code)
 		}
 		d.Announced(next.Owner, link.Announce{Gone: []bridge.RoomID{"r"}})
-		if _, code := d.find1(t, false); code != bridge.NotFound {
+		if _, code := d.locate(t, false); code != bridge.NotFound {
 			t.Errorf("Locate of an ended room = %v, want NotFound", code)
 		}
 		for id := range d.alive {
 			d.alive[id] = false
 		}
-		if _, code := d.find1(t, true); code != bridge.Unavailable {
+		if _, code := d.locate(t, true); code != bridge.Unavailable {
 			t.Errorf("Locate without nodes = %v, want Unavailable", code)
 		}
 	})
@@ -98,21 +98,21 @@ func TestLocate(t *testing.T) {
 // A home node queries all nodes after a membership change and after a placement has expired.
 func TestLocateQueriesAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk()
+		d := newTestDirectory()
 		owner, other := manyNodes(3)[0].ID, manyNodes(3)[1].ID
 		d.holds[owner], d.holds[other] = link.Holding{Room: "r", Epoch: 7}, link.Holding{Room: "r", Epoch: 9}
 		d.MembershipChanged()
-		if at, code := d.find1(t, true); code != 0 || at.Owner != owner || at.Epoch != 7 || d.asked != 3 {
+		if at, code := d.locate(t, true); code != 0 || at.Owner != owner || at.Epoch != 7 || d.asked != 3 {
 			t.Errorf("found at %+v, %v, after %d requests", at, code, d.asked)
 		}
 		delete(d.entries, "r")
 		time.Sleep(distrustTime + time.Second) // in a synctest bubble
-		if _, code := d.find1(t, false); code != bridge.NotFound || d.asked != 3 {
+		if _, code := d.locate(t, false); code != bridge.NotFound || d.asked != 3 {
 			t.Errorf("Locate in a stable cluster = %v after %d requests", code, d.asked)
 		}
-		placed, _ := d.find1(t, true)
+		placed, _ := d.locate(t, true)
 		time.Sleep(ReservationTime) // in a synctest bubble: the owner does not announce the room
-		if at, code := d.find1(t, false); code != 0 || at.Owner != owner || d.asked != 6 {
+		if at, code := d.locate(t, false); code != 0 || at.Owner != owner || d.asked != 6 {
 			t.Errorf("found at %+v, %v, after %d requests; was placed at %+v", at, code, d.asked, placed)
 		}
 		d.put(link.Holding{Room: "s", Owner: owner}, time.Now())
@@ -131,7 +131,7 @@ func TestLocateQueriesAllNodes(t *testing.T) {
 // Concurrent calls of Locate place a room once.
 func TestConcurrentLocate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk()
+		d := newTestDirectory()
 		d.MembershipChanged()
 		var all sync.WaitGroup
 		found := make(chan link.Located, 50)
@@ -161,22 +161,22 @@ func TestConcurrentLocate(t *testing.T) {
 func TestConflict(t *testing.T) {
 	nodes := manyNodes(3)
 	old, young := link.Holding{Room: "r", Owner: nodes[0].ID, Epoch: 1000}, link.Holding{Room: "r", Owner: nodes[1].ID, Epoch: 2000}
-	announce := func(d *desk, h link.Holding) (lost, won []link.Holding) {
+	announce := func(d *testDirectory, h link.Holding) (lost, won []link.Holding) {
 		return d.Announced(h.Owner, link.Announce{Have: []link.Holding{{Room: h.Room, Epoch: h.Epoch}}})
 	}
-	d := newDesk()
+	d := newTestDirectory()
 	if lost, won := announce(d, old); len(lost)+len(won) != 0 {
 		t.Errorf("alone: %v, %v", lost, won)
 	}
 	if lost, won := announce(d, young); len(won) != 0 || len(lost) != 1 || lost[0] != old {
 		t.Errorf("the younger one: %v, %v", lost, won)
 	}
-	d = newDesk()
+	d = newTestDirectory()
 	announce(d, young)
 	if lost, won := announce(d, old); len(lost) != 0 || len(won) != 1 || won[0] != young {
 		t.Errorf("the older one: %v, %v", lost, won)
 	}
-	d = newDesk()
+	d = newTestDirectory()
 	d.put(link.Holding{Room: "r", Owner: nodes[2].ID, Epoch: 3000}, time.Now().Add(time.Hour))
 	if lost, won := announce(d, young); len(lost)+len(won) != 0 {
 		t.Errorf("against an unconfirmed placement: %v, %v", lost, won)
@@ -189,14 +189,14 @@ func TestConflict(t *testing.T) {
 
 // An announcement that arrives during a lookup determines the owner.
 func TestAnnouncedWhileAsking(t *testing.T) {
-	d := newDesk()
+	d := newTestDirectory()
 	owner := manyNodes(3)[0].ID
 	d.cluster.Ask = func(context.Context, bridge.NodeID, any) (any, error) {
 		d.Announced(owner, link.Announce{Have: []link.Holding{{Room: "r", Epoch: 7}}})
 		return nil, errors.New("no")
 	}
 	d.MembershipChanged()
-	if at, code := d.find1(t, true); code != 0 || at != (link.Located{Owner: owner, Epoch: 7}) {
+	if at, code := d.locate(t, true); code != 0 || at != (link.Located{Owner: owner, Epoch: 7}) {
 		t.Errorf("found at %+v, %v", at, code)
 	}
 }

@@ -43,18 +43,18 @@ type node struct {
 func (n *node) id() bridge.NodeID { return n.Gossip.Self().ID }
 
 // testCluster is a cluster whose nodes relay media.
-type world struct {
+type testCluster struct {
 	t     *testing.T
 	ctx   context.Context
 	nodes []*node
 }
 
 // newTestCluster starts a cluster with nodes named a, b, c and so on.
-func newWorld(t *testing.T, nodes int, change ...func(*relay.Settings, *media.Config)) *world {
+func newTestCluster(t *testing.T, nodes int, change ...func(*relay.Settings, *media.Config)) *testCluster {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
 	t.Cleanup(cancel)
-	w := &world{t: t, ctx: ctx}
+	w := &testCluster{t: t, ctx: ctx}
 	dir := t.TempDir()
 	for i := range nodes {
 		w.add(dir, string(rune('a'+i)), change)
@@ -65,7 +65,7 @@ func newWorld(t *testing.T, nodes int, change ...func(*relay.Settings, *media.Co
 	return w
 }
 
-func (w *world) add(dir, name string, change []func(*relay.Settings, *media.Config)) {
+func (w *testCluster) add(dir, name string, change []func(*relay.Settings, *media.Config)) {
 	w.t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	if os.Getenv("RELAY_LOG") != "" {
@@ -104,7 +104,7 @@ func (w *world) add(dir, name string, change []func(*relay.Settings, *media.Conf
 }
 
 // room creates a room that runs on the given node, and returns its ID.
-func (w *world) room(owner int) bridge.RoomID {
+func (w *testCluster) room(owner int) bridge.RoomID {
 	w.t.Helper()
 	for i := 0; ; i++ {
 		name := bridge.RoomID(fmt.Sprintf("room-%d-%d", owner, i))
@@ -115,7 +115,7 @@ func (w *world) room(owner int) bridge.RoomID {
 	}
 }
 
-func (w *world) must(err error) {
+func (w *testCluster) must(err error) {
 	w.t.Helper()
 	if err != nil {
 		w.t.Fatal(err)
@@ -123,7 +123,7 @@ func (w *world) must(err error) {
 }
 
 // until polls until the condition holds.
-func (w *world) until(what string, holds func() bool) {
+func (w *testCluster) until(what string, holds func() bool) {
 	w.t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -142,7 +142,7 @@ func (w *world) until(what string, holds func() bool) {
 // client is a room participant on one node.
 type client struct {
 	*bridge.Session
-	w    *world
+	w    *testCluster
 	node *node
 	peer bridge.Peer
 	far  *mediatest.Peer
@@ -151,7 +151,7 @@ type client struct {
 }
 
 // join joins a room and drains its events until the test or the session ends.
-func (w *world) join(n int, room bridge.RoomID, cfg mediatest.Config, o bridge.PeerOptions) *client {
+func (w *testCluster) join(n int, room bridge.RoomID, cfg mediatest.Config, o bridge.PeerOptions) *client {
 	w.t.Helper()
 	c := &client{w: w, node: w.nodes[n], dev: mediatest.NewClient(cfg)}
 	w.t.Cleanup(c.dev.Close)
@@ -181,7 +181,7 @@ func (w *world) join(n int, room bridge.RoomID, cfg mediatest.Config, o bridge.P
 }
 
 // publish creates a client that publishes a camera, and waits until its node receives the media.
-func (w *world) publish(n int, room bridge.RoomID, cfg mediatest.Config) *client {
+func (w *testCluster) publish(n int, room bridge.RoomID, cfg mediatest.Config) *client {
 	w.t.Helper()
 	c := w.join(n, room, cfg, bridge.PeerOptions{Simulcast: cfg.Simulcast})
 	c.pub = bridge.NewPublicationID()
@@ -205,7 +205,7 @@ func (w *world) publish(n int, room bridge.RoomID, cfg mediatest.Config) *client
 }
 
 // watch creates a client that subscribes to publications.
-func (w *world) watch(n int, room bridge.RoomID, pubs ...bridge.PublicationID) *client {
+func (w *testCluster) watch(n int, room bridge.RoomID, pubs ...bridge.PublicationID) *client {
 	w.t.Helper()
 	c := w.join(n, room, mediatest.Config{}, bridge.PeerOptions{})
 	c.send(pubs...)

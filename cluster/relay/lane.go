@@ -15,20 +15,20 @@ import (
 
 // lane is the media connection between this node and another one.
 type lane struct {
-	node  bridge.NodeID
-	id    uint64
-	relay *media.Relay // nil until the local end has been created
-	ready chan struct{}
-	ctx   context.Context // canceled when the lane closes
-	stop  context.CancelFunc
-	ours  bool // this node initiated the lane
-	serve *server
+	node      bridge.NodeID
+	id        uint64
+	relay     *media.Relay // nil until the local end has been created
+	ready     chan struct{}
+	ctx       context.Context // canceled when the lane closes
+	stop      context.CancelFunc
+	initiator bool // this node initiated the lane
+	serve     *server
 
 	// Guarded by the mutex of Relays.
-	err     error     // why opening failed; set before ready is closed
-	used    time.Time // when the lane was last in use
-	deaf    time.Time // since when the node has been unreachable; zero while it is reachable
-	leaving bool      // this node is closing the lane
+	err              error     // why opening failed; set before ready is closed
+	used             time.Time // when the lane was last in use
+	unreachableSince time.Time // since when the node has been unreachable; zero while it is reachable
+	leaving          bool      // this node is closing the lane
 }
 
 // up reports whether the lane can carry tracks.
@@ -42,14 +42,14 @@ func (l *lane) up() bool {
 }
 
 func (r *Relays) newLane(node bridge.NodeID, id uint64, ours bool) *lane {
-	l := &lane{node: node, id: id, ready: make(chan struct{}), ours: ours, used: time.Now()}
+	l := &lane{node: node, id: id, ready: make(chan struct{}), initiator: ours, used: time.Now()}
 	l.ctx, l.stop = context.WithCancel(r.ctx)
 	l.serve = newServer(r, l)
 	return l
 }
 
 // laneTo returns the lane to a node once it is up, and opens it if necessary.
-func (r *Relays) lane(ctx context.Context, node bridge.NodeID) (*lane, error) {
+func (r *Relays) laneTo(ctx context.Context, node bridge.NodeID) (*lane, error) {
 	r.mu.Lock()
 	l := r.lanes[node]
 	if l == nil {
@@ -78,7 +78,7 @@ func (r *Relays) lane(ctx context.Context, node bridge.NodeID) (*lane, error) {
 func (r *Relays) open(l *lane) {
 	ctx, cancel := context.WithTimeout(l.ctx, openTime)
 	defer cancel()
-	err := r.begin(ctx, l)
+	err := r.createRelay(ctx, l)
 	if err == nil {
 		var answer any
 		answer, err = r.cfg.Cluster.Ask(ctx, l.node, endOf(l))
@@ -92,7 +92,7 @@ func (r *Relays) open(l *lane) {
 }
 
 // createRelay creates the local end of a lane.
-func (r *Relays) begin(ctx context.Context, l *lane) error {
+func (r *Relays) createRelay(ctx context.Context, l *lane) error {
 	relay, err := r.cfg.Media.NewRelay(ctx, media.RelayConfig{
 		Peer: string(l.node), Controlling: r.cfg.Cluster.Self() < l.node, Networks: r.networks,
 	})
@@ -136,7 +136,7 @@ func (r *Relays) finishOpening(l *lane, err error) {
 			r.log.Warn("could not open a media relay to a node", "peer", string(l.node), "err", err)
 		}
 		r.remove(l)
-		r.end(l)
+		r.closeLane(l)
 		return
 	}
 	r.count.opened.Add(1)
@@ -144,14 +144,14 @@ func (r *Relays) finishOpening(l *lane, err error) {
 	r.tasks.Go(func() {
 		select {
 		case <-l.relay.Done():
-			if l.ctx.Err() == nil && !r.leaves(l) {
+			if l.ctx.Err() == nil && !r.isLeaving(l) {
 				r.count.lost.Add(1)
 				r.log.Warn("media relay connection lost", "peer", string(l.node))
 			}
 		case <-l.ctx.Done():
 		}
 		r.remove(l)
-		r.end(l)
+		r.closeLane(l)
 	})
 }
 
@@ -165,7 +165,7 @@ func (r *Relays) remove(l *lane) {
 }
 
 // closeLane closes a lane and all its tracks.
-func (r *Relays) end(l *lane) {
+func (r *Relays) closeLane(l *lane) {
 	l.stop()
 	r.mu.Lock()
 	relay := l.relay
@@ -185,14 +185,14 @@ func (r *Relays) end(l *lane) {
 }
 
 // isLeaving reports whether this node is closing the lane.
-func (r *Relays) leaves(l *lane) bool {
+func (r *Relays) isLeaving(l *lane) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return l.leaving
 }
 
 // sendBye notifies the other node that this node is closing the lane.
-func (r *Relays) bye(l *lane) {
+func (r *Relays) sendBye(l *lane) {
 	r.mu.Lock()
 	l.leaving = true
 	r.mu.Unlock()
@@ -204,24 +204,24 @@ func (r *Relays) bye(l *lane) {
 }
 
 // closeStaleLanes closes lanes that are idle or whose node is unreachable.
-func (r *Relays) tidy(now time.Time) {
+func (r *Relays) closeStaleLanes(now time.Time) {
 	r.mu.Lock()
 	lanes := slices.Collect(maps.Values(r.lanes))
 	r.mu.Unlock()
 	for _, l := range lanes {
-		asked := l.serve.tidy(now)
-		if l.up() && r.worn(l, asked, now) {
+		asked := l.serve.expire(now)
+		if l.up() && r.isStale(l, asked, now) {
 			r.remove(l)
 			r.tasks.Go(func() {
-				r.bye(l)
-				r.end(l)
+				r.sendBye(l)
+				r.closeLane(l)
 			})
 		}
 	}
 }
 
 // isStale reports whether a lane should be closed. asked means that the other node is watching a publication.
-func (r *Relays) worn(l *lane, asked bool, now time.Time) bool {
+func (r *Relays) isStale(l *lane, asked bool, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if asked || r.pullers[l.node] != nil {
@@ -229,11 +229,11 @@ func (r *Relays) worn(l *lane, asked bool, now time.Time) bool {
 	}
 	switch {
 	case r.cfg.Cluster.Usable(l.node):
-		l.deaf = time.Time{}
-	case l.deaf.IsZero():
-		l.deaf = now
+		l.unreachableSince = time.Time{}
+	case l.unreachableSince.IsZero():
+		l.unreachableSince = now
 	}
-	return now.Sub(l.used) > idleTime || !l.deaf.IsZero() && now.Sub(l.deaf) > deafTime
+	return now.Sub(l.used) > idleTime || !l.unreachableSince.IsZero() && now.Sub(l.unreachableSince) > unreachableTime
 }
 
 // Serve implements link.Handler for relay requests from other nodes.
@@ -241,7 +241,7 @@ func (r *Relays) Serve(ctx context.Context, first *link.Envelope, s *link.Stream
 	defer context.AfterFunc(r.ctx, s.Close)()
 	switch body := first.Body.(type) {
 	case link.RelayEnd:
-		end, err := r.answer(ctx, s.Peer, body)
+		end, err := r.acceptLane(ctx, s.Peer, body)
 		if err != nil {
 			_ = s.Send(&link.Envelope{Number: first.Number, Err: err})
 			return
@@ -265,7 +265,7 @@ func (r *Relays) Serve(ctx context.Context, first *link.Envelope, s *link.Stream
 
 // acceptLane opens the local end of a lane that another node initiates. If both nodes initiate concurrently, the
 // lane of the node with the smaller ID wins.
-func (r *Relays) answer(ctx context.Context, from bridge.NodeID, q link.RelayEnd) (link.RelayEnd, error) {
+func (r *Relays) acceptLane(ctx context.Context, from bridge.NodeID, q link.RelayEnd) (link.RelayEnd, error) {
 	l := r.newLane(from, q.Relay, false)
 	r.mu.Lock()
 	was := r.lanes[from]
@@ -273,7 +273,7 @@ func (r *Relays) answer(ctx context.Context, from bridge.NodeID, q link.RelayEnd
 	case r.ctx.Err() != nil:
 		r.mu.Unlock()
 		return link.RelayEnd{}, bridge.Errorf(bridge.Unavailable, "the server is shutting down")
-	case was != nil && was.ours && !was.up() && r.cfg.Cluster.Self() < from:
+	case was != nil && was.initiator && !was.up() && r.cfg.Cluster.Self() < from:
 		r.mu.Unlock()
 		return link.RelayEnd{}, bridge.Errorf(bridge.Exists, "this node is already opening a relay to the requester")
 	}
@@ -282,7 +282,7 @@ func (r *Relays) answer(ctx context.Context, from bridge.NodeID, q link.RelayEnd
 	if was != nil {
 		was.stop() // its remote end is gone, or it lost the tie-break
 	}
-	if err := r.begin(ctx, l); err != nil {
+	if err := r.createRelay(ctx, l); err != nil {
 		r.finishOpening(l, err)
 		return link.RelayEnd{}, err
 	}

@@ -15,28 +15,28 @@ import (
 
 // origins caches the origin node of each publication. It queries the room's owner once per publication, and again
 // if the publication disappears from its origin.
-type places struct {
+type origins struct {
 	r *Relays
 
 	mu     sync.Mutex
-	known  map[bridge.PublicationID]place
+	known  map[bridge.PublicationID]origin
 	asking map[bridge.RoomID]bool
 }
 
 // origin is a publication's cached origin node.
-type place struct {
+type origin struct {
 	node bridge.NodeID // empty if unknown
 	wait time.Duration // backoff between queries
 	next time.Time     // earliest time of the next query
 }
 
-func newPlaces(r *Relays) *places {
-	return &places{r: r, known: map[bridge.PublicationID]place{}, asking: map[bridge.RoomID]bool{}}
+func newOrigins(r *Relays) *origins {
+	return &origins{r: r, known: map[bridge.PublicationID]origin{}, asking: map[bridge.RoomID]bool{}}
 }
 
 // find returns the known origins of the demanded publications and starts queries for the others. It evicts
 // publications that have no demand.
-func (p *places) find(wishes map[bridge.PublicationID]media.Demand, now time.Time) map[bridge.PublicationID]bridge.NodeID {
+func (p *origins) find(wishes map[bridge.PublicationID]media.Demand, now time.Time) map[bridge.PublicationID]bridge.NodeID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	at := map[bridge.PublicationID]bridge.NodeID{}
@@ -47,7 +47,7 @@ func (p *places) find(wishes map[bridge.PublicationID]media.Demand, now time.Tim
 		}
 		is := p.known[id]
 		switch {
-		case p.good(is.node):
+		case p.usableRemote(is.node):
 			at[id] = is.node
 			continue
 		case is.node != "" && is.node != p.r.cfg.Cluster.Self():
@@ -59,26 +59,26 @@ func (p *places) find(wishes map[bridge.PublicationID]media.Demand, now time.Tim
 			ask[w.Room] = append(ask[w.Room], id)
 		}
 	}
-	maps.DeleteFunc(p.known, func(id bridge.PublicationID, _ place) bool {
+	maps.DeleteFunc(p.known, func(id bridge.PublicationID, _ origin) bool {
 		_, wanted := wishes[id]
 		return !wanted
 	})
 	for room, ids := range ask {
 		if p.r.ctx.Err() == nil {
 			p.asking[room] = true
-			p.r.tasks.Go(func() { p.ask(room, ids) })
+			p.r.tasks.Go(func() { p.query(room, ids) })
 		}
 	}
 	return at
 }
 
 // usableRemote reports whether node is a reachable node other than this one.
-func (p *places) good(node bridge.NodeID) bool {
+func (p *origins) usableRemote(node bridge.NodeID) bool {
 	return node != "" && node != p.r.cfg.Cluster.Self() && p.r.cfg.Cluster.Usable(node)
 }
 
 // query asks a room's owner for the origins of publications.
-func (p *places) ask(room bridge.RoomID, ids []bridge.PublicationID) {
+func (p *origins) query(room bridge.RoomID, ids []bridge.PublicationID) {
 	placed, err := p.r.cfg.Cluster.Place(p.r.ctx, link.Place{Room: room, Pubs: ids})
 	if err != nil {
 		p.r.log.Debug("could not look up the origin nodes of publications", "room", string(room), "err", err)
@@ -87,17 +87,17 @@ func (p *places) ask(room bridge.RoomID, ids []bridge.PublicationID) {
 	p.mu.Lock()
 	delete(p.asking, room)
 	for i, id := range ids {
-		p.note(id, placed.At[i])
+		p.record(id, placed.At[i])
 	}
 	p.mu.Unlock()
 	p.r.nudge()
 }
 
 // record stores the result of a query. The caller holds the mutex.
-func (p *places) note(id bridge.PublicationID, node bridge.NodeID) {
+func (p *origins) record(id bridge.PublicationID, node bridge.NodeID) {
 	is := p.known[id]
 	is.node = cmp.Or(node, is.node)
-	if !p.good(node) {
+	if !p.usableRemote(node) {
 		is.wait = min(max(2*is.wait, minWait), maxWait)
 		is.next = time.Now().Add(is.wait)
 	}
@@ -105,18 +105,18 @@ func (p *places) note(id bridge.PublicationID, node bridge.NodeID) {
 }
 
 // invalidate records that a node no longer has a publication.
-func (p *places) lose(id bridge.PublicationID, node bridge.NodeID) {
+func (p *origins) invalidate(id bridge.PublicationID, node bridge.NodeID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if is := p.known[id]; is.node == node {
 		is.node = ""
 		p.known[id] = is
-		p.note(id, "")
+		p.record(id, "")
 	}
 }
 
 // confirm resets a publication's backoff when its origin has confirmed it.
-func (p *places) found(id bridge.PublicationID) {
+func (p *origins) confirm(id bridge.PublicationID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if is, ok := p.known[id]; ok {
@@ -143,7 +143,7 @@ func (r *Relays) loudest(wishes map[bridge.PublicationID]media.Demand, now time.
 	maps.DeleteFunc(r.spoke, func(id bridge.PublicationID, _ time.Time) bool { return !wishes[id].Sound })
 	loud := map[bridge.PublicationID]bool{}
 	for _, ids := range rooms {
-		for _, id := range choose(ids, r.spoke, r.cfg.MaxSpeakers) {
+		for _, id := range chooseSpeakers(ids, r.spoke, r.cfg.MaxSpeakers) {
 			loud[id] = true
 		}
 	}
@@ -151,7 +151,7 @@ func (r *Relays) loudest(wishes map[bridge.PublicationID]media.Demand, now time.
 }
 
 // chooseSpeakers returns the most recent speakers, limited to most. If most is 0, it returns all.
-func choose(ids []bridge.PublicationID, spoke map[bridge.PublicationID]time.Time, most int) []bridge.PublicationID {
+func chooseSpeakers(ids []bridge.PublicationID, spoke map[bridge.PublicationID]time.Time, most int) []bridge.PublicationID {
 	if most == 0 || len(ids) <= most {
 		return ids
 	}
@@ -163,7 +163,7 @@ func choose(ids []bridge.PublicationID, spoke map[bridge.PublicationID]time.Time
 
 // checkAccess asks a room's owner which of pubs belong to the room, and whether node has a participant there who
 // may subscribe. known is false if the owner does not respond.
-func (r *Relays) seats(
+func (r *Relays) checkAccess(
 	ctx context.Context, room bridge.RoomID, node bridge.NodeID, pubs []bridge.PublicationID,
 ) (there map[bridge.PublicationID]bool, sits, known bool) {
 	there = map[bridge.PublicationID]bool{}

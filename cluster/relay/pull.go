@@ -37,7 +37,7 @@ type puller struct {
 type pulled struct {
 	room  bridge.RoomID
 	offer media.Availability
-	takes map[layer]*take
+	takes map[layer]*pulledLayer
 	idle  time.Time // since when there is no demand; zero while there is
 	hold  time.Time // after a refusal, no layer is requested until this time
 }
@@ -49,7 +49,7 @@ type layer struct {
 }
 
 // pulledLayer is a layer that is being received.
-type take struct {
+type pulledLayer struct {
 	ssrc uint32
 	idle time.Time // since when there is no demand; zero while there is
 }
@@ -59,7 +59,7 @@ func newPuller(r *Relays, node bridge.NodeID) *puller {
 }
 
 // setWants sets the demand.
-func (p *puller) want(all map[bridge.PublicationID]want) {
+func (p *puller) setWants(all map[bridge.PublicationID]want) {
 	p.mu.Lock()
 	p.wants = all
 	p.mu.Unlock()
@@ -86,7 +86,7 @@ func (p *puller) talkers() []bridge.PublicationID {
 func (p *puller) run() {
 	for wait := minWait; !p.done(); wait = min(2*wait, maxWait) {
 		began := time.Now()
-		err := p.session()
+		err := p.runStream()
 		if err == nil || time.Since(began) > maxWait {
 			wait = minWait / 2
 		}
@@ -112,10 +112,10 @@ func (p *puller) done() bool {
 }
 
 // runStream runs one request stream until it fails or the demand ends.
-func (p *puller) session() error {
+func (p *puller) runStream() error {
 	ctx, cancel := context.WithCancel(p.r.ctx)
 	defer cancel()
-	l, err := p.r.lane(ctx, p.node)
+	l, err := p.r.laneTo(ctx, p.node)
 	if err != nil {
 		return err
 	}
@@ -129,17 +129,17 @@ func (p *puller) session() error {
 		return err
 	}
 	defer s.Close()
-	first := p.all()
+	first := p.fullRequest()
 	p.reconcile(time.Now(), &first)
 	first.Relay = l.id
 	if err := s.Send(&link.Envelope{Body: first}); err != nil {
 		return err
 	}
-	return p.follow(ctx, s)
+	return p.reconcileLoop(ctx, s)
 }
 
 // fullRequest returns a request for all current watches and layers.
-func (p *puller) all() (q link.RelayPull) {
+func (p *puller) fullRequest() (q link.RelayPull) {
 	for id, it := range p.of {
 		q.Watch = append(q.Watch, link.RelayWatch{Room: it.room, ID: id})
 		for at, t := range it.takes {
@@ -150,12 +150,12 @@ func (p *puller) all() (q link.RelayPull) {
 }
 
 // reconcileLoop sends demand changes and applies offers until the stream or the demand ends.
-func (p *puller) follow(ctx context.Context, s *link.Stream) error {
+func (p *puller) reconcileLoop(ctx context.Context, s *link.Stream) error {
 	heard, failed := make(chan link.RelayOffers), make(chan error, 1)
 	done := make(chan struct{})
 	defer close(done)
 	p.r.tasks.Go(func() { failed <- listen(s, heard, done) })
-	ticker := time.NewTicker(lookGap)
+	ticker := time.NewTicker(reconcileInterval)
 	defer ticker.Stop()
 	for {
 		var q link.RelayPull
@@ -208,7 +208,7 @@ func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 	wants := p.wanted()
 	for id, w := range wants {
 		if p.of[id] == nil && p.lane.relay.Watch(id) == nil {
-			p.of[id] = &pulled{room: w.Room, takes: map[layer]*take{}}
+			p.of[id] = &pulled{room: w.Room, takes: map[layer]*pulledLayer{}}
 			q.Watch = append(q.Watch, link.RelayWatch{Room: w.Room, ID: id})
 		}
 	}
@@ -216,10 +216,10 @@ func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 		w, wanted := wants[id]
 		if wanted {
 			it.idle = time.Time{}
-			p.layers(id, it, w, now, q)
+			p.reconcileLayers(id, it, w, now, q)
 			continue
 		}
-		if over(&it.idle, now) {
+		if lingerExpired(&it.idle, now) {
 			p.r.count.dropped.Add(uint64(len(it.takes)))
 			p.lane.relay.Unwatch(id)
 			delete(p.of, id)
@@ -231,7 +231,7 @@ func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 }
 
 // lingerExpired records in idle when the demand ended, and reports whether lingerTime has passed since.
-func over(idle *time.Time, now time.Time) bool {
+func lingerExpired(idle *time.Time, now time.Time) bool {
 	if idle.IsZero() {
 		*idle = now
 	}
@@ -239,7 +239,7 @@ func over(idle *time.Time, now time.Time) bool {
 }
 
 // reconcileLayers reconciles the layers of one publication.
-func (p *puller) layers(id bridge.PublicationID, it *pulled, w want, now time.Time, q *link.RelayPull) {
+func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, now time.Time, q *link.RelayPull) {
 	wanted := it.wanted(w)
 	for _, at := range wanted {
 		if t := it.takes[at]; t != nil {
@@ -256,11 +256,11 @@ func (p *puller) layers(id bridge.PublicationID, it *pulled, w want, now time.Ti
 			continue
 		}
 		p.r.count.pulled.Add(1)
-		it.takes[at] = &take{ssrc: ssrc}
+		it.takes[at] = &pulledLayer{ssrc: ssrc}
 		q.Take = append(q.Take, link.RelayTake{ID: id, Track: at.track, RID: at.rid, SSRC: ssrc})
 	}
 	for at, t := range it.takes {
-		if !slices.Contains(wanted, at) && over(&t.idle, now) {
+		if !slices.Contains(wanted, at) && lingerExpired(&t.idle, now) {
 			p.r.count.dropped.Add(1)
 			p.lane.relay.StopReceiving(t.ssrc)
 			delete(it.takes, at)
@@ -295,9 +295,9 @@ func (p *puller) applyOffers(o link.RelayOffers) {
 		it.offer = availabilityOf(of)
 		p.lane.relay.SetAvailability(of.ID, it.offer)
 		if of.Here {
-			p.r.places.found(of.ID)
+			p.r.origins.confirm(of.ID)
 		} else {
-			p.r.places.lose(of.ID, p.node)
+			p.r.origins.invalidate(of.ID, p.node)
 		}
 	}
 	for _, ssrc := range o.Refused {

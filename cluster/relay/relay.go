@@ -84,16 +84,16 @@ type Config struct {
 
 // Timeouts and intervals of relays.
 const (
-	lingerTime = 2 * time.Second  // a layer continues this long without demand, because subscribers switch often
-	idleTime   = 30 * time.Second // a lane without requests closes after this
-	lostTime   = 5 * time.Second  // tracks continue this long after the request stream or the node's access is lost
-	deafTime   = 10 * time.Second // a lane to an unreachable node closes after this, even if media still flows
-	openTime   = 5 * time.Second  // to open a lane
-	minWait    = 200 * time.Millisecond
-	maxWait    = 5 * time.Second
-	rest       = 4                      // the loop sleeps this many times its run time, so it uses at most a fifth of a core
-	lookGap    = 200 * time.Millisecond // interval of reconciliation without a trigger
-	seatGap    = 5 * time.Second        // interval at which a node's access to a room is checked again
+	lingerTime          = 2 * time.Second  // a layer continues this long without demand, because subscribers switch often
+	idleTime            = 30 * time.Second // a lane without requests closes after this
+	lostTime            = 5 * time.Second  // tracks continue this long after the request stream or the node's access is lost
+	unreachableTime     = 10 * time.Second // a lane to an unreachable node closes after this, even if media still flows
+	openTime            = 5 * time.Second  // to open a lane
+	minWait             = 200 * time.Millisecond
+	maxWait             = 5 * time.Second
+	restFactor          = 4                      // the loop sleeps this many times its run time, so it uses at most a fifth of a core
+	reconcileInterval   = 200 * time.Millisecond // interval of reconciliation without a trigger
+	accessCheckInterval = 5 * time.Second        // interval at which a node's access to a room is checked again
 )
 
 // Relays manages the media relays of one node.
@@ -108,8 +108,8 @@ type Relays struct {
 	count    counts
 
 	// Owned by the loop.
-	places *places
-	spoke  map[bridge.PublicationID]time.Time // when each publication last had an active speaker
+	origins *origins
+	spoke   map[bridge.PublicationID]time.Time // when each publication last had an active speaker
 
 	mu      sync.Mutex
 	lanes   map[bridge.NodeID]*lane
@@ -138,7 +138,7 @@ func Start(cfg Config) (*Relays, error) {
 	}
 	r.networks, _ = cfg.networks() // validated by Check
 	r.ctx, r.stop = context.WithCancel(context.Background())
-	r.places = newPlaces(r)
+	r.origins = newOrigins(r)
 	cfg.Cluster.Relay(r)
 	r.tasks.Go(r.run)
 	return r, nil
@@ -151,7 +151,7 @@ func (r *Relays) Close() {
 	r.mu.Unlock()
 	var all sync.WaitGroup
 	for _, l := range lanes {
-		all.Go(func() { r.bye(l) })
+		all.Go(func() { r.sendBye(l) })
 	}
 	all.Wait()
 	r.mu.Lock()
@@ -159,7 +159,7 @@ func (r *Relays) Close() {
 	lanes = slices.Collect(maps.Values(r.lanes))
 	r.mu.Unlock()
 	for _, l := range lanes {
-		all.Go(func() { r.end(l) })
+		all.Go(func() { r.closeLane(l) })
 	}
 	all.Wait()
 	r.tasks.Wait()
@@ -176,13 +176,13 @@ func (r *Relays) spawn(f func()) {
 
 // run reconciles whenever the demand may have changed.
 func (r *Relays) run() {
-	ticker := time.NewTicker(lookGap)
+	ticker := time.NewTicker(reconcileInterval)
 	defer ticker.Stop()
 	wished := r.cfg.Media.DemandChanged()
 	for {
 		began := time.Now()
 		r.reconcile(began)
-		pause(r.ctx, rest*time.Since(began))
+		pause(r.ctx, restFactor*time.Since(began))
 		select {
 		case <-wished:
 		case <-r.wake:
@@ -196,7 +196,7 @@ func (r *Relays) run() {
 // reconcile assigns the demand to the origin nodes' pullers.
 func (r *Relays) reconcile(now time.Time) {
 	wishes := r.cfg.Media.Demands()
-	at := r.places.find(wishes, now)
+	at := r.origins.find(wishes, now)
 	loud := r.loudest(wishes, now)
 	per := map[bridge.NodeID]map[bridge.PublicationID]want{}
 	for id, w := range wishes {
@@ -218,10 +218,10 @@ func (r *Relays) reconcile(now time.Time) {
 		}
 	}
 	for node, p := range r.pullers {
-		p.want(per[node])
+		p.setWants(per[node])
 	}
 	r.mu.Unlock()
-	r.tidy(now)
+	r.closeStaleLanes(now)
 }
 
 // nudge triggers reconciliation.

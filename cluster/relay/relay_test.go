@@ -17,7 +17,7 @@ import (
 // A publication is relayed once to each node that has subscribers, however many, and not to other nodes. It stops
 // a few seconds after the last subscriber leaves.
 func TestOncePerLink(t *testing.T) {
-	w := newWorld(t, 3)
+	w := newTestCluster(t, 3)
 	a, b, c := w.nodes[0], w.nodes[1], w.nodes[2]
 	room := w.room(2)
 	cam := w.publish(0, room, mediatest.Config{})
@@ -79,7 +79,7 @@ func TestOncePerLink(t *testing.T) {
 // A layer without a subscriber is not relayed. One of the nodes uses the portable engine.
 func TestWantedLayersOnly(t *testing.T) {
 	engine := "portable"
-	w := newWorld(t, 2, func(_ *relay.Settings, c *media.Config) { c.Engine, engine = engine, "auto" })
+	w := newTestCluster(t, 2, func(_ *relay.Settings, c *media.Config) { c.Engine, engine = engine, "auto" })
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(0)
 	cam := w.publish(0, room, mediatest.Config{Simulcast: true})
@@ -105,7 +105,7 @@ func TestWantedLayersOnly(t *testing.T) {
 
 // Both directions share one lane, whichever node opens it. A muted track is not relayed.
 func TestBothWays(t *testing.T) {
-	w := newWorld(t, 2)
+	w := newTestCluster(t, 2)
 	room := w.room(1)
 	ann, bob := w.publish(0, room, mediatest.Config{}), w.publish(1, room, mediatest.Config{})
 	atA, atB := w.watch(0, room, bob.pub), w.watch(1, room, ann.pub)
@@ -135,7 +135,7 @@ func TestBothWays(t *testing.T) {
 
 // Media between two nodes continues when the room's owner dies. It ends when the publisher's node dies.
 func TestNodeFailures(t *testing.T) {
-	w := newWorld(t, 3)
+	w := newTestCluster(t, 3)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(2)
 	w.join(2, room, mediatest.Config{}, bridge.PeerOptions{})
@@ -166,7 +166,7 @@ func TestNodeFailures(t *testing.T) {
 
 // After the origin node loses its relay state, the puller retries until it succeeds.
 func TestPulledAgain(t *testing.T) {
-	w := newWorld(t, 2)
+	w := newTestCluster(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(1)
 	cam := w.publish(0, room, mediatest.Config{})
@@ -190,8 +190,8 @@ func TestPulledAgain(t *testing.T) {
 }
 
 // manualPuller sends relay requests to another node under the test's control.
-type byHand struct {
-	w     *world
+type manualPuller struct {
+	w     *testCluster
 	relay *media.Relay
 	to    *node
 	from  *node
@@ -199,7 +199,7 @@ type byHand struct {
 }
 
 // connectManually opens a relay between two nodes without using from's Relays.
-func (w *world) reach(from, to *node, id uint64) *byHand {
+func (w *testCluster) connectManually(from, to *node, id uint64) *manualPuller {
 	w.t.Helper()
 	r, err := from.engine.NewRelay(w.ctx, media.RelayConfig{Peer: "by hand", Controlling: from.id() < to.id()})
 	w.must(err)
@@ -211,11 +211,11 @@ func (w *world) reach(from, to *node, id uint64) *byHand {
 	w.must(err)
 	e := answer.(link.RelayEnd)
 	w.must(r.Connect(w.ctx, media.RelayParams{Ufrag: e.Ufrag, Password: e.Password, Candidates: e.Candidates, Fingerprint: e.Fingerprint}))
-	return &byHand{w: w, relay: r, from: from, to: to}
+	return &manualPuller{w: w, relay: r, from: from, to: to}
 }
 
 // send sends a request, and opens the stream if necessary.
-func (h *byHand) ask(q link.RelayPull) {
+func (h *manualPuller) send(q link.RelayPull) {
 	h.w.t.Helper()
 	if h.s == nil {
 		var err error
@@ -227,7 +227,7 @@ func (h *byHand) ask(q link.RelayPull) {
 }
 
 // awaitOffers waits for matching offers.
-func (h *byHand) told(what string, fits func(link.RelayOffers) bool) {
+func (h *manualPuller) awaitOffers(what string, fits func(link.RelayOffers) bool) {
 	h.w.t.Helper()
 	for {
 		e, err := h.s.Recv()
@@ -246,12 +246,12 @@ func (h *byHand) told(what string, fits func(link.RelayOffers) bool) {
 // A node gets a room's media only if it has a participant there. Media continues when the request stream is
 // replaced, and an SSRC cannot be reused.
 func TestNoMediaWithoutParticipant(t *testing.T) {
-	w := newWorld(t, 2)
+	w := newTestCluster(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(0)
 	cam := w.publish(0, room, mediatest.Config{})
-	h := w.reach(b, a, 7)
-	h.ask(link.RelayPull{Relay: 8})
+	h := w.connectManually(b, a, 7)
+	h.send(link.RelayPull{Relay: 8})
 	if e, err := h.s.Recv(); err != nil || bridge.CodeOf(e.Err) != bridge.NotFound {
 		t.Errorf("request for an unknown relay: %+v, %v", e, err)
 	}
@@ -266,8 +266,8 @@ func TestNoMediaWithoutParticipant(t *testing.T) {
 		return link.RelayTake{ID: cam.pub, Track: bridge.Video, SSRC: n}
 	}
 	refused := func(o link.RelayOffers) bool { return slices.Contains(o.Refused, ssrc) }
-	h.ask(link.RelayPull{Relay: 7, Watch: []link.RelayWatch{watch}, Take: []link.RelayTake{take()}})
-	h.told("refusal", refused)
+	h.send(link.RelayPull{Relay: 7, Watch: []link.RelayWatch{watch}, Take: []link.RelayTake{take()}})
+	h.awaitOffers("refusal", refused)
 	if placed, err := b.Place(w.ctx, link.Place{Room: room}); bridge.CodeOf(err) != bridge.NotFound {
 		t.Errorf("Place without a local client: %+v, %v", placed, err)
 	}
@@ -277,22 +277,22 @@ func TestNoMediaWithoutParticipant(t *testing.T) {
 	}
 
 	w.join(1, room, mediatest.Config{}, bridge.PeerOptions{})
-	h.told("offer", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].Here && len(o.Of[0].Layers) == 1 })
+	h.awaitOffers("offer", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].Here && len(o.Of[0].Layers) == 1 })
 	stranger := link.RelayTake{ID: bridge.NewPublicationID(), SSRC: 100_000}
 	first := take()
-	h.ask(link.RelayPull{Relay: 7, Take: []link.RelayTake{first, stranger}})
-	h.told("refusal of an unwatched publication", func(o link.RelayOffers) bool { return slices.Equal(o.Refused, []uint32{stranger.SSRC}) })
+	h.send(link.RelayPull{Relay: 7, Take: []link.RelayTake{first, stranger}})
+	h.awaitOffers("refusal of an unwatched publication", func(o link.RelayOffers) bool { return slices.Equal(o.Refused, []uint32{stranger.SSRC}) })
 	packets := func() uint64 { return h.relay.Stats().PacketsIn }
 	w.until("packets", func() bool { return packets() > 20 })
 
 	h.s.Close()
 	h.s = nil
-	h.ask(link.RelayPull{Relay: 7, Watch: []link.RelayWatch{watch}, Take: []link.RelayTake{first}})
-	h.told("offer on another stream", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].Here })
+	h.send(link.RelayPull{Relay: 7, Watch: []link.RelayWatch{watch}, Take: []link.RelayTake{first}})
+	h.awaitOffers("offer on another stream", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].Here })
 	before := packets()
 	w.until("more packets", func() bool { return packets() > before+20 })
-	h.ask(link.RelayPull{Relay: 7, Drop: []uint32{first.SSRC}, Take: []link.RelayTake{{ID: cam.pub, Track: bridge.Video, SSRC: first.SSRC}}})
-	h.told("refusal of a reused SSRC", refused)
+	h.send(link.RelayPull{Relay: 7, Drop: []uint32{first.SSRC}, Take: []link.RelayTake{{ID: cam.pub, Track: bridge.Video, SSRC: first.SSRC}}})
+	h.awaitOffers("refusal of a reused SSRC", refused)
 	if s := a.relays.Stats(); s.Refused < 3 || s.Served != 0 {
 		t.Errorf("a: %+v", s)
 	}
@@ -304,7 +304,7 @@ func TestNoMediaWithoutParticipant(t *testing.T) {
 
 // Only the audio of the most recent speakers is relayed.
 func TestLoudest(t *testing.T) {
-	w := newWorld(t, 2, func(s *relay.Settings, _ *media.Config) { s.MaxSpeakers = 1 })
+	w := newTestCluster(t, 2, func(s *relay.Settings, _ *media.Config) { s.MaxSpeakers = 1 })
 	room := w.room(0)
 	ann, bob := w.publish(0, room, mediatest.Config{}), w.publish(0, room, mediatest.Config{})
 	bob.dev.Silence(true)
@@ -331,7 +331,7 @@ func TestLoudest(t *testing.T) {
 
 // A lane without requests for 30 s is closed at both ends.
 func TestIdleLane(t *testing.T) {
-	w := newWorld(t, 2)
+	w := newTestCluster(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(0)
 	cam := w.publish(0, room, mediatest.Config{})

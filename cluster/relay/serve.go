@@ -25,36 +25,36 @@ type server struct {
 	left    time.Time          // since when no stream is served; zero while one is
 	watches map[bridge.PublicationID]*watched
 	serves  map[uint32]bridge.PublicationID
-	rooms   map[bridge.RoomID]*seats
+	rooms   map[bridge.RoomID]*roomAccess
 }
 
 // watched is a publication for which the other node receives offers.
 type watched struct {
-	room bridge.RoomID
-	told *link.RelayOffer // the last offer sent, or nil
-	at   time.Time
+	room      bridge.RoomID
+	lastOffer *link.RelayOffer // the last offer sent, or nil
+	at        time.Time
 }
 
 // roomAccess caches whether the other node may subscribe in a room, and which publications belong to that room.
 // The node's own claim about a publication's room is not trusted.
-type seats struct {
-	yes    bool
-	pubs   map[bridge.PublicationID]bool // for each queried publication, whether it belongs to the room
-	lost   time.Time                     // since when the owner denies access; zero while it grants it
-	next   time.Time                     // time of the next query
-	asking bool
+type roomAccess struct {
+	allowed bool
+	pubs    map[bridge.PublicationID]bool // for each queried publication, whether it belongs to the room
+	lost    time.Time                     // since when the owner denies access; zero while it grants it
+	next    time.Time                     // time of the next query
+	asking  bool
 }
 
 const (
-	tellGap = 50 * time.Millisecond // interval of checks for changed offers
-	rateGap = time.Second           // minimum interval of offers that differ only in bitrate
+	offerInterval   = 50 * time.Millisecond // interval of checks for changed offers
+	bitrateInterval = time.Second           // minimum interval of offers that differ only in bitrate
 )
 
 func newServer(r *Relays, l *lane) *server {
 	return &server{
 		r: r, l: l, turn: make(chan struct{}, 1), news: make(chan struct{}, 1),
 		watches: map[bridge.PublicationID]*watched{}, serves: map[uint32]bridge.PublicationID{},
-		rooms: map[bridge.RoomID]*seats{},
+		rooms: map[bridge.RoomID]*roomAccess{},
 	}
 }
 
@@ -80,13 +80,13 @@ func (s *server) run(ctx context.Context, first link.RelayPull, stream *link.Str
 		s.mu.Unlock()
 		<-s.turn
 	}()
-	s.keep(first)
+	s.retainOnly(first)
 	asked, failed := make(chan link.RelayPull), make(chan error, 1)
 	done := make(chan struct{})
 	defer close(done)
 	defer stream.Close()
 	go func() { failed <- listen(stream, asked, done) }() // ends with the stream, at the latest when Serve has returned
-	ticker := time.NewTicker(tellGap)
+	ticker := time.NewTicker(offerInterval)
 	defer ticker.Stop()
 	for q, more := first, true; ; {
 		var refused []uint32
@@ -113,7 +113,7 @@ func (s *server) run(ctx context.Context, first link.RelayPull, stream *link.Str
 }
 
 // retainOnly stops the watches and layers that a new stream's first request does not list.
-func (s *server) keep(first link.RelayPull) {
+func (s *server) retainOnly(first link.RelayPull) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.left = time.Time{}
@@ -147,7 +147,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 		s.drop(ssrc)
 	}
 	for _, id := range q.Unwatch {
-		s.forget(id)
+		s.unwatch(id)
 	}
 	for _, t := range q.Take {
 		if _, on := s.serves[t.SSRC]; on {
@@ -173,7 +173,7 @@ func (s *server) drop(ssrc uint32) {
 }
 
 // unwatch stops watching a publication and sending its layers. The caller holds the mutex.
-func (s *server) forget(id bridge.PublicationID) {
+func (s *server) unwatch(id bridge.PublicationID) {
 	delete(s.watches, id)
 	for ssrc, of := range s.serves {
 		if of == id {
@@ -187,7 +187,7 @@ func (s *server) forget(id bridge.PublicationID) {
 func (s *server) authorized(room bridge.RoomID, id bridge.PublicationID, now time.Time) bool {
 	is := s.rooms[room]
 	if is == nil {
-		is = &seats{pubs: map[bridge.PublicationID]bool{}}
+		is = &roomAccess{pubs: map[bridge.PublicationID]bool{}}
 		s.rooms[room] = is
 	}
 	if _, asked := is.pubs[id]; !is.asking && (!asked || now.After(is.next)) {
@@ -199,16 +199,16 @@ func (s *server) authorized(room bridge.RoomID, id bridge.PublicationID, now tim
 			}
 		}
 		s.r.spawn(func() {
-			there, sits, known := s.r.seats(s.l.ctx, room, s.l.node, pubs)
-			s.seated(room, there, sits, known)
+			there, sits, known := s.r.checkAccess(s.l.ctx, room, s.l.node, pubs)
+			s.updateAccess(room, there, sits, known)
 		})
 	}
-	return is.yes && is.pubs[id]
+	return is.allowed && is.pubs[id]
 }
 
 // updateAccess stores the owner's response. A room that has just been reopened may not know all participants yet,
 // so access is revoked only after lostTime, and a publication stays assigned to its room.
-func (s *server) seated(room bridge.RoomID, there map[bridge.PublicationID]bool, sits, known bool) {
+func (s *server) updateAccess(room bridge.RoomID, there map[bridge.PublicationID]bool, sits, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -224,16 +224,16 @@ func (s *server) seated(room bridge.RoomID, there map[bridge.PublicationID]bool,
 	}
 	switch {
 	case known && sits:
-		is.yes, is.lost = true, time.Time{}
+		is.allowed, is.lost = true, time.Time{}
 		if all {
-			is.next = now.Add(seatGap)
+			is.next = now.Add(accessCheckInterval)
 		}
-	case !known || !is.yes:
+	case !known || !is.allowed:
 	case is.lost.IsZero():
 		is.lost = now
 	case now.Sub(is.lost) > lostTime:
-		is.yes = false
-		s.leave(room)
+		is.allowed = false
+		s.dropRoom(room)
 	}
 	select {
 	case s.news <- struct{}{}:
@@ -242,7 +242,7 @@ func (s *server) seated(room bridge.RoomID, there map[bridge.PublicationID]bool,
 }
 
 // dropRoom stops sending all layers of a room. The caller holds the mutex.
-func (s *server) leave(room bridge.RoomID) {
+func (s *server) dropRoom(room bridge.RoomID) {
 	for ssrc, id := range s.serves {
 		if w := s.watches[id]; w != nil && w.room == room {
 			s.drop(ssrc)
@@ -265,8 +265,8 @@ func (s *server) offers(refused []uint32, now time.Time) link.RelayOffers {
 		case !s.rooms[w.room].knows(id):
 			continue
 		}
-		if w.told == nil || !sameOffer(*w.told, is, now.Sub(w.at) < rateGap) {
-			w.told, w.at = &is, now
+		if w.lastOffer == nil || !sameOffer(*w.lastOffer, is, now.Sub(w.at) < bitrateInterval) {
+			w.lastOffer, w.at = &is, now
 			o.Of = append(o.Of, is)
 		}
 	}
@@ -279,7 +279,7 @@ func (s *server) offers(refused []uint32, now time.Time) link.RelayOffers {
 }
 
 // knows reports whether a query for the publication has completed.
-func (s *seats) knows(id bridge.PublicationID) bool {
+func (s *roomAccess) knows(id bridge.PublicationID) bool {
 	_, asked := s.pubs[id]
 	return asked && !s.next.IsZero()
 }
@@ -317,7 +317,7 @@ func sameOffer(a, b link.RelayOffer, soon bool) bool {
 
 // expire stops all layers if there has been no request stream for lostTime. It reports whether the node is
 // watching any publication.
-func (s *server) tidy(now time.Time) (asked bool) {
+func (s *server) expire(now time.Time) (asked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.left.IsZero() || now.Sub(s.left) < lostTime {

@@ -50,7 +50,7 @@ func Burst(t *testing.T, open func(tb testing.TB) Clients) {
 				t.Fatal(err)
 			}
 		}
-		if err := c.answers(ws); err != nil {
+		if err := c.roundTrip(ws); err != nil {
 			t.Errorf("after %d participants joined and left: %v", burst, err)
 		}
 	})
@@ -63,7 +63,7 @@ type guest struct {
 }
 
 // roundTrip sends Ask and reads until the response arrives.
-func (c Clients) answers(ws *websocket.Conn) error {
+func (c Clients) roundTrip(ws *websocket.Conn) error {
 	asked := make(chan error, 1)
 	go func() { asked <- ws.WriteMessage(websocket.TextMessage, []byte(c.Ask)) }()
 	for {

@@ -44,12 +44,12 @@ func Run(b *testing.B, open func(tb testing.TB) Clients) {
 	for _, n := range []int{100, 400, 1000, 2000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			before := heap()
-			c := &crowd{Clients: open(b), told: make(chan struct{}, 1<<22)}
+			c := &crowd{Clients: open(b), notified: make(chan struct{}, 1<<22)}
 			defer c.close()
 			c.fill(b, n)
 			size := heap() - before
 			b.Run("join", func(b *testing.B) {
-				done := busy(b)
+				done := measureCPU(b)
 				for b.Loop() {
 					c.join(b)
 					c.wait(len(c.all) - 1)
@@ -58,7 +58,7 @@ func Run(b *testing.B, open func(tb testing.TB) Clients) {
 				b.ReportMetric(size/(1<<20), "MB")
 			})
 			b.Run("change", func(b *testing.B) {
-				done := busy(b)
+				done := measureCPU(b)
 				for i := 0; b.Loop(); i++ {
 					if err := c.all[0].write([]byte(c.Change(i))); err != nil {
 						b.Fatal(err)
@@ -74,8 +74,8 @@ func Run(b *testing.B, open func(tb testing.TB) Clients) {
 // crowd is a set of clients in one room that read all their frames.
 type crowd struct {
 	Clients
-	all  []*client
-	told chan struct{} // one value per join or change notification received
+	all      []*client
+	notified chan struct{} // one value per join or change notification received
 }
 
 // client is one client of a crowd.
@@ -97,7 +97,7 @@ func (c *crowd) fill(tb testing.TB, more int) {
 	in := make(chan error)
 	var next atomic.Int64
 	c.all = append(c.all, make([]*client, more)...)
-	for range c.doors() {
+	for range c.joinConcurrency() {
 		go func() {
 			for i := was + int(next.Add(1)) - 1; i < was+more; i = was + int(next.Add(1)) - 1 {
 				var err error
@@ -115,7 +115,7 @@ func (c *crowd) fill(tb testing.TB, more int) {
 }
 
 // joinConcurrency returns the number of concurrent joins.
-func (c *crowd) doors() int {
+func (c *crowd) joinConcurrency() int {
 	if c.InTurn {
 		return 1
 	}
@@ -155,14 +155,14 @@ func (c *crowd) read(one *client, changes bool) {
 			}
 		}
 		if bytes.Contains(data, []byte(c.Joined)) || !changes && bytes.Contains(data, []byte(c.Changed)) {
-			c.told <- struct{}{}
+			c.notified <- struct{}{}
 		}
 	}
 }
 
 func (c *crowd) wait(times int) {
 	for range times {
-		<-c.told
+		<-c.notified
 	}
 }
 
@@ -185,12 +185,12 @@ func heap() float64 {
 
 // measureCPU returns a function that reports the CPU time per operation. Unlike wall time, that is stable on a
 // busy host.
-func busy(b *testing.B) func() {
-	begin := worked()
-	return func() { b.ReportMetric(float64((worked()-begin).Microseconds())/1000/float64(b.N), "cpu-ms/op") }
+func measureCPU(b *testing.B) func() {
+	begin := cpuTime()
+	return func() { b.ReportMetric(float64((cpuTime()-begin).Microseconds())/1000/float64(b.N), "cpu-ms/op") }
 }
 
-func worked() time.Duration {
+func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
 		return 0

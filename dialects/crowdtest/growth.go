@@ -9,7 +9,7 @@ const half = 100
 // participants grows quadratically: 700 bytes per pair is about a gigabyte for a thousand participants.
 func Growth(t *testing.T, open func(tb testing.TB) Clients) {
 	const most = 400 // bytes for each pair
-	c := &crowd{Clients: open(t), told: make(chan struct{}, 1<<16)}
+	c := &crowd{Clients: open(t), notified: make(chan struct{}, 1<<16)}
 	defer c.close()
 	size := [3]float64{heap()}
 	for i := 1; i < len(size); i++ {

@@ -63,10 +63,10 @@ type Client struct {
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced at every change
-	told    []Told
+	events  []Told
 	muted   map[livekit.TrackSource]bool
 	sends   map[livekit.TrackSource]*device
-	flows   map[place]*Flow
+	flows   map[flowKey]*Flow
 }
 
 // Door is the address and an API key of a server that speaks LiveKit's protocol.
@@ -95,7 +95,7 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 	}
 	c := &Client{
 		identity: identity, o: o, source: rand.Uint32(), sent: newCounter(), changed: make(chan struct{}),
-		muted: map[livekit.TrackSource]bool{}, sends: map[livekit.TrackSource]*device{}, flows: map[place]*Flow{},
+		muted: map[livekit.TrackSource]bool{}, sends: map[livekit.TrackSource]*device{}, flows: map[flowKey]*Flow{},
 	}
 	token, err := d.Token(room, identity, o)
 	if err != nil {
@@ -113,21 +113,21 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 	if o.Single {
 		options = append(options, lksdk.WithSinglePeerConnection())
 	}
-	if reachable() {
+	if hasExternalInterface() {
 		options = append(options, lksdk.WithDisableTURN())
 	}
 	if err := c.Room.JoinWithContextAndToken(ctx, d.URL, token, options...); err != nil {
 		return nil, err
 	}
 	for _, p := range c.Room.GetRemoteParticipants() {
-		c.came(p)
+		c.recordJoin(p)
 	}
 	return c, nil
 }
 
 // hasExternalInterface reports whether the host has a non-loopback interface. The SDK ignores loopback addresses,
 // so without one it needs the server's TURN.
-func reachable() bool {
+func hasExternalInterface() bool {
 	all, err := net.Interfaces()
 	return err == nil && slices.ContainsFunc(all, func(i net.Interface) bool {
 		return i.Flags&net.FlagLoopback == 0 && i.Flags&net.FlagUp != 0
@@ -221,7 +221,7 @@ func (c *Client) Wait(ctx context.Context, what string, met func() bool) error {
 		case <-changed:
 		case <-names.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%s: wait for %s: %w; participants: %v; last events: %v", c.identity, what, ctx.Err(), c.People(), c.lately())
+			return fmt.Errorf("%s: wait for %s: %w; participants: %v; last events: %v", c.identity, what, ctx.Err(), c.People(), c.recentEvents())
 		}
 	}
 }

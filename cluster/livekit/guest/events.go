@@ -48,7 +48,7 @@ func (c *Client) Times(s Told) (n int) {
 	here := c.Named(s.Name)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, told := range c.told {
+	for _, told := range c.events {
 		// An event may lack the name: some participants get theirs after joining, and a message on the data
 		// channel can arrive before the WebSocket announces its author.
 		if told.Name == "" && (slices.Contains(here, told.Who) || c.wasNamed(told.Who, s.Name)) {
@@ -63,7 +63,7 @@ func (c *Client) Times(s Told) (n int) {
 
 // wasNamed reports whether any event links an identity to a name. The caller holds the mutex.
 func (c *Client) wasNamed(identity, name string) bool {
-	return name != "" && slices.ContainsFunc(c.told, func(told Told) bool { return told.Who == identity && told.Name == name })
+	return name != "" && slices.ContainsFunc(c.events, func(told Told) bool { return told.Who == identity && told.Name == name })
 }
 
 // WaitTold waits until the client has received an event that matches s, including past events. Empty fields match
@@ -73,25 +73,25 @@ func (c *Client) WaitTold(ctx context.Context, s Told) error {
 }
 
 // recentEvents returns the last 20 events.
-func (c *Client) lately() []Told {
+func (c *Client) recentEvents() []Told {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.told[max(0, len(c.told)-20):])
+	return slices.Clone(c.events[max(0, len(c.events)-20):])
 }
 
-func (c *Client) tell(what What, p lksdk.Participant, text string) {
+func (c *Client) record(what What, p lksdk.Participant, text string) {
 	told := Told{What: what, Text: text}
 	if p != nil {
 		told.Who, told.Name = p.Identity(), p.Name()
 	}
-	c.update(func() { c.told = append(c.told, told) })
+	c.update(func() { c.events = append(c.events, told) })
 }
 
 // recordJoin records a join once. The SDK may report the initial participants twice.
-func (c *Client) came(p *lksdk.RemoteParticipant) {
+func (c *Client) recordJoin(p *lksdk.RemoteParticipant) {
 	c.update(func() {
 		in := 0
-		for _, told := range c.told {
+		for _, told := range c.events {
 			if told.Who == p.Identity() && told.What == Came {
 				in++
 			}
@@ -100,27 +100,27 @@ func (c *Client) came(p *lksdk.RemoteParticipant) {
 			}
 		}
 		if in == 0 {
-			c.told = append(c.told, Told{What: Came, Who: p.Identity(), Name: p.Name()})
+			c.events = append(c.events, Told{What: Came, Who: p.Identity(), Name: p.Name()})
 		}
 	})
 }
 
 func (c *Client) callbacks() *lksdk.RoomCallback {
 	cb := lksdk.NewRoomCallback()
-	cb.OnParticipantConnected = c.came
-	cb.OnParticipantDisconnected = func(p *lksdk.RemoteParticipant) { c.tell(Left, p, "") }
-	cb.OnReconnecting = func() { c.tell(Reconnecting, nil, "") }
+	cb.OnParticipantConnected = c.recordJoin
+	cb.OnParticipantDisconnected = func(p *lksdk.RemoteParticipant) { c.record(Left, p, "") }
+	cb.OnReconnecting = func() { c.record(Reconnecting, nil, "") }
 	cb.OnReconnected = c.reconnected
-	cb.OnDisconnectedWithReason = func(lksdk.DisconnectionReason) { c.tell(Gone, nil, c.Room.DisconnectReason().String()) }
+	cb.OnDisconnectedWithReason = func(lksdk.DisconnectionReason) { c.record(Gone, nil, c.Room.DisconnectReason().String()) }
 	cb.OnActiveSpeakersChanged = c.speakers
-	cb.OnTrackMuted = func(pub lksdk.TrackPublication, p lksdk.Participant) { c.tell(Muted, p, pub.Source().String()) }
-	cb.OnTrackUnmuted = func(pub lksdk.TrackPublication, p lksdk.Participant) { c.tell(Unmuted, p, pub.Source().String()) }
+	cb.OnTrackMuted = func(pub lksdk.TrackPublication, p lksdk.Participant) { c.record(Muted, p, pub.Source().String()) }
+	cb.OnTrackUnmuted = func(pub lksdk.TrackPublication, p lksdk.Participant) { c.record(Unmuted, p, pub.Source().String()) }
 	cb.OnTrackPublished = func(pub *lksdk.RemoteTrackPublication, p *lksdk.RemoteParticipant) { c.published(pub, p) }
 	cb.OnTrackUnpublished = func(pub *lksdk.RemoteTrackPublication, p *lksdk.RemoteParticipant) {
-		c.tell(Unpublished, p, pub.Source().String())
+		c.record(Unpublished, p, pub.Source().String())
 	}
-	cb.OnAttributesChanged = func(map[string]string, lksdk.Participant) { c.tell(Attributes, nil, "") }
-	cb.OnMetadataChanged = func(string, lksdk.Participant) { c.tell(Attributes, nil, "") }
+	cb.OnAttributesChanged = func(map[string]string, lksdk.Participant) { c.record(Attributes, nil, "") }
+	cb.OnMetadataChanged = func(string, lksdk.Participant) { c.record(Attributes, nil, "") }
 	cb.OnTrackSubscribed = c.receive
 	cb.OnDataPacket = c.readData
 	return cb
@@ -128,15 +128,15 @@ func (c *Client) callbacks() *lksdk.RoomCallback {
 
 // published records a new track, and a Muted event if it starts muted.
 func (c *Client) published(pub *lksdk.RemoteTrackPublication, p *lksdk.RemoteParticipant) {
-	c.tell(Published, p, pub.Source().String())
+	c.record(Published, p, pub.Source().String())
 	if pub.IsMuted() {
-		c.tell(Muted, p, pub.Source().String())
+		c.record(Muted, p, pub.Source().String())
 	}
 }
 
 func (c *Client) speakers(all []lksdk.Participant) {
 	for _, p := range all {
-		c.tell(Talks, p, "")
+		c.record(Talks, p, "")
 	}
 }
 
@@ -153,7 +153,7 @@ func (c *Client) readData(packet lksdk.DataPacket, from lksdk.DataReceiveParams)
 	default:
 		return
 	}
-	c.update(func() { c.told = append(c.told, told) })
+	c.update(func() { c.events = append(c.events, told) })
 }
 
 func (c *Client) readText(r *lksdk.TextStreamReader, from string) {
@@ -165,7 +165,7 @@ func (c *Client) readText(r *lksdk.TextStreamReader, from string) {
 	if p := c.Room.GetParticipantByIdentity(from); p != nil {
 		told.Name = p.Name()
 	}
-	c.update(func() { c.told = append(c.told, told) })
+	c.update(func() { c.events = append(c.events, told) })
 }
 
 // reconnected restores the mutes, which the SDK loses when it republishes tracks.
@@ -183,5 +183,5 @@ func (c *Client) reconnected() {
 			pub.SetMuted(true)
 		}
 	}
-	c.tell(Reconnected, nil, "")
+	c.record(Reconnected, nil, "")
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // flowKey identifies a track source of a remote participant.
-type place struct {
+type flowKey struct {
 	identity string
 	source   livekit.TrackSource
 }
@@ -34,7 +34,7 @@ const keyGap = 500 * time.Millisecond
 
 // receive reads a track until it ends.
 func (c *Client) receive(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, p *lksdk.RemoteParticipant) {
-	at := place{p.Identity(), pub.Source()}
+	at := flowKey{p.Identity(), pub.Source()}
 	var nth int
 	begun := false
 	c.update(func() {
@@ -90,7 +90,7 @@ func (c *Client) read(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, 
 			c.o.Delay(time.Since(now.Last.Sent))
 		}
 		update(func(f *Flow) { f.Stats = in.Stats() })
-		if now := time.Now(); stuck(in) && now.Sub(asked) > keyGap {
+		if now := time.Now(); needsKeyFrame(in) && now.Sub(asked) > keyGap {
 			asked = now
 			p.WritePLI(t.SSRC())
 		}
@@ -99,7 +99,7 @@ func (c *Client) read(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, 
 
 // needsKeyFrame reports whether a decoder would request a key frame: it is stuck, or the first key frame did not
 // belong to the frames that follow.
-func stuck(in *mediatest.Receiver) bool {
+func needsKeyFrame(in *mediatest.Receiver) bool {
 	s := in.Stats()
 	return in.Stuck() || s.Frames == 0 && s.Foreign > 0 && s.Undecodable > 0
 }
@@ -121,7 +121,7 @@ func levelID(r *webrtc.RTPReceiver) uint8 {
 func (c *Client) Received(identity string, src livekit.TrackSource) Flow {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if f := c.flows[place{identity, src}]; f != nil {
+	if f := c.flows[flowKey{identity, src}]; f != nil {
 		return *f
 	}
 	return Flow{}

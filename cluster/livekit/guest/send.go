@@ -32,7 +32,7 @@ const (
 // device is one published source. It writes samples, because the SDK pauses unwanted layers only for samples.
 // LocalTrack.WriteRTP keeps sending even if the track is muted or unwanted.
 type device struct {
-	layers []*picture
+	layers []*videoSource
 	tracks []*lksdk.LocalTrack
 }
 
@@ -44,11 +44,11 @@ func (c *Client) Publish(src livekit.TrackSource) error {
 	var err error
 	switch src {
 	case Microphone, ScreenSound:
-		err = c.speak(d)
+		err = c.addMicrophone(d)
 	case Camera:
-		err = c.shoot(d, opts, c.o.Media.Simulcast)
+		err = c.addVideo(d, opts, c.o.Media.Simulcast)
 	case Screen:
-		err = c.shoot(d, opts, false)
+		err = c.addVideo(d, opts, false)
 	default:
 		return fmt.Errorf("%v cannot be published", src)
 	}
@@ -119,7 +119,7 @@ func (c *Client) KeyRequests(src livekit.TrackSource, rid string) int {
 	return 0
 }
 
-func (c *Client) speak(d *device) error {
+func (c *Client) addMicrophone(d *device) error {
 	t, err := lksdk.NewLocalTrack(webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeOpus, ClockRate: 48000, Channels: 2, SDPFmtpLine: "minptime=10;useinbandfec=1"})
 	if err != nil {
 		return err
@@ -177,16 +177,16 @@ func (m *meter) CurrentAudioLevel() uint8 { return m.level }
 // screenLayer marks the frames of screens, as package mediatest does.
 const screenLayer = 3
 
-func (c *Client) shoot(d *device, opts *lksdk.TrackPublicationOptions, simulcast bool) error {
-	layers := []*picture{{width: 640, bitrate: c.o.Media.Bitrate}}
+func (c *Client) addVideo(d *device, opts *lksdk.TrackPublicationOptions, simulcast bool) error {
+	layers := []*videoSource{{width: 640, bitrate: c.o.Media.Bitrate}}
 	if simulcast {
 		layers = nil
 		for i := range 3 {
-			layers = append(layers, &picture{layer: uint8(i), width: 160 << i, bitrate: c.o.Media.Bitrate >> (2 * (2 - i))})
+			layers = append(layers, &videoSource{layer: uint8(i), width: 160 << i, bitrate: c.o.Media.Bitrate >> (2 * (2 - i))})
 		}
 	}
 	if opts.Source == Screen {
-		layers = []*picture{{layer: screenLayer, width: 1280, bitrate: c.o.Media.Bitrate}}
+		layers = []*videoSource{{layer: screenLayer, width: 1280, bitrate: c.o.Media.Bitrate}}
 	}
 	best := layers[len(layers)-1]
 	opts.VideoWidth, opts.VideoHeight = best.width, best.height()
@@ -195,7 +195,7 @@ func (c *Client) shoot(d *device, opts *lksdk.TrackPublicationOptions, simulcast
 	var errs []error
 	for i, p := range layers {
 		p.gone, p.source, p.fps, p.real = &c.over, c.source, c.o.Media.FPS, c.o.Picture
-		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(p.obey)}
+		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(p.handleRTCP)}
 		if simulcast {
 			options = append(options, lksdk.WithSimulcast(id, &livekit.VideoLayer{
 				Quality: livekit.VideoQuality(i), Width: uint32(p.width), Height: uint32(p.height()), Bitrate: uint32(p.bitrate),
@@ -212,7 +212,7 @@ func (c *Client) shoot(d *device, opts *lksdk.TrackPublicationOptions, simulcast
 }
 
 // videoSource generates one camera layer or a screen. It implements lksdk.SampleProvider.
-type picture struct {
+type videoSource struct {
 	feeder
 	source              uint32
 	layer               uint8
@@ -223,9 +223,9 @@ type picture struct {
 	asked               atomic.Int64
 }
 
-func (p *picture) height() int { return p.width * 9 / 16 }
+func (p *videoSource) height() int { return p.width * 9 / 16 }
 
-func (p *picture) obey(packet rtcp.Packet) {
+func (p *videoSource) handleRTCP(packet rtcp.Packet) {
 	switch packet.(type) {
 	case *rtcp.PictureLossIndication, *rtcp.FullIntraRequest:
 		p.asked.Add(1)
@@ -234,7 +234,7 @@ func (p *picture) obey(packet rtcp.Packet) {
 }
 
 // NextSample implements lksdk.SampleProvider.
-func (p *picture) NextSample(ctx context.Context) (media.Sample, error) {
+func (p *videoSource) NextSample(ctx context.Context) (media.Sample, error) {
 	if p.real != nil {
 		return media.Sample{Data: p.real, Duration: time.Second / time.Duration(p.fps)}, p.err(ctx)
 	}

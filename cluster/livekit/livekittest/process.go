@@ -41,14 +41,14 @@ logging: {level: warn}
 func launch(dir string, o Options) (p *process, err error) {
 	const tries = 5
 	for range tries {
-		if p, err = try(dir, o); !errors.Is(err, errEnded) {
+		if p, err = launchOnce(dir, o); !errors.Is(err, errEnded) {
 			break
 		}
 	}
 	return p, err
 }
 
-func try(dir string, o Options) (*process, error) {
+func launchOnce(dir string, o Options) (*process, error) {
 	binary, err := build()
 	if err != nil {
 		return nil, err
@@ -119,7 +119,7 @@ func (p *process) start() error {
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for !p.answers(ctx) {
+	for !p.responds(ctx) {
 		select {
 		case <-tick.C:
 		case <-ended:
@@ -133,7 +133,7 @@ func (p *process) start() error {
 	return nil
 }
 
-func (p *process) answers(ctx context.Context) bool {
+func (p *process) responds(ctx context.Context) bool {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.addr, nil)
 	if err != nil {
 		return false

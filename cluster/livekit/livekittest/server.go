@@ -42,7 +42,7 @@ func Start(t testing.TB, o Options) *Server {
 func (s *Server) Room(name string) string { return s.rooms + name }
 
 // requireUnshared fails the test if the server is shared.
-func (s *Server) own() {
+func (s *Server) requireUnshared() {
 	s.t.Helper()
 	if s.rooms != "" {
 		s.t.Fatal("cannot kill, pause or restart a shared server; use Start")
@@ -52,7 +52,7 @@ func (s *Server) own() {
 // Restart starts a killed server again and waits until it responds.
 func (s *Server) Restart() {
 	s.t.Helper()
-	s.own()
+	s.requireUnshared()
 	if err := s.start(); err != nil {
 		s.t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func (s *Server) Restart() {
 // Kill kills the server, because a graceful stop would wait for all participants to leave. It is idempotent.
 func (s *Server) Kill() {
 	s.t.Helper()
-	s.own()
+	s.requireUnshared()
 	s.kill()
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // sharedServer is the server that the tests of this process share.
-type common struct {
+type sharedServer struct {
 	mu    sync.Mutex
 	dir   string
 	is    *process // nil until the first call of Share
@@ -20,7 +20,7 @@ type common struct {
 	tests int // number of calls of Share
 }
 
-var shared common
+var shared sharedServer
 
 // ShareRunning makes Share return a server that is already running and accepts Key and Secret.
 // The address is a host, a port and a path. Call it from TestMain.
@@ -38,7 +38,7 @@ func Share(t testing.TB) *Server {
 	return &Server{process: p, t: t, rooms: fmt.Sprintf("%s-%d-", strings.ReplaceAll(t.Name(), "/", "-"), n)}
 }
 
-func (c *common) get() (*process, int, error) {
+func (c *sharedServer) get() (*process, int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.tests++
@@ -51,7 +51,7 @@ func (c *common) get() (*process, int, error) {
 }
 
 // end kills the server, if there is one, and removes its directory.
-func (c *common) end() error {
+func (c *sharedServer) end() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.is != nil {
