@@ -112,7 +112,7 @@ func TestEncrypter(t *testing.T) {
 	for name, r := range map[string]func() ([]byte, error){
 		"elsewhere":   func() ([]byte, error) { return s.decrypt("there", a) },
 		"another key": func() ([]byte, error) { return other.decrypt("here", a) },
-		"changed":     func() ([]byte, error) { return s.decrypt("here", a[:len(a)-2]+"AA") },
+		"changed":     func() ([]byte, error) { return s.decrypt("here", a[:len(a)-8]+"AAAAAAAA") },
 		"cut":         func() ([]byte, error) { return s.decrypt("here", a[:8]) },
 		"no form":     func() ([]byte, error) { return s.decrypt("here", a[2:]) },
 		"empty":       func() ([]byte, error) { return s.decrypt("here", "") },
