@@ -1,7 +1,5 @@
-// Package lobby is the page at the root of the shared listener: pick a room, a
-// name and a dialect, and join from the browser with a small client of that
-// dialect. The page speaks the real protocols to the real dialects; nothing here
-// takes part in them.
+// Package lobby serves the web page at the root of the shared listener. The page has a small client for each
+// dialect, which speaks the real protocol; this package takes no part in the signalling.
 package lobby
 
 import (
@@ -18,46 +16,46 @@ import (
 	"dragoman/bridge"
 )
 
-// Config is what the composition root gives.
+// Config holds the lobby's dependencies.
 type Config struct {
-	// Dialects are those that are mounted, in the order in which they are offered.
+	// Dialects returns the mounted dialects, in the order in which the page offers them.
 	Dialects func() []Dialect
-	// Rooms lists the rooms to pick from; nil: names have to be known.
+	// Rooms returns the rooms that the page lists. If it is nil, the page lists none.
 	Rooms func(context.Context) ([]bridge.Info, error)
-	// Ways says how to reach a room from each dialect.
+	// Ways returns the address of a room for each dialect.
 	Ways func(r *http.Request, room bridge.RoomID) []Way
-	// Version is told to the page.
+	// Version is shown on the page.
 	Version string
-	// Dev tells the page of development mode, in which it signs LiveKit's tokens itself.
+	// Dev enables development mode, in which the page signs LiveKit tokens itself.
 	Dev bool
 }
 
-// Dialect is one that a visitor may choose.
+// Dialect is a dialect that a visitor may choose.
 type Dialect struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	Path  string `json:"path"` // of its root on this listener, with slashes at both ends
+	Path  string `json:"path"` // the dialect's root on this listener, with a slash at both ends
 }
 
-// Way is how to reach a room with a client of one dialect.
+// Way is the address of a room for the clients of one dialect.
 type Way struct {
 	Dialect string `json:"dialect"`
 	How     string `json:"how"`
 	URL     string `json:"url"`
-	Room    string `json:"room,omitempty"` // what to enter there; empty: the URL says it
+	Room    string `json:"room,omitempty"` // the value to enter in the client; empty if the URL contains it
 }
 
 //go:embed page
 var files embed.FS
 
-// Speaks reports whether the page has a client of a dialect.
+// Speaks reports whether the page has a client for a dialect.
 func Speaks(dialect string) bool {
 	code, err := files.ReadFile("page/" + dialect + ".js")
 	return err == nil && bytes.Contains(code, []byte("\nexport class Client "))
 }
 
-// New returns the handler of the page and of what it loads. It owns "/", "/lobby/" and
-// "/invite/". It is a dialects.Lobby.
+// New returns the handler of the page and its assets. It serves "/", "/lobby/" and "/invite/", and implements
+// dialects.Lobby.
 func New(cfg Config) (http.Handler, error) {
 	page, err := fs.Sub(files, "page")
 	if err != nil {
@@ -88,18 +86,17 @@ func newLobby(cfg Config, page fs.FS) lobby {
 	})
 	mux.HandleFunc("GET /lobby/server.json", cfg.server)
 	mux.HandleFunc("GET /lobby/card.json", cfg.card)
-	mux.HandleFunc("GET /invite/{code}", invited)
-	return lobby{secured(mux), cfg, page}
+	mux.HandleFunc("GET /invite/{code}", redirectInvite)
+	return lobby{withSecurityHeaders(mux), cfg, page}
 }
 
-// invited leads from the link of an invitation to the page, which asks for no room then.
-func invited(w http.ResponseWriter, r *http.Request) {
+// redirectInvite redirects an invitation link to the page, which then does not ask for a room.
+func redirectInvite(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Location", "../?invite="+url.QueryEscape(r.PathValue("code")))
 	w.WriteHeader(http.StatusFound)
 }
 
-// Of returns the page for the root of a dialect, on a host name or a listener of its
-// own: there is no other.
+// Of returns a page that offers only one dialect, for that dialect's own host name or listener.
 func (l lobby) Of(dialect string) http.Handler {
 	cfg := l.cfg
 	cfg.Dialects = func() []Dialect {
@@ -114,9 +111,8 @@ func (l lobby) Of(dialect string) http.Handler {
 	return newLobby(cfg, l.page)
 }
 
-// Welcomes reports whether a request at the root of a dialect is for the page, or for
-// what it loads: of a browser, or of a link that people are sent. Programs that look
-// whether the dialect is there are answered by it.
+// Welcomes reports whether a request at a dialect's root is for the page or its assets: it comes from a browser or
+// an invitation link. Other requests, such as health checks, go to the dialect.
 func (l lobby) Welcomes(r *http.Request) bool {
 	switch {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead, r.Header.Get("Upgrade") != "":
@@ -128,8 +124,8 @@ func (l lobby) Welcomes(r *http.Request) bool {
 	return strings.HasPrefix(r.URL.Path, "/lobby/") || strings.HasPrefix(r.URL.Path, "/invite/")
 }
 
-// secured lets the page load nothing but itself, and nobody frame it.
-func secured(h http.Handler) http.Handler {
+// withSecurityHeaders forbids foreign resources and framing.
+func withSecurityHeaders(h http.Handler) http.Handler {
 	policy := strings.Join([]string{
 		"default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self' data:",
 		"connect-src 'self'", "media-src 'self' blob:", "base-uri 'none'", "form-action 'self'", "frame-ancestors 'none'",
@@ -139,13 +135,13 @@ func secured(h http.Handler) http.Handler {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Referrer-Policy", "no-referrer")
 		w.Header().Set("Permissions-Policy", "camera=(self), microphone=(self), display-capture=(self)")
-		// The files have no version in their names, and change with the binary.
+		// The file names have no version, and the files change with the binary.
 		w.Header().Set("Cache-Control", "no-cache")
 		h.ServeHTTP(w, r)
 	})
 }
 
-// server tells the page what there is to choose from.
+// server sends the dialects and rooms that the page offers.
 func (c Config) server(w http.ResponseWriter, r *http.Request) {
 	out := struct {
 		Version  string    `json:"version"`
@@ -173,7 +169,7 @@ func (c Config) server(w http.ResponseWriter, r *http.Request) {
 	reply(w, out)
 }
 
-// card tells all ways into a room, whether it exists or not.
+// card sends the addresses of a room, which need not exist.
 func (c Config) card(w http.ResponseWriter, r *http.Request) {
 	room, err := bridge.Normalize(r.FormValue("room"))
 	if err != nil {
@@ -189,5 +185,5 @@ func (c Config) card(w http.ResponseWriter, r *http.Request) {
 
 func reply(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	_ = json.NewEncoder(w).Encode(v) // who does not wait for the answer does not get it
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has disconnected
 }

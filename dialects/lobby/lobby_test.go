@@ -170,7 +170,7 @@ func TestCard(t *testing.T) {
 	}
 }
 
-// TestLinks: the links that people are sent lead into the room, on every listener.
+// TestLinks checks that invitation links lead to the room on every listener.
 func TestLinks(t *testing.T) {
 	l, ok := page(t, Config{}).(dialects.Lobby)
 	if !ok {
@@ -209,8 +209,7 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestImports holds the dependency rule: the page speaks to dialects over the
-// wire only.
+// TestImports checks that the lobby imports no dialect; the page reaches them over the network.
 func TestImports(t *testing.T) {
 	for _, path := range bridgetest.Imports(t, "dialects/lobby")["dragoman/dialects/lobby"] {
 		if (strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")) && path != "dragoman/bridge" || path == "sync" {

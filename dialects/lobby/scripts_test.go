@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-// TestScripts runs what the page does without a browser (page_test).
+// TestScripts runs the page's tests that need no browser (page_test).
 func TestScripts(t *testing.T) {
 	node, err := exec.LookPath("node")
 	if err != nil {
-		t.Fatal("node is missing, which runs the tests of the page: apt-get install nodejs")
+		t.Fatal("node is required for the page's tests: apt-get install nodejs")
 	}
 	tests, err := filepath.Glob("page_test/*.test.js")
 	if err != nil || len(tests) == 0 {

@@ -141,7 +141,7 @@ func TestDashboardOfAFederation(t *testing.T) {
 	}
 	does("[...document.querySelectorAll('#peerings tr')].find(r => r.innerText.includes('stage')).querySelector('button').click()")
 	waits("!" + shows("stage"))
-	waits("document.querySelector('#log').innerText.includes('are no longer one')")
+	waits("document.querySelector('#log').innerText.includes('are no longer federated')")
 }
 
 func join(ctx context.Context, t *testing.T, rooms *bridge.Local, req bridge.JoinRequest) *bridge.Session {

@@ -51,8 +51,8 @@ func TestNoMedia(t *testing.T) {
 			explains := func(text, what string) bool {
 				return strings.Contains(text, what) && strings.Contains(text, n.Ports().UDP) && strings.Contains(text, "media.advertise")
 			}
-			own = own || explains(s.Trouble, "do not see and hear you")
-			others = others || slices.ContainsFunc(s.Participants, func(p person) bool { return explains(p.Trouble, "do not arrive") })
+			own = own || explains(s.Trouble, "cannot see or hear you")
+			others = others || slices.ContainsFunc(s.Participants, func(p person) bool { return explains(p.Trouble, "are not arriving") })
 			if !own || !others {
 				return fmt.Errorf("on its own tile: %t, on another: %t, %+v", own, others, s)
 			}
@@ -92,7 +92,7 @@ func TestRestart(t *testing.T) {
 	}
 	together(append(all, dark), "shows that it is waiting to reconnect", func(*guest) func(s stats) error {
 		return func(s stats) error {
-			if text := s.Status + s.Waiting; !strings.Contains(text, "come back by yourself") {
+			if text := s.Status + s.Waiting; !strings.Contains(text, "reconnected automatically") {
 				return fmt.Errorf("state %q: %q, problem %q", s.State, text, s.Problem)
 			}
 			return nil

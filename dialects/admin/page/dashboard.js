@@ -14,7 +14,7 @@ function tracks(p) {
   if (!p.streams.length) return ["–"];
   return p.streams.flatMap((s) => {
     const what = ["audio", "video"].filter((t) => s[t] !== "absent").map((t) => `${t} ${s[t]}${rate(s.id, t)}`);
-    return (what.length ? what : ["nothing yet"]).map((text) => el("div", {}, `${s.source}: ${text}`));
+    return (what.length ? what : ["no data yet"]).map((text) => el("div", {}, `${s.source}: ${text}`));
   });
 }
 
@@ -43,7 +43,7 @@ function sum(t) {
 const kbits = (n) => n < 10000 ? `${Math.round(n)} kbit/s` : `${(n / 1000).toFixed(1)} Mbit/s`;
 const showPeople = graph($("graphs"), "People", String);
 const showRate = graph($("graphs"), "Media from clients", kbits);
-const showLoss = graph($("graphs"), "Lost on the way", (n) => `${n.toFixed(1)} %`);
+const showLoss = graph($("graphs"), "Packet loss", (n) => `${n.toFixed(1)} %`);
 const millis = (n) => !n ? "–" : n < 1 ? "< 1 ms" : `${Math.round(n)} ms`;
 const showTrip = graph($("graphs"), "Round trip, median", millis);
 
@@ -92,13 +92,13 @@ async function nodes() {
   const titles = ["Node", "State", "Rooms", "Load", "Version", ""].map((t) => el("th", { scope: "col" }, t));
   const rows = list.map((n) => {
     const up = n.state === "up";
-    return el("tr", {}, el("td", {}, n.name, n.self ? " (this one)" : ""),
-      el("td", {}, el("span", { className: "badge" }, n.answers ? n.state : "cannot be reached")),
+    return el("tr", {}, el("td", {}, n.name, n.self ? " (this node)" : ""),
+      el("td", {}, el("span", { className: "badge" }, n.answers ? n.state : "unreachable")),
       el("td", {}, String(n.rooms.length)), el("td", {}, String(n.load)), el("td", {}, n.version),
       el("td", { className: "actions" }, el("button", {
-        type: "button", className: up ? "danger" : "", textContent: up ? "Drain" : "Take back",
+        type: "button", className: up ? "danger" : "", textContent: up ? "Drain" : "Undrain",
         onclick: async () => {
-          if (up && !confirm(`Make ${n.name} ready to go?`)) return;
+          if (up && !confirm(`Drain ${n.name}?`)) return;
           await act("POST", "nodes/drain", { node: n.id, on: up });
           nodes();
         },
@@ -138,8 +138,8 @@ async function peerings() {
   }
   const now = performance.now();
   const node = list.some((p) => p.node);
-  const titles = ["Room", ...(node ? ["Node"] : []), "Server", "Room there", "State"];
-  const numbers = ["People in", "People out", "Views", "Media in", "Media out"];
+  const titles = ["Room", ...(node ? ["Node"] : []), "Server", "Remote room", "State"];
+  const numbers = ["Imported", "Exported", "Views", "Media in", "Media out"];
   const rows = list.flatMap((p) => {
     const state = el("td", { className: "state" }, el("span", { className: "badge " + (grades[p.state] || "") }, p.state), p.since ? ` ${span(Date.now() - new Date(p.since))}` : "");
     const out = p.puppets === p.out ? p.out : `${p.puppets} of ${p.out}`; // who are there, of those who should be
@@ -147,9 +147,9 @@ async function peerings() {
       ...[p.in, out, p.views].map((n) => el("td", { className: "number" }, String(n))),
       ...["bytes_in", "bytes_out"].map((which) => el("td", { className: "number" }, bitrate(now, p, which))),
       el("td", { className: "actions" }, el("button", {
-        type: "button", className: "danger", textContent: "Part",
+        type: "button", className: "danger", textContent: "Unpeer",
         onclick: async () => {
-          if (!confirm(`Part ${p.room} from ${p.theirs} on ${p.server}?`)) return;
+          if (!confirm(`End the federation of ${p.room} with ${p.theirs} on ${p.server}?`)) return;
           await act("DELETE", inRoom(p.room, "/peerings/" + encodeURIComponent(p.server)), undefined, "peer-problem");
           peerings();
         },
@@ -163,7 +163,7 @@ async function peerings() {
     const head = [...titles.map((t) => el("th", { scope: "col" }, t)), ...numbers.map((t) => el("th", { scope: "col", className: "number" }, t)), el("th", { scope: "col" })];
     $("peerings").replaceChildren(el("article", {}, grid(head, rows)));
   } else {
-    $("peerings").replaceChildren(el("p", {}, "No room is one with a room there yet."));
+    $("peerings").replaceChildren(el("p", {}, "No room is federated yet."));
   }
   $("peerings").querySelectorAll("button")[focused]?.focus();
 }
@@ -175,20 +175,20 @@ function row(room, p) {
     if (on) name.append(" ", el("span", { className: "badge" }, text));
   }
   if (unreached.includes(p.id)) {
-    name.append(" ", el("span", { className: "badge bad", title: "Nothing gets through to the addresses that this node offers for media. Is media.advertise right, and are the ports open?" }, "no media"));
+    name.append(" ", el("span", { className: "badge bad", title: "This client cannot reach the node's media addresses. Check media.advertise and the firewall." }, "no media"));
   }
   return el("tr", {}, name,
     el("td", {}, p.dialect), el("td", {}, p.role), el("td", {}, ...tracks(p)),
     el("td", { className: "state" }, millis(trips[p.id])), el("td", { className: "state" }, new Date(p.joined).toLocaleTimeString()),
     el("td", { className: "actions" },
-      p.kind === "federated" ? null : el("button", { type: "button", textContent: "Wire", title: "What this client says and is told", onclick: () => watch(p) }),
+      p.kind === "federated" ? null : el("button", { type: "button", textContent: "Wire", title: "Show this client's signalling frames", onclick: () => watch(p) }),
       el("button", {
         type: "button", textContent: silenced ? "Unmute" : "Mute",
         onclick: () => act("POST", inRoom(room.id, "/mute"), { participants: [p.id], track: "audio", force: true, off: silenced }),
       }),
       el("button", {
         type: "button", className: "danger", textContent: "Kick",
-        onclick: () => confirm(`Throw ${p.name || "this participant"} out of ${room.id}?`) && act("POST", inRoom(room.id, "/kick"), { participant: p.id }).then(() => room.hidden && loadHidden(room)),
+        onclick: () => confirm(`Kick ${p.name || "this participant"} from ${room.id}?`) && act("POST", inRoom(room.id, "/kick"), { participant: p.id }).then(() => room.hidden && loadHidden(room)),
       })));
 }
 
@@ -215,7 +215,7 @@ function card(room) {
       el("button", { type: "button", textContent: room.locked ? "Unlock" : "Lock", onclick: () => act("POST", inRoom(room.id, "/lock"), { on: !room.locked }) }),
       el("button", {
         type: "button", className: "danger", textContent: "Close",
-        onclick: () => confirm(`Close ${room.id} for everybody?`) && act("DELETE", inRoom(room.id, "")),
+        onclick: () => confirm(`Close ${room.id} and disconnect all participants?`) && act("DELETE", inRoom(room.id, "")),
       })));
   const listed = people.concat(room.hidden || []);
   if (!listed.length) return el("article", {}, head);
@@ -263,7 +263,7 @@ const on = {
   changed: (e, room) => { if (room) Object.assign(room, e.is, { participants: room.participants }); },
   joined: (e, room) => {
     room.participants = room.participants.filter((p) => p.id !== e.participant.id).concat(e.participant);
-    note(`${e.participant.name || "somebody"} ${e.participant.waiting ? "waits at" : "joined"} ${e.room} (${e.participant.dialect})`);
+    note(`${e.participant.name || "(no name)"} ${e.participant.waiting ? "is waiting for" : "joined"} ${e.room} (${e.participant.dialect})`);
   },
   participant: (e, room) => {
     const p = find(room, e.participant.id);
@@ -273,7 +273,7 @@ const on = {
     const p = find(room, e.id);
     if (p && (e.reason !== "waited" || p.waiting)) {
       room.participants = room.participants.filter((x) => x !== p);
-      note(`${p.name || "somebody"} left ${e.room}: ${e.reason}`);
+      note(`${p.name || "(no name)"} left ${e.room}: ${e.reason}`);
     }
   },
   stream: (e, room) => {
@@ -291,7 +291,7 @@ const on = {
     peerings();
   },
   unpeered: (e) => {
-    note(`${e.room} and ${e.peering.theirs} on ${e.peering.server} are no longer one`);
+    note(`${e.room} and ${e.peering.theirs} on ${e.peering.server} are no longer federated`);
     peerings();
   },
 };
@@ -333,7 +333,7 @@ async function listen() {
 async function health() {
   const ask = async (path) => { try { return (await fetch(path)).ok; } catch { return false; } };
   const [live, ready] = [await ask("livez"), await ask("readyz")];
-  $("health").textContent = live ? (ready ? "ready" : "alive, takes no new clients") : "does not answer";
+  $("health").textContent = live ? (ready ? "ready" : "running, not accepting clients") : "not responding";
   $("health").className = live && ready ? "good" : "bad";
 }
 
@@ -357,7 +357,7 @@ async function main() {
       }
       $("refused").textContent = "";
     }
-    $("state").textContent = "lost the node, trying again…";
+    $("state").textContent = "connection to the node lost, retrying…";
     $("state").className = "bad";
     await new Promise((r) => setTimeout(r, wait));
   }

@@ -13,7 +13,7 @@ const refusals = {
   404: ["missing", "There is no such room any more."],
   470: ["locked", "The room is locked. Ask a moderator to unlock it."],
   486: ["full", "The room is full."],
-  503: ["unreachable", "The server takes nobody in right now. Try again in a moment."],
+  503: ["unreachable", "The server is not accepting participants right now. Try again in a moment."],
 };
 
 // Link is one socket with requests and responses.
@@ -76,7 +76,7 @@ async function join(url, frames, fields) {
     }
     link.close();
   }
-  throw new Trouble("unreachable", "The servers send us round in circles.");
+  throw new Trouble("unreachable", "Cannot join: too many redirects.");
 }
 
 export class Client extends Emitter {
@@ -124,7 +124,7 @@ export class Client extends Emitter {
         audio: this.stream.getAudioTracks().length > 0, video: this.stream.getVideoTracks().length > 0, maxVideoBitrate: 1000,
       }));
     } catch (e) {
-      this.emit("problem", { text: "The others do not see and hear you. " + e.message });
+      this.emit("problem", { text: "The others cannot see or hear you. " + e.message });
     }
   }
 
@@ -133,7 +133,7 @@ export class Client extends Emitter {
       CONFERENCE_JOIN_indication: (m) => this.#add(m.member),
       CONFERENCE_LEAVE_indication: (m) => this.#remove(m.member.memberID),
       CONFERENCE_KICK_indication: (m) => m.timeout
-        ? this.over("time", "The time of this room is up.")
+        ? this.over("time", "The room has reached its time limit.")
         : this.over("kicked", "A moderator has removed you from the room."),
       CONFERENCE_LOCK_indication: (m) => this.emit("room", { locked: m.locked }),
       CONFERENCE_DESCRIPTION_indication: (m) => this.emit("room", { about: m.description }),

@@ -22,5 +22,5 @@ export async function ask(title, text) {
 
 // askAccount asks for a user's name and password; null as above.
 export async function askAccount(text) {
-  return await open("This server wants to know who you are", text, true) ? { user: $("ask-user").value.trim(), password: $("ask-value").value } : null;
+  return await open("Log in to this server", text, true) ? { user: $("ask-user").value.trim(), password: $("ask-value").value } : null;
 }

@@ -17,11 +17,11 @@ const operations = {
 
 // What the error numbers mean for people who want to come in.
 const refusals = {
-  401: ["refused", "The room has a password, and this protocol has no word for it."],
+  401: ["refused", "The room needs a password, which this protocol cannot send."],
   403: ["locked", "The room is locked, or you may not enter it."],
   410: ["missing", "This meeting is over, or it was cancelled."],
   429: ["full"], // of people, or of guesses: the server says which
-  503: ["unreachable", "The server takes nobody in right now. Try again in a moment."],
+  503: ["unreachable", "The server is not accepting participants right now. Try again in a moment."],
 };
 
 const sentence = (text) => text[0].toUpperCase() + text.slice(1) + ".";
@@ -59,7 +59,7 @@ class Rose {
     if (invoke) this.onevent(invoke.operationName, invoke.argument);
     else if (result) this.#answered(result.invokeID)?.resolve(result.result.result);
     else if (error) this.#answered(error.invokedID)?.reject(new Refusal(error.error.u8sErrorString, { number: error.error.iErrorDetail }));
-    else if (reject) this.#answered(reject.invokedID?.invokedID)?.reject(new Refusal(reject.details || "The server does not understand that.", { problem: reject.reject?.invokeProblem }));
+    else if (reject) this.#answered(reject.invokedID?.invokedID)?.reject(new Refusal(reject.details || "The server rejected the request as invalid.", { problem: reject.reject?.invokeProblem }));
   }
 
   #answered(id) {
@@ -189,7 +189,7 @@ export class Client extends Emitter {
       return (await this.rose.call("asnRequestAuthToken", {}, { authentication: { auth: { method: "Basic", authdata } } })).u8sToken;
     } catch (e) {
       if (e.problem !== NO_ACCOUNT) throw e;
-      throw new Trouble("account", "There is no such room yet. Who has an account here can open it.");
+      throw new Trouble("account", "The room does not exist yet. Log in to create it.");
     }
   }
 
@@ -318,7 +318,7 @@ export class Client extends Emitter {
       if (!e.number || this.muted[kind] !== on) return; // it is told when the connection is back
       this.muted[kind] = !on;
       if (!on) this.emit("muted", { kind });
-      this.emit("problem", { text: e.number === 403 ? "A moderator does not want that now." : e.message });
+      this.emit("problem", { text: e.number === 403 ? "A moderator has disabled this." : e.message });
     }
   }
 

@@ -73,7 +73,7 @@ class Leg {
   close() {
     this.closed = true;
     this.disconnect();
-    this.answer?.reject(new Trouble("refused", "It has ended."));
+    this.answer?.reject(new Trouble("refused", "The connection has ended."));
   }
 }
 
@@ -114,7 +114,7 @@ class Publication extends Leg {
       return;
     }
     await this.pc.setLocalDescription({ type: "rollback" });
-    throw new Trouble("refused", "The server does not take what the browser offers.");
+    throw new Trouble("refused", "The server rejected the browser's media offer.");
   }
 
   answered(sdp) { this.answer?.resolve(sdp); }
@@ -225,7 +225,7 @@ export class Media {
     this.#drop(p);
     this.giving = null;
     const again = ++this.tries < TRIES;
-    this.client.emit("problem", { text: `The others do not see what you send. ${again ? "Trying again…" : why}` });
+    this.client.emit("problem", { text: `The others are not receiving your media. ${again ? "Trying again…" : why}` });
     if (!again) return;
     await new Promise((r) => setTimeout(r, AGAIN));
     await this.#replace();
@@ -245,14 +245,14 @@ export class Media {
       const { u8sPublishID: id } = await this.client.order("asnConfigurePublishing", { bPublisher: true });
       if (id && !this.giving) await this.publish(id, this.client.stream);
     } catch (e) {
-      this.client.emit("problem", { text: `The others do not see what you send. ${e.message}` });
+      this.client.emit("problem", { text: `The others are not receiving your media. ${e.message}` });
     }
   }
 
   async share(stream) {
     if (this.screen) await this.unshare();
     const p = this.giving;
-    if (!p) throw new Trouble("refused", "Nothing can be sent right now.");
+    if (!p) throw new Trouble("refused", "You cannot send media right now.");
     this.screen = stream;
     const e = await p.then(async () => {
       const fresh = [];

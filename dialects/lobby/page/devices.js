@@ -4,9 +4,9 @@ import { $ } from "./dom.js";
 
 // What goes wrong with devices, and what to do about it.
 const deviceTroubles = {
-  NotAllowedError: "The browser did not allow the camera and microphone. Allow them beside the address, or switch them off here.",
+  NotAllowedError: "The browser did not allow the camera and microphone. Allow them in the address bar, or switch them off here.",
   NotReadableError: "The camera or microphone is used by another program. Close it, or switch it off here.",
-  OverconstrainedError: "The camera cannot do what was asked of it.",
+  OverconstrainedError: "The camera does not support the requested settings.",
 };
 
 // capture gets what there is of camera and microphone. Without any, one still sees
@@ -15,7 +15,7 @@ const deviceTroubles = {
 export async function capture(audio, video, status, height = 0) {
   if (!audio && !video) return new MediaStream();
   if (!navigator.mediaDevices) {
-    throw new Error("This browser gives pages a camera only over https, or on localhost. Switch camera and microphone off to look on.");
+    throw new Error("Camera access needs HTTPS or localhost. Switch camera and microphone off to join as a viewer.");
   }
   const size = height
     ? { width: { max: height * 4 / 3 }, height: { max: height }, frameRate: { max: 15 } }
@@ -28,7 +28,7 @@ export async function capture(audio, video, status, height = 0) {
       if (e.name !== "NotFoundError") throw new Error(deviceTroubles[e.name] || e.message);
     }
   }
-  status("There is no camera or microphone here. You see and hear the others.");
+  status("No camera or microphone was found. You can still see and hear the others.");
   return new MediaStream();
 }
 

@@ -26,7 +26,7 @@ export async function fill(params) {
   $("with-audio").checked = params.get("audio") !== "0";
   $("with-video").checked = params.get("video") !== "0";
   if (params.get("invite")) invite(params.get("invite"));
-  if (!server.dialects.length) throw new Error("No dialect that the lobby can speak is switched on here.");
+  if (!server.dialects.length) throw new Error("This server has no enabled dialect that the lobby supports.");
 }
 
 // invite shows who has followed the link of an invitation what is left to say.
@@ -36,7 +36,7 @@ function invite(code) {
   $("room").disabled = true;
   for (const radio of document.getElementsByName("dialect")) radio.disabled = true;
   $("headline").textContent = "You are invited to a meeting";
-  $("what").textContent = "Say who you are, look whether camera and microphone work, and join.";
+  $("what").textContent = "Enter your name, check your camera and microphone, and join.";
 }
 
 // choice is what the form says. Where a room is asked for there may be the link to one.
@@ -44,7 +44,7 @@ export function choice() {
   const link = invited ? { dialect: "k3k", invite: invited } : linked($("room").value);
   const name = link?.dialect || new FormData($("join")).get("dialect");
   const dialect = server.dialects.find((d) => d.name === name);
-  if (!dialect) throw new Error(`This link is for clients of ${name}, which this server does not speak.`);
+  if (!dialect) throw new Error(`This link needs the ${name} dialect, which is not enabled on this server.`);
   const want = { room: link ? link.room || "" : $("room").value.trim(), name: $("name").value.trim(), password: $("password").value };
   return { dialect, want: link?.invite ? { ...want, invite: link.invite } : want };
 }

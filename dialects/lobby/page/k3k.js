@@ -98,7 +98,7 @@ export class Client extends Emitter {
   #refused(m) {
     const text = refusals[m.error];
     if (m.error === "invalid_request_offer") this.media.link(m)?.down(); // it ended while we asked
-    else if (m.error === "invalid_sdp_offer") this.media.refused("The server does not understand what the browser offers.");
+    else if (m.error === "invalid_sdp_offer") this.media.refused("The server rejected the browser's media offer.");
     else if (m.error === "permission_denied") this.media.refused(text, true);
     else if (text) this.emit("problem", { text });
   }
@@ -208,7 +208,7 @@ export class Client extends Emitter {
   // asked: a moderator wants us to be quiet. Clients of this protocol obey.
   asked(issuer) {
     this.emit("muted", { kind: "audio" });
-    this.emit("problem", { text: `${this.label(issuer)} has asked you to be quiet: your microphone is off.` });
+    this.emit("problem", { text: `${this.label(issuer)} has asked you to mute. Your microphone is now off.` });
   }
 
   presents(on) {
@@ -307,12 +307,12 @@ export class Client extends Emitter {
 // What each message of the server does.
 const messages = {
   "control/join_success": (c, m) => c.entered(m),
-  "control/join_blocked": (c, m) => c.entry?.reject(new Trouble("full", refusals[m.reason] || "The server lets nobody in.")),
+  "control/join_blocked": (c, m) => c.entry?.reject(new Trouble("full", refusals[m.reason] || "The server is not accepting participants.")),
   "control/joined": (c, m) => c.know(m),
   "control/update": (c, m) => c.know(m),
   "control/left": (c, m) => c.gone(m.id),
   "control/role_updated": (c, m) => c.role(m.new_role),
-  "control/time_limit_quota_elapsed": (c) => c.over("time", "The time of this room is up."),
+  "control/time_limit_quota_elapsed": (c) => c.over("time", "The room has reached its time limit."),
   "control/room_deleted": (c) => c.over("time", "The room is closed."),
   "media/sdp_answer": (c, m) => c.media.link(m)?.answered?.(m.sdp),
   "media/sdp_offer": (c, m) => c.media.link(m)?.offered?.(m.sdp),

@@ -96,7 +96,7 @@ class Publication extends Link {
 
   failed(e) { this.media.unpublished(this, e.message); }
 
-  down() { this.media.unpublished(this, "The server gets nothing from you."); }
+  down() { this.media.unpublished(this, "The server is not receiving your media."); }
 }
 
 // Subscription is what we get of somebody's media session.
@@ -161,7 +161,7 @@ export class Media {
     this.giving.delete(p.sort);
     p.close();
     const again = !once && p.sort === "video" && ++this.tries < TRIES;
-    if (why) this.client.emit("problem", { text: `The others do not see what you send. ${again ? "Trying again…" : why}` });
+    if (why) this.client.emit("problem", { text: `The others are not receiving your media. ${again ? "Trying again…" : why}` });
     if (p.sort === "screen") {
       for (const t of p.stream.getTracks()) t.stop();
       this.client.emit("unshared", {});

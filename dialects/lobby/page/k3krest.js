@@ -14,8 +14,8 @@ const refusals = {
   conflict: ["full", "The room is full."],
   forbidden: ["refused", "The server does not let you into this room."],
   too_many_requests: ["refused", "Too many attempts. Wait a minute, then try again."],
-  service_unavailable: ["unreachable", "The server takes nobody in right now. Try again in a moment."],
-  session_running: ["running", "The server still believes in the connection that was lost."],
+  service_unavailable: ["unreachable", "The server is not accepting participants right now. Try again in a moment."],
+  session_running: ["running", "Your previous connection has not timed out yet."],
 };
 
 export class Rest {

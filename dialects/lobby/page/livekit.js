@@ -14,7 +14,7 @@ const LOST = ["lost", "The connection to the server is lost."];
 const farewells = {
   2: ["kicked", "You have joined this room from elsewhere."],
   4: ["kicked", "A moderator has removed you from the room."],
-  7: ["failed", "Sound and picture found no way to the server."],
+  7: ["failed", "The media connection to the server failed."],
 };
 
 const isScreen = (track) => track.source === SCREEN || track.source === SCREEN_AUDIO;
@@ -88,7 +88,7 @@ export class Client extends Emitter {
     requestResponse: (m) => {
       if (!m.addTrack) return;
       this.#unpublish((x) => x.track.id === m.addTrack.cid);
-      this.emit("problem", { text: `The server does not take a track: ${m.message}.` });
+      this.emit("problem", { text: `The server rejected a track: ${m.message}.` });
     },
     leave: (m) => this.over(...(m.action ? LOST : farewells[m.reason] || ["time", "The meeting is over."])),
   };

@@ -63,7 +63,7 @@ export function decode(type, bytes) {
       n += bytes[at] % 128 * scale;
       if (bytes[at++] < 128) return n;
     }
-    throw new Error("a protobuf message is cut off");
+    throw new Error("truncated protobuf message");
   };
   const take = (n) => bytes.subarray(at, at += n);
   while (at < bytes.length) {

@@ -22,7 +22,7 @@ export async function token({ room, name, password }) {
 // refusal asks why a socket did not open: a browser cannot see the status of an upgrade.
 export async function refusal(path, jwt) {
   const r = await get(path + "rtc/validate", { Authorization: "Bearer " + jwt });
-  if (r.ok || r.status >= 500) return new Trouble("unreachable", "The server takes nobody in right now. Try again in a moment.");
+  if (r.ok || r.status >= 500) return new Trouble("unreachable", "The server is not accepting participants right now. Try again in a moment.");
   const text = `The server refused: ${(await r.text()).trim()}.`;
   return r.status === 401 ? new Trouble("password", text + " Paste another token.") : new Trouble("refused", text);
 }

@@ -135,7 +135,7 @@ function listen(c, dialect, want) {
   c.on("chat", mine(line));
   c.on("problem", mine((x) => status(x.text)));
   c.on("slow", mine(() => { // not every protocol says when it is over
-    const text = "Your connection is slow. Pictures stand still for a while, so that you hear everybody.";
+    const text = "Your connection is slow. Video is paused to keep the audio clear.";
     status(text);
     setTimeout(() => { if ($("status").textContent === text) status(""); }, 15000);
   }));
@@ -298,7 +298,7 @@ async function lock() {
     if (client.can.lock) {
       await client.lock(on);
     } else {
-      const pin = on ? await ask("Set a PIN", "Whoever joins from now on has to know it.") : "";
+      const pin = on ? await ask("Set a PIN", "New participants will need it to join.") : "";
       if (pin === null || on && !pin) return;
       await client.secret(pin);
     }

@@ -21,7 +21,7 @@ function people(e) {
     case codes.unauthorized: return new Trouble("password", "The password is wrong, or the room needs one.");
     case codes.invalidOperation: return new Trouble("full", "The room is full.");
     case codes.noConference: return new Trouble("missing", "There is no such room any more.");
-    case codes.noServer: return new Trouble("unreachable", "The server takes nobody in right now. Try again in a moment.");
+    case codes.noServer: return new Trouble("unreachable", "The server is not accepting participants right now. Try again in a moment.");
     default: return new Trouble("refused", "The server refused: " + e.message);
   }
 }
@@ -68,7 +68,7 @@ export class Client extends Emitter {
       this.api = session_id;
     } catch (e) {
       if (e.number !== codes.unauthorized) throw e;
-      throw new Trouble("account", "The name or the password is wrong, or you have not given any yet. The room's password is another one.");
+      throw new Trouble("account", "The user name or password is wrong or missing. This is your account's password, not the room's.");
     }
   }
 
@@ -120,7 +120,7 @@ export class Client extends Emitter {
     for (const t of this.stream.getTracks()) pc.addTransceiver(t, { direction: "sendonly", streams: [this.stream] });
     await pc.setLocalDescription();
     const offer = { sdp: await gathered(pc) };
-    const waits = () => this.emit("problem", { text: "This takes long. Perhaps somebody has to let you in." });
+    const waits = () => this.emit("problem", { text: "Still joining. A moderator may need to admit you." });
     const request = this.#secret({ type: "publish", session_id: id, conf_id: this.room, wait_reply: true, offer, ...this.#mutes() });
     const { answer } = await this.calls.request("media/session/create", request, { onlong: waits });
     await pc.setRemoteDescription({ type: "answer", sdp: answer.sdp });
@@ -263,7 +263,7 @@ export class Client extends Emitter {
     try {
       await this.#publish();
     } catch (e) {
-      this.emit("problem", { text: "The others do not see and hear you. " + people(e).message });
+      this.emit("problem", { text: "The others cannot see or hear you. " + people(e).message });
     }
   }
 

@@ -15,7 +15,7 @@ export class Panel {
     $("pause").onclick = () => {
       this.paused = !this.paused;
       $("pause").setAttribute("aria-pressed", String(this.paused));
-      $("pause").textContent = this.paused ? "Go on" : "Pause";
+      $("pause").textContent = this.paused ? "Resume" : "Pause";
       if (!this.paused) this.#refill();
     };
     $("clear").onclick = () => {

@@ -32,14 +32,14 @@ export async function goesAway(still, { every = 1000, within = 90000 } = {}) {
 export async function comeBack({ enter, say, going, every = EVERY }) {
   for (const begun = Date.now(); going(); await pause(every)) {
     if (!(await answers())) {
-      say("The server does not answer. It may be restarting: you come back by yourself as soon as it is there.");
+      say("The server does not answer. It may be restarting. You will be reconnected automatically.");
     } else if (going()) {
       try {
         await enter();
         return;
       } catch (e) {
         if (!passing.has(e.code)) throw e;
-        say("The server is there, but lets nobody in yet. You come back by yourself. " + e.message);
+        say("The server is not accepting participants yet. You will be reconnected automatically. " + e.message);
       }
     }
     if (Date.now() - begun > LONGEST) throw new Error("The server has not come back.");

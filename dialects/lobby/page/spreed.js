@@ -11,7 +11,7 @@ const refusals = {
   authorization_required: ["password", "The room needs a PIN."],
   invalid_credentials: ["password", "The PIN is wrong, or the room is locked."],
   room_join_requires_account: ["refused", "This server lets only users with an account into this room."],
-  unknown: ["busy", "The server does not let you in: the room is full or closed, or the server goes down."],
+  unknown: ["busy", "Cannot join: the room is full or closed, or the server is shutting down."],
   default_room_disabled: ["missing", "The room needs a name."],
 };
 
@@ -138,7 +138,7 @@ export class Client extends Emitter {
     this.socket = await Socket.open(socketURL(this.path + "ws" + query), [], this.frames);
     this.heard = Date.now();
     await new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Trouble("unreachable", "The server does not say who we are.")), 5000);
+      const timer = setTimeout(() => reject(new Trouble("unreachable", "The server did not assign a session.")), 5000);
       this.socket.onmessage = (m) => {
         this.#take(m);
         if (m.Data?.Type === "Self") {

@@ -5,8 +5,8 @@ const LOOK = 500; // ms between looks
 const PATIENCE = 7000; // ms that a connection may take
 const GAP = 5000; // ms between the end of one and its next try
 
-const UNSEEN = "The others do not see and hear you. ";
-const UNHEARD = "Sound and picture do not arrive. ";
+const UNSEEN = "The others cannot see or hear you. ";
+const UNHEARD = "Audio and video are not arriving. ";
 
 // addresses lists those that a description offers for media.
 export function addresses(sdp = "") {
@@ -20,11 +20,11 @@ const isHere = (address) => /^(127\.|\[::1\])/.test(address);
 export function why(pc, browser = navigator.userAgent) {
   const offered = addresses(pc.remoteDescription?.sdp);
   if (!pc.remoteDescription) return "The server has not answered yet.";
-  if (!offered.length) return "The server offers no address for sound and picture.";
+  if (!offered.length) return "The server offered no media address.";
   if (offered.every(isHere) && browser.includes("Firefox")) {
-    return `The server offers them at ${offered[0]} only, which Firefox leaves out until media.peerconnection.ice.loopback is switched on in about:config.`;
+    return `The server offers media only at ${offered[0]}, which Firefox ignores unless media.peerconnection.ice.loopback is enabled in about:config.`;
   }
-  return `No answer from ${offered.slice(0, 3).join(", ")}. A firewall may be in between; or the server has another address, which goes into its media.advertise.`;
+  return `No answer from ${offered.slice(0, 3).join(", ")}. A firewall may block it, or the server's media.advertise may be wrong.`;
 }
 
 // Watch tells for each tile what is wrong with its connection, and "" once it is well.

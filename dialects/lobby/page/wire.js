@@ -38,7 +38,7 @@ export class Trouble extends Error {
 }
 
 // What a client says while it tries to come back.
-export const WAITS = "The server does not answer. You come back by yourself as soon as it does.";
+export const WAITS = "The server does not answer. You will be reconnected automatically.";
 
 let sockets = 0;
 
@@ -102,7 +102,7 @@ export class Socket {
   // cut takes the connection for lost, which the browser may find out much later.
   cut() {
     const { onclose } = this;
-    this.frames.add("note", this.via, "given up");
+    this.frames.add("note", this.via, "abandoned");
     this.close();
     onclose({ code: 1006 });
   }

@@ -20,8 +20,8 @@ test("who has lost the server waits, is told what for, and comes back", async (t
     },
   });
   assert.equal(tries.length, 0);
-  assert.match(said[0], /does not answer.*come back by yourself/);
-  assert.match(said.at(-1), /lets nobody in yet/);
+  assert.match(said[0], /does not answer.*reconnected automatically/);
+  assert.match(said.at(-1), /not accepting participants yet/);
 });
 
 test("a meeting that has ended with its server is told from others", async (t) => {

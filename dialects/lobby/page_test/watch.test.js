@@ -21,7 +21,7 @@ test("within ten seconds a tile says why nothing comes", () => {
   at(5);
   assert.deepEqual(Object.values(tiles).filter(Boolean), []);
   at(9);
-  assert.match(tiles.ann, /do not arrive.*10\.0\.0\.5:7000, \[fd00::5\]:7000.*media\.advertise/);
+  assert.match(tiles.ann, /are not arriving.*10\.0\.0\.5:7000, \[fd00::5\]:7000.*media\.advertise/);
   assert.ok(!tiles.ben && !tiles.me);
   bad.connectionState = "connected";
   at(10);
@@ -30,7 +30,7 @@ test("within ten seconds a tile says why nothing comes", () => {
   at(12);
   assert.equal(tiles.ann, "");
   at(18);
-  assert.match(tiles.ann, /do not arrive/);
+  assert.match(tiles.ann, /are not arriving/);
 });
 
 test("a next try is no news", () => {
@@ -38,28 +38,28 @@ test("a next try is no news", () => {
   let list = [{ id: "me", pc: failed }, { id: "ann", pc: failed }];
   const { tiles, at } = watched({ id: "me", connections: () => list });
   at(0);
-  assert.match(tiles.me, /do not see and hear you.*not answered/);
+  assert.match(tiles.me, /cannot see or hear you.*not answered/);
   list = [];
   at(1);
   list = ["me", "ann"].map((id) => ({ id, pc: { connectionState: "new", remoteDescription: null } }));
   at(2);
-  assert.match(tiles.me, /do not see and hear you/);
-  assert.match(tiles.ann, /do not arrive/);
+  assert.match(tiles.me, /cannot see or hear you/);
+  assert.match(tiles.ann, /are not arriving/);
   list = [];
   at(8);
   assert.equal(tiles.ann, ""); // she sends nothing any more
-  assert.match(tiles.me, /do not see and hear you/); // we have given up
+  assert.match(tiles.me, /cannot see or hear you/); // we have given up
 });
 
 test("who sends on each connection is unseen when all fail", () => {
   const a = { connectionState: "failed", remoteDescription: { sdp } }, b = { connectionState: "failed", remoteDescription: { sdp } };
   const { tiles, at } = watched({ id: "me", sendsOnAll: true, connections: () => [{ id: "ann", pc: a }, { id: "ben", pc: b }] });
   at(0);
-  assert.match(tiles.me, /^The others do not see/);
+  assert.match(tiles.me, /^The others cannot see/);
   b.connectionState = "connected";
   at(1);
   assert.equal(tiles.me, "");
-  assert.match(tiles.ann, /^Sound and picture/);
+  assert.match(tiles.ann, /^Audio and video/);
 });
 
 test("Firefox leaves out addresses of this machine", () => {
@@ -67,5 +67,5 @@ test("Firefox leaves out addresses of this machine", () => {
   assert.match(why(pc, "Firefox/140"), /media\.peerconnection\.ice\.loopback/);
   assert.doesNotMatch(why(pc, "Chrome/150"), /ice\.loopback/);
   assert.deepEqual(addresses(undefined), []);
-  assert.match(why({ remoteDescription: { sdp: "v=0" } }, ""), /no address/);
+  assert.match(why({ remoteDescription: { sdp: "v=0" } }, ""), /no media address/);
 });
