@@ -272,3 +272,28 @@ func TestCheckpointIsRetried(t *testing.T) {
 		expectCode(t, joinError(t, startRoom(t, store.afterCrash(), false), userAt("eve", "192.0.2.9")), bridge.Banned)
 	})
 }
+
+func TestPublicAndClosedRoomsDoNotMerge(t *testing.T) {
+	public, closed := bridge.Spec{Maker: bridge.Maker{Client: true}}, bridge.Spec{Invited: true}
+	for name, c := range map[string]struct {
+		older, younger bridge.Spec
+		merges         bool
+	}{
+		"strangers into a closed room":     {older: closed, younger: public},
+		"invited users into a public room": {older: public, younger: closed},
+		"two public rooms":                 {older: public, younger: public, merges: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			older, younger := bridgetest.NewRoom(t, c.older), bridgetest.NewRoom(t, c.younger)
+			younger.Join(bridge.JoinRequest{Name: "Ann", Invited: true})
+			was, err := younger.HandOver(t.Context(), younger.ID)
+			expectCode(t, err, 0)
+			out := bridge.NewOutbox(16, nil)
+			state, links, err := older.ClaimLocalMembers(t.Context(), older.ID, claimsOf(was), []*bridge.Outbox{out}, &was, nil)
+			expectCode(t, err, 0)
+			if accepted := links[0] != nil; accepted != c.merges || (len(state.Members) == 1) != c.merges {
+				t.Errorf("claim accepted: %t; the room has %d members", accepted, len(state.Members))
+			}
+		})
+	}
+}

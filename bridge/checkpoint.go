@@ -90,13 +90,18 @@ func (r *room) restore(c *Checkpoint) {
 	r.emptySince = time.Now().Add(rejoinTime)
 }
 
+// hasCheckpoints excludes the dialects' own rooms. A user's room can also have a "*" in its name.
+func (l *Local) hasCheckpoints(s Spec) bool {
+	return l.cfg.Checkpoints != nil && (!s.ID.Internal() || !s.Unlisted)
+}
+
 // loadCheckpoint returns nil if the room has no checkpoint. While the store is unavailable, rooms
 // do not open: they would admit banned participants.
-func (l *Local) loadCheckpoint(ctx context.Context, id RoomID) (*Checkpoint, error) {
-	if l.cfg.Checkpoints == nil || id.Internal() {
+func (l *Local) loadCheckpoint(ctx context.Context, s Spec) (*Checkpoint, error) {
+	if !l.hasCheckpoints(s) {
 		return nil, nil
 	}
-	c, err := l.cfg.Checkpoints.Load(ctx, id)
+	c, err := l.cfg.Checkpoints.Load(ctx, s.ID)
 	switch CodeOf(err) {
 	case 0:
 		return &c, nil
@@ -126,7 +131,7 @@ type checkpointer struct {
 }
 
 func (l *Local) newCheckpointer(r *room) *checkpointer {
-	if l.cfg.Checkpoints == nil || r.id.Internal() {
+	if !l.hasCheckpoints(r.spec) {
 		return nil
 	}
 	return &checkpointer{

@@ -151,7 +151,7 @@ func (l *Local) loadRoom(ctx context.Context, s Spec) (func(*room), error) {
 	if err != nil {
 		return nil, err
 	}
-	saved, err := l.loadCheckpoint(ctx, s.ID)
+	saved, err := l.loadCheckpoint(ctx, s)
 	return func(r *room) {
 		r.loadChat(past)
 		r.restore(saved)

@@ -94,7 +94,7 @@ func (l *Local) ClaimMembers(ctx context.Context, id RoomID, t *NodeQueue, claim
 //
 // If was is not nil, it is the state of another instance of the room, or another node's copy of that state. The
 // room merges its messages and documents. Without claims, the room also reserves its members until their nodes
-// claim them.
+// claim them. If one instance is public and the other is closed, nothing is merged and all claims are refused.
 //
 // If before is not nil, it is called with the current state before any event reaches the outboxes, so that it can
 // send the clients the differences from their last known state. It must not block or call the Local.
@@ -108,6 +108,9 @@ func (l *Local) ClaimLocalMembers(
 	g, err := callRoomByID(ctx, l, id, func(r *room) (grant, error) {
 		links := make([]Link, len(claims))
 		taken := make([]*member, len(claims))
+		if was != nil && !canMerge(r.spec, was.Settings.Spec) {
+			claims, was = nil, nil
+		}
 		for i, c := range claims {
 			if m, ok := r.claimMember(c, discardOutbox()); ok { // the returned state includes the effects of the claims
 				taken[i], links[i] = m, localLink{r, m}
@@ -161,4 +164,11 @@ func (l *Local) OwnersAndPermissions(
 		return nil
 	})
 	return owners, can, err
+}
+
+// canMerge reports whether two instances of a room may share their members after a network partition. A stranger
+// may have created one of them under the name of a closed room.
+func canMerge(a, b Spec) bool {
+	closed := func(s Spec) bool { return s.Invited || s.Users || s.Keep }
+	return (!a.Public() || !closed(b)) && (!b.Public() || !closed(a))
 }

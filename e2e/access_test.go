@@ -61,7 +61,7 @@ func startProduction(t *testing.T, dir string) production {
 			{Name: "asn", Enabled: true, Settings: map[string]any{"user_file": users}},
 			{Name: "nkmedia", Enabled: true, Settings: map[string]any{"user_file": users}},
 			{Name: "livekit", Enabled: true, Settings: map[string]any{
-				"keys": []any{map[string]any{"key": "key", "secret": apiSecret}}, "open_rooms": []any{"open/*"},
+				"keys": []any{map[string]any{"key": "key", "secret*": apiSecret}}, "open_rooms": []any{"open/*"},
 			}},
 		}
 	}})}
@@ -213,7 +213,7 @@ func TestRestartKeepsRoomsClosed(t *testing.T) {
 	dir := t.TempDir()
 	p := startProduction(t, dir)
 	operator := p.operator()
-	p.admits("ahoy", "Anna", "secret", "1234")
+	p.admits("ahoy", "Anna", "secret*", "1234")
 	p.admits("livekit", "Lena", "by token", "")
 	p.admits("ahoy", "Anna", "locked", "")
 	p.admits("ahoy", "Eve", "hall", "")
@@ -226,15 +226,15 @@ func TestRestartKeepsRoomsClosed(t *testing.T) {
 	}
 
 	p = startProduction(t, dir)
-	if err := p.tokenHolder("Bot", guest.JoinOptions{Grant: func(g *auth.VideoGrant) { g.Hidden = true }}).Join(t.Context(), "secret", bridge.NoRole); err == nil {
+	if err := p.tokenHolder("Bot", guest.JoinOptions{Grant: func(g *auth.VideoGrant) { g.Hidden = true }}).Join(t.Context(), "secret*", bridge.NoRole); err == nil {
 		t.Error("a hidden token holder replaced the room")
 	}
 	for _, dialect := range []string{"spreed", "k3k", "ahoy"} {
-		for _, room := range []string{"secret", "by token", "locked", "hall"} {
+		for _, room := range []string{"secret*", "by token", "locked", "hall"} {
 			p.refuses(dialect, "Eve", room, "")
 		}
 	}
-	p.admits("ahoy", "Anna", "secret", "1234")
+	p.admits("ahoy", "Anna", "secret*", "1234")
 	p.admits("livekit", "Lena", "by token", "")
 	p.admits("ahoy", "Anna", "locked", "")
 	if err := p.operator().LiftBans(t.Context(), "hall"); err != nil {
