@@ -84,33 +84,30 @@ func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Sessio
 	if !h.acceptsClients(ctx, req.Room) {
 		return nil, errDraining()
 	}
-	if !req.Kind.Hidden() || req.Authorized { // other hidden clients only observe running rooms
-		var err error
-		if req.Create, err = h.specForJoin(ctx, req); err != nil {
-			return nil, err
+	if req.Kind.Hidden() && !req.Authorized { // such clients only observe running rooms
+		return h.Host.Join(ctx, req)
+	}
+	// A running room is joined without the store, and without the client's spec: the room may end meanwhile.
+	requested := req.Create
+	if _, err := h.Host.Lookup(ctx, req.Room); err == nil {
+		req.Create = nil
+		if s, err := h.Host.Join(ctx, req); bridge.CodeOf(err) != bridge.NotFound {
+			return s, err
 		}
+	}
+	var err error
+	if req.Create, err = h.specForJoin(ctx, req.Room, requested); err != nil {
+		return nil, err
 	}
 	return h.Host.Join(ctx, req)
 }
 
-// specForJoin returns the spec from which a join creates its room if that is not running, or nil.
-func (h *host) specForJoin(ctx context.Context, req bridge.JoinRequest) (*bridge.Spec, error) {
-	_, err := h.Host.Lookup(ctx, req.Room)
-	running := err == nil // then the join works without the store
-	if !running {
-		if known, err := h.spec(ctx, req.Room); known != nil || err != nil {
-			return known, err
-		}
+// specForJoin returns the spec from which a join creates a room that is not running, or nil.
+func (h *host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bridge.Spec) (*bridge.Spec, error) {
+	if known, err := h.spec(ctx, id); known != nil || err != nil || requested == nil {
+		return known, err
 	}
-	if req.Create == nil {
-		return nil, nil
-	}
-	s := *req.Create
-	s.Maker.Client = true
-	if running {
-		return &s, nil
-	}
-	s, err = h.clientSpec(ctx, req.Room, s)
+	s, err := h.clientSpec(ctx, id, *requested)
 	return &s, err
 }
 
@@ -118,7 +115,7 @@ func (h *host) specForJoin(ctx context.Context, req bridge.JoinRequest) (*bridge
 // it replaces the client's access rules.
 func (h *host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) (bridge.Spec, error) {
 	s.Maker.Client = true
-	if s.Invited || id.Internal() {
+	if s.Invited {
 		return s, nil
 	}
 	until, err := persist.RoomCodes{Tickets: h.stored.Tickets()}.ReservedUntil(ctx, id)
@@ -154,9 +151,6 @@ func (h *host) definedSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec,
 
 // checkpointSpec returns the spec of a room that was running when its node stopped, or nil.
 func (h *host) checkpointSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
-	if id.Internal() {
-		return nil, nil
-	}
 	c, err := h.stored.Checkpoints().Load(ctx, id)
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:

@@ -190,10 +190,17 @@ func byRoom(rooms []config.Room) map[bridge.RoomID]config.Room {
 // roomCloseTimeout is how long a closed room may take to disappear.
 const roomCloseTimeout = 2 * time.Second
 
-// ensureRoom creates a configured room unless it exists.
+// ensureRoom creates a configured room unless it exists. A room of that name that a client created is closed
+// first, because it lacks the configured passwords.
 func (s *Server) ensureRoom(ctx context.Context, r config.Room) error {
 	made := s.configuredSpec(ctx, r)
-	var err error
+	info, err := s.allRooms.Lookup(ctx, made.ID)
+	if err == nil && (info.Public || info.Invited || info.Users) {
+		s.log.Warn("closing a room that a client created: its name is now configured", "room", string(made.ID))
+		if err := s.runCommands(ctx, made.ID, bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil && bridge.CodeOf(err) != bridge.NotFound {
+			return err
+		}
+	}
 	s.waitUntil(ctx, time.Now().Add(roomCloseTimeout), func() bool {
 		if err = s.allRooms.Create(ctx, made); bridge.CodeOf(err) != bridge.Exists {
 			return true

@@ -1,0 +1,61 @@
+package serve
+
+import (
+	"context"
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/config"
+)
+
+// endingHost reports every room as running, as if it ended just after the lookup.
+type endingHost struct{ bridge.Host }
+
+func (endingHost) Lookup(context.Context, bridge.RoomID) (bridge.Info, error) {
+	return bridge.Info{}, nil
+}
+
+func TestJoinDuringEndUsesTheStoredRoom(t *testing.T) {
+	s := start(t, free())
+	if err := s.stored.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "board", Invited: true}}); err != nil {
+		t.Fatal(err)
+	}
+	h := &host{Host: endingHost{s.rooms}, stored: s.stored, draining: &s.draining}
+	h.configuredSpec = func(context.Context, bridge.RoomID) *bridge.Spec { return nil }
+	_, err := h.Join(t.Context(), bridge.JoinRequest{Room: "board", Create: &bridge.Spec{}, Name: "Eve"})
+	if bridge.CodeOf(err) != bridge.Unauthenticated {
+		t.Errorf("joining without an invitation: %v", err)
+	}
+}
+
+func TestNoInviteForAStoredOpenRoom(t *testing.T) {
+	s := start(t, free())
+	if err := s.stored.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "meeting"}}); err != nil {
+		t.Fatal(err)
+	}
+	if status := s.adminRequest(t, "POST", "rooms/meeting/invites", map[string]string{}, nil); status != 400 {
+		t.Errorf("status %d, want 400", status)
+	}
+}
+
+func TestReloadReplacesAClientsRoom(t *testing.T) {
+	next := free()
+	s, err := New(next, Options{Read: func() (config.Config, error) { return next, nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	eve := join(t, ahoy(s), "board", "Eve")
+	next.Rooms = []config.Room{{Name: "board", Password: "open sesame"}}
+	if _, err := s.Reload(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := s.rooms.Lookup(t.Context(), "board"); err != nil || !info.Secured[bridge.Listener] || info.Members != 0 {
+		t.Fatalf("after the reload: %+v, %v", info, err)
+	}
+	<-eve.Done()
+}
