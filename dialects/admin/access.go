@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"time"
 
@@ -27,6 +28,19 @@ func (d *Dialect) roomCodes() (persist.RoomCodes, error) {
 	return persist.RoomCodes{Tickets: d.store.Tickets()}, nil
 }
 
+// lookUpAnywhere also finds a room that is stored or has a checkpoint, but is not running.
+func (d *Dialect) lookUpAnywhere(ctx context.Context, room bridge.RoomID) (bridge.Info, error) {
+	info, err := d.host.Lookup(ctx, room)
+	if bridge.CodeOf(err) != bridge.NotFound || d.store == nil {
+		return info, err
+	}
+	if stored, err := d.store.Rooms().Get(ctx, room); bridge.CodeOf(err) != bridge.NotFound {
+		return stored.Spec.Info(), err
+	}
+	saved, err := d.store.Checkpoints().Load(ctx, room)
+	return saved.Spec.Info(), err
+}
+
 func (d *Dialect) createInvite(w http.ResponseWriter, r *http.Request) error {
 	var in InviteRequest
 	if err := readJSON(w, r, &in); err != nil {
@@ -40,7 +54,7 @@ func (d *Dialect) createInvite(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	switch info, err := d.host.Lookup(r.Context(), room); {
+	switch info, err := d.lookUpAnywhere(r.Context(), room); {
 	case err == nil && !info.Invited:
 		return bridge.Errorf(bridge.BadRequest, "cannot create an invitation code: the room admits by name or password, not by invitation")
 	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
