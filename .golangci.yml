@@ -1,5 +1,4 @@
-# The bar of CONTRIBUTING.md, as far as a linter can hold it. A reason for an
-# exception stands beside the exception.
+# The limits of CONTRIBUTING.md. Each exception has its reason beside it.
 version: "2"
 run:
   tests: true
@@ -29,8 +28,8 @@ linters:
       max-complexity: 15
     errcheck:
       exclude-functions:
-        # Closing what is given up anyway, and deadlines on connections whose next
-        # use reports the same error.
+        # Closing a resource that is abandoned anyway, and setting a deadline on a connection
+        # whose next use reports the same error.
         - (io.Closer).Close
         - (*github.com/gorilla/websocket.Conn).Close
         - (*github.com/gorilla/websocket.Conn).SetReadDeadline
@@ -75,14 +74,14 @@ linters:
           disabled: true
   exclusions:
     rules:
-      # Tests are tables and stories: long, and plain.
+      # Tests may be long and sequential.
       - path: _test\.go
         linters: [cyclop, errcheck, funlen, revive, bodyclose]
       # A sleep in a synctest bubble takes no time.
       - path: _test\.go
         source: "synctest|virtual time"
         linters: [forbidigo]
-      # The command line talks to people on standard output.
+      # The command line prints to standard output.
       - path: ^(cmd|e2e)/
         linters: [forbidigo]
         text: "fmt.Print"

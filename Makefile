@@ -1,40 +1,38 @@
-# What a person needs: run, test. What a developer needs: the rest.
-# Every target works on a fresh Debian machine with Go and make; what a target
-# needs besides, it installs, and says so.
+# Every target works on a fresh Debian host with Go and make. A target installs the
+# other programs that it needs, and reports that.
 
 GO      ?= go
 BIN     := bin/dragoman
-# A cache of its own: one that is shared remembers the paths of other checkouts, and
-# takes what is excluded there for mistakes here.
+# A shared lint cache would keep the paths of other checkouts, to which the exclusions do not apply.
 LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
 BENCH   ?= --rounds 3
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-# Without the paths of this checkout, so that another one need not build everything anew.
+# -trimpath lets checkouts share the build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # The program is static. Only the race detector needs cgo.
 export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy clean help
 
-help: ## say what there is
+help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
 
-run: build ## start one node on loopback; prints what to open
+run: build ## start one node on loopback; prints the address to open
 	$(BIN) serve --dev
 
-cluster: build ## start three nodes of a cluster on loopback; prints what to open
+cluster: build ## start three nodes of a cluster on loopback; prints the address to open
 	@config/deploy/cluster.sh $(BIN)
 
 build: ## build bin/dragoman
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
-# Build constraints assign test files to the tiers; see CONTRIBUTING.md.
+# Build constraints assign test files to the tiers; see docs/testing.md.
 test: ## run the test gate; needs only Go
 	$(GO) test ./...
 
@@ -68,13 +66,13 @@ test-shaken: ## run the gate's tests of PKG, TIMES times, with goroutines that y
 	overlay=$$(GO=$(GO) .ci/shake bin/shake) && \
 	$(GO) test -overlay $$overlay -count=$(TIMES) -cpu=1 -timeout 0 -run '$(value RUN)' $(or $(PKG),./...)
 
-bench: build postgresql $(LIVEKIT) ## measure forwarding beside a LiveKit server, and the parts by themselves (BENCH="--duration 3s" is short)
+bench: build postgresql $(LIVEKIT) ## measure forwarding beside a LiveKit server, and run the Go benchmarks (BENCH="--duration 3s" is short)
 	$(GO) test -run '^$$' -bench . -benchmem -tags smoke ./bridge/... ./media/...
 	$(GO) test -run '^$$' -bench . -benchmem -tags long ./cluster/livekit
 	$(BIN) bench --livekit $(LIVEKIT) $(BENCH)
 
 ROUNDS ?= 3
-net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure sound and picture on poor networks in Chromium, beside a LiveKit server (five minutes for each of ROUNDS)
+net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure audio and video on poor networks in Chromium, beside a LiveKit server (five minutes for each of ROUNDS)
 	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser
 
 profile: build ## show where forwarding spends its time, as a flame graph in the browser
@@ -85,7 +83,7 @@ $(LIVEKIT): e2e/livekitd/go.mod
 	@echo "building a LiveKit server, which takes some minutes the first time"
 	$(GO) build -C e2e/livekitd -o $(CURDIR)/$@ github.com/livekit/livekit-server/cmd/server
 
-# By the lock file, so that what comes is what was looked at.
+# npm ci installs exactly the versions in the lock file.
 $(LIVEKIT_JS): e2e/browser/livekit/package-lock.json | npm
 	npm ci --prefix e2e/browser/livekit --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
@@ -103,6 +101,11 @@ lint: $(JS_LINT) ## lint Go and JavaScript, and type-check JavaScript
 vuln: ## report known vulnerabilities in reachable code; needs network access (VULNDB=URL selects a mirror)
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 $(if $(VULNDB),-db $(VULNDB)) ./...
 
+docs: ## regenerate the configuration, command and metric references
+	$(GO) test ./config -run TestReferenceIsCurrent -update
+	$(GO) test ./cmd/serve -run TestTableOfMetrics -update
+	$(GO) test ./cmd/dragoman -run TestDocsAreCurrent -update-docs
+
 fmt: ## format
 	$(LINT) fmt ./...
 
@@ -114,10 +117,10 @@ fuzz: ## fuzz every decoder for FUZZ each (default 10s)
 	  done; \
 	done
 
-demo: build ## play a scripted mixed meeting and print who heard whom
+demo: build ## play a scripted mixed meeting and print which dialects received which media
 	$(BIN) demo
 
-chromium: # its shell costs a third less; where that is not to be had, the browser does
+chromium: # the headless shell needs a third less CPU; the full browser is the fallback
 	@command -v chromium-headless-shell >/dev/null 2>&1 || ( $(call install,chromium-headless-shell) ) || command -v chromium
 
 firefox:
@@ -129,20 +132,20 @@ npm:
 postgresql: # the server's programs are not on PATH in Debian
 	@ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || command -v initdb >/dev/null 2>&1 || $(call install,postgresql)
 
-nginx: # Debian has it where only root looks
+nginx: # Debian installs it in /usr/sbin
 	@[ -x /usr/sbin/nginx ] || command -v nginx >/dev/null 2>&1 || $(call install,nginx)
 
 haproxy:
 	@[ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || $(call install,haproxy)
 
-iproute2: # networks of their own for nodes that lose sight of each other
+iproute2: # network namespaces for partition tests
 	@command -v ip >/dev/null 2>&1 || $(call install,iproute2)
 
 install = { echo "$(1) is missing: installing Debian's package"; \
 	{ apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -qq --no-install-recommends $(1); } \
-	|| { echo "$(1) could not be installed: install it by hand (apt-get install $(1))"; exit 1; }; }
+	|| { echo "$(1) could not be installed: install it manually (apt-get install $(1))"; exit 1; }; }
 
 include config/deploy/package.mk
 
-clean: ## remove what was built
+clean: ## remove build outputs
 	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules

@@ -50,7 +50,7 @@ func followGuide(t *testing.T, binary string) {
 		}
 	}
 	script := guidePrelude
-	for _, block := range strings.Split(read(t, "../../config/deploy/README.md"), "```sh\n")[1:] {
+	for _, block := range strings.Split(read(t, "../../docs/install.md"), "```sh\n")[1:] {
 		commands, _, _ := strings.Cut(block, "```")
 		script += strings.ReplaceAll(commands, "/etc/", etc+"/")
 	}

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Three nodes on loopback for a person to play with: make cluster. They share a file
-# as their database, which nodes of one machine may; they are gone with Ctrl-C.
+# Starts three nodes on loopback, for "make cluster". They share a SQLite file, which works
+# only on one host. Ctrl-C stops them.
 # Arguments: the program, and a number that is added to every port (default 0).
 set -eu
 program=$1

@@ -1,4 +1,4 @@
-# Three nodes and the PostgreSQL that they share, behind one address each. Make the image
+# Three nodes and the PostgreSQL that they share, behind one address each. Build the image
 # (docker build -f config/deploy/Dockerfile -t dragoman .), and the keys once:
 #
 #   mkdir -p secrets && umask 077
@@ -9,7 +9,7 @@
 #   dragoman token admin                     # its key goes to secrets/admin.key
 #   docker compose -f compose.cluster.yaml up
 #
-# A node goes without losing a meeting by: docker compose stop node1
+# To drain and stop a node: docker compose stop node1
 
 x-node: &node
   image: dragoman
@@ -83,8 +83,8 @@ configs:
       # The addresses of the host as clients reach it:
       # media:
       #   advertise: [192.0.2.1]
-      # Rooms that are one with rooms of a LiveKit server. Its configuration has the key
-      # and its secret under keys, and, to have leavers noticed sooner,
+      # Federation with a LiveKit server. That server's configuration has the key and its
+      # secret under keys, and, to detect leaving participants sooner,
       # webhook: {api_key: dragoman, urls: ["http://node1:8080/livekit/webhook"]}.
       # Add the secret to the secrets above and below, too.
       # livekit:

@@ -1,8 +1,8 @@
 # One node by Docker Compose: docker compose -f compose.yaml up --build
 #
-# A reverse proxy on the host has the certificate and asks 127.0.0.1:8080; nginx.conf,
+# A reverse proxy on the host terminates TLS and forwards to 127.0.0.1:8080; nginx.conf,
 # Caddyfile and haproxy.cfg beside this file are samples. Dashboard and metrics are at
-# 127.0.0.1:9090, with the key that "dragoman token admin" makes: its hash is below.
+# 127.0.0.1:9090, with the key from "dragoman token admin"; put its hash below.
 services:
   dragoman:
     image: dragoman
@@ -20,7 +20,7 @@ configs:
     content: |
       http:
         public_url: https://meet.example.org
-        # What the proxy's requests come from: Docker's own network.
+        # The proxy's requests come from Docker's network.
         trusted_proxies: [172.16.0.0/12]
       admin:
         listen: ":9090"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Lays the program out as systems have it. Arguments: the program; the same program for this
-# machine; what stands before all paths, empty for this machine itself; the prefix.
+# Installs the program with its manual and samples. Arguments: the binary; a binary that runs
+# on this host; the destination root, empty for this host; the prefix.
 set -eu
 program=$1 here=$2 root=$3 prefix=$4
 deploy=$(dirname "$0")
@@ -11,11 +11,11 @@ install -d "$root$prefix/lib/systemd/system" "$root$prefix/lib/sysusers.d" "$roo
 sed "s|/usr/bin/|$prefix/bin/|" "$deploy/dragoman.service" >"$root$prefix/lib/systemd/system/dragoman.service"
 install -m 644 "$deploy/dragoman.sysusers" "$root$prefix/lib/sysusers.d/dragoman.conf"
 "$here" config init >"$root$prefix/share/doc/dragoman/dragoman.yaml"
-for sample in ../../LICENSE README.md nginx.conf Caddyfile haproxy.cfg grafana.json metrics.md traces.md fail2ban; do
+for sample in ../../LICENSE ../../README.md ../../CHANGELOG.md ../../SECURITY.md ../../docs nginx.conf Caddyfile haproxy.cfg grafana.json fail2ban; do
   cp -R "$deploy/$sample" "$root$prefix/share/doc/dragoman/"
 done
 
-# What packages do once they are installed.
+# Run the packages' post-install script.
 if [ -z "$root" ] && [ "$(id -u)" = 0 ]; then
   "$deploy/installed.sh"
 fi

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes the user that runs the node, and the directory for its configuration: what is put
-# there, the node may read, and nobody else.
+# Creates the node's system user, and a configuration directory that only root and that user
+# can read.
 set -e
 if command -v systemd-sysusers >/dev/null 2>&1; then
   systemd-sysusers dragoman.conf

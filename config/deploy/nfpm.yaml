@@ -1,4 +1,4 @@
-# Packages for Debian and Fedora and their kin: make package. ROOT is what they install.
+# deb and rpm packages, built by "make package". ROOT is the tree that they install.
 name: dragoman
 arch: ${ARCH}
 platform: linux
@@ -7,8 +7,8 @@ section: net
 priority: optional
 maintainer: ${MAINTAINER}
 description: |
-  A conferencing bridge
-  Clients of several old protocols connect to it unmodified, and meet in the same rooms.
+  A WebRTC conferencing server
+  Clients of Ahoy, asn, k3k, LiveKit, NkMEDIA and Spreed meet in the same rooms.
 license: Apache-2.0
 # For ACME, OpenID Connect, mail and webhooks over TLS.
 recommends: [ca-certificates]

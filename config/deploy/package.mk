@@ -1,4 +1,4 @@
-# Installing, and making packages. The Makefile includes this.
+# Installation and packaging targets, included by the Makefile.
 #
 #   make install PREFIX=/usr/local           builds and installs for this machine
 #   make package                             bin/packages: .deb, .rpm and an archive, amd64 and arm64
@@ -9,21 +9,21 @@ ARCHES     ?= amd64 arm64
 MAINTAINER ?= $(shell git config user.name) <$(shell git config user.email)>
 HERE       := $(shell $(GO) env GOHOSTARCH)
 DEPLOY     := config/deploy
-# A program that needs nothing of the system, and knows its version from the clone.
+# A static binary, with its version from git.
 RELEASE    := CGO_ENABLED=0 GOOS=linux $(GO) build -buildvcs=auto -trimpath -ldflags "-s -w"
-# What is installed; by default it is built first.
+# The binary to install. By default it is built first.
 BINARY     ?= bin/release/$(HERE)/dragoman
 
 .PHONY: install package image caddy pgbouncer fail2ban pebble helm systemd FORCE
 
-# What the tests of samples need: the programs that the samples are for. Debian has no Helm.
+# The programs that the tests of the samples need. Debian has no Helm.
 export PATH := $(CURDIR)/bin/helm/bin:$(PATH)
 test-long: caddy pgbouncer fail2ban pebble helm systemd
 
 caddy:
 	@command -v caddy >/dev/null 2>&1 || $(call install,caddy)
 
-pgbouncer: # Debian has it where only root looks
+pgbouncer: # Debian installs it in /usr/sbin
 	@[ -x /usr/sbin/pgbouncer ] || command -v pgbouncer >/dev/null 2>&1 || $(call install,pgbouncer)
 
 fail2ban:
@@ -43,7 +43,7 @@ helm: # from conda-forge, or else built by Go, which takes some minutes
 install: $(BINARY) ## install below PREFIX (/usr/local), with unit, manual pages and completions
 	$(DEPLOY)/install.sh $(BINARY) $(BINARY) "$(DESTDIR)" "$(PREFIX)"
 
-# Packages of all architectures are laid out with the program of this one.
+# Packages of all architectures are laid out by this host's binary.
 package: bin/release/$(HERE)/dragoman $(ARCHES:%=bin/release/%/dragoman) ## make packages in bin/packages
 	@mkdir -p bin/packages
 	@for arch in $(ARCHES); do \

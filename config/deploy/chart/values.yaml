@@ -4,38 +4,37 @@ image:
   tag: latest
   pullPolicy: IfNotPresent
 
-# More than one is a cluster: then they need a database that all of them reach (secrets).
+# Several replicas form a cluster, and need a shared database (see secrets).
 replicas: 1
 
-# A Secret with what nobody else may know, by these names: admin.key, for dashboard and API, as
-# "dragoman token admin" makes it; and for a cluster store.url, store.key and cluster.keys, which
-# compose.cluster.yaml explains.
+# The name of a Secret with admin.key (from "dragoman token admin"), and for a cluster also
+# store.url, store.key and cluster.keys; see compose.cluster.yaml.
 secrets: dragoman
 
-# How clients reach the ingress that leads to the service on port 80.
+# The public URL of the ingress in front of the service on port 80.
 publicURL: https://meet.example.org
-# Where the ingress asks from.
+# The networks of the ingress's requests.
 trustedProxies: [10.0.0.0/8]
 
 media:
-  # Media goes to the machine of each pod, by this port, UDP and TCP: not through the ingress.
+  # Media bypasses the ingress and uses this UDP and TCP port on each pod's host.
   port: 7000
-  # Addresses that clients are told instead of the machine's own; see media.advertise.
+  # Addresses to advertise instead of the host's own; see media.advertise.
   advertise: []
 
 drain:
-  # How long meetings go on when a pod is to go, and over how long the last clients leave, in seconds.
+  # drain.timeout and drain.spread, in seconds.
   timeout: 1800
   spread: 60
 
-# More of the node's configuration, as dragoman.yaml has it.
+# Further keys of dragoman.yaml.
 config: {}
 
 storage:
-  # Of one node without a database of its own.
+  # For a single node without an external database.
   size: 1Gi
 
 resources: {}
 
-# For Prometheus' operator.
+# For the Prometheus Operator.
 serviceMonitor: false

@@ -17,13 +17,13 @@ spec:
       # Meetings that are running go on for drain.timeout, and the last clients leave over drain.spread.
       terminationGracePeriodSeconds: {{ add .Values.drain.timeout .Values.drain.spread 60 }}
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
-      affinity: # the port for media is the machine's
+      affinity: # one pod per host, because media uses a host port
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {{- include "dragoman.labels" . | nindent 18 }}
-      # Clients send media to the machine itself: no other network leads UDP to one pod.
+      # Clients send media directly to the host, because a Service cannot route UDP to a given pod.
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       containers:
@@ -64,7 +64,7 @@ spec:
         accessModes: [ReadWriteOnce]
         resources: {requests: {storage: {{ .Values.storage.size }}}}
 ---
-# Of several nodes one at a time goes, so that its rooms have somewhere to go to.
+# Stop one node at a time, so that the others can take over its rooms.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

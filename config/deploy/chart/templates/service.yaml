@@ -10,7 +10,7 @@ spec:
     - {name: http, port: 80, targetPort: http}
     - {name: admin, port: 9090, targetPort: admin}
 ---
-# The nodes among themselves: they find each other while they start.
+# A headless Service by which starting nodes find each other.
 apiVersion: v1
 kind: Service
 metadata:

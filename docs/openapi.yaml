@@ -1,0 +1,595 @@
+openapi: "3.0.3"
+info: {title: Dragoman admin API, version: "1", license: {name: Apache-2.0}}
+servers: [{url: "http://127.0.0.1:9090"}]
+security: [{adminKey: []}]
+paths:
+  /api/v1/rooms:
+    get:
+      operationId: listRooms
+      summary: "List the rooms, except unlisted ones"
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [rooms]
+                properties:
+                  rooms: {type: array, items: {$ref: "#/components/schemas/Room"}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: createRoom
+      summary: Create a room; 409 if the name is taken
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Spec"}}}}
+      responses:
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Room"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/rooms/{room}":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    get:
+      operationId: getRoom
+      summary: Show a room with its participants
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Room"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: closeRoom
+      summary: "Close a room, and delete it if it was kept"
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/card":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    get:
+      operationId: getRoomCard
+      summary: List the room's address for each dialect; the room need not exist
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [room, ways]
+                properties:
+                  room: {type: string}
+                  ways: {type: array, items: {$ref: "#/components/schemas/Way"}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/rooms/{room}/lock":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: lockRoom
+      summary: Lock or unlock a room
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Lock"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/kick":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: kick
+      summary: Kick a participant
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Kick"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/bans":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    delete:
+      operationId: liftBans
+      summary: Lift all bans
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/mute":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: mute
+      summary: "Ask to mute, force-mute, or lift a forced mute"
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Mute"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/move":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: move
+      summary: Invite a participant to another room
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Move"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/invites":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: createInvite
+      summary: Create an invitation code
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/InviteRequest"}}}}
+      responses:
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Invite"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/rooms/{room}/invites/revoke":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: revokeInvite
+      summary: Invalidate an invitation code
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Invite"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/peerings":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: peer
+      summary: Federate a room with a LiveKit server
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Peer"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/peerings/{server}":
+    parameters: [{$ref: "#/components/parameters/room"}, {$ref: "#/components/parameters/server"}]
+    delete:
+      operationId: unpeer
+      summary: End a federation
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  /api/v1/peerings:
+    get:
+      operationId: listPeerings
+      summary: List LiveKit servers and federations
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [servers, peerings]
+                properties:
+                  servers: {type: array, items: {type: string}}
+                  peerings: {type: array, items: {$ref: "#/components/schemas/Peering"}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/users/revoke:
+    post:
+      operationId: revokeUser
+      summary: End a user's sessions and invalidate the user's tokens
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Revoke"}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Revoked"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/nodes:
+    get:
+      operationId: listNodes
+      summary: List the nodes; empty without a cluster
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [nodes]
+                properties:
+                  nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/nodes/drain:
+    post:
+      operationId: drain
+      summary: Start or cancel a drain
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Drain"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  /api/v1/nodes/reload:
+    post:
+      operationId: reload
+      summary: Reload this node's configuration
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {}}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Reloaded"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/traffic:
+    get:
+      operationId: getTraffic
+      summary: Show this node's media counters
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [traffic, unreached, round_trip_ms]
+                properties:
+                  traffic: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
+                  unreached: {type: array, items: {type: string}, description: Participants whose media did not connect.}
+                  round_trip_ms: {type: object, description: By participant id., additionalProperties: {type: number}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/failures:
+    get:
+      operationId: listFailures
+      summary: List the last 50 clients that this node refused or lost
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [failures]
+                properties:
+                  failures: {type: array, items: {$ref: "#/components/schemas/FailedConnection"}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/recordings:
+    get:
+      operationId: listRecordings
+      summary: List signalling recordings and their files
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Recordings"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: record
+      summary: "Start or stop recording a dialect, a room, or a dialect in a room"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: ["on"]
+              properties:
+                dialect: {type: string}
+                room: {type: string}
+                "on": {type: boolean}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Recordings"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recordings/{file}":
+    parameters: [{$ref: "#/components/parameters/file"}]
+    get:
+      operationId: downloadRecording
+      summary: Download a transcript; needs a key without read_only
+      responses:
+        "200": {description: OK., content: {application/x-ndjson: {schema: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteRecording
+      summary: Delete a transcript
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/participants/{id}/wire":
+    parameters: [{$ref: "#/components/parameters/id"}]
+    get:
+      operationId: watchParticipant
+      summary: Stream one client's transcript; needs a key without read_only
+      responses:
+        "200": {description: OK., content: {application/x-ndjson: {schema: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/events:
+    get:
+      operationId: streamEvents
+      summary: Stream room events as server-sent events
+      parameters: [{name: room, in: query, description: Only this room., schema: {type: string}}]
+      responses:
+        "200": {description: OK., content: {text/event-stream: {schema: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/version:
+    get:
+      operationId: getVersion
+      summary: Show the node's version
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema: {type: object, additionalProperties: false, required: [version], properties: {version: {type: string}}}
+        default: {$ref: "#/components/responses/Error"}
+  /livez:
+    get:
+      operationId: livez
+      summary: Liveness
+      security: []
+      responses:
+        "200": {description: OK., content: {text/plain: {schema: {type: string}}}}
+        "503": {description: The reason., content: {text/plain: {schema: {type: string}}}}
+  /readyz:
+    get:
+      operationId: readyz
+      summary: Readiness
+      security: []
+      responses:
+        "200": {description: OK., content: {text/plain: {schema: {type: string}}}}
+        "503": {description: The reason., content: {text/plain: {schema: {type: string}}}}
+  /startupz:
+    get:
+      operationId: startupz
+      summary: Whether the node has started
+      security: []
+      responses:
+        "200": {description: OK., content: {text/plain: {schema: {type: string}}}}
+        "503": {description: The reason., content: {text/plain: {schema: {type: string}}}}
+  /metrics:
+    get:
+      operationId: metrics
+      summary: Prometheus metrics
+      security: []
+      responses: {"200": {description: OK., content: {text/plain: {schema: {type: string}}}}}
+components:
+  securitySchemes: {adminKey: {type: http, scheme: bearer}}
+  parameters:
+    room: {name: room, in: path, required: true, description: "The room name, percent-encoded.", schema: {type: string}}
+    server: {name: server, in: path, required: true, description: The name of a configured LiveKit server., schema: {type: string}}
+    file: {name: file, in: path, required: true, description: A name from the list of recordings., schema: {type: string}}
+    id: {name: id, in: path, required: true, description: A participant id., schema: {type: string}}
+  responses:
+    Error:
+      description: "400 invalid request, 401 missing or unknown key, 403 read-only key, 404 not found, 409 conflict, 429 limit, 501 not configured, 503 unavailable."
+      content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  schemas:
+    Error:
+      type: object
+      additionalProperties: false
+      required: [error]
+      properties:
+        error:
+          type: object
+          additionalProperties: false
+          required: [code, message]
+          properties:
+            code: {type: string, description: "For example \"not found\" or \"bad request\"."}
+            message: {type: string}
+    Spec:
+      type: object
+      description: The settings of a new room.
+      additionalProperties: false
+      required: [id]
+      properties:
+        id: {type: string, description: The room name.}
+        title: {type: string}
+        about: {type: string, description: A description.}
+        password: {type: string, description: A password that all participants need. It admits speakers.}
+        secrets:
+          type: object
+          description: One password per role.
+          additionalProperties: false
+          properties:
+            listener: {type: string}
+            speaker: {type: string}
+            moderator: {type: string}
+        default_role: {type: string, enum: [listener, speaker, moderator], description: The role without a password. Default speaker.}
+        max: {type: integer, description: Maximum participants. 0 means 5000.}
+        limit: {type: string, description: "Maximum duration from the first join, such as 1h30m."}
+        waiting_room: {type: boolean}
+        no_hands: {type: boolean}
+        no_chat: {type: boolean}
+        max_bitrate: {type: integer, description: Video limit per publisher in bit/s. 0 means none.}
+        keep: {type: boolean, description: "Store the room, and keep it while it is empty."}
+        keep_chat: {type: integer, description: Chat messages to keep for late joiners.}
+        unlisted: {type: boolean}
+        home: {type: string, description: "LiveKit server to federate with: NAME or NAME/REMOTE_ROOM."}
+    Room:
+      type: object
+      additionalProperties: false
+      required: [id, title, about, members, max, locked, secured, waiting_room, hands, chat, recording, max_bitrate, unlisted, created, ends]
+      properties:
+        id: {type: string}
+        node: {type: string, description: "The node that runs the room, in a cluster."}
+        title: {type: string}
+        about: {type: string}
+        members: {type: integer, description: "Participants, without hidden and waiting ones."}
+        max: {type: integer, description: "0 means 5000."}
+        locked: {type: boolean}
+        secured:
+          type: array
+          items: {type: string, enum: [listener, speaker, moderator]}
+          description: The roles that have a password.
+        password_gap: {type: string, description: Which participants need no password although the room has one.}
+        requires: {type: string, enum: [invitation, account]}
+        waiting_room: {type: boolean}
+        hands: {type: boolean}
+        chat: {type: boolean}
+        recording: {type: boolean}
+        max_bitrate: {type: integer}
+        unlisted: {type: boolean}
+        created: {type: string, format: date-time}
+        ends: {type: string, format: date-time, nullable: true, description: null if no end is set.}
+        participants:
+          type: array
+          items: {$ref: "#/components/schemas/Participant"}
+          description: Only when a single room is requested.
+        hidden:
+          type: array
+          items: {$ref: "#/components/schemas/Participant"}
+          description: Hidden clients. Only when a single room is requested.
+    Participant:
+      type: object
+      additionalProperties: false
+      required: [id, name, dialect, role, kind, user, remote, joined, hand, talking, away, waiting, streams]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        dialect: {type: string}
+        role: {type: string, enum: [listener, speaker, moderator]}
+        kind: {type: string, enum: [person, guest, phone, federated, recorder, service]}
+        from: {type: string, description: The LiveKit server of a federated participant.}
+        user: {type: string, description: "The account with its source, such as file:ann. Empty for a guest."}
+        remote: {type: string, description: The IP address. Empty if unknown.}
+        joined: {type: string, format: date-time}
+        hand: {type: boolean}
+        talking: {type: boolean}
+        away: {type: boolean, description: The connection is lost and may resume.}
+        waiting: {type: boolean}
+        streams: {type: array, items: {$ref: "#/components/schemas/Stream"}}
+    Stream:
+      type: object
+      additionalProperties: false
+      required: [id, owner, source, audio, video]
+      properties:
+        id: {type: string}
+        owner: {type: string, description: A participant id.}
+        source: {type: string, enum: [camera, screen]}
+        audio: {type: string, enum: [absent, live, muted, silenced], description: "\"silenced\" is a forced mute."}
+        video: {type: string, enum: [absent, live, muted, silenced]}
+    Way:
+      type: object
+      additionalProperties: false
+      required: [dialect, how, url, room]
+      properties:
+        dialect: {type: string}
+        how: {type: string, description: Instructions for the user.}
+        url: {type: string}
+        room: {type: string, description: The value to enter in the client.}
+    Kick:
+      type: object
+      additionalProperties: false
+      required: [participant]
+      properties:
+        participant: {type: string}
+        ban: {type: boolean}
+        reason: {type: string}
+    Mute:
+      type: object
+      additionalProperties: false
+      required: [track]
+      properties:
+        participants: {type: array, items: {type: string}, description: "Default: all except moderators."}
+        track: {type: string, enum: [audio, video]}
+        force: {type: boolean, description: Drop the packets instead of asking the client.}
+        "off": {type: boolean, description: Lift a forced mute.}
+    Lock: {type: object, additionalProperties: false, required: ["on"], properties: {"on": {type: boolean}}}
+    Move:
+      type: object
+      additionalProperties: false
+      required: [participant, room]
+      properties:
+        participant: {type: string}
+        room: {type: string}
+    InviteRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        valid_for: {type: string, description: A duration. Default 24h.}
+    Invite:
+      type: object
+      additionalProperties: false
+      required: [code]
+      properties:
+        code: {type: string}
+        expires: {type: string, format: date-time, description: Only in responses.}
+    Node:
+      type: object
+      additionalProperties: false
+      required: [id, name, state, version, load, gossip, link, self, answers, rooms]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        state: {type: string, description: "\"up\" or \"draining\"."}
+        version: {type: string}
+        load: {type: integer, description: From 0 (idle) to 255.}
+        gossip: {type: string}
+        link: {type: string}
+        self: {type: boolean}
+        answers: {type: boolean, description: Whether the node is reachable.}
+        rooms: {type: array, items: {type: string}, description: The listed rooms that it runs.}
+    Drain:
+      type: object
+      additionalProperties: false
+      required: ["on"]
+      properties:
+        node: {type: string, description: "Name or id. Default: this node."}
+        "on": {type: boolean}
+    Reloaded:
+      type: object
+      additionalProperties: false
+      required: [taken, restart]
+      properties:
+        taken: {type: array, items: {type: string}, description: Changed keys that now apply.}
+        restart: {type: array, items: {type: string}, description: Changed keys that need a restart.}
+    Revoke:
+      type: object
+      additionalProperties: false
+      required: [user]
+      properties:
+        user: {type: string, description: "The account with its source, such as file:ann."}
+        refuse_undated: {type: string, description: How long credentials without an issue time are refused. Default 24h.}
+    Revoked:
+      type: object
+      additionalProperties: false
+      required: [user, at, undated_until, other_versions]
+      properties:
+        user: {type: string}
+        at: {type: string, format: date-time, description: Logins up to this time are invalid.}
+        undated_until: {type: string, format: date-time}
+        other_versions: {type: array, items: {type: string}, description: Nodes that run another version and may ignore the revocation.}
+    Peer:
+      type: object
+      additionalProperties: false
+      required: [server]
+      properties:
+        server: {type: string}
+        theirs: {type: string, description: "The remote room. Default: as configured for the server."}
+    Peering:
+      type: object
+      description: One node's part in a federation.
+      additionalProperties: false
+      required: [room, server, theirs, origin, roster, state, in, out, puppets, views, bytes_in, bytes_out]
+      properties:
+        room: {type: string}
+        server: {type: string}
+        theirs: {type: string, description: The remote room.}
+        origin: {type: string, enum: [rule, home, admin]}
+        node: {type: string}
+        roster: {type: boolean, description: This node imports the remote participants.}
+        state: {type: string, enum: [waiting, connecting, up, failed]}
+        since: {type: string, format: date-time}
+        error: {type: string}
+        in: {type: integer, description: Imported participants.}
+        out: {type: integer, description: Participants of this node to export.}
+        puppets: {type: integer, description: Connections for them.}
+        views: {type: integer, description: Layers that this node receives.}
+        bytes_in: {type: integer}
+        bytes_out: {type: integer}
+    Traffic:
+      type: object
+      description: Counters of one track since it started.
+      additionalProperties: false
+      required: [stream, track, layers]
+      properties:
+        stream: {type: string}
+        track: {type: string, enum: [audio, video]}
+        layers: {type: array, items: {$ref: "#/components/schemas/LayerTraffic"}}
+    LayerTraffic:
+      type: object
+      additionalProperties: false
+      required: [rid, width, height, packets, bytes, lost]
+      properties:
+        rid: {type: string}
+        width: {type: integer}
+        height: {type: integer}
+        packets: {type: integer}
+        bytes: {type: integer}
+        lost: {type: integer, description: Lost packets.}
+    FailedConnection:
+      type: object
+      additionalProperties: false
+      required: [at, dialect, remote, reason]
+      properties:
+        at: {type: string, format: date-time}
+        dialect: {type: string}
+        remote: {type: string}
+        name: {type: string}
+        room: {type: string}
+        reason: {type: string}
+    Recordings:
+      type: object
+      additionalProperties: false
+      required: [enabled, dialects, recordings, files]
+      properties:
+        enabled: {type: boolean, description: recording.dir is set.}
+        dialects: {type: array, items: {type: string}}
+        recordings: {type: array, items: {$ref: "#/components/schemas/Recording"}}
+        files: {type: array, items: {$ref: "#/components/schemas/RecordingFile"}}
+    Recording:
+      type: object
+      additionalProperties: false
+      required: [since]
+      properties:
+        dialect: {type: string}
+        room: {type: string}
+        since: {type: string, format: date-time}
+        stopped: {type: string, description: Why the recording stopped by itself.}
+    RecordingFile:
+      type: object
+      additionalProperties: false
+      required: [name, bytes]
+      properties:
+        name: {type: string}
+        bytes: {type: integer}

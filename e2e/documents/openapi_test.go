@@ -1,0 +1,226 @@
+package documents
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/getkin/kin-openapi/openapi3"
+	"github.com/getkin/kin-openapi/openapi3filter"
+	"github.com/getkin/kin-openapi/routers"
+
+	"dragoman/config"
+	"dragoman/dialects/admin"
+	ahoy "dragoman/dialects/ahoy/client"
+	"dragoman/e2e/node"
+)
+
+func loadOpenAPI(t *testing.T) *openapi3.T {
+	t.Helper()
+	doc, err := openapi3.NewLoader().LoadFromFile("../../docs/openapi.yaml")
+	if err == nil {
+		err = doc.Validate(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return doc
+}
+
+func documentedRoutes(doc *openapi3.T) (routes []string) {
+	for path, item := range doc.Paths.Map() {
+		for method := range item.Operations() {
+			routes = append(routes, method+" "+path)
+		}
+	}
+	slices.Sort(routes)
+	return routes
+}
+
+// routesIn returns the sorted routes that the files quote with the given character.
+func routesIn(t *testing.T, glob, quote string) (routes []string) {
+	t.Helper()
+	files, err := filepath.Glob(glob)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(quote+`((?:GET|POST|PUT|PATCH|DELETE) /\S+?)`+quote).FindAllSubmatch(text, -1) {
+			routes = append(routes, string(m[1]))
+		}
+	}
+	slices.Sort(routes)
+	return slices.Compact(routes)
+}
+
+func TestOpenAPIRoutes(t *testing.T) {
+	documented := documentedRoutes(loadOpenAPI(t))
+	if mounted := routesIn(t, "../../dialects/admin/*.go", `"`); !slices.Equal(mounted, documented) {
+		t.Errorf("the admin API mounts\n%q\nbut openapi.yaml has\n%q", mounted, documented)
+	}
+	documented = slices.DeleteFunc(documented, func(route string) bool { return !strings.Contains(route, "/api/") })
+	if listed := routesIn(t, "../../docs/admin-api.md", "`"); !slices.Equal(listed, documented) {
+		t.Errorf("admin-api.md lists\n%q\nbut openapi.yaml has\n%q", listed, documented)
+	}
+}
+
+// TestOpenAPIFields also covers the fields that are omitted when empty.
+func TestOpenAPIFields(t *testing.T) {
+	types := map[string]any{
+		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.Way{},
+		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{},
+		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
+		"Node": admin.Node{}, "Drain": admin.Drain{}, "Reloaded": admin.Reloaded{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
+		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
+		"Recordings": admin.Recordings{}, "Recording": admin.Recording{}, "RecordingFile": admin.RecordingFile{},
+	}
+	for name, schema := range loadOpenAPI(t).Components.Schemas {
+		if name == "Error" { // unexported; TestOpenAPIResponses covers it
+			continue
+		}
+		if types[name] == nil {
+			t.Errorf("schema %s has no Go type in this test", name)
+			continue
+		}
+		var fields []string
+		for _, f := range reflect.VisibleFields(reflect.TypeOf(types[name])) {
+			if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); tag != "" && tag != "-" {
+				fields = append(fields, tag)
+			}
+		}
+		slices.Sort(fields)
+		if documented := slices.Sorted(maps.Keys(schema.Value.Properties)); !slices.Equal(fields, documented) {
+			t.Errorf("%s has the fields %q, but openapi.yaml has %q", name, fields, documented)
+		}
+	}
+}
+
+// apiClient sends requests to a node and validates them and their responses.
+type apiClient struct {
+	t      *testing.T
+	doc    *openapi3.T
+	base   string
+	params map[string]string
+	called []string
+}
+
+// call returns the response's JSON body, if it has one.
+func (c *apiClient) call(route, body string, wantStatus int) []byte {
+	c.t.Helper()
+	c.called = append(c.called, route)
+	method, pattern, _ := strings.Cut(route, " ")
+	path := pattern
+	for name, value := range c.params {
+		path = strings.ReplaceAll(path, "{"+name+"}", value)
+	}
+	ctx, cancel := context.WithCancel(c.t.Context())
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, method, c.base+path, strings.NewReader(body))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Close = true
+	item := c.doc.Paths.Value(pattern)
+	input := &openapi3filter.RequestValidationInput{
+		Request: req, PathParams: c.params, Options: &openapi3filter.Options{AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
+		Route: &routers.Route{Spec: c.doc, Path: pattern, PathItem: item, Method: method, Operation: item.GetOperation(method)},
+	}
+	if err := openapi3filter.ValidateRequest(ctx, input); err != nil {
+		c.t.Fatalf("%s: %v", route, err)
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var data []byte
+	contentType := resp.Header.Get("Content-Type")
+	isJSON := strings.HasPrefix(contentType, "application/json")
+	if isJSON { // the others may be endless streams
+		if data, err = io.ReadAll(resp.Body); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	if resp.StatusCode != wantStatus {
+		c.t.Fatalf("%s: status %d, want %d: %s", route, resp.StatusCode, wantStatus, data)
+	}
+	if r := input.Route.Operation.Responses.Status(wantStatus); wantStatus < 300 && (r == nil || contentType != "" && r.Value.Content.Get(contentType) == nil) {
+		c.t.Errorf("%s: status %d with content type %q is not documented", route, wantStatus, contentType)
+	}
+	err = openapi3filter.ValidateResponse(ctx, &openapi3filter.ResponseValidationInput{
+		RequestValidationInput: input, Status: resp.StatusCode, Header: resp.Header, Body: io.NopCloser(bytes.NewReader(data)),
+		Options: &openapi3filter.Options{ExcludeResponseBody: !isJSON},
+	})
+	if err != nil {
+		c.t.Errorf("%s: %v", route, err)
+	}
+	return data
+}
+
+func decode[T any](t *testing.T, data []byte) (v T) {
+	t.Helper()
+	if err := json.Unmarshal(data, &v); err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+func TestOpenAPIResponses(t *testing.T) {
+	n := node.Cluster(t, 1, func(c *config.Config) { c.Recording.Dir = t.TempDir() })[0]
+	c := &apiClient{t: t, doc: loadOpenAPI(t), base: n.Admin(), params: map[string]string{"room": "demo", "server": "main"}}
+	const room = "/api/v1/rooms/{room}"
+
+	invite := decode[admin.Invite](t, c.call("POST "+room+"/invites", `{"valid_for": "1h"}`, 201))
+	c.call("POST "+room+"/invites/revoke", `{"code": "`+invite.Code+`"}`, 204)
+	c.call("POST /api/v1/rooms", `{"id": "demo", "limit": "1h", "secrets": {"speaker": "open sesame"}}`, 201)
+	c.call("POST /api/v1/rooms", `{"id": "demo"}`, 409)
+	c.call("POST /api/v1/recordings", `{"room": "demo", "on": true}`, 200)
+	ann, err := ahoy.Join(t.Context(), ahoy.Config{URL: "ws" + strings.TrimPrefix(n.URL(), "http") + "/ahoy/"}, ahoy.Ticket{Room: "demo", Name: "Ann"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ann.Close()
+	c.params["id"] = decode[admin.Room](t, c.call("GET "+room, "", 200)).Participants[0].ID
+	for _, path := range []string{
+		"/api/v1/rooms", room + "/card", "/api/v1/peerings", "/api/v1/nodes", "/api/v1/traffic", "/api/v1/failures", "/api/v1/recordings",
+		"/api/v1/participants/{id}/wire", "/api/v1/events", "/api/v1/version", "/livez", "/readyz", "/startupz", "/metrics",
+	} {
+		c.call("GET "+path, "", 200)
+	}
+	participant := `"participant": "` + c.params["id"] + `"`
+	c.call("POST "+room+"/lock", `{"on": true}`, 204)
+	c.call("POST "+room+"/mute", `{"track": "audio", "force": true}`, 204)
+	c.call("POST "+room+"/move", `{`+participant+`, "room": "other"}`, 204)
+	c.call("POST "+room+"/kick", `{`+participant+`, "ban": true}`, 204)
+	c.call("DELETE "+room+"/bans", "", 204)
+	c.call("POST "+room+"/peerings", `{"server": "main"}`, 501)
+	c.call("DELETE "+room+"/peerings/{server}", "", 501)
+	c.params["file"] = decode[admin.Recordings](t, c.call("POST /api/v1/recordings", `{"room": "demo", "on": false}`, 200)).Files[0].Name
+	c.call("GET /api/v1/recordings/{file}", "", 200)
+	c.call("DELETE /api/v1/recordings/{file}", "", 204)
+	c.call("POST /api/v1/users/revoke", `{"user": "file:ann"}`, 200)
+	c.call("POST /api/v1/nodes/reload", `{}`, 200)
+	c.call("POST /api/v1/nodes/drain", `{"on": false}`, 204)
+	c.call("DELETE "+room, "", 204)
+
+	for _, route := range documentedRoutes(c.doc) {
+		if !slices.Contains(c.called, route) {
+			t.Errorf("this test does not call %s", route)
+		}
+	}
+}
