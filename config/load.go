@@ -265,7 +265,7 @@ func (in *layers) origin(path string) origin {
 func (in *layers) where(path string) string {
 	for at := path; at != ""; {
 		if from := in.origins[at]; from != "" && at != path {
-			// A list has a single origin, but the file has a line number for each entry.
+			// The source of a value is recorded per list. Prefer the line of the entry itself, if it is in the file.
 			if line := in.doc.where(path); line != "" {
 				return line
 			}

@@ -223,7 +223,9 @@ func TestConnectTimeout(t *testing.T) {
 func TestEngineCloses(t *testing.T) { forBothEngines(t, testEngineCloses) }
 
 func testEngineCloses(t *testing.T, engine func(*media.Config)) {
-	e, err := media.New(media.Config{UDP: "127.0.0.1:0", TCP: "127.0.0.1:0"})
+	cfg := media.Config{UDP: "127.0.0.1:0", TCP: "127.0.0.1:0"}
+	engine(&cfg)
+	e, err := media.New(cfg)
 	must(t, err)
 	if _, err := e.NewPeer(t.Context(), bridge.PeerConfig{ID: bridge.NewPeerID(), Notify: func(bridge.Event) {}}); err != nil {
 		t.Fatal(err)

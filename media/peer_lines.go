@@ -138,7 +138,8 @@ func (l *line) restrict() {
 // maxLines is how many m-lines a client may have named in all its offers together.
 const maxLines = 4096
 
-// matchOffer maps the m-lines of a remote offer to lines, and assigns suitable ones to pending requests.
+// matchOffer updates the peer's list of m-lines from a remote offer, and assigns a suitable m-line to each pending
+// request.
 func (p *peer) matchOffer(theirs sdp.Summary) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

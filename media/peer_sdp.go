@@ -88,8 +88,8 @@ func (p *peer) setDirection(m *sdp.Media, l *line, recv, send bool) {
 			m.SSRCs = append(m.SSRCs, l.out.repair)
 		}
 	}
-	// Only outgoing video with RTX gets transport-wide sequence numbers. An idle line keeps the extension, because
-	// Chromium does not offer again a feature that an answer has omitted.
+	// Only outgoing video with RTX gets transport-wide sequence numbers. An unused m-line keeps the header
+	// extension, because Chromium does not offer again a feature that an answer has omitted.
 	if numbers := l.kind == video && len(m.SSRCs) != 1; !recv && !numbers {
 		maps.DeleteFunc(m.Extensions, func(uri string, _ uint16) bool { return uri == codec.URITransport })
 		for i := range m.Codecs {

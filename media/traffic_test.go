@@ -136,7 +136,7 @@ func TestMuteIsDetected(t *testing.T) {
 	p.await(ctx, "sound", func(e bridge.Event) bool { s, ok := e.(bridge.PeerSilence); return ok && !s.Silent })
 }
 
-// A Spreed tile that gets no video immediately never shows any (dialects/spreed/PROTOCOL.md 12.1).
+// A Spreed tile stays empty unless video arrives at its start (dialects/spreed/PROTOCOL.md 12.1).
 func TestPlaceholder(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	id := bridge.NewPublicationID()

@@ -183,7 +183,7 @@ func (b *LoginLimiter) isLimited(c bridge.Credentials, now time.Time) bool {
 	}
 	refused := now.Before(from.until)
 	if room := b.find(limiterKey{room: c.Room}); !refused && room != nil {
-		// An address that failed during the room's limit has used its one attempt.
+		// While a room is rate-limited, each address gets one attempt. An address with a recent failure has used it.
 		refused = now.Before(room.until) && now.Sub(from.since) < b.cfg.Window+b.cfg.Pause
 	}
 	if !refused {

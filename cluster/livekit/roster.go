@@ -225,7 +225,7 @@ func (r *roster) handleDisconnect() {
 	why := r.conn.DisconnectReason()
 	r.dropConn()
 	r.count.lost.Add(1)
-	r.log.Info("the roster's connection to LiveKit ended", "reason", why.String())
+	r.log.Info("LiveKit connection for the participant list ended", "reason", why.String())
 	switch why {
 	case livekit.DisconnectReason_ROOM_CLOSED:
 		r.idle = true

@@ -126,7 +126,7 @@ func (d *server) deleteImage(ctx context.Context, id string) {
 func (t *membership) renewImage(ctx context.Context) error {
 	if t.self.ImageID != nil {
 		if err := t.d.extendImage(ctx, *t.self.ImageID, time.Now().Add(imageLife)); err != nil {
-			t.s.c.Log.Warn("could not extend the expiry of a party's image", "err", err)
+			t.s.c.Log.Warn("could not extend the expiry of a participant's avatar", "err", err)
 		}
 	}
 	t.after(imageRenewInterval, t.renewImage)

@@ -18,7 +18,7 @@ var (
 	Tracks = map[string]bridge.Track{"audio": bridge.Audio, "video": bridge.Video}
 )
 
-// streams are the objects of "publish" and "unpublish".
+// streams maps the argument of the actions "publish" and "unpublish" to a publication.
 var streams = map[string]bridge.Publication{
 	"camera":       {Audio: bridge.Live, Video: bridge.Live},
 	"audio":        {Audio: bridge.Live},

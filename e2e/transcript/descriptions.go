@@ -106,8 +106,8 @@ func (d *generalizer) sdpWish(text string, m map[string]any) any {
 	return matcherOf("$sdp", wish)
 }
 
-// takeAnsweredOffer removes and names the offer that the current frame answers: the one that shares the most
-// values with the frame, or the latest on a tie.
+// takeAnsweredOffer removes the offer that the current frame answers, and returns its name. That is the offer that shares
+// the most JSON values with the frame, or the latest on a tie.
 func (p *clientState) takeAnsweredOffer() string {
 	best, most := -1, -1
 	for i, o := range p.offers {

@@ -56,7 +56,7 @@ func TestLowBitrateVideoIsNotPaused(t *testing.T) {
 	}
 }
 
-// The safe total bitrate applies to all of a participant's video, across connections.
+// safeTotalBitrate applies to all of a participant's video, across connections.
 func TestLowBitratesAddUp(t *testing.T) {
 	for _, tt := range []struct{ pictures, siblings, starved int }{{3, 0, 2}, {1, 2, 1}} {
 		a, subs := New(Config{}), make([]*Subscription, tt.pictures)
