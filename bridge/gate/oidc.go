@@ -20,6 +20,9 @@ import (
 	"dragoman/bridge"
 )
 
+// DefaultSkew is the clock skew that is allowed unless OIDCConfig.Skew is set.
+const DefaultSkew = time.Minute
+
 // OIDCConfig configures which tokens are accepted. Zero fields select the defaults.
 type OIDCConfig struct {
 	Issuer    string   // URL; the endpoints are found by discovery
@@ -34,7 +37,7 @@ type OIDCConfig struct {
 	IntrospectID     string
 	IntrospectSecret bridge.Secret
 
-	Skew      time.Duration     // allowed clock skew; default 1 min
+	Skew      time.Duration     // allowed clock skew; default DefaultSkew
 	Timeout   time.Duration     // per request to the issuer; default 5 s
 	Transport http.RoundTripper // for requests to the issuer; nil: http.DefaultTransport
 	Log       *slog.Logger      // nil: none
@@ -94,7 +97,7 @@ func NewOIDC(cfg OIDCConfig) (*OIDC, error) {
 		}
 	}
 	cfg.Name = cmp.Or(cfg.Name, u.Hostname())
-	cfg.Skew = cmp.Or(cfg.Skew, time.Minute)
+	cfg.Skew = cmp.Or(cfg.Skew, DefaultSkew)
 	cfg.Timeout = cmp.Or(cfg.Timeout, 5*time.Second)
 	if cfg.Required == nil {
 		cfg.Required = []string{"email", "given_name", "family_name"}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/notify"
 	"dragoman/cmd/ctl"
 	"dragoman/cmd/serve"
@@ -321,7 +323,8 @@ func checkIssuersClock(ctx context.Context, p *checkup) []finding {
 	answer.Body.Close()
 	theirs, err := http.ParseTime(answer.Header.Get("Date"))
 	apart := time.Since(theirs).Round(time.Second)
-	if err != nil || apart.Abs() <= p.cfg.OIDC.Skew+time.Second { // the Date header has a resolution of one second
+	skew := cmp.Or(p.cfg.OIDC.Skew, gate.DefaultSkew)
+	if err != nil || apart.Abs() <= skew+time.Second { // the Date header has a resolution of one second
 		return nil
 	}
 	return []finding{{

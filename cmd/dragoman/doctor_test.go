@@ -57,12 +57,12 @@ func proxyWithoutUpgrade(t *testing.T, to string) string {
 	return s.URL
 }
 
-// skewedIssuer starts an identity provider whose clock is an hour behind.
-func skewedIssuer(t *testing.T) string {
+// skewedIssuer starts an identity provider whose clock is slow by the given time.
+func skewedIssuer(t *testing.T, behind time.Duration) string {
 	t.Helper()
 	var s *httptest.Server
 	s = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat))
+		w.Header().Set("Date", time.Now().Add(-behind).UTC().Format(http.TimeFormat))
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(map[string]any{
 			"issuer": s.URL, "jwks_uri": s.URL + "/keys", "authorization_endpoint": s.URL + "/a", "token_endpoint": s.URL + "/t",
@@ -122,7 +122,7 @@ func TestDoctorFindsFaults(t *testing.T) {
 			c["mail"] = strings.Replace(c["mail"], "plain", "starttls", 1)
 		}, []string{"fail   mail.server", "STARTTLS", "mail.security"}},
 		"a clock that is wrong": {func(c map[string]string) {
-			c["oidc"] = "{issuer: '" + skewedIssuer(t) + "', client_ids: [x]}"
+			c["oidc"] = "{issuer: '" + skewedIssuer(t, time.Hour) + "', client_ids: [x]}"
 		}, []string{"fail   oidc.skew", "is 1h0m", "synchronize both clocks"}},
 	} {
 		sections := healthyConfig(t)
@@ -136,6 +136,14 @@ func TestDoctorFindsFaults(t *testing.T) {
 		if strings.Contains(text, "s3cret") {
 			t.Errorf("%s: the output contains a password", fault)
 		}
+	}
+}
+
+func TestDoctorUsesDefaultSkewForZero(t *testing.T) {
+	p := &checkup{}
+	p.cfg.OIDC.Issuer = skewedIssuer(t, 5*time.Second)
+	if found := checkIssuersClock(t.Context(), p); len(found) > 0 {
+		t.Errorf("a skew of 5 s is reported: %v", found)
 	}
 }
 
