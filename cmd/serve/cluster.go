@@ -194,12 +194,9 @@ func (s *Server) clusterStats() (clusterStats, bool) {
 	return clusterStats{n.Stats(), n.Gossip.Stats(), s.relays.Stats()}, true // s.relays is set together with s.node
 }
 
-// clusterRoomSpec returns the spec of a configured room, so that a cluster can recreate an empty room that was
-// lost with its node. It returns nil if the room is not configured or there is no cluster.
-func (s *Server) clusterRoomSpec(ctx context.Context, id bridge.RoomID) *bridge.Spec {
-	if !s.cfg.Cluster.Enabled() {
-		return nil
-	}
+// findConfiguredSpec returns the spec of a configured room, or nil. A join reopens the room from it after the room
+// was closed, drained, or lost with its node.
+func (s *Server) findConfiguredSpec(ctx context.Context, id bridge.RoomID) *bridge.Spec {
 	r, ok := byRoom(s.currentConfig().Rooms)[id]
 	if !ok {
 		return nil

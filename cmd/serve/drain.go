@@ -2,6 +2,8 @@ package serve
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -67,7 +69,7 @@ func (s *Server) runDrain(ctx context.Context, final bool) {
 	if s.rooms.CountParticipants() == 0 && (final || node == nil) {
 		return
 	}
-	ends := s.roomClosers(ctx)
+	ends := s.roomClosers(ctx, final)
 	if node != nil {
 		ends = s.sessionClosers()
 	}
@@ -150,14 +152,23 @@ func (s *Server) waitUntil(ctx context.Context, at time.Time, done func() bool) 
 	return ctx.Err() == nil
 }
 
-// roomClosers returns one function per room that closes the room.
-func (s *Server) roomClosers(ctx context.Context) (ends []func()) {
-	rooms, err := s.rooms.List(ctx)
-	if err != nil {
-		return nil
+// roomClosers returns one function per occupied room, listed or not, that closes the room. A final drain also
+// closes the empty listed rooms.
+func (s *Server) roomClosers(ctx context.Context, final bool) (ends []func()) {
+	rooms := map[bridge.RoomID]bool{}
+	for _, x := range s.rooms.Sessions() {
+		if !x.Kind.Hidden() {
+			rooms[x.Room] = true
+		}
 	}
-	for _, info := range rooms {
-		ends = append(ends, func() { s.closeRoom(info.ID) })
+	if final {
+		listed, _ := s.rooms.List(ctx) // fails only if the drain was aborted
+		for _, info := range listed {
+			rooms[info.ID] = true
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(rooms)) {
+		ends = append(ends, func() { s.closeRoom(id) })
 	}
 	return ends
 }

@@ -15,8 +15,7 @@ import (
 // participants, unless another node can take them.
 //
 // A stored room is always created from its stored spec, in any dialect, so that its password and waiting room
-// apply to all clients. The same holds for a configured room that the cluster lost with its node, and for any room
-// that has a checkpoint.
+// apply to all clients. The same holds for a configured room, and for any room that has a checkpoint.
 type host struct {
 	bridge.Host
 	stored         persist.Store

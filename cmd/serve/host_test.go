@@ -3,8 +3,10 @@ package serve
 import (
 	"context"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
 	"dragoman/config"
 )
@@ -58,4 +60,41 @@ func TestReloadReplacesAClientsRoom(t *testing.T) {
 		t.Fatalf("after the reload: %+v, %v", info, err)
 	}
 	<-eve.Done()
+}
+
+func TestClosedConfiguredRoomKeepsItsPassword(t *testing.T) {
+	c := free()
+	c.Rooms = []config.Room{{Name: "board", Password: "open sesame"}}
+	s := start(t, c)
+	if err := s.runCommands(t.Context(), "board", bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil {
+		t.Fatal(err)
+	}
+	s.waitUntil(t.Context(), time.Now().Add(bridgetest.Timeout), func() bool {
+		_, err := s.rooms.Lookup(t.Context(), "board")
+		return err != nil
+	})
+	_, err := s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "board", Create: &bridge.Spec{}, Name: "Eve"})
+	if bridge.CodeOf(err) != bridge.Unauthenticated {
+		t.Errorf("joining without the password: %v", err)
+	}
+	if _, err := s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "board", Name: "Ann", Secret: "open sesame"}); err != nil {
+		t.Errorf("joining with the password: %v", err)
+	}
+}
+
+func TestDrainClosesUnlistedRoomsAndKeepsEmptyOnes(t *testing.T) {
+	c := free()
+	c.Drain.Timeout, c.Drain.Spread = time.Millisecond, time.Millisecond
+	c.Rooms = []config.Room{{Name: "empty"}, {Name: "private", Unlisted: true}}
+	s := start(t, c)
+	ann := join(t, ahoy(s), "private", "Ann")
+	s.Drain(true)
+	select {
+	case <-ann.Done():
+	case <-time.After(bridgetest.Timeout):
+		t.Fatal("the participant of the unlisted room is still connected")
+	}
+	if _, err := s.rooms.Lookup(t.Context(), "empty"); err != nil {
+		t.Errorf("the empty room: %v", err)
+	}
 }

@@ -141,7 +141,7 @@ func New(cfg config.Config, o Options) (*Server, error) {
 	}
 	s.rooms = bridge.NewLocal(local)
 	s.allRooms = &lateHost{s.rooms}
-	s.dialectHost = &lateHost{federatedHost{&host{Host: s.allRooms, stored: s.stored, configuredSpec: s.clusterRoomSpec, draining: &s.draining, isLastNode: s.isLastNode, local: s.rooms}, &s.federation}}
+	s.dialectHost = &lateHost{federatedHost{&host{Host: s.allRooms, stored: s.stored, configuredSpec: s.findConfiguredSpec, draining: &s.draining, isLastNode: s.isLastNode, local: s.rooms}, &s.federation}}
 	if cfg.Mail.Server != "" {
 		s.mailer = newLateMailer(cfg.Mail)
 	}
