@@ -44,7 +44,7 @@ type Config struct {
 	OIDC    OIDC
 	Mail    notify.Config
 	// HTTP endpoints that receive room events. Requests are signed (Standard Webhooks), numbered per room, and
-	// retried for 15 minutes.
+	// retried for about 13 minutes.
 	Webhooks []notify.Webhook
 	Traces   Traces
 	Limits   Limits

@@ -29,7 +29,8 @@ type Webhook struct {
 	URL string
 	// Key for signing events, with which the receiver verifies their origin; at least 16 characters.
 	Secret bridge.Secret
-	// Rooms whose events are posted: names or prefixes (team-*). If empty, all rooms except unlisted ones.
+	// Rooms whose events are posted: names or prefixes (team-*). If empty, all rooms. Unlisted rooms are never
+	// reported.
 	Rooms []string
 	// Maximum number of queued events; further events are dropped and counted. 0 means 10000.
 	Queue int

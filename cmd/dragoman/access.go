@@ -13,7 +13,7 @@ func roomInvite(n *adminTarget) *cobra.Command {
 	c := &cobra.Command{
 		Use: "invite ROOM", Short: "Create an invitation code for a LiveKit or k3k room", Args: cobra.ExactArgs(1),
 		Long: "Prints an invitation code. A client of any dialect sends it as the room's password.\n" +
-			"The room need not exist yet: until the code expires, a room of that name requires an invitation.",
+			"The room need not exist yet: until the code expires, a room that a client creates under that name requires an invitation.",
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {
