@@ -198,6 +198,7 @@ func (d *server) uninvite(r *request) (reply, error) {
 func (d *server) acceptEvent(r *request) (reply, error) {
 	return d.answerInvitation(r, persist.Accepted)
 }
+
 func (d *server) declineEvent(r *request) (reply, error) {
 	return d.answerInvitation(r, persist.Declined)
 }

@@ -275,7 +275,7 @@ func (l *normalizer) assignMids() error {
 		}
 		taken[mid] = true
 	}
-	group := l.description.bundle()
+	group := l.bundle()
 	for i, m := range l.media {
 		names := []string{m.kind, strconv.Itoa(i)}
 		if m.kind == "application" {

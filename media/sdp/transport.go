@@ -12,7 +12,7 @@ import (
 // fixBundle leaves one BUNDLE group. An m-line outside it would need its own transport, which the engine does not
 // support, so it is rejected rather than left to fail the whole call.
 func (l *normalizer) fixBundle() error {
-	group := l.description.bundle()
+	group := l.bundle()
 	live := []string{}
 	for _, m := range l.media {
 		if !m.rejected() {
@@ -113,7 +113,7 @@ func (l *normalizer) fixTransport() error {
 	for _, m := range l.media {
 		sortFingerprints(m)
 	}
-	group := l.description.bundle()
+	group := l.bundle()
 	if len(group) == 0 {
 		return nil // everything is rejected
 	}
