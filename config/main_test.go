@@ -1,0 +1,19 @@
+package config
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestMain removes the caller's DRAGOMAN_ variables, which Load would otherwise read.
+func TestMain(m *testing.M) {
+	for _, kv := range os.Environ() {
+		if name, _, _ := strings.Cut(kv, "="); strings.HasPrefix(name, "DRAGOMAN_") {
+			if err := os.Unsetenv(name); err != nil {
+				panic(err)
+			}
+		}
+	}
+	m.Run()
+}
