@@ -27,7 +27,7 @@ func (h *Host) Serve(ctx context.Context, first *link.Envelope, s *link.Stream) 
 
 func on[Q any](f func(h *Host, ctx context.Context, from bridge.NodeID, q Q) (any, error)) requestHandler {
 	return func(h *Host, ctx context.Context, from bridge.NodeID, question any) (any, error) {
-		return f(h, ctx, from, question.(Q)) //nolint:forcetypeassert // found by its type
+		return f(h, ctx, from, question.(Q))
 	}
 }
 
@@ -92,7 +92,7 @@ func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Anno
 
 func (h *Host) answerYield(_ context.Context, _ bridge.NodeID, q link.Yield) (any, error) {
 	h.yieldRoom(q.To)
-	return nil, nil //nolint:nilnil // the response has no body
+	return nil, nil // the response has no body
 }
 
 func (h *Host) answerAdopt(ctx context.Context, _ bridge.NodeID, q link.Adopt) (any, error) {
@@ -117,7 +117,7 @@ func (h *Host) answerCreate(ctx context.Context, _ bridge.NodeID, q link.Create)
 		return nil, err
 	}
 	h.markRunning(id)
-	return nil, nil //nolint:nilnil // the response has no body
+	return nil, nil // the response has no body
 }
 
 func (h *Host) answerLookUp(ctx context.Context, _ bridge.NodeID, q link.LookUp) (any, error) {
@@ -147,7 +147,7 @@ func (h *Host) answerDrain(_ context.Context, from bridge.NodeID, q link.Drain) 
 	}
 	h.log.Info("drain request received from another node", "on", q.On, "peer", string(from))
 	h.cfg.Asked(q.On)
-	return nil, nil //nolint:nilnil // the response has no body
+	return nil, nil // the response has no body
 }
 
 func (h *Host) answerReport(ctx context.Context, _ bridge.NodeID, q link.Report) (any, error) {

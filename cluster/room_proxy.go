@@ -66,10 +66,10 @@ func (p *roomProxy) notifyChanged() {
 }
 
 // errGone means that the proxy has closed; the caller must get a new one.
-var errGone = bridge.Errorf(bridge.Moved, "the room has moved") //nolint:gochecknoglobals // a constant
+var errGone = bridge.Errorf(bridge.Moved, "the room has moved")
 
 // errHere means that the room has moved to this node; the caller must use it directly.
-var errHere = bridge.Errorf(bridge.Moved, "the room has moved to this node") //nolint:gochecknoglobals // a constant
+var errHere = bridge.Errorf(bridge.Moved, "the room has moved to this node")
 
 // join adds a local client to the room.
 func (p *roomProxy) join(ctx context.Context, req bridge.JoinRequest, out *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {

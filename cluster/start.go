@@ -186,7 +186,7 @@ func (s Settings) identity(keys []membership.Key) (*link.Identity, error) {
 	case len(keys) > 0:
 		return link.FromKeys(s.Node, keys)
 	}
-	return nil, nil //nolint:nilnil // no identity is one of the choices
+	return nil, nil
 }
 
 // linkAddress returns the link address to advertise to other nodes.

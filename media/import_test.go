@@ -27,7 +27,7 @@ func TestImports(t *testing.T) {
 		}
 		p, err := build.ImportDir(path, 0)
 		if err != nil {
-			return nil //nolint:nilerr // a folder without Go files
+			return nil // a folder without Go files
 		}
 		list, strict := rules[filepath.ToSlash(path)]
 		if !strict {

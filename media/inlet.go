@@ -83,7 +83,7 @@ func (in *Inlet) SetAvailability(o Availability) {
 	in.flow.recvMu.Lock()
 	for i, was := range in.feed.open {
 		if was && !o.Open[i] {
-			in.clear(bridge.Track(i)) //nolint:gosec // one of two
+			in.clear(bridge.Track(i))
 		}
 	}
 	in.feed.setAvailability(o)

@@ -21,7 +21,7 @@ func (p *peer) openChannels(mine, theirs sdp.Summary) {
 	}
 	p.channels = p.transport.OpenChannels(transport.ChannelConfig{
 		Reliable: p.cfg.Channels, Lossy: p.cfg.Lossy, EvenIDs: p.session.dtlsClient,
-		MaxMessage: uint32(m.MaxMessage), //nolint:gosec // it was read as 31 bits
+		MaxMessage: uint32(m.MaxMessage),
 		OnChange: func(label string, open bool) {
 			p.events.post(bridge.PeerChannel{Peer: p.cfg.ID, Label: label, Open: open})
 		},

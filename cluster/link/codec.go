@@ -48,8 +48,8 @@ func NewCodec() *Codec {
 }
 
 var (
-	marshaler   = reflect.TypeFor[encoding.BinaryMarshaler]()   //nolint:gochecknoglobals // types do not change
-	unmarshaler = reflect.TypeFor[encoding.BinaryUnmarshaler]() //nolint:gochecknoglobals // types do not change
+	marshaler   = reflect.TypeFor[encoding.BinaryMarshaler]()
+	unmarshaler = reflect.TypeFor[encoding.BinaryUnmarshaler]()
 )
 
 // addPlan computes the plans of a type and of all types that it contains.

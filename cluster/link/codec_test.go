@@ -220,7 +220,7 @@ func TestWireNames(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "rewrite testdata/shapes.txt") //nolint:gochecknoglobals // a flag of the test
+var update = flag.Bool("update", false, "rewrite testdata/shapes.txt")
 
 // TestShapes pins the field numbers, because nodes of different versions communicate during a rolling upgrade. Add
 // fields at the end; for any other change, increment Proto.

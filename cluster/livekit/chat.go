@@ -81,7 +81,7 @@ func streamText(room *lksdk.Room, id, text string, at time.Time, to []string) er
 			return err
 		}
 		err = send(&livekit.DataPacket{Value: &livekit.DataPacket_StreamChunk{StreamChunk: &livekit.DataStream_Chunk{
-			StreamId: id, ChunkIndex: uint64(i), Content: []byte(part), //nolint:gosec // i is not negative
+			StreamId: id, ChunkIndex: uint64(i), Content: []byte(part),
 		}}})
 	}
 	if err != nil {

@@ -76,7 +76,7 @@ func (s *inboundTrack) attach() (*remotePublication, error) {
 	c.mu.Unlock()
 	f, in := c.v.inlet(s.at)
 	if !asked || in == nil {
-		return nil, nil //nolint:nilnil // the stream is not needed
+		return nil, nil // the stream is not needed
 	}
 	_, codec, _ := strings.Cut(s.track.Codec().MimeType, "/")
 	if line := s.track.Codec().SDPFmtpLine; line != "" && s.at.track == bridge.Video {
@@ -84,7 +84,7 @@ func (s *inboundTrack) attach() (*remotePublication, error) {
 	}
 	to, err := in.AddStream(s.at.track, s.at.rid, codec)
 	if bridge.CodeOf(err) == bridge.Closed {
-		return nil, nil //nolint:nilnil // the inlet has just closed
+		return nil, nil // the inlet has just closed
 	} else if err != nil {
 		return nil, err
 	}
@@ -118,9 +118,9 @@ func (s *inboundTrack) forwardPackets(level uint8) bool {
 			return false
 		}
 		s.packets.Add(1)
-		s.bytes.Add(uint64(n)) //nolint:gosec // it is not negative
+		s.bytes.Add(uint64(n))
 		count.packets.Add(1)
-		count.bytes.Add(uint64(n)) //nolint:gosec // it is not negative
+		count.bytes.Add(uint64(n))
 		var loud []byte
 		if level != 0 && h.Parse(buf[:n]) == nil {
 			loud = h.Extension(level)

@@ -216,7 +216,7 @@ func (u *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(func(p rtcp.Packet) { u.handleRTCP(l, p) })}
 		if len(layers) > 1 {
 			options = append(options, lksdk.WithSimulcast(id, &livekit.VideoLayer{
-				Quality: livekit.VideoQuality(i), //nolint:gosec // up to three
+				Quality: livekit.VideoQuality(i),
 				Width:   uint32(o.Width), Height: uint32(o.Height), Bitrate: uint32(o.Bitrate),
 			}))
 		}

@@ -236,7 +236,7 @@ func TestPublications(t *testing.T) {
 	three := func(i *livekit.TrackInfo) {
 		c := &livekit.SimulcastCodecInfo{}
 		for q, w := range []uint32{320, 640, 1280} {
-			c.Layers = append(c.Layers, &livekit.VideoLayer{Quality: livekit.VideoQuality(q), Width: w, Height: w / 2}) //nolint:gosec // three
+			c.Layers = append(c.Layers, &livekit.VideoLayer{Quality: livekit.VideoQuality(q), Width: w, Height: w / 2})
 		}
 		slices.Reverse(c.Layers)
 		i.Codecs = append(i.Codecs, c)

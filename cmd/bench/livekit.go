@@ -80,7 +80,7 @@ func freePorts(n int) (all []int, err error) {
 			return nil, err
 		}
 		defer c.Close()
-		all = append(all, c.Addr().(*net.TCPAddr).Port) //nolint:forcetypeassert // it is TCP
+		all = append(all, c.Addr().(*net.TCPAddr).Port)
 	}
 	return all, nil
 }

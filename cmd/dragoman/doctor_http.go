@@ -61,7 +61,7 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 			here.Scheme = "https"
 		}
 		// With ACME, the node selects its certificate by SNI.
-		direct, err := whoami(ctx, here.String(), &tls.Config{ServerName: p.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}) //nolint:gosec // the node is local, and no secret is sent
+		direct, err := whoami(ctx, here.String(), &tls.Config{ServerName: p.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}) // the node is local, and no secret is sent
 		if err != nil {
 			return []finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "check that it runs the same version as this command"}}
 		}

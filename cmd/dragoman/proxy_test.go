@@ -73,7 +73,7 @@ func TestProxies(t *testing.T) {
 				NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 					return (&net.Dialer{}).DialContext(ctx, "tcp", https)
 				},
-				TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // test certificate
+				TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 			}
 			ann, err := client.Join(t.Context(), client.Config{URL: "wss://uc.example.org/ahoy/", Dialer: d}, client.Ticket{Room: proxy, Name: "Ann", Create: true})
 			if err != nil {
@@ -119,7 +119,7 @@ func runs(t *testing.T, program, file, dir, at string) {
 	})
 	for tick := time.NewTicker(20 * time.Millisecond); ; {
 		// Wait for a TLS handshake, because the proxy may listen before it has a certificate.
-		conn, err := tls.Dial("tcp", at, &tls.Config{ServerName: "uc.example.org", InsecureSkipVerify: true}) //nolint:gosec // test certificate
+		conn, err := tls.Dial("tcp", at, &tls.Config{ServerName: "uc.example.org", InsecureSkipVerify: true})
 		if err == nil {
 			conn.Close()
 			return

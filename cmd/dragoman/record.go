@@ -142,7 +142,7 @@ func (r *recorder) listener(c *cobra.Command) (net.Listener, error) {
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS10}), nil //nolint:gosec // old clients need TLS 1.0
+	return tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS10}), nil // old clients need TLS 1.0
 }
 
 // serveProxy runs the proxy until a signal arrives or the transcript can no longer be written.

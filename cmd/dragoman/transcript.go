@@ -39,7 +39,7 @@ func (s *targetServer) addTLSFlags(c *cobra.Command) {
 
 // world returns the server as a transcript.World.
 func (s *targetServer) world() (transcript.World, error) {
-	config := &tls.Config{} //nolint:gosec // MinVersion is set below
+	config := &tls.Config{}
 	versions := map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
 	if config.MinVersion = versions[s.minTLS]; config.MinVersion == 0 {
 		return nil, usageError{fmt.Errorf("invalid --tls-min %q: expected 1.0, 1.1, 1.2 or 1.3", s.minTLS)}

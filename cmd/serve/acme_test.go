@@ -136,7 +136,7 @@ func TestCertificateByACME(t *testing.T) {
 	s := start(t, c)
 	var issuer string
 	for end := time.After(bridgetest.Timeout); !strings.Contains(issuer, "Pebble"); {
-		conn, err := tls.Dial("tcp", s.Ports().HTTP, &tls.Config{ServerName: "meet.example.org", InsecureSkipVerify: true}) //nolint:gosec // the name is verified below
+		conn, err := tls.Dial("tcp", s.Ports().HTTP, &tls.Config{ServerName: "meet.example.org", InsecureSkipVerify: true}) // the name is verified below
 		if err == nil {
 			leaf := conn.ConnectionState().PeerCertificates[0]
 			issuer = leaf.Issuer.String()

@@ -190,7 +190,7 @@ func (t *membership) onInboxEvent(ctx context.Context, e bridge.Event) error {
 	}
 	var c busCall
 	if err := json.Unmarshal(message, &c); err != nil {
-		return nil //nolint:nilerr // not sent by this dialect
+		return nil // not sent by this dialect
 	}
 	ctx, cancel := detachedContext(ctx) // a takeover often coincides with the loss of this connection
 	defer cancel()

@@ -120,7 +120,7 @@ func readJSON(r *bufio.Reader, limit int64) ([]byte, error) {
 	}
 	length, err := strconv.ParseInt(string(digits), 10, 64)
 	if len(digits) < headDigits || err != nil {
-		return nil, nil //nolint:nilerr // bytes before a header
+		return nil, nil // bytes before a header
 	}
 	if length > limit {
 		return nil, errLong

@@ -1,7 +1,7 @@
 package k3k
 
 import (
-	"crypto/md5" //nolint:gosec // avatar services require MD5
+	"crypto/md5" // avatar services require MD5
 	"crypto/subtle"
 	"encoding/hex"
 	"net/http"
@@ -361,6 +361,6 @@ func (d *server) avatar(mail string) string {
 	if d.cfg.AvatarPrefix == "" {
 		return ""
 	}
-	sum := md5.Sum([]byte(strings.ToLower(strings.TrimSpace(mail)))) //nolint:gosec // as above
+	sum := md5.Sum([]byte(strings.ToLower(strings.TrimSpace(mail))))
 	return d.cfg.AvatarPrefix + hex.EncodeToString(sum[:])
 }

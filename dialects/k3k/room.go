@@ -3,7 +3,7 @@ package k3k
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha1" //nolint:gosec // version 5 UUIDs require SHA-1 (RFC 9562)
+	"crypto/sha1" // version 5 UUIDs require SHA-1 (RFC 9562)
 	"math"
 	"net/http"
 	"time"
@@ -35,7 +35,7 @@ func InviteUUID(room bridge.RoomID) string { return uuidV5(inviteURL + string(ro
 // uuidV5 returns the version 5 UUID of a URL.
 func uuidV5(url string) (id persist.MeetingID) {
 	space := [16]byte{0x6b, 0xa7, 0xb8, 0x11, 0x9d, 0xad, 0x11, 0xd1, 0x80, 0xb4, 0x00, 0xc0, 0x4f, 0xd4, 0x30, 0xc8}
-	sum := sha1.Sum(append(space[:], url...)) //nolint:gosec // as above
+	sum := sha1.Sum(append(space[:], url...))
 	sum[6] = sum[6]&0x0f | 0x50
 	sum[8] = sum[8]&0x3f | 0x80
 	p, _ := bridge.ParticipantIDFrom(sum[:16])

@@ -20,7 +20,7 @@ func liveHeap() int64 {
 	runtime.GC()
 	runtime.GC() // empties the victim caches of sync.Pool
 	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc) //nolint:gosec // far below 2^63
+	return int64(m.HeapAlloc)
 }
 
 func fakeTrackSID(n int) string { return fmt.Sprintf("TR_%016d", n) }

@@ -278,7 +278,7 @@ func (d *dataChannels) sendText(ctx context.Context, who participantView, e brid
 	}}}}
 	for i, part := range splitChunks(e.Text) {
 		packets = append(packets, &livekit.DataPacket{Value: &livekit.DataPacket_StreamChunk{
-			StreamChunk: &livekit.DataStream_Chunk{StreamId: id, ChunkIndex: uint64(i), Content: []byte(part)}, //nolint:gosec // not negative
+			StreamChunk: &livekit.DataStream_Chunk{StreamId: id, ChunkIndex: uint64(i), Content: []byte(part)},
 		}})
 	}
 	packets = append(packets, &livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: &livekit.DataStream_Trailer{StreamId: id}}})

@@ -290,7 +290,7 @@ func (d *downlink) requestOffer(missing [2]int) error {
 	d.tries++
 	return d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_MediaSectionsRequirement{
 		MediaSectionsRequirement: &livekit.MediaSectionsRequirement{
-			NumAudios: uint32(max(0, missing[0]-d.free[0])), NumVideos: uint32(max(0, missing[1]-d.free[1])), //nolint:gosec // not negative
+			NumAudios: uint32(max(0, missing[0]-d.free[0])), NumVideos: uint32(max(0, missing[1]-d.free[1])),
 		},
 	}})
 }

@@ -22,7 +22,7 @@ const (
 func deriveSID(of string, parts ...string) string {
 	h := sha256.New()
 	for _, p := range parts {
-		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(p)))) //nolint:gosec // a part is a short name or id
+		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(p))))
 		h.Write([]byte(p))
 	}
 	return of + base32.StdEncoding.EncodeToString(h.Sum(nil)[:10])

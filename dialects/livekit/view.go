@@ -225,9 +225,9 @@ func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 	}
 	i.Type, i.MimeType, i.Simulcast = livekit.TrackType_VIDEO, "video/VP8", len(pub.Layers) > 1 //nolint:staticcheck // old clients read it
 	for n, l := range pub.Layers {
-		i.Width, i.Height = uint32(l.Width), uint32(l.Height) //nolint:gosec // the room rejects negative sizes
-		i.Layers = append(i.Layers, &livekit.VideoLayer{      //nolint:staticcheck // old clients read it
-			Quality: layerQuality(n, len(pub.Layers)), Width: i.Width, Height: i.Height, Rid: l.RID, SpatialLayer: int32(n), //nolint:gosec // at most bridge.MaxLayers
+		i.Width, i.Height = uint32(l.Width), uint32(l.Height)
+		i.Layers = append(i.Layers, &livekit.VideoLayer{ //nolint:staticcheck // old clients read it
+			Quality: layerQuality(n, len(pub.Layers)), Width: i.Width, Height: i.Height, Rid: l.RID, SpatialLayer: int32(n),
 		})
 	}
 	i.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: i.MimeType, Layers: i.Layers}} //nolint:staticcheck // old clients read it
@@ -237,14 +237,14 @@ func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 // layerQuality returns the quality of layer n, counted from the lowest. The top layer is always HIGH (PROTOCOL.md
 // 9).
 func layerQuality(n, of int) livekit.VideoQuality {
-	return livekit.VideoQuality(max(0, int(livekit.VideoQuality_HIGH)-(of-1-n))) //nolint:gosec // 0 to 2
+	return livekit.VideoQuality(max(0, int(livekit.VideoQuality_HIGH)-(of-1-n)))
 }
 
 // roomInfo converts a room's state to a livekit.Room.
 func roomInfo(r bridge.Info) *livekit.Room {
 	return &livekit.Room{
 		Sid: roomSID(r), Name: string(r.ID), Metadata: r.About, CreationTime: r.Created.Unix(), CreationTimeMs: r.Created.UnixMilli(),
-		NumParticipants: uint32(r.Members), MaxParticipants: uint32(r.Max), ActiveRecording: r.Recording, //nolint:gosec // not negative
+		NumParticipants: uint32(r.Members), MaxParticipants: uint32(r.Max), ActiveRecording: r.Recording,
 	}
 }
 

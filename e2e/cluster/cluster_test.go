@@ -26,7 +26,7 @@ import (
 )
 
 // world holds the resources that all tests of this package share.
-var world struct { //nolint:gochecknoglobals // set once by TestMain
+var world struct {
 	binary   string
 	database *pgtest.Server
 }

@@ -75,7 +75,7 @@ func liveHeap() int64 {
 	runtime.GC() // the second collection empties sync.Pools
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc) //nolint:gosec // a heap is smaller than 2^63 bytes
+	return int64(m.HeapAlloc)
 }
 
 // Allocated returns how many bytes the process allocates during f, garbage included. A test

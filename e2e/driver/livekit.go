@@ -196,7 +196,7 @@ func (g *Guest) Choose(ctx context.Context, name string, layer int) error {
 	if layer < 0 {
 		return c.Subscribe(id, guest.Camera, false)
 	}
-	return c.SetQuality(id, guest.Camera, livekit.VideoQuality(layer)) //nolint:gosec // 0 to 2
+	return c.SetQuality(id, guest.Camera, livekit.VideoQuality(layer))
 }
 
 // Say implements Driver.

@@ -16,7 +16,7 @@ type relay struct {
 }
 
 func newRelay(dial func(ctx context.Context, network, addr string) (net.Conn, error), to string) (*relay, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // Listen does not block
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}

@@ -82,7 +82,7 @@ func (c *testCluster) start(name string) {
 	const free = "127.0.0.1:0"
 	ports := filepath.Join(c.dir, name+".ports")
 	p := &process{name: name, over: make(chan struct{})}
-	p.cmd = exec.Command(c.binary, "serve", "--dev", "--config="+filepath.Join(c.dir, "dragoman.yaml"), "--ports-file="+ports) //nolint:noctx // it is killed below
+	p.cmd = exec.Command(c.binary, "serve", "--dev", "--config="+filepath.Join(c.dir, "dragoman.yaml"), "--ports-file="+ports)
 	p.cmd.Env = append(os.Environ(),
 		"DRAGOMAN_HTTP_LISTEN="+free, "DRAGOMAN_ADMIN_LISTEN="+free, "DRAGOMAN_MEDIA_UDP="+free, "DRAGOMAN_MEDIA_TCP="+free,
 		"DRAGOMAN_DIALECTS_AHOY_LISTEN="+free, "DRAGOMAN_DIALECTS_ASN_LISTEN="+free, "DRAGOMAN_DIALECTS_K3K_LISTEN="+free, "DRAGOMAN_DIALECTS_LIVEKIT_LISTEN="+free,

@@ -62,7 +62,7 @@ type Local struct {
 // Handler returns an in-memory world: the script's clients reach the handler over connections that never leave the
 // process. In a synctest bubble it runs on virtual time. The caller must close it.
 func Handler(h http.Handler) *Local {
-	w := &Local{listener: newListener(), server: &http.Server{Handler: h}, served: make(chan error, 1)} //nolint:gosec // the tests cover the handler's own deadlines
+	w := &Local{listener: newListener(), server: &http.Server{Handler: h}, served: make(chan error, 1)}
 	go func() { w.served <- w.server.Serve(w.listener) }()
 	return w
 }

@@ -44,7 +44,7 @@ func (c *stampedConn) ReadFrom(b []byte) (int, net.Addr, error) {
 	h, data, _, parsed := unix.ParseOneSocketControlMessage(c.oob[:oobn])
 	if parsed == nil && h.Level == unix.SOL_SOCKET && h.Type == unix.SCM_TIMESTAMPNS && len(data) >= 16 {
 		s, ns := binary.NativeEndian.Uint64(data), binary.NativeEndian.Uint64(data[8:])
-		c.a.record(b[:n], time.Unix(int64(s), int64(ns))) //nolint:gosec // a time of the kernel's
+		c.a.record(b[:n], time.Unix(int64(s), int64(ns)))
 	}
 	return n, from, nil
 }

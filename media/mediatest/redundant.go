@@ -9,7 +9,7 @@ import (
 )
 
 // redundant is the RED codec for Opus, as browsers offer it.
-var redundant = webrtc.RTPCodecParameters{ //nolint:gochecknoglobals // it never changes
+var redundant = webrtc.RTPCodecParameters{
 	RTPCodecCapability: webrtc.RTPCodecCapability{MimeType: "audio/red", ClockRate: 48000, Channels: 2, SDPFmtpLine: "111/111"},
 	PayloadType:        63,
 }

@@ -89,7 +89,7 @@ func (c *conn) put(b []byte, from netip.AddrPort, at netip.Addr, stranger bool) 
 	}
 	w := queuedPacket{n: len(b), from: from, at: at}
 	if len(b) > 0 {
-		w.buf = c.p.pool.Get().(*buffer) //nolint:forcetypeassert // the pool has nothing else
+		w.buf = c.p.pool.Get().(*buffer)
 		copy(w.buf[:], b)
 	}
 	c.queue = append(c.queue, w)

@@ -81,7 +81,7 @@ func listen(network, addr string, n, buffer int) ([]device, *net.UDPAddr, error)
 		if err != nil {
 			return nil, nil, errors.Join(fmt.Errorf("share a port: %w", err), closeAll(conns))
 		}
-		conns = append(conns, c.(*net.UDPConn)) //nolint:forcetypeassert // asked for
+		conns = append(conns, c.(*net.UDPConn))
 	}
 	var all []device
 	for i, c := range conns {

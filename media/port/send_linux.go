@@ -177,7 +177,7 @@ func (s *socket) write(b []byte, to *Target, wait bool) error {
 	if !s.reaches(to.to) {
 		return unix.EAFNOSUPPORT
 	}
-	o := s.singles.Get().(*single) //nolint:forcetypeassert // the pool has nothing else
+	o := s.singles.Get().(*single)
 	defer s.singles.Put(o)
 	o.b, o.wait, o.n = b, wait, 0
 	if from := to.from.Load(); from != nil {

@@ -3,7 +3,7 @@ package srtp
 import (
 	"crypto/aes"
 	"crypto/hmac"
-	"crypto/sha1" //nolint:gosec // the profile says so
+	"crypto/sha1"
 	"crypto/subtle"
 	"encoding/binary"
 	"hash"

@@ -10,7 +10,7 @@ import (
 	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha1" //nolint:gosec // as clients of the REST API for TURN have it
+	"crypto/sha1"
 	"crypto/tls"
 	"encoding/base64"
 	"errors"

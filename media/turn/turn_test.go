@@ -124,7 +124,7 @@ func TestRelaysOnlyToMedia(t *testing.T) {
 	advertised := netip.AddrPortFrom(at.Addr(), 7)
 	s := start(t, turn.Config{TLS: any, Key: certificate(t), Media: map[netip.AddrPort]netip.AddrPort{advertised: at}})
 	_, _, by := s.Addrs()
-	conn, err := tls.Dial("tcp", by.String(), &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // made above
+	conn, err := tls.Dial("tcp", by.String(), &tls.Config{InsecureSkipVerify: true})
 	must(t, err)
 	user, password, _ := s.Credentials(time.Now())
 	c := client(t, pion.NewSTUNConn(conn), by, user, password)

@@ -17,7 +17,6 @@ import (
 // The ports are below the ephemeral range (from 32768) and below LiveKit's relay ports.
 const first, count = 10_000, 10_000
 
-//nolint:gochecknoglobals // ports are shared by the whole host
 var (
 	start = rand.IntN(count) // so that concurrent processes probe different ports
 	tried atomic.Int64

@@ -91,7 +91,7 @@ var build = sync.OnceValues(func() (string, error) {
 	if asked, missing := os.Stat(filepath.Join(module, "go.mod")); err == nil && missing == nil && made.ModTime().After(asked.ModTime()) {
 		return binary, nil
 	}
-	cmd := exec.Command("go", "build", "-C", module, "-o", binary, "github.com/livekit/livekit-server/cmd/server") //nolint:noctx // it ends by itself
+	cmd := exec.Command("go", "build", "-C", module, "-o", binary, "github.com/livekit/livekit-server/cmd/server")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build a LiveKit server: %w\n%s", err, out)
 	}
@@ -103,7 +103,7 @@ var errEnded = errors.New("the LiveKit server exited during startup")
 
 // start starts the process and waits until it responds.
 func (p *process) start() error {
-	p.cmd = exec.Command(p.binary, "--config", p.file) //nolint:noctx // kill ends it
+	p.cmd = exec.Command(p.binary, "--config", p.file)
 	out := &strings.Builder{}
 	p.cmd.Stdout, p.cmd.Stderr = out, out
 	if err := p.cmd.Start(); err != nil {

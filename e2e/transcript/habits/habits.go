@@ -272,7 +272,7 @@ func indexByKey(lists map[Sort]string) map[string]Sort {
 func object(members ...any) map[string]any {
 	o := map[string]any{"$rest": true}
 	for i := 0; i < len(members); i += 2 {
-		o[members[i].(string)] = members[i+1] //nolint:forcetypeassert // all callers are in this package
+		o[members[i].(string)] = members[i+1]
 	}
 	return o
 }

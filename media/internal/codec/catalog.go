@@ -169,7 +169,7 @@ func (c *Catalog) offerExtensions(kind string) map[string]uint16 {
 	ids := map[string]uint16{}
 	for _, uri := range extensions[kind] {
 		if free := slices.Index(c.takenID[1:], false); c.ids[uri] == 0 && free >= 0 {
-			c.ids[uri], c.takenID[free+1] = uint16(free+1), true //nolint:gosec // at most 14
+			c.ids[uri], c.takenID[free+1] = uint16(free+1), true
 		}
 		if id := c.ids[uri]; id != 0 {
 			ids[uri] = id

@@ -132,7 +132,7 @@ func (l *Link) SelectPair(local, remote ice.Candidate) {
 // AddrOf returns a candidate's address, or false if it has a host name.
 func AddrOf(c ice.Candidate) (netip.AddrPort, bool) {
 	ip, err := netip.ParseAddr(c.Address())
-	return netip.AddrPortFrom(ip.Unmap(), uint16(c.Port())), err == nil //nolint:gosec // a port
+	return netip.AddrPortFrom(ip.Unmap(), uint16(c.Port())), err == nil
 }
 
 // path returns the TCP candidate that has a connection to an address.

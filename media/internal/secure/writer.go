@@ -94,7 +94,7 @@ func (w *Writer) seal(p *forward.Packet) error {
 	if n := forward.HeaderSize + p.Size() + srtp.MaxOverhead; out != nil {
 		room = out.Reserve(n)
 	} else {
-		buf := buffers.Get().(*[]byte) //nolint:forcetypeassert // the pool has nothing else
+		buf := buffers.Get().(*[]byte)
 		defer buffers.Put(buf)
 		*buf = slices.Grow((*buf)[:0], n)
 		room = *buf

@@ -48,7 +48,7 @@ func newSender(conn *net.UDPConn) (sender, error) {
 }
 
 func (s *sender) send(b, control []byte, to netip.AddrPort) (int, error) {
-	op := s.ops.Get().(*sendOp) //nolint:forcetypeassert // the pool has nothing else
+	op := s.ops.Get().(*sendOp)
 	defer s.ops.Put(op)
 	op.b, op.control = b, control
 	if s.ipv6 {

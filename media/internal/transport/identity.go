@@ -2,7 +2,7 @@ package transport
 
 import (
 	"crypto"
-	_ "crypto/sha1" //nolint:gosec // the fingerprints of old clients
+	_ "crypto/sha1" // the fingerprints of old clients
 	"crypto/sha256"
 	_ "crypto/sha512" // for SHA-384 and SHA-512 fingerprints
 	"crypto/subtle"

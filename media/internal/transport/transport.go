@@ -55,7 +55,7 @@ type Transport struct {
 	agent *ice.Agent
 	local *Local // nil: not gathered since the last restart
 
-	ctx     context.Context //nolint:containedctx // ends with the transport
+	ctx     context.Context
 	cancel  context.CancelFunc
 	routed  chan struct{} // closed when the link has somewhere to send to
 	secured chan struct{} // closed when the link has keys
