@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // TestImports enforces the dependency rule for this folder: dependencies point towards bridge (CONTRIBUTING.md).
@@ -14,19 +14,17 @@ func TestImports(t *testing.T) {
 		may []string // prefixes, besides the standard library
 		why string
 	}{
-		core:                        {nil, "the room model depends on no other package; it declares interfaces (Media, Admitter, Gate) that others implement"},
-		core + "/bridgetest":        {[]string{core}, "tests of every package use it, so it may import only the room model"},
-		core + "/bridgetest/leaks":  {[]string{core + "/bridgetest", "go.uber.org/goleak"}, "it only inspects goroutines"},
-		core + "/bridgetest/vacant": {nil, "it only probes ports"},
-		core + "/gate":              {[]string{core, "golang.org/x/crypto", "golang.org/x/time", "github.com/golang-jwt", "github.com/coreos/go-oidc"}, "a gate verifies credentials: it needs their formats, not media, dialects or the cluster"},
-		core + "/gate/oidctest":     {[]string{"github.com/zitadel/oidc", "github.com/go-jose/go-jose", "golang.org/x/oauth2"}, "it is a standalone OpenID Connect provider for tests"},
-		core + "/persist":           {[]string{core}, "dialects import it, so it declares stored data and depends on no database"},
-		core + "/store":             {[]string{core, core + "/persist", "modernc.org/sqlite", "github.com/jackc/pgx"}, "the store only maps stored data to SQL"},
-		core + "/store/pgtest":      {[]string{"github.com/jackc/pgx"}, "it is a standalone PostgreSQL launcher for tests"},
-		core + "/notify":            {[]string{core, core + "/persist", "github.com/wneessen/go-mail"}, "it sends notifications by SMTP or HTTP and does not depend on running rooms"},
-		core + "/notify/smtptest":   {[]string{"github.com/emersion/go-smtp"}, "it is a standalone SMTP server for tests"},
+		core:                      {nil, "the room model depends on no other package; it declares interfaces (Media, Admitter, Gate) that others implement"},
+		core + "/bridgetest":      {[]string{core, "dragoman/e2e/testkit"}, "tests of every package use it, so it may depend only on the room model"},
+		core + "/gate":            {[]string{core, "dragoman/config/textfile", "golang.org/x/crypto", "golang.org/x/time", "github.com/golang-jwt", "github.com/coreos/go-oidc"}, "a gate verifies credentials: it needs their formats, not media, dialects or the cluster"},
+		core + "/gate/oidctest":   {[]string{"github.com/zitadel/oidc", "github.com/go-jose/go-jose", "golang.org/x/oauth2"}, "it is a standalone OpenID Connect provider for tests"},
+		core + "/persist":         {[]string{core}, "dialects import it, so it declares stored data and depends on no database"},
+		core + "/store":           {[]string{core, core + "/persist", "modernc.org/sqlite", "github.com/jackc/pgx"}, "the store only maps stored data to SQL"},
+		core + "/store/pgtest":    {[]string{"github.com/jackc/pgx"}, "it is a standalone PostgreSQL launcher for tests"},
+		core + "/notify":          {[]string{core, core + "/persist", "github.com/wneessen/go-mail"}, "it sends notifications by SMTP or HTTP and does not depend on running rooms"},
+		core + "/notify/smtptest": {[]string{"github.com/emersion/go-smtp"}, "it is a standalone SMTP server for tests"},
 	}
-	packages := bridgetest.Imports(t, "bridge")
+	packages := testkit.Imports(t, "bridge")
 	for pkg, imports := range packages {
 		rule, known := rules[pkg]
 		if !known {

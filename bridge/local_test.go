@@ -13,13 +13,14 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 func newLocal(t *testing.T, cfg bridge.LocalConfig) *bridge.Local {
 	t.Helper()
 	l := bridge.NewLocal(cfg)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := l.Close(ctx); err != nil {
 			t.Errorf("close: %v", err)

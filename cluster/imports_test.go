@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // TestImports checks the dependency rule for this folder: imports point towards bridge (CONTRIBUTING.md).
@@ -15,21 +15,21 @@ func TestImports(t *testing.T) {
 		why string
 	}{
 		root:                 {[]string{"dragoman/bridge", root + "/link", root + "/membership", root + "/placement"}, "cluster combines rooms, gossip and links; it is independent of dialects and media"},
-		root + "/membership": {[]string{"dragoman/bridge", root + "/link", "github.com/hashicorp/memberlist"}, "membership tracks nodes and is independent of rooms"},
+		root + "/membership": {[]string{"dragoman/bridge", root + "/link", "dragoman/config/textfile", "github.com/hashicorp/memberlist"}, "membership tracks nodes and is independent of rooms"},
 		root + "/placement":  {[]string{"dragoman/bridge", root + "/link", root + "/membership"}, "placement picks nodes for rooms and does not run rooms"},
-		root + "/link":       {[]string{"dragoman/bridge", "google.golang.org/grpc"}, "a link carries commands and events between nodes"},
+		root + "/link":       {[]string{"dragoman/bridge", "dragoman/config/textfile", "google.golang.org/grpc"}, "a link carries commands and events between nodes"},
 		root + "/relay":      {[]string{"dragoman/bridge", root + "/link", "dragoman/media", "dragoman/media/forward"}, "relays connect the media engines of nodes; they need no dialect, and only link's messages from the cluster"},
 		root + "/livekit": {[]string{
 			"dragoman/bridge", "dragoman/media", "dragoman/media/forward", "github.com/google/uuid", "github.com/livekit/protocol",
 			"github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "github.com/twitchtv/twirp", "google.golang.org/protobuf",
 		}, "federation connects rooms and media to LiveKit; it is independent of dialects and of other nodes"},
 		root + "/livekit/quiet":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "go.uber.org/zap"}, "it only disables the SDK's logging"},
-		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/mediatest"}, "it joins like a LiveKit client and knows a server only by its address"},
-		root + "/livekit/livekittest": {[]string{"github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/bridge/bridgetest", "dragoman/bridge/bridgetest/vacant"}, "tests use it to start a LiveKit server and join it as a LiveKit client"},
+		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/synth"}, "it joins like a LiveKit client and knows a server only by its address"},
+		root + "/livekit/livekittest": {[]string{"github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/e2e/testkit", "dragoman/e2e/testkit/vacant"}, "tests use it to start a LiveKit server and join it as a LiveKit client"},
 		root + "/clustertest":         {[]string{"dragoman/bridge", root, root + "/link", root + "/membership", "github.com/hashicorp/memberlist"}, "dialect tests import it, so it may depend only on the cluster"},
 	}
 	seen := 0
-	for pkg, imports := range bridgetest.Imports(t, "cluster") {
+	for pkg, imports := range testkit.Imports(t, "cluster") {
 		rule, known := rules[pkg]
 		if !known {
 			t.Errorf("%s is a new package: add a rule for its imports to this test", pkg)

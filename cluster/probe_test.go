@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster"
+	"dragoman/e2e/testkit/leaks"
 )
 
 // Probe checks a seed, the key and the cluster name without starting a node.

@@ -11,9 +11,9 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster"
 	"dragoman/cluster/clustertest"
+	"dragoman/e2e/testkit/leaks"
 )
 
 func settings(t *testing.T, name string) cluster.Settings {

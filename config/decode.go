@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/config/textfile"
 )
 
 // Section returns a function that decodes a dialect's own section into a struct that holds its defaults. Unknown
@@ -105,7 +106,7 @@ func namesOf(fields []field) []string {
 }
 
 // MaxSecret is the maximum size of a secret file, in bytes.
-const MaxSecret = bridge.MaxSecretFile
+const MaxSecret = textfile.MaxSecret
 
 func assignSecretFile(to reflect.Value, name string) error {
 	if name == "" {
@@ -114,10 +115,10 @@ func assignSecretFile(to reflect.Value, name string) error {
 	if to.String() != "" {
 		return fmt.Errorf("the secret is set twice: remove this key or %s", "the key without _file")
 	}
-	secret, err := bridge.ReadSecretFile(name)
+	secret, err := textfile.ReadSecret(name)
 	if err != nil {
 		return fmt.Errorf("cannot read the secret: %w", err)
 	}
-	to.Set(reflect.ValueOf(secret))
+	to.Set(reflect.ValueOf(bridge.Secret(secret)))
 	return nil
 }

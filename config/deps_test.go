@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // TestImports enforces the dependency rule: this package imports only the packages whose structs it fills, and
@@ -13,9 +13,10 @@ import (
 func TestImports(t *testing.T) {
 	allowed := []string{
 		"dragoman/bridge", "dragoman/bridge/gate", "dragoman/bridge/notify", "dragoman/bridge/store", "dragoman/cluster", "dragoman/cluster/livekit", "dragoman/cluster/relay", "dragoman/media",
+		"dragoman/config/textfile",
 		"github.com/spf13/pflag", "github.com/spf13/viper", "go.yaml.in/yaml/v3",
 	}
-	for _, path := range bridgetest.Imports(t, "config")["dragoman/config"] {
+	for _, path := range testkit.Imports(t, "config")["dragoman/config"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")
 		if foreign && !slices.Contains(allowed, path) {
 			t.Errorf("config imports %s: it may import only parsers and the packages whose structs it fills", path)

@@ -10,7 +10,7 @@ import (
 
 	yaml "go.yaml.in/yaml/v3"
 
-	"dragoman/bridge"
+	"dragoman/config/textfile"
 )
 
 // MaxFile is the maximum size of a configuration file, in bytes.
@@ -62,7 +62,7 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 	if len(data) > MaxFile {
 		return nil, fmt.Errorf("%s: the file is larger than %d bytes", name, MaxFile)
 	}
-	text, err := bridge.DecodeText(data)
+	text, err := textfile.Decode(data)
 	if err != nil {
 		return nil, Problems{{Where: fmt.Sprintf("%s:%d", name, firstNonUTF8Line(text)), Text: "is not UTF-8: save it as UTF-8"}}
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // forbidden lists the imports that non-test code below dialects must not use, with the reasons.
@@ -25,7 +25,7 @@ var forbidden = []struct{ prefix, why string }{
 
 // TestImports checks the dependency rule of this folder.
 func TestImports(t *testing.T) {
-	packages := bridgetest.Imports(t, "dialects")
+	packages := testkit.Imports(t, "dialects")
 	for pkg, imports := range packages {
 		for _, path := range imports {
 			if why := importViolation(pkg, path); why != "" {

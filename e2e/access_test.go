@@ -18,14 +18,14 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/guest"
 	"dragoman/cmd/ctl"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 const apiSecret = "a secret of at least thirty-two bytes"
@@ -75,7 +75,7 @@ func (p production) operator() *ctl.Client {
 
 func (p production) tokenHolder(name string, o guest.JoinOptions) *driver.Guest {
 	addr, path := p.Place("livekit")
-	o.Media = mediatest.Config{Sparse: true, FewCodecs: true}
+	o.Media = synth.Config{Sparse: true, FewCodecs: true}
 	g := driver.NewGuest(guest.Door{URL: "ws://" + addr + path, Key: "key", Secret: apiSecret}, name, o)
 	p.t.Cleanup(g.Close)
 	return g
@@ -87,14 +87,14 @@ func (p production) join(dialect, name, room, password string) (driver.Driver, e
 	as := bridge.NoRole
 	if d, _ := driver.Lookup(dialect); dialect != "livekit" {
 		addr, path := p.Place(dialect)
-		o := driver.Options{Addr: addr, Path: path, Name: name, Media: mediatest.Config{Sparse: true, FewCodecs: true}}
+		o := driver.Options{Addr: addr, Path: path, Name: name, Media: synth.Config{Sparse: true, FewCodecs: true}}
 		if password != "" {
 			as, o.Secrets = bridge.Speaker, map[bridge.Role]string{bridge.Speaker: password, bridge.Listener: password}
 		}
 		client = d.New(o)
 		p.t.Cleanup(client.Close)
 	}
-	ctx, cancel := context.WithTimeout(p.t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(p.t.Context(), testkit.Timeout)
 	defer cancel()
 	err := client.Join(ctx, room, as)
 	if err == nil && dialect == "nkmedia" { // it joins by media

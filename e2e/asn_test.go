@@ -22,7 +22,6 @@ import (
 	ics "github.com/arran4/golang-ical"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/notify/smtptest"
 	"dragoman/cmd/serve"
@@ -31,6 +30,7 @@ import (
 	"dragoman/dialects/asn/rose"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 // TestModeratorOfASN checks that an asn moderator can mute and kick a participant of another dialect. The server
@@ -172,7 +172,7 @@ func expectMails(t *testing.T, got <-chan smtptest.Mail, want map[string]string)
 				t.Errorf("the mail to %s contains %q, want %q", p.To, text, want[p.To])
 			}
 			delete(want, p.To)
-		case <-time.After(bridgetest.Timeout):
+		case <-time.After(testkit.Timeout):
 			t.Fatalf("no mail to %v", want)
 		}
 	}
@@ -217,7 +217,7 @@ func readCalendar(t *testing.T, p smtptest.Mail) string {
 // can be joined by ID from other dialects, and can be updated and cancelled.
 func TestScheduledMeeting(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	address, got := smtptest.Start(t)
 	h := childNodeConfig{t.TempDir(), address}

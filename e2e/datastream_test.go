@@ -14,11 +14,11 @@ import (
 
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/guest"
 	"dragoman/config"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // TestDataToSlowReceiver sends a file and a burst of chat messages with LiveKit's Go SDK, over a
@@ -36,7 +36,7 @@ func TestDataToSlowReceiver(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			nodes, clients := startSlowNodes(t, c.nodes), map[string]*guest.Client{}
 			for i, identity := range c.order {
@@ -58,17 +58,17 @@ func TestDataToSlowReceiver(t *testing.T) {
 // startSlowNodes starts nodes whose clients receive through a rate-limited proxy.
 func startSlowNodes(t *testing.T, size int) (nodes []*node.Node) {
 	t.Helper()
-	var proxies []*mediatest.Proxy
+	var proxies []*synth.Proxy
 	edit := func(c *config.Config) {
-		p, err := mediatest.NewProxy()
+		p, err := synth.NewProxy()
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = p.Close() })
-		p.Set(mediatest.Loss{Rate: 8_000_000})
+		p.Set(synth.Loss{Rate: 8_000_000})
 		proxies = append(proxies, p)
 		c.Media.TCP, c.Media.Advertise = "", []string{p.Addr().String()}
-		c.Limits.DataBuffer, c.Limits.DataStall = 3<<20, bridgetest.Timeout
+		c.Limits.DataBuffer, c.Limits.DataStall = 3<<20, testkit.Timeout
 	}
 	if size == 1 {
 		nodes = append(nodes, node.Start(t, node.Options{Config: edit}))

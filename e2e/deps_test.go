@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // TestImports enforces the import rules of this folder. Test files may import more than their package.
 func TestImports(t *testing.T) {
-	packages := bridgetest.Imports(t, "e2e")
+	packages := testkit.Imports(t, "e2e")
 	for pkg, rule := range map[string]struct {
 		may []string // allowed imports, from this module and others
 		why string
@@ -30,26 +30,29 @@ func TestImports(t *testing.T) {
 		"transcript/report":         {[]string{"dragoman/e2e/transcript"}, "it only formats results"},
 		"transcript/ber":            {[]string{"dragoman/dialects/asn/rose"}, "it is an encoding"},
 		"transcript/lkproto":        {[]string{"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/*"}, "it is an encoding"},
-		"transcript/transcripttest": {[]string{"dragoman/bridge/bridgetest", "dragoman/e2e/transcript"}, "it only connects transcripts to the testing package"},
+		"transcript/transcripttest": {[]string{"dragoman/e2e/testkit", "dragoman/e2e/transcript"}, "it only connects transcripts to the testing package"},
+		"testkit":                   {nil, "the tests of every folder use it"},
+		"testkit/leaks":             {[]string{"dragoman/e2e/testkit", "go.uber.org/goleak"}, "it only inspects goroutines"},
+		"testkit/vacant":            {nil, "it only probes ports"},
 		"dialecttest": {
 			[]string{
-				"dragoman/bridge", "dragoman/bridge/bridgetest", "dragoman/cluster/clustertest", "dragoman/dialects",
+				"dragoman/bridge", "dragoman/bridge/bridgetest", "dragoman/cluster/clustertest", "dragoman/e2e/testkit", "dragoman/dialects",
 				"dragoman/bridge/gate", "dragoman/bridge/persist", "dragoman/dialects/schematest", "dragoman/e2e/transcript", "github.com/gorilla/websocket",
 			},
 			"the tests of every dialect use it, so it must not import a dialect",
 		},
 		"driver": {
 			[]string{
-				"dragoman/bridge", "dragoman/dialects/*", "dragoman/media/mediatest",
+				"dragoman/bridge", "dragoman/dialects/*", "dragoman/media/synth",
 				"github.com/gorilla/websocket", "github.com/pion/webrtc/v4",
 				"dragoman/cluster/livekit/guest", "dragoman/cluster/livekit/quiet", "github.com/livekit/protocol/auth",
 				"github.com/livekit/protocol/livekit", "github.com/livekit/server-sdk-go/v2",
 			},
 			"drivers combine a dialect's client with synthetic devices, and reach the server only over the network",
 		},
-		"stage":   {[]string{"dragoman/e2e/transcript", "dragoman/media/mediatest"}, "the stage only adds media to transcripts"},
+		"stage":   {[]string{"dragoman/e2e/transcript", "dragoman/media/synth"}, "the stage only adds media to transcripts"},
 		"guards":  {nil, "guards are tests"},
-		"demo":    {[]string{"dragoman/bridge", "dragoman/e2e/driver", "dragoman/media/mediatest"}, "the demo only scripts drivers and configures their devices"},
+		"demo":    {[]string{"dragoman/bridge", "dragoman/e2e/driver", "dragoman/media/synth"}, "the demo only scripts drivers and configures their devices"},
 		"browser": {[]string{"github.com/chromedp/*", "github.com/gorilla/websocket"}, "the browser knows a server only by its address"},
 		"livekit": {
 			[]string{

@@ -14,12 +14,12 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/config"
 	"dragoman/dialects/k3k/client"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 // TestK3kConcurrentJoins joins five clients concurrently and checks that each receives all media. These clients
@@ -30,7 +30,7 @@ func TestK3kConcurrentJoins(t *testing.T) {
 	if !ok {
 		t.Fatal("there is no driver for k3k")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	m := &meeting{T: t, home: t, ctx: ctx, node: node.Start(t, node.Options{}), room: "all at once"}
 	var people []driver.Member
@@ -83,7 +83,7 @@ func newK3kRoom(t *testing.T) *k3kRoom {
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
 		c.OIDC.Issuer, c.OIDC.ClientIDs = issuer.URL(), []string{oidctest.Mustang}
 	}})
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	t.Cleanup(cancel)
 	addr, path := n.Place("k3k")
 	r := &k3kRoom{T: t, ctx: ctx, base: addr + path}
@@ -211,7 +211,7 @@ func TestK3kOwnedRoom(t *testing.T) {
 func TestRelay(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Media.TURN.UDP = "127.0.0.1:0" }})
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	m := &meeting{T: t, home: t, ctx: ctx, node: n, room: "relayed"}
 	k3k, _ := driver.Lookup("k3k")

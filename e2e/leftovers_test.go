@@ -10,10 +10,10 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit/leaks"
+	"dragoman/media/synth"
 )
 
 // TestNothingIsLeft checks that a running server releases the goroutines and memory of participants who have left.
@@ -60,8 +60,8 @@ func TestNothingIsLeft(t *testing.T) {
 func waitForGoroutines(t *testing.T, before goleak.Option) {
 	t.Helper()
 	rooms := goleak.IgnoreAnyFunction("dragoman/bridge.(*room).loop")
-	sdk := goleak.IgnoreAnyFunction(mediatest.Unstopped)
-	if err := leaks.Find(before, rooms, sdk, goleak.IgnoreTopFunction(mediatest.Stuck)); err != nil {
+	sdk := goleak.IgnoreAnyFunction(synth.Unstopped)
+	if err := leaks.Find(before, rooms, sdk, goleak.IgnoreTopFunction(synth.Stuck)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/e2e/driver"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
+	"dragoman/media/synth"
 )
 
 // childEnv makes this test binary run as a client, so that a test can kill it.
@@ -36,8 +36,8 @@ func TestMain(m *testing.M) {
 		os.Exit(runChildNode(text))
 	}
 	quiet.SDK()
-	bridgetest.SetParallel(16)
-	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck), goleak.IgnoreAnyFunction(mediatest.Unstopped),
+	testkit.SetParallel(16)
+	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck), goleak.IgnoreAnyFunction(synth.Unstopped),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
@@ -52,9 +52,9 @@ func runChildClient(text string) int {
 		if !ok {
 			return fmt.Errorf("no dialect %q", c.Dialect)
 		}
-		p := d.New(driver.Options{Addr: c.Addr, Path: c.Path, Name: c.Name, Media: mediatest.Config{Sparse: true, FewCodecs: true}})
+		p := d.New(driver.Options{Addr: c.Addr, Path: c.Path, Name: c.Name, Media: synth.Config{Sparse: true, FewCodecs: true}})
 		defer p.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := p.Join(ctx, c.Room, bridge.NoRole); err != nil {
 			return err

@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // meeting is a test with its own room. The first two participants use the two dialects of a pair.
@@ -80,7 +80,7 @@ func runMeeting(t *testing.T, n *node.Node, name string, first, second driver.Di
 
 // newMeeting creates a meeting with its own room.
 func newMeeting(t *testing.T, n *node.Node, first, second driver.Dialect) *meeting {
-	ctx, cancel := context.WithTimeout(t.Context(), 10*bridgetest.Timeout) // for calls outside of do
+	ctx, cancel := context.WithTimeout(t.Context(), 10*testkit.Timeout) // for calls outside of do
 	t.Cleanup(cancel)
 	m := &meeting{T: t, home: t, ctx: ctx, node: n, pair: pair{first, second}}
 	m.room = strings.NewReplacer("/", " ", "_", " ").Replace(t.Name())
@@ -117,7 +117,7 @@ func (m *meeting) newMember(d driver.Dialect, name string, more ...func(*driver.
 		m.nextNode++
 	}
 	addr, path := at.Place(d.Name)
-	o := driver.Options{Addr: addr, Path: path, Name: name, Media: mediatest.Config{Sparse: true, FewCodecs: true}}
+	o := driver.Options{Addr: addr, Path: path, Name: name, Media: synth.Config{Sparse: true, FewCodecs: true}}
 	if m.pair[0].Name != "" {
 		o.Media.FPS = pairFPS // keeps a pair cheap; it mostly waits for frames
 	}
@@ -133,7 +133,7 @@ func (m *meeting) newMember(d driver.Dialect, name string, more ...func(*driver.
 func (m *meeting) enter(d driver.Dialect, name string, more ...func(*driver.Options)) driver.Member {
 	m.Helper()
 	p := m.newMember(d, name, more...)
-	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(m.ctx, testkit.Timeout)
 	defer cancel()
 	m.must(p.Join(ctx, m.room, bridge.NoRole), "%s joins with %s", name, d.Name)
 	m.must(p.Publish(ctx, bridge.Camera), "%s publishes with %s", name, d.Name)
@@ -158,7 +158,7 @@ func (m *meeting) must(err error, format string, args ...any) {
 func (m *meeting) do(what string, f func(ctx context.Context) error) {
 	m.Helper()
 	m.seen = false
-	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(m.ctx, testkit.Timeout)
 	defer cancel()
 	m.must(f(ctx), "%s", what)
 }
@@ -195,7 +195,7 @@ func (m *meeting) flushEvents(from, to driver.Member) {
 // expectCount checks how many matching events a participant has received.
 func (m *meeting) expectCount(p driver.Member, s driver.Sight, want int) {
 	m.Helper()
-	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(m.ctx, testkit.Timeout)
 	defer cancel()
 	got, err := p.Times(ctx, s)
 	if err != nil || got != want {
@@ -211,7 +211,7 @@ func (m *meeting) waitForMedia(listeners, speakers []driver.Member) driver.Matri
 	if both && m.seen {
 		return driver.Matrix{}
 	}
-	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(m.ctx, testkit.Timeout)
 	defer cancel()
 	matrix := driver.Look(ctx, listeners, speakers)
 	m.Logf("\n%s", matrix)
@@ -255,7 +255,7 @@ func (m *meeting) path() string { return "/api/v1/rooms/" + strings.ReplaceAll(m
 func (m *meeting) expectRefused(d driver.Dialect, name string, code bridge.Code) {
 	m.Helper()
 	p := m.newMember(d, name)
-	ctx, cancel := context.WithTimeout(m.ctx, bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(m.ctx, testkit.Timeout)
 	defer cancel()
 	err := p.Join(ctx, m.room, bridge.NoRole)
 	if err == nil {

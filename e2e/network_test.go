@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
+	"dragoman/e2e/testkit"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
 )
@@ -76,7 +76,7 @@ func replay(t *testing.T, name, target string) {
 	transcripttest.SetTimeout(script)
 	s := stage.New(w)
 	defer s.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if err := transcript.Play(ctx, script, s); err != nil {
 		t.Errorf("%s: %v", name, err)

@@ -12,7 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // TestUpdateMedia checks that an NkMEDIA client's update_media (dialects/nkmedia/PROTOCOL.md 8.7) takes effect at
@@ -60,7 +60,7 @@ const cameraFPS = 15
 // bitrate checks that a camera which could send much more follows a limit, and then a higher one. Two consecutive
 // two-second measurements must be within 20 % of the limit.
 func bitrate(m *meeting) {
-	m.a = m.enter(m.pair[0], "Anna", func(o *driver.Options) { o.Media = mediatest.Config{Bitrate: 800_000, FPS: cameraFPS, Follow: true} })
+	m.a = m.enter(m.pair[0], "Anna", func(o *driver.Options) { o.Media = synth.Config{Bitrate: 800_000, FPS: cameraFPS, Follow: true} })
 	m.b = m.enter(m.pair[1], "Ben")
 	m.waitForMedia(m.all(), m.all())
 	for _, limit := range []int{200_000, 400_000} {

@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // A room's password is required from the clients of every dialect, and does not grant the moderator role.
@@ -57,12 +57,12 @@ func TestRoomPassword(t *testing.T) {
 
 func joinWithPassword(t *testing.T, n *node.Node, d driver.Dialect, room, password string) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	addr, path := n.Place(d.Name)
 	c := d.New(driver.Options{
 		Addr: addr, Path: path, Name: d.Name, Secrets: map[bridge.Role]string{bridge.Speaker: password},
-		Media: mediatest.Config{Sparse: true, FewCodecs: true},
+		Media: synth.Config{Sparse: true, FewCodecs: true},
 	})
 	t.Cleanup(c.Close)
 	err := c.Join(ctx, room, bridge.Speaker)

@@ -12,15 +12,15 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
+	"dragoman/e2e/testkit"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/lkproto"
 	"dragoman/e2e/transcript/report"
 	"dragoman/e2e/transcript/transcripttest"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // TestRecorded replays recorded meetings of two lobby users, first on a fresh node and then again on the same one,
@@ -122,7 +122,7 @@ func TestRecorderRedactsLiveKit(t *testing.T) {
 // runShortMeeting runs a short meeting with audio, video, a chat message, a mute and a screen share.
 func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *transcript.Recording) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	must := func(err error) {
 		t.Helper()
@@ -137,7 +137,7 @@ func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *transcrip
 	}
 	var both []driver.Driver
 	for _, name := range []string{"Anna", "Ben"} {
-		c := d.New(driver.Options{Addr: addr, Path: "/" + d.Name, Name: name, Media: mediatest.Config{Sparse: true}})
+		c := d.New(driver.Options{Addr: addr, Path: "/" + d.Name, Name: name, Media: synth.Config{Sparse: true}})
 		defer c.Close()
 		must(c.Join(ctx, "team room of "+d.Name, bridge.NoRole))
 		both = append(both, c)
@@ -179,7 +179,7 @@ func tryWithMedia(t *testing.T, s *transcript.Script, address string) *transcrip
 	}
 	media := stage.New(w)
 	defer media.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	return transcript.Try(ctx, s, media, transcript.Options{})
 }

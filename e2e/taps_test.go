@@ -15,14 +15,14 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // TestTaps records one room of each dialect inside the node and replays it. A client with the same address in
@@ -68,7 +68,7 @@ func TestRoundTripIsShown(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	d := driver.Dialects()[0]
 	anna, ben := joinSparse(t, n, d, "trip", "Anna"), joinSparse(t, n, d, "trip", "Ben")
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if err := anna.Publish(ctx, bridge.Camera); err != nil {
 		t.Fatal(err)
@@ -95,7 +95,7 @@ func TestRoundTripIsShown(t *testing.T) {
 // awaitFile waits until exactly one file matches a pattern and contains a text.
 func awaitFile(t *testing.T, pattern, text string) string {
 	t.Helper()
-	for tick, end := time.Tick(10*time.Millisecond), time.Now().Add(bridgetest.Timeout); time.Now().Before(end); <-tick {
+	for tick, end := time.Tick(10*time.Millisecond), time.Now().Add(testkit.Timeout); time.Now().Before(end); <-tick {
 		if files, _ := filepath.Glob(pattern); len(files) == 1 {
 			if data, _ := os.ReadFile(files[0]); strings.Contains(string(data), text) {
 				return files[0]
@@ -124,10 +124,10 @@ func watchable(t *testing.T, n *node.Node, name string) {
 
 func joinSparse(t *testing.T, n *node.Node, d driver.Dialect, room, name string) driver.Driver {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	addr, path := n.Place(d.Name)
-	c := d.New(driver.Options{Addr: addr, Path: path, Name: name, Media: mediatest.Config{Sparse: true}})
+	c := d.New(driver.Options{Addr: addr, Path: path, Name: name, Media: synth.Config{Sparse: true}})
 	t.Cleanup(func() { c.Close() })
 	if err := c.Join(ctx, room, bridge.NoRole); err != nil {
 		t.Fatal(err)

@@ -11,21 +11,21 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // A subscriber with high packet loss gets a lower layer.
 func TestCongestionLowersTheLayer(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
-	client, id := newClient(t, mediatest.Config{Simulcast: true, Bitrate: 900_000}), bridge.NewPublicationID()
+	client, id := newClient(t, synth.Config{Simulcast: true, Bitrate: 900_000}), bridge.NewPublicationID()
 	up, p := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Simulcast: true}), newPeer(t, client)
 	must(t, up.Receive(id, bridge.Camera))
 	must(t, p.Publish(true, true))
 	clientOffers(ctx, t, up, p)
-	_, c := subscribe(ctx, t, e, id, mediatest.Config{NoCandidates: true}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, e, id, synth.Config{NoCandidates: true}, bridge.PeerOptions{})
 	must(t, waitLayer(ctx, c, id.String(), 2))
-	proxy.Set(mediatest.Loss{Down: 0.25})
+	proxy.Set(synth.Loss{Down: 0.25})
 	for !slices.ContainsFunc(e.PeerStats(), func(s media.PeerStats) bool { return len(s.Sends) > 0 && s.Estimate > 0 }) {
 		must(t, c.WaitPackets(ctx, id.String(), "audio", 1))
 	}
@@ -36,7 +36,7 @@ func TestCongestionLowersTheLayer(t *testing.T) {
 }
 
 // waitSent waits until one of the layers is sent, even if loss makes its frames undecodable.
-func waitSent(ctx context.Context, e *media.Engine, c *mediatest.Peer, stream string, rids ...string) error {
+func waitSent(ctx context.Context, e *media.Engine, c *synth.Peer, stream string, rids ...string) error {
 	for {
 		for _, p := range e.PeerStats() {
 			for _, s := range p.Sends {
@@ -54,17 +54,17 @@ func waitSent(ctx context.Context, e *media.Engine, c *mediatest.Peer, stream st
 // watched is a viewer of a three-layer camera behind an impaired network path.
 type watched struct {
 	e      *media.Engine
-	proxy  *mediatest.Proxy
-	viewer *mediatest.Peer
+	proxy  *synth.Proxy
+	viewer *synth.Peer
 	stream string
 	answer string // the viewer's SDP answer
 }
 
-func watch(ctx context.Context, t *testing.T, cfg mediatest.Config) watched {
+func watch(ctx context.Context, t *testing.T, cfg synth.Config) watched {
 	t.Helper()
 	w := watched{}
 	w.e, w.proxy = lossyEngine(t)
-	client, id := newClient(t, mediatest.Config{Simulcast: true, Bitrate: 1_600_000}), bridge.NewPublicationID()
+	client, id := newClient(t, synth.Config{Simulcast: true, Bitrate: 1_600_000}), bridge.NewPublicationID()
 	w.stream = id.String()
 	up, p := newSide(t, w.e, bridge.NewParticipantID(), bridge.PeerOptions{Simulcast: true}), newPeer(t, client)
 	must(t, up.Receive(id, bridge.Camera))
@@ -79,13 +79,13 @@ func watch(ctx context.Context, t *testing.T, cfg mediatest.Config) watched {
 }
 
 // rate limits the bandwidth to the viewer, in bit/s.
-func (w *watched) rate(bps int) { w.proxy.Set(mediatest.Loss{Rate: bps, Delay: 10 * time.Millisecond}) }
+func (w *watched) rate(bps int) { w.proxy.Set(synth.Loss{Rate: bps, Delay: 10 * time.Millisecond}) }
 
 // With TWCC, a viewer gets the layer that fits its bandwidth, and probing restores a higher layer soon after the
 // bandwidth returns.
 func TestLayerFollowsThePath(t *testing.T) {
 	ctx := testContext(t)
-	w := watch(ctx, t, mediatest.Config{NoCandidates: true})
+	w := watch(ctx, t, synth.Config{NoCandidates: true})
 	if !strings.Contains(w.answer, "transport-wide-cc") {
 		t.Fatalf("TWCC was not negotiated: %s", w.answer)
 	}
@@ -109,8 +109,8 @@ func TestNoProbesWithoutTWCC(t *testing.T) {
 		"no feedback":        func(s string) string { return strings.ReplaceAll(s, " transport-cc", " ccm tmmbr") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := watch(ctx, t, mediatest.Config{NoCandidates: true, Munge: munge})
-			w.proxy.Set(mediatest.Loss{Down: 0.3})
+			w := watch(ctx, t, synth.Config{NoCandidates: true, Munge: munge})
+			w.proxy.Set(synth.Loss{Down: 0.3})
 			must(t, waitSent(ctx, w.e, w.viewer, w.stream, "q"))
 			if s := w.e.Stats(); s.Padding != 0 {
 				t.Errorf("%d padding packets were sent, want 0", s.Padding)
@@ -123,13 +123,13 @@ func TestNoProbesWithoutTWCC(t *testing.T) {
 func TestPublisherREMBFollowsViewer(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{Bitrate: 1_500_000, FPS: 5, Follow: true}, bridge.PeerOptions{})
-	_, c := subscribe(ctx, t, e, p.id, mediatest.Config{NoCandidates: true}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{Bitrate: 1_500_000, FPS: 5, Follow: true}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, e, p.id, synth.Config{NoCandidates: true}, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, "", 5))
-	proxy.Set(mediatest.Loss{Rate: 500_000, Delay: 10 * time.Millisecond})
+	proxy.Set(synth.Loss{Rate: 500_000, Delay: 10 * time.Millisecond})
 	must(t, p.peer.WaitBitrate(ctx, 600_000))
 	must(t, c.WaitPackets(ctx, "", "video", 100))
-	proxy.Set(mediatest.Loss{})
+	proxy.Set(synth.Loss{})
 	until(ctx, t, "a higher REMB", func() bool { return p.peer.MaxBitrate() >= 1_500_000 })
 }
 
@@ -138,8 +138,8 @@ func TestPublisherREMBFollowsViewer(t *testing.T) {
 func TestStarvedViewer(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{Bitrate: 600_000}, bridge.PeerOptions{})
-	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{NoCandidates: true}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{Bitrate: 600_000}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, p.id, synth.Config{NoCandidates: true}, bridge.PeerOptions{})
 	awaitPaused := func(paused bool) {
 		t.Helper()
 		s.await(ctx, "pause, or its end", func(e bridge.Event) bool {
@@ -148,7 +148,7 @@ func TestStarvedViewer(t *testing.T) {
 		})
 	}
 	must(t, c.WaitVideo(ctx, "", 5))
-	proxy.Set(mediatest.Loss{Rate: 300_000, Delay: 10 * time.Millisecond})
+	proxy.Set(synth.Loss{Rate: 300_000, Delay: 10 * time.Millisecond})
 	awaitPaused(true)
 	sent := func() (keys uint64) {
 		for _, peer := range e.PeerStats() {
@@ -160,7 +160,7 @@ func TestStarvedViewer(t *testing.T) {
 	}
 	before := sent()
 	until(ctx, t, "a still", func() bool { return sent() > before })
-	proxy.Set(mediatest.Loss{})
+	proxy.Set(synth.Loss{})
 	awaitPaused(false)
 	must(t, c.WaitVideo(ctx, "", 20))
 }

@@ -11,7 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 func (s *side) awaitChannel(ctx context.Context, label string, open bool) {
@@ -37,10 +37,10 @@ func testDataChannels(t *testing.T, engine func(*media.Config)) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx, e := testContext(t), newEngine(t, engine)
-			s, c := newSide(t, e, bridge.NewParticipantID(), tt.o), newPeer(t, newClient(t, mediatest.Config{}))
-			got := make(chan mediatestMessage, 1024)
+			s, c := newSide(t, e, bridge.NewParticipantID(), tt.o), newPeer(t, newClient(t, synth.Config{}))
+			got := make(chan synthMessage, 1024)
 			c.OnMessage(func(label string, text bool, data []byte) {
-				got <- mediatestMessage{label, text, string(data)}
+				got <- synthMessage{label, text, string(data)}
 			})
 			must(t, s.Send(bridge.PublicationID{}, bridge.SendOptions{}))
 			if code := bridge.CodeOf(s.Message("default", true, []byte("too early"))); code != bridge.Unavailable {
@@ -55,7 +55,7 @@ func testDataChannels(t *testing.T, engine func(*media.Config)) {
 			}
 			s.awaitChannel(ctx, "default", true)
 			must(t, c.WaitChannel(ctx, "default"))
-			for _, m := range []mediatestMessage{{"default", true, "text"}, {"default", false, "\x00binary"}} {
+			for _, m := range []synthMessage{{"default", true, "text"}, {"default", false, "\x00binary"}} {
 				lossy := len(tt.o.Lossy) > 0
 				deliver(t, lossy, func() error { return s.Message(m.label, m.text, []byte(m.data)) }, func() {
 					r := <-got
@@ -99,7 +99,7 @@ func deliver(t *testing.T, lossy bool, send func() error, wait func()) {
 	wait()
 }
 
-type mediatestMessage struct {
+type synthMessage struct {
 	label string
 	text  bool
 	data  string
@@ -108,7 +108,7 @@ type mediatestMessage struct {
 // Large messages are received, and the send buffer for a client that does not read is bounded.
 func TestDataChannelBounds(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, c.OpenChannel("big"))
 	must(t, c.OpenChannel("slow"))
 	must(t, c.Subscribe(1, 0))

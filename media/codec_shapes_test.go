@@ -9,19 +9,19 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // A subscriber is offered the publisher's codec. One that does not support it still gets audio, and the missing
 // video is reported.
 func TestCodecsOfBothSides(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	h264 := mediatest.Config{Codec: webrtc.MimeTypeH264}
+	h264 := synth.Config{Codec: webrtc.MimeTypeH264}
 	p := publish(ctx, t, e, h264, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	stream := p.id.String()
 
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(p.id, bridge.SendOptions{}))
 	offer, _ := serverOffers(ctx, t, s, c)
 	if strings.Contains(offer, "VP8") || !strings.Contains(offer, "H264") {
@@ -34,7 +34,7 @@ func TestCodecsOfBothSides(t *testing.T) {
 
 	// The codec is not known yet when it is negotiated.
 	later := bridge.NewPublicationID()
-	_, early := subscribe(ctx, t, e, later, mediatest.Config{}, bridge.PeerOptions{})
+	_, early := subscribe(ctx, t, e, later, synth.Config{}, bridge.PeerOptions{})
 	up, q := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, h264))
 	must(t, up.Receive(later, bridge.Camera))
 	must(t, q.Publish(true, true))
@@ -42,7 +42,7 @@ func TestCodecsOfBothSides(t *testing.T) {
 	must(t, early.WaitPackets(ctx, later.String(), "video", 50))
 
 	// A client without H.264.
-	deaf, blind := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Codecs: []string{"opus", "VP8"}}), newPeer(t, newClient(t, mediatest.Config{}))
+	deaf, blind := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Codecs: []string{"opus", "VP8"}}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, deaf.Send(p.id, bridge.SendOptions{}))
 	serverOffers(ctx, t, deaf, blind)
 	must(t, blind.WaitAudio(ctx, stream))
@@ -64,7 +64,7 @@ func TestPeerNegotiateOnlyWhenUseful(t *testing.T) {
 		return n
 	}
 	// The client has offered to receive only.
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, c.Subscribe(1, 0))
 	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{}))
 	clientOffers(ctx, t, s, c)
@@ -73,7 +73,7 @@ func TestPeerNegotiateOnlyWhenUseful(t *testing.T) {
 		t.Errorf("PeerNegotiate was emitted %d times", n)
 	}
 	// The server made the offer, and could add m-lines.
-	s, c = newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	s, c = newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{NoVideo: true}))
 	serverOffers(ctx, t, s, c)
 	must(t, s.Receive(bridge.NewPublicationID(), bridge.Camera))

@@ -11,8 +11,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
 	"dragoman/media/sdp"
+	"dragoman/media/synth"
 )
 
 // samples returns the offers of old and new browsers by name.
@@ -118,8 +118,8 @@ func TestOffersOfAllBrowsers(t *testing.T) {
 // An offer that changes an m-line's kind is rejected without harming the connection.
 func TestLineKeepsItsKind(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{FewCodecs: true}, bridge.PeerOptions{})
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{FewCodecs: true}))
+	p := publish(ctx, t, e, synth.Config{FewCodecs: true}, bridge.PeerOptions{})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{FewCodecs: true}))
 	must(t, s.Send(p.id, bridge.SendOptions{}))
 	must(t, c.Subscribe(1, 1))
 	offer, _ := clientOffers(ctx, t, s, c)

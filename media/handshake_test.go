@@ -11,7 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // A client with the ICE password but a certificate that does not match its SDP fingerprint does not connect.
@@ -24,7 +24,7 @@ func TestAnotherCertificate(t *testing.T) {
 				text = strings.ReplaceAll(text, "a=setup:actpass", "a=setup:"+setup)
 				return fingerprint.ReplaceAllString(text, "a=fingerprint:"+signalled+"\r")
 			}
-			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{Munge: munge, FewCodecs: true}))
+			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{Munge: munge, FewCodecs: true}))
 			must(t, c.Subscribe(1, 0))
 			clientOffers(ctx, t, s, c)
 			s.awaitState(ctx, bridge.PeerFailed)
@@ -54,7 +54,7 @@ func TestPasswordsAreNotLogged(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t, func(c *media.Config) {
 		c.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{FewCodecs: true}))
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{FewCodecs: true}))
 	must(t, c.Subscribe(1, 0))
 	offer, answer := clientOffers(ctx, t, s, c)
 	s.awaitState(ctx, bridge.PeerConnected)
@@ -71,7 +71,7 @@ func TestPasswordsAreNotLogged(t *testing.T) {
 func TestUnnegotiatedSCTP(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	id := bridge.NewPublicationID()
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{FewCodecs: true}))
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{FewCodecs: true}))
 	must(t, s.Receive(id, bridge.Camera))
 	must(t, c.Publish(true, true))
 	must(t, c.OpenChannel("unwanted"))
@@ -80,6 +80,6 @@ func TestUnnegotiatedSCTP(t *testing.T) {
 	answer, err := s.Answer(ctx, bridge.SDP(strings.Replace(offer, "m=application 9", "m=application 0", 1)))
 	must(t, err)
 	must(t, c.Accept(ctx, strings.Replace(string(answer), "m=application 0", "m=application 9", 1)))
-	_, viewer := subscribe(ctx, t, e, id, mediatest.Config{FewCodecs: true}, bridge.PeerOptions{})
+	_, viewer := subscribe(ctx, t, e, id, synth.Config{FewCodecs: true}, bridge.PeerOptions{})
 	must(t, viewer.WaitVideo(ctx, "", 60)) // four seconds, in which SCTP sends three INITs
 }

@@ -14,15 +14,15 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 func TestMain(m *testing.M) {
-	bridgetest.SetParallel(16)
-	leaks.Main(everyEngine{m}, goleak.IgnoreTopFunction(mediatest.Stuck))
+	testkit.SetParallel(16)
+	leaks.Main(everyEngine{m}, goleak.IgnoreTopFunction(synth.Stuck))
 }
 
 var (
@@ -64,7 +64,7 @@ func testContext(t *testing.T) context.Context {
 
 func limited(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -92,9 +92,9 @@ func newEngine(t *testing.T, change ...func(*media.Config)) *media.Engine {
 	return e
 }
 
-func newClient(t *testing.T, cfg mediatest.Config) *mediatest.Client {
+func newClient(t *testing.T, cfg synth.Config) *synth.Client {
 	t.Helper()
-	c := mediatest.NewClient(cfg)
+	c := synth.NewClient(cfg)
 	t.Cleanup(c.Close)
 	return c
 }
@@ -197,7 +197,7 @@ func must(t testing.TB, err error) {
 }
 
 // serverOffers negotiates with an offer of the engine's.
-func serverOffers(ctx context.Context, t testing.TB, s *side, c *mediatest.Peer) (offer, answer string) {
+func serverOffers(ctx context.Context, t testing.TB, s *side, c *synth.Peer) (offer, answer string) {
 	t.Helper()
 	o, err := s.Offer(ctx)
 	must(t, err)
@@ -208,7 +208,7 @@ func serverOffers(ctx context.Context, t testing.TB, s *side, c *mediatest.Peer)
 }
 
 // clientOffers negotiates with an offer of the client's.
-func clientOffers(ctx context.Context, t testing.TB, s *side, c *mediatest.Peer) (offer, answer string) {
+func clientOffers(ctx context.Context, t testing.TB, s *side, c *synth.Peer) (offer, answer string) {
 	t.Helper()
 	offer, err := c.Offer(ctx)
 	must(t, err)
@@ -218,7 +218,7 @@ func clientOffers(ctx context.Context, t testing.TB, s *side, c *mediatest.Peer)
 	return offer, string(a)
 }
 
-func newPeer(t testing.TB, c *mediatest.Client) *mediatest.Peer {
+func newPeer(t testing.TB, c *synth.Client) *synth.Peer {
 	t.Helper()
 	p, err := c.Peer()
 	must(t, err)
@@ -228,13 +228,13 @@ func newPeer(t testing.TB, c *mediatest.Client) *mediatest.Peer {
 // published is a client that publishes its camera on a server offer, as Ahoy clients do.
 type published struct {
 	*side
-	client *mediatest.Client
-	peer   *mediatest.Peer
+	client *synth.Client
+	peer   *synth.Peer
 	owner  bridge.ParticipantID
 	id     bridge.PublicationID
 }
 
-func publish(ctx context.Context, t *testing.T, e *media.Engine, cfg mediatest.Config, o bridge.PeerOptions) published {
+func publish(ctx context.Context, t *testing.T, e *media.Engine, cfg synth.Config, o bridge.PeerOptions) published {
 	t.Helper()
 	p := published{client: newClient(t, cfg), owner: bridge.NewParticipantID(), id: bridge.NewPublicationID()}
 	p.side, p.peer = newSide(t, e, p.owner, o), newPeer(t, p.client)
@@ -249,7 +249,7 @@ func publish(ctx context.Context, t *testing.T, e *media.Engine, cfg mediatest.C
 }
 
 // subscribe creates a client that receives a publication on a server offer, as Ahoy clients do.
-func subscribe(ctx context.Context, t *testing.T, e *media.Engine, id bridge.PublicationID, cfg mediatest.Config, o bridge.PeerOptions) (*side, *mediatest.Peer) {
+func subscribe(ctx context.Context, t *testing.T, e *media.Engine, id bridge.PublicationID, cfg synth.Config, o bridge.PeerOptions) (*side, *synth.Peer) {
 	t.Helper()
 	s, c := newSide(t, e, bridge.NewParticipantID(), o), newPeer(t, newClient(t, cfg))
 	must(t, s.Send(id, bridge.SendOptions{}))

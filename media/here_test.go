@@ -10,7 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // Some browsers do not use loopback candidates, so a server on a loopback address is also reachable through
@@ -29,8 +29,8 @@ func testLoopbackOffersAnotherLocalAddress(t *testing.T, engine func(*media.Conf
 	if want := another(t).IsValid(); other != want {
 		t.Fatalf("advertised %v; the host has another address: %v", e.AdvertisedAddrs(), want)
 	}
-	p := publish(ctx, t, e, mediatest.Config{NoLoopback: other}, bridge.PeerOptions{})
-	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{NoLoopback: other}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{NoLoopback: other}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, p.id, synth.Config{NoLoopback: other}, bridge.PeerOptions{})
 	s.awaitState(ctx, bridge.PeerConnected)
 	must(t, c.WaitVideo(ctx, "", 10))
 }

@@ -11,7 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // Media flows in both directions with every SRTP profile, DTLS role and transport.
@@ -23,16 +23,16 @@ func testPaths(t *testing.T, engine func(*media.Config)) {
 	}
 	for _, x := range []struct {
 		name string
-		cfg  mediatest.Config
+		cfg  synth.Config
 		path string
 	}{
-		{"AES-128-GCM", mediatest.Config{SRTP: dtls.SRTP_AEAD_AES_128_GCM}, "udp"},
-		{"AES-256-GCM", mediatest.Config{SRTP: dtls.SRTP_AEAD_AES_256_GCM}, "udp"},
-		{"AES-CM", mediatest.Config{SRTP: dtls.SRTP_AES128_CM_HMAC_SHA1_80}, "udp"},
-		{"AES-CM by TCP", mediatest.Config{SRTP: dtls.SRTP_AES128_CM_HMAC_SHA1_80, TCP: true}, "tcp"},
-		{"client is DTLS client", mediatest.Config{Munge: munge("active")}, "udp"},
-		{"client is DTLS server", mediatest.Config{Munge: munge("passive")}, "udp"},
-		{"client is DTLS server by TCP", mediatest.Config{Munge: munge("passive"), TCP: true}, "tcp"},
+		{"AES-128-GCM", synth.Config{SRTP: dtls.SRTP_AEAD_AES_128_GCM}, "udp"},
+		{"AES-256-GCM", synth.Config{SRTP: dtls.SRTP_AEAD_AES_256_GCM}, "udp"},
+		{"AES-CM", synth.Config{SRTP: dtls.SRTP_AES128_CM_HMAC_SHA1_80}, "udp"},
+		{"AES-CM by TCP", synth.Config{SRTP: dtls.SRTP_AES128_CM_HMAC_SHA1_80, TCP: true}, "tcp"},
+		{"client is DTLS client", synth.Config{Munge: munge("active")}, "udp"},
+		{"client is DTLS server", synth.Config{Munge: munge("passive")}, "udp"},
+		{"client is DTLS server by TCP", synth.Config{Munge: munge("passive"), TCP: true}, "tcp"},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			ctx := testContext(t)
@@ -70,8 +70,8 @@ func testUnknownSenders(t *testing.T, engine func(*media.Config)) {
 	var cfg media.Config
 	engine(&cfg)
 	ctx, e := testContext(t), newEngine(t, engine)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	_, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, "", 5))
 	udp, _ := e.Addrs()
 	for range 10 {

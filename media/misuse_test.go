@@ -10,7 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 func TestMisuse(t *testing.T) {
@@ -20,7 +20,7 @@ func TestMisuse(t *testing.T) {
 		must(t, s.Receive(id, bridge.Camera))
 		offer, err := s.Offer(ctx)
 		must(t, err)
-		c := newPeer(t, newClient(t, mediatest.Config{}))
+		c := newPeer(t, newClient(t, synth.Config{}))
 		must(t, c.Publish(true, true))
 		answer, err = c.Answer(ctx, string(offer))
 		must(t, err)
@@ -28,7 +28,7 @@ func TestMisuse(t *testing.T) {
 	}
 	clients := func(ctx context.Context, t *testing.T) string {
 		t.Helper()
-		c := newPeer(t, newClient(t, mediatest.Config{}))
+		c := newPeer(t, newClient(t, synth.Config{}))
 		must(t, c.Publish(true, true))
 		offer, err := c.Offer(ctx)
 		must(t, err)
@@ -142,8 +142,8 @@ func TestMisuse(t *testing.T) {
 // An invalid offer does not harm a connected peer.
 func TestBadReofferDoesNoHarm(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(p.id, bridge.SendOptions{}))
 	must(t, c.Subscribe(1, 1))
 	offer, _ := clientOffers(ctx, t, s, c)
@@ -162,7 +162,7 @@ func TestCloseDuringNegotiation(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	for step := range 4 {
 		p := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Channels: []string{"default"}})
-		c := newPeer(t, newClient(t, mediatest.Config{}))
+		c := newPeer(t, newClient(t, synth.Config{}))
 		must(t, c.Publish(true, true))
 		must(t, p.Receive(bridge.NewPublicationID(), bridge.Camera))
 		var offer bridge.SDP
@@ -211,7 +211,7 @@ func TestConnectTimeout(t *testing.T) {
 	must(t, s.Receive(bridge.NewPublicationID(), bridge.Camera))
 	offer, err := s.Offer(ctx)
 	must(t, err)
-	c := newPeer(t, newClient(t, mediatest.Config{NoCandidates: true}))
+	c := newPeer(t, newClient(t, synth.Config{NoCandidates: true}))
 	must(t, c.Publish(true, true))
 	answer, err := c.Answer(ctx, string(offer))
 	must(t, err)
@@ -245,8 +245,8 @@ func testEngineCloses(t *testing.T, engine func(*media.Config)) {
 
 func TestNothingIsLeft(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, "", 5))
 	if n := e.Stats(); n.Peers != 2 || n.Publications != 1 || n.Subscriptions != 1 || n.PacketsIn == 0 || n.PacketsOut == 0 {
 		t.Errorf("%+v", n)

@@ -7,7 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // Media resumes without renegotiation after the clients' addresses change, whichever side offered.
@@ -18,7 +18,7 @@ func testClientsMove(t *testing.T, engine func(*media.Config)) {
 		t.Run(name, func(t *testing.T) {
 			ctx := testContext(t)
 			e, proxy := lossyEngine(t, engine)
-			cfg := mediatest.Config{NoCandidates: true}
+			cfg := synth.Config{NoCandidates: true}
 			p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
 			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, cfg))
 			must(t, s.Send(p.id, bridge.SendOptions{}))

@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 func TestServerOffersPublishAndSubscribe(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	ahoy := mediatest.Config{NoCandidates: true}
+	ahoy := synth.Config{NoCandidates: true}
 	p := publish(ctx, t, e, ahoy, bridge.PeerOptions{Codecs: []string{"opus", "VP8"}})
 	p.awaitState(ctx, bridge.PeerConnected)
 	p.awaitTrack(ctx, p.id, bridge.Audio, true)
@@ -48,8 +48,8 @@ func TestOfferText(t *testing.T) {
 // PeerOptions.Mark prefixes the mids of an offer, and the answer repeats them.
 func TestMark(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Mark: "s7-"}), newPeer(t, newClient(t, mediatest.Config{}))
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Mark: "s7-"}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(p.id, bridge.SendOptions{}))
 	offer, answer := serverOffers(ctx, t, s, c)
 	for what, text := range map[string]string{"offer": offer, "answer": answer} {
@@ -66,10 +66,10 @@ func TestMark(t *testing.T) {
 // A publication that is dropped and added again with more tracks while an offer is pending is still sent.
 func TestSendAgainDuringOffer(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
 	for name, o := range map[string]bridge.SendOptions{"audio first": {NoVideo: true}, "video first": {NoAudio: true}} {
 		t.Run(name, func(t *testing.T) {
-			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+			s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 			must(t, s.Send(p.id, o))
 			offer, err := s.Offer(ctx)
 			must(t, err)

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
 	"dragoman/media/sdp"
+	"dragoman/media/synth"
 )
 
 // RED (RFC 2198) precedes Opus on m-lines where the client sends, so that browsers use it. It follows Opus
@@ -49,13 +49,13 @@ func TestREDIsNegotiated(t *testing.T) {
 func TestREDUnderLoss(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
-	cfg := mediatest.Config{NoCandidates: true, Redundant: true}
+	cfg := synth.Config{NoCandidates: true, Redundant: true}
 	p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
 	_, c := subscribe(ctx, t, e, p.id, cfg, bridge.PeerOptions{})
 	must(t, c.WaitAudio(ctx, ""))
-	proxy.Set(mediatest.Loss{Down: 0.1})
+	proxy.Set(synth.Loss{Down: 0.1})
 	must(t, c.WaitRedundant(ctx, 50))
-	proxy.Set(mediatest.Loss{})
+	proxy.Set(synth.Loss{})
 	if a := c.Stats()[p.id.String()+"/audio"]; a.Wrong+a.Backward > 0 {
 		t.Errorf("audio: %+v", a)
 	}

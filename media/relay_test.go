@@ -12,7 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // relayed connects two engines by a relay. change, if not nil, edits the exchanged parameters.
@@ -64,11 +64,11 @@ func TestRelay(t *testing.T) { forBothEngines(t, testRelay) }
 
 func testRelay(t *testing.T, engine func(*media.Config)) {
 	ctx, a, b := testContext(t), newEngine(t, engine), newEngine(t, engine)
-	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, a, synth.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	p.awaitTrack(ctx, p.id, bridge.Audio, true)
 	at, bt := relayed(ctx, t, a, b, nil)
-	_, first := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	_, first := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, first.WaitConnected(ctx))
 	until(ctx, t, "demand", func() bool { w := b.Demands()[p.id]; return w.Sound && w.Video && w.Room == "room" })
 	if o := a.Availability(p.id); !o.FromClient || !o.Sound || len(o.Layers) != 1 || !o.Open[bridge.Video] {
@@ -81,11 +81,11 @@ func testRelay(t *testing.T, engine func(*media.Config)) {
 	ssrc := pull(t, a, at, bt, p.id, bridge.Video, "")
 	must(t, first.WaitVideo(ctx, "", 30))
 	must(t, first.WaitAudio(ctx, ""))
-	_, second := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
-	_, third := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	_, second := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
+	_, third := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, second.WaitVideo(ctx, "", 30))
 	must(t, third.WaitVideo(ctx, "", 30))
-	for _, c := range []*mediatest.Peer{first, second, third} {
+	for _, c := range []*synth.Peer{first, second, third} {
 		v := c.Stats()[p.id.String()+"/video"]
 		clean(t, "relayed video", v)
 		if s := c.Stats()[p.id.String()+"/audio"]; s.Silent > 0 {
@@ -126,10 +126,10 @@ func testRelay(t *testing.T, engine func(*media.Config)) {
 // causes no gap.
 func TestRelayedLayers(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
+	p := publish(ctx, t, a, synth.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
 	until(ctx, t, "three layers", func() bool { return len(a.Availability(p.id).Layers) == 3 })
 	at, bt := relayed(ctx, t, a, b, nil)
-	s, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, s.Prefer(p.id, bridge.LayerWish{RID: "q"}))
 	must(t, bt.Watch(p.id))
 	bt.SetAvailability(p.id, a.Availability(p.id))
@@ -164,9 +164,9 @@ func TestRelayedLayers(t *testing.T) {
 // closed gate are not relayed.
 func TestRelayRepairsAndGates(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, a, synth.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
-	proxy, err := mediatest.NewProxy()
+	proxy, err := synth.NewProxy()
 	must(t, err)
 	udp, _ := a.Addrs()
 	proxy.Start(udp)
@@ -176,8 +176,8 @@ func TestRelayRepairsAndGates(t *testing.T) {
 		f[4], f[5] = proxy.Addr().Addr().String(), strconv.Itoa(int(proxy.Addr().Port()))
 		a.Candidates, b.Candidates = []string{strings.Join(f, " ")}, nil
 	})
-	proxy.Set(mediatest.Loss{Down: 0.05, Up: 0.05})
-	_, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	proxy.Set(synth.Loss{Down: 0.05, Up: 0.05})
+	_, c := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitConnected(ctx))
 	pull(t, a, at, bt, p.id, bridge.Audio, "")
 	pull(t, a, at, bt, p.id, bridge.Video, "")
@@ -187,12 +187,12 @@ func TestRelayRepairsAndGates(t *testing.T) {
 		t.Errorf("%d dropped, %d repeated; video %+v, audio %+v", proxy.Drops(), at.Stats().Repeated, v, s)
 	}
 	t.Logf("%d dropped, %d repeated, of %d packets", proxy.Drops(), at.Stats().Repeated, at.Stats().PacketsOut)
-	proxy.Set(mediatest.Loss{})
+	proxy.Set(synth.Loss{})
 	a.Gate(p.id, bridge.Audio, false)
 	a.Gate(p.id, bridge.Video, false)
 	must(t, c.WaitSilence(ctx, "", 300*time.Millisecond))
 	bt.SetAvailability(p.id, a.Availability(p.id))
-	_, late := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	_, late := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, late.WaitConnected(ctx))
 	crossed := at.Stats().PacketsOut
 	must(t, late.WaitSilence(ctx, "", 300*time.Millisecond))
@@ -206,7 +206,7 @@ func TestRelayRepairsAndGates(t *testing.T) {
 // A relay rejects a wrong certificate, a reused SSRC, and publications that are not local.
 func TestRelayRefusals(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{Sparse: true}, bridge.PeerOptions{})
+	p := publish(ctx, t, a, synth.Config{Sparse: true}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	at, bt := relayed(ctx, t, a, b, nil)
 	ssrc := pull(t, a, at, bt, p.id, bridge.Video, "")
@@ -253,10 +253,10 @@ func TestRelayRefusals(t *testing.T) {
 // When the other end closes, the relay ends, the demand remains, and a new relay restores the video.
 func TestRelayIsLost(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, a, synth.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	at, bt := relayed(ctx, t, a, b, nil)
-	_, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitConnected(ctx))
 	pull(t, a, at, bt, p.id, bridge.Video, "")
 	must(t, c.WaitVideo(ctx, "", 5))

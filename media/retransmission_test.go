@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // Every audio packet and frame arrives once and unchanged, despite loss and reordering on both hops.
@@ -26,20 +26,20 @@ func TestRepairOverLossyNetwork(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx := testContext(t)
 			e, proxy := lossyEngine(t)
-			cfg := mediatest.Config{NoCandidates: true, Bitrate: 600_000, Munge: tt.munge}
+			cfg := synth.Config{NoCandidates: true, Bitrate: 600_000, Munge: tt.munge}
 			if tt.delay > 0 {
 				// Audio that was recovered upstream stays cached for only another third of a second. Ten NACKs a
 				// second would give three tries, and occasionally all three are lost.
-				cfg.NACKGap = mediatest.SoundGap
+				cfg.NACKGap = synth.SoundGap
 			}
 			p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
 			r, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, cfg))
 			must(t, r.Send(p.id, bridge.SendOptions{}))
 			_, answer := serverOffers(ctx, t, r, c)
 			must(t, c.WaitVideo(ctx, "", 10))
-			proxy.Set(mediatest.Loss{Up: 0.05, Down: 0.05, Reordered: 0.02, Doubled: 0.01, Delay: tt.delay})
+			proxy.Set(synth.Loss{Up: 0.05, Down: 0.05, Reordered: 0.02, Doubled: 0.01, Delay: tt.delay})
 			must(t, c.WaitVideo(ctx, "", 150))
-			proxy.Set(mediatest.Loss{})
+			proxy.Set(synth.Loss{})
 			must(t, c.WaitVideo(ctx, "", 30))
 			must(t, c.WaitAudio(ctx, "")) // audio is counted in order, so all earlier packets have arrived
 			v := c.Stats()[p.id.String()+"/video"]

@@ -11,12 +11,12 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // newSpreedConn creates a Spreed-style connection to another member: the client offers, and each m-line is
 // bidirectional.
-func newSpreedConn(t *testing.T, e *media.Engine, c *mediatest.Client, owner bridge.ParticipantID, o bridge.PeerOptions) (*side, *mediatest.Peer) {
+func newSpreedConn(t *testing.T, e *media.Engine, c *synth.Client, owner bridge.ParticipantID, o bridge.PeerOptions) (*side, *synth.Peer) {
 	t.Helper()
 	s, p := newSide(t, e, owner, o), newPeer(t, c)
 	must(t, p.Publish(true, true))
@@ -26,11 +26,11 @@ func newSpreedConn(t *testing.T, e *media.Engine, c *mediatest.Client, owner bri
 func TestClientOffersBothWays(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	o := bridge.PeerOptions{Codecs: []string{"opus", "VP8"}}
-	cfg := mediatest.Config{Munge: mediatest.MungeSpreed}
+	cfg := synth.Config{Munge: synth.MungeSpreed}
 	var (
 		ids     = [2]bridge.PublicationID{bridge.NewPublicationID(), bridge.NewPublicationID()}
-		clients [2]*mediatest.Client
-		peers   [2]*mediatest.Peer
+		clients [2]*synth.Client
+		peers   [2]*synth.Peer
 	)
 	for i := range 2 {
 		clients[i] = newClient(t, cfg)
@@ -61,7 +61,7 @@ func TestClientOffersBothWays(t *testing.T) {
 
 func TestTrickle(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	c := newClient(t, mediatest.Config{Trickle: true, Sparse: true})
+	c := newClient(t, synth.Config{Trickle: true, Sparse: true})
 	id := bridge.NewPublicationID()
 	s, p := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Trickle: true}), newPeer(t, c)
 	must(t, p.Publish(true, true))
@@ -106,7 +106,7 @@ func TestTCP(t *testing.T) { forBothEngines(t, testTCP) }
 func testTCP(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
 	e := newEngine(t, engine, func(c *media.Config) { c.TCP = "127.0.0.1:0" })
-	cfg := mediatest.Config{TCP: true}
+	cfg := synth.Config{TCP: true}
 	p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
 	_, c := subscribe(ctx, t, e, p.id, cfg, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, "", 30))
@@ -118,8 +118,8 @@ func TestLite(t *testing.T) { forBothEngines(t, testLite) }
 func testLite(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
 	e := newEngine(t, engine, func(c *media.Config) { c.ICELite = true })
-	p := publish(ctx, t, e, mediatest.Config{NoCandidates: true}, bridge.PeerOptions{})
-	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{NoCandidates: true}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
 	s.awaitState(ctx, bridge.PeerConnected)
 	must(t, c.WaitVideo(ctx, "", 10))
 }
@@ -129,7 +129,7 @@ func TestAudioOnly(t *testing.T) {
 	s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{})
 	id := bridge.NewPublicationID()
 	must(t, s.Receive(id, bridge.Camera, "audio"))
-	c := newPeer(t, newClient(t, mediatest.Config{}))
+	c := newPeer(t, newClient(t, synth.Config{}))
 	offer, err := s.Offer(ctx)
 	must(t, err)
 	if strings.Contains(string(offer), "m=video") {
@@ -141,7 +141,7 @@ func TestAudioOnly(t *testing.T) {
 	must(t, s.Accept(ctx, bridge.SDP(answer)))
 	s.awaitTrack(ctx, id, bridge.Audio, true)
 
-	s2, c2 := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	s2, c2 := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s2.Send(id, bridge.SendOptions{NoVideo: true}))
 	offer2, _ := serverOffers(ctx, t, s2, c2)
 	if strings.Contains(offer2, "m=video") {
@@ -153,8 +153,8 @@ func TestAudioOnly(t *testing.T) {
 // A subscription may come before the publication, which then begins on it.
 func TestSendBeforeReceive(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	client, owner, id := newClient(t, mediatest.Config{}), bridge.NewParticipantID(), bridge.NewPublicationID()
-	s, c := subscribe(ctx, t, e, id, mediatest.Config{}, bridge.PeerOptions{})
+	client, owner, id := newClient(t, synth.Config{}), bridge.NewParticipantID(), bridge.NewPublicationID()
+	s, c := subscribe(ctx, t, e, id, synth.Config{}, bridge.PeerOptions{})
 	s.awaitState(ctx, bridge.PeerConnected)
 	up, p := newSide(t, e, owner, bridge.PeerOptions{}), newPeer(t, client)
 	must(t, p.Publish(true, true))
@@ -170,9 +170,9 @@ func TestSendBeforeReceive(t *testing.T) {
 // A live peer is negotiated again by either side.
 func TestRenegotiation(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	b := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := subscribe(ctx, t, e, a.id, mediatest.Config{}, bridge.PeerOptions{})
+	a := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	b := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, a.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, a.id.String(), 10))
 
 	must(t, s.Send(b.id, bridge.SendOptions{}))
@@ -187,7 +187,7 @@ func TestRenegotiation(t *testing.T) {
 	clientOffers(ctx, t, s, c)
 	must(t, s.Receive(id, bridge.Camera))
 	s.awaitTrack(ctx, id, bridge.Video, true)
-	_, c2 := subscribe(ctx, t, e, id, mediatest.Config{}, bridge.PeerOptions{})
+	_, c2 := subscribe(ctx, t, e, id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c2.WaitVideo(ctx, id.String(), 10))
 
 	// It takes it away again.
@@ -207,20 +207,20 @@ func TestRenegotiation(t *testing.T) {
 // A screen share is added to a connection whose simulcast packets no longer carry mid and rid.
 func TestScreenBesideLayers(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	client, owner := newClient(t, mediatest.Config{Simulcast: true, Munge: mediatest.MungeLayers}), bridge.NewParticipantID()
+	client, owner := newClient(t, synth.Config{Simulcast: true, Munge: synth.MungeLayers}), bridge.NewParticipantID()
 	camera, screen := bridge.NewPublicationID(), bridge.NewPublicationID()
 	s, p := newSide(t, e, owner, bridge.PeerOptions{Simulcast: true}), newPeer(t, client)
 	must(t, s.Receive(camera, bridge.Camera))
 	must(t, p.Publish(true, true))
 	clientOffers(ctx, t, s, p)
-	_, c := subscribe(ctx, t, e, camera, mediatest.Config{}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, e, camera, synth.Config{}, bridge.PeerOptions{})
 	must(t, waitLayer(ctx, c, camera.String(), 2))
 	must(t, p.WaitReported(ctx))
 
 	must(t, p.PublishScreen())
 	must(t, s.Receive(screen, bridge.Screen, "video"))
 	clientOffers(ctx, t, s, p)
-	_, c2 := subscribe(ctx, t, e, screen, mediatest.Config{}, bridge.PeerOptions{})
+	_, c2 := subscribe(ctx, t, e, screen, synth.Config{}, bridge.PeerOptions{})
 	must(t, c2.WaitVideo(ctx, screen.String(), 10))
 	must(t, c.WaitVideo(ctx, camera.String(), 10))
 	must(t, s.Drop(screen))
@@ -233,8 +233,8 @@ func TestICERestart(t *testing.T) { forBothEngines(t, testICERestart) }
 
 func testICERestart(t *testing.T, engine func(*media.Config)) {
 	ctx, e := testContext(t), newEngine(t, engine)
-	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	a := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(a.id, bridge.SendOptions{}))
 	must(t, c.Subscribe(1, 1))
 	_, first := clientOffers(ctx, t, s, c)
@@ -258,8 +258,8 @@ func TestICERestartByServer(t *testing.T) { forBothEngines(t, testICERestartBySe
 
 func testICERestartByServer(t *testing.T, engine func(*media.Config)) {
 	ctx, e := testContext(t), newEngine(t, engine)
-	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	a := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(a.id, bridge.SendOptions{}))
 	first, _ := serverOffers(ctx, t, s, c)
 	for begin := time.Now(); time.Since(begin) < 4*time.Second; { // wait until the pair is old enough for roaming to apply
@@ -297,7 +297,7 @@ func TestClientCloses(t *testing.T) { forBothEngines(t, testClientCloses) }
 
 func testClientCloses(t *testing.T, engine func(*media.Config)) {
 	ctx, e := testContext(t), newEngine(t, engine)
-	p := publish(ctx, t, e, mediatest.Config{Sparse: true}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{Sparse: true}, bridge.PeerOptions{})
 	p.awaitState(ctx, bridge.PeerConnected)
 	must(t, p.peer.WaitConnected(ctx))
 	must(t, p.peer.Close())
@@ -308,12 +308,12 @@ func testClientCloses(t *testing.T, engine func(*media.Config)) {
 func TestOldFeederStaysOut(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	owner, id := bridge.NewParticipantID(), bridge.NewPublicationID()
-	one, two := newClient(t, mediatest.Config{}), newClient(t, mediatest.Config{})
+	one, two := newClient(t, synth.Config{}), newClient(t, synth.Config{})
 	first, p1 := newSpreedConn(t, e, one, owner, bridge.PeerOptions{})
 	second, p2 := newSpreedConn(t, e, two, owner, bridge.PeerOptions{})
 	must(t, first.Receive(id, bridge.Camera))
 	clientOffers(ctx, t, first, p1)
-	_, c := subscribe(ctx, t, e, id, mediatest.Config{}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, e, id, synth.Config{}, bridge.PeerOptions{})
 	must(t, waitSource(ctx, c, id.String(), one.Source()))
 	must(t, second.Receive(id, bridge.Camera))
 	clientOffers(ctx, t, second, p2)
@@ -365,7 +365,7 @@ func TestDTLSRoles(t *testing.T) {
 		t.Run(tt.offered, func(t *testing.T) {
 			ctx, e := testContext(t), newEngine(t)
 			setup := func(text string) string { return strings.ReplaceAll(text, "a=setup:actpass", "a=setup:"+tt.offered) }
-			c := newPeer(t, newClient(t, mediatest.Config{Munge: setup, Sparse: true}))
+			c := newPeer(t, newClient(t, synth.Config{Munge: setup, Sparse: true}))
 			s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{})
 			must(t, c.Publish(true, true))
 			must(t, c.OpenChannel("default"))

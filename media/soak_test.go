@@ -10,7 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // footprint is the memory and the goroutines in use.
@@ -56,9 +56,9 @@ func TestJoinsAndLeavesLeaveNothing(t *testing.T) {
 		beside = 20   // concurrent joins, because ICE is slow
 		each   = 1500 // bytes per join: less than any leaked connection state
 	)
-	e, watcher := newEngine(t), newClient(t, mediatest.Config{FPS: 1, Bitrate: 8000})
+	e, watcher := newEngine(t), newClient(t, synth.Config{FPS: 1, Bitrate: 8000})
 	ctx := t.Context()
-	camera, id := newClient(t, mediatest.Config{FPS: 1, Bitrate: 8000}), bridge.NewPublicationID() // a low rate keeps the ring small
+	camera, id := newClient(t, synth.Config{FPS: 1, Bitrate: 8000}), bridge.NewPublicationID() // a low rate keeps the ring small
 	up, p := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, camera)
 	must(t, up.Receive(id, bridge.Camera))
 	must(t, p.Publish(true, true))

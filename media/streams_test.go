@@ -8,15 +8,15 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // Tracks with their own stream IDs are added and removed individually. An m-line is reused only after an offer has
 // shown it as idle, even after several such offers.
 func TestPerTrackStreamIDs(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	a := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	as := func(name string, noAudio, noVideo bool) bridge.SendOptions {
 		return bridge.SendOptions{NoAudio: noAudio, NoVideo: noVideo, Streams: [2]string{name + "|sound", name + "|picture"}}
 	}
@@ -53,9 +53,9 @@ func TestPerTrackStreamIDs(t *testing.T) {
 // packets would reach the client ahead of their SDP.
 func TestPausedFromTheStart(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	heard := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	paused := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := subscribe(ctx, t, e, heard.id, mediatest.Config{}, bridge.PeerOptions{})
+	heard := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	paused := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, heard.id, synth.Config{}, bridge.PeerOptions{})
 	paused.awaitTrack(ctx, paused.id, bridge.Video, true)
 	must(t, c.WaitVideo(ctx, heard.id.String(), 1))
 	must(t, s.Send(paused.id, bridge.SendOptions{}))

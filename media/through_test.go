@@ -13,9 +13,9 @@ import (
 	"github.com/pion/rtp"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // pipe writes the packets of one engine's outlet to another engine's inlet.
@@ -96,13 +96,13 @@ func TestThrough(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t, onePath), newEngine(t, onePath)
 	for _, way := range [][2]*media.Engine{{a, b}, {b, a}} {
 		from, to := way[0], way[1]
-		p := publish(ctx, t, from, mediatest.Config{}, bridge.PeerOptions{})
+		p := publish(ctx, t, from, synth.Config{}, bridge.PeerOptions{})
 		o := offered(ctx, t, from, p.id, 1)
 		if !o.FromClient || o.FromInlet || o.Codecs != [2]string{"opus", "VP8"} || o.Params[bridge.Audio] == "" {
 			t.Fatalf("offered: %+v", o)
 		}
 		wished := to.DemandChanged()
-		_, c := subscribe(ctx, t, to, p.id, mediatest.Config{}, bridge.PeerOptions{})
+		_, c := subscribe(ctx, t, to, p.id, synth.Config{}, bridge.PeerOptions{})
 		must(t, c.WaitConnected(ctx))
 		<-wished
 		until(ctx, t, "demand", func() bool { w := to.Demands()[p.id]; return w.Sound && w.Video })
@@ -141,7 +141,7 @@ func TestThrough(t *testing.T) {
 // one causes no gap.
 func TestThroughLayers(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
+	p := publish(ctx, t, a, synth.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
 	o := offered(ctx, t, a, p.id, 3)
 	var outs sync.Map // of rid
 	in := newInlet(t, b, p.id, func(rid string) {
@@ -150,7 +150,7 @@ func TestThroughLayers(t *testing.T) {
 		}
 	})
 	in.SetAvailability(o)
-	s, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	var before *media.Outlet
 	for i, rid := range []string{"q", "f", "h"} {
 		must(t, s.Prefer(p.id, bridge.LayerWish{RID: rid}))
@@ -181,7 +181,7 @@ func TestThroughLayers(t *testing.T) {
 // A closed gate forwards nothing, and video resumes at a key frame when it opens.
 func TestThroughGates(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, a, synth.Config{}, bridge.PeerOptions{})
 	o := offered(ctx, t, a, p.id, 1)
 	var out atomic.Pointer[media.Outlet]
 	var keys atomic.Int64
@@ -194,7 +194,7 @@ func TestThroughGates(t *testing.T) {
 	x, picture := through(t, a, in, p.id, bridge.Video, "")
 	out.Store(x)
 	through(t, a, in, p.id, bridge.Audio, "")
-	_, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitConnected(ctx))
 	until(ctx, t, "packets that go nowhere", func() bool { return in.Stats().Shut > 20 })
 	if n := c.Stats()[p.id.String()+"/video"].Packets; n > 0 {
@@ -223,7 +223,7 @@ func TestThroughGates(t *testing.T) {
 // Clients and relays take priority over an inlet, whichever starts first. Closed inlets and streams return Closed.
 func TestInletYields(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, a, synth.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	exists := func(what string, err error) {
 		t.Helper()
@@ -281,7 +281,7 @@ func TestInletYields(t *testing.T) {
 // Closing an engine closes its inlets and outlets, which remain safe to call.
 func TestThroughClosedEngine(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, a, synth.Config{}, bridge.PeerOptions{})
 	o := offered(ctx, t, a, p.id, 1)
 	in := newInlet(t, b, p.id, nil)
 	in.SetAvailability(o)
@@ -322,7 +322,7 @@ func TestThroughClosedEngine(t *testing.T) {
 // An outlet creates demand for a remote publication, and receives it from an inlet.
 func TestOutletDemand(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
-	p := publish(ctx, t, a, mediatest.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
+	p := publish(ctx, t, a, synth.Config{Simulcast: true}, bridge.PeerOptions{Simulcast: true})
 	o := offered(ctx, t, a, p.id, 3)
 	for _, bad := range []media.OutletConfig{{Publication: p.id}, {Write: (&pipe{}).write}, {Publication: p.id, Track: 2, Write: (&pipe{}).write}} {
 		if _, err := a.NewOutlet(bad); bridge.CodeOf(err) != bridge.BadRequest {
@@ -339,7 +339,7 @@ func TestOutletDemand(t *testing.T) {
 	}
 	select {
 	case <-wished:
-	case <-time.After(bridgetest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Fatal("DemandChanged was not signalled")
 	}
 	if w := b.Demands()[p.id]; !w.Sound || !w.Video || !slices.Equal(w.Layers, []string{"h"}) || w.Room != "far" {
@@ -361,11 +361,11 @@ func TestOutletDemand(t *testing.T) {
 func TestOutletPauses(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t, onePath), newEngine(t, onePath)
 	// Each frame fits one packet, because a pause takes effect immediately and would cut a longer frame.
-	p := publish(ctx, t, a, mediatest.Config{FPS: 15, Bitrate: 36_000}, bridge.PeerOptions{})
+	p := publish(ctx, t, a, synth.Config{FPS: 15, Bitrate: 36_000}, bridge.PeerOptions{})
 	o := offered(ctx, t, a, p.id, 1)
 	in := newInlet(t, b, p.id, nil)
 	in.SetAvailability(o)
-	_, c := subscribe(ctx, t, b, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitConnected(ctx))
 	out, x := through(t, a, in, p.id, bridge.Video, "")
 	for range 2 {

@@ -9,11 +9,11 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // clean fails if frames were damaged on the way.
-func clean(t *testing.T, what string, v mediatest.Stats) {
+func clean(t *testing.T, what string, v synth.Stats) {
 	t.Helper()
 	if v.Broken+v.Undecodable+v.IDGaps+v.Backward > 0 {
 		t.Errorf("%s: %+v", what, v)
@@ -24,13 +24,13 @@ func clean(t *testing.T, what string, v mediatest.Stats) {
 func TestTakeover(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	owner, id := bridge.NewParticipantID(), bridge.NewPublicationID()
-	client := newClient(t, mediatest.Config{})
+	client := newClient(t, synth.Config{})
 	first, p1 := newSpreedConn(t, e, client, owner, bridge.PeerOptions{})
 	second, p2 := newSpreedConn(t, e, client, owner, bridge.PeerOptions{})
 	must(t, first.Receive(id, bridge.Camera))
 	clientOffers(ctx, t, first, p1)
 	clientOffers(ctx, t, second, p2)
-	_, c := subscribe(ctx, t, e, id, mediatest.Config{}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, e, id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, "", 15))
 
 	must(t, second.Receive(id, bridge.Camera))
@@ -55,9 +55,9 @@ func TestTakeover(t *testing.T) {
 // at a key frame.
 func TestFreedLinesAreTaken(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	a := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	b := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, mediatest.Config{}))
+	a := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	b := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(bridge.PublicationID{}, bridge.SendOptions{Stream: "member"}))
 	serverOffers(ctx, t, s, c)
 	s.awaitState(ctx, bridge.PeerConnected)
@@ -79,7 +79,7 @@ func TestFreedLinesAreTaken(t *testing.T) {
 }
 
 // waitSource waits until frames of a camera come.
-func waitSource(ctx context.Context, c *mediatest.Peer, stream string, source uint32) error {
+func waitSource(ctx context.Context, c *synth.Peer, stream string, source uint32) error {
 	for {
 		if c.Stats()[stream+"/video"].Last.Source == source {
 			return nil
@@ -92,8 +92,8 @@ func waitSource(ctx context.Context, c *mediatest.Peer, stream string, source ui
 
 func TestGate(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	_, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	_, c := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitAudio(ctx, ""))
 	must(t, c.WaitVideo(ctx, "", 10))
 	e.Gate(p.id, bridge.Audio, false)
@@ -120,7 +120,7 @@ func TestGate(t *testing.T) {
 
 func TestMuteIsDetected(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{DetectMute: true})
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{DetectMute: true})
 	p.await(ctx, "talking", func(e bridge.Event) bool { h, ok := e.(bridge.PeerHeard); return ok && h.Talking })
 	begin := time.Now()
 	p.client.Silence(true)
@@ -140,14 +140,14 @@ func TestMuteIsDetected(t *testing.T) {
 func TestPlaceholder(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	id := bridge.NewPublicationID()
-	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Placeholder: true}), newPeer(t, newClient(t, mediatest.Config{}))
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Placeholder: true}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(id, bridge.SendOptions{Stream: "tile"}))
 	serverOffers(ctx, t, s, c)
 	must(t, c.WaitConnected(ctx))
 	must(t, c.WaitForeign(ctx, "tile"))
 	must(t, c.WaitForeign(ctx, "tile"))
 
-	owner, client := bridge.NewParticipantID(), newClient(t, mediatest.Config{})
+	owner, client := bridge.NewParticipantID(), newClient(t, synth.Config{})
 	up, p := newSide(t, e, owner, bridge.PeerOptions{}), newPeer(t, client)
 	must(t, up.Receive(id, bridge.Camera))
 	must(t, p.Publish(true, true))
@@ -168,7 +168,7 @@ func TestPlaceholder(t *testing.T) {
 
 func TestUnwantedUploadIsSmall(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	client, owner := newClient(t, mediatest.Config{}), bridge.NewParticipantID()
+	client, owner := newClient(t, synth.Config{}), bridge.NewParticipantID()
 	s, p := newSpreedConn(t, e, client, owner, bridge.PeerOptions{MaxBitrate: 800_000})
 	clientOffers(ctx, t, s, p)
 	must(t, p.WaitBitrate(ctx, 60_000)) // the tracks are unclaimed
@@ -185,7 +185,7 @@ func TestUnwantedUploadIsSmall(t *testing.T) {
 // Limit changes a publishing client's bitrate without renegotiation.
 func TestLimit(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	for _, most := range []int{200_000, 100_000} {
 		must(t, p.Limit(most))
@@ -202,9 +202,9 @@ func TestLimit(t *testing.T) {
 // LayerWish.Silent stops audio for one subscriber only, and audio resumes without renegotiation.
 func TestSubscriberTurnsAudioOff(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
-	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
-	_, other := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
+	_, other := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitAudio(ctx, ""))
 	must(t, other.WaitAudio(ctx, ""))
 	must(t, s.Prefer(p.id, bridge.LayerWish{Silent: true}))
@@ -219,18 +219,18 @@ func TestSubscriberTurnsAudioOff(t *testing.T) {
 // engine supplies one.
 func TestLateJoinerGetsAKeyFrame(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	p := publish(ctx, t, e, mediatest.Config{}, bridge.PeerOptions{})
+	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	for range 3 {
-		_, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
+		_, c := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
 		must(t, c.WaitConnected(ctx))
 		must(t, c.WaitVideo(ctx, "", 1))
 	}
 }
 
-func lossyEngine(t *testing.T, change ...func(*media.Config)) (*media.Engine, *mediatest.Proxy) {
+func lossyEngine(t *testing.T, change ...func(*media.Config)) (*media.Engine, *synth.Proxy) {
 	t.Helper()
-	proxy, err := mediatest.NewProxy()
+	proxy, err := synth.NewProxy()
 	must(t, err)
 	t.Cleanup(func() { _ = proxy.Close() })
 	e := newEngine(t, append(change, func(c *media.Config) { c.Advertise = []string{proxy.Addr().String()} })...)
@@ -242,7 +242,7 @@ func lossyEngine(t *testing.T, change ...func(*media.Config)) (*media.Engine, *m
 // withoutRTX removes all RTX codecs from an SDP.
 func withoutRTX(text string) string {
 	for {
-		less := mediatest.MungeSpreed(text)
+		less := synth.MungeSpreed(text)
 		if less == text {
 			return text
 		}
@@ -253,7 +253,7 @@ func withoutRTX(text string) string {
 func TestSimulcast(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := published{
-		client: newClient(t, mediatest.Config{Simulcast: true, Bitrate: 600_000}),
+		client: newClient(t, synth.Config{Simulcast: true, Bitrate: 600_000}),
 		owner:  bridge.NewParticipantID(), id: bridge.NewPublicationID(),
 	}
 	p.side, p.peer = newSide(t, e, p.owner, bridge.PeerOptions{Simulcast: true}), newPeer(t, p.client)
@@ -264,7 +264,7 @@ func TestSimulcast(t *testing.T) {
 	if len(track.Layers) != 3 {
 		t.Errorf("layers %+v", track.Layers)
 	}
-	s, c := subscribe(ctx, t, e, p.id, mediatest.Config{}, bridge.PeerOptions{})
+	s, c := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
 	stream := p.id.String()
 	must(t, c.WaitVideo(ctx, stream, 5))
 	for _, wish := range []struct {
@@ -302,7 +302,7 @@ func TestSimulcast(t *testing.T) {
 }
 
 // waitLayer waits until frames of a layer come.
-func waitLayer(ctx context.Context, c *mediatest.Peer, stream string, layer uint8) error {
+func waitLayer(ctx context.Context, c *synth.Peer, stream string, layer uint8) error {
 	for {
 		if c.Stats()[stream+"/video"].Last.Layer == layer {
 			return nil

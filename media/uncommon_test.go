@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
 	"dragoman/media/sdp"
+	"dragoman/media/synth"
 )
 
 // oldOffer returns a browser offer with one audio and one video codec, each like "96 H264/90000".
@@ -64,9 +64,9 @@ func TestAudioWithoutCommonVideoCodec(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	o := bridge.PeerOptions{Codecs: []string{"opus", "VP8"}}
 	ids := [2]bridge.PublicationID{bridge.NewPublicationID(), bridge.NewPublicationID()}
-	var peers [2]*mediatest.Peer
-	other := mediatest.Config{Munge: func(text string) string { return strings.ReplaceAll(text, " VP8/", " VP7/") }}
-	for i, cfg := range []mediatest.Config{{}, other} {
+	var peers [2]*synth.Peer
+	other := synth.Config{Munge: func(text string) string { return strings.ReplaceAll(text, " VP8/", " VP7/") }}
+	for i, cfg := range []synth.Config{{}, other} {
 		s, p := newSide(t, e, bridge.NewParticipantID(), o), newPeer(t, newClient(t, cfg))
 		peers[i] = p
 		must(t, p.Publish(true, false))

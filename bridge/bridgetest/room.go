@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/e2e/testkit"
 )
 
 // eventTimeout is how long a test waits for an expected event. In a synctest bubble it expires as soon as all
@@ -29,7 +30,7 @@ func NewRoom(t testing.TB, s bridge.Spec) *Room {
 	media := &Media{}
 	l := bridge.NewLocal(bridge.LocalConfig{Media: media})
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), Timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := l.Close(ctx); err != nil {
 			t.Errorf("close the rooms: %v", err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/config/textfile"
 )
 
 // Limits of a user file.
@@ -77,14 +78,14 @@ func readUsers(path string) (map[string]userEntry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the user file: %w", err)
 	}
-	text, err := bridge.DecodeText(data)
+	text, err := textfile.Decode(data)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the user file: %s: %w", path, err)
 	}
 	all := map[string]userEntry{}
 	lines := bufio.NewScanner(strings.NewReader(text))
 	for n := 1; lines.Scan(); n++ {
-		line := bridge.TrimBlank(strings.ReplaceAll(lines.Text(), "\u00a0", " "))
+		line := textfile.TrimBlank(strings.ReplaceAll(lines.Text(), "\u00a0", " "))
 		if line == "" || line[0] == '#' {
 			continue
 		}

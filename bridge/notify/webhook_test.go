@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // TestSign checks the example from the Standard Webhooks specification.
@@ -56,7 +56,7 @@ func TestWebhooks(t *testing.T) {
 			t.Errorf("%d: %+v", i, e)
 		}
 	}
-	for end := time.After(bridgetest.Timeout); w.Stats() != (WebhookStats{Sent: 2, Failed: 1}); {
+	for end := time.After(testkit.Timeout); w.Stats() != (WebhookStats{Sent: 2, Failed: 1}); {
 		select {
 		case <-time.After(time.Millisecond):
 		case <-end:

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/e2e/testkit"
 )
 
 // concurrently runs n calls of f concurrently.
@@ -29,7 +29,7 @@ func concurrently(n int, f func(int)) {
 func change[K, V, R any](t *testing.T, do func(context.Context, K, func(*V) error) (R, error), key K, edit func(*V) error) {
 	t.Helper()
 	_, err := do(t.Context(), key, edit)
-	for end := time.Now().Add(bridgetest.Timeout); bridge.CodeOf(err) == bridge.Unavailable && time.Now().Before(end); {
+	for end := time.Now().Add(testkit.Timeout); bridge.CodeOf(err) == bridge.Unavailable && time.Now().Before(end); {
 		_, err = do(t.Context(), key, edit)
 	}
 	if err != nil {

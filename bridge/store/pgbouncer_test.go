@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
+	"dragoman/e2e/testkit"
 )
 
 // TestPgBouncer runs migrations and concurrent reads and writes through a real pooler in transaction mode.
 func TestPgBouncer(t *testing.T) {
 	direct := newPostgresDatabase(t)
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	url, err := postgres.server.Pool(ctx, direct)
 	ok(t, err)

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/e2e/testkit/leaks"
 )
 
 const key bridge.Secret = "a key for tests, and for nothing else"

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/config/textfile"
 )
 
 // Identity holds a node's certificate and the CAs that it trusts for other nodes' certificates.
@@ -37,7 +38,7 @@ func FromFiles(name, certFile, keyFile, caFile string) (*Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the node's link certificate: %w", err)
 	}
-	pem, err := bridge.ReadTextFile(caFile)
+	pem, err := textfile.Read(caFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster's CA file: %w", err)
 	}
@@ -51,13 +52,13 @@ func FromFiles(name, certFile, keyFile, caFile string) (*Identity, error) {
 	return i, nil
 }
 
-// ReadPair reads a certificate chain and its key, in any text encoding that bridge.ReadTextFile accepts.
+// ReadPair reads a certificate chain and its key, in any text encoding that textfile.Read accepts.
 func ReadPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := bridge.ReadTextFile(certFile)
+	cert, err := textfile.Read(certFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := bridge.ReadTextFile(keyFile)
+	key, err := textfile.Read(keyFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

@@ -15,7 +15,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // measured is how long each part of BenchmarkFederation takes.
@@ -122,7 +122,7 @@ func measureCPU(ctx context.Context, b *testing.B, s *livekittest.Server, n medi
 	}
 	none := func() uint64 { return 0 }
 
-	cam := n.peer(mediatest.Config{Level: 20}, bridge.PeerOptions{})
+	cam := n.peer(synth.Config{Level: 20}, bridge.PeerOptions{})
 	cam.publishCamera(ctx, b)
 	until(ctx, b, "the camera", func() bool { return n.Availability(cam.id).FromClient })
 	before, _ := span(none)

@@ -17,9 +17,9 @@ import (
 	"github.com/livekit/protocol/auth"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // If the server rejects the API key, the peering fails with an error that gives the reason but contains no secret.

@@ -10,13 +10,13 @@ import (
 
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster/clustertest"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/e2e/testkit/leaks"
 )
 
 // againstLiveKit selects the server behind livekittest.Share. In the long tier it is a LiveKit

@@ -17,16 +17,16 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cluster/livekit/quiet"
+	"dragoman/e2e/testkit"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 func within(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -78,19 +78,19 @@ func newMediaNode(t testing.TB) mediaNode {
 // client is a local test client that publishes or subscribes.
 type client struct {
 	side bridge.Peer
-	pc   *mediatest.Peer
-	dev  *mediatest.Client
+	pc   *synth.Peer
+	dev  *synth.Client
 	id   bridge.PublicationID
 }
 
-func (n mediaNode) peer(cfg mediatest.Config, o bridge.PeerOptions) client {
+func (n mediaNode) peer(cfg synth.Config, o bridge.PeerOptions) client {
 	n.t.Helper()
 	return n.peerOf(bridge.NewParticipantID(), cfg, o)
 }
 
-func (n mediaNode) peerOf(owner bridge.ParticipantID, cfg mediatest.Config, o bridge.PeerOptions) client {
+func (n mediaNode) peerOf(owner bridge.ParticipantID, cfg synth.Config, o bridge.PeerOptions) client {
 	n.t.Helper()
-	c := client{dev: mediatest.NewClient(cfg), id: bridge.NewPublicationID()}
+	c := client{dev: synth.NewClient(cfg), id: bridge.NewPublicationID()}
 	n.t.Cleanup(c.dev.Close)
 	var err error
 	c.side, err = n.NewPeer(n.t.Context(), bridge.PeerConfig{
@@ -115,7 +115,7 @@ func (c client) join(ctx context.Context, t testing.TB) {
 // publish lets a client publish its camera and its microphone.
 func (n mediaNode) publish(ctx context.Context, simulcast bool) client {
 	n.t.Helper()
-	c := n.peer(mediatest.Config{Simulcast: simulcast, Level: 20}, bridge.PeerOptions{Simulcast: simulcast})
+	c := n.peer(synth.Config{Simulcast: simulcast, Level: 20}, bridge.PeerOptions{Simulcast: simulcast})
 	c.publishCamera(ctx, n.t)
 	return c
 }
@@ -133,7 +133,7 @@ func (c client) publishCamera(ctx context.Context, t testing.TB) {
 // watch lets a client receive a publication.
 func (n mediaNode) watch(ctx context.Context, id bridge.PublicationID) client {
 	n.t.Helper()
-	c := n.peer(mediatest.Config{}, bridge.PeerOptions{})
+	c := n.peer(synth.Config{}, bridge.PeerOptions{})
 	c.id = id
 	must(n.t, c.side.Send(id, bridge.SendOptions{}))
 	c.join(ctx, n.t)
@@ -141,7 +141,7 @@ func (n mediaNode) watch(ctx context.Context, id bridge.PublicationID) client {
 	return c
 }
 
-func (c client) video() mediatest.Stats { return c.pc.Stats()[c.id.String()+"/video"] }
+func (c client) video() synth.Stats { return c.pc.Stats()[c.id.String()+"/video"] }
 
 // dial joins a room of a server, as the federation does.
 func dial(ctx context.Context, s *livekittest.Server, id string, grant auth.VideoGrant, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
@@ -151,7 +151,7 @@ func dial(ctx context.Context, s *livekittest.Server, id string, grant auth.Vide
 	}
 	room := lksdk.NewRoom(cb)
 	return room, room.JoinWithContextAndToken(ctx, s.URL(), string(token),
-		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(bridgetest.Timeout),
+		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(testkit.Timeout),
 		lksdk.WithRetransmitBufferSize(256), lksdk.WithLogger(quiet.Logger()))
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/livekit/livekittest"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // A client with three layers becomes one simulcast track in LiveKit. A subscriber can switch layers and request
@@ -99,7 +99,7 @@ func (p *tracksFixture) layers(id bridge.PublicationID) []*publishedLayer {
 // A LiveKit participant's tracks are received intact, and each layer only while it has a local subscriber.
 func TestViews(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
-	anna := s.Join(t, "r", "anna", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true, Level: 10}})
+	anna := s.Join(t, "r", "anna", livekittest.JoinOptions{Media: synth.Config{Simulcast: true, Level: 10}})
 	must(t, anna.Publish(livekittest.Camera), anna.Publish(livekittest.Microphone))
 	v := newViewer(t, n, s, "r")
 	v.open("anna", true, true)
@@ -226,7 +226,7 @@ func TestMediaPause(t *testing.T) {
 // Video stops when the last remote subscriber leaves.
 func TestMediaThrough(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
-	anna := s.Join(t, "one", "anna", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true}})
+	anna := s.Join(t, "one", "anna", livekittest.JoinOptions{Media: synth.Config{Simulcast: true}})
 	must(t, anna.Publish(livekittest.Camera), anna.Publish(livekittest.Microphone))
 	v := newViewer(t, n, s, "one")
 	v.open("anna", true, true)
@@ -258,7 +258,7 @@ func TestMediaThrough(t *testing.T) {
 func TestTracksChange(t *testing.T) {
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	owner := bridge.NewParticipantID()
-	c := n.peerOf(owner, mediatest.Config{Codec: webrtc.MimeTypeH264}, bridge.PeerOptions{})
+	c := n.peerOf(owner, synth.Config{Codec: webrtc.MimeTypeH264}, bridge.PeerOptions{})
 	c.publishCamera(ctx, t)
 	p := newTracksFixture(ctx, t, n, s, "r", false)
 	p.set([]bridge.Publication{pubOf(c, bridge.Live, bridge.Live)})
@@ -268,12 +268,12 @@ func TestTracksChange(t *testing.T) {
 		return func() bool { x := anna.Track(who, livekittest.Camera); return x != nil && x.MimeType == mime }
 	}
 	must(t, anna.Wait(ctx, "H.264", codec("video/H264")), anna.WaitSound(ctx, who, livekittest.Microphone))
-	next := n.peerOf(owner, mediatest.Config{}, bridge.PeerOptions{})
+	next := n.peerOf(owner, synth.Config{}, bridge.PeerOptions{})
 	next.id = c.id
 	next.publishCamera(ctx, t)
 	must(t, anna.Wait(ctx, "VP8", codec("video/VP8")), anna.WaitVideo(ctx, who, livekittest.Camera, 10))
 
-	screen := n.peerOf(owner, mediatest.Config{}, bridge.PeerOptions{})
+	screen := n.peerOf(owner, synth.Config{}, bridge.PeerOptions{})
 	must(t, screen.side.Receive(screen.id, bridge.Screen))
 	offer, err := screen.side.Offer(ctx)
 	must(t, err, screen.pc.PublishScreen())

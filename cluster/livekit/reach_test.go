@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
+	"dragoman/e2e/testkit"
 )
 
 // Reach accepts valid credentials, and distinguishes invalid ones, a server that is not LiveKit, and clock skew.
@@ -46,7 +46,7 @@ func TestReach(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := good
 			c.change(&s)
-			ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			got, err := Reach(ctx, s)
 			if bridge.CodeOf(err) != c.code {

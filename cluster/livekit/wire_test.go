@@ -12,7 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/livekit/livekittest"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // startWithMedia starts a federation with a media engine.
@@ -82,7 +82,7 @@ func TestMediaEndToEnd(t *testing.T) {
 	t.Parallel()
 	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
 	f, local := startWithMedia(t, n, serverAt(s, "server"))
-	lucy := s.Join(t, "room", "lucy", livekittest.JoinOptions{Media: mediatest.Config{Level: 10}})
+	lucy := s.Join(t, "room", "lucy", livekittest.JoinOptions{Media: synth.Config{Level: 10}})
 	must(t, lucy.Publish(livekittest.Camera), lucy.Publish(livekittest.Microphone))
 	c := n.publish(ctx, false)
 	ann, told := joinAndPublish(ctx, t, f, local, c, "Ann")
@@ -126,7 +126,7 @@ func TestTransitMedia(t *testing.T) {
 	lucy := s.Join(t, "room-1", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	max := s.Join(t, "room-2", "max", livekittest.JoinOptions{Name: "Max"})
 	must(t, lucy.Publish(livekittest.Camera))
-	joinAndPublish(ctx, t, f, local, n.peer(mediatest.Config{}, bridge.PeerOptions{}), "Ann")
+	joinAndPublish(ctx, t, f, local, n.peer(synth.Config{}, bridge.PeerOptions{}), "Ann")
 	id, err := max.WaitNamed(ctx, "Lucy")
 	must(t, err, max.WaitVideo(ctx, id, livekittest.Camera, 10))
 }

@@ -14,9 +14,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/membership"
+	"dragoman/e2e/testkit/leaks"
 )
 
 var testKey = membership.Key("a key of 32 bytes of this test..")

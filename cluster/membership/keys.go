@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"dragoman/bridge"
+	"dragoman/config/textfile"
 )
 
 // Key is an AES key for gossip, of 16, 24 or 32 bytes. It is redacted when printed or logged.
@@ -28,7 +29,7 @@ const maxKeys = 8
 
 // ReadKeys reads a key file.
 func ReadKeys(path string) ([]Key, error) {
-	text, err := bridge.ReadTextFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +44,7 @@ func ParseKeys(text []byte) ([]Key, error) {
 	n := 0
 	for line := range bytes.Lines(text) {
 		n++
-		line = []byte(bridge.TrimBlank(string(line)))
+		line = []byte(textfile.TrimBlank(string(line)))
 		if len(line) == 0 || line[0] == '#' {
 			continue
 		}

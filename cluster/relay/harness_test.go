@@ -17,17 +17,17 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/relay"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 func TestMain(m *testing.M) {
-	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck),
+	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
@@ -52,7 +52,7 @@ type testCluster struct {
 // newTestCluster starts a cluster with nodes named a, b, c and so on.
 func newTestCluster(t *testing.T, nodes int, change ...func(*relay.Settings, *media.Config)) *testCluster {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	t.Cleanup(cancel)
 	w := &testCluster{t: t, ctx: ctx}
 	dir := t.TempDir()
@@ -145,15 +145,15 @@ type client struct {
 	w    *testCluster
 	node *node
 	peer bridge.Peer
-	far  *mediatest.Peer
-	dev  *mediatest.Client
+	far  *synth.Peer
+	dev  *synth.Client
 	pub  bridge.PublicationID
 }
 
 // join joins a room and drains its events until the test or the session ends.
-func (w *testCluster) join(n int, room bridge.RoomID, cfg mediatest.Config, o bridge.PeerOptions) *client {
+func (w *testCluster) join(n int, room bridge.RoomID, cfg synth.Config, o bridge.PeerOptions) *client {
 	w.t.Helper()
-	c := &client{w: w, node: w.nodes[n], dev: mediatest.NewClient(cfg)}
+	c := &client{w: w, node: w.nodes[n], dev: synth.NewClient(cfg)}
 	w.t.Cleanup(c.dev.Close)
 	s, err := c.node.Join(w.ctx, bridge.JoinRequest{Room: room, Name: "somebody", Create: &bridge.Spec{}})
 	w.must(err)
@@ -181,7 +181,7 @@ func (w *testCluster) join(n int, room bridge.RoomID, cfg mediatest.Config, o br
 }
 
 // publish creates a client that publishes a camera, and waits until its node receives the media.
-func (w *testCluster) publish(n int, room bridge.RoomID, cfg mediatest.Config) *client {
+func (w *testCluster) publish(n int, room bridge.RoomID, cfg synth.Config) *client {
 	w.t.Helper()
 	c := w.join(n, room, cfg, bridge.PeerOptions{Simulcast: cfg.Simulcast})
 	c.pub = bridge.NewPublicationID()
@@ -207,7 +207,7 @@ func (w *testCluster) publish(n int, room bridge.RoomID, cfg mediatest.Config) *
 // watch creates a client that subscribes to publications.
 func (w *testCluster) watch(n int, room bridge.RoomID, pubs ...bridge.PublicationID) *client {
 	w.t.Helper()
-	c := w.join(n, room, mediatest.Config{}, bridge.PeerOptions{})
+	c := w.join(n, room, synth.Config{}, bridge.PeerOptions{})
 	c.send(pubs...)
 	return c
 }
@@ -236,7 +236,7 @@ func (c *client) hears(id bridge.PublicationID) {
 	c.w.must(c.far.WaitAudio(c.w.ctx, id.String()))
 }
 
-func (c *client) video(id bridge.PublicationID) mediatest.Stats {
+func (c *client) video(id bridge.PublicationID) synth.Stats {
 	return c.far.Stats()[id.String()+"/video"]
 }
 

@@ -11,7 +11,7 @@ import (
 	"dragoman/cluster/link"
 	"dragoman/cluster/relay"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // A publication is relayed once to each node that has subscribers, however many, and not to other nodes. It stops
@@ -20,7 +20,7 @@ func TestOncePerLink(t *testing.T) {
 	w := newTestCluster(t, 3)
 	a, b, c := w.nodes[0], w.nodes[1], w.nodes[2]
 	room := w.room(2)
-	cam := w.publish(0, room, mediatest.Config{})
+	cam := w.publish(0, room, synth.Config{})
 	here := w.watch(0, room, cam.pub)
 	here.sees(cam.pub, 5)
 	for _, n := range w.nodes {
@@ -28,7 +28,7 @@ func TestOncePerLink(t *testing.T) {
 			t.Fatalf("media is relayed without a remote subscriber: %+v", s)
 		}
 	}
-	first := w.join(1, room, mediatest.Config{}, bridge.PeerOptions{})
+	first := w.join(1, room, synth.Config{}, bridge.PeerOptions{})
 	asked := time.Now()
 	first.send(cam.pub)
 	first.sees(cam.pub, 1)
@@ -82,8 +82,8 @@ func TestWantedLayersOnly(t *testing.T) {
 	w := newTestCluster(t, 2, func(_ *relay.Settings, c *media.Config) { c.Engine, engine = engine, "auto" })
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(0)
-	cam := w.publish(0, room, mediatest.Config{Simulcast: true})
-	v := w.join(1, room, mediatest.Config{}, bridge.PeerOptions{})
+	cam := w.publish(0, room, synth.Config{Simulcast: true})
+	v := w.join(1, room, synth.Config{}, bridge.PeerOptions{})
 	w.must(v.peer.Send(cam.pub, bridge.SendOptions{NoAudio: true}))
 	w.must(v.peer.Prefer(cam.pub, bridge.LayerWish{RID: "q"}))
 	v.send()
@@ -107,7 +107,7 @@ func TestWantedLayersOnly(t *testing.T) {
 func TestBothWays(t *testing.T) {
 	w := newTestCluster(t, 2)
 	room := w.room(1)
-	ann, bob := w.publish(0, room, mediatest.Config{}), w.publish(1, room, mediatest.Config{})
+	ann, bob := w.publish(0, room, synth.Config{}), w.publish(1, room, synth.Config{})
 	atA, atB := w.watch(0, room, bob.pub), w.watch(1, room, ann.pub)
 	for v, pub := range map[*client]bridge.PublicationID{atA: bob.pub, atB: ann.pub} {
 		v.sees(pub, 15)
@@ -138,8 +138,8 @@ func TestNodeFailures(t *testing.T) {
 	w := newTestCluster(t, 3)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(2)
-	w.join(2, room, mediatest.Config{}, bridge.PeerOptions{})
-	cam := w.publish(0, room, mediatest.Config{})
+	w.join(2, room, synth.Config{}, bridge.PeerOptions{})
+	cam := w.publish(0, room, synth.Config{})
 	v := w.watch(1, room, cam.pub)
 	v.sees(cam.pub, 15)
 	opened := b.relays.Stats().Opened
@@ -169,7 +169,7 @@ func TestPulledAgain(t *testing.T) {
 	w := newTestCluster(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(1)
-	cam := w.publish(0, room, mediatest.Config{})
+	cam := w.publish(0, room, synth.Config{})
 	v := w.watch(1, room, cam.pub)
 	v.sees(cam.pub, 10)
 	a.relays.Close()
@@ -249,7 +249,7 @@ func TestNoMediaWithoutParticipant(t *testing.T) {
 	w := newTestCluster(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(0)
-	cam := w.publish(0, room, mediatest.Config{})
+	cam := w.publish(0, room, synth.Config{})
 	h := w.connectManually(b, a, 7)
 	h.send(link.RelayPull{Relay: 8})
 	if e, err := h.s.Recv(); err != nil || bridge.CodeOf(e.Err) != bridge.NotFound {
@@ -276,7 +276,7 @@ func TestNoMediaWithoutParticipant(t *testing.T) {
 		t.Errorf("placed: %+v, %v", placed, err)
 	}
 
-	w.join(1, room, mediatest.Config{}, bridge.PeerOptions{})
+	w.join(1, room, synth.Config{}, bridge.PeerOptions{})
 	h.awaitOffers("offer", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].Here && len(o.Of[0].Layers) == 1 })
 	stranger := link.RelayTake{ID: bridge.NewPublicationID(), SSRC: 100_000}
 	first := take()
@@ -306,7 +306,7 @@ func TestNoMediaWithoutParticipant(t *testing.T) {
 func TestLoudest(t *testing.T) {
 	w := newTestCluster(t, 2, func(s *relay.Settings, _ *media.Config) { s.MaxSpeakers = 1 })
 	room := w.room(0)
-	ann, bob := w.publish(0, room, mediatest.Config{}), w.publish(0, room, mediatest.Config{})
+	ann, bob := w.publish(0, room, synth.Config{}), w.publish(0, room, synth.Config{})
 	bob.dev.Silence(true)
 	v := w.watch(1, room, ann.pub, bob.pub)
 	v.hears(ann.pub)
@@ -334,7 +334,7 @@ func TestIdleLane(t *testing.T) {
 	w := newTestCluster(t, 2)
 	a, b := w.nodes[0], w.nodes[1]
 	room := w.room(0)
-	cam := w.publish(0, room, mediatest.Config{})
+	cam := w.publish(0, room, synth.Config{})
 	v := w.watch(1, room, cam.pub)
 	v.sees(cam.pub, 5)
 	v.sees(cam.pub, 5)

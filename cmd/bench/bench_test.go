@@ -11,8 +11,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit/leaks"
+	"dragoman/media/synth"
 )
 
 func TestMain(m *testing.M) {
@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck))
+	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck))
 }
 
 // Memory use after so few joins proves nothing; package media has the tests for leaks.

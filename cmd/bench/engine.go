@@ -15,7 +15,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // engineVariable is the environment variable that marks the child process and selects its engine.
@@ -180,7 +180,7 @@ type engineProcess struct {
 }
 
 // publish implements subject.
-func (p *engineProcess) publish(ctx context.Context, c *mediatest.Client, room int, s Scenario) (*mediatest.Peer, error) {
+func (p *engineProcess) publish(ctx context.Context, c *synth.Client, room int, s Scenario) (*synth.Peer, error) {
 	peer, err := c.Peer()
 	if err != nil {
 		return nil, err
@@ -194,7 +194,7 @@ func (p *engineProcess) publish(ctx context.Context, c *mediatest.Client, room i
 }
 
 // subscribe implements subject.
-func (p *engineProcess) subscribe(ctx context.Context, c *mediatest.Client, room, self int) (*mediatest.Peer, error) {
+func (p *engineProcess) subscribe(ctx context.Context, c *synth.Client, room, self int) (*synth.Peer, error) {
 	peer, err := c.Peer()
 	if err != nil {
 		return nil, err
@@ -215,7 +215,7 @@ func (p *engineProcess) leave() error {
 }
 
 // connect requests an offer from the engine, answers it and waits for the connection.
-func (p *engineProcess) connect(ctx context.Context, peer *mediatest.Peer, r request) error {
+func (p *engineProcess) connect(ctx context.Context, peer *synth.Peer, r request) error {
 	offer, err := p.call(r)
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ import (
 	lk "github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
 
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // livekit is a LiveKit server in a child process, measured with the same clients. It implements subject.
@@ -107,7 +107,7 @@ func (l *livekit) waitReady(ctx context.Context) error {
 }
 
 // publish implements subject.
-func (l *livekit) publish(ctx context.Context, c *mediatest.Client, room int, s Scenario) (*mediatest.Peer, error) {
+func (l *livekit) publish(ctx context.Context, c *synth.Client, room int, s Scenario) (*synth.Peer, error) {
 	subscribe := "0"
 	if s.Meeting {
 		subscribe = "1"
@@ -126,7 +126,7 @@ func (l *livekit) publish(ctx context.Context, c *mediatest.Client, room int, s 
 }
 
 // subscribe implements subject.
-func (l *livekit) subscribe(ctx context.Context, c *mediatest.Client, room, self int) (*mediatest.Peer, error) {
+func (l *livekit) subscribe(ctx context.Context, c *synth.Client, room, self int) (*synth.Peer, error) {
 	if self >= 0 {
 		l.mu.Lock()
 		p := l.rooms[room][self]
@@ -181,7 +181,7 @@ func (l *livekit) stop() error {
 
 // participant is a LiveKit signalling client with a publisher and a subscriber peer connection.
 type participant struct {
-	up, down *mediatest.Peer
+	up, down *synth.Peer
 	ws       *websocket.Conn
 	answers  chan *lk.SessionDescription
 	tracks   chan string
@@ -189,11 +189,11 @@ type participant struct {
 	wg       sync.WaitGroup
 
 	mu           sync.Mutex // guards WebSocket writes and the fields below
-	early        map[*mediatest.Peer][]string
-	hasRemoteSDP map[*mediatest.Peer]bool // has a remote description
+	early        map[*synth.Peer][]string
+	hasRemoteSDP map[*synth.Peer]bool // has a remote description
 }
 
-func (l *livekit) join(ctx context.Context, c *mediatest.Client, room int, subscribe string) (*participant, error) {
+func (l *livekit) join(ctx context.Context, c *synth.Client, room int, subscribe string) (*participant, error) {
 	l.mu.Lock()
 	name := "p" + strconv.Itoa(len(l.all))
 	l.mu.Unlock()
@@ -210,7 +210,7 @@ func (l *livekit) join(ctx context.Context, c *mediatest.Client, room int, subsc
 	_ = answer.Body.Close()
 	p := &participant{
 		ws: ws, answers: make(chan *lk.SessionDescription, 1), tracks: make(chan string, 8), done: make(chan struct{}),
-		early: map[*mediatest.Peer][]string{}, hasRemoteSDP: map[*mediatest.Peer]bool{},
+		early: map[*synth.Peer][]string{}, hasRemoteSDP: map[*synth.Peer]bool{},
 	}
 	if p.up, err = c.Peer(); err == nil {
 		p.down, err = c.Peer()
@@ -315,7 +315,7 @@ func (p *participant) addCandidate(t *lk.TrickleRequest) {
 	}
 }
 
-func (p *participant) flushCandidates(to *mediatest.Peer) {
+func (p *participant) flushCandidates(to *synth.Peer) {
 	p.mu.Lock()
 	early := p.early[to]
 	p.early[to], p.hasRemoteSDP[to] = nil, true

@@ -8,16 +8,16 @@ import (
 	"slices"
 	"time"
 
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // subject is a server under test.
 type subject interface {
 	// publish connects a client that publishes in a room.
-	publish(ctx context.Context, c *mediatest.Client, room int, s Scenario) (*mediatest.Peer, error)
+	publish(ctx context.Context, c *synth.Client, room int, s Scenario) (*synth.Peer, error)
 	// subscribe connects a client that receives all publications in a room except its own. self is its index among
 	// the room's publishers, or -1 if it does not publish.
-	subscribe(ctx context.Context, c *mediatest.Client, room, self int) (*mediatest.Peer, error)
+	subscribe(ctx context.Context, c *synth.Client, room, self int) (*synth.Peer, error)
 	usage() (usage, error)
 	stop() error
 }
@@ -28,12 +28,12 @@ type load struct {
 	kind      string          // kind of the measured track
 	joins     []time.Duration // times from subscribing to the first complete frame
 	bitrate   int
-	clients   []*mediatest.Client
-	senders   []*mediatest.Peer
-	receivers []*mediatest.Peer
-	before    []map[string]mediatest.Stats
+	clients   []*synth.Client
+	senders   []*synth.Peer
+	receivers []*synth.Peer
+	before    []map[string]synth.Stats
 
-	departures mediatest.Departures
+	departures synth.Departures
 }
 
 // connectTimeout is how long a connection may take to be established.
@@ -42,7 +42,7 @@ const connectTimeout = 30 * time.Second
 func (l *load) build(ctx context.Context, s Scenario) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout+time.Duration(max(s.Rooms, 1)*(s.Publishers+s.Subscribers))*4*time.Second)
 	defer cancel()
-	watcher := mediatest.NewClient(mediatest.Config{FPS: 1, Bitrate: 8000, Departures: &l.departures})
+	watcher := synth.NewClient(synth.Config{FPS: 1, Bitrate: 8000, Departures: &l.departures})
 	l.clients = append(l.clients, watcher)
 	for i := range max(s.Rooms, 1) {
 		if err := l.connectRoom(ctx, s, i, watcher); err != nil {
@@ -58,9 +58,9 @@ func (l *load) build(ctx context.Context, s Scenario) error {
 }
 
 // connectRoom connects the clients of one room.
-func (l *load) connectRoom(ctx context.Context, s Scenario, room int, watcher *mediatest.Client) error {
+func (l *load) connectRoom(ctx context.Context, s Scenario, room int, watcher *synth.Client) error {
 	for range s.Publishers {
-		c := mediatest.NewClient(mediatest.Config{Bitrate: l.bitrate, FPS: 30, NoCandidates: true, Departures: &l.departures})
+		c := synth.NewClient(synth.Config{Bitrate: l.bitrate, FPS: 30, NoCandidates: true, Departures: &l.departures})
 		l.clients = append(l.clients, c)
 		p, err := l.subject.publish(ctx, c, room, s)
 		if err != nil {
@@ -90,7 +90,7 @@ func (l *load) connectRoom(ctx context.Context, s Scenario, room int, watcher *m
 
 // firstFrame returns the time until the first video frame. The wait is limited, because the server may be
 // overloaded.
-func firstFrame(ctx context.Context, p *mediatest.Peer, begin time.Time) time.Duration {
+func firstFrame(ctx context.Context, p *synth.Peer, begin time.Time) time.Duration {
 	const timeout = 3 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -100,7 +100,7 @@ func firstFrame(ctx context.Context, p *mediatest.Peer, begin time.Time) time.Du
 	return time.Since(begin)
 }
 
-func (l *load) all() []*mediatest.Peer { return append(slices.Clone(l.senders), l.receivers...) }
+func (l *load) all() []*synth.Peer { return append(slices.Clone(l.senders), l.receivers...) }
 
 // reset starts the measurement period.
 func (l *load) reset() {

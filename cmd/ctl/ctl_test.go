@@ -6,7 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit/leaks"
 
 	"dragoman/dialects/admin"
 )

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/bridge/notify/smtptest"
 	"dragoman/cmd/serve"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // healthyConfig returns a configuration that passes all checks, by section.

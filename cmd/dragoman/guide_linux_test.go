@@ -16,9 +16,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/dialects/ahoy/client"
 	asn "dragoman/dialects/asn/client"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // guidePrelude stands in for systemd and the package manager. "turn" hands over to the test, and

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
+	"dragoman/e2e/testkit"
 )
 
 // TestRelease builds a static binary as the packages do, and tests that binary.
@@ -33,7 +33,7 @@ func TestRelease(t *testing.T) {
 // awaitNotifications reads sd_notify messages until all the given strings have appeared.
 func awaitNotifications(t *testing.T, c *net.UnixConn, until ...string) {
 	t.Helper()
-	if err := c.SetReadDeadline(time.Now().Add(bridgetest.Timeout)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(testkit.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	missing := append([]string(nil), until...)

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // liveKitNode writes the configuration of a node with LiveKit servers.
@@ -68,7 +68,7 @@ func TestDoctorAndLiveKit(t *testing.T) {
 // awaitPeering waits until the list of peerings contains a remote room, and returns the list.
 func awaitPeering(t *testing.T, theirs string) string {
 	t.Helper()
-	for end := time.After(bridgetest.Timeout); ; {
+	for end := time.After(testkit.Timeout); ; {
 		text := want(t, exitOK, "room", "peerings")
 		if strings.Contains(text, theirs) {
 			return text

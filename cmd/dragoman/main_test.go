@@ -21,9 +21,6 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/bridge/notify/smtptest"
@@ -33,7 +30,10 @@ import (
 	"dragoman/dialects/all"
 	asn "dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
+	"dragoman/e2e/testkit/vacant"
+	"dragoman/media/synth"
 )
 
 // runMain is the environment variable that makes the test binary run main.
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck), goleak.IgnoreAnyFunction(mediatest.Unstopped))
+	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck), goleak.IgnoreAnyFunction(synth.Unstopped))
 }
 
 // dragoman runs a command line in this process.
@@ -178,7 +178,7 @@ func program(t *testing.T, args ...string) (*exec.Cmd, *bytes.Buffer) {
 
 func wait(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(bridgetest.Timeout)
+	deadline := time.After(testkit.Timeout)
 	for !ok() {
 		select {
 		case <-time.After(10 * time.Millisecond):

@@ -16,10 +16,10 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 	asn "dragoman/dialects/asn/client"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // front adapts a sample proxy configuration for a test: other ports, a test certificate, and the surrounding

@@ -16,7 +16,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
 
-	"dragoman/bridge/bridgetest/vacant"
+	"dragoman/e2e/testkit/vacant"
 	"dragoman/e2e/transcript"
 )
 

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dragoman/bridge/bridgetest/vacant"
+	"dragoman/e2e/testkit/vacant"
 	"dragoman/e2e/transcript/ber"
 )
 

@@ -14,11 +14,11 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/guest"
 	"dragoman/cmd/serve"
 	"dragoman/e2e/driver"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // idlePaths are the WebSocket paths of the dialects whose clients can connect without joining a room. k3k clients
@@ -64,7 +64,7 @@ func TestStopWithIdleConnections(t *testing.T) {
 	end(syscall.SIGTERM)
 	select {
 	case <-over:
-	case <-time.After(bridgetest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Error("the node did not exit")
 	}
 }
@@ -72,7 +72,7 @@ func TestStopWithIdleConnections(t *testing.T) {
 // joinAs joins a room with a client of the given dialect.
 func joinAs(ctx context.Context, t *testing.T, p serve.Ports, d driver.Dialect, room, name string) (driver.Driver, error) {
 	t.Helper()
-	v := d.New(driver.Options{Addr: p.HTTP, Path: "/" + d.Name, Name: name, Media: mediatest.Config{Sparse: true}})
+	v := d.New(driver.Options{Addr: p.HTTP, Path: "/" + d.Name, Name: name, Media: synth.Config{Sparse: true}})
 	t.Cleanup(v.Close)
 	err := v.Join(ctx, room, bridge.NoRole)
 	if err == nil && d.JoinsByMedia {
@@ -86,7 +86,7 @@ func joinAs(ctx context.Context, t *testing.T, p serve.Ports, d driver.Dialect, 
 func TestStopWithAMeeting(t *testing.T) {
 	t.Parallel()
 	end, over, p := startProgram(t, "--drain-timeout=30m", "--drain-spread=0s")
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	in := map[string]driver.Driver{}
 	enter := func(d driver.Dialect, name string) {

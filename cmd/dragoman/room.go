@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cmd/ctl"
+	"dragoman/config/textfile"
 	"dragoman/dialects/admin"
 )
 
@@ -36,11 +37,11 @@ func nodeFlags(c *cobra.Command) *adminTarget {
 func (n *adminTarget) client() (*ctl.Client, error) {
 	key := os.Getenv("DRAGOMAN_ADMIN_KEY")
 	if n.keyFile != "" {
-		data, err := bridge.ReadSecretFile(n.keyFile)
+		data, err := textfile.ReadSecret(n.keyFile)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the admin key: %w", err)
 		}
-		key = string(data)
+		key = data
 	}
 	base := n.url
 	if !strings.Contains(base, "://") {
@@ -222,11 +223,11 @@ func readPasswordFlag(c *cobra.Command, name string) (password *string, err erro
 	if flag.Value.String() == "" {
 		return nil, usageError{fmt.Errorf("--%s is empty: name a file, or leave the flag out", name)}
 	}
-	secret, err := bridge.ReadSecretFile(flag.Value.String())
+	secret, err := textfile.ReadSecret(flag.Value.String())
 	if err != nil {
 		return nil, fmt.Errorf("--%s: %w", name, err)
 	}
-	return new(string(secret)), nil
+	return &secret, nil
 }
 
 func roomClose(n *adminTarget) *cobra.Command {

@@ -15,12 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	testnode "dragoman/e2e/node"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/vacant"
 	"dragoman/e2e/transcript/ber"
 )
 
@@ -52,7 +52,7 @@ func TestRecordPlainTCP(t *testing.T) {
 			return err == nil
 		})
 		defer c.Close()
-		c.SetDeadline(time.Now().Add(bridgetest.Timeout))
+		c.SetDeadline(time.Now().Add(testkit.Timeout))
 		c.Write(asn.Framer().Pack(f))
 		if got, err := asn.Framer().Next(bufio.NewReader(c), 1<<20); err != nil || got.Binary != f.Binary {
 			t.Fatalf("%q, %v", got.Data, err)

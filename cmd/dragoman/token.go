@@ -17,6 +17,7 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/config/textfile"
 	"dragoman/dialects/asn"
 )
 
@@ -58,9 +59,9 @@ func firstLine(from io.Reader) (string, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", err
 	}
-	text, err := bridge.DecodeText(data)
+	text, err := textfile.Decode(data)
 	text, _, _ = strings.Cut(text, "\n")
-	return bridge.TrimBlank(text), err
+	return textfile.TrimBlank(text), err
 }
 
 // newKey is a generated admin key and its configuration entry.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/dialects/ahoy/client"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // recordSession records a client that creates a conference with a password and sends a chat message. It stops the

@@ -17,11 +17,11 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/cmd/serve"
 	asn "dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
 	k3k "dragoman/dialects/k3k/client"
+	"dragoman/e2e/testkit"
 )
 
 var oneShot = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
@@ -52,7 +52,7 @@ type exchange struct {
 
 func (e exchange) replay(t *testing.T, p serve.Ports) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	method, path, _ := strings.Cut(e.Request, " ")
 	host := p.HTTP
@@ -116,7 +116,7 @@ func joinMessage(t *testing.T, p serve.Ports, room string) string {
 		t.Fatal(err)
 	}
 	defer ws.Close()
-	ws.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
+	ws.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	ws.WriteMessage(websocket.TextMessage, []byte(`{"namespace":"control","payload":{"action":"join","display_name":"Ben"}}`))
 	_, message, err := ws.ReadMessage()
 	if err != nil {

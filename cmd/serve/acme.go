@@ -17,8 +17,8 @@ import (
 	"github.com/mholt/acmez/v3"
 	"go.uber.org/zap"
 
-	"dragoman/bridge"
 	"dragoman/config"
+	"dragoman/config/textfile"
 )
 
 // acmeManager obtains the node's certificate by ACME (RFC 8555), stores it in the data directory and renews it. It
@@ -35,7 +35,7 @@ func newACMEManager(c config.Config, log *slog.Logger) (*acmeManager, error) {
 	a := &acmeManager{names: c.CertificateNames()}
 	var trusted *x509.CertPool
 	if file := c.TLS.ACME.CAFile; file != "" {
-		text, err := bridge.ReadTextFile(file)
+		text, err := textfile.Read(file)
 		if err != nil {
 			return nil, fmt.Errorf("tls.acme.ca_file: %w", err)
 		}

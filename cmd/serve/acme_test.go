@@ -22,8 +22,8 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/vacant"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // startFakeDNS starts a DNS server that resolves every name to 127.0.0.1.
@@ -135,7 +135,7 @@ func TestCertificateByACME(t *testing.T) {
 	c.TLS.ACME.Directory, c.TLS.ACME.CAFile = pebble(t, c.HTTP.Listen)
 	s := start(t, c)
 	var issuer string
-	for end := time.After(bridgetest.Timeout); !strings.Contains(issuer, "Pebble"); {
+	for end := time.After(testkit.Timeout); !strings.Contains(issuer, "Pebble"); {
 		conn, err := tls.Dial("tcp", s.Ports().HTTP, &tls.Config{ServerName: "meet.example.org", InsecureSkipVerify: true}) // the name is verified below
 		if err == nil {
 			leaf := conn.ConnectionState().PeerCertificates[0]

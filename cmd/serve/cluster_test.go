@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/ahoy/client"
+	"dragoman/e2e/testkit"
 )
 
 // startCluster starts the nodes of a cluster in this process.
@@ -152,7 +152,7 @@ func TestNodeDrain(t *testing.T) {
 		wait(t, "it is "+state, func() bool { return nodes[1].nodesByName(t)["n0"].State == state })
 		if on {
 			wait(t, "the rooms are elsewhere", func() bool { return slices.Contains(nodes[1].nodesByName(t)["n1"].Rooms, "demo") })
-			ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			c, err := client.Join(ctx, client.Config{URL: ahoy(nodes[0])}, client.Ticket{Room: "demo", Name: "Carla"})
 			if err == nil {
 				c.Close()
@@ -196,7 +196,7 @@ func TestLeave(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(bridgetest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Fatal("the node did not stop")
 	}
 	<-ann.Done()

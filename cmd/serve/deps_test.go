@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // TestLibraryImports confines each replaceable library to the packages listed.
@@ -28,7 +28,7 @@ func TestLibraryImports(t *testing.T) {
 		{"dragoman/cluster/livekit/livekittest", []string{"dragoman/e2e/livekit"}, "only tests start a LiveKit server"},
 		{"dragoman/cmd/", []string{"dragoman/cmd/dragoman", "dragoman/e2e/node"}, "commands are not a library"},
 	}
-	for who, imports := range bridgetest.Imports(t, ".") {
+	for who, imports := range testkit.Imports(t, ".") {
 		for _, path := range imports {
 			for _, r := range rules {
 				if strings.HasPrefix(path, r.library) && !slices.Contains(r.places, who) {

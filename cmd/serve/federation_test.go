@@ -12,11 +12,11 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
+	"dragoman/e2e/testkit"
 )
 
 // mainServerSettings returns the settings of a LiveKit server named "main".
@@ -66,7 +66,7 @@ func TestFederation(t *testing.T) {
 	c.Rooms = []config.Room{{Name: "demo", Home: "main/stage"}, {Name: "alone"}}
 	s := start(t, c)
 	to(s)
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	lena := server.Join(t, "stage", "lena", livekittest.JoinOptions{Name: "Lena"})
 	join(t, ahoy(s), "demo", "Ann")
@@ -148,7 +148,7 @@ func TestFederationOfNodes(t *testing.T) {
 		c.LiveKit = []livekit.Settings{mainServerSettings(server)}
 		c.LiveKit[0].Rooms = []string{"stand*"}
 	}, "n0", "n1")
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	lena := server.Join(t, "standup", "lena", livekittest.JoinOptions{Name: "Lena"})
 	for i, name := range []string{"Ann", "Bea"} {

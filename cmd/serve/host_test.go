@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
 	"dragoman/config"
+	"dragoman/e2e/testkit"
 )
 
 // endingHost reports every room as running, as if it ended just after the lookup.
@@ -69,7 +69,7 @@ func TestClosedConfiguredRoomKeepsItsPassword(t *testing.T) {
 	if err := s.runCommands(t.Context(), "board", bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil {
 		t.Fatal(err)
 	}
-	s.waitUntil(t.Context(), time.Now().Add(bridgetest.Timeout), func() bool {
+	s.waitUntil(t.Context(), time.Now().Add(testkit.Timeout), func() bool {
 		_, err := s.rooms.Lookup(t.Context(), "board")
 		return err != nil
 	})
@@ -91,7 +91,7 @@ func TestDrainClosesUnlistedRoomsAndKeepsEmptyOnes(t *testing.T) {
 	s.Drain(true)
 	select {
 	case <-ann.Done():
-	case <-time.After(bridgetest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Fatal("the participant of the unlisted room is still connected")
 	}
 	if _, err := s.rooms.Lookup(t.Context(), "empty"); err != nil {

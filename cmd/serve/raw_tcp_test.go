@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
+	"dragoman/e2e/testkit"
 )
 
 // rawListen gives asn a listener for plain TCP.
@@ -34,7 +34,7 @@ func TestRawTCP(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.SetDeadline(time.Now().Add(bridgetest.Timeout))
+		n.SetDeadline(time.Now().Add(testkit.Timeout))
 		if _, err := io.WriteString(n, "J0000002{}"); err != nil {
 			t.Fatal(err)
 		}
@@ -51,7 +51,7 @@ func TestRawTCP(t *testing.T) {
 	if _, err := second.Read(head); err == nil {
 		t.Error("a second connection was served above the limit")
 	}
-	second.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
+	second.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	first.Close()
 	if _, err := io.ReadFull(second, head); err != nil {
 		t.Errorf("the second connection was not served after a slot became free: %v", err)

@@ -8,9 +8,9 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
+	"dragoman/e2e/testkit"
 )
 
 // startDraining starts a server, calls before, and then starts the server's shutdown.
@@ -46,7 +46,7 @@ func TestIdleConnectionsDoNotKeepANodeUp(t *testing.T) {
 	})
 	select {
 	case <-over:
-	case <-time.After(bridgetest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Error("the node did not stop")
 	}
 }

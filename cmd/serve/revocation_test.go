@@ -9,8 +9,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/dialects/admin"
+	"dragoman/e2e/testkit"
 )
 
 // asnToken requests an asn token. It returns "" if the request is refused.
@@ -57,7 +57,7 @@ func TestRevokeOnAnotherNode(t *testing.T) {
 	if asnToken(t, b, token) != "" {
 		t.Error("the other node renewed a revoked token")
 	}
-	_ = ws.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
+	_ = ws.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	if _, _, err := ws.ReadMessage(); !websocket.IsCloseError(err, websocket.ClosePolicyViolation) {
 		t.Errorf("the connection to the other node was not closed: %v", err)
 	}

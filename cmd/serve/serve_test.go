@@ -25,13 +25,13 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/leaks"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 	"dragoman/dialects/all"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
 )
 
 // TestMain tolerates the last gossip probe of a node that has left, which waits up to a second for its response.
@@ -98,7 +98,7 @@ func join(t *testing.T, url, room, name string) *client.Client {
 
 func wait(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(bridgetest.Timeout)
+	deadline := time.After(testkit.Timeout)
 	for !ok() {
 		select {
 		case <-time.After(5 * time.Millisecond):
@@ -133,7 +133,7 @@ func TestStartStop(t *testing.T) {
 	}
 	select {
 	case <-a.Done():
-	case <-time.After(bridgetest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Error("a client outlives the server")
 	}
 	if _, err := plain.Get("http://" + p.HTTP + "/"); err == nil {
@@ -147,7 +147,7 @@ func TestDialectRouting(t *testing.T) {
 	s := start(t, c)
 	p := s.Ports()
 	dial := func(url, host, protocol string) error {
-		d := websocket.Dialer{Subprotocols: strings.Fields(protocol), HandshakeTimeout: bridgetest.Timeout}
+		d := websocket.Dialer{Subprotocols: strings.Fields(protocol), HandshakeTimeout: testkit.Timeout}
 		header := http.Header{}
 		if host != "" {
 			header.Set("Host", host)
@@ -265,7 +265,7 @@ func TestDrain(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(bridgetest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Error("the drain continues without participants")
 	}
 }
@@ -291,7 +291,7 @@ func TestDrainEnds(t *testing.T) {
 			for what, done := range map[string]<-chan struct{}{"the client": ann.Done(), "the server": closed(t, over)} {
 				select {
 				case <-done:
-				case <-time.After(bridgetest.Timeout):
+				case <-time.After(testkit.Timeout):
 					t.Errorf("%s did not stop", what)
 				}
 			}

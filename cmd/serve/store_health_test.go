@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
+	"dragoman/e2e/testkit"
 )
 
 // countingLog is a log that tests can search.
@@ -86,7 +86,7 @@ func TestBodyTimeout(t *testing.T) {
 		if _, err := io.WriteString(conn, "POST /k3k/v1/names HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{"); err != nil {
 			t.Fatal(err)
 		}
-		_ = conn.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
+		_ = conn.SetReadDeadline(time.Now().Add(testkit.Timeout))
 		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%s: the connection stays open: %v", at, err)
 		}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
+	"dragoman/e2e/testkit"
 )
 
 // A configured recording runs from startup, and a read-only key cannot read transcripts.
@@ -23,7 +23,7 @@ func TestRecordingByAPI(t *testing.T) {
 	c.Admin.Keys = []config.AdminKey{{Name: "ops", Key: full}, {Name: "eyes", Key: readOnly, ReadOnly: true}}
 	c.Recording.Dir, c.Recording.Dialects = t.TempDir(), []string{"ahoy"}
 	s := start(t, c)
-	api := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: bridgetest.Timeout}
+	api := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Timeout}
 	ask := func(status int, key, method, path, body string) io.Reader {
 		t.Helper()
 		r, _ := http.NewRequest(method, "http://"+s.Ports().Admin+"/api/v1/"+path, strings.NewReader(body))

@@ -18,13 +18,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/notify/smtptest"
 	"dragoman/bridge/persist"
 	"dragoman/config"
 	"dragoman/e2e/driver"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // flatSpan is a span's name, ids and attributes, with those of its resource.
@@ -91,7 +91,7 @@ func (o *otlpReceiver) await(t *testing.T, want flatSpan) (found flatSpan) {
 }
 
 func TestTraces(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	collector, traces := newOTLPReceiver(t)
 	var parents sync.Map
@@ -110,7 +110,7 @@ func TestTraces(t *testing.T) {
 	var last driver.Driver
 	for i, name := range []string{"ahoy", "k3k"} { // with Ahoy the server offers, with k3k the publisher
 		dialect, _ := driver.Lookup(name)
-		last = dialect.New(driver.Options{Addr: nodes[i].Ports().Dialects[name], Name: "Annabel " + name, Media: mediatest.Config{Sparse: true}})
+		last = dialect.New(driver.Options{Addr: nodes[i].Ports().Dialects[name], Name: "Annabel " + name, Media: synth.Config{Sparse: true}})
 		defer last.Close()
 		if err := last.Join(ctx, "demo", bridge.NoRole); err != nil {
 			t.Fatal(err)

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/notify"
+	"dragoman/e2e/testkit"
 )
 
 // TestWebhooksReportRooms checks that a receiver gets the events for a room, a join and a leave.
@@ -29,7 +29,7 @@ func TestWebhooksReportRooms(t *testing.T) {
 	seen := map[string]bool{}
 	until := func(kind string) {
 		t.Helper()
-		for end := time.After(bridgetest.Timeout); !seen[kind]; {
+		for end := time.After(testkit.Timeout); !seen[kind]; {
 			select {
 			case e := <-got:
 				if e.Room != "demo" || e.Number == 0 {

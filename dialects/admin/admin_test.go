@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/dialects"
 )
 
@@ -68,7 +68,7 @@ func start(t *testing.T, change func(*Config)) *node {
 	n.Server = httptest.NewServer(mux)
 	t.Cleanup(func() {
 		n.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := n.rooms.Close(ctx); err != nil {
 			t.Error(err)
@@ -193,7 +193,7 @@ func next[E bridge.Event](t *testing.T, s *bridge.Session) E {
 		}
 		select {
 		case <-s.Ready():
-		case <-time.After(bridgetest.Timeout):
+		case <-time.After(testkit.Timeout):
 			t.Fatalf("no %T event arrived", *new(E))
 		}
 	}
@@ -356,7 +356,7 @@ func TestHealth(t *testing.T) {
 	if left := n.rooms.Stats(); left.Participants != 0 || left.Sessions != 0 {
 		t.Errorf("the liveness check leaked a session: %+v", left)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if err := n.rooms.Close(ctx); err != nil {
 		t.Fatal(err)
@@ -413,7 +413,7 @@ func TestEventStream(t *testing.T) {
 	n := start(t, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"demo"}`, nil)
 	bob := n.join("demo", "Bob")
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	r := n.listen(ctx, "")
 	if e := r.until("room"); e.Room != "demo" || len(e.Is.Participants) != 1 {
@@ -458,7 +458,7 @@ func TestEventStreamFiltersRoomAndOmitsChat(t *testing.T) {
 	n := start(t, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"demo"}`, nil)
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"other"}`, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	r := n.listen(ctx, "?room=demo")
 	bob, eve := n.join("demo", "Bob"), n.join("other", "Eve")
@@ -517,7 +517,7 @@ func TestPage(t *testing.T) {
 
 // TestImports enforces the dependency rule.
 func TestImports(t *testing.T) {
-	for _, path := range bridgetest.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
+	for _, path := range testkit.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")
 		if foreign && path != "dragoman/bridge" && path != "dragoman/bridge/persist" && path != "dragoman/dialects" {
 			t.Errorf("admin imports %s: a dialect may use only bridge, bridge/persist and dialects", path)

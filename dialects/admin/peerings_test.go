@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // federation is a fake Peerings.
@@ -165,7 +165,7 @@ func TestHome(t *testing.T) {
 func TestEventsOfPeerings(t *testing.T) {
 	n, f := federated(t)
 	n.want(204, "POST", "/api/v1/rooms/demo/peerings", `{"server":"main"}`, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	r, other := n.listen(ctx, ""), n.listen(ctx, "?room=elsewhere")
 	var got []string

@@ -13,20 +13,20 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	opengate "dragoman/bridge/gate"
 	"dragoman/bridge/store"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
+	"dragoman/e2e/testkit"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // realPeer is a client's peer connection with real media.
 type realPeer struct {
-	*mediatest.Peer
+	*synth.Peer
 	up bool
 }
 
@@ -50,7 +50,7 @@ func (s *realPeer) Close() { _ = s.Peer.Close() }
 
 // TestRealMedia tests a camera, a screen share and a pause with the real media engine.
 func TestRealMedia(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	set := media.Default()
 	set.UDP, set.TCP = "127.0.0.1:0", ""
@@ -75,7 +75,7 @@ func TestRealMedia(t *testing.T) {
 	s := httptest.NewServer(mux)
 	t.Cleanup(func() { rooms.Close(context.Background()); s.Close() })
 
-	devices := mediatest.NewClient(mediatest.Config{Trickle: true})
+	devices := synth.NewClient(synth.Config{Trickle: true})
 	t.Cleanup(devices.Close)
 	legs := make(chan *realPeer, 10)
 	cfg := client.Config{URL: "ws" + strings.TrimPrefix(s.URL, "http") + "/ws", Peers: func(_ context.Context, u client.Use) (client.Negotiator, error) {

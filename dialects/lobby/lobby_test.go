@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/dialects"
+	"dragoman/e2e/testkit"
 )
 
 func page(t *testing.T, cfg Config) http.Handler {
@@ -211,7 +211,7 @@ func TestLinks(t *testing.T) {
 
 // TestImports checks that the lobby imports no dialect; the page reaches them over the network.
 func TestImports(t *testing.T) {
-	for _, path := range bridgetest.Imports(t, "dialects/lobby")["dragoman/dialects/lobby"] {
+	for _, path := range testkit.Imports(t, "dialects/lobby")["dragoman/dialects/lobby"] {
 		if (strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")) && path != "dragoman/bridge" || path == "sync" {
 			t.Errorf("lobby imports %s", path)
 		}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // If a browser is not installed, the error names the missing package.
@@ -36,7 +36,7 @@ func TestBrowser(t *testing.T) {
 		</script>`))
 	}))
 	defer page.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	b := chromium.tab(t, "b")
 	if err := b.Open(ctx, page.URL); err != nil {

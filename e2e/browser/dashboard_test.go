@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	dialect "dragoman/dialects"
 	"dragoman/dialects/admin"
+	"dragoman/e2e/testkit"
 )
 
 // federation is a fake of the LiveKit federation that the dashboard controls.
@@ -79,7 +79,7 @@ func TestDashboardOfAFederation(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := httptest.NewServer(mux)
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer func() {
 		cancel()
 		page.CloseClientConnections()

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 // person is the lobby's report about another participant.
@@ -128,7 +128,7 @@ func openIn(t *testing.T, in *shared, n *node.Node, name, dialect string, q url.
 // openLink opens the lobby at a URL.
 func openLink(t *testing.T, in *shared, link, name, dialect string) *guest {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	b := in.tab(t, name+"-"+dialect)
 	g := &guest{T: t, Tab: b, name: name, dialect: dialect}
@@ -167,7 +167,7 @@ func pictures() bool { return os.Getenv("DRAGOMAN_E2E_PICTURES") != "" }
 
 // save saves a screenshot and the console log.
 func (g *guest) save(when string) {
-	ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	dir := filepath.Join(os.TempDir(), "dragoman-e2e", g.Name())
 	_, err := Eval[string](ctx, g.Tab, `document.body.style.display = ""`)
@@ -214,7 +214,7 @@ func pollDelay(took time.Duration) <-chan time.Time {
 
 func (g *guest) wait(what string, met func(s stats) error) (stats, error) {
 	g.Helper()
-	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(g.Context(), testkit.Timeout)
 	defer cancel()
 	err := errors.New("the page does not answer")
 	begin := time.Now()
@@ -242,7 +242,7 @@ func (g *guest) wait(what string, met func(s stats) error) (stats, error) {
 
 func (g *guest) run(expression string) {
 	g.Helper()
-	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(g.Context(), testkit.Timeout)
 	defer cancel()
 	if _, err := Eval[any](ctx, g.Tab, "(async () => { await ("+expression+"); return true })()"); err != nil {
 		g.Fatalf("%s (%s) %s: %v", g.name, g.dialect, expression, err)
@@ -366,7 +366,7 @@ func allMediaFlows(g *guest, all []*guest) func(s stats) error {
 // eval evaluates an expression and fails the test on error.
 func eval[T any](g *guest, expression string) T {
 	g.Helper()
-	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(g.Context(), testkit.Timeout)
 	defer cancel()
 	v, err := Eval[T](ctx, g.Tab, expression)
 	if err != nil {

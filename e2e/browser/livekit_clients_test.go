@@ -11,11 +11,11 @@ import (
 
 	"github.com/livekit/protocol/livekit"
 
-	"dragoman/bridge/bridgetest"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // liveKitEndpoint returns the LiveKit dialect's endpoint on a node in development mode.
@@ -25,7 +25,7 @@ func liveKitEndpoint(addr string) lkguest.Door {
 }
 
 func timeoutContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -210,7 +210,7 @@ func TestLiveKitGoClient(t *testing.T) {
 	const camera, microphone = lkguest.Camera, lkguest.Microphone
 	nodes := startFailover(t)
 	d := liveKitEndpoint(nodes.Addr().String())
-	ann := dial(t, d, "ann", lkguest.JoinOptions{Media: mediatest.Config{Simulcast: true, FPS: 10, Bitrate: 64_000}}, microphone, camera)
+	ann := dial(t, d, "ann", lkguest.JoinOptions{Media: synth.Config{Simulcast: true, FPS: 10, Bitrate: 64_000}}, microphone, camera)
 	ben := dial(t, d, "ben", lkguest.JoinOptions{})
 	receives := func() {
 		t.Helper()

@@ -11,7 +11,7 @@ import (
 
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // TestLiveKitMatrix puts LiveKit's four clients and one client of each other dialect in one room, and checks that
@@ -25,7 +25,7 @@ func TestLiveKitMatrix(t *testing.T) {
 	}
 	clients := joinOfficialClients(t, d, map[string]int{"Chromium": 160, "Firefox": 160, "Node": 160})
 	picture, sound := clients[0].samples(160)
-	goSDK := dial(t, d, "Go", lkguest.JoinOptions{Picture: picture, Sound: sound, Media: mediatest.Config{FPS: 5}}, lkguest.Microphone, lkguest.Camera)
+	goSDK := dial(t, d, "Go", lkguest.JoinOptions{Picture: picture, Sound: sound, Media: synth.Config{FPS: 5}}, lkguest.Microphone, lkguest.Camera)
 	matrix(t, pages, clients, goSDK)
 }
 

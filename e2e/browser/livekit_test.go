@@ -15,14 +15,14 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/config"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // lkClient is LiveKit's own client in a browser or in Node; see livekit/page.js.
@@ -81,7 +81,7 @@ func openLKClient(t *testing.T, root, name string) lkClient {
 
 func openLKClientIn(t *testing.T, in *shared, root, name string) lkClient {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	b := in.tab(t, name+"-livekit")
 	f := lkClient{&guest{T: t, Tab: b, name: name, dialect: "livekit"}}
@@ -102,7 +102,7 @@ func openLKClientIn(t *testing.T, in *shared, root, name string) lkClient {
 // waitReport waits until the page's report satisfies met.
 func (f lkClient) waitReport(what string, met func(p report) error) {
 	f.Helper()
-	ctx, cancel := context.WithTimeout(f.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(f.Context(), testkit.Timeout)
 	defer cancel()
 	begin := time.Now()
 	var last error // the last error before the timeout
@@ -187,9 +187,9 @@ func (f lkClient) joinWithSDKPeer(lk lkguest.Door, room string) *livekittest.Cli
 	}
 	f.run(fmt.Sprintf("window.client.join(%q, %q)", lk.URL, token))
 	picture, sound := f.samples(640)
-	ctx, cancel := context.WithTimeout(f.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(f.Context(), testkit.Timeout)
 	defer cancel()
-	luc, err := lk.Dial(ctx, room, "luc", livekittest.JoinOptions{Name: "Luc", Picture: picture, Sound: sound, Media: mediatest.Config{FPS: 15}})
+	luc, err := lk.Dial(ctx, room, "luc", livekittest.JoinOptions{Name: "Luc", Picture: picture, Sound: sound, Media: synth.Config{FPS: 15}})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -204,7 +204,7 @@ func (f lkClient) joinWithSDKPeer(lk lkguest.Door, room string) *livekittest.Cli
 func TestLiveKitAlone(t *testing.T) {
 	t.Parallel()
 	quiet.SDK()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	lk, lara := livekittest.Start(t, livekittest.Options{}), openLKClient(t, serve(t), "Lara")
 	luc := lara.joinWithSDKPeer(lk.Door(), "r")
@@ -300,7 +300,7 @@ func (m *mixed) second() *guest { return &guest{T: m.T, name: "Luc", dialect: "l
 // do waits until the Go SDK client has received something from each listed participant.
 func (m *mixed) do(what string, of []*guest, f func(ctx context.Context, identity, name string) error) {
 	m.Helper()
-	ctx, cancel := context.WithTimeout(m.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(m.Context(), testkit.Timeout)
 	defer cancel()
 	for _, o := range of {
 		id, err := m.luc.WaitNamed(ctx, o.name)
@@ -451,7 +451,7 @@ func (m *mixed) leave() {
 		}
 		return nil
 	})
-	ctx, cancel := context.WithTimeout(m.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(m.Context(), testkit.Timeout)
 	defer cancel()
 	if err := m.luc.WaitTold(ctx, livekittest.Told{What: livekittest.Left, Name: out.name}); err != nil {
 		m.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // features describes the lobby's client for one dialect.
@@ -137,7 +137,7 @@ func checkVideoMute(from *guest, others ...*guest) {
 
 // brightness returns the average brightness of a participant's video, from 0 to 255.
 func (g *guest) brightness(name string) (float64, error) {
-	ctx, cancel := context.WithTimeout(g.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(g.Context(), testkit.Timeout)
 	defer cancel()
 	return Eval[float64](ctx, g.Tab, fmt.Sprintf(`(() => {
 		const tile = [...document.querySelectorAll(".tile")].find((t) => t.querySelector(".name").textContent === %q);

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // parallelism returns the number of tests that run concurrently. They mostly wait for frames, but each active tab
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	bridgetest.SetParallel(parallelism())
+	testkit.SetParallel(parallelism())
 	if flag.Lookup("test.bench").Value.String() == "" { // benchmarks count gaps in audio
 		if err := shareCPU(); err != nil {
 			fmt.Fprintln(os.Stderr, "large meetings may overload this machine; run them with CGO_ENABLED=0, as make does:", err)
@@ -86,7 +86,7 @@ func (s *shared) tab(t *testing.T, name string) *Tab {
 	if s.err != nil {
 		t.Fatal(s.err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	tab, err := s.browser.Tab(ctx, name)
 	if err != nil {

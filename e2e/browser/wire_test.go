@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 // TestDashboardShowsTheWire records a room from the dashboard, finds a refused client in the list of failures, and
@@ -24,7 +24,7 @@ func TestDashboardShowsTheWire(t *testing.T) {
 		c.Recording.Dir, c.Rooms = dir, []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "s3same"}}}
 	}})
 	b := chromium.tab(t, "dashboard")
-	ctx, cancel := context.WithTimeout(t.Context(), 3*bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*testkit.Timeout)
 	defer cancel()
 	must := func(err error) {
 		t.Helper()

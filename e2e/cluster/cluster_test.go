@@ -19,10 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/store/pgtest"
 	"dragoman/dialects/admin"
 	inprocess "dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 // world holds the resources that all tests of this package share.
@@ -198,7 +198,7 @@ func (n *node) signal(s syscall.Signal) {
 // until waits for a condition, with the default timeout.
 func (c *testCluster) until(what string, ok func() bool) {
 	c.Helper()
-	c.within(bridgetest.Timeout, what, ok)
+	c.within(testkit.Timeout, what, ok)
 }
 
 // within waits up to most for a condition and returns the time it took.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
+	"dragoman/e2e/testkit"
 )
 
 // TestMeeting spreads one client of each dialect over three nodes. All see each other join, receive each other's
@@ -22,7 +22,7 @@ import (
 func TestMeeting(t *testing.T) {
 	c := startThreeNodes(t)
 	people := c.spread("meeting")
-	c.waitForRoster(bridgetest.Timeout, "meeting", names(people)...)
+	c.waitForRoster(testkit.Timeout, "meeting", names(people)...)
 	for _, p := range people {
 		c.waitForEvent(people, driver.Sight{What: driver.Came, Who: p.Name})
 	}
@@ -47,7 +47,7 @@ func TestMeeting(t *testing.T) {
 	c.do("leave", gone.Leave)
 	people = people[1:]
 	c.waitForEvent(people, driver.Sight{What: driver.Left, Who: gone.Name})
-	c.waitForRoster(bridgetest.Timeout, "meeting", names(people)...)
+	c.waitForRoster(testkit.Timeout, "meeting", names(people)...)
 	c.expectCount(people, driver.Sight{What: driver.Left, Who: out.Name}, 1)
 	c.expectCount(people, driver.Sight{What: driver.Left, Who: gone.Name}, 1)
 	c.expectCount(people, driver.Sight{What: driver.Left, Who: people[0].Name}, 0)
@@ -60,7 +60,7 @@ func (c *testCluster) checkLock(people []*person) {
 	for i, p := range people {
 		n := c.nodes[(i+1)%len(c.nodes)]
 		x := p.d.New(driver.Options{Addr: n.ports.HTTP, Path: "/" + p.d.Name, Name: "Late"})
-		ctx, cancel := context.WithTimeout(c.Context(), bridgetest.Timeout)
+		ctx, cancel := context.WithTimeout(c.Context(), testkit.Timeout)
 		err := x.Join(ctx, "meeting", bridge.NoRole)
 		if err == nil && p.d.JoinsByMedia {
 			err = x.Publish(ctx, bridge.Camera)
@@ -82,7 +82,7 @@ func (c *testCluster) joinNine(room string) (people []*person) {
 		d := all[i%len(all)]
 		people = append(people, c.enter(c.nodes[i/3], d, room, fmt.Sprintf("P%d %s", i, d.Name)))
 	}
-	c.waitForRoster(bridgetest.Timeout, room, names(people)...)
+	c.waitForRoster(testkit.Timeout, room, names(people)...)
 	return people
 }
 
@@ -138,7 +138,7 @@ func TestOwnerDies(t *testing.T) {
 	}
 	late := c.enter(people[0].at, dialect(t, "ahoy"), "meeting", "Late")
 	c.waitForEvent(people, driver.Sight{What: driver.Came, Who: "Late"})
-	c.waitForRoster(bridgetest.Timeout, "meeting", append(names(people), late.Name)...)
+	c.waitForRoster(testkit.Timeout, "meeting", append(names(people), late.Name)...)
 }
 
 // TestRollingDrain drains and restarts all nodes, one after another. Each disconnected client rejoins on another
@@ -146,7 +146,7 @@ func TestOwnerDies(t *testing.T) {
 func TestRollingDrain(t *testing.T) {
 	c := startThreeNodes(t)
 	people := c.spread("meeting")
-	c.waitForRoster(bridgetest.Timeout, "meeting", names(people)...)
+	c.waitForRoster(testkit.Timeout, "meeting", names(people)...)
 	for i, n := range c.nodes {
 		n.signal(syscall.SIGTERM)
 		next := c.nodes[(i+1)%len(c.nodes)]
@@ -159,7 +159,7 @@ func TestRollingDrain(t *testing.T) {
 				people[j] = c.enter(next, p.d, "meeting", fmt.Sprint("Of ", p.Dialect, " again ", i))
 			}
 		}
-		c.within(bridgetest.Timeout, n.name+" ends", func() bool {
+		c.within(testkit.Timeout, n.name+" ends", func() bool {
 			select {
 			case <-n.over:
 				return true
@@ -170,7 +170,7 @@ func TestRollingDrain(t *testing.T) {
 		if code := n.cmd.ProcessState.ExitCode(); code != 0 {
 			t.Errorf("%s exited with code %d", n.name, code)
 		}
-		c.waitForRoster(bridgetest.Timeout, "meeting", names(people)...)
+		c.waitForRoster(testkit.Timeout, "meeting", names(people)...)
 		for _, p := range people { // no participant still in the room was reported as having left
 			c.expectCount(people, driver.Sight{What: driver.Left, Who: p.Name}, 0)
 		}
@@ -198,5 +198,5 @@ func TestSecondSignal(t *testing.T) {
 	took := c.within(10*time.Second, "it ends", func() bool { return len(c.live()) == 1 })
 	t.Logf("ended after %s", took.Round(time.Millisecond))
 	c.waitForEvent([]*person{ann}, driver.Sight{What: driver.Left, Who: "Ben"})
-	c.waitForRoster(bridgetest.Timeout, "meeting", "Ann")
+	c.waitForRoster(testkit.Timeout, "meeting", "Ann")
 }

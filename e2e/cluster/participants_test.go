@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
+	"dragoman/e2e/testkit"
 )
 
 // person is a client connected to a node.
@@ -59,7 +59,7 @@ func names(people []*person) (all []string) {
 
 func (c *testCluster) do(what string, f func(ctx context.Context) error) {
 	c.Helper()
-	ctx, cancel := context.WithTimeout(c.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(c.Context(), testkit.Timeout)
 	defer cancel()
 	if err := f(ctx); err != nil {
 		c.Fatalf("%s: %v", what, err)
@@ -100,7 +100,7 @@ func (c *testCluster) waitForMedia(people []*person) {
 	for _, p := range people {
 		all = append(all, p.Member)
 	}
-	ctx, cancel := context.WithTimeout(c.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(c.Context(), testkit.Timeout)
 	defer cancel()
 	matrix := driver.Look(ctx, all, all)
 	c.Logf("\n%s", matrix)

@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/dialects/asn/client"
 	"dragoman/e2e/driver"
+	"dragoman/e2e/testkit"
 )
 
 // TestResumeOnAnotherNode checks that an asn party can resume on another node with its session token, without the
@@ -20,7 +20,7 @@ func TestResumeOnAnotherNode(t *testing.T) {
 	at := func(n *node) client.Config { return client.Config{URL: "ws://" + n.ports.HTTP + "/asn/ws"} }
 	var ann *client.Client
 	join := func(n *node, ticket client.Ticket) (err error) {
-		ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 		defer cancel()
 		if ann, err = client.Join(ctx, at(n), ticket); err == nil {
 			t.Cleanup(ann.Kill)
@@ -30,7 +30,7 @@ func TestResumeOnAnotherNode(t *testing.T) {
 	if err := join(c.nodes[0], client.Ticket{Conference: "meeting", Name: "Ann"}); err != nil {
 		t.Fatal(err)
 	}
-	c.waitForRoster(bridgetest.Timeout, "meeting", "Ann", "Ben")
+	c.waitForRoster(testkit.Timeout, "meeting", "Ann", "Ben")
 	id := c.nodes[2].id("meeting", "Ann")
 	session, err := ann.Session(t.Context())
 	if err != nil {
@@ -45,7 +45,7 @@ func TestResumeOnAnotherNode(t *testing.T) {
 		if err != nil || self == nil || self.PartyID != id {
 			t.Fatalf("resumed on %s as %+v, %v; want ID %s", n.name, self, err, id)
 		}
-		c.waitForRoster(bridgetest.Timeout, "meeting", "Ann", "Ben")
+		c.waitForRoster(testkit.Timeout, "meeting", "Ann", "Ben")
 	}
 	c.waitForEvent([]*person{ben}, driver.Sight{What: driver.Came, Who: "Ann"})
 	c.expectCount([]*person{ben}, driver.Sight{What: driver.Came, Who: "Ann"}, 1)
@@ -60,5 +60,5 @@ func TestResumeOnAnotherNode(t *testing.T) {
 	if err := join(c.nodes[2], client.Ticket{Conference: "meeting", Name: "Ann"}); err != nil {
 		t.Fatal(err)
 	}
-	c.waitForRoster(bridgetest.Timeout, "meeting", "Ann", "Ben")
+	c.waitForRoster(testkit.Timeout, "meeting", "Ann", "Ben")
 }

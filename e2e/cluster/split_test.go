@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/e2e/driver"
 	inprocess "dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 // network gives each node a namespace with two interfaces: one for clients and the admin API, which is never cut,
@@ -113,7 +113,7 @@ func TestSplit(t *testing.T) {
 	people := c.joinNine("meeting")
 	left, right := people[:6], people[6:]
 	w.cut(2, true)
-	c.within(bridgetest.Timeout, "each side runs its own room", func() bool {
+	c.within(testkit.Timeout, "each side runs its own room", func() bool {
 		return len(c.nodes[0].people("meeting")) == 6 && len(c.nodes[1].people("meeting")) == 6 && len(c.nodes[2].people("meeting")) == 3
 	})
 	for _, side := range [][]*person{left, right} {

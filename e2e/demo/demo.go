@@ -12,7 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/e2e/driver"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // Place is the address of a dialect.
@@ -29,7 +29,7 @@ const Room = "demo"
 const stepTimeout = 3 * time.Minute
 
 // devices sends sparse video and audio, because twelve participants each receive eleven others on one host.
-var devices = mediatest.Config{Sparse: true, FewCodecs: true}
+var devices = synth.Config{Sparse: true, FewCodecs: true}
 
 // Play joins one participant of each dialect and then a second one of each, so that every pair of dialects meets.
 // The error describes the media or events that did not arrive. Successful steps are printed in any case, and the

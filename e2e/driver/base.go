@@ -9,7 +9,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // screenSuffix ends the name of a member that only shares another participant's screen (dialects/ahoy/PROTOCOL.md
@@ -33,7 +33,7 @@ type protocol[C any] struct {
 type base[C any] struct {
 	o        Options
 	protocol protocol[C]
-	devices  *mediatest.Client
+	devices  *synth.Client
 	feeds    *feeds
 
 	mu     sync.Mutex // also guards the fields of the driver that embeds this
@@ -41,7 +41,7 @@ type base[C any] struct {
 }
 
 func newBase[C any](o Options, p protocol[C]) *base[C] {
-	return &base[C]{o: o, protocol: p, devices: mediatest.NewClient(o.Media), feeds: newFeeds()}
+	return &base[C]{o: o, protocol: p, devices: synth.NewClient(o.Media), feeds: newFeeds()}
 }
 
 // url returns the address of one of the dialect's paths.
@@ -116,7 +116,7 @@ func (b *base[C]) Deaf(ctx context.Context, name string) error {
 	return b.withID(ctx, name, func(_ *C, id string) error { return b.feeds.deaf(ctx, id) })
 }
 
-func (b *base[C]) Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error) {
+func (b *base[C]) Sees(ctx context.Context, name string, src bridge.Source) (synth.Frame, error) {
 	at := feed{src: src}
 	err := b.with(func(c *C) (err error) {
 		if src == bridge.Screen {
@@ -127,12 +127,12 @@ func (b *base[C]) Sees(ctx context.Context, name string, src bridge.Source) (med
 		return err
 	})
 	if err != nil {
-		return mediatest.Frame{}, err
+		return synth.Frame{}, err
 	}
 	return b.feeds.sees(ctx, at.who, at.src)
 }
 
-func (b *base[C]) Received(ctx context.Context, name string) (audio, video mediatest.Stats, err error) {
+func (b *base[C]) Received(ctx context.Context, name string) (audio, video synth.Stats, err error) {
 	err = b.withID(ctx, name, func(_ *C, id string) error {
 		audio, video = b.feeds.received(id)
 		return nil

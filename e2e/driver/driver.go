@@ -2,7 +2,7 @@
 // once and runs for every pair of dialects.
 //
 // A driver connects a dialect's signalling client (dialects/<name>/client) to synthetic devices with real media
-// (media/mediatest), and behaves like the dialect's real clients. ErrUnable and Shows report the features that a
+// (media/synth), and behaves like the dialect's real clients. ErrUnable and Shows report the features that a
 // dialect lacks. The code that drivers share is in base.go.
 package driver
 
@@ -14,7 +14,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // ErrUnable is returned for an operation that the dialect does not support.
@@ -79,10 +79,10 @@ type Senses interface {
 	Deaf(ctx context.Context, name string) error
 	// Sees waits until a few more complete frames have arrived from a participant's camera or screen, and returns
 	// the last one.
-	Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error)
+	Sees(ctx context.Context, name string, src bridge.Source) (synth.Frame, error)
 	// Received returns the statistics of a participant's microphone and camera on the current
 	// connection.
-	Received(ctx context.Context, name string) (audio, video mediatest.Stats, err error)
+	Received(ctx context.Context, name string) (audio, video synth.Stats, err error)
 	// Saw waits until the client has received a matching event. Earlier events count.
 	Saw(ctx context.Context, s Sight) error
 	// Times returns the number of matching events that the client has received.
@@ -160,7 +160,7 @@ type Options struct {
 	// Dial opens signalling connections to Addr; nil means plain TCP.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Media configures the synthetic devices. The driver adds the dialect's handling of SDP and ICE candidates.
-	Media mediatest.Config
+	Media synth.Config
 }
 
 // Dialect describes a dialect's features and creates its drivers.

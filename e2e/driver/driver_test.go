@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 func TestDialects(t *testing.T) {
@@ -38,7 +38,7 @@ func TestDialects(t *testing.T) {
 func TestNotJoined(t *testing.T) {
 	for _, d := range Dialects() {
 		p := d.New(Options{Name: "Anna", Addr: "127.0.0.1:1"})
-		ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 		for what, err := range map[string]error{
 			"say": p.Say(ctx, "", "x"), "lock": p.Lock(ctx, true), "leave": p.Leave(ctx),
 			"share": p.Publish(ctx, bridge.Screen), "hear": p.Hears(ctx, "Ben"), "saw": p.Saw(ctx, Sight{What: Came}),
@@ -117,11 +117,11 @@ func TestFeedsFollowReplacedPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFeeds()
 		at := feed{who: "Ben"}
-		first, second := new(mediatest.Peer), new(mediatest.Peer)
-		var tried []*mediatest.Peer
+		first, second := new(synth.Peer), new(synth.Peer)
+		var tried []*synth.Peer
 		done := make(chan error)
 		go func() {
-			done <- s.wait(t.Context(), at, func(ctx context.Context, p *mediatest.Peer) error {
+			done <- s.wait(t.Context(), at, func(ctx context.Context, p *synth.Peer) error {
 				tried = append(tried, p)
 				if p == first {
 					<-ctx.Done()
@@ -136,7 +136,7 @@ func TestFeedsFollowReplacedPeer(t *testing.T) {
 		synctest.Wait()
 		s.remove(at, second) // not registered for this feed
 		s.put(at, second)
-		if err := <-done; err != nil || !slices.Equal(tried, []*mediatest.Peer{first, second}) {
+		if err := <-done; err != nil || !slices.Equal(tried, []*synth.Peer{first, second}) {
 			t.Errorf("%v, %d tried", err, len(tried))
 		}
 		s.remove(at, second)
@@ -162,11 +162,11 @@ type fake struct {
 
 func (f fake) Source() uint32 { return f.source }
 
-func (f fake) Sees(_ context.Context, name string, _ bridge.Source) (mediatest.Frame, error) {
+func (f fake) Sees(_ context.Context, name string, _ bridge.Source) (synth.Frame, error) {
 	if n, ok := f.sees[name]; ok {
-		return mediatest.Frame{Source: n}, nil
+		return synth.Frame{Source: n}, nil
 	}
-	return mediatest.Frame{}, errors.New("no video")
+	return synth.Frame{}, errors.New("no video")
 }
 
 func (f fake) Hears(_ context.Context, name string) error {

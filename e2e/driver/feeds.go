@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 const (
@@ -27,33 +27,33 @@ type feed struct {
 // it keeps.
 type feeds struct {
 	mu      sync.Mutex
-	open    map[feed][]*mediatest.Peer // oldest first
+	open    map[feed][]*synth.Peer // oldest first
 	peers   map[feed]carrier
 	changed chan struct{} // closed and replaced whenever a peer becomes a current one
 }
 
 // carrier is a peer with a context that ends when it is replaced or removed.
 type carrier struct {
-	*mediatest.Peer
+	*synth.Peer
 	context.Context
 	end context.CancelFunc
 }
 
 func newFeeds() *feeds {
-	return &feeds{open: map[feed][]*mediatest.Peer{}, peers: map[feed]carrier{}, changed: make(chan struct{})}
+	return &feeds{open: map[feed][]*synth.Peer{}, peers: map[feed]carrier{}, changed: make(chan struct{})}
 }
 
-func (s *feeds) put(at feed, p *mediatest.Peer) {
+func (s *feeds) put(at feed, p *synth.Peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.open[at] = append(s.open[at], p)
 	s.choose(at)
 }
 
-func (s *feeds) remove(at feed, p *mediatest.Peer) {
+func (s *feeds) remove(at feed, p *synth.Peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.open[at] = slices.DeleteFunc(s.open[at], func(o *mediatest.Peer) bool { return o == p })
+	s.open[at] = slices.DeleteFunc(s.open[at], func(o *synth.Peer) bool { return o == p })
 	if s.peers[at].Peer == p {
 		s.choose(at)
 	}
@@ -81,7 +81,7 @@ func (s *feeds) at(at feed) (carrier, bool, <-chan struct{}) {
 }
 
 // wait calls f with the peer of a feed until f succeeds, and retries whenever the peer is replaced.
-func (s *feeds) wait(ctx context.Context, at feed, f func(context.Context, *mediatest.Peer) error) error {
+func (s *feeds) wait(ctx context.Context, at feed, f func(context.Context, *synth.Peer) error) error {
 	for {
 		p, ok, changed := s.at(at)
 		err := fmt.Errorf("no peer connection carries the media of %s", at.who)
@@ -104,19 +104,19 @@ func (s *feeds) wait(ctx context.Context, at feed, f func(context.Context, *medi
 }
 
 func (s *feeds) hears(ctx context.Context, who string) error {
-	return s.wait(ctx, feed{who, bridge.Camera}, func(ctx context.Context, p *mediatest.Peer) error {
+	return s.wait(ctx, feed{who, bridge.Camera}, func(ctx context.Context, p *synth.Peer) error {
 		return p.WaitAudio(ctx, "")
 	})
 }
 
 func (s *feeds) deaf(ctx context.Context, who string) error {
-	return s.wait(ctx, feed{who, bridge.Camera}, func(ctx context.Context, p *mediatest.Peer) error {
+	return s.wait(ctx, feed{who, bridge.Camera}, func(ctx context.Context, p *synth.Peer) error {
 		return p.WaitSilence(ctx, "", silenceTime)
 	})
 }
 
-func (s *feeds) sees(ctx context.Context, who string, src bridge.Source) (f mediatest.Frame, err error) {
-	err = s.wait(ctx, feed{who, src}, func(ctx context.Context, p *mediatest.Peer) error {
+func (s *feeds) sees(ctx context.Context, who string, src bridge.Source) (f synth.Frame, err error) {
+	err = s.wait(ctx, feed{who, src}, func(ctx context.Context, p *synth.Peer) error {
 		if err := p.WaitVideo(ctx, "", frames); err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (s *feeds) sees(ctx context.Context, who string, src bridge.Source) (f medi
 
 // received returns the statistics of the newest audio and video streams on the peer connection that carries a
 // participant's camera.
-func (s *feeds) received(who string) (audio, video mediatest.Stats) {
+func (s *feeds) received(who string) (audio, video synth.Stats) {
 	p, ok, _ := s.at(feed{who, bridge.Camera})
 	if !ok {
 		return audio, video
@@ -151,7 +151,7 @@ func (s *feeds) received(who string) (audio, video mediatest.Stats) {
 
 // feedPeer is a peer connection that unregisters from its feed, if any, when it is closed.
 type feedPeer struct {
-	*mediatest.Peer
+	*synth.Peer
 	feeds *feeds
 	at    feed
 }

@@ -16,7 +16,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/quiet"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // livekitDialect describes LiveKit. Its clients join with a signed token, which bypasses the room's secrets. They
@@ -290,16 +290,16 @@ func (g *Guest) Deaf(ctx context.Context, name string) error {
 }
 
 // Sees implements Senses.
-func (g *Guest) Sees(ctx context.Context, name string, src bridge.Source) (mediatest.Frame, error) {
+func (g *Guest) Sees(ctx context.Context, name string, src bridge.Source) (synth.Frame, error) {
 	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
-		return mediatest.Frame{}, err
+		return synth.Frame{}, err
 	}
 	track := guest.Camera
 	if src == bridge.Screen {
 		track = guest.Screen
 		if id, err = waitForSharer(ctx, c, name); err != nil {
-			return mediatest.Frame{}, err
+			return synth.Frame{}, err
 		}
 	}
 	err = c.WaitVideo(ctx, id, track, frames)
@@ -320,7 +320,7 @@ func waitForSharer(ctx context.Context, c *guest.Client, name string) (id string
 }
 
 // Received implements Senses.
-func (g *Guest) Received(ctx context.Context, name string) (audio, video mediatest.Stats, err error) {
+func (g *Guest) Received(ctx context.Context, name string) (audio, video synth.Stats, err error) {
 	c, id, err := g.waitForParticipant(ctx, name)
 	if err != nil {
 		return audio, video, err

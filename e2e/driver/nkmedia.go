@@ -11,7 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects/nkmedia/client"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // nkmediaDialect describes NkMEDIA. It has one peer connection per stream and mutes on the server. A client is in
@@ -153,7 +153,7 @@ func (n *nkmedia) Deaf(ctx context.Context, name string) error {
 	return n.withPublisher(ctx, name, bridge.Camera, n.feeds.deaf)
 }
 
-func (n *nkmedia) Sees(ctx context.Context, name string, src bridge.Source) (f mediatest.Frame, err error) {
+func (n *nkmedia) Sees(ctx context.Context, name string, src bridge.Source) (f synth.Frame, err error) {
 	err = n.withPublisher(ctx, name, src, func(ctx context.Context, id string) (err error) {
 		f, err = n.feeds.sees(ctx, id, bridge.Camera) // a screen is a separate publisher
 		return err

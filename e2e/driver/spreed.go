@@ -13,7 +13,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/client"
 	"dragoman/dialects/spreed/wire"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // spreedDialect describes Spreed. Its clients send the camera in every call from the start, mute without
@@ -38,7 +38,7 @@ type spreed struct {
 
 func newSpreed(o Options) Driver {
 	o.Media.Trickle = true
-	o.Media.Munge = mediatest.MungeSpreed
+	o.Media.Munge = synth.MungeSpreed
 	s := &spreed{}
 	s.base = newBase(o, protocol[client.Client]{(*client.Client).Close, s.history, s.id, s.screen})
 	s.devices.Silence(true)

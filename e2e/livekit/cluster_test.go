@@ -18,11 +18,11 @@ import (
 	"syscall"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 // testCluster is a cluster of nodes in separate processes, so that one can be killed.
@@ -58,7 +58,7 @@ func newTestCluster(t *testing.T, lk *livekittest.Server, size int) *testCluster
 	for i := range size {
 		c.start(fmt.Sprint("n", i))
 	}
-	c.until(bridgetest.Timeout, "the nodes form a cluster", func() error {
+	c.until(testkit.Timeout, "the nodes form a cluster", func() error {
 		for _, n := range c.nodes {
 			if list := c.list(n); len(list) != size || slices.ContainsFunc(list, func(o admin.Node) bool { return !o.Answers }) {
 				return fmt.Errorf("%s knows %+v", n.name, list)
@@ -109,7 +109,7 @@ func (c *testCluster) start(name string) {
 			c.Logf("end of the log of %s:\n%s", name, log.Bytes()[max(0, log.Len()-16<<10):])
 		}
 	})
-	c.until(bridgetest.Timeout, name+" serves", func() error {
+	c.until(testkit.Timeout, name+" serves", func() error {
 		data, err := os.ReadFile(ports)
 		return errors.Join(err, json.Unmarshal(data, &p.ports))
 	})
@@ -132,7 +132,7 @@ func (c *testCluster) list(n *process) []admin.Node {
 // owner returns the node that runs a room and holds its roster, as reported by the node of.
 func (c *testCluster) owner(of *process, room string) (at *process) {
 	c.Helper()
-	c.until(bridgetest.Timeout, "the room has an owner", func() error {
+	c.until(testkit.Timeout, "the room has an owner", func() error {
 		for _, one := range c.list(of) {
 			if slices.Contains(one.Rooms, room) {
 				for _, n := range c.nodes {

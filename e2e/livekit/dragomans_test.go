@@ -10,13 +10,13 @@ import (
 	protocol "github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/guest"
 	"dragoman/config"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 const peerSecret = "a secret of two Dragomans in a test"
@@ -49,7 +49,7 @@ func TestTwoDragomans(t *testing.T) {
 	west := s.startDragoman("west", nil)
 	east := s.startDragoman("east", west)
 	client := func(n *node.Node, name string) (driver.Member, *Guest) {
-		g := driver.NewGuest(doorOf(n), name, guest.JoinOptions{Media: mediatest.Config{Simulcast: true, FPS: 10, Bitrate: 64_000}})
+		g := driver.NewGuest(doorOf(n), name, guest.JoinOptions{Media: synth.Config{Simulcast: true, FPS: 10, Bitrate: 64_000}})
 		return s.join(driver.Member{Driver: g, Name: name, Dialect: "livekit"}, "r"), g
 	}
 	walt, w := client(west, "Walt")
@@ -59,7 +59,7 @@ func TestTwoDragomans(t *testing.T) {
 	s.waitForMedia(all, all)
 	for c, name := range map[*guest.Client]string{w.Client(): "Emma", e.Client(): "Walt"} {
 		for _, q := range []protocol.VideoQuality{protocol.VideoQuality_LOW, protocol.VideoQuality_HIGH} {
-			s.within(bridgetest.Timeout, q.String()+" of "+name, func(ctx context.Context) error {
+			s.within(testkit.Timeout, q.String()+" of "+name, func(ctx context.Context) error {
 				id := c.Named(name)[0]
 				return errors.Join(c.SetQuality(id, guest.Camera, q), c.WaitLayer(ctx, id, guest.Camera, uint8(q)))
 			})
@@ -81,7 +81,7 @@ func TestTwoDragomans(t *testing.T) {
 	}
 	s.do("mute Walt", func(ctx context.Context) error { return e.MuteOther(ctx, "Walt", true) })
 	s.saw(walt, driver.Sight{What: driver.Muted, Who: "Walt"})
-	s.waitForRoster(bridgetest.Timeout, roots, "r", "Anna", "Emma", "Walt")
+	s.waitForRoster(testkit.Timeout, roots, "r", "Anna", "Emma", "Walt")
 	for _, p := range pairs {
 		s.expectCount(p[1], driver.Sight{What: driver.Came, Who: p[0].Name}, 1)
 		s.expectCount(p[1], driver.Sight{What: driver.Said, Text: "to all"}, 1)
@@ -91,7 +91,7 @@ func TestTwoDragomans(t *testing.T) {
 	s.saw(anna, driver.Sight{What: driver.ThrownOut})
 	s.do("remove Emma", func(ctx context.Context) error { return walt.Kick(ctx, "Emma") })
 	s.saw(emma, driver.Sight{What: driver.ThrownOut})
-	s.waitForRoster(bridgetest.Timeout, roots[:1], "r", "Walt")
+	s.waitForRoster(testkit.Timeout, roots[:1], "r", "Walt")
 }
 
 // TestOneHop checks that the middle node of a chain of three forwards no participants in either direction, so a
@@ -109,8 +109,8 @@ func TestOneHop(t *testing.T) {
 	}
 	join(west, "Walt")
 	join(east, "Emma")
-	s.waitForRoster(bridgetest.Timeout, []string{middle.Admin()}, "r", "Emma", "Walt")
+	s.waitForRoster(testkit.Timeout, []string{middle.Admin()}, "r", "Emma", "Walt")
 	join(middle, "Mia") // once Mia is listed, any forwarded earlier participant would be too
-	s.waitForRoster(bridgetest.Timeout, []string{west.Admin()}, "r", "Mia", "Walt")
-	s.waitForRoster(bridgetest.Timeout, []string{east.Admin()}, "r", "Emma", "Mia")
+	s.waitForRoster(testkit.Timeout, []string{west.Admin()}, "r", "Mia", "Walt")
+	s.waitForRoster(testkit.Timeout, []string{east.Admin()}, "r", "Emma", "Mia")
 }

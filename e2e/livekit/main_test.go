@@ -6,12 +6,12 @@ import (
 	"os"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/quiet"
+	"dragoman/e2e/testkit"
 )
 
 func TestMain(m *testing.M) {
 	quiet.SDK()
-	bridgetest.SetParallel(3)
+	testkit.SetParallel(3)
 	os.Exit(m.Run())
 }

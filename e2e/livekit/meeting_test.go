@@ -15,7 +15,7 @@ import (
 	"dragoman/e2e/demo"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // TestSmallMeeting covers the same code as TestMeeting, with few enough participants for the race detector.
@@ -54,7 +54,7 @@ func runMeeting(t *testing.T, local []driver.Dialect) {
 
 // joinAll joins one participant of each dialect and two LiveKit participants, one first and one last.
 func joinAll(s *stage, m *demo.Meeting, n *node.Node, lk *livekittest.Server, local []driver.Dialect, room string, reverse bool) error {
-	devices := cheap(mediatest.Config{})
+	devices := cheap(synth.Config{})
 	guest := func(name string) driver.Member {
 		return driver.Member{Driver: New(lk, name, livekittest.JoinOptions{Media: devices}), Name: name, Dialect: Dialect}
 	}

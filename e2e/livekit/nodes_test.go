@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // TestThreeNodes federates a room on three nodes with one LiveKit room. Each node subscribes to a track at most
@@ -33,11 +33,11 @@ func TestThreeNodes(t *testing.T) {
 		at[name] = n
 		people = append(people, c.enter(n, "k3k", "r", name))
 	}
-	lara, inside := c.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true, Bitrate: highRate}})
+	lara, inside := c.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: synth.Config{Simulcast: true, Bitrate: highRate}})
 	names := []string{"P0", "P1", "P2", "P3", "P4", "Lara"}
 	all := append(slices.Clone(people), lara)
 	c.waitForMedia(all, all)
-	c.waitForRoster(bridgetest.Timeout, []string{c.nodes[0].root(), c.nodes[1].root(), c.nodes[2].root()}, "r", names...)
+	c.waitForRoster(testkit.Timeout, []string{c.nodes[0].root(), c.nodes[1].root(), c.nodes[2].root()}, "r", names...)
 	c.waitForLiveKitRoster(lk, "r", names...)
 
 	for _, p := range people {
@@ -49,14 +49,14 @@ func TestThreeNodes(t *testing.T) {
 	c.waitRateBelow(15*time.Second, "the highest layer is not sent", lowRate/8, func() uint64 { return uint64(inside.SentBytes(livekittest.Camera, "f")) })
 	for i, p := range people[1:4] {
 		c.switchLayer(p, "Lara", 2)
-		c.waitRateBetween(bridgetest.Timeout, fmt.Sprint("the highest layer arrives once; viewers: ", i+1), atMost, highRate/8*3/2, c.mediaBytes(c.nodes[1].root(), "r", "lk", false))
+		c.waitRateBetween(testkit.Timeout, fmt.Sprint("the highest layer arrives once; viewers: ", i+1), atMost, highRate/8*3/2, c.mediaBytes(c.nodes[1].root(), "r", "lk", false))
 	}
 	c.switchLayer(people[2], "Lara", 0)
 	for _, tt := range []struct {
 		node, most int // streams: the audio, and one per layer
 	}{{0, 1}, {1, 3}, {2, 1}} {
 		n := c.nodes[tt.node]
-		c.until(bridgetest.Timeout, "streams of "+n.name, func() error {
+		c.until(testkit.Timeout, "streams of "+n.name, func() error {
 			p, err := c.peeringStatus(n.root(), "r", "lk")
 			if err == nil && p.Views > tt.most {
 				err = fmt.Errorf("%s subscribes to %d streams, want at most %d", n.name, p.Views, tt.most)
@@ -108,7 +108,7 @@ func (c *testCluster) killRosterNode(lk *livekittest.Server, all []driver.Member
 		c.saw(m, driver.Sight{What: driver.Said, Who: "Luc", Text: "who is there?"})
 	}
 	c.waitForStragglers()
-	c.waitForRoster(bridgetest.Timeout, roots, "r", append(names, "Luc")...)
+	c.waitForRoster(testkit.Timeout, roots, "r", append(names, "Luc")...)
 	for _, m := range left {
 		c.expectCount(m, driver.Sight{What: driver.Said, Who: "Luc"}, 1)
 	}
@@ -141,7 +141,7 @@ func TestTwoClusters(t *testing.T) {
 		}
 	}
 	s.waitForStragglers()
-	s.waitForRoster(bridgetest.Timeout, []string{nodes[0].Admin(), nodes[1].Admin()}, "r", "Anna", "Ben", "Lara")
+	s.waitForRoster(testkit.Timeout, []string{nodes[0].Admin(), nodes[1].Admin()}, "r", "Anna", "Ben", "Lara")
 	s.waitForLiveKitRoster(lk, "r", "Anna", "Ben", "Lara")
 	for _, m := range all {
 		for _, of := range all {
@@ -172,8 +172,8 @@ func TestTwoRooms(t *testing.T) {
 		s.waitForMedia([]driver.Member{m, lara}, []driver.Member{m, lara})
 	}
 	s.waitForStragglers()
-	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Lara")
-	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "q", "Ben", "Lara")
+	s.waitForRoster(testkit.Timeout, []string{n.Admin()}, "r", "Anna", "Lara")
+	s.waitForRoster(testkit.Timeout, []string{n.Admin()}, "q", "Ben", "Lara")
 	s.waitForLiveKitRoster(lk, "stage", "Anna", "Ben", "Lara")
 	s.do("leave", func(ctx context.Context) error { return errors.Join(anna.Leave(ctx), lara.Leave(ctx)) })
 	s.saw(ben, driver.Sight{What: driver.Left, Who: "Lara"})

@@ -12,13 +12,13 @@ import (
 	protocol "github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // TestThrough (recipe 3) connects two LiveKit rooms through a local room. Nothing is lost, duplicated or looped
@@ -32,7 +32,7 @@ func TestThrough(t *testing.T) {
 	}
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "one", through("first")), peering(lk, "two", through("second")))})
 	anna := s.enterAt(n, "ahoy", "r", "Anna")
-	lara, l := s.guest(lk, "first", "Lara", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true}})
+	lara, l := s.guest(lk, "first", "Lara", livekittest.JoinOptions{Media: synth.Config{Simulcast: true}})
 	luc, u := s.guest(lk, "second", "Luc", livekittest.JoinOptions{})
 	all := []driver.Member{anna, lara, luc}
 	s.waitForMedia(all, all)
@@ -56,7 +56,7 @@ func TestThrough(t *testing.T) {
 	s.waitForStragglers()
 	s.waitForLiveKitRoster(lk, "first", "Lara", "Anna", "Luc")
 	s.waitForLiveKitRoster(lk, "second", "Luc", "Anna", "Lara")
-	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Lara", "Luc")
+	s.waitForRoster(testkit.Timeout, []string{n.Admin()}, "r", "Anna", "Lara", "Luc")
 	for _, m := range []driver.Member{luc, anna} {
 		s.expectCount(m, driver.Sight{What: driver.Said, Text: "to all"}, 1)
 	}
@@ -80,7 +80,7 @@ func TestSpeakers(t *testing.T) {
 		return func(o *driver.Options) { o.Media.Level = l }
 	}
 	kim, anna := s.enterAt(n, "k3k", "r", "Kim", level(10)), s.enterAt(n, "ahoy", "r", "Anna", level(127))
-	lara, _ := s.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: mediatest.Config{Level: 10}})
+	lara, _ := s.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: synth.Config{Level: 10}})
 	luc, _ := s.guest(lk, "r", "Luc", livekittest.JoinOptions{NoLevels: true})
 	// Only changes are reported and these voices are constant, so they pause once all are subscribed.
 	s.together([]driver.Member{kim, lara}, "begins to talk", func(ctx context.Context, m driver.Member) error {
@@ -138,7 +138,7 @@ func TestModeration(t *testing.T) {
 	s.saw(kim, driver.Sight{What: driver.Left, Who: "Anna"})
 	anna.Close()
 	s.waitForStragglers()
-	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "r", "Kim", "Lara")
+	s.waitForRoster(testkit.Timeout, []string{n.Admin()}, "r", "Kim", "Lara")
 	s.waitForLiveKitRoster(lk, "r", "Kim", "Lara")
 }
 
@@ -153,7 +153,7 @@ func (s *stage) act(n *node.Node, what string, in any) {
 // id waits for a participant in room r and returns its ID.
 func (s *stage) id(n *node.Node, name string) (id string) {
 	s.Helper()
-	s.until(bridgetest.Timeout, name+" is there", func() error {
+	s.until(testkit.Timeout, name+" is there", func() error {
 		var r admin.Room
 		err := node.Operator(n.Admin()).Do(s.ctx, http.MethodGet, "/api/v1/rooms/r", nil, &r)
 		for _, p := range r.Participants {
@@ -183,7 +183,7 @@ func TestEdges(t *testing.T) {
 	all := []driver.Member{anna, kim, lara, forged, other}
 	s.waitForMedia(all, all)
 	s.waitForStragglers()
-	s.waitForRoster(bridgetest.Timeout, roots, "r", "Anna", "Kim", "Lara", "Luc", "Mia")
+	s.waitForRoster(testkit.Timeout, roots, "r", "Anna", "Kim", "Lara", "Luc", "Mia")
 	s.waitForLiveKitRoster(lk, "r", "Anna", "Kim", "Lara", "Luc", "Mia")
 	for _, root := range roots {
 		var r admin.Room

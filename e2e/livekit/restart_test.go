@@ -12,10 +12,10 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 // TestRestart (recipe 6) kills and restarts LiveKit. Media resumes quickly, mute states are restored, and
@@ -48,9 +48,9 @@ func TestRestart(t *testing.T) {
 		return errors.Join(r.Err(), err)
 	})
 	t.Logf("media resumed %s after LiveKit restarted", took.Round(10*time.Millisecond))
-	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Kim", "Lara")
+	s.waitForRoster(testkit.Timeout, []string{n.Admin()}, "r", "Anna", "Kim", "Lara")
 	s.waitForLiveKitRoster(lk, "r", "Lara", "Kim", "Anna")
-	s.until(bridgetest.Timeout, "Kim is mute at the server", func() error { return checkMuted(s.ctx, lk, "r", "Kim", true) })
+	s.until(testkit.Timeout, "Kim is mute at the server", func() error { return checkMuted(s.ctx, lk, "r", "Kim", true) })
 	s.do("silence", func(ctx context.Context) error {
 		return errors.Join(lara.Deaf(ctx, "Kim"), anna.Deaf(ctx, "Lara"))
 	})
@@ -75,7 +75,7 @@ func TestLongOutage(t *testing.T) {
 	if p, err := s.peeringStatus(n.Admin(), "r", "lk"); err != nil || p.State == "up" {
 		t.Errorf("the peering is %+v, %v", p, err)
 	}
-	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna")
+	s.waitForRoster(testkit.Timeout, []string{n.Admin()}, "r", "Anna")
 	lara.Close()
 	lk.Restart()
 	luc, _ := s.guest(lk, "r", "Luc", livekittest.JoinOptions{})
@@ -83,7 +83,7 @@ func TestLongOutage(t *testing.T) {
 		return driver.Look(ctx, []driver.Member{anna, luc}, []driver.Member{anna, luc}).Err()
 	})
 	t.Logf("back after %s", took.Round(100*time.Millisecond))
-	s.waitForRoster(bridgetest.Timeout, []string{n.Admin()}, "r", "Anna", "Luc")
+	s.waitForRoster(testkit.Timeout, []string{n.Admin()}, "r", "Anna", "Luc")
 	s.waitForLiveKitRoster(lk, "r", "Luc", "Anna")
 }
 
@@ -100,7 +100,7 @@ func (s *stage) sleep(d time.Duration) {
 // waitForLiveKitRoster waits until the LiveKit server lists exactly these participants in a room.
 func (s *stage) waitForLiveKitRoster(lk *livekittest.Server, room string, names ...string) {
 	s.Helper()
-	s.until(bridgetest.Timeout, "LiveKit lists the expected participants", func() error {
+	s.until(testkit.Timeout, "LiveKit lists the expected participants", func() error {
 		all, err := lk.API().ListParticipants(s.ctx, &livekit.ListParticipantsRequest{Room: room})
 		if err != nil {
 			return err

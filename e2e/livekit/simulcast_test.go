@@ -12,15 +12,15 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // simulcast makes a client send three layers.
-func simulcast(o *driver.Options) { o.Media = mediatest.Config{Simulcast: true, Bitrate: highRate} }
+func simulcast(o *driver.Options) { o.Media = synth.Config{Simulcast: true, Bitrate: highRate} }
 
 // Bitrates of the camera's layers in these tests, in bit/s.
 const (
@@ -112,7 +112,7 @@ func TestSimulcastIn(t *testing.T) {
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
-	_, lara := s.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: mediatest.Config{Simulcast: true, Bitrate: highRate}})
+	_, lara := s.guest(lk, "r", "Lara", livekittest.JoinOptions{Media: synth.Config{Simulcast: true, Bitrate: highRate}})
 	kim := s.enterAt(n, "k3k", "r", "Kim")
 	s.switchLayer(kim, "Lara", 2)
 	s.waitRateAbove("the best layer comes", atMost, s.mediaBytes(n.Admin(), "r", "lk", false))
@@ -138,13 +138,13 @@ func TestSimulcastIn(t *testing.T) {
 	s.do("leave", kim.Leave)
 	// A leave that races with a server message counts as a lost connection, and the session is then kept for its
 	// grace period.
-	s.waitRateBelow(bridgetest.Timeout, "nothing is sent to a node without participants", 1, sent("f"))
+	s.waitRateBelow(testkit.Timeout, "nothing is sent to a node without participants", 1, sent("f"))
 }
 
 // switchLayer requests a layer and waits until it arrives.
 func (s *stage) switchLayer(m driver.Member, of string, layer int) time.Duration {
 	s.Helper()
-	return s.within(bridgetest.Timeout, fmt.Sprint("layer ", layer), func(ctx context.Context) error {
+	return s.within(testkit.Timeout, fmt.Sprint("layer ", layer), func(ctx context.Context) error {
 		if err := m.Driver.(driver.Chooser).Choose(ctx, of, layer); err != nil {
 			return err
 		}

@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 // stage holds a test's context and its helpers for LiveKit servers, nodes and participants.
@@ -31,7 +31,7 @@ type stage struct {
 
 func newStage(t *testing.T) *stage {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 4*bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*testkit.Timeout)
 	t.Cleanup(cancel)
 	return &stage{T: t, ctx: ctx}
 }
@@ -67,7 +67,7 @@ func (s *stage) enter(addr string, dialect, room, name string, edit ...func(*dri
 }
 
 // cheap reduces the devices' output, unless the test needs layers or audio levels.
-func cheap(c mediatest.Config) mediatest.Config {
+func cheap(c synth.Config) synth.Config {
 	c.FewCodecs = true
 	if !c.Simulcast && c.Level == 0 {
 		c.Sparse, c.FPS = true, 8
@@ -107,7 +107,7 @@ func (s *stage) join(m driver.Member, room string) driver.Member {
 
 func (s *stage) do(what string, f func(ctx context.Context) error) {
 	s.Helper()
-	s.within(bridgetest.Timeout, what, f)
+	s.within(testkit.Timeout, what, f)
 }
 
 // within is like do with a custom timeout, and returns the time taken.
@@ -145,7 +145,7 @@ func (s *stage) until(most time.Duration, what string, met func() error) time.Du
 // waitForMedia waits until all listeners receive audio and video from all speakers.
 func (s *stage) waitForMedia(listeners, speakers []driver.Member) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(s.ctx, testkit.Timeout)
 	defer cancel()
 	m := driver.Look(ctx, listeners, speakers)
 	s.Logf("\n%s", m)
@@ -237,7 +237,7 @@ func (s *stage) waitRateBelow(most time.Duration, what string, limit uint64, cou
 // waitRateAbove waits until a count grows by at least least bytes per second.
 func (s *stage) waitRateAbove(what string, least uint64, count func() uint64) {
 	s.Helper()
-	s.waitRateBetween(bridgetest.Timeout, what, least, math.MaxUint64, count)
+	s.waitRateBetween(testkit.Timeout, what, least, math.MaxUint64, count)
 }
 
 // waitRateBetween waits for a rate within bounds. It retries, because any one second may include a stall or the

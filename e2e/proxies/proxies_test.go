@@ -21,16 +21,16 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/leaks"
-	"dragoman/bridge/bridgetest/vacant"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
+	"dragoman/e2e/testkit/vacant"
+	"dragoman/media/synth"
 )
 
 func TestMain(m *testing.M) {
-	leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck), goleak.IgnoreAnyFunction(mediatest.Unstopped))
+	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck), goleak.IgnoreAnyFunction(synth.Unstopped))
 }
 
 // idle is how long the clients stay idle: three times the timeout of either proxy.
@@ -148,7 +148,7 @@ func TestIdle(t *testing.T) {
 	for _, program := range []string{"nginx", "haproxy"} {
 		t.Run(program, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), idle+bridgetest.Timeout)
+			ctx, cancel := context.WithTimeout(t.Context(), idle+testkit.Timeout)
 			defer cancel()
 			ws, r, err := websocket.DefaultDialer.DialContext(ctx, "ws://"+startProxy(t, program, silentServer(t)), nil)
 			if err != nil {
@@ -168,7 +168,7 @@ func TestIdle(t *testing.T) {
 			for _, d := range driver.Dialects() {
 				for _, publishes := range []bool{false, true} {
 					c := client{name: fmt.Sprintf("%s, publishes: %t", d.Name, publishes)}
-					c.Driver = d.New(driver.Options{Addr: at, Path: "/" + d.Name, Name: c.name, Media: mediatest.Config{Sparse: true, FPS: 1, FewCodecs: true}})
+					c.Driver = d.New(driver.Options{Addr: at, Path: "/" + d.Name, Name: c.name, Media: synth.Config{Sparse: true, FPS: 1, FewCodecs: true}})
 					defer c.Close()
 					// One room per dialect limits the media load, because the test runs in parallel with others.
 					err := c.Join(ctx, program+" "+d.Name, bridge.NoRole)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dragoman/e2e/transcript"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // Stage is a world with media. It implements transcript.Stage. The caller must close it, which does not close the
@@ -25,23 +25,23 @@ type Stage struct {
 	mu      sync.Mutex
 	clients map[string]*mediaClient
 	// Negotiated peer connections that Settle has not waited for yet; true if they send the camera.
-	unsettled map[*mediatest.Peer]bool
+	unsettled map[*synth.Peer]bool
 }
 
 // mediaClient holds the devices and peer connections of one client of a script.
 type mediaClient struct {
-	devices *mediatest.Client
-	peers   map[string]*mediatest.Peer
-	screens map[string]bool          // peers that send the screen in addition to the camera
-	sends   map[*mediatest.Peer]bool // peers that send the camera
-	last    *mediatest.Peer          // the peer whose offer awaits an answer
-	answers map[string]bool          // answers already sent or applied; servers repeat them in events
+	devices *synth.Client
+	peers   map[string]*synth.Peer
+	screens map[string]bool      // peers that send the screen in addition to the camera
+	sends   map[*synth.Peer]bool // peers that send the camera
+	last    *synth.Peer          // the peer whose offer awaits an answer
+	answers map[string]bool      // answers already sent or applied; servers repeat them in events
 	count   int
 }
 
 // New adds media to a world.
 func New(w transcript.World) *Stage {
-	return &Stage{World: w, clients: map[string]*mediaClient{}, unsettled: map[*mediatest.Peer]bool{}}
+	return &Stage{World: w, clients: map[string]*mediaClient{}, unsettled: map[*synth.Peer]bool{}}
 }
 
 // Close closes all peer connections and devices.
@@ -61,7 +61,7 @@ func (s *Stage) client(who string) *mediaClient {
 	defer s.mu.Unlock()
 	c := s.clients[who]
 	if c == nil {
-		c = &mediaClient{devices: mediatest.NewClient(mediatest.Config{Sparse: true}), peers: map[string]*mediatest.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*mediatest.Peer]bool{}}
+		c = &mediaClient{devices: synth.NewClient(synth.Config{Sparse: true}), peers: map[string]*synth.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*synth.Peer]bool{}}
 		s.clients[who] = c
 	}
 	return c
@@ -108,7 +108,7 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 	return text, err
 }
 
-func (s *Stage) negotiated(c *mediaClient, p *mediatest.Peer) {
+func (s *Stage) negotiated(c *mediaClient, p *synth.Peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unsettled[p] = c.sends[p]
@@ -119,7 +119,7 @@ func (s *Stage) negotiated(c *mediaClient, p *mediatest.Peer) {
 func (s *Stage) Settle(ctx context.Context) (err error) {
 	s.mu.Lock()
 	peers := s.unsettled
-	s.unsettled = map[*mediatest.Peer]bool{}
+	s.unsettled = map[*synth.Peer]bool{}
 	s.mu.Unlock()
 	for p, sends := range peers {
 		err = errors.Join(err, p.WaitSettled(ctx, sends))
@@ -141,7 +141,7 @@ func counterpart(said string, offered any) string {
 	return "recvonly"
 }
 
-func (c *mediaClient) peer(name string) (p *mediatest.Peer, fresh bool, err error) {
+func (c *mediaClient) peer(name string) (p *synth.Peer, fresh bool, err error) {
 	if name == "" {
 		c.count++
 		name = fmt.Sprintf("#%d", c.count)
@@ -155,7 +155,7 @@ func (c *mediaClient) peer(name string) (p *mediatest.Peer, fresh bool, err erro
 }
 
 // addTracks adds the tracks that a peer connection sends and, for an offer, the transceivers on which it receives.
-func (c *mediaClient) addTracks(p *mediatest.Peer, w transcript.Wish, audio, video string) error {
+func (c *mediaClient) addTracks(p *synth.Peer, w transcript.Wish, audio, video string) error {
 	sends := func(d string) bool { return strings.HasPrefix(d, "send") }
 	var err error
 	if strings.HasPrefix(w.Name, "screen") && sends(video) {
@@ -269,7 +269,7 @@ func (s *Stage) waitForMedia(ctx context.Context, c *mediaClient, what, name str
 }
 
 // waitOnPeer waits until a peer connection carries video from a source, or audio or silence from any source.
-func waitOnPeer(ctx context.Context, p *mediatest.Peer, what string, source uint32) error {
+func waitOnPeer(ctx context.Context, p *synth.Peer, what string, source uint32) error {
 	if what == "silent" {
 		if !hasVideoFrom(p, source) {
 			return nil
@@ -290,7 +290,7 @@ func waitOnPeer(ctx context.Context, p *mediatest.Peer, what string, source uint
 }
 
 // hasVideoFrom reports whether a peer connection has received video from a source.
-func hasVideoFrom(p *mediatest.Peer, source uint32) bool {
+func hasVideoFrom(p *synth.Peer, source uint32) bool {
 	for _, st := range p.Stats() {
 		if st.Frames > 0 && st.Last.Source == source {
 			return true

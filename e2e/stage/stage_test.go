@@ -12,13 +12,13 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit/leaks"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
-func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(mediatest.Stuck)) }
+func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck)) }
 
 // relay forwards each client's messages to the other client.
 func relay() http.Handler {

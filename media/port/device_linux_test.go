@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // open opens a real port.
@@ -81,7 +81,7 @@ func TestSockets(t *testing.T) {
 				t.Fatal(err)
 			}
 			buf := make([]byte, 3000)
-			_ = c.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
+			_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 			n, back, err := c.ReadFromUDP(buf)
 			if err != nil || !bytes.Equal(buf[:n], success()) {
 				t.Fatal(n, err)
@@ -153,7 +153,7 @@ func TestWritersDoNotQueue(t *testing.T) {
 		close(inside)
 		select {
 		case <-done:
-		case <-time.After(bridgetest.Timeout):
+		case <-time.After(testkit.Timeout):
 			t.Error("the others wait for the first")
 		}
 		s.out[0].writeSome(fd)

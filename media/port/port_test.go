@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.Main(m) }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // A host with several addresses answers from the one that received the request, and sends later packets from it
@@ -96,7 +96,7 @@ func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 // hears reads packets that have to come from an address.
 func hears(t *testing.T, c *net.UDPConn, from string, n int) {
 	t.Helper()
-	_ = c.SetReadDeadline(time.Now().Add(bridgetest.Timeout))
+	_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	for range n {
 		_, at, err := c.ReadFromUDPAddrPort(make([]byte, bufferSize))
 		if err != nil {

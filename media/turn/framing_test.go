@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 	"dragoman/media/turn"
 )
 
@@ -36,7 +36,7 @@ func TestTruncatedTCPFrame(t *testing.T) {
 			_, err = conn.Write(data)
 			must(t, err)
 			must(t, conn.CloseWrite())
-			must(t, conn.SetReadDeadline(time.Now().Add(bridgetest.Timeout)))
+			must(t, conn.SetReadDeadline(time.Now().Add(testkit.Timeout)))
 			if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
 				t.Fatal("the server did not close the connection")
 			}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/pion/webrtc/v4"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 	"dragoman/media/turn"
 )
 
@@ -27,7 +27,7 @@ func TestMediaByRelay(t *testing.T) {
 		"mapped port": {"turn:%s?transport=udp", "127.0.0.1:9"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			m := media.Default()
 			m.UDP, m.TCP = any, ""
@@ -47,7 +47,7 @@ func TestMediaByRelay(t *testing.T) {
 			if life != 12*time.Hour {
 				t.Errorf("credentials are good for %s", life)
 			}
-			devices := mediatest.NewClient(mediatest.Config{Relay: webrtc.ICEServer{
+			devices := synth.NewClient(synth.Config{Relay: webrtc.ICEServer{
 				URLs: []string{fmt.Sprintf(c.url, at)}, Username: user, Credential: string(password),
 			}})
 			defer devices.Close()

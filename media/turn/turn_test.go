@@ -18,12 +18,12 @@ import (
 
 	pion "github.com/pion/turn/v5"
 
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 	"dragoman/media/turn"
 )
 
@@ -61,10 +61,10 @@ func certificate(t *testing.T) *tls.Config {
 }
 
 // exchange publishes through the engine and subscribes to the same publication.
-func exchange(ctx context.Context, t *testing.T, e *media.Engine, devices *mediatest.Client) {
+func exchange(ctx context.Context, t *testing.T, e *media.Engine, devices *synth.Client) {
 	t.Helper()
 	pub := bridge.NewPublicationID()
-	side := func() (bridge.Peer, *mediatest.Peer) {
+	side := func() (bridge.Peer, *synth.Peer) {
 		t.Helper()
 		s, err := e.NewPeer(ctx, bridge.PeerConfig{
 			ID: bridge.NewPeerID(), Owner: bridge.NewParticipantID(), Notify: func(bridge.Event) {},
@@ -137,7 +137,7 @@ func TestRelaysOnlyToMedia(t *testing.T) {
 	_, err = relay.WriteTo([]byte("to media"), net.UDPAddrFromAddrPort(advertised))
 	must(t, err)
 	b := make([]byte, 100)
-	must(t, ours.SetReadDeadline(time.Now().Add(bridgetest.Timeout)))
+	must(t, ours.SetReadDeadline(time.Now().Add(testkit.Timeout)))
 	n, from, err := ours.ReadFrom(b)
 	must(t, err)
 	if string(b[:n]) != "to media" {
@@ -147,7 +147,7 @@ func TestRelaysOnlyToMedia(t *testing.T) {
 	must(t, err)
 	_, err = ours.WriteTo([]byte("from media"), from)
 	must(t, err)
-	must(t, relay.SetReadDeadline(time.Now().Add(bridgetest.Timeout)))
+	must(t, relay.SetReadDeadline(time.Now().Add(testkit.Timeout)))
 	n, source, err := relay.ReadFrom(b)
 	must(t, err)
 	if string(b[:n]) != "from media" || source.String() != advertised.String() {

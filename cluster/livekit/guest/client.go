@@ -16,7 +16,7 @@ import (
 	"github.com/pion/interceptor"
 
 	"dragoman/cluster/livekit/quiet"
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // connectTimeout bounds the setup of a peer connection. The SDK's default is too short for a host
@@ -35,7 +35,7 @@ type JoinOptions struct {
 	// Grant modifies the token's grant. The default allows publishing, subscribing, data and metadata updates.
 	Grant func(g *auth.VideoGrant)
 	// Media configures the synthetic devices. Only Simulcast, Bitrate, FPS, Level and Sparse are used.
-	Media mediatest.Config
+	Media synth.Config
 	// Picture is a VP8 key frame and Sound is a list of Opus packets, sent in place of synthetic media for
 	// receivers that decode. If they are nil, the media is synthetic.
 	Picture []byte

@@ -12,7 +12,7 @@ import (
 	"github.com/pion/sdp/v3"
 	"github.com/pion/webrtc/v4"
 
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // flowKey identifies a track source of a remote participant.
@@ -23,10 +23,10 @@ type flowKey struct {
 
 // Flow holds the receive statistics for one source of a remote participant.
 type Flow struct {
-	mediatest.Stats        // since the latest subscription
-	Subscriptions   int    // total, across all tracks of this source
-	SID             string // of the track
-	Ended           bool   // the track has ended
+	synth.Stats          // since the latest subscription
+	Subscriptions int    // total, across all tracks of this source
+	SID           string // of the track
+	Ended         bool   // the track has ended
 }
 
 // keyGap is the minimum interval of key frame requests.
@@ -50,7 +50,7 @@ func (c *Client) receive(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublicatio
 		}
 		f.Subscriptions++
 		nth = f.Subscriptions
-		f.Stats, f.SID, f.Ended = mediatest.Stats{Level: 127}, pub.SID(), false
+		f.Stats, f.SID, f.Ended = synth.Stats{Level: 127}, pub.SID(), false
 	})
 	if !begun {
 		return
@@ -70,7 +70,7 @@ func (c *Client) receive(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublicatio
 func (c *Client) read(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, p *lksdk.RemoteParticipant, update func(func(*Flow))) {
 	defer update(func(f *Flow) { f.Ended = true })
 	_, codec, _ := strings.Cut(t.Codec().MimeType, "/")
-	in := mediatest.NewReceiver(pub.SID(), t.Kind().String(), codec, levelID(pub.Receiver()))
+	in := synth.NewReceiver(pub.SID(), t.Kind().String(), codec, levelID(pub.Receiver()))
 	if t.Kind() == webrtc.RTPCodecTypeVideo {
 		p.WritePLI(t.SSRC())
 	}
@@ -99,7 +99,7 @@ func (c *Client) read(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, 
 
 // needsKeyFrame reports whether a decoder would request a key frame: it is stuck, or the first key frame did not
 // belong to the frames that follow.
-func needsKeyFrame(in *mediatest.Receiver) bool {
+func needsKeyFrame(in *synth.Receiver) bool {
 	s := in.Stats()
 	return in.Stuck() || s.Frames == 0 && s.Foreign > 0 && s.Undecodable > 0
 }

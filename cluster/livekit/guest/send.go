@@ -18,7 +18,7 @@ import (
 	"github.com/pion/webrtc/v4"
 	"github.com/pion/webrtc/v4/pkg/media"
 
-	"dragoman/media/mediatest"
+	"dragoman/media/synth"
 )
 
 // Short names for LiveKit's track sources.
@@ -158,11 +158,11 @@ type mic struct {
 // NextSample implements lksdk.SampleProvider.
 func (m *mic) NextSample(ctx context.Context) (media.Sample, error) {
 	m.n += m.step
-	data := mediatest.Sound(m.source, m.n)
+	data := synth.Sound(m.source, m.n)
 	if len(m.sound) > 0 {
 		data = m.sound[int(m.n)%len(m.sound)]
 	}
-	return media.Sample{Data: data, Duration: time.Duration(m.step) * mediatest.SoundGap}, m.err(ctx)
+	return media.Sample{Data: data, Duration: time.Duration(m.step) * synth.SoundGap}, m.err(ctx)
 }
 
 // meter is a microphone that reports its audio level. It implements lksdk.AudioSampleProvider.
@@ -174,7 +174,7 @@ type meter struct {
 // CurrentAudioLevel implements lksdk.AudioSampleProvider.
 func (m *meter) CurrentAudioLevel() uint8 { return m.level }
 
-// screenLayer marks the frames of screens, as package mediatest does.
+// screenLayer marks the frames of screens, as package synth does.
 const screenLayer = 3
 
 func (c *Client) addVideo(d *device, opts *lksdk.TrackPublicationOptions, simulcast bool) error {
@@ -238,7 +238,7 @@ func (p *videoSource) NextSample(ctx context.Context) (media.Sample, error) {
 	if p.real != nil {
 		return media.Sample{Data: p.real, Duration: time.Second / time.Duration(p.fps)}, p.err(ctx)
 	}
-	f := mediatest.Frame{
+	f := synth.Frame{
 		Key: p.key.Swap(false) || p.number == 0, Width: p.width, Height: p.height(),
 		Source: p.source, Layer: p.layer, Number: p.number, Sent: time.Now(),
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/livekit/guest"
+	"dragoman/e2e/testkit"
 )
 
 // Aliases for the types of package guest, so that tests need only this package.
@@ -47,7 +47,7 @@ const (
 // Join joins a room. The client leaves when the test ends.
 func (s *Server) Join(t testing.TB, room, identity string, o JoinOptions) *Client {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	c, err := s.Dial(ctx, room, identity, o)
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/livekit/protocol/livekit"
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
-	"dragoman/bridge/bridgetest"
-	"dragoman/media/mediatest"
+	"dragoman/e2e/testkit"
+	"dragoman/media/synth"
 )
 
 func within(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -84,7 +84,7 @@ func TestMute(t *testing.T) {
 // A subscriber can select each layer, and layers without a subscriber are not sent.
 func TestSimulcast(t *testing.T) {
 	s, ctx := Share(t), within(t)
-	a := s.Join(t, "r", "anna", JoinOptions{Media: mediatest.Config{Simulcast: true}})
+	a := s.Join(t, "r", "anna", JoinOptions{Media: synth.Config{Simulcast: true}})
 	b := s.Join(t, "r", "ben", JoinOptions{})
 	must(t, a.Publish(Camera), b.WaitLayer(ctx, "anna", Camera, 2))
 	for layer, q := range []livekit.VideoQuality{livekit.VideoQuality_LOW, livekit.VideoQuality_MEDIUM, livekit.VideoQuality_HIGH, livekit.VideoQuality_LOW} {

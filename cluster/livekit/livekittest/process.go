@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/vacant"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // process is a running or stopped server process.
@@ -115,7 +115,7 @@ func (p *process) start() error {
 		defer close(ended)
 		_ = cmd.Wait() // out contains the reason
 	}()
-	ctx, cancel := context.WithTimeout(context.Background(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // sharedServer is the server that the tests of this process share.
@@ -68,7 +68,7 @@ type Main struct{ M *testing.M }
 
 // Run runs the tests, and returns the exit code.
 func (m Main) Run() int {
-	bridgetest.SetParallel(8)
+	testkit.SetParallel(8)
 	code := m.M.Run()
 	if err := shared.end(); err != nil {
 		fmt.Fprintln(os.Stderr, errors.Join(errors.New("could not clean up the shared LiveKit server"), err))

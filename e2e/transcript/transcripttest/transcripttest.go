@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 	"dragoman/e2e/transcript"
 )
 
@@ -39,12 +39,12 @@ func Dir(t *testing.T, dir string, newWorld func(t *testing.T) transcript.World)
 	}
 }
 
-// SetTimeout sets bridgetest.Timeout on each step that has no "within". It is for scripts that are played in real
+// SetTimeout sets testkit.Timeout on each step that has no "within". It is for scripts that are played in real
 // time, where the default of a few seconds would fail on a loaded host.
 func SetTimeout(s *transcript.Script) {
 	for i := range s.Steps {
 		if s.Steps[i].Within == 0 {
-			s.Steps[i].Within = transcript.Duration(bridgetest.Timeout)
+			s.Steps[i].Within = transcript.Duration(testkit.Timeout)
 		}
 	}
 }

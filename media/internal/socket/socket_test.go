@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // If a client does not read its TCP connection, video is dropped first, then all packets, and Write never blocks.
@@ -51,7 +51,7 @@ func TestTCPWriteDoesNotWait(t *testing.T) {
 	}
 	// Once the client reads again, the queue drains.
 	go func() { _, _ = io.Copy(io.Discard, client) }()
-	for deadline := time.Now().Add(bridgetest.Timeout); ; {
+	for deadline := time.Now().Add(testkit.Timeout); ; {
 		if _, err := c.Write(picture); err == nil {
 			break
 		}

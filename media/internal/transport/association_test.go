@@ -13,7 +13,7 @@ import (
 	"github.com/pion/logging"
 	"github.com/pion/transport/v5/dpipe"
 
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.Main(m) }

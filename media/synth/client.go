@@ -1,4 +1,4 @@
-package mediatest
+package synth
 
 import (
 	"crypto/rand"

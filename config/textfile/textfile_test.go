@@ -1,4 +1,4 @@
-package bridge_test
+package textfile_test
 
 import (
 	"errors"
@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dragoman/bridge"
+	"dragoman/config/textfile"
 )
 
-// ReadSecretFile returns the same secret for the encodings that common editors and shells produce.
-func TestReadSecretFile(t *testing.T) {
+// ReadSecret returns the same secret for the encodings that common editors and shells produce.
+func TestReadSecret(t *testing.T) {
 	const want = "schlüssel eins"
 	for name, data := range map[string]string{
 		"as it is":             want,
@@ -27,21 +27,21 @@ func TestReadSecretFile(t *testing.T) {
 		if err := os.WriteFile(file, []byte(data), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := bridge.ReadSecretFile(file); err != nil || string(got) != want {
-			t.Errorf("%s: %q, %v", name, string(got), err)
+		if got, err := textfile.ReadSecret(file); err != nil || got != want {
+			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
 	random := filepath.Join(t.TempDir(), "random")
 	if err := os.WriteFile(random, []byte("\x9f \x00\xe1 \n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := bridge.ReadSecretFile(random); err != nil || string(got) != "\x9f \x00\xe1 " {
-		t.Errorf("random bytes: %q, %v", string(got), err)
+	if got, err := textfile.ReadSecret(random); err != nil || got != "\x9f \x00\xe1 " {
+		t.Errorf("random bytes: %q, %v", got, err)
 	}
 	for name, data := range map[string]string{
 		"Latin-1": "schl\xfcssel", "UTF-16 without a mark": toUTF16("key", 0), "half a UTF-16": "\xff\xfea",
 	} {
-		if got, err := bridge.DecodeText([]byte(data)); !errors.Is(err, bridge.ErrNotText) || got != data {
+		if got, err := textfile.Decode([]byte(data)); !errors.Is(err, textfile.ErrNotText) || got != data {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}

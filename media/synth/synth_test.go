@@ -1,4 +1,4 @@
-package mediatest
+package synth
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"github.com/pion/rtp/codecs"
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(Stuck)) }

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package mediatest
+package synth
 
 import (
 	"context"
@@ -10,12 +10,12 @@ import (
 
 	"github.com/pion/rtcp"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // With Config.Follow, the camera's bitrate follows the REMB.
 func TestFollow(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	const usual, limit = 800_000, 200_000
 	for follow, want := range map[bool]int{false: usual, true: limit} {
@@ -67,7 +67,7 @@ func TestFollow(t *testing.T) {
 
 // Two clients exchange media directly, without an engine.
 func TestClientsTalk(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	a, b := NewClient(Config{}), NewClient(Config{Level: 20})
 	defer a.Close()

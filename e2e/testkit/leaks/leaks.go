@@ -12,13 +12,13 @@ import (
 
 	"go.uber.org/goleak"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // Find waits until only the goroutines that options ignore are left. After a timeout, it returns an error that
 // lists the others.
 func Find(options ...goleak.Option) error {
-	for deadline := time.Now().Add(bridgetest.Timeout); ; awaitFewer(runtime.NumGoroutine()) {
+	for deadline := time.Now().Add(testkit.Timeout); ; awaitFewer(runtime.NumGoroutine()) {
 		http.DefaultClient.CloseIdleConnections()
 		if err := goleak.Find(options...); err == nil || time.Now().After(deadline) {
 			return err

@@ -12,8 +12,8 @@ import (
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
 
-	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/bridgetest/leaks"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.Main(m) }
@@ -63,7 +63,7 @@ func describe(t *testing.T, from, to *webrtc.PeerConnection, d webrtc.SessionDes
 
 func until(t *testing.T, what string, met func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), bridgetest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	for !met() {
 		select {

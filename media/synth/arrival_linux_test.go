@@ -1,4 +1,4 @@
-package mediatest
+package synth
 
 import (
 	"net"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/pion/transport/v5/stdnet"
 
-	"dragoman/bridge/bridgetest"
+	"dragoman/e2e/testkit"
 )
 
 // The arrival time is the kernel's receive time, however late the packet is read. Only RTP is recorded.
@@ -45,7 +45,7 @@ func TestArrivals(t *testing.T) {
 	// The kernel starts timestamping shortly after the option is set.
 	began := time.Now()
 	for sent := late(packet(96, 1)); a.timeOf(7, 1).After(sent); sent = late(packet(96, 1)) {
-		if time.Since(began) > bridgetest.Timeout {
+		if time.Since(began) > testkit.Timeout {
 			t.Fatal("arrival times are still read times")
 		}
 	}

@@ -1,4 +1,4 @@
-package mediatest
+package synth
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
 
-	"dragoman/media/mediatest/internal/hangup"
+	"dragoman/media/synth/internal/hangup"
 )
 
 // A Peer is one PeerConnection of a client. Tracks and channels that it is given

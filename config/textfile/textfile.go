@@ -1,4 +1,6 @@
-package bridge
+// Package textfile reads files that people edit manually, in the encodings that their editors save. It imports only
+// the standard library, so every folder may use it.
+package textfile
 
 import (
 	"bytes"
@@ -15,26 +17,26 @@ import (
 // ErrNotText reports that a file is neither UTF-8 nor UTF-16 with a byte-order mark.
 var ErrNotText = errors.New("the file is not valid UTF-8: save it as UTF-8")
 
-// ReadTextFile reads a manually edited text file; see DecodeText.
-func ReadTextFile(name string) (string, error) {
+// Read reads a manually edited text file; see Decode.
+func Read(name string) (string, error) {
 	data, err := os.ReadFile(name)
 	if err != nil {
 		return "", err
 	}
-	text, err := DecodeText(data)
+	text, err := Decode(data)
 	if err != nil {
 		return text, fmt.Errorf("%s: %w", name, err)
 	}
 	return text, nil
 }
 
-// MaxSecretFile is the largest secret that a file may hold, in bytes.
-const MaxSecretFile = 4096
+// MaxSecret is the largest secret that a file may hold, in bytes.
+const MaxSecret = 4096
 
-// ReadSecretFile reads a file that holds one secret, and trims the surrounding white space. Binary content is used
+// ReadSecret reads a file that holds one secret, and trims the surrounding white space. Binary content is used
 // unchanged, except that trailing line endings are removed.
-func ReadSecretFile(name string) (Secret, error) {
-	text, err := ReadTextFile(name)
+func ReadSecret(name string) (string, error) {
+	text, err := Read(name)
 	switch {
 	case err == nil:
 		text = TrimBlank(text)
@@ -43,15 +45,15 @@ func ReadSecretFile(name string) (Secret, error) {
 	default:
 		return "", err
 	}
-	if text == "" || len(text) > MaxSecretFile {
-		return "", fmt.Errorf("%s is not a valid secret file: it must contain 1 to %d bytes", name, MaxSecretFile)
+	if text == "" || len(text) > MaxSecret {
+		return "", fmt.Errorf("%s is not a valid secret file: it must contain 1 to %d bytes", name, MaxSecret)
 	}
-	return Secret(text), nil
+	return text, nil
 }
 
-// DecodeText decodes the encodings that text editors save: UTF-8 with or without a byte-order mark, and UTF-16
+// Decode decodes the encodings that text editors save: UTF-8 with or without a byte-order mark, and UTF-16
 // with one. With ErrNotText it returns the bytes unchanged.
-func DecodeText(data []byte) (string, error) {
+func Decode(data []byte) (string, error) {
 	var order binary.ByteOrder
 	switch {
 	case bytes.HasPrefix(data, []byte("\xef\xbb\xbf")):
