@@ -288,3 +288,8 @@ func writeNew(name string, mode os.FileMode, stdout io.Writer, write func(io.Wri
 	_, err = f.Write(b.Bytes())
 	return errors.Join(err, f.Close())
 }
+
+func fileExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -11,13 +9,11 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"dragoman/bridge/notify/smtptest"
-	"dragoman/cmd/serve"
 	"dragoman/e2e/testkit/vacant"
 )
 
@@ -139,14 +135,6 @@ func TestDoctorFindsFaults(t *testing.T) {
 	}
 }
 
-func TestDoctorUsesDefaultSkewForZero(t *testing.T) {
-	p := &checkup{}
-	p.cfg.OIDC.Issuer = skewedIssuer(t, 5*time.Second)
-	if found := checkIssuersClock(t.Context(), p); len(found) > 0 {
-		t.Errorf("a skew of 5 s is reported: %v", found)
-	}
-}
-
 // TestDoctorBesideANode checks that the doctor probes a running node as a client would.
 func TestDoctorBesideANode(t *testing.T) {
 	p := startNode(t)
@@ -160,49 +148,6 @@ func TestDoctorBesideANode(t *testing.T) {
 	contains(t, want(t, exitFailed, append(flags, "--media-advertise=127.0.0.2:7")...), "media address 127.0.0.2:7 is not reachable")
 }
 
-// TestDoctorAndSmallBuffers uses a fake /proc/sys, because a test cannot change the kernel's limits.
-func TestDoctorAndSmallBuffers(t *testing.T) {
-	p := &checkup{kernel: t.TempDir()}
-	core := filepath.Join(p.kernel, "net", "core")
-	if err := os.MkdirAll(core, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for name, text := range map[string]string{"rmem_max": "212992\n", "wmem_max": "9999999\n"} {
-		if err := os.WriteFile(filepath.Join(core, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	var advice []string
-	for _, f := range checkSystem(t.Context(), p) {
-		if f.What == "udp buffer" && f.Grade == "warn" {
-			advice = append(advice, f.Advice)
-		}
-	}
-	if len(advice) != 1 || !strings.Contains(advice[0], "sysctl -w net.core.rmem_max=") {
-		t.Errorf("%q", advice)
-	}
-}
-
-// TestDoctorWithACME covers a node that has no certificate before it runs, and none for its IP address.
-func TestDoctorWithACME(t *testing.T) {
-	names := make(chan string, 2)
-	node := httptest.NewUnstartedServer(http.NotFoundHandler())
-	node.TLS = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		names <- hello.ServerName
-		return nil, nil
-	}}
-	node.StartTLS()
-	defer node.Close()
-	p := &checkup{}
-	p.cfg.TLS.Mode, p.cfg.HTTP.Listen = "acme", node.Listener.Addr().String()
-	p.cfg.HTTP.PublicURL = strings.Replace(node.URL, "127.0.0.1", "localhost", 1)
-	contains(t, fmt.Sprint(checkPublic(t.Context(), p, nil)), "warn", "start the node")
-	p.running = true
-	if found := checkPublic(t.Context(), p, nil); len(names) == 0 || <-names != "localhost" {
-		t.Errorf("the node was not contacted with its host name in SNI: %v", found)
-	}
-}
-
 // TestTURNWithItsOwnCertificate checks that a node that leaves HTTPS to a proxy can offer TURN over TLS.
 func TestTURNWithItsOwnCertificate(t *testing.T) {
 	cert, key := pair(t)
@@ -214,20 +159,4 @@ func TestTURNWithItsOwnCertificate(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	contains(t, out.String(), "TURN answers")
-}
-
-// TestTURNThatIsSlow checks that a slow TLS handshake is not mistaken for a closed port.
-func TestTURNThatIsSlow(t *testing.T) {
-	t.Parallel()
-	slow := httptest.NewUnstartedServer(http.NotFoundHandler())
-	slow.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		<-time.After(probeWait * 11 / 10)
-		return nil, nil
-	}}
-	slow.StartTLS()
-	defer slow.Close()
-	err := probeTURN(t.Context(), serve.TURNListener{Transport: "tls", Address: slow.Listener.Addr().String()})
-	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); !ok {
-		t.Errorf("got %v, want a certificate verification error", err)
-	}
 }

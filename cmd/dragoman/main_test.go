@@ -24,6 +24,7 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/bridge/notify/smtptest"
+	"dragoman/cmd/doctor"
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
@@ -388,7 +389,7 @@ func TestDoctor(t *testing.T) {
 	contains(t, want(t, exitOK, append([]string{"doctor"}, free...)...), "configuration", "is free", "this host only")
 	text := want(t, exitFailed, append(append([]string{"doctor"}, free...), "--http-listen="+taken.Addr().String())...)
 	contains(t, text, "fail   http.listen", "DRAGOMAN_HTTP_LISTEN", "1 of")
-	var found []finding
+	var found []doctor.Finding
 	_, stdout, _ := dragoman(append(append([]string{"doctor", "-o", "json"}, free...), "--http-listen="+taken.Addr().String())...)
 	if err := json.Unmarshal([]byte(stdout), &found); err != nil || len(found) < 5 {
 		t.Errorf("%v\n%s", err, stdout)

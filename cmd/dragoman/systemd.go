@@ -4,9 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -60,15 +57,4 @@ func (s systemdNotifier) runWatchdog(ctx context.Context, alive func(context.Con
 			return
 		}
 	}
-}
-
-// unitNotifies reports whether the node's unit file under root has Type=notify. The node can then extend its own
-// stop timeout.
-func unitNotifies(root string) bool {
-	for _, dir := range []string{"etc", "usr/local/lib", "usr/lib"} {
-		if unit, err := os.ReadFile(filepath.Join(root, dir, "systemd/system/dragoman.service")); err == nil {
-			return strings.Contains(string(unit), "\nType=notify")
-		}
-	}
-	return false
 }

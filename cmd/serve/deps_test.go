@@ -21,12 +21,12 @@ func TestLibraryImports(t *testing.T) {
 		{"go.yaml.in/yaml", []string{"dragoman/config"}, "only config reads configurations"},
 		{"github.com/caddyserver/", []string{"dragoman/cmd/serve"}, "certificates come from one place"},
 		{"github.com/spf13/cobra", []string{"dragoman/cmd/dragoman"}, "the command line is one folder"},
-		{"dragoman/dialects/all", []string{"dragoman/cmd/serve", "dragoman/cmd/dragoman"}, "only the composition root lists the dialects"},
+		{"dragoman/dialects/all", []string{"dragoman/cmd/serve", "dragoman/cmd/dragoman", "dragoman/cmd/doctor"}, "only the commands list the dialects"},
 		{"github.com/zitadel/", []string{"dragoman/bridge/gate/oidctest"}, "only tests need an issuer of their own"},
 		{"dragoman/bridge/gate/oidctest", nil, "only tests need an issuer of their own"},
 		{"github.com/livekit/server-sdk-go", []string{"dragoman/cluster/livekit", "dragoman/cluster/livekit/quiet", "dragoman/cluster/livekit/guest", "dragoman/cluster/livekit/livekittest", "dragoman/e2e/driver"}, "only the federation and LiveKit's scripted clients know its SDK"},
 		{"dragoman/cluster/livekit/livekittest", []string{"dragoman/e2e/livekit"}, "only tests start a LiveKit server"},
-		{"dragoman/cmd/", []string{"dragoman/cmd/dragoman", "dragoman/e2e/node"}, "commands are not a library"},
+		{"dragoman/cmd/", []string{"dragoman/cmd/dragoman", "dragoman/cmd/doctor", "dragoman/e2e/node"}, "commands are not a library"},
 	}
 	for who, imports := range testkit.Imports(t, ".") {
 		for _, path := range imports {

@@ -1,4 +1,4 @@
-package main
+package doctor
 
 import (
 	"context"
@@ -22,11 +22,11 @@ const (
 )
 
 // checkMedia probes every advertised media address.
-func checkMedia(ctx context.Context, r *serve.DryRun, arrived func() uint64) []finding {
+func checkMedia(ctx context.Context, r *serve.DryRun, arrived func() uint64) []Finding {
 	const what = "media.advertise"
-	var found []finding
+	var found []Finding
 	silent := func(at netip.AddrPort, network, key, why string) {
-		found = append(found, finding{
+		found = append(found, Finding{
 			what, "fail", fmt.Sprintf("the advertised media address %s is not reachable over %s%s", at, network, why),
 			fmt.Sprintf("correct media.advertise, or open port %d/%s in the firewall and router (%s)", at.Port(), network, key),
 		})
@@ -47,7 +47,7 @@ func checkMedia(ctx context.Context, r *serve.DryRun, arrived func() uint64) []f
 		}
 	}
 	if len(names) > 0 {
-		found = append(found, finding{what, "ok", "packets sent to " + strings.Join(names, ", ") + " reach this node", ""})
+		found = append(found, Finding{what, "ok", "packets sent to " + strings.Join(names, ", ") + " reach this node", ""})
 	}
 	return found
 }
@@ -87,16 +87,16 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 }
 
 // checkTURN probes every advertised TURN address.
-func checkTURN(ctx context.Context, r *serve.DryRun) (found []finding) {
+func checkTURN(ctx context.Context, r *serve.DryRun) (found []Finding) {
 	for _, at := range r.TURN {
 		if err := probeTURN(ctx, at); err != nil {
-			found = append(found, finding{
+			found = append(found, Finding{
 				at.Key, "fail", fmt.Sprintf("TURN does not answer at the advertised address %s over %s: %s", at.Address, at.Transport, err),
 				"open the port in the firewall and router, or correct media.turn.host",
 			})
 			continue
 		}
-		found = append(found, finding{at.Key, "ok", "TURN answers at " + at.Address, ""})
+		found = append(found, Finding{at.Key, "ok", "TURN answers at " + at.Address, ""})
 	}
 	return found
 }

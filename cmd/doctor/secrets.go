@@ -1,4 +1,4 @@
-package main
+package doctor
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 )
 
 // checkSecrets checks the permissions of the configuration file and of the files that it refers to.
-func checkSecrets(_ context.Context, p *checkup) (found []finding) {
+func checkSecrets(_ context.Context, p *checkup) (found []Finding) {
 	for _, key := range slices.Sorted(maps.Keys(p.files)) {
 		name := p.files[key]
 		info, err := os.Stat(name)
@@ -24,11 +24,11 @@ func checkSecrets(_ context.Context, p *checkup) (found []finding) {
 		open := key == "" && !p.inlineSecret || strings.HasSuffix(lower, "cert_file") || strings.HasSuffix(lower, "ca_file")
 		switch {
 		case mode&0o002 != 0:
-			found = append(found, finding{what, "fail", "every user of this host can modify " + name, "chmod o-rwx " + name})
+			found = append(found, Finding{what, "fail", "every user of this host can modify " + name, "chmod o-rwx " + name})
 		case isReplaceable(name):
-			found = append(found, finding{what, "fail", "every user of this host can replace " + name, "chmod o-w " + filepath.Dir(name)})
+			found = append(found, Finding{what, "fail", "every user of this host can replace " + name, "chmod o-w " + filepath.Dir(name)})
 		case mode&0o004 != 0 && !open:
-			found = append(found, finding{what, "fail", "every user of this host can read " + name + ", which holds a secret", "chmod o-rwx " + name})
+			found = append(found, Finding{what, "fail", "every user of this host can read " + name + ", which holds a secret", "chmod o-rwx " + name})
 		}
 	}
 	return found

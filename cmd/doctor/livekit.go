@@ -1,4 +1,4 @@
-package main
+package doctor
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 const maxLiveKitSkew = 30 * time.Second
 
 // checkLiveKit checks that each LiveKit server accepts the API key, and that the webhook URL is reachable.
-func checkLiveKit(ctx context.Context, p *checkup) []finding {
-	var found []finding
+func checkLiveKit(ctx context.Context, p *checkup) []Finding {
+	var found []Finding
 	for i, s := range p.cfg.LiveKit {
 		what := fmt.Sprintf("livekit[%d]", i)
 		found = append(found, checkServer(ctx, what, s)...)
@@ -28,13 +28,13 @@ func checkLiveKit(ctx context.Context, p *checkup) []finding {
 	return found
 }
 
-func checkServer(ctx context.Context, what string, s livekit.Settings) []finding {
+func checkServer(ctx context.Context, what string, s livekit.Settings) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	got, err := livekit.Reach(ctx, s)
-	var found []finding
+	var found []Finding
 	if got.Skew.Abs() > maxLiveKitSkew {
-		found = append(found, finding{
+		found = append(found, Finding{
 			what, "fail", fmt.Sprintf("the clock of %s is %s off from this host's", s.Name, got.Skew),
 			"the server checks token times against its own clock: synchronize both clocks with NTP (chrony, systemd-timesyncd)",
 		})
@@ -45,20 +45,20 @@ func checkServer(ctx context.Context, what string, s livekit.Settings) []finding
 		if version == "" {
 			version = "version unknown"
 		}
-		found = append(found, finding{what, "ok", fmt.Sprintf("%s (LiveKit %s) is reachable and accepts the key; rooms: %d", s.Name, version, got.Rooms), ""})
+		found = append(found, Finding{what, "ok", fmt.Sprintf("%s (LiveKit %s) is reachable and accepts the key; rooms: %d", s.Name, version, got.Rooms), ""})
 	case bridge.Unauthenticated:
-		found = append(found, finding{
+		found = append(found, Finding{
 			what, "fail", s.Name + ": " + bridge.MessageOf(err),
 			"correct livekit[].key and livekit[].secret: they must match an entry under keys in the server's configuration",
 		})
 	default:
-		found = append(found, finding{
+		found = append(found, Finding{
 			what, "fail", s.Name + ": " + errorCause(err),
 			"start the server, or correct livekit[].url; set livekit[].api_url if its API has a different address",
 		})
 	}
 	if isUnencrypted(s.URL) {
-		found = append(found, finding{what, "warn", "tokens are sent to " + s.Name + " unencrypted", "use wss:// in livekit[].url, unless the network is trusted"})
+		found = append(found, Finding{what, "warn", "tokens are sent to " + s.Name + " unencrypted", "use wss:// in livekit[].url, unless the network is trusted"})
 	}
 	return found
 }
@@ -74,39 +74,24 @@ func isUnencrypted(to string) bool {
 }
 
 // checkWebhook reports the URL for LiveKit's webhooks and, if a node is running, checks that it is reachable.
-func checkWebhook(ctx context.Context, p *checkup) finding {
+func checkWebhook(ctx context.Context, p *checkup) Finding {
 	const what = "livekit webhook"
 	at := p.publicEndpoints().Shared(nil).String() + "livekit/webhook"
 	hint := "to detect departures and restarts sooner, add this to LiveKit's configuration: webhook: {api_key: …, urls: [" + at + "]}"
 	if p.cfg.HTTP.PublicURL == "" && !p.cfg.Dev {
-		return finding{what, "warn", "the URL at which LiveKit servers reach this node is unknown", "set http.public_url; " + hint}
+		return Finding{what, "warn", "the URL at which LiveKit servers reach this node is unknown", "set http.public_url; " + hint}
 	}
 	if !p.running {
-		return finding{what, "ok", at + ", once a node is running", hint}
+		return Finding{what, "ok", at + ", once a node is running", hint}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	status, err := postEmpty(ctx, at)
+	answer, err := request(ctx, http.MethodPost, at)
 	switch {
 	case err != nil:
-		return finding{what, "warn", at + " is not reachable from this host: " + err.Error(), "make the reverse proxy forward it to the shared listener, or correct http.public_url; " + hint}
-	case status != http.StatusUnauthorized: // the node's response to an unsigned webhook
-		return finding{what, "warn", fmt.Sprintf("%s is served by something other than Dragoman: status %d", at, status), "make the reverse proxy forward it to the shared listener; " + hint}
+		return Finding{what, "warn", at + " is not reachable from this host: " + err.Error(), "make the reverse proxy forward it to the shared listener, or correct http.public_url; " + hint}
+	case answer.StatusCode != http.StatusUnauthorized: // the node's response to an unsigned webhook
+		return Finding{what, "warn", fmt.Sprintf("%s is served by something other than Dragoman: status %d", at, answer.StatusCode), "make the reverse proxy forward it to the shared listener; " + hint}
 	}
-	return finding{what, "ok", at + " is reachable", hint}
-}
-
-// postEmpty sends an empty, unsigned POST request.
-func postEmpty(ctx context.Context, to string) (status int, err error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, to, http.NoBody)
-	if err != nil {
-		return 0, err
-	}
-	client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
-	answer, err := client.Do(r)
-	if err != nil {
-		return 0, err
-	}
-	_ = answer.Body.Close()
-	return answer.StatusCode, nil
+	return Finding{what, "ok", at + " is reachable", hint}
 }

@@ -1,4 +1,4 @@
-package main
+package doctor
 
 import (
 	"context"
@@ -16,35 +16,35 @@ import (
 const expiryWarning = 14 * 24 * time.Hour
 
 // checkCertificate checks the certificate as a client would.
-func checkCertificate(_ context.Context, p *checkup) []finding {
+func checkCertificate(_ context.Context, p *checkup) []Finding {
 	const what = "certificate"
 	if p.cfg.TLS.Mode != "files" {
 		return nil
 	}
 	pair, err := link.ReadPair(p.cfg.TLS.CertFile, p.cfg.TLS.KeyFile)
 	if err != nil {
-		return []finding{{what, "fail", err.Error(), "tls.cert_file must contain the certificate and its chain, and tls.key_file the matching private key"}}
+		return []Finding{{what, "fail", err.Error(), "tls.cert_file must contain the certificate and its chain, and tls.key_file the matching private key"}}
 	}
 	leaf := pair.Leaf
-	var found []finding
+	var found []Finding
 	switch left := leaf.NotAfter.Sub(p.now); {
 	case p.now.Before(leaf.NotBefore):
-		found = append(found, finding{what, "fail", "is not valid before " + leaf.NotBefore.Format(time.DateTime), "check this host's clock"})
+		found = append(found, Finding{what, "fail", "is not valid before " + leaf.NotBefore.Format(time.DateTime), "check this host's clock"})
 	case left < 0:
-		found = append(found, finding{what, "fail", "expired on " + leaf.NotAfter.Format(time.DateTime), "renew it; the node reloads it automatically"})
+		found = append(found, Finding{what, "fail", "expired on " + leaf.NotAfter.Format(time.DateTime), "renew it; the node reloads it automatically"})
 	case left < expiryWarning:
-		found = append(found, finding{what, "warn", fmt.Sprintf("expires in %d days", int(left.Hours()/24)), "renew it; the node reloads it automatically"})
+		found = append(found, Finding{what, "warn", fmt.Sprintf("expires in %d days", int(left.Hours()/24)), "renew it; the node reloads it automatically"})
 	default:
-		found = append(found, finding{what, "ok", "is valid until " + leaf.NotAfter.Format(time.DateOnly), ""})
+		found = append(found, Finding{what, "ok", "is valid until " + leaf.NotAfter.Format(time.DateOnly), ""})
 	}
 	if len(pair.Certificate) == 1 && leaf.Issuer.String() != leaf.Subject.String() {
-		found = append(found, finding{what, "warn", "has no chain: some clients will not trust it", "append the issuer's certificates to tls.cert_file"})
+		found = append(found, Finding{what, "warn", "has no chain: some clients will not trust it", "append the issuer's certificates to tls.cert_file"})
 	}
 	return append(found, checkHostNames(p, leaf)...)
 }
 
 // checkHostNames reports the configured host names that the certificate does not cover.
-func checkHostNames(p *checkup, leaf *x509.Certificate) (found []finding) {
+func checkHostNames(p *checkup, leaf *x509.Certificate) (found []Finding) {
 	var hosts []string
 	if u, err := url.Parse(p.cfg.HTTP.PublicURL); err == nil && u.Hostname() != "" {
 		hosts = append(hosts, u.Hostname())
@@ -56,14 +56,14 @@ func checkHostNames(p *checkup, leaf *x509.Certificate) (found []finding) {
 	}
 	for _, h := range hosts {
 		if err := leaf.VerifyHostname(h); err != nil {
-			found = append(found, finding{"certificate", "fail", "is not valid for " + h, "obtain a certificate that includes this name"})
+			found = append(found, Finding{"certificate", "fail", "is not valid for " + h, "obtain a certificate that includes this name"})
 		}
 	}
 	return append(found, checkSubdomains(p, leaf)...)
 }
 
 // checkSubdomains reports uncovered subdomains that clients derive from the public host name.
-func checkSubdomains(p *checkup, leaf *x509.Certificate) (found []finding) {
+func checkSubdomains(p *checkup, leaf *x509.Certificate) (found []Finding) {
 	public := p.publicEndpoints().Public
 	if public == nil {
 		return nil
@@ -74,7 +74,7 @@ func checkSubdomains(p *checkup, leaf *x509.Certificate) (found []finding) {
 	for _, e := range all.List() {
 		name := e.Label + "." + public.Hostname()
 		if e.Label != "" && p.dialectEnabled(e.New().Name()) && leaf.VerifyHostname(name) != nil {
-			found = append(found, finding{
+			found = append(found, Finding{
 				"certificate", "warn", "is not valid for " + name + ": " + e.Title + " clients connect to this name when they open a link",
 				"obtain a certificate that includes this name, and point its DNS record at this node",
 			})

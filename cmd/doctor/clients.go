@@ -1,4 +1,4 @@
-package main
+package doctor
 
 import (
 	"bufio"
@@ -22,10 +22,10 @@ import (
 
 // checkClients connects as a client would: through http.public_url, and to the advertised media and TURN
 // addresses. If no node is running, a dry run opens the ports temporarily.
-func checkClients(ctx context.Context, p *checkup) []finding {
+func checkClients(ctx context.Context, p *checkup) []Finding {
 	r, err := serve.StartDryRun(ctx, p.cfg, p.running)
 	if err != nil {
-		return []finding{{"clients", "warn", "could not test client connectivity: " + err.Error(), ""}}
+		return []Finding{{"clients", "warn", "could not test client connectivity: " + err.Error(), ""}}
 	}
 	defer func() { _ = r.Close() }() // the results are complete by then
 	found := checkPublic(ctx, p, r)
@@ -43,7 +43,7 @@ func checkClients(ctx context.Context, p *checkup) []finding {
 const probeTimeout = 5 * time.Second
 
 // checkPublic checks that HTTP requests and WebSockets reach the node through http.public_url.
-func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
+func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []Finding {
 	const what = "http.public_url"
 	public := strings.TrimSuffix(p.cfg.HTTP.PublicURL, "/")
 	if public == "" {
@@ -52,7 +52,7 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 	var node string
 	switch {
 	case !p.running && p.cfg.TLS.Mode == "acme":
-		return []finding{{what, "warn", "not tested: only a running node has its ACME certificate", "start the node, and run \"dragoman doctor\" again"}}
+		return []Finding{{what, "warn", "not tested: only a running node has its ACME certificate", "start the node, and run \"dragoman doctor\" again"}}
 	case !p.running:
 		node = r.Node()
 	default:
@@ -63,7 +63,7 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 		// With ACME, the node selects its certificate by SNI.
 		direct, err := whoami(ctx, here.String(), &tls.Config{ServerName: p.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}) // the node is local, and no secret is sent
 		if err != nil {
-			return []finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "check that it runs the same version as this command"}}
+			return []Finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "check that it runs the same version as this command"}}
 		}
 		node = direct.Node
 	}
@@ -71,19 +71,19 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []finding {
 	seen, err := whoami(ctx, public, nil)
 	switch {
 	case err != nil:
-		return []finding{{what, "fail", public + " does not reach this node: " + err.Error(), lead}}
+		return []Finding{{what, "fail", public + " does not reach this node: " + err.Error(), lead}}
 	case seen.Node != node && !p.cfg.Cluster.Enabled():
-		return []finding{{what, "fail", public + " reaches a different node", lead}}
+		return []Finding{{what, "fail", public + " reaches a different node", lead}}
 	}
 	if err := probeWebSocket(ctx, public); err != nil {
-		return []finding{{
+		return []Finding{{
 			what, "fail", "clients cannot connect: the reverse proxy at " + public + " does not forward WebSockets: " + err.Error(),
 			"make the proxy forward the headers Upgrade and Connection: see docs/proxy-and-tls.md, or generate its configuration with \"dragoman config init --proxy\"",
 		}}
 	}
-	found := []finding{{what, "ok", public + " reaches this node, including WebSockets", ""}}
+	found := []Finding{{what, "ok", public + " reaches this node, including WebSockets", ""}}
 	if strings.HasPrefix(public, "https:") && seen.Scheme != "https" {
-		found = append(found, finding{
+		found = append(found, Finding{
 			what, "warn", "the reverse proxy does not report that clients use HTTPS, or is not trusted",
 			"make the proxy send X-Forwarded-Proto, and add its address to http.trusted_proxies",
 		})

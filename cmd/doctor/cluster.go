@@ -1,4 +1,4 @@
-package main
+package doctor
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 )
 
 // checkCluster checks the cluster's keys, advertised addresses and seeds.
-func checkCluster(ctx context.Context, p *checkup) []finding {
+func checkCluster(ctx context.Context, p *checkup) []Finding {
 	s := p.cfg.Cluster
 	if !s.Enabled() {
 		return nil
@@ -27,23 +27,23 @@ func checkCluster(ctx context.Context, p *checkup) []finding {
 	return append(found, checkSeeds(ctx, s, p.running)...)
 }
 
-func checkKeys(s cluster.Settings) []finding {
+func checkKeys(s cluster.Settings) []Finding {
 	const what = "cluster.key_file"
 	if s.KeyFile == "" {
-		return []finding{{what, "ok", "not set: only nodes on this host can join", ""}}
+		return []Finding{{what, "ok", "not set: only nodes on this host can join", ""}}
 	}
 	keys, err := membership.ReadKeys(s.KeyFile)
 	if err != nil {
-		return []finding{{what, "fail", errorCause(err), "generate a key with \"openssl rand -base64 32\"; the file must be the same on all nodes, and readable by the user that runs the node"}}
+		return []Finding{{what, "fail", errorCause(err), "generate a key with \"openssl rand -base64 32\"; the file must be the same on all nodes, and readable by the user that runs the node"}}
 	}
 	if info, err := os.Stat(s.KeyFile); err == nil && info.Mode().Perm()&0o077 != 0 {
-		return []finding{{what, "warn", "other users of this host can read the key and join the cluster", "chmod 600 " + s.KeyFile}}
+		return []Finding{{what, "warn", "other users of this host can read the key and join the cluster", "chmod 600 " + s.KeyFile}}
 	}
-	return []finding{{what, "ok", fmt.Sprintf("readable; keys: %d", len(keys)), ""}}
+	return []Finding{{what, "ok", fmt.Sprintf("readable; keys: %d", len(keys)), ""}}
 }
 
 // checkName checks that the host of an advertised address resolves.
-func checkName(ctx context.Context, key, address string) finding {
+func checkName(ctx context.Context, key, address string) Finding {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	host, _, err := net.SplitHostPort(address)
@@ -51,37 +51,37 @@ func checkName(ctx context.Context, key, address string) finding {
 		_, err = net.DefaultResolver.LookupHost(ctx, host)
 	}
 	if err != nil {
-		return finding{key, "fail", address + ": " + err.Error(), "use HOST:PORT with a host name that the other nodes can resolve"}
+		return Finding{key, "fail", address + ": " + err.Error(), "use HOST:PORT with a host name that the other nodes can resolve"}
 	}
-	return finding{key, "ok", "advertising " + address, ""}
+	return Finding{key, "ok", "advertising " + address, ""}
 }
 
 // checkSeeds probes each seed with the gossip key. If this node is running, the seeds list it too.
-func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []finding {
+func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []Finding {
 	const what = "cluster.seeds"
 	if len(s.Seeds) == 0 {
-		return []finding{{what, "warn", "not set: this node waits for other nodes to contact it", "unless this is the first node, list some other nodes, or a DNS name that resolves to all of them"}}
+		return []Finding{{what, "warn", "not set: this node waits for other nodes to contact it", "unless this is the first node, list some other nodes, or a DNS name that resolves to all of them"}}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
-	var found []finding
+	var found []Finding
 	for _, seed := range s.Seeds {
 		others, err := cluster.Probe(ctx, s, seed)
 		if err != nil {
-			found = append(found, finding{
+			found = append(found, Finding{
 				what, "warn", seed + ": " + errorCause(err),
 				"if a node is running there, check that it has the same gossip key and cluster.name, and that the port is open for TCP and UDP",
 			})
 			continue
 		}
-		found = append(found, finding{what, "ok", fmt.Sprintf("%s is reachable and knows %d nodes", seed, len(others)), ""})
+		found = append(found, Finding{what, "ok", fmt.Sprintf("%s is reachable and knows %d nodes", seed, len(others)), ""})
 		found = append(found, checkDuplicateName(s, others, running)...)
 	}
 	return found
 }
 
 // checkDuplicateName warns if another node has this node's name.
-func checkDuplicateName(s cluster.Settings, others []membership.Node, running bool) []finding {
+func checkDuplicateName(s cluster.Settings, others []membership.Node, running bool) []Finding {
 	name, err := s.NodeName()
 	if err != nil {
 		return nil
@@ -95,5 +95,5 @@ func checkDuplicateName(s cluster.Settings, others []membership.Node, running bo
 	if len(at) == 0 || running && len(at) == 1 {
 		return nil
 	}
-	return []finding{{"cluster.node", "warn", name + " is already the name of the node at " + strings.Join(at, ", "), "give each node a unique cluster.node"}}
+	return []Finding{{"cluster.node", "warn", name + " is already the name of the node at " + strings.Join(at, ", "), "give each node a unique cluster.node"}}
 }

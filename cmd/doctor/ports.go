@@ -1,0 +1,72 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+
+	"dragoman/config"
+)
+
+// checkPorts checks that every listen address can be bound, unless the node is running.
+func checkPorts(ctx context.Context, p *checkup) []Finding {
+	if p.running {
+		return nil
+	}
+	type place struct{ what, network, address string }
+	places := []place{
+		{"http.listen", "tcp", p.cfg.HTTP.Listen},
+		{"admin.listen", "tcp", p.cfg.Admin.Listen},
+		{"media.udp", "udp", p.cfg.Media.UDP},
+		{"media.tcp", "tcp", p.cfg.Media.TCP},
+		{"media.turn.udp", "udp", p.cfg.Media.TURN.UDP},
+		{"media.turn.tcp", "tcp", p.cfg.Media.TURN.TCP},
+		{"media.turn.tls", "tcp", p.cfg.Media.TURN.TLS},
+	}
+	if p.cfg.Cluster.Enabled() {
+		places = append(places,
+			place{"cluster.bind", "tcp", p.cfg.Cluster.Bind}, place{"cluster.bind", "udp", p.cfg.Cluster.Bind},
+			place{"cluster.link.listen", "tcp", p.cfg.Cluster.Link.Listen})
+	}
+	for _, d := range p.cfg.Dialects {
+		if d.Enabled && d.Listen != "" {
+			places = append(places, place{"dialects." + d.Name + ".listen", "tcp", d.Listen})
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(p.raw)) {
+		places = append(places, place{key, "tcp", p.raw[key]})
+	}
+	var found []Finding
+	for _, at := range places {
+		if at.address == "" {
+			continue
+		}
+		if err := tryListen(ctx, at.network, at.address); err != nil {
+			found = append(found, Finding{
+				at.what, "fail", fmt.Sprintf("cannot listen on %s %s: %v", at.network, at.address, err),
+				"stop the process that uses the port, or choose another with " + config.EnvName(at.what) + " or --" + config.FlagName(at.what),
+			})
+			continue
+		}
+		found = append(found, Finding{at.what, "ok", at.network + " " + at.address + " is free", ""})
+	}
+	return found
+}
+
+func tryListen(ctx context.Context, network, address string) error {
+	var l net.ListenConfig
+	if network == "udp" {
+		c, err := l.ListenPacket(ctx, network, address)
+		if err != nil {
+			return err
+		}
+		return c.Close()
+	}
+	c, err := l.Listen(ctx, network, address)
+	if err != nil {
+		return err
+	}
+	return c.Close()
+}
