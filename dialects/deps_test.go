@@ -1,6 +1,7 @@
 package dialects_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,6 +24,23 @@ var forbidden = []struct{ prefix, why string }{
 	{"sync", "a connection runs in one goroutine and needs no lock; shared state belongs in the room"},
 }
 
+// transcriptImports lists all that each package of the transcript folder may import besides the standard library.
+// They are not dialects and may use locks. They know only wire formats, so that they work with any server.
+var transcriptImports = map[string][]string{
+	"":           {"dragoman/dialects/ahoy/percent", transcripts + "/habits"},
+	"/habits":    nil,
+	"/ber":       {"dragoman/dialects/asn/rose"},
+	"/lkproto":   {"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/"},
+	"/transport": {"dragoman/dialects", transcripts, "github.com/gorilla/websocket"},
+	"/record":    {"dragoman/dialects", transcripts, transcripts + "/habits", transcripts + "/transport", "github.com/gorilla/websocket"},
+	"/tap": {
+		"dragoman/bridge", "dragoman/dialects", "dragoman/dialects/admin", transcripts, transcripts + "/ber", transcripts + "/lkproto",
+		transcripts + "/record", "github.com/gorilla/websocket",
+	},
+}
+
+const transcripts = "dragoman/dialects/transcript"
+
 // TestImports checks the dependency rule of this folder.
 func TestImports(t *testing.T) {
 	packages := testkit.Imports(t, "dialects")
@@ -40,6 +58,14 @@ func TestImports(t *testing.T) {
 
 // importViolation returns why a package must not import a path, or "" if it may.
 func importViolation(from, path string) string {
+	if pkg, ok := strings.CutPrefix(from, transcripts); ok {
+		first, _, _ := strings.Cut(path, "/")
+		listed := func(p string) bool { return p == path || strings.HasSuffix(p, "/") && strings.HasPrefix(path, p) }
+		if first != "dragoman" && !strings.Contains(first, ".") || slices.ContainsFunc(transcriptImports[pkg], listed) {
+			return ""
+		}
+		return "transcripts depend only on wire formats: see transcriptImports"
+	}
 	if from == "dragoman/dialects/livekit" && strings.HasPrefix(path, "github.com/livekit/protocol/") {
 		return ""
 	}
@@ -86,6 +112,10 @@ func TestImportViolation(t *testing.T) {
 		{"dragoman/dialects/ahoy", "github.com/hashicorp/memberlist", false},
 		{"dragoman/dialects/ahoy", "dragoman/media/sdp", false},
 		{"dragoman/dialects/ahoy", "dragoman/mediation", true},
+		{"dragoman/dialects/ahoy", transcripts, false},
+		{transcripts + "/tap", "sync", true},
+		{transcripts + "/tap", "dragoman/e2e/transcript", false},
+		{transcripts + "/record", "dragoman/dialects/ahoy", false},
 	} {
 		if why := importViolation(c.from, c.path); (why == "") != c.fine {
 			t.Errorf("%s imports %s: %q", c.from, c.path, why)

@@ -16,28 +16,33 @@ func TestImports(t *testing.T) {
 		why string
 	}{
 		"transcript": {
-			[]string{"dragoman/bridge", "dragoman/dialects", "dragoman/cluster", "dragoman/e2e/transcript/habits", "github.com/gorilla/websocket"},
+			[]string{"dragoman/dialects/transcript", "dragoman/dialects/transcript/*", "dragoman/e2e/transcript/replay"},
+			"it only forwards the released API",
+		},
+		"transcript/replay": {
+			[]string{
+				"dragoman/dialects", "dragoman/dialects/transcript", "dragoman/dialects/transcript/habits", "dragoman/dialects/transcript/transport",
+				"dragoman/e2e/memnet", "github.com/gorilla/websocket",
+			},
 			"transcripts depend only on the wire format, so that they can be played against any server",
 		},
-		"transcript/tap": {
-			[]string{
-				"dragoman/bridge", "dragoman/dialects", "dragoman/dialects/admin", "dragoman/e2e/transcript", "dragoman/e2e/transcript/ber",
-				"dragoman/e2e/transcript/lkproto", "github.com/gorilla/websocket",
-			},
-			"taps depend only on connections and their encodings",
+		"transcript/ber":    {[]string{"dragoman/dialects/transcript/ber"}, "it only forwards the released API"},
+		"transcript/habits": {[]string{"dragoman/dialects/transcript/habits"}, "it only forwards the released API"},
+		"transcript/tap":    {[]string{"dragoman/dialects/transcript/tap"}, "it only forwards the released API"},
+		"transcript/report": {[]string{"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"}, "it only formats results"},
+		"transcript/transcripttest": {
+			[]string{"dragoman/e2e/testkit", "dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"},
+			"it only connects transcripts to the testing package",
 		},
-		"transcript/habits":         {nil, "protocol descriptions must apply to any server"},
-		"transcript/report":         {[]string{"dragoman/e2e/transcript"}, "it only formats results"},
-		"transcript/ber":            {[]string{"dragoman/dialects/asn/rose"}, "it is an encoding"},
-		"transcript/lkproto":        {[]string{"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/*"}, "it is an encoding"},
-		"transcript/transcripttest": {[]string{"dragoman/e2e/testkit", "dragoman/e2e/transcript"}, "it only connects transcripts to the testing package"},
-		"testkit":                   {nil, "the tests of every folder use it"},
-		"testkit/leaks":             {[]string{"dragoman/e2e/testkit", "go.uber.org/goleak"}, "it only inspects goroutines"},
-		"testkit/vacant":            {nil, "it only probes ports"},
+		"memnet":         {nil, "the replay and the cluster's tests use it"},
+		"testkit":        {nil, "the tests of every folder use it"},
+		"testkit/leaks":  {[]string{"dragoman/e2e/testkit", "go.uber.org/goleak"}, "it only inspects goroutines"},
+		"testkit/vacant": {nil, "it only probes ports"},
 		"dialecttest": {
 			[]string{
 				"dragoman/bridge", "dragoman/bridge/bridgetest", "dragoman/cluster/clustertest", "dragoman/e2e/testkit", "dragoman/dialects",
-				"dragoman/bridge/gate", "dragoman/bridge/persist", "dragoman/dialects/schematest", "dragoman/e2e/transcript", "github.com/gorilla/websocket",
+				"dragoman/bridge/gate", "dragoman/bridge/persist", "dragoman/dialects/schematest", "github.com/gorilla/websocket",
+				"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay",
 			},
 			"the tests of every dialect use it, so it must not import a dialect",
 		},
@@ -50,7 +55,7 @@ func TestImports(t *testing.T) {
 			},
 			"drivers combine a dialect's client with synthetic devices, and reach the server only over the network",
 		},
-		"stage":   {[]string{"dragoman/e2e/transcript", "dragoman/media/synth"}, "the stage only adds media to transcripts"},
+		"stage":   {[]string{"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay", "dragoman/media/synth"}, "the stage only adds media to transcripts"},
 		"guards":  {nil, "guards are tests"},
 		"demo":    {[]string{"dragoman/bridge", "dragoman/e2e/driver", "dragoman/media/synth"}, "the demo only scripts drivers and configures their devices"},
 		"browser": {[]string{"github.com/chromedp/*", "github.com/gorilla/websocket"}, "the browser knows a server only by its address"},

@@ -12,12 +12,12 @@ import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/dialects/transcript/lkproto"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/transcript"
-	"dragoman/e2e/transcript/lkproto"
 	"dragoman/e2e/transcript/report"
 	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/synth"

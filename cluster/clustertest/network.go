@@ -5,13 +5,18 @@ package clustertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
+
+	"dragoman/e2e/memnet"
 )
 
 // latency is the one-way latency of a gossip packet.
@@ -24,14 +29,13 @@ type Network struct {
 	loss   float64 // packet loss probability
 	hosts  map[netip.Addr]*Host
 	groups map[*Host]int // hosts in different groups cannot reach each other
-	halves map[*half]struct{}
 	sent   int
 }
 
 // New creates a network. The seed determines which packets are lost.
 func New(seed uint64) *Network {
 	return &Network{
-		rand: rand.New(rand.NewPCG(seed, 2)), hosts: map[netip.Addr]*Host{}, halves: map[*half]struct{}{},
+		rand: rand.New(rand.NewPCG(seed, 2)), hosts: map[netip.Addr]*Host{},
 	}
 }
 
@@ -91,13 +95,9 @@ func (n *Network) Heal() { n.regroup(nil) }
 func (n *Network) regroup(of map[*Host]int) {
 	n.mu.Lock()
 	n.groups = of
-	halves := make([]*half, 0, len(n.halves))
-	for h := range n.halves {
-		halves = append(halves, h)
-	}
 	n.mu.Unlock()
-	for _, h := range halves {
-		h.wake()
+	for _, c := range n.conns() {
+		c.Wake()
 	}
 }
 
@@ -112,17 +112,19 @@ func (n *Network) open(a, b *Host) bool {
 	return n.groups[a] == n.groups[b]
 }
 
+// conns returns the open ends of all connections.
+func (n *Network) conns() (all []*end) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, h := range n.hosts {
+		all = slices.AppendSeq(all, maps.Keys(h.conns))
+	}
+	return all
+}
+
 // Reset closes all connections, like a firewall that loses its state.
 func (n *Network) Reset() {
-	n.mu.Lock()
-	var conns []*end
-	for _, h := range n.hosts {
-		for c := range h.conns {
-			conns = append(conns, c)
-		}
-	}
-	n.mu.Unlock()
-	for _, c := range conns {
+	for _, c := range n.conns() {
 		_ = c.Close()
 	}
 }
@@ -147,7 +149,7 @@ func (h *Host) Kill() {
 func (h *Host) Listen(port uint16) net.Listener {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	l := &listener{host: h, port: port, conns: make(chan net.Conn, 128), closed: make(chan struct{})}
+	l := &listener{Listener: memnet.NewListener(tcpAddr(h, port), 128), host: h, port: port}
 	h.listeners[port] = l
 	return l
 }
@@ -177,48 +179,56 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, fmt.Errorf("dial %s: connection refused", addr)
 	}
 	near, far := h.net.pipe(h, peer, to.Port())
-	select {
-	case l.conns <- far:
-		return near, nil
-	case <-l.closed:
+	if err := l.Offer(ctx, far); errors.Is(err, net.ErrClosed) {
 		return nil, fmt.Errorf("dial %s: connection refused", addr)
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	} else if err != nil {
+		return nil, err
 	}
+	return near, nil
 }
 
-// listener is an in-memory net.Listener.
+// pipe creates a connection between two hosts.
+func (n *Network) pipe(a, b *Host, port uint16) (near, far *end) {
+	const ephemeral, bufferSize = 40_000, 256 << 10
+	client, server := memnet.Pipe(tcpAddr(a, ephemeral), tcpAddr(b, port), bufferSize, func() bool { return n.open(a, b) })
+	near, far = &end{client, a}, &end{server, b}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	a.conns[near], b.conns[far] = struct{}{}, struct{}{}
+	return near, far
+}
+
+// end is a host's end of a connection.
+type end struct {
+	*memnet.Conn
+	host *Host
+}
+
+// Close implements net.Conn.
+func (e *end) Close() error {
+	err := e.Conn.Close()
+	e.host.net.mu.Lock()
+	defer e.host.net.mu.Unlock()
+	delete(e.host.conns, e)
+	return err
+}
+
+// listener is a listening port of a host.
 type listener struct {
-	host   *Host
-	port   uint16
-	conns  chan net.Conn
-	closed chan struct{}
-	once   sync.Once
-}
-
-// Accept implements net.Listener.
-func (l *listener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
+	*memnet.Listener
+	host *Host
+	port uint16
 }
 
 // Close implements net.Listener.
 func (l *listener) Close() error {
-	l.once.Do(func() {
-		close(l.closed)
-		l.host.net.mu.Lock()
+	l.host.net.mu.Lock()
+	defer l.host.net.mu.Unlock()
+	if l.host.listeners[l.port] == l {
 		delete(l.host.listeners, l.port)
-		l.host.net.mu.Unlock()
-	})
-	return nil
+	}
+	return l.Listener.Close()
 }
-
-// Addr implements net.Listener.
-func (l *listener) Addr() net.Addr { return tcpAddr(l.host, l.port) }
 
 func tcpAddr(h *Host, port uint16) net.Addr {
 	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(h.Addr, port))

@@ -11,7 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // learner implements "dragoman learn", which finds the parts of a transcript that vary between runs.
@@ -69,7 +70,7 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		lesson, err := transcript.Learn(ctx, script, max(1, l.runs), func(ctx context.Context, s *transcript.Script, o transcript.Options) *transcript.Report {
+		lesson, err := replay.Learn(ctx, script, max(1, l.runs), func(ctx context.Context, s *transcript.Script, o replay.Options) *replay.Report {
 			o.Values, o.TCP = values, l.tcp
 			return playTranscript(ctx, s, world, l.timeout, o)
 		})

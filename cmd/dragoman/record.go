@@ -17,8 +17,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dragoman/e2e/transcript"
-	"dragoman/e2e/transcript/habits"
+	"dragoman/dialects/transcript/habits"
+	"dragoman/dialects/transcript/record"
+	"dragoman/dialects/transcript/transport"
+	"dragoman/e2e/transcript/replay"
 )
 
 // recorder implements "dragoman record".
@@ -65,7 +67,7 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	if transcript.IsTCP(world) && framer(r.dialect) == nil {
+	if transport.IsTCP(world) && framer(r.dialect) == nil {
 		return usageError{fmt.Errorf("--upstream %s: only asn supports plain TCP", r.address)}
 	}
 	l, err := r.listener(c)
@@ -78,7 +80,7 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	rec, err := transcript.RecordTo(file, r.dialect, r.title)
+	rec, err := record.RecordTo(file, r.dialect, r.title)
 	if err != nil {
 		return err
 	}
@@ -117,7 +119,7 @@ func (r *recorder) warnOfSecrets(c *cobra.Command, undecoded int) {
 }
 
 // countUpstreamErrors prints errors in reaching the server, and returns a function that counts them.
-func (r *recorder) countUpstreamErrors(c *cobra.Command, rec *transcript.Recording) func() int {
+func (r *recorder) countUpstreamErrors(c *cobra.Command, rec *record.Recording) func() int {
 	var mu sync.Mutex
 	n := 0
 	rec.Trouble(func(err error) {
@@ -146,14 +148,14 @@ func (r *recorder) listener(c *cobra.Command) (net.Listener, error) {
 }
 
 // serveProxy runs the proxy until a signal arrives or the transcript can no longer be written.
-func (r *recorder) serveProxy(c *cobra.Command, l net.Listener, rec *transcript.Recording, world transcript.World) error {
+func (r *recorder) serveProxy(c *cobra.Command, l net.Listener, rec *record.Recording, world replay.World) error {
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	c.PrintErrf("recording: clients connect to %s and are proxied to %s; press Ctrl-C to stop\n", l.Addr(), r.address)
 	server := &http.Server{Handler: rec.Proxy(world), ReadHeaderTimeout: 10 * time.Second}
 	served := make(chan error, 1)
 	go func() {
-		if transcript.IsTCP(world) {
+		if transport.IsTCP(world) {
 			served <- rec.ProxyTCP(l, world, framer(r.dialect)) // ends when run closes the listener
 			return
 		}

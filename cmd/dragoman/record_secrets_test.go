@@ -16,8 +16,8 @@ import (
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
 
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/testkit/vacant"
-	"dragoman/e2e/transcript"
 )
 
 const plantedSDP = "v=0\r\no=- 1 1 IN IP4 203.0.113.7\r\ns=-\r\nt=0 0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 111\r\na=ice-pwd:plantedIcePassword\r\na=setup:actpass\r\n"

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"testing"
 
+	"dragoman/dialects/transcript/ber"
 	"dragoman/e2e/testkit/vacant"
-	"dragoman/e2e/transcript/ber"
 )
 
 // A server with TLS 1.0 and a private CA is recorded for a TLS client. Its responses are XML, BER and unknown

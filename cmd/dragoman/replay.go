@@ -15,8 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/stage"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/report"
 )
 
@@ -160,11 +161,11 @@ func (r *replayer) accepted() ([]report.Accepted, error) {
 }
 
 // worlds returns the target and, with --compare, the second server.
-func (r *replayer) worlds(c *cobra.Command) ([]transcript.World, error) {
+func (r *replayer) worlds(c *cobra.Command) ([]replay.World, error) {
 	if r.old != "" && r.tcpAddress != "" {
 		return nil, usageError{errors.New("--tcp-target cannot be combined with --compare: give tcp:// addresses to --target and --compare instead")}
 	}
-	var all []transcript.World
+	var all []replay.World
 	for _, address := range []string{r.address, r.old} {
 		if address == "" {
 			continue
@@ -183,10 +184,10 @@ func (r *replayer) worlds(c *cobra.Command) ([]transcript.World, error) {
 	return all, r.reachTCP(c)
 }
 
-func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds []transcript.World, values map[string]string) *transcript.Report {
-	reports := make([]*transcript.Report, len(worlds))
+func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds []replay.World, values map[string]string) *replay.Report {
+	reports := make([]*replay.Report, len(worlds))
 	for i, w := range worlds {
-		reports[i] = playTranscript(ctx, s, w, r.timeout, transcript.Options{Values: values, Strict: r.strict, Pace: r.pace, TCP: r.tcp})
+		reports[i] = playTranscript(ctx, s, w, r.timeout, replay.Options{Values: values, Strict: r.strict, Pace: r.pace, TCP: r.tcp})
 	}
 	if len(reports) == 2 {
 		return report.Compare(reports[1], reports[0])
@@ -195,12 +196,12 @@ func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds 
 }
 
 // playTranscript replays one transcript, with real media.
-func playTranscript(ctx context.Context, s *transcript.Script, w transcript.World, limit time.Duration, o transcript.Options) *transcript.Report {
+func playTranscript(ctx context.Context, s *transcript.Script, w replay.World, limit time.Duration, o replay.Options) *replay.Report {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	media := stage.New(w)
 	o.Codecs, o.Framer = codecs(s.Dialect), framer(s.Dialect)
-	rep := transcript.Try(ctx, s, media, o)
+	rep := replay.Try(ctx, s, media, o)
 	if err := media.Close(); rep.Err == nil {
 		rep.Err = err
 	}

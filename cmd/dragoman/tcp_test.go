@@ -18,10 +18,10 @@ import (
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
+	"dragoman/dialects/transcript/ber"
 	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/vacant"
-	"dragoman/e2e/transcript/ber"
 )
 
 // asn clients log in over plain TCP, in JSON and in BER. The transcripts of both the recorder and the node's own

@@ -19,16 +19,18 @@ import (
 	"dragoman/cmd/ctl"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
-	"dragoman/e2e/transcript"
-	"dragoman/e2e/transcript/ber"
-	"dragoman/e2e/transcript/lkproto"
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/ber"
+	"dragoman/dialects/transcript/lkproto"
+	"dragoman/dialects/transcript/transport"
+	"dragoman/e2e/transcript/replay"
 )
 
 // targetServer is a server from which transcripts are recorded, or against which they are replayed.
 type targetServer struct {
 	address, caFile, minTLS string
 	tcpAddress              string
-	tcp                     transcript.World // nil without --tcp-target
+	tcp                     replay.World // nil without --tcp-target
 }
 
 // addTLSFlags adds the flags for the TLS connection to the server.
@@ -37,8 +39,8 @@ func (s *targetServer) addTLSFlags(c *cobra.Command) {
 	c.Flags().StringVar(&s.minTLS, "tls-min", "1.2", "minimum TLS version: 1.0, 1.1, 1.2 or 1.3")
 }
 
-// world returns the server as a transcript.World.
-func (s *targetServer) world() (transcript.World, error) {
+// world returns the server as a replay.World.
+func (s *targetServer) world() (replay.World, error) {
 	config := &tls.Config{}
 	versions := map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
 	if config.MinVersion = versions[s.minTLS]; config.MinVersion == 0 {
@@ -59,7 +61,7 @@ func (s *targetServer) world() (transcript.World, error) {
 			return nil, usageError{fmt.Errorf("--ca %s: the file contains no PEM certificate", s.caFile)}
 		}
 	}
-	w, err := transcript.RemoteTLS(s.address, config)
+	w, err := transport.RemoteTLS(s.address, config)
 	if err != nil {
 		return nil, usageError{err}
 	}
@@ -67,7 +69,7 @@ func (s *targetServer) world() (transcript.World, error) {
 }
 
 // checkReachable returns an error if the server does not accept a connection.
-func (s *targetServer) checkReachable(c *cobra.Command, w transcript.World) error {
+func (s *targetServer) checkReachable(c *cobra.Command, w replay.World) error {
 	conn, err := w.Dial(c.Context())
 	if err != nil {
 		if _, ok := errors.AsType[*net.OpError](err); ok {

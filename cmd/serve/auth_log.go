@@ -6,7 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
-	"dragoman/e2e/transcript/tap"
+	"dragoman/dialects/transcript/tap"
 )
 
 // loggingLimiter wraps the login rate limiter and logs each refused login in a format that fail2ban can parse

@@ -14,7 +14,7 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/cluster/livekit"
 	"dragoman/dialects"
-	"dragoman/e2e/transcript/tap"
+	"dragoman/dialects/transcript/tap"
 	"dragoman/media"
 	"dragoman/media/turn"
 )

@@ -26,7 +26,7 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/all"
-	"dragoman/e2e/transcript/tap"
+	"dragoman/dialects/transcript/tap"
 	"dragoman/media"
 	"dragoman/media/turn"
 )

@@ -8,7 +8,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/config"
 	"dragoman/dialects/admin"
-	"dragoman/e2e/transcript/tap"
+	"dragoman/dialects/transcript/tap"
 )
 
 func newTaps(c config.Recording, log *slog.Logger) *tap.Hub {

@@ -14,7 +14,7 @@ import (
 
 	"dragoman/dialects"
 	"dragoman/dialects/schematest"
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
 )
 
 // frameCheck is a dialects.Tap that checks every frame to a client.

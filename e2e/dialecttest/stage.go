@@ -8,7 +8,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // Stage is a World whose fake engine a transcript controls, for dialects in which a publishing client sends the
@@ -22,7 +23,7 @@ type Stage struct {
 	latest, publishing map[string]*bridgetest.Peer // by client
 }
 
-var _ transcript.Stage = (*Stage)(nil)
+var _ replay.Stage = (*Stage)(nil)
 
 // NewStage returns the stage of a world.
 func NewStage(w *World) *Stage {
@@ -38,7 +39,7 @@ func NewStage(w *World) *Stage {
 	return s
 }
 
-// Describe implements transcript.Stage.
+// Describe implements replay.Stage.
 func (s *Stage) Describe(_ context.Context, who string, wish transcript.Wish, offer string) (string, error) {
 	if wish.Type == "offer" {
 		return wish.Offer(), nil
@@ -49,7 +50,7 @@ func (s *Stage) Describe(_ context.Context, who string, wish transcript.Wish, of
 	return wish.Answer(offer)
 }
 
-// Answered implements transcript.Stage.
+// Answered implements replay.Stage.
 func (s *Stage) Answered(_ context.Context, who, answer string) error {
 	p := s.PeerOf(answer)
 	if p == nil {
@@ -62,7 +63,7 @@ func (s *Stage) Answered(_ context.Context, who, answer string) error {
 	return nil
 }
 
-// Media implements transcript.Stage.
+// Media implements replay.Stage.
 func (s *Stage) Media(_ context.Context, step transcript.Step) error {
 	synctest.Wait()
 	what, own := strings.CutPrefix(step.Publish, "own ")

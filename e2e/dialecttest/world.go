@@ -22,7 +22,7 @@ import (
 	"dragoman/bridge/bridgetest"
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // Key is the key from which every World derives its IDs.
@@ -39,9 +39,9 @@ type Options struct {
 }
 
 // World is a node that serves one dialect over in-memory connections, with a fake media engine. It is a
-// transcript.World. Change its fields between New and Open.
+// replay.World. Change its fields between New and Open.
 type World struct {
-	*transcript.Local // set by Open
+	*replay.Local // set by Open
 
 	T      testing.TB
 	Rooms  clustertest.Rooms
@@ -106,7 +106,7 @@ func (w *World) Mount(d dialects.Dialect) *http.ServeMux {
 // Open starts to serve a dialect.
 func (w *World) Open(d dialects.Dialect) {
 	w.T.Helper()
-	w.Local = transcript.Handler(w.Mount(d))
+	w.Local = replay.Handler(w.Mount(d))
 }
 
 // OpenForCrowd is Open for package crowdtest. It does not check frames, which would dominate the measurement, and
@@ -122,7 +122,7 @@ func (w *World) OpenForCrowd(d dialects.Dialect) {
 	})
 }
 
-// Dial implements transcript.World. It calls synctest.Wait first, so that the server has noticed earlier closes.
+// Dial implements replay.World. It calls synctest.Wait first, so that the server has noticed earlier closes.
 // Outside a bubble, or from several goroutines concurrently, dial w.Local instead.
 func (w *World) Dial(ctx context.Context) (net.Conn, error) {
 	synctest.Wait()
@@ -145,7 +145,7 @@ func (w *World) PeerOf(sdp string) *bridgetest.Peer {
 }
 
 // Dialer returns a WebSocket dialer that connects to a world regardless of the URL's host.
-func Dialer(w transcript.World, subprotocols ...string) *websocket.Dialer {
+func Dialer(w replay.World, subprotocols ...string) *websocket.Dialer {
 	return &websocket.Dialer{
 		NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) },
 		Subprotocols:   subprotocols,
@@ -153,6 +153,6 @@ func Dialer(w transcript.World, subprotocols ...string) *websocket.Dialer {
 }
 
 // HTTPClient returns a client that connects to a world, without keep-alive.
-func HTTPClient(w transcript.World) *http.Client {
+func HTTPClient(w replay.World) *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: Dialer(w).NetDialContext, DisableKeepAlives: true}}
 }

@@ -10,17 +10,18 @@ import (
 	"sync"
 	"time"
 
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/media/synth"
 )
 
-// Stage is a world with media. It implements transcript.Stage. The caller must close it, which does not close the
+// Stage is a world with media. It implements replay.Stage. The caller must close it, which does not close the
 // underlying world.
 //
 // Every {"$sdp":…} creates a new peer connection, unless its "name" refers to an existing one. A peer connection
 // sends the media that its SDP announces: camera and microphone, or the screen if "name" starts with "screen".
 type Stage struct {
-	transcript.World
+	replay.World
 
 	mu      sync.Mutex
 	clients map[string]*mediaClient
@@ -40,7 +41,7 @@ type mediaClient struct {
 }
 
 // New adds media to a world.
-func New(w transcript.World) *Stage {
+func New(w replay.World) *Stage {
 	return &Stage{World: w, clients: map[string]*mediaClient{}, unsettled: map[*synth.Peer]bool{}}
 }
 
@@ -67,7 +68,7 @@ func (s *Stage) client(who string) *mediaClient {
 	return c
 }
 
-// Describe implements transcript.Stage.
+// Describe implements replay.Stage.
 func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, offer string) (string, error) {
 	c := s.client(who)
 	p, fresh, err := c.peer(w.Name)
@@ -114,7 +115,7 @@ func (s *Stage) negotiated(c *mediaClient, p *synth.Peer) {
 	s.unsettled[p] = c.sends[p]
 }
 
-// Settle implements transcript.Settler. A peer connection whose offer is not answered yet is left for a later
+// Settle implements replay.Settler. A peer connection whose offer is not answered yet is left for a later
 // call, because the answer may depend on the next step.
 func (s *Stage) Settle(ctx context.Context) (err error) {
 	s.mu.Lock()
@@ -180,7 +181,7 @@ func boolToInt(yes bool) int {
 	return 0
 }
 
-// Answered implements transcript.Stage. It ignores an answer that it has seen before.
+// Answered implements replay.Stage. It ignores an answer that it has seen before.
 func (s *Stage) Answered(ctx context.Context, who, answer string) error {
 	c := s.client(who)
 	switch {
@@ -200,7 +201,7 @@ const (
 	silenceTime = 1500 * time.Millisecond // time without audio that counts as silence
 )
 
-// Media implements transcript.Stage. "publish" switches the devices: "camera" turns on video and audio, "nothing"
+// Media implements replay.Stage. "publish" switches the devices: "camera" turns on video and audio, "nothing"
 // turns both off, and "microphone" and "silence" switch only audio. "hangs_up" closes the named peer connection.
 func (s *Stage) Media(ctx context.Context, step transcript.Step) error {
 	c := s.client(step.Who)

@@ -12,8 +12,10 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/transport"
 	"dragoman/e2e/testkit/leaks"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/synth"
 )
@@ -66,7 +68,7 @@ func play(t *testing.T, lines string) error {
 	t.Helper()
 	server := httptest.NewServer(relay())
 	defer server.Close()
-	w, err := transcript.Remote(server.URL)
+	w, err := transport.Remote(server.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +79,7 @@ func play(t *testing.T, lines string) error {
 	transcripttest.SetTimeout(script)
 	s := New(w)
 	defer s.Close()
-	return transcript.Play(t.Context(), script, s)
+	return replay.Play(t.Context(), script, s)
 }
 
 func TestStage(t *testing.T) {

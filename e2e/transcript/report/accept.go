@@ -8,7 +8,8 @@ import (
 	"path"
 	"strings"
 
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // Accepted describes a difference that the user accepts, and the reason. An empty field matches anything.
@@ -44,7 +45,7 @@ func ReadAccepted(r io.Reader) ([]Accepted, error) {
 
 // Accept marks the findings that match an accepted difference. A finding with several differing fields is accepted
 // only if all of them are.
-func Accept(all []Accepted, r *transcript.Report) {
+func Accept(all []Accepted, r *replay.Report) {
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		if !f.Counts() {
@@ -72,7 +73,7 @@ func Accept(all []Accepted, r *transcript.Report) {
 	}
 }
 
-func acceptedReason(all []Accepted, dialect string, f *transcript.Finding, kind transcript.Kind, at string) string {
+func acceptedReason(all []Accepted, dialect string, f *replay.Finding, kind transcript.Kind, at string) string {
 	for i := range all {
 		a := &all[i]
 		if (a.Dialect == "" || a.Dialect == dialect) && (a.Kind == "" || a.Kind == kind) && matchWildcard(a.Frame, f.Frame) && matchWildcard(a.Path, at) {

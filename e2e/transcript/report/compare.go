@@ -3,13 +3,14 @@ package report
 import (
 	"fmt"
 
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // Compare returns the differences between two servers that played the same transcript. A deviation from the
 // transcript that both share is not reported.
-func Compare(old, new *transcript.Report) *transcript.Report {
-	out := &transcript.Report{Script: new.Script, Err: new.Err, Untried: new.Untried, Unset: new.Unset, Took: old.Took + new.Took}
+func Compare(old, new *replay.Report) *replay.Report {
+	out := &replay.Report{Script: new.Script, Err: new.Err, Untried: new.Untried, Unset: new.Unset, Took: old.Took + new.Took}
 	if out.Err == nil && old.Err != nil {
 		out.Err = fmt.Errorf("reference server: %w", old.Err)
 	}
@@ -44,7 +45,7 @@ func Compare(old, new *transcript.Report) *transcript.Report {
 }
 
 // differingFields returns the fields in which the new server differs from the old one.
-func differingFields(before map[string]transcript.Difference, f *transcript.Finding) (left []transcript.Difference) {
+func differingFields(before map[string]transcript.Difference, f *replay.Finding) (left []transcript.Difference) {
 	for _, d := range f.Differences {
 		was, ok := before[findingKey(f, d.Path)]
 		if ok && was.Got == d.Got {
@@ -59,11 +60,11 @@ func differingFields(before map[string]transcript.Difference, f *transcript.Find
 }
 
 // findingKey identifies the location of a difference.
-func findingKey(f *transcript.Finding, path string) string {
+func findingKey(f *replay.Finding, path string) string {
 	return fmt.Sprint(f.Line, " ", f.Who, " ", f.Frame, " ", f.Kind, " ", path)
 }
 
-func indexFindings(r *transcript.Report) map[string]transcript.Difference {
+func indexFindings(r *replay.Report) map[string]transcript.Difference {
 	all := map[string]transcript.Difference{}
 	for i := range r.Findings {
 		f := &r.Findings[i]

@@ -10,26 +10,27 @@ import (
 	"strings"
 	"time"
 
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // Result is the outcome of one transcript.
 type Result struct {
 	Name string
-	*transcript.Report
+	*replay.Report
 }
 
 // result is the JSON form of a Result.
 type result struct {
-	Name     string               `json:"transcript"`
-	Dialect  string               `json:"dialect"`
-	Title    string               `json:"title"`
-	Same     bool                 `json:"same"`
-	Seconds  float64              `json:"seconds"`
-	Error    string               `json:"error,omitempty"`
-	Findings []transcript.Finding `json:"findings"`
-	Untried  []int                `json:"untried,omitempty"`
-	Unset    []string             `json:"unset,omitempty"`
+	Name     string           `json:"transcript"`
+	Dialect  string           `json:"dialect"`
+	Title    string           `json:"title"`
+	Same     bool             `json:"same"`
+	Seconds  float64          `json:"seconds"`
+	Error    string           `json:"error,omitempty"`
+	Findings []replay.Finding `json:"findings"`
+	Untried  []int            `json:"untried,omitempty"`
+	Unset    []string         `json:"unset,omitempty"`
 }
 
 // JSON writes all results as one array.
@@ -44,7 +45,7 @@ func JSON(w io.Writer, all []Result) error {
 			out[i].Error = r.Err.Error()
 		}
 		if r.Findings == nil {
-			out[i].Findings = []transcript.Finding{}
+			out[i].Findings = []replay.Finding{}
 		}
 	}
 	e := json.NewEncoder(w)
@@ -137,7 +138,7 @@ func JUnit(w io.Writer, all []Result) error {
 func seconds(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) }
 
 // summary counts the findings: "2 changed, 1 missing; minor: 3 additional".
-func summary(all []transcript.Finding) string {
+func summary(all []replay.Finding) string {
 	counted := func(counts bool) string {
 		var parts []string
 		for _, kind := range []transcript.Kind{transcript.Changed, transcript.Absent, transcript.Reordered, transcript.Late, transcript.Additional} {

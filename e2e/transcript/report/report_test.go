@@ -8,21 +8,22 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 func found() []Result {
 	script := &transcript.Script{Header: transcript.Header{Dialect: "ahoy", Title: "t"}}
 	return []Result{
-		{"same.jsonl", &transcript.Report{Script: script, Took: time.Second}},
-		{"differs.jsonl", &transcript.Report{Script: script, Unset: []string{"password1"}, Untried: []int{9, 12}, Findings: []transcript.Finding{
+		{"same.jsonl", &replay.Report{Script: script, Took: time.Second}},
+		{"differs.jsonl", &replay.Report{Script: script, Unset: []string{"password1"}, Untried: []int{9, 12}, Findings: []replay.Finding{
 			{Kind: transcript.Changed, Line: 4, Who: "a", Frame: "JOIN_response", Differences: []transcript.Difference{
 				{Path: "$.status", Want: "200", Got: "403", Kind: transcript.Changed}, {Path: "$.reason", Want: `"OK"`, Got: "nothing", Kind: transcript.Absent},
 			}},
 			{Kind: transcript.Absent, Line: 5, Who: "b", Frame: "JOIN_indication", Want: "{…}", Got: "nothing within 15s"},
 			{Kind: transcript.Additional, Who: "b", Frame: "NEWS", Got: "<news>", Minor: true},
 		}}},
-		{"broken.jsonl", &transcript.Report{Script: script, Err: errors.New("no more time")}},
+		{"broken.jsonl", &replay.Report{Script: script, Err: errors.New("no more time")}},
 	}
 }
 

@@ -7,7 +7,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // Text formats results for human readers.
@@ -59,7 +60,7 @@ func (t Text) Write(w io.Writer, r Result) error {
 	return err
 }
 
-func (t Text) findings(b *strings.Builder, r *transcript.Report) {
+func (t Text) findings(b *strings.Builder, r *replay.Report) {
 	for i := range r.Findings {
 		t.finding(b, &r.Findings[i])
 	}
@@ -71,7 +72,7 @@ func (t Text) findings(b *strings.Builder, r *transcript.Report) {
 	}
 }
 
-func (t Text) finding(b *strings.Builder, f *transcript.Finding) {
+func (t Text) finding(b *strings.Builder, f *replay.Finding) {
 	where := fmt.Sprintf("line %d", f.Line)
 	if f.Line == 0 {
 		where = "at the end"

@@ -9,14 +9,15 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // Dir plays every *.jsonl file of a directory, each in its own subtest and synctest bubble: time is virtual, and a
 // leaked goroutine fails the test. newWorld is called inside the bubble. A world that is an io.Closer is closed at
 // the end, before the functions that newWorld registered with t.Cleanup.
-func Dir(t *testing.T, dir string, newWorld func(t *testing.T) transcript.World) {
+func Dir(t *testing.T, dir string, newWorld func(t *testing.T) replay.World) {
 	t.Helper()
 	for _, name := range files(t, dir) {
 		t.Run(filepath.Base(name), func(t *testing.T) {
@@ -26,7 +27,7 @@ func Dir(t *testing.T, dir string, newWorld func(t *testing.T) transcript.World)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				if err := transcript.Play(context.Background(), s, w); err != nil {
+				if err := replay.Play(context.Background(), s, w); err != nil {
 					t.Errorf("%s: %v", name, err)
 				}
 				if c, ok := w.(io.Closer); ok {

@@ -1,0 +1,78 @@
+// Package transcript reads, writes, validates and matches transcripts. A transcript is a file that lists the
+// messages that clients send to a server and the responses they expect. Each file tests one behaviour. The same
+// file runs against an in-memory dialect on virtual time, a server over the network, or an original legacy server.
+// Package record creates transcripts, and dragoman/e2e/transcript/replay plays them.
+//
+// A transcript is in JSON Lines format. The first line is the header and every other line is a step. Blank lines
+// are allowed. Any step may have a "note" for the reader and "t", the time in milliseconds at which it was
+// recorded. Steps run in order, and the order of received frames is checked per connection. "who" names the
+// client.
+//
+//	{"transcript":1,"dialect":"ahoy","title":"a moderator locks the room","needs":[]}
+//	{"who":"mod","do":"dial","path":"/","subprotocols":["conference-protocol"]}
+//	{"who":"mod","dir":">","msg":{"messageType":"CONFERENCE_JOIN_request","conferenceID":"r","transactionID":"1"}}
+//	{"who":"mod","dir":"<","msg":{"status":200,"memberID":{"$cap":"mod"},"$rest":true}}
+//
+// # Steps
+//
+// A step is selected by "do", or by "dir" for frames.
+//
+//	dial     Open a WebSocket with path, query, host, headers and subprotocols. "protocol" is the subprotocol
+//	         that the server must choose (default: any offered one). "expect":{"status":403} expects a refusal.
+//	         "transport":"tcp" opens a plain TCP connection instead; see replay.Options.
+//	close    Close with a close frame ("code", default 1000), or drop the connection if "abrupt" is set.
+//	closed   Expect the server to close "within" a timeout (default 5s), with "code" and "reason" if given.
+//	         Code 1006 means without a close frame.
+//	dir ">"  Send "msg" as JSON, "text" as a text frame or "binary" (base64) as a binary frame, "repeat" times.
+//	dir "<"  Expect the next frame to match "msg", "text" or "binary" "within" a timeout (default 5s).
+//	         "any_order":[…] expects several frames in any order. A "free" frame may arrive at any position.
+//	nothing  Expect no frame and no close "for" a duration (default 1s).
+//	ignore   Ignore all further frames. With "msg", ignore only matching frames that no step expects.
+//	answer   From now on, reply with "msg" to every frame that matches "to".
+//	fresh    Declare the variable "as" with a value that is unique to each run and resembles "like".
+//	secret   Declare the variable "as" for a value that is not stored in the file and is supplied at replay.
+//	stall    Stop reading, and so stop answering pings, like a stuck or half-open client.
+//	http     Send a request with method, path, query, host, headers and "body" (JSON), "text" or "binary"
+//	         (base64). "expect":{"status","headers","body","text"} checks the response. The "body" of a binary
+//	         response is the message that a codec decodes from it, or else {"sha256":"…"}.
+//	wait     Wait "for" a duration.
+//	media    Control or check the client's real media: publish, hears, sees, silent, hangs_up.
+//	         Requires "needs":["media"] and a world that is a replay.Stage.
+//	node     Control a cluster node: cut, heal, stop, drain.
+//	         Requires "needs":["nodes"] and a world that is a replay.Cluster.
+//
+// In a world that is a replay.Coder, every "msg" is a binary frame in that world's encoding. "encoding" sets the
+// encoding of a single message, for example "ber".
+//
+// Frames that no step has consumed cause a failure at close, at closed and at the end of the script, unless they
+// are ignored.
+//
+// # Matchers
+//
+// A matcher is an object whose keys all start with $. If it has several keys, all must match.
+//
+//	{"$any":true}                     present, with any value
+//	{"$absent":true}                  not present
+//	{"$maybe":…}                      not present, or matching the pattern
+//	{"$cap":"x"} {"$ref":"x"}         capture as the variable x; equal to x
+//	{"$above":["x"]} {"$below":["x"]} a string that sorts after, or before, the variables
+//	{"$re":"[0-9a-f]{64}"}            the whole string matches (RE2); named groups are captured
+//	{"$num":[0,5]}                    a number in the range; null means unbounded
+//	{"$time":"5s"}                    a time this close to now: RFC 3339, or Unix seconds or milliseconds
+//	{"$json":{…}}                     a string that contains matching JSON
+//	{"$sdp":{"audio":"recvonly"}}     SDP with these properties; see Meaning
+//	{"$unordered":[…]}                an array in any order; "$rest":true allows additional items
+//	"$rest":true                      in an object: allows additional fields
+//
+// # Variables and generated values
+//
+// In any sent or expected string, and in paths and headers, ${x} expands to the variable x. Write $${ for a
+// literal ${. ${path:x} is x escaped as a path segment, and ${base64:x:y} is the base64 encoding of x and y joined
+// by a colon. A sent message may also contain:
+//
+//	{"$ref":"x"}                      the value of the variable x
+//	{"$fill":100000}                  a string of that many bytes
+//	{"$json":{…}}                     a value encoded as a JSON string
+//	{"$sdp":{"type":"answer"}}        generated SDP; see Wish
+//	{"$form":{…}}                     the fields as a URL-encoded form
+package transcript

@@ -1,0 +1,154 @@
+package record
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dragoman/dialects/transcript"
+)
+
+// maxOffers is the number of unanswered SDP offers stored per connection.
+const maxOffers = 64
+
+// clientState is the media-related state of one recorded connection.
+type clientState struct {
+	offers  []pendingOffer
+	peers   map[string]string // SDP session ID → name of the peer connection
+	leaves  []string          // scalar values of the frame being recorded
+	silent  bool
+	members []string // member IDs that the server assigned to this client
+	once    map[string]bool
+}
+
+// pendingOffer is an SDP offer that a client has received and not yet answered.
+type pendingOffer struct {
+	name   string
+	leaves []string // the other values in the offer's frame, used to pair an answer with it
+}
+
+func (d *generalizer) client(who string) *clientState {
+	p := d.clients[who]
+	if p == nil {
+		p = &clientState{peers: map[string]string{}, once: map[string]bool{}}
+		d.clients[who] = p
+	}
+	return p
+}
+
+// leaves returns the short strings and numbers of a message.
+func leaves(v any) (all []string) {
+	switch v := v.(type) {
+	case []any:
+		for _, x := range v {
+			all = append(all, leaves(x)...)
+		}
+	case map[string]any:
+		for _, x := range v {
+			all = append(all, leaves(x)...)
+		}
+	case string, json.Number:
+		if text := transcript.Stringify(v); len(text) < 200 {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
+// sdpSummary returns the fields of a Meaning that a recorded step keeps.
+func sdpSummary(m map[string]any) map[string]any {
+	out := map[string]any{}
+	for _, k := range []string{"type", "audio", "video", "screen", "application"} {
+		if v, ok := m[k]; ok {
+			out[k] = v
+		}
+	}
+	if m["escaped"] == true {
+		out["escaped"] = true
+	}
+	return out
+}
+
+// sdpPattern converts a server's SDP into a pattern. Offers are stored so that a later answer can name the offer
+// it responds to.
+func (d *generalizer) sdpPattern(m map[string]any) any {
+	want := sdpSummary(m) // omits codecs, which depend on the publisher
+	if m["type"] != "offer" {
+		return transcript.MatcherOf("$sdp", want)
+	}
+	p := d.client(d.who)
+	o := pendingOffer{name: d.newVarName("offer"), leaves: p.leaves}
+	if len(p.offers) == maxOffers {
+		p.offers = p.offers[1:]
+	}
+	p.offers = append(p.offers, o)
+	return map[string]any{"$cap": o.name, "$sdp": want}
+}
+
+// sdpWish converts a client's SDP into a Wish for an equivalent SDP of the same peer connection.
+func (d *generalizer) sdpWish(text string, m map[string]any) any {
+	wish := sdpSummary(m)
+	p := d.client(d.who)
+	if wish["type"] != "offer" {
+		wish["type"] = "answer"
+		if of := p.takeAnsweredOffer(); of != "" {
+			wish["of"] = of
+		}
+	}
+	for k, v := range wish {
+		if v == "none" {
+			delete(wish, k)
+		}
+	}
+	if _, ok := wish["application"]; ok {
+		wish["application"] = "yes"
+	}
+	wish["name"] = d.peerName(p, text)
+	return transcript.MatcherOf("$sdp", wish)
+}
+
+// takeAnsweredOffer removes the offer that the current frame answers, and returns its name. That is the offer that shares
+// the most JSON values with the frame, or the latest on a tie.
+func (p *clientState) takeAnsweredOffer() string {
+	best, most := -1, -1
+	for i, o := range p.offers {
+		n := 0
+		for _, leaf := range o.leaves {
+			if slices.Contains(p.leaves, leaf) {
+				n++
+			}
+		}
+		if n >= most {
+			best, most = i, n
+		}
+	}
+	if best < 0 {
+		return ""
+	}
+	name := p.offers[best].name
+	p.offers = slices.Delete(p.offers, best, best+1)
+	return name
+}
+
+// peerName names the peer connection of an SDP by its session ID, which never changes (RFC 8829).
+func (d *generalizer) peerName(p *clientState, text string) string {
+	id := text
+	for line := range strings.Lines(transcript.Unescape(text)) {
+		if origin, ok := strings.CutPrefix(line, "o="); ok {
+			if f := strings.Fields(origin); len(f) > 1 {
+				id = f[1]
+			}
+			break
+		}
+	}
+	if name := p.peers[id]; name != "" {
+		return name
+	}
+	stem := "peer"
+	if slices.ContainsFunc(p.leaves, func(s string) bool { return strings.HasPrefix(strings.ToLower(s), "screen") }) {
+		stem = "screen"
+	}
+	p.peers[id] = fmt.Sprint(stem, len(p.peers)+1)
+	return p.peers[id]
+}

@@ -1,0 +1,342 @@
+package record
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/habits"
+)
+
+// generalizer converts recorded messages into steps that can be replayed. Server-assigned IDs are captured and
+// compared, client-chosen names and IDs are regenerated, secrets become placeholders, and times, addresses and SDP
+// become matchers. It works in one pass and knows only earlier messages.
+type generalizer struct {
+	habits  *habits.Dialect
+	hosts   []string                 // host names of the server
+	known   *cache[variable]         // values that a variable replaces
+	said    *cache[struct{}]         // values that a client sent before the server did
+	odd     []namedSecret            // secrets with characters that do not occur in IDs
+	escape  *strings.Replacer        // replaces odd and "${" in one pass: a secret may look like a placeholder
+	counts  map[string]int           // number of variables created so far, by name prefix
+	clients map[string]*clientState  // by client name in the script
+	before  []transcript.Step        // declarations to write before the current step
+	reveal  func(name, value string) // receives each secret; may be nil
+	at      time.Time                // time of the current message
+	who     string                   // client of the current message
+}
+
+// variable describes the variable that replaces a value.
+type variable struct {
+	name   string
+	secret bool
+	plain  bool // looks like an ordinary word, so it may mean something else in other fields
+}
+
+// namedSecret is a secret and the name of its variable.
+type namedSecret struct{ text, name string }
+
+func newGeneralizer(dialect string) *generalizer {
+	return &generalizer{
+		habits: habits.Of(dialect), known: newCache[variable](), said: newCache[struct{}](), counts: map[string]int{}, clients: map[string]*clientState{},
+		escape: strings.NewReplacer("${", "$${"),
+	}
+}
+
+// newVarName returns an unused variable name derived from a JSON key.
+func (d *generalizer) newVarName(key string) string {
+	stem := strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' {
+			return r
+		}
+		return -1
+	}, strings.ToLower(strings.TrimPrefix(key, "u8s")))
+	if stem == "" {
+		stem = "id"
+	}
+	d.counts[stem]++
+	return fmt.Sprint(stem, d.counts[stem])
+}
+
+func last(path []string) string {
+	if len(path) == 0 {
+		return ""
+	}
+	return path[len(path)-1]
+}
+
+func below(path []string, key string) []string { return append(path[:len(path):len(path)], key) }
+
+// serverPattern converts a value that the server sent into a pattern.
+func (d *generalizer) serverPattern(path []string, v any) any {
+	if d.habits.Member(path...) == habits.Passing && v != nil {
+		return transcript.MatcherOf("$any", true)
+	}
+	switch v := v.(type) {
+	case []any:
+		out := make([]any, len(v))
+		for i, x := range v {
+			out[i] = d.serverPattern(path, x)
+		}
+		if len(out) > 1 && d.habits.Heap(last(path)) {
+			return transcript.MatcherOf("$unordered", out)
+		}
+		return out
+	case map[string]any:
+		out := make(map[string]any, len(v))
+		for _, k := range slices.Sorted(maps.Keys(v)) { // the order of matching, so $cap precedes $ref
+			name := d.insertPlaceholders(k)
+			if name == k && isRandomKey(k) {
+				return transcript.MatcherOf("$any", true) // the key is an ID that occurs nowhere else
+			}
+			out[name] = d.serverPattern(below(path, k), v[k])
+		}
+		return out
+	case string:
+		pattern := d.serverTextPattern(path, v)
+		if _, literal := pattern.(string); literal {
+			return d.unlessEmbedded(v, pattern)
+		}
+		return pattern
+	case json.Number:
+		return d.serverNumberPattern(path, v)
+	}
+	return v
+}
+
+// isRandomKey reports whether an object key is a generated ID. Keys named by humans have few digits.
+func isRandomKey(k string) bool {
+	digits := 0
+	for _, c := range k {
+		if c >= '0' && c <= '9' {
+			digits++
+		}
+	}
+	return transcript.LooksRandom(k) && digits*5 >= len(k)
+}
+
+func (d *generalizer) serverNumberPattern(path []string, n json.Number) any {
+	key := transcript.KeyOf(n)
+	if k, ok := d.known.get(key); ok && d.habits.Member(path...) == habits.Given {
+		return transcript.MatcherOf("$ref", k.name)
+	}
+	if isNumericSecret(last(path)) {
+		return transcript.MatcherOf("$any", true)
+	}
+	if _, ok := d.said.get(key); ok {
+		return n
+	}
+	if d.habits.Member(path...) == habits.Given {
+		return d.capture(path, n)
+	}
+	if p := transcript.TimePattern(n, d.at); p != nil {
+		return p
+	}
+	return n
+}
+
+// serverTextPattern converts a string that the server sent into a pattern.
+func (d *generalizer) serverTextPattern(path []string, s string) any {
+	if s == "" {
+		return s
+	}
+	sort := d.habits.Member(path...)
+	if k, ok := d.known.get(transcript.KeyOf(s)); ok {
+		switch {
+		case !k.plain || sort != habits.Plain:
+			return transcript.MatcherOf("$ref", k.name)
+		case k.secret:
+			return transcript.MatcherOf("$any", true) // an ordinary word that is also a password
+		}
+	}
+	if _, ok := d.said.get(transcript.KeyOf(s)); ok && sort != habits.Secret {
+		return d.insertPlaceholders(s)
+	}
+	switch sort {
+	case habits.Secret, habits.Given:
+		return d.capture(path, s)
+	case habits.Chosen:
+		if text := d.replaceKnownName(s); text != s {
+			return text
+		}
+	}
+	if p := d.patternByFormat(s); p != nil {
+		return p
+	}
+	if inside := d.nestedJSON(path, s, d.serverPattern); inside != nil {
+		return inside
+	}
+	if text := d.insertPlaceholders(s); text != s {
+		return text
+	}
+	if transcript.LooksRandom(s) {
+		return d.capture(path, s)
+	}
+	return s
+}
+
+// patternByFormat returns a pattern for SDP, a timestamp, an address or an ICE candidate, and nil for other
+// strings.
+func (d *generalizer) patternByFormat(s string) any {
+	if m, err := transcript.Meaning(s); err == nil {
+		return d.sdpPattern(m)
+	}
+	if p := transcript.TimePattern(s, d.at); p != nil {
+		return p
+	}
+	if _, err := netip.ParseAddr(s); err == nil {
+		return transcript.MatcherOf("$re", "[0-9a-fA-F.:]+")
+	}
+	if d.exampleFor(s) != "" {
+		return transcript.MatcherOf("$re", `[0-9a-fA-F.:\[\]]+`)
+	}
+	if isCandidate(s) {
+		return transcript.MatcherOf("$re", `(?s)(a=)?candidate:.*`)
+	}
+	return nil
+}
+
+func isCandidate(s string) bool { return strings.HasPrefix(strings.TrimPrefix(s, "a="), "candidate:") }
+
+// nestedJSON converts a string that contains JSON. It returns nil if the string is not JSON or needs no change.
+func (d *generalizer) nestedJSON(path []string, s string, make func([]string, any) any) any {
+	if !strings.HasPrefix(s, "{") && !strings.HasPrefix(s, "[") {
+		return nil
+	}
+	v, err := transcript.DecodeJSON([]byte(s))
+	if err != nil {
+		return nil
+	}
+	if made := make(path, v); !transcript.Equal(made, v) {
+		return transcript.MatcherOf("$json", made)
+	}
+	return nil
+}
+
+// capture returns a $cap matcher for a value that the server generated.
+func (d *generalizer) capture(path []string, v any) any {
+	name := d.newVarName(last(path))
+	d.known.put(transcript.KeyOf(v), variable{name: name, plain: !transcript.LooksRandom(transcript.Stringify(v))})
+	made := transcript.MatcherOf("$cap", name)
+	if own := d.client(d.who).members; d.habits.Ranks() && len(own) > 0 && own[0] == transcript.Stringify(v) {
+		d.addSortOrder(made, own[0])
+	}
+	return made
+}
+
+// addSortOrder requires a client's ID to sort relative to the other clients' IDs as it did in the recording.
+func (d *generalizer) addSortOrder(made map[string]any, own string) {
+	for _, who := range slices.Sorted(maps.Keys(d.clients)) {
+		others := d.clients[who].members
+		if who == d.who || len(others) == 0 {
+			continue
+		}
+		k, ok := d.known.get(transcript.KeyOf(others[0]))
+		if !ok {
+			continue
+		}
+		where := "$above"
+		if own < others[0] {
+			where = "$below"
+		}
+		list, _ := made[where].([]any)
+		made[where] = append(list, k.name)
+	}
+}
+
+// clientTemplate converts a value that a client sent into the template to send during replay.
+func (d *generalizer) clientTemplate(path []string, v any) any {
+	switch v := v.(type) {
+	case []any:
+		out := make([]any, len(v))
+		for i, x := range v {
+			out[i] = d.clientTemplate(path, x)
+		}
+		return out
+	case map[string]any:
+		out := make(map[string]any, len(v))
+		for _, k := range slices.Sorted(maps.Keys(v)) {
+			out[d.insertPlaceholders(k)] = d.clientTemplate(below(path, k), v[k])
+		}
+		return out
+	case string:
+		return d.clientValue(path, v)
+	case json.Number:
+		if k, ok := d.known.get(transcript.KeyOf(v)); ok && d.habits.Member(path...) == habits.Given {
+			return transcript.MatcherOf("$ref", k.name)
+		}
+		if isNumericSecret(last(path)) {
+			return d.secret(path, v.String()) // replayed as a string, which is better than a leak
+		}
+		d.said.put(transcript.KeyOf(v), struct{}{})
+	}
+	return v
+}
+
+func (d *generalizer) clientValue(path []string, s string) any {
+	if m, err := transcript.Meaning(s); err == nil {
+		return d.sdpWish(s, m)
+	}
+	if k, ok := d.known.get(transcript.KeyOf(s)); ok && (!k.plain || d.habits.Member(path...) != habits.Plain) {
+		return transcript.MatcherOf("$ref", k.name)
+	}
+	if inside := d.nestedJSON(path, s, d.clientTemplate); inside != nil {
+		return inside
+	}
+	return d.clientText(path, s)
+}
+
+// clientText is clientValue for positions that only allow a string.
+func (d *generalizer) clientText(path []string, s string) string {
+	sort := d.habits.Member(path...)
+	if k, ok := d.known.get(transcript.KeyOf(s)); ok && (!k.plain || k.secret || sort != habits.Plain) {
+		return "${" + k.name + "}"
+	}
+	switch {
+	case s == "":
+		return s
+	case isCandidate(s): // do not record the client's addresses
+		return transcript.DummyCandidate
+	case sort == habits.Secret:
+		return d.declareSecret(path, s)
+	case sort == habits.Chosen:
+		if text := d.replaceKnownName(s); text != s {
+			return text
+		}
+		return d.declareFresh(path, s)
+	case d.exampleFor(s) != "" && !strings.Contains(strings.ToLower(last(path)), "version"):
+		return d.exampleFor(s)
+	}
+	d.said.put(transcript.KeyOf(s), struct{}{})
+	return d.replaceEmbedded(s, d.insertPlaceholders)
+}
+
+// declareFresh declares a variable for a client-chosen value, which is regenerated in each run.
+func (d *generalizer) declareFresh(path []string, s string) string {
+	name := d.newVarName(last(path))
+	d.known.put(transcript.KeyOf(s), variable{name: name, plain: !transcript.LooksRandom(s)})
+	d.before = append(d.before, transcript.Step{Do: "fresh", As: name, Like: s})
+	return "${" + name + "}"
+}
+
+// replaceKnownName replaces a known name that has a prefix or suffix, as in "Conference:team" or "Ann (screen)".
+func (d *generalizer) replaceKnownName(s string) string {
+	for i, c := range s {
+		if c == ':' {
+			if k, ok := d.known.get(transcript.KeyOf(s[i+1:])); ok {
+				return s[:i+1] + "${" + k.name + "}"
+			}
+		}
+		if c == ' ' {
+			if k, ok := d.known.get(transcript.KeyOf(s[:i])); ok {
+				return "${" + k.name + "}" + s[i:]
+			}
+		}
+	}
+	return s
+}

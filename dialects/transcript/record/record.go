@@ -1,0 +1,396 @@
+// Package record builds transcripts from the traffic between clients and a server. It replaces secrets, IDs and
+// addresses, so that the result can be shared and replayed.
+package record
+
+import (
+	"bytes"
+	"io"
+	"math"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/dialects"
+	"dragoman/dialects/transcript"
+)
+
+const (
+	maxRecorded   = 64 << 20               // bytes that a recording holds in memory
+	pause         = 5 * time.Second        // gaps of this length are kept
+	groupCloseGap = 100 * time.Millisecond // maximum gap between clients that disconnect as a group
+)
+
+// A Recording builds a script from the traffic between clients and a server. Its input comes from a Proxy or a
+// Feed, or it is used as a dialects.Tap. Its methods may be called from any goroutine.
+type Recording struct {
+	mu      sync.Mutex
+	to      sink
+	d       *generalizer
+	codecs  map[string]transcript.Codec
+	start   time.Time
+	last    time.Time // time of the last step
+	left    time.Time // time of the last client close, if no client has acted since
+	going   int       // number of clients that closed in that group
+	ended   bool
+	err     error
+	broken  chan struct{} // closed on the first error
+	names   map[dialects.ConnID]string
+	count   int // connections so far
+	next    dialects.ConnID
+	parts   int
+	steps   int
+	marked  int // number of steps before the sink's mark
+	trouble func(error)
+
+	now        func() time.Time
+	omitBinary bool // omit binary data that no codec decodes
+	undecoded  int  // binary messages recorded although no codec decodes them
+}
+
+// sink stores the steps of a recording.
+type sink interface {
+	step(s *transcript.Step) error
+	// mark saves the current position; cut discards the steps written since.
+	mark()
+	cut() error
+}
+
+// NewRecording starts an in-memory recording. The dialect and title go into the script's header.
+func NewRecording(dialect, title string) *Recording {
+	return newRecording(&memorySink{script: transcript.Script{Header: header(dialect, title)}}, dialect)
+}
+
+func header(dialect, title string) transcript.Header {
+	return transcript.Header{Version: transcript.Version, Dialect: dialect, Title: title, Needs: []string{}}
+}
+
+func newRecording(to sink, dialect string) *Recording {
+	now := time.Now()
+	d := newGeneralizer(dialect)
+	return &Recording{
+		to: to, d: d, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
+		omitBinary: d.habits.OmitsBinary(),
+	}
+}
+
+// RecordTo starts a recording that writes each step to a file immediately, so the file is a valid transcript at
+// all times. Close stops it.
+func RecordTo(f File, dialect, title string) (*Recording, error) {
+	w := &fileSink{to: f}
+	h := header(dialect, title)
+	if err := w.line(h); err != nil {
+		return nil, err
+	}
+	return newRecording(w, dialect), nil
+}
+
+// Reveal registers a function that receives every secret which the script replaces with a placeholder. Call it
+// before anything is recorded.
+func (r *Recording) Reveal(f func(name, value string)) { r.d.reveal = f }
+
+// Decode sets the codecs with which binary frames are decoded for recording. Each such step names its encoding.
+func (r *Recording) Decode(codecs map[string]transcript.Codec) { r.codecs = codecs }
+
+// Trouble registers a function that receives connection errors between the recorder and the server.
+func (r *Recording) Trouble(f func(error)) { r.trouble = f }
+
+// Script returns the script of an in-memory recording, or nil for a recording to a file.
+func (r *Recording) Script() *transcript.Script {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h, ok := r.to.(*memorySink)
+	if !ok {
+		return nil
+	}
+	s := h.script
+	end := len(s.Steps)
+	if r.going > 1 {
+		end = h.at
+	}
+	s.Steps = slices.Clone(s.Steps[:end])
+	return &s
+}
+
+// Close stops the recording. Later traffic is still forwarded but not recorded. It returns the first write error.
+func (r *Recording) Close() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.ended && r.going > 1 && r.err == nil {
+		r.err = r.to.cut()
+		r.steps = r.marked
+	}
+	r.ended = true
+	return r.err
+}
+
+// Broken returns a channel that is closed when recording fails because the file cannot be written. Close returns
+// the error.
+func (r *Recording) Broken() <-chan struct{} { return r.broken }
+
+// Lost returns the number of steps dropped because an in-memory recording was full.
+func (r *Recording) Lost() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if h, ok := r.to.(*memorySink); ok {
+		return h.lost
+	}
+	return 0
+}
+
+// Steps returns how many steps were recorded.
+func (r *Recording) Steps() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.steps
+}
+
+// Parts returns the number of web page assets that were omitted, such as style sheets, scripts and images.
+func (r *Recording) Parts() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.parts
+}
+
+// add writes a step, preceded by the declarations it needs. fill, if not nil, completes the step, or returns false
+// to drop it.
+func (r *Recording) add(server bool, s transcript.Step, fill func(d *generalizer, s *transcript.Step) bool) {
+	now := r.now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ended || r.err != nil {
+		return
+	}
+	r.d.at, r.d.who = now, s.Who
+	if fill != nil && !fill(r.d, &s) {
+		return
+	}
+	r.trackGroupClose(server, s.Do == "close", now)
+	if gap := now.Sub(r.last); gap >= pause && !r.last.IsZero() {
+		if server {
+			s.Within = transcript.Duration(2 * gap.Round(time.Second))
+		} else {
+			r.d.before = append([]transcript.Step{{Do: "wait", For: transcript.Duration(gap.Round(time.Second))}}, r.d.before...)
+		}
+	}
+	r.last = now
+	t := math.Max(0.001, math.Round(float64(now.Sub(r.start).Microseconds()))/1000)
+	for _, one := range append(r.d.before, s) {
+		one.T = t
+		if r.err = r.to.step(&one); r.err != nil {
+			close(r.broken)
+			break
+		}
+		r.steps++
+	}
+	r.d.before = nil
+}
+
+// trackGroupClose marks the position at which clients start to disconnect as a group. If no client acts
+// afterwards, the recording is cut there, because it is a race which of them is still notified that the others
+// left.
+func (r *Recording) trackGroupClose(server, leaves bool, now time.Time) {
+	switch {
+	case server:
+	case !leaves:
+		r.going = 0
+	case r.going == 0 || now.Sub(r.left) >= groupCloseGap:
+		r.to.mark()
+		r.marked = r.steps
+		r.left, r.going = now, 1
+	default:
+		r.left = now
+		r.going++
+	}
+}
+
+// name returns a connection's name in the script: a, b, … z, c26, c27.
+func (r *Recording) name(id dialects.ConnID) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if n, ok := r.names[id]; ok {
+		return n
+	}
+	n := "c" + strconv.Itoa(r.count)
+	if r.count < 26 {
+		n = string(rune('a' + r.count))
+	}
+	r.count++
+	r.names[id] = n
+	return n
+}
+
+// Frame records a frame, as binary if it is not valid UTF-8. It implements dialects.Tap. A connection seen for the
+// first time is recorded as having dialled "/".
+func (r *Recording) Frame(id dialects.ConnID, dir dialects.Direction, data []byte) {
+	r.mu.Lock()
+	_, known := r.names[id]
+	r.mu.Unlock()
+	if !known {
+		r.opened(id, &http.Request{URL: &url.URL{Path: "/"}}, 0, "")
+	}
+	r.frame(id, dir == dialects.Out, !utf8.Valid(data), data)
+}
+
+func (r *Recording) frame(id dialects.ConnID, server, binary bool, data []byte) {
+	s := transcript.Step{Who: r.name(id), Dir: ">"}
+	if server {
+		s.Dir = "<"
+	}
+	r.add(server, s, func(d *generalizer, s *transcript.Step) bool {
+		v, err := transcript.DecodeJSON(data)
+		if binary {
+			v, s.Encoding, err = r.decodeBinary(s.Who, server, data)
+		}
+		switch {
+		case err == nil:
+			return d.fillMessageStep(s, server, v)
+		case binary:
+			r.recordBinary(s, data)
+		default:
+			s.Text = transcript.Value{Set: true, V: d.text(string(data), server)}
+		}
+		return true
+	})
+}
+
+// newConn returns an ID for a connection that the recording's proxy accepted.
+func (r *Recording) newConn() dialects.ConnID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.next++
+	return r.next
+}
+
+// opened records that a client connects. A non-zero status means that it was refused; req is nil for plain TCP.
+func (r *Recording) opened(id dialects.ConnID, req *http.Request, status int, note string) {
+	r.add(false, transcript.Step{Who: r.name(id), Do: "dial", Note: note}, func(d *generalizer, s *transcript.Step) bool {
+		if req == nil {
+			s.Transport = transcript.OverTCP
+			return true
+		}
+		d.recordTarget(s, req)
+		for _, p := range websocket.Subprotocols(req) {
+			s.Subprotocols = append(s.Subprotocols, d.subprotocol(p))
+		}
+		if status != 0 {
+			s.Expect = &transcript.Expect{Status: status}
+		}
+		return true
+	})
+	if status != 0 {
+		r.deleteConn(id)
+		return
+	}
+	for _, s := range r.d.habits.Ground() {
+		r.add(false, transcript.Step{Who: r.name(id), Do: "ignore", Msg: transcript.Value{Set: true, V: s}}, nil)
+	}
+	if reply := r.d.habits.Reply(); reply != nil {
+		r.add(false, transcript.Step{Who: r.name(id), Do: "answer", To: transcript.Value{Set: true, V: reply.To}, Msg: transcript.Value{Set: true, V: reply.Msg}}, nil)
+	}
+}
+
+// deleteConn drops the name and state of a connection.
+func (r *Recording) deleteConn(id dialects.ConnID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.d.clients, r.names[id])
+	delete(r.names, id)
+}
+
+func (r *Recording) closed(id dialects.ConnID, server bool, code int) {
+	step := transcript.Step{Who: r.name(id), Do: "close", Code: code}
+	switch {
+	case server:
+		step.Do = "closed"
+	case code == 1005 || code == 1006: // reserved codes that are never sent
+		step.Code, step.Abrupt = 0, true
+	}
+	r.add(server, step, nil)
+	r.deleteConn(id)
+}
+
+func (r *Recording) request(req *http.Request, body []byte, resp *http.Response, answer []byte) {
+	if isPageAsset(req, resp, answer) {
+		r.mu.Lock()
+		r.parts++
+		r.mu.Unlock()
+		return
+	}
+	if isProtobuf(req.Header) {
+		req, body, answer = r.callAsJSON(req, body, answer)
+	}
+	r.add(false, transcript.Step{Do: "http", Method: req.Method}, func(d *generalizer, s *transcript.Step) bool {
+		d.recordTarget(s, req)
+		s.Expect = &transcript.Expect{Status: resp.StatusCode, Headers: map[string]transcript.Value{}}
+		r.recordRequestBody(d, s, req.Header.Get("Content-Type"), body)
+		for _, k := range []string{"Set-Cookie", "Location"} {
+			if v := resp.Header.Get(k); v != "" {
+				s.Expect.Headers[k] = transcript.Value{Set: true, V: d.responseHeaderPattern(k, v)}
+			}
+		}
+		switch v, err := transcript.DecodeResponseBody(r.codecs, "", answer); {
+		case err != nil && !utf8.Valid(answer):
+			s.Expect.Body = transcript.Value{Set: true, V: transcript.Digest(answer)}
+		case err == nil:
+			s.Expect.Body = transcript.Value{Set: true, V: d.serverPattern(nil, v)}
+		case len(answer) > 0:
+			s.Expect.Text = transcript.Value{Set: true, V: d.text(string(answer), true)}
+		}
+		return true
+	})
+}
+
+// recordRequestBody records the body of a client's HTTP request.
+func (r *Recording) recordRequestBody(d *generalizer, s *transcript.Step, kind string, body []byte) {
+	v, err := transcript.DecodeJSON(body)
+	if err != nil && !utf8.Valid(body) {
+		v, s.Encoding, err = r.decodeBinary("", false, body)
+	}
+	form, formErr := url.ParseQuery(string(body))
+	switch {
+	case len(body) == 0:
+	case err == nil:
+		s.Body = transcript.Value{Set: true, V: d.clientTemplate(nil, v)}
+	case strings.HasPrefix(kind, "application/x-www-form-urlencoded") && formErr == nil:
+		fields := map[string]any{}
+		for k, v := range form {
+			fields[k] = d.clientValue([]string{k}, v[0])
+		}
+		s.Text = transcript.Value{Set: true, V: transcript.MatcherOf("$form", fields)}
+	case utf8.Valid(body):
+		s.Text = transcript.Value{Set: true, V: d.text(string(body), false)}
+	default:
+		r.recordBinary(s, body)
+	}
+}
+
+// isPageAsset reports whether a response is a web page or one of its assets, and so not protocol traffic.
+func isPageAsset(req *http.Request, resp *http.Response, answer []byte) bool {
+	if req.Method != http.MethodGet && req.Method != http.MethodHead || resp.StatusCode >= 400 {
+		return false
+	}
+	if strings.Contains(req.URL.Path, "/lobby/") { // the lobby page's queries about its own node
+		return true
+	}
+	kind := resp.Header.Get("Content-Type")
+	for _, part := range []string{"text/css", "javascript", "image/", "font/", "audio/", "video/", "wasm", "manifest"} {
+		if strings.Contains(kind, part) {
+			return true
+		}
+	}
+	begin := bytes.ToLower(bytes.TrimSpace(answer[:min(len(answer), 200)]))
+	return bytes.HasPrefix(begin, []byte("<!doctype html")) || bytes.HasPrefix(begin, []byte("<html"))
+}
+
+// File is where a recording is written.
+type File interface {
+	io.WriteSeeker
+	Truncate(size int64) error
+}

@@ -1,0 +1,176 @@
+package tap
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects/admin"
+	"dragoman/dialects/transcript"
+)
+
+var (
+	errFileSize  = errors.New("the transcript has reached its size limit, recording.file_size")
+	errTotalSize = errors.New("the recording directory has reached recording.total_size; delete transcripts or raise the limit")
+
+	// fileName matches the names that create generates. The API cannot access other files.
+	fileName  = regexp.MustCompile(`^\d{8}-\d{6}-[\w-]+\.jsonl$`)
+	notInName = regexp.MustCompile(`\W+`)
+)
+
+// folder manages the directory recording.dir.
+type folder struct {
+	cfg Config
+
+	mu      sync.Mutex // held while a line is written; no connection takes it
+	used    int64      // bytes of all transcripts
+	writing map[string]bool
+}
+
+func dirError(err error) error {
+	return &bridge.Error{Code: bridge.Unavailable, Msg: "recording.dir: " + err.Error(), Err: err}
+}
+
+// prepare creates the directory and measures its transcripts.
+func (d *folder) prepare() error {
+	if d.cfg.Dir == "" {
+		return bridge.Errorf(bridge.NotSupported, "recording is not enabled: set recording.dir")
+	}
+	if err := os.MkdirAll(d.cfg.Dir, 0o700); err != nil {
+		return dirError(err)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.measure()
+}
+
+// measure updates used. d.mu must be held.
+func (d *folder) measure() error {
+	files, err := d.list()
+	d.used = 0
+	for _, f := range files {
+		d.used += f.Bytes
+	}
+	return err
+}
+
+// list returns the transcripts, the newest first.
+func (d *folder) list() ([]admin.RecordingFile, error) {
+	files := []admin.RecordingFile{}
+	entries, err := os.ReadDir(d.cfg.Dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return files, dirError(err)
+	}
+	for _, e := range slices.Backward(entries) {
+		if info, err := d.stat(e.Name()); err == nil {
+			files = append(files, admin.RecordingFile{Name: e.Name(), Bytes: info.Size()})
+		}
+	}
+	return files, nil
+}
+
+func (d *folder) stat(name string) (fs.FileInfo, error) {
+	if d.cfg.Dir != "" && fileName.MatchString(name) {
+		if info, err := os.Lstat(filepath.Join(d.cfg.Dir, name)); err == nil && info.Mode().IsRegular() {
+			return info, nil
+		}
+	}
+	return nil, bridge.Errorf(bridge.NotFound, "transcript not found in recording.dir")
+}
+
+// open returns a reader for the lines that a transcript contains now.
+func (d *folder) open(name string) (io.ReadCloser, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	info, err := d.stat(name)
+	if err != nil {
+		return nil, err
+	}
+	f, err := os.Open(filepath.Join(d.cfg.Dir, name))
+	if err != nil {
+		return nil, dirError(err)
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.LimitReader(f, info.Size()), f}, nil
+}
+
+func (d *folder) remove(name string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if _, err := d.stat(name); err != nil {
+		return err
+	}
+	if d.writing[name] {
+		return bridge.Errorf(bridge.Exists, "cannot delete the transcript while it is being written; stop its recording first")
+	}
+	if err := os.Remove(filepath.Join(d.cfg.Dir, name)); err != nil {
+		return dirError(err)
+	}
+	return d.measure()
+}
+
+// create creates a file with a name like 20260131-120000-ahoy-team-x7kq2m.jsonl.
+func (d *folder) create(dialect, room string) (output, error) {
+	about := strings.Trim(notInName.ReplaceAllString(dialect+"-"+room, "-"), "-")
+	name := fmt.Sprintf("%s-%.48s-%.6s.jsonl", time.Now().UTC().Format("20060102-150405"), about, strings.ToLower(rand.Text()))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f, err := os.OpenFile(filepath.Join(d.cfg.Dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return nil, dirError(err)
+	}
+	d.writing[name] = true
+	return &file{output: f, folder: d, name: name}, nil
+}
+
+// file writes a whole line or nothing, so that it is still a valid transcript when a limit is reached.
+type file struct {
+	output
+	folder *folder
+	name   string
+	size   int64
+	lines  int
+}
+
+func (f *file) Write(line []byte) (int, error) {
+	d, n := f.folder, int64(len(line))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case f.size+n > d.cfg.FileSize:
+		return 0, errFileSize
+	case d.used+n > d.cfg.TotalSize:
+		return 0, errTotalSize
+	case f.lines > transcript.MaxSteps:
+		return 0, fmt.Errorf("the transcript has reached the limit of %d steps that can be replayed", transcript.MaxSteps)
+	}
+	if _, err := f.output.Write(line); err != nil {
+		return 0, errors.Join(dirError(err), f.Truncate(f.size))
+	}
+	f.size, d.used, f.lines = f.size+n, d.used+n, f.lines+1
+	return len(line), nil
+}
+
+func (f *file) Close() error {
+	d := f.folder
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.writing, f.name)
+	err := f.output.Close()
+	if f.size == 0 { // not even the header fitted
+		err = errors.Join(err, os.Remove(filepath.Join(d.cfg.Dir, f.name)))
+	}
+	return err
+}

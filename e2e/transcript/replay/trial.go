@@ -1,0 +1,294 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/dialects"
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/habits"
+	"dragoman/dialects/transcript/transport"
+)
+
+const (
+	tryTimeout       = 15 * time.Second // for a frame whose step has no "within"
+	shortTimeout     = time.Second      // for a message type that was missing before, or for a better match than a differing frame
+	minRelevantPause = 2 * time.Second  // shorter recorded pauses are assumed not to matter
+)
+
+// Options configures Try.
+type Options struct {
+	// Values sets the variables that "fresh" and "secret" steps declare. A "fresh" variable without a value is
+	// generated.
+	Values map[string]string
+	// Strict also counts extra frames and fields, and changes in the order of unrelated frames, as differences.
+	Strict bool
+	// Pace keeps all recorded pauses. By default a pause is kept only if the server refused the request that
+	// followed it.
+	Pace bool
+	// Codecs holds the encodings of binary messages, by name.
+	Codecs map[string]transcript.Codec
+	// Framer delimits the messages on plain TCP connections; nil if the dialect has no TCP transport.
+	Framer dialects.Framer
+	// TCP is the destination of plain TCP connections; nil means the script's world.
+	TCP World
+
+	keep bool // store received messages for Learn
+}
+
+// trial plays a script to its end and collects all differences.
+type trial struct {
+	player
+	Options
+	habits       *habits.Dialect
+	report       *Report
+	trialConns   map[string]*trialConn
+	inbox        chan event
+	quit         chan struct{}
+	at           int             // index of the current step
+	missingKinds map[string]bool // message types that were missing earlier
+
+	unread     *trialConn // the last client to send, if the server may not have read its message yet
+	negotiated float64    // recorded time of the last SDP that a client sent; 0 if none
+}
+
+// Try plays a script in a world. Unlike Play it continues after a difference, and reports all missing, changed,
+// reordered, late and additional frames.
+func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report {
+	begin := time.Now()
+	t := &trial{
+		player: *newPlayer(s, w), Options: o, habits: habits.Of(s.Dialect), report: &Report{Script: s},
+		trialConns: map[string]*trialConn{}, inbox: make(chan event, transport.MaxQueuedFrames), quit: make(chan struct{}), missingKinds: map[string]bool{},
+	}
+	t.codecs, t.framer, t.tcp = o.Codecs, o.Framer, o.TCP
+	t.report.vars = t.vars
+	if o.keep {
+		t.report.heard = map[int][]any{}
+		t.fetched = t.report.storeReceived
+	}
+	defer func() {
+		close(t.quit)
+		t.closeAll()
+		t.report.Took = time.Since(begin)
+	}()
+	if t.report.Err = t.checkNeeds(); t.report.Err != nil {
+		return t.report
+	}
+	for t.at = range s.Steps {
+		if err := t.step(ctx, &s.Steps[t.at]); err != nil {
+			t.report.Err = err
+			return t.report
+		}
+	}
+	t.at = len(s.Steps)
+	t.receiveUntil(ctx, finalWait, func() bool { return false })
+	for _, who := range slices.Sorted(maps.Keys(t.trialConns)) {
+		e := t.trialConns[who]
+		if e.over && !e.c.Over && !e.c.ignored {
+			code, reason := e.c.CloseCode()
+			t.addFinding(&transcript.Step{Who: who}, Finding{Kind: transcript.Additional, Frame: "close", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)})
+		}
+		t.reportRemaining(e)
+	}
+	t.report.Err = ctx.Err()
+	return t.report
+}
+
+// declare sets a variable to its value from the options, or to a generated one.
+func (t *trial) declare(s *transcript.Step) {
+	value, ok := t.Values[s.As]
+	switch {
+	case ok:
+	case s.Do == "fresh":
+		value = transcript.UniqueLike(s.Like)
+	default:
+		value = s.As
+		t.report.Unset = append(t.report.Unset, s.As)
+	}
+	t.vars[s.As] = value
+}
+
+// step plays one step. An error aborts the trial.
+func (t *trial) step(ctx context.Context, s *transcript.Step) error {
+	t.pace(ctx, s)
+	t.takeTurns(ctx, s)
+	switch transcript.StepKind(s) {
+	case "fresh", "secret":
+		t.declare(s)
+	case "wait":
+		if s.T == 0 || t.Pace || t.pauseMatters() {
+			t.receiveUntil(ctx, time.Duration(s.For), func() bool { return false })
+		}
+	case "dial":
+		return t.open(ctx, s)
+	case "http", "node":
+		t.recordResult(s, stepFuncs()[transcript.StepKind(s)](&t.player, ctx, s))
+	default:
+		e := t.trialConns[s.Who]
+		if e == nil || e.c.Over || e.over && transcript.StepKind(s) != "hear" && transcript.StepKind(s) != "closed" {
+			t.report.Untried = append(t.report.Untried, s.Line)
+			return nil
+		}
+		t.connStep(ctx, e, s)
+	}
+	return ctx.Err()
+}
+
+// connStep plays a step that uses an open connection.
+func (t *trial) connStep(ctx context.Context, e *trialConn, s *transcript.Step) {
+	switch transcript.StepKind(s) {
+	case "hear":
+		for _, one := range splitAnyOrder(s) {
+			t.expectFrame(ctx, e, &one)
+		}
+	case "nothing":
+		t.expectNothing(ctx, e, s)
+	case "closed":
+		t.closed(ctx, e, s)
+	case "close":
+		t.closeConn(ctx, e, s)
+	case "answer":
+		e.replies = append(e.replies, *s)
+	case "ignore":
+		if s.Msg.Set {
+			e.ignorePatterns = append(e.ignorePatterns, s.Msg.V)
+		} else {
+			e.c.ignored = true
+		}
+	default: // send, stall, media
+		e.hasSent = e.hasSent || transcript.StepKind(s) == "send"
+		t.recordResult(s, stepFuncs()[transcript.StepKind(s)](&t.player, ctx, s))
+	}
+}
+
+// addFinding adds a finding for a step to the report.
+func (t *trial) addFinding(s *transcript.Step, f Finding) {
+	f.Line, f.Who = s.Line, s.Who
+	if f.Kind == transcript.Additional && !f.Counts() && t.Strict {
+		f.Minor = false
+	}
+	t.report.Findings = append(t.report.Findings, f)
+}
+
+// recordResult converts the error of a step that the player executed into a finding.
+func (t *trial) recordResult(s *transcript.Step, err error) {
+	if err == nil {
+		return
+	}
+	if errors.Is(err, transcript.ErrUndefined) {
+		t.report.Untried = append(t.report.Untried, s.Line)
+		return
+	}
+	f := Finding{Kind: transcript.Changed, Frame: stepTitle(s), Got: err.Error()}
+	if failure, ok := errors.AsType[*Failure](err); ok {
+		f.Got, f.Differences = failure.What, failure.Differences
+		if len(f.Differences) > 0 {
+			f.Kind, f.Minor = classifyDiffs(f.Differences)
+		}
+	}
+	t.addFinding(s, f)
+}
+
+// stepTitle returns the name under which a step other than a message is reported.
+func stepTitle(s *transcript.Step) string {
+	switch transcript.StepKind(s) {
+	case "http":
+		return cmp.Or(s.Method, "GET") + " " + s.Path
+	case "dial":
+		return "dial " + s.Path
+	}
+	return transcript.StepKind(s)
+}
+
+// open dials and starts a goroutine that forwards the connection's frames to the inbox.
+func (t *trial) open(ctx context.Context, s *transcript.Step) error {
+	err := t.dial(ctx, s)
+	c := t.conns[s.Who]
+	if c == nil || c.Over {
+		if err != nil && t.report.isEmpty() && (unreachable(err) || s.Transport == transcript.OverTCP) {
+			return err
+		}
+		t.recordResult(s, err)
+		return ctx.Err()
+	}
+	t.recordResult(s, err)
+	e := &trialConn{who: s.Who, c: c, lines: map[string]*receivedFrame{}, dialled: s}
+	if old := t.trialConns[s.Who]; old != nil {
+		t.reportRemaining(old)
+	}
+	t.trialConns[s.Who] = e
+	go func() { // ends with the connection, or the trial
+		for f := range c.Frames {
+			select {
+			case t.inbox <- event{e, f, true}:
+			case <-t.quit:
+				return
+			}
+		}
+		select {
+		case t.inbox <- event{e: e}:
+		case <-t.quit:
+		}
+	}()
+	return ctx.Err()
+}
+
+// isEmpty reports whether the report has no findings and no skipped steps yet.
+func (r *Report) isEmpty() bool { return len(r.Findings) == 0 && len(r.Untried) == 0 }
+
+// unreachable reports whether a dial failed without any HTTP response.
+func unreachable(err error) bool { return strings.Contains(err.Error(), "status 0") }
+
+// pauseMatters reports whether a recorded pause must be kept: the next request was refused, possibly because of
+// the pause.
+func (t *trial) pauseMatters() bool {
+	steps := t.script.Steps[t.at+1:]
+	if len(steps) == 0 || time.Duration(t.script.Steps[t.at].For) < minRelevantPause {
+		return false
+	}
+	next := &steps[0]
+	if next.Expect != nil {
+		return next.Expect.Status >= 400
+	}
+	for i := range steps[:min(lookahead, len(steps))] {
+		if s := &steps[i]; s.Who == next.Who && s != next {
+			return transcript.StepKind(s) == "closed" || transcript.StepKind(s) == "hear" && habits.Refuses(s.Msg.V)
+		}
+	}
+	return false
+}
+
+// redial reopens a connection on which nothing was sent yet, to get a new ID that may sort as it did in the
+// recording.
+func (t *trial) redial(ctx context.Context, e *trialConn) *trialConn {
+	e.c.CloseAndDrain(websocket.CloseNormalClosure)
+	t.receiveUntil(ctx, transport.CloseTimeout, func() bool { return e.over })
+	e.waiting = nil
+	if t.open(ctx, e.dialled) != nil || t.trialConns[e.who] == e {
+		return nil
+	}
+	fresh := t.trialConns[e.who]
+	fresh.ignorePatterns, fresh.replies = e.ignorePatterns, e.replies
+	return fresh
+}
+
+// closeConn closes a connection and reports its unconsumed frames.
+func (t *trial) closeConn(ctx context.Context, e *trialConn, s *transcript.Step) {
+	msg := websocket.FormatCloseMessage(cmp.Or(s.Code, websocket.CloseNormalClosure), "")
+	if s.Abrupt || e.c.Socket.WriteControl(websocket.CloseMessage, msg, time.Now().Add(transport.WriteTimeout)) != nil {
+		_ = e.c.Socket.Close()
+	}
+	t.receiveUntil(ctx, transport.CloseTimeout, func() bool { return e.over })
+	_ = e.c.Socket.Close()
+	t.receiveUntil(ctx, transport.CloseTimeout, func() bool { return e.over })
+	e.c.Over = true
+	t.reportRemaining(e)
+}

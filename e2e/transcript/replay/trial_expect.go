@@ -1,0 +1,257 @@
+package replay
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/transport"
+)
+
+// maxRedials limits the reconnections to get an ID that sorts as required.
+const maxRedials = 100
+
+// maxPivotRedials limits the reconnections for the first ID, with which later IDs are compared.
+const maxPivotRedials = 10
+
+// redialUntilSorted reconnects until the server assigns an ID that sorts as the step requires. It returns the
+// connection, or nil if reconnecting failed. A client that has already sent a message is not reconnected.
+func (t *trial) redialUntilSorted(ctx context.Context, e *trialConn, s *transcript.Step) *trialConn {
+	if e.hasSent {
+		return e
+	}
+	first := t.pivotVar(s.Msg.V)
+	if first == "" && !hasSortMatcher(s.Msg.V) {
+		return e
+	}
+	for n := range maxRedials {
+		t.receiveUntil(ctx, orDefault(s.Within, tryTimeout), func() bool { return len(e.waiting) > 0 || e.over })
+		i := t.findMatch(e, s, 0)
+		if len(e.waiting) == 0 || i >= 0 && (n >= maxPivotRedials || !sortsAtEdge(captured(s.Msg.V, e.waiting[i], s, first))) {
+			break
+		}
+		if e = t.redial(ctx, e); e == nil {
+			break
+		}
+	}
+	return e
+}
+
+// pivotVar returns the variable that a pattern captures and later $above or $below matchers refer to, or "".
+func (t *trial) pivotVar(pattern any) string {
+	var name string
+	transcript.ForEachObject(pattern, func(m map[string]any) {
+		if id, ok := m["$cap"].(string); ok && m["$above"] == nil && m["$below"] == nil {
+			for i := range t.script.Steps[t.at:] {
+				transcript.ForEachObject(t.script.Steps[t.at+i].Msg.V, func(later map[string]any) {
+					for _, by := range []string{"$above", "$below"} {
+						if ids, ok := later[by].([]any); ok && slices.Contains(ids, any(id)) {
+							name = id
+						}
+					}
+				})
+			}
+		}
+	})
+	return name
+}
+
+// captured returns the string in a frame that a pattern captures under the name.
+func captured(pattern any, x *receivedFrame, s *transcript.Step, name string) string {
+	got, _ := x.payloadFor(s)
+	var find func(pattern, got any) string
+	find = func(pattern, got any) string {
+		p, ok := pattern.(map[string]any)
+		if !ok || name == "" {
+			return ""
+		}
+		if p["$cap"] == name {
+			text, _ := got.(string)
+			return text
+		}
+		g, _ := got.(map[string]any)
+		for key, sub := range p {
+			if text := find(sub, g[key]); text != "" {
+				return text
+			}
+		}
+		return ""
+	}
+	return find(pattern, got)
+}
+
+// sortsAtEdge reports whether so few IDs sort before or after id that a suitable next ID might never be assigned.
+func sortsAtEdge(id string) bool { return id != "" && (id < "B" || id > "t") }
+
+// expectFrame waits for the frame that a step expects. If none matches, it reports the differences from the
+// closest frame.
+func (t *trial) expectFrame(ctx context.Context, e *trialConn, s *transcript.Step) {
+	if e = t.redialUntilSorted(ctx, e, s); e == nil {
+		return
+	}
+	kind := t.habits.Frame(resolve(stepPattern(s), t.vars)).Kind
+	within := orDefault(s.Within, tryTimeout)
+	if t.missingKinds[kind] {
+		within = min(within, shortTimeout)
+	}
+	begin, seen, near := time.Now(), 0, -1
+	for ctx.Err() == nil {
+		if i := t.findMatch(e, s, seen); i >= 0 {
+			t.consumeFrame(e, s, i)
+			return
+		}
+		if t.isSuperseded(e, s) {
+			t.addFinding(s, Finding{Kind: transcript.Absent, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s)), Got: "superseded by a later state update", Minor: true})
+			return
+		}
+		if seen != len(e.waiting) || near < 0 {
+			near = t.findClosest(e, s)
+		}
+		seen = len(e.waiting)
+		wait := within - time.Since(begin)
+		if near >= 0 { // an exact match may still arrive
+			wait = min(wait, shortTimeout-time.Since(begin))
+		}
+		if wait <= 0 || e.over {
+			break
+		}
+		t.receiveUntil(ctx, wait, func() bool { return len(e.waiting) != seen || e.over })
+	}
+	if near >= 0 {
+		t.consumeFrame(e, s, near)
+		return
+	}
+	t.missingKinds[kind] = true
+	t.reportMissing(e, s, within)
+}
+
+// reportMissing reports a frame that did not arrive in time. The finding changes to Late if it arrives later.
+func (t *trial) reportMissing(e *trialConn, s *transcript.Step, within time.Duration) {
+	got := fmt.Sprintf("nothing within %s", within)
+	if e.over {
+		code, reason := e.c.CloseCode()
+		got = fmt.Sprintf("the connection was closed, code %d %q", code, reason)
+	}
+	e.overdue = append(e.overdue, overdueStep{s, len(t.report.Findings), time.Now()})
+	t.addFinding(s, Finding{Kind: transcript.Absent, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s)), Got: got})
+}
+
+// hasSortMatcher reports whether a pattern contains $above or $below.
+func hasSortMatcher(v any) bool {
+	m, ok := v.(map[string]any)
+	if !ok {
+		return false
+	}
+	if m["$above"] != nil || m["$below"] != nil {
+		return true
+	}
+	for _, x := range m {
+		if hasSortMatcher(x) {
+			return true
+		}
+	}
+	return false
+}
+
+// isSuperseded reports whether the server skipped the state update that a step expects, and a later update has
+// already arrived.
+func (t *trial) isSuperseded(e *trialConn, s *transcript.Step) bool {
+	state := t.habits.Frame(resolve(stepPattern(s), t.vars)).State
+	if state == "" || len(e.waiting) == 0 {
+		return false
+	}
+	steps := t.script.Steps[min(t.at+1, len(t.script.Steps)):]
+	for i := range steps[:min(lookahead, len(steps))] {
+		later := &steps[i]
+		if later.Who != e.who || transcript.StepKind(later) != "hear" || !later.Msg.Set {
+			continue
+		}
+		if t.habits.Frame(resolve(later.Msg.V, t.vars)).State == state && t.findMatch(e, later, 0) >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// expectedName returns the name of the frame that a step expects.
+func (t *trial) expectedName(s *transcript.Step) string {
+	f := t.habits.Frame(resolve(stepPattern(s), t.vars))
+	return (&receivedFrame{Frame: f, Message: transport.Message{Type: frameKind(s)}}).name()
+}
+
+func frameKind(s *transcript.Step) int {
+	if s.Binary != nil {
+		return websocket.BinaryMessage
+	}
+	return websocket.TextMessage
+}
+
+// consumeFrame assigns a frame to a step and reports any differences.
+func (t *trial) consumeFrame(e *trialConn, s *transcript.Step, i int) {
+	x := e.waiting[i]
+	e.waiting = slices.Delete(e.waiting, i, i+1)
+	diffs := t.compare(s, x)
+	if v, ok := x.payloadFor(s); ok && s.Binary == nil {
+		diffs = transcript.MatchAndBind(stepPattern(s), v, t.vars, x.At)
+		t.report.storeReceived(s, v)
+	}
+	x.line = s.Line
+	if len(diffs) > 0 {
+		kind, minor := classifyDiffs(diffs)
+		t.addFinding(s, Finding{Kind: kind, Frame: x.name(), Differences: diffs, Minor: minor})
+	}
+	if !s.Free {
+		t.checkOrder(e, s, x)
+	}
+}
+
+// checkOrder reports a frame that arrived before one that it should have followed.
+func (t *trial) checkOrder(e *trialConn, s *transcript.Step, x *receivedFrame) {
+	before, minor := e.lines[x.Line], false
+	if before == nil || before.n < x.n {
+		// In a recording, the order of unrelated frames counts only after Learn has confirmed it, or with Strict.
+		before, minor = e.last, s.T > 0 && t.script.Learned == 0 && !t.Strict
+	}
+	if before != nil && before.n > x.n {
+		t.addFinding(s, Finding{
+			Kind: transcript.Reordered, Frame: x.name(), Minor: minor, Want: fmt.Sprintf("after %s of line %d", before.name(), before.line), Got: "before it",
+		})
+	}
+	if l := e.lines[x.Line]; l == nil || l.n < x.n {
+		e.lines[x.Line] = x
+	}
+	if e.last == nil || e.last.n < x.n {
+		e.last = x
+	}
+}
+
+// expectNothing reports any frame or close during the step's duration.
+func (t *trial) expectNothing(ctx context.Context, e *trialConn, s *transcript.Step) {
+	before := e.count
+	t.receiveUntil(ctx, orDefault(s.For, defaultQuietTime), func() bool { return e.over })
+	if e.over {
+		code, reason := e.c.CloseCode()
+		t.addFinding(s, Finding{Kind: transcript.Changed, Frame: "close", Want: "nothing", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)})
+	}
+	e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool {
+		if x.n > before {
+			t.addFinding(s, Finding{Kind: transcript.Additional, Frame: x.name(), Want: "nothing", Got: x.String()})
+		}
+		return x.n > before
+	})
+}
+
+// closed waits for the server to close the connection.
+func (t *trial) closed(ctx context.Context, e *trialConn, s *transcript.Step) {
+	t.receiveUntil(ctx, orDefault(s.Within, tryTimeout), func() bool { return e.over })
+	if !e.over {
+		t.addFinding(s, Finding{Kind: transcript.Absent, Frame: "close", Want: "the server closes the connection", Got: "the connection is still open"})
+		return
+	}
+	t.reportRemaining(e)
+	t.recordResult(s, t.checkClose(e.c, s))
+}

@@ -1,0 +1,124 @@
+package replay
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/transport"
+)
+
+// event is a frame, or the end of a connection.
+type event struct {
+	e    *trialConn
+	f    transport.Message
+	open bool
+}
+
+// receiveUntil handles events from all connections until enough returns true or d has passed.
+func (t *trial) receiveUntil(ctx context.Context, d time.Duration, enough func() bool) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	for !enough() {
+		select {
+		case ev := <-t.inbox:
+			t.handleEvent(ctx, ev)
+		case <-timer.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// handleEvent decodes a frame and queues it for the steps, or notes the close.
+func (t *trial) handleEvent(ctx context.Context, ev event) {
+	e := ev.e
+	if !ev.open {
+		e.over = true
+		return
+	}
+	e.count++
+	e.c.logFrame("< " + ev.f.String())
+	x := &receivedFrame{Message: ev.f, n: e.count}
+	x.value, x.bad = t.decode(e.who, ev.f)
+	if x.bad == nil {
+		x.Frame = t.habits.Frame(x.value)
+		e.c.collectSDP(x.value)
+		if err := t.deliverAnswers(ctx, e.c, e.who); err != nil {
+			t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{Kind: transcript.Changed, Frame: x.name(), Got: err.Error()})
+		}
+		t.reply(e, x)
+	}
+	if e.c.ignored || t.matchOverdue(e, x) {
+		return
+	}
+	x.idle = t.isIgnored(e, x)
+	e.waiting = append(e.waiting, x)
+	if len(e.waiting) > maxWaiting {
+		t.reportUnexpected(e, e.waiting[0])
+		e.waiting = e.waiting[1:]
+	}
+}
+
+// line returns the line of the current step, or 0 after the last step.
+func (t *trial) line() int {
+	if t.at < len(t.script.Steps) {
+		return t.script.Steps[t.at].Line
+	}
+	return 0
+}
+
+// reply sends the automatic response that an "answer" step defines for a frame.
+func (t *trial) reply(e *trialConn, x *receivedFrame) {
+	for i := range e.replies {
+		s := &e.replies[i]
+		if len(transcript.MatchDryRun(s.To.V, x.value, t.vars, x.At)) > 0 {
+			continue
+		}
+		transcript.MatchAndBind(s.To.V, x.value, t.vars, x.At)
+		t.recordResult(s, t.send(context.Background(), &transcript.Step{Line: s.Line, Who: s.Who, Dir: ">", Msg: s.Msg}))
+		return
+	}
+}
+
+func (t *trial) isIgnored(e *trialConn, x *receivedFrame) bool {
+	return x.bad == nil && slices.ContainsFunc(e.ignorePatterns, func(p any) bool { return len(transcript.MatchDryRun(p, x.value, t.vars, x.At)) == 0 })
+}
+
+// matchOverdue reports whether a frame matches a step that timed out, and changes that finding to Late.
+func (t *trial) matchOverdue(e *trialConn, x *receivedFrame) bool {
+	for i, o := range e.overdue {
+		if hasMajorDiff(t.compare(o.step, x)) {
+			continue
+		}
+		f := &t.report.Findings[o.finding]
+		f.Kind, f.Got = transcript.Late, fmt.Sprintf("arrived %s after the timeout", x.At.Sub(o.since).Round(time.Millisecond))
+		if v, ok := x.payloadFor(o.step); ok && o.step.Binary == nil {
+			transcript.MatchAndBind(stepPattern(o.step), v, t.vars, x.At)
+		}
+		e.overdue = slices.Delete(e.overdue, i, i+1)
+		return true
+	}
+	return false
+}
+
+// reportUnexpected reports a frame that no step expected.
+func (t *trial) reportUnexpected(e *trialConn, x *receivedFrame) {
+	if x.idle {
+		return
+	}
+	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{Kind: transcript.Additional, Frame: x.name(), Got: x.String(), Minor: true})
+}
+
+// reportRemaining reports all unconsumed frames of a connection.
+func (t *trial) reportRemaining(e *trialConn) {
+	if !e.c.ignored {
+		for _, x := range e.waiting {
+			t.reportUnexpected(e, x)
+		}
+	}
+	e.waiting = nil
+}
