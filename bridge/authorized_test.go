@@ -16,7 +16,7 @@ func TestAuthorizedJoin(t *testing.T) {
 		}
 	}()
 	pin := map[bridge.Role]bridge.Secret{bridge.Speaker: "1234", bridge.Listener: "1234", bridge.Moderator: "5678"}
-	if err := rooms.Create(t.Context(), bridge.Spec{ID: "r", Secrets: pin, Invited: true, Users: true, Max: 2}); err != nil {
+	if err := rooms.Create(t.Context(), bridge.Spec{ID: "r", Secrets: pin, Invited: true, Users: true, Settings: bridge.Settings{Max: 2}}); err != nil {
 		t.Fatal(err)
 	}
 	join := func(vouched bool, as bridge.Role, kind bridge.Kind) (*bridge.Session, bridge.Code) {

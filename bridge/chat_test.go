@@ -16,7 +16,7 @@ func say(text string) func(*scene) bridge.Command {
 
 // Public messages are numbered, including those that are no longer stored. Private messages have no number.
 func TestMessageNumbers(t *testing.T) {
-	r := bridgetest.NewRoom(t, bridge.Spec{KeepChat: 2})
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{KeepChat: 2}})
 	ann, bob := r.Enter("Ann", bridge.Moderator), r.Enter("Bob", bridge.Speaker)
 	ann.Says("1")
 	bob.Does(bridge.Say{ID: bridge.NewMessageID(), To: id(ann), Text: "psst"})
@@ -33,7 +33,7 @@ func TestMessageNumbers(t *testing.T) {
 }
 
 func TestSay(t *testing.T) {
-	off := bridge.Spec{NoChat: true}
+	off := bridge.Spec{Settings: bridge.Settings{NoChat: true}}
 	to := func(who string) func(*scene) bridge.Command {
 		return func(c *scene) bridge.Command {
 			return bridge.Say{ID: bridge.NewMessageID(), Text: "psst", To: id(c.memberNamed(who))}
@@ -120,7 +120,7 @@ func TestSeen(t *testing.T) {
 }
 
 func TestGroups(t *testing.T) {
-	r := bridgetest.NewRoom(t, bridge.Spec{KeepChat: 10})
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{KeepChat: 10}})
 	enter := func(name, groups string) *bridgetest.Member {
 		return r.Join(bridge.JoinRequest{Name: name, Attrs: map[string]string{bridge.AttrGroups: groups}})
 	}
@@ -155,7 +155,7 @@ func TestDuplicateMessageIsDeliveredOnce(t *testing.T) {
 }
 
 func TestStoredChat(t *testing.T) {
-	c := newScene(t, bridge.Spec{KeepChat: 3})
+	c := newScene(t, bridge.Spec{Settings: bridge.Settings{KeepChat: 3}})
 	for _, text := range []string{"1", "2", "3", "4"} {
 		c.ann.Says(text)
 	}
@@ -171,7 +171,7 @@ func TestStoredChat(t *testing.T) {
 	equal(t, "kept", text(), "")
 	big := strings.Repeat("x", bridge.MaxText)
 	c.mo.Does(bridge.Permit{Target: id(c.ann), Remove: 0})
-	r := bridgetest.NewRoom(t, bridge.Spec{KeepChat: bridge.MaxKeepChat})
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{KeepChat: bridge.MaxKeepChat}})
 	a := r.Enter("a", bridge.Speaker)
 	for range 30 {
 		a.Says(big)

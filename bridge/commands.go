@@ -158,6 +158,9 @@ type (
 	Lock struct{ On bool }
 	// SetSecrets replaces all secrets. Without any, the room is open.
 	SetSecrets struct{ Secrets map[Role]Secret }
+	// Configure replaces the settings, except those that cannot change in a running room; see Settings.
+	// NotSupported means that the room's owner is a node of an older version.
+	Configure struct{ Settings Settings }
 	// Describe changes the title and the description. A nil field stays unchanged.
 	Describe struct{ Title, About *string }
 	// SetEnd sets the room's end time; zero means none.

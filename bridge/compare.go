@@ -33,7 +33,5 @@ func SamePublication(a, b Publication) bool {
 
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
-	return a.Title == b.Title && a.About == b.About && maps.Equal(a.Secured, b.Secured) && a.Locked == b.Locked &&
-		a.Max == b.Max && a.WaitingRoom == b.WaitingRoom && a.Hands == b.Hands && a.Chat == b.Chat &&
-		a.MaxBitrate == b.MaxBitrate && a.Unlisted == b.Unlisted && maps.Equal(a.Attrs, b.Attrs)
+	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs)
 }

@@ -94,7 +94,7 @@ func TestKeptRoomDoesNotEnd(t *testing.T) {
 
 func TestWaitingParticipantKeepsRoomOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := bridgetest.NewRoom(t, bridge.Spec{WaitingRoom: true})
+		r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{WaitingRoom: true}})
 		wes := r.Enter("Wes", bridge.Speaker)
 		after(time.Hour)
 		equal(t, "exists", exists(r), true)
@@ -127,7 +127,7 @@ func TestLockOfAnEmptyRoomHolds(t *testing.T) {
 // The time limit counts from the first join, even if the room is empty in between (dialects/ahoy/PROTOCOL.md 8.1).
 func TestTimeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := bridgetest.NewRoom(t, bridge.Spec{Limit: time.Hour})
+		r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Limit: time.Hour}})
 		watcher := r.Service()
 		after(time.Minute)
 		began := time.Now()
@@ -156,7 +156,7 @@ func TestTimeLimit(t *testing.T) {
 
 func TestFixedEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := bridgetest.NewRoom(t, bridge.Spec{Ends: time.Now().Add(30 * time.Minute), Limit: time.Hour})
+		r := bridgetest.NewRoom(t, bridge.Spec{Ends: time.Now().Add(30 * time.Minute), Settings: bridge.Settings{Limit: time.Hour}})
 		ann := r.Enter("Ann", bridge.Moderator)
 		after(30 * time.Second)
 		ann.Does(bridge.SetEnd{At: time.Now().Add(time.Minute)}, bridge.SetEnd{})

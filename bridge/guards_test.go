@@ -20,7 +20,7 @@ func TestUnverifiedModeratorWaits(t *testing.T) {
 		"for moderators":             {bridge.Moderator: "m"},
 		"for speakers and listeners": {bridge.Speaker: "s", bridge.Listener: "l"},
 	} {
-		r := bridgetest.NewRoom(t, bridge.Spec{WaitingRoom: true, Secrets: secrets})
+		r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{WaitingRoom: true}, Secrets: secrets})
 		equal(t, name+": a guest waits", r.Join(bridge.JoinRequest{Name: "Eve", Secret: secrets[bridge.Speaker]}).At.Waiting, true)
 		named := r.Join(bridge.JoinRequest{Name: "Mo", User: "mo", AtMost: bridge.Moderator, Secret: secrets[bridge.Speaker]})
 		equal(t, name+": a granted moderator waits", named.At.Waiting, secrets[bridge.Moderator] != "")
@@ -32,7 +32,7 @@ func TestUnverifiedModeratorWaits(t *testing.T) {
 
 // In a room with a default role, only the moderator secret or a grant makes a moderator.
 func TestDefaultRolePreventsImplicitModerators(t *testing.T) {
-	r := bridgetest.NewRoom(t, bridge.Spec{Default: bridge.Speaker, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}})
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Default: bridge.Speaker}, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}})
 	equal(t, "a guest", r.Join(bridge.JoinRequest{Secret: "s"}).At.Self.Role, bridge.Speaker)
 	equal(t, "named", r.Join(bridge.JoinRequest{Secret: "s", User: "mo", AtMost: bridge.Moderator}).At.Self.Role, bridge.Moderator)
 	equal(t, "named, without the secret", r.Join(bridge.JoinRequest{User: "mo", AtMost: bridge.Moderator}).At.Self.Role, bridge.Listener)
@@ -109,7 +109,7 @@ func TestWaitingClientCannotJoinHidden(t *testing.T) {
 
 // A permission that was removed from all participants, including moderators, does not prevent promotions.
 func TestPromoteWithPermissionRemovedFromAll(t *testing.T) {
-	c := newScene(t, bridge.Spec{Default: bridge.Listener})
+	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Default: bridge.Listener}})
 	boss, lis := c.Service(), c.Join(bridge.JoinRequest{Name: "Lis"})
 	for _, m := range []*bridgetest.Member{c.mo, c.ann, c.bob, lis} {
 		boss.Does(bridge.Permit{Target: id(m), Remove: bridge.PublishScreen})

@@ -15,7 +15,7 @@ func TestPeerLimit(t *testing.T) {
 		{300_000, 100_000, 0, 100_000, 300_000},
 		{300_000, 100_000, 200_000, 100_000, 200_000},
 	} {
-		s := connect(t, bridge.Spec{MaxBitrate: c.room}, bridge.PeerOptions{MaxBitrate: c.first})
+		s := connect(t, bridge.Spec{Settings: bridge.Settings{MaxBitrate: c.room}}, bridge.PeerOptions{MaxBitrate: c.first})
 		equal(t, "before", s.upF.MaxBitrate(), c.before)
 		expectCode(t, s.up.Limit(c.then), 0)
 		equal(t, "after", s.upF.MaxBitrate(), c.after)

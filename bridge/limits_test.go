@@ -45,7 +45,7 @@ func TestUnusedRoomsCountAgainstTheirCreator(t *testing.T) {
 
 // The RoomFull error states the room's maximum.
 func TestRoomFullErrorStatesMaximum(t *testing.T) {
-	r := bridgetest.NewRoom(t, bridge.Spec{Max: 1})
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Max: 1}})
 	r.Enter("Ann", bridge.Speaker)
 	_, err := r.Local.Join(ctx(t), bridge.JoinRequest{Room: r.ID})
 	expectCode(t, err, bridge.RoomFull)
@@ -66,7 +66,8 @@ func TestKeptRoomOutlivesItsMeetings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := bridgetest.NewRoom(t, bridge.Spec{
-					Keep: true, Limit: time.Hour, KeepChat: 5, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"},
+					Keep: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"},
+					Settings: bridge.Settings{Limit: time.Hour, KeepChat: 5},
 				})
 				for range 2 {
 					program, mo := r.Service(), r.Enter("Mo", bridge.Moderator)
@@ -118,7 +119,7 @@ func TestHangingDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &blockingHistory{memoryHistory: memoryHistory{kept: map[bridge.RoomID][]bridge.Said{}}, held: make(chan struct{})}
 		l := newLocal(t, bridge.LocalConfig{History: h})
-		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "r", Keep: true, KeepChat: 100}), 0)
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "r", Keep: true, Settings: bridge.Settings{KeepChat: 100}}), 0)
 		ann, err := l.Join(ctx(t), bridge.JoinRequest{Room: "r", Name: "Ann"})
 		expectCode(t, err, 0)
 		begin, want := time.Now(), ""

@@ -57,19 +57,20 @@ func TestCancelWhileRoomIsBusy(t *testing.T) {
 
 func TestCreate(t *testing.T) {
 	l := newLocal(t, bridge.LocalConfig{Rooms: 2, Defaults: bridge.Spec{
-		Max: 7, Title: "usual", Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}, Attrs: map[string]string{"a": "b"}, NoHands: true,
+		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}, Attrs: map[string]string{"a": "b"},
+		Settings: bridge.Settings{Max: 7, Title: "usual", NoHands: true},
 	}})
 	for name, s := range map[string]bridge.Spec{
 		"no id":           {},
 		"a bad id":        {ID: "a\nb"},
-		"a bad role":      {ID: "x", Default: 9},
-		"a bad maximum":   {ID: "x", Max: -1},
-		"a bad bitrate":   {ID: "x", MaxBitrate: -1},
-		"a bad limit":     {ID: "x", Limit: -1},
-		"too much chat":   {ID: "x", KeepChat: bridge.MaxKeepChat + 1},
+		"a bad role":      {ID: "x", Settings: bridge.Settings{Default: 9}},
+		"a bad maximum":   {ID: "x", Settings: bridge.Settings{Max: -1}},
+		"a bad bitrate":   {ID: "x", Settings: bridge.Settings{MaxBitrate: -1}},
+		"a bad limit":     {ID: "x", Settings: bridge.Settings{Limit: -1}},
+		"too much chat":   {ID: "x", Settings: bridge.Settings{KeepChat: bridge.MaxKeepChat + 1}},
 		"an end passed":   {ID: "x", Ends: time.Unix(1, 0)},
 		"a bad secret":    {ID: "x", Secrets: map[bridge.Role]bridge.Secret{9: "x"}},
-		"a long title":    {ID: "x", Title: strings.Repeat("x", bridge.MaxTitle+1)},
+		"a long title":    {ID: "x", Settings: bridge.Settings{Title: strings.Repeat("x", bridge.MaxTitle+1)}},
 		"many attributes": {ID: "x", Attrs: map[string]string{"x": strings.Repeat("x", bridge.MaxAttrs)}},
 	} {
 		if err := l.Create(ctx(t), s); bridge.CodeOf(err) != bridge.BadRequest {
@@ -80,10 +81,10 @@ func TestCreate(t *testing.T) {
 	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "a"}), bridge.Exists)
 	i, err := l.Lookup(ctx(t), "a")
 	expectCode(t, err, 0)
-	if i.Max != 7 || i.Title != "usual" || !i.Secured[bridge.Moderator] || i.Hands || !i.Chat || i.Attrs["a"] != "b" {
+	if i.Max != 7 || i.Title != "usual" || !i.Secured[bridge.Moderator] || !i.NoHands || i.NoChat || i.Attrs["a"] != "b" {
 		t.Errorf("the room is %+v", i)
 	}
-	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "b", Unlisted: true}), 0)
+	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "b", Settings: bridge.Settings{Unlisted: true}}), 0)
 	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "c"}), bridge.Unavailable)
 	list, err := l.List(ctx(t))
 	expectCode(t, err, 0)
@@ -100,13 +101,13 @@ func TestJoinCreates(t *testing.T) {
 	join := func(req bridge.JoinRequest) (*bridge.Session, error) { return l.Join(ctx(t), req) }
 	_, err := join(bridge.JoinRequest{Room: "a"})
 	expectCode(t, err, bridge.NotFound)
-	_, err = join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{Max: -1}})
+	_, err = join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{Settings: bridge.Settings{Max: -1}}})
 	expectCode(t, err, bridge.BadRequest)
-	s, err := join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{ID: "ignored", Title: "A"}})
+	s, err := join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{ID: "ignored", Settings: bridge.Settings{Title: "A"}}})
 	expectCode(t, err, 0)
 	equal(t, "title", s.At.Room.Title, "A")
 	equal(t, "id", s.At.Room.ID, "a")
-	s, err = join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{Title: "B"}})
+	s, err = join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{Settings: bridge.Settings{Title: "B"}}})
 	expectCode(t, err, 0)
 	equal(t, "title", s.At.Room.Title, "A")
 	equal(t, "others", len(s.At.Participants), 1)
@@ -134,7 +135,7 @@ func TestInvalidJoinRequests(t *testing.T) {
 
 // The precedence of join errors is NotFound, Banned, WrongSecret or Unauthenticated, RoomLocked, RoomFull.
 func TestOrderOfRefusals(t *testing.T) {
-	r := bridgetest.NewRoom(t, bridge.Spec{Max: 2, Secrets: map[bridge.Role]bridge.Secret{
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Max: 2}, Secrets: map[bridge.Role]bridge.Secret{
 		bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l",
 	}})
 	mo := r.Enter("Mo", bridge.Moderator)
@@ -165,7 +166,7 @@ func TestOrderOfRefusals(t *testing.T) {
 }
 
 func TestHiddenParticipants(t *testing.T) {
-	c := newScene(t, bridge.Spec{Max: 4, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l"}})
+	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Max: 4}, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l"}})
 	c.mo.Does(bridge.Lock{On: true})
 	c.drainAll()
 	program := c.Service() // bypasses the secrets, the lock and the maximum

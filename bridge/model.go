@@ -16,6 +16,9 @@ const (
 	Moderator      // also mutes, kicks, admits and manages
 )
 
+// RoleNames returns the names of the roles in the configuration and the admin API, indexed by Role.
+func RoleNames() []string { return []string{"", "listener", "speaker", "moderator"} }
+
 // Permissions is the set of actions that a participant may perform. Commands check permissions; the role only
 // determines the initial set.
 type Permissions uint32
@@ -174,30 +177,24 @@ func (p Publication) State(t Track) TrackState {
 	return p.Audio
 }
 
-// Spec holds the settings from which a room is created. The zero value of each field selects its default.
+// Spec is the definition from which a room is created. The zero value of each field selects its default.
+//
+// If Default is NoRole, a client without a secret is a Speaker, or a Moderator if the room has no moderator secret.
+// If Default is Listener or Speaker, a missing moderator secret makes no client a moderator.
+//
+// The JSON form is the stored form, so its names must not change.
 type Spec struct {
-	ID           RoomID
-	Title        string          // shown instead of the id; empty: the id
-	About        string          // a description
-	Secrets      map[Role]Secret // password for each role, see roleBySecret; may be hashes, see LocalConfig.Check
-	Default      Role            // role of clients without a secret, if speakers need none. NoRole: Speaker, or Moderator if there is no moderator secret. Below Moderator: a missing moderator secret makes no client a moderator
-	Max          int             // participants; 0: DefaultMax
-	Ends         time.Time       // fixed end; zero: none
-	Limit        time.Duration   // duration from the first join; 0: none
-	WaitingRoom  bool
-	NoHands      bool          // raising hands is disabled
-	NoChat       bool          // chat is disabled
-	MaxBitrate   int           // bit/s of each publisher's video; 0: no limit
-	NeverJoined  time.Duration // how long an unused room waits for its first participant; 0: DefaultNeverJoined
-	EmptyTimeout time.Duration // how long a room outlives its last participant; 0: DefaultEmptyTimeout
-	Keep         bool          // the room persists when it is empty and after a meeting ends
-	KeepChat     int           // chat messages stored for late joiners; at most MaxKeepChat
-	Unlisted     bool          // omitted by List
-	Home         string        // LiveKit room to federate with; empty: none
-	Attrs        map[string]string
-	Invited      bool  // joining requires an invitation or the moderator secret; see JoinRequest.Invited
-	Maker        Maker // the client that created the room; zero: an internal service. See LocalConfig.Unused
-	Users        bool  // joining requires an account (JoinRequest.User) or the moderator secret
+	ID RoomID `json:"-"`
+	Settings
+	Secrets      map[Role]Secret   `json:"-"`                       // password for each role, see roleBySecret; may be hashes, see LocalConfig.Check
+	Ends         time.Time         `json:"ends,omitzero"`           // fixed end; zero: none
+	NeverJoined  time.Duration     `json:"never_joined,omitempty"`  // how long an unused room waits for its first participant; 0: DefaultNeverJoined
+	EmptyTimeout time.Duration     `json:"empty_timeout,omitempty"` // how long a room outlives its last participant; 0: DefaultEmptyTimeout
+	Keep         bool              `json:"keep,omitempty"`          // the room persists when it is empty and after a meeting ends
+	Attrs        map[string]string `json:"attrs,omitempty"`
+	Invited      bool              `json:"invited,omitempty"` // joining requires an invitation or the moderator secret; see JoinRequest.Invited
+	Maker        Maker             `json:"-"`                 // the client that created the room; zero: an internal service. See LocalConfig.Unused
+	Users        bool              `json:"users,omitempty"`   // joining requires an account (JoinRequest.User) or the moderator secret
 }
 
 // Maker identifies the client that creates a room, by user and address.
@@ -209,25 +206,19 @@ type Maker struct {
 
 // Info is the public state of a room. It contains no secrets.
 type Info struct {
-	ID           RoomID
-	Title, About string
-	Secured      map[Role]bool // the roles that have a secret. Shared, do not modify
-	Locked       bool
-	Members      int // excluding hidden and waiting participants
-	Max          int
-	Ends         time.Time // zero: no end known (yet)
-	WaitingRoom  bool
-	Hands, Chat  bool
-	MaxBitrate   int
-	Recording    bool
-	Created      time.Time
-	Speaker      ParticipantID // the current or last speaker; may change without an event
-	Unlisted     bool
-	Attrs        map[string]string // shared, do not modify
-	Home         string            // see Spec.Home
-	Invited      bool              // see Spec.Invited
-	Users        bool              // see Spec.Users
-	Public       bool              // see Spec.Public
+	ID RoomID
+	Settings
+	Secured   map[Role]bool // the roles that have a secret. Shared, do not modify
+	Locked    bool
+	Members   int       // excluding hidden and waiting participants
+	Ends      time.Time // zero: no end known (yet)
+	Recording bool
+	Created   time.Time
+	Speaker   ParticipantID     // the current or last speaker; may change without an event
+	Attrs     map[string]string // shared, do not modify
+	Invited   bool              // see Spec.Invited
+	Users     bool              // see Spec.Users
+	Public    bool              // see Spec.Public
 }
 
 // Remaining returns how long the room has before its end, and false when it has

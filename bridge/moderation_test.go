@@ -143,7 +143,7 @@ func TestRolesOfOthers(t *testing.T) {
 
 // A participant without a role limit can be given any role or permission, but only by a participant that has it.
 func TestCannotGrantMissingPermissions(t *testing.T) {
-	c := newScene(t, bridge.Spec{Default: bridge.Speaker})
+	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Default: bridge.Speaker}})
 	free := c.Join(bridge.JoinRequest{Name: "Free"})
 	service := c.Service()
 	boss := c.Join(bridge.JoinRequest{Name: "Boss", Add: bridge.Managing})

@@ -52,7 +52,7 @@ func TestSeatsListsLocalClients(t *testing.T) {
 
 // Participants of a federated server need no secret and get the granted role, but the lock applies to them.
 func TestFederatedAdmission(t *testing.T) {
-	c := newScene(t, bridge.Spec{Home: "there/room", Secrets: map[bridge.Role]bridge.Secret{
+	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Home: "there/room"}, Secrets: map[bridge.Role]bridge.Secret{
 		bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l",
 	}})
 	req := bridge.JoinRequest{Room: c.ID, Kind: bridge.Federated, AtMost: bridge.Speaker}

@@ -27,7 +27,7 @@ func claimsOf(s bridge.State) (claims []bridge.Claim) {
 // A room that is handed over and reopened on another node has the same state.
 func TestHandOverAndReopen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newScene(t, bridge.Spec{ID: "r", KeepChat: 3, Limit: time.Hour, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
+		c := newScene(t, bridge.Spec{ID: "r", Settings: bridge.Settings{KeepChat: 3, Limit: time.Hour}, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		bad := c.Enter("Bad", bridge.Speaker)
 		for _, cmd := range []bridge.Command{
 			bridge.Say{ID: bridge.NewMessageID(), Text: "one"},
@@ -126,7 +126,7 @@ func must(messages []bridge.NodeMessage, _ error) []bridge.NodeMessage { return 
 // The chat and documents of two instances of a room are merged, the chat in time order.
 func TestMergeRoomInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b := bridgetest.NewRoom(t, bridge.Spec{ID: "r", KeepChat: 9}), bridgetest.NewRoom(t, bridge.Spec{ID: "r", KeepChat: 9})
+		a, b := bridgetest.NewRoom(t, bridge.Spec{ID: "r", Settings: bridge.Settings{KeepChat: 9}}), bridgetest.NewRoom(t, bridge.Spec{ID: "r", Settings: bridge.Settings{KeepChat: 9}})
 		ann, bob := a.Enter("Ann", bridge.Moderator), b.Enter("Bob", bridge.Moderator)
 		say := func(m *bridgetest.Member, text string) {
 			time.Sleep(time.Second) // in a synctest bubble

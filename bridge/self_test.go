@@ -10,7 +10,7 @@ import (
 )
 
 func TestCommandsAboutTheSender(t *testing.T) {
-	noHands := bridge.Spec{NoHands: true}
+	noHands := bridge.Spec{Settings: bridge.Settings{NoHands: true}}
 	runCommandCases(t, []commandCase{
 		{
 			name: "rename", by: "ann", events: "Changed",

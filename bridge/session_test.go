@@ -183,7 +183,7 @@ func TestPeersAreCounted(t *testing.T) {
 }
 
 func TestRoomLimitsTheBitrate(t *testing.T) {
-	c := newScene(t, bridge.Spec{MaxBitrate: 1000})
+	c := newScene(t, bridge.Spec{Settings: bridge.Settings{MaxBitrate: 1000}})
 	for asked, want := range map[int]int{0: 1000, 500: 500, 2000: 1000} {
 		p, err := c.ann.Connect(ctx(t), bridge.PeerOptions{MaxBitrate: asked})
 		expectCode(t, err, 0)

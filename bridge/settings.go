@@ -1,9 +1,90 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
+	"reflect"
+	"strings"
 	"time"
 )
+
+// Settings holds the settings of a room that an operator chooses. Spec, Info, the configuration and the admin API
+// embed it, so it must not contain a Secret. README.md describes how to add a field.
+//
+// A field's JSON name is its key in the store, the configuration, the admin API and the command line, and its
+// comment is its description in the manual. The tag reload:"empty" marks a setting that Configure does not change.
+type Settings struct {
+	// Display title of the room. Empty: the name.
+	Title string `json:"title"`
+	// Description shown to participants. Empty: none.
+	About string `json:"about"`
+	// Role of participants who give no password, and the highest role without the moderator password. Empty:
+	// speaker. One of: listener, speaker, moderator.
+	Default Role `json:"default_role,omitempty" yaml:"default_role" reload:"empty"`
+	// Maximum number of concurrent participants. 0: 5000.
+	Max int `json:"max"`
+	// Maximum duration of a meeting, counted from the first join, such as 1h30m. 0: no limit.
+	Limit time.Duration `json:"limit,omitempty" reload:"empty"`
+	// Hold joining participants in a waiting room until a moderator admits them.
+	WaitingRoom bool `json:"waiting_room"`
+	// Disable chat.
+	NoChat bool `json:"no_chat,omitempty"`
+	// Disable hand raising.
+	NoHands bool `json:"no_hands,omitempty"`
+	// Number of chat messages stored for late joiners, at most 1000. They survive a restart. 0: none.
+	KeepChat int `json:"keep_chat,omitempty" reload:"empty"`
+	// Maximum video bitrate of each participant, in bit/s. 0: no limit.
+	MaxBitrate int `json:"max_bitrate" reload:"empty"`
+	// Hide the room from room lists.
+	Unlisted bool `json:"unlisted" reload:"empty"`
+	// LiveKit server to federate this room with: NAME or NAME/REMOTE_ROOM, where NAME is a livekit[].name. Empty:
+	// livekit[].rooms decides.
+	Home string `json:"home,omitempty" reload:"empty"`
+}
+
+func settingKey(f reflect.StructField) string {
+	key, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	return key
+}
+
+// NegativeKeys returns the keys of the numbers and durations that are negative, and therefore invalid.
+func (s Settings) NegativeKeys() (keys []string) {
+	for f, v := range reflect.ValueOf(s).Fields() {
+		if v.CanInt() && v.Int() < 0 {
+			keys = append(keys, settingKey(f))
+		}
+	}
+	return keys
+}
+
+// Reconfigured returns s as Configure{next} leaves it, and the keys that still differ from next.
+func (s Settings) Reconfigured(next Settings) (_ Settings, deferred []string) {
+	for f, v := range reflect.ValueOf(&next).Elem().Fields() {
+		if old := reflect.ValueOf(s).FieldByIndex(f.Index); f.Tag.Get("reload") == "empty" && !v.Equal(old) {
+			v.Set(old)
+			deferred = append(deferred, settingKey(f))
+		}
+	}
+	return next, deferred
+}
+
+func (c Configure) apply(r *room, m *member) error {
+	s, _ := r.spec.Reconfigured(c.Settings)
+	s.Title = SingleLine(s.Title)
+	if err := cmp.Or(m.checkPermission(Managing), checkSpec(Spec{Settings: s})); err != nil {
+		return err
+	}
+	// These two settings also act on the participants.
+	if err := cmp.Or(SetWaitingRoom{On: s.WaitingRoom}.apply(r, m), AllowHands{On: !s.NoHands}.apply(r, m)); err != nil {
+		return err
+	}
+	if s != r.spec.Settings {
+		r.spec.Settings = s
+		r.markDirty()
+		r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
+	}
+	return nil
+}
 
 func (c Lock) apply(r *room, m *member) error {
 	return r.setSwitch(m, func() { r.rejoining = nil }, &r.locked, c.On)
@@ -55,25 +136,9 @@ func (c SetSecrets) apply(r *room, m *member) error {
 }
 
 func (c Describe) apply(r *room, m *member) error {
-	if err := m.checkPermission(Managing); err != nil {
-		return err
-	}
-	title, about := r.spec.Title, r.spec.About
-	if c.Title != nil {
-		title = SingleLine(*c.Title)
-	}
-	if c.About != nil {
-		about = *c.About
-	}
-	if err := checkTexts(title, about); err != nil {
-		return err
-	}
-	if title != r.spec.Title || about != r.spec.About {
-		r.spec.Title, r.spec.About = title, about
-		r.markDirty()
-		r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
-	}
-	return nil
+	s := r.spec.Settings
+	s.Title, s.About = *cmp.Or(c.Title, &s.Title), *cmp.Or(c.About, &s.About)
+	return Configure{s}.apply(r, m)
 }
 
 func (c SetEnd) apply(r *room, m *member) error {
@@ -98,12 +163,9 @@ func (c SetMax) apply(r *room, m *member) error {
 	if c.Max < 0 {
 		return Errorf(BadRequest, "the maximum number of participants must not be negative")
 	}
-	if c.Max != r.spec.Max {
-		r.spec.Max = c.Max
-		r.markDirty()
-		r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
-	}
-	return nil
+	s := r.spec.Settings
+	s.Max = c.Max
+	return Configure{s}.apply(r, m)
 }
 
 func (c Record) apply(r *room, m *member) error {

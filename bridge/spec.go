@@ -3,6 +3,7 @@ package bridge
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"time"
 )
 
@@ -13,28 +14,24 @@ func prepareSpec(s, usual Spec) (Spec, error) {
 		return s, err
 	}
 	s.ID = id
-	s.Title, s.About = SingleLine(cmp.Or(s.Title, usual.Title)), cmp.Or(s.About, usual.About)
-	s.Default = cmp.Or(s.Default, usual.Default)
-	s.Max, s.MaxBitrate = cmp.Or(s.Max, usual.Max), cmp.Or(s.MaxBitrate, usual.MaxBitrate)
-	s.Limit = cmp.Or(s.Limit, usual.Limit)
-	s.NeverJoined = cmp.Or(s.NeverJoined, usual.NeverJoined, DefaultNeverJoined)
-	s.EmptyTimeout = cmp.Or(s.EmptyTimeout, usual.EmptyTimeout, DefaultEmptyTimeout)
-	s.KeepChat = cmp.Or(s.KeepChat, usual.KeepChat)
-	s.WaitingRoom = s.WaitingRoom || usual.WaitingRoom
-	s.NoHands, s.NoChat = s.NoHands || usual.NoHands, s.NoChat || usual.NoChat
-	s.Keep, s.Unlisted = s.Keep || usual.Keep, s.Unlisted || usual.Unlisted
-	s.Home = cmp.Or(s.Home, usual.Home)
-	if s.Secrets == nil {
-		s.Secrets = usual.Secrets
-	}
-	if s.Attrs == nil {
-		s.Attrs = usual.Attrs
-	}
+	fillZeroFields(reflect.ValueOf(&s).Elem(), reflect.ValueOf(usual))
+	s.Title = SingleLine(s.Title)
+	s.NeverJoined, s.EmptyTimeout = cmp.Or(s.NeverJoined, DefaultNeverJoined), cmp.Or(s.EmptyTimeout, DefaultEmptyTimeout)
 	s.Attrs = maps.Clone(s.Attrs)
 	if s.Secrets, err = checkSecrets(s.Secrets); err != nil {
 		return s, err
 	}
 	return s, checkSpec(s)
+}
+
+func fillZeroFields(to, from reflect.Value) {
+	for f, v := range to.Fields() {
+		if f.Anonymous {
+			fillZeroFields(v, from.FieldByIndex(f.Index))
+		} else if v.IsZero() {
+			v.Set(from.FieldByIndex(f.Index))
+		}
+	}
 }
 
 // Info returns the public state of a room that has not been created yet.
@@ -46,9 +43,7 @@ func (s Spec) Info() Info {
 		}
 	}
 	return Info{
-		ID: s.ID, Title: s.Title, About: s.About, Secured: secured, Max: s.Max, Ends: s.Ends,
-		WaitingRoom: s.WaitingRoom, Hands: !s.NoHands, Chat: !s.NoChat,
-		MaxBitrate: s.MaxBitrate, Unlisted: s.Unlisted, Home: s.Home, Attrs: s.Attrs,
+		ID: s.ID, Settings: s.Settings, Secured: secured, Ends: s.Ends, Attrs: s.Attrs,
 		Invited: s.Invited, Users: s.Users, Public: s.Public(),
 	}
 }
@@ -61,12 +56,12 @@ func checkSpec(s Spec) error {
 	switch {
 	case s.Default > Moderator:
 		return Errorf(BadRequest, "there is no such role")
-	case s.Max < 0 || s.MaxBitrate < 0:
-		return Errorf(BadRequest, "the room's limits must not be negative")
 	case s.Limit < 0 || s.NeverJoined < 0 || s.EmptyTimeout < 0:
 		return Errorf(BadRequest, "the room's durations must not be negative")
 	case s.KeepChat < 0 || s.KeepChat > MaxKeepChat:
 		return Errorf(BadRequest, "a room can store at most %d chat messages", MaxKeepChat)
+	case len(s.NegativeKeys()) > 0:
+		return Errorf(BadRequest, "the room's limits must not be negative")
 	case !s.Ends.IsZero() && !s.Ends.After(time.Now()):
 		return Errorf(BadRequest, "the end time is in the past")
 	}

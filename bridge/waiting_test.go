@@ -183,7 +183,7 @@ func TestSendToWaiting(t *testing.T) {
 
 // A member receives the list of waiting participants as soon as it gains Admitting.
 func TestAdmittingIsGivenAndTaken(t *testing.T) {
-	c := newScene(t, bridge.Spec{Default: bridge.Speaker})
+	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Default: bridge.Speaker}})
 	boss := c.Service()
 	free := c.Join(bridge.JoinRequest{Name: "Free"})
 	boss.Does(bridge.SetWaitingRoom{On: true})

@@ -12,7 +12,7 @@ import (
 func TestFailoverRestoresAllParticipants(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[0])
-		spec := &bridge.Spec{KeepChat: 100, WaitingRoom: true}
+		spec := &bridge.Spec{Settings: bridge.Settings{KeepChat: 100, WaitingRoom: true}}
 		join := func(n int, name string, kind bridge.Kind, role bridge.Role) *testClient {
 			return c.join(c.Nodes[n], bridge.JoinRequest{Room: room, Create: spec, Name: name, Kind: kind, AtMost: role})
 		}

@@ -25,7 +25,7 @@ func TestRemoteRoomSession(t *testing.T) {
 		if _, err := e.Join(t.Context(), bridge.JoinRequest{Room: "r"}); bridge.CodeOf(err) != bridge.NotFound {
 			t.Fatalf("Join of an unknown room = %v, want NotFound", err)
 		}
-		ann, err := e.Join(t.Context(), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{Title: "R"}, Name: "Ann"})
+		ann, err := e.Join(t.Context(), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{Settings: bridge.Settings{Title: "R"}}, Name: "Ann"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -77,7 +77,7 @@ func (c *testCluster) join(n *clustertest.Node, req bridge.JoinRequest) *testCli
 	c.t.Helper()
 	req.Shows = bridge.ShowsPrivateChat
 	if req.Create == nil {
-		req.Create = &bridge.Spec{KeepChat: 100}
+		req.Create = &bridge.Spec{Settings: bridge.Settings{KeepChat: 100}}
 	}
 	s, err := n.Join(c.t.Context(), req)
 	if err != nil {

@@ -83,7 +83,7 @@ func chatTextsAfterJoins(t *testing.T, events []bridge.Event) (texts []string) {
 func TestDuplicateRoomIsMerged(t *testing.T) {
 	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[0])
-		if err := c.Nodes[1].Local.Create(t.Context(), bridge.Spec{ID: room, KeepChat: 100}); err != nil {
+		if err := c.Nodes[1].Local.Create(t.Context(), bridge.Spec{ID: room, Settings: bridge.Settings{KeepChat: 100}}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Second) // in a synctest bubble

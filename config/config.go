@@ -142,10 +142,7 @@ type AdminKey struct {
 type Room struct {
 	// Unique name by which clients join the room.
 	Name string
-	// Display title of the room. Empty: the name.
-	Title string
-	// Description shown to participants. Empty: none.
-	About string
+	bridge.Settings
 	// Password that every participant needs; it grants the speaker role. It can be combined with
 	// secrets.moderator. asn clients cannot send a room password and are refused; a LiveKit token replaces it.
 	// Empty: only secrets applies.
@@ -153,28 +150,6 @@ type Room struct {
 	// Passwords, one per role. Every participant needs a password only if both speaker and listener are set. With
 	// speaker alone, listeners need none; without speaker, joining needs none.
 	Secrets Secrets
-	// Role of participants who give no password, and the highest role without the moderator password. Empty:
-	// speaker. One of: listener, speaker, moderator.
-	DefaultRole string
-	// Maximum number of concurrent participants. 0: 5000.
-	Max int
-	// Maximum duration of a meeting, counted from the first join. 0: no limit.
-	Limit time.Duration
-	// Hold joining participants in a waiting room until a moderator admits them.
-	WaitingRoom bool
-	// Disable chat.
-	NoChat bool
-	// Disable hand raising.
-	NoHands bool
-	// Number of chat messages stored for late joiners, at most 1000. They survive a restart. 0: none.
-	KeepChat int
-	// Maximum video bitrate of each participant, in bit/s. 0: no limit.
-	MaxBitrate int
-	// Hide the room from room lists.
-	Unlisted bool
-	// LiveKit server to federate this room with: NAME or NAME/REMOTE_ROOM, where NAME is a livekit[].name. Empty:
-	// livekit[].rooms decides.
-	Home string
 }
 
 // Secrets are the passwords of a room, by role. In dialects that have only a PIN, the PIN is the speaker password.

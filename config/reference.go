@@ -177,7 +177,7 @@ func typeName(t reflect.Type) string {
 		return "size"
 	case t.Kind() == reflect.Slice:
 		return "list"
-	case isText(t):
+	case isText(t), t == roleType:
 		return "text"
 	}
 	switch t.Kind() {

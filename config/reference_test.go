@@ -20,6 +20,7 @@ var update = flag.Bool("update", false, "write reference.txt from the sources")
 func TestReferenceIsCurrent(t *testing.T) {
 	s := &scanner{t: t, structs: map[string]*ast.StructType{}, about: map[string]string{}}
 	s.parse(".")
+	s.parse("../bridge")
 	s.parse("../media")
 	s.parse("../bridge/notify")
 	s.parse("../cluster")
@@ -94,24 +95,34 @@ func about(name, comment string) string {
 	return strings.ToUpper(rest[:1]) + rest[1:]
 }
 
-func (s *scanner) walk(t reflect.Type, path string) {
+// collectComments adds the descriptions of a struct's fields, including those of embedded structs.
+func (s *scanner) collectComments(t reflect.Type, comments map[string]string) {
 	st := s.structs[t.String()]
 	if st == nil {
 		s.t.Fatalf("no source for %s", t)
 	}
-	comments := map[string]string{}
 	for _, f := range st.Fields.List {
 		for _, name := range f.Names {
 			comments[name.Name] = about(name.Name, f.Doc.Text()+" "+f.Comment.Text())
 		}
 	}
+	for f := range t.Fields() {
+		if f.Anonymous {
+			s.collectComments(f.Type, comments)
+		}
+	}
+}
+
+func (s *scanner) walk(t reflect.Type, path string) {
+	comments := map[string]string{}
+	s.collectComments(t, comments)
 	v := reflect.New(t).Elem()
 	for _, f := range fieldsOf(v) {
 		at := join(path, f.name)
 		var goName string
-		for i := range t.NumField() {
-			if v.Field(i).Addr().Interface() == f.value.Addr().Interface() && t.Field(i).Type == f.value.Type() {
-				goName = t.Field(i).Name
+		for _, visible := range reflect.VisibleFields(t) {
+			if visible.Type == f.value.Type() && v.FieldByIndex(visible.Index).Addr().Pointer() == f.value.Addr().Pointer() {
+				goName = visible.Name
 			}
 		}
 		ft := f.value.Type()

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 
@@ -8,11 +9,10 @@ import (
 	"dragoman/bridge/gate"
 )
 
-var roles = map[string]bridge.Role{"listener": bridge.Listener, "speaker": bridge.Speaker, "moderator": bridge.Moderator}
-
-// RoleSecrets returns the passwords of a room by role, without empty ones.
-func (r Room) RoleSecrets() map[bridge.Role]bridge.Secret {
-	return bridge.WithRoomPassword(r.Secrets.byRole(), r.Password)
+// Spec returns the definition of the room. Its ID is not normalized.
+func (r Room) Spec() bridge.Spec {
+	r.Default = cmp.Or(r.Default, bridge.Speaker) // in an operator's room, guests are not moderators by default
+	return bridge.Spec{ID: bridge.RoomID(r.Name), Settings: r.Settings, Secrets: bridge.WithRoomPassword(r.Secrets.byRole(), r.Password), Keep: true}
 }
 
 func (s Secrets) byRole() map[bridge.Role]bridge.Secret {
@@ -26,7 +26,7 @@ func (r Room) checkPassword(p *Problems, path string) {
 		return
 	}
 	p.add(path+".password", gate.Valid(r.Password))
-	if err := bridge.CheckRoomPassword(r.Secrets.byRole(), r.Password, roles[r.DefaultRole]); err != nil {
+	if err := bridge.CheckRoomPassword(r.Secrets.byRole(), r.Password, r.Default); err != nil {
 		p.addf(path+".password", "%s", bridge.MessageOf(err))
 	}
 }
@@ -38,8 +38,8 @@ func (in *layers) warnOfOpenRooms(rooms []Room) {
 		warn := func(key, text string) {
 			in.warnings = append(in.warnings, Problem{Path: path + key, Where: in.where(path + key), Text: text})
 		}
-		secrets := r.RoleSecrets()
-		for _, text := range bridge.RoomPasswordWarnings(secrets, roles[r.DefaultRole]) {
+		secrets := r.Spec().Secrets
+		for _, text := range bridge.RoomPasswordWarnings(secrets, r.Default) {
 			warn(".secrets", fmt.Sprintf("room %q: %s", r.Name, text))
 		}
 		for _, key := range []string{".password", ".secrets.speaker", ".secrets.listener", ".secrets.moderator"} {

@@ -15,7 +15,7 @@ type field struct {
 
 // fieldsOf lists the configurable fields of a struct: the exported ones whose types a file can represent. It skips
 // functions, channels, interfaces, maps and pointers, which packages have in their Config structs for other
-// purposes.
+// purposes. The fields of an embedded struct count as the struct's own.
 func fieldsOf(s reflect.Value) []field {
 	var out []field
 	for i := range s.NumField() {
@@ -25,6 +25,10 @@ func fieldsOf(s reflect.Value) []field {
 			name = f.Tag.Get("mapstructure")
 		}
 		if name == "-" || !f.IsExported() || !configurable(f.Type) {
+			continue
+		}
+		if f.Anonymous {
+			out = append(out, fieldsOf(s.Field(i))...)
 			continue
 		}
 		if name == "" {

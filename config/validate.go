@@ -276,17 +276,13 @@ func (c *Config) checkRooms(p *Problems) {
 			p.addf(path+".name", "duplicate room name %q", id)
 		}
 		seen[id] = true
-		p.oneOf(path+".default_role", r.DefaultRole, "", "listener", "speaker", "moderator")
-		for role, secret := range map[string]bridge.Secret{
-			"listener": r.Secrets.Listener, "speaker": r.Secrets.Speaker, "moderator": r.Secrets.Moderator,
-		} {
-			p.add(path+".secrets."+role, gate.Valid(secret))
+		for role, secret := range r.Secrets.byRole() {
+			p.add(path+".secrets."+bridge.RoleNames()[role], gate.Valid(secret))
 		}
 		r.checkPassword(p, path)
-		p.notNegative(path+".max", int64(r.Max))
-		p.notNegative(path+".limit", int64(r.Limit))
-		p.notNegative(path+".keep_chat", int64(r.KeepChat))
-		p.notNegative(path+".max_bitrate", int64(r.MaxBitrate))
+		for _, key := range r.NegativeKeys() {
+			p.addf(path+"."+key, "must not be negative")
+		}
 	}
 }
 

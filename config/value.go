@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,6 +54,7 @@ func (s *Size) UnmarshalText(text []byte) error {
 
 var (
 	durationType = reflect.TypeFor[time.Duration]()
+	roleType     = reflect.TypeFor[bridge.Role]()
 	secretType   = reflect.TypeFor[bridge.Secret]()
 	textType     = reflect.TypeFor[encoding.TextUnmarshaler]()
 )
@@ -78,6 +80,8 @@ func assign(to reflect.Value, from any) error {
 		return to.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText([]byte(text))
 	case to.Type() == durationType:
 		return assignDuration(to, text, from)
+	case to.Type() == roleType:
+		return assignRole(to, fmt.Sprint(from))
 	}
 	switch to.Kind() {
 	case reflect.String:
@@ -100,6 +104,15 @@ func assignDuration(to reflect.Value, text string, from any) error {
 	}
 	to.SetInt(int64(d))
 	return nil
+}
+
+func assignRole(to reflect.Value, name string) error {
+	names := bridge.RoleNames()
+	if i := slices.Index(names, name); i >= 0 {
+		to.SetUint(uint64(i))
+		return nil
+	}
+	return fmt.Errorf("%q is not one of %s%s", name, strings.Join(names[1:], ", "), didYouMean(name, names[1:]))
 }
 
 func assignString(to reflect.Value, from any) error {
@@ -189,6 +202,8 @@ func plainValue(v reflect.Value) any {
 	switch {
 	case v.Type() == durationType:
 		return shortDuration(time.Duration(v.Int()))
+	case v.Type() == roleType:
+		return bridge.RoleNames()[v.Uint()]
 	case v.Kind() == reflect.Slice:
 		list := make([]any, v.Len())
 		for i := range list {

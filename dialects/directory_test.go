@@ -42,7 +42,7 @@ func TestDirectory(t *testing.T) {
 		}
 		for i := range 3 {
 			title := fmt.Sprint("Room ", i)
-			if err := l.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(i)), Title: title}); err != nil {
+			if err := l.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(i)), Settings: bridge.Settings{Title: title}}); err != nil {
 				t.Fatal(err)
 			}
 			find(title, 1)

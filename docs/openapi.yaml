@@ -379,6 +379,12 @@ components:
         recording: {type: boolean}
         max_bitrate: {type: integer}
         unlisted: {type: boolean}
+        default_role: {type: string, enum: [listener, speaker, moderator]}
+        limit: {type: string, description: "Maximum duration from the first join, such as 1h30m0s."}
+        no_hands: {type: boolean, description: The opposite of hands.}
+        no_chat: {type: boolean, description: The opposite of chat.}
+        keep_chat: {type: integer}
+        home: {type: string}
         created: {type: string, format: date-time}
         ends: {type: string, format: date-time, nullable: true, description: null if no end is set.}
         participants:

@@ -89,8 +89,11 @@ func newCrowd(t testing.TB, seed uint64, open func(bridge.LocalConfig) Stage) *c
 	}
 	c.stage = open(bridge.LocalConfig{Media: c.media, Outbox: 8 + c.IntN(200), Mailbox: 1 + c.IntN(9)})
 	c.spec = bridge.Spec{
-		ID: "r", KeepChat: c.IntN(4), WaitingRoom: c.IntN(2) == 0, Max: c.IntN(3) * 6, NoHands: c.IntN(4) == 0,
-		Default: bridge.Role(c.IntN(4)), Limit: 100 * time.Hour, Keep: true,
+		ID: "r", Keep: true,
+		Settings: bridge.Settings{
+			KeepChat: c.IntN(4), WaitingRoom: c.IntN(2) == 0, Max: c.IntN(3) * 6, NoHands: c.IntN(4) == 0,
+			Default: bridge.Role(c.IntN(4)), Limit: 100 * time.Hour,
+		},
 	}
 	if err := c.stage.Host.Create(t.Context(), c.spec); err != nil {
 		t.Fatal(err)

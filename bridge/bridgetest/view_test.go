@@ -64,7 +64,7 @@ func TestViewDetectsInvalidEvents(t *testing.T) {
 }
 
 func TestViewFollows(t *testing.T) {
-	r := bridgetest.NewRoom(t, bridge.Spec{KeepChat: 2, Secrets: map[bridge.Role]bridge.Secret{
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{KeepChat: 2}, Secrets: map[bridge.Role]bridge.Secret{
 		bridge.Speaker: "s", bridge.Listener: "l",
 	}})
 	mo, ann, lis := r.Enter("Mo", bridge.Moderator), r.Enter("Ann", bridge.Speaker), r.Enter("Lis", bridge.Listener)

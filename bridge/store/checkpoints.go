@@ -25,7 +25,7 @@ func (db *DB) checkpointHash(room bridge.RoomID) string {
 
 // checkpoint is the stored form of bridge.Checkpoint. The JSON names must not change.
 type checkpoint struct {
-	Spec      spec                   `json:"spec"`
+	Spec      bridge.Spec            `json:"spec"`
 	Secrets   map[bridge.Role]string `json:"secrets,omitempty"`
 	ByClient  bool                   `json:"by_client,omitempty"`
 	Saved     time.Time              `json:"saved"`
@@ -66,7 +66,7 @@ func convertAll[From, To any](all []From, convert func(From) To) (converted []To
 func encodeCheckpoint(c bridge.Checkpoint) ([]byte, error) {
 	toBan := func(b bridge.Ban) ban { return ban(b) }
 	row := checkpoint{
-		Spec: spec(c.Spec), Secrets: map[bridge.Role]string{}, ByClient: c.Spec.Maker.Client, Saved: c.Saved, Locked: c.Locked,
+		Spec: c.Spec, Secrets: map[bridge.Role]string{}, ByClient: c.Spec.Maker.Client, Saved: c.Saved, Locked: c.Locked,
 		Rejoining: convertAll(c.Rejoining, func(v bridge.Visitor) visitor { return visitor(v) }),
 		Banned:    convertAll(c.Banned, toBan), Sent: convertAll(c.Sent, toBan),
 		Muted: convertAll(c.ForcedMutes, func(s bridge.ForcedMute) forcedMute { return forcedMute{visitor(s.Of), s.Source, s.Audio, s.Video} }),
@@ -84,7 +84,7 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error
 	}
 	toBan := func(b ban) bridge.Ban { return bridge.Ban(b) }
 	c := bridge.Checkpoint{
-		Spec: bridge.Spec(row.Spec), Saved: row.Saved, Locked: row.Locked,
+		Spec: row.Spec, Saved: row.Saved, Locked: row.Locked,
 		Rejoining: convertAll(row.Rejoining, func(v visitor) bridge.Visitor { return bridge.Visitor(v) }),
 		Banned:    convertAll(row.Banned, toBan), Sent: convertAll(row.Sent, toBan),
 		ForcedMutes: convertAll(row.Muted, func(m forcedMute) bridge.ForcedMute {

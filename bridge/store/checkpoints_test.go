@@ -17,8 +17,9 @@ func TestCheckpoints(t *testing.T) {
 		ann := bridge.Visitor{ID: bridge.NewParticipantID(), User: "test:ann", From: from, Name: "Ann", Dialect: "ahoy"}
 		want := bridge.Checkpoint{
 			Spec: bridge.Spec{
-				ID: "room", Default: bridge.Speaker, Maker: bridge.Maker{Client: true},
-				Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "hunter2"},
+				ID: "room", Maker: bridge.Maker{Client: true},
+				Secrets:  map[bridge.Role]bridge.Secret{bridge.Moderator: "hunter2"},
+				Settings: bridge.Settings{Default: bridge.Speaker},
 			},
 			Saved: noon, Locked: true, Rejoining: []bridge.Visitor{ann},
 			Banned: []bridge.Ban{{From: from}, {User: "test:eve"}}, Sent: []bridge.Ban{{User: "test:ben"}},

@@ -18,7 +18,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		ok(t, db.OnAll(t.Context(), "PRAGMA max_page_count = 60"))
 		for i := 0; ; i++ {
-			err := db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(fmt.Sprint(i)), About: strings.Repeat("x", 9000)}})
+			err := db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(fmt.Sprint(i)), Settings: bridge.Settings{About: strings.Repeat("x", 9000)}}})
 			if err == nil && i < 100 {
 				continue
 			}

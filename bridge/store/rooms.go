@@ -13,33 +13,6 @@ import (
 // rooms implements persist.Rooms.
 type rooms struct{ *DB }
 
-// spec is the stored form of bridge.Spec. The two must have the same fields, and the JSON names must not change.
-// The id and the secrets have their own columns.
-type spec struct {
-	ID           bridge.RoomID                 `json:"-"`
-	Title        string                        `json:"title,omitempty"`
-	About        string                        `json:"about,omitempty"`
-	Secrets      map[bridge.Role]bridge.Secret `json:"-"`
-	Default      bridge.Role                   `json:"default_role,omitempty"`
-	Max          int                           `json:"max,omitempty"`
-	Ends         time.Time                     `json:"ends,omitzero"`
-	Limit        time.Duration                 `json:"limit,omitempty"`
-	WaitingRoom  bool                          `json:"waiting_room,omitempty"`
-	NoHands      bool                          `json:"no_hands,omitempty"`
-	NoChat       bool                          `json:"no_chat,omitempty"`
-	MaxBitrate   int                           `json:"max_bitrate,omitempty"`
-	NeverJoined  time.Duration                 `json:"never_joined,omitempty"`
-	EmptyTimeout time.Duration                 `json:"empty_timeout,omitempty"`
-	Keep         bool                          `json:"keep,omitempty"`
-	KeepChat     int                           `json:"keep_chat,omitempty"`
-	Unlisted     bool                          `json:"unlisted,omitempty"`
-	Home         string                        `json:"home,omitempty"`
-	Attrs        map[string]string             `json:"attrs,omitempty"`
-	Invited      bool                          `json:"invited,omitempty"`
-	Maker        bridge.Maker                  `json:"-"`
-	Users        bool                          `json:"users,omitempty"`
-}
-
 // encryptSecrets returns the stored form of a room's passwords.
 func (s encrypter) encryptSecrets(room bridge.RoomID, secrets map[bridge.Role]bridge.Secret) (string, error) {
 	if len(secrets) == 0 {
@@ -70,16 +43,14 @@ const roomColumns = `rooms.id, rooms.creator, rooms.created, rooms.updated, room
 // roomScan scans the columns of a room, alone or after other columns.
 type roomScan struct {
 	persist.StoredRoom
-	spec   spec
 	sealed string
 }
 
 func (r *roomScan) columns() []any {
-	return []any{&r.spec.ID, idScanner{&r.Creator}, timeScanner{&r.Created}, timeScanner{&r.Updated}, jsonScanner{&r.spec}, &r.sealed}
+	return []any{&r.Spec.ID, idScanner{&r.Creator}, timeScanner{&r.Created}, timeScanner{&r.Updated}, jsonScanner{&r.Spec}, &r.sealed}
 }
 
 func (r *roomScan) room(s encrypter) (_ persist.StoredRoom, err error) {
-	r.Spec = bridge.Spec(r.spec)
 	r.Spec.Secrets, err = s.decryptSecrets(r.Spec.ID, r.sealed)
 	return r.StoredRoom, err
 }
@@ -103,7 +74,7 @@ func (db *DB) roomRow(r persist.StoredRoom) (args []any, err error) {
 	if err := checkAttrs(r.Spec.Attrs); err != nil {
 		return nil, err
 	}
-	body, err := encode(spec(r.Spec))
+	body, err := encode(r.Spec)
 	if err != nil {
 		return nil, err
 	}

@@ -176,16 +176,16 @@ func TestRooms(t *testing.T) {
 		want := fill(func(r *persist.StoredRoom) { r.Spec.ID = "Zoë's room" })
 		ok(t, s.Create(t.Context(), want))
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
-		fails(t, bridge.Exists, s.Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: want.Spec.ID, Title: "other"}}))
+		fails(t, bridge.Exists, s.Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: want.Spec.ID, Settings: bridge.Settings{Title: "other"}}}))
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
 
 		got, err := s.Change(t.Context(), want.Spec.ID, func(r *persist.StoredRoom) error {
-			r.Spec = bridge.Spec{ID: "renamed", WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "new"}}
+			r.Spec = bridge.Spec{ID: "renamed", Settings: bridge.Settings{WaitingRoom: true}, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "new"}}
 			r.Creator, r.Updated = persist.AccountID{}, noon
 			return nil
 		})
 		ok(t, err)
-		want.Spec = bridge.Spec{ID: want.Spec.ID, WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "new"}}
+		want.Spec = bridge.Spec{ID: want.Spec.ID, Settings: bridge.Settings{WaitingRoom: true}, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "new"}}
 		want.Updated = noon
 		same(t, got, want)
 		same(t, must(s.Get(t.Context(), want.Spec.ID))(t), want)
@@ -218,7 +218,7 @@ func TestRooms(t *testing.T) {
 			{},
 			{ID: " r"},
 			{ID: "r\x00"},
-			{ID: "r", About: "\x00"},
+			{ID: "r", Settings: bridge.Settings{About: "\x00"}},
 			{ID: "r", Attrs: map[string]string{"k": strings.Repeat("x", bridge.MaxAttrs)}},
 		} {
 			fails(t, bridge.BadRequest, s.Create(t.Context(), persist.StoredRoom{Spec: bad}))

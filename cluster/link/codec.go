@@ -9,13 +9,15 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
 
 	"dragoman/bridge"
 )
 
 // Codec encodes and decodes link messages. A struct is encoded as its non-zero fields, each as number, length and
 // value, followed by a 0. Fields may therefore be appended, and older nodes skip them. Fields are numbered from 1
-// in declaration order; testdata/shapes.txt pins the numbers. Channels, functions and interfaces are not encoded.
+// in declaration order; testdata/shapes.txt pins the numbers, and fixedNumbers has the exceptions. Channels,
+// functions and interfaces are not encoded.
 //
 // A Codec is built from wireTypes and is immutable.
 type Codec struct {
@@ -31,8 +33,35 @@ type plan struct {
 }
 
 type field struct {
-	index  int
-	number uint64
+	index    []int
+	number   uint64
+	inverted bool // a boolean that is negated on the wire
+}
+
+// fixedNumbers lists, from number 1, the fields of the structs that embed bridge.Settings, as released nodes expect
+// them. "!" marks an inverted field. A field that is not listed has its index plus 32, or plus 64 if it is a setting.
+var fixedNumbers = map[reflect.Type]string{
+	reflect.TypeFor[bridge.Spec](): "ID Title About Secrets Default Max Ends Limit WaitingRoom NoHands NoChat MaxBitrate " +
+		"NeverJoined EmptyTimeout Keep KeepChat Unlisted Home Attrs Invited Maker Users",
+	reflect.TypeFor[bridge.Info](): "ID Title About Secured Locked Members Max Ends WaitingRoom !NoHands !NoChat MaxBitrate " +
+		"Recording Created Speaker Unlisted Attrs Home Invited Users Public",
+}
+
+// numberFields returns the fields of a struct in the order of their numbers.
+func numberFields(t reflect.Type) (all []field) {
+	fixed := strings.Fields(fixedNumbers[t])
+	for _, f := range reflect.VisibleFields(t) {
+		switch at := max(slices.Index(fixed, f.Name), slices.Index(fixed, "!"+f.Name)); {
+		case len(fixed) == 0 && len(f.Index) == 1:
+			all = append(all, field{f.Index, uint64(f.Index[0] + 1), false})
+		case at >= 0:
+			all = append(all, field{f.Index, uint64(at + 1), fixed[at] != f.Name})
+		case len(fixed) > 0 && !f.Anonymous:
+			all = append(all, field{f.Index, uint64(32*len(f.Index) + f.Index[len(f.Index)-1]), false})
+		}
+	}
+	slices.SortFunc(all, func(a, b field) int { return cmp.Compare(a.number, b.number) })
+	return all
 }
 
 // NewCodec returns a codec for the types in wireTypes.
@@ -70,12 +99,12 @@ func (c *Codec) addPlan(t reflect.Type) {
 		c.addPlan(t.Key())
 		c.addPlan(t.Elem())
 	case reflect.Struct:
-		for i := range t.NumField() {
-			f := t.Field(i)
+		for _, numbered := range numberFields(t) {
+			f := t.FieldByIndex(numbered.index)
 			switch kind := f.Type.Kind(); {
 			case !f.IsExported(), kind == reflect.Chan, kind == reflect.Func, kind == reflect.Interface:
 			default:
-				p.fields = append(p.fields, field{index: i, number: uint64(i) + 1})
+				p.fields = append(p.fields, numbered)
 				c.addPlan(f.Type)
 			}
 		}
@@ -136,7 +165,10 @@ func appendBytes(b, raw []byte) []byte {
 
 func (c *Codec) appendStruct(b []byte, p *plan, v reflect.Value) (_ []byte, err error) {
 	for _, f := range p.fields {
-		value := v.Field(f.index)
+		value := v.FieldByIndex(f.index)
+		if f.inverted {
+			value = reflect.ValueOf(!value.Bool())
+		}
 		if value.IsZero() {
 			continue
 		}
@@ -251,6 +283,11 @@ func (r *reader) value(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		r.structure(p, v)
+		for _, f := range p.fields {
+			if f.inverted {
+				v.FieldByIndex(f.index).SetBool(!v.FieldByIndex(f.index).Bool())
+			}
+		}
 	case reflect.Slice:
 		r.slice(v)
 	case reflect.Map:
@@ -310,7 +347,7 @@ func (r *reader) structure(p *plan, v reflect.Value) {
 			continue
 		}
 		inner := reader{c: r.c, b: raw}
-		inner.value(v.Field(p.fields[i].index))
+		inner.value(v.FieldByIndex(p.fields[i].index))
 		if len(inner.b) > 0 {
 			inner.fail("a field is longer than its value")
 		}

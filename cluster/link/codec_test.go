@@ -3,6 +3,7 @@ package link_test
 import (
 	"bytes"
 	"encoding"
+	"encoding/hex"
 	"errors"
 	"flag"
 	"fmt"
@@ -220,6 +221,45 @@ func TestWireNames(t *testing.T) {
 	}
 }
 
+// The bytes come from a version in which Spec and Info had the settings as fields of their own.
+func TestSettingsKeepTheirEncoding(t *testing.T) {
+	at, attrs := time.Unix(1<<30, 0).UTC(), map[string]string{"k": "v"}
+	shown := bridge.Settings{Title: "t", About: "a", Max: 2, WaitingRoom: true, NoChat: true, MaxBitrate: 4, Unlisted: true, Home: "h"}
+	all := shown
+	all.Default, all.Limit, all.NoHands, all.KeepChat = bridge.Listener, 3, true, 7
+	for _, c := range []struct {
+		body any
+		hex  string
+	}{
+		{
+			link.Create{Spec: bridge.Spec{
+				ID: "r", Settings: all, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}, Ends: at, NeverJoined: 5, EmptyTimeout: 6,
+				Keep: true, Attrs: attrs, Invited: true, Maker: bridge.Maker{Client: true}, Users: true,
+			}},
+			"0106070643726561746500016001020172020201740302016104040102017305010106010407100f010000000eb791f70000000000ffff" +
+				"0801060901010a01010b01010c01080d010a0e010c0f010110010e11010112020168130501016b01761401011504030101001601010000",
+		},
+		{
+			link.Found{Info: bridge.Info{
+				ID: "r", Settings: shown, Secured: map[bridge.Role]bool{bridge.Speaker: true}, Locked: true, Members: 1, Ends: at,
+				Recording: true, Created: at, Attrs: attrs, Invited: true, Users: true, Public: true,
+			}},
+			"01060605466f756e64000162010201720202017403020161040301020105010106010207010408100f010000000eb791f70000000000ffff" +
+				"0901010a01010c01080d01010e100f010000000eb791f70000000000ffff100101110501016b0176120201681301011401011501010000",
+		},
+		{link.Found{Info: bridge.Info{ID: "r", Settings: bridge.Settings{NoHands: true}}}, "01060605466f756e64000108010201720b01010000"},
+	} {
+		codec := link.NewCodec()
+		b, err := codec.Encode(&link.Envelope{Body: c.body})
+		if err != nil || hex.EncodeToString(b) != c.hex {
+			t.Fatalf("%+v is encoded as %x, %v; want %s", c.body, b, err, c.hex)
+		}
+		if e, err := codec.Decode(b); err != nil || !reflect.DeepEqual(e.Body, c.body) {
+			t.Errorf("have %+v, %v\nwant %+v", e, err, c.body)
+		}
+	}
+}
+
 var update = flag.Bool("update", false, "rewrite testdata/shapes.txt")
 
 // TestShapes pins the field numbers, because nodes of different versions communicate during a rolling upgrade. Add
@@ -259,9 +299,9 @@ func shapes(t reflect.Type, seen map[reflect.Type]bool, lines *[]string) {
 	}
 	seen[t] = true
 	fields := []string{}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		fields = append(fields, fmt.Sprintf("%d %s %s", i+1, f.Name, f.Type))
+	all, numbers := link.NumberedFields(t)
+	for i, f := range all {
+		fields = append(fields, fmt.Sprintf("%s %s %s", numbers[i], f.Name, f.Type))
 		if f.IsExported() {
 			shapes(f.Type, seen, lines)
 		}

@@ -26,7 +26,7 @@ type echo struct{}
 func (echo) Serve(_ context.Context, first *link.Envelope, s *link.Stream) {
 	switch q := first.Body.(type) {
 	case link.LookUp:
-		_ = s.Send(&link.Envelope{Body: link.Found{Info: bridge.Info{ID: q.Room, Title: string(s.Peer)}}})
+		_ = s.Send(&link.Envelope{Body: link.Found{Info: bridge.Info{ID: q.Room, Settings: bridge.Settings{Title: string(s.Peer)}}}})
 	case link.Holds:
 		_ = s.Send(&link.Envelope{Err: bridge.Errorf(bridge.NotFound, "there is no such room")})
 	case link.ListRooms: // never responds; Recv detects the end of the stream
@@ -114,7 +114,7 @@ func TestBothWays(t *testing.T) {
 		for from, m := range c.mesh {
 			to := c.all[1-from].ID
 			answer, err := m.Ask(t.Context(), to, link.LookUp{Room: "r"})
-			want := link.Found{Info: bridge.Info{ID: "r", Title: string(c.all[from].ID)}}
+			want := link.Found{Info: bridge.Info{ID: "r", Settings: bridge.Settings{Title: string(c.all[from].ID)}}}
 			if found, ok := answer.(link.Found); err != nil || !ok || found.Info.ID != want.Info.ID || found.Info.Title != want.Info.Title {
 				t.Errorf("from %d: %+v, %v", from, answer, err)
 			}

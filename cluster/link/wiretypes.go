@@ -90,6 +90,7 @@ func commands() map[string]any {
 		"PutDoc":           bridge.PutDoc{},
 		"Lock":             bridge.Lock{},
 		"SetSecrets":       bridge.SetSecrets{},
+		"Configure":        bridge.Configure{},
 		"Describe":         bridge.Describe{},
 		"SetEnd":           bridge.SetEnd{},
 		"SetWaitingRoom":   bridge.SetWaitingRoom{},

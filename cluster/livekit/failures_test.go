@@ -106,7 +106,7 @@ func TestPeer(t *testing.T) {
 	ctx := within(t)
 	lucy := server.Join(t, "elsewhere", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	server.Join(t, "team-x", "max", livekittest.JoinOptions{Name: "Max"})
-	must(t, s.local.Create(ctx, bridge.Spec{ID: "homely", Home: "there/" + server.Room("elsewhere")}))
+	must(t, s.local.Create(ctx, bridge.Spec{ID: "homely", Settings: bridge.Settings{Home: "there/" + server.Room("elsewhere")}}))
 	for _, c := range []struct {
 		room         bridge.RoomID
 		peer, unpeer func() error

@@ -212,7 +212,7 @@ func TestWaitingRoom(t *testing.T) {
 	server := livekittest.Share(t)
 	s := newSite(t, "here", settings(server, "there"))
 	ctx := within(t)
-	must(t, s.local.Create(ctx, bridge.Spec{ID: "meeting", WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{
+	must(t, s.local.Create(ctx, bridge.Spec{ID: "meeting", Settings: bridge.Settings{WaitingRoom: true}, Secrets: map[bridge.Role]bridge.Secret{
 		bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l",
 	}}))
 	lucy := server.Join(t, "meeting", "lucy", livekittest.JoinOptions{Name: "Lucy"})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cmd/ctl"
+	"dragoman/config"
 	"dragoman/config/textfile"
 	"dragoman/dialects/admin"
 )
@@ -176,15 +178,8 @@ func roomCreate(n *adminTarget) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&spec.Title, "title", "", "display title (default: the room's name)")
-	f.StringVar(&spec.About, "about", "", "description shown to participants")
-	f.IntVar(&spec.Max, "max", 0, "maximum number of concurrent participants; 0 means 5000")
-	f.StringVar(&spec.Limit, "limit", "", "maximum duration from the first join, such as 1h30m (default no limit)")
-	f.StringVar(&spec.DefaultRole, "default-role", "", "role of participants without a password: listener, speaker or moderator (default speaker)")
-	f.BoolVar(&spec.WaitingRoom, "waiting-room", false, "hold joining participants until a moderator admits them")
+	addSettingFlags(c, &spec.Settings)
 	f.BoolVar(&spec.Keep, "keep", false, "keep the room when it is empty, and across restarts")
-	f.StringVar(&spec.Home, "home", "", "LiveKit server to federate the room with: NAME or NAME/REMOTE_ROOM")
-	f.BoolVar(&spec.Unlisted, "unlisted", false, "hide the room from room lists")
 	f.String("password-file", "", "file with the password that every participant needs; it grants the speaker role")
 	for _, role := range passwordRoles {
 		f.String(role+"-password-file", "", "file with the password for "+role+"s")
@@ -193,7 +188,28 @@ func roomCreate(n *adminTarget) *cobra.Command {
 	return c
 }
 
-var passwordRoles = []string{"listener", "speaker", "moderator"}
+// addSettingFlags adds a flag for each room setting, with the description of its configuration key.
+func addSettingFlags(c *cobra.Command, s *admin.Settings) {
+	usage := map[string]string{}
+	for _, k := range config.Keys(nil) {
+		usage[k.Path] = k.Text
+	}
+	v := reflect.ValueOf(s).Elem()
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		key, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		name, text := config.FlagName(key), usage["rooms[]."+key]
+		switch to := v.FieldByIndex(f.Index).Addr().Interface().(type) {
+		case *string:
+			c.Flags().StringVar(to, name, "", text)
+		case *int:
+			c.Flags().IntVar(to, name, 0, text)
+		case *bool:
+			c.Flags().BoolVar(to, name, false, text)
+		}
+	}
+}
+
+var passwordRoles = bridge.RoleNames()[bridge.Listener:]
 
 // readPasswords reads the files that the password flags name.
 func readPasswords(c *cobra.Command, spec *admin.Spec) (err error) {

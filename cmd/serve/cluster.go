@@ -207,7 +207,7 @@ func (s *Server) findConfiguredSpec(ctx context.Context, id bridge.RoomID) *brid
 
 // configuredSpec returns the spec of a configured room, including the peerings set through the admin API.
 func (s *Server) configuredSpec(ctx context.Context, r config.Room) bridge.Spec {
-	out := roomSpec(r)
+	out := r.Spec()
 	id, err := bridge.Normalize(r.Name)
 	if err == nil {
 		out.ID = id

@@ -38,7 +38,7 @@ func startClusterWith(t *testing.T, change func(*config.Config), names ...string
 	for _, name := range names {
 		c := free()
 		c.Store.URL, c.Store.Key = bridge.Secret("sqlite:"+filepath.Join(dir, "db")), "a key that all of them share"
-		c.Rooms = []config.Room{{Name: "standup", Title: "Stand-up"}}
+		c.Rooms = []config.Room{{Name: "standup", Settings: bridge.Settings{Title: "Stand-up"}}}
 		c.Drain = config.Drain{Timeout: time.Hour}
 		c.Cluster.Node, c.Cluster.KeyFile, c.Cluster.Bind, c.Cluster.Link.Listen = name, keys, "127.0.0.1:0", "127.0.0.1:0"
 		if len(nodes) > 0 {
@@ -161,7 +161,7 @@ func TestNodeDrain(t *testing.T) {
 			cancel()
 			// Dialects must still be able to open internal sessions for the clients that have joined.
 			x, err := nodes[0].dialectHost.Join(t.Context(), bridge.JoinRequest{
-				Room: "house", Create: &bridge.Spec{Keep: true, Unlisted: true}, Kind: bridge.Service, AtMost: bridge.Speaker,
+				Room: "house", Create: &bridge.Spec{Keep: true, Settings: bridge.Settings{Unlisted: true}}, Kind: bridge.Service, AtMost: bridge.Speaker,
 			})
 			if err != nil {
 				t.Fatalf("internal session of a dialect: %v", err)

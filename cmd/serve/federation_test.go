@@ -63,7 +63,7 @@ func TestFederation(t *testing.T) {
 	server := livekittest.Start(t, livekittest.Options{Webhook: hook})
 	c := free()
 	c.LiveKit = []livekit.Settings{mainServerSettings(server)}
-	c.Rooms = []config.Room{{Name: "demo", Home: "main/stage"}, {Name: "alone"}}
+	c.Rooms = []config.Room{{Name: "demo", Settings: bridge.Settings{Home: "main/stage"}}, {Name: "alone"}}
 	s := start(t, c)
 	to(s)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)

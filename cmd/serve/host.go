@@ -119,7 +119,7 @@ func (h *host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) 
 	}
 	until, err := persist.RoomCodes{Tickets: h.stored.Tickets()}.ReservedUntil(ctx, id)
 	if !until.IsZero() {
-		s = bridge.Spec{ID: id, Maker: s.Maker, Invited: true, Default: bridge.Speaker}
+		s = bridge.Spec{ID: id, Maker: s.Maker, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}
 	}
 	return s, err
 }

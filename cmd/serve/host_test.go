@@ -85,7 +85,7 @@ func TestClosedConfiguredRoomKeepsItsPassword(t *testing.T) {
 func TestDrainClosesUnlistedRoomsAndKeepsEmptyOnes(t *testing.T) {
 	c := free()
 	c.Drain.Timeout, c.Drain.Spread = time.Millisecond, time.Millisecond
-	c.Rooms = []config.Room{{Name: "empty"}, {Name: "private", Unlisted: true}}
+	c.Rooms = []config.Room{{Name: "empty"}, {Name: "private", Settings: bridge.Settings{Unlisted: true}}}
 	s := start(t, c)
 	ann := join(t, ahoy(s), "private", "Ann")
 	s.Drain(true)

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"slices"
 	"testing"
 
 	"dragoman/bridge"
@@ -12,7 +13,8 @@ func TestDefaultRoleOfConfiguredRooms(t *testing.T) {
 	rooms := bridge.NewLocal(bridge.LocalConfig{})
 	defer rooms.Close(t.Context())
 	for name, want := range map[string]bridge.Role{"": bridge.Speaker, "listener": bridge.Listener, "moderator": bridge.Moderator} {
-		s := roomSpec(config.Room{Name: "hall" + name, DefaultRole: name})
+		role := bridge.Role(slices.Index(bridge.RoleNames(), name))
+		s := config.Room{Name: "hall" + name, Settings: bridge.Settings{Default: role}}.Spec()
 		if err := rooms.Create(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}

@@ -97,7 +97,7 @@ func TestKeptRoomsOutliveTheProcess(t *testing.T) {
 func TestRoomsOfTheConfigurationStay(t *testing.T) {
 	c := free()
 	c.Rooms = []config.Room{
-		{Name: "short", Limit: 500 * time.Millisecond, Secrets: config.Secrets{Moderator: "m0derator"}},
+		{Name: "short", Settings: bridge.Settings{Limit: 500 * time.Millisecond}, Secrets: config.Secrets{Moderator: "m0derator"}},
 		{Name: "ended", Secrets: config.Secrets{Moderator: "m0derator"}},
 	}
 	s := start(t, c)

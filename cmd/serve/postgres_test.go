@@ -92,7 +92,7 @@ func TestADatabaseThatHangs(t *testing.T) {
 	u.Host = w.Addr().String()
 	c := free()
 	c.Store = config.Store{URL: bridge.Secret(u.String()), Key: "a key of enough characters"}
-	c.Rooms = []config.Room{{Name: "hall", KeepChat: 10}}
+	c.Rooms = []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
 	s, log := startLogged(t, c)
 	ready := "http://" + s.Ports().Admin + "/readyz"
 	if status, text := get(t, ready); status != 200 {

@@ -160,8 +160,11 @@ func applyRooms(ctx context.Context, s *Server, was, is *config.Config) (later [
 		case info.Members == 0:
 			err = s.runCommands(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd})
 		case stays:
-			err = s.runCommands(ctx, id, liveSettings(now)...)
-			later = append(later, deferredSettings(r, now)...)
+			err = s.reconfigureRoom(ctx, id, now.Spec())
+			_, deferred := r.Reconfigured(now.Settings)
+			for _, key := range deferred {
+				later = append(later, "rooms: "+key+" of "+now.Name+", because the room has participants")
+			}
 		default:
 			later = append(later, "rooms: "+r.Name+" is not removed, because it has participants")
 		}
@@ -214,30 +217,15 @@ func (s *Server) ensureRoom(ctx context.Context, r config.Room) error {
 	return err
 }
 
-// liveSettings returns the commands that apply the settings that can change while a room is occupied.
-func liveSettings(r config.Room) []bridge.Command {
-	is := roomSpec(r)
-	return []bridge.Command{
-		bridge.Describe{Title: &is.Title, About: &is.About},
-		bridge.SetSecrets{Secrets: is.Secrets},
-		bridge.SetMax{Max: is.Max},
-		bridge.SetWaitingRoom{On: is.WaitingRoom},
-		bridge.AllowHands{On: !is.NoHands},
-		bridge.AllowChat{On: !is.NoChat},
+// reconfigureRoom applies the secrets and the settings that can change while a room is occupied.
+func (s *Server) reconfigureRoom(ctx context.Context, id bridge.RoomID, is bridge.Spec) error {
+	err := s.runCommands(ctx, id, bridge.SetSecrets{Secrets: is.Secrets}, bridge.Configure{Settings: is.Settings})
+	if bridge.CodeOf(err) != bridge.NotSupported {
+		return err
 	}
-}
-
-// deferredSettings lists the changed settings that cannot be applied while the room is occupied.
-func deferredSettings(was, is config.Room) (later []string) {
-	for key, changed := range map[string]bool{
-		"default_role": was.DefaultRole != is.DefaultRole, "limit": was.Limit != is.Limit, "keep_chat": was.KeepChat != is.KeepChat,
-		"max_bitrate": was.MaxBitrate != is.MaxBitrate, "unlisted": was.Unlisted != is.Unlisted, "home": was.Home != is.Home,
-	} {
-		if changed {
-			later = append(later, "rooms: "+key+" of "+is.Name+", because the room has participants")
-		}
-	}
-	return later
+	// The room's owner is an older node, which can change only these settings.
+	return s.runCommands(ctx, id, bridge.Describe{Title: &is.Title, About: &is.About}, bridge.SetMax{Max: is.Max},
+		bridge.SetWaitingRoom{On: is.WaitingRoom}, bridge.AllowHands{On: !is.NoHands}, bridge.AllowChat{On: !is.NoChat})
 }
 
 // runCommands runs commands in a room as a hidden moderator.

@@ -48,7 +48,7 @@ func TestReload(t *testing.T) {
 	defer in.Kill()
 
 	next.Log.Level = "debug"
-	next.Rooms = []config.Room{{Name: "daily", Max: 7}, {Name: "new"}, {Name: "board", Secrets: config.Secrets{Speaker: "fresh"}, Limit: 7}}
+	next.Rooms = []config.Room{{Name: "daily", Settings: bridge.Settings{Max: 7}}, {Name: "new"}, {Name: "board", Secrets: config.Secrets{Speaker: "fresh"}, Settings: bridge.Settings{Limit: 7}}}
 	next.Admin.Keys = []config.AdminKey{{Name: "ops", Key: "a-key-that-may-do-everything"}}
 	next.HTTP.IdleTimeout++
 	next.Limits.Rooms = 4

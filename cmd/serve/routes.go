@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -196,15 +195,4 @@ func (s *Server) lobbyHandler() (http.Handler, error) {
 		c.Rooms = func(ctx context.Context) ([]bridge.Info, error) { return s.allRooms.List(ctx) }
 	}
 	return lobby.New(c)
-}
-
-var roles = map[string]bridge.Role{"listener": bridge.Listener, "speaker": bridge.Speaker, "moderator": bridge.Moderator}
-
-// roomSpec converts a configured room to a bridge.Spec.
-func roomSpec(r config.Room) bridge.Spec {
-	return bridge.Spec{
-		ID: bridge.RoomID(r.Name), Title: r.Title, About: r.About, Secrets: r.RoleSecrets(),
-		Default: cmp.Or(roles[r.DefaultRole], bridge.Speaker), Max: r.Max, Limit: r.Limit, WaitingRoom: r.WaitingRoom,
-		NoChat: r.NoChat, NoHands: r.NoHands, KeepChat: r.KeepChat, MaxBitrate: r.MaxBitrate, Unlisted: r.Unlisted, Home: r.Home, Keep: true,
-	}
 }

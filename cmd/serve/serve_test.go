@@ -25,6 +25,7 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
+	"dragoman/bridge"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/config"
@@ -110,7 +111,7 @@ func wait(t *testing.T, what string, ok func() bool) {
 
 func TestStartStop(t *testing.T) {
 	c := free()
-	c.Rooms = []config.Room{{Name: "standup", Title: "Stand-up", Max: 9}}
+	c.Rooms = []config.Room{{Name: "standup", Settings: bridge.Settings{Title: "Stand-up", Max: 9}}}
 	one, two := start(t, c), start(t, free())
 	p := one.Ports()
 	if p.HTTP == two.Ports().HTTP || p.UDP == "" || p.TCP == "" || len(p.Dialects) != len(all.List()) {
@@ -321,7 +322,9 @@ func TestFailedStartClosesEverything(t *testing.T) {
 		"admin":   func(c *config.Config) { c.Admin.Listen = taken.Addr().String() },
 		"media":   func(c *config.Config) { c.Media.TCP = taken.Addr().String() },
 		"dialect": func(c *config.Config) { c.Dialects[1].Listen = taken.Addr().String() },
-		"room":    func(c *config.Config) { c.Rooms = []config.Room{{Name: "a", KeepChat: 1 << 30}} },
+		"room": func(c *config.Config) {
+			c.Rooms = []config.Room{{Name: "a", Settings: bridge.Settings{KeepChat: 1 << 30}}}
+		},
 	} {
 		c := free()
 		change(&c)

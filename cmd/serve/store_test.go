@@ -92,7 +92,7 @@ func TestStoredRoomsBindEveryDialect(t *testing.T) {
 func TestChatOutlivesTheProcess(t *testing.T) {
 	cfg := free()
 	cfg.DataDir = t.TempDir()
-	cfg.Rooms = []config.Room{{Name: "hall", KeepChat: 10}}
+	cfg.Rooms = []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
 	enter := func(s *Server) *bridge.Session {
 		t.Helper()
 		x, err := s.rooms.Join(t.Context(), bridge.JoinRequest{Room: "hall", Name: "Ann"})

@@ -305,7 +305,7 @@ func TestWithoutKeysAndNotOpenTheAPIIsClosed(t *testing.T) {
 // In a room created by an operator, guests are not moderators unless default_role says so.
 func TestDefaultRoleOfNewRooms(t *testing.T) {
 	for name, want := range map[string]bridge.Role{"": bridge.Speaker, "moderator": bridge.Moderator} {
-		if s, err := (Spec{ID: "hall", DefaultRole: name}).spec(); err != nil || s.Default != want {
+		if s, err := (Spec{ID: "hall", Settings: Settings{DefaultRole: name}}).spec(); err != nil || s.Default != want {
 			t.Errorf("%q: a guest is %v, %v; want %v", name, s.Default, err, want)
 		}
 	}
@@ -321,6 +321,7 @@ func TestBadRequestsAreExplained(t *testing.T) {
 		{"/api/v1/rooms", `{"id":1}`, "id cannot be a number"},
 		{"/api/v1/rooms", `{"id":""}`, "name is empty"},
 		{"/api/v1/rooms", `{"id":"a","max":-1}`, "must not be negative"},
+		{"/api/v1/rooms", `{"id":"a","max":"many"}`, "the value of max cannot be a string"},
 		{"/api/v1/rooms", `{"id":"a","limit":"soon"}`, "duration"},
 		{"/api/v1/rooms", `{"id":"a","default_role":"king"}`, "not a role"},
 		{"/api/v1/rooms", `{"id":"a","secrets":{"king":"x"}}`, "keys of secrets"},

@@ -147,7 +147,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, to any) error {
 
 func describeJSONError(err error) string {
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return "the value of " + e.Field + " cannot be a " + e.Value
+		return "the value of " + strings.ReplaceAll(e.Field, "Settings.", "") + " cannot be a " + e.Value // Field names embedded structs
 	}
 	if e, ok := errors.AsType[*bridge.Error](err); ok {
 		return e.Msg

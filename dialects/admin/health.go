@@ -25,7 +25,7 @@ func (d *Dialect) livez(w http.ResponseWriter, r *http.Request) {
 // Beat checks that rooms respond: it creates a room, and closes it with a command.
 func Beat(ctx context.Context, rooms bridge.Host) error {
 	id := bridge.RoomID(Heartbeat + bridge.NewParticipantID().String())
-	spec := bridge.Spec{ID: id, Unlisted: true, NeverJoined: 2 * livenessTimeout}
+	spec := bridge.Spec{ID: id, Settings: bridge.Settings{Unlisted: true}, NeverJoined: 2 * livenessTimeout}
 	req := asService(id, nil)
 	req.Create = &spec
 	s, err := rooms.Join(ctx, req)

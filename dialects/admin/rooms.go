@@ -81,38 +81,38 @@ func (d *Dialect) version(w http.ResponseWriter, _ *http.Request) error {
 	return nil
 }
 
+// Settings is bridge.Settings in the API's form: text fields hide those that the store encodes as numbers.
+type Settings struct {
+	bridge.Settings
+	DefaultRole string `json:"default_role,omitempty"`
+	Limit       string `json:"limit,omitempty"` // a duration: 1h30m
+}
+
+func settingsOf(s bridge.Settings) Settings {
+	out := Settings{Settings: s, DefaultRole: enumName(roleNames, s.Default)}
+	if s.Limit != 0 {
+		out.Limit = s.Limit.String()
+	}
+	return out
+}
+
 // Spec is the request to create a room.
 type Spec struct {
-	ID          string            `json:"id"`
-	Title       string            `json:"title,omitempty"`
-	About       string            `json:"about,omitempty"`
-	Password    *string           `json:"password,omitempty"` // required of every participant; grants the speaker role
-	Secrets     map[string]string `json:"secrets,omitempty"`  // by role
-	DefaultRole string            `json:"default_role,omitempty"`
-	Max         int               `json:"max,omitempty"`
-	Limit       string            `json:"limit,omitempty"` // a duration: 1h30m
-	WaitingRoom bool              `json:"waiting_room,omitempty"`
-	NoHands     bool              `json:"no_hands,omitempty"`
-	NoChat      bool              `json:"no_chat,omitempty"`
-	MaxBitrate  int               `json:"max_bitrate,omitempty"`
-	Keep        bool              `json:"keep,omitempty"`
-	KeepChat    int               `json:"keep_chat,omitempty"`
-	Unlisted    bool              `json:"unlisted,omitempty"`
-	Home        string            `json:"home,omitempty"` // LiveKit server to federate with: "NAME" or "NAME/REMOTE_ROOM"
+	ID string `json:"id"`
+	Settings
+	Password *string           `json:"password,omitempty"` // required of every participant; grants the speaker role
+	Secrets  map[string]string `json:"secrets,omitempty"`  // by role
+	Keep     bool              `json:"keep,omitempty"`
 }
 
 func (s Spec) spec() (bridge.Spec, error) {
-	out := bridge.Spec{
-		Title: s.Title, About: s.About, Max: s.Max, WaitingRoom: s.WaitingRoom, NoHands: s.NoHands, NoChat: s.NoChat,
-		MaxBitrate: s.MaxBitrate, Keep: s.Keep, KeepChat: s.KeepChat, Unlisted: s.Unlisted,
-		Home: s.Home,
-	}
+	out := bridge.Spec{Settings: s.Settings.Settings, Keep: s.Keep}
 	var err error
 	if out.ID, err = bridge.Normalize(s.ID); err != nil {
 		return out, err
 	}
-	if s.Max < 0 || s.KeepChat < 0 || s.MaxBitrate < 0 {
-		return out, bridge.Errorf(bridge.BadRequest, "max, keep_chat and max_bitrate must not be negative")
+	if keys := out.NegativeKeys(); len(keys) > 0 {
+		return out, bridge.Errorf(bridge.BadRequest, "%s must not be negative", strings.Join(keys, " and "))
 	}
 	if s.Limit != "" {
 		if out.Limit, err = time.ParseDuration(s.Limit); err != nil || out.Limit < 0 {

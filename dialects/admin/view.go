@@ -10,22 +10,17 @@ import (
 
 // Room is a room as the API shows it.
 type Room struct {
-	ID           string        `json:"id"`
-	Node         string        `json:"node,omitempty"` // the owner, in a cluster; absent for unlisted rooms
-	Title        string        `json:"title"`
-	About        string        `json:"about"`
+	ID   string `json:"id"`
+	Node string `json:"node,omitempty"` // the owner, in a cluster; absent for unlisted rooms
+	Settings
 	Members      int           `json:"members"`
-	Max          int           `json:"max"`
 	Locked       bool          `json:"locked"`
 	Secured      []string      `json:"secured"`                // roles that have a password
 	PasswordGap  string        `json:"password_gap,omitempty"` // describes the roles that need no password although the room has one
 	Requires     string        `json:"requires,omitempty"`     // "invitation" or "account", in addition to any password
-	WaitingRoom  bool          `json:"waiting_room"`
-	Hands        bool          `json:"hands"`
-	Chat         bool          `json:"chat"`
+	Hands        bool          `json:"hands"`                  // the opposite of NoHands
+	Chat         bool          `json:"chat"`                   // the opposite of NoChat
 	Recording    bool          `json:"recording"`
-	MaxBitrate   int           `json:"max_bitrate"`
-	Unlisted     bool          `json:"unlisted"`
 	Created      time.Time     `json:"created"`
 	Ends         *time.Time    `json:"ends"` // null if the room has no end time
 	Participants []Participant `json:"participants,omitempty"`
@@ -78,7 +73,7 @@ type LayerTraffic struct {
 }
 
 var (
-	roleNames   = []string{bridge.NoRole: "", bridge.Listener: "listener", bridge.Speaker: "speaker", bridge.Moderator: "moderator"}
+	roleNames   = bridge.RoleNames()
 	kindNames   = []string{bridge.Person: "person", bridge.Guest: "guest", bridge.Phone: "phone", bridge.Federated: "federated", bridge.Recorder: "recorder", bridge.Service: "service"}
 	sourceNames = []string{bridge.Camera: "camera", bridge.Screen: "screen"}
 	trackNames  = []string{bridge.Audio: "audio", bridge.Video: "video"}
@@ -99,9 +94,8 @@ func enumName[T ~uint8](names []string, v T) string {
 
 func roomOf(i bridge.Info) Room {
 	r := Room{
-		ID: string(i.ID), Title: i.Title, About: i.About, Members: i.Members, Max: i.Max, Locked: i.Locked,
-		Secured: []string{}, WaitingRoom: i.WaitingRoom, Hands: i.Hands, Chat: i.Chat, Recording: i.Recording,
-		MaxBitrate: i.MaxBitrate, Unlisted: i.Unlisted, Created: i.Created, PasswordGap: bridge.PasswordGap(i.Secured),
+		ID: string(i.ID), Settings: settingsOf(i.Settings), Members: i.Members, Locked: i.Locked, Hands: !i.NoHands, Chat: !i.NoChat,
+		Secured: []string{}, Recording: i.Recording, Created: i.Created, PasswordGap: bridge.PasswordGap(i.Secured),
 	}
 	for role := bridge.Listener; role <= bridge.Moderator; role++ {
 		if i.Secured[role] {

@@ -224,7 +224,7 @@ func (h slowHost) Create(ctx ctx, s bridge.Spec) error {
 func TestShutdown(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.createRoom(bridge.Spec{})
-		w.createRoom(bridge.Spec{ID: "waiting", WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
+		w.createRoom(bridge.Spec{ID: "waiting", Settings: bridge.Settings{WaitingRoom: true}, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		a, b := w.joinClient("r", "A"), w.dial()
 		b.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "waiting"})
 		synctest.Wait()

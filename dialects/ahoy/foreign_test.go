@@ -27,7 +27,7 @@ func on() object  { return object{"available": true, "muted": false} }
 // leaves (PROTOCOL.md 10.4).
 func TestForeignMember(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.createRoom(bridge.Spec{Title: "Room"})
+		w.createRoom(bridge.Spec{Settings: bridge.Settings{Title: "Room"}})
 		a := w.joinClient("r", "A")
 		g := w.Join(bridge.JoinRequest{Room: "r", Name: "Guest", Remote: netip.MustParseAddr("192.0.2.7")})
 		m := a.expect("CONFERENCE_JOIN_indication", object{"member": object{
@@ -96,7 +96,7 @@ func TestReplacedStream(t *testing.T) {
 // kicking one ends only its stream (PROTOCOL.md 10.4).
 func TestForeignScreen(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.createRoom(bridge.Spec{Max: 3})
+		w.createRoom(bridge.Spec{Settings: bridge.Settings{Max: 3}})
 		a := w.joinClient("r", "A")
 		g := w.Join(bridge.JoinRequest{Room: "r", Name: "G"})
 		who := a.expect("CONFERENCE_JOIN_indication", nil)["member"].(object)["memberID"].(string)
@@ -273,7 +273,7 @@ func lastPublished(g *dialecttest.Guest) (src bridge.Source) {
 // TestForeignRoom checks that Ahoy clients can join a room of another dialect and are subject to its settings.
 func TestForeignRoom(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.createRoom(bridge.Spec{ID: "theirs", Title: "Their room", About: "about", Max: 2})
+		w.createRoom(bridge.Spec{ID: "theirs", Settings: bridge.Settings{Title: "Their room", About: "about", Max: 2}})
 		g := w.Join(bridge.JoinRequest{Room: "theirs", Name: "G"})
 		a := w.dial()
 		checkSubset(t, a.request("CONFERENCE_CREATE_request", object{"conferenceID": "theirs"}), object{"status": 486, "conferenceID": "theirs"})

@@ -66,10 +66,11 @@ func (s *connHandler) create(ctx context.Context, m message) (result, error) {
 // spec returns the room settings for a create request, with defaults from the configuration.
 func (c Config) spec(id bridge.RoomID, q createBody) bridge.Spec {
 	s := bridge.Spec{
-		ID: id, Title: q.ConferenceName, About: q.Description, Secrets: map[bridge.Role]bridge.Secret{},
-		Max: c.Room.MaxMember, Limit: c.Room.TimeLimit, MaxBitrate: c.Room.MaxVideoBitrate * bitsPerKilobit,
-		WaitingRoom: c.Room.WaitingRoom, NeverJoined: c.Room.NeverJoined, EmptyTimeout: c.Room.EmptyTimeout,
-		KeepChat: c.Room.KeepChat, Unlisted: c.Room.Unlisted,
+		ID: id, Secrets: map[bridge.Role]bridge.Secret{}, NeverJoined: c.Room.NeverJoined, EmptyTimeout: c.Room.EmptyTimeout,
+		Settings: bridge.Settings{
+			Title: q.ConferenceName, About: q.Description, Max: c.Room.MaxMember, Limit: c.Room.TimeLimit, KeepChat: c.Room.KeepChat,
+			MaxBitrate: c.Room.MaxVideoBitrate * bitsPerKilobit, WaitingRoom: c.Room.WaitingRoom, Unlisted: c.Room.Unlisted,
+		},
 	}
 	for role, secret := range map[bridge.Role]string{
 		bridge.Moderator: q.ModeratorPassword, bridge.Speaker: q.Password, bridge.Listener: q.ListenerPassword,

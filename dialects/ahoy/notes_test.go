@@ -79,7 +79,7 @@ func TestNotes(t *testing.T) {
 // cannot admit participants.
 func TestWaitingRoomNote(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.createRoom(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
+		w.createRoom(bridge.Spec{Settings: bridge.Settings{WaitingRoom: true}, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		a := w.dial()
 		r := a.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "Mo", "password": "m"})
 		g := w.Join(bridge.JoinRequest{Room: "r", Name: "Bob"})
@@ -98,7 +98,7 @@ func TestWaitingRoomNote(t *testing.T) {
 // messages stay among Ahoy members, and that private messages are not delivered (PROTOCOL.md 10.5).
 func TestChatWithOthers(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.createRoom(bridge.Spec{KeepChat: 10})
+		w.createRoom(bridge.Spec{Settings: bridge.Settings{KeepChat: 10}})
 		g := w.Join(bridge.JoinRequest{Room: "r", Name: "G", Shows: bridge.ShowsPrivateChat})
 		a, b := w.joinClient("r", "A"), w.joinClient("r", "B")
 		a.expect("CONFERENCE_JOIN_indication", nil)

@@ -9,7 +9,7 @@ import (
 // TestWaitingRoom checks that the response to a join is delayed until a moderator has decided (PROTOCOL.md 4.2).
 func TestWaitingRoom(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.createRoom(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
+		w.createRoom(bridge.Spec{Settings: bridge.Settings{WaitingRoom: true}, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		mod := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Secret: "m"})
 		knock := func(u *testClient, id string) bridge.ParticipantID {
 			t.Helper()
@@ -82,7 +82,7 @@ func TestWaitingRoom(t *testing.T) {
 // TestWaitingClientDisconnects checks that a client that disconnects is removed from the waiting room.
 func TestWaitingClientDisconnects(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.createRoom(bridge.Spec{WaitingRoom: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
+		w.createRoom(bridge.Spec{Settings: bridge.Settings{WaitingRoom: true}, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
 		mod := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Secret: "m"})
 		a := w.dial()
 		a.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "r", "name": "A"})

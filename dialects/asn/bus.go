@@ -30,7 +30,7 @@ func newBus(env dialects.Env) bus {
 		host: env.Host,
 		id:   bridge.RoomID("asn*" + secret("name")),
 		spec: bridge.Spec{
-			Keep: true, Unlisted: true, // hidden participants do not count, so the room is always empty
+			Keep: true, Settings: bridge.Settings{Unlisted: true}, // hidden participants do not count, so the room is always empty
 			Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: s, bridge.Speaker: s, bridge.Listener: s},
 		},
 	}

@@ -85,7 +85,7 @@ func TestUnusedImagesAreDeleted(t *testing.T) {
 	w.Env.Store = imageCountingStore{w.db, d}
 	w.open()
 	defer closeWorld(t, w)
-	g, err := w.TryJoin(bridge.JoinRequest{Room: "c-1", Name: "z", Create: &bridge.Spec{Max: 1}})
+	g, err := w.TryJoin(bridge.JoinRequest{Room: "c-1", Name: "z", Create: &bridge.Spec{Settings: bridge.Settings{Max: 1}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -166,7 +166,7 @@ func storeReadMark(all *map[string]time.Time, target string, at time.Time) error
 func (t *membership) chatState(at bridge.Snapshot) chatState {
 	seen := t.s.claims.Seen
 	c := chatState{
-		Enabled: t.room.Chat, Room: []chatMessage{}, Groups: []groupHistory{}, Private: []privateHistory{},
+		Enabled: !t.room.NoChat, Room: []chatMessage{}, Groups: []groupHistory{}, Private: []privateHistory{},
 		SeenRoom: stampOrNil(seen.Room), SeenPrivate: stamps(seen.Private), SeenGroup: stamps(seen.Group),
 	}
 	for i := range at.Chat {

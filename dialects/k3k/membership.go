@@ -129,7 +129,7 @@ func (t *membership) buildJoinSuccess(at bridge.Snapshot) joinSuccess {
 		ID: t.me.info().ID, DisplayName: t.me.info().Name, AvatarURL: t.me.info().Avatar, Role: t.me.role(),
 		ClosesAt: stampOrNil(t.room.Ends), Tariff: t.s.d.tariff(t.room), IsRoomOwner: t.me.isOwner(), EventInfo: t.meeting,
 		Chat: t.chatState(at), Media: mediaDoc{IsPresenter: t.me.isPresenter()},
-		Moderation: moderationDoc{RaiseHands: t.room.Hands},
+		Moderation: moderationDoc{RaiseHands: !t.room.NoHands},
 		Timer:      t.timer.doc(), Polls: t.poll.doc(), Participants: []person{},
 	}
 	if t.me.isModerator() {

@@ -96,9 +96,9 @@ func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) erro
 		was, is            bool
 		fields             any
 	}{
-		{nsModeration, "raise_hands_enabled", "raise_hands_disabled", was.Hands, t.room.Hands, by},
+		{nsModeration, "raise_hands_enabled", "raise_hands_disabled", !was.NoHands, !t.room.NoHands, by},
 		{nsModeration, "waiting_room_enabled", "waiting_room_disabled", was.WaitingRoom, t.room.WaitingRoom, nil},
-		{nsChat, "chat_enabled", "chat_disabled", was.Chat, t.room.Chat, by},
+		{nsChat, "chat_enabled", "chat_disabled", !was.NoChat, !t.room.NoChat, by},
 	} {
 		if change.was == change.is {
 			continue
@@ -223,7 +223,7 @@ func (t *membership) selfChanged(p bridge.Participant) error {
 // onHandsLowered reports that a moderator has lowered all hands. It sends nothing after raise_hands_disabled,
 // which implies that.
 func (t *membership) onHandsLowered(_ context.Context, e bridge.HandsLowered) error {
-	if !t.room.Hands {
+	if t.room.NoHands {
 		return nil
 	}
 	return t.s.send(nsModeration, "raised_hand_reset_by_moderator", issuedBy{e.By})

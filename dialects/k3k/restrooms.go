@@ -111,7 +111,7 @@ func (d *server) byName(r *request) (reply, error) {
 	if _, err = d.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && d.cfg.Create {
 		c := d.cfg.Room
 		err = d.env.Host.Create(r.ctx(), bridge.Spec{
-			ID: room, Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat,
+			ID: room, Settings: bridge.Settings{Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat},
 			EmptyTimeout: c.namedRoomTimeout(), Secrets: passwordSecrets(secured.password()), Maker: bridge.Maker{Remote: dialects.Remote(r.Request)},
 		})
 		if bridge.CodeOf(err) == bridge.Exists {
@@ -353,7 +353,7 @@ func (d *server) deleteRoom(r *request) (reply, error) {
 
 func (d *server) roomTariff(r *request) (reply, error) {
 	room, err := d.loadRoom(r, true)
-	return reply{body: d.tariff(bridge.Info{Max: room.Spec.Max})}, err
+	return reply{body: d.tariff(bridge.Info{Settings: bridge.Settings{Max: room.Spec.Max}})}, err
 }
 
 // avatar returns the avatar URL for a mail address.

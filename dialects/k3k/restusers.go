@@ -179,5 +179,5 @@ func (d *server) findUsers(r *request) (reply, error) {
 }
 
 func (d *server) myTariff(*request) (reply, error) {
-	return reply{body: d.tariff(bridge.Info{Max: d.cfg.Room.MaxMember})}, nil
+	return reply{body: d.tariff(bridge.Info{Settings: bridge.Settings{Max: d.cfg.Room.MaxMember}})}, nil
 }

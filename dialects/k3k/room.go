@@ -117,9 +117,11 @@ func (d *server) newRoom(who persist.AccountID, title, password string, waiting 
 	id, owner := randomRoom()
 	c, now := d.cfg.Room, time.Now()
 	r := persist.StoredRoom{Creator: who, Created: now, Updated: now, Spec: bridge.Spec{
-		ID: id, Title: title, Default: bridge.Speaker, WaitingRoom: waiting, Unlisted: true, Invited: !c.Open,
-		Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat, EmptyTimeout: c.EmptyTimeout,
-		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: owner},
+		ID: id, Invited: !c.Open, EmptyTimeout: c.EmptyTimeout, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: owner},
+		Settings: bridge.Settings{
+			Title: title, Default: bridge.Speaker, WaitingRoom: waiting, Unlisted: true,
+			Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat,
+		},
 	}}
 	setPassword(&r, password)
 	return r

@@ -136,7 +136,9 @@ func TestRefusals(t *testing.T) {
 		mo.do(bridge.Lock{On: true})
 		expired := sign("secret", time.Second)
 		time.Sleep(2 * time.Minute) // virtual time
-		w.guest("Nina", func(q *bridge.JoinRequest) { q.Room, q.Create = "full", &bridge.Spec{Max: 1} })
+		w.guest("Nina", func(q *bridge.JoinRequest) {
+			q.Room, q.Create = "full", &bridge.Spec{Settings: bridge.Settings{Max: 1}}
+		})
 		in := func(room string) func(*auth.VideoGrant) { return func(g *auth.VideoGrant) { g.Room = room } }
 		for name, c := range map[string]struct {
 			token  string

@@ -251,7 +251,7 @@ func roomInfo(r bridge.Info) *livekit.Room {
 // roomSpec returns the specification of a room that a join or RoomService creates.
 func roomSpec(id bridge.RoomID, c *livekit.RoomConfiguration) bridge.Spec {
 	return bridge.Spec{
-		ID: id, About: c.GetMetadata(), Max: int(c.GetMaxParticipants()),
+		ID: id, Settings: bridge.Settings{About: c.GetMetadata(), Max: int(c.GetMaxParticipants())},
 		NeverJoined: time.Duration(c.GetEmptyTimeout()) * time.Second, EmptyTimeout: time.Duration(c.GetDepartureTimeout()) * time.Second,
 	}
 }

@@ -280,7 +280,7 @@ type guest struct{ *dialecttest.Guest }
 
 func (w *world) guest(name string, change ...func(*bridge.JoinRequest)) *guest {
 	w.T.Helper()
-	req := bridge.JoinRequest{Room: "r", Create: &bridge.Spec{KeepChat: 10}, Name: name, Dialect: "other", Shows: bridge.ShowsPrivateChat}
+	req := bridge.JoinRequest{Room: "r", Create: &bridge.Spec{Settings: bridge.Settings{KeepChat: 10}}, Name: name, Dialect: "other", Shows: bridge.ShowsPrivateChat}
 	for _, f := range change {
 		f(&req)
 	}

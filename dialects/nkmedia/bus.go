@@ -46,7 +46,7 @@ func newBuses(ids dialects.IDs) buses {
 		return bus{
 			room: bridge.RoomID("nkmedia*" + name + "*" + mac("name/"+name)), key: key, secret: secret,
 			spec: bridge.Spec{
-				Keep: true, Unlisted: true, // hidden participants do not count, so the room is always empty
+				Keep: true, Settings: bridge.Settings{Unlisted: true}, // hidden participants do not count, so the room is always empty
 				Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: secret, bridge.Speaker: secret, bridge.Listener: secret},
 			},
 		}

@@ -131,9 +131,9 @@ func (s *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v valu
 		maker = bridge.Maker{} // exempt from the quota: an application creates rooms for many users
 	}
 	err := s.d.env.Host.Create(ctx, bridge.Spec{
-		ID: room, MaxBitrate: c.bitrate, KeepChat: s.d.cfg.Room.KeepLog, NeverJoined: idle, EmptyTimeout: idle, Maker: maker,
-		Users: !s.d.cfg.Room.Open && !s.d.env.Dev,
-		Attrs: map[string]string{attrBackend: c.backend, attrAudio: c.audio, attrVideo: c.video},
+		ID: room, NeverJoined: idle, EmptyTimeout: idle, Maker: maker, Users: !s.d.cfg.Room.Open && !s.d.env.Dev,
+		Attrs:    map[string]string{attrBackend: c.backend, attrAudio: c.audio, attrVideo: c.video},
+		Settings: bridge.Settings{MaxBitrate: c.bitrate, KeepChat: s.d.cfg.Room.KeepLog},
 	})
 	s.d.rooms.Renew()
 	return remapError(err, map[bridge.Code]int{bridge.Unavailable: noMediaServer})

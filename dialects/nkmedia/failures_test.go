@@ -125,7 +125,7 @@ func TestAnsweredMessagesAreNotRetained(t *testing.T) {
 
 // inWaitingRoom creates sessions "0", "1" and so on, which wait for admission.
 func (u *user) inWaitingRoom(w *world, sessions int) {
-	w.Join(bridge.JoinRequest{Room: "c", Kind: bridge.Service, AtMost: bridge.Moderator, Create: &bridge.Spec{WaitingRoom: true, Default: bridge.Speaker, Keep: true}})
+	w.Join(bridge.JoinRequest{Room: "c", Kind: bridge.Service, AtMost: bridge.Moderator, Create: &bridge.Spec{Settings: bridge.Settings{WaitingRoom: true, Default: bridge.Speaker}, Keep: true}})
 	for i := range sessions {
 		u.write(object{"class": "media", "subclass": "session", "cmd": "create", "tid": -1 - i, "data": object{
 			"type": "publish", "session_id": fmt.Sprint(i), "conf_id": "c", "offer": object{"sdp": wishOffer()},

@@ -27,7 +27,7 @@ func newBus(env dialects.Env) bus {
 		host: env.Host,
 		id:   bridge.RoomID("spreed*" + f.mac("spreed-house", []byte("name"))),
 		spec: bridge.Spec{
-			Keep: true, Unlisted: true, // hidden participants are not counted, so the room always looks empty
+			Keep: true, Settings: bridge.Settings{Unlisted: true}, // hidden participants are not counted, so the room always looks empty
 			Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: secret, bridge.Speaker: secret, bridge.Listener: secret},
 		},
 	}

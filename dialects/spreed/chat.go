@@ -162,7 +162,7 @@ func (m *meeting) sendPrivateText(ctx context.Context, x *member, c wire.Chat, t
 		say.Attrs[attrChannel] = string(raw)
 	}
 	if err := m.session.Do(ctx, say); err != nil {
-		if x.virtual() && !x.Shows.Has(bridge.ShowsPrivateChat) && m.room.Chat {
+		if x.virtual() && !x.Shows.Has(bridge.ShowsPrivateChat) && !m.room.NoChat {
 			return m.sendPrivateNote(x, "cannot read private messages")
 		}
 		return err

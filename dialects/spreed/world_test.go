@@ -95,7 +95,7 @@ func setPIN(ctx context.Context, g *dialecttest.Guest, s dialecttest.Act) error 
 }
 
 func (w *world) create(ctx context.Context, s dialecttest.Act) (any, error) {
-	spec := bridge.Spec{ID: s.Room, WaitingRoom: s.Text == "waiting", NoChat: s.Text == "quiet"}
+	spec := bridge.Spec{ID: s.Room, Settings: bridge.Settings{WaitingRoom: s.Text == "waiting", NoChat: s.Text == "quiet"}}
 	switch {
 	case s.Role == "moderator":
 		spec.Secrets = map[bridge.Role]bridge.Secret{bridge.Moderator: s.Secret}

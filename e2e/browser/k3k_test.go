@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"dragoman/bridge"
 	"dragoman/config"
 	"dragoman/dialects/k3k/client"
 	"dragoman/e2e/node"
@@ -70,7 +71,7 @@ func TestPassword(t *testing.T) {
 func TestWaitingRoom(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
-		c.Rooms = []config.Room{{Name: "office", WaitingRoom: true, Secrets: config.Secrets{Moderator: "boss"}}}
+		c.Rooms = []config.Room{{Name: "office", Settings: bridge.Settings{WaitingRoom: true}, Secrets: config.Secrets{Moderator: "boss"}}}
 	}})
 	moderator := startK3kJoin(t, n, "office", "Mo", "boss")
 	moderator.waitJoined()

@@ -108,8 +108,8 @@ func (w *World) join(_ context.Context, a Act) (any, error) {
 	}
 	if s := a.Spec; s != nil {
 		req.Create = &bridge.Spec{
-			Secrets:     map[bridge.Role]bridge.Secret{bridge.Moderator: s.Moderators, bridge.Speaker: s.Speakers, bridge.Listener: s.Speakers},
-			WaitingRoom: s.Waiting, NoChat: s.NoChat, Max: s.Max,
+			Secrets:  map[bridge.Role]bridge.Secret{bridge.Moderator: s.Moderators, bridge.Speaker: s.Speakers, bridge.Listener: s.Speakers},
+			Settings: bridge.Settings{WaitingRoom: s.Waiting, NoChat: s.NoChat, Max: s.Max},
 		}
 	}
 	switch a.Object() {

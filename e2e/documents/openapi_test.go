@@ -102,7 +102,7 @@ func TestOpenAPIFields(t *testing.T) {
 				fields = append(fields, tag)
 			}
 		}
-		slices.Sort(fields)
+		fields = slices.Compact(slices.Sorted(slices.Values(fields))) // a field may hide an embedded one of the same JSON name
 		if documented := slices.Sorted(maps.Keys(schema.Value.Properties)); !slices.Equal(fields, documented) {
 			t.Errorf("%s has the fields %q, but openapi.yaml has %q", name, fields, documented)
 		}

@@ -195,8 +195,8 @@ var (
 	setsSecrets = settingAction("sets a password", bridge.SetSecrets{}, func(a, b bridge.Info) bool { return len(a.Secured) != len(b.Secured) })
 	describes   = settingAction("describes the room", bridge.Describe{}, func(a, b bridge.Info) bool { return a.About != b.About || a.Title != b.Title })
 	setsWaiting = settingAction("switches the waiting room", bridge.SetWaitingRoom{}, func(a, b bridge.Info) bool { return a.WaitingRoom != b.WaitingRoom })
-	allowsHands = settingAction("switches raising hands", bridge.AllowHands{}, func(a, b bridge.Info) bool { return a.Hands != b.Hands })
-	allowsChat  = settingAction("switches chat", bridge.AllowChat{}, func(a, b bridge.Info) bool { return a.Chat != b.Chat })
+	allowsHands = settingAction("switches raising hands", bridge.AllowHands{}, func(a, b bridge.Info) bool { return a.NoHands != b.NoHands })
+	allowsChat  = settingAction("switches chat", bridge.AllowChat{}, func(a, b bridge.Info) bool { return a.NoChat != b.NoChat })
 	setsMax     = settingAction("sets the maximum", bridge.SetMax{}, func(a, b bridge.Info) bool { return a.Max != b.Max })
 	setsEnd     = settingAction("sets the end", bridge.SetEnd{}, func(a, b bridge.Info) bool { return !a.Ends.Equal(b.Ends) })
 	records     = &action{
@@ -248,6 +248,7 @@ var byServer = map[string]string{
 	"ReportQuality":    "the server sends it for a participant's connection quality",
 	"Unsubscribe":      "it only ends the sender's own subscription",
 	"Want":             "it only affects the sender's own subscription",
+	"Configure":        "only a configuration reload sends it",
 	"LiftBans":         "only the admin API sends it",
 	"Touch":            "it keeps an empty room open for hidden participants",
 }

@@ -184,8 +184,9 @@ func (n *node) newFixture(l *dialectTable, change func(*bridge.Spec)) *fixture {
 	n.n++
 	s := &fixture{node: n, table: l, room: bridge.RoomID(fmt.Sprintf("den-%d", n.n))}
 	s.spec = bridge.Spec{
-		ID: s.room, Title: "Den " + fmt.Sprint(n.n), KeepChat: 10,
-		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "the moderators' own"},
+		ID:       s.room,
+		Secrets:  map[bridge.Role]bridge.Secret{bridge.Moderator: "the moderators' own"},
+		Settings: bridge.Settings{Title: "Den " + fmt.Sprint(n.n), KeepChat: 10},
 	}
 	if change != nil {
 		change(&s.spec)

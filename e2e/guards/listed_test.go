@@ -80,12 +80,10 @@ func TestRules(t *testing.T) {
 	for _, r := range rules() {
 		columns = append(columns, r.name)
 	}
-	spec := reflect.TypeFor[bridge.Spec]()
-	for i := range spec.NumField() {
-		name := spec.Field(i).Name
-		column, known := ofSpec[name]
-		if !known || column != "" && !slices.Contains(columns, column) {
-			t.Errorf("bridge.Spec.%s: no rule covers this field", name)
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[bridge.Spec]()) {
+		column, known := ofSpec[f.Name]
+		if !f.Anonymous && (!known || column != "" && !slices.Contains(columns, column)) {
+			t.Errorf("bridge.Spec.%s: no rule covers this field", f.Name)
 		}
 	}
 }
