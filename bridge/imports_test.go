@@ -15,10 +15,11 @@ func TestImports(t *testing.T) {
 		why string
 	}{
 		core:                      {nil, "the room model depends on no other package; it declares interfaces (Media, Admitter, Gate) that others implement"},
-		core + "/bridgetest":      {[]string{core, "dragoman/e2e/testkit"}, "tests of every package use it, so it may depend only on the room model"},
+		core + "/bridgetest":      {[]string{core, core + "/sdpscan", "dragoman/e2e/testkit"}, "tests of every package use it, so it may depend only on the room model"},
 		core + "/gate":            {[]string{core, "dragoman/config/textfile", "golang.org/x/crypto", "golang.org/x/time", "github.com/golang-jwt", "github.com/coreos/go-oidc"}, "a gate verifies credentials: it needs their formats, not media, dialects or the cluster"},
 		core + "/gate/oidctest":   {[]string{"github.com/zitadel/oidc", "github.com/go-jose/go-jose", "golang.org/x/oauth2"}, "it is a standalone OpenID Connect provider for tests"},
 		core + "/persist":         {[]string{core}, "dialects import it, so it declares stored data and depends on no database"},
+		core + "/sdpscan":         {nil, "dialects import it, so it must not depend on Pion or media"},
 		core + "/store":           {[]string{core, core + "/persist", "modernc.org/sqlite", "github.com/jackc/pgx"}, "the store only maps stored data to SQL"},
 		core + "/store/pgtest":    {[]string{"github.com/jackc/pgx"}, "it is a standalone PostgreSQL launcher for tests"},
 		core + "/notify":          {[]string{core, core + "/persist", "github.com/wneessen/go-mail"}, "it sends notifications by SMTP or HTTP and does not depend on running rooms"},

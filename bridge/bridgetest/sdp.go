@@ -1,12 +1,14 @@
 package bridgetest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
 )
 
 // candidate is a fake peer's only ICE candidate. It uses the discard port (RFC 863).
@@ -213,75 +215,36 @@ func fingerprint(raw [16]byte) string {
 
 // parse parses the m-lines of a client's SDP.
 func parse(sdp bridge.SDP) (lines []line, err error) {
-	codecs := map[string]string{}
-	direction := "sendrecv"
-	first := true
-	for text := range strings.Lines(string(sdp)) {
-		text = strings.TrimRight(text, "\r\n")
-		if first && text != "v=0" {
-			return nil, bridge.Errorf(bridge.BadRequest, "the SDP must start with v=0, not with %q", text)
+	if first, _, _ := strings.Cut(string(sdp), "\n"); sdp != "" && strings.TrimRight(first, "\r") != "v=0" {
+		return nil, bridge.Errorf(bridge.BadRequest, "the SDP must start with v=0, not with %q", strings.TrimRight(first, "\r"))
+	}
+	for s := range sdpscan.Media(sdp) {
+		if len(s.Formats) == 0 || !slices.Contains([]string{"audio", "video", "application"}, s.Kind) {
+			return nil, bridge.Errorf(bridge.BadRequest, "m-line %d is invalid", len(lines))
 		}
-		first = false
-		key, value, _ := strings.Cut(text, "=")
-		name, arg, _ := strings.Cut(value, ":")
-		switch {
-		case key == "m":
-			l, err := parseMedia(value, len(lines))
-			if err != nil {
-				return nil, err
-			}
-			l.allow(direction)
-			lines = append(lines, l)
-		case key != "a":
-		case slices.Contains([]string{"sendrecv", "sendonly", "recvonly", "inactive"}, name):
-			if len(lines) > 0 {
-				lines[len(lines)-1].allow(name)
-			} else {
-				direction = name
-			}
-		case name == "mid" && len(lines) > 0:
-			lines[len(lines)-1].mid = arg
-		case name == "rtpmap" && len(lines) > 0:
-			pt, codec, _ := strings.Cut(arg, " ")
-			codecs[strconv.Itoa(len(lines)-1)+"/"+pt] = codec
-		}
+		lines = append(lines, line{
+			kind: s.Kind, codec: chooseCodec(s), rejected: s.Rejected(),
+			mid:   cmp.Or(s.Mid, strconv.Itoa(len(lines))), // old clients send no mid
+			gets:  s.Direction == "sendrecv" || s.Direction == "sendonly",
+			sends: s.Direction == "sendrecv" || s.Direction == "recvonly",
+		})
 	}
 	if len(lines) == 0 {
 		return nil, bridge.Errorf(bridge.BadRequest, "the SDP has no m-line")
 	}
-	for i := range lines {
-		lines[i].chooseCodec(func(pt string) string { return codecs[strconv.Itoa(i)+"/"+pt] })
-	}
 	return lines, nil
 }
 
-func parseMedia(value string, index int) (line, error) {
-	f := strings.Fields(value)
-	if len(f) < 4 || !slices.Contains([]string{"audio", "video", "application"}, f[0]) {
-		return line{}, bridge.Errorf(bridge.BadRequest, "invalid m-line: %q", value)
-	}
-	// Old clients send no mid, so the index is the default.
-	return line{kind: f[0], mid: strconv.Itoa(index), codec: strings.Join(f[3:], " "), rejected: f[1] == "0"}, nil
-}
-
-// allow records the local directions that the client's direction attribute permits.
-func (l *line) allow(direction string) {
-	l.gets = direction == "sendrecv" || direction == "sendonly"
-	l.sends = direction == "sendrecv" || direction == "recvonly"
-}
-
 // chooseCodec selects Opus or VP8 if the client offers it, and otherwise its first codec.
-func (l *line) chooseCodec(name func(pt string) string) {
-	if l.kind == "application" {
-		return
+func chooseCodec(s sdpscan.Section) string {
+	names := map[string]string{}
+	for _, rtpmap := range s.Values("rtpmap") {
+		pt, name, _ := strings.Cut(rtpmap, " ")
+		names[pt] = name
 	}
-	pts := strings.Fields(l.codec)
-	best := pts[0]
-	for _, pt := range pts {
-		if n := strings.ToLower(name(pt)); strings.HasPrefix(n, "opus/") || strings.HasPrefix(n, "vp8/") {
-			best = pt
-			break
-		}
-	}
-	l.codec = strings.TrimSpace(best + " " + name(best))
+	best := s.Formats[max(0, slices.IndexFunc(s.Formats, func(pt string) bool {
+		name := strings.ToLower(names[pt])
+		return strings.HasPrefix(name, "opus/") || strings.HasPrefix(name, "vp8/")
+	}))]
+	return strings.TrimSpace(best + " " + names[best])
 }

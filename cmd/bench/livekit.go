@@ -20,6 +20,7 @@ import (
 	lk "github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
 
+	"dragoman/bridge/sdpscan"
 	"dragoman/media/synth"
 )
 
@@ -331,21 +332,14 @@ func (p *participant) offer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	kind := lk.TrackType_AUDIO
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "m=") {
-			kind = lk.TrackType_AUDIO
-			if strings.HasPrefix(line, "m=video") {
-				kind = lk.TrackType_VIDEO
-			}
-		}
-		ids := strings.Fields(strings.TrimPrefix(line, "a=msid:"))
-		if !strings.HasPrefix(line, "a=msid:") || len(ids) != 2 {
+	for s := range sdpscan.Media(text) {
+		ids := strings.Fields(s.Value("msid"))
+		if len(ids) != 2 {
 			continue
 		}
-		add := &lk.AddTrackRequest{Cid: ids[1], Name: ids[1], Type: kind, Source: lk.TrackSource_MICROPHONE, DisableRed: true}
-		if kind == lk.TrackType_VIDEO {
-			add.Source, add.Width, add.Height = lk.TrackSource_CAMERA, 1280, 720
+		add := &lk.AddTrackRequest{Cid: ids[1], Name: ids[1], Type: lk.TrackType_AUDIO, Source: lk.TrackSource_MICROPHONE, DisableRed: true}
+		if s.Kind == "video" {
+			add.Type, add.Source, add.Width, add.Height = lk.TrackType_VIDEO, lk.TrackSource_CAMERA, 1280, 720
 		}
 		if err := p.send(&lk.SignalRequest{Message: &lk.SignalRequest_AddTrack{AddTrack: add}}); err != nil {
 			return err

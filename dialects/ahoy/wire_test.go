@@ -141,7 +141,8 @@ func FuzzSDP(f *testing.F) {
 		if strings.HasPrefix(s, "v=") && string(plain) != s {
 			t.Errorf("a plain SDP was changed: %q", plain)
 		}
-		if k := sentKinds(plain); k.audio && !strings.Contains(string(plain), "m=audio ") || k.video && !strings.Contains(string(plain), "m=video ") {
+		packed := strings.Join(strings.Fields(string(plain)), "") // any white space separates the fields of an m-line
+		if k := sentKinds(plain); k.audio && !strings.Contains(packed, "m=audio") || k.video && !strings.Contains(packed, "m=video") {
 			t.Errorf("got kinds %+v without a matching m-line in %q", k, plain)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -175,26 +176,26 @@ func (d *downlink) sendOffer(ctx context.Context) error {
 		SubscriptionID: d.id, SDP: string(rewriteOffer(sdp, d.publisher.String(), d.mids, d.active)), Sections: []rose.MediaSection{},
 	}
 	for _, s := range parseSections(sdp) {
-		if m, ok := d.mids[s.mid]; ok && !s.rejected && d.active(m) {
-			d.last.Sections = append(d.last.Sections, rose.MediaSection{SDPMid: s.mid, MediaType: m})
+		if m, ok := d.mids[s.Mid]; ok && !s.Rejected() && d.active(m) {
+			d.last.Sections = append(d.last.Sections, rose.MediaSection{SDPMid: s.Mid, MediaType: m})
 		}
 	}
 	return d.t.s.sendEvent(rose.OpSDPOffer, d.last)
 }
 
 // recordMids records the media type of each new m-line of an offer.
-func (d *downlink) recordMids(all []section) {
+func (d *downlink) recordMids(all []sdpscan.Section) {
 	for _, s := range all {
-		if _, known := d.mids[s.mid]; known {
+		if _, known := d.mids[s.Mid]; known {
 			continue
 		}
-		switch stream := s.streamOf(); {
+		switch stream := streamOf(s); {
 		case strings.HasSuffix(stream, screenSuffix):
-			d.mids[s.mid] = rose.MediaScreen
-		case stream != "" && s.kind == "audio":
-			d.mids[s.mid] = rose.MediaAudio
-		case stream != "" && s.kind == "video":
-			d.mids[s.mid] = rose.MediaVideo
+			d.mids[s.Mid] = rose.MediaScreen
+		case stream != "" && s.Kind == "audio":
+			d.mids[s.Mid] = rose.MediaAudio
+		case stream != "" && s.Kind == "video":
+			d.mids[s.Mid] = rose.MediaVideo
 		}
 	}
 }

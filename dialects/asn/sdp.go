@@ -5,86 +5,28 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
+	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
 
-// section is one media section of an SDP: an m-line and the lines below it.
-type section struct {
-	kind, mid string
-	rejected  bool
-	direction string
-	lines     []string
-}
+// parseSections returns the media sections of an SDP.
+func parseSections(sdp bridge.SDP) []sdpscan.Section { return slices.Collect(sdpscan.Media(sdp)) }
 
-// sends reports whether the author of the SDP sends on the section.
-func (s section) sends() bool {
-	return !s.rejected && (s.direction == "sendrecv" || s.direction == "sendonly")
-}
-
-// receives reports whether the author of the SDP receives on the section.
-func (s section) receives() bool {
-	return !s.rejected && (s.direction == "sendrecv" || s.direction == "recvonly")
-}
-
-// parseSections returns the media sections of an SDP (RFC 8866), without the session-level lines.
-func parseSections(sdp bridge.SDP) (all []section) {
-	direction := "sendrecv"
-	for line := range strings.Lines(string(sdp)) {
-		line = strings.TrimRight(line, "\r\n")
-		if m, ok := strings.CutPrefix(line, "m="); ok {
-			f := strings.Fields(m)
-			if len(f) < 2 {
-				f = []string{"", "0"}
-			}
-			all = append(all, section{kind: f[0], rejected: f[1] == "0", direction: direction})
-			continue
-		}
-		a, isAttribute := strings.CutPrefix(line, "a=")
-		if len(all) == 0 {
-			if isAttribute && isDirection(a) {
-				direction = a
-			}
-			continue
-		}
-		last := &all[len(all)-1]
-		last.lines = append(last.lines, line)
-		if mid, ok := strings.CutPrefix(a, "mid:"); ok && isAttribute {
-			last.mid = strings.Clone(mid) // do not keep the whole SDP alive
-		} else if isAttribute && isDirection(a) {
-			last.direction = a
-		}
-	}
-	return all
-}
-
-func isDirection(a string) bool {
-	return a == "sendrecv" || a == "sendonly" || a == "recvonly" || a == "inactive"
-}
-
-// simulcast returns the layers that a section sends, lowest first. Clients list the highest first.
-func (s section) simulcast() (layers []bridge.Layer) {
-	if !slices.ContainsFunc(s.lines, func(l string) bool { return strings.HasPrefix(l, "a=simulcast:") }) {
-		return nil
-	}
-	for _, l := range s.lines {
-		if rid, ok := strings.CutPrefix(l, "a=rid:"); ok && len(layers) < bridge.MaxLayers {
-			if name, direction, _ := strings.Cut(rid, " "); strings.HasPrefix(direction, "send") {
-				layers = append(layers, bridge.Layer{RID: strings.Clone(name)})
-			}
-		}
-	}
-	slices.Reverse(layers)
-	return layers
+// simulcastLayers returns the highest bridge.MaxLayers layers that a section sends, lowest first.
+func simulcastLayers(s sdpscan.Section) []bridge.Layer {
+	layers := dialects.SimulcastLayers(s)
+	return slices.Clone(layers[max(0, len(layers)-bridge.MaxLayers):])
 }
 
 // mediaTypesByMid returns the media type of each mid of a client's offer: from declared or, if declared is nil, by the
 // rule of PROTOCOL.md 11.2. It omits sections that do not send or whose kind does not match the type.
-func mediaTypesByMid(all []section, declared []rose.MediaSection) map[string]rose.ConferenceMediaType {
+func mediaTypesByMid(all []sdpscan.Section, declared []rose.MediaSection) map[string]rose.ConferenceMediaType {
 	out := map[string]rose.ConferenceMediaType{}
 	if declared != nil {
 		for _, m := range declared {
-			i := slices.IndexFunc(all, func(s section) bool { return s.mid == m.SDPMid })
-			if i >= 0 && all[i].sends() && kindMatches(all[i].kind, m.MediaType) {
+			i := slices.IndexFunc(all, func(s sdpscan.Section) bool { return s.Mid == m.SDPMid })
+			if i >= 0 && all[i].Sends() && kindMatches(all[i].Kind, m.MediaType) {
 				out[m.SDPMid] = m.MediaType
 			}
 		}
@@ -92,10 +34,10 @@ func mediaTypesByMid(all []section, declared []rose.MediaSection) map[string]ros
 	}
 	next := map[string][]rose.ConferenceMediaType{"audio": {rose.MediaAudio}, "video": {rose.MediaVideo, rose.MediaScreen}}
 	for _, s := range all {
-		if rest := next[s.kind]; len(rest) > 0 {
-			next[s.kind] = rest[1:]
-			if s.sends() {
-				out[s.mid] = rest[0]
+		if rest := next[s.Kind]; len(rest) > 0 {
+			next[s.Kind] = rest[1:]
+			if s.Sends() {
+				out[s.Mid] = rest[0]
 			}
 		}
 	}
@@ -128,14 +70,9 @@ func mediaStream(who bridge.ParticipantID, src bridge.Source) string {
 const screenSuffix = "-screen"
 
 // streamOf returns the MediaStream that a section of an offer announces.
-func (s section) streamOf() string {
-	for _, l := range s.lines {
-		if msid, ok := strings.CutPrefix(l, "a=msid:"); ok {
-			id, _, _ := strings.Cut(msid, " ")
-			return id
-		}
-	}
-	return ""
+func streamOf(s sdpscan.Section) string {
+	id, _, _ := strings.Cut(s.Value("msid"), " ")
+	return id
 }
 
 // rewriteOffer rewrites an offer as clients expect it (PROTOCOL.md 11.2): unsubscribed media are inactive, and
@@ -144,7 +81,7 @@ func rewriteOffer(sdp bridge.SDP, party string, media map[string]rose.Conference
 	parts := strings.Split(string(sdp), "\r\nm=")
 	for i, part := range parts[1:] {
 		s := parseSections(bridge.SDP("m=" + part))[0]
-		m, known := media[s.mid]
+		m, known := media[s.Mid]
 		if !known {
 			continue
 		}
@@ -160,7 +97,7 @@ func rewriteSection(part, party string, m rose.ConferenceMediaType, active bool)
 	for _, l := range lines {
 		a := strings.TrimPrefix(l, "a=")
 		switch {
-		case isDirection(a) && !active:
+		case sdpscan.IsDirection(a) && !active:
 			l = "a=inactive"
 		case strings.HasPrefix(a, "msid:"):
 			if !active {

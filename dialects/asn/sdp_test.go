@@ -17,11 +17,11 @@ func TestSections(t *testing.T) {
 	all := parseSections(testSDP)
 	var got []string
 	for _, s := range all {
-		word := s.kind + s.mid
-		if s.sends() {
+		word := s.Kind + s.Mid
+		if s.Sends() {
 			word += ">"
 		}
-		if s.receives() {
+		if s.Receives() {
 			word += "<"
 		}
 		got = append(got, word)
@@ -29,10 +29,10 @@ func TestSections(t *testing.T) {
 	if s := strings.Join(got, " "); s != "audio0> video1>< video2 video3< 4" {
 		t.Errorf("%s", s)
 	}
-	if layers := all[1].simulcast(); len(layers) != 2 || layers[0].RID != "q" || layers[1].RID != "f" {
+	if layers := simulcastLayers(all[1]); len(layers) != 2 || layers[0].RID != "q" || layers[1].RID != "f" {
 		t.Errorf("layers %v", layers)
 	}
-	if all[0].simulcast() != nil || all[0].streamOf() != "s" || all[1].streamOf() != "" {
+	if simulcastLayers(all[0]) != nil || streamOf(all[0]) != "s" || streamOf(all[1]) != "" {
 		t.Error("wrong simulcast layers or stream IDs")
 	}
 }
@@ -104,8 +104,8 @@ func FuzzSections(f *testing.F) {
 		all := parseSections(bridge.SDP(text))
 		media := mediaTypesByMid(all, nil)
 		for _, s := range all {
-			_ = s.simulcast()
-			_ = s.streamOf()
+			_ = simulcastLayers(s)
+			_ = streamOf(s)
 		}
 		on := rewriteOffer(bridge.SDP(text), "p", media, func(rose.ConferenceMediaType) bool { return true })
 		if got := parseSections(on); len(got) > len(all) {

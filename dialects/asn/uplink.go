@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -105,9 +106,9 @@ func (u *uplink) answerOffer(ctx context.Context, offer bridge.SDP, declared []r
 	media := mediaTypesByMid(all, declared)
 	claims := map[bridge.Source][]string{}
 	for _, s := range all {
-		if m, ok := media[s.mid]; ok && u.t.capable(m) && u.t.me.info().Can.Has(permission(m)) {
+		if m, ok := media[s.Mid]; ok && u.t.capable(m) && u.t.me.info().Can.Has(permission(m)) {
 			src := trackSlotOf(m).source
-			claims[src] = append(claims[src], s.mid)
+			claims[src] = append(claims[src], s.Mid)
 		}
 	}
 	if len(claims) == 0 {
@@ -157,17 +158,17 @@ func (u *uplink) assignMids(mids map[bridge.Source][]string) error {
 
 // recordTracks records the negotiated tracks. Publications are based on the SDP, because other parties subscribe
 // before the first packets arrive.
-func (u *uplink) recordTracks(offer, answer []section) {
+func (u *uplink) recordTracks(offer, answer []sdpscan.Section) {
 	for _, s := range u.streams {
 		s.audio, s.video, s.layers = false, false, nil
 		for i, a := range answer {
-			if !slices.Contains(s.mids, a.mid) || !a.receives() {
+			if !slices.Contains(s.mids, a.Mid) || !a.Receives() {
 				continue
 			}
-			s.audio = s.audio || a.kind == "audio"
-			s.video = s.video || a.kind == "video"
-			if a.kind == "video" && i < len(offer) {
-				s.layers = offer[i].simulcast()
+			s.audio = s.audio || a.Kind == "audio"
+			s.video = s.video || a.Kind == "video"
+			if a.Kind == "video" && i < len(offer) {
+				s.layers = simulcastLayers(offer[i])
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
 )
 
 // mediaSection holds the parts of an SDP media section that identify its track.
@@ -17,45 +18,36 @@ type mediaSection struct {
 }
 
 // mediaSections parses the audio and video sections of an SDP.
-func mediaSections(s bridge.SDP) (all []mediaSection) {
-	for _, section := range strings.Split(string(s), "\nm=")[1:] {
-		kind, rest, _ := strings.Cut(section, " ")
-		if kind != "audio" && kind != "video" {
+func mediaSections(sdp bridge.SDP) (all []mediaSection) {
+	for s := range sdpscan.Media(sdp) {
+		if s.Kind != "audio" && s.Kind != "video" {
 			continue
 		}
-		l := mediaSection{kind: kind, sends: true, gets: true}
-		for text := range strings.Lines(rest) {
-			l.parseAttribute(strings.TrimRight(text, "\r\n"))
+		active := (!s.Rejected() || s.Has("bundle-only")) && !s.Has("inactive")
+		l := mediaSection{
+			kind: s.Kind, mid: copyID(s.Mid), rids: simulcastRIDs(s.Value("simulcast")),
+			sends: active && !s.Has("recvonly"), gets: active && !s.Has("sendonly"),
 		}
-		if port, _, _ := strings.Cut(rest, " "); port == "0" && !strings.Contains(rest, "a=bundle-only") {
-			l.sends, l.gets = false, false
+		for _, msid := range s.Values("msid") {
+			l.stream, l.track, _ = strings.Cut(msid, " ")
 		}
 		all = append(all, l)
 	}
 	return all
 }
 
-// parseAttribute applies one SDP attribute line.
-func (l *mediaSection) parseAttribute(text string) {
-	key, value, _ := strings.Cut(strings.TrimPrefix(text, "a="), ":")
-	switch key {
-	case "mid":
-		l.mid = copyID(value)
-	case "msid":
-		l.stream, l.track, _ = strings.Cut(value, " ")
-	case "sendonly", "recvonly", "inactive":
-		l.sends, l.gets = key == "sendonly", key == "recvonly"
-	case "simulcast":
-		_, list, _ := strings.Cut(value, "send ")
-		list, _, _ = strings.Cut(list, " ")
-		for rid := range strings.SplitSeq(list, ";") {
-			if rid, _, _ = strings.Cut(strings.TrimPrefix(rid, "~"), ","); rid != "" && len(l.rids) <= bridge.MaxLayers { // keep one more than the limit, so that the room refuses the track
-				l.rids = append(l.rids, copyID(strings.TrimPrefix(rid, "~")))
-			}
+// simulcastRIDs returns the sent layers in the value of a=simulcast (RFC 8853), lowest first.
+func simulcastRIDs(value string) (rids []string) {
+	_, list, _ := strings.Cut(value, "send ")
+	list, _, _ = strings.Cut(list, " ")
+	for rid := range strings.SplitSeq(list, ";") {
+		if rid, _, _ = strings.Cut(strings.TrimPrefix(rid, "~"), ","); rid != "" && len(rids) <= bridge.MaxLayers { // keep one more than the limit, so that the room refuses the track
+			rids = append(rids, copyID(strings.TrimPrefix(rid, "~")))
 		}
-		// Browsers list the lowest layer first, the Rust SDK core the highest.
-		slices.SortStableFunc(l.rids, func(a, b string) int { return slices.Index(ridsByQuality, a) - slices.Index(ridsByQuality, b) })
 	}
+	// Browsers list the lowest layer first, the Rust SDK core the highest.
+	slices.SortStableFunc(rids, func(a, b string) int { return slices.Index(ridsByQuality, a) - slices.Index(ridsByQuality, b) })
+	return rids
 }
 
 // maxID is the longest mid or rid that an RTP header extension can carry, in bytes (RFC 8285).

@@ -1,10 +1,10 @@
 package nkmedia
 
 import (
-	"slices"
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
 )
 
 // kinds is a set of tracks: audio, video or both.
@@ -22,27 +22,7 @@ func kindsOf(p bridge.Publication) kinds {
 // receivedKinds returns the tracks that the answerer will receive. A publication is announced with these tracks,
 // before its first packets arrive (PROTOCOL.md 10.3).
 func receivedKinds(answer bridge.SDP) (k kinds) {
-	kind, on := "", false
-	done := func() {
-		k.audio = k.audio || on && kind == "audio"
-		k.video = k.video || on && kind == "video"
-	}
-	for line := range strings.Lines(string(answer)) {
-		line = strings.TrimRight(line, "\r\n")
-		if m, ok := strings.CutPrefix(line, "m="); ok {
-			done()
-			f := strings.Fields(m)
-			kind, on = "", len(f) > 1 && f[1] != "0"
-			if len(f) > 0 {
-				kind = f[0]
-			}
-			continue
-		}
-		if slices.Contains([]string{"a=inactive", "a=sendonly"}, line) {
-			on = false
-		}
-	}
-	done()
+	k.audio, k.video = sdpscan.Kinds(answer, sdpscan.Section.Receives)
 	return k
 }
 
