@@ -15,30 +15,14 @@ import (
 // bus is a hidden room through which a party is reached from any connection or node. Each party has a hidden
 // participant there, its inbox, with the party's own participant ID, so no registry is needed. The bus carries
 // HTTP calls that have a session token, and lets a reconnecting client find its party.
-//
-// Clients cannot join the bus, because its name and password are derived from the cluster key.
 type bus struct {
+	dialects.Bus
 	host bridge.Host
-	id   bridge.RoomID
-	spec bridge.Spec
 }
 
 func newBus(env dialects.Env) bus {
-	secret := func(use string) string { return hex.EncodeToString(env.IDs.Key("asn-house-" + use)[:16]) }
-	s := bridge.Secret(secret("secret"))
-	return bus{
-		host: env.Host,
-		id:   bridge.RoomID("asn*" + secret("name")),
-		spec: bridge.Spec{
-			Keep: true, Settings: bridge.Settings{Unlisted: true}, // hidden participants do not count, so the room is always empty
-			Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: s, bridge.Speaker: s, bridge.Listener: s},
-		},
-	}
-}
-
-// joinRequest returns the request to join the bus. The zero id selects a random one.
-func (h bus) joinRequest(id bridge.ParticipantID) bridge.JoinRequest {
-	return bridge.JoinRequest{Room: h.id, Create: &h.spec, ID: id, Kind: bridge.Service, AtMost: bridge.Speaker, Dialect: Name}
+	derive := func(use string) string { return hex.EncodeToString(env.IDs.Key("asn-house-" + use)[:16]) }
+	return bus{dialects.NewBus(Name, bridge.RoomID("asn*"+derive("name")), bridge.Secret(derive("secret"))), env.Host}
 }
 
 // Topics of messages on the bus, and between asn parties in a room.
@@ -126,7 +110,7 @@ func (m reassembler) add(e bridge.Data) (n string, message []byte) {
 func (h bus) request(ctx context.Context, to bridge.ParticipantID, topic string, c busCall) (r busReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	s, err := h.host.Join(ctx, h.joinRequest(bridge.ParticipantID{}))
+	s, err := h.host.Join(ctx, h.JoinRequest(bridge.ParticipantID{}))
 	if err != nil {
 		return r, err
 	}

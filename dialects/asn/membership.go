@@ -74,7 +74,7 @@ func (d *server) newMembership(ctx context.Context, s *connHandler, session *bri
 
 // attach creates the party's inbox and adds the party to its connection.
 func (t *membership) attach(ctx context.Context) error {
-	inbox, err := t.s.c.Join(ctx, t.d.bus.joinRequest(t.id))
+	inbox, err := t.s.c.Join(ctx, t.d.bus.JoinRequest(t.id))
 	if err != nil {
 		return err
 	}

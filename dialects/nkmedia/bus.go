@@ -13,13 +13,10 @@ import (
 	"dragoman/dialects"
 )
 
-// bus is a hidden room through which connections send each other messages, across nodes. Clients cannot join it:
-// its name and its password are derived from the cluster key.
+// bus is a hidden room through which connections send each other messages.
 type bus struct {
-	room   bridge.RoomID
-	spec   bridge.Spec
-	secret bridge.Secret
-	key    []byte
+	dialects.Bus
+	key []byte // derives participant IDs
 }
 
 // buses are the three hidden rooms of this dialect.
@@ -42,25 +39,19 @@ func newBuses(ids dialects.IDs) buses {
 		return base64.RawURLEncoding.EncodeToString(h.Sum(nil))
 	}
 	make := func(name string) bus {
-		secret := bridge.Secret(mac("secret/" + name))
-		return bus{
-			room: bridge.RoomID("nkmedia*" + name + "*" + mac("name/"+name)), key: key, secret: secret,
-			spec: bridge.Spec{
-				Keep: true, Settings: bridge.Settings{Unlisted: true}, // hidden participants do not count, so the room is always empty
-				Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: secret, bridge.Speaker: secret, bridge.Listener: secret},
-			},
-		}
+		room := bridge.RoomID("nkmedia*" + name + "*" + mac("name/"+name))
+		return bus{dialects.NewBus(Name, room, bridge.Secret(mac("secret/"+name))), key}
 	}
 	// The names are part of the room IDs, which must be the same on all nodes.
 	h := buses{make("house"), make("desk"), make("stage")}
-	h.events.spec.Keep = false
+	h.events.Spec.Keep = false
 	return h
 }
 
 // id derives a participant ID on the bus from a session ID that clients know.
 func (h bus) id(session string) bridge.ParticipantID {
 	m := hmac.New(sha256.New, h.key)
-	m.Write([]byte("seat/" + string(h.room) + "/" + session))
+	m.Write([]byte("seat/" + string(h.Room) + "/" + session))
 	id, _ := bridge.ParticipantIDFrom(m.Sum(nil)[:16])
 	return id
 }
@@ -68,10 +59,9 @@ func (h bus) id(session string) bridge.ParticipantID {
 // joinRequest returns the request to join the bus as a hidden participant. The join fails if id is taken. A zero
 // id selects a random one.
 func (h bus) joinRequest(id bridge.ParticipantID) bridge.JoinRequest {
-	return bridge.JoinRequest{
-		Room: h.room, Create: &h.spec, ID: id, New: true,
-		Kind: bridge.Service, AtMost: bridge.Speaker, Dialect: Name,
-	}
+	req := h.JoinRequest(id)
+	req.New = true
+	return req
 }
 
 // Topics of messages between connections, each with the type of its payload.
@@ -213,7 +203,7 @@ func (s *connHandler) emit(ctx context.Context, t topic, body object, room bridg
 // publishEvent sends an event to the event bus, unless no other connection is on that bus.
 func (s *connHandler) publishEvent(ctx context.Context, t busEvent) error {
 	h := s.d.buses.events
-	info, err := s.d.env.Host.Lookup(ctx, h.room)
+	info, err := s.d.env.Host.Lookup(ctx, h.Room)
 	alone := 0
 	if s.eventFeed != nil {
 		alone = 1
@@ -257,7 +247,7 @@ func (s *connHandler) syncEventBus(ctx context.Context) error {
 	switch {
 	case wanted && s.eventFeed == nil:
 		h := s.d.buses.events
-		x, err := s.join(ctx, bridge.JoinRequest{Room: h.room, Create: &h.spec, Secret: h.secret}, eventBusHandler{s})
+		x, err := s.join(ctx, bridge.JoinRequest{Room: h.Room, Create: &h.Spec, Secret: h.Spec.Secrets[bridge.Moderator]}, eventBusHandler{s})
 		if err != nil {
 			return err
 		}

@@ -173,7 +173,7 @@ func (s *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) 
 // echoRoom creates the private room of an echo session.
 func (s *connHandler) echoRoom(ctx context.Context, m *mediaSession) (bridge.RoomID, bool, error) {
 	h := s.d.buses.events
-	room := h.room + bridge.RoomID("*"+m.pub.String()[:8])
+	room := h.Room + bridge.RoomID("*"+m.pub.String()[:8])
 	return room, false, s.d.env.Host.Create(ctx, bridge.Spec{ID: room, Settings: bridge.Settings{Unlisted: true}, NeverJoined: negotiateTime, EmptyTimeout: 1})
 }
 

@@ -9,36 +9,16 @@ import (
 	"dragoman/dialects"
 )
 
-// bus is a hidden room through which Spreed sessions reach each other, across rooms and nodes. Each connection
-// joins it as a hidden participant, with the participant id that is encoded in its public Id, so no registry is
-// needed. Hidden participants cause no events.
-//
-// Clients cannot join the bus: its name and password are derived from the cluster key.
+// bus is a hidden room through which Spreed sessions reach each other. Each connection joins it with the
+// participant id that is encoded in its public Id, so no registry is needed.
 type bus struct {
+	dialects.Bus
 	host bridge.Host
-	id   bridge.RoomID
-	spec bridge.Spec
 }
 
 func newBus(env dialects.Env) bus {
-	f := idCodec{env.IDs}
-	secret := bridge.Secret(f.mac("spreed-house", []byte("secret")))
-	return bus{
-		host: env.Host,
-		id:   bridge.RoomID("spreed*" + f.mac("spreed-house", []byte("name"))),
-		spec: bridge.Spec{
-			Keep: true, Settings: bridge.Settings{Unlisted: true}, // hidden participants are not counted, so the room always looks empty
-			Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: secret, bridge.Speaker: secret, bridge.Listener: secret},
-		},
-	}
-}
-
-// joinRequest returns the request to join the bus as id. The zero id selects a random one.
-func (h bus) joinRequest(id bridge.ParticipantID) bridge.JoinRequest {
-	return bridge.JoinRequest{
-		Room: h.id, Create: &h.spec, ID: id,
-		Kind: bridge.Service, AtMost: bridge.Speaker, Dialect: Name,
-	}
+	derive := func(use string) string { return idCodec{env.IDs}.mac("spreed-house", []byte(use)) }
+	return bus{dialects.NewBus(Name, bridge.RoomID("spreed*"+derive("name")), bridge.Secret(derive("secret"))), env.Host}
 }
 
 // Topics of messages between connection handlers. The first group is sent over the bus. The second is sent through
@@ -94,7 +74,7 @@ type busResponse struct {
 func (h bus) roundTrip(ctx context.Context, to bridge.ParticipantID, topic string, q busRequest) ([]busResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, busTimeout)
 	defer cancel()
-	s, err := h.host.Join(ctx, h.joinRequest(bridge.ParticipantID{}))
+	s, err := h.host.Join(ctx, h.JoinRequest(bridge.ParticipantID{}))
 	if err != nil {
 		return nil, err
 	}

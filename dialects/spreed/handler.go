@@ -80,7 +80,7 @@ func (s *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	}
 	s.id = s.ids.session(s.me)
 	c.Log = c.Log.With("participant", s.me)
-	mailbox, err := c.Join(ctx, s.bus.joinRequest(s.me))
+	mailbox, err := c.Join(ctx, s.bus.JoinRequest(s.me))
 	if err != nil {
 		return err
 	}

@@ -194,7 +194,7 @@ func (s *connHandler) joinUserIndex(ctx context.Context) {
 		if bridge.CodeOf(s.mailbox.Do(ctx, probe)) != bridge.NotFound {
 			continue // another session has this id
 		}
-		x, err := s.c.Join(ctx, s.bus.joinRequest(id))
+		x, err := s.c.Join(ctx, s.bus.JoinRequest(id))
 		if err == nil {
 			s.index = x
 		}
