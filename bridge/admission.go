@@ -33,8 +33,8 @@ func (p admission) isVerified() bool {
 	return p.trusted || p.role == Moderator && (p.moderatorSecret || p.namedModerator)
 }
 
-// equalSecrets is the default secret check. It takes constant time, regardless of the lengths.
-func equalSecrets(stored, given Secret) bool {
+// EqualSecrets compares plain-text secrets in constant time, regardless of their lengths.
+func EqualSecrets(stored, given Secret) bool {
 	a, b := sha256.Sum256([]byte(stored)), sha256.Sum256([]byte(given))
 	return subtle.ConstantTimeCompare(a[:], b[:]) == 1
 }

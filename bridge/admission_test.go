@@ -62,7 +62,7 @@ func TestRoleBySecret(t *testing.T) {
 			}
 		}
 		t.Run(fmt.Sprintf("%s given %q", r.secrets, string(r.given)), func(t *testing.T) {
-			p, err := roleBySecret(d, r.given, equalSecrets)
+			p, err := roleBySecret(d, r.given, EqualSecrets)
 			switch {
 			case r.want == wrong && CodeOf(err) == WrongSecret:
 			case r.want == none && CodeOf(err) == Unauthenticated:
@@ -90,13 +90,13 @@ func TestDefaultRole(t *testing.T) {
 		{map[Role]Secret{Speaker: "s"}, "s", Speaker}, // the default role prevents the promotion to moderator
 	}
 	for _, r := range rows {
-		p, err := roleBySecret(admissionRules{secrets: r.secrets, defaultRole: Listener}, r.given, equalSecrets)
+		p, err := roleBySecret(admissionRules{secrets: r.secrets, defaultRole: Listener}, r.given, EqualSecrets)
 		if err != nil || p.role != r.want {
 			t.Errorf("%v given %q: role %d, %v; want %d", r.secrets, string(r.given), p.role, err, r.want)
 		}
 	}
 	// If speakers need a secret, the default role does not bypass it.
-	p, err := roleBySecret(admissionRules{secrets: map[Role]Secret{Speaker: "s"}, defaultRole: Moderator}, "", equalSecrets)
+	p, err := roleBySecret(admissionRules{secrets: map[Role]Secret{Speaker: "s"}, defaultRole: Moderator}, "", EqualSecrets)
 	if err != nil || p.role != Listener {
 		t.Errorf("role %d, %v", p.role, err)
 	}
@@ -120,7 +120,7 @@ func TestAdmissionWithGrants(t *testing.T) {
 		{"a wrong secret", secured, JoinRequest{Secret: "x", AtMost: Moderator}, admission{}, WrongSecret},
 	}
 	for _, r := range rows {
-		p, err := checkAdmission(r.door, r.req, equalSecrets)
+		p, err := checkAdmission(r.door, r.req, EqualSecrets)
 		if p != r.want || CodeOf(err) != r.code {
 			t.Errorf("%s: %+v, %v; want %+v, %v", r.name, p, err, r.want, r.code)
 		}

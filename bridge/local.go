@@ -62,7 +62,7 @@ type Local struct {
 // NewLocal creates a Local. Call Close to stop its goroutines.
 func NewLocal(cfg LocalConfig) *Local {
 	if cfg.Check == nil {
-		cfg.Check = equalSecrets
+		cfg.Check = EqualSecrets
 	}
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)

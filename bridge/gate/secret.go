@@ -2,7 +2,6 @@ package gate
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
 	"fmt"
@@ -55,8 +54,7 @@ func Check(stored, given bridge.Secret) (same bool) {
 		}
 		hashSlots.run(func() { same = bcrypt.CompareHashAndPassword([]byte(s), []byte(given)) == nil })
 	default:
-		a, b := sha256.Sum256([]byte(stored)), sha256.Sum256([]byte(given))
-		same = subtle.ConstantTimeCompare(a[:], b[:]) == 1
+		same = bridge.EqualSecrets(stored, given)
 	}
 	return same
 }

@@ -2,7 +2,6 @@ package k3k
 
 import (
 	"crypto/md5" // avatar services require MD5
-	"crypto/subtle"
 	"encoding/hex"
 	"net/http"
 	"strconv"
@@ -13,11 +12,6 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
-
-// passwordMatches reports whether given is the room's password. The room must have one.
-func passwordMatches(r persist.StoredRoom, given string) bool {
-	return subtle.ConstantTimeCompare([]byte(r.Spec.Secrets[bridge.Speaker]), []byte(given)) == 1
-}
 
 func (d *server) credentials(r *request) bridge.Credentials {
 	return bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request)}

@@ -320,7 +320,8 @@ func (d *server) verifyPassword(r *request, at roomRef, given string) (string, e
 	if password(*at.stored) != nil {
 		who := d.credentials(r)
 		who.Room, who.Secret = at.id, bridge.Secret(given)
-		if err := bridge.VerifySecret(r.ctx(), d.env.Gate, who, passwordMatches(*at.stored, given)); err != nil {
+		matches := bridge.EqualSecrets(at.stored.Spec.Secrets[bridge.Speaker], who.Secret)
+		if err := bridge.VerifySecret(r.ctx(), d.env.Gate, who, matches); err != nil {
 			return "", passwordError(err)
 		}
 	}
