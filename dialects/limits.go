@@ -53,25 +53,3 @@ type Counts struct {
 	Revoked                                                atomic.Int64 // tokens refused and sessions ended because their login is no longer valid
 	DataStalled                                            atomic.Int64 // receivers disconnected by a DataQueue
 }
-
-// A bucket is a token bucket (one token a frame). It is used by one goroutine.
-type bucket struct {
-	rate   float64
-	burst  float64
-	tokens float64
-	last   time.Time
-}
-
-func newBucket(l Limits) *bucket {
-	return &bucket{rate: l.Rate, burst: float64(l.Burst), tokens: float64(l.Burst), last: time.Now()}
-}
-
-// take consumes a token and returns how long the caller must wait for it.
-func (b *bucket) take(now time.Time) time.Duration {
-	b.tokens = min(b.burst, b.tokens+b.rate*now.Sub(b.last).Seconds()) - 1
-	b.last = now
-	if b.tokens >= 0 {
-		return 0
-	}
-	return time.Duration(-b.tokens / b.rate * float64(time.Second))
-}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
 )
@@ -208,7 +209,7 @@ func (c *Conn) has(x *bridge.Session) bool { return slices.Contains(c.sessions, 
 // read passes frames to the main loop one at a time. It reads the next frame only after the previous one was
 // accepted, which applies backpressure to the client.
 func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct{}) error {
-	tokens, renew := newBucket(c.limits), true
+	tokens, renew := rate.NewLimiter(rate.Limit(c.limits.Rate), c.limits.Burst), true
 	c.handleControlFrames(ctx, idle)
 	for {
 		if renew {
@@ -228,7 +229,7 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct
 		}
 		wait := time.Duration(0)
 		if !c.takeResponseCredit() {
-			wait = tokens.take(time.Now())
+			wait = tokens.Reserve().Delay()
 		}
 		if wait > 0 && !c.throttle(ctx, wait) {
 			return ErrGone
