@@ -22,6 +22,7 @@ func TestLibraryImports(t *testing.T) {
 		{"github.com/caddyserver/", []string{"dragoman/cmd/serve"}, "certificates come from one place"},
 		{"github.com/spf13/cobra", []string{"dragoman/cmd/dragoman"}, "the command line is one folder"},
 		{"dragoman/dialects/all", []string{"dragoman/cmd/serve", "dragoman/cmd/dragoman", "dragoman/cmd/doctor"}, "only the commands list the dialects"},
+		{"github.com/santhosh-tekuri/", []string{"dragoman/e2e/dialecttest"}, "only tests validate frames against a schema"},
 		{"github.com/zitadel/", []string{"dragoman/bridge/gate/oidctest"}, "only tests need an issuer of their own"},
 		{"dragoman/bridge/gate/oidctest", nil, "only tests need an issuer of their own"},
 		{"github.com/livekit/server-sdk-go", []string{"dragoman/cluster/livekit", "dragoman/cluster/livekit/quiet", "dragoman/cluster/livekit/guest", "dragoman/cluster/livekit/livekittest", "dragoman/e2e/driver"}, "only the federation and LiveKit's scripted clients know its SDK"},

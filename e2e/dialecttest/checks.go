@@ -1,6 +1,8 @@
 package dialecttest
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -12,8 +14,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
 	"dragoman/dialects"
-	"dragoman/dialects/schematest"
 	"dragoman/dialects/transcript"
 )
 
@@ -33,22 +36,47 @@ func (f frameCheck) Frame(_ dialects.ConnID, dir dialects.Direction, data []byte
 	}
 }
 
-// Schema returns an Options.Check for the JSON schema in a file, which it reads once.
+// Schema returns an Options.Check for the JSON schema (draft 2020-12) in a file, which it reads once. An unknown
+// keyword or a reference to another document is an error.
 func Schema(file string) func(frame []byte) error {
-	load := sync.OnceValues(func() (*schematest.Schema, error) {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		return schematest.Parse(text)
-	})
+	load := sync.OnceValues(func() (*jsonschema.Schema, error) { return compileSchema(file) })
 	return func(frame []byte) error {
 		schema, err := load()
 		if err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
-		return schema.Check(frame)
+		v, err := jsonschema.UnmarshalJSON(bytes.NewReader(frame))
+		if err != nil {
+			return err
+		}
+		return schema.Validate(v)
 	}
+}
+
+func compileSchema(file string) (*jsonschema.Schema, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
+	if err != nil {
+		return nil, err
+	}
+	// JSON Schema ignores a misspelled keyword. This metaschema refuses it, at any depth.
+	strict := map[string]any{"$dynamicAnchor": "meta", "$ref": jsonschema.Draft2020.String(), "unevaluatedProperties": false}
+	c := jsonschema.NewCompiler()
+	c.UseLoader(jsonschema.SchemeURLLoader{}) // loads nothing; the standard metaschemas are embedded
+	if err := errors.Join(c.AddResource("urn:dragoman:strict", strict), c.AddResource(file, doc)); err != nil {
+		return nil, err
+	}
+	meta, err := c.Compile("urn:dragoman:strict")
+	if err != nil {
+		return nil, err
+	}
+	if err := meta.Validate(doc); err != nil {
+		return nil, err
+	}
+	return c.Compile(file)
 }
 
 // Spoken is transcript.Types, summed over several folders.

@@ -1,6 +1,10 @@
-package schematest
+package dialecttest
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
 
 const schema = `{"$defs":{"id":{"type":"string","minLength":2,"pattern":"^[a-z]+$"}},
  "oneOf":[
@@ -8,11 +12,17 @@ const schema = `{"$defs":{"id":{"type":"string","minLength":2,"pattern":"^[a-z]+
   {"type":"object","properties":{"kind":{"const":"b"},"all":{"type":"array","minItems":1,"items":{"enum":["x","y"]}},"on":{"type":"boolean"}},"required":["kind"]}
  ]}`
 
-func TestCheck(t *testing.T) {
-	s, err := Parse([]byte(schema))
-	if err != nil {
+func writeSchema(t *testing.T, text string) (file string) {
+	t.Helper()
+	file = filepath.Join(t.TempDir(), "schema.json")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	return file
+}
+
+func TestSchemaChecksFrames(t *testing.T) {
+	check := Schema(writeSchema(t, schema))
 	for frame, ok := range map[string]bool{
 		`{"kind":"a","id":"xy"}`:             true,
 		`{"kind":"a","id":"xy","n":1}`:       true,
@@ -31,24 +41,25 @@ func TestCheck(t *testing.T) {
 		`{"kind":"b","all":["z"]}`:           false,
 		`{"kind":"b","on":"yes"}`:            false,
 		`{"kind":"c"}`:                       false,
+		`{"kind":"b"} 1`:                     false,
 		`[]`:                                 false,
 		`{`:                                  false,
 	} {
-		if err := s.Check([]byte(frame)); (err == nil) != ok {
+		if err := check([]byte(frame)); (err == nil) != ok {
 			t.Errorf("%s: %v", frame, err)
 		}
 	}
 }
 
-func TestParse(t *testing.T) {
-	if _, err := Parse([]byte(`{"maximum":5}`)); err == nil {
-		t.Error("an unknown keyword was accepted")
-	}
-	s, err := Parse([]byte(`{"$ref":"#/$defs/none"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if s.Check([]byte(`1`)) == nil {
-		t.Error("a reference to a missing definition was accepted")
+func TestInvalidSchema(t *testing.T) {
+	for name, text := range map[string]string{
+		"an unknown keyword":                  `{"maximun":5}`,
+		"a nested unknown keyword":            `{"properties":{"a":{"oneOf":[{"requierd":["b"]}]}}}`,
+		"a reference to a missing definition": `{"$ref":"#/$defs/none"}`,
+		"a reference to another document":     `{"$ref":"file://` + filepath.ToSlash(writeSchema(t, `{}`)) + `"}`,
+	} {
+		if Schema(writeSchema(t, text))([]byte(`1`)) == nil {
+			t.Errorf("%s was accepted", name)
+		}
 	}
 }
