@@ -289,7 +289,7 @@ func TestPublicAndClosedRoomsDoNotMerge(t *testing.T) {
 			was, err := younger.HandOver(t.Context(), younger.ID)
 			expectCode(t, err, 0)
 			out := bridge.NewOutbox(16, nil)
-			state, links, err := older.ClaimLocalMembers(t.Context(), older.ID, claimsOf(was), []*bridge.Outbox{out}, &was, nil)
+			state, links, err := older.ClaimMembers(t.Context(), older.ID, claimsOf(was), []*bridge.Outbox{out}, &was, nil)
 			expectCode(t, err, 0)
 			if accepted := links[0] != nil; accepted != c.merges || (len(state.Members) == 1) != c.merges {
 				t.Errorf("claim accepted: %t; the room has %d members", accepted, len(state.Members))

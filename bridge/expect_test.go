@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 )
 
 // A reopened room reserves the members that their nodes have not claimed yet. Other members receive Changed if a
@@ -25,7 +26,7 @@ func TestReopenedRoomReservesMembers(t *testing.T) {
 		l := newLocal(t, bridge.LocalConfig{})
 		expectCode(t, l.Reopen(was), 0)
 		bob := bridge.NewNodeQueue(0)
-		is, _, err := l.ClaimMembers(ctx(t), "r", bob, []bridge.Claim{at(id(c.bob))})
+		is, _, err := bridgetest.Claim(ctx(t), l, "r", bob, []bridge.Claim{at(id(c.bob))})
 		expectCode(t, err, 0)
 		equal(t, "members without the hidden one", len(is.Members), 4)
 		equal(t, "streams", len(is.Publications), 1)
@@ -35,7 +36,7 @@ func TestReopenedRoomReservesMembers(t *testing.T) {
 		ann := at(id(c.ann))
 		ann.Member.Participant.Hand = time.Now()
 		ann.Publications = nil
-		_, links, err := l.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), []bridge.Claim{ann})
+		_, links, err := bridgetest.Claim(ctx(t), l, "r", bridge.NewNodeQueue(0), []bridge.Claim{ann})
 		expectCode(t, err, 0)
 		expectCode(t, links[0].Do(ctx(t), bridge.Rename{Name: "Anna"}), 0)
 		time.Sleep(10 * time.Second) // in a synctest bubble
@@ -61,7 +62,7 @@ func TestReopenedRoomReservesMembers(t *testing.T) {
 		delete(told, "changed Ann")
 		delete(told, "changed Anna")
 		equal(t, "other events", len(told), 0)
-		after, _, err := l.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), nil)
+		after, _, err := bridgetest.Claim(ctx(t), l, "r", bridge.NewNodeQueue(0), nil)
 		expectCode(t, err, 0)
 		equal(t, "members", len(after.Members), 2)
 		info, err := l.Lookup(ctx(t), "r")

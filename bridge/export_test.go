@@ -59,3 +59,16 @@ func (l *Local) Stall(ctx context.Context, id RoomID) (release func()) {
 	<-in
 	return func() { close(out) }
 }
+
+// Carries returns the publications that a peer of the session receives and sends.
+func (s *Session) Carries(id PeerID) (receives, sends []PublicationID) {
+	h := s.state
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, l := range h.peers {
+		if l.ID() == id {
+			return sortedIDs(l.receives), sortedIDs(l.sends)
+		}
+	}
+	return nil, nil
+}

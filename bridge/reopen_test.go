@@ -64,7 +64,7 @@ func TestHandOverAndReopen(t *testing.T) {
 		claims := claimsOf(before)
 		claims[0].Recording = true
 		claims[2].Subscriptions = []bridge.Subscription{{ID: c.cam, Layer: "q"}}
-		after, links, err := other.ClaimMembers(ctx(t), "r", queue, claims)
+		after, links, err := bridgetest.Claim(ctx(t), other, "r", queue, claims)
 		if err != nil || slices.Contains(links, nil) {
 			t.Fatalf("links %v, %v", links, err)
 		}
@@ -104,16 +104,16 @@ func TestHandOverAndReopen(t *testing.T) {
 		expectCode(t, err, bridge.RoomLocked)
 		// The node queue is abandoned: its members are kept for the grace period.
 		expectCode(t, other.AbandonNodeQueue(ctx(t), "r", queue, time.Minute), 0)
-		now, _, err := other.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), nil)
+		now, _, err := bridgetest.Claim(ctx(t), other, "r", bridge.NewNodeQueue(0), nil)
 		expectCode(t, err, 0)
 		equal(t, "away", now.Members[1].Participant.Away, true)
 		// The same claims again change nothing; older ones are refused.
 		again := bridge.NewNodeQueue(0)
-		_, _, err = other.ClaimMembers(ctx(t), "r", again, claims)
+		_, _, err = bridgetest.Claim(ctx(t), other, "r", again, claims)
 		expectCode(t, err, 0)
 		equal(t, "carries", len(describeMessages(must(again.Take()))), 1)
 		claims[1].Since = claims[1].Since.Add(-time.Second)
-		_, links, err = other.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), claims[1:2])
+		_, links, err = bridgetest.Claim(ctx(t), other, "r", bridge.NewNodeQueue(0), claims[1:2])
 		expectCode(t, err, 0)
 		if links[0] != nil {
 			t.Error("an outdated claim was accepted")
@@ -141,10 +141,10 @@ func TestMergeRoomInstances(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			_, _, err := a.ClaimLocalMembers(ctx(t), "r", nil, nil, &s, nil)
+			_, _, err := a.ClaimMembers(ctx(t), "r", nil, nil, &s, nil)
 			expectCode(t, err, 0)
 		}
-		now, _, err := a.ClaimMembers(ctx(t), "r", bridge.NewNodeQueue(0), nil)
+		now, _, err := bridgetest.Claim(ctx(t), a.Local, "r", bridge.NewNodeQueue(0), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

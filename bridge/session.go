@@ -75,12 +75,6 @@ func (s *Session) Connect(ctx context.Context, o PeerOptions) (Peer, error) {
 // those of the session that was detached.
 func (s *Session) Peers() []Peer { return s.state.openPeers() }
 
-// Carries returns the publications that a peer of the session receives and sends. A dialect uses it to identify
-// its peer connections after Resume.
-func (s *Session) Carries(id PeerID) (receives, sends []PublicationID) {
-	return s.state.carries(id)
-}
-
 // Published returns the session's own publications, in the state of the last drained event.
 func (s *Session) Published() []Publication { return s.state.published() }
 

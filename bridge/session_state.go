@@ -164,17 +164,6 @@ func (h *sessionState) openPeers() []Peer {
 	return peers
 }
 
-func (h *sessionState) carries(id PeerID) (receives, sends []PublicationID) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, l := range h.peers {
-		if l.ID() == id {
-			return sortedIDs(l.receives), sortedIDs(l.sends)
-		}
-	}
-	return nil, nil
-}
-
 func sortedIDs(set map[PublicationID]struct{}) []PublicationID {
 	ids := make([]PublicationID, 0, len(set))
 	for id := range set {

@@ -130,32 +130,6 @@ func (r *room) state() State {
 	return s
 }
 
-// SnapshotFor returns the room as a member sees it, or false if there is no such member.
-func (s State) SnapshotFor(id ParticipantID) (Snapshot, bool) {
-	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Participant.ID == id })
-	if i < 0 {
-		return Snapshot{}, false
-	}
-	self := s.Members[i]
-	at := Snapshot{Version: s.Version, Room: s.Room, Self: self.Participant, Waiting: self.Waiting}
-	if at.Waiting {
-		at.Room.Speaker = ParticipantID{}
-		return at, true
-	}
-	for _, m := range s.Members {
-		switch {
-		case m.Participant.ID == id || m.Participant.Kind.Hidden():
-		case !m.Waiting:
-			at.Participants = append(at.Participants, m.Participant)
-		case !m.Admitted && self.Participant.Can.Has(Admitting):
-			at.Knocking = append(at.Knocking, m.Participant)
-		}
-	}
-	at.Publications = slices.DeleteFunc(slices.Clone(s.Publications), func(p Publication) bool { return p.Owner == id })
-	at.Chat, at.Docs, at.Gone = s.Chat, s.Docs, s.Gone
-	return at, true
-}
-
 // replicateSettings sends the ReplicatedSettings to all nodes with members, if they have changed.
 func (r *room) replicateSettings() {
 	if !r.dirty {

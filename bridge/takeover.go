@@ -79,18 +79,9 @@ func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, t *NodeQueue, g
 	})
 }
 
-// ClaimMembers attaches the members of a node's clients to a NodeQueue and returns the room's current state. All
-// events in the queue are newer than that state. It returns one Link per claim, which is nil if the participant
-// has moved to another node. It returns NotFound if there is no such room.
-func (l *Local) ClaimMembers(ctx context.Context, id RoomID, t *NodeQueue, claims []Claim) (State, []Link, error) {
-	outs := make([]*Outbox, len(claims))
-	for i, c := range claims {
-		outs[i] = t.Branch(c.Seat)
-	}
-	return l.ClaimLocalMembers(ctx, id, claims, outs, nil, nil)
-}
-
-// ClaimLocalMembers is ClaimMembers for clients of this process, with one ordinary outbox per claim.
+// ClaimMembers attaches the members of a node's clients, each with its own outbox, and returns the room's current
+// state. All events in the outboxes are newer than that state. It returns one Link per claim, which is nil if the
+// participant has moved to another node. It returns NotFound if there is no such room.
 //
 // If was is not nil, it is the state of another instance of the room, or another node's copy of that state. The
 // room merges its messages and documents. Without claims, the room also reserves its members until their nodes
@@ -98,7 +89,7 @@ func (l *Local) ClaimMembers(ctx context.Context, id RoomID, t *NodeQueue, claim
 //
 // If before is not nil, it is called with the current state before any event reaches the outboxes, so that it can
 // send the clients the differences from their last known state. It must not block or call the Local.
-func (l *Local) ClaimLocalMembers(
+func (l *Local) ClaimMembers(
 	ctx context.Context, id RoomID, claims []Claim, outs []*Outbox, was *State, before func(State, []Link),
 ) (State, []Link, error) {
 	type grant struct {

@@ -110,7 +110,7 @@ func (g *edgeStream) claim(ctx context.Context, a link.Attach) (link.Attached, e
 	for i, c := range a.Claims {
 		outs[i] = g.queue.Branch(c.Seat)
 	}
-	state, links, err := g.h.local.ClaimLocalMembers(ctx, a.Room, a.Claims, outs, a.Was, nil)
+	state, links, err := g.h.local.ClaimMembers(ctx, a.Room, a.Claims, outs, a.Was, nil)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = bridge.Errorf(bridge.Closed, "the room has ended")
 	}

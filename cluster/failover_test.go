@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 )
 
 // A failover also restores waiting, hidden and temporarily disconnected participants.
@@ -40,7 +41,7 @@ func TestFailoverRestoresAllParticipants(t *testing.T) {
 		time.Sleep(10 * time.Second) // in a synctest bubble
 		owner := c.waitForOwner(room, time.Second, c.Nodes[1:]...)
 		c.checkViews(owner, room, "mo", "rec", "waits", "let", "away", "gone")
-		s, _, err := owner.Local.ClaimMembers(t.Context(), room, bridge.NewNodeQueue(0), nil)
+		s, _, err := bridgetest.Claim(t.Context(), owner.Local, room, bridge.NewNodeQueue(0), nil)
 		if err != nil || !s.Room.Recording || !s.Room.WaitingRoom {
 			t.Errorf("the room is %+v, %v", s.Room, err)
 		}

@@ -134,7 +134,7 @@ func (c *testCluster) readEvents() {
 func (c *testCluster) checkViews(owner *clustertest.Node, room bridge.RoomID, names ...string) {
 	c.t.Helper()
 	c.readEvents()
-	s, _, err := owner.Local.ClaimMembers(context.Background(), room, bridge.NewNodeQueue(0), nil)
+	s, _, err := bridgetest.Claim(context.Background(), owner.Local, room, bridge.NewNodeQueue(0), nil)
 	if err != nil {
 		c.t.Fatalf("the room is not at %s: %v", owner.ID(), err)
 	}
@@ -151,7 +151,7 @@ func (c *testCluster) checkViews(owner *clustertest.Node, room bridge.RoomID, na
 		if !slices.Contains(names, d.name) {
 			continue
 		}
-		at, ok := s.SnapshotFor(d.At.Self.ID)
+		at, ok := bridgetest.SnapshotFor(s, d.At.Self.ID)
 		if d.lost != nil || !ok {
 			c.t.Errorf("%s was disconnected: %v", d.name, d.lost)
 			continue
@@ -280,7 +280,7 @@ func TestOwnerDies(t *testing.T) {
 		if now := guest.Published(); !slices.EqualFunc(media, now, func(a, b bridge.Publication) bool { return a.ID == b.ID }) || now[0].Audio != bridge.ForceMuted {
 			t.Errorf("publications = %+v, before the failover %+v", now, media)
 		}
-		s, _, _ := owner.Local.ClaimMembers(t.Context(), room, bridge.NewNodeQueue(0), nil)
+		s, _, _ := bridgetest.Claim(t.Context(), owner.Local, room, bridge.NewNodeQueue(0), nil)
 		if e := s.Settings; !e.Locked || e.Spec.Secrets[bridge.Speaker] != "s" || len(s.Chat) != 1 || len(s.Docs) != 1 || len(e.ForcedMutes) != 1 {
 			t.Errorf("settings = %+v, chat = %+v", e, s.Chat)
 		}

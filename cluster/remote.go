@@ -194,7 +194,7 @@ func (p *roomProxy) openHere() bool {
 	for i, s := range seats {
 		outs[i] = s.out
 	}
-	_, links, err := p.h.local.ClaimLocalMembers(p.ctx, p.room, claims, outs, &was, func(is bridge.State, links []bridge.Link) {
+	_, links, err := p.h.local.ClaimMembers(p.ctx, p.room, claims, outs, &was, func(is bridge.State, links []bridge.Link) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.resync(is, seats, func(i int) bool { return links[i] != nil })

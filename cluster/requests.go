@@ -102,7 +102,7 @@ func (h *Host) answerAdopt(ctx context.Context, _ bridge.NodeID, q link.Adopt) (
 		return nil, err
 	}
 	h.markRunning(q.At.Room)
-	_, _, err := h.local.ClaimLocalMembers(ctx, q.At.Room, nil, nil, &q.Was, nil)
+	_, _, err := h.local.ClaimMembers(ctx, q.At.Room, nil, nil, &q.Was, nil)
 	return nil, err
 }
 

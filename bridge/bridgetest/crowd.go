@@ -327,11 +327,11 @@ func (c *crowd) checkPermissions(at bridge.Snapshot) {
 
 // freshSnapshot returns the snapshot that a session would get if it joined now.
 func (c *crowd) freshSnapshot(h *actor) (bridge.Snapshot, error) {
-	s, _, err := c.stage.Owner().ClaimMembers(c.t.Context(), "r", bridge.NewNodeQueue(0), nil)
+	s, _, err := Claim(c.t.Context(), c.stage.Owner(), "r", bridge.NewNodeQueue(0), nil)
 	if err != nil {
 		return bridge.Snapshot{}, err
 	}
-	at, ok := s.SnapshotFor(h.At.Self.ID)
+	at, ok := SnapshotFor(s, h.At.Self.ID)
 	if !ok {
 		return at, errors.New("the participant is not in the room")
 	}
@@ -348,7 +348,7 @@ func (c *crowd) leave() {
 	}
 	<-time.After(2 * time.Minute) // lets the grace periods of detached sessions expire
 	synctest.Wait()
-	s, _, err := c.stage.Owner().ClaimMembers(ctx, "r", bridge.NewNodeQueue(0), nil)
+	s, _, err := Claim(ctx, c.stage.Owner(), "r", bridge.NewNodeQueue(0), nil)
 	if err != nil || len(s.Members)+len(s.Publications) != 0 || s.Room.Recording || !s.Room.Speaker.IsZero() {
 		c.t.Errorf("state remains in the empty room: %+v, %v", s, err)
 	}
