@@ -103,6 +103,9 @@ func (m *Mailer) Stats() Stats {
 	}
 }
 
+// Address implements persist.Addressed.
+func (m *Mailer) Address() persist.Contact { return m.cfg.Sender() }
+
 // Post implements persist.Mailer.
 func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 	errs := make([]error, len(mails))

@@ -93,31 +93,35 @@ func (a *acmeManager) httpHandler() http.Handler {
 }
 
 // close stops renewal. Certificates stay in the data directory.
-func (a *acmeManager) close() {
+func (a *acmeManager) close(context.Context) error {
 	if a.cancel != nil {
 		a.cancel()
 	}
 	a.cache.Stop()
+	return nil
 }
 
-// tlsConfig returns the TLS configuration of the client listeners, or nil if TLS is off.
-func (s *Server) tlsConfig() (*tls.Config, error) {
-	if s.clientTLS != nil || s.cfg.TLS.Mode == "off" {
-		return s.clientTLS, nil
-	}
+// clientTLS holds the certificate of the client listeners.
+type clientTLS struct {
+	config *tls.Config  // nil if TLS is off
+	acme   *acmeManager // nil without ACME
+}
+
+// startTLS loads the certificate, or prepares ACME. ACME starts with the listeners, which answer its challenges.
+func startTLS(_ context.Context, s *Server) error {
 	if s.cfg.TLS.Mode != "acme" {
 		cert, err := newCertificate(s.cfg.TLS, s.log)
-		if err == nil {
-			s.clientTLS = cert.config()
-		}
-		return s.clientTLS, err
+		s.tls = clientTLS{config: cert.config()}
+		return err
 	}
 	if err := os.MkdirAll(s.cfg.DataDir, 0o700); err != nil {
-		return nil, fmt.Errorf("cannot create the data directory: %w", err)
+		return fmt.Errorf("cannot create the data directory: %w", err)
 	}
 	a, err := newACMEManager(s.cfg, s.log)
-	if err == nil {
-		s.acme, s.clientTLS = a, a.config()
+	if err != nil {
+		return err
 	}
-	return s.clientTLS, err
+	s.tls = clientTLS{a.config(), a}
+	s.life.onClose(a.close)
+	return nil
 }

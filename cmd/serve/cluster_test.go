@@ -21,14 +21,14 @@ import (
 	"dragoman/e2e/testkit"
 )
 
-// startCluster starts the nodes of a cluster in this process.
-func startCluster(t *testing.T, names ...string) (nodes []*Server) {
+// newCluster starts the nodes of a cluster in this process.
+func newCluster(t *testing.T, names ...string) (nodes []*Server) {
 	t.Helper()
-	return startClusterWith(t, func(*config.Config) {}, names...)
+	return newClusterWith(t, func(*config.Config) {}, names...)
 }
 
-// startClusterWith is startCluster with a change to each node's configuration.
-func startClusterWith(t *testing.T, change func(*config.Config), names ...string) (nodes []*Server) {
+// newClusterWith is newCluster with a change to each node's configuration.
+func newClusterWith(t *testing.T, change func(*config.Config), names ...string) (nodes []*Server) {
 	t.Helper()
 	dir := t.TempDir()
 	keys := filepath.Join(dir, "keys")
@@ -48,7 +48,7 @@ func startClusterWith(t *testing.T, change func(*config.Config), names ...string
 		nodes = append(nodes, start(t, c))
 	}
 	for _, n := range nodes {
-		wait(t, "all are linked", func() bool { s, _ := n.clusterStats(); return s.host.Links.Usable == len(names)-1 })
+		wait(t, "all are linked", func() bool { return n.node.Stats().Links.Usable == len(names)-1 })
 	}
 	return nodes
 }
@@ -93,7 +93,7 @@ func ahoy(s *Server) string { return "ws://" + s.Ports().HTTP + "/ahoy/" }
 
 // TestCluster puts clients of three nodes in one room, and checks that every node reports the room's owner.
 func TestCluster(t *testing.T) {
-	nodes := startCluster(t, "n0", "n1", "n2")
+	nodes := newCluster(t, "n0", "n1", "n2")
 	for i, n := range nodes {
 		join(t, ahoy(n), "demo", fmt.Sprint("p", i))
 	}
@@ -128,7 +128,7 @@ func TestCluster(t *testing.T) {
 			t.Errorf("the metrics have no %q", want)
 		}
 	}
-	if err := nodes[0].Rekey(); err != nil {
+	if err := nodes[0].rekey(); err != nil {
 		t.Error(err)
 	}
 	if status := nodes[0].adminRequest(t, "POST", "nodes/drain", admin.Drain{Node: "nobody", On: true}, nil); status != 404 {
@@ -138,7 +138,7 @@ func TestCluster(t *testing.T) {
 
 // TestNodeDrain starts and cancels the drain of a node through another node.
 func TestNodeDrain(t *testing.T) {
-	nodes := startCluster(t, "n0", "n1")
+	nodes := newCluster(t, "n0", "n1")
 	ann := join(t, ahoy(nodes[0]), "demo", "Ann")
 	join(t, ahoy(nodes[1]), "demo", "Ben")
 	for _, on := range []bool{true, false, true} {
@@ -160,7 +160,7 @@ func TestNodeDrain(t *testing.T) {
 			}
 			cancel()
 			// Dialects must still be able to open internal sessions for the clients that have joined.
-			x, err := nodes[0].dialectHost.Join(t.Context(), bridge.JoinRequest{
+			x, err := nodes[0].mounted.host.Join(t.Context(), bridge.JoinRequest{
 				Room: "house", Create: &bridge.Spec{Keep: true, Settings: bridge.Settings{Unlisted: true}}, Kind: bridge.Service, AtMost: bridge.Speaker,
 			})
 			if err != nil {
@@ -180,7 +180,7 @@ func TestNodeDrain(t *testing.T) {
 
 // TestLeave checks that a node that shuts down disconnects its clients and hands over its room.
 func TestLeave(t *testing.T) {
-	nodes := startCluster(t, "n0", "n1")
+	nodes := newCluster(t, "n0", "n1")
 	ann := join(t, ahoy(nodes[0]), "demo", "Ann")
 	ben := join(t, ahoy(nodes[1]), "demo", "Ben")
 	ctx, signal := context.WithCancel(t.Context())
@@ -215,7 +215,7 @@ func TestLeave(t *testing.T) {
 
 // TestDrainTakesEffectInOrder checks that the last call wins, however quickly the calls follow each other.
 func TestDrainTakesEffectInOrder(t *testing.T) {
-	s := startCluster(t, "n0")[0]
+	s := newCluster(t, "n0")[0]
 	for i := range 200 {
 		on := i%2 == 0
 		s.Drain(on)

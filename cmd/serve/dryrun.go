@@ -10,7 +10,6 @@ import (
 	"strconv"
 
 	"dragoman/config"
-	"dragoman/media"
 )
 
 // A DryRun opens a node's public ports without running the node, so that "dragoman doctor" can test whether they
@@ -39,57 +38,51 @@ func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun,
 		return nil, err
 	}
 	r := &DryRun{server: s}
-	if err := r.open(ctx, running); err != nil {
-		_ = r.Close() // the first error is more useful
+	list := []service{r.startMedia, startTLS, startTURN, r.startListener}
+	if running {
+		list = []service{r.computeAddrs}
+	}
+	if err := s.start(ctx, list); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
 
-func (r *DryRun) open(ctx context.Context, running bool) error {
-	s, c := r.server, r.server.cfg.Media
+func (r *DryRun) startMedia(_ context.Context, s *Server) error {
+	c := s.cfg.Media
 	c.Engine = "auto" // the portable engine does not count unknown packets
-	udp, tcp := portOf(c.UDP), portOf(c.TCP)
-	if running {
-		host, _, _ := net.SplitHostPort(c.UDP)
-		c.UDP, c.TCP = net.JoinHostPort(host, "0"), ""
-	}
-	engine, err := media.New(c)
-	if err != nil {
+	if err := openMedia(s, c); err != nil {
 		return err
 	}
-	s.engine, s.media.Media = engine, engine
-	if !running {
-		p := s.Ports()
-		udp, tcp = portOf(p.UDP), portOf(p.TCP)
+	p := s.Ports()
+	r.setMediaAddrs(portOf(p.UDP), portOf(p.TCP))
+	return nil
+}
+
+func (r *DryRun) startListener(ctx context.Context, s *Server) error {
+	if at := s.Ports().TURN; at != nil {
+		r.setTURNAddrs(at.UDP, at.TCP, at.TLS)
 	}
-	r.setMediaAddrs(engine, udp, tcp)
-	if running {
-		r.setTURNAddrs(c.TURN.UDP, c.TURN.TCP, c.TURN.TLS)
-		return nil
-	}
-	if err := s.openTURN(engine); err != nil {
-		return err
-	}
-	if s.turn != nil {
-		udp, tcp, tls := s.turn.Addrs()
-		r.setTURNAddrs(addrString(udp), addrString(tcp), addrString(tls))
-	}
-	b, err := s.publicBinding("http", "http.listen", s.cfg.HTTP.Listen, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+	return newListeners(s.env, s.tls).openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path != WhoamiPath {
 			http.Error(w, "dragoman doctor is testing this port; no node is running", http.StatusServiceUnavailable)
 			return
 		}
 		s.serveWhoami(w, q)
 	}))
-	if err != nil {
+}
+
+// computeAddrs starts an engine on a free port, to learn the addresses that the running node advertises.
+func (r *DryRun) computeAddrs(_ context.Context, s *Server) error {
+	c := s.cfg.Media
+	host, _, _ := net.SplitHostPort(c.UDP)
+	c.Engine, c.UDP, c.TCP = "auto", net.JoinHostPort(host, "0"), ""
+	if err := openMedia(s, c); err != nil {
 		return err
 	}
-	l, err := listen(ctx, s.base, b, s.cfg.HTTP, s.log)
-	if err == nil {
-		s.listeners = append(s.listeners, l)
-	}
-	return err
+	r.setMediaAddrs(portOf(s.cfg.Media.UDP), portOf(s.cfg.Media.TCP))
+	r.setTURNAddrs(c.TURN.UDP, c.TURN.TCP, c.TURN.TLS)
+	return nil
 }
 
 // hostOf returns the IP address of a listen address, or the unspecified address if it has none.
@@ -109,8 +102,8 @@ func portOf(address string) uint16 {
 }
 
 // setMediaAddrs records the advertised media addresses. A port of 0 means unknown.
-func (r *DryRun) setMediaAddrs(engine *media.Engine, udp, tcp uint16) {
-	for told, local := range engine.AdvertisedAddrs() {
+func (r *DryRun) setMediaAddrs(udp, tcp uint16) {
+	for told, local := range r.server.engine.AdvertisedAddrs() {
 		at := func(port uint16) netip.AddrPort {
 			if told.Port() != local.Port() {
 				return told // the port is mapped by NAT
@@ -132,7 +125,7 @@ func (r *DryRun) setTURNAddrs(udp, tcp, tls string) {
 	at := map[string]string{"udp": udp, "tcp": tcp, "tls": tls}
 	for _, transport := range slices.Sorted(maps.Keys(at)) {
 		if bound := at[transport]; bound != "" {
-			r.TURN = append(r.TURN, TURNListener{"media.turn." + transport, transport, r.server.advertisedTURNAddr(bound)})
+			r.TURN = append(r.TURN, TURNListener{"media.turn." + transport, transport, advertisedTURNAddr(&r.server.cfg, bound)})
 		}
 	}
 }

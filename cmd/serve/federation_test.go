@@ -101,7 +101,7 @@ func TestFederation(t *testing.T) {
 	} {
 		wait(t, line, func() bool { return s.metric(t, line) })
 	}
-	wait(t, "a webhook is accepted", func() bool { st, _ := s.federationStats(); return st.Webhooks > 0 })
+	wait(t, "a webhook is accepted", func() bool { st, _ := s.federation.stats(); return st.Webhooks > 0 })
 	if r, err := plain.Post("http://"+s.Ports().HTTP+webhookPath, "application/webhook+json", strings.NewReader(`{"event":"room_finished","room":{"name":"stage"}}`)); err != nil || r.StatusCode != http.StatusUnauthorized {
 		t.Errorf("an unsigned webhook: %v, %v", r, err)
 	}
@@ -135,7 +135,7 @@ func TestFederation(t *testing.T) {
 	if ann == bea {
 		t.Errorf("two participants share the identity %s", ann)
 	}
-	if _, ok := s.federationStats(); ok {
+	if _, ok := s.federation.stats(); ok {
 		t.Error("the federation outlives the node")
 	}
 }
@@ -144,7 +144,7 @@ func TestFederation(t *testing.T) {
 // participants stay when the node that imports them stops.
 func TestFederationOfNodes(t *testing.T) {
 	server := livekittest.Start(t, livekittest.Options{})
-	nodes := startClusterWith(t, func(c *config.Config) {
+	nodes := newClusterWith(t, func(c *config.Config) {
 		c.LiveKit = []livekit.Settings{mainServerSettings(server)}
 		c.LiveKit[0].Rooms = []string{"stand*"}
 	}, "n0", "n1")

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"dragoman/bridge"
@@ -20,14 +19,14 @@ type host struct {
 	bridge.Host
 	stored         persist.Store
 	configuredSpec func(context.Context, bridge.RoomID) *bridge.Spec // returns a configured room's spec, or nil
-	draining       *atomic.Bool
+	draining       func() bool
 	isLastNode     func() bool // reports whether no other node accepts clients
 	local          *bridge.Local
 }
 
 // acceptsClients reports whether the drain state allows a client to join a room.
 func (h *host) acceptsClients(ctx context.Context, room bridge.RoomID) bool {
-	return !h.draining.Load() || h.isLastNode() && h.local.Meeting(ctx, room, rejoinGrace)
+	return !h.draining() || h.isLastNode() && h.local.Meeting(ctx, room, rejoinGrace)
 }
 
 func errDraining() error {

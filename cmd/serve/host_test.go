@@ -20,10 +20,10 @@ func (endingHost) Lookup(context.Context, bridge.RoomID) (bridge.Info, error) {
 
 func TestJoinDuringEndUsesTheStoredRoom(t *testing.T) {
 	s := start(t, free())
-	if err := s.stored.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "board", Invited: true}}); err != nil {
+	if err := s.db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "board", Invited: true}}); err != nil {
 		t.Fatal(err)
 	}
-	h := &host{Host: endingHost{s.rooms}, stored: s.stored, draining: &s.draining}
+	h := &host{Host: endingHost{s.rooms}, stored: s.db, draining: s.Draining}
 	h.configuredSpec = func(context.Context, bridge.RoomID) *bridge.Spec { return nil }
 	_, err := h.Join(t.Context(), bridge.JoinRequest{Room: "board", Create: &bridge.Spec{}, Name: "Eve"})
 	if bridge.CodeOf(err) != bridge.Unauthenticated {
@@ -33,7 +33,7 @@ func TestJoinDuringEndUsesTheStoredRoom(t *testing.T) {
 
 func TestNoInviteForAStoredOpenRoom(t *testing.T) {
 	s := start(t, free())
-	if err := s.stored.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "meeting"}}); err != nil {
+	if err := s.db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "meeting"}}); err != nil {
 		t.Fatal(err)
 	}
 	if status := s.adminRequest(t, "POST", "rooms/meeting/invites", map[string]string{}, nil); status != 400 {
@@ -66,18 +66,18 @@ func TestClosedConfiguredRoomKeepsItsPassword(t *testing.T) {
 	c := free()
 	c.Rooms = []config.Room{{Name: "board", Password: "open sesame"}}
 	s := start(t, c)
-	if err := s.runCommands(t.Context(), "board", bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil {
+	if err := s.configured.runCommands(t.Context(), "board", bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil {
 		t.Fatal(err)
 	}
-	s.waitUntil(t.Context(), time.Now().Add(testkit.Timeout), func() bool {
+	waitUntil(t.Context(), time.Now().Add(testkit.Timeout), func() bool {
 		_, err := s.rooms.Lookup(t.Context(), "board")
 		return err != nil
 	})
-	_, err := s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "board", Create: &bridge.Spec{}, Name: "Eve"})
+	_, err := s.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "board", Create: &bridge.Spec{}, Name: "Eve"})
 	if bridge.CodeOf(err) != bridge.Unauthenticated {
 		t.Errorf("joining without the password: %v", err)
 	}
-	if _, err := s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "board", Name: "Ann", Secret: "open sesame"}); err != nil {
+	if _, err := s.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "board", Name: "Ann", Secret: "open sesame"}); err != nil {
 		t.Errorf("joining with the password: %v", err)
 	}
 }

@@ -19,19 +19,19 @@ const keySize = 32
 // identityKey returns the key that protects IDs and tokens. It is stored in the data directory, so that clients'
 // IDs and tokens stay valid after a restart; without a data directory it is random. In a cluster it is derived
 // from store.key, so that it is the same on all nodes.
-func (s *Server) identityKey() ([]byte, error) {
-	if s.cfg.Cluster.Enabled() {
-		return hkdf.Key(sha256.New, []byte(s.cfg.Store.Key), nil, "dragoman identity", keySize)
+func identityKey(cfg config.Config) ([]byte, error) {
+	if cfg.Cluster.Enabled() {
+		return hkdf.Key(sha256.New, []byte(cfg.Store.Key), nil, "dragoman identity", keySize)
 	}
 	key := make([]byte, keySize)
 	rand.Read(key)
-	if s.cfg.DataDir == "" {
+	if cfg.DataDir == "" {
 		return key, nil
 	}
-	if err := os.MkdirAll(s.cfg.DataDir, 0o700); err != nil {
+	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the data directory: %w", err)
 	}
-	name := filepath.Join(s.cfg.DataDir, "identity.key")
+	name := filepath.Join(cfg.DataDir, "identity.key")
 	// The file is written only once. With O_EXCL, a second process reads the first one's key.
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	switch {
@@ -53,7 +53,7 @@ func (s *Server) identityKey() ([]byte, error) {
 // IDs returns the generator of IDs and tokens that a node with this configuration uses. The configuration must
 // have a data directory or a cluster.
 func IDs(cfg config.Config) (dialects.IDs, error) {
-	key, err := (&Server{cfg: cfg}).identityKey()
+	key, err := identityKey(cfg)
 	return dialects.NewIDs(key), err
 }
 

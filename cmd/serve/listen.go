@@ -20,7 +20,6 @@ import (
 
 // listener is one TCP listener and the HTTP server on it.
 type listener struct {
-	name    string // "http", "admin", or a dialect's
 	net     net.Listener
 	server  *http.Server
 	pending sync.WaitGroup // running requests, including WebSockets
@@ -29,7 +28,7 @@ type listener struct {
 
 // binding holds the parameters of a listener.
 type binding struct {
-	name       string
+	name       string // "http", "admin", "acme", or a dialect's
 	key        string // configuration key
 	address    string
 	handler    http.Handler
@@ -46,7 +45,7 @@ func listen(ctx, base context.Context, b binding, c config.HTTP, log *slog.Logge
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the %s listener: %w", b.name, withPortAdvice(err, b.key))
 	}
-	out := &listener{name: b.name, net: l, served: make(chan struct{})}
+	out := &listener{net: l, served: make(chan struct{})}
 	out.server = &http.Server{
 		Handler:           out.trackRequests(withBodyTimeout(c.BodyTimeout, b.handler)),
 		ReadHeaderTimeout: c.HeaderTimeout,

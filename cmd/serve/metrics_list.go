@@ -30,6 +30,14 @@ func roomMetrics() []metric[bridge.Stats] {
 	}
 }
 
+func buildMetric() metric[bool] {
+	return newMetric(gauge, "build_info", "Always 1; the label gives the version.", boolToInt, "version")
+}
+
+func drainMetrics() []metric[bool] {
+	return []metric[bool]{newMetric(gauge, "draining", "1 while the node is draining, otherwise 0.", boolToInt)}
+}
+
 func peopleMetric() metric[int] {
 	return newMetric(gauge, "people", "Visible participants connected through this node, including waiting and briefly disconnected ones. The livekit dialect includes federated participants that this node imports.",
 		func(n int) int64 { return int64(n) }, "dialect")
@@ -242,40 +250,36 @@ func federationMetrics() []metric[federationStats] {
 }
 
 // peeringMetrics returns the metrics for peerings by state and for LiveKit webhooks by result.
-func peeringMetrics() (states map[livekit.State]metric[federationStats], webhooks map[string]metric[federationStats]) {
+func peeringMetrics() (all []metric[federationStats]) {
 	type f = federationStats
-	states = map[livekit.State]metric[f]{}
 	for _, state := range []livekit.State{livekit.Waiting, livekit.Connecting, livekit.Up, livekit.Failed} {
-		states[state] = newMetric(gauge, "livekit_peerings", "Peerings between a local room and a LiveKit room, by state.",
-			func(s f) int64 { return int64(s.states[state]) }, "state")
+		all = append(all, newMetric(gauge, "livekit_peerings", "Peerings between a local room and a LiveKit room, by state.",
+			func(s f) int64 { return int64(s.states[state]) }, "state").with(state.String()))
 	}
-	webhook := func(read func(f) uint64) metric[f] {
-		return newMetric(counter, "livekit_webhooks_total", "Webhooks received from LiveKit servers, by result.", read, "result")
+	webhook := func(result string, read func(f) uint64) metric[f] {
+		return newMetric(counter, "livekit_webhooks_total", "Webhooks received from LiveKit servers, by result.", read, "result").with(result)
 	}
-	return states, map[string]metric[f]{
-		"taken":   webhook(func(s f) uint64 { return s.Webhooks }),
-		"refused": webhook(func(s f) uint64 { return s.Forged }),
-	}
+	return append(all, webhook("taken", func(s f) uint64 { return s.Webhooks }), webhook("refused", func(s f) uint64 { return s.Forged }))
 }
 
-func dropMetrics() map[string]metric[media.Drops] {
-	drop := func(read func(media.Drops) uint64) metric[media.Drops] {
-		return newMetric(counter, "media_dropped_packets_total", "Media packets that were not forwarded, by reason.", read, "reason")
+func dropMetrics() []metric[media.Drops] {
+	drop := func(reason string, read func(media.Drops) uint64) metric[media.Drops] {
+		return newMetric(counter, "media_dropped_packets_total", "Media packets that were not forwarded, by reason.", read, "reason").with(reason)
 	}
-	return map[string]metric[media.Drops]{
-		"malformed": drop(func(d media.Drops) uint64 { return d.Malformed }),
-		"unrouted":  drop(func(d media.Drops) uint64 { return d.Unrouted }),
-		"duplicate": drop(func(d media.Drops) uint64 { return d.Duplicate }),
-		"stale":     drop(func(d media.Drops) uint64 { return d.Stale }),
-		"oversized": drop(func(d media.Drops) uint64 { return d.Oversized }),
-		"padding":   drop(func(d media.Drops) uint64 { return d.Padding }),
-		"congested": drop(func(d media.Drops) uint64 { return d.Congested }),
-		"thinned":   drop(func(d media.Drops) uint64 { return d.Thinned }),
-		"outrun":    drop(func(d media.Drops) uint64 { return d.Outrun }),
-		"socket":    drop(func(d media.Drops) uint64 { return d.Socket }),
-		"forged":    drop(func(d media.Drops) uint64 { return d.Forged }),
-		"replayed":  drop(func(d media.Drops) uint64 { return d.Replayed }),
-		"unknown":   drop(func(d media.Drops) uint64 { return d.Unknown }),
-		"failed":    drop(func(d media.Drops) uint64 { return d.Failed }),
+	return []metric[media.Drops]{
+		drop("malformed", func(d media.Drops) uint64 { return d.Malformed }),
+		drop("unrouted", func(d media.Drops) uint64 { return d.Unrouted }),
+		drop("duplicate", func(d media.Drops) uint64 { return d.Duplicate }),
+		drop("stale", func(d media.Drops) uint64 { return d.Stale }),
+		drop("oversized", func(d media.Drops) uint64 { return d.Oversized }),
+		drop("padding", func(d media.Drops) uint64 { return d.Padding }),
+		drop("congested", func(d media.Drops) uint64 { return d.Congested }),
+		drop("thinned", func(d media.Drops) uint64 { return d.Thinned }),
+		drop("outrun", func(d media.Drops) uint64 { return d.Outrun }),
+		drop("socket", func(d media.Drops) uint64 { return d.Socket }),
+		drop("forged", func(d media.Drops) uint64 { return d.Forged }),
+		drop("replayed", func(d media.Drops) uint64 { return d.Replayed }),
+		drop("unknown", func(d media.Drops) uint64 { return d.Unknown }),
+		drop("failed", func(d media.Drops) uint64 { return d.Failed }),
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"flag"
-	"maps"
 	"net/http"
 	"os"
 	"reflect"
@@ -13,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"dragoman/cluster/livekit"
@@ -26,9 +24,7 @@ func TestMetricsAreWellNamed(t *testing.T) {
 	away.Name, away.URL, away.Key, away.Secret = "main", "ws://127.0.0.1:1", "key", "a secret of the server"
 	c.LiveKit = []livekit.Settings{away}
 	s := start(t, c)
-	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(newCollector(s))
-	families, err := registry.Gather()
+	families, err := s.metrics.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +39,7 @@ func TestMetricsAreWellNamed(t *testing.T) {
 	if len(families) < 20 {
 		t.Errorf("only %d metrics", len(families))
 	}
-	table := newCollector(s).about()
+	table := allMetrics()
 	for _, f := range families {
 		if !slices.ContainsFunc(table, func(a about) bool { return a.name == f.GetName() }) {
 			t.Errorf("%s is not in the table of metrics", f.GetName())
@@ -66,12 +62,7 @@ var update = flag.Bool("update", false, "write the table of metrics")
 // TestTableOfMetrics: the table for operators has all metrics, and the board of Grafana asks
 // for none that there is not.
 func TestTableOfMetrics(t *testing.T) {
-	s, err := New(free(), Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	all := newCollector(s).about()
+	all := allMetrics()
 	var b bytes.Buffer
 	if err := writeMetrics(&b, all); err != nil {
 		t.Fatal(err)
@@ -98,7 +89,7 @@ func TestTableOfMetrics(t *testing.T) {
 
 func TestEveryCounterOfMediaIsExported(t *testing.T) {
 	allRead(t, mediaMetrics())
-	allRead(t, slices.Collect(maps.Values(dropMetrics())))
+	allRead(t, dropMetrics())
 }
 
 // allRead sets each numeric field of S in turn, and checks that a metric exports it.
@@ -125,7 +116,7 @@ func TestMetricsCountWithoutPersonalData(t *testing.T) {
 	s := start(t, free())
 	p := s.Ports()
 	join(t, "ws://"+p.HTTP+"/ahoy/", "a-room-of-our-own", "Wolfeschlegelstein")
-	wait(t, "the connection that made the room is closed", func() bool { return s.countConnections() == 1 })
+	wait(t, "the connection that made the room is closed", func() bool { return s.dialects.countConnections() == 1 })
 	r, err := plain.Get("http://" + p.Admin + "/metrics")
 	if err != nil {
 		t.Fatal(err)

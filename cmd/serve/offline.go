@@ -18,9 +18,9 @@ func WithStore(ctx context.Context, cfg config.Config, use func(persist.Store) e
 	if err != nil {
 		return err
 	}
-	db, err := s.openStore(ctx)
+	db, err := openStore(ctx, s.env)
 	if err != nil {
-		return errors.Join(err, s.Close())
+		return err
 	}
-	return errors.Join(use(db), db.Close(), s.Close())
+	return errors.Join(use(db), db.Close())
 }

@@ -121,7 +121,7 @@ func TestRoomsOfTheConfigurationStay(t *testing.T) {
 		mo := enter(room, "m0derator")
 		end(mo)
 		<-mo.Done()
-		if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(room)}); bridge.CodeOf(err) != bridge.Exists {
+		if err := s.mounted.host.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(room)}); bridge.CodeOf(err) != bridge.Exists {
 			t.Errorf("creating %s again: %v, want Exists", room, err)
 		}
 		info, err := s.rooms.Lookup(t.Context(), bridge.RoomID(room))

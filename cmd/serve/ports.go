@@ -3,8 +3,10 @@ package serve
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"sync"
 )
 
 // Ports holds the addresses that a running server has bound, with port 0 resolved.
@@ -27,6 +29,40 @@ type TURNPorts struct {
 	UDP string `json:"udp,omitempty"`
 	TCP string `json:"tcp,omitempty"`
 	TLS string `json:"tls,omitempty"`
+}
+
+// boundPorts collects the addresses that the services bind.
+type boundPorts struct {
+	mu    sync.Mutex
+	ports Ports
+}
+
+func (b *boundPorts) update(change func(*Ports)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	change(&b.ports)
+}
+
+func (b *boundPorts) get() Ports {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p := b.ports
+	p.Dialects, p.Raw = map[string]string{}, maps.Clone(p.Raw)
+	maps.Copy(p.Dialects, b.ports.Dialects)
+	if p.TURN != nil {
+		p.TURN = new(*p.TURN)
+	}
+	return p
+}
+
+// Ports returns the addresses that a started server has bound.
+func (s *Server) Ports() Ports {
+	p := s.ports.get()
+	p.PID, p.Scheme = os.Getpid(), "https"
+	if s.cfg.TLS.Mode == "off" {
+		p.Scheme = "http"
+	}
+	return p
 }
 
 // WriteFile writes the ports as JSON. It replaces the file atomically, so that a reader never sees a partial file.

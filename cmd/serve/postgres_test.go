@@ -106,7 +106,7 @@ func TestADatabaseThatHangs(t *testing.T) {
 		return status == 503 && strings.Contains(text, "database")
 	})
 	for range 3 { // repeated failures are logged once
-		s.health.record(s.checkStore(true), s)
+		s.db.health.record(s.db.checkHealth(t.Context(), true), s.log)
 	}
 	if status, _ := get(t, "http://"+s.Ports().Admin+"/livez"); status != 200 {
 		t.Errorf("/livez: status %d, want 200", status)
@@ -126,7 +126,7 @@ func TestADatabaseThatHangs(t *testing.T) {
 		}
 	}
 	wait(t, "the chat message is stored", func() bool {
-		said, err := s.stored.History().Last(t.Context(), "hall", 10)
+		said, err := s.db.History().Last(t.Context(), "hall", 10)
 		return err == nil && len(said) == 1
 	})
 }

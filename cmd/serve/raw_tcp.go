@@ -18,9 +18,9 @@ type rawPort struct {
 	serve              func(context.Context, net.Conn)
 }
 
-// collectRawPorts collects the plain TCP ports of the mounted dialects. In development mode they must be on
+// rawPorts returns the plain TCP ports of the mounted dialects. In development mode they must be on
 // loopback.
-func (s *Server) collectRawPorts(mounted []dialects.Route) error {
+func rawPorts(cfg *config.Config, mounted []dialects.Route) (all []rawPort, err error) {
 	for _, r := range mounted {
 		d, ok := r.Dialect.(dialects.RawDialect)
 		if !ok {
@@ -31,12 +31,12 @@ func (s *Server) collectRawPorts(mounted []dialects.Route) error {
 			continue
 		}
 		p := rawPort{d.Name(), "dialects." + d.Name() + ".raw_listen", address, serve}
-		if err := s.cfg.RequireLoopback(p.key, p.address); err != nil {
-			return err
+		if err := cfg.RequireLoopback(p.key, p.address); err != nil {
+			return nil, err
 		}
-		s.raw = append(s.raw, p)
+		all = append(all, p)
 	}
-	return nil
+	return all, nil
 }
 
 // RawListeners returns the plain TCP listen addresses of a configuration, by key. It returns an error if the
@@ -46,35 +46,35 @@ func RawListeners(cfg config.Config) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	raw, err := s.dialects.check(s.auth)
 	all := map[string]string{}
-	for _, p := range s.raw {
+	for _, p := range raw {
 		all[p.key] = p.address
 	}
-	return all, s.Close()
+	return all, err
 }
 
 // rawListener accepts plain TCP clients.
 type rawListener struct {
-	name  string
 	net   net.Listener
 	tasks sync.WaitGroup // the accept loop, and one task per connection
 }
 
-// listenRaw opens the listener and starts serving. Connections end with s.base.
-func (s *Server) listenRaw(ctx context.Context, p rawPort) error {
+// openRaw opens the listener and starts serving. Connections end with the lifecycle's context.
+func (ls *listeners) openRaw(ctx context.Context, p rawPort) error {
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", p.address)
 	if err != nil {
 		return fmt.Errorf("cannot open the %s listener: %w", p.name, withPortAdvice(err, p.key))
 	}
-	l = &limitedListener{Listener: l, slots: &s.slots, closed: make(chan struct{})}
-	if s.cfg.HTTP.ProxyProtocol {
-		trusted, err := s.cfg.HTTP.Proxies()
+	l = &limitedListener{Listener: l, slots: &ls.slots, closed: make(chan struct{})}
+	if ls.cfg.HTTP.ProxyProtocol {
+		trusted, err := ls.cfg.HTTP.Proxies()
 		if err != nil {
 			return errors.Join(err, l.Close())
 		}
-		l = withProxyProtocol(l, trusted, s.cfg.HTTP.HeaderTimeout)
+		l = withProxyProtocol(l, trusted, ls.cfg.HTTP.HeaderTimeout)
 	}
-	r := &rawListener{name: p.name, net: l}
+	r := &rawListener{net: l}
 	r.tasks.Go(func() {
 		for {
 			c, err := l.Accept()
@@ -82,21 +82,20 @@ func (s *Server) listenRaw(ctx context.Context, p rawPort) error {
 			case errors.Is(err, net.ErrClosed):
 				return
 			case err != nil: // affects one client, or file descriptors ran out; existing connections continue
-				s.log.Warn("could not accept a plain TCP connection", "listener", p.name, "err", err)
-				if !waitBeforeAccept(s.base) {
+				ls.log.Warn("could not accept a plain TCP connection", "listener", p.name, "err", err)
+				if !waitBeforeAccept(ls.life.ctx) {
 					return
 				}
 				continue
 			}
 			r.tasks.Go(func() {
 				defer c.Close()
-				p.serve(s.base, c)
+				p.serve(ls.life.ctx, c)
 			})
 		}
 	})
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.rawListeners = append(s.rawListeners, r)
+	ls.raw = append(ls.raw, r)
+	ls.ports.update(func(at *Ports) { at.Raw = withEntry(at.Raw, p.name, l.Addr().String()) })
 	return nil
 }
 

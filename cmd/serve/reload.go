@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 	"strings"
+	"sync"
 	"time"
 
 	"dragoman/bridge"
@@ -13,8 +14,15 @@ import (
 )
 
 // currentConfig returns the configuration in effect, including reloaded values. Keys that need a restart have the
-// same values as in s.cfg.
-func (s *Server) currentConfig() *config.Config { return s.live.Load() }
+// same values as in e.cfg.
+func (e *env) currentConfig() *config.Config { return e.live.Load() }
+
+// reloader holds Options.Read and Options.Tune.
+type reloader struct {
+	mu   sync.Mutex // held during Reload
+	read func() (config.Config, error)
+	tune func(config.Config)
+}
 
 // A reloadable is a part of the configuration that can change at run time.
 type reloadable struct {
@@ -27,8 +35,8 @@ type reloadable struct {
 // key file by Reload; none of these changes a configuration key.
 func reloadables() []reloadable {
 	tune := func(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
-		if s.tune != nil {
-			s.tune(*is)
+		if s.reloader.tune != nil {
+			s.reloader.tune(*is)
 		}
 		return nil, nil
 	}
@@ -48,17 +56,20 @@ func reloadables() []reloadable {
 // Reload reads the configuration and the cluster's key file again, and applies the keys that can change at run
 // time. An invalid configuration changes nothing.
 func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
-	s.reloading.Lock()
-	defer s.reloading.Unlock()
-	out := admin.Reloaded{Taken: []string{}, Restart: []string{}}
-	if s.read == nil {
-		return out, s.Rekey()
+	if !s.life.waitForStart() {
+		return admin.Reloaded{}, bridge.Errorf(bridge.Unavailable, "cannot reload the configuration: the server has not started")
 	}
-	read, err := s.read()
+	s.reloader.mu.Lock()
+	defer s.reloader.mu.Unlock()
+	out := admin.Reloaded{Taken: []string{}, Restart: []string{}}
+	if s.reloader.read == nil {
+		return out, s.rekey()
+	}
+	read, err := s.reloader.read()
 	if err != nil {
 		return out, &bridge.Error{Code: bridge.BadRequest, Msg: "invalid configuration; keeping the previous one: " + err.Error(), Err: err}
 	}
-	if err := s.Rekey(); err != nil {
+	if err := s.rekey(); err != nil {
 		return out, err
 	}
 	was := s.currentConfig()
@@ -89,6 +100,14 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	return out, nil
 }
 
+// rekey reloads the cluster's key file, which is not watched; see membership.ParseKeys for key rotation.
+func (s *Server) rekey() error {
+	if s.node == nil {
+		return nil
+	}
+	return s.node.Rekey()
+}
+
 // matchingKeys returns the changed keys that belong to the part.
 func (p reloadable) matchingKeys(changed []string) (keys []string) {
 	for _, key := range changed {
@@ -112,14 +131,14 @@ func isReloadable(key string) bool {
 func applyLimits(_ context.Context, s *Server, was, is *config.Config) ([]string, error) {
 	s.rooms.Limit(is.Limits.Rooms, is.Limits.UnusedRooms)
 	if was.Limits.Connections != is.Limits.Connections {
-		s.slots.set(is.Limits.Connections)
+		s.listeners.slots.set(is.Limits.Connections)
 	}
 	return nil, nil
 }
 
 func applyLoginLimits(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
-	if s.loginLimiter != nil {
-		s.loginLimiter.Configure(gate.LoginLimiterConfig(is.Brake))
+	if s.auth.limiter != nil {
+		s.auth.limiter.Configure(gate.LoginLimiterConfig(is.Brake))
 	}
 	return nil, nil
 }
@@ -127,7 +146,7 @@ func applyLoginLimits(_ context.Context, s *Server, _, is *config.Config) ([]str
 func applyAdminKeys(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
 	keys, err := adminKeys(is.Admin.Keys)
 	if err == nil {
-		s.admin.Load().SetKeys(keys)
+		s.admin.SetKeys(keys)
 	}
 	return nil, err
 }
@@ -135,17 +154,14 @@ func applyAdminKeys(_ context.Context, s *Server, _, is *config.Config) ([]strin
 // applyLiveKit restarts the federation with the new servers. Imported participants leave the local rooms briefly
 // and rejoin.
 func applyLiveKit(_ context.Context, s *Server, _, _ *config.Config) ([]string, error) {
-	s.closeFederation()
-	s.mu.Lock()
-	engine := s.engine
-	s.mu.Unlock()
-	return nil, s.openFederation(engine)
+	return nil, s.federation.restart()
 }
 
 // applyRooms creates the rooms that were added to the configuration and closes those that were removed. An
 // occupied room gets only the settings that a moderator could change; other changes, and its removal, are deferred
 // and returned in later.
-func applyRooms(ctx context.Context, s *Server, was, is *config.Config) (later []string, err error) {
+func applyRooms(ctx context.Context, server *Server, was, is *config.Config) (later []string, err error) {
+	s := server.configured
 	before, after := byRoom(was.Rooms), byRoom(is.Rooms)
 	for id, r := range before {
 		now, stays := after[id]
@@ -195,7 +211,7 @@ const roomCloseTimeout = 2 * time.Second
 
 // ensureRoom creates a configured room unless it exists. A room of that name that a client created is closed
 // first, because it lacks the configured passwords.
-func (s *Server) ensureRoom(ctx context.Context, r config.Room) error {
+func (s *configuredRooms) ensureRoom(ctx context.Context, r config.Room) error {
 	made := s.configuredSpec(ctx, r)
 	info, err := s.allRooms.Lookup(ctx, made.ID)
 	if err == nil && (info.Public || info.Invited || info.Users) {
@@ -204,7 +220,7 @@ func (s *Server) ensureRoom(ctx context.Context, r config.Room) error {
 			return err
 		}
 	}
-	s.waitUntil(ctx, time.Now().Add(roomCloseTimeout), func() bool {
+	waitUntil(ctx, time.Now().Add(roomCloseTimeout), func() bool {
 		if err = s.allRooms.Create(ctx, made); bridge.CodeOf(err) != bridge.Exists {
 			return true
 		}
@@ -218,7 +234,7 @@ func (s *Server) ensureRoom(ctx context.Context, r config.Room) error {
 }
 
 // reconfigureRoom applies the secrets and the settings that can change while a room is occupied.
-func (s *Server) reconfigureRoom(ctx context.Context, id bridge.RoomID, is bridge.Spec) error {
+func (s *configuredRooms) reconfigureRoom(ctx context.Context, id bridge.RoomID, is bridge.Spec) error {
 	err := s.runCommands(ctx, id, bridge.SetSecrets{Secrets: is.Secrets}, bridge.Configure{Settings: is.Settings})
 	if bridge.CodeOf(err) != bridge.NotSupported {
 		return err
@@ -229,7 +245,7 @@ func (s *Server) reconfigureRoom(ctx context.Context, id bridge.RoomID, is bridg
 }
 
 // runCommands runs commands in a room as a hidden moderator.
-func (s *Server) runCommands(ctx context.Context, room bridge.RoomID, all ...bridge.Command) error {
+func (s *configuredRooms) runCommands(ctx context.Context, room bridge.RoomID, all ...bridge.Command) error {
 	x, err := s.allRooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: "admin"})
 	if err != nil {
 		return err

@@ -82,10 +82,10 @@ func TestReload(t *testing.T) {
 		}
 	}
 	reload("", "http.idle_timeout")
-	if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: "fourth"}); err != nil {
+	if err := s.mounted.host.Create(t.Context(), bridge.Spec{ID: "fourth"}); err != nil {
 		t.Error(err)
 	}
-	if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: "fifth"}); !strings.Contains(bridge.MessageOf(err), "limits.rooms") {
+	if err := s.mounted.host.Create(t.Context(), bridge.Spec{ID: "fifth"}); !strings.Contains(bridge.MessageOf(err), "limits.rooms") {
 		t.Errorf("the new limit of rooms: %v", err)
 	}
 
@@ -98,10 +98,10 @@ func TestReload(t *testing.T) {
 	away.Name, away.URL, away.Key, away.Secret, away.Rooms = "main", "ws://127.0.0.1:1", "key", "a secret of the server", []string{"board"}
 	next.LiveKit = []livekit.Settings{away}
 	reload("livekit", "http.idle_timeout")
-	wait(t, "the peering with a server that is new", func() bool { return len(s.peerings().Here()) == 1 })
+	wait(t, "the peering with a server that is new", func() bool { return len(s.federation.Here()) == 1 })
 	next.LiveKit = nil
 	reload("livekit", "http.idle_timeout")
-	if got := s.peerings().Here(); len(got) > 0 {
+	if got := s.federation.Here(); len(got) > 0 {
 		t.Errorf("%+v", got)
 	}
 }

@@ -42,7 +42,7 @@ func TestIdleConnectionsDoNotKeepANodeUp(t *testing.T) {
 			r.Body.Close()
 			t.Cleanup(func() { ws.Close() })
 		}
-		wait(t, "all are connected", func() bool { return s.countConnections() == 4 })
+		wait(t, "all are connected", func() bool { return s.dialects.countConnections() == 4 })
 	})
 	select {
 	case <-over:
@@ -60,10 +60,10 @@ func TestRunningMeetingsStayOpen(t *testing.T) {
 	ann.Close()
 	ann = join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Ann again")
 	carla := join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Carla")
-	if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: "demo"}); bridge.CodeOf(err) != bridge.Exists {
+	if err := s.mounted.host.Create(t.Context(), bridge.Spec{ID: "demo"}); bridge.CodeOf(err) != bridge.Exists {
 		t.Errorf("creating the running room: %v, want Exists", err) // some clients do so before they join
 	}
-	if err := s.dialectHost.Create(t.Context(), bridge.Spec{ID: "new"}); bridge.CodeOf(err) != bridge.Unavailable {
+	if err := s.mounted.host.Create(t.Context(), bridge.Spec{ID: "new"}); bridge.CodeOf(err) != bridge.Unavailable {
 		t.Errorf("creating a new room: %v, want Unavailable", err)
 	}
 	for _, c := range []*client.Client{ann, ben, carla} {
@@ -80,7 +80,7 @@ func TestRunningMeetingsStayOpen(t *testing.T) {
 // No meeting can start in an empty permanent room during a drain, but its only participant can return.
 func TestNoMeetingBeginsInAKeptRoom(t *testing.T) {
 	enter := func(s *Server, room bridge.RoomID) (*bridge.Session, error) {
-		return s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: room, Name: "Ann", Dialect: "ahoy"})
+		return s.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: room, Name: "Ann", Dialect: "ahoy"})
 	}
 	var ann *bridge.Session
 	s, over := startDraining(t, time.Hour, func(c *config.Config) { c.Rooms = []config.Room{{Name: "hall"}, {Name: "empty"}} }, func(s *Server) {
@@ -110,7 +110,7 @@ func TestDrainWarnsParticipants(t *testing.T) {
 	var x *bridge.Session
 	_, over := startDraining(t, 200*time.Millisecond, nil, func(s *Server) {
 		var err error
-		x, err = s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Name: "Ann", Dialect: "ahoy"})
+		x, err = s.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Name: "Ann", Dialect: "ahoy"})
 		if err != nil {
 			t.Fatal(err)
 		}

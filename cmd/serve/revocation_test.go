@@ -35,7 +35,7 @@ func asnToken(t *testing.T, s *Server, authorization string) string {
 
 func TestRevokeOnAnotherNode(t *testing.T) {
 	const password = "Basic YW5uOnBhc3M=" // ann:pass
-	nodes := startCluster(t, "a", "b")
+	nodes := newCluster(t, "a", "b")
 	a, b := nodes[0], nodes[1]
 	token := "Bearer " + asnToken(t, b, password)
 	ws, resp, err := websocket.DefaultDialer.Dial("ws://"+b.Ports().Dialects["asn"]+"/ws", http.Header{"Authorization": {token}})

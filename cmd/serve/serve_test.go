@@ -385,11 +385,11 @@ func TestIdentityIsKeptInTheDataDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	one, err := s.identityKey()
+	one, err := identityKey(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	two, err := s.identityKey()
+	two, err := identityKey(c)
 	if err != nil || string(one) != string(two) {
 		t.Errorf("the identity key changed: %v", err)
 	}
@@ -521,7 +521,7 @@ func TestBanner(t *testing.T) {
 	}
 	p := s.Ports()
 	all := []string{"development mode", "http://" + p.HTTP + "/", "http://" + p.Admin + "/", "udp " + p.UDP, "tcp " + p.TCP}
-	for _, e := range s.entries {
+	for _, e := range s.dialects.enabled {
 		name := e.New().Name()
 		all = append(all, e.Title+" ", "http://"+p.HTTP+"/"+name+"/", "http://"+p.Dialects[name]+"/")
 	}

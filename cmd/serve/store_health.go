@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -27,37 +28,37 @@ const (
 	minFreeDisk        = 1 << 20         // bytes that must be free on a SQLite database's disk
 )
 
-// watchStore checks the database periodically until the server stops.
-func (s *Server) watchStore() {
+// watchHealth checks the database periodically until ctx ends.
+func (d *database) watchHealth(ctx context.Context, log *slog.Logger) {
 	tick := time.NewTicker(storeCheckInterval)
 	defer tick.Stop()
 	for n := 0; ; n++ {
-		wrong := s.checkStore(n%writeCheckEvery == 0 || s.health.state() != nil)
-		if s.base.Err() != nil {
+		wrong := d.checkHealth(ctx, n%writeCheckEvery == 0 || d.health.state() != nil)
+		if ctx.Err() != nil {
 			return
 		}
-		s.health.record(wrong, s)
+		d.health.record(wrong, log)
 		select {
 		case <-tick.C:
-		case <-s.base.Done():
+		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// checkStore returns an error if the database is unusable.
-func (s *Server) checkStore(write bool) error {
-	ctx, cancel := context.WithTimeout(s.base, storeCheckTimeout)
+// checkHealth returns an error if the database is unusable.
+func (d *database) checkHealth(ctx context.Context, write bool) error {
+	ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
 	defer cancel()
-	if file := s.db.file; file != "" {
-		if free, known := diskFree(filepath.Dir(file)); known && free < minFreeDisk {
+	if d.file != "" {
+		if free, known := diskFree(filepath.Dir(d.file)); known && free < minFreeDisk {
 			return bridge.Errorf(bridge.Unavailable, "no space left on the database's disk")
 		}
 	}
 	if write {
-		return s.db.Usable(ctx)
+		return d.Usable(ctx)
 	}
-	return s.db.Ready(ctx)
+	return d.Ready(ctx)
 }
 
 // state returns the error of the last check, or nil.
@@ -68,7 +69,7 @@ func (h *dbHealth) state() error {
 }
 
 // record stores the result of a check, and logs each change of state once.
-func (h *dbHealth) record(wrong error, s *Server) {
+func (h *dbHealth) record(wrong error, log *slog.Logger) {
 	h.mu.Lock()
 	before, since := h.err, h.since
 	h.err = wrong
@@ -83,9 +84,9 @@ func (h *dbHealth) record(wrong error, s *Server) {
 		if e, ok := errors.AsType[*bridge.Error](wrong); ok && e.Err != nil {
 			cause = e.Err
 		}
-		s.log.Error("database unavailable; the node reports not ready until it recovers", "err", wrong, "cause", strings.TrimSpace(cause.Error()))
+		log.Error("database unavailable; the node reports not ready until it recovers", "err", wrong, "cause", strings.TrimSpace(cause.Error()))
 	case before != nil && wrong == nil:
-		s.log.Info("database available again", "away", time.Since(since).Round(time.Millisecond).String())
+		log.Info("database available again", "away", time.Since(since).Round(time.Millisecond).String())
 	}
 }
 

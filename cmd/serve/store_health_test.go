@@ -52,8 +52,8 @@ func startLogged(t *testing.T, c config.Config) (*Server, *countingLog) {
 
 // A full disk is detected before a write fails.
 func TestDiskWithoutSpace(t *testing.T) {
-	s := &Server{base: t.Context(), db: &database{file: "/proc/dragoman.db"}} // /proc reports no free space
-	if err := s.checkStore(false); err == nil || !strings.Contains(err.Error(), "no space left") {
+	db := &database{file: "/proc/dragoman.db"} // /proc reports no free space
+	if err := db.checkHealth(t.Context(), false); err == nil || !strings.Contains(err.Error(), "no space left") {
 		t.Errorf("%v", err)
 	}
 }

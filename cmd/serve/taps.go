@@ -1,11 +1,9 @@
 package serve
 
 import (
-	"fmt"
+	"context"
 	"log/slog"
-	"time"
 
-	"dragoman/bridge"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/transcript/tap"
@@ -18,18 +16,10 @@ func newTaps(c config.Recording, log *slog.Logger) *tap.Hub {
 	})
 }
 
-// checkRecordings returns an error if recording.dialects names a dialect that is not enabled.
-func (s *Server) checkRecordings() error {
-	for _, name := range s.cfg.Recording.Dialects {
-		if s.counts[name] == nil {
-			return fmt.Errorf("recording.dialects: %q is not an enabled dialect", name)
-		}
-	}
-	return nil
-}
-
 // startRecordings starts the recordings that the configuration lists.
-func (s *Server) startRecordings() error {
+func startRecordings(_ context.Context, s *Server) error {
+	s.life.onStop(func(context.Context) error { return s.taps.Close() })
+	export(s.metrics, tapMetrics(), s.taps.Stats)
 	var all []admin.Selection
 	for _, name := range s.cfg.Recording.Dialects {
 		all = append(all, admin.Selection{Dialect: name})
@@ -43,23 +33,6 @@ func (s *Server) startRecordings() error {
 		}
 	}
 	return nil
-}
-
-// roundTrips returns the round-trip time of each participant's slowest peer, in milliseconds.
-func (s *Server) roundTrips() map[string]float64 {
-	s.mu.Lock()
-	engine := s.engine
-	s.mu.Unlock()
-	all := map[string]float64{}
-	if engine == nil {
-		return all
-	}
-	for _, p := range engine.PeerStats() {
-		if id := p.Owner.String(); p.RoundTrip > 0 && p.State == bridge.PeerConnected {
-			all[id] = max(all[id], float64(p.RoundTrip)/float64(time.Millisecond))
-		}
-	}
-	return all
 }
 
 func tapMetrics() []metric[tap.Stats] {

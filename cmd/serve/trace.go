@@ -41,8 +41,8 @@ type tracer struct {
 	joins    *lru.Cache // maps a participantRef to the trace.SpanContext of its join
 }
 
-// openTraces wraps the rooms and the media engine in spans, if a collector is configured.
-func (s *Server) openTraces(ctx context.Context) error {
+// startTracing starts the export of spans, if a collector is configured.
+func startTracing(ctx context.Context, s *Server) error {
 	cfg := s.cfg.Traces
 	if cfg.Endpoint == "" {
 		return nil
@@ -68,13 +68,12 @@ func (s *Server) openTraces(ctx context.Context) error {
 		sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.TraceIDRatioBased(cfg.SampleRatio))),
 	)
 	t.Tracer = t.provider.Tracer("dragoman")
-	s.tracer.Store(t)
-	s.dialectHost.Host, s.media.Media = tracedHost{s.dialectHost.Host, t}, tracedMedia{s.media.Media, t}
+	s.tracer = t
+	// The queued spans are sent even if the shutdown has used up its deadline; flushTimeout bounds that.
+	s.life.onClose(func(ctx context.Context) error { return t.provider.Shutdown(context.WithoutCancel(ctx)) })
+	export(s.metrics, traceMetrics(), func() *spanExporter { return t.exporter })
 	return nil
 }
-
-// Close sends the spans that are still queued.
-func (t *tracer) Close() error { return t.provider.Shutdown(context.Background()) }
 
 // relay records the setup of the media connection to another node.
 func (t *tracer) relay(peer bridge.NodeID, began time.Time, err error) {

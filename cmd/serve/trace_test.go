@@ -101,7 +101,7 @@ func TestTraces(t *testing.T) {
 	}))
 	t.Cleanup(hooks.Close)
 	smtp, _ := smtptest.Start(t)
-	nodes := startClusterWith(t, func(c *config.Config) {
+	nodes := newClusterWith(t, func(c *config.Config) {
 		c.Traces = traces
 		c.Mail.Server, c.Mail.Security, c.Mail.From = smtp, notify.Plain, "bridge@example.org"
 		c.Webhooks = []notify.Webhook{{URL: hooks.URL + "/s3cret", Secret: "a s3cret of enough characters"}}
@@ -123,7 +123,7 @@ func TestTraces(t *testing.T) {
 		t.Fatal(err)
 	}
 	nodes[0].mailer.Post(ctx, []persist.Mail{{To: persist.Contact{Mail: "Annabel@example.org"}, Subject: "s3cret"}})
-	nodes[0].dialectHost.Join(ctx, bridge.JoinRequest{Room: "nowhere", Secret: "s3cret"})
+	nodes[0].mounted.host.Join(ctx, bridge.JoinRequest{Room: "nowhere", Secret: "s3cret"})
 
 	join := collector.await(t, flatSpan{"name": "join", "dragoman.room": "demo", "dragoman.dialect": "ahoy", "service.instance.id": "n0", "error": ""})
 	peer := collector.await(t, flatSpan{"name": "negotiation", "trace": join["trace"], "parent": join["id"], "dragoman.outcome": "connected"})
@@ -131,7 +131,7 @@ func TestTraces(t *testing.T) {
 	collector.await(t, flatSpan{"name": "accept", "parent": peer["id"]})
 	collector.await(t, flatSpan{"name": "answer", "service.instance.id": "n1", "service.name": "dragoman"})
 	collector.await(t, flatSpan{"name": "join", "dragoman.room": "nowhere", "error": "not found"})
-	collector.await(t, flatSpan{"name": "relay", "dragoman.node": string(nodes[0].nodeID()), "error": ""})
+	collector.await(t, flatSpan{"name": "relay", "dragoman.node": string(nodes[0].federation.nodeID()), "error": ""})
 	collector.await(t, flatSpan{"name": "mail", "dragoman.attempt": "1", "error": ""})
 	hook := collector.await(t, flatSpan{"name": "webhook", "dragoman.room": "demo", "error": "status 410"})
 	if _, ok := parents.Load("00-" + hook["trace"] + "-" + hook["id"] + "-01"); !ok {
@@ -150,7 +150,7 @@ func TestTraceOfAFailedNegotiation(t *testing.T) {
 	collector, traces := newOTLPReceiver(t)
 	c := free()
 	c.Traces = traces
-	session, err := start(t, c).dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}})
+	session, err := start(t, c).mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +200,7 @@ func TestTracesAreOptIn(t *testing.T) {
 		c.Traces = traces
 		row.change(&c.Traces)
 		s := start(t, c)
-		s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "not UTF-8: \xff"})
+		s.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "not UTF-8: \xff"})
 		s.Close()
 		if len(collector.spans) != row.spans {
 			t.Errorf("%s: %v", name, collector.spans)
@@ -229,7 +229,7 @@ func TestBrokenCollector(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 5 {
-		s.dialectHost.Join(t.Context(), bridge.JoinRequest{Room: "nowhere"})
+		s.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "nowhere"})
 	}
 	close(joined)
 	wait(t, "the counts", func() bool {

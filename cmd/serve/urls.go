@@ -8,32 +8,24 @@ import (
 	"strings"
 
 	"dragoman/bridge"
-	"dragoman/config"
 	"dragoman/dialects"
-	"dragoman/dialects/all"
 	"dragoman/dialects/lobby"
 )
 
-func (s *Server) scheme() string {
-	if s.cfg.TLS.Mode == "off" {
-		return "http"
-	}
-	return "https"
-}
-
-// publicEndpoints describes how clients reach a dialect. With a zero Dialect it describes the lobby.
-func (s *Server) publicEndpoints(e all.Entry, d config.Dialect) dialects.PublicEndpoints {
+// publicEndpoints describes how clients reach a dialect. With a zero value it describes the lobby.
+func (set *dialectSet) publicEndpoints(e enabledDialect) dialects.PublicEndpoints {
+	d := e.settings
 	o := dialects.PublicEndpoints{
-		TLS: s.cfg.TLS.Mode != "off", Hosts: d.Hosts, Label: e.Label, NoLobby: !s.cfg.Lobby.Enabled,
+		TLS: set.cfg.TLS.Mode != "off", Hosts: d.Hosts, Label: e.Label, NoLobby: !set.cfg.Lobby.Enabled,
 		Bound: func() (shared, own string) {
-			p := s.Ports()
+			p := set.ports.get()
 			return p.HTTP, p.Dialects[d.Name]
 		},
 	}
 	if d.Name != "" {
 		o.Prefix = d.RoutePrefix()
 	}
-	if u, err := url.Parse(s.cfg.HTTP.PublicURL); err == nil && u.Host != "" {
+	if u, err := url.Parse(set.cfg.HTTP.PublicURL); err == nil && u.Host != "" {
 		o.Public = u
 	}
 	return o
@@ -42,10 +34,10 @@ func (s *Server) publicEndpoints(e all.Entry, d config.Dialect) dialects.PublicE
 func reachable(address string) string { return dialects.Reachable(address) }
 
 // joinMethods lists how to join a room from each dialect.
-func (s *Server) joinMethods(r *http.Request, room bridge.RoomID) []lobby.Way {
+func (set *dialectSet) joinMethods(r *http.Request, room bridge.RoomID) []lobby.Way {
 	var out []lobby.Way
-	for i, e := range s.entries {
-		for _, w := range s.publicEndpoints(e, s.settings[i]).JoinMethods(r) {
+	for _, e := range set.enabled {
+		for _, w := range set.publicEndpoints(e).JoinMethods(r) {
 			address, enter := e.Card(&w.Root, string(room))
 			out = append(out, lobby.Way{Dialect: e.Title, How: w.How, URL: address, Room: enter})
 		}
@@ -56,7 +48,7 @@ func (s *Server) joinMethods(r *http.Request, room bridge.RoomID) []lobby.Way {
 // WriteBanner writes the start banner, with the server's URLs and ports.
 func (s *Server) WriteBanner(w io.Writer) error {
 	var b strings.Builder
-	root, p := s.publicEndpoints(all.Entry{}, config.Dialect{}).Shared(nil).String(), s.Ports()
+	root, p := s.dialects.publicEndpoints(enabledDialect{}).Shared(nil).String(), s.Ports()
 	if s.cfg.Dev {
 		fmt.Fprintf(&b, "Dragoman %s in development mode: any user of this host can join any room.\n\n", s.version)
 	} else {
@@ -67,11 +59,11 @@ func (s *Server) WriteBanner(w io.Writer) error {
 		line("open", root)
 		line("", "in two tabs, and join the same room with two different dialects")
 	}
-	for i, e := range s.entries {
-		d := s.settings[i]
+	for _, e := range s.dialects.enabled {
+		d := e.settings
 		at := strings.TrimSuffix(root, "/") + d.RoutePrefix()
 		if own := p.Dialects[d.Name]; own != "" {
-			at += "   and at " + (&url.URL{Scheme: s.scheme(), Host: reachable(own), Path: "/"}).String()
+			at += "   and at " + (&url.URL{Scheme: p.Scheme, Host: reachable(own), Path: "/"}).String()
 		}
 		if raw := p.Raw[d.Name]; raw != "" {
 			at += "   and over plain TCP at " + reachable(raw)

@@ -22,8 +22,8 @@ type Whoami struct {
 }
 
 // serveWhoami responds with a Whoami, over a WebSocket if the request is an upgrade.
-func (s *Server) serveWhoami(w http.ResponseWriter, r *http.Request) {
-	seen := Whoami{Node: s.process, Remote: dialects.Remote(r).String(), Scheme: "http"}
+func (e *env) serveWhoami(w http.ResponseWriter, r *http.Request) {
+	seen := Whoami{Node: e.process, Remote: dialects.Remote(r).String(), Scheme: "http"}
 	if r.Header.Get("X-Forwarded-Proto") == "https" {
 		seen.Scheme = "https"
 	}

@@ -6,8 +6,46 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/config"
 	"dragoman/dialects/transcript/tap"
 )
+
+// auth verifies users' tokens and rate-limits logins.
+type auth struct {
+	login   bridge.Identity
+	gate    bridge.Gate
+	limiter *loggingLimiter // nil in development mode
+}
+
+func newAuth(e *env, taps *tap.Hub) (*auth, error) {
+	a := &auth{login: gate.DevIdentity{}, gate: gate.AllowAll{}}
+	if !e.cfg.Dev {
+		a.limiter = &loggingLimiter{gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig(e.cfg.Brake)), e.log, taps}
+		a.login, a.gate = gate.DenyAll{}, a.limiter
+		export(e.metrics, brakeMetrics(), a.limiter.Stats)
+	}
+	if e.cfg.OIDC.Issuer != "" {
+		oidc, err := newOIDC(e.cfg, e.log)
+		if err != nil {
+			return nil, err
+		}
+		a.login = oidc
+		export(e.metrics, oidcMetrics(), oidc.Stats)
+	}
+	return a, nil
+}
+
+func newOIDC(cfg config.Config, log *slog.Logger) (*gate.OIDC, error) {
+	o := cfg.OIDC
+	var required []string // nil selects the default claims
+	if len(o.Required) > 0 {
+		required = o.Required
+	}
+	return gate.NewOIDC(gate.OIDCConfig{
+		Issuer: o.Issuer, Name: o.Name, ClientIDs: o.ClientIDs, Audience: o.Audience, Required: required, TrustMail: o.TrustMail,
+		IntrospectID: o.IntrospectID, IntrospectSecret: o.IntrospectSecret, Skew: o.Skew, Timeout: o.Timeout, Log: log,
+	})
+}
 
 // loggingLimiter wraps the login rate limiter and logs each refused login in a format that fail2ban can parse
 // (config/deploy/fail2ban).

@@ -1,0 +1,74 @@
+package serve
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+
+	"dragoman/bridge"
+	"dragoman/config"
+	"dragoman/dialects"
+	"dragoman/dialects/admin"
+)
+
+// adminAPI is the admin API, with the dashboard, the health checks and the metrics.
+type adminAPI struct {
+	*admin.Dialect
+	handler http.Handler
+}
+
+// startAdmin builds the handler of the admin listener.
+func startAdmin(_ context.Context, s *Server) error {
+	keys, err := adminKeys(s.cfg.Admin.Keys)
+	if err != nil {
+		return err
+	}
+	export(s.metrics, []metric[bool]{buildMetric().with(s.version)}, func() bool { return true })
+	c := admin.Config{
+		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.checkReady, Started: s.life.up.Load,
+		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
+		Failures: s.taps.Failures, Taps: s.taps, Revoke: s.db.revoked.Revoke,
+		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
+		Unreached:  func() []string { return unreachedParticipants(s.engine) },
+		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },
+		Ways: func(room bridge.RoomID) []admin.Way {
+			var out []admin.Way
+			for _, w := range s.dialects.joinMethods(nil, room) {
+				out = append(out, admin.Way(w))
+			}
+			return out
+		},
+	}
+	if s.node != nil {
+		c.Nodes = func(ctx context.Context) []admin.Node { return listNodes(ctx, s.node) }
+	}
+	d, mux := admin.New(c), http.NewServeMux()
+	s.admin = adminAPI{d, mux}
+	return d.Mount(mux, dialects.Env{Host: s.allRooms(), Store: s.db, Log: s.log.With("dialect", d.Name())})
+}
+
+// adminKeys converts the configured keys to the admin API's form.
+func adminKeys(configured []config.AdminKey) (keys []admin.Key, err error) {
+	for _, k := range configured {
+		key := admin.Key{Name: k.Name, ReadOnly: k.ReadOnly, Hash: sha256.Sum256([]byte(k.Key))}
+		if k.Hash != "" {
+			if _, err := hex.Decode(key.Hash[:], []byte(k.Hash)); err != nil {
+				return nil, err
+			}
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
+// checkReady returns the reason why the server should not get new clients, or nil.
+func (s *Server) checkReady() error {
+	switch {
+	case s.drainer.isDraining():
+		return bridge.Errorf(bridge.Unavailable, "draining")
+	case !s.life.up.Load():
+		return bridge.Errorf(bridge.Unavailable, "starting")
+	}
+	return s.db.health.state()
+}

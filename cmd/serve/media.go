@@ -1,0 +1,77 @@
+package serve
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects/admin"
+	"dragoman/media"
+)
+
+// startMedia opens the media ports.
+func startMedia(_ context.Context, s *Server) error {
+	cfg := s.cfg.Media
+	cfg.Log = s.log.With("part", "media")
+	return withPortAdvice(openMedia(s, cfg), "media.udp") // the error names the socket that failed
+}
+
+func openMedia(s *Server, cfg media.Config) error {
+	engine, err := media.New(cfg)
+	if err != nil {
+		return err
+	}
+	s.engine = engine
+	s.life.onClose(func(context.Context) error { return engine.Close() })
+	udp, tcp := engine.Addrs()
+	s.ports.update(func(p *Ports) { p.UDP, p.TCP = udp.String(), addrString(tcp) })
+	export(s.metrics, mediaMetrics(), engine.Stats)
+	export(s.metrics, dropMetrics(), func() media.Drops { return engine.Stats().Dropped })
+	export(s.metrics, socketMetrics(), engine.Sockets)
+	return nil
+}
+
+// traffic returns the receive statistics of each publication on this node.
+func traffic(engine *media.Engine) []admin.Traffic {
+	var all []admin.Traffic
+	for _, p := range engine.PeerStats() {
+		for _, in := range p.Receives {
+			if in.Publication.IsZero() {
+				continue
+			}
+			t := admin.Traffic{Stream: in.Publication.String(), Track: tracks[in.Track], Layers: []admin.LayerTraffic{}}
+			for _, l := range in.Layers {
+				t.Layers = append(t.Layers, admin.LayerTraffic{
+					RID: l.RID, Width: l.Width, Height: l.Height, Packets: l.Packets, Bytes: l.Bytes, Lost: l.Lost,
+				})
+			}
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+var tracks = map[bridge.Track]string{bridge.Audio: "audio", bridge.Video: "video"}
+
+// unreachedParticipants returns the IDs of the participants whose media connection to this node could not be
+// established.
+func unreachedParticipants(engine *media.Engine) (ids []string) {
+	for _, p := range engine.PeerStats() {
+		if p.Unreached && !slices.Contains(ids, p.Owner.String()) {
+			ids = append(ids, p.Owner.String())
+		}
+	}
+	return ids
+}
+
+// roundTrips returns the round-trip time of each participant's slowest peer, in milliseconds.
+func roundTrips(engine *media.Engine) map[string]float64 {
+	all := map[string]float64{}
+	for _, p := range engine.PeerStats() {
+		if id := p.Owner.String(); p.RoundTrip > 0 && p.State == bridge.PeerConnected {
+			all[id] = max(all[id], float64(p.RoundTrip)/float64(time.Millisecond))
+		}
+	}
+	return all
+}
