@@ -250,8 +250,8 @@ func (d *drainer) closeRoom(room bridge.RoomID) {
 	}
 }
 
-// stop aborts the final drain and prevents new ones. In a cluster it removes this node's clients from
-// their rooms, which continue on other nodes.
+// stop aborts the final drain and prevents new ones. In a cluster it removes this node's clients from their rooms,
+// which continue on other nodes.
 func (d *drainer) stop(context.Context) error {
 	d.mu.Lock()
 	d.shuttingDown = true

@@ -4,7 +4,10 @@ import (
 	"context"
 
 	"dragoman/bridge/notify"
+	"dragoman/bridge/persist"
 )
+
+var _ persist.Addressed = (*notify.Mailer)(nil) // dialects find it by a type assertion
 
 // startMail starts the mailer, if a mail server is configured.
 func startMail(_ context.Context, s *Server) error {
