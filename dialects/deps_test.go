@@ -27,7 +27,7 @@ var forbidden = []struct{ prefix, why string }{
 // transcriptImports lists all that each package of the transcript folder may import besides the standard library.
 // They are not dialects and may use locks. They know only wire formats, so that they work with any server.
 var transcriptImports = map[string][]string{
-	"":           {"dragoman/dialects/ahoy/percent", transcripts + "/habits"},
+	"":           {"dragoman/bridge/sdpscan", "dragoman/dialects/ahoy/percent", transcripts + "/habits"},
 	"/habits":    nil,
 	"/ber":       {"dragoman/dialects/asn/rose"},
 	"/lkproto":   {"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/"},

@@ -9,77 +9,34 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"dragoman/bridge/sdpscan"
 	"dragoman/dialects/ahoy/percent"
 )
 
 // section is one m-line and its attributes.
-type section struct {
-	kind, port, proto string
-	formats           []string
-	lines             []string // without "\r\n"
-}
+type section struct{ sdpscan.Section }
 
-// description is the subset of an SDP session description (RFC 8866) that this package needs.
-type description struct {
-	session  []string
-	sections []section
-}
-
-// parseSDP splits SDP into its sections. It checks only the syntax.
-func parseSDP(text string) (description, error) {
-	var d description
+// parseSDP returns the media sections of an SDP. It checks only the syntax.
+func parseSDP(text string) (sections []section, err error) {
 	if !strings.HasPrefix(text, "v=") {
-		return d, errors.New("SDP does not start with v=")
+		return nil, errors.New("SDP does not start with v=")
 	}
-	for line := range strings.Lines(text) {
-		line = strings.TrimRight(line, "\r\n")
-		if media, ok := strings.CutPrefix(line, "m="); ok {
-			f := strings.Fields(media)
-			if len(f) < 3 {
-				return d, fmt.Errorf("invalid m-line %q", line)
-			}
-			d.sections = append(d.sections, section{kind: f[0], port: f[1], proto: f[2], formats: f[3:]})
-			continue
+	for s := range sdpscan.Media(text) {
+		if s.Proto == "" {
+			return nil, fmt.Errorf("invalid m-line at index %d", len(sections))
 		}
-		if n := len(d.sections); n > 0 {
-			d.sections[n-1].lines = append(d.sections[n-1].lines, line)
-		} else {
-			d.session = append(d.session, line)
-		}
+		sections = append(sections, section{s})
 	}
-	return d, nil
+	return sections, nil
 }
-
-// attribute returns the values of an a= line, "" for a flag.
-func attribute(lines []string, name string) (values []string) {
-	for _, l := range lines {
-		a, ok := strings.CutPrefix(l, "a=")
-		if !ok {
-			continue
-		}
-		if key, value, _ := strings.Cut(a, ":"); key == name {
-			values = append(values, value)
-		}
-	}
-	return values
-}
-
-func first(values []string) string {
-	if len(values) == 0 {
-		return ""
-	}
-	return values[0]
-}
-
-func (s section) mid() string { return first(attribute(s.lines, "mid")) }
 
 // direction returns sendrecv and so on, or rejected.
 func (s section) direction() string {
-	if s.port == "0" && attribute(s.lines, "bundle-only") == nil {
+	if s.Port == "0" && !s.Has("bundle-only") {
 		return "rejected"
 	}
 	for _, d := range []string{"sendonly", "recvonly", "inactive"} {
-		if attribute(s.lines, d) != nil {
+		if s.Has(d) {
 			return d
 		}
 	}
@@ -88,7 +45,7 @@ func (s section) direction() string {
 
 // codecs returns the distinct names of the negotiated media codecs, without RTX, RED, FEC, DTMF and comfort noise.
 func (s section) codecs() (names []string) {
-	for _, f := range s.formats {
+	for _, f := range s.Formats {
 		name, _ := s.codec(f)
 		switch strings.ToLower(name) {
 		case "", "rtx", "red", "ulpfec", "flexfec-03", "telephone-event", "cn":
@@ -103,7 +60,7 @@ func (s section) codecs() (names []string) {
 
 // codec returns name and full mapping of a payload type.
 func (s section) codec(format string) (name, mapping string) {
-	for _, m := range attribute(s.lines, "rtpmap") {
+	for _, m := range s.Values("rtpmap") {
 		if pt, enc, _ := strings.Cut(m, " "); pt == format {
 			name, _, _ = strings.Cut(enc, "/")
 			return name, enc
@@ -120,10 +77,10 @@ func (s section) streams() (ids []string) {
 			ids = append(ids, id)
 		}
 	}
-	for _, m := range attribute(s.lines, "msid") {
+	for _, m := range s.Values("msid") {
 		add(m)
 	}
-	for _, m := range attribute(s.lines, "ssrc") {
+	for _, m := range s.Values("ssrc") {
 		if _, msid, ok := strings.Cut(m, " msid:"); ok {
 			add(msid)
 		}
@@ -132,7 +89,7 @@ func (s section) streams() (ids []string) {
 }
 
 func (s section) bandwidth(kind string) (n int) {
-	for _, l := range s.lines {
+	for l := range strings.Lines(string(s.Lines)) {
 		if v, ok := strings.CutPrefix(l, "b="+kind+":"); ok {
 			n, _ = strconv.Atoi(strings.TrimSpace(v))
 		}
@@ -155,23 +112,20 @@ func (s section) bandwidth(kind string) (n int) {
 //	mids, setup, proto, feedback (of the video), extensions (URIs), bundle, lite, simulcast, fingerprint, channels
 func Meaning(text string) (map[string]any, error) {
 	plain := Unescape(text)
-	d, err := parseSDP(plain)
+	sections, err := parseSDP(plain)
 	if err != nil {
 		return nil, err
 	}
-	all := slices.Clone(d.session)
-	for _, s := range d.sections {
-		all = append(all, s.lines...)
-	}
-	setup := attribute(all, "setup")
+	session, all := sdpscan.Session(plain), sdpscan.Lines(plain)
+	setup := all.Values("setup")
 	m := map[string]any{
-		"escaped": plain != text, "type": "", "setup": first(setup),
+		"escaped": plain != text, "type": "", "setup": all.Value("setup"),
 		"audio": "none", "video": "none", "application": "none",
-		"candidates":  number(len(attribute(all, "candidate"))),
-		"bundle":      slices.ContainsFunc(attribute(d.session, "group"), isBundle),
-		"lite":        attribute(d.session, "ice-lite") != nil,
-		"simulcast":   attribute(all, "simulcast") != nil,
-		"fingerprint": attribute(all, "fingerprint") != nil,
+		"candidates":  number(len(all.Values("candidate"))),
+		"bundle":      slices.ContainsFunc(session.Values("group"), isBundle),
+		"lite":        session.Has("ice-lite"),
+		"simulcast":   all.Has("simulcast"),
+		"fingerprint": all.Has("fingerprint"),
 		"bandwidth":   number(0), "tias": number(0), "proto": "", "channels": false,
 	}
 	switch {
@@ -180,34 +134,34 @@ func Meaning(text string) (map[string]any, error) {
 	case len(setup) > 0:
 		m["type"] = "answer"
 	}
-	d.addSections(m)
+	addSections(m, sections)
 	return m, nil
 }
 
-func (d description) addSections(m map[string]any) {
+func addSections(m map[string]any, sections []section) {
 	var kinds, codecs, mids, streams, feedback, extensions []string
-	for i, s := range d.sections {
-		kinds, mids = append(kinds, s.kind), append(mids, s.mid())
+	for i, s := range sections {
+		kinds, mids = append(kinds, s.Kind), append(mids, s.Mid)
 		if i == 0 {
-			m["proto"] = s.proto
+			m["proto"] = s.Proto
 		}
-		if m[s.kind] == "none" {
-			m[s.kind] = s.direction()
-		} else if _, more := m["screen"]; s.kind == "video" && !more {
+		if m[s.Kind] == "none" {
+			m[s.Kind] = s.direction()
+		} else if _, more := m["screen"]; s.Kind == "video" && !more {
 			m["screen"] = s.direction()
 		}
-		m["channels"] = m["channels"] == true || s.kind == "application" && s.port != "0"
+		m["channels"] = m["channels"] == true || s.Kind == "application" && s.Port != "0"
 		codecs = appendNew(codecs, s.codecs())
 		streams = appendNew(streams, s.streams())
-		for _, e := range attribute(s.lines, "extmap") {
+		for _, e := range s.Values("extmap") {
 			if _, uri, ok := strings.Cut(e, " "); ok {
 				uri, _, _ = strings.Cut(uri, " ")
 				extensions = appendNew(extensions, []string{uri})
 			}
 		}
-		if s.kind == "video" {
+		if s.Kind == "video" {
 			m["bandwidth"], m["tias"] = number(s.bandwidth("AS")), number(s.bandwidth("TIAS"))
-			for _, f := range attribute(s.lines, "rtcp-fb") {
+			for _, f := range s.Values("rtcp-fb") {
 				_, what, _ := strings.Cut(f, " ")
 				feedback = appendNew(feedback, []string{strings.TrimSpace(what)})
 			}

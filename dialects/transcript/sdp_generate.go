@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"dragoman/bridge/sdpscan"
 )
 
 // Wish is the argument of {"$sdp":{…}} in a sent message. It specifies the SDP to generate. In a Stage a real peer
@@ -74,16 +76,16 @@ const DummyCandidate = "candidate:1 1 udp 2130706431 127.0.0.1 9 typ host"
 
 // Answer returns a dummy peer's answer to an offer.
 func (w Wish) Answer(offer string) (string, error) {
-	d, err := parseSDP(Unescape(offer))
+	sections, err := parseSDP(Unescape(offer))
 	if err != nil {
 		return "", fmt.Errorf("cannot answer an invalid SDP offer: %w", err)
 	}
 	var body strings.Builder
 	var bundle []string
 	seen := false
-	for _, s := range d.sections {
-		direction := w.direction(s.kind)
-		if s.kind == "video" {
+	for _, s := range sections {
+		direction := w.direction(s.Kind)
+		if s.Kind == "video" {
 			if seen {
 				direction = w.Screen
 			}
@@ -92,8 +94,8 @@ func (w Wish) Answer(offer string) (string, error) {
 		if direction == "" {
 			direction = directions[s.direction()]
 		}
-		if direction != "rejected" && s.mid() != "" {
-			bundle = append(bundle, s.mid())
+		if direction != "rejected" && s.Mid != "" {
+			bundle = append(bundle, s.Mid)
 		}
 		w.writeSection(&body, s, direction, "active")
 	}
@@ -104,23 +106,20 @@ func (w Wish) Answer(offer string) (string, error) {
 func (w Wish) Offer() string {
 	var body strings.Builder
 	var bundle []string
-	for i, s := range []section{
-		{kind: "audio", port: "9", proto: "UDP/TLS/RTP/SAVPF", formats: []string{"111"}, lines: []string{"a=rtpmap:111 opus/48000/2"}},
-		{kind: "video", port: "9", proto: "UDP/TLS/RTP/SAVPF", formats: []string{"96"}, lines: []string{"a=rtpmap:96 VP8/90000"}},
-		{kind: "application", port: "9", proto: "UDP/DTLS/SCTP", formats: []string{"webrtc-datachannel"}, lines: []string{"a=sctp-port:5000"}},
-		{kind: "video", port: "9", proto: "UDP/TLS/RTP/SAVPF", formats: []string{"96"}, lines: []string{"a=rtpmap:96 VP8/90000"}},
-	} {
-		direction := w.direction(s.kind)
+	const video = "m=video 9 UDP/TLS/RTP/SAVPF 96\na=rtpmap:96 VP8/90000\n"
+	const template = "m=audio 9 UDP/TLS/RTP/SAVPF 111\na=rtpmap:111 opus/48000/2\n" + video +
+		"m=application 9 UDP/DTLS/SCTP webrtc-datachannel\na=sctp-port:5000\n" + video
+	for i, s := range slices.Collect(sdpscan.Media(template)) {
+		direction := w.direction(s.Kind)
 		if i == 3 {
 			direction = w.Screen
 		}
 		if direction == "" {
 			continue
 		}
-		mid := fmt.Sprint(len(bundle))
-		bundle = append(bundle, mid)
-		s.lines = append(s.lines, "a=mid:"+mid)
-		w.writeSection(&body, s, direction, "actpass")
+		s.Mid = fmt.Sprint(len(bundle))
+		bundle = append(bundle, s.Mid)
+		w.writeSection(&body, section{s}, direction, "actpass")
 	}
 	return w.finish(bundle, body.String())
 }
@@ -144,9 +143,9 @@ func (w Wish) writeSection(b *strings.Builder, s section, direction, setup strin
 		port = "0"
 	}
 	format := s.preferredFormat()
-	fmt.Fprintf(b, "m=%s %s %s %s\r\nc=IN IP4 0.0.0.0\r\n", s.kind, port, s.proto, format)
-	if mid := s.mid(); mid != "" {
-		fmt.Fprintf(b, "a=mid:%s\r\n", mid)
+	fmt.Fprintf(b, "m=%s %s %s %s\r\nc=IN IP4 0.0.0.0\r\n", s.Kind, port, s.Proto, format)
+	if s.Mid != "" {
+		fmt.Fprintf(b, "a=mid:%s\r\n", s.Mid)
 	}
 	if direction == "rejected" {
 		return
@@ -156,9 +155,9 @@ func (w Wish) writeSection(b *strings.Builder, s section, direction, setup strin
 	if w.Candidates {
 		b.WriteString("a=" + DummyCandidate + "\r\n")
 	}
-	if s.kind == "application" {
+	if s.Kind == "application" {
 		for _, name := range []string{"sctp-port", "sctpmap"} {
-			if v := first(attribute(s.lines, name)); v != "" {
+			if v := s.Value(name); v != "" {
 				fmt.Fprintf(b, "a=%s:%s\r\n", name, v)
 			}
 		}
@@ -169,16 +168,19 @@ func (w Wish) writeSection(b *strings.Builder, s section, direction, setup strin
 		fmt.Fprintf(b, "a=rtpmap:%s %s\r\n", format, mapping)
 	}
 	if strings.HasPrefix(direction, "send") {
-		fmt.Fprintf(b, "a=msid:%s %s\r\na=ssrc:%d cname:nobody\r\n", cmp.Or(w.Stream, "stream"), s.kind, 1000+len(s.kind))
+		fmt.Fprintf(b, "a=msid:%s %s\r\na=ssrc:%d cname:nobody\r\n", cmp.Or(w.Stream, "stream"), s.Kind, 1000+len(s.Kind))
 	}
 }
 
 // preferredFormat returns the payload type of Opus or VP8 if offered, or else the first payload type.
 func (s section) preferredFormat() string {
-	for _, f := range s.formats {
+	for _, f := range s.Formats {
 		if name, _ := s.codec(f); name == "opus" || name == "VP8" {
 			return f
 		}
 	}
-	return first(s.formats)
+	if len(s.Formats) == 0 {
+		return ""
+	}
+	return s.Formats[0]
 }
