@@ -3,7 +3,6 @@ package dialects
 import (
 	"context"
 	"reflect"
-	"slices"
 
 	"dragoman/bridge"
 )
@@ -45,14 +44,4 @@ func (r Renderers[S]) Render(ctx context.Context, s S, e bridge.Event) error {
 		return render(s, ctx, e)
 	}
 	return nil
-}
-
-// Events returns the names of the event types that have a row, sorted.
-func (r Renderers[S]) Events() []string {
-	names := make([]string, 0, len(r))
-	for event := range r {
-		names = append(names, event.Name())
-	}
-	slices.Sort(names)
-	return names
 }

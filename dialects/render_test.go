@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/e2e/dialecttest"
 )
 
 func TestRenderers(t *testing.T) {
@@ -23,7 +24,7 @@ func TestRenderers(t *testing.T) {
 	if err := table.Render(t.Context(), &text, bridge.Kicked{}); !errors.Is(err, io.EOF) {
 		t.Errorf("the renderer's error became %v", err)
 	}
-	if got := table.Events(); !slices.Equal(got, []string{"Kicked", "Said"}) {
+	if got := dialecttest.Rendered(table); !slices.Equal(got, []string{"Kicked", "Said"}) {
 		t.Errorf("the table has %v", got)
 	}
 	defer func() {

@@ -7,7 +7,7 @@ import (
 )
 
 func TestEveryEvent(t *testing.T) {
-	dialecttest.EveryEvent(t, renderers.Events(), map[string]string{
+	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
 		"Ending":       "no message",
 		"Recording":    "no message",
 		"HandsLowered": "no message",

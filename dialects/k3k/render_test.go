@@ -7,7 +7,7 @@ import (
 )
 
 func TestEveryEvent(t *testing.T) {
-	dialecttest.EveryEvent(t, renderers.Events(), map[string]string{
+	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
 		"Admitted":      "handled in the waiting room (join.go)",
 		"Entered":       "handled in the waiting room (join.go)",
 		"Ending":        "join_success has closes_at; Ended reports the end itself",

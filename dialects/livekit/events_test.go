@@ -7,7 +7,7 @@ import (
 )
 
 func TestEveryEvent(t *testing.T) {
-	dialecttest.EveryEvent(t, renderers.Events(), map[string]string{
+	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
 		"Ending":        "the protocol has no equivalent",
 		"Restarting":    "the protocol has no equivalent; clients reconnect by themselves",
 		"Invited":       "a token is valid for one room only",

@@ -9,7 +9,7 @@ import (
 
 func TestEveryEvent(t *testing.T) {
 	// Data events carry the messages between connections on the buses.
-	rendered := slices.Concat(membershipRenderers.Events(), watchRenderers.Events(), []string{"Data"})
+	rendered := slices.Concat(dialecttest.Rendered(membershipRenderers), dialecttest.Rendered(watchRenderers), []string{"Data"})
 	dialecttest.EveryEvent(t, rendered, map[string]string{
 		"Ending":        "no message; Ended reports the end itself",
 		"Recording":     "no message",

@@ -7,7 +7,7 @@ import (
 )
 
 func TestEveryEvent(t *testing.T) {
-	dialecttest.EveryEvent(t, renderers.Events(), map[string]string{
+	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
 		"Admitted":      "handled in the waiting room (hello.go)",
 		"Entered":       "handled in the waiting room (hello.go)",
 		"Knocked":       "the protocol has no equivalent",

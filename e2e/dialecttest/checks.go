@@ -98,6 +98,15 @@ func Spoken(t testing.TB, key func(transcript.Spoken) string, dirs ...string) (s
 	return sent, heard
 }
 
+// Rendered returns the names of the event types that have a row in a table, sorted.
+func Rendered[S any](table dialects.Renderers[S]) (names []string) {
+	for event := range table {
+		names = append(names, event.Name())
+	}
+	slices.Sort(names)
+	return names
+}
+
 // EveryEvent fails unless each event of the room model is either rendered, or is in ignored
 // with a reason and named in README.md. It runs in the dialect's folder.
 func EveryEvent(t testing.TB, rendered []string, ignored map[string]string) {

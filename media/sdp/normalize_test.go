@@ -85,7 +85,7 @@ func TestNormalizeGolden(t *testing.T) {
 				l := normalizeSample(t, name, text)
 				golden(t, name+".lifted", l.Text)
 				golden(t, name+".dropped", strings.Join(append(l.Dropped, ""), "\n"))
-				if !Plain(l.Text) && !strings.Contains(name, "oddities") {
+				if !isPlain(l.Text) && !strings.Contains(name, "oddities") {
 					t.Error("has a percent sign")
 				}
 				if again := normalizeSample(t, name, l.Text); again.Text != l.Text {
@@ -269,8 +269,12 @@ func TestCandidate(t *testing.T) {
 	}
 }
 
+// isPlain reports whether text has no percent sign, so that clients that unescape incoming SDP
+// (dialects/ahoy/PROTOCOL.md 7.1) read it unchanged. The engine's SDP is plain if its stream IDs are.
+func isPlain(text string) bool { return !strings.Contains(text, "%") }
+
 func TestPlain(t *testing.T) {
-	if Plain("a=msid:50% x") || !Plain(ourOffer) {
-		t.Error("Plain must depend only on the presence of a percent sign")
+	if isPlain("a=msid:50% x") || !isPlain(ourOffer) {
+		t.Error("isPlain must depend only on the presence of a percent sign")
 	}
 }

@@ -279,7 +279,3 @@ func parseEscape(s string) (u uint16, n int) {
 	}
 	return uint16(v), n
 }
-
-// Plain reports whether text has no percent sign, so that clients that unescape incoming SDP
-// (dialects/ahoy/PROTOCOL.md 7.1) read it unchanged. The engine's SDP is plain if its stream IDs are.
-func Plain(text string) bool { return !strings.Contains(text, "%") }
