@@ -18,7 +18,7 @@ import (
 	"dragoman/config"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
-	"dragoman/media/synth"
+	"dragoman/media/mediatest"
 )
 
 // TestDataToSlowReceiver sends a file and a burst of chat messages with LiveKit's Go SDK, over a
@@ -58,14 +58,14 @@ func TestDataToSlowReceiver(t *testing.T) {
 // startSlowNodes starts nodes whose clients receive through a rate-limited proxy.
 func startSlowNodes(t *testing.T, size int) (nodes []*node.Node) {
 	t.Helper()
-	var proxies []*synth.Proxy
+	var proxies []*mediatest.Proxy
 	edit := func(c *config.Config) {
-		p, err := synth.NewProxy()
+		p, err := mediatest.NewProxy()
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = p.Close() })
-		p.Set(synth.Loss{Rate: 8_000_000})
+		p.Set(mediatest.Loss{Rate: 8_000_000})
 		proxies = append(proxies, p)
 		c.Media.TCP, c.Media.Advertise = "", []string{p.Addr().String()}
 		c.Limits.DataBuffer, c.Limits.DataStall = 3<<20, testkit.Timeout

@@ -13,7 +13,7 @@ import (
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit/leaks"
-	"dragoman/media/synth"
+	"dragoman/media/mediatest"
 )
 
 // TestNothingIsLeft checks that a running server releases the goroutines and memory of participants who have left.
@@ -60,8 +60,8 @@ func TestNothingIsLeft(t *testing.T) {
 func waitForGoroutines(t *testing.T, before goleak.Option) {
 	t.Helper()
 	rooms := goleak.IgnoreAnyFunction("dragoman/bridge.(*room).loop")
-	sdk := goleak.IgnoreAnyFunction(synth.Unstopped)
-	if err := leaks.Find(before, rooms, sdk, goleak.IgnoreTopFunction(synth.Stuck)); err != nil {
+	sdk := goleak.IgnoreAnyFunction(mediatest.Unstopped)
+	if err := leaks.Find(before, rooms, sdk, goleak.IgnoreTopFunction(mediatest.Stuck)); err != nil {
 		t.Fatal(err)
 	}
 }

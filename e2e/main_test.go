@@ -16,7 +16,7 @@ import (
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/testkit/leaks"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	}
 	quiet.SDK()
 	testkit.SetParallel(16)
-	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck), goleak.IgnoreAnyFunction(synth.Unstopped),
+	mediatest.Main(m, goleak.IgnoreAnyFunction(mediatest.Unstopped),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
@@ -16,7 +17,7 @@ func TestBusyClient(t *testing.T) { forBothEngines(t, testBusyClient) }
 func testBusyClient(t *testing.T, engine func(*media.Config)) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t, engine)
-	proxy.Set(synth.Loss{Checks: 15})
+	proxy.Set(mediatest.Loss{Checks: 15})
 	p := publish(ctx, t, e, synth.Config{NoCandidates: true, Sparse: true}, bridge.PeerOptions{})
 	p.awaitState(ctx, bridge.PeerConnected)
 	p.awaitTrack(ctx, p.id, bridge.Video, true)

@@ -11,6 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
@@ -25,7 +26,7 @@ func TestCongestionLowersTheLayer(t *testing.T) {
 	clientOffers(ctx, t, up, p)
 	_, c := subscribe(ctx, t, e, id, synth.Config{NoCandidates: true}, bridge.PeerOptions{})
 	must(t, waitLayer(ctx, c, id.String(), 2))
-	proxy.Set(synth.Loss{Down: 0.25})
+	proxy.Set(mediatest.Loss{Down: 0.25})
 	for !slices.ContainsFunc(e.PeerStats(), func(s media.PeerStats) bool { return len(s.Sends) > 0 && s.Estimate > 0 }) {
 		must(t, c.WaitPackets(ctx, id.String(), "audio", 1))
 	}
@@ -54,7 +55,7 @@ func waitSent(ctx context.Context, e *media.Engine, c *synth.Peer, stream string
 // watched is a viewer of a three-layer camera behind an impaired network path.
 type watched struct {
 	e      *media.Engine
-	proxy  *synth.Proxy
+	proxy  *mediatest.Proxy
 	viewer *synth.Peer
 	stream string
 	answer string // the viewer's SDP answer
@@ -79,7 +80,7 @@ func watch(ctx context.Context, t *testing.T, cfg synth.Config) watched {
 }
 
 // rate limits the bandwidth to the viewer, in bit/s.
-func (w *watched) rate(bps int) { w.proxy.Set(synth.Loss{Rate: bps, Delay: 10 * time.Millisecond}) }
+func (w *watched) rate(bps int) { w.proxy.Set(mediatest.Loss{Rate: bps, Delay: 10 * time.Millisecond}) }
 
 // With TWCC, a viewer gets the layer that fits its bandwidth, and probing restores a higher layer soon after the
 // bandwidth returns.
@@ -110,7 +111,7 @@ func TestNoProbesWithoutTWCC(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := watch(ctx, t, synth.Config{NoCandidates: true, Munge: munge})
-			w.proxy.Set(synth.Loss{Down: 0.3})
+			w.proxy.Set(mediatest.Loss{Down: 0.3})
 			must(t, waitSent(ctx, w.e, w.viewer, w.stream, "q"))
 			if s := w.e.Stats(); s.Padding != 0 {
 				t.Errorf("%d padding packets were sent, want 0", s.Padding)
@@ -126,10 +127,10 @@ func TestPublisherREMBFollowsViewer(t *testing.T) {
 	p := publish(ctx, t, e, synth.Config{Bitrate: 1_500_000, FPS: 5, Follow: true}, bridge.PeerOptions{})
 	_, c := subscribe(ctx, t, e, p.id, synth.Config{NoCandidates: true}, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, "", 5))
-	proxy.Set(synth.Loss{Rate: 500_000, Delay: 10 * time.Millisecond})
+	proxy.Set(mediatest.Loss{Rate: 500_000, Delay: 10 * time.Millisecond})
 	must(t, p.peer.WaitBitrate(ctx, 600_000))
 	must(t, c.WaitPackets(ctx, "", "video", 100))
-	proxy.Set(synth.Loss{})
+	proxy.Set(mediatest.Loss{})
 	until(ctx, t, "a higher REMB", func() bool { return p.peer.MaxBitrate() >= 1_500_000 })
 }
 
@@ -148,7 +149,7 @@ func TestStarvedViewer(t *testing.T) {
 		})
 	}
 	must(t, c.WaitVideo(ctx, "", 5))
-	proxy.Set(synth.Loss{Rate: 300_000, Delay: 10 * time.Millisecond})
+	proxy.Set(mediatest.Loss{Rate: 300_000, Delay: 10 * time.Millisecond})
 	awaitPaused(true)
 	sent := func() (keys uint64) {
 		for _, peer := range e.PeerStats() {
@@ -160,7 +161,7 @@ func TestStarvedViewer(t *testing.T) {
 	}
 	before := sent()
 	until(ctx, t, "a still", func() bool { return sent() > before })
-	proxy.Set(synth.Loss{})
+	proxy.Set(mediatest.Loss{})
 	awaitPaused(false)
 	must(t, c.WaitVideo(ctx, "", 20))
 }

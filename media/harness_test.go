@@ -11,18 +11,16 @@ import (
 	"sync"
 	"testing"
 
-	"go.uber.org/goleak"
-
 	"dragoman/bridge"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/testkit/leaks"
 	"dragoman/media"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
 func TestMain(m *testing.M) {
 	testkit.SetParallel(16)
-	leaks.Main(everyEngine{m}, goleak.IgnoreTopFunction(synth.Stuck))
+	mediatest.Main(everyEngine{m})
 }
 
 var (

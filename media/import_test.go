@@ -15,11 +15,11 @@ func TestImports(t *testing.T) {
 	pure := []string{"dragoman/bridge"}
 	rules := map[string][]string{
 		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "hugepages": {"golang.org/x/sys/"},
-		"internal/codec":        {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
-		"synth/internal/hangup": {"github.com/pion/"},
-		"internal/transport":    {"dragoman/media/internal/secure", "dragoman/media/srtp", "github.com/pion/"},
-		"internal/socket":       {"dragoman/media/port", "github.com/pion/", "golang.org/x/"},
-		"internal/secure":       {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/internal/socket", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
+		"internal/codec":     {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
+		"mediatest":          {"dragoman/e2e/testkit/leaks", "dragoman/media/synth", "github.com/pion/", "go.uber.org/goleak"},
+		"internal/transport": {"dragoman/media/internal/secure", "dragoman/media/srtp", "github.com/pion/"},
+		"internal/socket":    {"dragoman/media/port", "github.com/pion/", "golang.org/x/"},
+		"internal/secure":    {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/internal/socket", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
 	}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() || strings.Contains(path, "testdata") {

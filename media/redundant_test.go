@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/media/mediatest"
 	"dragoman/media/sdp"
 	"dragoman/media/synth"
 )
@@ -53,9 +54,9 @@ func TestREDUnderLoss(t *testing.T) {
 	p := publish(ctx, t, e, cfg, bridge.PeerOptions{})
 	_, c := subscribe(ctx, t, e, p.id, cfg, bridge.PeerOptions{})
 	must(t, c.WaitAudio(ctx, ""))
-	proxy.Set(synth.Loss{Down: 0.1})
+	proxy.Set(mediatest.Loss{Down: 0.1})
 	must(t, c.WaitRedundant(ctx, 50))
-	proxy.Set(synth.Loss{})
+	proxy.Set(mediatest.Loss{})
 	if a := c.Stats()[p.id.String()+"/audio"]; a.Wrong+a.Backward > 0 {
 		t.Errorf("audio: %+v", a)
 	}

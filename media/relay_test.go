@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
@@ -166,7 +167,7 @@ func TestRelayRepairsAndGates(t *testing.T) {
 	ctx, a, b := testContext(t), newEngine(t), newEngine(t)
 	p := publish(ctx, t, a, synth.Config{}, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
-	proxy, err := synth.NewProxy()
+	proxy, err := mediatest.NewProxy()
 	must(t, err)
 	udp, _ := a.Addrs()
 	proxy.Start(udp)
@@ -176,7 +177,7 @@ func TestRelayRepairsAndGates(t *testing.T) {
 		f[4], f[5] = proxy.Addr().Addr().String(), strconv.Itoa(int(proxy.Addr().Port()))
 		a.Candidates, b.Candidates = []string{strings.Join(f, " ")}, nil
 	})
-	proxy.Set(synth.Loss{Down: 0.05, Up: 0.05})
+	proxy.Set(mediatest.Loss{Down: 0.05, Up: 0.05})
 	_, c := subscribe(ctx, t, b, p.id, synth.Config{}, bridge.PeerOptions{})
 	must(t, c.WaitConnected(ctx))
 	pull(t, a, at, bt, p.id, bridge.Audio, "")
@@ -187,7 +188,7 @@ func TestRelayRepairsAndGates(t *testing.T) {
 		t.Errorf("%d dropped, %d repeated; video %+v, audio %+v", proxy.Drops(), at.Stats().Repeated, v, s)
 	}
 	t.Logf("%d dropped, %d repeated, of %d packets", proxy.Drops(), at.Stats().Repeated, at.Stats().PacketsOut)
-	proxy.Set(synth.Loss{})
+	proxy.Set(mediatest.Loss{})
 	a.Gate(p.id, bridge.Audio, false)
 	a.Gate(p.id, bridge.Video, false)
 	must(t, c.WaitSilence(ctx, "", 300*time.Millisecond))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
@@ -37,9 +38,9 @@ func TestRepairOverLossyNetwork(t *testing.T) {
 			must(t, r.Send(p.id, bridge.SendOptions{}))
 			_, answer := serverOffers(ctx, t, r, c)
 			must(t, c.WaitVideo(ctx, "", 10))
-			proxy.Set(synth.Loss{Up: 0.05, Down: 0.05, Reordered: 0.02, Doubled: 0.01, Delay: tt.delay})
+			proxy.Set(mediatest.Loss{Up: 0.05, Down: 0.05, Reordered: 0.02, Doubled: 0.01, Delay: tt.delay})
 			must(t, c.WaitVideo(ctx, "", 150))
-			proxy.Set(synth.Loss{})
+			proxy.Set(mediatest.Loss{})
 			must(t, c.WaitVideo(ctx, "", 30))
 			must(t, c.WaitAudio(ctx, "")) // audio is counted in order, so all earlier packets have arrived
 			v := c.Stats()[p.id.String()+"/video"]

@@ -207,7 +207,7 @@ func TestRenegotiation(t *testing.T) {
 // A screen share is added to a connection whose simulcast packets no longer carry mid and rid.
 func TestScreenBesideLayers(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
-	client, owner := newClient(t, synth.Config{Simulcast: true, Munge: synth.MungeLayers}), bridge.NewParticipantID()
+	client, owner := newClient(t, synth.Config{Simulcast: true, Munge: mungeLayers}), bridge.NewParticipantID()
 	camera, screen := bridge.NewPublicationID(), bridge.NewPublicationID()
 	s, p := newSide(t, e, owner, bridge.PeerOptions{Simulcast: true}), newPeer(t, client)
 	must(t, s.Receive(camera, bridge.Camera))

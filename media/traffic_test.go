@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
@@ -228,9 +229,9 @@ func TestLateJoinerGetsAKeyFrame(t *testing.T) {
 	}
 }
 
-func lossyEngine(t *testing.T, change ...func(*media.Config)) (*media.Engine, *synth.Proxy) {
+func lossyEngine(t *testing.T, change ...func(*media.Config)) (*media.Engine, *mediatest.Proxy) {
 	t.Helper()
-	proxy, err := synth.NewProxy()
+	proxy, err := mediatest.NewProxy()
 	must(t, err)
 	t.Cleanup(func() { _ = proxy.Close() })
 	e := newEngine(t, append(change, func(c *media.Config) { c.Advertise = []string{proxy.Addr().String()} })...)

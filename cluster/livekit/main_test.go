@@ -17,6 +17,7 @@ import (
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/e2e/testkit/leaks"
+	"dragoman/media/mediatest"
 )
 
 // againstLiveKit selects the server behind livekittest.Share. In the long tier it is a LiveKit
@@ -25,6 +26,7 @@ var againstLiveKit bool
 
 func TestMain(m *testing.M) {
 	quiet.SDK()
+	mediatest.PreventDeadlock()
 	var tests goleak.TestingM = livekittest.Main{M: m}
 	if !againstLiveKit {
 		tests = againstDragoman{tests}

@@ -21,14 +21,13 @@ import (
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/relay"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/testkit/leaks"
 	"dragoman/media"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
 func TestMain(m *testing.M) {
-	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck),
-		goleak.IgnoreAnyFunction(clustertest.LastProbe))
+	mediatest.Main(m, goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
 // node is a cluster node on real sockets.

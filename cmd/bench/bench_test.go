@@ -9,10 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
-	"dragoman/e2e/testkit/leaks"
-	"dragoman/media/synth"
+	"dragoman/media/mediatest"
 )
 
 func TestMain(m *testing.M) {
@@ -23,7 +20,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck))
+	mediatest.Main(m)
 }
 
 // Memory use after so few joins proves nothing; package media has the tests for leaks.

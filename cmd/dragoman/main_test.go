@@ -32,9 +32,8 @@ import (
 	asn "dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/testkit/leaks"
 	"dragoman/e2e/testkit/vacant"
-	"dragoman/media/synth"
+	"dragoman/media/mediatest"
 )
 
 // runMain is the environment variable that makes the test binary run main.
@@ -45,7 +44,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck), goleak.IgnoreAnyFunction(synth.Unstopped))
+	mediatest.Main(m, goleak.IgnoreAnyFunction(mediatest.Unstopped))
 }
 
 // dragoman runs a command line in this process.

@@ -33,11 +33,13 @@ import (
 	"dragoman/dialects/all"
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/leaks"
+	"dragoman/media/mediatest"
 )
 
 // TestMain tolerates the last gossip probe of a node that has left, which waits up to a second for its response.
 func TestMain(m *testing.M) {
 	quiet.SDK()
+	mediatest.PreventDeadlock()
 	leaks.Main(m, goleak.IgnoreAnyFunction(clustertest.LastProbe),
 		goleak.IgnoreAnyFunction("github.com/caddyserver/certmagic.(*RingBufferRateLimiter).loop")) // one per CA; certmagic never stops it
 }

@@ -21,7 +21,7 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
-	"dragoman/media/synth"
+	"dragoman/media/mediatest"
 )
 
 // BenchmarkPoorNetworks implements `make net`. It runs livekit-client in Chromium behind poor networks, against a
@@ -60,13 +60,13 @@ const (
 func (l *lab) simulcast() {
 	const width, ms = 960, time.Millisecond
 	l.publish("layers", device{Width: width, FPS: 15, Bitrate: 1_000_000, Simulcast: true})
-	good := l.watch("layers", synth.Loss{})
-	five := l.watch("layers", synth.Loss{Up: 0.05, Down: 0.05, Delay: 150 * ms})
-	ten := l.watch("layers", synth.Loss{Up: 0.1, Down: 0.1, Delay: 150 * ms})
-	lossy := l.watch("layers", synth.Loss{Up: 0.15, Down: 0.15, Delay: 20 * ms})
-	jittery := l.watch("layers", synth.Loss{Delay: 200 * ms, Jitter: 60 * ms})
-	narrow := l.watch("layers", synth.Loss{Rate: 400_000, Delay: 20 * ms})
-	moving := l.watch("layers", synth.Loss{})
+	good := l.watch("layers", mediatest.Loss{})
+	five := l.watch("layers", mediatest.Loss{Up: 0.05, Down: 0.05, Delay: 150 * ms})
+	ten := l.watch("layers", mediatest.Loss{Up: 0.1, Down: 0.1, Delay: 150 * ms})
+	lossy := l.watch("layers", mediatest.Loss{Up: 0.15, Down: 0.15, Delay: 20 * ms})
+	jittery := l.watch("layers", mediatest.Loss{Delay: 200 * ms, Jitter: 60 * ms})
+	narrow := l.watch("layers", mediatest.Loss{Rate: 400_000, Delay: 20 * ms})
+	moving := l.watch("layers", mediatest.Loss{})
 	l.worsen()
 	l.note("300 ms round trip, 5 % loss: audio concealed, %", five.concealed())
 	l.note("the same, 10 %", ten.concealed())
@@ -75,7 +75,7 @@ func (l *lab) simulcast() {
 	l.note("400 kbit/s: audio concealed, %", narrow.concealed())
 	l.note("the good viewer's freezes meanwhile", good.gain(func(s sample) float64 { return s.Freezes }))
 	l.note("and the key frames that it gets", good.gain(func(s sample) float64 { return s.Keys }))
-	narrow.proxy.Set(synth.Loss{Rate: 3_000_000, Delay: 20 * ms})
+	narrow.proxy.Set(mediatest.Loss{Rate: 3_000_000, Delay: 20 * ms})
 	moving.proxy.Move()
 	l.record(measureTime)
 	l.note("400 kbit/s become 3 Mbit/s: below the high layer, s", narrow.while(func(_, s sample) bool { return s.Width < width }))
@@ -101,9 +101,9 @@ func (l *lab) oneLayer() {
 			l.publish(r.name, d)
 		}
 		if r.good {
-			l.watch(r.name, synth.Loss{})
+			l.watch(r.name, mediatest.Loss{})
 		}
-		rooms[i].poor = l.watch(r.name, synth.Loss{Rate: r.rate, Delay: 20 * time.Millisecond})
+		rooms[i].poor = l.watch(r.name, mediatest.Loss{Rate: r.rate, Delay: 20 * time.Millisecond})
 	}
 	l.worsen()
 	for _, r := range rooms {
@@ -165,8 +165,8 @@ type device struct {
 func (l *lab) publish(room string, d device) { l.join(room, "publish", d) }
 
 // watch adds a viewer, whose network is good until worsen.
-func (l *lab) watch(room string, network synth.Loss) *watcher {
-	proxy, err := synth.NewProxy()
+func (l *lab) watch(room string, network mediatest.Loss) *watcher {
+	proxy, err := mediatest.NewProxy()
 	check(l, err)
 	proxy.Start(net.UDPAddrFromAddrPort(netip.MustParseAddrPort(l.udp)))
 	w := &watcher{tab: l.join(room, "watch", proxy.Addr().Port()), proxy: proxy, network: network}
@@ -210,8 +210,8 @@ func (l *lab) clear() {
 // watcher is a viewer behind its own proxy.
 type watcher struct {
 	tab     *Tab
-	proxy   *synth.Proxy
-	network synth.Loss
+	proxy   *mediatest.Proxy
+	network mediatest.Loss
 	samples []sample // four a second
 }
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dragoman/e2e/node"
-	"dragoman/media/synth"
+	"dragoman/media/mediatest"
 )
 
 // sentLayer holds a browser's send statistics for one layer.
@@ -278,7 +278,7 @@ func (g *guest) rates() map[string]int {
 // fits its network.
 func TestAutomaticLayerSelection(t *testing.T) {
 	n := node.Start(t, node.Options{})
-	proxy, err := synth.NewProxy()
+	proxy, err := mediatest.NewProxy()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -312,7 +312,7 @@ func TestAutomaticLayerSelection(t *testing.T) {
 	rates := from.rates()
 	limit := rates["medium"] + (rates["high"]-rates["medium"])*3/4
 	t.Logf("the layers have %v bit/s; the network of the viewer is limited to %d", rates, limit)
-	proxy.Set(synth.Loss{Rate: limit})
+	proxy.Set(mediatest.Loss{Rate: limit})
 	begin, width := time.Now(), 0
 	to.sees("the middle layer for a while", func(w watched) error {
 		if w.Width != width {

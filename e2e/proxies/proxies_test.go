@@ -24,13 +24,13 @@ import (
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/testkit/leaks"
 	"dragoman/e2e/testkit/vacant"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 
 func TestMain(m *testing.M) {
-	leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck), goleak.IgnoreAnyFunction(synth.Unstopped))
+	mediatest.Main(m, goleak.IgnoreAnyFunction(mediatest.Unstopped))
 }
 
 // idle is how long the clients stay idle: three times the timeout of either proxy.

@@ -10,17 +10,15 @@ import (
 	"testing"
 
 	"github.com/gorilla/websocket"
-	"go.uber.org/goleak"
 
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/transport"
-	"dragoman/e2e/testkit/leaks"
 	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
-	"dragoman/media/synth"
+	"dragoman/media/mediatest"
 )
 
-func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(synth.Stuck)) }
+func TestMain(m *testing.M) { mediatest.Main(m) }
 
 // relay forwards each client's messages to the other client.
 func relay() http.Handler {

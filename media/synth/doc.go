@@ -1,8 +1,6 @@
-// Package synth has synthetic media clients for tests and load: a client
-// with one camera, microphone and screen that publishes over any number of
-// PeerConnections and checks every frame it gets, and a lossy network to put
-// between it and the engine.
+// Package synth is the synthetic media client of the commands bench, demo and replay, and of tests. A client has a
+// camera, a microphone and a screen, publishes over any number of peer connections, and verifies every frame that
+// it receives.
 //
-// A client is made on Pion's own PeerConnection with Pion's interceptors, so
-// that it shares no code with the engine it tests.
+// It uses Pion's PeerConnection and interceptors, so that it shares no code with the engine.
 package synth

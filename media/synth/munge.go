@@ -21,25 +21,6 @@ func MungeSpreed(text string) string {
 	return strings.Join(out, "\r\n")
 }
 
-// MungeLayers removes the SSRCs from simulcast m-lines, as Chromium does, so that packets must be routed by mid
-// and rid.
-func MungeLayers(text string) string {
-	sections := strings.Split(text, "\r\nm=")
-	for i, s := range sections {
-		if !strings.Contains(s, "\r\na=simulcast:") {
-			continue
-		}
-		var out []string
-		for line := range strings.SplitSeq(s, "\r\n") {
-			if !strings.HasPrefix(line, "a=ssrc") {
-				out = append(out, line)
-			}
-		}
-		sections[i] = strings.Join(out, "\r\n")
-	}
-	return strings.Join(sections, "\r\nm=")
-}
-
 // silentNACK removes audio NACK from an SDP. Chromium never lists it either, but uses it if the remote SDP does.
 func silentNACK(text string) string {
 	sections := strings.Split(text, "\r\nm=")

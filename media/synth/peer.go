@@ -12,8 +12,6 @@ import (
 	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
-
-	"dragoman/media/synth/internal/hangup"
 )
 
 // A Peer is one PeerConnection of a client. Tracks and channels that it is given
@@ -270,26 +268,31 @@ func levelID(r *webrtc.RTPReceiver) uint8 {
 // keyGap is the time between two requests for a key frame.
 const keyGap = 500 * time.Millisecond
 
-// Close closes the connection. It is idempotent.
+// closeTimeout bounds Peer.Close, because Pion can deadlock if either end closes a connection just after its
+// handshake. Such a connection is abandoned with its socket and goroutines.
+const closeTimeout = 5 * time.Second
+
+// CloseConnection closes a peer's connection. Only mediatest.PreventDeadlock replaces it.
+var CloseConnection = (*webrtc.PeerConnection).GracefulClose
+
+// Close closes the connection, and waits for its goroutines for at most five seconds. It is idempotent.
 func (p *Peer) Close() error {
 	p.c.mu.Lock()
 	delete(p.c.peers, p)
 	p.c.mu.Unlock()
 	p.update(func() { p.state = webrtc.PeerConnectionStateClosed })
-	p.turn.Lock()
-	p.closed = true
-	p.turn.Unlock()
-	_ = hangup.Close(p.pc) // an error only means that the remote end was not notified
-	p.wg.Wait()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		p.turn.Lock()
+		p.closed = true
+		p.turn.Unlock()
+		_ = CloseConnection(p.pc) // an error only means that the remote end was not notified
+		p.wg.Wait()
+	}()
+	select {
+	case <-done:
+	case <-time.After(closeTimeout):
+	}
 	return nil
 }
-
-// Stuck names the Pion function in which a goroutine may leak if a connection is closed during its handshake: the
-// keys arrive after the close, and the first packet is never accepted. Leak checks ignore it, because LiveKit's
-// SDK closes its connections itself.
-const Stuck = "github.com/pion/srtp/v3.(*SessionSRTP).decrypt"
-
-// Unstopped names the LiveKit SDK function that leaks if a track is negotiated while its connection closes: Pion
-// starts a sender that it has already stopped, and its RTCP reader never ends. Leak checks ignore it where the SDK
-// is the test client and not part of the server.
-const Unstopped = "github.com/livekit/server-sdk-go/v2.(*LocalTrack).rtcpWorker"

@@ -2,22 +2,16 @@ package synth
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
-	"net"
-	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pion/rtp"
 	"github.com/pion/rtp/codecs"
-	"go.uber.org/goleak"
-
-	"dragoman/e2e/testkit/leaks"
+	"github.com/pion/webrtc/v4"
 )
-
-func TestMain(m *testing.M) { leaks.Main(m, goleak.IgnoreTopFunction(Stuck)) }
 
 func TestFrame(t *testing.T) {
 	for _, f := range []Frame{
@@ -181,18 +175,6 @@ func connect(ctx context.Context, t *testing.T, p, q *Peer) {
 	}
 }
 
-func TestMungeLayers(t *testing.T) {
-	const (
-		head   = "v=0\r\nm=audio 9\r\na=ssrc:1 cname:x\r\n"
-		camera = "m=video 9\r\na=rid:q send\r\na=simulcast:send q\r\n"
-		ssrcs  = "a=ssrc-group:FID 2 3\r\na=ssrc:2 cname:x\r\n"
-		screen = "m=video 9\r\na=ssrc:4 cname:x\r\n"
-	)
-	if got, want := MungeLayers(head+camera+ssrcs+screen), head+camera+screen; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
 func TestMunge(t *testing.T) {
 	in := strings.Join([]string{
 		"m=video 9 UDP/TLS/RTP/SAVPF 96 97 98 99", "a=rtpmap:96 VP8/90000", "a=rtpmap:97 rtx/90000", "a=fmtp:97 apt=96",
@@ -212,69 +194,25 @@ func TestMunge(t *testing.T) {
 	}
 }
 
-func TestProxy(t *testing.T) {
-	p, err := NewProxy()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
-	server, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer server.Close()
-	p.Start(server.LocalAddr())
-	client, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(p.Addr()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	p.Set(Loss{Up: 1, Down: 1})
-	buf := make([]byte, 100)
-	stun, media := []byte{0, 1}, []byte{0x80, 1}
-	for _, b := range [][]byte{media, stun} {
-		if _, err := client.Write(b); err != nil {
-			t.Fatal(err)
+// Close returns even if Pion deadlocks.
+func TestCloseIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		usual, release := CloseConnection, make(chan struct{})
+		defer func() { CloseConnection = usual }()
+		defer close(release)
+		CloseConnection = func(pc *webrtc.PeerConnection) error {
+			<-release
+			return pc.GracefulClose()
 		}
-	}
-	n, from, err := server.ReadFromUDPAddrPort(buf)
-	if err != nil || n != 2 || buf[0] != 0 || p.Drops() != 1 {
-		t.Fatalf("%x %v, %d drops", buf[:n], err, p.Drops())
-	}
-	p.Set(Loss{Delay: time.Millisecond})
-	if _, err := server.WriteToUDPAddrPort(media, from); err != nil {
-		t.Fatal(err)
-	}
-	if n, err := client.Read(buf); err != nil || n != 2 || buf[0] != 0x80 {
-		t.Fatal(n, err)
-	}
-
-	// A burst through a rate limit is delayed and partly dropped.
-	const packets, size, rate = 50, 500, 200_000 // 20 ms each; the kernel keeps them all
-	p.Set(Loss{Rate: rate})
-	before, begin := p.Drops(), time.Now()
-	for range packets {
-		if _, err := server.WriteToUDPAddrPort(append([]byte{0x80}, make([]byte, size-1)...), from); err != nil {
-			t.Fatal(err)
+		c := NewClient(Config{})
+		if _, err := c.Peer(); err != nil {
+			t.Error(err)
 		}
-	}
-	through := 0
-	for through+p.Drops()-before < packets {
-		if err := client.SetReadDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
-			t.Fatal(err)
+		begin := time.Now()
+		c.Close()
+		synctest.Wait()
+		if took := time.Since(begin); took != closeTimeout {
+			t.Errorf("Close took %s, want %s", took, closeTimeout)
 		}
-		_, err := client.Read(buf)
-		switch {
-		case err == nil:
-			through++
-		case !errors.Is(err, os.ErrDeadlineExceeded):
-			t.Fatal(err)
-		}
-	}
-	if least := time.Duration(through) * size * 8 * time.Second / rate; time.Since(begin) < least {
-		t.Errorf("%d packets in %s, and %s is the least", through, time.Since(begin), least)
-	}
-	if p.Drops() == before {
-		t.Error("the rate limit dropped nothing")
-	}
+	})
 }

@@ -20,6 +20,7 @@ import (
 
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/leaks"
+	"dragoman/media/mediatest"
 
 	"dragoman/bridge"
 	"dragoman/media"
@@ -27,7 +28,10 @@ import (
 	"dragoman/media/turn"
 )
 
-func TestMain(m *testing.M) { leaks.Main(m) }
+func TestMain(m *testing.M) {
+	mediatest.PreventDeadlock()
+	leaks.Main(m)
+}
 
 const any = "127.0.0.1:0"
 

@@ -1,9 +1,4 @@
-// Package hangup closes a connection of Pion's in whatever state it is.
-//
-// Pion's SRTP reader hands the first packet of a stream to a goroutine that starts after the
-// handshake. A connection that is closed in between, by either end, waits for that reader while it
-// holds a lock that the start needs, for ever (pion/webrtc 4.2.20).
-package hangup
+package mediatest
 
 import (
 	"reflect"
@@ -14,12 +9,13 @@ import (
 	"github.com/pion/webrtc/v4"
 )
 
-// lookAgain is how long Close waits for Pion before unblocking its SRTP readers.
+// lookAgain is how long hangUp waits for Pion before unblocking its SRTP readers.
 const lookAgain = 100 * time.Millisecond
 
-// Close closes a connection and waits for its goroutines to end. The connection is closed even on error; an error
-// only means that the remote end, or a data channel that had just opened, could not be notified.
-func Close(pc *webrtc.PeerConnection) error {
+// hangUp is GracefulClose without its deadlock (pion/webrtc 4.2.30). Pion's SRTP reader hands the first packet of a
+// stream to a goroutine that starts after the handshake. If either end closes the connection in between, Pion waits
+// for that reader while it holds a lock that the start needs.
+func hangUp(pc *webrtc.PeerConnection) error {
 	transport := pc.SCTP().Transport()
 	closed := make(chan error)
 	go func() { closed <- pc.GracefulClose() }()

@@ -1,4 +1,4 @@
-package hangup
+package mediatest
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/logging"
+	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
 
@@ -79,11 +80,13 @@ func until(t *testing.T, what string, met func() bool) {
 func TestCloseInTheHandshake(t *testing.T) {
 	log := stalling{logging.NewDefaultLeveledLoggerForScope("", logging.LogLevelDisabled, nil), make(chan struct{}, 1), make(chan struct{})}
 	sender, receiver := onLoopback(t, nil), onLoopback(t, log)
-	defer Close(sender)
+	defer hangUp(sender)
 	track, err := webrtc.NewTrackLocalStaticRTP(webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeOpus}, "mic", "stream")
 	must(t, err)
 	_, err = sender.AddTrack(track)
 	must(t, err)
+	// Pion starts SRTP with the handshake only on a connection that has already tried to send.
+	_ = receiver.WriteRTCP([]rtcp.Packet{&rtcp.PictureLossIndication{}})
 	transport := receiver.SCTP().Transport()
 	transport.OnStateChange(func(s webrtc.DTLSTransportState) {
 		if s == webrtc.DTLSTransportStateClosed {
@@ -106,6 +109,6 @@ func TestCloseInTheHandshake(t *testing.T) {
 		return path.Stats().BytesReceived > before+5000
 	})
 	closed := make(chan error, 1)
-	go func() { closed <- Close(receiver) }()
+	go func() { closed <- hangUp(receiver) }()
 	until(t, "the close returns", func() bool { return len(closed) > 0 })
 }
